@@ -24,8 +24,8 @@ type election struct {
 	detector  *detector
 	ownership *ownership
 
-	campaign campaign
-	obstacle string // why this replica cannot be elected, as last logged
+	campaign      campaign
+	blockedReason string // why this replica cannot be elected, as last logged
 }
 
 // campaign is one attempt to be elected. The zero value means none.
@@ -117,12 +117,12 @@ func (e *election) dataProblem() string {
 	return ""
 }
 
-// logObstacle logs why this replica cannot take over, unless it has just done so.
-func (e *election) logObstacle(obstacle string) {
-	if obstacle != e.obstacle {
-		e.c.noticef("Currently unable to failover: %s", obstacle)
+// logBlockedReason logs why this replica cannot take over, unless it has just done so.
+func (e *election) logBlockedReason(blockedReason string) {
+	if blockedReason != e.blockedReason {
+		e.c.noticef("Currently unable to failover: %s", blockedReason)
 	}
-	e.obstacle = obstacle
+	e.blockedReason = blockedReason
 }
 
 // due reports whether this replica should replace its primary without being asked.
@@ -131,11 +131,11 @@ func (e *election) due() bool {
 	primaryIsEmpty := c.data.Refusing && c.data.currentAt != 0
 	needed := c.myself.primary.is(wire.Failed) || primaryIsEmpty
 	if !needed || c.settings.NoFailover {
-		e.obstacle = ""
+		e.blockedReason = ""
 		return false
 	}
 	if problem := e.dataProblem(); problem != "" {
-		e.logObstacle(problem)
+		e.logBlockedReason(problem)
 		return false
 	}
 	return true
@@ -161,7 +161,7 @@ func (e *election) advance(manual bool) {
 	case e.cannotWin(age):
 		e.plan(manual, true)
 	case age > e.voteTime():
-		e.logObstacle("Failover attempt expired.")
+		e.logBlockedReason("Failover attempt expired.")
 	}
 	if !cp.requestedVotes() {
 		e.startIfDue(manual)

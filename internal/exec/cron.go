@@ -63,12 +63,12 @@ func (w *Worker) NoteHeartbeat() { w.Stats.Calls-- }
 
 // mayRest reports whether everything that can happen on this loop would also wake it.
 func (w *Worker) mayRest() bool {
-	return w.idle.crons >= restAfter && len(w.roster().All) <= restSessions
+	return w.idle.crons >= restAfter && len(w.loopSessions().All) <= restSessions
 }
 
 // checkWakeups looks for requests that still wait although their events fired before the last cron.
 func (w *Worker) checkWakeups() {
-	for _, s := range w.roster().All {
+	for _, s := range w.loopSessions().All {
 		getsMail := w.Turn.Owns(s) && !s.Is(session.Detached) && !s.Conn.Closed()
 		if s.Wait != nil && getsMail {
 			s.Wait.CheckWoken()

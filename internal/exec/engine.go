@@ -120,7 +120,7 @@ func NewEngine(o Options) *Engine {
 		Durability: effects.Durability{Feed: o.Feed},
 	}
 	e.Sessions = session.Registry{
-		Config: o.Config, Users: o.ACL, Host: o.Host, Rosters: make([]session.Roster, o.Loops),
+		Config: o.Config, Users: o.ACL, Host: o.Host, ByLoop: make([]session.LoopSessions, o.Loops),
 		Hub:      pubsub.New(o.Loops, func(loop int) { e.loops[loop].post(deliverMessages) }),
 		Tracking: tracking.New(o.Keyspace.NewHeap, o.Keyspace.AddUsed),
 		Waits:    waits.Registry{AfterFunc: waits.TimersOf(o.Clock), Aging: &o.Keyspace.Manager.Aging},

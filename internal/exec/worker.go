@@ -111,8 +111,10 @@ func (w *Worker) Do(f func()) {
 	w.Messages.Tracker.Broadcast()
 }
 
-// roster returns the sessions of the worker's loop.
-func (w *Worker) roster() *session.Roster { return &w.engine.Sessions.Rosters[w.Turn.Worker] }
+// loopSessions returns the sessions of the worker's loop.
+func (w *Worker) loopSessions() *session.LoopSessions {
+	return &w.engine.Sessions.ByLoop[w.Turn.Worker]
+}
 
 // verbose reports whether the server's log takes verbose lines.
 func (w *Worker) verbose() bool { return w.engine.Config.Int(config.LogLevel) <= config.LevelVerbose }

@@ -34,8 +34,8 @@ type contents struct {
 	libraries    int
 }
 
-// unfit names what a version cannot hold, or is "".
-func (c contents) unfit(version int) string {
+// unsupported names what a version cannot hold, or is "".
+func (c contents) unsupported(version int) string {
 	holds := func(t rdb.WrappedType) bool { return version >= rdb.Version || t.FitsIn(version) }
 	switch {
 	case c.Timed > 0 && version <= rdb.VersionRedis72:
@@ -54,7 +54,7 @@ func (c contents) unfit(version int) string {
 func (c contents) suits(version int) bool {
 	losesStreamState := c.newerStreams && version < rdb.VersionRedis88
 	wrapsPathHashes := c.PathHashes > 0 && !rdb.PathHash.FitsIn(version)
-	return c.unfit(version) == "" && !losesStreamState && !wrapsPathHashes
+	return c.unsupported(version) == "" && !losesStreamState && !wrapsPathHashes
 }
 
 // version returns the RDB version for a snapshot of c.
@@ -69,8 +69,8 @@ func (o ExportOptions) version(c contents) (int, error) {
 	if !c.suits(version) {
 		version = max(version, o.Upgrade)
 	}
-	if unfit := c.unfit(version); unfit != "" {
-		return 0, VersionError(fmt.Sprintf("RDB version %d cannot hold %s", version, unfit))
+	if unsupported := c.unsupported(version); unsupported != "" {
+		return 0, VersionError(fmt.Sprintf("RDB version %d cannot hold %s", version, unsupported))
 	}
 	return version, nil
 }

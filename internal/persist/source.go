@@ -109,8 +109,8 @@ func (s *source) position() *rdb.ReplPosition {
 func (s *source) write(img image, w io.Writer) error {
 	if img.form != commandBase {
 		_, err := snapshot.Write(img.snap, w, img.options, s.delay)
-		if unfit := (*rdb.UnfitError)(nil); errors.As(err, &unfit) {
-			s.logUnfit(unfit)
+		if unsupported := (*rdb.UnsupportedError)(nil); errors.As(err, &unsupported) {
+			s.logUnsupported(unsupported)
 		}
 		return err
 	}
@@ -125,8 +125,8 @@ func (s *source) write(img image, w io.Writer) error {
 	return snapshot.WriteCommands(img.snap, w, [][]byte{head, img.options.Definitions}, img.options.Functions, s.delay)
 }
 
-// logUnfit says what stands in the way of rdb-version, and what to do about it.
-func (s *source) logUnfit(e *rdb.UnfitError) {
+// logUnsupported says what stands in the way of rdb-version, and what to do about it.
+func (s *source) logUnsupported(e *rdb.UnsupportedError) {
 	where := ""
 	if e.Key != nil && !s.Config.Bool(config.HideUserDataFromLog) {
 		where = fmt.Sprintf(" (key %q)", e.Key)

@@ -235,14 +235,14 @@ func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 	if addr == n.self && n.founding == nil {
 		n.self = Addr{}
 	}
-	obstacle := d.obstacle(addr, hello, err)
-	c.problem.set(n, obstacle)
+	blockedReason := d.blockedReason(addr, hello, err)
+	c.problem.set(n, blockedReason)
 	switch {
 	case n.leadership != nil:
 		if errors.Is(err, ErrRefused) {
 			n.leadership.followers.refused(addr)
 		}
-		n.leadership.changes.found(addr, candidate(addr, hello, obstacle))
+		n.leadership.changes.found(addr, candidate(addr, hello, blockedReason))
 	case n.raft != nil:
 		d.checkLeader(addr, hello, err)
 	default:
@@ -266,8 +266,8 @@ func (d *discovery) foundSelf(c *contact) {
 }
 
 // candidate returns the identity that a leader may admit at an address, or 0.
-func candidate(addr Addr, hello *Hello, obstacle string) ID {
-	if hello == nil || obstacle != "" || hello.Self != addr {
+func candidate(addr Addr, hello *Hello, blockedReason string) ID {
+	if hello == nil || blockedReason != "" || hello.Self != addr {
 		return 0
 	}
 	return hello.ID
@@ -297,7 +297,7 @@ func (d *discovery) foundIfFirst() {
 	}
 	for _, addr := range n.cfg.Members[1:] {
 		hello := d.contact(addr).hello
-		if hello == nil || hello.Belonged || hello.Self != addr || d.obstacle(addr, hello, nil) != "" {
+		if hello == nil || hello.Belonged || hello.Self != addr || d.blockedReason(addr, hello, nil) != "" {
 			return
 		}
 	}

@@ -13,9 +13,9 @@ const (
 	rankDelay = 40 * time.Millisecond
 	// firstRetry is the least time before a second campaign. It doubles up to the timeout, for slow disks.
 	firstRetry = 100 * time.Millisecond
-	// unfitDelay is how many timeouts later than the others a member stands for election if it cannot serve, or has
+	// notReadyDelay is how many timeouts later than the others a member stands for election if it cannot serve, or has
 	// stepped down as the last leader.
-	unfitDelay = 2
+	notReadyDelay = 2
 )
 
 // election is a follower's view of its leader, and the timer that replaces a silent one.
@@ -23,13 +23,13 @@ const (
 // The library has such a timer too, but draws its delays from a source that no seed repeats. So only a leader ticks
 // the library. Safety does not depend on either timer.
 type election struct {
-	n        *Node
-	deadline time.Duration // of the leader, or if that has expired, of the next campaign
-	expired  bool
-	lostAt   time.Duration // when the timer expired
-	retry    time.Duration
-	wasUnfit bool    // the last leader was this member, which has stepped down of its own accord
-	report   *Report // the last one of the present leader, or nil
+	n           *Node
+	deadline    time.Duration // of the leader, or if that has expired, of the next campaign
+	expired     bool
+	lostAt      time.Duration // when the timer expired
+	retry       time.Duration
+	wasNotReady bool    // the last leader was this member, which has stepped down of its own accord
+	report      *Report // the last one of the present leader, or nil
 	// yieldUntil ends the head start that an unfit member gives the others. It is 0 until a leader is lost. An election
 	// that fails does not renew the head start, because the others have had their chance, and may be unfit too.
 	yieldUntil time.Duration
@@ -58,7 +58,7 @@ func (e *election) restart() { e.deadline, e.expired = e.n.now+e.n.cfg.Timeout, 
 func (e *election) expire() {
 	n := e.n
 	e.expired, e.lostAt, e.retry = true, n.now, firstRetry
-	e.yieldUntil = cmp.Or(e.yieldUntil, n.now+unfitDelay*n.cfg.Timeout)
+	e.yieldUntil = cmp.Or(e.yieldUntil, n.now+notReadyDelay*n.cfg.Timeout)
 	e.deadline = n.now
 	if !e.alone() {
 		e.deadline += time.Duration(e.rank())*rankDelay + e.upTo(rankDelay/2)
@@ -67,7 +67,7 @@ func (e *election) expire() {
 }
 
 // letOthersGoFirst delays this member's campaigns until there has been another election.
-func (e *election) letOthersGoFirst() { e.wasUnfit, e.yieldUntil = true, 0 }
+func (e *election) letOthersGoFirst() { e.wasNotReady, e.yieldUntil = true, 0 }
 
 // succeeded notes that the group has a leader: another member, or this one with a committed entry.
 func (e *election) succeeded() { e.yieldUntil = 0 }
@@ -104,8 +104,8 @@ func (e *election) advance() {
 		e.expire()
 		return
 	}
-	unfit := e.wasUnfit || !n.data.canServe()
-	leavesItToOthers := unfit && n.now < e.yieldUntil && !e.alone()
+	notReady := e.wasNotReady || !n.data.canServe()
+	leavesItToOthers := notReady && n.now < e.yieldUntil && !e.alone()
 	if leavesItToOthers {
 		return
 	}
@@ -159,7 +159,7 @@ func (e *election) isCampaigning(id ID) bool {
 func (e *election) leaderChanged() {
 	n := e.n
 	e.report, e.firstCommit = nil, 0
-	e.wasUnfit = e.wasUnfit && n.raft.leader == 0
+	e.wasNotReady = e.wasNotReady && n.raft.leader == 0
 	n.nextBeat = min(n.nextBeat, n.now+Beat)
 	n.discovery.suspecting = false
 	addr, _ := n.discovery.addrOf(n.raft.leader)

@@ -156,8 +156,8 @@ func (t *leadership) prefers(f, other *follower) bool {
 	return f.match > other.match
 }
 
-// handOverIfUnfit hands over if another member would serve better. Without such a member, nothing changes.
-func (t *leadership) handOverIfUnfit() {
+// handOverIfNotReady hands over if another member would serve better. Without such a member, nothing changes.
+func (t *leadership) handOverIfNotReady() {
 	n := t.n
 	leftBehind := t.commit > n.committed.index // the others' disks work
 	switch {

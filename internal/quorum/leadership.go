@@ -205,7 +205,7 @@ func (t *leadership) beat() {
 		t.unreadyAt = t.n.now
 	}
 	t.watchHealth()
-	t.handOverIfUnfit()
+	t.handOverIfNotReady()
 	t.handOverIfOutranked()
 	t.stepDownIfStuck()
 }

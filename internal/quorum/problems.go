@@ -11,8 +11,8 @@ import (
 
 // This file explains to an operator why a server does not become a member, or is not a sound one.
 
-// obstacle returns why the server that was probed at addr cannot be in one group with this one, or "".
-func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
+// blockedReason returns why the server that was probed at addr cannot be in one group with this one, or "".
+func (d *discovery) blockedReason(addr Addr, hello *Hello, err error) string {
 	n := d.n
 	switch {
 	case errors.Is(err, ErrWrongSecret):
@@ -40,7 +40,7 @@ func (d *discovery) obstacle(addr Addr, hello *Hello, err error) string {
 		return fmt.Sprintf("%s cannot join because it is serving data of its own. Back up that data and restart the "+
 			"server with an empty dir.", addr)
 	case hello.Group == "" && n.group == "":
-		return d.obstacleToFounding(addr, hello)
+		return d.bootstrapBlockedReason(addr, hello)
 	}
 	return ""
 }
@@ -53,7 +53,7 @@ func (d *discovery) isAlias(addr Addr, hello *Hello) bool {
 	return listed && place.ID == 0 && isMember
 }
 
-func (d *discovery) obstacleToFounding(addr Addr, hello *Hello) string {
+func (d *discovery) bootstrapBlockedReason(addr Addr, hello *Hello) string {
 	n := d.n
 	first := n.cfg.Members[0]
 	switch {

@@ -178,13 +178,13 @@ func (s *Status) state(n *Node) State {
 	meta := n.committed.meta
 	mayBeNew := len(meta.Members) > 0 || n.group != "" || !n.discovery.anyBelonged() || n.discovery.anyLeads()
 	isRecovered := len(meta.Replaces) > 0 // it serves before the others have joined
-	anyUnfit := slices.ContainsFunc(s.Members, MemberStatus.isImpaired)
+	anyNotReady := slices.ContainsFunc(s.Members, MemberStatus.isImpaired)
 	switch {
 	case !meta.Formed && mayBeNew && !isRecovered:
 		return StateForming
 	case !s.Served:
 		return StateNoLeader
-	case s.VotersUp < max(len(s.Members), MinSafeMembers), anyUnfit, !meta.Formed, !n.data.confirmed:
+	case s.VotersUp < max(len(s.Members), MinSafeMembers), anyNotReady, !meta.Formed, !n.data.confirmed:
 		return StateDegraded
 	}
 	return StateOK

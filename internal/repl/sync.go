@@ -112,8 +112,8 @@ const (
 	onlySnapshot   = "it asked for a snapshot, as a backup does"
 )
 
-// obstacle returns the reason why a replica at this position needs a snapshot, or "".
-func (p *Primary) obstacle(id string, offset int64) string {
+// blockedReason returns the reason why a replica at this position needs a snapshot, or "".
+func (p *Primary) blockedReason(id string, offset int64) string {
 	h := &p.core.history
 	switch {
 	case id == "?":
@@ -137,7 +137,7 @@ func (p *Primary) ExplainFullSync(req Request) string {
 	case req.Legacy || req.Options.isBackup():
 		reason = onlySnapshot
 	default:
-		reason = p.obstacle(req.ID, req.Next-1)
+		reason = p.blockedReason(req.ID, req.Next-1)
 	}
 	if reason == "" {
 		return ""
@@ -148,7 +148,7 @@ func (p *Primary) ExplainFullSync(req Request) string {
 // canContinue reports whether a replica at this position can do without a snapshot.
 func (p *Primary) canContinue(r *peer, id string, offset int64) bool {
 	c, h := p.core, &p.core.history
-	switch p.obstacle(id, offset) {
+	switch p.blockedReason(id, offset) {
 	case noData:
 		c.noticef("Full resync requested by replica %s", r.name())
 	case diverged:

@@ -65,7 +65,7 @@ func (i *instance) setDown(down bool) {
 }
 
 func (s *server) updateDown() {
-	down := s.silent() || s.stuckAsReplica() || s.unfitAfterReboot()
+	down := s.silent() || s.stuckAsReplica() || s.notReadyAfterReboot()
 	if down != s.down() {
 		s.setDown(down)
 		s.onDownChanged()
@@ -118,9 +118,9 @@ type reboot struct {
 	keys     int64 // right after loading
 }
 
-// unfitAfterReboot reports whether a restarted primary loads for too long, or has come back without data that a
+// notReadyAfterReboot reports whether a restarted primary loads for too long, or has come back without data that a
 // replica still has. It forgets the reboot once the question is settled.
-func (s *server) unfitAfterReboot() bool {
+func (s *server) notReadyAfterReboot() bool {
 	c, g, r := s.core, s.group, s.reboot
 	switch {
 	case r == nil:

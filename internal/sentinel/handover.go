@@ -77,30 +77,30 @@ func (f *failover) primaryIsSilent() bool {
 	return primary.down() || primary.cmd.silentFor(f.core.handoverTimeout())
 }
 
-// obstacle is a reason why a handover cannot start now. The zero value stands for none.
-type obstacle struct {
+// blockedReason is a reason why a handover cannot start now. The zero value stands for none.
+type blockedReason struct {
 	reason    string
 	permanent bool // waiting does not help
 	unable    bool // the primary cannot take part in any handover, whatever its replicas do
 }
 
-func (f *failover) handoverObstacle() obstacle {
+func (f *failover) handoverBlockedReason() blockedReason {
 	h, primary := &f.handover, f.group.primary
 	switch {
 	case f.primaryIsSilent():
-		return obstacle{reason: "it does not answer", permanent: primary.down(), unable: true}
+		return blockedReason{reason: "it does not answer", permanent: primary.down(), unable: true}
 	case primary.info.fresh() && primary.info.FailingOver():
-		return obstacle{reason: "it is busy with another FAILOVER"}
+		return blockedReason{reason: "it is busy with another FAILOVER"}
 	case !primary.reports(wire.Primary):
-		return obstacle{reason: "it does not answer as a primary", unable: true}
+		return blockedReason{reason: "it does not answer as a primary", unable: true}
 	case primary.info.Loading:
-		return obstacle{reason: "it is loading", unable: true}
+		return blockedReason{reason: "it is loading", unable: true}
 	case primary.info.FailoverState == "":
-		return obstacle{reason: "it has no FAILOVER command", permanent: true, unable: true}
+		return blockedReason{reason: "it has no FAILOVER command", permanent: true, unable: true}
 	case h.refusal != "": // if it has paused, it has run the transaction, and only objects to the replica
-		return obstacle{reason: h.refusal, permanent: true, unable: !h.paused}
+		return blockedReason{reason: h.refusal, permanent: true, unable: !h.paused}
 	}
-	return obstacle{}
+	return blockedReason{}
 }
 
 // selectForHandover returns the replica to promote, or nil if there is none yet. If a handover is not possible in time,
@@ -112,7 +112,7 @@ func (f *failover) selectForHandover() *server {
 		return successor
 	}
 
-	o := f.handoverObstacle()
+	o := f.handoverBlockedReason()
 	if !o.unable {
 		h.deadline = f.core.now + f.core.handoverTimeout()
 	}

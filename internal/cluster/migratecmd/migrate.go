@@ -343,10 +343,10 @@ func (j *job) deleteStored(c *command.Ctx) {
 // replyFor returns Valkey's words for an error of Pool.store.
 func replyFor(err error) command.ReplyError {
 	var refusal client.Error
-	var unfit *rdb.UnfitError
+	var unsupported *rdb.UnsupportedError
 	switch {
-	case errors.As(err, &unfit):
-		return command.ReplyError("ERR Target instance is too old for " + unfit.What)
+	case errors.As(err, &unsupported):
+		return command.ReplyError("ERR Target instance is too old for " + unsupported.What)
 	case errors.As(err, &refusal):
 		return command.ReplyError("ERR Target instance replied with error: " + string(refusal))
 	case errors.Is(err, errConnect):

@@ -44,7 +44,7 @@ func destinationOf(r *request) destination {
 }
 
 // store sends the items of r, and reports which of them the target has stored. It returns the first
-// error: errConnect, errWrite, errRead, a client.Error or an *rdb.UnfitError. It gives up when ctx ends.
+// error: errConnect, errWrite, errRead, a client.Error or an *rdb.UnsupportedError. It gives up when ctx ends.
 func (p *Pool) store(ctx context.Context, r *request) (stored []bool, err error) {
 	to := destinationOf(r)
 	for c := p.take(to); c != nil; c = p.take(to) {

@@ -19,8 +19,8 @@ func (b *Clients) Continue(r *waits.Request) {
 		b.reply(w)
 		return
 	}
-	if obstacle := b.lockToWrite(w.keys, r.AllPartitions); obstacle.Exists() {
-		r.WakeAt(obstacle)
+	if blockedReason := b.lockToWrite(w.keys, r.AllPartitions); blockedReason.Exists() {
+		r.WakeAt(blockedReason)
 		return
 	}
 	if r.Waiting() { // others may have run while this worker waited for all partitions
@@ -34,21 +34,21 @@ func (b *Clients) Continue(r *waits.Request) {
 
 // lockToWrite locks the partitions of the keys, or all partitions, for a write outside of a tick. If a slow command or
 // the state of the server is in the way, it locks nothing and returns when to try again.
-func (b *Clients) lockToWrite(keys []keyspace.Key, all bool) (obstacle event.Event) {
+func (b *Clients) lockToWrite(keys []keyspace.Key, all bool) (blockedReason event.Event) {
 	switch {
 	case b.State.Any(holdsWrites):
 		return b.Turn.Next.Change
 	case all:
-		obstacle = b.Turn.LockAll()
-		if !obstacle.Exists() && b.State.Any(holdsWrites) { // the worker gave up its worker lock on the way
+		blockedReason = b.Turn.LockAll()
+		if !blockedReason.Exists() && b.State.Any(holdsWrites) { // the worker gave up its worker lock on the way
 			b.Turn.Tx.Unlock()
 			return b.Turn.Next.Change
 		}
 	case len(keys) > 0:
-		obstacle = b.Turn.LockFor(command.Write, keys)
+		blockedReason = b.Turn.LockFor(command.Write, keys)
 	}
 	b.Turn.ReadClock()
-	return obstacle
+	return blockedReason
 }
 
 // reply runs a Then that uses no data.

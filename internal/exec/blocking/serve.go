@@ -92,8 +92,8 @@ func (b *Clients) setRetry(w *saved, at int64) {
 
 // serveLater serves a key that a timer has made ready. No partition is locked.
 func (b *Clients) serveLater(k keyspace.ReadyKey) {
-	if obstacle := b.lockToWrite([]keyspace.Key{k.Key}, false); obstacle.Exists() {
-		b.Turn.PostAfter(obstacle, func(b *Clients) { b.serveLater(k) })
+	if blockedReason := b.lockToWrite([]keyspace.Key{k.Key}, false); blockedReason.Exists() {
+		b.Turn.PostAfter(blockedReason, func(b *Clients) { b.serveLater(k) })
 		return
 	}
 	defer b.Turn.Tx.Unlock()

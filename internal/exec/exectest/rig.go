@@ -96,7 +96,7 @@ func New(t testing.TB, moreRows ...*command.Spec) *Rig {
 	users := acl.New(acl.Options{Rows: r.Table.Commands(), Databases: 2})
 	users.Commands().Bind(r.Table)
 	r.Sessions = session.Registry{
-		Config: r.Config, Users: users, Host: new(stats.Host), Rosters: make([]session.Roster, 2),
+		Config: r.Config, Users: users, Host: new(stats.Host), ByLoop: make([]session.LoopSessions, 2),
 		Hub: pubsub.New(2, func(int) {}), Tracking: tracking.New(ks.NewHeap, ks.AddUsed),
 		Waits: waits.Registry{AfterFunc: waits.TimersOf(r.Clock), Aging: &ks.Manager.Aging},
 	}

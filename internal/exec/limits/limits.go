@@ -36,16 +36,16 @@ var (
 // Patrol measures some of the worker's sessions and closes those that are idle or stay
 // over their soft limit. Called from every cron, it reaches each session once a second.
 func (g *Guard) Patrol() {
-	roster := &g.Sessions.Rosters[g.Turn.Worker]
-	n := len(roster.All)
+	loopSessions := &g.Sessions.ByLoop[g.Turn.Worker]
+	n := len(loopSessions.All)
 	elapsed := min(max(g.Turn.Now-g.patrolTime, 0), 1000)
 	g.patrolTime = g.Turn.Now
 	for range min(n, max(n*int(elapsed)/1000, 10)) {
-		g.patrolSlot = (g.patrolSlot + 1) % len(roster.All)
+		g.patrolSlot = (g.patrolSlot + 1) % len(loopSessions.All)
 		if g.patrolSlot == 0 {
-			roster.BeginRound()
+			loopSessions.BeginRound()
 		}
-		g.inspect(roster.All[g.patrolSlot])
+		g.inspect(loopSessions.All[g.patrolSlot])
 	}
 	g.EvictClients()
 }

@@ -21,14 +21,15 @@ type Registry struct {
 	Host     *stats.Host
 	Hub      *pubsub.Hub
 	Tracking *tracking.Table
-	Rosters  []Roster // by worker
+	ByLoop   []LoopSessions // by worker
 	Counts   Counts
 	Waits    waits.Registry
 	NewID    func() uint64 // returns an ID that no connection has; may be nil
 	// LastHTTPWarning is when any worker last logged an HTTP request, in Unix microseconds.
 	LastHTTPWarning atomic.Int64
 
-	// mu guards byID. A change of Roster.All needs mu and the roster's worker lock, so a reader needs only one of them.
+	// mu guards byID. A change of LoopSessions.All needs mu and the roster's worker lock, so a reader needs only one of
+	// them.
 	mu   sync.Mutex
 	byID map[uint64]*Session
 
@@ -73,7 +74,7 @@ func (r *Registry) Open(c *netio.Conn, worker int, now int64) *Session {
 		r.byID = map[uint64]*Session{}
 	}
 	r.byID[s.ID] = s
-	s.roster().add(s)
+	s.loopSessions().add(s)
 	return s
 }
 
@@ -92,9 +93,9 @@ const NoWorker = -1
 func (r *Registry) Move(s *Session, worker int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s.roster().remove(s)
+	s.loopSessions().remove(s)
 	s.Worker = worker
-	s.roster().add(s)
+	s.loopSessions().add(s)
 }
 
 // Remove forgets a session whose connection is gone. It runs on the loop of s.
@@ -102,7 +103,7 @@ func (r *Registry) Remove(s *Session) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.byID, s.ID)
-	s.roster().remove(s)
+	s.loopSessions().remove(s)
 }
 
 // Find returns the session of the connection with that ID, or nil if there is none or it is closing. Any goroutine may
@@ -123,16 +124,16 @@ func (r *Registry) Snapshot() []*Session {
 	all := make([]*Session, 0, r.Counts.Clients.Load())
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i := range r.Rosters {
-		all = append(all, r.Rosters[i].All...)
+	for i := range r.ByLoop {
+		all = append(all, r.ByLoop[i].All...)
 	}
 	return all
 }
 
 // Each calls f for each session that is not closing. The caller has locked all partitions.
 func (r *Registry) Each(f func(s *Session)) {
-	for i := range r.Rosters {
-		for _, s := range r.Rosters[i].All {
+	for i := range r.ByLoop {
+		for _, s := range r.ByLoop[i].All {
 			if !s.Is(Closing) {
 				f(s)
 			}
@@ -140,8 +141,8 @@ func (r *Registry) Each(f func(s *Session)) {
 	}
 }
 
-// Roster is the sessions of one worker.
-type Roster struct {
+// LoopSessions is the sessions of one worker.
+type LoopSessions struct {
 	All []*Session // in no particular order
 
 	// The roster's parts of Sums.
@@ -149,14 +150,14 @@ type Roster struct {
 	watching             atomic.Int64 // a session that moves stays in the count of the roster on which it called WATCH
 }
 
-func (s *Session) roster() *Roster { return &s.registry.Rosters[s.Worker] }
+func (s *Session) loopSessions() *LoopSessions { return &s.registry.ByLoop[s.Worker] }
 
-func (r *Roster) add(s *Session) {
+func (r *LoopSessions) add(s *Session) {
 	s.slot = len(r.All)
 	r.All = append(r.All, s)
 }
 
-func (r *Roster) remove(s *Session) {
+func (r *LoopSessions) remove(s *Session) {
 	invariant.Assert(r.All[s.slot] == s, "a session leaves a roster that it is not on")
 	last := len(r.All) - 1
 	moved := r.All[last]

@@ -19,14 +19,14 @@ func (p *Peaks) raise(to Peaks) {
 // Sums returns the present figures. The caller holds all worker locks.
 func (r *Registry) Sums() Sums {
 	sums := Sums{Memory: r.Host.Clients.Load()}
-	for i := range r.Rosters {
-		roster := &r.Rosters[i]
-		sums.raise(roster.thisRound)
-		sums.raise(roster.lastRound)
-		sums.Watching += roster.watching.Load()
+	for i := range r.ByLoop {
+		loopSessions := &r.ByLoop[i]
+		sums.raise(loopSessions.thisRound)
+		sums.raise(loopSessions.lastRound)
+		sums.Watching += loopSessions.watching.Load()
 	}
 	return sums
 }
 
 // BeginRound says that all sessions of r have been measured since the last call. Older peaks are forgotten.
-func (r *Roster) BeginRound() { r.lastRound, r.thisRound = r.thisRound, Peaks{} }
+func (r *LoopSessions) BeginRound() { r.lastRound, r.thisRound = r.thisRound, Peaks{} }

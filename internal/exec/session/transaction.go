@@ -21,7 +21,7 @@ func (s *Session) Watcher() *keyspace.Watcher {
 	if t.Watch == nil {
 		t.Watch, t.Used = new(keyspace.Watcher), true
 		if s.Conn != nil {
-			t.Watch.CountIn(&s.roster().watching)
+			t.Watch.CountIn(&s.loopSessions().watching)
 		}
 	}
 	return t.Watch

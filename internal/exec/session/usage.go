@@ -31,7 +31,7 @@ func (s *Session) Measure() {
 	if s.Is(Closing) {
 		return // its memory is about to be free
 	}
-	s.roster().thisRound.raise(Peaks{s.Usage.Unread, s.unsent()})
+	s.loopSessions().thisRound.raise(Peaks{s.Usage.Unread, s.unsent()})
 	own, shared := c.Memory()
 	if s.Is(Replica) {
 		// Its output is a part of the feed. To evict keys for that would only add to it.

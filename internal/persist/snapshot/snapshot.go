@@ -148,7 +148,7 @@ const bufferSize = 64 << 10
 
 // Write walks the cut into w as a whole file. It ends the cut in any case.
 // delay, unless nil, is called with a number of keys when these have been saved
-// (rdb-key-save-delay). Data that o.Header.Version cannot hold is an *rdb.UnfitError.
+// (rdb-key-save-delay). Data that o.Header.Version cannot hold is an *rdb.UnsupportedError.
 func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
 	if o.Header.Version != rdb.Version {
 		return writeOlder(c, w, o, delay)

@@ -44,7 +44,7 @@ func (h handlers) clusterFailover(c *command.Ctx) error {
 	if len(c.Argv) > 2 || !s.Is(session.Relayed) {
 		return refuseInGroup(c)
 	}
-	for _, m := range h.roster().replicas {
+	for _, m := range h.membership().replicas {
 		if uint64(m.ID) == s.Conn.Socket().Origin().Via {
 			return h.Group().Failover(c, new(member.ReplicaAddr(m)))
 		}
@@ -65,10 +65,10 @@ func (h handlers) clusterNodes(c *command.Ctx) []cluster.Member {
 
 func (h handlers) nodesFor(client topology.Client) []cluster.Member {
 	record := h.Sharding().Directory()
-	all := h.roster().clusterNodes(client, record.Served(), record.Arrivals)
+	all := h.membership().clusterNodes(client, record.Served(), record.Arrivals)
 	for _, shard := range record.Others() {
 		peer := record.Peer(shard)
-		nodes := rosterOfPeer(&peer).clusterNodes(client, record.SlotsOf(shard), peer.Arrivals)
+		nodes := membershipOfPeer(&peer).clusterNodes(client, record.SlotsOf(shard), peer.Arrivals)
 		if peer.Down {
 			nodes[0].Flags |= wire.Failed
 			nodes[0].Connected = false
@@ -78,8 +78,8 @@ func (h handlers) nodesFor(client topology.Client) []cluster.Member {
 	return all
 }
 
-// rosterOfPeer describes another shard.
-func rosterOfPeer(p *shards.Peer) roster {
+// membershipOfPeer describes another shard.
+func membershipOfPeer(p *shards.Peer) membership {
 	status := quorum.Status{Group: p.Group, Term: p.Term, Leader: p.Leader}
 	for _, m := range p.Members {
 		s := quorum.MemberStatus{Role: quorum.RoleFollower}
@@ -89,12 +89,12 @@ func rosterOfPeer(p *shards.Peer) roster {
 		}
 		status.Members = append(status.Members, s)
 	}
-	return newRoster(member.Status{Status: status})
+	return newMembership(member.Status{Status: status})
 }
 
 // clusterNodes returns all members of a group with these slots. They begin with this server, or else with the leader.
 // Their epoch grows with each election and each arrival of slots, which tells a client to scan the shard again.
-func (r roster) clusterNodes(client topology.Client, slots *hashslot.SlotSet, arrivals uint64) []cluster.Member {
+func (r membership) clusterNodes(client topology.Client, slots *hashslot.SlotSet, arrivals uint64) []cluster.Member {
 	primary := r.clusterNode(r.primary, clusterAddress(publicAddr(r.primary, client), client))
 	primary.Flags |= wire.Primary
 	primary.Offset, primary.Slots = int64(r.CommitOffset), slots
@@ -123,7 +123,7 @@ func (r roster) clusterNodes(client topology.Client, slots *hashslot.SlotSet, ar
 }
 
 // clusterNode returns what does not depend on a member's role.
-func (r roster) clusterNode(m quorum.MemberStatus, at topology.Address) (n cluster.Member) {
+func (r membership) clusterNode(m quorum.MemberStatus, at topology.Address) (n cluster.Member) {
 	n.ID, n.ShardID = sharding.NodeID(m.Addr), sharding.Digest("group "+recovery.Origin(r.Group))
 	n.Address = at
 	n.Address.BusPort = m.Addr.LinkPort
@@ -189,7 +189,7 @@ func (h handlers) clusterInfo(c *command.Ctx) error {
 // shard is down.
 func ClusterInfo(s Server) []byte {
 	h := handlers{s}
-	r, nodes := h.roster(), h.nodesFor(topology.Client{})
+	r, nodes := h.membership(), h.nodesFor(topology.Client{})
 	var assigned, failed, down, size int
 	var newestEpoch uint64
 	for _, n := range nodes {

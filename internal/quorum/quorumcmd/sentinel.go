@@ -84,12 +84,12 @@ type question func(w *resp.Writer, g watched) error
 
 func (h handlers) watching(answer question) command.Handler {
 	return func(c *command.Ctx) error {
-		r, cfg := h.roster(), exec.EngineOf(c).Config
+		r, cfg := h.membership(), exec.EngineOf(c).Config
 		if r.primary.Addr.IsZero() { // this server has not even found itself in the list
 			return member.ErrNoLeader
 		}
 		return answer(c.W, watched{
-			roster: r, name: cfg.String(config.QuorumName), timeout: cfg.Int(config.QuorumTimeout),
+			membership: r, name: cfg.String(config.QuorumName), timeout: cfg.Int(config.QuorumTimeout),
 			public: member.Public(exec.SessionOf(c)),
 		})
 	}

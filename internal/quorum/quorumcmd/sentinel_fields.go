@@ -15,7 +15,7 @@ import (
 
 // watched is the group as a Sentinel would see it. Each member is a Sentinel too.
 type watched struct {
-	roster
+	membership
 	name    string // quorum-name
 	timeout int64  // quorum-timeout, in milliseconds
 	public  bool   // the client has asked at a port that leads to the leader

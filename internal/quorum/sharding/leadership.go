@@ -283,13 +283,13 @@ func (t *leadership) self() shards.Self {
 	s := t.s
 	group, _ := s.Member.Status()
 	self := shards.Self{
-		Roster:    rosterOf(&group.Status),
-		Databases: s.Engine.Keyspace.Databases(),
-		Unfit:     unfit(&group.Status),
-		CrossSlot: s.Engine.Config.Bool(config.ClusterCrossSlot),
-		Settings:  t.settings.digest(),
-		HasKeys:   s.routing.withKeys.Load() > 0,
-		Bytes:     s.dataBytes(),
+		Membership:     membershipOf(&group.Status),
+		Databases:      s.Engine.Keyspace.Databases(),
+		NotReadyReason: notReadyReason(&group.Status),
+		CrossSlot:      s.Engine.Config.Bool(config.ClusterCrossSlot),
+		Settings:       t.settings.digest(),
+		HasKeys:        s.routing.withKeys.Load() > 0,
+		Bytes:          s.dataBytes(),
 	}
 	self.SetLimit(s.Limit())
 	self.Group, self.Term, self.Leader = t.group, t.term, group.Self.Addr // the group may have moved on already
@@ -297,8 +297,8 @@ func (t *leadership) self() shards.Self {
 	return self
 }
 
-func rosterOf(group *quorum.Status) shards.Roster {
-	r := shards.Roster{Group: recovery.Origin(group.Group), Term: group.Term, Leader: group.Leader}
+func membershipOf(group *quorum.Status) shards.Membership {
+	r := shards.Membership{Group: recovery.Origin(group.Group), Term: group.Term, Leader: group.Leader}
 	for _, m := range group.Members {
 		r.Members = append(r.Members, shards.Member{
 			Addr: m.Addr, LocalPort: m.LocalPort, Ports: m.Ports, Down: !m.TakesClients(),
@@ -311,8 +311,8 @@ func (s *Service) dataBytes() int64 {
 	return s.Engine.Keyspace.Used() + s.Engine.Keyspace.Tier.ColdBytes()
 }
 
-// unfit is shards.Self.Unfit. A member that cannot apply a record would stop.
-func unfit(group *quorum.Status) string {
+// notReadyReason is shards.Self.NotReadyReason. A member that cannot apply a record would stop.
+func notReadyReason(group *quorum.Status) string {
 	for _, m := range group.Members {
 		switch {
 		case m.Role == quorum.RoleDown:

@@ -15,7 +15,7 @@ import (
 type report struct {
 	members   []shards.Member
 	statuses  map[shards.ID]*shards.Status // of the other shards that have been heard
-	obstacles map[shards.ID]string         // see shards.Machine.Obstacle
+	obstacles map[shards.ID]string         // see shards.Machine.BlockedReason
 	isClaimed bool
 	problem   string // one that only the machine knows
 
@@ -25,7 +25,7 @@ type report struct {
 func newReport(m *shards.Machine, record *shards.Record, self *shards.Self) *report {
 	r := &report{members: self.Members, statuses: map[shards.ID]*shards.Status{}, obstacles: map[shards.ID]string{}}
 	for _, other := range record.Others() {
-		r.statuses[other.ID], r.obstacles[other.ID] = m.StatusOf(other.ID), m.Obstacle(other)
+		r.statuses[other.ID], r.obstacles[other.ID] = m.StatusOf(other.ID), m.BlockedReason(other)
 	}
 	r.isClaimed, r.wantsSizes = m.Claimed() != "", m.WantsSizes()
 	switch unheard := m.Unheard(); {
@@ -72,7 +72,7 @@ type Info struct {
 // ShardInfo describes one shard.
 type ShardInfo struct {
 	*shards.Shard
-	Peer    shards.Peer     // for this member's own shard, its roster comes from the group
+	Peer    shards.Peer     // for this member's own shard, its membership comes from the group
 	Served  *shards.SlotSet // the slots for which clients are sent there
 	Bytes   int64           // of its data; -1 if that is not known
 	Problem string          // why it is down or waits, or ""
@@ -113,7 +113,7 @@ func (s *Service) Info() Info {
 func (s *Service) describe(record *shards.Record, shard *shards.Shard) ShardInfo {
 	if shard.ID == record.Shard {
 		group, _ := s.Member.Status()
-		own := shards.Peer{Shard: shard.ID, Roster: rosterOf(&group.Status), Down: !group.Served}
+		own := shards.Peer{Shard: shard.ID, Membership: membershipOf(&group.Status), Down: !group.Served}
 		return ShardInfo{Shard: shard, Peer: own, Served: record.Served(), Bytes: s.dataBytes()}
 	}
 	info := ShardInfo{Shard: shard, Peer: record.Peer(shard), Served: record.SlotsOf(shard), Bytes: -1}

@@ -115,14 +115,14 @@ func newView(record *shards.Record) *topology.View {
 	nodes := []*topology.Node{myself}
 	for _, shard := range record.Others() {
 		peer := record.Peer(shard)
-		address := leaderAddress(&peer.Roster)
+		address := leaderAddress(&peer.Membership)
 		nodes = append(nodes, &topology.Node{ID: shardName(shard.ID), Address: address, Slots: *record.SlotsOf(shard)})
 	}
 	return topology.NewView(myself, nodes...)
 }
 
 // leaderAddress returns where a group's clients are sent. Package fanout knows the leader by its listed port.
-func leaderAddress(group *shards.Roster) topology.Address {
+func leaderAddress(group *shards.Membership) topology.Address {
 	listed, ports := group.Leader.Port, group.PortsOf(group.Leader)
 	a := Address(group.Leader.Host, listed)
 	a.TLSPort = listed
@@ -133,7 +133,7 @@ func leaderAddress(group *shards.Roster) topology.Address {
 // Moved implements member.Shards.
 func (s *Service) Moved(client *session.Session, slot int) error {
 	status, _ := s.Member.Status()
-	group := rosterOf(&status.Status)
+	group := membershipOf(&status.Status)
 	if !status.Served {
 		group.Leader = status.Self.Addr
 	}

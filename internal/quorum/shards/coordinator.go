@@ -59,7 +59,7 @@ func (m *Machine) advanceShard(s *Shard) {
 	case s.Recovering && !isMoving:
 		m.noticef("The recovered shard %d may serve its %d slots again.", s.ID, s.Slots.Len())
 		m.changeShard(s.ID, func(s *Shard) { s.Recovering = false })
-	case s.State == Joining && m.obstacleToJoining(s) == "":
+	case s.State == Joining && m.joinBlockedReason(s) == "":
 		m.noticef("Shard %d has joined the cluster.", s.ID)
 		m.changeShard(s.ID, func(s *Shard) { s.State = Active })
 	case s.State == Draining && s.Slots.Empty() && !isMoving:
@@ -77,11 +77,11 @@ func (m *Machine) forgetRemoved() {
 	}
 }
 
-// obstacleToJoining says what a new shard waits for before it may get slots, or is "".
+// joinBlockedReason says what a new shard waits for before it may get slots, or is "".
 //
 // A recovered coordinator learns the shards from its own disk and from the other shards. If none of these knew the new
 // shard, the coordinator would hand out its slots a second time.
-func (m *Machine) obstacleToJoining(joiner *Shard) string {
+func (m *Machine) joinBlockedReason(joiner *Shard) string {
 	for _, other := range m.record.Others() {
 		switch status := m.StatusOf(other.ID); {
 		case status == nil || status.MapVersion < joiner.Since:
@@ -160,15 +160,15 @@ func (m *Machine) openMove() {
 	}
 }
 
-// Obstacle says why the coordinator does not go on with a shard, or is "".
-func (m *Machine) Obstacle(s *Shard) string {
+// BlockedReason says why the coordinator does not go on with a shard, or is "".
+func (m *Machine) BlockedReason(s *Shard) string {
 	switch {
 	case !m.leadsCluster():
 		return ""
 	case s.Recovering:
 		return "it has been recovered, and waits for the other party of the open move"
 	case s.State == Joining:
-		return m.obstacleToJoining(s)
+		return m.joinBlockedReason(s)
 	}
 	return ""
 }

@@ -151,14 +151,14 @@ func (m *Machine) note(s *Status) {
 		return
 	}
 	m.heard[s.Shard] = s
-	m.setPeer(Peer{Shard: s.Shard, Roster: s.Roster})
+	m.setPeer(Peer{Shard: s.Shard, Membership: s.Membership})
 }
 
 // setPeer puts news about another shard into the record, so that the followers and the next leader have them too.
 func (m *Machine) setPeer(p Peer) {
 	r := m.record
 	i := r.peerIndex(p.Shard)
-	if i >= 0 && r.Peers[i].Down == p.Down && r.Peers[i].equal(&p.Roster) {
+	if i >= 0 && r.Peers[i].Down == p.Down && r.Peers[i].equal(&p.Membership) {
 		return
 	}
 	m.change(func(r *Record) {

@@ -23,7 +23,7 @@ type model struct {
 func newModel(withSlots int, limits ...Limit) *model {
 	first := &Map{Cluster: "cluster", Version: 1}
 	for i := range limits {
-		s := first.add(new(rosterOf(fmt.Sprint(i+1))), Active)
+		s := first.add(new(membershipOf(fmt.Sprint(i+1))), Active)
 		if i < withSlots {
 			s.Slots.AddRange(i*hashslot.Slots/withSlots, (i+1)*hashslot.Slots/withSlots-1)
 		}
@@ -53,7 +53,7 @@ func (c *model) measured() *Machine {
 	var all []*Status
 	for _, s := range c.coordinator.record.Map.Shards {
 		status := &Status{Progress: Progress{Cluster: "cluster", Shard: s.ID}, Sizes: new(Sizes)}
-		status.Roster = rosterOf(s.Group)
+		status.Membership = membershipOf(s.Group)
 		status.SetLimit(c.limits[s.ID-1])
 		for slot := range s.Slots.All() {
 			status.Sizes.Slots[slot] = c.sizes[slot]
@@ -243,7 +243,7 @@ func TestRequestsByRoom(t *testing.T) {
 func TestCacheOfAnOlderVersionDoesNotGetAllSlots(t *testing.T) {
 	coordinator := newMachine("home", new(Record))
 	coordinator.at.Self.Bytes, coordinator.at.Self.CacheCapacity = 100*megabyte, 100*megabyte
-	if err := coordinator.Add([]*Status{NewStatus(new(Record), Self{Roster: rosterOf("older")}, 0, nil)}); err != nil {
+	if err := coordinator.Add([]*Status{NewStatus(new(Record), Self{Membership: membershipOf("older")}, 0, nil)}); err != nil {
 		t.Fatal(err)
 	}
 	if got := coordinator.record.Map.Shard(2).Goal.Len(); got != hashslot.Slots/2 {

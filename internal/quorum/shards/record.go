@@ -67,7 +67,7 @@ func (s *Step) is(phase Phase, of *Move) bool { return s.Phase == phase && s.Num
 // Peer is what a shard knows about another.
 type Peer struct {
 	Shard ID
-	Roster
+	Membership
 	Down bool `json:",omitempty"` // no leader answers
 }
 
@@ -172,7 +172,7 @@ func (r *Record) Peer(of *Shard) Peer {
 	if i := r.peerIndex(of.ID); i >= 0 {
 		return r.Peers[i]
 	}
-	p := Peer{Shard: of.ID, Roster: Roster{Group: of.Group, Leader: of.Members[0]}}
+	p := Peer{Shard: of.ID, Membership: Membership{Group: of.Group, Leader: of.Members[0]}}
 	for _, addr := range of.Members {
 		p.Members = append(p.Members, Member{Addr: addr})
 	}

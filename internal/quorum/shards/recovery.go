@@ -123,7 +123,7 @@ func (m *Machine) checkRestored(place *Shard) error {
 }
 
 // hasAny reports whether the group has a member at one of the addresses.
-func (r *Roster) hasAny(addrs []quorum.Addr) bool {
+func (r *Membership) hasAny(addrs []quorum.Addr) bool {
 	return slices.ContainsFunc(r.Members, func(m Member) bool { return slices.Contains(addrs, m.Addr) })
 }
 
@@ -147,11 +147,11 @@ func (m *Machine) noteReplacement(asked ID, s *Status) {
 		m.change(func(r *Record) { r.CoordinatorGroup = s.Group })
 	case m.leadsCluster() && s.Recovered:
 		m.noticef("Shard %d has been recovered.", asked)
-		m.changeMap(func(next *Map) { next.Shard(asked).replaceBy(&s.Roster, next.Version) })
+		m.changeMap(func(next *Map) { next.Shard(asked).replaceBy(&s.Membership, next.Version) })
 	}
 }
 
-func (s *Shard) replaceBy(group *Roster, version uint64) {
+func (s *Shard) replaceBy(group *Membership, version uint64) {
 	s.Group, s.Members, s.Recovering, s.Since = group.Group, group.addrs(), true, version
 }
 
@@ -236,7 +236,7 @@ func (m *Machine) recoverMap() {
 	next := newest.next()
 	next.Version += versionGap
 	next.LastID += idGap
-	next.Shard(Coordinator).replaceBy(&m.at.Self.Roster, next.Version)
+	next.Shard(Coordinator).replaceBy(&m.at.Self.Membership, next.Version)
 	m.setMap(next)
 	if move := &next.Move; move.Number != 0 && move.Number == r.Map.Completed { // no other shard has seen it close
 		m.completeMove(move)

@@ -58,7 +58,7 @@ func (m *Machine) Add(groups []*Status) error {
 		if err := m.checkJoiner(next, group); err != nil {
 			return fmt.Errorf("the group of %s cannot be added: %w", group.Leader, err)
 		}
-		next.add(&group.Roster, Joining)
+		next.add(&group.Membership, Joining)
 		joiners[next.LastID] = group
 	}
 	return m.evenOut(next, joiners)
@@ -68,19 +68,19 @@ func (m *Machine) Add(groups []*Status) error {
 func (m *Machine) mapToExtend() (*Map, error) {
 	r, self := m.record, &m.at.Self
 	switch {
-	case self.Unfit != "":
-		return nil, errors.New(self.Unfit)
+	case self.NotReadyReason != "":
+		return nil, errors.New(self.NotReadyReason)
 	case r.Map != nil:
 		return r.Map.next(), m.checkIsCoordinator()
 	case m.Claimed() != "":
 		return nil, errors.New(m.Claimed())
 	}
 	first := &Map{Cluster: m.cfg.NewName(), Version: 1}
-	first.add(&self.Roster, Active).Slots = *hashslot.All()
+	first.add(&self.Membership, Active).Slots = *hashslot.All()
 	return first, nil
 }
 
-func (m *Map) add(group *Roster, state State) *Shard {
+func (m *Map) add(group *Membership, state State) *Shard {
 	m.LastID++
 	m.Shards = append(m.Shards, Shard{
 		ID: m.LastID, Group: group.Group, Members: group.addrs(), State: state, Since: m.Version,
@@ -95,8 +95,8 @@ func (m *Machine) checkJoiner(to *Map, group *Status) error {
 	hadCoordinatorHere := group.Map != nil && m.at.Self.hasAny(group.Map.Shards[0].Members)
 	isAtAShard := func(member Member) bool { return m.record.Find(member.Addr.Client()) != nil }
 	switch {
-	case group.Unfit != "":
-		return errors.New(group.Unfit)
+	case group.NotReadyReason != "":
+		return errors.New(group.NotReadyReason)
 	case group.CrossSlot || m.at.Self.CrossSlot:
 		return errors.New("commands across slots cannot work with several shards. Set cluster-cross-slot no in " +
 			"both groups, and check that your applications still work")

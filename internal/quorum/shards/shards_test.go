@@ -17,9 +17,9 @@ import (
 
 // test/sim/quorum proves the protocol. These tests cover the arithmetic, and the input from other servers.
 
-func rosterOf(name string) Roster {
+func membershipOf(name string) Membership {
 	addr := quorum.Addr{Host: name, Port: 6379, LinkPort: 16379}
-	return Roster{Group: name, Term: 1, Leader: addr, Members: []Member{{Addr: addr}}}
+	return Membership{Group: name, Term: 1, Leader: addr, Members: []Member{{Addr: addr}}}
 }
 
 func newMachine(name string, record *Record) *Machine {
@@ -27,7 +27,7 @@ func newMachine(name string, record *Record) *Machine {
 		Timeout: time.Second, MoveSize: func() int64 { return 64 << 20 }, HasKeys: func(*SlotSet) bool { return false },
 		NewName: func() string { return "cluster" }, Logf: func(logs.Level, string, ...any) {},
 	}, record, 0)
-	m.At(Conditions{Self: Self{Roster: rosterOf(name)}, Stored: true, Committed: record})
+	m.At(Conditions{Self: Self{Membership: membershipOf(name)}, Stored: true, Committed: record})
 	return m
 }
 
@@ -41,7 +41,7 @@ func TestSpreadIsEvenAndMovesTheLeast(t *testing.T) {
 			} else {
 				staying++
 			}
-			m.add(new(rosterOf(fmt.Sprint(i))), state)
+			m.add(new(membershipOf(fmt.Sprint(i))), state)
 		}
 		for first := 0; first < hashslot.Slots; {
 			last := min(first+rapid.IntRange(0, 5000).Draw(t, "size"), hashslot.Slots-1)
@@ -226,7 +226,7 @@ func TestRecoveredGroupOutsideTheMapKeepsNoKeys(t *testing.T) {
 func TestRefusedRequestsChangeNothing(t *testing.T) {
 	coordinator, other := coordinatorOfTwo(t, 1<<30)
 	joiner := func(edit func(s *Status)) func() error {
-		s := NewStatus(new(Record), Self{Roster: rosterOf("third")}, 0, nil)
+		s := NewStatus(new(Record), Self{Membership: membershipOf("third")}, 0, nil)
 		edit(s)
 		return func() error { return coordinator.Add([]*Status{s}) }
 	}
@@ -254,7 +254,7 @@ func TestRefusedRequestsChangeNothing(t *testing.T) {
 func TestClusterHasAtMost64Shards(t *testing.T) {
 	var groups []*Status
 	for i := range MaxShards {
-		groups = append(groups, NewStatus(new(Record), Self{Roster: rosterOf(fmt.Sprint(i))}, 0, nil))
+		groups = append(groups, NewStatus(new(Record), Self{Membership: membershipOf(fmt.Sprint(i))}, 0, nil))
 	}
 	coordinator := newMachine("home", new(Record))
 	if err := coordinator.Add(groups); err == nil || coordinator.record.Map != nil {

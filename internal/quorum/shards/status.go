@@ -18,8 +18,8 @@ type Member struct {
 	Down      bool         `json:",omitempty"` // it cannot serve reads
 }
 
-// Roster is who makes up a group. It has at least its leader among its members.
-type Roster struct {
+// Membership is who makes up a group. It has at least its leader among its members.
+type Membership struct {
 	Group   string // the recovery.Origin of the group's name
 	Term    uint64
 	Leader  quorum.Addr
@@ -29,7 +29,7 @@ type Roster struct {
 }
 
 // PortsOf returns the ports of the member at an address, or zero if they are not known.
-func (r *Roster) PortsOf(addr quorum.Addr) quorum.Ports {
+func (r *Membership) PortsOf(addr quorum.Addr) quorum.Ports {
 	for _, m := range r.Members {
 		if m.Addr == addr {
 			return m.Ports
@@ -38,24 +38,24 @@ func (r *Roster) PortsOf(addr quorum.Addr) quorum.Ports {
 	return quorum.Ports{}
 }
 
-func (r *Roster) addrs() (all []quorum.Addr) {
+func (r *Membership) addrs() (all []quorum.Addr) {
 	for _, m := range r.Members {
 		all = append(all, m.Addr)
 	}
 	return all
 }
 
-func (r *Roster) equal(other *Roster) bool {
+func (r *Membership) equal(other *Membership) bool {
 	sameLeader := r.Group == other.Group && r.Term == other.Term && r.Leader == other.Leader
 	return sameLeader && r.Arrivals == other.Arrivals && slices.Equal(r.Members, other.Members)
 }
 
 // Self is what a leader knows about its group besides the record.
 type Self struct {
-	Roster
+	Membership
 	Databases int
-	// Unfit says why the group cannot become part of a cluster now, or is "".
-	Unfit string `json:",omitempty"`
+	// NotReadyReason says why the group cannot become part of a cluster now, or is "".
+	NotReadyReason string `json:"Unfit,omitempty"`
 	// CrossSlot is the setting cluster-cross-slot, which only a cluster with a single shard can honor.
 	CrossSlot bool `json:",omitempty"`
 	// Settings is the digest of the shared settings and users: the coordinator's own, or those that another shard has
@@ -154,7 +154,7 @@ func (s *Status) Repeats(earlier *Status) bool {
 	if earlier == nil || s.Map != nil || s.Shared != nil {
 		return false
 	}
-	return s.Progress == earlier.Progress && s.Roster.equal(&earlier.Roster) && s.Settings == earlier.Settings
+	return s.Progress == earlier.Progress && s.Membership.equal(&earlier.Membership) && s.Settings == earlier.Settings
 }
 
 // Precedes reports whether s is older than another status of the same group.

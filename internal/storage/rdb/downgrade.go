@@ -16,22 +16,23 @@ import (
 // those bytes, so neither the types nor the usual save know about them. That includes
 // VersionValkey92, which differs only in its path hashes.
 
-// UnfitError says that the data has something which the wanted version can't hold.
-type UnfitError struct {
+// UnsupportedError says that the data has something which the wanted version can't hold.
+type UnsupportedError struct {
 	Version int
 	What    string // names no user data
 	Key     []byte // nil for a library and in a payload
 }
 
 // Error implements error. It does not name the key.
-func (e *UnfitError) Error() string {
+func (e *UnsupportedError) Error() string {
 	return fmt.Sprintf("rdb-version %d can't hold %s", e.Version, e.What)
 }
 
 // Downgrade converts the file that Sigrun writes to src, and finishes out with it. out has
 // its own header, of a version from VersionRedis5 to VersionRedis88, or of VersionValkey92. p, unless nil,
 // compresses the strings that change. It holds one listpack, one hash with expiring
-// fields, or the IDs of one group's released entries in memory. The error is an *UnfitError, or that of src or out.
+// fields, or the IDs of one group's released entries in memory. The error is an *UnsupportedError, or that of src or
+// out.
 func Downgrade(out *Writer, src io.Reader, version int, p *Packer) error {
 	d := downgrader{copier: copier{r: NewReader(src), out: out}, version: version, pack: p}
 	if _, err := d.r.ReadVersion(); err != nil {
@@ -54,8 +55,8 @@ func Convert(dst io.Writer, src io.Reader, version int) error {
 	return convert(dst, src, downgrader{version: version})
 }
 
-// ConvertExactly is Convert, but returns an *UnfitError instead of dropping the producers of a stream. VersionRedis72
-// then loses nothing.
+// ConvertExactly is Convert, but returns an *UnsupportedError instead of dropping the producers of a stream.
+// VersionRedis72 then loses nothing.
 func ConvertExactly(dst io.Writer, src io.Reader, version int) error {
 	return convert(dst, src, downgrader{version: version, exact: true})
 }
@@ -171,7 +172,7 @@ func (d *downgrader) record() bool {
 		}
 		valueForms[code](d, code)
 	default:
-		d.err = &UnfitError{Version: d.version, What: fmt.Sprintf("records of type %d", code)}
+		d.err = &UnsupportedError{Version: d.version, What: fmt.Sprintf("records of type %d", code)}
 	}
 	return d.err == nil
 }
@@ -186,7 +187,7 @@ func (d *downgrader) begin(typ byte) {
 
 func (d *downgrader) function() {
 	if d.version < VersionRedis70 {
-		d.err = &UnfitError{Version: d.version, What: "function libraries"}
+		d.err = &UnsupportedError{Version: d.version, What: "function libraries"}
 	}
 	d.string()
 }
@@ -321,7 +322,7 @@ func (d *downgrader) timedHash(typ byte) {
 		d.begin(TypeHash)
 		d.buf = append(d.buf, all.buf...)
 	case d.version < VersionRedis74:
-		d.err = &UnfitError{Version: d.version, What: "hash fields that expire", Key: d.key}
+		d.err = &UnsupportedError{Version: d.version, What: "hash fields that expire", Key: d.key}
 	default:
 		d.begin(TypeRedisHash - firstRedisType + FirstOwnType)
 		d.buf = AppendLen(AppendMillis(d.buf, earliest), uint64(len(fields)))

@@ -209,7 +209,7 @@ func (d *downgrader) producers() {
 		} else if d.version >= Version {
 			d.buf = AppendProducersPart(d.buf, part)
 		} else if d.exact && d.err == nil {
-			d.err = &UnfitError{Version: d.version, What: "idempotent producers of streams", Key: d.key}
+			d.err = &UnsupportedError{Version: d.version, What: "idempotent producers of streams", Key: d.key}
 		}
 		d.spill()
 	}

@@ -11,7 +11,7 @@ type WrappedType struct {
 	ID   ModuleID // of the module value
 
 	code byte   // its type byte in the versions that have it
-	what string // for an UnfitError
+	what string // for an UnsupportedError
 }
 
 // The wrapped types.
@@ -97,7 +97,7 @@ func (d *downgrader) moduleValue(typ byte) {
 // unwrap copies the parts of a value of type t without their codes.
 func (d *downgrader) unwrap(t WrappedType) {
 	if !t.FitsIn(d.version) {
-		d.err = &UnfitError{Version: d.version, What: t.what, Key: d.key}
+		d.err = &UnsupportedError{Version: d.version, What: t.what, Key: d.key}
 		return
 	}
 	d.begin(t.code)

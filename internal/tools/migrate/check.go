@@ -101,14 +101,14 @@ func (c *checker) method() {
 		c.Method = byFailover
 		return
 	}
-	obstacle := cmp.Or(c.src.noPsync, c.dst.noReplicaOf, c.dst.noConfig)
-	if obstacle == nil && !c.options.Scan {
+	blockedReason := cmp.Or(c.src.noPsync, c.dst.noReplicaOf, c.dst.noConfig)
+	if blockedReason == nil && !c.options.Scan {
 		c.Method = byReplication
 		return
 	}
 	c.Method = byScan
-	if obstacle != nil && !inGroup(c.dst.info) { // groups has better advice
-		c.warn("Replication is not possible (%v).", obstacle)
+	if blockedReason != nil && !inGroup(c.dst.info) { // groups has better advice
+		c.warn("Replication is not possible (%v).", blockedReason)
 	}
 	c.warn("A copy by SCAN is consistent only once writes have stopped, " +
 		"and they must stop for a whole pass over the data.")
@@ -121,14 +121,14 @@ func (c *checker) wayBack() {
 		return
 	}
 	if c.Method == byReplication && !c.options.NoWayBack {
-		obstacle := cmp.Or(c.src.noFailover, c.src.noConfig, c.dst.noPsync)
+		blockedReason := cmp.Or(c.src.noFailover, c.src.noConfig, c.dst.noPsync)
 		if inGroup(c.src.info) {
-			obstacle = errGroupLeads
+			blockedReason = errGroupLeads
 		}
-		c.WayBack = obstacle == nil
+		c.WayBack = blockedReason == nil
 		if !c.WayBack {
 			c.refuse("The source would be unable to replicate from the target, so you could not roll back (%v). Pass "+
-				"--no-way-back to migrate anyway.", obstacle)
+				"--no-way-back to migrate anyway.", blockedReason)
 		} else if c.src.beforeRedis7() {
 			c.warn("The source is too old to follow every change to consumer groups after the cutover. " +
 				"Its log will show errors.")

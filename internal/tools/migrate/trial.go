@@ -38,9 +38,9 @@ func (c *checker) tryTarget(ctx context.Context, j *job) error {
 	}
 
 	skipsUnknownTypes := c.Method == byScan || c.dst.setting("rdb-skip-modules") == "yes"
-	for _, kind := range slices.Sorted(maps.Keys(trial.Unfit)) {
+	for _, kind := range slices.Sorted(maps.Keys(trial.Unsupported)) {
 		if verify.Comparable(kind) || !skipsUnknownTypes {
-			c.refuse("The copy would fail: %v.", trial.Unfit[kind])
+			c.refuse("The copy would fail: %v.", trial.Unsupported[kind])
 		}
 	}
 

@@ -239,12 +239,12 @@ func TestHopelessRestoreDeletesNothing(test *testing.T) {
 	source := harness.Sigrun.Start(t)
 	addNoise(source, 12)
 	t.backup(source.Addr).ends(0, "")
-	for _, obstacle := range []string{
+	for _, blockedReason := range []string{
 		"maxmemory 8mb", `rename-command RESTORE ""`, "user default on nopass ~* +@all -restore",
 		"user default on nopass ~live +@all", "user default on nopass ~live ~s* +@all",
 		"user default on nopass ~* +@all -function|flush",
 	} {
-		n := harness.Sigrun.StartWithFile(t, obstacle+"\n")
+		n := harness.Sigrun.StartWithFile(t, blockedReason+"\n")
 		n.Run("SET live v")
 		t.restore("--target", n.Addr, "--replace").ends(1, "Nothing has changed")
 		n.Expect(":1", "EXISTS", "live")

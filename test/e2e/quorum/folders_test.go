@@ -19,9 +19,9 @@ func removeFolder(t *testing.T, m *harness.Member) {
 // blockRescue makes the writing of rescued.rdb fail, even for root.
 func blockRescue(t *testing.T, m *harness.Member) (unblock func()) {
 	t.Helper()
-	obstacle := filepath.Join(m.Dir, "rescued.rdb")
-	testkit.NoError(t, os.MkdirAll(filepath.Join(obstacle, "content"), 0o755))
-	return func() { testkit.NoError(t, os.RemoveAll(obstacle)) }
+	blockedReason := filepath.Join(m.Dir, "rescued.rdb")
+	testkit.NoError(t, os.MkdirAll(filepath.Join(blockedReason, "content"), 0o755))
+	return func() { testkit.NoError(t, os.RemoveAll(blockedReason)) }
 }
 
 // expectRescued wants the real server to find the value v at the key k in the member's rescued.rdb.

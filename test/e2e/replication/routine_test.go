@@ -207,15 +207,15 @@ func (in *instance) unreplicatedFiles() (names []string) {
 }
 
 func TestOldPrimaryRejoinsWithoutSaving(t *testing.T) {
-	type obstacle struct {
+	type blockedReason struct {
 		arrange func(old *instance)
 		warning string
 	}
-	each(t, map[string]obstacle{
+	each(t, map[string]blockedReason{
 		"full disk":          {func(old *instance) { old.diskFull.Store(true) }, "Can't save unreplicated writes"},
 		"nearly full disk":   {func(old *instance) { old.available.Store(20) }, "free disk space. This server"},
 		"rdb-del-sync-files": {func(old *instance) { old.set("rdb-del-sync-files", "yes") }, ""},
-	}, func(t *testing.T, o obstacle) {
+	}, func(t *testing.T, o blockedReason) {
 		p := syncedPair(t)
 		o.arrange(p.primary)
 		for _, commonHistory := range []bool{true, false} {

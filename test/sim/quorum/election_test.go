@@ -9,9 +9,9 @@ import (
 	"sigrun/test/sim"
 )
 
-// electAmongUnfit starts an election in a group of two, where each member lets the other go first. It returns when one
-// sends a message of some type, whose receiver is killed before it arrives.
-func (g *group) electAmongUnfit(until pb.MessageType) (sender *machine, sent quorum.Message) {
+// electAmongNotReady starts an election in a group of two, where each member lets the other go first. It returns when
+// one sends a message of some type, whose receiver is killed before it arrives.
+func (g *group) electAmongNotReady(until pb.MessageType) (sender *machine, sent quorum.Message) {
 	for _, m := range g.listed() {
 		m.kill(forever)
 	}
@@ -40,16 +40,16 @@ func (g *group) expectCampaign(m *machine) {
 	g.others(m)[0].start()
 }
 
-func TestUnfitVoterDoesNotWaitAgainAfterAFailedElection(t *testing.T) {
+func TestNotReadyVoterDoesNotWaitAgainAfterAFailedElection(t *testing.T) {
 	playFormed(t, plainSettings(2), func(g *group) {
-		voter, _ := g.electAmongUnfit(pb.MsgVoteResp)
+		voter, _ := g.electAmongNotReady(pb.MsgVoteResp)
 		g.expectCampaign(voter)
 	})
 }
 
-func TestUnfitWinnerDoesNotWaitAgainAfterAFailedElection(t *testing.T) {
+func TestNotReadyWinnerDoesNotWaitAgainAfterAFailedElection(t *testing.T) {
 	playFormed(t, plainSettings(2), func(g *group) {
-		winner, first := g.electAmongUnfit(pb.MsgApp)
+		winner, first := g.electAmongNotReady(pb.MsgApp)
 		nextTerm := quorum.Message{
 			Envelope: quorum.Envelope{Group: first.Group, From: first.To, To: first.From},
 			Raft: &pb.Message{

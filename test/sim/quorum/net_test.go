@@ -41,8 +41,8 @@ type link struct {
 
 func (n *network) link(from, to *machine) *link { return &n.links[from.index][to.index] }
 
-// obstacle returns what a connection would meet now, or nil.
-func (n *network) obstacle(from, to *machine) error {
+// blockedReason returns what a connection would meet now, or nil.
+func (n *network) blockedReason(from, to *machine) error {
 	switch l, now := n.link(from, to), n.g.w.Now(); {
 	case now < l.cutUntil || to.powerless:
 		return errTimeout
@@ -58,7 +58,7 @@ func (n *network) obstacle(from, to *machine) error {
 
 // carry calls arrive in the process that the receiver has by then, which need not be its present one.
 func (n *network) carry(from, to *machine, arrive func(*process)) error {
-	if err := n.obstacle(from, to); err != nil {
+	if err := n.blockedReason(from, to); err != nil {
 		return err
 	}
 	w, l := n.g.w, n.link(from, to)

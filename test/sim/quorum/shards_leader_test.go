@@ -87,7 +87,7 @@ func (l *shardLeader) afterCommit(output func()) {
 func (l *shardLeader) self() shards.Self {
 	status := l.k.p.node.Status()
 	self := shards.Self{Databases: 1, Bytes: int64(l.data.record.Slots.Len())}
-	self.Roster = shards.Roster{Group: recovery.Origin(l.k.group), Term: l.k.term, Leader: l.s.addrOf(l.k.p.m.addr)}
+	self.Membership = shards.Membership{Group: recovery.Origin(l.k.group), Term: l.k.term, Leader: l.s.addrOf(l.k.p.m.addr)}
 	for _, m := range status.Members {
 		self.Members = append(self.Members, shards.Member{Addr: l.s.addrOf(m.Addr), Down: m.Role == quorum.RoleDown})
 	}
@@ -217,7 +217,7 @@ func (l *shardLeader) commitBugs() {
 	flaws, m, r := &l.s.c.flaws, l.machine, l.data.record
 	if _, overdue := m.Awaiting(); overdue && flaws.afterTimeout != "" {
 		if source := r.Map.Shard(r.Step.Source); source != nil {
-			lie := &shards.Status{Self: shards.Self{Roster: r.Peer(source).Roster}}
+			lie := &shards.Status{Self: shards.Self{Membership: r.Peer(source).Membership}}
 			if last := m.StatusOf(source.ID); last != nil {
 				lie.Seq = last.Seq
 			}

@@ -93,16 +93,16 @@ func (d Directory) writeSnapshot(path string, read snapshot) error {
 		}
 		return rdb.Convert(w, file, d.RDBVersion)
 	})
-	unfit, isUnfit := errors.AsType[*rdb.UnfitError](err)
+	unsupported, isUnsupported := errors.AsType[*rdb.UnsupportedError](err)
 	_, isUnreadable := errors.AsType[*rdb.Error](err) // by the conversion; the server will judge for itself
 	switch {
-	case d.RDBVersion != 0 && isUnfit:
-		return describeUnfit(unfit)
+	case d.RDBVersion != 0 && isUnsupported:
+		return describeUnsupported(unsupported)
 	case d.RDBVersion != 0:
 		return err
-	case isUnfit:
+	case isUnsupported:
 		d.Out.Say("The data has %s, so the file keeps the format of Valkey 9. For Redis, pass --rdb-version.",
-			unfit.What)
+			unsupported.What)
 	case !isUnreadable && !errors.Is(err, rdb.ErrOtherVersion):
 		return err
 	}
@@ -112,7 +112,7 @@ func (d Directory) writeSnapshot(path string, read snapshot) error {
 	})
 }
 
-func describeUnfit(e *rdb.UnfitError) error {
+func describeUnsupported(e *rdb.UnsupportedError) error {
 	const advice = "choose another --rdb-version, or omit this data type with --skip-types"
 	if e.Key == nil {
 		return fmt.Errorf("%w; %s", e, advice)

@@ -18,19 +18,19 @@ import (
 // trial offers the whole backup to the targets before their data is deleted, in ways that store nothing.
 type trial struct {
 	*run
-	trials map[*target]*keycopy.Trial
-	unfit  map[string]error // the first refusal for each name that --skip-types takes
-	sizes  []shardSize
+	trials      map[*target]*keycopy.Trial
+	unsupported map[string]error // the first refusal for each name that --skip-types takes
+	sizes       []shardSize
 }
 
 // try returns an error unless the targets can take the backup. It changes nothing.
 func (r *run) try(ctx context.Context) error {
-	t := &trial{run: r, trials: map[*target]*keycopy.Trial{}, unfit: map[string]error{}}
+	t := &trial{run: r, trials: map[*target]*keycopy.Trial{}, unsupported: map[string]error{}}
 	err := t.tryAll(ctx)
-	if len(t.unfit) > 0 {
-		types := slices.Sorted(maps.Keys(t.unfit))
+	if len(t.unsupported) > 0 {
+		types := slices.Sorted(maps.Keys(t.unsupported))
 		for _, name := range types {
-			err = errors.Join(err, t.unfit[name])
+			err = errors.Join(err, t.unsupported[name])
 		}
 		const advice = "Nothing has changed. To leave out ALL data of these types, pass --skip-types"
 		return fmt.Errorf("%w\n%s %s", err, advice, strings.Join(append(types, r.SkipTypes...), ","))
@@ -57,7 +57,7 @@ func (t *trial) tryAll(ctx context.Context) error {
 			return err
 		}
 	}
-	if len(t.unfit) > 0 { // the size would include what has to be left out
+	if len(t.unsupported) > 0 { // the size would include what has to be left out
 		return nil
 	}
 	if err := t.checkSelection(); err != nil {
@@ -116,7 +116,7 @@ func (t *trial) tryKeys(ctx context.Context, source *scratch, to *target, meter 
 		total += bytes
 		return err
 	})
-	maps.Copy(t.unfit, t.trials[to].Unfit)
+	maps.Copy(t.unsupported, t.trials[to].Unsupported)
 	return total, err
 }
 
@@ -131,7 +131,7 @@ func (t *trial) tryDefinitions(ctx context.Context, source *scratch, to *target)
 	}
 	for name, code := range libraries {
 		if err := t.trials[to].TryLibrary(ctx, code); remote.Refused(err) {
-			t.unfit[functionsType] = fmt.Errorf("the function library %q cannot be copied: %w", name, err)
+			t.unsupported[functionsType] = fmt.Errorf("the function library %q cannot be copied: %w", name, err)
 		} else if err != nil {
 			return err
 		}
@@ -143,7 +143,7 @@ func (t *trial) tryDefinitions(ctx context.Context, source *scratch, to *target)
 	}
 	err = set.Try(ctx, to.Conn, t.trials[to].Name())
 	if remote.Refused(err) {
-		t.unfit[searchType] = cmp.Or(t.unfit[searchType], err)
+		t.unsupported[searchType] = cmp.Or(t.unsupported[searchType], err)
 		return nil
 	}
 	return err

@@ -21,9 +21,9 @@ import (
 //
 // A Trial is not safe for concurrent use.
 type Trial struct {
-	// Unfit has, by the name that TYPE gives, the first key that the target cannot hold, with the reason. The
+	// Unsupported has, by the name that TYPE gives, the first key that the target cannot hold, with the reason. The
 	// other keys of such a type are not tried.
-	Unfit map[string]error
+	Unsupported map[string]error
 	// Convert, unless nil, changes each payload before it is sent. Its error makes the key unfit.
 	Convert func(payload string) (string, error)
 
@@ -37,7 +37,7 @@ type Trial struct {
 func NewTrial(target *remote.Conn, slots *hashslot.SlotSet) *Trial {
 	const randomDigits = 12
 	name := "sigrun_trial_" + rng.Hex(randomDigits)
-	return &Trial{Unfit: map[string]error{}, target: target, slots: slots, name: name}
+	return &Trial{Unsupported: map[string]error{}, target: target, slots: slots, name: name}
 }
 
 // Name returns a word that nothing on the target is named by.
@@ -79,7 +79,7 @@ func (t *Trial) dump(ctx context.Context, source *remote.Conn, keys []string) (v
 		if err != nil && !remote.Refused(err, "can't hold") { // which Sigrun says of its rdb-version
 			return nil, err
 		}
-		if payload.Nil || t.Unfit[kind.Text] != nil {
+		if payload.Nil || t.Unsupported[kind.Text] != nil {
 			continue
 		}
 
@@ -88,7 +88,7 @@ func (t *Trial) dump(ctx context.Context, source *remote.Conn, keys []string) (v
 			v.payload, err = t.Convert(v.payload)
 		}
 		if err != nil {
-			t.Unfit[v.kind] = t.failure(v, err)
+			t.Unsupported[v.kind] = t.failure(v, err)
 			continue
 		}
 		values = append(values, v)
@@ -116,7 +116,7 @@ func (t *Trial) tryValues(ctx context.Context, values []dumped) error {
 			t.full = true
 			return t.tryValues(ctx, values[i:])
 		case remote.Refused(err, "Bad data format", "payload version", "foreign data type"):
-			t.Unfit[v.kind] = cmp.Or(t.Unfit[v.kind], t.failure(v, err))
+			t.Unsupported[v.kind] = cmp.Or(t.Unsupported[v.kind], t.failure(v, err))
 		case remote.Refused(err, "Protocol error"): // it closes the connection after this reply
 			return t.explainHangUp(values[i:i+1], err)
 		case t.full:

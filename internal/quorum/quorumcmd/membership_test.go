@@ -39,7 +39,7 @@ func summary(f fields) string {
 }
 
 func TestSentinelClientsReadOnlyFromLoadedFollowers(t *testing.T) {
-	g := watched{roster: newRoster(allRoles())}
+	g := watched{membership: newMembership(allRoles())}
 	got := []string{summary(g.primaryFields())}
 	for _, m := range g.replicas {
 		got = append(got, summary(g.replicaFields(m)))
@@ -54,7 +54,7 @@ func TestSentinelClientsReadOnlyFromLoadedFollowers(t *testing.T) {
 
 func TestOtherSentinelsHaveTheKindOfPortThatWasAsked(t *testing.T) {
 	for public, port := range map[bool]string{true: "6379", false: "6380"} {
-		g := watched{roster: newRoster(allRoles()), public: public}
+		g := watched{membership: newMembership(allRoles()), public: public}
 		var got []string
 		for _, m := range g.others() {
 			got = append(got, summary(g.sentinelFields(m)))
@@ -67,13 +67,13 @@ func TestOtherSentinelsHaveTheKindOfPortThatWasAsked(t *testing.T) {
 func TestMemberStandsInForAMissingLeader(t *testing.T) {
 	s := allRoles()
 	s.Leader = quorum.Addr{}
-	if r := newRoster(s); r.primary.Addr != s.Self.Addr || len(r.replicas) != len(s.Members)-1 {
+	if r := newMembership(s); r.primary.Addr != s.Self.Addr || len(r.replicas) != len(s.Members)-1 {
 		t.Errorf("the primary is %v, with %d replicas", r.primary.Addr, len(r.replicas))
 	}
 }
 
 func TestClusterNodes(t *testing.T) {
-	nodes := newRoster(allRoles()).clusterNodes(topology.Client{TLS: true}, hashslot.All(), 0)
+	nodes := newMembership(allRoles()).clusterNodes(topology.Client{TLS: true}, hashslot.All(), 0)
 	if first := nodes[0]; !first.Flags.Any(wire.Myself) || first.Address.Hostname != "follower" {
 		t.Errorf("the list begins with %+v", first)
 	}

@@ -6,22 +6,22 @@ import (
 	"sigrun/internal/repl"
 )
 
-// roster is a group as Sentinel and cluster clients are told: one primary, and its replicas.
-type roster struct {
+// membership is a group as Sentinel and cluster clients are told: one primary, and its replicas.
+type membership struct {
 	member.Status
 	primary  quorum.MemberStatus
 	replicas []quorum.MemberStatus
 }
 
-func (h handlers) roster() roster {
+func (h handlers) membership() membership {
 	status, _ := h.Group().Status() // only a member has these commands
-	return newRoster(status)
+	return newMembership(status)
 }
 
-// newRoster describes a group. Without a leader, this member stands in for the primary. A connection to its port waits
-// for the next leader, which serves a client better than an error would.
-func newRoster(status member.Status) roster {
-	r := roster{Status: status}
+// newMembership describes a group. Without a leader, this member stands in for the primary. A connection to its port
+// waits for the next leader, which serves a client better than an error would.
+func newMembership(status member.Status) membership {
+	r := membership{Status: status}
 	r.primary.Addr = r.Leader
 	if r.Leader.IsZero() {
 		r.primary.Addr = r.Self.Addr
@@ -36,6 +36,6 @@ func newRoster(status member.Status) roster {
 	return r
 }
 
-func (r roster) primaryAddr() repl.Addr {
+func (r membership) primaryAddr() repl.Addr {
 	return repl.Addr{Host: r.primary.Addr.Host, Port: r.primary.Addr.Port}
 }
