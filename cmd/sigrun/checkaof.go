@@ -69,7 +69,7 @@ func runCheckAOF(name string, args []string) int {
 
 // checkAndLoad is aofcheck.Check with a server that tries the commands.
 func checkAndLoad(o *aofcheck.Options) (valid bool) {
-	err := server.Rehearse(func(r *persist.Rehearsal) {
+	err := server.DryRun(func(r *persist.DryRun) {
 		o.Load = r.Load
 		valid = aofcheck.Check(o)
 		if r.Partial {

@@ -14,7 +14,7 @@
 //	Export     a snapshot for replicas
 //	importer   loads the snapshot of a primary; Replication offers both
 //	Group      the snapshots of a quorum group
-//	Rehearsal  loads an AOF for check-aof
+//	Dry run  loads an AOF for check-aof
 //	Restart    keeps the tier across a planned restart
 //	Manager    has all of these; what needs several: start, reload, cron, stop
 package persist

@@ -33,7 +33,7 @@ func diskWith(t *testing.T, lines string) vfs.FS {
 // checkAOF does what check-aof does.
 func checkAOF(t *testing.T, fsys vfs.FS) (report string, valid bool) {
 	var out strings.Builder
-	testkit.NoError(t, Rehearse(func(r *persist.Rehearsal) {
+	testkit.NoError(t, DryRun(func(r *persist.DryRun) {
 		const manifest = "/appendonlydir/appendonly.aof.manifest"
 		valid = aofcheck.Check(&aofcheck.Options{Path: manifest, FS: fsys, Out: &out, Clock: clock.Real, Load: r.Load})
 	}))

@@ -51,7 +51,7 @@ func (r *run) checkMemory(ctx context.Context, sizes []shardSize) error {
 		if r.selectsKeys() || !t.compresses(ctx) {
 			return tooLarge
 		}
-		if err := r.rehearse(ctx, t, limit); remote.Refused(err, "OOM") {
+		if err := r.dryRun(ctx, t, limit); remote.Refused(err, "OOM") {
 			return fmt.Errorf("%w; compression does not save enough", tooLarge)
 		} else if err != nil {
 			return err
@@ -67,9 +67,9 @@ func (t *target) compresses(ctx context.Context) bool {
 	return t.IsSigrun() && setting.At(1).Text != "no"
 }
 
-// rehearse copies a target's part of the backup into a scratch server with the same maxmemory. Nothing else tells how
+// dryRun copies a target's part of the backup into a scratch server with the same maxmemory. Nothing else tells how
 // much compression saves, because the server trains its dictionaries on the data as it arrives.
-func (r *run) rehearse(ctx context.Context, t *target, maxMemory int64) error {
+func (r *run) dryRun(ctx context.Context, t *target, maxMemory int64) error {
 	s, err := startScratch(inMemory(), r.source.Total().Databases, clock.Real, nil)
 	if err != nil {
 		return err

@@ -14,11 +14,11 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// rehearsalMemory is the most bytes of data that a rehearsal keeps. It may run beside a busy server.
-const rehearsalMemory = 1 << 30
+// dryRunMemory is the most bytes of data that a dry run keeps. It may run beside a busy server.
+const dryRunMemory = 1 << 30
 
-// rehearsalDatabases is more databases than a server usually has. An AOF does not say how many it needs.
-const rehearsalDatabases = 65536
+// dryRunDatabases is more databases than a server usually has. An AOF does not say how many it needs.
+const dryRunDatabases = 65536
 
 // buildScratch returns a server that has neither files nor sockets, and does nothing by itself. The caller releases it.
 func buildScratch(databases, maxLoops int) (*Server, error) {
@@ -47,21 +47,21 @@ func WithScratch(databases int, f func(Scratch) error) error {
 	return f(Scratch{s.engine, s.persist, s.repl})
 }
 
-// Rehearse calls f with a rehearsal on a scratch server.
-func Rehearse(f func(r *persist.Rehearsal)) error {
-	s, err := buildScratch(rehearsalDatabases, 1)
+// DryRun calls f with a dry run on a scratch server.
+func DryRun(f func(r *persist.DryRun)) error {
+	s, err := buildScratch(dryRunDatabases, 1)
 	if err != nil {
 		return err
 	}
 	defer s.release()
 	r := s.engine.NewReplayer(1)
 	defer r.Close()
-	limit := int64(rehearsalMemory)
+	limit := int64(dryRunMemory)
 	if free := s.host.Machine.Free; free != nil {
 		limit = min(limit, free()/2)
 	}
 	return s.replaying(r, func() error {
-		f(persist.NewRehearsal(s.persist, limit))
+		f(persist.NewDryRun(s.persist, limit))
 		return nil
 	})
 }

@@ -10,9 +10,9 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// Rehearsal loads the files of an AOF into a server that nobody uses, to learn what a start would
+// DryRun loads the files of an AOF into a server that nobody uses, to learn what a start would
 // say to them. It needs the data, because many commands parse their options only if their key exists.
-type Rehearsal struct {
+type DryRun struct {
 	// Partial says that the data outgrew the limit, so that some commands ran without their keys.
 	Partial bool
 
@@ -20,17 +20,17 @@ type Rehearsal struct {
 	limit int64
 }
 
-// NewRehearsal returns a rehearsal that keeps about limit bytes of data at most. m has not been
+// NewDryRun returns a dry run that keeps about limit bytes of data at most. m has not been
 // opened, and is of no other use afterwards.
-func NewRehearsal(m *Manager, limit int64) *Rehearsal {
+func NewDryRun(m *Manager, limit int64) *DryRun {
 	m.Modules.IgnoreChanges() // for good: no command needs the content of an index
-	return &Rehearsal{m: m, limit: limit}
+	return &DryRun{m: m, limit: limit}
 }
 
 // Load runs the file called name in the directory of cfg, after those of earlier calls. Its first
 // preamble bytes are a sound RDB. Definitions of indexes that are left out count as failures.
 // It changes no file.
-func (r *Rehearsal) Load(cfg aof.Config, name string, preamble int64) (aof.Failures, error) {
+func (r *DryRun) Load(cfg aof.Config, name string, preamble int64) (aof.Failures, error) {
 	o := r.m.loader.aofOptions(cfg, aof.Tolerance{SkipUnknown: true})
 	o.Apply, o.Queue, o.Flush = r.apply, nil, nil
 	o.LoadRDB = func(f vfs.File, _ string) (int64, error) {
@@ -47,7 +47,7 @@ func (r *Rehearsal) Load(cfg aof.Config, name string, preamble int64) (aof.Failu
 const rdbGrowth = 4
 
 // loadRDB loads the first size bytes of f, if they fit.
-func (r *Rehearsal) loadRDB(f vfs.File, size int64) {
+func (r *DryRun) loadRDB(f vfs.File, size int64) {
 	need := max(rdbGrowth*size, parseHead(io.NewSectionReader(f, 0, size), r.m.rdbRules()).usedMem)
 	if need > r.limit {
 		r.Partial = true
@@ -62,7 +62,7 @@ func (r *Rehearsal) loadRDB(f vfs.File, size int64) {
 // unrehearsed are the commands that may never end, or reach other servers.
 var unrehearsed = []string{"eval", "evalsha", "fcall", "migrate"}
 
-func (r *Rehearsal) apply(args [][]byte) error {
+func (r *DryRun) apply(args [][]byte) error {
 	spec, err := command.Resolve(r.m.Commands.LookupReplayed(args[0]), args)
 	if err == nil && slices.Contains(unrehearsed, spec.Name) {
 		return nil
