@@ -15,14 +15,14 @@ type DumpRules struct {
 //
 // The payload is encoded straight into the output. A loop's output grows in place, so the payload is in memory only
 // once, or twice while it is converted to another rdb-version.
-func (c *Ctx) ReplyDump(appendBody func(dst []byte, p *rdb.Packer) []byte) error {
+func (c *Ctx) ReplyDump(appendBody func(dst []byte, p *rdb.Compressor) []byte) error {
 	rules, start := &c.Settings.Dump, c.W.Mark()
-	packer := rdb.TakePacker(!rules.Plain)
-	defer packer.Release()
+	compressor := rdb.TakeCompressor(!rules.Plain)
+	defer compressor.Release()
 
-	out := rdb.AppendDumpFooter(appendBody(c.W.Buf, packer), start)
+	out := rdb.AppendDumpFooter(appendBody(c.W.Buf, compressor), start)
 	if rules.Version != 0 && rules.Version != rdb.Version {
-		both, err := rdb.AppendDowngraded(out, out[start:], rules.Version, packer)
+		both, err := rdb.AppendDowngraded(out, out[start:], rules.Version, compressor)
 		if err != nil {
 			return ReplyError("ERR " + err.Error())
 		}

@@ -248,7 +248,7 @@ func (e *Engine) functionStats(c *command.Ctx) error {
 
 func (e *Engine) functionDump(c *command.Ctx) error {
 	e.sync(c)
-	return c.ReplyDump(func(dst []byte, p *rdb.Packer) []byte {
+	return c.ReplyDump(func(dst []byte, p *rdb.Compressor) []byte {
 		for _, code := range e.libraries().Sources() {
 			dst = rdb.AppendFunction(dst, code, p)
 		}

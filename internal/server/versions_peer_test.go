@@ -38,7 +38,7 @@ const far = 4102444800123
 // forms are all types that are loaded. Each stands in every file that may have it.
 func forms() []form {
 	pairs := words("a", "1", "b", strings.Repeat("x", 50))
-	var c rdb.Packer
+	var c rdb.Compressor
 	stamp := binary.LittleEndian.AppendUint64(nil, far)
 	return []form{
 		{0, "", 1, 0, str("hello"), "SET k hello"},

@@ -50,10 +50,10 @@ func object(_ *debugger, c *command.Ctx) error {
 	fast := len(c.Argv) > 3 && command.Is(c.Arg(3), "fast")
 	length := ""
 	if !fast {
-		packer := rdb.TakePacker(exec.EngineOf(c).Config.Bool(config.RDBCompression))
-		defer packer.Release()
+		compressor := rdb.TakeCompressor(exec.EngineOf(c).Config.Bool(config.RDBCompression))
+		defer compressor.Release()
 		bigbuf.WithArena(func(b []byte) []byte {
-			b = o.Class().AppendRDB(b, o, packer)
+			b = o.Class().AppendRDB(b, o, compressor)
 			length = " serializedlength:" + strconv.Itoa(len(b))
 			return b
 		})

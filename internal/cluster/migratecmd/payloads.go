@@ -42,10 +42,10 @@ func (p *payloads) add(c *command.Ctx, k keyspace.Key) (v dumped, ok bool) {
 	if p.buf == nil {
 		p.buf = p.arena.Reset(nil)
 	}
-	packer := rdb.TakePacker(!c.Settings.Dump.Plain)
-	defer packer.Release()
+	compressor := rdb.TakeCompressor(!c.Settings.Dump.Plain)
+	defer compressor.Release()
 	class, start := o.Class(), len(p.buf)
-	p.buf = class.AppendRDB(append(p.buf, class.RDBType(o)), o, packer)
+	p.buf = class.AppendRDB(append(p.buf, class.RDBType(o)), o, compressor)
 	p.buf = rdb.AppendDumpFooter(p.buf, start)
 	v.payload = p.buf[start:]
 	return v, true

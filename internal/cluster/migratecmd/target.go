@@ -36,9 +36,9 @@ func refusesVersion(refusal error) bool {
 
 // convert appends the payload in version v to dst.
 func (v olderVersion) convert(dst, payload []byte, compress bool) ([]byte, error) {
-	packer := rdb.TakePacker(compress)
-	defer packer.Release()
-	return rdb.AppendDowngraded(dst, payload, v.version, packer)
+	compressor := rdb.TakeCompressor(compress)
+	defer compressor.Release()
+	return rdb.AppendDowngraded(dst, payload, v.version, compressor)
 }
 
 func (v olderVersion) logLoss(r *request) {

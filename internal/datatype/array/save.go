@@ -11,9 +11,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	a := Of(o)
-	w := rdb.ModuleWriter{Buf: a.appendHead(dst), Packer: p}
+	w := rdb.ModuleWriter{Buf: a.appendHead(dst), Compressor: p}
 	for c := range a.chunks().between(0, MaxIndex) {
 		c.WriteRDB(&w)
 	}

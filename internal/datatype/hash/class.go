@@ -105,7 +105,7 @@ func rdbType(o value.Object) byte {
 	return rdb.TypeHash
 }
 
-func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	h := whole(o)
 	if h.packed() {
 		lp := h.pack()
@@ -121,7 +121,7 @@ func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
 }
 
 // appendElement appends a field of a hash of RDB type typ.
-func appendElement(dst []byte, h *offheap.Heap, r offheap.Ref, typ byte, p *rdb.Packer) []byte {
+func appendElement(dst []byte, h *offheap.Heap, r offheap.Ref, typ byte, p *rdb.Compressor) []byte {
 	rec := dict.At(h, r)
 	dst = rdb.AppendString(dst, rec.Key(), p)
 	dst = rdb.AppendString(dst, valueOf(h, rec).Bytes, p)

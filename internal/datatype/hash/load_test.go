@@ -163,7 +163,7 @@ func TestSaveAndLoad(t *testing.T) {
 				m.set(fmt.Sprint("field", i), strings.Repeat("value ", i%12), NoExpiry)
 			}
 			m.set("large", strings.Repeat("y", 5000*(n%2)), expiry)
-			for _, c := range []*rdb.Packer{nil, new(rdb.Packer)} {
+			for _, c := range []*rdb.Compressor{nil, new(rdb.Compressor)} {
 				b := &builder{heap: heap}
 				withObject(&m.h, func(o value.Object) {
 					r := rdb.NewBytesReader(appendRDB(nil, o, c))

@@ -25,7 +25,7 @@ func runDump(c *command.Ctx) error {
 	if class.AppendDump != nil {
 		appendValue = class.AppendDump
 	}
-	return c.ReplyDump(func(dst []byte, p *rdb.Packer) []byte {
+	return c.ReplyDump(func(dst []byte, p *rdb.Compressor) []byte {
 		return appendValue(append(dst, class.RDBType(o)), o, p)
 	})
 }

@@ -64,7 +64,7 @@ const (
 	rdbPacked = 2 // a listpack
 )
 
-func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	l := Of(o)
 	if l.short() {
 		lp := l.pack()
@@ -77,7 +77,7 @@ func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
 	return dst
 }
 
-func appendNode(dst, b []byte, plain bool, p *rdb.Packer) []byte {
+func appendNode(dst, b []byte, plain bool, p *rdb.Compressor) []byte {
 	form := uint64(rdbPacked)
 	if plain {
 		form = rdbPlain

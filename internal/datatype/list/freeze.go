@@ -69,7 +69,7 @@ func (s *saving) each(f func(b []byte, plain bool)) {
 }
 
 // AppendRDB implements value.Saving.
-func (s *saving) AppendRDB(dst []byte, p *rdb.Packer) []byte {
+func (s *saving) AppendRDB(dst []byte, p *rdb.Compressor) []byte {
 	if !s.begun {
 		s.begun = true
 		dst = rdb.AppendLen(dst, s.count)

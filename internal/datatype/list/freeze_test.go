@@ -37,7 +37,7 @@ func TestSavedInPieces(t *testing.T) {
 			}
 			want := texts(&l)
 			o, r := object(l)
-			whole := appendRDB(nil, o, new(rdb.Packer))
+			whole := appendRDB(nil, o, new(rdb.Compressor))
 			w := freeze(o)
 			saved, h.Saving = w, state
 			var got []byte
@@ -47,7 +47,7 @@ func TestSavedInPieces(t *testing.T) {
 					got = w.AppendCommands(got, key)
 				} else {
 					end = w.TakeRDB(h, size)
-					got = w.AppendRDB(got, new(rdb.Packer))
+					got = w.AppendRDB(got, new(rdb.Compressor))
 				}
 				switch calls {
 				case 1:

@@ -23,9 +23,9 @@ func entryOf(path []byte, h hash.Hash) entry {
 	return entry{path: path, count: h.Len(), fields: h.Each}
 }
 
-func appendRDB(dst []byte, o value.Object, packer *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, packer *rdb.Compressor) []byte {
 	p := Of(o)
-	w := rdb.ModuleWriter{Buf: p.appendHead(dst), Packer: packer}
+	w := rdb.ModuleWriter{Buf: p.appendHead(dst), Compressor: packer}
 	for path, h := range p.Paths(nil, nil) {
 		entryOf(path, h).WriteRDB(&w)
 	}

@@ -101,7 +101,7 @@ func rdbType(o value.Object) byte {
 	return rdb.TypeSet
 }
 
-func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	s := Of(o)
 	if s.Kind != value.KindSet {
 		return rdb.AppendString(dst, s.bytes(), p)
@@ -122,7 +122,7 @@ func elements(h *offheap.Heap, kind dict.Kind, word uint64) *dict.Dict {
 	return tableAt(h, word).Dict()
 }
 
-func appendElement(dst []byte, h *offheap.Heap, r offheap.Ref, _ byte, p *rdb.Packer) []byte {
+func appendElement(dst []byte, h *offheap.Heap, r offheap.Ref, _ byte, p *rdb.Compressor) []byte {
 	return rdb.AppendString(dst, dict.At(h, r).Key(), p)
 }
 

@@ -162,7 +162,7 @@ func TestModel(t *testing.T) {
 				withObject(h, &s, func(o value.Object) {
 					c := o.Class()
 					b := builder{t: t, h: h, l: usual}
-					err := load(&b, c.RDBType(o), c.AppendRDB(nil, o, &rdb.Packer{}))
+					err := load(&b, c.RDBType(o), c.AppendRDB(nil, o, &rdb.Compressor{}))
 					if len(want) == 0 {
 						if err != rdb.ErrEmptyKey {
 							t.Fatalf("an empty set is loaded: %v", err)

@@ -24,7 +24,7 @@ func TestSavedInPieces(t *testing.T) {
 		for _, commands := range []bool{false, true} {
 			s, ref := sample(h, 3000)
 			withObject(h, ref, func(o value.Object) {
-				want := appendRDB(nil, o, new(rdb.Packer))
+				want := appendRDB(nil, o, new(rdb.Compressor))
 				if commands {
 					want = appendCommands(nil, key, o)
 				}
@@ -42,7 +42,7 @@ func TestSavedInPieces(t *testing.T) {
 					} else {
 						done = w.TakeRDB(h, size)
 						empty(s, calls)
-						got = w.AppendRDB(got, new(rdb.Packer))
+						got = w.AppendRDB(got, new(rdb.Compressor))
 					}
 				}
 				if !bytes.Equal(got, want) {

@@ -13,7 +13,7 @@ import (
 )
 
 // appendRDB appends the form of TypeStream3, see rdb.
-func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	s := Of(o)
 	dst = rdb.AppendLen(dst, s.Nodes())
 	s.EachNode(func(key streamlog.ID, lp []byte) { dst = appendNode(dst, key, lp, p) })
@@ -31,7 +31,7 @@ func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
 	return dst
 }
 
-func appendNode(dst []byte, key streamlog.ID, lp []byte, p *rdb.Packer) []byte {
+func appendNode(dst []byte, key streamlog.ID, lp []byte, p *rdb.Compressor) []byte {
 	return rdb.AppendString(appendKey(dst, key), lp, p)
 }
 
@@ -49,7 +49,7 @@ func appendHead(dst []byte, length uint64, last, first, deleted streamlog.ID, ad
 	return rdb.AppendLen(rdb.AppendLen(dst, added), uint64(groups))
 }
 
-func appendGroupHead(dst, name []byte, last streamlog.ID, read int64, pending uint64, p *rdb.Packer) []byte {
+func appendGroupHead(dst, name []byte, last streamlog.ID, read int64, pending uint64, p *rdb.Compressor) []byte {
 	dst = appendID(rdb.AppendString(dst, name, p), last)
 	return rdb.AppendLen(rdb.AppendLen(dst, uint64(read)), pending)
 }
@@ -59,7 +59,7 @@ func appendNack(dst []byte, id streamlog.ID, ms int64, count uint64) []byte {
 	return rdb.AppendLen(dst, count)
 }
 
-func appendConsumerHead(dst, name []byte, seen, active int64, pending uint64, p *rdb.Packer) []byte {
+func appendConsumerHead(dst, name []byte, seen, active int64, pending uint64, p *rdb.Compressor) []byte {
 	dst = rdb.AppendMillis(rdb.AppendString(dst, name, p), seen)
 	return rdb.AppendLen(rdb.AppendMillis(dst, active), pending)
 }
@@ -78,7 +78,7 @@ func appendConsumersHead(dst []byte, consumers int, released uint64, taken func(
 	return appendConsumerHead(dst, name, 0, streamlog.Never, released, nil)
 }
 
-func appendGroup(dst []byte, g streamlog.Group, pack *rdb.Packer) []byte {
+func appendGroup(dst []byte, g streamlog.Group, pack *rdb.Compressor) []byte {
 	dst = appendGroupHead(dst, g.Name(), g.LastID(), g.EntriesRead(), g.Pending(), pack)
 	for p := g.PendingFrom(streamlog.ID{}); p.Ok(); p.Next() {
 		dst = appendNack(dst, p.ID(), p.Nack().Time(), p.Nack().Count())

@@ -42,7 +42,7 @@ func withObject(h *offheap.Heap, ref offheap.Ref, f func(o value.Object)) {
 }
 
 func bodyOf(h *offheap.Heap, ref offheap.Ref) (body []byte) {
-	withObject(h, ref, func(o value.Object) { body = appendRDB(nil, o, new(rdb.Packer)) })
+	withObject(h, ref, func(o value.Object) { body = appendRDB(nil, o, new(rdb.Compressor)) })
 	return body
 }
 

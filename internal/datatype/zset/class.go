@@ -123,7 +123,7 @@ func rdbType(o value.Object) byte {
 
 // appendRDB writes the members of a large set from the last one to the first, as
 // servers with skip lists prefer to read them.
-func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	s := Of(o)
 	if s.Small() {
 		lp := s.pack()
@@ -146,7 +146,7 @@ func elements(h *offheap.Heap, kind dict.Kind, word uint64) *dict.Dict {
 	return tableAt(h, word).Dict()
 }
 
-func appendElement(dst []byte, h *offheap.Heap, r offheap.Ref, _ byte, p *rdb.Packer) []byte {
+func appendElement(dst []byte, h *offheap.Heap, r offheap.Ref, _ byte, p *rdb.Compressor) []byte {
 	dst = rdb.AppendString(dst, dict.At(h, r).Key(), p)
 	return rdb.AppendBinaryDouble(dst, scoreAt(h, r))
 }

@@ -60,7 +60,7 @@ func Of(o value.Object) sketch.Sketch {
 	return sketch.At(o.Heap, o.Root())
 }
 
-func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	return new(encoder).encode(dst, Of(o), p)
 }
 

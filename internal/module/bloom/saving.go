@@ -71,7 +71,7 @@ func (s *saving) TakeCommands(_ []byte, h *offheap.Heap, n int) bool { return s.
 func (s *saving) first() bool { return s.taken == len(s.chunk) }
 
 // AppendRDB implements value.Saving.
-func (s *saving) AppendRDB(dst []byte, _ *rdb.Packer) []byte {
+func (s *saving) AppendRDB(dst []byte, _ *rdb.Compressor) []byte {
 	if s.first() {
 		dst = append(dst, s.outline[0]...)
 	}
@@ -108,7 +108,7 @@ type encoder struct {
 	parts     [][]byte // what precedes each array that was left out
 }
 
-func (e *encoder) encode(dst []byte, s sketch.Sketch, p *rdb.Packer) []byte {
+func (e *encoder) encode(dst []byte, s sketch.Sketch, p *rdb.Compressor) []byte {
 	f := &formats[s.Type()]
 	e.ModuleWriter = rdb.BeginModule(dst, rdb.NewModuleID(f.name, f.version), p)
 	f.encode(e, s)

@@ -26,14 +26,14 @@ func encodeTopK(e *encoder, s sketch.Sketch) {
 
 	heap := make([]byte, leaderSize*state.K)
 	le.PutUint32(heap[atClock:], state.Clock)
-	for i, l := range t.Leaders() {
+	for i, l := range t.HeapEntries() {
 		saved := heap[i*leaderSize:]
 		le.PutUint32(saved, l.Fingerprint)
 		le.PutUint32(saved[atLength:], uint32(len(t.Name(l))))
 		le.PutUint32(saved[atCount:], l.Count)
 	}
 	e.String(heap)
-	for _, l := range t.Leaders() {
+	for _, l := range t.HeapEntries() {
 		e.CString(t.Name(l))
 	}
 }

@@ -17,7 +17,7 @@ const (
 var textID = rdb.NewModuleID(Name, encodingText)
 
 // appendRDB saves a document at once.
-func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	if o.Class().Outside(o) > maxWholeText {
 		// A text that grew on the Go heap would leave several times its size as garbage.
 		bigbuf.WithArena(func(text []byte) []byte {
@@ -34,7 +34,7 @@ func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
 }
 
 // appendText appends the module value that holds text.
-func appendText(dst, text []byte, p *rdb.Packer) []byte {
+func appendText(dst, text []byte, p *rdb.Compressor) []byte {
 	w := rdb.BeginModule(dst, textID, p)
 	w.String(text)
 	return w.End()
@@ -111,7 +111,7 @@ func (s *saving) AppendCommands(dst, key []byte) []byte {
 }
 
 // AppendRDB implements value.Saving.
-func (s *saving) AppendRDB(dst []byte, p *rdb.Packer) []byte {
+func (s *saving) AppendRDB(dst []byte, p *rdb.Compressor) []byte {
 	switch s.phase {
 	case starting:
 		return s.tryWhole(dst, p)
@@ -124,7 +124,7 @@ func (s *saving) AppendRDB(dst []byte, p *rdb.Packer) []byte {
 }
 
 // tryWhole saves the document at once if its text turns out to be short.
-func (s *saving) tryWhole(dst []byte, p *rdb.Packer) []byte {
+func (s *saving) tryWhole(dst []byte, p *rdb.Compressor) []byte {
 	s.rewind()
 	if s.print(maxWholeText) {
 		s.phase = finished
@@ -136,9 +136,9 @@ func (s *saving) tryWhole(dst []byte, p *rdb.Packer) []byte {
 }
 
 // measurePart adds the next part to the sizes. It appends nothing until the last one, and then the head of the value.
-func (s *saving) measurePart(dst []byte, p *rdb.Packer) []byte {
+func (s *saving) measurePart(dst []byte, p *rdb.Compressor) []byte {
 	last := s.print(partText)
-	w := rdb.ModuleWriter{Buf: dst, Packer: p}
+	w := rdb.ModuleWriter{Buf: dst, Compressor: p}
 	w.Piece(s.text)
 	s.size += len(s.text)
 	s.packedSize += len(w.Buf) - len(dst)
@@ -154,9 +154,9 @@ func (s *saving) measurePart(dst []byte, p *rdb.Packer) []byte {
 	return w.Buf
 }
 
-func (s *saving) writePart(dst []byte, p *rdb.Packer) []byte {
+func (s *saving) writePart(dst []byte, p *rdb.Compressor) []byte {
 	last := s.print(partText)
-	w := rdb.ModuleWriter{Buf: dst, Packer: p}
+	w := rdb.ModuleWriter{Buf: dst, Compressor: p}
 	w.Piece(s.text)
 	if !last {
 		return w.Buf

@@ -31,7 +31,7 @@ func TestSavingInParts(t *testing.T) {
 		}
 		return whole
 	}
-	for _, p := range []*rdb.Packer{nil, {}} {
+	for _, p := range []*rdb.Compressor{nil, {}} {
 		body := save(func(s *saving) []byte { return s.AppendRDB(nil, p) })
 		if decode(t, h, body) != text || (p != nil) != (len(body) < len(text)/2) {
 			t.Errorf("compression %v: %d bytes are not the document", p != nil, len(body))

@@ -69,11 +69,11 @@ func tags(o value.Object) (all []uint64) {
 	return all
 }
 
-func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	return newEncoder(Of(o), o.Rec.Key(), withLinks).appendAll(dst, p)
 }
 
-func appendDump(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendDump(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	return newEncoder(Of(o), o.Rec.Key(), withoutLinks).appendAll(dst, p)
 }
 

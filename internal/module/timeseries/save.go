@@ -138,7 +138,7 @@ func (e *encoder) nextChunkLen() int {
 
 func (e *encoder) done() bool { return e.head == nil && e.left == 0 }
 
-func (e *encoder) appendAll(dst []byte, p *rdb.Packer) []byte {
+func (e *encoder) appendAll(dst []byte, p *rdb.Compressor) []byte {
 	for !e.done() {
 		dst = e.appendNext(dst, p)
 	}
@@ -146,8 +146,8 @@ func (e *encoder) appendAll(dst []byte, p *rdb.Packer) []byte {
 }
 
 // appendNext appends one chunk: the first one after the head, and the last one with the end of the value.
-func (e *encoder) appendNext(dst []byte, p *rdb.Packer) []byte {
-	w := rdb.ModuleWriter{Buf: append(dst, e.head...), Packer: p}
+func (e *encoder) appendNext(dst []byte, p *rdb.Compressor) []byte {
+	w := rdb.ModuleWriter{Buf: append(dst, e.head...), Compressor: p}
 	e.head = nil
 
 	e.samples = e.view.Append(e.samples[:0], e.from, e.nextChunkLen())

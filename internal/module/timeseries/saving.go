@@ -47,7 +47,7 @@ func (s *saving) TakeRDB(h *offheap.Heap, _ int) bool { return s.done() && s.Ski
 func (s *saving) TakeCommands(_ []byte, h *offheap.Heap, n int) bool { return s.TakeRDB(h, n) }
 
 // AppendRDB implements value.Saving.
-func (s *saving) AppendRDB(dst []byte, p *rdb.Packer) []byte {
+func (s *saving) AppendRDB(dst []byte, p *rdb.Compressor) []byte {
 	if s.done() {
 		return dst
 	}

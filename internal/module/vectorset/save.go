@@ -40,7 +40,7 @@ func newEncoder(s *vset.Set) *encoder {
 }
 
 // appendRDB saves a set at once.
-func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	s := setOf(o)
 	w := rdb.BeginModule(dst, moduleID, p)
 	newEncoder(s).write(&w, s, math.MaxInt)

@@ -35,7 +35,7 @@ type Options struct {
 // Encoder is a Saver that appends records as an RDB file holds them. With a
 // Packer it belongs to one goroutine, without one it is safe for several.
 type Encoder struct {
-	pack     *rdb.Packer
+	pack     *rdb.Compressor
 	spare    []byte // for Finish
 	access   eviction.Clock
 	keyspace *keyspace.Keyspace
@@ -48,7 +48,7 @@ func NewEncoders(o Options) (walker, writers *Encoder) {
 	w := *walker
 	writers = &w
 	if o.Compress {
-		walker.pack = new(rdb.Packer)
+		walker.pack = new(rdb.Compressor)
 		walker.pack.Later(true)
 	}
 	return walker, writers
@@ -207,9 +207,9 @@ func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64))
 // writeOlder is Write for any other version: a second goroutine converts the usual bytes
 // while they are made.
 func writeOlder(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
-	var pack *rdb.Packer
+	var pack *rdb.Compressor
 	if o.Compress {
-		pack = new(rdb.Packer)
+		pack = new(rdb.Compressor)
 	}
 	from, to := io.Pipe()
 	var converter sync.WaitGroup

@@ -35,7 +35,7 @@ func AppendLen(dst []byte, n uint64) []byte {
 // AppendString appends s in its shortest form: as an integer if it is the text
 // of one of at most 32 bits, compressed if p isn't nil and that saves at least
 // four bytes, else as it is. p may leave the compressing for later.
-func AppendString(dst, s []byte, p *Packer) []byte {
+func AppendString(dst, s []byte, p *Compressor) []byte {
 	if len(s) <= maxIntText {
 		if v, ok := num.ParseInt(s); ok && v == int64(int32(v)) {
 			return appendInt32(dst, int32(v))
@@ -102,7 +102,7 @@ func AppendResizeDB(dst []byte, keys, expires uint64) []byte {
 }
 
 // AppendFunction appends the source of a function library.
-func AppendFunction(dst, code []byte, p *Packer) []byte {
+func AppendFunction(dst, code []byte, p *Compressor) []byte {
 	return AppendString(append(dst, OpFunction), code, p)
 }
 
@@ -121,7 +121,7 @@ var NoMeta = Meta{None, None, None}
 
 // AppendKey appends everything of a key's record that comes before its value:
 // expiry, idle time or use counter, type byte and key. The value must follow.
-func AppendKey(dst []byte, m Meta, typ byte, key []byte, p *Packer) []byte {
+func AppendKey(dst []byte, m Meta, typ byte, key []byte, p *Compressor) []byte {
 	if m.ExpireMs != None {
 		dst = AppendMillis(append(dst, OpExpireMs), m.ExpireMs)
 	}

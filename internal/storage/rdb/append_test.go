@@ -12,7 +12,7 @@ import (
 
 // TestStringBytes compares with what a real server's DUMP holds.
 func TestStringBytes(t *testing.T) {
-	var p Packer
+	var p Compressor
 	for _, s := range []struct{ text, packed string }{
 		{"", "00"},
 		{"ab", "026162"},
@@ -50,7 +50,7 @@ func TestStringBytes(t *testing.T) {
 // TestLongCompressed covers lengths whose short forms differ in size, so that
 // the guessed place of the compressed length is wrong.
 func TestLongCompressed(t *testing.T) {
-	var p Packer
+	var p Compressor
 	for _, n := range []int{60, 70, 100, 16380, 16390, 20000, 2 << 20} {
 		want := bytes.Repeat([]byte("z"), n)
 		packed := AppendString([]byte("head"), want, &p)
@@ -85,7 +85,7 @@ func TestLen(t *testing.T) {
 
 // TestStringForms reads every form that a string may have in three ways.
 func TestStringForms(t *testing.T) {
-	var p Packer
+	var p Compressor
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.OneOf(
 			rapid.SliceOfN(rapid.Byte(), 0, 100),

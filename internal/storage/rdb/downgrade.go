@@ -33,7 +33,7 @@ func (e *UnsupportedError) Error() string {
 // compresses the strings that change. It holds one listpack, one hash with expiring
 // fields, or the IDs of one group's released entries in memory. The error is an *UnsupportedError, or that of src or
 // out.
-func Downgrade(out *Writer, src io.Reader, version int, p *Packer) error {
+func Downgrade(out *Writer, src io.Reader, version int, p *Compressor) error {
 	d := downgrader{copier: copier{r: NewReader(src), out: out}, version: version, pack: p}
 	if _, err := d.r.ReadVersion(); err != nil {
 		return err
@@ -87,7 +87,7 @@ func (d *downgrader) file() error {
 
 // DowngradeDump is Downgrade for a payload that Sigrun has made for DUMP or FUNCTION DUMP.
 // For Version, or 0, it returns payload itself.
-func DowngradeDump(payload []byte, version int, p *Packer) ([]byte, error) {
+func DowngradeDump(payload []byte, version int, p *Compressor) ([]byte, error) {
 	if version == 0 || version == Version {
 		return payload, nil
 	}
@@ -95,7 +95,7 @@ func DowngradeDump(payload []byte, version int, p *Packer) ([]byte, error) {
 }
 
 // AppendDowngraded appends the converted payload to dst, which may contain payload.
-func AppendDowngraded(dst, payload []byte, version int, p *Packer) ([]byte, error) {
+func AppendDowngraded(dst, payload []byte, version int, p *Compressor) ([]byte, error) {
 	body := payload[:len(payload)-dumpFooterLen]
 	d := downgrader{copier: copier{r: NewBytesReader(body), buf: dst}, version: version, pack: p}
 	for d.err == nil && d.r.Offset() < int64(len(body)) {
@@ -113,7 +113,7 @@ type downgrader struct {
 	version  int
 	keepsAux bool // the output has no header of its own
 	exact    bool // dropping the producers of a stream is an error
-	pack     *Packer
+	pack     *Compressor
 	key      []byte // of the present record; a payload has none
 	text     []byte // scratch: one element
 	node     []byte // scratch: one ziplist

@@ -56,7 +56,7 @@ func checkClaimedLength(t *testing.T, huge string) {
 // TestAllocs promises that loading and encoding strings allocates per file,
 // not per key.
 func TestAllocs(t *testing.T) {
-	var p Packer
+	var p Compressor
 	value := bytes.Repeat([]byte("abcd"), 50)
 	chunk := make([]byte, 0, 1<<20)
 	encode := func() {

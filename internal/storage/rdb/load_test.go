@@ -25,7 +25,7 @@ const v80 = "VALKEY080"
 // sampleFile is a file with a bit of everything that this package writes. One
 // of its strings repeats xyz as many times as long says.
 func sampleFile(t testing.TB, version, long int, checksum bool) []byte {
-	var p Packer
+	var p Compressor
 	var out bytes.Buffer
 	w, err := NewWriter(&out, Header{
 		Version: version, ValkeyVer: "9.1.2", CTime: 1700000000, UsedMem: 1 << 20,

@@ -25,7 +25,7 @@ const (
 
 // LongString is AppendString in small steps.
 type LongString struct {
-	p       *Packer // nil if the string is written as it is
+	p       *Compressor // nil if the string is written as it is
 	s       []byte
 	counted int    // bytes of s that have been compressed once,
 	size    int    // and what they came to
@@ -36,7 +36,7 @@ type LongString struct {
 
 // NewLongString begins to encode s, which must not change meanwhile. p may be nil; it serves one
 // LongString at a time.
-func NewLongString(s []byte, p *Packer) *LongString {
+func NewLongString(s []byte, p *Compressor) *LongString {
 	l := &LongString{p: p, s: s, rest: s}
 	if p != nil {
 		p.long = slices.Grow(p.long[:0], min(len(s), packedKept)+3*longPiece)
@@ -90,7 +90,7 @@ func cutPiece(s []byte) (piece, rest []byte) {
 	return s[:n], s[n:]
 }
 
-func (p *Packer) appendPiece(dst, piece []byte) []byte {
+func (p *Compressor) appendPiece(dst, piece []byte) []byte {
 	dst, _ = p.lzf.Append(dst, piece, 2*longPiece) // it always fits: LZF adds at most one byte in 32
 	return dst
 }

@@ -19,7 +19,7 @@ func longText(noise, plain int) []byte {
 	return append(bytes.Repeat(piece, noise/len(piece)), bytes.Repeat(piece[:100], plain/100)...)
 }
 
-func emitted(s []byte, p *Packer) (file []byte) {
+func emitted(s []byte, p *Compressor) (file []byte) {
 	for l, more := NewLongString(s, p), true; more; {
 		var b []byte
 		b, more = l.Next()
@@ -50,7 +50,7 @@ func readBothWays(t *testing.T, file []byte) []byte {
 }
 
 func TestLongStrings(t *testing.T) {
-	p := new(Packer)
+	p := new(Compressor)
 	for _, c := range []struct{ noise, plain int }{{0, 2e6}, {2e6, 0}, {packedKept + 1e5, 1e6}} {
 		text := longText(c.noise, c.plain)
 		file := emitted(text, p)
@@ -62,7 +62,7 @@ func TestLongStrings(t *testing.T) {
 
 func TestDamagedLongStrings(t *testing.T) {
 	text := longText(1e5, 1e6)
-	file := emitted(text, new(Packer))
+	file := emitted(text, new(Compressor))
 	readBothWays(t, file[:len(file)-1])
 	readBothWays(t, emitted(text, nil)[:len(text)])
 	for i := range 12 {

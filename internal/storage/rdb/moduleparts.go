@@ -43,19 +43,19 @@ const (
 	AfterKeys  ModuleWhen = 2
 )
 
-// ModuleWriter appends parts to Buf. It compresses strings unless Packer is nil.
+// ModuleWriter appends parts to Buf. It compresses strings unless Compressor is nil.
 type ModuleWriter struct {
-	Buf    []byte
-	Packer *Packer
+	Buf        []byte
+	Compressor *Compressor
 }
 
 // BeginModule starts a value of TypeModule2 at the end of dst.
-func BeginModule(dst []byte, id ModuleID, p *Packer) ModuleWriter {
+func BeginModule(dst []byte, id ModuleID, p *Compressor) ModuleWriter {
 	return ModuleWriter{AppendLen(dst, uint64(id)), p}
 }
 
 // BeginModuleAux starts an auxiliary record at the end of dst.
-func BeginModuleAux(dst []byte, id ModuleID, when ModuleWhen, p *Packer) ModuleWriter {
+func BeginModuleAux(dst []byte, id ModuleID, when ModuleWhen, p *Compressor) ModuleWriter {
 	w := BeginModule(append(dst, OpModuleAux), id, p)
 	w.Uint(uint64(when))
 	return w
@@ -77,7 +77,7 @@ func (w *ModuleWriter) Double(f float64) { w.Buf = AppendBinaryDouble(append(w.B
 
 // String appends a string.
 func (w *ModuleWriter) String(s []byte) {
-	w.Buf = AppendString(append(w.Buf, moduleString), s, w.Packer)
+	w.Buf = AppendString(append(w.Buf, moduleString), s, w.Compressor)
 }
 
 // Entry appends the text of an entry of a listpack as a string.
@@ -95,7 +95,7 @@ func (w *ModuleWriter) StringHead(n int) { w.Buf = AppendLen(append(w.Buf, modul
 // PiecesHead starts a string of n bytes that the caller appends with Piece. A trial run of
 // the same calls must have shown that they take packed bytes.
 func (w *ModuleWriter) PiecesHead(n, packed int) {
-	if w.Packer == nil {
+	if w.Compressor == nil {
 		w.StringHead(n)
 		return
 	}
@@ -104,11 +104,11 @@ func (w *ModuleWriter) PiecesHead(n, packed int) {
 
 // Piece appends a part of a string.
 func (w *ModuleWriter) Piece(s []byte) {
-	if w.Packer == nil {
+	if w.Compressor == nil {
 		w.Buf = append(w.Buf, s...)
 		return
 	}
-	w.Buf = w.Packer.appendPiece(w.Buf, s)
+	w.Buf = w.Compressor.appendPiece(w.Buf, s)
 }
 
 // CString appends s and a NUL as one string.

@@ -7,28 +7,28 @@ import (
 	"sigrun/internal/base/lzf"
 )
 
-// Packer compresses the long strings of a file; without one (nil) they are appended as
+// Compressor compresses the long strings of a file; without one (nil) they are appended as
 // they are. It is 256 KB large and for one goroutine at a time. The zero value compresses
 // each string as it is appended.
-type Packer struct {
+type Compressor struct {
 	lzf   lzf.Compressor
 	later bool
 	left  []leftString
 	long  []byte // scratch of LongString
 }
 
-var packers = sync.Pool{New: func() any { return new(Packer) }}
+var packers = sync.Pool{New: func() any { return new(Compressor) }}
 
-// TakePacker returns a Packer from a pool, or nil if compress is false.
-func TakePacker(compress bool) *Packer {
+// TakeCompressor returns a Compressor from a pool, or nil if compress is false.
+func TakeCompressor(compress bool) *Compressor {
 	if !compress {
 		return nil
 	}
-	return packers.Get().(*Packer)
+	return packers.Get().(*Compressor)
 }
 
 // Release returns p, which may be nil, to the pool. Deferred compression must be off.
-func (p *Packer) Release() {
+func (p *Compressor) Release() {
 	if p != nil {
 		packers.Put(p)
 	}
@@ -41,11 +41,11 @@ type leftString struct{ head, from, end int }
 // Later turns deferred compression on or off, for callers that append strings while
 // holding a lock. While it is on, append all strings to one initially empty slice, and
 // pass that to Pack.
-func (p *Packer) Later(on bool) { p.later = on }
+func (p *Compressor) Later(on bool) { p.later = on }
 
 // Pack appends src to dst, and compresses what was left as it is in it. src and dst must
 // not overlap.
-func (p *Packer) Pack(dst, src []byte) []byte {
+func (p *Compressor) Pack(dst, src []byte) []byte {
 	if need := len(dst) + len(src) + maxHead; need > cap(dst) {
 		// Unlike slices.Grow, make leaves fresh pages untouched, and compression needs few of them.
 		dst = append(make([]byte, 0, max(need, 2*cap(dst))), dst...)
@@ -68,7 +68,7 @@ func (p *Packer) Pack(dst, src []byte) []byte {
 const maxHead = 1 + 9 + 9
 
 // appendString appends s, which is worth a try.
-func (p *Packer) appendString(dst, s []byte) []byte {
+func (p *Compressor) appendString(dst, s []byte) []byte {
 	if !p.later {
 		if out, ok := p.compress(dst, s); ok {
 			return out
@@ -87,7 +87,7 @@ func (p *Packer) appendString(dst, s []byte) []byte {
 // compress appends s as LZF: both lengths, then the bytes. The length of what isn't
 // compressed yet isn't known, so its place is guessed and the bytes moved if the guess was
 // wrong.
-func (p *Packer) compress(dst, s []byte) ([]byte, bool) {
+func (p *Compressor) compress(dst, s []byte) ([]byte, bool) {
 	start := len(dst)
 	out := AppendLen(append(dst, encLZF), uint64(len(s)-compressedGain))
 	out = AppendLen(out, uint64(len(s)))

@@ -10,11 +10,11 @@ import (
 // TestPackLater: strings that are compressed afterwards take the same bytes as those that
 // are compressed at once, whatever lies between them.
 func TestPackLater(t *testing.T) {
-	var late Packer
+	var late Compressor
 	var room []byte
 	late.Later(true)
 	rapid.Check(t, func(t *rapid.T) {
-		var at Packer
+		var at Compressor
 		var want, raw []byte
 		for range rapid.IntRange(0, 6).Draw(t, "strings") {
 			s := rapid.OneOf(

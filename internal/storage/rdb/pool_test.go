@@ -108,7 +108,7 @@ func loadShared(t *testing.T, file []byte, helpers int, sound bool, chance *rng.
 // manyKeys is a file of n keys in three databases, some with attributes, empty,
 // expired or larger than the buffer.
 func manyKeys(n int, chance *rng.Source) []byte {
-	var p Packer
+	var p Compressor
 	out := []byte(v80)
 	for i := range n {
 		if i%(n/3+1) == 0 {

@@ -46,7 +46,7 @@ func (n note) Defrag(_ *offheap.Mover, from int) (next int, done bool) { return 
 
 func init() {
 	class := &Class{Name: noteName}
-	class.AppendRDB = func(dst []byte, o Object, _ *rdb.Packer) []byte {
+	class.AppendRDB = func(dst []byte, o Object, _ *rdb.Compressor) []byte {
 		return append(dst, encodeNote(noteID, string(note{o.Heap, o.Root()}.text()))...)
 	}
 	RegisterStructure(class, noteKind, func(h *offheap.Heap, root offheap.Ref) note { return note{h, root} })

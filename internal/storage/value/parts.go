@@ -45,7 +45,7 @@ func (s *partsSaving) TakeRDB(h *offheap.Heap, n int) (done bool) {
 }
 
 // AppendRDB implements Saving.
-func (s *partsSaving) AppendRDB(dst []byte, _ *rdb.Packer) []byte {
+func (s *partsSaving) AppendRDB(dst []byte, _ *rdb.Compressor) []byte {
 	dst = append(dst, s.w.Buf...)
 	s.w.Buf = s.w.Buf[:0]
 	return dst

@@ -115,8 +115,8 @@ func (f *FrozenSorted[K]) advance(v Sorted[K]) {
 }
 
 // AppendRDB implements Saving.
-func (f *FrozenSorted[K]) AppendRDB(dst []byte, p *rdb.Packer) []byte {
-	w := rdb.ModuleWriter{Buf: append(dst, f.Head...), Packer: p}
+func (f *FrozenSorted[K]) AppendRDB(dst []byte, p *rdb.Compressor) []byte {
+	w := rdb.ModuleWriter{Buf: append(dst, f.Head...), Compressor: p}
 	f.Head = nil
 	for _, part := range f.taken {
 		part.WriteRDB(&w)

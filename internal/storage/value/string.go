@@ -44,7 +44,7 @@ func init() {
 	RegisterLoader(rdb.TypeString, loadString)
 }
 
-func appendStringRDB(dst []byte, o Object, p *rdb.Packer) []byte {
+func appendStringRDB(dst []byte, o Object, p *rdb.Compressor) []byte {
 	switch {
 	case o.Rec.IsInt():
 		return rdb.AppendIntString(dst, o.Rec.Int())

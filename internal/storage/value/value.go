@@ -62,9 +62,9 @@ type Class struct {
 	RDBType func(o Object) byte
 	// AppendRDB appends the value as such a file holds it after its key. Strings
 	// in it are compressed unless p is nil.
-	AppendRDB func(dst []byte, o Object, p *rdb.Packer) []byte
+	AppendRDB func(dst []byte, o Object, p *rdb.Compressor) []byte
 	// AppendDump, unless nil, replaces AppendRDB in DUMP. It leaves out references to other keys.
-	AppendDump func(dst []byte, o Object, p *rdb.Packer) []byte
+	AppendDump func(dst []byte, o Object, p *rdb.Compressor) []byte
 	// AppendCommands appends the commands that make key hold the value, for an
 	// append-only file without an RDB base.
 	AppendCommands func(dst []byte, key []byte, o Object) []byte
@@ -115,7 +115,7 @@ type Elements struct {
 	// Table is the table of the elements of a value; nil if its form has none.
 	Table func(h *offheap.Heap, kind dict.Kind, word uint64) *dict.Dict
 	// AppendRDB appends an element of a value of RDB type typ.
-	AppendRDB func(dst []byte, h *offheap.Heap, r offheap.Ref, typ byte, p *rdb.Packer) []byte
+	AppendRDB func(dst []byte, h *offheap.Heap, r offheap.Ref, typ byte, p *rdb.Compressor) []byte
 	// AppendCommands appends commands that add some elements to the value of key.
 	AppendCommands func(dst, key []byte, h *offheap.Heap, refs []offheap.Ref) []byte
 }
@@ -130,7 +130,7 @@ type Saving interface {
 	TakeRDB(h *offheap.Heap, n int) (done bool)
 	// AppendRDB appends what TakeRDB has copied, as the file has it. The value need
 	// not be held for it.
-	AppendRDB(dst []byte, p *rdb.Packer) []byte
+	AppendRDB(dst []byte, p *rdb.Compressor) []byte
 	// TakeCommands and AppendCommands are the same for the commands that make key
 	// hold the value. The key is kept until AppendCommands returns.
 	TakeCommands(key []byte, h *offheap.Heap, n int) (done bool)

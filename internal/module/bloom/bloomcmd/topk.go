@@ -172,7 +172,7 @@ func topKList(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	if !c.Budget().Take(len(t.Leaders()) * offheap.SizeOf[sketch.Leader]()) {
+	if !c.Budget().Take(len(t.HeapEntries()) * offheap.SizeOf[sketch.HeapEntry]()) {
 		return c.Budget().Err()
 	}
 

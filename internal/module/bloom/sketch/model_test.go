@@ -179,7 +179,7 @@ func FuzzTopK(f *testing.F) {
 			for _, l := range top.Ranking() {
 				name := string(top.Name(l))
 				tooHigh := max(l.Count, top.Count(top.Name(l))) > counts[name]
-				if !leaders[name] || tooHigh || len(leaders) > len(top.Leaders()) {
+				if !leaders[name] || tooHigh || len(leaders) > len(top.HeapEntries()) {
 					t.Fatalf("%s has the count %d of %d; leaders %v", name, l.Count, counts[name], leaders)
 				}
 			}

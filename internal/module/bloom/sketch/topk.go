@@ -32,13 +32,13 @@ type TopKState struct {
 	namesEnd int // the bytes of the extra list from here on are free
 }
 
-// Leader is a place in the heap.
-type Leader struct {
+// HeapEntry is a place in the heap.
+type HeapEntry struct {
 	Fingerprint, Count uint32
 	at, len            int // of its name in the extra list
 }
 
-func (l Leader) vacant() bool { return l.Fingerprint == 0 && l.Count == 0 && l.len == 0 }
+func (l HeapEntry) vacant() bool { return l.Fingerprint == 0 && l.Count == 0 && l.len == 0 }
 
 // bucket is a view of a cell of the grid: the owner's fingerprint and its count, both little-endian.
 type bucket []byte
@@ -76,29 +76,29 @@ func NewTopK(h *offheap.Heap, s TopKState, quota *Quota) (TopK, error) {
 	if err != nil {
 		return TopK{}, err
 	}
-	if _, err := quota.take(s.K, uint64(unsafe.Sizeof(Leader{}))); err != nil {
+	if _, err := quota.take(s.K, uint64(unsafe.Sizeof(HeapEntry{}))); err != nil {
 		return TopK{}, err
 	}
 
 	t := TopK{create(h, TypeTopK, s)}
 	t.addArray(size)
-	resize[Leader](t.Sketch, &t.header().main, int(s.K))
+	resize[HeapEntry](t.Sketch, &t.header().main, int(s.K))
 	return t, nil
 }
 
 // State is a read-only view of the state.
 func (t TopK) State() *TopKState { return stateOf[TopKState](t.Sketch) }
 
-// Leaders is a read-only view of the heap, vacant places included.
-func (t TopK) Leaders() []Leader { return view[Leader](t.Sketch, t.header().main) }
+// HeapEntries is a read-only view of the heap, vacant places included.
+func (t TopK) HeapEntries() []HeapEntry { return view[HeapEntry](t.Sketch, t.header().main) }
 
 // Name is a view of a leader's item, valid until the next change.
-func (t TopK) Name(l Leader) []byte { return view[byte](t.Sketch, t.header().extra)[l.at:][:l.len] }
+func (t TopK) Name(l HeapEntry) []byte { return view[byte](t.Sketch, t.header().extra)[l.at:][:l.len] }
 
 // SetLeader puts an item into place i of the heap, without restoring its order.
 func (t TopK) SetLeader(i int, item []byte, fingerprint, count uint32) {
-	s, l := t.State(), &t.Leaders()[i]
-	*l = Leader{Fingerprint: fingerprint, Count: count}
+	s, l := t.State(), &t.HeapEntries()[i]
+	*l = HeapEntry{Fingerprint: fingerprint, Count: count}
 	if s.namesEnd+len(item) > t.header().extra.len {
 		t.repack(len(item))
 	}
@@ -108,7 +108,7 @@ func (t TopK) SetLeader(i int, item []byte, fingerprint, count uint32) {
 
 // repack drops the names of former leaders and makes room for at least n more bytes.
 func (t TopK) repack(n int) {
-	leaders := t.Leaders()
+	leaders := t.HeapEntries()
 	for _, l := range leaders {
 		n += l.len
 	}
@@ -126,7 +126,7 @@ func (t TopK) repack(n int) {
 
 // find returns the place of item in the heap, or -1.
 func (t TopK) find(item []byte, fingerprint uint32) int {
-	for i, l := range slices.Backward(t.Leaders()) {
+	for i, l := range slices.Backward(t.HeapEntries()) {
 		if l.Fingerprint == fingerprint && bytes.Equal(t.Name(l), item) {
 			return i
 		}
@@ -145,16 +145,16 @@ func (t TopK) Count(item []byte) (count uint32) {
 			count = max(count, b.count())
 		}
 	}
-	if count < t.Leaders()[0].Count && t.find(item, fingerprint) >= 0 {
+	if count < t.HeapEntries()[0].Count && t.find(item, fingerprint) >= 0 {
 		return 0 // as RedisBloom answers for a leader whose buckets have decayed
 	}
 	return count
 }
 
 // Ranking returns the leaders that have a count, the most frequent first.
-func (t TopK) Ranking() []Leader {
-	ranking := slices.DeleteFunc(slices.Clone(t.Leaders()), func(l Leader) bool { return l.Count == 0 })
-	slices.SortStableFunc(ranking, func(a, b Leader) int { return cmp.Compare(b.Count, a.Count) })
+func (t TopK) Ranking() []HeapEntry {
+	ranking := slices.DeleteFunc(slices.Clone(t.HeapEntries()), func(l HeapEntry) bool { return l.Count == 0 })
+	slices.SortStableFunc(ranking, func(a, b HeapEntry) int { return cmp.Compare(b.Count, a.Count) })
 	return ranking
 }
 
@@ -171,7 +171,7 @@ func (t TopK) Add(item []byte, n uint32, expel func(name []byte)) (expelled bool
 		estimate = max(estimate, b.add(fingerprint, n, s.Decay, &random))
 	}
 
-	leaders := t.Leaders()
+	leaders := t.HeapEntries()
 	if estimate < leaders[0].Count {
 		return false
 	}
@@ -220,7 +220,7 @@ func (b bucket) add(fingerprint, n uint32, decay float64, random *splitMix) uint
 // FindSteps is the work of searching the leaders for an item.
 func (t TopK) FindSteps() int {
 	const leadersPerStep = 8
-	return len(t.Leaders()) / leadersPerStep
+	return len(t.HeapEntries()) / leadersPerStep
 }
 
 // AddSteps is about the work of Add beyond Grid.Steps. If the worst case is cheap, it returns that. Otherwise it looks
@@ -250,7 +250,7 @@ func (t TopK) AddSteps(item []byte, n uint32) int {
 		}
 	}
 	steps := int(draws / drawsPerStep)
-	if estimate >= t.Leaders()[0].Count {
+	if estimate >= t.HeapEntries()[0].Count {
 		steps += t.FindSteps()
 	}
 	return steps
@@ -258,7 +258,7 @@ func (t TopK) AddSteps(item []byte, n uint32) int {
 
 // siftDown moves a leader down the heap. Its first step passes an equal count too, so that the older of two equal
 // leaders is expelled first.
-func siftDown(heap []Leader, start int) {
+func siftDown(heap []HeapEntry, start int) {
 	for i := start; 2*i+1 < len(heap); {
 		child := 2*i + 1
 		if child+1 < len(heap) && heap[child+1].Count < heap[child].Count {

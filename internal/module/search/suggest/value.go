@@ -78,7 +78,7 @@ func write(w *rdb.ModuleWriter, e Entry) {
 	w.CString(e.Payload)
 }
 
-func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	w := rdb.BeginModule(dst, moduleID, p)
 	w.Uint(uint64(Of(o).Len()))
 	each(o, func(e Entry) { write(&w, e) })

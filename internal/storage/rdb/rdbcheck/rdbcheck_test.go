@@ -158,7 +158,7 @@ func TestReports(t *testing.T) {
 // is left to the caller.
 func TestOwnFile(t *testing.T) {
 	var file bytes.Buffer
-	var p rdb.Packer
+	var p rdb.Compressor
 	w, err := rdb.NewWriter(&file, rdb.Header{Version: rdb.Version, ValkeyVer: "9.1.2", CTime: 5}, true)
 	if err != nil {
 		t.Fatal(err)
