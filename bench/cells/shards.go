@@ -17,9 +17,11 @@ import (
 var shardCells = []Cell{
 	shardCell("shards-get-p1", CPUPerOpUnit, 1.05, 1, shardCPU("GET "+coordinatorKeys, 1),
 		"CPU of a shard's members per single GET ÷ one group with cluster-enabled"),
-	shardCell("shards-get-p16", CPUPerOpUnit, 1.05, 1, shardCPU("GET "+coordinatorKeys, 16), "the same in pipelines of 16"),
+	shardCell("shards-get-p16", CPUPerOpUnit, 1.05, 1, shardCPU("GET "+coordinatorKeys, 16),
+		"the same in pipelines of 16"),
 	shardCell("shards-set-p16", CPUPerOpUnit, 1.05, 1, shardCPU(setCoordinatorKey, 16), "the same for SET"),
-	shardCell("shards-idle", "ms CPU/s", 1.2, 1, idleCoordinator, "CPU of the coordinator's idle leader with three shards ÷ alone"),
+	shardCell("shards-idle", "ms CPU/s", 1.2, 1, idleCoordinator,
+		"CPU of the coordinator's idle leader with three shards ÷ alone"),
 	shardCell("shards-move", "s", 1.5, 1, moveAllKeys, "moving 1 M keys ÷ writing them to a group in pipelines"),
 	shardCell("shards-hold", "ms", 8, 5, holdOfMoves,
 		"p99 over 200 moves of the slowest SET in each, with its redirection ÷ the median before; syncs of 5 ms"),

@@ -53,7 +53,8 @@ const (
 	Budgeted       // gets a budget, as the commands of modules do; see Ctx.Budget
 	Optimistic     // reads its keys with Ctx.ReadEach, and so need not hold all their partitions at once
 	SideEffects    // changes something besides keys, so a script that is being debugged cannot undo it
-	VisitsLoops    // takes the worker locks one at a time; a transaction cannot give up its own, and so needs all partitions
+	// takes the worker locks one at a time; a transaction cannot give up its own, and so needs all partitions
+	VisitsLoops
 
 	// These commands may use keys that are not among their arguments. On its own, such a command locks the partitions
 	// of those keys itself. A transaction has to lock them beforehand, and so needs all partitions.

@@ -154,7 +154,8 @@ func (w *Worker) waitDetached(wait func()) {
 		}
 		t.Detach(locking.Working)
 	}
-	invariant.Assert(w.Tx.Locks.Detached() || w.loop == nil || w.Tx.Locks.All(), "a loop waits for the tier with its worker lock")
+	invariant.Assert(w.Tx.Locks.Detached() || w.loop == nil || w.Tx.Locks.All(),
+		"a loop waits for the tier with its worker lock")
 	wait()
 	t.EndSection()
 	if since == 0 {

@@ -14,7 +14,7 @@
 // and an event. Its session is held until the event fires, and the loop serves the others. A request can get a wait at
 // four points, in this order:
 //
-//	admission         Pause, for a state of the server. SlowCommand, if a slow command has all partitions or keeps a full
+//	admission         Pause, for a state of the server. SlowCommand, if a slow command stops the world or keeps a full
 //	                  cache from evicting.
 //	before the locks  Fairness, if the command may be slow and an older request has to come first.
 //	the locks         SlowCommand, if a slow command holds one of its partitions.

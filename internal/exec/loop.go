@@ -11,8 +11,9 @@ import (
 // loop is what the workers of one event loop share. Their common worker lock guards it.
 type loop struct {
 	workerLock *keyspace.WorkerLock // a sibling of the workers' worker locks, for visitors
-	worker     *Worker              // serves the loop now; the goroutine that runs the loop may read it without the worker lock
-	spares     []*Worker            // idle, for the next hand-over
+	// serves the loop now; the goroutine that runs the loop may read it without the worker lock
+	worker *Worker
+	spares []*Worker // idle, for the next hand-over
 
 	detached int          // workers that run a slow command beside the loop
 	rejoined event.Signal // fires when detached falls

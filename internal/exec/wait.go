@@ -28,7 +28,8 @@ func (w *Worker) handlerWaits(wait *command.Wait, began int64) error {
 
 // awaitRestart puts the running request back into its client's input, until the wait is over.
 func (w *Worker) awaitRestart(r *window.Request, wait *command.Wait) {
-	invariant.Assert(!w.Tx.Locks.Held() && !w.Tx.Locks.Detached(), "W2: a waiting request holds a partition or a detached lock")
+	invariant.Assert(!w.Tx.Locks.Held() && !w.Tx.Locks.Detached(),
+		"W2: a waiting request holds a partition or a detached lock")
 	invariant.Assert(w.output.Size() == 0, "W3: a request starts again after a reply")
 	r.Session.Rewind(r.Start)
 	w.Blocking.Block(&w.frame, wait, 0)

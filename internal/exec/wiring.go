@@ -84,7 +84,8 @@ func (w *Worker) joinLoop(l *loop) {
 	w.workerLock.Waiting = w.longRead.End
 	slow.monitor.Watch(w.workerLock)
 	reader := &w.longRead
-	*reader = longread.Reader{Turn: &w.Turn, Semaphore: slow.longReads, MayHandOver: func() bool { return w.mayHandOver(false) }}
+	*reader = longread.Reader{Turn: &w.Turn, Semaphore: slow.longReads,
+		MayHandOver: func() bool { return w.mayHandOver(false) }}
 	w.settings.EndSlice = func(c *command.Ctx) error {
 		if c != &w.frame.Ctx {
 			return nil // a blocked command that runs again is in no tick of its own

@@ -39,7 +39,8 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 		return err
 	}
 	defer f.Close()
-	if now := m.history.at(m.Feed.SnapshotPos(nil)); noSave && now.ID != "" && readHead(m.FS, m.rdbPath()).position != now {
+	if now := m.history.at(m.Feed.SnapshotPos(nil)); noSave && now.ID != "" &&
+		readHead(m.FS, m.rdbPath()).position != now {
 		return errDiverges
 	}
 	if noSave { // a file that was written a moment ago needs no trial
@@ -84,7 +85,10 @@ func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
 	m.dropData(t)
 	// The writer knows how long the file is: nothing may be cut off. The data are gone, so
 	// an unknown option, which the first pass can't see, must not end this one.
-	t.Locks.WithoutWorkerLock(func() { _, err = m.loader.loadAOF(manifest, cfg, false, aof.Tolerance{SkipUnknown: true}) })
+	t.Locks.WithoutWorkerLock(func() {
+		_,
+			err = m.loader.loadAOF(manifest, cfg, false, aof.Tolerance{SkipUnknown: true})
+	})
 	if err == nil {
 		// Numbers that no file has any more are given again, as after a restart.
 		m.AOF.Adopt(cfg, manifest)

@@ -128,7 +128,8 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 func (s *Saver) write(img image) error {
 	img.options.Header.AOFID = s.aofID()
 	walked := false
-	err := vfs.ReplaceFile(vfs.LowPriorityFS{FS: s.FS, While: img.snap.Pacer.MayYield}, s.rdbPath(), s.tempPath(), 0o644,
+	err := vfs.ReplaceFile(vfs.LowPriorityFS{FS: s.FS, While: img.snap.Pacer.MayYield}, s.rdbPath(), s.tempPath(),
+		0o644,
 		func(w io.Writer) error {
 			walked = true
 			if f, ok := w.(vfs.File); ok && s.Config.Bool(config.RDBSaveIncrementalFsync) {

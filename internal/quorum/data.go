@@ -45,7 +45,8 @@ type data struct {
 	state dataState
 	job   Job // the running one, or nil
 
-	offset             uint64   // the keyspace holds the effects before it; in the states leading and unloaded perhaps more
+	// the keyspace holds the effects before it; in the states leading and unloaded perhaps more
+	offset             uint64
 	read               cursor   // the effects up to here are applied, or on their way
 	applied            position // those up to here are applied
 	unfinished         [][]byte // the effects of read.partial, as far as they lie beyond offset

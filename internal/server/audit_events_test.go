@@ -141,10 +141,10 @@ func TestAuditInAGroup(t *testing.T) {
 
 func TestHeartbeatsAreNotAudited(t *testing.T) {
 	testkit.Slow(t)
-	partitions := harness.StartShards(t, 2, 1, withAudit)
-	partitions.Add(1)
+	shards := harness.StartShards(t, 2, 1, withAudit)
+	shards.Add(1)
 	for heartbeat, n := range map[string]*harness.Node{
-		"quorum|status": partitions.Coordinator(),
+		"quorum|status": shards.Coordinator(),
 		"replconf":      harness.StartFleet(t, harness.Sigrun.With(withAudit), harness.Sigrun).Primary,
 	} {
 		calls := func() string { return n.Info("commandstats").Parts("cmdstat_" + heartbeat)["calls"] }

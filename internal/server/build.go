@@ -210,7 +210,9 @@ func (s *Server) buildServices() {
 	s.evictor.reclaimer = s.housekeeper.reclaimer
 	s.ks.Reclaim = s.evictor.reclaimReplay
 	s.evictor.compressor.Start(s.housekeeper.reclaimer)
-	s.evictor.offloader = s.tier.start(func() int64 { return s.evictor.reservations.goal(s.evictor.limit.Load()).bytes })
+	s.evictor.offloader = s.tier.start(func() int64 {
+		return s.evictor.reservations.goal(s.evictor.limit.Load()).bytes
+	})
 	s.housekeeper.ticker = startTicker(restPeriod, s.housekeeper.wake)
 }
 

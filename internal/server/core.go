@@ -90,19 +90,19 @@ type core struct {
 	repl     *link.Service
 	group    *member.Member
 	cluster  *bus.Service      // nil without cluster-enabled, and in a quorum group
-	slots    partition         // empty without cluster-enabled; in a quorum group it has only its fanout
+	slots    slotServices      // empty without cluster-enabled; in a quorum group it has only its fanout
 	sharding *sharding.Service // nil unless it is in a quorum group, with cluster-enabled
 	host     *stats.Host
 }
 
-// partition is the services that follow the owners of the slots.
-type partition struct {
+// slotServices is the services that follow the owners of the slots.
+type slotServices struct {
 	*slots.Service
 	fanout *fanout.Service
 }
 
 // SetView implements bus.Keys.
-func (sh partition) SetView(w *exec.Worker, v *topology.View) {
+func (sh slotServices) SetView(w *exec.Worker, v *topology.View) {
 	sh.fanout.SetView(v)
 	sh.Service.SetView(w, v)
 }

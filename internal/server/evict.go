@@ -217,7 +217,8 @@ func (v *evictor) slice(w *exec.Worker) outcome {
 	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() {
 		return freedNothing
 	}
-	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: sliceNanos, defragTime: maxDefragTime, forReservation: v.reservations.pending()}
+	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: sliceNanos, defragTime: maxDefragTime,
+		forReservation: v.reservations.pending()}
 	p.over[ledger.Data] = v.s.host.Meter.Limited() > v.reservations.goal(limit).bytes
 	return v.reclaim(p)
 }

@@ -29,7 +29,8 @@ type vault struct {
 
 func newVault(t testing.TB) *vault {
 	t.Helper()
-	ks, err := keyspace.New(keyspace.Options{Databases: 16, Partitions: 8, Clock: clock.NewManual(1_700_000_000_000_000)})
+	ks, err := keyspace.New(keyspace.Options{Databases: 16, Partitions: 8,
+		Clock: clock.NewManual(1_700_000_000_000_000)})
 	testkit.NoError(t, err)
 	v := &vault{t: t, ks: ks, workerLock: ks.NewWorkerLock(), limits: config.New(config.Options{}).Limits()}
 	v.tx = ks.NewTxn(v.workerLock, nil)

@@ -53,7 +53,8 @@ func (s *Shards) BeginAdding(groups ...int) {
 	for _, i := range groups {
 		command = append(command, s.Groups[i].Members[0].Listed)
 	}
-	s.Coordinator().AwaitReply(strings.Join(command, " "), "+OK") // a short quorum-timeout may fail it on a busy machine
+	// a short quorum-timeout may fail it on a busy machine
+	s.Coordinator().AwaitReply(strings.Join(command, " "), "+OK")
 }
 
 // Add is BeginAdding and AwaitMoves.
@@ -84,7 +85,8 @@ func (s *Shards) AwaitMoves() {
 		for i := range s.Groups {
 			info := s.Leader(i).Info("shards")
 			isMember := info["shard_id"] != "0"
-			if isMember && (info["shard_map_version"] != coordinator["shard_map_version"] || info["shard_problem"] != "") {
+			if isMember &&
+				(info["shard_map_version"] != coordinator["shard_map_version"] || info["shard_problem"] != "") {
 				return false
 			}
 		}

@@ -70,7 +70,8 @@ var connectionRows = rows{
 			},
 			{
 				Name: "client|kill", Arity: -3, Since: "2.4.0",
-				Flags: admin | noScript | loading | stale | sentinel | allPartitions | noData, Categories: catConnection,
+				Flags:      admin | noScript | loading | stale | sentinel | allPartitions | noData,
+				Categories: catConnection,
 				Summary:    "Closes the connections that match a filter.",
 				Complexity: "O(N) for N connections",
 				History: history{

@@ -4,7 +4,8 @@ package catalog
 var scriptingRows = rows{
 	{
 		Name: "eval", Arity: -3, Since: "2.6.0",
-		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allPartitions | ofValue,
+		Flags: noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys |
+			allPartitions | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, rw|access|update),
@@ -16,7 +17,8 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "eval_ro", Arity: -3, Since: "7.0.0",
-		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allPartitions | ofValue,
+		Flags: readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys |
+			allPartitions | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, ro|access),
@@ -28,7 +30,8 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "evalsha", Arity: -3, Since: "2.6.0",
-		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allPartitions | ofValue,
+		Flags: noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys |
+			allPartitions | ofValue,
 		Categories: catScripting,
 		Keys:       keys(counted(2, rw|access|update)),
 		Summary:    "Runs the script that has a given SHA1 digest.",
@@ -37,7 +40,8 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "evalsha_ro", Arity: -3, Since: "7.0.0",
-		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allPartitions | ofValue,
+		Flags: readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys |
+			allPartitions | ofValue,
 		Categories: catScripting,
 		Keys:       keys(counted(2, ro|access)),
 		Summary:    "Runs the script that has a given SHA1 digest, in read-only mode.",
@@ -46,7 +50,8 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "fcall", Arity: -3, Since: "7.0.0",
-		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allPartitions | ofValue,
+		Flags: noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys |
+			allPartitions | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, rw|access|update),
@@ -58,7 +63,8 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "fcall_ro", Arity: -3, Since: "7.0.0",
-		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allPartitions | ofValue,
+		Flags: readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys |
+			allPartitions | ofValue,
 		Categories: catScripting,
 		Keys: keys(
 			noted(counted(2, ro|access),

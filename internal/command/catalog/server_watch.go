@@ -194,7 +194,8 @@ var watchRows = rows{
 	},
 	{
 		Name: "role", Arity: 1, Since: "2.8.12",
-		Flags: noScript | loading | stale | fast | sentinel | allPartitions | noData, Categories: catAdmin | catDangerous,
+		Flags:      noScript | loading | stale | fast | sentinel | allPartitions | noData,
+		Categories: catAdmin | catDangerous,
 		Summary:    "Reports this server's role in replication.",
 		Complexity: "O(1)",
 	},

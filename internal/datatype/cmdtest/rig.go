@@ -190,7 +190,8 @@ func (r *Rig) reply(t testing.TB) testkit.Reply {
 // allocate by itself.
 func (r *Rig) Run(argv [][]byte) {
 	c := &r.Ctx
-	r.writer.Buf, r.effects, r.expiredOrEvicted, r.events = r.writer.Buf[:0], r.effects[:0], r.expiredOrEvicted[:0], r.events[:0]
+	r.writer.Buf, r.effects = r.writer.Buf[:0], r.effects[:0]
+	r.expiredOrEvicted, r.events = r.expiredOrEvicted[:0], r.events[:0]
 	spec := r.resolve(argv)
 	if spec == nil {
 		return

@@ -26,7 +26,7 @@ func (g *Guard) Accept(s *session.Session) bool {
 
 // refusal is the reply that turns s away, or "". clients includes s.
 func (g *Guard) refusal(s *session.Session, clients int64) string {
-	if s.Is(session.Shard) { // clients must not be able to cut the partitions off from each other
+	if s.Is(session.Shard) { // clients must not be able to cut the shards off from each other
 		return ""
 	}
 	if clients > g.Config.Int(config.MaxClients) {

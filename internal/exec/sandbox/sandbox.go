@@ -41,8 +41,9 @@ type view struct {
 func New(live *keyspace.Txn, cfg *config.Store) (*Sandbox, error) {
 	// With the same partitions and seed, a cursor of SCAN means the same in both keyspaces.
 	ks, err := keyspace.New(keyspace.Options{
-		Databases: live.Keyspace().Databases(), Partitions: live.Keyspace().Partitions(), HashSeed: cfg.String(config.HashSeed),
-		Slotted: cfg.Bool(config.ClusterEnabled),
+		Databases: live.Keyspace().Databases(), Partitions: live.Keyspace().Partitions(),
+		HashSeed: cfg.String(config.HashSeed),
+		Slotted:  cfg.Bool(config.ClusterEnabled),
 	})
 	if err != nil {
 		return nil, err

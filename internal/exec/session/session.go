@@ -47,7 +47,7 @@ const (
 	Asking                           // ASKING: its next command may use a slot that is being imported
 	SlotImport                       // it is the source of a slot migration, has ReplyOff, and its Link is an Import
 	Node                             // another node of the cluster asks for this one's part of each command
-	Shard                            // another partition of a cluster of groups has connected, and may do everything
+	Shard                            // another shard of a cluster of groups has connected, and may do everything
 	Relayed                          // a follower of a quorum group relays the connection
 	Unlimited                        // LIFTLIMITS, or a SlotImport: no setting limits the size of its requests
 	Retrying                         // its next request has had to wait, and has stayed in the input to start again

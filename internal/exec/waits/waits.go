@@ -24,7 +24,7 @@
 // Every build asserts these invariants:
 //
 //	W1  A session is held from the beginning of a wait until after that wait has stopped, and for one wait at a time.
-//	W2  A waiting request holds no partition, worker lock, detached lock or budget. Work that it has started may, as in MIGRATE.
+//	W2  A waiting request holds no lock and no budget. Work that it has started may, as in MIGRATE.
 //	W3  A request that will start again has changed nothing, and has left no reply and no effect.
 //	W4  A wait ends once, and Ended is called once.
 //	W5  A request has a place in at most one line.

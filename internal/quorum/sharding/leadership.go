@@ -207,7 +207,8 @@ func (t *leadership) run() {
 // isOutdated reports whether the last step has seen other members, or a problem that may have passed.
 func (t *leadership) isOutdated() bool {
 	last := t.report.Load()
-	return last.problem != "" || t.s.Current().Shard == shards.Coordinator && !slices.Equal(t.self().Members, last.members)
+	return last.problem != "" ||
+		t.s.Current().Shard == shards.Coordinator && !slices.Equal(t.self().Members, last.members)
 }
 
 // announceCommits tells the other shards of each record as soon as that is committed.

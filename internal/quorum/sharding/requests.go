@@ -164,14 +164,16 @@ func (s *Service) callCoordinator(ctx context.Context, words []string) (client.R
 			"Nothing has changed: " + err.Error())
 	}
 	defer conn.Close()
-	_ = conn.Socket.SetDeadline(clock.Deadline(coordinatorTimeouts * s.timeout)) // the write reports a broken connection
+	// the write reports a broken connection
+	_ = conn.Socket.SetDeadline(clock.Deadline(coordinatorTimeouts * s.timeout))
 	reply, err := conn.Do(words...)
 	if refusal, ok := errors.AsType[client.Error](err); ok {
 		return reply, command.ReplyError(refusal)
 	}
 	if err != nil {
-		return reply, command.ReplyError("CLUSTERDOWN The cluster's coordinator has not answered, and may or may not have " +
-			"made the change. Repeat the command")
+		return reply, command.ReplyError(
+			"CLUSTERDOWN The cluster's coordinator has not answered, and may or may not have " +
+				"made the change. Repeat the command")
 	}
 	return reply, nil
 }

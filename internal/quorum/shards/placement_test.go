@@ -29,7 +29,8 @@ func newModel(withSlots int, limits ...Limit) *model {
 		}
 		s.Goal = s.Slots
 	}
-	return &model{coordinator: newMachine("1", &Record{Shard: Coordinator, Map: first, CoordinatorGroup: "1"}), limits: limits}
+	return &model{coordinator: newMachine("1", &Record{Shard: Coordinator, Map: first, CoordinatorGroup: "1"}),
+		limits: limits}
 }
 
 func (c *model) shard(id ID) *Shard { return c.coordinator.record.Map.Shard(id) }
@@ -182,7 +183,8 @@ func TestEvenDataGetEvenRanges(t *testing.T) {
 			}
 			c.run(c.removeLast())
 			if slots := &c.shard(Coordinator).Slots; slots.Len() != hashslot.Slots/2 || c.ranges() != 4 {
-				t.Errorf("%+v, %d bytes per slot: the coordinator has %s, want half in 2 ranges", limit, perSlot, slots.Text())
+				t.Errorf("%+v, %d bytes per slot: the coordinator has %s, want half in 2 ranges",
+					limit, perSlot, slots.Text())
 			}
 		}
 	}
@@ -243,7 +245,8 @@ func TestRequestsByRoom(t *testing.T) {
 func TestCacheOfAnOlderVersionDoesNotGetAllSlots(t *testing.T) {
 	coordinator := newMachine("home", new(Record))
 	coordinator.at.Self.Bytes, coordinator.at.Self.CacheCapacity = 100*megabyte, 100*megabyte
-	if err := coordinator.Add([]*Status{NewStatus(new(Record), Self{Membership: membershipOf("older")}, 0, nil)}); err != nil {
+	if err := coordinator.Add([]*Status{NewStatus(new(Record), Self{Membership: membershipOf("older")}, 0,
+		nil)}); err != nil {
 		t.Fatal(err)
 	}
 	if got := coordinator.record.Map.Shard(2).Goal.Len(); got != hashslot.Slots/2 {

@@ -30,7 +30,8 @@ type Record struct {
 	// was no file, or if the file did not say.
 	Restored SlotSet `json:",omitzero"`
 
-	Map              *Map   `json:",omitempty"`          // the newest that it has seen; a removed shard keeps it to direct clients
+	// the newest that it has seen; a removed shard keeps it to direct clients
+	Map              *Map   `json:",omitempty"`
 	CoordinatorGroup string `json:"HomeGroup,omitempty"` // the group whose maps it accepts
 	Peers            []Peer `json:",omitempty"`          // the other shards, as far as it has heard them
 	// Removed is the shards that the coordinator has taken out of the map, until that is committed. A log that ends

@@ -15,8 +15,9 @@ import (
 
 // The errors of requests that need no details.
 var (
-	ErrNoCluster      = errors.New("this group is not part of a cluster. Run QUORUM SHARD ADD to create one")
-	ErrRemoved        = errors.New("this group has been removed from its cluster. Stop it, or add it again at another shard")
+	ErrNoCluster = errors.New("this group is not part of a cluster. Run QUORUM SHARD ADD to create one")
+	ErrRemoved   = errors.New(
+		"this group has been removed from its cluster. Stop it, or add it again at another shard")
 	errNotCoordinator = errors.New("this group is not the cluster's coordinator")
 	errAwaitsMap      = errors.New("the coordinator has been recovered, and waits to hear from all shards")
 	errIsCoordinator  = errors.New("that is the coordinator, which cannot be removed")
@@ -101,7 +102,8 @@ func (m *Machine) checkJoiner(to *Map, group *Status) error {
 		return errors.New("commands across slots cannot work with several shards. Set cluster-cross-slot no in " +
 			"both groups, and check that your applications still work")
 	case group.Shard != 0 && group.Cluster != to.Cluster && hadCoordinatorHere:
-		return errors.New("its cluster has lost its coordinator, which was at this group's addresses. To replace that coordinator, " +
+		return errors.New("its cluster has lost its coordinator, which was at this group's addresses. " +
+			"To replace that coordinator, " +
 			"start this group with empty directories, and run QUORUM RECOVER ACCEPT-DATA-LOSS on it")
 	case group.Shard != 0 && !wasRemoved:
 		return fmt.Errorf("it is shard %d of the cluster %.8s. Remove it there first", group.Shard, group.Cluster)

@@ -197,7 +197,8 @@ func TestRecoveredCoordinatorAsksAShardUntilItsRemovalIsCommitted(t *testing.T) 
 func TestForgottenShardKeepsItsKeys(t *testing.T) {
 	coordinator, _ := coordinatorOfTwo(t, 1<<20)
 	before := coordinator.record.Map
-	forgotten := newMachine("other", &Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, CoordinatorGroup: "home"})
+	forgotten := newMachine("other",
+		&Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, CoordinatorGroup: "home"})
 	coordinator.changeMap(func(next *Map) { next.Shards, next.Move = next.Shards[:1], Move{} })
 	forgotten.Heard(NewStatus(coordinator.record, coordinator.at.Self, 1, nil))
 	if r := forgotten.Advance(); !r.Served().Empty() || *r.Kept() != before.Shards[1].Goal {

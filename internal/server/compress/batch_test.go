@@ -31,7 +31,8 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture { return openFixture(t, false) }
 
 func openFixture(t *testing.T, slotted bool) *fixture {
-	ks, err := keyspace.New(keyspace.Options{Databases: 4, Partitions: 8, Clock: clock.NewManual(1e15), Slotted: slotted})
+	ks, err := keyspace.New(keyspace.Options{Databases: 4, Partitions: 8, Clock: clock.NewManual(1e15),
+		Slotted: slotted})
 	testkit.NoError(t, err)
 	workerLock := ks.NewWorkerLock()
 	workerLock.Lock()

@@ -68,7 +68,8 @@ func TestSnapshotKeepsChangedValuesCompressed(t *testing.T) {
 				}
 			})
 			if len(want) != databases*values || !maps.Equal(got, want) {
-				t.Errorf("the walker has saved %d records, which differ from the %d at the snapshot", len(got), len(want))
+				t.Errorf("the walker has saved %d records, which differ from the %d at the snapshot",
+					len(got), len(want))
 			}
 		})
 	}

@@ -126,7 +126,9 @@ func (c *Snapshot) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte
 // buckets calls save for the records of each bucket from position pos on. It stops when the walker
 // has held sh long enough, or another thread wants the lock. It returns the next position, or 0
 // after the last bucket. save returns the total size of its output so far, in bytes.
-func (c *Snapshot) buckets(part *partition, scan scanner, pos uint64, save func(refs []offheap.Ref) (size int)) (next uint64) {
+func (c *Snapshot) buckets(
+	part *partition, scan scanner, pos uint64, save func(refs []offheap.Ref) (size int),
+) (next uint64) {
 	for n := 0; ; {
 		c.gather(part.heap, scan, pos)
 		from := 0

@@ -31,7 +31,8 @@ func TestArchiveMayEndEarlyOnlyIfItsShardWasDown(t *testing.T) {
 	} {
 		coordinator := &archive.ShardState{DownSince: map[int]int64{2: at(c.downSince)}}
 		coordinator.Owner, coordinator.Time = 1, at(time.Hour)
-		p := plan{states: []*archive.ShardState{coordinator}, parts: []*archive.Part{&coordinator.Part, {Owner: 2, Time: at(c.end)}}}
+		p := plan{states: []*archive.ShardState{coordinator},
+			parts: []*archive.Part{&coordinator.Part, {Owner: 2, Time: at(c.end)}}}
 		p.history.streams = []*archive.Stream{{Segments: []*archive.Segment{{Last: coordinator.Time}}}}
 		p.history.backups = []*archive.Backup{{Manifest: archive.Manifest{SegmentTime: at(c.segmentTime)}}}
 		if err := p.checkEnds(); (err == nil) != c.isComplete {

@@ -54,9 +54,11 @@ func TestTargetThatLacksTypes(t *testing.T) {
 
 			const unsupported = "ReJSON-RL,array,search"
 			target.Run("CONFIG SET maxmemory %s", limit)
-			t.refusedRestore([]*harness.Node{target}, `"{a}json"`, `"sparse"`, "index:books", "--skip-types "+unsupported)
+			t.refusedRestore([]*harness.Node{target}, `"{a}json"`, `"sparse"`, "index:books",
+				"--skip-types "+unsupported)
 			target.Run("CONFIG SET maxmemory 0")
-			t.restore("--target", target.Addr, "--replace", "--skip-types", unsupported).ends(0, "Left out 2 keys because")
+			t.restore("--target", target.Addr, "--replace", "--skip-types", unsupported).ends(0,
+				"Left out 2 keys because")
 			t.wantEqual(fill(harness.Sigrun.Start(t), classicData), target)
 		})
 	}

@@ -203,7 +203,8 @@ func TestShardStartsWithTheUsersOfTheCoordinator(t *testing.T) {
 	}
 	replies := map[string]string{"AUTH app old": "-WRONGPASS", "AUTH gone old": "-WRONGPASS", "AUTH app new": "+OK"}
 	expectFirstReplies(t, shard.Members[0], replies)
-	expectError(s.Coordinator(), "ACL DELUSER gone", "have yet to confirm it: 2 (") // a second attempt is no success either
+	// a second attempt is no success either
+	expectError(s.Coordinator(), "ACL DELUSER gone", "have yet to confirm it: 2 (")
 
 	t.Log("the shard comes to serve without the coordinator, and its own log brings no old password back")
 	killAll(s.Groups[0])

@@ -149,7 +149,8 @@ func TestClientsWithTLSAreToldTLSPorts(t *testing.T) {
 	for _, hop := range []struct {
 		from, to *harness.Member
 		key      string
-	}{{coordinator, other, highKey}, {other, coordinator, lowKey}, {follower, coordinator, lowKey}, {follower, other, highKey}} {
+	}{{coordinator, other, highKey}, {other, coordinator, lowKey}, {follower, coordinator, lowKey}, {follower, other,
+		highKey}} {
 		c := dial(hop.from)
 		if reply, err := c.TryDo("GET", hop.key); !strings.HasSuffix(reply.Text, tlsAddrs[hop.to]) {
 			t.Errorf("got %v and %v, want MOVED to %s", reply, err, tlsAddrs[hop.to])

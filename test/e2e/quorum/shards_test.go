@@ -187,7 +187,8 @@ func TestRecordOutlastsSnapshotsAndRestarts(t *testing.T) {
 	m.Kill()
 	s.Coordinator().AwaitReply("QUORUM SHARD LIST", "$4\r\ndown")
 	s.Coordinator().Expect("+OK", "SET", lowKey, "still here")
-	if !s.Coordinator().Shows("CLUSTER INFO", "cluster_state:ok") || !s.Coordinator().Shows("INFO shards", "shard 2 is down") {
+	if !s.Coordinator().Shows("CLUSTER INFO", "cluster_state:ok") ||
+		!s.Coordinator().Shows("INFO shards", "shard 2 is down") {
 		t.Errorf("the coordinator says %s", s.Coordinator().Ask("INFO shards").Text)
 	}
 }
@@ -196,7 +197,8 @@ func TestClientsOfAMovingSlot(t *testing.T) {
 	s := startShards(t, 2, 1)
 	s.Add(1)
 	coordinator, target := s.Coordinator(), s.Groups[1].Members[0].Public.Addr
-	blocked, watcher, subscriber, cache := coordinator.Dial(), coordinator.Dial(), coordinator.Dial(), coordinator.Dial()
+	blocked, watcher := coordinator.Dial(), coordinator.Dial()
+	subscriber, cache := coordinator.Dial(), coordinator.Dial()
 	blocked.Send("BLPOP", lowKey, "0")
 	watcher.MustDo("WATCH", lowKey)
 	subscriber.MustDo("SSUBSCRIBE", lowKey)

@@ -20,7 +20,7 @@ var BlindExec = []Edit{{
 var NoFence = []Edit{
 	{
 		File: "internal/storage/keyspace/locking/detach.go",
-		Old:  "gs.setFenced(how != Idle)",
+		Old:  "mgr.setFenced(how != Idle)",
 		New:  "",
 	},
 	{

@@ -9,15 +9,16 @@ const (
 // locks.Bug switches on.
 var Locks = []Edit{
 	{"internal/ds/cowlist/cowlist.go", `"sync/atomic"`, "atomic" + simulated},
-	{shardlock + "gate.go", `"sync/atomic"`, "atomic" + simulated},
-	{shardlock + "gate.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
-	{shardlock + "aside.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
+	{shardlock + "workerlock.go", `"sync/atomic"`, "atomic" + simulated},
+	{shardlock + "workerlock.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
+	{shardlock + "detach.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
 	{shardlock + "locks.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
-	{shardlock + "gate.go", "stall.Await()", "thread.Await(stall.Fired)"},
+	{shardlock + "workerlock.go", "stall.Await()", "thread.Await(stall.Fired)"},
 
-	{shardlock + "aside.go", "g.pass.Lock()", `g.pass.Lock(); if thread.Bug == "unlisted pass" { return }`},
-	{shardlock + "gate.go", "gs.isNotTaken)", `gs.isNotTaken) || thread.Bug == "late pass is missed"`},
-	{shardlock + "aside.go", "how != Idle", `how != Idle && thread.Bug != "no fence"`},
-	{shardlock + "aside.go", "g.gates.excluded", `g.gates.excluded || thread.Bug == "waits with its gate"`},
-	{shardlock + "locks.go", "!gs.Lending()", `!gs.Lending() || thread.Bug == "observes kept gates"`},
+	{shardlock + "detach.go", "g.detachedLock.Lock()",
+		`g.detachedLock.Lock(); if thread.Bug == "unlisted pass" { return }`},
+	{shardlock + "workerlock.go", "mgr.isNotTaken)", `mgr.isNotTaken) || thread.Bug == "late pass is missed"`},
+	{shardlock + "detach.go", "how != Idle", `how != Idle && thread.Bug != "no fence"`},
+	{shardlock + "detach.go", "g.manager.excluded", `g.manager.excluded || thread.Bug == "waits with its gate"`},
+	{shardlock + "locks.go", "!mgr.AreLoopsResumed()", `!mgr.Lending() || thread.Bug == "observes kept gates"`},
 }

@@ -38,8 +38,8 @@ var QuorumServerBugs = slices.Concat(QuorumBugs, []Edit{
 	},
 	{
 		File: "internal/exec/effects/effects.go",
-		Old:  "func (w *Writer) vanished(key []byte, end uint64) {\n",
-		New: `func (w *Writer) vanished(key []byte, end uint64) {
+		Old:  "func (w *Writer) expiredOrEvicted(key []byte, end uint64) {\n",
+		New: `func (w *Writer) expiredOrEvicted(key []byte, end uint64) {
 			if hasBug("leave expiry out of the offsets") { return }
 		`,
 	},

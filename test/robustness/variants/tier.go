@@ -8,8 +8,8 @@ var NoTierChecksum = []Edit{{
 
 // NoRetainForCuts lets a cold value die although a cut has yet to read it.
 var NoRetainForCuts = []Edit{
-	{File: "internal/storage/value/cold.go", Old: "coldValuesOf(o.Heap).Store.Retain(o.Ticket())"},
-	{File: "internal/storage/value/cold.go", Old: "coldValuesOf(o.Heap).Store.Release(o.Ticket())"},
+	{File: "internal/storage/value/cold.go", Old: "coldValuesOf(o.Heap).Store.Retain(o.Handle())"},
+	{File: "internal/storage/value/cold.go", Old: "coldValuesOf(o.Heap).Store.Release(o.Handle())"},
 }
 
 // BlindOffload replaces a value by its stub although it has changed while its old bytes were being written.

@@ -87,7 +87,8 @@ func (l *shardLeader) afterCommit(output func()) {
 func (l *shardLeader) self() shards.Self {
 	status := l.k.p.node.Status()
 	self := shards.Self{Databases: 1, Bytes: int64(l.data.record.Slots.Len())}
-	self.Membership = shards.Membership{Group: recovery.Origin(l.k.group), Term: l.k.term, Leader: l.s.addrOf(l.k.p.m.addr)}
+	self.Membership = shards.Membership{Group: recovery.Origin(l.k.group), Term: l.k.term,
+		Leader: l.s.addrOf(l.k.p.m.addr)}
 	for _, m := range status.Members {
 		self.Members = append(self.Members, shards.Member{Addr: l.s.addrOf(m.Addr), Down: m.Role == quorum.RoleDown})
 	}

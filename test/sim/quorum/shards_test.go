@@ -197,7 +197,8 @@ func (c *cluster) runOperator() {
 	// If the only shard is recovered to a time before it had a record, no cluster is left.
 	isShard := func(s *site) bool { return s.committed.record.Shard != 0 }
 	if coordinator != nil && coordinator.data.record.Map == nil && !slices.ContainsFunc(c.sites, isShard) {
-		coordinator.after(0, func() { coordinator.step(func() { c.logRequest("found", coordinator.machine.Add(nil)) }) })
+		coordinator.after(0,
+			func() { coordinator.step(func() { c.logRequest("found", coordinator.machine.Add(nil)) }) })
 	}
 	if coordinator == nil || c.isAtRest || coordinator.data.record.Map == nil {
 		return
@@ -207,12 +208,14 @@ func (c *cluster) runOperator() {
 	case 0:
 		c.add(coordinator, other)
 	case 1:
-		coordinator.after(0, func() { coordinator.step(func() { c.logRequest("remove", m.Remove(other.addrs()[0].Client())) }) })
+		coordinator.after(0,
+			func() { coordinator.step(func() { c.logRequest("remove", m.Remove(other.addrs()[0].Client())) }) })
 	default:
 		wanted := shards.Assignment{To: sim.Pick(w, coordinator.data.record.Map.Shards...).ID}
 		first := sim.Pick(w, usedSlots[:]...)
 		wanted.Slots.AddRange(first, min(first+w.Intn(4000), hashslot.Slots-1))
-		coordinator.after(0, func() { coordinator.step(func() { c.logRequest("assign", m.Assign([]shards.Assignment{wanted})) }) })
+		coordinator.after(0,
+			func() { coordinator.step(func() { c.logRequest("assign", m.Assign([]shards.Assignment{wanted})) }) })
 	}
 }
 
@@ -397,7 +400,8 @@ func (c *cluster) loseCoordinator() {
 		for slot, number := range usedSlots {
 			involvesCoordinator := func(s *site) bool {
 				step := &s.committed.record.Step
-				return step.Slots.Has(number) && (step.Source == shards.Coordinator || step.Target == shards.Coordinator)
+				return step.Slots.Has(number) &&
+					(step.Source == shards.Coordinator || step.Target == shards.Coordinator)
 			}
 			isCoordinators := c.sites[0].committed.serves(slot) || slices.ContainsFunc(c.sites, involvesCoordinator)
 			if !isCoordinators && c.answeredAt[slot] <= begin {

@@ -144,7 +144,8 @@ func (l *Locks) BetweenSlices(pause func(wanted bool)) {
 
 // lockPartition locks the mutex of a partition. If that takes long, the owner does without its worker lock meanwhile.
 func (g *WorkerLock) lockPartition(partition *thread.Mutex) {
-	invariant.Assert(!invariant.Enabled || !g.manager.AreLoopsResumed(), "waiting for a partition under a lent worker lock")
+	invariant.Assert(!invariant.Enabled || !g.manager.AreLoopsResumed(),
+		"waiting for a partition under a lent worker lock")
 	if !partition.LockUnlessStalled().Exists() {
 		return
 	}

@@ -33,7 +33,7 @@
 //
 // # The order of the locks
 //
-//	Gates.global, the detached locks, the worker locks of the loops, the other worker locks, the partitions in ascending order
+//	Manager.global, detached locks, the loops' worker locks, other worker locks, partitions in ascending order
 //
 // Taking one's own detached lock under a worker lock does not count, because a detached lock is new and nobody else can
 // hold it yet.

@@ -146,7 +146,8 @@ func (l *Locks) Lock(keys []Key) {
 // LockUnlessStalled locks the partitions of keys.
 func (l *Locks) LockUnlessStalled(keys []Key) event.Event {
 	if len(keys) == 1 {
-		if i := l.manager.PartitionOf(keys[0].Hash); l.manager.partitions[i].TryLock() { // GET and SET make no further call
+		// GET and SET make no further call
+		if i := l.manager.PartitionOf(keys[0].Hash); l.manager.partitions[i].TryLock() {
 			l.lockedOne(i)
 			return event.Event{}
 		}

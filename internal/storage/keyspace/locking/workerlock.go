@@ -18,11 +18,13 @@ type Manager struct {
 	// Aging keeps slow commands from starving the transactions that wait for them.
 	Aging thread.Aging
 
-	global        paddedMutex                 // held by the one global transaction, and while a worker lock is added or dropped
+	// held by the one global transaction, and while a worker lock is added or dropped
+	global        paddedMutex
 	detachedLocks cowlist.List[*thread.Mutex] // one is added only under a worker lock
-	loops         []*thread.Mutex             // the worker locks that can be lent; complete before the first transaction
-	others        cowlist.List[*thread.Mutex]
-	partitions    []paddedMutex
+	// the worker locks that can be lent; complete before the first transaction
+	loops      []*thread.Mutex
+	others     cowlist.List[*thread.Mutex]
+	partitions []paddedMutex
 
 	shift     uint // where the number of the partition is in a hash
 	lockedAll func()
@@ -44,7 +46,8 @@ type paddedMutex struct {
 // Init makes the locks of n partitions. The bits of a hash from shift on select its partition. lockedAll is called
 // whenever a transaction has locked all partitions.
 func (mgr *Manager) Init(n int, shift uint, lockedAll func()) {
-	invariant.Assert(n > 0 && n <= MaxPartitions && n&(n-1) == 0, "the number of partitions is no power of two up to MaxShards")
+	invariant.Assert(n > 0 && n <= MaxPartitions && n&(n-1) == 0,
+		"the number of partitions is no power of two up to MaxShards")
 	mgr.partitions, mgr.holders = make([]paddedMutex, n), make([]atomic.Pointer[Locks], n)
 	mgr.shift, mgr.lockedAll = shift, lockedAll
 }

@@ -84,7 +84,8 @@ func unique() error {
 func repeated() error {
 	scheduler := asynq.NewScheduler(address, &asynq.SchedulerOpts{LogLevel: asynq.FatalLevel})
 	defer scheduler.Shutdown()
-	_, err := scheduler.Register("@every 1s", asynq.NewTask("tick", nil, asynq.Queue("clock"), asynq.Retention(time.Minute)))
+	_, err := scheduler.Register("@every 1s",
+		asynq.NewTask("tick", nil, asynq.Queue("clock"), asynq.Retention(time.Minute)))
 	if err := errors.Join(err, scheduler.Start()); err != nil {
 		return err
 	}

@@ -43,7 +43,8 @@ func mutexes() error {
 	}
 	extended, err := first.Extend()
 	released, err2 := first.Unlock()
-	return errors.Join(rig.Equal("Extend", extended, err, true), rig.Equal("Unlock", released, err2, true), second.TryLock(),
+	return errors.Join(rig.Equal("Extend", extended, err, true), rig.Equal("Unlock", released, err2, true),
+		second.TryLock(),
 		unlock(second))
 }
 
