@@ -87,3 +87,6 @@ func (c *Ctx) ErrUsage() error {
 	return ReplyError("ERR unknown subcommand or wrong number of arguments for '" + word[:min(len(word), 128)] +
 		"'. Try " + strings.ToUpper(name) + " HELP.")
 }
+
+// ErrNoPermission returns the NOPERM reply to a command that ACL rules deny.
+func ErrNoPermission(why string) error { return ReplyError("NOPERM " + why) }

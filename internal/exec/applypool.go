@@ -41,30 +41,30 @@ const maxApplyWorkers = 4
 // newApplyPool returns a pool that takes up to half of the CPUs for quick writes, and all for slow ones. The caller has
 // locked all partitions.
 func newApplyPool(e *Engine, workerLock *keyspace.WorkerLock, cpus int) *applyPool {
-	c := &applyPool{cpus: cpus, slow: slowCommands{}}
-	c.lead = c.addWorker(e, workerLock)
-	c.lead.announces = true
+	p := &applyPool{cpus: cpus, slow: slowCommands{}}
+	p.lead = p.addWorker(e, workerLock)
+	p.lead.announces = true
 	for i := range min(max(cpus/2, 1), maxApplyWorkers) {
-		c.quick = append(c.quick, c.worker(i))
+		p.quick = append(p.quick, p.worker(i))
 	}
-	return c
+	return p
 }
 
 // worker returns apply worker i, and creates it if it is the next. The caller holds the worker lock.
-func (c *applyPool) worker(i int) *applyWorker {
-	if i == len(c.workers) {
-		return c.addWorker(c.lead.w.engine, c.lead.w.workerLock.Sibling())
+func (p *applyPool) worker(i int) *applyWorker {
+	if i == len(p.workers) {
+		return p.addWorker(p.lead.w.engine, p.lead.w.workerLock.Sibling())
 	}
-	return c.workers[i]
+	return p.workers[i]
 }
 
-func (c *applyPool) addWorker(e *Engine, workerLock *keyspace.WorkerLock) *applyWorker {
-	l := newApplyWorker(e.addWorker(session.NoWorker, workerLock), stopAtFailure)
-	l.s.Set(session.Primary, true)
-	l.slow, l.w.Turn.WorkerLock = c.slow, workerLock
+func (p *applyPool) addWorker(e *Engine, workerLock *keyspace.WorkerLock) *applyWorker {
+	aw := newApplyWorker(e.addWorker(session.NoWorker, workerLock), stopAtFailure)
+	aw.s.Set(session.Primary, true)
+	aw.slow, aw.w.Turn.WorkerLock = p.slow, workerLock
 	e.Slow.monitor.Watch(workerLock)
-	c.workers = append(c.workers, l)
-	return l
+	p.workers = append(p.workers, aw)
+	return aw
 }
 
 func stopAtFailure(cmd *batch.Command, reply string) error {
@@ -73,34 +73,34 @@ func stopAtFailure(cmd *batch.Command, reply string) error {
 
 // runPreemptibly is run for an apply worker that holds the worker lock by itself, and so can detach during a slow
 // command.
-func (l *applyWorker) runPreemptibly(commands []batch.Command) (done int, err error) {
-	l.w.Turn.Monitor = &l.w.engine.Slow.monitor
-	defer func() { l.w.Turn.Monitor = nil }()
-	defer l.w.Turn.Monitor.Idle(l.w.workerLock)
-	return l.run(commands)
+func (aw *applyWorker) runPreemptibly(commands []batch.Command) (done int, err error) {
+	aw.w.Turn.Monitor = &aw.w.engine.Slow.monitor
+	defer func() { aw.w.Turn.Monitor = nil }()
+	defer aw.w.Turn.Monitor.Idle(aw.w.workerLock)
+	return aw.run(commands)
 }
 
 // publish updates the server's counters after a turn. The calls of all apply workers count for the link to the primary.
-func (c *applyPool) publish() {
-	c.lead.w.publish()
-	for _, l := range c.workers[1:] {
-		l.w.publish()
-		c.lead.s.Calls += l.s.Calls
-		l.s.Calls = 0
+func (p *applyPool) publish() {
+	p.lead.w.publish()
+	for _, aw := range p.workers[1:] {
+		aw.w.publish()
+		p.lead.s.Calls += aw.s.Calls
+		aw.s.Calls = 0
 	}
 }
 
-func (c *applyPool) batchSize() int {
-	if len(c.quick) == 1 {
+func (p *applyPool) batchSize() int {
+	if len(p.quick) == 1 {
 		return soloBatch
 	}
 	return parallelBatch
 }
 
 // worthSplitting reports whether to divide a batch among the apply workers. It also counts down the cooldown.
-func (c *applyPool) worthSplitting(commands []batch.Command) bool {
-	c.cooldown -= min(c.cooldown, uint64(len(commands)))
-	if len(c.quick) == 1 || len(commands) < minParallelBatch || c.cooldown > 0 || c.orderVisible() {
+func (p *applyPool) worthSplitting(commands []batch.Command) bool {
+	p.cooldown -= min(p.cooldown, uint64(len(commands)))
+	if len(p.quick) == 1 || len(commands) < minParallelBatch || p.cooldown > 0 || p.orderVisible() {
 		return false
 	}
 	for i := range commands {
@@ -121,35 +121,35 @@ func fitsAnyWorker(cmd *batch.Command) bool {
 }
 
 // orderVisible reports whether a client could observe the order of the commands.
-func (c *applyPool) orderVisible() bool {
-	e := c.lead.w.engine
-	return c.lead.w.Messages.Monitor.Active() || e.Keyspace.WaitedFor() > 0 ||
+func (p *applyPool) orderVisible() bool {
+	e := p.lead.w.engine
+	return p.lead.w.Messages.Monitor.Active() || e.Keyspace.WaitedFor() > 0 ||
 		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.NoSubscribers()
 }
 
 // run is lane.run for a batch that is worth splitting. The caller holds all worker locks.
-func (c *applyPool) run(commands []batch.Command) (done int, err error) {
-	c.countClients()
-	if c.orderVisible() {
-		return c.lead.run(commands)
+func (p *applyPool) run(commands []batch.Command) (done int, err error) {
+	p.countClients()
+	if p.orderVisible() {
+		return p.lead.run(commands)
 	}
 	for _, cmd := range commands {
-		c.quick.add(cmd)
+		p.quick.add(cmd)
 	}
-	if err := c.quick.runShares((*applyWorker).run); err != nil {
+	if err := p.quick.runShares((*applyWorker).run); err != nil {
 		return 0, err
 	}
 	return len(commands), nil
 }
 
 // countClients sets the cooldown: the busier the clients were, the later the next split.
-func (c *applyPool) countClients() {
+func (p *applyPool) countClients() {
 	var calls uint64
-	for _, w := range c.lead.w.engine.workers {
+	for _, w := range p.lead.w.engine.workers {
 		if w.loop != nil {
 			calls += w.Stats.Calls
 		}
 	}
-	c.cooldown = min(calls-c.clientCalls, maxCooldown/cooldownPerCall) * cooldownPerCall
-	c.clientCalls = calls
+	p.cooldown = min(calls-p.clientCalls, maxCooldown/cooldownPerCall) * cooldownPerCall
+	p.clientCalls = calls
 }

@@ -43,8 +43,8 @@ type applyWorker struct {
 func newApplyWorker(w *Worker, failed func(*batch.Command, string) error) *applyWorker {
 	w.effects.Muted, w.frame.Ctx.Origin = true, command.FromReplay
 	w.settings.Replaying = true
-	w.runner.Reconcile = w.engine.Hooks.Reconcile
-	w.output.W.Large = func(b []byte, end string) int { return len(b) + len(end) }
+	w.reconcile = w.engine.Hooks.Reconcile
+	w.output.writer.Large = func(b []byte, end string) int { return len(b) + len(end) }
 	return &applyWorker{w: w, s: w.engine.Sessions.NewInternal(), failed: failed}
 }
 
@@ -54,12 +54,12 @@ type applyWorkers []*applyWorker
 // add appends a command to the share of the apply worker that its only key belongs to. A command that changes nothing
 // goes to the first apply worker.
 func (all applyWorkers) add(cmd batch.Command) {
-	l := all[0]
+	aw := all[0]
 	if cmd.Kind == batch.Change && len(all) > 1 {
 		key := keyspace.KeyOf(cmd.Argv[onlyKey(cmd.Spec, cmd.Argv)])
-		l = all[l.w.engine.Keyspace.WorkerFor(key, len(all))]
+		aw = all[aw.w.engine.Keyspace.WorkerFor(key, len(all))]
 	}
-	l.share = append(l.share, cmd)
+	aw.share = append(aw.share, cmd)
 }
 
 // runShares calls run concurrently for each apply worker that has a share, and empties the shares. It waits for all
@@ -67,13 +67,13 @@ func (all applyWorkers) add(cmd batch.Command) {
 func (all applyWorkers) runShares(run func(*applyWorker, []batch.Command) (int, error)) error {
 	errs := make([]error, len(all))
 	var running sync.WaitGroup
-	for i, l := range slices.Backward(all) {
-		if len(l.share) == 0 {
+	for i, aw := range slices.Backward(all) {
+		if len(aw.share) == 0 {
 			continue
 		}
 		work := func() {
-			_, errs[i] = run(l, l.share)
-			l.dropShare()
+			_, errs[i] = run(aw, aw.share)
+			aw.dropShare()
 		}
 		if i > 0 {
 			running.Go(work)
@@ -85,9 +85,9 @@ func (all applyWorkers) runShares(run func(*applyWorker, []batch.Command) (int, 
 	return cmp.Or(errs...)
 }
 
-func (l *applyWorker) dropShare() {
-	clear(l.share) // the arguments would keep a large input alive
-	l.share = l.share[:0]
+func (aw *applyWorker) dropShare() {
+	clear(aw.share) // the arguments would keep a large input alive
+	aw.share = aw.share[:0]
 }
 
 // onlyKey returns the index of the key in a write that looks at nothing else, or 0.
@@ -107,18 +107,18 @@ func writesOnlyItsKeys(spec *command.Spec, argv [][]byte) bool {
 
 // run runs whole units in one turn of the apply worker's worker, whose worker lock is held. It returns the number of
 // commands before the unit at which it has stopped.
-func (l *applyWorker) run(commands []batch.Command) (done int, err error) {
-	w := l.w
+func (aw *applyWorker) run(commands []batch.Command) (done int, err error) {
+	w := aw.w
 	w.prepareTurn(nil)
 	w.trustInput()
 	w.Tx.Usage.OpenBudget()
-	if !l.announces {
+	if !aw.announces {
 		w.settings.Events = w.Messages.Events.Configure(0)
 	}
 	for done < len(commands) && err == nil {
-		run := l.runWindow
+		run := aw.runWindow
 		if commands[done].Kind == batch.Multi {
-			run = l.runTransaction
+			run = aw.runTransaction
 		}
 		var n int
 		n, err = run(commands[done:])
@@ -127,34 +127,34 @@ func (l *applyWorker) run(commands []batch.Command) (done int, err error) {
 	w.Messages.Tracker.Broadcast()
 	w.effects.Publish()
 	w.Tx.Usage.CloseBudget()
-	l.trim()
+	aw.trim()
 	return done, err
 }
 
 // runWindow runs as many single commands as fit into a window.
-func (l *applyWorker) runWindow(commands []batch.Command) (done int, err error) {
-	w := l.w
+func (aw *applyWorker) runWindow(commands []batch.Command) (done int, err error) {
+	w := aw.w
 	w.window.Clear()
 	for i := 0; i < len(commands) && commands[i].Kind != batch.Multi && !w.window.Full(); i++ {
-		w.window.Add(l.s, commands[i].Spec, commands[i].Argv)
+		w.window.addParsed(aw.s, commands[i].Spec, commands[i].Argv)
 	}
-	l.s.DB = commands[0].DB
-	w.window.Prefetch()
-	if l.s.Is(session.Primary) { // the commands of an AOF do not count as traffic
+	aw.s.DB = commands[0].DB
+	w.window.prefetchBuckets()
+	if aw.s.Is(session.Primary) { // the commands of an AOF do not count as traffic
 		w.Stats.BeginWindow(&w.window)
 		defer w.Stats.EndWindow()
 	}
 	for i := range w.window.Requests {
 		r, c := &w.window.Requests[i], &commands[i]
 		w.window.Advance(i)
-		keys := w.window.Keys(r)
+		keys := w.window.keysOf(r)
 		if !r.Hashed || c.Kind != batch.Change {
-			keys = l.findKeys(c)
+			keys = aw.findKeys(c)
 		}
-		locked := l.lock(keys)
-		w.Messages.BeforeEffects(&w.effects)
-		err := l.call(c, keys)
-		l.finish(locked)
+		locked := aw.lock(keys)
+		w.Messages.BeforeEffects()
+		err := aw.call(c, keys)
+		aw.finish(locked)
 		if err != nil {
 			return i, err
 		}
@@ -163,13 +163,13 @@ func (l *applyWorker) runWindow(commands []batch.Command) (done int, err error) 
 }
 
 // runTransaction runs the transaction that commands begins with.
-func (l *applyWorker) runTransaction(commands []batch.Command) (done int, err error) {
+func (aw *applyWorker) runTransaction(commands []batch.Command) (done int, err error) {
 	unit := commands[:batch.UnitLen(commands)]
-	locked := l.lock(l.keysOf(unit))
-	l.w.Messages.BeforeEffects(&l.w.effects)
-	defer l.finish(locked)
+	locked := aw.lock(aw.keysOf(unit))
+	aw.w.Messages.BeforeEffects()
+	defer aw.finish(locked)
 	for i := range unit {
-		if err := l.call(&unit[i], l.findKeys(&unit[i])); err != nil {
+		if err := aw.call(&unit[i], aw.findKeys(&unit[i])); err != nil {
 			return 0, err
 		}
 	}
@@ -178,51 +178,51 @@ func (l *applyWorker) runTransaction(commands []batch.Command) (done int, err er
 
 // keysOf returns the keys of all commands, with only their hashes, and prefetches their buckets. The keys are valid
 // until the next call.
-func (l *applyWorker) keysOf(commands []batch.Command) []keyspace.Key {
-	l.keys = l.keys[:0]
+func (aw *applyWorker) keysOf(commands []batch.Command) []keyspace.Key {
+	aw.keys = aw.keys[:0]
 	for i := range commands {
-		for _, k := range l.findKeys(&commands[i]) {
-			l.w.engine.Keyspace.Prefetcher().Bucket(commands[i].DB, k.Hash)
-			l.keys = append(l.keys, keyspace.Key{Hash: k.Hash})
+		for _, k := range aw.findKeys(&commands[i]) {
+			aw.w.engine.Keyspace.Prefetcher().Bucket(commands[i].DB, k.Hash)
+			aw.keys = append(aw.keys, keyspace.Key{Hash: k.Hash})
 		}
 	}
-	return l.keys
+	return aw.keys
 }
 
 // findKeys returns the keys that c changes or reads. They are valid until the next call.
-func (l *applyWorker) findKeys(c *batch.Command) []keyspace.Key {
+func (aw *applyWorker) findKeys(c *batch.Command) []keyspace.Key {
 	if c.Kind != batch.Change {
 		return nil
 	}
-	return l.finder.Find(c.Spec, c.Argv)
+	return aw.finder.Find(c.Spec, c.Argv)
 }
 
 // lock locks the partitions of a unit. It returns false if the caller of run has locked them already.
-func (l *applyWorker) lock(keys []keyspace.Key) (locked bool) {
-	if locks := &l.w.Tx.Locks; locks.Held() {
+func (aw *applyWorker) lock(keys []keyspace.Key) (locked bool) {
+	if locks := &aw.w.Tx.Locks; locks.Held() {
 		invariant.Assert(locks.HoldsAll(keys), "an apply worker has locked only some partitions of a command")
 		return false
 	}
-	l.w.Turn.LockFor(command.Write, keys) // a worker without a loop waits as long as it takes
-	l.w.Turn.TakeSharedTime()
+	aw.w.Turn.LockFor(command.Write, keys) // a worker without a loop waits as long as it takes
+	aw.w.Turn.TakeSharedTime()
 	return true
 }
 
 // finish sends a unit's messages, serves the clients blocked on its keys, and undoes lock, whose result it takes.
-func (l *applyWorker) finish(locked bool) {
-	l.w.Messages.AfterEffects(&l.w.effects)
-	l.w.Blocking.Serve()
+func (aw *applyWorker) finish(locked bool) {
+	aw.w.Messages.AfterEffects()
+	aw.w.Blocking.Serve()
 	if locked {
-		l.w.Tx.Unlock()
+		aw.w.Tx.Unlock()
 	}
 }
 
 // call runs a command whose partitions are locked.
-func (l *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
+func (aw *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 	if cmd.Spec == nil {
 		return nil
 	}
-	w, s, c := l.w, l.s, &l.w.frame.Ctx
+	w, s, c := aw.w, aw.s, &aw.w.frame.Ctx
 	s.DB, s.Last = cmd.DB, cmd.Spec
 	w.frame.Begin(s, cmd.Spec, cmd.Argv)
 	c.Keys, c.W.Buf = keys, c.W.Buf[:0]
@@ -231,13 +231,13 @@ func (l *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 		w.Turn.Since = began
 		w.Tx.Select(s.DB)
 		w.Tx.NoTouch, w.Tx.SeeExpired = false, true
-		if l.inGroup && l.slow.expects(cmd) {
+		if aw.inGroup && aw.slow.expects(cmd) {
 			// The other apply workers of the group need the worker lock, and should not have to wait until this one is
 			// preempted.
 			w.Turn.ForbidPreemption()
 			w.Turn.Detach(locking.Working)
 		}
-		w.runner.Run(&w.frame)
+		w.runCommand(&w.frame)
 		w.effects.Commit(c, s)
 	} else {
 		w.Stats.Called(s, c.Spec)
@@ -245,24 +245,24 @@ func (l *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 	if began != 0 {
 		nanos := w.Stats.Since(began)
 		w.Stats.Finished(c, s, nanos)
-		l.slow.record(cmd, nanos)
+		aw.slow.record(cmd, nanos)
 	}
-	if l.announces {
+	if aw.announces {
 		w.Messages.Monitor.Ran(c, s)
 	}
 	if reply := c.W.Buf; len(reply) > 0 && reply[0] == '-' {
-		return l.failed(cmd, string(bytes.TrimSpace(reply[1:])))
+		return aw.failed(cmd, string(bytes.TrimSpace(reply[1:])))
 	}
 	return nil
 }
 
 // trim frees the room that a huge unit needed.
-func (l *applyWorker) trim() {
+func (aw *applyWorker) trim() {
 	const maxKept = 16 << 10
-	if out := &l.w.output.W; cap(out.Buf) > maxKept || cap(l.keys) > maxKept {
-		out.Buf, l.keys = nil, nil
+	if out := &aw.w.output.writer; cap(out.Buf) > maxKept || cap(aw.keys) > maxKept {
+		out.Buf, aw.keys = nil, nil
 	}
-	l.finder.Trim()
-	l.w.window.Trim()
-	l.w.frame.Trim()
+	aw.finder.Trim()
+	aw.w.window.Trim()
+	aw.w.frame.Trim()
 }

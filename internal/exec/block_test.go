@@ -540,7 +540,7 @@ func TestWaitingIsNotIdle(t *testing.T) {
 		t.Helper()
 		done := make(chan struct{})
 		r.loops[0].post(func(w *Worker) {
-			w.guard.Patrol()
+			w.limits.Cron()
 			close(done)
 		})
 		<-done

@@ -5,8 +5,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/admission"
-	"sigrun/internal/exec/call"
-	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/notify/pubsub"
@@ -17,7 +15,7 @@ import (
 // and its worker.
 type caller struct {
 	worker *Worker
-	frame  *call.Frame
+	frame  *frame
 }
 
 // SessionOf returns the session for which a command runs. It ends the handler's section for good, and so
@@ -56,13 +54,6 @@ func StopObserving(c *command.Ctx) {
 	if !c.Nested() {
 		c.Tx.Unlock()
 	}
-}
-
-// Handlers returns the handlers of the transaction commands.
-func Handlers() map[string]command.Handler {
-	return multi.Handlers(func(c *command.Ctx) (*multi.Executor, *session.Session) {
-		return &WorkerOf(c).multi, SessionOf(c)
-	})
 }
 
 // MayRun reports whether the user of a command may run another command line too. The line starts
@@ -162,7 +153,7 @@ func (c *caller) Hub() *pubsub.Hub { return c.worker.engine.Sessions.Hub }
 func (c *caller) Subscriptions(k pubsub.Kind) int { return c.frame.Session.Push.Subscriptions(k) }
 
 // beforeSubscriptionChange lets the earlier messages of a transaction reach those who were listening at their time.
-func (c *caller) beforeSubscriptionChange() { c.worker.Messages.SendEarly(&c.worker.effects) }
+func (c *caller) beforeSubscriptionChange() { c.worker.Messages.SendEarly() }
 
 func (c *caller) Subscribe(k pubsub.Kind, name []byte) {
 	c.beforeSubscriptionChange()

@@ -4,7 +4,6 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/batch"
-	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/keyspace/locking"
@@ -96,7 +95,7 @@ func (w *Worker) checkValues(c *command.Ctx, s *session.Session) (err error) {
 
 // visitValueKeys shows visit the keys whose values the request in the frame needs, with their database selected.
 func (w *Worker) visitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
-	if s.Is(session.InMulti) && multi.IsExec(c.Spec) {
+	if s.Is(session.InMulti) && isExec(c.Spec) {
 		w.multi.VisitValueKeys(c, s, visit)
 	} else {
 		visit(c.Keys)
@@ -110,8 +109,8 @@ func (w *Worker) waitForValues(s *session.Session, fetch command.Fetch) *command
 	following := w.window.Following()
 	for i := 0; i < len(following) && following[i].Session == s && values.Bytes() < limit; i++ {
 		r := &following[i]
-		keys := w.window.Keys(r)
-		if len(keys) == 0 || !r.Spec.NeedsValues(w.window.Argv(r)) || w.Turn.Lock(keys).Exists() {
+		keys := w.window.keysOf(r)
+		if len(keys) == 0 || !r.Spec.NeedsValues(w.window.argvOf(r)) || w.Turn.Lock(keys).Exists() {
 			continue
 		}
 		w.Tx.Cold().Collect(values, keys, limit)
@@ -166,8 +165,8 @@ func (w *Worker) waitDetached(wait func()) {
 
 // fetchCold reads the cold values that commands need, without the worker lock. The result holds them until release is
 // called. The apply worker holds its worker lock, and has no partition locked.
-func (l *applyWorker) fetchCold(commands []batch.Command) (release func()) {
-	tx, tr := l.w.Tx, l.w.engine.Keyspace.Tier
+func (aw *applyWorker) fetchCold(commands []batch.Command) (release func()) {
+	tx, tr := aw.w.Tx, aw.w.engine.Keyspace.Tier
 	if !tr.InUse() {
 		return func() {}
 	}
@@ -178,7 +177,7 @@ func (l *applyWorker) fetchCold(commands []batch.Command) (release func()) {
 		if c.Kind != batch.Change || !c.Spec.NeedsValues(c.Argv) {
 			continue
 		}
-		if keys := l.findKeys(c); len(keys) > 0 && !tx.Locks.LockUnlessStalled(keys).Exists() {
+		if keys := aw.findKeys(c); len(keys) > 0 && !tx.Locks.LockUnlessStalled(keys).Exists() {
 			tx.Select(c.DB)
 			tx.Cold().Collect(values, keys, limit)
 			tx.Unlock()

@@ -7,9 +7,7 @@ import (
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/config"
-	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/exec/turn"
 	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/sys/logs"
@@ -19,7 +17,7 @@ import (
 func (e *Engine) Open(c *netio.Conn) {
 	w := e.turnFor(c)
 	defer w.workerLock.Unlock()
-	s := e.Sessions.Open(c, w.Turn.Worker, w.Turn.Now)
+	s := e.Sessions.Open(c, w.Turn.LoopIndex, w.Turn.Now)
 	switch {
 	case !w.verbose():
 	case c.Socket().Unix():
@@ -27,7 +25,7 @@ func (e *Engine) Open(c *netio.Conn) {
 	default:
 		e.Logf(logs.Verbose, "Accepted %s", c.Socket().RemoteAddr())
 	}
-	if !w.guard.Accept(s) {
+	if !w.limits.Accept(s) {
 		return
 	}
 	if e.Hooks.Opened != nil {
@@ -47,7 +45,7 @@ func (e *Engine) Moved(conns []*netio.Conn, from *netio.Loop) {
 	for _, c := range conns {
 		s := session.Of(c)
 		invariant.Assert(s.Worker == from.Index && !s.Is(session.Detached), "a session leaves a loop that it is not on")
-		e.Sessions.Move(s, w.Turn.Worker)
+		e.Sessions.Move(s, w.Turn.LoopIndex)
 		w.Messages.Mailbox.Adopt(s)
 	}
 	old.publish() // a loop without connections has no cron
@@ -102,7 +100,7 @@ func (w *Worker) forget(s *session.Session) {
 func (e *Engine) Backlog(c *netio.Conn) {
 	w := e.turnFor(c)
 	defer w.workerLock.Unlock()
-	w.guard.Backlogged(session.Of(c))
+	w.limits.Backlogged(session.Of(c))
 }
 
 // Drained implements netio.Handler.
@@ -110,7 +108,7 @@ func (e *Engine) Drained(c *netio.Conn) {
 	w := e.turnFor(c)
 	defer w.workerLock.Unlock()
 	s := session.Of(c)
-	w.guard.Drained(s)
+	w.limits.Drained(s)
 	if s.Link != nil {
 		s.Link.Drained()
 	}
@@ -128,9 +126,9 @@ func (e *Engine) Message(l *netio.Loop, m any) {
 		f()
 	case func(*Worker):
 		f(w)
-	case func(*blocking.Clients):
+	case func(*blockedClients):
 		f(&w.Blocking)
-	case func(*turn.Turn):
+	case func(*turn):
 		f(&w.Turn)
 	default:
 		panic(fmt.Sprintf("BUG: a %T was posted to a loop", m))

@@ -16,7 +16,7 @@ func (e *Engine) Cron(l *netio.Loop) {
 		w.checkWakeups()
 	}
 	w.Messages.Tracker.Cron()
-	w.guard.Patrol()
+	w.limits.Cron()
 	w.Blocking.ServeExpiredOrEvicted()
 	w.Messages.Tracker.Broadcast()
 	w.Stats.CronRan(e.Clock.Mono() - w.Turn.Began)

@@ -9,7 +9,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/admission"
-	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
@@ -87,8 +86,8 @@ type Engine struct {
 	Admission  admission.Services
 	Sessions   session.Registry
 	Stats      measure.Server
-	Durability effects.Durability
-	Local      effects.Local
+	Durability Durability
+	Local      LocalChanges
 	ClientLog  *logs.Limited // for the lines that any client can cause at will
 	Dirty      atomic.Int64  // changes since the last save; see PublishChanges
 	Slow       Slow
@@ -117,7 +116,7 @@ func NewEngine(o Options) *Engine {
 		ClientLog:  logs.NewLimited(o.Clock, o.Logf),
 		State:      state.New(o.Keyspace.KeepExpired),
 		Stats:      measure.Server{Config: o.Config, Clock: o.Clock, Table: o.Table, Delays: &o.Host.Delays},
-		Durability: effects.Durability{Feed: o.Feed},
+		Durability: Durability{Feed: o.Feed},
 	}
 	e.Sessions = session.Registry{
 		Config: o.Config, Users: o.ACL, Host: o.Host, ByLoop: make([]session.LoopSessions, o.Loops),
@@ -201,6 +200,9 @@ func (e *Engine) PublishChanges() {
 // ResetStats clears what CONFIG RESETSTAT clears. The caller has locked all partitions.
 func (e *Engine) ResetStats() {
 	e.Stats.Reset()
+	for _, w := range e.workers {
+		w.Turn.ResetKeyStats()
+	}
 	e.Keyspace.Forecast.ResetCounts()
 	e.Keyspace.Tier.ResetCounts()
 	e.Sessions.Counts.Reset()
@@ -230,7 +232,7 @@ func (w *Worker) endPauseWhenDue() {
 	l.stopPauseTimer = e.Sessions.Waits.CallAt(until, w.Turn.Now, func() { l.post((*Worker).endPauseWhenDue) })
 }
 
-// Track is messages.Tracker.Enable for all workers. The caller has locked all partitions.
+// Track is messages.invalidator.Enable for all workers. The caller has locked all partitions.
 func (e *Engine) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
 	e.loops[s.Worker].worker.Messages.Tracker.Enable(s, mode, prefixes, target)
 	for _, w := range e.workers {
@@ -239,4 +241,4 @@ func (e *Engine) Track(s *session.Session, mode tracking.Mode, prefixes []string
 }
 
 // EvictClients makes the loops apply maxmemory-clients soon. Any goroutine may call it.
-func (e *Engine) EvictClients() { e.postToAll(func(w *Worker) { w.guard.EvictClients() }) }
+func (e *Engine) EvictClients() { e.postToAll(func(w *Worker) { w.limits.EvictClients() }) }

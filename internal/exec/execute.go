@@ -4,7 +4,6 @@ import (
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
-	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 )
@@ -40,12 +39,12 @@ func (w *Worker) execute() error {
 		prepareRetry(c, s.Wait)
 	}
 	takesTurns := w.Tx.Locks.All()
-	w.Messages.BeforeEffects(&w.effects)
-	w.runner.Run(&w.frame)
+	w.Messages.BeforeEffects()
+	w.runCommand(&w.frame)
 	c.Resumed = nil
 	// Committing before the partitions are unlocked keeps the feed in the order in which the commands ran (I1).
 	w.effects.Commit(c, s)
-	w.Messages.AfterEffects(&w.effects)
+	w.Messages.AfterEffects()
 	var restart error
 	if wait := c.Outcome.Wait; wait != nil {
 		restart = w.handlerWaits(wait, began)
@@ -110,7 +109,7 @@ func (w *Worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 	tx.SeeExpired = s.Is(session.Internal) || s.Is(session.ImportSource) && w.engine.State.Any(state.Importing)
 	var stall event.Event
 	everywhere := c.Spec.Everywhere(c.Argv)
-	isExec := s.Is(session.InMulti) && multi.IsExec(c.Spec)
+	runsMulti := s.Is(session.InMulti) && isExec(c.Spec)
 	switch {
 	case everywhere && c.Spec.Is(command.NoData):
 		// INFO and the like have to answer during a slow command, so they do without its partitions.
@@ -122,7 +121,7 @@ func (w *Worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 		stall = w.Turn.LockFor(command.Write, c.Keys)
 	case everywhere:
 		stall = w.Turn.LockAll()
-	case isExec:
+	case runsMulti:
 		stall = w.multi.Lock(c, s)
 	case len(c.Keys) > 1 && w.readsOptimistically(c, s): // the handler locks
 	case len(c.Keys) > 0:
@@ -135,7 +134,7 @@ func (w *Worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 	if stall.Exists() {
 		return command.WaitForStall(stall)
 	}
-	if everywhere || isExec {
+	if everywhere || runsMulti {
 		w.Turn.ReadClock()
 	} else {
 		w.Turn.TakeSharedTime()

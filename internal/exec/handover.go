@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/invariant"
-	"sigrun/internal/exec/longread"
 	"sigrun/internal/exec/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
@@ -41,14 +40,14 @@ type Slow struct {
 	Yields    atomic.Int64 // how often a client has used up its share of a tick
 
 	monitor   preempt.Monitor
-	longReads longread.Semaphore
+	longReads chan struct{}
 	mu        sync.Mutex // for adding a worker, which any loop may do
 }
 
 func (s *Slow) init(e *Engine) {
 	s.monitor.Clock, s.monitor.MayBlock = e.Clock, e.Durability.Enabled
 	s.monitor.Start(thread.NewTimer())
-	s.longReads = make(longread.Semaphore, max(e.SlowLimits.CPUs, 1))
+	s.longReads = make(chan struct{}, max(e.SlowLimits.CPUs, 1))
 }
 
 const (
@@ -81,7 +80,7 @@ func (w *Worker) handOver(global bool) {
 		"a worker hands over a loop that it does not serve")
 	// The requests that were parsed but have not run go back into their inputs, where the spare worker finds them.
 	w.window.DropWaiting()
-	w.output.Detach()
+	w.output.HandOver()
 	for _, c := range w.tick.ready {
 		if s := session.Of(c); s != running {
 			s.Set(session.Yielded, false)
@@ -129,7 +128,7 @@ func (w *Worker) rejoin() {
 
 	w.prepareTurn(w.Turn.Loop)
 	w.Turn.Rejoin()
-	w.output.Attach()
+	w.output.Rejoin()
 	s.Attach()
 	s.Active = w.Turn.Now
 	s.Set(session.Yielded, true) // its further requests come after those of the other clients

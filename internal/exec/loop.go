@@ -44,5 +44,5 @@ func (l *loop) takeSpare(w *Worker) *Worker {
 		l.spares = l.spares[:last]
 		return spare
 	}
-	return w.engine.addWorker(w.Turn.Worker, w.workerLock.Sibling())
+	return w.engine.addWorker(w.Turn.LoopIndex, w.workerLock.Sibling())
 }

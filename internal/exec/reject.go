@@ -5,7 +5,6 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/sys/logs"
 )
@@ -13,7 +12,7 @@ import (
 // reject answers the request in the frame, which does not run.
 func (w *Worker) reject(s *session.Session, err error) {
 	if err == command.ErrHTTP {
-		w.guard.RefuseHTTP(s)
+		w.limits.RefuseHTTP(s)
 		return
 	}
 	c := &w.frame.Ctx
@@ -23,7 +22,7 @@ func (w *Worker) reject(s *session.Session, err error) {
 		return
 	}
 	w.writeRejection(c.Spec, w.multi.Refused(s, c.Spec, err))
-	if multi.IsExec(c.Spec) && s.LoggedIn() { // monitors have seen its MULTI
+	if isExec(c.Spec) && s.LoggedIn() { // monitors have seen its MULTI
 		w.Messages.Monitor.Ran(c, s)
 	}
 	w.output.EndReply(s)
@@ -65,5 +64,5 @@ func (w *Worker) writeRejection(spec *command.Spec, err error) {
 	if w.engine.Config.Bool(config.ExtendedRedisCompatibility) {
 		text = command.AsRedis(text)
 	}
-	w.output.W.Error(text)
+	w.output.writer.Error(text)
 }

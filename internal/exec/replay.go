@@ -44,17 +44,18 @@ func (e *Engine) NewReplayer(n int) *Replayer {
 
 // Close ends the use of r.
 func (r *Replayer) Close() {
-	for _, l := range r.workers {
-		r.engine.Keyspace.DropWorkerLock(l.w.workerLock)
+	for _, aw := range r.workers {
+		r.engine.Keyspace.DropWorkerLock(aw.w.workerLock)
 	}
 }
 
 // Select makes the commands that follow apply to database db.
 func (r *Replayer) Select(db int) { r.db = db }
 
-// frames are the commands that run although they change no data: those that structure an AOF, and
+// structuralCommands are the commands that run although they change no data: those that structure an AOF, and
 // FUNCTION LIST, which compiles the function libraries.
-var frames = map[string]bool{"select": true, "multi": true, "exec": true, "discard": true, "function|list": true}
+var structuralCommands = map[string]bool{"select": true, "multi": true, "exec": true, "discard": true,
+	"function|list": true}
 
 // Queue queues a command for the next Flush. It returns false if the command cannot be queued, and
 // Apply has to run it. The arguments are in use until Flush returns.
@@ -90,15 +91,15 @@ func (r *Replayer) Apply(argv [][]byte) error {
 	if err != nil {
 		return aof.SyntaxError(err.Error())
 	}
-	if !spec.Replayed() && !frames[spec.Name] || spec.Is(command.PubSub) {
+	if !spec.Replayed() && !structuralCommands[spec.Name] || spec.Is(command.PubSub) {
 		return nil // it changes no data, and may want a connection
 	}
 	invariant.Assert(!r.queued, "a command of the AOF overtakes queued ones")
-	l := r.workers[0]
-	l.share = append(l.share, batch.Command{Spec: spec, Argv: argv, DB: r.db})
-	_, _ = l.replay(l.share)
-	l.dropShare()
-	r.db = l.s.DB
+	aw := r.workers[0]
+	aw.share = append(aw.share, batch.Command{Spec: spec, Argv: argv, DB: r.db})
+	_, _ = aw.replay(aw.share)
+	aw.dropShare()
+	r.db = aw.s.DB
 	failures := r.Flush()
 	if len(failures) == 0 {
 		return nil
@@ -112,17 +113,17 @@ func (r *Replayer) Apply(argv [][]byte) error {
 }
 
 // replay is run for an apply worker of a Replayer. A command that needs all partitions comes alone.
-func (l *applyWorker) replay(commands []batch.Command) (done int, err error) {
-	w := l.w
+func (aw *applyWorker) replay(commands []batch.Command) (done int, err error) {
+	w := aw.w
 	w.workerLock.Lock()
 	defer w.workerLock.Unlock()
 	defer w.Tx.MakeRoom(keyspace.RoomForLoad)
-	defer l.fetchCold(commands)()
+	defer aw.fetchCold(commands)()
 	if first := &commands[0]; first.Spec.Everywhere(first.Argv) {
 		w.Tx.LockAll()
 		defer w.Tx.Unlock()
 	}
-	return l.run(commands)
+	return aw.run(commands)
 }
 
 // noteFailure keeps the error reply of a command for Flush. The loader decides which failures it tolerates.
@@ -148,8 +149,8 @@ func (w *Worker) Run(db int, argv ...[]byte) {
 	w.frame.Begin(s, command.Select(w.engine.Table.LookupReplayed(argv[0]), argv), argv)
 	w.frame.FindKeys()
 	w.Tx.Select(db)
-	w.runner.Run(&w.frame)
+	w.runCommand(&w.frame)
 	w.effects.Commit(&w.frame.Ctx, s)
 	w.Blocking.Serve()
-	w.output.W.Buf = w.output.W.Buf[:0]
+	w.output.writer.Buf = w.output.writer.Buf[:0]
 }

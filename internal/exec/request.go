@@ -5,36 +5,33 @@ import (
 
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
-	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/measure"
-	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/exec/window"
 )
 
 // process takes one request through admission, and then the request is queued, is done, waits or is refused.
-func (w *Worker) process(r *window.Request) {
-	s, argv := r.Session, w.window.Argv(r)
+func (w *Worker) process(r *request) {
+	s, argv := r.Session, w.window.argvOf(r)
 	w.Messages.Tracker.BeforeRequest()
 	w.output.BeginReply()
 	spec, err := command.Resolve(r.Spec, argv)
 	s.Active, s.Last = w.Turn.Now, spec
 	w.frame.Begin(s, spec, argv)
 
-	w.frame.Ctx.Keys = w.window.Keys(r)
+	w.frame.Ctx.Keys = w.window.keysOf(r)
 	// The window has hashed only the keys at fixed positions. Routing in a cluster needs all, so find them now.
 	if !r.Hashed && err == nil {
 		w.frame.FindKeys()
 	}
 	err = w.Admission.Admit(s, spec, argv, err)
 	// A command inside MULTI passes admission too, because a refusal has to abort its transaction.
-	queued := err == nil && multi.Queues(s, spec)
+	queued := err == nil && s.Queues(spec)
 	if err == nil && !queued {
 		err = w.execute()
 	}
 	switch {
 	case queued:
-		multi.Enqueue(&w.frame.Ctx, s, w.engine.Keyspace.Databases())
+		enqueue(&w.frame.Ctx, s, w.engine.Keyspace.Databases())
 		w.Stats.ChargeRequest(&w.frame.Ctx, w.Admission.Slot, r.End-r.Start, w.output.Size())
 		w.output.EndReply(s)
 	case err == nil:
@@ -47,7 +44,7 @@ func (w *Worker) process(r *window.Request) {
 }
 
 // waitOrRefuse ends a try in which the request has not run.
-func (w *Worker) waitOrRefuse(r *window.Request, err error) {
+func (w *Worker) waitOrRefuse(r *request, err error) {
 	if wait := command.WaitOf(err); wait != nil {
 		w.awaitRestart(r, wait)
 		return
@@ -57,10 +54,10 @@ func (w *Worker) waitOrRefuse(r *window.Request, err error) {
 }
 
 // processUnusual is process for a session in a state that needs more.
-func (w *Worker) processUnusual(r *window.Request) {
+func (w *Worker) processUnusual(r *request) {
 	s := r.Session
 	switch {
-	case blocking.Answered(s):
+	case isAnswered(s):
 		w.output.BeginReply()
 		w.output.EndReply(s)
 		s.Set(session.Asking, false)
@@ -81,7 +78,7 @@ func (w *Worker) processUnusual(r *window.Request) {
 }
 
 // processAsking is process after ASKING, which holds for one command or one transaction.
-func (w *Worker) processAsking(r *window.Request) {
+func (w *Worker) processAsking(r *request) {
 	s := r.Session
 	w.process(r)
 	startsAgain := s.Is(session.Held) && s.Is(session.Retrying)
@@ -92,7 +89,7 @@ func (w *Worker) processAsking(r *window.Request) {
 
 // processImported is process for the source of a slot migration. Like a primary, the source has
 // judged the command already, and says when keys expire.
-func (w *Worker) processImported(r *window.Request) {
+func (w *Worker) processImported(r *request) {
 	w.frame.Ctx.Origin, w.Tx.IgnoreTTL = command.FromReplay, true
 	w.process(r)
 	w.frame.Ctx.Origin, w.Tx.IgnoreTTL = 0, false
@@ -103,9 +100,9 @@ const debuggerBreak = 80 * time.Millisecond
 
 // debug is process for a request to the Lua debugger. Each one runs as the script's EVAL, and
 // has to pass the same checks.
-func (w *Worker) debug(r *window.Request) {
+func (w *Worker) debug(r *request) {
 	s, d := r.Session, r.Session.Input.Debugger
-	spec, argv := d.Take(w.window.Argv(r))
+	spec, argv := d.Take(w.window.argvOf(r))
 	w.Messages.Tracker.BeforeRequest()
 	w.output.BeginReply()
 	s.Active = w.Turn.Now

@@ -121,20 +121,20 @@ func (sets *partitionSets) join(ks *keyspace.Keyspace, keys []keyspace.Key) (roo
 // planGroup finds the longest group that commands begins with, and fills the shares of its apply workers. It returns
 // those apply workers and the number of commands, or nil and 0 if it finds no two slow writes that can run side by
 // side.
-func (c *applyPool) planGroup(commands []batch.Command) (group applyWorkers, n int) {
-	ks := c.lead.w.engine.Keyspace
+func (p *applyPool) planGroup(commands []batch.Command) (group applyWorkers, n int) {
+	ks := p.lead.w.engine.Keyspace
 	var sets partitionSets
 	for start, unit := range batch.Units(commands) {
-		if len(group) == c.cpus || slices.ContainsFunc(unit, c.reachesBeyondKeys) {
+		if len(group) == p.cpus || slices.ContainsFunc(unit, p.reachesBeyondKeys) {
 			break
 		}
-		set := sets.join(ks, c.lead.keysOf(unit))
-		isSlow := c.slow.quickPrefix(unit) == 0
+		set := sets.join(ks, p.lead.keysOf(unit))
+		isSlow := p.slow.quickPrefix(unit) == 0
 		if set == nil || isSlow && set.worker != nil {
 			break
 		}
 		if isSlow {
-			set.worker = c.worker(1 + len(group)) // the lead has to keep its detached lock
+			set.worker = p.worker(1 + len(group)) // the lead has to keep its detached lock
 			group, n = append(group, set.worker), start+len(unit)
 		}
 	}
@@ -143,52 +143,52 @@ func (c *applyPool) planGroup(commands []batch.Command) (group applyWorkers, n i
 	}
 	// Only now is the apply worker of a quick write known: a later slow write may need its partition.
 	for _, unit := range batch.Units(commands[:n]) {
-		set := sets.join(ks, c.lead.keysOf(unit))
+		set := sets.join(ks, p.lead.keysOf(unit))
 		invariant.Assert(set != nil, "a unit of a group needs the partitions of two apply workers")
-		l := cmp.Or(set.worker, group[0])
-		l.share = append(l.share, unit...)
+		aw := cmp.Or(set.worker, group[0])
+		aw.share = append(aw.share, unit...)
 	}
 	return group, n
 }
 
 // reachesBeyondKeys reports whether a command has effects that the partitions of its keys do not cover, as PUBLISH has.
-func (c *applyPool) reachesBeyondKeys(cmd batch.Command) bool {
+func (p *applyPool) reachesBeyondKeys(cmd batch.Command) bool {
 	if cmd.Kind != batch.Change {
 		return false
 	}
-	return !writesOnlyItsKeys(cmd.Spec, cmd.Argv) || len(c.lead.findKeys(&cmd)) == 0
+	return !writesOnlyItsKeys(cmd.Spec, cmd.Argv) || len(p.lead.findKeys(&cmd)) == 0
 }
 
 // runSlow is lane.run for commands whose first unit is expected to be slow. It runs only the group that they begin
 // with, or else that unit. If a command of a group fails, none counts as done.
-func (c *applyPool) runSlow(commands []batch.Command) (done int, err error) {
-	if c.mayGroup() {
-		group, n := c.planGroup(commands)
-		switch ran, err := c.runGroup(group); {
+func (p *applyPool) runSlow(commands []batch.Command) (done int, err error) {
+	if p.mayGroup() {
+		group, n := p.planGroup(commands)
+		switch ran, err := p.runGroup(group); {
 		case err != nil:
 			return 0, err
 		case ran:
 			return n, nil
 		}
 	}
-	return c.lead.runPreemptibly(commands[:batch.UnitLen(commands)])
+	return p.lead.runPreemptibly(commands[:batch.UnitLen(commands)])
 }
 
-func (c *applyPool) mayGroup() bool {
-	return !c.orderVisible() && !c.lead.w.engine.Keyspace.HasIndexer()
+func (p *applyPool) mayGroup() bool {
+	return !p.orderVisible() && !p.lead.w.engine.Keyspace.HasIndexer()
 }
 
 // runGroup is steps 2 to 5. If ran is false, nothing has changed.
-func (c *applyPool) runGroup(group applyWorkers) (ran bool, err error) {
+func (p *applyPool) runGroup(group applyWorkers) (ran bool, err error) {
 	if len(group) == 0 {
 		return false, nil
 	}
-	invariant.Assert(!c.lead.w.Tx.Locks.Held(), "the lead holds partitions that a group may need")
-	c.lead.w.Turn.Detach(locking.Working)
-	defer c.lead.w.Turn.EndSection()
+	invariant.Assert(!p.lead.w.Tx.Locks.Held(), "the lead holds partitions that a group may need")
+	p.lead.w.Turn.Detach(locking.Working)
+	defer p.lead.w.Turn.EndSection()
 	group.lockShares()
 	// Ask mayGroup again, because a client may have blocked on a key before its partition was locked.
-	ran = !slices.ContainsFunc(group, (*applyWorker).lacksPartitions) && c.mayGroup()
+	ran = !slices.ContainsFunc(group, (*applyWorker).lacksPartitions) && p.mayGroup()
 	if ran {
 		err = group.runShares((*applyWorker).runInGroup)
 	}
@@ -198,33 +198,33 @@ func (c *applyPool) runGroup(group applyWorkers) (ran bool, err error) {
 
 // runInGroup is run for an apply worker that has locked its partitions and detached. It leaves the apply worker in that
 // state.
-func (l *applyWorker) runInGroup(share []batch.Command) (done int, err error) {
-	l.w.Turn.EndSection()
-	l.inGroup = true
-	done, err = l.runPreemptibly(share)
-	l.inGroup = false
-	invariant.Assert(!l.lacksPartitions(), "an apply worker has unlocked its partitions before the end of its group")
-	l.w.Turn.Detach(locking.Working)
+func (aw *applyWorker) runInGroup(share []batch.Command) (done int, err error) {
+	aw.w.Turn.EndSection()
+	aw.inGroup = true
+	done, err = aw.runPreemptibly(share)
+	aw.inGroup = false
+	invariant.Assert(!aw.lacksPartitions(), "an apply worker has unlocked its partitions before the end of its group")
+	aw.w.Turn.Detach(locking.Working)
 	return done, err
 }
 
 // lockShares has each apply worker lock the partitions of its share, unless one of them is stalled, and detach.
 func (all applyWorkers) lockShares() {
-	for _, l := range all {
-		l.w.workerLock.Lock()
-		l.w.Tx.Locks.LockUnlessStalled(l.keysOf(l.share))
-		l.w.Turn.Detach(locking.Working)
+	for _, aw := range all {
+		aw.w.workerLock.Lock()
+		aw.w.Tx.Locks.LockUnlessStalled(aw.keysOf(aw.share))
+		aw.w.Turn.Detach(locking.Working)
 	}
 }
 
-func (l *applyWorker) lacksPartitions() bool { return !l.w.Tx.Locks.Held() }
+func (aw *applyWorker) lacksPartitions() bool { return !aw.w.Tx.Locks.Held() }
 
 // unlockShares undoes lockShares, and drops the shares that have not run.
 func (all applyWorkers) unlockShares() {
-	for _, l := range all {
-		l.w.Turn.EndSection()
-		l.w.Tx.Unlock()
-		l.w.workerLock.Unlock()
-		l.dropShare()
+	for _, aw := range all {
+		aw.w.Turn.EndSection()
+		aw.w.Tx.Unlock()
+		aw.w.workerLock.Unlock()
+		aw.dropShare()
 	}
 }

@@ -57,7 +57,7 @@ func VisitSessions(c *command.Ctx, sessions []*session.Session, read func(*sessi
 		w.Turn.Detach(locking.InSlices)
 	}
 	w.withoutWorkerLock(func() {
-		loop := w.Turn.Worker
+		loop := w.Turn.LoopIndex
 		for last := false; !last; {
 			w.visit(loop, func() { sessions, loop = readSome(sessions, loop, read) })
 			last = len(sessions) == 0
@@ -67,7 +67,8 @@ func VisitSessions(c *command.Ctx, sessions []*session.Session, read func(*sessi
 }
 
 // readSome reads the first sessions, as far as they are on the loop whose worker lock the caller holds. It returns the
-// rest, and the loop to visit next. A move takes all worker locks, so any one of them is enough to read Session.Worker.
+// rest, and the loop to visit next. A move takes all worker locks, so any one of them is enough to read
+// Session.LoopIndex.
 func readSome(sessions []*session.Session, loop int, read func(*session.Session)) (rest []*session.Session, next int) {
 	for i, s := range sessions {
 		if s.Worker != loop || i == sessionsPerVisit {

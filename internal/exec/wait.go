@@ -3,10 +3,8 @@ package exec
 import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
-	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/waits"
-	"sigrun/internal/exec/window"
 	"sigrun/internal/sys/thread"
 )
 
@@ -27,7 +25,7 @@ func (w *Worker) handlerWaits(wait *command.Wait, began int64) error {
 }
 
 // awaitRestart puts the running request back into its client's input, until the wait is over.
-func (w *Worker) awaitRestart(r *window.Request, wait *command.Wait) {
+func (w *Worker) awaitRestart(r *request, wait *command.Wait) {
 	invariant.Assert(!w.Tx.Locks.Held() && !w.Tx.Locks.Detached(),
 		"W2: a waiting request holds a partition or a detached lock")
 	invariant.Assert(w.output.Size() == 0, "W3: a request starts again after a reply")
@@ -41,7 +39,7 @@ func prepareRetry(c *command.Ctx, r *waits.Request) {
 	if !c.Spec.Brief(len(c.Argv)) { // it may run long, and nobody has to hold back for it meanwhile
 		r.ResetAge()
 	}
-	blocking.Resume(c, r)
+	restoreCommand(c, r)
 }
 
 // endRetry follows the last try of a request that has waited.

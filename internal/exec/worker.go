@@ -5,21 +5,9 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/admission"
-	"sigrun/internal/exec/blocking"
-	"sigrun/internal/exec/call"
-	"sigrun/internal/exec/effects"
-	"sigrun/internal/exec/limits"
-	"sigrun/internal/exec/longread"
 	"sigrun/internal/exec/measure"
-	"sigrun/internal/exec/messages"
-	"sigrun/internal/exec/multi"
-	"sigrun/internal/exec/reply"
-	"sigrun/internal/exec/scripting"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/exec/turn"
-	"sigrun/internal/exec/window"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/tier"
@@ -29,35 +17,36 @@ import (
 // each part, and connects them.
 type Worker struct {
 	Tx   *keyspace.Txn
-	Turn turn.Turn
+	Turn turn
 
 	// The stages of a request, in order.
-	window    window.Window
+	window    window
 	Admission admission.Checker
-	frame     call.Frame
-	runner    call.Runner
-	effects   effects.Writer
-	Messages  messages.Parts
-	output    reply.Output
+	frame     frame
+	effects   effectWriter
+	Messages  messages
+	output    output
 	Stats     measure.Recorder
 
 	// The parts that run further commands.
-	multi    multi.Executor
-	Scripts  scripting.Host
-	Blocking blocking.Clients
+	multi    multiExecutor
+	Scripts  scriptHost
+	Blocking blockedClients
 
-	Access   access.Checker
+	Access   aclChecker
 	Evictor  *keyspace.Evictor
-	guard    limits.Guard
+	limits   clientLimits
 	settings command.Settings
 	batch    command.Batch
+	// reconcile is Hooks.Reconcile in an apply worker, and nil in all others.
+	reconcile func(c *command.Ctx, err error) (again bool)
 
 	engine     *Engine
 	workerLock *keyspace.WorkerLock
 	loop       *loop // nil for a background worker
 	tick       tick
 	idle       idleness
-	longRead   longread.Reader
+	longRead   longRead
 	fetched    []*tier.Batch // the cold values for this tick; see cold.go
 }
 
@@ -77,6 +66,7 @@ func (w *Worker) prepareTurn(l *netio.Loop) {
 	}
 	w.Turn.Next = w.engine.State.Next()
 	w.Turn.Begin(l)
+	w.Admission.BeginTurn(w.Turn.Began, w.Turn.Next)
 	w.Configure()
 	w.Messages.Tracker.Attach()
 }
@@ -113,7 +103,7 @@ func (w *Worker) Do(f func()) {
 
 // loopSessions returns the sessions of the worker's loop.
 func (w *Worker) loopSessions() *session.LoopSessions {
-	return &w.engine.Sessions.ByLoop[w.Turn.Worker]
+	return &w.engine.Sessions.ByLoop[w.Turn.LoopIndex]
 }
 
 // verbose reports whether the server's log takes verbose lines.

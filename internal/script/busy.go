@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"sigrun/internal/command"
-	"sigrun/internal/exec/scripting"
+	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 )
 
@@ -24,8 +24,8 @@ const (
 type busyScript struct {
 	function string // or "" for EVAL
 	argv     [][]byte
-	began    int64             // monotonic nanoseconds
-	script   *scripting.Script // valid while it is in the busyList
+	began    int64        // monotonic nanoseconds
+	script   *exec.Script // valid while it is in the busyList
 }
 
 func (b *busyScript) refusal() command.ReplyError {

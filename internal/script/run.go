@@ -10,7 +10,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/exec/scripting"
 	"sigrun/internal/script/lua"
 	"sigrun/internal/script/lua/ldb"
 	"sigrun/internal/sys/logs"
@@ -32,7 +31,7 @@ type runner struct {
 // run is the script that is running.
 type run struct {
 	c       *command.Ctx
-	script  *scripting.Script
+	script  *exec.Script
 	loading *library    // nil unless one is
 	name    string      // of the function, "" for EVAL
 	began   int64       // monotonic nanoseconds
@@ -95,7 +94,7 @@ func mayRun(c *command.Ctx, f flags, readOnly bool) error {
 	return nil
 }
 
-func beginScript(c *command.Ctx, f flags, readOnly bool) *scripting.Script {
+func beginScript(c *command.Ctx, f flags, readOnly bool) *exec.Script {
 	s := exec.SessionOf(c)
 	sc := exec.WorkerOf(c).Scripts.Begin(c, s)
 	sc.ReadOnly = readOnly || f.noWrites
@@ -161,7 +160,7 @@ func (rn *runner) interpret(
 }
 
 // replyWith replies with the results of a script that has ended, or with its error.
-func replyWith(c *command.Ctx, sc *scripting.Script, ret []lua.Value, err *lua.Error) error {
+func replyWith(c *command.Ctx, sc *exec.Script, ret []lua.Value, err *lua.Error) error {
 	r := replier{
 		w: c.W, bools: sc.Proto3(), errors: &exec.WorkerOf(c).Stats.Errors, start: len(c.W.Buf), limit: limit(c),
 	}

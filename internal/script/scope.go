@@ -48,7 +48,7 @@ const interpretersPerLoop = 2
 
 // idleInterpreter returns an interpreter of the loop of c, or nil if slow scripts occupy them all.
 func (e *Engine) idleInterpreter(c *command.Ctx) *interpreter {
-	for _, in := range e.loops[exec.WorkerOf(c).Turn.Worker] {
+	for _, in := range e.loops[exec.WorkerOf(c).Turn.LoopIndex] {
 		if in.run.c == nil {
 			return in
 		}

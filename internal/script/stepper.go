@@ -8,7 +8,6 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/sandbox"
-	"sigrun/internal/exec/scripting"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/script/lua"
 	"sigrun/internal/script/lua/ldb"
@@ -50,7 +49,7 @@ type stepper struct {
 	handBack chan progress
 	progress progress
 	request  []string
-	lastStep *scripting.StepState // nil before the first step
+	lastStep *exec.StepState // nil before the first step
 
 	stepBegan, sliceBegan int64 // monotonic nanoseconds
 	overdueSince          int64 // the same; 0 while the step is in time

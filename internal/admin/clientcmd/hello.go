@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 )
@@ -50,7 +49,7 @@ func login(c *command.Ctx, user, password []byte) error {
 	s := exec.SessionOf(c)
 	u := exec.EngineOf(c).ACL.Authenticate(user, password)
 	if u == nil {
-		exec.WorkerOf(c).Access.LogDenial(s, acl.DeniedAuth, access.ContextOf(s), string(c.Argv[0]), string(user))
+		exec.WorkerOf(c).Access.LogDenial(s, acl.DeniedAuth, s.ACLContext(), string(c.Argv[0]), string(user))
 		return errWrongPass
 	}
 	s.LogIn(u)

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"sigrun/internal/config"
-	"sigrun/internal/exec/limits"
+	"sigrun/internal/exec"
 	"sigrun/internal/sys/ledger"
 )
 
@@ -44,7 +44,7 @@ func balances(r *report) [ledger.Accounts]int64 {
 func ledgerSettings(cfg *config.Store) ledger.Settings {
 	return ledger.Settings{
 		MaxMemory:     int64(min(cfg.Uint(config.MaxMemory), math.MaxInt64)),
-		Clients:       limits.ClientMemory(cfg),
+		Clients:       exec.MaxClientMemory(cfg),
 		CommandExtra:  cfg.Int(config.CommandExtraMemory),
 		ReplicaOutput: int64(min(cfg.OutputLimit(config.ReplicaClient).Hard, math.MaxInt64)),
 		Backlog:       cfg.Int(config.ReplBacklogSize),

@@ -16,7 +16,7 @@ func TestPanics(t *testing.T) {
 	}{
 		"true":      {func() { Assert(true, "unused") }, nil},
 		"false":     {func() { Assert(false, "100% wrong") }, "BUG: 100% wrong"},
-		"formatted": {func() { Failf("shard %d of %s", 3, "db") }, "BUG: partition 3 of db"},
+		"formatted": {func() { Failf("partition %d of %s", 3, "db") }, "BUG: partition 3 of db"},
 	} {
 		if got := panicOf(c.run); got != c.want {
 			t.Errorf("%s: the panic is %v, want %v", name, got, c.want)

@@ -31,7 +31,6 @@ import (
 	"sigrun/internal/command/gather"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/peer"
 )
@@ -171,7 +170,7 @@ func (s *Service) hasAllKeys() bool {
 	return len(s.view.Migrating) == 0 && s.view.ShardSlots().Len() == hashslot.Slots
 }
 
-var errUserOff = access.NoPermission("The user does not exist or is disabled")
+var errUserOff = command.ErrNoPermission("The user does not exist or is disabled")
 
 // valkeyLibrary is what a node announces for a client that wants the replies of Valkey's modules.
 const valkeyLibrary = "valkey"
@@ -205,11 +204,11 @@ func switchUser(c *command.Ctx, name []byte) error {
 	from := exec.SessionOf(c)
 	setUser := e.Table.Find([]byte("acl|setuser"))
 	if setUser == nil {
-		return access.NoPermission("Acting for another user needs ACL SETUSER, which is renamed")
+		return command.ErrNoPermission("Acting for another user needs ACL SETUSER, which is renamed")
 	}
 	argv := [][]byte{[]byte("acl"), []byte("setuser"), name}
 	if denial, ok := exec.WorkerOf(c).Access.Authorize(from, setUser, argv, from.DB, acl.TopLevel); !ok {
-		return access.NoPermission(denial.Message(from.User(), setUser))
+		return command.ErrNoPermission(denial.Message(from.User(), setUser))
 	}
 
 	user := e.ACL.Get(string(name))

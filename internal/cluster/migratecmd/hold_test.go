@@ -45,8 +45,8 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 				},
 			})["migrate"]
 			s := r.Connect()
-			r.Run(s, "SET k v")
 			r.Tx.LockAll()
+			testkit.NoError(t, r.Handlers["set"](r.Load(s, "SET k v")))
 			r.Tx.Global().SetIndexer(fakeIndex{changed: func() { steps = append(steps, "indexed") }})
 			r.Tx.Unlock()
 
@@ -54,14 +54,14 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 			c := r.Load(s, line)
 			c.Origin = origin
 			r.Tx.Lock(c.Keys)
-			r.Runner.Run(r.Frame)
-			if wait := c.Outcome.Wait; wait != nil {
+			err := c.Spec.Run(c)
+			if wait := command.WaitOf(err); wait != nil {
 				wait.Until.Await()
-				r.Load(s, line)
-				r.Runner.RunHandler(r.Frame, wait.Then)
+				err = wait.Then(r.Load(s, line))
 				wait.Ended()
 			}
 			r.Tx.Unlock()
+			testkit.NoError(t, err)
 			exectest.Equal(t, "the steps", strings.Join(steps, ", "), "held, indexed, released")
 		})
 	}

@@ -9,9 +9,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/admission"
-	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -34,13 +32,13 @@ func (q request) commands(yield func(*command.Spec, [][]byte) bool) {
 // keys returns the keys of one of the commands. They are valid until the next call.
 func (q request) keys(spec *command.Spec, argv [][]byte) []keyspace.Key {
 	if spec == q.Spec && !q.InScript {
-		return q.Checker.Turn.Command.Keys
+		return q.Ctx.Keys
 	}
-	return q.Checker.Keys.Find(spec, argv)
+	return q.Routing.Keys.Find(spec, argv)
 }
 
 // queues reports whether the command only joins a transaction now.
-func (q request) queues() bool { return !q.InScript && multi.Queues(q.Session, q.Spec) }
+func (q request) queues() bool { return !q.InScript && q.Session.Queues(q.Spec) }
 
 // slot returns the slot of the first key or admission.NoSlot, and whether all keys are in it.
 func (q request) slot() (first int, single bool) {
@@ -79,10 +77,9 @@ func routedNames(spec *command.Spec, argv [][]byte) [][]byte {
 
 // writes reports whether a command writes, or runs a script that declares writes.
 func (q request) writes() bool {
-	c := q.Checker
-	knowsScripts := !q.queues() && c.ScriptAccess != nil
+	knowsScripts := !q.queues()
 	for spec, argv := range q.commands {
-		if spec.Is(command.Write) || knowsScripts && c.ScriptAccess(spec, argv) == command.Write {
+		if spec.Is(command.Write) || knowsScripts && q.ScriptAccess(spec, argv) == command.Write {
 			return true
 		}
 	}
@@ -143,14 +140,14 @@ type keyFacts struct {
 
 // findKeys looks for the keys of all commands, each in the database that it will run in.
 func (q request) findKeys() (f keyFacts) {
-	tx := q.Checker.Turn.Tx
+	tx := q.Ctx.Tx
 	defer tx.Select(tx.DB())
 	db := q.Session.DB
 	if q.queues() {
 		db = q.Session.Multi.DB
 	}
 	// EXEC looks for the keys of a queued command. A busy script may have left the data half changed.
-	mayLookUp := q.InScript || !q.queues() && !q.Checker.State.Any(state.Busy)
+	mayLookUp := q.InScript || !q.queues() && !q.ServerBusy()
 
 	var first []byte
 	for spec, argv := range q.commands {

@@ -141,7 +141,7 @@ func (r *Router) check(a *admission.Request) error {
 	q := request{a}
 	slot, single := q.slot()
 	if !a.InScript {
-		a.Checker.Slot = slot
+		a.Routing.Slot = slot
 	}
 
 	var err error
@@ -232,7 +232,7 @@ func (r *Router) whileDown(q request) error {
 // inOpenSlot applies the rules for a slot that is migrating to target, or importing if that is nil.
 // Unless they decide, the request is routed as for any other slot.
 func (r *Router) inOpenSlot(q request, slot int, target *topology.Node) (decided bool, err error) {
-	q.Checker.Recheck = true // until the partition is locked, another loop may move the keys
+	q.Routing.Recheck = true // until the partition is locked, another loop may move the keys
 	if q.Spec.Name == "migrate" && !r.now.View.Myself.Replica {
 		return true, nil
 	}
@@ -273,7 +273,7 @@ func (r *Router) mustWait(q request, slot int) bool {
 	}
 
 	sending := v.HasOpenSlots() && r.sendingAny.Load() > 0
-	leaseOver := !q.Checker.Leased(q.Session)
+	leaseOver := !q.Leased()
 	anySlotWaits := r.paused || sending || leaseOver
 	if !anySlotWaits || !q.Any(command.Write|command.MayReplicate) || q.queues() {
 		return false
@@ -287,7 +287,7 @@ func (r *Router) mustWait(q request, slot int) bool {
 // inScript turns the verdict on a command of a script into the script's error. A script that has to
 // stay in one slot is bound to the slot of its first key.
 func (r *Router) inScript(q request, slot int, verdict error) error {
-	c := q.Checker
+	c := q.Routing
 	switch {
 	case verdict == errDown:
 		return command.ReplyError("ERR Can not execute a command '" + q.Spec.Name + "' while the cluster is down")

@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/exec"
-	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/notify/pubsub"
@@ -48,7 +47,7 @@ func (r *Router) closeSubscribers() {
 
 // checkBlocked returns the error that ends the wait of s, or nil if s may go on waiting here.
 func (r *Router) checkBlocked(s *session.Session) error {
-	keys := blocking.KeysOf(s)
+	keys := exec.BlockedKeys(s)
 	if len(keys) == 0 {
 		return nil
 	}

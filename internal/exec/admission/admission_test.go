@@ -6,16 +6,43 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/testkit"
 )
 
-func admit(r *exectest.Rig, s *session.Session, line string) error {
+// rig is a Checker, and stands in for its worker.
+type rig struct {
+	*exectest.Rig
+	Admission admission.Checker
+	services  admission.Services
+	makeRoom  func() (bool, *command.Wait)
+}
+
+func newRig(t *testing.T) *rig {
+	r := &rig{Rig: exectest.New(t)}
+	r.Admission = admission.NewChecker(r, &r.Ctx, &r.services, r.State, r.Config)
+	r.OnTicks(func(*netio.Loop) { r.Admission.BeginTurn(r.Clock.Mono(), r.State.Next()) }, func() {})
+	return r
+}
+
+func (r *rig) MakeRoom() (bool, *command.Wait)                   { return r.makeRoom() }
+func (r *rig) TierFails() bool                                   { return false }
+func (r *rig) DiskError() error                                  { return command.ReplyError("MISCONF") }
+func (r *rig) ScriptAccess(*command.Spec, [][]byte) command.Flag { return 0 }
+
+func (r *rig) Authorize(q *admission.Request, db int, _ acl.Context) (acl.Denial, bool) {
+	denial := r.Sessions.Users.Check(q.Session.User(), &acl.Request{Spec: q.Spec, Argv: q.Argv, DB: db})
+	return denial, denial.Reason == acl.Granted
+}
+
+func admit(r *rig, s *session.Session, line string) error {
 	spec, argv := r.Parse(line)
 	return r.Admission.Admit(s, spec, argv, nil)
 }
@@ -26,13 +53,12 @@ func refuse(text string) admission.Check {
 
 // TestOrder gives one command every reason to be refused, and takes them away one by one.
 func TestOrder(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	spec, argv := r.Parse("set k v")
 	spec.Flags |= command.Protected | command.ReplayOnly | command.NoMulti
 	s.LogIn(r.User("nobody", "on"))
-	r.Admission.MakeRoom = func() (bool, *command.Wait) { return false, nil }
-	r.Admission.DiskError = func() error { return command.ReplyError("MISCONF") }
+	r.makeRoom = func() (bool, *command.Wait) { return false, nil }
 	r.State.SetBusy("BUSY")
 	r.State.Pause(exectest.Start+1, false)
 	server := func(b state.Bits) func() {
@@ -44,8 +70,8 @@ func TestOrder(t *testing.T) {
 		return func() { s.Set(f, false) }
 	}
 	service := func(step admission.Step, text string) func() {
-		r.Admission.Services.Set(step, refuse(text))
-		return func() { r.Admission.Services.Set(step, nil) }
+		r.services.Set(step, refuse(text))
+		return func() { r.services.Set(step, nil) }
 	}
 	reasons := []struct {
 		refusal string
@@ -86,7 +112,7 @@ func TestOrder(t *testing.T) {
 }
 
 func TestStrangersLearnNothing(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	r.User("default", ">secret")
 	s := r.Connect()
 	exectest.Contains(t, "unknown command", r.Admission.Admit(s, nil, nil, errors.New("unknown")), "NOAUTH")
@@ -95,16 +121,16 @@ func TestStrangersLearnNothing(t *testing.T) {
 }
 
 func TestServiceCheckCostsNothingWhenOff(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	spec, argv := r.Parse("get k")
 	calls := 0
 	once := func() { testkit.NoError(t, r.Admission.Admit(s, spec, argv, nil)) }
-	r.Admission.Services.Set(admission.Stale, func(*admission.Request) error { calls++; return nil })
+	r.services.Set(admission.Stale, func(*admission.Request) error { calls++; return nil })
 	once()
 	exectest.Equal(t, "calls while on", calls, 1)
 	testkit.Allocs(t, 0, once)
-	r.Admission.Services.Set(admission.Stale, nil)
+	r.services.Set(admission.Stale, nil)
 	calls = 0
 	testkit.Allocs(t, 0, once)
 	exectest.Equal(t, "calls while off", calls, 0)
@@ -112,22 +138,22 @@ func TestServiceCheckCostsNothingWhenOff(t *testing.T) {
 }
 
 func TestCheckInstalledDuringEvictionApplies(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	r.State.Set(state.MemoryLimit, true)
-	r.Admission.MakeRoom = func() (bool, *command.Wait) {
-		r.Admission.Services.Set(admission.ReadOnly, refuse("READONLY"))
+	r.makeRoom = func() (bool, *command.Wait) {
+		r.services.Set(admission.ReadOnly, refuse("READONLY"))
 		return true, nil
 	}
 	exectest.Contains(t, "SET", admit(r, s, "set k v"), "READONLY")
 }
 
 func TestConsecutiveReadsCheckMemoryOnce(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	r.State.Set(state.MemoryLimit, true)
 	checks := 0
-	r.Admission.MakeRoom = func() (bool, *command.Wait) {
+	r.makeRoom = func() (bool, *command.Wait) {
 		checks++
 		return true, nil
 	}
@@ -146,10 +172,10 @@ func TestConsecutiveReadsCheckMemoryOnce(t *testing.T) {
 }
 
 func TestAfterWaitEvictsNothing(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	spec, argv := r.Parse("flushall")
-	r.Admission.MakeRoom = func() (bool, *command.Wait) {
+	r.makeRoom = func() (bool, *command.Wait) {
 		t.Error("eviction with all partitions entered")
 		return true, nil
 	}
@@ -159,7 +185,7 @@ func TestAfterWaitEvictsNothing(t *testing.T) {
 }
 
 func TestPauseOfWritesLooksIntoTransactions(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	r.State.Pause(exectest.Start+1000, false)
 	s.Multi.Queue = new(session.Queue)
@@ -175,7 +201,7 @@ func TestPauseOfWritesLooksIntoTransactions(t *testing.T) {
 }
 
 func TestPauseOfWritesKeepsOnlyWritesWaiting(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	r.State.Pause(exectest.Start+1000, false)
 	r.NextTick(0)

@@ -1,13 +1,12 @@
 package admission
 
 import (
+	"sigrun/internal/acl"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/exec/turn"
 )
 
 // Check is the admission check of a service. It returns nil, a *command.Wait or the reply error.
@@ -35,25 +34,32 @@ func (s *Services) Set(step Step, check Check) {
 	}
 }
 
-// Checker runs the admission checks for one worker.
-type Checker struct {
-	Turn     *turn.Turn
-	State    *state.State
-	Services *Services
-	Config   *config.Store
-	Access   *access.Checker
+// Worker is what the checks need from the worker that runs the request.
+type Worker interface {
+	// Authorize applies the ACL rules to r in database db, and records a denial in ACL LOG.
+	Authorize(r *Request, db int, in acl.Context) (denial acl.Denial, ok bool)
 	// MakeRoom evicts keys if necessary and reports whether there is enough memory. If not, it may return a wait
 	// after which there can be more: for a slow command that has stopped the eviction, or for the tier.
-	MakeRoom func() (enough bool, wait *command.Wait)
-	// TierFails reports whether the disk of the tier fails writes.
-	TierFails func() bool
-	// DiskError returns the reply to a write while the state has DiskError.
-	DiskError func() error
-	// ScriptAccess, unless nil, returns what the script of a command line declares: ReadOnly,
-	// Write or 0.
-	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
+	MakeRoom() (enough bool, wait *command.Wait)
+	// TierFails reports whether writes to the disk tier are failing.
+	TierFails() bool
+	// DiskError returns the reply to a write while the server is in state.DiskError.
+	DiskError() error
+	// ScriptAccess returns what the script of a command line declares: ReadOnly, Write, or 0 for neither.
+	ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag
+}
 
+// Checker runs the admission checks for one worker.
+type Checker struct {
 	Routing
+
+	worker   Worker
+	ctx      *command.Ctx
+	services *Services
+	state    *state.State
+	config   *config.Store
+	began    int64        // start of the worker's turn, in monotonic nanoseconds
+	next     state.Events // the first changes of the state after that start
 
 	request     Request
 	script      command.Spec // stands for the script in AdmitScript
@@ -64,6 +70,15 @@ type Checker struct {
 	conditions trigger
 	firing     []Step
 }
+
+// NewChecker returns the Checker of a worker. The worker loads each request into ctx before it calls Admit.
+func NewChecker(w Worker, ctx *command.Ctx, services *Services, st *state.State, cfg *config.Store) Checker {
+	return Checker{Routing: Routing{Slot: NoSlot}, worker: w, ctx: ctx, services: services, state: st, config: cfg}
+}
+
+// BeginTurn is called each time that the worker has taken its lock. Requests that have to wait for the server's state
+// wait for the events in next, which the worker has obtained before any check has tested that state.
+func (c *Checker) BeginTurn(now int64, next state.Events) { c.began, c.next = now, next }
 
 // BeginTick makes the next command check the memory, even if it is a read. Other loops and the buffers of clients may
 // have taken memory since the last tick.
@@ -92,11 +107,11 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 		if step == Memory && c.onlyReads && addsNoData(spec) {
 			continue
 		}
-		changes := c.Services.changes
+		changes := c.services.changes
 		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv}); err != nil {
 			return err
 		}
-		if step == Memory && (changes != c.Services.changes || c.outdated()) {
+		if step == Memory && (changes != c.services.changes || c.outdated()) {
 			// Eviction may have let others lock all partitions.
 			return c.Admit(s, spec, argv, nil)
 		}
@@ -129,11 +144,11 @@ func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv []
 // admitQueuedScripts refuses an EXEC as a whole if it would be refused a write, and one of its
 // scripts declares writes.
 func (c *Checker) admitQueuedScripts(r Request) error {
-	if c.Services.installed == 0 || c.ScriptAccess == nil || r.Queue() == nil {
+	if c.services.installed == 0 || r.Queue() == nil {
 		return nil
 	}
 	for _, q := range r.Queue().Commands {
-		if c.ScriptAccess(q.Spec, q.Argv) == command.Write {
+		if c.worker.ScriptAccess(q.Spec, q.Argv) == command.Write {
 			return c.AdmitScript(r.Session, command.Write|command.Stale)
 		}
 	}
@@ -143,12 +158,12 @@ func (c *Checker) admitQueuedScripts(r Request) error {
 // AdmitScript asks the services about a script that is about to start. It counts as a command
 // with the flags that it declares: Write, Stale, both or none.
 func (c *Checker) AdmitScript(s *session.Session, declared command.Flag) error {
-	if c.Services.installed == 0 || s.Is(session.Internal) {
+	if c.services.installed == 0 || s.Is(session.Internal) {
 		return nil
 	}
 	c.script.Flags = declared
 	for _, step := range [...]Step{Redirect, MinReplicas, ReadOnly, Stale} {
-		if c.Services.checks[step] == nil {
+		if c.services.checks[step] == nil {
 			continue
 		}
 		if err := c.run(step, Request{Session: s, Spec: &c.script}); err != nil && command.WaitOf(err) == nil {
@@ -182,13 +197,13 @@ func (c *Checker) AdmitInScript(
 
 // OutOfMemory reports whether the server was over maxmemory when it admitted the running
 // command.
-func (c *Checker) OutOfMemory() bool { return c.outOfMemory && c.State.Any(state.MemoryLimit) }
+func (c *Checker) OutOfMemory() bool { return c.outOfMemory && c.state.Any(state.MemoryLimit) }
 
 // stepsFor returns the checks that apply to a command right now, in order.
 func (c *Checker) stepsFor(s *session.Session, spec *command.Spec) []Step {
 	now := trigger{
-		c.State.Load() & anyTrigger.server, s.Flags() & anyTrigger.session, spec.Flags & anyTrigger.command,
-		c.Services.installed,
+		c.state.Load() & anyTrigger.server, s.Flags() & anyTrigger.session, spec.Flags & anyTrigger.command,
+		c.services.installed,
 	}
 	if uint64(now.server)|uint64(now.session)|uint64(now.command)|uint64(now.services) == 0 {
 		return nil
@@ -201,7 +216,7 @@ func (c *Checker) stepsFor(s *session.Session, spec *command.Spec) []Step {
 
 // outdated reports whether the server's conditions have changed since stepsFor.
 func (c *Checker) outdated() bool {
-	return c.conditions.services != c.Services.installed || c.conditions.server != c.State.Load()&anyTrigger.server
+	return c.conditions.services != c.services.installed || c.conditions.server != c.state.Load()&anyTrigger.server
 }
 
 func (c *Checker) selectSteps(now trigger) {
@@ -215,11 +230,11 @@ func (c *Checker) selectSteps(now trigger) {
 
 func (c *Checker) run(step Step, r Request) error {
 	c.request = r // a local would escape to the heap
-	c.request.Checker = c
+	c.request.Ctx, c.request.Routing, c.request.checker = c.ctx, &c.Routing, c
 	if check := rows[step].check; check != nil {
 		return check(c, &c.request)
 	}
-	return c.Services.checks[step](&c.request)
+	return c.services.checks[step](&c.request)
 }
 
 // NoSlot is the hash slot of a request without keys.
@@ -245,18 +260,18 @@ func (s *Services) SetRouting(check Check, plain *hashslot.SlotSet) {
 
 // servesPlainly reports whether the running request needs no routing.
 func (c *Checker) servesPlainly(s *session.Session) bool {
-	plain := c.Services.plain
-	if plain == nil || len(c.Turn.Command.Keys) != 1 || s.Is(session.SlotImport|session.Relayed) {
+	plain := c.services.plain
+	if plain == nil || len(c.ctx.Keys) != 1 || s.Is(session.SlotImport|session.Relayed) {
 		return false
 	}
-	if s.Is(session.InMulti) && c.Turn.Command.Spec.Name == "exec" {
+	if s.Is(session.InMulti) && c.ctx.Spec.Name == "exec" {
 		return false // its queued commands have keys too
 	}
-	c.Slot = c.Turn.Command.Keys[0].Slot()
-	return plain.Has(c.Slot) && c.Leased(s)
+	c.Slot = c.ctx.Keys[0].Slot()
+	return plain.Has(c.Slot) && c.leased(s)
 }
 
-// Leased reports whether the server was allowed to acknowledge a write of s when the turn began.
-func (c *Checker) Leased(s *session.Session) bool {
-	return s.Conn == nil || s.Conn.Lease().Holds(c.Turn.Began)
+// leased reports whether the server was allowed to acknowledge a write of s when the turn began.
+func (c *Checker) leased(s *session.Session) bool {
+	return s.Conn == nil || s.Conn.Lease().Holds(c.began)
 }

@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 )
@@ -27,7 +26,7 @@ func checkProtected(c *Checker, r *Request) error {
 	if strings.HasPrefix(r.Spec.Name, "module") {
 		setting, name = config.EnableModuleCommand, "module"
 	}
-	if c.Config.Allows(setting, r.Session.Local()) {
+	if c.config.Allows(setting, r.Session.Local()) {
 		return nil
 	}
 	return command.ReplyError("ERR " + strings.ToUpper(name) + " command not allowed. If the enable-" + name +
@@ -41,7 +40,7 @@ func checkReplayOnly(_ *Checker, r *Request) error {
 }
 
 func checkNoMulti(c *Checker, r *Request) error {
-	if r.Spec.Is(command.NoMulti) || c.Config.InGroup() && changesShared(r.Spec) {
+	if r.Spec.Is(command.NoMulti) || c.config.InGroup() && changesShared(r.Spec) {
 		return command.ReplyError("ERR Command '" + r.Spec.Name + "' not allowed inside a transaction")
 	}
 	return nil
@@ -65,7 +64,7 @@ func (e ScriptDenial) Error() string { return "ERR ACL failure in script: " + st
 func checkPermission(c *Checker, r *Request) error {
 	s := r.Session
 	if r.InScript {
-		if d, ok := c.Access.Authorize(s, r.Spec, r.Argv, s.DB, acl.InScript); !ok {
+		if d, ok := c.worker.Authorize(r, s.DB, acl.InScript); !ok {
 			return ScriptDenial(d.Message(s.User(), r.Spec))
 		}
 		return nil
@@ -74,18 +73,18 @@ func checkPermission(c *Checker, r *Request) error {
 	if s.Is(session.InMulti) && !r.hasConditions() {
 		db = s.Multi.DB // EXEC checks again, in the database that is selected by then
 	}
-	if d, ok := c.Access.Authorize(s, r.Spec, r.Argv, db, access.ContextOf(s)); !ok {
-		return access.NoPermission(d.Message(s.User(), r.Spec))
+	if d, ok := c.worker.Authorize(r, db, s.ACLContext()); !ok {
+		return command.ErrNoPermission(d.Message(s.User(), r.Spec))
 	}
 	return nil
 }
 
 // checkMemory makes room, and refuses a command that needs memory if there is none.
 func checkMemory(c *Checker, r *Request) error {
-	if c.State.Any(state.Busy | state.Exclusive) {
+	if c.state.Any(state.Busy | state.Exclusive) {
 		return nil // a transaction with all partitions may be halfway done
 	}
-	enough, wait := c.MakeRoom()
+	enough, wait := c.worker.MakeRoom()
 	// A request that has waited for its values must not lose them to faster writers, again and again.
 	if wait != nil && wait.Reason == command.ForDisk && r.hasFetched() {
 		enough = true
@@ -112,7 +111,7 @@ func (c *Checker) AdmitRecall(s *session.Session, spec *command.Spec, argv [][]b
 	case !c.OutOfMemory() || s.Is(session.Internal) || !r.Any(command.Write):
 	case c.roomWait != nil && c.roomWait.Reason == command.ForDisk:
 		return c.counted(c.roomWait)
-	case c.TierFails():
+	case c.worker.TierFails():
 		return command.ErrOOM
 	}
 	return nil
@@ -121,7 +120,7 @@ func (c *Checker) AdmitRecall(s *session.Session, spec *command.Spec, argv [][]b
 // counted has a wait for the tier count in INFO.
 func (c *Checker) counted(wait *command.Wait) *command.Wait {
 	if wait.Reason == command.ForDisk {
-		waiting := &c.Turn.Tx.Keyspace().Tier.Waiting
+		waiting := &c.ctx.Tx.Keyspace().Tier.Waiting
 		waiting.Add(1)
 		wait.Ended = func() { waiting.Add(-1) }
 	}
@@ -134,7 +133,7 @@ func checkDisk(c *Checker, r *Request) error {
 	writes := r.Any(command.Write) || r.Queue() != nil && r.Any(command.MayReplicate)
 	isHealthCheck := r.Spec.Name == "ping" && !r.InScript
 	if writes || isHealthCheck {
-		return c.DiskError()
+		return c.worker.DiskError()
 	}
 	return nil
 }
@@ -154,7 +153,7 @@ func checkLoading(c *Checker, r *Request) error {
 	}
 	// A first load lasts as long as the transfer. If the primary dies meanwhile, a failover must
 	// still be able to reach this replica.
-	if r.Spec.Is(command.Admin) && !c.State.Any(state.Loading) {
+	if r.Spec.Is(command.Admin) && !c.state.Any(state.Loading) {
 		return nil
 	}
 	return command.ErrLoading
@@ -164,7 +163,7 @@ func checkBusy(c *Checker, r *Request) error {
 	if r.Spec.Is(command.AllowBusy) {
 		return nil
 	}
-	return c.State.BusyError()
+	return c.state.BusyError()
 }
 
 // helloChannel is where Sentinels greet each other, on the connections that carry their pings too.
@@ -175,10 +174,10 @@ const helloChannel = "__sentinel__:hello"
 func checkExclusive(c *Checker, r *Request) error {
 	usesChannel := r.Spec.Name == "publish" || r.Spec.Name == "subscribe" && len(r.Argv) == 2
 	isHello := usesChannel && string(r.Argv[1]) == helloChannel
-	if r.Spec.Is(command.NoData) || isHello || c.State.Any(state.Busy) {
+	if r.Spec.Is(command.NoData) || isHello || c.state.Any(state.Busy) {
 		return nil
 	}
-	return command.WaitForStall(c.Turn.Tx.Keyspace().Manager.GlobalStall())
+	return command.WaitForStall(c.ctx.Tx.Keyspace().Manager.GlobalStall())
 }
 
 func checkMonitor(_ *Checker, r *Request) error {
@@ -225,13 +224,13 @@ func checkPause(c *Checker, r *Request) error {
 	if r.Session.Is(session.Replica) {
 		return nil // a pause often waits for its acknowledgement
 	}
-	until, all := c.State.PausedUntil()
-	paused := c.Turn.Now < until
+	until, all := c.state.PausedUntil()
+	paused := c.ctx.Tx.Now() < until
 	if paused && all {
 		return c.untilUnpaused()
 	}
-	writesWait := paused || c.State.Any(writesHeld)
-	if !writesWait || r.Spec.Name == "publish" && PassesPause(c.State, r.Argv[1]) {
+	writesWait := paused || c.state.Any(writesHeld)
+	if !writesWait || r.Spec.Name == "publish" && PassesPause(c.state, r.Argv[1]) {
 		return nil
 	}
 	switch {
@@ -246,7 +245,7 @@ func checkPause(c *Checker, r *Request) error {
 // untilUnpaused returns a wait that only the end of CLIENT PAUSE wakes. Whoever paused the server may demote it first,
 // and then disconnect the writers so that they look for the new primary. An earlier try would give them an error.
 func (c *Checker) untilUnpaused() *command.Wait {
-	return &command.Wait{Reason: command.ForPause, Until: c.Turn.Next.Unpaused}
+	return &command.Wait{Reason: command.ForPause, Until: c.next.Unpaused}
 }
 
 func requestMayWrite(c *Checker, r *Request) bool {
@@ -259,10 +258,10 @@ func requestMayWrite(c *Checker, r *Request) bool {
 // mayWrite reports whether a command line may change data, as far as it declares.
 func mayWrite(c *Checker, spec *command.Spec, argv [][]byte) bool {
 	if spec.Name == "script|load" || spec.Name == "script|flush" {
-		return c.Config.InGroup() // whose members share the loaded scripts
+		return c.config.InGroup() // whose members share the loaded scripts
 	}
-	if !spec.RunsScript() || spec.Is(command.ReadOnly) || c.ScriptAccess == nil {
+	if !spec.RunsScript() || spec.Is(command.ReadOnly) {
 		return spec.Any(command.Write | command.MayReplicate)
 	}
-	return c.ScriptAccess(spec, argv) != command.ReadOnly
+	return c.worker.ScriptAccess(spec, argv) != command.ReadOnly
 }

@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 )
 
 // Request is a command line that wants to run. A check must not keep it.
@@ -12,13 +13,27 @@ type Request struct {
 	Session  *session.Session
 	Spec     *command.Spec
 	Argv     [][]byte
-	InScript bool // a script calls it
-	Checker  *Checker
+	InScript bool         // a script calls it
+	Ctx      *command.Ctx // the client's request: for a command in a script, the EVAL or EXEC around it
+	Routing  *Routing
+
+	checker *Checker
+}
+
+// Leased reports whether the server held its lease, and so could acknowledge writes, when the worker's turn began.
+func (r *Request) Leased() bool { return r.checker.leased(r.Session) }
+
+// ServerBusy reports whether a script has run for longer than busy-reply-threshold.
+func (r *Request) ServerBusy() bool { return r.checker.state.Any(state.Busy) }
+
+// ScriptAccess returns what the script of a command line declares: ReadOnly, Write, or 0 for neither.
+func (r *Request) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
+	return r.checker.worker.ScriptAccess(spec, argv)
 }
 
 // Pause returns the verdict that r has to wait for the next state.State.Changed.
 func (r *Request) Pause() *command.Wait {
-	return &command.Wait{Reason: command.ForPause, Until: r.Checker.Turn.Next.Change}
+	return &command.Wait{Reason: command.ForPause, Until: r.checker.next.Change}
 }
 
 // Queue returns the transaction that r runs, or nil if r is not an EXEC after MULTI.

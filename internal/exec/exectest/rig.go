@@ -1,4 +1,4 @@
-// Package exectest lets a test drive the parts of a worker by hand, without an engine.
+// Package exectest gives a test real sessions on an event loop that it controls, without an engine.
 //
 // The test always stands inside a tick of one loop, and holds that loop's worker lock. The clock and
 // the loop move only when it says so. Commands are written as words between spaces.
@@ -11,7 +11,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,25 +21,14 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/datatype/list/listcmd"
 	"sigrun/internal/datatype/stringcmd"
-	"sigrun/internal/exec/access"
-	"sigrun/internal/exec/admission"
-	"sigrun/internal/exec/call"
-	"sigrun/internal/exec/effects"
-	"sigrun/internal/exec/limits"
-	"sigrun/internal/exec/measure"
-	"sigrun/internal/exec/messages"
-	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/exec/turn"
 	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/notify/tracking"
-	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/logs"
 	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
 )
@@ -48,34 +36,27 @@ import (
 // Start is the time at which every Rig begins, in Unix milliseconds.
 const Start = 1_700_000_000_000
 
-// Rig is the parts of one worker, and what they need of a server. It has two databases.
+// Rig is the surroundings of one worker. It has two databases.
 type Rig struct {
 	Clock    *clock.Manual
 	Config   *config.Store
 	Table    *command.Table
 	State    *state.State
-	Sessions session.Registry
-	Measured measure.Server
+	Sessions *session.Registry
 	// Handlers has the commands on strings and lists. A test may add any other command of
 	// the catalog, or replace one.
 	Handlers map[string]command.Handler
 
-	Tx        *keyspace.Txn
-	Turn      turn.Turn
-	Frame     *call.Frame // for requests
-	Guard     limits.Guard
-	Access    access.Checker
-	Admission admission.Checker
-	Runner    call.Runner
-	Effects   effects.Writer
-	Messages  messages.Parts
-	Output    reply.Output
-	Stats     measure.Recorder
+	WorkerLock *keyspace.WorkerLock
+	Tx         *keyspace.Txn
+	Ctx        command.Ctx // the request of the last Load
+
+	afterBegin func(*netio.Loop)
+	beforeEnd  func()
 
 	t       testing.TB
 	loop    *loop
 	clients map[*session.Session]net.Conn
-	feed    *feed.Reader
 }
 
 // New returns a Rig that ends with the test. Its second roster belongs to no loop. Its table has the
@@ -88,21 +69,21 @@ func New(t testing.TB, moreRows ...*command.Spec) *Rig {
 	ks, err := keyspace.New(keyspace.Options{Databases: 2, Partitions: 16, Clock: r.Clock})
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
-	workerLock := ks.NewWorkerLock()
-	workerLock.Lock()
-	t.Cleanup(workerLock.Unlock)
-	r.Tx, r.State, r.loop = ks.NewTxn(workerLock, nil), state.New(ks.KeepExpired), newLoop(t)
+	r.WorkerLock = ks.NewWorkerLock()
+	r.WorkerLock.Lock()
+	t.Cleanup(r.WorkerLock.Unlock)
+	r.Tx, r.State, r.loop = ks.NewTxn(r.WorkerLock, nil), state.New(ks.KeepExpired), newLoop(t)
 	r.buildTable(slices.Concat(catalog.Specs(), moreRows))
 	users := acl.New(acl.Options{Rows: r.Table.Commands(), Databases: 2})
 	users.Commands().Bind(r.Table)
-	r.Sessions = session.Registry{
+	r.Sessions = &session.Registry{
 		Config: r.Config, Users: users, Host: new(stats.Host), ByLoop: make([]session.LoopSessions, 2),
 		Hub: pubsub.New(2, func(int) {}), Tracking: tracking.New(ks.NewHeap, ks.AddUsed),
 		Waits: waits.Registry{AfterFunc: waits.TimersOf(r.Clock), Aging: &ks.Manager.Aging},
 	}
-	r.Measured = measure.Server{Config: r.Config, Clock: r.Clock, Table: r.Table, Delays: &r.Sessions.Host.Delays}
-	r.buildParts()
-	r.beginTick()
+	settings := &command.Settings{MaxBulk: 1 << 30, Limits: r.Config.Limits()}
+	r.Ctx = command.Ctx{Tx: r.Tx, W: new(resp.Writer), Settings: settings, Caller: caller{}}
+	r.OnTicks(func(*netio.Loop) {}, func() {})
 	t.Cleanup(r.endTick)
 	return r
 }
@@ -124,36 +105,6 @@ func (r *Rig) buildTable(rows []*command.Spec) {
 	testkit.NoError(r.t, err)
 }
 
-func (r *Rig) buildParts() {
-	t, f := &r.Turn, feed.New(0)
-	r.feed, _ = f.Tail()
-	r.t.Cleanup(r.feed.Close)
-	r.Frame = r.NewFrame(&r.Output.W, 0)
-	r.Turn = turn.Turn{Tx: r.Tx, Command: &r.Frame.Ctx, Clock: r.Clock}
-	r.Guard = limits.Guard{Turn: t, Sessions: &r.Sessions, Config: r.Config,
-		Logf: func(_ logs.Level, format string, args ...any) { r.t.Logf(format, args...) }}
-	r.Access = access.Checker{Turn: t, Users: r.Sessions.Users, Config: r.Config, Tracker: &r.Messages.Tracker}
-	r.Admission = admission.Checker{
-		Turn: t, State: r.State, Services: new(admission.Services), Config: r.Config, Access: &r.Access,
-	}
-	r.Runner = call.Runner{Effects: &r.Effects, Stats: &r.Stats, Observer: &r.Messages.Tracker}
-	r.Effects = effects.Writer{
-		Turn: t, Feed: f, Config: r.Config, State: r.State, Local: new(effects.Local), Dirty: new(atomic.Int64),
-		Durability: &effects.Durability{Feed: f},
-	}
-	r.Output = reply.Output{Turn: t, Guard: &r.Guard, Durability: r.Effects.Durability}
-	r.Output.W.Large = r.Output.SendLarge
-	r.Messages.Init(&r.Output, &r.Sessions)
-	r.Measured.Init(&r.Stats, t)
-	r.Measured.Include(&r.Stats)
-}
-
-// NewFrame returns a frame whose replies go to w.
-func (r *Rig) NewFrame(w *resp.Writer, origin command.Origin) *call.Frame {
-	settings := &command.Settings{MaxBulk: 1 << 30, Limits: r.Config.Limits()}
-	return &call.Frame{Ctx: command.Ctx{Tx: r.Tx, W: w, Origin: origin, Settings: settings, Caller: caller{}}}
-}
-
 // caller lets handlers block, which they do only for a client.
 type caller struct{}
 
@@ -167,18 +118,19 @@ func (caller) MayUseKey([]byte, bool) bool { return true }
 func (caller) MayUsePrefixes([]string, bool) bool { return true }
 func (caller) Replicated() bool                   { return false }
 
+// OnTicks calls begin now and at the start of each later tick, and end at the end of each tick.
+func (r *Rig) OnTicks(begin func(*netio.Loop), end func()) {
+	r.afterBegin, r.beforeEnd = begin, end
+	r.beginTick()
+}
+
 func (r *Rig) beginTick() {
-	r.Turn.Next = r.State.Next()
-	r.Turn.Begin(r.loop.server.Loops()[0])
-	r.Turn.Ticking = true
-	r.Output.BeginTick()
-	r.Output.StartBudget()
+	r.Tx.SetNow(clock.Millis(r.Clock))
+	r.afterBegin(r.loop.server.Loops()[0])
 }
 
 func (r *Rig) endTick() {
-	r.Output.SwitchTo(nil)
-	r.Output.EndTick()
-	r.Turn.EndTick()
+	r.beforeEnd()
 	for s := range r.clients {
 		s.Conn.In = nil // a test sets it in place of sending
 	}
@@ -204,7 +156,7 @@ func (r *Rig) ConnectFrom(ip string) *session.Session {
 	r.endTick()
 	r.loop.runDuring(func() { conn, client = r.loop.connect(ip) })
 	r.beginTick()
-	s := r.Sessions.Open(conn, 0, r.Turn.Now)
+	s := r.Sessions.Open(conn, 0, r.Tx.Now())
 	r.clients[s] = client
 	return s
 }
@@ -219,21 +171,6 @@ func (r *Rig) Received(s *session.Session) (text string) {
 	r.beginTick()
 	testkit.NoError(r.t, err)
 	return strings.Join(strings.Fields(text), " ")
-}
-
-// Fed returns the commands that entered the feed since the last call, with commas between them.
-func (r *Rig) Fed() string {
-	in := bytes.Join(r.feed.Views(nil, r.Effects.Feed.End()), nil)
-	r.feed.Advance(len(in))
-	var lines []string
-	for parser := new(resp.Parser); len(in) > 0; {
-		argv, n, err := parser.Next(in, nil, resp.Limits{MaxBulk: len(in)})
-		if err != nil || n == 0 {
-			r.t.Fatalf("the feed ends with %q: %v", in, err)
-		}
-		lines, in = append(lines, string(bytes.Join(argv, []byte(" ")))), in[n:]
-	}
-	return strings.Join(lines, ", ")
 }
 
 // Set changes a setting.
@@ -259,31 +196,13 @@ func (r *Rig) Parse(line string) (*command.Spec, [][]byte) {
 	return spec, argv
 }
 
-// Load makes a command line of s the running request.
+// Load puts a command line of s into r.Ctx, and returns that.
 func (r *Rig) Load(s *session.Session, line string) *command.Ctx {
 	r.t.Helper()
-	r.Output.SwitchTo(s)
-	r.Output.BeginReply()
 	r.Tx.Select(s.DB)
-	spec, argv := r.Parse(line)
-	r.Frame.Begin(s, spec, argv)
-	r.Frame.FindKeys()
-	return &r.Frame.Ctx
-}
-
-// Run loads a command line, and runs and commits it with all partitions locked.
-func (r *Rig) Run(s *session.Session, line string) {
-	r.t.Helper()
-	c := r.Load(s, line)
-	r.Tx.LockAll()
-	defer r.Tx.Unlock()
-	r.Runner.Run(r.Frame)
-	r.Effects.Commit(c, s)
-}
-
-// Counts returns the statistics of a command.
-func (r *Rig) Counts(name string) stats.Command {
-	return r.Stats.Commands[r.Table.Lookup([]byte(name)).ID()]
+	r.Ctx.Begin(r.Parse(line))
+	r.Ctx.Keys = new(command.KeyFinder).Find(r.Ctx.Spec, r.Ctx.Argv)
+	return &r.Ctx
 }
 
 // Equal fails the test unless got is want.

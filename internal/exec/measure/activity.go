@@ -53,7 +53,7 @@ func (r *Recorder) Drain(sum *history.Activity) {
 		*a = commandActivity{drained: now}
 	}
 
-	now, before := r.turn.KeyStats(), r.activity.keys
+	now, before := r.keyStats(), r.activity.keys
 	sum.Values[history.Hits] += increase(before.Hits, now.Hits)
 	sum.Values[history.Misses] += increase(before.Misses, now.Misses)
 	sum.Values[history.Expired] += increase(before.Expired, now.Expired)

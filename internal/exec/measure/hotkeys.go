@@ -4,7 +4,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/exec/window"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/telemetry/hotkeys"
 )
 
@@ -23,28 +23,34 @@ type hotKeys struct {
 // would always be sampled at the same one.
 const sampleEvery = 16
 
+// Window is a batch of parsed requests, from which a Recorder samples hot keys.
+type Window interface {
+	Len() int
+	// Request describes request i. spec may be nil if there are no keys.
+	Request(i int) (s *session.Session, spec *command.Spec, argc int, keys []keyspace.Key)
+}
+
 // sampleKey records one random key of the window, weighted to stand for all of them.
-func (r *Recorder) sampleKey(w *window.Window) {
-	random := r.turn.Tx.Rand()
+func (r *Recorder) sampleKey(w Window) {
+	random := r.tx.Rand()
 	r.hotKeys.untilSample = 1 + int(random.Uint64n(2*sampleEvery-1))
-	n := uint64(len(w.Requests))
+	n := uint64(w.Len())
 	if n == 0 {
 		return
 	}
-	req := &w.Requests[random.Uint64n(n)]
-	keys := w.Keys(req)
-	if len(keys) == 0 || !req.Session.LoggedIn() || IsConsole(req.Session) {
+	s, spec, argc, keys := w.Request(int(random.Uint64n(n)))
+	if len(keys) == 0 || !s.LoggedIn() || IsConsole(s) {
 		return
 	}
 	k := keys[random.Uint64n(uint64(len(keys)))]
 	u := hotkeys.Sample{
-		DB: req.Session.DB, Hash: k.Hash, Key: k.B, Weight: n * uint64(len(keys)) * sampleEvery,
-		Write: req.Spec.Is(command.Write),
+		DB: s.DB, Hash: k.Hash, Key: k.B, Weight: n * uint64(len(keys)) * sampleEvery,
+		Write: spec.Is(command.Write),
 	}
-	r.hotKeys.byCalls.Add(&u, r.turn.Now)
-	if c := &r.Commands[req.Spec.ID()]; req.Spec.Brief(len(w.Argv(req))) && c.Calls > 0 {
+	r.hotKeys.byCalls.Add(&u, r.tx.Now())
+	if c := &r.Commands[spec.ID()]; spec.Brief(argc) && c.Calls > 0 {
 		u.Weight *= max(c.Nanos/c.Calls, 1)
-		r.hotKeys.byTime.Add(&u, r.turn.Now)
+		r.hotKeys.byTime.Add(&u, r.tx.Now())
 	}
 }
 
@@ -61,7 +67,7 @@ func (r *Recorder) chargeKeys(c *command.Ctx, s *session.Session, nanos int64) {
 			DB: s.DB, Hash: k.Hash, Key: k.B, Weight: uint64(nanos) / uint64(len(c.Keys)),
 			Write: c.Spec.Is(command.Write),
 		}
-		r.hotKeys.byTime.Add(&u, r.turn.Now)
+		r.hotKeys.byTime.Add(&u, r.tx.Now())
 	}
 }
 
@@ -127,5 +133,5 @@ func (r *Recorder) chargeSession(c *command.Ctx, metric hotkeys.Metric, amount i
 		slot = c.Keys[0].Slot()
 	}
 	keys := c.Keys[:min(len(c.Keys), maxChargedKeys)]
-	s.Charge(&r.hotKeys.tallies[metric], metric, uint64(amount), keys, slot, r.turn.Tx.Rand())
+	s.Charge(&r.hotKeys.tallies[metric], metric, uint64(amount), keys, slot, r.tx.Rand())
 }

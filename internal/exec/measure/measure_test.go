@@ -8,19 +8,40 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/measure"
-	"sigrun/internal/exec/window"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/telemetry/audit"
 	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
 )
 
+type rig struct {
+	*exectest.Rig
+	Measured measure.Server
+	Stats    measure.Recorder
+}
+
+func newRig(t *testing.T) *rig {
+	r := &rig{Rig: exectest.New(t)}
+	r.Measured = measure.Server{Config: r.Config, Clock: r.Clock, Table: r.Table, Delays: &r.Sessions.Host.Delays}
+	r.include(&r.Stats)
+	return r
+}
+
+func (r *rig) include(recorder *measure.Recorder) {
+	r.Measured.Init(recorder, 0, r.Tx, func() keyspace.Stats { return r.Tx.Stats })
+	r.Measured.Include(recorder)
+}
+
+type emptyWindow struct{ measure.Window }
+
+func (emptyWindow) Len() int { return 0 }
+
 func TestTotalsCoverAllWorkers(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	var other measure.Recorder
-	r.Measured.Init(&other, &r.Turn)
-	r.Measured.Include(&other)
+	r.include(&other)
 	get, _ := r.Parse("get k")
 	r.Stats.Called(s, get)
 	other.Called(s, get)
@@ -39,7 +60,7 @@ func TestTotalsCoverAllWorkers(t *testing.T) {
 }
 
 func TestQuickCommandsShareTheRestOfTheirWindow(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	r.Set(config.LatencyTracking, "no")
 	r.Measured.ConfigureLatency()
@@ -47,18 +68,18 @@ func TestQuickCommandsShareTheRestOfTheirWindow(t *testing.T) {
 	outer := r.Load(s, "exec")
 	queued := &command.Ctx{Spec: r.Table.Lookup([]byte("sort")), Origin: command.FromTransaction}
 	for range 32 {
-		r.Stats.BeginWindow(new(window.Window))
+		r.Stats.BeginWindow(emptyWindow{})
 		exectest.Equal(t, "start of an untimed command", r.Stats.Start(get, 2), 0)
 		r.Clock.Advance(100 + 5000)
 		r.Stats.Took(queued, s, 5000)
 		r.Stats.Took(outer, s, 5000)
 		r.Stats.EndWindow()
 	}
-	exectest.Equal(t, "nanoseconds", r.Counts("get").Nanos, 32*100)
+	exectest.Equal(t, "nanoseconds", r.Measured.Command(get.ID()).Nanos, 32*100)
 }
 
 func TestLatencyStandsForTrackedCallsOnly(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	c := r.Load(s, "get k")
 	exectest.Equal(t, "the first call is timed", r.Stats.Start(c.Spec, 2) != 0, true)
@@ -73,7 +94,7 @@ func TestLatencyStandsForTrackedCallsOnly(t *testing.T) {
 }
 
 func TestCommandLogsStartAtTheirThresholds(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	r.Set(config.CommandLogExecutionSlowerThan, "10")
 	r.Set(config.CommandLogRequestLargerThan, "9")
@@ -93,7 +114,7 @@ func TestCommandLogsStartAtTheirThresholds(t *testing.T) {
 }
 
 func TestLongCommandMakesItsKeyHot(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	r.Stats.Finished(r.Load(s, "get cold"), s, 1e3)
 	r.Stats.Finished(r.Load(s, "get hot"), s, 1e6)
@@ -105,7 +126,7 @@ func TestLongCommandMakesItsKeyHot(t *testing.T) {
 }
 
 func TestAuditShowsOneNoAuthPerConnection(t *testing.T) {
-	r := exectest.New(t)
+	r := newRig(t)
 	s := r.Connect()
 	file, err := audit.Open(vfs.NewMem(), "/audit", 1<<20)
 	testkit.NoError(t, err)

@@ -18,7 +18,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/exec/turn"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -32,7 +32,9 @@ type Recorder struct {
 
 	server         *Server
 	config         *config.Store
-	turn           *turn.Turn
+	loop           int
+	tx             *keyspace.Txn
+	keyStats       func() keyspace.Stats
 	nanos          uint64 // the sum over Commands
 	latencies      latencies
 	hotKeys        hotKeys
@@ -98,9 +100,11 @@ func (r *Recorder) Replied(c *command.Ctx, s *session.Session, size int) {
 // Configure applies the current settings.
 func (r *Recorder) Configure() { r.auditor, r.slots = r.server.auditor.Load(), r.server.Slots() }
 
-// Init prepares r for the worker of t.
-func (m *Server) Init(r *Recorder, t *turn.Turn) {
-	r.server, r.config, r.turn = m, m.Config, t
+// Init prepares r for the worker that owns tx. loop is the index of its loop, or session.NoWorker. keyStats returns the
+// counters of tx, and has to be safe for any holder of the worker's lock, even while a slow command is using tx.
+func (m *Server) Init(r *Recorder, loop int, tx *keyspace.Txn, keyStats func() keyspace.Stats) {
+	r.server, r.config = m, m.Config
+	r.loop, r.tx, r.keyStats = loop, tx, keyStats
 	r.Commands = make([]stats.Command, m.Table.Len())
 	r.activity.commands = make([]*commandActivity, m.Table.Len())
 	r.latencies = newLatencies(m.Table.Len())

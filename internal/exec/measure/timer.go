@@ -4,7 +4,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/exec/window"
 	"sigrun/internal/telemetry/hotkeys"
 )
 
@@ -28,7 +27,7 @@ const sampledWindows = 16
 const quickMicros = 1000
 
 // BeginWindow is called before the requests of a window run.
-func (r *Recorder) BeginWindow(w *window.Window) {
+func (r *Recorder) BeginWindow(w Window) {
 	r.hotKeys.untilSample--
 	if r.hotKeys.untilSample <= 0 {
 		r.sampleKey(w)

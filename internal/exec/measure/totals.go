@@ -25,7 +25,7 @@ type ScriptRuns struct {
 func (m *Server) Totals() Totals {
 	t := Totals{Errors: map[string]uint64{}}
 	for _, r := range m.recorders() {
-		keys := r.turn.KeyStats()
+		keys := r.keyStats()
 		t.Keys.Hits += keys.Hits
 		t.Keys.Misses += keys.Misses
 		t.Keys.Expired += keys.Expired
@@ -73,7 +73,7 @@ func (m *Server) Command(id int) (t CommandTotal) {
 // loop's worker lock. session.NoWorker stands for the workers without a loop, and needs all worker locks.
 func (m *Server) AddCommands(totals []CommandTotal, loop int) {
 	for _, r := range m.recorders() {
-		if r.turn.Worker != loop {
+		if r.loop != loop {
 			continue
 		}
 		for id := range totals {
@@ -102,7 +102,6 @@ func (m *Server) Reset() {
 		r.cycles.reset()
 		r.activity.reset()
 		r.Errors.Reset()
-		r.turn.ResetKeyStats()
 		r.Calls, r.nanos, r.Scripts = 0, 0, ScriptRuns{}
 	}
 }

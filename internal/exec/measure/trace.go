@@ -50,7 +50,7 @@ func (r *Recorder) trace(c *command.Ctx, s *session.Session, replyBytes int) {
 		}
 	}
 	for _, t := range r.tracing.traces {
-		sampled := t.Running() && r.turn.Tx.Rand().Uint64n(t.Sample) == 0
+		sampled := t.Running() && r.tx.Rand().Uint64n(t.Sample) == 0
 		if sampled && t.SelectsCommand(c.Spec.Name, c.Keys, nanos) && t.SelectsClient(user, s.Name, s.Addr) {
 			t.Add(describe)
 		}

@@ -31,8 +31,8 @@ func TestWaitingSessionSurvivesAMove(t *testing.T) {
 	s := r.Connect()
 	s.Input.Parsed = 30
 	s.Rewind(10)
-	wait := &command.Wait{Reason: command.ForPause, Until: r.Turn.Next.Change}
-	r.Sessions.Waits.Begin(&waits.Request{Wait: wait, Client: s}, nil, r.Turn.Now, r.Turn.Next.Busy)
+	wait := &command.Wait{Reason: command.ForPause, Until: r.State.Next().Change}
+	r.Sessions.Waits.Begin(&waits.Request{Wait: wait, Client: s}, nil, r.Tx.Now(), r.State.Next().Busy)
 	s.Rewind(20)
 	exectest.Equal(t, "parsed input", s.Input.Parsed, 10)
 	r.Sessions.Move(s, 1)
@@ -83,9 +83,9 @@ func TestDescription(t *testing.T) {
 	s.Name, s.DB = "ada", 1
 	s.Set(session.NoEvict|session.InMulti, true)
 	r.NextTick(3 * time.Second)
-	exectest.Contains(t, "CLIENT LIST", string(r.Turn.View().AppendInfo(nil, s)),
+	exectest.Contains(t, "CLIENT LIST", string(session.View{Now: r.Tx.Now()}.AppendInfo(nil, s)),
 		" name=ada age=3 idle=3 flags=xe capa= db=1 ")
-	exectest.Contains(t, "the log", r.Turn.View().ForLog(s), " name=*redacted* ")
+	exectest.Contains(t, "the log", session.View{Now: r.Tx.Now()}.ForLog(s), " name=*redacted* ")
 }
 
 func TestOnlyTheStartOfALibrarysNameIsSearched(t *testing.T) {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
@@ -25,6 +26,17 @@ func (s *Session) Watcher() *keyspace.Watcher {
 		}
 	}
 	return t.Watch
+}
+
+// Queues reports whether s is between MULTI and EXEC, and queues the command instead of running it.
+func (s *Session) Queues(spec *command.Spec) bool { return s.Is(InMulti) && !spec.Is(command.AtOnce) }
+
+// ACLContext returns the context that ACL LOG shows for a request of s.
+func (s *Session) ACLContext() acl.Context {
+	if s.Is(InMulti) {
+		return acl.InTransaction
+	}
+	return acl.TopLevel
 }
 
 // WatchChanged reports whether a watched key may have changed.

@@ -20,7 +20,7 @@ import (
 // A leader's data are ahead of what is committed, and anything that it sends may reveal them: a reply, a published
 // message, an invalidation, the stream of an ordinary replica. A check in each of these places would be forgotten in
 // the next one. So netio asks guard for all output, and holds that output until the end of the feed is committed.
-// Output that may leave sooner has to say so; see effects.KeyOffsets.
+// Output that may leave sooner has to say so; see effects.keyOffsets.
 //
 // A reply also needs proof that this member was still the leader when the request arrived. A lease is such a proof.
 // Without one, the reply waits for the commit of an effect that is younger than the request; see Confirm.
@@ -42,8 +42,8 @@ const (
 	resigned // the feed stands still, and its end is being committed
 )
 
-// barrier decides when output may leave. It implements effects.Group, and is safe for concurrent use. Its offsets are
-// those of the feed.
+// barrier decides when output may leave. It implements effects.QuorumGroup, and is safe for concurrent use. Its offsets
+// are those of the feed.
 type barrier struct {
 	engine  *exec.Engine
 	net     *netio.Server
@@ -82,7 +82,7 @@ func (b *barrier) guard() uint64 {
 	return b.engine.Feed.End()
 }
 
-// Grown implements effects.Group.
+// Grown implements effects.QuorumGroup.
 func (b *barrier) Grown() {
 	if b.proposalDue() {
 		b.grown.Raise()
@@ -98,7 +98,7 @@ func (b *barrier) gathers(size uint64) bool {
 	return size == 0 || b.groupCommit.holds(size, clock.Real.Mono)
 }
 
-// Committed implements effects.Group.
+// Committed implements effects.QuorumGroup.
 func (b *barrier) Committed() uint64 {
 	if b.mode.Load() == following {
 		return b.engine.Feed.End()
@@ -106,7 +106,7 @@ func (b *barrier) Committed() uint64 {
 	return b.net.Released()
 }
 
-// IsLocal implements effects.Group.
+// IsLocal implements effects.QuorumGroup.
 func (b *barrier) IsLocal(c *command.Ctx) bool { return !Public(exec.SessionOf(c)) }
 
 func (b *barrier) uncommitted() uint64 {
@@ -114,7 +114,7 @@ func (b *barrier) uncommitted() uint64 {
 	return b.engine.Feed.End() - committed
 }
 
-// Leased implements effects.Group. A follower needs no lease, because its reads may be old.
+// Leased implements effects.QuorumGroup. A follower needs no lease, because its reads may be old.
 func (b *barrier) Leased() bool {
 	switch {
 	case b.fenced.Load():
@@ -127,8 +127,8 @@ func (b *barrier) Leased() bool {
 
 func (b *barrier) dropLease() { b.lease.Store(0) }
 
-// Confirm implements effects.Group. Any effect that is younger than the requests will do, and so does the ping with
-// which a leader resigns.
+// Confirm implements effects.QuorumGroup. Any effect that is younger than the requests will do, and so does the ping
+// with which a leader resigns.
 func (b *barrier) Confirm(since uint64) uint64 {
 	defer b.proposeNow()
 	if b.Leased() {

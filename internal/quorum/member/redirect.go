@@ -11,7 +11,6 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/admission"
-	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/netio"
 )
@@ -134,7 +133,7 @@ func expectsOutput(s *session.Session) bool {
 // to this member, where their next attempt waits for the election. w has locked all partitions.
 func (cl *clients) redirectBlocked(w *exec.Worker) {
 	cl.d.Engine.Sessions.Each(func(s *session.Session) {
-		if keys := blocking.KeysOf(s); len(keys) > 0 && cl.keeps(s) {
+		if keys := exec.BlockedKeys(s); len(keys) > 0 && cl.keeps(s) {
 			w.Blocking.Unblock(s, cl.d.shards.Moved(s, keys[0].Slot()))
 		}
 	})

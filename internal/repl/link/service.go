@@ -20,7 +20,6 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/exec"
-	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/persist"
@@ -95,12 +94,12 @@ func (s *Service) Start() {
 
 // notifyingStore passes new effects on to the replicas right after the AOF has them.
 type notifyingStore struct {
-	effects.Store
+	exec.DurableStore
 	down *downstream
 }
 
 func (n notifyingStore) Flush(upTo uint64) bool {
-	done := n.Store.Flush(upTo)
+	done := n.DurableStore.Flush(upTo)
 	n.down.notify(upTo)
 	return done
 }

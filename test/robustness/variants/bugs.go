@@ -11,7 +11,7 @@ var NoFlush = []Edit{{
 
 // BlindExec lets EXEC go through, whatever has happened to the watched keys.
 var BlindExec = []Edit{{
-	File: "internal/exec/multi/exec.go",
+	File: "internal/exec/multi_exec.go",
 	Old:  "runs = !w.Changed(c.Tx)",
 	New:  "runs = !w.Changed(c.Tx) || true",
 }}

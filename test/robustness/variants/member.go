@@ -37,7 +37,7 @@ var QuorumServerBugs = slices.Concat(QuorumBugs, []Edit{
 		New:  "if !hasBug(\"name a SAVE before its commit\") { return d.barrier.awaitCommit() }\n",
 	},
 	{
-		File: "internal/exec/effects/effects.go",
+		File: "internal/exec/effects.go",
 		Old:  "func (w *Writer) expiredOrEvicted(key []byte, end uint64) {\n",
 		New: `func (w *Writer) expiredOrEvicted(key []byte, end uint64) {
 			if hasBug("leave expiry out of the offsets") { return }

@@ -1,0 +1,335 @@
+package exec
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"sigrun/internal/acl"
+	"sigrun/internal/base/event"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/measure"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/waits"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
+)
+
+// This file runs and answers the commands of waiting clients, outside of those clients' ticks. Package waits
+// does the bookkeeping, and decides when.
+//
+//	blocking.go  begin a wait; end it by a timeout, CLIENT UNBLOCK or a closed connection; send the reply
+//	continue.go  run the rest of a command whose event has fired
+//	serve.go     serve the clients that wait for keys
+//
+// A request that starts again needs little of this, because it runs in an ordinary tick.
+
+// blockedClients blocks and serves clients on behalf of one worker. It implements waits.Executor. A func(*Clients) that
+// is posted to a loop must be called with the blockedClients of that loop's worker.
+type blockedClients struct {
+	w     *Worker
+	Frame *frame // for commands that run again; it has its own reply buffer
+
+	finder command.KeyFinder
+	// The worker of a job queue blocks again as soon as it is served, so the next wait reuses the memory of the last.
+	spare      *blockedCommand // may be nil
+	spareReply []byte          // empty; may be nil
+}
+
+// The largest command and reply whose memory is reused, in bytes.
+const (
+	maxSpare      = 2 << 10
+	maxSpareReply = 16 << 10
+)
+
+// blockedCommand is a copy of a waiting command. The original is a view of the loop's input, which lasts only for the
+// tick. And a writer on another loop, which may run the command, must not read the session.
+type blockedCommand struct {
+	request *waits.Request
+	session *session.Session
+
+	spec    *command.Spec
+	argv    [][]byte // views of text; empty if the command was not copied
+	text    []byte
+	keys    []keyspace.Key
+	secrets command.Secrets
+	proto3  bool
+	flags   session.Flags
+
+	memory     int        // bytes
+	firstNanos int64      // how long the command ran before it waited
+	result     waitResult // set by finish
+
+	// For a wait for keys, whose partitions guard these fields.
+	waiter    keyspace.Waiter
+	retryAt   atomic.Int64 // Unix milliseconds; 0 if no timer is set, or it has fired
+	stopRetry func()
+}
+
+func (cmd *blockedCommand) Memory() int { return cmd.memory }
+
+func blockedCommandOf(r *waits.Request) *blockedCommand { return r.Saved.(*blockedCommand) }
+
+// waitResult is how a wait ended.
+type waitResult struct {
+	reply     []byte
+	uncounted bool       // the handler did not finish, so the call has yet to be counted
+	served    bool       // the handler finished during the wait, so only Session.Calls lacks the call
+	rejection string     // the error reply, if the command counts as rejected
+	denial    acl.Denial // for ACL LOG
+	wrote     bool       // the reply acknowledges a write
+	term      uint32     // of the server's lease at the time of that write
+	last      bool       // the connection closes after the reply
+}
+
+// Block makes the request in the frame wait. nanos is how long its handler took. For a wait for keys, the command's
+// partitions are still locked, so that no change can slip in.
+func (b *blockedClients) Block(f *frame, wait *command.Wait, nanos int64) {
+	s := f.Session
+	r := &waits.Request{Wait: wait, Client: s}
+	if wait.Reason.Unblockable || !wait.StartsAgain() || wait.Job != nil {
+		r.Saved = b.save(f, r, nanos)
+	} else if s.Wait != nil {
+		r.Saved = s.Wait.Saved // a pause between two runs must not lose the job of the first
+	}
+	b.w.engine.Sessions.Waits.Begin(r, s.Wait, b.w.Turn.Now, b.w.Turn.Next.Busy)
+	if wait.OnKeys() {
+		b.awaitKeys(blockedCommandOf(r))
+	}
+}
+
+func (b *blockedClients) save(f *frame, r *waits.Request, nanos int64) *blockedCommand {
+	c, s := &f.Ctx, f.Session
+	cmd := b.newCommand()
+	cmd.request, cmd.session, cmd.spec, cmd.secrets = r, s, c.Spec, c.Outcome.Secrets
+	cmd.proto3, cmd.flags, cmd.firstNanos, cmd.waiter.DB = s.Proto3, s.Flags(), nanos, s.DB
+	if !r.Reason.Unblockable && r.StartsAgain() {
+		return cmd // only a tick can answer the request, and that has its arguments, which may be huge
+	}
+	size := 0
+	for _, a := range c.Argv {
+		size += len(a)
+	}
+	cmd.text, cmd.argv = slices.Grow(cmd.text, size), slices.Grow(cmd.argv, len(c.Argv))
+	for _, a := range c.Argv {
+		from := len(cmd.text)
+		cmd.text = append(cmd.text, a...)
+		cmd.argv = append(cmd.argv, slices.Clip(cmd.text[from:]))
+	}
+	cmd.memory = 2 * (size + len(c.Argv)*session.ArgOverhead) // the queues of the keys have copies too
+	cmd.keys = b.finder.Append(cmd.keys, cmd.spec, cmd.argv)
+	b.finder.Trim()
+	return cmd
+}
+
+// newCommand returns an empty saved, whose slices may have capacity.
+func (b *blockedClients) newCommand() *blockedCommand {
+	cmd := b.spare
+	if cmd == nil {
+		return new(blockedCommand)
+	}
+	b.spare = nil
+	return cmd
+}
+
+// recycle keeps the memory of an answered wait. A late timeout is harmless, because it stops at the waits.Request,
+// which is never reused.
+func (b *blockedClients) recycle(cmd *blockedCommand) {
+	if reply := cmd.result.reply; cap(reply) <= maxSpareReply {
+		b.spareReply = reply[:0]
+	}
+	mayBeInUse := !cmd.request.OnKeys() || cmd.stopRetry != nil // by a job, or by the timer of setRetry
+	if mayBeInUse || cmd.memory > maxSpare {
+		return
+	}
+	cmd.request.Saved = nil
+	*cmd = blockedCommand{argv: cmd.argv[:0], text: cmd.text[:0], keys: cmd.keys[:0], waiter: cmd.waiter}
+	b.spare = cmd
+}
+
+// restoreCommand gives the handler of a request that starts again after r what its earlier run has left.
+func restoreCommand(c *command.Ctx, r *waits.Request) {
+	if r.Saved == nil {
+		return
+	}
+	cmd := blockedCommandOf(r)
+	c.Resume(cmd.request.Wait)
+	if len(cmd.argv) > 0 {
+		c.Argv = cmd.argv // unlike the input, these stay valid for a job that keeps views of them
+	}
+}
+
+// Expire implements waits.Executor.
+func (b *blockedClients) Expire(r *waits.Request) {
+	cmd := blockedCommandOf(r)
+	stall := b.unlessEnded(r, func() { b.finish(cmd, cmd.timeout()) })
+	if stall.Exists() {
+		stall.Subscribe(r.PostTimeout)
+	}
+}
+
+// unlessEnded calls end on the client's loop, unless r has ended. A writer on any loop may end a wait for keys, so
+// that needs their partitions. If a slow command holds one, unlessEnded only returns the stall.
+func (b *blockedClients) unlessEnded(r *waits.Request, end func()) event.Event {
+	if r.OnKeys() {
+		if stall := b.w.Turn.Lock(blockedCommandOf(r).keys); stall.Exists() {
+			return stall
+		}
+		defer b.w.Tx.Unlock()
+	}
+	if !r.HasEnded() {
+		end()
+	}
+	return event.Event{}
+}
+
+// Unblock ends the wait of s with err, or like a timeout if err is nil. It reports whether
+// s was blocked. The caller has locked all partitions.
+func (b *blockedClients) Unblock(s *session.Session, err error) bool {
+	if !s.Blocked() {
+		return false
+	}
+	cmd := blockedCommandOf(s.Wait)
+	if err == nil {
+		b.finish(cmd, cmd.timeout())
+		return true
+	}
+	r := rejection(err)
+	r.uncounted = true
+	b.finish(cmd, r)
+	return true
+}
+
+// Dismiss ends the wait of s, which is blocked, with err, or without a reply if err is nil. The connection closes once
+// its replies are sent. The caller has locked all partitions.
+func (b *blockedClients) Dismiss(s *session.Session, err error) {
+	var r waitResult
+	if err != nil {
+		r = rejection(err)
+	}
+	r.uncounted, r.last = true, true
+	b.finish(blockedCommandOf(s.Wait), r)
+}
+
+// Forget ends the wait of a session of this worker, if it has one, without a reply: the connection is gone, or the
+// request has had its last try. If Forget returns a stall, which only a wait for keys can, the caller has to call it
+// again afterwards.
+func (b *blockedClients) Forget(s *session.Session) event.Event {
+	r := s.Wait
+	if r == nil {
+		return event.Event{}
+	}
+	r.Stop()
+	stall := b.unlessEnded(r, func() { b.end(r) })
+	if !stall.Exists() {
+		s.Wait = nil
+	}
+	return stall
+}
+
+// end ends a wait. If that is for keys, their partitions are locked.
+func (b *blockedClients) end(r *waits.Request) {
+	r.End()
+	if r.OnKeys() {
+		cmd := blockedCommandOf(r)
+		b.setRetry(cmd, 0)
+		b.w.Tx.Waits().Forget(&cmd.waiter)
+	}
+}
+
+// finish ends a wait, and sends the result to the session's loop.
+func (b *blockedClients) finish(cmd *blockedCommand, r waitResult) {
+	b.end(cmd.request)
+	cmd.result = r
+	b.onLoopOf(cmd.session, func(owner *blockedClients) {
+		owner.answer(cmd, cmd.result)
+		if owner == b { // a writer on another loop could still be using w
+			b.recycle(cmd)
+		}
+	})
+}
+
+// onLoopOf calls f later, on the loop of s. Calls keep their order.
+func (b *blockedClients) onLoopOf(s *session.Session, f func(owner *blockedClients)) {
+	if b.w.Turn.Ticking && b.w.Turn.Owns(s) && !s.Is(session.Detached) { // mail waits until a command is back
+		b.w.Turn.AtEndOfTick(func() { f(b) })
+		return
+	}
+	s.Conn.Post(f)
+}
+
+// answer sends the result of a wait to a session of this worker, and lets it continue.
+func (b *blockedClients) answer(cmd *blockedCommand, r waitResult) {
+	s, recorder := cmd.session, &b.w.Stats
+	if s.Wait != cmd.request { // the connection has closed meanwhile
+		return
+	}
+	s.Release(b.w.Turn.Now)
+	s.Wait, s.Push.Caching = nil, false
+	if r.served {
+		s.Calls++
+	}
+	if r.uncounted {
+		recorder.Called(s, cmd.spec)
+		recorder.Took(b.load(cmd), s, cmd.firstNanos)
+		cmd.chargeSlot(recorder, cmd.firstNanos, r.reply)
+	}
+	if r.rejection != "" {
+		recorder.Rejected(cmd.spec, r.rejection)
+	}
+	if d := r.denial; d.Reason != acl.Granted {
+		b.w.Access.LogDenial(s, d.Reason, acl.TopLevel, d.Object(cmd.spec, cmd.argv), s.User().Name())
+	}
+	if recorder.Auditing() && len(r.reply) > 0 { // without a reply, the outcome is unknown
+		recorder.Audit(b.load(cmd), s, r.reply)
+	}
+	switch {
+	case cmd.flags&session.Muted != 0:
+	case cmd.request.Reason.Accepted:
+		// Push would wait for the feed. But SAVE and QUORUM RECOVER must answer while nothing can be committed.
+		s.Conn.Write(r.reply)
+	case s.Is(session.Closing):
+	case !r.wrote:
+		b.w.output.Push(s, r.reply)
+	case r.term != s.Conn.Lease().Term(): // the server was deposed after the write, which may therefore be lost
+		s.Abort(netio.ErrRevoked)
+	default:
+		s.Conn.Promise()
+		b.w.output.Push(s, r.reply)
+	}
+	if r.last {
+		s.Quit()
+	}
+}
+
+// isAnswered reports whether the next request of s has its reply already, and has to be skipped. That happens when
+// CLIENT UNBLOCK or a demotion ends the wait of a request that is still in the input.
+func isAnswered(s *session.Session) bool { return s.Is(session.Retrying) && s.Wait == nil }
+
+// load puts the command of w into the frame.
+func (b *blockedClients) load(cmd *blockedCommand) *command.Ctx {
+	b.Frame.Begin(cmd.session, cmd.spec, cmd.argv)
+	c := &b.Frame.Ctx
+	c.Keys, c.Resumed, c.Outcome.Secrets = cmd.keys, cmd.request.Wait, cmd.secrets
+	c.W.Buf, c.W.Proto3 = nil, cmd.proto3
+	return c
+}
+
+// chargeSlot adds the end of the command to the use of its hash slot.
+func (cmd *blockedCommand) chargeSlot(r *measure.Recorder, nanos int64, reply []byte) {
+	if len(cmd.keys) > 0 {
+		r.ChargeSlot(cmd.keys[0].Slot(), nanos, 0, len(reply))
+	}
+}
+
+func (cmd *blockedCommand) timeout() waitResult {
+	out := resp.Writer{Proto3: cmd.proto3}
+	cmd.request.Timeout.Reply(&out)
+	return waitResult{reply: out.Buf, uncounted: true}
+}
+
+func rejection(err error) waitResult {
+	var out resp.Writer
+	out.Error(err.Error())
+	return waitResult{reply: out.Buf, rejection: err.Error()}
+}

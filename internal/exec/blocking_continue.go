@@ -1,0 +1,68 @@
+package exec
+
+import (
+	"sigrun/internal/base/event"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/exec/waits"
+	"sigrun/internal/storage/keyspace"
+)
+
+// holdsWrites are the states in which data must not change. A command that has begun does not pass admission again, so
+// this package has to look.
+const holdsWrites = state.Busy | state.Exclusive | state.Stopping | state.Paused | state.WritesHeld
+
+// Continue implements waits.Executor. No partition is locked.
+func (b *blockedClients) Continue(r *waits.Request) {
+	cmd := blockedCommandOf(r)
+	if r.Reason.ReplyOnly {
+		b.reply(cmd)
+		return
+	}
+	if retry := b.lockToWrite(cmd.keys, r.AllPartitions); retry.Exists() {
+		r.WakeAt(retry)
+		return
+	}
+	if r.Waiting() { // others may have run while this worker waited for all partitions
+		b.runAgain(cmd, r.Then)
+		b.Serve()
+	}
+	if b.w.Tx.Locks.Held() {
+		b.w.Tx.Unlock()
+	}
+}
+
+// lockToWrite locks the partitions of the keys, or all partitions, for a write outside of a tick. If a slow command or
+// the state of the server is in the way, it locks nothing and returns when to try again.
+func (b *blockedClients) lockToWrite(keys []keyspace.Key, all bool) (retry event.Event) {
+	switch {
+	case b.w.engine.State.Any(holdsWrites):
+		return b.w.Turn.Next.Change
+	case all:
+		retry = b.w.Turn.LockAll()
+		if !retry.Exists() && b.w.engine.State.Any(holdsWrites) { // the worker gave up its worker lock on the way
+			b.w.Tx.Unlock()
+			return b.w.Turn.Next.Change
+		}
+	case len(keys) > 0:
+		retry = b.w.Turn.LockFor(command.Write, keys)
+	}
+	b.w.Turn.ReadClock()
+	return retry
+}
+
+// reply runs a Then that uses no data.
+func (b *blockedClients) reply(cmd *blockedCommand) {
+	r, c := cmd.request, b.load(cmd)
+	err := r.Then(c)
+	if next := command.WaitOf(err); next != nil {
+		r.WaitAgain(next)
+		return
+	}
+	if err != nil {
+		c.W.Error(err.Error())
+	}
+	// Answer within this message. Whoever fired the event may have posted more behind it, such as a Quit.
+	r.End()
+	b.answer(cmd, waitResult{reply: c.W.Buf, uncounted: !r.Reason.Accepted})
+}

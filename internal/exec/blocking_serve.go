@@ -1,0 +1,168 @@
+package exec
+
+import (
+	"sigrun/internal/acl"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/storage/keyspace"
+)
+
+// A wait for keys has no event. The writer itself runs the waiting command before it unlocks its partitions, and only
+// the reply travels to the client's loop. Package waitlist explains why, and has the queues.
+
+// awaitKeys registers a wait for keys that has just begun. Their partitions are locked.
+func (b *blockedClients) awaitKeys(cmd *blockedCommand) {
+	awaited := &cmd.request.Keys
+	cmd.waiter.Keys, cmd.waiter.All = cmd.keys[:len(awaited.Any)], cmd.keys
+	cmd.waiter.Class, cmd.waiter.Gone, cmd.waiter.Owner = awaited.Class, awaited.Gone, cmd
+	awaited.Any = cmd.waiter.Keys // the handler's keys are views of the input
+	b.w.Tx.Waits().Await(&cmd.waiter)
+	b.setRetry(cmd, awaited.RetryAt)
+	if cmd.session.Is(session.Closing) { // it was killed while the handler ran beside its loop
+		cmd.request.Stop()
+	}
+}
+
+// BlockedKeys returns all keys of the command in which s waits for keys, or nil. The caller has locked
+// all partitions.
+func BlockedKeys(s *session.Session) []keyspace.Key {
+	if s.Blocked() && s.Wait.OnKeys() {
+		return blockedCommandOf(s.Wait).keys
+	}
+	return nil
+}
+
+// Serve runs the commands that wait for keys which the worker's open transaction has
+// changed, oldest first. They may make further keys ready. A key whose waiters need partitions
+// that are not locked, as when a read has found it expired, is left to ServeExpiredOrEvicted.
+func (b *blockedClients) Serve() {
+	if b.w.Tx.Waits().HasReady() {
+		b.serveReady()
+	}
+}
+
+func (b *blockedClients) serveReady() {
+	tx := b.w.Tx
+	db, dirty := tx.DB(), tx.Dirty
+	b.w.Turn.RefreshTime(b.w.Turn.Clock.Mono()) // the command that made them ready may have been slow
+	for k, ok := tx.Waits().NextReady(); ok; k, ok = tx.Waits().NextReady() {
+		b.serveKey(k)
+	}
+	tx.Select(db)
+	tx.Dirty = dirty
+}
+
+// serveKey runs the commands that wait for k. The partitions of all their keys are locked.
+func (b *blockedClients) serveKey(k keyspace.ReadyKey) {
+	tx := b.w.Tx
+	tx.Select(k.DB)
+	tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {
+		cmd := waiter.Owner.(*blockedCommand)
+		b.runAgain(cmd, cmd.spec.Run)
+		tx.Select(k.DB)
+		return true
+	})
+}
+
+// setRetry has the command of w run again at a time in Unix milliseconds, or with 0 at none. Its partitions are locked.
+//
+// The timer serves all who wait for the first key, so that the oldest comes first. That sets their timers anew, and
+// many clients that wait for the same moment cost one pass.
+func (b *blockedClients) setRetry(cmd *blockedCommand, at int64) {
+	before := cmd.retryAt.Swap(at)
+	if before == at {
+		return
+	}
+	if cmd.stopRetry != nil {
+		cmd.stopRetry()
+	}
+	if at == 0 {
+		return
+	}
+	cmd.stopRetry = b.w.engine.Sessions.Waits.CallAt(at, b.w.Turn.Now, func() {
+		cmd.session.Conn.Post(func(owner *blockedClients) {
+			stillDue := cmd.retryAt.CompareAndSwap(at, 0)
+			if stillDue {
+				owner.serveLater(keyspace.ReadyKey{Key: cmd.waiter.Keys[0], DB: cmd.waiter.DB})
+			}
+		})
+	})
+}
+
+// serveLater serves a key that a timer has made ready. No partition is locked.
+func (b *blockedClients) serveLater(k keyspace.ReadyKey) {
+	if retry := b.lockToWrite([]keyspace.Key{k.Key}, false); retry.Exists() {
+		b.w.Turn.PostAfter(retry, func(b *blockedClients) { b.serveLater(k) })
+		return
+	}
+	defer b.w.Tx.Unlock()
+	b.serveKey(k)
+	b.Serve()
+}
+
+// ServeExpiredOrEvicted serves the clients that wait for keys which expired or were evicted
+// outside of a write to them. No partition is locked. During a slow command it leaves them to a later call.
+func (b *blockedClients) ServeExpiredOrEvicted() {
+	if tx := b.w.Tx; tx.Waits().HasReady() && !tx.Locks.LockAllUnlessStalled().Exists() {
+		b.serveReady()
+		tx.Unlock()
+	}
+}
+
+// runAgain runs a blocked command whose partitions are locked. If it blocks again, the wait
+// goes on. The session may belong to another loop, so this touches only the fields that
+// its own loop leaves alone while it is blocked.
+func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) {
+	s, tx := cmd.session, b.w.Tx
+	if !cmd.request.Waiting() || b.w.Turn.Owns(s) && s.Conn.Closing() { // whatever it popped would be lost
+		b.end(cmd.request)
+		return
+	}
+	if !b.stillPermitted(cmd) {
+		return
+	}
+	tx.Select(cmd.waiter.DB)
+	tx.NoTouch, tx.SeeExpired = cmd.flags&session.NoTouch != 0, false
+	c := b.load(cmd)
+	c.W.Buf = b.spareReply
+	began := b.w.Turn.Clock.Mono()
+	b.w.Messages.BeforeEffects()
+	b.w.Messages.Tracker.Withhold()
+	b.w.runHandler(b.Frame, handler)
+	withheld := b.w.Messages.Tracker.TakeWithheld()
+	switch next := c.Outcome.Wait; {
+	case next == nil:
+		nanos := b.w.Turn.Clock.Mono() - began
+		b.w.Stats.Took(c, s, nanos)
+		cmd.chargeSlot(&b.w.Stats, nanos, c.W.Buf)
+		b.w.effects.Commit(c, s)
+		b.spareReply = nil // the result owns the buffer now
+		b.finish(cmd,
+			waitResult{reply: c.W.Buf, served: true, wrote: cmd.spec.Is(command.Write), term: s.Conn.Lease().Term()})
+	case next.OnKeys():
+		b.setRetry(cmd, next.Keys.RetryAt)
+	default:
+		cmd.request.WaitAgain(next)
+	}
+	b.w.Messages.AfterEffects()
+	c.W.Buf = nil
+	if len(withheld) > 0 {
+		b.onLoopOf(s, func(owner *blockedClients) { owner.w.Messages.Tracker.SendWithheld(s, withheld) })
+	}
+}
+
+// stillPermitted checks the ACL rules again, and ends the wait if they now deny the command.
+func (b *blockedClients) stillPermitted(cmd *blockedCommand) bool {
+	u := cmd.session.User()
+	if u.Free() {
+		return true
+	}
+	d := b.w.Access.Check(u, cmd.spec, cmd.argv, cmd.waiter.DB)
+	if d.Reason == acl.Granted {
+		return true
+	}
+	r := rejection(command.ErrNoPermission(d.Message(u, cmd.spec)))
+	r.denial = d
+	b.finish(cmd, r)
+	return false
+}

@@ -1,0 +1,111 @@
+package exec
+
+import (
+	"errors"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/storage/keyspace"
+)
+
+// This file runs the handler of one command whose partitions are locked.
+//
+// Runner.runCommand is the only place that calls a handler. A request gets there from the
+// worker. A transaction, a script and a blocked client that runs again come back
+// through the same door, each with its own frame.
+//
+// A panic in a read-only command fails that command alone (contain.go). So does a cold value that cannot be read
+// (cold.go).
+
+// frame is one running command and its session. A worker has a frame for each level at
+// which commands can nest, and reuses them.
+type frame struct {
+	Ctx     command.Ctx
+	Session *session.Session
+	// Turn, unless nil, is where the handlers of data commands that may take long run in a section.
+	Turn *turn
+
+	// InMemory tells the next runCommand that none of the command's keys is cold, which saves it a look.
+	InMemory bool
+
+	finder command.KeyFinder
+}
+
+// Begin loads a command line of s into the frame. The caller then sets Ctx.Keys, or
+// calls FindKeys.
+func (f *frame) Begin(s *session.Session, spec *command.Spec, argv [][]byte) {
+	f.Session = s
+	f.Ctx.Begin(spec, argv)
+}
+
+// FindKeys finds and hashes the keys of the command line.
+func (f *frame) FindKeys() { f.Ctx.Keys = f.finder.Find(f.Ctx.Spec, f.Ctx.Argv) }
+
+// endSection follows a handler. Even one that is not preemptible may have begun a section.
+func (f *frame) endSection() {
+	if f.Turn != nil {
+		f.Turn.EndSection()
+	}
+}
+
+// Trim lets go of the last command, and frees the room that a huge one needed.
+func (f *frame) Trim() {
+	f.Ctx.Argv, f.Ctx.Keys = nil, nil
+	f.Ctx.Outcome.Effects.Reset()
+	f.finder.Trim()
+}
+
+// runCommand calls the handler of the frame's command, writes its error if it returns one, and
+// counts the call. A command that blocks counts when its wait ends. Afterwards
+// Ctx.Outcome and Tx.Dirty say what the command did, and the caller commits that.
+func (w *Worker) runCommand(f *frame) { w.runHandler(f, f.Ctx.Spec.Run) }
+
+// runHandler is runCommand with a given handler, such as command.Wait.Then.
+func (w *Worker) runHandler(f *frame, handler command.Handler) {
+	c, s := &f.Ctx, f.Session
+	c.Tx.Dirty = 0
+	// Ask only now: the AOF may have been turned on while the command waited for its partitions.
+	c.Outcome.Effects.Wanted = w.effects.Enabled()
+	observed := s.Push.Tracker != nil
+	if observed {
+		w.Messages.Tracker.BeforeHandler(c, s)
+	}
+	if f.Turn != nil && c.Spec.Preemptible(len(c.Argv)) {
+		f.Turn.BeginSection()
+	}
+	tiered, wantedValues := c.Tx.Tiered(), false
+	if tiered {
+		wantedValues = c.Tx.Cold().Want(c.Spec.NeedsValues(c.Argv))
+	}
+	var err error
+	if containable(c.Spec) {
+		err = w.invokeContained(f, handler)
+	} else {
+		err = w.invoke(f, handler)
+	}
+	f.endSection()
+	if w.reconcile != nil && c.Tx.Dirty == 0 && !keyspace.IsColdError(err) && w.reconcile(c, err) {
+		c.W.Buf = c.W.Buf[:0] // a replay keeps no earlier replies
+		err = w.invoke(f, handler)
+	}
+	if tiered {
+		c.Tx.Cold().Want(wantedValues)
+	}
+	if observed {
+		w.Messages.Tracker.AfterHandler(c, s)
+	}
+	if wait := command.WaitOf(err); wait != nil && c.MayBlock() {
+		c.Outcome.Wait, err = wait, nil
+		if c.Outcome.Unfinished() {
+			return
+		}
+	}
+	w.Stats.Called(s, c.Spec)
+	if err == nil {
+		return
+	}
+	w.Stats.Failed(c.Spec, err)
+	if !errors.Is(err, command.ErrNoReply) {
+		c.W.Error(err.Error())
+	}
+}

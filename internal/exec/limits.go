@@ -1,0 +1,109 @@
+package exec
+
+import (
+	"errors"
+	"slices"
+
+	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/sys/logs"
+)
+
+// This file decides which clients the server keeps. It turns away connections
+// beyond maxclients or in protected mode. It closes clients that have too much
+// input or output waiting, take too much memory together, idle for too long, or
+// speak HTTP.
+
+// clientLimits enforces the limits on the sessions of one worker.
+type clientLimits struct {
+	w *Worker
+
+	cronIndex int   // index in the roster of the session that Cron checked last
+	lastCron  int64 // Unix milliseconds
+}
+
+// Reasons why the server closes a connection.
+var (
+	errOutputLimit = errors.New("output buffer limit reached")
+	errQueryLimit  = errors.New("query buffer limit reached")
+	errIdle        = errors.New("idle for too long")
+	errEvicted     = errors.New("evicted because of the memory that it took")
+)
+
+// Cron measures some of the worker's sessions and closes those that are idle or stay
+// over their soft limit. Called from every cron, it reaches each session once a second.
+func (cl *clientLimits) Cron() {
+	loopSessions := &cl.w.engine.Sessions.ByLoop[cl.w.Turn.LoopIndex]
+	n := len(loopSessions.All)
+	elapsed := min(max(cl.w.Turn.Now-cl.lastCron, 0), 1000)
+	cl.lastCron = cl.w.Turn.Now
+	for range min(n, max(n*int(elapsed)/1000, 10)) {
+		cl.cronIndex = (cl.cronIndex + 1) % len(loopSessions.All)
+		if cl.cronIndex == 0 {
+			loopSessions.BeginRound()
+		}
+		cl.inspect(loopSessions.All[cl.cronIndex])
+	}
+	cl.EvictClients()
+}
+
+// neverIdle are the states in which the setting timeout does not apply.
+const neverIdle = session.Shard | session.Held | session.Detached | session.Closing | session.Subscribed |
+	session.Monitoring | session.Replica
+
+func (cl *clientLimits) inspect(s *session.Session) {
+	if s.Is(session.Closing) || !cl.w.Turn.Owns(s) {
+		return
+	}
+	if s.Backlog.Present {
+		cl.checkBacklog(s)
+	}
+	before := s.Usage
+	s.Measure()
+	if s.Usage.Unread != before.Unread || s.Usage.Unsent != before.Unsent {
+		s.Active = cl.w.Turn.Now // a large request or reply is making progress
+	}
+	timeout := cl.w.engine.Config.Int(config.Timeout) * 1000
+	if timeout > 0 && cl.w.Turn.Now-s.Active > timeout && !s.Is(neverIdle) {
+		cl.w.engine.ClientLog.Logf(logs.Verbose, "Closing idle client")
+		s.Abort(errIdle)
+	}
+}
+
+// minMemoryLimit is the lowest effective value of maxmemory-clients, in bytes.
+const minMemoryLimit = 128 << 10
+
+// MaxClientMemory is the most that all clients together may take, in bytes; 0 for no limit.
+func MaxClientMemory(cfg *config.Store) int64 {
+	n := cfg.Int(config.MaxMemoryClients)
+	if n < 0 { // a percentage
+		n = int64(float64(cfg.Uint(config.MaxMemory)) * float64(-n) / 100)
+	}
+	if n <= 0 {
+		return 0
+	}
+	return max(n, minMemoryLimit)
+}
+
+// EvictClients closes the largest clients of all loops until the rest fit into
+// maxmemory-clients. The worker has no partition locked.
+func (cl *clientLimits) EvictClients() {
+	host, limit := cl.w.engine.Sessions.Host, MaxClientMemory(cl.w.engine.Config)
+	if limit == 0 || host.Clients.Load() <= limit {
+		return
+	}
+	cl.w.Tx.Locks.Observe()
+	defer cl.w.Tx.Unlock()
+	all := cl.w.engine.Sessions.Snapshot() // including those that close once their output is sent
+	slices.SortFunc(all, func(a, b *session.Session) int { return b.Usage.Memory - a.Usage.Memory })
+	for _, s := range all {
+		if host.Clients.Load() <= limit {
+			return
+		}
+		if !s.Is(session.NoEvict|session.Replica) && s.Usage.Memory > 0 {
+			host.Cycle.EvictedClients.Add(1)
+			cl.w.engine.ClientLog.Logf(logs.Notice, "Evicting client: %s", cl.w.Turn.View().ForLog(s))
+			s.Kill(errEvicted)
+		}
+	}
+}

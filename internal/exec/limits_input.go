@@ -1,0 +1,75 @@
+package exec
+
+import (
+	"slices"
+
+	"sigrun/internal/exec/session"
+	"sigrun/internal/sys/logs"
+)
+
+// largeInput is the amount of input, in bytes, that is measured at once instead of
+// at the next cron.
+const largeInput = 64 << 10
+
+// AwaitInput handles a session whose next request is incomplete. It closes s if the
+// argument that is arriving and the queued transaction exceed the query buffer limit. As in
+// Valkey, the request's earlier arguments do not count. Otherwise it tells the connection
+// how much input to collect.
+func (cl *clientLimits) AwaitInput(s *session.Session) {
+	unread := len(s.Conn.In) - s.Input.Parsed
+	_, queued := s.Multi.Queued()
+	if unread-s.Input.Parser.Scanned()+queued > s.InputLimit() {
+		cl.closeForInput(s)
+		return
+	}
+	if unread+queued > largeInput {
+		s.Measure()
+		cl.EvictClients()
+	}
+	if !s.Is(session.Closing) {
+		s.Conn.Want(cl.nextCheck(s, unread))
+		s.Conn.Expect(s.Input.Parser.Value())
+	}
+}
+
+func (cl *clientLimits) closeForInput(s *session.Session) {
+	cl.w.engine.Sessions.Counts.InLimit.Add(1)
+	cl.w.engine.ClientLog.Logf(logs.Warning, "Closing client that reached max query buffer length: %s",
+		cl.w.Turn.View().ForLog(s))
+	s.Abort(errQueryLimit)
+}
+
+// nextCheck is how many bytes of input s should have when it is parsed again. That may
+// be less than its request needs, so that a client that sends too much is stopped early.
+func (cl *clientLimits) nextCheck(s *session.Session, unread int) int {
+	want := s.Input.Parser.Want()
+	if want <= largeInput {
+		return want
+	}
+	if scanned, limit := s.Input.Parser.Scanned(), s.InputLimit(); want-scanned > limit {
+		want = scanned + limit + 1
+	}
+	if MaxClientMemory(cl.w.engine.Config) > 0 {
+		want = min(want, unread+largeInput)
+	}
+	return want
+}
+
+// CheckRequest may close s, or other clients, before a request of n bytes runs.
+func (cl *clientLimits) CheckRequest(s *session.Session, argv [][]byte, n int) {
+	if n > largeInput {
+		cl.checkLargeRequest(s, argv)
+	}
+}
+
+func (cl *clientLimits) checkLargeRequest(s *session.Session, argv [][]byte) {
+	limit := s.InputLimit()
+	if slices.ContainsFunc(argv, func(arg []byte) bool { return len(arg) > limit }) {
+		cl.closeForInput(s) // one read brought both the excess and the end of the request
+		return
+	}
+	if MaxClientMemory(cl.w.engine.Config) > 0 {
+		s.Measure()
+		cl.EvictClients()
+	}
+}

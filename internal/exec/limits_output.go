@@ -1,0 +1,82 @@
+package exec
+
+import (
+	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/sys/logs"
+)
+
+// unauthenticatedOutput is the hard output limit of a client that has not logged in,
+// in bytes.
+const unauthenticatedOutput = 64 << 10
+
+// smallReply is the size in bytes up to which replies need no CheckReply.
+const smallReply = 16 << 10
+
+func (cl *clientLimits) outputLimit(s *session.Session) config.OutputLimit {
+	if s.Is(session.Replica) {
+		return config.OutputLimit{} // its output waits in the feed, and replication limits that
+	}
+	limit := cl.w.engine.Config.OutputLimit(s.Class())
+	if !s.LoggedIn() && (limit.Hard == 0 || limit.Hard > unauthenticatedOutput) {
+		limit.Hard = unauthenticatedOutput
+	}
+	return limit
+}
+
+// CheckReply closes s if n bytes of replies reach its hard limit. The limit thus stops
+// a client that asks for too much, however fast it reads.
+func (cl *clientLimits) CheckReply(s *session.Session, n int) {
+	if cl.ReachesLimit(s, n) {
+		cl.CloseForOutput(s)
+	}
+}
+
+// ReachesLimit reports whether CheckReply would close s. A preemptible handler may call it.
+func (cl *clientLimits) ReachesLimit(s *session.Session, n int) bool {
+	limit := cl.outputLimit(s)
+	return limit.Hard > 0 && uint64(n) >= limit.Hard
+}
+
+// Backlogged checks a session whose socket did not take all of its output.
+func (cl *clientLimits) Backlogged(s *session.Session) {
+	s.Backlog.Present = true
+	s.Measure()
+	cl.checkBacklog(s)
+	cl.EvictClients()
+}
+
+// Drained notes that all output of s is sent.
+func (cl *clientLimits) Drained(s *session.Session) {
+	s.Backlog = session.Backlog{}
+	s.Measure()
+}
+
+// checkBacklog closes s if it is over its hard limit, or over its soft limit for too long.
+func (cl *clientLimits) checkBacklog(s *session.Session) {
+	if s.Is(session.Closing) {
+		return
+	}
+	pending, limit, since := uint64(s.Conn.Pending()), cl.outputLimit(s), &s.Backlog.OverSoftSince
+	if limit.Soft == 0 || pending < limit.Soft {
+		*since = 0
+	} else if *since == 0 {
+		*since = cl.w.Turn.Now
+	}
+	tooMuch := limit.Hard > 0 && pending >= limit.Hard
+	tooLong := *since != 0 && cl.w.Turn.Now-*since > int64(limit.SoftSeconds)*1000
+	if tooMuch || tooLong {
+		cl.CloseForOutput(s)
+	}
+}
+
+// CloseForOutput closes s, which has reached its output limit, unless it is closing anyway.
+func (cl *clientLimits) CloseForOutput(s *session.Session) {
+	if s.Is(session.Closing) {
+		return
+	}
+	cl.w.engine.Sessions.Counts.OutLimit.Add(1)
+	cl.w.engine.ClientLog.Logf(logs.Warning, "Client %s closed for overcoming of output buffer limits.",
+		cl.w.Turn.View().ForLog(s))
+	s.Abort(errOutputLimit)
+}

@@ -1,0 +1,132 @@
+package exec
+
+import (
+	"slices"
+
+	"sigrun/internal/exec/session"
+	"sigrun/internal/notify/pubsub"
+)
+
+// A message often arises on another loop than its receiver's. The sender cannot write to that connection: it has no
+// lock, and a reply may be half written. Posting to each receiver would work, but a channel with 10,000 subscribers
+// would then cost 10,000 messages between threads.
+//
+// So the sender puts one item into the box of each loop that has receivers, and that loop copies it out between two
+// replies. A session that cannot take output right now, because it is moving or its command is detached, collects its
+// messages in Push.Undelivered.
+
+// mailbox delivers messages to the sessions of one loop.
+type mailbox struct {
+	turn  *turn
+	out   *output
+	box   *pubsub.Box
+	batch pubsub.Batch // the items that are being delivered
+}
+
+// Deliver sends all waiting messages, after the replies so far and before later ones.
+func (m *mailbox) Deliver() {
+	if !m.box.Empty() && !m.turn.HandedOver {
+		m.deliverAll()
+	}
+}
+
+func (m *mailbox) deliverAll() {
+	m.box.Take(&m.batch)
+	m.out.BeginMessages()
+	l := m.turn.Loop
+	l.Out = slices.Grow(l.Out, m.batch.Copied()) // once, because it may be a lot
+	for i := range m.batch.Items {
+		m.deliverItem(&m.batch.Items[i])
+	}
+	m.batch.Release()
+	m.out.EndMessages()
+}
+
+// deliverItem appends an item to the loop's output once per protocol, and queues that place
+// for each receiver. A large item is not copied: the receivers share it.
+func (m *mailbox) deliverItem(item *pubsub.Item) {
+	l := m.turn.Loop
+	offsets := [2]int{-1, -1} // for RESP2 and RESP3
+	for _, to := range item.To {
+		s := to.Client.Owner.(*session.Session)
+		// The list of receivers dates from the sending. A session that has moved since took its messages along.
+		if s.Worker != m.turn.LoopIndex || s.Is(session.Closing) || !item.For(to.Client) {
+			continue
+		}
+		head, ok := item.Head(to.Client, s.Proto3)
+		if !ok {
+			continue
+		}
+		if isMoving := s.Conn.Loop() != l; isMoving || s.Is(session.Detached) {
+			s.Push.Undelivered = item.Append(s.Push.Undelivered, head, s.Proto3)
+			if !isMoving {
+				m.out.w.limits.CheckReply(s, len(s.Push.Undelivered))
+			}
+			continue
+		}
+		n := len(head) + len(item.Bytes)
+		s.Usage.NetOut += uint64(n)
+		if large := item.Shared; large != nil && n >= minSharedOutput {
+			// Only the first byte differs between the protocols.
+			l.Out = append(l.Out, item.Mark(item.Bytes[0], s.Proto3))
+			l.Queue(s.Conn, len(l.Out)-1, len(l.Out))
+			large.Hold()
+			l.QueueShared(s.Conn, large, 1)
+			continue
+		}
+		at := &offsets[s.Proto()-2]
+		if *at < 0 {
+			*at = len(l.Out)
+			l.Out = item.Append(l.Out, head, s.Proto3)
+		}
+		l.Queue(s.Conn, *at, *at+n)
+	}
+}
+
+// Unsubscribed follows the end of a subscription of s. It delivers the messages that
+// wait for s before the reply of its running command, so none follows the confirmation.
+func (m *mailbox) Unsubscribed(s *session.Session) {
+	if s.Push.Listener == nil {
+		return
+	}
+	s.Set(session.Subscribed, s.Push.Listener.Total() > 0)
+	waiting := m.box.Extract(nil, s.Push.Listener, s.Proto3)
+	if len(waiting) == 0 {
+		return
+	}
+	if s.Is(session.Detached) {
+		s.Push.Undelivered = append(s.Push.Undelivered, waiting...)
+		return
+	}
+	if s == m.turn.Session {
+		m.out.QueueEarlier()
+	}
+	m.out.Push(s, waiting)
+}
+
+// CatchUp sends s the messages that arrived while it was detached, after the replies so far.
+func (m *mailbox) CatchUp(s *session.Session) {
+	if s.Push.Undelivered != nil {
+		m.sendUndelivered(s)
+	}
+}
+
+func (m *mailbox) sendUndelivered(s *session.Session) {
+	m.out.BeginMessages()
+	m.out.Push(s, s.Push.Undelivered)
+	m.out.EndMessages()
+	s.Push.Undelivered = nil
+}
+
+// Adopt takes over the subscriptions of a session that comes from another loop, and
+// sends the messages that waited for it there. The caller holds all worker locks.
+func (m *mailbox) Adopt(s *session.Session) {
+	if s.Push.Listener == nil {
+		return
+	}
+	waiting := s.Push.Listener.Move(s.Push.Undelivered, m.turn.LoopIndex, s.Proto3)
+	s.Push.Undelivered = nil
+	if len(waiting) > 0 {
+		m.out.Push(s, waiting)
+	}
+}

@@ -1,0 +1,62 @@
+package exec
+
+import (
+	"strconv"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/notify/pubsub"
+)
+
+// monitorFeed shows commands to the clients that called MONITOR.
+type monitorFeed struct {
+	hub       *pubsub.Hub
+	publisher *pubsub.Publisher
+	clock     clock.Clock
+	line      []byte
+}
+
+// Active reports whether any client monitors.
+func (m *monitorFeed) Active() bool { return m.hub.Topics(pubsub.Monitor) > 0 }
+
+// Ran shows a command of s that has run, unless monitors never see it. Only then has
+// its handler marked the secret arguments.
+func (m *monitorFeed) Ran(c *command.Ctx, s *session.Session) {
+	if m.Active() && !c.Spec.Any(command.SkipMonitor|command.Admin) {
+		m.Show(c, s)
+	}
+}
+
+// Show shows a command of s, whatever its flags are.
+func (m *monitorFeed) Show(c *command.Ctx, s *session.Session) {
+	db, source := s.DB, "lua"
+	switch {
+	case c.Origin == command.FromScript:
+		db = c.Tx.DB()
+	case s.Is(session.Primary):
+		source = s.Addr()
+	case s.Conn == nil:
+		return // a replayed command
+	case s.Conn.Socket().Unix():
+		source = "unix:" + s.Conn.Socket().Listener().Addr()
+	default:
+		source = s.Conn.Socket().RemoteAddr()
+	}
+	now := m.clock.Wall()
+	b := strconv.AppendInt(append(m.line[:0], '+'), now/1e6, 10)
+	point := len(b)
+	b = strconv.AppendInt(b, 1e6+now%1e6, 10) // six digits after a 1
+	b[point] = '.'
+	b = strconv.AppendInt(append(b, " ["...), int64(db), 10)
+	b = append(append(append(b, ' '), source...), ']')
+	for _, arg := range c.Outcome.Secrets.Redact(c.Argv) {
+		b = resp.AppendQuoted(append(b, ' '), arg)
+	}
+	m.line = append(b, "\r\n"...)
+	m.publisher.Feed(m.line)
+	if cap(m.line) > maxKeptMessage {
+		m.line = nil
+	}
+}

@@ -1,0 +1,245 @@
+package exec
+
+import (
+	"cmp"
+	"slices"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/notify/tracking"
+	"sigrun/internal/storage/keyspace"
+)
+
+// invalidator sends the invalidations of CLIENT TRACKING for one worker.
+//
+// An invalidation goes into its receiver's box while the key's partition is locked. No
+// client can therefore learn of a change before the invalidation is on its way. The
+// client that made the change gets its invalidation after its reply.
+type invalidator struct {
+	// Actor describes the running command.
+	Actor trackingActor
+
+	turn      *turn
+	table     *tracking.Table
+	config    *config.Store
+	publisher *pubsub.Publisher
+	mailbox   *mailbox
+
+	withholding bool             // the actor was blocked, and its reply has yet to reach its loop
+	withheld    [][]byte         // the invalidations that follow that reply
+	changes     tracking.Changes // the keys to broadcast at the end of this turn
+	ids         []uint64
+	message     resp.Writer
+	evictedKey  []byte
+}
+
+// trackingActor is the tracking client whose command is running. The zero value is none.
+type trackingActor struct {
+	client   *tracking.Client
+	inScript bool
+}
+
+// The beginnings of an invalidation, of a redirected one, and of the notice that the
+// target of a redirection is gone.
+var (
+	invalidation           = pubsub.Heads{"", ">2\r\n$10\r\ninvalidate\r\n"}
+	redirectedInvalidation = pubsub.Heads{"*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n", invalidation[1]}
+	brokenRedirect         = pubsub.Heads{"", ">2\r\n$21\r\ntracking-redir-broken\r\n"}
+)
+
+// Enable turns tracking on for s, or changes its mode. Invalidations go to target unless
+// that is nil. The caller has locked all partitions, and then calls Attach on every worker.
+func (t *invalidator) Enable(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
+	c := &tracking.Client{ID: s.ID, Owner: s.Listener(), Mode: mode, Prefixes: prefixes}
+	if target != nil {
+		if target.Push.Target == nil {
+			target.Push.Target = &tracking.Target{ID: target.ID, Owner: target.Listener()}
+		}
+		c.Target = target.Push.Target
+	}
+	c.Readable.Store(s.User().Readable())
+	t.table.Enable(c)
+	s.Push.Tracker = c
+}
+
+// FollowRights limits the broadcasts for s, which tracks, to the keys that its user may read now. A client that loses
+// keys must empty its cache, because it will not hear when they change.
+func (t *invalidator) FollowRights(s *session.Session) {
+	c, now := s.Push.Tracker, s.User().Readable()
+	before := c.Readable.Swap(now)
+	if !now.Includes(before) {
+		t.invalidateAll(c)
+	}
+}
+
+// Attach makes the worker's transactions report changes to t, but only while anybody tracks.
+func (t *invalidator) Attach() {
+	switch tx := t.turn.Tx; {
+	case t.table.Active():
+		tx.Tracker = t
+	case tx.Tracker != nil:
+		tx.Tracker = nil
+	}
+}
+
+// BeforeHandler implements call.Observer.
+func (t *invalidator) BeforeHandler(c *command.Ctx, s *session.Session) {
+	t.Actor = trackingActor{s.Push.Tracker, c.Origin == command.FromScript}
+}
+
+// AfterHandler implements call.Observer. It remembers the keys that s has read.
+func (t *invalidator) AfterHandler(c *command.Ctx, s *session.Session) {
+	who := t.Actor.client
+	t.Actor = trackingActor{}
+	if who == nil || !readsKeys(c.Spec) || who.Is(tracking.Broadcast) ||
+		who.Is(tracking.OptIn) && !s.Push.Caching || who.Is(tracking.OptOut) && s.Push.Caching {
+		return
+	}
+	for _, k := range c.Keys {
+		t.table.Remember(k.Hash, k.B, who.ID)
+	}
+}
+
+// readsKeys reports whether a client may cache what the command returns. For a script,
+// the commands that it calls count instead.
+func readsKeys(spec *command.Spec) bool {
+	return spec.Is(command.ReadOnly) && !spec.Is(command.PubSub) && spec.Categories&command.CatScripting == 0
+}
+
+// endCaching ends CLIENT CACHING after the request that it was meant for. A transaction
+// counts as one request, and CLIENT commands do not count. spec may be nil.
+func endCaching(s *session.Session, spec *command.Spec) {
+	if spec != nil && spec.Parent() != nil && spec.Parent().Name == "client" {
+		return
+	}
+	if !s.Is(session.InMulti | session.Held) {
+		s.Push.Caching = false
+	}
+}
+
+// The most entries beyond tracking-table-max-keys that a command and a cron evict.
+const (
+	commandEvictions = 100
+	cronEvictions    = 10_000
+)
+
+// BeforeRequest keeps the tracking table within its limit.
+func (t *invalidator) BeforeRequest() {
+	if t.turn.Tx.Tracker != nil {
+		t.evict(commandEvictions)
+		t.mailbox.Deliver()
+	}
+}
+
+// Cron does the same with more effort.
+func (t *invalidator) Cron() { t.evict(cronEvictions) }
+
+// evict removes up to n entries and invalidates their keys.
+func (t *invalidator) evict(n int) {
+	limit := t.config.Int(config.TrackingTableMaxKeys)
+	for ; limit > 0 && n > 0 && t.table.Keys() > limit; n-- {
+		key, ids, ok := t.table.Evict(t.turn.Tx.Rand(), t.evictedKey[:0], t.ids[:0])
+		t.evictedKey, t.ids = key, ids
+		if !ok {
+			return
+		}
+		t.invalidate(key, nil)
+	}
+}
+
+// Changed implements keyspace.invalidator.
+func (t *invalidator) Changed(tx *keyspace.Txn, k keyspace.Key, byCommand bool) {
+	defer t.turn.ResumeSection(t.turn.EndSection())
+	by := uint64(0)
+	if byCommand && t.Actor.client != nil && !t.Actor.inScript { // NOLOOP does not cover scripts
+		by = t.Actor.client.ID
+	}
+	t.changes.Note(t.table, tx.DB(), k.B, by)
+	t.ids = t.table.Take(k.Hash, k.B, t.ids[:0])
+	if len(t.ids) > 0 {
+		t.invalidate(k.B, t.Actor.client)
+	}
+}
+
+// invalidate tells the clients in t.ids to forget key. by changed it, and may be nil.
+func (t *invalidator) invalidate(key []byte, by *tracking.Client) {
+	m := &t.message
+	m.Buf = m.Buf[:0]
+	m.Array(1)
+	m.Bulk(key)
+	for _, id := range t.ids {
+		c := t.table.Clients.Find(id)
+		if c == nil || c.Is(tracking.Broadcast) || c == by && c.Is(tracking.NoLoop) {
+			continue
+		}
+		t.send(c, m.Buf)
+	}
+	const kept = 16 << 10
+	if cap(m.Buf) > kept || cap(t.ids) > kept {
+		m.Buf, t.ids, t.evictedKey = nil, nil, nil
+	}
+}
+
+// Flushed implements keyspace.invalidator. It invalidates everything, in all databases.
+func (t *invalidator) Flushed(*keyspace.Txn) {
+	defer t.turn.ResumeSection(t.turn.EndSection())
+	t.table.Flush()
+	all := t.table.Clients.All()
+	slices.SortFunc(all, func(a, b *tracking.Client) int { return cmp.Compare(a.ID, b.ID) })
+	for _, c := range all {
+		t.invalidateAll(c)
+	}
+}
+
+func (t *invalidator) invalidateAll(c *tracking.Client) {
+	null := resp.Writer{Proto3: c.Owner.(*pubsub.Client).Owner.(*session.Session).Proto3}
+	null.Null()
+	t.send(c, null.Buf)
+}
+
+// Broadcast sends the changes of this turn to the clients in broadcasting mode.
+func (t *invalidator) Broadcast() {
+	if !t.changes.Empty() {
+		t.changes.Tell(t.table, t.send)
+	}
+}
+
+// send sends keys, a RESP value, to c or to the target of its redirection.
+func (t *invalidator) send(c *tracking.Client, keys []byte) {
+	switch to := c.Target; {
+	case t.withholding && c == t.Actor.client:
+		t.withheld = append(t.withheld, slices.Clone(keys))
+	case to == nil:
+		t.publisher.Send(c.Owner.(*pubsub.Client), &invalidation, keys)
+	case to.Gone.Load():
+		c.Broken.Store(true)
+		id := resp.Writer{}
+		id.Int(int64(to.ID))
+		t.publisher.Send(c.Owner.(*pubsub.Client), &brokenRedirect, id.Buf)
+	default:
+		t.publisher.Send(to.Owner.(*pubsub.Client), &redirectedInvalidation, keys)
+	}
+}
+
+// Withhold keeps back the invalidations for the client whose blocked command runs next.
+func (t *invalidator) Withhold() { t.withholding = true }
+
+// TakeWithheld ends Withhold and returns the invalidations, for SendWithheld.
+func (t *invalidator) TakeWithheld() [][]byte {
+	withheld := t.withheld
+	t.withholding, t.withheld = false, nil
+	return withheld
+}
+
+// SendWithheld sends them to s. It runs on the loop of s, after the reply.
+func (t *invalidator) SendWithheld(s *session.Session, withheld [][]byte) {
+	if c := s.Push.Tracker; c != nil {
+		for _, keys := range withheld {
+			t.send(c, keys)
+		}
+	}
+	t.mailbox.Deliver()
+}

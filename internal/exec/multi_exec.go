@@ -1,0 +1,212 @@
+package exec
+
+import (
+	"sigrun/internal/acl"
+	"sigrun/internal/base/event"
+	"sigrun/internal/base/num"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/storage/keyspace"
+)
+
+// Lock locks the partitions that c, the EXEC of s, needs, or returns the stall that keeps it from that. It
+// locks nothing if the transaction is sure to be aborted.
+func (x *multiExecutor) Lock(c *command.Ctx, s *session.Session) event.Event {
+	tx, q := x.w.Tx, s.Multi.Queue
+	if q.Aborted || hasMalformedConditions(c) {
+		return event.Event{}
+	}
+	if !q.AllPartitions {
+		var few [8]keyspace.Key
+		stall := x.w.Turn.LockFor(q.Flags, append(x.appendKeys(few[:0], &s.Multi), c.Keys...))
+		if stall.Exists() || !q.LinkedKeys || !x.mayMeetLinks(q) {
+			return stall
+		}
+		// Only the values tell whether further keys are involved, so that could not be known before locking.
+		tx.Unlock()
+	}
+	return x.w.Turn.LockAll()
+}
+
+// mayMeetLinks reports whether a transaction may use a value that links to other keys. If not, its RENAME needs
+// only the partitions of the queued keys, which are locked.
+func (x *multiExecutor) mayMeetLinks(q *session.Queue) bool {
+	defer x.keys.Trim()
+	for _, c := range q.Commands {
+		// The payload may be such a value, and is not decoded yet.
+		if c.Spec.Restores() {
+			return true
+		}
+		for _, k := range x.keys.Find(c.Spec, c.Argv) {
+			if o, ok := x.w.Tx.LookupRaw(k); ok && o.Class().LinksKeys {
+				return true
+			}
+		}
+	}
+	return q.Control // SELECT leads to other keys
+}
+
+// appendKeys appends the queued and the watched keys.
+func (x *multiExecutor) appendKeys(keys []keyspace.Key, t *session.Transaction) []keyspace.Key {
+	for _, q := range t.Queue.Commands {
+		keys = x.keys.Append(keys, q.Spec, q.Argv)
+	}
+	x.keys.Trim()
+	if t.Watch != nil {
+		keys = t.Watch.Keys(keys)
+	}
+	return keys
+}
+
+// VisitValueKeys shows visit the keys whose values c, the EXEC of s, needs. It calls visit for each database that the
+// transaction uses, with that database selected.
+func (x *multiExecutor) VisitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
+	defer c.Tx.Select(s.DB)
+	defer x.keys.Trim()
+	keys := append(x.valueKeys[:0], c.Keys...)
+	for _, q := range s.Multi.Queue.Commands {
+		if db, selects := selectedBy(q, c.Tx.Keyspace().Databases()); selects {
+			visit(keys)
+			keys = keys[:0]
+			c.Tx.Select(db)
+		} else if q.Spec.NeedsValues(q.Argv) {
+			keys = x.keys.Append(keys, q.Spec, q.Argv)
+		}
+	}
+	visit(keys)
+	const maxKept = 1024
+	if cap(keys) <= maxKept {
+		x.valueKeys = keys
+	}
+}
+
+// selectedBy returns the database that q selects, if q is a SELECT that can succeed.
+func selectedBy(q session.Queued, databases int) (db int, selects bool) {
+	if q.Spec.Name != "select" {
+		return 0, false
+	}
+	n, ok := num.ParseInt(q.Argv[1])
+	return int(n), ok && 0 <= n && n < int64(databases)
+}
+
+// exec runs after Lock.
+func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
+	if hasMalformedConditions(c) {
+		return x.Refused(s, c.Spec, command.ErrArity(c.Spec)) // as in Valkey 9.1
+	}
+	q := s.Multi.Queue
+	if q == nil {
+		return command.ReplyError("ERR EXEC without MULTI")
+	}
+	if q.Aborted {
+		x.Reset(s)
+		return command.ErrExecAbort
+	}
+	runs := true
+	if w := s.Multi.Watch; w != nil {
+		runs = !w.Changed(c.Tx)
+		// The watches end now, while their partitions are locked anyway.
+		w.Unwatch()
+		s.Multi.Watch = nil
+	}
+	if runs && len(c.Keys) > 0 {
+		var err error
+		if runs, err = conditionsHold(c); err != nil {
+			return x.Refused(s, c.Spec, err) // it has no watched keys left to lock
+		}
+	}
+	if q.Flags&command.Admin != 0 {
+		// Others must not see half of a change to the server, such as a new role before Sentinel's CLIENT KILL.
+		x.w.Turn.ForbidPreemption()
+	}
+	if runs {
+		x.runAll(s, q.Commands)
+	} else {
+		c.W.NullArray()
+	}
+	x.leaveMulti(s)
+	c.Tx.Dirty = 0 // runAll has committed the changes
+	return nil
+}
+
+func (x *multiExecutor) runAll(s *session.Session, commands []session.Queued) {
+	outer, c, source := x.w.Turn.Command, &x.Frame.Ctx, x.w.Turn.Clock
+	c.Batch.Begin()
+	x.w.Turn.Command = c
+	x.w.effects.BeginTransaction()
+	c.W.Array(len(commands))
+	began := source.Mono()
+	for _, q := range commands {
+		earlierReplies := x.w.output.Size()
+		if !x.run(s, q) {
+			continue
+		}
+		now := source.Mono()
+		x.w.Stats.Finished(c, s, now-began)
+		x.w.Stats.Replied(c, s, x.w.output.Size()) // as in Valkey: EXEC's reply so far
+		x.w.Stats.Trace(c, s, x.w.output.Size()-earlierReplies)
+		// No reply leaves before the end, so the client's limit has to be checked on the way.
+		x.w.output.CheckLimit()
+		x.w.Turn.GiveWay(now)
+		// The time during which others had the worker lock does not count for the next command.
+		began = max(now, x.w.Turn.Since)
+	}
+	x.w.effects.EndTransaction(s)
+	x.w.Turn.Command = outer
+	x.Frame.Trim()
+}
+
+// run runs one queued command. It returns false if the user may no longer run it.
+func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
+	c := &x.Frame.Ctx
+	x.Frame.Begin(s, q.Spec, q.Argv)
+	// The rules may have changed since the command was queued.
+	if d, ok := x.w.Access.Authorize(s, q.Spec, q.Argv, s.DB, acl.InTransaction); !ok {
+		text := command.ErrNoPermission(d.Changed()).Error()
+		x.w.Stats.Errors.Count(text)
+		x.w.Stats.AuditRefusal(c, s, text)
+		c.W.Error(text)
+		return false
+	}
+	x.Frame.FindKeys()
+	c.Tx.Select(s.DB)
+	closing, start := s.Is(session.Closing), len(c.W.Buf)
+	x.w.runCommand(x.Frame)
+	if x.w.Stats.Auditing() {
+		x.w.Stats.Audit(c, s, c.W.Buf[start:])
+	}
+	if closing { // an earlier command closed the session, so nobody reads this reply
+		c.W.Buf = c.W.Buf[:start]
+	}
+	x.w.effects.Commit(c, s)
+	x.w.Messages.Monitor.Ran(c, s)
+	return true
+}
+
+// hasMalformedConditions reports whether EXEC has arguments that are no conditions. Each condition has a key, and a
+// malformed command line has none at all.
+func hasMalformedConditions(c *command.Ctx) bool { return len(c.Argv) > 1 && len(c.Keys) == 0 }
+
+// conditionsHold checks EXEC [IFEQ key value | IFNE key value | NX key | XX key]..., from left to right, in the
+// database in which the transaction begins. The conditions are well formed, and the partitions of their keys are
+// locked. A missing key equals no value. To compare with another type than a string is an error.
+func conditionsHold(c *command.Ctx) (bool, error) {
+	a := c.Args(1)
+	for _, k := range c.Keys {
+		word := a.Next()
+		a.Next() // the key
+		o, matches := c.Tx.LookupWrite(k)
+		if command.Is(word, "ifeq") || command.Is(word, "ifne") {
+			if matches && !o.IsString() {
+				return false, command.ErrWrongType
+			}
+			operand := a.Next()
+			matches = matches && o.EqualsString(operand)
+		}
+		negated := command.Is(word, "ifne") || command.Is(word, "nx")
+		if matches == negated {
+			return false, nil
+		}
+	}
+	return true, nil
+}

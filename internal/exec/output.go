@@ -1,0 +1,241 @@
+package exec
+
+import (
+	"math"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/net/resp"
+)
+
+// This file carries replies from handlers to connections.
+//
+// All handlers of a tick append to one buffer, which belongs to the loop. This
+// package knows which part of it goes to which session, drops the replies that a
+// client does not want, and holds output back until the changes that it reports
+// are durable.
+
+// tickBudget is how much output ends a tick, in bytes. The loop then sends it and checks
+// the clients' limits before there is more.
+const tickBudget = 1 << 20
+
+// output is the replies of one worker.
+type output struct {
+	writer resp.Writer // handlers write here
+	w      *Worker
+
+	unqueued   int  // offset in writer.Buf of the first byte that the loop does not know of
+	replyStart int  // offset in writer.Buf of the running command's reply
+	bypassed   int  // bytes of that reply that did not go through writer.Buf
+	budgetEnd  int  // length of writer.Buf at which the tick ends
+	readyFirst bool // the loop knows that replies leave before messages in this tick
+	pushed     bool // there is output that no tick may make durable
+	detached   detachedReply
+	group      groupWait
+}
+
+// groupWait is what the output of a tick waits for in a quorum group.
+type groupWait struct {
+	on        bool   // the server is a member
+	since     uint64 // the end of the feed when the tick began
+	committed uint64 // and how much of it was committed
+	keyed     int    // the unqueued output up to this offset in writer.Buf is about known keys only,
+	barrier   uint64 // whose changes end here in the feed
+	exempt    int    // the unqueued output up to this offset waits for nothing; at most keyed
+}
+
+// BeginTick borrows the loop's buffer.
+func (o *output) BeginTick() {
+	o.writer.Buf = o.w.Turn.Loop.Out
+	o.readyFirst = false
+	o.group = groupWait{on: o.w.engine.Durability.Grouped(), since: math.MaxUint64}
+	if o.group.on {
+		o.group.committed, o.group.since = o.w.engine.Durability.Committed(), o.w.engine.Durability.Feed.End()
+	}
+}
+
+// StartBudget starts counting the output that ends the tick.
+func (o *output) StartBudget() { o.budgetEnd = len(o.writer.Buf) + tickBudget }
+
+// Full reports whether the tick has produced enough output.
+func (o *output) Full() bool { return len(o.writer.Buf) >= o.budgetEnd }
+
+// EndTick returns the buffer to the loop.
+func (o *output) EndTick() { o.w.Turn.Loop.Out, o.writer.Buf = o.writer.Buf, nil }
+
+// SwitchTo queues the replies of the current session and directs further ones to s,
+// which may be nil.
+func (o *output) SwitchTo(s *session.Session) {
+	o.queue(len(o.writer.Buf))
+	o.w.Turn.Session, o.unqueued = s, len(o.writer.Buf)
+	o.group.keyed, o.group.barrier, o.group.exempt = 0, 0, 0
+	if s != nil {
+		o.writer.Proto3 = s.Proto3
+	}
+}
+
+// BeginReply notes that the reply of the running command starts here.
+func (o *output) BeginReply() { o.replyStart, o.bypassed = len(o.writer.Buf), 0 }
+
+// Size is the length of the running command's reply so far, in bytes.
+func (o *output) Size() int { return len(o.writer.Buf) - o.replyStart + o.bypassed }
+
+// Written returns the buffered part of that reply. It is valid until the next write.
+func (o *output) Written() []byte { return o.writer.Buf[min(o.replyStart, len(o.writer.Buf)):] }
+
+// TakeBack drops the output from offset mark on. It returns false if some of that has been
+// handed to the connection already, as large strings are.
+func (o *output) TakeBack(mark int) bool {
+	o.detached.dropFrom(mark)
+	sent := o.w.Turn.Session != nil && o.unqueued > mark
+	if sent {
+		mark = o.unqueued
+	}
+	o.writer.Buf = o.writer.Buf[:mark]
+	return !sent
+}
+
+// EndReply applies CLIENT REPLY to the reply that s has just got.
+func (o *output) EndReply(s *session.Session) {
+	if s.Is(session.Muted | session.ReplySkip) {
+		o.mute(s)
+	}
+}
+
+// WaitForKeys lets the reply that c has just ended wait only for the changes of its own keys. It matters in a group,
+// where other output waits for the whole feed.
+func (o *output) WaitForKeys(c *command.Ctx) {
+	if o.group.on {
+		o.narrowBarrier(c)
+	}
+}
+
+func (o *output) narrowBarrier(c *command.Ctx) {
+	g := &o.group
+	followsOtherOutput := o.replyStart > max(o.unqueued, g.keyed)
+	if followsOtherOutput {
+		return
+	}
+	if o.replyStart <= max(o.unqueued, g.exempt) && o.w.engine.Durability.IsExempt(c) {
+		g.keyed, g.exempt = len(o.writer.Buf), len(o.writer.Buf)
+	} else if g.committed >= o.w.engine.Durability.Feed.End() { // there is nothing uncommitted to see
+		g.keyed = len(o.writer.Buf)
+	} else if barrier, ok := o.w.engine.Durability.BarrierOf(c); ok {
+		g.keyed, g.barrier = len(o.writer.Buf), max(g.barrier, barrier)
+	}
+}
+
+func (o *output) mute(s *session.Session) {
+	if text := o.Written(); s.Is(session.SlotImport) && len(text) > 0 && text[0] == '-' {
+		s.Link.(session.Import).Failed(text)
+	}
+	if s.Is(session.Muted) {
+		o.writer.Buf = o.writer.Buf[:o.replyStart]
+	}
+	s.Set(session.ReplySkipping, s.Is(session.ReplySkip))
+	s.Set(session.ReplySkip, false)
+}
+
+// CheckLimit closes the current session if its unqueued replies reach its output limit.
+func (o *output) CheckLimit() {
+	if n := len(o.writer.Buf) - o.unqueued + o.detached.bytes; n > smallReply {
+		o.w.limits.CheckReply(o.w.Turn.Session, n)
+	}
+}
+
+// ShowEarlier lets the loop see the replies so far. It precedes a command that may be preempted.
+func (o *output) ShowEarlier() { o.w.Turn.Loop.Out = o.writer.Buf }
+
+// HandOver is QueueEarlier for another goroutine than the preempted handler's, which may be using writer.
+func (o *output) HandOver() {
+	if s, n := o.w.Turn.Session, o.replyStart-o.unqueued; n > 0 {
+		s.Usage.NetOut += uint64(n)
+		o.w.Turn.Loop.Queue(s.Conn, o.unqueued, o.replyStart)
+		o.unqueued = o.replyStart
+	}
+}
+
+// Rejoin follows HandOver when the command is back on its loop. The reply buffer has changed meanwhile.
+func (o *output) Rejoin() { o.group.keyed, o.group.exempt = 0, 0 }
+
+// QueueEarlier hands the replies before that of the running command to the loop.
+func (o *output) QueueEarlier() {
+	o.queue(o.replyStart)
+	o.w.Turn.Loop.Out = o.writer.Buf
+}
+
+// queue hands the current session's output up to offset end to the loop.
+func (o *output) queue(end int) {
+	s, n := o.w.Turn.Session, end-o.unqueued
+	if s == nil || n <= 0 {
+		return
+	}
+	if n > smallReply {
+		o.w.limits.CheckReply(s, n)
+	}
+	s.Usage.NetOut += uint64(n)
+	o.w.Turn.Loop.Out = o.writer.Buf
+	switch {
+	case end <= o.group.exempt:
+		o.w.Turn.Loop.QueueExempt(s.Conn, o.unqueued, end)
+	case end <= o.group.keyed:
+		o.w.Turn.Loop.QueueAfter(s.Conn, o.unqueued, end, o.group.barrier)
+	default:
+		o.w.Turn.Loop.Queue(s.Conn, o.unqueued, end)
+	}
+	o.unqueued = end
+}
+
+// BeginMessages returns the buffer to the loop, so that the caller can append messages
+// for any session to Loop.Out. They follow all replies so far.
+func (o *output) BeginMessages() {
+	o.pushed = true
+	if !o.w.Turn.Ticking {
+		return
+	}
+	if !o.readyFirst {
+		o.readyFirst = true
+		o.w.Turn.Loop.ReadyFirst()
+	}
+	o.queue(len(o.writer.Buf))
+	o.w.Turn.Loop.Out = o.writer.Buf
+}
+
+// EndMessages borrows the buffer again. The next reply follows the messages.
+func (o *output) EndMessages() {
+	if o.w.Turn.Ticking {
+		o.writer.Buf = o.w.Turn.Loop.Out
+		o.unqueued, o.replyStart = len(o.writer.Buf), len(o.writer.Buf)
+	}
+}
+
+// Push sends a copy of b to s, after the output that is queued for it. It runs on the
+// loop of s.
+func (o *output) Push(s *session.Session, b []byte) {
+	s.Usage.NetOut += uint64(len(b))
+	s.Conn.Write(b)
+	o.pushed = true
+}
+
+// AwaitDurability holds the turn's output back until the whole feed is durable. That
+// covers what its commands wrote, and what they read of other clients' writes.
+func (o *output) AwaitDurability() {
+	if end, done := o.w.engine.Durability.Flush(); !done {
+		o.w.Turn.Loop.SetBarrier(end)
+	}
+}
+
+// AwaitTick is AwaitDurability for the replies to requests. In a group they also wait for the proof that the server was
+// still the leader.
+func (o *output) AwaitTick() {
+	o.w.Turn.Loop.SetBarrier(o.w.engine.Durability.Confirm(o.group.since))
+	o.AwaitDurability()
+}
+
+// EndTurn is AwaitDurability for a turn that is no tick, if it had output.
+func (o *output) EndTurn() {
+	if o.pushed {
+		o.pushed = false
+		o.AwaitDurability()
+	}
+}

@@ -1,0 +1,72 @@
+package exec
+
+import (
+	"sigrun/internal/exec/session"
+	"sigrun/internal/sys/bigbuf"
+)
+
+// detachedReply is the large strings that a handler has replied with while it could not use its loop.
+type detachedReply struct {
+	strings []keptString
+	bytes   int  // of those
+	tooLong bool // strings were dropped, because the connection has to close
+}
+
+// keptString belongs at an offset of the reply buffer.
+type keptString struct {
+	at     int
+	shared *bigbuf.Shared
+}
+
+// keepLarge is SendLarge for a worker that is detached or detached.
+func (o *output) keepLarge(b []byte, end string) (kept int) {
+	s, a := o.w.Turn.Session, &o.detached
+	if s.Is(session.Closing) || o.w.limits.ReachesLimit(s, o.Size()) {
+		a.tooLong = true
+		return len(b) + len(end)
+	}
+	if !o.mayLeaveEarly(b) {
+		return 0
+	}
+	shared := shareString(o.w.Turn.Command, b, len(b))
+	if shared == nil {
+		return 0
+	}
+	a.strings = append(a.strings, keptString{len(o.writer.Buf), shared})
+	a.bytes += len(b)
+	o.bypassed += len(b)
+	return len(b)
+}
+
+// QueueKept hands the loop the strings that SendLarge had to keep, and the reply up to the last of them.
+// It follows a command that may have been preempted, when its worker has the loop again.
+func (o *output) QueueKept() {
+	if o.detached.bytes > 0 || o.detached.tooLong {
+		o.queueKeptSlow()
+	}
+}
+
+func (o *output) queueKeptSlow() {
+	s := o.w.Turn.Session
+	if o.detached.tooLong {
+		o.w.limits.CloseForOutput(s)
+	}
+	o.w.limits.CheckReply(s, len(o.writer.Buf)-o.unqueued+o.detached.bytes)
+	for _, kept := range o.detached.strings {
+		size := len(kept.shared.Bytes())
+		o.queue(kept.at)
+		s.Usage.NetOut += uint64(size)
+		o.budgetEnd -= size
+		o.w.Turn.Loop.QueueShared(s.Conn, kept.shared, 0)
+	}
+	o.detached = detachedReply{}
+}
+
+// dropFrom forgets the strings behind offset mark.
+func (a *detachedReply) dropFrom(mark int) {
+	for last := len(a.strings) - 1; last >= 0 && a.strings[last].at > mark; last-- {
+		a.bytes -= len(a.strings[last].shared.Bytes())
+		a.strings[last].shared.Release()
+		a.strings = a.strings[:last]
+	}
+}

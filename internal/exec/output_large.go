@@ -1,0 +1,90 @@
+package exec
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/bigbuf"
+)
+
+// minSharedOutput is the size in bytes from which connections share their output instead of copying it.
+const minSharedOutput = 256 << 10
+
+// SendLarge implements resp.Writer.Large. It writes a string from its value straight to
+// the socket, while its partition is locked. If the socket leaves much of it, the connection
+// pins the string and sends the rest later. Further strings of the same reply are only pinned, so
+// that they leave together, in full packets.
+func (o *output) SendLarge(b []byte, end string) (sent int) {
+	t := &o.w.Turn
+	if t.Session == nil {
+		return 0
+	}
+	if o.group.on && o.w.engine.Durability.IsExempt(t.Command) { // only output in the buffer can be exempt
+		return 0
+	}
+	since, present := t.Tx.Locks.EndPreemption()
+	if present {
+		defer t.ResumeSection(since != 0)
+	}
+	if !present || t.HandedOver {
+		return o.keepLarge(b, end)
+	}
+	o.QueueKept()
+	return o.sendFromLoop(b, end)
+}
+
+// mayLeaveEarly reports whether a string of the running reply may go to the connection before the rest. It
+// must not if the reply can still be taken back.
+func (o *output) mayLeaveEarly(b []byte) bool {
+	s, c := o.w.Turn.Session, o.w.Turn.Command
+	return len(b) >= resp.LargeMin && (!c.Nested() || plainTransaction(s)) &&
+		!s.Is(session.Closing|session.Muted|session.ReplySkip)
+}
+
+func (o *output) sendFromLoop(b []byte, end string) (sent int) {
+	s, c, l := o.w.Turn.Session, o.w.Turn.Command, o.w.Turn.Loop
+	to := len(o.writer.Buf)
+	o.w.limits.CheckReply(s, to-o.unqueued+s.Conn.Pending())
+	if s.Conn.Closed() {
+		return len(b) + len(end) // nobody receives it
+	}
+	if !o.mayLeaveEarly(b) {
+		return 0
+	}
+	l.Out = o.writer.Buf
+	// A reply must not leave before the changes that it shows are durable.
+	if o.bypassed == 0 && !c.Spec.Is(command.Write) && !c.Nested() && o.w.engine.Durability.Reached() {
+		sent = l.Send(s.Conn, o.unqueued, to, b, end)
+	} else {
+		l.Queue(s.Conn, o.unqueued, to)
+	}
+	if shared := shareString(c, b, len(b)-sent); shared != nil {
+		l.QueueShared(s.Conn, shared, sent)
+		o.budgetEnd -= len(b) - sent // that is output too
+		sent = len(b)
+	}
+	s.Usage.NetOut += uint64(to - o.unqueued + sent)
+	o.unqueued = to
+	o.bypassed += sent
+	return sent
+}
+
+// shareString keeps b for a connection that has yet to send its last unsent bytes. It returns nil if
+// copying those to the reply is cheaper.
+func shareString(c *command.Ctx, b []byte, unsent int) *bigbuf.Shared {
+	space := c.Tx.Keyspace().Space()
+	switch {
+	case unsent >= minSharedOutput:
+		return bigbuf.Keep(space, b)
+	case unsent >= resp.LargeMin:
+		return bigbuf.Pin(space, b)
+	}
+	return nil
+}
+
+// plainTransaction reports whether s runs a transaction that only reads and writes its keys.
+// Others may mute the reply, put messages before it, or yield in a script.
+func plainTransaction(s *session.Session) bool {
+	q := s.Multi.Queue
+	return q != nil && !q.Control && !q.AllPartitions && !q.LinkedKeys
+}

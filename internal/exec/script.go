@@ -1,0 +1,263 @@
+package exec
+
+import (
+	"sync/atomic"
+
+	"sigrun/internal/acl"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/sandbox"
+	"sigrun/internal/exec/session"
+)
+
+// This file runs the commands that a script calls. It knows nothing of Lua: package script passes in command lines and
+// gets RESP back.
+//
+// The commands are parts of the command that runs the script, such as EVAL. Their effects become its effects, and it
+// has locked their partitions before the script starts.
+
+// scriptHost is what the scripts of one worker run on.
+type scriptHost struct {
+	w     *Worker
+	Frame *frame // for the script's commands; it has its own reply buffer
+
+	script Script // reused
+}
+
+// Script is one run of a script, from scriptHost.Begin to End.
+type Script struct {
+	ReadOnly   bool // it may not write
+	OOMAllowed bool // it may use memory beyond maxmemory
+	// Sandbox runs its commands instead of the server, unless it is nil.
+	Sandbox *sandbox.Sandbox
+
+	host         *scriptHost
+	session      *session.Session
+	outer        *command.Ctx
+	outerDB      int
+	changes      int
+	noEffects    bool
+	replyTooLong bool
+	busy         bool
+	killState    atomic.Int32
+}
+
+// The fates of a script. Its first write races with SCRIPT KILL on another loop, and only one of them may succeed.
+const (
+	scriptKillable = iota
+	scriptWrote
+	scriptKilled
+)
+
+// The errors of commands that a script may not call.
+const (
+	errUnknownInScript = command.ReplyError("ERR Unknown command called from script")
+	errArityInScript   = command.ReplyError("ERR Wrong number of args calling command from script")
+	errNoScript        = command.ReplyError("ERR This Valkey command is not allowed from script")
+	errScriptKilled    = command.ReplyError("ERR Script killed by user.")
+	errReadOnlyScript  = command.ReplyError("ERR Write commands are not allowed from read-only scripts.")
+
+	replyTooLong = "-ERR A command called by the script returned a reply longer than lua-memory-limit\r\n"
+)
+
+// Announce shows c, a command that is about to run a script, to MONITOR. It thus appears
+// before the commands of its script.
+func (h *scriptHost) Announce(c *command.Ctx, s *session.Session) {
+	if h.w.Messages.Monitor.Active() {
+		h.w.Messages.Monitor.Show(c, s)
+	}
+}
+
+// Begin starts a script for the command c of s. The result is valid until the next Begin.
+func (h *scriptHost) Begin(c *command.Ctx, s *session.Session) *Script {
+	if !c.Nested() {
+		h.Frame.Ctx.Batch.Begin()
+	}
+	h.script = Script{host: h, session: s, outer: c, outerDB: s.DB}
+	out := h.Frame.Ctx.W
+	out.Proto3 = false
+	if out.Large == nil {
+		out.Large = h.script.limitReply
+	}
+	h.w.effects.BeginScript(c)
+	return &h.script
+}
+
+// Running reports whether the worker is between Begin and End.
+func (h *scriptHost) Running() bool { return h.script.outer != nil }
+
+// SetProto3 chooses RESP3 or RESP2 for the replies of Call.
+func (sc *Script) SetProto3(on bool) { sc.host.Frame.Ctx.W.Proto3 = on }
+
+// Proto3 reports the last choice of SetProto3, also after End.
+func (sc *Script) Proto3() bool { return sc.host.Frame.Ctx.W.Proto3 }
+
+// Call runs a command line and returns its reply, which is valid until the next Call. It
+// does not keep argv. err is set if the command was refused; an error of the command
+// itself is in the reply.
+func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
+	h := sc.host
+	defer sc.resume(h.w.Turn.EndSection())
+	if sc.busy {
+		h.w.Turn.UnfreezeMicros() // a slow script may be waiting for the clock
+	}
+	if sc.Killed() || h.w.engine.State.ScriptsMustEnd() {
+		return nil, errScriptKilled
+	}
+	spec, err := sc.admit(argv)
+	if err != nil {
+		text := err.Error()
+		if _, denied := err.(admission.ScriptDenial); denied {
+			text = "NOPERM " + text
+			h.w.Stats.AuditRefusal(&h.Frame.Ctx, sc.session, text)
+		}
+		h.w.Stats.Rejected(spec, text)
+		return nil, err
+	}
+	if spec.Is(command.Write) && !sc.decide(scriptWrote) {
+		return nil, errScriptKilled
+	}
+	out := h.Frame.Ctx.W
+	out.Buf = out.Buf[:0]
+	sc.run(spec, argv)
+	sc.limitMessages()
+	if sc.replyTooLong {
+		sc.replyTooLong, out.Buf = false, append(out.Buf[:0], replyTooLong...)
+	}
+	return out.Buf, nil
+}
+
+// admit loads the command into the frame and decides whether the script may call it. It may return the command
+// together with an error.
+func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
+	h := sc.host
+	named := h.w.engine.Table.Lookup(argv[0])
+	if named == nil {
+		return nil, errUnknownInScript
+	}
+	spec, err := command.Resolve(named, argv)
+	switch {
+	case spec == nil: // an unknown subcommand
+		return nil, err
+	case err != nil:
+		return spec, errArityInScript
+	case spec.Is(command.NoScript) && !h.allowedByDebug(spec, argv):
+		return spec, errNoScript
+	case spec.Is(command.DenyOOM) && h.w.Admission.OutOfMemory() && !sc.Wrote() && !sc.OOMAllowed:
+		err = command.ErrOOM
+	case spec.Any(command.Write|command.MayReplicate) && sc.ReadOnly:
+		err = errReadOnlyScript
+	}
+	// In a cluster, admission may look at the keys.
+	h.Frame.Begin(sc.session, spec, argv)
+	h.Frame.FindKeys()
+	h.w.Tx.Select(sc.session.DB)
+	if err := checkLocked(&h.Frame.Ctx); err != nil {
+		return spec, err
+	}
+	return spec, h.w.Admission.AdmitInScript(sc.session, spec, argv, sc.Wrote(), err)
+}
+
+// allowedByDebug reports whether DEBUG SET-DISABLE-DENY-SCRIPTS opens this command to
+// scripts. Valkey opens all commands. Sigrun opens those that test suites use, because
+// they need nothing that the script holds.
+func (h *scriptHost) allowedByDebug(spec *command.Spec, argv [][]byte) bool {
+	if !h.w.engine.Host.Knobs.TrialScripts.Load() {
+		return false
+	}
+	return spec.Name == "debug" && (command.Is(argv[1], "protocol") || command.Is(argv[1], "sleep")) ||
+		spec.Name == "client|list"
+}
+
+func (sc *Script) run(spec *command.Spec, argv [][]byte) {
+	h, s := sc.host, sc.session
+	c, recorder := &h.Frame.Ctx, &h.w.Stats
+	if sc.Sandbox != nil {
+		sc.Sandbox.Run(c)
+		return
+	}
+	if recorder.MayBeSlow(spec, len(argv)) {
+		began := h.w.Turn.Clock.Mono()
+		h.w.runCommand(h.Frame)
+		recorder.Took(c, s, h.w.Turn.Clock.Mono()-began)
+	} else {
+		h.w.runCommand(h.Frame)
+	}
+	sc.changes += c.Tx.Dirty
+	if c.Tx.Dirty > 0 {
+		h.w.effects.NoteLocal(c, s)
+	}
+	if (c.Tx.Dirty > 0 || c.Outcome.Published) && !sc.noEffects {
+		sc.outer.Outcome.Published = sc.outer.Outcome.Published || c.Outcome.Published
+		h.w.effects.AddToScript(c)
+	}
+	h.w.Messages.Monitor.Ran(c, s)
+	if recorder.Auditing() {
+		recorder.Audit(c, s, c.W.Buf)
+	}
+	recorder.Replied(c, s, len(c.W.Buf))
+	recorder.Trace(c, s, len(c.W.Buf))
+}
+
+// Propagate says who needs the script's changes from now on. The AOF and the replicas read
+// the same feed, so both get a change if one of them is in use and needs it.
+func (sc *Script) Propagate(toAOF, toReplicas bool) {
+	h := sc.host
+	switch effects := h.w.effects; {
+	case effects.InGroup(): // a change that only the leader has would be taken back
+	case effects.w.engine.Feed.HasBacklog():
+		sc.noEffects = !toReplicas && (!toAOF || !h.w.engine.Config.Bool(config.AppendOnly))
+	default:
+		sc.noEffects = !toAOF
+	}
+}
+
+// limitReply implements resp.Writer.Large. It drops what a script could not hold anyway.
+func (sc *Script) limitReply(b []byte, end string) int {
+	limit := sc.host.w.engine.Config.Int(config.LuaMemoryLimit)
+	if limit > 0 && int64(len(sc.host.Frame.Ctx.W.Buf)+len(b)) > limit {
+		sc.replyTooLong = true
+	}
+	if sc.replyTooLong {
+		return len(b) + len(end)
+	}
+	return 0
+}
+
+// Allowed reports whether the user may run a command line. known is false if there is no
+// such command, or if it has too few arguments to tell.
+func (sc *Script) Allowed(argv [][]byte) (allowed, known bool) {
+	s := sc.session
+	spec, _ := command.Resolve(sc.host.w.engine.Table.Lookup(argv[0]), argv)
+	if spec == nil || s.Is(session.Restricted) && !spec.ArityOK(len(argv)) {
+		return false, false
+	}
+	return sc.host.w.Access.Check(s.User(), spec, argv, s.DB).Reason == acl.Granted, true
+}
+
+// maxKeptReply is the largest reply buffer that is kept between scripts, in bytes.
+const maxKeptReply = 1 << 20
+
+// End ends the script. Its changes become those of the command that ran it.
+func (sc *Script) End() {
+	h, tx := sc.host, sc.host.w.Tx
+	h.w.Turn.EndSection()
+	h.countRun()
+	sc.session.DB = sc.outerDB
+	tx.Select(sc.outerDB)
+	h.w.effects.EndScript(sc.outerDB)
+	sc.outer.NoEffect()
+	tx.Dirty = sc.changes
+	if h.w.engine.State.ScriptsMustEnd() {
+		if sc.changes > 0 {
+			h.w.effects.w.engine.Local.MarkChanged()
+		}
+		tx.Dirty, sc.outer.Outcome.Published = 0, false // half a script must not reach the AOF
+	}
+	if out := h.Frame.Ctx.W; cap(out.Buf) > maxKeptReply {
+		out.Buf = nil
+	}
+	h.Frame.Trim()
+	sc.outer, sc.session = nil, nil
+}

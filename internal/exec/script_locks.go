@@ -1,0 +1,38 @@
+package exec
+
+import (
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/command"
+)
+
+const errNotClosed = command.ReplyError("ERR Internal error: the script needs a key that it has not locked")
+
+// checkLocked returns an error unless the script has locked the partitions for the command c. Only a bug in package
+// closed can cause the error.
+func checkLocked(c *command.Ctx) error {
+	locks := &c.Tx.Locks
+	if locks.All() || !c.Spec.NeedsAllWhenNested(c.Argv) && locks.HoldsAll(c.Keys) {
+		return nil
+	}
+	invariant.Assert(!invariant.Enabled, "a closed script reaches beyond its keys")
+	return errNotClosed
+}
+
+// maxPostponed is how many bytes of messages wait for the end of a script. It is the default output limit of a
+// subscriber, which could not take more in one piece.
+const maxPostponed = 32 << 20
+
+// limitMessages keeps an endless script from filling the memory with messages.
+func (sc *Script) limitMessages() {
+	if h := sc.host; h.w.Messages.Publisher.Postponed() >= maxPostponed {
+		h.w.Messages.SendEarly()
+	}
+}
+
+func (h *scriptHost) countRun() {
+	if h.w.Tx.Locks.All() {
+		h.w.Stats.Scripts.Open++
+	} else {
+		h.w.Stats.Scripts.Closed++
+	}
+}

@@ -1,0 +1,23 @@
+package exec
+
+// StepState is what a script that a debugger has stopped must remember.
+type StepState struct {
+	db, slot                 int
+	wrote, noEffects, proto3 bool
+}
+
+// EndStep is End for a script that will go on in a later command, perhaps on another loop.
+func (sc *Script) EndStep() *StepState {
+	defer sc.End()
+	return &StepState{sc.session.DB, sc.host.w.Admission.Slot, sc.Wrote(), sc.noEffects, sc.Proto3()}
+}
+
+// Resume makes a script that has just begun continue where EndStep left off.
+func (sc *Script) Resume(from *StepState) {
+	sc.session.DB, sc.noEffects = from.db, from.noEffects
+	if from.wrote {
+		sc.decide(scriptWrote)
+	}
+	sc.host.w.Admission.Slot = from.slot
+	sc.SetProto3(from.proto3)
+}

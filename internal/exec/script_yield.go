@@ -1,0 +1,63 @@
+package exec
+
+import "sigrun/internal/storage/keyspace/locking"
+
+// A script's own code runs in a section (see package turn), so a slow script leaves its loop like any
+// slow command, and the requests that need its partitions are parked. After busy-reply-threshold the state is Busy.
+// Almost all requests then get an error, as in Valkey, so that a script which never ends does not go unnoticed.
+
+// Interpret says that the script's own code runs from now on, until End.
+func (sc *Script) Interpret() { sc.host.w.Turn.BeginSection() }
+
+// resume undoes turn.turn.EndSection, whose result it takes. A script that has left its loop detaches again at once,
+// because that loop needs the worker lock for each turn. Not so with all partitions: lending all worker locks for each
+// command would cost much, and the loops could run no data command anyway.
+func (sc *Script) resume(inSection bool) {
+	t := &sc.host.w.Turn
+	if inSection && t.HandedOver && !t.Tx.Locks.All() {
+		t.Detach(locking.Working)
+	} else {
+		t.ResumeSection(inSection)
+	}
+}
+
+// GiveWay is turn.turn.GiveWay for the script's own code. now is in monotonic nanoseconds.
+func (sc *Script) GiveWay(now int64) {
+	t := &sc.host.w.Turn
+	if t.Tx.Locks.Detached() {
+		return
+	}
+	defer sc.resume(t.EndSection())
+	t.GiveWay(now)
+}
+
+// DetachIdle is GiveWay for a script that is past busy-reply-threshold. The first time, it calls becomeBusy, unless
+// the script is replayed. A script with all partitions lets the other clients lock them to wait, watch and leave.
+func (sc *Script) DetachIdle(becomeBusy func()) {
+	t := &sc.host.w.Turn
+	inSection := t.EndSection()
+	if servesClient := t.Ticking || t.HandedOver; !servesClient {
+		t.ResumeSection(inSection)
+		return
+	}
+	if !sc.busy {
+		sc.busy = true
+		becomeBusy()
+	}
+	t.Detach(locking.Idle)
+}
+
+// Kill makes the script end soon: it calls no further command. It returns false instead if the script has written.
+// Any goroutine may call Kill, Killed and Wrote.
+func (sc *Script) Kill() bool { return sc.decide(scriptKilled) }
+
+// Killed reports whether Kill has succeeded.
+func (sc *Script) Killed() bool { return sc.killState.Load() == scriptKilled }
+
+// Wrote reports whether the script has called a write command.
+func (sc *Script) Wrote() bool { return sc.killState.Load() == scriptWrote }
+
+// decide gives the script a fate, unless it has another one.
+func (sc *Script) decide(killState int32) bool {
+	return sc.killState.Load() == killState || sc.killState.CompareAndSwap(scriptKillable, killState)
+}

@@ -1,0 +1,236 @@
+package exec
+
+import (
+	"bytes"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
+)
+
+// This file turns the input of a tick into requests, a few dozen at a time.
+//
+// Running one command after the other would take one cache miss after the other.
+// A window therefore parses its requests, looks up their commands and hashes their
+// keys first. It then prefetches buckets, records and elements while earlier
+// requests run, so the misses overlap.
+
+// A window ends at maxWindowRequests or maxWindowKeys. That is enough for cache misses to overlap,
+// and few enough for prefetched lines to stay in the first-level cache.
+const (
+	maxWindowRequests = 64
+	maxWindowKeys     = 128
+)
+
+// request is a parsed command line that waits for its turn.
+type request struct {
+	Session    *session.Session
+	Spec       *command.Spec // the command or container that it names; nil if unknown
+	Err        error         // a protocol error in place of a command
+	Start, End int           // its offsets in the connection's input
+	Hashed     bool          // Window.keysOf has all of its keys
+
+	firstArg, argCount int32
+	firstKey, keyCount int32
+	element            keyspace.Hint
+}
+
+// window is the requests that a worker runs next. Their arguments are views of the
+// connections' input, valid until the next Fill.
+type window struct {
+	Keyspace       *keyspace.Keyspace
+	SlotPrefetcher keyspace.SlotPrefetcher
+	Table          *command.Table
+	Guard          *clientLimits
+	Requests       []request
+
+	args     [][]byte
+	keys     []keyspace.Key
+	inline   []byte // copies of inline requests
+	running  int    // index of the request that runs
+	prefetch prefetcher
+	finder   command.KeyFinder
+
+	lastName []byte
+	lastSpec *command.Spec
+}
+
+// argvOf returns the command line of r.
+func (win *window) argvOf(r *request) [][]byte { return win.args[r.firstArg : r.firstArg+r.argCount] }
+
+// keysOf returns the keys of r that are hashed already.
+func (win *window) keysOf(r *request) []keyspace.Key {
+	return win.keys[r.firstKey : r.firstKey+r.keyCount]
+}
+
+// Len implements measure.Window.
+func (win *window) Len() int { return len(win.Requests) }
+
+// Request implements measure.Window.
+func (win *window) Request(i int) (*session.Session, *command.Spec, int, []keyspace.Key) {
+	r := &win.Requests[i]
+	return r.Session, r.Spec, int(r.argCount), win.keysOf(r)
+}
+
+// Fill replaces the window with the next requests of the ready connections, and starts
+// to prefetch their keys. maxBulk is the longest argument allowed, in bytes. Fill
+// returns the connections that may have more requests.
+func (win *window) Fill(ready []*netio.Conn, maxBulk int) []*netio.Conn {
+	win.Clear()
+	for len(ready) > 0 && win.parse(session.Of(ready[0]), maxBulk) {
+		ready = ready[1:]
+	}
+	win.prefetchBuckets()
+	return ready
+}
+
+// Clear empties the window.
+func (win *window) Clear() {
+	win.Requests, win.args, win.inline, win.keys = win.Requests[:0], win.args[:0], win.inline[:0], win.keys[:0]
+	win.prefetch.reset()
+}
+
+// Full reports whether the window has to end.
+func (win *window) Full() bool {
+	return len(win.Requests) == maxWindowRequests || len(win.keys) >= maxWindowKeys
+}
+
+// addParsed appends a request that was parsed elsewhere. spec may be nil. Clear, addParsed and prefetchBuckets
+// together take the place of Fill.
+func (win *window) addParsed(s *session.Session, spec *command.Spec, argv [][]byte) {
+	win.args = append(win.args, argv...)
+	win.add(s, spec, len(win.args)-len(argv), 0)
+}
+
+// parse adds the requests of s. It returns false if the window has to end first.
+func (win *window) parse(s *session.Session, maxBulk int) (done bool) {
+	in := &s.Input
+	maxBulk = s.Limit(maxBulk)
+	for !s.Is(session.Stopped) {
+		lim := resp.Limits{MaxBulk: maxBulk, Unauthenticated: !s.LoggedIn()}
+		firstArg, start := len(win.args), in.Parsed
+		args, n, err := in.Parser.Next(win.copyIfInline(s.Conn.In[start:]), win.args, lim)
+		win.args = args
+		in.Parsed += n
+		if err != nil {
+			win.grow(s, start).Err = err
+			break
+		}
+		if len(args) == firstArg {
+			if n > 0 && in.Parsed < len(s.Conn.In) {
+				continue // an empty line
+			}
+			win.Guard.AwaitInput(s)
+			break
+		}
+		win.Guard.CheckRequest(s, args[firstArg:], n)
+		if s.Is(session.Closing) {
+			break
+		}
+		win.add(s, win.lookup(args[firstArg]), firstArg, start)
+		// This request may log the client in, which changes the limits for the next one.
+		if win.Full() || lim.Unauthenticated {
+			return false
+		}
+	}
+	return true
+}
+
+// copyIfInline returns in, or a copy of its first line if that is an inline request.
+// The parser unquotes such a line in place, and a request that starts again is parsed again.
+func (win *window) copyIfInline(in []byte) []byte {
+	if len(in) == 0 || in[0] == '*' {
+		return in
+	}
+	end := bytes.IndexByte(in, '\n') + 1
+	if end == 0 {
+		return in
+	}
+	at := len(win.inline)
+	win.inline = append(win.inline, in[:end]...)
+	return win.inline[at:len(win.inline):len(win.inline)]
+}
+
+// add appends the request that s has just parsed, and hashes its keys.
+func (win *window) add(s *session.Session, spec *command.Spec, firstArg, start int) {
+	argv := win.args[firstArg:]
+	r := win.grow(s, start)
+	r.firstArg, r.argCount = int32(firstArg), int32(len(argv))
+	if spec == nil && s.Is(session.Shard) { // it does not know of rename-command
+		spec = win.Table.LookupReplayed(argv[0])
+	}
+	r.Spec = spec
+	if spec == nil {
+		return
+	}
+	r.firstKey = int32(len(win.keys))
+	win.keys, r.Hashed = r.Spec.AppendSimpleKeys(win.keys, argv)
+	r.Hashed = r.Hashed && len(r.Spec.Sub) == 0
+	if r.runsScript() && spec.ArityOK(len(argv)) {
+		win.keys, r.Hashed = win.finder.Append(win.keys, spec, argv), true
+	}
+	r.keyCount = int32(len(win.keys)) - r.firstKey
+	win.SlotPrefetcher.Add(s.DB, win.keys[r.firstKey:])
+	if r.looksIntoValue() {
+		win.prefetch.hasElements = true
+	}
+}
+
+// grow appends an empty request. The caller fills it in place, because copying a struct
+// that was just written field by field stalls the processor.
+func (win *window) grow(s *session.Session, start int) *request {
+	n := len(win.Requests)
+	if n < cap(win.Requests) {
+		win.Requests = win.Requests[:n+1]
+	} else {
+		win.Requests = append(win.Requests, request{})
+	}
+	r := &win.Requests[n]
+	*r = request{Session: s, Start: start, End: s.Input.Parsed}
+	return r
+}
+
+// maxCommandName is longer than the name of any command.
+const maxCommandName = 64
+
+// lookup finds a command. Most requests name the same one as the request before.
+func (win *window) lookup(name []byte) *command.Spec {
+	if string(name) == string(win.lastName) {
+		return win.lastSpec
+	}
+	spec := win.Table.Lookup(name)
+	if len(name) <= maxCommandName {
+		win.lastName, win.lastSpec = append(win.lastName[:0], name...), spec
+	}
+	return spec
+}
+
+// Following returns the requests after the one that runs.
+func (win *window) Following() []request { return win.Requests[win.running+1:] }
+
+// DropWaiting removes the requests that have not run yet. Their sessions will parse them again.
+func (win *window) DropWaiting() {
+	for _, r := range win.Requests[win.running+1:] {
+		r.Session.Rewind(r.Start)
+	}
+	win.Requests = win.Requests[:win.running+1]
+}
+
+// maxKeptWindowArgs is how many arguments and keys a window keeps room for between ticks.
+const maxKeptWindowArgs = 16 << 10
+
+// Trim frees the room that a huge request needed.
+func (win *window) Trim() {
+	win.finder.Trim()
+	if cap(win.args) > maxKeptWindowArgs {
+		win.args = nil
+	}
+	if cap(win.keys) > maxKeptWindowArgs {
+		win.keys, win.prefetch.hints = nil, nil
+	}
+	if cap(win.inline) > maxKeptWindowArgs {
+		win.inline = nil
+	}
+}
