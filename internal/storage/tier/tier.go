@@ -137,7 +137,8 @@ func Open(o Options) (*Store, error) {
 	return s, nil
 }
 
-// lock waits for a second, because the previous server may have closed its sockets and still be closing its files.
+// lock retries for a second, because the previous server may have closed its sockets and still be closing its files.
+// It has to poll: the holder is another process, and a blocking file lock has no timeout.
 func lock(fs vfs.FS, path string) (unlock func(), err error) {
 	for waited := time.Duration(0); ; waited += tick {
 		unlock, err = fs.Lock(path)
