@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"context"
 	"sync/atomic"
 
 	"sigrun/internal/base/event"
@@ -243,6 +244,18 @@ func (h *Hand) GatherCold(t *Txn, x *Transfer, want int64) (stall event.Event) {
 		}
 		return h.ks.mayOffload(h.ks.tableAt(part, table), table, o), true
 	})
+}
+
+// AwaitPartition follows a stall of Gather or GatherCold. It waits until a slow command releases any partition, or ctx
+// ends. The caller holds no lock.
+func (h *Hand) AwaitPartition(ctx context.Context) {
+	ctx, wake := context.WithCancel(ctx)
+	defer wake()
+	for i := range h.partitions {
+		subscription := h.partitions[i].stall.Subscribe(wake)
+		defer subscription.Cancel()
+	}
+	<-ctx.Done()
 }
 
 // step visits records of the partition that is furthest behind. visit says whether a value may go cold.
