@@ -1,12 +1,17 @@
-// Package offload decides when values go to the tier on disk, and how many. The keyspace chooses which.
+// Package offload decides when values move to the disk tier, and how many. The keyspace's CLOCK hand chooses which.
 //
-// One goroutine keeps a tenth of maxmemory free, so that writers usually notice nothing (worker.go). A client can write
-// faster than the disk. So above maxmemory writers wait for that goroutine, as long as it can still make room: see
-// Credit. Only when it cannot does the server compress in the foreground, evict keys or refuse writes.
+// A background worker offloads values in batches while memory use is above the high watermark, 90% of maxmemory, so
+// writers usually notice nothing. Clients that write faster than the disk reach maxmemory, and then wait for the
+// worker. Only when the tier can take no more does the server compress in the foreground, evict keys or refuse writes.
+//
+//	policy.go   pure functions from measurements to decisions
+//	offload.go  taking the measurements, and the API for the server
+//	worker.go   the goroutine that carries out the decisions
 package offload
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -18,12 +23,12 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// Options of an Offloader.
+// Options holds the dependencies of an Offloader. All are required.
 type Options struct {
-	Keyspace *keyspace.Keyspace // it has a tier
-	Clock    clock.Clock        // by which two reads of a value are close together
-	Host     *stats.Host
-	// Goal returns how many bytes may be in use: maxmemory, less the room that waiting writes have claimed.
+	Keyspace *keyspace.Keyspace // Keyspace must have a configured tier.
+	Clock    clock.Clock        // Clock times the periodic work of Check. Backoff and pacing use the real clock.
+	Host     *stats.Host        // Host measures the memory in use, and receives the tier's state for INFO.
+	// Goal returns maxmemory less the bytes that waiting writes have reserved, or 0 if there is no limit.
 	Goal func() int64
 	Logf func(level logs.Level, format string, args ...any)
 }
@@ -34,103 +39,85 @@ type Offloader struct {
 	tier *keyspace.Tier
 	hand *keyspace.Hand
 
-	calls     atomic.Uint64 // commands so far
-	blocked   atomic.Uint32 // the stats.TierState that keeps the worker from writing, or stats.TierOK
-	periodAt  atomic.Int64  // when the present period of reads began, by the Mono of opt.Clock
-	progress  event.Signal
-	rotatedAt int64 // belongs to the caller of Check
+	commands    atomic.Uint64 // the server's command count at the last Check
+	writeState  atomic.Uint32 // the stats.TierState that resulted from the worker's last write
+	periodStart atomic.Int64  // when the current read period began, by opt.Clock.Mono
+	rotatedAt   int64         // when Check last rotated the read latency histogram, by opt.Clock.Mono
+	progress    event.Signal  // the worker fires progress after each step
 
-	wake, quit chan struct{}
-	stopping   sync.Once
-	running    sync.WaitGroup
+	wake    chan struct{}
+	cancel  context.CancelFunc
+	running sync.WaitGroup
 }
 
-// Start returns a running Offloader, which the caller must close. The keyspace's tier is configured.
+// Start returns a running Offloader, which the caller must close.
 func Start(opt Options) *Offloader {
-	o := &Offloader{opt: opt, tier: opt.Keyspace.Tier, hand: keyspace.NewHand(opt.Keyspace)}
-	o.wake, o.quit = make(chan struct{}, 1), make(chan struct{})
-	o.nextPeriod()
-	workerLock := opt.Keyspace.NewWorkerLock()
-	w := &worker{Offloader: o, workerLock: workerLock, tx: opt.Keyspace.NewTxn(workerLock, nil)}
+	ks := opt.Keyspace
+	ctx, cancel := context.WithCancel(context.Background())
+	o := &Offloader{opt: opt, tier: ks.Tier, hand: keyspace.NewHand(ks), wake: make(chan struct{}, 1), cancel: cancel}
+	o.nextReadPeriod()
+	workerLock := ks.NewWorkerLock()
+	w := &worker{Offloader: o, ctx: ctx, workerLock: workerLock, tx: ks.NewTxn(workerLock, nil)}
 	o.running.Go(w.run)
 	return o
 }
 
-// Stop ends the work after the present write. Further calls do nothing.
+// Stop ends the worker, and waits for its current write. Further calls do nothing.
 func (o *Offloader) Stop() {
-	o.stopping.Do(func() { close(o.quit) })
+	o.cancel()
 	o.running.Wait()
 }
 
-// Close is Stop without a wait for the disk. The tier fails all reads and writes from then on. o may be nil.
+// Close ends the worker without waiting for the disk. All later reads and writes of the tier fail. o may be nil.
 func (o *Offloader) Close() {
 	if o == nil {
 		return
 	}
-	o.stopping.Do(func() { close(o.quit) })
+	o.cancel()
 	o.tier.Store.Interrupt()
 	o.running.Wait()
 }
 
-// These parts of maxmemory mark how much room is left.
-const (
-	freePart  = 10 // stays free
-	valuePart = 20 // stays for the values in use, however much the keys take
-	batchPart = 64 // is written at a time, within the limits below
-
-	minBatch, maxBatch = 64 << 10, 1 << 20
-)
-
-func (o *Offloader) limit() int64 { return cmp.Or(o.tier.Settings().MaxMemory, math.MaxInt64/2) }
-
-func (o *Offloader) goal() int64 { return cmp.Or(o.opt.Goal(), o.limit()) }
-
-func (o *Offloader) used() int64 { return o.opt.Host.Meter.Limited() }
-
-// Slack is by how many bytes writers may exceed the limit before they wait. With less, the worker would have to write
-// tiny batches when the tier is nearly full.
-func (o *Offloader) Slack() int64 { return min(max(o.limit()/batchPart, minBatch), maxBatch) }
-
-// watermark is the memory in use above which values go cold, as long as the keys leave room for that.
-func (o *Offloader) watermark() int64 { return o.goal() - o.limit()/freePart }
-
-// target is the memory in use that the worker aims at.
-func (o *Offloader) target() int64 { return max(o.watermark(), o.tier.Fixed()+o.limit()/valuePart) }
-
-// State says whether the tier can take more values, or why not.
-func (o *Offloader) State() stats.TierState {
-	switch blocked := stats.TierState(o.blocked.Load()); {
-	case blocked != stats.TierOK:
-		return blocked
-	case o.tier.Fixed() >= o.watermark():
-		return stats.TierKeysFillMemory
-	case o.tier.Store.Room() < 2*o.Slack(): // a full cache keeps freeing one batch
-		return stats.TierFull
+// measure returns the current measurements, with the fixed memory as publish last estimated it. It takes no lock.
+func (o *Offloader) measure() measurements {
+	maxMemory := cmp.Or(o.tier.Settings().MaxMemory, math.MaxInt64/2)
+	return measurements{
+		maxMemory:  maxMemory,
+		reserved:   maxMemory - cmp.Or(o.opt.Goal(), maxMemory),
+		used:       o.opt.Host.Meter.Limited(),
+		fixed:      o.tier.Fixed(),
+		diskFree:   o.tier.Store.Room(),
+		writeState: stats.TierState(o.writeState.Load()),
 	}
-	return stats.TierOK
 }
 
-// Credit is how many bytes of the memory in use the worker can still move to the tier. Only memory that exceeds the
-// limit by more than this is a reason to evict or to refuse. Evicting a cold key raises the credit.
-func (o *Offloader) Credit() int64 {
-	if o.tier.Fixed() >= o.watermark() {
-		return 0
+// publish estimates the fixed memory anew, and passes the policy's decisions to the keyspace and to INFO.
+func (o *Offloader) publish() {
+	m := o.measure()
+	m.fixed = max(m.used-o.hand.Movable(), 0)
+	budget := m.recallBudget()
+	if o.tier.Settings().Always {
+		budget = 0
 	}
-	return o.room()
+	o.tier.SetFixed(m.fixed)
+	o.tier.SetCrowded(m.bypassMemory())
+	o.tier.Allow(budget)
+	o.opt.Host.Tier.SetState(m.state())
 }
 
-func (o *Offloader) room() int64 {
-	if stats.TierState(o.blocked.Load()) != stats.TierOK {
-		return 0
-	}
-	return max(o.tier.Store.Room(), 0)
-}
+// Slack is how many bytes the worker moves at a time. Writers may exceed maxmemory by as much before they wait.
+// Otherwise the worker would have to write tiny batches when the tier is nearly full.
+func (o *Offloader) Slack() int64 { return o.measure().batchSize() }
 
-// Progress returns an event that fires when the worker has made room, or has found that it cannot. Get it before
-// looking at the memory in use, and call Wake before waiting for it.
+// Credit is how many more bytes the worker can move to the tier. The server evicts keys or refuses writes only if
+// memory use exceeds maxmemory by more than that. Evicting a cold key raises the result.
+func (o *Offloader) Credit() int64 { return o.measure().available() }
+
+// Progress returns an event that fires when the worker has freed memory, or has found that it cannot. Get the event
+// before reading the memory use, and call Wake before waiting.
 func (o *Offloader) Progress() event.Event { return o.progress.Next() }
 
-// Wake has the worker look at the memory in use. It does not block.
+// Wake makes the worker check for work. It does not block.
 func (o *Offloader) Wake() {
 	select {
 	case o.wake <- struct{}{}:
@@ -138,28 +125,29 @@ func (o *Offloader) Wake() {
 	}
 }
 
-// Await waits for the next Progress.
+// Await wakes the worker and waits until it finishes a step.
 func (o *Offloader) Await() {
 	progress := o.Progress()
 	o.Wake()
 	progress.Await()
 }
 
-// MakeRoom is for the writers that can neither evict nor be refused: loaders, and the stream from a primary. It waits
-// until the worker has caught up, and reports false if the tier takes nothing more. It goes on however much memory the
-// keys take. The owner of tx holds its worker lock, which MakeRoom may leave, and has no partition locked.
+// MakeRoom throttles the writers that can neither evict nor be refused: loaders, and the stream from a primary. It
+// waits until the worker has nearly caught up, even if keys fill the memory, and returns false if the tier can take no
+// more. The owner of tx holds its worker lock and no partition. MakeRoom releases the worker lock while it waits.
 func (o *Offloader) MakeRoom(tx *keyspace.Txn) (ok bool) {
 	for {
 		progress := o.Progress()
-		excess := o.opt.Host.Meter.LimitedFor(tx) - o.target()
+		m := o.measure()
+		m.used += tx.Usage.Unpublished()
 		switch {
-		case excess <= 0:
+		case m.excess() <= 0:
 			return true
-		case o.room() < o.Slack():
+		case m.writeState != stats.TierOK || m.diskFree < m.batchSize():
 			return false
 		}
 		o.Wake()
-		if excess <= o.limit()/valuePart+o.Slack() {
+		if m.excess() <= m.minResident()+m.batchSize() {
 			return true
 		}
 		tx.Usage.Publish()
@@ -167,48 +155,31 @@ func (o *Offloader) MakeRoom(tx *keyspace.Txn) (ok bool) {
 	}
 }
 
-// Check starts work if there is any. One goroutine calls it about ten times a second, with the number of commands so
-// far. It does not block.
-func (o *Offloader) Check(calls uint64) {
-	o.calls.Store(calls)
-	if o.opt.Clock.Mono()-o.periodAt.Load() >= maxPeriod {
-		o.nextPeriod()
+// Check does the periodic work and wakes the worker. One goroutine calls it about ten times a second, with the number
+// of commands that the server has run. It does not block.
+func (o *Offloader) Check(commands uint64) {
+	o.commands.Store(commands)
+	now := o.opt.Clock.Mono()
+	if now-o.periodStart.Load() >= maxReadPeriod {
+		o.nextReadPeriod()
 	}
-	if now := o.opt.Clock.Mono(); now-o.rotatedAt >= readTimesPeriod {
+	if now-o.rotatedAt >= latencyWindow {
 		o.rotatedAt = now
 		o.opt.Host.Tier.Rotate()
 	}
-	o.measure()
+	o.publish()
 	o.Wake()
 }
 
-// readTimesPeriod is for how many nanoseconds the time of a read counts in INFO, at least.
-const readTimesPeriod = 60e9
+// latencyWindow is the least time for which a disk read counts in the latencies of INFO, in nanoseconds.
+const latencyWindow = 60e9
 
-// maxPeriod is the longest period of reads, in nanoseconds: see keyspace.Tier.NextPeriod. Each lap of the hand ends a
-// period too. A value that is read less often than that would only go cold again before its next read.
-const maxPeriod = 30e9
+// maxReadPeriod is the longest time between two calls of nextReadPeriod, in nanoseconds.
+const maxReadPeriod = 30e9
 
-func (o *Offloader) nextPeriod() {
-	o.periodAt.Store(o.opt.Clock.Mono())
+// nextReadPeriod starts a read period. The keyspace recalls a cold value that is read twice within two periods. Each
+// lap of the CLOCK hand starts a period, since a value that is read less often would go cold before its next read.
+func (o *Offloader) nextReadPeriod() {
+	o.periodStart.Store(o.opt.Clock.Mono())
 	o.tier.NextPeriod()
-}
-
-// measure tells the keyspace how much cannot go cold, and how much reads may recall.
-func (o *Offloader) measure() {
-	used := o.used()
-	o.tier.SetFixed(max(used-o.hand.Movable(), 0))
-	o.tier.SetCrowded(used > o.target()-2*o.Slack() && o.room() > 0) // the worker stops up to a batch below its target
-
-	// In a full cache nothing is free. But a recalled value frees its room in the tier, so another can take its place.
-	allowance := max(o.limit()-used, 0) / 2
-	canSwap := o.tier.Store.Room() > -o.Slack() && used <= o.limit()+o.Slack()
-	if canSwap {
-		allowance += o.Slack()
-	}
-	if stats.TierState(o.blocked.Load()) == stats.TierFailing || o.tier.Settings().Always {
-		allowance = 0
-	}
-	o.tier.Allow(allowance)
-	o.opt.Host.Tier.SetState(o.State())
 }

@@ -1,11 +1,14 @@
 package offload
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/tier"
 	"sigrun/internal/sys/logs"
@@ -14,99 +17,154 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// worker is the background goroutine. Its times are monotonic nanoseconds.
+// worker is the state that only the background goroutine uses. Its times come from clock.Real.Mono.
 type worker struct {
 	*Offloader
 
+	ctx        context.Context // Stop and Close cancel ctx
 	workerLock *keyspace.WorkerLock
 	tx         *keyspace.Txn
 	pacer      thread.Pacer
-	transfer   keyspace.Transfer
-	lap        int // of the hand, when the present period of reads began
+	transfer   keyspace.Transfer // the batch being moved; empty between steps
 
-	retryAt   int64 // after a failed write
-	fullSince int64 // when the file began to refuse writes; 0 if it does not
-	surveyAt  int64 // when the next survey may go on
-	surveyed  uint64
-	idleLaps  float64 // of the hand, when a command has last run
-	logged    stats.TierState
-	loggedAt  int64
+	retryAt   int64 // when the backoff after a failed write ends
+	fullSince int64 // when writes began to fail with tier.ErrFull; 0 after a successful write
+
+	nextScanAt   int64  // the earliest time for the next scan or recall
+	commandsSeen uint64 // the server's command count at the last scan or recall
+	// lapsAtLastActivity is the CLOCK hand's position when the worker last noticed a command or recalled a value.
+	// Scanning stops two laps later, so an idle server does not scan.
+	lapsAtLastActivity float64
+
+	loggedState stats.TierState // the state that logState last reported
+	loggedAt    int64           // when logState last wrote to the log
 }
 
 func (w *worker) run() {
 	defer w.progress.Fire()
-	defer w.blocked.Store(uint32(stats.TierFailing)) // so that nobody waits any more
+	defer w.writeState.Store(uint32(stats.TierFailing)) // writers must not wait for a stopped worker
 	for {
 		select {
-		case <-w.quit:
+		case <-w.ctx.Done():
 			return
 		case <-w.wake:
 		}
-		for more := true; more && !w.closing(); w.pacer.Yield() {
-			w.measure()
+		for more := true; more && w.ctx.Err() == nil; w.pacer.Yield() {
+			w.publish()
 			more = w.step()
-			w.measure()
+			w.publish()
 			w.progress.Fire()
 		}
 		w.logState()
 	}
 }
 
-func (w *worker) closing() bool {
-	select {
-	case <-w.quit:
-		return true
-	default:
-		return false
-	}
-}
-
-// step does the most urgent piece of work, and reports whether more may be waiting.
+// step carries out the policy's next action, and reports whether another step should follow at once.
 func (w *worker) step() (more bool) {
-	store := w.tier.Store
-	excess, room := w.used()-w.target(), store.Room()
-	switch {
-	case clock.Real.Mono() < w.retryAt:
+	invariant.Assert(w.transfer.Bytes == 0, "offload: the last step has left a batch behind")
+	m, now := w.measure(), clock.Real.Mono()
+	active := w.commands.Load() != w.commandsSeen || w.hand.Laps() < w.lapsAtLastActivity+2
+	m.mayScan = active && now >= w.nextScanAt
+	m.backingOff = now < w.retryAt
+	switch next := m.nextAction(); next {
+	case offloadBatch:
+		return w.offload(m.batchSize())
+	case recallBatch:
+		return w.recall(m.batchSize(), -m.excess())
+	case probeDisk:
+		return w.noteWrite(w.probe())
+	case clearError:
+		return w.noteWrite(nil)
+	case compact, compactAndScan:
+		more, err := w.tier.Store.Compact()
+		if err != nil {
+			return w.noteWrite(err)
+		}
+		if !more && next == compactAndScan {
+			w.scan()
+		}
+		return more
+	}
+	return false
+}
+
+// offload moves about batchSize bytes of values to the tier.
+func (w *worker) offload(batchSize int64) (more bool) {
+	w.fillBatch(w.hand.Gather, batchSize, batchSize)
+	if w.transfer.Bytes == 0 {
+		return true // each lap spares fewer values and corrects the estimate of the fixed memory, so retries end
+	}
+	return w.noteWrite(w.moveBatch())
+}
+
+// recall moves about batchSize bytes of values, and at most limit, back to memory after tier-max-size was lowered.
+func (w *worker) recall(batchSize, limit int64) (more bool) {
+	invariant.Assert(batchSize <= limit, "offload: a recalled batch would be offloaded again")
+	began, recalled := w.beginScan(), w.tier.Recalled.Load()
+	w.fillBatch(w.hand.GatherCold, batchSize, limit)
+	if w.transfer.Bytes > 0 {
+		_ = w.moveBatch() // a value that cannot be read stays cold
+	}
+	if w.tier.Recalled.Load() == recalled {
+		w.delayNextScan(began)
 		return false
-	case excess > 0 && room >= w.Slack():
-		return w.offload()
-	case w.blocked.Load() != uint32(stats.TierOK):
-		return w.probe()
-	case room < 0 && excess < -w.Slack() && w.mayFindNews():
-		return w.recall(min(-excess, w.Slack()))
 	}
-	more, err := store.Compact()
-	if err != nil {
-		return w.noteWrite(err)
-	}
-	if !more && w.used() > w.watermark() {
-		w.survey()
-	}
-	return more
+	w.lapsAtLastActivity = w.hand.Laps()
+	return true
 }
 
-// gather calls one of the hand's methods until the transfer has want bytes, or for one lap.
-func (w *worker) gather(want int64, next func(*keyspace.Txn, *keyspace.Transfer, int64) event.Event) {
-	for end := w.hand.Laps() + 1; w.transfer.Bytes < want && w.hand.Laps() <= end && !w.closing(); {
-		w.advance(want, next)
+// scan advances the CLOCK hand for up to a millisecond without taking values, to refresh its estimate of the fixed
+// memory. An estimate that is too high would otherwise stop offloading for good.
+func (w *worker) scan() {
+	began := w.beginScan()
+	for end := w.hand.Laps() + 1; clock.Real.Mono()-began < int64(time.Millisecond) && w.hand.Laps() <= end; {
+		if stall := w.advance(w.hand.Gather, 0); stall.Exists() {
+			break
+		}
+	}
+	w.delayNextScan(began)
+}
+
+// beginScan records whether commands have run since the last scan, and returns the current time.
+func (w *worker) beginScan() int64 {
+	if commands := w.commands.Load(); commands != w.commandsSeen {
+		w.commandsSeen, w.lapsAtLastActivity = commands, w.hand.Laps()
+	}
+	return clock.Real.Mono()
+}
+
+// delayNextScan limits the scans that move no value to 1% of the time.
+func (w *worker) delayNextScan(began int64) {
+	now := clock.Real.Mono()
+	w.nextScanAt = now + 100*(now-began)
+}
+
+// gatherFunc is keyspace.Hand.Gather or GatherCold.
+type gatherFunc func(tx *keyspace.Txn, batch *keyspace.Transfer, limit int64) (stall event.Event)
+
+// fillBatch calls gather with limit until the transfer holds batchSize bytes, for one lap at most.
+func (w *worker) fillBatch(gather gatherFunc, batchSize, limit int64) {
+	for end := w.hand.Laps() + 1; w.transfer.Bytes < batchSize && w.hand.Laps() <= end && w.ctx.Err() == nil; {
+		if stall := w.advance(gather, limit); stall.Exists() {
+			w.hand.AwaitPartition(w.ctx)
+		}
 	}
 }
 
-func (w *worker) advance(want int64, next func(*keyspace.Txn, *keyspace.Transfer, int64) event.Event) {
+// advance moves the CLOCK hand over a few records. It returns a stall if slow commands hold all partitions.
+func (w *worker) advance(gather gatherFunc, limit int64) (stall event.Event) {
+	lap := int(w.hand.Laps())
 	w.workerLock.Lock()
-	stall := next(w.tx, &w.transfer, want)
+	stall = gather(w.tx, &w.transfer, limit)
 	w.workerLock.Unlock()
-	if stall.Exists() {
-		clock.Sleep(time.Millisecond) // any of the slow commands may end first
+	if int(w.hand.Laps()) != lap {
+		w.nextReadPeriod()
 	}
-	if lap := int(w.hand.Laps()); lap != w.lap {
-		w.lap = lap
-		w.nextPeriod()
-	}
+	return stall
 }
 
-// complete does the rest of the transfer.
-func (w *worker) complete() error {
+// moveBatch does the transfer's disk I/O without a lock, and then updates the keys. It leaves the transfer empty.
+func (w *worker) moveBatch() error {
 	if err := w.transfer.Wait(w.tier.Store); err != nil {
 		w.transfer.Reset()
 		return err
@@ -119,58 +177,41 @@ func (w *worker) complete() error {
 	return nil
 }
 
-// offload moves one batch of values to the tier.
-func (w *worker) offload() (more bool) {
-	w.gather(w.Slack(), w.hand.Gather)
-	if w.transfer.Bytes == 0 {
-		return true // the hand spares fewer values with each lap, and the target follows what it finds
-	}
-	return w.noteWrite(w.complete())
-}
-
-// probe finds out whether the disk works again, while there is nothing to offload.
-func (w *worker) probe() (more bool) {
-	store := w.tier.Store
-	if store.Room() < w.Slack() {
-		return w.noteWrite(nil) // it would not be written to anyway
-	}
-	handles, err := store.Write(nil, [][]byte{[]byte("probe")})
+// probe writes and deletes a dummy value, to learn whether the disk works again.
+func (w *worker) probe() error {
+	handles, err := w.tier.Store.Write(nil, [][]byte{[]byte("probe")})
 	if err == nil {
-		store.Delete(handles[0])
+		w.tier.Store.Delete(handles[0])
 	}
-	return w.noteWrite(err)
+	return err
 }
 
 const (
-	retryPause = time.Second
-	fullPause  = 10 * time.Millisecond
+	errorBackoff = time.Second           // the delay before a failed write is retried
+	fullBackoff  = 10 * time.Millisecond // the shorter delay after tier.ErrFull, until the tier's timeout has passed
 )
 
-// noteWrite takes the result of a write, and reports whether to go on at once.
+// noteWrite records the result of a write, and reports whether another step should follow at once.
 //
-// The file can be full although the values would fit, while a snapshot still needs many that have been deleted. That
-// passes, so it is treated like a slow disk until the timeout.
+// The file can be full although the live values would fit, because a snapshot still needs deleted values. That is
+// temporary, so until the tier's timeout writers keep waiting, as they would for a slow disk.
 func (w *worker) noteWrite(err error) (more bool) {
-	now, before := clock.Real.Mono(), stats.TierState(w.blocked.Load())
-	state := stats.TierFailing
+	now, state := clock.Real.Mono(), stats.TierFailing
 	switch {
 	case err == nil:
 		state, w.fullSince = stats.TierOK, 0
-	case w.closing():
+	case w.ctx.Err() != nil:
 		return false
 	case errors.Is(err, tier.ErrFull):
-		if w.fullSince == 0 {
-			w.fullSince = now
-		}
+		w.fullSince = cmp.Or(w.fullSince, now)
 		if now-w.fullSince < int64(w.tier.Store.Limits().Timeout) {
-			clock.Sleep(fullPause)
-			return true
+			return clock.SleepContext(w.ctx, fullBackoff)
 		}
 		state = stats.TierFull
 	}
-	w.blocked.Store(uint32(state))
+	before := stats.TierState(w.writeState.Swap(uint32(state)))
 	if err != nil {
-		w.retryAt = now + int64(retryPause)
+		w.retryAt = now + int64(errorBackoff)
 	}
 	switch {
 	case state == before:
@@ -183,66 +224,20 @@ func (w *worker) noteWrite(err error) (more bool) {
 	return err == nil
 }
 
-// mayFindNews reports whether another lap of the hand could differ from the last. It keeps an idle server idle.
-func (w *worker) mayFindNews() bool {
-	if calls := w.calls.Load(); calls != w.surveyed {
-		w.surveyed, w.idleLaps = calls, w.hand.Laps()
-	}
-	return w.hand.Laps() < w.idleLaps+2 && clock.Real.Mono() >= w.surveyAt
-}
-
-// surveyShare is the part of the time that a search may take while it finds nothing.
-const surveyShare = 100
-
-func (w *worker) restAfter(began int64) {
-	now := clock.Real.Mono()
-	w.surveyAt = now + surveyShare*(now-began)
-}
-
-// survey moves the hand on for a millisecond without taking anything. Memory seems to be full of what cannot go cold,
-// but the data may have changed.
-func (w *worker) survey() {
-	if w.Credit() > 0 && w.target() == w.watermark() || !w.mayFindNews() {
-		return
-	}
-	began := clock.Real.Mono()
-	for end := w.hand.Laps() + 1; clock.Real.Mono()-began < int64(time.Millisecond) && w.hand.Laps() <= end; {
-		w.advance(0, w.hand.Gather)
-	}
-	w.restAfter(began)
-}
-
-// recall brings about want bytes of values back from a tier that is too full, because its size has been lowered.
-func (w *worker) recall(want int64) (more bool) {
-	began, recalled := clock.Real.Mono(), w.tier.Recalled.Load()
-	fits := w.target() - w.used()
-	w.gather(want, func(t *keyspace.Txn, x *keyspace.Transfer, _ int64) event.Event {
-		return w.hand.GatherCold(t, x, fits)
-	})
-	if w.transfer.Bytes > 0 {
-		_ = w.complete() // a value that cannot be read stays where it is
-	}
-	if w.tier.Recalled.Load() == recalled {
-		w.restAfter(began)
-		return false
-	}
-	w.idleLaps = w.hand.Laps()
-	return true
-}
-
-// advice is what the log says about the states that are no failure of the disk.
+// advice holds the log message for each state that a larger setting would end.
 var advice = map[stats.TierState]string{
 	stats.TierFull: "The tier is full, so maxmemory-policy applies. Raise tier-max-size to hold more.",
 	stats.TierKeysFillMemory: "Keys and values that can't go to the tier take most of maxmemory, " +
 		"so maxmemory-policy applies. Raise maxmemory to hold more.",
 }
 
-// logState logs a new state. A full cache may keep entering and leaving it, so that happens once an hour at most.
+// logState logs why memory use stays above the high watermark. A full cache keeps entering and leaving the same state,
+// so a message is repeated once an hour at most.
 func (w *worker) logState() {
-	state, now := w.State(), clock.Real.Mono()
-	isNews := state != w.logged || now-w.loggedAt > int64(time.Hour)
-	if text := advice[state]; text != "" && isNews && w.used() > w.watermark() {
-		w.logged, w.loggedAt = state, now
+	m, now := w.measure(), clock.Real.Mono()
+	due := m.state() != w.loggedState || now-w.loggedAt > int64(time.Hour)
+	if text := advice[m.state()]; text != "" && due && m.used > m.highWatermark() {
+		w.loggedState, w.loggedAt = m.state(), now
 		w.opt.Logf(logs.Notice, "%s", text)
 	}
 }
