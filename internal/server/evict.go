@@ -157,22 +157,22 @@ func (v *evictor) evict(w *exec.Worker) (enough bool, wait *command.Wait) {
 func (v *evictor) awaitOffloader(tx *keyspace.Txn, limit int64) (enough bool, wait *command.Wait) {
 	progress := v.offloader.Progress()
 	defer v.offloader.Wake()
-	if v.s.host.Meter.LimitedFor(tx)-limit <= v.offloader.Slack() {
+	if v.s.host.Meter.LimitedFor(tx)-limit <= v.offloader.BatchSize() {
 		return true, nil
 	}
 	return false, &command.Wait{Reason: command.ForDisk, Until: progress}
 }
 
-// tierCredit is offload.Offloader.Credit, or 0 without a tier. The offloader leaves its last Slack unused. Other writes
+// tierCredit is Offloader.Available, or 0 without a tier. The offloader leaves its last batch unused. Other writes
 // may exceed the limit by that much, but a reservation needs all its room.
 func (v *evictor) tierCredit() int64 {
 	switch {
 	case v.offloader == nil:
 		return 0
 	case v.reservations.pending():
-		return max(v.offloader.Credit()-v.offloader.Slack(), 0)
+		return max(v.offloader.Available()-v.offloader.BatchSize(), 0)
 	}
-	return v.offloader.Credit()
+	return v.offloader.Available()
 }
 
 // charged is the memory in use, less what the tier is going to take. So evicting a cold key counts with the room that

@@ -105,13 +105,13 @@ func (o *Offloader) publish() {
 	o.opt.Host.Tier.SetState(m.state())
 }
 
-// Slack is how many bytes the worker moves at a time. Writers may exceed maxmemory by as much before they wait.
+// BatchSize is how many bytes the worker moves at a time. Writers may exceed maxmemory by as much before they wait.
 // Otherwise the worker would have to write tiny batches when the tier is nearly full.
-func (o *Offloader) Slack() int64 { return o.measure().batchSize() }
+func (o *Offloader) BatchSize() int64 { return o.measure().batchSize() }
 
-// Credit is how many more bytes the worker can move to the tier. The server evicts keys or refuses writes only if
+// Available is how many more bytes the worker can move to the tier. The server evicts keys or refuses writes only if
 // memory use exceeds maxmemory by more than that. Evicting a cold key raises the result.
-func (o *Offloader) Credit() int64 { return o.measure().available() }
+func (o *Offloader) Available() int64 { return o.measure().available() }
 
 // Progress returns an event that fires when the worker has freed memory, or has found that it cannot. Get the event
 // before reading the memory use, and call Wake before waiting.

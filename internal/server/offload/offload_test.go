@@ -225,7 +225,7 @@ func TestFullTier(t *testing.T) {
 		f.write(4 * mb)
 		f.runCron(time.Second)
 		f.expectState(full, "Raise tier-max-size")
-		f.expect("available bytes", f.Credit(), 0, testBatch)
+		f.expect("available bytes", f.Available(), 0, testBatch)
 		f.expectMakeRoom(false)
 		f.setDiskSize(64 * mb)
 		f.runCron(time.Second)
