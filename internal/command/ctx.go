@@ -2,6 +2,7 @@ package command
 
 import (
 	"sigrun/internal/base/event"
+	"sigrun/internal/config"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -53,7 +54,8 @@ type Settings struct {
 	MaxBulk int64         // the longest string allowed (proto-max-bulk-len), in bytes
 	Limits  *value.Limits // the sizes at which values change their encoding
 	Dump    DumpRules
-	OneSlot func() bool // reports whether a command must stay within one hash slot; nil outside of a cluster
+	// Cluster reports whether a command must stay within one hash slot. It is nil outside of a cluster.
+	Cluster interface{ OneSlot() bool }
 	// DropsEmptyJSON, unless nil, reports whether replayed commands come from a server that deletes
 	// a JSON key when its root is emptied.
 	DropsEmptyJSON func() bool
@@ -114,7 +116,8 @@ type Ctx struct {
 	Tx       *keyspace.Txn
 	W        *resp.Writer
 	Settings *Settings
-	Caller   Caller // nil if the command runs without a server
+	Config   *config.Store // all settings, for those that Settings does not cache; nil without a server
+	Caller   Caller        // nil if the command runs without a server
 	Origin   Origin
 	Batch    *Batch // shared by the nested commands of a worker; may be nil
 	Resumed  *Wait  // what the command waited for, if it is running again

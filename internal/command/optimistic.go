@@ -8,7 +8,7 @@ const maxOptimisticKeys = 128
 // ReadsOptimistically reports whether the command may start without its partitions; see keyspace.ReadSet. In a cluster
 // all its keys are in one partition anyway, and an event about a missing key could not be taken back.
 func (c *Ctx) ReadsOptimistically() bool {
-	if len(c.Keys) < 2 || len(c.Keys) > maxOptimisticKeys || !c.Spec.Is(Optimistic) || c.Settings.OneSlot != nil {
+	if len(c.Keys) < 2 || len(c.Keys) > maxOptimisticKeys || !c.Spec.Is(Optimistic) || c.Settings.Cluster != nil {
 		return false
 	}
 	if c.Tx.Keyspace().Tier.InUse() && c.Spec.NeedsValues(c.Argv) { // only its partitions can tell what is cold

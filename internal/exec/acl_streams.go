@@ -9,19 +9,6 @@ import (
 // Some commands start a stream that goes on without further requests, so admission never sees it again. This file
 // checks those streams whenever a session's rights change.
 
-// RulesChanged applies changed rules to all sessions. It closes the links of other nodes: these are kept for later
-// clients, and so have to log in again. The caller has locked all partitions.
-func (c *aclChecker) RulesChanged(all *session.Registry) {
-	all.Each(func(s *session.Session) {
-		s.SetUser(s.User())
-		if s.Is(session.Node) {
-			c.close(s)
-		} else {
-			c.CheckStreams(s)
-		}
-	})
-}
-
 // CheckStreams closes s if it receives a stream that its user may not have, and narrows its broadcasts otherwise. The
 // caller runs a command of s, or has locked all partitions.
 func (c *aclChecker) CheckStreams(s *session.Session) {

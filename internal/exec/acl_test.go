@@ -50,7 +50,7 @@ func TestNewRulesCloseForbiddenSubscribers(t *testing.T) {
 	author.Subscribe(pubsub.Shard, []byte("b"))
 	c := r.Load(author, "acl setuser default")
 	r.User("default", "resetchannels &a")
-	r.w.Access.RulesChanged(r.Sessions)
+	r.w.world.ACLChanged()
 	c.W.OK()
 	exectest.Equal(t, "flags of the allowed one", allowed.Flags()&(session.Closing|session.Restricted),
 		session.Restricted)

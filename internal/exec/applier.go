@@ -209,5 +209,6 @@ func (s *Stream) admit() error {
 // HeldByDisk reports whether streams wait because the AOF cannot be written.
 func (a *Applier) HeldByDisk() bool {
 	e := a.engine
-	return e.State.Any(state.DiskError) && !e.Config.Bool(config.ReplicaIgnoreDiskWriteErrors) && e.Hooks.AOFBroken()
+	return e.State.Any(state.DiskError) && !e.Config.Bool(config.ReplicaIgnoreDiskWriteErrors) &&
+		e.Persistence.AOFBroken()
 }

@@ -183,34 +183,6 @@ func (b *blockedClients) unlessEnded(r *waits.Request, end func()) event.Event {
 	return event.Event{}
 }
 
-// Unblock ends the wait of s with err, or like a timeout if err is nil. It reports whether
-// s was blocked. The caller has locked all partitions.
-func (b *blockedClients) Unblock(s *session.Session, err error) bool {
-	if !s.Blocked() {
-		return false
-	}
-	cmd := blockedCommandOf(s.Wait)
-	if err == nil {
-		b.finish(cmd, cmd.timeout())
-		return true
-	}
-	r := rejection(err)
-	r.uncounted = true
-	b.finish(cmd, r)
-	return true
-}
-
-// Dismiss ends the wait of s, which is blocked, with err, or without a reply if err is nil. The connection closes once
-// its replies are sent. The caller has locked all partitions.
-func (b *blockedClients) Dismiss(s *session.Session, err error) {
-	var r waitResult
-	if err != nil {
-		r = rejection(err)
-	}
-	r.uncounted, r.last = true, true
-	b.finish(blockedCommandOf(s.Wait), r)
-}
-
 // Forget ends the wait of a session of this worker, if it has one, without a reply: the connection is gone, or the
 // request has had its last try. If Forget returns a stall, which only a wait for keys can, the caller has to call it
 // again afterwards.

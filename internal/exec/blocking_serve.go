@@ -23,15 +23,6 @@ func (b *blockedClients) awaitKeys(cmd *blockedCommand) {
 	}
 }
 
-// BlockedKeys returns all keys of the command in which s waits for keys, or nil. The caller has locked
-// all partitions.
-func BlockedKeys(s *session.Session) []keyspace.Key {
-	if s.Blocked() && s.Wait.OnKeys() {
-		return blockedCommandOf(s.Wait).keys
-	}
-	return nil
-}
-
 // Serve runs the commands that wait for keys which the worker's open transaction has
 // changed, oldest first. They may make further keys ready. A key whose waiters need partitions
 // that are not locked, as when a read has found it expired, is left to ServeExpiredOrEvicted.

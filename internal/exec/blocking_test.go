@@ -97,7 +97,7 @@ func TestEndedWaitTakesNoElement(t *testing.T) {
 		"unblocked": {func(r *workerRig, s *session.Session) {
 			r.Tx.LockAll()
 			defer r.Tx.Unlock()
-			r.w.Blocking.Unblock(s, command.ReplyError("UNBLOCKED"))
+			r.w.world.Unblock(s, command.ReplyError("UNBLOCKED"))
 		}, "-UNBLOCKED"},
 	} {
 		t.Run(name, func(t *testing.T) {

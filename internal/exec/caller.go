@@ -5,6 +5,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/notify/pubsub"
@@ -26,8 +27,8 @@ func SessionOf(c *command.Ctx) *session.Session {
 	return by.frame.Session
 }
 
-// WorkerOf returns the worker that runs a command. Like SessionOf, it ends the handler's section.
-func WorkerOf(c *command.Ctx) *Worker {
+// workerOf returns the worker that runs a command. Like SessionOf, it ends the handler's section.
+func workerOf(c *command.Ctx) *Worker {
 	w := c.Caller.(*caller).worker
 	w.Turn.EndSection()
 	return w
@@ -38,28 +39,20 @@ func WorkerOf(c *command.Ctx) *Worker {
 func EngineOf(c *command.Ctx) *Engine { return c.Caller.(*caller).worker.engine }
 
 // FollowsWrite reports whether the transaction or script around a command has effects that are not in the feed yet.
-func FollowsWrite(c *command.Ctx) bool { return WorkerOf(c).effects.Pending() }
+func FollowsWrite(c *command.Ctx) bool { return workerOf(c).effects.Pending() }
 
 // Preemptible calls f in a section (see package turn), for a handler that is otherwise not in one.
 func Preemptible(c *command.Ctx, f func()) {
-	t := &WorkerOf(c).Turn
+	t := &workerOf(c).Turn
 	t.BeginSection()
 	f()
 	t.EndSection()
 }
 
-// StopObserving lets the other loops go on, once a command that only looks has copied what it needs. Within a
-// transaction or a script, the partitions stay locked.
-func StopObserving(c *command.Ctx) {
-	if !c.Nested() {
-		c.Tx.Unlock()
-	}
-}
-
 // MayRun reports whether the user of a command may run another command line too. The line starts
 // with the original name, even if that was renamed. It logs nothing.
 func MayRun(c *command.Ctx, line ...string) bool {
-	s, w := SessionOf(c), WorkerOf(c)
+	s, w := SessionOf(c), workerOf(c)
 	if !s.Is(session.Restricted) {
 		return true
 	}
@@ -95,16 +88,69 @@ func SetProto(c *command.Ctx, proto int) {
 // ResetSession gives the session of a command the state of a new connection. No partition is
 // locked.
 func ResetSession(c *command.Ctx) {
-	s, w := SessionOf(c), WorkerOf(c)
+	s, w := SessionOf(c), workerOf(c)
 	w.multi.Reset(s)
-	s.StopListening()
-	w.Messages.Mailbox.Unsubscribed(s)
-	s.StopTracking()
+	w.stopMessages(s)
 	s.DB, s.Name = 0, ""
 	s.Set(session.ReplyOff|session.ReplySkip|session.NoEvict|session.NoTouch, false)
 	s.Set(session.ImportSource|session.Node|session.ReadOnly|session.Unlimited, false)
 	SetProto(c, 2)
 	s.LogOut()
+}
+
+// stopMessages ends the subscriptions, the monitoring and the tracking of s, which is on the worker's loop.
+func (w *Worker) stopMessages(s *session.Session) {
+	s.StopListening()
+	w.Messages.Mailbox.Unsubscribed(s)
+	s.StopTracking()
+}
+
+// ViewOf returns the point of view from which a command describes sessions.
+func ViewOf(c *command.Ctx) session.View { return workerOf(c).Turn.View() }
+
+// RecorderOf returns the statistics of the worker that runs a command.
+func RecorderOf(c *command.Ctx) *measure.Recorder { return &workerOf(c).Stats }
+
+// Time returns the reply of TIME, in Unix microseconds. Within a transaction or script it stands still.
+func Time(c *command.Ctx) int64 { return workerOf(c).Turn.Micros(c) }
+
+// BeforeFlush lets the cluster, if there is one, refuse a command that deletes keys without naming them. The command
+// has stopped the world.
+func BeforeFlush(c *command.Ctx) error {
+	if cluster := EngineOf(c).cluster; cluster != nil {
+		return cluster.BeforeFlush(WorldOf(c), SessionOf(c))
+	}
+	return nil
+}
+
+// Authenticate logs the session of a command in, and reports whether the credentials were right. If they were not, it
+// adds an entry to ACL LOG and leaves the session as it was.
+func Authenticate(c *command.Ctx, name, password []byte) bool {
+	s, w := SessionOf(c), workerOf(c)
+	user := w.engine.ACL.Authenticate(name, password)
+	if user == nil {
+		w.Access.LogDenial(s, acl.DeniedAuth, s.ACLContext(), string(c.Argv[0]), string(name))
+		return false
+	}
+	LogIn(c, user)
+	return true
+}
+
+// LogIn gives the session of a command another user. It closes the session after the reply if the session receives
+// messages that this user may not have.
+func LogIn(c *command.Ctx, user *acl.User) {
+	s := SessionOf(c)
+	s.LogIn(user)
+	workerOf(c).Access.CheckStreams(s)
+}
+
+// Authorize returns a NOPERM error, and adds an entry to ACL LOG, unless the user of c may run another command line.
+func Authorize(c *command.Ctx, spec *command.Spec, argv [][]byte) error {
+	s := SessionOf(c)
+	if denial, ok := workerOf(c).Access.Authorize(s, spec, argv, s.DB, acl.TopLevel); !ok {
+		return command.ErrNoPermission(denial.Message(s.User(), spec))
+	}
+	return nil
 }
 
 func (c *caller) Unlimited() bool { return c.frame.Session.Is(session.Unlimited) }
@@ -182,12 +228,12 @@ func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 
 func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
 	e := c.worker.engine
-	forward, inGroup := e.Hooks.Published, e.Durability.Grouped()
+	inGroup := e.Durability.Grouped()
 	isRepeated := inGroup && c.frame.Session.Is(session.Internal|session.Shard) // a leader has forwarded it already
-	if forward != nil && !isRepeated {
-		c.worker.Messages.Publisher.Forward(forward, k, channel, message)
+	if e.cluster != nil && !isRepeated {
+		c.worker.Messages.Publisher.Forward(e.cluster, k, channel, message)
 	}
-	if (forward == nil || inGroup) && !admission.PassesPause(e.State, channel) {
+	if (e.cluster == nil || inGroup) && !admission.PassesPause(e.State, channel) {
 		c.frame.Ctx.Outcome.Published = c.frame.Ctx.Replicated()
 	}
 	return c.worker.Messages.Publisher.Publish(k, channel, message)

@@ -28,8 +28,9 @@ func (e *Engine) Open(c *netio.Conn) {
 	if !w.limits.Accept(s) {
 		return
 	}
+	w.logInByCertificate(s)
 	if e.Hooks.Opened != nil {
-		e.Hooks.Opened(w, s)
+		e.Hooks.Opened(s)
 	}
 	// If this fails the connection is gone, and the next read says so.
 	_ = c.Socket().InitKeepAlive(time.Duration(e.Config.Int(config.TCPKeepAlive)) * time.Second)

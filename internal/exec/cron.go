@@ -57,10 +57,6 @@ func (w *Worker) publish() {
 	}
 }
 
-// NoteHeartbeat leaves the running command out of total_commands_processed. So a command that servers send each other
-// all the time does not keep an idle server from resting.
-func (w *Worker) NoteHeartbeat() { w.Stats.Calls-- }
-
 // mayRest reports whether everything that can happen on this loop would also wake it.
 func (w *Worker) mayRest() bool {
 	return w.idle.crons >= restAfter && len(w.loopSessions().All) <= restSessions

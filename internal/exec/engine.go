@@ -38,52 +38,68 @@ type Options struct {
 	Memory     *budget.Pool // for the budgets of commands; nil for no limit
 	Loops      int
 	SlowLimits SlowLimits
-	Logf       func(level logs.Level, format string, args ...any) // writes to the server's log; may be nil
-	Hooks      Hooks
+	Logf       logs.Func       // writes to the server's log; may be nil
 	Panics     *contain.Panics // nil if every panic ends the process
+
+	Evictor     Evictor     // needed while the server is in state.MemoryLimit
+	Persistence Persistence // needed while the server is in state.DiskError
+	Scripts     Scripts     // if nil, every script stops the world and counts as a write
+	Hooks       Hooks
 }
 
-// Hooks are the calls from the engine into the rest of the server.
+// Evictor keeps the server within maxmemory.
+type Evictor interface {
+	// Evict makes room before the command c and reports whether there is enough. If not, it may return a wait after
+	// which there can be more. No partition is locked. sampler holds the worker's candidates for eviction.
+	Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool, wait *command.Wait)
+	// EvictFirst starts to make room for a large write; see command.Settings.EvictFirst.
+	EvictFirst(*command.Reservation) event.Event
+}
+
+// Persistence tells the engine about the server's files.
+type Persistence interface {
+	// DiskError returns the reply to a write while saving fails.
+	DiskError() error
+	// AOFBroken reports whether the AOF cannot be written.
+	AOFBroken() bool
+	// DropsEmptyJSON reports whether replayed commands come from a server that deletes emptied JSON keys.
+	DropsEmptyJSON() bool
+}
+
+// Scripts tells the engine what a script will do, before the script runs.
+type Scripts interface {
+	// ScriptAccess returns what the script of a command line declares: ReadOnly, Write, or 0 for neither.
+	ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag
+	// RunsClosed reports whether the script that c runs needs only its declared keys.
+	RunsClosed(c *command.Ctx) bool
+}
+
+// Cluster connects the engine to the other nodes of a cluster.
+type Cluster interface {
+	// Publish takes a client's message to the other nodes. Outside of a quorum group, that replaces the replication
+	// stream. It must not block or keep the slices.
+	Publish(k pubsub.Kind, channel, message []byte)
+	// BeforeFlush is called before a command of s deletes keys without naming them. An error refuses the command.
+	BeforeFlush(world *World, s *session.Session) error
+	// OneSlot reports whether a command must stay within one hash slot.
+	OneSlot() bool
+}
+
+// Hooks are optional calls from the engine into the rest of the server. Each may be nil.
 type Hooks struct {
-	// Evict makes room before a command and reports whether there is enough. If not, it may return a wait after
-	// which there can be more. No partition is locked. It is needed while the state has MemoryLimit.
-	Evict func(w *Worker) (enough bool, wait *command.Wait)
-	// EvictFirst is command.Settings.EvictFirst.
-	EvictFirst func(*command.Reservation) event.Event
-	// DiskError returns the reply to a write. It is needed while the state has DiskError.
-	DiskError func() error
-	// AOFBroken reports whether the AOF cannot be written. A replica needs it while the state
-	// has DiskError.
-	AOFBroken func() bool
-	// RoleChanged, unless nil, follows a promotion or demotion. All partitions are locked.
-	RoleChanged func(replica bool)
-	// ScriptAccess is admission.Checker.ScriptAccess. It may be nil.
-	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
-	// RunsClosed reports whether a client's script needs only its declared keys. If it is nil, scripts lock all
-	// partitions.
-	RunsClosed func(c *command.Ctx) bool
-	// Active, unless nil, is called within a cron period of any command. It must not block.
+	// Active is called within a cron period of any command. It must not block.
 	Active func()
-	// Published, unless nil, takes each message that a client has published to other servers. Outside of a quorum
-	// group, that replaces the replication stream. It must not block or keep the slices.
-	Published func(k pubsub.Kind, channel, message []byte)
-	// Flushing, unless nil, precedes FLUSHALL and FLUSHDB. Its error refuses them. All partitions are locked.
-	Flushing func(w *Worker) error
-	// OneSlot is command.Settings.OneSlot.
-	OneSlot func() bool
-	// DropsEmptyJSON is command.Settings.DropsEmptyJSON.
-	DropsEmptyJSON func() bool
-	// Reconcile is call.Runner.Reconcile, for replays.
+	// Opened is called for each accepted session, before its first command.
+	Opened func(s *session.Session)
+	// Reconcile is called with a command from an AOF or a primary that has changed nothing, and with its error. It may
+	// adjust the keys to what the original server had, and then return true to have the command run again.
 	Reconcile func(c *command.Ctx, err error) (again bool)
-	// Opened, unless nil, sees each accepted session before its first command.
-	Opened func(w *Worker, s *session.Session)
 }
 
 // Engine is what all workers share. It is the netio.Handler of the server.
 type Engine struct {
 	Options
 	State      *state.State
-	Admission  admission.Services
 	Sessions   session.Registry
 	Stats      measure.Server
 	Durability Durability
@@ -92,6 +108,8 @@ type Engine struct {
 	Dirty      atomic.Int64  // changes since the last save; see PublishChanges
 	Slow       Slow
 
+	admission   admission.Services
+	cluster     Cluster // nil without cluster-enabled
 	loops       []*loop
 	workers     []*Worker // all of them, also those without a loop; Slow.mu guards additions
 	valueLimits atomic.Pointer[value.Limits]
@@ -135,23 +153,14 @@ func NewEngine(o Options) *Engine {
 	return e
 }
 
+// SetCluster makes the engine a node of a cluster. Call it before the server accepts clients.
+func (e *Engine) SetCluster(c Cluster) { e.cluster = c }
+
 // Close ends the monitor of slow commands. Call it once, after the last command.
 func (e *Engine) Close() { e.Slow.monitor.Close() }
 
 // deliverMessages has nothing to do, because every turn delivers messages first.
 var deliverMessages = func() {}
-
-// NewBackground returns a worker without a loop, for work that no client asked for; see
-// Worker.Do. No client is served yet.
-func (e *Engine) NewBackground() *Worker {
-	return e.addWorker(session.NoWorker, e.Keyspace.NewWorkerLock())
-}
-
-// NewObserver is NewBackground for a worker that only looks at the server, with locking.Locks.Observe.
-// Like the loops, it goes on while a slow command has all partitions.
-func (e *Engine) NewObserver() *Worker {
-	return e.addWorker(session.NoWorker, e.Keyspace.Manager.NewLoopLock())
-}
 
 // addWorker returns a new worker. The caller holds a worker lock, or no client is served yet.
 func (e *Engine) addWorker(index int, workerLock *keyspace.WorkerLock) *Worker {
@@ -161,14 +170,6 @@ func (e *Engine) addWorker(index int, workerLock *keyspace.WorkerLock) *Worker {
 	e.workers = append(e.workers, w)
 	e.Stats.Include(&w.Stats)
 	return w
-}
-
-// Workers returns the workers that serve the loops now, by index. The caller holds all worker locks.
-func (e *Engine) Workers() (all []*Worker) {
-	for _, l := range e.loops {
-		all = append(all, l.worker)
-	}
-	return all
 }
 
 // DrainActivity adds what all workers have done since the last call to sum. It takes one worker lock at a time, so a
@@ -197,26 +198,6 @@ func (e *Engine) PublishChanges() {
 	}
 }
 
-// ResetStats clears what CONFIG RESETSTAT clears. The caller has locked all partitions.
-func (e *Engine) ResetStats() {
-	e.Stats.Reset()
-	for _, w := range e.workers {
-		w.Turn.ResetKeyStats()
-	}
-	e.Keyspace.Forecast.ResetCounts()
-	e.Keyspace.Tier.ResetCounts()
-	e.Sessions.Counts.Reset()
-	e.Slow.HandOvers.Store(0)
-	e.Slow.Yields.Store(0)
-	e.Sessions.Waits.Parkings.Store(0)
-}
-
-// Pause is state.State.Pause, and ends the pause when its time is over. The caller has locked all partitions.
-func (e *Engine) Pause(until int64, all bool) {
-	e.State.Pause(until, all)
-	e.postToAll((*Worker).endPauseWhenDue)
-}
-
 // endPauseWhenDue needs a worker lock, so that no new pause begins while it ends the old one.
 func (w *Worker) endPauseWhenDue() {
 	e, l := w.engine, w.loop
@@ -230,14 +211,6 @@ func (w *Worker) endPauseWhenDue() {
 	}
 	// The timer looks again, because the pause may have been extended, or the wall clock set back.
 	l.stopPauseTimer = e.Sessions.Waits.CallAt(until, w.Turn.Now, func() { l.post((*Worker).endPauseWhenDue) })
-}
-
-// Track is messages.invalidator.Enable for all workers. The caller has locked all partitions.
-func (e *Engine) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
-	e.loops[s.Worker].worker.Messages.Tracker.Enable(s, mode, prefixes, target)
-	for _, w := range e.workers {
-		w.Messages.Tracker.Attach()
-	}
 }
 
 // EvictClients makes the loops apply maxmemory-clients soon. Any goroutine may call it.

@@ -64,7 +64,7 @@ func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 	opened := new(sync.Map)
 	e := NewEngine(Options{
 		Keyspace: ks, Table: table, Config: config.New(config.Options{}), Feed: feed.New(0), Clock: clk,
-		Loops: loops + 1, Hooks: Hooks{Opened: func(_ *Worker, s *session.Session) { opened.Store(s, nil) }},
+		Loops: loops + 1, Hooks: Hooks{Opened: func(s *session.Session) { opened.Store(s, nil) }},
 	})
 	srv, err := netio.New(netio.Options{Handler: e, Loops: loops, Fixed: true, CronEvery: 10 * time.Millisecond})
 	testkit.NoError(t, err)
@@ -80,6 +80,9 @@ func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 }
 
 func (r *rig) dial() *testkit.Client { return testkit.Dial(r.t, r.addr) }
+
+// world is valid within global.
+func (r *rig) world() *World { return &r.loops[0].worker.world }
 
 // global calls f with all partitions locked.
 func (r *rig) global(f func()) { r.within(func(*keyspace.Txn) { f() }) }
@@ -206,7 +209,7 @@ func TestPause(t *testing.T) {
 		"by time":    func() { clk.Advance(10 * time.Second) },
 	}
 	for name, end := range ends {
-		r.Pause(clock.Millis(clk)+10_000, false)
+		r.world().Pause(clock.Millis(clk)+10_000, false)
 		// What comes before the write is answered, what comes after it waits too.
 		writer.Send("GET", "k")
 		writer.Send("SET", "k", name)

@@ -159,6 +159,6 @@ func (w *Worker) readsOptimistically(c *command.Ctx, s *session.Session) bool {
 
 // isClosedScript reports whether c runs a script that needs only its declared keys.
 func (w *Worker) isClosedScript(c *command.Ctx) bool {
-	runsClosed := w.engine.Hooks.RunsClosed
-	return c.Spec.RunsScript() && runsClosed != nil && runsClosed(c)
+	scripts := w.engine.Scripts
+	return c.Spec.RunsScript() && scripts != nil && scripts.RunsClosed(c)
 }

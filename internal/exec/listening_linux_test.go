@@ -44,7 +44,7 @@ func TestTrackersMove(t *testing.T) {
 			if name == "monitors" {
 				s.Monitor()
 			} else {
-				r.Track(s, tracking.Broadcast, []string{""}, nil)
+				r.world().Track(s, tracking.Broadcast, []string{""}, nil)
 			}
 		})
 	}

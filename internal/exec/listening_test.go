@@ -207,10 +207,17 @@ func TestGroupForwardsAMessageOnceItIsInTheFeed(t *testing.T) {
 	r.global(func() {
 		r.Feed.SetBacklog(1 << 20)
 		r.Durability.SetGroup(instantGroup{})
-		r.Hooks.Published = func(pubsub.Kind, []byte, []byte) { ends <- r.Feed.End() }
+		r.SetCluster(fakeCluster{published: func() { ends <- r.Feed.End() }})
 	})
 	r.dial().MustDo("PUBLISH", "news", "hello")
 	if seen, end := <-ends, r.Feed.End(); seen != end || end == 0 {
 		t.Errorf("the message left at offset %d, but ends at %d", seen, end)
 	}
 }
+
+type fakeCluster struct {
+	Cluster
+	published func()
+}
+
+func (c fakeCluster) Publish(pubsub.Kind, []byte, []byte) { c.published() }

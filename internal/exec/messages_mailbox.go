@@ -1,9 +1,12 @@
 package exec
 
 import (
+	"bytes"
 	"slices"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/notify/pubsub"
 )
 
@@ -128,5 +131,33 @@ func (m *mailbox) Adopt(s *session.Session) {
 	s.Push.Undelivered = nil
 	if len(waiting) > 0 {
 		m.out.Push(s, waiting)
+	}
+}
+
+// UnsubscribeSlots has the loop of s end its subscriptions to the shard channels of some slots, and tell the client.
+// s must have subscribed to something. Any goroutine may call it.
+func UnsubscribeSlots(s *session.Session, slots *hashslot.SlotSet) {
+	s.Conn.Post(func(w *Worker) { w.Messages.Mailbox.unsubscribeSlots(s, slots) })
+}
+
+func (m *mailbox) unsubscribeSlots(s *session.Session, slots *hashslot.SlotSet) {
+	var names [][]byte
+	l := s.Push.Listener
+	l.Any(pubsub.Shard, func(name []byte) bool {
+		if slots.Has(hashslot.Slot(name)) {
+			names = append(names, bytes.Clone(name))
+		}
+		return false
+	})
+
+	for _, name := range names {
+		l.Unsubscribe(pubsub.Shard, name)
+		m.Unsubscribed(s)
+		out := resp.Writer{Proto3: s.Proto3}
+		out.Push(3)
+		out.BulkString("sunsubscribe")
+		out.Bulk(name)
+		out.Int(int64(l.Count(pubsub.Shard)))
+		s.Conn.Write(out.Buf)
 	}
 }

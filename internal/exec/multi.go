@@ -33,7 +33,7 @@ type multiExecutor struct {
 // Handlers returns the handlers of MULTI, EXEC, DISCARD, WATCH and UNWATCH.
 func Handlers() map[string]command.Handler {
 	bind := func(method func(*multiExecutor, *command.Ctx, *session.Session) error) command.Handler {
-		return func(c *command.Ctx) error { return method(&WorkerOf(c).multi, c, SessionOf(c)) }
+		return func(c *command.Ctx) error { return method(&workerOf(c).multi, c, SessionOf(c)) }
 	}
 	return map[string]command.Handler{
 		"multi":   bind((*multiExecutor).multi),

@@ -140,17 +140,3 @@ func (r *Replayer) noteFailure(cmd *batch.Command, reply string) error {
 	r.failures = append(r.failures, aof.NewFailure(cmd.Offset, cmd.Argv, err))
 	return nil
 }
-
-// Run runs a command of the server's own in database db, on a worker without a loop and inside
-// its Do, with all partitions locked. The effects reach the feed, and the reply is dropped.
-func (w *Worker) Run(db int, argv ...[]byte) {
-	s := w.engine.Sessions.NewInternal()
-	s.DB = db
-	w.frame.Begin(s, command.Select(w.engine.Table.LookupReplayed(argv[0]), argv), argv)
-	w.frame.FindKeys()
-	w.Tx.Select(db)
-	w.runCommand(&w.frame)
-	w.effects.Commit(&w.frame.Ctx, s)
-	w.Blocking.Serve()
-	w.output.writer.Buf = w.output.writer.Buf[:0]
-}

@@ -17,22 +17,22 @@ import (
 // The commands are parts of the command that runs the script, such as EVAL. Their effects become its effects, and it
 // has locked their partitions before the script starts.
 
-// scriptHost is what the scripts of one worker run on.
-type scriptHost struct {
+// ScriptHost is what the scripts of one worker run on.
+type ScriptHost struct {
 	w     *Worker
 	Frame *frame // for the script's commands; it has its own reply buffer
 
 	script Script // reused
 }
 
-// Script is one run of a script, from scriptHost.Begin to End.
+// Script is one run of a script, from ScriptHost.Begin to End.
 type Script struct {
 	ReadOnly   bool // it may not write
 	OOMAllowed bool // it may use memory beyond maxmemory
 	// Sandbox runs its commands instead of the server, unless it is nil.
 	Sandbox *sandbox.Sandbox
 
-	host         *scriptHost
+	host         *ScriptHost
 	session      *session.Session
 	outer        *command.Ctx
 	outerDB      int
@@ -61,16 +61,25 @@ const (
 	replyTooLong = "-ERR A command called by the script returned a reply longer than lua-memory-limit\r\n"
 )
 
+// ScriptHostOf returns the ScriptHost of the worker that runs a command.
+func ScriptHostOf(c *command.Ctx) *ScriptHost { return &workerOf(c).Scripts }
+
+// Loop returns the index of the worker's event loop, or session.NoWorker.
+func (h *ScriptHost) Loop() int { return h.w.Turn.LoopIndex }
+
+// Admission returns the checker that has admitted the command which runs the script.
+func (h *ScriptHost) Admission() *admission.Checker { return &h.w.Admission }
+
 // Announce shows c, a command that is about to run a script, to MONITOR. It thus appears
 // before the commands of its script.
-func (h *scriptHost) Announce(c *command.Ctx, s *session.Session) {
+func (h *ScriptHost) Announce(c *command.Ctx, s *session.Session) {
 	if h.w.Messages.Monitor.Active() {
 		h.w.Messages.Monitor.Show(c, s)
 	}
 }
 
 // Begin starts a script for the command c of s. The result is valid until the next Begin.
-func (h *scriptHost) Begin(c *command.Ctx, s *session.Session) *Script {
+func (h *ScriptHost) Begin(c *command.Ctx, s *session.Session) *Script {
 	if !c.Nested() {
 		h.Frame.Ctx.Batch.Begin()
 	}
@@ -85,7 +94,7 @@ func (h *scriptHost) Begin(c *command.Ctx, s *session.Session) *Script {
 }
 
 // Running reports whether the worker is between Begin and End.
-func (h *scriptHost) Running() bool { return h.script.outer != nil }
+func (h *ScriptHost) Running() bool { return h.script.outer != nil }
 
 // SetProto3 chooses RESP3 or RESP2 for the replies of Call.
 func (sc *Script) SetProto3(on bool) { sc.host.Frame.Ctx.W.Proto3 = on }
@@ -162,7 +171,7 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 // allowedByDebug reports whether DEBUG SET-DISABLE-DENY-SCRIPTS opens this command to
 // scripts. Valkey opens all commands. Sigrun opens those that test suites use, because
 // they need nothing that the script holds.
-func (h *scriptHost) allowedByDebug(spec *command.Spec, argv [][]byte) bool {
+func (h *ScriptHost) allowedByDebug(spec *command.Spec, argv [][]byte) bool {
 	if !h.w.engine.Host.Knobs.TrialScripts.Load() {
 		return false
 	}

@@ -29,7 +29,7 @@ func (sc *Script) limitMessages() {
 	}
 }
 
-func (h *scriptHost) countRun() {
+func (h *ScriptHost) countRun() {
 	if h.w.Tx.Locks.All() {
 		h.w.Stats.Scripts.Open++
 	} else {

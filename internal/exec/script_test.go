@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
 
@@ -67,7 +68,7 @@ func TestMemoryStopsOnlyTheFirstWrite(t *testing.T) {
 	r := newWorkerRig(t)
 	s := r.Connect()
 	r.State.Set(state.MemoryLimit, true)
-	r.w.engine.Hooks.Evict = func(*Worker) (bool, *command.Wait) { return false, nil }
+	r.w.engine.Evictor = fullMemory{}
 	spec, argv := r.Parse("eval body 0")
 	testkit.NoError(t, r.w.Admission.Admit(s, spec, argv, nil))
 	r.eval(s, func(sc *Script) {
@@ -105,3 +106,7 @@ func TestHalfAScriptStaysOutOfTheFeed(t *testing.T) {
 	})
 	exectest.Equal(t, "feed", r.Fed(), "")
 }
+
+type fullMemory struct{ Evictor }
+
+func (fullMemory) Evict(*command.Ctx, *keyspace.Evictor) (bool, *command.Wait) { return false, nil }

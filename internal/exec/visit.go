@@ -3,6 +3,7 @@ package exec
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/keyspace/locking"
 )
 
@@ -35,8 +36,37 @@ func (w *Worker) visit(loop int, f func()) {
 	f()
 }
 
-// VisitLoops calls f with the index of each loop, under that loop's worker lock. w has locked all partitions, or none.
-func (w *Worker) VisitLoops(f func(loop int)) {
+// Inspection is the server while all workers are paused, except for slow commands. It is for reports such as INFO,
+// which have to answer during a slow command. Until Resume, the holder may read sessions and counters, but no keys.
+type Inspection struct {
+	Tx     *keyspace.Txn
+	worker *Worker
+	nested bool // the command is part of a transaction or a script
+}
+
+// InspectionOf returns the Inspection for the handler of a command with the flag command.AllPartitions.
+func InspectionOf(c *command.Ctx) Inspection {
+	return Inspection{Tx: c.Tx, worker: workerOf(c), nested: c.Nested()}
+}
+
+// World returns the stopped world, or nil if a slow command is running.
+func (in Inspection) World() *World {
+	if !in.Tx.Locks.All() {
+		return nil
+	}
+	return &in.worker.world
+}
+
+// Resume lets the other workers go on. Within a transaction or a script it does nothing.
+func (in Inspection) Resume() {
+	if !in.nested {
+		in.Tx.Unlock()
+	}
+}
+
+// VisitLoops calls f with the index of each loop, under that loop's worker lock. Call it after Resume.
+func (in Inspection) VisitLoops(f func(loop int)) {
+	w := in.worker
 	w.withoutWorkerLock(func() {
 		for i := range w.engine.loops {
 			w.visit(i, func() { f(i) })
@@ -51,15 +81,18 @@ const sessionsPerVisit = 128
 // not closing, in order and under the session's worker lock. After each few, it calls process without any worker lock,
 // and says whether that call is the last. process may write the reply. With many sessions the command leaves its loop,
 // like a slow command.
-func VisitSessions(c *command.Ctx, sessions []*session.Session, read func(*session.Session), process func(last bool)) {
-	w := WorkerOf(c)
+func VisitSessions(
+	c *command.Ctx, sessions []*session.Session, read func(session.View, *session.Session), process func(last bool),
+) {
+	w := workerOf(c)
 	if len(sessions) > sessionsPerVisit && w.Turn.MayPreempt() && !c.Nested() {
 		w.Turn.Detach(locking.InSlices)
 	}
 	w.withoutWorkerLock(func() {
-		loop := w.Turn.LoopIndex
+		loop, view := w.Turn.LoopIndex, w.Turn.View()
+		readOne := func(s *session.Session) { read(view, s) }
 		for last := false; !last; {
-			w.visit(loop, func() { sessions, loop = readSome(sessions, loop, read) })
+			w.visit(loop, func() { sessions, loop = readSome(sessions, loop, readOne) })
 			last = len(sessions) == 0
 			process(last)
 		}

@@ -17,18 +17,23 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *Worker {
 	w := &Worker{engine: e, workerLock: workerLock, Evictor: keyspace.NewEvictor()}
 	w.Tx = e.Keyspace.NewTxn(workerLock, expiryNotifier{&w.effects, &w.Messages.Events})
 	w.Tx.Cold().SetDetach(w.waitDetached)
+	w.world = World{Tx: w.Tx, worker: w}
 	w.Turn = turn{LoopIndex: index, Tx: w.Tx, Command: &w.frame.Ctx, Clock: e.Clock}
 	if index != session.NoWorker {
 		w.joinLoop(e.loops[index])
 	}
 	w.settings.Dump.Damaged = w.logDamagedPayload
-	w.settings.DropsEmptyJSON = e.Hooks.DropsEmptyJSON
-	w.settings.EvictFirst = e.Hooks.EvictFirst
+	if e.Persistence != nil {
+		w.settings.DropsEmptyJSON = e.Persistence.DropsEmptyJSON
+	}
+	if e.Evictor != nil {
+		w.settings.EvictFirst = e.Evictor.EvictFirst
+	}
 
 	w.window = window{
 		Keyspace: e.Keyspace, SlotPrefetcher: keyspace.NewSlotPrefetcher(e.Keyspace), Table: e.Table, Guard: &w.limits,
 	}
-	w.Admission = admission.NewChecker(w, &w.frame.Ctx, &e.Admission, e.State, e.Config)
+	w.Admission = admission.NewChecker(w, &w.frame.Ctx, &e.admission, e.State, e.Config)
 	w.Access = aclChecker{w: w}
 	w.limits = clientLimits{w: w}
 	w.effects = effectWriter{w: w}
@@ -38,7 +43,7 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *Worker {
 
 	w.initFrame(&w.frame, &w.output.writer, 0)
 	w.multi = multiExecutor{w: w, Frame: w.initFrame(new(frame), &w.output.writer, command.FromTransaction)}
-	w.Scripts = scriptHost{w: w, Frame: w.initFrame(new(frame), new(resp.Writer), command.FromScript)}
+	w.Scripts = ScriptHost{w: w, Frame: w.initFrame(new(frame), new(resp.Writer), command.FromScript)}
 	w.Blocking = blockedClients{w: w, Frame: w.initFrame(new(frame), new(resp.Writer), 0)}
 	// A blocked command is served within another client's command, and so is never preempted.
 	w.frame.Turn, w.multi.Frame.Turn, w.Scripts.Frame.Turn = &w.Turn, &w.Turn, &w.Turn
@@ -62,7 +67,8 @@ func (w *Worker) joinLoop(l *loop) {
 }
 
 func (w *Worker) initFrame(f *frame, out *resp.Writer, origin command.Origin) *frame {
-	f.Ctx = command.Ctx{Tx: w.Tx, W: out, Settings: &w.settings, Caller: &caller{w, f}, Origin: origin}
+	f.Ctx = command.Ctx{Tx: w.Tx, W: out, Settings: &w.settings, Config: w.engine.Config, Caller: &caller{w, f},
+		Origin: origin}
 	f.Ctx.Batch = &w.batch
 	f.Ctx.Outcome.Effects.Space = w.engine.Keyspace.Space()
 	return f
@@ -70,7 +76,7 @@ func (w *Worker) initFrame(f *frame, out *resp.Writer, origin command.Origin) *f
 
 // MakeRoom implements admission.Worker. Clients hear of evicted keys before the reply.
 func (w *Worker) MakeRoom() (enough bool, wait *command.Wait) {
-	enough, wait = w.engine.Hooks.Evict(w)
+	enough, wait = w.engine.Evictor.Evict(&w.frame.Ctx, w.Evictor)
 	w.Messages.Mailbox.Deliver()
 	return enough, wait
 }
@@ -84,14 +90,14 @@ func (w *Worker) Authorize(r *admission.Request, db int, in acl.Context) (acl.De
 func (w *Worker) TierFails() bool { return w.engine.Host.Tier.State() == stats.TierFailing }
 
 // DiskError implements admission.Worker.
-func (w *Worker) DiskError() error { return w.engine.Hooks.DiskError() }
+func (w *Worker) DiskError() error { return w.engine.Persistence.DiskError() }
 
 // ScriptAccess implements admission.Worker.
 func (w *Worker) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
-	if w.engine.Hooks.ScriptAccess == nil {
+	if w.engine.Scripts == nil {
 		return 0
 	}
-	return w.engine.Hooks.ScriptAccess(spec, argv)
+	return w.engine.Scripts.ScriptAccess(spec, argv)
 }
 
 // logDamagedPayload logs why RESTORE could not decode a payload, without showing data.

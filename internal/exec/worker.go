@@ -16,8 +16,9 @@ import (
 // Worker executes commands for one loop, or runs one slow command beside it. It owns one of
 // each part, and connects them.
 type Worker struct {
-	Tx   *keyspace.Txn
-	Turn turn
+	Tx    *keyspace.Txn
+	Turn  turn
+	world World
 
 	// The stages of a request, in order.
 	window    window
@@ -30,7 +31,7 @@ type Worker struct {
 
 	// The parts that run further commands.
 	multi    multiExecutor
-	Scripts  scriptHost
+	Scripts  ScriptHost
 	Blocking blockedClients
 
 	Access   aclChecker
@@ -49,9 +50,6 @@ type Worker struct {
 	longRead   longRead
 	fetched    []*tier.Batch // the cold values for this tick; see cold.go
 }
-
-// Engine returns the engine that w belongs to.
-func (w *Worker) Engine() *Engine { return w.engine }
 
 // beginTurn takes the worker lock, and reads the clock and the settings. The caller unlocks the worker lock.
 func (w *Worker) beginTurn(l *netio.Loop) {
@@ -76,7 +74,7 @@ func (w *Worker) prepareTurn(l *netio.Loop) {
 func (w *Worker) Configure() {
 	e, s := w.engine, &w.settings
 	s.MaxBulk = e.Config.Int(config.ProtoMaxBulkLen)
-	s.Limits, s.OneSlot = e.valueLimits.Load(), e.Hooks.OneSlot
+	s.Limits, s.Cluster = e.valueLimits.Load(), e.cluster
 	s.InGroup = e.Durability.Grouped()
 	s.RedisVersion = e.Config.String(config.RedisVersion)
 	s.Memory, s.MaxSteps = e.Memory, e.Config.Int(config.CommandWorkLimit)
@@ -90,16 +88,6 @@ func (w *Worker) Configure() {
 
 // trustInput lifts the limits on input for this turn. What was accepted once is not judged again.
 func (w *Worker) trustInput() { w.settings.MaxBulk, w.settings.Dump.Relaxed = math.MaxInt64, true }
-
-// Do makes a turn of a worker without a loop, and calls f in it. Keys that expire or are
-// evicted meanwhile reach the feed and the clients as usual.
-func (w *Worker) Do(f func()) {
-	w.beginTurn(nil)
-	defer w.workerLock.Unlock()
-	f()
-	w.Blocking.ServeExpiredOrEvicted()
-	w.Messages.Tracker.Broadcast()
-}
 
 // loopSessions returns the sessions of the worker's loop.
 func (w *Worker) loopSessions() *session.LoopSessions {

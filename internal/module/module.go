@@ -17,6 +17,7 @@ import (
 	"sigrun/internal/command/gather"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/persist"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/budget"
@@ -69,7 +70,7 @@ type Env struct {
 	Keyspace *keyspace.Keyspace
 	FS       vfs.FS
 	Clock    clock.Clock
-	Logf     func(level logs.Level, format string, args ...any)
+	Logf     logs.Func
 	Panics   *contain.Panics // nil if every panic ends the process
 
 	// Memory measures the server, on any goroutine.
@@ -79,8 +80,9 @@ type Env struct {
 	Account func(bytes int64)
 
 	// The server builds these parts after its modules, so Start must not call the functions yet.
-	Engine func() *exec.Engine
-	Fanout func() *fanout.Service // nil outside of a cluster
+	State      func() state.Bits
+	ClientLogf logs.Func              // a rate-limited Logf, for lines that clients can cause at will
+	Fanout     func() *fanout.Service // nil outside of a cluster
 	// ShareSettings takes the place of Config.Set while Config.InGroup is true. It changes the settings on all members,
 	// and replies OK once that is committed. The command has locked all partitions, and returns the error.
 	ShareSettings func(c *command.Ctx, pairs []config.Pair) error
@@ -109,9 +111,8 @@ type Instance struct {
 	// its writer did. Only one module may have it.
 	Reconcile func(c *command.Ctx, err error) (again bool)
 	Info      []infocmd.Section
-	// Cron is called hz times a second, and once a second in an idle server. The background worker w holds no worker
-	// lock.
-	Cron func(w *exec.Worker)
+	// Cron is called hz times a second, and once a second in an idle server.
+	Cron func(b *exec.Background)
 	// Close is called after the last command, while the keyspace still exists.
 	Close func()
 }

@@ -69,7 +69,7 @@ func (r *DryRun) apply(args [][]byte) error {
 	}
 	if r.m.Keyspace.Occupied() > r.limit {
 		r.Partial = true
-		r.m.withAllPartitions(func(t *keyspace.Txn) { t.Global().Flush(-1, false) })
+		r.m.Keyspace.StopTheWorld(func(t *keyspace.Txn) { t.Global().Flush(-1, false) })
 	}
 	return r.m.loader.replay(args)
 }

@@ -132,7 +132,7 @@ func (t *transfer) checkHead() error {
 }
 
 func (t *transfer) oldKeys() (n int64) {
-	t.opt.withAllPartitions(func(tx *keyspace.Txn) { n = tx.Global().Inventory().Keys })
+	t.opt.Keyspace.StopTheWorld(func(tx *keyspace.Txn) { n = tx.Global().Inventory().Keys })
 	return n
 }
 

@@ -29,7 +29,7 @@ func (r *rig) receive(src io.Reader, veto error) (calls string, err error) {
 		Size: -1,
 		Worker: func(f func(*keyspace.Txn)) {
 			calls += "["
-			r.withAllPartitions(f)
+			r.Keyspace.StopTheWorld(f)
 			calls += "]"
 		},
 		Discard: func(oldKeys, newKeys int64) error {

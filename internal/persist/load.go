@@ -156,7 +156,7 @@ func (l *loader) read(src io.Reader, size int64, keepExpired, merge bool) (rdb.L
 		modules: modules,
 	})
 	if err == nil {
-		l.withAllPartitions(func(t *keyspace.Txn) { modules.Install(t.Global(), false) })
+		l.Keyspace.StopTheWorld(func(t *keyspace.Txn) { modules.Install(t.Global(), false) })
 	}
 	return stats, err
 }

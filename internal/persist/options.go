@@ -34,7 +34,7 @@ type Options struct {
 	PID      int           // for the names of temporary files
 	Dirty    *atomic.Int64 // changes since the last save
 	Settle   func()        // brings Dirty up to date, with all partitions locked
-	Logf     func(level logs.Level, format string, args ...any)
+	Logf     logs.Func
 	// Modules is what is saved and loaded beside the keys. It may be nil.
 	Modules ModuleState
 	// Replay runs the commands of the append-only file being loaded.
@@ -96,25 +96,6 @@ func (o *Options) aofSettings() aof.Settings {
 		KeepHistory:     o.Config.Bool(config.AOFDisableAutoGC),
 		IncrementalSync: o.Config.Bool(config.AOFRewriteIncrementalFsync),
 	}
-}
-
-// withTxn calls f with a new transaction that holds a worker lock and no partition. The caller
-// holds no worker lock.
-func (o *Options) withTxn(f func(t *keyspace.Txn)) {
-	workerLock := o.Keyspace.NewWorkerLock()
-	defer o.Keyspace.DropWorkerLock(workerLock)
-	workerLock.Lock()
-	defer workerLock.Unlock()
-	f(o.Keyspace.NewTxn(workerLock, nil))
-}
-
-// withAllPartitions is withTxn with all partitions locked.
-func (o *Options) withAllPartitions(f func(t *keyspace.Txn)) {
-	o.withTxn(func(t *keyspace.Txn) {
-		t.LockAll()
-		defer t.Unlock()
-		f(t)
-	})
 }
 
 // knows reports whether the command or subcommand in args exists.

@@ -77,7 +77,7 @@ func (m *Manager) Cron() {
 	case j.scheduled[rewriting] && !m.AOF.RewriteLimited():
 		m.Rewriter.startAutomatic()
 	case j.scheduled[backgroundSaving], m.Saver.due():
-		m.withAllPartitions(func(t *keyspace.Txn) { _ = m.Saver.Start(t) }) // fails only if another job was quicker
+		m.Keyspace.StopTheWorld(func(t *keyspace.Txn) { _ = m.Saver.Start(t) }) // fails only if another job was quicker
 	case m.Rewriter.due():
 		m.Rewriter.startAutomatic()
 	}

@@ -171,14 +171,14 @@ func TestReloadKeepsEquality(t *testing.T) {
 	r := newPrimary(t, vfs.NewMem(), 1)
 	reload := func(noSave bool, want error) {
 		before := r.content()
-		r.withTxn(func(tx *keyspace.Txn) { same(t, "reload", r.Reload(tx, noSave, false), want) })
+		r.Keyspace.WithTxn(func(tx *keyspace.Txn) { same(t, "reload", r.Reload(tx, noSave, false), want) })
 		same(t, "data", r.content(), before)
 	}
 	reload(false, nil)
 	reload(true, nil)
 	r.relay(1, "later")
 	reload(true, errDiverges)
-	r.withTxn(func(tx *keyspace.Txn) { same(t, "an AOF that is off", r.ReloadAOF(tx), errDiverges) })
+	r.Keyspace.WithTxn(func(tx *keyspace.Txn) { same(t, "an AOF that is off", r.ReloadAOF(tx), errDiverges) })
 }
 
 func TestExportVersionChoice(t *testing.T) {

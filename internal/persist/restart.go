@@ -85,7 +85,7 @@ func (m *Manager) BeginRestart(saved bool) *Restart {
 func (r *Restart) writeData(w io.Writer) (err error) {
 	var snap *keyspace.Snapshot
 	var options snapshot.Options
-	r.m.withAllPartitions(func(t *keyspace.Txn) {
+	r.m.Keyspace.StopTheWorld(func(t *keyspace.Txn) {
 		options = r.m.Saver.source.snapshotOptions(t, false)
 		options.Header.Version, options.Compress, options.Checksum = rdb.Version, false, true
 		options.Definitions = r.m.Modules.Records()
@@ -231,14 +231,14 @@ func (m *Manager) loadRestartData(note restartNote) (Position, error) {
 	var position Position
 	var cold snapshot.ColdStats
 	src := bufio.NewReader(f)
-	m.withTxn(func(t *keyspace.Txn) { cold, err = snapshot.LoadCold(src, t, note.Segments) })
+	m.Keyspace.WithTxn(func(t *keyspace.Txn) { cold, err = snapshot.LoadCold(src, t, note.Segments) })
 	if err == nil {
 		head, rest := peekHead(src, l.rdbRules())
 		position = head.position
 		_, err = l.read(rest, 0, cold.KeepsExpired, false)
 	}
 	if err != nil {
-		m.withTxn(m.dropData)
+		m.Keyspace.WithTxn(m.dropData)
 		return Position{}, err
 	}
 	l.loadedKeys.Add(cold.Loaded)

@@ -89,7 +89,7 @@ func (r *Rewriter) open() error {
 // rewrite writes a new base and puts it in place. It logs the reason of an error.
 func (r *Rewriter) rewrite(files *aof.Rewrite) error {
 	var img image
-	r.withAllPartitions(func(t *keyspace.Txn) {
+	r.Keyspace.StopTheWorld(func(t *keyspace.Txn) {
 		img = r.source.capture(t, baseForm(files.RDB()))
 		files.MarkSnapshot()
 	})
@@ -113,7 +113,7 @@ func (r *Rewriter) rewrite(files *aof.Rewrite) error {
 // writeFirstBase writes the present data to w, as the base of a new AOF at the start.
 func (r *Rewriter) writeFirstBase(w io.Writer) error {
 	var img image
-	r.withAllPartitions(func(t *keyspace.Txn) {
+	r.Keyspace.StopTheWorld(func(t *keyspace.Txn) {
 		img = r.source.capture(t, baseForm(r.Config.Bool(config.AOFUseRDBPreamble)))
 	})
 	img.snap.Pacer.Hurry()

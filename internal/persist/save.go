@@ -74,7 +74,7 @@ func (s *Saver) SaveUnlocked() error { return s.saveUnlocked(saveKind{counted: t
 
 func (s *Saver) saveUnlocked(kind saveKind) error {
 	return s.jobs.hold(func() (err error) {
-		s.withTxn(func(t *keyspace.Txn) { err = s.save(t, kind) })
+		s.Keyspace.WithTxn(func(t *keyspace.Txn) { err = s.save(t, kind) })
 		return err
 	})
 }

@@ -73,7 +73,7 @@ func (rn *runner) newState(c *command.Ctx, eval bool) *lua.State {
 	api := rn.api(eval)
 	g.SetString("redis", api.Value())
 	g.SetString("server", api.Value())
-	setRedisVersion(st, exec.EngineOf(c).Config.String(config.RedisVersion))
+	setRedisVersion(st, c.Config.String(config.RedisVersion))
 	for k, v, _ := g.Next(lua.Nil); !k.IsNil(); k, v, _ = g.Next(k) {
 		if tb := v.Table(); tb != nil && tb != g {
 			protect(tb, nil)

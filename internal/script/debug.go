@@ -32,7 +32,7 @@ func scriptDebug(c *command.Ctx) error {
 		return command.ReplyError("ERR No scripting engine found with name '" + string(c.Arg(3)) + "' to enable debug")
 	case !command.Is(mode, "yes") && !command.Is(mode, "sync") && !command.Is(mode, "no"):
 		return command.ReplyError("ERR Use SCRIPT DEBUG YES/SYNC/NO")
-	case command.Is(mode, "sync") && exec.EngineOf(c).Config.InGroup():
+	case command.Is(mode, "sync") && c.Config.InGroup():
 		return command.ReplyError("ERR SCRIPT DEBUG SYNC is not allowed in a quorum group; use SCRIPT DEBUG YES")
 	}
 	s.Set(session.DebugSandboxed, command.Is(mode, "yes"))
@@ -56,7 +56,7 @@ func (e *Engine) debuggable(h command.Handler) command.Handler {
 		case c.Nested():
 			return command.ReplyError("ERR A script cannot be debugged inside a transaction")
 		case s.Input.Debugger == nil:
-			exec.WorkerOf(c).Scripts.Announce(c, s)
+			exec.ScriptHostOf(c).Announce(c, s)
 			if err := e.startDebugging(c); err != nil {
 				endSession(c, nil)
 				return err
@@ -92,7 +92,7 @@ func (e *Engine) startDebugging(c *command.Ctx) error {
 	}
 	p.state = p.newState(c, true)
 	p.state.MemoryLimit, p.state.LimitName = limit(c), limitName
-	stdlib.SetDeprecated(p.state, exec.EngineOf(c).Config.Bool(config.LuaEnableInsecureAPI))
+	stdlib.SetDeprecated(p.state, c.Config.Bool(config.LuaEnableInsecureAPI))
 	setArguments(p.state, c, keys)
 	p.launch(chunk.Function())
 	exec.SessionOf(c).Input.Debugger = p

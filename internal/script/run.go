@@ -79,14 +79,14 @@ func parseKeys(c *command.Ctx, bad error) (n int, err error) {
 
 // mayRun checks a script against its flags before it starts.
 func mayRun(c *command.Ctx, f flags, readOnly bool) error {
-	w := exec.WorkerOf(c)
-	if err := w.Admission.AdmitScript(exec.SessionOf(c), f.declared()); err != nil || !f.known {
+	checker := exec.ScriptHostOf(c).Admission()
+	if err := checker.AdmitScript(exec.SessionOf(c), f.declared()); err != nil || !f.known {
 		return err
 	}
 	switch {
-	case f.noCluster && w.Engine().Config.Bool(config.ClusterEnabled):
+	case f.noCluster && c.Config.Bool(config.ClusterEnabled):
 		return command.ReplyError("ERR Can not run script on cluster, 'no-cluster' flag is set.")
-	case !f.noWrites && !f.allowOOM && w.Admission.OutOfMemory():
+	case !f.noWrites && !f.allowOOM && checker.OutOfMemory():
 		return command.ErrOOM
 	case readOnly && !f.noWrites:
 		return command.ReplyError("ERR Can not execute a script with write flag using *_ro command.")
@@ -96,9 +96,9 @@ func mayRun(c *command.Ctx, f flags, readOnly bool) error {
 
 func beginScript(c *command.Ctx, f flags, readOnly bool) *exec.Script {
 	s := exec.SessionOf(c)
-	sc := exec.WorkerOf(c).Scripts.Begin(c, s)
+	sc := exec.ScriptHostOf(c).Begin(c, s)
 	sc.ReadOnly = readOnly || f.noWrites
-	exec.WorkerOf(c).Admission.SingleSlotScript = f.known && !f.crossSlot
+	exec.ScriptHostOf(c).Admission().SingleSlotScript = f.known && !f.crossSlot
 	sc.OOMAllowed = f.allowOOM || f.known
 	return sc
 }
@@ -162,7 +162,7 @@ func (rn *runner) interpret(
 // replyWith replies with the results of a script that has ended, or with its error.
 func replyWith(c *command.Ctx, sc *exec.Script, ret []lua.Value, err *lua.Error) error {
 	r := replier{
-		w: c.W, bools: sc.Proto3(), errors: &exec.WorkerOf(c).Stats.Errors, start: len(c.W.Buf), limit: limit(c),
+		w: c.W, bools: sc.Proto3(), errors: &exec.RecorderOf(c).Errors, start: len(c.W.Buf), limit: limit(c),
 	}
 	switch {
 	case err != nil:

@@ -12,7 +12,7 @@ import (
 // Locking all partitions is never wrong, so RunsClosed leaves all errors to the handler.
 func (e *Engine) RunsClosed(c *command.Ctx) bool {
 	debugged := exec.SessionOf(c).Is(session.DebugSandboxed | session.DebugSync)
-	if debugged || exec.EngineOf(c).Config.Bool(config.LuaEnableInsecureAPI) {
+	if debugged || c.Config.Bool(config.LuaEnableInsecureAPI) {
 		return false
 	}
 	return e.idleInterpreter(c) != nil && e.isClosed(c)
@@ -48,7 +48,7 @@ const interpretersPerLoop = 2
 
 // idleInterpreter returns an interpreter of the loop of c, or nil if slow scripts occupy them all.
 func (e *Engine) idleInterpreter(c *command.Ctx) *interpreter {
-	for _, in := range e.loops[exec.WorkerOf(c).Turn.LoopIndex] {
+	for _, in := range e.loops[exec.ScriptHostOf(c).Loop()] {
 		if in.run.c == nil {
 			return in
 		}

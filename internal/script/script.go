@@ -115,7 +115,7 @@ func (e *Engine) Handlers() map[string]command.Handler {
 // announced shows a command to MONITOR before it runs its script, so the script's commands follow it.
 func announced(h command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
-		exec.WorkerOf(c).Scripts.Announce(c, exec.SessionOf(c))
+		exec.ScriptHostOf(c).Announce(c, exec.SessionOf(c))
 		return h(c)
 	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
 	"sigrun/internal/script/lua"
 )
 
@@ -82,7 +81,7 @@ func (f *flags) set(name string) bool {
 const limitName = "lua-memory-limit"
 
 func limit(c *command.Ctx) int {
-	return int(exec.EngineOf(c).Config.Int(config.LuaMemoryLimit))
+	return int(c.Config.Int(config.LuaMemoryLimit))
 }
 
 // compile compiles code, unless that would take more than a script may.

@@ -58,7 +58,7 @@ func (e *Engine) state(c *command.Ctx, in *interpreter, v *vm) *lua.State {
 		e.measure(c, in, v)
 	}
 	v.state.MemoryLimit = limit(c)
-	cfg := exec.EngineOf(c).Config
+	cfg := c.Config
 	if now := cfg.String(config.RedisVersion); now != v.redisVersion {
 		setRedisVersion(v.state, now)
 		v.redisVersion = now

@@ -110,21 +110,28 @@ func (s *Server) buildCommands() (err error) {
 // buildEngine makes the executor.
 func (s *Server) buildEngine() {
 	s.engine = exec.NewEngine(exec.Options{
-		Keyspace:   s.ks,
-		Table:      s.table,
-		ACL:        s.acls.Users,
-		Config:     s.opt.Config,
-		Feed:       s.feed,
-		Clock:      s.opt.Clock,
-		Host:       s.host,
-		Loops:      s.loops + netLoops,
-		SlowLimits: exec.SlowLimits{CPUs: s.cpus, Threads: spareThreads(s.opt, s.loops)},
-		Logf:       s.opt.Logf,
-		Memory:     s.pool,
-		Panics:     s.panics,
-		Hooks:      s.engineHooks(),
+		Keyspace:    s.ks,
+		Table:       s.table,
+		ACL:         s.acls.Users,
+		Config:      s.opt.Config,
+		Feed:        s.feed,
+		Clock:       s.opt.Clock,
+		Host:        s.host,
+		Loops:       s.loops + netLoops,
+		SlowLimits:  exec.SlowLimits{CPUs: s.cpus, Threads: spareThreads(s.opt, s.loops)},
+		Logf:        s.opt.Logf,
+		Memory:      s.pool,
+		Panics:      s.panics,
+		Evictor:     s.evictor,
+		Persistence: s.core,
+		Scripts:     s.scripts,
+		Hooks: exec.Hooks{
+			Active: s.housekeeper.endRest, Reconcile: s.modules.reconcile,
+			Opened: func(x *session.Session) { s.group.Opened(x) },
+		},
 	})
-	s.housekeeper.worker = s.engine.NewBackground()
+	s.replBackground = s.engine.NewBackground()
+	s.housekeeper.background, s.housekeeper.sampler = s.engine.NewBackground(), keyspace.NewEvictor()
 	s.housekeeper.evictor = s.evictor
 	s.creds.clientLog = s.engine.ClientLog
 	s.evictor.configure()
@@ -133,29 +140,17 @@ func (s *Server) buildEngine() {
 	}
 }
 
-// engineHooks returns the calls from the engine into the other parts. Some of those are built later.
-func (s *Server) engineHooks() exec.Hooks {
-	return exec.Hooks{
-		DiskError:    s.diskError,
-		Evict:        s.evictor.evict,
-		EvictFirst:   s.evictor.evictFirst,
-		ScriptAccess: s.scripts.ScriptAccess,
-		RunsClosed:   s.scripts.RunsClosed,
-		Active:       s.housekeeper.endRest,
-		Opened: func(w *exec.Worker, x *session.Session) {
-			s.creds.logInByCertificate(w, x)
-			s.group.Opened(x)
-		},
-		Reconcile:      s.modules.reconcile,
-		DropsEmptyJSON: func() bool { return s.persist.Replication.DropsEmptyJSON() },
-		AOFBroken:      func() bool { return s.persist.AOF.Err() != nil },
-		RoleChanged: func(replica bool) {
-			s.opt.Logger.SetReplica(replica)
-			s.evictor.roleChanged()
-			s.oom.roleChanged(replica)
-			s.engine.Stats.Event(history.Role, roleEvents[replica])
-		},
-	}
+// AOFBroken implements exec.Persistence.
+func (s *core) AOFBroken() bool { return s.persist.AOF.Err() != nil }
+
+// DropsEmptyJSON implements exec.Persistence.
+func (s *core) DropsEmptyJSON() bool { return s.persist.Replication.DropsEmptyJSON() }
+
+func (s *Server) roleChanged(replica bool) {
+	s.opt.Logger.SetReplica(replica)
+	s.evictor.roleChanged()
+	s.oom.roleChanged(replica)
+	s.engine.Stats.Event(history.Role, roleEvents[replica])
 }
 
 var roleEvents = map[bool]string{false: "became a primary", true: "became a replica"}
@@ -196,10 +191,11 @@ func (s *Server) netOptions() netio.Options {
 func (s *Server) buildServices() {
 	s.persist = persist.New(s.persistOptions())
 	s.repl = link.New(link.Options{
-		Engine:  s.engine,
+		Background: s.replBackground, Applier: s.engine.NewApplier(s.cpus), Config: s.opt.Config,
+		Clock: s.opt.Clock, Logf: s.opt.Logf, Feed: s.feed, State: s.engine.State, Durability: &s.engine.Durability,
+		Local: &s.engine.Local, Keyspace: s.ks, Host: s.host, Event: s.engine.Stats.Event, RoleChanged: s.roleChanged,
 		Persist: s.persist,
 		FS:      s.opt.FS,
-		CPUs:    s.cpus,
 		Port:    s.replicationPort,
 		Dialer:  s.creds.replicationDialer(),
 		Fatal:   s.fail,

@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/notify/pubsub"
 )
 
 var errBusPort = errors.New("Valkey port number too high. Cluster communication port is 10,000 port numbers higher " +
@@ -34,15 +35,19 @@ func (s *Server) openCluster() (err error) {
 		return errBusPort
 	}
 	s.slots.Service = slots.New(slots.Options{
-		Engine: s.engine, Persist: s.persist, Replication: s.repl, Dialer: s.creds.replicationDialer(),
+		Background: s.engine.NewBackground(), Config: s.opt.Config, Logf: s.opt.Logf, Feed: s.feed,
+		State: s.engine.State, Durability: &s.engine.Durability, Dirty: &s.engine.Dirty, Table: s.table, Host: s.host,
+		Persist: s.persist, Replication: s.repl, Dialer: s.creds.replicationDialer(),
 	})
-	s.slots.fanout = fanout.New(fanout.Options{
-		Engine: s.engine, Dialer: s.creds.replicationDialer(), Router: s.slots.Router,
-		Definitions: s.persist.Modules.Commands, Rules: s.modules.gather, ActForCommand: s.modules.actForCommand,
-		Reachable: func(id string) bool { return s.cluster.Reachable(id) },
-	})
+	o := s.fanoutOptions()
+	o.Dialer, o.Router, o.Definitions = s.creds.replicationDialer(), s.slots.Router, s.persist.Modules.Commands
+	o.Reachable = func(id string) bool { return s.cluster.Reachable(id) }
+	s.slots.fanout = fanout.New(o)
 	s.cluster, err = bus.Open(bus.Options{
-		Engine: s.engine, Net: s.net, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
+		Background: s.engine.NewBackground(), Config: s.opt.Config, Clock: s.opt.Clock, Logf: s.opt.Logf,
+		ClientLog: s.engine.ClientLog, State: s.engine.State, Durability: &s.engine.Durability, Keyspace: s.ks,
+		Hub: s.engine.Sessions.Hub,
+		Net: s.net, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
 		Dialer: s.creds.dialer(config.TLSCluster), AcceptTLS: s.creds.acceptingNodes, Fatal: s.fail,
 	})
 	if err != nil {
@@ -50,7 +55,7 @@ func (s *Server) openCluster() (err error) {
 	}
 	s.slots.Attach(s.cluster)
 	s.repl.OnOpenSlots(s.cluster.InheritOpenSlots)
-	s.engine.Hooks.Published = s.cluster.Publish
+	s.engine.SetCluster(busCluster{s.slots.Service, s.cluster})
 	sockets, err := listenOnAll(s.opt, int64(port), net.Listen)
 	if err != nil {
 		return fmt.Errorf("Failed listening on port %d (cluster), aborting.", port)
@@ -112,8 +117,8 @@ func (s *Server) closeLinks() {
 	s.repl.Close()
 }
 
-// configureLinks applies changed settings to them. w has locked all partitions.
-func (s *Server) configureLinks(w *exec.Worker) {
+// configureLinks applies changed settings to them.
+func (s *Server) configureLinks(w *exec.World) {
 	s.repl.Configure(w)
 	if s.cluster != nil {
 		s.cluster.Configure(w)
@@ -122,4 +127,17 @@ func (s *Server) configureLinks(w *exec.Worker) {
 	if s.slots.fanout != nil {
 		s.slots.fanout.Configure(w)
 	}
+}
+
+func (s *Server) fanoutOptions() fanout.Options {
+	return fanout.Options{
+		Background: s.engine.NewBackground(), Config: s.opt.Config, Logf: s.opt.Logf,
+		Rules: s.modules.gather, ActForCommand: s.modules.actForCommand,
+	}
+}
+
+// busCluster implements exec.Cluster for a node with a cluster bus.
+type busCluster struct {
+	*slots.Service
+	pubsub.Forwarder
 }

@@ -66,7 +66,7 @@ func (s *Server) handlers() map[string]command.Handler {
 		debugcmd.Handlers(debugcmd.Options{
 			Logf: s.opt.Logf, Crash: s.crashOnRequest, Reload: s.reload, LoadAOF: s.reloadAOF,
 			Cluster: s.Cluster, FlushSleep: func(d time.Duration) { s.persist.AOF.SetSleep(d) },
-			Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) },
+			Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorldOf(c), event) },
 		}),
 		infocmd.Handlers(s),
 		statscmd.LatencyHandlers(),

@@ -29,7 +29,7 @@ type Options struct {
 	Clock  clock.Clock // nil means clock.Real
 	FS     vfs.FS      // nil means the machine's files
 	// Logf writes a line of the server's log; nil drops it.
-	Logf func(level logs.Level, format string, args ...any)
+	Logf logs.Func
 	// Logger receives the log settings; may be nil.
 	Logger *logs.Logger
 	// OwnProcess means that the server has the process to itself, so it may tune the
@@ -93,6 +93,8 @@ type core struct {
 	slots    slotServices      // empty without cluster-enabled; in a quorum group it has only its fanout
 	sharding *sharding.Service // nil unless it is in a quorum group, with cluster-enabled
 	host     *stats.Host
+
+	replBackground *exec.Background // shared by repl and group
 }
 
 // slotServices is the services that follow the owners of the slots.
@@ -102,7 +104,7 @@ type slotServices struct {
 }
 
 // SetView implements bus.Keys.
-func (sh slotServices) SetView(w *exec.Worker, v *topology.View) {
+func (sh slotServices) SetView(w *exec.World, v *topology.View) {
 	sh.fanout.SetView(v)
 	sh.Service.SetView(w, v)
 }

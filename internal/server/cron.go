@@ -31,7 +31,8 @@ type housekeeper struct {
 	woken      chan struct{} // asks for a round now
 	quit, done chan struct{}
 
-	worker       *exec.Worker
+	background   *exec.Background
+	sampler      *keyspace.Evictor
 	reclaimer    *defrag.Reclaimer
 	sweeper      keyspace.Sweeper
 	upkeep       upkeep
@@ -143,7 +144,7 @@ const cleanupTurns = 20
 func (k *housekeeper) cleanUp() {
 	k.needsCleanup = true
 	for n := 0; k.needsCleanup && n < cleanupTurns; n++ {
-		k.worker.Do(func() { k.needsCleanup = k.worker.Tx.Keyspace().CollectRemoteFrees() })
+		k.background.Do(func(tx *keyspace.Txn) { k.needsCleanup = tx.Keyspace().CollectRemoteFrees() })
 		k.pacer.Yield()
 	}
 }
@@ -158,11 +159,11 @@ func (k *housekeeper) round() {
 	defer func() { s.host.Cycle.RoundMicros.Add((clock.Real.Mono() - began) / 1000) }()
 	k.chores()
 	s.persist.Cron()
-	s.engine.State.Refresh(state.DiskError, func() bool { return s.diskError() != nil })
+	s.engine.State.Refresh(state.DiskError, func() bool { return s.DiskError() != nil })
 	k.expire()
 	k.evictLost()
 	k.maintain()
-	s.modules.cron(k.worker)
+	s.modules.cron(k.background)
 	k.cleanUp()
 	for s.engine.Sessions.Tracking.FreeFlushed() {
 		k.pacer.Yield()
@@ -171,7 +172,7 @@ func (k *housekeeper) round() {
 	now := clock.Real.Mono()
 	if now-k.sampled >= int64(samplePeriod)*9/10 {
 		k.sampled = now
-		k.worker.Do(func() { s.host.KeyCounts.Update(k.worker.Tx) })
+		k.background.Do(func(tx *keyspace.Txn) { s.host.KeyCounts.Update(tx) })
 		s.ks.ReleaseUnused()
 		k.reclaimer.Check()
 		k.sample(now)
@@ -235,15 +236,15 @@ func (k *housekeeper) expire() {
 	done, now, expiredOrEvicted := false, began, false
 	worked := int64(0) // without the time in which others held the partitions
 	for !done && now-began < budget {
-		expiredOrEvicted = k.do(func() {
+		expiredOrEvicted = k.do(func(tx *keyspace.Txn) {
 			entered := clock.Real.Mono()
-			done = k.sweep(entered + sliceNanos)
+			done = k.sweep(tx, entered+sliceNanos)
 			worked += clock.Real.Mono() - entered
 		}) || expiredOrEvicted
 		now = clock.Real.Mono()
 	}
 	if expiredOrEvicted { // keys, or fields of hashes
-		k.worker.Engine().Durability.Flush()
+		k.s.engine.Durability.Flush()
 	}
 	s.host.Cycle.ExpireMicros.Add(worked / 1000)
 	s.engine.Stats.Delayed("expire-cycle", worked)
@@ -253,8 +254,8 @@ func (k *housekeeper) expire() {
 }
 
 // sweep deletes expired keys until a monotonic time, and reports whether it found them all.
-func (k *housekeeper) sweep(until int64) (done bool) {
-	e, tx := k.s.engine, k.worker.Tx
+func (k *housekeeper) sweep(tx *keyspace.Txn, until int64) (done bool) {
+	e := k.s.engine
 	if e.State.Any(state.Replica) {
 		return e.Local.Expire(tx, &k.sweeper)
 	}
@@ -280,9 +281,9 @@ func (k *housekeeper) maintain() {
 		if clock.Real.Mono()-began >= k.expireBudget() {
 			return
 		}
-		k.worker.Do(func() {
+		k.background.Do(func(tx *keyspace.Txn) {
 			for until := clock.Real.Mono() + sliceNanos; !done && clock.Real.Mono() < until; {
-				done = k.upkeep.Step(k.worker.Tx)
+				done = k.upkeep.Step(tx)
 			}
 		})
 	}
@@ -311,7 +312,7 @@ func (k *housekeeper) lookForLarge() {
 		if before > 0 && k.looked == calls && k.unchanged {
 			return
 		}
-		k.worker.Do(func() { k.largest.Step(k.worker.Tx, lookBuckets) })
+		k.background.Do(func(tx *keyspace.Txn) { k.largest.Step(tx, lookBuckets) })
 		if after, _ := k.largest.Rounds(); after != before {
 			k.unchanged = k.looked == calls
 			k.looked, k.lookAt = calls, began+lookPause
@@ -334,15 +335,15 @@ func (k *housekeeper) evict() {
 		}
 		if last == stalled {
 			aging.Refused(&age) // slow commands that overlap must not starve the write
-			k.worker.Evictor.Stall.Await()
+			k.sampler.Stall.Await()
 		}
-		expiredOrEvicted = k.do(func() { last = k.evictor.slice(k.worker) }) || expiredOrEvicted
+		expiredOrEvicted = k.do(func(tx *keyspace.Txn) { last = k.evictor.slice(tx, k.sampler) }) || expiredOrEvicted
 		if last != stalled {
 			aging.Served(&age)
 		}
 	}
 	if expiredOrEvicted {
-		k.worker.Engine().Durability.Flush()
+		k.s.engine.Durability.Flush()
 	}
 	if reserved {
 		failed := k.evictor.reservationFailed(last)
@@ -356,23 +357,23 @@ func (k *housekeeper) evictLost() {
 	if !k.s.ks.Tier.InUse() {
 		return
 	}
-	expiredOrEvicted := k.do(func() {
+	expiredOrEvicted := k.do(func(tx *keyspace.Txn) {
 		if !k.s.engine.State.Any(keepsKeys) {
-			k.worker.Tx.Cold().EvictLost()
+			tx.Cold().EvictLost()
 		}
 	})
 	if expiredOrEvicted {
-		k.worker.Engine().Durability.Flush()
+		k.s.engine.Durability.Flush()
 	}
 }
 
 // do runs f in a turn of the worker, and reports whether keys expired or were evicted. It compares
 // the counters inside the turn, because CONFIG RESETSTAT may reset them between turns.
-func (k *housekeeper) do(f func()) (expiredOrEvicted bool) {
-	k.worker.Do(func() {
-		before := k.worker.Tx.Stats
-		f()
-		expiredOrEvicted = k.worker.Tx.Stats != before
+func (k *housekeeper) do(f func(tx *keyspace.Txn)) (expiredOrEvicted bool) {
+	k.background.Do(func(tx *keyspace.Txn) {
+		before := tx.Stats
+		f(tx)
+		expiredOrEvicted = tx.Stats != before
 	})
 	return expiredOrEvicted
 }

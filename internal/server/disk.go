@@ -31,8 +31,8 @@ func (s *Server) aofSafe(upTo uint64) {
 	}
 }
 
-// diskError is the reply to writes while the disk can't be written.
-func (c *core) diskError() error {
+// DiskError is the reply to writes while the disk can't be written.
+func (c *core) DiskError() error {
 	if err := c.group.DiskError(); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl/link"
+	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -32,7 +33,8 @@ func buildScratch(databases, maxLoops int) (*Server, error) {
 
 // Scratch is the parts of a server that has neither files nor sockets, and does nothing by itself.
 type Scratch struct {
-	Engine      *exec.Engine
+	Background  *exec.Background
+	Feed        *feed.Feed
 	Persist     *persist.Manager
 	Replication *link.Service
 }
@@ -44,7 +46,7 @@ func WithScratch(databases int, f func(Scratch) error) error {
 		return err
 	}
 	defer s.release()
-	return f(Scratch{s.engine, s.persist, s.repl})
+	return f(Scratch{s.replBackground, s.feed, s.persist, s.repl})
 }
 
 // DryRun calls f with a dry run on a scratch server.

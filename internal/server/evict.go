@@ -10,7 +10,6 @@ import (
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/server/compress"
 	"sigrun/internal/server/defrag"
@@ -115,22 +114,22 @@ func (v *evictor) roleChanged() {
 	v.wake()
 }
 
-// evict implements exec.Hooks.Evict.
-func (v *evictor) evict(w *exec.Worker) (enough bool, wait *command.Wait) {
-	limit := v.limit.Load()
+// Evict implements exec.Evictor.
+func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool, wait *command.Wait) {
+	tx, limit := c.Tx, v.limit.Load()
 	// An eviction is a write. It would move the feed during a pause, or take a key that the rest of an AOF needs.
 	if limit == 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld|state.Loading) || v.ignored() {
 		return true, nil
 	}
 	meter := v.s.host.Meter
-	over := meter.LimitedFor(w.Tx) > v.reservations.goal(limit).bytes
+	over := meter.LimitedFor(tx) > v.reservations.goal(limit).bytes
 	if !over && !v.hasGrown() {
 		v.within()
 		return true, nil
 	}
-	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: v.tenacity()}
+	p := pressure{tx: tx, sampler: sampler, limit: limit, nanos: v.tenacity()}
 	p.over[ledger.Data] = over
-	if spec := w.Turn.Command.Spec; spec.UsesData() && !spec.Is(command.ReadOnly) {
+	if c.Spec.UsesData() && !c.Spec.Is(command.ReadOnly) {
 		p.defragTime = maxDefragTime // slowing readers down would not slow the growth
 	}
 	result := v.reclaim(p)
@@ -142,11 +141,11 @@ func (v *evictor) evict(w *exec.Worker) (enough bool, wait *command.Wait) {
 	switch result {
 	case freedNothing:
 		// Background freeing will make room soon. A reservation alone is no reason to refuse a write.
-		return v.s.ks.PendingFrees() > 0 || meter.LimitedFor(w.Tx) <= limit, nil
+		return v.s.ks.PendingFrees() > 0 || meter.LimitedFor(tx) <= limit, nil
 	case stalled:
-		return meter.LimitedFor(w.Tx)-limit <= v.overshoot(limit), command.WaitForStall(w.Evictor.Stall)
+		return meter.LimitedFor(tx)-limit <= v.overshoot(limit), command.WaitForStall(sampler.Stall)
 	case offloading:
-		return v.awaitOffloader(w.Tx, limit)
+		return v.awaitOffloader(tx, limit)
 	case outOfTime: // as in Valkey, the command runs although memory is still above the limit
 		v.wake()
 	}
@@ -190,8 +189,8 @@ func (v *evictor) overshoot(limit int64) int64 {
 	return ledger.Overshoot(limit)
 }
 
-// evictFirst implements exec.Hooks.EvictFirst.
-func (v *evictor) evictFirst(c *command.Reservation) event.Event {
+// EvictFirst implements exec.Evictor.
+func (v *evictor) EvictFirst(c *command.Reservation) event.Event {
 	usage := v.s.engine.Memory.Usage()
 	besideKeys := usage.Used - v.s.ks.Used()
 	if !usage.FitsAfterEviction(c.Bytes, besideKeys+c.Own) {
@@ -212,12 +211,12 @@ func (v *evictor) reservationFailed(last outcome) bool {
 }
 
 // slice runs the steps for as long as a command would. After outOfTime there is more to do.
-func (v *evictor) slice(w *exec.Worker) outcome {
+func (v *evictor) slice(tx *keyspace.Txn, sampler *keyspace.Evictor) outcome {
 	limit := v.limit.Load()
 	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() {
 		return freedNothing
 	}
-	p := pressure{tx: w.Tx, w: w, limit: limit, nanos: sliceNanos, defragTime: maxDefragTime,
+	p := pressure{tx: tx, sampler: sampler, limit: limit, nanos: sliceNanos, defragTime: maxDefragTime,
 		forReservation: v.reservations.pending()}
 	p.over[ledger.Data] = v.s.host.Meter.Limited() > v.reservations.goal(limit).bytes
 	return v.reclaim(p)
@@ -239,7 +238,7 @@ const (
 const keysPerClockRead = 16
 
 // free evicts keys until no more than limit is in use, less what is claimed, for about nanos.
-func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
+func (v *evictor) free(tx *keyspace.Txn, sampler *keyspace.Evictor, limit, nanos int64) outcome {
 	if v.s.ks.Policy() == eviction.NoEviction || v.s.engine.State.Any(state.Importing) {
 		return freedNothing
 	}
@@ -250,24 +249,24 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 		began = clock.Real.Mono()
 		defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono()-began) }()
 	}
-	used := v.charged(w.Tx) // before the goal: a write whose claim has ended must not count twice
+	used := v.charged(tx) // before the goal: a write whose claim has ended must not count twice
 	target := v.reservations.goal(limit)
 	over := used - target.bytes
 	for n := 1; over > 0; n++ {
 		credit := v.tierCredit()
-		freed := w.Evictor.Evict(w.Tx, target.except)
+		freed := sampler.Evict(tx, target.except)
 		if freed == 0 {
-			if v.charged(w.Tx) <= target.bytes { // others have taken the last keys
+			if v.charged(tx) <= target.bytes { // others have taken the last keys
 				return freedEnough
 			}
-			if w.Evictor.Stall.Exists() {
+			if sampler.Stall.Exists() {
 				return stalled
 			}
 			return freedNothing
 		}
 		over -= freed + max(v.tierCredit()-credit, 0)
 		if n%keysPerClockRead == 0 {
-			used = v.charged(w.Tx) // others may be evicting too
+			used = v.charged(tx) // others may be evicting too
 			target = v.reservations.goal(limit)
 			over = used - target.bytes
 			now := clock.Real.Mono()

@@ -31,10 +31,14 @@ func (s *Server) Sharding() *sharding.Service { return s.sharding }
 
 func (s *Server) openSharding() {
 	s.sharding = sharding.New(sharding.Options{
-		Engine: s.engine, Persist: s.persist, Member: s.group, Limit: s.dataLimit, SizeOf: statscmd.SizeOf,
-		MaxMemory: func() int64 { return s.pool.Usage().MaxMemory },
-		Rules:     s.modules.gather, ActForCommand: s.modules.actForCommand,
+		Background: s.engine.NewBackground(), Config: s.opt.Config, Clock: s.opt.Clock, Logf: s.opt.Logf,
+		ClientLog: s.engine.ClientLog, Feed: s.feed, State: s.engine.State, Durability: &s.engine.Durability,
+		Dirty: &s.engine.Dirty, Keyspace: s.ks, Table: s.table,
+		Persist: s.persist, Member: s.group, Limit: s.dataLimit, SizeOf: statscmd.SizeOf,
+		MaxMemory:     func() int64 { return s.pool.Usage().MaxMemory },
+		FanoutOptions: s.fanoutOptions(),
 	})
+	s.engine.SetCluster(s.sharding)
 	s.slots.fanout = s.sharding.Fanout
 }
 
@@ -53,7 +57,9 @@ func (s *Server) dataLimit() shards.Limit {
 
 func (s *Server) groupOptions() member.Options {
 	return member.Options{
-		Engine:        s.engine,
+		Background: s.replBackground, Config: s.opt.Config, Clock: s.opt.Clock, Logf: s.opt.Logf,
+		ClientLog: s.engine.ClientLog, Feed: s.feed, State: s.engine.State, Durability: &s.engine.Durability,
+		Local: &s.engine.Local, Keyspace: s.ks, ACL: s.engine.ACL, Connections: &s.engine.Sessions.Counts,
 		Net:           s.net,
 		Persist:       s.persist,
 		Replication:   s.repl,
@@ -63,7 +69,7 @@ func (s *Server) groupOptions() member.Options {
 		Listen:        s.opt.listenForMembers,
 		Replaying:     s.whileServing,
 		Configured:    s.configureLinks,
-		LeaderChanged: quorumcmd.AnnounceLeader(s.engine),
+		LeaderChanged: quorumcmd.AnnounceLeader(s.engine.Sessions.Hub, s.opt.Config),
 		Fatal:         s.fail,
 	}
 }

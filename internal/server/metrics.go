@@ -19,14 +19,14 @@ import (
 
 // metricsSource gives the HTTP endpoints their view of the server.
 type metricsSource struct {
-	s      *core
-	info   infocmd.Server
-	worker *exec.Worker
-	http   *metrics.Server
+	s         *core
+	info      infocmd.Server
+	inspector *exec.Background
+	http      *metrics.Server
 }
 
 func newMetricsSource(s *core, info infocmd.Server) *metricsSource {
-	m := &metricsSource{s: s, info: info, worker: s.engine.NewObserver()}
+	m := &metricsSource{s: s, info: info, inspector: s.engine.NewInspector()}
 	m.http = metrics.NewServer(m)
 	return m
 }
@@ -70,7 +70,7 @@ func (m *metricsSource) Ready() error { return checkReadiness(m.s) }
 func (m *metricsSource) Report() *metrics.Report {
 	r := &metrics.Report{Setting: m.setting, Logs: map[string]int{}, Watched: watchedBy(m.info.Sentinel())}
 	var commands []measure.CommandTotal
-	m.worker.Do(func() { r.Info, commands = infocmd.Everything(m.worker, m.info) })
+	m.inspector.Inspect(func(in exec.Inspection) { r.Info, commands = infocmd.Everything(m.s.engine, in, m.info) })
 	r.Latencies = m.latencies(commands)
 	if status, inGroup := m.s.group.Status(); inGroup {
 		t := status.CommitTimes

@@ -16,6 +16,7 @@ import (
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/persist"
 	"sigrun/internal/storage/eviction"
+	"sigrun/internal/sys/logs"
 )
 
 // modules are the built-in modules of one server.
@@ -67,10 +68,10 @@ func (ms *modules) addHandlers(all map[string]command.Handler) {
 	}
 }
 
-func (ms *modules) cron(w *exec.Worker) {
+func (ms *modules) cron(b *exec.Background) {
 	for _, in := range ms.instances {
 		if in.Cron != nil {
-			in.Cron(w)
+			in.Cron(b)
 		}
 	}
 }
@@ -92,8 +93,12 @@ func (s *Server) moduleEnv() *module.Env {
 			return module.Memory{Usage: s.pool.Usage(), Ignored: s.evictor.ignored(), Evicts: evicts}
 		},
 		Account: s.host.Meter.AddModules,
-		Engine:  func() *exec.Engine { return s.engine },
-		Fanout:  func() *fanout.Service { return s.slots.fanout },
+		State:   func() state.Bits { return s.engine.State.Load() },
+		ClientLogf: func(level logs.Level, format string,
+			args ...any) {
+			s.engine.ClientLog.Logf(level, format, args...)
+		},
+		Fanout: func() *fanout.Service { return s.slots.fanout },
 
 		ShareSettings: func(c *command.Ctx, pairs []config.Pair) error { return s.group.ShareSettings(c, pairs) },
 	}

@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 )
@@ -88,16 +89,19 @@ func newRightsRig(t *testing.T) *rightsRig {
 	t.Logf("seed %d", seed)
 	s := startOn(t, vfs.NewMem(), clock.Real)
 	r := &rightsRig{t: t, s: s, chance: rng.New(seed), touched: map[string]bool{}}
-	g := s.ks.NewWorkerLock()
-	g.Lock()
-	tx := s.ks.NewTxn(g, nil)
-	tx.LockAll()
-	for _, w := range s.engine.Workers() {
-		w.Tx.Used = r.note
-	}
-	tx.Unlock()
-	g.Unlock()
-	s.ks.DropWorkerLock(g)
+	s.ks.StopTheWorld(func(*keyspace.Txn) {
+		for id := range s.table.Len() {
+			spec := s.table.ByID(id)
+			run := spec.Run
+			if run == nil {
+				continue
+			}
+			spec.Run = func(c *command.Ctx) error {
+				c.Tx.Used = r.note
+				return run(c)
+			}
+		}
+	})
 	r.admin, r.user = client(t, s), client(t, s)
 	return r
 }

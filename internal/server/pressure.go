@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/exec"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/ledger"
 )
@@ -36,10 +35,10 @@ type pressure struct {
 	deadline           int64         // monotonic nanoseconds
 
 	// For Data.
-	w              *exec.Worker // the owner of tx
-	limit          int64        // maxmemory
-	nanos          int64        // how long each step may take
-	forReservation bool         // the housekeeper is making room for a write that waits
+	sampler        *keyspace.Evictor // picks the keys to evict
+	limit          int64             // maxmemory
+	nanos          int64             // how long each step may take
+	forReservation bool              // the housekeeper is making room for a write that waits
 }
 
 // The time for gaps is in proportion to the memory that the keyspace has taken from the system. So commands spend none
@@ -120,15 +119,15 @@ func (v *evictor) compress(p pressure) outcome {
 }
 
 func (v *evictor) evictKeys(p pressure) outcome {
-	result := v.free(p.w, p.limit, p.nanos)
+	result := v.free(p.tx, p.sampler, p.limit, p.nanos)
 	if result != freedNothing || !p.forReservation {
 		return result
 	}
 	// The memory may belong to a running write that has yet to store its key. The reservation keeps further ones out.
-	if !p.w.Evictor.AwaitCommands(p.tx) {
+	if !p.sampler.AwaitCommands(p.tx) {
 		return stalled
 	}
-	return v.free(p.w, p.limit, p.nanos)
+	return v.free(p.tx, p.sampler, p.limit, p.nanos)
 }
 
 // reclaimReplay implements keyspace.Keyspace.Reclaim. Loaders and the stream from a primary may neither evict nor

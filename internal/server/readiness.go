@@ -6,7 +6,6 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 )
 
@@ -67,7 +66,7 @@ func hasStuckLoop(s *core) bool {
 	loops := s.net.Loops()
 	answers := make(chan struct{}, len(loops))
 	for _, l := range loops {
-		l.Post(func(*exec.Worker) { answers <- struct{}{} })
+		l.Post(func() { answers <- struct{}{} })
 	}
 	late := make(chan struct{})
 	defer clock.AfterFunc(clock.Real, answerTime, func() { close(late) })()

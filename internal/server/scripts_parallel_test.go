@@ -165,7 +165,11 @@ func TestDetachedScriptHasItsWorkerLockOnlyDuringItsCommands(t *testing.T) {
 	r := startSlow(t, netio.DriverAuto, 1)
 	// The time changes when a worker takes its worker lock back.
 	r.wrap("time", func(c *command.Ctx, _ command.Handler) error {
-		c.W.BulkString(fmt.Sprint(exec.WorkerOf(c).Turn.Since))
+		var since int64
+		for since == 0 { // 0 after a preemption
+			exec.Preemptible(c, func() { since, _ = c.Tx.Locks.EndPreemption() })
+		}
+		c.W.BulkString(fmt.Sprint(since))
 		for began := clock.Real.Mono(); clock.Real.Mono() == began; { // some systems have a coarse clock
 		}
 		return nil
@@ -196,22 +200,25 @@ func TestAdmittedScriptDoesNotRunAfterItsClientIsLockedOut(t *testing.T) {
 		r.do("ACL SETUSER app on nopass ~* +@all")
 		victim, operator := r.dial(), r.engine.NewBackground()
 		victim.MustDo("AUTH", "app", "")
-		r.withAllPartitions(func() {
-			r.engine.Hooks.RunsClosed = func(c *command.Ctx) bool {
-				c.Tx.Locks.WithoutWorkerLock(func() {
-					operator.Do(func() {
-						operator.Tx.LockAll()
-						defer operator.Tx.Unlock()
-						operator.Run(0, bytes.Fields([]byte(lockOut))...)
-					})
-				})
-				return false
-			}
-		})
+		interfere := func() {
+			operator.StopTheWorld(func(w *exec.World) { w.Run(0, bytes.Fields([]byte(lockOut))...) })
+		}
+		r.withAllPartitions(func() { r.engine.Scripts = overtakenScripts{r.engine.Scripts, interfere} })
 		send(t, victim, evalLine("open", "k", "'set',K,1"))
 		_, _ = victim.Receive() // an error reply, or the end of the connection
 		if r.do("EXISTS k").Int() != 0 {
 			t.Errorf("the script ran after %s", lockOut)
 		}
 	}
+}
+
+// overtakenScripts calls interfere after a script has been admitted, and before the script stops the world.
+type overtakenScripts struct {
+	exec.Scripts
+	interfere func()
+}
+
+func (s overtakenScripts) RunsClosed(c *command.Ctx) bool {
+	c.Tx.Locks.WithoutWorkerLock(s.interfere)
+	return false
 }

@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/exec"
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/sentinel"
 	"sigrun/internal/sentinel/daemon"
@@ -33,17 +34,11 @@ func (s *Server) sentinelHandlers(all map[string]command.Handler) map[string]com
 // startSentinel takes the place of loading the data. A Sentinel has none, and never opens a
 // snapshot or an AOF, so it can share a folder with a server.
 func (s *Server) startSentinel(port int) error {
-	w := s.engine.NewBackground()
+	background := s.engine.NewBackground()
 	d, err := daemon.Start(daemon.Options{
 		Config: s.opt.Config, Clock: s.opt.Clock, Events: s.engine.Sessions.Hub.NewPublisher(-1), Logf: s.opt.Logf,
 		Port: port, Dialer: s.creds.dialer(config.TLSReplication), Exit: s.opt.Exit,
-		BeforeSave: func() {
-			w.Do(func() {
-				w.Tx.LockAll()
-				defer w.Tx.Unlock()
-				s.acls.CopyForRewrite()
-			})
-		},
+		BeforeSave: func() { background.StopTheWorld(func(*exec.World) { s.acls.CopyForRewrite() }) },
 	})
 	if err != nil {
 		s.opt.Logf(logs.Warning, "%v", err)

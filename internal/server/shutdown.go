@@ -307,28 +307,22 @@ func (s *Server) removePIDFile() {
 // saveLast keeps all clients waiting from now on, ends the jobs under way, syncs the
 // AOF and, if wanted, saves.
 func (s *Server) saveLast(save bool) (err error) {
-	workerLock := s.ks.NewWorkerLock()
-	defer s.ks.DropWorkerLock(workerLock)
-	workerLock.Lock()
-	defer workerLock.Unlock()
-	t := s.ks.NewTxn(workerLock, nil)
-	t.LockAll()
-	s.engine.State.Stop()
-	t.Unlock()
+	s.ks.StopTheWorld(func(*keyspace.Txn) { s.engine.State.Stop() })
 	defer s.supervisor.working("Saving the data before exiting")() // only now: an endless script earns no extra time
-	t.Locks.WithoutWorkerLock(s.persist.StopJobs)
+	s.persist.StopJobs()
 	if s.persist.AOF.State() != aof.Off {
 		s.opt.Logf(logs.Notice, "Calling fsync() on the AOF file.")
 		if err := s.persist.AOF.WriteAll(); err != nil {
 			s.opt.Logf(logs.Warning, "Fail to fsync the AOF file: %s.", vfs.Reason(err))
 		}
-		t.Locks.WithoutWorkerLock(func() { s.persist.Modules.SaveCache(func() bool { return false }) })
+		s.persist.Modules.SaveCache(func() bool { return false })
 	}
 	if !save || s.opt.Config.Sentinel() || s.engine.State.ScriptsMustEnd() { // half a script must not be saved
 		return nil
 	}
 	s.opt.Logf(logs.Notice, "Saving the final RDB snapshot before exiting.")
-	return s.persist.Saver.Save(t)
+	s.ks.WithTxn(func(t *keyspace.Txn) { err = s.persist.Saver.Save(t) })
+	return err
 }
 
 var errScriptAborted = errors.New("no snapshot was saved: a script had to be aborted halfway")

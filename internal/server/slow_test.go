@@ -60,16 +60,7 @@ func (r *slowRig) wrap(name string, around func(c *command.Ctx, run command.Hand
 	})
 }
 
-func (r *slowRig) withAllPartitions(f func()) {
-	workerLock := r.ks.NewWorkerLock()
-	defer r.ks.DropWorkerLock(workerLock)
-	workerLock.Lock()
-	defer workerLock.Unlock()
-	tx := r.ks.NewTxn(workerLock, nil)
-	tx.LockAll()
-	defer tx.Unlock()
-	f()
-}
+func (r *slowRig) withAllPartitions(f func()) { r.ks.StopTheWorld(func(*keyspace.Txn) { f() }) }
 
 // trap stops calls of a command at the beginning of its handler.
 type trap struct {

@@ -24,7 +24,7 @@ func Supervisor(cfg *config.Store) string {
 // supervisor sends the server's state to systemd, see sd_notify(3).
 type supervisor struct {
 	socket string // "" if nobody supervises the server
-	logf   func(level logs.Level, format string, args ...any)
+	logf   logs.Func
 	warned sync.Once
 }
 

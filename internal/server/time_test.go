@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
@@ -20,7 +21,7 @@ import (
 type timeRig struct {
 	*slowRig
 	clock *clock.Manual
-	other *exec.Worker
+	other *exec.Background
 }
 
 const timeRigStart = 1_800_000_000_000 // Unix milliseconds
@@ -49,10 +50,14 @@ func (r *timeRig) before(name string, f func(c *command.Ctx)) {
 func (r *timeRig) runOnOtherLoopLater(line string) {
 	r.clock.Advance(time.Millisecond)
 	argv := bytes.Fields([]byte(line))
-	r.other.Do(func() {
-		r.other.Tx.Lock([]keyspace.Key{keyspace.KeyOf(argv[1])})
-		defer r.other.Tx.Unlock()
-		r.other.Run(0, argv...)
+	r.other.Do(func(tx *keyspace.Txn) {
+		settings := &command.Settings{MaxBulk: 1 << 20, Limits: r.opt.Config.Limits()}
+		c := command.Ctx{Tx: tx, W: new(resp.Writer), Settings: settings}
+		c.Begin(r.table.Lookup(argv[0]), argv)
+		c.Keys = []keyspace.Key{keyspace.KeyOf(argv[1])}
+		tx.Lock(c.Keys)
+		defer tx.Unlock()
+		testkit.NoError(r.t, c.Spec.Run(&c))
 	})
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
 	"sigrun/internal/sys/logs"
 )
 
@@ -43,7 +42,7 @@ func (d *watchdog) watch(period time.Duration, end <-chan struct{}) {
 				stuck = true // it has yet to answer the last ping
 				continue
 			}
-			l.Post(func(*exec.Worker) { silent[i].Store(false) })
+			l.Post(func() { silent[i].Store(false) })
 		}
 		if stuck {
 			d.opt.Logf(logs.Warning, "--- WATCHDOG TIMER EXPIRED ---")

@@ -55,7 +55,7 @@ func setUser(c *command.Ctx) error {
 		return command.ReplyError("ERR " + err.Error())
 	}
 	us.Commit(edit)
-	exec.WorkerOf(c).Access.RulesChanged(&exec.EngineOf(c).Sessions)
+	exec.WorldOf(c).ACLChanged()
 	exec.NoteEvent(c, history.ACLChange, "users changed")
 	c.W.OK()
 	return nil
@@ -77,7 +77,7 @@ func delUser(c *command.Ctx) error {
 			gone = append(gone, u)
 		}
 	}
-	exec.WorkerOf(c).Access.RulesChanged(&exec.EngineOf(c).Sessions)
+	exec.WorldOf(c).ACLChanged()
 	exec.NoteEvent(c, history.ACLChange, "users changed")
 	c.W.Int(int64(len(gone)))
 	endSessions(c, gone)
@@ -94,7 +94,7 @@ func endSessions(c *command.Ctx, gone []*acl.User) {
 	for _, u := range gone {
 		isGone[u] = true
 	}
-	exec.EngineOf(c).Sessions.Each(func(s *session.Session) {
+	exec.WorldOf(c).EachSession(func(s *session.Session) {
 		switch {
 		case !isGone[s.User()]:
 		case s == exec.SessionOf(c):

@@ -24,14 +24,14 @@ type Store struct {
 
 	config *config.Store
 	fs     vfs.FS
-	logf   func(level logs.Level, format string, args ...any)
+	logf   logs.Func
 	copied []string // see CopyForRewrite
 }
 
 // NewStore returns a Store that holds only the default user. That user's password
 // follows the requirepass setting in cfg. Rules may name the commands of rows.
 func NewStore(
-	rows []*command.Spec, cfg *config.Store, fsys vfs.FS, logf func(level logs.Level, format string, args ...any),
+	rows []*command.Spec, cfg *config.Store, fsys vfs.FS, logf logs.Func,
 ) *Store {
 	st := &Store{config: cfg, fs: fsys, logf: logf}
 	st.Users = acl.New(acl.Options{
@@ -166,7 +166,7 @@ func (st *Store) load(c *command.Ctx) error {
 		return err
 	}
 	gone := st.Users.Replace(r)
-	exec.WorkerOf(c).Access.RulesChanged(&exec.EngineOf(c).Sessions)
+	exec.WorldOf(c).ACLChanged()
 	exec.NoteEvent(c, history.ACLSave, "users loaded")
 	c.W.OK()
 	endSessions(c, gone)

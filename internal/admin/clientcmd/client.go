@@ -138,7 +138,7 @@ func noTouch(c *command.Ctx) error { return setFlag(c, session.NoTouch) }
 // CLIENT IMPORT-SOURCE (ON | OFF)
 
 func importSource(c *command.Ctx) error {
-	importing := exec.EngineOf(c).Config.Bool(config.ImportMode)
+	importing := c.Config.Bool(config.ImportMode)
 	if !importing && !command.Is(c.Argv[2], "off") {
 		return errNotImporting
 	}
@@ -204,7 +204,7 @@ var helpLines = []string{
 // CLIENT INFO
 
 func info(c *command.Ctx) error {
-	line := exec.WorkerOf(c).Turn.View().AppendInfo(nil, exec.SessionOf(c))
+	line := exec.ViewOf(c).AppendInfo(nil, exec.SessionOf(c))
 	c.W.Verbatim("txt", append(line, '\n'))
 	return nil
 }

@@ -46,14 +46,9 @@ func auth(c *command.Ctx) error {
 // login authenticates the session of c. If that fails, it adds an entry to ACL LOG
 // and leaves the session as it was.
 func login(c *command.Ctx, user, password []byte) error {
-	s := exec.SessionOf(c)
-	u := exec.EngineOf(c).ACL.Authenticate(user, password)
-	if u == nil {
-		exec.WorkerOf(c).Access.LogDenial(s, acl.DeniedAuth, s.ACLContext(), string(c.Argv[0]), string(user))
+	if !exec.Authenticate(c, user, password) {
 		return errWrongPass
 	}
-	s.LogIn(u)
-	exec.WorkerOf(c).Access.CheckStreams(s)
 	return nil
 }
 
@@ -130,18 +125,18 @@ func hello(c *command.Ctx) error {
 
 func writeHello(c *command.Ctx, s *session.Session) {
 	w := c.W
-	zone := exec.EngineOf(c).Config.String(config.AvailabilityZone)
+	zone := c.Config.String(config.AvailabilityZone)
 	pairs := 7
 	if zone != "" {
 		pairs++
 	}
-	hasRole := !exec.EngineOf(c).Config.Sentinel()
+	hasRole := !c.Config.Sentinel()
 	if !hasRole {
 		pairs--
 	}
 	w.Map(pairs)
 	name, number := version.Server, version.Valkey
-	if cfg := exec.EngineOf(c).Config; cfg.Bool(config.ExtendedRedisCompatibility) {
+	if cfg := c.Config; cfg.Bool(config.ExtendedRedisCompatibility) {
 		name, number = "redis", cfg.String(config.RedisVersion)
 	}
 	w.BulkString("server")
@@ -153,7 +148,7 @@ func writeHello(c *command.Ctx, s *session.Session) {
 	w.BulkString("id")
 	w.Int(int64(s.ID))
 	w.BulkString("mode")
-	w.BulkString(exec.EngineOf(c).Config.Mode())
+	w.BulkString(c.Config.Mode())
 	if hasRole {
 		w.BulkString("role")
 		if exec.EngineOf(c).State.Any(state.Replica) {

@@ -25,7 +25,7 @@ func list(c *command.Ctx) error {
 		return nil // a replay has no loop to start from, and nobody reads its replies
 	}
 	all := &exec.EngineOf(c).Sessions
-	l := listing{filter: f, worker: exec.WorkerOf(c)}
+	l := listing{filter: f}
 	if all.Primary() != nil {
 		l.describePrimary(c)
 	}
@@ -42,7 +42,6 @@ func list(c *command.Ctx) error {
 // lock.
 type listing struct {
 	filter *filter
-	worker *exec.Worker
 
 	described []session.Description // not formatted yet
 	lines     []line
@@ -53,9 +52,9 @@ type line struct {
 	text []byte
 }
 
-func (l *listing) describe(s *session.Session) {
+func (l *listing) describe(view session.View, s *session.Session) {
 	if l.filter.matches(s) {
-		l.described = append(l.described, l.worker.Turn.View().Describe(s))
+		l.described = append(l.described, view.Describe(s))
 	}
 }
 
@@ -66,7 +65,7 @@ func (l *listing) describePrimary(c *command.Ctx) {
 		defer c.Tx.Unlock()
 	}
 	if s := exec.EngineOf(c).Sessions.Primary(); s != nil {
-		l.describe(s)
+		l.describe(exec.ViewOf(c), s)
 	}
 }
 

@@ -77,7 +77,7 @@ func pause(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	exec.EngineOf(c).Pause(until, all)
+	exec.WorldOf(c).Pause(until, all)
 	c.W.OK()
 	return nil
 }
@@ -126,7 +126,7 @@ func unblock(c *command.Ctx) error {
 		return command.ErrNotInteger
 	}
 	s := exec.EngineOf(c).Sessions.Find(uint64(id))
-	done := s != nil && exec.WorkerOf(c).Blocking.Unblock(s, why)
+	done := s != nil && exec.WorldOf(c).Unblock(s, why)
 	if done {
 		c.W.Int(1)
 	} else {

@@ -166,7 +166,7 @@ func track(c *command.Ctx) error {
 		}
 		a.prefixes = tracking.Merge(have, a.prefixes)
 	}
-	exec.EngineOf(c).Track(s, a.mode, a.prefixes, a.to)
+	exec.WorldOf(c).Track(s, a.mode, a.prefixes, a.to)
 	c.W.OK()
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/exec"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/bigbuf"
@@ -50,7 +49,7 @@ func object(_ *debugger, c *command.Ctx) error {
 	fast := len(c.Argv) > 3 && command.Is(c.Arg(3), "fast")
 	length := ""
 	if !fast {
-		compressor := rdb.TakeCompressor(exec.EngineOf(c).Config.Bool(config.RDBCompression))
+		compressor := rdb.TakeCompressor(c.Config.Bool(config.RDBCompression))
 		defer compressor.Release()
 		bigbuf.WithArena(func(b []byte) []byte {
 			b = o.Class().AppendRDB(b, o, compressor)

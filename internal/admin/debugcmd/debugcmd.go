@@ -17,7 +17,7 @@ import (
 // Options are what DEBUG needs from the server.
 type Options struct {
 	// Logf writes a line of the server's log.
-	Logf func(level logs.Level, format string, args ...any)
+	Logf logs.Func
 	// Reload saves all data unless noSave, discards it unless noFlush, and loads the file.
 	// t has no partition locked.
 	Reload func(t *keyspace.Txn, noSave, noFlush bool) error

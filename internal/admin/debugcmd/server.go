@@ -39,7 +39,7 @@ func changeReplID(d *debugger, c *command.Ctx) error {
 // DEBUG CONFIG-REWRITE-FORCE-ALL
 
 func rewriteAll(_ *debugger, c *command.Ctx) error {
-	if err := exec.EngineOf(c).Config.RewriteAll(); err != nil {
+	if err := c.Config.RewriteAll(); err != nil {
 		var system *config.RewriteError
 		if errors.As(err, &system) {
 			err = system.Err
@@ -212,7 +212,7 @@ func matchTest(_ *debugger, c *command.Ctx) error {
 // DEBUG REPLICATE command [argument ...]
 
 func replicate(_ *debugger, c *command.Ctx) error {
-	if exec.EngineOf(c).Config.Bool(config.AppendOnly) {
+	if c.Config.Bool(config.AppendOnly) {
 		return command.ReplyError("ERR DEBUG REPLICATE would write the command to the append-only file too")
 	}
 	c.Effect(c.Argv[2:]...)

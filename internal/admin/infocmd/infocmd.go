@@ -59,14 +59,14 @@ func Handlers(s Server) map[string]command.Handler {
 // INFO [section ...]
 
 func info(c *command.Ctx, s Server) error {
-	w := exec.WorkerOf(c)
-	r := observe(w, s, newChoice(s, c.Argv[1:]))
+	in := exec.InspectionOf(c)
+	r := observe(exec.EngineOf(c), in, s, newChoice(s, c.Argv[1:]))
 	defer r.release()
 	if s.Group().TurnsAway(exec.SessionOf(c)) {
 		r.pretendToLoad()
 	}
-	exec.StopObserving(c)
-	r.complete(w)
+	in.Resume()
+	r.complete(in)
 	c.W.Verbatim("txt", r.format())
 	return nil
 }
@@ -85,16 +85,14 @@ const (
 // scope up to its own.
 var words = map[string]scope{"default": byDefault, "all": inAll, "everything": inEverything}
 
-// Everything returns the reply to INFO everything, and the counts of all commands by Spec.ID. w holds its worker lock,
-// has no partition locked and runs no command.
-func Everything(w *exec.Worker, s Server) (text string, commands []measure.CommandTotal) {
-	w.Tx.Locks.Observe()
+// Everything returns the reply to INFO everything, and the counts of all commands by Spec.ID.
+func Everything(e *exec.Engine, in exec.Inspection, s Server) (text string, commands []measure.CommandTotal) {
 	chosen := newChoice(s, [][]byte{[]byte("everything")})
 	chosen.needs |= commandCounts // a Sentinel has no section for them
-	r := observe(w, s, chosen)
+	r := observe(e, in, s, chosen)
 	defer r.release()
-	w.Tx.Unlock()
-	r.complete(w)
+	in.Resume()
+	r.complete(in)
 	return string(r.format()), r.commands
 }
 

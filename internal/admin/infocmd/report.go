@@ -102,8 +102,7 @@ type clientSums struct {
 
 // observe begins a report on the sections that the words name. The worker w observes, or has locked all partitions. All
 // loops wait meanwhile, so anything slow belongs in complete instead. The caller releases the report.
-func observe(w *exec.Worker, s Server, chosen choice) *report {
-	e := w.Engine()
+func observe(e *exec.Engine, in exec.Inspection, s Server, chosen choice) *report {
 	e.PublishChanges() // or the latest writes on other loops would seem to be saved
 	r := reports.Get().(*report)
 	*r = report{
@@ -113,7 +112,7 @@ func observe(w *exec.Worker, s Server, chosen choice) *report {
 	}
 	r.load = loadInfo{LoadInfo: s.Persist().Loading(), blocks: e.State.Any(state.Loading | state.FirstLoad)}
 	r.chosen = chosen
-	r.repl, r.slots = s.Replication().Info(w), s.Slots().Info(w)
+	r.repl, r.slots = s.Replication().Info(in.World()), s.Slots().Info(in.World())
 	r.traffic.replIn, r.traffic.replOut = s.Replication().Traffic()
 	r.certs.server, r.certs.client, r.certs.ca = s.Certificates()
 	r.clients = clientSums{Sums: e.Sessions.Sums(), pause: r.currentPause()}
@@ -137,9 +136,9 @@ func observe(w *exec.Worker, s Server, chosen choice) *report {
 
 // complete reads the figures that take a system call, or a pass over the shards or the loops, if a chosen section shows
 // them. The other loops go on meanwhile. w has locked all partitions or none.
-func (r *report) complete(w *exec.Worker) {
+func (r *report) complete(in exec.Inspection) {
 	if r.chosen.need(keyCounts) {
-		r.countKeys(w.Tx)
+		r.countKeys(in.Tx)
 	}
 	if r.chosen.need(memoryUse) {
 		r.mem = r.host.Meter.Read()
@@ -154,7 +153,7 @@ func (r *report) complete(w *exec.Worker) {
 		r.traffic.addLoops(r.net.Loops())
 	}
 	if r.commands != nil {
-		w.VisitLoops(func(loop int) { r.engine.Stats.AddCommands(r.commands, loop) })
+		in.VisitLoops(func(loop int) { r.engine.Stats.AddCommands(r.commands, loop) })
 	}
 }
 

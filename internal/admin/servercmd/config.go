@@ -19,7 +19,7 @@ import (
 // ConfigHandlers are the subcommands of CONFIG by full name. reset is called by CONFIG
 // RESETSTAT, for counts that the engine doesn't know. changed is called after CONFIG SET,
 // with a worker that has locked all partitions.
-func ConfigHandlers(reset func(), changed func(w *exec.Worker)) map[string]command.Handler {
+func ConfigHandlers(reset func(), changed func(w *exec.World)) map[string]command.Handler {
 	return map[string]command.Handler{
 		"config|get":  get,
 		"config|info": info,
@@ -51,7 +51,7 @@ func matching(c *command.Ctx) []config.Pair {
 	for _, p := range c.Argv[2:] {
 		patterns = append(patterns, string(p))
 	}
-	return exec.EngineOf(c).Config.Get(patterns...)
+	return c.Config.Get(patterns...)
 }
 
 // CONFIG INFO pattern [pattern ...]
@@ -104,7 +104,7 @@ func writeSetting(w *resp.Writer, d *config.Description) {
 
 // CONFIG SET name value [name value ...]
 
-func set(c *command.Ctx, changed func(w *exec.Worker)) error {
+func set(c *command.Ctx, changed func(w *exec.World)) error {
 	words := c.Argv[2:]
 	if len(words)%2 != 0 {
 		for i := 3; i < len(c.Argv); i++ {
@@ -128,8 +128,8 @@ func set(c *command.Ctx, changed func(w *exec.Worker)) error {
 	case err != nil:
 		return command.ReplyError("ERR " + err.Error())
 	}
-	exec.WorkerOf(c).Configure() // the next command of this very batch obeys already
-	changed(exec.WorkerOf(c))
+	exec.WorldOf(c).ConfigChanged() // the next command of this very batch obeys already
+	changed(exec.WorldOf(c))
 	for _, pair := range pairs {
 		exec.NoteEvent(c, history.ConfigSet, strings.ToLower(pair.Name))
 	}
@@ -141,7 +141,7 @@ func set(c *command.Ctx, changed func(w *exec.Worker)) error {
 
 func resetStat(c *command.Ctx) error {
 	e := exec.EngineOf(c)
-	e.ResetStats()
+	exec.WorldOf(c).ResetStats()
 	e.Host.Cycle.Reset()
 	e.Host.Scripts.Evicted.Store(0)
 	e.Host.Cycle.LazyFreed.Store(-e.Keyspace.LazyFreed()) // INFO reports the sum of both
@@ -152,7 +152,7 @@ func resetStat(c *command.Ctx) error {
 // CONFIG REWRITE
 
 func rewrite(c *command.Ctx) error {
-	if err := exec.EngineOf(c).Config.Rewrite(); err != nil {
+	if err := c.Config.Rewrite(); err != nil {
 		return command.ReplyError("ERR " + err.Error())
 	}
 	exec.NoteEvent(c, history.ConfigRewrite, "settings saved")

@@ -44,11 +44,8 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 	if err != nil {
 		return err
 	}
-	w := exec.WorkerOf(c)
-	if flushing := w.Engine().Hooks.Flushing; flushing != nil {
-		if err := flushing(w); err != nil {
-			return err
-		}
+	if err := exec.BeforeFlush(c); err != nil {
+		return err
 	}
 	var last func()
 	if emptying != nil {
@@ -79,7 +76,7 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 func parseFlush(c *command.Ctx) (async bool, err error) {
 	switch a := c.Args(1); {
 	case a.Left() == 0:
-		return exec.EngineOf(c).Config.Bool(config.LazyFreeLazyUserFlush), nil
+		return c.Config.Bool(config.LazyFreeLazyUserFlush), nil
 	case a.Left() == 1 && a.Flag("async"):
 		return true, nil
 	case a.Left() == 1 && a.Flag("sync"):
@@ -92,7 +89,7 @@ func parseFlush(c *command.Ctx) (async bool, err error) {
 
 func swap(c *command.Ctx) error {
 	// The leader of a group may lack cluster-enabled while its members are restarted with that.
-	if exec.EngineOf(c).Config.Bool(config.ClusterEnabled) && c.Origin != command.FromReplay {
+	if c.Config.Bool(config.ClusterEnabled) && c.Origin != command.FromReplay {
 		return command.ReplyError("ERR SWAPDB is not allowed in cluster mode")
 	}
 	dbs := c.Tx.Keyspace().Databases()

@@ -9,7 +9,6 @@ import (
 	"sigrun/internal/base/version"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
 )
 
 // The sizes of a picture.
@@ -67,7 +66,7 @@ func lolwut(c *command.Ctx) error {
 
 // signature is the last line: the name and version that the server reports.
 func signature(c *command.Ctx, between string) string {
-	if cfg := exec.EngineOf(c).Config; cfg.Bool(config.ExtendedRedisCompatibility) {
+	if cfg := c.Config; cfg.Bool(config.ExtendedRedisCompatibility) {
 		return "Redis" + between + cfg.String(config.RedisVersion) + "\n"
 	}
 	return "Valkey" + between + version.Valkey + "\n"

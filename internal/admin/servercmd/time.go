@@ -25,7 +25,7 @@ func Handlers() map[string]command.Handler {
 // TIME
 
 func now(c *command.Ctx) error {
-	wall := exec.WorkerOf(c).Turn.Micros(c)
+	wall := exec.Time(c)
 	c.W.Array(2)
 	c.W.BulkInt(wall / 1e6)
 	c.W.BulkInt(wall % 1e6)

@@ -5,7 +5,6 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -30,7 +29,7 @@ var advice = []struct {
 // latencyDoctor tells in words what was slow.
 func latencyDoctor(c *command.Ctx) error {
 	m := monitor(c)
-	limit := exec.EngineOf(c).Config.Int(config.LatencyMonitorThreshold)
+	limit := c.Config.Int(config.LatencyMonitorThreshold)
 	events := m.Events()
 	switch {
 	case len(events) == 0 && limit == 0:
@@ -48,7 +47,7 @@ func latencyDoctor(c *command.Ctx) error {
 		}
 	}
 	b = append(b, "\nWhat may help:\n\n"...)
-	slow := exec.EngineOf(c).Config.Int(config.CommandLogExecutionSlowerThan)
+	slow := c.Config.Int(config.CommandLogExecutionSlowerThan)
 	if limit > 0 && (slow < 0 || slow > limit*1000) {
 		b = fmt.Appendf(b,
 			"- The slow log may miss these commands. To catch them, use CONFIG SET slowlog-log-slower-than %d.\n",

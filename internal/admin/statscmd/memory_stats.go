@@ -73,7 +73,7 @@ func ratio(a, b int64) float64 {
 
 func showStats(c *command.Ctx, s Server) error {
 	f := gather(c)
-	f.repl, f.slots = s.Replication().Info(exec.WorkerOf(c)), s.Slots().Info(exec.WorkerOf(c))
+	f.repl, f.slots = s.Replication().Info(exec.InspectionOf(c).World()), s.Slots().Info(exec.InspectionOf(c).World())
 	_, f.busLinks = s.Cluster().Usage()
 	dbs := 0
 	for _, x := range f.keysIn {

@@ -64,7 +64,7 @@ func startTrace(c *command.Ctx) error {
 	if !ok {
 		return errManyTraces
 	}
-	exec.WorkerOf(c).Stats.WatchTraces() // for the rest of a pipeline
+	exec.RecorderOf(c).WatchTraces() // for the rest of a pipeline
 	c.W.Int(id)
 	return nil
 }

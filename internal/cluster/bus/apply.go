@@ -3,7 +3,6 @@ package bus
 import (
 	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,8 +30,6 @@ const SetSlotSince = 8
 type applier struct {
 	d *driver
 
-	workerMu     sync.Mutex // guards worker
-	worker       *exec.Worker
 	waitingSince atomic.Int64 // for the locks of all shards, in monotonic nanoseconds; 0 if it has them
 
 	// These change only while all partitions are locked.
@@ -42,23 +39,19 @@ type applier struct {
 	informed []repl.PeerID // the replicas that know the open slots
 }
 
-// exclusively calls f with a worker that has locked all partitions. The caller holds no worker lock.
-func (a *applier) exclusively(f func(w *exec.Worker)) {
-	a.workerMu.Lock()
-	defer a.workerMu.Unlock()
-	a.waitingSince.Store(clock.Real.Mono())
-	a.worker.Do(func() {
-		a.worker.Tx.LockAll()
-		defer a.worker.Tx.Unlock()
+// stopTheWorld records how long the bus has been waiting for the engine, and calls f with the world stopped.
+func (a *applier) stopTheWorld(f func(w *exec.World)) {
+	a.waitingSince.CompareAndSwap(0, clock.Real.Mono())
+	a.d.Background.StopTheWorld(func(w *exec.World) {
 		a.waitingSince.Store(0)
-		f(a.worker)
+		f(w)
 	})
 }
 
 // engineHangs reports whether clients get no replies. As in Valkey, loading and slow scripts do not
 // count, because clients get errors then. Nor does a slow command, during which other clients are served.
 func (a *applier) engineHangs() bool {
-	if e := a.d.Engine; e.State.Any(state.Busy|state.Loading) || e.Keyspace.Manager.Slow() {
+	if a.d.State.Any(state.Busy|state.Loading) || a.d.Keyspace.Manager.Slow() {
 		return false
 	}
 	since := a.waitingSince.Load()
@@ -77,20 +70,20 @@ func (a *applier) awaitEngine() {
 func (a *applier) run() {
 	d := a.d
 	for d.mustApply.Wait(d.ctx) {
-		a.exclusively(func(w *exec.Worker) {
-			if !d.Engine.State.Any(state.Stopping) { // the last save must see no change
+		a.stopTheWorld(func(w *exec.World) {
+			if !d.State.Any(state.Stopping) { // the last save must see no change
 				a.apply(w)
 			}
 		})
-		d.Engine.Durability.Flush()
+		d.Durability.Flush()
 		if len(d.mustApply) > 0 {
 			clock.Sleep(catchUpPoll) // let others have the shards
 		}
 	}
 }
 
-// apply brings the server up to date. w has locked all partitions.
-func (a *applier) apply(w *exec.Worker) {
+// apply brings the server up to date.
+func (a *applier) apply(w *exec.World) {
 	update := a.d.nextUpdate(a.view == nil)
 	update.Apply(lockedServer{a, w})
 }
@@ -98,7 +91,7 @@ func (a *applier) apply(w *exec.Worker) {
 // lockedServer implements cluster.Server with a worker that has locked all partitions.
 type lockedServer struct {
 	*applier
-	w *exec.Worker
+	w *exec.World
 }
 
 func (s lockedServer) View() *topology.View { return s.view }
@@ -148,7 +141,7 @@ func (s lockedServer) SetRole(old, role cluster.Role, v *topology.View) {
 // primaryAddr returns where this node, a replica in v, finds its primary.
 func (a *applier) primaryAddr(v *topology.View) repl.Addr {
 	primary := v.Myself.Primary
-	tls := a.d.Engine.Config.Bool(config.TLSReplication)
+	tls := a.d.Config.Bool(config.TLSReplication)
 	return repl.Addr{Host: primary.IP, Port: primary.NodePort(tls)}
 }
 

@@ -86,7 +86,7 @@ func (s sockets) Dial(a cluster.Dial) {
 }
 
 // Log implements cluster.Transport.
-func (s sockets) Log(a cluster.Log) { s.d.Engine.Logf(a.Level, "%s", a.Text) }
+func (s sockets) Log(a cluster.Log) { s.d.Logf(a.Level, "%s", a.Text) }
 
 // Hangup implements cluster.Transport.
 func (sockets) Hangup(a cluster.Hangup) { connOf(a.Link).close() }
@@ -116,10 +116,10 @@ func (s sockets) Transmit(out cluster.Outgoing) {
 	}
 
 	unsent := uint64(c.unsent.Load())
-	limit := s.d.Engine.Config.Uint(config.ClusterLinkSendBufLimit)
+	limit := s.d.Config.Uint(config.ClusterLinkSendBufLimit)
 	overflows := limit > 0 && unsent > limit || !c.link.Trusted() && unsent > untrustedLimit
 	if overflows {
-		s.d.Engine.Logf(logs.Warning,
+		s.d.Logf(logs.Warning,
 			"Freeing cluster link (%s, used memory: %d) due to exceeding send buffer memory limit.", c.addr, unsent)
 		s.d.stats.overflows++
 		c.close()
@@ -140,7 +140,7 @@ func (s sockets) accept(ln net.Listener) {
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
-			s.d.Engine.Logf(logs.Verbose, "Error accepting cluster node: %v", err)
+			s.d.Logf(logs.Verbose, "Error accepting cluster node: %v", err)
 			clock.Sleep(acceptPause)
 		}
 	}
@@ -167,7 +167,7 @@ func (s sockets) serveInbound(nc net.Conn, admit func() bool) {
 
 // secure wraps an inbound connection in TLS, if tls-cluster is set.
 func (s sockets) secure(nc net.Conn) (net.Conn, error) {
-	if !s.d.Engine.Config.Bool(config.TLSCluster) {
+	if !s.d.Config.Bool(config.TLSCluster) {
 		return nc, nil
 	}
 	settings, err := s.d.AcceptTLS()
@@ -184,7 +184,7 @@ func (s sockets) end(c *conn, err error) {
 		level = logs.Warning
 	}
 	if c.ctx.Err() == nil {
-		s.d.Engine.ClientLog.Logf(level, "The cluster bus link with %s has ended: %v", c.addr, err)
+		s.d.ClientLog.Logf(level, "The cluster bus link with %s has ended: %v", c.addr, err)
 	}
 	s.d.step(func(m *cluster.Machine) { m.Lost(c.link) })
 }
@@ -201,7 +201,7 @@ func (s sockets) serve(c *conn, nc net.Conn) error {
 
 		p, err := wire.Parse(b)
 		if err != nil {
-			s.d.Engine.Logf(logs.Verbose, "Dropping a cluster bus packet from %s: %v", c.addr, err)
+			s.d.Logf(logs.Verbose, "Dropping a cluster bus packet from %s: %v", c.addr, err)
 			continue
 		}
 		s.deliver(c, p, len(b))
@@ -258,7 +258,7 @@ func (s sockets) deliver(c *conn, p *wire.Packet, length int) {
 	}
 
 	if c.publisher == nil {
-		c.publisher = s.d.Engine.Sessions.Hub.NewPublisher(session.NoWorker)
+		c.publisher = s.d.Hub.NewPublisher(session.NoWorker)
 	}
 	kind := pubsub.Channel
 	if p.Type == wire.PublishShard {

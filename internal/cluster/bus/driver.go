@@ -74,11 +74,11 @@ func (d *driver) publishLease() {
 	case cluster.Forever:
 		until = netio.NoLease
 	default:
-		now := d.Engine.Clock.Mono() // first, so that a freeze in between shortens the lease
+		now := d.Clock.Mono() // first, so that a freeze in between shortens the lease
 		until = now + int64(lease.Until) - clock.Real.Mono()
 	}
 	if d.Net.SetLease(lease.Term, until) {
-		d.Engine.State.Changed()
+		d.State.Changed()
 	}
 }
 
@@ -119,7 +119,7 @@ func (d *driver) contentToSave(forced bool) (*nodesconf.File, uint64) {
 
 // needsNoSave reports whether the server may go on if it cannot write content. REQUIRES: d.saveMu.
 func (d *driver) needsNoSave(content *nodesconf.File) bool {
-	return d.Engine.Config.Text(config.ClusterConfigSaveBehavior) == "best-effort" || d.file.holds(content)
+	return d.Config.Text(config.ClusterConfigSaveBehavior) == "best-effort" || d.file.holds(content)
 }
 
 // mayStartUnsaved is needsNoSave for the present state.
@@ -134,12 +134,12 @@ func (d *driver) mayStartUnsaved() bool {
 // REQUIRES: d.saveMu.
 func (d *driver) tolerate(content *nodesconf.File, err error) bool {
 	if !d.saveFailed {
-		d.Engine.Logf(logs.Warning, "Could not save the cluster config file %s: %s", d.file.path, vfs.Reason(err))
+		d.Logf(logs.Warning, "Could not save the cluster config file %s: %s", d.file.path, vfs.Reason(err))
 	}
 	if d.needsNoSave(content) || d.ctx.Err() != nil {
 		return true
 	}
-	d.Engine.Logf(logs.Warning, "Fatal: can't update cluster config file.")
+	d.Logf(logs.Warning, "Fatal: can't update cluster config file.")
 	d.Fatal(fmt.Errorf("saving the cluster config file: %w", err))
 	return false
 }

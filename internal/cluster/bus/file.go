@@ -23,7 +23,7 @@ type configFile struct {
 }
 
 func lockConfigFile(o Options) (f configFile, err error) {
-	fs, cfg := o.FS, o.Engine.Config
+	fs, cfg := o.FS, o.Config
 	name := cfg.String(config.ClusterConfigFile)
 	f = configFile{fs: fs, path: name}
 	if !filepath.IsAbs(name) {
@@ -37,7 +37,7 @@ func lockConfigFile(o Options) (f configFile, err error) {
 			"Cluster node. Please make sure that different nodes use different cluster configuration files.", name)
 	case err != nil && vfs.Exists(fs, f.path):
 		// Valkey needs no new file to start, so a full disk must not stop us.
-		o.Engine.Logf(logs.Warning, "Continuing without a lock on the cluster config file: %v", err)
+		o.Logf(logs.Warning, "Continuing without a lock on the cluster config file: %v", err)
 		f.unlock = func() {}
 	case err != nil:
 		return f, fmt.Errorf("Can't open %s in order to acquire a lock: %w", name, err)

@@ -21,12 +21,12 @@ func (s *Service) Reserving(slots *topology.SlotSet) (reserving bool) {
 }
 
 // Grant is cluster.Admin.Grant as a Change.
-func (s *Service) Grant(w *exec.Worker, target string, slots *topology.SlotSet) {
+func (s *Service) Grant(w *exec.World, target string, slots *topology.SlotSet) {
 	s.Change(w, func(m *cluster.Machine) { m.Admin.Grant(target, new(*slots)) })
 }
 
 // Claim is cluster.Admin.Claim as a Change.
-func (s *Service) Claim(w *exec.Worker, slots *topology.SlotSet) {
+func (s *Service) Claim(w *exec.World, slots *topology.SlotSet) {
 	s.Change(w, func(m *cluster.Machine) { m.Admin.Claim(new(*slots)) })
 }
 

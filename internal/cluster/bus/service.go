@@ -27,11 +27,13 @@ import (
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/link"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )
@@ -40,14 +42,23 @@ import (
 // run while all partitions are locked, and may call the Service.
 type Keys interface {
 	// SetView installs a view. The first comes before the data is loaded, and the next right after.
-	SetView(w *exec.Worker, v *topology.View)
+	SetView(w *exec.World, v *topology.View)
 	// CountKeys counts the keys of a slot in all databases.
-	CountKeys(w *exec.Worker, slot int) int64
+	CountKeys(w *exec.World, slot int) int64
 }
 
 // Options are what a Service needs.
 type Options struct {
-	Engine      *exec.Engine
+	Background *exec.Background
+	Config     *config.Store
+	Clock      clock.Clock
+	Logf       logs.Func
+	ClientLog  *logs.Limited // for lines that other machines can cause at will
+	State      *state.State
+	Durability *exec.Durability
+	Keyspace   *keyspace.Keyspace
+	Hub        *pubsub.Hub
+
 	Net         *netio.Server // it has the clock of the Engine
 	Replication *link.Service
 	Keys        Keys
@@ -71,7 +82,7 @@ type Service struct {
 
 // Open locks nodes.conf, and loads or creates it. The server serves no clients yet.
 func Open(o Options) (*Service, error) {
-	cfg := o.Engine.Config
+	cfg := o.Config
 	file, err := lockConfigFile(o)
 	if err != nil {
 		return nil, err
@@ -84,7 +95,7 @@ func Open(o Options) (*Service, error) {
 
 	d := &driver{Options: o, file: file, mustSave: peer.NewSignal(), mustApply: peer.NewSignal()}
 	d.strangers = peer.Pending{Limit: peer.MaxStrangers, Timeout: untrustedTimeout}
-	s := &Service{d: d, applier: &applier{d: d, worker: o.Engine.NewBackground()}, port: Port(cfg)}
+	s := &Service{d: d, applier: &applier{d: d}, port: Port(cfg)}
 	s.sockets = sockets{d, s.applier.awaitEngine}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 
@@ -102,18 +113,18 @@ func (s *Service) Prepare(listeners []net.Listener) error {
 	if err := s.Save(); err != nil && !s.d.mayStartUnsaved() {
 		return fmt.Errorf("Fatal: can't update cluster config file: %w", err)
 	}
-	s.applier.exclusively(s.applier.apply)
+	s.applier.stopTheWorld(s.applier.apply)
 	if !s.applier.view.Myself.Replica {
 		return nil
 	}
 	addr := s.applier.primaryAddr(s.applier.view)
-	return s.d.Engine.Config.Assign(config.ReplicaOf, cmp.Or(addr.Host, "?"), strconv.Itoa(addr.Port))
+	return s.d.Config.Assign(config.ReplicaOf, cmp.Or(addr.Host, "?"), strconv.Itoa(addr.Port))
 }
 
 // Start joins the cluster. The data is loaded, and the caller holds no worker lock.
 func (s *Service) Start() {
-	d, cfg := s.d, s.d.Engine.Config
-	s.applier.exclusively(func(w *exec.Worker) {
+	d, cfg := s.d, s.d.Config
+	s.applier.stopTheWorld(func(w *exec.World) {
 		keys := w.Tx.Global().Inventory().Keys
 		foundNothing := keys == 0 && !d.Replication.Info(w).History.Shared
 		dataLost := foundNothing && cfg.Bool(config.ReplicaRefuseEmptyPrimary)
@@ -137,7 +148,7 @@ func (s *Service) Start() {
 
 // unassignedWithKeys returns the slots without an owner in which this primary has loaded keys. As in
 // Valkey, it takes them.
-func (s *Service) unassignedWithKeys(w *exec.Worker) *topology.SlotSet {
+func (s *Service) unassignedWithKeys(w *exec.World) *topology.SlotSet {
 	var slots topology.SlotSet
 	v := s.applier.view
 	if v.Myself.Replica {
@@ -145,7 +156,7 @@ func (s *Service) unassignedWithKeys(w *exec.Worker) *topology.SlotSet {
 	}
 	for slot := range hashslot.Slots {
 		if v.Owner(slot) == nil && v.Importing[slot] == nil && s.d.Keys.CountKeys(w, slot) > 0 {
-			s.d.Engine.Logf(logs.Notice, "I have keys for unassigned slot %d. Taking responsibility for it.", slot)
+			s.d.Logf(logs.Notice, "I have keys for unassigned slot %d. Taking responsibility for it.", slot)
 			slots.Add(slot)
 		}
 	}
@@ -186,7 +197,7 @@ func (s *Service) Close() {
 func (s *Service) Step(event func(m *cluster.Machine)) { s.d.step(event) }
 
 // Change is Step, but routing, replication and nodes.conf have followed when it returns.
-func (s *Service) Change(w *exec.Worker, event func(m *cluster.Machine)) {
+func (s *Service) Change(w *exec.World, event func(m *cluster.Machine)) {
 	s.d.step(event)
 	if err := s.d.saveChanges(); err == nil {
 		s.applier.apply(w)
@@ -194,8 +205,8 @@ func (s *Service) Change(w *exec.Worker, event func(m *cluster.Machine)) {
 }
 
 // Configure applies changed settings.
-func (s *Service) Configure(w *exec.Worker) {
-	settings := settingsOf(s.d.Engine.Config, s.port)
+func (s *Service) Configure(w *exec.World) {
+	settings := settingsOf(s.d.Config, s.port)
 	s.Change(w, func(m *cluster.Machine) { m.Configure(settings) })
 }
 
@@ -230,16 +241,16 @@ const takeoverPoll = 2 * time.Millisecond
 // node can vote for it and redirect the waiting clients. The caller holds no worker lock.
 func (s *Service) FailOverOnShutdown() {
 	waiting := false
-	s.applier.exclusively(func(w *exec.Worker) {
+	s.applier.stopTheWorld(func(w *exec.World) {
 		s.d.Replication.Step(w, func(n *repl.Node) { waiting = n.FailOverOnShutdown() })
 	})
-	s.d.Engine.Durability.Flush()
+	s.d.Durability.Flush()
 
-	timeout := settingsOf(s.d.Engine.Config, s.port).ManualTimeout
+	timeout := settingsOf(s.d.Config, s.port).ManualTimeout
 	deadline := clock.Real.Mono() + int64(timeout)
 	for waiting && clock.Real.Mono() < deadline {
 		clock.Sleep(takeoverPoll)
-		s.applier.exclusively(func(*exec.Worker) { waiting = !s.applier.view.Myself.Replica })
+		s.applier.stopTheWorld(func(*exec.World) { waiting = !s.applier.view.Myself.Replica })
 	}
 }
 
@@ -274,7 +285,7 @@ func (s *Service) ApplyFromPrimary(event func(a *cluster.Admin) error) {
 			return // it has just been elected
 		}
 		if err := event(&m.Admin); err != nil {
-			s.d.Engine.Logf(logs.Warning, "Ignoring a cluster command of the primary: %v", err)
+			s.d.Logf(logs.Warning, "Ignoring a cluster command of the primary: %v", err)
 		}
 	})
 }

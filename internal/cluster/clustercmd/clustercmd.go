@@ -134,7 +134,7 @@ func errorf(format string, args ...any) error {
 
 // change runs an event of a command that has locked all partitions, and replies OK unless it fails.
 func (h handlers) change(c *command.Ctx, event func(a *cluster.Admin) error) (err error) {
-	h.Cluster().Change(exec.WorkerOf(c), func(m *cluster.Machine) { err = event(&m.Admin) })
+	h.Cluster().Change(exec.WorldOf(c), func(m *cluster.Machine) { err = event(&m.Admin) })
 	if err == nil {
 		c.W.OK()
 	}
@@ -161,7 +161,7 @@ func logged(c *command.Ctx, what, sender string, event func(a *cluster.Admin) er
 // by the time that a tool sees the slots move, so tools go on at once to reset the node.
 func (h handlers) hasKeys(c *command.Ctx) bool {
 	for slot := range hashslot.Slots {
-		if h.Slots().CountKeys(exec.WorkerOf(c), slot) > 0 {
+		if h.Slots().CountKeys(exec.WorldOf(c), slot) > 0 {
 			return true
 		}
 	}

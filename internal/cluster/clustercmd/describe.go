@@ -33,7 +33,7 @@ func (h handlers) named(c *command.Ctx) (n cluster.Member, err error) {
 }
 
 func clientOf(c *command.Ctx) topology.Client {
-	return route.ClientOf(exec.SessionOf(c), exec.EngineOf(c).Config)
+	return route.ClientOf(exec.SessionOf(c), c.Config)
 }
 
 // fields writes a map whose length is known only at its end.

@@ -24,8 +24,6 @@ type Groups struct {
 // GroupSlots is the slots of this node's group.
 type GroupSlots interface {
 	slotKeeper
-	// Flushing precedes CLUSTER FLUSHSLOT. Its error refuses that.
-	Flushing(w *exec.Worker) error
 }
 
 // SlotsToNode is slots, and the ID of a node whose group is to have them.
@@ -86,7 +84,7 @@ func emptyList(c *command.Ctx) error {
 }
 
 func (o Groups) flushSlot(c *command.Ctx) error {
-	return flush(c, func(*hashslot.SlotSet) error { return o.Slots().Flushing(exec.WorkerOf(c)) })
+	return flush(c, func(*hashslot.SlotSet) error { return exec.BeforeFlush(c) })
 }
 
 // migrateSlots takes slots of any shard, because the cluster's coordinator carries the moves out.

@@ -71,7 +71,7 @@ func getKeys(s slotKeeper, c *command.Ctx) error {
 // flushSlot is CLUSTER FLUSHSLOT slot [ASYNC | SYNC]. Large values are always freed in the background.
 func flushSlot(s *slots.Service, c *command.Ctx) error {
 	return flush(c, func(flushed *hashslot.SlotSet) error {
-		s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Flushed(flushed) })
+		s.Step(exec.WorldOf(c), func(m *migration.Machine) { m.Flushed(flushed) })
 		return nil
 	})
 }

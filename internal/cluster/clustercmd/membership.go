@@ -98,7 +98,7 @@ func (h handlers) leaveClusterShard(c *command.Ctx, what string, event leaving) 
 		return err
 	})
 	if wasReplica {
-		c.Tx.Global().Flush(allDBs, exec.EngineOf(c).Config.Bool(config.LazyFreeLazyUserFlush))
+		c.Tx.Global().Flush(allDBs, c.Config.Bool(config.LazyFreeLazyUserFlush))
 		c.Effect([]byte("FLUSHALL"))
 	}
 	return err
@@ -152,7 +152,7 @@ func (h handlers) applyFromPrimary(c *command.Ctx, event func(a *cluster.Admin) 
 func (h handlers) bumpEpoch(c *command.Ctx) error {
 	var epoch uint64
 	var bumped bool
-	h.Cluster().Change(exec.WorkerOf(c), func(m *cluster.Machine) { epoch, bumped = m.Admin.BumpEpoch() })
+	h.Cluster().Change(exec.WorldOf(c), func(m *cluster.Machine) { epoch, bumped = m.Admin.BumpEpoch() })
 	word := "STILL"
 	if bumped {
 		word = "BUMPED"

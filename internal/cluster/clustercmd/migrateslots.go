@@ -132,7 +132,7 @@ func migrateSlots(s *slots.Service, c *command.Ctx) error {
 		return err
 	}
 
-	s.Step(exec.WorkerOf(c), func(m *migration.Machine) {
+	s.Step(exec.WorldOf(c), func(m *migration.Machine) {
 		for _, x := range slices.Backward(exports) { // GETSLOTMIGRATIONS lists the newest first
 			job := m.Export(rng.Hex(migration.NameLength), x.target, x.ranges)
 			m.Logf(logs.Notice,
@@ -149,7 +149,7 @@ func cancelMigrations(s *slots.Service, c *command.Ctx) error {
 	if s.Moving(migration.Exported).Empty() {
 		return errorf("No migrations ongoing")
 	}
-	s.Step(exec.WorkerOf(c), (*migration.Machine).Cancel)
+	s.Step(exec.WorldOf(c), (*migration.Machine).Cancel)
 	c.W.OK()
 	return nil
 }

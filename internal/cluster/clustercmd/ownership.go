@@ -156,7 +156,7 @@ func (h handlers) setSlot(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s.HasKeys = h.Slots().CountKeys(exec.WorkerOf(c), s.Slot) > 0
+	s.HasKeys = h.Slots().CountKeys(exec.WorldOf(c), s.Slot) > 0
 	h.Cluster().Step(func(m *cluster.Machine) { err = m.Admin.CheckSlot(s) })
 	if err != nil {
 		return err
@@ -216,10 +216,10 @@ func (h handlers) tellReplicas(c *command.Ctx) (acknowledged func() bool) {
 	for _, arg := range c.Argv[1:] {
 		words = append(words, string(arg))
 	}
-	w := exec.WorkerOf(c)
+	w := exec.WorldOf(c)
 	replication.Step(w, func(n *repl.Node) { n.Instruct(words...) })
 
-	end := w.Engine().Feed.End()
+	end := exec.EngineOf(c).Feed.End()
 	replication.RequestAcks(end)
 	return func() bool { // a replica leaves at once if the shard gives away its last slot
 		applied, _ := replication.Acked(end)

@@ -16,7 +16,7 @@ func syncSlots(s *slots.Service, c *command.Ctx) error {
 	from := exec.SessionOf(c)
 	switch word := strings.ToUpper(string(c.Arg(2))); {
 	case from.Is(session.SlotImport):
-		s.Received(exec.WorkerOf(c), from, word)
+		s.Received(exec.WorldOf(c), from, word)
 	case word == "ESTABLISH" && from.Is(session.Internal):
 		return track(s, c)
 	case word == "ESTABLISH":
@@ -103,7 +103,7 @@ func establish(s *slots.Service, c *command.Ctx) error {
 	if c.Nested() || from.Link != nil || from.Is(session.Muted) {
 		return errorf("A slot migration needs a connection of its own")
 	}
-	s.Import(exec.WorkerOf(c), from, req.name, req.source, req.ranges)
+	s.Import(exec.WorldOf(c), from, req.name, req.source, req.ranges)
 	return nil
 }
 
@@ -111,7 +111,7 @@ func establish(s *slots.Service, c *command.Ctx) error {
 func track(s *slots.Service, c *command.Ctx) error {
 	req, err := parseEstablish(c, nil)
 	if err == nil {
-		s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Track(req.name, req.ranges) })
+		s.Step(exec.WorldOf(c), func(m *migration.Machine) { m.Track(req.name, req.ranges) })
 	}
 	return err
 }
@@ -141,6 +141,6 @@ func finish(s *slots.Service, c *command.Ctx) error {
 	case !exec.SessionOf(c).Is(session.Internal):
 		return errorf("No such slot migration job")
 	}
-	s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Untrack(name, result, why) })
+	s.Step(exec.WorldOf(c), func(m *migration.Machine) { m.Untrack(name, result, why) })
 	return nil
 }

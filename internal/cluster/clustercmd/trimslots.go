@@ -36,7 +36,7 @@ func (h handlers) trimSlots(c *command.Ctx) error {
 	if slot, served := trimmed.Intersect(slotsInUse(service.View())).First(); served && !replayed {
 		return errorf("the slot %d is served by this node", slot)
 	}
-	service.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Flushed(trimmed) })
+	service.Step(exec.WorldOf(c), func(m *migration.Machine) { m.Flushed(trimmed) })
 	effects := unlinks{c: c, db: c.Tx.DB()}
 	for slot := range trimmed.All() {
 		eraseSlot(c, slot, effects.add)

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"sigrun/internal/cluster/topology"
-	"sigrun/internal/exec"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 )
@@ -17,12 +16,6 @@ type Answer struct {
 	Node  *topology.Node
 	Reply client.Reply
 	Err   error // the node has not answered, or Reply is an error
-}
-
-// WithWorker calls f in a turn of the service's background worker, unless the service is closed. The caller holds no
-// worker lock.
-func (s *Service) WithWorker(f func(w *exec.Worker)) {
-	s.withWorker(func() { f(s.worker) })
 }
 
 // Closed reports whether Close has been called.

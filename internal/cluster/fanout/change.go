@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
 	"sigrun/internal/net/client"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 )
 
@@ -98,7 +99,7 @@ const (
 func (s *Service) sendDefinitions(id string, pause time.Duration) {
 	var to destination
 	var definitions []byte
-	s.withWorker(func() {
+	s.Background.Do(func(*keyspace.Txn) {
 		if n := s.view.Nodes[id]; n != nil && !n.Replica {
 			to.addr = s.addrOf(n)
 			definitions = s.Definitions()
@@ -109,7 +110,7 @@ func (s *Service) sendDefinitions(id string, pause time.Duration) {
 	}
 
 	if err := s.transact(to, splitCommands(definitions)); err != nil && s.ctx.Err() == nil {
-		s.Engine.Logf(logs.Warning, "Could not send the search indexes to node %s, trying again in %v: %v",
+		s.Logf(logs.Warning, "Could not send the search indexes to node %s, trying again in %v: %v",
 			id, pause, err)
 		clock.AfterFunc(clock.Real, pause, func() { s.sendDefinitions(id, min(2*pause, longestRetry)) })
 	}

@@ -20,10 +20,8 @@ package fanout
 import (
 	"context"
 	"net"
-	"sync"
 	"time"
 
-	"sigrun/internal/acl"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/route"
 	"sigrun/internal/cluster/topology"
@@ -33,11 +31,15 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/peer"
+	"sigrun/internal/sys/logs"
 )
 
 // Options are what a Service needs.
 type Options struct {
-	Engine *exec.Engine
+	Background *exec.Background
+	Config     *config.Store
+	Logf       logs.Func
+
 	Dialer peer.Dialer // connects to the other primaries
 	Router *route.Router
 	// Reachable reports whether the cluster bus takes a node to be alive.
@@ -69,21 +71,19 @@ type Service struct {
 	links    links
 	password string // requirepass; changes with all partitions locked
 
-	workerMu sync.Mutex // guards worker; it comes before the worker locks
-	worker   *exec.Worker
-	ctx      context.Context // ends with Close
-	cancel   context.CancelFunc
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
 }
 
 // New returns a service that needs SetView before its first command.
 func New(o Options) *Service {
-	s := &Service{Options: o, worker: o.Engine.NewBackground()}
-	s.password = o.Engine.Config.String(config.RequirePass)
+	s := &Service{Options: o}
+	s.password = o.Config.String(config.RequirePass)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.links = links{
 		ctx:           s.ctx,
 		dial:          o.Dialer.Open,
-		config:        o.Engine.Config,
+		config:        o.Config,
 		actForCommand: o.ActForCommand,
 		pools:         map[destination]*pool{},
 	}
@@ -103,32 +103,21 @@ func (s *Service) awaitCommit(ctx context.Context) error {
 
 // Close ends all connections. The caller holds no worker lock.
 func (s *Service) Close() {
-	s.workerMu.Lock()
-	defer s.workerMu.Unlock()
+	s.Background.Close()
 	s.cancel()
 }
 
-// Configure closes the connections from other nodes if requirepass has changed. w has locked all partitions.
-func (s *Service) Configure(w *exec.Worker) {
-	if password := s.Engine.Config.String(config.RequirePass); password != s.password {
+// Configure closes the connections from other nodes if requirepass has changed.
+func (s *Service) Configure(w *exec.World) {
+	if password := s.Config.String(config.RequirePass); password != s.password {
 		s.password = password
-		w.Access.RulesChanged(&s.Engine.Sessions)
-	}
-}
-
-// withWorker calls f in a turn of the background worker, unless the service is closed. The caller
-// holds no worker lock.
-func (s *Service) withWorker(f func()) {
-	s.workerMu.Lock()
-	defer s.workerMu.Unlock()
-	if s.ctx.Err() == nil {
-		s.worker.Do(f)
+		w.ACLChanged()
 	}
 }
 
 // timeout bounds the wait of a client.
 func (s *Service) timeout() time.Duration {
-	return time.Duration(s.Engine.Config.Int(config.ClusterNodeTimeout)) * time.Millisecond
+	return time.Duration(s.Config.Int(config.ClusterNodeTimeout)) * time.Millisecond
 }
 
 // Run runs a command by its rule. local is its ordinary handler.
@@ -180,7 +169,7 @@ const valkeyLibrary = "valkey"
 func ActFor(c *command.Ctx) error {
 	from := exec.SessionOf(c)
 	switch {
-	case !exec.EngineOf(c).Config.Bool(config.ClusterEnabled):
+	case !c.Config.Bool(config.ClusterEnabled):
 		return command.ReplyError("ERR This instance has cluster support disabled")
 	case !from.User().On():
 		return errUserOff
@@ -201,21 +190,18 @@ func ActFor(c *command.Ctx) error {
 // switchUser needs no password of the user. So it is only for those who could set one anyway.
 func switchUser(c *command.Ctx, name []byte) error {
 	e := exec.EngineOf(c)
-	from := exec.SessionOf(c)
 	setUser := e.Table.Find([]byte("acl|setuser"))
 	if setUser == nil {
 		return command.ErrNoPermission("Acting for another user needs ACL SETUSER, which is renamed")
 	}
 	argv := [][]byte{[]byte("acl"), []byte("setuser"), name}
-	if denial, ok := exec.WorkerOf(c).Access.Authorize(from, setUser, argv, from.DB, acl.TopLevel); !ok {
-		return command.ErrNoPermission(denial.Message(from.User(), setUser))
+	if err := exec.Authorize(c, setUser, argv); err != nil {
+		return err
 	}
-
 	user := e.ACL.Get(string(name))
 	if user == nil || !user.On() {
 		return errUserOff
 	}
-	from.LogIn(user)
-	exec.WorkerOf(c).Access.CheckStreams(from)
+	exec.LogIn(c, user)
 	return nil
 }

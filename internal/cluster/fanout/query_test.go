@@ -11,7 +11,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
 )
@@ -84,9 +83,9 @@ func TestMovesDuringAPauseCauseNoOther(t *testing.T) {
 }
 
 func TestWaitForMemoryDoesNotCountAgainstTheNodes(t *testing.T) {
-	engine := &exec.Engine{Options: exec.Options{Config: config.New(config.Options{})}}
-	testkit.NoError(t, engine.Config.Assign(config.ClusterNodeTimeout, "3600000"))
-	q := (&Service{Options: Options{Engine: engine}}).newQuery(gather.Rule{})
+	cfg := config.New(config.Options{})
+	testkit.NoError(t, cfg.Assign(config.ClusterNodeTimeout, "3600000"))
+	q := (&Service{Options: Options{Config: cfg}}).newQuery(gather.Rule{})
 	c := &command.Ctx{Resumed: new(command.Wait)}
 	var left time.Duration
 	_ = q.restartWith(c, func(*command.Ctx) error {

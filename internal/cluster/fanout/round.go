@@ -91,7 +91,7 @@ func (s *Service) nodes(wanted func(*topology.Node) bool) (all []*answer) {
 }
 
 func (s *Service) addrOf(n *topology.Node) string {
-	return n.DialAddr(s.Engine.Config.Bool(config.TLSReplication))
+	return n.DialAddr(s.Config.Bool(config.TLSReplication))
 }
 
 // send sends the command line to the other nodes, and does not wait.

@@ -59,7 +59,7 @@ const (
 type Options struct {
 	Pool     *Pool
 	Outgoing *Outgoing
-	Logf     func(level logs.Level, format string, args ...any)
+	Logf     logs.Func
 	// Confirm is called once the values are serialized, so that nothing is sent that a quorum group could take back or
 	// has since replaced. They are sent only if wait returns true. An error is the command's reply.
 	Confirm func(c *command.Ctx) (wait func(cancelled func() bool) bool, err error)

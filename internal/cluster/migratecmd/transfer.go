@@ -26,7 +26,7 @@ type request struct {
 	large    bool // the target should lift its limits on the size of requests first
 	compress bool // in payloads that are converted to an older version
 
-	logf func(level logs.Level, format string, args ...any)
+	logf logs.Func
 }
 
 // item is the arguments of one RESTORE.

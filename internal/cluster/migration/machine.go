@@ -67,7 +67,7 @@ type Conditions struct {
 // Afterwards its Stepper takes all actions. No write may run in between. The first event is SetView.
 type Machine struct {
 	Conditions
-	Logf func(level logs.Level, format string, args ...any)
+	Logf logs.Func
 	// Reachable and Reserving are those of cluster.Machine. They are safe for concurrent use if the
 	// driver polls a ReplicaWait outside its steps.
 	Reachable func(id string) bool

@@ -42,6 +42,6 @@ func (r *Router) PauseMoves() int64 {
 func (r *Router) resumeMoves() {
 	p := &r.movePause
 	p.active.Store(false)
-	r.engine.State.Changed()
+	r.server.Changed()
 	clock.AfterFunc(clock.Real, moveTime, func() { p.used.Store(false) })
 }

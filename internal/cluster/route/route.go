@@ -19,6 +19,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 )
 
 const (
@@ -57,7 +58,8 @@ type Router struct {
 	// shard, but has come to a follower or through one. slot may be admission.NoSlot.
 	Group func(a *admission.Request, slot int, suitsReplica bool) error
 
-	engine *exec.Engine
+	config *config.Store
+	server *state.State
 	now    State
 	plain  hashslot.SlotSet // served here without any further condition
 	alone  bool             // this shard of the cluster has all slots, and none is moving
@@ -70,16 +72,16 @@ type Router struct {
 	movePause  movePause
 }
 
-// New returns the router of e. It takes effect with the first Set.
-func New(e *exec.Engine) *Router { return &Router{engine: e} }
+// New returns the router of a server. It takes effect with the first Set.
+func New(cfg *config.Store, server *state.State) *Router { return &Router{config: cfg, server: server} }
 
-// Set puts a state into effect, also for the clients that are waiting. w has locked all partitions.
-func (r *Router) Set(w *exec.Worker, now State) {
+// Set puts a state into effect, also for the clients that are waiting.
+func (r *Router) Set(w *exec.World, now State) {
 	if now == r.now {
 		return
 	}
 	if now.Removed && !r.now.Removed {
-		r.closeSubscribers()
+		closeSubscribers(w)
 	}
 	before, v := r.now.View, now.View
 	r.now = now
@@ -94,11 +96,11 @@ func (r *Router) Set(w *exec.Worker, now State) {
 	}
 	r.alone = v.ShardSlots().Len() == hashslot.Slots && len(v.Migrating) == 0 && now.Exported.Empty()
 
-	r.engine.Admission.SetRouting(r.check, &r.plain)
+	w.Admission().SetRouting(r.check, &r.plain)
 	if before != nil {
 		r.redirectWaiting(w, before)
 	}
-	r.engine.State.Changed()
+	r.server.Changed()
 }
 
 // HoldWrites keeps writers out of a slot while MIGRATE sends some of its keys. Otherwise a key
@@ -113,7 +115,7 @@ func (r *Router) HoldWrites(slot int) (release func()) {
 	return func() {
 		r.sending[slot].Add(-1)
 		r.sendingAny.Add(-1)
-		r.engine.State.Changed()
+		r.server.Changed()
 	}
 }
 
@@ -128,7 +130,7 @@ func (r *Router) IsSending(slots *hashslot.SlotSet) bool {
 }
 
 // CrossSlot reports whether a command may use keys of several slots. The caller holds a worker lock.
-func (r *Router) CrossSlot() bool { return r.alone && r.engine.Config.Bool(config.ClusterCrossSlot) }
+func (r *Router) CrossSlot() bool { return r.alone && r.config.Bool(config.ClusterCrossSlot) }
 
 // Import is the session.Link of a connection over which slots arrive.
 type Import interface {
@@ -221,7 +223,7 @@ func (r *Router) whileDown(q request) error {
 		allowed = config.ClusterAllowPubSubShardWhenDown
 	}
 	switch {
-	case !r.engine.Config.Bool(allowed):
+	case !r.config.Bool(allowed):
 		return errDown
 	case q.writes():
 		return errDownReadOnly
@@ -306,7 +308,7 @@ func (r *Router) inScript(q request, slot int, verdict error) error {
 }
 
 func (r *Router) redirection(word string, slot int, to *topology.Node, s *session.Session) error {
-	return Redirection(word, slot, &to.Address, ClientOf(s, r.engine.Config))
+	return Redirection(word, slot, &to.Address, ClientOf(s, r.config))
 }
 
 // Redirection returns the error MOVED or ASK.

@@ -1,9 +1,12 @@
 package slots
 
 import (
+	"sync/atomic"
+
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
 )
@@ -11,7 +14,11 @@ import (
 // Sweeper deletes the keys of slots that a server has lost, a batch at a time. One background worker uses it, and so
 // does any worker that has locked all partitions.
 type Sweeper struct {
-	Engine *exec.Engine
+	Background *exec.Background
+	State      *state.State
+	Feed       *feed.Feed
+	Durability *exec.Durability
+	Dirty      *atomic.Int64 // the server's changes since the last save
 	// Next returns the first slot at or after from whose keys are to be deleted. Its caller holds a worker lock.
 	Next func(from int) (slot int, ok bool)
 
@@ -27,11 +34,11 @@ func (s *Sweeper) Rewind() { s.next = 0 }
 // mayDelete reports whether deletions may enter the replication stream now.
 func (s *Sweeper) mayDelete() bool {
 	const writesWait = state.Paused | state.WritesHeld | state.Throttled
-	return !s.Engine.State.Any(state.Loading | state.Stopping | state.Replica | writesWait)
+	return !s.State.Any(state.Loading | state.Stopping | state.Replica | writesWait)
 }
 
-// deleteSome deletes a batch of dirty keys, and reports whether there was one. w has locked no shard.
-func (s *Sweeper) deleteSome(w *exec.Worker) bool {
+// deleteSome deletes a batch of dirty keys, and reports whether there was one. tx has locked no shard.
+func (s *Sweeper) deleteSome(tx *keyspace.Txn) bool {
 	if !s.mayDelete() {
 		return false
 	}
@@ -40,9 +47,9 @@ func (s *Sweeper) deleteSome(w *exec.Worker) bool {
 		if !ok {
 			return false
 		}
-		w.Tx.HashSlots().Lock(slot)
-		deleted := s.deleteBatch(w, slot)
-		w.Tx.Unlock()
+		tx.HashSlots().Lock(slot)
+		deleted := s.deleteBatch(tx, slot)
+		tx.Unlock()
 		if deleted {
 			s.next = slot
 			return true
@@ -52,16 +59,16 @@ func (s *Sweeper) deleteSome(w *exec.Worker) bool {
 }
 
 // deleteBatch deletes a few keys of a slot whose partition is locked, and reports whether there were any.
-func (s *Sweeper) deleteBatch(w *exec.Worker, slot int) bool {
-	changes := w.Tx.Dirty
-	db, keys := s.eraser.Erase(w.Tx, slot)
-	w.Tx.Dirty = changes // a command that is running must not take the deletions for its own
+func (s *Sweeper) deleteBatch(tx *keyspace.Txn, slot int) bool {
+	changes := tx.Dirty
+	db, keys := s.eraser.Erase(tx, slot)
+	tx.Dirty = changes // a command that is running must not take the deletions for its own
 	if len(keys) == 0 {
 		return false
 	}
 
-	s.Engine.Dirty.Add(int64(len(keys)))
-	if s.Engine.Feed.Enabled() {
+	s.Dirty.Add(int64(len(keys)))
+	if s.Feed.Enabled() {
 		out := resp.Writer{Buf: s.buf[:0]}
 		out.Array(1 + len(keys))
 		out.BulkString("UNLINK")
@@ -69,7 +76,7 @@ func (s *Sweeper) deleteBatch(w *exec.Worker, slot int) bool {
 			out.Bulk(key)
 		}
 		s.buf = out.Buf
-		s.Engine.Feed.Append(db, s.buf)
+		s.Feed.Append(db, s.buf)
 	}
 	return true
 }
@@ -77,21 +84,21 @@ func (s *Sweeper) deleteBatch(w *exec.Worker, slot int) bool {
 // batchesPerFlush is how many batches of deletions go to the AOF and the replicas together.
 const batchesPerFlush = 32
 
-// Sweep deletes keys for a tenth of a second at most, and reports whether it has deleted any. withWorker calls its
-// argument in a turn of a background worker. The caller holds no worker lock.
-func (s *Sweeper) Sweep(withWorker func(func(w *exec.Worker))) (deleted bool) {
+// Sweep deletes keys for a tenth of a second at most, and reports whether it has deleted any.
+// The caller holds no worker lock.
+func (s *Sweeper) Sweep() (deleted bool) {
 	end := monotonic() + tickPeriod
 	more := true
 	for batches := 1; more && monotonic() < end; batches++ {
-		withWorker(func(w *exec.Worker) { more = s.deleteSome(w) })
+		s.Background.Do(func(tx *keyspace.Txn) { more = s.deleteSome(tx) })
 		if more {
 			deleted = true
 			s.pacer.Yield()
 		}
 		if batches%batchesPerFlush == 0 {
-			s.Engine.Durability.Flush()
+			s.Durability.Flush()
 		}
 	}
-	s.Engine.Durability.Flush()
+	s.Durability.Flush()
 	return deleted
 }

@@ -52,7 +52,7 @@ func newExporter(s *Service, j *migration.Job) *exporter {
 	x.queued.L = &x.mu
 	x.ctx, x.cancel = context.WithCancel(s.ctx)
 
-	addr := s.view.Nodes[j.Target].DialAddr(s.Engine.Config.Bool(config.TLSReplication))
+	addr := s.view.Nodes[j.Target].DialAddr(s.Config.Bool(config.TLSReplication))
 	s.running.Go(func() { x.run(addr) })
 	return x
 }
@@ -188,11 +188,10 @@ func (x *exporter) Send(command []string) {
 }
 
 // snapshot makes the cut, unless the server is busy with another.
-func (x *exporter) snapshot(w *exec.Worker) {
+func (x *exporter) snapshot(w *exec.World) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	e := x.s.Engine
-	if x.ended || x.job.State != migration.WaitingToSnapshot || e.State.Any(state.Loading) {
+	if x.ended || x.job.State != migration.WaitingToSnapshot || x.s.State.Any(state.Loading) {
 		return
 	}
 	snapshot, err := x.s.Persist.Replication.ExportSlots(w.Tx, x.job.Slots)
@@ -200,9 +199,9 @@ func (x *exporter) snapshot(w *exec.Worker) {
 		return // the next tick tries again
 	}
 
-	reader, at := e.Feed.Tail()
+	reader, at := x.s.Feed.Tail()
 	x.reader = reader
-	x.filter = NewFilter(e.Table, x.job.Slots, at.DB)
+	x.filter = NewFilter(x.s.Table, x.job.Slots, at.DB)
 	x.put(queueItem{snapshot: snapshot})
 	x.s.stepper.Machine.SnapshotBegan(x.job)
 	x.s.running.Go(func() { x.keepPumping(snapshot) })
@@ -229,8 +228,7 @@ func (x *exporter) pump() {
 	if x.reader == nil {
 		return
 	}
-	e := x.s.Engine
-	end := e.Feed.End()
+	end := x.s.Feed.End()
 	for x.reader.Offset() < end && x.failure == "" {
 		view := x.reader.View(end)
 		commands, err := x.filter.Pass(view)
@@ -239,10 +237,10 @@ func (x *exporter) pump() {
 			x.put(queueItem{commands: commands})
 		}
 		if err != nil {
-			e.Logf(logs.Warning, "Slot migration %s cannot send a write: %v", x.job, err)
+			x.s.Logf(logs.Warning, "Slot migration %s cannot send a write: %v", x.job, err)
 			x.fail(migration.CommandFailed)
 		}
-		if limit := int64(e.Config.OutputLimit(config.ReplicaClient).Hard); limit > 0 && x.backlog > limit {
+		if limit := int64(x.s.Config.OutputLimit(config.ReplicaClient).Hard); limit > 0 && x.backlog > limit {
 			x.fail("The writes for the target exceed the client-output-buffer-limit of replicas")
 		}
 	}

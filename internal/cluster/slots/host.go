@@ -16,13 +16,13 @@ import (
 // host implements migration.Host with a worker that has locked all partitions.
 type host struct {
 	s *Service
-	w *exec.Worker
+	w *exec.World
 }
 
 func (h host) CountKeys(slot int) int { return h.w.Tx.HashSlots().Total(slot) }
 
 func (h host) DeleteKeys(slot int) {
-	for h.s.sweeper.deleteBatch(h.w, slot) {
+	for h.s.sweeper.deleteBatch(h.w.Tx, slot) {
 	}
 }
 
@@ -37,7 +37,7 @@ func (h host) AwaitReplicas(wait migration.ReplicaWait) {
 }
 
 func (h host) Propagate(command []string) {
-	h.s.Engine.Feed.AppendControl(resp.AppendCommand(nil, command...))
+	h.s.Feed.AppendControl(resp.AppendCommand(nil, command...))
 }
 
 func (h host) Reserve(source string, slots *hashslot.SlotSet) { h.s.bus.Reserve(source, slots) }
@@ -49,7 +49,7 @@ func monotonic() time.Duration { return time.Duration(clock.Real.Mono()) }
 
 // conditions returns the time, the settings and the state of the server.
 func (s *Service) conditions() migration.Conditions {
-	e, cfg := s.Engine, s.Engine.Config
+	cfg := s.Config
 	return migration.Conditions{
 		Now:             monotonic(),
 		Timeout:         time.Duration(cfg.Int(config.ReplTimeout)) * time.Second,
@@ -59,11 +59,11 @@ func (s *Service) conditions() migration.Conditions {
 		MaxJobs:         int(cfg.Int(config.ClusterSlotMigrationLogMaxLen)),
 		DirtySlotTTL:    cfg.Int(config.ClusterDirtySlotTTL),
 		Auth:            authArguments(cfg),
-		Loading:         e.State.Any(state.Loading),
-		WritesHeld:      e.State.Any(state.WritesHeld | state.Stopping),
+		Loading:         s.State.Any(state.Loading),
+		WritesHeld:      s.State.Any(state.WritesHeld | state.Stopping),
 		Closed:          s.ctx.Err() != nil,
-		PreventPause:    e.Host.Knobs.NoSlotPause.Load(),
-		PreventFailover: e.Host.Knobs.NoSlotFailover.Load(),
+		PreventPause:    s.Host.Knobs.NoSlotPause.Load(),
+		PreventFailover: s.Host.Knobs.NoSlotFailover.Load(),
 	}
 }
 

@@ -35,7 +35,7 @@ type importer struct {
 }
 
 // Import makes a session the connection over which the node source sends slots, and replies.
-func (s *Service) Import(w *exec.Worker, from *session.Session, name, source string, ranges migration.Ranges) {
+func (s *Service) Import(w *exec.World, from *session.Session, name, source string, ranges migration.Ranges) {
 	im := &importer{s: s, session: from}
 	s.Step(w, func(*migration.Machine) {
 		im.job = s.stepper.Import(host{s, w}, name, source, ranges, im)
@@ -46,7 +46,7 @@ func (s *Service) Import(w *exec.Worker, from *session.Session, name, source str
 }
 
 // Received passes on a message, in upper case, from a session that has the flag SlotImport.
-func (s *Service) Received(w *exec.Worker, from *session.Session, word string) {
+func (s *Service) Received(w *exec.World, from *session.Session, word string) {
 	if word == migration.MsgSnapshotEOF {
 		from.DB = 0 // Valkey assumes that: findings/valkey-slot-migration-changes-database.sh
 	}
@@ -58,7 +58,7 @@ const errNotImported = command.ReplyError("ERR The command is not part of this s
 // Admit implements route.Import. A source may only write to the slots of its job.
 func (im *importer) Admit(r *admission.Request, slot int) error {
 	switch name := r.Spec.Name; {
-	case im.s.Engine.State.Any(state.Busy):
+	case im.s.State.Any(state.Busy):
 		return r.Pause()
 	case !im.job.Running():
 	case name == "cluster|syncslots", name == "select", name == "ping":
@@ -72,7 +72,7 @@ func (im *importer) Admit(r *admission.Request, slot int) error {
 // Failed implements session.Import.
 func (im *importer) Failed(reply []byte) {
 	text := bytes.TrimSpace(reply[len("-"):])
-	im.s.Engine.Logf(logs.Warning, "A command of slot migration %s failed: %.200s", im.job, text)
+	im.s.Logf(logs.Warning, "A command of slot migration %s failed: %.200s", im.job, text)
 	im.failure = migration.CommandFailed
 	if bytes.HasPrefix(reply, []byte("-OOM")) {
 		im.failure = "Ran out of memory (OOM) during slot import"
@@ -130,7 +130,7 @@ const ackPoll = time.Millisecond
 
 // awaitReplicas polls until the wait is over. It has the AOF synced even under everysec: the claim goes
 // to disk at once, so a power cut could otherwise leave this node with the slots but without their keys.
-func (im *importer) awaitReplicas(w *exec.Worker, wait migration.ReplicaWait) {
+func (im *importer) awaitReplicas(w *exec.World, wait migration.ReplicaWait) {
 	s := im.s
 	online := 0
 	for _, p := range s.Replication.Info(w).Peers {
@@ -138,7 +138,7 @@ func (im *importer) awaitReplicas(w *exec.Worker, wait migration.ReplicaWait) {
 			online++
 		}
 	}
-	end := s.Engine.Feed.End()
+	end := s.Feed.End()
 	aof := s.Persist.AOF
 
 	synced := aof.Hasten(end)

@@ -18,11 +18,18 @@ import (
 	"sigrun/internal/cluster/migration"
 	"sigrun/internal/cluster/route"
 	"sigrun/internal/cluster/topology"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl/link"
+	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Bus is the node's membership in the cluster.
@@ -31,8 +38,8 @@ type Bus interface {
 	Reserve(source string, slots *hashslot.SlotSet)
 	Reserving(slots *hashslot.SlotSet) bool
 	// Claim takes slots over, and Grant offers them. Both save that and call SetView before they return.
-	Claim(w *exec.Worker, slots *hashslot.SlotSet)
-	Grant(w *exec.Worker, target string, slots *hashslot.SlotSet)
+	Claim(w *exec.World, slots *hashslot.SlotSet)
+	Grant(w *exec.World, target string, slots *hashslot.SlotSet)
 	// EndMigration undoes Reserve or Grant, unless the slots were claimed.
 	EndMigration(slots *hashslot.SlotSet)
 	Reachable(id string) bool
@@ -40,7 +47,16 @@ type Bus interface {
 
 // Options are what a Service needs.
 type Options struct {
-	Engine      *exec.Engine
+	Background *exec.Background
+	Config     *config.Store
+	Logf       logs.Func
+	Feed       *feed.Feed
+	State      *state.State
+	Durability *exec.Durability
+	Dirty      *atomic.Int64 // the server's changes since the last save
+	Table      *command.Table
+	Host       *stats.Host
+
 	Persist     *persist.Manager
 	Replication *link.Service
 	Dialer      peer.Dialer // connects to the target of a migration
@@ -59,12 +75,10 @@ type Service struct {
 
 	imported, exported atomic.Int64 // bytes
 
-	workerMu sync.Mutex // guards worker; it comes before the worker locks
-	worker   *exec.Worker
-	ctx      context.Context // ends with Close
-	cancel   context.CancelFunc
-	running  sync.WaitGroup
-	wakeup   peer.Signal // for run
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	wakeup  peer.Signal // for run
 
 	dirtyKeys int64 // at the last Info; all worker locks guard it
 }
@@ -73,14 +87,14 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{
 		Options: o,
-		Router:  route.New(o.Engine),
-		worker:  o.Engine.NewBackground(),
+		Router:  route.New(o.Config, o.State),
 		wakeup:  peer.NewSignal(),
 	}
-	s.sweeper = Sweeper{Engine: o.Engine, Next: s.stepper.Dirty.NextToDelete}
+	s.sweeper = Sweeper{
+		Background: o.Background, State: o.State, Feed: o.Feed, Durability: o.Durability, Dirty: o.Dirty,
+		Next: s.stepper.Dirty.NextToDelete,
+	}
 	o.Persist.Replication.SetSlotImports(s)
-	o.Engine.Hooks.Flushing = s.flushing
-	o.Engine.Hooks.OneSlot = func() bool { return !s.Router.CrossSlot() }
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -88,14 +102,14 @@ func New(o Options) *Service {
 // Attach starts the service. It precedes the first SetView.
 func (s *Service) Attach(bus Bus) {
 	s.bus = bus
-	s.stepper.Machine = migration.Machine{Logf: s.Engine.Logf, Reachable: bus.Reachable, Reserving: bus.Reserving}
+	s.stepper.Machine = migration.Machine{Logf: s.Logf, Reachable: bus.Reachable, Reserving: bus.Reserving}
 	s.running.Go(s.run)
 }
 
 // Close ends all exports and waits for the background work. The caller holds no worker lock.
 func (s *Service) Close() {
 	s.cancel()
-	s.exclusively(func(*exec.Worker) {}) // no later step starts a goroutine
+	s.Background.StopTheWorld(func(*exec.World) {}) // no later step starts a goroutine
 	s.running.Wait()
 }
 
@@ -103,13 +117,13 @@ func (s *Service) Close() {
 func (s *Service) View() *topology.View { return s.view }
 
 // SetView puts a new view of the cluster into effect.
-func (s *Service) SetView(w *exec.Worker, v *topology.View) {
+func (s *Service) SetView(w *exec.World, v *topology.View) {
 	before := s.view
 	s.view = v
 	s.Step(w, func(*migration.Machine) {
 		s.stepper.SetView(host{s, w}, v)
 		if before != nil {
-			s.Engine.Stats.ResetSlots(before.ShardSlots().Without(v.ShardSlots()))
+			w.ResetSlotStats(before.ShardSlots().Without(v.ShardSlots()))
 			if gone := abandoned(before, v); !gone.Empty() {
 				w.Tx.HashSlots().Abandon(gone)
 			}
@@ -147,7 +161,7 @@ func (s *Service) Configure() {
 }
 
 // CountKeys returns the number of keys in a slot, in all databases. Hidden keys do not count.
-func (s *Service) CountKeys(w *exec.Worker, slot int) int64 {
+func (s *Service) CountKeys(w *exec.World, slot int) int64 {
 	if keys := w.Tx.HashSlots(); !keys.Hidden(slot) {
 		return int64(keys.Total(slot))
 	}
@@ -168,13 +182,13 @@ type Info struct {
 	Unsettled    bool          // writers wait until most primaries have confirmed who owns a slot
 }
 
-// Info returns the present figures. They are zero if s is nil. w holds all worker locks. Unless it has locked all
-// partitions too, DirtyKeys is what it was last.
-func (s *Service) Info(w *exec.Worker) (i Info) {
+// Info returns the present figures. They are zero if s is nil. The caller has an exec.Inspection, and w is its
+// World. If w is nil, DirtyKeys is stale.
+func (s *Service) Info(w *exec.World) (i Info) {
 	if s == nil {
 		return i
 	}
-	if w.Tx.Locks.All() {
+	if w != nil {
 		s.dirtyKeys = int64(migration.CountKeys(host{s, w}, s.stepper.Dirty.All()))
 	}
 	i.DirtyKeys = s.dirtyKeys
@@ -217,19 +231,19 @@ func (s *Service) Jobs() ([]*migration.Job, time.Duration) {
 	return s.stepper.Machine.Jobs(), monotonic()
 }
 
-// flushing precedes FLUSHALL and FLUSHDB.
-func (s *Service) flushing(w *exec.Worker) error {
+// BeforeFlush precedes FLUSHALL and FLUSHDB.
+func (s *Service) BeforeFlush(w *exec.World, _ *session.Session) error {
 	s.Step(w, func(m *migration.Machine) { m.Flushed(nil) })
 	return nil
 }
 
 // Step reports an event to the machine, and carries out all that follows from it.
-func (s *Service) Step(w *exec.Worker, event func(m *migration.Machine)) {
+func (s *Service) Step(w *exec.World, event func(m *migration.Machine)) {
 	s.step(w, event)
 	s.wakeup.Raise()
 }
 
-func (s *Service) step(w *exec.Worker, event func(m *migration.Machine)) {
+func (s *Service) step(w *exec.World, event func(m *migration.Machine)) {
 	s.stepper.Machine.Conditions = s.conditions()
 	s.trackLoaded()
 	r := s.stepper.Step(host{s, w}, event)
@@ -239,25 +253,9 @@ func (s *Service) step(w *exec.Worker, event func(m *migration.Machine)) {
 	s.Router.Set(w, route.State{View: s.view, Exported: *r.Exported, Paused: *r.Paused})
 }
 
-// withWorker calls f in a turn of the background worker. The caller holds no worker lock.
-func (s *Service) withWorker(f func(w *exec.Worker)) {
-	s.workerMu.Lock()
-	defer s.workerMu.Unlock()
-	s.worker.Do(func() { f(s.worker) })
-}
-
-// exclusively is withWorker with all partitions locked.
-func (s *Service) exclusively(f func(w *exec.Worker)) {
-	s.withWorker(func(w *exec.Worker) {
-		w.Tx.LockAll()
-		defer w.Tx.Unlock()
-		f(w)
-	})
-}
-
 // event is Step for a goroutine that holds no worker lock.
 func (s *Service) event(event func(m *migration.Machine)) {
-	s.exclusively(func(w *exec.Worker) { s.Step(w, event) })
+	s.Background.StopTheWorld(func(w *exec.World) { s.Step(w, event) })
 }
 
 const tickPeriod = 100 * time.Millisecond
@@ -274,14 +272,17 @@ func (s *Service) run() {
 		case <-s.wakeup:
 		case <-timer.C:
 		}
-		s.exclusively(func(w *exec.Worker) {
+		s.Background.StopTheWorld(func(w *exec.World) {
 			s.step(w, (*migration.Machine).Tick)
 			if !s.stepper.Idle() {
 				timer.Reset(tickPeriod)
 			}
 		})
-		if more := s.sweeper.Sweep(s.withWorker); more {
+		if more := s.sweeper.Sweep(); more {
 			s.wakeup.Raise()
 		}
 	}
 }
+
+// OneSlot implements exec.Cluster.
+func (s *Service) OneSlot() bool { return !s.Router.CrossSlot() }

@@ -90,7 +90,7 @@ func runScan(c *command.Ctx) error {
 // and those that no position uses.
 func spareCursorBits(c *command.Ctx) uint64 {
 	const tag = 1<<dict.TagBits - 1
-	if hasSlots := c.Settings.OneSlot != nil; hasSlots { // the slot is in the low bits
+	if hasSlots := c.Settings.Cluster != nil; hasSlots { // the slot is in the low bits
 		return tag << hashslot.SlotBits
 	}
 	const unused = 3 // a position has 50 bits

@@ -170,7 +170,7 @@ func (s *sorter) limit(n int) {
 
 // checkSlot refuses a pattern that may name keys on another node of a cluster.
 func checkSlot(c *command.Ctx, option string, pattern []byte) error {
-	if c.Settings.OneSlot == nil || c.Origin == command.FromReplay || !c.Settings.OneSlot() {
+	if c.Settings.Cluster == nil || c.Origin == command.FromReplay || !c.Settings.Cluster.OneSlot() {
 		return nil
 	}
 	if slot, ok := hashslot.PatternSlot(pattern); ok && slot == hashslot.Slot(c.Arg(1)) {

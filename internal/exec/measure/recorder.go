@@ -56,6 +56,10 @@ func (r *Recorder) Called(s *session.Session, spec *command.Spec) {
 	}
 }
 
+// NoteHeartbeat leaves the running command out of total_commands_processed. So a command that servers send each other
+// all the time does not keep an idle server from resting.
+func (r *Recorder) NoteHeartbeat() { r.Calls-- }
+
 // Failed counts the error that a handler returned.
 func (r *Recorder) Failed(spec *command.Spec, err error) {
 	r.Commands[spec.ID()].Failed++

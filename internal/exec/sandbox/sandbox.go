@@ -129,7 +129,7 @@ func (b *Sandbox) flush(c *command.Ctx) error {
 }
 
 func (b *Sandbox) swap(c *command.Ctx) error {
-	if c.Settings.OneSlot != nil {
+	if c.Settings.Cluster != nil {
 		return command.ReplyError("ERR SWAPDB is not allowed in cluster mode")
 	}
 	x, okX := b.database(c.Arg(1))

@@ -255,7 +255,7 @@ func TestCommandsWithoutKeys(t *testing.T) {
 		s.expect(box, line, want)
 	}
 
-	s.settings.OneSlot = func() bool { return true }
+	s.settings.Cluster = strictCluster{}
 	s.expect(box, "0 SWAPDB 0 1", "-ERR SWAPDB is not allowed in cluster mode")
 	s.expect(box, "0 GET k", "$1 v")
 }
@@ -277,3 +277,7 @@ func TestMemoryLimit(t *testing.T) {
 	// The sandbox remembers absent keys too, so their names count.
 	s.expect(box, "0 GET "+strings.Repeat("n", limit), tooMuch)
 }
+
+type strictCluster struct{}
+
+func (strictCluster) OneSlot() bool { return true }

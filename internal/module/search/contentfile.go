@@ -13,6 +13,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"sigrun/internal/config"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/thread"
 	"sigrun/internal/sys/vfs"
@@ -90,15 +91,13 @@ func (c *contentFile) indexesToSave() (all []savedIndex) {
 	if !s.Used() || !s.Config.Bool(SettingSaveContent) {
 		return nil
 	}
-	workerLock := s.Keyspace.NewWorkerLock()
-	defer s.Keyspace.DropWorkerLock(workerLock)
-	workerLock.Lock()
-	defer workerLock.Unlock()
-	for _, ix := range enabled(s.Catalog.indexes) {
-		ix.RLock()
-		all = append(all, savedIndex{ix, ix.db, identity(ix.db, ix.Signature()), ix.Version()})
-		ix.RUnlock()
-	}
+	s.Keyspace.WithTxn(func(*keyspace.Txn) {
+		for _, ix := range enabled(s.Catalog.indexes) {
+			ix.RLock()
+			all = append(all, savedIndex{ix, ix.db, identity(ix.db, ix.Signature()), ix.Version()})
+			ix.RUnlock()
+		}
+	})
 	return all
 }
 
@@ -183,7 +182,7 @@ func (c *contentFile) loadIndex(ix *Index, saved *io.SectionReader) error {
 	defer c.mu.Unlock()
 	s := c.service
 	broken := s.wrap(ix.Index)
-	s.exclusively(func() {
+	s.Keyspace.StopTheWorld(func(*keyspace.Txn) {
 		ix.Index = s.newContent(ix.Schema())
 		s.Catalog.list()
 	})

@@ -33,7 +33,7 @@ func isRecord(r *rdb.ModuleReader, name string) bool { return r.ID.Type() == rdb
 // Omissions are the definitions, and the changes of them, that a file or a primary had and that this
 // server could not take. It is safe for concurrent use.
 type Omissions struct {
-	logf  func(level logs.Level, format string, args ...any)
+	logf  logs.Func
 	count atomic.Int64
 }
 

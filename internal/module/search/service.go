@@ -39,7 +39,7 @@ type Options struct {
 	Config   *config.Store
 	FS       vfs.FS
 	Clock    clock.Clock
-	Logf     func(level logs.Level, format string, args ...any)
+	Logf     logs.Func
 	Panics   *contain.Panics // nil if every panic ends the process
 	// Memory measures the server, on any goroutine. nil stands for a server without a limit.
 	Memory func() Memory
@@ -99,17 +99,6 @@ func (s *Service) Close() {
 	for _, ix := range slices.Concat(dropped, s.Catalog.indexes) {
 		ix.freeSlice() // this stops the builders of graphs; the memory goes with the keyspace
 	}
-}
-
-// exclusively calls f while no command runs. The caller holds no worker lock.
-func (s *Service) exclusively(f func()) {
-	workerLock := s.Keyspace.NewWorkerLock()
-	defer s.Keyspace.DropWorkerLock(workerLock)
-	workerLock.Lock()
-	defer workerLock.Unlock()
-	s.Keyspace.Exclude(workerLock)
-	defer s.Keyspace.Readmit(workerLock)
-	f()
 }
 
 // Millis converts nanoseconds for the replies that report times.

@@ -149,12 +149,12 @@ func (l *load) Discard() {
 // IgnoreChanges implements persist.ModuleState.
 func (st State) IgnoreChanges() (resume func()) {
 	s := st.s
-	s.exclusively(func() {
+	s.Keyspace.StopTheWorld(func(*keyspace.Txn) {
 		s.loading = true
 		s.loads.Add(1)
 	})
 	return func() {
 		s.rebuild(s.Catalog.indexes, (*keyspace.Txn).Select)
-		s.exclusively(func() { s.loading = false })
+		s.Keyspace.StopTheWorld(func(*keyspace.Txn) { s.loading = false })
 	}
 }

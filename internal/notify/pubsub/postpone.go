@@ -13,7 +13,7 @@ type postponedMessage struct {
 	kind          Kind    // Monitor for Feed
 	to            *Client // nil unless it is Send
 	heads         *Heads
-	forward       func(k Kind, channel, message []byte) // nil unless it is Forward
+	forward       Forwarder // nil unless it is Forward
 	channel, body []byte
 }
 
@@ -65,7 +65,7 @@ func (p *Publisher) SendPostponed() {
 	p.hub.mu.Unlock()
 	for _, m := range p.postponed.list {
 		if m.forward != nil {
-			m.forward(m.kind, m.channel, m.body)
+			m.forward.Publish(m.kind, m.channel, m.body)
 		}
 	}
 	p.ForgetPostponed()
@@ -82,11 +82,16 @@ func (p *Publisher) ForgetPostponed() {
 	q.memory.reset()
 }
 
-// Forward hands a message to a function that takes it to other servers, at once unless messages are postponed.
-func (p *Publisher) Forward(to func(k Kind, channel, message []byte), k Kind, channel, message []byte) {
+// Forwarder takes messages to other servers.
+type Forwarder interface {
+	Publish(k Kind, channel, message []byte)
+}
+
+// Forward hands a message to a Forwarder, at once unless messages are postponed.
+func (p *Publisher) Forward(to Forwarder, k Kind, channel, message []byte) {
 	if p.postponed.on {
 		p.postponed.add(postponedMessage{kind: k, forward: to}, channel, message)
 	} else {
-		to(k, channel, message)
+		to.Publish(k, channel, message)
 	}
 }

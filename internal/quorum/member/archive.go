@@ -17,7 +17,7 @@ const (
 
 // keptLog is quorum.Config.KeptLog. REQUIRES: d.mu.
 func (d *driver) keptLog() int64 {
-	cfg := d.Engine.Config
+	cfg := d.Config
 	settingsKnown := d.seen.conditions.Loaded // until then, the log may have a CONFIG SET that is not in effect yet
 	if settingsKnown && !cfg.Bool(config.ReplTimestamps) {
 		return 0

@@ -11,9 +11,11 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/repl"
+	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/proc"
 )
 
@@ -45,10 +47,15 @@ const (
 // barrier decides when output may leave. It implements effects.QuorumGroup, and is safe for concurrent use. Its offsets
 // are those of the feed.
 type barrier struct {
-	engine  *exec.Engine
-	net     *netio.Server
-	grown   peer.Signal // wakes the goroutine that proposes
-	tryStep func()      // makes that step at once, if nobody else is making one
+	config     *config.Store
+	clock      clock.Clock
+	feed       *feed.Feed
+	durability *exec.Durability
+	local      *exec.LocalChanges
+	state      *state.State
+	net        *netio.Server
+	grown      peer.Signal // wakes the goroutine that proposes
+	tryStep    func()      // makes that step at once, if nobody else is making one
 
 	groupCommit groupCommit
 
@@ -67,7 +74,7 @@ type barrier struct {
 // install puts b in charge of all output. The caller has locked all partitions.
 func (b *barrier) install() {
 	b.net.SetGuard(b.guard)
-	b.engine.Durability.SetGroup(b)
+	b.durability.SetGroup(b)
 }
 
 // guard returns the barrier for output that may show anything.
@@ -79,7 +86,7 @@ func (b *barrier) guard() uint64 {
 		return 0
 	}
 	b.Grown()
-	return b.engine.Feed.End()
+	return b.feed.End()
 }
 
 // Grown implements effects.QuorumGroup.
@@ -90,7 +97,7 @@ func (b *barrier) Grown() {
 }
 
 func (b *barrier) proposalDue() bool {
-	return b.mode.Load() != following && !b.gathers(b.engine.Feed.End()-b.proposed.Load())
+	return b.mode.Load() != following && !b.gathers(b.feed.End()-b.proposed.Load())
 }
 
 // gathers reports whether so many bytes of effects should not be proposed yet.
@@ -101,7 +108,7 @@ func (b *barrier) gathers(size uint64) bool {
 // Committed implements effects.QuorumGroup.
 func (b *barrier) Committed() uint64 {
 	if b.mode.Load() == following {
-		return b.engine.Feed.End()
+		return b.feed.End()
 	}
 	return b.net.Released()
 }
@@ -111,7 +118,7 @@ func (b *barrier) IsLocal(c *command.Ctx) bool { return !Public(exec.SessionOf(c
 
 func (b *barrier) uncommitted() uint64 {
 	committed := b.Committed() // read first, or it could exceed the end that is read below
-	return b.engine.Feed.End() - committed
+	return b.feed.End() - committed
 }
 
 // Leased implements effects.QuorumGroup. A follower needs no lease, because its reads may be old.
@@ -122,7 +129,7 @@ func (b *barrier) Leased() bool {
 	case b.mode.Load() == following:
 		return true
 	}
-	return b.engine.Config.Bool(config.QuorumLease) && int64(proc.Uptime()) < b.lease.Load()
+	return b.config.Bool(config.QuorumLease) && int64(proc.Uptime()) < b.lease.Load()
 }
 
 func (b *barrier) dropLease() { b.lease.Store(0) }
@@ -139,13 +146,13 @@ func (b *barrier) Confirm(since uint64) uint64 {
 	if b.fenced.Load() {
 		return never
 	}
-	if b.mode.Load() == leading && b.engine.Feed.End() <= since {
-		b.engine.Feed.AppendControl(ping)
+	if b.mode.Load() == leading && b.feed.End() <= since {
+		b.feed.AppendControl(ping)
 	}
 	if b.mode.Load() == following {
 		return 0
 	}
-	return b.engine.Feed.End()
+	return b.feed.End()
 }
 
 // endProposal returns the end of the next proposal. The feed does not record where units end, but its own end is always
@@ -154,24 +161,24 @@ func (b *barrier) Confirm(since uint64) uint64 {
 // With repl-timestamps, each proposal ends with a timestamp. So no write commits without its time, and a restore to a
 // time during an outage has the last writes of the failed leader.
 func (b *barrier) endProposal() uint64 {
-	if !b.engine.Config.Bool(config.ReplTimestamps) {
-		return b.engine.Feed.End()
+	if !b.config.Bool(config.ReplTimestamps) {
+		return b.feed.End()
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.mode.Load() != leading {
-		return b.engine.Feed.End()
+		return b.feed.End()
 	}
-	return b.engine.Feed.AppendControlFunc(b.timestamp)
+	return b.feed.AppendControlFunc(b.timestamp)
 }
 
-func (b *barrier) timestamp() []byte { return []byte(repl.Timestamp(clock.Millis(b.engine.Clock))) }
+func (b *barrier) timestamp() []byte { return []byte(repl.Timestamp(clock.Millis(b.clock))) }
 
 // maxInline is how many bytes of effects a loop proposes itself. That saves waking a goroutine.
 const maxInline = 32 << 10
 
 func (b *barrier) proposeNow() {
-	if b.proposalDue() && b.engine.Feed.End()-b.proposed.Load() <= maxInline {
+	if b.proposalDue() && b.feed.End()-b.proposed.Load() <= maxInline {
 		b.tryStep()
 	}
 }
@@ -181,12 +188,12 @@ func (b *barrier) proposeNow() {
 func (b *barrier) fence() {
 	b.fenced.Store(true)
 	b.doubts.Add(1)
-	b.engine.State.FenceScripts(true)
+	b.state.FenceScripts(true)
 }
 
 // lead makes output wait for commits. The caller has locked all partitions.
 func (b *barrier) lead() {
-	b.net.Release(b.engine.Feed.End())
+	b.net.Release(b.feed.End())
 	b.setMode(leading)
 }
 
@@ -195,9 +202,9 @@ func (b *barrier) resign() {
 	invariant.Assert(b.mode.Load() == leading, "member: a resignation without a leadership")
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.engine.Feed.AppendControl(ping)
-	if b.engine.Config.Bool(config.ReplTimestamps) { // the last proposal cannot add its own
-		b.engine.Feed.AppendControlFunc(b.timestamp)
+	b.feed.AppendControl(ping)
+	if b.config.Bool(config.ReplTimestamps) { // the last proposal cannot add its own
+		b.feed.AppendControlFunc(b.timestamp)
 	}
 	b.mode.Store(resigned)
 }
@@ -208,9 +215,9 @@ func (b *barrier) depose() {
 	invariant.Assert(b.fenced.Load(), "member: a deposed leader's output was not fenced")
 	b.setMode(following)
 	b.net.Revoke()
-	b.net.Release(b.engine.Feed.End()) // or reads of the last keys written would wait for a commit for ever
+	b.net.Release(b.feed.End()) // or reads of the last keys written would wait for a commit for ever
 	b.fenced.Store(false)
-	b.engine.State.FenceScripts(false)
+	b.state.FenceScripts(false)
 }
 
 func (b *barrier) setMode(mode int32) {
@@ -228,10 +235,10 @@ func (b *barrier) setHidden(hidden bool) {
 }
 
 // end is the group's offset of the end of the feed.
-func (b *barrier) end() uint64 { return b.engine.Feed.End() + b.shift.Load() }
+func (b *barrier) end() uint64 { return b.feed.End() + b.shift.Load() }
 
 // setEnd says what the group's offset of the end of the feed is. Nothing may be appended meanwhile.
-func (b *barrier) setEnd(offset uint64) { b.shift.Store(offset - b.engine.Feed.End()) }
+func (b *barrier) setEnd(offset uint64) { b.shift.Store(offset - b.feed.End()) }
 
 const (
 	// commitPoll is how often a save or MIGRATE looks whether its data are committed.
@@ -244,8 +251,8 @@ const (
 // awaitCommit returns a function that waits until the data as they are now are committed. That returns false if they
 // may never be.
 func (b *barrier) awaitCommit() (wait func(cancelled func() bool) bool) {
-	doubts, end := b.doubts.Load(), b.engine.Feed.End()
-	sound := !b.fenced.Load() && !b.hidden.Load() && !b.engine.Local.Changed()
+	doubts, end := b.doubts.Load(), b.feed.End()
+	sound := !b.fenced.Load() && !b.hidden.Load() && !b.local.Changed()
 	return func(cancelled func() bool) bool {
 		b.Grown()
 		began := proc.Uptime()

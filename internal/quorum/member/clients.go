@@ -62,15 +62,15 @@ func Public(s *session.Session) bool { return isPublic(s.Conn) }
 
 func isPiped(c *netio.Conn) bool { return c != nil && c.Socket().Origin() != nil }
 
-// setServing installs the admission check, or removes it. The caller has locked all partitions.
-func (cl *clients) setServing(serving bool) {
+// setServing installs the admission check, or removes it.
+func (cl *clients) setServing(w *exec.World, serving bool) {
 	var check admission.Check
 	if !serving {
 		check = cl.check
 	}
 	cl.refusing = !serving
-	cl.d.Engine.Admission.Set(admission.Group, check)
-	cl.d.Engine.State.Changed()
+	w.Admission().Set(admission.Group, check)
+	cl.d.State.Changed()
 }
 
 func (cl *clients) check(r *admission.Request) error {
@@ -103,7 +103,7 @@ func (cl *clients) mayRun(s *session.Session, spec *command.Spec) bool {
 func (cl *clients) turnAway(s *session.Session) {
 	if isPublic(s.Conn) && cl.d.router.GaveUp() { // otherwise the client is about to find the next leader
 		const line = "Closing the connection of %s, because the group has no leader. See INFO quorum."
-		cl.d.Engine.ClientLog.Logf(logs.Notice, line, s.Conn.Socket().RemoteAddr())
+		cl.d.ClientLog.Logf(logs.Notice, line, s.Conn.Socket().RemoteAddr())
 	}
 	s.Quit()
 }
@@ -136,17 +136,16 @@ func (m *Member) TurnsAway(s *session.Session) bool {
 // forwarded commands. It runs on the loop of s.
 func (m *Member) Opened(s *session.Session) {
 	if isForwarded(s.Conn) {
-		acceptLogin(m.options.Engine, s)
+		acceptLogin(m.options.ACL, s)
 	}
 	if m.TurnsAway(s) && m.governing().clients.stranded(s.Conn) {
 		s.Quit()
 	}
 }
 
-// dismiss closes the public connections that cannot be kept, once their replies are sent. The caller has locked all
-// partitions.
-func (cl *clients) dismiss() {
-	cl.d.Engine.Sessions.Each(func(s *session.Session) {
+// dismiss closes the public connections that cannot be kept, once their replies are sent.
+func (cl *clients) dismiss(w *exec.World) {
+	w.EachSession(func(s *session.Session) {
 		stays := cl.keeps(s) && !expectsOutput(s)
 		if isPublic(s.Conn) && !stays {
 			s.Conn.Post(s.Quit) // after any reply that is on its way to that loop
@@ -154,9 +153,9 @@ func (cl *clients) dismiss() {
 	})
 }
 
-// killAll ends all sessions. The caller has locked all partitions.
-func (cl *clients) killAll() {
-	cl.d.Engine.Sessions.Each(func(s *session.Session) { s.Kill(errDeposed) })
+// killAll ends all sessions.
+func (cl *clients) killAll(w *exec.World) {
+	w.EachSession(func(s *session.Session) { s.Kill(errDeposed) })
 }
 
 // closeStranded closes the connections that came while there was no leader. It never blocks.

@@ -56,7 +56,7 @@ func Wrap(handlers map[string]command.Handler, member func() *Member, readUsers 
 	for _, name := range []string{"replicaof", "slaveof"} {
 		plain := handlers[name]
 		handlers[name] = func(c *command.Ctx) error {
-			if exec.EngineOf(c).Config.InGroup() {
+			if c.Config.InGroup() {
 				return errReplicaOf
 			}
 			return plain(c)

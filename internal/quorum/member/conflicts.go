@@ -8,8 +8,8 @@ import (
 
 	"sigrun/internal/acl"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
 	"sigrun/internal/quorum"
+	"sigrun/internal/sys/logs"
 )
 
 // conflicts tells the operator which settings and users are not in effect on this member.
@@ -20,7 +20,9 @@ import (
 //
 // The methods need all partitions locked, except for current.
 type conflicts struct {
-	engine *exec.Engine
+	config *config.Store
+	acl    *acl.Users
+	logf   logs.Func
 
 	// These are what the files and the command line gave. They are empty in a server that has become a member later.
 	settings   map[config.ID]string
@@ -38,7 +40,7 @@ const usersName = "ACL users"
 
 // noteFiles remembers the settings and users before any shared ones apply.
 func (c *conflicts) noteFiles() {
-	cfg, users := c.engine.Config, c.engine.ACL
+	cfg, users := c.config, c.acl
 	c.settings, c.users, c.password = map[config.ID]string{}, map[string]string{}, cfg.String(config.RequirePass)
 	for _, id := range config.All() {
 		if cfg.IsGiven(id) {
@@ -69,7 +71,7 @@ func (c *conflicts) current() quorum.Conflicts {
 // update follows each change of what is shared.
 func (c *conflicts) update(shared *quorum.Shared, catchingUp bool) {
 	ignored := c.overridden(shared)
-	isOpen := c.wantsLogin && c.engine.ACL.Default().Open()
+	isOpen := c.wantsLogin && c.acl.Default().Open()
 	if !catchingUp {
 		ignored = slices.DeleteFunc(ignored, func(name string) bool { return !slices.Contains(c.ignored, name) })
 		isOpen = isOpen && c.current().Open
@@ -86,11 +88,11 @@ func (c *conflicts) update(shared *quorum.Shared, catchingUp bool) {
 func (c *conflicts) overridden(shared *quorum.Shared) (names []string) {
 	for id, value := range c.settings {
 		_, isShared := shared.Settings[id.Name()]
-		if isShared && id != config.RequirePass && c.engine.Config.Text(id) != value {
+		if isShared && id != config.RequirePass && c.config.Text(id) != value {
 			names = append(names, id.Name())
 		}
 	}
-	if c.password != "" && !c.engine.ACL.Default().HasPassword(c.password) {
+	if c.password != "" && !c.acl.Default().HasPassword(c.password) {
 		names = append(names, config.RequirePass.Name())
 	}
 	if c.usersDiffer() {
@@ -107,9 +109,9 @@ func (c *conflicts) usersDiffer() bool {
 		return false
 	}
 	inEffect := map[string]string{}
-	for _, name := range c.engine.ACL.Names() {
+	for _, name := range c.acl.Names() {
 		if name != acl.DefaultName || c.users[name] != "" {
-			inEffect[name] = c.engine.ACL.Get(name).Describe()
+			inEffect[name] = c.acl.Get(name).Describe()
 		}
 	}
 	return !maps.Equal(inEffect, c.users)

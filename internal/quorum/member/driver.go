@@ -156,7 +156,7 @@ func (d *driver) perform(action quorum.Action) {
 	case quorum.Discard:
 		d.tasks.running.Go(a.Staged.Discard)
 	case quorum.Log:
-		d.tasks.lines.add(func() { d.Engine.Logf(a.Level, "%s", a.Text) })
+		d.tasks.lines.add(func() { d.Logf(a.Level, "%s", a.Text) })
 	case quorum.Fail:
 		go d.fail(a.Err)
 	default:
@@ -176,7 +176,7 @@ func (d *driver) startWrite(w quorum.Write) {
 
 // fail ends the server. Fatal may close the driver, so no goroutine that close waits for may call it.
 func (d *driver) fail(err error) {
-	d.Engine.Logf(logs.Warning, "This member cannot continue safely and is exiting: %v", err)
+	d.Logf(logs.Warning, "This member cannot continue safely and is exiting: %v", err)
 	d.Fatal(err)
 }
 
@@ -315,7 +315,7 @@ func (h linkHandler) Receive(batch []quorum.Message) (misdirected bool) {
 			n.Receive(m)
 		}
 	})
-	h.d.Engine.Durability.Progress.Fire() // for WAIT
+	h.d.Durability.Progress.Fire() // for WAIT
 	return misdirected
 }
 

@@ -36,11 +36,11 @@ func loginOf(user *acl.User) string { return userKey(user.Name()) + " " + userKe
 func isForwarded(c *netio.Conn) bool { return isPiped(c) && c.Socket().Origin().Login != "" }
 
 // acceptLogin gives a pipe the user that a follower has authenticated, or closes the pipe. It runs on the loop of s.
-func acceptLogin(e *exec.Engine, s *session.Session) {
+func acceptLogin(users *acl.Users, s *session.Session) {
 	login := s.Conn.Socket().Origin().Login
 	key, _, _ := strings.Cut(login, " ")
 	name, _ := hex.DecodeString(key) // the comparison fails after an error
-	if user := e.ACL.Get(string(name)); user != nil && loginOf(user) == login {
+	if user := users.Get(string(name)); user != nil && loginOf(user) == login {
 		s.LogIn(user)
 		return
 	}
@@ -121,7 +121,7 @@ func (f *forwarder) forward(c *command.Ctx, send sender) error {
 			}
 			return nil
 		})
-		s.Conn.Post(func() { quitIfDeleted(f.d.Engine, s) })
+		s.Conn.Post(func() { quitIfDeleted(f.d.ACL, s) })
 	}
 	f.d.step(func(*quorum.Node) { f.d.tasks.running.Go(work) }) // no goroutine may start once the driver has closed
 	return wait

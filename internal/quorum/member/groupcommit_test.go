@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/exec"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/testkit"
@@ -94,15 +93,15 @@ func TestGroupCommitEndsByTimeOrSize(t *testing.T) {
 
 // If no further write comes, nothing else would make the step that proposes the waiting ones.
 func TestCommitDelaySetsItsTimer(t *testing.T) {
-	b := &barrier{engine: new(exec.Engine), net: new(netio.Server)}
-	b.engine.Feed = feed.New(0)
+	b := &barrier{net: new(netio.Server)}
+	b.feed = feed.New(0)
 	p := &proposer{barrier: b, delay: clock.NewTimer(time.Hour)}
 	defer p.delay.Stop()
-	p.reader, _ = b.engine.Feed.Tail() // a feed without readers keeps nothing
+	p.reader, _ = b.feed.Tail() // a feed without readers keeps nothing
 	defer p.stop()
-	b.engine.Feed.AppendControl(ping)
-	committed := b.engine.Feed.End()
-	b.engine.Feed.AppendControl(ping)
+	b.feed.AppendControl(ping)
+	committed := b.feed.End()
+	b.feed.AppendControl(ping)
 
 	p.barrier.proposed.Store(committed)
 	p.released(committed)

@@ -67,16 +67,16 @@ func (j *jobs) perform(job quorum.Job) {
 	case quorum.Load:
 		result = j.load()
 	case quorum.Follow:
-		j.exclusively(func(w *exec.Worker) { j.follow(w, job) })
+		j.d.Background.StopTheWorld(func(w *exec.World) { j.follow(w, job) })
 	case quorum.Configure:
-		j.exclusively(func(w *exec.Worker) { j.d.sharing.configure(w, job) })
+		j.d.Background.StopTheWorld(func(w *exec.World) { j.d.sharing.configure(w, job) })
 	case quorum.Lead:
 		j.leadAndPropose(job)
 		return
 	case quorum.Resign:
-		j.exclusively(func(w *exec.Worker) { result = j.resign(w) })
+		j.d.Background.StopTheWorld(func(w *exec.World) { result = j.resign(w) })
 	case quorum.Depose:
-		j.exclusively(func(w *exec.Worker) { result = j.depose(w) })
+		j.d.Background.StopTheWorld(func(w *exec.World) { result = j.depose(w) })
 	case quorum.Rescue:
 		result.Err = j.rescue()
 	default:
@@ -85,15 +85,13 @@ func (j *jobs) perform(job quorum.Job) {
 	j.d.step(func(n *quorum.Node) { n.Done(result) })
 }
 
-func (j *jobs) exclusively(f func(w *exec.Worker)) { j.replication.Exclusively(f) }
-
 func (j *jobs) withAllPartitions(f func(t *keyspace.Txn)) {
-	j.exclusively(func(w *exec.Worker) { f(w.Tx) })
+	j.d.Background.StopTheWorld(func(w *exec.World) { f(w.Tx) })
 }
 
 // begin makes the server a member without data. No client is served yet.
 func (j *jobs) begin() {
-	j.exclusively(func(w *exec.Worker) {
+	j.d.Background.StopTheWorld(func(w *exec.World) {
 		j.d.barrier.install()
 		j.stopServing(w)
 		j.setHidden(true)
@@ -101,19 +99,19 @@ func (j *jobs) begin() {
 }
 
 // interrupt ends an Apply that has to wait.
-func (j *jobs) interrupt() { j.exclusively(func(*exec.Worker) { j.detach() }) }
+func (j *jobs) interrupt() { j.d.Background.StopTheWorld(func(*exec.World) { j.detach() }) }
 
 // setHidden keeps clients and saves away from the data, or lets them at it again.
 func (j *jobs) setHidden(hidden bool) {
 	j.d.barrier.setHidden(hidden)
 	j.files.SetHidden(hidden)
-	j.d.Engine.State.Set(state.Loading, hidden)
+	j.d.State.Set(state.Loading, hidden)
 }
 
-// stopServing makes the engine a replica. w has locked all partitions.
-func (j *jobs) stopServing(w *exec.Worker) {
+// stopServing makes the engine a replica.
+func (j *jobs) stopServing(w *exec.World) {
 	j.d.shards.StepDown(w)
-	j.d.clients.setServing(false)
+	j.d.clients.setServing(w, false)
 	j.replication.Step(w, repl.Membership.HideStream)
 }
 
@@ -127,13 +125,13 @@ func (j *jobs) detach() {
 // loadFiles keeps the server a replica, so that no key expires outside of the feed.
 func (j *jobs) loadFiles() error {
 	err := j.d.Replaying(j.files.LoadFiles)
-	j.exclusively(func(w *exec.Worker) { err = errors.Join(err, j.loaded(w, 0, persist.GroupState{})) })
+	j.d.Background.StopTheWorld(func(w *exec.World) { err = errors.Join(err, j.loaded(w, 0, persist.GroupState{})) })
 	return err
 }
 
 func (j *jobs) load() (result quorum.Result) {
 	d := j.d
-	j.exclusively(j.dropData)
+	j.d.Background.StopTheWorld(j.dropData)
 	file, err := d.log.OpenSnapshot()
 	if err != nil { // the old keys are only hidden so far, and may be the last copy
 		return quorum.Result{Err: err}
@@ -149,14 +147,14 @@ func (j *jobs) load() (result quorum.Result) {
 		err = unread
 	}
 	if err == nil {
-		j.exclusively(func(w *exec.Worker) { err = j.loaded(w, file.Offset, state) })
-		d.Engine.Logf(logs.Notice, "Loaded the group's snapshot at offset %d.", file.Offset)
+		j.d.Background.StopTheWorld(func(w *exec.World) { err = j.loaded(w, file.Offset, state) })
+		d.Logf(logs.Notice, "Loaded the group's snapshot at offset %d.", file.Offset)
 	}
 	return quorum.Result{Snapshot: file.Snapshot, Err: err}
 }
 
-// dropData gives up all that depends on the present data. w has locked all partitions.
-func (j *jobs) dropData(w *exec.Worker) {
+// dropData gives up all that depends on the present data.
+func (j *jobs) dropData(w *exec.World) {
 	j.detach()
 	j.setHidden(true)
 	j.replication.Step(w, func(m repl.Membership) {
@@ -165,21 +163,20 @@ func (j *jobs) dropData(w *exec.Worker) {
 	})
 }
 
-// loaded says where new data stand in the group's history. w has locked all partitions.
-func (j *jobs) loaded(w *exec.Worker, offset uint64, state persist.GroupState) error {
-	e := j.d.Engine
-	e.Local.TakeChanged()
-	e.Feed.Relay(state.DB, nil)
+// loaded says where new data stand in the group's history.
+func (j *jobs) loaded(w *exec.World, offset uint64, state persist.GroupState) error {
+	j.d.Local.TakeChanged()
+	j.d.Feed.Relay(state.DB, nil)
 	j.d.barrier.setEnd(offset)
 	return j.d.shards.Loaded(w, state.ShardRecord)
 }
 
 // position is that of the data in a group's history. Nothing may be appended meanwhile.
 func (j *jobs) position(group string) repl.Position {
-	return repl.Position{ID: group, Offset: int64(j.d.barrier.end()), DB: max(j.d.Engine.Feed.SnapshotPos(nil).DB, 0)}
+	return repl.Position{ID: group, Offset: int64(j.d.barrier.end()), DB: max(j.d.Feed.SnapshotPos(nil).DB, 0)}
 }
 
-func (j *jobs) follow(w *exec.Worker, job quorum.Follow) {
+func (j *jobs) follow(w *exec.World, job quorum.Follow) {
 	d := j.d
 	if d.tasks.ctx.Err() != nil { // interrupt may have come already
 		return
@@ -216,7 +213,7 @@ func (j *jobs) apply(parts [][]byte) quorum.Result {
 		err = errUnfinishedUnit
 	}
 	if err != nil && !errors.Is(err, exec.ErrStopped) {
-		j.exclusively(j.dropData)
+		j.d.Background.StopTheWorld(j.dropData)
 	}
 	return quorum.Result{Offset: j.d.barrier.end(), Err: err}
 }
@@ -238,7 +235,7 @@ func (j *jobs) join(parts [][]byte) []byte {
 
 func (j *jobs) leadAndPropose(job quorum.Lead) {
 	var tail *feed.Reader
-	j.exclusively(func(w *exec.Worker) {
+	j.d.Background.StopTheWorld(func(w *exec.World) {
 		j.lead(w, job)
 		tail, j.tail = j.tail, nil
 	})
@@ -252,12 +249,12 @@ func (j *jobs) leadAndPropose(job quorum.Lead) {
 	})
 }
 
-func (j *jobs) lead(w *exec.Worker, job quorum.Lead) {
+func (j *jobs) lead(w *exec.World, job quorum.Lead) {
 	d := j.d
-	if d.Engine.Durability.Grouped() {
+	if d.Durability.Grouped() {
 		j.detach()
 		j.openTail()
-		d.Engine.State.EndPause() // a pause from before was not meant for this leadership
+		d.State.EndPause() // a pause from before was not meant for this leadership
 		d.barrier.lead()
 	} else { // the server has been serving on its own
 		j.files.StopAOF()
@@ -266,7 +263,7 @@ func (j *jobs) lead(w *exec.Worker, job quorum.Lead) {
 	}
 	j.replication.Step(w, func(m repl.Membership) { m.Lead(j.position(job.Group)) })
 	d.sharing.noteUsers()
-	d.clients.setServing(true)
+	d.clients.setServing(w, true)
 	d.shards.Lead(w, job.Group, job.Term)
 }
 
@@ -275,8 +272,8 @@ func (j *jobs) openTail() {
 	if j.tail != nil {
 		j.tail.Close()
 	}
-	j.d.Engine.Feed.Reselect() // a follower may have begun with a snapshot that names no database
-	j.tail, _ = j.d.Engine.Feed.Tail()
+	j.d.Feed.Reselect() // a follower may have begun with a snapshot that names no database
+	j.tail, _ = j.d.Feed.Tail()
 }
 
 var errHalfScript = errors.New("a script was ended halfway")
@@ -284,24 +281,24 @@ var errHalfScript = errors.New("a script was ended halfway")
 // ranUpTo is the result of Resign and Depose. The caller has locked all partitions.
 func (j *jobs) ranUpTo() quorum.Result {
 	result := quorum.Result{Offset: j.d.barrier.end()}
-	if j.d.Engine.Local.Changed() {
+	if j.d.Local.Changed() {
 		result.Err = errHalfScript
 	}
 	return result
 }
 
-func (j *jobs) resign(w *exec.Worker) quorum.Result {
+func (j *jobs) resign(w *exec.World) quorum.Result {
 	j.d.router.StopServing()
 	j.d.clients.redirectBlocked(w)
 	j.stopServing(w)
 	j.d.barrier.resign()
-	j.d.clients.dismiss()
+	j.d.clients.dismiss(w)
 	return j.ranUpTo()
 }
 
-func (j *jobs) depose(w *exec.Worker) quorum.Result {
+func (j *jobs) depose(w *exec.World) quorum.Result {
 	j.setHidden(true)
-	j.d.clients.killAll()
+	j.d.clients.killAll(w)
 	j.stopServing(w)
 	j.d.barrier.depose()
 	return j.ranUpTo()
@@ -310,7 +307,7 @@ func (j *jobs) depose(w *exec.Worker) quorum.Result {
 func (j *jobs) rescue() error {
 	path, err := j.files.Export(quorum.RescueFile, j.withAllPartitions)
 	if err == nil {
-		j.d.Engine.Logf(logs.Warning, "This member has lost its quorum directory and may have the last copy of the "+
+		j.d.Logf(logs.Warning, "This member has lost its quorum directory and may have the last copy of the "+
 			"data. Saved the data to %s. The file may include unacknowledged writes or a partially executed script.",
 			path)
 	}

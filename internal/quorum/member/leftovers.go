@@ -21,13 +21,13 @@ func (m *Member) findLeftovers() (found recovery.Files) {
 	if wal.Exists(o.logOptions()) {
 		return found
 	}
-	dir := o.Engine.Config.String(config.Dir)
+	dir := o.Config.String(config.Dir)
 	found.InSight = foldersIn(o.FS, dir)
 	if rescued, ok := copyIn(o.FS, filepath.Join(dir, quorum.RescueFile)); ok {
 		rescued.OfGroup = true
 		found.InSight = append(found.InSight, rescued)
 	}
-	saved, ok := copyIn(o.FS, filepath.Join(dir, o.Engine.Config.String(config.DBFilename)))
+	saved, ok := copyIn(o.FS, filepath.Join(dir, o.Config.String(config.DBFilename)))
 	if ok {
 		found.InSight = append(found.InSight, saved)
 	}

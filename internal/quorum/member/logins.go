@@ -31,7 +31,7 @@ type provisional struct {
 }
 
 // noteFiles remembers the settings and users before any shared ones apply. The worker has locked all partitions.
-func (sh *sharing) noteFiles(*exec.Worker) {
+func (sh *sharing) noteFiles(*exec.World) {
 	sh.conflicts.noteFiles()
 	sh.noteUsers()
 	sh.fileUsers = sh.complete.Load()
@@ -54,7 +54,7 @@ func (sh *sharing) applyNewest(own *quorum.Hello) {
 	sh.d.mu.Lock()
 	sh.d.node.SetProvisional(shared, found.version)
 	sh.d.mu.Unlock()
-	sh.d.jobs.exclusively(func(w *exec.Worker) {
+	sh.d.Background.StopTheWorld(func(w *exec.World) {
 		found.undo = sh.undoOf(shared)
 		sh.provisional = found
 		sh.apply(w, nil, shared)
@@ -76,7 +76,7 @@ func (sh *sharing) undoOf(shared *quorum.Shared) *quorum.Shared {
 	settings := map[string][]byte{}
 	for name := range shared.Settings {
 		if id, known := config.Lookup(name); known {
-			settings[name] = []byte(sh.d.Engine.Config.Text(id))
+			settings[name] = []byte(sh.d.Config.Text(id))
 		}
 	}
 	return sh.fileUsers.Merged(&quorum.Shared{Settings: settings})
@@ -84,8 +84,8 @@ func (sh *sharing) undoOf(shared *quorum.Shared) *quorum.Shared {
 
 // configure carries out quorum.Configure. While the log catches up, it passes through older passwords than applyNewest
 // has found, and these must not come back. Then the log takes over, which undoes any entry that the group has
-// discarded. w has locked all partitions.
-func (sh *sharing) configure(w *exec.Worker, job quorum.Configure) {
+// discarded.
+func (sh *sharing) configure(w *exec.World, job quorum.Configure) {
 	p, shared := &sh.provisional, cmp.Or(job.Shared, noneShared)
 	if !job.Confirmed && job.Version.Before(p.version) {
 		return
@@ -95,7 +95,7 @@ func (sh *sharing) configure(w *exec.Worker, job quorum.Configure) {
 		p.sourceUsers = nil
 	}
 	if p.undo != nil {
-		_ = sh.d.Engine.Config.Assign(config.RequirePass, sh.conflicts.password) // apply clears a replaced password
+		_ = sh.d.Config.Assign(config.RequirePass, sh.conflicts.password) // apply clears a replaced password
 	}
 	sh.apply(w, p.undo, shared)
 	p.undo = nil
@@ -151,7 +151,7 @@ func (sh *sharing) withholds(spec *command.Spec, argv [][]byte) bool {
 		// The group's secret gives access to later data too, so even a member without passwords hides the secret.
 		return slices.ContainsFunc(argv[2:], isGroupSecret)
 	}
-	stranger := sh.d.Engine.ACL.Default()
+	stranger := sh.d.ACL.Default()
 	isProtected := !stranger.Open() || !stranger.Free()
 	return isProtected && revealsData(spec, argv)
 }
@@ -179,10 +179,10 @@ func revealsData(spec *command.Spec, argv [][]byte) bool {
 func (sh *sharing) learnsLate() bool { return sh.d.clients.refusing || sh.d.shards.MayLagCoordinator() }
 
 // closeSessions closes the sessions that are logged in as a user. The client that has asked for the change is spared,
-// because it gets its reply first. The caller has locked all partitions.
-func (sh *sharing) closeSessions(user *acl.User) {
+// because it gets its reply first.
+func (sh *sharing) closeSessions(w *exec.World, user *acl.User) {
 	r := sh.request.Load()
-	sh.d.Engine.Sessions.Each(func(s *session.Session) {
+	w.EachSession(func(s *session.Session) {
 		isRequester := r != nil && r.session == s
 		if s.User() == user && s.LoggedIn() && !isRequester {
 			s.Kill(nil)

@@ -32,9 +32,13 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
+	"sigrun/internal/acl"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/persist"
@@ -42,6 +46,9 @@ import (
 	"sigrun/internal/quorum/transport"
 	"sigrun/internal/quorum/wal"
 	"sigrun/internal/repl/link"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -53,7 +60,19 @@ const PublicTag = 1
 
 // Options are what a Member needs.
 type Options struct {
-	Engine      *exec.Engine
+	Background  *exec.Background
+	Config      *config.Store
+	Clock       clock.Clock
+	Logf        logs.Func
+	ClientLog   *logs.Limited // for lines that other machines can cause at will
+	Feed        *feed.Feed
+	State       *state.State
+	Durability  *exec.Durability
+	Local       *exec.LocalChanges
+	Keyspace    *keyspace.Keyspace
+	ACL         *acl.Users
+	Connections *session.Counts
+
 	Net         *netio.Server
 	Persist     *persist.Manager
 	Replication *link.Service
@@ -64,8 +83,8 @@ type Options struct {
 	Listen func(port int) ([]net.Listener, error)
 	// Replaying calls load, which may replay an AOF. The caller holds no worker lock.
 	Replaying func(load func() error) error
-	// Configured follows a change of the settings. w has locked all partitions.
-	Configured func(w *exec.Worker)
+	// Configured follows a change of the settings.
+	Configured func(w *exec.World)
 	// LeaderChanged follows each change of the serving leader to another. It holds no worker lock, and may block
 	// briefly.
 	LeaderChanged func(before, now quorum.Addr)
@@ -92,7 +111,7 @@ func New(o Options, scripts persist.Scripts) *Member {
 }
 
 func (o *Options) logOptions() wal.Options {
-	return wal.Options{FS: o.FS, Dir: filepath.Join(o.Engine.Config.String(config.Dir), DirName)}
+	return wal.Options{FS: o.FS, Dir: filepath.Join(o.Config.String(config.Dir), DirName)}
 }
 
 // CheckUnused returns an error if a server without quorum-members finds a member's files. Its RDB file or AOF would be
@@ -120,7 +139,7 @@ func (m *Member) Open() error {
 	}
 	m.driver.Store(d)
 	d.jobs.begin()
-	d.jobs.exclusively(d.sharing.noteFiles)
+	d.Background.StopTheWorld(d.sharing.noteFiles)
 	own := d.node.Hello()
 	d.serveLinks() // members that start together probe each other
 	d.sharing.applyNewest(&own)
@@ -144,7 +163,7 @@ var (
 // Configure follows a change of quorum-members in a running server. One without a group then founds it, with the data
 // that it has. The caller has locked all partitions.
 func (m *Member) Configure() error {
-	cfg := m.options.Engine.Config
+	cfg := m.options.Config
 	_, err := quorum.ParseMembers(cfg.Words(config.QuorumMembers))
 	if err = cmp.Or(err, cfg.CheckGroup()); err != nil {
 		return err
@@ -186,7 +205,7 @@ func (m *Member) SecretChanged() {
 // governing returns the driver if the group is in charge of the server, or else nil. It is not while a running server
 // is only about to found one.
 func (m *Member) governing() *driver {
-	if m.options.Engine.Durability.Grouped() {
+	if m.options.Durability.Grouped() {
 		return m.driver.Load()
 	}
 	return nil
@@ -224,7 +243,7 @@ func (m *Member) Confirm(c *command.Ctx) (wait func(cancelled func() bool) bool,
 		if exec.FollowsWrite(c) {
 			return nil, errAfterWrite
 		}
-		d.barrier.Confirm(d.Engine.Feed.End())
+		d.barrier.Confirm(d.Feed.End())
 	}
 	return m.Committed(), nil
 }

@@ -30,7 +30,7 @@ func (d *driver) observe() {
 	d.clients.replaying.Store(now.Replaying)
 	d.clients.disksFull.Store(now.DisksFull)
 	if now.DisksFull { // the housekeeper clears it
-		d.Engine.State.Set(state.DiskError, true)
+		d.State.Set(state.DiskError, true)
 	}
 	d.router.SetRoute(pipe.Route{
 		Serving: now.Serving, Leader: now.Leader, Elected: now.Elected, Self: now.Self, Group: now.Group,
@@ -47,7 +47,7 @@ func (d *driver) observeElection() {
 	electing := d.seen.conditions.Leader.ID == 0 && !d.router.GaveUp()
 	if electing != d.seen.electing {
 		d.seen.electing = electing
-		d.Engine.State.Changed()
+		d.State.Changed()
 	}
 }
 
@@ -68,7 +68,7 @@ func (d *driver) throttle(on bool) {
 		return
 	}
 	d.seen.throttled = on
-	d.Engine.State.Set(state.Throttled, on)
+	d.State.Set(state.Throttled, on)
 }
 
 // observeMembers tells replication about the other members. REQUIRES: d.mu.
@@ -86,7 +86,7 @@ func (d *driver) observeMembers() {
 			view.OthersHaveReplicas = view.OthersHaveReplicas || c.Serving && m.HasReplicas
 		}
 	}
-	if view != d.seen.view && d.Engine.Durability.Grouped() {
+	if view != d.seen.view && d.Durability.Grouped() {
 		d.seen.view = view
 		d.tasks.news.add(func() { d.jobs.replication.SetView(view) })
 	}

@@ -35,7 +35,7 @@ type origin struct {
 
 // newDriver opens the log and the quorum port. Nothing runs until serveLinks.
 func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
-	cfg := o.Engine.Config
+	cfg := o.Config
 	members, err := quorum.ParseMembers(cfg.Words(config.QuorumMembers))
 	if err != nil {
 		return nil, fmt.Errorf("quorum-members: %w", err)
@@ -46,7 +46,7 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 	logOptions := o.logOptions()
 	logOptions.FS = vfs.Patient{FS: o.FS, Context: d.tasks.ctx}
 	logOptions.ReadFS = o.FS // steps read entries, and the loops that could free a descriptor may be waiting for a step
-	logOptions.Background = func(work func() error) { d.tasks.startDeletion(work, o.Engine.Logf) }
+	logOptions.Background = func(work func() error) { d.tasks.startDeletion(work, o.Logf) }
 	var damage error
 	d.log, damage = wal.Open(logOptions)
 	if d.log == nil {
@@ -66,7 +66,7 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 }
 
 func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
-	cfg := d.Engine.Config
+	cfg := d.Config
 	return quorum.Config{
 		Members:    members,
 		Timeout:    d.tasks.timeout,
@@ -79,10 +79,10 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 		Facts: func() quorum.Facts {
 			return quorum.Facts{
 				Version:     version.Sigrun,
-				Wall:        clock.Millis(d.Engine.Clock),
+				Wall:        clock.Millis(d.Clock),
 				LocalPort:   int(cfg.Int(config.QuorumLocalPort)),
 				Ports:       bothPorts(cfg),
-				HasReplicas: d.Engine.Sessions.Counts.Replicas.Load() > 0,
+				HasReplicas: d.Connections.Replicas.Load() > 0,
 				Sharded:     cfg.Bool(config.QuorumSharded),
 				Priority:    int(cfg.Int(config.QuorumPriority)),
 				Stopping:    d.barrier.stopping.Load(),
@@ -103,19 +103,24 @@ func (d *driver) connectParts(files persist.Group) {
 	d.tasks.writes = make(chan quorum.Write, 1)
 	d.tasks.lines, d.tasks.news = newCallQueue(maxLogLines), newCallQueue(math.MaxInt)
 	d.tasks.wakeup, d.tasks.upkeep = peer.NewSignal(), peer.NewSignal()
-	d.barrier = &barrier{engine: d.Engine, net: d.Net, grown: peer.NewSignal(), tryStep: d.tryStep}
+	d.barrier = &barrier{
+		config: d.Config, clock: d.Clock, feed: d.Feed, durability: d.Durability, local: d.Local, state: d.State,
+		net:   d.Net,
+		grown: peer.NewSignal(), tryStep: d.tryStep,
+	}
 	d.proposer = &proposer{barrier: d.barrier, delay: clock.NewTimer(0)}
 	d.clients, d.forwarder = &clients{d: d}, &forwarder{d: d}
-	d.sharing = &sharing{d: d, conflicts: conflicts{engine: d.Engine, failed: map[string]bool{}}}
+	d.sharing = &sharing{d: d,
+		conflicts: conflicts{config: d.Config, acl: d.ACL, logf: d.Logf, failed: map[string]bool{}}}
 	d.jobs = &jobs{d: d, files: files, queue: make(chan quorum.Job, 1)}
 	d.jobs.samples = &samples{d: d, arrived: peer.NewSignal()}
 	d.jobs.replication = d.Replication.Join(asReplicas{d})
 	d.links = transport.New(transport.Options{
 		Handler: linkHandler{d}, Credentials: d.Credentials, Dialer: d.Dialer, Timeout: d.tasks.timeout,
-		Logf: d.Engine.ClientLog.Logf,
+		Logf: d.ClientLog.Logf,
 	})
 	d.router = pipe.New(pipe.Options{
-		Net: d.Net, Dial: d.links.DialPipe, Timeout: d.tasks.timeout, Logf: d.Engine.ClientLog.Logf,
+		Net: d.Net, Dial: d.links.DialPipe, Timeout: d.tasks.timeout, Logf: d.ClientLog.Logf,
 		MaxClients: d.maxRelayed,
 	})
 }
@@ -127,10 +132,10 @@ const spareFiles = 1500
 // maxRelayed is maxclients, or less if the limit on open files is too low. That limit is meant for one descriptor per
 // client, but a relayed one takes two.
 func (o *Options) maxRelayed() int {
-	most := o.Engine.Config.Int(config.MaxClients)
+	most := o.Config.Int(config.MaxClients)
 	if files, err := proc.RaiseFileLimit(0); err == nil && files > 0 {
 		limit := int64(min(files, math.MaxInt32))
-		free := limit - min(limit/2, spareFiles) - o.Engine.Sessions.Counts.Clients.Load()
+		free := limit - min(limit/2, spareFiles) - o.Connections.Clients.Load()
 		most = min(most, free/2)
 	}
 	return int(most)

@@ -92,7 +92,7 @@ func (p *proposer) released(offset uint64) {
 // allCommitted precedes the release of the feed up to end, beyond which nothing is proposed.
 func (p *proposer) allCommitted(end uint64) {
 	b := p.barrier
-	released, waiting := end-b.net.Released(), b.engine.Feed.End()-end
+	released, waiting := end-b.net.Released(), b.feed.End()-end
 	if b.groupCommit.committed(released, waiting, clock.Real.Mono()) {
 		p.delay.Reset(gatherTime)
 	}

@@ -52,7 +52,7 @@ func publishes(spec *command.Spec) bool { return spec.Is(command.PubSub | comman
 // canNameLeader reports whether MOVED names a host. Otherwise clients reach all members through one address, and would
 // come back to the same follower for ever.
 func (cl *clients) canNameLeader(s *session.Session) bool {
-	return route.ClientOf(s, cl.d.Engine.Config).Prefers != topology.Unknown
+	return route.ClientOf(s, cl.d.Config).Prefers != topology.Unknown
 }
 
 // redirectKept is Redirect for a public connection of a member that does not serve.
@@ -76,7 +76,7 @@ func (cl *clients) redirectKept(r *admission.Request, slot int, suitsReplica boo
 
 // hasLocalPortFor reports whether the member has a local port of the kind that a client uses.
 func (cl *clients) hasLocalPortFor(s *session.Session) bool {
-	cfg := cl.d.Engine.Config
+	cfg := cl.d.Config
 	isPlain := cfg.Int(config.Port) != 0
 	return cfg.Int(config.QuorumLocalPort) != 0 && isPlain == (s.Conn.TLS() == nil)
 }
@@ -130,11 +130,11 @@ func expectsOutput(s *session.Session) bool {
 }
 
 // redirectBlocked precedes a resignation. The successor is not known yet, so the clients that wait for keys are sent
-// to this member, where their next attempt waits for the election. w has locked all partitions.
-func (cl *clients) redirectBlocked(w *exec.Worker) {
-	cl.d.Engine.Sessions.Each(func(s *session.Session) {
-		if keys := exec.BlockedKeys(s); len(keys) > 0 && cl.keeps(s) {
-			w.Blocking.Unblock(s, cl.d.shards.Moved(s, keys[0].Slot()))
+// to this member, where their next attempt waits for the election.
+func (cl *clients) redirectBlocked(w *exec.World) {
+	w.EachSession(func(s *session.Session) {
+		if keys := w.BlockedKeys(s); len(keys) > 0 && cl.keeps(s) {
+			w.Unblock(s, cl.d.shards.Moved(s, keys[0].Slot()))
 		}
 	})
 }

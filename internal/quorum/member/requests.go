@@ -116,7 +116,7 @@ const successorPoll = time.Millisecond
 // handedOver stays until the successor serves, because that may need this member's vote and its disk.
 func (d *driver) handedOver(err error) {
 	if errors.Is(err, quorum.ErrNoSuccessor) {
-		d.Engine.Logf(logs.Warning, "The leader is stopping without a successor: %v.", err)
+		d.Logf(logs.Warning, "The leader is stopping without a successor: %v.", err)
 	}
 	for waited := time.Duration(0); err == nil && waited < d.tasks.timeout; waited += successorPoll {
 		if d.conditions().Leader.ID != 0 {

@@ -38,7 +38,7 @@ func (m *Member) Rescue(interrupted func() bool) error {
 	if err == nil {
 		return nil
 	}
-	d.Engine.Logf(logs.Warning, "This member has lost its quorum directory, and cannot save its data to %s: %v",
+	d.Logf(logs.Warning, "This member has lost its quorum directory, and cannot save its data to %s: %v",
 		quorum.RescueFile, err)
 	if status, _ := m.Status(); majorityHasTheData(&status.Status) {
 		return nil
@@ -90,7 +90,7 @@ func (r rescuer) try() error {
 			return err
 		case <-poll.C:
 		}
-		if d.Engine.State.Any(state.Busy) {
+		if d.State.Any(state.Busy) {
 			return errScriptIsBusy
 		}
 	}
@@ -110,11 +110,11 @@ func majorityHasTheData(s *quorum.Status) bool {
 
 // warnOfRescuedData tells the operator about a rescued file, which may have writes that the group lacks.
 func (d *driver) warnOfRescuedData() {
-	path := filepath.Join(d.Engine.Config.String(config.Dir), quorum.RescueFile)
+	path := filepath.Join(d.Config.String(config.Dir), quorum.RescueFile)
 	if _, err := d.FS.Stat(path); err != nil {
 		return
 	}
-	d.Engine.Logf(logs.Warning, "This member saved %s after losing its quorum directory. The file is not loaded "+
+	d.Logf(logs.Warning, "This member saved %s after losing its quorum directory. The file is not loaded "+
 		"automatically. Before deleting it, load it into a separate server and check for data that the group lacks.",
 		path)
 }

@@ -32,7 +32,7 @@ func (s *samples) send() {
 	}
 	var sample *quorum.Sample
 	s.unlessStalled(func(t *keyspace.Txn) {
-		if !d.Engine.Local.Changed() && !t.HidesSlots() { // only the leader hides the slots that a move holds
+		if !d.Local.Changed() && !t.HidesSlots() { // only the leader hides the slots that a move holds
 			sample = new(s.sampler.Take(t))
 			sample.Term, sample.Offset = before.Term, d.barrier.end()
 		}
@@ -46,16 +46,12 @@ func (s *samples) send() {
 // unlessStalled runs f with all partitions locked, unless a slow command holds some. Waiting for that command would
 // make all other clients wait too.
 func (s *samples) unlessStalled(f func(t *keyspace.Txn)) {
-	ks := s.d.Engine.Keyspace
-	workerLock := ks.NewWorkerLock()
-	defer ks.DropWorkerLock(workerLock)
-	workerLock.Lock()
-	defer workerLock.Unlock()
-	t := ks.NewTxn(workerLock, nil)
-	if !t.Locks.LockAllUnlessStalled().Exists() {
-		defer t.Unlock()
-		f(t)
-	}
+	s.d.Keyspace.WithTxn(func(t *keyspace.Txn) {
+		if !t.Locks.LockAllUnlessStalled().Exists() {
+			defer t.Unlock()
+			f(t)
+		}
+	})
 }
 
 // receive takes the place of a sample that is still waiting.
@@ -91,11 +87,11 @@ func (s *samples) compareIfDue() {
 func (s *samples) note(found *spotcheck.Difference, sample *quorum.Sample) {
 	if found != nil && !s.verdict.Differs() {
 		where := ""
-		if found.Key != nil && !s.d.Engine.Config.Bool(config.HideUserDataFromLog) {
+		if found.Key != nil && !s.d.Config.Bool(config.HideUserDataFromLog) {
 			where = fmt.Sprintf(" (%.200q)", found.Key)
 		}
 		s.d.tasks.lines.add(func() {
-			s.d.Engine.Logf(logs.Warning, "This member's data differ from the leader's: %s%s.", found.Text, where)
+			s.d.Logf(logs.Warning, "This member's data differ from the leader's: %s%s.", found.Text, where)
 		})
 	}
 	s.verdict.Note(sample, found == nil)

@@ -18,12 +18,12 @@ type Shards interface {
 	// Record returns what snapshots have to hold, or nil. The caller has locked all partitions.
 	Record() []byte
 	// Loaded follows new data, with the record of their snapshot or nil. Its error ends the server.
-	Loaded(w *exec.Worker, record []byte) error
+	Loaded(w *exec.World, record []byte) error
 	// Founding precedes the first snapshot of a new group. It may change the record.
-	Founding(w *exec.Worker, recovers bool)
+	Founding(w *exec.World, recovers bool)
 	// Lead and StepDown enclose the time in which this member runs commands. StepDown may come again.
-	Lead(w *exec.Worker, group string, term uint64)
-	StepDown(w *exec.Worker)
+	Lead(w *exec.World, group string, term uint64)
+	StepDown(w *exec.World)
 
 	// HasClusterClients reports whether all clients are taken to follow redirections. The caller holds a worker lock.
 	HasClusterClients() bool
@@ -51,9 +51,9 @@ var ErrNotClusterEnabled = errors.New("the group is a shard of a cluster, so eac
 type noShards struct{}
 
 func (noShards) Record() []byte                       { return nil }
-func (noShards) Founding(*exec.Worker, bool)          {}
-func (noShards) Lead(*exec.Worker, string, uint64)    {}
-func (noShards) StepDown(*exec.Worker)                {}
+func (noShards) Founding(*exec.World, bool)           {}
+func (noShards) Lead(*exec.World, string, uint64)     {}
+func (noShards) StepDown(*exec.World)                 {}
 func (noShards) HasClusterClients() bool              { return false }
 func (noShards) Moved(*session.Session, int) error    { return ErrNoLeader }
 func (noShards) PassToCoordinator(*command.Ctx) error { return nil }
@@ -61,7 +61,7 @@ func (noShards) MayLagCoordinator() bool              { return false }
 func (noShards) SharedChanged()                       {}
 func (noShards) AwaitShared() func() error            { return nil }
 
-func (noShards) Loaded(_ *exec.Worker, record []byte) error {
+func (noShards) Loaded(_ *exec.World, record []byte) error {
 	if record != nil {
 		return ErrNotClusterEnabled
 	}

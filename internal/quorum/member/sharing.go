@@ -49,7 +49,7 @@ func (sh *sharing) current() *quorum.Shared { return cmp.Or(sh.applied.Load(), n
 // noteUsers renews quorum.Facts.Users and Member.SharedWithAllUsers, which are read without a worker lock. The caller
 // has locked all partitions.
 func (sh *sharing) noteUsers() {
-	users := sh.d.Engine.ACL
+	users := sh.d.ACL
 	sum := sha256.Sum256([]byte(strings.Join(users.Lines(), "\n")))
 	sh.users.Store(new(hex.EncodeToString(sum[:8])))
 
@@ -83,7 +83,7 @@ func (sh *sharing) share(c *command.Ctx, preview preview, secrets ...config.Pair
 	if _, _, err := preview(); err != nil {
 		return err
 	}
-	if d.clients.refusing && d.Engine.Config.Bool(config.ClusterEnabled) {
+	if d.clients.refusing && d.Config.Bool(config.ClusterEnabled) {
 		return sh.forwardChange(c, secrets)
 	}
 	if d.clients.refusing {
@@ -110,7 +110,7 @@ func (sh *sharing) commit(r *request, preview preview, answer func(reply string,
 	var change *quorum.Shared
 	var reply string
 	var err error
-	d.jobs.exclusively(func(*exec.Worker) { change, reply, err = preview() })
+	d.Background.StopTheWorld(func(*exec.World) { change, reply, err = preview() })
 	if err != nil {
 		answer(reply, err)
 		return
@@ -125,7 +125,7 @@ func (sh *sharing) commit(r *request, preview preview, answer func(reply string,
 			}
 			finish := func(err error) {
 				answer(reply, err)
-				s.Conn.Post(func() { quitIfDeleted(d.Engine, s) })
+				s.Conn.Post(func() { quitIfDeleted(d.ACL, s) })
 			}
 			if await := d.shards.AwaitShared(); err == nil && await != nil {
 				d.tasks.running.Go(func() { finish(await()) })
@@ -141,8 +141,8 @@ func (sh *sharing) commit(r *request, preview preview, answer func(reply string,
 }
 
 // quitIfDeleted closes the session of a client that has deleted its own user. It runs on the loop of s.
-func quitIfDeleted(e *exec.Engine, s *session.Session) {
-	if e.ACL.Get(s.User().Name()) != s.User() {
+func quitIfDeleted(users *acl.Users, s *session.Session) {
+	if users.Get(s.User().Name()) != s.User() {
 		s.Quit()
 	}
 }
@@ -180,7 +180,7 @@ func (m *Member) ShareSettings(c *command.Ctx, pairs []config.Pair) error {
 	if d := m.governing(); d != nil && !c.Replayed() {
 		return d.sharing.shareSettings(c, pairs)
 	}
-	if err := m.options.Engine.Config.Set(pairs, config.Caller{}); err != nil {
+	if err := m.options.Config.Set(pairs, config.Caller{}); err != nil {
 		return command.ReplyError("ERR " + err.Error())
 	}
 	c.W.OK()
@@ -199,7 +199,7 @@ func (sh *sharing) shareSettings(c *command.Ctx, pairs []config.Pair) error {
 // previewSettings keeps secrets out of the log. requirepass becomes a change of the default user, whose rules hold only
 // a hash. The other secrets that get here are the login of a replica, for which a member has no use.
 func (sh *sharing) previewSettings(pairs []config.Pair, caller config.Caller) (*quorum.Shared, string, error) {
-	results, err := sh.d.Engine.Config.Preview(pairs, caller)
+	results, err := sh.d.Config.Preview(pairs, caller)
 	if err != nil {
 		return nil, "", command.ReplyError("ERR " + err.Error())
 	}
@@ -239,7 +239,7 @@ func (d *driver) setUser(c *command.Ctx, plain command.Handler) error {
 }
 
 func (sh *sharing) previewUser(name string, rules []string) (*quorum.Shared, string, error) {
-	edit, err := sh.d.Engine.ACL.Edit(name, rules)
+	edit, err := sh.d.ACL.Edit(name, rules)
 	if err != nil {
 		return nil, "", command.ReplyError("ERR " + err.Error())
 	}
@@ -258,7 +258,7 @@ func (d *driver) deleteUsers(c *command.Ctx, plain command.Handler) error {
 	return d.sharing.share(c, func() (*quorum.Shared, string, error) {
 		gone := map[string][]byte{}
 		for _, name := range names {
-			if d.Engine.ACL.Get(name) != nil {
+			if d.ACL.Get(name) != nil {
 				gone[userKey(name)] = nil
 			}
 		}
@@ -305,9 +305,8 @@ func texts(args [][]byte) []string {
 	return all
 }
 
-// apply puts settings and users into effect. base, which may be nil, has values for what shared leaves out. w has
-// locked all partitions.
-func (sh *sharing) apply(w *exec.Worker, base, shared *quorum.Shared) {
+// apply puts settings and users into effect. base, which may be nil, has values for what shared leaves out.
+func (sh *sharing) apply(w *exec.World, base, shared *quorum.Shared) {
 	before, wanted := sh.current(), base.Merged(shared).Merged(sh.provisional.sourceUsers)
 	sh.applied.Store(shared)
 	for _, name := range slices.Sorted(maps.Keys(wanted.Settings)) {
@@ -325,15 +324,14 @@ func (sh *sharing) apply(w *exec.Worker, base, shared *quorum.Shared) {
 // assignSecrets sets what CONFIG GET and CONFIG REWRITE show of the secrets. The member that has taken a request knows
 // their new values. No member shows a requirepass that the default user lacks. The caller has locked all partitions.
 func (sh *sharing) assignSecrets() {
-	e := sh.d.Engine
 	if r := sh.request.Load(); r != nil {
 		for _, secret := range r.secrets {
 			id, _ := config.Lookup(secret.Name)
-			_ = e.Config.Assign(id, secret.Value) // the preview has parsed the value
+			_ = sh.d.Config.Assign(id, secret.Value) // the preview has parsed the value
 		}
 	}
-	if password := e.Config.String(config.RequirePass); password != "" && !e.ACL.Default().HasPassword(password) {
-		_ = e.Config.Assign(config.RequirePass, "") // any text is valid
+	if password := sh.d.Config.String(config.RequirePass); password != "" && !sh.d.ACL.Default().HasPassword(password) {
+		_ = sh.d.Config.Assign(config.RequirePass, "") // any text is valid
 	}
 }
 
@@ -343,84 +341,80 @@ func differs(before map[string][]byte, key string, value []byte) bool {
 }
 
 func (sh *sharing) applySetting(name, value string) {
-	e := sh.d.Engine
 	id, known := config.Lookup(name)
 	delete(sh.conflicts.failed, name)
 	if !known {
 		sh.conflicts.failed[name] = true
-		e.Logf(logs.Warning, "The group shares the setting %s, which this release does not have.", name)
+		sh.d.Logf(logs.Warning, "The group shares the setting %s, which this release does not have.", name)
 		return
 	}
-	old := e.Config.Text(id)
-	switch err := e.Config.Set([]config.Pair{{Name: name, Value: value}}, config.Caller{Local: true}); {
+	old := sh.d.Config.Text(id)
+	switch err := sh.d.Config.Set([]config.Pair{{Name: name, Value: value}}, config.Caller{Local: true}); {
 	case err != nil:
 		sh.conflicts.failed[name] = true
-		e.Logf(logs.Warning, "This member cannot apply the group's value of %s: %v", name, err)
+		sh.d.Logf(logs.Warning, "This member cannot apply the group's value of %s: %v", name, err)
 	case old == value:
 	case id.Flags()&config.Sensitive != 0:
-		e.Logf(logs.Notice, "The group's value of %s replaces this member's.", name)
+		sh.d.Logf(logs.Notice, "The group's value of %s replaces this member's.", name)
 	default:
-		e.Logf(logs.Notice, "The group's value of %s, %q, replaces this member's %q.", name, value, old)
+		sh.d.Logf(logs.Notice, "The group's value of %s, %q, replaces this member's %q.", name, value, old)
 	}
 }
 
-// applyUsers puts the shared users into effect. w has locked all partitions.
-func (sh *sharing) applyUsers(w *exec.Worker, shared *quorum.Shared) {
-	e := sh.d.Engine
+// applyUsers puts the shared users into effect.
+func (sh *sharing) applyUsers(w *exec.World, shared *quorum.Shared) {
 	for _, key := range slices.Sorted(maps.Keys(shared.Users)) {
 		name, err := hex.DecodeString(key)
 		if err == nil {
-			err = sh.applyUser(string(name), shared.Users[key])
+			err = sh.applyUser(w, string(name), shared.Users[key])
 		}
 		if err != nil {
-			e.Logf(logs.Warning, "This member cannot apply the group's rules for the user %q: %v", name, err)
+			sh.d.Logf(logs.Warning, "This member cannot apply the group's rules for the user %q: %v", name, err)
 		}
 	}
-	for _, name := range e.ACL.Names() {
+	for _, name := range sh.d.ACL.Names() {
 		if shared.AllUsers && shared.Users[userKey(name)] == nil {
-			sh.deleteUser(name)
+			sh.deleteUser(w, name)
 		}
 	}
-	w.Access.RulesChanged(&e.Sessions)
+	w.ACLChanged()
 	sh.noteUsers()
 }
 
 var errDisabled = errors.New("it is switched off on this member")
 
 // applyUser gives a user its rules, or deletes it if they are nil.
-func (sh *sharing) applyUser(name string, rules []byte) error {
-	e := sh.d.Engine
+func (sh *sharing) applyUser(w *exec.World, name string, rules []byte) error {
 	if rules == nil {
-		sh.deleteUser(name)
+		sh.deleteUser(w, name)
 		return nil
 	}
-	old := e.ACL.Get(name)
+	old := sh.d.ACL.Get(name)
 	switch {
 	case old == nil:
-		e.Logf(logs.Notice, "The group has the user %q, which this member lacked.", name)
+		sh.d.Logf(logs.Notice, "The group has the user %q, which this member lacked.", name)
 	case old.Describe() == string(rules):
 		return nil
 	default:
-		e.Logf(logs.Notice, "The group's rules for the user %q replace this member's.", name)
+		sh.d.Logf(logs.Notice, "The group's rules for the user %q replace this member's.", name)
 	}
-	edit, err := e.ACL.Edit(name, append([]string{"reset"}, strings.Split(string(rules), " ")...))
+	edit, err := sh.d.ACL.Edit(name, append([]string{"reset"}, strings.Split(string(rules), " ")...))
 	if err != nil { // the old rules may allow more than the new ones
-		edit, _ = e.ACL.Edit(name, []string{"reset"})
+		edit, _ = sh.d.ACL.Edit(name, []string{"reset"})
 		err = errors.Join(err, errDisabled)
 	}
 	if old != nil && edit.RevokesLogin(old) && sh.learnsLate() {
-		sh.closeSessions(old)
+		sh.closeSessions(w, old)
 	}
-	e.ACL.Commit(edit)
+	sh.d.ACL.Commit(edit)
 	return err
 }
 
-func (sh *sharing) deleteUser(name string) {
-	e := sh.d.Engine
-	user := e.ACL.Delete(name)
+func (sh *sharing) deleteUser(w *exec.World, name string) {
+	user := sh.d.ACL.Delete(name)
 	if user == nil {
 		return
 	}
-	e.Logf(logs.Notice, "The group has deleted the user %q.", name)
-	sh.closeSessions(user)
+	sh.d.Logf(logs.Notice, "The group has deleted the user %q.", name)
+	sh.closeSessions(w, user)
 }

@@ -34,7 +34,7 @@ func (s snapshots) take(a quorum.TakeSnapshot) {
 		staged, err = s.write(a)
 	}
 	if err == nil {
-		d.Engine.Logf(logs.Notice, "Wrote the group's snapshot: %d bytes, at offset %d.", staged.Size, staged.Offset)
+		d.Logf(logs.Notice, "Wrote the group's snapshot: %d bytes, at offset %d.", staged.Size, staged.Offset)
 		d.Persist.Modules.SaveCache(func() bool { return d.tasks.ctx.Err() != nil })
 	}
 	d.step(func(n *quorum.Node) { n.SnapshotTaken(staged, err) })
@@ -47,7 +47,7 @@ func (s snapshots) write(a quorum.TakeSnapshot) (*wal.Staged, error) {
 		return nil, err
 	}
 	var write func(io.Writer) error
-	d.jobs.exclusively(func(w *exec.Worker) {
+	d.Background.StopTheWorld(func(w *exec.World) {
 		if a.Founds {
 			d.shards.Founding(w, a.Recovers)
 		}
@@ -64,11 +64,11 @@ func (s snapshots) write(a quorum.TakeSnapshot) (*wal.Staged, error) {
 	return draft.Finish(snapshot)
 }
 
-// cut begins a snapshot, and returns its offset. w has locked all partitions.
-func (s snapshots) cut(w *exec.Worker) (write func(io.Writer) error, offset uint64, err error) {
+// cut begins a snapshot, and returns its offset.
+func (s snapshots) cut(w *exec.World) (write func(io.Writer) error, offset uint64, err error) {
 	d := s.d
-	serving := !d.Engine.Durability.Grouped()
-	if !serving && d.Engine.Local.Changed() {
+	serving := !d.Durability.Grouped()
+	if !serving && d.Local.Changed() {
 		return nil, 0, errUnsound
 	}
 	write, err = d.jobs.files.StartSnapshot(w.Tx)
@@ -76,7 +76,7 @@ func (s snapshots) cut(w *exec.Worker) (write func(io.Writer) error, offset uint
 	case err != nil:
 		return nil, 0, err
 	case serving: // the group's log begins here
-		d.Engine.Local.TakeChanged()
+		d.Local.TakeChanged()
 		d.jobs.openTail()
 		return write, d.jobs.tail.Offset(), nil
 	}
@@ -104,7 +104,7 @@ func (s snapshots) receive(t quorum.Transfer, size int64, open func() io.Reader)
 	dl := download{d, t, open()}
 	staged, err := d.log.Receive(dl, size, dl.progress)
 	if err != nil {
-		d.Engine.ClientLog.Logf(logs.Warning, "Can't store the snapshot from %s: %v", t.FromAddr, err)
+		d.ClientLog.Logf(logs.Warning, "Can't store the snapshot from %s: %v", t.FromAddr, err)
 		return err
 	}
 	d.step(func(n *quorum.Node) { n.SnapshotReceived(t, staged) })

@@ -70,7 +70,7 @@ type Options struct {
 	// MaxClients bounds the connections that wait or are relayed. It is called for each new one.
 	MaxClients func() int
 	// Logf must limit its rate, because clients can cause lines.
-	Logf func(level logs.Level, format string, args ...any)
+	Logf logs.Func
 }
 
 // Router owns the connections that wait for a leader or are relayed to one. It is safe for concurrent use.

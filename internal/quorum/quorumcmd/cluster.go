@@ -60,7 +60,7 @@ func refuseInGroup(c *command.Ctx) error {
 
 // clusterNodes is clustercmd.Groups.Members.
 func (h handlers) clusterNodes(c *command.Ctx) []cluster.Member {
-	return h.nodesFor(route.ClientOf(exec.SessionOf(c), exec.EngineOf(c).Config))
+	return h.nodesFor(route.ClientOf(exec.SessionOf(c), c.Config))
 }
 
 func (h handlers) nodesFor(client topology.Client) []cluster.Member {

@@ -63,10 +63,10 @@ func WithSentinelRows(rows []*command.Spec) []*command.Spec {
 
 // AnnounceLeader returns a member.Options.LeaderChanged that publishes +switch-master. The message reaches only this
 // member's subscribers, and never the feed. Calls must not overlap.
-func AnnounceLeader(e *exec.Engine) func(before, now quorum.Addr) {
-	publisher := e.Sessions.Hub.NewPublisher(-1)
+func AnnounceLeader(hub *pubsub.Hub, cfg *config.Store) func(before, now quorum.Addr) {
+	publisher := hub.NewPublisher(-1)
 	return func(before, now quorum.Addr) {
-		name := e.Config.String(config.QuorumName)
+		name := cfg.String(config.QuorumName)
 		message := fmt.Appendf(nil, "%s %s %d %s %d", name, before.Host, before.Port, now.Host, now.Port)
 		publisher.Publish(pubsub.Channel, []byte("+switch-master"), message)
 	}
@@ -76,7 +76,7 @@ const errNoSuchName = command.ReplyError("ERR No such master with that name")
 
 // namesGroup reports whether the subcommand's first argument is the quorum-name.
 func namesGroup(c *command.Ctx) bool {
-	return string(c.Arg(2)) == exec.EngineOf(c).Config.String(config.QuorumName)
+	return string(c.Arg(2)) == c.Config.String(config.QuorumName)
 }
 
 // question is a subcommand that describes the group.
@@ -84,7 +84,7 @@ type question func(w *resp.Writer, g watched) error
 
 func (h handlers) watching(answer question) command.Handler {
 	return func(c *command.Ctx) error {
-		r, cfg := h.membership(), exec.EngineOf(c).Config
+		r, cfg := h.membership(), c.Config
 		if r.primary.Addr.IsZero() { // this server has not even found itself in the list
 			return member.ErrNoLeader
 		}

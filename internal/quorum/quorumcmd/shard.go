@@ -166,7 +166,7 @@ func (h handlers) forShards(run func(*sharding.Service, *command.Ctx) error) com
 // QUORUM STATUS status
 
 func exchangeStatus(s *sharding.Service, c *command.Ctx) error {
-	exec.WorkerOf(c).NoteHeartbeat()
+	exec.RecorderOf(c).NoteHeartbeat()
 	reply, err := s.Status(c.Arg(2))
 	if err == nil {
 		c.W.Bulk(reply)
@@ -180,7 +180,7 @@ func exchangeStatus(s *sharding.Service, c *command.Ctx) error {
 func (h handlers) record(c *command.Ctx) error {
 	switch {
 	case h.Sharding() != nil:
-		return h.Sharding().ApplyRecord(exec.WorkerOf(c), c.Arg(2))
+		return h.Sharding().ApplyRecord(exec.WorldOf(c), c.Arg(2))
 	case h.Group().Governs():
 		return command.ReplyError("ERR " + member.ErrNotClusterEnabled.Error())
 	}

@@ -161,7 +161,7 @@ func (x *exporter) readReplies() {
 func (x *exporter) mark(words ...string) (client.Reply, error) {
 	stream := resp.AppendCommand(x.pending, append([]string{"QUORUM", "IMPORT"}, words...)...)
 	x.pending = nil
-	before := clock.Millis(x.t.s.Engine.Clock)
+	before := clock.Millis(x.t.s.Clock)
 	if err := x.send(stream); err != nil {
 		return client.Reply{}, err
 	}
@@ -169,7 +169,7 @@ func (x *exporter) mark(words ...string) (client.Reply, error) {
 	defer timer.Stop()
 	select {
 	case reply := <-x.replies:
-		return reply, checkClock(before, reply.At(0).Int(), clock.Millis(x.t.s.Engine.Clock))
+		return reply, checkClock(before, reply.At(0).Int(), clock.Millis(x.t.s.Clock))
 	case <-timer.C:
 		return client.Reply{}, errors.New("the target does not answer")
 	case <-x.ctx.Done():
@@ -194,7 +194,7 @@ func (x *exporter) sendSnapshotStart() error {
 	var cut *persist.Export
 	var definitions []byte
 	for {
-		err := x.t.exclusively(func(w *exec.Worker) { cut, definitions = x.cut(w) })
+		err := x.t.whileLeading(func(w *exec.World) { cut, definitions = x.cut(w) })
 		if cut != nil {
 			break
 		}
@@ -211,14 +211,14 @@ func (x *exporter) sendSnapshotStart() error {
 }
 
 // cut returns nil while another snapshot runs. definitions are the functions and indexes for a target without slots.
-func (x *exporter) cut(w *exec.Worker) (cut *persist.Export, definitions []byte) {
+func (x *exporter) cut(w *exec.World) (cut *persist.Export, definitions []byte) {
 	s := x.t.s
 	cut, err := s.Persist.Replication.ExportSlots(w.Tx, &x.move.Slots)
 	if err != nil {
 		return nil, nil
 	}
-	reader, at := s.Engine.Feed.Tail()
-	x.reader, x.filter = reader, slots.NewFilter(s.Engine.Table, &x.move.Slots, at.DB)
+	reader, at := s.Feed.Tail()
+	x.reader, x.filter = reader, slots.NewFilter(s.Table, &x.move.Slots, at.DB)
 	x.filter.Strict = true
 	if target := s.Current().Map.Shard(x.move.Target); target == nil || !target.Slots.Empty() {
 		return cut, nil
@@ -250,8 +250,7 @@ func (x *exporter) Write(p []byte) (int, error) {
 
 // collect adds the feed's new effects on the slots to the pending ones.
 func (x *exporter) collect() error {
-	e := x.t.s.Engine
-	for end := e.Feed.End(); x.reader.Offset() < end; {
+	for end := x.t.s.Feed.End(); x.reader.Offset() < end; {
 		view := x.reader.View(end)
 		effects, err := x.filter.Pass(view)
 		if err != nil {
@@ -260,7 +259,8 @@ func (x *exporter) collect() error {
 		x.reader.Advance(len(view))
 		x.pending = append(x.pending, effects...)
 	}
-	if limit := e.Config.OutputLimit(config.ReplicaClient).Hard; limit > 0 && uint64(len(x.pending)) > uint64(limit) {
+	if limit := x.t.s.Config.OutputLimit(config.ReplicaClient).Hard; limit > 0 &&
+		uint64(len(x.pending)) > uint64(limit) {
 		return errors.New("the writes to the moving slots exceed the client-output-buffer-limit of replicas")
 	}
 	return nil

@@ -42,7 +42,7 @@ func (s *Service) Import(c *command.Ctx) error {
 		im.confirm()
 		return nil
 	case stage == stageEnd && im != nil:
-		return im.end(exec.WorkerOf(c))
+		return im.end(exec.WorldOf(c))
 	}
 	return command.ErrSyntax
 }
@@ -52,8 +52,8 @@ func (t *leadership) beginImport(c *command.Ctx) error {
 	if err != nil {
 		return asReply(err)
 	}
-	changed := t.s.Engine.State.Next().Change // the step itself may bring the map
-	t.step(exec.WorkerOf(c), func(m *shards.Machine) { err = m.BeginImport(move) })
+	changed := t.s.State.Next().Change // the step itself may bring the map
+	t.step(exec.WorldOf(c), func(m *shards.Machine) { err = m.BeginImport(move) })
 	switch {
 	case errors.Is(err, shards.ErrNotYet): // a new map and the sweeper each change the state
 		return &command.Wait{Reason: command.ForPause, Until: changed}
@@ -68,7 +68,7 @@ func (t *leadership) beginImport(c *command.Ctx) error {
 	return nil
 }
 
-func (im *importer) end(w *exec.Worker) (err error) {
+func (im *importer) end(w *exec.World) (err error) {
 	im.t.step(w, func(m *shards.Machine) { err = m.EndImport(im.move.Number) })
 	if err != nil {
 		return asReply(err)
@@ -81,7 +81,7 @@ func (im *importer) end(w *exec.Worker) (err error) {
 func (im *importer) confirm() {
 	s := im.t.s
 	hasIndexes := min(len(s.Persist.Modules.Commands()), 1)
-	im.reply(fmt.Sprintf("*3\r\n:%d\r\n:%d\r\n:%d\r\n", clock.Millis(s.Engine.Clock), hasIndexes, s.room()))
+	im.reply(fmt.Sprintf("*3\r\n:%d\r\n:%d\r\n:%d\r\n", clock.Millis(s.Clock), hasIndexes, s.room()))
 }
 
 // room returns how many bytes a move may bring, or 0 for any number.
@@ -89,7 +89,7 @@ func (s *Service) room() int64 {
 	limit := s.Limit()
 	mayEvict := limit.Evicts && !s.Current().Map.AvoidsEviction
 	// A server compresses only as much as it must, so only an attempt shows its room. That would cost a cache keys.
-	mayCompress := !limit.Evicts && s.Engine.Keyspace.Compression.Codec.Stats.Saved() > 0
+	mayCompress := !limit.Evicts && s.Keyspace.Compression.Codec.Stats.Saved() > 0
 	if limit.Capacity == 0 || mayEvict || mayCompress {
 		return limit.Capacity
 	}
@@ -119,7 +119,7 @@ func (t *leadership) followImport() {
 // Admit implements route.Import. A source may only write to the slots of its move, and flush a shard that has none.
 func (im *importer) Admit(r *admission.Request, slot int) error {
 	switch name := r.Spec.Name; {
-	case im.t.s.Engine.State.Any(state.Busy):
+	case im.t.s.State.Any(state.Busy):
 		return r.Pause()
 	case im.t.importer != im || im.failed.Load():
 	case name == "select":
@@ -135,7 +135,7 @@ func (im *importer) Admit(r *admission.Request, slot int) error {
 func (im *importer) Failed(reply []byte) {
 	text := string(bytes.TrimSpace(reply[len("-"):]))
 	if spec := im.session.Last; spec != nil { // a change of an index also reaches a target without slots
-		if im.t.s.Rules[spec.Name].Repeated(client.Reply{Err: client.Error(text)}) {
+		if im.t.s.Fanout.Rules[spec.Name].Repeated(client.Reply{Err: client.Error(text)}) {
 			return
 		}
 	}
@@ -157,13 +157,13 @@ func (*importer) Drained() {}
 // Unsent implements session.Link.
 func (*importer) Unsent() int { return 0 }
 
-// Flushing precedes a command that deletes keys without naming them. Its error is a reply.
-func (s *Service) Flushing(w *exec.Worker) (err error) {
+// BeforeFlush implements exec.Cluster.
+func (s *Service) BeforeFlush(w *exec.World, from *session.Session) (err error) {
 	t := s.leadership.Load()
 	if t == nil || s.Current().Map == nil {
 		return nil
 	}
-	if exec.SessionOf(w.Turn.Command).Is(session.SlotImport) { // it drops old indexes, before its first key
+	if from.Is(session.SlotImport) { // it drops old indexes, before its first key
 		return nil
 	}
 	t.step(w, func(m *shards.Machine) { err = m.Flushing() })

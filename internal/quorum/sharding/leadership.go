@@ -44,10 +44,10 @@ type leadership struct {
 
 	// These change only while the keyspace is locked.
 	machine   *shards.Machine
-	stepping  *exec.Worker // makes the present step
-	recordEnd uint64       // the feed's offset after the newest record
-	exporter  *exporter    // nil unless slots are leaving
-	importer  *importer    // nil unless slots are arriving
+	stepping  *exec.World // makes the present step
+	recordEnd uint64      // the feed's offset after the newest record
+	exporter  *exporter   // nil unless slots are leaving
+	importer  *importer   // nil unless slots are arriving
 
 	links    links
 	settings settings
@@ -60,10 +60,10 @@ type leadership struct {
 }
 
 // Lead implements member.Shards.
-func (s *Service) Lead(w *exec.Worker, group string, term uint64) {
+func (s *Service) Lead(w *exec.World, group string, term uint64) {
 	t := &leadership{
 		s: s, group: recovery.Origin(group), term: term, wakeup: peer.NewSignal(), grown: peer.NewSignal(),
-		recordEnd: s.Engine.Feed.End(), committed: s.Current(), inbox: map[shards.ID]*shards.Status{},
+		recordEnd: s.Feed.End(), committed: s.Current(), inbox: map[shards.ID]*shards.Status{},
 		sizesWanted: peer.NewSignal(),
 	}
 	t.ctx, t.cancel = context.WithCancel(s.ctx)
@@ -74,7 +74,7 @@ func (s *Service) Lead(w *exec.Worker, group string, term uint64) {
 		MoveSize: s.moveSize,
 		HasKeys:  func(in *shards.SlotSet) bool { return s.routing.hasKeys(t.stepping, in) },
 		NewName:  func() string { return rng.Hex(40) },
-		Logf:     s.Engine.Logf,
+		Logf:     s.Logf,
 	}, s.Current(), proc.Uptime())
 	s.leadership.Store(t)
 	s.route(w)
@@ -85,7 +85,7 @@ func (s *Service) Lead(w *exec.Worker, group string, term uint64) {
 }
 
 // StepDown implements member.Shards.
-func (s *Service) StepDown(w *exec.Worker) {
+func (s *Service) StepDown(w *exec.World) {
 	if t := s.leadership.Swap(nil); t != nil {
 		t.cancel()
 		s.route(w)
@@ -101,7 +101,7 @@ func (t *leadership) start(f func()) {
 }
 
 // step reports an event to the machine, and carries out what follows from it.
-func (t *leadership) step(w *exec.Worker, event func(m *shards.Machine)) {
+func (t *leadership) step(w *exec.World, event func(m *shards.Machine)) {
 	t.advance(w, event)
 	if !t.machine.Idle() || !t.s.routing.garbage.Empty() {
 		t.wakeup.Raise()
@@ -109,12 +109,12 @@ func (t *leadership) step(w *exec.Worker, event func(m *shards.Machine)) {
 }
 
 // advance is step for run, which needs no wake-up. event may be nil.
-func (t *leadership) advance(w *exec.Worker, event func(m *shards.Machine)) {
+func (t *leadership) advance(w *exec.World, event func(m *shards.Machine)) {
 	s, m := t.s, t.machine
 	t.stepping = w
 	self := t.self()
 	m.At(shards.Conditions{
-		Now: proc.Uptime(), Wall: clock.Millis(s.Engine.Clock), Self: self,
+		Now: proc.Uptime(), Wall: clock.Millis(s.Clock), Self: self,
 		Stored: s.Member.StoredByAll(len(self.Members)-1, t.recordEnd), Committed: t.committedRecord(),
 	})
 	for _, status := range t.takeInbox() {
@@ -127,7 +127,7 @@ func (t *leadership) advance(w *exec.Worker, event func(m *shards.Machine)) {
 	if record := m.Advance(); record != s.Current() {
 		s.counts.note(s.Current(), record)
 		s.writeRecord(w, record)
-		t.recordEnd = s.Engine.Feed.End()
+		t.recordEnd = s.Feed.End()
 		t.grown.Raise()
 	}
 	s.route(w)
@@ -143,12 +143,12 @@ func (t *leadership) advance(w *exec.Worker, event func(m *shards.Machine)) {
 
 // event makes a step for a goroutine that holds no worker lock. It fails if the leadership is over.
 func (t *leadership) event(event func(m *shards.Machine)) error {
-	return t.exclusively(func(w *exec.Worker) { t.step(w, event) })
+	return t.whileLeading(func(w *exec.World) { t.step(w, event) })
 }
 
-// exclusively calls f with the keyspace locked, or fails if the leadership is over.
-func (t *leadership) exclusively(f func(w *exec.Worker)) (err error) {
-	t.s.exclusively(func(w *exec.Worker) {
+// whileLeading calls f with the keyspace locked, or fails if the leadership is over.
+func (t *leadership) whileLeading(f func(w *exec.World)) (err error) {
+	t.s.update(func(w *exec.World) {
 		if t.ctx.Err() != nil {
 			err = errDeposed
 			return
@@ -188,13 +188,13 @@ func (t *leadership) run() {
 			}
 		}
 		hasGarbage := false
-		_ = t.exclusively(func(w *exec.Worker) { // the next round sees the end of the leadership
+		_ = t.whileLeading(func(w *exec.World) { // the next round sees the end of the leadership
 			t.advance(w, nil)
 			hasGarbage = !t.s.routing.garbage.Empty()
 			busy = hasGarbage || !t.machine.Idle()
 		})
-		if hasGarbage && t.s.sweeper.Sweep(t.s.withWorker) {
-			t.s.Engine.State.Changed() // an import may be waiting for that
+		if hasGarbage && t.s.sweeper.Sweep() {
+			t.s.State.Changed() // an import may be waiting for that
 			t.wakeup.Raise()
 		}
 		timer.Reset(heartbeat)
@@ -285,9 +285,9 @@ func (t *leadership) self() shards.Self {
 	group, _ := s.Member.Status()
 	self := shards.Self{
 		Membership:     membershipOf(&group.Status),
-		Databases:      s.Engine.Keyspace.Databases(),
+		Databases:      s.Keyspace.Databases(),
 		NotReadyReason: notReadyReason(&group.Status),
-		CrossSlot:      s.Engine.Config.Bool(config.ClusterCrossSlot),
+		CrossSlot:      s.Config.Bool(config.ClusterCrossSlot),
 		Settings:       t.settings.digest(),
 		HasKeys:        s.routing.withKeys.Load() > 0,
 		Bytes:          s.dataBytes(),
@@ -309,7 +309,7 @@ func membershipOf(group *quorum.Status) shards.Membership {
 }
 
 func (s *Service) dataBytes() int64 {
-	return s.Engine.Keyspace.Used() + s.Engine.Keyspace.Tier.ColdBytes()
+	return s.Keyspace.Used() + s.Keyspace.Tier.ColdBytes()
 }
 
 // notReadyReason is shards.Self.NotReadyReason. A member that cannot apply a record would stop.

@@ -203,7 +203,7 @@ func (l *link) setLast(reply *shards.Status) {
 	id := l.contact.Shard
 	l.mu.Unlock()
 	if wasDown {
-		l.t.s.Engine.Logf(logs.Notice, "Shard %d answers again.", id)
+		l.t.s.Logf(logs.Notice, "Shard %d answers again.", id)
 	}
 }
 
@@ -216,7 +216,7 @@ func (l *link) markDown(why error) {
 	}
 	l.mu.Unlock()
 	if isNew {
-		l.t.s.Engine.Logf(logs.Warning, "Shard %d does not answer: %v", id, why)
+		l.t.s.Logf(logs.Warning, "Shard %d does not answer: %v", id, why)
 	}
 	if isNew || l.t.report.Load().statuses[id] != nil { // it may have called since, and then died
 		_ = l.t.event(func(m *shards.Machine) { m.Lost(id) }) // the link ends with the leadership

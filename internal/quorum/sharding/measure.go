@@ -8,7 +8,6 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/exec"
 	"sigrun/internal/quorum/shards"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -52,7 +51,7 @@ func (s *slotScan) next(tx *keyspace.Txn, visit func(value.Object)) {
 // huge values. The caller holds no worker lock.
 func (s *Service) measure(ctx context.Context, slots *shards.SlotSet) (*shards.Sizes, error) {
 	var pacer thread.Pacer
-	sizes, databases, unpaced := new(shards.Sizes), s.Engine.Keyspace.InUse(), 0
+	sizes, databases, unpaced := new(shards.Sizes), s.Keyspace.InUse(), 0
 	for slot := range slots.All() {
 		scan := slotScan{slot: slot, databases: databases}
 		count := func(o value.Object) {
@@ -60,7 +59,7 @@ func (s *Service) measure(ctx context.Context, slots *shards.SlotSet) (*shards.S
 			unpaced++
 		}
 		for len(scan.databases) > 0 && ctx.Err() == nil {
-			s.withWorker(func(w *exec.Worker) { scan.next(w.Tx, count) })
+			s.Background.Do(func(tx *keyspace.Txn) { scan.next(tx, count) })
 			if unpaced >= measureKeys {
 				unpaced = 0
 				pacer.Yield()

@@ -43,7 +43,7 @@ func (s *Service) probeWithoutLeader() {
 
 // replaceDirectory does nothing if the directory was made from an earlier record.
 func (s *Service) replaceDirectory(from, directory *shards.Record) {
-	s.exclusively(func(w *exec.Worker) {
+	s.update(func(w *exec.World) {
 		if s.Current() == from {
 			s.setDirectory(directory)
 			s.route(w)

@@ -25,15 +25,15 @@ type outbox struct {
 	queued []byte
 }
 
-// publish is exec.Hooks.Published. In a group, that is called once the message is in the feed.
-func (s *Service) publish(kind pubsub.Kind, channel, message []byte) {
+// Publish is exec.Hooks.Published. In a group, that is called once the message is in the feed.
+func (s *Service) Publish(kind pubsub.Kind, channel, message []byte) {
 	t := s.leadership.Load()
 	if t == nil || kind == pubsub.Shard || s.Current().Map == nil {
 		return
 	}
 	for _, l := range t.links.list() {
 		if !l.outbox.add(channel, message) {
-			s.Engine.ClientLog.Logf(logs.Warning, "Dropping published messages for a shard that is too slow.")
+			s.ClientLog.Logf(logs.Warning, "Dropping published messages for a shard that is too slow.")
 		}
 	}
 }

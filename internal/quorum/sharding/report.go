@@ -91,7 +91,7 @@ func (s *ShardInfo) Condition() string {
 
 // IsSharded reports whether the group is part of a cluster, or is meant to become one. It needs no worker lock.
 func (s *Service) IsSharded() bool {
-	return s.Current().Map != nil || s.Engine.Config.Bool(config.QuorumSharded)
+	return s.Current().Map != nil || s.Config.Bool(config.QuorumSharded)
 }
 
 // Info returns the present figures. It needs no worker lock.

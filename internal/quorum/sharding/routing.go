@@ -28,20 +28,20 @@ type routing struct {
 }
 
 // replaceRecord is setRecord and route for data that may have keys in any slot.
-func (s *Service) replaceRecord(w *exec.Worker, record *shards.Record, encoded []byte) {
+func (s *Service) replaceRecord(w *exec.World, record *shards.Record, encoded []byte) {
 	s.routing.foreign = *hashslot.All()
 	s.setRecord(w, record, encoded)
 	s.route(w)
 }
 
 // setRecord makes a record the present one. route has to follow.
-func (s *Service) setRecord(w *exec.Worker, record *shards.Record, encoded []byte) {
+func (s *Service) setRecord(w *exec.World, record *shards.Record, encoded []byte) {
 	r := &s.routing
 	if before := s.Current(); before != nil {
 		if lost := before.Served().Without(record.Served()); !lost.Empty() {
 			r.foreign = *r.foreign.Union(lost)
 			w.Tx.HashSlots().Abandon(lost)
-			s.Engine.Stats.ResetSlots(lost)
+			w.ResetSlotStats(lost)
 		}
 	}
 	s.record.Store(record)
@@ -57,7 +57,7 @@ func (s *Service) setDirectory(directory *shards.Record) {
 }
 
 // route brings the hidden slots and the router up to date.
-func (s *Service) route(w *exec.Worker) {
+func (s *Service) route(w *exec.World) {
 	r, record, keys := &s.routing, s.Current(), w.Tx.HashSlots()
 	r.foreign = *r.foreign.Without(record.Served())
 	for slot := range r.foreign.All() {
@@ -83,7 +83,7 @@ func (s *Service) route(w *exec.Worker) {
 }
 
 // hasKeys is shards.Config.HasKeys.
-func (r *routing) hasKeys(w *exec.Worker, in *hashslot.SlotSet) bool {
+func (r *routing) hasKeys(w *exec.World, in *hashslot.SlotSet) bool {
 	for slot := range r.foreign.Intersect(in).All() {
 		if w.Tx.HashSlots().Total(slot) > 0 {
 			return true
@@ -137,7 +137,7 @@ func (s *Service) Moved(client *session.Session, slot int) error {
 	if !status.Served {
 		group.Leader = status.Self.Addr
 	}
-	return route.Redirection("MOVED", slot, new(leaderAddress(&group)), route.ClientOf(client, s.Engine.Config))
+	return route.Redirection("MOVED", slot, new(leaderAddress(&group)), route.ClientOf(client, s.Config))
 }
 
 // HasClusterClients implements member.Shards.
@@ -172,3 +172,6 @@ func Digest(name string) string {
 	sum := sha1.Sum([]byte(name))
 	return hex.EncodeToString(sum[:])
 }
+
+// OneSlot implements exec.Cluster.
+func (s *Service) OneSlot() bool { return !s.routing.router.CrossSlot() }

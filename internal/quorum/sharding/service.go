@@ -28,23 +28,38 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/cluster/route"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
-	"sigrun/internal/command/gather"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/quorum/shards"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/logs"
 )
 
 // Options are what a Service needs.
 type Options struct {
-	Engine  *exec.Engine
+	Background *exec.Background
+	Config     *config.Store
+	Clock      clock.Clock
+	Logf       logs.Func
+	ClientLog  *logs.Limited // for lines that other machines can cause at will
+	Feed       *feed.Feed
+	State      *state.State
+	Durability *exec.Durability
+	Dirty      *atomic.Int64 // the server's changes since the last save
+	Keyspace   *keyspace.Keyspace
+	Table      *command.Table
+
 	Persist *persist.Manager
 	Member  *member.Member
 	// Limit returns about how much data fits into the server. It needs no worker lock.
@@ -53,9 +68,8 @@ type Options struct {
 	SizeOf func(value.Object) int
 	// MaxMemory returns that setting in bytes, or 0. It needs no worker lock.
 	MaxMemory func() int64
-	// Rules and ActForCommand are those of fanout.Options.
-	Rules         map[string]gather.Rule
-	ActForCommand string
+	// FanoutOptions configure Service.Fanout. New sets their Router, Reachable and Groups.
+	FanoutOptions fanout.Options
 }
 
 // Service is the part of a member with cluster-enabled in a cluster of groups. A group that is in no such cluster looks
@@ -72,35 +86,32 @@ type Service struct {
 	sweeper    slots.Sweeper
 	counts     counts
 
-	workerMu sync.Mutex // guards worker; it comes before the worker locks
-	worker   *exec.Worker
-	ctx      context.Context // ends with Close
-	cancel   context.CancelFunc
-	running  sync.WaitGroup
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	running sync.WaitGroup
 }
 
 // New returns the service of a server that serves no clients yet, and whose member is not open yet.
 func New(o Options) *Service {
-	e := o.Engine
-	s := &Service{Options: o, worker: e.NewBackground()}
-	s.timeout = time.Duration(e.Config.Int(config.QuorumTimeout)) * time.Millisecond
+	s := &Service{Options: o}
+	s.timeout = time.Duration(o.Config.Int(config.QuorumTimeout)) * time.Millisecond
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.routing.router = route.New(e)
+	s.routing.router = route.New(o.Config, o.State)
 	s.routing.router.Group = o.Member.Redirect
-	s.sweeper = slots.Sweeper{Engine: e, Next: s.routing.nextGarbage}
-	s.Fanout = fanout.New(fanout.Options{
-		Engine: e, Router: s.routing.router, Rules: o.Rules, ActForCommand: o.ActForCommand,
-		Reachable: s.isReachable, Groups: s,
-	})
-	e.Hooks.OneSlot = func() bool { return !s.routing.router.CrossSlot() }
-	e.Hooks.Flushing, e.Hooks.Published = s.Flushing, s.publish
+	s.sweeper = slots.Sweeper{
+		Background: o.Background, State: o.State, Feed: o.Feed, Durability: o.Durability, Dirty: o.Dirty,
+		Next: s.routing.nextGarbage,
+	}
+	fanoutOptions := o.FanoutOptions
+	fanoutOptions.Router, fanoutOptions.Reachable, fanoutOptions.Groups = s.routing.router, s.isReachable, s
+	s.Fanout = fanout.New(fanoutOptions)
 	o.Member.SetShards(s)
 
 	first := shards.Standalone()
-	if e.Config.Bool(config.QuorumSharded) { // until the data are loaded, no client may hear that all slots are here
+	if o.Config.Bool(config.QuorumSharded) { // until the data are loaded, no client may hear that all slots are here
 		first = new(shards.Record)
 	}
-	s.exclusively(func(w *exec.Worker) { s.replaceRecord(w, first, nil) })
+	s.update(func(w *exec.World) { s.replaceRecord(w, first, nil) })
 	s.running.Go(s.probeWithoutLeader)
 	return s
 }
@@ -109,7 +120,7 @@ func New(o Options) *Service {
 func (s *Service) Close() {
 	s.cancel()
 	s.Fanout.Close()
-	s.exclusively(s.StepDown) // nothing starts a goroutine without a leadership
+	s.update(s.StepDown) // nothing starts a goroutine without a leadership
 	s.running.Wait()
 }
 
@@ -123,7 +134,7 @@ func (s *Service) HoldWrites(slot int) (release func()) { return s.routing.route
 func (s *Service) Record() []byte { return s.encoded }
 
 // Loaded implements member.Shards.
-func (s *Service) Loaded(w *exec.Worker, encoded []byte) (err error) {
+func (s *Service) Loaded(w *exec.World, encoded []byte) (err error) {
 	record := shards.Standalone()
 	if encoded != nil {
 		record, err = shards.DecodeRecord(encoded)
@@ -136,12 +147,12 @@ func (s *Service) Loaded(w *exec.Worker, encoded []byte) (err error) {
 
 // Founding implements member.Shards. A group that is recovered without a record keeps all slots. It cannot have given
 // any away, because no slot moves before all members of the coordinator have stored a map.
-func (s *Service) Founding(w *exec.Worker, recovers bool) {
+func (s *Service) Founding(w *exec.World, recovers bool) {
 	switch {
 	case recovers && s.encoded != nil:
 		record := s.Current().AfterRecovery()
 		s.replaceRecord(w, record, record.Encode())
-	case !recovers && s.Engine.Config.Bool(config.QuorumSharded):
+	case !recovers && s.Config.Bool(config.QuorumSharded):
 		record := new(shards.Record)
 		if loaded, err := shards.DecodeRecord(s.Persist.LoadedShardRecord()); err == nil {
 			record = loaded.AfterRestore()
@@ -151,7 +162,7 @@ func (s *Service) Founding(w *exec.Worker, recovers bool) {
 }
 
 // ApplyRecord carries out the effect QUORUM RECORD.
-func (s *Service) ApplyRecord(w *exec.Worker, encoded []byte) error {
+func (s *Service) ApplyRecord(w *exec.World, encoded []byte) error {
 	record, err := shards.DecodeRecord(encoded)
 	if err != nil {
 		return command.ReplyError("ERR " + err.Error())
@@ -162,27 +173,16 @@ func (s *Service) ApplyRecord(w *exec.Worker, encoded []byte) error {
 }
 
 // writeRecord makes a leader's new record an effect. route has to follow.
-func (s *Service) writeRecord(w *exec.Worker, record *shards.Record) {
+func (s *Service) writeRecord(w *exec.World, record *shards.Record) {
 	encoded := record.Encode()
-	s.Engine.Feed.AppendControl(resp.AppendCommand(nil, []byte("QUORUM"), []byte("RECORD"), encoded))
+	s.Feed.AppendControl(resp.AppendCommand(nil, []byte("QUORUM"), []byte("RECORD"), encoded))
 	s.setRecord(w, record, encoded)
 }
 
-// withWorker calls f in a turn of the background worker. The caller holds no worker lock.
-func (s *Service) withWorker(f func(w *exec.Worker)) {
-	s.workerMu.Lock()
-	defer s.workerMu.Unlock()
-	s.worker.Do(func() { f(s.worker) })
-}
-
-// exclusively is withWorker with the keyspace locked.
-func (s *Service) exclusively(f func(w *exec.Worker)) {
-	s.withWorker(func(w *exec.Worker) {
-		w.Tx.LockAll()
-		defer w.Tx.Unlock()
-		f(w)
-	})
-	s.Engine.Durability.Flush()
+// update calls f with the world stopped, and then proposes any record that f has appended to the feed.
+func (s *Service) update(f func(w *exec.World)) {
+	s.Background.StopTheWorld(f)
+	s.Durability.Flush()
 }
 
 var errDeposed = errors.New("this member is no longer the leader")
@@ -193,6 +193,6 @@ func (s *Service) AwaitCommit(ctx context.Context) error {
 	if t == nil {
 		return errDeposed
 	}
-	s.exclusively(func(*exec.Worker) {}) // the running commands have their effects in the feed now
+	s.update(func(*exec.World) {}) // the running commands have their effects in the feed now
 	return t.awaitCommit(ctx)
 }

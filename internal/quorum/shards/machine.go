@@ -17,7 +17,7 @@ type Config struct {
 	// HasKeys reports whether there are keys in any of these slots, none of which the shard serves.
 	HasKeys func(slots *SlotSet) bool
 	NewName func() string // returns a random name for a new cluster
-	Logf    func(level logs.Level, format string, args ...any)
+	Logf    logs.Func
 }
 
 // Conditions are what a driver measures for each step.

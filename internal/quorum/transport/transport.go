@@ -46,7 +46,7 @@ type Options struct {
 	// Timeout is the setting quorum-timeout.
 	Timeout time.Duration
 	// Logf must limit its rate, because strangers can cause lines.
-	Logf func(level logs.Level, format string, args ...any)
+	Logf logs.Func
 }
 
 // Transport is one member's end of all links. It is safe for concurrent use.

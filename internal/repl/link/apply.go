@@ -128,17 +128,17 @@ func (l *uplink) apply() error {
 		if n, err := in.fill(l.readStream); n == 0 && err != nil {
 			return err
 		}
-		l.u.readEnd.Store(int64(d.Engine.Feed.End()) + int64(len(in.bytes)))
+		l.u.readEnd.Store(int64(d.Feed.End()) + int64(len(in.bytes)))
 		consumed, ackWanted, err := l.stream.Apply(in.bytes)
 		if err != nil {
 			return l.applyFailed(err)
 		}
 		if acks.Due(consumed, ackWanted) {
-			l.acknowledge(d.offset(d.Engine.Feed.End()), d.durable())
+			l.acknowledge(d.offset(d.Feed.End()), d.durable())
 		}
 		in.consume(consumed)
 		from, to := l.stream.Arriving()
-		in.expect(d.Engine.Keyspace.Space(), from, to)
+		in.expect(d.Keyspace.Space(), from, to)
 	}
 }
 
@@ -162,10 +162,10 @@ func (l *uplink) applyFailed(err error) error {
 		name = failed.Name
 	}
 	d.lockAndStep(func(n *repl.Node) { n.Replica.Diverged(name, err.Error()) })
-	cfg := d.Engine.Config
+	cfg := d.Config
 	// On a writable replica any client can cause such a failure.
 	if how := cfg.Text(config.PropagationErrorBehavior); how != "ignore" && cfg.Bool(config.ReplicaReadOnly) {
-		d.Engine.Logf(logs.Warning, "Exiting because propagation-error-behavior is %s.", how)
+		d.Logf(logs.Warning, "Exiting because propagation-error-behavior is %s.", how)
 		d.Fatal(fmt.Errorf("applying a command from the primary: %w", err))
 	}
 	return err

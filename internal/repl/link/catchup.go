@@ -105,7 +105,7 @@ func (b *unsentStream) spillUntil(event <-chan struct{}) bool {
 // spill moves to the spool what the feed would not keep anyway.
 func (b *unsentStream) spill() {
 	p := b.stream.peer
-	keep := p.d.Engine.Config.Int(config.ReplBacklogSize) / 2
+	keep := p.d.Config.Int(config.ReplBacklogSize) / 2
 	for chunks := b.stream.lag() / spool.ChunkSize; chunks >= 0 && b.fill(keep); chunks-- {
 		err := b.spool.Push(b.overflow)
 		b.stream.spilling.Store(err == nil)
@@ -123,6 +123,6 @@ func (b *unsentStream) warn(err error) {
 	}
 	b.warned = true
 	p := b.stream.peer
-	p.d.Engine.Logf(logs.Warning, "Can't move the replication stream for client %d to disk: %v. "+
+	p.d.Logf(logs.Warning, "Can't move the replication stream for client %d to disk: %v. "+
 		"It stays in memory, up to client-output-buffer-limit.", p.id, err)
 }

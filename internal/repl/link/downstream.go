@@ -92,20 +92,20 @@ func (ds *downstream) identify(p *replicaConn, a repl.Identify) {
 // takeSnapshot gives no answer while another snapshot or a rewrite is running, and the node asks again.
 func (ds *downstream) takeSnapshot(format repl.Format) {
 	d := ds.d
-	export, err := d.Persist.Replication.Export(d.stepWorker.Tx, persist.ExportOptions(format))
+	export, err := d.Persist.Replication.Export(d.stepWorld.Tx, persist.ExportOptions(format))
 	var impossible persist.VersionError
 	switch {
 	case err == nil:
 		ds.taken = &transfer{d: d, export: export, toDisk: format.ToDisk}
 		d.node.At(d.moment()) // a group appends pings and timestamps even while all partitions are locked
-		d.stepper.SnapshotTaken(format, d.Engine.Feed.SnapshotPos(nil).DB)
+		d.stepper.SnapshotTaken(format, d.Feed.SnapshotPos(nil).DB)
 	case errors.As(err, &impossible):
 		d.node.Primary.SnapshotImpossible(format, impossible.Error())
 	}
 }
 
 func (ds *downstream) retain(p *replicaConn, a repl.Retain) {
-	reader, err := ds.d.Engine.Feed.NewReader(uint64(a.From - ds.d.shift.Load()))
+	reader, err := ds.d.Feed.NewReader(uint64(a.From - ds.d.shift.Load()))
 	if err != nil { // another replica has just moved past that part
 		ds.d.node.Primary.Failed(p.id, err.Error())
 		return

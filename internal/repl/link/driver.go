@@ -40,23 +40,20 @@ type driver struct {
 	ready   chan struct{}  // closed by Start
 	wakeup  peer.Signal    // asks for a tick
 
-	workerMu sync.Mutex // guards worker
-	worker   *exec.Worker
-
-	mu         sync.Mutex // guards what follows, and the maps of both sides
-	node       *repl.Node
-	stepper    *drive.Stepper
-	stepWorker *exec.Worker // that of the present step; nil in a concurrent step
-	term       primaryTerm
-	backlog    bool // the feed keeps one
+	mu        sync.Mutex // guards what follows, and the maps of both sides
+	node      *repl.Node
+	stepper   *drive.Stepper
+	stepWorld *exec.World // that of the present step; nil in a concurrent step
+	term      primaryTerm
+	backlog   bool // the feed keeps one
 }
 
 func newDriver(o Options) *driver {
-	cfg := o.Engine.Config
+	cfg := o.Config
 	newID := func() string { return rng.Hex(repl.IDLength) }
 	d := &driver{
 		Options: o,
-		role:    role.New(o.Engine),
+		role:    &role.Role{Config: cfg, State: o.State, Local: o.Local, Changed: o.RoleChanged},
 		disk: spool.Disk{
 			FS:    o.FS,
 			Dir:   func() string { return cfg.String(config.Dir) },
@@ -64,12 +61,11 @@ func newDriver(o Options) *driver {
 		},
 		ready:  make(chan struct{}),
 		wakeup: peer.NewSignal(),
-		worker: o.Engine.NewBackground(),
 		node:   repl.New(newID, rng.NewRandom()),
 	}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.down = &downstream{d: d, peers: map[repl.PeerID]*replicaConn{}}
-	d.up = &upstream{d: d, applier: o.Engine.NewApplier(o.CPUs), links: map[repl.LinkID]*uplink{}}
+	d.up = &upstream{d: d, applier: o.Applier, links: map[repl.LinkID]*uplink{}}
 	d.up.applier.Failed = o.Persist.Replication.ForgetPosition
 
 	d.stepper = drive.NewStepper(d.node, d)
@@ -85,41 +81,41 @@ func (d *driver) offset(inFeed uint64) int64 { return max(int64(inFeed)+d.shift.
 // durable is repl.Moment.Durable.
 func (d *driver) durable() int64 {
 	if w := d.Persist.AOF; w.State() == aof.On {
-		return d.offset(min(w.Durable(), d.Engine.Feed.End()))
+		return d.offset(min(w.Durable(), d.Feed.End()))
 	}
 	return -1
 }
 
 func (d *driver) moment() repl.Moment {
-	f := d.Engine.Feed
+	f := d.Feed
 	return repl.Moment{
 		Now:         time.Duration(clock.Real.Mono()),
-		Wall:        clock.Millis(d.Engine.Clock),
+		Wall:        clock.Millis(d.Clock),
 		Start:       d.offset(f.Start()),
 		End:         d.offset(f.End()),
 		Durable:     d.durable(),
-		LocalWrites: d.Engine.Local.Changed(),
+		LocalWrites: d.Local.Changed(),
 	}
 }
 
 // step makes a step while w has locked all partitions, and applies the new conditions.
-func (d *driver) step(w *exec.Worker, event func(n *repl.Node)) {
+func (d *driver) step(w *exec.World, event func(n *repl.Node)) {
 	d.mu.Lock()
-	d.stepWorker = w
-	settings := settingsOf(d.Engine.Config, d.Port(), d.Engine.Host.Machine.TotalMemory)
+	d.stepWorld = w
+	settings := settingsOf(d.Config, d.Port(), d.Host.Machine.TotalMemory)
 	before, now := d.stepper.Step(d.moment(), settings, event)
-	d.stepWorker = nil
+	d.stepWorld = nil
 	d.mu.Unlock()
 	if now != before {
 		d.apply(w, before, now)
 	}
-	d.Engine.Durability.Progress.Fire()
+	d.Durability.Progress.Fire()
 }
 
 // concurrentStep makes a step for an event during which writes may go on. It needs no worker lock.
 func (d *driver) concurrentStep(event func(n *repl.Node)) {
 	d.quietStep(event)
-	d.Engine.Durability.Progress.Fire() // a replica may have acknowledged, come online or left
+	d.Durability.Progress.Fire() // a replica may have acknowledged, come online or left
 }
 
 // quietStep is concurrentStep for the questions of waiting clients, which would otherwise wake each other without end.
@@ -129,27 +125,16 @@ func (d *driver) quietStep(event func(n *repl.Node)) {
 	d.stepper.ConcurrentStep(d.moment(), event)
 }
 
-// exclusively calls f with a worker that has locked all partitions. The caller holds no worker lock.
-func (d *driver) exclusively(f func(w *exec.Worker)) {
-	d.workerMu.Lock()
-	defer d.workerMu.Unlock()
-	d.worker.Do(func() {
-		d.worker.Tx.LockAll()
-		defer d.worker.Tx.Unlock()
-		f(d.worker)
-	})
-}
-
 // stopPoll is how often a goroutine looks whether the server is still stopped.
 const stopPoll = 10 * time.Millisecond
 
 // whenRunning is exclusively, but waits while the server makes its last save or reloads its
 // data. Neither may see the data change.
-func (d *driver) whenRunning(f func(w *exec.Worker)) {
+func (d *driver) whenRunning(f func(w *exec.World)) {
 	for {
 		ran := false
-		d.exclusively(func(w *exec.Worker) {
-			ran = !d.Engine.State.Any(state.Stopping) || d.ctx.Err() != nil
+		d.Background.StopTheWorld(func(w *exec.World) {
+			ran = !d.State.Any(state.Stopping) || d.ctx.Err() != nil
 			if ran {
 				f(w)
 			}
@@ -163,7 +148,7 @@ func (d *driver) whenRunning(f func(w *exec.Worker)) {
 
 // lockAndStep is step for a goroutine that holds no worker lock. After Close it does nothing.
 func (d *driver) lockAndStep(event func(n *repl.Node)) {
-	d.whenRunning(func(w *exec.Worker) {
+	d.whenRunning(func(w *exec.World) {
 		if d.ctx.Err() == nil {
 			d.step(w, event)
 		}
@@ -171,9 +156,9 @@ func (d *driver) lockAndStep(event func(n *repl.Node)) {
 }
 
 // apply makes clients and the setting replicaof follow the node.
-func (d *driver) apply(w *exec.Worker, before, now repl.Conditions) {
+func (d *driver) apply(w *exec.World, before, now repl.Conditions) {
 	if now.Replaced && !before.Replaced {
-		d.Engine.Logf(logs.Warning, "Sentinels have promoted a replica in place of this server. "+
+		d.Logf(logs.Warning, "Sentinels have promoted a replica in place of this server. "+
 			"It refuses writes until they reconfigure it.")
 	}
 	c := role.Conditions{
@@ -189,13 +174,13 @@ func (d *driver) apply(w *exec.Worker, before, now repl.Conditions) {
 		words = []string{now.Primary.Host, strconv.Itoa(now.Primary.Port)}
 	}
 	d.role.Set(w, c)
-	if d.Engine.Config.InGroup() {
+	if d.Config.InGroup() {
 		return
 	}
 
 	if now.Primary != before.Primary {
-		if err := d.Engine.Config.Assign(config.ReplicaOf, words...); err != nil {
-			d.Engine.Logf(logs.Warning, "CONFIG REWRITE will not record the primary %s: %v", now.Primary, err)
+		if err := d.Config.Assign(config.ReplicaOf, words...); err != nil {
+			d.Logf(logs.Warning, "CONFIG REWRITE will not record the primary %s: %v", now.Primary, err)
 		}
 	}
 	if before.Replica && !now.Replica {
@@ -220,17 +205,17 @@ func (d *driver) Perform(a repl.Action) {
 }
 
 // Reselect implements drive.Host.
-func (d *driver) Reselect() { d.Engine.Feed.Reselect() }
+func (d *driver) Reselect() { d.Feed.Reselect() }
 
 // RequestTick implements drive.Host.
 func (d *driver) RequestTick() { d.wakeup.Raise() }
 
 // performOwn carries out an action if it is about the node itself.
 func (d *driver) performOwn(a repl.Action) bool {
-	f := d.Engine.Feed
+	f := d.Feed
 	switch a := a.(type) {
 	case repl.Log:
-		d.Engine.Logf(a.Level, "%s", a.Text)
+		d.Logf(a.Level, "%s", a.Text)
 	case repl.Append:
 		f.AppendControl([]byte(a.RESP))
 	case repl.Rebase:
@@ -251,7 +236,7 @@ func (d *driver) performOwn(a repl.Action) bool {
 func (d *driver) resizeBacklog() {
 	size := int64(0)
 	if d.backlog {
-		size = d.Engine.Config.Int(config.ReplBacklogSize)
+		size = d.Config.Int(config.ReplBacklogSize)
 	}
-	d.Engine.Feed.SetBacklog(uint64(size))
+	d.Feed.SetBacklog(uint64(size))
 }

@@ -37,7 +37,7 @@ func (d *driver) owner() string {
 	host, _ := os.Hostname() // without it, the settings still tell the servers of one host apart
 	identity := []string{host}
 	for _, id := range []config.ID{config.Bind, config.Port, config.TLSPort, config.UnixSocket, config.DBFilename} {
-		identity = append(identity, d.Engine.Config.Text(id))
+		identity = append(identity, d.Config.Text(id))
 	}
 	return fmt.Sprintf("-%08x", crc32.ChecksumIEEE([]byte(strings.Join(identity, "\n"))))
 }
@@ -45,24 +45,24 @@ func (d *driver) owner() string {
 // saveFile writes a new file of unreplicated writes in dir, durably or not at all. It leaves half
 // of the free disk space to the AOF and to snapshots.
 func (d *driver) saveFile(extension string, write func(w io.Writer) error) (path string, err error) {
-	dir := d.Engine.Config.String(config.Dir)
-	stamp := time.UnixMicro(d.Engine.Clock.Wall()).UTC().Format("20060102-150405.000")
+	dir := d.Config.String(config.Dir)
+	stamp := time.UnixMicro(d.Clock.Wall()).UTC().Format("20060102-150405.000")
 	path = filepath.Join(dir, unreplicatedPrefix+stamp+d.owner()+extension)
 	room := d.FS.Available(dir) / 2
 	err = vfs.ReplaceFile(d.FS, path, path+temporaryFile, 0o600, func(w io.Writer) error {
 		return write(&limitedWriter{w, room})
 	})
 	if err == nil {
-		d.Engine.Stats.Event(history.Unreplicated, filepath.Base(path))
+		d.Event(history.Unreplicated, filepath.Base(path))
 	}
 	return path, err
 }
 
 // reportOldFiles tells the history of the files that earlier runs have left, because nobody may have read them yet.
 func (d *driver) reportOldFiles() {
-	for _, file := range d.ownFiles(d.Engine.Config.String(config.Dir)) {
+	for _, file := range d.ownFiles(d.Config.String(config.Dir)) {
 		if filepath.Ext(file.Name()) != temporaryFile {
-			d.Engine.Stats.Event(history.Unreplicated, file.Name())
+			d.Event(history.Unreplicated, file.Name())
 		}
 	}
 }
@@ -101,7 +101,7 @@ func (d *driver) ownFiles(dir string) []fs.FileInfo {
 // less than twice the space of the largest. If a primary loses its data twice in a row, the second
 // snapshot holds next to nothing.
 func (d *driver) removeOldFiles() {
-	dir := d.Engine.Config.String(config.Dir)
+	dir := d.Config.String(config.Dir)
 	seen := map[string]int{}
 	var largestNewer int64
 	for _, file := range d.ownFiles(dir) {
@@ -118,7 +118,7 @@ func (d *driver) removeOldFiles() {
 		}
 		path := filepath.Join(dir, file.Name())
 		if err := d.FS.Remove(path); err == nil {
-			d.Engine.Logf(logs.Notice, "Removed %s, an older file of unreplicated writes.", path)
+			d.Logf(logs.Notice, "Removed %s, an older file of unreplicated writes.", path)
 		}
 	}
 }

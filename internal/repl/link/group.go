@@ -30,11 +30,8 @@ func (s *Service) Join(g Group) Membership {
 	return Membership{s.d}
 }
 
-// Exclusively calls f with a worker that has locked all partitions. The caller holds no worker lock.
-func (m Membership) Exclusively(f func(w *exec.Worker)) { m.d.exclusively(f) }
-
-// Step reports a change of the role. w has locked all partitions. Replication appends nothing to the feed during event.
-func (m Membership) Step(w *exec.Worker, event func(repl.Membership)) {
+// Step reports a change of the role. Replication appends nothing to the feed during event.
+func (m Membership) Step(w *exec.World, event func(repl.Membership)) {
 	m.d.step(w, func(n *repl.Node) { event(n.Group) })
 }
 

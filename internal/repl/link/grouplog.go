@@ -36,7 +36,7 @@ func (p *replicaConn) copyLog(log io.Reader, offset int64) {
 	buf := make([]byte, logChunkSize)
 	for p.ctx.Err() == nil {
 		// A follower's log is ahead of its feed, which could not take over there.
-		missing := max(p.d.offset(p.d.Engine.Feed.End())-offset, 0)
+		missing := max(p.d.offset(p.d.Feed.End())-offset, 0)
 		n, err := log.Read(buf[:min(missing, logChunkSize)])
 		if n > 0 && !p.await(p.send(buf[:n])) {
 			return
@@ -57,7 +57,7 @@ func (p *replicaConn) copyLog(log io.Reader, offset int64) {
 // switchToBacklog makes the stream continue from memory at offset, and reports whether that was possible.
 func (p *replicaConn) switchToBacklog(offset int64) (done bool) {
 	// Writes go on during the step. This reader keeps them from pushing the offset out of the feed.
-	pin, err := p.d.Engine.Feed.NewReader(uint64(offset - p.d.shift.Load()))
+	pin, err := p.d.Feed.NewReader(uint64(offset - p.d.shift.Load()))
 	if err != nil {
 		return false
 	}

@@ -23,10 +23,10 @@ type Info struct {
 	DrainLeft time.Duration // how much longer a shutdown waits for the replicas; 0 if none does
 }
 
-// Info returns the present state. w need only observe (locking.Locks.Observe).
-func (s *Service) Info(w *exec.Worker) Info {
+// Info returns the present state. The caller has an exec.Inspection; w is its World, and may be nil.
+func (s *Service) Info(w *exec.World) Info {
 	u := s.d.up
-	f := s.d.Engine.Feed
+	f := s.d.Feed
 	i := Info{
 		Unapplied:    max(u.readEnd.Load()-int64(f.End()), 0),
 		SyncSize:     u.syncSize.Load(),
@@ -41,7 +41,7 @@ func (s *Service) Info(w *exec.Worker) Info {
 		s.d.down.observe(n)
 		i.View = n.View()
 	}
-	if w.Tx.Locks.All() {
+	if w != nil {
 		s.d.step(w, view)
 	} else {
 		s.d.concurrentStep(view)
@@ -50,7 +50,7 @@ func (s *Service) Info(w *exec.Worker) Info {
 	if i.History.Shared {
 		i.Memory = int64(f.End()-f.Start()) + s.d.disk.Memory()
 	}
-	i.BacklogMemory = min(i.Memory, s.d.Engine.Config.Int(config.ReplBacklogSize))
+	i.BacklogMemory = min(i.Memory, s.d.Config.Int(config.ReplBacklogSize))
 	if len(i.Peers)+i.Archivers > 0 {
 		i.ReplicaMemory = i.Memory - i.BacklogMemory
 	}
@@ -58,7 +58,7 @@ func (s *Service) Info(w *exec.Worker) Info {
 		i.Peers = append((*g).Followers(), i.Peers...)
 	}
 	// A replica must not pass for a primary while it loads its files.
-	if primary := configuredPrimary(s.d.Engine.Config); primary != nil && !s.restored.Load() {
+	if primary := configuredPrimary(s.d.Config); primary != nil && !s.restored.Load() {
 		i.Link.State = repl.Retrying
 		i.Link.Primary = *primary
 	}

@@ -32,21 +32,28 @@ func (l *uplink) load(a repl.Load) error {
 	if a.Size >= 0 {
 		src = io.LimitReader(l.in, a.Size)
 	}
+	var world *exec.World // Import calls Discard and Commit only within stopTheWorld
+	stopTheWorld := func(f func(t *keyspace.Txn)) {
+		d.whenRunning(func(w *exec.World) {
+			world = w
+			f(w.Tx)
+		})
+	}
 	err := d.Persist.Replication.Import(countingReader{src, &u.syncReceived}, persist.ImportOptions{
 		Size:      a.Size,
 		CountKeys: plan.CountKeys,
-		Worker:    func(f func(t *keyspace.Txn)) { d.whenRunning(func(w *exec.Worker) { f(w.Tx) }) },
+		Worker:    stopTheWorld,
 		OpenSlots: u.openSlots,
-		Discard:   func(oldKeys, newKeys int64) error { return l.discard(plan.LiveKeys(oldKeys), newKeys) },
+		Discard:   func(oldKeys, newKeys int64) error { return l.discard(world, plan.LiveKeys(oldKeys), newKeys) },
 		Commit: func(db int) {
 			d.role.TakeLocalWrites() // the snapshot has replaced them
-			d.step(d.worker, func(n *repl.Node) { n.Replica.Loaded(l.id, db) })
+			d.step(world, func(n *repl.Node) { n.Replica.Loaded(l.id, db) })
 		},
 		Loading: func(on bool) {
 			u.inPlace.Store(on)
-			d.Engine.State.Set(state.Loading, on)
+			d.State.Set(state.Loading, on)
 		},
-		FirstLoad: func(on bool) { d.Engine.State.Set(state.FirstLoad, on) },
+		FirstLoad: func(on bool) { d.State.Set(state.FirstLoad, on) },
 	})
 	switch {
 	case err == nil:
@@ -59,17 +66,17 @@ func (l *uplink) load(a repl.Load) error {
 }
 
 // discard is persist.ImportOptions.Discard. oldKeys leaves out keys that have expired.
-func (l *uplink) discard(oldKeys, newKeys int64) error {
+func (l *uplink) discard(world *exec.World, oldKeys, newKeys int64) error {
 	d := l.u.d
 	allowed := false
 	if d.ctx.Err() == nil {
-		d.step(d.worker, func(n *repl.Node) { allowed = n.Replica.Discard(l.id, oldKeys, newKeys) })
+		d.step(world, func(n *repl.Node) { allowed = n.Replica.Discard(l.id, oldKeys, newKeys) })
 	}
 	if !allowed {
 		return errRefused
 	}
 	l.u.copies.Add(1)
-	l.u.d.Engine.Durability.Progress.Fire()
+	l.u.d.Durability.Progress.Fire()
 	return nil
 }
 

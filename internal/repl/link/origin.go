@@ -20,7 +20,7 @@ func (l *uplink) ConcurrentStep(event func(n *repl.Node)) { l.u.d.concurrentStep
 
 // Ask implements drive.Link.
 func (l *uplink) Ask(primary repl.Addr, commands ...[]string) []client.Reply {
-	cfg := l.u.d.Engine.Config
+	cfg := l.u.d.Config
 	timeout := min(askTimeout, seconds(cfg.Int(config.ReplTimeout))/4) // the link waits meanwhile
 	ctx, cancel := context.WithTimeout(l.ctx, timeout)
 	defer cancel()
@@ -34,13 +34,13 @@ func (l *uplink) Ask(primary repl.Addr, commands ...[]string) []client.Reply {
 
 // CountKeys implements drive.Link.
 func (l *uplink) CountKeys() (keys int64) {
-	l.u.d.whenRunning(func(w *exec.Worker) { keys = w.Tx.Global().Inventory().Keys })
+	l.u.d.whenRunning(func(w *exec.World) { keys = w.Tx.Global().Inventory().Keys })
 	return keys
 }
 
 // CountExpired implements drive.Link. It visits every key, and holds a partition only for one bucket.
 func (l *uplink) CountExpired() (expired int64) {
-	ks := l.u.d.Engine.Keyspace
+	ks := l.u.d.Keyspace
 	workerLock := ks.NewWorkerLock()
 	defer ks.DropWorkerLock(workerLock)
 	t := ks.NewTxn(workerLock, nil)

@@ -45,14 +45,10 @@ func newReplicaConn(d *driver, s *session.Session, sent *atomic.Uint64) *replica
 
 // becomeReplica keeps replies and messages away from the connection. They would end up in
 // the middle of the snapshot or the stream.
-func (p *replicaConn) becomeReplica(w *exec.Worker) {
+func (p *replicaConn) becomeReplica(w *exec.World) {
 	s := p.session
-	s.StopListening()
-	s.StopTracking()
-	w.Messages.Mailbox.Unsubscribed(s)
-	s.Set(session.Replica|session.ReplyOff, true)
-	p.d.Engine.Sessions.Counts.Replicas.Add(1)
-	if p.d.Engine.Config.Bool(config.ReplDisableTCPNoDelay) {
+	w.MakeReplica(s)
+	if p.d.Config.Bool(config.ReplDisableTCPNoDelay) {
 		_ = s.Conn.Socket().Coalesce() // it only saves bandwidth
 	}
 }

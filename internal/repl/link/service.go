@@ -19,22 +19,40 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/drive"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/telemetry/history"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Options are what a Service needs.
 type Options struct {
-	Engine  *exec.Engine
+	Background  *exec.Background
+	Applier     *exec.Applier
+	Config      *config.Store
+	Clock       clock.Clock
+	Logf        logs.Func
+	Feed        *feed.Feed
+	State       *state.State
+	Durability  *exec.Durability
+	Local       *exec.LocalChanges
+	Keyspace    *keyspace.Keyspace
+	Host        *stats.Host
+	Event       func(kind history.Kind, detail string) // adds an event to HISTORY
+	RoleChanged func(replica bool)                     // called with the world stopped, after a promotion or demotion
+
 	Persist *persist.Manager
 	FS      vfs.FS
-	CPUs    int
 	// Port returns the port on which this server accepts replicas.
 	Port func() int
 	// Dialer connects to primaries and replicas.
@@ -61,9 +79,9 @@ func (s *Service) Restore() {
 	if p, ok := s.d.Persist.Replication.Restored(); ok {
 		restored = (*repl.Position)(&p)
 	}
-	s.d.Engine.Durability.SetStore(notifyingStore{s.d.Persist.AOF, s.d.down})
-	s.d.exclusively(func(w *exec.Worker) {
-		s.d.step(w, func(n *repl.Node) { n.Start(restored, configuredPrimary(s.d.Engine.Config)) })
+	s.d.Durability.SetStore(notifyingStore{s.d.Persist.AOF, s.d.down})
+	s.d.Background.StopTheWorld(func(w *exec.World) {
+		s.d.step(w, func(n *repl.Node) { n.Start(restored, configuredPrimary(s.d.Config)) })
 		s.restored.Store(true)
 	})
 }
@@ -123,7 +141,7 @@ func (s *Service) run() {
 			again = s.d.stepper.Tick()
 		})
 		ticked()
-		s.d.Engine.Durability.Flush()
+		s.d.Durability.Flush()
 		if again {
 			timer.Reset(drive.TickPeriod)
 		}
@@ -157,9 +175,9 @@ func (s *Service) beatUntil(stopped <-chan struct{}) {
 			return
 		case <-timer.C:
 		}
-		if s.d.Engine.Keyspace.Manager.Slow() {
+		if s.d.Keyspace.Manager.Slow() {
 			s.d.concurrentStep((*repl.Node).KeepAlive)
-			s.d.Engine.Durability.Flush()
+			s.d.Durability.Flush()
 		}
 		timer.Reset(drive.TickPeriod)
 	}
@@ -169,20 +187,20 @@ func (s *Service) beatUntil(stopped <-chan struct{}) {
 func (s *Service) Close() {
 	s.d.cancel()
 	if s.restored.Load() {
-		s.d.exclusively(func(*exec.Worker) {
+		s.d.Background.StopTheWorld(func(*exec.World) {
 			s.d.mu.Lock()
 			defer s.d.mu.Unlock()
 			s.d.stepper.Stop()
 			s.d.up.close()
 			s.d.down.close()
-			s.d.Engine.Feed.SetBacklog(0)
+			s.d.Feed.SetBacklog(0)
 		})
 	}
 	s.d.running.Wait()
 }
 
 // Step reports an event to the node and carries out its actions.
-func (s *Service) Step(w *exec.Worker, event func(n *repl.Node)) {
+func (s *Service) Step(w *exec.World, event func(n *repl.Node)) {
 	s.d.step(w, func(n *repl.Node) {
 		s.d.down.observe(n)
 		event(n)
@@ -190,12 +208,12 @@ func (s *Service) Step(w *exec.Worker, event func(n *repl.Node)) {
 }
 
 // Configure applies changed settings.
-func (s *Service) Configure(w *exec.Worker) {
+func (s *Service) Configure(w *exec.World) {
 	s.d.step(w, func(*repl.Node) { s.d.resizeBacklog() })
 }
 
 // Sync serves PSYNC or SYNC. Unless there is an error, the reply follows in a later turn.
-func (s *Service) Sync(w *exec.Worker, from *session.Session, req repl.Request) (err error) {
+func (s *Service) Sync(w *exec.World, from *session.Session, req repl.Request) (err error) {
 	p := s.d.down.peerOf(from)
 	req.Peer, req.Options = p.id, p.options
 	accepted := false
@@ -205,7 +223,7 @@ func (s *Service) Sync(w *exec.Worker, from *session.Session, req repl.Request) 
 		why := n.Primary.ExplainFullSync(req)
 		accepted, err = n.Sync(req)
 		if why != "" && err == nil {
-			s.d.Engine.Stats.Event(history.FullSync, why)
+			s.d.Event(history.FullSync, why)
 		}
 	})
 	if accepted {
@@ -237,7 +255,7 @@ const caughtUpLag = 8 << 20
 
 // Ack serves REPLCONF ACK. durable is -1 without FACK.
 func (s *Service) Ack(from *session.Session, applied, durable int64) {
-	lag := s.d.offset(s.d.Engine.Feed.End()) - applied
+	lag := s.d.offset(s.d.Feed.End()) - applied
 	if lag <= caughtUpLag {
 		s.d.down.peerOf(from).markLoaded()
 	}
@@ -311,7 +329,7 @@ func (s *Service) Drain(timeout time.Duration, giveUp func() bool) {
 	s.drainEnds.Store(clock.Real.Mono() + int64(timeout))
 	defer s.drainEnds.Store(0)
 	s.d.lockAndStep((*repl.Node).BeginDrain)
-	s.d.Engine.Durability.Flush()
+	s.d.Durability.Flush()
 	drained := func() (done bool) {
 		s.d.concurrentStep(func(n *repl.Node) { done = n.Drained() })
 		return done

@@ -34,7 +34,7 @@ func newStream(p *replicaConn, reader *feed.Reader) *stream {
 // lag is how many bytes the feed keeps for this replica.
 func (s *stream) lag() int64 {
 	offset := s.offset.Load()
-	return int64(s.peer.d.Engine.Feed.End() - offset)
+	return int64(s.peer.d.Feed.End() - offset)
 }
 
 // take passes up to limit bytes of the feed to f, and consumes as many as f takes.
@@ -89,6 +89,6 @@ func (s *stream) pump() {
 func (s *stream) rearm() {
 	if s.peer.ctx.Err() == nil {
 		s.idle.Store(true)
-		s.notify(s.peer.d.Engine.Feed.End())
+		s.notify(s.peer.d.Feed.End())
 	}
 }

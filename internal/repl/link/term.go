@@ -25,7 +25,7 @@ type primaryTerm struct {
 
 // newTerm follows each change of the history. REQUIRES: d.mu.
 func (d *driver) newTerm() {
-	at := d.Engine.Feed.SnapshotPos(nil)
+	at := d.Feed.SnapshotPos(nil)
 	d.term = primaryTerm{held: !d.node.IsReplica(), watched: d.term.watched, start: at.Offset, marks: []feed.Pos{at}}
 }
 
@@ -38,7 +38,7 @@ func (s *Service) SentinelHello(message []byte) {
 	s.d.concurrentStep(func(n *repl.Node) {
 		n.SentinelHello(repl.Addr(h.Primary), h.ConfigEpoch)
 		s.d.term.watched = true
-		s.d.term.addMark(s.d.Engine.Feed, s.d.Engine.Config.Uint(config.ReplBacklogSize)/marksPerBacklog)
+		s.d.term.addMark(s.d.Feed, s.d.Config.Uint(config.ReplBacklogSize)/marksPerBacklog)
 	})
 }
 

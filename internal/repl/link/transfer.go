@@ -61,7 +61,7 @@ func (t *transfer) save() (vfs.File, int64, error) {
 	defer close(saved)
 	t.d.running.Go(func() {
 		wanted := slices.ContainsFunc(t.peers, func(p *replicaConn) bool { return p.await(saved) })
-		if !wanted && len(t.d.Engine.Config.SavePoints()) == 0 {
+		if !wanted && len(t.d.Config.SavePoints()) == 0 {
 			t.export.Cancel()
 		}
 	})
@@ -110,11 +110,11 @@ func (t *transfer) sendLive() {
 	up := slices.DeleteFunc(slices.Clone(t.peers), func(p *replicaConn) bool { return p.ctx.Err() != nil })
 	if err != nil {
 		if len(up) == 0 {
-			t.d.Engine.Logf(logs.Warning, "Background RDB transfer error: the last replica has disconnected")
+			t.d.Logf(logs.Warning, "Background RDB transfer error: the last replica has disconnected")
 		}
 		err = fmt.Errorf("BGSAVE failed: %w", err)
 	} else {
-		t.d.Engine.Logf(logs.Notice, "Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(up))
+		t.d.Logf(logs.Notice, "Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(up))
 	}
 	t.spool.End(err)
 }

@@ -47,7 +47,7 @@ func (l *uplink) saveUnreplicated() {
 	case err == nil:
 		d.removeOldFiles()
 	case !errors.Is(err, errNothingToSave):
-		d.Engine.Logf(logs.Warning, "Can't save unreplicated writes: %s. This server copies the new primary anyway. "+
+		d.Logf(logs.Warning, "Can't save unreplicated writes: %s. This server copies the new primary anyway. "+
 			"Any writes that only this server has accepted are lost.", vfs.Reason(err))
 	}
 	d.concurrentStep(func(n *repl.Node) { d.term.held = !n.IsReplica() })
@@ -64,13 +64,13 @@ func (l *uplink) SaveLastCopy() {
 	case err == nil:
 		d.removeOldFiles()
 	case !errors.Is(err, errNothingToSave):
-		d.Engine.Logf(logs.Warning, "Can't save the data that the primary has lost: %s. "+
+		d.Logf(logs.Warning, "Can't save the data that the primary has lost: %s. "+
 			"This server copies the primary anyway.", vfs.Reason(err))
 	}
 }
 
 func (d *driver) savesUnreplicated() bool {
-	cfg := d.Engine.Config
+	cfg := d.Config
 	return cfg.Bool(config.SaveUnreplicatedWrites) && !cfg.Bool(config.RDBDelSyncFiles)
 }
 
@@ -108,8 +108,8 @@ func (d *driver) saveCommands(marks []feed.Pos, from uint64, caveat string) erro
 		return errNotInBacklog
 	}
 	mark := marks[len(marks)-1]
-	end := d.Engine.Feed.End()
-	r, err := d.Engine.Feed.NewReader(mark.Offset)
+	end := d.Feed.End()
+	r, err := d.Feed.NewReader(mark.Offset)
 	if err != nil {
 		return errNotInBacklog
 	}
@@ -123,7 +123,7 @@ func (d *driver) saveCommands(marks []feed.Pos, from uint64, caveat string) erro
 		return err
 	})
 	if err == nil {
-		d.Engine.Logf(logs.Warning, "Saved %d writes to %s. "+
+		d.Logf(logs.Warning, "Saved %d writes to %s. "+
 			"This server accepted them as a primary, and the new primary lacks them.%s", writes, path, caveat)
 	}
 	return err
@@ -190,19 +190,19 @@ func (d *driver) saveSnapshot(why string) error {
 			case !busy || d.ctx.Err() != nil:
 				return err
 			case tries == 0:
-				d.Engine.Logf(logs.Notice, "Waiting for a running save or rewrite, to save all data before the sync")
+				d.Logf(logs.Notice, "Waiting for a running save or rewrite, to save all data before the sync")
 			}
 			clock.Sleep(busyPoll)
 		}
 	})
 	if err == nil {
-		d.Engine.Logf(logs.Warning, "Saved all data to %s. %s", path, why)
+		d.Logf(logs.Warning, "Saved all data to %s. %s", path, why)
 	}
 	return err
 }
 
 func (d *driver) exportAll() (x *persist.Export, err error) {
-	d.whenRunning(func(w *exec.Worker) {
+	d.whenRunning(func(w *exec.World) {
 		if w.Tx.Global().Inventory().Keys == 0 {
 			err = errNothingToSave
 		} else {

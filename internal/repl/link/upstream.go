@@ -50,7 +50,7 @@ func (u *upstream) perform(a repl.Action) bool {
 			LocalAddr: l.conn.LocalAddr().String(),
 			Kill:      l.cancel,
 		}
-		db := max(u.d.Engine.Feed.SnapshotPos(nil).DB, 0)
+		db := max(u.d.Feed.SnapshotPos(nil).DB, 0)
 		l.stream = u.applier.Attach(primary, db)
 		l.jobs <- l.apply
 	case repl.Hangup:

@@ -52,7 +52,7 @@ func Handlers(s Server, handOver HandOver) map[string]command.Handler {
 	}
 }
 
-func clustered(c *command.Ctx) bool { return exec.EngineOf(c).Config.Bool(config.ClusterEnabled) }
+func clustered(c *command.Ctx) bool { return c.Config.Bool(config.ClusterEnabled) }
 
 // REPLICAOF host port | NO ONE
 
@@ -74,7 +74,7 @@ func (h handlers) replicaOf(c *command.Ctx) error {
 // changeRole runs event, and logs the new role under that name. unchanged is the reply if the server had it already.
 func (h handlers) changeRole(c *command.Ctx, event func(*repl.Node) (bool, error), name, unchanged string) (err error) {
 	changed := false
-	h.Replication().Step(exec.WorkerOf(c), func(n *repl.Node) { changed, err = event(n) })
+	h.Replication().Step(exec.WorldOf(c), func(n *repl.Node) { changed, err = event(n) })
 	switch {
 	case err != nil:
 		return err
@@ -101,7 +101,7 @@ func parsePrimary(host, port []byte) (repl.Addr, error) {
 // ROLE
 
 func (h handlers) role(c *command.Ctx) error {
-	v := h.Replication().Info(exec.WorkerOf(c)).View
+	v := h.Replication().Info(exec.InspectionOf(c).World()).View
 	w := c.W
 	if v.Link.State != repl.NoPrimary {
 		writeReplicaRole(w, v.Link, v.Offset)
@@ -140,7 +140,7 @@ func writeReplicaRole(w *resp.Writer, l repl.LinkView, offset int64) {
 // FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]
 
 func (h handlers) failover(c *command.Ctx) (err error) {
-	if exec.EngineOf(c).Config.InGroup() {
+	if c.Config.InGroup() {
 		return h.handOver(c)
 	}
 	if clustered(c) {
@@ -154,7 +154,7 @@ func (h handlers) failover(c *command.Ctx) (err error) {
 		}
 		event = func(n *repl.Node) error { return n.Failover(req) }
 	}
-	h.Replication().Step(exec.WorkerOf(c), func(n *repl.Node) { err = event(n) })
+	h.Replication().Step(exec.WorldOf(c), func(n *repl.Node) { err = event(n) })
 	if err == nil {
 		c.W.OK()
 	}

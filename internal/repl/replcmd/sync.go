@@ -35,7 +35,7 @@ func (h handlers) serve(c *command.Ctx, req repl.Request) error {
 	case s.Backlog.Present:
 		return command.ReplyError("ERR SYNC and PSYNC are invalid with pending output")
 	}
-	return h.Replication().Sync(exec.WorkerOf(c), s, req)
+	return h.Replication().Sync(exec.WorldOf(c), s, req)
 }
 
 // REPLCONF option value [option value ...]

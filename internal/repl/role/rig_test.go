@@ -35,25 +35,26 @@ var replica = Conditions{Primary: "primary:1"}
 // rig is an engine with a backlog. The test plays the part of replication.
 type rig struct {
 	*exec.Engine
-	t       *testing.T
-	addr    string
-	role    *Role
-	worker  *exec.Worker
-	applier *exec.Applier
-	stream  *exec.Stream
-	killed  atomic.Bool
+	t          *testing.T
+	addr       string
+	role       *Role
+	background *exec.Background
+	world      *exec.World // valid within global
+	applier    *exec.Applier
+	stream     *exec.Stream
+	killed     atomic.Bool
 }
 
 func newRig(t *testing.T, cpus int) *rig {
 	r := &rig{t: t}
 	lua := script.New(0, nil)
 	all := map[string]command.Handler{"replicaof": func(c *command.Ctx) error {
-		r.role.Set(exec.WorkerOf(c), replica)
+		r.role.Set(exec.WorldOf(c), replica)
 		c.W.OK()
 		return nil
 	}}
 	for _, h := range []map[string]command.Handler{
-		exec.Handlers(), clientcmd.Handlers(), servercmd.ConfigHandlers(nil, func(*exec.Worker) {}),
+		exec.Handlers(), clientcmd.Handlers(), servercmd.ConfigHandlers(nil, func(*exec.World) {}),
 		servercmd.DatabaseHandlers(nil), lua.Handlers(), pubsubcmd.Handlers(),
 		keycmd.Handlers(), hashcmd.Handlers(), listcmd.Handlers(), streamcmd.Handlers(), stringcmd.Handlers(),
 		setcmd.Handlers(),
@@ -68,10 +69,11 @@ func newRig(t *testing.T, cpus int) *rig {
 	r.Engine = exec.NewEngine(exec.Options{Keyspace: ks, Table: table,
 		Config: config.New(config.Options{}), Feed: feed.New(0), SlowLimits: exec.SlowLimits{Threads: -1},
 		Clock: clock.Real, Loops: 3, Host: &stats.Host{Meter: new(stats.Meter)},
-		Hooks: exec.Hooks{ScriptAccess: lua.ScriptAccess, AOFBroken: func() bool { return true }}})
+		Scripts: openScripts{lua}, Persistence: brokenAOF{}})
 	t.Cleanup(r.Engine.Close)
 	r.Feed.SetBacklog(1 << 20)
-	r.role, r.worker, r.applier = New(r.Engine), r.NewBackground(), r.NewApplier(cpus)
+	r.role = &Role{Config: r.Config, State: r.State, Local: &r.Local, Changed: func(bool) {}}
+	r.background, r.applier = r.NewBackground(), r.NewApplier(cpus)
 	// Without crons, only the role can resume a paused client.
 	srv, err := netio.New(netio.Options{Handler: r.Engine, Loops: 2, Fixed: true, CronEvery: time.Hour})
 	testkit.NoError(t, err)
@@ -99,14 +101,13 @@ func newReplica(t *testing.T, cpus int) *rig {
 
 // global calls f with all partitions locked.
 func (r *rig) global(f func()) {
-	r.worker.Do(func() {
-		r.worker.Tx.LockAll()
-		defer r.worker.Tx.Unlock()
+	r.background.StopTheWorld(func(w *exec.World) {
+		r.world = w
 		f()
 	})
 }
 
-func (r *rig) set(c Conditions) { r.global(func() { r.role.Set(r.worker, c) }) }
+func (r *rig) set(c Conditions) { r.global(func() { r.role.Set(r.world, c) }) }
 
 // waiting waits until n clients are blocked or paused.
 func (r *rig) waiting(n int64) {
@@ -166,3 +167,12 @@ func (c client) do(commands string, texts ...string) client {
 	}
 	return c
 }
+
+// openScripts makes every script stop the world.
+type openScripts struct{ exec.Scripts }
+
+func (openScripts) RunsClosed(*command.Ctx) bool { return false }
+
+type brokenAOF struct{ exec.Persistence }
+
+func (brokenAOF) AOFBroken() bool { return true }

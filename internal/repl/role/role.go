@@ -31,53 +31,52 @@ func (c Conditions) settledPrimary() string {
 	return c.Primary
 }
 
-// Role is the role of one engine.
+// Role is the role of one server, which starts as a primary. Set all exported fields before the first use.
 type Role struct {
-	engine *exec.Engine
-	now    Conditions // changes only with all partitions locked
+	Config  *config.Store
+	State   *state.State
+	Local   *exec.LocalChanges
+	Changed func(replica bool) // called with the world stopped, after a promotion or demotion
+
+	now Conditions // changes only with all partitions locked
 }
 
-// New returns the role of e, which starts as a primary.
-func New(e *exec.Engine) *Role { return &Role{engine: e} }
-
-// Set puts c into effect. w has locked all partitions.
+// Set puts c into effect.
 //
 // A transaction that demotes the server still ends as a transaction of the primary: all its
 // effects enter the feed before w unlocks the partitions.
-func (r *Role) Set(w *exec.Worker, c Conditions) {
-	before, e := r.now, r.engine
+func (r *Role) Set(w *exec.World, c Conditions) {
+	before := r.now
 	if c == before {
 		return
 	}
 	r.now = c
-	isRouted := e.Config.Bool(config.ClusterEnabled) // routing then sends clients to the primary
-	r.install(admission.Redirect, c.replica() && !isRouted, r.checkRedirect)
-	r.install(admission.MinReplicas, !c.replica() && c.TooFewReplicas, checkMinReplicas)
-	r.install(admission.ReadOnly, c.replica() || c.Replaced, r.checkReadOnly)
-	r.install(admission.Stale, c.replica() && c.LinkDown, r.checkStale)
-	e.State.Set(state.WritesHeld, c.HoldWrites)
+	isRouted := r.Config.Bool(config.ClusterEnabled) // routing then sends clients to the primary
+	install(w, admission.Redirect, c.replica() && !isRouted, r.checkRedirect)
+	install(w, admission.MinReplicas, !c.replica() && c.TooFewReplicas, checkMinReplicas)
+	install(w, admission.ReadOnly, c.replica() || c.Replaced, r.checkReadOnly)
+	install(w, admission.Stale, c.replica() && c.LinkDown, r.checkStale)
+	r.State.Set(state.WritesHeld, c.HoldWrites)
 	if c.replica() != before.replica() {
-		e.State.Set(state.Replica, c.replica())
-		e.Local.ForgetExpiring()
-		if e.Hooks.RoleChanged != nil {
-			e.Hooks.RoleChanged(c.replica())
-		}
+		r.State.Set(state.Replica, c.replica())
+		r.Local.ForgetExpiring()
+		r.Changed(c.replica())
 	}
 	if to := c.settledPrimary(); to != "" && to != before.settledPrimary() {
-		e.Sessions.Each(func(s *session.Session) { r.unblock(w, s) })
+		w.EachSession(func(s *session.Session) { r.unblock(w, s) })
 	}
-	e.State.Changed()
+	r.State.Changed()
 }
 
 // TakeLocalWrites reports whether the data has changed without the feed since the last call,
 // as it does when clients write to a replica. The AOF then lacks these changes.
-func (r *Role) TakeLocalWrites() bool { return r.engine.Local.TakeChanged() }
+func (r *Role) TakeLocalWrites() bool { return r.Local.TakeChanged() }
 
-func (r *Role) install(step admission.Step, on bool, check admission.Check) {
+func install(w *exec.World, step admission.Step, on bool, check admission.Check) {
 	if !on {
 		check = nil
 	}
-	r.engine.Admission.Set(step, check)
+	w.Admission().Set(step, check)
 }
 
 const (
@@ -95,19 +94,19 @@ const ErrUnblocked = command.ReplyError(
 func (r *Role) redirection() error { return command.RouteError("REDIRECT " + r.now.Primary) }
 
 // unblock ends the wait of s, if it is blocked, because the server has a new primary.
-func (r *Role) unblock(w *exec.Worker, s *session.Session) {
+func (r *Role) unblock(w *exec.World, s *session.Session) {
 	if !s.Blocked() || r.mayKeepWaiting(s) {
 		return
 	}
-	if r.engine.Config.InGroup() { // to its clients, a group looks like one server that restarts
-		w.Blocking.Dismiss(s, nil)
+	if r.Config.InGroup() { // to its clients, a group looks like one server that restarts
+		w.UnblockAndClose(s, nil)
 		return
 	}
 	if s.Is(session.Redirects) && s.Last.Any(command.Write|command.ReadOnly) {
-		w.Blocking.Unblock(s, r.redirection())
+		w.Unblock(s, r.redirection())
 		return
 	}
-	w.Blocking.Dismiss(s, ErrUnblocked)
+	w.UnblockAndClose(s, ErrUnblocked)
 }
 
 // mayKeepWaiting reports whether a replica can finish the command in which s is blocked, and may.
@@ -116,7 +115,7 @@ func (r *Role) mayKeepWaiting(s *session.Session) bool {
 	if s.Last.Name == "cluster|setslot" { // it runs again, and gives an error that resharding tools expect
 		return true
 	}
-	acceptsReplica := s.Is(session.ReadOnly) || r.engine.Config.Bool(config.ClusterEnabled)
+	acceptsReplica := s.Is(session.ReadOnly) || r.Config.Bool(config.ClusterEnabled)
 	return acceptsReplica && !s.Last.Is(command.Write)
 }
 
@@ -148,7 +147,7 @@ func (r *Role) checkReadOnly(q *admission.Request) error {
 		return errReadOnly // which makes clients ask a Sentinel again
 	case !q.Any(command.Write):
 		return nil
-	case !r.engine.Config.Bool(config.ReplicaReadOnly) && !r.engine.Config.InGroup():
+	case !r.Config.Bool(config.ReplicaReadOnly) && !r.Config.InGroup():
 		return nil
 	case r.now.settledPrimary() == "":
 		return nil // the write is held, and runs if the failover is undone
@@ -158,7 +157,7 @@ func (r *Role) checkReadOnly(q *admission.Request) error {
 
 func (r *Role) checkStale(q *admission.Request) error {
 	switch {
-	case r.engine.Config.Bool(config.ReplicaServeStaleData) || q.All(command.Stale):
+	case r.Config.Bool(config.ReplicaServeStaleData) || q.All(command.Stale):
 		return nil
 	case q.InScript:
 		return errStaleInScript

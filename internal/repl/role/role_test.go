@@ -109,7 +109,7 @@ func TestLocalWrites(t *testing.T) {
 		"OK", "$-1", ":1", "OK")
 	r.apply("set theirs 2 pxat 1")
 	testkit.Eventually(t, "local keys expire", func() bool {
-		r.worker.Do(func() { r.Local.Expire(r.worker.Tx, new(keyspace.Sweeper)) })
+		r.background.Do(func(tx *keyspace.Txn) { r.Local.Expire(tx, new(keyspace.Sweeper)) })
 		return r.Local.Expiring() == 0
 	})
 	r.apply("persist theirs")

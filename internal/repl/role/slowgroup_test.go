@@ -162,7 +162,7 @@ func TestSlowWritesThatMustNotOverlap(t *testing.T) {
 			r.waiting(1)
 		}},
 		"an index": {prepare: func(r *slowReplica) {
-			r.global(func() { r.worker.Tx.Global().SetIndexer(noIndex{}) })
+			r.global(func() { r.world.Tx.Global().SetIndexer(noIndex{}) })
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -118,7 +118,7 @@ func TestDataAndFeedAgreeInEveryCut(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		has := func(i int) bool { return r.worker.Tx.Exists(keyspace.KeyOf(fmt.Appendf(nil, "%05d", i))) }
+		has := func(i int) bool { return r.world.Tx.Exists(keyspace.KeyOf(fmt.Appendf(nil, "%05d", i))) }
 		for n := 0; n < units && !t.Failed(); {
 			r.global(func() {
 				n = int(r.Feed.End()) * units / len(input)

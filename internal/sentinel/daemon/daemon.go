@@ -31,7 +31,7 @@ type Options struct {
 	Config *config.Store
 	Clock  clock.Clock
 	Events *pubsub.Publisher // the Daemon owns it
-	Logf   func(level logs.Level, format string, args ...any)
+	Logf   logs.Func
 	Port   int // where other Sentinels reach this one
 	// Dialer connects to servers and to other Sentinels. The Daemon sets its time limits.
 	Dialer peer.Dialer

@@ -8,7 +8,6 @@ import (
 	"sigrun/internal/base/glob"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
 	"sigrun/internal/sentinel"
 	"sigrun/internal/sentinel/conf"
 	"sigrun/internal/sys/proc"
@@ -134,7 +133,7 @@ func matches(pattern string, o conf.Option) bool {
 // SENTINEL CONFIG GET pattern [pattern ...] | SET option value [option value ...]
 
 func configure(c call) error {
-	store := exec.EngineOf(c.ctx).Config
+	store := c.ctx.Config
 
 	// The options are bound to copies, so nothing changes unless all values are valid.
 	settings := c.node.Settings()

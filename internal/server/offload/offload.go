@@ -30,7 +30,7 @@ type Options struct {
 	Host     *stats.Host        // Host measures the memory in use, and receives the tier's state for INFO.
 	// Goal returns maxmemory less the bytes that waiting writes have reserved, or 0 if there is no limit.
 	Goal func() int64
-	Logf func(level logs.Level, format string, args ...any)
+	Logf logs.Func
 }
 
 // Offloader moves the values of a keyspace to its tier. It is safe for concurrent use.

@@ -43,7 +43,7 @@ type Config struct {
 	Dir  string // appenddirname
 	Name string // appendfilename
 	// Logf writes a line of the server's log. It must not call back.
-	Logf func(level logs.Level, format string, args ...any)
+	Logf logs.Func
 }
 
 // Errors that callers tell apart with errors.Is.

@@ -78,7 +78,7 @@ type judge struct {
 	Tolerance
 	Failures
 	logged int64 // failures that were understood and have a line of their own
-	logf   func(level logs.Level, format string, args ...any)
+	logf   logs.Func
 }
 
 // failed takes a failure in the file called name. It returns an *applyError if the load must end.

@@ -206,7 +206,7 @@ func (e *ManifestError) Unwrap() error {
 }
 
 // Log writes the error the way that tools wait for.
-func (e *ManifestError) Log(logf func(level logs.Level, format string, args ...any)) {
+func (e *ManifestError) Log(logf logs.Func) {
 	logf(logs.Warning, "\n*** FATAL AOF MANIFEST FILE ERROR ***\n")
 	if e.Line > 0 {
 		logf(logs.Warning, "Reading the manifest file, at line %d\n", e.Line)

@@ -106,6 +106,25 @@ type Txn struct {
 	knowsReadViews bool
 }
 
+// WithTxn calls f with a temporary transaction that holds a worker lock and no partition. It is for the layers below
+// exec, and nobody is told of keys that expire in it; services use exec.Background. The caller holds no worker lock.
+func (ks *Keyspace) WithTxn(f func(t *Txn)) {
+	lock := ks.NewWorkerLock()
+	defer ks.DropWorkerLock(lock)
+	lock.Lock()
+	defer lock.Unlock()
+	f(ks.NewTxn(lock, nil))
+}
+
+// StopTheWorld is like WithTxn, but f runs with all partitions locked, and so while no command runs.
+func (ks *Keyspace) StopTheWorld(f func(t *Txn)) {
+	ks.WithTxn(func(t *Txn) {
+		t.LockAll()
+		defer t.Unlock()
+		f(t)
+	})
+}
+
 // NewTxn returns a Txn for the owner of worker lock. The observer may be nil.
 func (ks *Keyspace) NewTxn(workerLock *WorkerLock, observer Observer) *Txn {
 	t := &Txn{ks: ks, Locks: workerLock.NewLocks(), observer: observer, random: rng.NewRandom()}

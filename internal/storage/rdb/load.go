@@ -13,7 +13,7 @@ import (
 )
 
 // LogFunc takes one log line without its end.
-type LogFunc func(level logs.Level, format string, args ...any)
+type LogFunc logs.Func
 
 // Sink takes what a file holds, in its order. An error from it ends the load
 // and is returned as it is. Views are dead when the method returns.

@@ -22,13 +22,13 @@ import (
 //
 // A nil *Panics contains nothing. Tests use that, so that no bug hides behind an error.
 type Panics struct {
-	logf   func(level logs.Level, format string, args ...any)
+	logf   logs.Func
 	count  atomic.Int64
 	logged sync.Map // the places whose stacks are in the log
 }
 
 // New returns a Panics that writes to the server's log through logf.
-func New(logf func(level logs.Level, format string, args ...any)) *Panics {
+func New(logf logs.Func) *Panics {
 	return &Panics{logf: logf}
 }
 

@@ -277,3 +277,6 @@ func AppendJSON(b []byte, s string) []byte {
 	}
 	return b
 }
+
+// Func writes one line to the server's log, formatted as by fmt.Sprintf. It is safe for concurrent use.
+type Func = func(level Level, format string, args ...any)

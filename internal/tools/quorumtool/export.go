@@ -125,12 +125,12 @@ func newRebuild(s server.Scratch) rebuild {
 	r := rebuild{Scratch: s, role: s.Replication.Join(noFollowers{})}
 	r.files = persist.NewGroup(s.Persist, nil, noScripts)
 	// On a replica, keys expire only by an effect.
-	r.role.Exclusively(func(w *exec.Worker) { r.role.Step(w, repl.Membership.HideStream) })
+	r.Background.StopTheWorld(func(w *exec.World) { r.role.Step(w, repl.Membership.HideStream) })
 	return r
 }
 
-func (r rebuild) withAllShards(f func(t *keyspace.Txn)) {
-	r.role.Exclusively(func(w *exec.Worker) { f(w.Tx) })
+func (r rebuild) withAllPartitions(f func(t *keyspace.Txn)) {
+	r.Background.StopTheWorld(func(w *exec.World) { f(w.Tx) })
 }
 
 // replay returns the shard's last record, or nil if the group has none.
@@ -140,21 +140,21 @@ func (r rebuild) replay(f *folder.Folder, end uint64) (record []byte, err error)
 		return nil, err
 	}
 	defer snapshot.Close()
-	loaded, err := r.files.Load(context.Background(), snapshot.Payload(), snapshot.Size, r.withAllShards)
+	loaded, err := r.files.Load(context.Background(), snapshot.Payload(), snapshot.Size, r.withAllPartitions)
 	if err != nil {
 		return nil, fmt.Errorf("loading the snapshot: %w", err)
 	}
 	var stream *exec.Stream
-	r.withAllShards(func(*keyspace.Txn) { stream = r.role.Attach(session.Peer{Kill: func() {}}, loaded.DB) })
+	r.withAllPartitions(func(*keyspace.Txn) { stream = r.role.Attach(session.Peer{Kill: func() {}}, loaded.DB) })
 	record = loaded.ShardRecord
 	err = f.EachEffect(end, func(offset uint64, units []byte) error {
-		before := r.Engine.Feed.End()
+		before := r.Feed.End()
 		consumed, _, err := stream.Apply(units)
 		if err == nil && consumed < len(units) {
 			err = io.ErrUnexpectedEOF
 		}
 		if err != nil { // the feed ends before the unit that has failed
-			return &replayError{offset + r.Engine.Feed.End() - before, err}
+			return &replayError{offset + r.Feed.End() - before, err}
 		}
 		record = lastRecord(units, record)
 		return nil
@@ -182,8 +182,8 @@ func lastRecord(units, record []byte) []byte {
 // save names the group and the offset in the file, so that a founder can tell that it lacks nothing.
 func (r rebuild) save(w io.Writer, group string, offset uint64) (err error) {
 	var write func(io.Writer) error
-	r.withAllShards(func(t *keyspace.Txn) {
-		r.Persist.Replication.SetHistory(group, int64(offset-r.Engine.Feed.End()))
+	r.withAllPartitions(func(t *keyspace.Txn) {
+		r.Persist.Replication.SetHistory(group, int64(offset-r.Feed.End()))
 		write, err = r.files.StartSnapshot(t)
 	})
 	if err != nil {

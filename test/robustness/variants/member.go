@@ -8,10 +8,10 @@ var QuorumServerBugs = slices.Concat(QuorumBugs, []Edit{
 	{File: "internal/exec/effects/bug.go", New: "package effects" + quorumBugSource},
 	{
 		File: "internal/quorum/member/barrier.go",
-		Old:  "\tb.Grown()\n\treturn b.engine.Feed.End()\n",
+		Old:  "\tb.Grown()\n\treturn b.feed.End()\n",
 		New: `b.Grown()
-			if hasBug("free reads early") { b.net.ReleaseReads(b.engine.Feed.End()) }
-			return b.engine.Feed.End()
+			if hasBug("free reads early") { b.net.ReleaseReads(b.feed.End()) }
+			return b.feed.End()
 		`,
 	},
 	{
@@ -23,8 +23,8 @@ var QuorumServerBugs = slices.Concat(QuorumBugs, []Edit{
 	},
 	{
 		File: "internal/quorum/member/jobs.go",
-		Old:  "\tj.d.clients.killAll()\n",
-		New:  "if !hasBug(\"keep a deposed leader's output\") { j.d.clients.killAll() }\n",
+		Old:  "\tj.d.clients.killAll(w)\n",
+		New:  "if !hasBug(\"keep a deposed leader's output\") { j.d.clients.killAll(w) }\n",
 	},
 	{
 		File: "internal/quorum/member/barrier.go",
@@ -38,8 +38,8 @@ var QuorumServerBugs = slices.Concat(QuorumBugs, []Edit{
 	},
 	{
 		File: "internal/exec/effects.go",
-		Old:  "func (w *Writer) expiredOrEvicted(key []byte, end uint64) {\n",
-		New: `func (w *Writer) expiredOrEvicted(key []byte, end uint64) {
+		Old:  "func (ew *effectWriter) expiredOrEvicted(key []byte, end uint64) {\n",
+		New: `func (ew *effectWriter) expiredOrEvicted(key []byte, end uint64) {
 			if hasBug("leave expiry out of the offsets") { return }
 		`,
 	},

@@ -105,7 +105,7 @@ func start(env *module.Env) *module.Instance {
 		Reconcile: func(c *command.Ctx, err error) (again bool) {
 			again = reconcile(c, err)
 			if again { // a key has been changed on a guess, so the operator should know
-				env.Engine().ClientLog.Logf(logs.Notice, "A replayed %s came from a server that handles emptied JSON "+
+				env.ClientLogf(logs.Notice, "A replayed %s came from a server that handles emptied JSON "+
 					"documents differently. The key was adjusted to match that server.", c.Spec.Name)
 			}
 			return again

@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/exec/state"
 	"sigrun/internal/module"
 	"sigrun/internal/module/search"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 )
 
@@ -23,39 +24,39 @@ type expirer struct {
 }
 
 // cron drops one index whose time is over. A cluster node asks the other nodes first.
-func (e *expirer) cron(w *exec.Worker) {
+func (e *expirer) cron(b *exec.Background) {
 	if !e.svc.Used() {
 		return
 	}
-	w.Do(func() {
-		overdue := e.overdue(w)
-		switch {
-		case e.env.Fanout() != nil:
+	var overdue []*search.Index
+	inCluster := e.env.Fanout() != nil
+	b.Do(func(tx *keyspace.Txn) {
+		overdue = e.overdue(tx)
+		if inCluster {
 			e.expireAll(overdue)
 			e.settleAll(e.svc.Catalog.Disputed())
-		case len(overdue) > 0:
-			e.drop(w, overdue[0], search.Unmarked)
 		}
 	})
+	if !inCluster && len(overdue) > 0 {
+		b.StopTheWorld(func(w *exec.World) { e.drop(w, overdue[0], search.Unmarked) })
+	}
 }
 
 // keepsIndexes are the conditions in which no temporary index expires.
 const keepsIndexes = state.Replica | state.Loading | state.Paused | state.WritesHeld | state.Stopping | state.Debugging
 
-// overdue returns the temporary indexes whose time is over. w holds its worker lock.
-func (e *expirer) overdue(w *exec.Worker) []*search.Index {
-	return e.svc.Catalog.Overdue(w.Tx.Now(), !w.Engine().State.Any(keepsIndexes))
+// overdue returns the temporary indexes whose time is over.
+func (e *expirer) overdue(tx *keyspace.Txn) []*search.Index {
+	return e.svc.Catalog.Overdue(tx.Now(), e.env.State()&keepsIndexes == 0)
 }
 
 // drop drops ix if its expiry is still at the given stage, and reports whether it did. A disputed index leaves its
-// documents behind. Any other must still be overdue. w holds its worker lock.
+// documents behind. Any other must still be overdue.
 //
-// It checks all that again once it has locked all partitions, because the caller has decided without those locks.
-func (e *expirer) drop(w *exec.Worker, ix *search.Index, stage search.Expiry) bool {
-	w.Tx.LockAll() // meanwhile others may use or replace the index, or make this server a replica
-	defer w.Engine().Durability.Flush()
-	defer w.Tx.Unlock()
-	if ix.Dropped() || ix.Usage.Expiry() != stage || w.Engine().State.Any(keepsIndexes) {
+// The caller has decided before the world stopped. Since then, clients may have used or replaced the index, or made
+// this server a replica.
+func (e *expirer) drop(w *exec.World, ix *search.Index, stage search.Expiry) bool {
+	if ix.Dropped() || ix.Usage.Expiry() != stage || e.env.State()&keepsIndexes != 0 {
 		return false
 	}
 	name := ix.Schema().Name
@@ -65,7 +66,7 @@ func (e *expirer) drop(w *exec.Worker, ix *search.Index, stage search.Expiry) bo
 		e.env.Logf(logs.Warning, "The temporary search index %q was used while it expired on other nodes. "+
 			"Dropping it, but keeping its documents on this node", name)
 		argv = append(argv, []byte(keepDocuments))
-	case slices.Contains(e.overdue(w), ix):
+	case slices.Contains(e.overdue(w.Tx), ix):
 		e.env.Logf(logs.Notice, "Dropping the temporary search index %q and its documents", name)
 	default:
 		return false

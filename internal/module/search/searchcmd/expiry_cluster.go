@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/exec"
 	"sigrun/internal/module/search"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 )
 
@@ -59,7 +60,7 @@ type inquiry struct {
 func (e *expirer) newInquiry(ix *search.Index) (q inquiry, ok bool) {
 	q = inquiry{ix: ix, name: ix.Schema().Name}
 	cluster := e.env.Fanout()
-	cluster.WithWorker(func(*exec.Worker) {
+	cluster.Background.Do(func(*keyspace.Txn) {
 		q.db = ix.DB()
 		q.me, q.others = cluster.Nodes()
 	})
@@ -93,7 +94,7 @@ func (e *expirer) markAndDrop(q inquiry, holders []*topology.Node) (decided bool
 		return inUse
 	}
 	cluster := e.env.Fanout()
-	cluster.WithWorker(func(w *exec.Worker) { decided = e.drop(w, q.ix, search.Marked) })
+	cluster.Background.StopTheWorld(func(w *exec.World) { decided = e.drop(w, q.ix, search.Marked) })
 	if decided {
 		// A node that misses this finds the index idle itself.
 		cluster.Ask(primariesOf(holders), q.db, "FT.DROPMARKED", q.name)
@@ -149,7 +150,7 @@ func (e *expirer) settle(ix *search.Index) {
 		return a.Err == nil && a.Reply.Nil && !a.Node.Slots.Empty() // one without slots may never have had it
 	}
 	if !q.me.Replica && slices.ContainsFunc(answers, hasDropped) {
-		cluster.WithWorker(func(w *exec.Worker) { e.drop(w, ix, search.Disputed) })
+		cluster.Background.StopTheWorld(func(w *exec.World) { e.drop(w, ix, search.Disputed) })
 		return
 	}
 	if _, err := fromHolders(answers); err == nil {

@@ -14,7 +14,7 @@ import (
 
 // mayLink reports whether a rule may join two keys.
 func mayLink(c *command.Ctx, a, b keyspace.Key) bool {
-	return c.Settings.OneSlot == nil || a.Slot() == b.Slot()
+	return c.Settings.Cluster == nil || a.Slot() == b.Slot()
 }
 
 // mayFollow reports whether a series may name another key as its source or destination.

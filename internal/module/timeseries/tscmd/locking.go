@@ -24,7 +24,7 @@ const maxFollowed = maxChain + 1
 
 // holdsLinkedKeys reports whether the command has locked all that rules can lead to. In a cluster, a rule stays within
 // a hash slot, and so within a partition.
-func holdsLinkedKeys(c *command.Ctx) bool { return c.Settings.OneSlot != nil || c.Tx.Locks.All() }
+func holdsLinkedKeys(c *command.Ctx) bool { return c.Settings.Cluster != nil || c.Tx.Locks.All() }
 
 // lock locks the missing partitions, and reports whether there were any. Earlier lookups are then no longer valid. The
 // error is that of command.Ctx.Relock, here and below.

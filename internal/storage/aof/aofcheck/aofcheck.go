@@ -46,7 +46,7 @@ type Options struct {
 	// RDB. Files come in their order.
 	Load func(c aof.Config, name string, preamble int64) (aof.Failures, error)
 	// Logf writes what is wrong with a manifest.
-	Logf func(level logs.Level, format string, args ...any)
+	Logf logs.Func
 }
 
 // Check examines the file and reports whether it is sound, now at least.

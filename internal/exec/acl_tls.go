@@ -1,11 +1,10 @@
-package server
+package exec
 
 import (
 	"crypto/tls"
 	"crypto/x509"
 
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/tlsconfig"
@@ -15,12 +14,12 @@ import (
 // logInByCertificate implements tls-auth-clients-user. It logs a client in as the user that its
 // certificate names: the common name, or the first URI that matches a user. If no user matches, the
 // client stays the default user.
-func (c *credentials) logInByCertificate(w *exec.Worker, x *session.Session) {
-	field := c.Config.Int(config.TLSAuthClientsUser)
+func (w *Worker) logInByCertificate(s *session.Session) {
+	field := w.engine.Config.Int(config.TLSAuthClientsUser)
 	if field == config.TLSUserOff {
 		return
 	}
-	state := clientTLS(x.Conn)
+	state := clientTLS(s.Conn)
 	if state == nil {
 		return
 	}
@@ -28,15 +27,15 @@ func (c *credentials) logInByCertificate(w *exec.Worker, x *session.Session) {
 	if field == config.TLSUserFromCN {
 		names = tlsconfig.CommonName(state)
 	}
-	name, ok := w.Access.LogInByCertificate(x, names)
+	name, ok := w.Access.LogInByCertificate(s, names)
 	if w.Stats.Auditing() && len(names) > 0 {
-		w.Stats.AuditCertificate(x, names[0], ok)
+		w.Stats.AuditCertificate(s, names[0], ok)
 	}
 	switch {
-	case ok && c.Config.Bool(config.HideUserDataFromLog):
-		c.Logf(logs.Verbose, "TLS: Auto-authenticated client as *redacted*")
+	case ok && w.engine.Config.Bool(config.HideUserDataFromLog):
+		w.engine.Logf(logs.Verbose, "TLS: Auto-authenticated client as *redacted*")
 	case ok:
-		c.Logf(logs.Verbose, "TLS: Auto-authenticated client as %s", name)
+		w.engine.Logf(logs.Verbose, "TLS: Auto-authenticated client as %s", name)
 	}
 }
 

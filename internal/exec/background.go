@@ -1,0 +1,79 @@
+package exec
+
+import (
+	"sync"
+
+	"sigrun/internal/exec/session"
+	"sigrun/internal/storage/keyspace"
+)
+
+// Background is how a service reaches keys and sessions from goroutines of its own. It is safe for concurrent use, and
+// runs one callback at a time. Its methods block, so do not call them from a handler or from within a callback.
+type Background struct {
+	mu     sync.Mutex // a worker releases its worker lock on the way to stopping the world, so that lock is not enough
+	worker *Worker
+	closed bool
+}
+
+// NewBackground returns the Background for one service. Call it before the server accepts clients.
+func (e *Engine) NewBackground() *Background {
+	return &Background{worker: e.addWorker(session.NoWorker, e.Keyspace.NewWorkerLock())}
+}
+
+// NewInspector returns a Background that may only call Inspect. In return it keeps working, as the event loops do,
+// while a slow command has stopped the world. Call it before the first transaction.
+func (e *Engine) NewInspector() *Background {
+	return &Background{worker: e.addWorker(session.NoWorker, e.Keyspace.NewLoopLock())}
+}
+
+// Close waits for the running callback. Afterwards all methods return without calling theirs. Before the keyspace is
+// closed, a service has to call Close or wait for its goroutines.
+func (b *Background) Close() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.closed = true
+}
+
+// Do calls f while commands go on running. f locks the partitions that it needs through tx, and unlocks them before it
+// returns. Nobody can stop the world meanwhile, so split long work into calls of under a millisecond. Keys that expire
+// or are evicted in tx reach the feed and the clients as usual.
+func (b *Background) Do(f func(tx *keyspace.Txn)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.closed {
+		return
+	}
+	w := b.worker
+	w.beginTurn(nil)
+	defer w.workerLock.Unlock()
+	f(w.Tx)
+	w.Blocking.ServeExpiredOrEvicted()
+	w.Messages.Tracker.Broadcast()
+}
+
+// StopTheWorld waits for the running commands to end, however slow they are, and calls f before any other starts. All
+// clients wait for f, so it must be short and do no I/O. To read many keys as they were at one instant, only start a
+// [keyspace.Snapshot] in f, and walk it afterwards.
+//
+// The world can also be stopped while the server loads its data, or is a replica: check [state.State] in f.
+func (b *Background) StopTheWorld(f func(world *World)) {
+	world, needsFlush := &b.worker.world, false
+	b.Do(func(tx *keyspace.Txn) {
+		tx.LockAll()
+		defer tx.Unlock()
+		f(world)
+		needsFlush, world.needsFlush = world.needsFlush, false
+	})
+	if needsFlush {
+		b.worker.engine.Durability.Flush()
+	}
+}
+
+// Inspect calls f with all workers paused, without waiting for slow commands.
+func (b *Background) Inspect(f func(in Inspection)) {
+	b.Do(func(tx *keyspace.Txn) {
+		tx.Locks.Observe()
+		defer tx.Unlock()
+		f(Inspection{Tx: tx, worker: b.worker})
+	})
+}
