@@ -14,13 +14,13 @@ import (
 
 // aclChecker checks permissions for one worker.
 type aclChecker struct {
-	w *Worker
+	w *worker
 
 	request acl.Request // reused, because it holds room for keys
 }
 
-// Check reports whether u may run a command line in database db. It logs nothing.
-func (c *aclChecker) Check(u *acl.User, spec *command.Spec, argv [][]byte, db int) acl.Denial {
+// check reports whether u may run a command line in database db. It logs nothing.
+func (c *aclChecker) check(u *acl.User, spec *command.Spec, argv [][]byte, db int) acl.Denial {
 	c.request.Spec, c.request.Argv, c.request.DB = spec, argv, db
 	d := c.w.engine.ACL.Check(u, &c.request)
 	if len(argv) > maxKeptArgs {
@@ -32,8 +32,8 @@ func (c *aclChecker) Check(u *acl.User, spec *command.Spec, argv [][]byte, db in
 // maxKeptArgs is the longest command line whose room a aclChecker keeps.
 const maxKeptArgs = 16 << 10
 
-// ReadsAllKeys reports whether s may read every key with this command line.
-func (c *aclChecker) ReadsAllKeys(s *session.Session, spec *command.Spec, argv [][]byte) bool {
+// readsAllKeys reports whether s may read every key with this command line.
+func (c *aclChecker) readsAllKeys(s *session.Session, spec *command.Spec, argv [][]byte) bool {
 	if !s.Is(session.Restricted) {
 		return true
 	}
@@ -41,8 +41,8 @@ func (c *aclChecker) ReadsAllKeys(s *session.Session, spec *command.Spec, argv [
 	return c.w.engine.ACL.ReadsAllKeys(s.User(), &c.request)
 }
 
-// MayUsePrefixes is ReadsAllKeys for the keys with these prefixes, and for writing too if asked.
-func (c *aclChecker) MayUsePrefixes(s *session.Session, cmd *command.Ctx, prefixes []string, write bool) bool {
+// mayUsePrefixes is readsAllKeys for the keys with these prefixes, and for writing too if asked.
+func (c *aclChecker) mayUsePrefixes(s *session.Session, cmd *command.Ctx, prefixes []string, write bool) bool {
 	if !s.Is(session.Restricted) {
 		return true
 	}
@@ -50,9 +50,9 @@ func (c *aclChecker) MayUsePrefixes(s *session.Session, cmd *command.Ctx, prefix
 	return c.w.engine.ACL.MayUsePrefixes(s.User(), &c.request, prefixes, write)
 }
 
-// MayUseKey reports whether the running command of s may read, or with write change, a key that
+// mayUseKey reports whether the running command of s may read, or with write change, a key that
 // it does not name.
-func (c *aclChecker) MayUseKey(s *session.Session, cmd *command.Ctx, key []byte, write bool) bool {
+func (c *aclChecker) mayUseKey(s *session.Session, cmd *command.Ctx, key []byte, write bool) bool {
 	if !s.Is(session.Restricted) {
 		return true
 	}
@@ -60,28 +60,28 @@ func (c *aclChecker) MayUseKey(s *session.Session, cmd *command.Ctx, key []byte,
 	return c.w.engine.ACL.MayUseKey(s.User(), &c.request, key, write)
 }
 
-// ReadablePatterns returns glob patterns for all keys that MayUseKey lets the running command of s read.
-func (c *aclChecker) ReadablePatterns(s *session.Session, cmd *command.Ctx) []string {
-	if c.ReadsAllKeys(s, cmd.Spec, cmd.Argv) {
+// readablePatterns returns glob patterns for all keys that mayUseKey lets the running command of s read.
+func (c *aclChecker) readablePatterns(s *session.Session, cmd *command.Ctx) []string {
+	if c.readsAllKeys(s, cmd.Spec, cmd.Argv) {
 		return []string{"*"}
 	}
 	c.request.Spec, c.request.Argv, c.request.DB = cmd.Spec, cmd.Argv, cmd.Tx.DB()
 	return c.w.engine.ACL.ReadablePatterns(s.User(), &c.request)
 }
 
-// Authorize checks a command line of s in database db and logs a denial. It runs on the
+// authorize checks a command line of s in database db and logs a denial. It runs on the
 // loop of s.
-func (c *aclChecker) Authorize(
+func (c *aclChecker) authorize(
 	s *session.Session, spec *command.Spec, argv [][]byte, db int, in acl.Context,
 ) (d acl.Denial, ok bool) {
 	if !s.Is(session.Restricted) {
 		return d, true
 	}
-	d = c.Check(s.User(), spec, argv, db)
+	d = c.check(s.User(), spec, argv, db)
 	if d.Reason == acl.Granted {
 		return d, true
 	}
-	c.LogDenial(s, d.Reason, in, d.Object(spec, argv), s.User().Name())
+	c.logDenial(s, d.Reason, in, d.Object(spec, argv), s.User().Name())
 	return d, false
 }
 
@@ -89,19 +89,19 @@ func (c *aclChecker) Authorize(
 // able to fill the memory.
 const maxLoggedName = 4096
 
-// LogDenial adds an entry to ACL LOG. It runs on the loop of s.
-func (c *aclChecker) LogDenial(s *session.Session, why acl.Reason, in acl.Context, object, user string) {
+// logDenial adds an entry to ACL LOG. It runs on the loop of s.
+func (c *aclChecker) logDenial(s *session.Session, why acl.Reason, in acl.Context, object, user string) {
 	c.w.engine.ACL.Log.Add(acl.Entry{
 		Reason: why, Context: in,
 		Object: strings.Clone(object[:min(len(object), maxLoggedName)]),
 		User:   strings.Clone(user[:min(len(user), maxLoggedName)]),
-		Client: string(c.w.Turn.View().AppendInfo(nil, s)), Updated: c.w.Turn.Now,
+		Client: string(c.w.Turn.view().AppendInfo(nil, s)), Updated: c.w.Turn.now,
 	}, int(c.w.engine.Config.Int(config.ACLLogMaxLen)))
 }
 
-// LogInByCertificate logs s in as the first enabled user among the names of its
+// logInByCertificate logs s in as the first enabled user among the names of its
 // certificate. If there is none, s stays as it is and ACL LOG gets an entry.
-func (c *aclChecker) LogInByCertificate(s *session.Session, names []string) (name string, ok bool) {
+func (c *aclChecker) logInByCertificate(s *session.Session, names []string) (name string, ok bool) {
 	for _, name = range names {
 		if u := c.w.engine.ACL.Get(name); u != nil && u.On() {
 			s.LogIn(u)
@@ -109,7 +109,7 @@ func (c *aclChecker) LogInByCertificate(s *session.Session, names []string) (nam
 		}
 	}
 	if name != "" {
-		c.LogDenial(s, acl.DeniedCert, acl.TopLevel, "", name)
+		c.logDenial(s, acl.DeniedCert, acl.TopLevel, "", name)
 	}
 	return "", false
 }

@@ -9,19 +9,19 @@ import (
 // Some commands start a stream that goes on without further requests, so admission never sees it again. This file
 // checks those streams whenever a session's rights change.
 
-// CheckStreams closes s if it receives a stream that its user may not have, and narrows its broadcasts otherwise. The
+// checkStreams closes s if it receives a stream that its user may not have, and narrows its broadcasts otherwise. The
 // caller runs a command of s, or has locked all partitions.
-func (c *aclChecker) CheckStreams(s *session.Session) {
+func (c *aclChecker) checkStreams(s *session.Session) {
 	switch {
 	case s.Is(session.Restricted) && c.hasForbiddenStream(s):
 		c.close(s)
 	case getsBroadcasts(s):
-		c.w.Messages.Tracker.FollowRights(s)
+		c.w.Messages.tracker.followRights(s)
 	}
 }
 
 func (c *aclChecker) close(s *session.Session) {
-	if s == c.w.Turn.Session {
+	if s == c.w.Turn.session {
 		s.Quit() // it still gets its reply
 	} else {
 		s.Kill(nil)

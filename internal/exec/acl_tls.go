@@ -14,7 +14,7 @@ import (
 // logInByCertificate implements tls-auth-clients-user. It logs a client in as the user that its
 // certificate names: the common name, or the first URI that matches a user. If no user matches, the
 // client stays the default user.
-func (w *Worker) logInByCertificate(s *session.Session) {
+func (w *worker) logInByCertificate(s *session.Session) {
 	field := w.engine.Config.Int(config.TLSAuthClientsUser)
 	if field == config.TLSUserOff {
 		return
@@ -27,7 +27,7 @@ func (w *Worker) logInByCertificate(s *session.Session) {
 	if field == config.TLSUserFromCN {
 		names = tlsconfig.CommonName(state)
 	}
-	name, ok := w.Access.LogInByCertificate(s, names)
+	name, ok := w.Access.logInByCertificate(s, names)
 	if w.Stats.Auditing() && len(names) > 0 {
 		w.Stats.AuditCertificate(s, names[0], ok)
 	}

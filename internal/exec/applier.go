@@ -7,8 +7,8 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/exec/batch"
-	"sigrun/internal/exec/preempt"
+	"sigrun/internal/exec/internal/batch"
+	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
@@ -41,6 +41,9 @@ type Stream struct {
 	applier *Applier
 	decoder batch.Decoder
 }
+
+// CommandError is the error of Apply for a command of the stream that has failed.
+type CommandError = batch.CommandError
 
 // ErrStopped is the error of Apply after Stop.
 var ErrStopped = errors.New("the replication stream was stopped")
@@ -179,11 +182,11 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	if done > 0 {
 		last, link := &b.Commands[done-1], a.pool.lead.s
 		a.engine.Feed.RelayFrom(a.engine.Keyspace.Space(), last.DB, input[from:last.End])
-		link.DB, link.Active = last.DB, a.pool.lead.w.Turn.Now
+		link.DB, link.Active = last.DB, a.pool.lead.w.Turn.now
 		link.Usage.NetIn += uint64(last.End - from)
 	}
 	if err != nil {
-		a.engine.Local.MarkChanged()
+		a.engine.Local.markChanged()
 		a.Failed()
 	}
 	return done, err

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
-	"sigrun/internal/exec/batch"
 	"sigrun/internal/exec/exectest"
+	"sigrun/internal/exec/internal/batch"
 )
 
 func TestOnlyQuickWritesOfOneKeyAreDivided(t *testing.T) {

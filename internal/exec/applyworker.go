@@ -8,7 +8,7 @@ import (
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
-	"sigrun/internal/exec/batch"
+	"sigrun/internal/exec/internal/batch"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/keyspace/locking"
@@ -23,7 +23,7 @@ import (
 // between never existed on the original server, so clients must not see them. While an AOF loads, clients get no data
 // anyway (replay.go). A replica has to keep them out (applypool.go, slowgroup.go).
 type applyWorker struct {
-	w     *Worker
+	w     *worker
 	s     *session.Session
 	share []batch.Command // its part of the commands that are being divided
 
@@ -40,8 +40,8 @@ type applyWorker struct {
 	keys   []keyspace.Key // see keysOf
 }
 
-func newApplyWorker(w *Worker, failed func(*batch.Command, string) error) *applyWorker {
-	w.effects.Muted, w.frame.Ctx.Origin = true, command.FromReplay
+func newApplyWorker(w *worker, failed func(*batch.Command, string) error) *applyWorker {
+	w.effects.muted, w.frame.ctx.Origin = true, command.FromReplay
 	w.settings.Replaying = true
 	w.reconcile = w.engine.Hooks.Reconcile
 	w.output.writer.Large = func(b []byte, end string) int { return len(b) + len(end) }
@@ -113,7 +113,7 @@ func (aw *applyWorker) run(commands []batch.Command) (done int, err error) {
 	w.trustInput()
 	w.Tx.Usage.OpenBudget()
 	if !aw.announces {
-		w.settings.Events = w.Messages.Events.Configure(0)
+		w.settings.Events = w.Messages.events.configure(0)
 	}
 	for done < len(commands) && err == nil {
 		run := aw.runWindow
@@ -124,8 +124,8 @@ func (aw *applyWorker) run(commands []batch.Command) (done int, err error) {
 		n, err = run(commands[done:])
 		done += n
 	}
-	w.Messages.Tracker.Broadcast()
-	w.effects.Publish()
+	w.Messages.tracker.broadcast()
+	w.effects.publish()
 	w.Tx.Usage.CloseBudget()
 	aw.trim()
 	return done, err
@@ -134,8 +134,8 @@ func (aw *applyWorker) run(commands []batch.Command) (done int, err error) {
 // runWindow runs as many single commands as fit into a window.
 func (aw *applyWorker) runWindow(commands []batch.Command) (done int, err error) {
 	w := aw.w
-	w.window.Clear()
-	for i := 0; i < len(commands) && commands[i].Kind != batch.Multi && !w.window.Full(); i++ {
+	w.window.clear()
+	for i := 0; i < len(commands) && commands[i].Kind != batch.Multi && !w.window.full(); i++ {
 		w.window.addParsed(aw.s, commands[i].Spec, commands[i].Argv)
 	}
 	aw.s.DB = commands[0].DB
@@ -144,29 +144,29 @@ func (aw *applyWorker) runWindow(commands []batch.Command) (done int, err error)
 		w.Stats.BeginWindow(&w.window)
 		defer w.Stats.EndWindow()
 	}
-	for i := range w.window.Requests {
-		r, c := &w.window.Requests[i], &commands[i]
-		w.window.Advance(i)
+	for i := range w.window.requests {
+		r, c := &w.window.requests[i], &commands[i]
+		w.window.advance(i)
 		keys := w.window.keysOf(r)
-		if !r.Hashed || c.Kind != batch.Change {
+		if !r.hashed || c.Kind != batch.Change {
 			keys = aw.findKeys(c)
 		}
 		locked := aw.lock(keys)
-		w.Messages.BeforeEffects()
+		w.Messages.beforeEffects()
 		err := aw.call(c, keys)
 		aw.finish(locked)
 		if err != nil {
 			return i, err
 		}
 	}
-	return len(w.window.Requests), nil
+	return len(w.window.requests), nil
 }
 
 // runTransaction runs the transaction that commands begins with.
 func (aw *applyWorker) runTransaction(commands []batch.Command) (done int, err error) {
 	unit := commands[:batch.UnitLen(commands)]
 	locked := aw.lock(aw.keysOf(unit))
-	aw.w.Messages.BeforeEffects()
+	aw.w.Messages.beforeEffects()
 	defer aw.finish(locked)
 	for i := range unit {
 		if err := aw.call(&unit[i], aw.findKeys(&unit[i])); err != nil {
@@ -203,15 +203,15 @@ func (aw *applyWorker) lock(keys []keyspace.Key) (locked bool) {
 		invariant.Assert(locks.HoldsAll(keys), "an apply worker has locked only some partitions of a command")
 		return false
 	}
-	aw.w.Turn.LockFor(command.Write, keys) // a worker without a loop waits as long as it takes
-	aw.w.Turn.TakeSharedTime()
+	aw.w.Turn.lockFor(command.Write, keys) // a worker without a loop waits as long as it takes
+	aw.w.Turn.takeSharedTime()
 	return true
 }
 
 // finish sends a unit's messages, serves the clients blocked on its keys, and undoes lock, whose result it takes.
 func (aw *applyWorker) finish(locked bool) {
-	aw.w.Messages.AfterEffects()
-	aw.w.Blocking.Serve()
+	aw.w.Messages.afterEffects()
+	aw.w.Blocking.serve()
 	if locked {
 		aw.w.Tx.Unlock()
 	}
@@ -222,23 +222,23 @@ func (aw *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 	if cmd.Spec == nil {
 		return nil
 	}
-	w, s, c := aw.w, aw.s, &aw.w.frame.Ctx
+	w, s, c := aw.w, aw.s, &aw.w.frame.ctx
 	s.DB, s.Last = cmd.DB, cmd.Spec
-	w.frame.Begin(s, cmd.Spec, cmd.Argv)
+	w.frame.begin(s, cmd.Spec, cmd.Argv)
 	c.Keys, c.W.Buf = keys, c.W.Buf[:0]
 	began := w.Stats.Start(c.Spec, len(c.Argv))
 	if cmd.Kind == batch.Change {
-		w.Turn.Since = began
+		w.Turn.since = began
 		w.Tx.Select(s.DB)
 		w.Tx.NoTouch, w.Tx.SeeExpired = false, true
 		if aw.inGroup && aw.slow.expects(cmd) {
 			// The other apply workers of the group need the worker lock, and should not have to wait until this one is
 			// preempted.
-			w.Turn.ForbidPreemption()
-			w.Turn.Detach(locking.Working)
+			w.Turn.forbidPreemption()
+			w.Turn.detach(locking.Working)
 		}
 		w.runCommand(&w.frame)
-		w.effects.Commit(c, s)
+		w.effects.commit(c, s)
 	} else {
 		w.Stats.Called(s, c.Spec)
 	}
@@ -248,7 +248,7 @@ func (aw *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 		aw.slow.record(cmd, nanos)
 	}
 	if aw.announces {
-		w.Messages.Monitor.Ran(c, s)
+		w.Messages.monitor.ran(c, s)
 	}
 	if reply := c.W.Buf; len(reply) > 0 && reply[0] == '-' {
 		return aw.failed(cmd, string(bytes.TrimSpace(reply[1:])))
@@ -263,6 +263,6 @@ func (aw *applyWorker) trim() {
 		out.Buf, aw.keys = nil, nil
 	}
 	aw.finder.Trim()
-	aw.w.window.Trim()
-	aw.w.frame.Trim()
+	aw.w.window.trim()
+	aw.w.frame.trim()
 }

@@ -11,7 +11,7 @@ import (
 // runs one callback at a time. Its methods block, so do not call them from a handler or from within a callback.
 type Background struct {
 	mu     sync.Mutex // a worker releases its worker lock on the way to stopping the world, so that lock is not enough
-	worker *Worker
+	worker *worker
 	closed bool
 }
 
@@ -47,8 +47,8 @@ func (b *Background) Do(f func(tx *keyspace.Txn)) {
 	w.beginTurn(nil)
 	defer w.workerLock.Unlock()
 	f(w.Tx)
-	w.Blocking.ServeExpiredOrEvicted()
-	w.Messages.Tracker.Broadcast()
+	w.Blocking.serveExpiredOrEvicted()
+	w.Messages.tracker.broadcast()
 }
 
 // StopTheWorld waits for the running commands to end, however slow they are, and calls f before any other starts. All

@@ -539,8 +539,8 @@ func TestWaitingIsNotIdle(t *testing.T) {
 	look := func(c *testkit.Client) {
 		t.Helper()
 		done := make(chan struct{})
-		r.loops[0].post(func(w *Worker) {
-			w.limits.Cron()
+		r.loops[0].post(func(w *worker) {
+			w.limits.cron()
 			close(done)
 		})
 		<-done

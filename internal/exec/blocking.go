@@ -27,8 +27,8 @@ import (
 // blockedClients blocks and serves clients on behalf of one worker. It implements waits.Executor. A func(*Clients) that
 // is posted to a loop must be called with the blockedClients of that loop's worker.
 type blockedClients struct {
-	w     *Worker
-	Frame *frame // for commands that run again; it has its own reply buffer
+	w     *worker
+	frame *frame // for commands that run again; it has its own reply buffer
 
 	finder command.KeyFinder
 	// The worker of a job queue blocks again as soon as it is served, so the next wait reuses the memory of the last.
@@ -74,7 +74,7 @@ func blockedCommandOf(r *waits.Request) *blockedCommand { return r.Saved.(*block
 type waitResult struct {
 	reply     []byte
 	uncounted bool       // the handler did not finish, so the call has yet to be counted
-	served    bool       // the handler finished during the wait, so only Session.Calls lacks the call
+	served    bool       // the handler finished during the wait, so only session.Calls lacks the call
 	rejection string     // the error reply, if the command counts as rejected
 	denial    acl.Denial // for ACL LOG
 	wrote     bool       // the reply acknowledges a write
@@ -82,24 +82,24 @@ type waitResult struct {
 	last      bool       // the connection closes after the reply
 }
 
-// Block makes the request in the frame wait. nanos is how long its handler took. For a wait for keys, the command's
+// block makes the request in the frame wait. nanos is how long its handler took. For a wait for keys, the command's
 // partitions are still locked, so that no change can slip in.
-func (b *blockedClients) Block(f *frame, wait *command.Wait, nanos int64) {
-	s := f.Session
+func (b *blockedClients) block(f *frame, wait *command.Wait, nanos int64) {
+	s := f.session
 	r := &waits.Request{Wait: wait, Client: s}
 	if wait.Reason.Unblockable || !wait.StartsAgain() || wait.Job != nil {
 		r.Saved = b.save(f, r, nanos)
 	} else if s.Wait != nil {
 		r.Saved = s.Wait.Saved // a pause between two runs must not lose the job of the first
 	}
-	b.w.engine.Sessions.Waits.Begin(r, s.Wait, b.w.Turn.Now, b.w.Turn.Next.Busy)
+	b.w.engine.Sessions.Waits.Begin(r, s.Wait, b.w.Turn.now, b.w.Turn.next.Busy)
 	if wait.OnKeys() {
 		b.awaitKeys(blockedCommandOf(r))
 	}
 }
 
 func (b *blockedClients) save(f *frame, r *waits.Request, nanos int64) *blockedCommand {
-	c, s := &f.Ctx, f.Session
+	c, s := &f.ctx, f.session
 	cmd := b.newCommand()
 	cmd.request, cmd.session, cmd.spec, cmd.secrets = r, s, c.Spec, c.Outcome.Secrets
 	cmd.proto3, cmd.flags, cmd.firstNanos, cmd.waiter.DB = s.Proto3, s.Flags(), nanos, s.DB
@@ -172,7 +172,7 @@ func (b *blockedClients) Expire(r *waits.Request) {
 // that needs their partitions. If a slow command holds one, unlessEnded only returns the stall.
 func (b *blockedClients) unlessEnded(r *waits.Request, end func()) event.Event {
 	if r.OnKeys() {
-		if stall := b.w.Turn.Lock(blockedCommandOf(r).keys); stall.Exists() {
+		if stall := b.w.Turn.lock(blockedCommandOf(r).keys); stall.Exists() {
 			return stall
 		}
 		defer b.w.Tx.Unlock()
@@ -183,10 +183,10 @@ func (b *blockedClients) unlessEnded(r *waits.Request, end func()) event.Event {
 	return event.Event{}
 }
 
-// Forget ends the wait of a session of this worker, if it has one, without a reply: the connection is gone, or the
-// request has had its last try. If Forget returns a stall, which only a wait for keys can, the caller has to call it
+// forget ends the wait of a session of this worker, if it has one, without a reply: the connection is gone, or the
+// request has had its last try. If forget returns a stall, which only a wait for keys can, the caller has to call it
 // again afterwards.
-func (b *blockedClients) Forget(s *session.Session) event.Event {
+func (b *blockedClients) forget(s *session.Session) event.Event {
 	r := s.Wait
 	if r == nil {
 		return event.Event{}
@@ -223,8 +223,8 @@ func (b *blockedClients) finish(cmd *blockedCommand, r waitResult) {
 
 // onLoopOf calls f later, on the loop of s. Calls keep their order.
 func (b *blockedClients) onLoopOf(s *session.Session, f func(owner *blockedClients)) {
-	if b.w.Turn.Ticking && b.w.Turn.Owns(s) && !s.Is(session.Detached) { // mail waits until a command is back
-		b.w.Turn.AtEndOfTick(func() { f(b) })
+	if b.w.Turn.ticking && b.w.Turn.owns(s) && !s.Is(session.Detached) { // mail waits until a command is back
+		b.w.Turn.atEndOfTick(func() { f(b) })
 		return
 	}
 	s.Conn.Post(f)
@@ -236,7 +236,7 @@ func (b *blockedClients) answer(cmd *blockedCommand, r waitResult) {
 	if s.Wait != cmd.request { // the connection has closed meanwhile
 		return
 	}
-	s.Release(b.w.Turn.Now)
+	s.Release(b.w.Turn.now)
 	s.Wait, s.Push.Caching = nil, false
 	if r.served {
 		s.Calls++
@@ -250,7 +250,7 @@ func (b *blockedClients) answer(cmd *blockedCommand, r waitResult) {
 		recorder.Rejected(cmd.spec, r.rejection)
 	}
 	if d := r.denial; d.Reason != acl.Granted {
-		b.w.Access.LogDenial(s, d.Reason, acl.TopLevel, d.Object(cmd.spec, cmd.argv), s.User().Name())
+		b.w.Access.logDenial(s, d.Reason, acl.TopLevel, d.Object(cmd.spec, cmd.argv), s.User().Name())
 	}
 	if recorder.Auditing() && len(r.reply) > 0 { // without a reply, the outcome is unknown
 		recorder.Audit(b.load(cmd), s, r.reply)
@@ -262,12 +262,12 @@ func (b *blockedClients) answer(cmd *blockedCommand, r waitResult) {
 		s.Conn.Write(r.reply)
 	case s.Is(session.Closing):
 	case !r.wrote:
-		b.w.output.Push(s, r.reply)
+		b.w.output.push(s, r.reply)
 	case r.term != s.Conn.Lease().Term(): // the server was deposed after the write, which may therefore be lost
 		s.Abort(netio.ErrRevoked)
 	default:
 		s.Conn.Promise()
-		b.w.output.Push(s, r.reply)
+		b.w.output.push(s, r.reply)
 	}
 	if r.last {
 		s.Quit()
@@ -280,8 +280,8 @@ func isAnswered(s *session.Session) bool { return s.Is(session.Retrying) && s.Wa
 
 // load puts the command of w into the frame.
 func (b *blockedClients) load(cmd *blockedCommand) *command.Ctx {
-	b.Frame.Begin(cmd.session, cmd.spec, cmd.argv)
-	c := &b.Frame.Ctx
+	b.frame.begin(cmd.session, cmd.spec, cmd.argv)
+	c := &b.frame.ctx
 	c.Keys, c.Resumed, c.Outcome.Secrets = cmd.keys, cmd.request.Wait, cmd.secrets
 	c.W.Buf, c.W.Proto3 = nil, cmd.proto3
 	return c

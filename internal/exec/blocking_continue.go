@@ -25,7 +25,7 @@ func (b *blockedClients) Continue(r *waits.Request) {
 	}
 	if r.Waiting() { // others may have run while this worker waited for all partitions
 		b.runAgain(cmd, r.Then)
-		b.Serve()
+		b.serve()
 	}
 	if b.w.Tx.Locks.Held() {
 		b.w.Tx.Unlock()
@@ -37,17 +37,17 @@ func (b *blockedClients) Continue(r *waits.Request) {
 func (b *blockedClients) lockToWrite(keys []keyspace.Key, all bool) (retry event.Event) {
 	switch {
 	case b.w.engine.State.Any(holdsWrites):
-		return b.w.Turn.Next.Change
+		return b.w.Turn.next.Change
 	case all:
-		retry = b.w.Turn.LockAll()
+		retry = b.w.Turn.lockAll()
 		if !retry.Exists() && b.w.engine.State.Any(holdsWrites) { // the worker gave up its worker lock on the way
 			b.w.Tx.Unlock()
-			return b.w.Turn.Next.Change
+			return b.w.Turn.next.Change
 		}
 	case len(keys) > 0:
-		retry = b.w.Turn.LockFor(command.Write, keys)
+		retry = b.w.Turn.lockFor(command.Write, keys)
 	}
-	b.w.Turn.ReadClock()
+	b.w.Turn.readClock()
 	return retry
 }
 

@@ -23,10 +23,10 @@ func (b *blockedClients) awaitKeys(cmd *blockedCommand) {
 	}
 }
 
-// Serve runs the commands that wait for keys which the worker's open transaction has
+// serve runs the commands that wait for keys which the worker's open transaction has
 // changed, oldest first. They may make further keys ready. A key whose waiters need partitions
-// that are not locked, as when a read has found it expired, is left to ServeExpiredOrEvicted.
-func (b *blockedClients) Serve() {
+// that are not locked, as when a read has found it expired, is left to serveExpiredOrEvicted.
+func (b *blockedClients) serve() {
 	if b.w.Tx.Waits().HasReady() {
 		b.serveReady()
 	}
@@ -35,7 +35,7 @@ func (b *blockedClients) Serve() {
 func (b *blockedClients) serveReady() {
 	tx := b.w.Tx
 	db, dirty := tx.DB(), tx.Dirty
-	b.w.Turn.RefreshTime(b.w.Turn.Clock.Mono()) // the command that made them ready may have been slow
+	b.w.Turn.refreshTime(b.w.Turn.clock.Mono()) // the command that made them ready may have been slow
 	for k, ok := tx.Waits().NextReady(); ok; k, ok = tx.Waits().NextReady() {
 		b.serveKey(k)
 	}
@@ -70,7 +70,7 @@ func (b *blockedClients) setRetry(cmd *blockedCommand, at int64) {
 	if at == 0 {
 		return
 	}
-	cmd.stopRetry = b.w.engine.Sessions.Waits.CallAt(at, b.w.Turn.Now, func() {
+	cmd.stopRetry = b.w.engine.Sessions.Waits.CallAt(at, b.w.Turn.now, func() {
 		cmd.session.Conn.Post(func(owner *blockedClients) {
 			stillDue := cmd.retryAt.CompareAndSwap(at, 0)
 			if stillDue {
@@ -83,17 +83,17 @@ func (b *blockedClients) setRetry(cmd *blockedCommand, at int64) {
 // serveLater serves a key that a timer has made ready. No partition is locked.
 func (b *blockedClients) serveLater(k keyspace.ReadyKey) {
 	if retry := b.lockToWrite([]keyspace.Key{k.Key}, false); retry.Exists() {
-		b.w.Turn.PostAfter(retry, func(b *blockedClients) { b.serveLater(k) })
+		b.w.Turn.postAfter(retry, func(b *blockedClients) { b.serveLater(k) })
 		return
 	}
 	defer b.w.Tx.Unlock()
 	b.serveKey(k)
-	b.Serve()
+	b.serve()
 }
 
-// ServeExpiredOrEvicted serves the clients that wait for keys which expired or were evicted
+// serveExpiredOrEvicted serves the clients that wait for keys which expired or were evicted
 // outside of a write to them. No partition is locked. During a slow command it leaves them to a later call.
-func (b *blockedClients) ServeExpiredOrEvicted() {
+func (b *blockedClients) serveExpiredOrEvicted() {
 	if tx := b.w.Tx; tx.Waits().HasReady() && !tx.Locks.LockAllUnlessStalled().Exists() {
 		b.serveReady()
 		tx.Unlock()
@@ -105,7 +105,7 @@ func (b *blockedClients) ServeExpiredOrEvicted() {
 // its own loop leaves alone while it is blocked.
 func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) {
 	s, tx := cmd.session, b.w.Tx
-	if !cmd.request.Waiting() || b.w.Turn.Owns(s) && s.Conn.Closing() { // whatever it popped would be lost
+	if !cmd.request.Waiting() || b.w.Turn.owns(s) && s.Conn.Closing() { // whatever it popped would be lost
 		b.end(cmd.request)
 		return
 	}
@@ -116,17 +116,17 @@ func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) 
 	tx.NoTouch, tx.SeeExpired = cmd.flags&session.NoTouch != 0, false
 	c := b.load(cmd)
 	c.W.Buf = b.spareReply
-	began := b.w.Turn.Clock.Mono()
-	b.w.Messages.BeforeEffects()
-	b.w.Messages.Tracker.Withhold()
-	b.w.runHandler(b.Frame, handler)
-	withheld := b.w.Messages.Tracker.TakeWithheld()
+	began := b.w.Turn.clock.Mono()
+	b.w.Messages.beforeEffects()
+	b.w.Messages.tracker.withhold()
+	b.w.runHandler(b.frame, handler)
+	withheld := b.w.Messages.tracker.takeWithheld()
 	switch next := c.Outcome.Wait; {
 	case next == nil:
-		nanos := b.w.Turn.Clock.Mono() - began
+		nanos := b.w.Turn.clock.Mono() - began
 		b.w.Stats.Took(c, s, nanos)
 		cmd.chargeSlot(&b.w.Stats, nanos, c.W.Buf)
-		b.w.effects.Commit(c, s)
+		b.w.effects.commit(c, s)
 		b.spareReply = nil // the result owns the buffer now
 		b.finish(cmd,
 			waitResult{reply: c.W.Buf, served: true, wrote: cmd.spec.Is(command.Write), term: s.Conn.Lease().Term()})
@@ -135,10 +135,10 @@ func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) 
 	default:
 		cmd.request.WaitAgain(next)
 	}
-	b.w.Messages.AfterEffects()
+	b.w.Messages.afterEffects()
 	c.W.Buf = nil
 	if len(withheld) > 0 {
-		b.onLoopOf(s, func(owner *blockedClients) { owner.w.Messages.Tracker.SendWithheld(s, withheld) })
+		b.onLoopOf(s, func(owner *blockedClients) { owner.w.Messages.tracker.sendWithheld(s, withheld) })
 	}
 }
 
@@ -148,7 +148,7 @@ func (b *blockedClients) stillPermitted(cmd *blockedCommand) bool {
 	if u.Free() {
 		return true
 	}
-	d := b.w.Access.Check(u, cmd.spec, cmd.argv, cmd.waiter.DB)
+	d := b.w.Access.check(u, cmd.spec, cmd.argv, cmd.waiter.DB)
 	if d.Reason == acl.Granted {
 		return true
 	}

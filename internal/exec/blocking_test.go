@@ -19,13 +19,13 @@ import (
 func (r *workerRig) start(line string) *session.Session {
 	s := r.Connect()
 	c := r.Load(s, line)
-	r.w.Turn.LockFor(c.Spec.Flags, c.Keys)
+	r.w.Turn.lockFor(c.Spec.Flags, c.Keys)
 	r.w.runCommand(&r.w.frame)
-	r.w.effects.Commit(c, s)
+	r.w.effects.commit(c, s)
 	if c.Outcome.Wait != nil {
-		r.w.Blocking.Block(&r.w.frame, c.Outcome.Wait, 0)
+		r.w.Blocking.block(&r.w.frame, c.Outcome.Wait, 0)
 	}
-	r.w.Blocking.Serve()
+	r.w.Blocking.serve()
 	r.Tx.Unlock()
 	for _, arg := range c.Argv {
 		clear(arg)
@@ -36,7 +36,7 @@ func (r *workerRig) start(line string) *session.Session {
 func (r *workerRig) runPosted(posted []any) {
 	for _, f := range posted {
 		if wakeup, ok := f.(waits.Wakeup); ok {
-			wakeup.Deliver(&r.w.Blocking, r.w.Turn.Now)
+			wakeup.Deliver(&r.w.Blocking, r.w.Turn.now)
 		} else {
 			f.(func(*blockedClients))(&r.w.Blocking)
 		}
@@ -88,7 +88,7 @@ func TestEndedWaitTakesNoElement(t *testing.T) {
 		end    func(*workerRig, *session.Session)
 		answer string
 	}{
-		"closed":  {func(r *workerRig, s *session.Session) { r.w.Blocking.Forget(s) }, ""},
+		"closed":  {func(r *workerRig, s *session.Session) { r.w.Blocking.forget(s) }, ""},
 		"closing": {func(_ *workerRig, s *session.Session) { s.Abort(nil) }, ""},
 		"denied": {
 			func(r *workerRig, _ *session.Session) { r.User("default", "resetkeys") },

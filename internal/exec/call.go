@@ -20,58 +20,58 @@ import (
 // frame is one running command and its session. A worker has a frame for each level at
 // which commands can nest, and reuses them.
 type frame struct {
-	Ctx     command.Ctx
-	Session *session.Session
-	// Turn, unless nil, is where the handlers of data commands that may take long run in a section.
-	Turn *turn
+	ctx     command.Ctx
+	session *session.Session
+	// turn, unless nil, is where the handlers of data commands that may take long run in a section.
+	turn *turn
 
-	// InMemory tells the next runCommand that none of the command's keys is cold, which saves it a look.
-	InMemory bool
+	// inMemory tells the next runCommand that none of the command's keys is cold, which saves it a look.
+	inMemory bool
 
 	finder command.KeyFinder
 }
 
-// Begin loads a command line of s into the frame. The caller then sets Ctx.Keys, or
-// calls FindKeys.
-func (f *frame) Begin(s *session.Session, spec *command.Spec, argv [][]byte) {
-	f.Session = s
-	f.Ctx.Begin(spec, argv)
+// begin loads a command line of s into the frame. The caller then sets ctx.Keys, or
+// calls findKeys.
+func (f *frame) begin(s *session.Session, spec *command.Spec, argv [][]byte) {
+	f.session = s
+	f.ctx.Begin(spec, argv)
 }
 
-// FindKeys finds and hashes the keys of the command line.
-func (f *frame) FindKeys() { f.Ctx.Keys = f.finder.Find(f.Ctx.Spec, f.Ctx.Argv) }
+// findKeys finds and hashes the keys of the command line.
+func (f *frame) findKeys() { f.ctx.Keys = f.finder.Find(f.ctx.Spec, f.ctx.Argv) }
 
 // endSection follows a handler. Even one that is not preemptible may have begun a section.
 func (f *frame) endSection() {
-	if f.Turn != nil {
-		f.Turn.EndSection()
+	if f.turn != nil {
+		f.turn.endSection()
 	}
 }
 
-// Trim lets go of the last command, and frees the room that a huge one needed.
-func (f *frame) Trim() {
-	f.Ctx.Argv, f.Ctx.Keys = nil, nil
-	f.Ctx.Outcome.Effects.Reset()
+// trim lets go of the last command, and frees the room that a huge one needed.
+func (f *frame) trim() {
+	f.ctx.Argv, f.ctx.Keys = nil, nil
+	f.ctx.Outcome.Effects.Reset()
 	f.finder.Trim()
 }
 
 // runCommand calls the handler of the frame's command, writes its error if it returns one, and
 // counts the call. A command that blocks counts when its wait ends. Afterwards
 // Ctx.Outcome and Tx.Dirty say what the command did, and the caller commits that.
-func (w *Worker) runCommand(f *frame) { w.runHandler(f, f.Ctx.Spec.Run) }
+func (w *worker) runCommand(f *frame) { w.runHandler(f, f.ctx.Spec.Run) }
 
 // runHandler is runCommand with a given handler, such as command.Wait.Then.
-func (w *Worker) runHandler(f *frame, handler command.Handler) {
-	c, s := &f.Ctx, f.Session
+func (w *worker) runHandler(f *frame, handler command.Handler) {
+	c, s := &f.ctx, f.session
 	c.Tx.Dirty = 0
 	// Ask only now: the AOF may have been turned on while the command waited for its partitions.
-	c.Outcome.Effects.Wanted = w.effects.Enabled()
+	c.Outcome.Effects.Wanted = w.effects.enabled()
 	observed := s.Push.Tracker != nil
 	if observed {
-		w.Messages.Tracker.BeforeHandler(c, s)
+		w.Messages.tracker.beforeHandler(c, s)
 	}
-	if f.Turn != nil && c.Spec.Preemptible(len(c.Argv)) {
-		f.Turn.BeginSection()
+	if f.turn != nil && c.Spec.Preemptible(len(c.Argv)) {
+		f.turn.beginSection()
 	}
 	tiered, wantedValues := c.Tx.Tiered(), false
 	if tiered {
@@ -92,7 +92,7 @@ func (w *Worker) runHandler(f *frame, handler command.Handler) {
 		c.Tx.Cold().Want(wantedValues)
 	}
 	if observed {
-		w.Messages.Tracker.AfterHandler(c, s)
+		w.Messages.tracker.afterHandler(c, s)
 	}
 	if wait := command.WaitOf(err); wait != nil && c.MayBlock() {
 		c.Outcome.Wait, err = wait, nil

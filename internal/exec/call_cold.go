@@ -7,15 +7,15 @@ import (
 
 // invoke calls a handler. With a tier, it first gets the cold values of the command's keys, so that a failure comes
 // before any change. A lookup of another key may still fail, and then unwinds the handler.
-func (w *Worker) invoke(f *frame, handler command.Handler) error {
-	if !f.Ctx.Tx.Tiered() {
-		return handler(&f.Ctx)
+func (w *worker) invoke(f *frame, handler command.Handler) error {
+	if !f.ctx.Tx.Tiered() {
+		return handler(&f.ctx)
 	}
 	return w.invokeTiered(f, handler)
 }
 
-func (w *Worker) invokeTiered(f *frame, handler command.Handler) (err error) {
-	c := &f.Ctx
+func (w *worker) invokeTiered(f *frame, handler command.Handler) (err error) {
+	c := &f.ctx
 	if f.needsCopies() {
 		if err := c.Tx.Cold().Prepare(c.Keys); err != nil {
 			return err
@@ -39,8 +39,8 @@ func (w *Worker) invokeTiered(f *frame, handler command.Handler) (err error) {
 // needsCopies reports whether the handler that is about to run may look at cold values of its keys. A script leaves
 // that to the commands that it calls, and a command that continues has recalled them when it began.
 func (f *frame) needsCopies() bool {
-	c, inMemory := &f.Ctx, f.InMemory
-	f.InMemory = false
+	c, inMemory := &f.ctx, f.inMemory
+	f.inMemory = false
 	if inMemory || !c.Tx.Cold().Wanted() || !c.Tx.Locks.Held() || !c.Tx.Keyspace().Tier.InUse() {
 		return false
 	}

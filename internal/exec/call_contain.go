@@ -11,8 +11,8 @@ func containable(spec *command.Spec) bool {
 }
 
 // invokeContained calls a handler that is containable. If it panics, only its command fails.
-func (w *Worker) invokeContained(f *frame, handler command.Handler) (err error) {
-	c := &f.Ctx
+func (w *worker) invokeContained(f *frame, handler command.Handler) (err error) {
+	c := &f.ctx
 	mark, locked, returned := c.W.Mark(), c.Tx.Locks.Held(), false
 	defer func() {
 		if returned || w.engine.Panics == nil || c.Tx.Changing() {
@@ -31,14 +31,14 @@ func (w *Worker) invokeContained(f *frame, handler command.Handler) (err error) 
 }
 
 // abandonReply takes back the reply that began at mark, and returns the command's error, which is usually err.
-func (w *Worker) abandonReply(f *frame, mark int, err error) error {
-	c := &f.Ctx
+func (w *worker) abandonReply(f *frame, mark int, err error) error {
+	c := &f.ctx
 	if c.W != &w.output.writer {
 		c.W.Buf = c.W.Buf[:mark]
 		return err
 	}
-	if !w.output.TakeBack(mark) {
-		f.Session.Quit() // the client would read anything further as a part of this reply
+	if !w.output.takeBack(mark) {
+		f.session.Quit() // the client would read anything further as a part of this reply
 		return command.ErrNoReply
 	}
 	return err

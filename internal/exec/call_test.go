@@ -46,7 +46,7 @@ func TestOnlyReadsOfTrackingSessionsAreRemembered(t *testing.T) {
 	r := newWorkerRig(t)
 	s := r.Connect()
 	r.Run(s, "get before")
-	r.w.Messages.Tracker.Enable(s, 0, nil, nil)
+	r.w.Messages.tracker.enable(s, 0, nil, nil)
 	r.Run(s, "get after")
 	exectest.Equal(t, "tracked keys", r.Sessions.Tracking.Keys(), 1)
 }
@@ -57,7 +57,7 @@ func TestFrameLetsGoOfTheRequest(t *testing.T) {
 	c := r.Load(s, "mset a 1 b 2")
 	exectest.Equal(t, "keys", len(c.Keys), 2)
 	c.Outcome.Effects.Space = r.Tx.Keyspace().Space()
-	r.w.frame.Trim()
+	r.w.frame.trim()
 	exectest.Equal(t, "views of the input", len(c.Argv)+len(c.Keys), 0)
 	exectest.Equal(t, "has its space", c.Outcome.Effects.Space != nil, true)
 }

@@ -15,7 +15,7 @@ import (
 // caller is the command.Caller of a frame. It is how a handler reaches back to its session
 // and its worker.
 type caller struct {
-	worker *Worker
+	worker *worker
 	frame  *frame
 }
 
@@ -23,14 +23,14 @@ type caller struct {
 // waits for the worker lock if the handler has been preempted.
 func SessionOf(c *command.Ctx) *session.Session {
 	by := c.Caller.(*caller)
-	by.worker.Turn.EndSection()
-	return by.frame.Session
+	by.worker.Turn.endSection()
+	return by.frame.session
 }
 
 // workerOf returns the worker that runs a command. Like SessionOf, it ends the handler's section.
-func workerOf(c *command.Ctx) *Worker {
+func workerOf(c *command.Ctx) *worker {
 	w := c.Caller.(*caller).worker
-	w.Turn.EndSection()
+	w.Turn.endSection()
 	return w
 }
 
@@ -39,14 +39,14 @@ func workerOf(c *command.Ctx) *Worker {
 func EngineOf(c *command.Ctx) *Engine { return c.Caller.(*caller).worker.engine }
 
 // FollowsWrite reports whether the transaction or script around a command has effects that are not in the feed yet.
-func FollowsWrite(c *command.Ctx) bool { return workerOf(c).effects.Pending() }
+func FollowsWrite(c *command.Ctx) bool { return workerOf(c).effects.pending() }
 
 // Preemptible calls f in a section (see package turn), for a handler that is otherwise not in one.
 func Preemptible(c *command.Ctx, f func()) {
 	t := &workerOf(c).Turn
-	t.BeginSection()
+	t.beginSection()
 	f()
-	t.EndSection()
+	t.endSection()
 }
 
 // MayRun reports whether the user of a command may run another command line too. The line starts
@@ -61,13 +61,13 @@ func MayRun(c *command.Ctx, line ...string) bool {
 		argv[i] = []byte(word)
 	}
 	spec := command.Select(w.engine.Table.LookupReplayed(argv[0]), argv)
-	return spec != nil && w.Access.Check(s.User(), spec, argv, s.DB).Reason == acl.Granted
+	return spec != nil && w.Access.check(s.User(), spec, argv, s.DB).Reason == acl.Granted
 }
 
-// ReadablePatterns returns glob patterns for the keys that a command may read without naming them.
+// readablePatterns returns glob patterns for the keys that a command may read without naming them.
 func ReadablePatterns(c *command.Ctx) []string {
 	by := c.Caller.(*caller)
-	return by.worker.Access.ReadablePatterns(by.frame.Session, c)
+	return by.worker.Access.readablePatterns(by.frame.session, c)
 }
 
 // NoteEvent tells the history what a command has done, and for which user. It passes over the replay of an AOF.
@@ -89,7 +89,7 @@ func SetProto(c *command.Ctx, proto int) {
 // locked.
 func ResetSession(c *command.Ctx) {
 	s, w := SessionOf(c), workerOf(c)
-	w.multi.Reset(s)
+	w.multi.reset(s)
 	w.stopMessages(s)
 	s.DB, s.Name = 0, ""
 	s.Set(session.ReplyOff|session.ReplySkip|session.NoEvict|session.NoTouch, false)
@@ -99,20 +99,20 @@ func ResetSession(c *command.Ctx) {
 }
 
 // stopMessages ends the subscriptions, the monitoring and the tracking of s, which is on the worker's loop.
-func (w *Worker) stopMessages(s *session.Session) {
+func (w *worker) stopMessages(s *session.Session) {
 	s.StopListening()
-	w.Messages.Mailbox.Unsubscribed(s)
+	w.Messages.mailbox.unsubscribed(s)
 	s.StopTracking()
 }
 
 // ViewOf returns the point of view from which a command describes sessions.
-func ViewOf(c *command.Ctx) session.View { return workerOf(c).Turn.View() }
+func ViewOf(c *command.Ctx) session.View { return workerOf(c).Turn.view() }
 
 // RecorderOf returns the statistics of the worker that runs a command.
 func RecorderOf(c *command.Ctx) *measure.Recorder { return &workerOf(c).Stats }
 
 // Time returns the reply of TIME, in Unix microseconds. Within a transaction or script it stands still.
-func Time(c *command.Ctx) int64 { return workerOf(c).Turn.Micros(c) }
+func Time(c *command.Ctx) int64 { return workerOf(c).Turn.wallTime(c) }
 
 // BeforeFlush lets the cluster, if there is one, refuse a command that deletes keys without naming them. The command
 // has stopped the world.
@@ -129,7 +129,7 @@ func Authenticate(c *command.Ctx, name, password []byte) bool {
 	s, w := SessionOf(c), workerOf(c)
 	user := w.engine.ACL.Authenticate(name, password)
 	if user == nil {
-		w.Access.LogDenial(s, acl.DeniedAuth, s.ACLContext(), string(c.Argv[0]), string(name))
+		w.Access.logDenial(s, acl.DeniedAuth, s.ACLContext(), string(c.Argv[0]), string(name))
 		return false
 	}
 	LogIn(c, user)
@@ -141,24 +141,24 @@ func Authenticate(c *command.Ctx, name, password []byte) bool {
 func LogIn(c *command.Ctx, user *acl.User) {
 	s := SessionOf(c)
 	s.LogIn(user)
-	workerOf(c).Access.CheckStreams(s)
+	workerOf(c).Access.checkStreams(s)
 }
 
 // Authorize returns a NOPERM error, and adds an entry to ACL LOG, unless the user of c may run another command line.
 func Authorize(c *command.Ctx, spec *command.Spec, argv [][]byte) error {
 	s := SessionOf(c)
-	if denial, ok := workerOf(c).Access.Authorize(s, spec, argv, s.DB, acl.TopLevel); !ok {
+	if denial, ok := workerOf(c).Access.authorize(s, spec, argv, s.DB, acl.TopLevel); !ok {
 		return command.ErrNoPermission(denial.Message(s.User(), spec))
 	}
 	return nil
 }
 
-func (c *caller) Unlimited() bool { return c.frame.Session.Is(session.Unlimited) }
+func (c *caller) Unlimited() bool { return c.frame.session.Is(session.Unlimited) }
 
-func (c *caller) Library() string { return c.frame.Session.Library.Recognized }
+func (c *caller) Library() string { return c.frame.session.Library.Recognized }
 
 func (c *caller) WantsValkeyReplies() bool {
-	s := c.frame.Session
+	s := c.frame.session
 	setting := c.worker.engine.Config.Int(config.ModuleReplies)
 	switch {
 	case s.Is(session.Internal | session.SlotImport): // nobody reads the replies
@@ -171,57 +171,57 @@ func (c *caller) WantsValkeyReplies() bool {
 
 func (c *caller) Unsent() int {
 	t := &c.worker.Turn
-	defer t.ResumeSection(t.EndSection())
-	if s := c.frame.Session; s != nil && s.Backlog.Present {
+	defer t.resumeSection(t.endSection())
+	if s := c.frame.session; s != nil && s.Backlog.Present {
 		return s.Usage.Unsent
 	}
 	return 0
 }
 
 func (c *caller) ReadsAllKeys() bool {
-	return c.worker.Access.ReadsAllKeys(c.frame.Session, c.frame.Ctx.Spec, c.frame.Ctx.Argv)
+	return c.worker.Access.readsAllKeys(c.frame.session, c.frame.ctx.Spec, c.frame.ctx.Argv)
 }
 
 func (c *caller) MayUsePrefixes(prefixes []string, write bool) bool {
-	return c.worker.Access.MayUsePrefixes(c.frame.Session, &c.frame.Ctx, prefixes, write)
+	return c.worker.Access.mayUsePrefixes(c.frame.session, &c.frame.ctx, prefixes, write)
 }
 
 func (c *caller) MayUseKey(key []byte, write bool) bool {
-	return c.worker.Access.MayUseKey(c.frame.Session, &c.frame.Ctx, key, write)
+	return c.worker.Access.mayUseKey(c.frame.session, &c.frame.ctx, key, write)
 }
 
 func (c *caller) Replicated() bool { return c.worker.engine.Feed.HasBacklog() }
 
-// The remaining methods implement the Session of the pub/sub commands.
+// The remaining methods implement the session of the pub/sub commands.
 
 func (c *caller) Hub() *pubsub.Hub { return c.worker.engine.Sessions.Hub }
 
-func (c *caller) Subscriptions(k pubsub.Kind) int { return c.frame.Session.Push.Subscriptions(k) }
+func (c *caller) Subscriptions(k pubsub.Kind) int { return c.frame.session.Push.Subscriptions(k) }
 
 // beforeSubscriptionChange lets the earlier messages of a transaction reach those who were listening at their time.
-func (c *caller) beforeSubscriptionChange() { c.worker.Messages.SendEarly() }
+func (c *caller) beforeSubscriptionChange() { c.worker.Messages.sendEarly() }
 
 func (c *caller) Subscribe(k pubsub.Kind, name []byte) {
 	c.beforeSubscriptionChange()
-	c.frame.Session.Subscribe(k, name)
+	c.frame.session.Subscribe(k, name)
 }
 
 func (c *caller) Unsubscribe(k pubsub.Kind, name []byte) {
 	c.beforeSubscriptionChange()
-	if s := c.frame.Session; s.Push.Listener != nil && s.Push.Listener.Unsubscribe(k, name) {
-		c.worker.Messages.Mailbox.Unsubscribed(s)
+	if s := c.frame.session; s.Push.Listener != nil && s.Push.Listener.Unsubscribe(k, name) {
+		c.worker.Messages.mailbox.unsubscribed(s)
 	}
 }
 
 func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 	c.beforeSubscriptionChange()
-	s := c.frame.Session
+	s := c.frame.session
 	if s.Push.Listener == nil {
 		return nil
 	}
 	name = s.Push.Listener.UnsubscribeOldest(k)
 	if name != nil {
-		c.worker.Messages.Mailbox.Unsubscribed(s)
+		c.worker.Messages.mailbox.unsubscribed(s)
 	}
 	return name
 }
@@ -229,23 +229,23 @@ func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
 	e := c.worker.engine
 	inGroup := e.Durability.Grouped()
-	isRepeated := inGroup && c.frame.Session.Is(session.Internal|session.Shard) // a leader has forwarded it already
+	isRepeated := inGroup && c.frame.session.Is(session.Internal|session.Shard) // a leader has forwarded it already
 	if e.cluster != nil && !isRepeated {
-		c.worker.Messages.Publisher.Forward(e.cluster, k, channel, message)
+		c.worker.Messages.publisher.Forward(e.cluster, k, channel, message)
 	}
 	if (e.cluster == nil || inGroup) && !admission.PassesPause(e.State, channel) {
-		c.frame.Ctx.Outcome.Published = c.frame.Ctx.Replicated()
+		c.frame.ctx.Outcome.Published = c.frame.ctx.Replicated()
 	}
-	return c.worker.Messages.Publisher.Publish(k, channel, message)
+	return c.worker.Messages.publisher.Publish(k, channel, message)
 }
 
 func (c *caller) Confirm(ctx *command.Ctx, write func(w *resp.Writer)) {
-	s := c.frame.Session
+	s := c.frame.session
 	if !s.Is(session.Muted) {
 		write(ctx.W)
 		return
 	}
 	w := resp.Writer{Proto3: s.Proto3}
 	write(&w)
-	c.worker.Messages.Publisher.Tell(s.Listener(), w.Buf, true)
+	c.worker.Messages.publisher.Tell(s.Listener(), w.Buf, true)
 }

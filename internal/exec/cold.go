@@ -3,7 +3,7 @@ package exec
 import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
-	"sigrun/internal/exec/batch"
+	"sigrun/internal/exec/internal/batch"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/keyspace/locking"
@@ -28,7 +28,7 @@ const (
 
 // fetchCold makes sure that the cold values of the request in the frame are in memory. Its partitions are locked. If it
 // returns a wait or another error, it has unlocked them.
-func (w *Worker) fetchCold(c *command.Ctx, s *session.Session) error {
+func (w *worker) fetchCold(c *command.Ctx, s *session.Session) error {
 	fetches, tr := 0, w.engine.Keyspace.Tier
 	if s.Is(session.Retrying) && s.Wait.Fetch.Values != nil {
 		fetches = s.Wait.Fetch.Count
@@ -44,7 +44,7 @@ func (w *Worker) fetchCold(c *command.Ctx, s *session.Session) error {
 		w.visitValueKeys(c, s, func(keys []keyspace.Key) { values = w.Tx.Cold().Collect(values, keys, limit) })
 	}
 	if values == nil {
-		w.frame.InMemory = len(c.Keys) > 0
+		w.frame.inMemory = len(c.Keys) > 0
 		return nil
 	}
 	if err := w.admitValues(c, s); err != nil {
@@ -66,7 +66,7 @@ func (w *Worker) fetchCold(c *command.Ctx, s *session.Session) error {
 
 // admitValues refuses or delays a request whose cold values do not fit into memory. A transaction or a script must not
 // find that out halfway.
-func (w *Worker) admitValues(c *command.Ctx, s *session.Session) error {
+func (w *worker) admitValues(c *command.Ctx, s *session.Session) error {
 	length := func(seen map[uint32]bool) (bytes int64) {
 		w.visitValueKeys(c, s, func(keys []keyspace.Key) { bytes += w.Tx.Cold().Length(keys, seen) })
 		return bytes
@@ -81,7 +81,7 @@ func (w *Worker) admitValues(c *command.Ctx, s *session.Session) error {
 
 // checkValues makes a transaction or a script fail now, and not halfway, if one of its values cannot be read. It evicts
 // the key instead if it may. After an error it has unlocked the partitions.
-func (w *Worker) checkValues(c *command.Ctx, s *session.Session) (err error) {
+func (w *worker) checkValues(c *command.Ctx, s *session.Session) (err error) {
 	w.visitValueKeys(c, s, func(keys []keyspace.Key) {
 		if err == nil {
 			err = w.Tx.Cold().Prepare(keys)
@@ -94,23 +94,23 @@ func (w *Worker) checkValues(c *command.Ctx, s *session.Session) (err error) {
 }
 
 // visitValueKeys shows visit the keys whose values the request in the frame needs, with their database selected.
-func (w *Worker) visitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
+func (w *worker) visitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
 	if s.Is(session.InMulti) && isExec(c.Spec) {
-		w.multi.VisitValueKeys(c, s, visit)
+		w.multi.visitValueKeys(c, s, visit)
 	} else {
 		visit(c.Keys)
 	}
 }
 
 // waitForValues starts the reads of a request, and of the requests that follow it. No partition is locked.
-func (w *Worker) waitForValues(s *session.Session, fetch command.Fetch) *command.Wait {
+func (w *worker) waitForValues(s *session.Session, fetch command.Fetch) *command.Wait {
 	tr, values := w.engine.Keyspace.Tier, fetch.Values
 	limit := tr.Store.Limits().ReadMemory / lookAheadPart
-	following := w.window.Following()
-	for i := 0; i < len(following) && following[i].Session == s && values.Bytes() < limit; i++ {
+	following := w.window.following()
+	for i := 0; i < len(following) && following[i].session == s && values.Bytes() < limit; i++ {
 		r := &following[i]
 		keys := w.window.keysOf(r)
-		if len(keys) == 0 || !r.Spec.NeedsValues(w.window.argvOf(r)) || w.Turn.Lock(keys).Exists() {
+		if len(keys) == 0 || !r.spec.NeedsValues(w.window.argvOf(r)) || w.Turn.lock(keys).Exists() {
 			continue
 		}
 		w.Tx.Cold().Collect(values, keys, limit)
@@ -131,7 +131,7 @@ func (e *Engine) submitReads() {
 }
 
 // releaseFetched follows a tick.
-func (w *Worker) releaseFetched() {
+func (w *worker) releaseFetched() {
 	for _, values := range w.fetched {
 		values.Release()
 	}
@@ -140,27 +140,27 @@ func (w *Worker) releaseFetched() {
 }
 
 // waitDetached implements keyspace.Cold.SetDetach.
-func (w *Worker) waitDetached(wait func()) {
+func (w *worker) waitDetached(wait func()) {
 	t := &w.Turn
-	inSection := t.EndSection()
-	since := t.Since
+	inSection := t.endSection()
+	since := t.since
 	// An apply worker that shares its worker lock cannot give it up. And nobody may see half of an administrative
 	// command.
-	keepsWorkerLock := t.Monitor == nil || w.Tx.Locks.All() && !t.MayPreempt()
+	keepsWorkerLock := t.monitor == nil || w.Tx.Locks.All() && !t.mayPreempt()
 	if !keepsWorkerLock {
-		if t.Ticking {
-			w.output.ShowEarlier()
+		if t.ticking {
+			w.output.showEarlier()
 		}
-		t.Detach(locking.Working)
+		t.detach(locking.Working)
 	}
 	invariant.Assert(w.Tx.Locks.Detached() || w.loop == nil || w.Tx.Locks.All(),
 		"a loop waits for the tier with its worker lock")
 	wait()
-	t.EndSection()
+	t.endSection()
 	if since == 0 {
-		t.ForbidPreemption() // as before
+		t.forbidPreemption() // as before
 	}
-	t.ResumeSection(inSection)
+	t.resumeSection(inSection)
 }
 
 // fetchCold reads the cold values that commands need, without the worker lock. The result holds them until release is

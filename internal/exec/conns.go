@@ -17,7 +17,7 @@ import (
 func (e *Engine) Open(c *netio.Conn) {
 	w := e.turnFor(c)
 	defer w.workerLock.Unlock()
-	s := e.Sessions.Open(c, w.Turn.LoopIndex, w.Turn.Now)
+	s := e.Sessions.Open(c, w.Turn.loopIndex, w.Turn.now)
 	switch {
 	case !w.verbose():
 	case c.Socket().Unix():
@@ -25,7 +25,7 @@ func (e *Engine) Open(c *netio.Conn) {
 	default:
 		e.Logf(logs.Verbose, "Accepted %s", c.Socket().RemoteAddr())
 	}
-	if !w.limits.Accept(s) {
+	if !w.limits.accept(s) {
 		return
 	}
 	w.logInByCertificate(s)
@@ -46,13 +46,13 @@ func (e *Engine) Moved(conns []*netio.Conn, from *netio.Loop) {
 	for _, c := range conns {
 		s := session.Of(c)
 		invariant.Assert(s.Worker == from.Index && !s.Is(session.Detached), "a session leaves a loop that it is not on")
-		e.Sessions.Move(s, w.Turn.LoopIndex)
-		w.Messages.Mailbox.Adopt(s)
+		e.Sessions.Move(s, w.Turn.loopIndex)
+		w.Messages.mailbox.adopt(s)
 	}
 	old.publish() // a loop without connections has no cron
 	w.Tx.Unlock()
 	w.workerLock.Unlock()
-	w.output.EndTurn()
+	w.output.endTurn()
 }
 
 // Closed implements netio.Handler.
@@ -64,7 +64,7 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	switch {
 	case err == nil || s.Is(session.Closing) || !w.verbose():
 	case err == io.EOF:
-		e.Logf(logs.Verbose, "Client closed connection %s", w.Turn.View().ForLog(s))
+		e.Logf(logs.Verbose, "Client closed connection %s", w.Turn.view().ForLog(s))
 	default:
 		e.Logf(logs.Verbose, "Reading from client: %v", err)
 	}
@@ -79,13 +79,13 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 }
 
 // forget drops all that belongs to a session whose connection is gone.
-func (w *Worker) forget(s *session.Session) {
+func (w *worker) forget(s *session.Session) {
 	// This comes first, because another loop may be running the command that s is blocked in.
-	if stall := w.Blocking.Forget(s); stall.Exists() {
-		w.Turn.PostAfter(stall, func(w *Worker) { w.forget(s) })
+	if stall := w.Blocking.forget(s); stall.Exists() {
+		w.Turn.postAfter(stall, func(w *worker) { w.forget(s) })
 		return
 	}
-	w.multi.Reset(s)
+	w.multi.reset(s)
 	s.Drop()
 	if d := s.Input.Debugger; d != nil {
 		d.Close(s)
@@ -101,7 +101,7 @@ func (w *Worker) forget(s *session.Session) {
 func (e *Engine) Backlog(c *netio.Conn) {
 	w := e.turnFor(c)
 	defer w.workerLock.Unlock()
-	w.limits.Backlogged(session.Of(c))
+	w.limits.backlogged(session.Of(c))
 }
 
 // Drained implements netio.Handler.
@@ -109,7 +109,7 @@ func (e *Engine) Drained(c *netio.Conn) {
 	w := e.turnFor(c)
 	defer w.workerLock.Unlock()
 	s := session.Of(c)
-	w.limits.Drained(s)
+	w.limits.drained(s)
 	if s.Link != nil {
 		s.Link.Drained()
 	}
@@ -119,13 +119,13 @@ func (e *Engine) Drained(c *netio.Conn) {
 func (e *Engine) Message(l *netio.Loop, m any) {
 	w := e.loops[l.Index].worker
 	w.beginTurn(l)
-	w.Messages.BeginTurn()
+	w.Messages.beginTurn()
 	switch f := m.(type) {
 	case waits.Wakeup:
-		f.Deliver(&w.Blocking, w.Turn.Now)
+		f.Deliver(&w.Blocking, w.Turn.now)
 	case func():
 		f()
-	case func(*Worker):
+	case func(*worker):
 		f(w)
 	case func(*blockedClients):
 		f(&w.Blocking)
@@ -135,14 +135,14 @@ func (e *Engine) Message(l *netio.Loop, m any) {
 		panic(fmt.Sprintf("BUG: a %T was posted to a loop", m))
 	}
 	invariant.Assert(!w.Tx.Locks.Held(), "a message ends with locked partitions")
-	w.Messages.Flush()
-	w.Messages.EndTurn()
+	w.Messages.flush()
+	w.Messages.endTurn()
 	w.workerLock.Unlock()
-	w.output.EndTurn()
+	w.output.endTurn()
 }
 
 // turnFor begins a turn of the worker on whose loop c lives. The caller unlocks its worker lock.
-func (e *Engine) turnFor(c *netio.Conn) *Worker {
+func (e *Engine) turnFor(c *netio.Conn) *worker {
 	w := e.loops[c.Loop().Index].worker
 	w.beginTurn(c.Loop())
 	return w

@@ -15,11 +15,11 @@ func (e *Engine) Cron(l *netio.Loop) {
 	if invariant.Enabled {
 		w.checkWakeups()
 	}
-	w.Messages.Tracker.Cron()
-	w.limits.Cron()
-	w.Blocking.ServeExpiredOrEvicted()
-	w.Messages.Tracker.Broadcast()
-	w.Stats.CronRan(e.Clock.Mono() - w.Turn.Began)
+	w.Messages.tracker.cron()
+	w.limits.cron()
+	w.Blocking.serveExpiredOrEvicted()
+	w.Messages.tracker.broadcast()
+	w.Stats.CronRan(e.Clock.Mono() - w.Turn.began)
 	w.idle.crons++
 	w.publish()
 	rest := w.mayRest()
@@ -45,8 +45,8 @@ type idleness struct {
 }
 
 // publish shows the worker's latest commands to the save points and the periodic work.
-func (w *Worker) publish() {
-	w.effects.Publish()
+func (w *worker) publish() {
+	w.effects.publish()
 	if w.Stats.Calls == w.idle.calls {
 		return
 	}
@@ -58,14 +58,14 @@ func (w *Worker) publish() {
 }
 
 // mayRest reports whether everything that can happen on this loop would also wake it.
-func (w *Worker) mayRest() bool {
+func (w *worker) mayRest() bool {
 	return w.idle.crons >= restAfter && len(w.loopSessions().All) <= restSessions
 }
 
 // checkWakeups looks for requests that still wait although their events fired before the last cron.
-func (w *Worker) checkWakeups() {
+func (w *worker) checkWakeups() {
 	for _, s := range w.loopSessions().All {
-		getsMail := w.Turn.Owns(s) && !s.Is(session.Detached) && !s.Conn.Closed()
+		getsMail := w.Turn.owns(s) && !s.Is(session.Detached) && !s.Conn.Closed()
 		if s.Wait != nil && getsMail {
 			s.Wait.CheckWoken()
 		}

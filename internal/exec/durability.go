@@ -38,7 +38,7 @@ type Durability struct {
 	// a replica or the disk.
 	Progress event.Signal
 
-	Feed  *feed.Feed
+	feed  *feed.Feed
 	store atomic.Pointer[DurableStore]
 	group atomic.Pointer[grouped]
 }
@@ -51,44 +51,44 @@ type grouped struct {
 // SetGroup makes the replies wait for g from now on. The caller has locked all partitions.
 func (d *Durability) SetGroup(g QuorumGroup) {
 	with := &grouped{QuorumGroup: g}
-	with.offsets.noteAll(d.Feed.End())
+	with.offsets.noteAll(d.feed.End())
 	d.group.Store(with)
 }
 
 // Grouped reports whether there is a QuorumGroup.
 func (d *Durability) Grouped() bool { return d.group.Load() != nil }
 
-// Confirm is QuorumGroup.Confirm, or 0 without a group.
-func (d *Durability) Confirm(since uint64) (barrier uint64) {
+// confirm is QuorumGroup.confirm, or 0 without a group.
+func (d *Durability) confirm(since uint64) (barrier uint64) {
 	if g := d.group.Load(); g != nil {
 		return g.Confirm(since)
 	}
 	return 0
 }
 
-// BarrierOf returns what the reply to a command that has just run has to wait for in a group. It returns false if
+// barrierOf returns what the reply to a command that has just run has to wait for in a group. It returns false if
 // that is the whole feed.
-func (d *Durability) BarrierOf(c *command.Ctx) (barrier uint64, ok bool) {
+func (d *Durability) barrierOf(c *command.Ctx) (barrier uint64, ok bool) {
 	if !usesOnlyItsKeys(c) {
 		return 0, false
 	}
 	return d.group.Load().offsets.of(c.Keys), true
 }
 
-// IsExempt reports whether the reply to a command waits for nothing in a group, because it only looks at this member.
+// isExempt reports whether the reply to a command waits for nothing in a group, because it only looks at this member.
 // An operator needs such replies most when nothing commits. There has to be a group.
-func (d *Durability) IsExempt(c *command.Ctx) bool {
+func (d *Durability) isExempt(c *command.Ctx) bool {
 	return c.Spec.Is(command.NoData) && !c.Nested() && d.group.Load().IsLocal(c)
 }
 
-// Committed is QuorumGroup.Committed. There has to be a group.
-func (d *Durability) Committed() uint64 { return d.group.Load().Committed() }
+// committed is QuorumGroup.committed. There has to be a group.
+func (d *Durability) committed() uint64 { return d.group.Load().Committed() }
 
 // SetStore makes s responsible for the feed from now on.
 func (d *Durability) SetStore(s DurableStore) { d.store.Store(&s) }
 
-// Enabled reports whether there is a store.
-func (d *Durability) Enabled() bool { return d.store.Load() != nil }
+// enabled reports whether there is a store.
+func (d *Durability) enabled() bool { return d.store.Load() != nil }
 
 // Flush starts to make the whole feed durable. If that is not done yet, it returns false
 // and the offset to wait for.
@@ -100,15 +100,15 @@ func (d *Durability) Flush() (end uint64, done bool) {
 	if s == nil {
 		return 0, true
 	}
-	end = d.Feed.End()
+	end = d.feed.End()
 	return end, (*s).Flush(end)
 }
 
-// Reached reports whether the whole feed is as durable as the settings promise.
-func (d *Durability) Reached() bool {
+// reached reports whether the whole feed is as durable as the settings promise.
+func (d *Durability) reached() bool {
 	if g := d.group.Load(); g != nil {
-		return g.Committed() >= d.Feed.End() && g.Leased()
+		return g.Committed() >= d.feed.End() && g.Leased()
 	}
 	s := d.store.Load()
-	return s == nil || (*s).Safe() >= d.Feed.End()
+	return s == nil || (*s).Safe() >= d.feed.End()
 }

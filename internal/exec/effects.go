@@ -30,8 +30,8 @@ import (
 
 // effectWriter appends the effects of one worker.
 type effectWriter struct {
-	w     *Worker
-	Muted bool // the worker replays commands, so it appends nothing
+	w     *worker
+	muted bool // the worker replays commands, so it appends nothing
 
 	unpublished int64 // changes that Dirty does not include yet
 	unit        feed.Unit
@@ -42,13 +42,13 @@ type effectWriter struct {
 	scriptDB    int              // the database of the script's last effect
 }
 
-// Enabled reports whether anybody reads the effects.
-func (ew *effectWriter) Enabled() bool {
-	return ew.w.engine.Feed.Enabled() && !ew.Muted && !ew.onReplica()
+// enabled reports whether anybody reads the effects.
+func (ew *effectWriter) enabled() bool {
+	return ew.w.engine.Feed.Enabled() && !ew.muted && !ew.onReplica()
 }
 
-// InGroup reports whether the effects go to a quorum group.
-func (ew *effectWriter) InGroup() bool { return ew.w.engine.Durability.Grouped() && !ew.Muted }
+// inGroup reports whether the effects go to a quorum group.
+func (ew *effectWriter) inGroup() bool { return ew.w.engine.Durability.Grouped() && !ew.muted }
 
 // onReplica reports whether the feed belongs to a primary's stream. A transaction that demotes
 // the server keeps the feed until it ends, so that its effects stay together.
@@ -56,16 +56,16 @@ func (ew *effectWriter) onReplica() bool {
 	return ew.w.engine.State.Any(state.Replica) && !ew.asPrimary && ew.unit.Count() == 0
 }
 
-// NoteLocal remembers the command that has just run for s, if it is a client's write to a replica.
-func (ew *effectWriter) NoteLocal(c *command.Ctx, s *session.Session) {
+// noteLocal remembers the command that has just run for s, if it is a client's write to a replica.
+func (ew *effectWriter) noteLocal(c *command.Ctx, s *session.Session) {
 	// s may be blocked on another loop, which is free to change its flags.
 	if ew.onReplica() && s.Conn != nil && c.Spec.Is(command.Write) {
 		ew.w.engine.Local.wrote(c)
 	}
 }
 
-// Commit records the changes of the command that has just run for s.
-func (ew *effectWriter) Commit(c *command.Ctx, s *session.Session) {
+// commit records the changes of the command that has just run for s.
+func (ew *effectWriter) commit(c *command.Ctx, s *session.Session) {
 	if c.Tx.Dirty == 0 && !c.Outcome.Published {
 		return
 	}
@@ -76,14 +76,14 @@ func (ew *effectWriter) Commit(c *command.Ctx, s *session.Session) {
 	if c.Propagating() {
 		ew.append(c, s)
 	} else if ew.w.engine.State.Any(state.Replica) {
-		ew.NoteLocal(c, s)
+		ew.noteLocal(c, s)
 	}
 }
 
 // checkPropagated asserts that a change in a group reaches the other members.
 func (ew *effectWriter) checkPropagated(c *command.Ctx) {
 	lost := !c.Propagating() || c.Outcome.Effects.None()
-	if lost && c.Tx.Dirty > 0 && ew.InGroup() {
+	if lost && c.Tx.Dirty > 0 && ew.inGroup() {
 		invariant.Failf("%s has changed data without an effect", c.Spec.Name)
 	}
 }
@@ -119,7 +119,7 @@ func (ew *effectWriter) append(c *command.Ctx, s *session.Session) {
 	unwrapped := e.Unwrapped
 	e.AddTo(ew.unit.Extend(c.Tx.DB(), max(1, e.Count())), c.Argv)
 	e.Reset()
-	if ew.InGroup() && !c.Spec.RunsScript() { // AddToScript has noted the keys of a script
+	if ew.inGroup() && !c.Spec.RunsScript() { // addToScript has noted the keys of a script
 		ew.changed.addCommand(c)
 	}
 	switch {
@@ -132,53 +132,53 @@ func (ew *effectWriter) append(c *command.Ctx, s *session.Session) {
 	}
 	ew.appended(s.Wrote)
 	if c.Tx.Dirty > 0 && !c.Spec.Is(command.ReadOnly) {
-		ew.w.Turn.Promise(s)
+		ew.w.Turn.promise(s)
 	}
 }
 
 // ownUnit returns the unit, ready to be appended.
 func (ew *effectWriter) ownUnit() *feed.Unit {
-	ew.unit.Loop = ew.w.Turn.LoopIndex
+	ew.unit.Loop = ew.w.Turn.loopIndex
 	return &ew.unit
 }
 
-// Pending reports whether the running transaction or script has effects that are not in the feed yet.
-func (ew *effectWriter) Pending() bool {
+// pending reports whether the running transaction or script has effects that are not in the feed yet.
+func (ew *effectWriter) pending() bool {
 	return ew.unit.Count() > 0 || ew.script != nil && ew.script.Count() > 0
 }
 
-// BeginTransaction collects all effects until EndTransaction.
-func (ew *effectWriter) BeginTransaction() {
+// beginTransaction collects all effects until endTransaction.
+func (ew *effectWriter) beginTransaction() {
 	ew.collecting, ew.asPrimary = true, !ew.w.engine.State.Any(state.Replica)
 }
 
-// EndTransaction appends the collected effects of s as one unit.
-func (ew *effectWriter) EndTransaction(s *session.Session) {
+// endTransaction appends the collected effects of s as one unit.
+func (ew *effectWriter) endTransaction(s *session.Session) {
 	ew.collecting, ew.asPrimary = false, false
 	if ew.unit.Count() == 0 {
 		return
 	}
 	s.Wrote = ew.w.engine.Feed.AppendUnit(ew.ownUnit())
 	ew.appended(s.Wrote)
-	ew.w.Turn.Promise(s)
+	ew.w.Turn.promise(s)
 }
 
-// BeginScript makes the commands of a script the effects of c, the command that runs it.
-func (ew *effectWriter) BeginScript(c *command.Ctx) {
+// beginScript makes the commands of a script the effects of c, the command that runs it.
+func (ew *effectWriter) beginScript(c *command.Ctx) {
 	ew.script, ew.scriptDB = &c.Outcome.Effects, c.Tx.DB()
 }
 
-// AddToScript adds the effects of a command that the script has called.
-func (ew *effectWriter) AddToScript(c *command.Ctx) {
+// addToScript adds the effects of a command that the script has called.
+func (ew *effectWriter) addToScript(c *command.Ctx) {
 	ew.selectInScript(c.Tx.DB())
 	ew.script.Merge(&c.Outcome.Effects, c.Argv)
-	if ew.InGroup() {
+	if ew.inGroup() {
 		ew.changed.addCommand(c)
 	}
 }
 
-// EndScript ends the script's effects in database db, where they began.
-func (ew *effectWriter) EndScript(db int) {
+// endScript ends the script's effects in database db, where they began.
+func (ew *effectWriter) endScript(db int) {
 	ew.selectInScript(db)
 	ew.script = nil
 }
@@ -192,14 +192,14 @@ func (ew *effectWriter) selectInScript(db int) {
 
 var wordDel, wordUnlink, wordHDel, wordSelect = []byte("DEL"), []byte("UNLINK"), []byte("HDEL"), []byte("SELECT")
 
-// KeyExpiredOrEvicted appends the deletion of an expired or evicted key. It goes before the
+// keyExpiredOrEvicted appends the deletion of an expired or evicted key. It goes before the
 // effect of the command that found the key. It goes after what the running script or
 // transaction has done so far, because that may have swapped databases.
-func (ew *effectWriter) KeyExpiredOrEvicted(db int, key []byte, why keyspace.Reason) {
+func (ew *effectWriter) keyExpiredOrEvicted(db int, key []byte, why keyspace.Reason) {
 	if ew.onReplica() {
-		ew.w.engine.Local.MarkChanged()
+		ew.w.engine.Local.markChanged()
 	}
-	if !ew.Enabled() {
+	if !ew.enabled() {
 		return
 	}
 	lazy, word := config.LazyFreeLazyExpire, wordDel
@@ -223,17 +223,17 @@ func (ew *effectWriter) KeyExpiredOrEvicted(db int, key []byte, why keyspace.Rea
 	}
 }
 
-// FieldsExpired appends the deletion of expired hash fields.
-func (ew *effectWriter) FieldsExpired(db int, key []byte, fields [][]byte) {
-	if ew.Enabled() {
+// fieldsExpired appends the deletion of expired hash fields.
+func (ew *effectWriter) fieldsExpired(db int, key []byte, fields [][]byte) {
+	if ew.enabled() {
 		deletion := resp.AppendCommand(nil, append([][]byte{wordHDel, key}, fields...)...)
 		ew.expiredOrEvicted(key, ew.w.engine.Feed.Append(db, deletion))
 	}
 }
 
-// Publish adds the worker's changes to Dirty. Quick commands skip this, to keep the
+// publish adds the worker's changes to Dirty. Quick commands skip this, to keep the
 // shared counter off their path.
-func (ew *effectWriter) Publish() {
+func (ew *effectWriter) publish() {
 	if ew.unpublished != 0 {
 		ew.w.engine.Dirty.Add(ew.unpublished)
 		ew.unpublished = 0

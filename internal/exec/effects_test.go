@@ -19,24 +19,24 @@ func TestOnlyChangesEnterTheFeed(t *testing.T) {
 	r.Run(s, "get k")
 	exectest.Equal(t, "feed", r.Fed(), fmt.Sprint("SELECT 0, set k v PXAT ", int64(exectest.Start+5)))
 	exectest.Equal(t, "offset of the session", s.Wrote, r.w.engine.Feed.End())
-	r.w.effects.Muted = true
+	r.w.effects.muted = true
 	r.Run(s, "incr n")
 	exectest.Equal(t, "feed of a replay", r.Fed(), "")
-	r.w.effects.Publish()
-	r.w.effects.Publish()
+	r.w.effects.publish()
+	r.w.effects.publish()
 	exectest.Equal(t, "changes", r.w.engine.Dirty.Load(), 2)
 }
 
 func TestTransactionStaysOneUnitThroughADemotion(t *testing.T) {
 	r := newWorkerRig(t)
 	s := r.Connect()
-	r.w.effects.BeginTransaction()
+	r.w.effects.beginTransaction()
 	r.Run(s, "incr a")
-	r.w.effects.KeyExpiredOrEvicted(0, []byte("old"), keyspace.Expired)
+	r.w.effects.keyExpiredOrEvicted(0, []byte("old"), keyspace.Expired)
 	r.State.Set(state.Replica, true)
 	r.Run(s, "incr b")
 	exectest.Equal(t, "before its end", r.Fed(), "")
-	r.w.effects.EndTransaction(s)
+	r.w.effects.endTransaction(s)
 	r.Run(s, "incr c")
 	exectest.Equal(t, "feed", r.Fed(), "MULTI, SELECT 0, incr a, UNLINK old, incr b, EXEC")
 }
@@ -44,9 +44,9 @@ func TestTransactionStaysOneUnitThroughADemotion(t *testing.T) {
 func TestDeletionsFollowTheLazyFreeSettings(t *testing.T) {
 	r := newWorkerRig(t)
 	r.Set(config.LazyFreeLazyEviction, "no")
-	r.w.effects.KeyExpiredOrEvicted(1, []byte("a"), keyspace.Expired)
-	r.w.effects.KeyExpiredOrEvicted(1, []byte("b"), keyspace.Evicted)
-	r.w.effects.FieldsExpired(0, []byte("h"), [][]byte{[]byte("f")})
+	r.w.effects.keyExpiredOrEvicted(1, []byte("a"), keyspace.Expired)
+	r.w.effects.keyExpiredOrEvicted(1, []byte("b"), keyspace.Evicted)
+	r.w.effects.fieldsExpired(0, []byte("h"), [][]byte{[]byte("f")})
 	exectest.Equal(t, "feed", r.Fed(), "SELECT 1, UNLINK a, DEL b, SELECT 0, HDEL h f")
 }
 
@@ -69,13 +69,13 @@ func (d durableTo) Flush(upTo uint64) bool { return upTo <= d.Safe() }
 func (d durableTo) Safe() uint64           { return uint64(d) }
 
 func TestDurability(t *testing.T) {
-	d := Durability{Feed: feed.New(10)}
-	exectest.Equal(t, "without a store", d.Reached(), true)
+	d := Durability{feed: feed.New(10)}
+	exectest.Equal(t, "without a store", d.reached(), true)
 	for _, store := range []durableTo{9, 10} {
 		d.SetStore(store)
 		end, done := d.Flush()
 		exectest.Equal(t, "offset to wait for", end, 10)
 		exectest.Equal(t, "done", done, store == 10)
-		exectest.Equal(t, "reached", d.Reached(), store == 10)
+		exectest.Equal(t, "reached", d.reached(), store == 10)
 	}
 }

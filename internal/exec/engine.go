@@ -111,7 +111,7 @@ type Engine struct {
 	admission   admission.Services
 	cluster     Cluster // nil without cluster-enabled
 	loops       []*loop
-	workers     []*Worker // all of them, also those without a loop; Slow.mu guards additions
+	workers     []*worker // all of them, also those without a loop; Slow.mu guards additions
 	valueLimits atomic.Pointer[value.Limits]
 }
 
@@ -134,7 +134,7 @@ func NewEngine(o Options) *Engine {
 		ClientLog:  logs.NewLimited(o.Clock, o.Logf),
 		State:      state.New(o.Keyspace.KeepExpired),
 		Stats:      measure.Server{Config: o.Config, Clock: o.Clock, Table: o.Table, Delays: &o.Host.Delays},
-		Durability: Durability{Feed: o.Feed},
+		Durability: Durability{feed: o.Feed},
 	}
 	e.Sessions = session.Registry{
 		Config: o.Config, Users: o.ACL, Host: o.Host, ByLoop: make([]session.LoopSessions, o.Loops),
@@ -163,7 +163,7 @@ func (e *Engine) Close() { e.Slow.monitor.Close() }
 var deliverMessages = func() {}
 
 // addWorker returns a new worker. The caller holds a worker lock, or no client is served yet.
-func (e *Engine) addWorker(index int, workerLock *keyspace.WorkerLock) *Worker {
+func (e *Engine) addWorker(index int, workerLock *keyspace.WorkerLock) *worker {
 	w := newWorker(e, index, workerLock)
 	e.Slow.mu.Lock()
 	defer e.Slow.mu.Unlock()
@@ -194,24 +194,24 @@ func (e *Engine) ConfigureValues() { e.valueLimits.Store(e.Config.Limits()) }
 // PublishChanges brings Dirty up to date. The caller holds all worker locks.
 func (e *Engine) PublishChanges() {
 	for _, w := range e.workers {
-		w.effects.Publish()
+		w.effects.publish()
 	}
 }
 
 // endPauseWhenDue needs a worker lock, so that no new pause begins while it ends the old one.
-func (w *Worker) endPauseWhenDue() {
+func (w *worker) endPauseWhenDue() {
 	e, l := w.engine, w.loop
 	if l.stopPauseTimer != nil {
 		l.stopPauseTimer()
 	}
 	until, _ := e.State.PausedUntil()
-	if w.Turn.Now >= until {
+	if w.Turn.now >= until {
 		e.State.EndPause()
 		return
 	}
 	// The timer looks again, because the pause may have been extended, or the wall clock set back.
-	l.stopPauseTimer = e.Sessions.Waits.CallAt(until, w.Turn.Now, func() { l.post((*Worker).endPauseWhenDue) })
+	l.stopPauseTimer = e.Sessions.Waits.CallAt(until, w.Turn.now, func() { l.post((*worker).endPauseWhenDue) })
 }
 
-// EvictClients makes the loops apply maxmemory-clients soon. Any goroutine may call it.
-func (e *Engine) EvictClients() { e.postToAll(func(w *Worker) { w.limits.EvictClients() }) }
+// evictClients makes the loops apply maxmemory-clients soon. Any goroutine may call it.
+func (e *Engine) EvictClients() { e.postToAll(func(w *worker) { w.limits.evictClients() }) }

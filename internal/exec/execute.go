@@ -11,20 +11,20 @@ import (
 // execute runs the admitted command in the frame: it locks the partitions, calls the handler, commits
 // the effects, serves the clients that were blocked on the changed keys, and unlocks. An error
 // means that nothing has happened: admission changed its mind, or the request waits and then starts again.
-func (w *Worker) execute() error {
-	c, s := &w.frame.Ctx, w.frame.Session
+func (w *worker) execute() error {
+	c, s := &w.frame.ctx, w.frame.session
 	// This is 0 for most commands of constant time, for which reading the clock would be a large part of the cost.
 	began := w.Stats.Start(c.Spec, len(c.Argv))
-	w.Turn.Since = began
-	if w.Turn.MayPreempt() {
+	w.Turn.since = began
+	if w.Turn.mayPreempt() {
 		if wait := w.holdBack(c, s); wait != nil {
 			return wait
 		}
-		w.output.ShowEarlier() // a hand-over sends the earlier replies while this handler is using the buffer
+		w.output.showEarlier() // a hand-over sends the earlier replies while this handler is using the buffer
 	}
 	if began != 0 {
 		// This command may take long. The save points and maxmemory have to count the earlier ones meanwhile.
-		w.effects.Publish()
+		w.effects.publish()
 		w.Tx.Usage.Publish()
 	}
 	if err := w.lockPartitions(c, s); err != nil {
@@ -39,12 +39,12 @@ func (w *Worker) execute() error {
 		prepareRetry(c, s.Wait)
 	}
 	takesTurns := w.Tx.Locks.All()
-	w.Messages.BeforeEffects()
+	w.Messages.beforeEffects()
 	w.runCommand(&w.frame)
 	c.Resumed = nil
 	// Committing before the partitions are unlocked keeps the feed in the order in which the commands ran (I1).
-	w.effects.Commit(c, s)
-	w.Messages.AfterEffects()
+	w.effects.commit(c, s)
+	w.Messages.afterEffects()
 	var restart error
 	if wait := c.Outcome.Wait; wait != nil {
 		restart = w.handlerWaits(wait, began)
@@ -54,21 +54,21 @@ func (w *Worker) execute() error {
 	}
 	if w.Tx.Locks.Held() {
 		// Once the partitions are unlocked, another loop could take what a blocked client has been waiting for.
-		w.Blocking.Serve()
+		w.Blocking.serve()
 		w.Tx.Unlock()
 	}
 	if began != 0 {
 		nanos := w.Stats.Since(began)
 		w.account(c, s, nanos, takesTurns)
-		w.Turn.RefreshTime(began + nanos) // later commands must not count from before this one
+		w.Turn.refreshTime(began + nanos) // later commands must not count from before this one
 	} else if w.Tx.Decoded > 0 {
 		w.charge(s, w.Tx.Decoded*nanosPerDecodedByte)
 	}
 	w.Tx.Decoded = 0
-	if w.Turn.HandedOver {
+	if w.Turn.handedOver {
 		w.rejoin()
 	}
-	w.output.QueueKept()
+	w.output.queueKept()
 	return restart
 }
 
@@ -78,21 +78,21 @@ const nanosPerDecodedByte = 2
 
 // account records the time of a command that was timed on its own. takesTurns says that only one such command runs at a
 // time, so that more loops would not help.
-func (w *Worker) account(c *command.Ctx, s *session.Session, nanos int64, takesTurns bool) {
+func (w *worker) account(c *command.Ctx, s *session.Session, nanos int64, takesTurns bool) {
 	if takesTurns {
-		w.Turn.Loop.Exclusive.Add(nanos)
+		w.Turn.loop.Exclusive.Add(nanos)
 	}
 	w.Stats.ChargeSlot(w.Admission.Slot, nanos, 0, 0)
 	w.Stats.Finished(c, s, nanos)
 	if !c.Spec.UsesData() {
 		return
 	}
-	s.Set(session.WasSlow, w.Turn.HandedOver)
+	s.Set(session.WasSlow, w.Turn.handedOver)
 	w.charge(s, nanos)
 }
 
 // charge adds nanoseconds to the time that s has had in this tick, and ends its part once that is enough.
-func (w *Worker) charge(s *session.Session, nanos int64) {
+func (w *worker) charge(s *session.Session, nanos int64) {
 	if w.tick.charge(s, nanos) {
 		s.Set(session.Yielded, true)
 		w.engine.Slow.Yields.Add(1)
@@ -100,7 +100,7 @@ func (w *Worker) charge(s *session.Session, nanos int64) {
 }
 
 // lockPartitions locks the partitions that the command needs, if any, and then fixes the command's instant.
-func (w *Worker) lockPartitions(c *command.Ctx, s *session.Session) error {
+func (w *worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 	tx := w.Tx
 	invariant.Assert(!tx.Locks.Held(), "a request begins with locked partitions")
 	tx.Select(s.DB)
@@ -118,14 +118,14 @@ func (w *Worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 	case everywhere && c.Spec.Is(command.AllowBusy) && w.engine.State.Any(state.Busy):
 		// SCRIPT KILL and the like ask for all partitions only to wait until the running scripts end or become busy.
 	case everywhere && w.isClosedScript(c):
-		stall = w.Turn.LockFor(command.Write, c.Keys)
+		stall = w.Turn.lockFor(command.Write, c.Keys)
 	case everywhere:
-		stall = w.Turn.LockAll()
+		stall = w.Turn.lockAll()
 	case runsMulti:
-		stall = w.multi.Lock(c, s)
+		stall = w.multi.lock(c, s)
 	case len(c.Keys) > 1 && w.readsOptimistically(c, s): // the handler locks
 	case len(c.Keys) > 0:
-		stall = w.Turn.LockFor(c.Spec.Flags, c.Keys)
+		stall = w.Turn.lockFor(c.Spec.Flags, c.Keys)
 	}
 	// On its way to all partitions the worker gives up its worker lock, so the server may have changed its role or been
 	// paused.
@@ -135,11 +135,11 @@ func (w *Worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 		return command.WaitForStall(stall)
 	}
 	if everywhere || runsMulti {
-		w.Turn.ReadClock()
+		w.Turn.readClock()
 	} else {
-		w.Turn.TakeSharedTime()
+		w.Turn.takeSharedTime()
 	}
-	w.Messages.Locked(s)
+	w.Messages.locked(s)
 	if !recheck {
 		return nil
 	}
@@ -153,12 +153,12 @@ func (w *Worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 // readsOptimistically reports whether c starts without its partitions. Locking once for each key costs up to a tenth
 // more, which pays only beside other loops. And the order of a client's messages depends on the partitions being
 // locked.
-func (w *Worker) readsOptimistically(c *command.Ctx, s *session.Session) bool {
-	return c.ReadsOptimistically() && s.Push.Listener == nil && w.Turn.Ticking && !w.Turn.Loop.Alone()
+func (w *worker) readsOptimistically(c *command.Ctx, s *session.Session) bool {
+	return c.ReadsOptimistically() && s.Push.Listener == nil && w.Turn.ticking && !w.Turn.loop.Alone()
 }
 
 // isClosedScript reports whether c runs a script that needs only its declared keys.
-func (w *Worker) isClosedScript(c *command.Ctx) bool {
+func (w *worker) isClosedScript(c *command.Ctx) bool {
 	scripts := w.engine.Scripts
 	return c.Spec.RunsScript() && scripts != nil && scripts.RunsClosed(c)
 }

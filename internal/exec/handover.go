@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/invariant"
-	"sigrun/internal/exec/preempt"
+	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/sys/thread"
@@ -45,7 +45,7 @@ type Slow struct {
 }
 
 func (s *Slow) init(e *Engine) {
-	s.monitor.Clock, s.monitor.MayBlock = e.Clock, e.Durability.Enabled
+	s.monitor.Clock, s.monitor.MayBlock = e.Clock, e.Durability.enabled
 	s.monitor.Start(thread.NewTimer())
 	s.longReads = make(chan struct{}, max(e.SlowLimits.CPUs, 1))
 }
@@ -60,27 +60,27 @@ const (
 
 // mayHandOver reports whether the running request can leave its loop. A global transaction always can, because there is
 // only one. So can a script, which must not keep SCRIPT KILL out: a loop runs at most two.
-func (w *Worker) mayHandOver(global bool) bool {
-	if !w.Turn.Ticking {
+func (w *worker) mayHandOver(global bool) bool {
+	if !w.Turn.ticking {
 		return false
 	}
 	limit := w.engine.SlowLimits.Threads
 	hasThread := limit < 0 || w.engine.Slow.Running.Load() < int64(limit)
-	return global || w.Scripts.Running() || hasThread && w.loop.detached < maxDetached
+	return global || w.Scripts.running() || hasThread && w.loop.detached < maxDetached
 }
 
 // handOver implements locking.WorkerLock.Preempted: it hands the loop over, if it may. It can run on the
 // monitor's goroutine while the handler goes on, and so leaves the frames, the Txn and the reply buffer alone.
-func (w *Worker) handOver(global bool) {
+func (w *worker) handOver(global bool) {
 	if !w.mayHandOver(global) {
 		return
 	}
-	net, running := w.Turn.Loop, w.Turn.Session
+	net, running := w.Turn.loop, w.Turn.session
 	invariant.Assert(w.loop.worker == w && !running.Is(session.Detached),
 		"a worker hands over a loop that it does not serve")
 	// The requests that were parsed but have not run go back into their inputs, where the spare worker finds them.
-	w.window.DropWaiting()
-	w.output.HandOver()
+	w.window.dropWaiting()
+	w.output.handOver()
 	for _, c := range w.tick.ready {
 		if s := session.Of(c); s != running {
 			s.Set(session.Yielded, false)
@@ -91,13 +91,13 @@ func (w *Worker) handOver(global bool) {
 	running.Set(session.Detached, true)
 
 	// End the tick for the commands before this one, so that their replies can leave.
-	w.Turn.EndTick()
-	w.Messages.FlushForHandOver()
-	w.Messages.EndTurn()
-	w.output.AwaitTick()
+	w.Turn.endTick()
+	w.Messages.flushForHandOver()
+	w.Messages.endTurn()
+	w.output.awaitTick()
 	w.publish()
 	w.engine.submitReads()
-	w.Turn.HandedOver = true
+	w.Turn.handedOver = true
 
 	next := w.loop.takeSpare(w)
 	w.loop.worker = next
@@ -108,15 +108,15 @@ func (w *Worker) handOver(global bool) {
 }
 
 // rejoin takes the loop back for the rest of the request, which ends the tick. No partition is locked.
-func (w *Worker) rejoin() {
-	s := w.Turn.Session
+func (w *worker) rejoin() {
+	s := w.Turn.session
 	invariant.Assert(!w.Tx.Locks.Held(), "a command waits for its loop while it holds partitions")
 	invariant.Assert(s.Is(session.Detached) && w.loop.detached > 0, "a command rejoins a loop that it has not left")
-	w.longRead.End()
+	w.longRead.end()
 	w.loop.detached--
 	w.loop.rejoined.Fire() // now, so that a parked read comes before this client's next one
 	w.workerLock.Unlock()  // the other worker needs it to finish its turn
-	ready := w.Turn.Loop.Rejoin(w.tick.detached)
+	ready := w.Turn.loop.Rejoin(w.tick.detached)
 	w.workerLock.Lock()
 	w.tick = tick{ready: ready}
 
@@ -126,11 +126,11 @@ func (w *Worker) rejoin() {
 	w.loop.worker, w.loop.spares = w, append(w.loop.spares, other)
 	w.engine.Slow.Running.Add(-1)
 
-	w.prepareTurn(w.Turn.Loop)
-	w.Turn.Rejoin()
-	w.output.Rejoin()
+	w.prepareTurn(w.Turn.loop)
+	w.Turn.rejoin()
+	w.output.rejoin()
 	s.Attach()
-	s.Active = w.Turn.Now
+	s.Active = w.Turn.now
 	s.Set(session.Yielded, true) // its further requests come after those of the other clients
 }
 

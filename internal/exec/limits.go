@@ -16,9 +16,9 @@ import (
 
 // clientLimits enforces the limits on the sessions of one worker.
 type clientLimits struct {
-	w *Worker
+	w *worker
 
-	cronIndex int   // index in the roster of the session that Cron checked last
+	cronIndex int   // index in the roster of the session that cron checked last
 	lastCron  int64 // Unix milliseconds
 }
 
@@ -30,13 +30,13 @@ var (
 	errEvicted     = errors.New("evicted because of the memory that it took")
 )
 
-// Cron measures some of the worker's sessions and closes those that are idle or stay
+// cron measures some of the worker's sessions and closes those that are idle or stay
 // over their soft limit. Called from every cron, it reaches each session once a second.
-func (cl *clientLimits) Cron() {
-	loopSessions := &cl.w.engine.Sessions.ByLoop[cl.w.Turn.LoopIndex]
+func (cl *clientLimits) cron() {
+	loopSessions := &cl.w.engine.Sessions.ByLoop[cl.w.Turn.loopIndex]
 	n := len(loopSessions.All)
-	elapsed := min(max(cl.w.Turn.Now-cl.lastCron, 0), 1000)
-	cl.lastCron = cl.w.Turn.Now
+	elapsed := min(max(cl.w.Turn.now-cl.lastCron, 0), 1000)
+	cl.lastCron = cl.w.Turn.now
 	for range min(n, max(n*int(elapsed)/1000, 10)) {
 		cl.cronIndex = (cl.cronIndex + 1) % len(loopSessions.All)
 		if cl.cronIndex == 0 {
@@ -44,7 +44,7 @@ func (cl *clientLimits) Cron() {
 		}
 		cl.inspect(loopSessions.All[cl.cronIndex])
 	}
-	cl.EvictClients()
+	cl.evictClients()
 }
 
 // neverIdle are the states in which the setting timeout does not apply.
@@ -52,7 +52,7 @@ const neverIdle = session.Shard | session.Held | session.Detached | session.Clos
 	session.Monitoring | session.Replica
 
 func (cl *clientLimits) inspect(s *session.Session) {
-	if s.Is(session.Closing) || !cl.w.Turn.Owns(s) {
+	if s.Is(session.Closing) || !cl.w.Turn.owns(s) {
 		return
 	}
 	if s.Backlog.Present {
@@ -61,10 +61,10 @@ func (cl *clientLimits) inspect(s *session.Session) {
 	before := s.Usage
 	s.Measure()
 	if s.Usage.Unread != before.Unread || s.Usage.Unsent != before.Unsent {
-		s.Active = cl.w.Turn.Now // a large request or reply is making progress
+		s.Active = cl.w.Turn.now // a large request or reply is making progress
 	}
 	timeout := cl.w.engine.Config.Int(config.Timeout) * 1000
-	if timeout > 0 && cl.w.Turn.Now-s.Active > timeout && !s.Is(neverIdle) {
+	if timeout > 0 && cl.w.Turn.now-s.Active > timeout && !s.Is(neverIdle) {
 		cl.w.engine.ClientLog.Logf(logs.Verbose, "Closing idle client")
 		s.Abort(errIdle)
 	}
@@ -85,9 +85,9 @@ func MaxClientMemory(cfg *config.Store) int64 {
 	return max(n, minMemoryLimit)
 }
 
-// EvictClients closes the largest clients of all loops until the rest fit into
+// evictClients closes the largest clients of all loops until the rest fit into
 // maxmemory-clients. The worker has no partition locked.
-func (cl *clientLimits) EvictClients() {
+func (cl *clientLimits) evictClients() {
 	host, limit := cl.w.engine.Sessions.Host, MaxClientMemory(cl.w.engine.Config)
 	if limit == 0 || host.Clients.Load() <= limit {
 		return
@@ -102,7 +102,7 @@ func (cl *clientLimits) EvictClients() {
 		}
 		if !s.Is(session.NoEvict|session.Replica) && s.Usage.Memory > 0 {
 			host.Cycle.EvictedClients.Add(1)
-			cl.w.engine.ClientLog.Logf(logs.Notice, "Evicting client: %s", cl.w.Turn.View().ForLog(s))
+			cl.w.engine.ClientLog.Logf(logs.Notice, "Evicting client: %s", cl.w.Turn.view().ForLog(s))
 			s.Kill(errEvicted)
 		}
 	}

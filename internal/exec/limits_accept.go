@@ -7,9 +7,9 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// Accept counts a new session as a client, or sends it a refusal and closes it. It
+// accept counts a new session as a client, or sends it a refusal and closes it. It
 // reports whether s may stay.
-func (cl *clientLimits) Accept(s *session.Session) bool {
+func (cl *clientLimits) accept(s *session.Session) bool {
 	counts := &cl.w.engine.Sessions.Counts
 	refusal := cl.refusal(s, counts.Clients.Add(1))
 	if refusal == "" {
@@ -41,11 +41,11 @@ func (cl *clientLimits) refusal(s *session.Session, clients int64) string {
 // httpWarningEvery is the least time between two warnings about HTTP, in microseconds.
 const httpWarningEvery = 60e6
 
-// RefuseHTTP closes a session that sent an HTTP request, without a reply. A web page
+// refuseHTTP closes a session that sent an HTTP request, without a reply. A web page
 // could otherwise make a browser on a trusted machine send commands.
-func (cl *clientLimits) RefuseHTTP(s *session.Session) {
+func (cl *clientLimits) refuseHTTP(s *session.Session) {
 	warned := &cl.w.engine.Sessions.LastHTTPWarning
-	now, last := cl.w.Turn.Clock.Wall(), warned.Load()
+	now, last := cl.w.Turn.clock.Wall(), warned.Load()
 	if (now-last > httpWarningEvery || now < last) && warned.CompareAndSwap(last, now) {
 		cl.w.engine.ClientLog.Logf(logs.Warning,
 			"Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands to Valkey. "+

@@ -11,11 +11,11 @@ import (
 // at the next cron.
 const largeInput = 64 << 10
 
-// AwaitInput handles a session whose next request is incomplete. It closes s if the
+// awaitInput handles a session whose next request is incomplete. It closes s if the
 // argument that is arriving and the queued transaction exceed the query buffer limit. As in
 // Valkey, the request's earlier arguments do not count. Otherwise it tells the connection
 // how much input to collect.
-func (cl *clientLimits) AwaitInput(s *session.Session) {
+func (cl *clientLimits) awaitInput(s *session.Session) {
 	unread := len(s.Conn.In) - s.Input.Parsed
 	_, queued := s.Multi.Queued()
 	if unread-s.Input.Parser.Scanned()+queued > s.InputLimit() {
@@ -24,7 +24,7 @@ func (cl *clientLimits) AwaitInput(s *session.Session) {
 	}
 	if unread+queued > largeInput {
 		s.Measure()
-		cl.EvictClients()
+		cl.evictClients()
 	}
 	if !s.Is(session.Closing) {
 		s.Conn.Want(cl.nextCheck(s, unread))
@@ -35,7 +35,7 @@ func (cl *clientLimits) AwaitInput(s *session.Session) {
 func (cl *clientLimits) closeForInput(s *session.Session) {
 	cl.w.engine.Sessions.Counts.InLimit.Add(1)
 	cl.w.engine.ClientLog.Logf(logs.Warning, "Closing client that reached max query buffer length: %s",
-		cl.w.Turn.View().ForLog(s))
+		cl.w.Turn.view().ForLog(s))
 	s.Abort(errQueryLimit)
 }
 
@@ -55,8 +55,8 @@ func (cl *clientLimits) nextCheck(s *session.Session, unread int) int {
 	return want
 }
 
-// CheckRequest may close s, or other clients, before a request of n bytes runs.
-func (cl *clientLimits) CheckRequest(s *session.Session, argv [][]byte, n int) {
+// checkRequest may close s, or other clients, before a request of n bytes runs.
+func (cl *clientLimits) checkRequest(s *session.Session, argv [][]byte, n int) {
 	if n > largeInput {
 		cl.checkLargeRequest(s, argv)
 	}
@@ -70,6 +70,6 @@ func (cl *clientLimits) checkLargeRequest(s *session.Session, argv [][]byte) {
 	}
 	if MaxClientMemory(cl.w.engine.Config) > 0 {
 		s.Measure()
-		cl.EvictClients()
+		cl.evictClients()
 	}
 }

@@ -10,7 +10,7 @@ import (
 // in bytes.
 const unauthenticatedOutput = 64 << 10
 
-// smallReply is the size in bytes up to which replies need no CheckReply.
+// smallReply is the size in bytes up to which replies need no checkReply.
 const smallReply = 16 << 10
 
 func (cl *clientLimits) outputLimit(s *session.Session) config.OutputLimit {
@@ -24,30 +24,30 @@ func (cl *clientLimits) outputLimit(s *session.Session) config.OutputLimit {
 	return limit
 }
 
-// CheckReply closes s if n bytes of replies reach its hard limit. The limit thus stops
+// checkReply closes s if n bytes of replies reach its hard limit. The limit thus stops
 // a client that asks for too much, however fast it reads.
-func (cl *clientLimits) CheckReply(s *session.Session, n int) {
-	if cl.ReachesLimit(s, n) {
-		cl.CloseForOutput(s)
+func (cl *clientLimits) checkReply(s *session.Session, n int) {
+	if cl.reachesLimit(s, n) {
+		cl.closeForOutput(s)
 	}
 }
 
-// ReachesLimit reports whether CheckReply would close s. A preemptible handler may call it.
-func (cl *clientLimits) ReachesLimit(s *session.Session, n int) bool {
+// reachesLimit reports whether checkReply would close s. A preemptible handler may call it.
+func (cl *clientLimits) reachesLimit(s *session.Session, n int) bool {
 	limit := cl.outputLimit(s)
 	return limit.Hard > 0 && uint64(n) >= limit.Hard
 }
 
-// Backlogged checks a session whose socket did not take all of its output.
-func (cl *clientLimits) Backlogged(s *session.Session) {
+// backlogged checks a session whose socket did not take all of its output.
+func (cl *clientLimits) backlogged(s *session.Session) {
 	s.Backlog.Present = true
 	s.Measure()
 	cl.checkBacklog(s)
-	cl.EvictClients()
+	cl.evictClients()
 }
 
-// Drained notes that all output of s is sent.
-func (cl *clientLimits) Drained(s *session.Session) {
+// drained notes that all output of s is sent.
+func (cl *clientLimits) drained(s *session.Session) {
 	s.Backlog = session.Backlog{}
 	s.Measure()
 }
@@ -61,22 +61,22 @@ func (cl *clientLimits) checkBacklog(s *session.Session) {
 	if limit.Soft == 0 || pending < limit.Soft {
 		*since = 0
 	} else if *since == 0 {
-		*since = cl.w.Turn.Now
+		*since = cl.w.Turn.now
 	}
 	tooMuch := limit.Hard > 0 && pending >= limit.Hard
-	tooLong := *since != 0 && cl.w.Turn.Now-*since > int64(limit.SoftSeconds)*1000
+	tooLong := *since != 0 && cl.w.Turn.now-*since > int64(limit.SoftSeconds)*1000
 	if tooMuch || tooLong {
-		cl.CloseForOutput(s)
+		cl.closeForOutput(s)
 	}
 }
 
-// CloseForOutput closes s, which has reached its output limit, unless it is closing anyway.
-func (cl *clientLimits) CloseForOutput(s *session.Session) {
+// closeForOutput closes s, which has reached its output limit, unless it is closing anyway.
+func (cl *clientLimits) closeForOutput(s *session.Session) {
 	if s.Is(session.Closing) {
 		return
 	}
 	cl.w.engine.Sessions.Counts.OutLimit.Add(1)
 	cl.w.engine.ClientLog.Logf(logs.Warning, "Client %s closed for overcoming of output buffer limits.",
-		cl.w.Turn.View().ForLog(s))
+		cl.w.Turn.view().ForLog(s))
 	s.Abort(errOutputLimit)
 }

@@ -23,8 +23,8 @@ type localKey struct {
 	name string
 }
 
-// MarkChanged notes that the data holds a change which the feed lacks.
-func (l *LocalChanges) MarkChanged() {
+// markChanged notes that the data holds a change which the feed lacks.
+func (l *LocalChanges) markChanged() {
 	if !l.changed.Load() {
 		l.changed.Store(true)
 	}
@@ -38,7 +38,7 @@ func (l *LocalChanges) TakeChanged() bool { return l.changed.Swap(false) }
 
 // wrote notes a client's write. Its partitions are still locked.
 func (l *LocalChanges) wrote(c *command.Ctx) {
-	l.MarkChanged()
+	l.markChanged()
 	for _, k := range c.Keys {
 		l.remember(c.Tx, k)
 	}

@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// This file runs the reads that mark the ends of their slices (command.Ctx.EndSlice).
+// This file runs the reads that mark the ends of their slices (command.Ctx.endSlice).
 //
 // Once such a read is not short, it leaves its loop. It then needs one of a few places to run, so that the
 // loops keep their processors however many long reads there are. The reads take turns.
@@ -27,14 +27,14 @@ const (
 
 // longRead runs the long reads of one worker.
 type longRead struct {
-	w *Worker
+	w *worker
 
 	acquired bool
 	since    int64 // when it got the place, in monotonic nanoseconds
 }
 
-// EndSlice does the work of command.Ctx.EndSlice for the running request, which is one of s.
-func (r *longRead) EndSlice(s *session.Session) error {
+// endSlice does the work of command.Ctx.endSlice for the running request, which is one of s.
+func (r *longRead) endSlice(s *session.Session) error {
 	locks := &r.w.Tx.Locks
 	if locks.Held() || !locks.InSlices() && !r.leaveLoop() {
 		return nil
@@ -49,13 +49,13 @@ func (r *longRead) EndSlice(s *session.Session) error {
 // leaveLoop detaches unless the read is still short, and reports whether it did.
 func (r *longRead) leaveLoop() bool {
 	t := &r.w.Turn
-	t.EndSection()
-	isLong := t.MayPreempt() && t.Clock.Mono()-t.Since >= int64(longReadAfter)
-	if t.HandedOver || isLong && r.w.mayHandOver(false) {
-		t.Detach(locking.InSlices)
+	t.endSection()
+	isLong := t.mayPreempt() && t.clock.Mono()-t.since >= int64(longReadAfter)
+	if t.handedOver || isLong && r.w.mayHandOver(false) {
+		t.detach(locking.InSlices)
 		return true
 	}
-	t.BeginSection()
+	t.beginSection()
 	return false
 }
 
@@ -64,19 +64,19 @@ func (r *longRead) pause(globalWaits bool) {
 	if globalWaits {
 		thread.ShortSleep(stopTheWorldPause)
 	}
-	clock := r.w.Turn.Clock
+	clock := r.w.Turn.clock
 	if r.acquired && clock.Mono()-r.since < int64(longReadSlice) {
 		return
 	}
-	r.End()
+	r.end()
 	runtime.Gosched() // a loop may be waiting for a processor
 	r.w.engine.Slow.longReads <- struct{}{}
 	r.acquired, r.since = true, clock.Mono()
 }
 
-// End gives up the worker's place, if it has one. It follows each command that has left its loop, and
+// end gives up the worker's place, if it has one. It follows each command that has left its loop, and
 // precedes a long wait.
-func (r *longRead) End() {
+func (r *longRead) end() {
 	if r.acquired {
 		r.acquired = false
 		<-r.w.engine.Slow.longReads

@@ -12,8 +12,8 @@ import (
 type loop struct {
 	workerLock *keyspace.WorkerLock // a sibling of the workers' worker locks, for visitors
 	// serves the loop now; the goroutine that runs the loop may read it without the worker lock
-	worker *Worker
-	spares []*Worker // idle, for the next hand-over
+	worker *worker
+	spares []*worker // idle, for the next hand-over
 
 	detached int          // workers that run a slow command beside the loop
 	rejoined event.Signal // fires when detached falls
@@ -38,11 +38,11 @@ func (e *Engine) postToAll(m any) {
 }
 
 // takeSpare returns an idle worker of the loop that w serves.
-func (l *loop) takeSpare(w *Worker) *Worker {
+func (l *loop) takeSpare(w *worker) *worker {
 	if last := len(l.spares) - 1; last >= 0 {
 		spare := l.spares[last]
 		l.spares = l.spares[:last]
 		return spare
 	}
-	return w.engine.addWorker(w.Turn.LoopIndex, w.workerLock.Sibling())
+	return w.engine.addWorker(w.Turn.loopIndex, w.workerLock.Sibling())
 }

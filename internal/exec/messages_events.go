@@ -25,9 +25,9 @@ const (
 		config.NotifySubkeyspaceEvent
 )
 
-// Configure applies a value of notify-keyspace-events. It returns e, or nil if that value
+// configure applies a value of notify-keyspace-events. It returns e, or nil if that value
 // publishes nothing.
-func (e *keyspaceEvents) Configure(setting int64) command.Events {
+func (e *keyspaceEvents) configure(setting int64) command.Events {
 	e.setting = setting
 	if setting&(keyChannels|fieldChannels) == 0 {
 		return nil
@@ -45,7 +45,7 @@ func (e *keyspaceEvents) KeyEvent(class command.EventClass, event string, key []
 	if !e.Wants(class) || e.isImported(key) {
 		return
 	}
-	defer e.turn.ResumeSection(e.turn.EndSection())
+	defer e.turn.resumeSection(e.turn.endSection())
 	if e.setting&config.NotifyKeyspace != 0 {
 		e.publish("__keyspace@", db, key, []byte(event))
 	}
@@ -56,7 +56,7 @@ func (e *keyspaceEvents) KeyEvent(class command.EventClass, event string, key []
 
 // isImported reports whether key is a copy that a quorum group does not serve yet. Its events would repeat those of the
 // source, or tell of writes that the source never commits. A node with a cluster bus sends them, as Valkey does.
-func (e *keyspaceEvents) isImported(key []byte) bool { return e.inGroup && e.turn.Tx.Hidden(key) }
+func (e *keyspaceEvents) isImported(key []byte) bool { return e.inGroup && e.turn.tx.Hidden(key) }
 
 // publish sends a message to a channel such as __keyspace@0__:key.
 func (e *keyspaceEvents) publish(prefix string, db int, suffix, message []byte) {

@@ -16,7 +16,7 @@ import (
 //
 // So the sender puts one item into the box of each loop that has receivers, and that loop copies it out between two
 // replies. A session that cannot take output right now, because it is moving or its command is detached, collects its
-// messages in Push.Undelivered.
+// messages in push.Undelivered.
 
 // mailbox delivers messages to the sessions of one loop.
 type mailbox struct {
@@ -26,34 +26,34 @@ type mailbox struct {
 	batch pubsub.Batch // the items that are being delivered
 }
 
-// Deliver sends all waiting messages, after the replies so far and before later ones.
-func (m *mailbox) Deliver() {
-	if !m.box.Empty() && !m.turn.HandedOver {
+// deliver sends all waiting messages, after the replies so far and before later ones.
+func (m *mailbox) deliver() {
+	if !m.box.Empty() && !m.turn.handedOver {
 		m.deliverAll()
 	}
 }
 
 func (m *mailbox) deliverAll() {
 	m.box.Take(&m.batch)
-	m.out.BeginMessages()
-	l := m.turn.Loop
+	m.out.beginMessages()
+	l := m.turn.loop
 	l.Out = slices.Grow(l.Out, m.batch.Copied()) // once, because it may be a lot
 	for i := range m.batch.Items {
 		m.deliverItem(&m.batch.Items[i])
 	}
 	m.batch.Release()
-	m.out.EndMessages()
+	m.out.endMessages()
 }
 
 // deliverItem appends an item to the loop's output once per protocol, and queues that place
 // for each receiver. A large item is not copied: the receivers share it.
 func (m *mailbox) deliverItem(item *pubsub.Item) {
-	l := m.turn.Loop
+	l := m.turn.loop
 	offsets := [2]int{-1, -1} // for RESP2 and RESP3
 	for _, to := range item.To {
 		s := to.Client.Owner.(*session.Session)
 		// The list of receivers dates from the sending. A session that has moved since took its messages along.
-		if s.Worker != m.turn.LoopIndex || s.Is(session.Closing) || !item.For(to.Client) {
+		if s.Worker != m.turn.loopIndex || s.Is(session.Closing) || !item.For(to.Client) {
 			continue
 		}
 		head, ok := item.Head(to.Client, s.Proto3)
@@ -63,7 +63,7 @@ func (m *mailbox) deliverItem(item *pubsub.Item) {
 		if isMoving := s.Conn.Loop() != l; isMoving || s.Is(session.Detached) {
 			s.Push.Undelivered = item.Append(s.Push.Undelivered, head, s.Proto3)
 			if !isMoving {
-				m.out.w.limits.CheckReply(s, len(s.Push.Undelivered))
+				m.out.w.limits.checkReply(s, len(s.Push.Undelivered))
 			}
 			continue
 		}
@@ -86,9 +86,9 @@ func (m *mailbox) deliverItem(item *pubsub.Item) {
 	}
 }
 
-// Unsubscribed follows the end of a subscription of s. It delivers the messages that
+// unsubscribed follows the end of a subscription of s. It delivers the messages that
 // wait for s before the reply of its running command, so none follows the confirmation.
-func (m *mailbox) Unsubscribed(s *session.Session) {
+func (m *mailbox) unsubscribed(s *session.Session) {
 	if s.Push.Listener == nil {
 		return
 	}
@@ -101,43 +101,43 @@ func (m *mailbox) Unsubscribed(s *session.Session) {
 		s.Push.Undelivered = append(s.Push.Undelivered, waiting...)
 		return
 	}
-	if s == m.turn.Session {
-		m.out.QueueEarlier()
+	if s == m.turn.session {
+		m.out.queueEarlier()
 	}
-	m.out.Push(s, waiting)
+	m.out.push(s, waiting)
 }
 
-// CatchUp sends s the messages that arrived while it was detached, after the replies so far.
-func (m *mailbox) CatchUp(s *session.Session) {
+// catchUp sends s the messages that arrived while it was detached, after the replies so far.
+func (m *mailbox) catchUp(s *session.Session) {
 	if s.Push.Undelivered != nil {
 		m.sendUndelivered(s)
 	}
 }
 
 func (m *mailbox) sendUndelivered(s *session.Session) {
-	m.out.BeginMessages()
-	m.out.Push(s, s.Push.Undelivered)
-	m.out.EndMessages()
+	m.out.beginMessages()
+	m.out.push(s, s.Push.Undelivered)
+	m.out.endMessages()
 	s.Push.Undelivered = nil
 }
 
-// Adopt takes over the subscriptions of a session that comes from another loop, and
+// adopt takes over the subscriptions of a session that comes from another loop, and
 // sends the messages that waited for it there. The caller holds all worker locks.
-func (m *mailbox) Adopt(s *session.Session) {
+func (m *mailbox) adopt(s *session.Session) {
 	if s.Push.Listener == nil {
 		return
 	}
-	waiting := s.Push.Listener.Move(s.Push.Undelivered, m.turn.LoopIndex, s.Proto3)
+	waiting := s.Push.Listener.Move(s.Push.Undelivered, m.turn.loopIndex, s.Proto3)
 	s.Push.Undelivered = nil
 	if len(waiting) > 0 {
-		m.out.Push(s, waiting)
+		m.out.push(s, waiting)
 	}
 }
 
 // UnsubscribeSlots has the loop of s end its subscriptions to the shard channels of some slots, and tell the client.
 // s must have subscribed to something. Any goroutine may call it.
 func UnsubscribeSlots(s *session.Session, slots *hashslot.SlotSet) {
-	s.Conn.Post(func(w *Worker) { w.Messages.Mailbox.unsubscribeSlots(s, slots) })
+	s.Conn.Post(func(w *worker) { w.Messages.mailbox.unsubscribeSlots(s, slots) })
 }
 
 func (m *mailbox) unsubscribeSlots(s *session.Session, slots *hashslot.SlotSet) {
@@ -152,7 +152,7 @@ func (m *mailbox) unsubscribeSlots(s *session.Session, slots *hashslot.SlotSet) 
 
 	for _, name := range names {
 		l.Unsubscribe(pubsub.Shard, name)
-		m.Unsubscribed(s)
+		m.unsubscribed(s)
 		out := resp.Writer{Proto3: s.Proto3}
 		out.Push(3)
 		out.BulkString("sunsubscribe")

@@ -18,19 +18,19 @@ type monitorFeed struct {
 	line      []byte
 }
 
-// Active reports whether any client monitors.
-func (m *monitorFeed) Active() bool { return m.hub.Topics(pubsub.Monitor) > 0 }
+// active reports whether any client monitors.
+func (m *monitorFeed) active() bool { return m.hub.Topics(pubsub.Monitor) > 0 }
 
-// Ran shows a command of s that has run, unless monitors never see it. Only then has
+// ran shows a command of s that has run, unless monitors never see it. Only then has
 // its handler marked the secret arguments.
-func (m *monitorFeed) Ran(c *command.Ctx, s *session.Session) {
-	if m.Active() && !c.Spec.Any(command.SkipMonitor|command.Admin) {
-		m.Show(c, s)
+func (m *monitorFeed) ran(c *command.Ctx, s *session.Session) {
+	if m.active() && !c.Spec.Any(command.SkipMonitor|command.Admin) {
+		m.show(c, s)
 	}
 }
 
-// Show shows a command of s, whatever its flags are.
-func (m *monitorFeed) Show(c *command.Ctx, s *session.Session) {
+// show shows a command of s, whatever its flags are.
+func (m *monitorFeed) show(c *command.Ctx, s *session.Session) {
 	db, source := s.DB, "lua"
 	switch {
 	case c.Origin == command.FromScript:

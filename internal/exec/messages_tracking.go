@@ -19,8 +19,8 @@ import (
 // client can therefore learn of a change before the invalidation is on its way. The
 // client that made the change gets its invalidation after its reply.
 type invalidator struct {
-	// Actor describes the running command.
-	Actor trackingActor
+	// actor describes the running command.
+	actor trackingActor
 
 	turn      *turn
 	table     *tracking.Table
@@ -50,9 +50,9 @@ var (
 	brokenRedirect         = pubsub.Heads{"", ">2\r\n$21\r\ntracking-redir-broken\r\n"}
 )
 
-// Enable turns tracking on for s, or changes its mode. Invalidations go to target unless
-// that is nil. The caller has locked all partitions, and then calls Attach on every worker.
-func (t *invalidator) Enable(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
+// enable turns tracking on for s, or changes its mode. Invalidations go to target unless
+// that is nil. The caller has locked all partitions, and then calls attach on every worker.
+func (t *invalidator) enable(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
 	c := &tracking.Client{ID: s.ID, Owner: s.Listener(), Mode: mode, Prefixes: prefixes}
 	if target != nil {
 		if target.Push.Target == nil {
@@ -65,9 +65,9 @@ func (t *invalidator) Enable(s *session.Session, mode tracking.Mode, prefixes []
 	s.Push.Tracker = c
 }
 
-// FollowRights limits the broadcasts for s, which tracks, to the keys that its user may read now. A client that loses
+// followRights limits the broadcasts for s, which tracks, to the keys that its user may read now. A client that loses
 // keys must empty its cache, because it will not hear when they change.
-func (t *invalidator) FollowRights(s *session.Session) {
+func (t *invalidator) followRights(s *session.Session) {
 	c, now := s.Push.Tracker, s.User().Readable()
 	before := c.Readable.Swap(now)
 	if !now.Includes(before) {
@@ -75,9 +75,9 @@ func (t *invalidator) FollowRights(s *session.Session) {
 	}
 }
 
-// Attach makes the worker's transactions report changes to t, but only while anybody tracks.
-func (t *invalidator) Attach() {
-	switch tx := t.turn.Tx; {
+// attach makes the worker's transactions report changes to t, but only while anybody tracks.
+func (t *invalidator) attach() {
+	switch tx := t.turn.tx; {
 	case t.table.Active():
 		tx.Tracker = t
 	case tx.Tracker != nil:
@@ -85,15 +85,15 @@ func (t *invalidator) Attach() {
 	}
 }
 
-// BeforeHandler implements call.Observer.
-func (t *invalidator) BeforeHandler(c *command.Ctx, s *session.Session) {
-	t.Actor = trackingActor{s.Push.Tracker, c.Origin == command.FromScript}
+// beforeHandler implements call.Observer.
+func (t *invalidator) beforeHandler(c *command.Ctx, s *session.Session) {
+	t.actor = trackingActor{s.Push.Tracker, c.Origin == command.FromScript}
 }
 
-// AfterHandler implements call.Observer. It remembers the keys that s has read.
-func (t *invalidator) AfterHandler(c *command.Ctx, s *session.Session) {
-	who := t.Actor.client
-	t.Actor = trackingActor{}
+// afterHandler implements call.Observer. It remembers the keys that s has read.
+func (t *invalidator) afterHandler(c *command.Ctx, s *session.Session) {
+	who := t.actor.client
+	t.actor = trackingActor{}
 	if who == nil || !readsKeys(c.Spec) || who.Is(tracking.Broadcast) ||
 		who.Is(tracking.OptIn) && !s.Push.Caching || who.Is(tracking.OptOut) && s.Push.Caching {
 		return
@@ -126,22 +126,22 @@ const (
 	cronEvictions    = 10_000
 )
 
-// BeforeRequest keeps the tracking table within its limit.
-func (t *invalidator) BeforeRequest() {
-	if t.turn.Tx.Tracker != nil {
+// beforeRequest keeps the tracking table within its limit.
+func (t *invalidator) beforeRequest() {
+	if t.turn.tx.Tracker != nil {
 		t.evict(commandEvictions)
-		t.mailbox.Deliver()
+		t.mailbox.deliver()
 	}
 }
 
-// Cron does the same with more effort.
-func (t *invalidator) Cron() { t.evict(cronEvictions) }
+// cron does the same with more effort.
+func (t *invalidator) cron() { t.evict(cronEvictions) }
 
 // evict removes up to n entries and invalidates their keys.
 func (t *invalidator) evict(n int) {
 	limit := t.config.Int(config.TrackingTableMaxKeys)
 	for ; limit > 0 && n > 0 && t.table.Keys() > limit; n-- {
-		key, ids, ok := t.table.Evict(t.turn.Tx.Rand(), t.evictedKey[:0], t.ids[:0])
+		key, ids, ok := t.table.Evict(t.turn.tx.Rand(), t.evictedKey[:0], t.ids[:0])
 		t.evictedKey, t.ids = key, ids
 		if !ok {
 			return
@@ -152,15 +152,15 @@ func (t *invalidator) evict(n int) {
 
 // Changed implements keyspace.invalidator.
 func (t *invalidator) Changed(tx *keyspace.Txn, k keyspace.Key, byCommand bool) {
-	defer t.turn.ResumeSection(t.turn.EndSection())
+	defer t.turn.resumeSection(t.turn.endSection())
 	by := uint64(0)
-	if byCommand && t.Actor.client != nil && !t.Actor.inScript { // NOLOOP does not cover scripts
-		by = t.Actor.client.ID
+	if byCommand && t.actor.client != nil && !t.actor.inScript { // NOLOOP does not cover scripts
+		by = t.actor.client.ID
 	}
 	t.changes.Note(t.table, tx.DB(), k.B, by)
 	t.ids = t.table.Take(k.Hash, k.B, t.ids[:0])
 	if len(t.ids) > 0 {
-		t.invalidate(k.B, t.Actor.client)
+		t.invalidate(k.B, t.actor.client)
 	}
 }
 
@@ -185,7 +185,7 @@ func (t *invalidator) invalidate(key []byte, by *tracking.Client) {
 
 // Flushed implements keyspace.invalidator. It invalidates everything, in all databases.
 func (t *invalidator) Flushed(*keyspace.Txn) {
-	defer t.turn.ResumeSection(t.turn.EndSection())
+	defer t.turn.resumeSection(t.turn.endSection())
 	t.table.Flush()
 	all := t.table.Clients.All()
 	slices.SortFunc(all, func(a, b *tracking.Client) int { return cmp.Compare(a.ID, b.ID) })
@@ -200,8 +200,8 @@ func (t *invalidator) invalidateAll(c *tracking.Client) {
 	t.send(c, null.Buf)
 }
 
-// Broadcast sends the changes of this turn to the clients in broadcasting mode.
-func (t *invalidator) Broadcast() {
+// broadcast sends the changes of this turn to the clients in broadcasting mode.
+func (t *invalidator) broadcast() {
 	if !t.changes.Empty() {
 		t.changes.Tell(t.table, t.send)
 	}
@@ -210,7 +210,7 @@ func (t *invalidator) Broadcast() {
 // send sends keys, a RESP value, to c or to the target of its redirection.
 func (t *invalidator) send(c *tracking.Client, keys []byte) {
 	switch to := c.Target; {
-	case t.withholding && c == t.Actor.client:
+	case t.withholding && c == t.actor.client:
 		t.withheld = append(t.withheld, slices.Clone(keys))
 	case to == nil:
 		t.publisher.Send(c.Owner.(*pubsub.Client), &invalidation, keys)
@@ -224,22 +224,22 @@ func (t *invalidator) send(c *tracking.Client, keys []byte) {
 	}
 }
 
-// Withhold keeps back the invalidations for the client whose blocked command runs next.
-func (t *invalidator) Withhold() { t.withholding = true }
+// withhold keeps back the invalidations for the client whose blocked command runs next.
+func (t *invalidator) withhold() { t.withholding = true }
 
-// TakeWithheld ends Withhold and returns the invalidations, for SendWithheld.
-func (t *invalidator) TakeWithheld() [][]byte {
+// takeWithheld ends withhold and returns the invalidations, for sendWithheld.
+func (t *invalidator) takeWithheld() [][]byte {
 	withheld := t.withheld
 	t.withholding, t.withheld = false, nil
 	return withheld
 }
 
-// SendWithheld sends them to s. It runs on the loop of s, after the reply.
-func (t *invalidator) SendWithheld(s *session.Session, withheld [][]byte) {
+// sendWithheld sends them to s. It runs on the loop of s, after the reply.
+func (t *invalidator) sendWithheld(s *session.Session, withheld [][]byte) {
 	if c := s.Push.Tracker; c != nil {
 		for _, keys := range withheld {
 			t.send(c, keys)
 		}
 	}
-	t.mailbox.Deliver()
+	t.mailbox.deliver()
 }

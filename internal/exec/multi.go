@@ -22,8 +22,8 @@ import (
 
 // multiExecutor runs the transactions of one worker's sessions.
 type multiExecutor struct {
-	w     *Worker
-	Frame *frame // for the queued commands; it writes to output
+	w     *worker
+	frame *frame // for the queued commands; it writes to output
 
 	keys      command.KeyFinder
 	valueKeys []keyspace.Key
@@ -75,12 +75,12 @@ func enqueue(c *command.Ctx, s *session.Session, databases int) {
 // isExec reports whether spec, which may be nil, is EXEC.
 func isExec(spec *command.Spec) bool { return spec != nil && spec.Name == "exec" }
 
-// Refused aborts the transaction of s, if it has one, because a command was refused with
+// refused aborts the transaction of s, if it has one, because a command was refused with
 // err. It returns the error for the client.
-func (x *multiExecutor) Refused(s *session.Session, spec *command.Spec, err error) error {
+func (x *multiExecutor) refused(s *session.Session, spec *command.Spec, err error) error {
 	switch {
 	case isExec(spec):
-		x.Reset(s)
+		x.reset(s)
 		if _, ok := err.(command.RouteError); ok {
 			return err
 		}
@@ -96,13 +96,13 @@ func (x *multiExecutor) discard(c *command.Ctx, s *session.Session) error {
 	if !s.Is(session.InMulti) {
 		return command.ReplyError("ERR DISCARD without MULTI")
 	}
-	x.Reset(s)
+	x.reset(s)
 	c.W.OK()
 	return nil
 }
 
-// Reset drops the transaction and the watched keys of s. No partition is locked.
-func (x *multiExecutor) Reset(s *session.Session) {
+// reset drops the transaction and the watched keys of s. No partition is locked.
+func (x *multiExecutor) reset(s *session.Session) {
 	x.leaveMulti(s)
 	x.forgetWatched(s)
 }
@@ -143,10 +143,10 @@ func (x *multiExecutor) forgetWatched(s *session.Session) {
 
 // unwatch ends the watches of a Watcher that no session uses any more, now or after a slow command.
 func unwatch(t *turn, w *keyspace.Watcher) {
-	if stall := t.Lock(w.Keys(nil)); stall.Exists() {
-		t.PostAfter(stall, func(t *turn) { unwatch(t, w) })
+	if stall := t.lock(w.Keys(nil)); stall.Exists() {
+		t.postAfter(stall, func(t *turn) { unwatch(t, w) })
 		return
 	}
 	w.Unwatch()
-	t.Tx.Unlock()
+	t.tx.Unlock()
 }

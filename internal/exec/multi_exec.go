@@ -9,23 +9,23 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Lock locks the partitions that c, the EXEC of s, needs, or returns the stall that keeps it from that. It
+// lock locks the partitions that c, the EXEC of s, needs, or returns the stall that keeps it from that. It
 // locks nothing if the transaction is sure to be aborted.
-func (x *multiExecutor) Lock(c *command.Ctx, s *session.Session) event.Event {
+func (x *multiExecutor) lock(c *command.Ctx, s *session.Session) event.Event {
 	tx, q := x.w.Tx, s.Multi.Queue
 	if q.Aborted || hasMalformedConditions(c) {
 		return event.Event{}
 	}
 	if !q.AllPartitions {
 		var few [8]keyspace.Key
-		stall := x.w.Turn.LockFor(q.Flags, append(x.appendKeys(few[:0], &s.Multi), c.Keys...))
+		stall := x.w.Turn.lockFor(q.Flags, append(x.appendKeys(few[:0], &s.Multi), c.Keys...))
 		if stall.Exists() || !q.LinkedKeys || !x.mayMeetLinks(q) {
 			return stall
 		}
 		// Only the values tell whether further keys are involved, so that could not be known before locking.
 		tx.Unlock()
 	}
-	return x.w.Turn.LockAll()
+	return x.w.Turn.lockAll()
 }
 
 // mayMeetLinks reports whether a transaction may use a value that links to other keys. If not, its RENAME needs
@@ -58,9 +58,9 @@ func (x *multiExecutor) appendKeys(keys []keyspace.Key, t *session.Transaction) 
 	return keys
 }
 
-// VisitValueKeys shows visit the keys whose values c, the EXEC of s, needs. It calls visit for each database that the
+// visitValueKeys shows visit the keys whose values c, the EXEC of s, needs. It calls visit for each database that the
 // transaction uses, with that database selected.
-func (x *multiExecutor) VisitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
+func (x *multiExecutor) visitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
 	defer c.Tx.Select(s.DB)
 	defer x.keys.Trim()
 	keys := append(x.valueKeys[:0], c.Keys...)
@@ -89,17 +89,17 @@ func selectedBy(q session.Queued, databases int) (db int, selects bool) {
 	return int(n), ok && 0 <= n && n < int64(databases)
 }
 
-// exec runs after Lock.
+// exec runs after lock.
 func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 	if hasMalformedConditions(c) {
-		return x.Refused(s, c.Spec, command.ErrArity(c.Spec)) // as in Valkey 9.1
+		return x.refused(s, c.Spec, command.ErrArity(c.Spec)) // as in Valkey 9.1
 	}
 	q := s.Multi.Queue
 	if q == nil {
 		return command.ReplyError("ERR EXEC without MULTI")
 	}
 	if q.Aborted {
-		x.Reset(s)
+		x.reset(s)
 		return command.ErrExecAbort
 	}
 	runs := true
@@ -112,12 +112,12 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 	if runs && len(c.Keys) > 0 {
 		var err error
 		if runs, err = conditionsHold(c); err != nil {
-			return x.Refused(s, c.Spec, err) // it has no watched keys left to lock
+			return x.refused(s, c.Spec, err) // it has no watched keys left to lock
 		}
 	}
 	if q.Flags&command.Admin != 0 {
 		// Others must not see half of a change to the server, such as a new role before Sentinel's CLIENT KILL.
-		x.w.Turn.ForbidPreemption()
+		x.w.Turn.forbidPreemption()
 	}
 	if runs {
 		x.runAll(s, q.Commands)
@@ -130,56 +130,56 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 }
 
 func (x *multiExecutor) runAll(s *session.Session, commands []session.Queued) {
-	outer, c, source := x.w.Turn.Command, &x.Frame.Ctx, x.w.Turn.Clock
+	outer, c, source := x.w.Turn.command, &x.frame.ctx, x.w.Turn.clock
 	c.Batch.Begin()
-	x.w.Turn.Command = c
-	x.w.effects.BeginTransaction()
+	x.w.Turn.command = c
+	x.w.effects.beginTransaction()
 	c.W.Array(len(commands))
 	began := source.Mono()
 	for _, q := range commands {
-		earlierReplies := x.w.output.Size()
+		earlierReplies := x.w.output.size()
 		if !x.run(s, q) {
 			continue
 		}
 		now := source.Mono()
 		x.w.Stats.Finished(c, s, now-began)
-		x.w.Stats.Replied(c, s, x.w.output.Size()) // as in Valkey: EXEC's reply so far
-		x.w.Stats.Trace(c, s, x.w.output.Size()-earlierReplies)
+		x.w.Stats.Replied(c, s, x.w.output.size()) // as in Valkey: EXEC's reply so far
+		x.w.Stats.Trace(c, s, x.w.output.size()-earlierReplies)
 		// No reply leaves before the end, so the client's limit has to be checked on the way.
-		x.w.output.CheckLimit()
-		x.w.Turn.GiveWay(now)
+		x.w.output.checkLimit()
+		x.w.Turn.giveWay(now)
 		// The time during which others had the worker lock does not count for the next command.
-		began = max(now, x.w.Turn.Since)
+		began = max(now, x.w.Turn.since)
 	}
-	x.w.effects.EndTransaction(s)
-	x.w.Turn.Command = outer
-	x.Frame.Trim()
+	x.w.effects.endTransaction(s)
+	x.w.Turn.command = outer
+	x.frame.trim()
 }
 
 // run runs one queued command. It returns false if the user may no longer run it.
 func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
-	c := &x.Frame.Ctx
-	x.Frame.Begin(s, q.Spec, q.Argv)
+	c := &x.frame.ctx
+	x.frame.begin(s, q.Spec, q.Argv)
 	// The rules may have changed since the command was queued.
-	if d, ok := x.w.Access.Authorize(s, q.Spec, q.Argv, s.DB, acl.InTransaction); !ok {
+	if d, ok := x.w.Access.authorize(s, q.Spec, q.Argv, s.DB, acl.InTransaction); !ok {
 		text := command.ErrNoPermission(d.Changed()).Error()
 		x.w.Stats.Errors.Count(text)
 		x.w.Stats.AuditRefusal(c, s, text)
 		c.W.Error(text)
 		return false
 	}
-	x.Frame.FindKeys()
+	x.frame.findKeys()
 	c.Tx.Select(s.DB)
 	closing, start := s.Is(session.Closing), len(c.W.Buf)
-	x.w.runCommand(x.Frame)
+	x.w.runCommand(x.frame)
 	if x.w.Stats.Auditing() {
 		x.w.Stats.Audit(c, s, c.W.Buf[start:])
 	}
 	if closing { // an earlier command closed the session, so nobody reads this reply
 		c.W.Buf = c.W.Buf[:start]
 	}
-	x.w.effects.Commit(c, s)
-	x.w.Messages.Monitor.Ran(c, s)
+	x.w.effects.commit(c, s)
+	x.w.Messages.monitor.ran(c, s)
 	return true
 }
 

@@ -19,9 +19,9 @@ func (r *workerRig) do(s *session.Session, lines ...string) string {
 			enqueue(c, s, 2)
 		case len(c.Keys) > 0:
 			r.Run(s, line)
-		case isExec(c.Spec) && s.Is(session.InMulti) && !r.w.multi.Lock(c, s).Exists() && r.Tx.Locks.Held():
+		case isExec(c.Spec) && s.Is(session.InMulti) && !r.w.multi.lock(c, s).Exists() && r.Tx.Locks.Held():
 			r.w.runCommand(&r.w.frame)
-			r.w.effects.Commit(c, s)
+			r.w.effects.commit(c, s)
 			r.Tx.Unlock()
 		default:
 			r.w.runCommand(&r.w.frame)
@@ -72,7 +72,7 @@ func TestRenameLocksAllPartitionsOnlyForLinkedValues(t *testing.T) {
 		}
 		s := r.Connect()
 		r.do(s, strings.Split("set text v,link linked,multi,"+queued, ",")...)
-		if r.w.multi.Lock(r.Load(s, "exec"), s).Exists() || r.Tx.Locks.All() != want {
+		if r.w.multi.lock(r.Load(s, "exec"), s).Exists() || r.Tx.Locks.All() != want {
 			t.Errorf("%s: all partitions entered: %v, want %v", queued, r.Tx.Locks.All(), want)
 		}
 		r.Tx.Unlock()
@@ -96,11 +96,11 @@ func TestRefusalAbortsTheTransaction(t *testing.T) {
 	s := r.Connect()
 	refusal := command.ReplyError("ERR no")
 	r.do(s, "multi", "incr a")
-	exectest.Contains(t, "refused command", r.w.multi.Refused(s, nil, refusal), "ERR no")
+	exectest.Contains(t, "refused command", r.w.multi.refused(s, nil, refusal), "ERR no")
 	exectest.Contains(t, "its EXEC", r.do(s, "incr a", "exec"), "+QUEUED -EXECABORT")
 	r.do(s, "multi", "incr a")
 	spec, _ := r.Parse("exec")
-	exectest.Contains(t, "refused EXEC", r.w.multi.Refused(s, spec, refusal),
+	exectest.Contains(t, "refused EXEC", r.w.multi.refused(s, spec, refusal),
 		"EXECABORT Transaction discarded because of: no")
 	exectest.Equal(t, "afterwards", r.do(s, "get a"), "$-1")
 }

@@ -22,7 +22,7 @@ const tickBudget = 1 << 20
 // output is the replies of one worker.
 type output struct {
 	writer resp.Writer // handlers write here
-	w      *Worker
+	w      *worker
 
 	unqueued   int  // offset in writer.Buf of the first byte that the loop does not know of
 	replyStart int  // offset in writer.Buf of the running command's reply
@@ -44,50 +44,50 @@ type groupWait struct {
 	exempt    int    // the unqueued output up to this offset waits for nothing; at most keyed
 }
 
-// BeginTick borrows the loop's buffer.
-func (o *output) BeginTick() {
-	o.writer.Buf = o.w.Turn.Loop.Out
+// beginTick borrows the loop's buffer.
+func (o *output) beginTick() {
+	o.writer.Buf = o.w.Turn.loop.Out
 	o.readyFirst = false
 	o.group = groupWait{on: o.w.engine.Durability.Grouped(), since: math.MaxUint64}
 	if o.group.on {
-		o.group.committed, o.group.since = o.w.engine.Durability.Committed(), o.w.engine.Durability.Feed.End()
+		o.group.committed, o.group.since = o.w.engine.Durability.committed(), o.w.engine.Durability.feed.End()
 	}
 }
 
-// StartBudget starts counting the output that ends the tick.
-func (o *output) StartBudget() { o.budgetEnd = len(o.writer.Buf) + tickBudget }
+// startBudget starts counting the output that ends the tick.
+func (o *output) startBudget() { o.budgetEnd = len(o.writer.Buf) + tickBudget }
 
-// Full reports whether the tick has produced enough output.
-func (o *output) Full() bool { return len(o.writer.Buf) >= o.budgetEnd }
+// full reports whether the tick has produced enough output.
+func (o *output) full() bool { return len(o.writer.Buf) >= o.budgetEnd }
 
-// EndTick returns the buffer to the loop.
-func (o *output) EndTick() { o.w.Turn.Loop.Out, o.writer.Buf = o.writer.Buf, nil }
+// endTick returns the buffer to the loop.
+func (o *output) endTick() { o.w.Turn.loop.Out, o.writer.Buf = o.writer.Buf, nil }
 
-// SwitchTo queues the replies of the current session and directs further ones to s,
+// switchTo queues the replies of the current session and directs further ones to s,
 // which may be nil.
-func (o *output) SwitchTo(s *session.Session) {
+func (o *output) switchTo(s *session.Session) {
 	o.queue(len(o.writer.Buf))
-	o.w.Turn.Session, o.unqueued = s, len(o.writer.Buf)
+	o.w.Turn.session, o.unqueued = s, len(o.writer.Buf)
 	o.group.keyed, o.group.barrier, o.group.exempt = 0, 0, 0
 	if s != nil {
 		o.writer.Proto3 = s.Proto3
 	}
 }
 
-// BeginReply notes that the reply of the running command starts here.
-func (o *output) BeginReply() { o.replyStart, o.bypassed = len(o.writer.Buf), 0 }
+// beginReply notes that the reply of the running command starts here.
+func (o *output) beginReply() { o.replyStart, o.bypassed = len(o.writer.Buf), 0 }
 
-// Size is the length of the running command's reply so far, in bytes.
-func (o *output) Size() int { return len(o.writer.Buf) - o.replyStart + o.bypassed }
+// size is the length of the running command's reply so far, in bytes.
+func (o *output) size() int { return len(o.writer.Buf) - o.replyStart + o.bypassed }
 
-// Written returns the buffered part of that reply. It is valid until the next write.
-func (o *output) Written() []byte { return o.writer.Buf[min(o.replyStart, len(o.writer.Buf)):] }
+// written returns the buffered part of that reply. It is valid until the next write.
+func (o *output) written() []byte { return o.writer.Buf[min(o.replyStart, len(o.writer.Buf)):] }
 
-// TakeBack drops the output from offset mark on. It returns false if some of that has been
+// takeBack drops the output from offset mark on. It returns false if some of that has been
 // handed to the connection already, as large strings are.
-func (o *output) TakeBack(mark int) bool {
+func (o *output) takeBack(mark int) bool {
 	o.detached.dropFrom(mark)
-	sent := o.w.Turn.Session != nil && o.unqueued > mark
+	sent := o.w.Turn.session != nil && o.unqueued > mark
 	if sent {
 		mark = o.unqueued
 	}
@@ -95,16 +95,16 @@ func (o *output) TakeBack(mark int) bool {
 	return !sent
 }
 
-// EndReply applies CLIENT REPLY to the reply that s has just got.
-func (o *output) EndReply(s *session.Session) {
+// endReply applies CLIENT REPLY to the reply that s has just got.
+func (o *output) endReply(s *session.Session) {
 	if s.Is(session.Muted | session.ReplySkip) {
 		o.mute(s)
 	}
 }
 
-// WaitForKeys lets the reply that c has just ended wait only for the changes of its own keys. It matters in a group,
+// waitForKeys lets the reply that c has just ended wait only for the changes of its own keys. It matters in a group,
 // where other output waits for the whole feed.
-func (o *output) WaitForKeys(c *command.Ctx) {
+func (o *output) waitForKeys(c *command.Ctx) {
 	if o.group.on {
 		o.narrowBarrier(c)
 	}
@@ -116,17 +116,17 @@ func (o *output) narrowBarrier(c *command.Ctx) {
 	if followsOtherOutput {
 		return
 	}
-	if o.replyStart <= max(o.unqueued, g.exempt) && o.w.engine.Durability.IsExempt(c) {
+	if o.replyStart <= max(o.unqueued, g.exempt) && o.w.engine.Durability.isExempt(c) {
 		g.keyed, g.exempt = len(o.writer.Buf), len(o.writer.Buf)
-	} else if g.committed >= o.w.engine.Durability.Feed.End() { // there is nothing uncommitted to see
+	} else if g.committed >= o.w.engine.Durability.feed.End() { // there is nothing uncommitted to see
 		g.keyed = len(o.writer.Buf)
-	} else if barrier, ok := o.w.engine.Durability.BarrierOf(c); ok {
+	} else if barrier, ok := o.w.engine.Durability.barrierOf(c); ok {
 		g.keyed, g.barrier = len(o.writer.Buf), max(g.barrier, barrier)
 	}
 }
 
 func (o *output) mute(s *session.Session) {
-	if text := o.Written(); s.Is(session.SlotImport) && len(text) > 0 && text[0] == '-' {
+	if text := o.written(); s.Is(session.SlotImport) && len(text) > 0 && text[0] == '-' {
 		s.Link.(session.Import).Failed(text)
 	}
 	if s.Is(session.Muted) {
@@ -136,106 +136,106 @@ func (o *output) mute(s *session.Session) {
 	s.Set(session.ReplySkip, false)
 }
 
-// CheckLimit closes the current session if its unqueued replies reach its output limit.
-func (o *output) CheckLimit() {
+// checkLimit closes the current session if its unqueued replies reach its output limit.
+func (o *output) checkLimit() {
 	if n := len(o.writer.Buf) - o.unqueued + o.detached.bytes; n > smallReply {
-		o.w.limits.CheckReply(o.w.Turn.Session, n)
+		o.w.limits.checkReply(o.w.Turn.session, n)
 	}
 }
 
-// ShowEarlier lets the loop see the replies so far. It precedes a command that may be preempted.
-func (o *output) ShowEarlier() { o.w.Turn.Loop.Out = o.writer.Buf }
+// showEarlier lets the loop see the replies so far. It precedes a command that may be preempted.
+func (o *output) showEarlier() { o.w.Turn.loop.Out = o.writer.Buf }
 
-// HandOver is QueueEarlier for another goroutine than the preempted handler's, which may be using writer.
-func (o *output) HandOver() {
-	if s, n := o.w.Turn.Session, o.replyStart-o.unqueued; n > 0 {
+// handOver is queueEarlier for another goroutine than the preempted handler's, which may be using writer.
+func (o *output) handOver() {
+	if s, n := o.w.Turn.session, o.replyStart-o.unqueued; n > 0 {
 		s.Usage.NetOut += uint64(n)
-		o.w.Turn.Loop.Queue(s.Conn, o.unqueued, o.replyStart)
+		o.w.Turn.loop.Queue(s.Conn, o.unqueued, o.replyStart)
 		o.unqueued = o.replyStart
 	}
 }
 
-// Rejoin follows HandOver when the command is back on its loop. The reply buffer has changed meanwhile.
-func (o *output) Rejoin() { o.group.keyed, o.group.exempt = 0, 0 }
+// rejoin follows handOver when the command is back on its loop. The reply buffer has changed meanwhile.
+func (o *output) rejoin() { o.group.keyed, o.group.exempt = 0, 0 }
 
-// QueueEarlier hands the replies before that of the running command to the loop.
-func (o *output) QueueEarlier() {
+// queueEarlier hands the replies before that of the running command to the loop.
+func (o *output) queueEarlier() {
 	o.queue(o.replyStart)
-	o.w.Turn.Loop.Out = o.writer.Buf
+	o.w.Turn.loop.Out = o.writer.Buf
 }
 
 // queue hands the current session's output up to offset end to the loop.
 func (o *output) queue(end int) {
-	s, n := o.w.Turn.Session, end-o.unqueued
+	s, n := o.w.Turn.session, end-o.unqueued
 	if s == nil || n <= 0 {
 		return
 	}
 	if n > smallReply {
-		o.w.limits.CheckReply(s, n)
+		o.w.limits.checkReply(s, n)
 	}
 	s.Usage.NetOut += uint64(n)
-	o.w.Turn.Loop.Out = o.writer.Buf
+	o.w.Turn.loop.Out = o.writer.Buf
 	switch {
 	case end <= o.group.exempt:
-		o.w.Turn.Loop.QueueExempt(s.Conn, o.unqueued, end)
+		o.w.Turn.loop.QueueExempt(s.Conn, o.unqueued, end)
 	case end <= o.group.keyed:
-		o.w.Turn.Loop.QueueAfter(s.Conn, o.unqueued, end, o.group.barrier)
+		o.w.Turn.loop.QueueAfter(s.Conn, o.unqueued, end, o.group.barrier)
 	default:
-		o.w.Turn.Loop.Queue(s.Conn, o.unqueued, end)
+		o.w.Turn.loop.Queue(s.Conn, o.unqueued, end)
 	}
 	o.unqueued = end
 }
 
-// BeginMessages returns the buffer to the loop, so that the caller can append messages
-// for any session to Loop.Out. They follow all replies so far.
-func (o *output) BeginMessages() {
+// beginMessages returns the buffer to the loop, so that the caller can append messages
+// for any session to loop.Out. They follow all replies so far.
+func (o *output) beginMessages() {
 	o.pushed = true
-	if !o.w.Turn.Ticking {
+	if !o.w.Turn.ticking {
 		return
 	}
 	if !o.readyFirst {
 		o.readyFirst = true
-		o.w.Turn.Loop.ReadyFirst()
+		o.w.Turn.loop.ReadyFirst()
 	}
 	o.queue(len(o.writer.Buf))
-	o.w.Turn.Loop.Out = o.writer.Buf
+	o.w.Turn.loop.Out = o.writer.Buf
 }
 
-// EndMessages borrows the buffer again. The next reply follows the messages.
-func (o *output) EndMessages() {
-	if o.w.Turn.Ticking {
-		o.writer.Buf = o.w.Turn.Loop.Out
+// endMessages borrows the buffer again. The next reply follows the messages.
+func (o *output) endMessages() {
+	if o.w.Turn.ticking {
+		o.writer.Buf = o.w.Turn.loop.Out
 		o.unqueued, o.replyStart = len(o.writer.Buf), len(o.writer.Buf)
 	}
 }
 
-// Push sends a copy of b to s, after the output that is queued for it. It runs on the
+// push sends a copy of b to s, after the output that is queued for it. It runs on the
 // loop of s.
-func (o *output) Push(s *session.Session, b []byte) {
+func (o *output) push(s *session.Session, b []byte) {
 	s.Usage.NetOut += uint64(len(b))
 	s.Conn.Write(b)
 	o.pushed = true
 }
 
-// AwaitDurability holds the turn's output back until the whole feed is durable. That
+// awaitDurability holds the turn's output back until the whole feed is durable. That
 // covers what its commands wrote, and what they read of other clients' writes.
-func (o *output) AwaitDurability() {
+func (o *output) awaitDurability() {
 	if end, done := o.w.engine.Durability.Flush(); !done {
-		o.w.Turn.Loop.SetBarrier(end)
+		o.w.Turn.loop.SetBarrier(end)
 	}
 }
 
-// AwaitTick is AwaitDurability for the replies to requests. In a group they also wait for the proof that the server was
+// awaitTick is awaitDurability for the replies to requests. In a group they also wait for the proof that the server was
 // still the leader.
-func (o *output) AwaitTick() {
-	o.w.Turn.Loop.SetBarrier(o.w.engine.Durability.Confirm(o.group.since))
-	o.AwaitDurability()
+func (o *output) awaitTick() {
+	o.w.Turn.loop.SetBarrier(o.w.engine.Durability.confirm(o.group.since))
+	o.awaitDurability()
 }
 
-// EndTurn is AwaitDurability for a turn that is no tick, if it had output.
-func (o *output) EndTurn() {
+// endTurn is awaitDurability for a turn that is no tick, if it had output.
+func (o *output) endTurn() {
 	if o.pushed {
 		o.pushed = false
-		o.AwaitDurability()
+		o.awaitDurability()
 	}
 }

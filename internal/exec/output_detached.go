@@ -18,17 +18,17 @@ type keptString struct {
 	shared *bigbuf.Shared
 }
 
-// keepLarge is SendLarge for a worker that is detached or detached.
+// keepLarge is sendLarge for a worker that is detached or detached.
 func (o *output) keepLarge(b []byte, end string) (kept int) {
-	s, a := o.w.Turn.Session, &o.detached
-	if s.Is(session.Closing) || o.w.limits.ReachesLimit(s, o.Size()) {
+	s, a := o.w.Turn.session, &o.detached
+	if s.Is(session.Closing) || o.w.limits.reachesLimit(s, o.size()) {
 		a.tooLong = true
 		return len(b) + len(end)
 	}
 	if !o.mayLeaveEarly(b) {
 		return 0
 	}
-	shared := shareString(o.w.Turn.Command, b, len(b))
+	shared := shareString(o.w.Turn.command, b, len(b))
 	if shared == nil {
 		return 0
 	}
@@ -38,26 +38,26 @@ func (o *output) keepLarge(b []byte, end string) (kept int) {
 	return len(b)
 }
 
-// QueueKept hands the loop the strings that SendLarge had to keep, and the reply up to the last of them.
+// queueKept hands the loop the strings that sendLarge had to keep, and the reply up to the last of them.
 // It follows a command that may have been preempted, when its worker has the loop again.
-func (o *output) QueueKept() {
+func (o *output) queueKept() {
 	if o.detached.bytes > 0 || o.detached.tooLong {
 		o.queueKeptSlow()
 	}
 }
 
 func (o *output) queueKeptSlow() {
-	s := o.w.Turn.Session
+	s := o.w.Turn.session
 	if o.detached.tooLong {
-		o.w.limits.CloseForOutput(s)
+		o.w.limits.closeForOutput(s)
 	}
-	o.w.limits.CheckReply(s, len(o.writer.Buf)-o.unqueued+o.detached.bytes)
+	o.w.limits.checkReply(s, len(o.writer.Buf)-o.unqueued+o.detached.bytes)
 	for _, kept := range o.detached.strings {
 		size := len(kept.shared.Bytes())
 		o.queue(kept.at)
 		s.Usage.NetOut += uint64(size)
 		o.budgetEnd -= size
-		o.w.Turn.Loop.QueueShared(s.Conn, kept.shared, 0)
+		o.w.Turn.loop.QueueShared(s.Conn, kept.shared, 0)
 	}
 	o.detached = detachedReply{}
 }

@@ -10,41 +10,41 @@ import (
 // minSharedOutput is the size in bytes from which connections share their output instead of copying it.
 const minSharedOutput = 256 << 10
 
-// SendLarge implements resp.Writer.Large. It writes a string from its value straight to
+// sendLarge implements resp.Writer.Large. It writes a string from its value straight to
 // the socket, while its partition is locked. If the socket leaves much of it, the connection
 // pins the string and sends the rest later. Further strings of the same reply are only pinned, so
 // that they leave together, in full packets.
-func (o *output) SendLarge(b []byte, end string) (sent int) {
+func (o *output) sendLarge(b []byte, end string) (sent int) {
 	t := &o.w.Turn
-	if t.Session == nil {
+	if t.session == nil {
 		return 0
 	}
-	if o.group.on && o.w.engine.Durability.IsExempt(t.Command) { // only output in the buffer can be exempt
+	if o.group.on && o.w.engine.Durability.isExempt(t.command) { // only output in the buffer can be exempt
 		return 0
 	}
-	since, present := t.Tx.Locks.EndPreemption()
+	since, present := t.tx.Locks.EndPreemption()
 	if present {
-		defer t.ResumeSection(since != 0)
+		defer t.resumeSection(since != 0)
 	}
-	if !present || t.HandedOver {
+	if !present || t.handedOver {
 		return o.keepLarge(b, end)
 	}
-	o.QueueKept()
+	o.queueKept()
 	return o.sendFromLoop(b, end)
 }
 
 // mayLeaveEarly reports whether a string of the running reply may go to the connection before the rest. It
 // must not if the reply can still be taken back.
 func (o *output) mayLeaveEarly(b []byte) bool {
-	s, c := o.w.Turn.Session, o.w.Turn.Command
+	s, c := o.w.Turn.session, o.w.Turn.command
 	return len(b) >= resp.LargeMin && (!c.Nested() || plainTransaction(s)) &&
 		!s.Is(session.Closing|session.Muted|session.ReplySkip)
 }
 
 func (o *output) sendFromLoop(b []byte, end string) (sent int) {
-	s, c, l := o.w.Turn.Session, o.w.Turn.Command, o.w.Turn.Loop
+	s, c, l := o.w.Turn.session, o.w.Turn.command, o.w.Turn.loop
 	to := len(o.writer.Buf)
-	o.w.limits.CheckReply(s, to-o.unqueued+s.Conn.Pending())
+	o.w.limits.checkReply(s, to-o.unqueued+s.Conn.Pending())
 	if s.Conn.Closed() {
 		return len(b) + len(end) // nobody receives it
 	}
@@ -53,7 +53,7 @@ func (o *output) sendFromLoop(b []byte, end string) (sent int) {
 	}
 	l.Out = o.writer.Buf
 	// A reply must not leave before the changes that it shows are durable.
-	if o.bypassed == 0 && !c.Spec.Is(command.Write) && !c.Nested() && o.w.engine.Durability.Reached() {
+	if o.bypassed == 0 && !c.Spec.Is(command.Write) && !c.Nested() && o.w.engine.Durability.reached() {
 		sent = l.Send(s.Conn, o.unqueued, to, b, end)
 	} else {
 		l.Queue(s.Conn, o.unqueued, to)

@@ -15,7 +15,7 @@ func TestEachSessionGetsItsOwnReplies(t *testing.T) {
 	a, b := r.Connect(), r.Connect()
 	b.Proto3 = true
 	for i, s := range []*session.Session{a, b, a} {
-		r.w.output.SwitchTo(s)
+		r.w.output.switchTo(s)
 		r.w.output.writer.Int(int64(i))
 		r.w.output.writer.Null()
 	}
@@ -30,7 +30,7 @@ func TestSkipDropsTheNextReplyOnly(t *testing.T) {
 	s.Set(session.ReplySkip, true)
 	for range 3 {
 		r.Run(s, "incr n")
-		r.w.output.EndReply(s)
+		r.w.output.endReply(s)
 	}
 	exectest.Equal(t, "replies", r.Received(s), ":1 :3")
 }
@@ -40,12 +40,12 @@ func TestLargeStringBypassesTheBuffer(t *testing.T) {
 	s := r.Connect()
 	large := bytes.Repeat([]byte("v"), 1<<20)
 	r.Run(s, "incr n")
-	exectest.Equal(t, "tick ends before", r.w.output.Full(), false)
+	exectest.Equal(t, "tick ends before", r.w.output.full(), false)
 	r.Load(s, "getdel k").W.View(large)
 	clear(large)
-	exectest.Equal(t, "size", r.w.output.Size(), len("$1048576\r\n\r\n")+len(large))
-	exectest.Equal(t, "buffered", string(r.w.output.Written()), "$1048576\r\n\r\n")
-	exectest.Equal(t, "tick ends after", r.w.output.Full(), true)
+	exectest.Equal(t, "size", r.w.output.size(), len("$1048576\r\n\r\n")+len(large))
+	exectest.Equal(t, "buffered", string(r.w.output.written()), "$1048576\r\n\r\n")
+	exectest.Equal(t, "tick ends after", r.w.output.full(), true)
 	r.Run(s, "incr n")
 	exectest.Equal(t, "intact and in order", r.Received(s) == ":1 $1048576 "+strings.Repeat("v", len(large))+" :2",
 		true)
@@ -56,7 +56,7 @@ func TestMutedClientGetsNoLargeString(t *testing.T) {
 	s := r.Connect()
 	s.Set(session.ReplyOff, true)
 	r.Load(s, "get k").W.View(make([]byte, minSharedOutput))
-	r.w.output.EndReply(s)
+	r.w.output.endReply(s)
 	exectest.Equal(t, "bytes", len(r.Received(s)), 0)
 }
 
@@ -80,10 +80,10 @@ func TestOnlyTurnsWithOutputAwaitDurability(t *testing.T) {
 	s := r.Connect()
 	var n flushes
 	r.w.engine.Durability.SetStore(&n)
-	r.w.output.EndTurn()
+	r.w.output.endTurn()
 	exectest.Equal(t, "without output", n, 0)
-	r.w.output.Push(s, []byte("+OK\r\n"))
-	r.w.output.EndTurn()
-	r.w.output.EndTurn()
+	r.w.output.push(s, []byte("+OK\r\n"))
+	r.w.output.endTurn()
+	r.w.output.endTurn()
 	exectest.Equal(t, "with output in one turn", n, 1)
 }

@@ -10,7 +10,7 @@ import (
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
-	"sigrun/internal/exec/batch"
+	"sigrun/internal/exec/internal/batch"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"

@@ -10,18 +10,18 @@ import (
 )
 
 // process takes one request through admission, and then the request is queued, is done, waits or is refused.
-func (w *Worker) process(r *request) {
-	s, argv := r.Session, w.window.argvOf(r)
-	w.Messages.Tracker.BeforeRequest()
-	w.output.BeginReply()
-	spec, err := command.Resolve(r.Spec, argv)
-	s.Active, s.Last = w.Turn.Now, spec
-	w.frame.Begin(s, spec, argv)
+func (w *worker) process(r *request) {
+	s, argv := r.session, w.window.argvOf(r)
+	w.Messages.tracker.beforeRequest()
+	w.output.beginReply()
+	spec, err := command.Resolve(r.spec, argv)
+	s.Active, s.Last = w.Turn.now, spec
+	w.frame.begin(s, spec, argv)
 
-	w.frame.Ctx.Keys = w.window.keysOf(r)
+	w.frame.ctx.Keys = w.window.keysOf(r)
 	// The window has hashed only the keys at fixed positions. Routing in a cluster needs all, so find them now.
-	if !r.Hashed && err == nil {
-		w.frame.FindKeys()
+	if !r.hashed && err == nil {
+		w.frame.findKeys()
 	}
 	err = w.Admission.Admit(s, spec, argv, err)
 	// A command inside MULTI passes admission too, because a refusal has to abort its transaction.
@@ -31,35 +31,35 @@ func (w *Worker) process(r *request) {
 	}
 	switch {
 	case queued:
-		enqueue(&w.frame.Ctx, s, w.engine.Keyspace.Databases())
-		w.Stats.ChargeRequest(&w.frame.Ctx, w.Admission.Slot, r.End-r.Start, w.output.Size())
-		w.output.EndReply(s)
+		enqueue(&w.frame.ctx, s, w.engine.Keyspace.Databases())
+		w.Stats.ChargeRequest(&w.frame.ctx, w.Admission.Slot, r.end-r.start, w.output.size())
+		w.output.endReply(s)
 	case err == nil:
-		w.complete(s, r.End-r.Start)
+		w.complete(s, r.end-r.start)
 	default:
 		w.waitOrRefuse(r, err)
 		return
 	}
-	w.Messages.AfterRequest(s, spec)
+	w.Messages.afterRequest(s, spec)
 }
 
 // waitOrRefuse ends a try in which the request has not run.
-func (w *Worker) waitOrRefuse(r *request, err error) {
+func (w *worker) waitOrRefuse(r *request, err error) {
 	if wait := command.WaitOf(err); wait != nil {
 		w.awaitRestart(r, wait)
 		return
 	}
-	w.reject(r.Session, err)
-	w.Messages.AfterRequest(r.Session, w.frame.Ctx.Spec)
+	w.reject(r.session, err)
+	w.Messages.afterRequest(r.session, w.frame.ctx.Spec)
 }
 
 // processUnusual is process for a session in a state that needs more.
-func (w *Worker) processUnusual(r *request) {
-	s := r.Session
+func (w *worker) processUnusual(r *request) {
+	s := r.session
 	switch {
 	case isAnswered(s):
-		w.output.BeginReply()
-		w.output.EndReply(s)
+		w.output.beginReply()
+		w.output.endReply(s)
 		s.Set(session.Asking, false)
 	case s.Input.Debugger != nil:
 		w.debug(r)
@@ -78,8 +78,8 @@ func (w *Worker) processUnusual(r *request) {
 }
 
 // processAsking is process after ASKING, which holds for one command or one transaction.
-func (w *Worker) processAsking(r *request) {
-	s := r.Session
+func (w *worker) processAsking(r *request) {
+	s := r.session
 	w.process(r)
 	startsAgain := s.Is(session.Held) && s.Is(session.Retrying)
 	if !startsAgain && !s.Is(session.InMulti) && (s.Last == nil || s.Last.Name != "asking") {
@@ -89,10 +89,10 @@ func (w *Worker) processAsking(r *request) {
 
 // processImported is process for the source of a slot migration. Like a primary, the source has
 // judged the command already, and says when keys expire.
-func (w *Worker) processImported(r *request) {
-	w.frame.Ctx.Origin, w.Tx.IgnoreTTL = command.FromReplay, true
+func (w *worker) processImported(r *request) {
+	w.frame.ctx.Origin, w.Tx.IgnoreTTL = command.FromReplay, true
 	w.process(r)
-	w.frame.Ctx.Origin, w.Tx.IgnoreTTL = 0, false
+	w.frame.ctx.Origin, w.Tx.IgnoreTTL = 0, false
 }
 
 // debuggerBreak is how long the other clients have the server between two slices of a script that is being debugged.
@@ -100,14 +100,14 @@ const debuggerBreak = 80 * time.Millisecond
 
 // debug is process for a request to the Lua debugger. Each one runs as the script's EVAL, and
 // has to pass the same checks.
-func (w *Worker) debug(r *request) {
-	s, d := r.Session, r.Session.Input.Debugger
+func (w *worker) debug(r *request) {
+	s, d := r.session, r.session.Input.Debugger
 	spec, argv := d.Take(w.window.argvOf(r))
-	w.Messages.Tracker.BeforeRequest()
-	w.output.BeginReply()
-	s.Active = w.Turn.Now
-	w.frame.Begin(s, spec, argv)
-	w.frame.FindKeys()
+	w.Messages.tracker.beforeRequest()
+	w.output.beginReply()
+	s.Active = w.Turn.now
+	w.frame.begin(s, spec, argv)
+	w.frame.findKeys()
 	err := w.Admission.Admit(s, spec, argv, nil)
 	if err == nil {
 		err = w.execute()
@@ -119,21 +119,21 @@ func (w *Worker) debug(r *request) {
 		w.waitOrRefuse(r, err)
 		return
 	}
-	w.output.EndReply(s)
-	w.Messages.AfterRequest(s, spec)
+	w.output.endReply(s)
+	w.Messages.afterRequest(s, spec)
 }
 
 // complete reports a request of size bytes that has run, and ends its reply.
-func (w *Worker) complete(s *session.Session, size int) {
-	c := &w.frame.Ctx
-	w.Messages.Monitor.Ran(c, s)
+func (w *worker) complete(s *session.Session, size int) {
+	c := &w.frame.ctx
+	w.Messages.monitor.ran(c, s)
 	if w.Stats.Auditing() {
-		w.Stats.Audit(c, s, w.output.Written())
+		w.Stats.Audit(c, s, w.output.written())
 	}
-	w.output.EndReply(s)
-	w.output.WaitForKeys(c)
+	w.output.endReply(s)
+	w.output.waitForKeys(c)
 	w.Stats.Received(c, s, size)
-	w.Stats.Replied(c, s, w.output.Size())
-	w.Stats.Trace(c, s, w.output.Size())
-	w.Stats.ChargeRequest(c, w.Admission.Slot, size, w.output.Size())
+	w.Stats.Replied(c, s, w.output.size())
+	w.Stats.Trace(c, s, w.output.size())
+	w.Stats.ChargeRequest(c, w.Admission.Slot, size, w.output.size())
 }

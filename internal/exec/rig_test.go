@@ -18,7 +18,7 @@ import (
 // workerRig lets a test drive the stages of one real worker by hand.
 type workerRig struct {
 	*exectest.Rig
-	w    *Worker
+	w    *worker
 	t    testing.TB
 	feed *feed.Reader
 }
@@ -34,24 +34,24 @@ func newWorkerRig(t testing.TB, moreRows ...*command.Spec) *workerRig {
 	r.feed, _ = e.Feed.Tail()
 	t.Cleanup(r.feed.Close)
 	r.w = e.addWorker(0, r.WorkerLock)
-	r.w.Turn.Monitor, r.WorkerLock.Preempted = nil, nil // the test keeps the loop, even during a slow command
+	r.w.Turn.monitor, r.WorkerLock.Preempted = nil, nil // the test keeps the loop, even during a slow command
 	r.Tx, r.State, r.Sessions = r.w.Tx, e.State, &e.Sessions
 	r.OnTicks(r.beginTick, r.endTick)
 	return r
 }
 
 func (r *workerRig) beginTick(l *netio.Loop) {
-	r.w.Turn.Loop = l // set early, so that the engine does not learn of the loop and posts nothing to it
+	r.w.Turn.loop = l // set early, so that the engine does not learn of the loop and posts nothing to it
 	r.w.prepareTurn(l)
-	r.w.Turn.Ticking = true
-	r.w.output.BeginTick()
-	r.w.output.StartBudget()
+	r.w.Turn.ticking = true
+	r.w.output.beginTick()
+	r.w.output.startBudget()
 }
 
 func (r *workerRig) endTick() {
-	r.w.output.SwitchTo(nil)
-	r.w.output.EndTick()
-	r.w.Turn.EndTick()
+	r.w.output.switchTo(nil)
+	r.w.output.endTick()
+	r.w.Turn.endTick()
 }
 
 // Fed returns the commands that entered the feed since the last call, with commas between them.
@@ -72,13 +72,13 @@ func (r *workerRig) Fed() string {
 // Load makes a command line of s the running request.
 func (r *workerRig) Load(s *session.Session, line string) *command.Ctx {
 	r.t.Helper()
-	r.w.output.SwitchTo(s)
-	r.w.output.BeginReply()
+	r.w.output.switchTo(s)
+	r.w.output.beginReply()
 	r.Tx.Select(s.DB)
 	spec, argv := r.Parse(line)
-	r.w.frame.Begin(s, spec, argv)
-	r.w.frame.FindKeys()
-	return &r.w.frame.Ctx
+	r.w.frame.begin(s, spec, argv)
+	r.w.frame.findKeys()
+	return &r.w.frame.ctx
 }
 
 // Run loads a command line, and runs and commits it with all partitions locked.
@@ -88,7 +88,7 @@ func (r *workerRig) Run(s *session.Session, line string) {
 	r.Tx.LockAll()
 	defer r.Tx.Unlock()
 	r.w.runCommand(&r.w.frame)
-	r.w.effects.Commit(c, s)
+	r.w.effects.commit(c, s)
 }
 
 // Counts returns the statistics of a command.

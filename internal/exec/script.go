@@ -19,13 +19,13 @@ import (
 
 // ScriptHost is what the scripts of one worker run on.
 type ScriptHost struct {
-	w     *Worker
-	Frame *frame // for the script's commands; it has its own reply buffer
+	w     *worker
+	frame *frame // for the script's commands; it has its own reply buffer
 
 	script Script // reused
 }
 
-// Script is one run of a script, from ScriptHost.Begin to End.
+// Script is one run of a script, from ScriptHost.begin to End.
 type Script struct {
 	ReadOnly   bool // it may not write
 	OOMAllowed bool // it may use memory beyond maxmemory
@@ -65,7 +65,7 @@ const (
 func ScriptHostOf(c *command.Ctx) *ScriptHost { return &workerOf(c).Scripts }
 
 // Loop returns the index of the worker's event loop, or session.NoWorker.
-func (h *ScriptHost) Loop() int { return h.w.Turn.LoopIndex }
+func (h *ScriptHost) Loop() int { return h.w.Turn.loopIndex }
 
 // Admission returns the checker that has admitted the command which runs the script.
 func (h *ScriptHost) Admission() *admission.Checker { return &h.w.Admission }
@@ -73,43 +73,43 @@ func (h *ScriptHost) Admission() *admission.Checker { return &h.w.Admission }
 // Announce shows c, a command that is about to run a script, to MONITOR. It thus appears
 // before the commands of its script.
 func (h *ScriptHost) Announce(c *command.Ctx, s *session.Session) {
-	if h.w.Messages.Monitor.Active() {
-		h.w.Messages.Monitor.Show(c, s)
+	if h.w.Messages.monitor.active() {
+		h.w.Messages.monitor.show(c, s)
 	}
 }
 
-// Begin starts a script for the command c of s. The result is valid until the next Begin.
+// Begin starts a script for the command c of s. The result is valid until the next begin.
 func (h *ScriptHost) Begin(c *command.Ctx, s *session.Session) *Script {
 	if !c.Nested() {
-		h.Frame.Ctx.Batch.Begin()
+		h.frame.ctx.Batch.Begin()
 	}
 	h.script = Script{host: h, session: s, outer: c, outerDB: s.DB}
-	out := h.Frame.Ctx.W
+	out := h.frame.ctx.W
 	out.Proto3 = false
 	if out.Large == nil {
 		out.Large = h.script.limitReply
 	}
-	h.w.effects.BeginScript(c)
+	h.w.effects.beginScript(c)
 	return &h.script
 }
 
-// Running reports whether the worker is between Begin and End.
-func (h *ScriptHost) Running() bool { return h.script.outer != nil }
+// running reports whether the worker is between begin and End.
+func (h *ScriptHost) running() bool { return h.script.outer != nil }
 
 // SetProto3 chooses RESP3 or RESP2 for the replies of Call.
-func (sc *Script) SetProto3(on bool) { sc.host.Frame.Ctx.W.Proto3 = on }
+func (sc *Script) SetProto3(on bool) { sc.host.frame.ctx.W.Proto3 = on }
 
 // Proto3 reports the last choice of SetProto3, also after End.
-func (sc *Script) Proto3() bool { return sc.host.Frame.Ctx.W.Proto3 }
+func (sc *Script) Proto3() bool { return sc.host.frame.ctx.W.Proto3 }
 
 // Call runs a command line and returns its reply, which is valid until the next Call. It
 // does not keep argv. err is set if the command was refused; an error of the command
 // itself is in the reply.
 func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	h := sc.host
-	defer sc.resume(h.w.Turn.EndSection())
+	defer sc.resume(h.w.Turn.endSection())
 	if sc.busy {
-		h.w.Turn.UnfreezeMicros() // a slow script may be waiting for the clock
+		h.w.Turn.unfreezeMicros() // a slow script may be waiting for the clock
 	}
 	if sc.Killed() || h.w.engine.State.ScriptsMustEnd() {
 		return nil, errScriptKilled
@@ -119,7 +119,7 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 		text := err.Error()
 		if _, denied := err.(admission.ScriptDenial); denied {
 			text = "NOPERM " + text
-			h.w.Stats.AuditRefusal(&h.Frame.Ctx, sc.session, text)
+			h.w.Stats.AuditRefusal(&h.frame.ctx, sc.session, text)
 		}
 		h.w.Stats.Rejected(spec, text)
 		return nil, err
@@ -127,7 +127,7 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	if spec.Is(command.Write) && !sc.decide(scriptWrote) {
 		return nil, errScriptKilled
 	}
-	out := h.Frame.Ctx.W
+	out := h.frame.ctx.W
 	out.Buf = out.Buf[:0]
 	sc.run(spec, argv)
 	sc.limitMessages()
@@ -159,10 +159,10 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 		err = errReadOnlyScript
 	}
 	// In a cluster, admission may look at the keys.
-	h.Frame.Begin(sc.session, spec, argv)
-	h.Frame.FindKeys()
+	h.frame.begin(sc.session, spec, argv)
+	h.frame.findKeys()
 	h.w.Tx.Select(sc.session.DB)
-	if err := checkLocked(&h.Frame.Ctx); err != nil {
+	if err := checkLocked(&h.frame.ctx); err != nil {
 		return spec, err
 	}
 	return spec, h.w.Admission.AdmitInScript(sc.session, spec, argv, sc.Wrote(), err)
@@ -181,27 +181,27 @@ func (h *ScriptHost) allowedByDebug(spec *command.Spec, argv [][]byte) bool {
 
 func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 	h, s := sc.host, sc.session
-	c, recorder := &h.Frame.Ctx, &h.w.Stats
+	c, recorder := &h.frame.ctx, &h.w.Stats
 	if sc.Sandbox != nil {
 		sc.Sandbox.Run(c)
 		return
 	}
 	if recorder.MayBeSlow(spec, len(argv)) {
-		began := h.w.Turn.Clock.Mono()
-		h.w.runCommand(h.Frame)
-		recorder.Took(c, s, h.w.Turn.Clock.Mono()-began)
+		began := h.w.Turn.clock.Mono()
+		h.w.runCommand(h.frame)
+		recorder.Took(c, s, h.w.Turn.clock.Mono()-began)
 	} else {
-		h.w.runCommand(h.Frame)
+		h.w.runCommand(h.frame)
 	}
 	sc.changes += c.Tx.Dirty
 	if c.Tx.Dirty > 0 {
-		h.w.effects.NoteLocal(c, s)
+		h.w.effects.noteLocal(c, s)
 	}
 	if (c.Tx.Dirty > 0 || c.Outcome.Published) && !sc.noEffects {
 		sc.outer.Outcome.Published = sc.outer.Outcome.Published || c.Outcome.Published
-		h.w.effects.AddToScript(c)
+		h.w.effects.addToScript(c)
 	}
-	h.w.Messages.Monitor.Ran(c, s)
+	h.w.Messages.monitor.ran(c, s)
 	if recorder.Auditing() {
 		recorder.Audit(c, s, c.W.Buf)
 	}
@@ -214,7 +214,7 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 func (sc *Script) Propagate(toAOF, toReplicas bool) {
 	h := sc.host
 	switch effects := h.w.effects; {
-	case effects.InGroup(): // a change that only the leader has would be taken back
+	case effects.inGroup(): // a change that only the leader has would be taken back
 	case effects.w.engine.Feed.HasBacklog():
 		sc.noEffects = !toReplicas && (!toAOF || !h.w.engine.Config.Bool(config.AppendOnly))
 	default:
@@ -225,7 +225,7 @@ func (sc *Script) Propagate(toAOF, toReplicas bool) {
 // limitReply implements resp.Writer.Large. It drops what a script could not hold anyway.
 func (sc *Script) limitReply(b []byte, end string) int {
 	limit := sc.host.w.engine.Config.Int(config.LuaMemoryLimit)
-	if limit > 0 && int64(len(sc.host.Frame.Ctx.W.Buf)+len(b)) > limit {
+	if limit > 0 && int64(len(sc.host.frame.ctx.W.Buf)+len(b)) > limit {
 		sc.replyTooLong = true
 	}
 	if sc.replyTooLong {
@@ -242,7 +242,7 @@ func (sc *Script) Allowed(argv [][]byte) (allowed, known bool) {
 	if spec == nil || s.Is(session.Restricted) && !spec.ArityOK(len(argv)) {
 		return false, false
 	}
-	return sc.host.w.Access.Check(s.User(), spec, argv, s.DB).Reason == acl.Granted, true
+	return sc.host.w.Access.check(s.User(), spec, argv, s.DB).Reason == acl.Granted, true
 }
 
 // maxKeptReply is the largest reply buffer that is kept between scripts, in bytes.
@@ -251,22 +251,22 @@ const maxKeptReply = 1 << 20
 // End ends the script. Its changes become those of the command that ran it.
 func (sc *Script) End() {
 	h, tx := sc.host, sc.host.w.Tx
-	h.w.Turn.EndSection()
+	h.w.Turn.endSection()
 	h.countRun()
 	sc.session.DB = sc.outerDB
 	tx.Select(sc.outerDB)
-	h.w.effects.EndScript(sc.outerDB)
+	h.w.effects.endScript(sc.outerDB)
 	sc.outer.NoEffect()
 	tx.Dirty = sc.changes
 	if h.w.engine.State.ScriptsMustEnd() {
 		if sc.changes > 0 {
-			h.w.effects.w.engine.Local.MarkChanged()
+			h.w.effects.w.engine.Local.markChanged()
 		}
 		tx.Dirty, sc.outer.Outcome.Published = 0, false // half a script must not reach the AOF
 	}
-	if out := h.Frame.Ctx.W; cap(out.Buf) > maxKeptReply {
+	if out := h.frame.ctx.W; cap(out.Buf) > maxKeptReply {
 		out.Buf = nil
 	}
-	h.Frame.Trim()
+	h.frame.trim()
 	sc.outer, sc.session = nil, nil
 }

@@ -24,8 +24,8 @@ const maxPostponed = 32 << 20
 
 // limitMessages keeps an endless script from filling the memory with messages.
 func (sc *Script) limitMessages() {
-	if h := sc.host; h.w.Messages.Publisher.Postponed() >= maxPostponed {
-		h.w.Messages.SendEarly()
+	if h := sc.host; h.w.Messages.publisher.Postponed() >= maxPostponed {
+		h.w.Messages.sendEarly()
 	}
 }
 

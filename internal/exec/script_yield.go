@@ -7,44 +7,44 @@ import "sigrun/internal/storage/keyspace/locking"
 // Almost all requests then get an error, as in Valkey, so that a script which never ends does not go unnoticed.
 
 // Interpret says that the script's own code runs from now on, until End.
-func (sc *Script) Interpret() { sc.host.w.Turn.BeginSection() }
+func (sc *Script) Interpret() { sc.host.w.Turn.beginSection() }
 
-// resume undoes turn.turn.EndSection, whose result it takes. A script that has left its loop detaches again at once,
+// resume undoes turn.turn.endSection, whose result it takes. A script that has left its loop detaches again at once,
 // because that loop needs the worker lock for each turn. Not so with all partitions: lending all worker locks for each
 // command would cost much, and the loops could run no data command anyway.
 func (sc *Script) resume(inSection bool) {
 	t := &sc.host.w.Turn
-	if inSection && t.HandedOver && !t.Tx.Locks.All() {
-		t.Detach(locking.Working)
+	if inSection && t.handedOver && !t.tx.Locks.All() {
+		t.detach(locking.Working)
 	} else {
-		t.ResumeSection(inSection)
+		t.resumeSection(inSection)
 	}
 }
 
-// GiveWay is turn.turn.GiveWay for the script's own code. now is in monotonic nanoseconds.
+// giveWay is turn.turn.giveWay for the script's own code. now is in monotonic nanoseconds.
 func (sc *Script) GiveWay(now int64) {
 	t := &sc.host.w.Turn
-	if t.Tx.Locks.Detached() {
+	if t.tx.Locks.Detached() {
 		return
 	}
-	defer sc.resume(t.EndSection())
-	t.GiveWay(now)
+	defer sc.resume(t.endSection())
+	t.giveWay(now)
 }
 
-// DetachIdle is GiveWay for a script that is past busy-reply-threshold. The first time, it calls becomeBusy, unless
+// DetachIdle is giveWay for a script that is past busy-reply-threshold. The first time, it calls becomeBusy, unless
 // the script is replayed. A script with all partitions lets the other clients lock them to wait, watch and leave.
 func (sc *Script) DetachIdle(becomeBusy func()) {
 	t := &sc.host.w.Turn
-	inSection := t.EndSection()
-	if servesClient := t.Ticking || t.HandedOver; !servesClient {
-		t.ResumeSection(inSection)
+	inSection := t.endSection()
+	if servesClient := t.ticking || t.handedOver; !servesClient {
+		t.resumeSection(inSection)
 		return
 	}
 	if !sc.busy {
 		sc.busy = true
 		becomeBusy()
 	}
-	t.Detach(locking.Idle)
+	t.detach(locking.Idle)
 }
 
 // Kill makes the script end soon: it calls no further command. It returns false instead if the script has written.

@@ -6,8 +6,8 @@ import (
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
-	"sigrun/internal/exec/batch"
-	"sigrun/internal/exec/preempt"
+	"sigrun/internal/exec/internal/batch"
+	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/keyspace/locking"
 )
@@ -184,8 +184,8 @@ func (p *applyPool) runGroup(group applyWorkers) (ran bool, err error) {
 		return false, nil
 	}
 	invariant.Assert(!p.lead.w.Tx.Locks.Held(), "the lead holds partitions that a group may need")
-	p.lead.w.Turn.Detach(locking.Working)
-	defer p.lead.w.Turn.EndSection()
+	p.lead.w.Turn.detach(locking.Working)
+	defer p.lead.w.Turn.endSection()
 	group.lockShares()
 	// Ask mayGroup again, because a client may have blocked on a key before its partition was locked.
 	ran = !slices.ContainsFunc(group, (*applyWorker).lacksPartitions) && p.mayGroup()
@@ -199,12 +199,12 @@ func (p *applyPool) runGroup(group applyWorkers) (ran bool, err error) {
 // runInGroup is run for an apply worker that has locked its partitions and detached. It leaves the apply worker in that
 // state.
 func (aw *applyWorker) runInGroup(share []batch.Command) (done int, err error) {
-	aw.w.Turn.EndSection()
+	aw.w.Turn.endSection()
 	aw.inGroup = true
 	done, err = aw.runPreemptibly(share)
 	aw.inGroup = false
 	invariant.Assert(!aw.lacksPartitions(), "an apply worker has unlocked its partitions before the end of its group")
-	aw.w.Turn.Detach(locking.Working)
+	aw.w.Turn.detach(locking.Working)
 	return done, err
 }
 
@@ -213,7 +213,7 @@ func (all applyWorkers) lockShares() {
 	for _, aw := range all {
 		aw.w.workerLock.Lock()
 		aw.w.Tx.Locks.LockUnlessStalled(aw.keysOf(aw.share))
-		aw.w.Turn.Detach(locking.Working)
+		aw.w.Turn.detach(locking.Working)
 	}
 }
 
@@ -222,7 +222,7 @@ func (aw *applyWorker) lacksPartitions() bool { return !aw.w.Tx.Locks.Held() }
 // unlockShares undoes lockShares, and drops the shares that have not run.
 func (all applyWorkers) unlockShares() {
 	for _, aw := range all {
-		aw.w.Turn.EndSection()
+		aw.w.Turn.endSection()
 		aw.w.Tx.Unlock()
 		aw.w.workerLock.Unlock()
 		aw.dropShare()

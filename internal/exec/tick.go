@@ -2,7 +2,7 @@ package exec
 
 import (
 	"sigrun/internal/base/invariant"
-	"sigrun/internal/exec/preempt"
+	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/netio"
 )
@@ -34,12 +34,12 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	w := e.loops[l.Index].worker
 	requests := 0
 	w.beginTick(l, ready)
-	for len(w.tick.unparsed) > 0 && !w.output.Full() {
+	for len(w.tick.unparsed) > 0 && !w.output.full() {
 		if requests > 0 {
-			w.Turn.RefreshTime(e.Clock.Mono()) // many quick commands take long too
+			w.Turn.refreshTime(e.Clock.Mono()) // many quick commands take long too
 		}
-		w.tick.unparsed = w.window.Fill(w.tick.unparsed, int(w.settings.MaxBulk))
-		requests += len(w.window.Requests)
+		w.tick.unparsed = w.window.fill(w.tick.unparsed, int(w.settings.MaxBulk))
+		requests += len(w.window.requests)
 		w.runWindow()
 		e.submitReads()
 	}
@@ -52,14 +52,14 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	w.makeDurable(requests)
 }
 
-func (w *Worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
+func (w *worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 	w.beginTurn(l)
-	invariant.Assert(!w.Turn.Ticking && !w.Turn.HandedOver, "a tick begins within another")
-	w.Turn.Ticking = true
+	invariant.Assert(!w.Turn.ticking && !w.Turn.handedOver, "a tick begins within another")
+	w.Turn.ticking = true
 	w.tick = tick{ready: ready, unparsed: ready}
-	w.output.BeginTick()
-	w.Messages.BeginTurn()
-	w.output.StartBudget()
+	w.output.beginTick()
+	w.Messages.beginTurn()
+	w.output.startBudget()
 	w.Tx.Usage.OpenBudget()
 	w.Admission.BeginTick()
 }
@@ -67,25 +67,25 @@ func (w *Worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 // unusual are the states in which a request needs processUnusual.
 const unusual = session.Asking | session.SlotImport | session.Retrying | session.NoTouch
 
-func (w *Worker) runWindow() {
+func (w *worker) runWindow() {
 	w.Stats.BeginWindow(&w.window)
-	for i := 0; i < len(w.window.Requests); i++ { // a hand-over shortens the window
-		r := &w.window.Requests[i]
-		s := r.Session
+	for i := 0; i < len(w.window.requests); i++ { // a hand-over shortens the window
+		r := &w.window.requests[i]
+		s := r.session
 		// The window was parsed ahead. An earlier request of the same session may have begun to wait since, or quit.
-		if s.Is(session.Stopped) || w.output.Full() {
-			s.Rewind(r.Start) // it is parsed again when s continues
+		if s.Is(session.Stopped) || w.output.full() {
+			s.Rewind(r.start) // it is parsed again when s continues
 			continue
 		}
-		if s != w.Turn.Session {
-			w.output.SwitchTo(s)
+		if s != w.Turn.session {
+			w.output.switchTo(s)
 		}
-		if r.Err != nil {
+		if r.err != nil {
 			w.endRetry(s) // a request that has waited can fail under a new limit
-			w.rejectProtocol(s, r.Err)
+			w.rejectProtocol(s, r.err)
 			continue
 		}
-		w.window.Advance(i)
+		w.window.advance(i)
 		if s.Input.Debugger == nil && !s.Is(unusual) {
 			w.process(r)
 		} else {
@@ -96,13 +96,13 @@ func (w *Worker) runWindow() {
 }
 
 // endTick hands the output to the loop, drops the input that ran, and unlocks the worker lock.
-func (w *Worker) endTick() {
+func (w *worker) endTick() {
 	invariant.Assert(!w.Tx.Locks.Held(), "a tick ends with locked partitions")
-	invariant.Assert(w.loop.worker == w && !w.Turn.HandedOver, "a tick ends away from its loop")
+	invariant.Assert(w.loop.worker == w && !w.Turn.handedOver, "a tick ends away from its loop")
 	w.Tx.Usage.CloseBudget()
-	cutShort := w.output.Full()
-	w.output.SwitchTo(nil)
-	w.Messages.Flush()
+	cutShort := w.output.full()
+	w.output.switchTo(nil)
+	w.Messages.flush()
 	for _, c := range w.tick.ready {
 		s := session.Of(c)
 		// The socket will not report input again that has been read already, so the connection has to ask for a tick.
@@ -113,22 +113,22 @@ func (w *Worker) endTick() {
 		}
 		s.DiscardParsed()
 	}
-	w.output.EndTick()
-	w.Turn.EndTick()
-	w.Messages.EndTurn()
-	w.window.Trim()
-	w.frame.Trim()
+	w.output.endTick()
+	w.Turn.endTick()
+	w.Messages.endTurn()
+	w.window.trim()
+	w.frame.trim()
 	w.workerLock.Unlock()
 }
 
 // makeDurable writes the tick's effects to the AOF before its replies leave, and records
 // how long the tick took.
-func (w *Worker) makeDurable(requests int) {
+func (w *worker) makeDurable(requests int) {
 	executed := w.engine.Clock.Mono()
 	done := executed
-	if w.engine.Durability.Enabled() {
-		w.output.AwaitTick()
+	if w.engine.Durability.enabled() {
+		w.output.awaitTick()
 		done = w.engine.Clock.Mono()
 	}
-	w.Stats.Ticked(requests, done-w.Turn.Began, done-executed)
+	w.Stats.Ticked(requests, done-w.Turn.began, done-executed)
 }

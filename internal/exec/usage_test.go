@@ -29,12 +29,12 @@ func TestWaitingTakesMemory(t *testing.T) {
 	r.within(func(*keyspace.Txn) { r.Sessions.Each(func(s *session.Session) { sessions = append(sessions, s) }) })
 	for _, s := range sessions {
 		measured := make(chan int)
-		s.Conn.Post(func(w *Worker) {
+		s.Conn.Post(func(w *worker) {
 			least := commands * 80
 			if s.Blocked() {
 				least = 2 * size // for the command and for the waiter
 			}
-			measured <- w.Turn.View().Usage(s).Memory - least
+			measured <- w.Turn.view().Usage(s).Memory - least
 		})
 		if beyond := <-measured; beyond < 0 {
 			t.Errorf("%d bytes less than are in use", -beyond)

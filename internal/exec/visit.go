@@ -18,7 +18,7 @@ import (
 // locks, and just keeps them.
 
 // withoutWorkerLock calls f, which may call visit. w has locked all partitions, or none.
-func (w *Worker) withoutWorkerLock(f func()) {
+func (w *worker) withoutWorkerLock(f func()) {
 	if w.Tx.Locks.All() {
 		f()
 		return
@@ -27,7 +27,7 @@ func (w *Worker) withoutWorkerLock(f func()) {
 }
 
 // visit calls f under the worker lock of a loop.
-func (w *Worker) visit(loop int, f func()) {
+func (w *worker) visit(loop int, f func()) {
 	if !w.Tx.Locks.All() {
 		workerLock := w.engine.loops[loop].workerLock
 		workerLock.Lock()
@@ -40,7 +40,7 @@ func (w *Worker) visit(loop int, f func()) {
 // which have to answer during a slow command. Until Resume, the holder may read sessions and counters, but no keys.
 type Inspection struct {
 	Tx     *keyspace.Txn
-	worker *Worker
+	worker *worker
 	nested bool // the command is part of a transaction or a script
 }
 
@@ -85,11 +85,11 @@ func VisitSessions(
 	c *command.Ctx, sessions []*session.Session, read func(session.View, *session.Session), process func(last bool),
 ) {
 	w := workerOf(c)
-	if len(sessions) > sessionsPerVisit && w.Turn.MayPreempt() && !c.Nested() {
-		w.Turn.Detach(locking.InSlices)
+	if len(sessions) > sessionsPerVisit && w.Turn.mayPreempt() && !c.Nested() {
+		w.Turn.detach(locking.InSlices)
 	}
 	w.withoutWorkerLock(func() {
-		loop, view := w.Turn.LoopIndex, w.Turn.View()
+		loop, view := w.Turn.loopIndex, w.Turn.view()
 		readOne := func(s *session.Session) { read(view, s) }
 		for last := false; !last; {
 			w.visit(loop, func() { sessions, loop = readSome(sessions, loop, readOne) })
@@ -101,7 +101,7 @@ func VisitSessions(
 
 // readSome reads the first sessions, as far as they are on the loop whose worker lock the caller holds. It returns the
 // rest, and the loop to visit next. A move takes all worker locks, so any one of them is enough to read
-// Session.LoopIndex.
+// Session.loopIndex.
 func readSome(sessions []*session.Session, loop int, read func(*session.Session)) (rest []*session.Session, next int) {
 	for i, s := range sessions {
 		if s.Worker != loop || i == sessionsPerVisit {

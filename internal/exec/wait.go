@@ -13,25 +13,25 @@ import (
 // handlerWaits acts on the wait that a handler has returned, while the command's partitions are still locked. A command
 // that has begun waits from now on. The wait of a request that starts again is returned for awaitRestart, because the
 // worker may have to take its loop back first.
-func (w *Worker) handlerWaits(wait *command.Wait, began int64) error {
-	c := &w.frame.Ctx
+func (w *worker) handlerWaits(wait *command.Wait, began int64) error {
+	c := &w.frame.ctx
 	invariant.Assert(c.Budget().Closed(), "W2: a waiting request holds a budget")
 	if wait.StartsAgain() {
 		invariant.Assert(w.Tx.Dirty == 0 && !c.Outcome.Published, "W3: a request starts again after a change")
 		return wait
 	}
-	w.Blocking.Block(&w.frame, wait, w.Stats.Since(began))
+	w.Blocking.block(&w.frame, wait, w.Stats.Since(began))
 	return nil
 }
 
 // awaitRestart puts the running request back into its client's input, until the wait is over.
-func (w *Worker) awaitRestart(r *request, wait *command.Wait) {
+func (w *worker) awaitRestart(r *request, wait *command.Wait) {
 	invariant.Assert(!w.Tx.Locks.Held() && !w.Tx.Locks.Detached(),
 		"W2: a waiting request holds a partition or a detached lock")
-	invariant.Assert(w.output.Size() == 0, "W3: a request starts again after a reply")
-	r.Session.Rewind(r.Start)
-	w.Blocking.Block(&w.frame, wait, 0)
-	w.Messages.Mailbox.CatchUp(r.Session)
+	invariant.Assert(w.output.size() == 0, "W3: a request starts again after a reply")
+	r.session.Rewind(r.start)
+	w.Blocking.block(&w.frame, wait, 0)
+	w.Messages.mailbox.catchUp(r.session)
 }
 
 // prepareRetry precedes the handler of a request that has waited, and now has its partitions.
@@ -43,9 +43,9 @@ func prepareRetry(c *command.Ctx, r *waits.Request) {
 }
 
 // endRetry follows the last try of a request that has waited.
-func (w *Worker) endRetry(s *session.Session) {
+func (w *worker) endRetry(s *session.Session) {
 	s.Set(session.Retrying, false)
-	w.Blocking.Forget(s)
+	w.Blocking.forget(s)
 }
 
 // holdBack returns a wait if the request might be one slow command too many, and otherwise nil.
@@ -54,7 +54,7 @@ func (w *Worker) endRetry(s *session.Session) {
 // partitions, and spread the stall to their keys. The price is that slow commands which follow each other could
 // overtake it for ever. So after its second stall, the clients whose last command was slow have to wait for it. If that
 // does not help, every command that might be slow has to.
-func (w *Worker) holdBack(c *command.Ctx, s *session.Session) *command.Wait {
+func (w *worker) holdBack(c *command.Ctx, s *session.Session) *command.Wait {
 	if c.Spec.Brief(len(c.Argv)) || !c.Spec.UsesData() {
 		return nil
 	}

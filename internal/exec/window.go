@@ -26,11 +26,11 @@ const (
 
 // request is a parsed command line that waits for its turn.
 type request struct {
-	Session    *session.Session
-	Spec       *command.Spec // the command or container that it names; nil if unknown
-	Err        error         // a protocol error in place of a command
-	Start, End int           // its offsets in the connection's input
-	Hashed     bool          // Window.keysOf has all of its keys
+	session    *session.Session
+	spec       *command.Spec // the command or container that it names; nil if unknown
+	err        error         // a protocol error in place of a command
+	start, end int           // its offsets in the connection's input
+	hashed     bool          // Window.keysOf has all of its keys
 
 	firstArg, argCount int32
 	firstKey, keyCount int32
@@ -38,13 +38,13 @@ type request struct {
 }
 
 // window is the requests that a worker runs next. Their arguments are views of the
-// connections' input, valid until the next Fill.
+// connections' input, valid until the next fill.
 type window struct {
-	Keyspace       *keyspace.Keyspace
-	SlotPrefetcher keyspace.SlotPrefetcher
-	Table          *command.Table
-	Guard          *clientLimits
-	Requests       []request
+	keyspace       *keyspace.Keyspace
+	slotPrefetcher keyspace.SlotPrefetcher
+	table          *command.Table
+	limits         *clientLimits
+	requests       []request
 
 	args     [][]byte
 	keys     []keyspace.Key
@@ -66,19 +66,19 @@ func (win *window) keysOf(r *request) []keyspace.Key {
 }
 
 // Len implements measure.Window.
-func (win *window) Len() int { return len(win.Requests) }
+func (win *window) Len() int { return len(win.requests) }
 
 // Request implements measure.Window.
 func (win *window) Request(i int) (*session.Session, *command.Spec, int, []keyspace.Key) {
-	r := &win.Requests[i]
-	return r.Session, r.Spec, int(r.argCount), win.keysOf(r)
+	r := &win.requests[i]
+	return r.session, r.spec, int(r.argCount), win.keysOf(r)
 }
 
-// Fill replaces the window with the next requests of the ready connections, and starts
+// fill replaces the window with the next requests of the ready connections, and starts
 // to prefetch their keys. maxBulk is the longest argument allowed, in bytes. Fill
 // returns the connections that may have more requests.
-func (win *window) Fill(ready []*netio.Conn, maxBulk int) []*netio.Conn {
-	win.Clear()
+func (win *window) fill(ready []*netio.Conn, maxBulk int) []*netio.Conn {
+	win.clear()
 	for len(ready) > 0 && win.parse(session.Of(ready[0]), maxBulk) {
 		ready = ready[1:]
 	}
@@ -86,19 +86,19 @@ func (win *window) Fill(ready []*netio.Conn, maxBulk int) []*netio.Conn {
 	return ready
 }
 
-// Clear empties the window.
-func (win *window) Clear() {
-	win.Requests, win.args, win.inline, win.keys = win.Requests[:0], win.args[:0], win.inline[:0], win.keys[:0]
+// clear empties the window.
+func (win *window) clear() {
+	win.requests, win.args, win.inline, win.keys = win.requests[:0], win.args[:0], win.inline[:0], win.keys[:0]
 	win.prefetch.reset()
 }
 
-// Full reports whether the window has to end.
-func (win *window) Full() bool {
-	return len(win.Requests) == maxWindowRequests || len(win.keys) >= maxWindowKeys
+// full reports whether the window has to end.
+func (win *window) full() bool {
+	return len(win.requests) == maxWindowRequests || len(win.keys) >= maxWindowKeys
 }
 
 // addParsed appends a request that was parsed elsewhere. spec may be nil. Clear, addParsed and prefetchBuckets
-// together take the place of Fill.
+// together take the place of fill.
 func (win *window) addParsed(s *session.Session, spec *command.Spec, argv [][]byte) {
 	win.args = append(win.args, argv...)
 	win.add(s, spec, len(win.args)-len(argv), 0)
@@ -115,23 +115,23 @@ func (win *window) parse(s *session.Session, maxBulk int) (done bool) {
 		win.args = args
 		in.Parsed += n
 		if err != nil {
-			win.grow(s, start).Err = err
+			win.grow(s, start).err = err
 			break
 		}
 		if len(args) == firstArg {
 			if n > 0 && in.Parsed < len(s.Conn.In) {
 				continue // an empty line
 			}
-			win.Guard.AwaitInput(s)
+			win.limits.awaitInput(s)
 			break
 		}
-		win.Guard.CheckRequest(s, args[firstArg:], n)
+		win.limits.checkRequest(s, args[firstArg:], n)
 		if s.Is(session.Closing) {
 			break
 		}
 		win.add(s, win.lookup(args[firstArg]), firstArg, start)
 		// This request may log the client in, which changes the limits for the next one.
-		if win.Full() || lim.Unauthenticated {
+		if win.full() || lim.Unauthenticated {
 			return false
 		}
 	}
@@ -159,20 +159,20 @@ func (win *window) add(s *session.Session, spec *command.Spec, firstArg, start i
 	r := win.grow(s, start)
 	r.firstArg, r.argCount = int32(firstArg), int32(len(argv))
 	if spec == nil && s.Is(session.Shard) { // it does not know of rename-command
-		spec = win.Table.LookupReplayed(argv[0])
+		spec = win.table.LookupReplayed(argv[0])
 	}
-	r.Spec = spec
+	r.spec = spec
 	if spec == nil {
 		return
 	}
 	r.firstKey = int32(len(win.keys))
-	win.keys, r.Hashed = r.Spec.AppendSimpleKeys(win.keys, argv)
-	r.Hashed = r.Hashed && len(r.Spec.Sub) == 0
+	win.keys, r.hashed = r.spec.AppendSimpleKeys(win.keys, argv)
+	r.hashed = r.hashed && len(r.spec.Sub) == 0
 	if r.runsScript() && spec.ArityOK(len(argv)) {
-		win.keys, r.Hashed = win.finder.Append(win.keys, spec, argv), true
+		win.keys, r.hashed = win.finder.Append(win.keys, spec, argv), true
 	}
 	r.keyCount = int32(len(win.keys)) - r.firstKey
-	win.SlotPrefetcher.Add(s.DB, win.keys[r.firstKey:])
+	win.slotPrefetcher.Add(s.DB, win.keys[r.firstKey:])
 	if r.looksIntoValue() {
 		win.prefetch.hasElements = true
 	}
@@ -181,14 +181,14 @@ func (win *window) add(s *session.Session, spec *command.Spec, firstArg, start i
 // grow appends an empty request. The caller fills it in place, because copying a struct
 // that was just written field by field stalls the processor.
 func (win *window) grow(s *session.Session, start int) *request {
-	n := len(win.Requests)
-	if n < cap(win.Requests) {
-		win.Requests = win.Requests[:n+1]
+	n := len(win.requests)
+	if n < cap(win.requests) {
+		win.requests = win.requests[:n+1]
 	} else {
-		win.Requests = append(win.Requests, request{})
+		win.requests = append(win.requests, request{})
 	}
-	r := &win.Requests[n]
-	*r = request{Session: s, Start: start, End: s.Input.Parsed}
+	r := &win.requests[n]
+	*r = request{session: s, start: start, end: s.Input.Parsed}
 	return r
 }
 
@@ -200,29 +200,29 @@ func (win *window) lookup(name []byte) *command.Spec {
 	if string(name) == string(win.lastName) {
 		return win.lastSpec
 	}
-	spec := win.Table.Lookup(name)
+	spec := win.table.Lookup(name)
 	if len(name) <= maxCommandName {
 		win.lastName, win.lastSpec = append(win.lastName[:0], name...), spec
 	}
 	return spec
 }
 
-// Following returns the requests after the one that runs.
-func (win *window) Following() []request { return win.Requests[win.running+1:] }
+// following returns the requests after the one that runs.
+func (win *window) following() []request { return win.requests[win.running+1:] }
 
-// DropWaiting removes the requests that have not run yet. Their sessions will parse them again.
-func (win *window) DropWaiting() {
-	for _, r := range win.Requests[win.running+1:] {
-		r.Session.Rewind(r.Start)
+// dropWaiting removes the requests that have not run yet. Their sessions will parse them again.
+func (win *window) dropWaiting() {
+	for _, r := range win.requests[win.running+1:] {
+		r.session.Rewind(r.start)
 	}
-	win.Requests = win.Requests[:win.running+1]
+	win.requests = win.requests[:win.running+1]
 }
 
 // maxKeptWindowArgs is how many arguments and keys a window keeps room for between ticks.
 const maxKeptWindowArgs = 16 << 10
 
-// Trim frees the room that a huge request needed.
-func (win *window) Trim() {
+// trim frees the room that a huge request needed.
+func (win *window) trim() {
 	win.finder.Trim()
 	if cap(win.args) > maxKeptWindowArgs {
 		win.args = nil

@@ -27,18 +27,18 @@ type prefetcher struct {
 	records, chained int             // indexes into places
 
 	hasElements                    bool // some request looks into a value
-	elementBuckets, elementRecords int  // indexes into window.Requests
+	elementBuckets, elementRecords int  // indexes into window.requests
 }
 
 func (p *prefetcher) reset() { *p = prefetcher{hints: p.hints[:0]} }
 
 func (r *request) looksIntoValue() bool {
-	return r.Spec != nil && r.Spec.Flags&(command.OfElement|command.OfValue) != 0 && r.keyCount == 1
+	return r.spec != nil && r.spec.Flags&(command.OfElement|command.OfValue) != 0 && r.keyCount == 1
 }
 
 // runsScript reports whether r is EVAL, FCALL or one of their kind. A script mostly uses the keys that it declares.
 func (r *request) runsScript() bool {
-	return r.Spec.Categories&command.CatScripting != 0 && r.Spec.Is(command.MovableKeys)
+	return r.spec.Categories&command.CatScripting != 0 && r.spec.Is(command.MovableKeys)
 }
 
 // prefetchBuckets starts loading the bucket of every key. The loop is short, so the
@@ -48,18 +48,18 @@ func (win *window) prefetchBuckets() {
 		win.prefetch.hasElements = false
 		return
 	}
-	for i := range win.Requests {
-		r := &win.Requests[i]
+	for i := range win.requests {
+		r := &win.requests[i]
 		for _, k := range win.keysOf(r) {
-			win.prefetch.hints = append(win.prefetch.hints, win.Keyspace.Prefetcher().Bucket(r.Session.DB, k.Hash))
+			win.prefetch.hints = append(win.prefetch.hints, win.keyspace.Prefetcher().Bucket(r.session.DB, k.Hash))
 		}
 	}
 }
 
-// Advance notes that request i runs next, and prefetches for the requests after it.
-func (win *window) Advance(i int) {
+// advance notes that request i runs next, and prefetches for the requests after it.
+func (win *window) advance(i int) {
 	win.running = i
-	p, ks, r := &win.prefetch, win.Keyspace, &win.Requests[i]
+	p, ks, r := &win.prefetch, win.keyspace, &win.requests[i]
 	key := int(r.firstKey + r.keyCount)
 	for to := min(key+recordDistance, len(p.hints)); p.records < to; p.records++ {
 		ks.Prefetcher().Record(&p.hints[p.records])
@@ -73,18 +73,18 @@ func (win *window) Advance(i int) {
 }
 
 func (win *window) prefetchElements(i int) {
-	p, ks := &win.prefetch, win.Keyspace
+	p, ks := &win.prefetch, win.keyspace
 	p.elementBuckets = max(p.elementBuckets, i) // skipped requests need nothing
-	for to := min(i+elementDistance, len(win.Requests)); p.elementBuckets < to; p.elementBuckets++ {
-		if r := &win.Requests[p.elementBuckets]; r.looksIntoValue() {
+	for to := min(i+elementDistance, len(win.requests)); p.elementBuckets < to; p.elementBuckets++ {
+		if r := &win.requests[p.elementBuckets]; r.looksIntoValue() {
 			var element []byte
 			if r.argCount > 2 {
 				element = win.args[r.firstArg+2]
 			}
-			r.element = ks.Prefetcher().Part(r.Session.DB, win.keys[r.firstKey], element)
+			r.element = ks.Prefetcher().Part(r.session.DB, win.keys[r.firstKey], element)
 		}
 	}
-	for to := min(i+elementDistance/2, len(win.Requests)); p.elementRecords < to; p.elementRecords++ {
-		ks.Prefetcher().Record(&win.Requests[p.elementRecords].element)
+	for to := min(i+elementDistance/2, len(win.requests)); p.elementRecords < to; p.elementRecords++ {
+		ks.Prefetcher().Record(&win.requests[p.elementRecords].element)
 	}
 }

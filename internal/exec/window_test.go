@@ -18,12 +18,12 @@ func fill(win *window, sessions ...*session.Session) int {
 	for _, s := range sessions {
 		ready = append(ready, s.Conn)
 	}
-	return len(win.Fill(ready, 100))
+	return len(win.fill(ready, 100))
 }
 
 func requests(win *window) (text string) {
-	for i := range win.Requests {
-		text += fmt.Sprintf("%s", win.argvOf(&win.Requests[i]))
+	for i := range win.requests {
+		text += fmt.Sprintf("%s", win.argvOf(&win.requests[i]))
 	}
 	return text
 }
@@ -36,9 +36,9 @@ func TestFillTakesWholeRequestsOfAllSessions(t *testing.T) {
 		"ping\n"), []byte("*1\r\n$101\r\n")
 	exectest.Equal(t, "sessions left", fill(win, a, held, b), 0)
 	exectest.Equal(t, "requests", requests(win), "[mget x y][nope][]")
-	exectest.Equal(t, "hash of y", win.keysOf(&win.Requests[0])[1].Hash, keyspace.KeyOf([]byte("y")).Hash)
-	exectest.Equal(t, "unknown command", win.Requests[1].Spec, nil)
-	exectest.Contains(t, "long argument", win.Requests[2].Err, "invalid bulk length")
+	exectest.Equal(t, "hash of y", win.keysOf(&win.requests[0])[1].Hash, keyspace.KeyOf([]byte("y")).Hash)
+	exectest.Equal(t, "unknown command", win.requests[1].spec, nil)
+	exectest.Contains(t, "long argument", win.requests[2].err, "invalid bulk length")
 }
 
 func TestKeysOfScriptsAreHashed(t *testing.T) {
@@ -47,7 +47,7 @@ func TestKeysOfScriptsAreHashed(t *testing.T) {
 	s.Conn.In = []byte("evalsha f 2 x y arg\nevalsha f 3 x\nevalsha f\n")
 	fill(win, s)
 	for i, want := range [][]keyspace.Key{{keyspace.KeyOf([]byte("x")), keyspace.KeyOf([]byte("y"))}, {}, {}} {
-		exectest.Equal(t, "keys", fmt.Sprint(win.keysOf(&win.Requests[i])), fmt.Sprint(want))
+		exectest.Equal(t, "keys", fmt.Sprint(win.keysOf(&win.requests[i])), fmt.Sprint(want))
 	}
 }
 
@@ -65,7 +65,7 @@ func TestWindowEnds(t *testing.T) {
 		win, s := &r.w.window, r.Connect()
 		s.Conn.In = bytes.Repeat([]byte(c.line), 100)
 		exectest.Equal(t, "sessions left", fill(win, s), 1)
-		exectest.Equal(t, "size when ended by "+c.why, len(win.Requests), c.want)
+		exectest.Equal(t, "size when ended by "+c.why, len(win.requests), c.want)
 	}
 }
 
@@ -75,8 +75,8 @@ func TestRemovedRequestsAreParsedAgain(t *testing.T) {
 	win, other := &r.w.window, r.Connect()
 	s.Conn.In, other.Conn.In = []byte("get a\nget b\n"), []byte(`get "\x63"`+"\nget d\n")
 	fill(win, s, other)
-	win.Advance(0)
-	win.DropWaiting()
+	win.advance(0)
+	win.dropWaiting()
 	exectest.Equal(t, "kept", requests(win), "[get a]")
 	fill(win, s, other)
 	exectest.Equal(t, "parsed again", requests(win), "[get b][get c][get d]")
@@ -89,9 +89,9 @@ func TestAllocsOfAWindow(t *testing.T) {
 	s.Conn.In = bytes.Repeat(testkit.AppendCommand(nil, "HGET", "k", "f"), 40)
 	testkit.Allocs(t, 0, func() {
 		s.Rewind(0)
-		win.Fill(ready, 100)
+		win.fill(ready, 100)
 		for i := range 40 {
-			win.Advance(i)
+			win.advance(i)
 		}
 	})
 }

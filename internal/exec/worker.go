@@ -13,9 +13,9 @@ import (
 	"sigrun/internal/storage/tier"
 )
 
-// Worker executes commands for one loop, or runs one slow command beside it. It owns one of
+// worker executes commands for one loop, or runs one slow command beside it. It owns one of
 // each part, and connects them.
-type Worker struct {
+type worker struct {
 	Tx    *keyspace.Txn
 	Turn  turn
 	world World
@@ -52,26 +52,26 @@ type Worker struct {
 }
 
 // beginTurn takes the worker lock, and reads the clock and the settings. The caller unlocks the worker lock.
-func (w *Worker) beginTurn(l *netio.Loop) {
+func (w *worker) beginTurn(l *netio.Loop) {
 	w.workerLock.Lock()
 	w.prepareTurn(l)
 }
 
 // prepareTurn is beginTurn for a worker whose worker lock is held already.
-func (w *Worker) prepareTurn(l *netio.Loop) {
-	if w.Turn.Loop != l {
+func (w *worker) prepareTurn(l *netio.Loop) {
+	if w.Turn.loop != l {
 		w.loop.net.Store(l)
 	}
-	w.Turn.Next = w.engine.State.Next()
-	w.Turn.Begin(l)
-	w.Admission.BeginTurn(w.Turn.Began, w.Turn.Next)
+	w.Turn.next = w.engine.State.Next()
+	w.Turn.begin(l)
+	w.Admission.BeginTurn(w.Turn.began, w.Turn.next)
 	w.Configure()
-	w.Messages.Tracker.Attach()
+	w.Messages.tracker.attach()
 }
 
 // Configure reads the settings that commands obey. Each turn begins with it, and a command
 // that changes settings calls it again.
-func (w *Worker) Configure() {
+func (w *worker) Configure() {
 	e, s := w.engine, &w.settings
 	s.MaxBulk = e.Config.Int(config.ProtoMaxBulkLen)
 	s.Limits, s.Cluster = e.valueLimits.Load(), e.cluster
@@ -82,17 +82,17 @@ func (w *Worker) Configure() {
 	s.Dump.SkipChecksum = e.Host.Knobs.NoChecksum.Load()
 	s.Dump.Version = int(e.Config.Int(config.RDBVersion))
 	s.Dump.Plain = !e.Config.Bool(config.RDBCompression)
-	s.Events = w.Messages.Events.Configure(e.Config.Int(config.NotifyKeyspaceEvents))
+	s.Events = w.Messages.events.configure(e.Config.Int(config.NotifyKeyspaceEvents))
 	w.Stats.Configure()
 }
 
 // trustInput lifts the limits on input for this turn. What was accepted once is not judged again.
-func (w *Worker) trustInput() { w.settings.MaxBulk, w.settings.Dump.Relaxed = math.MaxInt64, true }
+func (w *worker) trustInput() { w.settings.MaxBulk, w.settings.Dump.Relaxed = math.MaxInt64, true }
 
 // loopSessions returns the sessions of the worker's loop.
-func (w *Worker) loopSessions() *session.LoopSessions {
-	return &w.engine.Sessions.ByLoop[w.Turn.LoopIndex]
+func (w *worker) loopSessions() *session.LoopSessions {
+	return &w.engine.Sessions.ByLoop[w.Turn.loopIndex]
 }
 
 // verbose reports whether the server's log takes verbose lines.
-func (w *Worker) verbose() bool { return w.engine.Config.Int(config.LogLevel) <= config.LevelVerbose }
+func (w *worker) verbose() bool { return w.engine.Config.Int(config.LogLevel) <= config.LevelVerbose }

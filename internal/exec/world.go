@@ -21,7 +21,7 @@ type World struct {
 	// Run: a change through Tx reaches neither the AOF nor the replicas.
 	Tx *keyspace.Txn
 
-	worker     *Worker
+	worker     *worker
 	needsFlush bool // Run has appended effects, and StopTheWorld has yet to flush them
 }
 
@@ -40,12 +40,12 @@ func (world *World) Run(db int, argv ...[]byte) {
 	invariant.Assert(w.loop == nil, "World.Run would overwrite the request of a client")
 	s := w.engine.Sessions.NewInternal()
 	s.DB = db
-	w.frame.Begin(s, command.Select(w.engine.Table.LookupReplayed(argv[0]), argv), argv)
-	w.frame.FindKeys()
+	w.frame.begin(s, command.Select(w.engine.Table.LookupReplayed(argv[0]), argv), argv)
+	w.frame.findKeys()
 	w.Tx.Select(db)
 	w.runCommand(&w.frame)
-	w.effects.Commit(&w.frame.Ctx, s)
-	w.Blocking.Serve()
+	w.effects.commit(&w.frame.ctx, s)
+	w.Blocking.serve()
 	w.output.writer.Buf = w.output.writer.Buf[:0]
 	world.needsFlush = true
 }
@@ -101,7 +101,7 @@ func (world *World) ACLChanged() {
 		if s.Is(session.Node) {
 			world.worker.Access.close(s)
 		} else {
-			world.worker.Access.CheckStreams(s)
+			world.worker.Access.checkStreams(s)
 		}
 	})
 }
@@ -116,14 +116,14 @@ func (world *World) Admission() *admission.Services { return &world.worker.engin
 func (world *World) Pause(until int64, all bool) {
 	e := world.worker.engine
 	e.State.Pause(until, all)
-	e.postToAll((*Worker).endPauseWhenDue)
+	e.postToAll((*worker).endPauseWhenDue)
 }
 
 // Track turns CLIENT TRACKING on for s, or changes its mode. Invalidations go to target, or to s if target is nil.
 func (world *World) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
-	world.worker.Messages.Tracker.Enable(s, mode, prefixes, target)
+	world.worker.Messages.tracker.enable(s, mode, prefixes, target)
 	for _, w := range world.worker.engine.workers {
-		w.Messages.Tracker.Attach()
+		w.Messages.tracker.attach()
 	}
 }
 
@@ -140,7 +140,7 @@ func (world *World) ResetStats() {
 	e := world.worker.engine
 	e.Stats.Reset()
 	for _, w := range e.workers {
-		w.Turn.ResetKeyStats()
+		w.Turn.resetKeyStats()
 	}
 	e.Keyspace.Forecast.ResetCounts()
 	e.Keyspace.Tier.ResetCounts()

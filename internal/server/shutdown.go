@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )

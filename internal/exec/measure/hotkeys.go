@@ -105,7 +105,7 @@ func (m *Server) SetHotKeySession(s *hotkeys.Session) {
 	for _, r := range m.recorders() {
 		r.hotKeys.session = s
 		r.hotKeys.tallies = [hotkeys.Metrics]hotkeys.Tally{}
-		r.Timer.timeAll = true // for the rest of this window
+		r.timer.timeAll = true // for the rest of this window
 	}
 }
 

@@ -28,7 +28,7 @@ type Recorder struct {
 	Errors   stats.Errors
 	Calls    uint64
 	Scripts  ScriptRuns
-	Timer    Timer
+	timer    Timer
 
 	server         *Server
 	config         *config.Store
@@ -77,10 +77,10 @@ func (r *Recorder) Rejected(spec *command.Spec, text string) {
 }
 
 // Took records how many nanoseconds a command of s took. Most quick commands are not
-// timed one by one and never get here; see Timer.
+// timed one by one and never get here; see timer.
 func (r *Recorder) Took(c *command.Ctx, s *session.Session, nanos int64) {
 	if c.Origin != command.FromScript && c.Origin != command.FromTransaction { // EVAL and EXEC include this time
-		r.Timer.timedNanos += nanos
+		r.timer.timedNanos += nanos
 	}
 	r.Commands[c.Spec.ID()].Nanos += uint64(nanos)
 	r.nanos += uint64(nanos)

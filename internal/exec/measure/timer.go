@@ -32,7 +32,7 @@ func (r *Recorder) BeginWindow(w Window) {
 	if r.hotKeys.untilSample <= 0 {
 		r.sampleKey(w)
 	}
-	t := &r.Timer
+	t := &r.timer
 	t.windows++
 	if t.windows%sampledWindows == 0 {
 		t.began = r.server.Clock.Mono()
@@ -47,7 +47,7 @@ func (r *Recorder) BeginWindow(w Window) {
 
 // EndWindow is called when they have run.
 func (r *Recorder) EndWindow() {
-	t := &r.Timer
+	t := &r.timer
 	if n := len(t.quick); n > 0 {
 		each := uint64(max(r.server.Clock.Mono()-t.began-t.timedNanos, 0)) / uint64(n)
 		for _, id := range t.quick {
@@ -62,7 +62,7 @@ func (r *Recorder) EndWindow() {
 
 // MayBeSlow reports whether a command line needs its own timing.
 func (r *Recorder) MayBeSlow(spec *command.Spec, argc int) bool {
-	return !spec.Brief(argc) || r.Timer.timeAll
+	return !spec.Brief(argc) || r.timer.timeAll
 }
 
 // Start is called before a request runs. It returns the monotonic time in nanoseconds
@@ -71,7 +71,7 @@ func (r *Recorder) Start(spec *command.Spec, argc int) (began int64) {
 	if r.MayBeSlow(spec, argc) || r.latencies.needsFirst[spec.ID()] {
 		return r.server.Clock.Mono()
 	}
-	if t := &r.Timer; t.began != 0 {
+	if t := &r.timer; t.began != 0 {
 		t.quick = append(t.quick, spec.ID())
 	}
 	return 0

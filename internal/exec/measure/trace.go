@@ -23,7 +23,7 @@ var originNames = map[command.Origin]string{command.FromScript: "script", comman
 // WatchTraces makes r feed the traces that run now, from the next command on.
 func (r *Recorder) WatchTraces() {
 	r.tracing.traces = r.server.Traces.Running()
-	r.Timer.timeAll = r.Timer.timeAll || r.tracing.traces != nil
+	r.timer.timeAll = r.timer.timeAll || r.tracing.traces != nil
 }
 
 // Trace shows the traces a command of s that has run, and has a reply of so many bytes. It follows Took.

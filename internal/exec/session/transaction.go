@@ -96,27 +96,27 @@ type Queue struct {
 }
 
 // arena hands out the parts of one buffer. When that is used up, it allocates each slice separately.
-type arena[T any] struct {
-	buf   []T
+type arena[t any] struct {
+	buf   []t
 	taken int // elements since the last reset; may exceed the buffer
 }
 
-func (a *arena[T]) take(n int) []T {
+func (a *arena[t]) take(n int) []t {
 	from := a.taken
 	a.taken += n
 	if a.taken > len(a.buf) {
-		return make([]T, n)
+		return make([]t, n)
 	}
 	return a.buf[from:a.taken:a.taken]
 }
 
 // reset returns an empty arena with room for all that was taken from a. It may reuse a's buffer.
-func (a *arena[T]) reset() arena[T] {
+func (a *arena[t]) reset() arena[t] {
 	if a.taken > len(a.buf) {
-		return arena[T]{buf: make([]T, a.taken)}
+		return arena[t]{buf: make([]t, a.taken)}
 	}
 	clear(a.buf[:a.taken])
-	return arena[T]{buf: a.buf}
+	return arena[t]{buf: a.buf}
 }
 
 // Queued is a command in a Queue.

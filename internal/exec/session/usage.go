@@ -5,7 +5,7 @@ type Usage struct {
 	Unread int // input that waits to be parsed
 	Unsent int // output that waits to be sent
 	Memory int // everything, including buffers and the transaction
-	Shared int // the part of Memory that other connections may hold too; maxmemory does not count it
+	shared int // the part of Memory that other connections may hold too; maxmemory does not count it
 	NetIn  uint64
 	NetOut uint64
 }
@@ -59,6 +59,6 @@ func (s *Session) unsent() int {
 func (s *Session) setMemory(memory, shared int) {
 	h := s.registry.Host
 	h.Clients.Add(int64(memory - s.Usage.Memory))
-	h.Shared.Add(int64(shared - s.Usage.Shared))
-	s.Usage.Memory, s.Usage.Shared = memory, shared
+	h.Shared.Add(int64(shared - s.Usage.shared))
+	s.Usage.Memory, s.Usage.shared = memory, shared
 }

@@ -9,7 +9,6 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/exec/batch"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/drive"
 	"sigrun/internal/repl/spool"
@@ -158,7 +157,7 @@ func (l *uplink) applyFailed(err error) error {
 	d := l.u.d
 	l.u.failures.Add(1)
 	name := ""
-	if failed, ok := errors.AsType[*batch.CommandError](err); ok {
+	if failed, ok := errors.AsType[*exec.CommandError](err); ok {
 		name = failed.Name
 	}
 	d.lockAndStep(func(n *repl.Node) { n.Replica.Diverged(name, err.Error()) })

@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
-	"sigrun/internal/exec/preempt"
+	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )

@@ -217,19 +217,19 @@ func (d *Decoder) decode(input []byte, c *Command) error {
 // CommandError is the failure of one command of the stream.
 type CommandError struct {
 	Name string // as the primary wrote it, in lower case and cut to 64 bytes
-	Err  error
+	err  error
 }
 
-// Error returns the text of Err.
-func (e *CommandError) Error() string { return e.Err.Error() }
+// Error returns the text of err.
+func (e *CommandError) Error() string { return e.err.Error() }
 
-// Unwrap returns Err.
-func (e *CommandError) Unwrap() error { return e.Err }
+// Unwrap returns err.
+func (e *CommandError) Unwrap() error { return e.err }
 
 // Failed returns err as a *CommandError of c.
 func (c *Command) Failed(err error) error {
 	name := c.Argv[0]
-	return &CommandError{Name: strings.ToLower(string(name[:min(len(name), 64)])), Err: err}
+	return &CommandError{Name: strings.ToLower(string(name[:min(len(name), 64)])), err: err}
 }
 
 // classify finds the row and the kind of c, and follows SELECT.
