@@ -34,7 +34,7 @@ const DefaultName = "default"
 
 // Options configure a set of users.
 type Options struct {
-	// Sentinel selects the rows that a Sentinel has, instead of those of a server.
+	// Sentinel selects Sentinel's commands from Rows, instead of a data server's.
 	Sentinel bool
 	// Rows are the commands that rules can name.
 	Rows []*command.Spec
@@ -107,7 +107,7 @@ type RuleError struct {
 	Rule string
 	Err  error // one of the reasons in rules.go
 
-	index int // of the first of the words that it stood in
+	index int // position of the rule's first word; set only for errUnmatched
 }
 
 // Error is the reply to ACL SETUSER, without its code.
@@ -137,7 +137,7 @@ type Edit struct {
 	p    profile
 }
 
-// Describe is User.Describe for the user that e would make.
+// Describe returns the rules that the user would have after e, as ACL LIST shows them.
 func (e *Edit) Describe() string {
 	e.p.settle()
 	return (&User{name: e.name, profile: e.p}).Describe()
@@ -192,8 +192,7 @@ func (us *Users) SetDefaultPassword(password string) (undo func()) {
 // ACL file.
 func ValidName(name []byte) bool { return !hasBlanks(string(name)) }
 
-// applyAll obeys rules, of which those that are a selector may be spread over
-// several words. The error is a *RuleError.
+// applyAll applies rules to p. A selector in parentheses may span several elements of rules. The error is a *RuleError.
 func (us *Users) applyAll(p *profile, rules []string) error {
 	merged, unmatched := mergeSelectors(rules)
 	if unmatched != nil {
@@ -208,8 +207,7 @@ func (us *Users) applyAll(p *profile, rules []string) error {
 	return nil
 }
 
-// mergeSelectors joins words that are a selector only together: the first begins
-// with a parenthesis, the last ends with one.
+// mergeSelectors joins the words of each selector, from its "(" to its ")", into one rule.
 func mergeSelectors(words []string) (merged []string, err *RuleError) {
 	open := -1
 	text := ""
@@ -237,7 +235,7 @@ func mergeSelectors(words []string) (merged []string, err *RuleError) {
 // blank is a user without rules: switched off, allowed nothing.
 func (us *Users) blank() profile { return profile{selectors: []*selector{us.newSelector()}} }
 
-// open is the default user as it is without rules.
+// open returns the default user's initial profile: enabled, without a password, and allowed everything.
 func (us *Users) open() profile {
 	p := profile{on: true, noPass: true, selectors: []*selector{us.newSelector()}}
 	s := p.selectors[0]

@@ -11,8 +11,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// newTestUsers returns the users of a server with 16 databases that has every
-// command of the catalog, and the table of these.
+// newTestUsers returns the users and the command table of a server with 16 databases and all commands of the catalog.
 func newTestUsers(t testing.TB) (*Users, *command.Table) {
 	t.Helper()
 	handlers := map[string]command.Handler{}
@@ -36,7 +35,7 @@ func newTestUsers(t testing.TB) (*Users, *command.Table) {
 	return us, table
 }
 
-// makeUser returns the user that rules make, called name.
+// makeUser applies rules to the named user, creating it if needed.
 func makeUser(t testing.TB, us *Users, name string, rules ...string) *User {
 	t.Helper()
 	edit, err := us.Edit(name, rules)
@@ -56,7 +55,7 @@ func request(t testing.TB, table *command.Table, db int, line string) *Request {
 		r.Spec = r.Spec.LookupSub(r.Argv[1])
 	}
 	if r.Spec == nil || !r.Spec.ArityOK(len(r.Argv)) {
-		t.Fatalf("%q is not a line of a command", line)
+		t.Fatalf("%q has an unknown command or the wrong arity", line)
 	}
 	return r
 }
@@ -65,13 +64,13 @@ func TestDefault(t *testing.T) {
 	us, table := newTestUsers(t)
 	u := us.Default()
 	if !u.Free() || !u.Open() || u != us.Get(DefaultName) || !slices.Equal(us.Names(), []string{DefaultName}) {
-		t.Errorf("the default user is %q", u.Describe())
+		t.Errorf("default user = %q, want the only user, unrestricted and with nopass", u.Describe())
 	}
 	if got := us.Lines(); !slices.Equal(got, []string{"user default on nopass ~* &* +@all"}) {
-		t.Errorf("the lines are %q", got)
+		t.Errorf("Lines = %q, want only user default on nopass ~* &* +@all", got)
 	}
 	if us.Delete(DefaultName) != nil || us.Delete("nobody") != nil {
-		t.Error("who must stay, or is not there, was deleted")
+		t.Error("Delete returned a user for the default or an unknown name, want nil")
 	}
 	for id := range table.Len() {
 		if d := us.Check(u, &Request{Spec: table.ByID(id)}); d.Reason != Granted {
@@ -85,23 +84,23 @@ func TestPasswords(t *testing.T) {
 	login := func(name, password string) bool { return us.Authenticate([]byte(name), []byte(password)) != nil }
 	u := makeUser(t, us, "alice", "on", ">one", ">two", ">one")
 	if n := len(u.Passwords()); n != 2 {
-		t.Errorf("%d passwords", n)
+		t.Errorf("got %d passwords, want 2", n)
 	}
 	if !login("alice", "one") || !login("alice", "two") || login("alice", "") || login("alice", "three") ||
 		login("bob", "one") {
-		t.Error("the wrong ones come in")
+		t.Error("wrong login results, want success only for alice with one or two")
 	}
 	makeUser(t, us, "alice", "<one", "!"+hashPassword([]byte("two")))
 	if login("alice", "one") || login("alice", "two") || u.NoPass() {
-		t.Error("a password that was taken away is right")
+		t.Error("a removed password is still accepted")
 	}
 	makeUser(t, us, "alice", "nopass")
 	if !login("alice", "anything") || !u.Open() {
-		t.Error("nopass asks for one")
+		t.Error("a nopass user needs a password")
 	}
 	makeUser(t, us, "alice", "off")
 	if login("alice", "anything") || u.Open() {
-		t.Error("who is off comes in")
+		t.Error("a disabled user can log in")
 	}
 	us.SetDefaultPassword("x")
 	if login(DefaultName, "") || !login(DefaultName, "x") {
@@ -113,7 +112,7 @@ func TestPasswords(t *testing.T) {
 	}
 }
 
-// A rule that makes no sense changes nothing, not even by the rules before it.
+// An invalid rule changes nothing, and neither do the rules before it.
 func TestEditIsAllOrNothing(t *testing.T) {
 	us, _ := newTestUsers(t)
 	u := makeUser(t, us, "alice", "on", ">one", "~a*", "&c", "+get", "+config|get", "+select|1", "db=1,2", "(+set ~b)")
@@ -124,30 +123,29 @@ func TestEditIsAllOrNothing(t *testing.T) {
 		})
 		var wrong *RuleError
 		if !errors.As(err, &wrong) || wrong.Rule != rule {
-			t.Errorf("%s: %v", rule, err)
+			t.Errorf("%s: got %v, want a RuleError for that rule", rule, err)
 		}
 		if got := u.Describe(); got != before {
 			t.Errorf("%s changed the user into %q", rule, got)
 		}
 	}
 	if _, err := us.Edit("bob", []string{"on", "junk"}); err == nil || us.Get("bob") != nil {
-		t.Error("a mistake made a user")
+		t.Error("Edit with an invalid rule succeeded or created the user")
 	}
 }
 
-// Sessions hold users: changes come to them, and who is deleted is another one when
-// he comes back.
+// Sessions hold *User pointers, so an edit must keep the pointer, and a deleted and recreated user must get a new one.
 func TestUsersStayTheSame(t *testing.T) {
 	us, _ := newTestUsers(t)
 	u := makeUser(t, us, "alice", "on")
 	if makeUser(t, us, "alice", "+@all") != u {
-		t.Error("a change makes another user")
+		t.Error("an edit returned a different *User, want the same")
 	}
 	if us.Delete("alice") != u || us.Get("alice") != nil {
 		t.Error("the user is still there")
 	}
 	if makeUser(t, us, "alice") == u {
-		t.Error("who was deleted is back with all connections")
+		t.Error("a recreated user has the deleted user's pointer, want a new one")
 	}
 }
 
@@ -162,6 +160,6 @@ func TestOpenChannels(t *testing.T) {
 		t.Error("channels are open to a new user")
 	}
 	if got := makeUser(t, us, "a", "reset").Describe(); got != "off resetchannels -@all" {
-		t.Errorf("a reset user is %q", got)
+		t.Errorf("user after reset = %q, want off resetchannels -@all", got)
 	}
 }

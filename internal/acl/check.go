@@ -22,7 +22,7 @@ const (
 	DeniedKey
 	DeniedChannel
 	DeniedAuth // a wrong password
-	DeniedCert // a certificate that names nobody who may come in
+	DeniedCert // a client certificate that names no enabled user
 )
 
 // Denial is the result of a permission check. Reason is Granted if the command is
@@ -35,13 +35,13 @@ type Denial struct {
 
 // Request is a command line to check.
 type Request struct {
-	Spec *command.Spec // of the table that was bound
-	Argv [][]byte      // its arity is right
+	Spec *command.Spec // must belong to the table passed to Commands.Bind
+	Argv [][]byte      // must have passed the arity check
 	DB   int           // the selected database
 	// Keys is scratch space for the key positions. It grows as needed and is reused.
 	Keys []command.KeyPos
 
-	located bool // Keys holds them
+	located bool // Keys has been filled in for this check
 	dbs     [2]dbArg
 }
 
@@ -92,8 +92,8 @@ func (us *Users) checkSelector(s *selector, n int32, r *Request) Denial {
 	return Denial{}
 }
 
-// MayRun reports whether u may run a command with some arguments. name is the full name of a row, such as
-// "client|tracking", however the command has been renamed.
+// MayRun reports whether u may run a command with at least some arguments. name is the command's original full name,
+// such as "client|tracking", even if it has been renamed.
 func (us *Users) MayRun(u *User, name string) bool {
 	n, found := us.commands.find(name)
 	return found && slices.ContainsFunc(u.selectors, func(s *selector) bool {
@@ -112,8 +112,8 @@ func (us *Users) permitsCommand(s *selector, n int32, r *Request) bool {
 	return s.permits(n) || s.permitsFirstArg(int(n), r.Argv)
 }
 
-// deniedKey is the first argument that is a key which s does not permit, or 0. Where the keys
-// of most commands are needs no list.
+// deniedKey returns the index of the first key argument that s does not permit, or 0. If the keys form a simple range,
+// as in most commands, it does not build a list of their positions.
 func (s *selector) deniedKey(r *Request) int {
 	first, last, step, simple := r.Spec.Simple(len(r.Argv))
 	if simple && r.Spec.GetKeys == nil {
@@ -132,8 +132,8 @@ func (s *selector) deniedKey(r *Request) int {
 	return 0
 }
 
-// keys are the keys of the line, those that its handler uses: both ask the same
-// function. A line whose keys can't be found has none, for neither.
+// keys returns the key positions of the request. The handler gets its keys from the same function, so the two always
+// agree. If the keys cannot be located, both see none.
 func (r *Request) keys() []command.KeyPos {
 	if !r.located {
 		keys, err := r.Spec.AppendKeys(r.Argv, r.Keys[:0])
@@ -158,7 +158,7 @@ func (s *selector) permitsFirstArg(n int, argv [][]byte) bool {
 	return false
 }
 
-// accessOf is what a command does that has flags for a key.
+// accessOf converts the flags of a key specification to the permissions that they require.
 func accessOf(flags command.KeyFlag) (a access) {
 	if flags&command.KeyAccess != 0 {
 		a = reads
@@ -188,7 +188,8 @@ func (us *Users) ReadsAllKeys(u *User, r *Request) bool {
 	return us.grantedBy(u, r, (*selector).readsAll)
 }
 
-// MayUsePrefixes is ReadsAllKeys for the keys with these prefixes, and for writing too if asked.
+// MayUsePrefixes reports whether one selector of u permits r and can read all keys with these prefixes. If write is
+// set, the selector must be able to write them too.
 func (us *Users) MayUsePrefixes(u *User, r *Request, prefixes []string, write bool) bool {
 	return us.grantedBy(u, r, func(s *selector) bool {
 		return s.allKeys || !slices.ContainsFunc(prefixes, func(prefix string) bool {
@@ -207,7 +208,8 @@ func (us *Users) MayUseKey(u *User, r *Request, key []byte, write bool) bool {
 	return us.grantedBy(u, r, func(s *selector) bool { return s.permitsKey(key, needed) })
 }
 
-// ReadablePatterns returns the glob patterns of the keys that u may read with r, for a u that may not read all.
+// ReadablePatterns returns the glob patterns of the keys that u may read with r. Call it only if u cannot read all
+// keys.
 func (us *Users) ReadablePatterns(u *User, r *Request) (patterns []string) {
 	for _, s := range u.selectors {
 		if !us.grantedBy(u, r, func(other *selector) bool { return other == s }) {
@@ -230,7 +232,7 @@ func (k keyPattern) covers(prefix string, write bool) bool {
 	return open && permits && (text == "*" || glob.Match(k.text, []byte(prefix)))
 }
 
-// grantedBy reports whether a selector that suits permits r.
+// grantedBy reports whether u has a selector that satisfies suits and permits r.
 func (us *Users) grantedBy(u *User, r *Request, suits func(*selector) bool) bool {
 	if u.free {
 		return true
@@ -269,11 +271,10 @@ func (s *selector) permitsChannel(channel []byte, pattern bool) bool {
 // channelArgs tells which arguments of a command are channels.
 type channelArgs struct {
 	pattern bool
-	all     bool // all from the first on, else that one
+	all     bool // every argument is a channel, not just the first
 }
 
-// channelCommands are the commands that need permission for channels. To leave
-// one needs none.
+// channelCommands are the commands that need channel permissions. Unsubscribing needs none.
 var channelCommands = map[string]channelArgs{
 	"publish":    {},
 	"spublish":   {},
@@ -303,8 +304,8 @@ func (s *selector) permitsDB(db int) bool {
 	return found
 }
 
-// checkDBs tells whether a selector that has not all databases has those that the
-// line needs, and if not which argument names one that it has not.
+// checkDBs reports whether s, which is limited to some databases, permits all that r needs. If not, arg is the index of
+// the argument that names the denied database, or 0 if no argument does.
 func (us *Users) checkDBs(s *selector, of scope, r *Request) (arg int, ok bool) {
 	switch of {
 	case noDB:
@@ -327,8 +328,8 @@ func (us *Users) checkDBs(s *selector, of scope, r *Request) (arg int, ok bool) 
 	return 0, of == selectDB || of == swapDB || s.permitsDB(r.DB)
 }
 
-// namedDBs are the databases that the line names; none if it makes no sense, for
-// then it does nothing.
+// namedDBs returns the databases named in the arguments of r. It returns none for invalid arguments, because the
+// command will fail anyway.
 func (us *Users) namedDBs(of scope, r *Request) []dbArg {
 	switch of {
 	case selectDB:
@@ -355,8 +356,7 @@ func (us *Users) dbArgs(r *Request, args ...int) []dbArg {
 	return named
 }
 
-// copyDBs are the databases after the option DB of COPY, of which the last one
-// counts; all have to be allowed.
+// copyDBs returns the databases in the DB options of COPY. Only the last takes effect, but all must be allowed.
 func (us *Users) copyDBs(r *Request) []dbArg {
 	named := r.dbs[:0]
 	for i := 3; i < len(r.Argv); i++ {
@@ -376,13 +376,13 @@ func (us *Users) copyDBs(r *Request) []dbArg {
 	return named
 }
 
-// parseDB reads a number as the commands do that name databases.
+// parseDB parses a database number the way SELECT does.
 func (us *Users) parseDB(arg []byte) (db int, ok bool) {
 	n, ok := num.ParseInt(arg)
 	return int(n), ok && n >= 0 && n < int64(us.opt.Databases)
 }
 
-// deniedUnderOtherName reports whether a rule of s denies what r does under another name.
+// deniedUnderOtherName reports whether s explicitly denies a command for which r is a synonym.
 func (us *Users) deniedUnderOtherName(s *selector, r *Request) bool {
 	for _, same := range r.Spec.Synonyms {
 		applies := same.Arg == 0 || same.Arg < len(r.Argv) && command.Is(r.Argv[same.Arg], same.Word)
@@ -394,8 +394,8 @@ func (us *Users) deniedUnderOtherName(s *selector, r *Request) bool {
 	return false
 }
 
-// deniesLast reports whether a rule denies the command denied by its name, and no later rule allows
-// the command other by its name. A command that is merely not allowed says nothing about its synonyms.
+// deniesLast reports whether s has a rule "-denied" with no rule "+other" after it. Only rules that name a command
+// count: one that is merely not allowed says nothing about its synonyms.
 func (s *selector) deniesLast(denied, other string) bool {
 	container, _, _ := strings.Cut(denied, "|")
 	for _, rule := range slices.Backward(s.rules) {

@@ -73,8 +73,8 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// Rules on what may be read count for what SORT reads without its being named: all
-// keys, by one and the same selector.
+// SORT reads keys that its arguments do not name, so a single selector must permit both the command and reading all
+// keys.
 func TestReadsAllKeys(t *testing.T) {
 	for _, c := range []struct {
 		rules string
@@ -92,7 +92,7 @@ func TestReadsAllKeys(t *testing.T) {
 			line = "sort a by w* store b"
 		}
 		if got := us.ReadsAllKeys(u, request(t, table, 0, line)); got != c.want {
-			t.Errorf("%s: %s may read all keys: %v", c.rules, line, got)
+			t.Errorf("%s: ReadsAllKeys(%s) = %v, want %v", c.rules, line, got, c.want)
 		}
 	}
 	us, table := newTestUsers(t)
@@ -115,12 +115,12 @@ func TestPermitsKey(t *testing.T) {
 	} {
 		permits := func(s *selector) bool { return s.permitsKey([]byte(c.key), accessOf(c.flags)) }
 		if got := slices.ContainsFunc(u.selectors, permits); got != c.want {
-			t.Errorf("%s with flags %b: %v", c.key, c.flags, got)
+			t.Errorf("permitsKey(%s, flags %b) = %v, want %v", c.key, c.flags, got, c.want)
 		}
 	}
 }
 
-// What is denied is told in the words that clients look for.
+// Clients match on the texts of denials, so they must be exact.
 func TestDenialTexts(t *testing.T) {
 	us, table := newTestUsers(t)
 	u := makeUser(t, us, "u", "+get", "+select", "+publish", "~a", "db=0")
@@ -139,21 +139,21 @@ func TestDenialTexts(t *testing.T) {
 		r := request(t, table, 0, c.line)
 		d := us.Check(u, r)
 		if got := d.Object(r.Spec, r.Argv); got != c.object {
-			t.Errorf("%s: the ACL log names %q", c.line, got)
+			t.Errorf("%s: Object = %q, want %q", c.line, got, c.object)
 		}
 		if got := d.Message(u, r.Spec); got != c.message {
-			t.Errorf("%s: %q", c.line, got)
+			t.Errorf("%s: Message = %q, want %q", c.line, got, c.message)
 		}
 		if got := d.Explain(u, r.Spec, r.Argv); got != c.explained {
-			t.Errorf("%s is explained with %q", c.line, got)
+			t.Errorf("%s: Explain = %q, want %q", c.line, got, c.explained)
 		}
 		if !strings.HasPrefix(d.Changed(), "ACLs rules changed") {
-			t.Errorf("%s: %q", c.line, d.Changed())
+			t.Errorf("%s: Changed = %q, want the prefix ACLs rules changed", c.line, d.Changed())
 		}
 	}
 }
 
-// checked are lines of users with more and more rules.
+// checked pairs command lines with increasingly complex rules.
 var checked = []struct{ name, rules, line string }{
 	{"default", "+@all ~* &*", "get user:1"},
 	{"command", "+get ~* &*", "get user:1"},
@@ -164,7 +164,7 @@ var checked = []struct{ name, rules, line string }{
 	{"denied", "+@all ~a:*", "get user:1"},
 }
 
-// A check takes no memory, whoever the user is.
+// Check does not allocate for any user.
 func TestCheckTakesNoMemory(t *testing.T) {
 	us, table := newTestUsers(t)
 	for _, c := range checked {

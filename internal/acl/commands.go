@@ -10,14 +10,16 @@ import (
 // subcommands, each with a number that is its bit in a selector. It never changes
 // after Bind.
 type Commands struct {
-	rows    []*command.Spec
-	subs    []int // how many subcommands each has: they are numbered behind it
+	rows []*command.Spec
+	// subs is the number of subcommands of each row. They directly follow their parent in rows.
+	subs    []int
 	scopes  []scope
-	numbers map[string]int // by full name
-	ofTable []int32        // by Spec.ID of the table that serves
+	numbers map[string]int // full command name to index in rows
+	ofTable []int32        // Spec.ID in the bound table to index in rows
 }
 
-// NewCommands numbers rows and their subcommands: those of a Sentinel, or those of a server.
+// NewCommands numbers the commands in rows and their subcommands. It keeps only Sentinel's commands if sentinel is set,
+// and otherwise only a data server's.
 func NewCommands(rows []*command.Spec, sentinel bool) *Commands {
 	c := &Commands{numbers: map[string]int{}}
 	c.add(rows, sentinel)
@@ -52,8 +54,8 @@ func (c *Commands) Bind(t *command.Table) {
 	}
 }
 
-// find is the number of the command or subcommand of that full name, in any
-// case. A command goes by the name of its row, however it may have been renamed.
+// find returns the number of a command or subcommand, given its full name. It ignores case. A renamed command is found
+// by its original name.
 func (c *Commands) find(name string) (n int, found bool) {
 	n, found = c.numbers[lower(name)]
 	return n, found
@@ -62,8 +64,7 @@ func (c *Commands) find(name string) (n int, found bool) {
 // isSub reports whether number n is a subcommand.
 func (c *Commands) isSub(n int) bool { return strings.Contains(c.rows[n].Name, "|") }
 
-// category is the category of that name, without its @ and in any case; 0 if there
-// is none.
+// category looks up a category by name, without the @ and ignoring case. It returns 0 if there is none.
 func category(name string) command.Category {
 	for _, cat := range command.CategoryNames {
 		if cat.Name == lower(name) {
@@ -88,18 +89,18 @@ func (c *Commands) InCategory(name string) (names []string, known bool) {
 	return names, true
 }
 
-// scope is which databases a command works on, so that a user needs them.
+// scope says which databases a user needs permission for to run a command.
 type scope uint8
 
 const (
 	noDB    scope = iota
-	thisDB        // the one that is selected
-	everyDB       // all of them
+	thisDB        // the selected database
+	everyDB       // all databases
 	selectDB
 	moveDB
 	swapDB
 	copyDB
-	execDB // the selected one, if EXEC has conditions
+	execDB // the selected database, if EXEC has conditions
 )
 
 // namedDBs are the commands that have numbers of databases among their arguments.

@@ -25,8 +25,8 @@ func (us *Users) CheckLine(words []string) error {
 	return nil
 }
 
-// declarationError names not the rule that is wrong but the word two before it, as
-// Valkey does: whoever looks for this text finds it.
+// declarationError formats the error for an invalid "user" line. To match Valkey's text exactly, word is not the
+// invalid rule but the word two before it.
 func declarationError(word string, err error) error {
 	return fmt.Errorf("Error in user declaration '%s': %w", redacted(word), err)
 }
@@ -90,9 +90,8 @@ func (us *Users) Parse(content []byte, file string) (*Replacement, error) {
 	return &Replacement{f.to}, nil
 }
 
-// joinAtNUL drops what stands from a NUL to the end of its line, and the end too:
-// so the next line goes on from there, as Valkey reads it, and such a file hardly
-// makes sense.
+// joinAtNUL removes everything from a NUL to the end of its line, including the newline, which joins that line to the
+// next. Valkey reads such a malformed file the same way.
 func joinAtNUL(text string) string {
 	var b strings.Builder
 	for line := range strings.SplitAfterSeq(text, "\n") {
@@ -105,7 +104,7 @@ func joinAtNUL(text string) string {
 type fileReader struct {
 	us     *Users
 	name   string
-	line   int // from 1
+	line   int // current line number, starting at 1
 	to     map[string]*profile
 	errors strings.Builder
 }
@@ -138,8 +137,8 @@ func (f *fileReader) read(line string) {
 	p.settle()
 }
 
-// obey applies rules and tells what is wrong with them: all commands that nobody
-// knows, and else only the first mistake, upon which others may follow.
+// obey applies the rules in words to p. It reports every unknown command, but only the first of any other errors,
+// because that may cause the rest.
 func (f *fileReader) obey(p *profile, words []string) {
 	rules, unmatched := mergeSelectors(words)
 	if unmatched != nil {

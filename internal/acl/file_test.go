@@ -16,10 +16,10 @@ func TestParse(t *testing.T) {
 		"\n user kept on nopass +get (+set ~a)\t\r\n\nuser new off\nuser default on >x ~* +@all\n"), "users.acl")
 	testkit.NoError(t, err)
 	if !r.Has("kept") || !r.Has(DefaultName) || r.Has("old") {
-		t.Error("the file has other users")
+		t.Error("wrong parsed users, want kept and default, but not old")
 	}
 	if gone := us.Replace(r); !slices.Equal(gone, []*User{old}) {
-		t.Errorf("%d users are gone", len(gone))
+		t.Errorf("Replace deleted %d users, want only old", len(gone))
 	}
 	want := []string{
 		"user default on #" + hashPassword([]byte("x")) + " ~* resetchannels +@all",
@@ -27,24 +27,23 @@ func TestParse(t *testing.T) {
 		"user new off resetchannels -@all",
 	}
 	if got := us.Lines(); !slices.Equal(got, want) {
-		t.Errorf("the users are %q", got)
+		t.Errorf("Lines = %q, want %q", got, want)
 	}
 	if us.Get("kept") != kept {
-		t.Error("who stays is another user")
+		t.Error("Replace changed the *User of a user that remains")
 	}
 	r, err = us.Parse([]byte("user a on"), "users.acl")
 	testkit.NoError(t, err)
 	us.Replace(r)
 	defaults := []string{"user a on resetchannels -@all", "user default on nopass ~* &* +@all"}
 	if got := us.Lines(); !slices.Equal(got, defaults) {
-		t.Errorf("without a line the default user is not as it was: %q", got)
+		t.Errorf("Lines after a file without the default user = %q, want %q", got, defaults)
 	}
 }
 
 const noChange = "WARNING: ACL errors detected, no change to the previously active ACL rules was performed"
 
-// TestParseMistakes holds what a real server replies to ACL LOAD. Whatever is wrong,
-// nothing changes.
+// TestParseMistakes checks the errors against a real server's replies to ACL LOAD. An invalid file must change nothing.
 func TestParseMistakes(t *testing.T) {
 	for _, c := range []struct{ content, want string }{
 		{"junk", "f:1 should start with user keyword followed by the username. "},
@@ -68,7 +67,7 @@ func TestParseMistakes(t *testing.T) {
 		before := us.Lines()
 		_, err := us.Parse([]byte(c.content), "f")
 		if err == nil || err.Error() != c.want+noChange {
-			t.Errorf("%q: %v", c.content, err)
+			t.Errorf("Parse(%q) = %v, want %q", c.content, err, c.want+noChange)
 		}
 		if got := us.Lines(); !slices.Equal(got, before) {
 			t.Errorf("%q changed the users into %q", c.content, got)
@@ -80,18 +79,18 @@ func TestConfigLines(t *testing.T) {
 	us, _ := newTestUsers(t)
 	for _, c := range []struct{ line, want string }{
 		{"a on >x ~* +@all", ""},
-		{"a +nope", ""}, // may be there later
-		// The word that is named is Valkey's choice.
+		{"a +nope", ""}, // the command may be defined later
+		// The error quotes the same word as Valkey's, which is not the invalid rule.
 		{"a (+get", "Error in user declaration 'user': Wrong format"},
 		{"a on junk", "Error in user declaration 'a': Syntax error"},
 		{"a >secret ~x junk", "Error in user declaration '>(redacted)': Syntax error"},
 		{"a on ~x junk", "Error in user declaration 'on': Syntax error"},
 	} {
 		if got := text(us.CheckLine(strings.Fields(c.line))); got != c.want {
-			t.Errorf("%s: %q", c.line, got)
+			t.Errorf("CheckLine(%s) = %q, want %q", c.line, got, c.want)
 		}
 		if us.Get("a") != nil {
-			t.Error("to check a line makes a user")
+			t.Error("CheckLine created a user")
 		}
 	}
 	for _, c := range []struct{ line, want string }{
@@ -100,14 +99,14 @@ func TestConfigLines(t *testing.T) {
 		{"b (+get", "Error loading ACL rule '(+get' for the user named 'b': Wrong format"},
 	} {
 		if got := text(us.Define(strings.Fields(c.line))); got != c.want {
-			t.Errorf("%s: %q", c.line, got)
+			t.Errorf("Define(%s) = %q, want %q", c.line, got, c.want)
 		}
 	}
 	if us.Get("a") == nil || us.Get("b") != nil {
-		t.Error("other users were made")
+		t.Error("wrong users after Define, want a but not b")
 	}
 	if us.Define([]string{"a b"}) == nil {
-		t.Error("a name with a blank is taken")
+		t.Error("Define accepted a name with a space")
 	}
 }
 
@@ -118,8 +117,7 @@ func text(err error) string {
 	return err.Error()
 }
 
-// FuzzParse reads files: what can be read is written as a file that means the same,
-// what can't changes nothing.
+// FuzzParse checks that a valid ACL file survives a round trip, and that an invalid one changes nothing.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{
 		"user a on\n", "user default off nopass\nuser b (+get ~x) &y\n", "\r\n user a\t\r\n", "user a on\x00junk",
@@ -133,18 +131,18 @@ func FuzzParse(f *testing.F) {
 		r, err := us.Parse([]byte(content), "f")
 		if err != nil {
 			if !slices.Equal(us.Lines(), before) {
-				t.Fatalf("%q: %v, and yet the users are others", content, err)
+				t.Fatalf("Parse(%q) failed with %v, but changed the users", content, err)
 			}
 			return
 		}
 		us.Replace(r)
 		once := us.Lines()
 		if r, err = us.Parse([]byte(strings.Join(once, "\n")+"\n"), "f"); err != nil {
-			t.Fatalf("%q was read, but what is written then is not: %v", content, err)
+			t.Fatalf("%q parses, but its saved form does not: %v", content, err)
 		}
 		us.Replace(r)
 		if twice := us.Lines(); !slices.Equal(once, twice) {
-			t.Fatalf("%q: %q became %q", content, once, twice)
+			t.Fatalf("%q: Lines after a round trip = %q, want %q", content, twice, once)
 		}
 	})
 }

@@ -34,7 +34,7 @@ type Entry struct {
 	Context Context
 	Object  string // the command, key, channel or database
 	User    string
-	Client  string // as CLIENT LIST describes who tried last
+	Client  string // the most recently denied client, in CLIENT LIST format
 	Created int64  // Unix milliseconds
 	Updated int64  // Unix milliseconds
 }
@@ -43,7 +43,7 @@ type Entry struct {
 type Log struct {
 	mu      sync.Mutex
 	entries ring.Buffer[Entry]
-	next    uint64 // ID of the next one
+	next    uint64 // ID of the next entry
 
 	denied [DeniedCert + 1]atomic.Int64
 }
@@ -51,8 +51,7 @@ type Log struct {
 // Denied returns the number of denials for reason r since startup.
 func (l *Log) Denied(r Reason) int64 { return l.denied[r].Load() }
 
-// Entries that differ in time alone are one if they are at most groupMillis apart
-// and among the latest groupEntries.
+// A repeated denial is merged into an existing entry that is at most groupMillis old and among the latest groupEntries.
 const (
 	groupMillis  = 60_000
 	groupEntries = 10

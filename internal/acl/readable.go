@@ -8,7 +8,7 @@ import (
 // Readable is the keys that a user could read at one moment, whatever the command. It never changes, so any goroutine
 // may use it without a lock.
 type Readable struct {
-	selectors []*selector // an Edit changes only copies of them
+	selectors []*selector // immutable, because an Edit works on copies
 }
 
 // Readable returns the keys that u may read now.

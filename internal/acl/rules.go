@@ -27,8 +27,8 @@ var (
 	errUnmatched = errors.New("Wrong format")
 )
 
-// rule is a word of ACL SETUSER: all of it, and up to its first NUL, which is what
-// counts but for patterns and passwords.
+// rule is one argument of ACL SETUSER. whole is the full argument, used for patterns and passwords. text ends at the
+// first NUL, and is used for everything else.
 type rule struct{ whole, text string }
 
 func ruleOf(word string) rule { return rule{word, cut(word)} }
@@ -39,7 +39,7 @@ func cut(s string) string {
 	return s
 }
 
-// lower is s with the ASCII letters in lower case: other letters are bytes.
+// lower converts the ASCII letters of s to lower case and leaves all other bytes alone.
 func lower(s string) string {
 	b := []byte(s)
 	for i, c := range b {
@@ -50,8 +50,8 @@ func lower(s string) string {
 	return string(b)
 }
 
-// hasBlanks reports whether s holds white space or a NUL, which patterns and names
-// must not, lest they could not be told apart in a file.
+// hasBlanks reports whether s contains white space or a NUL. Patterns and names must not, because an ACL file with them
+// could not be parsed.
 func hasBlanks(s string) bool { return strings.ContainsAny(s, " \t\n\v\f\r\x00") }
 
 // editor changes a profile by rules.
@@ -60,7 +60,7 @@ type editor struct {
 	p     *profile
 }
 
-// userWords are the rules about a user that are one word.
+// userWords are the keyword rules that apply to the user as a whole.
 var userWords = map[string]func(e *editor){
 	"on":     func(e *editor) { e.p.on = true },
 	"off":    func(e *editor) { e.p.on = false },
@@ -70,12 +70,12 @@ var userWords = map[string]func(e *editor){
 	},
 	"clearselectors": func(e *editor) { e.p.selectors = e.p.selectors[:1] },
 	"reset":          func(e *editor) { *e.p = e.users.blank() },
-	// Payloads are always checked.
+	// These two rules do nothing, because RESTORE payloads are always validated.
 	"sanitize-payload":      func(*editor) {},
 	"skip-sanitize-payload": func(*editor) {},
 }
 
-// apply obeys one rule. After an error the profile is of no use.
+// apply applies one rule. After an error the profile must be discarded.
 func (e *editor) apply(r rule) error {
 	if r.whole == "" {
 		return nil
@@ -97,7 +97,7 @@ func (e *editor) apply(r rule) error {
 	return e.users.change(e.p.selectors[0], r)
 }
 
-// password is the hash that a rule names, by the password or by itself.
+// password returns the hash for a password rule, which holds either the plain password (> and <) or the hash (# and !).
 func password(r rule) (hash string, err error) {
 	rest := r.whole[1:]
 	if r.whole[0] == '>' || r.whole[0] == '<' {
@@ -135,8 +135,8 @@ func (e *editor) removePassword(r rule) error {
 	return nil
 }
 
-// addSelector adds the selector whose rules stand in text, with quotes as in a
-// config file. One whose quotes are not closed has no rules, as in Valkey.
+// addSelector adds a selector with the rules in text, which may be quoted as in a config file. An unclosed quote gives
+// a selector without rules, as in Valkey.
 func (e *editor) addSelector(text string) error {
 	s := e.users.newSelector()
 	words, ok := resp.AppendWords(nil, []byte(text))
@@ -152,7 +152,7 @@ func (e *editor) addSelector(text string) error {
 	return nil
 }
 
-// selectorWords are the rules about a selector that are one word.
+// selectorWords are the keyword rules that apply to a selector.
 var selectorWords = map[string]func(s *selector){
 	"allkeys":       func(s *selector) { s.allKeys, s.keys = true, nil },
 	"~*":            func(s *selector) { s.allKeys, s.keys = true, nil },
@@ -168,7 +168,7 @@ var selectorWords = map[string]func(s *selector){
 	"-@all":         func(s *selector) { s.setAll(false) },
 }
 
-// change obeys one rule about a selector.
+// change applies one rule to a selector.
 func (us *Users) change(s *selector, r rule) error {
 	if f := selectorWords[lower(r.text)]; f != nil {
 		f(s)
@@ -191,7 +191,7 @@ func (us *Users) change(s *selector, r rule) error {
 	return errRule
 }
 
-// addMarkedKeys adds a pattern that begins with % and what may be done.
+// addMarkedKeys adds a key pattern with explicit permissions, such as "%R~cache:*".
 func (s *selector) addMarkedKeys(whole string) error {
 	if s.allKeys {
 		return errAllKeys
@@ -245,8 +245,8 @@ func (s *selector) addChannels(pattern string) error {
 	return nil
 }
 
-// setDBs allows just the databases of a list of numbers. There need not be such
-// databases. Blanks and a sign may stand before a number.
+// setDBs restricts s to a comma-separated list of database numbers. The databases need not exist. A number may have
+// leading blanks and a sign.
 func (s *selector) setDBs(list string) error {
 	var dbs []int32
 	for _, word := range strings.Split(list, ",") {
@@ -265,8 +265,8 @@ func (s *selector) setDBs(list string) error {
 	return nil
 }
 
-// changeCommands obeys a rule about commands: a category, a command, a subcommand
-// or, only to allow it, a command with its first argument.
+// changeCommands applies a + or - rule. name is a category, a command or a subcommand. With +, it may also be
+// "command|first-argument".
 func (us *Users) changeCommands(s *selector, sign byte, name string) error {
 	allow := sign == '+'
 	if strings.HasPrefix(name, "@") {
@@ -338,7 +338,7 @@ func (us *Users) changeCategory(s *selector, sign byte, name string) error {
 	for n, row := range us.commands.rows {
 		switch {
 		case row.Categories&cat == 0:
-		case row.HasOptionsAndSubcommands(): // its categories say nothing about its subcommands
+		case row.HasOptionsAndSubcommands(): // the parent's categories do not apply to its subcommands
 			s.setBit(n, sign == '+')
 		default:
 			us.setCommand(s, n, sign == '+')

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/command"
 )
 
-// TestDescribe holds what a real server makes of rules.
+// TestDescribe checks the description of rules against a real server's.
 func TestDescribe(t *testing.T) {
 	us, _ := newTestUsers(t)
 	for _, c := range []struct{ rules, want string }{
@@ -87,9 +87,8 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
-// FuzzRules makes users of rules, one a line. What ACL LIST tells of such a user
-// makes the same user: it is told in the same words, and may run the same commands
-// with the same first arguments. It also is a line of a file that means the same.
+// FuzzRules creates a user from rules, one per line. Its ACL LIST description must recreate an equal user, both through
+// ACL SETUSER and as a line of an ACL file.
 func FuzzRules(f *testing.F) {
 	for _, seed := range []string{
 		"on\nnopass\n~*\n&*\n+@all", "+@all\n-@write\n+set\n-config|get", "+get|x\n+get|y\n-@read\n+get|z",
@@ -110,25 +109,25 @@ func FuzzRules(f *testing.F) {
 		told := one.Describe()
 		again, err := us.Edit("two", strings.Split(told, " "))
 		if err != nil {
-			t.Fatalf("%q is told as %q: %v", text, told, err)
+			t.Fatalf("%q is described as %q, which Edit rejects: %v", text, told, err)
 		}
 		two := us.Commit(again)
 		defer us.Delete("two")
 		sameUser(t, one, two)
 		file, err := us.Parse([]byte("user three "+told+"\n"), "f")
 		if err != nil {
-			t.Fatalf("%q is told as %q, which is no line of a file: %v", text, told, err)
+			t.Fatalf("%q is described as %q, which Parse rejects: %v", text, told, err)
 		}
 		us.Replace(file)
 		sameUser(t, one, us.Get("three"))
 	})
 }
 
-// sameUser fails unless both are told the same and may do the same.
+// sameUser fails unless both users have the same description and command permissions.
 func sameUser(t *testing.T, one, two *User) {
 	t.Helper()
 	if a, b := one.Describe(), two.Describe(); a != b {
-		t.Fatalf("%q makes %q", a, b)
+		t.Fatalf("recreated user = %q, want %q", b, a)
 	}
 	for i, a := range one.selectors {
 		b := two.selectors[i]
@@ -137,11 +136,11 @@ func sameUser(t *testing.T, one, two *User) {
 		}
 		for n, args := range a.firstArgs {
 			if !sameWords(args, b.firstArgs[n]) {
-				t.Fatalf("selector %d of %q: first arguments %q and %q", i, one.Describe(), args, b.firstArgs[n])
+				t.Fatalf("selector %d of %q: first arguments = %q, want %q", i, one.Describe(), b.firstArgs[n], args)
 			}
 		}
 		if len(a.firstArgs) != len(b.firstArgs) {
-			t.Fatalf("selector %d of %q: %v and %v", i, one.Describe(), a.firstArgs, b.firstArgs)
+			t.Fatalf("selector %d of %q: firstArgs = %v, want %v", i, one.Describe(), b.firstArgs, a.firstArgs)
 		}
 	}
 }
@@ -150,7 +149,7 @@ func sameWords(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// Categories are those of the commands, and each of its members goes with it.
+// A category rule allows or denies exactly the commands in that category, and their subcommands.
 func TestCategories(t *testing.T) {
 	us, table := newTestUsers(t)
 	for _, cat := range command.CategoryNames {
@@ -160,17 +159,17 @@ func TestCategories(t *testing.T) {
 			spec := table.ByID(id)
 			n := us.commands.ofTable[id]
 			in := spec.Categories&cat.Category != 0
-			inherits := spec.Parent() != nil && spec.Parent().Name != "hotkeys" // it is a command of its own
+			inherits := spec.Parent() != nil && spec.Parent().Name != "hotkeys" // HOTKEYS is also a plain command
 			parent := inherits && spec.Parent().Categories&cat.Category != 0
 			if got := with.selectors[0].permits(n); got != (in || parent) {
-				t.Errorf("+@%s permits %s: %v", cat.Name, spec.Name, got)
+				t.Errorf("+@%s permits %s: %v, want %v", cat.Name, spec.Name, got, !got)
 			}
 			if got := without.selectors[0].permits(n); got == (in || parent) {
-				t.Errorf("-@%s permits %s: %v", cat.Name, spec.Name, got)
+				t.Errorf("-@%s permits %s: %v, want %v", cat.Name, spec.Name, got, !got)
 			}
 		}
 	}
 	if _, known := us.Commands().InCategory("nope"); known {
-		t.Error("there is a category nope")
+		t.Error("InCategory accepted an unknown category")
 	}
 }

@@ -22,7 +22,7 @@ const (
 type keyPattern struct {
 	access access
 	text   []byte
-	head   []byte // if text is nothing but that and a star, as mostly; else nil
+	head   []byte // the literal prefix if text has the common form "prefix*", else nil
 }
 
 func newKeyPattern(a access, text string) keyPattern {
@@ -40,20 +40,21 @@ func (k *keyPattern) matches(key []byte) bool {
 	return glob.Match(k.text, key)
 }
 
-// selector is a set of permissions: a command is allowed if one selector of the
-// user allows it whole.
+// selector is a set of permissions. A request is allowed if a single selector of the user permits its command and all
+// its keys, channels and databases.
 type selector struct {
 	allCommands bool // nothing was taken away since +@all
 	allKeys     bool
 	allChannels bool
 	allDBs      bool
-	future      bool             // of the commands, more than the known ones: the rules began with +@all
-	commands    []uint64         // a bit for each of Commands
-	firstArgs   map[int][]string // further allowed: a command with one of these as its first argument
-	rules       []string         // about commands, since +@all or -@all: "+get", "-@write"
-	keys        []keyPattern
-	channels    [][]byte
-	dbs         []int32 // in ascending order
+	future      bool     // the rules began with +@all, which also covers future commands
+	commands    []uint64 // bitmap of allowed commands, numbered as in Commands
+	// firstArgs maps the number of an otherwise denied command to the first arguments with which it is allowed.
+	firstArgs map[int][]string
+	rules     []string // command rules since the last +@all or -@all: "+get", "-@write"
+	keys      []keyPattern
+	channels  [][]byte
+	dbs       []int32 // in ascending order
 }
 
 // newSelector allows nothing, except for what is open by default.
@@ -91,7 +92,7 @@ func (s *selector) setBit(n int, allow bool) {
 	s.allCommands = false
 }
 
-// setAll allows or denies all commands, those to come too.
+// setAll allows or denies all commands, including future ones.
 func (s *selector) setAll(allow bool) {
 	word := uint64(0)
 	if allow {
@@ -104,8 +105,8 @@ func (s *selector) setAll(allow bool) {
 	s.firstArgs, s.rules = nil, nil
 }
 
-// note adds a rule about commands, "+" or "-" and a name in lower case. Former
-// rules with the same name, or about subcommands of it, no longer count.
+// note records the text of a command rule for display. sign is '+' or '-', and name is in lower case. Earlier rules for
+// that name or its subcommands are dropped.
 func (s *selector) note(sign byte, name string) {
 	s.rules = slices.DeleteFunc(s.rules, func(old string) bool {
 		old = old[1:]
@@ -114,7 +115,7 @@ func (s *selector) note(sign byte, name string) {
 	s.rules = append(s.rules, string(sign)+name)
 }
 
-// describe is the rules that make s.
+// describe returns rules that would recreate s.
 func (s *selector) describe() []string {
 	rules := s.keyRules()
 	if !s.allChannels {
@@ -131,8 +132,7 @@ func (s *selector) describe() []string {
 	return append(append(rules, s.firstRule()), s.rules...)
 }
 
-// bracketed is s as a rule of its user. Within, words may stand in quotes, and must
-// if they would end s too early or hold quotes themselves.
+// bracketed formats s as one rule in parentheses. It quotes words that end in ")" or contain quotes.
 func (s *selector) bracketed() string {
 	words := s.describe()
 	for i, w := range words {
@@ -143,7 +143,7 @@ func (s *selector) bracketed() string {
 	return "(" + strings.Join(words, " ") + ")"
 }
 
-// accessMarks stand in front of a key pattern, by its access.
+// accessMarks are the prefixes of key pattern rules, indexed by access.
 var accessMarks = [...]string{reads: "%R~", writes: "%W~", reads | writes: "~"}
 
 func (s *selector) keyRules() (rules []string) {
@@ -187,7 +187,7 @@ func (s *selector) commandRules() string {
 	return strings.Join(append([]string{s.firstRule()}, s.rules...), " ")
 }
 
-// firstRule is the rule about commands that the others go on from.
+// firstRule returns "+@all" or "-@all", the base that the other command rules modify.
 func (s *selector) firstRule() string {
 	if s.future {
 		return "+@all"

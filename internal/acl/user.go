@@ -15,7 +15,7 @@ type User struct {
 	profile
 }
 
-// profile is all of a user but the name.
+// profile is a user's state, apart from the name.
 type profile struct {
 	on        bool
 	noPass    bool
@@ -97,8 +97,7 @@ func (u *User) Parts() (parts []Part) {
 	return parts
 }
 
-// accepts reports whether password lets somebody in as u. It takes as long for one
-// that is nearly right as for any other.
+// accepts reports whether a client can log in as u with password. The comparison takes constant time.
 func (u *User) accepts(password []byte) bool {
 	if !u.on {
 		return false
@@ -119,7 +118,7 @@ func hashPassword(password []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// clone is a copy that can be changed without p.
+// clone returns a deep copy of p.
 func (p *profile) clone() profile {
 	q := *p
 	q.passwords = slices.Clone(p.passwords)
@@ -130,7 +129,7 @@ func (p *profile) clone() profile {
 	return q
 }
 
-// settle finds out what checks want to know.
+// settle recomputes p.free after the selectors have changed.
 func (p *profile) settle() {
 	p.free = slices.ContainsFunc(p.selectors, (*selector).free)
 }
