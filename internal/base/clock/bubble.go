@@ -12,10 +12,11 @@ import (
 // bubbleStart lies just before the time at which every bubble begins, so that Mono is positive there too.
 var bubbleStart = time.Date(1999, time.December, 31, 23, 59, 59, 0, time.UTC)
 
-// hasBubbles spares all other processes a second reading of the clock.
+// hasBubbles is set once DetectBubble has found a synctest bubble. Until then, InBubble need not read the clock.
 var hasBubbles atomic.Bool
 
-// DetectBubble reports whether the caller runs in a bubble. Call it before starting a server that may.
+// DetectBubble reports whether the caller runs in a synctest bubble. Call it before starting a server that might run in
+// one.
 func DetectBubble() bool {
 	if !timeIsFake() {
 		return false

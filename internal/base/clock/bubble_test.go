@@ -15,7 +15,7 @@ func TestBubble(t *testing.T) {
 		before := Real.Mono()
 		time.Sleep(century)
 		if after := Real.Mono(); before <= 0 || after-before != int64(century) {
-			t.Errorf("Mono went from %d to %d", before, after)
+			t.Errorf("Mono went from %d to %d, want a positive start and a century more", before, after)
 		}
 	})
 	if DetectBubble() || InBubble() {

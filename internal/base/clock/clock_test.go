@@ -40,13 +40,13 @@ func TestReal(t *testing.T) {
 		Sleep(time.Minute)
 
 		if got := Real.Mono() - began; got != 60e9 {
-			t.Errorf("a minute has %d ns", got)
+			t.Errorf("Mono advanced by %d ns, want 60e9", got)
 		}
 		if got, want := Real.Wall(), time.Now().UnixNano()/1000; got != want {
 			t.Errorf("Wall = %d, want %d", got, want)
 		}
 		if left := time.Until(deadline); left != 0 {
-			t.Errorf("%v are left until the deadline", left)
+			t.Errorf("time until the deadline = %v, want 0", left)
 		}
 	})
 }

@@ -24,7 +24,7 @@ type alarms struct {
 }
 
 type alarm struct {
-	at int64 // by the monotonic clock
+	at int64 // due time in nanoseconds of Clock.Mono
 	f  func()
 }
 
@@ -64,7 +64,7 @@ func NewTimer(d time.Duration) *time.Timer { return time.NewTimer(d) }
 // Sleep pauses for d of real time.
 func Sleep(d time.Duration) { time.Sleep(d) }
 
-// SleepContext reports whether d has passed before ctx has ended.
+// SleepContext sleeps for d or until ctx ends, and reports whether ctx is still live.
 func SleepContext(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

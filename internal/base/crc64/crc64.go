@@ -33,8 +33,7 @@ var crc64Tables = func() (t [16][256]uint64) {
 // significant bit first, initial value 0, nothing inverted.
 func Checksum(p []byte) uint64 { return Update(0, p) }
 
-// Update returns the CRC-64 of the bytes that crc stands for, followed by
-// p. It starts from 0.
+// Update returns the result of adding the bytes of p to the checksum crc. The initial checksum is 0.
 func Update(crc uint64, p []byte) uint64 { return updateByTables(updateFast(crc, p)) }
 
 func updateByTables(crc uint64, p []byte) uint64 {

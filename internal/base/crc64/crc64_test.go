@@ -10,7 +10,7 @@ import (
 func TestCheckValues(t *testing.T) {
 	p := []byte("123456789")
 	if got := Checksum(p); got != 0xe9c6d914c4b8d9ca {
-		t.Errorf("Checksum: got %#x", got)
+		t.Errorf("Checksum = %#x, want 0xe9c6d914c4b8d9ca", got)
 	}
 }
 

@@ -6,7 +6,8 @@ import "golang.org/x/sys/cpu"
 // remainder. Folding removes the first 16 bytes: it multiplies them by x^128 modulo the polynomial, and adds the
 // product to the next 16. See Gopal et al., "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ Instruction".
 
-// foldFactors are for the two halves of a block. A product of bit-reversed numbers has one factor x already.
+// foldFactors are the multipliers for the two halves of a block. Their exponents are one lower because multiplying
+// bit-reversed numbers adds a factor x.
 var foldFactors = [2]uint64{powerOfX(128 + 64 - 1), powerOfX(128 - 1)}
 
 // powerOfX returns x^n modulo the polynomial, bits reversed.
@@ -21,7 +22,8 @@ func powerOfX(n int) uint64 {
 // minFolded is the shortest input that is folded, in bytes.
 const minFolded = 64
 
-// updateFast is Update for a prefix of p, which may be empty. It also returns the rest.
+// updateFast adds as much of p to crc as it can with PCLMULQDQ, which may be nothing. It returns the new checksum and
+// the rest of p.
 func updateFast(crc uint64, p []byte) (uint64, []byte) {
 	if len(p) < minFolded || !cpu.X86.HasPCLMULQDQ {
 		return crc, p

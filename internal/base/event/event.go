@@ -27,8 +27,8 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// Signal is something that happens again and again. It is safe for concurrent use. The zero value is ready, and must
-// not be copied after its first use.
+// Signal is an event count: it counts the changes of a condition and notifies subscribers of them. It is safe for
+// concurrent use. The zero value is ready, and must not be copied after its first use.
 type Signal struct {
 	count atomic.Uint64
 	// Each partition's mutex has a Signal, so the list is allocated only when somebody subscribes.
@@ -37,7 +37,7 @@ type Signal struct {
 
 type subscribers struct {
 	mu  sync.Mutex
-	all list.List // of *Subscription, oldest first
+	all list.List // holds *Subscription values, oldest first
 }
 
 // Next returns the next firing. Call it before testing the condition, so that no firing is missed.
@@ -62,7 +62,7 @@ func (subs *subscribers) takeFired() (fired []*Subscription) {
 	for element := subs.all.Front(); element != nil; {
 		sub := element.Value.(*Subscription)
 		element = element.Next()
-		if sub.event.Fired() { // a newcomer may already be waiting for the firing after this one
+		if sub.event.Fired() { // a new subscriber may already be waiting for the next firing
 			subs.all.Remove(sub.element)
 			fired = append(fired, sub)
 		}

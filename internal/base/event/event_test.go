@@ -73,6 +73,6 @@ func TestLine(t *testing.T) {
 	expect("after the first has left", true, false, true)
 	c.Leave()
 	if !queue.Empty() || !queue.Join(mayGo).Ready().Fired() {
-		t.Error("a newcomer has to wait in an empty line")
+		t.Error("the queue is not empty, or a new waiter is not ready at once")
 	}
 }

@@ -6,16 +6,16 @@ import (
 	"sync/atomic"
 )
 
-// WaitQueue is a queue whose members go on one at a time, in the order in which they joined. Use it where waking all
-// waiters would make them fail each other again. It is safe for concurrent use, and the zero value is empty.
+// WaitQueue wakes its waiters one at a time, in FIFO order. Use it where waiters that woke together would conflict with
+// each other again. It is safe for concurrent use, and the zero value is empty.
 type WaitQueue struct {
 	first atomic.Pointer[Waiter] // the front of waiters, to be read without mu
 
 	mu      sync.Mutex
-	waiters list.List // of *Waiter
+	waiters list.List // holds *Waiter values, oldest first
 }
 
-// Waiter is one member of a WaitQueue. It stays at the front while its owner has its turn, until Leave.
+// Waiter is an entry in a WaitQueue. Once woken, it stays at the front until Leave is called.
 type Waiter struct {
 	queue   *WaitQueue
 	element *list.Element
@@ -24,8 +24,8 @@ type Waiter struct {
 	left    atomic.Bool
 }
 
-// Join returns the last waiter in the queue. The caller must give it up with Leave. Its turn comes when it is the first
-// and mayGo reports true. Any goroutine may call mayGo, which must not block.
+// Join appends a new waiter to the queue. The caller must remove it with Leave. The waiter is woken when it is at the
+// front and mayGo returns true. Any goroutine may call mayGo, which must not block.
 func (l *WaitQueue) Join(mayGo func() bool) *Waiter {
 	p := &Waiter{queue: l, mayGo: mayGo}
 	l.mu.Lock()
@@ -36,7 +36,7 @@ func (l *WaitQueue) Join(mayGo func() bool) *Waiter {
 	return p
 }
 
-// Advance gives the first waiter its turn, if it may go. Call it whenever the answer of mayGo may have changed.
+// Advance wakes the first waiter if its mayGo function returns true. Call it whenever that result may have changed.
 func (l *WaitQueue) Advance() {
 	if p := l.first.Load(); p != nil && p.mayGo() {
 		p.ready.Fire()
@@ -52,10 +52,10 @@ func (p *Waiter) Ready() Event { return Event{signal: &p.ready} }
 // First reports whether p, which may be nil, is at the front of its queue.
 func (p *Waiter) First() bool { return p != nil && p.queue.first.Load() == p }
 
-// Queued reports whether p is neither nil nor has left.
+// Queued reports whether p, which may be nil, is still in its queue.
 func (p *Waiter) Queued() bool { return p != nil && !p.left.Load() }
 
-// Leave gives up the waiter. It does nothing if p is nil or has left already.
+// Leave removes p from its queue. It does nothing if p is nil or has left already.
 func (p *Waiter) Leave() {
 	if !p.Queued() {
 		return

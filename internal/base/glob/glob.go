@@ -25,10 +25,10 @@ func Match(pattern, s []byte) bool { return match(pattern, s, false) }
 // class.
 func MatchFold(pattern, s []byte) bool { return match(pattern, s, true) }
 
-// Prefix returns the beginning of pattern that every match begins with too. It may be empty.
+// Prefix returns the literal prefix of pattern, with which every match begins. It may be empty.
 func Prefix(pattern []byte) []byte { return pattern[:literalLen(pattern)] }
 
-// literalLen is how many bytes of p stand for themselves, from its first one on.
+// literalLen returns the number of bytes before the first metacharacter in p.
 func literalLen(p []byte) int {
 	for i, c := range p {
 		if special[c] {
@@ -46,11 +46,11 @@ func match(p, s []byte, fold bool) bool {
 	return MatchWithin(p, s, fold, &unlimited)
 }
 
-// MatchWithin is Match, or with fold MatchFold, for a caller that limits work. It subtracts from *left each byte of
-// the pattern p, each time that it goes through that byte. It gives up, and returns false, once *left is negative.
+// MatchWithin is like Match, or MatchFold if fold is set, but has a work budget. Each visit to a byte of the pattern p
+// subtracts 1 from *left. It gives up, and returns false, once *left is negative.
 func MatchWithin(p, s []byte, fold bool, left *int64) bool {
-	// Every element of a pattern but the star takes exactly one byte, so after a mismatch only the last star can
-	// help, by taking more: an earlier one would merely do what the last one can do, too.
+	// Every pattern element except the star consumes exactly one byte. So after a mismatch it is enough to backtrack to
+	// the last star: extending an earlier star would find no other match.
 	if len(s) == 0 {
 		return len(p) == 0
 	}
@@ -72,7 +72,7 @@ func MatchWithin(p, s []byte, fold bool, left *int64) bool {
 			continue
 		}
 		if len(s) == 0 {
-			return len(p) == 0 // if not, there is even less for what remains when the star takes more
+			return len(p) == 0 // backtracking would leave even less input for the rest of p
 		}
 		if n := common(p, s); n > 0 {
 			*left -= int64(n)
@@ -95,7 +95,7 @@ func MatchWithin(p, s []byte, fold bool, left *int64) bool {
 	}
 }
 
-// common is how many bytes, from the first one on, are plain text in p and the same in s.
+// common returns the length of the longest literal prefix of p that is also a prefix of s.
 func common(p, s []byte) int {
 	for i, c := range p {
 		if i == len(s) || c != s[i] || special[c] {
@@ -105,11 +105,11 @@ func common(p, s []byte) int {
 	return len(p)
 }
 
-// star is the last star met: what follows it in the pattern and where that has yet to be tried.
+// star is the backtracking state for the most recent star in the pattern.
 type star struct {
-	text []byte // the plain text right after the star: only where it stands need the rest be tried
-	rest []byte // what follows the text
-	s    []byte // where to look for the text
+	text []byte // the literal text after the star; rest is tried only where it occurs
+	rest []byte // the pattern after text
+	s    []byte // the input still to be searched for text
 }
 
 func newStar(p, s []byte, fold bool) star {
@@ -120,7 +120,7 @@ func newStar(p, s []byte, fold bool) star {
 	return star{text: p[:n], rest: p[n:], s: s}
 }
 
-// next returns the pattern and the string to go on with when the star takes as little as not yet tried; a nil
+// next lets the star consume the shortest input not yet tried, and returns the remaining pattern and input. A nil
 // pattern means that there is nothing left to try.
 func (t *star) next() (p, s []byte) {
 	if len(t.rest) == 0 && len(t.text) > 0 { // the text must be at the very end

@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/base/rng"
 )
 
-// TestMatch holds what a real server answers.
+// TestMatch checks Match against a real server's answers.
 func TestMatch(t *testing.T) {
 	tests := []struct {
 		pattern string
@@ -108,11 +108,11 @@ func TestMatchFold(t *testing.T) {
 		}
 	}
 	if MatchFold([]byte("\xc4*"), []byte("\xe4a")) {
-		t.Error("only ASCII letters have a case")
+		t.Error("MatchFold folded a non-ASCII letter")
 	}
 }
 
-// model is the definition: it tries everything.
+// model is a reference matcher with full backtracking.
 func model(p, s []byte, fold bool) bool {
 	switch {
 	case len(p) == 0:
@@ -169,7 +169,7 @@ func TestStarTriesEachPlaceOnce(t *testing.T) {
 			last, left := newStar([]byte(after), s, fold), len(s)+1
 			for p, rest := last.next(); p != nil; p, rest = last.next() {
 				if len(rest) >= left {
-					t.Fatalf("*%s, fold %v: %d bytes are left after %d", after, fold, len(rest), left)
+					t.Fatalf("*%s, fold %v: %d bytes are left, want fewer than %d", after, fold, len(rest), left)
 				}
 				left = len(rest)
 			}
@@ -180,7 +180,7 @@ func TestStarTriesEachPlaceOnce(t *testing.T) {
 func TestAllocs(t *testing.T) {
 	p, s := []byte("user:*:[a-z]*x?y*"), []byte("user:1000:axxyxzy")
 	if n := testing.AllocsPerRun(100, func() { Match(p, s); MatchFold(p, s) }); n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want 0", n)
 	}
 }
 

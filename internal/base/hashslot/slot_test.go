@@ -32,7 +32,7 @@ func TestHashTags(t *testing.T) {
 		"a": true, "x{a}*": true, "*{a}": false, "{a?}": false, "{}{a}*": false, `\{a}`: false,
 	} {
 		if slot, ok := PatternSlot([]byte(pattern)); ok != want || ok && slot != Slot([]byte("a")) {
-			t.Errorf("pattern %q: got slot %d, %v", pattern, slot, ok)
+			t.Errorf("PatternSlot(%q) = %d, %v, want %v (if true, the slot of a)", pattern, slot, ok, want)
 		}
 	}
 }

@@ -106,7 +106,8 @@ func (s *SlotSet) Ranges() iter.Seq2[int, int] {
 	}
 }
 
-// next returns the first slot at or after from whose bit differs from those of skip, or Slots.
+// next returns the first slot at or after from that is in the set (if skip is 0) or not in it (if skip is all ones). It
+// returns Slots if there is none.
 func (s *SlotSet) next(from int, skip uint64) int {
 	for ; from < Slots; from = from | 63 + 1 {
 		if w := (s.word(from/64*8) ^ skip) >> (from % 64); w != 0 {

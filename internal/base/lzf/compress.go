@@ -98,9 +98,9 @@ func equal3(a, b []byte) bool {
 	return a[2] == b[2] && a[1] == b[1] && a[0] == b[0]
 }
 
-// matchLen returns how many bytes at pos repeat those at ref; three are known
-// to. The reference leaves the last two bytes of the input to a literal, but
-// for inputs with 17 or 18 bytes before those, where it stops at 19.
+// matchLen returns the length of the match between pos and ref, whose first three bytes are known to be equal. Like the
+// reference compressor, it excludes the last two bytes of the input, except that a resulting limit of 17 or 18 bytes is
+// raised to 19.
 func matchLen(src []byte, ref, pos int) int {
 	limit := min(len(src)-pos-2, maxRepeat)
 	if limit == 17 || limit == 18 {
@@ -125,7 +125,7 @@ func matchLen(src []byte, ref, pos int) int {
 // byte, filled in when the run closes, and lit literals.
 type run struct {
 	out   []byte
-	limit int // out must not become longer
+	limit int // maximum length of out
 	lit   int
 }
 
@@ -135,7 +135,7 @@ func (w *run) open() {
 	w.lit = 0
 }
 
-// close ends the literal run; an empty one vanishes.
+// close ends the literal run, or removes it if it is empty.
 func (w *run) close() {
 	if w.lit == 0 {
 		w.out = w.out[:len(w.out)-1]
@@ -157,7 +157,7 @@ func (w *run) literal(b byte) {
 func (w *run) fitsRepeat() bool {
 	used := len(w.out)
 	if w.lit == 0 {
-		used-- // the empty literal run vanishes
+		used-- // close will remove the empty literal run
 	}
 	return used+4 < w.limit
 }

@@ -1,9 +1,7 @@
 package lzf
 
-// Append appends the n bytes that src stands for to dst. Unless src is whole
-// and yields exactly n bytes it returns dst with its old length and ErrCorrupt;
-// nothing is allocated for a length that src can't yield. dst and src must not
-// overlap.
+// Append decompresses src and appends the result to dst. Unless src is complete and yields exactly n bytes, it returns
+// dst with its old length and ErrCorrupt. It never allocates for a wrong n. dst and src must not overlap.
 func Append(dst, src []byte, n int) ([]byte, error) {
 	if hasRoom := uint(n) <= uint(cap(dst)-len(dst)); !hasRoom {
 		// Only an allocation is worth an extra pass to verify n.
@@ -92,8 +90,8 @@ func copyBlock(dst, src *block) {
 	*(*[16]byte)(dst[16:]) = [16]byte(src[16:])
 }
 
-// repeat copies n bytes of out from distance bytes before to, and returns the
-// position behind them. Each copy doubles what the next may take.
+// repeat expands a back-reference: it copies n bytes from out[to-distance:] to out[to:], and returns to+n. If the
+// ranges overlap, each copy is twice as long as the last.
 func repeat(out []byte, to, distance, n int) int {
 	from, end := to-distance, to+n
 	for to < end {
@@ -102,8 +100,8 @@ func repeat(out []byte, to, distance, n int) int {
 	return end
 }
 
-// Len returns how many bytes src stands for, or ErrCorrupt when an instruction
-// is cut off or reaches back beyond the start. It costs no memory.
+// Len returns the decompressed length of src, or ErrCorrupt if an instruction is truncated or refers back beyond the
+// start. It does not allocate.
 func Len(src []byte) (int, error) {
 	n := 0
 	for at := 0; at < len(src); {

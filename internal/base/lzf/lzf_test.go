@@ -44,7 +44,7 @@ func TestRoundTrip(t *testing.T) {
 		maxLen := rapid.IntRange(0, len(src)+10).Draw(t, "maxLen")
 		packed, ok := c.Append([]byte("head"), src, maxLen)
 		if string(packed[:4]) != "head" || len(packed)-4 > max(maxLen, 0) || (!ok && len(packed) != 4) {
-			t.Fatalf("got %d bytes, ok %v, with room for %d", len(packed)-4, ok, maxLen)
+			t.Fatalf("appended %d bytes, ok %v; want at most %d, or none if not ok", len(packed)-4, ok, maxLen)
 		}
 		if !ok {
 			return
@@ -97,12 +97,12 @@ func TestDamaged(t *testing.T) {
 		}
 		for _, dst := range [][]byte{[]byte("keep")[:4:4], append(make([]byte, 0, 64), "keep"...)} {
 			if out, err := Append(dst, packed, c.n); err != ErrCorrupt || string(out) != "keep" {
-				t.Errorf("%s: got %q, %v", c.name, out, err)
+				t.Errorf("%s: got %q, %v, want dst unchanged and ErrCorrupt", c.name, out, err)
 			}
 		}
 	}
 	if out, err := Append(nil, nil, 0); err != nil || len(out) != 0 {
-		t.Errorf("nothing: got %q, %v", out, err)
+		t.Errorf("empty input: got %q, %v, want no output and no error", out, err)
 	}
 }
 
@@ -163,13 +163,13 @@ func FuzzAppend(f *testing.F) {
 	f.Fuzz(func(t *testing.T, packed []byte, n int) {
 		out, err := Append(nil, packed, n)
 		if inPlace, err2 := Append(make([]byte, 0, 4096), packed, n); err2 != err || !bytes.Equal(inPlace, out) {
-			t.Fatalf("with room: %x, %v; without: %x, %v", inPlace, err2, out, err)
+			t.Fatalf("with spare capacity: %x, %v; want as without: %x, %v", inPlace, err2, out, err)
 		}
 		if err == nil && len(out) != n {
 			t.Fatalf("got %d bytes, want %d", len(out), n)
 		}
 		if len(out) > MaxRatio*len(packed) {
-			t.Fatalf("%d bytes from %d", len(out), len(packed))
+			t.Fatalf("got %d bytes from %d, want a ratio of at most %d", len(out), len(packed), MaxRatio)
 		}
 	})
 }

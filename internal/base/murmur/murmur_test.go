@@ -19,12 +19,12 @@ func verification(appendSum func(dst, b []byte, seed uint32) []byte) uint32 {
 func TestPublishedCheckValues(t *testing.T) {
 	sum32 := func(dst, b []byte, seed uint32) []byte { return binary.LittleEndian.AppendUint32(dst, Sum32(b, seed)) }
 	if got := verification(sum32); got != 0x27864c1e {
-		t.Errorf("Sum32 has the check value %#x", got)
+		t.Errorf("check value of Sum32 = %#x, want 0x27864c1e", got)
 	}
 	sum64 := func(dst, b []byte, seed uint32) []byte {
 		return binary.LittleEndian.AppendUint64(dst, Sum64(b, uint64(seed)))
 	}
 	if got := verification(sum64); got != 0x1f0d3804 {
-		t.Errorf("Sum64 has the check value %#x", got)
+		t.Errorf("check value of Sum64 = %#x, want 0x1f0d3804", got)
 	}
 }

@@ -2,11 +2,11 @@ package num
 
 import "math"
 
-// Sines and cosines are reduced by a table, after Tang, "Table-lookup algorithms for elementary functions and their
-// error analysis" (1991). An angle that is looked for is that of package math and what it lacks,
-// by a step of Newton's method.
+// Sine and cosine use table-based argument reduction, after Tang, "Table-lookup algorithms for elementary functions and
+// their error analysis" (1991). The inverse functions refine the result of package math with one step of Newton's
+// method.
 
-const parts = 64 // of 1, each with an entry in the table
+const parts = 64 // entries of the circle table per radian
 
 // circle[i] is the sine and the cosine of i/parts, up to a little over π/4.
 var circle = func() (t [52]struct{ sin, cos pair }) {
@@ -14,7 +14,7 @@ var circle = func() (t [52]struct{ sin, cos pair }) {
 		x := float64(i) / parts
 		term := pair{1, 0}
 		t[i].cos = term
-		for n := 1.0; n < 28; n += 2 { // both series of Taylor
+		for n := 1.0; n < 28; n += 2 { // the Taylor series of sine and cosine
 			term = term.times(pair{x, 0}).over(pair{n, 0})
 			t[i].sin = t[i].sin.plus(term)
 			term = term.times(pair{-x, 0}).over(pair{n + 1, 0})
@@ -24,7 +24,7 @@ var circle = func() (t [52]struct{ sin, cos pair }) {
 	return t
 }()
 
-// maxAngle is up to where angles are reduced here.
+// maxAngle is the limit of our argument reduction, in radians. Larger angles are left to package math.
 const maxAngle = 1 << 31
 
 // sinCos is the sine and the cosine of x, whose magnitude is below maxAngle.
@@ -44,7 +44,7 @@ func sinCos(x float64) (sin, cos pair) {
 	b := sum(r.hi-i/parts, r.lo)
 	square := product(b.hi, b.hi)
 	q := square.hi
-	// the sine of b, and the cosine less 1
+	// sb is sin(b), and cb is cos(b) - 1.
 	sb := pair{b.hi, b.lo + b.hi*q*(-1./6+q*(1./120-q/5040))}
 	cb := pair{-square.hi / 2, -square.lo/2 - b.hi*b.lo + q*q*(1./24-q*(1./720-q/40320))}
 	sin = s0.plus(s0.times(cb).plus(t.cos.times(sb)))
@@ -88,7 +88,7 @@ func Tan(x float64) float64 {
 	return t.hi + t.lo
 }
 
-// angle is the angle of a point, t being nearly so.
+// angle refines t, an estimate of the angle of the point (x, y), with one Newton step.
 func angle(t float64, y, x pair) float64 {
 	s, c := sinCos(t)
 	lack := y.times(c).plus(x.times(s).negative()).over(x.times(c).plus(y.times(s)))
@@ -100,7 +100,7 @@ func Atan2(y, x float64) float64 {
 	if x != x || y != y {
 		return x + y
 	}
-	t := math.Copysign(math.Atan2(y, x), y) // its sign is wrong if y/x is too small
+	t := math.Copysign(math.Atan2(y, x), y) // math.Atan2 gets the sign wrong if y/x underflows
 	const low, high = 0x1p-400, 0x1p400
 	if a, b := math.Abs(x), math.Abs(y); !(a > low && b > low && a < high && b < high) {
 		return t
@@ -127,8 +127,8 @@ func Acos(x float64) float64 {
 	return angle(math.Acos(x), leg(x), pair{x, 0})
 }
 
-// leg is what x and 1 lack to a right triangle.
+// leg returns sqrt(1 - x²).
 func leg(x float64) pair { return sum(1, x).times(sum(1, -x)).root() }
 
-// Mod is what is left of x, divided by y, with the sign of x.
+// Mod returns the remainder of x/y, with the sign of x.
 func Mod(x, y float64) float64 { return undefined(y, undefined(x, math.Mod(x, y))) }

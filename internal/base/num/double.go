@@ -20,8 +20,8 @@ func AppendDouble(dst []byte, f float64) []byte {
 	return AppendShortest(dst, f)
 }
 
-// AppendShortest is AppendDouble except for whole numbers that are shorter with an
-// exponent: those have one here. It appends at most MaxDoubleLen bytes.
+// AppendShortest is like AppendDouble, but also writes whole numbers with an exponent if they end in many zeros. It
+// appends at most MaxDoubleLen bytes.
 func AppendShortest(dst []byte, f float64) []byte {
 	switch {
 	case f != f:
@@ -107,8 +107,8 @@ func parseHexDouble(b []byte) (float64, error) {
 	return strconv.ParseFloat(text, 64)
 }
 
-// ParseBound reads a bound of a score range, which is judged more leniently than ParseFloat does: what is too
-// large is infinite, what is too small is 0, nothing is 0, and a NUL byte ends the text.
+// ParseBound parses a bound of a score range. It is more lenient than ParseFloat: overflow gives infinity, underflow
+// and the empty string give 0, and a NUL byte ends the text.
 func ParseBound(b []byte) (f float64, ok bool) {
 	if i := bytes.IndexByte(b, 0); i >= 0 {
 		b = b[:i]
@@ -133,7 +133,7 @@ func ParseLooseFloat(b []byte) (f float64, ok bool) {
 	return f, !errors.Is(err, strconv.ErrSyntax)
 }
 
-// parseDouble reads a number; exact is false when it became infinite or 0 for want of range.
+// parseDouble parses a number. exact is false if it overflowed to infinity or underflowed to 0.
 func parseDouble(b []byte) (f float64, exact, ok bool) {
 	if f, ok := parseShortInt(b); ok {
 		return f, true, true
@@ -149,7 +149,7 @@ func parseDouble(b []byte) (f float64, exact, ok bool) {
 	if !ok {
 		return 0, false, false
 	}
-	f, _ = strconv.ParseFloat(string(b), 64) // the syntax is right, and out of range it is the nearest
+	f, _ = strconv.ParseFloat(string(b), 64) // only a range error is possible, which the next line detects
 	return f, !math.IsInf(f, 0) && (f != 0 || d.zero), true
 }
 
@@ -201,7 +201,7 @@ func isInfinity(b []byte) bool {
 // decimal is an unsigned decimal number: digits × 10^exp, digits being those of whole and then of frac.
 type decimal struct {
 	whole, frac []byte // views; whole without leading, frac without trailing zeros
-	exp         int    // bounded to ±maxDecimalExp, where every number is out of every range or 0
+	exp         int    // clamped to ±maxDecimalExp, far outside any float's range
 	zero        bool   // all digits are 0
 }
 

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/base/rng"
 )
 
-// TestAppendDouble holds what a real server prints.
+// TestAppendDouble checks the text against what a real server prints.
 func TestAppendDouble(t *testing.T) {
 	tests := []struct {
 		f    float64
@@ -92,7 +92,7 @@ func digitCount(text []byte) (n int) {
 	return n
 }
 
-// TestAppendShortest holds the texts of whole numbers in a real server's digests.
+// TestAppendShortest checks whole numbers against their texts in a real server's digests.
 func TestAppendShortest(t *testing.T) {
 	for f, want := range map[float64]string{
 		0: "0", 3: "3", -3: "-3", 0.1: "0.1", 1e7: "10000000", 1e8: "1e+8", 1.7e12: "1.7e+12", 12345678: "12345678",
@@ -147,7 +147,7 @@ func TestScalePows(t *testing.T) {
 	}
 }
 
-// TestParseFloat holds what a real server accepts, as a number and as the bound of a range.
+// TestParseFloat checks the parsers against what a real server accepts, as a number and as a range bound.
 func TestParseFloat(t *testing.T) {
 	inf := math.Inf(1)
 	tests := []struct {
@@ -201,11 +201,11 @@ func TestParseFloat(t *testing.T) {
 	for _, tt := range tests {
 		got, ok := ParseFloat([]byte(tt.in))
 		if ok != tt.ok || ok && math.Float64bits(got) != math.Float64bits(tt.want) {
-			t.Errorf("ParseFloat(%q): got %v, %v", tt.in, got, ok)
+			t.Errorf("ParseFloat(%q) = %v, %v, want %v, %v", tt.in, got, ok, tt.want, tt.ok)
 		}
 		got, ok = ParseBound([]byte(tt.in))
 		if ok != tt.bound || ok && math.Float64bits(got) != math.Float64bits(tt.want) {
-			t.Errorf("ParseBound(%q): got %v, %v", tt.in, got, ok)
+			t.Errorf("ParseBound(%q) = %v, %v, want %v, %v", tt.in, got, ok, tt.want, tt.bound)
 		}
 	}
 }
@@ -236,7 +236,7 @@ func TestAllocs(t *testing.T) {
 		AppendInt(buf, math.MinInt64)
 	})
 	if allocs != 0 {
-		t.Errorf("%v allocations", allocs)
+		t.Errorf("got %v allocations, want 0", allocs)
 	}
 }
 

@@ -60,9 +60,8 @@ func ParseUint(b []byte) (v uint64, ok bool) {
 	return head*10 + uint64(d), true
 }
 
-// ParseLooseUint reads an unsigned number as C libraries do: behind spaces and a
-// sign, and with leading zeros; a negative one is taken modulo 2^64, but only if
-// it isn't written as ParseInt reads it.
+// ParseLooseUint parses an unsigned number as C libraries do, allowing leading spaces, a sign and leading zeros. A
+// negative number is rejected if ParseInt accepts its spelling ("-1"), and otherwise wraps modulo 2^64 ("-01").
 func ParseLooseUint(b []byte) (v uint64, ok bool) {
 	if v, ok := ParseInt(b); ok {
 		return uint64(v), v >= 0

@@ -44,7 +44,7 @@ func TestParseInt(t *testing.T) {
 	for _, tt := range tests {
 		got, ok := ParseInt([]byte(tt.in))
 		if ok != tt.ok || ok && got != tt.want {
-			t.Errorf("%q: got %d, %v", tt.in, got, ok)
+			t.Errorf("ParseInt(%q) = %d, %v, want %v, %v", tt.in, got, ok, tt.want, tt.ok)
 		}
 	}
 }
@@ -54,19 +54,19 @@ func TestParseUint(t *testing.T) {
 		"0": 0, "18446744073709551615": math.MaxUint64, "10000000000000000000": 1e19,
 	} {
 		if got, ok := ParseUint([]byte(in)); !ok || got != want {
-			t.Errorf("%q: got %d, %v", in, got, ok)
+			t.Errorf("ParseUint(%q) = %d, %v, want %d, true", in, got, ok, want)
 		}
 	}
 	for _, in := range []string{
 		"", "-1", "00", "18446744073709551616", "18446744073709551620", "20000000000000000000",
 	} {
 		if got, ok := ParseUint([]byte(in)); ok {
-			t.Errorf("%q: got %d", in, got)
+			t.Errorf("ParseUint(%q) = %d, want a failure", in, got)
 		}
 	}
 }
 
-// checkInt compares all that there is for integers with strconv.
+// checkInt compares all integer functions with strconv for v.
 func checkInt(t *testing.T, v int64) {
 	t.Helper()
 	want := strconv.FormatInt(v, 10)

@@ -6,9 +6,9 @@ import (
 	"math/bits"
 )
 
-// LongDouble is a number as the floating-point unit of x86 computes it: a significand of 64 bits and an exponent
-// of 15, rounded to the nearest and then to the even. INCRBYFLOAT and its like add in this format and print 17
-// decimals of it, so that 0.1 + 0.2 is 0.3; every machine has to come to the same digits.
+// LongDouble emulates the x86 long double: a 64-bit significand and a 15-bit exponent, rounded to nearest with ties to
+// even. INCRBYFLOAT and similar commands add in this format and print 17 decimals, so that 0.1 + 0.2 is 0.3. Every
+// machine must produce the same digits.
 //
 // The value is ±frac × 2^exp. Invariant: frac has its top bit set, unless it is 0 or exp is minLongExp.
 // The zero LongDouble is 0.
@@ -16,11 +16,11 @@ type LongDouble struct {
 	frac uint64
 	exp  int32
 	neg  bool
-	over bool // infinite, or not a number at all: what is wrong with both is the same
+	over bool // infinity or NaN, which callers treat alike
 }
 
 const (
-	minLongExp = -16445 // of the subnormal numbers
+	minLongExp = -16445 // the exponent of subnormal numbers
 	maxLongExp = 16320
 
 	// maxLongText is the length from which ParseLongDouble refuses any text.
@@ -51,8 +51,8 @@ func (x LongDouble) Neg() LongDouble {
 	return x
 }
 
-// roundLong returns the LongDouble next to (hi × 2^64 + lo) × 2^exp. sticky tells that the true value is more, by
-// less than 1 of lo; hi must then not be 0, or digits that count would be unknown.
+// roundLong returns the LongDouble nearest to (hi × 2^64 + lo) × 2^exp. sticky means that nonzero bits below lo were
+// dropped. In that case hi must not be 0, or significant bits would be missing.
 func roundLong(neg bool, hi, lo uint64, exp int, sticky bool) LongDouble {
 	if hi == 0 {
 		hi, lo, exp = lo, 0, exp-64
@@ -81,7 +81,7 @@ func roundLong(neg bool, hi, lo uint64, exp int, sticky bool) LongDouble {
 	return LongDouble{frac: hi, exp: int32(exp), neg: neg}
 }
 
-// shiftRight shifts hi and lo, taken as one number, right by n; lost tells whether ones fell out.
+// shiftRight shifts the 128-bit number hi:lo right by n. lost reports whether any 1 bits were shifted out.
 func shiftRight(hi, lo uint64, n int) (h, l uint64, lost bool) {
 	switch {
 	case n >= 128:
@@ -120,7 +120,7 @@ func (x LongDouble) Add(y LongDouble) LongDouble {
 		return roundLong(x.neg, hi, lo, exp, lost)
 	}
 	var borrow uint64
-	if lost { // x - (y + something) is one less and something more
+	if lost { // the bits shifted out of y borrow 1 and leave a nonzero remainder
 		borrow = 1
 	}
 	lo, borrow = bits.Sub64(0, lo, borrow)
@@ -194,14 +194,14 @@ func (x LongDouble) split() (whole, decimals uint64) {
 	const scale = 1e17
 	n := int(-x.exp)
 	frac := x.frac
-	if n < 64 { // take the integer part off; what is left are 64 bits behind the point
+	if n < 64 { // split off the integer part, leaving a 64-bit fraction
 		whole = frac >> n
 		frac <<= 64 - n
 		n = 64
 	}
 	hi, lo := bits.Mul64(frac, scale)
 	_, decimals, _ = shiftRight(hi, lo, n)
-	_, doubled, more := shiftRight(hi, lo, n-1) // one bit further: is it a half, and is there more
+	_, doubled, more := shiftRight(hi, lo, n-1) // keep one more bit for rounding; more is the sticky bit
 	if doubled&1 == 1 && (more || decimals&1 == 1) {
 		decimals++
 	}

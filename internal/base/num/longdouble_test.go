@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/base/rng"
 )
 
-// TestLongDouble holds what a real server on x86 makes of SET k a, INCRBYFLOAT k b.
+// TestLongDouble checks sums against a real x86 server's results for SET k a, INCRBYFLOAT k b.
 func TestLongDouble(t *testing.T) {
 	const refused, over = "refused", "over"
 	tests := []struct{ a, b, want string }{
@@ -195,7 +195,7 @@ func FuzzParseLongDouble(f *testing.F) {
 			return
 		}
 		if i := strings.IndexAny(s, "eEpP"); i >= 0 && len(s)-i > 6 {
-			return // the reference would take its time
+			return // too slow for big.Float
 		}
 		want, _, err := big.ParseFloat(s, 0, 20000, big.ToNearestEven)
 		if err != nil {
@@ -210,7 +210,7 @@ func FuzzParseLongDouble(f *testing.F) {
 func TestLongDoubleOf(t *testing.T) {
 	for _, v := range []int64{0, 1, -1, minInt64, maxInt64, 1 << 40} {
 		if got := AppendLongDouble(nil, LongDoubleOf(v)); string(got) != string(AppendInt(nil, v)) {
-			t.Errorf("%d: got %s", v, got)
+			t.Errorf("LongDoubleOf prints as %s, want %d", got, v)
 		}
 	}
 }
@@ -240,7 +240,7 @@ func TestCeilMillis(t *testing.T) {
 	for _, tt := range tests {
 		x, _ := ParseLongDouble([]byte(tt.in))
 		if got, ok := x.CeilMillis(); ok != tt.ok || got != tt.want {
-			t.Errorf("%s: got %d, %v", tt.in, got, ok)
+			t.Errorf("CeilMillis(%s) = %d, %v, want %d, %v", tt.in, got, ok, tt.want, tt.ok)
 		}
 	}
 }

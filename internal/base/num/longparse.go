@@ -5,9 +5,9 @@ import (
 	"math/bits"
 )
 
-// ParseLongDouble reads a number as INCRBYFLOAT and timeouts accept it: what ParseFloat does, and hexadecimal
-// ("0x1.8p3"), rounded to a LongDouble. It refuses what is too large, what is so small that it would become 0, and
-// texts of 5 KiB and more. "inf" is no mistake to it: see Finite.
+// ParseLongDouble parses a number as INCRBYFLOAT and timeouts do. It accepts the syntax of ParseFloat, and hexadecimal
+// ("0x1.8p3"). It rejects overflow, underflow to 0, and texts of 5 KiB or more. It accepts "inf"; use Finite to detect
+// that.
 func ParseLongDouble(b []byte) (x LongDouble, ok bool) {
 	if len(b) >= maxLongText {
 		return x, false
@@ -30,7 +30,7 @@ func ParseLongDouble(b []byte) (x LongDouble, ok bool) {
 	return x, !x.over && x.frac != 0
 }
 
-// long is the LongDouble next to d, which is not 0.
+// long returns the LongDouble nearest to d, which must not be 0.
 func (d *decimal) long(neg bool) LongDouble {
 	const maxExact = 19 // digits that always fit 64 bits
 	frac := d.frac
@@ -62,7 +62,7 @@ func (d *decimal) long(neg bool) LongDouble {
 	return quotient(neg, w, pow10[-d.exp])
 }
 
-// quotient is the LongDouble next to a / b; neither is 0.
+// quotient returns the LongDouble nearest to a / b. Neither may be 0.
 func quotient(neg bool, a, b uint64) LongDouble {
 	sa, sb := bits.LeadingZeros64(a), bits.LeadingZeros64(b)
 	a, b = a<<sa, b<<sb
@@ -76,7 +76,8 @@ func quotient(neg bool, a, b uint64) LongDouble {
 	return roundLong(neg, hi, lo, exp, rest != 0)
 }
 
-// bigLong is long for any number of digits and any exponent within ±2 maxLongText.
+// bigLong uses math/big to find the LongDouble nearest to d. It handles any number of digits, and any exponent within
+// ±2 × maxLongText.
 func (d *decimal) bigLong(neg bool) LongDouble {
 	text := append(append(make([]byte, 0, maxLongText), d.whole...), d.frac...)
 	a, _ := new(big.Int).SetString(string(text), 10)

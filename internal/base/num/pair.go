@@ -2,9 +2,9 @@ package num
 
 import "math"
 
-// The functions of this file's neighbours power.go and angle.go are what scripts get as math.exp, math.sin and so on.
-// Valkey has them from the C library, whose results are the nearest doubles but for one in a thousand. Those of
-// package math are off by one unit in the last place more often than that, and then math.floor(8^(1/3)) is 1.
+// power.go and angle.go implement math.exp, math.sin and so on for scripts. Valkey uses the C library, which rounds all
+// but about one result in a thousand correctly. Package math is more often off by one unit in the last place, which
+// makes math.floor(8^(1/3)) return 1.
 //
 // So all is computed in pairs of doubles, after Dekker, "A floating-point technique for extending the available
 // precision" (1971), with the product of Ogita, Rump and Oishi, "Accurate sum and dot product" (2005). Before the last
@@ -19,7 +19,7 @@ func sum(a, b float64) pair {
 	return pair{s, (a - (s - v)) + (b - v)}
 }
 
-// sumOrdered is sum if a is 0 or the larger one.
+// sumOrdered returns a + b exactly. It is faster than sum, but requires a == 0 or |a| >= |b|.
 func sumOrdered(a, b float64) pair {
 	s := a + b
 	return pair{s, b - (s - a)}
@@ -55,10 +55,11 @@ func (x pair) root() pair {
 	return sumOrdered(r, (x.hi-p.hi+x.lo-p.lo)/(2*r))
 }
 
-// invalid is what x86 makes of 0/0, which C prints as -nan.
+// invalid returns the NaN that x86 produces for 0/0, which C prints as -nan.
 func invalid() float64 { return math.Copysign(math.NaN(), -1) }
 
-// undefined gives a result that is no number the sign that it has in C.
+// undefined returns result, a function value for the argument x. If it is NaN, it gets the sign that it would have in
+// C.
 func undefined(x, result float64) float64 {
 	switch {
 	case x != x:

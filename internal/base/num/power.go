@@ -6,7 +6,7 @@ import "math"
 // (1989) and "… of the logarithm function" (1990).
 
 const (
-	steps = 128 // parts of an octave, each with an entry in the tables
+	steps = 128 // table entries per power of two
 
 	ln2Hi = 0x1.62e42fefap-1 // 36 bits, so that its product with an exponent is exact
 	ln2Lo = 1.64659495828970812809844307550013436e-12
@@ -25,8 +25,8 @@ var roots = func() (t [steps]pair) {
 	return t
 }()
 
-// logs has for each part of the octave from lowest on about what its middle is to be multiplied with to become 1, and
-// the logarithm that this takes away. What borders on 1 stays as it is.
+// logs divides the range from lowest to twice that value into intervals. Each entry holds the approximate reciprocal of
+// its interval's midpoint, and minus the logarithm of that reciprocal. The two intervals next to 1 use the factor 1.
 var logs = func() (t [steps]struct {
 	inverse float64
 	log     pair
@@ -44,8 +44,10 @@ var logs = func() (t [steps]struct {
 }()
 
 const (
-	lowest   = 0x3FE6A << 44 // the bits of a double below the root of 1/2, from which on a part of an octave begins
-	partBits = 52 - 7        // of a double, that differ within a part
+	// lowest is the bit pattern of the double at which the logs table starts, just below sqrt(1/2).
+	lowest = 0x3FE6A << 44
+	// partBits is the number of significand bits that vary within one interval of the logs table.
+	partBits = 52 - 7
 )
 
 // seriesLog is the logarithm of a number between 1/2 and 2, slowly: 2 (z + z³/3 + z⁵/5 + …), z being (c-1)/(c+1).
@@ -71,7 +73,8 @@ func logPair(x float64) pair {
 	e += float64(int64(above) >> 52)
 	m := math.Float64frombits(bits - above&^(1<<52-1))
 	t := &logs[above>>partBits%steps]
-	// log x = e log 2 + t.log + log(1+f), of which the first three powers of f need a pair
+	// log x = e log 2 + t.log + log(1+f). The first three terms of the series for log(1+f) need the precision of a
+	// pair.
 	p := product(m, t.inverse)
 	f := p.hi - 1
 	square := product(f, f)
@@ -99,7 +102,7 @@ func expPair(x pair) float64 {
 	case x.hi < -746:
 		return 0
 	}
-	const shift = 3 << 51 // what is added to it becomes whole
+	const shift = 3 << 51 // adding and subtracting this rounds to an integer
 	k := x.hi*(steps/math.Ln2) + shift - shift
 	r := sum(x.hi-k*(ln2Hi/steps), x.lo-k*(ln2Lo/steps))
 	q := r.hi * r.hi * (1./2 + r.hi*(1./6+r.hi*(1./24+r.hi*(1./120+r.hi*(1./720+r.hi/5040)))))
@@ -145,7 +148,8 @@ func Log(x float64) float64 {
 	return p.hi + p.lo
 }
 
-// Log10 is the decimal logarithm of x. The C library has it from Sun's fdlibm, with more rounding errors.
+// Log10 returns the decimal logarithm of x. It reproduces the larger rounding errors of the C library, which uses the
+// algorithm of Sun's fdlibm.
 func Log10(x float64) float64 {
 	switch {
 	case x != x:
@@ -154,7 +158,7 @@ func Log10(x float64) float64 {
 		return math.Log(x)
 	}
 	m, e := math.Frexp(x)
-	if e > 0 { // m is from 1 up to 2, and for x below 1 from 1/2 up to 1
+	if e > 0 { // put m in [1, 2) if x >= 1; otherwise it stays in [1/2, 1)
 		m, e = 2*m, e-1
 	}
 	const (
@@ -173,7 +177,7 @@ func Pow(x, y float64) float64 {
 	switch {
 	case (x != x || y != y) && x != 1 && y != 0:
 		return x + y
-	case x == 0 || y == 0 || x-x != 0 || y-y != 0: // with those that are infinite
+	case x == 0 || y == 0 || x-x != 0 || y-y != 0: // an operand is zero or not finite
 		return math.Pow(x, y)
 	case whole && math.Abs(y) <= 64:
 		if p := wholePower(x, int(math.Abs(y))); math.Abs(p.hi) < 0x1p900 && math.Abs(p.hi) > 0x1p-900 {
@@ -215,7 +219,7 @@ func wholePower(x float64, n int) pair {
 	return p
 }
 
-// The hyperbolic functions are those of fdlibm, too.
+// Like Log10, the hyperbolic functions use the formulas of fdlibm.
 
 // Sinh is the hyperbolic sine of x.
 func Sinh(x float64) float64 {
@@ -249,7 +253,7 @@ func Cosh(x float64) float64 {
 		return t/2 + 0.5/t
 	case a < 709:
 		return Exp(a) / 2
-	default: // where e^x may be too large
+	default: // e^a may overflow here
 		t := Exp(a / 2)
 		return t / 2 * t
 	}

@@ -16,7 +16,7 @@ var (
 
 func same(a, b float64) bool { return math.Float64bits(a) == math.Float64bits(b) || a != a && b != b }
 
-// TestPow holds what a real server on x86 makes of x^y.
+// TestPow checks x^y against the results of a real server on x86.
 func TestPow(t *testing.T) {
 	const tiny = math.SmallestNonzeroFloat64
 	for _, tt := range []struct{ x, y, want float64 }{
@@ -56,7 +56,7 @@ func TestPow(t *testing.T) {
 	}
 }
 
-// TestFunctions holds what a real server on x86 makes of the others.
+// TestFunctions checks the math functions other than Pow against the results of a real server on x86.
 func TestFunctions(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
@@ -99,7 +99,7 @@ func TestFunctions(t *testing.T) {
 		}
 	}
 	if got := Atan2(-1e-300, -1e300); got != -math.Pi {
-		t.Errorf("the angle of (-1e300, -1e-300) is %v", got)
+		t.Errorf("Atan2(-1e-300, -1e300) = %v, want -Pi", got)
 	}
 }
 
@@ -126,7 +126,7 @@ func series(x *big.Float, first, step int, sign float64) *big.Float {
 	return total
 }
 
-func exactExp(x *big.Float) *big.Float { // for series has to begin near 0
+func exactExp(x *big.Float) *big.Float { // scales x down, because the series converges fast only near 0
 	y := series(quo(x, long(1024)), 0, 1, 1)
 	for range 10 {
 		y = mul(y, y)
@@ -137,7 +137,7 @@ func exactExp(x *big.Float) *big.Float { // for series has to begin near 0
 func exactLog(x *big.Float) *big.Float {
 	f, _ := x.Float64()
 	y := long(math.Log(f))
-	for range 3 { // each doubles the bits that are right
+	for range 3 { // each Newton step doubles the correct bits
 		y = add(y, sub(mul(x, exactExp(long(0).Neg(y))), long(1)))
 	}
 	return y
@@ -159,8 +159,7 @@ func exactAtan2(y, x *big.Float) *big.Float {
 
 func exactLeg(x *big.Float) *big.Float { return long(0).Sqrt(sub(long(1), mul(x, x))) }
 
-// TestRounding has results be the nearest doubles. What lies between two to within a hundredth of their distance may
-// go either way.
+// TestRounding checks that results are within 0.51 units in the last place of the exact value.
 func TestRounding(t *testing.T) {
 	seed := rng.NewRandom().Uint64()
 	t.Logf("seed %d", seed)

@@ -1,7 +1,7 @@
 package num
 
-// Random is the generator that scripts draw from, the one of 48 bits of drand48: the same seed gives the same numbers
-// as in Valkey.
+// Random is the random number generator for scripts. It uses the 48-bit algorithm of drand48, so a seed gives the same
+// numbers as in Valkey.
 type Random struct{ x uint64 }
 
 // NewRandom returns the generator in the state that it has in C before it gets a seed.

@@ -17,7 +17,7 @@ const (
 	maxScaled = -32
 
 	firstPow = -348 // the exponent of scalePows[0]
-	stepPow  = 8    // between two entries of scalePows
+	stepPow  = 8    // exponent step between entries of scalePows
 
 	hiddenBit = 1 << 52
 )
@@ -124,12 +124,12 @@ func shortest(digits *[maxDigits]byte, f float64) (n, exp int) {
 	return g.n, exp - k
 }
 
-// generator makes the digits.
+// generator holds the state of Grisu2's digit generation.
 type generator struct {
 	digits  *[maxDigits]byte
 	n       int    // digits written
-	gap     uint64 // between the bounds
-	toValue uint64 // from the upper bound down to the value
+	gap     uint64 // distance between the lower and the upper bound
+	toValue uint64 // distance from the upper bound down to the value
 }
 
 // run writes the digits of upper that are needed and returns their exponent.
@@ -167,8 +167,8 @@ func (g *generator) put(d uint64) {
 	}
 }
 
-// round moves the last digit down, towards the value, as long as that brings the number nearer to it and leaves it
-// inside the gap. rest is what the digits leave of the upper bound, unit what the last one counts.
+// round decrements the last digit as long as that brings the number nearer to the value and keeps it within the bounds.
+// rest is the distance from the number to the upper bound, and unit is the weight of the last digit.
 func (g *generator) round(gap, rest, unit, toValue uint64) {
 	for rest < toValue && gap-rest >= unit && (rest+unit < toValue || toValue-rest > rest+unit-toValue) {
 		g.digits[g.n-1]--

@@ -38,13 +38,13 @@ func TestUint64nIsUniform(t *testing.T) {
 		for range 3 * perThird {
 			x := s.Uint64n(n)
 			if x >= n {
-				t.Fatalf("Uint64n(%d) = %d", n, x)
+				t.Fatalf("Uint64n(%d) = %d, want less than the bound", n, x)
 			}
 			thirds[x/(n/3)]++
 		}
 		for _, count := range thirds {
 			if count < perThird-tolerance || count > perThird+tolerance {
-				t.Errorf("the thirds of [0, %d) got %d draws", n, thirds)
+				t.Errorf("the thirds of [0, %d) got %d draws, want about %d each", n, thirds, perThird)
 			}
 		}
 	}
@@ -56,7 +56,7 @@ func TestFloat64RoundsDown(t *testing.T) {
 	for range 1000 {
 		got, fraction := floats.Float64(), bits.Uint64()
 		if scaled := uint64(math.Ldexp(got, 64)); scaled != fraction-fraction%(1<<11) {
-			t.Fatalf("the bits %#x give %x", fraction, got)
+			t.Fatalf("Float64 = %x, want the top 53 bits of %#x", got, fraction)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestFloat64RoundsDown(t *testing.T) {
 func TestHex(t *testing.T) {
 	for _, n := range []int{0, 1, 2, 39, 40} {
 		if id := Hex(n); len(id) != n || strings.Trim(id, "0123456789abcdef") != "" {
-			t.Errorf("Hex(%d) = %q", n, id)
+			t.Errorf("Hex(%d) = %q, want that many hex digits", n, id)
 		}
 	}
 

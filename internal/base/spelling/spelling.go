@@ -3,8 +3,8 @@ package spelling
 
 import "strings"
 
-// Closest returns the name that the fewest edits turn word into, and of several such the first. It ignores case, and
-// allows one edit for four bytes of word, from one to three. It returns "" if no name is that close.
+// Closest returns the first name with the smallest edit distance to word, ignoring case. It allows one edit per four
+// bytes of word, but at least one and at most three. It returns "" if no name is that close.
 func Closest(word string, names []string) (closest string) {
 	word = strings.ToLower(word)
 	allowed := min(max(len(word)/4, 1), 3)

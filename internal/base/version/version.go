@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// Server is the name of what Sigrun behaves like.
+	// Server is the server name that Sigrun reports.
 	Server = "valkey"
 	// Valkey is the version of Valkey that Sigrun behaves like.
 	Valkey = "9.1.2"
