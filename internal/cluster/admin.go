@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/cluster/wire"
 )
 
-// Admin holds the events that operators and slot migrations cause. A method that returns an
-// [Error] has changed nothing. The machine keeps the slot sets that it is given.
+// Admin applies operator commands and slot migration events to a Machine. A method that returns an [Error] has changed
+// nothing. The machine retains the slot sets passed to it.
 type Admin struct {
 	c         *core
 	net       *network
@@ -33,7 +33,7 @@ func (a *Admin) Meet(ip string, port, busPort uint16) {
 func (a *Admin) Forget(id string) error {
 	c := a.c
 	switch n := c.byID[id]; {
-	case n == nil && c.banned(id): // gossip was faster than the operator
+	case n == nil && c.banned(id): // already forgotten through gossip
 	case n == nil:
 		return UnknownNode(id)
 	case n == c.myself:
@@ -176,9 +176,9 @@ type FailoverMode uint8
 
 // The modes of CLUSTER FAILOVER.
 const (
-	Graceful FailoverMode = iota // that of the primary and of a majority
-	Force                        // that of a majority
-	Takeover                     // nobody's
+	Graceful FailoverMode = iota // needs the consent of the primary and of a majority
+	Force                        // needs the consent of a majority
+	Takeover                     // needs no consent
 )
 
 // Failover is CLUSTER FAILOVER. Success means that it has begun.
@@ -206,8 +206,8 @@ func (a *Admin) Grant(target string, slots *topology.SlotSet) {
 	a.transfers.grant(a.c.member(target), slots)
 }
 
-// Reserve prepares the Claim on slots that the node source is going to grant. The target may ask for
-// the grant once the machine is no longer Reserving.
+// Reserve picks the epoch for a later Claim of slots that source is going to grant, and announces it to the cluster.
+// The migration target may ask for the grant once Machine.Reserving returns false.
 func (a *Admin) Reserve(source string, slots *topology.SlotSet) {
 	if n := a.c.member(source); n != nil {
 		a.transfers.reserve(slots, n)

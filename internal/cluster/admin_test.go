@@ -8,7 +8,7 @@ import (
 
 // The texts are Valkey's, except that it lets a replica add slots.
 func TestRefusalsChangeNothing(t *testing.T) {
-	const primary, replica = 0, 2 // of twoShards
+	const primary, replica = 0, 2 // node indexes in twoShards
 	a, b, c, unknown := idOf(0), idOf(1), idOf(2), idOf(9)
 	setSlot := func(slot int, action SlotAction, node string) func(*Admin) error {
 		return func(x *Admin) error { return x.SetSlot(SlotChange{slot, action, node, true}) }
@@ -57,12 +57,13 @@ func TestReset(t *testing.T) {
 		m := newRig(t, 2).Machine
 		wasReplica, err := m.Admin.Reset(hard, true)
 		if !wasReplica || err != nil || len(m.Members()) != 1 || m.Role().Primary != "" {
-			t.Fatalf("hard %v: got %v and %v, and the table is\n%s", hard, wasReplica, err, m.File().Format())
+			t.Fatalf("Reset(hard=%v) = %v, %v, want true, nil and a lone primary; table:\n%s",
+				hard, wasReplica, err, m.File().Format())
 		}
 		keepsID := m.Myself().ID == idOf(2)
 		keepsEpoch := m.File().CurrentEpoch == 2
 		if keepsID == hard || keepsEpoch == hard {
-			t.Errorf("hard %v leaves\n%s", hard, m.File().Format())
+			t.Errorf("Reset(hard=%v): kept ID %v, kept epoch %v, want both %v", hard, keepsID, keepsEpoch, !hard)
 		}
 	}
 }

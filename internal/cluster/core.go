@@ -21,30 +21,31 @@ type core struct {
 	data     dataset
 
 	myself *node
-	nodes  []*node // myself first, and then in the order of their arrival, so that runs repeat
+	nodes  []*node // myself first, then in insertion order, for deterministic iteration
 	byID   map[string]*node
 	bans   map[string]ban
 
 	currentEpoch, lastVoteEpoch uint64
 
 	migrating, importing openSlots
-	disowned             slotSet // their owners no longer claim them, so anybody may; noSlots if empty
-	down                 bool    // cluster_state is fail
-	paused               bool    // this primary waits for a replica to take over
-	term                 uint32  // see Lease
+	// disowned is the slots that their owners no longer claim, so any node may take them. It is noSlots if empty.
+	disowned slotSet
+	down     bool   // cluster_state is fail
+	paused   bool   // writes are paused for a manual failover
+	term     uint32 // see Lease
 
 	actions      []Action
 	revisions    Revisions
 	announcement urgency // how soon all nodes must get a heartbeat with this node's new state
 }
 
-// dataset is how good the server's data is.
+// dataset describes the origin and freshness of the server's data.
 type dataset struct {
 	Replication
-	currentAt instant // when it was last known to be up to date
-	foreign   bool    // it does not come from this shard
-	diverged  bool    // its offset counts another history than that of the shard
-	lost      bool    // this primary has started without it, and a replica may still have it
+	currentAt instant // when the data was last known to be up to date
+	foreign   bool    // the data does not come from this shard
+	diverged  bool    // the offset is from a different replication history than the shard's
+	lost      bool    // this primary started without its data, which a replica may still have
 }
 
 // ban keeps a forgotten node out. Valkey calls the bans its blacklist.
@@ -56,12 +57,12 @@ type ban struct {
 // openSlots are slots that move key by key, each with the node at the other end.
 type openSlots map[int]*node
 
-// close forgets those that are in slots.
+// close removes the entries for the given slots.
 func (open openSlots) close(slots slotSet) {
 	maps.DeleteFunc(open, func(slot int, _ *node) bool { return slots.Has(slot) })
 }
 
-// closeWith forgets those that have n at the other end.
+// closeWith removes the slots that are moving to or from n.
 func (open openSlots) closeWith(n *node) {
 	maps.DeleteFunc(open, func(_ int, peer *node) bool { return peer == n })
 }
@@ -100,7 +101,7 @@ func (c *core) wall(t instant) time.Duration {
 // intn returns a random number from 0 to n-1.
 func (c *core) intn(n int) int { return int(c.random.Uint64n(uint64(n))) }
 
-// changed records a change of the table.
+// changed records a change to the node table, making nodes.conf and the routing view stale.
 func (c *core) changed() {
 	c.revisions.File++
 	c.revisions.View++
@@ -112,7 +113,7 @@ func (c *core) saveBeforeSending() {
 	c.revisions.MustSave = c.revisions.File
 }
 
-// announce has a heartbeat sent to all nodes.
+// announce schedules a heartbeat to all nodes.
 func (c *core) announce(u urgency) { c.announcement = max(c.announcement, u) }
 
 // member returns the node with this ID, or nil. A node in a handshake has no real ID yet.
@@ -164,7 +165,7 @@ func (c *core) setRole(n *node, role wire.Flags, primary *node) {
 		if len(old.replicas) == 0 {
 			old.flags &^= wire.HadReplicas
 		}
-		n.flags |= wire.HadReplicas // a promoted replica leads a shard that had one
+		n.flags |= wire.HadReplicas // if n is being promoted, its shard has had a replica: n itself
 	}
 
 	n.flags = n.flags&^(wire.Primary|wire.Replica) | role
@@ -193,7 +194,7 @@ func (c *core) setShard(n *node, shard string) {
 	c.changed()
 }
 
-// move passes on slots, which all belong to from. nil stands for nobody.
+// move reassigns slots, all of which must belong to from. A nil node means no owner.
 func (c *core) move(slots slotSet, from, to *node) {
 	if from == to || slots.Empty() {
 		return
@@ -227,7 +228,7 @@ func (c *core) setDisowned(slots slotSet) {
 	}
 }
 
-// share is the part of some slots that one node owns, or that nobody owns.
+// share is a subset of slots that have the same owner, or no owner.
 type share struct {
 	owner *node
 	slots slotSet
@@ -254,7 +255,7 @@ func (c *core) splitByOwner(slots slotSet) (shares []share) {
 	return shares
 }
 
-// assign gives slots to a primary or to nobody, whoever has them now.
+// assign gives slots to a primary, regardless of their current owners. If to is nil, they become unassigned.
 func (c *core) assign(slots slotSet, to *node) {
 	for _, s := range c.splitByOwner(slots) {
 		c.move(s.slots, s.owner, to)
@@ -283,8 +284,8 @@ func (c *core) bumpEpoch() {
 	c.announce(atOnce)
 }
 
-// offset is the replication offset that this node announces. Replicas are ranked by it, so it is
-// 0 unless it counts the shard's own history.
+// offset returns the replication offset that this node announces. Elections rank replicas by offset, so a replica
+// announces 0 unless its data comes from the shard's replication history.
 func (c *core) offset() int64 {
 	if c.myself.is(wire.Replica) && (c.data.diverged || !c.data.HasHistory) {
 		return 0
@@ -308,7 +309,7 @@ func (c *core) pingInterval() time.Duration {
 	return c.settings.NodeTimeout / 2
 }
 
-// leaseTime is how long a sign of life from a voter counts.
+// leaseTime is how long the write lease lasts after a majority of the voters was last heard from.
 func (c *core) leaseTime() time.Duration {
 	return max(c.settings.NodeTimeout, 2*c.pingInterval(), minLeaseTime)
 }

@@ -19,10 +19,10 @@ type detector struct {
 	c   *core
 	net *network
 
-	quorum    int // a majority of the voters, as of the last assess
+	quorum    int // size of a majority of the voters, updated by assess
 	startedAt instant
 	cutOffAt  instant // when a majority was last out of reach
-	downUntil instant // a primary waits this long for news that it was replaced
+	downUntil instant // a primary stays down until then, to learn whether it was replaced
 }
 
 // These times are Valkey's.
@@ -103,7 +103,7 @@ func (d *detector) failIfMajorityAgrees(n *node) {
 	}
 	needed := d.quorum
 	if d.c.myself.isVoter() {
-		needed-- // its own suspicion counts
+		needed-- // this node's own PFAIL counts as a report
 	}
 	// The first test spares a walk over the reports while there are too few anyway.
 	if len(n.reports) >= needed && d.countReports(n) >= needed {
@@ -148,11 +148,11 @@ func (d *detector) onPong(n *node) {
 	}
 }
 
-// voterCount is what cluster_state depends on.
+// voterCount holds the counts of voters (primaries with slots) that determine cluster_state.
 type voterCount struct {
 	all         int
 	reachable   int // neither PFAIL nor FAIL
-	servedSlots int // of those that are not FAIL
+	servedSlots int // slots owned by voters that are not FAIL
 }
 
 func (d *detector) countVoters() (count voterCount) {

@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/cluster/wire"
 )
 
-// election lets a replica run for the place of its primary, and lets a primary vote.
+// election implements both sides of a failover election: the replica's campaign and the primaries' voting.
 //
 // It follows the Redis Cluster specification ("Replica election and promotion"), whose epochs work
 // like the terms of Raft. When its primary is FAIL, a replica waits for a time that grows with its
@@ -34,10 +34,10 @@ type campaign struct {
 	plannedAt instant
 	jitter    time.Duration // a random part of the delay, which keeps candidates apart
 	startAt   instant       // when the votes are, or were, requested
-	isRetry   bool          // the last attempt could not win
+	isRetry   bool          // the previous attempt was abandoned as unwinnable
 
 	epoch     uint64  // 0 until the votes are requested
-	slots     slotSet // of the primary at that time
+	slots     slotSet // the primary's slots when the votes were requested
 	voters    []*node // who has voted for this node
 	contested bool    // another replica has asked for votes in the same epoch
 }
@@ -48,11 +48,11 @@ const (
 	maxDelayUnit = 500 * time.Millisecond
 	// delayUnitsPerTimeout shortens the delays where the node timeout is below the default of 15 s.
 	delayUnitsPerTimeout = 30
-	// minVoteTime is the shortest time for which votes count.
+	// minVoteTime is the lower bound of the election timeout.
 	minVoteTime = 2 * time.Second
 )
 
-// Why a replica does not run, for the log.
+// Log messages that explain why a replica does not start an election.
 const (
 	hasNoData    = "This replica has none of its primary's data. To promote it anyway, send CLUSTER FAILOVER FORCE."
 	hasStaleData = "Disconnected from primary for longer than allowed. " +
@@ -64,7 +64,7 @@ func (e *election) delayUnit() time.Duration {
 	return min(e.c.settings.NodeTimeout/delayUnitsPerTimeout, maxDelayUnit)
 }
 
-// voteTime is how long votes count.
+// voteTime is the election timeout: how long a candidate accepts votes after requesting them.
 func (e *election) voteTime() time.Duration { return max(2*e.c.settings.NodeTimeout, minVoteTime) }
 
 // eligible reports whether a replica could take over.
@@ -182,7 +182,7 @@ func (e *election) win() {
 // specification would wait for four node timeouts before the next attempt.
 func (e *election) cannotWin(age time.Duration) bool {
 	cp := &e.campaign
-	// Voters refuse a candidate that has missed a migration, and tell it of that.
+	// Voters reject a candidate that has missed a slot migration, and send it an UPDATE.
 	missedMigration := cp.slots != cp.primary.slots
 	splitVote := cp.contested || e.c.currentEpoch > cp.epoch
 	if missedMigration && age > maxDelayUnit {
@@ -191,7 +191,8 @@ func (e *election) cannotWin(age time.Duration) bool {
 	return splitVote && age > maxDelayUnit+cp.jitter
 }
 
-// plan begins a campaign, and tells the other replicas this one's offset for their ranks.
+// plan schedules a campaign. It sends this replica's offset to the shard's other replicas, so that they can rank
+// themselves.
 func (e *election) plan(manual, isRetry bool) {
 	c, cp := e.c, &e.campaign
 	*cp = campaign{
@@ -218,7 +219,7 @@ func (e *election) delay(rank, shardRank int) time.Duration {
 	units := 1 + 2*rank + shardRank
 	delay := time.Duration(units)*e.delayUnit() + e.campaign.jitter
 	if e.c.offset() == 0 {
-		delay += maxDelayUnit // a replica with data may be yet to tell its offset
+		delay += maxDelayUnit // a replica with data may not have announced its offset yet
 	}
 	return delay
 }
@@ -240,7 +241,8 @@ func (e *election) startIfDue(manual bool) {
 		return
 	}
 
-	// A fresh FAIL may not have reached the voters yet. An old one may no longer be true.
+	// Force the vote if the FAIL is so recent that the voters may not have it yet. Don't force it for an old FAIL, as
+	// the primary may have recovered.
 	aheadOfFail := best && c.since(cp.primary.failedAt) < maxDelayUnit
 	e.requestVotes(manual || c.data.Refusing || aheadOfFail)
 }
@@ -261,7 +263,7 @@ func (e *election) requestVotes(force bool) {
 	e.net.broadcast(p)
 }
 
-// onClaim ends a campaign that a primary's epoch has overtaken. The next one begins at once.
+// onClaim cancels the campaign if sender, a primary, has reached the campaign's epoch. A new campaign begins at once.
 func (e *election) onClaim(sender *node) {
 	cp := &e.campaign
 	if cp.requestedVotes() && sender.epoch >= cp.epoch {

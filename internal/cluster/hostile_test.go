@@ -28,7 +28,7 @@ func defaultPackets() int {
 // source makes random input about a few nodes and slots, so that it often collides.
 type source struct{ *rng.Source }
 
-const members = 5 // the nodes from 0 up to this are in the table at the start
+const members = 5 // nodes 0 to members-1 are in the table at the start
 
 func idOf(i int) string { return strings.Repeat(string(rune('a'+i)), wire.IDLength) }
 
@@ -144,10 +144,10 @@ func TestHostilePackets(t *testing.T) {
 	changed, parsed := attack(idOf(20), *packets)
 	t.Logf("%d of %d packets were sound enough to reach the machine", parsed, *packets)
 	if changed || parsed == 0 {
-		t.Error("an unknown node has changed the state, or never got that far")
+		t.Errorf("unknown sender: state changed = %v after %d packets, want false and > 0", changed, parsed)
 	}
 	if changed, _ := attack(idOf(1), 100); !changed {
-		t.Error("the control has not failed: the same packets from a member change nothing either")
+		t.Error("control: the same packets from a member changed nothing, want a change")
 	}
 }
 
@@ -229,7 +229,7 @@ func TestVerifyNoticesDamage(t *testing.T) {
 			damage(&m.c)
 			defer func() {
 				if recover() == nil {
-					t.Error("Verify has not noticed")
+					t.Error("Verify did not panic on a corrupted state")
 				}
 			}()
 			m.Verify()

@@ -33,10 +33,10 @@ type Settings struct {
 // Replication is what the driver has observed of the server's data.
 type Replication struct {
 	Following  string        // the ID of the primary that the server follows, or ""
-	Offset     int64         // of the replication stream
-	HasHistory bool          // the data is a complete state of some stream
+	Offset     int64         // replication offset in bytes
+	HasHistory bool          // the data is complete as of some replication offset
 	LinkUp     bool          // a replica is applying its primary's stream
-	Silence    time.Duration // since it last heard from that primary
+	Silence    time.Duration // time since the replica last heard from its primary
 	Refusing   bool          // a replica keeps its data, because its primary has come back empty
 	WritesHeld bool          // Role.HoldWrites is in effect, so Offset stands still
 }

@@ -7,9 +7,9 @@ import (
 	"sigrun/internal/cluster/wire"
 )
 
-// lease knows until when this primary cannot have been replaced. The majority needs a node timeout
-// of silence to declare it failed, so that is a node timeout after it has last heard the majority.
-// Valkey has no such rule. The idea is that of Gray and Cheriton's "Leases" (1989).
+// lease tracks the time until which this primary is certain not to have been replaced. A majority needs a node timeout
+// of silence to declare it failed, so the lease ends one node timeout after it last heard from a majority. Valkey has
+// no such rule. The idea comes from Gray and Cheriton's "Leases" (1989).
 //
 // The driver compares that time with its clock before it acknowledges a write. That works even
 // when the whole process was frozen, and the machine has yet to notice.
@@ -21,10 +21,10 @@ type lease struct {
 	// confirmation is not nil after a stall, and after the lease has run out. Only the answers to
 	// this poll renew the lease then.
 	confirmation *poll
-	wasDown      bool // cluster_state at the last review
+	wasDown      bool // cluster_state was fail at the last review
 }
 
-// unlimited is Forever on the machine's own clock.
+// unlimited is the expiry time of a lease that never ends: Forever, converted to an instant.
 const unlimited instant = clockBase + Forever
 
 // othersCanElect reports whether the other voters are a majority without this one.
@@ -52,15 +52,15 @@ func (l *lease) askForConfirmation() {
 func (l *lease) onStall(stall time.Duration) {
 	harmless := l.c.leaseTime() / 10
 	if l.confirmation != nil {
-		harmless = l.c.leaseTime() / 2 // or short stalls in a row could keep every poll from ending
+		harmless = l.c.leaseTime() / 2 // or repeated short stalls could restart the poll forever
 	}
 	if stall > harmless && l.until != unlimited {
 		l.askForConfirmation()
 	}
 }
 
-// confirmed reports whether the poll has ended. A replica that takes this node for failed may be
-// in an election, so it gets a moment to report its victory.
+// confirmed reports whether the confirmation poll has finished. A replica that considers this node failed may be
+// running an election, so it gets up to witnessTime to announce a win.
 func (l *lease) confirmed() bool {
 	p := l.confirmation
 	mayBeCandidate := func(n *node) bool { return n.is(wire.PrimaryFailed) && !n.failing() }
@@ -70,7 +70,7 @@ func (l *lease) confirmed() bool {
 	return p.done()
 }
 
-// majorityHeardAt returns the last instant since which a majority has shown signs of life.
+// majorityHeardAt returns the latest time t such that a majority of the voters has been heard from at or after t.
 func (l *lease) majorityHeardAt() instant {
 	if !l.othersCanElect() {
 		return l.c.now
@@ -95,7 +95,7 @@ func (l *lease) review() {
 	c := l.c
 	expired := c.now >= l.until
 	if expired && c.down && !l.wasDown {
-		c.term++ // the writers that wait would otherwise do so for as long as the partition lasts
+		c.term++ // fail the waiting writes, or they would block for the whole network partition
 	}
 	l.wasDown = c.down
 

@@ -29,7 +29,7 @@ type Machine struct {
 	verified     durableState
 }
 
-// minStall is the shortest gap between steps that shows that the process has not run.
+// minStall is the gap between two steps beyond which the process counts as having stalled.
 const minStall = 2 * TickPeriod
 
 // New returns the node that saved describes, or a new one if saved is nil. newID returns a fresh
@@ -137,14 +137,14 @@ func (m *Machine) assess() {
 	m.assessedAt = m.c.now
 }
 
-// Start precedes the first Tick and the first link. dataLost says that the server found nothing
-// to load.
+// Start must be called before the first Tick and before any link is opened. dataLost means that the server found no
+// data to load.
 func (m *Machine) Start(dataLost bool) {
 	c := &m.c
 	m.detector.startedAt = c.now
 	m.detector.downUntil = c.now + startDelay
 	m.transfers.start()
-	m.lease.until = 0 // it may have been replaced while it was down
+	m.lease.until = 0 // this node may have been replaced while it was down
 	c.data.lost = dataLost && c.myself.isVoter() && len(c.myself.replicas) > 0
 	for _, n := range c.nodes {
 		n.lastMeetAt = c.now
@@ -195,7 +195,7 @@ func (m *Machine) Observe(r Replication) {
 // WantsFastTick reports whether a primary holds writes back until this replica has caught up.
 func (m *Machine) WantsFastTick() bool { return m.manual.catchingUp() }
 
-// Tick lets time pass. The driver calls it every TickPeriod.
+// Tick runs the periodic checks and timeouts. The driver calls it every TickPeriod.
 func (m *Machine) Tick() {
 	c := &m.c
 	m.checkNodes()
@@ -263,8 +263,8 @@ func (m *Machine) Actions() []Action {
 	return actions
 }
 
-// Verify panics unless the invariants in the package comment hold. It may follow Actions, which
-// calls it by itself in builds with invariants. It takes time only after a change.
+// Verify panics unless the invariants in the package comment hold. Call it after Actions, which does so itself in
+// builds with invariants. It is cheap if nothing has changed.
 func (m *Machine) Verify() { m.verified = verify(&m.c, &m.transfers, m.verified) }
 
 // Accept returns the link for a connection that another node has opened.
@@ -296,5 +296,5 @@ func (m *Machine) Publish(kind wire.Type, channel, message []byte) {
 	m.net.publish(kind, channel, message)
 }
 
-// Debug returns the switches, for the caller to change within the step.
+// Debug returns the DEBUG switches. The caller may change them during the current step.
 func (m *Machine) Debug() *Debug { return &m.net.debug }

@@ -43,8 +43,8 @@ func (f *manualFailover) request(forced bool) {
 	}
 }
 
-// onRequest begins a manual failover on a primary. The pause lasts twice as long as the replica
-// tries, so that the news of a late victory still arrives in time.
+// onRequest begins a manual failover on a primary. Writes are paused for twice the replica's timeout, so that the
+// primary learns of a last-moment election win before it resumes them.
 func (f *manualFailover) onRequest(replica *node) {
 	c := f.c
 	if replica.primary != c.myself || !c.myself.is(wire.Primary) {
@@ -64,7 +64,7 @@ func (f *manualFailover) onRequest(replica *node) {
 	f.sendOffset()
 }
 
-// sendOffset tells the replica how far it has to get, once that is known.
+// sendOffset sends the replica the offset that it must catch up to. It does nothing until writes have stopped.
 func (f *manualFailover) sendOffset() {
 	if f.c.offsetIsFinal() {
 		f.net.ping(f.peer)

@@ -23,13 +23,14 @@ type membership struct {
 	net      *network
 	detector *detector
 
-	knowsOwnIP bool // it was confirmed since the start; a container may come back with another
+	knowsOwnIP bool // our IP was confirmed since startup; a restarted container may get a new IP
 }
 
 const (
-	// maxNodes bounds the table and the bans, so that a packet can always count its entries.
+	// maxNodes limits the number of nodes and of bans, so that a packet's 16-bit entry counts cannot overflow.
 	maxNodes = 1 << 14
-	// smallCluster is how many nodes can afford to ping each other without the help of gossip.
+	// smallCluster is the largest cluster size at which nodes always ping each other directly instead of relying on
+	// gossiped pong times.
 	smallCluster = 64
 	// clockTolerance is how far in the future a time in gossip may lie.
 	clockTolerance = 500 * time.Millisecond
@@ -41,7 +42,7 @@ func (m *membership) handshakeTimeout() time.Duration {
 	return max(m.c.settings.NodeTimeout, time.Second)
 }
 
-// setEndpoint is the reverse of network.endpoint.
+// setEndpoint sets the address of n from e, the form that packets carry.
 func (m *membership) setEndpoint(n *node, e wire.Endpoint) {
 	a := &n.addr
 	a.IP = e.IP
@@ -76,7 +77,8 @@ func (m *membership) add(id string, flags wire.Flags, e wire.Endpoint) *node {
 	return n
 }
 
-// beginHandshake adds a node at e, with a random ID for now. It returns nil if there already is one.
+// beginHandshake adds a node at e with a temporary random ID. It returns nil if a handshake with e is in progress or
+// the table is full.
 func (m *membership) beginHandshake(e wire.Endpoint, flags wire.Flags) *node {
 	same := func(n *node) bool {
 		return n.is(wire.Handshake) && n.addr.IP == e.IP && n.addr.BusPort == int(e.BusPort)
@@ -107,7 +109,8 @@ func (m *membership) learnOwnIP(ip string) {
 func (m *membership) onPingOrMeet(l *Link, sender *node, p *wire.Packet) {
 	c, me := m.c, m.c.myself
 
-	// A forgotten node that still runs sends MEET by itself. If it was reset, an operator did.
+	// Ignore the automatic MEETs of a forgotten node that is still running. A MEET from a node that has been reset must
+	// be an operator's, so accept it.
 	wasReset := len(p.Gossip) == 0 && p.Primary == "" && p.Slots.Empty()
 	if c.banned(p.Sender) && !wasReset {
 		return
@@ -127,7 +130,7 @@ func (m *membership) onPingOrMeet(l *Link, sender *node, p *wire.Packet) {
 	case sender != nil:
 		m.relocate(sender, e)
 		if isMeet && sender.out != nil && c.since(sender.out.createdAt) > m.handshakeTimeout() {
-			m.net.close(sender.out) // it sees no link from us
+			m.net.close(sender.out) // the sender sees no link from us, so reconnect
 		}
 	case isMeet && l.node == nil && p.Sender != me.id:
 		if n := m.beginHandshake(e, l.abilities); n != nil {
@@ -137,7 +140,8 @@ func (m *membership) onPingOrMeet(l *Link, sender *node, p *wire.Packet) {
 	}
 }
 
-// identify checks who has sent a PONG on an outbound link. It returns nil if that ends the link.
+// identify returns the node that sent a PONG on an outbound link. It closes the link and returns nil if the sender's ID
+// is not the expected one, or if a handshake reached a known node.
 func (m *membership) identify(l *Link, p *wire.Packet) *node {
 	n := l.node
 	known := m.c.byID[p.Sender]
@@ -209,7 +213,7 @@ func (m *membership) addFromGossip(g *wire.Gossip) {
 	}
 }
 
-// updateFromGossip takes over what sender knows better about n.
+// updateFromGossip updates the failure reports, address and pong time of n from sender's gossip.
 func (m *membership) updateFromGossip(sender, n *node, g *wire.Gossip) {
 	c := m.c
 	failing := g.Flags.Any(wire.Suspected | wire.Failed)
@@ -228,7 +232,7 @@ func (m *membership) updateFromGossip(sender, n *node, g *wire.Gossip) {
 		return
 	}
 
-	// If nobody doubts n, its answer to the sender counts as one to us. That saves a ping.
+	// If no node suspects n, treat its PONG to the sender as a PONG to us. That saves a ping.
 	undoubted := n.pingSent == 0 && m.detector.countReports(n) == 0
 	if undoubted && c.since(n.heardAt) < m.gossipTrustTime() {
 		pongAt := time.Duration(g.PongReceived)*time.Second - c.toWall
@@ -248,7 +252,7 @@ func (m *membership) gossipTrustTime() time.Duration {
 	return m.c.settings.NodeTimeout + time.Duration(len(m.c.nodes))*perNode
 }
 
-// onExtensions takes over the labels and the shard of sender.
+// onExtensions records the labels and shard ID that sender announces.
 func (m *membership) onExtensions(sender *node, p *wire.Packet) {
 	e := &p.Extensions
 	if e.ShardID != "" && p.Primary == "" {
@@ -272,7 +276,7 @@ func (m *membership) onBans(bans []wire.Ban) {
 			continue
 		}
 		until := c.now + time.Duration(min(b.Seconds, math.MaxInt32))*time.Second
-		isNew := until > c.bans[b.ID].until+banTolerance // and not the echo of a ban that was lifted
+		isNew := until > c.bans[b.ID].until+banTolerance // ignore gossip that repeats a lifted ban
 		if isNew {
 			m.forget(n, until)
 		}

@@ -11,17 +11,16 @@ import (
 
 // network keeps a link to every node, and builds the packets that go out.
 //
-// It sends heartbeats as the Redis Cluster specification describes under "Heartbeat and gossip
-// messages". Once a second it pings a random node, and it pings any node whose last answer is older
-// than half the node timeout. The receiver answers with a PONG. Both packets say what the sender is
-// and which slots it claims. Both also carry gossip: the address and health of about a tenth of the
-// other nodes. So news of a node spreads without each node asking each other one.
+// It sends heartbeats as the Redis Cluster specification describes under "Heartbeat and gossip messages". Once a second
+// it pings a random node, and it pings any node whose last answer is older than half the node timeout. The receiver
+// answers with a PONG. Both packets carry the sender's role and slots, plus gossip: the address and health of about a
+// tenth of the other nodes. A node's state thus spreads without every node having to ask every other.
 type network struct {
 	c        *core
 	debug    Debug
 	suspects []*node // the nodes that were PFAIL at the last tick
 	ticks    int
-	pings    uint64 // how many were sent; it also numbers them
+	pings    uint64 // pings sent so far; also the sequence number of the latest ping
 }
 
 const (
@@ -29,8 +28,8 @@ const (
 	abilities = wire.ReadsExtensions | wire.ReadsLight | wire.MeetsAgain
 
 	minGossip       = 3  // entries in a heartbeat
-	randomPingTicks = 10 // between two pings of a random node
-	randomPingDraws = 5  // nodes among which such a ping picks the one that has been silent longest
+	randomPingTicks = 10 // ticks between pings to a random node
+	randomPingDraws = 5  // nodes sampled per random ping; the node with the oldest PONG is pinged
 	dialsPerTimeout = 20 // attempts to reach a node within one node timeout
 )
 
@@ -62,7 +61,7 @@ func (t *network) bind(l *Link, n *node) {
 	t.close(n.in)
 	l.node = n
 	n.in = l
-	n.dialedAt = 0 // it is back, so dial it at the next tick
+	n.dialedAt = 0 // n is reachable again, so dial it at the next tick
 }
 
 func (t *network) dial(n *node) {
@@ -178,8 +177,8 @@ func (t *network) sendUpdate(l *Link, owner *node) {
 	t.send(l, p)
 }
 
-// gossip describes a run of nodes that begins at a random one, and the nodes in about. It also has
-// all suspects, because a FAIL needs recent reports from a majority.
+// gossip returns the gossip entries for a heartbeat: consecutive nodes from a random position in the table, plus the
+// nodes in about. It includes all PFAIL nodes, because FAIL needs recent reports from a majority.
 func (t *network) gossip(to *node, about []*node) []wire.Gossip {
 	c := t.c
 	wanted := max(minGossip, len(c.nodes)*c.settings.GossipPercent/100)
@@ -223,7 +222,7 @@ func (t *network) extensions(receiver wire.Flags) wire.Extensions {
 	c := t.c
 	e := wire.Extensions{Labels: c.myself.addr.Labels, ShardID: c.myself.shard}
 	if !receiver.Any(wire.ReadsLight) {
-		e.Labels.ClientIPv4 = "" // it may be Redis 8, to which this extension means something else
+		e.Labels.ClientIPv4 = "" // the receiver may be Redis 8, which uses this extension type differently
 	}
 	if len(c.bans) == 0 {
 		return e
@@ -282,8 +281,8 @@ func (t *network) maintainLink(n *node) {
 	}
 }
 
-// chaseAnswer deals with a ping that has no answer yet. The fault may lie with the link alone, so
-// that is replaced halfway to the timeout.
+// chaseAnswer handles an unanswered ping to n. Only the link may be broken, so it reconnects after half the node
+// timeout.
 func (t *network) chaseAnswer(n *node) {
 	c := t.c
 	silence := c.since(max(n.pingSent, n.heardAt))
@@ -291,7 +290,8 @@ func (t *network) chaseAnswer(n *node) {
 	case silence > c.settings.NodeTimeout/2 || !n.out.open:
 		t.close(n.out)
 	case c.since(max(n.pingSent, n.dialedAt)) > c.settings.NodeTimeout:
-		// It talks, but has not answered. If it has restarted unnoticed, a write ends the old link.
+		// n sends packets but has not answered our ping. If it restarted unnoticed, writing to the old link will break
+		// it.
 		n.dialedAt = c.now
 		t.ping(n)
 	}

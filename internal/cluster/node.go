@@ -18,46 +18,46 @@ const clockBase = 1 << 60
 // slotSet is never changed in place, so nodes, packets and files can share one.
 type slotSet = *topology.SlotSet
 
-// noSlots is the empty set. Where a field says so, comparing with it is a quick test for emptiness.
+// noSlots is the shared empty set. Fields documented as "noSlots if empty" can be tested with a pointer comparison.
 var noSlots = new(topology.SlotSet)
 
 // node is what this node knows about a member of the cluster, or about itself. The fields that
 // every tick reads come first.
 type node struct {
 	flags      wire.Flags
-	unanswered bool // it comes from nodes.conf, and has not answered since the start
+	unanswered bool // loaded from nodes.conf, and no PONG received since startup
 	slotCount  int
-	out, in    *Link // the link that we have dialed, and the one that it has; either may be nil
+	out, in    *Link // outbound and inbound links; either may be nil
 
-	pingSent instant // the oldest ping without an answer
-	pongAt   instant // its last answer to us, or to another node as gossip tells
-	heardAt  instant // the last bytes from it
+	pingSent instant // when the oldest unanswered ping was sent, or 0
+	pongAt   instant // time of the node's last PONG, to us or as reported by gossip
+	heardAt  instant // when we last received data from the node
 
 	pings pingNumbers
 
 	id, shard string
 	addr      topology.Address
-	epoch     uint64 // its configEpoch; a replica keeps the one that it had as a primary
+	epoch     uint64 // configEpoch; a replica keeps the value it had as a primary
 	slots     slotSet
 	primary   *node // nil for a primary, and for a replica whose primary is unknown
 	replicas  []*node
-	offset    int64 // of replication
+	offset    int64 // replication offset
 
-	reports map[*node]instant // the voters that say it is failing, and when they last did
+	reports map[*node]instant // when each voter last reported the node as failing
 
 	addedAt          instant
 	dialedAt         instant
-	lastMeetAt       instant // when we last sent it a MEET, or lost its inbound link
+	lastMeetAt       instant // when we last sent the node a MEET, or lost its inbound link
 	failedAt         instant
-	requestedVotesAt instant // when it last asked for votes, in its present role
-	reportedAt       instant // when we last told its replicas that it is failing
-	orphanedAt       instant // since when it has had no working replica
+	requestedVotesAt instant // when the node last asked for votes in its current role
+	reportedAt       instant // when we last told the node's replicas that it is failing
+	orphanedAt       instant // when the node was first seen without a working replica
 }
 
-// pingNumbers identify pings to one node, in the numbering of network.pings.
+// pingNumbers holds sequence numbers (from network.pings) of pings sent to one node.
 type pingNumbers struct {
-	answered    uint64 // the last one that it has answered
-	polledAfter uint64 // a poll waits for its answer to a later one
+	answered    uint64 // the last ping that the node answered
+	polledAfter uint64 // a poll needs an answer to a ping with a higher number than this
 }
 
 // is reports whether n has at least one of the flags.
@@ -97,11 +97,11 @@ type Link struct {
 	Conn any // belongs to the driver
 
 	node              *node  // nil until an inbound link is known to come from a member
-	sender            string // the ID in its last full packet
-	remoteIP, localIP string // of an inbound link
+	sender            string // sender ID in the last full packet received
+	remoteIP, localIP string // set for inbound links only
 	createdAt         instant
 	pongAt            instant
-	pings             []uint64   // the numbers of those without an answer, oldest first
+	pings             []uint64   // sequence numbers of unanswered pings, oldest first
 	abilities         wire.Flags // the optional parts of the protocol that the other end knows
 	inbound           bool
 	open, closed      bool // neither is set while the link is being dialed

@@ -39,12 +39,12 @@ func (Log) action()    {}
 
 // Revisions count the changes of a machine's state. They only grow.
 type Revisions struct {
-	File     uint64 // of Machine.File
+	File     uint64 // revision of Machine.File (nodes.conf)
 	MustSave uint64 // the last revision of the file that has a new epoch, vote or claim
-	View     uint64 // of Machine.View
+	View     uint64 // revision of Machine.View (routing)
 }
 
-// Role is what replication has to do.
+// Role is the replication state that the cluster requires of this server.
 type Role struct {
 	Primary    string // the ID of the node to follow; "" on a primary
 	HoldWrites bool   // nothing may enter the replication stream
@@ -54,16 +54,17 @@ type Role struct {
 // Lease says when a primary may acknowledge writes. It does not apply while the view is down,
 // because no key is served then.
 type Lease struct {
-	// Until is on the clock of Machine.At, or Forever. From then on writers wait for a renewal.
+	// Until is when the lease expires, on the clock passed to Machine.At, or Forever. After that, writers wait for a
+	// renewal.
 	Until time.Duration
-	// Term changes when the writes that wait for their acknowledgement must never get one.
+	// Term is incremented to invalidate pending writes: a write from an earlier term must never be acknowledged.
 	Term uint32
 }
 
 const (
-	// Forever is the end of the lease of a node that nobody can replace.
+	// Forever is the value of Lease.Until for a node that cannot be replaced.
 	Forever time.Duration = 1 << 62
-	// Expired is the end of a lease that is over on any clock.
+	// Expired is a value of Lease.Until that is in the past on any clock.
 	Expired = -Forever
 )
 

@@ -49,7 +49,8 @@ func (o *ownership) follow(primary *node) {
 	data.Refusing = false
 	c.paused = false
 
-	// An old FAIL would start an election before this node has synchronized. A true one comes back soon.
+	// A stale FAIL would start an election before this node has synchronized. If the primary really is down, it will
+	// soon be flagged again.
 	primary.flags &^= wire.Failed
 	c.setRole(me, wire.Replica, primary)
 	c.saveBeforeSending()
@@ -60,7 +61,7 @@ func (o *ownership) follow(primary *node) {
 func (o *ownership) becomePrimary() {
 	c := o.c
 	c.setRole(c.myself, wire.Primary, nil)
-	c.setShard(c.myself, c.myself.shard) // it may have replicas from an earlier time
+	c.setShard(c.myself, c.myself.shard) // this node may still have replicas from when it was last a primary
 	c.data.foreign = false
 	c.data.diverged = false
 	c.saveBeforeSending()
@@ -81,7 +82,7 @@ func (o *ownership) replacePrimary(epoch uint64) {
 func (o *ownership) onPrimary(l *Link, sender *node, p *wire.Packet) {
 	c, me := o.c, o.c.myself
 	if p.ConfigEpoch < sender.epoch && sender.isVoter() {
-		return // a newer packet has overtaken it on the other link
+		return // p is stale: a newer packet arrived first on the other link
 	}
 
 	o.transfers.onClaim(sender, p.ConfigEpoch, p.Slots)
@@ -143,14 +144,14 @@ func (o *ownership) demote(n, primary *node, p *wire.Packet) {
 	o.leaveReplicaChain()
 }
 
-// showsFailover reports whether p, in which n follows successor, is the first news that successor
+// showsFailover reports whether p, in which n declares itself a replica of successor, is our first sign that successor
 // has replaced n.
 func showsFailover(n, successor *node, p *wire.Packet) bool {
 	ledShard := n.is(wire.Primary) && (n.isVoter() || successor.primary == n)
 	return ledShard && p.ConfigEpoch >= successor.epoch
 }
 
-// leaveReplicaChain moves this replica up if its primary has become a replica too.
+// leaveReplicaChain makes this replica follow its primary's primary, if its own primary has become a replica.
 func (o *ownership) leaveReplicaChain() {
 	c, me := o.c, o.c.myself
 	if me.primary == nil || me.primary.primary == nil {
@@ -190,7 +191,7 @@ func (o *ownership) correct(l *Link, claimant *node, p *wire.Packet) (outdated b
 	return outdated
 }
 
-// applyClaim handles the news that n, another node, is a primary and serves exactly these slots.
+// applyClaim processes the claim that n, another node, is a primary and serves exactly these slots.
 func (o *ownership) applyClaim(n *node, epoch uint64, slots slotSet) {
 	c := o.c
 	ourPrimary := c.myself.primaryOrSelf()
@@ -210,7 +211,7 @@ func (o *ownership) applyClaim(n *node, epoch uint64, slots slotSet) {
 			o.transfer(s.slots, s.owner, n)
 		case s.owner == c.myself: // a lower epoch wins only what we have granted
 			o.transfer(s.slots.Intersect(o.transfers.owedTo(n)), s.owner, n)
-		default: // or what its owner has given up
+		default: // a lower epoch wins only slots that their owner has given up
 			o.transfer(s.slots.Intersect(c.disowned), s.owner, n)
 		}
 	}
@@ -225,7 +226,7 @@ func (o *ownership) applyClaim(n *node, epoch uint64, slots slotSet) {
 	}
 }
 
-// transfer moves slots, and closes those that were open and leave their shard.
+// transfer reassigns slots, and clears the migrating or importing state of those that leave the source's shard.
 func (o *ownership) transfer(slots slotSet, from, to *node) {
 	c := o.c
 	c.move(slots, from, to)
@@ -252,8 +253,8 @@ func (o *ownership) redirectOpenSlots(primary *node) {
 	}
 }
 
-// finishImports takes those of the slots that this primary is importing from source, which has
-// given them up. Otherwise the two would send clients back and forth.
+// finishImports takes ownership of any of slots that this primary is importing from source, which has given them up.
+// Otherwise the two nodes would redirect clients to each other.
 func (o *ownership) finishImports(source *node, slots slotSet) {
 	c := o.c
 	var done topology.SlotSet

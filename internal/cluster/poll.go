@@ -26,10 +26,10 @@ type electorate func(*node) bool
 func allVoters(n *node) bool { return n.isVoter() }
 func noVoters(*node) bool    { return false }
 
-// witnessTime is how long a poll waits for its witnesses. They may be dead, and not yet suspected.
+// witnessTime limits how long a poll waits for the nodes in poll.witnesses, which may be dead but not yet PFAIL.
 const witnessTime = 500 * time.Millisecond
 
-// poll begins a poll.
+// poll pings the voters and witnesses, and returns a poll that tracks their answers.
 func (t *network) poll(voters electorate, witnesses ...*node) *poll {
 	p := &poll{c: t.c, after: t.pings, beganAt: t.c.now, voters: voters, witnesses: slices.Clone(witnesses)}
 	for _, n := range t.c.nodes {
@@ -41,7 +41,7 @@ func (t *network) poll(voters electorate, witnesses ...*node) *poll {
 	return p
 }
 
-// onAnswer notes that the oldest open ping on l, an outbound link, has its answer.
+// onAnswer marks the oldest outstanding ping on the outbound link l as answered.
 func (t *network) onAnswer(l *Link) {
 	if len(l.pings) == 0 {
 		return
@@ -50,7 +50,7 @@ func (t *network) onAnswer(l *Link) {
 	n.pings.answered = l.pings[0]
 	l.pings = l.pings[1:]
 	if n.pings.answered <= n.pings.polledAfter {
-		t.ping(n) // a ping may have been dropped, and then all later answers seem one too old
+		t.ping(n) // if a ping was dropped, each later answer is matched to an earlier ping
 	}
 }
 

@@ -61,8 +61,8 @@ func trackOrphans(c *core) (first *node) {
 	return first
 }
 
-// spareReplica returns the smallest ID among the replicas of the shards that have the most. It
-// returns "" if cluster-migration-barrier lets none of them leave.
+// spareReplica returns the ID of the replica that should move to an orphaned primary: the smallest ID in the shards
+// with the most working replicas. It returns "" if cluster-migration-barrier lets none leave.
 func spareReplica(c *core) (id string) {
 	most := 0
 	for _, n := range c.nodes {

@@ -16,8 +16,8 @@ func (m *Machine) Revisions() Revisions { return m.c.revisions }
 // Member describes a node for the CLUSTER commands.
 type Member struct {
 	nodesconf.Node
-	Offset  int64 // of replication; 0 for a replica that has not synchronized
-	Reports int   // how many other voters say that it is failing
+	Offset  int64 // replication offset; 0 for a replica that has not synchronized
+	Reports int   // number of other voters that report the node as failing
 }
 
 // Members describes all nodes, starting with this one.
@@ -133,7 +133,7 @@ func (m *Machine) View() *topology.View {
 	return v
 }
 
-// Unsettled returns topology.View.Unsettled. The set is read-only.
+// Unsettled returns the slots whose owner is still undecided at the end of an atomic migration. The set is read-only.
 func (m *Machine) Unsettled() *topology.SlotSet { return m.transfers.unsettled() }
 
 // Reserving reports whether Admin.Reserve still waits for other nodes.

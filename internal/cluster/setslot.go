@@ -13,7 +13,7 @@ const (
 	Stable SlotAction = iota
 	Migrating
 	Importing
-	Assign // NODE
+	Assign // CLUSTER SETSLOT ... NODE
 )
 
 // SlotChange is a CLUSTER SETSLOT, from an operator or from this node's primary.
@@ -24,7 +24,7 @@ const (
 type SlotChange struct {
 	Slot    int
 	Action  SlotAction
-	Node    string // an ID, except for Stable
+	Node    string // node ID; unused for Stable
 	HasKeys bool   // this node has keys in the slot
 }
 

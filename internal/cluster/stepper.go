@@ -7,10 +7,10 @@ import (
 	"sigrun/internal/cluster/topology"
 )
 
-// Stepper makes the steps of a Machine, and decides when their results take effect: which packets
-// have to wait for nodes.conf, when routing and replication are out of date, and when writes may be
-// acknowledged meanwhile. Package bus and the simulation both run it. They add only the input and
-// output, so the simulation tests the order in which a real server does things.
+// Stepper feeds events to a Machine and decides when the results take effect: which packets have to wait for
+// nodes.conf, when routing and replication are out of date, and when writes may be acknowledged meanwhile. Package bus
+// and the simulation both use it and add only the I/O, so the simulation tests the order in which a real server does
+// things.
 //
 // A Stepper is not safe for concurrent use.
 type Stepper struct {
@@ -28,8 +28,8 @@ type Transport interface {
 	Log(Log)
 	Dial(Dial)
 	Hangup(Hangup)
-	// Encode returns Outgoing.Bytes. It runs within the step, because the packet of a published
-	// message refers to memory of its publisher.
+	// Encode serializes a packet for Outgoing.Bytes. It runs within the step, because a pub/sub packet refers to the
+	// publisher's memory.
 	Encode(Send) []byte
 	// Transmit sends a packet that no longer has to wait. Its link may have closed meanwhile.
 	Transmit(Outgoing)
@@ -40,15 +40,15 @@ type Outgoing struct {
 	Send
 	Bytes []byte
 
-	revision uint64 // of nodes.conf, which must be durable before the packet leaves
+	revision uint64 // the revision of nodes.conf that must be durable before sending
 }
 
 // appliedState is what the rest of the server has been told.
 type appliedState struct {
-	view uint64 // its revision
+	view uint64 // revision of the routing view
 	role Role
 	down bool
-	term uint32 // of the lease
+	term uint32 // Lease.Term
 }
 
 // Pending says what a step has left for the driver to do soon, outside the step. The driver also
@@ -89,8 +89,8 @@ func (s *Stepper) Step(now, wall time.Duration, event func(m *Machine)) Pending 
 	}
 }
 
-// flushOutbox sends packets as far as the file on disk allows. A node that told an epoch or a vote
-// first, and then lost it in a crash, could vote twice.
+// flushOutbox sends the queued packets whose revision of nodes.conf is on disk. A node that announced an epoch or a
+// vote and then lost it in a crash could vote twice.
 func (s *Stepper) flushOutbox() {
 	for len(s.outbox) > 0 && s.outbox[0].revision <= s.saved {
 		out := s.outbox[0]
@@ -118,8 +118,8 @@ func (s *Stepper) toApply() appliedState {
 	return appliedState{view: m.Revisions().View, role: m.Role(), down: m.Down(), term: m.Lease().Term}
 }
 
-// Lease is Machine.Lease as clients must get it, while routing may lag behind the machine. It may
-// change with Step and with NextUpdate.
+// Lease returns the write lease to enforce on clients: Machine.Lease, adjusted for routing that lags behind the
+// machine. It may change with Step and with NextUpdate.
 func (s *Stepper) Lease() Lease {
 	lease := s.Machine.Lease()
 	switch {
@@ -127,7 +127,7 @@ func (s *Stepper) Lease() Lease {
 		// Routing still admits writes, and a slow script can keep it from changing.
 		return Lease{Until: Expired, Term: s.applied.term}
 	case s.applied.down:
-		lease.Until = Forever // writers get an error from routing, and need not wait for it
+		lease.Until = Forever // routing rejects writes anyway, so don't make them wait
 	}
 	return lease
 }
@@ -150,7 +150,7 @@ func (s *Stepper) NextUpdate(forceView bool) Update {
 	return u
 }
 
-// Server is what an Update changes. Its methods may make further steps.
+// Server is the routing and replication state that an Update is applied to. Its methods may call Stepper.Step.
 type Server interface {
 	// View returns the view that is in effect, or nil.
 	View() *topology.View
@@ -163,7 +163,8 @@ type Server interface {
 	Save() error
 }
 
-// Apply brings a server up to date. It does not use the Stepper, so it needs no lock on that.
+// Apply brings a server's routing and replication up to date. It does not use the Stepper, so the caller need not lock
+// the Stepper.
 func (u Update) Apply(s Server) {
 	old := s.View()
 

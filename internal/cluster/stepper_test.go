@@ -30,7 +30,7 @@ type rig struct {
 	now     time.Duration
 	dialed  []*Link
 	sent    []Send
-	calls   []string // of the Server
+	calls   []string // calls of the Server methods
 	view    *topology.View
 	saveErr error
 }
@@ -103,7 +103,7 @@ func TestPacketsWaitForTheirEpoch(t *testing.T) {
 	firstRevision, _ := r.Unsaved()
 	pending := r.step(func(m *Machine) { m.c.bumpEpoch() })
 	if len(r.sent) > 0 || !pending.Save {
-		t.Fatalf("before any save, %d packets have left, and the step asks for %+v", len(r.sent), pending)
+		t.Fatalf("before any save: %d packets sent, pending %+v, want 0 and Save", len(r.sent), pending)
 	}
 
 	epochs := func() (text string) {
@@ -114,11 +114,11 @@ func TestPacketsWaitForTheirEpoch(t *testing.T) {
 	}
 	r.Saved(firstRevision)
 	if got := epochs(); got != "333" {
-		t.Errorf("after the first save, the three other nodes have heard the epochs %s", got)
+		t.Errorf("epochs sent after the first save = %s, want 333", got)
 	}
 	r.save()
 	if got := epochs(); got != "333444" {
-		t.Errorf("after the second save, they have heard %s", got)
+		t.Errorf("epochs sent after the second save = %s, want 333444", got)
 	}
 }
 
@@ -150,11 +150,11 @@ func TestNoLeaseWhileRoutingMissesADemotion(t *testing.T) {
 	term := r.Lease().Term
 	r.step(loseShard)
 	if got := r.Lease(); got != (Lease{Until: Expired, Term: term}) {
-		t.Errorf("before the update, the lease is %+v", got)
+		t.Errorf("lease before the update = %+v, want Expired in term %d", got, term)
 	}
 	r.NextUpdate(false).Apply(r)
 	if got := r.Lease(); got != (Lease{Until: Forever, Term: term + 1}) {
-		t.Errorf("after the update, the lease is %+v", got)
+		t.Errorf("lease after the update = %+v, want Forever in term %d", got, term+1)
 	}
 }
 
@@ -166,7 +166,7 @@ func TestWhoGetsAPublishedMessage(t *testing.T) {
 		for _, s := range r.sent {
 			got += s.Link.node.id[:1]
 			if s.Packet.Light || string(s.Packet.Message) != "message" {
-				t.Errorf("a node that has not answered yet gets %+v", s.Packet)
+				t.Errorf("a node that has not answered yet got %+v, want the message in a full packet", s.Packet)
 			}
 		}
 		if got != want {

@@ -26,9 +26,9 @@ type transfers struct {
 	c   *core
 	net *network
 
-	grants       []*grant       // on a source, until the claim
-	releases     []*release     // on a source, after the claim
-	reservations []*reservation // on a target
+	grants       []*grant       // slots offered by this node and not yet claimed
+	releases     []*release     // slots that a target has claimed, but whose keys are still here
+	reservations []*reservation // slots that this node is claiming as a target
 }
 
 // grant is slots that this node has offered to a target, and still owns.
@@ -38,8 +38,8 @@ type grant struct {
 	givenAt instant
 	stage   grantStage
 
-	poll      *poll   // of the present stage, or nil
-	waitUntil instant // the next poll begins no sooner
+	poll      *poll   // the current stage's poll, or nil
+	waitUntil instant // earliest start of the next poll
 	epoch     uint64  // currentEpoch when the last poll ended
 }
 
@@ -48,14 +48,14 @@ type grantStage uint8
 
 const (
 	offered   grantStage = iota // the migration waits for the claim
-	revoked                     // it has given up, and asks whether anybody knows a claim
-	unclaimed                   // nobody did; it asks again, and checks that no election has begun
-	outbid                      // it has taken a higher epoch, and waits until a majority knows that
+	revoked                     // the migration gave up; polling whether any node has seen a claim
+	unclaimed                   // no claim found; polling again to rule out an election
+	outbid                      // the source raised its epoch; waiting for a majority to see it
 )
 
 const (
-	// outbidBy is how far a source raises its epoch. A target that has reserved none, as in Valkey,
-	// claims with one more than any epoch that it knows.
+	// outbidBy is how far a source raises its epoch to beat a late claim. A target that reserves no epoch, such as
+	// Valkey, claims with the highest epoch it knows plus one.
 	outbidBy = 3
 	// electionTime is how long it may take from the votes until the voters hear of the winner.
 	electionTime = time.Second
@@ -71,9 +71,9 @@ type release struct {
 type reservation struct {
 	slots       slotSet
 	source      *node
-	epoch       uint64  // set aside for the claim
-	pausedUntil instant // the source is sure to hold writes back for so long
-	poll        *poll   // about the epoch, and then about the claim; nil once writes may begin
+	epoch       uint64  // the epoch reserved for the claim
+	pausedUntil instant // the source is certain to keep writes paused until then
+	poll        *poll   // confirms the epoch, then the claim; nil once writes may begin
 	claimed     bool
 	disowned    bool // the source no longer claims the slots
 }
@@ -121,7 +121,8 @@ func (t *transfers) disputed() slotSet { return t.granted().Union(t.unconfirmedC
 // pauseTime is how long a source waits for the claim. Valkey waits as long.
 func (t *transfers) pauseTime() time.Duration { return 2 * t.c.settings.ManualTimeout }
 
-// grant offers slots to a target. Without one, it takes up the disputed slots after a restart.
+// grant offers slots to target. A nil target restores the disputed slots from nodes.conf after a restart, as a revoked
+// grant.
 func (t *transfers) grant(target *node, slots slotSet) {
 	c := t.c
 	g := &grant{slots: slots, target: target, givenAt: c.now, waitUntil: c.now + t.pauseTime()}
@@ -133,15 +134,16 @@ func (t *transfers) grant(target *node, slots slotSet) {
 	c.saveBeforeSending()
 }
 
-// start begins the pause of the grants from before a restart. Nobody knows how much of it has passed.
+// start restarts the full wait of grants restored from nodes.conf, because we don't know how much of it elapsed before
+// the restart.
 func (t *transfers) start() {
 	for _, g := range t.grants {
 		g.waitUntil = t.c.now + t.pauseTime()
 	}
 }
 
-// owedTo returns the slots on which the claim of n wins, whatever its epoch. That lasts only as
-// long as n is sure to insist on them, or each side could yield to the other.
+// owedTo returns the slots recently granted to n, on which its claim wins regardless of epoch. This holds only while n
+// is certain to keep reasserting its claim; otherwise each side could yield to the other.
 func (t *transfers) owedTo(n *node) slotSet {
 	all := noSlots
 	for _, g := range t.grants {
@@ -165,8 +167,8 @@ func (t *transfers) end(slots slotSet) {
 	})
 }
 
-// onLost reports that winner has taken slots from this node. If they were granted, the replicas
-// have to hear of that before the keys go.
+// onLost is called when winner has taken slots from this node. If they were granted, our replicas must learn of the new
+// owner before the keys are deleted.
 func (t *transfers) onLost(slots slotSet, winner *node) {
 	me := t.c.myself
 	if !slots.Overlaps(t.granted()) || winner.shard == me.shard {
@@ -179,9 +181,9 @@ func (t *transfers) onLost(slots slotSet, winner *node) {
 	t.releases = append(t.releases, &release{slots, heard})
 }
 
-// reserve sets an epoch aside for a claim on slots, which source owns. It skips the next epoch: a
-// replica that we cannot hear may be asking for votes in that one. Voters now refuse it, and it has
-// to try again with a higher epoch than the claim, instead of an equal one.
+// reserve reserves an epoch for claiming slots from source. It skips the next epoch, in which an unreachable replica
+// may be requesting votes. Voters then reject that replica, so it retries with an epoch higher than the claim's instead
+// of an equal one.
 func (t *transfers) reserve(slots slotSet, source *node) {
 	c := t.c
 	c.raiseCurrentEpoch(c.currentEpoch + 2)
@@ -233,7 +235,7 @@ func (t *transfers) claim(r *reservation) {
 		c.bumpEpoch()
 	}
 
-	// The source may go on with a majority of the voters from before the claim, so ask these.
+	// The source can resume writes with a majority of the voters as they were before the claim, so poll that same set.
 	earlierVoters := func(n *node) bool {
 		if n == me {
 			return wasVoter
@@ -245,8 +247,8 @@ func (t *transfers) claim(r *reservation) {
 	r.poll = t.net.poll(earlierVoters, t.witnesses(r)...)
 }
 
-// onClaim handles the news that n serves exactly these slots. If a source has granted some of
-// them, it merely has not heard our claim yet. So we insist, with a higher epoch.
+// onClaim is called when n announces that it serves exactly these slots. If n has granted some of them to us, it has
+// not seen our claim yet, so we repeat the claim with a higher epoch.
 func (t *transfers) onClaim(n *node, epoch uint64, slots slotSet) {
 	c := t.c
 	c.raiseCurrentEpoch(epoch)
@@ -289,7 +291,7 @@ func (t *transfers) advanceGrant(g *grant) (over bool) {
 	return false
 }
 
-// nextStage goes on after a poll in which nobody has told of a claim.
+// nextStage advances g after a poll in which no node reported a claim.
 func (t *transfers) nextStage(g *grant) (over bool) {
 	c := t.c
 	switch {
@@ -302,7 +304,7 @@ func (t *transfers) nextStage(g *grant) (over bool) {
 		c.announce(atOnce)
 		g.stage = outbid
 		g.poll = t.pollVotersAndReplicas()
-	default: // the higher epoch would undo an election, so give one the time to show
+	default: // raising our epoch would undo an election, so wait to see whether one is running
 		g.stage = unclaimed
 		g.poll = nil
 		g.epoch = c.currentEpoch

@@ -12,7 +12,7 @@ type durableState struct {
 	id                                 string
 	currentEpoch, lastVoteEpoch, epoch uint64
 	slots                              slotSet
-	mustSave, file                     uint64 // as in Revisions
+	mustSave, file                     uint64 // Revisions.MustSave and Revisions.File
 }
 
 // verify checks the state after a step. before is what the last call has returned.

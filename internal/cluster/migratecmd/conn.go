@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// writeSize is how many bytes have to leave within one timeout.
+	// writeSize is the largest socket write in bytes. Each write gets the full timeout.
 	writeSize = 64 << 10
-	// maxReplySize is how many bytes are read for one reply. A target only says OK, or why not.
+	// maxReplySize limits the bytes read for one reply. A target replies only with OK or an error.
 	maxReplySize = 16 << 10
 	// unknownDB stands for the database of a connection before a successful SELECT.
 	unknownDB = -1
@@ -33,12 +33,12 @@ var (
 // the whole command.
 type conn struct {
 	client.Conn
-	input io.LimitedReader // beneath Conn.In
+	input io.LimitedReader // the source of Conn.In; limits the size of a reply
 
 	db              int64  // the selected database
 	refusedVersions int    // how many RDB versions the target has refused
 	liftedLimits    bool   // LIFTLIMITS has been sent
-	stopTimer       func() // of an idle connection
+	stopTimer       func() // cancels the idle timeout
 }
 
 func newConn(socket net.Conn) *conn {

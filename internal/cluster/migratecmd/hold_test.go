@@ -22,7 +22,7 @@ func (fakeIndex) Covers(int, []byte) bool    { return true }
 func (fakeIndex) Preserves(int, []byte) bool { return false }
 func (f fakeIndex) Changed(keyspace.Changes) { f.changed() }
 
-// A query that finds the slot released trusts the index. So that must have dropped the key by then.
+// A query trusts the search index once MIGRATE has released the slot, so the index must have dropped the key by then.
 func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 	target := testkit.StartSigrun(t, "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(testkit.FreePort(t)))
 	target.Dial(t).MustDo("CLUSTER", "ADDSLOTSRANGE", "0", "16383")

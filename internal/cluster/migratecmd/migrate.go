@@ -60,10 +60,11 @@ type Options struct {
 	Pool     *Pool
 	Outgoing *Outgoing
 	Logf     logs.Func
-	// Confirm is called once the values are serialized, so that nothing is sent that a quorum group could take back or
-	// has since replaced. They are sent only if wait returns true. An error is the command's reply.
+	// Confirm is called once the values are serialized. It prevents sending values that a quorum group could still roll
+	// back or has since overwritten. They are sent only if wait returns true. An error becomes the command's reply.
 	Confirm func(c *command.Ctx) (wait func(cancelled func() bool) bool, err error)
-	// HoldWrites is route.Router.HoldWrites, or nil outside of a cluster.
+	// HoldWrites pauses writes to a slot until release is called (see route.Router.HoldWrites). It is nil outside
+	// cluster mode.
 	HoldWrites func(slot int) (release func())
 }
 
@@ -76,22 +77,22 @@ func Handlers(o Options) map[string]command.Handler {
 type job struct {
 	options Options
 	request request
-	db      int  // of the keys on this server
+	db      int  // source database
 	copy    bool // the option COPY
 	replace bool // the option REPLACE
 
 	values   []dumped
 	pending  []int    // the indexes of the values that the next round sends
-	payloads payloads // of the present round; send frees them
+	payloads payloads // the current round's serialized values; send frees them
 	rounds   int
-	err      error        // the first one
+	err      error        // the first error
 	sent     event.Signal // fires at the end of each round
-	wait     command.Wait // one for all rounds
+	wait     command.Wait // reused for every round
 
-	ctx     context.Context // ends when the client waits no more
+	ctx     context.Context // cancelled when the client stops waiting
 	cancel  func()
-	memory  budget.Budget // counts the payloads
-	release func()        // from Options.HoldWrites; nil once it is taken care of
+	memory  budget.Budget // accounts for the payloads' memory
+	release func()        // ends Options.HoldWrites; nil once finish has scheduled the call
 }
 
 // migrate is MIGRATE. It replies OK, or NOKEY if none of the keys exists.
@@ -148,7 +149,7 @@ func (j *job) begin(c *command.Ctx) error {
 	return j.finish(c)
 }
 
-// close gives up whatever is still under way.
+// close cancels any transfer in progress, releases the job's memory and resumes writes to the slot.
 func (j *job) close() {
 	j.cancel()
 	j.memory.Close()
@@ -237,7 +238,7 @@ func (j *job) sendInBackground(c *command.Ctx, confirmed func(cancelled func() b
 func (j *job) send(now int64, confirmed func(cancelled func() bool) bool) {
 	defer j.payloads.freeNow()
 	if !confirmed(func() bool { return j.ctx.Err() != nil }) {
-		j.err = cmp.Or[error](j.err, errTimeout) // the client has left, or goes with its deposed leader
+		j.err = cmp.Or[error](j.err, errTimeout) // the client left, or is being dropped on loss of leadership
 		return
 	}
 	r := &j.request
@@ -289,7 +290,7 @@ func (j *job) resume(c *command.Ctx) error {
 	return j.finish(c)
 }
 
-// findChanges makes those values pending that are about to be deleted, but differ from the target's copy.
+// findChanges sets j.pending to the values that are about to be deleted but have changed since the target stored them.
 func (j *job) findChanges(c *command.Ctx) {
 	j.pending = j.pending[:0]
 	for i := range j.values {
@@ -340,7 +341,7 @@ func (j *job) deleteStored(c *command.Ctx) {
 	}
 }
 
-// replyFor returns Valkey's words for an error of Pool.store.
+// replyFor converts an error from Pool.store to Valkey's error reply.
 func replyFor(err error) command.ReplyError {
 	var refusal client.Error
 	var unsupported *rdb.UnsupportedError

@@ -79,7 +79,7 @@ func TestLikeValkey(t *testing.T) {
 		there.MustDo("AUTH", "sec")
 		o.data = there.MustDo("DEBUG", "DIGEST").Text
 		if ttl := there.MustDo("PTTL", "b").Int(); ttl != -2 {
-			t.Errorf("PTTL of b, which is in another database: %d", ttl)
+			t.Errorf("PTTL of b, which is in another database = %d, want -2", ttl)
 		}
 		return o
 	}
@@ -158,17 +158,17 @@ func TestMigrationToItselfKeepsTheKey(t *testing.T) {
 	c, port := s.Dial(t), strconv.Itoa(s.Port)
 	c.MustDo("SET", "k", "v")
 	if reply := c.Do("MIGRATE", "127.0.0.1", port, "k", "0", "60000", "REPLACE"); !reply.IsError() {
-		t.Errorf("the reply is %v", reply)
+		t.Errorf("MIGRATE to the same server and database = %v, want an error", reply)
 	}
 	if got := c.Do("GET", "k"); got.Text != "v" {
-		t.Fatalf("the key is %v", got)
+		t.Fatalf("GET k = %v, want v", got)
 	}
 
 	c.MustDo("RESTORE", "k", "0", c.MustDo("DUMP", "k").Text, "REPLACE")
 	c.MustDo("MIGRATE", "127.0.0.1", port, "k", "1", "60000", "REPLACE")
 	c.MustDo("SELECT", "1")
 	if got := c.Do("GET", "k"); got.Text != "v" {
-		t.Errorf("the other database has %v", got)
+		t.Errorf("GET k in database 1 = %v, want v", got)
 	}
 }
 
@@ -190,30 +190,30 @@ func TestOthersGoOn(t *testing.T) {
 	f.migrate(c, "k", time.Minute)
 	f.accept()
 	if first := f.next(); first[0] != "SELECT" {
-		t.Fatal(first)
+		t.Fatalf("first request = %q, want SELECT", first)
 	}
 	sent := f.next()
 	if sent[0] != "RESTORE" || sent[1] != "k" || len(sent) != 4 {
-		t.Fatalf("%q", sent)
+		t.Fatalf("request = %q, want RESTORE k ttl payload", sent)
 	}
 	for round, v := range []string{"newer", "newest"} {
 		other.MustDo("SET", "k", v)
 		if round == 0 {
-			f.say("+OK\r\n") // to SELECT
+			f.say("+OK\r\n") // the reply to SELECT
 		}
 		f.say("+OK\r\n")
 		again := f.next()
 		if len(again) != 5 || again[4] != "REPLACE" || again[3] == sent[3] {
-			t.Fatalf("%q after %q", again, sent)
+			t.Fatalf("got %q after %q, want a new payload with REPLACE", again, sent)
 		}
 		sent = again
 	}
 	f.say("+OK\r\n")
 	if r, err := c.Receive(); err != nil || r.Text != "OK" {
-		t.Fatal(r, err)
+		t.Fatalf("MIGRATE = %v, %v, want OK", r, err)
 	}
 	if n := other.MustDo("EXISTS", "k").Int(); n != 0 {
-		t.Error("the key is still here")
+		t.Errorf("EXISTS k after MIGRATE = %d, want 0", n)
 	}
 }
 
@@ -237,7 +237,7 @@ func TestOnlyAnOKDeletesTheKey(t *testing.T) {
 
 		reply, err := c.Receive()
 		if err != nil || !strings.HasPrefix(reply.Text, test.want) || c.MustDo("EXISTS", "k").Int() != 1 {
-			t.Errorf("after %.40q: got %v and %v, or the key is gone", test.replies, reply, err)
+			t.Errorf("after %.40q: got %v, %v, want %q and the key kept", test.replies, reply, err, test.want)
 		}
 	}
 }
@@ -269,11 +269,11 @@ func TestOlderVersionsAreTriedInTurn(t *testing.T) {
 		if f.conn == nil {
 			f.accept()
 			f.next()
-			f.say("+OK\r\n") // to SELECT
+			f.say("+OK\r\n") // the reply to SELECT
 		}
 		got := versionsUntilStored()
 		if reply, err := c.Receive(); err != nil || !reply.IsOK() || !slices.Equal(got, test.want) {
-			t.Fatalf("%s has come in the versions %v, with the reply %v and %v", test.key, got, reply, err)
+			t.Fatalf("%s: sent RDB versions %v, reply %v, %v, want %v and OK", test.key, got, reply, err, test.want)
 		}
 	}
 	source.WaitLog("reads only RDB version 10")
@@ -284,7 +284,7 @@ func TestDeadTarget(t *testing.T) {
 	source := testkit.StartSigrun(t)
 	f, c := newTarget(t), source.Dial(t)
 	c.MustDo("SET", "k", "v")
-	testkit.Retry(t, 20, func() error { // the time may run out before it has connected
+	testkit.Retry(t, 20, func() error { // MIGRATE may time out before it has connected
 		f.migrate(c, "k", 50*time.Millisecond)
 		if r, err := c.Receive(); err != nil || r.Text != "IOERR error or timeout reading to target instance" {
 			return fmt.Errorf("got %s, %v", r, err)
@@ -292,7 +292,7 @@ func TestDeadTarget(t *testing.T) {
 		return nil
 	})
 	if n := c.MustDo("EXISTS", "k").Int(); n != 1 {
-		t.Error("the key is gone")
+		t.Errorf("EXISTS k after a timeout = %d, want 1", n)
 	}
 }
 
@@ -313,11 +313,11 @@ func TestConnectionIsKept(t *testing.T) {
 			f.say("+OK\r\n")
 		}
 		if r := f.next(); r[0] != "RESTORE" {
-			t.Error(r)
+			t.Errorf("request = %q, want RESTORE", r)
 		}
 		f.say("+OK\r\n")
 		if r, err := c.Receive(); err != nil || r.Text != "OK" {
-			t.Fatal(r, err)
+			t.Fatalf("MIGRATE = %v, %v, want OK", r, err)
 		}
 	}
 	c.MustDo("DEBUG", "LOADAOF")
@@ -339,7 +339,7 @@ func TestKeptConnectionOfAUserWhoIsOff(t *testing.T) {
 	admin.MustDo("ACL", "SETUSER", "mover", "off")
 	refused := source.Do("MIGRATE", host, port, "b", "0", "60000", "AUTH2", "mover", "m").IsError()
 	if stored := admin.MustDo("EXISTS", "b").Int() == 1; stored || !refused {
-		t.Errorf("stored: %v, refused: %v", stored, refused)
+		t.Errorf("MIGRATE as a disabled user: stored %v, refused %v, want false, true", stored, refused)
 	}
 }
 

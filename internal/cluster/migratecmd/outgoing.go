@@ -23,11 +23,12 @@ type Outgoing struct {
 
 // batch is what one MIGRATE is sending.
 type batch struct {
-	db       int               // on the source
-	payloads map[string][]byte // by key
+	db       int               // source database
+	payloads map[string][]byte // key name to DUMP payload
 }
 
-// Guard makes the handlers of RESTORE and RESTORE-ASKING refuse to put an outgoing value in its own place.
+// Guard wraps the RESTORE and RESTORE-ASKING handlers so that they reject a value that this server is itself migrating
+// from the same key.
 func (o *Outgoing) Guard(handlers map[string]command.Handler) {
 	for _, name := range []string{"restore", "restore-asking"} {
 		restore := handlers[name]
@@ -50,7 +51,7 @@ func (o *Outgoing) has(db int, key, payload []byte) bool {
 	})
 }
 
-// add notes items from a database, until remove is called.
+// add registers items from database db as being sent, until remove is called.
 func (o *Outgoing) add(db int, items []item) (remove func()) {
 	added := &batch{db: db, payloads: make(map[string][]byte, len(items))}
 	for _, it := range items {

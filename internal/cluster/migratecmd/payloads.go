@@ -18,11 +18,12 @@ type dumped struct {
 	key     []byte
 	expiry  int64             // in Unix milliseconds, or keyspace.NoExpiry
 	payload []byte            // a view into payloads, valid until the round ends
-	digest  [sha256.Size]byte // of the payload; set when the round ends, if the key is to be deleted
-	stored  bool              // the target has it
+	digest  [sha256.Size]byte // hash of payload; set after the round if the key is to be deleted
+	stored  bool              // the target has stored the value
 }
 
-// payloads is the memory of one round. The zero value is ready, and its owner must call free.
+// payloads holds the serialized values of one round of MIGRATE. The zero value is ready to use. The owner must call
+// free.
 type payloads struct {
 	arena bigbuf.Arena
 	buf   []byte
@@ -51,14 +52,14 @@ func (p *payloads) add(c *command.Ctx, k keyspace.Key) (v dumped, ok bool) {
 	return v, true
 }
 
-// free ends all views, and leaves the zero value.
+// free releases the memory and resets p. All payload slices become invalid.
 func (p *payloads) free() {
 	p.arena.Close(p.buf)
 	*p = payloads{}
 }
 
-// freeNow is free, but does not leave it to the background to return the pages. They must be gone before the values
-// are serialized again.
+// freeNow is like free, but returns the pages to the OS synchronously. They must be gone before the values are
+// serialized again.
 func (p *payloads) freeNow() {
 	if len(p.buf) >= bigbuf.Min {
 		bigbuf.Discard(p.buf)

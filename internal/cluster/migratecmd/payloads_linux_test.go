@@ -28,7 +28,7 @@ func TestLargeValueIsCopiedOnce(t *testing.T) {
 			t.Fatalf("%s: %s", name, reply.Text)
 		}
 		if growth := peakResident(t, s) - before; growth > size*3/2 {
-			t.Errorf("%s has taken %.1f times the size of the value", name, float64(growth)/size)
+			t.Errorf("%s used %.1f times the size of the value, want at most 1.5", name, float64(growth)/size)
 		}
 	}
 	startWithHash := func() (*testkit.Server, *testkit.Client) {

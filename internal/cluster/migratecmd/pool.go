@@ -32,8 +32,8 @@ type Pool struct {
 	closed bool
 }
 
-// destination is where a connection leads, and how it has logged in. So nobody gets a connection
-// without knowing its password.
+// destination is the pool's key: an address and credentials. Including the credentials keeps a client from reusing a
+// connection whose password it does not know.
 type destination struct{ addr, auth string }
 
 func destinationOf(r *request) destination {

@@ -12,11 +12,11 @@ import (
 
 // This file adapts to what a target can take: older versions of RDB, and limits on the size of requests.
 
-// olderVersion is a version of RDB to try if a target refuses ours. A value that it cannot hold stays
-// here. What it lacks is bookkeeping that its servers do not have at all.
+// olderVersion is an RDB version to fall back to if a target rejects ours. Values that it cannot represent are not
+// migrated. The only data lost is metadata that servers of that version don't keep.
 type olderVersion struct {
 	version int
-	lacks   string // of a stream
+	lacks   string // the stream metadata that is lost, for the log
 }
 
 // olderVersions are tried from the newest on.
@@ -55,8 +55,8 @@ func mayExceedLimits(payload []byte) bool {
 	return len(payload) > lowestLimit/2 || payload[0] == rdb.TypeModule2
 }
 
-// liftLimits is LIFTLIMITS, which only Sigrun has. A value can grow far beyond the size of one
-// request, but it has to travel as one RESTORE.
+// liftLimits implements LIFTLIMITS, a Sigrun-only command that removes the connection's request size limits. A value
+// can grow far beyond those limits, but must be sent as a single RESTORE.
 func liftLimits(c *command.Ctx) error {
 	exec.SessionOf(c).Set(session.Unlimited, true)
 	c.W.OK()

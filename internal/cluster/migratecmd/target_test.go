@@ -35,7 +35,7 @@ func TestVersionFollowsTheTarget(t *testing.T) {
 		left := c.MustDo("KEYS", "*").Texts()
 		refused := strings.Contains(reply.Text, "too old for hash fields that expire")
 		if !refused || len(left) != 1 || left[0] != "timed" {
-			t.Errorf("got %v, and %q are left", reply, left)
+			t.Errorf("got %v with keys %q left, want a too-old error and only timed left", reply, left)
 		}
 		source.WaitLog("reads only RDB version 10")
 	}
@@ -49,7 +49,7 @@ func TestValueAboveTheLimits(t *testing.T) {
 	c.MustDo("BF.RESERVE", "filter", "0.001", "2000000")
 	c.MustDo("BF.ADD", "filter", "a")
 	if reply := migrateTo(c, target, "AUTH", "sec", "KEYS", "filter"); !reply.IsOK() {
-		t.Fatal(reply)
+		t.Fatalf("MIGRATE = %v, want OK", reply)
 	}
 	there := target.Dial(t)
 	there.MustDo("AUTH", "sec")
@@ -62,6 +62,6 @@ func TestValueAboveTheLimits(t *testing.T) {
 	there.MustDo("AUTH", "sec")
 	testkit.NoError(t, there.SendRaw([]byte("*1\r\n$2000000\r\n")))
 	if reply, _ := there.Receive(); !strings.Contains(reply.Text, "invalid bulk length") {
-		t.Errorf("after RESET, a large request got %v", reply)
+		t.Errorf("a large request after RESET got %v, want invalid bulk length", reply)
 	}
 }

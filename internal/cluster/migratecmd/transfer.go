@@ -24,7 +24,7 @@ type request struct {
 	replace  bool
 	asking   bool // send RESTORE-ASKING, for a node that imports the slot
 	large    bool // the target should lift its limits on the size of requests first
-	compress bool // in payloads that are converted to an older version
+	compress bool // compress payloads that are converted to an older RDB version
 
 	logf logs.Func
 }
@@ -42,9 +42,9 @@ type transfer struct {
 	request *request
 	reused  bool // the connection has logged in for an earlier request
 
-	stored   []bool // by item
+	stored   []bool // whether the target stored each of request.items
 	answered bool   // the target has sent a reply
-	refusal  error  // the first one that is final
+	refusal  error  // the first rejection that will not be retried
 }
 
 // errLoginRefused ends a transfer on a reused connection before it has sent a key.
@@ -54,8 +54,8 @@ func newTransfer(c *conn, r *request) *transfer {
 	return &transfer{conn: c, request: r, stored: make([]bool, len(r.items))}
 }
 
-// run stores all items, in older versions as far as the target needs that. Only the target's
-// refusal shows that, so no value is downgraded by a guess.
+// run stores all items on the target. It falls back to an older RDB version only after the target has rejected a newer
+// one, so no value is downgraded needlessly.
 func (t *transfer) run() error {
 	if t.reused && !t.conn.logInAgain(t.request) {
 		return errLoginRefused
@@ -89,8 +89,8 @@ func (t *transfer) run() error {
 // olderVersion returns the version to send, once the target has refused ours.
 func (t *transfer) olderVersion() olderVersion { return olderVersions[t.conn.refusedVersions-1] }
 
-// liftLimits waits for the reply, because the target parses ahead. It ignores a refusal, since the
-// limits may be high enough anyway.
+// liftLimits sends LIFTLIMITS if the request has large values. It waits for the reply, because the target parses
+// pipelined requests ahead of running them. It ignores an error reply, since the limits may be high enough anyway.
 func (t *transfer) liftLimits() error {
 	if !t.request.large || t.conn.liftedLimits {
 		return nil
@@ -144,7 +144,7 @@ func (t *transfer) round(items []int) (tooNew []int, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if setupRefusal != nil { // without AUTH and SELECT, the items have gone to the wrong place
+	if setupRefusal != nil { // AUTH or SELECT failed, so the items are not in the right database
 		t.refusal = cmp.Or(t.refusal, setupRefusal)
 		_, err = t.readReplies(len(sent))
 		return nil, err

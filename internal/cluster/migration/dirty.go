@@ -30,10 +30,10 @@ func CountKeys(keys Keys, slots *hashslot.SlotSet) (n int) {
 // Valkey's, which deletes such keys at once. Here they are only hidden at once, and the driver deletes
 // them in the background. Replicas get the deletions from their primary.
 type DirtySlots struct {
-	condemned hashslot.SlotSet      // their keys are to be deleted
-	retained  map[int]time.Duration // each is condemned at its time
-	unsettled hashslot.SlotSet      // condemned or not, these may yet come back to the shard
-	scanned   bool                  // all slots were looked at, after the start or the last promotion
+	condemned hashslot.SlotSet      // slots whose keys are to be deleted
+	retained  map[int]time.Duration // slots whose deletion is deferred, and until when
+	unsettled hashslot.SlotSet      // slots that may still return to the shard, so their keys must stay
+	scanned   bool                  // all slots have been checked since startup or the last promotion
 }
 
 // All returns the dirty slots. The caller owns the set.
@@ -45,11 +45,11 @@ func (d *DirtySlots) All() *hashslot.SlotSet {
 	return &all
 }
 
-// Condemned reports whether the keys of a slot are as good as deleted.
+// Condemned reports whether the keys of a slot are scheduled for deletion.
 func (d *DirtySlots) Condemned(slot int) bool { return d.condemned.Has(slot) }
 
-// NextToDelete returns the first slot from the given one on whose keys the driver should delete,
-// provided that it Keys.MayDelete. That slot may be empty already.
+// NextToDelete returns the first slot >= from whose keys the driver should delete, provided that Keys.MayDelete is
+// true. The slot may be empty already.
 func (d *DirtySlots) NextToDelete(from int) (slot int, ok bool) {
 	if d.condemned.Empty() {
 		return 0, false
@@ -88,11 +88,11 @@ func (d *DirtySlots) follow(m *Machine, keys Keys, before *topology.View) {
 		d.scanned = !m.Loading
 		candidates.AddRange(0, hashslot.Slots-1)
 	}
-	arriving := m.Slots(Hidden) // these belong to their imports
+	arriving := m.Slots(Hidden) // the import jobs manage these slots' keys
 	d.add(m, keys, before, candidates.Without(&inUse).Without(arriving).Without(d.All()))
 }
 
-// add makes those of the candidates dirty that have keys here and an owner elsewhere.
+// add marks as dirty each candidate slot that has keys here but is owned by another node.
 func (d *DirtySlots) add(m *Machine, keys Keys, before *topology.View, candidates *hashslot.SlotSet) {
 	var found hashslot.SlotSet
 	for slot := range candidates.All() {
@@ -113,8 +113,7 @@ func (d *DirtySlots) add(m *Machine, keys Keys, before *topology.View, candidate
 	}
 }
 
-// retain keeps n keys that a tool has left behind when their slot moved key by key. They exist
-// nowhere else.
+// retain defers the deletion of n keys that a key-by-key migration left behind in slot. They exist nowhere else.
 func (d *DirtySlots) retain(m *Machine, slot, n int) {
 	if d.retained == nil {
 		d.retained = map[int]time.Duration{}
@@ -126,7 +125,8 @@ func (d *DirtySlots) retain(m *Machine, slot, n int) {
 		slot, n, m.DirtySlotTTL)
 }
 
-// review condemns the retained slots whose time is up, and forgets the slots that are empty.
+// review schedules retained slots for deletion once their TTL has passed, and stops tracking slots that have been
+// emptied.
 func (d *DirtySlots) review(m *Machine, keys Keys) {
 	for slot, until := range d.retained {
 		if m.Now >= until {
@@ -142,7 +142,7 @@ func (d *DirtySlots) review(m *Machine, keys Keys) {
 	}
 }
 
-// deleteNow deletes the condemned keys of slots that are needed again.
+// deleteNow immediately empties any of slots that are scheduled for deletion, because they are about to be used again.
 func (d *DirtySlots) deleteNow(keys Keys, slots *hashslot.SlotSet) {
 	for slot := range d.condemned.Intersect(slots).All() {
 		keys.DeleteKeys(slot)

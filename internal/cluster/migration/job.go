@@ -62,8 +62,8 @@ const (
 	ReceivingSnapshot State = "receiving-snapshot"
 	WaitingForPaused  State = "waiting-for-paused"
 	FailoverRequested State = "failover-requested"
-	CleaningUp        State = "cleaning-up"          // it has failed, and its keys are being deleted
-	OnPrimary         State = "occurring-on-primary" // a stream or a file has told of it
+	CleaningUp        State = "cleaning-up"          // the import failed, and its keys are being deleted
+	OnPrimary         State = "occurring-on-primary" // known only from the replication stream or a file
 )
 
 // The final states.
@@ -102,7 +102,7 @@ type Job struct {
 	Ranges         Ranges
 	Slots          *hashslot.SlotSet
 	State          State
-	Message        string // why it failed
+	Message        string // why the job failed
 	Backlog        int64  // bytes of writes that an export has yet to send
 
 	// Times on the clock of Conditions.Now.
@@ -111,8 +111,8 @@ type Job struct {
 	link          Link          // nil unless a Stepper runs the job
 	heardAt       time.Duration // when data last came from the other side
 	ackSentAt     time.Duration
-	deadline      time.Duration // of the present state; 0 if it has none
-	lowestBacklog int64         // while waiting to pause
+	deadline      time.Duration // when the current state times out; 0 for never
+	lowestBacklog int64         // Backlog when it last shrank by an eighth, in state WaitingToPause
 }
 
 // Link returns the connection of j, or nil if it has none.

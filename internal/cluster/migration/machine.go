@@ -21,13 +21,13 @@ const (
 	Dial Kind = iota
 	// Send sends Command to the other side, behind all writes so far.
 	Send
-	// Snapshot queues the keys of a cut and then all later writes. The driver reports SnapshotBegan,
-	// or does nothing if it cannot make a cut now.
+	// Snapshot queues a snapshot of the slots' keys, then all later writes. The driver calls SnapshotBegan, or does
+	// nothing if it cannot start a snapshot now.
 	Snapshot
-	// Reserve sets an epoch aside for the claim, and tells the cluster.
+	// Reserve reserves an epoch for claiming the slots, and announces it to the cluster.
 	Reserve
-	// AwaitReplicas asks for Replicated, once the replicas and the AOF have the stream so far and
-	// Reserve is done.
+	// AwaitReplicas asks the driver to call Machine.Replicated once the replicas and the AOF have all writes so far and
+	// Reserve has completed.
 	AwaitReplicas
 	// Grant offers the slots on the bus, durably. They take no writes until that is settled.
 	Grant
@@ -52,7 +52,7 @@ type Conditions struct {
 	Timeout         time.Duration // repl-timeout
 	HandoverTimeout time.Duration // cluster-manual-failover-timeout
 	NodeTimeout     time.Duration // cluster-node-timeout
-	MaxBacklog      int64         // bytes with which an export may pause; negative for any
+	MaxBacklog      int64         // largest backlog in bytes at which an export pauses writes; negative for any
 	MaxJobs         int           // finished jobs are forgotten beyond this number
 	DirtySlotTTL    int64         // cluster-dirty-slot-ttl, in seconds
 	Auth            []string      // the arguments of AUTH, if any
@@ -68,8 +68,8 @@ type Conditions struct {
 type Machine struct {
 	Conditions
 	Logf logs.Func
-	// Reachable and Reserving are those of cluster.Machine. They are safe for concurrent use if the
-	// driver polls a ReplicaWait outside its steps.
+	// Reachable and Reserving call the cluster.Machine methods of the same names. They must be safe for concurrent use
+	// if the driver polls a ReplicaWait outside a step.
 	Reachable func(id string) bool
 	Reserving func(slots *hashslot.SlotSet) bool
 
@@ -235,8 +235,8 @@ func (m *Machine) Flushed(slots *hashslot.SlotSet) {
 	}
 }
 
-// DataReplaced reports that a full sync or a reload has replaced all keys. Track follows for each
-// import that the new data tells of.
+// DataReplaced is called when a full sync or a reload has replaced all keys. The caller then calls Track for each
+// import recorded in the new data.
 func (m *Machine) DataReplaced() {
 	m.Flushed(nil)
 	m.Untrack("", Failed, "Full resynchronization occurred")

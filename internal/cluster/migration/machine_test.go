@@ -83,7 +83,7 @@ func TestLateGrantIsNotUsed(t *testing.T) {
 		m.Now += delay
 		m.Received(j, "FAILOVER-GRANTED")
 		if got := slices.ContainsFunc(m.actions, func(a Action) bool { return a.Kind == Claim }); got != want {
-			t.Errorf("after %v: claimed is %v", delay, got)
+			t.Errorf("grant after %v: claimed = %v, want %v", delay, got, want)
 		}
 	}
 }
@@ -99,7 +99,7 @@ func TestWrongMessagesAndSilence(t *testing.T) {
 	}
 	m.Tick()
 	if len(m.Jobs()) != m.MaxJobs || !m.Slots(Hidden).Empty() {
-		t.Errorf("jobs left: %v", m.Jobs())
+		t.Errorf("jobs left = %v, want %d and no hidden slots", m.Jobs(), m.MaxJobs)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestVerifyNoticesDamage(t *testing.T) {
 			damage(m, j)
 			defer func() {
 				if recover() == nil {
-					t.Error("Verify has not noticed")
+					t.Error("Verify did not panic on a corrupted state")
 				}
 			}()
 			m.Verify()

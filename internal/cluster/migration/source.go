@@ -36,7 +36,7 @@ func (m *Machine) Connected(j *Job) {
 	}
 }
 
-// Replied reports a status or error reply of the target, with its sign and without its line end.
+// Replied handles a status or error reply from the target. line includes the leading + or -, but not the CRLF.
 func (m *Machine) Replied(j *Job, line string) {
 	refused := !strings.HasPrefix(line, "+")
 	switch {
@@ -59,13 +59,13 @@ func (m *Machine) Replied(j *Job, line string) {
 // CommandFailed is the message of a job in which a command got an error reply.
 const CommandFailed = "Failed to process command during slot migration. Check logs for more information"
 
-// SnapshotBegan reports that the action Snapshot has made its cut.
+// SnapshotBegan is called when the driver has started the snapshot for a Snapshot action.
 func (m *Machine) SnapshotBegan(j *Job) {
 	m.enter(j, Snapshotting, 0)
 	m.send(j, MsgSnapshotEOF)
 }
 
-// SnapshotSent reports that all keys of the cut are on their way.
+// SnapshotSent is called when all keys of the snapshot have been sent.
 func (m *Machine) SnapshotSent(j *Job) {
 	if j.State == Snapshotting {
 		m.enter(j, Replicating, 0)
@@ -75,7 +75,7 @@ func (m *Machine) SnapshotSent(j *Job) {
 // SetBacklog reports how many bytes of writes an export has yet to send.
 func (m *Machine) SetBacklog(j *Job, bytes int64) { j.Backlog = bytes }
 
-// source is the rules for an export.
+// source implements the state transitions of an export job.
 type source struct {
 	m *Machine
 	j *Job
@@ -101,7 +101,7 @@ func (s source) receive(word string) bool {
 		return false
 	case m.WritesHeld: // a replica that is about to take over would claim the slots too
 		m.Fail(j, "A failover or shutdown began during the handover")
-	case s.targetReplaced(): // its claim would have a new epoch, and undo that
+	case s.targetReplaced(): // the target's claim would have a newer epoch and undo its failover
 		m.Fail(j, "The target has failed during the handover")
 	default:
 		m.do(Grant, j)

@@ -5,9 +5,9 @@ import (
 	"sigrun/internal/cluster/topology"
 )
 
-// Stepper makes the steps of a Machine, and decides what follows from them for the node's data:
-// which keys are hidden, which are deleted, and which slots take no writes. Package slots and the
-// simulation both run it. They add only the keys, the connections and the cluster bus.
+// Stepper feeds events to a Machine and works out the consequences for the node's data: which keys are hidden, which
+// are deleted, and which slots take no writes. Package slots and the simulation both use it. They supply only the keys,
+// the connections and the cluster bus.
 //
 // The zero Stepper is ready once the functions of its Machine are set. Its first event is SetView.
 type Stepper struct {
@@ -15,19 +15,19 @@ type Stepper struct {
 	Dirty   DirtySlots
 }
 
-// Host is the node on which a Stepper runs. No client runs during a step. The methods may make
-// further steps, and do not wait for the network.
+// Host is the node on which a Stepper runs. No client runs during a step. The methods may call Step again, and must not
+// wait for the network.
 type Host interface {
 	Keys
 
-	// Dial, Snapshot, AwaitReplicas and Propagate are the actions of these names.
+	// Dial, Snapshot, AwaitReplicas and Propagate perform the action of the Kind with the same name.
 	Dial(j *Job) Link
 	Snapshot(j *Job)
 	AwaitReplicas(w ReplicaWait)
 	Propagate(command []string)
 
-	// The others are those of cluster.Admin. Grant and Claim save their result and report the new
-	// view before they return.
+	// Reserve, Grant, Claim and EndMigration forward to cluster.Admin. Grant and Claim save their result and report the
+	// new view before they return.
 	Reserve(source string, slots *hashslot.SlotSet)
 	Grant(target string, slots *hashslot.SlotSet)
 	Claim(slots *hashslot.SlotSet)
@@ -45,9 +45,9 @@ type Link interface {
 
 // Restrictions are what clients may not do with some slots, from one step to the next.
 type Restrictions struct {
-	Hidden   *hashslot.SlotSet // no command sees their keys
-	Paused   *hashslot.SlotSet // their writers wait
-	Exported *hashslot.SlotSet // they are leaving, so no command may mix them with other slots
+	Hidden   *hashslot.SlotSet // slots whose keys no command sees
+	Paused   *hashslot.SlotSet // slots whose writes must wait
+	Exported *hashslot.SlotSet // slots being exported; no command may mix them with other slots
 }
 
 // Step reports an event to the machine, and carries out all that follows from it. The driver has
@@ -153,9 +153,8 @@ func (s *Stepper) performOnLink(h Host, a Action) {
 	}
 }
 
-// ReplicaWait is the action AwaitReplicas while it lasts. The source is going to delete its keys, so
-// neither a failover nor a power cut on the target may lose them. The driver polls Over, and then
-// reports Machine.Replicated.
+// ReplicaWait is an AwaitReplicas action in progress. The source is going to delete its keys, so neither a failover nor
+// a power cut on the target may lose them. The driver polls Over, and then calls Machine.Replicated.
 type ReplicaWait struct {
 	Job *Job
 
@@ -164,11 +163,11 @@ type ReplicaWait struct {
 	reserving func(slots *hashslot.SlotSet) bool
 }
 
-// Progress says who has the replication stream as it was when a wait began.
+// Progress describes how far the writes made before a ReplicaWait have been replicated and persisted.
 type Progress struct {
-	Online int  // the replicas that were past their full sync at that time
-	Acked  int  // the replicas that have it now
-	Synced bool // the AOF has it durably, or there is no AOF
+	Online int  // replicas that had finished their full sync when the wait began
+	Acked  int  // replicas that have acknowledged the writes
+	Synced bool // the writes are fsynced to the AOF, or there is no AOF
 }
 
 // Over reports whether the import may go on. It may run outside a step, on any goroutine.

@@ -86,7 +86,7 @@ func TestUnsettledKeysStay(t *testing.T) {
 	n.setView(v)
 	n.expect(t, []int{1}, nil)
 	if paused := slices.Collect(n.last.Paused.All()); !slices.Equal(paused, []int{0}) {
-		t.Errorf("%v are paused", paused)
+		t.Errorf("paused slots = %v, want [0]", paused)
 	}
 	n.setView(viewOf("me", "other"))
 	n.expect(t, []int{1}, []int{1})
@@ -134,7 +134,7 @@ func TestRetainedKeysCanBeSaved(t *testing.T) {
 	n.setView(v)
 	n.expect(t, nil, nil)
 	if n.keys[0] != 1 {
-		t.Error("the key is gone")
+		t.Errorf("slot 0 has %d keys, want 1", n.keys[0])
 	}
 }
 
@@ -147,13 +147,13 @@ func TestFailedImportEndsAfterItsKeys(t *testing.T) {
 	n.step(func(m *Machine) { m.Disconnected(j) })
 	n.expect(t, []int{0}, []int{0})
 	if j.State != CleaningUp || j.Link() != nil || n.Machine.CheckImport("other", slots.Set()) == nil {
-		t.Errorf("with keys left the job is %s, or another could begin", j.State)
+		t.Errorf("with keys left: state %s, want cleaning-up, no link and new imports refused", j.State)
 	}
 
 	n.DeleteKeys(0)
 	n.step((*Machine).Tick)
 	if err := n.Machine.CheckImport("other", slots.Set()); j.State != Failed || err != nil {
-		t.Errorf("without keys the job is %s, and another gets %v", j.State, err)
+		t.Errorf("without keys: state %s, CheckImport = %v, want failed, nil", j.State, err)
 	}
 }
 
@@ -165,11 +165,11 @@ func TestSourceLogsIn(t *testing.T) {
 		n.step(func(m *Machine) { j = m.Export("job", "other", Ranges{{First: 0, Last: 0}}) })
 		n.step(func(m *Machine) { m.Connected(j) })
 		if !slices.Equal(n.sent, []string{"[AUTH user password]"}) {
-			t.Errorf("before the reply it has sent %v", n.sent)
+			t.Errorf("sent %v before the reply to AUTH, want only AUTH", n.sent)
 		}
 		n.step(func(m *Machine) { m.Replied(j, reply) })
 		if j.State != want {
-			t.Errorf("after %s the job is %s", reply, j.State)
+			t.Errorf("state after %s = %s, want %s", reply, j.State, want)
 		}
 	}
 }
@@ -181,8 +181,8 @@ func TestReplicaWait(t *testing.T) {
 		progress        Progress
 		reserving, over bool
 	}{
-		{Progress{Online: 2, Acked: 1, Synced: true}, false, true}, // nobody waits for the dead one
-		{Progress{Online: 0, Acked: 0, Synced: true}, false, true}, // nor for one in a full sync
+		{Progress{Online: 2, Acked: 1, Synced: true}, false, true}, // a dead replica is not awaited
+		{Progress{Online: 0, Acked: 0, Synced: true}, false, true}, // a replica in a full sync is not awaited
 		{Progress{Online: 2, Acked: 0, Synced: true}, false, false},
 		{Progress{Online: 2, Acked: 2, Synced: false}, false, false},
 		{Progress{Online: 2, Acked: 2, Synced: true}, true, false},
@@ -194,7 +194,7 @@ func TestReplicaWait(t *testing.T) {
 			reserving: func(*hashslot.SlotSet) bool { return c.reserving },
 		}
 		if wait.Over(c.progress) != c.over {
-			t.Errorf("%+v", c)
+			t.Errorf("Over(%+v) with reserving=%v = %v, want %v", c.progress, c.reserving, !c.over, c.over)
 		}
 	}
 }

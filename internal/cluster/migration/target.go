@@ -24,8 +24,8 @@ func CheckReady(v *topology.View) error {
 	return nil
 }
 
-// CheckImport returns why this node refuses an ESTABLISH of the node with the ID from, as
-// CheckReady does.
+// CheckImport returns why this node must reject an ESTABLISH from the node with ID from, or nil. The text is Valkey's
+// reply, without the code ERR.
 func (m *Machine) CheckImport(from string, slots *hashslot.SlotSet) error {
 	if err := CheckReady(m.view); err != nil {
 		return err
@@ -47,7 +47,7 @@ func (m *Machine) Import(name, from string, ranges Ranges) *Job {
 	return j
 }
 
-// Track reports an import that the primary's stream or a file tells of.
+// Track records an import announced in the primary's replication stream or in a loaded file.
 func (m *Machine) Track(name string, ranges Ranges) {
 	known := slices.ContainsFunc(m.jobs, func(j *Job) bool { return j.Name == name && !j.Finished() })
 	if !known {
@@ -55,7 +55,7 @@ func (m *Machine) Track(name string, ranges Ranges) {
 	}
 }
 
-// Untrack reports the end of such an import. The name "" stands for all.
+// Untrack finishes an import recorded by Track. An empty name finishes all of them.
 func (m *Machine) Untrack(name string, result State, why string) {
 	for _, j := range m.jobs {
 		if j.State == OnPrimary && (name == "" || j.Name == name) {
@@ -64,7 +64,8 @@ func (m *Machine) Untrack(name string, result State, why string) {
 	}
 }
 
-// Replicated answers AwaitReplicas.
+// Replicated is called when an AwaitReplicas action has completed. It asks the source for the next phase of the
+// handover.
 func (m *Machine) Replicated(j *Job) {
 	switch j.State {
 	case ReceivingSnapshot:
@@ -81,7 +82,7 @@ func (m *Machine) Replicated(j *Job) {
 // this node owns.
 func (m *Machine) CleanedUp(j *Job) { target{m, j}.finish(Failed, j.Message) }
 
-// target is the rules for an import.
+// target implements the state transitions of an import job.
 type target struct {
 	m *Machine
 	j *Job
@@ -90,17 +91,17 @@ type target struct {
 // receive handles a message, and reports whether it fits the state.
 func (t target) receive(word string) bool {
 	m, j := t.m, t.j
-	awaitsReplicas := j.deadline != 0 // then the message is a repetition
+	awaitsReplicas := j.deadline != 0 // if already waiting, the message is a duplicate
 	switch {
 	case word == MsgSnapshotEOF && j.State == ReceivingSnapshot && !awaitsReplicas:
-		t.awaitReplicas(m.Timeout) // most of the waiting, while writers still go on
+		t.awaitReplicas(m.Timeout) // do most of the waiting now, before writes are paused
 	case word == msgPaused && j.State == WaitingForPaused && !awaitsReplicas:
 		m.do(Reserve, j)
 		t.awaitReplicas(m.HandoverTimeout)
 	case word == msgFailoverGranted && j.State == FailoverRequested:
 		deadline := j.deadline
 		m.enter(j, FailoverGranted, 0)
-		j.deadline = deadline // it covers the claim too
+		j.deadline = deadline // the same deadline applies to the claim
 		t.proceed()
 	default:
 		return false
@@ -108,7 +109,8 @@ func (t target) receive(word string) bool {
 	return true
 }
 
-// awaitReplicas keeps a failover or power cut here from losing the keys that the source is going to delete.
+// awaitReplicas starts waiting, for at most limit, until the replicas and the AOF have the imported keys. Otherwise a
+// failover or power cut here could lose keys that the source is going to delete.
 func (t target) awaitReplicas(limit time.Duration) {
 	t.j.deadline = t.m.Now + limit
 	t.m.do(AwaitReplicas, t.j)

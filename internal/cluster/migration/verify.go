@@ -36,16 +36,16 @@ func mayEnter(j *Job, next State) bool {
 	return true
 }
 
-// expect leaves the panic to Verify. The other side of a job decides the order of events, and must
-// not be able to end a server that is built without invariants.
+// expect records a broken invariant for Verify instead of panicking. The remote node controls the order of events, and
+// must not be able to crash a server built without invariants.
 func (m *Machine) expect(holds bool, otherwise string) {
 	if !holds {
 		m.broken = otherwise
 	}
 }
 
-// Verify panics unless the invariants in the package comment have held. It may follow the last action,
-// where Next calls it by itself in builds with invariants.
+// Verify panics unless the invariants in the package comment have held. Call it once all actions have been taken. In
+// builds with invariants, Next does so itself.
 func (m *Machine) Verify() {
 	invariant.Assert(m.broken == "", "migration: "+m.broken)
 	var moving hashslot.SlotSet

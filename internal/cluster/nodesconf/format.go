@@ -22,7 +22,7 @@ import (
 type File struct {
 	Nodes                       []Node
 	CurrentEpoch, LastVoteEpoch uint64
-	Disputed                    topology.SlotSet // the other side of a migration may come to own them
+	Disputed                    topology.SlotSet // slots that the other side of a migration may still win
 }
 
 // Myself returns the line of the node itself. A file from Parse always has one; otherwise it may be nil.
@@ -35,12 +35,12 @@ func (f *File) Myself() *Node {
 	return nil
 }
 
-// Node is one line.
+// Node is one node's line in nodes.conf or CLUSTER NODES.
 type Node struct {
 	ID, ShardID            string // files from before Redis 7.2 have no ShardID
 	Address                topology.Address
 	Flags                  wire.Flags
-	Primary                string // its ID, or ""
+	Primary                string // the primary's ID, or ""
 	PingSent, PongReceived int64  // Unix milliseconds, or 0
 	Epoch                  uint64
 	Connected              bool
@@ -51,7 +51,7 @@ type Node struct {
 // OpenSlot is a slot that is being moved key by key.
 type OpenSlot struct {
 	Slot      int
-	Importing bool   // or else migrating
+	Importing bool   // false means migrating
 	Peer      string // the ID of the node at the other end
 }
 
@@ -124,7 +124,7 @@ func (n *Node) appendFullAddress(b []byte) []byte {
 	b = fmt.Appendf(b, "%s %s:%d@%d,%s", n.ID, a.IP, a.Port, a.BusPort, a.Hostname)
 	for _, f := range n.fields() {
 		switch {
-		case f.port == &a.Port: // it is part of the address
+		case f.port == &a.Port: // already written as part of the address
 		case f.port == &a.TLSPort, f.port != nil && *f.port != 0: // Valkey writes tls-port even if it is 0
 			b = fmt.Appendf(b, ",%s=%d", f.name, *f.port)
 		case f.text != nil && *f.text != "" && f.valid(*f.text):

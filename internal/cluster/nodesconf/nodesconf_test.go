@@ -19,7 +19,7 @@ func TestRoundTrip(t *testing.T) {
 	f, err := Parse(withIDs(sample), false)
 	testkit.NoError(t, err)
 	if got := string(f.Format()); got != withIDs(sample) {
-		t.Errorf("got\n%s", got)
+		t.Errorf("Format =\n%s\nwant\n%s", got, withIDs(sample))
 	}
 }
 
@@ -37,7 +37,7 @@ func TestPorts(t *testing.T) {
 		f, err := Parse(withIDs("<a> "+c.address+" myself - 0 0 0 connected"), c.tls)
 		testkit.NoError(t, err)
 		if a := f.Nodes[0].Address; [3]int{a.Port, a.TLSPort, a.BusPort} != c.want {
-			t.Errorf("%s: got %+v", c.address, a)
+			t.Errorf("%s: got %+v, want plain, TLS and bus ports %v", c.address, a, c.want)
 		}
 	}
 }

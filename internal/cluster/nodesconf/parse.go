@@ -47,7 +47,7 @@ func Parse(text string, tls bool) (*File, error) {
 	return f, nil
 }
 
-// isBlank leaves out the spaces beyond ASCII, which a name may contain.
+// isBlank reports whether r separates words. Non-ASCII spaces don't, because a node name may contain them.
 func isBlank(r rune) bool { return r <= ' ' }
 
 // The words of a node's line. Its slots follow them.
@@ -69,7 +69,7 @@ type parser struct {
 	err error
 }
 
-// check returns ok. If that is false, word is not a valid what.
+// check records an "invalid <what> <word>" error if ok is false. It returns ok.
 func (p *parser) check(ok bool, what, word string) bool {
 	if !ok && p.err == nil {
 		p.err = fmt.Errorf("invalid %s %.100q", what, word)
@@ -160,7 +160,8 @@ func (p *parser) address(n *Node, word string) {
 		a.BusPort = p.port(busText)
 	}
 
-	// A field names the other port. Without one, tls-cluster says which this is.
+	// If a tcp-port or tls-port field is present, the port in the address is of the other kind. Otherwise tls-cluster
+	// decides.
 	isTLSPort := strings.Contains(word, ",tcp-port=") || p.tls && !strings.Contains(word, ",tls-port=")
 	if isTLSPort {
 		a.TLSPort = port

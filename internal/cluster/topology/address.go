@@ -8,7 +8,7 @@ import (
 
 // Address is what a node announces about where it is. Strings may be empty and ports 0.
 type Address struct {
-	IP                     string // as other nodes reach it
+	IP                     string // the IP at which other nodes reach the node
 	Port, TLSPort, BusPort int
 	Labels
 }
@@ -19,7 +19,7 @@ type Labels struct {
 	Name                      string // cluster-announce-human-nodename, for logs
 	Zone                      string // availability-zone
 	ClientIPv4, ClientIPv6    string // what clients are told instead of IP
-	ClientPort, ClientTLSPort int    // and instead of Port and TLSPort
+	ClientPort, ClientTLSPort int    // what clients are told instead of Port and TLSPort
 }
 
 // EndpointType is the setting cluster-preferred-endpoint-type.

@@ -57,7 +57,7 @@ func TestAddressForAClient(t *testing.T) {
 		{announced, Client{Prefers: Unknown}, "", 3},
 	} {
 		if host, port := c.address.HostFor(c.client), c.address.PortFor(c.client); host != c.host || port != c.port {
-			t.Errorf("%+v: got %s and %d", c, host, port)
+			t.Errorf("%+v for %+v: got %q, %d, want %q, %d", c.address, c.client, host, port, c.host, c.port)
 		}
 	}
 }
@@ -65,6 +65,6 @@ func TestAddressForAClient(t *testing.T) {
 func TestNodesDialTheirOwnAddress(t *testing.T) {
 	a := Address{IP: "::1", Port: 1, TLSPort: 2, Labels: Labels{ClientIPv6: "::2", ClientPort: 3}}
 	if plain, secure := a.DialAddr(false), a.DialAddr(true); plain != "[::1]:1" || secure != "[::1]:2" {
-		t.Errorf("got %s and %s", plain, secure)
+		t.Errorf("DialAddr = %s plain and %s with TLS, want [::1]:1 and [::1]:2", plain, secure)
 	}
 }

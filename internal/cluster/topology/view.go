@@ -12,7 +12,7 @@ type Node struct {
 	ID, ShardID string // 40 characters each
 	Address
 	Replica bool
-	Primary *Node // of a replica, if it is known
+	Primary *Node // a replica's primary; nil if unknown
 	Slots   SlotSet
 }
 

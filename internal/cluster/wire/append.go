@@ -12,7 +12,7 @@ func Append(dst []byte, p *Packet) []byte {
 		kind |= lightBit
 	}
 	dst = append(dst, signature...)
-	dst = be.AppendUint32(dst, 0) // the length, which is known at the end
+	dst = be.AppendUint32(dst, 0) // placeholder for the length, filled in below
 	dst = appendUint16s(dst, version, p.Endpoint.Port, kind, uint16(len(p.Gossip)))
 
 	extensions := encodeExtensions(&p.Extensions)

@@ -33,7 +33,7 @@ const (
 	ManualStart              // MFSTART: a replica asks its primary to pause for a manual failover
 	Module                   // a message between Valkey's modules, which Sigrun ignores
 	PublishShard             // a message of SPUBLISH
-	Types                    // how many there are
+	Types                    // the number of packet types
 )
 
 var typeNames = [Types]string{
@@ -66,18 +66,18 @@ type Flags uint16
 const (
 	Primary Flags = 1 << iota
 	Replica
-	Suspected // PFAIL: one node cannot reach it
-	Failed    // FAIL: a majority cannot
+	Suspected // PFAIL: unreachable from one node
+	Failed    // FAIL: unreachable from a majority
 	Myself
-	Handshake       // we have only its address, and have yet to learn its ID
-	NoAddress       // we have only its ID
-	MustMeet        // it gets a MEET instead of a PING
-	HadReplicas     // replicas may migrate to it
-	NoFailover      // it never starts an election by itself
-	ReadsExtensions // it accepts heartbeats with extensions
-	ReadsLight      // it accepts light packets: Valkey 8.0 and later; no Redis
-	MeetsAgain      // it accepts a repeated MEET, and light MODULE packets
-	PrimaryFailed   // it regards its primary as Failed
+	Handshake       // the node's address is known, but not yet its ID
+	NoAddress       // the node's ID is known, but not its address
+	MustMeet        // send the node MEET instead of PING
+	HadReplicas     // the primary has had replicas, so replicas may migrate to it
+	NoFailover      // the node never starts an election by itself
+	ReadsExtensions // the node accepts heartbeats with extensions
+	ReadsLight      // the node accepts light packets (Valkey 8.0 and later, not Redis)
+	MeetsAgain      // the node accepts a repeated MEET, and light MODULE packets
+	PrimaryFailed   // the replica considers its primary Failed
 )
 
 // Any reports whether f has at least one of the flags.
@@ -104,8 +104,8 @@ type Endpoint struct {
 // ConfigEpoch of its primary.
 type Header struct {
 	Sender                    string
-	Primary                   string   // "" if the sender is one
-	Endpoint                  Endpoint // without an IP, that of the socket counts
+	Primary                   string   // ID of the sender's primary; "" if the sender is a primary
+	Endpoint                  Endpoint // if IP is empty, the receiver uses the socket's remote IP
 	CurrentEpoch, ConfigEpoch uint64
 	Offset                    int64
 	Slots                     *topology.SlotSet
@@ -125,7 +125,7 @@ type Gossip struct {
 // Ban asks the receiver to forget a node.
 type Ban struct {
 	ID      string
-	Seconds uint64 // for how long it must not come back
+	Seconds uint64 // how long the node must not be added again
 }
 
 // Extensions are the optional parts of a heartbeat. Zero values are not sent.
@@ -142,15 +142,15 @@ type Claim struct {
 	Slots *topology.SlotSet
 }
 
-// Packet is one message. Its type says which of the last fields count. Nobody changes a packet
-// once it is built, so packets may share memory with each other and with their sender.
+// Packet is one cluster bus message. Type determines which of the fields after Header are used. A packet is immutable
+// once built, so packets may share memory with each other and with their sender.
 type Packet struct {
 	Type  Type
 	Light bool // there is no Header
 	Header
 
 	Gossip           []Gossip   // Ping, Pong, Meet
-	Extensions       Extensions // the same
+	Extensions       Extensions // Ping, Pong, Meet
 	Failing          string     // Fail: the node's ID
 	Claim            Claim      // Update
 	Channel, Message []byte     // Publish, PublishShard
@@ -166,14 +166,14 @@ const (
 	ipLength        = 46
 	slotsLength     = len(topology.SlotSet{})
 	reservedLength  = 30
-	extensionHeader = 8 // also their alignment
+	extensionHeader = 8 // also the alignment of extensions
 	moduleIDLength  = 8
 )
 
 const (
 	signature = "RCmb"
 	version   = 1
-	lightBit  = 0x8000 // in the type
+	lightBit  = 0x8000 // set in the type field of a light packet
 
 	// Offsets in the prefix.
 	lengthAt  = 4

@@ -94,8 +94,8 @@ func (r *reader) slots() *topology.SlotSet {
 	return nil
 }
 
-// Parse parses exactly one packet, which keeps b. It leaves out extensions that are unknown or
-// invalid, and all gossip if one entry is invalid.
+// Parse parses exactly one packet. The result refers to b. It drops extensions that are unknown or invalid, and all
+// gossip if one entry is invalid.
 func Parse(b []byte) (*Packet, error) {
 	if len(b) < PrefixLength {
 		return nil, ErrFraming

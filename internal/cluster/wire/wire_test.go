@@ -27,7 +27,7 @@ func header() Header {
 	}
 }
 
-// samples has packets by the lengths that the protocol gives them.
+// samples returns sample packets, keyed by their expected encoded length.
 func samples() map[int]*Packet {
 	g := Gossip{idB, Endpoint{"::1", 7, 8, 9}, 10, 11, Primary}
 	labels := topology.Labels{
@@ -61,7 +61,7 @@ func TestLengthMustBeExact(t *testing.T) {
 		for n := range b {
 			be.PutUint32(b[4:], uint32(n))
 			if _, err := Parse(b[:n]); (err == nil) != (n == length) {
-				t.Fatalf("%v with %d of %d bytes: %v", p.Type, n, length, err)
+				t.Fatalf("Parse of %v with %d bytes = %v, want success only with %d", p.Type, n, err, length)
 			}
 		}
 	}
@@ -79,7 +79,7 @@ func TestInvalidPartsAreLeftOut(t *testing.T) {
 	testkit.NoError(t, err)
 	want := Extensions{Labels: topology.Labels{Name: "kept"}}
 	if p.Gossip != nil || !reflect.DeepEqual(p.Extensions, want) {
-		t.Errorf("got %+v and %+v", p.Gossip, p.Extensions)
+		t.Errorf("got gossip %+v and extensions %+v, want none and %+v", p.Gossip, p.Extensions, want)
 	}
 }
 
