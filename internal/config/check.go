@@ -25,15 +25,14 @@ const (
 	errPeerNameIP    = reason("tls-expected-peer-name accepts DNS names only")
 )
 
-// The most bytes of some names.
+// Maximum lengths of setting values, in bytes.
 const (
 	maxAnnouncedIP = 45
 	maxHostname    = 255
 	maxHashSeed    = 256
 )
 
-// baseName accepts the name of something in the directory that another setting
-// names: not empty and without a separator.
+// baseName returns a validator for a file or directory name that must be non-empty and contain no path separator.
 func baseName(setting, what string) func(string) error {
 	empty := reason(setting + " can't be empty")
 	path := reason(setting + " can't be a path, just a " + what)
@@ -144,7 +143,7 @@ func threeNumbers(s string) error {
 	return nil
 }
 
-// titleVariables are what may stand in braces in a process title.
+// titleVariables are the names allowed in braces in proc-title-template.
 var titleVariables = map[string]bool{
 	"title": true, "listen-addr": true, "server-mode": true, "port": true,
 	"tls-port": true, "unixsocket": true, "config-file": true,

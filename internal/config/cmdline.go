@@ -9,9 +9,8 @@ type commandLine struct {
 	options string // the other arguments as lines of a config file
 }
 
-// parseCommandLine reads args. "--name" starts a line if the line before it has
-// a word after its name; what is not such a start is a word. So a value may
-// look like an option, and "--port" before "--hz" takes it for its value.
+// parseCommandLine converts args to config file lines. A "--name" argument starts a new line only if the previous
+// option already has a value. So a value may look like an option: in "--port --hz", "--hz" is the value of port.
 func parseCommandLine(args []string) commandLine {
 	var c commandLine
 	first := 0
@@ -35,8 +34,7 @@ func parseCommandLine(args []string) commandLine {
 			words, _ := SplitWords(arg)
 			complete = len(words) != 1 // "--name value" may be one argument
 			if !complete && (isLast || strings.HasPrefix(args[i+1], "--")) {
-				// Two options may stand alone: --save for no save points, and
-				// --sentinel, whose value is that it is there.
+				// Two options need no value: --save, which then clears the save points, and --sentinel.
 				isSave := strings.EqualFold(arg, "--save")
 				if isSave {
 					b.WriteString(`""`)

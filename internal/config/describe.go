@@ -13,8 +13,8 @@ type Description struct {
 	Type   string // bool, numeric, string, enum or special
 	Flags  []string
 	Alias  string   // the setting's other name, or ""
-	Values []string // of an enum; the caller must not change them
-	Range  []string // of a number: the least and the greatest, in decimal
+	Values []string // an enum's choices; read-only
+	Range  []string // a number's minimum and maximum, in decimal
 }
 
 // flagNames are the flags that CONFIG INFO shows, in its order.
@@ -102,7 +102,7 @@ var formNames = [...]string{
 	plainForm: "integer", sizeForm: "size", percentForm: "size or percentage", minusForm: "size", octalForm: "octal",
 }
 
-// bounds leaves out an upper bound that is only that of 64 bits.
+// bounds describes the allowed range in words. It omits an upper bound that is just the 64-bit limit.
 func (k numberKind) bounds() string {
 	if k.form == percentForm {
 		k.lo = 0 // the negative numbers stand for percentages

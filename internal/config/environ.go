@@ -8,17 +8,16 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// The name of a variable that is a setting: SIGRUN_ and the setting's name in capitals,
-// with _ for -. With fileSuffix behind it the value stands in the file that the
-// variable names.
+// A setting's environment variable is SIGRUN_ plus its name in upper case, with _ for -. With fileSuffix appended, the
+// variable names a file that contains the value.
 const (
 	environPrefix = "SIGRUN_"
 	fileSuffix    = "_FILE"
 )
 
-// An EnvironError is a variable of the environment that makes no sense.
+// An EnvironError reports an environment variable with an invalid value.
 type EnvironError struct {
-	Name   string // of the variable
+	Name   string // the variable's name
 	Reason string
 }
 
@@ -44,11 +43,11 @@ func isServiceLink(name, value string) bool {
 	})
 }
 
-// serviceLinks are patterns for the names of such variables.
+// serviceLinks match the names of the variables that Kubernetes and Docker create for services.
 var serviceLinks = []string{"*_SERVICE_HOST", "*_SERVICE_PORT*", "*_PORT_[0-9]*", "*_ENV_*", "*_NAME"}
 
-// loadEnviron takes over the settings in the environment. What they say replaces what
-// the file said, lists too, and what the command line says replaces them.
+// loadEnviron applies the settings in the environment. They replace the config file's values, even lists, and the
+// command line overrides them in turn.
 func (l *loader) loadEnviron(environ []string) error {
 	for _, variable := range slices.Sorted(slices.Values(environ)) {
 		name, text, _ := strings.Cut(variable, "=")
@@ -75,7 +74,8 @@ func (l *loader) loadEnviron(environ []string) error {
 	return nil
 }
 
-// byVariable is the setting that a variable names, and whether by a file.
+// byVariable returns the setting for an environment variable. fromFile means that the variable is the _FILE form, which
+// holds a path instead of the value.
 func byVariable(variable string) (id ID, fromFile, known bool) {
 	id, known = settingOf(variable)
 	if known {
@@ -93,8 +93,8 @@ func settingOf(variable string) (id ID, known bool) {
 	return id, known
 }
 
-// setVariable sets what a variable says: a list as a line of a config file would have
-// it, anything else as one word, whatever is in it.
+// setVariable sets a setting from the text of an environment variable. A list is split like a config file line; any
+// other value is taken verbatim.
 func (l *loader) setVariable(id ID, text string) error {
 	words := []string{text}
 	if id.Flags()&MultiArg != 0 && text != "" {

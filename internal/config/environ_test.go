@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// environ loads a config file with variables and options behind it.
+// environ loads a config file, then environment variables, then command-line options.
 func environ(t *testing.T, file string, variables []string, args ...string) (*Store, []string, error) {
 	t.Helper()
 	var logged []string
@@ -92,16 +92,16 @@ func TestEnvironMistakes(t *testing.T) {
 		_, _, err := environ(t, "", []string{variable})
 		var wrong *EnvironError
 		if !errors.As(err, &wrong) || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", variable, err)
+			t.Errorf("%s: got %v, want an EnvironError containing %q", variable, err, want)
 		}
 	}
 	_, logged, err := environ(t, "", []string{"SIGRUN_MAXMEMRY=1gb", "SIGRUN_=", "SIGRUN_USER=x on"})
 	if err != nil || len(logged) != 3 || !strings.Contains(logged[1], "SIGRUN_MAXMEMRY") {
-		t.Errorf("what is no setting: %q, %v", logged, err)
+		t.Errorf("logged %q, error %v, want 3 warnings, the second about SIGRUN_MAXMEMRY", logged, err)
 	}
 }
 
-// A mistake in the options is reported as one, whatever stands before.
+// An invalid option is reported as a command-line error, even after a config file and environment variables.
 func TestEnvironKeepsOptionsApart(t *testing.T) {
 	_, _, err := environ(t, "port 1\nhz 10", []string{"SIGRUN_HZ=20", "SIGRUN_PORT=3"}, "--foo", "1")
 	if want := badOption("--foo", `foo "1"`, badDirective); err == nil || err.Error() != want {
@@ -112,23 +112,23 @@ func TestEnvironKeepsOptionsApart(t *testing.T) {
 func TestPartsOfMemory(t *testing.T) {
 	s, _, err := environ(t, "maxmemory 50%", nil)
 	if err != nil || s.Uint(MaxMemory) != 1<<30/100*50 || s.IsDefault(MaxMemory) {
-		t.Fatalf("%d, %v", s.Uint(MaxMemory), err)
+		t.Fatalf("maxmemory = %d, %v, want 50%% of 1 GiB", s.Uint(MaxMemory), err)
 	}
 	for text, want := range map[string]string{
 		"0%": "percentage", "101%": "percentage", "-1%": "percentage", "%": "memory value", "1.5%": "memory value",
 	} {
 		if err := s.Assign(MaxMemory, text); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("maxmemory %s: got %v, want an error containing %q", text, err, want)
 		}
 	}
 	if err := s.Assign(MaxMemory, "100"); err != nil || s.Text(MaxMemory) != "100" {
-		t.Errorf("%s, %v", s.Text(MaxMemory), err)
+		t.Errorf("maxmemory = %s, %v, want 100", s.Text(MaxMemory), err)
 	}
 	if err := s.Assign(MaxMemory, "7%"); err != nil || s.Text(MaxMemory) != "7%" {
-		t.Errorf("%s, %v", s.Text(MaxMemory), err)
+		t.Errorf("maxmemory = %s, %v, want 7%%", s.Text(MaxMemory), err)
 	}
 	s, _, err = environ(t, "maxmemory 30%\nmaxmemory 2kb", nil)
 	if err != nil || s.Uint(MaxMemory) != 2048 {
-		t.Errorf("%d, %v", s.Uint(MaxMemory), err)
+		t.Errorf("maxmemory = %d, %v, want 2048", s.Uint(MaxMemory), err)
 	}
 }

@@ -44,7 +44,7 @@ var relatives = []struct {
 	}},
 }
 
-// unsafeToSkip are the settings of relatives that end the start, with the reason.
+// unsafeToSkip maps the settings of related servers that must abort startup to their error messages.
 var unsafeToSkip = map[string]string{
 	"db-s3-object": "Sigrun can't read or write KeyDB's snapshots in S3. " +
 		"Copy the RDB file into dir and remove this line",

@@ -27,7 +27,7 @@ type FS interface {
 	ResolveDir(dir string) (string, error)
 }
 
-// Files is the FS of fsys.
+// Files adapts fsys to the FS interface.
 func Files(fsys vfs.FS) FS { return files{fsys} }
 
 type files struct{ fsys vfs.FS }
@@ -44,7 +44,7 @@ func (f files) Glob(pattern string) (names []string, err error) {
 	}
 	dirs, err := f.Glob(dir)
 	for _, dir := range dirs {
-		found, _ := vfs.Glob(f.fsys, filepath.Join(dir, filepath.Base(pattern))) // it may be a file
+		found, _ := vfs.Glob(f.fsys, filepath.Join(dir, filepath.Base(pattern))) // dir may be a file
 		names = append(names, found...)
 	}
 	slices.Sort(names)
@@ -81,7 +81,7 @@ func (f files) ResolveDir(dir string) (string, error) {
 
 var errNotDir = errors.New("not a directory")
 
-// machine is what lies around a Store: the files, the working directory and the memory.
+// machine gives a Store access to the file system, the working directory and the memory limit.
 type machine struct {
 	opt *Options
 	dir string
@@ -94,7 +94,7 @@ func (m machine) input(words []string, old stored) input {
 	return input{words: words, old: old, fs: m.opt.FS, curDir: m.dir, memory: m.opt.Memory}
 }
 
-// absolute is name as seen from dir as it is now.
+// absolute resolves name relative to the current value of the dir setting.
 func (m machine) absolute(name string) string {
 	if filepath.IsAbs(name) {
 		return name

@@ -34,7 +34,7 @@ func (s *Store) Get(patterns ...string) []Pair {
 	return pairs
 }
 
-// appendMatches appends what pattern matches and is not found yet.
+// appendMatches appends the settings that match pattern and are not yet marked in found, and marks them.
 func (s *Store) appendMatches(pairs []Pair, pattern string, found []bool) []Pair {
 	asRedis8 := version.AtLeast(s.String(RedisVersion), version.Redis80)
 	for i, e := range entries {

@@ -44,7 +44,7 @@ func TestGet(t *testing.T) {
 		}
 	}
 	if got := s.Get(); got != nil {
-		t.Errorf("no pattern finds %v", got)
+		t.Errorf("Get without patterns = %v, want nil", got)
 	}
 }
 
@@ -52,7 +52,7 @@ func TestGetAllIsSorted(t *testing.T) {
 	pairs := New(Options{}).Get("*", "*-*", "port")
 	for i := range pairs[1:] {
 		if pairs[i].Name >= pairs[i+1].Name {
-			t.Fatalf("%s comes before %s", pairs[i].Name, pairs[i+1].Name)
+			t.Fatalf("%s comes before %s, want strictly ascending names", pairs[i].Name, pairs[i+1].Name)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 type stored struct {
 	num  int64  // a number, a bool as 0 or 1, an enum's number, a set of flags
 	str  string // a string, or the CONFIG GET text of a setting made of several parts
-	list any    // the parts of such a setting, of the type that its accessor returns
+	list any    // a multi-part value, in the type that its accessor returns
 }
 
 // same reports whether two values of one setting mean the same.
@@ -18,30 +18,31 @@ func (v stored) same(w stored) bool { return v.num == w.num && v.str == w.str }
 
 // input is what a kind parses a value from.
 type input struct {
-	words  []string
-	old    stored
-	more   bool         // an earlier line of the file has set it: a list that may be spread over lines goes on
+	words []string
+	old   stored
+	// more means that an earlier line set this setting, so a multi-line list (save) is appended to.
+	more   bool
 	fs     FS           // nil if there is none
 	curDir string       // what a relative directory is relative to
-	memory func() int64 // how much the process can have, in bytes; nil if that is not known
+	memory func() int64 // the process's memory limit in bytes; nil if unknown
 }
 
-// A kind knows the spellings of one sort of value.
+// A kind parses and formats one type of setting value.
 type kind interface {
 	// parse turns words into a value. The error's text is the reason that a
 	// client is given.
 	parse(in input) (stored, error)
 	// text is what CONFIG GET answers.
 	text(v stored) string
-	// lines are what a rewritten file says; none means that the setting must
-	// not be in the file at all.
+	// lines returns the lines that CONFIG REWRITE writes for v, given the default def. With no lines, the setting is
+	// removed from the file.
 	lines(v, def stored) []fileLine
 }
 
 // fileLine is the part of a config file's line that follows the name.
 type fileLine struct {
 	text  string
-	force bool // put it into a file that does not mention the setting yet
+	force bool // append the line even if the file does not mention the setting
 }
 
 // reason is why a value is refused, as the client's error reply says it.
@@ -85,7 +86,7 @@ type stringKind struct {
 	check    func(s string) error
 }
 
-// The usual strings.
+// String kinds without validation.
 var (
 	text     = stringKind{}
 	optional = stringKind{optional: true}
@@ -134,8 +135,7 @@ func enum(names ...string) enumKind {
 	return k
 }
 
-// flagEnum is a list of names. The first stands for none; the others are the
-// bits from 0 up.
+// flagEnum returns the kind of a set of flags. none is the name for 0, and names[i] is bit i.
 func flagEnum(conflict func(int64) error, none string, names ...string) enumKind {
 	k := enumKind{names: []string{none}, numbers: []int64{0}, flags: true, conflict: conflict}
 	for i, name := range names {
@@ -205,7 +205,7 @@ func (k enumKind) lines(v, def stored) []fileLine {
 // file show the kind's own word.
 type withSynonyms struct {
 	kind
-	synonyms map[string]string // by the other word, in lower case
+	synonyms map[string]string // lower-case synonym → canonical word
 }
 
 func (k withSynonyms) parse(in input) (stored, error) {
@@ -216,7 +216,7 @@ func (k withSynonyms) parse(in input) (stored, error) {
 		}
 	}
 	in.words = slices.Compact(words)
-	if len(in.words) != 1 { // the kind refuses a list in its own words
+	if len(in.words) != 1 { // let the wrapped kind reject a list with its own error
 		in.words = []string{strings.Join(in.words, " ")}
 	}
 	return k.kind.parse(in)

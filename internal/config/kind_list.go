@@ -31,8 +31,7 @@ func (bindKind) parse(in input) (stored, error) {
 
 func (bindKind) text(v stored) string { return v.str }
 
-// lines leave the default out even of a file that says it: the addresses that
-// it stands for may change with the system.
+// lines omits the default, even if the file had it, because the addresses that it stands for depend on the system.
 func (bindKind) lines(v, def stored) []fileLine {
 	if v.same(def) {
 		return nil
@@ -146,8 +145,8 @@ func (percentilesKind) lines(v, _ stored) []fileLine { return []fileLine{{orEmpt
 // primary, a replica and a background child: [3]int.
 type oomValuesKind struct{}
 
-// maxOOMScore is the largest adjustment either way, twice the kernel's, so that
-// a relative one can make up for any start.
+// maxOOMScore is the largest adjustment in either direction. It is twice the kernel's limit, so that a relative
+// adjustment can reach any score from any initial score.
 const maxOOMScore = 2000
 
 func (oomValuesKind) parse(in input) (stored, error) {

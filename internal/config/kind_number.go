@@ -25,8 +25,8 @@ type numberKind struct {
 	lo, hi   int64
 	unsigned bool
 	form     numberForm
-	floor    int64 // an accepted value is raised to floor ...
-	ceil     int64 // ... and lowered to ceil, unless both are 0
+	floor    int64 // accepted values are clamped to [floor, ceil]
+	ceil     int64 // no clamping if floor and ceil are both 0
 }
 
 const (
@@ -56,8 +56,7 @@ func octal(lo, hi uint64) numberKind {
 	return numberKind{lo: int64(lo), hi: int64(hi), unsigned: true, form: octalForm}
 }
 
-// clampedTo takes what lies outside floor and ceil but within the bounds as
-// the nearer of them.
+// clampedTo returns a copy of k that clamps accepted values to [floor, ceil].
 func (k numberKind) clampedTo(floor, ceil int64) numberKind {
 	k.floor, k.ceil = floor, ceil
 	return k
@@ -77,7 +76,7 @@ func (k numberKind) parse(in input) (stored, error) {
 	return stored{num: n}, nil
 }
 
-// read parses s in the kind's form, without a look at the bounds.
+// read parses s in the kind's form, without checking the bounds.
 func (k numberKind) read(s string) (int64, error) {
 	switch k.form {
 	case sizeForm:
@@ -145,8 +144,8 @@ var sizeUnits = map[string]uint64{
 	"g": 1000 * 1000 * 1000, "gb": 1 << 30,
 }
 
-// ParseSize reads a number of bytes: digits and a unit. No digits at all are 0, and a product
-// beyond 64 bits wraps around, as it does in the server whose files we read.
+// ParseSize parses a number of bytes: digits and a unit. As in Valkey, missing digits mean 0, and a product beyond 64
+// bits wraps around.
 func ParseSize(s string) (n uint64, ok bool) {
 	end := 0
 	for end < len(s) && s[end] >= '0' && s[end] <= '9' {
@@ -163,7 +162,7 @@ func ParseSize(s string) (n uint64, ok bool) {
 	return n * unit, err == nil
 }
 
-// checkBounds reports in the setting's own form what a number must be.
+// checkBounds returns an error that states the allowed range if n is outside it.
 func (k numberKind) checkBounds(n int64) error {
 	if k.unsigned {
 		if uint64(n) >= uint64(k.lo) && uint64(n) <= uint64(k.hi) {
@@ -220,9 +219,8 @@ func sizeText(n uint64) string {
 	return strconv.FormatUint(n, 10)
 }
 
-// memoryKind is a number of bytes. It may be said as a part of the memory that the
-// process can have, "75%": its number then is the bytes that this is when it is set,
-// its text what was said. Where nobody knows how much that is there are no parts.
+// memoryKind is a number of bytes, or a percentage of the process's memory limit, such as "75%". A percentage is
+// converted to bytes when it is set, but keeps its original text. It is rejected if the limit is unknown.
 type memoryKind struct{ numberKind }
 
 const errPercent = reason("percentage argument must be between 1 and 100 inclusive")

@@ -62,7 +62,7 @@ func (outputLimitsKind) parse(in input) (stored, error) {
 		hard, ok1 := ParseSize(w[1])
 		soft, ok2 := ParseSize(w[2])
 		seconds, ok3 := readLong(w[3])
-		tooLong := seconds == math.MaxInt64 // what does not fit, too
+		tooLong := seconds == math.MaxInt64 // readLong clamps an overflow to MaxInt64
 		if !ok1 || !ok2 || !ok3 || seconds < 0 || tooLong {
 			return stored{}, errLimitValue
 		}
@@ -71,7 +71,7 @@ func (outputLimitsKind) parse(in input) (stored, error) {
 	return stored{str: limits.text(), list: limits}, nil
 }
 
-// classOf is the class that name in any case means, or -1.
+// classOf returns the client class with the given case-insensitive name, or -1.
 func classOf(name string) int {
 	if strings.EqualFold(name, "slave") {
 		return int(ReplicaClient)

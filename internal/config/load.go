@@ -13,10 +13,10 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// A FileError is a line of a config file, or an option of the command line, that makes no sense.
+// A FileError reports an invalid config file line or command-line option.
 type FileError struct {
 	Version string
-	Line    int    // from 1; 0 if it is not one line that is wrong but what all of them say
+	Line    int    // 1-based; 0 if the error is in a combination of settings
 	Text    string // the line
 	Option  string // such as "--port", if the line comes from the command line
 	Reason  string
@@ -54,8 +54,7 @@ func (e *OpenError) Error() string {
 // Unwrap is the error of the file system.
 func (e *OpenError) Unwrap() error { return e.Err }
 
-// Directives are what a config file says beside settings, in the order of its
-// lines.
+// Directives holds the lines of a config file that are not settings, in file order.
 type Directives struct {
 	Renames  []Rename
 	Users    [][]string // the words after "user": a name and its rules
@@ -74,7 +73,7 @@ type SentinelLine struct {
 	Text  string   // for error messages, without passwords
 }
 
-// Directives are what the config file said beside settings.
+// Directives returns the lines of the config file that are not settings.
 func (s *Store) Directives() *Directives { return &s.directives }
 
 // Load builds a Store from the arguments of the command line without the name of the
@@ -107,7 +106,7 @@ func Load(args []string, opt Options) (*Store, error) {
 	}
 	s.included, s.users.defined = map[ID]string{}, map[string]definition{}
 	err := l.loadAll(config.String(), cmd.options)
-	if len(l.mistakes) > 0 { // they came before err, and may have caused it
+	if len(l.mistakes) > 0 { // these errors came before err, and may have caused it
 		l.mistakes[0].More = l.mistakes[1:]
 		return nil, l.mistakes[0]
 	}
@@ -134,23 +133,24 @@ var errIncludeDepth = errors.New("too many levels of include")
 
 // loader reads a config file into a Store that nobody else sees yet.
 type loader struct {
-	s         *Store
-	table     map[string]directive
-	again     [maxSettings]bool // a further line adds to what earlier ones said
-	mainLines int               // how many lines the main file has
-	inOptions bool              // it has come to the command line
+	s     *Store
+	table map[string]directive
+	// again marks the settings that an earlier line has set. Further lines of a list then append to it.
+	again     [maxSettings]bool
+	mainLines int  // how many lines the main file has
+	inOptions bool // now reading command-line options
 	mistakes  []*FileError
-	alien     *line // the first that looks like the setting of a module
+	alien     *line // the first line that looks like an unknown module's setting
 }
 
 // line is one line of a config file.
 type line struct {
-	words []string // the first in lower case
-	num   int      // from 1
+	words []string // words[0] is in lower case
+	num   int      // 1-based line number
 	text  string   // without white space around
-	depth int      // of includes
+	depth int      // include nesting depth
 
-	isOption bool // it comes from the command line
+	isOption bool // the line comes from the command line
 }
 
 // loadAll reads the config file, the environment and the options of the command line.
@@ -162,7 +162,7 @@ func (l *loader) loadAll(config, options string) error {
 		return err
 	}
 	l.inOptions = true
-	return l.load(options, 0, 2+strings.Count(config, "\n")) // as further lines of the file
+	return l.load(options, 0, 2+strings.Count(config, "\n")) // line numbers continue from the file
 }
 
 // maxMistakes cuts the report short for a file that is not a config file at all.
@@ -213,7 +213,8 @@ func (l *loader) wrong(ln *line, reason string) error {
 	return &FileError{Version: l.s.opt.Version, Line: ln.num, Text: ln.redacted(), Option: ln.option(), Reason: reason}
 }
 
-// beforePassword lists what a password or its hash follows: the sign of an ACL rule, or the end of a name.
+// beforePassword lists the strings that may precede a password or its hash: ACL rule prefixes, and endings of setting
+// names.
 var beforePassword = []string{">", "<", "#", "!", "-pass", "_pass", "requirepass"}
 
 // redacted returns the text of the line up to its first secret. In a malformed line, nobody knows where a secret ends.
@@ -238,13 +239,13 @@ func (ln *line) option() string {
 	switch {
 	case !ln.isOption:
 		return ""
-	case strings.HasPrefix(name, `"`): // it lacked the two dashes
+	case strings.HasPrefix(name, `"`): // the argument had no leading "--"
 		return name
 	}
 	return "--" + name
 }
 
-// badDirective is the reason for a name that nobody knows.
+// badDirective is the error text for an unknown directive.
 const badDirective = "Bad directive or wrong number of arguments"
 
 // ignored are settings of older versions. They take one word and do nothing.
@@ -266,7 +267,7 @@ type directive struct {
 
 const anyNumber = int(^uint(0) >> 1)
 
-// directiveTable is a function because include leads back to it.
+// directiveTable returns the directives by name. A variable would form an initialization cycle through include.
 func directiveTable() map[string]directive {
 	return map[string]directive{
 		"include":        {1, 1, (*loader).include},
@@ -277,7 +278,7 @@ func directiveTable() map[string]directive {
 	}
 }
 
-// do obeys one line.
+// do applies one line.
 func (l *loader) do(ln *line) error {
 	name, args := ln.words[0], ln.words[1:]
 	if ignored[name] && len(args) == 1 {
@@ -383,7 +384,7 @@ func (l *loader) loadModule(ln *line) error {
 			}
 			continue
 		}
-		if l.again[id] { // as in Redis, a line for the setting itself counts, wherever it stands
+		if l.again[id] { // as in Redis, the setting's own line wins, wherever it is
 			continue
 		}
 		setting := *ln
@@ -399,7 +400,7 @@ func (l *loader) loadModule(ln *line) error {
 	return nil
 }
 
-// sentinel keeps a line for Sentinel. Alone the word only asks for its mode.
+// sentinel stores a "sentinel ..." line. The bare word only selects Sentinel mode, and is skipped.
 func (l *loader) sentinel(ln *line) error {
 	if len(ln.words) == 1 {
 		return nil
@@ -424,7 +425,7 @@ func (l *loader) moduleSetting(ln *line) error {
 	return nil
 }
 
-// finish checks what no single line can be wrong about.
+// finish validates combinations of settings, and warns about settings that have no effect.
 func (l *loader) finish() error {
 	s := l.s
 	if s.Bool(ClusterEnabled) && s.Primary() != (Primary{}) {

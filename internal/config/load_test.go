@@ -193,7 +193,7 @@ func TestLoadIncludes(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	if s.File() != "/data/main.conf" {
-		t.Errorf("file %s", s.File())
+		t.Errorf("File = %s, want /data/main.conf", s.File())
 	}
 }
 
@@ -214,7 +214,7 @@ sentinel myid x
 	}
 	d := s.Directives()
 	if !slices.Equal(d.Renames, []Rename{{"KEYS", ""}, {"get", "GET2"}}) {
-		t.Errorf("renames %v", d.Renames)
+		t.Errorf("Renames = %v, want KEYS removed and get renamed to GET2", d.Renames)
 	}
 	got := fmt.Sprintf("%q %q %q %v", d.Users, d.Modules, d.Settings, d.Sentinel)
 	const want = `[["bob" "on" ">a b"] ["default" "off"]] [["/x/y.so" "a" "b"]] [["json.max-path-limit" "5"]] ` +
@@ -223,7 +223,8 @@ sentinel myid x
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	if !s.Sentinel() || s.Int(Port) != 26379 || s.Bool(ProtectedMode) {
-		t.Errorf("sentinel %v, port %d, protected %v", s.Sentinel(), s.Int(Port), s.Bool(ProtectedMode))
+		t.Errorf("sentinel %v, port %d, protected %v, want true, 26379, false",
+			s.Sentinel(), s.Int(Port), s.Bool(ProtectedMode))
 	}
 }
 
@@ -279,7 +280,7 @@ func TestLoadWithoutFiles(t *testing.T) {
 	_, err := Load([]string{"x.conf"}, Options{WorkDir: "/data"})
 	var open *OpenError
 	if !errors.As(err, &open) || !errors.Is(err, errNoFS) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an OpenError wrapping errNoFS", err)
 	}
 	fsys := vfs.NewFaulty(tree(t, map[string]string{"/data/x.conf": "hz 5"}), func(op vfs.Op) vfs.Fault {
 		if op.Kind == vfs.OpOpen {
@@ -289,7 +290,7 @@ func TestLoadWithoutFiles(t *testing.T) {
 	})
 	_, err = Load([]string{"x.conf"}, Options{FS: Files(fsys), WorkDir: "/data"})
 	if !errors.As(err, &open) || !errors.Is(err, fs.ErrPermission) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an OpenError wrapping ErrPermission", err)
 	}
 }
 
@@ -314,7 +315,7 @@ func TestSettingsOfRelatives(t *testing.T) {
 	} {
 		s, logged, err := environ(t, line+"\nhz 20", nil)
 		if err != nil || s.Int(Hz) != 20 || len(logged) != 1 || !strings.Contains(logged[0], server) {
-			t.Errorf("%s: %v, logged %q", line, err, logged)
+			t.Errorf("%s: error %v, logged %q, want it skipped with one warning naming %s", line, err, logged, server)
 		}
 	}
 }
@@ -342,7 +343,7 @@ func TestWordsOfNewerServers(t *testing.T) {
 		"role readers +@read":               "no ACL roles",
 	} {
 		if _, _, err := environ(t, line, nil); err == nil || !strings.Contains(err.Error(), reason) {
-			t.Errorf("%s: %v", line, err)
+			t.Errorf("%s: got %v, want an error containing %q", line, err, reason)
 		}
 	}
 }
@@ -362,7 +363,7 @@ func TestMisspeltNamesGetASuggestion(t *testing.T) {
 		}
 	}
 	if got := suggestVariable("SIGRUN_REQUIRE_PASS_FILE"); got != " Did you mean SIGRUN_REQUIREPASS_FILE?" {
-		t.Errorf("the suggestion for a variable is %q", got)
+		t.Errorf("suggestion = %q, want SIGRUN_REQUIREPASS_FILE", got)
 	}
 }
 
@@ -373,7 +374,7 @@ func TestMistypedPolicyListsAllPolicies(t *testing.T) {
 	inCommand := set(load(t, ""), "maxmemory-policy", "x")
 	for _, err := range []error{inFile, inVariable, inOption, inCommand} {
 		if !strings.Contains(errText(err), "noeviction"+addedPolicies) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want an error that lists all policies", err)
 		}
 	}
 }

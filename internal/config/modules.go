@@ -54,7 +54,7 @@ func Define(r Row) ID {
 // Module says how the loadmodule line of another server's config file applies to a built-in module.
 type Module struct {
 	File   string // a part of the name of the module's file, in lower case; "" if no server loads it from a file
-	Prefix string // of the names of its settings
+	Prefix string // common prefix of the module's setting names
 	// Renamed has the settings whose names differ from the module's old arguments by more than the prefix and the
 	// punctuation. Its keys are those arguments, in lower case and without punctuation.
 	Renamed map[string]string
@@ -92,11 +92,11 @@ func (m Module) Setting(argument string) (id ID, ok bool) {
 	return 0, false
 }
 
-// switchWords are the values that the arguments of modules have for a switch, and what they mean.
+// switchWords maps the boolean values of module arguments to "yes" or "no".
 var switchWords = map[string]string{"true": "yes", "1": "yes", "yes": "yes", "false": "no", "0": "no", "no": "no"}
 
-// Value translates the value that an argument of the module has into that of its setting. It returns a word that it
-// does not understand as it is.
+// Value converts the value of a loadmodule argument to a value for setting id. An unrecognized word is returned
+// unchanged.
 func (m Module) Value(id ID, word string) string {
 	switch k := table[id].kind.(type) {
 	case boolKind:

@@ -32,10 +32,9 @@ type rewriter struct {
 	lines func() []RewriteLine
 }
 
-// OnRewrite has lines asked, by Rewrite, for every line with one of names, such
-// as "user", "loadmodule", "sentinel monitor" or a module's setting. Lines in
-// the file with these names that lines does not return are removed. lines must
-// not call Set, Assign or Rewrite.
+// OnRewrite registers lines as the callback that gives Rewrite all lines for the named directives, such as "user",
+// "loadmodule", "sentinel monitor" or a module's setting. Other lines with these names are removed from the file. lines
+// must not call Set, Assign or Rewrite.
 func (s *Store) OnRewrite(lines func() []RewriteLine, names ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,7 +67,8 @@ func (s *Store) rewrite(all bool) error {
 	}
 	text := revision{s, all}.of(string(old))
 	write := s.opt.FS.WriteFileAtomic
-	if s.opt.Sentinel { // its votes depend on the file, even if the folder is read-only or the disk is full
+	// A Sentinel must persist its votes, even if the directory is read-only or the disk is full.
+	if s.opt.Sentinel {
 		write = s.opt.FS.WriteFileAnyhow
 	}
 	if err := write(s.file, []byte(text), cmp.Or(s.opt.FS.Perm(s.file), configPerm)); err != nil {
@@ -85,10 +85,10 @@ func (s *Store) logRewrite(level int64, outcome string) {
 	}
 }
 
-// RewriteError is why the system kept Rewrite from its work.
+// RewriteError wraps the file system error that made Rewrite fail.
 type RewriteError struct{ Err error }
 
-// Error is the reply, without the code that a reply starts with.
+// Error returns the text of the error reply, without the error code.
 func (e *RewriteError) Error() string { return "Rewriting config file: " + vfs.Reason(e.Err) }
 
 // Unwrap is the error of the file system.
@@ -169,8 +169,8 @@ func (v revision) leavesOut(id ID) bool {
 	return id == ReplicaOf && v.store.Bool(ClusterEnabled) || id == Save && v.store.opt.Sentinel
 }
 
-// adds reports whether a file that has no line of a setting gets one: usually if it must,
-// but for a few settings Valkey's default counts only if it is written down.
+// adds reports whether to append a setting that the file does not mention. That is normally must. A few settings behave
+// differently when unset than when set to Valkey's default, and are appended only if they were set explicitly.
 func (v revision) adds(id ID, must bool) bool {
 	if id == IOThreads || id == ActiveDefrag || id == ActiveDefragIgnoreBytes {
 		return v.store.given[id]
@@ -181,9 +181,9 @@ func (v revision) adds(id ID, must bool) bool {
 // draft is a config file while it is rewritten.
 type draft struct {
 	lines  []string
-	places map[string][]int // where lines of a name are that no new line has taken yet
-	drops  map[string]bool  // names whose former lines go
-	signed bool             // the signature is there
+	places map[string][]int // name → indexes of old lines not yet replaced
+	drops  map[string]bool  // names whose unreplaced old lines are removed
+	signed bool             // lines contains the signature comment
 }
 
 func readDraft(old string, rewriters []rewriter) *draft {
@@ -218,8 +218,8 @@ func readDraft(old string, rewriters []rewriter) *draft {
 	return d
 }
 
-// directiveName is the name of what a line sets: a setting's present name, or a
-// directive's, for sentinel with the word after it.
+// directiveName returns the canonical name of the setting or directive on a line. For "sentinel", the name includes the
+// next word.
 func directiveName(text string, known map[string]bool) (name string, ok bool) {
 	words, ok := SplitWords(text)
 	if !ok || len(words) == 0 {
@@ -235,11 +235,10 @@ func directiveName(text string, known map[string]bool) (name string, ok bool) {
 	return name, known[name] || relativeWith(name) != ""
 }
 
-// drop has the former lines of name that no new line takes removed.
+// drop marks the old lines for name for removal, unless put replaces them.
 func (d *draft) drop(name string) { d.drops[name] = true }
 
-// put writes a line of name in the place of a former one. If there is none left
-// it is added at the end, but only with force.
+// put replaces the next old line for name with text. If none is left, it appends text, but only if force is set.
 func (d *draft) put(name, text string, force bool) {
 	if places := d.places[name]; len(places) > 0 {
 		d.lines[places[0]] = text
@@ -256,8 +255,8 @@ func (d *draft) put(name, text string, force bool) {
 	d.lines = append(d.lines, text)
 }
 
-// text is the file without the dropped lines. Each run of empty lines is cut to
-// one, the last to none: so to rewrite a file twice changes nothing more.
+// text returns the file without the dropped lines. It collapses runs of blank lines and removes trailing ones, so that
+// rewriting is idempotent.
 func (d *draft) text() string {
 	for name, places := range d.places {
 		if !d.drops[name] {
@@ -268,7 +267,7 @@ func (d *draft) text() string {
 		}
 	}
 	var b strings.Builder
-	empty := false // lines are held back
+	empty := false // a blank line is pending
 	for i, l := range d.lines {
 		if l == "" {
 			empty = true

@@ -133,11 +133,11 @@ func TestRewriteInCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := content(t, fsys); strings.Contains(got, "replicaof") {
-		t.Errorf("got %s", got)
+		t.Errorf("the file is %q, want no replicaof line", got)
 	}
 }
 
-// TestRewriteThreads: one thread, Valkey's default, is written down if somebody wants it.
+// An explicitly set io-threads is written to the file, even if it is 1, Valkey's default.
 func TestRewriteThreads(t *testing.T) {
 	for _, n := range []string{"1", "3"} {
 		fsys := tree(t, map[string]string{"/data/t.conf": "hz 20\n"})
@@ -146,7 +146,7 @@ func TestRewriteThreads(t *testing.T) {
 			t.Fatal(err)
 		}
 		if again := start(t, fsys); !again.IsGiven(IOThreads) || again.Int(IOThreads) != s.Int(IOThreads) {
-			t.Errorf("%s threads: the file is %s", n, content(t, fsys))
+			t.Errorf("the file is %q, want it to set io-threads %s", content(t, fsys), n)
 		}
 	}
 }
@@ -166,16 +166,16 @@ func TestRewriteAll(t *testing.T) {
 		case bindKind, wordsKind, secretsKind, replicaOfKind:
 			want = false
 		}
-		want = want || id == QuorumName // it may be empty, but is not by default
+		want = want || id == QuorumName // optional, but has a non-empty default
 		if id == IOThreads || id == ActiveDefrag || id == ActiveDefragIgnoreBytes {
-			want = false // nobody has set it, which is not what its default says
+			want = false // written only if set explicitly
 		}
 		if strings.Contains(got, "\n"+id.Name()+" ") != want && id != Hz {
 			t.Errorf("%s: want it %v", id.Name(), want)
 		}
 	}
 	if again := start(t, fsys); flat(again.Get("*")) != flat(s.Get("*")) {
-		t.Error("the file means something else")
+		t.Error("the rewritten file loads with different settings")
 	}
 }
 
@@ -223,14 +223,14 @@ func TestSentinelRewritesWhereNoFileCanBeMade(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := s.Rewrite(); err != nil || !strings.Contains(content(t, fsys), signature) {
-			t.Errorf("%v: %v, and the file has %q", cause, err, content(t, fsys))
+			t.Errorf("%v: Rewrite = %v, file %q, want a rewritten file", cause, err, content(t, fsys))
 		}
 	}
 }
 
 func TestRewriteWithoutFile(t *testing.T) {
 	if err := New(Options{}).Rewrite(); !errors.Is(err, ErrNoFile) {
-		t.Errorf("got %v", err)
+		t.Errorf("Rewrite = %v, want ErrNoFile", err)
 	}
 	fsys := tree(t, map[string]string{"/data/t.conf": "hz 20\n"})
 	s := start(t, fsys)
@@ -241,7 +241,7 @@ func TestRewriteWithoutFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := content(t, fsys); !strings.Contains(got, "\nhz 20\n") {
-		t.Errorf("got %s", got)
+		t.Errorf("the file is %q, want the line hz 20", got)
 	}
 }
 
@@ -262,14 +262,14 @@ func TestRewriteFails(t *testing.T) {
 		armed = true
 		err := s.Rewrite()
 		var failed *RewriteError
-		// Without its mode the file gets that of a new one.
+		// A failed Stat is harmless: the file then gets the default mode.
 		if hit && kind != vfs.OpRemove && kind != vfs.OpStat &&
 			(!errors.As(err, &failed) || err.Error() != "Rewriting config file: Permission denied") {
-			t.Errorf("%v fails: got %v", kind, err)
+			t.Errorf("%v fails: got %v, want a RewriteError with Permission denied", kind, err)
 		}
 		got := content(t, mem)
 		if got != before && (!strings.HasPrefix(got, before) || !strings.HasSuffix(got, "percentiles 50 99 99.9\n")) {
-			t.Errorf("%v fails: the file is\n%s", kind, got)
+			t.Errorf("%v fails: the file is %q, want the complete old or new file", kind, got)
 		}
 		if err != nil && kind != vfs.OpSyncDir && got != before {
 			t.Errorf("%v fails: the file has changed", kind)
@@ -277,9 +277,9 @@ func TestRewriteFails(t *testing.T) {
 	}
 }
 
-// FuzzLoad: no file panics; what loads is written, loads again and means the
-// same. Written again and again it stays as it is, at the latest the third time:
-// a default takes the place of another class's limit before that one is added.
+// FuzzLoad checks that no file causes a panic, and that a file that loads has the same settings after a rewrite.
+// Repeated rewrites must be stable by the third: earlier, a default output limit may take the line of another client
+// class, whose limit is then appended.
 func FuzzLoad(f *testing.F) {
 	for _, seed := range []string{
 		"", "hz 20\n\n# x\nsave 1 1\nsave 2 2\n", "bind \"127.0.0.1 -::1\"\nmaxmemory 1gb", "user a on\nfoo.bar 1\n",
@@ -315,7 +315,7 @@ func FuzzLoad(f *testing.F) {
 			after[i] = content(t, fsys)
 		}
 		if after[1] != after[2] {
-			t.Fatalf("%q became %q and then %q", lines, once, after)
+			t.Fatalf("%q became %q and then %q, want the last two rewrites equal", lines, once, after)
 		}
 	})
 }
@@ -326,6 +326,6 @@ func TestRewriteDoesNotRepeatIncludedSavePoints(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := start(t, fsys).Text(Save); got != "60 1" {
-		t.Errorf("save is %q", got)
+		t.Errorf("save = %q, want %q", got, "60 1")
 	}
 }

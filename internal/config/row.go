@@ -9,14 +9,14 @@ type Flags uint16
 const (
 	Immutable   Flags = 1 << iota // fixed once the server runs
 	Hidden                        // CONFIG GET shows it only under its full name
-	Sensitive                     // its value is kept out of logs, histories and a quorum group's files
+	Sensitive                     // kept out of logs, histories and a quorum group's files
 	Protected                     // enable-protected-configs decides who may set it
-	Volatile                      // hooks run even if it is set to what it was: what it stands for may have changed
+	Volatile                      // hooks run even for an unchanged value, e.g. to reload a file
 	DenyLoading                   // refused while the data set loads
-	MultiArg                      // its value is a list of words
-	Debug                         // its value belongs in a crash report
+	MultiArg                      // takes a list of words
+	Debug                         // included in crash reports
 	NoEffect                      // accepted for compatibility; the log says once that the server does not act on it
-	Local                         // it belongs to one machine, so a quorum group does not share it
+	Local                         // specific to one machine, so not shared in a quorum group
 )
 
 // row is one setting. def is its default as a file would spell it, without
@@ -33,9 +33,8 @@ type row struct {
 // has reports whether the setting has all of the flags f.
 func (r *row) has(f Flags) bool { return r.flags&f == f }
 
-// parse turns the words that follow the name into a value. One word that holds
-// the whole list of a MultiArg setting is taken apart: CONFIG SET gives no
-// other, and a file may quote the list.
+// parse converts the words after the setting's name to a value. For a MultiArg setting, a single word is split into a
+// list: CONFIG SET always passes one word, and a file may quote the list.
 func (r *row) parse(in input) (stored, error) {
 	if !r.has(MultiArg) {
 		if len(in.words) != 1 {

@@ -10,16 +10,16 @@ func TestEveryRowIsSound(t *testing.T) {
 	s := New(Options{WorkDir: "/data"})
 	for _, id := range All() {
 		if got, ok := Lookup(strings.ToUpper(id.Name())); !ok || got != id {
-			t.Errorf("%s: Lookup gives %d, %v", id.Name(), got, ok)
+			t.Errorf("%s: Lookup = %d, %v, want %d, true", id.Name(), got, ok, id)
 		}
 		if id.Name() != strings.ToLower(id.Name()) || id.Alias() != strings.ToLower(id.Alias()) {
 			t.Errorf("%s: names must be in lower case", id.Name())
 		}
 		if !s.IsDefault(id) {
-			t.Errorf("%s: a new Store has not its default", id.Name())
+			t.Errorf("%s: a new Store does not have the default value", id.Name())
 		}
 		if _, isNumber := table[id].kind.(numberKind); isNumber && id.Flags()&MultiArg != 0 {
-			t.Errorf("%s: a number is one word", id.Name())
+			t.Errorf("%s: a numeric setting must not be MultiArg", id.Name())
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestDefaults(t *testing.T) {
 	}
 	for _, p := range s.Get("*") {
 		if id, _ := Lookup(p.Name); id.Flags()&Hidden != 0 {
-			t.Errorf("%s is shown", p.Name)
+			t.Errorf("CONFIG GET * shows the hidden setting %s", p.Name)
 		}
 	}
 }

@@ -40,7 +40,7 @@ const (
 	AuditDenied                   // refused commands
 	AuditAdmin                    // commands of the category admin, writes without keys, and changed users
 	AuditWrite                    // commands that change data
-	AuditRead                     // commands that read them
+	AuditRead                     // commands that read data
 )
 
 var auditEvents = flagEnum(nil, "none", "auth", "denied", "admin", "write", "read")

@@ -29,7 +29,7 @@ var loggingRows = []row{
 		id: CommandLogSlowExecutionMaxLen, name: "commandlog-slow-execution-max-len", alias: "slowlog-max-len",
 		kind: unsigned(0, math.MaxInt64), def: "128",
 	},
-	// Those of Redis 8.8 and Valkey 9.2, which Valkey 9.1 lacks.
+	// Settings from Redis 8.8 and Valkey 9.2 that Valkey 9.1 lacks.
 	{
 		id: SlowLogEntryMaxArgc, name: "slowlog-entry-max-argc", kind: integer(2, math.MaxInt32), def: "32",
 		flags: Hidden,

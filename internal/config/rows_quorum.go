@@ -23,7 +23,7 @@ var quorumRows = []row{
 	{id: QuorumTimeout, name: "quorum-timeout", kind: integer(300, 60_000), def: "1000", flags: Hidden | Local},
 }
 
-// wordsKind is a list of words: []string. Whoever uses the setting checks them.
+// wordsKind is a list of words: []string. The code that uses the setting validates them.
 type wordsKind struct{ bindKind }
 
 func (wordsKind) parse(in input) (stored, error) {
@@ -31,7 +31,8 @@ func (wordsKind) parse(in input) (stored, error) {
 	return stored{str: strings.Join(words, " "), list: words}, nil
 }
 
-// minSecretLength is that of quorum-secret, in bytes. Whoever reaches the quorum port can test guesses offline.
+// minSecretLength is the minimum length of quorum-secret, in bytes. Anyone who can reach the quorum port can test
+// guesses offline.
 const minSecretLength = 32
 
 const errSecrets = reason("expected one or two secrets of at least 32 random characters each, " +
@@ -41,7 +42,7 @@ const errSecrets = reason("expected one or two secrets of at least 32 random cha
 type secretsKind struct{ wordsKind }
 
 func (k secretsKind) parse(in input) (stored, error) {
-	v, _ := k.wordsKind.parse(in) // it has no errors
+	v, _ := k.wordsKind.parse(in) // never fails
 	secrets := v.list.([]string)
 	if len(secrets) > 2 || slices.ContainsFunc(secrets, func(s string) bool { return len(s) < minSecretLength }) {
 		return stored{}, errSecrets
@@ -49,7 +50,7 @@ func (k secretsKind) parse(in input) (stored, error) {
 	return v, nil
 }
 
-// lines quote what a file would read otherwise.
+// lines quotes any secret that would otherwise be parsed differently when the file is loaded.
 func (secretsKind) lines(v, _ stored) []fileLine {
 	secrets, _ := v.list.([]string)
 	if len(secrets) == 0 {

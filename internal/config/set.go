@@ -13,8 +13,7 @@ type Caller struct {
 	Loading bool // the data set is being loaded
 }
 
-// ErrLoading refuses a setting that must wait until the data set is loaded. It
-// is answered as any command that must wait for that.
+// ErrLoading means that a setting cannot be changed while the data set loads. The client gets the usual LOADING error.
 var ErrLoading = errors.New("the data set is being loaded")
 
 // A SetError says why nothing was set.
@@ -23,7 +22,7 @@ type SetError struct {
 	Reason string // "" if the name is unknown
 }
 
-// Error is the reply, without the code that a reply starts with.
+// Error returns the text of the error reply, without the error code.
 func (e *SetError) Error() string {
 	if e.Reason == "" {
 		return fmt.Sprintf("Unknown option or number of arguments for CONFIG SET - '%s'", e.Name)
@@ -31,7 +30,7 @@ func (e *SetError) Error() string {
 	return fmt.Sprintf("CONFIG SET failed (possibly related to argument '%s') - %s", e.Name, e.Reason)
 }
 
-// change is one setting on its way through Set.
+// change holds the old and new value of one setting during Set.
 type change struct {
 	entry
 	old, new stored
@@ -122,7 +121,7 @@ func (u *update) parseAll(pairs []Pair) error {
 	return nil
 }
 
-// apply publishes the changes and runs the hooks, or takes all back.
+// apply publishes the changes and runs the hooks. If a hook fails, it rolls everything back.
 func (u *update) apply() error {
 	for _, c := range u.changes {
 		u.store.publish(c.id, c.new)
@@ -144,9 +143,9 @@ func (u *update) apply() error {
 	return nil
 }
 
-// call is a call of a hook, for the change of that name.
+// call records a hook that ran, and the name of the setting that triggered it.
 type call struct {
-	hook int // index
+	hook int // index in Store.hooks
 	name string
 }
 
@@ -170,7 +169,7 @@ func (u *update) runHooks() (ran []call, err error) {
 	return ran, nil
 }
 
-// takeBack publishes the old values and has the hooks that ran return to them.
+// takeBack restores the old values, and reruns the hooks in ran.
 func (u *update) takeBack(ran []call) {
 	for _, c := range slices.Backward(u.changes) {
 		u.store.publish(c.id, c.old)
@@ -184,13 +183,11 @@ func (u *update) takeBack(ran []call) {
 	}
 }
 
-// TakingBack reports whether the old values come back, because a Set has failed. It is
-// for hooks.
+// TakingBack tells a hook whether it is being called to restore the old values after a failed Set.
 func (s *Store) TakingBack() bool { return s.takingBack }
 
-// Assign sets one setting to words for the server itself, as when REPLICAOF
-// makes it a replica: no flag of the setting refuses it and no hook runs. The
-// error is the reason that words are no value of the setting.
+// Assign changes a setting on the server's own behalf, as REPLICAOF does. It ignores flags such as Immutable and runs
+// no hooks. It fails only if words is not a valid value.
 func (s *Store) Assign(id ID, words ...string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// set is CONFIG SET with words in turn name and value, by a local client.
+// set runs CONFIG SET as a local client. words alternates names and values.
 func set(s *Store, words ...string) error {
 	var pairs []Pair
 	for i := 0; i < len(words); i += 2 {
@@ -122,13 +122,13 @@ func TestSetRefuses(t *testing.T) {
 func TestProtectedSettings(t *testing.T) {
 	for _, c := range []struct {
 		mode          string
-		local, remote bool // whether such a client may
+		local, remote bool // whether each kind of client may set protected settings
 	}{{"no", false, false}, {"yes", true, true}, {"local", true, false}} {
 		s := load(t, "enable-protected-configs "+c.mode)
 		for _, local := range []bool{true, false} {
 			err := s.Set([]Pair{{"dbfilename", "x"}}, Caller{Local: local})
 			if want := local && c.local || !local && c.remote; (err == nil) != want {
-				t.Errorf("%s, local %v: %v", c.mode, local, err)
+				t.Errorf("%s, local %v: Set = %v, want success: %v", c.mode, local, err, want)
 			}
 		}
 	}
@@ -138,10 +138,10 @@ func TestSetWhileLoading(t *testing.T) {
 	s := New(Options{})
 	loading := Caller{Local: true, Loading: true}
 	if err := s.Set([]Pair{{"appendonly", "yes"}}, loading); !errors.Is(err, ErrLoading) {
-		t.Errorf("got %v", err)
+		t.Errorf("setting appendonly: got %v, want ErrLoading", err)
 	}
 	if err := s.Set([]Pair{{"hz", "5"}}, loading); err != nil {
-		t.Errorf("got %v", err)
+		t.Errorf("setting hz: got %v, want nil", err)
 	}
 }
 
@@ -149,10 +149,10 @@ func TestSetWhileLoading(t *testing.T) {
 func TestSetByBothNames(t *testing.T) {
 	s := New(Options{})
 	if err := set(s, "replica-priority", "3", "slave-priority", "4"); err != nil || s.Int(ReplicaPriority) != 4 {
-		t.Errorf("got %d, %v", s.Int(ReplicaPriority), err)
+		t.Errorf("replica-priority = %d, %v, want 4", s.Int(ReplicaPriority), err)
 	}
 	if err := set(s, "slave-priority", "5", "replica-priority", "6"); err != nil || s.Int(ReplicaPriority) != 6 {
-		t.Errorf("got %d, %v", s.Int(ReplicaPriority), err)
+		t.Errorf("replica-priority = %d, %v, want 6", s.Int(ReplicaPriority), err)
 	}
 }
 
@@ -194,13 +194,13 @@ func TestFailedHookTakesAllBack(t *testing.T) {
 	var seen []int64
 	s.OnApply(func() error {
 		if s.TakingBack() != (len(seen) > 0) {
-			t.Errorf("taking back: %v, after %v", s.TakingBack(), seen)
+			t.Errorf("rolling back = %v after the values %v, want %v", s.TakingBack(), seen, len(seen) > 0)
 		}
 		seen = append(seen, s.Int(Hz))
 		return nil
 	}, Hz)
 	s.OnApply(func() error {
-		t.Error("a hook was called for what comes after the mistake")
+		t.Error("a later hook ran after a hook had failed")
 		return nil
 	}, Timeout)
 	s.OnApply(func() error {
@@ -211,22 +211,22 @@ func TestFailedHookTakesAllBack(t *testing.T) {
 	}, Port)
 	err := set(s, "hz", "50", "save", "", "port", "1", "timeout", "3")
 	if want := failure("port", "Unable to listen on this port. Check server logs."); errText(err) != want {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want %s", err, want)
 	}
 	if !slices.Equal(seen, []int64{50, 10}) {
-		t.Errorf("the hook of hz saw %v", seen)
+		t.Errorf("the hook for hz saw %v, want [50 10]", seen)
 	}
 	for _, id := range All() {
 		if !s.IsDefault(id) {
-			t.Errorf("%s is %s", id.Name(), s.Text(id))
+			t.Errorf("%s = %s, want its default", id.Name(), s.Text(id))
 		}
 	}
 	if len(s.SavePoints()) != 3 {
-		t.Errorf("save points: %v", s.SavePoints())
+		t.Errorf("SavePoints = %v, want the 3 defaults", s.SavePoints())
 	}
 	const want = "Failed applying new configuration. Possibly related to new port setting. Restoring previous settings."
 	if !slices.Equal(logged, []string{want}) {
-		t.Errorf("logged %q", logged)
+		t.Errorf("logged %q, want %q", logged, want)
 	}
 }
 
@@ -249,7 +249,7 @@ func TestIneffectiveIsToldOnce(t *testing.T) {
 		}
 	}
 	if len(logged) != 1 || !strings.Contains(logged[0], "'"+name+"'") {
-		t.Errorf("logged %q", logged)
+		t.Errorf("logged %q, want one line naming %s", logged, name)
 	}
 }
 
@@ -259,12 +259,12 @@ func TestAssign(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.Primary() != (Primary{"example.org", 6380}) || s.Text(ReplicaOf) != "example.org 6380" {
-		t.Errorf("got %v, %q", s.Primary(), s.Text(ReplicaOf))
+		t.Errorf("Primary = %v, text %q, want example.org 6380", s.Primary(), s.Text(ReplicaOf))
 	}
 	if err := s.Assign(ReplicaOf, "no", "one"); err != nil || s.Primary() != (Primary{}) || !s.IsDefault(ReplicaOf) {
-		t.Errorf("got %v, %v", s.Primary(), err)
+		t.Errorf("Primary = %v, %v, want no primary", s.Primary(), err)
 	}
 	if err := s.Assign(ReplicaOf, "a", "b"); errText(err) != "Invalid primary port" {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want Invalid primary port", err)
 	}
 }

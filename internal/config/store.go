@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/base/invariant"
 )
 
-// Options are what a Store needs from the world. All of it may be left out.
+// Options holds a Store's external dependencies. All fields are optional.
 type Options struct {
 	// FS is where files are read and written. Without it there is no include,
 	// no Rewrite, and dir is not checked.
@@ -18,11 +18,10 @@ type Options struct {
 	WorkDir string
 	// Stdin is what "-" on the command line reads.
 	Stdin io.Reader
-	// Environ is the environment, as "NAME=value": settings in variables called
-	// SIGRUN_... count after those of the config file.
+	// Environ is the environment, as "NAME=value". Its SIGRUN_... variables override the config file.
 	Environ []string
-	// Memory is how much memory the process can have, in bytes, of which maxmemory
-	// may be a part; nil if that is not known.
+	// Memory returns the process's memory limit in bytes, the base for maxmemory as a percentage. It is nil if the
+	// limit is unknown.
 	Memory func() int64
 	// Version is named in the report of a broken config file.
 	Version string
@@ -30,14 +29,12 @@ type Options struct {
 	Sentinel bool
 	// Modules are those that a loadmodule line may name, because they are built in.
 	Modules []Module
-	// Log gets a line with one of the numbers of LogLevel.
+	// Log writes a log line. level is one of the Level constants.
 	Log func(level int64, line string)
-	// RenameCommand is asked for each rename-command line as it is read; to is
-	// "" to remove the command. Its error is the reason that the line is
-	// reported with.
+	// RenameCommand is called for each rename-command line as it is read; to is "" to remove the command. An error
+	// rejects the line.
 	RenameCommand func(from, to string) error
-	// DefineUser is asked for each user line as it is read, words[0] being the
-	// user's name.
+	// DefineUser is called for each user line as it is read. words[0] is the user's name.
 	DefineUser func(words []string) error
 }
 
@@ -54,8 +51,8 @@ type Store struct {
 	takingBack bool // see TakingBack
 	rewriters  []rewriter
 	defaults   [maxSettings]stored
-	given      [maxSettings]bool // set by anybody
-	warned     [maxSettings]bool // that setting it has no effect yet
+	given      [maxSettings]bool // settings that were set explicitly
+	warned     [maxSettings]bool // settings whose "no effect" notice was logged
 	file       string            // absolute name of the config file, or ""
 	directives Directives
 	includes   []string      // the absolute names or patterns of all include lines
@@ -69,7 +66,7 @@ type hook struct {
 	apply func() error
 }
 
-// New is a Store in which everything has its default, for a Sentinel its own.
+// New returns a Store with default values. A Sentinel has different defaults for port and protected-mode.
 func New(opt Options) *Store {
 	tableInUse.Store(true)
 	s := &Store{opt: opt}
@@ -90,7 +87,7 @@ func New(opt Options) *Store {
 // holds no data and has to be reachable.
 const sentinelPort = 26379
 
-// parseDefault is the default of r, which no check may refuse.
+// parseDefault returns r's default value. It panics if the default is invalid.
 func (s *Store) parseDefault(r *row) stored {
 	switch {
 	case r.id == Dir:
@@ -108,9 +105,9 @@ func (s *Store) parseDefault(r *row) stored {
 	return v
 }
 
-// scriptShare is the default of lua-memory-limit for a process that can have total bytes, 0 if
-// unknown. It is a quarter, because Go's heap grows to twice what is alive and the data need
-// room too. On a small machine it is usual, but at most half.
+// scriptShare returns the default of lua-memory-limit for a process limited to total bytes (0 if unknown). It is a
+// quarter of total, because Go's heap grows to twice its live size and the data needs memory too. On a small machine it
+// is raised to the usual default, but never above half of total.
 func scriptShare(total, usual int64) int64 {
 	if total == 0 {
 		return usual
@@ -118,7 +115,7 @@ func scriptShare(total, usual int64) int64 {
 	return min(max(total/4, usual), total/2)
 }
 
-// publish makes v the value of a setting. REQUIRES: mu, but in New and Load.
+// publish makes v the value of a setting. REQUIRES: mu, except in New and Load.
 func (s *Store) publish(id ID, v stored) {
 	s.vals[id].Store(&v)
 	s.nums[id].Store(v.num)
@@ -126,7 +123,7 @@ func (s *Store) publish(id ID, v stored) {
 
 func (s *Store) value(id ID) stored { return *s.vals[id].Load() }
 
-// Int is a number, the number of an enum, or a set of bits.
+// Int returns the value of a numeric, enum or bit-set setting.
 func (s *Store) Int(id ID) int64 {
 	if invariant.Enabled {
 		assertKind(id, isNumber)
@@ -134,7 +131,7 @@ func (s *Store) Int(id ID) int64 {
 	return s.nums[id].Load()
 }
 
-// Uint is a number that may be beyond the largest int64.
+// Uint returns the value of a numeric setting that may exceed math.MaxInt64.
 func (s *Store) Uint(id ID) uint64 { return uint64(s.Int(id)) }
 
 // Bool is a setting that is yes or no.
@@ -166,7 +163,7 @@ func (s *Store) IsGiven(id ID) bool {
 	return s.given[id]
 }
 
-// Words are those of a list of addresses or secrets, such as Bind. The caller does not change them.
+// Words returns the elements of a list setting, such as Bind. The caller must not modify them.
 func (s *Store) Words(id ID) []string { return listOf[[]string](s, id) }
 
 // SavePoints are the points of Save. The caller does not change them.
@@ -177,8 +174,7 @@ func (s *Store) OutputLimit(class ClientClass) OutputLimit {
 	return listOf[OutputLimits](s, ClientOutputBufferLimit)[class]
 }
 
-// Percentiles are those of LatencyTrackingInfoPercentiles, each from 0 to 100.
-// The caller does not change them.
+// Percentiles returns the value of LatencyTrackingInfoPercentiles, each from 0 to 100. The caller must not modify it.
 func (s *Store) Percentiles() []float64 {
 	return listOf[[]float64](s, LatencyTrackingInfoPercentiles)
 }
@@ -195,8 +191,8 @@ func listOf[T any](s *Store, id ID) T { return s.vals[id].Load().list.(T) }
 // Sentinel reports whether this is the Store of a Sentinel.
 func (s *Store) Sentinel() bool { return s.opt.Sentinel }
 
-// Allows reports whether a setting with the numbers AllowNobody, AllowAll and
-// AllowLocal lets a client in; local is one on this machine.
+// Allows reports whether a no/yes/local setting, such as enable-debug-command, permits a client. local means that the
+// client is on this machine.
 func (s *Store) Allows(id ID, local bool) bool {
 	n := s.Int(id)
 	return n == AllowAll || n == AllowLocal && local
@@ -215,7 +211,7 @@ func (s *Store) OnApply(apply func() error, ids ...ID) {
 	s.hooks = append(s.hooks, hook{ids, apply})
 }
 
-// warnIneffective logs, once for each setting, that it was set in vain. REQUIRES: mu.
+// warnIneffective logs, once per setting, that a NoEffect setting is ignored. REQUIRES: mu.
 func (s *Store) warnIneffective(id ID) {
 	if id.Effective() || s.warned[id] {
 		return
@@ -230,8 +226,7 @@ func (s *Store) log(level int64, line string) {
 	}
 }
 
-// assertKind panics unless the kind of a setting is what its reader takes it
-// for.
+// assertKind panics if a setting is read with the accessor for another type.
 func assertKind(id ID, is func(kind) bool) {
 	if !is(withoutSynonyms(table[id].kind)) {
 		panic("BUG: " + table[id].name + " is read as another kind of setting than it is")

@@ -20,37 +20,37 @@ notify-keyspace-events KEg$
 requirepass "a b"
 `)
 	if s.Uint(MaxMemory) != 1<<64-1 || s.Int(MaxMemoryClients) != -5 {
-		t.Errorf("maxmemory %d, maxmemory-clients %d", s.Uint(MaxMemory), s.Int(MaxMemoryClients))
+		t.Errorf("maxmemory %d, maxmemory-clients %d, want MaxUint64, -5", s.Uint(MaxMemory), s.Int(MaxMemoryClients))
 	}
 	if got := s.Words(Bind); !slices.Equal(got, []string{"127.0.0.1", "-::1"}) {
-		t.Errorf("bind %q", got)
+		t.Errorf("bind = %q, want 127.0.0.1 and -::1", got)
 	}
 	if got := s.Words(RDMABind); len(got) != 0 {
-		t.Errorf("rdma-bind %q", got)
+		t.Errorf("rdma-bind = %q, want none", got)
 	}
 	if got := s.SavePoints(); !slices.Equal(got, []SavePoint{{60, 5}, {1, 0}}) {
-		t.Errorf("save %v", got)
+		t.Errorf("save = %v, want [{60 5} {1 0}]", got)
 	}
 	if got := s.OutputLimit(ReplicaClient); got != (OutputLimit{1 << 20, 2 << 10, 3}) {
-		t.Errorf("limit %v", got)
+		t.Errorf("replica output limit = %v, want 1mb 2kb 3", got)
 	}
 	if got := s.OutputLimit(PubSubClient); got != (OutputLimit{32 << 20, 8 << 20, 60}) {
-		t.Errorf("limit %v", got)
+		t.Errorf("pubsub output limit = %v, want 32mb 8mb 60", got)
 	}
 	if got := s.Percentiles(); !slices.Equal(got, []float64{50, 99.9}) {
-		t.Errorf("percentiles %v", got)
+		t.Errorf("percentiles = %v, want [50 99.9]", got)
 	}
 	if got := s.OOMScores(); got != [3]int{-5, 0, 7} {
-		t.Errorf("oom-score-adj-values %v", got)
+		t.Errorf("oom-score-adj-values = %v, want [-5 0 7]", got)
 	}
 	if got := s.Int(NotifyKeyspaceEvents); got != NotifyKeyspace|NotifyKeyevent|NotifyGeneric|NotifyString {
-		t.Errorf("events %b", got)
+		t.Errorf("notify-keyspace-events = %b, want the bits of KEg$", got)
 	}
 	if got := s.String(RequirePass); got != "a b" {
-		t.Errorf("requirepass %q", got)
+		t.Errorf("requirepass = %q, want %q", got, "a b")
 	}
 	if got := New(Options{WorkDir: "/data"}).String(Dir); got != "/data" {
-		t.Errorf("dir %q", got)
+		t.Errorf("dir = %q, want /data", got)
 	}
 }
 
@@ -65,11 +65,11 @@ func TestReadsDoNotAllocate(t *testing.T) {
 		}
 	})
 	if allocs != 0 {
-		t.Errorf("%v allocations, sum %d", allocs, sum)
+		t.Errorf("%v allocations, want 0 (sum %d)", allocs, sum)
 	}
 }
 
-// Readers see every value whole while it changes, and the race detector agrees.
+// Readers never see a partially updated value, and there are no data races.
 func TestReadWhileSet(t *testing.T) {
 	s := New(Options{})
 	if err := set(s, "save", "1 1"); err != nil {
@@ -88,7 +88,7 @@ func TestReadWhileSet(t *testing.T) {
 				}
 				for _, p := range s.SavePoints() {
 					if p.Seconds != p.Changes {
-						t.Errorf("half a save point: %v", p)
+						t.Errorf("torn save point %v, want Seconds equal to Changes", p)
 						return
 					}
 				}

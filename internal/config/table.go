@@ -23,7 +23,7 @@ type entry struct {
 
 var (
 	entries []entry           // all names, aliases too, in ascending order
-	byName  = map[string]ID{} // the same names
+	byName  = map[string]ID{} // all names, aliases too
 
 	tableInUse atomic.Bool // a Store exists, so the table must not grow
 )
@@ -80,7 +80,7 @@ func IsSecret(name string) bool {
 	return found && table[id].has(Sensitive)
 }
 
-// MayBeSecret is IsSecret for a name that somebody has typed: an unknown name may be a misspelt requirepass.
+// MayBeSecret reports whether name is a Sensitive setting or is unknown, since it could be a misspelt requirepass.
 func MayBeSecret(name string) bool {
 	id, found := Lookup(name)
 	return !found || table[id].has(Sensitive)

@@ -17,20 +17,20 @@ type origin uint8
 const (
 	fromInclude origin = iota + 1
 	fromMainFile
-	fromArguments // or from standard input
+	fromArguments // the command line or standard input
 )
 
 // definition describes the line that defines a user.
 type definition struct {
 	origin origin
-	resets bool // it is in the main file, and its first rule is "reset"
+	resets bool // the line is in the main file, and its first rule is "reset"
 	index  int  // in Directives.Users
 }
 
 // userSources remembers where the users came from at the start.
 type userSources struct {
-	defined map[string]definition // by name
-	atStart map[string]string     // the line that a rewrite would have written then, by name
+	defined map[string]definition // keyed by user name
+	atStart map[string]string     // user name → the line a rewrite would have written at startup
 }
 
 // define adds a user's name and rules to d. It reports false for a duplicate.
@@ -87,7 +87,7 @@ func (u *userSources) forMainFile(all []RewriteLine, included map[string]bool) (
 		lines = append(lines, l)
 	}
 	for _, name := range slices.Sorted(maps.Keys(deleted)) {
-		if included[name] { // it will come back, but disabled and without permissions
+		if included[name] { // the include will recreate the user, so disable it and drop its permissions
 			lines = append(lines, RewriteLine{"user", "user " + Word(name) + " reset"})
 		}
 	}

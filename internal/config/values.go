@@ -6,14 +6,14 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// The numbers of AppendFsync.
+// The values of AppendFsync.
 const (
 	FsyncEverySec int64 = iota
 	FsyncAlways
 	FsyncNo
 )
 
-// The numbers of MaxMemoryPolicy.
+// The values of MaxMemoryPolicy.
 const (
 	EvictVolatileLRU int64 = iota
 	EvictVolatileLFU
@@ -29,14 +29,14 @@ const (
 	EvictAllKeysAdaptive
 )
 
-// The numbers of ValueCompression.
+// The values of ValueCompression.
 const (
 	CompressNothing int64 = iota
 	CompressIdle
 	CompressAuto
 )
 
-// The numbers of LogLevel, from the most talkative to silence.
+// The values of LogLevel, from most to least verbose.
 const (
 	LevelDebug int64 = iota
 	LevelVerbose
@@ -45,36 +45,35 @@ const (
 	LevelNothing
 )
 
-// The numbers of LogFormat.
+// The values of LogFormat.
 const (
 	LogLegacy int64 = iota
 	LogLogfmt
 	LogJSON
 )
 
-// The numbers of LogTimestampFormat.
+// The values of LogTimestampFormat.
 const (
 	TimestampLegacy int64 = iota
 	TimestampISO8601
 	TimestampMilliseconds
 )
 
-// The numbers of EnableDebugCommand, EnableModuleCommand and
-// EnableProtectedConfigs.
+// The values of EnableDebugCommand, EnableModuleCommand and EnableProtectedConfigs.
 const (
 	AllowNobody int64 = iota
 	AllowAll
 	AllowLocal // clients on the machine itself
 )
 
-// The numbers of SanitizeDumpPayload.
+// The values of SanitizeDumpPayload.
 const (
 	SanitizeNo int64 = iota
 	SanitizeYes
 	SanitizeClients
 )
 
-// The numbers of ReplDisklessLoad.
+// The values of ReplDisklessLoad.
 const (
 	DisklessLoadDisabled int64 = iota
 	DisklessLoadOnEmptyDB
@@ -82,26 +81,26 @@ const (
 	DisklessLoadFlushBeforeLoad
 )
 
-// The numbers of PropagationErrorBehavior.
+// The values of PropagationErrorBehavior.
 const (
 	PropagationErrorIgnore int64 = iota
 	PropagationErrorPanic
 	PropagationErrorPanicOnReplicas
 )
 
-// The numbers of ACLPubSubDefault.
+// The values of ACLPubSubDefault.
 const (
 	PubSubAllChannels int64 = iota
 	PubSubResetChannels
 )
 
-// The numbers of RDBVersionCheck.
+// The values of RDBVersionCheck.
 const (
 	RDBVersionStrict int64 = iota
 	RDBVersionRelaxed
 )
 
-// The numbers of OOMScoreAdj.
+// The values of OOMScoreAdj.
 const (
 	OOMScoreNo int64 = iota
 	OOMScoreRelative
@@ -114,7 +113,7 @@ var oomScoreAdjModes = enumKind{
 	numbers: []int64{OOMScoreNo, OOMScoreRelative, OOMScoreRelative, OOMScoreAbsolute},
 }
 
-// The numbers of Supervised.
+// The values of Supervised.
 const (
 	SupervisedUpstart int64 = iota
 	SupervisedSystemd
@@ -122,8 +121,8 @@ const (
 	SupervisedNo
 )
 
-// The bits of ShutdownOnSIGINT and ShutdownOnSIGTERM; none of them is the
-// default: save if there are save points.
+// The bits of ShutdownOnSIGINT and ShutdownOnSIGTERM. By default no bit is set, and the server saves if it has save
+// points.
 const (
 	ShutdownSave int64 = 1 << iota
 	ShutdownNoSave
@@ -135,27 +134,27 @@ const (
 
 var shutdownOptions = flagEnum(saveAndNoSave, "default", "save", "nosave", "now", "force", "safe", "failover")
 
-// The numbers of ClusterPreferredEndpointType.
+// The values of ClusterPreferredEndpointType.
 const (
 	EndpointIP int64 = iota
 	EndpointHostname
 	EndpointUnknown
 )
 
-// The numbers of ClusterConfigSaveBehavior.
+// The values of ClusterConfigSaveBehavior.
 const (
 	ClusterSaveSync int64 = iota
 	ClusterSaveBestEffort
 )
 
-// The numbers of TLSAuthClients.
+// The values of TLSAuthClients.
 const (
 	TLSAuthNo int64 = iota
 	TLSAuthYes
 	TLSAuthOptional
 )
 
-// The numbers of TLSAuthClientsUser.
+// The values of TLSAuthClientsUser.
 const (
 	TLSUserFromCN int64 = iota
 	TLSUserFromURI
@@ -170,7 +169,7 @@ func saveAndNoSave(bits int64) error {
 	return nil
 }
 
-// Limits are the settings about the forms of values.
+// Limits returns the settings that control how values are encoded, such as the listpack thresholds.
 func (s *Store) Limits() *value.Limits {
 	n := func(id ID) int { return int(min(s.Int(id), math.MaxInt)) }
 	return &value.Limits{

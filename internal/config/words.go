@@ -23,8 +23,7 @@ func SplitWords(line string) (words []string, ok bool) {
 	return words, true
 }
 
-// Word is s as a word of a config file: in double quotes if it holds quotes, for
-// then it would not be read as it is. It has no blanks.
+// Word formats s as one word of a config file, quoting it if it contains quotes. s must not contain white space.
 func Word(s string) string {
 	if strings.ContainsAny(s, `"'`) {
 		return quote(s)

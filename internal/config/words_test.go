@@ -26,7 +26,7 @@ func TestSplitWords(t *testing.T) {
 		{`"\x41\X41\x4g\x4"`, []string{"AX41x4gx4"}},
 		{`"\n\r\t\a\b\q\\\""`, []string{"\n\r\t\a\bq\\\""}},
 		{`'\n\''`, []string{`\n'`}},
-		{`'a\\'`, nil}, // the second backslash keeps the quote
+		{`'a\\'`, nil}, // the second backslash escapes the quote
 		{"a\vb\f", []string{"a\vb\f"}},
 		{"\va \v b", []string{"a", "b"}},
 		{"a\x00b", []string{"a"}},
@@ -64,7 +64,7 @@ func FuzzQuote(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s string) {
 		words, ok := SplitWords("x " + quote(s) + " y")
 		if !ok || !slices.Equal(words, []string{"x", s, "y"}) {
-			t.Fatalf("%q: got %q, %v", s, words, ok)
+			t.Fatalf("SplitWords = %q, %v, want x, %q, y", words, ok, s)
 		}
 	})
 }
@@ -75,10 +75,10 @@ func FuzzSplitWords(f *testing.F) {
 	f.Fuzz(func(t *testing.T, line string) {
 		words, ok := SplitWords(line)
 		if !ok && words != nil {
-			t.Fatalf("%q: words %q of a line with an open quote", line, words)
+			t.Fatalf("SplitWords(%q) failed but returned %q, want nil", line, words)
 		}
 		if total := strings.Join(words, ""); len(total) > len(line) {
-			t.Fatalf("%q: got %q", line, words)
+			t.Fatalf("SplitWords(%q) = %q, want no more bytes than the input", line, words)
 		}
 	})
 }
