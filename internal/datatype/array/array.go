@@ -66,7 +66,7 @@ func New(h *offheap.Heap) Array {
 	return a
 }
 
-// Word is what the record of the array's key holds.
+// Word returns the reference to the array that is stored in its key's record.
 func (a Array) Word() uint64 { return uint64(a.root) }
 
 func (a Array) header() []byte { return a.heap.Space().Bytes(a.root, int(rootSize)) }
@@ -112,8 +112,8 @@ func (a Array) Get(index uint64) (v Value, ok bool) {
 	return listpack.Get(c.pack, p), true
 }
 
-// Set stores a copy of v at index, and reports whether the place was empty. The index is at most MaxIndex. v has at
-// most MaxValue bytes, and is no view of this array.
+// Set stores a copy of v at index, and reports whether the index was unused. The index is at most MaxIndex. v has at
+// most MaxValue bytes, and must not point into this array.
 func (a Array) Set(index uint64, v Value) (added bool) {
 	added = a.chunks().set(element{index, v})
 	if added {
@@ -126,7 +126,7 @@ func (a Array) Set(index uint64, v Value) (added bool) {
 // minRun is the number of values from which it pays to build whole chunks of them.
 const minRun = 16
 
-// SetAll is Set for texts at consecutive indexes.
+// SetAll stores copies of texts at consecutive indexes, starting at first.
 func (a Array) SetAll(first uint64, texts [][]byte) {
 	if len(texts) < minRun || first < a.Length() {
 		for i, text := range texts {
@@ -144,7 +144,7 @@ func (a Array) SetAll(first uint64, texts [][]byte) {
 	}
 }
 
-// extend adds elements as new chunks. Their indexes rise, from Length or above.
+// extend adds elements as new chunks. Their indexes must be ascending, and at least Length.
 func (a Array) extend(elements []element) {
 	if n := len(elements); n > 0 {
 		a.chunks().store(elements)
@@ -154,7 +154,7 @@ func (a Array) extend(elements []element) {
 }
 
 // Delete removes the elements between two indexes, both included and in either order. It returns their number. The
-// cursor stays, even if nothing else does.
+// cursor is kept even if the array becomes empty.
 func (a Array) Delete(from, to uint64) (n int) {
 	low, high := min(from, to), max(from, to)
 	chunks := a.chunks()
@@ -183,7 +183,7 @@ func (a Array) Range(from, to uint64) iter.Seq2[uint64, Value] {
 	return func(yield func(uint64, Value) bool) { a.each(from, to, yield) }
 }
 
-// each calls yield for the elements of Range, and reports whether it has wanted all of them.
+// each calls yield for the elements between two indexes, in the order of Range. It returns false if yield did.
 func (a Array) each(from, to uint64, yield func(uint64, Value) bool) bool {
 	var room [maxElements]element
 	low, high := min(from, to), max(from, to)

@@ -40,7 +40,7 @@ func check(t heaptest.TB, a Array) {
 		t.Fatal(err)
 	}
 	if count != a.Count() || end != a.Length() || size != int(a.get(bytesField)) {
-		t.Fatalf("it has %d elements below %d in %d bytes, but the root says %v", count, end, size, a.header())
+		t.Fatalf("root = %v, want count %d, length %d, %d bytes", a.header(), count, end, size)
 	}
 }
 
@@ -64,7 +64,7 @@ func (m *model) set(index uint64, text string) {
 	_, had := m.want[index]
 	m.want[index] = text
 	if m.array().Set(index, Value{Bytes: []byte(text)}) == had {
-		m.t.Fatalf("setting %d does not see that it existed: %t", index, had)
+		m.t.Fatalf("Set(%d) = %t, want %t", index, had, !had)
 	}
 }
 
@@ -85,7 +85,7 @@ func (m *model) compare(from, to uint64) {
 	}
 	for index, v := range m.array().Range(from, to) {
 		if len(want) == 0 || index != want[0] || textOf(v) != m.want[index] {
-			m.t.Fatalf("from %d to %d: got %d %.20q", from, to, index, textOf(v))
+			m.t.Fatalf("Range(%d, %d) yields %d %.20q, want the model's next element", from, to, index, textOf(v))
 		}
 		want = want[1:]
 	}
@@ -95,12 +95,12 @@ func (m *model) compare(from, to uint64) {
 	for _, index := range []uint64{from, to} {
 		text, exists := m.want[index]
 		if v, ok := m.array().Get(index); ok != exists || textOf(v) != text {
-			m.t.Fatalf("at %d: got %.20q %t", index, textOf(v), ok)
+			m.t.Fatalf("Get(%d) = %.20q, %t, want %.20q, %t", index, textOf(v), ok, text, exists)
 		}
 	}
 }
 
-// fitRing walks back place by place. The model has elements.
+// fitRing applies FitRing to the array, and a naive version to the model, which must not be empty.
 func (m *model) fitRing(size uint64) {
 	m.array().FitRing(size)
 	length := slices.Max(m.indexes()) + 1
@@ -201,7 +201,8 @@ func TestModel(t *testing.T) {
 			"": func(t *rapid.T) {
 				check(t, m.array())
 				if m.array().Count() != len(m.want) || m.array().Next() != m.next {
-					t.Fatalf("%d elements, next %d", m.array().Count(), m.array().Next())
+					t.Fatalf("Count, Next = %d, %d, want %d, %d",
+						m.array().Count(), m.array().Next(), len(m.want), m.next)
 				}
 			},
 		})
@@ -237,7 +238,7 @@ func TestLargeArrayIsSavedWhileItChanges(t *testing.T) {
 	defer loaded.Free()
 	check(t, Of(loaded.Object))
 	if !bytes.Equal(loaded.RDB(), m.held.RDB()) {
-		t.Error("it loads as another array")
+		t.Error("the loaded array differs from the saved one")
 	}
 	if moved == 0 {
 		t.Error("no block has moved")
@@ -272,7 +273,8 @@ func TestBytesPerElement(t *testing.T) {
 			}
 		}
 		if got := float64(a.Size()) / float64(a.Count()); got > c.limit || int64(a.Size()) != h.Used() {
-			t.Errorf("%s: %.1f bytes each; it counts %d of %d", c.name, got, a.Size(), h.Used())
+			t.Errorf("%s: %.1f bytes each, Size %d; want at most %.1f, Size %d",
+				c.name, got, a.Size(), c.limit, h.Used())
 		}
 	}
 }
@@ -291,7 +293,7 @@ func TestDamagedArraysAreRefused(t *testing.T) {
 	} {
 		_, err := cmdtest.Load(h, rdb.TypeRedisArray, []byte(body))
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q gives %v", body, err)
+			t.Errorf("Load(%q) = %v, want an error with %q", body, err, want)
 		}
 	}
 }

@@ -14,9 +14,9 @@ import (
 // A value that is too long for the limit has a chunk to itself.
 const (
 	denseMark   = -1
-	maxElements = 64              // of a dense chunk; a sparse one has half as many
-	maxEntries  = 1 + maxElements // of the listpack
-	maxBytes    = 2048            // of a listpack with several elements
+	maxElements = 64              // elements per dense chunk; a sparse chunk holds half as many
+	maxEntries  = 1 + maxElements // listpack entries per chunk
+	maxBytes    = 2048            // size limit of a chunk with more than one element
 )
 
 // element is a value with its index.
@@ -96,7 +96,7 @@ func (c chunk) appendElements(dst []element) []element {
 	}
 }
 
-// fills reports whether c takes more than one nth of what a chunk may have.
+// fills reports whether c exceeds 1/n of the entry limit or the byte limit of a chunk.
 func (c chunk) fills(n int) bool {
 	return listpack.Len(c.pack) > maxEntries/n || len(c.pack) > maxBytes/n
 }

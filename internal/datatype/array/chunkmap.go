@@ -31,7 +31,7 @@ func (m chunkMap) ceiling(index uint64) (chunk, bool) {
 	return m.open(m.a.tree().Ceiling(m.a.heap, index))
 }
 
-// nearest is floor, or else the first chunk.
+// nearest returns the last chunk that begins at or before index, or else the first chunk.
 func (m chunkMap) nearest(index uint64) (chunk, bool) {
 	if c, ok := m.floor(index); ok {
 		return c, true
@@ -76,7 +76,7 @@ func (m chunkMap) between(from, to uint64) iter.Seq[chunk] {
 	}
 }
 
-// set stores e, and reports whether its place was empty.
+// set stores e, and reports whether its index was unused.
 func (m chunkMap) set(e element) (added bool) {
 	c, ok := m.nearest(e.index)
 	if !ok {
@@ -118,7 +118,7 @@ func (m chunkMap) insert(c chunk, p listpack.Pos, e element) bool {
 		return false
 	}
 	if p == listpack.End {
-		p = listpack.Pos(len(c.pack) - 1) // of the terminator
+		p = listpack.Pos(len(c.pack) - 1) // insert before the terminator
 	}
 	m.edit(c, size, func(pack []byte) {
 		pack = listpack.Insert(pack, p, item)
@@ -144,7 +144,8 @@ func (m chunkMap) edit(c chunk, size int, change func(pack []byte)) {
 	m.a.add(bytesField, after-before)
 }
 
-// repack is set for an element that changes the form, the first index or the number of chunks.
+// repack stores e by re-encoding c or adding a chunk, and reports whether its index was unused. It handles elements
+// that change the form of c, its first index, or the number of chunks.
 func (m chunkMap) repack(c chunk, e element) (added bool) {
 	var room [maxElements + 1]element
 	elements := c.appendElements(room[:0])
@@ -186,7 +187,8 @@ func (m chunkMap) cut(c chunk, low, high uint64) (n int) {
 	return n
 }
 
-// joinAround joins the chunk nearest to index with a neighbour, if it is below a quarter and that one below a half.
+// joinAround merges the chunk nearest to index with a neighbour, if the chunk is at most a quarter full and the
+// neighbour at most half full.
 func (m chunkMap) joinAround(index uint64) {
 	c, ok := m.nearest(index)
 	if !ok || c.fills(4) {
@@ -207,7 +209,7 @@ func (m chunkMap) join(left, right chunk) {
 	}
 }
 
-// replace puts elements in the place of the old chunks, of which they may be views.
+// replace replaces the old chunks with new chunks that hold elements. The elements may point into the old chunks.
 func (m chunkMap) replace(elements []element, old ...chunk) {
 	for _, c := range old {
 		m.preserve(c.first)

@@ -12,7 +12,7 @@ import (
 func init() {
 	class := &value.Class{
 		Name:           "array",
-		Encoding:       func(value.Object) string { return "sliced-array" }, // Redis's only one
+		Encoding:       func(value.Object) string { return "sliced-array" }, // Redis's only array encoding
 		Len:            func(o value.Object) int { return Of(o).Count() },
 		AppendRDB:      appendRDB,
 		AppendCommands: appendCommands,
@@ -69,8 +69,8 @@ func (a Array) Defrag(m *offheap.Mover, rank int) (next int, done bool) {
 	return next, next == 0
 }
 
-// maxDigestedGaps is the number of empty places up to which an array has the digest that Redis gives it. Redis mixes
-// in each of them, which for a very sparse array would never end.
+// maxDigestedGaps is the most unused indexes that an array can have and still get the same digest as in Redis. Redis
+// hashes every unused index, which would take forever for a very sparse array.
 const maxDigestedGaps = 1 << 20
 
 var emptyPlace = []byte("(null)")

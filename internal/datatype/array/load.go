@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// What follows the count of a saved array.
+// Values of the flag that follows the element count in a saved array.
 const (
 	withoutCursor = 0
 	withCursor    = 1
@@ -45,7 +45,7 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 type batch struct {
 	array    Array
 	elements []element
-	texts    []byte // of the elements
+	texts    []byte // backing storage for the values in elements
 	end      uint64 // the highest index so far, plus 1
 }
 

@@ -29,7 +29,7 @@ func (a Array) cursor() uint64 {
 	return a.Next() - 1
 }
 
-// Newest yields the values of the n elements that come first on the way back from the cursor. n is at most Count.
+// Newest yields the n newest values, found by walking back from the cursor. n is at most Count.
 func (a Array) Newest(n int, newestFirst bool) iter.Seq[Value] {
 	return func(yield func(Value) bool) {
 		if n == 0 {
@@ -60,11 +60,11 @@ func (a Array) stepBack(n int) (index uint64) {
 	return index
 }
 
-// FitRing prepares the array to be a ring with size places. It changes nothing if the array can simply go on: that is,
-// if it has that length, or is shorter and has not wrapped around.
+// FitRing prepares the array for use as a ring of size elements. It changes nothing if the array has that length, or is
+// shorter and has not wrapped around.
 //
-// Otherwise the newest elements move to the indexes from 0 on, oldest first, and the cursor goes to the last of them.
-// An empty place ends them, and all others are dropped. That is what Redis does, and a replica has to agree with it.
+// Otherwise the newest run of consecutive elements moves to index 0, oldest first, and the cursor goes to its end. All
+// other elements are dropped. That is what Redis does, and a replica has to agree with it.
 func (a Array) FitRing(size uint64) {
 	length := a.Length()
 	wrapped := a.Next() != 0 && a.Next() < length

@@ -23,7 +23,7 @@ func Get(b []byte, i uint64) bool {
 	return at < uint64(len(b)) && b[at]&(0x80>>(i%8)) != 0
 }
 
-// Put makes the bit at position i, which is inside b, what on says.
+// Put sets or clears the bit at position i, which must be inside b.
 func Put(b []byte, i uint64, on bool) {
 	mask := byte(0x80) >> (i % 8)
 	if on {
@@ -64,15 +64,14 @@ func CountRange(b []byte, first, last int64) int {
 	return n - bits.OnesCount8(b[len(b)-1]&^tail)
 }
 
-// edges are the masks of what belongs to a range in its first and its last byte.
+// edges returns masks for the bits of a range that lie in its first and its last byte.
 func edges(first, last int64) (head, tail byte) {
 	return 0xff >> (first % 8), 0xff << (7 - last%8)
 }
 
-// Index is the position of the first bit from first to last, both inclusive and
-// inside b, that is one (on) or zero; -1 if there is none.
+// Index returns the position of the first 1 bit (if on) or 0 bit in [first, last], or -1. The range must be inside b.
 func Index(b []byte, on bool, first, last int64) int64 {
-	var flip byte // makes what is looked for a one
+	var flip byte // XOR mask that turns the wanted bit into a 1
 	if !on {
 		flip = 0xff
 	}
@@ -97,8 +96,7 @@ func Index(b []byte, on bool, first, last int64) int64 {
 	return -1
 }
 
-// skip is the number of bytes that b begins with that are equal to c, which is 0
-// or 0xff.
+// skip returns the number of leading bytes of b that equal c, which is 0 or 0xff.
 func skip(b []byte, c byte) (n int) {
 	var same uint64
 	if c != 0 {
@@ -118,8 +116,7 @@ func skip(b []byte, c byte) (n int) {
 	return n
 }
 
-// And makes each bit of dst one if it is so in a and in b. Beyond their ends there
-// are zeros. dst may be a, and has at least its size and that of b.
+// And sets dst to a AND b, padding both with zeros. dst may be a, and must be at least as long as either input.
 func And(dst, a, b []byte) {
 	if len(a) > len(b) {
 		a = a[:len(b)]
@@ -138,8 +135,7 @@ func And(dst, a, b []byte) {
 	}
 }
 
-// Or makes each bit of dst one if it is so in a or in b. Sizes are as And wants
-// them.
+// Or sets dst to a OR b, padding both with zeros. dst may be a, and must be at least as long as either input.
 func Or(dst, a, b []byte) {
 	a, b = align(dst, a, b)
 	dst = dst[:len(a)]
@@ -154,15 +150,14 @@ func Or(dst, a, b []byte) {
 	}
 }
 
-// Xor makes each bit of dst one if it is so in either a or b. Sizes are as And wants
-// them.
+// Xor sets dst to a XOR b, padding both with zeros. dst may be a, and must be at least as long as either input.
 func Xor(dst, a, b []byte) {
 	a, b = align(dst, a, b)
 	subtle.XORBytes(dst, a, b)
 }
 
-// align fills dst where at most one of a and b has bits, with those, and returns
-// the parts of both for which dst is not filled yet.
+// align copies the excess of the longer input to dst and zeroes dst beyond it. It returns a and b truncated to their
+// common length, for the caller to combine.
 func align(dst, a, b []byte) (x, y []byte) {
 	n := min(len(a), len(b))
 	rest := a
@@ -173,7 +168,7 @@ func align(dst, a, b []byte) (x, y []byte) {
 	return a[:n], b[:n]
 }
 
-// Not makes each bit of dst what it is not in a, which has its size and may be dst.
+// Not sets dst to the complement of a. Both have the same length, and may be the same slice.
 func Not(dst, a []byte) {
 	n := notBlocks(dst, a)
 	dst, a = dst[n:], a[n:]

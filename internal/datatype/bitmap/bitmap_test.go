@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// bitsOf is the model: one element a bit.
+// bitsOf expands b to one bool per bit.
 func bitsOf(b []byte) (m []bool) {
 	for i := range len(b) * 8 {
 		m = append(m, b[i/8]>>(7-i%8)&1 == 1)
@@ -34,12 +34,12 @@ func testModel(t *rapid.T) {
 	m := bitsOf(b)
 	i := rapid.IntRange(0, len(m)-1).Draw(t, "i")
 	if got := Get(b, uint64(i)); got != m[i] {
-		t.Fatalf("Get(%d) = %v", i, got)
+		t.Fatalf("Get(%d) = %v, want %v", i, got, m[i])
 	}
 	m[i] = !m[i]
 	Put(b, uint64(i), m[i])
 	if !slices.Equal(bitsOf(b), m) {
-		t.Fatalf("Put(%d)", i)
+		t.Fatalf("bits after Put(%d) = %v, want %v", i, bitsOf(b), m)
 	}
 	first := rapid.IntRange(0, len(m)-1).Draw(t, "first")
 	last := rapid.IntRange(first, len(m)-1).Draw(t, "last")
@@ -101,7 +101,7 @@ func TestNot(t *testing.T) {
 		Not(dst, a)
 		Xor(dst, dst, a)
 		if Count(dst) != 8*len(a) {
-			t.Fatalf("%x", dst)
+			t.Fatalf("a XOR NOT a = %x, want all ones", dst)
 		}
 	}))(t)
 }
@@ -131,7 +131,7 @@ func TestField(t *testing.T) {
 		}
 		f.Store(b, uint64(i), v)
 		if !slices.Equal(bitsOf(b), want) {
-			t.Fatalf("%+v at %d: %x", f, i, b)
+			t.Fatalf("Store of %+v at %d gives %x, want the bits %v", f, i, b, want)
 		}
 		if got := f.Load(b, uint64(i)); got != v {
 			t.Fatalf("%+v at %d: %d, want %d", f, i, got, v)
@@ -164,7 +164,7 @@ func TestArithmetic(t *testing.T) {
 	})
 }
 
-// check wants got and ok to be what exact becomes.
+// check verifies that got and ok are the result of fitting exact into f with the policy how.
 func (f Field) check(t *rapid.T, exact *big.Int, how Overflow, got int64, ok bool) {
 	lo, hi := f.Bounds()
 	want, wantOK := exact.Int64(), true

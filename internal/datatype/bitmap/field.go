@@ -5,9 +5,8 @@ import (
 	"math"
 )
 
-// Field is the type of an integer of 1 to 64 bits that lies anywhere in a bitmap,
-// its most significant bit first. Unsigned ones have 63 bits at most. Values are
-// held in an int64, whose upper bits continue the sign of signed ones.
+// Field is a BITFIELD integer type of 1 to 64 bits, or at most 63 if unsigned. A field can start at any bit, and has
+// its most significant bit first. Values are held in an int64, sign-extended if the type is signed.
 type Field struct {
 	Bits   uint8
 	Signed bool
@@ -19,8 +18,8 @@ type Overflow uint8
 // The ways to handle an overflow.
 const (
 	Wrap     Overflow = iota // the upper bits are dropped
-	Saturate                 // it becomes the nearest number that fits
-	Fail                     // it is not stored
+	Saturate                 // the nearest number that fits is stored
+	Fail                     // nothing is stored
 )
 
 // maxFieldBytes is how many bytes a field of 64 bits may touch.
@@ -63,10 +62,8 @@ func (f Field) Bounds() (lo, hi int64) {
 	return 0, math.MaxInt64 >> (63 - f.Bits)
 }
 
-// Fit makes a number of type f out of v as how says; ok is false if it does not
-// fit and how is Fail. As in Valkey, some negative numbers count as above all that
-// fit: to an unsigned type all, and to a signed one those whose distance from its
-// largest number takes more than 63 bits.
+// Fit converts v to type f with the overflow policy how. ok is false if v does not fit and how is Fail. As in Valkey, a
+// negative v overflows upwards if f is unsigned, or if its distance from f's maximum needs more than 63 bits.
 func (f Field) Fit(v int64, how Overflow) (fit int64, ok bool) {
 	lo, hi := f.Bounds()
 	switch {
@@ -78,7 +75,7 @@ func (f Field) Fit(v int64, how Overflow) (fit int64, ok bool) {
 	return v, true
 }
 
-// Add is v, of type f, plus by, made to fit as how says.
+// Add returns v + by as a number of type f, with the overflow policy how.
 func (f Field) Add(v, by int64, how Overflow) (sum int64, ok bool) {
 	lo, hi := f.Bounds()
 	sum, over := add(v, by)
@@ -91,7 +88,7 @@ func (f Field) Add(v, by int64, how Overflow) (sum int64, ok bool) {
 	return sum, true
 }
 
-// add is a + b; over tells at which side it doesn't fit 64 bits.
+// add returns a + b. over is 1 if the true sum is above the range of an int64, -1 if it is below, and otherwise 0.
 func add(a, b int64) (sum int64, over int) {
 	sum = a + b
 	if (a^sum)&(b^sum) < 0 {
@@ -103,8 +100,8 @@ func add(a, b int64) (sum int64, over int) {
 	return sum, 0
 }
 
-// overflow is what v, whose lowest 64 bits are right, becomes; limit is the bound
-// that it has passed.
+// overflow applies the policy how to a result that is out of range. v is the result's low 64 bits, and limit is the
+// bound that it has crossed.
 func (f Field) overflow(v, limit int64, how Overflow) (fit int64, ok bool) {
 	switch how {
 	case Saturate:

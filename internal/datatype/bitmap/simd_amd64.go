@@ -2,8 +2,7 @@ package bitmap
 
 import "golang.org/x/sys/cpu"
 
-// The loops of this file's assembly take whole blocks of so many bytes; what is
-// left over is for those in Go.
+// Block sizes of the assembly loops, in bytes. The Go code handles the remainder.
 const (
 	countBlock   = 256
 	combineBlock = 128
@@ -14,8 +13,7 @@ var (
 	hasPopcnt = cpu.X86.HasAVX512F && cpu.X86.HasAVX512VPOPCNTDQ
 )
 
-// countBlocks counts the ones in the blocks at the beginning of b, and returns what
-// is behind them.
+// countBlocks counts the ones in the whole blocks at the start of b, and returns the bytes that it has not counted.
 func countBlocks(b []byte) (n int, rest []byte) {
 	size := len(b) &^ (countBlock - 1)
 	switch {
@@ -30,8 +28,8 @@ func countBlocks(b []byte) (n int, rest []byte) {
 	return n, b[size:]
 }
 
-// notBlocks turns the blocks at the beginning of a, which is as long as dst, into
-// dst, and returns how many bytes that were.
+// notBlocks writes the complement of the whole blocks at the start of a to dst, which has the same length. It returns
+// the number of bytes written.
 func notBlocks(dst, a []byte) int {
 	size := len(dst) &^ (combineBlock - 1)
 	if size == 0 || !hasAVX2 {
@@ -41,8 +39,8 @@ func notBlocks(dst, a []byte) int {
 	return size
 }
 
-// andBlocks and orBlocks combine the blocks at the beginning of a and b, which are
-// as long as dst, into dst, and return how many bytes that were.
+// andBlocks and orBlocks combine the whole blocks at the start of a and b into dst. All three have the same length.
+// They return the number of bytes written.
 
 func andBlocks(dst, a, b []byte) int {
 	size := len(dst) &^ (combineBlock - 1)

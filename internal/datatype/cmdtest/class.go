@@ -45,10 +45,10 @@ func SavesInParts(t *testing.T, r *Rig, key string, change func()) {
 	o.Heap.Saving = nil
 	change()
 	if !r.restore("whole", whole) || !r.restore("parts", parts) || !bytes.Equal(r.body("whole"), r.body("parts")) {
-		t.Error("the parts are not the value as it was")
+		t.Error("the value saved in parts differs from the value at the freeze")
 	}
 	if bytes.Equal(whole, r.body(key)) {
-		t.Error("nothing has changed meanwhile")
+		t.Error("the change function did not modify the value")
 	}
 }
 
@@ -76,7 +76,7 @@ func SurvivesDamage(t *testing.T, r *Rig, key string, use func()) {
 	body := r.body(key)
 	for i := range body {
 		if r.restore(key, body[:i]) {
-			t.Fatalf("%d of %d bytes load", i, len(body))
+			t.Fatalf("RESTORE accepted the first %d of %d bytes, want an error", i, len(body))
 		}
 		for _, flip := range []byte{1, 2, 0x20, 0xff} {
 			damaged := slices.Clone(body)

@@ -54,7 +54,7 @@ func New(t testing.TB, handlers ...map[string]command.Handler) *Rig {
 	return NewWithRows(t, nil, handlers...)
 }
 
-// NewWithRows is [New] for handlers whose rows are not all in the catalog, such as those of a module.
+// NewWithRows is like [New], but adds command specs that are not in the catalog, such as a module's.
 func NewWithRows(t testing.TB, rows []*command.Spec, handlers ...map[string]command.Handler) *Rig {
 	t.Helper()
 	all := map[string]command.Handler{}
@@ -166,7 +166,7 @@ func (r *Rig) Do(words ...string) string {
 	return string(r.writer.Buf)
 }
 
-// Line is Do for a line whose words are separated by spaces.
+// Line splits a command line at spaces, runs it, and returns the raw reply.
 func (r *Rig) Line(line string) string { return r.Do(strings.Fields(line)...) }
 
 // Ask runs a command line and returns its reply as a tree.
@@ -176,7 +176,7 @@ func (r *Rig) Ask(t testing.TB, words ...string) testkit.Reply {
 	return r.reply(t)
 }
 
-// reply is that of the last command.
+// reply parses the reply to the last command.
 func (r *Rig) reply(t testing.TB) testkit.Reply {
 	t.Helper()
 	reply, err := testkit.ReadReply(bufio.NewReader(bytes.NewReader(r.writer.Buf)))
@@ -235,8 +235,7 @@ func (r *Rig) resolve(argv [][]byte) *command.Spec {
 	return spec
 }
 
-// findKeys hashes the keys of argv; those of a line that doesn't make sense are
-// left out.
+// findKeys fills Ctx.Keys with the keys of argv, or leaves it empty if they cannot be located.
 func (r *Rig) findKeys(spec *command.Spec, argv [][]byte) {
 	c := &r.Ctx
 	c.Keys = c.Keys[:0]
@@ -299,7 +298,7 @@ func Allocs(t *testing.T, r *Rig, lines ...string) {
 	if invariant.Enabled {
 		t.Skip("checks of invariants allocate")
 	}
-	r.Ctx.Settings.Events = nil // the Rig's own note of them allocates
+	r.Ctx.Settings.Events = nil // recording events in the Rig would allocate
 	for _, line := range lines {
 		t.Run(line[:min(len(line), 100)], func(t *testing.T) {
 			argv, ok := resp.AppendWords(nil, []byte(line))

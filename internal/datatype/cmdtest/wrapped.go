@@ -11,17 +11,18 @@ import (
 	"sigrun/internal/testkit/heaptest"
 )
 
-// Held is a value of a wrapped type outside any keyspace, for tests of its class.
+// Held is a value outside any keyspace, for testing the class of a type that is saved as a module value (see
+// rdb.WrappedType).
 type Held struct {
 	value.Object
 	record offheap.Ref
 
-	saving      value.Saving // nil unless it is frozen
+	saving      value.Saving // nil unless the value is frozen
 	asCommands  bool
 	saved, want []byte
 }
 
-// Hold takes over a value.
+// Hold takes ownership of a value and gives it a record.
 func Hold(h *offheap.Heap, kind dict.Kind, word uint64) *Held {
 	record, payload := dict.NewRecord(h, offheap.Records, dict.Shape{Kind: kind, Expiry: -1}, nil)
 	dict.PutWord(payload, word)
@@ -36,11 +37,12 @@ func (v *Held) Free() {
 	v.Heap.Free(v.record, offheap.Records)
 }
 
-// RDB returns the module value.
+// RDB returns the value encoded as an RDB module value.
 func (v *Held) RDB() []byte { return v.Class().AppendRDB(nil, v.Object, nil) }
 
-// Save goes on saving the value by about n bytes, and reports whether a save has ended. It first freezes the value,
-// unless that is frozen or too small. The parts must add up to the value as it was then.
+// Save advances an incremental save by about n bytes, and reports whether it has ended. If no save is running, it
+// freezes the value to start one, unless the value is too small. The test fails unless the result equals the value at
+// the freeze.
 func (v *Held) Save(t heaptest.TB, n int) (ended bool) {
 	t.Helper()
 	key := []byte("key")
@@ -165,7 +167,7 @@ func (v *Held) loadsFrom(t *testing.T, payload []byte) {
 	}
 }
 
-// facts is a quick digest.
+// facts is a cheap value.Digester for comparing values.
 type facts struct{ sum uint64 }
 
 // Part implements value.Digester.

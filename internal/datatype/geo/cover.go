@@ -2,10 +2,10 @@ package geo
 
 import "math"
 
-// Range is the scores from Low up to High, which is not in it.
+// Range is the half-open range of scores [Low, High).
 type Range struct{ Low, High float64 }
 
-// Cover appends disjoint ranges of scores that hold all places of s.
+// Cover appends disjoint ranges of scores that hold all locations in s.
 //
 // The ranges that Valkey searches come first and in its order, which unsorted replies show. They can leave out a part
 // of s: at the ends of the map, towards the poles, and if s is huge. Further ranges then make up for that.
@@ -40,13 +40,13 @@ func appendUncovered(dst []Range, first int, r Range) []Range {
 	return append(dst, r)
 }
 
-// extent returns an area around all that s contains. Its longitudes may reach across the antimeridian.
+// extent returns a bounding box of s. Its longitudes may reach across the antimeridian.
 func (s *Shape) extent() area {
 	if s.Kind == Polygon {
 		return s.bounds
 	}
 	c := s.Center
-	var up, aside float64 // in radians
+	var up, aside float64 // half the height and half the width, in radians
 	if s.Kind == Circle {
 		up = angle(s.Radius * s.Unit)
 		aside = widening(up, s.cosine)
@@ -73,7 +73,8 @@ func widening(radius, cosine float64) float64 {
 	return math.Asin(sine)
 }
 
-// split appends the one or two areas that a is on the map. They may reach beyond the map's ends.
+// split appends a to dst, and a wrapped-around second area if a reaches the antimeridian. The areas may extend beyond
+// the map's edges.
 func (a area) split(dst []area) []area {
 	dst = append(dst, a)
 	switch {
@@ -97,7 +98,8 @@ type block struct {
 // maxSide is the most columns or rows of a block.
 const maxSide = 4
 
-// blockOf returns the cells that a touches. They are those of step, or larger ones if those would be too many.
+// blockOf returns the cells that a touches at precision step. It uses larger cells if a side would have more than
+// maxSide.
 func blockOf(a area, step uint) block {
 	step = min(step, Steps-1) // the scores at LonMax are so high that a float64 rounds their last bit away
 	low, high := cellAt(a.low, step).bits, cellAt(a.high, step).bits

@@ -65,14 +65,14 @@ func TestCoverOfTheWholeGlobe(t *testing.T) {
 		}
 		ranges := s.Cover(nil)
 		if len(ranges) > 50 {
-			t.Fatalf("%+v has %d ranges", s, len(ranges))
+			t.Fatalf("%+v has %d ranges, want at most 50", s, len(ranges))
 		}
 		for range 40 {
 			for _, p := range []Point{edgyPoint(r), nearby(r, center, span)} {
 				n := countRanges(ranges, p.Score())
 				_, in := s.Contains(PointOf(p.Score()))
 				if n > 1 || in && n == 0 {
-					t.Fatalf("%v is in %d ranges of %+v, which contains it: %v", p, n, s, in)
+					t.Fatalf("%v (inside: %v) is in %d ranges of %+v, want 1, or 0 if outside", p, in, n, s)
 				}
 				if in {
 					inside[s.Kind]++

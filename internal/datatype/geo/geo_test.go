@@ -62,7 +62,7 @@ func TestTrig(t *testing.T) {
 		}
 		y := asin(z)
 		by := big.NewFloat(y).SetPrec(300)
-		// One more step from y, with many digits, is the angle to any precision.
+		// One Newton step from y in high precision gives the reference angle.
 		off := new(big.Float).SetPrec(300).Sub(big.NewFloat(z).SetPrec(300), exact(by, 1))
 		by.Add(by, off.Quo(off, exact(by, 0)))
 		compare("arc sine", z, y, nearest(by))
@@ -74,11 +74,11 @@ func TestTrig(t *testing.T) {
 	}
 	for _, x := range []float64{0, math.Pi / 2, math.Pi, -math.Pi} {
 		if math.Abs(sin(x)-math.Sin(x)) > 1e-15 || math.Abs(cos(x)-math.Cos(x)) > 1e-15 {
-			t.Errorf("%v: %v %v", x, sin(x), cos(x))
+			t.Errorf("sin, cos of %v = %v, %v, want %v, %v", x, sin(x), cos(x), math.Sin(x), math.Cos(x))
 		}
 	}
 	if asin(0) != 0 || asin(1) != math.Pi/2 {
-		t.Error("the ends of the arc sine")
+		t.Errorf("asin(0), asin(1) = %v, %v, want 0, Pi/2", asin(0), asin(1))
 	}
 }
 
@@ -91,29 +91,29 @@ func TestAtan2(t *testing.T) {
 		}
 	}
 	if got := atan2(0, 0); got != 0 {
-		t.Errorf("of nothing: %v", got)
+		t.Errorf("atan2(0, 0) = %v, want 0", got)
 	}
 }
 
-// TestKnown holds what a real server answers.
+// TestKnown checks results against a real server's answers.
 func TestKnown(t *testing.T) {
 	palermo, catania := Point{13.361389, 38.115556}, Point{15.087269, 37.502669}
 	if got := palermo.Score(); got != 3479099956230698 {
-		t.Errorf("score %v", got)
+		t.Errorf("Score = %v, want 3479099956230698", got)
 	}
 	p, c := PointOf(palermo.Score()), PointOf(catania.Score())
 	if p != (Point{13.36138933897018433, 38.11555639549629859}) {
-		t.Errorf("place %v", p)
+		t.Errorf("PointOf = %v, want {13.36138933897018433 38.11555639549629859}", p)
 	}
 	if text := p.Text(); string(text[:]) != "sqc8b49rny0" {
-		t.Errorf("text %s", text)
+		t.Errorf("Text = %s, want sqc8b49rny0", text)
 	}
 	if d := Distance(p, c); math.Abs(d-166274.1516) > 1e-4 {
-		t.Errorf("distance %v", d)
+		t.Errorf("Distance = %v, want 166274.1516", d)
 	}
 	for _, score := range []float64{-5, 1e20, math.Inf(1), math.Inf(-1), 0.5, 1 << 60} {
 		if p := PointOf(score); !p.Valid() {
-			t.Errorf("%v is %v", score, p)
+			t.Errorf("PointOf(%v) = %v, want a valid point", score, p)
 		}
 	}
 }
@@ -122,14 +122,14 @@ func randomPoint(r *rng.Source) Point {
 	return Point{LonMin + r.Float64()*360, LatMin + r.Float64()*(LatMax-LatMin)}
 }
 
-// TestScore wants a place to come back but for less than a meter, and its score
-// to be in the range of each of its cells.
+// TestScore checks that a point survives encoding to within a meter, and that its score is in the range of each of its
+// cells.
 func TestScore(t *testing.T) {
 	r := rng.New(3)
 	for range 10000 {
 		p := randomPoint(r)
 		if d := Distance(p, PointOf(p.Score())); d > 1 {
-			t.Fatalf("%v: %v meters off", p, d)
+			t.Fatalf("%v: %v meters off after encoding, want at most 1", p, d)
 		}
 		for step := uint(1); step <= Steps; step++ {
 			c := cellAt(p, step)
@@ -165,7 +165,7 @@ func TestCover(t *testing.T) {
 		}
 		ranges := s.Cover(nil)
 		if len(ranges) == 0 || len(ranges) > 9 {
-			t.Fatalf("%d ranges", len(ranges))
+			t.Fatalf("got %d ranges, want 1 to 9", len(ranges))
 		}
 		for _, p := range places {
 			score := p.Score()
@@ -176,7 +176,7 @@ func TestCover(t *testing.T) {
 				}
 			}
 			if _, in := s.Contains(PointOf(score)); in && n != 1 {
-				t.Fatalf("%+v contains %v, which is in %d ranges", s, p, n)
+				t.Fatalf("%+v contains %v, which is in %d ranges, want 1", s, p, n)
 			}
 		}
 	}

@@ -22,24 +22,25 @@ import "sigrun/internal/base/num"
 // Steps is how often the world is halved in each direction.
 const Steps = 26
 
-// The places that have a number.
+// The range of coordinates that a geohash can encode, in degrees.
 const (
 	LonMin, LonMax = -180.0, 180.0
 	LatMin, LatMax = -85.05112878, 85.05112878
 )
 
-// Point is a place, in degrees.
+// Point is a location, in degrees.
 type Point struct{ Lon, Lat float64 }
 
-// Valid reports whether p has a number.
+// Valid reports whether p is within the range that a geohash can encode.
 func (p Point) Valid() bool {
 	return p.Lon >= LonMin && p.Lon <= LonMax && p.Lat >= LatMin && p.Lat <= LatMax
 }
 
-// Score is the score of p, which is valid.
+// Score returns the geohash of p as a sorted set score. p must be valid.
 func (p Point) Score() float64 { return float64(cellAt(p, Steps).bits) }
 
-// PointOf is the middle of the smallest cell of a score, whatever that is.
+// PointOf decodes a score into the center of its geohash cell. It accepts any score, even one that is not a valid
+// geohash.
 func PointOf(score float64) Point {
 	c := cell{bits: toBits(score), step: Steps}
 	a := c.area()
@@ -49,8 +50,7 @@ func PointOf(score float64) Point {
 	}
 }
 
-// toBits is the number of a score, which may be that of no place: the conversion
-// is that of C on x86.
+// toBits converts a score to geohash bits. An out-of-range score converts as it does in C on x86.
 func toBits(score float64) uint64 {
 	const half = 1 << 63
 	if score < half {
@@ -59,19 +59,19 @@ func toBits(score float64) uint64 {
 	return uint64(num.ToInt64(score-half)) ^ half
 }
 
-// cell is a part of the world: step pairs of bits.
+// cell is a rectangle of the map, identified by a geohash prefix of 2*step bits.
 type cell struct {
 	bits uint64
 	step uint
 }
 
-// cellAt is the cell of p at a step.
+// cellAt returns the cell that contains p, at a precision of step bits per axis.
 func cellAt(p Point, step uint) cell {
 	p = Point{min(max(p.Lon, LonMin), LonMax), min(max(p.Lat, LatMin), LatMax)}
 	return cell{encode(p, step, area{Point{LonMin, LatMin}, Point{LonMax, LatMax}}), step}
 }
 
-// encode is the bits of p in a world of these bounds.
+// encode returns the geohash of p within the bounds world, with step bits per axis.
 func encode(p Point, step uint, world area) uint64 {
 	scale := float64(uint64(1) << step)
 	lat := (p.Lat - world.low.Lat) / (world.high.Lat - world.low.Lat) * scale
@@ -99,10 +99,10 @@ func gather(v uint64) uint32 {
 	return uint32(v | v>>16)
 }
 
-// area is what lies between two places.
+// area is a rectangle, given by its south-west and north-east corners.
 type area struct{ low, high Point }
 
-// area is the part of the world that c is.
+// area returns the bounds of c.
 func (c cell) area() (a area) {
 	part := 1 / float64(uint64(1)<<c.step)
 	lat, lon := gather(c.bits), gather(c.bits>>1)
@@ -118,15 +118,15 @@ const (
 	oddBits  = 0xaaaaaaaaaaaaaaaa
 )
 
-// moved is the cell that lies east and north of c by so many cells, each -1, 0 or
-// 1. Behind the end of the world it goes on at the other end.
+// moved returns a neighbour of c. The offsets east and north are each -1, 0 or 1. It wraps around at the edges of the
+// map.
 func (c cell) moved(east, north int) cell {
 	c.bits = step(c.bits, oddBits, 64-2*c.step, east) | step(c.bits, evenBits, 64-2*c.step, north)
 	return c
 }
 
-// step adds d to the number whose bits are those of mask, and takes no others
-// along. The upper unused bits become zero.
+// step adds d (-1, 0 or 1) to the coordinate that mask selects from an interleaved geohash. It returns only that
+// coordinate's bits. unused is the number of high bits that are not part of the geohash.
 func step(bits, mask uint64, unused uint, d int) uint64 {
 	v, others := bits&mask, ^mask>>unused
 	switch d {
@@ -149,10 +149,10 @@ func (c cell) scores() (low, high float64) {
 // textDigits are the digits of the text that GEOHASH answers.
 const textDigits = "0123456789bcdefghjkmnpqrstuvwxyz"
 
-// TextLen is the length of that text. The last digit says nothing.
+// TextLen is the length of a GEOHASH string. Its last digit is always 0.
 const TextLen = 11
 
-// Text is the common text of a place, which halves a world up to the poles.
+// Text returns the standard geohash string of p. Unlike a score, it is based on latitudes from -90 to 90.
 func (p Point) Text() (text [TextLen]byte) {
 	bits := encode(p, Steps, area{Point{-180, -90}, Point{180, 90}})
 	for i := range TextLen - 1 {

@@ -3,16 +3,16 @@ package geo
 import "math"
 
 const (
-	// EarthRadius is in meters, of the sphere that distances are measured on.
+	// EarthRadius is the radius, in meters, of the sphere on which distances are measured.
 	EarthRadius = 6372797.560856
 	// worldHalf is half of the extent of the world on a Mercator map, in meters: a
 	// search of that radius needs the largest cells.
 	worldHalf = 20037726.37
-	// sameLon is the sine of a half of a difference of longitudes that is none.
+	// sameLon is the value of sin(Δlon/2) up to which two longitudes count as equal.
 	sameLon = 1e-15
 )
 
-// radian is one degree.
+// radian is one degree in radians.
 const radian = float64(math.Pi) / 180
 
 // radians rounds its product, which Arm would otherwise fuse with a later sum.
@@ -40,18 +40,17 @@ func distance(a Point, cosA float64, b Point) float64 {
 	return 2 * EarthRadius * asin(math.Sqrt(h))
 }
 
-// Shape is what a search covers: a circle if Radius is set, a polygon if it has
-// corners, else a box.
+// Shape is the region that a search covers: a circle, a box or a polygon, as Kind says.
 type Shape struct {
 	Kind          Kind
-	Center        Point   // of a polygon it is found out
-	Radius        float64 // all lengths in units
+	Center        Point   // computed by Cover for a polygon
+	Radius        float64 // Radius, Width and Height are multiples of Unit
 	Width, Height float64
 	Corners       []Point
 	Unit          float64 // in meters
 
 	bounds area
-	cosine float64 // of the center's latitude
+	cosine float64 // cosine of the center's latitude
 }
 
 // Kind is the kind of a Shape.
@@ -70,7 +69,7 @@ func (s *Shape) Contains(p Point) (meters float64, in bool) {
 	switch s.Kind {
 	case Circle:
 		reach := s.Radius * s.Unit
-		// The way north alone is shorter than the distance, but for rounding.
+		// The north-south distance is a cheap lower bound. The margin allows for rounding.
 		if latDistance(p.Lat, s.Center.Lat) > reach*(1+1e-9) {
 			return 0, false
 		}
@@ -123,7 +122,7 @@ func (s *Shape) bound() {
 	s.bounds = area{Point{c.Lon - aside, c.Lat - up}, Point{c.Lon + aside, c.Lat + up}}
 }
 
-// boundPolygon takes the middle of the corners in space for the center.
+// boundPolygon computes a polygon's bounding box and its center, which is the mean of its corners as 3D vectors.
 func (s *Shape) boundPolygon() {
 	low, high := Point{LonMax, LatMax}, Point{LonMin, LatMin}
 	var x, y, z float64
@@ -156,7 +155,7 @@ func (s *Shape) reach() float64 {
 	return far
 }
 
-// stepFor is the step whose cells suit a search of a radius at a latitude.
+// stepFor returns the geohash precision, in bits per axis, for a search of radius meters at latitude lat.
 func stepFor(radius, lat float64) uint {
 	if radius == 0 {
 		return Steps
@@ -175,7 +174,7 @@ func stepFor(radius, lat float64) uint {
 	return uint(min(max(step, 1), Steps))
 }
 
-// around are the neighbours of a cell, east and north, in the order of a search.
+// around lists the (east, north) offsets of a cell and its eight neighbours, in search order.
 var around = [...][2]int{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}}
 
 // appendNeighbours appends the ranges that Valkey searches, in its order: the cell of the center, and the neighbours
@@ -194,7 +193,7 @@ func (s *Shape) appendNeighbours(dst []Range) (_ []Range, step uint) {
 			continue
 		}
 		n := c.moved(d[0], d[1])
-		// In large searches the world has fewer cells than directions.
+		// With very large cells, several directions wrap around to the same cell.
 		if i > 0 && last.step != 0 && n == last {
 			continue
 		}
@@ -219,8 +218,8 @@ func (s *Shape) exceeds(c cell) bool {
 		c.moved(-1, 0).area().low.Lon > s.bounds.low.Lon
 }
 
-// spares reports whether s does not reach the neighbour in direction d of the
-// cell that is a.
+// spares reports whether the neighbour in direction d can be skipped because s does not reach it. a is the area of the
+// center cell.
 func (s *Shape) spares(a area, d [2]int) bool {
 	return d[1] < 0 && a.low.Lat < s.bounds.low.Lat ||
 		d[1] > 0 && a.high.Lat > s.bounds.high.Lat ||

@@ -2,26 +2,24 @@ package geo
 
 import "math"
 
-// Sines, cosines and arc sines that are the nearest double in all but one of some
-// ten thousand cases. Those of common C libraries are nearly as good, so that the
-// distances made of them are the same to the last bit in about 99 of 100 cases,
-// and else differ by one; those of package math are farther off.
+// These sines, cosines and arc sines are correctly rounded in all but about one of ten thousand cases. Common C
+// libraries are nearly as accurate, so about 99 of 100 distances match theirs exactly, and the rest differ in the last
+// bit. Package math is less accurate.
 //
-// The argument is brought into a quarter circle and divided into the nearest
-// multiple of 1/64, whose sine and cosine stand in a table to twice the precision
-// of a double, and a rest r of at most 1/128:
+// The argument is reduced to [0, π/2] and split into a, the nearest multiple of 1/64, and a remainder r of at most
+// 1/128. A table holds the sine and cosine of a at twice the precision of a double:
 //
 //	sin(a+r) = sin a + cos a · r  +  sin a · (cos r - 1) + cos a · (sin r - r)
 //
 // The first sum is made exactly; what follows is so small that its rounding
 // doesn't show.
 
-// pair is a number of twice the precision: the sum of both, hi the nearest double.
+// pair is a double-double number. Its value is hi + lo, and hi is the nearest double.
 type pair struct{ hi, lo float64 }
 
 const (
 	perUnit = 64
-	entries = 102 // up to π/2
+	entries = 102 // enough table entries to reach π/2
 )
 
 // sines and cosines of i/64.
@@ -76,10 +74,10 @@ func (a pair) over(d float64) pair {
 	return twoSum(q, (a.hi-p.hi-p.lo+a.lo)/d)
 }
 
-// piRest is what π lacks as a double.
+// piRest is π minus float64(math.Pi).
 const piRest = 1.2246467991473532e-16
 
-// quarter is |x|, at most π and perhaps a little more, mirrored into 0 to π/2.
+// quarter reflects |x| into [0, π/2]. |x| may exceed π only slightly.
 func quarter(x float64) (y pair, mirrored bool) {
 	x = math.Abs(x)
 	if x <= math.Pi/2 {
@@ -88,7 +86,8 @@ func quarter(x float64) (y pair, mirrored bool) {
 	return pair{math.Pi - x, piRest}, true
 }
 
-// parts are what the sine and the cosine of y, from 0 to π/2, are made of.
+// parts splits y, in [0, π/2], into a table angle a and a remainder r. It returns sin a, cos a, r, sin r - r and cos r
+// - 1.
 func parts(y pair) (sinA, cosA pair, r, sinRest, cosRest float64) {
 	i := min(int(y.hi*perUnit+0.5), entries-1)
 	r = y.hi - float64(i)/perUnit
@@ -117,7 +116,7 @@ func sinPair(x float64) pair {
 	return s
 }
 
-// cosPair is the same for the cosine.
+// cosPair returns the cosine of x. If |x| ≤ π, it is more precise than a double.
 func cosPair(x float64) pair {
 	if !tabled(x) {
 		return pair{math.Cos(x), 0}
@@ -133,7 +132,7 @@ func cosPair(x float64) pair {
 	return c
 }
 
-// short is up to where a sine or arc sine is x and so little more that doubles do.
+// short is the limit below which sin and asin need only a Taylor series in plain doubles.
 const short = 1.0 / 32
 
 func sin(x float64) float64 {
@@ -146,13 +145,11 @@ func sin(x float64) float64 {
 
 func cos(x float64) float64 { return cosPair(x).hi }
 
-// nearOne is from where on asin leaves its result as package math has it: the
-// sine is too flat there to mend it. Such distances reach to the other side of
-// the earth.
+// nearOne is the limit above which asin returns math.Asin unrefined, because the sine is too flat there for Newton's
+// method. Such distances reach to the other side of the earth.
 const nearOne = 0.9999999
 
-// asin is the angle of which x, 0 to 1, is the sine: that of package math, mended
-// by one step of Newton's.
+// asin returns the arc sine of x in [0, 1]. It refines math.Asin with one Newton step.
 func asin(x float64) float64 {
 	if x < short {
 		s := x * x
@@ -166,7 +163,7 @@ func asin(x float64) float64 {
 	return y + (x-s.hi-s.lo)/math.Sqrt(1-x*x)
 }
 
-// atan2 is the angle of the point (x, y), mended in the same way.
+// atan2 returns the angle of the point (x, y). It refines math.Atan2 with one Newton step.
 func atan2(y, x float64) float64 {
 	a := math.Atan2(y, x)
 	s, c := sinPair(a), cosPair(a)

@@ -13,8 +13,8 @@ type Outcome uint8
 // Outcomes.
 const (
 	Added   Outcome = iota
-	Updated         // it was there
-	Revived         // it was there, but dead
+	Updated         // the field existed
+	Revived         // the field existed, but had expired
 )
 
 // fits reports whether fields and values may go into a listpack together.
@@ -30,8 +30,8 @@ func fits(l *value.Limits, pairs [][]byte) bool {
 	return true
 }
 
-// Prepare gives a hash whose fields are about to be set, new or not, the form in
-// which all of them would be held.
+// Prepare converts h to a table if the field-value pairs about to be set would by themselves exceed the listpack
+// limits.
 func (h *Hash) Prepare(l *value.Limits, pairs [][]byte) {
 	if h.packed() && !fits(l, pairs) {
 		h.convert()
@@ -73,7 +73,7 @@ func (h *Hash) Set(l *value.Limits, field, b []byte, expiry int64) Outcome {
 	return out
 }
 
-// setPacked is Set for a listpack, which is lp, into which field and value fit.
+// setPacked sets field to b in lp, the hash's listpack. Both must be within the listpack's length limits.
 func (h *Hash) setPacked(l *value.Limits, lp, field, b []byte) Outcome {
 	used := len(lp)
 	if p := findPacked(lp, field); p != listpack.End {
@@ -93,7 +93,7 @@ func (h *Hash) setPacked(l *value.Limits, lp, field, b []byte) Outcome {
 	return Added
 }
 
-// replace puts it in the place of the entry of lp, the hash's listpack, at p.
+// replace overwrites the entry at p in lp, the hash's listpack, with a new item.
 func (h *Hash) replace(lp []byte, p listpack.Pos, it listpack.Item) {
 	used := len(lp)
 	end := used - 1
@@ -112,7 +112,7 @@ func (h *Hash) replace(lp []byte, p listpack.Pos, it listpack.Item) {
 	}
 }
 
-// textRoom is where the text of an integer is put together.
+// textRoom is a buffer for formatting an integer.
 type textRoom [num.MaxIntLen]byte
 
 // text is the text of v, in room if v is an integer.
@@ -123,7 +123,7 @@ func text(v Value, room *textRoom) []byte {
 	return v.Bytes
 }
 
-// convert makes a table of a listpack.
+// convert converts h from a listpack to a table.
 func (h *Hash) convert() {
 	next := newTable(h.Heap)
 	t := next.table()

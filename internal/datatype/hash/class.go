@@ -74,7 +74,7 @@ func copyHash(h *offheap.Heap, dst []byte, o value.Object) {
 	dict.PutWord(dst, from.Copy(h).Word)
 }
 
-// Copy returns a copy in another heap, or in the same one. It has the dead fields too.
+// Copy returns a copy of h in heap, which may be h's own. The copy includes expired fields.
 func (h *Hash) Copy(heap *offheap.Heap) Hash {
 	if h.packed() {
 		return Hash{Heap: heap, Kind: h.Kind, Word: value.PutPack(heap, 0, h.pack())}
@@ -85,8 +85,8 @@ func (h *Hash) Copy(heap *offheap.Heap) Hash {
 	return to
 }
 
-// Defrag offers all blocks of a hash that no record holds to m, from position pos on. It returns the next position, or
-// 0 at the end.
+// Defrag lets m move the blocks of a hash that is not stored directly under a key, from position pos on. It returns the
+// next position, or 0 at the end.
 func (h *Hash) Defrag(m *offheap.Mover, pos uint64) (next uint64) {
 	h.Word = uint64(m.Move(offheap.Ref(h.Word), offheap.Values))
 	if h.packed() {
@@ -139,7 +139,7 @@ func elements(h *offheap.Heap, kind dict.Kind, word uint64) *dict.Dict {
 	return tableAt(h, word).Dict()
 }
 
-// perCommand is the most fields of a command that stands for a part of a hash.
+// perCommand is the maximum number of fields per HMSET when a hash is written as commands.
 const perCommand = 64
 
 var (
@@ -172,7 +172,7 @@ func appendTimed(dst, key []byte, h *offheap.Heap, rec dict.Rec) []byte {
 		fields, one, rec.Key(), valueOf(h, rec).Bytes)
 }
 
-// appendElements is value.Elements.AppendCommands.
+// appendElements appends commands that recreate the fields in refs. It implements value.Elements.AppendCommands.
 func appendElements(dst, key []byte, h *offheap.Heap, refs []offheap.Ref) []byte {
 	var room [2 + 2*perCommand][]byte
 	for some := range slices.Chunk(refs, perCommand) {

@@ -49,13 +49,13 @@ func (h *Hash) Due() int64 {
 	return h.table().due()
 }
 
-// due is Class.Due.
+// due returns a time, in Unix milliseconds, before which no field of o expires.
 func due(o value.Object) int64 {
 	h := whole(o)
 	return h.Due()
 }
 
-// expire is Class.Expire.
+// expire removes up to n expired fields of o and calls gone for each. It returns the hash's new kind and length.
 func expire(o value.Object, now int64, n int, gone func(field []byte)) (kind dict.Kind, left int) {
 	h := whole(o)
 	t := h.table()

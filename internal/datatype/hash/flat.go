@@ -14,7 +14,7 @@ import (
 //
 //	| length of the value, uvarint | value |
 //
-// A KindHashTimed has none, because its fields must expire even if nobody reads them.
+// A KindHashTimed has no flat form, because its fields must expire even if nobody reads them.
 
 func init() {
 	value.RegisterFlatForm(value.KindHashPack, value.PackForm(listpack.Bytes))

@@ -48,6 +48,6 @@ func TestFlatOfEarlierBuilds(t *testing.T) {
 
 func TestTimedHasNoFlatForm(t *testing.T) {
 	if value.FlatFormOf(value.KindHashTimed) != nil {
-		t.Error("a flat form would lose the expiries")
+		t.Error("KindHashTimed has a flat form, which would lose the expiries")
 	}
 }

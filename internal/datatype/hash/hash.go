@@ -34,17 +34,16 @@ import (
 // Expiries other than a time in Unix milliseconds.
 const (
 	NoExpiry   int64 = -1
-	KeepExpiry int64 = -2 // the one that the field has
+	KeepExpiry int64 = -2 // keep the field's current expiry
 )
 
-// Hash is a hash that can be worked on. Its owner stores Kind and Word where they
-// belong when they have changed: any method that changes fields may do that. It
-// frees or stores a hash that it has made.
+// Hash is a handle to a hash value. Any method that modifies fields may change Kind and Word, and the caller must then
+// write them back to the key's record. A newly created hash must be stored or freed.
 type Hash struct {
 	Heap *offheap.Heap
 	Kind dict.Kind
 	Word uint64
-	now  int64 // a field that expires before is dead
+	now  int64 // Unix milliseconds; fields with an earlier expiry are hidden
 }
 
 // Value is a field or its value: a text or, in a listpack, an integer that stands for
@@ -63,22 +62,22 @@ func Of(o value.Object, now int64) Hash {
 	return Hash{Heap: o.Heap, Kind: o.Rec.Kind(), Word: o.Rec.Word(), now: now}
 }
 
-// whole is the hash of o with fields that are dead.
+// whole returns the hash of o, including its expired fields.
 func whole(o value.Object) Hash { return Of(o, 0) }
 
-// New returns a hash without fields. One that stays so must be freed.
+// New returns an empty hash. The caller must free it if it stays empty.
 func New(h *offheap.Heap) Hash {
 	var room [listpack.EmptySize]byte
 	return Hash{Heap: h, Kind: value.KindHashPack, Word: value.PutPack(h, 0, listpack.AppendEmpty(room[:0]))}
 }
 
-// newTable returns a hash without fields that is a table.
+// newTable returns an empty hash in the table encoding.
 func newTable(h *offheap.Heap) Hash {
 	return Hash{Heap: h, Kind: value.KindHash, Word: uint64(newRoot(h).Ref)}
 }
 
-// NewFor is New with room for fields and values in pairs, in the form in which it
-// is after they have been set.
+// NewFor returns an empty hash with the right encoding for the given field-value pairs. A listpack gets the capacity
+// for them.
 func NewFor(h *offheap.Heap, l *value.Limits, pairs [][]byte) Hash {
 	if !fits(l, pairs) {
 		return newTable(h)
@@ -114,7 +113,7 @@ func (h *Hash) table() table { return tableAt(h.Heap, h.Word) }
 // Timed reports whether a field has an expiry.
 func (h *Hash) Timed() bool { return h.Kind == value.KindHashTimed }
 
-// Len is the number of fields, dead ones included. It costs O(1).
+// Len is the number of fields, including expired ones that are still stored. It costs O(1).
 func (h *Hash) Len() int {
 	if h.packed() {
 		return listpack.Len(h.pack()) / 2
@@ -122,8 +121,7 @@ func (h *Hash) Len() int {
 	return h.table().Dict().Len()
 }
 
-// TextSize is at least the number of bytes of all fields and values of a table, and 0
-// for others.
+// TextSize returns an upper bound on the total bytes of a table's fields and values. It is 0 for a listpack.
 func (h *Hash) TextSize() int {
 	if h.packed() {
 		return 0
@@ -192,7 +190,7 @@ func (h *Hash) Remove(field []byte) bool {
 	return true
 }
 
-// Discard is Remove for a field that may be dead.
+// Discard is like Remove, but also removes a field that has expired.
 func (h *Hash) Discard(field []byte) bool {
 	all := *h
 	all.now = 0
@@ -201,7 +199,7 @@ func (h *Hash) Discard(field []byte) bool {
 	return removed
 }
 
-// settle makes the kind of a table tell whether a field has an expiry.
+// settle sets a table's Kind to KindHashTimed if any field has an expiry, and otherwise to KindHash.
 func (h *Hash) settle() {
 	h.Kind = value.KindHash
 	if h.table().Dict().Expires() > 0 {
@@ -209,9 +207,8 @@ func (h *Hash) settle() {
 	}
 }
 
-// Each calls visit for every field that is not dead until it returns false. visit
-// must not change the hash. The fields of a listpack come in the order in which
-// they were added, others in none.
+// Each calls visit for every unexpired field until it returns false. visit must not change the hash. A listpack yields
+// its fields in insertion order, a table in no particular order.
 func (h *Hash) Each(visit func(field, v Value) bool) {
 	if !h.packed() {
 		h.table().Each(func(r offheap.Ref) bool {
@@ -239,14 +236,13 @@ func (h *Hash) Free() {
 
 // Step is what one step of a scan found.
 type Step struct {
-	Next uint64 // the cursor to go on with; 0: that was all
+	Next uint64 // the next cursor, or 0 at the end
 	hash *Hash
 	refs []offheap.Ref
 }
 
-// Scan is a step of a scan from cursor on, of at least count fields if there are that
-// many; a listpack is done in one. refs is scratch space for what it finds. The step is
-// valid until the hash's next change.
+// Scan runs one HSCAN step from cursor, and finds at least count fields if that many remain. A listpack is returned
+// whole. refs is scratch space. The result is valid until the hash's next change.
 func (h *Hash) Scan(cursor uint64, count int, refs []offheap.Ref) Step {
 	if h.packed() {
 		return Step{hash: h}
@@ -255,8 +251,7 @@ func (h *Hash) Scan(cursor uint64, count int, refs []offheap.Ref) Step {
 	return Step{Next: next, hash: h, refs: refs}
 }
 
-// Each calls visit for every field that was found and is not dead until it returns
-// false.
+// Each calls visit for every unexpired field of the step until it returns false.
 func (s *Step) Each(visit func(field, v Value) bool) {
 	h := s.hash
 	if h.packed() {

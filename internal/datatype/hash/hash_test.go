@@ -40,8 +40,8 @@ type model struct {
 	t      rapid.TB
 	h      Hash
 	limits *value.Limits
-	want   map[string]field // dead ones included
-	packed bool             // the form that it must have
+	want   map[string]field // includes expired fields
+	packed bool             // the hash must be a listpack
 	now    int64
 }
 
@@ -131,7 +131,7 @@ func (m *model) expire(n int) {
 	withObject(&m.h, func(o value.Object) {
 		kind, left := expire(o, m.now, n, func(b []byte) {
 			if !m.dead(string(b)) {
-				m.t.Fatalf("%q went, but is not dead", b)
+				m.t.Fatalf("expire removed %q, which has not expired", b)
 			}
 			delete(m.want, string(b))
 			gone++
@@ -144,7 +144,7 @@ func (m *model) expire(n int) {
 	if gone < n {
 		for name := range m.want {
 			if m.dead(name) {
-				m.t.Fatalf("%q should have gone", name)
+				m.t.Fatalf("expire left the expired field %q", name)
 			}
 		}
 	}
@@ -298,7 +298,7 @@ func TestFreeSome(t *testing.T) {
 		word, done = value.FreeSome(heap, h.Kind, word, 256)
 	}
 	if steps < fields/1000 {
-		t.Errorf("freed in %d steps", steps)
+		t.Errorf("freed in %d steps, want at least %v", steps, fields/1000)
 	}
 }
 
@@ -347,7 +347,7 @@ func TestRandomIsFair(t *testing.T) {
 				}
 			}
 			if len(all) != n {
-				t.Errorf("%d of %d fields came by %s", len(all), n, way)
+				t.Errorf("%s drew %d distinct fields, want %d", way, len(all), n)
 			}
 		}
 		h.Free()
@@ -367,12 +367,12 @@ func TestSampleIsDistinct(t *testing.T) {
 		seen := map[string]bool{}
 		h.Sample(src, n, func(name, _ Value) {
 			if i, _ := strconv.Atoi(string(name.Bytes)); i%2 != 0 || seen[string(name.Bytes)] {
-				t.Errorf("of %d: %s is dead or was there before", n, name.Bytes)
+				t.Errorf("Sample(%d) returned %s, which is expired or a duplicate", n, name.Bytes)
 			}
 			seen[string(name.Bytes)] = true
 		})
 		if len(seen) != min(n, 1000) {
-			t.Errorf("%d fields of %d", len(seen), n)
+			t.Errorf("Sample(%d) returned %d fields, want %d", n, len(seen), min(n, 1000))
 		}
 	}
 	h.Free()
@@ -410,7 +410,7 @@ func TestScanSeesAll(t *testing.T) {
 	}
 	n := len(slices.DeleteFunc(slices.Collect(maps.Keys(seen)), func(s string) bool { return s[0] != 's' }))
 	if n != 3000 {
-		t.Errorf("%d fields of 3000", n)
+		t.Errorf("the scan saw %d permanent fields, want 3000", n)
 	}
 	h.Free()
 }

@@ -24,7 +24,7 @@ func init() {
 	value.RegisterLoader(rdb.TypeHashZipmap, loadZipmap)
 }
 
-// loadPairs reads a hash that is a count and so many fields with their values.
+// loadPairs reads a hash stored as a count followed by field-value pairs.
 func loadPairs(r *rdb.Reader, b value.Builder) error {
 	return load(r, b, &loadedField{read: (*loadedField).pair})
 }
@@ -68,11 +68,12 @@ func handOver(b value.Builder, h *Hash, err error) error {
 	return nil
 }
 
-// loadedField is a field in the making. Its bytes are used again for the next.
+// loadedField is the field that is being loaded. Its buffers are reused for the next field.
 type loadedField struct {
-	read   func(f *loadedField, r *rdb.Reader) error // reads the next one
-	timed  bool                                      // fields may have an expiry
-	least  int64                                     // what the next expiry is counted from, in Redis's forms
+	read  func(f *loadedField, r *rdb.Reader) error // reads the next field
+	timed bool                                      // fields may have an expiry
+	// least is the base of the relative expiries in Redis's formats, in Unix milliseconds.
+	least  int64
 	name   []byte
 	value  []byte
 	expiry int64
@@ -151,7 +152,7 @@ func loadZipmap(r *rdb.Reader, b value.Builder) error {
 	return give(r, b, lp, "Hash zipmap with dup elements, or big length")
 }
 
-// largeBuilder wants no listpacks.
+// largeBuilder wraps a Builder to force the table encoding.
 type largeBuilder struct{ value.Builder }
 
 // Limits implements value.Builder.
@@ -179,7 +180,7 @@ func give(r *rdb.Reader, b value.Builder, lp []byte, damage string) error {
 	return nil
 }
 
-// fewFields is up to how many fields are compared each with each.
+// fewFields is the field count up to which the duplicate check compares all pairs instead of building a table.
 const fewFields = 32
 
 // repeats reports whether two fields of a list have the same text.

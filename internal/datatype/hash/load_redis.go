@@ -6,10 +6,10 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Hashes of Redis 7.4 and later whose fields expire. A table is written as a time
-// and then its fields, each with an expiry counted from one millisecond before
-// that time, or 0; a listpack as that time, which is of no use here, and the
-// elements field, value and expiry, or 0. The candidates for 7.4 left out the time.
+// Redis 7.4 and later save hashes with field expiry in two forms, which both begin with a base time. In a table, each
+// field's expiry is an offset from one millisecond before that time. A listpack holds triples of field, value and
+// absolute expiry, so we ignore its base time. An expiry of 0 means none. The release candidates of 7.4 wrote no base
+// time.
 
 // maxExpiry is later than any time that Redis lets a field expire at.
 const maxExpiry = 1 << 48

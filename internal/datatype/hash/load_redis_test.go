@@ -42,7 +42,7 @@ func TestRedis(t *testing.T) {
 	} {
 		got, _, err := loaded(t, heap, c.typ, []byte(c.body), c.deadline)
 		if sortedWords(got) != c.want || err != c.err {
-			t.Errorf("%s: %q, %v", c.name, got, err)
+			t.Errorf("%s: got %q, %v, want %q, %v", c.name, got, err, c.want, c.err)
 		}
 	}
 	for name, c := range map[string]struct {
@@ -57,15 +57,15 @@ func TestRedis(t *testing.T) {
 		"listpack of pairs":  {rdb.TypeRedisPackCandidate, "\x0d\x0d\x00\x00\x00\x02\x00\x81a\x02\x01\x01\xff\x00"},
 	} {
 		if got, _, err := loaded(t, heap, c.typ, []byte(c.body), 0); err == nil {
-			t.Errorf("%s: loaded as %q", name, got)
+			t.Errorf("%s: loaded as %q, want an error", name, got)
 		}
 	}
 	if n := heap.Used(); n != 0 {
-		t.Errorf("%d bytes are left", n)
+		t.Errorf("%d bytes are still allocated, want 0", n)
 	}
 }
 
-// sortedWords sorts what is in no order.
+// sortedWords sorts the words of text, for comparing unordered output.
 func sortedWords(text string) string {
 	words := strings.SplitAfter(text, " ")
 	slices.Sort(words)

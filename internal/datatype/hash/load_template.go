@@ -11,8 +11,7 @@ import (
 // values in the order of the template's fields; in a payload the names come
 // first. Here they become hashes like any other.
 
-// loadTemplatePack reads names, and a listpack of a number, which is of no use
-// here, and the values.
+// loadTemplatePack reads field names, and then a listpack that holds a template number (ignored) and the values.
 func loadTemplatePack(r *rdb.Reader, b value.Builder) error {
 	fields, err := r.FieldNames()
 	if err != nil {
@@ -53,8 +52,7 @@ func readValues(r *rdb.Reader) (lp []byte, id uint64, err error) {
 	return lp, uint64(first.Int), nil
 }
 
-// fromValues gives b the hash of the fields and of the values behind the first
-// entry of lp.
+// fromValues builds a hash from fields and the values in lp, skipping lp's first entry, and passes it to b.
 func fromValues(r *rdb.Reader, b value.Builder, fields rdb.Fields, lp []byte) error {
 	if listpack.Len(lp) != fields.Len()+1 {
 		return r.Corruptf("Hash template with %d fields, and %d values", fields.Len(), listpack.Len(lp)-1)
@@ -90,8 +88,8 @@ func loadArrayRef(r *rdb.Reader, b value.Builder) error {
 	return fromFields(r, b, fields, r.AppendString)
 }
 
-// fromFields gives b the hash of the fields, whose values next returns in turn,
-// maybe in the memory that it is given.
+// fromFields builds a hash from fields and passes it to b. next returns each value in turn, and may use dst as its
+// buffer.
 func fromFields(r *rdb.Reader, b value.Builder, fields rdb.Fields, next func(dst []byte) ([]byte, error)) (err error) {
 	h := New(b.Heap())
 	if fields.Len() > b.Limits().HashEntries {

@@ -30,7 +30,7 @@ func TestTemplates(t *testing.T) {
 		name string
 		typ  byte
 		body string
-		want string // "" for damage
+		want string // "" if loading must fail
 	}{
 		{"names and values in listpacks", rdb.TypeRedisTemplatePack, packed + values, "f=1 gg=two "},
 		{"names before values in a listpack", rdb.TypeRedisTemplatePack, raw + values, "f=1 gg=two "},
@@ -52,14 +52,14 @@ func TestTemplates(t *testing.T) {
 	} {
 		got, kind, err := loaded(t, heap, c.typ, []byte(c.body), 0)
 		if got != c.want || (err == nil) != (c.want != "") {
-			t.Errorf("%s: %q, %v", c.name, got, err)
+			t.Errorf("%s: got %q, %v, want %q (an error if empty)", c.name, got, err, c.want)
 		}
 		if err == nil && kind != value.KindHashPack {
-			t.Errorf("%s: kind %d", c.name, kind)
+			t.Errorf("%s: kind = %d, want KindHashPack", c.name, kind)
 		}
 	}
 	if n := heap.Used(); n != 0 {
-		t.Errorf("%d bytes are left", n)
+		t.Errorf("%d bytes are still allocated, want 0", n)
 	}
 }
 

@@ -32,7 +32,7 @@ func (b *builder) Heap() *offheap.Heap   { return b.heap }
 func (b *builder) Limits() *value.Limits { return usual }
 func (b *builder) Deadline() int64       { return b.deadline }
 
-// loaded is what a payload of type typ becomes: its fields, in a text, and the form.
+// loaded loads a payload of RDB type typ, and returns the hash's fields as text, and its encoding.
 func loaded(
 	t testing.TB, h *offheap.Heap, typ byte, payload []byte, deadline int64,
 ) (text string, kind dict.Kind, err error) {
@@ -98,7 +98,7 @@ func TestLoad(t *testing.T) {
 		name    string
 		typ     byte
 		payload []byte
-		want    string // of fields, or an error
+		want    string // the fields as text, or the error
 		kind    dict.Kind
 	}{
 		{"listpack", rdb.TypeHashListpack, stringOf(packOf("a", "1", "b", "")), "a=1 b= ", value.KindHashPack},
@@ -199,7 +199,8 @@ func same(t *testing.T, a, b *Hash) {
 		was, _ := a.Expiry(field)
 		is, _ := b.Expiry(field)
 		if !ok || was != is || !bytes.Equal(listpack.AppendText(nil, got), listpack.AppendText(nil, v)) {
-			t.Fatalf("%s holds %.50q, %v, until %d", field, listpack.AppendText(nil, got), ok, is)
+			t.Fatalf("%s = %.50q, %v, expiry %d; want the original value, expiry %d",
+				field, listpack.AppendText(nil, got), ok, is, was)
 		}
 		return true
 	})
@@ -239,7 +240,7 @@ func FuzzLoad(f *testing.F) {
 			return true
 		})
 		if n != b.got.Len() || n == 0 {
-			t.Fatalf("%d fields of %d", n, b.got.Len())
+			t.Fatalf("Each visited %d fields, want Len = %d and more than 0", n, b.got.Len())
 		}
 		b.got.Free()
 	})

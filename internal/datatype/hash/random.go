@@ -7,8 +7,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// drawTries is how many dead fields in a row end the guessing. Most fields are
-// dead then, and a pass over the table finds the others.
+// drawTries is how many expired fields in a row may be drawn before falling back to a scan for the unexpired ones.
 const drawTries = 100
 
 // pair is the field at p of a listpack, and its value.
@@ -32,7 +31,7 @@ func (h *Hash) Random(src *rng.Source) (field, v Value, ok bool) {
 	return field, v, ok
 }
 
-// drawFromTable is Draw for a table.
+// drawFromTable calls visit for n random unexpired fields of a table, with repetition, until it returns false.
 func (h *Hash) drawFromTable(src *rng.Source, n int, visit func(field, v Value) bool) {
 	for ; n > 0; n-- {
 		rec, ok := h.guess(src)
@@ -77,9 +76,8 @@ func (h *Hash) guess(src *rng.Source) (rec dict.Rec, ok bool) {
 	return rec, false
 }
 
-// Draw calls visit n times, each time for any field, until it returns false, or
-// never if all fields are dead. The hash must not be empty, and visit
-// must not change it.
+// Draw calls visit for n random fields, with repetition, until it returns false. It makes no calls if all fields have
+// expired. The hash must not be empty, and visit must not change it.
 func (h *Hash) Draw(src *rng.Source, n int, visit func(field, v Value) bool) {
 	if !h.packed() {
 		h.drawFromTable(src, n, visit)
@@ -128,11 +126,10 @@ func (h *Hash) Sample(src *rng.Source, n int, visit func(field, v Value)) {
 	})
 }
 
-// fewTries is how many fields are drawn for each that is wanted before a pass
-// over the table finds the rest.
+// fewTries is the number of draws per requested field after which sampleFew falls back to scanning the table.
 const fewTries = 10
 
-// sampleFew is Sample for few of many fields: what was drawn before is drawn again.
+// sampleFew visits n distinct random fields of a much larger table. It draws at random and retries on duplicates.
 func (h *Hash) sampleFew(src *rng.Source, n int, visit func(field, v Value)) {
 	d := h.table().Dict()
 	seen := make(map[offheap.Ref]struct{}, n)

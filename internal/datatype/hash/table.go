@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// table is the form of large hashes and of those with fields that expire. Its root
-// has due, too: no field expires before.
+// table is the encoding of large hashes and of hashes with field expiry. Its root also stores due, a time before which
+// no field expires.
 type table struct{ dict.Root }
 
 // never is the due of a table without expiries.
@@ -44,7 +44,7 @@ func expiryOf(rec dict.Rec) int64 {
 	return NoExpiry
 }
 
-// shape is that of a record for a value of n bytes.
+// shape returns the record layout for a value of n bytes.
 func shape(n int, expiry int64) dict.Shape {
 	if n > value.MaxInline {
 		return dict.Shape{Kind: dict.KindBlob, Expiry: expiry}
@@ -52,7 +52,7 @@ func shape(n int, expiry int64) dict.Shape {
 	return dict.Shape{Kind: dict.KindRaw, Len: n, Expiry: expiry}
 }
 
-// fill writes b into the value part v of a record of the shape that it has.
+// fill stores b in v, the value part of a record: inline if b is short, and otherwise as a reference to a new block.
 func (t table) fill(v, b []byte) {
 	if len(b) <= value.MaxInline {
 		copy(v, b)
@@ -86,7 +86,7 @@ func (t table) insert(hash uint64, field, b []byte, expiry int64) {
 	t.note(expiry)
 }
 
-// note keeps due right when a field gets this expiry.
+// note lowers the table's due time if a field's new expiry is earlier.
 func (t table) note(expiry int64) {
 	if expiry >= 0 && expiry < t.due() {
 		t.setDue(expiry)
@@ -121,8 +121,8 @@ func (t table) put(p *dict.Pos, field, b []byte, expiry int64) {
 	t.move(p, had, expiry)
 }
 
-// move gives the record at p, which has room for it, the expiry. had tells whether
-// it had one before.
+// move sets the expiry of the record at p, which must already have the right layout, and updates the table's expiry
+// bookkeeping. had says whether the field had an expiry before.
 func (t table) move(p *dict.Pos, had bool, expiry int64) {
 	if !had && expiry < 0 {
 		return
@@ -163,7 +163,7 @@ func (t table) remove(p *dict.Pos) {
 	t.Heap.Free(r, offheap.Values)
 }
 
-// copyTo makes the table to, which is empty, one of the same fields.
+// copyTo copies all fields of t into an empty table.
 func (t table) copyTo(to table) {
 	t.Each(func(r offheap.Ref) bool {
 		rec := dict.At(t.Heap, r)
@@ -173,8 +173,8 @@ func (t table) copyTo(to table) {
 	})
 }
 
-// freeSome frees about n fields, and with the last one the root. The table is
-// good for nothing else from the first call on.
+// freeSome frees about n fields, and the root after the last one. After the first call, only freeSome may be used on
+// the table.
 func (t table) freeSome(n int) (done bool) {
 	return t.FreeSome(n, func(r offheap.Ref) {
 		if rec := dict.At(t.Heap, r); rec.Kind() == dict.KindBlob {

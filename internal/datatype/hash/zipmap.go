@@ -16,9 +16,8 @@ const (
 	zipmapEnd  = 0xff
 )
 
-// eachOfZipmap calls visit for each field and each value of the zipmap b, in turn,
-// and reports whether all of b is a sound one; if it isn't, visit may have been
-// called for some. b may be damaged or made by an enemy.
+// eachOfZipmap calls visit for each field and each value of the zipmap b in turn, and reports whether b is valid. If
+// not, visit may already have been called. b may be corrupt or malicious.
 func eachOfZipmap(b []byte, visit func(p []byte)) (sound bool) {
 	if len(b) < 2 || b[len(b)-1] != zipmapEnd {
 		return false
@@ -42,7 +41,7 @@ func eachOfZipmap(b []byte, visit func(p []byte)) (sound bool) {
 	return count >= zipmapLong || count == n
 }
 
-// cutZipmap takes a field or, with spare bytes, a value off p.
+// cutZipmap parses one string from the front of p. spare is set for a value, which may be followed by padding.
 func cutZipmap(p []byte, spare bool) (text, rest []byte, ok bool) {
 	n, head := uint64(p[0]), 1
 	switch {

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// histogram counts the registers by what they hold.
+// histogram is the number of registers with each value.
 type histogram [registerMax + 1]int32
 
 // Count estimates the number of elements of b, which is valid.
@@ -31,7 +31,7 @@ func (s *Set) Count() uint64 {
 // tally counts the registers of s.
 func (h *histogram) tally(s *Set) {
 	var t histograms
-	empty := int32(0) // words
+	empty := int32(0) // number of all-zero 8-byte words
 	for i := 0; i < Registers; i += 8 {
 		if v := binary.LittleEndian.Uint64(s[i:]); v != 0 {
 			t.add(v)
@@ -43,11 +43,11 @@ func (h *histogram) tally(s *Set) {
 	h[0] += empty * 8
 }
 
-// histograms are four to count in by turns, as neighbouring registers often hold
-// the same and each addition would wait for the one before.
+// histograms are four histograms that are updated in rotation. Neighbouring registers are often equal, so with a single
+// one each increment would wait for the previous.
 type histograms [4]histogram
 
-// add counts eight registers, one a byte.
+// add counts the eight registers in the bytes of v.
 func (t *histograms) add(v uint64) {
 	t[0][v&registerMax]++
 	t[1][v>>8&registerMax]++

@@ -15,7 +15,7 @@ func DenseAdd(b, elem []byte) bool {
 // raise makes a dense register at least rank, and reports whether it was less.
 func raise(regs []byte, index int, rank uint8) bool {
 	at, shift := index*registerBits/8, uint(index*registerBits%8)
-	if shift <= 8-registerBits { // all of it is in one byte
+	if shift <= 8-registerBits { // the register lies within one byte
 		old := regs[at] >> shift & registerMax
 		if rank <= old {
 			return false
@@ -44,11 +44,11 @@ func (s *Set) Merge(b []byte) error {
 	return nil
 }
 
-// Words that hold eight registers, one a byte.
+// Constants for processing eight registers in one uint64, one per byte.
 const (
 	lanes     = 0x0101010101010101
 	laneTops  = 0x8080808080808080
-	packBytes = 8 * registerBits / 8 // that eight packed registers take
+	packBytes = 8 * registerBits / 8 // size of eight packed registers
 )
 
 // unpack spreads the eight registers in the lowest 48 bits of v over its bytes: the
@@ -66,9 +66,9 @@ func pack(v uint64) uint64 {
 	return v&0xffffff | v&0xffffff00000000>>8
 }
 
-// larger has in each byte the larger of those of a and b, which are below 128.
+// larger returns the bytewise maximum of a and b. All bytes must be below 128.
 func larger(a, b uint64) uint64 {
-	less := (b | laneTops) - a&^laneTops // its top bits are set where b >= a
+	less := (b | laneTops) - a&^laneTops // each byte's top bit is set where b >= a
 	mask := (less & laneTops >> 7) * 0xff
 	return b&mask | a&^mask
 }
@@ -109,8 +109,8 @@ func store48(b []byte, v uint64) {
 	binary.LittleEndian.PutUint16(b[4:], uint16(v>>32))
 }
 
-// AppendDense appends a dense value of the elements of s, whose estimate is that of
-// like.
+// AppendDense appends s as a dense HyperLogLog. It copies the header, with its cached estimate, from the HyperLogLog in
+// the argument like.
 func (s *Set) AppendDense(dst, like []byte) []byte {
 	at := len(dst)
 	dst = slices.Grow(dst, DenseSize)[:at+DenseSize]
@@ -120,8 +120,7 @@ func (s *Set) AppendDense(dst, like []byte) []byte {
 	return dst
 }
 
-// Overwrite makes the elements of b, which is valid and dense, those of s. The
-// estimate is stale then.
+// Overwrite replaces the registers of b, a valid dense HyperLogLog, with s, and marks its cached estimate stale.
 func (s *Set) Overwrite(b []byte) {
 	s.pack(b[HeaderSize:DenseSize])
 	Invalidate(b)

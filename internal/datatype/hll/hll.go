@@ -32,7 +32,7 @@ import (
 	"sigrun/internal/base/murmur"
 )
 
-// Sizes in bytes, but for the number of registers.
+// Registers is a count; the sizes are in bytes.
 const (
 	Registers  = 1 << indexBits
 	HeaderSize = 16
@@ -99,7 +99,7 @@ func place(elem []byte) (index int, rank uint8) {
 	return int(h & (Registers - 1)), uint8(bits.TrailingZeros64(h>>indexBits|1<<(maxRank-1))) + 1
 }
 
-// Check reports what is wrong with b, which is valid.
+// Check returns ErrCorrupt if the sparse runs of b are damaged. b must have passed Valid.
 func Check(b []byte) error {
 	if IsDense(b) {
 		return nil

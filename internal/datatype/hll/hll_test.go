@@ -80,19 +80,19 @@ func TestGrow(t *testing.T) {
 		}
 	}
 	if !IsDense(e.Bytes()) {
-		t.Error("20000 elements are sparse")
+		t.Error("the value is sparse after 20000 elements, want dense")
 	}
 }
 
-// TestSkip looks for each register in runs of all kinds: what skip finds must be a
-// run, not far before the register's own, but two runs before it.
+// TestSkip checks, for runs of all kinds, that skip returns the start of a run that is close to the target but at least
+// two runs before it.
 func TestSkip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		e := Editor{b: make([]byte, HeaderSize), from: HeaderSize}
 		e.b = append(e.b,
 			rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 0x3f, 0x40, 0x41, 0x7f, 0x80, 0x83, 0xff, 0x55}), 0,
 				64).Draw(t, "runs")...)
-		var starts, firsts []int // of all whole runs
+		var starts, firsts []int // byte offset and first register of each complete run
 		total := 0
 		for p := HeaderSize; p < len(e.b); {
 			n, size := runAt(e.b, p)
@@ -107,13 +107,14 @@ func TestSkip(t *testing.T) {
 			p, pFirst := e.skip(first)
 			at := slices.Index(starts, p)
 			if at < 0 || firsts[at] != pFirst || at > 0 && at+2 > i || starts[i]-p > 17 {
-				t.Fatalf("register %d at %d: got %d at %d, run %d of %v", first, starts[i], pFirst, p, at, starts)
+				t.Fatalf("skip(%d) = %d, %d (run %d of %v), want a run shortly before offset %d",
+					first, p, pFirst, at, starts, starts[i])
 			}
 		}
 	})
 }
 
-// TestDense compares the fast ways of dense values with their definition.
+// TestDense compares the optimized operations on dense values with a reference.
 func TestDense(t *testing.T) { withoutAVX2(testDense)(t) }
 
 func testDense(t *testing.T) {
@@ -127,28 +128,28 @@ func testDense(t *testing.T) {
 		}
 		b := s.AppendDense(nil, AppendEmpty(nil))
 		if registers(t, b) != s {
-			rt.Fatal("packing")
+			rt.Fatal("AppendDense wrote the wrong registers")
 		}
 		var sum Set
 		for i := range sum {
 			sum[i] = other[i%len(other)]
 		}
 		if err := sum.Merge(b); err != nil || sum != both {
-			rt.Fatal("merging", err)
+			rt.Fatalf("Merge failed or gave the wrong registers; error: %v", err)
 		}
 		for i, rank := range other {
 			at := i * 163 % Registers
 			if raise(b[HeaderSize:], at, rank) != (rank > s[at]) {
-				rt.Fatal("raising", at)
+				rt.Fatalf("raise of register %d = %v, want %v", at, rank <= s[at], rank > s[at])
 			}
 			s[at] = max(s[at], rank)
 		}
 		if registers(t, b) != s {
-			rt.Fatal("raised")
+			rt.Fatal("the registers differ from the model after raise")
 		}
 		n, err := Count(b)
 		if err != nil || n != s.Count() {
-			rt.Fatal("count", n, s.Count())
+			rt.Fatalf("Count = %d, %v, want %d", n, err, s.Count())
 		}
 	})
 }
@@ -180,8 +181,7 @@ func testUnite(t *testing.T) {
 	})
 }
 
-// TestAddSet wants the bytes that come out when each register is raised by itself,
-// from the beginning.
+// TestAddSet checks that AddSet gives the same bytes as raising each register separately, with a search from the start.
 func TestAddSet(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		limit := rapid.SampledFrom([]int{0, 50, 3000, 20000}).Draw(rt, "limit")
@@ -219,15 +219,15 @@ func TestAddSet(t *testing.T) {
 func TestCard(t *testing.T) {
 	b := AppendEmpty(nil)
 	if n, ok := Card(b); n != 0 || !ok {
-		t.Error("an empty value counts", n, ok)
+		t.Errorf("Card of an empty value = %d, %v, want 0, true", n, ok)
 	}
 	SetCard(b, 12345)
 	if n, ok := Card(b); n != 12345 || !ok {
-		t.Error(n, ok)
+		t.Errorf("Card = %d, %v, want 12345, true", n, ok)
 	}
 	Invalidate(b)
 	if _, ok := Card(b); ok {
-		t.Error("a stale estimate counts")
+		t.Error("Card accepts the estimate after Invalidate")
 	}
 }
 
@@ -249,21 +249,21 @@ func FuzzDamaged(f *testing.F) {
 		sound := Check(b) == nil
 		_, err := Count(b)
 		if (err == nil) != sound {
-			t.Errorf("count: %v", err)
+			t.Errorf("Count = %v, want success: %v", err, sound)
 		}
 		var s Set
 		if err := s.Merge(b); (err == nil) != sound {
-			t.Errorf("merge: %v", err)
+			t.Errorf("Merge = %v, want success: %v", err, sound)
 		}
 		e := Editor{Limit: 3000}
 		e.Load(b)
 		if _, err := e.Add(elem); sound && (err != nil || Check(e.Bytes()) != nil) {
-			t.Errorf("add: %v, then %v", err, Check(e.Bytes()))
+			t.Errorf("Add = %v, then Check = %v, want no errors", err, Check(e.Bytes()))
 		}
 		AppendRuns(nil, b)
 		e.Load(b)
 		if err := e.ToDense(); (err == nil) != sound {
-			t.Errorf("to dense: %v", err)
+			t.Errorf("ToDense = %v, want success: %v", err, sound)
 		}
 	})
 }

@@ -4,15 +4,15 @@ import "golang.org/x/sys/cpu"
 
 var hasAVX2 = cpu.X86.HasAVX2
 
-// The assembly takes chunks of 32 registers, but for the last, as it reads and
-// writes a few bytes beyond each.
+// The assembly processes chunks of 32 registers. It leaves the last chunk to Go code, because it reads and writes a few
+// bytes beyond each.
 const (
 	chunk      = 32
 	fastChunks = Registers/chunk - 1
 )
 
-// mergeFast merges all registers of regs, which are packed, into s but the last
-// ones, and returns how many.
+// mergeFast merges the packed registers regs into s, except for the last chunk. It returns the number of registers
+// done, or 0 without AVX2.
 func (s *Set) mergeFast(regs []byte) int {
 	if !hasAVX2 {
 		return 0
@@ -21,8 +21,7 @@ func (s *Set) mergeFast(regs []byte) int {
 	return fastChunks * chunk
 }
 
-// packFast packs all registers of s into regs but the last ones, and returns how
-// many.
+// packFast packs s into regs, except for the last chunk. It returns the number of registers done, or 0 without AVX2.
 func (s *Set) packFast(regs []byte) int {
 	if !hasAVX2 {
 		return 0
@@ -31,8 +30,8 @@ func (s *Set) packFast(regs []byte) int {
 	return fastChunks * chunk
 }
 
-// uniteFast makes all registers of dst but the last ones the largest of those of
-// dst, a and b, which are packed, and returns how many.
+// uniteFast sets each packed register of dst to the maximum of dst, a and b, except for the last chunk. It returns the
+// number of registers done, or 0 without AVX2.
 func uniteFast(dst, a, b []byte) int {
 	if !hasAVX2 {
 		return 0
@@ -41,9 +40,8 @@ func uniteFast(dst, a, b []byte) int {
 	return fastChunks * chunk
 }
 
-// tallyFast counts the registers of s by what they hold, and reports whether it
-// could. It takes four values at a time, from 0 up to the largest there is: usually
-// few are in use.
+// tallyFast computes the histogram of s, or returns false without AVX2. Each pass counts four values, from 0 up until
+// all registers are counted, which usually takes few passes.
 func (s *Set) tallyFast(h *histogram) bool {
 	if !hasAVX2 {
 		return false

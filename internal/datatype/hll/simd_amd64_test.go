@@ -2,8 +2,7 @@ package hll
 
 import "testing"
 
-// withoutAVX2 runs a test with the instructions that this machine has, and with
-// those of any.
+// withoutAVX2 runs a test both with this machine's SIMD instructions and with the portable code.
 func withoutAVX2(test func(t *testing.T)) func(t *testing.T) {
 	return func(t *testing.T) {
 		has := hasAVX2

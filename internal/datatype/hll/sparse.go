@@ -8,7 +8,7 @@ import (
 
 // Runs of the sparse form.
 const (
-	maxZero     = 64 // registers of the one-byte run
+	maxZero     = 64 // longest run of zeros that fits in one byte
 	maxValue    = 32 // the largest rank
 	maxValueLen = 4
 	zerosBit    = 0x40
@@ -18,8 +18,7 @@ const (
 	mergeScan = 5
 )
 
-// lengths are the registers that a run covers by its first byte; 0 for the run of
-// two bytes.
+// lengths maps the first byte of a run to the number of registers that it covers, or to 0 for a two-byte run.
 var lengths [256]uint8
 
 func init() {
@@ -99,16 +98,16 @@ type Editor struct {
 
 	b     []byte
 	lent  bool   // b is the argument of Load, and must not be changed
-	room  []byte // for a copy of that
-	whole Set    // scratch of becoming dense
+	room  []byte // reusable buffer into which b is copied on the first write
+	whole Set    // scratch space for ToDense
 
-	// Where the search for a register may begin that is not before the one that
-	// was looked for last: a run and its first register.
+	// from and first let a search for a later register resume near the previous search. from is the byte offset of a
+	// run, and first is that run's first register.
 	from, first int
 }
 
-// Load makes e hold b, which is valid. b is not changed, but must stay as it is
-// until e has changed or holds something else.
+// Load starts editing the valid HyperLogLog b, copy-on-write. The caller must not modify b until e has copied it or
+// moved on to another value.
 func (e *Editor) Load(b []byte) {
 	e.keepRoom()
 	e.b, e.lent = b, true
@@ -122,14 +121,14 @@ func (e *Editor) Reset() {
 	e.from, e.first = HeaderSize, 0
 }
 
-// keepRoom keeps the memory of what e holds for what comes next.
+// keepRoom saves e's buffer for reuse by the next value, unless it is borrowed.
 func (e *Editor) keepRoom() {
 	if !e.lent {
 		e.room = e.b[:0]
 	}
 }
 
-// own makes what e holds its own, to be changed.
+// own copies a borrowed value into e's buffer, so that it can be modified.
 func (e *Editor) own() {
 	if e.lent {
 		e.b, e.lent = append(e.room, e.b...), false
@@ -223,11 +222,11 @@ func (e *Editor) raise(index int, rank uint8) (changed bool, err error) {
 	return true, nil
 }
 
-// spot is a run and what is around it.
+// spot locates a run and the two runs before it.
 type spot struct {
-	at, size      int // where the run is, in bytes
-	first, length int // the registers that it covers
-	prev          int // the run before it, or itself if there is none
+	at, size      int // byte offset and size of the run
+	first, length int // the registers that the run covers
+	prev          int // offset of the previous run; equals at if there is none
 
 	before, beforeFirst int // the run before prev and its first register
 }
@@ -246,7 +245,7 @@ func (e *Editor) find(index int) (s spot, ok bool) {
 		if index < first+n {
 			if p == e.from && p > HeaderSize {
 				e.from, e.first = HeaderSize, 0
-				return e.find(index) // what is before p matters
+				return e.find(index) // restart, because the run before p is needed too
 			}
 			s.at, s.size, s.first, s.length, s.prev = p, size, first, n, prev
 			return s, true
@@ -259,26 +258,24 @@ func (e *Editor) find(index int) (s spot, ok bool) {
 	return s, false
 }
 
-// skip is a run and its first register from which it is not far to the one that
-// covers register index. Unless it is the one at e.from, there are at least two runs
-// between them.
+// skip fast-forwards to a run shortly before the one that covers register index, and returns its byte offset and first
+// register. Unless the result is e.from, at least two runs lie between the two.
 //
-// It goes on by words of eight bytes. A word may begin with the second byte of a
-// run; of a run that is cut, what its first byte tells counts with the one word, and
-// the rest with the other.
+// It advances by 8-byte words. A two-byte run may straddle two words; each of its bytes then adds its share of the
+// length to its own word.
 func (e *Editor) skip(index int) (p, first int) {
 	const ones = 0x0101010101010101
 	b := e.b
 	p, first = e.from, e.first
-	at, sum := p, first                  // the word, and the registers before it
+	at, sum := p, first                  // the current word's offset, and the number of registers before it
 	inRun, wasIn := uint64(0), uint64(0) // 1 if the word, or the one before, begins within a run
 	for at+8 <= len(b) {
 		w := binary.LittleEndian.Uint64(b[at:])
-		// Bytes that begin with the bits 01, one bit for each.
+		// may has one bit for each byte that begins with 01, and so may start a two-byte run.
 		may := (w << 1 &^ w & (valueBit * ones) >> 7) * 0x0102040810204080 >> 56
 		long := longRuns[may&^inRun]
 		ends := long<<8 | inRun*0xff
-		// Of a value only the lowest two bits are its length.
+		// In a value run, only the lowest two bits are the length.
 		values := w & (valueBit * ones)
 		ranks := values>>5 | values>>4 | values>>3 | values>>2
 		low := w & ((maxZero - 1) * ones)
@@ -299,9 +296,8 @@ func (e *Editor) skip(index int) (p, first int) {
 	return p, first
 }
 
-// longRuns is, by which of the eight bytes of a word may begin a run of two bytes,
-// the word that has all bits set in those that do: one behind another such byte is
-// the end of a run.
+// longRuns maps a bitmask of the bytes in a word that look like the start of a two-byte run to a word with 0xff in each
+// byte that really starts one. A byte that follows such a start is that run's second byte.
 var longRuns [256]uint64
 
 func init() {
@@ -349,7 +345,7 @@ func valueRun(rank uint8, length int) byte {
 func (e *Editor) replace(p, size int, seq []byte) {
 	if grow := len(seq) - size; grow != 0 {
 		old := len(e.b)
-		e.b = append(e.b, seq[:max(grow, 0)]...) // of any content
+		e.b = append(e.b, seq[:max(grow, 0)]...) // only extends e.b; the bytes are overwritten below
 		copy(e.b[p+len(seq):], e.b[p+size:old])
 		e.b = e.b[:old+grow]
 	}
@@ -380,7 +376,7 @@ func joinable(a, b byte) bool {
 	return (a^b)&^(maxValueLen-1) == 0 && lengths[a]+lengths[b] <= maxValueLen
 }
 
-// promote makes the value dense and then does what raise does.
+// promote converts the value to dense, and then raises register index to at least rank.
 func (e *Editor) promote(index int, rank uint8) (changed bool, err error) {
 	if err := e.ToDense(); err != nil {
 		return false, err
@@ -388,9 +384,8 @@ func (e *Editor) promote(index int, rank uint8) (changed bool, err error) {
 	return raise(e.b[HeaderSize:DenseSize], index, rank), nil
 }
 
-// AppendRuns appends the runs of b, which is valid and sparse, for people: "z:3"
-// and "Z:3" for three registers of 0 in the short and the long form, "v:5,2" for
-// two of 5. What is cut off is left out.
+// AppendRuns describes the valid sparse value b as PFDEBUG DECODE does: "z:3" and "Z:3" for three zero registers in the
+// short and the long form, "v:5,2" for two registers of 5. It omits a truncated run.
 func AppendRuns(dst, b []byte) []byte {
 	start := len(dst)
 	for p := HeaderSize; p < len(b); {

@@ -12,7 +12,7 @@ const errInt32 = command.ReplyError("ERR value is out of range, value must betwe
 
 // copyArgs is COPY parsed.
 type copyArgs struct {
-	db      int // of the copy
+	db      int // the destination database
 	replace bool
 }
 
@@ -49,8 +49,7 @@ func parseDB(c *command.Ctx, b []byte) (int, error) {
 	return int(n), nil
 }
 
-// runCopy answers COPY: 1, or 0 if the source is absent, or the destination
-// there and not to be replaced.
+// runCopy answers COPY: 1, or 0 if the source is missing, or if the destination exists and REPLACE was not given.
 func runCopy(c *command.Ctx) error {
 	p, err := parseCopy(c)
 	if err != nil {
@@ -83,8 +82,8 @@ func runCopy(c *command.Ctx) error {
 	return nil
 }
 
-// runMove answers MOVE key db [REPLACE]: 1, or 0 if the key is absent here, or there in
-// the other database and not to be replaced.
+// runMove answers MOVE key db [REPLACE]: 1, or 0 if the key is missing, or if it exists in db and REPLACE was not
+// given.
 func runMove(c *command.Ctx) error {
 	a := c.Args(3)
 	replace := a.Flag("replace")

@@ -49,7 +49,7 @@ func runTouch(c *command.Ctx) error {
 	return nil
 }
 
-// runType answers TYPE key: the name of the type, "none" of what is absent.
+// runType answers TYPE key: the name of the type, or "none" for a missing key.
 func runType(c *command.Ctx) error {
 	if o, ok := peek(c, c.Keys[0]); ok {
 		c.W.SimpleString(o.TypeName())

@@ -119,7 +119,7 @@ func runRestore(c *command.Ctx) error {
 	return nil
 }
 
-// drop deletes what stands in the way of a value that has expired already.
+// drop handles a RESTORE whose expiry is in the past: with REPLACE, it deletes the existing key.
 func (p *restoreArgs) drop(c *command.Ctx, k keyspace.Key) {
 	if p.replace && c.Tx.Delete(k) {
 		c.Effect(wordUnlink, k.B)
@@ -188,7 +188,7 @@ func (r *restored) Spare() int64 {
 	if r.c.Replayed() {
 		return settings.MaxBulk
 	}
-	const copies = 4 // that decoding may hold at once
+	const copies = 4 // decoding may hold this many copies at once
 	return min(settings.MaxBulk, settings.Memory.Spare()/copies)
 }
 

@@ -14,8 +14,8 @@ func runExpireAt(c *command.Ctx) error  { return expire(c, true, false) }
 func runPExpire(c *command.Ctx) error   { return expire(c, false, true) }
 func runPExpireAt(c *command.Ctx) error { return expire(c, false, false) }
 
-// expire answers EXPIRE key n and its like, with [NX|XX|GT|LT …]: 1 if the key
-// got that expiry or, as it has passed, was deleted; else 0.
+// expire answers EXPIRE key n [NX|XX|GT|LT …] and its variants: 1 if the expiry was set, or the key was deleted because
+// the time is past; otherwise 0.
 func expire(c *command.Ctx, seconds, relative bool) error {
 	when, err := command.ExpireWhen(0).Parse(c.Args(3))
 	if err != nil {

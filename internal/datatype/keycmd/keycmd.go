@@ -47,8 +47,7 @@ func Handlers() map[string]command.Handler {
 	}
 }
 
-// peek looks k up without noting the access, as commands about a key do that
-// don't use its value.
+// peek looks k up without updating its LRU or LFU data, for commands that do not use the value.
 func peek(c *command.Ctx, k keyspace.Key) (o value.Object, ok bool) {
 	o, ok = c.Tx.LookupNoTouch(k)
 	if !ok {
@@ -57,7 +56,7 @@ func peek(c *command.Ctx, k keyspace.Key) (o value.Object, ok bool) {
 	return o, ok
 }
 
-// read looks k up as a command does that uses its value.
+// read looks k up and counts the access.
 func read(c *command.Ctx, k keyspace.Key) (o value.Object, ok bool) {
 	o, ok = c.Tx.LookupRead(k)
 	if !ok {

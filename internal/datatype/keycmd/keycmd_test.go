@@ -48,7 +48,7 @@ func TestScanSeesAll(t *testing.T) {
 		for _, key := range reply.Elems[1].Elems {
 			seen[key.Text] = true
 		}
-		for i := range 20 { // first many come, then they go
+		for i := range 20 { // add many keys first, then delete them
 			name := fmt.Sprintf("guest:%d", calls%200*20+i)
 			if calls < 200 {
 				r.Do("set", name, "v")
@@ -62,11 +62,11 @@ func TestScanSeesAll(t *testing.T) {
 		}
 	}
 	if len(seen) != stay {
-		t.Errorf("%d keys of %d", len(seen), stay)
+		t.Errorf("the scan saw %d permanent keys, want %d", len(seen), stay)
 	}
 }
 
-// TestScanDeletesExpired checks that what SCAN passes over and has expired goes.
+// TestScanDeletesExpired checks that SCAN deletes the expired keys that it visits.
 func TestScanDeletesExpired(t *testing.T) {
 	r := newRig(t)
 	for i := range 100 {
@@ -75,13 +75,13 @@ func TestScanDeletesExpired(t *testing.T) {
 	r.Do("set", "alive", "v", "px", "52")
 	r.Advance(51)
 	if got := testkit.Show(r.Ask(t, "scan", "0", "count", "1000")); got != `*["0" *["alive"]]` {
-		t.Errorf("scan: %s", got)
+		t.Errorf("SCAN = %s, want cursor 0 and only the key alive", got)
 	}
 	if n := len(r.Effects()); n != 100 {
-		t.Errorf("%d deletions in the feed", n)
+		t.Errorf("%d deletions in the feed, want 100", n)
 	}
 	if n := r.Ctx.Tx.Stats.Expired; n != 100 {
-		t.Errorf("%d keys counted as expired", n)
+		t.Errorf("%d keys counted as expired, want 100", n)
 	}
 }
 
@@ -95,7 +95,7 @@ func TestRandomKey(t *testing.T) {
 		seen[r.Do("randomkey")] = true
 	}
 	if len(seen) != 50 {
-		t.Errorf("%d keys of 50 came up", len(seen))
+		t.Errorf("RANDOMKEY returned %d distinct keys, want 50", len(seen))
 	}
 }
 
@@ -116,21 +116,21 @@ func TestMoveValues(t *testing.T) {
 			r.Do("del", from)
 			r.Do("move", to, "3")
 			if got := r.Do("exists", to); got != ":0\r\n" {
-				t.Fatalf("%d bytes: still there: %q", size, got)
+				t.Fatalf("%d bytes: EXISTS after MOVE = %q, want 0", size, got)
 			}
 			r.Select(3)
 			if got := r.Do("get", to); got != want {
-				t.Fatalf("%d bytes: %.60q", size, got)
+				t.Fatalf("%d bytes: GET = %.60q, want %.60q", size, got, want)
 			}
 			if got := r.Do("ttl", to); got != ":100\r\n" {
-				t.Fatalf("%d bytes: time to live %q", size, got)
+				t.Fatalf("%d bytes: TTL = %q, want 100", size, got)
 			}
 			r.Do("del", to)
 			r.Select(0)
 		}
 	}
 	if used := r.Keyspace().UsedFor(offheap.Values); used != 0 {
-		t.Errorf("%d bytes of values are lost", used)
+		t.Errorf("%d bytes of values leaked", used)
 	}
 }
 
@@ -149,13 +149,13 @@ func TestFrequency(t *testing.T) {
 		{"object idletime nope", "$-1\r\n"},
 	} {
 		if got := r.Line(step.line); got != step.want {
-			t.Errorf("%s: %q", step.line, got)
+			t.Errorf("%s = %q, want %q", step.line, got, step.want)
 		}
 	}
 	payload := "\x00\x0bhello worldP\x00\xc4\xd6\x80(8\x95\xc7\xc0"
 	r.Do("restore", "r", "0", payload, "freq", "100")
 	if got := r.Line("object freq r"); got != ":100\r\n" {
-		t.Errorf("restored: %q", got)
+		t.Errorf("OBJECT FREQ after RESTORE = %q, want 100", got)
 	}
 }
 
@@ -182,7 +182,7 @@ func TestNoTouch(t *testing.T) {
 		r.Line(c.line)
 		r.Ctx.Tx.NoTouch = false
 		if got := r.Line("object idletime k"); got != c.idle {
-			t.Errorf("%s (no touch: %v): %q", c.line, c.noTouch, got)
+			t.Errorf("idle time after %s (no touch: %v) = %q, want %q", c.line, c.noTouch, got, c.idle)
 		}
 		r.Do("del", "k")
 	}
@@ -211,13 +211,13 @@ func TestKeepExpired(t *testing.T) {
 	r.Do("set", "k", "v")
 	r.Keyspace().KeepExpired(true)
 	if got := r.Do("pexpireat", "k", "-5"); got != ":1\r\n" {
-		t.Errorf("expire: %q", got)
+		t.Errorf("PEXPIREAT = %q, want 1", got)
 	}
 	if got := r.Effects(); len(got) != 1 || got[0] != "pexpireat k -5" {
-		t.Errorf("log: %q", got)
+		t.Errorf("effects = %q, want only pexpireat k -5", got)
 	}
 	if got := r.Do("get", "k"); got != "$-1\r\n" || len(r.Effects()) != 0 {
-		t.Errorf("get: %q %q", got, r.Effects())
+		t.Errorf("GET = %q with effects %q, want nil and none", got, r.Effects())
 	}
 	r.Keyspace().KeepExpired(false)
 	r.Do("get", "k")
@@ -234,19 +234,19 @@ func TestDumpRules(t *testing.T) {
 	r.Ctx.Settings.Dump.Plain = true
 	dump := r.Ask(t, "dump", "k").Text
 	if !strings.Contains(dump, long) {
-		t.Errorf("compressed: %q", dump)
+		t.Errorf("DUMP = %q, want an uncompressed value", dump)
 	}
 	broken := dump[:len(dump)-1] + "?"
 	if got := r.Do("restore", "l", "0", broken); got != "-ERR DUMP payload version or checksum are wrong\r\n" {
-		t.Errorf("wrong checksum: %q", got)
+		t.Errorf("RESTORE with a wrong checksum = %q, want the checksum error", got)
 	}
 	r.Ctx.Settings.Dump.SkipChecksum = true
 	if got := r.Do("restore", "l", "0", broken); got != "+OK\r\n" {
-		t.Errorf("unchecked: %q", got)
+		t.Errorf("RESTORE with SkipChecksum = %q, want OK", got)
 	}
 	for _, damaged := range []string{"\x00\x20abc", "\x01\x02\x01a", "\xfe", "\x00"} {
 		if got := r.Do("restore", "l", "0", damaged+dump[len(dump)-10:], "replace"); got != "-ERR Bad data format\r\n" {
-			t.Errorf("%q: %q", damaged, got)
+			t.Errorf("RESTORE of %q = %q, want Bad data format", damaged, got)
 		}
 	}
 	if got := r.Ask(t, "get", "l").Text; got != long {
@@ -254,7 +254,7 @@ func TestDumpRules(t *testing.T) {
 	}
 }
 
-// FuzzRestore gives RESTORE payloads whose checksum isn't asked for.
+// FuzzRestore feeds payloads to RESTORE with checksum validation off.
 func FuzzRestore(f *testing.F) {
 	f.Add([]byte("\x00\x0bhello worldP\x00\xc4\xd6\x80(8\x95\xc7\xc0"))
 	f.Add([]byte(
@@ -268,10 +268,10 @@ func FuzzRestore(f *testing.F) {
 		value := r.Do("get", "k")
 		again := r.Ask(t, "dump", "k").Text
 		if got := r.Do("restore", "k2", "0", again); got != "+OK\r\n" {
-			t.Fatalf("our own payload: %q", got)
+			t.Fatalf("RESTORE of our own DUMP = %q, want OK", got)
 		}
 		if got := r.Do("get", "k2"); got != value {
-			t.Fatalf("%.100q became %.100q", value, got)
+			t.Fatalf("value after DUMP and RESTORE = %.100q, want %.100q", got, value)
 		}
 	})
 }

@@ -86,8 +86,8 @@ func runScan(c *command.Ctx) error {
 	return nil
 }
 
-// spareCursorBits is dict.SpareCursorBits for the cursors of keyspace.Txn.Scan: the finest bits of the position,
-// and those that no position uses.
+// spareCursorBits returns the mask of the bits in a SCAN cursor that can carry a tag (see dict.SpareCursorBits): the
+// finest-grained bits of the position, and the bits that no position uses.
 func spareCursorBits(c *command.Ctx) uint64 {
 	const tag = 1<<dict.TagBits - 1
 	if hasSlots := c.Settings.Cluster != nil; hasSlots { // the slot is in the low bits

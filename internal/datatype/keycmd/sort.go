@@ -26,7 +26,7 @@ const (
 	errGet    = command.ReplyError("ERR GET option of SORT denied due to insufficient ACL permissions.")
 )
 
-// sorter is a SORT parsed, and what it works on.
+// sorter holds the parsed arguments and the working memory of a SORT.
 type sorter struct {
 	c      *command.Ctx
 	desc   bool
@@ -35,20 +35,22 @@ type sorter struct {
 	by     *pattern
 	byRoom pattern
 	gets   []pattern
-	store  bool // under the last of the command's keys
+	store  bool // STORE; the destination is the last of the command's keys
 	start  int64
-	count  int64 // below 0: all
+	count  int64 // LIMIT's count; negative means all
 
 	entries handle.Table
 	elems   []handle.Handle
-	words   []handle.Handle // what ALPHA orders by; None if missing. Empty if each element is its own word.
+	// words holds the string that ALPHA compares for each element, or None if the BY lookup found nothing. It is empty
+	// if the elements themselves are compared.
+	words   []handle.Handle
 	keys    []sortKey
 	spare   []sortKey // scratch of the radix sort
 	name    []byte    // scratch: the name of a key
 	pack    []byte    // scratch: a listpack to be stored
-	strict  bool      // no two elements have the same place
-	lo, hi  int       // the part of the order that is wanted, hi exclusive
-	invalid bool      // something is no number
+	strict  bool      // ties are broken by the elements themselves
+	lo, hi  int       // the range [lo, hi) of the result that LIMIT selects
+	invalid bool      // a weight could not be parsed as a number
 }
 
 var sorters = sync.Pool{New: func() any { return new(sorter) }}

@@ -14,7 +14,7 @@ type builder struct {
 	heap   *offheap.Heap
 	limits *value.Limits
 	pack   []byte
-	quick  quicklist.List // if long
+	quick  quicklist.List // valid only if long is set
 	long   bool
 }
 

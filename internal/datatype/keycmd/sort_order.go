@@ -13,16 +13,14 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// sortKey stands for an element while elements are ordered. Nearly always the rank
-// says which of two comes first: it is the number, made to be compared as an
-// integer, or a piece of the word, and turned round for DESC.
+// sortKey represents an element during sorting. Its rank decides nearly all comparisons. The rank is the numeric weight
+// mapped to an integer of the same order or, with ALPHA, eight bytes of the string. It is inverted for DESC.
 type sortKey struct {
 	rank uint64
-	i    int32 // of s.elems
+	i    int32 // index into sorter.elems
 }
 
-// rate gives each element its key. Missing numbers count as 0, missing words come
-// before all others.
+// rate computes the sortKey of each element. A missing weight counts as 0 or, with ALPHA, sorts before all strings.
 func (s *sorter) rate() {
 	s.keys = bigbuf.Array(s.keys, len(s.elems))
 	for i, h := range s.elems {
@@ -43,13 +41,13 @@ func (s *sorter) rate() {
 		}
 		s.keys[i] = k
 	}
-	// Words that are equal leave elements in their order; numbers that are equal
-	// leave the elements themselves to be compared.
+	// With BY and ALPHA, elements with equal weights keep their order. Equal numeric weights are decided by comparing
+	// the elements.
 	s.strict = !s.alpha || s.by == nil
 }
 
-// noteWord makes e the word of element i, if it was found. As in the comparisons of C libraries, a NUL byte ends the
-// word. That does not apply to a result that is stored, which must be the same everywhere.
+// noteWord records e, if found, as the string that ALPHA compares for element i. As in C's string comparison, a NUL
+// byte ends the string, except with STORE, whose result must be the same everywhere.
 func (s *sorter) noteWord(i int, e listpack.Entry, found bool) {
 	whole := len(e.Bytes)
 	if !s.store {
@@ -63,7 +61,7 @@ func (s *sorter) noteWord(i int, e listpack.Entry, found bool) {
 	}
 }
 
-// setWord gives element i another word than itself. Only the first such word makes the array necessary.
+// setWord sets the comparison string of element i. The first call fills s.words with the elements themselves.
 func (s *sorter) setWord(i int, word handle.Handle) {
 	if len(s.words) == 0 {
 		s.words = bigbuf.Array(s.words, len(s.elems))
@@ -72,7 +70,7 @@ func (s *sorter) setWord(i int, word handle.Handle) {
 	s.words[i] = word
 }
 
-// word returns what decides the place of element i among those of equal rank.
+// word returns the string that orders element i among elements of equal rank.
 func (s *sorter) word(i int) handle.Handle {
 	if len(s.words) == 0 {
 		return s.elems[i]
@@ -80,10 +78,10 @@ func (s *sorter) word(i int) handle.Handle {
 	return s.words[i]
 }
 
-// pieceBytes is how much of a word makes a rank.
+// pieceBytes is the number of bytes of a string that fit into a rank.
 const pieceBytes = 8
 
-// wordRank is the rank of a piece of the word of element i.
+// wordRank returns one 8-byte piece of element i's comparison string as a rank.
 func (s *sorter) wordRank(i, piece int) (rank uint64) {
 	var digits [num.MaxIntLen]byte
 	if word := s.entries.Text(s.word(i), &digits); len(word) > piece*pieceBytes {
@@ -102,7 +100,7 @@ func (s *sorter) wordRank(i, piece int) (rank uint64) {
 	return rank
 }
 
-// numberRank is the rank of a number; it notes if e is none.
+// numberRank parses e as a number and returns its rank. It sets s.invalid if e is not a number.
 func (s *sorter) numberRank(e listpack.Entry) uint64 {
 	if e.IsInt {
 		return s.rank(float64(e.Int))
@@ -112,7 +110,7 @@ func (s *sorter) numberRank(e listpack.Entry) uint64 {
 	return s.rank(f)
 }
 
-// rank orders as numbers do.
+// rank maps f to an integer that sorts in the same order, or in reverse for DESC.
 func (s *sorter) rank(f float64) uint64 {
 	if f == 0 {
 		f = 0 // not -0
@@ -129,8 +127,7 @@ func (s *sorter) rank(f float64) uint64 {
 	return b
 }
 
-// compare tells by its sign which of two elements comes first; 0 if the order does
-// not say.
+// compare is the three-way comparison of two elements: by rank, then by string.
 func (s *sorter) compare(a, b sortKey) int {
 	if a.rank != b.rank {
 		return cmp.Compare(a.rank, b.rank)
@@ -156,8 +153,8 @@ func (s *sorter) turn(c int) int {
 	return c
 }
 
-// compareAll is compare, where the first of two equal ones comes first. Without s.words, equal elements are
-// identical, so their order is not worth any work.
+// compareAll is like compare, but breaks ties by original position. Without s.words, tied elements are identical, so
+// their order does not matter.
 func (s *sorter) compareAll(a, b sortKey) int {
 	if c := s.compare(a, b); c != 0 || len(s.words) == 0 {
 		return c
@@ -165,7 +162,7 @@ func (s *sorter) compareAll(a, b sortKey) int {
 	return cmp.Compare(a.i, b.i)
 }
 
-// order brings the wanted part of s.keys into order, at its place.
+// order sorts s.keys at least far enough that s.keys[s.lo:s.hi] is final.
 func (s *sorter) order() {
 	switch {
 	case s.invalid || s.lo == s.hi:

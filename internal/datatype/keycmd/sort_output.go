@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// element is the element at a place of the order.
+// element returns the element at a position in the sorted order.
 func (s *sorter) element(place int) listpack.Entry {
 	if s.asIs {
 		return s.entries.Get(s.elems[place])
@@ -15,10 +15,10 @@ func (s *sorter) element(place int) listpack.Entry {
 	return s.entries.Get(s.elems[s.keys[place].i])
 }
 
-// outputs is how many values come out.
+// outputs returns the number of values in the result.
 func (s *sorter) outputs() int { return (s.hi - s.lo) * max(len(s.gets), 1) }
 
-// reply answers with what comes out.
+// reply writes the sorted elements, or their GET lookups.
 func (s *sorter) reply() {
 	w := s.c.W
 	w.Array(s.outputs())
@@ -45,9 +45,8 @@ func replyEntry(w *resp.Writer, e listpack.Entry) {
 	}
 }
 
-// storeOutput makes the last key hold a list of what comes out, the empty text for
-// what is missing, and answers with its length. If nothing comes out the key is
-// deleted.
+// storeOutput stores the result as a list at the destination key and replies with its length. Missing values become
+// empty strings. An empty result deletes the key.
 func (s *sorter) storeOutput() {
 	c, n := s.c, s.outputs()
 	dst := c.Keys[len(c.Keys)-1]

@@ -9,10 +9,9 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// pattern names a value for each element: the element itself, "#", the string under
-// a key, "head*tail", or a field of the hash under one, "head*tail->field". The
-// element takes the place of the first "*". Without one it names nothing. Its
-// slices are views.
+// pattern is a parsed BY or GET pattern. "#" selects the element itself, "head*tail" a string key, and
+// "head*tail->field" a hash field. The element replaces the first "*"; any other pattern without one selects nothing.
+// The slices point into the argument.
 type pattern struct {
 	self, star        bool
 	head, tail, field []byte
@@ -44,8 +43,7 @@ func untilNUL(b []byte) []byte {
 	return b
 }
 
-// find is what p names for elem: an integer, or a view of a text. ok is false if
-// there is no such thing.
+// find looks up the value that p selects for elem. A text result is a view. ok is false if there is no such value.
 func (s *sorter) find(p *pattern, elem listpack.Entry) (e listpack.Entry, ok bool) {
 	switch {
 	case p.self:

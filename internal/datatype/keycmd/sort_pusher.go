@@ -11,7 +11,7 @@ import (
 // them.
 type pusher struct {
 	c    *command.Ctx
-	argv [][]byte // the next command of the feed
+	argv [][]byte // the RPUSH being built
 }
 
 // pushWords is the most words that one effect has.
@@ -19,10 +19,9 @@ const pushWords = 512
 
 var wordDel, wordRPush = []byte("DEL"), []byte("RPUSH")
 
-// pusher returns a pusher for the list to be stored under name, or nil if replaying the
-// command gives the same list. It may not if BY or GET read hash fields, because a
-// replay would also find the dead ones. Nor may it under BY with ALPHA, where the order of
-// equal weights depends on the process's hash seed and on its sorting algorithm.
+// pusher returns a pusher for the list to be stored under name, or nil if replaying the SORT gives the same list. A
+// replay can differ if BY or GET read hash fields, because it would also find expired fields. It can also differ under
+// BY with ALPHA, where the order of equal weights depends on the process's hash seed and sorting algorithm.
 func (s *sorter) pusher(name []byte) *pusher {
 	hasField := func(p pattern) bool { return p.field != nil }
 	fields := s.by != nil && s.by.field != nil || slices.ContainsFunc(s.gets, hasField)

@@ -7,19 +7,17 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// radixFrom is how many keys pay the passes of a radix sort.
+// radixFrom is the number of keys from which a radix sort pays off.
 const radixFrom = 128
 
 // radixMax is the most keys that are sorted by radix at once. That needs a second array of their size.
 const radixMax = 1 << 13
 
-// maxPieces is how many pieces of words are ranks in turn before whole words are
-// compared.
+// maxPieces is how many 8-byte pieces of the strings are radix-sorted before falling back to comparing whole strings.
 const maxPieces = 16
 
-// sort sorts keys whose ranks are those of a piece of their words, which agree in
-// the pieces before it. Many keys are sorted by their ranks first, and then those of
-// equal ones.
+// sort sorts keys. With ALPHA, the ranks hold the given 8-byte piece of each string, and all earlier pieces are equal.
+// A large input is sorted by rank first, and then within each run of equal ranks.
 func (s *sorter) sort(keys []sortKey, piece int) {
 	if len(keys) < radixFrom {
 		slices.SortFunc(keys, s.compareAll)

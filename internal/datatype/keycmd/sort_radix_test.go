@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/ds/listpack"
 )
 
-// TestSort compares the sort of many keys with that of few.
+// TestSort compares the radix sort for many keys with the comparison sort for few.
 func TestSort(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := sorter{

@@ -16,7 +16,7 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// TestAllocsOfSort holds small sorts to not allocating.
+// TestAllocsOfSort checks that small sorts do not allocate.
 func TestAllocsOfSort(t *testing.T) {
 	r := newRig(t)
 	r.Line("rpush l 5 3 10 a 1 2 7")
@@ -47,22 +47,22 @@ func TestSortLarge(t *testing.T) {
 	}
 	want := fmt.Sprintf("*3\r\n$4\r\n%d\r\n$5\r\n10000\r\n$5\r\n10001\r\n", 9999)
 	if got := r.Line("sort l limit 9999 3"); got != want {
-		t.Errorf("list: %q", got)
+		t.Errorf("SORT of the list = %q, want %q", got, want)
 	}
 	want = "*2\r\n$5\r\ne9999\r\n$5\r\ne9998\r\n"
 	for _, line := range []string{"sort s alpha desc limit 0 2", "sort z alpha desc limit 0 2"} {
 		if got := r.Line(line); got != want {
-			t.Errorf("%s: %q", line, got)
+			t.Errorf("%s = %q, want %q", line, got, want)
 		}
 	}
 	if got := r.Line("sort z by nosort desc limit 0 1"); got != "*1\r\n$6\r\ne19999\r\n" {
-		t.Errorf("sorted set: %q", got)
+		t.Errorf("SORT of the sorted set = %q, want e19999", got)
 	}
 	if got := r.Line("sort l store d"); got != ":20000\r\n" {
-		t.Errorf("stored %q", got)
+		t.Errorf("SORT STORE = %q, want 20000", got)
 	}
 	if got := r.Line("lrange d 9999 9999"); got != "*1\r\n$4\r\n9999\r\n" {
-		t.Errorf("stored %q", got)
+		t.Errorf("stored element 9999 = %q, want 9999", got)
 	}
 }
 
@@ -95,7 +95,7 @@ func TestLargeSortLeavesNoGarbage(t *testing.T) {
 		// Other systems map nothing, and the checks of invariants allocate.
 		measurable := runtime.GOOS == "linux" && !invariant.Enabled
 		if garbage := after.TotalAlloc - before.TotalAlloc; measurable && garbage > 7*n {
-			t.Errorf("%s: %d bytes of garbage", option, garbage)
+			t.Errorf("%s: %d bytes of garbage, want at most %d", option, garbage, 7*n)
 		}
 		if bigbuf.InUse() > mapped {
 			t.Errorf("%s: an array was not freed", option)

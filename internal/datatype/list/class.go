@@ -58,9 +58,9 @@ func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
 	return i
 }
 
-// What a node of an RDB file is.
+// The kinds of list node in an RDB file.
 const (
-	rdbPlain  = 1 // the element
+	rdbPlain  = 1 // a single large element
 	rdbPacked = 2 // a listpack
 )
 
@@ -85,7 +85,7 @@ func appendNode(dst, b []byte, plain bool, p *rdb.Compressor) []byte {
 	return rdb.AppendString(rdb.AppendLen(dst, form), b, p)
 }
 
-// perCommand is the most elements of a command that stands for a part of a list.
+// perCommand is the maximum number of elements per RPUSH when a list is written as commands.
 const perCommand = 64
 
 var rpush = []byte("RPUSH")
@@ -104,7 +104,7 @@ func (p *pushes) begin(dst, key []byte) {
 	p.dst, p.args = dst, append(p.args[:0], rpush, key)
 }
 
-// all pushes what d reads; its elements die with the return.
+// all appends RPUSH commands for all elements of d. It flushes, so the elements need not outlive the call.
 func (p *pushes) all(d Reader) {
 	for e, ok := d.Next(); ok; e, ok = d.Next() {
 		p.add(e)
@@ -156,8 +156,8 @@ func start(b value.Builder) quicklist.List {
 	return quicklist.New(b.Heap(), lim.ListSize, lim.ListCompress)
 }
 
-// give hands a list that was loaded to b, in the form that it has by its size; err
-// says why it couldn't be loaded.
+// give passes the loaded list q to b, as a listpack if it is small enough. If err is set or q is empty, it frees q and
+// returns an error.
 func give(b value.Builder, q quicklist.List, err error) error {
 	if err = keep(q, err); err != nil {
 		return err
@@ -168,7 +168,7 @@ func give(b value.Builder, q quicklist.List, err error) error {
 	return nil
 }
 
-// keep frees a list that couldn't be loaded or is empty.
+// keep returns nil if the loaded list q is usable. If err is set or q is empty, it frees q and returns an error.
 func keep(q quicklist.List, err error) error {
 	if err == nil && q.Len() == 0 {
 		err = rdb.ErrEmptyKey
@@ -179,7 +179,7 @@ func keep(q quicklist.List, err error) error {
 	return err
 }
 
-// each calls f for as many items as the stream says that there are.
+// each reads a count from r and calls f that many times.
 func each(r *rdb.Reader, f func() error) error {
 	n, err := r.Len()
 	for ; err == nil && n > 0; n-- {

@@ -27,11 +27,12 @@ func checkQuick(t *testing.T, l List, fill, compress int) {
 	}
 }
 
-// TestFlat leaves the bounds and the forms of the nodes to the comparison of the RDB forms.
+// TestFlat round-trips lists through the flat form. Comparing their RDB encodings also checks node boundaries and
+// kinds.
 func TestFlat(t *testing.T) {
 	h := heaptest.New(t)
 	elements := []string{"", "a", "7", "-70000", strings.Repeat("x", 700), strings.Repeat("plain", 2000)}
-	ops := []int{0, 0, 0, 1, 1, 1, 2, 3, 4, 5, 6} // of machine.step
+	ops := []int{0, 0, 0, 1, 1, 1, 2, 3, 4, 5, 6} // operation codes for machine.step
 	for i := range testkit.Cases(60, 1200) {
 		src := rng.New(uint64(i))
 		pick := func(n int) int { return int(src.Uint64n(uint64(n))) }

@@ -8,8 +8,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// room is the block of the short form with at least extra bytes behind the
-// listpack.
+// room returns the listpack's block, after growing it if fewer than extra bytes are free.
 func (l *List) room(extra int) []byte {
 	block := l.pack()
 	total := listpack.Bytes(block)
@@ -18,7 +17,7 @@ func (l *List) room(extra int) []byte {
 		return block
 	}
 	if total > spareFrom {
-		need += total / spareShare // it will grow again
+		need += total / spareShare // leave spare capacity for further growth
 	}
 	old := offheap.Ref(l.Word)
 	l.Word = uint64(l.Heap.Alloc(need, offheap.Values))
@@ -28,15 +27,13 @@ func (l *List) room(extra int) []byte {
 	return bigger
 }
 
-// A listpack that grows and has more than spareFrom bytes gets a spareShare-th part
-// of them to spare.
+// When a listpack of more than spareFrom bytes grows, it gets 1/spareShare of its size as spare capacity.
 const (
 	spareFrom  = 128
 	spareShare = 8
 )
 
-// slim gives back what the block of the short form, which begins with lp, doesn't
-// need, if that is much.
+// slim shrinks the block that holds the listpack lp if much of it is unused.
 func (l *List) slim(lp []byte) {
 	if size := l.Heap.Size(offheap.Ref(l.Word)); size-len(lp) > max(size/3, spareFrom/4) {
 		l.Word = value.PutPack(l.Heap, l.Word, lp)
@@ -60,7 +57,7 @@ func (l *List) Grow(lim *value.Limits, elements ...[]byte) {
 	l.lengthen(lim)
 }
 
-// lengthen makes a quicklist of the short form.
+// lengthen converts l from a listpack to a quicklist.
 func (l *List) lengthen(lim *value.Limits) {
 	q := quicklist.FromPack(l.Heap, offheap.Ref(l.Word), lim.ListSize, lim.ListCompress)
 	l.Kind, l.Word = value.KindList, uint64(q.Ref())
@@ -70,8 +67,7 @@ func (l *List) lengthen(lim *value.Limits) {
 // is well below the limits of a listpack becomes one.
 func (l *List) Shrink(lim *value.Limits) { l.shorten(lim, 2) }
 
-// shorten makes a listpack of a quicklist that takes at most one part-th of what a
-// listpack may.
+// shorten converts a single-node quicklist to a listpack if it is within 1/part of the listpack limits.
 func (l *List) shorten(lim *value.Limits, part int) {
 	if l.short() {
 		return
@@ -86,7 +82,7 @@ func (l *List) shorten(lim *value.Limits, part int) {
 	}
 }
 
-// Effort and the like are those of value.Class.
+// effort returns about how many blocks must be freed to delete the list o.
 
 func effort(o value.Object) int {
 	if o.Rec.Kind() == value.KindListPack {

@@ -10,21 +10,21 @@ import (
 // saving is a list that is saved a node at a time.
 type saving struct {
 	f     *quicklist.Frozen
-	count uint64 // of all nodes
-	begun bool   // the count is saved
+	count uint64 // number of nodes at the freeze
+	begun bool   // count has been written
 
-	raw   []byte // the nodes that were taken, and where each ends
+	raw   []byte // contents of the nodes copied by the last TakeRDB
 	nodes []taken
 	push  pushes
 }
 
-// taken is a node in saving.raw.
+// taken locates one copied node in saving.raw.
 type taken struct {
 	end   int
 	plain bool
 }
 
-// freeze is value.Class.Freeze.
+// freeze starts an incremental save of a large list. It returns nil if the list is small enough to save at once.
 func freeze(o value.Object) value.Saving {
 	l := Of(o)
 	if q, long := l.Quick(); long && q.Size() >= value.FreezeFrom {

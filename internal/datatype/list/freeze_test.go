@@ -13,13 +13,13 @@ import (
 	"sigrun/internal/testkit/heaptest"
 )
 
-// saved is what is being saved, for state, which is a heap's Saving.
+// saved is the running save. The function state returns its state, and serves as Heap.Saving.
 var saved value.Saving
 
 func state[P any](P) any { return saved.State() }
 
-// TestSavedInPieces wants a list that is saved a little at a time, while it is
-// emptied until it is short, to be saved as it is as a whole.
+// TestSavedInPieces checks that an incremental save of a list equals a save all at once, even if the list shrinks to a
+// listpack meanwhile.
 func TestSavedInPieces(t *testing.T) {
 	key := []byte("key")
 	for _, size := range []int{1, 10_000, 1 << 20} {
@@ -63,7 +63,8 @@ func TestSavedInPieces(t *testing.T) {
 						len(pushed), size, len(want))
 				}
 			} else if !bytes.Equal(got, whole) {
-				t.Errorf("%d bytes in pieces of %d, others than the %d of the whole", len(got), size, len(whole))
+				t.Errorf("saving in pieces of %d gave %d bytes, want the %d bytes of a whole save",
+					size, len(got), len(whole))
 			}
 			if w.Gone() {
 				value.Discard(h, value.KindList, o.Rec.Word())
@@ -74,13 +75,13 @@ func TestSavedInPieces(t *testing.T) {
 	}
 }
 
-// pushed is what commands push.
+// pushed returns the elements of the RPUSH commands in text.
 func pushed(t *testing.T, text []byte) (all []string) {
 	var p resp.Parser
 	for len(text) > 0 {
 		args, n, err := p.Next(text, nil, resp.Limits{MaxBulk: 1 << 20})
 		if err != nil || n == 0 || string(args[0]) != "RPUSH" || string(args[1]) != "key" {
-			t.Fatalf("no RPUSH: %.100q", text)
+			t.Fatalf("got %.100q, want RPUSH key", text)
 		}
 		for _, a := range args[2:] {
 			all = append(all, string(a))

@@ -21,10 +21,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// List is a list that can be worked on. Its owner stores Kind and Word where they
-// belong when they have changed: Grow and any method that changes the list may do
-// that, none that reports that it has changed nothing. It frees or stores a list that
-// it has made.
+// List is a handle to a list value. Grow and any method that modifies the list may change Kind and Word, unless it
+// reports that nothing changed. The caller must then write them back to the key's record. A newly created list must be
+// stored or freed.
 type List struct {
 	Heap *offheap.Heap
 	Kind dict.Kind
@@ -46,7 +45,7 @@ func Is(o value.Object) bool {
 // Of is the list that o holds, which must be one.
 func Of(o value.Object) List { return List{Heap: o.Heap, Kind: o.Rec.Kind(), Word: o.Rec.Word()} }
 
-// New returns a list without elements. One that stays so must be freed.
+// New returns an empty list. The caller must free it if it stays empty.
 func New(h *offheap.Heap) List {
 	var room [listpack.EmptySize]byte
 	return List{h, value.KindListPack, value.PutPack(h, 0, listpack.AppendEmpty(room[:0]))}
@@ -57,12 +56,12 @@ func (l *List) Free() { value.Discard(l.Heap, l.Kind, l.Word) }
 
 func (l *List) short() bool { return l.Kind == value.KindListPack }
 
-// pack is the block of the short form.
+// pack returns the block of a list in the listpack encoding.
 func (l *List) pack() []byte { return value.Pack(l.Heap, l.Word) }
 
 func (l *List) quick() quicklist.List { return quicklist.At(l.Heap, offheap.Ref(l.Word)) }
 
-// Quick is the quicklist of the long form; ok is false for the short one.
+// Quick returns the list's quicklist. ok is false if the list is a listpack.
 func (l *List) Quick() (q quicklist.List, ok bool) { return l.quick(), !l.short() }
 
 // Len is the number of elements.
@@ -115,7 +114,7 @@ func (l *List) End(front bool) Element {
 	return l.quick().Last()
 }
 
-// Push puts b on an end. It must not point into l. Grow has been called for it.
+// Push adds b at the front or the back. b must not point into l. Call Grow with b first.
 func (l *List) Push(b []byte, front bool) {
 	switch {
 	case l.short():
@@ -150,7 +149,7 @@ func (l *List) Drop(n int, front bool) {
 	}
 }
 
-// Keep removes all elements but n from an index, which is not negative, on.
+// Keep trims the list to the n elements that start at index, which must not be negative.
 func (l *List) Keep(index, n int) {
 	if l.short() {
 		lp := l.pack()

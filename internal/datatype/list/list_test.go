@@ -152,7 +152,7 @@ func (m *machine) compare(t *rapid.T) {
 	}
 }
 
-// copies compares a copy and a saved and loaded one.
+// copies checks a copy of the list, and a saved and reloaded version, against the model.
 func (m *machine) copies(t *rapid.T, h *offheap.Heap) {
 	o, r := object(m.l)
 	var word [8]byte
@@ -167,13 +167,12 @@ func (m *machine) copies(t *rapid.T, h *offheap.Heap) {
 		other.Free()
 	}
 	if outside(o) <= 0 || effort(o) <= 0 {
-		t.Fatal("no size")
+		t.Fatal("outside or effort is not positive")
 	}
 	h.Free(r, offheap.Records)
 }
 
-// FuzzLoad loads bytes of all sorts: lists come of them, or errors, and nothing is
-// left behind.
+// FuzzLoad checks that arbitrary bytes load as a list or fail, without leaking memory.
 func FuzzLoad(f *testing.F) {
 	pack := listpack.Append(listpack.AppendInt(listpack.New(), 7), []byte("seven"))
 	node := rdb.AppendString(rdb.AppendLen(nil, rdbPacked), pack, nil)
@@ -209,7 +208,8 @@ func FuzzLoad(f *testing.F) {
 // TestForms goes over the sizes at which the form changes.
 func TestForms(t *testing.T) {
 	for _, c := range []struct {
-		fill, size, long, short int // elements of size bytes; how many make it long, and short again
+		// With elements of size bytes, the list becomes a quicklist at long elements, and a listpack again at short.
+		fill, size, long, short int
 	}{{-2, 100, 80, 39}, {-1, 100, 40, 19}, {3, 1, 4, 1}, {128, 10, 129, 64}, {0, 1, 2, 0}} {
 		t.Run(fmt.Sprint(c.fill), func(t *testing.T) {
 			h := heaptest.New(t)

@@ -41,7 +41,7 @@ func (p PathHash) FreeSome(n int) (done bool) {
 		}
 		h := p.unpack(v)
 		_, done = value.FreeSome(p.heap, h.Kind, h.Word, n)
-		spent = h.Kind != value.KindHashPack // a table may have taken the whole slice
+		spent = h.Kind != value.KindHashPack // freeing a table may have used up the budget n
 		return done
 	})
 	if done {
@@ -62,7 +62,7 @@ func (p PathHash) Copy(h *offheap.Heap) offheap.Ref {
 	return to.root
 }
 
-// Position is where a defragmentation goes on.
+// Position is where an incremental defragmentation resumes.
 type Position struct {
 	path   []byte
 	inHash uint64

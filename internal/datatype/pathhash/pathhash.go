@@ -52,7 +52,7 @@ func New(h *offheap.Heap) PathHash {
 	return p
 }
 
-// Word is what the record of the key holds.
+// Word returns the reference to the path hash that is stored in its key's record.
 func (p PathHash) Word() uint64 { return uint64(p.root) }
 
 func (p PathHash) header() []byte { return p.heap.Space().Bytes(p.root, rootSize) }

@@ -38,7 +38,7 @@ func contents(t heaptest.TB, p PathHash) map[fact]string {
 		}
 	}
 	if size != p.hashBytes() {
-		t.Fatalf("it counts %d bytes of %d", p.hashBytes(), size)
+		t.Fatalf("hashBytes = %d, want %d", p.hashBytes(), size)
 	}
 	return all
 }
@@ -155,11 +155,11 @@ func TestDamagedPathHashesAreRefused(t *testing.T) {
 	} {
 		_, err := cmdtest.Load(h, rdb.TypePathHash, []byte(body))
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q gives %v", body, err)
+			t.Errorf("Load(%q) = %v, want an error with %q", body, err, want)
 		}
 	}
 	if _, err := cmdtest.Load(h, rdb.TypePathHash, []byte{0}); !errors.Is(err, rdb.ErrEmptyKey) {
-		t.Errorf("an empty one gives %v", err)
+		t.Errorf("Load of an empty path hash = %v, want ErrEmptyKey", err)
 	}
 }
 

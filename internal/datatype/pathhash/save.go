@@ -14,9 +14,9 @@ import (
 // entry is a path with its fields, as it is saved. It is a view, or a copy on the Go heap.
 type entry struct {
 	path   []byte
-	count  int // of the fields
+	count  int // number of fields
 	fields iter.Seq2[hash.Value, hash.Value]
-	size   int // of a copy, in bytes
+	size   int // in bytes; set only for a copy
 }
 
 func entryOf(path []byte, h hash.Hash) entry {

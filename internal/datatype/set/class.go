@@ -82,7 +82,7 @@ func copySet(h *offheap.Heap, dst []byte, o value.Object) {
 	}
 }
 
-// bytes is the bytes of a small form.
+// bytes returns the set's intset or listpack.
 func (s *Set) bytes() []byte {
 	b := s.pack()
 	if s.Kind == value.KindSetInts {
@@ -126,7 +126,7 @@ func appendElement(dst []byte, h *offheap.Heap, r offheap.Ref, _ byte, p *rdb.Co
 	return rdb.AppendString(dst, dict.At(h, r).Key(), p)
 }
 
-// perCommand is the most members of a command that stands for a part of a set.
+// perCommand is the maximum number of members per SADD when a set is written as commands.
 const perCommand = 64
 
 var sadd = []byte("SADD")
@@ -148,7 +148,7 @@ func appendCommands(dst, key []byte, o value.Object) []byte {
 	return dst
 }
 
-// appendElements is value.Elements.AppendCommands.
+// appendElements appends SADD commands for the members in refs. It implements value.Elements.AppendCommands.
 func appendElements(dst, key []byte, h *offheap.Heap, refs []offheap.Ref) []byte {
 	var room [2 + perCommand][]byte
 	for some := range slices.Chunk(refs, perCommand) {

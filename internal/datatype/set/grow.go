@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Prepare gives a set that is about to get n members at once, new or not, the
-// form in which that many would be held if all were new.
+// Prepare converts s to a table if the n members about to be added would by themselves exceed the limit of its
+// encoding.
 func (s *Set) Prepare(l *value.Limits, n int) {
 	if s.Kind == value.KindSetPack && n > l.SetEntries || s.Kind == value.KindSetInts && n > maxInts(l) {
 		s.convert(value.KindSet)
@@ -28,7 +28,7 @@ func (s *Set) Reserve(n int) {
 	}
 }
 
-// Fit makes the block of an intset as large as need be.
+// Fit shrinks the block of an intset to its contents.
 func (s *Set) Fit() {
 	if s.Kind == value.KindSetInts {
 		b := s.pack()
@@ -49,7 +49,7 @@ func (s *Set) Add(l *value.Limits, m Member) bool {
 	return s.addSmall(l, m)
 }
 
-// AddNew is Add for what is known to be new.
+// AddNew adds m, which must not be in the set yet.
 func (s *Set) AddNew(l *value.Limits, m Member) {
 	if s.Kind != value.KindSet {
 		s.addSmall(l, m)
@@ -60,7 +60,8 @@ func (s *Set) AddNew(l *value.Limits, m Member) {
 	s.table().insert(dict.Hash(b), b)
 }
 
-// addSmall is Add for the small forms; a listpack has not got m.
+// addSmall adds m to an intset or listpack, converting the set if needed, and reports whether m was new. A listpack
+// must not contain m already.
 func (s *Set) addSmall(l *value.Limits, m Member) bool {
 	var room textRoom
 	if s.Kind == value.KindSetInts {
@@ -82,7 +83,7 @@ func (s *Set) addSmall(l *value.Limits, m Member) bool {
 // AddAll puts all members of from, which is another set, into s.
 func (s *Set) AddAll(l *value.Limits, from *Set) {
 	if from.Kind == value.KindSet && from.Len() > max(maxInts(l), l.SetEntries) {
-		s.convert(value.KindSet) // what it would come to
+		s.convert(value.KindSet) // the result needs a table anyway
 	}
 	if s.Kind == value.KindSet && from.Kind == value.KindSet {
 		s.table().addAll(from.table())
@@ -94,7 +95,7 @@ func (s *Set) AddAll(l *value.Limits, from *Set) {
 	})
 }
 
-// addInt is Add for an intset and an integer.
+// addInt adds n to an intset, and reports whether it was new.
 func (s *Set) addInt(l *value.Limits, n int64) bool {
 	b := s.pack()
 	i, found := intset.Find(b, n)
@@ -122,14 +123,14 @@ func (s *Set) insert(b []byte) {
 	listpack.Append(lp, b)
 }
 
-// fits reports whether a listpack stays one with one member more, of n bytes.
+// fits reports whether the set's listpack can take another member of n bytes within the limits.
 func (s *Set) fits(l *value.Limits, n int) bool {
 	lp := s.pack()
 	return listpack.Len(lp) < l.SetEntries && n <= l.SetValue && listpack.SafeToAdd(lp, n)
 }
 
-// leaveInts makes something else of an intset that is to get a text of n bytes:
-// a listpack if all integers and the text fit one.
+// leaveInts converts an intset that is about to get a non-integer of n bytes: to a listpack if everything fits, and
+// otherwise to a table.
 func (s *Set) leaveInts(l *value.Limits, n int) {
 	b := s.pack()
 	count, longest := intset.Len(b), 0
@@ -168,7 +169,7 @@ func (s *Set) convert(k dict.Kind) {
 	*s = next
 }
 
-// packAll makes s, an empty listpack, one of all integers of from.
+// packAll fills s, an empty listpack, with the integers of an intset.
 func (s *Set) packAll(from *Set) {
 	size := listpack.EmptySize
 	from.Each(func(m Member) bool {

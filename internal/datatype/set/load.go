@@ -19,10 +19,10 @@ func give(b value.Builder, s *Set) error {
 	return nil
 }
 
-// believed is how many members room is made for on the word of a file.
+// believed caps the members preallocated for a count read from a file, which may be corrupt.
 const believed = 1 << 16
 
-// loadMembers reads a set that is a count and so many members.
+// loadMembers reads a set stored as a count followed by the members.
 func loadMembers(r *rdb.Reader, b value.Builder) error {
 	n, err := r.Len()
 	switch {
@@ -87,8 +87,7 @@ func loadPack(r *rdb.Reader, b value.Builder) error {
 	return give(b, &s)
 }
 
-// fewMembers is up to which number members are looked for among all the others,
-// rather than in a table made for that.
+// fewMembers is the member count up to which the duplicate check compares all pairs instead of building a table.
 const fewMembers = 32
 
 func repeatsFew(lp []byte) bool {

@@ -44,7 +44,7 @@ func (s *Set) Sample(src *rng.Source, n int, visit func(m Member)) {
 	})
 }
 
-// sample is Sample for few of many: what was drawn before is drawn again.
+// sample visits n distinct random members of a much larger table. It draws at random and retries on duplicates.
 func (t table) sample(src *rng.Source, n int, visit func(m Member)) {
 	seen := make(map[offheap.Ref]struct{}, n)
 	for len(seen) < n {
@@ -56,8 +56,8 @@ func (t table) sample(src *rng.Source, n int, visit func(m Member)) {
 	}
 }
 
-// Draw calls visit n times, each time for any member, or until it returns false. The set
-// must not be empty, and visit must not change it.
+// Draw calls visit for n random members, with repetition, until it returns false. The set must not be empty, and visit
+// must not change it.
 func (s *Set) Draw(src *rng.Source, n int, visit func(m Member) bool) {
 	if s.Kind != value.KindSetPack {
 		for i := 0; i < n && visit(s.Random(src)); i++ {

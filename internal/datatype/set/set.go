@@ -28,9 +28,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Set is a set that can be worked on. Its owner stores Kind and Word where they
-// belong when they have changed: any method that adds or removes may do that. It
-// frees or stores a set that it has made.
+// Set is a handle to a set value. Any method that adds or removes members may change Kind and Word, and the caller must
+// then write them back to the key's record. A newly created set must be stored or freed.
 type Set struct {
 	Heap *offheap.Heap
 	Kind dict.Kind
@@ -55,8 +54,7 @@ func Is(o value.Object) bool {
 // Of is the set that o holds, which must be one.
 func Of(o value.Object) Set { return Set{Heap: o.Heap, Kind: o.Rec.Kind(), Word: o.Rec.Word()} }
 
-// Smallest is the form in which a new set begins that m is the first member of
-// and that is about to get n of them.
+// Smallest returns the initial encoding for a new set that is about to get n members, starting with m.
 func Smallest(l *value.Limits, m Member, n int) dict.Kind {
 	_, isInt := number(m)
 	switch {
@@ -68,7 +66,7 @@ func Smallest(l *value.Limits, m Member, n int) dict.Kind {
 	return value.KindSet
 }
 
-// New returns a set without members. One that stays so must be freed.
+// New returns an empty set with encoding k. The caller must free it if it stays empty.
 func New(h *offheap.Heap, k dict.Kind) Set {
 	s := Set{Heap: h, Kind: k}
 	var room [8]byte
@@ -86,7 +84,7 @@ func New(h *offheap.Heap, k dict.Kind) Set {
 // maxInts is the most members of an intset.
 func maxInts(l *value.Limits) int { return min(l.SetInts, 1<<30) }
 
-// number is the integer whose text m is.
+// number returns m as an integer, if it is one.
 func number(m Member) (n int64, ok bool) {
 	if m.IsInt {
 		return m.Int, true
@@ -94,7 +92,7 @@ func number(m Member) (n int64, ok bool) {
 	return num.ParseInt(m.Bytes)
 }
 
-// textRoom is where the text of an integer is put together.
+// textRoom is a buffer for formatting an integer.
 type textRoom [num.MaxIntLen]byte
 
 // text is the text of m, in room if m is an integer.
@@ -105,7 +103,7 @@ func text(m Member, room *textRoom) []byte {
 	return m.Bytes
 }
 
-// pack is the bytes of a small form, and of the rest of their block.
+// pack returns the whole block of an intset or listpack, including its unused tail.
 func (s *Set) pack() []byte { return value.Pack(s.Heap, s.Word) }
 
 func (s *Set) table() table { return tableAt(s.Heap, s.Word) }
@@ -192,8 +190,8 @@ func (s *Set) Each(visit func(m Member) bool) {
 	}
 }
 
-// Compare calls visit for every member of s, with whether o has it, too, until it
-// returns false. visit must not change s, nor what o holds but this member.
+// Compare calls visit for every member of s until it returns false. both says whether o has the member too. visit must
+// not change s, and may add or remove only the current member in o.
 func (s *Set) Compare(o *Set, visit func(m Member, both bool) bool) {
 	switch {
 	case s.Kind == value.KindSet && o.Kind == value.KindSet:
@@ -205,7 +203,7 @@ func (s *Set) Compare(o *Set, visit func(m Member, both bool) bool) {
 	}
 }
 
-// compareInts is Compare for two intsets, in one pass over both.
+// compareInts calls visit for each integer of intset a, with whether intset b has it too. It makes one pass over both.
 func compareInts(a, b []byte, visit func(m Member, both bool) bool) {
 	var mine [64]int64
 	others := ints{set: b}
@@ -225,12 +223,12 @@ func compareInts(a, b []byte, visit func(m Member, both bool) bool) {
 // ints reads an intset from its beginning on.
 type ints struct {
 	set  []byte
-	next int // of the integers of set, the first that was not read
+	next int // index in set of the first integer not yet read
 	i, n int // read[i:n] are still to visit
 	read [64]int64
 }
 
-// has reports whether v, which is not below the one asked for before, is there.
+// has reports whether the intset contains v. Successive calls must not decrease v.
 func (c *ints) has(v int64) bool {
 	for {
 		for ; c.i < c.n; c.i++ {
@@ -247,8 +245,7 @@ func (c *ints) has(v int64) bool {
 	}
 }
 
-// TextSize is at least the number of bytes of all members of a large set, and 0
-// for others.
+// TextSize returns an upper bound on the total bytes of a table's members. It is 0 for the other encodings.
 func (s *Set) TextSize() int {
 	if s.Kind != value.KindSet {
 		return 0
@@ -267,14 +264,13 @@ func AppendText(dst []byte, m Member) []byte { return listpack.AppendText(dst, m
 
 // Step is what one step of a scan found.
 type Step struct {
-	Next uint64 // the cursor to go on with; 0: that was all
+	Next uint64 // the next cursor, or 0 at the end
 	set  *Set
 	refs []offheap.Ref
 }
 
-// Scan is a step of a scan from cursor on, of at least count members if there are that
-// many; a small form is done in one. refs is scratch space for what it finds. The step
-// is valid until the set's next change.
+// Scan runs one SSCAN step from cursor, and finds at least count members if that many remain. An intset or listpack is
+// returned whole. refs is scratch space. The result is valid until the set's next change.
 func (s *Set) Scan(cursor uint64, count int, refs []offheap.Ref) Step {
 	if s.Kind != value.KindSet {
 		return Step{set: s}

@@ -69,8 +69,7 @@ func check(t rapid.TB, s *Set, want map[string]bool) {
 	}
 }
 
-// formOf is the form that a set has that was only added to, one member at a time:
-// told by its members alone.
+// formOf returns the expected encoding of a set after adding these members one at a time.
 func formOf(l *value.Limits, order []string) dict.Kind {
 	kind := value.KindSetInts
 	for i, m := range order {
@@ -165,7 +164,7 @@ func TestModel(t *testing.T) {
 					err := load(&b, c.RDBType(o), c.AppendRDB(nil, o, &rdb.Compressor{}))
 					if len(want) == 0 {
 						if err != rdb.ErrEmptyKey {
-							t.Fatalf("an empty set is loaded: %v", err)
+							t.Fatalf("loading an empty set = %v, want ErrEmptyKey", err)
 						}
 						return
 					}
@@ -189,8 +188,8 @@ type builder struct {
 	s Set
 }
 
-func (b *builder) String([]byte)         { b.t.Fatal("a string") }
-func (b *builder) Int(int64)             { b.t.Fatal("an integer") }
+func (b *builder) String([]byte)         { b.t.Fatal("got a string, want a set") }
+func (b *builder) Int(int64)             { b.t.Fatal("got an integer, want a set") }
 func (b *builder) Heap() *offheap.Heap   { return b.h }
 func (b *builder) Limits() *value.Limits { return b.l }
 func (b *builder) Deadline() int64       { return 0 }
@@ -232,7 +231,7 @@ func TestLoadBad(t *testing.T) {
 	} {
 		b := builder{t: t, h: h, l: usual}
 		if err := load(&b, c.typ, c.payload); err == nil {
-			t.Errorf("type %d, %s: loaded", c.typ, c.name)
+			t.Errorf("type %d, %s: loaded, want an error", c.typ, c.name)
 		}
 	}
 }
@@ -258,7 +257,7 @@ func FuzzLoad(f *testing.F) {
 			b.s.Free()
 		}
 		if h.Used() != used {
-			t.Fatalf("%d bytes are lost", h.Used()-used)
+			t.Fatalf("%d bytes leaked", h.Used()-used)
 		}
 	})
 }
@@ -311,7 +310,7 @@ func TestAddAll(t *testing.T) {
 		}
 		sets[0].Compare(&sets[1], func(m Member, both bool) bool {
 			if text := string(AppendText(nil, m)); !want[0][text] || want[1][text] != both {
-				t.Fatalf("%s: %v", text, both)
+				t.Fatalf("Compare visited %s with both = %v, want a member with %v", text, both, want[1][text])
 			}
 			return true
 		})
@@ -337,11 +336,11 @@ func TestFreeSome(t *testing.T) {
 		used := h.Used()
 		word, done = value.FreeSome(h, s.Kind, word, 256)
 		if freed := used - h.Used(); freed > 1000*32+32*64+int64(dict.RootSize) && !done {
-			t.Fatalf("%d bytes in one step", freed)
+			t.Fatalf("one step freed %d bytes, want at most about 1000 members", freed)
 		}
 	}
 	if steps < n/1000 {
-		t.Errorf("only %d steps", steps)
+		t.Errorf("freed in %d steps, want at least %v", steps, n/1000)
 	}
 }
 
@@ -363,11 +362,11 @@ func TestCommands(t *testing.T) {
 			for b := o.Class().AppendCommands(nil, []byte("key"), o); len(b) > 0; {
 				args, used, err := p.Next(b, nil, resp.Limits{MaxBulk: 1 << 20})
 				if err != nil || string(bytes.Join(args[:2], []byte(" "))) != "SADD key" || len(args) > 2+64 {
-					t.Fatalf("%q %v", args, err)
+					t.Fatalf("got %q, %v, want SADD key with at most 64 members", args, err)
 				}
 				for _, m := range args[2:] {
 					if !want[string(m)] {
-						t.Fatalf("%d members: %q too many", n, m)
+						t.Fatalf("%d members: %q is unknown or repeated", n, m)
 					}
 					delete(want, string(m))
 				}
@@ -381,7 +380,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestMemory holds large sets of short members to what an entry may take.
+// TestMemory bounds the bytes per member of a large set of short members.
 func TestMemory(t *testing.T) {
 	h := heaptest.New(t)
 	s := New(h, value.KindSet)
@@ -393,7 +392,7 @@ func TestMemory(t *testing.T) {
 		per, claimed := float64(h.Used())/n, float64(o.Class().Outside(o))/n
 		t.Logf("%.1f bytes per member of 16, %.1f as MEMORY USAGE tells", per, claimed)
 		if per > 34 || claimed < per*0.97 || claimed > per*1.03 {
-			t.Errorf("%.1f bytes per member, %.1f claimed", per, claimed)
+			t.Errorf("%.1f bytes per member, %.1f reported; want at most 34, and within 3%%", per, claimed)
 		}
 	})
 	s.Free()

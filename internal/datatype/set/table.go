@@ -53,8 +53,7 @@ func (t table) remove(b []byte) bool {
 	return true
 }
 
-// each visits the members, in the order of their hashes. It is Root.Each without a second
-// call for each member.
+// each visits the members in hash order. It repeats the loop of Root.Each to save a function call per member.
 func (t table) each(visit func(m Member) bool) {
 	var room [dict.SomeRoom]offheap.Ref
 	for pos, more := uint64(0), true; more; more = pos != 0 {

@@ -7,12 +7,11 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// saving is a stream that is saved a block of entries, or a pending entry, at a
-// time.
+// saving is the state of an incremental stream save, which handles one block of entries or one pending entry per step.
 type saving struct {
 	f    *streamlog.Frozen
-	next step // nil when all is saved
-	g, c int  // the group and the consumer that it is at
+	next step // the next step; nil before the first
+	g, c int  // indexes of the current group and consumer
 
 	// The arguments of the current call, and what it has taken: finished bytes, with blocks of
 	// entries among them that still need encoding.
@@ -29,13 +28,13 @@ type block struct {
 	from, to int
 }
 
-// step saves something and returns what to go on with.
+// step saves one piece of a stream, and returns the next step or nil at the end.
 type step func(s *saving) step
 
-// maxSteps bounds the steps while a stream is held: some ten microseconds.
+// maxSteps bounds the steps taken while the stream is locked, which last on the order of ten microseconds.
 const maxSteps = 256
 
-// freeze is value.Class.Freeze.
+// freeze starts an incremental save of a large stream. It returns nil if the stream is small enough to save at once.
 func freeze(o value.Object) value.Saving {
 	if Of(o).Bytes() < value.FreezeFrom {
 		return nil
@@ -46,7 +45,7 @@ func freeze(o value.Object) value.Saving {
 // State implements value.Saving.
 func (s *saving) State() any { return s.f }
 
-// Gone implements value.Saving: a stream has one form.
+// Gone implements value.Saving. It is always false, because a stream never changes its encoding.
 func (s *saving) Gone() bool { return false }
 
 // TakeRDB implements value.Saving.
@@ -73,7 +72,7 @@ func (s *saving) AppendCommands(dst, key []byte) []byte {
 	})
 }
 
-// encode appends what was taken, its blocks by add.
+// encode appends the output of the last take to dst, and calls add to encode each block of entries in it.
 func (s *saving) encode(dst []byte, add func(dst []byte, b block) []byte) []byte {
 	from := 0
 	for _, b := range s.blocks {
@@ -84,7 +83,7 @@ func (s *saving) encode(dst []byte, add func(dst []byte, b block) []byte) []byte
 	return append(dst, s.out.dst[from:]...)
 }
 
-// takeBlock takes a block of entries.
+// takeBlock copies a block of entries to the output, to be encoded later.
 func (s *saving) takeBlock(key streamlog.ID, lp []byte) {
 	from := len(s.out.dst)
 	s.out.dst = append(s.out.dst, lp...)
@@ -94,7 +93,7 @@ func (s *saving) takeBlock(key streamlog.ID, lp []byte) {
 // Skip implements value.Saving.
 func (s *saving) Skip(h *offheap.Heap, n int) (done bool) { return s.f.Close(h, n) }
 
-// take takes about n bytes; begin is the first step of all.
+// take runs steps until it has about n bytes of output. The first call starts with the step begin.
 func (s *saving) take(h *offheap.Heap, n int, begin step) (done bool) {
 	s.h, s.out.dst, s.blocks = h, s.out.dst[:0], s.blocks[:0]
 	if s.next == nil {
@@ -110,10 +109,10 @@ func (s *saving) take(h *offheap.Heap, n int, begin step) (done bool) {
 	return done
 }
 
-// closing frees what was kept for the saving, in several calls.
+// closing is an empty last step. It makes each further take call Frozen.Close, until the snapshot's memory is freed.
 func closing(*saving) step { return nil }
 
-// The steps of an RDB file.
+// The steps that write a stream in RDB format.
 
 func rdbBegin(s *saving) step {
 	s.out.dst = rdb.AppendLen(s.out.dst, s.f.Nodes)
@@ -199,7 +198,7 @@ func rdbProducer(s *saving) step {
 	return nil
 }
 
-// The steps of commands.
+// The steps that write a stream as commands.
 
 func addEntries(s *saving) step {
 	if s.f.NextNode(s.h, s.takeBlock) {

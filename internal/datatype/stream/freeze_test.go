@@ -10,13 +10,13 @@ import (
 	"sigrun/internal/testkit/heaptest"
 )
 
-// saved is what is being saved, for state, which is a heap's Saving.
+// saved is the running save. The function state returns its state, and serves as Heap.Saving.
 var saved value.Saving
 
 func state[P any](P) any { return saved.State() }
 
-// TestSavedInPieces wants a stream that is saved a little at a time, while it is
-// emptied, to be saved as it is as a whole.
+// TestSavedInPieces checks that an incremental save of a stream equals a save all at once, even if the stream is
+// emptied meanwhile.
 func TestSavedInPieces(t *testing.T) {
 	h := heaptest.New(t)
 	key := []byte("key")
@@ -31,7 +31,7 @@ func TestSavedInPieces(t *testing.T) {
 				w := freeze(o)
 				saved, h.Saving = w, state
 				if w.Gone() {
-					t.Error("a stream is gone")
+					t.Error("Gone = true, want false")
 				}
 				var got []byte
 				for calls, done := 0, false; !done; calls++ {
@@ -58,7 +58,7 @@ func TestSavedInPieces(t *testing.T) {
 	}
 }
 
-// empty takes something away.
+// empty performs step i of emptying the stream.
 func empty(s streamlog.Stream, i int) {
 	switch i {
 	case 2:
@@ -74,7 +74,7 @@ func empty(s streamlog.Stream, i int) {
 	}
 }
 
-// TestSavingSkipped gives a saving up.
+// TestSavingSkipped abandons a save halfway.
 func TestSavingSkipped(t *testing.T) {
 	h := heaptest.New(t)
 	s, ref := sample(h, 3000)
@@ -87,7 +87,7 @@ func TestSavingSkipped(t *testing.T) {
 		for !w.Skip(h, 1) {
 		}
 		if body := bodyOf(h, ref); len(got) == 0 || rdb.Skip(rdb.NewBytesReader(body), rdb.TypeStream3) != nil {
-			t.Error("damaged")
+			t.Error("nothing was saved before Skip, or the stream is corrupt after it")
 		}
 	})
 	if err := s.Check(); err != nil {
@@ -96,13 +96,13 @@ func TestSavingSkipped(t *testing.T) {
 	streamlog.Free(h, ref)
 }
 
-// TestSmallIsSavedWhole wants no saving of a stream of some entries.
+// TestSmallIsSavedWhole checks that a small stream is not saved incrementally.
 func TestSmallIsSavedWhole(t *testing.T) {
 	h := heaptest.New(t)
 	_, ref := sample(h, 5)
 	withObject(h, ref, func(o value.Object) {
 		if freeze(o) != nil {
-			t.Error("frozen")
+			t.Error("freeze started a save of a small stream, want nil")
 		}
 	})
 	streamlog.Free(h, ref)

@@ -9,9 +9,8 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// loader decodes streams in version 1 to 5 of their form, the last two of which
-// are Redis's. What can't be is an error: blocks, order and counts are checked
-// entry by entry.
+// loader returns a decoder for version 1 to 5 of the RDB stream format; 4 and 5 exist only in Redis. It validates
+// blocks, order and counts entry by entry.
 func loader(version int) value.Loader {
 	return func(r *rdb.Reader, b value.Builder) error {
 		s, ref := streamlog.New(b.Heap())
@@ -67,7 +66,7 @@ func parseID(b []byte) streamlog.ID {
 	return streamlog.ID{Ms: binary.BigEndian.Uint64(b), Seq: binary.BigEndian.Uint64(b[8:])}
 }
 
-// text is a name that stays valid until the next one is read.
+// text reads a string, which is valid until the next call.
 func (l *loading) text() []byte {
 	if l.err == nil {
 		l.name, l.err = l.r.AppendString(l.name[:0])
@@ -119,7 +118,8 @@ func (l *loading) node() {
 	}
 }
 
-// head reads the numbers between blocks and groups. The first ID is known.
+// head reads the metadata between the blocks and the groups. It skips the first ID, which the blocks have already
+// given.
 func (l *loading) head() {
 	top := l.s.LastID()
 	miscounted := l.len() != l.s.Len()

@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/testkit/heaptest"
 )
 
-// group is a stream of two entries with a group, up to the consumers: both are
-// pending, 1-0 of nobody yet.
+// group returns the RDB bytes of a stream with one group, up to the end of its consumers. Both entries are pending, and
+// 1-0 has no owner yet.
 func group(t testing.TB) []byte {
 	h := heaptest.New(t)
 	s, ref := streamlog.New(h)
@@ -46,11 +46,11 @@ func TestRedis(t *testing.T) {
 		t.Fatal(err)
 	}
 	if g := s.Group(0); g.Pending() != 2 || g.Released().Len() != 1 || g.Consumers() != 1 {
-		t.Errorf("%d entries are pending, %d of them are released", g.Pending(), g.Released().Len())
+		t.Errorf("%d pending, %d released, %d consumers; want 2, 1, 1", g.Pending(), g.Released().Len(), g.Consumers())
 	}
 	id, _ := s.Producers().Find([]byte("p"), []byte("i"))
 	if sum := s.Producers().Summary(); id.Ms != 1 || sum.Records != 10 || sum.Added != 1 {
-		t.Errorf("the message has become %v; %+v", id, sum)
+		t.Errorf("Find = %v, Summary = %+v; want 1-0, Records 10, Added 1", id, sum)
 	}
 	streamlog.Free(h, b.ref)
 
@@ -74,7 +74,7 @@ func TestRedis(t *testing.T) {
 		"8.8, cut":          {rdb.TypeRedisStream5, string(released) + producers[:9]},
 	} {
 		if err := b.load(c.typ, []byte(c.body)); err == nil {
-			t.Errorf("%s: loaded", name)
+			t.Errorf("%s: loaded, want an error", name)
 			streamlog.Free(h, b.ref)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // This file saves and loads a stream's producers. Package rdb describes their bytes.
 
-// Retention is what a new stream remembers of its producers under these settings.
+// Retention returns how long and how many idempotent IDs a new stream remembers under these settings.
 func Retention(l *value.Limits) streamlog.Retention {
 	if r := (streamlog.Retention{Seconds: l.IDMPSeconds, Records: l.IDMPRecords}); r.Valid() {
 		return r
@@ -112,7 +112,7 @@ func (l *loading) part(read func()) {
 	l.r = rdb.NewBytesReader(part)
 	read()
 	l.r = outer
-	if l.err != nil { // its offset is one within the part
+	if l.err != nil { // the error's offset is relative to the part, so replace it
 		l.err = outer.Corruptf("Stream IDMP entries loading failed.")
 	}
 }

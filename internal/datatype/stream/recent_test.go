@@ -51,8 +51,8 @@ func inVersion(t testing.TB, body []byte, version int) (typ byte, converted []by
 	return typ, converted
 }
 
-// TestRecentStateInEachVersion: released entries survive all versions, and producers those that have a place for
-// them. A stream without either gains nothing.
+// TestRecentStateInEachVersion checks that released entries survive every RDB version, and producers every version that
+// can store them. A stream without either gains nothing.
 func TestRecentStateInEachVersion(t *testing.T) {
 	h := heaptest.New(t)
 	_, plainRef := sample(h, 12)
@@ -88,7 +88,8 @@ func TestRecentStateInEachVersion(t *testing.T) {
 	}
 }
 
-// TestRecentDamage is TestDamage for what follows the first group's name.
+// TestRecentDamage corrupts the part of a payload that follows the first group's name. Loading must give a valid
+// stream, or fail without leaks.
 func TestRecentDamage(t *testing.T) {
 	h := heaptest.New(t)
 	_, ref := recentSample(h, 1, 2)
@@ -187,10 +188,10 @@ func TestProducersExpire(t *testing.T) {
 			for ; !expireProducers(o, int64(c.now), 10); calls++ {
 			}
 			if sum := Of(o).Producers().Summary(); sum.Producers != c.producers || sum.Tracked != c.records {
-				t.Errorf("at %d: %+v", c.now, sum)
+				t.Errorf("at %d: Summary = %+v, want %d producers, %d records", c.now, sum, c.producers, c.records)
 			}
 			if calls < 5 {
-				t.Errorf("at %d: only %d calls", c.now, calls)
+				t.Errorf("at %d: expiry took %d calls, want at least 5", c.now, calls)
 			}
 		}
 	})
@@ -216,12 +217,12 @@ func TestIdleOrderIsOnlyBuiltOnDemand(t *testing.T) {
 		}
 	}
 	if n := grown(func() { g.Released().Add(s.FirstID(), 0) }); n > 200 {
-		t.Errorf("releasing one entry takes %d bytes", n)
+		t.Errorf("releasing one entry takes %d bytes, want at most 200", n)
 	}
 	index := grown(list)
 	s.Trim(streamlog.Trim{MaxLen: 0})
 	if freed := -grown(list); index < 3000*32 || freed != index {
-		t.Errorf("the index takes %d bytes, of which %d are freed", index, freed)
+		t.Errorf("the index takes %d bytes, %d freed; want at least 96000, all freed", index, freed)
 	}
 }
 

@@ -64,8 +64,9 @@ func appendConsumerHead(dst, name []byte, seen, active int64, pending uint64, p 
 	return rdb.AppendLen(rdb.AppendMillis(dst, active), pending)
 }
 
-// appendConsumersHead appends the number of a group's consumers. If the group has released entries, it begins their
-// placeholder, whose IDs have to follow. taken reports whether a consumer has a name.
+// appendConsumersHead appends the number of a group's consumers. Entries released by XNACK are saved under a
+// placeholder consumer: if there are any, it also appends that consumer's header, and the caller appends their IDs.
+// taken reports whether a consumer name is in use.
 func appendConsumersHead(dst []byte, consumers int, released uint64, taken func(name []byte) bool) []byte {
 	if released == 0 {
 		return rdb.AppendLen(dst, uint64(consumers))
@@ -100,7 +101,7 @@ func appendGroup(dst []byte, g streamlog.Group, pack *rdb.Compressor) []byte {
 	return dst
 }
 
-// idBytes is the length of an ID in a file where it isn't two numbers.
+// idBytes is the size of a raw, fixed-width ID in an RDB file.
 const idBytes = 16
 
 func appendRawID(dst []byte, id streamlog.ID) []byte {
@@ -112,7 +113,7 @@ func appendID(dst []byte, id streamlog.ID) []byte {
 	return rdb.AppendLen(rdb.AppendLen(dst, id.Ms), id.Seq)
 }
 
-// line is a command line in the making, in memory that the next one uses again.
+// line builds command lines and appends them to dst, reusing its buffers.
 type line struct {
 	dst   []byte
 	words [][]byte
@@ -164,7 +165,7 @@ func appendCommands(dst, key []byte, o value.Object) []byte {
 	return l.dst
 }
 
-// entries adds what it goes through.
+// entries appends an XADD for each entry of the iterator.
 func (l *line) entries(key []byte, it *streamlog.Iter) {
 	for it.Next() {
 		l.begin("XADD")
@@ -179,9 +180,9 @@ func (l *line) entries(key []byte, it *streamlog.Iter) {
 	}
 }
 
-// numbers sets what is known of a stream with so many entries besides them.
+// numbers appends the XSETID that restores a stream's metadata. If length is 0, it first creates the empty stream.
 func (l *line) numbers(key []byte, length uint64, last streamlog.ID, added uint64, deleted streamlog.ID) {
-	if length == 0 { // an entry that goes at once makes an empty stream
+	if length == 0 { // XADD with MAXLEN 0 creates an empty stream
 		l.begin("XADD")
 		l.word(key)
 		l.keywords("MAXLEN", "0", "0-1", "x", "y")

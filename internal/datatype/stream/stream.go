@@ -40,7 +40,7 @@ func init() {
 	value.RegisterLoader(rdb.TypeRedisStream5, loader(5))
 }
 
-// blockBytes is about what a block of a large stream has.
+// blockBytes is the typical size of a block in a large stream.
 const blockBytes = 2 << 10
 
 // Is reports whether o is a stream.
@@ -87,7 +87,7 @@ func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
 	return at
 }
 
-// digest tells the entries; groups are no part of it.
+// digest feeds the stream's entries to d. Consumer groups are not included.
 func digest(d value.Digester, o value.Object) {
 	var buf []byte
 	part := func(e listpack.Entry) {

@@ -117,7 +117,7 @@ func TestEmptyBlocksLoad(t *testing.T) {
 	}
 }
 
-// TestCopy wants a copy to be as its original, of blocks of its own.
+// TestCopy checks that a copy equals its original and shares no blocks with it.
 func TestCopy(t *testing.T) {
 	h := heaptest.New(t)
 	s, ref := sample(h, 300)
@@ -133,13 +133,12 @@ func TestCopy(t *testing.T) {
 		t.Error("the copy differs")
 	}
 	if int64(streamlog.Open(h, c).Bytes()) != h.Used() {
-		t.Errorf("%d bytes counted, %d used", streamlog.Open(h, c).Bytes(), h.Used())
+		t.Errorf("Bytes = %d, want %d", streamlog.Open(h, c).Bytes(), h.Used())
 	}
 	streamlog.Free(h, c)
 }
 
-// TestDamage cuts a payload short at each byte, and changes each: what is loaded
-// then must be whole, and nothing may be left of what isn't.
+// TestDamage truncates and corrupts a payload at each byte. Loading must give a valid stream, or fail without leaks.
 func TestDamage(t *testing.T) {
 	h := heaptest.New(t)
 	_, ref := sample(h, 12)
@@ -190,13 +189,13 @@ func tryLoad(t *testing.T, h *offheap.Heap, typ byte, body []byte) {
 	}
 }
 
-// nothing is a value.Digester that forgets.
+// nothing is a value.Digester that discards its input.
 type nothing struct{}
 
 func (nothing) Part([]byte)         {}
 func (nothing) Unordered(...[]byte) {}
 
-// FuzzLoad loads what may be anything.
+// FuzzLoad loads arbitrary bytes as a stream.
 func FuzzLoad(f *testing.F) {
 	h := heaptest.New(f)
 	for _, n := range []int{0, 1, 12, 30} {
@@ -231,7 +230,7 @@ func TestCommands(t *testing.T) {
 		for len(text) > 0 {
 			args, n, err := p.Next(text, nil, resp.Limits{MaxBulk: 1 << 20})
 			if err != nil || n == 0 {
-				t.Fatalf("no commands: %.100q", text)
+				t.Fatalf("got %.100q, want a RESP command", text)
 			}
 			counts[string(args[0])]++
 			text = text[n:]
@@ -262,7 +261,7 @@ func TestOldForms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Version 1 has three numbers fewer behind the last ID, and none of entries read.
+	// Version 1 lacks the first ID, the max deleted ID, and the entries-added and entries-read counters.
 	unread := append([]byte{0x81}, bytes.Repeat([]byte{0xff}, 8)...)
 	i := bytes.Index(v2, []byte{2, 3, 1, 1, 1, 1, 2, 3}) // length, last, first, deleted, added
 	v1 := append(bytes.Clone(v2[:i+3]), v2[i+8:]...)
@@ -278,7 +277,8 @@ func TestOldForms(t *testing.T) {
 		}
 		g, ok := s.FindGroup([]byte("g"))
 		if !ok || g.Pending() != 1 || g.Consumers() != 2 || s.Len() != 2 || s.Groups() != 2 {
-			t.Errorf("type %d: %d entries, %d groups, %d pending", typ, s.Len(), s.Groups(), g.Pending())
+			t.Errorf("type %d: %d entries, %d groups, %d pending; want 2, 2, 1, and 2 consumers",
+				typ, s.Len(), s.Groups(), g.Pending())
 		}
 		added, deleted := uint64(3), streamlog.ID{Ms: 1, Seq: 2}
 		if typ == rdb.TypeStream {
@@ -287,8 +287,8 @@ func TestOldForms(t *testing.T) {
 		c, _ := g.FindConsumer([]byte("c"))
 		if s.Added() != added || s.MaxDeletedID() != deleted || c.Active() != c.Seen() ||
 			(s.FirstID() != streamlog.ID{Ms: 1, Seq: 1}) {
-			t.Errorf("type %d: %d added, %v deleted, active %d, seen %d",
-				typ, s.Added(), s.MaxDeletedID(), c.Active(), c.Seen())
+			t.Errorf("type %d: added %d, deleted %v, active %d, first %v; want %d, %v, %d, 1-1",
+				typ, s.Added(), s.MaxDeletedID(), c.Active(), s.FirstID(), added, deleted, c.Seen())
 		}
 		streamlog.Free(h, b.ref)
 	}

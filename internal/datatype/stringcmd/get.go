@@ -25,7 +25,7 @@ func runMGet(c *command.Ctx) error {
 	})
 }
 
-// runStrLen answers STRLEN key: the length, 0 of what is absent.
+// runStrLen answers STRLEN key: the length, or 0 for a missing key.
 func runStrLen(c *command.Ctx) error {
 	o, ok, err := read(c, c.Keys[0])
 	switch {

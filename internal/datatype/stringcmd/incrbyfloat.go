@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// longText is room for the text of all sums but huge ones.
+// longText is a buffer size, in bytes, that fits all but huge results of a float increment.
 const longText = 64
 
 // runIncrByFloat answers INCRBYFLOAT key increment: the sum. It stays text even if it

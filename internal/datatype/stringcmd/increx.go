@@ -106,7 +106,8 @@ func replyInts(w *resp.Writer, sum, applied int64) {
 	w.Int(applied)
 }
 
-// addFloat is addInt for BYFLOAT. It computes as INCRBYFLOAT does, so the applied increment is a rounded difference.
+// addFloat answers INCREX BYFLOAT. It appends the value to store to buf, or returns nil if there is none. It computes
+// as INCRBYFLOAT does, so the applied increment is a rounded difference.
 func (p *incrExArgs) addFloat(w *resp.Writer, old value.Object, found bool, buf []byte) ([]byte, error) {
 	current, err := floatValue(old, found)
 	switch {

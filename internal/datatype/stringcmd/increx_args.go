@@ -114,7 +114,7 @@ func (p *incrExArgs) parseBounds(c *command.Ctx) error {
 	return err
 }
 
-// parse replaces the bounds that the command line has. what ends the error for a bad one.
+// parse reads the LBOUND and UBOUND arguments that are present. what completes the error "… is not ".
 func (b *bounded[T]) parse(argv [][]byte, lowerAt, upperAt int, number func([]byte) (T, bool), what string) error {
 	ok := true
 	if lowerAt != 0 {

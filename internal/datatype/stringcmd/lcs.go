@@ -56,7 +56,7 @@ func runLCS(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	// The length alone needs no table, but its time: a call must not take minutes.
+	// LEN needs no table, but is just as slow, so the limit applies to it too: a call must not take minutes.
 	if lcsMemory(len(a), len(b)) > c.Settings.MaxBulk {
 		return errLCSMemory
 	}

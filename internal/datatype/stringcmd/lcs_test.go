@@ -73,7 +73,7 @@ func checkLCS(t interface{ Fatalf(string, ...any) }, s *lcsScratch, a, b []byte)
 		}
 	}
 	if _, _, size := w.nextRange(); size != 0 {
-		t.Fatalf("a range too many of %q and %q", a, b)
+		t.Fatalf("LCS of %q and %q has more ranges than slowLCS", a, b)
 	}
 }
 

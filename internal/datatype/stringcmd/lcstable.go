@@ -21,9 +21,10 @@ import (
 // back from the end: at a mismatch the walk must go up if L(i-1,j) > L(i,j-1),
 // and that is so just where row i has a step at j.
 type lcsScratch struct {
-	words int         // per row
-	rows  []uint64    // rows 0 to len(a)
-	masks []uint64    // where in b each byte of a is; the first mask, of no byte, is empty
+	words int      // uint64 words per row
+	rows  []uint64 // rows 0 to len(a)
+	// masks has one bitmap for each distinct byte of a, marking its positions in b. Mask 0 is empty.
+	masks []uint64
 	ids   [256]uint16 // which of masks belongs to a byte
 }
 
@@ -36,7 +37,8 @@ func (s *lcsScratch) give() {
 	scratches.Put(s)
 }
 
-// scratchSize is the most bytes that table needs for strings of n and m bytes, or with onlyLen that length needs.
+// scratchSize returns the most scratch bytes that LCS needs for strings of n and m bytes. With onlyLen, one row
+// suffices.
 func scratchSize(n, m int, onlyLen bool) int {
 	rows := n + 1
 	if onlyLen {
@@ -51,8 +53,8 @@ func lcsMemory(n, m int) int64 { return (int64(n) + 1) * int64(wordsOf(m)) * 8 }
 
 func wordsOf(n int) int { return (n + 63) / 64 }
 
-// prepare makes the masks of those bytes of b that a has, too, and a first row without
-// steps, with room for n rows.
+// prepare builds the masks for the bytes of a, allocates n rows, and initializes row 0 to all ones, which means length
+// 0.
 func (s *lcsScratch) prepare(a, b []byte, n int) {
 	s.words = wordsOf(len(b))
 	s.rows = bigbuf.Array(s.rows, n*s.words)
@@ -85,7 +87,7 @@ func (s *lcsScratch) mask(c byte) []uint64 {
 // row is row i of the table.
 func (s *lcsScratch) row(i int) []uint64 { return s.rows[i*s.words : (i+1)*s.words] }
 
-// advance makes the row after src, of a byte with mask m. dst may be src.
+// advance computes the row after src into dst, for a byte with mask m. dst may be src.
 func advance(dst, src, m []uint64) {
 	dst, m = dst[:len(src)], m[:len(src)]
 	var sum, carry uint64
@@ -95,7 +97,7 @@ func advance(dst, src, m []uint64) {
 	}
 }
 
-// steps counts the steps of a row: the length of the subsequence.
+// steps counts the zero bits of a row, which is the length of the subsequence.
 func steps(row []uint64) (n int) {
 	for _, v := range row {
 		n += bits.OnesCount64(^v)
@@ -134,8 +136,8 @@ type lcsWalk struct {
 
 func (s *lcsScratch) walk(a, b []byte) lcsWalk { return lcsWalk{s, a, b, len(a), len(b)} }
 
-// next goes to the last common byte before the one where it stands: that is at
-// a[i] and b[j] then. It reports whether there is one.
+// next moves back to the previous byte of the subsequence, and reports whether there is one. That byte is then at a[i]
+// and b[j].
 func (t *lcsWalk) next() bool {
 	for t.i > 0 && t.j > 0 {
 		switch j := t.j - 1; {

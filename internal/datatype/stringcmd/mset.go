@@ -55,7 +55,7 @@ func eachIs(c *command.Ctx, there bool) bool {
 
 // msetexArgs is MSETEX parsed. The keys and values begin at argument 2.
 type msetexArgs struct {
-	options int // the argument behind the last value
+	options int // index of the first argument after the last value
 	when    condition
 	expiry  command.Expiry
 }
@@ -118,7 +118,7 @@ func runMSetEx(c *command.Ctx) error {
 	return nil
 }
 
-// absolute is a command line of MSETEX with PXAT at for each of its times.
+// absolute returns a copy of an MSETEX command line with each expiry option replaced by PXAT and the time at.
 func (m *msetexArgs) absolute(argv [][]byte, at []byte) [][]byte {
 	out := append([][]byte(nil), argv...)
 	for i := m.options; i < len(out); i++ {

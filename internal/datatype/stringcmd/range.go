@@ -29,8 +29,8 @@ func runAppend(c *command.Ctx) error {
 	return nil
 }
 
-// runSetRange answers SETRANGE key offset value: the length, which nothing but
-// an empty value leaves as it is. Absent keys and gaps are filled with zeros.
+// runSetRange answers SETRANGE key offset value: the resulting length. An empty value changes nothing. Absent keys and
+// gaps are filled with zeros.
 func runSetRange(c *command.Ctx) error {
 	offset, ok := num.ParseInt(c.Arg(2))
 	switch {
@@ -62,8 +62,8 @@ func runSetRange(c *command.Ctx) error {
 	return nil
 }
 
-// runGetRange answers GETRANGE key start end, also called SUBSTR: a part of the
-// value, the empty string of what is absent.
+// runGetRange answers GETRANGE key start end, also called SUBSTR: a part of the value, or the empty string for a
+// missing key.
 func runGetRange(c *command.Ctx) error {
 	start, ok1 := num.ParseInt(c.Arg(2))
 	end, ok2 := num.ParseInt(c.Arg(3))

@@ -41,8 +41,8 @@ func parseSet(c *command.Ctx) (s setArgs, err error) {
 	return s, a.Err()
 }
 
-// takeRedisExtra takes what only Redis accepts after a comparison, and passes on to its replicas: a second IFEQ, NX or
-// XX. The last two have held, or the command would not be replayed.
+// takeRedisExtra consumes an option that only Redis accepts after a comparison and passes on to its replicas: a second
+// IFEQ, NX or XX. NX and XX can be ignored, because they must have held on the primary.
 func (s *setArgs) takeRedisExtra(a *command.Args) bool {
 	return s.when.compares() && (s.takeComparison(a) || a.Flag("nx") || a.Flag("xx"))
 }
@@ -110,7 +110,7 @@ func (s *setArgs) run(c *command.Ctx) error {
 	return nil
 }
 
-// old looks at the value that is there, if s needs to know it.
+// old looks up the key's current value, if GET or a condition needs it.
 func (s *setArgs) old(c *command.Ctx) (o value.Object, found bool, err error) {
 	switch {
 	case s.get:

@@ -69,7 +69,7 @@ func read(c *command.Ctx, k keyspace.Key) (o value.Object, ok bool, err error) {
 	return o, ok, err
 }
 
-// lookup looks k up for a writing command, as read does.
+// lookup looks up the string at k for writing. ok is false if the key is absent, and err is set if it has another type.
 func lookup(c *command.Ctx, k keyspace.Key) (o value.Object, ok bool, err error) {
 	o, ok = c.Tx.LookupWrite(k)
 	if ok && !o.IsString() {
@@ -92,8 +92,7 @@ func reply(w *resp.Writer, o value.Object, ok bool) {
 	}
 }
 
-// text is a view of the string o, which buf, of num.MaxIntLen bytes, holds if
-// it is an integer.
+// text returns a view of the string o. An integer is formatted into buf, which needs num.MaxIntLen bytes.
 func text(o value.Object, buf []byte) []byte {
 	if o.Rec.IsInt() {
 		return num.AppendInt(buf[:0], o.Rec.Int())
@@ -101,7 +100,7 @@ func text(o value.Object, buf []byte) []byte {
 	return o.Bytes()
 }
 
-// store sets k and tells of it.
+// store sets k to b and sends the keyspace events.
 func store(c *command.Ctx, k keyspace.Key, b []byte, expiry int64) {
 	if !c.Notifying() {
 		c.Tx.Strings().Set(k, b, expiry)

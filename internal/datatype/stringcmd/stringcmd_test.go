@@ -31,7 +31,7 @@ func lines(words ...[]string) (all [][][]byte) {
 	return all
 }
 
-// TestAllocs holds the hot commands to not allocating.
+// TestAllocs checks that the hot commands do not allocate.
 func TestAllocs(t *testing.T) {
 	r := newRig(t)
 	r.Do("set", "old", "some text")
@@ -73,13 +73,13 @@ func TestReplaysWhatRedisPropagates(t *testing.T) {
 	r.Ctx.Settings.Replaying = true
 	for _, line := range []string{"set k 1 ifne x nx", "set k 2 ifeq 1 xx", "set k 3 ifeq x ifeq 2"} {
 		if got := r.Line(line); got != "+OK\r\n" {
-			t.Errorf("%s: %q", line, got)
+			t.Errorf("%s = %q, want OK", line, got)
 		}
 	}
 	checkGet(t, r, []byte("3"))
 }
 
-// TestSizes grows and shrinks strings across the limit of records.
+// TestSizes grows and shrinks strings across the size limit for inline values.
 func TestSizes(t *testing.T) {
 	r := newRig(t)
 	var want []byte
@@ -87,7 +87,7 @@ func TestSizes(t *testing.T) {
 		part := strings.Repeat(string(rune('a'+n%26)), n)
 		want = append(want, part...)
 		if got := r.Do("append", "k", part); got != fmt.Sprintf(":%d\r\n", len(want)) {
-			t.Fatalf("append of %d bytes: %q", n, got)
+			t.Fatalf("APPEND of %d bytes = %q, want %d", n, got, len(want))
 		}
 		checkGet(t, r, want)
 	}

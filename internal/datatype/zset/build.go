@@ -14,7 +14,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Sets that are made at once.
+// This file builds sorted sets in bulk.
 
 // Element is a member and its score.
 type Element struct {
@@ -86,8 +86,7 @@ func (t table) buildTree(refs []offheap.Ref) {
 	})
 }
 
-// fits reports whether n members of total bytes, the longest of so many, may be a
-// listpack.
+// fits reports whether n members fit into a listpack, given their total and their longest length in bytes.
 func fits(l *value.Limits, n, total, longest int) bool {
 	return n <= l.ZSetEntries && longest <= l.ZSetValue && listpack.SafeToAdd(emptyPack[:], total)
 }
@@ -119,9 +118,8 @@ func buildSmall(h *offheap.Heap, n, total int, next func() (member []byte, score
 	return Set{h, value.KindZSetPack, value.PutPack(h, 0, w.Close())}
 }
 
-// Collect adds score to that of a member of a large set, as sum says, or adds the
-// member. Nothing else may be done with the set until Order was called: members
-// have no order yet.
+// Collect adds a member to a large set, or combines its existing score with score by calling sum. Members are not
+// sorted yet, so call Order before any other use of the set.
 func (s *Set) Collect(member []byte, score float64, sum func(a, b float64) float64) {
 	t := s.table()
 	if r, found := t.find(member); found {
@@ -131,14 +129,14 @@ func (s *Set) Collect(member []byte, score float64, sum func(a, b float64) float
 	s.Gather(member, score)
 }
 
-// Gather is Collect for a member that is not there.
+// Gather adds a new member to a large set without sorting it. Call Order before any other use of the set.
 func (s *Set) Gather(member []byte, score float64) {
 	t := s.table()
 	t.Dict().Insert(s.Heap, dict.Hash(member), t.record(member, score))
 }
 
-// manyGathered is from how many members on they are put into the tree one by one:
-// a list of all of them would take too much memory.
+// manyGathered is the member count above which the tree is built by single inserts, because a list for bulk loading
+// would take too much memory.
 const manyGathered = 1 << 16
 
 // gathered is a member to be put in order.
@@ -147,7 +145,7 @@ type gathered struct {
 	ref offheap.Ref
 }
 
-// Order gives the members that were collected their order.
+// Order builds the tree for the members added by Collect and Gather.
 func (s *Set) Order() {
 	t := s.table()
 	h, tree, n := s.Heap, t.tree(), t.Dict().Len()
@@ -172,8 +170,8 @@ func (s *Set) Order() {
 	tree.Build(h, n, func(i int) (uint64, offheap.Ref) { return all[i].key, all[i].ref })
 }
 
-// Shrink turns a large set into a listpack if it is small enough, which no set
-// that a key holds is asked to.
+// Shrink converts a large set to a listpack if it is small enough. It is used only on new sets that are not stored
+// under a key yet.
 func (s *Set) Shrink(l *value.Limits) {
 	n := s.Len()
 	if s.Small() || n > l.ZSetEntries {

@@ -5,11 +5,11 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// How is what Put is asked for.
+// How holds the ZADD options for Put.
 type How struct {
-	NX, XX bool // only if the member is not there, or only if it is
-	GT, LT bool // a member that is there: only if its score becomes greater, or less
-	Incr   bool // the score is added to what is there
+	NX, XX bool // only add new members; only update existing members
+	GT, LT bool // update a member only if its score increases; decreases
+	Incr   bool // add to the current score
 }
 
 // Outcome is what Put has done.
@@ -17,15 +17,15 @@ type Outcome uint8
 
 // Outcomes of Put.
 const (
-	Refused Outcome = iota // nothing, for one of the conditions
-	Same                   // nothing: the score is what it was
+	Refused Outcome = iota // NX, XX, GT or LT prevented the change
+	Same                   // the member already had that score
 	Added
 	Updated
-	NaN // nothing: the sum would not be a number
+	NaN // no change, because the sum would be NaN
 )
 
-// Put gives member a score and returns it; it is not NaN. It makes the set large
-// where it must become that.
+// Put adds or updates a member and returns its resulting score. score must not be NaN. It converts the set to the large
+// encoding if needed.
 func (s *Set) Put(l *value.Limits, member []byte, score float64, how How) (float64, Outcome) {
 	if s.Small() {
 		if now, o, done := s.putPacked(l, member, score, how); done {
@@ -50,7 +50,7 @@ func (s *Set) Put(l *value.Limits, member []byte, score float64, how How) (float
 	return score, o
 }
 
-// decide is what becomes of a score that is old.
+// decide applies the options to an existing member with the score old, and returns the resulting score.
 func (how How) decide(old, score float64) (float64, Outcome) {
 	if how.NX {
 		return old, Refused
@@ -70,7 +70,7 @@ func (how How) decide(old, score float64) (float64, Outcome) {
 	return score, Updated
 }
 
-// putPacked is Put in a listpack; done is false if the set must become large
+// putPacked adds or updates a member of a listpack. done is false if the set must be converted to the large encoding
 // first.
 func (s *Set) putPacked(l *value.Limits, member []byte, score float64, how How) (now float64, o Outcome, done bool) {
 	lp := s.pack()

@@ -151,7 +151,7 @@ func appendElement(dst []byte, h *offheap.Heap, r offheap.Ref, _ byte, p *rdb.Co
 	return rdb.AppendBinaryDouble(dst, scoreAt(h, r))
 }
 
-// perCommand is the most members of a command that stands for a part of a set.
+// perCommand is the maximum number of members per ZADD when a set is written as commands.
 const perCommand = 64
 
 var zadd = []byte("ZADD")
@@ -173,7 +173,7 @@ func appendCommands(dst, key []byte, o value.Object) []byte {
 	return dst
 }
 
-// appendElements is value.Elements.AppendCommands.
+// appendElements appends ZADD commands for the members in refs. It implements value.Elements.AppendCommands.
 func appendElements(dst, key []byte, h *offheap.Heap, refs []offheap.Ref) []byte {
 	var room [2 + 2*perCommand][]byte
 	scores := make([]byte, 0, min(len(refs), perCommand)*num.MaxDoubleLen)

@@ -22,7 +22,8 @@ func checkTree(t *testing.T, s Set) {
 	}
 }
 
-// TestFlat leaves the bits of the scores to the comparison of the RDB forms.
+// TestFlat round-trips sets through the flat form. Comparing their RDB encodings also checks the exact bits of the
+// scores.
 func TestFlat(t *testing.T) {
 	h := heaptest.New(t)
 	for i := range testkit.Cases(33, 880) {

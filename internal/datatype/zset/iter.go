@@ -14,8 +14,7 @@ import (
 // cache misses overlap.
 const ahead = 32
 
-// Iter visits members in order, or in reverse. Any change of the set ends its
-// life.
+// Iter visits members in order, or in reverse. Any change to the set invalidates it.
 type Iter struct {
 	h       *offheap.Heap
 	left    int
@@ -23,12 +22,12 @@ type Iter struct {
 	small   bool
 
 	lp      []byte
-	at      listpack.Pos // of the next member, or in reverse of its score
+	at      listpack.Pos // position of the next member or, in reverse, of its score
 	scoreAt listpack.Pos
 	member  []byte
-	number  int64 // the member, if it is isInt
+	number  int64 // the current member, if isInt is set
 	isInt   bool
-	text    []byte // of such a member, if asked for
+	text    []byte // buffer in which Member formats an integer
 
 	cursor btree.Cursor
 	rec    dict.Rec
@@ -36,8 +35,8 @@ type Iter struct {
 	refs   [ahead]offheap.Ref
 }
 
-// Iter returns an Iter for n members from rank from on, or if reverse from the
-// member that has the rank from in reverse order. So many must be there.
+// Iter returns an iterator over n members, starting at rank from. With reverse, ranks count down from the highest
+// score. All n members must exist.
 func (s *Set) Iter(from, n int, reverse bool) (it Iter) {
 	it.h, it.left, it.reverse, it.small = s.Heap, n, reverse, s.Small()
 	if n <= 0 {
@@ -110,8 +109,8 @@ func (it *Iter) load() {
 	}
 }
 
-// Member is the member: a view that is valid until the next call of Next. For one that
-// IsInt this may allocate memory: see Int.
+// Member returns a view of the current member, valid until the next call of Next. It may allocate if IsInt is true; Int
+// does not.
 func (it *Iter) Member() []byte {
 	switch {
 	case !it.small:
@@ -127,7 +126,7 @@ func (it *Iter) Member() []byte {
 // invalid before the set changes.
 func (it *Iter) IsInt() bool { return it.isInt }
 
-// Int is the integer of a member that IsInt.
+// Int returns the current member, if IsInt is true.
 func (it *Iter) Int() int64 { return it.number }
 
 // Entry is the member as an integer, or as a view that is valid until the set changes.
@@ -138,7 +137,7 @@ func (it *Iter) Entry() listpack.Entry {
 	return listpack.Entry{Bytes: it.Member()}
 }
 
-// Score is the score.
+// Score returns the current member's score.
 func (it *Iter) Score() float64 {
 	if it.small {
 		return packedScore(it.lp, it.scoreAt)
@@ -185,14 +184,13 @@ func (s *Set) Each(visit func(member []byte, score float64) bool) {
 
 // Step is what one step of a scan found.
 type Step struct {
-	Next uint64 // the cursor to go on with; 0: that was all
+	Next uint64 // the next cursor, or 0 at the end
 	set  *Set
 	refs []offheap.Ref
 }
 
-// Scan is a step of a scan from cursor on, of at least count members if there are that
-// many; a small set is done in one. refs is scratch space for what it finds. The step
-// is valid until the set's next change.
+// Scan runs one ZSCAN step from cursor, and finds at least count members if that many remain. A listpack is returned
+// whole. refs is scratch space. The result is valid until the set's next change.
 func (s *Set) Scan(cursor uint64, count int, refs []offheap.Ref) Step {
 	if s.Small() {
 		return Step{set: s}

@@ -20,12 +20,11 @@ func init() {
 	value.RegisterLoader(rdb.TypeZsetZiplist, loadZiplist)
 }
 
-// believed is the largest count of a file for which room is made before the
-// members have been seen.
+// believed caps the members preallocated for a count read from a file, which may be corrupt.
 const believed = 1 << 14
 
-// loadPairs reads a set that is a count and so many members, each with its score.
-// It becomes small only when all are there: a large one keeps a negative zero.
+// loadPairs reads a set stored as a count followed by members and scores. It converts to a listpack only at the end, so
+// that a set that stays large keeps a score of -0.
 func loadPairs(r *rdb.Reader, b value.Builder, readScore func() (float64, error)) error {
 	n, err := r.Len()
 	switch {
@@ -91,9 +90,8 @@ func loadZiplist(r *rdb.Reader, b value.Builder) error {
 	return give(r, b, lp)
 }
 
-// give hands a sound listpack, if it holds a sorted set, to b: as it is, or in
-// the large form if it is longer than the small one may be. One that is out of
-// order is put in order.
+// give checks that the well-formed listpack lp holds a sorted set, and passes it to b. It converts a set with too many
+// members to the large encoding, and sorts one that is out of order.
 func give(r *rdb.Reader, b value.Builder, lp []byte) error {
 	n := listpack.Len(lp)
 	if n == 0 {
@@ -121,8 +119,7 @@ func give(r *rdb.Reader, b value.Builder, lp []byte) error {
 	return nil
 }
 
-// fewMembers is up to which number members are looked for among all the others,
-// rather than in a table made for that.
+// fewMembers is the member count up to which the duplicate check compares all pairs instead of building a table.
 const fewMembers = 32
 
 // inOrder reports whether lp, an even number of entries, is a sorted set in the

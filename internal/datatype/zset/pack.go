@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// The small form.
+// This file implements the listpack encoding.
 
 func findPacked(lp, member []byte) listpack.Pos {
 	return listpack.Find(lp, listpack.First(lp), member, 1)
@@ -32,20 +32,19 @@ func scoreOf(e listpack.Entry) (f float64, ok bool) {
 		return 0, false
 	}
 	if digits, places, ok := plain(e.Bytes); ok {
-		return float64(digits) / powers[places], true // both are exact
+		return float64(digits) / powers[places], true // both operands are exact, so this rounds correctly
 	}
 	return num.ParseBound(e.Bytes)
 }
 
-// The decimals that are scores most often: few digits, few of them behind a point.
+// Limits of the fast path for parsing scores: digits in all, and digits after the point.
 const (
 	plainDigits = 15
 	plainPlaces = 6
 )
 
-// Of these the ones that are shown as they are have the text that num.AppendDouble
-// gives: all were tried. Among longer ones there are some to which it gives more digits
-// than they need.
+// A plain decimal within these limits can be sent as stored, because num.AppendDouble gives the same text; this was
+// checked exhaustively. Some longer decimals get more digits than they need.
 const (
 	shownPlaces = 4
 	shownLimit  = 10_000_000
@@ -57,7 +56,7 @@ func shown(digits int64, places int) bool {
 
 var powers = [plainPlaces + 1]float64{1, 10, 100, 1e3, 1e4, 1e5, 1e6}
 
-// plain is what b says if it is such a decimal: digits / 10^places.
+// plain parses a short decimal fraction such as "12.5" as digits / 10^places. ok is false for any other text.
 func plain(b []byte) (digits int64, places int, ok bool) {
 	negative := len(b) > 0 && b[0] == '-'
 	if negative {
@@ -90,7 +89,7 @@ func plain(b []byte) (digits int64, places int, ok bool) {
 // wholeLimit is the largest magnitude of a score that is kept as an integer.
 const wholeLimit = 1 << 62
 
-// whole is the integer that a listpack holds for score, if it does.
+// whole converts score to an integer, and reports whether a listpack stores it as one.
 func whole(score float64) (n int64, ok bool) {
 	if score < -wholeLimit || score > wholeLimit {
 		return 0, false
@@ -108,7 +107,7 @@ func compareEntry(e listpack.Entry, member []byte) int {
 	return bytes.Compare(num.AppendInt(room[:0], e.Int), member)
 }
 
-// packedByScore is ByScore in a listpack.
+// packedByScore returns the ranks [from, to) of the members of a listpack whose scores are in r.
 func packedByScore(lp []byte, r *Range) (from, to int) {
 	rank, started := 0, false
 	for p := listpack.First(lp); p != listpack.End; rank++ {
@@ -146,7 +145,8 @@ func (b *Bound) behind(e listpack.Entry) bool {
 	return c > 0 || c == 0 && b.Open
 }
 
-// packedByMember is ByMember in a listpack.
+// packedByMember returns the ranks [from, to) of the members of a listpack that are in r. With reverse, it searches
+// from the end.
 func packedByMember(lp []byte, r *LexRange, reverse bool) (from, to int) {
 	if reverse {
 		rank := listpack.Len(lp)/2 - 1
@@ -209,8 +209,7 @@ func (s *Set) insertPacked(member []byte, score float64) {
 	listpack.InsertBefore(lp, at, member)
 }
 
-// roomFor makes sure that n bytes more fit into the listpack's block, and returns
-// it: what is put in then stays in the block.
+// roomFor grows the listpack's block so that n more bytes can be inserted in place, and returns the listpack.
 func (s *Set) roomFor(n int) []byte {
 	used := listpack.Bytes(s.pack())
 	word, lp := value.GrowPack(s.Heap, s.Word, used, used+n)

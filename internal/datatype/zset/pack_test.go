@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/base/rng"
 )
 
-// checkPlain wants a text that is taken for a plain decimal to read as the number
-// that strconv reads, and to be what num makes of it if it is shown as it is.
+// checkPlain checks that a text that plain accepts has the value that strconv gives it. If it would be sent as stored,
+// it must also match num.AppendDouble.
 func checkPlain(t *testing.T, b []byte) (ok bool) {
 	digits, places, ok := plain(b)
 	if !ok {
@@ -23,7 +23,7 @@ func checkPlain(t *testing.T, b []byte) (ok bool) {
 		t.Fatalf("%q is %v, want %v: %v", b, f, want, err)
 	}
 	if text := num.AppendDouble(nil, f); shown(digits, places) && string(text) != string(b) {
-		t.Fatalf("%q is written %q", b, text)
+		t.Fatalf("AppendDouble = %q, want %q", text, b)
 	}
 	return true
 }
@@ -31,13 +31,13 @@ func checkPlain(t *testing.T, b []byte) (ok bool) {
 func TestPlain(t *testing.T) {
 	for _, text := range []string{"1.5", "-0.25", "0.000001", "123456789.123456", "-99999999999999.9"} {
 		if !checkPlain(t, []byte(text)) {
-			t.Errorf("%q is not plain", text)
+			t.Errorf("plain(%q) failed, want success", text)
 		}
 	}
 	for _, text := range []string{"", "1", "-1", ".5", "1.", "-.5", "01.5", "1.50", "1e5", "1.5e1", "1..5", "+1.5",
 		"0.0000001", "inf", "1.1234567", "123456789012345.5", "0x1.8", "1_0.5", "-", "-01.5", "1.5 "} {
 		if _, _, ok := plain([]byte(text)); ok {
-			t.Errorf("%q is plain", text)
+			t.Errorf("plain(%q) succeeded, want a failure", text)
 		}
 	}
 	const seed = 11

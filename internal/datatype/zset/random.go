@@ -32,7 +32,7 @@ func (s *Set) Sample(src *rng.Source, n int, visit func(member []byte, score flo
 		return
 	}
 	ranks := make([]int, 0, n)
-	for len(ranks) < n { // drawing again for those drawn twice keeps the chances equal
+	for len(ranks) < n { // redrawing duplicates keeps the sample uniform
 		for range n - len(ranks) {
 			ranks = append(ranks, int(src.Uint64n(uint64(s.Len()))))
 		}
@@ -46,9 +46,8 @@ func (s *Set) Sample(src *rng.Source, n int, visit func(member []byte, score flo
 	}
 }
 
-// sampleMany is Sample for a good part of the set: it goes through all of it and
-// takes each member with the chance that as many are still to be taken of those
-// still to come.
+// sampleMany samples a large fraction of the set in one pass. It selects each member with probability (members still
+// needed) / (members remaining).
 func (s *Set) sampleMany(src *rng.Source, n int, visit func(member []byte, score float64)) {
 	left := s.Len()
 	it := s.Iter(0, left, false)

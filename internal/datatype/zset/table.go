@@ -8,12 +8,12 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// The large form.
+// This file implements the large encoding: a hash table and a B+tree.
 
 // memberKind is the kind of a member's record, whose word is the score.
 const memberKind = dict.KindWord
 
-// table is the large form: a root that has the tree, too.
+// table is the large encoding: a hash table whose root block also holds the tree's header.
 type table struct{ dict.Root }
 
 func newTable(h *offheap.Heap) table { return table{dict.NewRoot(h, btree.HeaderSize)} }
@@ -118,7 +118,7 @@ func (t table) remove(member []byte) bool {
 	return true
 }
 
-// removeRange takes the members of n ranks from rank on out.
+// removeRange removes n members, starting at rank.
 func (t table) removeRange(rank, n int) {
 	var room [64]offheap.Ref
 	for n > 0 {
@@ -141,7 +141,7 @@ func (t table) locate(r offheap.Ref, p *dict.Pos) {
 	}
 }
 
-// forget takes a record out of the table that the tree has no more.
+// forget deletes from the table, and frees, a record that was already removed from the tree.
 func (t table) forget(r offheap.Ref) {
 	var p dict.Pos
 	t.locate(r, &p)
@@ -149,7 +149,8 @@ func (t table) forget(r offheap.Ref) {
 	t.free(r)
 }
 
-// offer is m.Move for a record of the tree. It updates the table; the caller updates the tree.
+// offer lets m move a member's record, and returns its possibly new ref. It updates the table; the caller updates the
+// tree.
 func (t table) offer(m *offheap.Mover, r offheap.Ref) offheap.Ref {
 	if !m.Wants(r) {
 		return r

@@ -31,9 +31,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Set is a sorted set that can be worked on. Its owner stores Kind and Word where
-// they belong when they have changed: any method that adds or removes may do
-// that. It frees or stores a set that it has made.
+// Set is a handle to a sorted set value. Any method that adds or removes members may change Kind and Word, and the
+// caller must then write them back to the key's record. A newly created set must be stored or freed.
 type Set struct {
 	Heap *offheap.Heap
 	Kind dict.Kind
@@ -73,7 +72,7 @@ func (s *Set) Free() {
 // Small reports whether the set is a listpack.
 func (s *Set) Small() bool { return s.Kind == value.KindZSetPack }
 
-// pack is the bytes of the small form, and of the rest of their block.
+// pack returns the whole block of a listpack, including its unused tail.
 func (s *Set) pack() []byte { return value.Pack(s.Heap, s.Word) }
 
 func (s *Set) table() table { return tableAt(s.Heap, s.Word) }
@@ -118,7 +117,7 @@ func (s *Set) Rank(member []byte) (rank int, score float64, ok bool) {
 // Range is a range of scores.
 type Range struct {
 	Min, Max         float64
-	MinOpen, MaxOpen bool // the end itself is not in it
+	MinOpen, MaxOpen bool // the bound is exclusive
 }
 
 // below reports whether score is before the range, above whether it is behind it.
@@ -153,9 +152,8 @@ type Bound struct {
 // LexRange is a range of members.
 type LexRange struct{ Min, Max Bound }
 
-// ByMember is the ranks [from, to) of the members that are in r, in a set whose
-// scores are all equal. In other small sets it is the members in r from the first
-// such on, or, if reverse, those up to the last such; in large ones anything.
+// ByMember returns the ranks [from, to) of the members in r, assuming that all scores are equal. If they differ, a
+// listpack gives the first run of members in r (the last, with reverse), and a large set gives an unspecified range.
 func (s *Set) ByMember(r *LexRange, reverse bool) (from, to int) {
 	if s.Small() {
 		from, to = packedByMember(s.pack(), r, reverse)

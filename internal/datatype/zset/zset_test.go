@@ -203,7 +203,7 @@ func TestModel(t *testing.T) {
 		})
 		m.s.Free()
 		if h.Used() != 0 {
-			rt.Fatalf("%d bytes are left", h.Used())
+			rt.Fatalf("%d bytes leaked", h.Used())
 		}
 	})
 }
@@ -272,7 +272,7 @@ func TestSample(t *testing.T) {
 				seen := map[string]bool{}
 				s.Sample(src, n, func(member []byte, _ float64) { seen[string(member)] = true })
 				if len(seen) != n {
-					t.Fatalf("%d of %d: %d different ones", n, size, len(seen))
+					t.Fatalf("Sample of %d members gave %d distinct ones, want %d", size, len(seen), n)
 				}
 				for m := range seen {
 					count[m]++
@@ -319,7 +319,7 @@ func TestForms(t *testing.T) {
 				}
 			}
 			if left := o.Heap.Used() - o.Heap.UsedFor(offheap.Transient); left != 0 {
-				t.Errorf("%d members: %d bytes are left", n, left)
+				t.Errorf("%d members: %d bytes leaked", n, left)
 			}
 		}
 		h.Free(block, offheap.Transient)
@@ -357,12 +357,12 @@ func load(t testing.TB, h *offheap.Heap, typ byte, body []byte) (*Set, error) {
 		t.Fatalf("no loader for type %d", typ)
 	}
 	if err != nil && h.Used() != before {
-		t.Errorf("type %d: %d bytes are left after %v", typ, h.Used()-before, err)
+		t.Errorf("type %d: %d bytes leaked after %v", typ, h.Used()-before, err)
 	}
 	return b.s, err
 }
 
-// pairs is the body of a set in the form of old files, or of a large one.
+// pairs returns the RDB body of a set as members with text or binary scores.
 func pairs(binary bool, es ...element) []byte {
 	body := rdb.AppendLen(nil, uint64(len(es)))
 	for _, e := range es {
@@ -503,10 +503,10 @@ func TestRoundTrip(t *testing.T) {
 			}
 		}
 		if back.Len() != n || back.Kind != s.Kind {
-			t.Errorf("%d members: %d came back, in kind %d", n, back.Len(), back.Kind)
+			t.Errorf("loaded %d members of kind %d, want %d of kind %d", back.Len(), back.Kind, n, s.Kind)
 		}
 		if commands := class.AppendCommands(nil, []byte("key"), o); bytes.Count(commands, []byte("ZADD")) != (n+63)/64 {
-			t.Errorf("%d members: %d commands", n, bytes.Count(commands, []byte("ZADD")))
+			t.Errorf("%d members: %d commands, want %d", n, bytes.Count(commands, []byte("ZADD")), (n+63)/64)
 		}
 		back.Free()
 		s.Free()
@@ -536,7 +536,7 @@ func FuzzLoad(f *testing.F) {
 		s.DeleteRange(0, s.Len())
 		s.Free()
 		if h.Used() != 0 {
-			t.Errorf("%d bytes are left", h.Used())
+			t.Errorf("%d bytes leaked", h.Used())
 		}
 	})
 }

@@ -45,7 +45,7 @@ const (
 	errLimit = command.ReplyError("ERR LIMIT must be positive")
 )
 
-// errArity is for an argument count that the row of the command cannot rule out.
+// errArity returns the error for a wrong argument count that the command table's arity check cannot catch.
 func errArity(c *command.Ctx) error {
 	return command.Errorf("ERR wrong number of arguments for '%s' command", c.Spec.Name)
 }
@@ -55,7 +55,7 @@ func parseIndex(arg []byte) (index uint64, ok bool) {
 	return index, ok && index <= array.MaxIndex
 }
 
-// nextIndex takes an index.
+// nextIndex consumes the next argument and parses it as an array index.
 func nextIndex(args *command.Args) uint64 {
 	index, ok := parseIndex(args.Next())
 	if !ok {
@@ -97,7 +97,7 @@ func read(c *command.Ctx) (array.Array, error) {
 	return array.Of(o), nil
 }
 
-// readAfter is read, unless the arguments were wrong.
+// readAfter returns the parse error of args, if any. Otherwise it looks up the command's array for reading.
 func readAfter(c *command.Ctx, args *command.Args) (array.Array, error) {
 	if err := args.Err(); err != nil {
 		return array.Array{}, err
@@ -120,7 +120,8 @@ func (t *target) open(c *command.Ctx) (err error) {
 	return err
 }
 
-// openToWrite is open for a command that stores values. It creates the array if need be, which done then stores.
+// openToWrite checks the lengths of the arguments and opens the command's array for writing. If the key is missing, it
+// creates an array, which t.done stores.
 func (t *target) openToWrite(c *command.Ctx) error {
 	for _, arg := range c.Argv {
 		if len(arg) > array.MaxValue {
@@ -134,7 +135,7 @@ func (t *target) openToWrite(c *command.Ctx) error {
 	return err
 }
 
-// done ends a command that has made n changes, and sends the event of its name.
+// done ends a command that has made n changes, and sends the keyspace event named after the command.
 func (t *target) done(c *command.Ctx, n int) {
 	key := c.Keys[0]
 	if t.exists {

@@ -49,7 +49,7 @@ func TestGrepHasABudget(t *testing.T) {
 		{slices.Repeat([]string{"GLOB", "*a[b]*"}, 250), refused},
 	} {
 		if got := r.Do(append([]string{"ARGREP", "k", "-", "+"}, c.predicates...)...); got != c.want {
-			t.Errorf("%.40q gives %.80q", c.predicates, got)
+			t.Errorf("%.40q: got %.80q, want %q", c.predicates, got, c.want)
 		}
 	}
 }
@@ -80,7 +80,7 @@ func TestGrepAllowsUsualSearches(t *testing.T) {
 		append(manyGlobs, "GLOB", "*request ????????-????-????-????-????????????*", "NOCASE"),
 	} {
 		if got := r.Do(append([]string{"ARGREP", "log", "-", "+"}, predicates...)...); got != "*1\r\n:3000\r\n" {
-			t.Errorf("%.40q gives %.80q", predicates[:2], got)
+			t.Errorf("%.40q: got %.80q, want only index 3000", predicates[:2], got)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func TestDumpFollowsTheVersion(t *testing.T) {
 	} {
 		r.Ctx.Settings.Dump.Version = version
 		if got := r.Ask(t, "DUMP", "k").Text; !strings.HasPrefix(got, want) {
-			t.Errorf("version %d gives %q", version, got)
+			t.Errorf("DUMP for version %d = %q, want the prefix %q", version, got, want)
 		}
 	}
 }

@@ -20,7 +20,7 @@ func runARInsert(c *command.Ctx) error {
 		return err
 	}
 	first, values := t.array.Next(), c.Argv[2:]
-	if overflows(first, values) { // which a new array cannot
+	if overflows(first, values) { // never true for a new array, so none is leaked
 		return errInsertOverflow
 	}
 	t.array.SetAll(first, values)
@@ -85,8 +85,8 @@ func runARSeek(c *command.Ctx) error {
 	return nil
 }
 
-// runARLastItems answers ARLASTITEMS key count [REV]: the newest values, from the oldest of them on unless REV is
-// given. It passes over empty places. Redis 8.8 counts those, and so misses elements.
+// runARLastItems answers ARLASTITEMS key count [REV]: the newest values, oldest first unless REV is given. It skips
+// unused indexes. Redis 8.8 counts them, and so misses elements.
 func runARLastItems(c *command.Ctx) error {
 	args := c.Args(2)
 	count := args.IntOr(errCount)

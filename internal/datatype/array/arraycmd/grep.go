@@ -26,7 +26,7 @@ type grep struct {
 	fold       bool // NOCASE
 	withValues bool
 	limit      int64
-	lower      []byte // room for an element in lower case
+	lower      []byte // scratch buffer for the current element in lower case
 }
 
 // runARGrep answers ARGREP key start end predicate … [option …]: the indexes of the elements that match, or pairs of

@@ -7,19 +7,19 @@ import (
 	"sigrun/internal/datatype/array"
 )
 
-// Most of ARINFO describes the structure of Redis, which divides the indexes into slices. Sigrun has another, so it
-// reports what Redis would have with its default settings, had the elements been added in order.
+// Most of ARINFO describes Redis's data structure, which divides the indexes into slices. Sigrun stores arrays
+// differently, so it reports what Redis would have with its default settings, had the elements been added in order.
 const (
 	sliceSize     = 4096
-	maxSparse     = 10   // elements of a sparse slice; one with more is dense
-	minCapacity   = 4    // of a sparse slice, and of a directory of blocks
-	slicesInBlock = 2048 // with more, the directory has two levels
+	maxSparse     = 10   // a slice with more elements than this is dense
+	minCapacity   = 4    // smallest capacity of a sparse slice or a block directory
+	slicesInBlock = 2048 // with more slices, the directory has two levels
 )
 
 // layout is how the elements of an array fall into slices.
 type layout struct {
 	dense, sparse slicesOfKind
-	blocks        uint64 // that have a slice
+	blocks        uint64 // number of blocks that contain a slice
 }
 
 type slicesOfKind struct{ slices, capacity, elements uint64 }
@@ -57,7 +57,7 @@ func runARInfo(c *command.Ctx) error {
 	directory, blocks := l.directory(a.Length())
 	integer("count", uint64(a.Count()))
 	integer("len", a.Length())
-	integer("next-insert-index", a.Next()%(array.MaxIndex+1)) // 0 if there is none left
+	integer("next-insert-index", a.Next()%(array.MaxIndex+1)) // 0 if the indexes are exhausted
 	integer("slices", l.dense.slices+l.sparse.slices)
 	integer("directory-size", directory)
 	integer("super-dir-entries", blocks)
@@ -73,11 +73,11 @@ func runARInfo(c *command.Ctx) error {
 	return nil
 }
 
-// layoutOf visits all elements of a, which has some.
+// layoutOf computes the layout by visiting all elements of a, which must not be empty.
 func layoutOf(a array.Array) layout {
 	const blockSize = sliceSize * slicesInBlock
 	l := layout{blocks: 1}
-	var first, last, n uint64 // of the present slice
+	var first, last, n uint64 // index range and element count of the current slice
 	for index := range a.Range(0, array.MaxIndex) {
 		if n > 0 && index/blockSize != last/blockSize {
 			l.blocks++

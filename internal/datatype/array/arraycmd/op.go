@@ -22,7 +22,7 @@ type elements = iter.Seq2[uint64, array.Value]
 // operation writes the reply of AROP for some elements.
 type operation func(w *resp.Writer, all elements)
 
-// operations are those without an argument.
+// operations lists the AROP operations that take no argument.
 var operations = []struct {
 	name string
 	run  operation
@@ -82,7 +82,7 @@ func counting(wanted func(array.Value) bool) operation {
 
 // sum adds in the order of the range, and rounds after each step.
 func sum(w *resp.Writer, all elements) {
-	undefined := false // opposite infinities have met
+	undefined := false // both +inf and -inf were seen
 	total, ok := reduce(all, func(total, x num.LongDouble) num.LongDouble {
 		if x.Finite() {
 			return total.Add(x)
@@ -173,7 +173,7 @@ func numberOf(v array.Value) (x num.LongDouble, ok bool) {
 // asDouble returns the double that Redis stores in place of text, if it does so. Redis then computes with that double
 // and not with the more precise value of the text, which shows in the last digit of a result.
 func asDouble(text []byte) (f float64, ok bool) {
-	const tagBits = 0b11 // Redis needs them for itself, so they must be 0
+	const tagBits = 0b11 // Redis stores a tag in these bits, so they must be 0
 	if !bytes.ContainsRune(text, '.') || bytes.ContainsRune(text, 'e') {
 		return 0, false
 	}

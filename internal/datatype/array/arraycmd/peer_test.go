@@ -22,7 +22,7 @@ func (g generator) index() string {
 	return g.pick(g.below(12), g.below(12), g.below(12), g.below(200), g.below(200), g.below(9000))
 }
 
-// bound is an index for what stores nothing, so it may be huge.
+// bound returns an index for a command that stores nothing, so it may be huge.
 func (g generator) bound() string {
 	return g.pick(g.index(), g.index(), g.index(), "0", "18446744073709551614", "9223372036854775808")
 }

@@ -21,10 +21,10 @@ const comparisonsPerStep = 4
 
 // predicate is one test of ARGREP.
 type predicate struct {
-	kind    string // its keyword
+	kind    string // one of predicateKinds
 	pattern []byte
 
-	// compile sets the rest.
+	// matches and wantsLower are set by compile.
 	matches    func(text []byte) bool
 	wantsLower bool // matches must get the text in lower case
 }
@@ -72,7 +72,7 @@ func (p *predicate) compile(fold bool, b *budget.Budget) error {
 	return nil
 }
 
-// matchGlob stops early if b cannot pay for the match, and b is then spent.
+// matchGlob matches text against pattern and charges the work to b. It stops early if b runs out.
 func matchGlob(pattern, text []byte, fold bool, b *budget.Budget) bool {
 	granted := b.StepsLeft() * comparisonsPerStep
 	left := granted

@@ -9,7 +9,7 @@ import (
 
 const errIndexOverflow = command.ReplyError("ERR array index overflow")
 
-// runARSet answers ARSET key index value …: how many of the places from index on were empty.
+// runARSet answers ARSET key index value …: the number of new elements.
 func runARSet(c *command.Ctx) error {
 	index, ok := parseIndex(c.Arg(2))
 	values := c.Argv[3:]
@@ -30,12 +30,12 @@ func runARSet(c *command.Ctx) error {
 	return nil
 }
 
-// overflows reports whether some of the values would have no index if the first one had this one.
+// overflows reports whether storing values from index on would go past array.MaxIndex.
 func overflows(index uint64, values [][]byte) bool {
 	return index > array.MaxIndex-uint64(len(values)-1)
 }
 
-// runARMSet answers ARMSET key index value …: how many of the places were empty.
+// runARMSet answers ARMSET key index value …: the number of new elements.
 func runARMSet(c *command.Ctx) error {
 	pairs := c.Argv[2:]
 	if len(pairs)%2 != 0 {

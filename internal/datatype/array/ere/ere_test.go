@@ -13,10 +13,10 @@ import (
 func TestLargeProgramsAreRefusedBeforeTheyAreBuilt(t *testing.T) {
 	pattern := "((" + strings.Repeat("a", 2000) + "){250}){4}"
 	if _, err := Compile([]byte(pattern), false, budget.Steps(1e6)); !errors.Is(err, budget.ErrWork) {
-		t.Errorf("got %v", err)
+		t.Errorf("Compile = %v, want ErrWork", err)
 	}
 	if _, err := Compile([]byte("((a{200}){200}){200}"), false, nil); !errors.Is(err, errTooComplex) {
-		t.Errorf("got %v", err)
+		t.Errorf("Compile = %v, want errTooComplex", err)
 	}
 }
 

@@ -27,12 +27,12 @@ var classNames = []string{
 
 // translator writes a pattern in the syntax of package regexp.
 type translator struct {
-	rest   string // of the pattern
+	rest   string // the unread part of the pattern
 	out    []byte
 	atom   int   // where the last thing that can be repeated begins in out; len(out) if there is none
 	open   []int // where the unclosed groups begin in out
-	groups int   // that a back reference could name
-	err    error // the first one
+	groups int   // number of capturing groups so far
+	err    error // the first error
 }
 
 func translate(pattern []byte, fold bool) (string, error) {
@@ -51,13 +51,13 @@ func translate(pattern []byte, fold bool) (string, error) {
 
 func (t *translator) fail(err error) { t.err = cmp.Or(t.err, err) }
 
-// next takes a byte. There must be one.
+// next consumes one byte of the pattern, which must not be exhausted.
 func (t *translator) next() (c byte) {
 	c, t.rest = t.rest[0], t.rest[1:]
 	return c
 }
 
-// take takes prefix if it comes next.
+// take consumes prefix if it comes next.
 func (t *translator) take(prefix string) (ok bool) {
 	t.rest, ok = strings.CutPrefix(t.rest, prefix)
 	return ok
@@ -143,7 +143,7 @@ func (t *translator) count() int {
 	if digits == "" {
 		return -1
 	}
-	n, _ := strconv.Atoi(digits) // which is the largest int if it overflows
+	n, _ := strconv.Atoi(digits) // Atoi returns the largest int on overflow
 	return n
 }
 
@@ -170,7 +170,7 @@ func (t *translator) openGroup() {
 	t.writeOperator("(?" + flags + ":")
 }
 
-// closeGroup takes a parenthesis without a partner as a character.
+// closeGroup handles a ")". An unmatched one is a literal character.
 func (t *translator) closeGroup() {
 	last := len(t.open) - 1
 	if last < 0 {
@@ -270,7 +270,7 @@ func (t *translator) byteRange(first bool) string {
 	if high < low || strayHyphen {
 		t.fail(errRange)
 	}
-	// Some of the runes between the two halves are variants of ASCII letters.
+	// Split a range that crosses from ASCII into the private use area. Some runes in between fold to ASCII letters.
 	if low < utf8.RuneSelf && high >= utf8.RuneSelf {
 		return literal(low) + "-" + literal(utf8.RuneSelf-1) + literal(utf8.RuneSelf) + "-" + literal(high)
 	}

@@ -67,7 +67,7 @@ func (s *span) bits(size int) (first, last int64) {
 	return first * unit, last*unit + unit - 1
 }
 
-// backwards reports whether s lies backwards whatever the string is.
+// backwards reports whether both indexes are negative and start is after end, which makes s empty for any string.
 func (s *span) backwards() bool { return s.start < 0 && s.end < 0 && s.start > s.end }
 
 // runBitCount answers BITCOUNT key [start [end [BYTE|BIT]]]: the number of ones.

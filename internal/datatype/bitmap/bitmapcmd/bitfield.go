@@ -17,7 +17,7 @@ const (
 // fieldOp is one operation of BITFIELD.
 type fieldOp struct {
 	offset   uint64
-	value    int64 // of SET and INCRBY
+	value    int64 // the operand of SET or INCRBY
 	field    bitmap.Field
 	overflow bitmap.Overflow
 	kind     fieldKind
@@ -51,8 +51,7 @@ var fieldOverflows = [...]struct {
 	{"fail", bitmap.Fail},
 }
 
-// fewOps is how many operations a command line may have for which there is room
-// on the stack.
+// fewOps is the number of BITFIELD operations that fit in the stack buffer.
 const fewOps = 16
 
 // fieldParser reads the operations of BITFIELD key
@@ -61,7 +60,7 @@ const fewOps = 16
 type fieldParser struct {
 	c        *command.Ctx
 	a        command.Args
-	overflow bitmap.Overflow // of the operations that follow
+	overflow bitmap.Overflow // policy set by the latest OVERFLOW
 }
 
 // next reads the next operation; ok is false if there is none, or an error.
@@ -94,7 +93,7 @@ func (p *fieldParser) setOverflow(word []byte) {
 	p.a.Fail(errFieldOverflow)
 }
 
-// arguments reads what follows the word of op.
+// arguments parses the type and offset of op, and its value unless it is a GET.
 func (p *fieldParser) arguments(op *fieldOp) {
 	var ok bool
 	if op.field, ok = parseField(p.a.Next()); !ok {
@@ -123,8 +122,7 @@ func parseField(b []byte) (f bitmap.Field, ok bool) {
 	return f, true
 }
 
-// fieldOffset is the position of a bit: a number, or "#" and one that counts
-// fields.
+// fieldOffset parses a BITFIELD offset into a bit position. "#n" means n times the width of f.
 func fieldOffset(c *command.Ctx, b []byte, f bitmap.Field) (uint64, error) {
 	if len(b) == 0 || b[0] != '#' {
 		return bitOffset(c, b)
@@ -141,8 +139,8 @@ func runBitField(c *command.Ctx) error { return bitField(c, false) }
 
 func runBitFieldRO(c *command.Ctx) error { return bitField(c, true) }
 
-// bitField answers BITFIELD and BITFIELD_RO: for GET the number, for SET what it
-// was, for INCRBY what it is, nil for what was not done because of an overflow.
+// bitField answers BITFIELD and BITFIELD_RO: the value for GET, the old value for SET, the new value for INCRBY, and
+// nil for an operation that OVERFLOW FAIL prevented.
 func bitField(c *command.Ctx, readOnly bool) error {
 	var few [fewOps]fieldOp
 	ops := few[:0]
@@ -195,8 +193,8 @@ func readFields(c *command.Ctx, ops []fieldOp) error {
 	return nil
 }
 
-// run does op in b and answers. It reports whether it stored a number, and whether
-// that is another one than was there.
+// run applies op to b and writes its reply. It reports whether it stored a number, and whether that differs from the
+// old one.
 func (op *fieldOp) run(w *resp.Writer, b []byte) (stored, changed bool) {
 	old := op.field.Load(b, op.offset)
 	if op.kind == fieldGet {

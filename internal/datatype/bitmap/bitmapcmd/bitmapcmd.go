@@ -31,7 +31,7 @@ const (
 	errBit       = command.ReplyError("ERR bit is not an integer or out of range")
 )
 
-// bitOffset is the position that b names, of a bit that a string may have.
+// bitOffset parses a bit position and checks it against the maximum string size.
 func bitOffset(c *command.Ctx, b []byte) (uint64, error) {
 	n, ok := num.ParseInt(b)
 	if !ok || n < 0 || n/8 >= c.Settings.MaxBulk {
@@ -40,8 +40,7 @@ func bitOffset(c *command.Ctx, b []byte) (uint64, error) {
 	return uint64(n), nil
 }
 
-// read is the string that k holds, for a reading command: found is false if it is
-// absent. buf, of num.MaxIntLen bytes, holds it if it is an integer.
+// read looks up the string at k for reading. An integer value is formatted into buf, which needs num.MaxIntLen bytes.
 func read(c *command.Ctx, k keyspace.Key, buf []byte) (b []byte, found bool, err error) {
 	o, found, err := c.Read(k, value.Object.IsString)
 	if found {
@@ -50,8 +49,7 @@ func read(c *command.Ctx, k keyspace.Key, buf []byte) (b []byte, found bool, err
 	return b, found, err
 }
 
-// text is a view of the string o, which buf, of num.MaxIntLen bytes, holds if it
-// is an integer.
+// text returns a view of the string o. An integer is formatted into buf, which needs num.MaxIntLen bytes.
 func text(o value.Object, buf []byte) []byte {
 	if o.Rec.IsInt() {
 		return num.AppendInt(buf[:0], o.Rec.Int())
@@ -62,13 +60,12 @@ func text(o value.Object, buf []byte) []byte {
 // editor is a string that is being changed.
 type editor struct {
 	m     keyspace.Mutable
-	b     []byte // a view
+	b     []byte // a writable view of the string
 	added bool   // the key is new
-	grown bool   // it or the size is, which has been counted as one change
+	grown bool   // the string was created or extended, already counted as one change
 }
 
-// edit makes k, which must be absent or hold a string, hold one of at least n
-// bytes that may be changed.
+// edit opens the string at k for writing, and creates or extends it so that it has at least n bytes.
 func edit(c *command.Ctx, k keyspace.Key, n int) (e editor, err error) {
 	m, found := c.Tx.Mutate(k)
 	if found && !m.IsString() {
@@ -80,7 +77,7 @@ func edit(c *command.Ctx, k keyspace.Key, n int) (e editor, err error) {
 	return editor{b: c.Tx.Strings().Edit(k, n), added: !found, grown: true}, nil
 }
 
-// changed counts n changes that were made, and tells of them.
+// changed records n changes and sends the setbit event, unless n is 0.
 func (e *editor) changed(c *command.Ctx, k keyspace.Key, n int) {
 	switch {
 	case n == 0:

@@ -17,7 +17,7 @@ func newRig(t testing.TB) *cmdtest.Rig {
 
 func TestScripts(t *testing.T) { cmdtest.Scripts(t, "testdata", newRig) }
 
-// TestAllocs holds all commands to not allocating.
+// TestAllocs checks that no command allocates.
 func TestAllocs(t *testing.T) {
 	r := newRig(t)
 	r.Do("mset", "small", "abc", "large", strings.Repeat("x", 100000))
@@ -50,11 +50,11 @@ func TestSizes(t *testing.T) {
 		r.Do("bitop", "not", "inverse", "k")
 		r.Do("bitop", "or", "all", "k", "inverse")
 		if got, want := r.Do("get", "all"), fmt.Sprintf("$%d\r\n%s\r\n", n, strings.Repeat("\xff", n)); got != want {
-			t.Errorf("%d bytes: %.40q", n, got)
+			t.Errorf("%d bytes: k OR NOT k = %.40q, want %.40q", n, got, want)
 		}
 		r.Do("bitop", "xor", "k", "k", "inverse", "all")
 		if got := r.Do("bitcount", "k"); got != ":0\r\n" {
-			t.Errorf("%d bytes: %q ones are left", n, got)
+			t.Errorf("%d bytes: BITCOUNT after XOR = %q, want 0", n, got)
 		}
 	}
 }

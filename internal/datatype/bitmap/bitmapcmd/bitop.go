@@ -29,8 +29,8 @@ const (
 
 // operations describes each operation.
 //
-// Three of them set the first source, X, against the union Y of the others. Their outcome is Y after some steps, each
-// of which combines it with X by an older operation.
+// DIFF, DIFF1 and ANDOR compare the first source, X, with the union Y of the others. They start from Y, and each of
+// their steps combines the result so far with X by AND, OR or XOR.
 var operations = [...]struct {
 	word  string
 	steps []operation
@@ -63,8 +63,8 @@ func parseOperation(c *command.Ctx) (operation, error) {
 	return 0, command.ErrSyntax
 }
 
-// apply combines a and b into dst. It is no table of functions, as then the compiler
-// would take its arguments for kept and allocate them.
+// apply combines a and b into dst. It uses a switch because a table of functions would make the arguments escape to the
+// heap.
 func (op operation) apply(dst, a, b []byte) {
 	switch op {
 	case opAnd:
@@ -76,9 +76,8 @@ func (op operation) apply(dst, a, b []byte) {
 	}
 }
 
-// runBitOp answers BITOP operation destkey key [key …]: the size of the longest
-// source, which is that of the outcome. Shorter ones count as padded with zeros.
-// If nothing comes out destkey is deleted.
+// runBitOp answers BITOP operation destkey key [key …]: the size of the result, which is that of the longest source.
+// Shorter sources are padded with zeros. An empty result deletes destkey.
 func runBitOp(c *command.Ctx) error {
 	op, err := parseOperation(c)
 	if err != nil {
@@ -122,8 +121,8 @@ func (op operation) store(c *command.Ctx, size int, scratch *offheap.Heap) {
 	c.W.Int(int64(size))
 }
 
-// combine makes the outcome, of size bytes, in a block for the destination. The sources have
-// been read already.
+// combine computes the result, of size bytes, in a new block on the destination's heap. The sources must have been
+// type-checked by read.
 func combine(c *command.Ctx, op operation, size int, scratch *offheap.Heap) offheap.Ref {
 	h, sources := c.Tx.Heap(c.Keys[0]), c.Keys[1:]
 	r := h.AllocString(size)
@@ -178,8 +177,8 @@ func exactlyOne(c *command.Ctx, h *offheap.Heap, out []byte, sources []keyspace.
 // Command names used in effects.
 var wordBitOp, wordDel, wordSet = []byte("BITOP"), []byte("DEL"), []byte("SET")
 
-// propagate states an operation that Valkey and Redis 7 lack in commands that they have. The steps are small, but work
-// only while the first source survives them. Otherwise the effect has to carry the whole outcome.
+// propagate rewrites an operation that Valkey and Redis 7 lack as commands that they have. It prefers a short series of
+// BITOPs. For ONE, or if the destination is the first source, it has to SET the whole result.
 func (op operation) propagate(c *command.Ctx, size int) {
 	dst, first, steps := c.Keys[0], c.Keys[1], operations[op].steps
 	switch {
@@ -199,7 +198,8 @@ func (op operation) propagate(c *command.Ctx, size int) {
 
 func (op operation) word() []byte { return []byte(operations[op].word) }
 
-// again is read for a key that has been read before.
+// again returns the string at k, which the command has already looked up, without counting another access. It returns
+// nil if the key is absent.
 func again(c *command.Ctx, k keyspace.Key, buf []byte) []byte {
 	o, ok := c.Tx.LookupRaw(k)
 	if !ok || c.Tx.Expiry().Hides(o) {

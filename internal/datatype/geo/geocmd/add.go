@@ -13,7 +13,7 @@ var wordZAdd = []byte("ZADD")
 type addArgs struct {
 	how     zset.How
 	changed bool     // CH: count updates, too
-	options int      // arguments that they take
+	options int      // number of option arguments
 	places  [][]byte // longitude, latitude, member, …
 	scores  []float64
 	longest int // bytes of the longest member

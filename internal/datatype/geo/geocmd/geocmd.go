@@ -156,7 +156,7 @@ func runGeoDist(c *command.Ctx) error {
 	return nil
 }
 
-// runGeoHash answers GEOHASH key [member ...]: the text of each place, or nil.
+// runGeoHash answers GEOHASH key [member ...]: the geohash string of each member, or nil.
 func runGeoHash(c *command.Ctx) error {
 	return eachPlace(c, c.W.Null, func(p geo.Point) {
 		text := p.Text()
@@ -170,7 +170,8 @@ func runGeoPos(c *command.Ctx) error {
 	return eachPlace(c, c.W.NullArray, func(p geo.Point) { replyPoint(c.W, p) })
 }
 
-// eachPlace answers with something for each member that the command names.
+// eachPlace writes an array with one element per member argument, by calling reply with its location, or absent if it
+// is missing.
 func eachPlace(c *command.Ctx, absent func(), reply func(p geo.Point)) error {
 	s, there, err := read(c, c.Keys[0])
 	if err != nil {

@@ -21,7 +21,7 @@ func newRig(t testing.TB) *cmdtest.Rig {
 
 func TestScripts(t *testing.T) { cmdtest.Scripts(t, "testdata", newRig) }
 
-// TestProto3 looks at the replies of version 3 of the protocol.
+// TestProto3 checks the RESP3 replies.
 func TestProto3(t *testing.T) {
 	r := newRig(t)
 	r.Ctx.W.Proto3 = true
@@ -56,7 +56,7 @@ func TestSearchAtTheEndsOfTheMap(t *testing.T) {
 		r := newRig(t)
 		r.Line("geoadd g " + c.place + " m")
 		if got := r.Line(c.search); got != "*1\r\n$1\r\nm\r\n" {
-			t.Errorf("%s with a place at %s: %q", c.search, c.place, got)
+			t.Errorf("%s with m at %s = %q, want m", c.search, c.place, got)
 		}
 	}
 }

@@ -52,11 +52,10 @@ func (p *searchArgs) parse(c *command.Ctx, f flavour) error {
 	return nil
 }
 
-// parseCircle reads what comes first in the older commands: a place or a member,
-// the radius and its unit.
+// parseCircle parses the leading arguments of the GEORADIUS commands: coordinates or a member, the radius and its unit.
 func (p *searchArgs) parseCircle(c *command.Ctx, f flavour) (err error) {
 	if f.byMember && !p.there {
-		return nil // the rest tells how to answer
+		return nil // for a missing key, only the options affect the reply
 	}
 	if f.byMember {
 		err = p.fromMember(c.Arg(2))
@@ -120,7 +119,7 @@ func (p *searchArgs) option(a *command.Args) (done bool, err error) {
 	return true, nil
 }
 
-// target reads where to store what is found.
+// target parses a STORE or STOREDIST option.
 func (p *searchArgs) target(c *command.Ctx, a *command.Args, f flavour) (done bool, err error) {
 	switch {
 	case f.store && a.Flag("storedist"):
@@ -144,7 +143,7 @@ func (p *searchArgs) target(c *command.Ctx, a *command.Args, f flavour) (done bo
 	return true, nil
 }
 
-// what reads what GEOSEARCH looks for: a center and a shape.
+// what parses a FROM… or BY… option of GEOSEARCH, which gives the center or the shape.
 func (p *searchArgs) what(c *command.Ctx, a *command.Args) (done bool, err error) {
 	polygon := p.by && p.shape.Kind == geo.Polygon
 	switch {
@@ -211,7 +210,7 @@ func (p *searchArgs) polygon(c *command.Ctx, a *command.Args) error {
 	return nil
 }
 
-// check looks whether the arguments go together.
+// check rejects invalid combinations of options.
 func (p *searchArgs) check(c *command.Ctx, f flavour) error {
 	with := p.distances || p.hashes || p.points
 	name := command.Text(c.Arg(0))

@@ -32,23 +32,23 @@ const (
 type searchArgs struct {
 	shape      geo.Shape
 	fromName   bool // the center is a member
-	fromLonLat bool // the center is a place
-	by         bool // the shape is known
+	fromLonLat bool // the center is given as coordinates
+	by         bool // BYRADIUS, BYBOX or BYPOLYGON was given
 	order      order
-	count      int  // 0: all
-	any        bool // the first ones found will do
+	count      int  // COUNT; 0 means no limit
+	any        bool // ANY: stop after count matches
 
-	distances, hashes, points bool // what is answered with beside the members
+	distances, hashes, points bool // WITHDIST, WITHHASH, WITHCOORD
 
-	store     bool // into the key to
+	store     bool // store the result at the key in the field to
 	to        keyspace.Key
-	asScores  bool   // the distances become the scores there
-	storeName string // event of the store
+	asScores  bool   // STOREDIST: store the distances as scores
+	storeName string // keyspace event for storing the result
 
-	set     zset.Set // what is searched
-	there   bool     // it is there
+	set     zset.Set // the set to search
+	there   bool     // the source key exists
 	found   []place
-	members handle.Table // of found
+	members handle.Table // resolves the member handles in found
 }
 
 // place is a member that was found.
@@ -58,9 +58,9 @@ type place struct {
 	member   handle.Handle
 }
 
-// flavour is a command that searches.
+// flavour describes one of the GEORADIUS and GEOSEARCH commands.
 type flavour struct {
-	key      int  // of Keys: the set
+	key      int  // index of the source key in Ctx.Keys
 	args     int  // where the options begin
 	modern   bool // GEOSEARCH and its options
 	store    bool // GEOSEARCHSTORE
@@ -84,9 +84,8 @@ func runGeoSearchStore(c *command.Ctx) error {
 	return search(c, flavour{key: 1, args: 3, modern: true, store: true})
 }
 
-// search answers with the places in a shape, or how many of them it has stored.
-// The set is looked up before the arguments are read, as clients see by the
-// errors.
+// search replies with the members in a shape, or with how many of them it has stored. It looks up the key before
+// parsing, so WRONGTYPE takes precedence over syntax errors.
 func search(c *command.Ctx, f flavour) error {
 	var p searchArgs
 	var err error
@@ -115,7 +114,7 @@ func search(c *command.Ctx, f flavour) error {
 type span struct {
 	scores  geo.Range
 	located bool
-	from, n int // the ranks of its members, once it is located
+	from, n int // first rank and member count, set by locate
 }
 
 func (s *span) locate(set *zset.Set) {
@@ -223,8 +222,8 @@ func (p *searchArgs) reply(c *command.Ctx) {
 	}
 }
 
-// keep stores the places and answers with how many they are. The effect is the result: on another processor a distance
-// can differ in its last bit, and Valkey's search can miss places.
+// keep stores the matches and replies with their number. It propagates the result rather than the command: on another
+// processor a distance can differ in its last bit, and Valkey's search can miss members.
 func (p *searchArgs) keep(c *command.Ctx) {
 	n := len(p.found)
 	c.W.Int(int64(n))

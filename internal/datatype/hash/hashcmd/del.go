@@ -23,7 +23,8 @@ func runHDel(c *command.Ctx) error {
 	return nil
 }
 
-// removed notes that these of the fields that a command named were deleted.
+// removed finishes a deletion: it stores the hash, records the effect and sends the events. named lists the fields in
+// the command, and gone those that were deleted.
 func (t *target) removed(gone, named [][]byte) {
 	if len(gone) == 0 {
 		return

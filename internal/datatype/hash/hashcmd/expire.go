@@ -11,10 +11,10 @@ import (
 // What HEXPIRE, HPERSIST and their like answer for a field.
 const (
 	fieldAbsent  = -2
-	fieldLasting = -1 // it has no expiry
+	fieldLasting = -1 // the field has no expiry
 	notMet       = 0  // the condition isn't met
 	changed      = 1
-	fieldExpired = 2 // it was deleted, as the time has passed
+	fieldExpired = 2 // the field was deleted, because the time is in the past
 )
 
 func runHExpire(c *command.Ctx) error    { return expire(c, true, true) }
@@ -22,13 +22,13 @@ func runHExpireAt(c *command.Ctx) error  { return expire(c, true, false) }
 func runHPExpire(c *command.Ctx) error   { return expire(c, false, true) }
 func runHPExpireAt(c *command.Ctx) error { return expire(c, false, false) }
 
-// expireArgs is HEXPIRE parsed, and its like.
+// expireArgs holds the parsed arguments of HEXPIRE and its variants.
 type expireArgs struct {
 	at     int64 // Unix milliseconds
 	when   command.ExpireWhen
 	fields [][]byte
 
-	optionsLast bool // some follow the fields
+	optionsLast bool // options follow the fields
 }
 
 // parseExpire reads HEXPIRE key n [NX|XX|GT|LT …] FIELDS n field [field …]. The conditions may also come last.
@@ -93,7 +93,8 @@ func expire(c *command.Ctx, seconds, relative bool) error {
 	return nil
 }
 
-// expireField does what p says to a field, or deletes it if that time has passed.
+// expireField sets a field's expiry if the conditions in p hold, or deletes the field if the time is past. It returns
+// the field's reply code.
 func (t *target) expireField(field []byte, p *expireArgs, past bool) int {
 	old, there := t.hash.Expiry(field)
 	switch {

@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/ds/listpack"
 )
 
-// replyMore is how many bytes more a field and its value, of less than a hundred each,
-// take in a reply than they may take in a table.
+// replyMore bounds how many more bytes a field and its value take in a reply than in a table, if each is under 100
+// bytes.
 const replyMore = 10
 
 // runHGetAll answers HGETALL key: all fields and their values, as a map.
@@ -73,7 +73,7 @@ func list(c *command.Ctx, put func(field, v hash.Value)) error {
 	}
 	mark, n := c.W.Mark(), 0
 	if !h.Timed() {
-		c.W.Array(h.Len()) // which spares moving the elements
+		c.W.Array(h.Len()) // writing the length first avoids moving the elements later
 	}
 	h.Each(func(field, v hash.Value) bool {
 		put(field, v)

@@ -74,7 +74,8 @@ func (t *target) touchField(field []byte, at int64, past bool) bool {
 	return t.expireField(field, &expireArgs{at: at}, past) > notMet
 }
 
-// touched notes that fields got the expiry at, or lost theirs.
+// touched finishes a command that set the expiry of fields to at, or removed it: it stores the hash, records the effect
+// and sends the event.
 func (t *target) touched(fields [][]byte, at int64) {
 	t.done(len(fields))
 	switch {

@@ -73,8 +73,7 @@ func read(c *command.Ctx, k keyspace.Key) (h hash.Hash, ok bool, err error) {
 	return h, ok, err
 }
 
-// target is the hash that a command changes. It is made in place if the key was
-// absent.
+// target is the hash that a command changes or creates.
 type target struct {
 	hash hash.Hash
 	c    *command.Ctx
@@ -83,8 +82,8 @@ type target struct {
 	new  bool
 }
 
-// open looks the command's key up for a command that changes its hash, as read
-// does.
+// open looks up the command's hash for writing. ok is false if the key is absent, and err is set if it has another
+// type.
 func (t *target) open(c *command.Ctx) (ok bool, err error) {
 	t.c, t.key = c, c.Keys[0]
 	if ok, err = c.Mutate(&t.m, t.key, hash.Is); ok {
@@ -100,7 +99,7 @@ func (t *target) create(pairs [][]byte) {
 	t.new = true
 }
 
-// done stores the hash, in which n things have changed.
+// done writes the hash back to its key and records n changes.
 func (t *target) done(n int) {
 	if t.new {
 		t.c.Tx.Store(t.key, t.hash.Kind, t.hash.Word, keyspace.NoExpiry)
@@ -117,22 +116,22 @@ func (t *target) done(n int) {
 	t.m.Changed(n)
 }
 
-// event tells of something that happened to fields of the hash.
+// event sends a keyspace event about fields of the hash.
 func (t *target) event(name string, fields [][]byte) {
 	if t.c.Notifying() {
 		t.notify(name, fields, 1)
 	}
 }
 
-// eventOfPairs is event for fields that alternate with their values.
+// eventOfPairs sends a keyspace event about the fields in a list of field-value pairs.
 func (t *target) eventOfPairs(name string, pairs [][]byte) {
 	if t.c.Notifying() {
 		t.notify(name, pairs, 2)
 	}
 }
 
-// notify raises an event whose fields are every step words. It hands on a copy of words, so that they may lie on the
-// caller's stack.
+// notify sends an event about the fields words[0], words[step] and so on. It copies them to a new slice, so that words
+// does not escape to the heap.
 func (t *target) notify(name string, words [][]byte, step int) {
 	t.c.Event(command.EventHash, name, t.key.B)
 	events := t.c.Settings.Events
@@ -172,8 +171,7 @@ func reply(w *resp.Writer, v hash.Value) {
 	}
 }
 
-// text is the text of v, which buf, of num.MaxIntLen bytes, holds if it is an
-// integer.
+// text returns v as text. An integer is formatted into buf, which needs num.MaxIntLen bytes.
 func text(v hash.Value, buf []byte) []byte {
 	if v.IsInt {
 		return num.AppendInt(buf[:0], v.Int)
@@ -181,8 +179,8 @@ func text(v hash.Value, buf []byte) []byte {
 	return v.Bytes
 }
 
-// fieldBlock reads "FIELDS n field …", with step arguments for each field. word is where it says FIELDS. It returns the
-// arguments of the fields, and a reader of those that follow.
+// fieldBlock parses "FIELDS n field …", with step arguments per field. word is the index of FIELDS. It returns the
+// arguments of the fields, and a reader for the remaining arguments.
 func fieldBlock(c *command.Ctx, word, step int) (fields [][]byte, after command.Args, err error) {
 	n, ok := num.ParseInt(c.Arg(word + 1))
 	if !ok {
@@ -208,9 +206,9 @@ func onlyFields(c *command.Ctx) (fields [][]byte, err error) {
 	return fields, err
 }
 
-// fieldsAndOptions reads a block of fields, and has parse read the options before it, from argument from on, and
-// those after it. optionsLast reports whether there are any of the latter, which Valkey 9.1 refuses. If they are wrong,
-// the error is Valkey's.
+// fieldsAndOptions parses a FIELDS block. It calls parse for the options before the block, starting at argument from,
+// and again for any after it. optionsLast reports whether there are trailing options, which Valkey 9.1 rejects. Invalid
+// trailing options get Valkey's error.
 func fieldsAndOptions(
 	c *command.Ctx, from, step int, parse func(command.Args) error,
 ) (fields [][]byte, optionsLast bool, err error) {
@@ -228,8 +226,7 @@ func fieldsAndOptions(
 	return fields, after.More(), err
 }
 
-// findFields is where the word FIELDS stands, from index from on; it is not the
-// last argument. 0: nowhere.
+// findFields returns the index of the keyword FIELDS at or after from, or 0. It ignores the last argument.
 func findFields(c *command.Ctx, from int) int {
 	for i := from; i < len(c.Argv)-1; i++ {
 		if command.Is(c.Argv[i], "fields") {

@@ -36,8 +36,8 @@ func number(t testing.TB, r *cmdtest.Rig, words ...string) int {
 // live is the number of fields of a hash that have not expired.
 func live(r *cmdtest.Rig, key string) int { return strings.Count(r.Do("hkeys", key), "$") }
 
-// TestSweep has fields expire in hashes that are renamed, copied, moved and
-// replaced meanwhile, and wants all that are due to go in one round, and no others.
+// TestSweep expires fields of hashes that are renamed, copied, moved and replaced meanwhile. One sweep must delete
+// exactly the expired fields.
 func TestSweep(t *testing.T) {
 	const seed = 5
 	t.Logf("seed %d", seed)
@@ -81,7 +81,7 @@ func TestSweep(t *testing.T) {
 		r.Advance(int64(src.Uint64n(200)))
 		tx.SetNow(r.Now())
 		workerLock.Lock()
-		for range 2 { // a segment whose keys went may have been passed already
+		for range 2 { // one sweep may miss keys in a segment that it has already passed
 			for !sweeper.Sweep(tx, func() bool { return true }) {
 			}
 		}
@@ -94,7 +94,7 @@ func TestSweep(t *testing.T) {
 					continue
 				}
 				if all, some := number(t, r, "hlen", k), live(r, k); all != some || all == 0 {
-					t.Fatalf("%s has %d fields, %d of which are alive", k, all, some)
+					t.Fatalf("%s has %d fields and %d unexpired ones, want equal and nonzero", k, all, some)
 				}
 			}
 		}
@@ -105,7 +105,7 @@ func TestSweep(t *testing.T) {
 	tx.Unlock()
 	workerLock.Unlock()
 	if tx.Stats.Parts == 0 || timed == 0 {
-		t.Errorf("%d fields went, %d keys have more", tx.Stats.Parts, timed)
+		t.Errorf("%d fields expired, %d keys still have expiries; want both > 0", tx.Stats.Parts, timed)
 	}
 }
 
@@ -135,7 +135,7 @@ func TestSweepInSteps(t *testing.T) {
 	})
 	workerLock.Unlock()
 	if before != 1 || most > 1000 || steps < 5 {
-		t.Errorf("%d fields are left; %d steps of at most %d", before, steps, most)
+		t.Errorf("%d fields left, %d steps of up to %d; want 1, >= 5, <= 1000", before, steps, most)
 	}
 }
 
@@ -171,7 +171,7 @@ func fill(r *cmdtest.Rig, key string, n int) {
 	}
 }
 
-// lines are n command lines about random ones of many fields.
+// lines returns n command lines, each about a random one of many fields.
 func lines(n, many int, words ...string) [][][]byte {
 	src := rng.New(1)
 	all := make([][][]byte, n)
@@ -232,7 +232,7 @@ func TestRandomFieldsAmongExpired(t *testing.T) {
 	r.Line("hdel h live1 live2 live3")
 	for count, want := range map[string]string{"": "$-1\r\n", "3": "*0\r\n", "-3": "*0\r\n"} {
 		if got := r.Line("hrandfield h " + count); got != want {
-			t.Errorf("count %q without live fields: %q", count, got)
+			t.Errorf("count %q without live fields: got %q, want %q", count, got, want)
 		}
 	}
 }

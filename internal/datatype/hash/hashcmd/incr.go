@@ -41,7 +41,7 @@ func runHIncrBy(c *command.Ctx) error {
 	return nil
 }
 
-// longText is room for the text of all sums but huge ones.
+// longText is a buffer size, in bytes, that fits all but huge results of HINCRBYFLOAT.
 const longText = 64
 
 // runHIncrByFloat answers HINCRBYFLOAT key field increment: the sum.
@@ -75,8 +75,8 @@ func runHIncrByFloat(c *command.Ctx) error {
 	return nil
 }
 
-// openField is open for a command about one field, which argument 2 names: v is
-// its value. A hash that is absent is not made yet.
+// openField opens the hash for writing and returns the value of the field in argument 2. It does not create a missing
+// hash yet.
 func (t *target) openField(c *command.Ctx) (v hash.Value, found bool, err error) {
 	ok, err := t.open(c)
 	switch {

@@ -25,9 +25,8 @@ func parseDraws(c *command.Ctx) (n int64, values bool, err error) {
 	return n, values, nil
 }
 
-// runHRandField answers HRANDFIELD key [count [WITHVALUES]]: a field, or nil if
-// there is none; with a count so many different ones, or as many as there are;
-// with a negative count so many that may be the same ones.
+// runHRandField answers HRANDFIELD key [count [WITHVALUES]]: a random field, or nil. A positive count returns up to
+// count distinct fields. A negative count returns -count fields, which may repeat.
 func runHRandField(c *command.Ctx) error {
 	if len(c.Argv) == 2 {
 		return randomOne(c)

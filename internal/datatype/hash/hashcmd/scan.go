@@ -8,9 +8,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// runHScan answers HSCAN key cursor [MATCH pattern] [COUNT n] [NOVALUES]: the next
-// cursor and some fields with their values. A hash in a small form is all there at
-// once.
+// runHScan answers HSCAN key cursor [MATCH pattern] [COUNT n] [NOVALUES]: the next cursor and some fields with their
+// values. A listpack is returned whole.
 func runHScan(c *command.Ctx) error {
 	a := c.Args(2)
 	p := a.Scan()

@@ -72,7 +72,7 @@ func runHSetNX(c *command.Ctx) error {
 	default:
 		t.hash.Prepare(c.Settings.Limits, pair)
 	}
-	if t.hash.Timed() { // whoever reads the feed may not know yet that the field is dead
+	if t.hash.Timed() { // on replay, an expired field could still make HSETNX fail
 		c.Effect(wordHSet, t.key.B, pair[0], pair[1])
 	}
 	out := t.hash.Set(c.Settings.Limits, pair[0], pair[1], hash.NoExpiry)

@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// presence is what must be there for a command to do anything.
+// presence is a condition on whether a key or field exists, as set by NX and XX.
 type presence uint8
 
 const (
@@ -16,8 +16,8 @@ const (
 	present
 )
 
-// takes takes the next argument if it is the word for absence or that for presence,
-// unless p holds the other one.
+// take consumes the next argument if it is the keyword ifAbsent or ifPresent, and sets p. It does not consume a keyword
+// that contradicts p.
 func (p *presence) take(a *command.Args, ifAbsent, ifPresent string) bool {
 	switch {
 	case *p != present && a.Flag(ifAbsent):
@@ -30,17 +30,17 @@ func (p *presence) take(a *command.Args, ifAbsent, ifPresent string) bool {
 	return true
 }
 
-// fails reports whether p wants something else than is the case.
+// fails reports whether the condition p is violated, given whether the key or field exists.
 func (p presence) fails(there bool) bool { return p == absent && there || p == present && !there }
 
 // setExArgs is HSETEX parsed. Its slices are views.
 type setExArgs struct {
-	key    presence // of the hash
-	field  presence // of each field
+	key    presence // NX or XX
+	field  presence // FNX or FXX
 	expiry command.Expiry
 	pairs  [][]byte
 
-	optionsLast bool // some follow the fields
+	optionsLast bool // options follow the fields
 }
 
 // parseSetEx reads HSETEX key [NX|XX] [FNX|FXX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL]
@@ -95,7 +95,7 @@ func runHSetEx(c *command.Ctx) error {
 	return nil
 }
 
-// holds reports whether each field is there, or absent, as it must be.
+// holds reports whether all fields satisfy the FNX or FXX condition.
 func (p *setExArgs) holds(t *target, there bool) bool {
 	if p.field == whatever {
 		return true
@@ -187,7 +187,8 @@ func (t *target) propagateEach(pairs [][]byte) {
 	}
 }
 
-// expireNow is for an expiry that has passed: the fields are deleted, dead or not.
+// expireNow handles an HSETEX whose expiry is in the past. It deletes the fields, including any that had already
+// expired.
 func (p *setExArgs) expireNow(t *target, there bool) {
 	c := t.c
 	var gone [][]byte

@@ -32,7 +32,7 @@ const (
 	errCorrupt = command.ReplyError("INVALIDOBJ Corrupted HLL object detected")
 )
 
-// scratch is what commands work in.
+// scratch is the pooled working memory of a command.
 type scratch struct {
 	set hll.Set // first, so that it is aligned for wide registers
 	ed  hll.Editor
@@ -41,8 +41,8 @@ type scratch struct {
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
-// takeScratch returns a scratch whose editor keeps values sparse as long as the
-// settings say. Whoever takes it gives it back.
+// takeScratch gets a scratch from the pool and applies hll-sparse-max-bytes to its editor. The caller must return it
+// with s.give.
 func takeScratch(c *command.Ctx) *scratch {
 	s := scratches.Get().(*scratch)
 	s.ed.Limit = c.Settings.Limits.HLLSparse
@@ -72,11 +72,11 @@ func read(c *command.Ctx, k keyspace.Key) (o value.Object, found bool, err error
 	return o, true, check(o)
 }
 
-// loose reports whether the record of o is one for strings that change. Looking at
-// a HyperLogLog makes it one, too, which OBJECT ENCODING shows.
+// loose reports whether o is stored as a mutable string. Even reading a HyperLogLog converts it to that form, which
+// OBJECT ENCODING shows.
 func loose(o value.Object) bool { return o.Rec.Kind() != dict.KindRaw }
 
-// store makes k, which m holds if it is there, hold b, and tells of n changes.
+// store writes b to key k, records n changes and sends the events. If found is set, m is the key's current value.
 func store(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, found bool, b []byte, n int) {
 	switch {
 	case found && m.StringLen() == len(b):

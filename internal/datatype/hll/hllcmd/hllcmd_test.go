@@ -30,7 +30,7 @@ func fill(r *cmdtest.Rig, k string, n int) {
 	r.Do(line...)
 }
 
-// TestAllocs holds the commands to not allocating.
+// TestAllocs checks that the commands do not allocate.
 func TestAllocs(t *testing.T) {
 	r := newRig(t)
 	fill(r, "sparse", 300)
@@ -47,8 +47,8 @@ func TestAllocs(t *testing.T) {
 	)
 }
 
-// TestMergeInPlace merges few dense values, which are added where destkey lies, and
-// the same with a sparse one that adds nothing, for which they are spread.
+// TestMergeInPlace compares the in-place merge of a few dense values with the general path, which an extra sparse
+// source forces.
 func TestMergeInPlace(t *testing.T) {
 	r := newRig(t)
 	for i, n := range []int{20000, 30000, 40000} {
@@ -65,7 +65,7 @@ func TestMergeInPlace(t *testing.T) {
 		r.Line("pfmerge to dense0")
 		r.Line("pfmerge like dense0")
 		if got := r.Line("pfmerge to " + sources); got != "+OK\r\n" {
-			t.Fatal(got)
+			t.Fatalf("PFMERGE = %q, want OK", got)
 		}
 		r.Line("pfmerge like sparse " + sources)
 		if r.Do("get", "to") != r.Do("get", "like") {
@@ -81,11 +81,11 @@ func TestDenseSize(t *testing.T) {
 	r.Line("pfmerge merged k")
 	for _, k := range []string{"k", "merged"} {
 		if got := r.Do("strlen", k); got != ":12304\r\n" {
-			t.Errorf("%s has %q bytes", k, got)
+			t.Errorf("STRLEN %s = %q, want 12304", k, got)
 		}
 	}
 	if used := r.Keyspace().UsedFor(offheap.Values); used > 2*16<<10 {
-		t.Errorf("two values take %d bytes", used)
+		t.Errorf("two values take %d bytes, want at most 32 KiB", used)
 	}
 }
 
@@ -99,6 +99,6 @@ func TestSIMD(t *testing.T) {
 func TestSelfTest(t *testing.T) {
 	testkit.Long(t, "counts a million elements")
 	if got := newRig(t).Line("pfselftest"); got != "+OK\r\n" {
-		t.Error(got)
+		t.Errorf("PFSELFTEST = %q, want OK", got)
 	}
 }

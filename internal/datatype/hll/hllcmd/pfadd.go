@@ -15,7 +15,7 @@ func runPFAdd(c *command.Ctx) error {
 		if err := check(m.Object); err != nil {
 			return err
 		}
-		m.Text() // even if nothing comes of it, as OBJECT ENCODING shows
+		m.Text() // make the string mutable even if nothing changes; OBJECT ENCODING shows this
 	}
 	var changes int
 	var err error

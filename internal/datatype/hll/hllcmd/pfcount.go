@@ -21,8 +21,7 @@ func runPFCount(c *command.Ctx) error {
 	return nil
 }
 
-// countOne answers with the estimate that the value holds. If that is stale the
-// value is given a new one.
+// countOne answers PFCOUNT for one key from its cached estimate, which it recomputes if stale.
 func countOne(c *command.Ctx) error {
 	k := c.Keys[0]
 	o, found, err := read(c, k)
@@ -74,7 +73,7 @@ func (s *scratch) unite(values []value.Object) error {
 	return nil
 }
 
-// usual is the number of values up to which no memory is needed to list them.
+// usual is the number of values that can be listed without allocating.
 const usual = 8
 
 // gather appends the values of the command's keys to dst, up to the first that is not a

@@ -12,7 +12,7 @@ const (
 	errOnOrOff   = command.ReplyError("ERR Argument must be ON or OFF")
 )
 
-// debugCommands are the words of PFDEBUG that a key follows.
+// debugCommands are the PFDEBUG subcommands that take a key.
 var debugCommands = [...]struct {
 	word string
 	run  func(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable) error
@@ -54,7 +54,7 @@ func runPFDebug(c *command.Ctx) error {
 	return command.ReplyError("ERR Unknown PFDEBUG subcommand '" + command.Text(c.Arg(1)) + "'")
 }
 
-// toDense makes the value dense, which is a change but no event.
+// toDense converts the value to dense. That counts as a change, but sends no keyspace event.
 func toDense(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable) (changed bool, err error) {
 	if hll.IsDense(m.Bytes()) {
 		return false, nil

@@ -43,7 +43,7 @@ func runPFMerge(c *command.Ctx) error {
 	return nil
 }
 
-// mergedInPlace answers once the value of destkey, m, has been changed where it is.
+// mergedInPlace finishes a PFMERGE that has modified its destination m in place.
 func mergedInPlace(c *command.Ctx, m *keyspace.Mutable) {
 	m.Changed(1)
 	notifyChange(c, c.Keys[0], false)
@@ -60,8 +60,8 @@ func anyDense(values []value.Object) (dense, all bool) {
 	return dense, all
 }
 
-// fewSources is the number of sources up to which it costs less to add them to a
-// dense value where it is than to spread the registers of all.
+// fewSources is the number of sources up to which merging directly into a dense destination is cheaper than unpacking
+// all registers.
 const fewSources = 2
 
 // uniteFew adds the elements of up to fewSources dense values to b.
@@ -79,7 +79,7 @@ func uniteFew(b []byte, values []value.Object) {
 	hll.Unite(b, x, y)
 }
 
-// merged makes s.ed hold what m holds, if it is there, and the union.
+// merged loads the destination m, or an empty value if it was not found, into s.ed, and adds the union s.set.
 func (s *scratch) merged(m *keyspace.Mutable, found, dense bool) error {
 	if found {
 		s.ed.Load(m.Bytes())

@@ -20,7 +20,7 @@ func runLSet(c *command.Ctx) error {
 	}
 	e.Grow(c.Settings.Limits, b)
 	if !e.Replace(int(index), b) {
-		e.m.Set(e.Kind, e.Word) // it has grown all the same
+		e.m.Set(e.Kind, e.Word) // Grow may have changed the encoding
 		return command.ErrOutOfRange
 	}
 	e.Shrink(c.Settings.Limits)
@@ -45,7 +45,7 @@ func runLInsert(c *command.Ctx) error {
 	}
 	e.Grow(c.Settings.Limits, b)
 	if !e.Insert(c.Arg(3), b, after) {
-		e.m.Set(e.Kind, e.Word) // it has grown all the same
+		e.m.Set(e.Kind, e.Word) // Grow may have changed the encoding
 		c.W.Int(-1)
 		return nil
 	}

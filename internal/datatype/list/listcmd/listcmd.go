@@ -59,10 +59,10 @@ const (
 	back  = false
 )
 
-// words are what is said of an end of a list.
+// words holds the keyspace event names for one end of a list.
 type words struct{ pop, push string }
 
-// wordsOf are those of an end.
+// wordsOf returns the event names for the front or the back.
 func wordsOf(atFront bool) words {
 	if atFront {
 		return words{"lpop", "lpush"}
@@ -78,7 +78,7 @@ func popWord(atFront bool) []byte {
 	return wordRPop
 }
 
-// pushWord is popWord for a push.
+// pushWord returns LPUSH or RPUSH, for the effect of a push.
 func pushWord(atFront bool) []byte {
 	if atFront {
 		return wordLPush
@@ -102,7 +102,7 @@ type edit struct {
 	m keyspace.Mutable
 }
 
-// open looks k up for a command that changes its list, as read does.
+// open looks up the list at k for writing. ok is false if the key is absent, and err is set if it has another type.
 func (e *edit) open(c *command.Ctx, k keyspace.Key) (ok bool, err error) {
 	if ok, err = c.Mutate(&e.m, k, list.Is); ok {
 		e.List = list.Of(e.m.Object)
@@ -116,8 +116,8 @@ func (e *edit) save(n int) {
 	e.m.Changed(n)
 }
 
-// shrunk is save for a list of k from which n elements have been removed, and tells
-// of it; one without elements is deleted.
+// shrunk finishes the removal of n elements from the list at k. It sends the event, saves the list, and deletes the key
+// if the list is empty.
 func (e *edit) shrunk(c *command.Ctx, k keyspace.Key, n int, event string) {
 	c.Event(command.EventList, event, k.B)
 	if e.Len() > 0 {
@@ -139,7 +139,7 @@ func reply(w *resp.Writer, e list.Element) {
 	w.Bulk(e.Bytes)
 }
 
-// view is reply for an element that may be sent in place; see resp.Writer.View.
+// view replies with an element, without copying it if possible; see resp.Writer.View.
 func view(w *resp.Writer, e list.Element) {
 	if e.IsInt {
 		w.BulkInt(e.Int)
@@ -148,7 +148,7 @@ func view(w *resp.Writer, e list.Element) {
 	w.View(e.Bytes)
 }
 
-// integer is an argument that is an integer.
+// integer parses an integer argument.
 func integer(b []byte) (n int64, err error) {
 	n, ok := num.ParseInt(b)
 	if !ok {
@@ -157,7 +157,7 @@ func integer(b []byte) (n int64, err error) {
 	return n, nil
 }
 
-// end is an argument that names an end of a list.
+// end parses LEFT or RIGHT.
 func end(b []byte) (end bool, err error) {
 	switch {
 	case command.Is(b, "left"):

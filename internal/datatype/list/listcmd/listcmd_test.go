@@ -20,7 +20,7 @@ func newRig(t testing.TB) *cmdtest.Rig {
 
 func TestScripts(t *testing.T) { cmdtest.Scripts(t, "testdata", newRig) }
 
-// TestAllocs holds the hot commands to not allocating.
+// TestAllocs checks that the hot commands do not allocate.
 func TestAllocs(t *testing.T) {
 	r := newRig(t)
 	for range 2000 {
@@ -44,7 +44,7 @@ func TestRemovingNothing(t *testing.T) {
 	for n := 1; n < 500; n++ {
 		r.Do("rpush", "l", "an element of some length")
 		r.Do("lrem", "l", "0", "nothing")
-		r.Do("set", "other", strings.Repeat("x", 10*n)) // takes what was freed
+		r.Do("set", "other", strings.Repeat("x", 10*n)) // reuses any block that was freed by mistake
 		if got, want := r.Do("llen", "l"), fmt.Sprintf(":%d\r\n", n); got != want {
 			t.Fatalf("%q elements are left of %q", got, want)
 		}

@@ -12,7 +12,7 @@ import (
 // lpos is LPOS parsed.
 type lpos struct {
 	rank   int64
-	count  int64 // of matches; 0 for all
+	count  int64 // number of matches to return; 0 for all
 	maxlen int64 // elements to look at
 	many   bool  // COUNT was given
 }
@@ -28,7 +28,7 @@ const (
 	smallestSigned = -math.MaxInt64
 )
 
-// signed is an argument that is an integer whose sign can be turned.
+// signed parses an integer argument. It rejects math.MinInt64, which cannot be negated.
 func signed(b []byte) (n int64, err error) {
 	n, ok := num.ParseInt(b)
 	switch {

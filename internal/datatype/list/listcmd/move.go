@@ -38,7 +38,7 @@ func ends(c *command.Ctx) (from, to bool, err error) {
 	return from, to, err
 }
 
-// longElement is the length from which on an element that moves is allocated.
+// longElement is the size in bytes of the stack buffer for a moved element. A longer element allocates.
 const longElement = 512
 
 // move moves an element from an end of the first key's list to an end of the
@@ -69,10 +69,10 @@ func move(c *command.Ctx, from, to bool) (done bool, err error) {
 	}
 	pushTo(c, dst, &d, there, to, b)
 	c.W.Bulk(b)
-	_, _ = s.open(c, src) // the view of it was dead
+	_, _ = s.open(c, src) // the push may have invalidated s
 	s.Drop(1, from)
 	s.shrunk(c, src, 1, wordsOf(from).pop)
-	c.Tx.Dirty-- // it is one change
+	c.Tx.Dirty-- // the pop and the push count as one change
 	return true, nil
 }
 

@@ -12,7 +12,7 @@ import (
 
 // moveMany is LMOVEM and BLMOVEM parsed.
 type moveMany struct {
-	from, to bool // the ends
+	from, to bool // true for LEFT, false for RIGHT
 	count    int
 	exactly  bool // move count elements or none
 	bulk     bool // the elements keep their order; otherwise they are pushed in the order in which they were popped
@@ -94,7 +94,7 @@ func (p *moveMany) run(c *command.Ctx) (done bool, err error) {
 			return false, err
 		}
 		pushTo(c, dst, &d, there, p.to, pushed...)
-		_, _ = s.open(c, src) // the view of it was dead
+		_, _ = s.open(c, src) // the push may have invalidated s
 		s.Drop(n, p.from)
 	}
 	s.shrunk(c, src, n, wordsOf(p.from).pop)

@@ -35,8 +35,8 @@ func push(c *command.Ctx, where, ifThere bool) error {
 	return nil
 }
 
-// pushTo puts elements on an end of the list of k, which e is if there is one, and
-// tells of it. It returns the length.
+// pushTo pushes elements onto the list at k, sends the events, and returns the new length. If the key exists (there), e
+// is its open list; otherwise a list is created.
 func pushTo(c *command.Ctx, k keyspace.Key, e *edit, there, where bool, elements ...[]byte) int {
 	if !there {
 		e.List = list.New(c.Tx.Heap(k))

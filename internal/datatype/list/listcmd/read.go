@@ -68,8 +68,7 @@ func runLRange(c *command.Ctx) error {
 	return nil
 }
 
-// replyRun replies with up to n elements, those that r has at hand, and returns how
-// many.
+// replyRun writes up to n elements from r's current node, and returns how many.
 func replyRun(w *resp.Writer, r *list.Reader, n int) (done int) {
 	lp, p := r.Pack()
 	if lp == nil {

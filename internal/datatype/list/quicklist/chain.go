@@ -23,8 +23,8 @@ type root struct {
 	index      offheap.Ref // 0 if there is none
 	fill       int32
 	compress   uint16
-	epoch      uint8 // the bit of nodes that need not be saved any more
-	frozen     bool  // there is a Frozen of the list
+	epoch      uint8 // nodes with this epoch bit no longer need saving; see Frozen
+	frozen     bool  // a snapshot is saving the list; see Frozen
 }
 
 const rootSize = int(unsafe.Sizeof(root{}))
@@ -39,7 +39,7 @@ func (c chain) maybe(r offheap.Ref) *node {
 	return c.node(r)
 }
 
-// newDescriptor is room for a node, whose contents are undefined.
+// newDescriptor allocates an uninitialized node.
 func (c chain) newDescriptor() offheap.Ref { return c.h.Alloc(nodeSize, offheap.Values) }
 
 // newNode returns a node with this block, which is in no chain yet.
@@ -63,7 +63,7 @@ func (c chain) newPack(it listpack.Item) offheap.Ref {
 	return r
 }
 
-// adopt appends a node out of a block that begins with a listpack.
+// adopt takes ownership of a block that begins with a listpack, and appends it as a node.
 func (c chain) adopt(pack offheap.Ref) {
 	lp := c.h.Space().Bytes(pack, listpack.EmptySize)
 	n := listpack.Len(c.h.Space().Bytes(pack, listpack.Bytes(lp)))
@@ -77,8 +77,8 @@ func (c chain) adopt(pack offheap.Ref) {
 	c.root.count += uint64(n)
 }
 
-// insertPlain puts b as a node of its own behind node prev; 0 is in front of all. The
-// index is the caller's. The block of a plain node never changes, so replies may pin it.
+// insertPlain inserts b as a plain node after prev, or at the head if prev is 0. The caller must update the index. The
+// block of a plain node never changes, so replies may pin it.
 func (c chain) insertPlain(prev offheap.Ref, b []byte) offheap.Ref {
 	r := c.newNode(c.h.Clone(b))
 	c.node(r).setPlain(len(b))
@@ -102,8 +102,8 @@ func (c chain) replacePlain(r offheap.Ref, b []byte) {
 	c.past().keep(c, r, past)
 }
 
-// link puts node r, which has its elements, behind node prev, or in front of all if
-// that is 0. The elements are the caller's to count.
+// link inserts the filled node r after prev, or at the head if prev is 0. The caller must update the root's element
+// count.
 func (c chain) link(prev, r offheap.Ref) {
 	t := c.root
 	next := t.head
@@ -158,13 +158,13 @@ func (c chain) freeNode(r offheap.Ref) {
 	c.h.Free(r, offheap.Values)
 }
 
-// setBlock gives node n another block; the old one is the caller's.
+// setBlock gives node n another block. The caller owns the old block.
 func (c chain) setBlock(n *node, r offheap.Ref) {
 	c.root.bytes += uint64(c.h.Size(r) - c.h.Size(n.block()))
 	n.setBlock(r)
 }
 
-// fit gives back what node n, which may be nil, has in its block and doesn't need.
+// fit shrinks the block of node n, which may be nil, to fit its listpack.
 func (c chain) fit(n *node) {
 	if n == nil || n.plain() {
 		return
@@ -197,7 +197,7 @@ func (c chain) mergeAround(r offheap.Ref) {
 	c.mergePair(r)
 }
 
-// before is the node before r, 0 for the first and for none.
+// before returns the node before r, or 0 if r is the first node or 0.
 func (c chain) before(r offheap.Ref) offheap.Ref {
 	if r == 0 {
 		return 0
@@ -205,8 +205,7 @@ func (c chain) before(r offheap.Ref) offheap.Ref {
 	return c.node(r).prev()
 }
 
-// mergePair merges node r, if there is one, with the one behind it if both fit in
-// one.
+// mergePair merges node r, which may be 0, with the next node if they fit together. It reports whether it did.
 func (c chain) mergePair(r offheap.Ref) bool {
 	n := c.maybe(r)
 	if n == nil || !c.mergeable(n, c.maybe(n.next())) {
@@ -216,7 +215,7 @@ func (c chain) mergePair(r offheap.Ref) bool {
 	return true
 }
 
-// mergeable reports whether nodes a and b, if there are both, fit in one.
+// mergeable reports whether nodes a and b, either of which may be nil, fit into one node.
 func (c chain) mergeable(a, b *node) bool {
 	if a == nil || b == nil || a.plain() || b.plain() {
 		return false

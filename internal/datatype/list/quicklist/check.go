@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Check looks at the invariants of the whole list.
+// Check verifies the invariants of the whole list.
 func (l List) Check() error {
 	t := l.chain.root
 	var nodes, count, bytes uint64
@@ -58,7 +58,7 @@ func (n *node) check(h *offheap.Heap) error {
 	return nil
 }
 
-// checkIndex looks for each mark's node where the mark says that it begins.
+// checkIndex verifies that each mark in the index has the right position for its node.
 func (s seeker) checkIndex() error {
 	x := s.index()
 	if x == nil {

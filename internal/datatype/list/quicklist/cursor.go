@@ -9,7 +9,7 @@ import (
 type Cursor struct {
 	chain chain
 	r     offheap.Ref
-	p     listpack.Pos // in the listpack of a node that is not plain
+	p     listpack.Pos // position in the node's listpack; unused for a plain node
 }
 
 // Valid reports whether there is an element at c.
@@ -65,7 +65,7 @@ func (l List) Find(m *listpack.Matcher) Cursor {
 type Reader struct {
 	chain chain
 	r     offheap.Ref  // the node; 0 after the last, and for a bare listpack
-	lp    []byte       // its listpack; nil if it is plain
+	lp    []byte       // the current listpack; nil for a plain node
 	p     listpack.Pos // the next element
 	back  bool
 }
@@ -81,7 +81,7 @@ func (l List) Read(index int, back bool) Reader {
 	return d
 }
 
-// ReadPack is Read for a listpack that is in no list.
+// ReadPack returns a Reader over a standalone listpack, starting at index.
 func ReadPack(lp []byte, index int, back bool) Reader {
 	return Reader{lp: lp, p: listpack.Seek(lp, index), back: back}
 }
@@ -131,7 +131,7 @@ func (d *Reader) step(n *node) offheap.Ref {
 	return n.next()
 }
 
-// enter begins with node r.
+// enter moves d to the first element of node r in its direction.
 func (d *Reader) enter(r offheap.Ref) {
 	d.r, d.lp = r, nil
 	if r == 0 {

@@ -7,9 +7,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Defrag offers the blocks of l, except for its root, to m, from the node of element i on,
-// until m is spent. It returns the element to go on from, or 0 at the end, and handles at
-// least one node. The list must not be frozen.
+// Defrag lets m move the blocks of l, except for its root, starting at the node of element i, until m's budget is
+// spent. It returns the element to resume from, or 0 at the end, and handles at least one node. The list must not be
+// frozen.
 func Defrag(m *offheap.Mover, l List, i int) (next int) {
 	if i >= l.Len() {
 		return 0

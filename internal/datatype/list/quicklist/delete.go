@@ -26,7 +26,7 @@ func (l List) DeleteEqual(m *listpack.Matcher, limit int, back bool) (gone int) 
 	return gone
 }
 
-// deleteEqualIn is DeleteEqual for node r.
+// deleteEqualIn removes up to limit elements that m matches from node r, and returns how many.
 func (c chain) deleteEqualIn(r offheap.Ref, m *listpack.Matcher, limit int, back bool) (gone int) {
 	n := c.node(r)
 	if n.plain() {

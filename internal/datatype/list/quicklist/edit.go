@@ -11,14 +11,14 @@ func (c Cursor) Insert(b []byte, after bool) {
 	c.chain.root.count++
 	n := c.chain.node(c.r)
 	var lp []byte
-	atEdge := true // nothing of the node lies where b goes
+	atEdge := true // b goes before or after all elements of the node
 	if !n.plain() {
 		lp = n.pack(c.chain.h)
 		atEdge = after && listpack.Next(lp, c.p) == listpack.End || !after && c.p == listpack.HeaderSize
 	}
 	switch {
 	case isLarge(len(b), c.chain.fill()):
-		c.chain.root.count-- // insertPlain counts
+		c.chain.root.count-- // insertPlain counts the element itself
 		c.insertLarge(b, after, atEdge)
 	case c.chain.takes(n, len(b)):
 		p := c.p
@@ -57,7 +57,8 @@ func (c Cursor) halve(after bool) (tail offheap.Ref) {
 	return tail
 }
 
-// insertBeside puts b into the neighbour of c's node, which is full, or between both.
+// insertBeside inserts b at the edge of c's full node: into the neighbouring node if it fits, and otherwise into a new
+// node between the two.
 func (c Cursor) insertBeside(b []byte, after bool) {
 	n, it := c.chain.node(c.r), listpack.ItemOf(b)
 	next, prev := n.next(), n.prev()

@@ -2,8 +2,8 @@ package quicklist
 
 import "sync/atomic"
 
-// How full a node may be is said by one number, list-max-listpack-size: so many
-// elements, or, if it is negative, one of five sizes.
+// The fill of a list (list-max-listpack-size) limits its nodes. A positive fill is a number of elements, and a negative
+// fill selects one of five sizes in bytes.
 
 // sizes are the largest listpacks of the fills -1 to -5, in bytes.
 var sizes = [...]int{4 << 10, 8 << 10, 16 << 10, 32 << 10, 64 << 10}
@@ -11,25 +11,23 @@ var sizes = [...]int{4 << 10, 8 << 10, 16 << 10, 32 << 10, 64 << 10}
 const (
 	// safeSize bounds nodes that have no other limit but a number of elements.
 	safeSize = 8 << 10
-	// entryOverhead is what an element is taken to need besides its bytes when it
-	// is decided whether a node has room.
+	// entryOverhead is the encoding overhead, in bytes, assumed when deciding whether an element fits into a node.
 	entryOverhead = 8
-	// joinedOverhead is what two listpacks lose when they become one.
+	// joinedOverhead is the bytes saved by merging two listpacks: one header and one terminator.
 	joinedOverhead = 7
 
 	noLimit = 1<<32 - 1
 )
 
-// largeFrom is the length from which on elements count as large, whatever the
-// fill; 0 if that says it.
+// largeFrom overrides the length in bytes from which an element gets its own node. If it is 0, the list's fill decides.
 var largeFrom atomic.Int64
 
 // SetLargeFrom makes elements of n bytes or more large, in all lists, for tests; 0
 // leaves it to the fill again.
 func SetLargeFrom(n int64) { largeFrom.Store(n) }
 
-// Limits are how many bytes a listpack may have with a fill, or how many elements;
-// what isn't limited is very large.
+// Limits returns a listpack's maximum bytes and elements for a list-max-listpack-size setting. The limit that does not
+// apply is very large.
 func Limits(fill int) (bytes, count int) {
 	switch {
 	case fill > 0:

@@ -8,44 +8,41 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Frozen is a list as it was at one moment, while the list goes on changing. It is
-// used up from the first node to the last, a little at a time.
+// Frozen is a copy-on-write snapshot of a list. It is consumed incrementally, from the first node to the last, while
+// the list keeps changing.
 //
-// The list has an epoch bit, and so has each node. Freeze flips the list's: what
-// has another bit is a node as it was then, and still to be saved. New nodes are
-// born with the new bit. Before a writer changes the elements of an unsaved node, it
-// shields it: a copy is kept, and the node gets the new bit.
+// The list and each of its nodes have an epoch bit. Freeze flips the list's bit, so a node whose bit differs is
+// unchanged since then and still has to be saved. New nodes get the new bit. Before a writer changes the elements of an
+// unsaved node, it calls shield, which keeps a copy and gives the node the new bit.
 //
-// No index says where a kept node belongs: it is kept with the node that it is a
-// copy of, as a chain of descriptors:
+// Kept copies store no position. Each is attached to the live node that it was copied from, in a chain of descriptors:
 //
 //	list:      A ── B' ── new ── D' ── E
 //	                │            │
 //	kept:           B            C ─ D
 //
-// When a node leaves the list its chain, and itself at the end of it if it is
-// unsaved, is put in front of the chain of the node behind it, as C here; behind
-// the last node there is a chain, too. So the chains and the unsaved nodes are all
-// the nodes there were, in their order, whatever is inserted, merged or trimmed; and
-// a node that is dropped is neither copied nor encoded by the command that drops it.
+// When a node is removed, its chain is prepended to the next node's chain, together with the node itself if it is
+// unsaved (C above). The end of the list has a chain too. So the chains and the unsaved nodes always add up to the
+// original nodes in order, whatever is inserted, merged or trimmed. A command that drops a node neither copies nor
+// encodes it.
 //
-// The reader stands at a node, and everything before that is done. All that
-// is done is freed or has the new bit, so when nothing is left all bits agree.
+// The saver has a cursor, and every node before it has been freed or has the new bit. So all bits agree again when the
+// save ends.
 //
 // A list that becomes a listpack meanwhile leaves its root behind: see Gone.
 //
-// Each method takes the heap of the partition that holds the list at that time. A
-// change of the list finds its Frozen by the heap's Saving.
+// Each method takes the heap of the partition that holds the list at that time. Writers find the list's Frozen through
+// Heap.Saving.
 type Frozen struct {
 	root offheap.Ref
-	kept map[offheap.Ref]keptChain // by the node that it goes before, 0 being the end
-	at   offheap.Ref               // the node to go on with
-	left int                       // how many nodes are still to be given out
+	kept map[offheap.Ref]keptChain // keyed by the live node that the chain precedes; 0 is the list's end
+	at   offheap.Ref               // the next live node to visit
+	left int                       // number of nodes still to be saved
 	gone bool
-	sums []uint64 // in builds with invariants: of the nodes to be given out
+	sums []uint64 // invariant builds only: checksums of the nodes at the freeze
 }
 
-// keptChain is a row of nodes that are in no list, linked by next.
+// keptChain is a sequence of old nodes kept for a snapshot, linked by next.
 type keptChain struct{ first, last offheap.Ref }
 
 // Freeze starts saving the list, which must be neither frozen nor empty. From then on,
@@ -61,10 +58,10 @@ func (l List) Freeze() *Frozen {
 	return f
 }
 
-// Identity is what a heap's Saving is asked for.
+// Identity returns the key under which Heap.Saving looks up this list.
 func (l List) Identity() unsafe.Pointer { return unsafe.Pointer(l.chain.root) }
 
-// past is the Frozen of a list that is frozen.
+// past returns the snapshot of the list, which must be frozen.
 func (c chain) past() *Frozen { return c.h.Saving(unsafe.Pointer(c.root)).(*Frozen) }
 
 // unsaved reports whether node r is still to be saved.
@@ -73,8 +70,8 @@ func (c chain) unsaved(r offheap.Ref) bool {
 	return t.frozen && c.node(r).epoch() != t.epoch
 }
 
-// shield is to be called before elements of node r change or move elsewhere, unless
-// the whole node goes.
+// shield copies node r for the snapshot if it is still unsaved. Call it before the node's elements change or move,
+// unless the whole node is removed.
 func (c chain) shield(r offheap.Ref) {
 	if !c.unsaved(r) {
 		return
@@ -91,7 +88,7 @@ func (c chain) shield(r offheap.Ref) {
 	c.past().keep(c, r, past)
 }
 
-// keep keeps past, what node r was, with it. The node is saved then.
+// keep attaches past, the old version of node r, to r's kept chain, and marks r as saved.
 func (f *Frozen) keep(c chain, r, past offheap.Ref) {
 	f.kept[r] = c.joined(f.kept[r], keptChain{past, past})
 	c.node(r).setEpoch(c.root.epoch)
@@ -127,12 +124,11 @@ func (c chain) joined(a, b keptChain) keptChain {
 	return keptChain{a.first, b.last}
 }
 
-// Nodes is how many nodes are still to be given out.
+// Nodes returns the number of nodes still to be saved.
 func (f *Frozen) Nodes() int { return f.left }
 
-// Next gives out the next node if it comes upon it: visit, unless it is nil, is
-// called as by EachNode. done is set when there is none left; the list isn't frozen
-// any more then. It takes a bounded number of steps.
+// Next advances by one node. If that node belongs to the snapshot, it passes the contents to visit, which may be nil.
+// done means that no nodes are left, and the list is no longer frozen.
 func (f *Frozen) Next(h *offheap.Heap, visit func(b []byte, plain bool)) (done bool) {
 	c := At(h, f.root).chain
 	if f.left > 0 {
@@ -146,7 +142,7 @@ func (f *Frozen) Next(h *offheap.Heap, visit func(b []byte, plain bool)) (done b
 	return true
 }
 
-// step gives out a kept node, or looks at one of the list.
+// step consumes the next kept node at the cursor or, if there is none, the live node there.
 func (f *Frozen) step(c chain, visit func(b []byte, plain bool)) {
 	kept, ok := f.kept[f.at]
 	if !ok {
@@ -181,6 +177,6 @@ func (f *Frozen) giveOut(c chain, r offheap.Ref, visit func(b []byte, plain bool
 	}
 }
 
-// Gone reports whether the list has been converted. The saver must then free the root,
-// which has no nodes left.
+// Gone reports whether the list has been converted to a listpack. The saver must then free the root, which has no nodes
+// left.
 func (f *Frozen) Gone() bool { return f.gone }

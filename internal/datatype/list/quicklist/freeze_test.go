@@ -15,7 +15,7 @@ import (
 
 type fataler interface{ Fatalf(string, ...any) }
 
-// saving is a list's Frozen and what it has given out.
+// saving is a list's snapshot and the nodes read from it so far.
 type saving struct {
 	f    *Frozen
 	l    List
@@ -46,7 +46,7 @@ func (s *saving) next(t fataler, h *offheap.Heap) (done bool) {
 	return done
 }
 
-// rest ends it.
+// rest runs the save to its end.
 func (s *saving) rest(t fataler, h *offheap.Heap) {
 	for !s.next(t, h) {
 	}
@@ -101,7 +101,7 @@ func TestFreeze(t *testing.T) {
 	})
 }
 
-// leave ends a saving of a list that may become a listpack first.
+// leave finishes the save, after converting the list to a listpack if possible.
 func (s *saving) leave(t *rapid.T, h *offheap.Heap, m *machine) {
 	if _, ok := m.l.OnePack(); !ok {
 		s.rest(t, h)
@@ -109,7 +109,7 @@ func (s *saving) leave(t *rapid.T, h *offheap.Heap, m *machine) {
 	}
 	pack := m.l.Unwrap()
 	if !s.f.Gone() {
-		t.Fatal("the root is not left behind")
+		t.Fatal("Gone after Unwrap = false, want true")
 	}
 	s.rest(t, h)
 	m.l.Free()
@@ -120,7 +120,7 @@ func (s *saving) leave(t *rapid.T, h *offheap.Heap, m *machine) {
 func checkEpochs(t *rapid.T, l List) {
 	for r := l.chain.root.head; r != 0; r = l.chain.node(r).next() {
 		if l.chain.node(r).epoch() != l.chain.root.epoch {
-			t.Fatal("bits do not agree")
+			t.Fatal("a node's epoch bit differs from the list's")
 		}
 	}
 }
@@ -141,7 +141,7 @@ func TestFreezeCopiesLittle(t *testing.T) {
 	l.Seek(1).Replace([]byte(strings.Repeat("z", 30000)))
 	l.DropFront(100)
 	if n := h.Used() - used; n > 40000 {
-		t.Fatalf("%d bytes more", n)
+		t.Fatalf("the heap grew by %d bytes, want at most 40000", n)
 	}
 	l.DropBack(l.Len() - 1)
 	s.rest(t, h)
@@ -165,7 +165,7 @@ func TestFrozenAllocations(t *testing.T) {
 		l.DropBack(1)
 	})
 	if n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want 0", n)
 	}
 	for !f.Next(h, nil) {
 	}

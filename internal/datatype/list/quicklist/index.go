@@ -6,24 +6,22 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// The index of a list of many nodes is a row of marks: where in the list every so
-// many nodes begin. It makes the way to an index in the middle short. Seek writes
-// it down as it goes, so it costs nobody a walk that has not asked for one.
+// index is a sparse index that speeds up seeks into the middle of a long list. It is an array of marks, which record
+// the starting position of every markEvery-th node. Seek builds it lazily during its walk, so other operations never
+// pay for a walk.
 //
 //	root ──▶  base · from · to · room │ mark mark mark …
 //	                                    at 64 · node 64
 //
-// Positions in marks count from an origin that does not move: base is that of the
-// first element. What happens at an end of the list changes base, or drops marks
-// from an end of the row. Any other change of how many elements or nodes there are
-// drops the index.
+// Positions in marks count from a fixed origin, and base is the position of the first element. Pushes and pops adjust
+// base, or drop marks from an end of the array. Any other change in the number of elements or nodes drops the index.
 //
 // Invariants: (1) a mark names a node of the list, not the first one, and its
 // position; (2) marks ascend.
 type index struct {
 	base     int64
-	from, to uint32 // the marks that count
-	room     uint32 // how many marks there is room for
+	from, to uint32 // marks [from, to) are valid
+	room     uint32 // capacity in marks
 }
 
 type mark struct {
@@ -35,11 +33,11 @@ const (
 	indexSize = int(unsafe.Sizeof(index{}))
 	markSize  = int(unsafe.Sizeof(mark{}))
 
-	markEvery = 16 // nodes
-	minNodes  = 64 // of a list that has an index
-	firstRoom = 14 // marks
-	// maxAhead is how many nodes may gather in front of the first mark before the
-	// row begins anew: marks can only be added at its end.
+	markEvery = 16 // nodes between two marks
+	minNodes  = 64 // Seek uses the index only from this many nodes on
+	firstRoom = 14 // initial capacity in marks
+	// maxAhead is how many nodes may precede the first mark before the index is reset. Marks can only be appended, so
+	// nodes pushed at the head get none.
 	maxAhead = 4 * markEvery
 )
 
@@ -62,8 +60,7 @@ func (s seeker) find(i int) (r offheap.Ref, rest int) {
 	}
 }
 
-// index is the list's, nil if it has none. It dies with the next call that may add
-// a mark.
+// index returns the list's index, or nil. The pointer is valid until the next call that may add a mark.
 func (s seeker) index() *index {
 	if x := s.chain.root.index; x != 0 {
 		return (*index)(s.chain.h.Ptr(x))
@@ -71,13 +68,13 @@ func (s seeker) index() *index {
 	return nil
 }
 
-// marks are all that count.
+// marks returns the valid marks.
 func (x *index) marks() []mark {
 	all := unsafe.Slice((*mark)(unsafe.Add(unsafe.Pointer(x), indexSize)), x.room)
 	return all[x.from:x.to]
 }
 
-// forget drops the index: elements are about to come or go elsewhere than at an end.
+// forget drops the index. Call it before inserting or deleting in the middle of the list.
 func (s seeker) forget() {
 	if t := s.chain.root; t.index != 0 {
 		s.chain.h.Free(t.index, offheap.Values)
@@ -105,8 +102,7 @@ func (s seeker) moved(n int) {
 	}
 }
 
-// lookUp is the node that holds the element with an index, which there is, and which
-// of the node's elements it is.
+// lookUp uses the index to find element i, which must exist. It returns the node and the element's offset in it.
 func (s seeker) lookUp(i int) (r offheap.Ref, rest int) {
 	if s.chain.root.index == 0 {
 		r := s.chain.h.Alloc(indexSize+firstRoom*markSize, offheap.Values)
@@ -137,8 +133,8 @@ func (s seeker) lookUp(i int) (r offheap.Ref, rest int) {
 	return s.walkOn(start, at)
 }
 
-// walk goes from a mark to the node that holds position at, where there is a mark
-// behind that. From the first node it may be far.
+// walk goes forward from m to position at without adding marks, and returns the node and the offset in it. first means
+// that at precedes the first mark; a long walk then resets the index.
 func (s seeker) walk(m mark, at int64, first bool) (r offheap.Ref, rest int) {
 	r, rest = m.node, int(at-m.at)
 	nodes := 0
@@ -154,7 +150,7 @@ func (s seeker) walk(m mark, at int64, first bool) (r offheap.Ref, rest int) {
 	return r, rest
 }
 
-// walkOn is walk where there is no mark any more, and adds those of the way.
+// walkOn goes forward from m, the last mark or the head, to position at, and adds marks on the way.
 func (s seeker) walkOn(m mark, at int64) (r offheap.Ref, rest int) {
 	nodes := 0
 	for c := s.chain.node(m.node).count(); at-m.at >= int64(c); c = s.chain.node(m.node).count() {
@@ -167,7 +163,7 @@ func (s seeker) walkOn(m mark, at int64) (r offheap.Ref, rest int) {
 	return m.node, int(at - m.at)
 }
 
-// walkBack is the node of the element that is the n-th from the end, from 1.
+// walkBack returns the node and offset of the n-th element from the end, counting from 1.
 func (s seeker) walkBack(n int) (r offheap.Ref, rest int) {
 	r = s.chain.root.tail
 	c := s.chain.node(r).count()

@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// node is the descriptor of a node. A Ref has 40 bits: the first word holds prev
-// and the low bits of the block, the second next, the other bits and the marks.
+// node is the descriptor of a node. A Ref has 40 bits. The first word holds prev and the low bits of the block's Ref.
+// The second holds next, the block's high bits, and the plain and epoch flags.
 type node struct {
 	prevBlock uint64
 	nextBlock uint64
@@ -18,7 +18,7 @@ type node struct {
 const (
 	nodeSize  = int(unsafe.Sizeof(node{}))
 	refMask   = 1<<offheap.RefBits - 1
-	lowBits   = 64 - offheap.RefBits // of the block's Ref in the first word
+	lowBits   = 64 - offheap.RefBits // bits of the block's Ref that lie in the first word
 	lowMask   = 1<<lowBits - 1
 	highMask  = 1<<(offheap.RefBits-lowBits) - 1
 	plainMark = 1 << 63
@@ -57,7 +57,7 @@ func (n *node) count() int {
 
 func (n *node) offset() int { return int(n.body >> 32) }
 
-// length is that of a plain node's element.
+// length returns the size in bytes of a plain node's element.
 func (n *node) length() int { return int(n.body) }
 
 func (n *node) setPack(count, offset int) {

@@ -5,8 +5,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// packNode edits the listpack of one node, and the free space around it. Each change
-// of elements shields the node first. The caller updates the root's count of elements.
+// packNode edits the listpack of one node, and the free space around it. Each change of elements first preserves the
+// node for a running snapshot. The caller updates the root's count of elements.
 type packNode struct {
 	chain chain
 	ref   offheap.Ref
@@ -16,7 +16,7 @@ type packNode struct {
 // edit returns the packNode of node r, which must not be plain.
 func (c chain) edit(r offheap.Ref) packNode { return packNode{c, r, c.node(r)} }
 
-// insert puts an element before the one at p of the node; the caller counts it.
+// insert adds an element before position p. The caller updates the root's count.
 func (e packNode) insert(p listpack.Pos, it listpack.Item) {
 	e.chain.shield(e.ref)
 	n := e.node
@@ -28,7 +28,7 @@ func (e packNode) insert(p listpack.Pos, it listpack.Item) {
 	n.setPack(n.count()+1, off)
 }
 
-// prepend is insert before the first element.
+// prepend adds an element at the front of the node. The caller updates the root's count.
 func (e packNode) prepend(it listpack.Item) {
 	e.chain.shield(e.ref)
 	n := e.node
@@ -64,7 +64,7 @@ func (e packNode) makeRoom(block []byte, extra int, front bool) (_ []byte, off i
 	return block, off
 }
 
-// slim is fit if most of the block is free.
+// slim shrinks the node's block if more than two thirds of it are free.
 func (e packNode) slim() {
 	n := e.node
 	if 3*len(n.pack(e.chain.h)) < e.chain.h.Size(n.block()) {
@@ -72,8 +72,7 @@ func (e packNode) slim() {
 	}
 }
 
-// cut removes count elements of the node from the one at p on; not all, and the caller
-// counts them.
+// cut removes count elements, starting at p. It must not empty the node. The caller updates the root's count.
 func (e packNode) cut(p listpack.Pos, count int) {
 	e.chain.shield(e.ref)
 	n := e.node
@@ -117,7 +116,7 @@ func (e packNode) join() {
 	e.chain.unlink(next)
 }
 
-// exchange puts it in the place of an element of a listpack.
+// exchange replaces the element at p with a new item.
 func (e packNode) exchange(p listpack.Pos, it listpack.Item) {
 	e.chain.shield(e.ref)
 	n := e.node

@@ -43,7 +43,7 @@ import (
 // List is a list in blocks of a heap. It is a reference: copies are the same list.
 type List struct {
 	chain chain
-	r     offheap.Ref // of the root
+	r     offheap.Ref // the root block
 }
 
 // New returns an empty list whose nodes are filled as fill says
@@ -77,8 +77,7 @@ func (l List) Nodes() int { return int(l.chain.root.nodes) }
 // Fill and Compress return the arguments of New.
 func (l List) Fill() int { return int(l.chain.root.fill) }
 
-// Compress is the number of nodes at each end that are not to be compressed, as far
-// as 16 bits go; 0 if none is.
+// Compress returns the list's list-compress-depth, capped at 16 bits.
 func (l List) Compress() int { return int(l.chain.root.compress) }
 
 // Size is the number of bytes of all blocks.
@@ -167,8 +166,8 @@ func (l List) OnePack() (bytes int, ok bool) {
 	return len(l.chain.node(t.head).pack(l.chain.h)), true
 }
 
-// Unwrap turns a list that is OnePack into the block that begins with its
-// listpack; the list is no more, or belongs to its Frozen.
+// Unwrap converts a single-listpack list (see OnePack) into a block that begins with that listpack. The list is freed
+// or, if frozen, left to its Frozen.
 func (l List) Unwrap() offheap.Ref {
 	l.chain.seeker().forget()
 	r := l.chain.root.head

@@ -41,7 +41,7 @@ func compare(t *rapid.T, l List, want []string) {
 		}
 	}
 	if l.Seek(len(want)).Valid() || l.Seek(-len(want)-1).Valid() {
-		t.Fatal("elements outside of the list")
+		t.Fatal("Seek accepted an index out of range")
 	}
 }
 
@@ -109,7 +109,7 @@ func (m *machine) deleteEqual(t *rapid.T, s string, n int, back bool) {
 
 func (m *machine) checkEnds(t *rapid.T, s string) {
 	if !listpack.Equal(m.l.First(), []byte(m.want[0])) || !listpack.Equal(m.l.Last(), []byte(m.want[len(m.want)-1])) {
-		t.Fatalf("ends are %v and %v", m.l.First(), m.l.Last())
+		t.Fatalf("First, Last = %v, %v, want the model's ends", m.l.First(), m.l.Last())
 	}
 	match := listpack.NewMatcher([]byte(s))
 	c := m.l.Find(&match)
@@ -181,7 +181,7 @@ func TestIndex(t *testing.T) {
 	}
 }
 
-// finish looks at copies and at the short form, and frees the list in small steps.
+// finish checks Clone and Unwrap, and frees the list in small steps.
 func finish(t *rapid.T, h *offheap.Heap, m machine) {
 	c := m.l.Clone(h)
 	compare(t, c, m.want)
@@ -189,7 +189,7 @@ func finish(t *rapid.T, h *offheap.Heap, m machine) {
 		pack := c.Unwrap()
 		lp := h.Space().Bytes(pack, h.Size(pack))
 		if size != listpack.Bytes(lp) || !slices.Equal(texts(ReadPack(lp, 0, false)), m.want) {
-			t.Fatal("another listpack than the list's")
+			t.Fatal("the listpack from Unwrap differs from the list")
 		}
 		c = FromPack(h, pack, m.l.Fill(), 0)
 		compare(t, c, m.want)
@@ -235,7 +235,7 @@ func TestQueues(t *testing.T) {
 	}
 }
 
-// TestMemory holds long lists to their bytes per element.
+// TestMemory bounds the bytes per element of long lists.
 func TestMemory(t *testing.T) {
 	h := heaptest.New(t)
 	for _, front := range []bool{false, true} {
@@ -250,7 +250,7 @@ func TestMemory(t *testing.T) {
 			}
 		}
 		if per := float64(h.Used()) / n; per > 18.3 {
-			t.Errorf("%.2f bytes for an element of 16", per)
+			t.Errorf("%.2f bytes per 16-byte element, want at most 18.3", per)
 		}
 		l.Free()
 	}
@@ -268,7 +268,7 @@ func TestNoAllocations(t *testing.T) {
 		l.DropBack(1)
 	})
 	if n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want 0", n)
 	}
 	l.Free()
 }

@@ -76,7 +76,7 @@ func nextFields(args *command.Args, width int) [][]byte {
 	return args.Take(min(n, args.Left()+1) * width)
 }
 
-// nextFieldsBlock is nextFields with the word FIELDS.
+// nextFieldsBlock consumes "FIELDS n" and width arguments for each of the n fields.
 func nextFieldsBlock(args *command.Args, width int) [][]byte {
 	if !args.Flag("fields") {
 		args.Fail(command.ErrSyntax)

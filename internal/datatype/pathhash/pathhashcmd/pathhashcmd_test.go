@@ -50,7 +50,7 @@ func TestScanOfManyFields(t *testing.T) {
 		}
 	}
 	if pages < 2 || !maps.Equal(got, want) {
-		t.Errorf("%d pages have %v", pages, got)
+		t.Errorf("got %v in %d pages, want %v in at least 2", got, pages, want)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestPrefixesHasABudget(t *testing.T) {
 	}
 	words := append([]string{"PHPREFIXES", "k", query, "FIELDS", fmt.Sprint(n)}, slices.Repeat([]string{"g"}, n)...)
 	if got := r.Ask(t, words...).Text; got != budget.ErrWork.Error() {
-		t.Errorf("got %q", got)
+		t.Errorf("PHPREFIXES = %q, want ErrWork", got)
 	}
 }
 
@@ -78,7 +78,7 @@ func TestDumpFollowsTheVersion(t *testing.T) {
 	} {
 		r.Ctx.Settings.Dump.Version = version
 		if got := r.Ask(t, "DUMP", "k").Text; !strings.HasPrefix(got, want) {
-			t.Errorf("version %d gives %q", version, got)
+			t.Errorf("DUMP for version %d = %q, want the prefix %q", version, got, want)
 		}
 	}
 }

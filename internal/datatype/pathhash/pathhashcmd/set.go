@@ -25,7 +25,7 @@ func (t *target) open(c *command.Ctx, args *command.Args) (err error) {
 	return err
 }
 
-// changed ends a command that has changed n things, and sends the event of its name.
+// changed ends a command that has made n changes, and sends the keyspace event named after the command.
 func (t *target) changed(c *command.Ctx, n int) {
 	key := c.Keys[0]
 	if t.exists {

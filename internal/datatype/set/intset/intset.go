@@ -151,8 +151,8 @@ func extend(s []byte, n int) []byte {
 	return append(s, make([]byte, n)...)
 }
 
-// widen gives n integers the width to instead of from and leaves a gap at index
-// i, which is one of the ends: what didn't fit is above or below all others.
+// widen re-encodes n integers in place at a larger width, and leaves a gap at index i. That is always the first or last
+// index, because an integer that needs more width is below or above all others.
 func widen(p []byte, n, from, to, i int) {
 	shift := 0
 	if i == 0 {
@@ -186,8 +186,7 @@ var (
 	errOrder = errors.New("intset: integers out of order")
 )
 
-// Check reports what is wrong with bytes from outside that are to be a set and
-// nothing but one. The other functions take only what Check has let pass.
+// Check verifies that the untrusted bytes b are exactly one valid intset. All other functions require valid input.
 func Check(b []byte) error {
 	if len(b) < headerSize {
 		return errShort

@@ -49,7 +49,7 @@ func TestRead(t *testing.T) {
 		for i := range 101 {
 			n := Read(s, i, dst[:])
 			if n != min(len(dst), 100-i) {
-				t.Fatalf("%d integers from %d on", n, i)
+				t.Fatalf("Read from %d = %d integers, want %d", i, n, min(len(dst), 100-i))
 			}
 			for j, v := range dst[:n] {
 				if v != At(s, i+j) {
@@ -74,10 +74,10 @@ func TestModel(t *testing.T) {
 				var added bool
 				s, added = Add(block(s, rapid.IntRange(0, 12).Draw(t, "room")), v)
 				if added == want[v] {
-					t.Fatalf("add %d: %v", v, added)
+					t.Fatalf("Add(%d) = %v, want %v", v, added, !added)
 				}
 				if added && len(s) != size {
-					t.Fatalf("%d bytes, not %d as said", len(s), size)
+					t.Fatalf("size after Add = %d bytes, want %d", len(s), size)
 				}
 				want[v] = true
 			},
@@ -89,7 +89,7 @@ func TestModel(t *testing.T) {
 				var removed bool
 				s, removed = Remove(block(s, 8), v)
 				if removed != want[v] {
-					t.Fatalf("remove %d: %v", v, removed)
+					t.Fatalf("Remove(%d) = %v, want %v", v, removed, !removed)
 				}
 				delete(want, v)
 			},
@@ -107,7 +107,7 @@ func TestAddInPlace(t *testing.T) {
 			s, _ = Add(s, v<<40)
 		}
 	}); n != 0 || &s[0] != &b[:1][0] {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want 0 and the same buffer", n)
 	}
 }
 

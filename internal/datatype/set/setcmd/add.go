@@ -37,8 +37,7 @@ func add(c *command.Ctx, s *set.Set, members [][]byte) (added int) {
 	return added
 }
 
-// create makes k, which is absent, a set of these members, of which it returns
-// the number.
+// create stores a new set of these members at the absent key k, and returns its size.
 func create(c *command.Ctx, k keyspace.Key, members [][]byte) int {
 	s := set.New(c.Tx.Heap(k), set.Smallest(c.Settings.Limits, set.Text(members[0]), len(members)))
 	added := add(c, &s, members)
@@ -89,7 +88,7 @@ func runSMove(c *command.Ctx) error {
 		reply(c, has)
 		return nil
 	}
-	m, s, _, _ := mutate(c, from) // a set that is there, as we have seen
+	m, s, _, _ := mutate(c, from) // existence and type were checked above
 	s.Remove(set.Text(member[0]))
 	shrunk(c, from, &m, &s, 1, "srem")
 	m, s, ok, _ = mutate(c, to)

@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// source is one of the sets that a command puts together.
+// source is one input of a union, intersection or difference.
 type source struct {
 	set.Set
 	there bool
@@ -23,7 +23,7 @@ func (s *source) size() int {
 	return s.Len()
 }
 
-// same reports whether both are the set of one key.
+// same reports whether s and o are the same stored set.
 func (s *source) same(o *source) bool { return s.there && o.there && s.Set == o.Set }
 
 // gather reads the sets of keys into dst.
@@ -38,7 +38,7 @@ func gather(c *command.Ctx, keys []keyspace.Key, dst []source) ([]source, error)
 	return dst, nil
 }
 
-// usual is the number of sets up to which no memory is needed to list them.
+// usual is the number of sets that can be listed without allocating.
 const usual = 8
 
 // store makes k hold s, or deletes it if s is empty, and answers with the number

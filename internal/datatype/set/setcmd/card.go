@@ -91,7 +91,7 @@ func runSDiffCard(c *command.Ctx) error {
 	return nil
 }
 
-// gatherCounted parses one of these commands, and reads its sets into dst.
+// gatherCounted parses SINTERCARD, SUNIONCARD or SDIFFCARD, and appends its sets to dst.
 func gatherCounted(c *command.Ctx, takesApprox bool, dst []source) (sets []source, limit int, err error) {
 	if limit, err = parseCard(c, takesApprox); err != nil {
 		return nil, 0, err

@@ -66,8 +66,7 @@ func runSMembers(c *command.Ctx) error {
 	return nil
 }
 
-// replyMore is how many bytes more a member of less than a hundred takes in a reply
-// than it may take in a table.
+// replyMore bounds how many more bytes a member takes in a reply than in a table, if it is under 100 bytes.
 const replyMore = 6
 
 // replyAll answers with all members of s as a set.
@@ -83,8 +82,8 @@ func replyAll(c *command.Ctx, s *set.Set) {
 	})
 }
 
-// runSScan answers SSCAN key cursor [MATCH pattern] [COUNT n]: the next cursor and
-// some members. A set in a small form is all there at once.
+// runSScan answers SSCAN key cursor [MATCH pattern] [COUNT n]: the next cursor and some members. An intset or listpack
+// is returned whole.
 func runSScan(c *command.Ctx) error {
 	a := c.Args(2)
 	p := a.Scan()

@@ -8,8 +8,7 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// runSPop answers SPOP key [count]: a member that it removed, or nil; with a
-// count so many, or as many as there were.
+// runSPop answers SPOP key [count]: one removed member or nil, or with a count up to that many members.
 func runSPop(c *command.Ctx) error {
 	switch len(c.Argv) {
 	case 2:
@@ -60,7 +59,7 @@ func popSome(c *command.Ctx) error {
 		c.W.Set(0)
 		return nil
 	}
-	m, s, _, _ := mutate(c, k) // a set that is there, as we have seen
+	m, s, _, _ := mutate(c, k) // existence and type were checked above
 	size := s.Len()
 	switch {
 	case count >= int64(size):
@@ -81,8 +80,7 @@ func popSome(c *command.Ctx) error {
 	return nil
 }
 
-// fewLeft is how many times as many members must be popped as are left for these
-// to be moved to a set of their own.
+// fewLeft is the ratio of popped to remaining members from which SPOP moves the remaining ones to a new set.
 const fewLeft = 5
 
 // popFew pops n members of s one by one.
@@ -130,7 +128,7 @@ const batch = 1024
 type removals struct {
 	c    *command.Ctx
 	key  []byte
-	text []byte // of the members since the last flush
+	text []byte // the members since the last flush, concatenated
 	ends []int  // where each ends in text
 }
 
@@ -147,7 +145,7 @@ func (r *removals) add(m set.Member) {
 
 func (r *removals) flush() {
 	if len(r.ends) == 0 {
-		r.c.NoEffect() // nothing is left to log, or nobody logs
+		r.c.NoEffect() // everything is flushed, or effects are not being recorded
 		return
 	}
 	args, from := [][]byte{wordSRem, r.key}, 0

@@ -8,9 +8,8 @@ import (
 	"sigrun/internal/datatype/set"
 )
 
-// runSRandMember answers SRANDMEMBER key [count]: a member, or nil if there is
-// none; with a count so many different ones, or as many as there are; with a
-// negative count so many that may be the same ones.
+// runSRandMember answers SRANDMEMBER key [count]: a random member, or nil. A positive count returns up to count
+// distinct members. A negative count returns -count members, which may repeat.
 func runSRandMember(c *command.Ctx) error {
 	if len(c.Argv) == 2 {
 		return randomOne(c)

@@ -52,7 +52,7 @@ func read(c *command.Ctx, k keyspace.Key) (s set.Set, ok bool, err error) {
 	return s, ok, err
 }
 
-// mutate looks k up for a command that changes a set, as read does.
+// mutate looks up the set at k for writing. ok is false if the key is absent, and err is set if it has another type.
 func mutate(c *command.Ctx, k keyspace.Key) (m keyspace.Mutable, s set.Set, ok bool, err error) {
 	if ok, err = c.Mutate(&m, k, set.Is); ok {
 		s = set.Of(m.Object)
@@ -60,15 +60,15 @@ func mutate(c *command.Ctx, k keyspace.Key) (m keyspace.Mutable, s set.Set, ok b
 	return m, s, ok, err
 }
 
-// keep makes the key of m hold s, of which it held an earlier form.
+// keep writes s back to the record m if its encoding or block has changed.
 func keep(m *keyspace.Mutable, s *set.Set) {
 	if s.Kind != m.Kind() || s.Word != m.Word() {
 		m.Set(s.Kind, s.Word)
 	}
 }
 
-// shrunk notes that n members of s, the set of k, were removed by the event, and
-// deletes the key if none is left.
+// shrunk finishes the removal of n members from s, the set at k. It saves s, sends the event, and deletes the key if s
+// is empty.
 func shrunk(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *set.Set, n int, event string) {
 	keep(m, s)
 	m.Changed(n)

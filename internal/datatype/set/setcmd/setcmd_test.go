@@ -24,8 +24,7 @@ func newRig(t testing.TB) *cmdtest.Rig {
 
 func TestScripts(t *testing.T) { cmdtest.Scripts(t, "testdata", newRig) }
 
-// texts runs a command and returns the texts of the elements of its reply, of
-// which scans have a second level.
+// texts runs a command and returns the strings in its reply, including the nested ones of a scan.
 func texts(t testing.TB, r *cmdtest.Rig, words ...string) (all []string) {
 	t.Helper()
 	reply := r.Ask(t, words...)
@@ -55,12 +54,12 @@ func sadd(t testing.TB, r *cmdtest.Rig, key string, members []string) {
 	t.Helper()
 	got, want := r.Do(append([]string{"sadd", key}, members...)...), fmt.Sprintf(":%d\r\n", len(members))
 	if got != want {
-		t.Fatalf("sadd of %d: %q", len(members), got)
+		t.Fatalf("SADD = %q, want %d", got, len(members))
 	}
 }
 
-// TestPopEffects wants the pops of large sets in the feed in commands of bounded size
-// that remove just what was popped.
+// TestPopEffects checks that SPOP on a large set propagates SREMs of bounded size that remove exactly the popped
+// members.
 func TestPopEffects(t *testing.T) {
 	r := newRig(t)
 	for _, n := range []int{1, 100, 1023, 1024, 1025, 2100, 2999} {
@@ -69,24 +68,24 @@ func TestPopEffects(t *testing.T) {
 		sadd(t, r, "s", all)
 		popped := texts(t, r, "spop", "s", strconv.Itoa(n))
 		if r.Ctx.Tx.Dirty != n {
-			t.Errorf("spop %d counts %d changes", n, r.Ctx.Tx.Dirty)
+			t.Errorf("SPOP counts %d changes, want %d", r.Ctx.Tx.Dirty, n)
 		}
 		var propagated []string
 		for _, line := range r.Effects() {
 			words := strings.Fields(line)
 			if words[0] != "SREM" || words[1] != "s" || len(words) > 2+1024 {
-				t.Fatalf("spop %d: %.60s", n, line)
+				t.Fatalf("spop %d: effect %.60s, want SREM s with at most 1024 members", n, line)
 			}
 			propagated = append(propagated, words[2:]...)
 		}
 		if !slices.Equal(popped, propagated) || len(popped) != n {
-			t.Errorf("spop %d: %d popped, %d propagated", n, len(popped), len(propagated))
+			t.Errorf("%d popped, %d propagated, want the same %d members", len(popped), len(propagated), n)
 		}
 		left := append(texts(t, r, "smembers", "s"), popped...)
 		slices.Sort(left)
 		slices.Sort(all)
 		if !slices.Equal(left, all) {
-			t.Errorf("spop %d: the popped and the others are not all", n)
+			t.Errorf("spop %d: popped and remaining members do not add up to the set", n)
 		}
 	}
 }
@@ -100,7 +99,7 @@ func TestRandomIsFair(t *testing.T) {
 	sadd(t, r, "hashtable", append(members("m", 19), strings.Repeat("x", 65)))
 	for _, key := range []string{"intset", "listpack", "hashtable"} {
 		if got := r.Do("object", "encoding", key); !strings.Contains(got, key) {
-			t.Fatalf("%s is %q", key, got)
+			t.Fatalf("OBJECT ENCODING = %q, want %s", got, key)
 		}
 		for _, count := range []string{"", "-5", "3", "15"} {
 			drawn := map[string]int{}
@@ -114,7 +113,7 @@ func TestRandomIsFair(t *testing.T) {
 				}
 				found := texts(t, r, append(words, count)...)
 				if count[0] != '-' && len(slices.Compact(slices.Sorted(slices.Values(found)))) != len(found) {
-					t.Fatalf("%s %s: one twice in %q", key, count, found)
+					t.Fatalf("%s %s: got %q, want distinct members", key, count, found)
 				}
 				for _, m := range found {
 					drawn[m]++
@@ -141,14 +140,14 @@ func TestSampleOfLarge(t *testing.T) {
 		found := texts(t, r, "srandmember", "s", strconv.Itoa(n))
 		distinct := slices.Compact(slices.Sorted(slices.Values(found)))
 		if len(distinct) != min(n, 5000) || len(found) != len(distinct) {
-			t.Errorf("%d: %d members, %d different ones", n, len(found), len(distinct))
+			t.Errorf("got %d members, %d distinct, want %d of both", len(found), len(distinct), min(n, 5000))
 		}
 	}
 	if found := texts(t, r, "srandmember", "s", "-7000"); len(found) != 7000 {
-		t.Errorf("%d drawn", len(found))
+		t.Errorf("got %d members, want 7000", len(found))
 	}
 	if got := r.Do("srandmember", "none", "-1000000000"); got != "-ERR value is out of range\r\n" {
-		t.Errorf("%.40q", got)
+		t.Errorf("got %.40q, want the out-of-range error", got)
 	}
 }
 
@@ -171,7 +170,7 @@ func TestScanGrowing(t *testing.T) {
 				break
 			}
 			if n, err := strconv.ParseUint(cursor, 10, 64); err != nil || n >= 1<<53 {
-				t.Fatalf("cursor %s", cursor)
+				t.Fatalf("cursor = %s, want a number below 2^53", cursor)
 			}
 			for range 50 {
 				if added < 20_000 {
@@ -191,7 +190,7 @@ func TestScanGrowing(t *testing.T) {
 	}
 }
 
-// TestAllocs holds the hot commands to not allocating.
+// TestAllocs checks that the hot commands do not allocate.
 func TestAllocs(t *testing.T) {
 	r := newRig(t)
 	sadd(t, r, "ints", members("", 100))

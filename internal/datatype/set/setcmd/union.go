@@ -147,17 +147,17 @@ func runSDiffStore(c *command.Ctx) error {
 	return nil
 }
 
-// diffPlan is a way to take sets from a first one.
+// diffPlan is an algorithm for a set difference.
 type diffPlan uint8
 
 const (
-	diffNothing diffPlan = iota // nothing can be left
-	diffEach                    // by looking for each of its members in the others
-	diffAll                     // by removing all others' members from a copy
+	diffNothing diffPlan = iota // the result is known to be empty
+	diffEach                    // look up each member of the first set in the others
+	diffAll                     // copy the first set and remove the others' members
 )
 
-// planDiff chooses the way that looks at fewer members. The real server chooses
-// alike, and the copy's form stays with what is left of it.
+// planDiff chooses the algorithm that visits fewer members. The choice matches Valkey's, because it affects the
+// encoding of a stored result.
 func planDiff(sets []source) diffPlan {
 	first := &sets[0]
 	if !first.there || slices.ContainsFunc(sets[1:], func(s source) bool { return first.same(&s) }) {
@@ -170,7 +170,7 @@ func planDiff(sets []source) diffPlan {
 			all += sets[i].Len()
 		}
 	}
-	if each/2 <= all { // it mostly finds a member before it has looked everywhere
+	if each/2 <= all { // halved because a lookup often ends before the last set
 		return diffEach
 	}
 	return diffAll
@@ -196,8 +196,7 @@ func subtractEach(sets []source, visit func(m set.Member) bool) {
 	})
 }
 
-// subtractAll makes an empty set of the members of the first one that none of the
-// others has.
+// subtractAll fills an empty set with the members of sets[0] that none of the other sets has.
 func subtractAll(l *value.Limits, sets []source, into *set.Set) {
 	unite(l, sets[:1], into)
 	for i := range sets[1:] {

@@ -47,7 +47,7 @@ func (l *line) idText(id streamlog.ID) []byte {
 	return l.since(start)
 }
 
-// since is the text that was added; it stays as it is when more is.
+// since returns the text appended from offset start on. Later appends do not change it.
 func (l *line) since(start int) []byte { return l.text[start:len(l.text):len(l.text)] }
 
 // propagate records the line as an effect.
@@ -87,8 +87,8 @@ func propagateConsumer(c *command.Ctx, key []byte, g streamlog.Group, name []byt
 	newLine(wordXGroup, wordCreateConsumer, key, g.Name(), name).propagate(c)
 }
 
-// propagateClaim records that n, the pending entry with this ID, is its consumer's. text is
-// the ID as the client wrote it, nil if it didn't.
+// propagateClaim records an XCLAIM that assigns the pending entry n to its consumer. text is the ID as the client wrote
+// it, or nil to format id.
 func propagateClaim(c *command.Ctx, key []byte, g streamlog.Group, id streamlog.ID, text []byte, n streamlog.Nack) {
 	l := newLine(wordXClaim, key, g.Name(), n.Consumer().Name(), wordZero)
 	if text == nil {

@@ -31,7 +31,7 @@ func parsePart(b []byte, seq uint64) (p partID, ok bool) {
 		return p, false
 	}
 	if i := bytes.IndexByte(b, 0); i >= 0 {
-		b = b[:i] // as C libraries read texts
+		b = b[:i] // a NUL ends the text, as in C
 	}
 	ms, rest, found := bytes.Cut(b, dash)
 	if p.Ms, ok = num.ParseLooseUint(ms); !ok {
@@ -50,7 +50,7 @@ func parsePart(b []byte, seq uint64) (p partID, ok bool) {
 
 var dash = []byte{'-'}
 
-// parseID reads a whole ID; without a second part that is 0.
+// parseID parses an explicit ID. A missing sequence number is 0.
 func parseID(b []byte) (streamlog.ID, error) {
 	p, ok := parsePart(b, 0)
 	if !ok || p.auto {
@@ -59,9 +59,8 @@ func parseID(b []byte) (streamlog.ID, error) {
 	return p.ID, nil
 }
 
-// parseBound reads the bound of an interval: an ID, "-" for the lowest or "+" for
-// the highest one; behind "(" an ID that does not belong to it. seq is the second
-// part of an ID without one.
+// parseBound parses a range bound: an ID, "-" for the lowest or "+" for the highest. A leading "(" makes an ID
+// exclusive. seq is the default for a missing sequence number.
 func parseBound(b []byte, seq uint64) (id streamlog.ID, exclusive bool, err error) {
 	exclusive = len(b) > 1 && b[0] == '('
 	if exclusive {
@@ -107,7 +106,7 @@ func parseHigh(b []byte) (streamlog.ID, error) {
 	return id, err
 }
 
-// fewIDs is how many IDs of a command need no memory.
+// fewIDs is the number of IDs that a command can parse without allocating.
 const fewIDs = 8
 
 // parseIDs reads all arguments as IDs into dst.

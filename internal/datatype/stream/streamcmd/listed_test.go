@@ -22,7 +22,7 @@ func maintain(r *cmdtest.Rig) (listed bool) {
 	return tx.Global().AnyListed()
 }
 
-// TestProducersExpireWhereverTheStreamGoes also wants the memory of the keyspace's list back.
+// TestProducersExpireWhereverTheStreamGoes also checks that the keyspace's list of such streams frees its memory.
 func TestProducersExpireWhereverTheStreamGoes(t *testing.T) {
 	for name, move := range map[string]func(r *cmdtest.Rig){
 		"in place": func(r *cmdtest.Rig) { run(t, r, "XADD t IDMP p i * f v") },
@@ -39,7 +39,8 @@ func TestProducersExpireWhereverTheStreamGoes(t *testing.T) {
 			listed := maintain(r)
 			got, _ := run(t, r, "XINFO STREAM t").Get("pids-tracked")
 			if got.Int() != step.producers || listed != (step.producers > 0) {
-				t.Errorf("%s, %d ms later: %s producers, listed: %v", name, step.wait, got, listed)
+				t.Errorf("%s, %d ms later: %s producers, listed: %v; want %d, listed if any",
+					name, step.wait, got, listed, step.producers)
 			}
 		}
 		before := r.Keyspace().Used()

@@ -65,7 +65,7 @@ func (m *model) expect(t *rapid.T, want, format string, args ...any) {
 	m.replica.SetNow(m.primary.Now())
 	for _, effect := range m.primary.Effects() {
 		if reply := m.replica.Line(effect); reply[0] == '-' {
-			t.Fatalf("the effect %s: %s", effect, reply)
+			t.Fatalf("the replica rejects the effect %s: %s", effect, reply)
 		}
 	}
 }
@@ -247,14 +247,14 @@ func (m *model) read(t *rapid.T) {
 	m.expect(t, want, "XREADGROUP GROUP %s %s COUNT %d CLAIM %d STREAMS s >", name, consumer, count, minIdle)
 }
 
-// reload replaces the primary's stream by a copy, or the replica's by a payload. Files do not hold the order of
-// deliveries within a millisecond, so the primary keeps clear of them.
+// reload replaces the primary's stream by a copy, and the replica's by a DUMP payload. The primary is never restored,
+// because RDB loses the order of deliveries within a millisecond.
 func (m *model) reload(t *rapid.T) {
 	m.expect(t, ":1", "COPY s other REPLACE")
 	m.expect(t, "+OK", "RENAME other s")
 	payload := m.primary.Ask(m.t, "DUMP", "s").Text
 	if reply := m.replica.Do("RESTORE", "s", "0", payload, "REPLACE"); reply != "+OK\r\n" {
-		t.Fatal(reply)
+		t.Fatalf("RESTORE = %q, want OK", reply)
 	}
 }
 

@@ -80,7 +80,7 @@ func hashPair(field, value []byte) xxh3.Uint128 {
 	binary.LittleEndian.PutUint64(length[:], uint64(len(field)))
 	var h xxh3.Hasher
 	for _, part := range [...][]byte{field, length[:], value} {
-		_, _ = h.Write(part) // it cannot fail
+		_, _ = h.Write(part) // Write never fails
 	}
 	return h.Sum128()
 }
@@ -131,7 +131,8 @@ func runXIDMPRecord(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	// A primary may have forgotten an earlier record sooner, and a rewritten AOF has those of deleted entries.
+	// Skip these checks on replay: the primary may have expired an earlier record sooner than we did, and a rewritten
+	// AOF has records for deleted entries.
 	if !fromPrimary(c) {
 		earlier, known := s.Producers().Find(msg.producer, msg.iid)
 		switch {
@@ -190,7 +191,7 @@ func runXCfgSet(c *command.Ctx) error {
 	producers := s.Producers()
 	was := producers.Summary()
 	r.Seconds, r.Records = cmp.Or(r.Seconds, was.Seconds), cmp.Or(r.Records, was.Records)
-	// A primary sends only what was a change there.
+	// A primary propagates XCFGSET only if it changed something there, so always apply it on replay.
 	if r != was.Retention || !was.InUse || fromPrimary(c) {
 		producers.Use()
 		producers.SetRetention(r)

@@ -12,15 +12,15 @@ type readLimits struct {
 	maxSize  int64 // bytes of the whole reply, which its first entry may exceed
 }
 
-// reading is a reply under way: a list of streams with entries of each. For each stream, call begin; then, while
-// wants, write an entry and call accept; then call endStream or endHistory.
+// reading builds the reply of XREAD or XREADGROUP. For each stream, call begin; then, while wants returns true, write
+// an entry and call accept; then call endStream or endHistory.
 type reading struct {
 	w      *resp.Writer
 	limits readLimits
 
-	streams        int64 // that have been ended
-	total, entries int64 // of all streams, and of the present one
-	full           bool  // no further entry comes
+	streams        int64 // number of completed streams in the reply
+	total, entries int64 // entry counts of the whole reply and of the current stream
+	full           bool  // MAXCOUNT or MAXSIZE has been reached
 
 	// Where the reply, the present stream, its entries and its next entry begin in w.
 	start, stream, list, next int
@@ -62,7 +62,7 @@ func (r *reading) tooLarge(entries int64) bool {
 	if r.limits.maxSize == 0 || r.total == 0 {
 		return false
 	}
-	const headers = 2 * len("*\r\n") // of the reply and the list, which are put in later
+	const headers = 2 * len("*\r\n") // array headers of the reply and the entry list, inserted later
 	size := r.w.Mark() - r.start + headers + num.UintWidth(uint64(r.streams+1)) + num.UintWidth(uint64(entries))
 	return int64(size) > r.limits.maxSize
 }
@@ -77,7 +77,8 @@ func (r *reading) endStream() bool {
 	return true
 }
 
-// endHistory is endStream for a consumer's history, which shows even without entries if the limits allow it.
+// endHistory ends the current stream after reading a consumer's pending entries. Unlike endStream, it keeps a stream
+// without entries if the limits allow.
 func (r *reading) endHistory() {
 	if r.entries == 0 && !r.full && !r.tooLarge(0) {
 		r.keepStream()

@@ -6,9 +6,9 @@ import (
 	"sigrun/internal/command"
 )
 
-// No command of Valkey 9.1 can state the effects of XNACK, XCFGSET and XIDMPRECORD. An older replica passes over a
-// command that it does not know, but not inside a transaction: there it discards everything from MULTI to EXEC. So
-// these commands never reach replicas inside one.
+// No command of Valkey 9.1 can express the effects of XNACK, XCFGSET and XIDMPRECORD. An older replica skips a command
+// that it does not know, but inside a transaction it discards everything from MULTI to EXEC. So these commands never
+// reach replicas inside a transaction.
 //
 // The effects of a client's own request go without MULTI and EXEC. In a transaction or a script, the command is
 // disguised as an XACK for a group that does not exist, which other servers answer with 0:
@@ -17,7 +17,7 @@ import (
 
 var wordDisguise = []byte("sigrun-effect")
 
-// propagateRecent records a line that begins with one of these commands and its key.
+// propagateRecent records l, an XNACK, XCFGSET or XIDMPRECORD, in a form that older replicas can safely ignore.
 func (l *line) propagateRecent(c *command.Ctx) {
 	switch {
 	case !c.Replicated():
@@ -42,7 +42,7 @@ func isDisguised(c *command.Ctx) bool {
 	return fromPrimary(c) && string(c.Arg(2)) == string(wordDisguise) && disguised[string(c.Arg(3))] != nil
 }
 
-// runDisguised runs that command. Nothing has checked its arity.
+// runDisguised unwraps and runs the command that an XACK stands for. Nothing has checked that command's arity.
 func runDisguised(c *command.Ctx) error {
 	argv := c.Argv
 	defer func() { c.Argv = argv }()

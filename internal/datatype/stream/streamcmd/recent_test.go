@@ -39,8 +39,8 @@ func idsOf(entries testkit.Reply) string {
 	return strings.Join(ids, " ")
 }
 
-// TestProducersOfRedisReplayed applies the forms that Redis propagates. They state what it has decided, whatever
-// is remembered here.
+// TestProducersOfRedisReplayed replays idempotent XADDs as Redis propagates them. The primary's decision on duplicates
+// overrides our own records.
 func TestProducersOfRedisReplayed(t *testing.T) {
 	for lines, want := range map[string]string{
 		"XADD s IDMP p i * f v":                                    "1 2 -> 2-0",
@@ -65,8 +65,8 @@ func TestProducersOfRedisReplayed(t *testing.T) {
 	}
 }
 
-// TestAckedTrimOfRedisReplayed has the results of Redis 8.8, whose trimming ends with a block. It passes "~" on as "="
-// and the length that it has come to.
+// TestAckedTrimOfRedisReplayed checks against the results of Redis 8.8, whose trimming stops at a block boundary. Redis
+// propagates "~" as "=" with the resulting length.
 func TestAckedTrimOfRedisReplayed(t *testing.T) {
 	for line, want := range map[string]string{
 		"XTRIM s MAXLEN 8 ACKED":   "1 2 3 4 5 6 7 8 9 10",
@@ -98,12 +98,12 @@ func TestRecentCommandsReachReplicasOutsideTransactions(t *testing.T) {
 	r.Ctx.Caller = replicated{}
 	run(t, r, "XADD s 1 f v; XGROUP CREATE s g 0; XCFGSET s IDMP-MAXSIZE 5; XADD s IDMP p i * f v")
 	if !r.Ctx.Outcome.Effects.Unwrapped || r.Effects()[1] != "XIDMPRECORD s p i 1700000000000-0" {
-		t.Errorf("a client's request: %q", r.Effects())
+		t.Errorf("effects = %q, want a plain XIDMPRECORD second, without MULTI", r.Effects())
 	}
 	r.Ctx.Origin = command.FromTransaction
 	run(t, r, "XNACK s g FAIL IDS 1 1 FORCE")
 	if want := []string{"XACK s sigrun-effect XNACK g FAIL IDS 1 1 FORCE"}; !slices.Equal(r.Effects(), want) {
-		t.Errorf("in a transaction: %q", r.Effects())
+		t.Errorf("effects in a transaction = %q, want %q", r.Effects(), want)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestDisguiseIsOnlyForPrimaries(t *testing.T) {
 	r.Ctx.Origin = command.FromReplay
 	for _, rest := range []string{"XNACK", "XNACK g", "XIDMPRECORD p i", "XCFGSET"} {
 		if reply := r.Line("XACK s sigrun-effect " + rest); reply[0] != '-' {
-			t.Errorf("%s: %q", rest, reply)
+			t.Errorf("%s = %q, want an error", rest, reply)
 		}
 	}
 }
@@ -147,7 +147,7 @@ func TestClaimAfterAHistory(t *testing.T) {
 	run(t, r, "XGROUP CREATE a g 0 MKSTREAM; XADD b 1 f v; XGROUP CREATE b g 0; XREADGROUP GROUP g old STREAMS b >")
 	streams := run(t, r, "XREADGROUP GROUP g c CLAIM 0 STREAMS a b 0 >").Elems
 	if len(streams) != 2 || idsOf(streams[1].Elems[1]) != "1" {
-		t.Errorf("got %v", streams)
+		t.Errorf("got %v, want two streams, the second with entry 1", streams)
 	}
 }
 
@@ -160,7 +160,7 @@ func TestLongEffectsAreSplit(t *testing.T) {
 		lengths = append(lengths, len(strings.Fields(effect)))
 	}
 	if !slices.Equal(lengths, []int{3 + 1000, 3 + 500, 4}) {
-		t.Errorf("effects of %v words", lengths)
+		t.Errorf("effects have %v words, want [1003 503 4]", lengths)
 	}
 }
 
@@ -172,6 +172,6 @@ func TestStreamKeepsTheSettingsOfItsCreation(t *testing.T) {
 	limits.IDMPSeconds = 9
 	run(t, r, "XADD s IDMP p i * f v")
 	if got := r.Effects()[1]; got != "XCFGSET s IDMP-DURATION 7 IDMP-MAXSIZE 8" {
-		t.Error(got)
+		t.Errorf("effect = %q, want XCFGSET s IDMP-DURATION 7 IDMP-MAXSIZE 8", got)
 	}
 }

@@ -41,7 +41,7 @@ func mutate(c *command.Ctx, k keyspace.Key) (m keyspace.Mutable, s streamlog.Str
 	return m, s, ok, err
 }
 
-// existing is mutate for the command's key, which has to exist.
+// existing looks up the command's stream for writing, and returns ErrNoKey if it is missing.
 func existing(c *command.Ctx) (m keyspace.Mutable, s streamlog.Stream, err error) {
 	m, s, ok, err := mutate(c, c.Keys[0])
 	if err == nil && !ok {
@@ -50,16 +50,15 @@ func existing(c *command.Ctx) (m keyspace.Mutable, s streamlog.Stream, err error
 	return m, s, err
 }
 
-// readToChange looks k up for a command that may change it, but looks it up as if
-// it only read.
+// readToChange looks up k for writing, but counts a keyspace hit or miss as a read does.
 func readToChange(c *command.Ctx, k keyspace.Key) (m keyspace.Mutable, s streamlog.Stream, ok bool, err error) {
 	m, s, ok, err = mutate(c, k)
 	lookedUp(c, k, ok || err != nil)
 	return m, s, ok, err
 }
 
-// lookedUp counts the look-up of a key, and tells if it is absent, as the real
-// server does that looks it up a second time.
+// lookedUp counts a keyspace hit, or a miss with its keymiss event, to match a read lookup that Valkey makes at this
+// point.
 func lookedUp(c *command.Ctx, k keyspace.Key, ok bool) {
 	if ok {
 		c.Tx.Stats.Hits++
@@ -88,7 +87,7 @@ func replyID(w *resp.Writer, id streamlog.ID) {
 	w.BulkEnd()
 }
 
-// replyEntry answers with the entry where it stands.
+// replyEntry writes the iterator's current entry.
 func replyEntry(w *resp.Writer, it *streamlog.Iter) {
 	w.Array(2)
 	replyIDAndFields(w, it)
@@ -108,7 +107,7 @@ func replyIDAndFields(w *resp.Writer, it *streamlog.Iter) {
 	}
 }
 
-// replyRange answers with up to count entries of it, 0 meaning all.
+// replyRange writes up to count entries from the iterator, or all if count is 0.
 func replyRange(w *resp.Writer, it streamlog.Iter, count int64) {
 	mark, n := w.Mark(), 0
 	for it.Next() {

@@ -26,7 +26,7 @@ func newRig(t testing.TB) *cmdtest.Rig {
 
 func TestScripts(t *testing.T) { cmdtest.Scripts(t, "testdata", newRig) }
 
-// TestAllocs holds the hot commands to not allocating.
+// TestAllocs checks that the hot commands do not allocate.
 func TestAllocs(t *testing.T) {
 	r := newRig(t)
 	r.Ctx.Settings.Limits.StreamNodes = 100
@@ -59,8 +59,8 @@ func TestAllocs(t *testing.T) {
 	)
 }
 
-// TestConsumersPropagated wants a consumer that got nothing to be in the AOF, too.
-// The real server forgets it there.
+// TestConsumersPropagated checks that a new consumer is propagated even if it received nothing. Valkey omits it from
+// the AOF.
 func TestConsumersPropagated(t *testing.T) {
 	r := newRig(t)
 	r.Line("xgroup create s g 0 mkstream")
@@ -74,17 +74,16 @@ func TestConsumersPropagated(t *testing.T) {
 		name := strings.ReplaceAll(line, " ", "-")
 		r.Line(fmt.Sprintf(line, name))
 		if got := r.Effects(); len(got) != 1 || got[0] != "XGROUP CREATECONSUMER s g "+name {
-			t.Errorf("%s: %q", line, got)
+			t.Errorf("%s: effects = %q, want only XGROUP CREATECONSUMER", line, got)
 		}
 		r.Line(fmt.Sprintf(line, name))
 		if len(r.Effects()) != 0 {
-			t.Errorf("%s again: %q", line, r.Effects())
+			t.Errorf("%s again: effects = %q, want none", line, r.Effects())
 		}
 	}
 }
 
-// TestReplayed takes what the real server has in its AOF: a limit beside an exact
-// threshold.
+// TestReplayed checks that replay accepts LIMIT with an exact threshold, which Valkey writes to its AOF.
 func TestReplayed(t *testing.T) {
 	r := newRig(t)
 	for i := range 20 {
@@ -92,12 +91,12 @@ func TestReplayed(t *testing.T) {
 	}
 	const line = "xadd s maxlen = 5 limit 1 100 a b"
 	if got := r.Line(line); !strings.HasPrefix(got, "-ERR syntax error, LIMIT") {
-		t.Errorf("from a client: %q", got)
+		t.Errorf("from a client: got %q, want the LIMIT syntax error", got)
 	}
 	r.Ctx.Origin = command.FromReplay
 	r.Line(line)
 	if r.Line("xlen s") != ":5\r\n" {
-		t.Errorf("from the AOF: %q", r.Line("xlen s"))
+		t.Errorf("XLEN after replay = %q, want 5", r.Line("xlen s"))
 	}
 }
 
@@ -120,7 +119,7 @@ func TestLagAndLastEntry(t *testing.T) {
 			last, _ := group.Get("last-delivered-id")
 			unread := len(r.Ask(t, "xrange", "s", "("+last.Text, "+").Elems)
 			if lag, _ := group.Get("lag"); !lag.Nil && lag.Int() != int64(unread) {
-				rt.Fatalf("%d entries are unread: %s", unread, group)
+				rt.Fatalf("group = %s, want a lag of %d or nil", group, unread)
 			}
 			want := r.Line("xrevrange s + - count 1")
 			if want == "*0\r\n" {
@@ -138,6 +137,6 @@ func TestCappedEntriesReadIsReplayed(t *testing.T) {
 	r.Line("xadd s 1-1 f v")
 	r.Line("xgroup create s g $ entriesread 100 mkstream")
 	if got := r.Effects(); len(got) != 1 || got[0] != "xgroup create s g $ entriesread 1 mkstream" {
-		t.Errorf("effects: %q", got)
+		t.Errorf("effects = %q, want the command with entriesread 1", got)
 	}
 }

@@ -18,8 +18,8 @@ type addArgs struct {
 	message  message
 	noCreate bool
 	auto     bool   // the ID is "*"
-	id       partID // if not
-	at       int    // the argument that is the ID
+	id       partID // valid unless auto is set
+	at       int    // index of the ID argument
 }
 
 // parseAdd reads XADD key [NOMKSTREAM] [trimming] [IDMP…] *|id field value …
@@ -66,7 +66,7 @@ func parseAdd(c *command.Ctx) (p addArgs, err error) {
 
 func isStar(b []byte) bool { return len(b) > 0 && b[0] == '*' && (len(b) == 1 || b[1] == 0) }
 
-// next is the ID of an entry behind last.
+// next returns the ID for the new entry, which must be greater than last.
 func (p *addArgs) next(last streamlog.ID, now int64) (id streamlog.ID, err error) {
 	switch {
 	case last == streamlog.MaxID:
@@ -138,13 +138,13 @@ func runXAdd(c *command.Ctx) error {
 	return nil
 }
 
-// answerRepeat answers a message that is in the stream already, and reports whether it is one. s is valid if there
-// is set.
+// answerRepeat reports whether an idempotent XADD is a duplicate, and if so replies with the earlier ID. s is valid
+// only if the key exists (there).
 func (p *addArgs) answerRepeat(c *command.Ctx, s streamlog.Stream, there bool) bool {
 	p.message.derive(c.Argv[p.at+1:])
 	id, repeat := p.id.ID, false
 	switch {
-	case fromPrimary(c): // it has decided, whatever is remembered here; Redis sends "*" or the old ID
+	case fromPrimary(c): // follow the primary; for a duplicate, Redis sends "*" or the old ID
 		repeat = p.auto || there && !s.LastID().Less(id)
 	case there:
 		id, repeat = s.Producers().Find(p.message.producer, p.message.iid)
@@ -187,7 +187,7 @@ func tooLarge(pairs [][]byte) bool {
 	return n > streamlog.MaxEntry
 }
 
-// propagate records the command with the ID and the limit that it came to.
+// propagate records the XADD with its generated ID and with an exact trim threshold.
 func (p *addArgs) propagate(c *command.Ctx, s streamlog.Stream, id streamlog.ID) {
 	chosen := p.auto || p.id.auto
 	if !c.Propagating() || !chosen && !p.trim.approximate() {

@@ -28,8 +28,8 @@ type claim struct {
 	to         streamlog.Consumer
 	created    bool // the consumer is new
 	idle       int64
-	at         int64 // the time of delivery to be noted
-	retry      int64 // negative: count one more
+	at         int64 // the delivery time to record, in Unix milliseconds
+	retry      int64 // RETRYCOUNT; if negative, the delivery count is incremented
 	force      bool
 	justID     bool
 	propagated bool
@@ -51,22 +51,21 @@ func (p *claim) open() error {
 	return nil
 }
 
-// begin makes the consumer.
+// begin finds or creates the claiming consumer.
 func (p *claim) begin() {
 	p.c.NoEffect()
 	p.to, p.created = addConsumer(p.c, &p.m, p.c.Arg(1), p.g, p.c.Arg(3))
 	p.to.SetSeen(p.c.Now())
 }
 
-// end propagates the new consumer if nothing that was propagated says that it is there.
+// end propagates the creation of a new consumer, unless a propagated XCLAIM already implies it.
 func (p *claim) end() {
 	if p.created && !p.propagated {
 		propagateConsumer(p.c, p.c.Arg(1), p.g, p.c.Arg(3))
 	}
 }
 
-// drop ends the pending of an entry that is gone from the stream. Here as in take
-// text is the ID as the client wrote it, nil if it didn't.
+// drop removes a pending entry whose stream entry has been deleted. text is the ID as the client wrote it, or nil.
 func (p *claim) drop(id streamlog.ID, text []byte, n streamlog.Nack) {
 	p.m.Amended(1)
 	switch {
@@ -78,7 +77,8 @@ func (p *claim) drop(id streamlog.ID, text []byte, n streamlog.Nack) {
 	p.g.Ack(id)
 }
 
-// take gives the consumer the pending entry where it stands, and answers with it.
+// take assigns the pending entry n to the consumer and replies with it. The iterator is at that entry. text is the ID
+// as the client wrote it, or nil.
 func (p *claim) take(it *streamlog.Iter, text []byte, n streamlog.Nack) {
 	id := it.ID()
 	p.g.Give(id, n, p.to)
@@ -108,14 +108,14 @@ func (p *claim) idles(n streamlog.Nack) bool {
 	return p.idle <= 0 || n.Released() || p.c.Now()-n.Time() >= p.idle
 }
 
-// claimArgs is XCLAIM parsed behind the minimal idle time.
+// claimArgs holds the parsed arguments of XCLAIM.
 type claimArgs struct {
 	claim
 	ids  [][]byte
 	last streamlog.ID // LASTID; zero: not given
 }
 
-// takeIDs finds the IDs: all arguments that are some.
+// takeIDs collects the arguments after min-idle-time, up to the first that is not an ID.
 func (p *claimArgs) takeIDs() {
 	all := p.c.Argv[5:]
 	for i, b := range all {
@@ -230,7 +230,7 @@ func (p *claimArgs) one(text []byte) bool {
 
 const (
 	autoClaimCount    = 100       // entries that XAUTOCLAIM returns at most by default
-	autoClaimAttempts = 10        // how many it looks at for each of them
+	autoClaimAttempts = 10        // pending entries scanned per requested entry
 	autoClaimMost     = 1<<59 - 1 // the largest COUNT
 	autoClaimHuge     = 1 << 43   // more entries than there can be memory for
 )
@@ -271,12 +271,12 @@ func (p *autoClaim) parse() (err error) {
 	return a.Err()
 }
 
-// runXAutoClaim answers XAUTOCLAIM: where to go on, the entries that the consumer
-// got, and those that were pending but are gone.
+// runXAutoClaim answers XAUTOCLAIM: the next cursor, the claimed entries, and the pending IDs whose entries had been
+// deleted.
 func runXAutoClaim(c *command.Ctx) error {
 	p := autoClaim{claim: claim{c: c}}
 	if err := p.parse(); err != nil {
-		_, _, _, _ = readToChange(c, c.Keys[0]) // whoever hears of absent keys hears of this one
+		_, _, _, _ = readToChange(c, c.Keys[0]) // a missing key still sends a keymiss event
 		return err
 	}
 	if err := p.open(); err != nil {
@@ -300,8 +300,8 @@ func runXAutoClaim(c *command.Ctx) error {
 	return nil
 }
 
-// run goes through the pending entries. It returns those that are gone, where
-// to go on, and how many it answered with.
+// run scans the pending entries and claims the idle ones. It returns the IDs of deleted entries, the next cursor, and
+// the number claimed.
 func (p *autoClaim) run() (gone []streamlog.ID, next streamlog.ID, n int) {
 	attempts := p.count * autoClaimAttempts
 	it, entries := p.g.PendingFrom(p.from), p.s.Finder()

@@ -19,11 +19,11 @@ type deleteMode uint8
 const (
 	noMode  deleteMode = iota // none was given, which acts as keepRef
 	keepRef                   // the entry stays pending
-	delRef                    // it is acknowledged in all groups
-	acked                     // it goes only if no group needs it
+	delRef                    // the entry is acknowledged in all groups
+	acked                     // the entry is deleted only if no group needs it
 )
 
-// option reads a mode, if one comes next and it is the first.
+// option consumes KEEPREF, DELREF or ACKED if it comes next and no mode is set yet.
 func (m *deleteMode) option(a *command.Args) bool {
 	switch {
 	case *m != noMode:
@@ -123,7 +123,7 @@ func (d *deletion) replyNothing() error {
 	return nil
 }
 
-// spares reports whether the mode keeps an entry. delivered is deliveredToAll.
+// spares reports whether ACKED protects an entry that a group still needs. delivered is the result of deliveredToAll.
 func (d *deletion) spares(id, delivered streamlog.ID) bool {
 	return d.mode == acked && (delivered.Less(id) || isPending(d.s, id))
 }
@@ -178,8 +178,8 @@ func runXDelEx(c *command.Ctx) error {
 	return nil
 }
 
-// runXAckDel answers XACKDEL key group [mode] IDS n id …. It is XDELEX for the entries that it can acknowledge, and
-// an entry that was gone already counts as deleted.
+// runXAckDel answers XACKDEL key group [mode] IDS n id …. It acknowledges the entries, and deletes those that were
+// pending as XDELEX would. An entry that was gone already counts as deleted.
 func runXAckDel(c *command.Ctx) error {
 	m, s, there, err := readToChange(c, c.Keys[0])
 	if err != nil {

@@ -24,7 +24,7 @@ func errNoGroup(key, group []byte) error {
 type groupArgs struct {
 	create bool
 	read   int64
-	readAt int // the argument that read came from
+	readAt int // index of ENTRIESREAD's value in the arguments
 }
 
 // parseGroup reads [MKSTREAM] [ENTRIESREAD n]; only CREATE has the first.

@@ -51,8 +51,7 @@ func parseInfo(c *command.Ctx) (p infoArgs, err error) {
 	return p, nil
 }
 
-// runInfoStream answers XINFO STREAM. The options come after the key: that is
-// looked up first.
+// runInfoStream answers XINFO STREAM. It looks up the key before it parses the options.
 func runInfoStream(c *command.Ctx) error {
 	s, err := described(c)
 	if err != nil {
@@ -95,7 +94,7 @@ func runInfoStream(c *command.Ctx) error {
 	return nil
 }
 
-// producerFields is the number of fields that infoProducers tells.
+// producerFields is the number of fields that infoProducers writes.
 const producerFields = 6
 
 func infoProducers(w *resp.Writer, sum streamlog.Summary) {
@@ -117,7 +116,7 @@ func infoID(w *resp.Writer, name string, id streamlog.ID) {
 	replyID(w, id)
 }
 
-// infoEdge tells the first entry or, with back set, the last one.
+// infoEdge writes the first entry or, with back set, the last one.
 func infoEdge(w *resp.Writer, name string, s streamlog.Stream, back bool) {
 	w.BulkString(name)
 	it := s.Range(streamlog.ID{}, streamlog.MaxID, back)
@@ -128,7 +127,7 @@ func infoEdge(w *resp.Writer, name string, s streamlog.Stream, back bool) {
 	replyEntry(w, &it)
 }
 
-// entries tells the entries and the groups with all that they have.
+// entries writes the "entries" and "groups" fields of XINFO STREAM FULL.
 func (p *infoArgs) entries(w *resp.Writer, s streamlog.Stream, withReleased bool) {
 	w.BulkString("entries")
 	replyRange(w, s.Range(streamlog.ID{}, streamlog.MaxID, false), p.count)
@@ -169,7 +168,7 @@ func (p *infoArgs) group(w *resp.Writer, g streamlog.Group, withReleased bool) {
 	}
 }
 
-// infoPosition tells how far a group has read.
+// infoPosition writes how far a group has read.
 func infoPosition(w *resp.Writer, g streamlog.Group) {
 	infoID(w, "last-delivered-id", g.LastID())
 	w.BulkString("entries-read")
@@ -187,7 +186,7 @@ func intOrNull(w *resp.Writer, n int64, ok bool) {
 	w.Int(n)
 }
 
-// pending tells pending entries, if named with their consumers.
+// pending writes a list of pending entries. If named is set, each includes its consumer's name.
 func (p *infoArgs) pending(w *resp.Writer, it streamlog.PendingIter, named bool) {
 	mark, n := w.Mark(), 0
 	for ; it.Ok() && (p.count == 0 || int64(n) < p.count); it.Next() {

@@ -21,16 +21,16 @@ const fatalCount = math.MaxInt64
 // oneMore counts a delivery.
 func oneMore(count uint64) uint64 { return min(count, fatalCount-1) + 1 }
 
-// nackMode says what becomes of the number of an entry's deliveries.
+// nackMode says how XNACK changes an entry's delivery count.
 type nackMode uint8
 
 const (
-	nackSilent nackMode = iota // the last one does not count
-	nackFail                   // it stays
-	nackFatal                  // it becomes fatalCount
+	nackSilent nackMode = iota // decrement the count
+	nackFail                   // keep the count
+	nackFatal                  // set the count to fatalCount
 )
 
-// nackArgs is XNACK parsed behind the group.
+// nackArgs holds the parsed arguments of XNACK that follow the group.
 type nackArgs struct {
 	mode  nackMode
 	ids   [][]byte
@@ -71,7 +71,7 @@ func (p *nackArgs) parse(a *command.Args) error {
 	return a.Err()
 }
 
-// deliveries is what a number of deliveries becomes.
+// deliveries returns an entry's delivery count after the XNACK.
 func (p *nackArgs) deliveries(before uint64) uint64 {
 	switch {
 	case p.retry >= 0:
@@ -118,7 +118,7 @@ func runXNack(c *command.Ctx) error {
 		}
 	}
 	if released > 0 {
-		m.Changed(released) // which wakes those who wait to claim
+		m.Changed(released) // also wakes clients blocked in XREADGROUP CLAIM
 		m.List()
 		l := newLine(wordXNack)
 		l.word(c.Argv[1:]...)

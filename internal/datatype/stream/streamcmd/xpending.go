@@ -13,16 +13,15 @@ func errPending(c *command.Ctx) error {
 
 // pendingArgs is XPENDING parsed.
 type pendingArgs struct {
-	list     bool // the entries, not only how many
+	list     bool // list the entries instead of a summary
 	idle     int64
 	lo, hi   streamlog.ID
 	count    int64
 	consumer []byte // nil: all
 }
 
-// parsePending reads XPENDING key group [[IDLE ms] start end count [consumer]].
-// What follows the consumer within the number of arguments that the longest form
-// has is ignored.
+// parsePending reads XPENDING key group [[IDLE ms] start end count [consumer]]. Extra arguments after the consumer are
+// ignored, as long as the command has at most 9 words.
 func parsePending(c *command.Ctx) (p pendingArgs, err error) {
 	n := len(c.Argv)
 	if n == 3 {
@@ -82,8 +81,7 @@ func runXPending(c *command.Ctx) error {
 	return nil
 }
 
-// replySummary tells how many entries are pending, the first and the last of
-// them, and how many each consumer has.
+// replySummary writes the number of pending entries, their first and last IDs, and the number for each consumer.
 func replySummary(c *command.Ctx, g streamlog.Group) {
 	w := c.W
 	w.Array(4)
@@ -111,7 +109,7 @@ func replySummary(c *command.Ctx, g streamlog.Group) {
 	w.PatchArray(mark, n)
 }
 
-// reply tells the entries that p asks for.
+// reply writes the pending entries that p selects.
 func (p *pendingArgs) reply(c *command.Ctx, g streamlog.Group) {
 	w := c.W
 	it := g.PendingFrom(p.lo)

@@ -45,7 +45,7 @@ func replyInterval(c *command.Ctx, start, end []byte, back bool) error {
 	return nil
 }
 
-// rangeFrom goes through the entries behind id.
+// rangeFrom returns an iterator over the entries after id.
 func rangeFrom(s streamlog.Stream, id streamlog.ID) streamlog.Iter {
 	return s.Range(id.Next(), streamlog.MaxID, false)
 }

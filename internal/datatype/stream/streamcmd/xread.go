@@ -36,10 +36,10 @@ type readArgs struct {
 	limits          readLimits
 	noAck           bool
 	claim           bool
-	minIdle         int64 // of CLAIM, in milliseconds
+	minIdle         int64 // CLAIM's min-idle-time, in milliseconds
 	block           bool
-	until           int64 // as command.Timeout.At
-	keys            int   // the argument that is the first key
+	until           int64 // BLOCK deadline; see command.Timeout.At
+	keys            int   // index of the first key argument
 	n               int   // how many streams
 }
 
@@ -81,7 +81,7 @@ func parseRead(c *command.Ctx, grouped bool) (p readArgs, err error) {
 		return p, command.ErrSyntax
 	case grouped && p.group == nil:
 		return p, errReadNoGroup
-	case len(c.Keys) != p.n || string(c.Keys[0].B) != string(c.Argv[p.keys]): // STREAMS is also a name
+	case len(c.Keys) != p.n || string(c.Keys[0].B) != string(c.Argv[p.keys]): // a name was "STREAMS"
 		return p, command.ErrSyntax
 	case p.limits.maxCount > 0 && p.limits.maxCount < p.limits.count:
 		return p, errReadCounts
@@ -136,17 +136,17 @@ func (p *readArgs) unbalanced() error {
 // source is one of the streams to read.
 type source struct {
 	s     streamlog.Stream
-	ok    bool // it is there
+	ok    bool // the key exists
 	after streamlog.ID
 }
 
-// fewStreams is how many streams of a command need no memory.
+// fewStreams is the number of streams that a command can read without allocating.
 const fewStreams = 4
 
-// onlyNew is the ID by which XREADGROUP asks for entries that nobody has got.
+// onlyNew represents XREADGROUP's ">", which asks for entries not yet delivered to the group.
 var onlyNew = streamlog.MaxID
 
-// look looks up the i-th stream and reads the ID behind which to read.
+// look looks up the i-th stream and parses the ID after which to read.
 func (p *readArgs) look(c *command.Ctx, i int) (from source, err error) {
 	k, text := c.Keys[i], c.Argv[p.id(i)]
 	if from.s, from.ok, err = read(c, k); err != nil {
@@ -182,12 +182,12 @@ func (p *readArgs) look(c *command.Ctx, i int) (from source, err error) {
 	return from, err
 }
 
-// hasBehind reports whether s has entries behind id.
+// hasBehind reports whether s has entries after id.
 func hasBehind(s streamlog.Stream, id streamlog.ID) bool {
 	return s.Len() > 0 && id.Less(s.LastID()) && id.Less(s.LastValidID())
 }
 
-// runXRead answers XREAD: the entries of streams behind IDs.
+// runXRead answers XREAD: each stream's entries after the given ID.
 func runXRead(c *command.Ctx) error {
 	p, err := parseRead(c, false)
 	if err != nil {
@@ -217,7 +217,7 @@ func runXRead(c *command.Ctx) error {
 	if r.end() {
 		return nil
 	}
-	if p.block && c.MayBlock() { // what "$" stands for now, it stands for when there is something
+	if p.block && c.MayBlock() { // resolve "$" now, so that the retry reads from the same ID
 		c.Argv = slices.Clone(c.Argv) // MONITOR shows what the client sent
 		for i, from := range streams {
 			if isMark(c.Argv[p.id(i)], '$') {
@@ -228,14 +228,14 @@ func runXRead(c *command.Ctx) error {
 	return p.wait(c, streams)
 }
 
-// wait ends a command that found nothing.
+// wait blocks a read that found nothing, or replies with null if it may not block.
 func (p *readArgs) wait(c *command.Ctx, streams []source) error {
 	if !p.block || !c.MayBlock() {
 		c.W.NullArray()
 		return nil
 	}
 	if wait := c.Resumed; wait != nil && wait.OnKeys() {
-		// Each new entry runs the commands of all idle consumers, so those who go on waiting should not allocate.
+		// Each new entry reruns the commands of all blocked consumers, so blocking again should not allocate.
 		wait.Keys.RetryAt = p.nextClaim(streams)
 		return wait
 	}

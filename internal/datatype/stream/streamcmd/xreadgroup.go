@@ -8,9 +8,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// runXReadGroup answers XREADGROUP: entries that nobody has got, which are the
-// consumer's from now on, or those that it has got already. With CLAIM, idle entries
-// of any consumer come before the new ones.
+// runXReadGroup answers XREADGROUP: undelivered entries, which become pending for the consumer, or its own pending
+// entries. With CLAIM, idle entries of any consumer come before the new ones.
 func runXReadGroup(c *command.Ctx) error {
 	p, err := parseRead(c, true)
 	if err != nil {
@@ -41,7 +40,7 @@ func runXReadGroup(c *command.Ctx) error {
 	return p.wait(c, streams)
 }
 
-// hasAny reports whether s has an entry that p's group has not got, or that p claims.
+// hasAny reports whether s has an entry not yet delivered to p's group, or one idle enough for CLAIM.
 func (p *readArgs) hasAny(s streamlog.Stream, now int64) bool {
 	g, _ := s.FindGroup(p.group)
 	return hasBehind(s, g.LastID()) || p.claim && p.firstClaim(g) <= now
@@ -59,7 +58,7 @@ func (p *readArgs) claimsAt(n streamlog.Nack) int64 {
 	return since + min(p.minIdle, never-since)
 }
 
-// firstClaim is claimsAt for the entry of g that has been idle longest.
+// firstClaim returns when the longest-idle entry of g can be claimed, in Unix milliseconds, or never.
 func (p *readArgs) firstClaim(g streamlog.Group) int64 {
 	for n := range g.Idle().All() {
 		return p.claimsAt(n)
@@ -86,7 +85,7 @@ type delivery struct {
 	c *command.Ctx
 	r reading
 
-	// Of the present stream.
+	// These fields describe the stream being served.
 	key  []byte
 	s    streamlog.Stream
 	g    streamlog.Group
@@ -94,8 +93,7 @@ type delivery struct {
 	owns bool // the consumer has become the owner of an entry, so an effect names it
 }
 
-// serve gives the consumer what there is for it in one stream, which is there
-// and has the group.
+// serve delivers the consumer's entries from one stream. The stream and the group must exist.
 func (d *delivery) serve(k keyspace.Key, after streamlog.ID) {
 	c := d.c
 	m, s, _, _ := mutate(c, k)
@@ -130,8 +128,8 @@ func (d *delivery) serve(k keyspace.Key, after streamlog.ID) {
 	}
 }
 
-// delivered notes that g has given out entries. The clients that wait to claim some have to learn when those
-// become idle, unless they are being served right now.
+// delivered records that g has delivered entries. It wakes clients blocked in XREADGROUP CLAIM, so that they learn when
+// those entries become idle, unless blocked clients are being served right now.
 func delivered(c *command.Ctx, m *keyspace.Mutable, g streamlog.Group) {
 	if g.Idle().InUse() && c.Resumed == nil {
 		m.Changed(1)
@@ -166,7 +164,7 @@ func (d *delivery) claimIdle() {
 			ids = append(ids, n.ID())
 		}
 	}
-	for _, id := range ids { // not earlier, because it changes the order
+	for _, id := range ids { // a second pass, because claiming reorders the idle index
 		n, _ := d.g.FindPending(id)
 		d.g.Give(id, n, d.to)
 		n.Set(now, oneMore(n.Count()))
@@ -174,7 +172,7 @@ func (d *delivery) claimIdle() {
 	}
 }
 
-// giveNew gives the consumer the entries behind the last one that the group has got.
+// giveNew delivers the entries after the group's last delivered ID to the consumer.
 func (d *delivery) giveNew() {
 	last := d.g.LastID()
 	if last == streamlog.MaxID {
@@ -208,7 +206,8 @@ func (d *delivery) reply(it *streamlog.Iter, idle int64, deliveries uint64) {
 	w.Int(int64(deliveries))
 }
 
-// own follows the change that has made n the consumer's.
+// own is called after n has been assigned to the consumer. It updates the consumer's active time and propagates an
+// XCLAIM.
 func (d *delivery) own(n streamlog.Nack) {
 	d.owns = true
 	d.to.SetActive(d.c.Now())
@@ -217,8 +216,7 @@ func (d *delivery) own(n streamlog.Nack) {
 	}
 }
 
-// advance notes that g has got the entry with this ID, which is behind all that
-// it had got.
+// advance moves g's last delivered ID forward to id, and updates its entries-read counter.
 func advance(s streamlog.Stream, g streamlog.Group, id streamlog.ID) {
 	switch read := g.EntriesRead(); {
 	case read != streamlog.Unknown && !g.LastID().Less(s.FirstID()) && !s.GapBehind(g.LastID()):
@@ -240,9 +238,8 @@ func give(g streamlog.Group, id streamlog.ID, o streamlog.Consumer, now int64) s
 	return n
 }
 
-// history answers with the entries behind an ID that the consumer has got and not
-// acknowledged; those that are gone have no fields. It reports whether it
-// delivered an entry again.
+// history replies with the consumer's pending entries that follow an ID. Deleted entries have no fields. It reports
+// whether it redelivered any entry.
 func (d *delivery) history(after streamlog.ID) (again bool) {
 	w, entries := d.c.W, d.s.Finder()
 	for pending := d.g.PendingOf(d.to, after.Next()); d.r.wants() && pending.Ok(); pending.Next() {

@@ -17,8 +17,8 @@ const (
 	errTrimStrategy = command.ReplyError("ERR syntax error, XTRIM must be called with a trimming strategy")
 )
 
-// What a trimming removes at most with "~" and without LIMIT: so many whole
-// blocks, or if these are not limited so many entries; in any case at most.
+// The default LIMIT of an approximate ("~") trim is trimBlocks full blocks, or trimEntries entries if blocks have no
+// entry limit. It never exceeds trimMost entries.
 const (
 	trimBlocks  = 100
 	trimEntries = 10_000
@@ -32,14 +32,14 @@ type trimArgs struct {
 	exact   bool // "=" was given
 	given   bool
 	limited bool // LIMIT was given
-	at      int  // the argument that is the threshold
+	at      int  // index of the threshold argument
 }
 
-// approximate reports whether what was trimmed hangs on the blocks.
+// approximate reports whether "~" was given, so that the result depends on block boundaries.
 func (t *trimArgs) approximate() bool { return t.given && t.Whole }
 
-// option reads one of MAXLEN|MINID [=|~] threshold, LIMIT count and the modes, the first
-// word of which is argument at, if it stands there.
+// option consumes one trim option, if it comes next: MAXLEN|MINID [=|~] threshold, LIMIT count, or a delete mode. at is
+// the index of the next argument.
 func (t *trimArgs) option(a *command.Args, argv [][]byte, at int) bool {
 	switch {
 	case a.Option("maxlen"):
@@ -138,8 +138,8 @@ func (t *trimArgs) trim(c *command.Ctx, s streamlog.Stream) int64 {
 	return t.trimAndPropagate(c, s)
 }
 
-// trimAndPropagate is trim with the effects in any case: an exact XTRIM for the oldest entries, XDEL for those
-// behind one that stays, and XACK for pending ones.
+// trimAndPropagate trims s and records the effects: an exact XTRIM for the oldest entries, XDEL for entries removed
+// after one that was kept, and XACK for pending entries.
 func (t *trimArgs) trimAndPropagate(c *command.Ctx, s streamlog.Stream) (removed int64) {
 	var holes, pending []streamlog.ID
 	switch t.mode {
@@ -166,7 +166,7 @@ func (t *trimArgs) trimAndPropagate(c *command.Ctx, s streamlog.Stream) (removed
 	return removed
 }
 
-// trimAcked removes only entries that no group needs. It also returns those that were behind an entry that stays.
+// trimAcked removes only entries that no group needs. holes are the removed IDs that follow an entry that was kept.
 func (t *trimArgs) trimAcked(c *command.Ctx, s streamlog.Stream) (removed int64, holes []streamlog.ID) {
 	trim, delivered, passed := t.Trim, deliveredToAll(s), false
 	if fromPrimary(c) {
@@ -184,15 +184,16 @@ func (t *trimArgs) trimAcked(c *command.Ctx, s streamlog.Stream) (removed int64,
 		}
 		return streamlog.Remove
 	})
-	// A group's lag relies on knowing of holes. Only Redis sends this mode, and it does not note them.
+	// Computing a group's lag relies on the max deleted ID covering all holes. A replayed ACKED trim can only come from
+	// Redis, which does not update that ID.
 	if n := len(holes); n > 0 && !fromPrimary(c) && s.MaxDeletedID().Less(holes[n-1]) {
 		s.SetMaxDeletedID(holes[n-1])
 	}
 	return removed, holes
 }
 
-// wasApproximate guesses whether Redis has put the length that a trimming with ACKED came to in place of "~" and a
-// limit. Then that length has to be reached. Otherwise Redis has ended with the first block that could not go as a
+// wasApproximate guesses whether a replayed ACKED trim was a "~" trim, which Redis rewrites to "MAXLEN = <resulting
+// length>". If so, we must reach that length. Otherwise Redis stopped at the first block that it could not remove
 // whole, even without "~".
 func (t *trimArgs) wasApproximate(s streamlog.Stream, delivered streamlog.ID) bool {
 	if !t.exact || t.ByID {

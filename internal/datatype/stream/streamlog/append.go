@@ -9,15 +9,14 @@ import (
 // bytes.
 const MaxEntry = 1 << 30
 
-// Limits are the sizes at which a new block is begun; 0 or less means none but
-// MaxEntry.
+// Limits are the sizes at which a new block is started. A value of 0 or less means no limit other than MaxEntry.
 type Limits struct {
 	Bytes   int
 	Entries int
 }
 
-// Append adds an entry. Its id is above LastID; pairs are its fields and values
-// by turns, at most MaxEntry bytes in all. Both are copied.
+// Append adds an entry. id must be above LastID. pairs holds alternating fields and values, at most MaxEntry bytes in
+// all, and is copied.
 func (s Stream) Append(id ID, pairs [][]byte, l Limits) {
 	payload := 0
 	for _, b := range pairs {
@@ -111,11 +110,11 @@ func (bs blocks) appendNode(id ID, pairs [][]byte) {
 	bs.r.tailKey, bs.r.tail = id, r
 }
 
-// masterInts is how many small integers a block of one entry has, besides the
-// numbers of fields and of elements: three at its head, three of the entry.
+// masterInts is the number of small integers in a block with one entry, not counting the field and element counts:
+// three in the header and three in the entry.
 const masterInts = 6
 
-// seal gives back what the last block doesn't need.
+// seal shrinks the last block to fit its contents.
 func (bs blocks) seal() {
 	if bs.r.tail == 0 {
 		return
@@ -127,7 +126,7 @@ func (bs blocks) seal() {
 	}
 }
 
-// hasFields reports whether pairs have the master's fields.
+// hasFields reports whether pairs has the same fields as the master (first) entry of the block lp.
 func hasFields(lp []byte, pairs [][]byte) bool {
 	n, p := listpack.GetInt(lp, listpack.Skip(lp, listpack.First(lp), 2))
 	if n != int64(len(pairs)/2) {

@@ -32,8 +32,7 @@ func (bs blocks) removeNode(key ID) {
 	bs.r.nodes.remove(bs.mem, key)
 }
 
-// put makes lp, which was a view of the block at slot before it was changed,
-// the contents of a block there again.
+// put stores the edited listpack lp at slot. It allocates a new block if editing has moved lp out of the old one.
 func (bs blocks) put(slot *uint64, lp []byte) {
 	r := offheap.Ref(*slot)
 	old := bs.mem.h.Space().Bytes(r, 1)

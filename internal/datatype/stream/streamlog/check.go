@@ -35,7 +35,7 @@ func (s Stream) Check() error {
 // audit is a Check under way.
 type audit struct {
 	s     Stream
-	bytes uint64 // of the blocks seen
+	bytes uint64 // total size of the blocks seen so far
 }
 
 func (c *audit) block(r offheap.Ref) { c.bytes += uint64(c.s.h.Size(r)) }

@@ -6,8 +6,8 @@ import "sigrun/internal/sys/offheap"
 // reference, so it is valid for any stream after any change.
 type DefragCursor struct {
 	group int // 0: the stream itself; n: its n-th group
-	part  int // of the stream or of the group
-	from  ID  // in the tree of that part
+	part  int // one of the part constants, for the stream or the group
+	from  ID  // where to resume in that part's tree
 }
 
 // The parts of a stream itself.
@@ -16,7 +16,7 @@ const (
 	partProducers
 )
 
-// The parts of a group. Each consumer is one.
+// The parts of a group. Each consumer is a part, from partFirstConsumer on.
 const (
 	partPending = iota
 	partReleased
@@ -24,8 +24,8 @@ const (
 	partFirstConsumer
 )
 
-// Defrag offers the blocks of s, except for its root, to m, from c on, until m is spent.
-// It always advances, and reports whether it reached the end. s must not be frozen.
+// Defrag lets m move the blocks of s, except for its root, from c on, until m's budget is spent. It always advances,
+// and reports whether it reached the end. s must not be frozen.
 func (c *DefragCursor) Defrag(m *offheap.Mover, s Stream) (done bool) {
 	w := defragWalk{c, m, s}
 	for c.group <= s.Groups() {
@@ -57,7 +57,7 @@ type defragWalk struct {
 	s  Stream
 }
 
-// move offers the block at ref, if there is one.
+// move defragments the block at *ref, if any, and updates *ref.
 func (w defragWalk) move(ref *offheap.Ref) {
 	if *ref != 0 {
 		*ref = w.m.Move(*ref, offheap.Values)
@@ -104,7 +104,7 @@ func (w defragWalk) moveEntries(slot *uint64) {
 
 func (w defragWalk) moveBlock(slot *uint64) { w.move((*offheap.Ref)(slot)) }
 
-// moveProducer offers a producer with all its records, of which there are MaxRecords at most.
+// moveProducer defragments a producer and all its records, of which there are at most MaxRecords.
 func (w defragWalk) moveProducer(slot *uint64) {
 	w.moveBlock(slot)
 	p := w.s.arena().producer(offheap.Ref(*slot))
@@ -112,15 +112,15 @@ func (w defragWalk) moveProducer(slot *uint64) {
 	w.wholeTree(&p.byAge, nil)
 }
 
-// wholeTree is tree without regard to the cursor and the budget.
+// wholeTree defragments all of t, ignoring the cursor and the budget.
 func (w defragWalk) wholeTree(t *tree, value valueMover) {
 	w.at = new(DefragCursor)
 	for !w.tree(t, value) {
 	}
 }
 
-// maxMovedPending is the most pending entries of a consumer whose own block may move. Each of
-// them refers to that block, and all have to follow within one slice.
+// maxMovedPending is the most pending entries that a consumer can have for its block to be moved. Each entry points to
+// that block, and all must be updated in one step.
 const maxMovedPending = 512
 
 func (w defragWalk) moveConsumer(g Group, ref *offheap.Ref) {
@@ -135,15 +135,15 @@ func (w defragWalk) moveConsumer(g Group, ref *offheap.Ref) {
 	}
 }
 
-// valueMover offers the block that an entry of a tree refers to.
+// valueMover defragments the block that an entry of a tree refers to.
 type valueMover func(w defragWalk, slot *uint64)
 
-// tree offers the blocks of t. value is nil if its entries have no blocks of their own.
+// tree defragments the blocks of t. value is nil if its entries have no blocks of their own.
 func (w defragWalk) tree(t *tree, value valueMover) (done bool) {
 	return t.height == 0 || w.node(&t.top, t.height, value)
 }
 
-// node offers the node at ref and what lies below it, from the cursor's ID on.
+// node defragments the subtree at ref, from the cursor's ID on.
 func (w defragWalk) node(ref *offheap.Ref, height uint64, value valueMover) (done bool) {
 	w.move(ref)
 	if height == 1 && value == nil {

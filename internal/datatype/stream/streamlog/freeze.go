@@ -10,57 +10,54 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Frozen is a stream as it was at one moment, while the stream goes on changing. The
-// numbers of the stream, its groups and consumers are copied when it is frozen; blocks
-// of entries and pending entries, of which there may be many, stay where they are: they
-// are the past of their trees.
+// Frozen is a snapshot of a stream that keeps changing. Freeze copies the metadata of the stream, its groups and its
+// consumers. Blocks of entries and pending entries, of which there may be many, are copied only before they change.
 //
-// They are returned in the order of an RDB file, or of commands. Finish each part
-// before asking for the next.
+// The Next methods return them in the order of an RDB file, or of commands. Finish each part before asking for the
+// next.
 //
-// The methods take the heap of the stream's current owner. A change of the stream finds
-// its Frozen by the heap's Saving.
+// The methods take the heap of the stream's current owner. Writers find the stream's Frozen through Heap.Saving.
 type Frozen struct {
-	// What the methods of Stream with these names answered.
+	// The stream's metadata at the freeze.
 	Len, Added, Nodes          uint64
 	LastID, FirstID, MaxDelete ID
-	// Groups are those that there were, by name.
+	// Groups are the groups at the freeze, sorted by name.
 	Groups []FrozenGroup
-	// Producers is what Producers.Summary answered.
+	// Producers is the producer summary at the freeze.
 	Producers Summary
 
 	ref       offheap.Ref
 	nodes     past
-	producers past       // a word that is noted is 1 more than an index of copies
-	copies    []Producer // of those that have changed
+	producers past       // a preserved entry holds its index in copies, plus 1
+	copies    []Producer // old versions of the producers changed since the freeze
 }
 
-// FrozenGroup is a group as it was.
+// FrozenGroup is a consumer group as of the freeze.
 type FrozenGroup struct {
 	Name        []byte
 	LastID      ID
 	EntriesRead int64
 	Pending     uint64
 	Released    uint64
-	Consumers   []FrozenConsumer // by name
+	Consumers   []FrozenConsumer // sorted by name
 
-	ref      offheap.Ref // the group's block; 0 once it is another's
-	ours     offheap.Ref // the block of a group that was removed meanwhile
+	ref      offheap.Ref // the live group's block; 0 once the group is removed
+	ours     offheap.Ref // the block of a removed group, which the snapshot must free
 	pending  past
-	released past // a 1 precedes the words that are noted
+	released past // a preserved entry holds a 1, followed by the ID
 }
 
-// FrozenConsumer is a consumer as it was.
+// FrozenConsumer is a consumer as of the freeze.
 type FrozenConsumer struct {
 	Name         []byte
 	Seen, Active int64
 	Pending      uint64
 
-	ref     offheap.Ref // the consumer's block; 0 once it is another's
+	ref     offheap.Ref // the live consumer's block; 0 once the consumer is removed
 	pending past
 }
 
-// Identity is what a heap's Saving is asked for.
+// Identity returns the key under which Heap.Saving looks up this stream.
 func (s Stream) Identity() unsafe.Pointer { return unsafe.Pointer(s.r) }
 
 // Freeze starts saving the stream with root ref, which must not be frozen. From then
@@ -103,7 +100,7 @@ func (f *FrozenGroup) begin(g Group) {
 		f.released.begin(g.s.arena(), &q.released, sumOfID)
 	}
 	f.pending.begin(g.s.arena(), &g.p.pending, sumOfNack)
-	var names []byte // one block, or a few, for all: there may be thousands
+	var names []byte // shared buffer, because there may be thousands of consumers
 	for i := range f.Consumers {
 		c := g.Consumer(i)
 		from := len(names)
@@ -125,8 +122,7 @@ func (f *FrozenGroup) findConsumer(name []byte) (i int, ok bool) {
 	return sort.Find(len(f.Consumers), func(i int) int { return bytes.Compare(name, f.Consumers[i].Name) })
 }
 
-// NextNode calls visit as EachNode would have for the next block; ok is false if
-// there is none left.
+// NextNode calls visit with the key and listpack of the snapshot's next block. ok is false if there is none left.
 func (f *Frozen) NextNode(h *offheap.Heap, visit func(key ID, lp []byte)) (ok bool) {
 	s := Open(h, f.ref)
 	key, words, noted, ok := f.nodes.next(s.arena())
@@ -195,16 +191,16 @@ func (f *Frozen) NextProducer(h *offheap.Heap) (p Producer, ok bool) {
 	return a.copyProducer(offheap.Ref(words[0])), true
 }
 
-// FindPending is a pending entry of group g, none of which NextPending has been
-// asked for.
+// FindPending returns the delivery time and count that a pending entry of group g had at the freeze. NextPending must
+// not have been called for that group.
 func (f *Frozen) FindPending(h *offheap.Heap, g int, id ID) (ms int64, count uint64) {
 	w, ok := f.Groups[g].pending.find(Open(h, f.ref).arena(), id)
 	invariant.Assert(ok, "an entry of a consumer that was not pending")
 	return int64(w[nackTime]), w[nackCount]
 }
 
-// Close frees about n blocks of what was kept, given out or not, and reports whether
-// nothing is left; the stream isn't frozen any more then.
+// Close frees about n of the blocks preserved for the snapshot, whether or not they were read. It reports whether all
+// are freed, which unfreezes the stream.
 func (f *Frozen) Close(h *offheap.Heap, n int) (done bool) {
 	s := Open(h, f.ref)
 	nothing := func([]uint64) {}

@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/testkit/heaptest"
 )
 
-// saving is a frozen stream, and what was given out of it.
+// saving is a stream's snapshot and what has been read from it so far.
 type saving struct {
 	h         *offheap.Heap
 	f         *Frozen
@@ -82,7 +82,7 @@ func of(s *saving) phase {
 	return of
 }
 
-// state is what a saving of s is to give out.
+// state returns what a snapshot of s must yield.
 func state(s Stream, byEntry bool) []string {
 	w := &saving{}
 	s.EachNode(func(key ID, lp []byte) { w.add("%v %x", key, lp) })
@@ -170,7 +170,7 @@ func TestFreeze(t *testing.T) {
 			}
 			s = nil
 		}
-		actions["lower"] = func(t *rapid.T) { // IDs that were there may come again
+		actions["lower"] = func(t *rapid.T) { // lowers the last ID, so that old IDs can be reused
 			all := m.entries(ID{}, MaxID)
 			for _, e := range all[rapid.IntRange(0, len(all)).Draw(t, "from"):] {
 				m.stream().Delete(e.id)
@@ -179,7 +179,7 @@ func TestFreeze(t *testing.T) {
 			m.last = m.stream().Top()
 			m.stream().SetLastID(m.last)
 		}
-		actions["copy"] = func(t *rapid.T) { // and the old one is deleted while it is saved
+		actions["copy"] = func(t *rapid.T) { // the original is deleted while it is being saved
 			ref := m.stream().Copy(h)
 			for s != nil {
 				if s.step(t) {
@@ -201,7 +201,7 @@ func TestFreeze(t *testing.T) {
 		m.compare(t, ID{}, MaxID)
 		Free(h, m.ref)
 		if n := h.Used(); n != 0 {
-			t.Fatalf("%d bytes are left", n)
+			t.Fatalf("%d bytes leaked", n)
 		}
 	})
 }
@@ -223,7 +223,7 @@ func TestFreezeCopiesLittle(t *testing.T) {
 	s.Trim(Trim{MaxLen: 50})
 	s.RemoveGroup([]byte("g"))
 	if n := h.Used() - used; n > 50_000 {
-		t.Errorf("%d bytes more", n)
+		t.Errorf("the heap grew by %d bytes, want at most 50000", n)
 	}
 	for !w.step(t) {
 	}
@@ -232,12 +232,11 @@ func TestFreezeCopiesLittle(t *testing.T) {
 	}
 	Free(h, ref)
 	if n := h.Used(); n != 0 {
-		t.Errorf("%d bytes are left", n)
+		t.Errorf("%d bytes leaked", n)
 	}
 }
 
-// changes are all that a stream can suffer while it is saved, of the one that
-// TestFreezeAtEachStep makes.
+// changes lists every kind of change that TestFreezeAtEachStep makes to its stream during a save.
 var changes = map[string]func(s Stream, g Group, a, b Consumer){
 	"append":       func(s Stream, _ Group, _, _ Consumer) { s.Append(ID{100, 1}, pairsOf(1), Limits{}) },
 	"append block": func(s Stream, _ Group, _, _ Consumer) { s.Append(ID{100, 1}, pairsOf(1), Limits{Entries: 1}) },
@@ -328,7 +327,7 @@ func TestFreezeAtEachStep(t *testing.T) {
 				}
 				Free(h, ref)
 				if n := h.Used(); n != 0 {
-					t.Fatalf("%s after %d steps: %d bytes are left", name, at, n)
+					t.Fatalf("%s after %d steps: %d bytes leaked", name, at, n)
 				}
 			}
 		}

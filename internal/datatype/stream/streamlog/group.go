@@ -11,10 +11,10 @@ type group struct {
 	label
 	last      ID
 	read      int64
-	pending   tree // words: as Nack
+	pending   tree // ID → nackWords words of delivery state
 	consumers names
-	stamp     uint64      // of the last delivery
-	queues    offheap.Ref // 0 until the group needs them
+	stamp     uint64      // sequence number of the last delivery
+	queues    offheap.Ref // 0 until the group needs a queues block
 }
 
 // consumer is the block of a consumer.
@@ -22,7 +22,7 @@ type consumer struct {
 	label
 	seen    int64
 	active  int64
-	pending tree // no words
+	pending tree // a set of IDs, without values
 }
 
 // Group is a view of a group.
@@ -98,8 +98,8 @@ func (s Stream) dropGroup(i int) {
 	s.arena().free(r)
 }
 
-// freeSome gives back up to about n blocks of g and returns how many it could
-// have given back more; above 0 if all is gone but g's own block.
+// freeSome frees up to about n blocks of g and returns the unused part of n. A positive result means that only g's own
+// block is left.
 func (g Group) freeSome(n int) int {
 	a := g.s.arena()
 	n = g.p.pending.dropSome(a, n)
@@ -137,7 +137,7 @@ func (g Group) copyTo(c Stream) {
 	}
 	for p := g.PendingFrom(ID{}); p.Ok(); p.Next() {
 		if n := p.Nack(); !n.Released() {
-			to.p.stamp = n.w[nackOwner]>>offheap.RefBits - 1 // so that the copy gets the same
+			to.p.stamp = n.w[nackOwner]>>offheap.RefBits - 1 // AddPending then reproduces n's stamp
 			to.AddPending(n.id, moved[n.owner()], n.Time(), n.Count())
 		}
 	}
@@ -150,16 +150,16 @@ func (g Group) copyTo(c Stream) {
 // Name is a view of g's name.
 func (g Group) Name() []byte { return g.s.arena().nameOf(g.ref) }
 
-// LastID is the ID of the last entry that was given out.
+// LastID is the ID of the last entry delivered to the group.
 func (g Group) LastID() ID { return g.p.last }
 
-// SetLastID sets what LastID answers.
+// SetLastID sets the group's last delivered ID.
 func (g Group) SetLastID(id ID) { g.p.last = id }
 
-// EntriesRead is how many entries were given out, or Unknown.
+// EntriesRead is the number of entries that the group has read, or Unknown.
 func (g Group) EntriesRead() int64 { return g.p.read }
 
-// SetEntriesRead sets what EntriesRead answers.
+// SetEntriesRead sets the group's entries-read counter.
 func (g Group) SetEntriesRead(n int64) { g.p.read = n }
 
 // Consumers is the number of consumers.
@@ -221,7 +221,7 @@ func (g Group) RemoveConsumer(name []byte) (pending uint64, ok bool) {
 	return pending, true
 }
 
-// Never is the time of what has not happened.
+// Never is the timestamp of an event that has not happened.
 const Never = -1
 
 // Name is a view of c's name.
@@ -233,17 +233,17 @@ func (c Consumer) Same(o Consumer) bool { return c.ref == o.ref }
 // Seen is when c last tried to read, Unix milliseconds.
 func (c Consumer) Seen() int64 { return c.p.seen }
 
-// SetSeen sets what Seen answers.
+// SetSeen sets when c last tried to read, in Unix milliseconds.
 func (c Consumer) SetSeen(ms int64) { c.p.seen = ms }
 
-// Active is when c last got something, Unix milliseconds, or Never.
+// Active is when c last received an entry, in Unix milliseconds, or Never.
 func (c Consumer) Active() int64 { return c.p.active }
 
-// SetActive sets what Active answers.
+// SetActive sets when c last received an entry, in Unix milliseconds.
 func (c Consumer) SetActive(ms int64) { c.p.active = ms }
 
 // Pending is the number of entries that c has got and not acknowledged.
 func (c Consumer) Pending() uint64 { return c.p.pending.count }
 
-// Pending is the number of entries that were given out and not acknowledged.
+// Pending is the number of entries that were delivered and not acknowledged.
 func (g Group) Pending() uint64 { return g.p.pending.count }

@@ -22,7 +22,7 @@ func (a ID) Less(b ID) bool { return a.Ms < b.Ms || a.Ms == b.Ms && a.Seq < b.Se
 // IsZero reports whether a is the zero ID.
 func (a ID) IsZero() bool { return a.Ms|a.Seq == 0 }
 
-// Next is the ID after a; that of the highest one is the zero ID.
+// Next returns the ID after a. MaxID wraps around to zero.
 func (a ID) Next() ID {
 	a.Seq++
 	if a.Seq == 0 {
@@ -31,7 +31,7 @@ func (a ID) Next() ID {
 	return a
 }
 
-// Prev is the ID before a; that of the zero ID is the highest one.
+// Prev returns the ID before a. Zero wraps around to MaxID.
 func (a ID) Prev() ID {
 	if a.Seq == 0 {
 		a.Ms--

@@ -13,8 +13,8 @@ type Iter struct {
 	open   bool // scan is in a block
 	node   cursor
 	scan   scan
-	pos    listpack.Pos // of the next pair of the current entry
-	field  listpack.Pos // of the master's field that belongs to it
+	pos    listpack.Pos // position of the current entry's next pair
+	field  listpack.Pos // position of that pair's field name in the master entry
 }
 
 // Range goes from lo to hi, both included, or with back set from hi to lo.
@@ -58,7 +58,7 @@ func (it *Iter) Next() bool {
 	return false
 }
 
-// turn goes to the next block, if there is more than one.
+// turn moves to the next block in the iterator's direction. It does nothing for an iterator over a single block.
 func (it *Iter) turn() {
 	switch {
 	case !it.node.ok():
@@ -154,9 +154,8 @@ func (s Stream) EachNode(f func(key ID, lp []byte)) {
 // nodesCounted is how many blocks RadixNodes looks at, at most.
 const nodesCounted = 10_000
 
-// RadixNodes is how many nodes a radix tree of bytes has that holds the keys of
-// the blocks, runs of bytes without a fork being one node. Of more than nodesCounted
-// blocks it is an estimate.
+// RadixNodes returns the node count of a path-compressed radix tree over the block keys, for XINFO's radix-tree-nodes.
+// Above nodesCounted blocks it is an estimate.
 func (s Stream) RadixNodes() uint64 {
 	n := s.r.nodes.count
 	if n == 0 {
@@ -185,15 +184,15 @@ func (s Stream) RadixNodes() uint64 {
 	return total
 }
 
-// forks counts the forks of a radix tree and the runs before them. Its stack are
-// the depths of those that are not complete.
+// forks counts the branching nodes of a radix tree and the compressed paths above them. stack holds the depths of the
+// branching nodes that are still open.
 type forks struct {
 	stack [idSize + 1]int
 	n     int
 }
 
-// add goes on to a key that has depth bytes in common with the one before it,
-// none being -1, and returns how many nodes are complete.
+// add advances to a key that shares depth bytes with the previous key, or to the end if depth is -1. It returns the
+// number of nodes that this completes.
 func (f *forks) add(depth int) (nodes uint64) {
 	for f.n > 0 && f.stack[f.n-1] > depth {
 		f.n--
@@ -228,7 +227,7 @@ func (s Stream) Top() ID {
 // Stream.Finder, and is valid until entries are added or removed.
 type Finder struct {
 	it   Iter
-	some bool // it stands at an entry
+	some bool // the iterator is at an entry
 }
 
 // Finder returns a Finder.

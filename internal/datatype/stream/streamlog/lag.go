@@ -19,7 +19,7 @@ func (s Stream) EntriesUpTo(id ID) int64 {
 	case r.last.Less(id):
 		return Unknown
 	}
-	if r.deleted.IsZero() || r.deleted.Less(r.first) { // no gap among those that are there
+	if r.deleted.IsZero() || r.deleted.Less(r.first) { // no holes among the remaining entries
 		switch {
 		case id.Less(r.first):
 			return int64(r.added - r.length)
@@ -30,7 +30,7 @@ func (s Stream) EntriesUpTo(id ID) int64 {
 	return Unknown
 }
 
-// GapBehind reports whether an entry with ID from or above was deleted by itself.
+// GapBehind reports whether an entry with an ID of at least from was deleted individually, as by XDEL.
 func (s Stream) GapBehind(from ID) bool {
 	return s.r.length > 0 && !s.r.deleted.IsZero() && !s.r.deleted.Less(from)
 }

@@ -7,12 +7,11 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// ErrBlock is the error of a block of entries that no server makes.
+// ErrBlock reports a malformed block of entries.
 var ErrBlock = errors.New("damaged block of stream entries")
 
-// AddNode adds a copy of a block of entries that an RDB file held, with the ID of
-// its first entry, behind those already there. lp may be anything: it is checked.
-// The length grows, and LastID becomes that of the last entry.
+// AddNode validates a block of entries from an RDB file and appends a copy. key is the ID of its first entry. It
+// updates the stream's length and LastID.
 func (s Stream) AddNode(key ID, lp []byte) error {
 	if !s.r.last.Less(key) {
 		return ErrBlock
@@ -82,7 +81,7 @@ func (c *checker) int() int64 {
 	return e.Int
 }
 
-// elements takes n elements, at most as many as there are.
+// elements skips n elements, and sets c.bad if there are fewer.
 func (c *checker) elements(n int64) {
 	c.bad = c.bad || n < 0
 	for ; n > 0 && !c.bad; n-- {
@@ -94,11 +93,11 @@ func (c *checker) elements(n int64) {
 	}
 }
 
-// entry takes an entry.
+// entry validates and consumes one entry. width is the master entry's field count.
 func (c *checker) entry(key ID, width int64) (id ID, deleted bool) {
 	at := c.pos
 	flags := c.int()
-	if !c.bad && c.lp[at] > 0x7f { // in more bytes than need be: it would shrink when the entry is deleted
+	if !c.bad && c.lp[at] > 0x7f { // flags must take one byte, because deletion rewrites them in place
 		c.bad = true
 	}
 	id = key.plus(c.int(), c.int())
@@ -128,7 +127,8 @@ func AppendGroup(s Stream, name []byte, last ID, read int64) Group {
 // SortGroups ends a series of AppendGroup.
 func SortGroups(s Stream) Order { return s.r.groups.sort(s.arena()) }
 
-// AppendConsumer is like AppendGroup. seen is in Unix milliseconds.
+// AppendConsumer adds a consumer after the others, whatever its name. Call SortConsumers before any lookup. seen is in
+// Unix milliseconds.
 func AppendConsumer(g Group, name []byte, seen int64) Consumer {
 	return insertConsumer(g, g.Consumers(), name, seen)
 }
@@ -136,8 +136,8 @@ func AppendConsumer(g Group, name []byte, seen int64) Consumer {
 // SortConsumers ends a series of AppendConsumer.
 func SortConsumers(g Group) Order { return g.p.consumers.sort(g.s.arena()) }
 
-// AddLoose adds an entry, not pending yet, to those pending in g, for Take to give it
-// to a consumer. ok is false if it already exists.
+// AddLoose adds a pending entry without an owner during loading; Take assigns it later. ok is false if it already
+// exists.
 func (g Group) AddLoose(id ID, ms int64, count uint64) (ok bool) {
 	if _, there := g.FindPending(id); there {
 		return false
@@ -159,7 +159,7 @@ func (g Group) Take(id ID, c Consumer) (ok bool) {
 	return true
 }
 
-// Take is Group.Take for a released entry.
+// Take marks an entry that AddLoose added as released. ok is false if it is missing or already assigned.
 func (r Released) Take(id ID) (ok bool) {
 	n, there := r.g.FindPending(id)
 	if !there || !n.loose() {

@@ -63,8 +63,7 @@ func (m *model) entries(lo, hi ID) (all []modelEntry) {
 	return all
 }
 
-// add decides by itself only about the number of entries: the stream's limit of
-// bytes is none.
+// add appends an entry. The model starts new blocks by entry count only, because the stream has no byte limit here.
 func (m *model) add(id ID, pairs []string) {
 	e := modelEntry{id: id, pairs: pairs}
 	if n := len(m.nodes); n > 0 && len(m.nodes[n-1]) < m.limits.Entries {
@@ -120,7 +119,7 @@ func (m *model) trim(t Trim) (removed int64) {
 	return removed
 }
 
-// compare wants the stream to hold what the model holds, both ways.
+// compare checks the stream against the model, iterating in both directions.
 func (m *model) compare(t *rapid.T, lo, hi ID) {
 	s := m.stream()
 	if err := s.Check(); err != nil {
@@ -145,7 +144,7 @@ func (m *model) compare(t *rapid.T, lo, hi ID) {
 			}
 		}
 		if it.Next() {
-			t.Fatalf("back %v: %v is too many", back, it.ID())
+			t.Fatalf("back %v: got the extra entry %v, want the end", back, it.ID())
 		}
 		slices.Reverse(want)
 	}
@@ -176,7 +175,7 @@ func (m *model) compareFinder(t *rapid.T, all []modelEntry) {
 			}
 			if ok {
 				if _, v := it.Pair(); id == e.id && string(listpack.AppendText(nil, v)) != e.pairs[1] {
-					t.Fatalf("%v: %v", id, v)
+					t.Fatalf("value of %v = %v, want %q", id, v, e.pairs[1])
 				}
 			}
 		}
@@ -305,7 +304,7 @@ func (m *model) actions() map[string]func(*rapid.T) {
 		"delete": func(t *rapid.T) {
 			id := m.someID(t)
 			if got, want := m.stream().Delete(id), m.remove(id); got != want {
-				t.Fatalf("delete %v: %v", id, got)
+				t.Fatalf("Delete(%v) = %v, want %v", id, got, want)
 			}
 		},
 		"trim": func(t *rapid.T) {
@@ -331,7 +330,7 @@ func (m *model) actions() map[string]func(*rapid.T) {
 	}
 }
 
-// someID is often one that is there.
+// someID draws an ID, often that of an existing entry.
 func (m *model) someID(t *rapid.T) ID {
 	all := m.entries(ID{}, MaxID)
 	if len(all) == 0 || rapid.IntRange(0, 3).Draw(t, "any") == 0 {
@@ -346,12 +345,12 @@ func (m *model) group(t *rapid.T) {
 	if m.groups[name] == nil {
 		m.groups[name] = &modelGroup{pending: map[ID]modelNack{}}
 		if _, ok := s.AddGroup(nameOf(name), ID{}, 0); !ok {
-			t.Fatal("not added")
+			t.Fatal("AddGroup rejected a new group")
 		}
 	} else if rapid.IntRange(0, 4).Draw(t, "remove") == 0 {
 		delete(m.groups, name)
 		if !s.RemoveGroup(nameOf(name)) {
-			t.Fatal("not removed")
+			t.Fatal("RemoveGroup did not find an existing group")
 		}
 	}
 }
@@ -372,7 +371,7 @@ func (m *model) consumer(t *rapid.T) {
 		if !there {
 			want.consumers = slices.Insert(want.consumers, i, name)
 			if _, ok := g.AddConsumer(nameOf(name), 5); !ok {
-				t.Fatal("not added")
+				t.Fatal("AddConsumer rejected a new consumer")
 			}
 			return
 		}
@@ -433,7 +432,7 @@ func (m *model) ack(t *rapid.T) {
 			delete(want.pending, id)
 		}
 		if g.Ack(ID{1 << 60, 1}) {
-			t.Fatal("what is not there was pending")
+			t.Fatal("Ack of an unknown ID = true, want false")
 		}
 	})
 }
@@ -455,7 +454,7 @@ func TestModel(t *testing.T) {
 			}
 		}
 		if n := h.Used(); n != 0 {
-			t.Fatalf("%d bytes are left", n)
+			t.Fatalf("%d bytes leaked", n)
 		}
 	})
 }

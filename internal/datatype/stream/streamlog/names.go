@@ -8,9 +8,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// names is a list of blocks with a name, in the order of the names: a block of
-// refs. Each named block begins with a label. It is part of the block of its
-// owner.
+// names is an off-heap array of refs to named blocks (groups or consumers), sorted by name. Each named block begins
+// with a label. The struct is embedded in its owner's block.
 type names struct {
 	list    offheap.Ref
 	n, room uint32
@@ -18,7 +17,7 @@ type names struct {
 
 // label is the beginning of a block with a name.
 type label struct {
-	off, len uint32 // of the name in the block
+	off, len uint32 // the name's byte range in the block
 }
 
 func (a arena) nameOf(r offheap.Ref) []byte {
@@ -27,7 +26,7 @@ func (a arena) nameOf(r offheap.Ref) []byte {
 	return unsafe.Slice((*byte)(unsafe.Add(p, l.off)), l.len)
 }
 
-// newNamed is a block of size bytes, which begin with a label, and a name behind.
+// newNamed allocates a block for a struct of size bytes that begins with a label, and stores name after the struct.
 func (a arena) newNamed(size int, name []byte) offheap.Ref {
 	r := a.alloc(size + len(name))
 	*(*label)(a.h.Ptr(r)) = label{uint32(size), uint32(len(name))}
@@ -84,7 +83,7 @@ type Order uint8
 // The results of sorting.
 const (
 	Ordered   Order = iota
-	Unordered       // but no longer
+	Unordered       // the names were out of order, and are now sorted
 	Duplicate       // a name occurs twice, so the stream must be freed
 )
 

@@ -13,24 +13,24 @@ const (
 // Elements of an entry besides fields and values.
 const (
 	extraSame  = 3 // flags, ms, seq
-	extraOther = 4 // and the number of fields
+	extraOther = 4 // flags, ms, seq, number of fields
 )
 
 // scan goes through the entries of a block, forwards or backwards.
 type scan struct {
 	lp     []byte
-	key    ID           // of the master
-	fields listpack.Pos // the master's first
-	width  int          // how many fields it has
-	start  listpack.Pos // of the first entry
+	key    ID           // the master entry's ID
+	fields listpack.Pos // position of the master entry's first field
+	width  int          // the master entry's field count
+	start  listpack.Pos // position of the first entry
 	pos    listpack.Pos // where the next entry begins; End behind the last
 
 	// The entry that was read last.
-	at    listpack.Pos // its flags
+	at    listpack.Pos // position of the entry's flags
 	flags int64
 	id    ID
 	count int          // pairs of fields and values
-	body  listpack.Pos // behind its head
+	body  listpack.Pos // position of the entry's first field or value
 }
 
 // openScan begins in front of the first entry.
@@ -38,7 +38,7 @@ func openScan(lp []byte, key ID) (c scan) {
 	c.lp, c.key = lp, key
 	n, p := listpack.GetInt(lp, listpack.Skip(lp, listpack.First(lp), 2))
 	c.fields, c.width = p, int(n)
-	c.start = listpack.Skip(lp, p, c.width+1) // and the 0 behind them
+	c.start = listpack.Skip(lp, p, c.width+1) // skip the master fields and their terminating 0
 	c.pos = c.start
 	return c
 }
@@ -97,16 +97,14 @@ func (c *scan) prev() bool {
 
 func (c *scan) isDeleted() bool { return c.flags&entryDeleted != 0 }
 
-// counts are the numbers of entries of a block that are there, and of those that
-// are deleted.
+// counts returns the numbers of live and deleted entries in a block.
 func counts(lp []byte) (entries, deleted int64) {
 	entries, p := listpack.GetInt(lp, listpack.First(lp))
 	deleted, _ = listpack.GetInt(lp, p)
 	return entries, deleted
 }
 
-// addCounts adds to the numbers that counts returns. The result may lie
-// elsewhere.
+// addCounts adjusts a block's counts of live and deleted entries. It may reallocate lp.
 func addCounts(lp []byte, entries, deleted int64) []byte {
 	n, d := counts(lp)
 	p := listpack.First(lp)
@@ -119,7 +117,7 @@ func addCounts(lp []byte, entries, deleted int64) []byte {
 	return lp
 }
 
-// setInt writes n in the place of an integer. The result may lie elsewhere.
+// setInt replaces the integer at p with n. It may reallocate lp.
 func setInt(lp []byte, p listpack.Pos, n int64) []byte {
 	if uint64(n) < 128 && lp[p] < 128 { // one byte, as before
 		lp[p] = byte(n)

@@ -2,24 +2,23 @@ package streamlog
 
 import "sigrun/internal/base/invariant"
 
-// past is a tree as it was at one moment, while the tree goes on changing: it is
-// given out from the first ID to the last. Whoever changes an entry, or adds or
-// removes one, notes before what was there, unless that was given out already or
-// noted before. What is noted goes into a tree of its own, so that both together,
-// the noted one first, tell how it was; and they are in order by themselves.
+// past is a copy-on-write snapshot of a tree, read once in ID order. Before a writer adds, changes or removes an entry,
+// it records the old state in a second tree, unless that ID was already read or recorded. Overlaying the second tree on
+// the live one gives the original contents.
 //
-// The blocks of the other tree count as the stream's until it is saved.
+// The blocks of the second tree count towards the stream's size until the save ends.
 type past struct {
-	live *tree  // nil once it is gone, when all is noted
-	kept tree   // as live, with at least one word; the first is 0 for an ID that was not there
-	at   ID     // what is below has been given out
-	end  ID     // the last that was there
-	left uint64 // how many are still to be given out; 0: no notes are taken
+	live *tree // nil once the tree is freed and all its entries are in kept
+	// kept holds the old versions of changed entries. Each has at least one word, and a first word of 0 means that the
+	// ID did not exist.
+	kept tree
+	at   ID     // all lower IDs have been read
+	end  ID     // the highest ID at the freeze
+	left uint64 // entries still to be read; at 0, writers preserve nothing
 	sums []uint64
 }
 
-// begin makes p the past of t from now on. In builds with invariants sum is a
-// checksum of an entry.
+// begin starts a snapshot of t. Invariant builds call sum to checksum each entry.
 func (p *past) begin(a arena, t *tree, sum func(id ID, words []uint64) uint64) {
 	*p = past{live: t, left: t.count}
 	if last := t.seekBack(a, MaxID); last.ok() {
@@ -32,7 +31,7 @@ func (p *past) begin(a arena, t *tree, sum func(id ID, words []uint64) uint64) {
 	}
 }
 
-// needs reports whether what was at id is to be noted before it changes.
+// needs reports whether the old state of id must be preserved before it changes.
 func (p *past) needs(a arena, id ID) bool {
 	if p.left == 0 || id.Less(p.at) || p.end.Less(id) {
 		return false
@@ -41,15 +40,15 @@ func (p *past) needs(a arena, id ID) bool {
 	return !noted
 }
 
-// note notes that an entry with these words, the first of which is not 0, was at
-// id, or nothing if there are none. It is needed.
+// note preserves the old words of id, of which the first must not be 0. Passing no words records that id did not exist.
+// Call it only if needs returned true.
 func (p *past) note(a arena, width int, id ID, words ...uint64) {
 	w := p.kept.insert(a, width, id)
 	clear(w)
 	copy(w, words)
 }
 
-// find is the entry that was at id.
+// find returns the words that id had at the freeze.
 func (p *past) find(a arena, id ID) (words []uint64, ok bool) {
 	if words, ok = p.kept.find(a, id); ok {
 		return words, words[0] != 0
@@ -57,8 +56,8 @@ func (p *past) find(a arena, id ID) (words []uint64, ok bool) {
 	return p.live.find(a, id)
 }
 
-// next gives out the next entry. noted is set if it has been noted; its first word
-// may then be set to 0. ok is false if there is none left.
+// next returns the snapshot's next entry. noted means that it is a preserved copy, whose first word the caller may set
+// to 0. ok is false if there is none left.
 func (p *past) next(a arena) (id ID, words []uint64, noted, ok bool) {
 	for p.left > 0 {
 		kept, live := p.kept.seek(a, p.at), cursor{}
@@ -82,16 +81,15 @@ func (p *past) next(a arena) (id ID, words []uint64, noted, ok bool) {
 	return id, nil, false, false
 }
 
-// check compares an entry that is given out with what was there.
+// check asserts that the entry just returned by next has the checksum that it had at the freeze.
 func (p *past) check(sum uint64) {
 	if invariant.Enabled {
 		invariant.Assert(sum == p.sums[len(p.sums)-int(p.left)-1], "an entry changed before it was saved")
 	}
 }
 
-// drop forgets about n of the entries that were noted, having called free with the
-// words of each, and returns what is left of n; above 0 if all are forgotten. Nothing
-// is given out any more.
+// drop ends the snapshot and discards about n preserved entries, calling free with the words of each. It returns the
+// unused part of n; a positive result means that none are left.
 func (p *past) drop(a arena, n int, free func(words []uint64)) (rest int) {
 	p.left = 0
 	for ; p.kept.count > 0 && n > 0; n-- {

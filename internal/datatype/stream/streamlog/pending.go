@@ -7,9 +7,9 @@ import (
 
 // The words of an entry in a group's tree of pending entries.
 const (
-	nackOwner = iota // see below
-	nackTime         // of the last delivery, Unix milliseconds
-	nackCount        // of deliveries
+	nackOwner = iota // the consumer, or the position in the queue of released entries
+	nackTime         // time of the last delivery, in Unix milliseconds
+	nackCount        // number of deliveries
 	nackWords
 )
 
@@ -18,14 +18,14 @@ const (
 //	0 | stamp, 23 bits | ref of the consumer, 40 bits; 0 while loading
 //	1 | place in the queue of released entries, 63 bits
 //
-// A group stamps its deliveries in turn. That orders those of one millisecond.
+// The stamp is a per-group sequence number, which orders deliveries within one millisecond.
 const (
 	refMask     = 1<<offheap.RefBits - 1
 	releasedBit = 1 << 63
 	stampMask   = releasedBit - 1 - refMask
 )
 
-// Nack is an entry that was given out and not acknowledged.
+// Nack is a view of a pending entry: one that was delivered and not acknowledged.
 type Nack struct {
 	g  Group
 	id ID
@@ -35,7 +35,7 @@ type Nack struct {
 // ID is the entry's ID.
 func (n Nack) ID() ID { return n.id }
 
-// Released reports whether the entry has been given back. It then has no consumer, and its time is 0.
+// Released reports whether the entry has been given back with XNACK. It then has no consumer, and its time is 0.
 func (n Nack) Released() bool { return n.w[nackOwner]&releasedBit != 0 }
 
 // Consumer returns the entry's owner. The entry must not be released.
@@ -43,16 +43,16 @@ func (n Nack) Consumer() Consumer { return n.g.s.consumer(n.owner()) }
 
 func (n Nack) owner() offheap.Ref { return offheap.Ref(n.w[nackOwner] & refMask) }
 
-// setOwner keeps the stamp.
+// setOwner changes the entry's consumer and keeps its delivery stamp.
 func (n Nack) setOwner(r offheap.Ref) { n.w[nackOwner] = n.w[nackOwner]&stampMask | uint64(r) }
 
-// Time is when it was given out last, Unix milliseconds.
+// Time returns the time of the entry's last delivery, in Unix milliseconds.
 func (n Nack) Time() int64 { return int64(n.w[nackTime]) }
 
-// Count is how often it was given out.
+// Count returns the entry's delivery count.
 func (n Nack) Count() uint64 { return n.w[nackCount] }
 
-// Set sets when and how often it was given out. The entry must not be released.
+// Set sets the entry's delivery time and count. The entry must not be released.
 func (n Nack) Set(ms int64, count uint64) {
 	n.g.shieldNack(n.id, n.w)
 	n.unindex()
@@ -89,7 +89,8 @@ func (g Group) Give(id ID, n Nack, c Consumer) {
 	if !n.Released() && n.owner() == c.ref {
 		return
 	}
-	// The group's entry needs no shield: the trees of the consumers and the queue tell whose it was.
+	// A snapshot needs no copy of the group's entry: it reads ownership from the consumers' trees and the released
+	// queue.
 	n.unindex()
 	n.disown()
 	g.shieldOf(c, id, false)
@@ -110,8 +111,7 @@ func (n Nack) disown() {
 	invariant.Assert(there, "a pending entry that its consumer doesn't have")
 }
 
-// Ack ends the pending of the entry with this ID and reports whether it was
-// pending.
+// Ack removes the pending entry with this ID, and reports whether there was one.
 func (g Group) Ack(id ID) bool {
 	n, ok := g.FindPending(id)
 	if !ok {
@@ -128,21 +128,21 @@ func (g Group) Ack(id ID) bool {
 type PendingIter struct {
 	c cursor
 	g Group
-	// all is set if it goes through those of the group, else of a consumer.
+	// all is set when iterating over the whole group rather than one consumer.
 	all bool
 }
 
-// PendingFrom goes through those of all consumers, from id on.
+// PendingFrom returns an iterator over the group's pending entries, from id on.
 func (g Group) PendingFrom(id ID) PendingIter {
 	return PendingIter{c: g.p.pending.seek(g.s.arena(), id), g: g, all: true}
 }
 
-// PendingOf goes through those of c, from id on.
+// PendingOf returns an iterator over the pending entries of c, from id on.
 func (g Group) PendingOf(c Consumer, id ID) PendingIter {
 	return PendingIter{c: c.p.pending.seek(g.s.arena(), id), g: g}
 }
 
-// PendingUpTo goes, by Prev, through those of all consumers, from id down.
+// PendingUpTo returns an iterator at the group's last pending entry that is not above id.
 func (g Group) PendingUpTo(id ID) PendingIter {
 	return PendingIter{c: g.p.pending.seekBack(g.s.arena(), id), g: g, all: true}
 }

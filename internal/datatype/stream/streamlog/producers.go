@@ -20,12 +20,12 @@ import (
 // removing a record take O(log n). A producer has at least one record.
 type Producers struct{ s Stream }
 
-// Producers returns those of s.
+// Producers returns a view of the stream's idempotent producers.
 func (s Stream) Producers() Producers { return Producers{s} }
 
 // Retention says how much a stream remembers of each producer.
 type Retention struct {
-	Seconds int // from the time in an entry's ID on; 1 to MaxSeconds
+	Seconds int // a record's lifetime from the time in its entry's ID; 1 to MaxSeconds
 	Records int // 1 to MaxRecords
 }
 
@@ -35,7 +35,7 @@ const (
 	MaxRecords = 10_000
 )
 
-// DefaultRetention is that of a new stream.
+// DefaultRetention is the retention of a new stream.
 var DefaultRetention = Retention{Seconds: 100, Records: 100}
 
 // Valid reports whether r is within its limits.
@@ -63,11 +63,11 @@ type Record struct {
 	ID  ID
 }
 
-// The blocks.
+// Layouts of the off-heap blocks for producers.
 type (
 	producerTable struct {
 		byName            tree
-		serial            uint64 // the last one
+		serial            uint64 // the last serial number assigned
 		records           uint64
 		added, duplicates uint64
 		expireFrom        ID // the key in byName at which Expire goes on
@@ -116,7 +116,7 @@ func (p Producers) Use() {
 	}
 }
 
-// Summary returns the figures.
+// Summary returns the stream's retention and producer statistics.
 func (p Producers) Summary() Summary {
 	sum := Summary{Retention: Retention{int(p.s.r.seconds), int(p.s.r.records)}}
 	if t := p.table(); t != nil {
@@ -254,8 +254,8 @@ func (p Producers) Expire(now int64, n int) (done bool) {
 	return true
 }
 
-// expire is Expire for one producer. It stops at the first record that is still due to be kept, and returns how
-// many it has removed.
+// expire removes the expired records of one producer, and the producer too if none remain. It stops at the first
+// unexpired record, and returns how many it has removed.
 func (p Producers) expire(key ID, r offheap.Ref, now int64) (removed int) {
 	const millisPerSecond = 1000
 	horizon := uint64(max(now-int64(p.s.r.seconds)*millisPerSecond, 0))
@@ -291,7 +291,7 @@ func (p Producers) All() iter.Seq[Producer] {
 func (a arena) copyProducer(r offheap.Ref) Producer {
 	of := a.producer(r)
 	p := Producer{Name: bytes.Clone(a.nameOf(r)), Records: make([]Record, 0, of.byAge.count)}
-	var iids []byte // one block, or a few, for all
+	var iids []byte // shared buffer for all IIDs
 	for at := of.byAge.seek(a, ID{}); at.ok(); at.next() {
 		words, _ := of.byName.find(a, swapped(at.id()))
 		rec, from := offheap.Ref(words[0]), len(iids)

@@ -8,8 +8,8 @@ import (
 // queues is the block with two further orders of a group's pending entries. A group gets it when it first
 // releases an entry or is asked for idle ones, so other groups pay for neither.
 type queues struct {
-	released tree   // place → ID
-	places   uint64 // how many have been given out
+	released tree   // queue position → ID
+	places   uint64 // the last queue position assigned
 
 	// idle is an index, which no file holds: Nack.keys → ID. Once indexed is set, it has all pending entries but
 	// those that Idle.All has found to be gone from the stream.
@@ -33,7 +33,7 @@ func (g Group) needQueues() *queues {
 	return g.queues()
 }
 
-// Released is a view of the queue of a group's pending entries that have been given back.
+// Released is a view of the queue of a group's pending entries that have been given back with XNACK.
 type Released struct{ g Group }
 
 // Released returns the queue of g.
@@ -78,7 +78,7 @@ func (r Released) All() iter.Seq[Nack] {
 	}
 }
 
-// enqueue makes an entry of nobody a released one.
+// enqueue appends an entry that has no owner to the released queue, with the given delivery count.
 func (n Nack) enqueue(count uint64) {
 	q := n.g.needQueues()
 	q.places++
@@ -98,7 +98,7 @@ func (n Nack) place() ID { return ID{Seq: n.w[nackOwner] &^ releasedBit} }
 // the others from the earliest delivery on.
 type Idle struct{ g Group }
 
-// Idle returns that order of g.
+// Idle returns a view of g's pending entries ordered by idle time.
 func (g Group) Idle() Idle { return Idle{g} }
 
 // InUse reports whether All has been called for the group since it was created or loaded.
@@ -150,7 +150,8 @@ func (n Nack) keys() (first, last ID) {
 	return first, ID{Ms: first.Ms, Seq: first.Seq | refMask}
 }
 
-// index follows a change of the entry's owner or time, and unindex precedes it.
+// index adds the entry to the idle-time index, if the group has one. Call unindex before changing the entry's owner or
+// time, and index afterwards.
 func (n Nack) index() {
 	if n.g.p.queues != 0 {
 		n.addKey(n.g.queues())

@@ -50,17 +50,17 @@ func (s Stream) findFirst() {
 	}
 }
 
-// Trim says which of the oldest entries are to go.
+// Trim specifies which of the oldest entries to remove.
 type Trim struct {
-	ByID   bool   // those below MinID, else all but the last MaxLen
+	ByID   bool   // remove entries below MinID; otherwise keep the last MaxLen
 	MaxLen uint64 //
 	MinID  ID     //
-	Whole  bool   // only as far as whole blocks can go
-	Limit  int64  // of the number of entries that go; 0 or less: none
+	Whole  bool   // remove only whole blocks, as with "~"
+	Limit  int64  // the most entries to remove; 0 or less means no limit
 }
 
-// Filter decides of each entry that a trimming reaches, from the oldest on, whether it goes. It may change the
-// groups of the stream.
+// Filter decides whether a trim removes an entry. It is called from the oldest entry on, and may change the groups of
+// the stream.
 type Filter func(id ID) Verdict
 
 // Verdict is the answer of a Filter.
@@ -69,8 +69,8 @@ type Verdict uint8
 // The verdicts.
 const (
 	Remove   Verdict = iota
-	Keep             // and go on to the next entry
-	KeepRest         // this entry and all that follow
+	Keep             // keep this entry and continue
+	KeepRest         // keep this entry and all that follow
 )
 
 // Trim removes entries as t says, block by block, and returns how many.
@@ -103,8 +103,8 @@ func (s Stream) Trim(t Trim) (removed int64) {
 	return removed
 }
 
-// Filtered is Stream.Trim for only the entries that f removes, so it can leave holes. It removes single entries
-// even if t.Whole is set, but then ends with the first block that t would not let go as a whole.
+// Filtered trims s, but removes only the entries that f approves, so it can leave holes. It removes single entries even
+// if t.Whole is set, but then stops after the first block that t could not remove whole.
 func (t Trim) Filtered(s Stream, f Filter) (removed int64) {
 	for node := s.r.nodes.seek(s.arena(), ID{}); node.ok(); {
 		key, slot := node.id(), &node.words()[0]
@@ -140,7 +140,7 @@ func (t *Trim) reached(length uint64, id ID) bool {
 	return length <= t.MaxLen
 }
 
-// allows reports whether a whole block may go.
+// allows reports whether t permits removing the whole block lp.
 func (t *Trim) allows(s Stream, lp []byte, key ID, entries int64) bool {
 	if !t.ByID {
 		return s.r.length-uint64(entries) >= t.MaxLen

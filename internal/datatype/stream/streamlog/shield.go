@@ -10,7 +10,7 @@ import (
 
 // These hooks keep what a snapshot still needs. Each is called before its change.
 
-// past is the Frozen of a stream that is frozen, else nil.
+// past returns the stream's snapshot, or nil if it is not frozen.
 func (r *root) past(h *offheap.Heap) *Frozen {
 	if !r.frozen {
 		return nil
@@ -18,7 +18,7 @@ func (r *root) past(h *offheap.Heap) *Frozen {
 	return h.Saving(unsafe.Pointer(r)).(*Frozen)
 }
 
-// shieldNode is for the block r of key, whose entries change.
+// shieldNode copies block r for a running snapshot, before its entries change.
 func (bs blocks) shieldNode(key ID, r offheap.Ref) {
 	f := bs.r.past(bs.mem.h)
 	if f == nil || !f.nodes.needs(bs.mem, key) {
@@ -30,15 +30,14 @@ func (bs blocks) shieldNode(key ID, r offheap.Ref) {
 	f.nodes.note(bs.mem, 1, key, uint64(past))
 }
 
-// bearNode is for a block of key that is added.
+// bearNode tells a running snapshot to skip the block that is about to be added at key.
 func (bs blocks) bearNode(key ID) {
 	if f := bs.r.past(bs.mem.h); f != nil && f.nodes.needs(bs.mem, key) {
 		f.nodes.note(bs.mem, 1, key)
 	}
 }
 
-// takeNode is for the block r of key that is removed. It reports whether the block
-// is the Frozen's now.
+// takeNode is called before block r is removed. It reports whether a running snapshot has taken ownership of the block.
 func (bs blocks) takeNode(key ID, r offheap.Ref) bool {
 	f := bs.r.past(bs.mem.h)
 	if f == nil || !f.nodes.needs(bs.mem, key) {
@@ -48,7 +47,7 @@ func (bs blocks) takeNode(key ID, r offheap.Ref) bool {
 	return true
 }
 
-// frozen is g as it was, if it was there.
+// frozen returns the snapshot of g, or nil if the stream is not frozen or g was created later.
 func (g Group) frozen() *FrozenGroup {
 	f := g.s.r.past(g.s.h)
 	if f == nil {
@@ -70,15 +69,15 @@ func (f *FrozenGroup) consumer(c Consumer) *FrozenConsumer {
 	return &f.Consumers[i]
 }
 
-// shieldNack is for the pending entry with this ID, which changes or is removed;
-// words are nil for one that is added.
+// shieldNack preserves a pending entry for a running snapshot, before it changes or is removed. words is nil if the
+// entry is about to be added.
 func (g Group) shieldNack(id ID, words []uint64) {
 	if f := g.frozen(); f != nil && f.pending.needs(g.s.arena(), id) {
 		f.pending.note(g.s.arena(), nackWords, id, words...)
 	}
 }
 
-// shieldOf is for an entry that c gets, or loses if it has it.
+// shieldOf records for a running snapshot whether c has the pending entry id, before c gains or loses it.
 func (g Group) shieldOf(c Consumer, id ID, has bool) {
 	f := g.frozen()
 	if f == nil {
@@ -94,8 +93,8 @@ func (g Group) shieldOf(c Consumer, id ID, has bool) {
 	}
 }
 
-// shieldReleased is for the entry that leaves the queue of released entries. One that joins it needs no shield,
-// because its place is behind all that there were.
+// shieldReleased preserves n for a running snapshot, before it leaves the released queue. Joining the queue needs no
+// such call, because new positions lie beyond the snapshot's end.
 func (n Nack) shieldReleased(place ID) {
 	a := n.g.s.arena()
 	if f := n.g.frozen(); f != nil && f.released.needs(a, place) {
@@ -103,7 +102,8 @@ func (n Nack) shieldReleased(place ID) {
 	}
 }
 
-// shield is for the producer r with this key, which changes or is removed. r is 0 for one that is added.
+// shield copies producer r for a running snapshot, before it changes or is removed. r is 0 for a producer that is being
+// added.
 func (p Producers) shield(key ID, r offheap.Ref) {
 	f, a := p.s.r.past(p.s.h), p.s.arena()
 	switch {
@@ -116,7 +116,7 @@ func (p Producers) shield(key ID, r offheap.Ref) {
 	}
 }
 
-// forget is for c, which has no pending entries and is removed.
+// forget drops a running snapshot's references to c, which has no pending entries and is about to be freed.
 func (g Group) forget(c Consumer) {
 	if f := g.frozen(); f != nil {
 		if o := f.consumer(c); o != nil {
@@ -125,7 +125,7 @@ func (g Group) forget(c Consumer) {
 	}
 }
 
-// take is for g, which is removed. It reports whether it is the Frozen's now.
+// take is called before g is removed. It reports whether a running snapshot has taken ownership of g.
 func (g Group) take() bool {
 	f := g.frozen()
 	if f == nil {

@@ -14,21 +14,21 @@ type Stream struct {
 
 // root is the block by which a stream is known.
 type root struct {
-	nodes   tree // words: the ref of the block
+	nodes   tree // first ID of a block → the block's ref
 	groups  names
-	last    ID // of the last entry ever
-	first   ID // of the first entry; zero if there is none
-	deleted ID // the highest that was deleted by itself
+	last    ID // ID of the last entry ever added
+	first   ID // ID of the first live entry; zero if there is none
+	deleted ID // highest ID deleted individually, as by XDEL
 	added   uint64
 	length  uint64
-	bytes   uint64 // of all blocks
+	bytes   uint64 // total size of the stream's blocks
 	tailKey ID     // key of the last block
 	tail    offheap.Ref
 
-	producers offheap.Ref // 0 until the stream uses them
+	producers offheap.Ref // the producerTable; 0 until it is needed
 	seconds   uint32      // see Retention
 	records   uint16      //
-	frozen    bool        // there is a Frozen of the stream
+	frozen    bool        // a snapshot is saving the stream; see Frozen
 }
 
 const rootSize = int(unsafe.Sizeof(root{}))
@@ -53,8 +53,7 @@ func (s Stream) Len() uint64 { return s.r.length }
 // Nodes is the number of blocks of entries.
 func (s Stream) Nodes() uint64 { return s.r.nodes.count }
 
-// Bytes is the size of all blocks of s, the root's included, and those that are kept
-// of its past.
+// Bytes is the size of all blocks of s, including the root and the copies kept for a snapshot.
 func (s Stream) Bytes() int { return int(s.r.bytes) }
 
 // Added is the number of entries that were ever added.
@@ -69,13 +68,13 @@ func (s Stream) FirstID() ID { return s.r.first }
 // MaxDeletedID is the highest ID of the entries that Delete removed.
 func (s Stream) MaxDeletedID() ID { return s.r.deleted }
 
-// SetLastID sets what LastID answers; it must not be below the last entry.
+// SetLastID sets the last generated ID, which must not be below the last entry.
 func (s Stream) SetLastID(id ID) { s.r.last = id }
 
-// SetAdded sets what Added answers.
+// SetAdded sets the number of entries ever added.
 func (s Stream) SetAdded(n uint64) { s.r.added = n }
 
-// SetMaxDeletedID sets what MaxDeletedID answers.
+// SetMaxDeletedID sets the highest deleted ID.
 func (s Stream) SetMaxDeletedID(id ID) { s.r.deleted = id }
 
 // FreeSome frees about n blocks of the stream with root ref, which must not be used any

@@ -53,7 +53,7 @@ func testTree(t *testing.T, width int, how string) {
 		n := 0
 		for p := tr.seek(s.arena(), ID{}); p.ok(); p.next() {
 			if !there[p.id()] || width > 0 && p.words()[width-1] != p.id().Ms*7+uint64(width-1) {
-				t.Fatalf("%v is wrong", p.id())
+				t.Fatalf("entry %v is not in the model, or has the wrong words", p.id())
 			}
 			n++
 		}
@@ -61,12 +61,12 @@ func testTree(t *testing.T, width int, how string) {
 			n--
 		}
 		if n != 0 || tr.count != uint64(len(there)) {
-			t.Fatalf("%d more forwards than backwards; %d counted, %d there", n, tr.count, len(there))
+			t.Fatalf("%d more entries forwards than backwards, count %d; want 0, %d", n, tr.count, len(there))
 		}
 	}
 	check()
 	if how == "up" && s.r.bytes > uint64(len(there)*(idSize+width*wordSize))*11/10 {
-		t.Errorf("%d bytes for %d entries that came in order", s.r.bytes, len(there))
+		t.Errorf("%d bytes for %d ascending entries, want at most 10%% overhead", s.r.bytes, len(there))
 	}
 	left := len(there) / 10
 	for id := range there {
@@ -74,20 +74,20 @@ func testTree(t *testing.T, width int, how string) {
 			break
 		}
 		if !tr.remove(s.arena(), id) || tr.remove(s.arena(), id) {
-			t.Fatalf("%v not removed once", id)
+			t.Fatalf("removing %v twice did not return true, then false", id)
 		}
 		delete(there, id)
 	}
 	check()
 	if full := uint64(left * (idSize + width*wordSize)); s.r.bytes > 8*full {
-		t.Errorf("%d bytes for %d entries that are left", s.r.bytes, left)
+		t.Errorf("%d bytes for %d remaining entries, want at most %d", s.r.bytes, left, 8*full)
 	}
 	for tr.count > 0 {
 		tr.dropLeaf(s.arena(), func([]uint64) {})
 	}
 	Free(h, ref)
 	if n := h.Used(); n != 0 {
-		t.Errorf("%d bytes are left", n)
+		t.Errorf("%d bytes leaked", n)
 	}
 }
 
@@ -99,7 +99,7 @@ func pairsOf(i int) [][]byte {
 // usual are the default limits of the server.
 var usual = Limits{Bytes: 4096, Entries: 100}
 
-// TestMemory holds a large stream to its bar of memory.
+// TestMemory bounds the bytes per entry of a large stream.
 func TestMemory(t *testing.T) {
 	h := heaptest.New(t)
 	s, ref := New(h)
@@ -108,15 +108,15 @@ func TestMemory(t *testing.T) {
 		s.Append(ID{uint64(1_700_000_000_000 + i/20), uint64(i % 20)}, pairsOf(i), usual)
 	}
 	if per := float64(h.Used()) / n; per > 28.5 {
-		t.Errorf("%.2f bytes an entry", per)
+		t.Errorf("%.2f bytes per entry, want at most 28.5", per)
 	}
 	if int64(s.Bytes()) != h.Used() {
-		t.Errorf("%d bytes counted, %d used", s.Bytes(), h.Used())
+		t.Errorf("Bytes = %d, want %d", s.Bytes(), h.Used())
 	}
 	Free(h, ref)
 }
 
-// TestAllocs holds the common operations to not using the Go heap.
+// TestAllocs checks that the common operations do not allocate on the Go heap.
 func TestAllocs(t *testing.T) {
 	h := heaptest.New(t)
 	s, ref := New(h)
@@ -142,7 +142,7 @@ func TestAllocs(t *testing.T) {
 		id = id.Next()
 	})
 	if n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want 0", n)
 	}
 }
 
@@ -157,11 +157,11 @@ func TestEdgeIDs(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !has(s, id) || s.LastValidID() != id || s.Top() != id {
-			t.Fatalf("%v is not there", id)
+			t.Fatalf("%v is not the last entry after Append", id)
 		}
 	}
 	if n := s.Trim(Trim{ByID: true, MinID: MaxID}); n != 5 || s.FirstID() != MaxID {
-		t.Fatalf("trimmed %d, first is %v", n, s.FirstID())
+		t.Fatalf("Trim = %d, FirstID = %v, want 5 and MaxID", n, s.FirstID())
 	}
 }
 
@@ -171,12 +171,12 @@ func TestCounts(t *testing.T) {
 	h := heaptest.New(t)
 	s, ref := New(h)
 	defer Free(h, ref)
-	const n = 9000 // 127, 4095
+	const n = 9000 // a count's encoding grows after 127 and after 4095
 	for i := range n {
 		s.Append(ID{uint64(i + 1), 0}, pairsOf(i), Limits{})
 	}
 	if s.Nodes() != 1 {
-		t.Fatalf("%d blocks", s.Nodes())
+		t.Fatalf("got %d blocks, want 1", s.Nodes())
 	}
 	for i := range n - 10 {
 		if !s.Delete(ID{uint64(i*7%n + 1), 0}) {
@@ -189,7 +189,7 @@ func TestCounts(t *testing.T) {
 		}
 	}
 	if err := s.Check(); err != nil || s.Len() != 10 {
-		t.Fatal(err, s.Len())
+		t.Fatalf("Check = %v, Len = %d, want nil and 10", err, s.Len())
 	}
 }
 
@@ -208,13 +208,13 @@ func FuzzNode(f *testing.F) {
 	f.Add(uint64(1), uint64(0), listpack.New())
 	f.Fuzz(func(t *testing.T, ms, seq uint64, lp []byte) {
 		if len(lp) > 6 && binary.LittleEndian.Uint32(lp) != uint32(len(lp)) {
-			binary.LittleEndian.PutUint32(lp, uint32(len(lp))) // or nothing gets past it
+			binary.LittleEndian.PutUint32(lp, uint32(len(lp))) // or the length check rejects nearly all input
 		}
 		s, ref := New(h)
 		defer func() {
 			Free(h, ref)
 			if n := h.Used(); n != 0 {
-				t.Fatalf("%d bytes are left", n)
+				t.Fatalf("%d bytes leaked", n)
 			}
 		}()
 		if s.AddNode(ID{ms, seq}, lp) != nil {

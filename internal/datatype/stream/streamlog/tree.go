@@ -56,12 +56,12 @@ func (a arena) newNode(width, room int) (*treeNode, offheap.Ref) {
 
 func (n *treeNode) len() int { return int(n.n) }
 
-// ids is a view of all places for IDs.
+// ids returns the node's ID slots, including the unused ones.
 func (n *treeNode) ids() []ID {
 	return unsafe.Slice((*ID)(unsafe.Add(unsafe.Pointer(n), treeHead)), n.room)
 }
 
-// all is a view of all places for words.
+// all returns the node's value words, including those of unused slots.
 func (n *treeNode) all() []uint64 {
 	p := unsafe.Add(unsafe.Pointer(n), treeHead+int(n.room)*idSize)
 	return unsafe.Slice((*uint64)(p), int(n.room)*int(n.width))
@@ -79,7 +79,7 @@ func (n *treeNode) child(i int) offheap.Ref { return offheap.Ref(n.all()[i]) }
 func (n *treeNode) from(id ID) int {
 	ids := n.ids()[:n.n]
 	lo, hi := 0, len(ids)
-	if hi > 0 && ids[hi-1].Less(id) { // the end is where most happens
+	if hi > 0 && ids[hi-1].Less(id) { // fast path: most operations are at the end
 		return hi
 	}
 	for lo < hi {
@@ -101,7 +101,7 @@ func (n *treeNode) toward(id ID) int {
 	return i
 }
 
-// open makes a place for id in front of entry i and returns its words.
+// open inserts id before entry i and returns its words.
 func (n *treeNode) open(i int, id ID) []uint64 {
 	ids, all, w := n.ids(), n.all(), int(n.width)
 	copy(ids[i+1:], ids[i:n.n])
@@ -119,7 +119,7 @@ func (n *treeNode) close(i int) {
 	n.n--
 }
 
-// take appends the entries of o from entry i on and removes them there.
+// take moves the entries of o, from index i on, to the end of n.
 func (n *treeNode) take(o *treeNode, i int) {
 	w := int(n.width)
 	copy(n.ids()[n.n:], o.ids()[i:o.n])
@@ -168,8 +168,8 @@ func (t *tree) find(a arena, id ID) (words []uint64, ok bool) {
 	return n.words(i), true
 }
 
-// insert adds id, which must not be there, and returns its words for the caller
-// to fill. There are width of them, in this tree always.
+// insert adds id, which must be new, and returns its words for the caller to fill. width is the number of words per
+// entry, and must always be the same for a tree.
 func (t *tree) insert(a arena, width int, id ID) []uint64 {
 	if t.height == 0 {
 		_, t.top = a.newNode(width, 1)
@@ -190,7 +190,7 @@ func (t *tree) insert(a arena, width int, id ID) []uint64 {
 	return t.place(a, &p, d, p[d].at, id)
 }
 
-// widen gives the only leaf more room.
+// widen doubles the capacity of the tree's only leaf, up to a full node.
 func (t *tree) widen(a arena, leaf *treeNode) {
 	n, r := a.newNode(int(leaf.width), min(2*leaf.len(), fanout(int(leaf.width))))
 	n.take(leaf, 0)
@@ -198,8 +198,7 @@ func (t *tree) widen(a arena, leaf *treeNode) {
 	t.top = r
 }
 
-// place makes a place for id in front of entry i of the node at depth d of p,
-// which it splits if it is full.
+// place inserts id before entry i of the node at depth d of p, and splits the node if it is full.
 func (t *tree) place(a arena, p *path, d, i int, id ID) []uint64 {
 	n := a.node(p[d].ref)
 	if n.n < n.room {
@@ -230,7 +229,7 @@ func (t *tree) place(a arena, p *path, d, i int, id ID) []uint64 {
 	return n.open(i, id)
 }
 
-// atEdge reports whether the node at depth d of p is the last one there.
+// atEdge reports whether the node at depth d of p is the rightmost of its level.
 func (t *tree) atEdge(a arena, p *path, d int) bool {
 	for i := range d {
 		if p[i].at != a.node(p[i].ref).len()-1 {
@@ -240,7 +239,7 @@ func (t *tree) atEdge(a arena, p *path, d int) bool {
 	return true
 }
 
-// raise puts a new top over the old one and its new neighbour.
+// raise adds a new root above the old root and its new sibling.
 func (t *tree) raise(a arena, left, right ID, neighbour offheap.Ref) {
 	top, r := a.newNode(1, fanout(1))
 	top.open(0, left)[0] = uint64(t.top)
@@ -267,7 +266,7 @@ func (t *tree) remove(a arena, id ID) bool {
 	return true
 }
 
-// settle mends the tree after the node at depth d of p has lost an entry.
+// settle rebalances the tree after the node at depth d of p has lost an entry.
 func (t *tree) settle(a arena, p *path, d int) {
 	n := a.node(p[d].ref)
 	switch {
@@ -294,7 +293,7 @@ func (t *tree) settle(a arena, p *path, d int) {
 	t.settle(a, p, d-1)
 }
 
-// lower takes away tops that have one child or nothing.
+// lower removes root nodes that are empty or have a single child.
 func (t *tree) lower(a arena) {
 	for t.height > 1 && a.node(t.top).n == 1 {
 		child := a.node(t.top).child(0)
@@ -329,7 +328,7 @@ func (t *tree) dropSome(a arena, n int) (rest int) {
 	return n
 }
 
-// cursor is a place in a tree; it dies when the tree changes.
+// cursor is a position in a tree. Any change to the tree invalidates it.
 type cursor struct {
 	t  *tree
 	a  arena

@@ -11,7 +11,7 @@ const (
 	errGTLT   = command.ReplyError("ERR GT, LT, and/or NX options at the same time are not compatible")
 	errIncr   = command.ReplyError("ERR INCR option supports a single increment-element pair")
 	errNaN    = command.ReplyError("ERR resulting score is not a number (NaN)")
-	fewScores = 32 // so many need no memory of their own
+	fewScores = 32 // scores that ZADD can parse without allocating
 )
 
 // addArgs is ZADD parsed.
@@ -22,7 +22,7 @@ type addArgs struct {
 	longest int      // bytes of the longest member
 }
 
-// options of ZADD that set a flag.
+// option records b if it is one of ZADD's flags, and reports whether it is.
 func (p *addArgs) option(b []byte) bool {
 	switch {
 	case len(b) > 4:
@@ -79,9 +79,8 @@ func runZAdd(c *command.Ctx) error { return add(c, false) }
 
 func runZIncrBy(c *command.Ctx) error { return add(c, true) }
 
-// add answers ZADD: how many members were added, or with CH added or updated; or
-// with INCR the new score, nil if a condition has kept it. ZINCRBY is ZADD INCR
-// under another name.
+// add answers ZADD: how many members were added, or with CH added or updated. With INCR it replies with the new score,
+// or nil if a condition prevented the update. ZINCRBY is ZADD INCR under another name.
 func add(c *command.Ctx, incr bool) error {
 	var room [fewScores]float64
 	p, scores, err := parseAdd(c, incr, room[:0])

@@ -51,7 +51,7 @@ func (s *source) size() int {
 
 // bytes estimates the memory of a large sorted set with these members.
 func (s *source) bytes() int {
-	const overhead = 32 // of a member in the table and the tree
+	const overhead = 32 // bytes per member in the table and the tree
 	switch {
 	case !s.there:
 		return 0
@@ -61,8 +61,8 @@ func (s *source) bytes() int {
 	return s.sorted.TextSize() + s.size()*overhead
 }
 
-// each calls visit for the members until it returns false. kept says that the view
-// of a member stays good, as it does but for integers.
+// each calls visit for the members until it returns false. kept means that member stays valid after the call, which is
+// true except for integers.
 func (s *source) each(visit func(member []byte, score float64, kept bool) bool) {
 	switch {
 	case !s.there:
@@ -97,7 +97,7 @@ func (s *source) score(member []byte) (float64, bool) {
 // aggregate makes one score of the two that a member has in two sets.
 type aggregate func(a, b float64) float64
 
-// sum is zero where infinities cancel each other.
+// sum returns a + b, or 0 for opposite infinities.
 func sum(a, b float64) float64 {
 	a += b
 	if a == a {
@@ -127,20 +127,20 @@ type combineArgs struct {
 	aggregate aggregate
 	counts    bool // AGGREGATE COUNT
 	scores    bool
-	limit     int // of ZINTERCARD; 0: none
+	limit     int // ZINTERCARD's LIMIT; 0 means none
 }
 
-// flavour is what the three forms of these commands take and answer.
+// flavour distinguishes the plain, STORE and CARD variants of ZUNION, ZINTER and ZDIFF.
 type flavour uint8
 
 const (
 	replied flavour = iota
-	stored          // STORE: the first key is where to
+	stored          // STORE: the first key is the destination
 	counted         // CARD
 )
 
-// parse reads numkeys key [key ...] and the options from argument at on. Keys are
-// looked up before the options are read, as clients see by the errors.
+// parse reads numkeys key [key ...] and the options. It looks up the keys first, so WRONGTYPE takes precedence over
+// errors in the options.
 func (p *combineArgs) parse(c *command.Ctx, op operation, f flavour) error {
 	at, keys := 1, c.Keys
 	if f == stored {
@@ -233,7 +233,7 @@ func (p *combineArgs) option(c *command.Ctx, a *command.Args, f flavour) error {
 // weighted is a score times the weight, or zero if that is NaN.
 func (s *source) weighted(score float64) float64 {
 	if s.counts {
-		return shown(s.weight) // ZADD could not tell a replica of -0
+		return shown(s.weight) // avoid -0, which the propagated ZADD would not preserve
 	}
 	score = float64(score * s.weight) // the conversion forbids a fused multiply-add
 	if score == score {
@@ -243,9 +243,9 @@ func (s *source) weighted(score float64) float64 {
 	return 0
 }
 
-// into puts the outcome into o, whose blocks come from heap.
+// into computes the result into o, allocating from heap.
 func (p *combineArgs) into(o *outcome, heap *offheap.Heap) {
-	if p.op != diff { // the smallest set first: the least to look at
+	if p.op != diff { // starting with the smallest set minimizes lookups
 		slices.SortStableFunc(p.sources, func(a, b source) int { return a.size() - b.size() })
 	}
 	least, most := 0, p.sources[0].size()

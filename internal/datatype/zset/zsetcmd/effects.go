@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/datatype/zset"
 )
 
-// This file states the changes of commands that another server lacks, or might carry out differently.
+// This file builds the effects of commands that another server lacks, or might execute differently.
 
 var wordUnlink, wordZAdd, wordZRem = []byte("UNLINK"), []byte("ZADD"), []byte("ZREM")
 

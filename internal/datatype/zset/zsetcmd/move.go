@@ -167,7 +167,8 @@ func moveOrNil(c *command.Ctx, choose chooser) error {
 	return nil
 }
 
-// chooseMembers checks the types of both keys, unless the source is absent, and returns what choose makes of them.
+// chooseMembers checks the types of both keys, unless the source is absent, and returns the members that choose
+// selects.
 func chooseMembers(c *command.Ctx, choose chooser) ([]zset.Element, error) {
 	_, src, ok, err := change(c, c.Keys[0])
 	if !ok || ontoItself(c) {

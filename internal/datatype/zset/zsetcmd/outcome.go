@@ -9,21 +9,21 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// fewMembers is how many members an outcome has that is put together in a list.
+// fewMembers is the largest result that is built in an array rather than in a sorted set.
 const fewMembers = 48
 
-// outcome is what becomes of sets that are combined: a list if it is sure to have
-// few members, else a set. The members of the list are views of those combined.
+// outcome accumulates the result of a set operation: in an array if it is sure to be small, and otherwise in a sorted
+// set. Members in the array point into the source sets.
 type outcome struct {
 	heap  *offheap.Heap
 	small bool
 	n     int
 	list  [fewMembers]zset.Element
-	text  []byte // of members that are integers; never moved
+	text  []byte // text of the integer members; never reallocated
 	large zset.Set
 }
 
-// begin readies o for least to most members, in blocks from heap.
+// begin prepares o for a result with between least and most members, allocated from heap.
 func (o *outcome) begin(heap *offheap.Heap, least, most int) {
 	o.heap, o.small = heap, most <= fewMembers
 	if !o.small {
@@ -32,8 +32,7 @@ func (o *outcome) begin(heap *offheap.Heap, least, most int) {
 	}
 }
 
-// add puts in a member that is not there. kept says that the view of it stays
-// good.
+// add inserts a new member. kept means that the member's bytes stay valid, so they need not be copied.
 func (o *outcome) add(member []byte, score float64, kept bool) {
 	if !o.small {
 		o.large.Gather(member, score)
@@ -50,7 +49,7 @@ func (o *outcome) add(member []byte, score float64, kept bool) {
 	o.n++
 }
 
-// merge puts in a member, or aggregates its score with that which it has.
+// merge inserts a member, or aggregates score with its existing score.
 func (o *outcome) merge(member []byte, score float64, kept bool, by aggregate) {
 	if !o.small {
 		o.large.Collect(member, score, by)

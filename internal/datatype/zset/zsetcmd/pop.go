@@ -30,8 +30,8 @@ var (
 	highest = &end{true, "zpopmax", wordZPopMax}
 )
 
-// take takes n members of s away from an end, answers with each, as a pair of its
-// own or not, and tells of it.
+// take pops n members from this end of s, writes them with their scores, and sends the event. If pairs is set, each is
+// a nested array.
 func (e *end) take(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *zset.Set, n int, pairs bool) {
 	it := s.Iter(0, n, e.max)
 	for it.Next() {
@@ -199,7 +199,7 @@ func runZMPop(c *command.Ctx) error {
 	return err
 }
 
-// runBZMPop is ZMPOP that waits.
+// runBZMPop answers BZMPOP, the blocking form of ZMPOP.
 func runBZMPop(c *command.Ctx) error {
 	p, err := parseMany(c, 2)
 	if err != nil {

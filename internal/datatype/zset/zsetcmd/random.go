@@ -8,9 +8,8 @@ import (
 	"sigrun/internal/datatype/zset"
 )
 
-// runZRandMember answers ZRANDMEMBER key [count [WITHSCORES]]: a member, or nil if
-// there is none; with a count so many different ones, or as many as there are;
-// with a negative count so many that may be the same ones.
+// runZRandMember answers ZRANDMEMBER key [count [WITHSCORES]]: a random member, or nil. A positive count returns up to
+// count distinct members. A negative count returns -count members, which may repeat.
 func runZRandMember(c *command.Ctx) error {
 	if len(c.Argv) == 2 {
 		return randomOne(c)
@@ -67,7 +66,7 @@ func randomOne(c *command.Ctx) error {
 	return nil
 }
 
-// draw answers with n members, each drawn from all.
+// draw replies with n random members, which may repeat.
 func draw(c *command.Ctx, s *zset.Set, n int, scores bool) error {
 	mark := c.W.Mark()
 	beginPairs(c.W, n, scores)
@@ -88,7 +87,7 @@ func sample(c *command.Ctx, s *zset.Set, n int, scores bool) {
 	s.Sample(c.Tx.Rand(), n, replyMember(c, scores))
 }
 
-// replyMember is how a member is answered with.
+// replyMember returns a function that writes one member, with its score if scores is set.
 func replyMember(c *command.Ctx, scores bool) func(member []byte, score float64) {
 	if !scores {
 		return func(member []byte, _ float64) { c.W.Bulk(member) }

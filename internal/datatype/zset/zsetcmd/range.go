@@ -16,7 +16,7 @@ const (
 type direction uint8
 
 const (
-	anyway direction = iota // the command says which
+	anyway direction = iota // the REV option decides
 	forward
 	reverse
 )
@@ -31,9 +31,9 @@ type rangeArgs struct {
 	limit   int64 // negative: none
 }
 
-// form is what the name of a command says already.
+// form holds the options that the name of a range command implies.
 type form struct {
-	at    int // of the key of the sorted set
+	at    int // index of the source key argument
 	by    selector
 	fixed bool // the command takes no BYSCORE and BYLEX
 	order direction
@@ -171,8 +171,8 @@ func runZRangeStore(c *command.Ctx) error {
 
 // copied is a new set of n members of s, from the rank from on.
 func (p *rangeArgs) copied(c *command.Ctx, heap *offheap.Heap, s *zset.Set, from, n int) zset.Set {
-	// Valkey begins with a small set unless it knows that there are too many
-	// members; what is added to that loses the sign of a zero.
+	// Valkey starts with a listpack unless it knows that there are too many members. A score of -0 that is added before
+	// the conversion becomes 0.
 	small := p.by != byRank || n <= c.Settings.Limits.ZSetEntries
 	it, i := s.Iter(from, n, p.reverse), 0
 	next := func() ([]byte, float64) {

@@ -14,8 +14,8 @@ import (
 // scan of a large set.
 const scanDigits = 17
 
-// runZScan answers ZSCAN key cursor [MATCH pattern] [COUNT n] [NOSCORES]: the next
-// cursor and some members with their scores. A small set is all there at once.
+// runZScan answers ZSCAN key cursor [MATCH pattern] [COUNT n] [NOSCORES]: the next cursor and some members with their
+// scores. A listpack is returned whole.
 func runZScan(c *command.Ctx) error {
 	a := c.Args(2)
 	p := a.Scan()
@@ -56,8 +56,8 @@ func runZScan(c *command.Ctx) error {
 	return nil
 }
 
-// appendScanned appends a score as Valkey shows it in a scan: as a small set
-// holds it, of a large one with all digits.
+// appendScanned formats a score as Valkey's ZSCAN does: as stored for a listpack, and with 17 significant digits for a
+// large set.
 func appendScanned(dst []byte, score float64, small bool) []byte {
 	if small || math.IsInf(score, 0) {
 		return num.AppendDouble(dst, score)

@@ -66,8 +66,7 @@ func parseScore(c *command.Ctx, b []byte) (f float64, open, ok bool) {
 	return f, open, ok
 }
 
-// parseMember reads the end of a range of members: "-" and "+" are before and
-// behind all, else "[" or, if it is not in the range itself, "(" and the member.
+// parseMember parses a lexicographic bound: "-", "+", "[member" (inclusive) or "(member" (exclusive).
 func parseMember(to *zset.Bound, b []byte) bool {
 	if len(b) == 0 {
 		return false
@@ -89,9 +88,8 @@ func parseMember(to *zset.Bound, b []byte) bool {
 	return len(b) == 1 || bytes.IndexByte(b, 0) == 1
 }
 
-// ranks is the ranks [from, to) of the members in the span. Ranks are counted
-// from the last member if reverse is set and they are what selects, else from the
-// first.
+// ranks returns the ranks [from, to) of the members in the span. They count from the first member, except in a reversed
+// byRank span, where they count from the last.
 func (sp *span) ranks(s *zset.Set, reverse bool) (from, to int) {
 	switch sp.by {
 	case byScore:

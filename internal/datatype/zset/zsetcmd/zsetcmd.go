@@ -72,8 +72,8 @@ func read(c *command.Ctx, k keyspace.Key) (s zset.Set, ok bool, err error) {
 	return s, ok, err
 }
 
-// change looks k up for a command that is about to change the sorted set there:
-// see read. What has changed is to be given to keep.
+// change looks up the sorted set at k for writing. ok is false if the key is absent, and err is set if it has another
+// type. Call keep after modifying the set.
 func change(c *command.Ctx, k keyspace.Key) (m keyspace.Mutable, s zset.Set, ok bool, err error) {
 	if ok, err = c.Mutate(&m, k, zset.Is); ok {
 		s = zset.Of(m.Object)
@@ -81,8 +81,7 @@ func change(c *command.Ctx, k keyspace.Key) (m keyspace.Mutable, s zset.Set, ok 
 	return m, s, ok, err
 }
 
-// keep makes m hold s, in which n members have changed, or deletes it if s is
-// empty, which it reports.
+// keep writes s back to m and records n changes. If s has become empty, it deletes the key and returns true.
 func keep(m *keyspace.Mutable, s *zset.Set, n int) (removed bool) {
 	if s.Kind != m.Kind() || s.Word != m.Word() {
 		m.Set(s.Kind, s.Word)
@@ -106,8 +105,7 @@ func notifyChange(c *command.Ctx, k keyspace.Key, event string, removed bool) {
 	}
 }
 
-// store makes k hold s, which is new, with n changes, or deletes k if s is empty,
-// and answers with the number of members.
+// store stores the new set s at k, or deletes k if s is empty, and replies with the number of members.
 func store(c *command.Ctx, k keyspace.Key, s *zset.Set, event string) {
 	n := s.Len()
 	if n == 0 {
@@ -147,7 +145,7 @@ func shown(score float64) float64 {
 	return score
 }
 
-// replyPair is one member of a reply that beginPairs began.
+// replyPair writes a member and its score, after beginPairs.
 func replyPair(w *resp.Writer, member []byte, score float64) {
 	if w.Proto3 {
 		w.Array(2)
@@ -176,7 +174,7 @@ func replyMembers(c *command.Ctx, s *zset.Set, from, n int, reverse, scores bool
 	}
 }
 
-// replyScore answers with the score of the member that it is on.
+// replyScore writes the score of the iterator's current member.
 func replyScore(w *resp.Writer, it *zset.Iter) {
 	if !w.Proto3 {
 		if text, ok := it.ScoreText(); ok {
@@ -187,7 +185,7 @@ func replyScore(w *resp.Writer, it *zset.Iter) {
 	w.Double(shown(it.Score()))
 }
 
-// replyName answers with the member that it is on.
+// replyName writes the iterator's current member.
 func replyName(w *resp.Writer, it *zset.Iter) {
 	if it.IsInt() {
 		w.BulkInt(it.Int())
@@ -196,8 +194,7 @@ func replyName(w *resp.Writer, it *zset.Iter) {
 	}
 }
 
-// positive reads a number that must be at least least; otherwise it fails with
-// err.
+// positive parses an integer, and returns err if it is invalid or below least.
 func positive(b []byte, least int64, err error) (int, error) {
 	n, ok := num.ParseInt(b)
 	if !ok || n < least {

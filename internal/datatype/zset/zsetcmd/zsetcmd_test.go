@@ -39,7 +39,7 @@ func fill(r *cmdtest.Rig, key string, n int) {
 	}
 }
 
-// TestAllocs holds the hot commands to not allocating, in both forms.
+// TestAllocs checks that the hot commands do not allocate, in either encoding.
 func TestAllocs(t *testing.T) {
 	r := newRig(t)
 	fill(r, "small", 10)
@@ -59,7 +59,7 @@ func TestAllocs(t *testing.T) {
 	cmdtest.Allocs(t, r, lines...)
 }
 
-// TestProto3 looks at the replies of version 3 of the protocol.
+// TestProto3 checks the RESP3 replies.
 func TestProto3(t *testing.T) {
 	r := newRig(t)
 	r.Ctx.W.Proto3 = true
