@@ -10,10 +10,12 @@ import (
 
 const (
 	lookUpsPerStep = 4
-	learnSteps     = 2  // for a transition that is not in the table, besides the instructions that it runs
-	newStateSteps  = 64 // for adding a state to the table
+	// learnSteps is the budget cost of computing a transition that is not in the table. The NFA instructions that this
+	// runs are charged on top.
+	learnSteps    = 2
+	newStateSteps = 64 // budget cost of adding a state to the table
 
-	stateBytes          = 640 // without its instructions
+	stateBytes          = 640 // size of a state, not counting its instructions
 	bytesPerInstruction = 2 << 10
 	maxTableBytes       = 4 << 20
 )
@@ -28,15 +30,15 @@ type DFA struct {
 	nfa    *NFA
 	runeOf func(byte) rune
 	states []*state
-	ids    map[string]stateID // by the key of the state
-	key    []byte             // room for a key
+	ids    map[string]stateID // a state's encoded previous and todo → its ID
+	key    []byte             // reusable buffer for building a key of ids
 	room   int                // bytes by which the table may still grow
 }
 
 // state is what the automaton knows between two bytes.
 type state struct {
 	todo     []uint32 // the instructions that the text so far has reached
-	previous rune     // stands for the last byte, as far as ^ and \b care
+	previous rune     // class of the last byte, for ^ and \b; see contextOf
 	next     [endOfText + 1]stateID
 }
 
@@ -48,10 +50,10 @@ type stateID uint16
 
 // The IDs that every table has. Those below overflow have no state.
 const (
-	unknown stateID = iota // the transition has not been learned
+	unknown stateID = iota // the transition has not been computed yet
 	matched
 	failed
-	overflow // holds, for one byte, a state that has no room in the table
+	overflow // temporary slot for a state that does not fit in the table
 	start
 )
 
@@ -86,8 +88,8 @@ func (d *DFA) Match(text []byte, b *budget.Budget) bool {
 	return at == matched
 }
 
-// learn runs the NFA for one input, and returns where that leads. It enters the transition if both ends are in
-// the table. It returns failed if b is spent.
+// learn runs the NFA for one input and returns the resulting state. It caches the transition if both states are in the
+// table. It returns failed if b is spent.
 func (d *DFA) learn(from stateID, input int, b *budget.Budget) (to stateID) {
 	a, s := d.nfa, d.states[from]
 	r := rune(noRune)
@@ -115,7 +117,8 @@ func (d *DFA) learn(from stateID, input int, b *budget.Budget) (to stateID) {
 	return to
 }
 
-// enter returns the state in which the NFA is now. Without inTable, it saves the time of looking for that in the table.
+// enter returns the DFA state for the NFA's current instructions. If inTable is false, it skips the table lookup and
+// uses the overflow slot.
 func (d *DFA) enter(previous rune, inTable bool, b *budget.Budget) stateID {
 	a := d.nfa
 	if a.anchored && len(a.todo) == 0 {
@@ -155,7 +158,8 @@ func (d *DFA) findOrAdd(previous rune, b *budget.Budget) stateID {
 	return id
 }
 
-// contextOf returns the same character for all those that empty-width instructions cannot tell apart.
+// contextOf maps r to a representative of its class: word character, newline or other. Empty-width assertions such as ^
+// and \b depend only on the class.
 func contextOf(r rune) rune {
 	switch {
 	case syntax.IsWordChar(r):

@@ -10,8 +10,8 @@ import (
 
 const (
 	instructionsPerStep   = 4
-	skippedPerStep        = 8    // bytes that the search for a prefix passes over in one step
-	instructionsPerCharge = 4096 // run between two calls of the function that pays for them
+	skippedPerStep        = 8    // bytes that the prefix search skips per step
+	instructionsPerCharge = 4096 // instructions run between two charges to the budget
 )
 
 // NFA matches UTF-8 text by simulating the nondeterministic automaton of an expression (Thompson, "Regular Expression
@@ -22,7 +22,7 @@ const (
 // of a program predict the work: ^.{1,255}$ runs 3 of its 512 instructions for each character.
 type NFA struct {
 	program  *syntax.Prog
-	prefix   []byte // with which every match begins
+	prefix   []byte // literal text that every match begins with
 	anchored bool   // every match begins at the start of the text
 
 	waiting []uint32 // the instructions that wait for the next character

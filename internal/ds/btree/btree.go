@@ -38,14 +38,14 @@ import (
 )
 
 const (
-	maxLeaf   = 128 // entries of a leaf
-	maxInner  = 64  // children of an inner node
+	maxLeaf   = 128 // maximum entries per leaf
+	maxInner  = 64  // maximum children per inner node
 	refMask   = 1<<offheap.RefBits - 1
-	maxHeight = 16 // inner levels: a quarter of maxInner to this power is more than memory has
+	maxHeight = 16 // inner levels; (maxInner/4)^maxHeight exceeds any memory
 )
 
-// Tree is an empty tree when zero. It may lie off the heap; its blocks belong to
-// the Heap that each method is given.
+// Tree is the header of a B+tree. The zero value is an empty tree. The header may be stored off-heap. The tree's blocks
+// belong to the Heap passed to each method.
 type Tree struct {
 	root  uint64 // ref | inner levels<<40
 	count uint64
@@ -67,12 +67,11 @@ func (t *Tree) Len() int { return int(t.count) }
 // Bytes is the size of the tree's blocks.
 func (t *Tree) Bytes() int { return int(t.bytes) }
 
-// Key maps a score, which is not NaN, to an integer so that keys compare as
-// scores do; both zeros have the same key. It is less than MaxUint64, so that
-// the key plus one is the lower bound of what is greater.
+// Key maps a score, which must not be NaN, to an integer that sorts in the same order. +0 and -0 have the same key. The
+// result is less than MaxUint64, so key+1 is always a valid lower bound for greater scores.
 func Key(score float64) uint64 {
 	if score == 0 {
-		score = 0 // the negative zero, too
+		score = 0 // turns -0 into +0
 	}
 	b := math.Float64bits(score)
 	if b>>63 != 0 {
@@ -91,19 +90,19 @@ func (t *Tree) setRoot(r offheap.Ref, height int) {
 
 func memberOf(h *offheap.Heap, r offheap.Ref) []byte { return dict.At(h, r).Key() }
 
-// item is an element out of its packing.
+// item is an unpacked leaf entry.
 type item struct {
 	key uint64
 	ref offheap.Ref
 }
 
-// place is a way from the root to an element: path[level].i is the child taken
-// in the inner node path[level].n; level 0 is the root.
+// place is the path from the root to an element. path[level].i is the child taken in the inner node path[level].n;
+// level 0 is the root.
 type place struct {
 	path [maxHeight]step
 	leaf leaf
-	ref  offheap.Ref // of the leaf
-	i    int         // in the leaf
+	ref  offheap.Ref // the leaf's block
+	i    int         // the element's index in the leaf
 }
 
 type step struct {
@@ -111,9 +110,9 @@ type step struct {
 	i int
 }
 
-// find goes to where the element (key, member) is or belongs; with a nil member,
-// to the first element whose key is not less. It returns the number of elements
-// before it. p.i may be the leaf's n, behind its last element.
+// find sets p to where the element (key, member) is, or would be inserted. With a nil member, it finds the first
+// element whose key is at least key. It returns the number of elements before p. p.i may be one past the leaf's last
+// element.
 func (t *Tree) find(h *offheap.Heap, key uint64, member []byte, p *place) (rank int) {
 	r := t.rootRef()
 	for level := range t.height() {
@@ -132,7 +131,7 @@ func (t *Tree) find(h *offheap.Heap, key uint64, member []byte, p *place) (rank 
 	return rank + p.i
 }
 
-// findRank goes to the element of the given rank, 0 ≤ rank < Len.
+// findRank sets p to the element of the given rank, 0 ≤ rank < Len.
 func (t *Tree) findRank(h *offheap.Heap, rank int, p *place) {
 	r := t.rootRef()
 	for level := range t.height() {
@@ -164,9 +163,8 @@ func (t *Tree) count0(h *offheap.Heap, key uint64, member []byte) int {
 	return t.find(h, key, member, &p)
 }
 
-// BelowMember is the number of elements whose member is less than member, or
-// also equal to it, in a tree whose elements all have the same score. In others
-// it is some number.
+// BelowMember counts the elements whose member is less than member, or less than or equal to it if equal is set. The
+// result is unspecified unless all elements have the same score.
 func (t *Tree) BelowMember(h *offheap.Heap, member []byte, equal bool) (rank int) {
 	if t.count == 0 {
 		return 0

@@ -66,7 +66,7 @@ func (m *model) delete(i int) {
 	m.want = slices.Delete(m.want, i, i+1)
 }
 
-// move gives element i another score, unless that makes it one that is there.
+// move gives element i another score, unless the result would duplicate an element.
 func (m *model) move(i int, score float64) {
 	e := m.want[i]
 	m.want = slices.Delete(m.want, i, i+1)
@@ -99,7 +99,7 @@ func (m *model) deleteRange(from, n int) {
 	m.want = slices.Delete(m.want, from, from+n)
 }
 
-// check compares everything.
+// check compares the whole tree with the model.
 func (m *model) check() {
 	m.t.Helper()
 	i := 0
@@ -118,7 +118,7 @@ func (m *model) check() {
 	}
 }
 
-// look compares what reading operations answer about rank i.
+// look checks the results of the read operations for rank i against the model.
 func (m *model) look(i int) {
 	m.t.Helper()
 	e := m.want[i]
@@ -172,11 +172,11 @@ func (m *model) close() {
 		m.h.Free(e.ref, offheap.Values)
 	}
 	if m.h.Used() != 0 || m.tree != (Tree{}) {
-		m.t.Fatalf("%d bytes are left", m.h.Used())
+		m.t.Fatalf("after Drop: %d bytes in use, tree %+v; want 0 and a zero Tree", m.h.Used(), m.tree)
 	}
 }
 
-// shapes are ways in which scores come.
+// shapes lists the score distributions to test.
 var shapes = []struct {
 	name  string
 	score func(r *rng.Source, i int) float64
@@ -207,7 +207,7 @@ func wildScore(bits uint64) float64 {
 
 func TestModel(t *testing.T) {
 	for _, shape := range shapes {
-		for _, grow := range []uint64{9, 6, 2} { // inserts of 10 operations
+		for _, grow := range []uint64{9, 6, 2} { // inserts per 10 operations
 			t.Run(fmt.Sprint(shape.name, grow), func(t *testing.T) {
 				r := rng.New(grow)
 				m := newModel(t)
@@ -259,7 +259,7 @@ func TestMembers(t *testing.T) {
 	m.close()
 }
 
-// TestBuild builds trees of all sizes around those of nodes, and changes them.
+// TestBuild builds trees with sizes around the node capacities, and then modifies them.
 func TestBuild(t *testing.T) {
 	for _, n := range []int{0, 1, 2, 111, 112, 113, 128, 129, 224, 225, 112 * 56, 112*56 + 1, 112 * 57, 20000} {
 		m := newModel(t)
@@ -286,11 +286,11 @@ func TestKey(t *testing.T) {
 	for range 100000 {
 		a, b := wildScore(r.Uint64()), wildScore(r.Uint64())
 		if cmp.Compare(a, b) != cmp.Compare(Key(a), Key(b)) {
-			t.Fatalf("%v and %v", a, b)
+			t.Fatalf("scores %v and %v have keys %#x and %#x, want the same order", a, b, Key(a), Key(b))
 		}
 	}
 	if Key(0) != Key(math.Copysign(0, -1)) || Key(math.Inf(1)) == math.MaxUint64 {
-		t.Error("zero or infinity")
+		t.Error("want Key(0) == Key(-0) and Key(+Inf) < MaxUint64")
 	}
 }
 
@@ -303,7 +303,7 @@ func FuzzTree(f *testing.F) {
 			b = b[9:]
 			switch n := uint64(len(m.want)); {
 			case op < 200 || n == 0:
-				// Many elements a step: a fuzzer hardly makes inputs that fill nodes.
+				// Insert many elements per step, because fuzz inputs are rarely long enough to fill a node.
 				for j := range int(op) {
 					m.insert(shapes[op%8].score(rng.New(word+uint64(j)), j), strconv.Itoa(i*1000+j))
 				}
@@ -322,7 +322,7 @@ func FuzzTree(f *testing.F) {
 	})
 }
 
-// TestSize holds what an element costs in the tree, in bytes, for common shapes.
+// TestSize bounds the bytes per element for common score distributions.
 func TestSize(t *testing.T) {
 	for _, c := range []struct {
 		shape int
@@ -340,7 +340,7 @@ func TestSize(t *testing.T) {
 		per := float64(m.tree.Bytes()) / n
 		t.Logf("%s: %.1f bytes", shapes[c.shape].name, per)
 		if per > c.most {
-			t.Errorf("%s: %.1f bytes per element", shapes[c.shape].name, per)
+			t.Errorf("%s: %.1f bytes per element, want at most %v", shapes[c.shape].name, per, c.most)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 const (
 	minLeaf  = maxLeaf / 4
 	minInner = maxInner / 4
-	// Two nodes become one if that leaves room for some inserts.
+	// Two nodes are merged only up to these sizes, which leave room for some inserts.
 	joinedLeaf  = maxLeaf * 3 / 4
 	joinedInner = maxInner * 3 / 4
 	// scratchLeaf holds the entries of two leaves; their blocks may have room for
@@ -17,13 +17,13 @@ const (
 	scratchInner = 2*maxInner + 16
 )
 
-// Insert adds the element whose record is ref and whose score has the given key.
-// The tree does not have it.
+// Insert adds the element whose record is ref and whose score has the given key. The element must not be in the tree
+// yet.
 func (t *Tree) Insert(h *offheap.Heap, key uint64, ref offheap.Ref) {
 	t.insert(h, item{key, ref}, memberOf(h, ref))
 }
 
-// insert is Insert with the member that breaks ties.
+// insert adds an item to the tree. member orders it among items with the same key.
 func (t *Tree) insert(h *offheap.Heap, it item, member []byte) {
 	if t.count == 0 {
 		t.setRoot(t.newLeaf(h, []item{it}), 0)
@@ -45,7 +45,7 @@ func (t *Tree) insert(h *offheap.Heap, it item, member []byte) {
 }
 
 const (
-	builtLeaf  = maxLeaf * 7 / 8 // entries of a leaf that Build makes: some may follow
+	builtLeaf  = maxLeaf * 7 / 8 // entries per leaf in Build; leaves room for later inserts
 	builtInner = maxInner * 7 / 8
 )
 
@@ -77,8 +77,7 @@ func (t *Tree) Build(h *offheap.Heap, n int, element func(i int) (key uint64, re
 	t.count = uint64(n)
 }
 
-// eachPart divides n things into as few parts of at most size as possible, about
-// equal.
+// eachPart splits [0, n) into the fewest ranges of at most size items, all about equally long, and calls part for each.
 func eachPart(n, size int, part func(from, to int)) {
 	parts := (n + size - 1) / size
 	for i := range parts {
@@ -86,7 +85,7 @@ func eachPart(n, size int, part func(from, to int)) {
 	}
 }
 
-// add adds n to the counts on the way to the node at level.
+// add adds n to the element counts along the path from the root to the node at level.
 func (p *place) add(level, n int) {
 	for j := range level {
 		c := p.path[j].n.at(p.path[j].i)
@@ -94,7 +93,7 @@ func (p *place) add(level, n int) {
 	}
 }
 
-// setFirst notes the first element of the node at level.
+// setFirst updates the ancestors of the node at level after its first element has changed.
 func (p *place) setFirst(level int, it item) {
 	for j := level - 1; j >= 0; j-- {
 		p.path[j].n.at(p.path[j].i).setFirst(it)
@@ -104,8 +103,7 @@ func (p *place) setFirst(level int, it item) {
 	}
 }
 
-// makeRoom is the part of Insert that replaces the leaf by a larger one, one that
-// packs keys in another way, or two.
+// makeRoom inserts an item that does not fit into the leaf at p. It grows the leaf, repacks its keys, or splits it.
 func (t *Tree) makeRoom(h *offheap.Heap, p *place, it item) {
 	n, height := p.leaf.n(), t.height()
 	if f := p.leaf.frame(); n < maxLeaf && f.fits(it.key) {
@@ -159,8 +157,8 @@ func (t *Tree) innerOf(h *offheap.Heap, children []child) child {
 	return makeChild(t.newInner(h, children), children[0].first(), sum)
 }
 
-// splice puts one or two nodes in the place of the one at level on the way p. The
-// number of elements below it has changed by delta.
+// splice replaces the node at the given level of path p with the one or two nodes in now. delta is the change in the
+// subtree's element count.
 func (t *Tree) splice(h *offheap.Heap, p *place, level int, now []child, delta int) {
 	if level == 0 {
 		if len(now) == 1 {
@@ -184,8 +182,8 @@ func (t *Tree) splice(h *offheap.Heap, p *place, level int, now []child, delta i
 	}
 }
 
-// splitInner is the part of splice that has no room for the second node: it
-// replaces the inner node at level by a larger one, or two.
+// splitInner completes a splice when the inner node at level has no room for another child. It grows that node or
+// splits it.
 func (t *Tree) splitInner(h *offheap.Heap, p *place, level int, now []child, delta int) {
 	s := p.path[level]
 	var room [scratchInner]child
@@ -208,8 +206,7 @@ func (t *Tree) splitInner(h *offheap.Heap, p *place, level int, now []child, del
 	t.splice(h, p, level, []child{t.innerOf(h, all[:at]), t.innerOf(h, all[at:])}, delta)
 }
 
-// Delete takes the element whose record is ref and whose score has the given key
-// out of the tree, which has it.
+// Delete removes the element whose record is ref and whose score has the given key. The element must be in the tree.
 func (t *Tree) Delete(h *offheap.Heap, key uint64, ref offheap.Ref) {
 	var p place
 	t.find(h, key, memberOf(h, ref), &p)
@@ -233,9 +230,8 @@ func (t *Tree) Move(h *offheap.Heap, from, to uint64, ref offheap.Ref) {
 	t.Insert(h, to, ref)
 }
 
-// DeleteSome takes elements from the given rank on out of the tree, at least one
-// and at most len(gone), puts their records into gone and returns how many there
-// are.
+// DeleteSome removes between 1 and len(gone) elements, starting at rank. It stores their records in gone and returns
+// their number.
 func (t *Tree) DeleteSome(h *offheap.Heap, rank int, gone []offheap.Ref) (n int) {
 	var p place
 	t.findRank(h, rank, &p)
@@ -247,7 +243,7 @@ func (t *Tree) DeleteSome(h *offheap.Heap, rank int, gone []offheap.Ref) (n int)
 	return n
 }
 
-// removeAt takes k entries from p on out of p's leaf.
+// removeAt removes k entries from p's leaf, starting at p.
 func (t *Tree) removeAt(h *offheap.Heap, p *place, k int) {
 	height := t.height()
 	p.leaf.remove(p.i, k)
@@ -273,7 +269,7 @@ func (t *Tree) removeAt(h *offheap.Heap, p *place, k int) {
 	}
 }
 
-// drop takes the node at level, which is freed, out of its parent.
+// drop removes the node at level from its parent. The node has already been freed.
 func (t *Tree) drop(h *offheap.Heap, p *place, level int) {
 	if level == 0 {
 		*t = Tree{}
@@ -284,8 +280,8 @@ func (t *Tree) drop(h *offheap.Heap, p *place, level int) {
 	t.settle(h, p, level-1)
 }
 
-// settle mends the inner node at level, which has lost a child: its first
-// element may be another, and it may have too few.
+// settle repairs the inner node at level after it has lost a child. It updates the first element in the ancestors, and
+// rebalances if too few children are left.
 func (t *Tree) settle(h *offheap.Heap, p *place, level int) {
 	n := p.path[level].n
 	p.setFirst(level, n.at(0).first())
@@ -306,8 +302,7 @@ func (p *place) pair(level int) (parent inner, i int) {
 	return s.n, max(s.i-1, 0)
 }
 
-// joinLeaf makes one leaf of p's and its neighbour, or divides their entries
-// evenly.
+// joinLeaf merges p's leaf with a sibling, or redistributes their entries evenly if there are too many.
 func (t *Tree) joinLeaf(h *offheap.Heap, p *place) {
 	height := t.height()
 	parent, i := p.pair(height)
@@ -328,7 +323,8 @@ func (t *Tree) joinLeaf(h *offheap.Heap, p *place) {
 	*parent.at(i + 1) = t.leafOf(h, items[half:])
 }
 
-// joinInner is joinLeaf for the inner node at level.
+// joinInner merges the inner node at level with a sibling, or redistributes their children evenly if there are too
+// many.
 func (t *Tree) joinInner(h *offheap.Heap, p *place, level int) {
 	parent, i := p.pair(level)
 	a, b := parent.child(i), parent.child(i+1)

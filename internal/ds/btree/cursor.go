@@ -2,7 +2,7 @@ package btree
 
 import "sigrun/internal/sys/offheap"
 
-// Cursor reads elements in order. Any change of the tree ends its life.
+// Cursor reads elements in order. Any change to the tree invalidates it.
 type Cursor struct {
 	p      place
 	height int
@@ -22,9 +22,8 @@ func (c *Cursor) Seek(h *offheap.Heap, t *Tree, rank int) {
 // Peek returns the key and the record of the element that c is on. There must be one.
 func (c *Cursor) Peek() (key uint64, r offheap.Ref) { return c.p.leaf.key(c.p.i), c.p.leaf.ref(c.p.i) }
 
-// Forward fills dst with the records of the element that c is on and of those
-// after it, and puts c behind them. It returns how many there are: fewer than
-// asked for only at the end.
+// Forward fills dst with records in ascending order, starting at c, and advances c past them. It returns their number,
+// which is less than len(dst) only at the end of the tree.
 func (c *Cursor) Forward(h *offheap.Heap, dst []offheap.Ref) (n int) {
 	for n < len(dst) && !c.ended {
 		k := min(len(dst)-n, c.p.leaf.n()-c.p.i)
@@ -40,7 +39,7 @@ func (c *Cursor) Forward(h *offheap.Heap, dst []offheap.Ref) (n int) {
 	return n
 }
 
-// Backward is Forward in the other direction.
+// Backward fills dst with records in descending order, starting at c, and moves c past them. It returns their number.
 func (c *Cursor) Backward(h *offheap.Heap, dst []offheap.Ref) (n int) {
 	for n < len(dst) && !c.ended {
 		k := min(len(dst)-n, c.p.i+1)

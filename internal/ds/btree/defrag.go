@@ -2,9 +2,9 @@ package btree
 
 import "sigrun/internal/sys/offheap"
 
-// Defrag offers the tree's nodes to m, from the element of the given rank on, until m is
-// spent. It replaces each record by what move returns for it, which must be the record or a
-// copy. It returns the rank to go on from, or 0 at the end, and handles at least one element.
+// Defrag lets m relocate the tree's nodes, starting at the given rank, until m's budget is spent. It replaces each
+// record with the result of move, which must be the record or a copy. It handles at least one element, and returns the
+// rank to resume from, or 0 at the end.
 func (t *Tree) Defrag(m *offheap.Mover, rank int, move func(offheap.Ref) offheap.Ref) (next int) {
 	if rank >= t.Len() {
 		return 0
@@ -18,11 +18,11 @@ func (t *Tree) Defrag(m *offheap.Mover, rank int, move func(offheap.Ref) offheap
 type defragWalk struct {
 	m    *offheap.Mover
 	move func(offheap.Ref) offheap.Ref
-	rank int // of the next element
+	rank int // rank of the next element to visit
 }
 
-// node offers node r and what lies below it, except for the first skip elements. It returns
-// what the parent has to know: where the node and its first element are now.
+// node defragments the subtree at r, except for its first skip elements. It returns the new locations of the node and
+// of its first element, for the parent to store.
 func (w *defragWalk) node(r offheap.Ref, height, skip int) (offheap.Ref, item) {
 	r = w.m.Move(r, offheap.Values)
 	if height == 0 {

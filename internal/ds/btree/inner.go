@@ -10,15 +10,15 @@ import (
 const (
 	innerHeader = 8
 	childSize   = 24
-	lowBits     = 64 - offheap.RefBits // of a count, beside the child's ref
+	lowBits     = 64 - offheap.RefBits // bits of the element count that are stored in child.low
 )
 
-// inner is a view of an inner node: see the package.
+// inner is a view of an inner node. The package comment shows the layout.
 type inner struct{ p unsafe.Pointer }
 
 // child is one child of an inner node.
 type child struct {
-	key  uint64 // of the first element below it
+	key  uint64 // key of the subtree's first element
 	low  uint64 // ref of the node | low bits of the count<<40
 	high uint64 // ref of the first element's record | high bits of the count<<40
 }
@@ -68,9 +68,8 @@ func (n inner) countBefore(i int) (sum int) {
 	return sum
 }
 
-// search is the first child whose first element is not before (key, member), or
-// with a member also not equal to it: the child before it is where the element
-// is or belongs.
+// search returns the index of the first child whose first element is greater than (key, member). A nil member sorts
+// before all others. The element belongs in the preceding child.
 func (n inner) search(h *offheap.Heap, key uint64, member []byte) int {
 	lo, hi := 0, n.n()
 	for lo < hi {

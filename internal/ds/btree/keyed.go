@@ -14,7 +14,7 @@ func (t *Tree) Floor(h *offheap.Heap, key uint64) (uint64, offheap.Ref) {
 	return p.leaf.key(p.i), p.leaf.ref(p.i)
 }
 
-// findFloor goes to the element that Floor returns, and reports whether there is one.
+// findFloor sets p to the element with the greatest key that is at most key, and reports whether there is one.
 func (p *place) findFloor(h *offheap.Heap, t *Tree, key uint64) bool {
 	if t.count == 0 || t.find(h, key+1, nil, p) == 0 {
 		return false
@@ -34,7 +34,7 @@ func (t *Tree) Ceiling(h *offheap.Heap, key uint64) (uint64, offheap.Ref) {
 	return p.leaf.key(p.i), p.leaf.ref(p.i)
 }
 
-// Put maps key to ref. The block that it replaces stays the caller's.
+// Put maps key to ref. It does not free the block that key mapped to before.
 func (t *Tree) Put(h *offheap.Heap, key uint64, ref offheap.Ref) {
 	it := item{key, ref}
 	var p place
@@ -48,7 +48,7 @@ func (t *Tree) Put(h *offheap.Heap, key uint64, ref offheap.Ref) {
 	}
 }
 
-// Remove takes key out of the tree, which has it. Its block stays the caller's.
+// Remove removes key, which must be in the tree. It does not free the key's block.
 func (t *Tree) Remove(h *offheap.Heap, key uint64) {
 	var p place
 	p.findFloor(h, t, key)

@@ -10,11 +10,11 @@ import (
 
 const (
 	leafHeader = 16
-	leafSpare  = 3 // bytes behind the last entry, for refs are loaded as 8 bytes
+	leafSpare  = 3 // trailing padding in bytes, since a ref is loaded as 8 bytes
 	refSize    = 5
 )
 
-// leaf is a view of a leaf: see the package.
+// leaf is a view of a leaf node. The package comment shows the layout.
 type leaf struct{ p unsafe.Pointer }
 
 func leafAt(h *offheap.Heap, r offheap.Ref) leaf { return leaf{h.Ptr(r)} }
@@ -33,8 +33,8 @@ func (l leaf) at(i int) unsafe.Pointer { return unsafe.Add(l.p, leafHeader+i*l.s
 
 func (l leaf) ref(i int) offheap.Ref { return offheap.Ref(*(*uint64)(l.at(i)) & refMask) }
 
-// key is the key of entry i. The delta is loaded as the 8 bytes that end with it;
-// those before the first entry are the header's.
+// key returns the key of entry i. It loads the 8 bytes that end with the delta. For the first entry, the load may reach
+// back into the header.
 func (l leaf) key(i int) uint64 {
 	w := l.width()
 	delta := *(*uint64)(unsafe.Add(l.p, leafHeader+(i+1)*(refSize+w)-8)) >> (64 - 8*uint(w))
@@ -59,8 +59,8 @@ func (f *frame) fits(key uint64) bool {
 	return key >= f.base && d>>f.shift <= f.max() && d>>f.shift<<f.shift == d
 }
 
-// frameOf is the narrowest frame for items in order. What is left of its range is
-// divided between both ends, for keys to come.
+// frameOf returns the narrowest frame that can pack the sorted items. The unused range is split between both ends, for
+// future keys.
 func frameOf(items []item) frame {
 	first, last := items[0].key, items[len(items)-1].key
 	differ := uint64(0)
@@ -121,7 +121,7 @@ func (l leaf) search(h *offheap.Heap, key uint64, member []byte) int {
 	return lo
 }
 
-// insert puts it in front of entry i if it fits the frame and there is room.
+// insert adds an item before entry i. It returns false if the leaf is full or the key does not fit the frame.
 func (l leaf) insert(i int, it item) bool {
 	n := l.n()
 	f := l.frame()
@@ -134,7 +134,7 @@ func (l leaf) insert(i int, it item) bool {
 	return true
 }
 
-// remove takes k entries from i on out.
+// remove removes k entries, starting at i.
 func (l leaf) remove(i, k int) {
 	n := l.n()
 	l.shiftEntries(i+k, i, n-i-k)
@@ -155,8 +155,8 @@ func (l leaf) appendItems(dst []item) []item {
 	return dst
 }
 
-// roomFor is how many entries a new block is to have room for that holds n. Small
-// trees, of one block, grow in larger steps.
+// roomFor returns the capacity, in entries, for a new block that holds n. Small, single-block trees grow in larger
+// steps.
 func roomFor(n, most int) int {
 	if n < most/4 {
 		return n + n/4 + 2
@@ -189,7 +189,7 @@ func (t *Tree) emptyLeaf(h *offheap.Heap, f frame, n int) (offheap.Ref, leaf) {
 	return r, l
 }
 
-// resized moves the entries of l, which is r, into a block of another size.
+// resized moves the entries of leaf l to a new block sized for n entries, and frees the old block r.
 func (t *Tree) resized(h *offheap.Heap, r offheap.Ref, l leaf, n int) (offheap.Ref, leaf) {
 	nr, nl := t.emptyLeaf(h, l.frame(), n)
 	nl.setN(l.n())

@@ -23,6 +23,6 @@ func TestConcurrentChanges(t *testing.T) {
 	writers.Wait()
 	after := slices.Sorted(slices.Values(l.Load()))
 	if !slices.Equal(before, []int{-1}) || !slices.Equal(after, []int{0, 1, 2, 3}) {
-		t.Errorf("the list was %v, and is %v", before, after)
+		t.Errorf("list before = %v, after = %v; want [-1] and [0 1 2 3]", before, after)
 	}
 }

@@ -7,8 +7,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Reserve makes room in an empty table for about n records, so that they can be
-// inserted without growth. The room is taken at once.
+// Reserve preallocates an empty table for about n records, so that inserting them does not grow it.
 func (d *Dict) Reserve(h *offheap.Heap, n int) {
 	if d.dir.root != 0 || n <= slots {
 		return
@@ -26,17 +25,16 @@ func (d *Dict) Reserve(h *offheap.Heap, n int) {
 	atomic.StoreUint64(&d.dir.root, next.root)
 }
 
-// batch is how many keys are looked for together. In a table of up to nearBy
-// records they are in the caches, and looked for one by one.
+// batch is how many lookups FindEach prefetches together. A table of up to nearBy records is likely to be in the CPU
+// caches, so its keys are looked up one by one.
 const (
 	batch  = 64
 	nearBy = 1 << 13
 )
 
-// FindEach looks for the keys of records, which may be those of another table with the
-// same shift, in order, and calls visit for each with whether it exists, until that
-// returns false; then it returns false. The cache misses of many searches overlap.
-// visit may insert and delete what it is called for.
+// FindEach looks up the key of each record in refs, in order, and tells visit whether d has it. It stops and returns
+// false if visit does. The records may belong to another table with the same shift. The lookups are batched so that
+// their cache misses overlap. visit may insert or delete the key that it is called for.
 func (d *Dict) FindEach(h *offheap.Heap, refs []offheap.Ref, visit func(r offheap.Ref, found bool) bool) bool {
 	if d.Len() <= nearBy {
 		return d.findNear(h, refs, visit)
@@ -65,7 +63,7 @@ func (d *Dict) findNear(h *offheap.Heap, refs []offheap.Ref, visit func(r offhea
 	return true
 }
 
-// findAll has bit i set if the key of refs[i] is in the table.
+// findAll returns a mask in which bit i is set if the key of refs[i] is in the table.
 func (d *Dict) findAll(h *offheap.Heap, refs []offheap.Ref) (there uint64) {
 	var hashes [batch]uint64
 	var buckets [batch]unsafe.Pointer

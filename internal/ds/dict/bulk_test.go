@@ -26,11 +26,11 @@ func TestReserve(t *testing.T) {
 			t.Fatal(err)
 		}
 		if used := h.UsedFor(offheap.Tables); n > 10 && used > room+room/3 {
-			t.Errorf("for %d: %d bytes reserved, %d used", n, room, used)
+			t.Errorf("%d records: table takes %d bytes, want at most 4/3 of the %d reserved", n, used, room)
 		}
 		freed, _ := dismantle(h, &d)
 		if freed != n || h.Used() != 0 && n > 0 {
-			t.Errorf("for %d: %d freed, %d bytes left", n, freed, h.Used())
+			t.Errorf("freed %d records with %d bytes left, want %d and 0", freed, h.Used(), n)
 		}
 	}
 }
@@ -59,13 +59,13 @@ func compareTables(t *testing.T, h *offheap.Heap, a, b *Dict) {
 			key := At(h, r).Key()
 			var p Pos
 			if want := b.Find(h, Hash(key), key, &p); found != want || r != refs[calls] {
-				t.Fatalf("%s: %v", key, found)
+				t.Fatalf("visit %d (%s): found = %v, want %v and input order", calls, key, found, want)
 			}
 			calls++
 			return calls < 140
 		})
 		if calls != min(len(refs), 140) {
-			t.Fatalf("%d calls for %d", calls, len(refs))
+			t.Fatalf("FindEach made %d visits, want %d", calls, min(len(refs), 140))
 		}
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Defrag offers the table's own blocks to m, from position pos on, until m is spent. It
-// replaces each record by what move returns for it, which must be the record or a copy. It
-// returns the position to go on from, as Scan does, and handles at least one bucket.
+// Defrag lets m relocate the table's own blocks, starting at position pos, until m's budget is spent. It replaces each
+// record with the result of move, which must be the record or a copy. It handles at least one bucket, and returns the
+// position to resume from, or 0 at the end.
 func (d *Dict) Defrag(m *offheap.Mover, pos uint64, move func(offheap.Ref) offheap.Ref) (next uint64) {
 	if d.dir.root == 0 {
 		return 0
@@ -33,7 +33,7 @@ func (d *Dict) Defrag(m *offheap.Mover, pos uint64, move func(offheap.Ref) offhe
 	}
 }
 
-// moveBucket offers the records and the children of bucket b.
+// moveBucket defragments the records and the overflow children of bucket b.
 func moveBucket(m *offheap.Mover, b unsafe.Pointer, move func(offheap.Ref) offheap.Ref) {
 	moveRecords(m.Heap, b, unsafe.Slice(tagAt(b, 0), slots-int(*chained(b))), move)
 	if *chained(b) == 0 {
@@ -47,7 +47,8 @@ func moveBucket(m *offheap.Mover, b unsafe.Pointer, move func(offheap.Ref) offhe
 	}
 }
 
-// moveRecords offers the records of a bucket or child with the given tags.
+// moveRecords replaces each record in b, a bucket or an overflow child, with the result of move. tags are the tags of
+// b's slots.
 func moveRecords(h *offheap.Heap, b unsafe.Pointer, tags []uint8, move func(offheap.Ref) offheap.Ref) {
 	for s := range tags {
 		PrefetchRef(h, loadRef(refAt(b, s)))

@@ -32,8 +32,8 @@
 // earliest expiry is no later than that of any record in the segment, or of any element
 // of a KindTimed record.
 //
-// Find, Insert and Delete cost O(1), and a rebuild O(320). A Dict is not safe for
-// concurrent use, except for the Touch functions, which only prefetch.
+// Find, Insert and Delete cost O(1), and a rebuild O(320). A Dict is not safe for concurrent use, except for the
+// Prefetch functions.
 package dict
 
 import (
@@ -45,48 +45,50 @@ import (
 )
 
 const (
-	maxBuckets  = 32 // of a segment
-	slots       = 10 // of a bucket
+	maxBuckets  = 32 // maximum buckets per segment
+	slots       = 10 // slots per bucket
 	grownLoad   = 8  // records per bucket after a rebuild
-	maxDepth    = 26 // of the directory: 2^26 entries of 16 bytes
+	maxDepth    = 26 // maximum directory depth: 2^26 entries of 16 bytes
 	bucketSize  = 64
 	entrySize   = 16
 	tagsOffset  = 50
-	chainOffset = 60 // meta: 1 if the tenth ref is a child's
+	chainOffset = 60 // this byte is 1 if the tenth ref links to an overflow child
 	childSlots  = 4
 	childSize   = 32
 	childTags   = 25
 	childNext   = 20
 	refMask     = 1<<offheap.RefBits - 1
-	never       = 1<<48 - 1 // the earliest expiry of a segment without any
+	never       = 1<<48 - 1 // earliest expiry of a segment in which nothing expires
 )
 
-// CursorBits is how many top bits of a position can differ from zero, so that a
-// position of a table whose hashes are not shifted fits in as many bits.
+// CursorBits is the number of significant bits in a scan position; the lower bits are always zero. A cursor of a table
+// whose hashes are not shifted therefore fits in this many bits.
 const CursorBits = maxDepth + 16
 
 // TagBits is how many bits of a 53-bit cursor are spare, so that the caller can put a tag there. Clients may keep a
 // cursor in a double, which has no more bits.
 const TagBits = 21
 
-// SpareCursorBits is those bits for the cursors of ScanFrom. They are 0 in all cursors of a table with up to about ten
-// million records, and in any table at the end of each segment.
+// SpareCursorBits is the mask of the TagBits spare bits in a cursor of ScanFrom. They are 0 in all cursors of a table
+// with up to about ten million records, and in any table at the end of each segment.
 const SpareCursorBits = (1<<53 - 1) &^ ((1<<(53-TagBits) - 1) << (CursorBits + TagBits - 53))
 
 // SpareBits is how many low bits of a hash no Dict looks at, if its shift is at most 8. The
 // caller may put something else there.
 const SpareBits = 14
 
-// Dict is an empty table when zero. It holds no Go pointer: its blocks belong
-// to the Heap that each method is given, always the same one.
+// Dict is an off-heap hash table. The zero value is empty. It holds no Go pointer. Every method must be given the same
+// Heap, which owns the table's blocks.
 type Dict struct {
 	dir     directory
 	count   uint64
 	expires uint64 // records with an expiry
 	shift   uint8  // bits of a hash that chose the partition, shifted out
-	epoch   uint8  // of a table that is a value: bit of records that are not to be saved, see Freeze
-	frozen  bool   // is being saved
-	timed   uint32 // records of KindTimed
+	// epoch is the epoch bit of the records that a snapshot no longer needs to save. It is used only when the table
+	// holds a collection's elements; see Freeze.
+	epoch  uint8
+	frozen bool   // a snapshot is saving the table
+	timed  uint32 // records of KindTimed
 }
 
 // New returns a table for records whose hashes agree in the top shift bits.
@@ -98,9 +100,8 @@ func (d *Dict) Len() int { return int(d.count) }
 // Expires is the number of records that have an expiry.
 func (d *Dict) Expires() int { return int(d.expires) }
 
-// bucketNumber scales the 16 bits of x below the top depth ones to n buckets.
-// They are enough to spread 32 buckets evenly, and few enough that the ends of
-// buckets are short numbers: see CursorBits.
+// bucketNumber maps hash x to one of n buckets, using the 16 bits below the top depth bits. That is enough to fill 32
+// buckets evenly, and keeps the bucket boundaries short enough for cursors; see CursorBits.
 func bucketNumber(x uint64, depth uint, n uint64) uint64 {
 	return (x << depth >> 48) * n >> 16
 }
@@ -110,8 +111,8 @@ func bucketIn(h *offheap.Heap, e *entry, x uint64) unsafe.Pointer {
 	return unsafe.Add(h.Ptr(e.ref()), bucketNumber(x, e.depth(), e.seg>>48)*bucketSize)
 }
 
-// tagOf is the tag of a hash: never 0, that of an empty slot, and never 1, for which
-// matches may take the empty slot behind one that does match.
+// tagOf returns the one-byte tag of a hash. It is never 0, which marks an empty slot. It is never 1 either, because
+// matches could then report an empty slot as a false positive.
 func tagOf(x uint64) uint8 {
 	t := uint8(x >> (SpareBits + 8))
 	if t < 2 {
@@ -140,18 +141,18 @@ const (
 	highs = 0x8080808080808080
 )
 
-// matches has the high bit of each byte of w that may equal tag: of equal ones
-// always, and of those that differ from it by 1 if the byte below them has its bit.
+// matches sets the high bit of each byte of w that equals tag. There can be false positives: a byte that differs from
+// tag only in its lowest bit matches too if the byte below it has matched.
 func matches(w uint64, tag uint8) uint64 {
 	x := w ^ uint64(tag)*lows
 	return (x - lows) &^ x & highs
 }
 
-// Pos is the place of a record in the table. Any Insert or Delete ends its life.
+// Pos is the position of a record in the table. Any Insert or Delete invalidates it.
 type Pos struct {
 	at     unsafe.Pointer // the record's ref
 	bucket unsafe.Pointer
-	child  unsafe.Pointer // nil: the slot is the bucket's own
+	child  unsafe.Pointer // overflow child with the slot; nil if it is in the bucket
 	index  uint64         // canonical directory entry
 	slot   int
 }
@@ -192,7 +193,7 @@ func (d *Dict) Find(h *offheap.Heap, hash uint64, key []byte, p *Pos) bool {
 	return *chained(b) != 0 && findChained(h, b, tag, key, p, d.dir.canonicalOf(i, e))
 }
 
-// findChained looks at the children of bucket b.
+// findChained searches the overflow children of bucket b for key, and fills p if it is there.
 func findChained(h *offheap.Heap, b unsafe.Pointer, tag uint8, key []byte, p *Pos, index uint64) bool {
 	for r := loadRef(refAt(b, slots-1)); r != 0; {
 		c := h.Ptr(r)
@@ -242,7 +243,7 @@ func growAt(i uint64, buckets int) int {
 	return buckets * (18 + int(i*0x9e3779b97f4a7c15>>32%5)) / 2
 }
 
-// place hangs r into bucket b.
+// place stores r in a free slot of bucket b, adding an overflow child if necessary.
 func place(h *offheap.Heap, b unsafe.Pointer, tag uint8, r offheap.Ref) {
 	n := slots - int(*chained(b))
 	for s := range n {
@@ -279,8 +280,7 @@ func place(h *offheap.Heap, b unsafe.Pointer, tag uint8, r offheap.Ref) {
 	storeRef(tenth, cr)
 }
 
-// Delete takes the record at p out of the table; the record itself stays the
-// caller's.
+// Delete removes the record at p from the table. It does not free the record.
 func (d *Dict) Delete(h *offheap.Heap, p *Pos) {
 	if d.frozen {
 		d.Shield(h, p.Ref())
@@ -347,7 +347,7 @@ func (d *Dict) Clear(h *offheap.Heap) {
 	d.count, d.expires, d.timed = 0, 0, 0
 }
 
-// forget uncounts what a record that leaves the table has of time.
+// forget updates the expires and timed counts for a record that leaves the table.
 func (d *Dict) forget(r Rec) {
 	if r.HasExpiry() {
 		d.expires--
@@ -390,7 +390,7 @@ func (d *Dict) Prefetch(h *offheap.Heap, hash uint64) (bucket unsafe.Pointer, ta
 	return bucket, tagOf(x)
 }
 
-// PrefetchDirectory starts loading the directory entry that Touch will read.
+// PrefetchDirectory starts loading the directory entry that Prefetch will read.
 func (d *Dict) PrefetchDirectory(h *offheap.Heap, hash uint64) {
 	if dir := (directory{atomic.LoadUint64(&d.dir.root)}); dir.root != 0 {
 		offheap.Prefetch(unsafe.Pointer(dir.entryAt(h, dir.index(hash<<d.shift))))
@@ -478,8 +478,8 @@ func appendRefs(h *offheap.Heap, b unsafe.Pointer, dst []offheap.Ref) []offheap.
 	return dst
 }
 
-// positionAfter is the first position behind bucket b of n in the segment of
-// the given depth that begins at position start; 0 behind the last of all.
+// positionAfter returns the first scan position after bucket b, or 0 at the end of the table. The bucket's segment has
+// n buckets and the given depth, and begins at position start.
 func positionAfter(start uint64, depth uint, b, n int) uint64 {
 	if b+1 == n {
 		if depth == 0 {

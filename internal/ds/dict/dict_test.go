@@ -86,7 +86,7 @@ func (m *model) expire(now int64) {
 		for _, r := range refs {
 			k := string(At(m.h, r).Key())
 			if w := m.want[k]; w.expiry < 0 || w.expiry > now {
-				m.t.Fatalf("%q is not expired", k)
+				m.t.Fatalf("Expired returned %q, which has not expired", k)
 			}
 			m.del(k)
 		}
@@ -134,12 +134,12 @@ func TestModel(t *testing.T) {
 		m.del(k)
 	}
 	if m.h.Used() != 0 {
-		t.Fatalf("%d bytes are left", m.h.Used())
+		t.Fatalf("%d bytes in use after deleting all keys, want 0", m.h.Used())
 	}
 }
 
-// step changes n keys, from one number on. Times to live come from the same byte as the
-// kind of the step.
+// step is a fuzz operation on n consecutive keys, starting at number from. The expiry comes from the input byte that
+// selects the operation.
 type step func(m *model, from, n int, expiry int64)
 
 // steps are what FuzzModel can do.
@@ -194,8 +194,7 @@ func TestEmptyKeyAbsent(t *testing.T) {
 	}
 }
 
-// TestScan proves the guarantee: what is there all the time is visited, though
-// the table grows and shrinks meanwhile.
+// TestScan checks that a scan visits every key that exists throughout, while the table grows and shrinks.
 func TestScan(t *testing.T) {
 	const seed = 3
 	r := rng.New(seed)
@@ -253,11 +252,12 @@ func TestRecord(t *testing.T) {
 					rec.Epoch() != 1 ||
 					rec.HasExpiry() != (expiry >= 0) || rec.HasExpiry() && rec.Expiry() != expiry ||
 					rec.Kind() != KindRaw {
-					t.Fatalf("record of %d, %d, %d reads differently", klen, vlen, expiry)
+					t.Fatalf("record with klen %d, vlen %d, expiry %d does not read back as written",
+						klen, vlen, expiry)
 				}
 				rec.SetEpoch(0)
 				if rec.Access() != 0xabcdef || rec.Epoch() != 0 {
-					t.Fatal("epoch and access mix")
+					t.Fatalf("after SetEpoch(0): Access = %#x, Epoch = %d; want 0xabcdef, 0", rec.Access(), rec.Epoch())
 				}
 			}
 		}
@@ -268,7 +268,7 @@ func TestRecord(t *testing.T) {
 			r := h.Alloc(s.Size(3), offheap.Records)
 			PutInt(s.Write(h.Ptr(r), []byte("abc")), n)
 			if got := At(h, r).Int(); got != n || string(At(h, r).Key()) != "abc" {
-				t.Fatalf("%d reads as %d", n, got)
+				t.Fatalf("Int = %d, Key = %q; want %d, abc", got, At(h, r).Key(), n)
 			}
 		}
 	}
@@ -288,7 +288,7 @@ func TestMemoryPerKey(t *testing.T) {
 	t.Logf("tables: now %.2f, worst %.2f bytes per key; %+v",
 		float64(h.UsedFor(offheap.Tables))/float64(d.Len()), worst, d.Stats(h))
 	if worst > 10 {
-		t.Errorf("the table takes up to %.2f bytes per key", worst)
+		t.Errorf("the table takes up to %.2f bytes per key, want at most 10", worst)
 	}
 }
 
@@ -307,7 +307,7 @@ func BenchmarkFind(b *testing.B) {
 	for range b.N {
 		k := keys[r.Uint64()%n]
 		if !d.Find(h, Hash(k), k, &p) {
-			b.Fatal("lost")
+			b.Fatal("Find missed an existing key")
 		}
 	}
 }
@@ -326,8 +326,8 @@ func BenchmarkInsert(b *testing.B) {
 	}
 }
 
-// TestOverhead holds tables, with all that their blocks leave unused in spans, to
-// so many bytes per record, for sixteen heaps in one space.
+// TestOverhead bounds the table bytes per record, including unused space in the allocator's spans, for sixteen heaps in
+// one space.
 func TestOverhead(t *testing.T) {
 	space, err := offheap.NewSpace(offheap.Options{Reserve: 1 << 33})
 	if err != nil {
@@ -349,7 +349,7 @@ func TestOverhead(t *testing.T) {
 		records += int64(h.Size(r))
 		tables[hash>>(64-bits)].Insert(h, hash, r)
 		if n := int64(i) + 1; n >= 200_000 && n%50_000 == 0 && space.InUse()-records > most*n {
-			t.Errorf("%d records: %d bytes in all, of which %d are records", n, space.InUse(), records)
+			t.Errorf("%d records: %d bytes of overhead, want at most %d", n, space.InUse()-records, most*n)
 		}
 	}
 }

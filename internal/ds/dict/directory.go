@@ -10,7 +10,7 @@ import (
 // directory maps the top bits of a hash to a segment. It builds segments and doubles
 // or halves itself; the Dict decides when, and counts the records.
 type directory struct {
-	root uint64 // ref of the entries | depth<<40; 0 if there are none. Touch reads it atomically.
+	root uint64 // ref of the entries | depth<<40, or 0 if there are none; Prefetch reads it atomically
 }
 
 // entry is a slot of the directory.
@@ -53,7 +53,7 @@ func (d *directory) index(x uint64) uint64 {
 	return x >> 1 >> (63 - d.depth()) // a depth of 0 shifts everything out
 }
 
-// canonicalOf is the first of the entries of the segment of e, which is entry i.
+// canonicalOf returns the index of the first directory entry that shares e's segment. i is the index of e.
 func (d *directory) canonicalOf(i uint64, e *entry) uint64 {
 	return i &^ (1<<(d.depth()-e.depth()) - 1)
 }
@@ -120,9 +120,8 @@ func (d *directory) double(h *offheap.Heap) {
 	h.Free(old, offheap.Tables)
 }
 
-// halve shrinks the directory as long as no segment needs its depth. It looks
-// only when the directory is much larger than the records need, so its cost is
-// that of the deletes before.
+// halve halves the directory for as long as no segment needs its full depth. It checks only when the directory is much
+// larger than the records need, so the cost is amortized over the preceding deletes.
 func (d *directory) halve(h *offheap.Heap, records uint64) {
 	for d.depth() > 0 && uint64(1)<<d.depth() > records/(maxBuckets*slots/8)+1 {
 		n := uint64(1) << d.depth()
@@ -144,7 +143,7 @@ func (d *directory) halve(h *offheap.Heap, records uint64) {
 	}
 }
 
-// moveSegment offers the segment of e, which is canonical entry i.
+// moveSegment lets m relocate the segment of e, which is canonical entry i.
 func (d *directory) moveSegment(m *offheap.Mover, i uint64, e *entry) {
 	seg := e.seg&^refMask | uint64(m.Move(e.ref(), offheap.Tables))
 	for k := range uint64(1) << (d.depth() - e.depth()) {

@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// The flat form of a table that is a value:
+// The flat (serialized) form of a table that holds a collection's elements:
 //
 //	table:   | depth of the directory u8 | segments | records |
 //	segment: | depth u8 | buckets u8 |

@@ -89,7 +89,7 @@ func removeAll(t *testing.T, root Root, keys []string) {
 		}
 	}
 	if n := root.Dict().Len(); n != 0 {
-		t.Fatalf("%d keys are left", n)
+		t.Fatalf("Len after removing all keys = %d, want 0", n)
 	}
 	root.FreeSome(1, nil)
 }
@@ -114,7 +114,7 @@ func TestFlatKeepsOrder(t *testing.T) {
 		removeAll(t, root, keys)
 	}
 	if longestChain < 3 {
-		t.Errorf("the longest chain had only %d children", longestChain)
+		t.Errorf("the longest chain had %d children, want at least 3", longestChain)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestFlatWithAnotherSeed(t *testing.T) {
 		root = restoreKeys(t, h, flat)
 		for j := range uint64(1) << root.Dict().dir.depth() {
 			if _, e := root.Dict().dir.canonical(h, j); e.count() > 11*e.buckets() {
-				t.Fatalf("case %d: %d records in %d buckets", i, e.count(), e.buckets())
+				t.Fatalf("case %d: %d records in %d buckets, want at most 11 per bucket", i, e.count(), e.buckets())
 			}
 		}
 		removeAll(t, root, keys)
@@ -175,7 +175,7 @@ func TestFlatRefuses(t *testing.T) {
 			root.Dict().Insert(h, Hash([]byte("key")), r)
 		}
 		if flat, ok := root.AppendFlat([]byte("before"), nil); ok || string(flat) != "before" {
-			t.Errorf("%s: %q, %v", name, flat, ok)
+			t.Errorf("%s: AppendFlat = %q, %v; want dst unchanged and false", name, flat, ok)
 		}
 		root.FreeSome(1<<30, nil)
 	}

@@ -6,18 +6,16 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A table that is a value can be saved as it was at one moment while it goes on
-// changing. Freeze begins that: from then on the table's own epoch bit differs
-// from that of all its records, whose states are those to be saved. Who saves
-// them scans the table, a few buckets at a time, and Takes each; whoever is about
-// to change or delete one that nobody took yet Shields it, which has the heap's
-// Guard save it first. New records are born with the new bit. Thaw ends it when
-// all have been taken, so that all bits agree again.
+// A table that holds a collection's elements can be snapshotted while it keeps changing. Freeze flips the table's epoch
+// bit, so that it differs from the bit of every record. That marks all records as unsaved. The snapshot then scans the
+// table, a few buckets at a time, and calls Take for each record. A writer calls Shield before it changes or deletes a
+// record, and the heap's Guard saves the record first if it is still unsaved. New records get the new bit. Once all
+// records are saved, all bits agree again, and Thaw ends the snapshot.
 
-// Freeze begins the saving of the table; it must not be frozen.
+// Freeze starts a snapshot of the table by marking all records as unsaved. The table must not be frozen already.
 func (d *Dict) Freeze() { d.epoch, d.frozen = d.epoch^1, true }
 
-// Thaw ends it, when the whole table has been scanned and every record taken.
+// Thaw ends the snapshot that Freeze started. Take must have been called for every record.
 func (d *Dict) Thaw() { d.frozen = false }
 
 // Frozen reports whether the table is being saved.
@@ -34,16 +32,16 @@ func (d *Dict) Take(h *offheap.Heap, r offheap.Ref) bool {
 	return true
 }
 
-// Shield is to be called before record r changes in place or is replaced, and
-// before anything that hangs on it is freed. Delete does it by itself.
+// Shield saves record r if a running snapshot still needs it. Call it before changing or replacing r, and before
+// freeing any block that r refers to. Delete calls it itself.
 func (d *Dict) Shield(h *offheap.Heap, r offheap.Ref) {
 	if d.frozen && d.Take(h, r) {
 		h.Guard(unsafe.Pointer(d), r)
 	}
 }
 
-// Renew puts record r, which has the same key, in the place of the one at p, or
-// follows the rewriting of that one in its own block.
+// Renew replaces the record at p with r, which has the same key, and gives r the table's epoch bit. It must also be
+// called after a record has been rewritten in place.
 func (d *Dict) Renew(h *offheap.Heap, p *Pos, r offheap.Ref) {
 	At(h, r).SetEpoch(d.epoch)
 	p.SetRef(r)

@@ -18,7 +18,7 @@ var seed = makeSeed("")
 // picks a random secret. No table may be in use, and nobody may call Hash meanwhile.
 func SetSeed(text string) { seed = makeSeed(text) }
 
-// SeedTag returns a number that stands for the secret, and so for the order of all tables.
+// SeedTag returns a fingerprint of the hash seed, which determines the iteration order of all tables.
 func SeedTag() uint64 { return Hash([]byte("the tag of the seed")) }
 
 func makeSeed(text string) (s [4]uint64) {
@@ -70,11 +70,11 @@ func Hash(key []byte) uint64 {
 // of their headers and of every call. So it can change only while nobody holds it.
 var seeding struct {
 	sync.Mutex
-	seed string // "" for the random one
-	open int    // holders
+	seed string // "" if the seed is random
+	open int    // HoldSeed calls that have not been released
 }
 
-// ErrSeedInUse is the error of HoldSeed.
+// ErrSeedInUse is returned by HoldSeed while a different seed is held.
 var ErrSeedInUse = errors.New("hash-seed differs from that of another server in this process")
 
 // HoldSeed sets the seed and keeps it from changing until ReleaseSeed. "" accepts any seed.

@@ -16,7 +16,7 @@ type Kind uint8
 // Kinds of values.
 const (
 	KindRaw   Kind = iota // bytes
-	KindLoose             // bytes that were changed in place; else as KindRaw
+	KindLoose             // like KindRaw, but the bytes have been modified in place
 	KindInt8              // integers, little endian, of 1, 2, 3, 4, 5, 6 and 8 bytes
 	KindInt16
 	KindInt24
@@ -29,17 +29,18 @@ const (
 	KindKey  // the key is all there is: a member of a set
 
 	KindOther Kind = kindMask // the first of the caller's kinds
-	KindTimed Kind = 255      // the last of them, for a value parts of which expire
+	KindTimed Kind = 255      // the caller's last kind: a value whose elements can expire
 )
 
-// Residency says how a value is stored, independently of its Kind. The record has no room for further places.
+// Residency says how a value is stored, independently of its Kind. The record has only two bits for it, and all four
+// values are taken.
 type Residency uint8
 
-// The places. From Compressed on, the record holds a stub in place of the value: StubSize bytes in which the caller
-// notes where the value is. Only KindBlob and the caller's kinds can have a stub.
+// The residencies. From Compressed on, the record holds a stub in place of the value: StubSize bytes in which the
+// caller notes where the value is. Only KindBlob and the caller's kinds can have a stub.
 const (
-	Plain          Residency = iota // as its Kind describes it
-	Incompressible                  // the same, and known not to shrink
+	Plain          Residency = iota // in memory, in the encoding that the Kind describes
+	Incompressible                  // like Plain, but known not to compress
 	Compressed
 	Cold // on disk
 
@@ -53,7 +54,7 @@ const (
 	flagEpoch      = 0x20
 	residencyShift = 6
 	headerSize     = 4
-	keyHeader      = 1 // of a KindKey, which needs no access bits
+	keyHeader      = 1 // header bytes of a KindKey record, which has no access bits
 	expirySize     = 8
 )
 
@@ -90,8 +91,8 @@ func init() {
 //	+----------+------------+--------------+-----------+------+--------+-----+-------+
 //
 // From the lowest bit on, flags has 4 bits of kind, whether there is an expiry, the snapshot's epoch bit, and 2 bits of
-// place. If the 4 bits say KindOther, the kind has a byte of its own. That costs no memory, because the word of such a
-// record is a byte shorter: it holds a Ref, which needs only 40 bits.
+// residency. If the 4 bits say KindOther, the kind has a byte of its own. That costs no memory, because the word of
+// such a record is a byte shorter: it holds a Ref, which needs only 40 bits.
 //
 // access belongs to the eviction policy, and expiry is in Unix milliseconds. A record of KindKey has neither. klen and
 // vlen are varints, and only KindRaw and KindLoose have a vlen.
@@ -120,14 +121,14 @@ func (r Rec) otherKind() *Kind { return (*Kind)(unsafe.Add(r.p, layouts[*r.flags
 // IsString reports whether r's kind is KindBlob or below.
 func (r Rec) IsString() bool { return Kind(*r.flags()&kindMask) <= KindBlob }
 
-// Residency is the place of r's value.
+// Residency returns how r's value is stored: plain, compressed or on disk.
 func (r Rec) Residency() Residency { return Residency(*r.flags() >> residencyShift) }
 
 // HasStub reports whether r holds a stub in place of its value.
 func (r Rec) HasStub() bool { return r.Residency() >= Compressed }
 
-// SetResidency changes the place of r's value. If r had a stub, the caller then fills Value. A record cannot get a stub
-// in this way, because its block may be too small.
+// SetResidency records how r's value is stored. If r had a stub, the caller then fills Value. A record cannot get a
+// stub in this way, because its block may be too small.
 func (r Rec) SetResidency(p Residency) {
 	invariant.Assert(p < Compressed || r.HasStub(), "a plain record has no room for a stub")
 	*r.flags() = *r.flags()&(1<<residencyShift-1) | uint8(p)<<residencyShift
@@ -146,10 +147,10 @@ func (r Rec) SetExpiry(ms int64) {
 	*(*int64)(unsafe.Add(r.p, headerSize)) = ms
 }
 
-// Epoch is the snapshot's bit of r, 0 or 1.
+// Epoch returns r's epoch bit, 0 or 1, from which a snapshot tells whether it still has to save r.
 func (r Rec) Epoch() uint8 { return *r.flags() & flagEpoch >> 5 }
 
-// SetEpoch sets the snapshot's bit.
+// SetEpoch sets r's snapshot epoch bit.
 func (r Rec) SetEpoch(bit uint8) { *r.flags() = *r.flags()&^flagEpoch | bit<<5 }
 
 // Access is the eviction policy's 24 bits.
@@ -183,7 +184,7 @@ func (r Rec) uvarint(off int) (n, next int) {
 	}
 }
 
-// layout finds the parts of r.
+// layout returns the offset of r's key, and the lengths of the key and the value.
 func (r Rec) layout() (key, klen, vlen int) {
 	f := *r.flags()
 	off := int(layouts[f].klenAt)
@@ -353,7 +354,7 @@ func (s Shape) Write(p unsafe.Pointer, key []byte) []byte {
 		body += uvarintLen(vlen)
 	}
 	buf := unsafe.Slice((*byte)(p), body+len(key)+vlen)
-	copy(buf[body:], key) // first: the key may lie here already
+	copy(buf[body:], key) // before writing the header, because key may overlap buf
 	if s.Kind == KindKey {
 		buf[0] = flags
 	} else {

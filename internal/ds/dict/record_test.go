@@ -30,7 +30,8 @@ func TestKindAndPlaceAreIndependent(t *testing.T) {
 			rec.SetWord(KindTimed, word)
 			want := Shape{Kind: KindTimed, Len: 7, Expiry: shape.Expiry}
 			if rec.Shape() != want || rec.Word() != word || !rec.hasKey([]byte(key)) || rec.Epoch() != 1 {
-				t.Fatalf("%+v became %+v with key %q and word %x", shape, rec.Shape(), rec.Key(), rec.Word())
+				t.Fatalf("shape %+v, key %q, word %x, epoch %d; want %+v, %q, %x, 1",
+					rec.Shape(), rec.Key(), rec.Word(), rec.Epoch(), want, key, word)
 			}
 			h.Free(r, offheap.Records)
 		}

@@ -23,7 +23,7 @@ func (d *Dict) collect(h *offheap.Heap, e *entry, refs []offheap.Ref, hashes []u
 	for _, r := range refs[from:] {
 		sum += int(*(*byte)(h.Ptr(r)))
 	}
-	invariant.Assert(sum <= 255*len(refs), "bytes are at most 255") // keeps the loads
+	invariant.Assert(sum <= 255*len(refs), "bytes are at most 255") // keeps the compiler from dropping the loads
 	for _, r := range refs[from:] {
 		hashes = append(hashes, Hash(At(h, r).Key())<<d.shift)
 	}
@@ -52,9 +52,8 @@ func (d *Dict) grow(h *offheap.Heap, i uint64, e *entry) {
 	d.dir.build(h, i+half, depth+1, bucketsFor(len(refs)-n), floor, refs[n:], hashes[n:])
 }
 
-// splits reports whether one more bit divides the hashes at all. If all are on
-// one side (an attacker's keys, or luck), the segment grows by chains instead,
-// unless further bits help.
+// splits reports whether splitting can separate the hashes: whether they differ in the 32 bits below the top depth
+// bits. If they do not (an attacker's keys, or bad luck), the segment grows its overflow chains instead.
 func splits(hashes []uint64, depth uint) bool {
 	first := hashes[0] << depth >> 32
 	for _, x := range hashes {
@@ -79,9 +78,8 @@ func partition(refs []offheap.Ref, hashes []uint64, depth uint) int {
 	return n
 }
 
-// sizes are the numbers of buckets that segments have. Of the large ones there are
-// few, such that whole blocks fill a page: the rooms that segments leave when they
-// grow are of use to others then.
+// sizes lists the allowed numbers of buckets per segment. There are only a few large sizes, chosen so that whole blocks
+// fill a page. The block that a growing segment frees can then be reused by another segment.
 var sizes = [...]int{1, 2, 3, 4, 5, 6, 8, 10, 12, 16, 21, maxBuckets}
 
 func bucketsFor(records int) int { return (records + grownLoad - 1) / grownLoad }

@@ -13,8 +13,8 @@ import (
 //	| Dict | bytes | the value's own  |
 //	+------+-------+------------------+
 //
-// bytes is the size of all blocks that belong to records, which the owner counts.
-// Once the value is being freed it is how far that has come, with a mark.
+// bytes is the size of all blocks that belong to records, which the owner counts. While the value is being freed, the
+// field holds the freeing flag and the position to resume from.
 //
 // A Root is a reference: copies are the same block.
 type Root struct {
@@ -22,13 +22,14 @@ type Root struct {
 	Ref  offheap.Ref
 }
 
-// RootSize is where the value's own begins, in bytes.
+// RootSize is the byte offset at which the value type's own data begins in a root block.
 const RootSize = HeaderSize + 8
 
-// freeing marks a root whose word is a position for Dismantle.
+// freeing is set in a root's bytes field while the value is being freed. The other bits then hold the next position for
+// Dismantle.
 const freeing = 1 << 63
 
-// NewRoot returns a root without records, with own zero bytes for the value's own.
+// NewRoot returns an empty root. own is the number of extra, zeroed bytes to allocate for the value type's own data.
 func NewRoot(h *offheap.Heap, own int) Root {
 	r := h.Alloc(RootSize+own, offheap.Values)
 	clear(h.Space().Bytes(r, RootSize+own))
@@ -51,11 +52,10 @@ func (t Root) Bytes() int {
 // AddBytes counts n bytes more, or fewer if n is negative.
 func (t Root) AddBytes(n int) { *t.word() += uint64(n) }
 
-// ahead is how many records are loaded while others are visited: enough for their
-// cache misses to overlap.
+// ahead is how many records are prefetched together: enough for their cache misses to overlap.
 const ahead = 32
 
-// SomeRoom is room for what Some appends, unless hashes collide on purpose.
+// SomeRoom is enough capacity for the records that Root.Some appends, barring deliberate hash collisions.
 const SomeRoom = 4 * ahead
 
 // Each calls visit for every record, in the order of their hashes, until it returns
@@ -91,9 +91,8 @@ func (t Root) Some(pos uint64, refs []offheap.Ref) ([]offheap.Ref, uint64) {
 // Freeing reports whether FreeSome has been called.
 func (t Root) Freeing() bool { return *t.word()&freeing != 0 }
 
-// FreeSome frees about n records, each after a call of drop for it unless that is
-// nil, and with the last one the root, and reports whether it did. The root is good
-// for nothing else from the first call on.
+// FreeSome frees about n records, and calls drop, if not nil, before freeing each. After the last record it frees the
+// root too, and returns true. After the first call, the root may only be freed further.
 func (t Root) FreeSome(n int, drop func(r offheap.Ref)) (done bool) {
 	var room [512]offheap.Ref
 	next := *t.word() &^ freeing

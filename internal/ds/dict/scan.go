@@ -121,7 +121,7 @@ func (d *Dict) Check(h *offheap.Heap) error {
 // tally counts the records of a table as its header does.
 type tally struct{ records, expires, timed int }
 
-// checkSegment looks at the segment of entry i and adds its records to all.
+// checkSegment verifies the segment of entry i, and adds its record counts to all.
 func (d *Dict) checkSegment(h *offheap.Heap, i uint64, e *entry, all *tally) error {
 	base, before := h.Ptr(e.ref()), all.records
 	for b := range e.buckets() {
@@ -154,10 +154,9 @@ func (d *Dict) checkSegment(h *offheap.Heap, i uint64, e *entry, all *tally) err
 	return nil
 }
 
-// Drain takes the records of the bucket that holds position pos out of the
-// table, appends them, and returns the position behind the bucket; 0 when that
-// was the last one. The table is no good for anything else meanwhile but Scan and Find;
-// Clear it when its Len is 0.
+// Drain removes the records of the bucket at position pos and appends them to dst. It returns the next position, or 0
+// after the last bucket. While a table is being drained, only Scan and Find may be used on it. Call Clear once its Len
+// is 0.
 func (d *Dict) Drain(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
 	from := len(dst)
 	dst, next := d.Scan(h, pos, dst)

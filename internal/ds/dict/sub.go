@@ -8,9 +8,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A table may be a value itself: of the members of a set, the fields of a hash.
-// Then its header lies in a block of the value's, and its records have no partition
-// in common: no bits of their hashes are shifted out.
+// A table can also be a value itself, and hold the members of a set or the fields of a hash. Its header then lies in
+// one of the value's blocks. No hash bits are used to select a partition, so its shift is 0.
 
 // HeaderSize is the number of bytes of a table's header.
 const HeaderSize = int(unsafe.Sizeof(Dict{}))
@@ -41,8 +40,8 @@ func (d *Dict) Random(h *offheap.Heap, src *rng.Source) offheap.Ref {
 	for {
 		x := src.Uint64()
 		i, e := d.dir.canonical(h, d.dir.index(x))
-		// Each entry of the directory stands for as many handles, and the records
-		// of a segment hold the first handles of its entries.
+		// Rejection sampling: each directory entry owns the same number of lottery tickets, and a segment's records
+		// hold the first tickets of its entries. Draw again if no record holds this ticket.
 		first := d.dir.index(x) - i
 		handle := int(first*handles + x%handles)
 		if room := handles << (d.dir.depth() - e.depth()); e.count() > room {
@@ -54,7 +53,8 @@ func (d *Dict) Random(h *offheap.Heap, src *rng.Source) offheap.Ref {
 	}
 }
 
-// handles is more than the records of a segment whose hashes are random.
+// handles is the number of lottery tickets per directory entry in Random. It exceeds the record count of any segment
+// whose hashes are random.
 const handles = 512
 
 // nthOf is record n of the segment of e, counted from 0 through its buckets.
@@ -91,8 +91,8 @@ func taken(bucket unsafe.Pointer) int {
 	return n
 }
 
-// TableBytes is about how many bytes the table takes without its records: exactly
-// for one of up to sampled segments, else as those would have it.
+// TableBytes returns the size of the table without its records. The result is exact for up to 64 segments, and
+// extrapolated from the first 64 otherwise.
 func (d *Dict) TableBytes(h *offheap.Heap) int {
 	if d.dir.root == 0 {
 		return 0
@@ -127,10 +127,9 @@ func children(h *offheap.Heap, e *entry) (n int) {
 	return n
 }
 
-// Dismantle frees the segment of directory entry i, which is 0 at first, appends
-// its records, which stay the caller's, and returns the entry to go on with; 0
-// when the whole table is gone. In between the table is good for nothing else.
-// One call frees at most some hundred records.
+// Dismantle frees the table one segment at a time. It frees the segment of directory entry i and appends its records, a
+// few hundred at most, for the caller to free. Start with i = 0. It returns the next i, or 0 when the whole table is
+// gone. The table must not be used between calls.
 func (d *Dict) Dismantle(h *offheap.Heap, i uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
 	if d.dir.root == 0 {
 		return dst, 0

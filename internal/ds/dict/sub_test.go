@@ -50,19 +50,19 @@ func TestSubTable(t *testing.T) {
 		for i := range n {
 			key := fmt.Appendf(nil, "member:%d", i)
 			if !d.Find(h, Hash(key), key, &p) || string(At(h, p.Ref()).Key()) != string(key) {
-				t.Fatalf("of %d: %s is missing", n, key)
+				t.Fatalf("table of %d members: %s is missing", n, key)
 			}
 		}
 		used, about := int(h.UsedFor(offheap.Tables)), d.TableBytes(h)
 		if off := about - used; off > used/20 || -off > used/20 || n < 1000 && off != 0 {
-			t.Errorf("%d members: the table takes %d bytes, not about %d", n, used, about)
+			t.Errorf("%d members: TableBytes = %d, want about %d", n, about, used)
 		}
 		if freed, steps := dismantle(h, d); freed != n || steps > n/100+1 {
-			t.Errorf("%d of %d freed in %d steps", freed, n, steps)
+			t.Errorf("freed %d records in %d steps, want %d in at most %d", freed, steps, n, n/100+1)
 		}
 		h.Free(block, offheap.Values)
 		if h.Used() != 0 {
-			t.Errorf("%d members: %d bytes left", n, h.Used())
+			t.Errorf("%d members: %d bytes in use after freeing, want 0", n, h.Used())
 		}
 	}
 }
@@ -86,13 +86,13 @@ func TestRandomIsFair(t *testing.T) {
 		for _, c := range count {
 			if c < mean-6*20 || c > mean+6*20 {
 				if n > 1 {
-					t.Errorf("of %d: one was drawn %d times, not about %d", n, c, mean)
+					t.Errorf("%d records: one was drawn %d times, want about %d", n, c, mean)
 				}
 			}
 			sum += float64(c-mean) * float64(c-mean) / mean
 		}
 		if x := (sum - float64(n-1)); n > 1 && x*x > 36*2*float64(n-1) {
-			t.Errorf("of %d: chi squared is %.0f", n, sum)
+			t.Errorf("%d records: chi squared = %.0f, want about %d", n, sum, n-1)
 		}
 	}
 }
@@ -126,7 +126,7 @@ func TestScanFrom(t *testing.T) {
 				break
 			}
 			if cursor>>CursorBits != 0 {
-				t.Fatalf("cursor %x", cursor)
+				t.Fatalf("cursor = %#x, want at most %d bits", cursor, CursorBits)
 			}
 			if seed%2 == 0 { // grow
 				for range min(src.Uint64n(300), uint64(5*n+5000-added)) {

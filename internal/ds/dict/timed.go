@@ -2,16 +2,15 @@ package dict
 
 import "sigrun/internal/sys/offheap"
 
-// Expiry of records, and of what lies within records of KindTimed: fields of a
-// hash. When the first of those expires is known to the caller; a segment's
-// earliest expiry is early enough for them too, so that one look at a segment
-// tells whether anything in it can be due.
+// This file handles the expiry of records, and of the elements inside KindTimed records (hash fields). Only the caller
+// knows when an element expires. A segment's earliest expiry covers the elements too, so one comparison tells whether
+// anything in the segment can be due.
 
 // Timed is the number of records of KindTimed.
 func (d *Dict) Timed() int { return int(d.timed) }
 
-// SetTimed tells the table that the record at p became one of KindTimed or ceased
-// to be one. Until Expired has looked, or NoteDue was called, it counts as due.
+// SetTimed tells the table that the record at p has changed to or from KindTimed. A newly timed record counts as due
+// until Expired has scanned its segment.
 func (d *Dict) SetTimed(h *offheap.Heap, p *Pos, timed bool) {
 	if !timed {
 		d.timed--
@@ -24,8 +23,8 @@ func (d *Dict) SetTimed(h *offheap.Heap, p *Pos, timed bool) {
 // NoteDue tells the table that something in the record at p expires at ms.
 func (d *Dict) NoteDue(h *offheap.Heap, p *Pos, ms int64) { d.dir.entryAt(h, p.index).noteExpiry(ms) }
 
-// Earliest is a time, in Unix milliseconds, before which nothing of the table
-// expires. It costs a look at every segment.
+// Earliest returns a time, in Unix milliseconds, before which nothing in the table expires. It reads the directory
+// entry of every segment.
 func (d *Dict) Earliest(h *offheap.Heap) int64 {
 	earliest := int64(never)
 	if d.dir.root == 0 || d.expires == 0 && d.timed == 0 {
@@ -43,12 +42,10 @@ func (d *Dict) Earliest(h *offheap.Heap) int64 {
 // having found anything.
 const expirySegments = 4
 
-// Expired appends the records of the first segment from pos on in which some
-// expired before or at now, and returns the position behind that segment; 0 when
-// there are no more. due tells when the first part of a record of KindTimed
-// expires; it may be nil if there are none. Segments in which nothing can have
-// expired are passed over; the call also ends when it has looked at a few of the
-// others in vain.
+// Expired finds the first segment, from pos on, with records that expired at or before now, and appends them. It
+// returns the position after that segment, or 0 at the end of the table. It skips segments in which nothing can have
+// expired, and returns early after scanning a few others without a result. due returns the earliest expiry among the
+// elements of a KindTimed record; it may be nil if there are no such records.
 func (d *Dict) Expired(
 	h *offheap.Heap, pos uint64, now int64, due func(Rec) int64, dst []offheap.Ref,
 ) ([]offheap.Ref, uint64) {
@@ -95,7 +92,7 @@ func expiredIn(h *offheap.Heap, e *entry, now int64, due func(Rec) int64, dst []
 		case !rec.HasExpiry() && rec.Kind() != KindTimed:
 		case ms <= now:
 			dst = append(dst, r)
-			earliest = 0 // until the caller has deleted them and asks again
+			earliest = 0 // the segment stays due until a later scan finds the records gone
 		default:
 			earliest = min(earliest, ms, never-1)
 		}

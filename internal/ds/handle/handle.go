@@ -61,7 +61,7 @@ func (t *Table) Get(h Handle) listpack.Entry {
 	return listpack.Entry{}
 }
 
-// Text returns the text of the entry, in room if it is an integer.
+// Text returns the text of the entry. An integer is formatted into the given buffer.
 func (t *Table) Text(h Handle, room *[num.MaxIntLen]byte) []byte {
 	e := t.Get(h)
 	if e.IsInt {

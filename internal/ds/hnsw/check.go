@@ -30,7 +30,7 @@ func (g *Graph) Check() error {
 // linkChecker checks the lists of a graph, one after the other.
 type linkChecker struct {
 	g    *Graph
-	seen idSet // in the current list
+	seen idSet // IDs seen so far in the current link list
 	// checksum is the XOR of the hashes of all links so far. Both directions of a link have the same hash, so they
 	// cancel out.
 	checksum uint64

@@ -5,33 +5,34 @@ import (
 	"slices"
 )
 
-// A search spends most of its time waiting for codes. So where the space has coarse codes of half the size, it walks by
-// those. That does no harm unless their errors outweigh the differences between the candidates.
+// A search spends most of its time waiting for codes (encoded vectors) to load from memory. So it uses the half-size
+// coarse codes if the space has them. That does no harm unless their errors outweigh the differences between the
+// candidates.
 //
-// They do so if the vectors share a large offset, if a few components dwarf the rest, or among near duplicates.
-// That can hold for one region of a graph only, and can change as data comes and goes. So each search checks for
-// itself, and measures a few of its candidates by their whole codes. If the errors are too large, it starts again with
-// those.
+// The errors do dominate if the vectors share a large offset, if a few components dwarf the rest, or among near
+// duplicates. That can hold for one region of a graph only, and can change as data comes and goes. So each search
+// measures a few of its candidates by their whole codes. If the errors are too large, it starts again with whole codes.
 
 const (
-	// A search checks when it has followed the links of so many nodes, whenever that number has grown by the factor,
-	// and at its end.
+	// A search checks the error of the coarse codes after expanding firstCheck nodes, each time that count has grown by
+	// a factor of checkGrowth, and at its end.
 	firstCheck  = 2
 	checkGrowth = 8
 
-	sampleSize = 8 // candidates for a check
-	// maxErrorRatio is how far the errors of a sample may lie apart, in multiples of how far its distances do. At 1.25,
-	// the recall already falls by up to 0.05.
+	sampleSize = 8 // candidates that each check measures by their whole codes
+	// maxErrorRatio limits the spread of a sample's errors, relative to the spread of its distances. At 1.25, the
+	// recall already falls by up to 0.05.
 	maxErrorRatio = 0.75
 	// maxLinkError is the largest error with which links are chosen, as a share of the distance of the nearest node.
 	maxLinkError = 1.0 / 32
 )
 
-// coarseEF is the EF for coarse codes. Their errors swap the candidates at the end of the list, so the K that matter
-// must not reach that far. And a check needs a few candidates.
+// coarseEF returns the length of the candidate list for a search by coarse codes. Their errors reorder the end of the
+// list, so it needs a margin beyond the K results. The error check also needs a minimum number of candidates.
 func (q *Query) coarseEF() int { return max(q.EF, q.K+q.K/6+1, maxPaths+2) }
 
-// find is searchLevels, by coarse codes if they are good enough. It reports whether they were.
+// find searches the levels from top down to 0. It tries coarse codes first, and falls back to whole codes if they are
+// too inexact. coarse reports whether the result comes from coarse codes.
 func (s *Scratch) find(g *Graph, q *Query, entry ID, top int) (end outcome, coarse bool) {
 	if g.Space.Coarse() != nil {
 		quick := *q
@@ -53,7 +54,8 @@ func (s *Scratch) measureWhole(g *Graph, q *Query, matches []Match) []Match {
 	return s.measure(g, &Query{Code: q.Code, node: q.node}, s.again)
 }
 
-// errorRange returns the least and the greatest error of some matches of coarse codes. NaN spreads to both.
+// errorRange returns the least and the greatest difference between the coarse distances in matches and the distances of
+// the whole codes. If any difference is NaN, so are both results.
 func (s *Scratch) errorRange(g *Graph, q *Query, matches []Match) (least, most float32) {
 	least, most = math.MaxFloat32, -math.MaxFloat32
 	for i, whole := range s.measureWhole(g, q, matches) {
@@ -66,7 +68,7 @@ func (s *Scratch) errorRange(g *Graph, q *Query, matches []Match) (least, most f
 // isTooCoarse reports whether the errors of coarse codes may decide which nodes stay in s.best. It looks at the farther
 // half, where that decision falls. An error that all nodes share does not change their order.
 func (s *Scratch) isTooCoarse(g *Graph, q *Query) bool {
-	descending := q.EF <= maxPaths // errors that matter up there matter on level 0 too
+	descending := q.EF <= maxPaths // errors that matter on upper levels also show on level 0
 	droppedNone := s.accepted < q.EF
 	if descending || droppedNone {
 		return false
@@ -79,7 +81,7 @@ func (s *Scratch) isTooCoarse(g *Graph, q *Query) bool {
 	}
 	least, most := s.errorRange(g, q, sample[:])
 	spread := sample[sampleSize-1].Distance() - sample[0].Distance()
-	return !(most-least <= maxErrorRatio*spread) // also if one of them is NaN
+	return !(most-least <= maxErrorRatio*spread) // negated so that NaN counts as too coarse
 }
 
 // refineIfNear takes the candidates that coarse codes have found for a new node. If the nearest are too near for those

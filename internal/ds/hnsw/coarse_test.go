@@ -16,7 +16,7 @@ import (
 type distribution struct {
 	name      string
 	component func(i int, x, centre, age float64) float64
-	tooCoarse bool // for most queries
+	tooCoarse bool // coarse codes are too inexact for most queries
 }
 
 var distributions = []distribution{
@@ -70,11 +70,11 @@ func shareFound(wanted, found []Match) float64 {
 	return float64(n) / float64(len(wanted))
 }
 
-// trial is the means over some queries for the 10 nearest.
+// trial holds the mean results of several queries for the 10 nearest neighbours.
 type trial struct {
 	recall        float64
 	byWholeCodes  float64 // the recall of a search without coarse codes
-	byCoarseCodes float64 // that of a scan which measures only those
+	byCoarseCodes float64 // the recall of a full scan by coarse codes alone
 	restarts      float64
 }
 
@@ -117,7 +117,8 @@ func TestCoarseCodesKeepTheRecall(t *testing.T) {
 			got := try(g, queries)
 			t.Logf("%s, %v: %+v", d.name, metric, got)
 			if got.recall < got.byWholeCodes-tolerance {
-				t.Errorf("%s, %v: the search has suffered", d.name, metric)
+				t.Errorf("%s, %v: recall = %.3f, want about %.3f as with whole codes",
+					d.name, metric, got.recall, got.byWholeCodes)
 			}
 			if metric == vec.IP {
 				continue // with an offset, all queries have the same few answers, and a graph finds them by luck
@@ -125,7 +126,8 @@ func TestCoarseCodesKeepTheRecall(t *testing.T) {
 
 			other := try(buildGraph(t, vec.Compact(metric, dim), vectors), queries)
 			if got.recall < other.recall-tolerance {
-				t.Errorf("%s, %v: a graph without coarse codes has the recall %.3f", d.name, metric, other.recall)
+				t.Errorf("%s, %v: recall = %.3f, want about %.3f as in a graph without coarse codes",
+					d.name, metric, got.recall, other.recall)
 			}
 			if d.tooCoarse != (got.byCoarseCodes < 0.8) || d.tooCoarse != (got.restarts > 0.5) {
 				t.Errorf("%s, %v: want too coarse = %v", d.name, metric, d.tooCoarse)

@@ -7,7 +7,8 @@ const repairGroup = 64
 
 // Unlink hides a linked node from searches, and links its former neighbours to each other instead.
 //
-// The node keeps its own links, because a reader may be standing on it. Remove it only when no such reader is left.
+// The node keeps its own links, because a concurrent search may be visiting it. Remove it only after such searches have
+// ended.
 func (g *Graph) Unlink(s *Scratch, id ID) {
 	g.slot(id).And(^uint64(isLinked))
 	if g.Entry() == id {

@@ -7,22 +7,24 @@ import (
 	"sigrun/internal/ds/vec"
 )
 
-// Duplicates defeat the search of the paper. It keeps the EF nearest nodes so that it can get around obstacles, but EF
-// copies of one vector are only one point. Once they fill its list, it takes no step away from the query any more. New
-// nodes find nothing but those copies either, so the graph falls apart too. There are two remedies.
+// Duplicates defeat the search in the HNSW paper. It keeps the EF nearest nodes so that it can escape local minima, but
+// EF copies of one vector are only one point. Once they fill its list, it takes no step away from the query any more.
+// New nodes find nothing but those copies either, so the graph falls apart too. There are two remedies.
 //
 // Exact copies get an order. For choosing links, they lie on a line by their IDs, and so form a skip list. A search
 // breaks ties by ID, and so runs down that list to the first copy. Only that one has links to other vectors. So
 // the copies work like a single node.
 //
-// And each search checks in the end whether duplicates, exact or not, crowd its result. If so, it searches again, and
-// counts each bunch of them only once. Other searches pay for a few more distances.
+// Second, each search finally checks whether duplicates, exact or not, crowd its result. If so, it runs a diverse
+// search, which counts each group of duplicates only once. The check costs other searches a few more distance
+// computations.
 
 const (
 	// maxDuplicateRatio is how near two nodes must be to count as duplicates, as a share of their separation from the
 	// query.
 	maxDuplicateRatio = 1.0 / 16
-	// duplicatesToFollow is how many nodes of a bunch a diverse search follows. Any may have links that lead out.
+	// duplicatesToFollow is how many nodes of a group of duplicates a diverse search expands. Any of them may have
+	// links that lead out of the group.
 	duplicatesToFollow = 8
 )
 
@@ -34,7 +36,7 @@ func copySeparation(a, b ID) float64 { return -(1 << idBits) / float64(max(a, b)
 func (m Match) isCopy() bool { return m.Distance() <= -1 }
 
 func sameCode(space *vec.Space, a, b vec.Code) bool {
-	const head = 8 // bytes, which nearly always settle it without a call
+	const head = 8 // bytes compared inline, which nearly always avoids the call
 	x, y := space.Bytes(a), space.Bytes(b)
 	return [head]byte(x) == [head]byte(y) && bytes.Equal(x, y)
 }
@@ -48,7 +50,8 @@ func (e editor) separation(a, b ID) float64 {
 	return e.g.Space.Separation(x, y)
 }
 
-// separateCopies corrects s.distances for the copies of a node. s.codes are those of ids.
+// separateCopies replaces the entry in s.distances with a copySeparation for each of ids that has the same code as
+// node. s.codes must hold the codes of ids.
 func (s *Scratch) separateCopies(g *Graph, node ID, ids []ID) {
 	own := g.Code(node)
 	for i, code := range s.codes {
@@ -105,8 +108,9 @@ func (s *Scratch) isCrowded(g *Graph, q *Query) bool {
 	return found >= enough
 }
 
-// insertDiverse is insert for a diverse query. It rejects a duplicate of a node in s.best, so that it takes none of the
-// EF places. It leaves it out if enough nearer ones are there.
+// insertDiverse adds matches to s.best for a query that counts duplicates once. A duplicate of a node in s.best is
+// marked as rejected, so that it does not count towards EF. It is dropped if duplicatesToFollow nearer duplicates are
+// there already.
 func (s *Scratch) insertDiverse(g *Graph, q *Query, found []Match) {
 	sortMatches(found)
 	for _, m := range found {
@@ -125,8 +129,8 @@ func (s *Scratch) insertDiverse(g *Graph, q *Query, found []Match) {
 	}
 }
 
-// chooseAmongDuplicates is chooseNeighbours for the result of a diverse search. The first of each bunch of duplicates
-// stands for the others, unless that leaves the node with too few links.
+// chooseAmongDuplicates links the node of q to candidates from a diverse search. It considers only the first of each
+// group of duplicates, unless that leaves the node with too few links.
 func (e editor) chooseAmongDuplicates(q *Query, candidates []Match) {
 	areDuplicates := func(a, b Match) bool { return q.areDuplicates(e.g, a, b) }
 	e.s.crowded = append(e.s.crowded[:0], candidates...)
@@ -134,13 +138,14 @@ func (e editor) chooseAmongDuplicates(q *Query, candidates []Match) {
 	e.ensureMinDegree(q.node, candidates)
 }
 
-// searchPastDuplicates follows a search whose result is crowded. A diverse search finds the ways that the duplicates
-// have blocked. A plain one then starts from all that both have found, because the caller does want duplicates.
+// searchPastDuplicates is called after a search whose result is crowded with duplicates. It runs a diverse search to
+// find the paths that they have blocked. A plain search then starts from both results, because the caller does want
+// duplicates.
 func (s *Scratch) searchPastDuplicates(g *Graph, q *Query, entry ID) outcome {
 	s.crowded = append(s.crowded[:0], s.measureWhole(g, q, s.best)...)
 	diverse := *q
 	diverse.diverse, diverse.Accept = true, nil
-	s.searchLevels(g, &diverse, entry, 0) // if it gives up, so does the next
+	s.searchLevels(g, &diverse, entry, 0) // if this search gives up, so does the one below
 
 	s.best = append(s.best, s.crowded...)
 	slices.Sort(s.best)

@@ -13,10 +13,11 @@ import (
 type mixture struct {
 	name      string
 	metric    vec.Metric
-	share     float64 // of the copies among all vectors
+	share     float64 // fraction of all vectors that are copies
 	originals int     // how many vectors are copied; with 0, the copies are zero vectors
-	scale     float64 // of the originals; a short one is nearer to most vectors than they are to each other
-	noise     float64 // by which the copies differ
+	// scale multiplies the originals. A short vector is nearer to most others than they are to each other.
+	scale float64
+	noise float64 // size of the random differences between copies
 }
 
 var mixtures = []mixture{
@@ -99,7 +100,7 @@ func (m mixture) demandRecall(t *testing.T, isCopy func(at, share float64, src *
 	demand := func(stage string) {
 		check(t, g)
 		if recall := m.recall(g, src); recall < least {
-			t.Errorf("%s: recall %.2f", stage, recall)
+			t.Errorf("%s: recall = %.2f, want at least %v", stage, recall, least)
 		}
 	}
 
@@ -113,7 +114,7 @@ func (m mixture) demandRecall(t *testing.T, isCopy func(at, share float64, src *
 		g.Remove(id + 1)
 	}
 	demand("without the oldest")
-	for range nodes / 3 { // they get the free IDs, from the highest down
+	for range nodes / 3 { // the new nodes reuse the free IDs, from the highest down
 		g.Link(&s, g.Add(m.vector(g, src, src.Float64() < m.share)), ef)
 	}
 	demand("refilled")

@@ -39,12 +39,13 @@ const (
 
 // Header is the state of a graph, which is empty when zero. It holds no Go pointer.
 type Header struct {
-	chunks [32]offheap.Ref // of the table; each is twice as large as the one before, so no slot ever moves
-	bytes  int64           // in all blocks
-	added  uint64          // nodes that were ever added
-	top    atomic.Uint32   // the highest ID in the table
-	entry  atomic.Uint32   // the ID of the entry node
-	free   ID              // the first in the list of free IDs
+	// chunks holds the table of node slots. Each chunk is twice as large as the one before, so no slot ever moves.
+	chunks [32]offheap.Ref
+	bytes  int64         // total size of all blocks
+	added  uint64        // nodes that were ever added
+	top    atomic.Uint32 // the highest ID in the table
+	entry  atomic.Uint32 // the ID of the entry node
+	free   ID            // the first in the list of free IDs
 	nodes  uint32
 }
 
@@ -55,7 +56,7 @@ type Graph struct {
 	Heap   *offheap.Heap
 	Space  vec.Space
 	M      int // 2 to MaxM, or 0 if nodes are only stored and never linked
-	Words  int // how many words the owner has in each node
+	Words  int // 64-bit words of caller data in each node
 	// Changing, if set, is called before the links of a node change.
 	Changing func(ID)
 }
@@ -110,7 +111,7 @@ func (g *Graph) Codes(dst []vec.Code, ids []ID) []vec.Code {
 	return dst
 }
 
-// Word is the owner's word i in a node. It is zero at first.
+// Word returns the i-th word of caller data in a node. It is zero at first.
 func (g *Graph) Word(id ID, i int) *uint64 {
 	return (*uint64)(unsafe.Add(unsafe.Pointer(g.Code(id)), g.Space.CodeSize()+wordSize*i))
 }
@@ -163,7 +164,7 @@ func drawLevel(n, m uint64) (level int) {
 	return level
 }
 
-// AddAt is Add for a given level, up to MaxLevel.
+// AddAt stores a copy of c in a new, unlinked node of the given level, at most MaxLevel.
 func (g *Graph) AddAt(c vec.Code, level int) ID {
 	id := g.Header.free
 	if id != 0 {
@@ -237,7 +238,7 @@ func (g *Graph) FreeSome(n int) (done bool) {
 	return true
 }
 
-// Defrag offers the block of a node to m. No builder may be running.
+// Defrag lets m relocate the block of a node. It must not run concurrently with Link or Unlink.
 func (g *Graph) Defrag(m *offheap.Mover, id ID) {
 	ref := m.Move(g.ref(id), offheap.Values)
 	slot := g.slot(id)

@@ -19,7 +19,7 @@ func newGraph(t testing.TB, m int) *Graph {
 	return g
 }
 
-// point is the same vector for the same seed.
+// point returns a pseudo-random vector determined by seed.
 func point(g *Graph, seed uint64) vec.Code {
 	v := make([]byte, g.Space.Dim())
 	for i := range v {
@@ -78,7 +78,7 @@ func TestChurnKeepsAllNodesInReach(t *testing.T) {
 			t.Errorf("%d distinct vectors: a search reaches %d of %d nodes", distinct, len(found), g.Len())
 		}
 		if n := testing.AllocsPerRun(5, func() { g.Search(&s, &q) }); n != 0 {
-			t.Errorf("a search allocates %v times", n)
+			t.Errorf("a search allocates %v times, want 0", n)
 		}
 	}
 }
@@ -90,6 +90,6 @@ func TestCheckFindsOneWayLink(t *testing.T) {
 	}
 	editor{g: g}.removeLink(1, 2)
 	if g.Check() == nil {
-		t.Error("Check found nothing")
+		t.Error("Check accepted a one-way link")
 	}
 }

@@ -26,6 +26,6 @@ func TestTheGraphMayGrowDuringASearch(t *testing.T) {
 	}
 	beyondAll := g.Space.Encode(&asked, vec.Float32.Append(nil, nodes))
 	if found, _ := g.Search(&reader, &Query{Code: beyondAll, EF: 4, Accept: accept}); found[0].ID() != nodes {
-		t.Errorf("the nearest node is %d", found[0].ID())
+		t.Errorf("nearest node = %d, want %d", found[0].ID(), nodes)
 	}
 }

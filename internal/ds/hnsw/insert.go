@@ -17,7 +17,7 @@ func (g *Graph) Link(s *Scratch, id ID, ef int) {
 		}
 
 		// Links are added from the bottom up, so that a reader who descends through the node finds links below.
-		isSelf := func(m Match) bool { return m.ID() == id } // Reconnect links a node that searches can find
+		isSelf := func(m Match) bool { return m.ID() == id } // in Reconnect, the search can find the node itself
 		for level, candidates := range s.candidates[:top+1] {
 			e := editor{g, s, level}
 			candidates = slices.DeleteFunc(candidates, isSelf)
@@ -37,7 +37,7 @@ func (e editor) between(a, b ID) Match {
 	return newMatch(b, e.separation(a, b))
 }
 
-// minDegree is the number of links that a node does not give up for the sake of others.
+// minDegree is the number of links that a node keeps even when a neighbour needs room for another link.
 func (e editor) minDegree() int { return min(max(e.g.MaxLinks(e.level)/4, 1), 32) }
 
 // chooseNeighbours gives a node up to M links to candidates, which are sorted by their distance from it. coarse
@@ -57,7 +57,8 @@ func (e editor) chooseNeighbours(id ID, candidates []Match, coarse bool) {
 	e.ensureMinDegree(id, candidates)
 }
 
-// ensureMinDegree links a node to the candidates that it has passed over, for one with few links would be hard to find.
+// ensureMinDegree links a node to further candidates until it has minDegree links, because a node with few links is
+// hard to find.
 func (e editor) ensureMinDegree(id ID, candidates []Match) {
 	own := e.g.list(id, e.level)
 	for _, c := range candidates {

@@ -66,7 +66,7 @@ func (g *Graph) Links(dst []ID, id ID, level int) []ID {
 	return dst
 }
 
-// listToChange is list for a caller that is about to change it.
+// listToChange calls the Changing hook and returns a node's link list, which the caller is about to modify.
 func (g *Graph) listToChange(id ID, level int) linkList {
 	if g.Changing != nil {
 		g.Changing(id)

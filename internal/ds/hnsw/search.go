@@ -17,16 +17,17 @@ type Query struct {
 	// EF, at least 1, is how many of the nearest nodes to find. A higher EF takes longer, and misses fewer of the very
 	// nearest.
 	EF int
-	// K, at most EF, is how many of those the caller is going to keep. It may be 0.
+	// K, at most EF, is how many results the caller is going to keep. It may be 0.
 	K int
 	// Accept, if set, picks the nodes that count. The search passes through the others.
 	Accept func(ID) bool
 	// Stop, if set, is asked now and then whether to end the search early.
 	Stop func() bool
-	// Effort, if not 0, ends the search after about so many nodes.
+	// Effort, if not 0, ends the search after it has seen about this many nodes.
 	Effort int
 
-	node    ID   // unless 0, Code is that of this node, and the query measures by vec.Space.Separation
+	// node is the node that Code belongs to, or 0. If set, distances come from vec.Space.Separation.
+	node    ID
 	coarse  bool // measure in vec.Space.Coarse; see coarse.go
 	diverse bool // count near duplicates only once; see duplicates.go
 }
@@ -37,14 +38,14 @@ type Scratch struct {
 	// best has the nearest nodes that the search has seen, sorted. It holds up to EF accepted nodes, and the rejected
 	// ones that are nearer than the last of those. It is both the candidate queue and the result set of the paper.
 	best     []Match
-	accepted int // how many of best
+	accepted int // number of nodes in best that are not rejected
 	next     int // the links of best[:next] have been followed
 
 	seen     idSet // nodes that have been measured
 	followed idSet // nodes whose links have been followed
-	rejected idSet // by Query.Accept, or as duplicates
+	rejected idSet // nodes rejected by Query.Accept, or as duplicates
 
-	// These hold one round of a search.
+	// Buffers for one round of a search.
 	lists     []linkList
 	codes     []vec.Code
 	distances []float64
@@ -53,7 +54,7 @@ type Scratch struct {
 	again   []ID    // the nodes that are measured again with their whole codes
 	crowded []Match // a copy of a list with many duplicates
 
-	// These are for linking and unlinking. Batches uses ids too.
+	// Buffers for linking and unlinking. Batches uses ids too.
 	candidates [MaxLevel + 1][]Match
 	ids        []ID
 	matches    []Match
@@ -92,7 +93,7 @@ func (s *Scratch) offer(g *Graph, q *Query, found []Match) {
 		s.insert(q, found)
 	}
 
-	// Cut the list behind accepted node number EF.
+	// Truncate the list after the EF-th accepted node.
 	for s.accepted >= q.EF {
 		last := len(s.best) - 1
 		if !s.rejected.has(s.best[last].ID()) {
@@ -163,8 +164,8 @@ type outcome uint8
 
 const (
 	finished  outcome = iota
-	gaveUp            // because of Query.Stop or Query.Effort
-	tooCoarse         // it has to start again with whole codes
+	gaveUp            // ended early by Query.Stop or Query.Effort
+	tooCoarse         // the search must restart with whole codes
 )
 
 // searchLevel searches one level (algorithm 2 of the paper). It starts from the nodes in s.best, and leaves the result
@@ -217,7 +218,7 @@ func (q *Query) givesUp(seen int) bool {
 	return seen > quickSearch && q.Stop != nil && q.Stop()
 }
 
-// maxPaths is the highest EF on the way down.
+// maxPaths is the highest EF used while descending through the upper levels.
 const maxPaths = 8
 
 // descend searches the levels above the given one, and leaves the starting points for that level in s.best.
@@ -254,7 +255,8 @@ func (s *Scratch) searchLevels(g *Graph, q *Query, entry ID, top int) outcome {
 // Search returns up to q.EF linked nodes near q.Code, nearest first, in memory of s.
 // complete is false if q.Stop or q.Effort ended the search.
 //
-// If the space has coarse codes, the distances may be theirs. There can then be a few more nodes, for the sake of q.K.
+// If the space has coarse codes, the distances may be approximate. The result can then have a few more than q.EF nodes,
+// as a margin for the best q.K.
 func (g *Graph) Search(s *Scratch, q *Query) (found []Match, complete bool) {
 	entry := g.Entry()
 	if entry == 0 {

@@ -33,7 +33,7 @@ func (l *List) Add(key []byte) (grown int) {
 	return keyBytes + len(text)
 }
 
-// Remove removes key i, whose number passes to the last key. It returns by how much Size has shrunk.
+// Remove removes key i and moves the last key to that index. It returns by how much Size has shrunk.
 func (l *List) Remove(i int) (shrunk int) {
 	last := len(l.keys) - 1
 	shrunk = keyBytes + len(l.keys[i])

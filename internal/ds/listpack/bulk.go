@@ -2,12 +2,10 @@ package listpack
 
 import "encoding/binary"
 
-// Operations on the ends of a list that move its head instead of its entries,
-// and on many entries at once.
+// This file has bulk operations, and operations on the front of a list that move its header instead of its entries.
 
-// PrependBack puts an entry before the first one of the list that begins at
-// buf[off], growing it towards the beginning of buf, where there must be room,
-// and returns where the list begins then.
+// PrependBack prepends an entry to the list at buf[off:] by growing the list towards the start of buf, where there must
+// be room. It returns the list's new offset.
 func PrependBack(buf []byte, off int, it Item) int {
 	size := it.Size()
 	to := off - size
@@ -70,8 +68,8 @@ func DeleteEqualFrom(lp []byte, m *Matcher, limit int, back bool) (n int) {
 	return n
 }
 
-// lastMatches is the position from which on m matches limit entries, or the first
-// one that it matches if they are fewer.
+// lastMatches returns the position of the limit-th match of m, counted from the end. If there are fewer matches, it
+// returns the first, or End.
 func lastMatches(lp []byte, m *Matcher, limit int) (first Pos) {
 	first = End
 	for p := Last(lp); p != End && limit > 0; p = Prev(lp, p) {
@@ -83,8 +81,7 @@ func lastMatches(lp []byte, m *Matcher, limit int) (first Pos) {
 	return first
 }
 
-// Split copies the entries from p on, which are n, behind dst as a list of their
-// own; n may be negative if it is not known.
+// Split appends to dst a new list with the entries of lp from p on. n is their number, or negative if unknown.
 func Split(dst, lp []byte, p Pos, n int) []byte {
 	start := len(dst)
 	dst = AppendEmpty(dst)

@@ -27,7 +27,8 @@ func GetNext(lp []byte, p Pos) (e Entry, next Pos) {
 	return e, at(lp, int(p)+size+backSize(size))
 }
 
-// Short is GetNext for a string of less than 64 bytes; ok is false for all others.
+// Short returns the string at p and the position of the next entry. It is a fast path: ok is false unless the entry is
+// a string of less than 64 bytes.
 func Short(lp []byte, p Pos) (b []byte, next Pos, ok bool) {
 	c := lp[p]
 	if c&^0x3f != headString6 {
@@ -114,15 +115,15 @@ func Equal(e Entry, b []byte) bool {
 	return ok && n == e.Int
 }
 
-// Find is the position of the first entry from p on whose text is b. Between
-// those that it looks at it leaves skip out: 1 finds a field among fields and
-// values.
+// Find returns the position of the first entry from p on whose text is b, or End. It jumps over skip entries after each
+// comparison, so skip = 1 searches only the fields of field-value pairs.
 func Find(lp []byte, p Pos, b []byte, skip int) Pos {
 	m := NewMatcher(b)
 	return FindMatch(lp, p, &m, skip)
 }
 
-// FindMatch is Find for what m matches.
+// FindMatch returns the position of the first entry from p on that m matches, or End. It jumps over skip entries after
+// each comparison.
 func FindMatch(lp []byte, p Pos, m *Matcher, skip int) Pos {
 	if p == End {
 		return End
@@ -158,19 +159,18 @@ func FindMatch(lp []byte, p Pos, m *Matcher, skip int) Pos {
 	}
 }
 
-// matchBytes compares p with m's text, which is as long. What is alike mostly
-// begins alike, so the end is looked at first.
+// matchBytes reports whether p equals m's text, which must have the same length. It compares the last byte first,
+// because entries often share a prefix.
 func (m *Matcher) matchBytes(p []byte) bool {
 	n := len(p) - 1
 	return n < 0 || p[n] == m.text[n] && string(p) == string(m.text)
 }
 
-// Search looks at up to limit entries from p on for one that m matches. It returns
-// its position, or that of the entry behind those it looked at, and how many do not
-// match.
+// Search compares up to limit entries, starting at p, with m. It returns the position of the first match, or else of
+// the first entry not compared. passed is the number of entries that did not match.
 func Search(lp []byte, p Pos, m *Matcher, limit int) (at Pos, passed int, found bool) {
 	for ; p != End && passed < limit; passed++ {
-		if b, next, ok := Short(lp, p); ok { // what most are
+		if b, next, ok := Short(lp, p); ok { // the common case
 			if len(b) == len(m.text) && m.matchBytes(b) {
 				return p, passed, true
 			}
@@ -207,10 +207,10 @@ func (m *Matcher) Match(e Entry) bool {
 	return string(e.Bytes) == string(m.text)
 }
 
-// TextRoom has room for the text of an integer.
+// TextRoom is a buffer for the decimal text of an integer.
 type TextRoom [num.MaxIntLen]byte
 
-// Text returns the text of e without copying a string. That of an integer is written to r.
+// Text returns the text of e. A string is not copied; an integer is formatted into r.
 func (r *TextRoom) Text(e Entry) []byte {
 	if e.IsInt {
 		return num.AppendInt(r[:0], e.Int)

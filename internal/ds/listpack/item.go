@@ -6,17 +6,16 @@ import (
 	"sigrun/internal/base/num"
 )
 
-// Item is what is to become an entry: it is known whether it is a number and how
-// many bytes it takes.
+// Item is a value prepared for insertion, with its encoding and size already computed.
 type Item struct {
 	text  []byte
 	n     int64
-	size  int // of head and data
-	back  int // of the length behind them
+	size  int // bytes of the entry's head and data
+	back  int // bytes of the entry's trailing length field
 	isInt bool
 }
 
-// ItemOf is the Item of b, which it keeps.
+// ItemOf prepares b for insertion. The Item refers to b without copying it.
 func ItemOf(b []byte) Item {
 	if n, ok := num.ParseInt(b); ok {
 		it := ItemOfInt(n)
@@ -27,10 +26,10 @@ func ItemOf(b []byte) Item {
 	return Item{text: b, size: size, back: backSize(size)}
 }
 
-// ItemOfInt is the Item of n.
+// ItemOfInt prepares n for insertion.
 func ItemOfInt(n int64) Item { return Item{n: n, size: intSize(n), back: 1, isInt: true} }
 
-// Size is the number of bytes that it takes as an entry.
+// Size is the number of bytes that the item takes as an entry.
 func (it *Item) Size() int { return it.size + it.back }
 
 // Size is the number of bytes that b takes as an entry.
@@ -104,8 +103,8 @@ func putBack(p []byte, size int) {
 	p[0] = byte(size & 0x7f)
 }
 
-// backSize is the length of the length of size. Up to 127 all fit; from there on
-// the format leaves the highest number of each length to the next one.
+// backSize returns the number of bytes in the trailing length field of an entry of the given size. From two bytes on,
+// the format switches to the next width one value earlier than necessary.
 func backSize(size int) int {
 	switch {
 	case size <= 127:

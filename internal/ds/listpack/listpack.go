@@ -48,8 +48,8 @@ const (
 	EmptySize = HeaderSize + 1
 
 	terminator = 0xff
-	manyMark   = 1<<16 - 1 // a count that is not known
-	maxTotal   = 1 << 30   // what SafeToAdd allows
+	manyMark   = 1<<16 - 1 // count in the header that means "unknown"
+	maxTotal   = 1 << 30   // largest list that SafeToAdd allows, in bytes
 )
 
 // First bytes of entries.
@@ -142,7 +142,7 @@ func at(lp []byte, off int) Pos {
 	return Pos(off)
 }
 
-// behind is the offset behind the entry at off.
+// behind returns the offset just past the entry at off.
 func behind(lp []byte, off int) int {
 	size := entrySize(lp, off)
 	return off + size + backSize(size)
@@ -214,10 +214,10 @@ func AppendInt(lp []byte, n int64) []byte { return InsertIntBefore(lp, End, n) }
 // position p then. It must not point into lp.
 func InsertBefore(lp []byte, p Pos, b []byte) []byte { return Insert(lp, p, ItemOf(b)) }
 
-// InsertIntBefore is InsertBefore for an integer.
+// InsertIntBefore inserts n before the entry at p, or at the end if p is End.
 func InsertIntBefore(lp []byte, p Pos, n int64) []byte { return Insert(lp, p, ItemOfInt(n)) }
 
-// Insert is InsertBefore for what has been looked at already.
+// Insert inserts a prepared Item before the entry at p, or at the end if p is End.
 func Insert(lp []byte, p Pos, it Item) []byte {
 	off := offset(lp, p)
 	lp = splice(lp, off, 0, it.Size())
@@ -232,7 +232,7 @@ func Replace(lp []byte, p Pos, b []byte) []byte { return Exchange(lp, p, ItemOf(
 // ReplaceInt puts n in the place of the entry at p.
 func ReplaceInt(lp []byte, p Pos, n int64) []byte { return Exchange(lp, p, ItemOfInt(n)) }
 
-// Exchange is Replace for what has been looked at already.
+// Exchange replaces the entry at p with a prepared Item.
 func Exchange(lp []byte, p Pos, it Item) []byte {
 	lp = splice(lp, int(p), behind(lp, int(p))-int(p), it.Size())
 	it.put(lp[p:])
@@ -257,8 +257,7 @@ func DeleteRange(lp []byte, p Pos, n int) (out []byte, next Pos) {
 	return lp, at(lp, int(p))
 }
 
-// AppendList puts all entries of the list from behind those of lp. It must not point
-// into lp.
+// AppendList appends all entries of the list from to lp. The two must not overlap.
 func AppendList(lp, from []byte) []byte {
 	end := Bytes(lp) - 1
 	body := from[HeaderSize : Bytes(from)-1]
@@ -272,7 +271,7 @@ func AppendList(lp, from []byte) []byte {
 	return lp
 }
 
-// offset is where an entry before p begins.
+// offset returns the byte offset of p. For End, that is the offset of the terminator.
 func offset(lp []byte, p Pos) int {
 	if p == End {
 		return Bytes(lp) - 1
@@ -280,7 +279,7 @@ func offset(lp []byte, p Pos) int {
 	return int(p)
 }
 
-// splice makes n bytes of undefined content of the old ones at off.
+// splice replaces lp[off:off+old] with n bytes for the caller to fill, and updates the total length.
 func splice(lp []byte, off, old, n int) []byte {
 	total := Bytes(lp)
 	now := total - old + n

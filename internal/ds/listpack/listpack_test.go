@@ -44,11 +44,11 @@ func check(t interface{ Fatalf(string, ...any) }, lp []byte, want []string) {
 		}
 	}
 	if Seek(lp, len(want)) != End || Seek(lp, -len(want)-1) != End {
-		t.Fatalf("entries outside of the list")
+		t.Fatalf("Seek found an entry at an index out of range, want End")
 	}
 }
 
-// edges are integers at the limits of the forms.
+// edges returns integers at the boundaries between the encodings.
 func edges() (out []int64) {
 	for _, shift := range []uint{0, 7, 12, 15, 23, 31, 63} {
 		v := int64(uint64(1) << shift)
@@ -70,7 +70,7 @@ func TestIntegers(t *testing.T) {
 			t.Fatalf("%d takes %d bytes, Size says %d", n, Bytes(lp)-before, IntSize(n))
 		}
 		if e := Get(lp, Last(lp)); !e.IsInt || e.Int != n {
-			t.Fatalf("%d is stored as %v", n, e)
+			t.Fatalf("%d is stored as %+v, want the same integer", n, e)
 		}
 		want = append(want, text)
 	}
@@ -82,7 +82,7 @@ func TestStringsAreNotIntegers(t *testing.T) {
 		"", "-", "-0", "00", "+1", " 1", "1 ", "9223372036854775808", "1e3", "-9223372036854775809",
 	} {
 		if e := Get(Append(New(), []byte(s)), HeaderSize); e.IsInt || string(e.Bytes) != s {
-			t.Errorf("%q is stored as %v", s, e)
+			t.Errorf("%q is stored as %+v, want the same string", s, e)
 		}
 	}
 }
@@ -107,17 +107,17 @@ func TestMoreThanCountHolds(t *testing.T) {
 		lp = AppendInt(lp, int64(i))
 	}
 	if Len(lp) != 70000 || !Valid(lp, true) {
-		t.Fatalf("%d entries", Len(lp))
+		t.Fatalf("Len = %d, Valid = %v; want 70000, true", Len(lp), Valid(lp, true))
 	}
 	if e := Get(lp, Seek(lp, 69999)); e.Int != 69999 {
-		t.Errorf("last is %v", e)
+		t.Errorf("last entry = %+v, want 69999", e)
 	}
 	if Seek(lp, 70000) != End || Seek(lp, -70001) != End {
-		t.Errorf("entries outside of the list")
+		t.Errorf("Seek found an entry at an index out of range, want End")
 	}
 	lp, _ = DeleteRange(lp, First(lp), 10000)
 	if Len(lp) != 60000 || Get(lp, First(lp)).Int != 10000 {
-		t.Errorf("%d entries after deletion", Len(lp))
+		t.Errorf("%d entries after deletion, want 60000 starting with 10000", Len(lp))
 	}
 }
 
@@ -261,7 +261,7 @@ func spliced(in []string, i, old int, s ...string) []string {
 	return append(append(out, s...), in[i+old:]...)
 }
 
-// FuzzValid reads whatever passes for valid from end to end, and changes it.
+// FuzzValid reads and modifies every input that Valid accepts.
 func FuzzValid(f *testing.F) {
 	f.Add(New())
 	f.Add(Append(Append(New(), []byte("abc")), []byte("123456")))
@@ -294,12 +294,12 @@ func TestNoAllocations(t *testing.T) {
 	n := testing.AllocsPerRun(100, func() {
 		lp := Append(Append(block, key), value)
 		if Find(lp, First(lp), key, 1) == End {
-			t.Fatal("not found")
+			t.Fatal("Find missed an existing entry")
 		}
 		DeleteRange(lp, First(lp), 2)
 	})
 	if n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("%v allocations, want 0", n)
 	}
 }
 
@@ -311,7 +311,7 @@ func BenchmarkFind(b *testing.B) {
 	text := []byte("member:100099")
 	for b.Loop() {
 		if Find(lp, First(lp), text, 0) == End {
-			b.Fatal("lost")
+			b.Fatal("Find missed an existing entry")
 		}
 	}
 }

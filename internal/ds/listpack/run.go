@@ -5,8 +5,7 @@ import "encoding/binary"
 // This file reads and writes several entries at a time, for lists that are a row
 // of records.
 
-// shortSizes are the lengths of entries by their first byte; 0 if that doesn't
-// tell.
+// shortSizes maps the first byte of an entry to the entry's length, or to 0 if that byte alone does not determine it.
 var shortSizes = func() (t [256]uint8) {
 	for c := range t {
 		switch c := byte(c); {
@@ -40,7 +39,7 @@ func Skip(lp []byte, p Pos, n int) Pos {
 	return at(lp, off)
 }
 
-// GetInt is the integer at p, 0 if there is a string, and the position behind it.
+// GetInt returns the integer at p, or 0 for a string, and the position of the next entry.
 func GetInt(lp []byte, p Pos) (n int64, next Pos) {
 	if c := lp[p]; c < headString6 {
 		return int64(c), at(lp, int(p)+2)
@@ -53,11 +52,10 @@ func getLongInt(lp []byte, p Pos) (n int64, next Pos) {
 	return e.Int, next
 }
 
-// Writer appends entries to a list whose capacity must suffice. Until Close the
-// list is not whole.
+// Writer appends entries to a list whose capacity must suffice. The list is invalid until Close.
 type Writer struct {
 	lp  []byte
-	off int // behind the last entry
+	off int // offset at which the next entry is written
 	n   int // entries written
 }
 
@@ -85,7 +83,7 @@ func (w *Writer) Text(b []byte) {
 	w.off += it.Size()
 }
 
-// Close makes the list whole and returns it.
+// Close writes the terminator, updates the header, and returns the list.
 func (w *Writer) Close() []byte {
 	w.lp[w.off] = terminator
 	lp := w.lp[:w.off+1]

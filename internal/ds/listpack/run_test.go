@@ -65,7 +65,7 @@ func TestOverwrite(t *testing.T) {
 			want = string(Insert(New(), End, ItemOf([]byte(text))))
 		}
 		if did := Overwrite(lp, First(lp), []byte(text)); did != fits || string(lp) != want {
-			t.Errorf("%q: %v, %q", text, did, lp)
+			t.Errorf("Overwrite(%q) = %v, list %q; want %v, %q", text, did, lp, fits, want)
 		}
 	}
 }

@@ -2,9 +2,9 @@ package listpack
 
 import "encoding/binary"
 
-// Valid reports whether b, all of it, is a list. Without deep only its frame is
-// looked at, which is enough for bytes that a checksum protects; with deep every
-// entry is, so that no function of this package can go wrong on it.
+// Valid reports whether b is exactly one well-formed list. Without deep, it checks only the total length and the
+// terminator, which is enough for bytes that a checksum protects. With deep, it checks every entry, so that b is safe
+// for all functions of this package.
 func Valid(b []byte, deep bool) bool {
 	if len(b) < EmptySize || uint64(binary.LittleEndian.Uint32(b)) != uint64(len(b)) || b[len(b)-1] != terminator {
 		return false
@@ -23,8 +23,7 @@ func Valid(b []byte, deep bool) bool {
 	return off == len(b)-1 && (count(b) == n || count(b) == manyMark)
 }
 
-// validEntry looks at the entry at off, which must end within b, and returns the
-// offset behind it.
+// validEntry checks the entry at off, which must end within b, and returns the offset just past it.
 func validEntry(b []byte, off int) (next int, ok bool) {
 	if b[off] > headInt64 || len(b)-off < headLen(b[off]) {
 		return 0, false

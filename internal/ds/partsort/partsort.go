@@ -6,12 +6,10 @@ import (
 	"slices"
 )
 
-// Sort brings those elements of a to the places from lo up to hi that belong
-// there. It is the quicksort of Bentley and McIlroy, "Engineering a Sort Function",
-// which leaves parts that are not wanted as they are. Its choice of pivots is that
-// of Valkey, and so is the order in which it leaves elements that compare as equal.
-// If it makes no headway, as with elements made to that end, another sort takes
-// over.
+// Sort reorders a so that a[lo:hi] holds what it would after a full sort. It is the quicksort of Bentley and McIlroy,
+// "Engineering a Sort Function", but skips the parts outside that range. It picks the same pivots as Valkey, and so
+// leaves equal elements in the same order. If the recursion gets too deep, as with adversarial input, it falls back to
+// slices.SortFunc.
 func Sort[E any](a []E, lo, hi int, compare func(a, b E) int) {
 	p := partial[E]{compare: compare, lo: lo, hi: hi}
 	p.sort(a, 0, 4*bits.Len(uint(len(a))))
@@ -30,8 +28,8 @@ const (
 	nintherAbove   = 40
 )
 
-// sort sorts a, which begins at place first, as far as it is wanted. depth is how
-// many more times it may be split.
+// sort sorts the parts of a that overlap [p.lo, p.hi). first is the index of a[0] in the whole slice, and depth is how
+// many more times a may be split.
 func (p *partial[E]) sort(a []E, first, depth int) {
 	for len(a) >= insertionBelow {
 		if depth == 0 {
@@ -52,7 +50,7 @@ func (p *partial[E]) sort(a []E, first, depth int) {
 	p.insertionSort(a)
 }
 
-// wanted reports whether one of n places from first on is wanted.
+// wanted reports whether [first, first+n) overlaps the range to be sorted.
 func (p *partial[E]) wanted(first, n int) bool { return first < p.hi && p.lo < first+n }
 
 func (p *partial[E]) insertionSort(a []E) {
@@ -63,8 +61,8 @@ func (p *partial[E]) insertionSort(a []E) {
 	}
 }
 
-// split brings what is less than a pivot to the beginning of a, left elements, and
-// what is greater to its end, right elements.
+// split partitions a around a pivot. It returns the number of smaller elements, now at the start of a, and of greater
+// ones, now at its end.
 func (p *partial[E]) split(a []E) (left, right int) {
 	last := len(a) - 1
 	m := p.pivot(a)
@@ -129,7 +127,7 @@ func (p *partial[E]) pivot(a []E) int {
 	return p.median(a, l, m, r)
 }
 
-// median is that of the indexes i, j and k whose element is the median.
+// median returns the index of the median of a[i], a[j] and a[k].
 func (p *partial[E]) median(a []E, i, j, k int) int {
 	if p.compare(a[i], a[j]) < 0 {
 		switch {

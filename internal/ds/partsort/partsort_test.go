@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// sortKey is an element: what it is sorted by, and which it is.
+// sortKey is a test element: its sort key and its original index.
 type sortKey struct {
 	rank uint64
 	i    int32
@@ -16,8 +16,7 @@ type sortKey struct {
 
 func byRank(a, b sortKey) int { return cmp.Compare(a.rank, b.rank) }
 
-// TestPartial wants the wanted places to hold what a whole sort puts there, and all
-// keys to be there still.
+// TestPartial checks that the requested range matches a full sort, and that no element is lost.
 func TestPartial(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		ranks := rapid.SliceOfN(rapid.Uint64Range(0, rapid.SampledFrom([]uint64{1, 10, 1 << 40}).Draw(t, "most")), 1,
@@ -48,8 +47,8 @@ func TestPartial(t *testing.T) {
 	})
 }
 
-// TestAdversary makes elements as it is asked to compare them, so that every pivot
-// is bad (McIlroy, "A Killer Adversary for Quicksort"), and wants few comparisons.
+// TestAdversary bounds the number of comparisons when the comparator chooses the values on the fly to make every pivot
+// bad (McIlroy, "A Killer Adversary for Quicksort").
 func TestAdversary(t *testing.T) {
 	const n, gas = 20000, 1 << 40
 	a, value := make([]sortKey, n), make([]int, n)
@@ -76,6 +75,6 @@ func TestAdversary(t *testing.T) {
 		return cmp.Compare(value[x.i], value[y.i])
 	})
 	if compared > 200*n {
-		t.Errorf("%d elements took %d comparisons", n, compared)
+		t.Errorf("%d elements took %d comparisons, want at most %d", n, compared, 200*n)
 	}
 }

@@ -73,7 +73,7 @@ func (t *Tree) addChild(h *offheap.Heap, slot *offheap.Ref, child offheap.Ref) {
 	t.replace(h, slot, r)
 }
 
-// Delete removes key, which the tree has.
+// Delete removes key, which must be in the tree.
 func (t *Tree) Delete(h *offheap.Heap, key []byte) {
 	parent, slot := t.uncount(h, key, 1)
 	n := nodeAt(h, *slot)
@@ -96,12 +96,12 @@ func (t *Tree) DeletePrefix(h *offheap.Heap, prefix []byte, release func(value u
 	parent, slot := t.uncount(h, prefix, count)
 	subtree := Tree{root: t.detach(h, parent, slot)}
 	subtree.Drop(h, math.MaxInt, release)
-	t.bytes += subtree.bytes // which has gone down from 0
+	t.bytes += subtree.bytes // subtree.bytes is negative: minus the bytes freed
 	return count
 }
 
-// uncount goes to the node that find returns, which must exist, and subtracts count from the nodes above it. It returns
-// the slots of the node and of its parent. The root has no parent.
+// uncount descends to the highest node whose key begins with prefix, and subtracts count from its ancestors. The node
+// must exist. It returns the slots of the node and of its parent, which is nil for the root.
 func (t *Tree) uncount(h *offheap.Heap, prefix []byte, count int) (parent, slot *offheap.Ref) {
 	for slot = &t.root; ; {
 		n := nodeAt(h, *slot)

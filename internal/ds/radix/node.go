@@ -7,9 +7,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// node is the beginning of a node's block; see the package.
+// node is the header of a node's block. The package comment shows the layout.
 type node struct {
-	count    uint64 // while the tree is dropped: the next node of the list
+	count    uint64 // values in the subtree; during Drop, the next node to free
 	value    uint64
 	labelLen uint32
 	degree   uint32 // the number of children

@@ -21,8 +21,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Tree is an empty tree when zero. It may lie off the heap; its blocks belong to the Heap that each method is given.
-// A value is never 0, which stands for none.
+// Tree is the header of a radix tree. The zero value is an empty tree. The header may be stored off-heap. The tree's
+// blocks belong to the Heap passed to each method. Values must not be 0, which stands for none.
 type Tree struct {
 	root     offheap.Ref
 	bytes    int64
@@ -54,7 +54,7 @@ func (t *Tree) Count(h *offheap.Heap, prefix []byte) int {
 	return 0
 }
 
-// find returns the highest node whose key begins with prefix, or nil. exact says that its key is no longer.
+// find returns the highest node whose key begins with prefix, or nil. exact reports whether that key equals prefix.
 func (t *Tree) find(h *offheap.Heap, prefix []byte) (n *node, exact bool) {
 	for slot := &t.root; slot != nil && *slot != 0; slot = n.child(prefix[0]) {
 		n = nodeAt(h, *slot)

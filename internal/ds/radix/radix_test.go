@@ -19,17 +19,17 @@ func check(t *rapid.T, h *offheap.Heap, r offheap.Ref) (count uint64) {
 	if n.value != 0 {
 		count++
 	} else if n.degree < 2 {
-		t.Fatalf("%q has no value and %d children", n.label(), n.degree)
+		t.Fatalf("node %q has no value and %d children, want at least 2", n.label(), n.degree)
 	}
 	for i, child := range n.children() {
 		first := n.firstBytes()[i]
 		if nodeAt(h, child).label()[0] != first || i > 0 && n.firstBytes()[i-1] >= first {
-			t.Fatalf("%q has the children %q", n.label(), n.firstBytes())
+			t.Fatalf("node %q has first bytes %q, want those of its children, ascending", n.label(), n.firstBytes())
 		}
 		count += check(t, h, child)
 	}
 	if count != n.count {
-		t.Fatalf("%q counts %d of %d", n.label(), n.count, count)
+		t.Fatalf("node %q: count = %d, want %d", n.label(), n.count, count)
 	}
 	return count
 }
@@ -67,7 +67,7 @@ func (m *model) compare(t *rapid.T, query string) {
 	for key, v := range m.tree.From(m.h, []byte(query)) {
 		from = append(from, string(key))
 		if v != m.want[string(key)] {
-			t.Fatalf("%q has %d", key, v)
+			t.Fatalf("value of %q = %d, want %d", key, v, m.want[string(key)])
 		}
 	}
 	for length := range m.tree.Prefixes(m.h, []byte(query)) {
@@ -84,7 +84,7 @@ func (m *model) compare(t *rapid.T, query string) {
 	}
 }
 
-// drop frees the tree in the smallest steps, and lets each value take two.
+// drop frees the tree in the smallest steps. Releasing each value takes two calls.
 func (m *model) drop() {
 	finish := true
 	for !m.tree.Drop(m.h, 1, func(uint64) bool { finish = !finish; return finish }) {
@@ -124,7 +124,8 @@ func TestModel(t *testing.T) {
 					check(t, h, m.tree.root)
 				}
 				if int64(m.tree.Bytes()) != h.Used() || m.tree.Count(h, nil) != len(m.want) {
-					t.Fatalf("it counts %d bytes of %d", m.tree.Bytes(), h.Used())
+					t.Fatalf("Bytes = %d, Count = %d; want %d, %d",
+						m.tree.Bytes(), m.tree.Count(h, nil), h.Used(), len(m.want))
 				}
 			},
 		})
@@ -141,6 +142,6 @@ func TestSharedPrefixIsStoredOnce(t *testing.T) {
 		tree.Put(h, key[:len(key)-i*step], 1)
 	}
 	if tree.Bytes() > keys*48 {
-		t.Errorf("%d bytes", tree.Bytes())
+		t.Errorf("Bytes = %d, want at most %d", tree.Bytes(), keys*48)
 	}
 }

@@ -15,19 +15,19 @@ func (t *Tree) From(h *offheap.Heap, start []byte) iter.Seq2[[]byte, uint64] {
 	}
 }
 
-// Defrag offers m the nodes of the keys that are at least start, and calls visit for those keys in order. visit may
-// change a value. Defrag stops when visit returns false, and reports whether it has reached the end.
+// Defrag lets m relocate the nodes of the keys that are at least start, and calls visit for those keys in order. visit
+// may change a value. Defrag stops when visit returns false, and reports whether it has reached the end.
 func (t *Tree) Defrag(m *offheap.Mover, start []byte, visit func(key []byte, value *uint64) bool) (done bool) {
 	w := walk{heap: m.Heap, mover: m, visit: visit}
 	return w.node(&t.root, start)
 }
 
-// walk visits keys in order. It recurses, but a tree of depth d has keys of d²/2 bytes in all.
+// walk visits keys in order. Its recursion stays shallow, because a tree of depth d needs d²/2 bytes of keys.
 type walk struct {
 	heap  *offheap.Heap
 	mover *offheap.Mover // may be nil
 	visit func(key []byte, value *uint64) (more bool)
-	key   []byte // of the present node's parent
+	key   []byte // key of the current node's parent
 }
 
 // node visits the keys in and below the node in slot, and reports whether the walk goes on. It leaves out those whose

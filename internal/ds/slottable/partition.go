@@ -18,11 +18,11 @@ type Table struct {
 	whole dict.Dict   // the only subtable if parts is nil
 	parts []dict.Dict // the slice never changes, so For needs no lock
 	bits  uint8       // len(parts) is 1<<bits
-	sum   tally       // of all subtables
-	most  int         // no subtable has ever had more records
+	sum   tally       // totals over all subtables
+	most  int         // high-water mark of records in any one subtable
 }
 
-// tally is the counts of some Dicts.
+// tally holds record counts, summed over several Dicts.
 type tally struct{ records, expires, timed int }
 
 func (t *tally) add(d *dict.Dict, sign int) {
@@ -72,14 +72,15 @@ func (t *Table) Delete(d *dict.Dict, h *offheap.Heap, p *dict.Pos) {
 	t.sum.add(d, 1)
 }
 
-// SetExpiry is Dict.SetExpiry for subtable d.
+// SetExpiry tells subtable d that the record at p now expires at ms, or never if ms < 0. had says whether it had an
+// expiry before.
 func (t *Table) SetExpiry(d *dict.Dict, h *offheap.Heap, p *dict.Pos, had bool, ms int64) {
 	t.sum.add(d, -1)
 	d.SetExpiry(h, p, had, ms)
 	t.sum.add(d, 1)
 }
 
-// SetTimed is Dict.SetTimed for subtable d.
+// SetTimed tells subtable d that the record at p has changed to or from dict.KindTimed.
 func (t *Table) SetTimed(d *dict.Dict, h *offheap.Heap, p *dict.Pos, timed bool) {
 	t.sum.add(d, -1)
 	d.SetTimed(h, p, timed)
@@ -101,9 +102,9 @@ func (t *Table) all() []dict.Dict {
 	return t.parts
 }
 
-// step calls f for the first subtable from position pos on that has records. It passes over
-// those that want refuses, unless want is nil or pos lies in their middle. f takes and returns
-// a position within the subtable. step returns the position to go on from, or 0 at the end.
+// step calls f for the first non-empty subtable from position pos on. It skips subtables that want rejects, unless want
+// is nil or pos lies in their middle. f takes and returns a position within the subtable. step returns the position to
+// resume from, or 0 at the end.
 func (t *Table) step(pos uint64, want func(part int) bool, f func(d *dict.Dict, pos uint64) uint64) uint64 {
 	if t.parts == nil {
 		return f(&t.whole, pos)
@@ -127,7 +128,8 @@ func (t *Table) Scan(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.
 	return t.ScanSome(h, pos, nil, dst)
 }
 
-// ScanSome is Scan for the subtables that want accepts. nil accepts all.
+// ScanSome appends the records of the next bucket from position pos on, skipping subtables that want rejects. A nil
+// want accepts all.
 func (t *Table) ScanSome(
 	h *offheap.Heap, pos uint64, want func(part int) bool, dst []offheap.Ref,
 ) ([]offheap.Ref, uint64) {
@@ -164,7 +166,7 @@ func (t *Table) Expired(
 	return dst, pos
 }
 
-// Defrag offers blocks of one subtable to m, from position pos on.
+// Defrag lets m relocate the blocks of one subtable, from position pos on.
 func (t *Table) Defrag(m *offheap.Mover, pos uint64, move func(offheap.Ref) offheap.Ref) uint64 {
 	return t.step(pos, nil, func(d *dict.Dict, pos uint64) uint64 { return d.Defrag(m, pos, move) })
 }

@@ -18,8 +18,8 @@ const (
 	timedDue = 50 // when the first part of each record of KindTimed expires
 )
 
-// usedSlots are those of the keys, in turn. The first subtable gets enough keys for several segments, the last one is
-// in use, and with eight subtables some between them stay empty.
+// usedSlots lists the hash slots that the keys get, round-robin. The first subtable gets enough keys for several
+// segments, the last one is in use, and with eight subtables some between them stay empty.
 var usedSlots = []int{0, 1, 2047, 5, 2048, 9000, slots - 1}
 
 // entry is what the model knows about a key. A key is a number, and its record has that in decimal.
@@ -88,7 +88,7 @@ func (m *model) change(src *rng.Source) {
 	old, exists := m.entries[key]
 	var pos dict.Pos
 	if d.Find(m.heap, hash, name, &pos) != exists {
-		m.t.Fatalf("key %d: the table denies that exists = %t", key, exists)
+		m.t.Fatalf("Find of key %d = %t, want %t", key, !exists, exists)
 	}
 	if exists && src.Uint64n(3) == 0 {
 		r := pos.Ref()
@@ -148,7 +148,7 @@ func (m *model) walk(step stepFunc) (all []offheap.Ref) {
 			return all
 		}
 		if next <= pos {
-			m.t.Fatalf("position %#x follows %#x", next, pos)
+			m.t.Fatalf("next position = %#x, want more than %#x", next, pos)
 		}
 		pos = next
 	}

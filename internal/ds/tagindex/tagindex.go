@@ -19,15 +19,15 @@ const (
 
 type entry struct {
 	key  string
-	tags int // how many it has; 0 if the key was removed
+	tags int // number of tags; 0 if the key was removed
 }
 
 // Index is an inverted index from tags to keys. It is not safe for concurrent use.
 type Index struct {
-	entries    []entry            // by number
-	numbers    map[string]int32   // by key
-	lists      map[uint64][]int32 // by tag
-	live, dead int                // elements of the lists
+	entries    []entry            // indexed by key number
+	numbers    map[string]int32   // key → key number
+	lists      map[uint64][]int32 // tag → numbers of the keys with that tag
+	live, dead int                // list elements that refer to existing and to removed keys
 	text       int                // bytes in keys
 }
 
@@ -118,7 +118,7 @@ func (x *Index) Candidates(clauses [][]uint64, visit func(key string) (more bool
 		return true
 	}
 	for _, tag := range x.rarest(clauses) {
-		entries := x.entries // those that the list refers to
+		entries := x.entries // visit may compact x, which renumbers the entries
 		for _, n := range x.lists[tag] {
 			if e := entries[n]; e.tags > 0 && !visit(e.key) {
 				return false

@@ -34,7 +34,7 @@ func TestCandidatesSurviveChanges(t *testing.T) {
 		})
 		for even := 0; even < 100; even += 2 {
 			if visits[even] != 1 {
-				t.Fatalf("%v: key %d was visited %d times", clauses, even, visits[even])
+				t.Fatalf("%v: key %d was visited %d times, want 1", clauses, even, visits[even])
 			}
 		}
 	}
@@ -64,7 +64,7 @@ func TestAgainstModel(t *testing.T) {
 		x.Set([]byte{byte(key)}, nil)
 	}
 	if x.Size() != 0 {
-		t.Errorf("%d bytes without keys", x.Size())
+		t.Errorf("Size without keys = %d, want 0", x.Size())
 	}
 }
 

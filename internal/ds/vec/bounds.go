@@ -3,18 +3,19 @@ package vec
 import "math"
 
 const (
-	componentError = 0.55    // in steps: a half from rounding, and a margin for float32 arithmetic
-	resultError    = 0x1p-22 // from subtracting the dot product from 1 as a float32
+	componentError = 0.55    // in quantization steps: 0.5 from rounding, plus a margin for float32 arithmetic
+	resultError    = 0x1p-22 // rounding error of 1 - dot product in float32
 )
 
-// Bounds relates the distances from one code to those of the vectors in the Exact space.
+// Bounds computes error bounds for distances from one quantized code: how far they can be from the distances of the
+// original vectors.
 type Bounds struct {
 	space          *Space
-	errorPerStep   float64 // the length of a vector of errors
-	length, radius float64 // of the code; see extent
+	errorPerStep   float64 // maximum length of the error vector, in quantization steps
+	length, radius float64 // the code's vector length and maximum quantization error
 }
 
-// Bounds returns those for the distances from code a.
+// Bounds returns the error bounds for distances from code a.
 func (s *Space) Bounds(a Code) Bounds {
 	b := Bounds{space: s, errorPerStep: componentError * math.Sqrt(float64(s.dim))}
 	if s.form == compact || s.form == twoLevel {
@@ -23,7 +24,7 @@ func (s *Space) Bounds(a Code) Bounds {
 	return b
 }
 
-// extent returns the length of what a code stands for, and how far from that its vector can be.
+// extent returns the length of the quantized vector c, and its maximum distance from the original vector.
 func (b *Bounds) extent(c Code) (length, radius float64) {
 	s := b.space
 	if s.typ == int16Type {

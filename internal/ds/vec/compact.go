@@ -43,10 +43,10 @@ func (o origin) distance(dot float64, b *compactTrailer) float64 {
 // correct digits; see Bounds.
 func Compact(m Metric, dim int) Space { return newSpace(compact, int16Type, m, dim) }
 
-// smallestNormal is the least step.
+// smallestNormal is the smallest normal float32, and the minimum quantization step.
 const smallestNormal = 0x1p-126
 
-// canScale reports whether a vector has a code, given its length or its largest magnitude.
+// canScale reports whether a vector can be quantized, given its length or its largest magnitude.
 func (s *Space) canScale(size float64) bool {
 	hasNoDirection := size == 0 && s.metric == Cosine
 	return !math.IsNaN(size) && !math.IsInf(size, 0) && !hasNoDirection

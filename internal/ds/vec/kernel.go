@@ -15,20 +15,20 @@ type batchKernel func(sums []float64, a *byte, codes []Code, n int)
 // The assembly for amd64 has these numbers too.
 const (
 	prefetchAhead = 16  // codes that are being loaded while one is measured
-	prefetchBytes = 512 // of each code; the processor's own prefetcher loads the rest
+	prefetchBytes = 512 // bytes per code; the hardware prefetcher loads the rest
 )
 
-// kernels are those of one instruction set, by the Type of the components.
+// kernels holds the kernels for one instruction set. The arrays are indexed by component Type.
 type kernels struct {
 	name   string
-	usable bool // on this processor
-	block  int  // n must be a positive multiple of it
+	usable bool // this processor supports the instruction set
+	block  int  // a kernel's n must be a positive multiple of this many bytes
 
 	dot  [numTypes]kernel
 	l2   [Int8]kernel          // only for floats; for integers it follows exactly from dot products
 	dots [numTypes]batchKernel // optional
 
-	// These are optional too.
+	// The remaining kernels are optional.
 	twoLevel  kernel // see twoLevelDot
 	twoLevels batchKernel
 	normalize func(c *byte, n int) // see normalizeFloat32

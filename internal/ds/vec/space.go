@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Code is the address of a code, a multiple of 8. Only its Space knows how long it is.
+// Code is the 8-byte-aligned address of an encoded vector. Only its Space knows how long it is.
 type Code *byte
 
 // form says how a space stores vectors.
@@ -19,8 +19,8 @@ const (
 	compact              // see Compact and Space.Coarse; the trailer is a compactTrailer
 	twoLevel             // see TwoLevel
 	unit                 // see Unit, with NoQuant; the trailer is a Scale
-	unitQ8               // the same with Q8
-	unitBits             // the same with Binary
+	unitQ8               // see Unit, with Q8; the trailer is a Scale
+	unitBits             // see Unit, with Binary; the trailer is a Scale
 )
 
 const trailerSize = 8
@@ -28,16 +28,16 @@ const trailerSize = 8
 // Space is a way to store and compare vectors of one dimension. It never changes, so all
 // goroutines may share it.
 type Space struct {
-	sum   kernel // the one that the metric needs
+	sum   kernel // the metric's kernel: dot product, L2 or Hamming
 	dot   kernel
-	batch batchKernel // of sum, or nil
+	batch batchKernel // batched version of sum, or nil
 
 	coarse *Space // nil unless the form is twoLevel
 
 	size   int // bytes of a code without its trailer
 	dim    int
 	form   form
-	typ    Type // of a code's components
+	typ    Type // type of a code's components
 	metric Metric
 }
 
@@ -73,7 +73,7 @@ func trailer[T any](s *Space, c Code) *T { return (*T)(unsafe.Add(unsafe.Pointer
 // Buffer holds one code at a time. The zero value is ready.
 type Buffer struct{ words []uint64 }
 
-// blank makes room for a code of zeros.
+// blank returns a zeroed code for space s, stored in b.
 func (b *Buffer) blank(s *Space) Code {
 	n := s.CodeSize() / 8
 	b.words = slices.Grow(b.words[:0], n)[:n]
@@ -165,7 +165,7 @@ func (s *Space) Distances(dst []float64, a Code, codes []Code) []float64 {
 	sums := dst[old:]
 	s.sums(sums, a, codes)
 
-	// This is finish, with the work for a taken out of the loop for the most common forms.
+	// The common forms inline finish, so that the terms that depend only on a are computed once.
 	switch s.form {
 	case compact:
 		from := s.origin(a)
@@ -251,7 +251,7 @@ func (s *Space) inverted(distance float64, a, b Code) float64 {
 	return (aa + bb - 2*(1-distance)) / (aa * bb)
 }
 
-// Separations is Distances for Separation.
+// Separations appends the Separation of each code from a.
 func (s *Space) Separations(dst []float64, a Code, codes []Code) []float64 {
 	old := len(dst)
 	dst = s.Distances(dst, a, codes)

@@ -39,7 +39,8 @@ func TwoLevel(m Metric, dim int) Space {
 // distances have about two correct digits; see Bounds.
 func (s *Space) Coarse() *Space { return s.coarse }
 
-// twoLevelDot makes the dot product of whole components from that of Int8. Its n includes the first trailer.
+// twoLevelDot builds the dot product kernel for TwoLevel codes from the kernel for Int8. The new kernel's n includes
+// the first trailer.
 func twoLevelDot(dot kernel) kernel {
 	return func(a, b *byte, n int) float64 {
 		half := (n - trailerSize) / 2
@@ -49,7 +50,7 @@ func twoLevelDot(dot kernel) kernel {
 	}
 }
 
-// residuals returns those of a code whose coarse part has n bytes.
+// residuals returns the address of the residuals in a TwoLevel code whose coarse part has n bytes.
 func residuals(c *byte, n int) *byte { return (*byte)(unsafe.Add(unsafe.Pointer(c), n+trailerSize)) }
 
 func (s *Space) encodeTwoLevel(c Code, v []byte) {
@@ -72,8 +73,8 @@ func (s *Space) encodeTwoLevel(c Code, v []byte) {
 	*trailer[float64](s, c) = s.sum(c, c, s.size)
 }
 
-// largestMagnitude takes a vector of Float32. It is NaN if a component is. Without their signs, floats sort as their
-// bits do.
+// largestMagnitude returns the largest absolute component of a Float32 vector, or NaN if any is NaN. It compares bit
+// patterns, which sort like the floats once the sign is cleared.
 func largestMagnitude(v []byte) float32 {
 	const signBit = 1 << 31
 	var largest uint32

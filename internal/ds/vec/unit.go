@@ -21,7 +21,7 @@ const MaxUnitDim = 65536
 
 // Scale is the trailer of a code in a Unit space.
 type Scale struct {
-	Length float32 // of the vector as it was given; 1 for a zero vector
+	Length float32 // the vector's length before normalizing; 1 for a zero vector
 	Range  float32 // the largest magnitude of a normalized component; 0 unless Q8
 }
 

@@ -45,7 +45,8 @@ func TestAssemblyAgainstPlainGo(t *testing.T) {
 						batch(sums, a, codes, n)
 						for i, sum := range sums {
 							if i < len(codes) && sum != plain.dot[typ](a, codes[i], n) || i >= len(codes) && sum != 0 {
-								t.Errorf("a batch of type %d, %d bytes: sum %d is %v", typ, n, i, sum)
+								t.Errorf("type %d, %d bytes: batch sum %d = %v, want as in plain Go (0 past the end)",
+									typ, n, i, sum)
 							}
 						}
 					}
@@ -101,10 +102,10 @@ func TestEveryHalfFloat(t *testing.T) {
 		for h := range 1 << 16 {
 			x, tie := at(h), (at(h)+at(h+1))/2
 			if math.IsNaN(x) != math.IsNaN(at(code(x))) || !math.IsNaN(x) && code(x) != h {
-				t.Fatalf("%v %#x: %v becomes %#x", typ, h, x, code(x))
+				t.Fatalf("%v: %v encodes as %#x, want %#x", typ, x, code(x), h)
 			}
 			if !math.IsNaN(tie) && !math.IsInf(tie, 0) && code(tie) != h+h&1 {
-				t.Fatalf("%v %#x: the tie rounds to %#x", typ, h, code(tie))
+				t.Fatalf("%v %#x: the tie rounds to %#x, want %#x", typ, h, code(tie), h+h&1)
 			}
 		}
 	}
@@ -121,12 +122,12 @@ func TestBoundsEncloseExactDistances(t *testing.T) {
 		b := random(src, Float32, dim, math.Pow(10, 12*src.Float64()-6))
 		widest := 0.06 // for Cosine and coarse codes
 		switch i % 5 {
-		case 0: // nearly the same
+		case 0: // nearly equal vectors
 			copy(b, a[:len(a)-4])
 			widest = 0.2 // the last component may be far larger than the others
 		case 1: // all rounding errors point the same way
 			a, b = bytes.Repeat(a[:4], dim), bytes.Repeat(b[:4], dim)
-		case 2: // and they are the largest that a coarse code can have, for it loses all but one component
+		case 2: // the largest errors: the coarse code loses all but one component
 			b = bytes.Repeat(b[:4], dim)
 			a = append(Float32.Append(nil, 255*Float32.At(a, 0)), bytes.Repeat(a[:4], dim-1)...)
 			widest = 0.2
@@ -144,7 +145,7 @@ func TestBoundsEncloseExactDistances(t *testing.T) {
 				t.Fatalf("case %d, %s: the bounds %v and %v are loose", i, name, low, high)
 			}
 			if self := s.Distance(ofA, ofA); m == L2 && self != 0 {
-				t.Fatalf("case %d, %s: a code is at %v from itself", i, name, self)
+				t.Fatalf("case %d, %s: distance of a code from itself = %v, want 0", i, name, self)
 			}
 		}
 		compact, twoLevel := Compact(m, dim), TwoLevel(m, dim)
@@ -213,7 +214,7 @@ func TestVectorsWithoutACodeAreAtNaN(t *testing.T) {
 		s := TwoLevel(m, dim)
 		a, b := s.Encode(new(Buffer), v), s.Encode(new(Buffer), usual)
 		if whole, coarse := s.Distance(a, b), s.Coarse().Distance(b, a); !math.IsNaN(whole) || !math.IsNaN(coarse) {
-			t.Errorf("%v: the distances are %v and %v", m, whole, coarse)
+			t.Errorf("%v: whole distance = %v, coarse = %v; want NaN for both", m, whole, coarse)
 		}
 	}
 }

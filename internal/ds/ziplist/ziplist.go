@@ -33,12 +33,11 @@ const (
 	lastOffset = 4
 	terminator = 0xff
 	longBefore = 0xfe      // a length of 4 bytes follows
-	manyMark   = 1<<16 - 1 // a count that is not known
+	manyMark   = 1<<16 - 1 // count in the header that means "unknown"
 )
 
-// Each calls visit for each entry of the list b and reports whether all of b is
-// a sound list; if it isn't, visit may have been called for some entries. b may
-// be damaged or made by an enemy.
+// Each calls visit for each entry of the list b, and reports whether all of b is well-formed. If not, visit may already
+// have been called for some entries. It is safe for corrupt or malicious input.
 func Each(b []byte, visit func(e Entry)) (sound bool) {
 	if len(b) < headerSize+1 || uint64(binary.LittleEndian.Uint32(b)) != uint64(len(b)) || b[len(b)-1] != terminator {
 		return false
@@ -73,8 +72,7 @@ func ToListpack(b []byte) (lp []byte, ok bool) {
 	return lp, ok
 }
 
-// entry is the entry at the beginning of p, which follows one of before bytes,
-// and its size.
+// entry decodes the entry at the start of p, and returns it with its size. before is the size of the previous entry.
 func entry(p []byte, before int) (e Entry, size int, ok bool) {
 	switch {
 	case len(p) < 2:
@@ -123,7 +121,7 @@ func integer(p []byte, off int) (e Entry, size int, ok bool) {
 		return e, 0, false
 	}
 	var b [8]byte
-	copy(b[8-width:], rest[:width]) // the sign comes down from the top
+	copy(b[8-width:], rest[:width]) // top-aligned, so that the shift below extends the sign
 	n := int64(binary.LittleEndian.Uint64(b[:])) >> (64 - 8*width)
 	return Entry{Int: n, IsInt: true}, off + 1 + width, true
 }

@@ -96,12 +96,12 @@ func TestEach(t *testing.T) {
 	}
 }
 
-// TestDamage cuts and changes a list everywhere.
+// TestDamage truncates and corrupts a list at every offset.
 func TestDamage(t *testing.T) {
 	b := build("abc", 5, 1000, strings.Repeat("x", 300), "y", -70000)
 	for i := range b {
 		if _, sound := read(b[:i]); sound {
-			t.Errorf("cut to %d bytes it is sound", i)
+			t.Errorf("accepted a list truncated to %d bytes", i)
 		}
 		for bit := range 8 {
 			c := append([]byte(nil), b...)
@@ -129,9 +129,9 @@ func TestToListpack(t *testing.T) {
 		texts = append(texts, string(listpack.AppendText(nil, listpack.Get(lp, p))))
 	}
 	if want := []string{"", "one", "7", "-70000", strings.Repeat("x", 300)}; !ok || !reflect.DeepEqual(texts, want) {
-		t.Errorf("%q, %v", texts, ok)
+		t.Errorf("ToListpack = %q, %v; want %q, true", texts, ok, want)
 	}
 	if _, ok := ToListpack(b[:len(b)-1]); ok {
-		t.Error("half a list is taken for one")
+		t.Error("ToListpack accepted a truncated list")
 	}
 }
