@@ -102,7 +102,7 @@ func BloomHeader(b sketch.Bloom) []byte {
 	return pack(chunk, b.Layers())
 }
 
-// BloomFromHeader returns the filter that such a chunk describes, with all bits 0. The chunk may be hostile.
+// BloomFromHeader returns an all-zero filter as described by the first chunk of BF.SCANDUMP. The chunk may be hostile.
 func BloomFromHeader(h *offheap.Heap, chunk []byte, quota *sketch.Quota) (_ sketch.Sketch, err error) {
 	var head bloomHeader
 	var l sketch.Layer

@@ -15,8 +15,8 @@ import (
 
 // format is a module type of RDB files.
 type format struct {
-	name    string // as TYPE answers
-	version int    // the one that is written; older ones load too
+	name    string // the name that TYPE returns
+	version int    // encoding version to write; older versions still load
 	encode  func(*encoder, sketch.Sketch)
 	// decode allocates only for bytes that it has read. With an error, it returns what it has
 	// built so far, or the zero Sketch.
@@ -55,7 +55,7 @@ func Is(o value.Object, t sketch.Type) bool {
 	return actual == t || actual == sketch.TypeValkeyBloom && t == sketch.TypeBloom
 }
 
-// Of is the sketch that o is.
+// Of returns the sketch stored in o.
 func Of(o value.Object) sketch.Sketch {
 	return sketch.At(o.Heap, o.Root())
 }

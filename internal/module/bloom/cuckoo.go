@@ -76,7 +76,8 @@ func CuckooHeader(c sketch.Cuckoo) []byte {
 	})
 }
 
-// CuckooFromHeader returns the filter that such a chunk describes, with empty tables. The chunk may be hostile.
+// CuckooFromHeader returns a filter with empty tables, as described by the first chunk of CF.SCANDUMP. The chunk may be
+// hostile.
 func CuckooFromHeader(h *offheap.Heap, chunk []byte, quota *sketch.Quota) (sketch.Sketch, error) {
 	var head cuckooHeader
 	if !unpack(&chunk, &head) || head.Tables == 0 {

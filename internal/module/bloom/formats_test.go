@@ -55,7 +55,7 @@ func TestValkeyFiltersHashAndGrowAsTheOriginal(t *testing.T) {
 	built := newBloom(h, true)
 	loaded, ok := ParseValkeyBloom(h, valkeyDump())
 	if !ok || !bytes.Equal(encoded(loaded), encoded(built.Sketch)) {
-		t.Fatalf("parsed: %v; built %x", ok, encoded(built.Sketch))
+		t.Fatalf("ParseValkeyBloom: ok = %v, want true and a filter that encodes as %x", ok, encoded(built.Sketch))
 	}
 	built.Free()
 	loaded.Free()

@@ -16,14 +16,14 @@ import (
 // nearly random.
 type saving struct {
 	snapshot *sketch.Snapshot
-	outline  [][]byte // what is left of it
-	chunk    []byte   // the bytes that were taken last
-	taken    int      // all bytes taken so far
+	outline  [][]byte // remaining RDB bytes before, between and after the arrays
+	chunk    []byte   // the array bytes most recently read from the snapshot
+	taken    int      // total bytes read from the snapshot so far
 	last     bool     // chunk ends an array
 
 	loader  string // the command that loads chunks, if the type has one
-	header  []byte // its first chunk
-	payload []byte // of the RESTORE that the other types need, so far
+	header  []byte // the header chunk for loader
+	payload []byte // RESTORE payload so far, for types without a loader
 }
 
 func freeze(o value.Object) value.Saving {

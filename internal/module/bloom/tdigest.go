@@ -14,10 +14,10 @@ func encodeTDigest(e *encoder, s sketch.Sketch) {
 	e.Double(state.Min)
 	e.Double(state.Max)
 	e.Int(state.Capacity())
-	e.uints(uint64(len(centroids)), 0) // merged and unmerged
+	e.uints(uint64(len(centroids)), 0) // numbers of merged and unmerged centroids
 	e.Int(state.Compressions)
 	e.Double(state.Weight)
-	e.Double(0) // the weight of the unmerged ones
+	e.Double(0) // total weight of the unmerged centroids
 
 	for _, c := range centroids {
 		e.Double(c.Mean)

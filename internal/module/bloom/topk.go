@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A saved leader is a C struct: fingerprint, length, a pointer that means nothing, count and
-// padding. The padding of the first one carries the clock, which RedisBloom ignores.
+// A top-k heap entry is saved as a C struct: fingerprint, length, a meaningless pointer, count and padding. The first
+// entry's padding carries TopKState.Clock, which RedisBloom ignores.
 const (
 	atLength   = 4
 	atCount    = 16

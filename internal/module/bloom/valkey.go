@@ -54,7 +54,7 @@ func (v *valkeyBuilder) addBitmap(bitmap []byte) bool {
 		Bytes:    head.Bytes,
 		Bits:     8 * head.Bytes,
 		Hashes:   head.Hashes,
-		Capacity: 1, // until SetLoad
+		Capacity: 1, // placeholder until SetLoad
 		Error:    config.Tightened(v.Error, v.filter.Arrays()),
 	}
 	return head.Seed == config.Seed && addLayerWith(v.filter, l, bitmap) == nil
@@ -136,7 +136,8 @@ func ParseValkeyBloom(h *offheap.Heap, src []byte) (_ sketch.Sketch, ok bool) {
 	return v.filter.Sketch, true
 }
 
-// parseLayer consumes a layer of such an argument. Only the last may have room left, because RDB files rely on that.
+// parseLayer consumes one layer of a BF.LOAD argument. All layers but the last must be full, because RDB files rely on
+// that.
 func (v *valkeyBuilder) parseLayer(src *[]byte, last bool) bool {
 	var size uint64
 	if !unpack(src, &size) || size > uint64(len(*src)) {

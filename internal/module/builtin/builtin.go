@@ -10,11 +10,11 @@ import (
 	"sigrun/internal/module"
 )
 
-// All returns the modules, by name. The caller must not change the slice.
+// All returns the modules, sorted by name. The caller must not change the slice.
 func All() []*module.Module { return module.Registered() }
 
-// Commands returns the row of every command: those of the catalog, and then those of the modules. The rows are
-// shared, and must not be changed.
+// Commands returns the specs of all commands: the core catalog first, and then the modules. The specs are shared, and
+// must not be changed.
 var Commands = sync.OnceValue(func() []*command.Spec { return slices.Concat(catalog.Specs(), moduleRows()) })
 
 // OwnCommands returns the names of the commands and subcommands that Valkey does not have without modules. The slice

@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// newUsers returns the users of a server that has every command, and the table of those.
+// newUsers returns the ACL users and the command table of a server that has every command.
 func newUsers(t *testing.T) (*acl.Users, *command.Table) {
 	rows := slices.DeleteFunc(slices.Clone(builtin.Commands()), func(row *command.Spec) bool {
 		return row.Is(command.OnlySentinel)
@@ -73,7 +73,7 @@ func TestDenyingACommandDeniesItsSynonyms(t *testing.T) {
 			"+@all -" + same.of + " +@connection": false,
 		} {
 			if got := allows(t, users, table, rules, words); got != allowed {
-				t.Errorf("%s with the rules %s: allowed is %v", same.call, rules, got)
+				t.Errorf("%s with the rules %s: allowed = %v, want %v", same.call, rules, got, allowed)
 			}
 		}
 	}
@@ -83,12 +83,12 @@ func TestASynonymIsDeniedOnlyForItsEffect(t *testing.T) {
 	users, table := newUsers(t)
 	for _, line := range []string{"FT.CONFIG GET timeout", "FT.PROFILE i SEARCH QUERY *"} {
 		if !allows(t, users, table, "+@all -config|set -ft.aggregate", strings.Fields(line)) {
-			t.Errorf("%s is denied", line)
+			t.Errorf("%s is denied, want allowed", line)
 		}
 	}
 }
 
-// A rule about a category must not leave a synonym open either. Speed is no effect.
+// Denying a category must deny the synonyms of its commands too. @fast and @slow are exempt.
 func TestSynonymsShareTheirCategories(t *testing.T) {
 	_, table := newUsers(t)
 	for _, row := range table.Commands() {

@@ -47,8 +47,8 @@ const cborFalse = 20
 type cborReader struct {
 	in, out []byte
 	failed  bool
-	size    int64 // of the whole input
-	spare   int64 // bytes by which out may be longer than that
+	size    int64 // length of the whole input in bytes
+	spare   int64 // bytes by which out may exceed size
 }
 
 // cborToText converts one item, which must be all of in. It also fails if the text would be more than about spare
@@ -161,7 +161,7 @@ func (r *cborReader) object(members uint64, depth int) {
 	r.out = closeWith(r.out, '}')
 }
 
-// floatFormats are by size in bytes.
+// floatFormats maps a float's size in bytes to its format.
 var floatFormats = [...]vec.Type{2: vec.Float16, 4: vec.Float32, 8: vec.Float64}
 
 // simple converts a float, whose argument has 2, 4 or 8 bytes, or a constant.
@@ -183,7 +183,7 @@ type elementType struct {
 	append func(dst, element []byte) []byte
 }
 
-// elementTypes is by tag. The last one is not in RFC 8746.
+// elementTypes maps the CBOR tag of a typed array to its element type. Tag 65536 is not in RFC 8746.
 var elementTypes = map[uint64]elementType{
 	64:    {1, appendUnsigned},
 	69:    {2, appendUnsigned},

@@ -14,7 +14,8 @@ import (
 // Name is what TYPE answers.
 const Name = "ReJSON-RL"
 
-// maxFlat is the size in bytes above which a document stays plain. Making it flat would hold its partition too long.
+// maxFlat is the size in bytes above which a document is never flattened into one byte string, as compression requires.
+// Flattening it would hold the partition lock too long.
 const maxFlat = 256 << 10
 
 func init() {
@@ -40,7 +41,7 @@ func init() {
 // Is reports whether o is a document.
 func Is(o value.Object) bool { return o.Rec.Kind() == value.KindJSON }
 
-// Of returns the document that o holds, for editing. o is that of a keyspace.Mutable, or else is not compressed.
+// Of returns the document that o holds, for editing. o must come from a keyspace.Mutable, or otherwise be uncompressed.
 func Of(o value.Object) jsondoc.Doc { return docAt(o.Heap, o.Root()) }
 
 // Root returns a view of the value of the document o. It is valid until the document changes.

@@ -47,7 +47,7 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 	}
 	if r.ID.Version() == encodingIndexed && r.Uint() > 0 {
 		_ = r.String() // the name of the index
-		_ = r.String() // its path
+		_ = r.String() // the path of the index
 	}
 	if r.End() != nil {
 		return

@@ -90,7 +90,7 @@ func TestEncodings(t *testing.T) {
 		}
 		for n := range len(e.body) {
 			if got := decode(t, h, e.body[:n]); got != "" {
-				t.Errorf("%q loads as %s", e.body[:n], got)
+				t.Errorf("truncated input %q loads as %s, want an error", e.body[:n], got)
 			}
 		}
 	}
@@ -113,7 +113,7 @@ func TestCBORGrowthIsLimited(t *testing.T) {
 	for _, in := range []string{"\x84\xf4\xf4\xf4\xf4", "\xd8\x54\x44\x01\x00\x01\x00"} {
 		for spare, want := range map[int64]bool{5: false, 50: true} {
 			if text, ok := cborToText([]byte(in), spare); ok != want {
-				t.Errorf("%q with %d spare bytes: %s, %v", in, spare, text, ok)
+				t.Errorf("cborToText(%q, %d) = %s, %v; want ok = %v", in, spare, text, ok, want)
 			}
 		}
 	}

@@ -54,7 +54,7 @@ type saving struct {
 	printer    jsondoc.Printer
 	text       []byte // the current part
 	size       int    // bytes of the whole text
-	packedSize int    // the same after compression
+	packedSize int    // bytes of the whole text after compression
 }
 
 // phase says how far a saving has got. In an RDB file, the length of a string comes before the string. So a long text
@@ -142,7 +142,7 @@ func (s *saving) measurePart(dst []byte, p *rdb.Compressor) []byte {
 	w.Piece(s.text)
 	s.size += len(s.text)
 	s.packedSize += len(w.Buf) - len(dst)
-	dst = w.Buf[:len(dst)] // takes the part back, but keeps the memory
+	dst = w.Buf[:len(dst)] // discard the output, but keep the capacity
 	if !last {
 		return dst
 	}

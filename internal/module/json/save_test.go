@@ -26,7 +26,7 @@ func TestSavingInParts(t *testing.T) {
 			part := next(s)
 			whole = append(whole, part...)
 			if len(part) > maxWholeText {
-				t.Fatalf("a part has %d bytes", len(part))
+				t.Fatalf("a part has %d bytes, want at most %d", len(part), maxWholeText)
 			}
 		}
 		return whole
@@ -34,11 +34,12 @@ func TestSavingInParts(t *testing.T) {
 	for _, p := range []*rdb.Compressor{nil, {}} {
 		body := save(func(s *saving) []byte { return s.AppendRDB(nil, p) })
 		if decode(t, h, body) != text || (p != nil) != (len(body) < len(text)/2) {
-			t.Errorf("compression %v: %d bytes are not the document", p != nil, len(body))
+			t.Errorf("compression %v: saved %d bytes, want the same document, below %d only if compressed",
+				p != nil, len(body), len(text)/2)
 		}
 	}
 	commands := save(func(s *saving) []byte { return s.AppendCommands(nil, []byte("k")) })
 	if len(commands) < len(text) {
-		t.Errorf("the commands have only %d bytes", len(commands))
+		t.Errorf("the commands have %d bytes, want at least %d", len(commands), len(text))
 	}
 }

@@ -12,17 +12,19 @@ import (
 	"sigrun/internal/module/search/schema"
 )
 
-// backfillError says that a query needs what the backfill of an index has yet to deliver. Rerun waits instead.
+// backfillError reports that a query needs documents that the index's backfill has not indexed yet. Rerun catches it
+// and waits for the backfill.
 type backfillError struct{ index *Index }
 
 const errBackfilling = command.ReplyError("The index is still scanning existing keys. Try again later")
 
 func (backfillError) Error() string { return errBackfilling.Error() }
 
-// Rerun wraps a query, and runs it again if it cannot finish on the index as that is.
+// Rerun wraps a query handler, and runs it again if the index was still being backfilled or was replaced.
 //
-// A query that depends on a backfill waits for that, though not for memory. In a transaction or a script it finishes
-// the backfill itself. A long query whose index has been dropped or reloaded gets whatever has that name now.
+// A query that depends on a backfill waits until the backfill ends or runs out of memory. In a transaction or a script
+// it finishes the backfill itself. A long query whose index was dropped or reloaded restarts on whichever index has
+// that name now.
 func (s *Service) Rerun(run command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
 		if s.loading { // a load began while the query waited
@@ -79,15 +81,16 @@ func (v *View) Ready(root *query.Node) error {
 	return nil
 }
 
-// isNeeded reports whether a command with these arguments after the index depends on the scan. dependsOn says the same
-// of its query and a field.
+// isNeeded reports whether a command depends on fields that the scan is still indexing. argv is the arguments after the
+// index name. dependsOn reports whether the command's query depends on a field.
 func (sc *scan) isNeeded(s *schema.Schema, argv [][]byte, dependsOn func(*schema.Field) bool) bool {
 	pending := s.Fields[sc.completeFields:]
 	return sc.completeFields == 0 || mentions(argv, pending) || slices.ContainsFunc(pending, dependsOn)
 }
 
-// isOptional reports whether a command that needs the scan also has a meaning without the new fields. Its words search
-// all text fields, some of which are complete. So it finds at least what it found before.
+// isOptional reports whether a command that needs the scan can still run without the new fields. That is so if it does
+// not name them, and its words search all text fields, some of which are fully indexed. It then finds at least what it
+// found before the fields were added.
 func (sc *scan) isOptional(s *schema.Schema, argv [][]byte, root *query.Node) bool {
 	complete := s.Fields[:sc.completeFields]
 	return slices.ContainsFunc(complete, root.SearchesImplicitly) && !sc.isNeeded(s, argv, root.NamesField)
@@ -100,7 +103,7 @@ func mentions(argv [][]byte, fields []*schema.Field) bool {
 	})
 }
 
-// refersTo reports whether arg is the name, or has it behind an @ and not as the start of a longer one.
+// refersTo reports whether arg equals name or contains "@name" as a whole word.
 func refersTo(arg []byte, name string) bool {
 	if string(arg) == name {
 		return true

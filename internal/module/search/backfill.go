@@ -13,37 +13,37 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// backfill indexes the keys that are older than an index or than some of its fields, or for which a load had no memory.
-// The background worker advances it, and so may whoever has locked all partitions.
+// backfill indexes the keys that existed before an index or some of its fields, or that a load skipped for lack of
+// memory. It is advanced by the background worker, or by a command that has locked all partitions.
 type backfill struct {
 	index *Index
-	scan  atomic.Pointer[scan] // nil unless one is running
+	scan  atomic.Pointer[scan] // nil unless a scan is running
 }
 
 // scan is one pass of a backfill over the database.
 type scan struct {
 	pass           keyspace.FullCursor
-	completeFields int                      // so many of the first fields do not depend on it
-	done           atomic.Uint64            // the bits of a float: the share of the keys that it has seen
+	completeFields int                      // number of leading schema fields already fully indexed
+	done           atomic.Uint64            // fraction of the keys scanned, as float64 bits
 	halt           atomic.Pointer[shortage] // nil unless the last attempt lacked memory
 
-	hasShare bool         // a client has asked for it, so it gets Memory.backfillShare
-	grown    atomic.Int64 // the bytes that it has added to the index
+	hasShare bool         // started by a client, so it may use Memory.backfillShare
+	grown    atomic.Int64 // bytes that the scan has added to the index
 }
 
 // shortage is why a scan has halted.
 type shortage struct {
-	key    string // of the document that did not fit
-	needed int64  // the scan goes on once it may keep so many bytes
+	key    string // key of the document that did not fit
+	needed int64  // the scan resumes once its memory limit reaches this many bytes
 }
 
-// newShortage notes that the document of a key exceeds a limit. The next attempt waits for noticeably more, because
-// looking at a document takes time.
+// newShortage records that the document at key exceeds limit. The scan retries only when the limit has grown
+// noticeably, because analyzing a document takes time.
 func newShortage(key []byte, limit index.MemoryLimit) *shortage {
 	return &shortage{string(key), max(limit.Kept, 0) + max(limit.Kept/8, minReserve)}
 }
 
-// limit is that for the next document.
+// limit returns the memory limit for indexing the next document.
 func (sc *scan) limit(m Memory) index.MemoryLimit {
 	limit := m.backfillLimit()
 	if sc.hasShare {
@@ -53,7 +53,7 @@ func (sc *scan) limit(m Memory) index.MemoryLimit {
 	return limit
 }
 
-// halted returns what keeps a scan, which may be nil, from going on.
+// halted returns the memory shortage that blocks the scan, or nil. sc may be nil.
 func (sc *scan) halted(memory func() Memory) *shortage {
 	if sc == nil {
 		return nil
@@ -66,10 +66,10 @@ func (sc *scan) halted(memory func() Memory) *shortage {
 
 func (b *backfill) running() bool { return b.scan.Load() != nil }
 
-// maxInlineKeys is the size of a database that is scanned at once.
+// maxInlineKeys is the largest database, in keys, that is backfilled synchronously.
 const maxInlineKeys = 256
 
-// start begins a scan for the fields behind the first completeFields. It takes the place of a running one.
+// start begins a scan for all fields after the first completeFields. It replaces any running scan.
 func (b *backfill) start(t *keyspace.Txn, completeFields int) {
 	ix := b.index
 	if ix.service.loading || ix.Health.Disabled() {
@@ -107,14 +107,14 @@ func (b *backfill) step(t *keyspace.Txn) (more bool) {
 	sc := b.scan.Load()
 	if sc != nil && ix.Health.Disabled() {
 		b.scan.Store(nil)
-		s.backfillStopped.Fire() // they get its error
+		s.backfillStopped.Fire() // waiting queries get the disabled index's error
 		return false
 	}
 	if sc == nil {
 		return false
 	}
 	if sc.halted(s.Memory) != nil {
-		s.backfillStopped.Fire() // a query may have come while there was memory for a moment
+		s.backfillStopped.Fire() // a query may have begun to wait while memory was briefly available
 		return false
 	}
 
@@ -139,7 +139,8 @@ func (b *backfill) step(t *keyspace.Txn) (more bool) {
 	return done < 1
 }
 
-// put indexes o, or halts the scan. The key's partition is locked, so a later change of the key finds the halt.
+// put indexes o, or halts the scan if o does not fit. The key's partition is locked, so a later write to the key sees
+// the halt and can clear it.
 func (b *backfill) put(t *keyspace.Txn, sc *scan, o value.Object) (fits bool) {
 	ix, s := b.index, b.index.service
 	memory, began := s.Memory(), s.Clock.Mono()
@@ -159,7 +160,7 @@ func (b *backfill) put(t *keyspace.Txn, sc *scan, o value.Object) (fits bool) {
 	return fits
 }
 
-// changed lets the scan go on if it has halted at the key.
+// changed is called when key is written or deleted. It resumes a scan that had halted at that key.
 func (b *backfill) changed(key []byte) {
 	sc := b.scan.Load()
 	if sc == nil {

@@ -19,7 +19,7 @@ type background struct {
 	running sync.WaitGroup
 	wakeups chan struct{}
 	closed  atomic.Bool
-	freeing []*Index // taken from dropped
+	freeing []*Index // indexes taken from dropped, now being freed
 
 	mu      sync.Mutex
 	dropped []*Index
@@ -92,7 +92,7 @@ func (b *background) run() {
 	}
 }
 
-// freeSlice frees a slice of a dropped index and reports whether more is left.
+// freeSlice frees a bounded part of a dropped index and reports whether more is left.
 func (b *background) freeSlice() (more bool) {
 	b.mu.Lock()
 	b.freeing = append(b.freeing, b.dropped...)

@@ -20,14 +20,14 @@ type Catalog struct {
 	listed  atomic.Pointer[[]Listing]
 }
 
-// Listing is what can be known of an index without a worker lock or a lock.
+// Listing describes an index to callers that hold neither a worker lock nor the index's lock.
 type Listing struct {
 	Index   *Index // only for Usage, Progress and Halted
 	Fields  []*schema.Field
 	Figures *index.Figures
 }
 
-// List is All for a caller that holds no worker lock.
+// List returns a Listing for every index. Unlike All, it needs no worker lock.
 func (c *Catalog) List() []Listing {
 	if list := c.listed.Load(); list != nil {
 		return *list
@@ -35,7 +35,7 @@ func (c *Catalog) List() []Listing {
 	return nil
 }
 
-// list brings List up to date. No command runs.
+// list rebuilds the slice that List returns. No other command may be running.
 func (c *Catalog) list() {
 	list := make([]Listing, len(c.indexes))
 	for i, ix := range c.indexes {
@@ -70,9 +70,9 @@ const ErrNoPermission = command.ReplyError("NOPERM User does not have the requir
 // NoIndexCode begins each error about a missing index.
 const NoIndexCode = "SEARCH_INDEX_NOT_FOUND"
 
-// ErrNoIndex says that the database of ctx has no index with that name. Programs recognize this error by the words of
-// the server that they were written for, and some mind the case. So it begins like that of Redis 8.8, and goes on with
-// the three texts of Redis Search 2 and with that of valkey-search.
+// ErrNoIndex returns the error for an index name that the database of ctx does not have. Clients recognize this error
+// by the text of the server they were written for, some case-sensitively. So it begins like the message of Redis 8.8,
+// followed by the three messages of Redis Search 2 and the message of valkey-search.
 func ErrNoIndex(ctx *command.Ctx, name []byte) error {
 	return command.Errorf("%s Index not found: %s: no such index (Unknown index name, Unknown Index name, "+
 		"not found in database %d)", NoIndexCode, name, ctx.Tx.DB())
@@ -96,8 +96,8 @@ func (c *Catalog) Open(ctx *command.Ctx, name []byte) (*Index, error) {
 // All returns the indexes of all databases, oldest first. The caller must not change the slice.
 func (c *Catalog) All() []*Index { return c.indexes }
 
-// Overdue returns the temporary indexes that have been idle for too long. While not counting, idle times start again:
-// a replica does not see the queries of its primary, and a disabled index answers none.
+// Overdue returns the temporary indexes that have been idle for too long. It resets the idle time instead if counting
+// is false (a replica does not see its primary's queries) or if the index is disabled.
 func (c *Catalog) Overdue(now int64, counting bool) (overdue []*Index) {
 	for _, ix := range c.indexes {
 		def := ix.Schema()
@@ -112,7 +112,7 @@ func (c *Catalog) Overdue(now int64, counting bool) (overdue []*Index) {
 	return overdue
 }
 
-// Disputed returns the indexes that have been used since they were marked.
+// Disputed returns the temporary indexes that have been used since they were marked for expiry.
 func (c *Catalog) Disputed() (disputed []*Index) {
 	for _, ix := range c.indexes {
 		if ix.Usage.Expiry() == Disputed {
@@ -122,7 +122,7 @@ func (c *Catalog) Disputed() (disputed []*Index) {
 	return disputed
 }
 
-// Create adds an index to t's database, in which its name is free.
+// Create adds an index to t's database. Its name must not be in use there.
 func (c *Catalog) Create(t *keyspace.Txn, def *schema.Schema) {
 	t.FlushJournal()
 	ix := c.service.newIndex(t.DB(), def)

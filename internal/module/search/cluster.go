@@ -20,10 +20,9 @@ import (
 // rounds, like dfs_query_then_fetch of Elasticsearch: the first adds up the statistics of the cluster shards, and the
 // second searches with the sums.
 //
-// A cluster shard is a primary with its replicas. Elsewhere in this module, a plain "partition" is a part of one
-// server's keyspace, with a lock of its own.
+// A cluster shard is a primary with its replicas.
 
-// The elements of a cluster shard's part.
+// Positions in the array with which a cluster shard answers its part of a query.
 const (
 	atSchemaHash = iota
 	atContent    // what the command has written, or nil
@@ -44,7 +43,8 @@ func schemaHash(s *schema.Schema) int64 {
 	return int64(h.Sum64())
 }
 
-// ReadPart is Read for one cluster shard. f writes one reply, which Merge hands on.
+// ReadPart is like Read, but runs one cluster shard's part of a query. f writes a single reply, which Merge passes to
+// its MergeFunc.
 func (s *Service) ReadPart(c *command.Ctx, ix *Index, r *Request, f func(*View) error) error {
 	if r.corpus == nil {
 		r.corpus = &searcher.Corpus{Terms: map[string]int{}}
@@ -53,7 +53,8 @@ func (s *Service) ReadPart(c *command.Ctx, ix *Index, r *Request, f func(*View) 
 		c.W.Array(partElements)
 		c.W.Int(schemaHash(v.Index().Schema()))
 		err := f(v)
-		c.W.Null() // the content if f has written none, and else the corpus
+		// This null fills the content position if f wrote nothing, and otherwise the corpus position.
+		c.W.Null()
 		if errors.Is(err, errNeedsCorpus) {
 			writeStrings(c.W, corpusWords(r.corpus))
 			err = nil
@@ -63,8 +64,9 @@ func (s *Service) ReadPart(c *command.Ctx, ix *Index, r *Request, f func(*View) 
 	})
 }
 
-// NeedScores follows Match in a part that is going to compute scores. If there is an error, the
-// part returns it before it writes anything. It then runs again with the statistics of all cluster shards.
+// NeedScores is called after Match by a cluster shard that is going to compute scores. It fails if the cluster-wide
+// term statistics are needed but missing. The caller must return that error before writing anything, and the query then
+// runs again with the statistics.
 func (v *View) NeedScores() error {
 	if r := v.request; !r.corpus.Complete && r.Scorer != "DOCSCORE" && r.Scorer != "DISMAX" {
 		return errNeedsCorpus
@@ -94,12 +96,12 @@ func asArgs(words []string) (argv [][]byte) {
 	return argv
 }
 
-// MergeFunc writes a reply from what f of ReadPart has written on each cluster shard.
+// MergeFunc writes the final reply. contents holds what the callback of ReadPart wrote on each cluster shard.
 type MergeFunc func(v *View, contents []client.Reply) error
 
-// Merge is Read for the node that merges the results of ReadPart. The view has their warnings and the schema, but no
-// documents. If the cluster shards have sent their statistics instead of results, Merge adds those up and has the query
-// repeated with the sums.
+// Merge combines the replies that the cluster shards wrote with ReadPart. It calls f with a view that has their
+// warnings and the schema, but no documents. If the shards sent term statistics instead of results, Merge adds those up
+// and has the query repeated with the sums.
 func (s *Service) Merge(c *command.Ctx, ix *Index, r *Request, parts []client.Reply, f MergeFunc) error {
 	var contents []client.Reply
 	var warnings []string
@@ -130,5 +132,5 @@ func (s *Service) Merge(c *command.Ctx, ix *Index, r *Request, parts []client.Re
 	})
 }
 
-// NotKNN stands for K in the part of a query that asks for no nearest neighbours.
+// NotKNN is the K that a cluster shard reports for a query without a KNN clause.
 const NotKNN = -1

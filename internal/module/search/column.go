@@ -11,14 +11,14 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// Column says where the values of a name come from.
+// Column says where to read the values of a field that a query names.
 type Column struct {
-	// Original asks for the key's own value, where the index keeps one for sorting that differs.
+	// Original requests the value as stored in the key, rather than the normalized copy that the index sorts by.
 	Original bool
 
-	field     *schema.Field // nil outside the schema
+	field     *schema.Field // nil if the name is not in the schema
 	path      *document.Path
-	malformed bool // the name begins like a JSON path, and is none
+	malformed bool // the name begins with $, but is not a valid JSON path
 }
 
 // Err returns the reply error for a malformed JSON path, or nil.
@@ -60,7 +60,7 @@ func (v *View) Column(name string) Column {
 	return Column{path: document.FieldPath(name)}
 }
 
-// Untyped returns a column that shows the numbers of hashes as they were written.
+// Untyped returns a copy of c that reads a hash field as text, so that numbers keep their original spelling.
 func (v *View) Untyped(c Column) Column {
 	if !v.Index().Schema().JSON {
 		c.field = nil
@@ -74,7 +74,7 @@ func (v *View) InIndex(c *Column) bool {
 	case f == nil || c.Original && v.Index().Schema().JSON:
 		return false
 	case f.Type == schema.Tag && !f.Is(schema.Sortable):
-		return true // if it is short
+		return true // only short tags are in the index; Value reads the key for others
 	case f.Is(schema.Sortable):
 		return !c.Original || f.Is(schema.Unnormalized)
 	default:
@@ -126,12 +126,12 @@ func (v *View) copyOut(b []byte) []byte {
 		return b
 	}
 	if len(b) > cap(v.value) {
-		v.value, _ = budget.Grow(v.Budget(), v.value[:0], len(b)) // after a refusal, the reply is thrown away
+		v.value, _ = budget.Grow(v.Budget(), v.value[:0], len(b)) // if the budget refuses, the reply is discarded
 	}
 	return v.value[:copy(v.value[:cap(v.value)], b)]
 }
 
-// keyValue is Value for the open key. It returns views of that.
+// keyValue reads column c from the key that openKey has opened. The result may point into the key's memory.
 func (v *View) keyValue(d index.Doc, c *Column) document.Value {
 	switch {
 	case v.Index().Schema().JSON && v.request.allMatches() && c.Original:
@@ -142,7 +142,7 @@ func (v *View) keyValue(d index.Doc, c *Column) document.Value {
 	return v.source.First(c.path)
 }
 
-// allMatches returns an array, except for the single value of a sortable field.
+// allMatches returns all matches of c's JSON path as an array. The single value of a sortable field is returned bare.
 func (v *View) allMatches(d index.Doc, c *Column) document.Value {
 	isSingleSortable := c.field != nil && c.field.Is(schema.Sortable) && !c.path.Multiple()
 	if isSingleSortable && !v.request.Expand {

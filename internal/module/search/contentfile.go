@@ -23,13 +23,13 @@ import (
 //
 //	| magic | content of each index | for each: identity, offset | offset of that table | XXH64 of all before |
 //
-// Numbers have 64 bits, little endian. The file is a cache. Every document in it is compared with
-// its key after a load, so it need not be as old as the snapshot, and it serves an AOF too.
+// Numbers have 64 bits, little endian. The file is a cache. Every document in it is compared with its key after a load,
+// so the file may be older or newer than the snapshot, and works with an AOF too.
 type contentFile struct {
 	service *Service
 	mu      sync.Mutex
 	saved   []savedIndex // what the last save has written
-	path    string       // and where
+	path    string       // the file that the last save wrote to
 }
 
 type savedIndex struct {
@@ -116,7 +116,7 @@ func (s *checksumWriter) Write(p []byte) (int, error) {
 		return 0, errCancelled
 	}
 	s.size += uint64(len(p))
-	_, _ = s.sum.Write(p) // it cannot fail
+	_, _ = s.sum.Write(p) // hashing cannot fail
 	return s.w.Write(p)
 }
 

@@ -9,9 +9,8 @@ import (
 	"sigrun/internal/module/search/index"
 )
 
-// The resident memory of all idle cursors together is bounded, so that no reader can push out the
-// keys. It may always be one part in cursorDivisor of maxmemory, and up to half of it while
-// that much is free.
+// Limits on the total resident memory of idle cursors, so that they cannot force keys to be evicted. Cursors may always
+// use maxmemory/cursorDivisor, and up to half of maxmemory while that much is free.
 const (
 	cursorDivisor  = 8
 	minCursorBytes = 2 << 20
@@ -21,18 +20,18 @@ const (
 const errCursorMemory = command.ReplyError("OOM Open cursors use too much memory. Read them to the end, " +
 	"or close them with FT.CURSOR DEL")
 
-// Cursor is a query that waits for its client to read on.
+// Cursor is a suspended query that waits for the client's next FT.CURSOR READ.
 type Cursor struct {
 	Index       *Index
 	Request     *Request
-	ResumePoint *index.ResumePoint // nil unless it goes through the index
-	State       any                // belongs to whoever has taken the cursor
-	Bytes       int                // that State holds
+	ResumePoint *index.ResumePoint // position in the index; nil unless iterating over it
+	State       any                // owned by the command that has taken the cursor
+	Bytes       int                // memory held by State
 	MaxIdle     int64              // milliseconds
 
 	id       int64
-	parked   int64 // Unix milliseconds
-	admitted int64 // the most resident bytes with which it was parked
+	parked   int64 // when the cursor last became idle, in Unix milliseconds
+	admitted int64 // largest size that Park has accepted, in resident bytes
 }
 
 // Close ends a cursor that is not parked.
@@ -54,11 +53,11 @@ type Cursors struct {
 
 	mu    sync.Mutex
 	idle  map[int64]*Cursor
-	bytes int64 // resident
+	bytes int64 // resident memory of all idle cursors
 }
 
-// Park keeps k and returns its id, which never changes. With a reply error, it refuses a new
-// cursor if the index has limit others, and one that has grown if memory is short.
+// Park stores k as an idle cursor and returns its id, which never changes. It returns a reply error if k is new and the
+// index already has limit cursors, or if k has grown and memory is short.
 func (t *Cursors) Park(k *Cursor, now, limit int64) (id int64, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// deferred has the keys whose ordinary documents an index lacks, because their writes found no memory.
-// The background worker indexes them when there is some. The index's lock guards it.
+// deferred tracks keys that were written but not indexed, because the server was out of memory. The background worker
+// indexes them once memory is available. The index's lock guards it.
 type deferred struct {
 	index *Index
 	keys  map[string]struct{}

@@ -30,14 +30,14 @@ func init() {
 
 func isRecord(r *rdb.ModuleReader, name string) bool { return r.ID.Type() == rdb.NewModuleID(name, 0) }
 
-// Omissions are the definitions, and the changes of them, that a file or a primary had and that this
-// server could not take. It is safe for concurrent use.
+// Omissions counts the index definitions and definition changes, from a file or a primary, that this server had to
+// skip. It is safe for concurrent use.
 type Omissions struct {
 	logf  logs.Func
 	count atomic.Int64
 }
 
-// Add logs and counts one. what names it and gives the reason.
+// Add logs and counts a skipped definition. what names the definition and gives the reason.
 func (o *Omissions) Add(what string) {
 	o.count.Add(1)
 	o.logf(logs.Warning, "Skipping %s. No keys are lost, but you must recreate the definition.", what)
@@ -46,11 +46,11 @@ func (o *Omissions) Add(what string) {
 // Count is how often Add was called.
 func (o *Omissions) Count() int64 { return o.count.Load() }
 
-// Definitions are those of one RDB file. The zero value has none.
+// Definitions holds the index definitions and dictionaries read from one RDB file. The zero value is empty.
 type Definitions struct {
 	schemas      []*schema.Schema
-	dbs          []int    // of each
-	leftOut      []string // see LeftOut
+	dbs          []int    // the database of each schema
+	leftOut      []string // descriptions of the indexes that were skipped
 	dictionaries map[string]map[string]bool
 	built        []*Index
 	panics       *contain.Panics
@@ -77,7 +77,7 @@ func (d *Definitions) Dictionaries(yield func(name string, words []string) bool)
 // LeftOut describes the indexes that could not be read. Install logs them.
 func (d *Definitions) LeftOut() []string { return d.leftOut }
 
-// Read reads an auxiliary record, which stands where db is selected. It fails only if the file is
+// Read reads an auxiliary record. db is the database selected at that point of the file. It fails only if the file is
 // damaged.
 func (d *Definitions) Read(r *rdb.ModuleReader, when rdb.ModuleWhen, db int) error {
 	switch {
@@ -113,7 +113,7 @@ func (d *Definitions) readIndexes(r *rdb.ModuleReader, db int) error {
 		if !d.panics.Try("reading the definition of a search index", read) {
 			r.Corruptf("internal error")
 		}
-		if r.Err() != nil { // nothing says where the next one begins
+		if r.Err() != nil { // the start of the next definition cannot be found
 			what := fmt.Sprintf("the last %d search indexes of database %d: %v", left, db, r.Err())
 			d.leftOut = append(d.leftOut, what)
 			_, err := r.Abandon()

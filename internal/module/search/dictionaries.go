@@ -20,8 +20,8 @@ const (
 type Dictionary struct {
 	mu    sync.RWMutex // guards words, which a long FT.SPELLCHECK reads without a worker lock
 	words map[string]bool
-	slots int // the most words that the map has had, for it never shrinks
-	text  int // bytes
+	slots int // peak number of words, since a map never shrinks
+	text  int // total length of the words in bytes
 }
 
 // Has reports whether d has a word.
@@ -71,11 +71,11 @@ func (d *Dictionary) Growth(words [][]byte) int {
 	return int(Resident(size))
 }
 
-// Dictionaries are those of a server. They change with all partitions locked.
+// Dictionaries holds a server's spelling dictionaries. They change only with all partitions locked.
 type Dictionaries struct {
 	service *Service
 	byName  map[string]*Dictionary
-	counted int // bytes
+	counted int // heap bytes accounted for so far
 }
 
 // Named returns a dictionary, or nil.
@@ -100,7 +100,7 @@ func (ds *Dictionaries) count(bytes int) {
 func (ds *Dictionaries) Open(t *keyspace.Txn, name string) *Dictionary {
 	first := len(ds.byName) == 0
 	d := ds.open(name)
-	if first { // from now on, a flush matters
+	if first { // install the indexer, so that FLUSHALL clears the dictionaries
 		ds.service.Catalog.publish(t.Global())
 	}
 	return d
@@ -153,7 +153,7 @@ func (ds *Dictionaries) Delete(d *Dictionary, words [][]byte) (deleted int) {
 	return deleted
 }
 
-// replace gives a dictionary other words, and keeps their map.
+// replace sets the words of a dictionary. It takes ownership of the map.
 func (ds *Dictionaries) replace(name string, words map[string]bool) {
 	d := ds.open(name)
 	d.mu.Lock()

@@ -60,7 +60,7 @@ func (s *Service) newContent(def *schema.Schema) *index.Index {
 	if !s.Config.Bool(SettingIndexing) {
 		content.Health.Disable(errIndexingOff)
 	}
-	s.Account(DefinitionBytes(def)) // until it is discarded
+	s.Account(DefinitionBytes(def)) // released when the index is discarded
 	return content
 }
 
@@ -99,7 +99,7 @@ func (ix *Index) Halted() (key string, halted bool) {
 func (ix *Index) Unindexed(t *keyspace.Txn) (keys [][]byte) {
 	ix.Lock()
 	defer ix.Unlock()
-	limit := ix.service.Memory().ordinaryLimit() // a large document might never get in
+	limit := ix.service.Memory().ordinaryLimit() // a large document might never be indexed
 	consider := func(o value.Object) {
 		key := o.Rec.Key()
 		missing := isDocument(ix.Schema(), key, o) && !ix.Docs.ByKey(key).Exists()
@@ -123,11 +123,12 @@ func (ix *Index) Unindexed(t *keyspace.Txn) (keys [][]byte) {
 	return keys
 }
 
-// tryPut indexes o in the locked index, and returns by how many bytes that has grown. A large document that exceeds
-// limit counts as an indexing failure. If an ordinary one does, tryPut changes nothing and reports that it is not done.
+// tryPut indexes o and returns by how many bytes the index has grown. The caller has locked the index. If o exceeds
+// limit, tryPut changes nothing and returns done == false, unless o also exceeds m.ordinaryLimit. Such a large document
+// counts as an indexing failure.
 func (ix *Index) tryPut(o value.Object, now int64, limit index.MemoryLimit, m Memory) (grown int64, done bool) {
 	before := ix.Size()
-	if o.Cold() { // see cold.go
+	if o.Cold() { // cold values are never indexed; see cold.go
 		ix.Delete(o.Rec.Key())
 	} else if !ix.Put(o, now, limit) {
 		if ix.Fits(o, now, m.ordinaryLimit()) {
@@ -138,7 +139,7 @@ func (ix *Index) tryPut(o value.Object, now int64, limit index.MemoryLimit, m Me
 	return ix.Size() - before, true
 }
 
-// lockAndTryPut is tryPut for a caller without the lock.
+// lockAndTryPut locks the index and calls tryPut.
 func (ix *Index) lockAndTryPut(o value.Object, now int64, limit index.MemoryLimit, m Memory) (grown int64, done bool) {
 	ix.Lock()
 	defer ix.Unlock()
@@ -156,8 +157,8 @@ func (ix *Index) freeSlice() (done bool) {
 // indexLog warns of the documents that an index lacks, without flooding the log. Times are in Unix milliseconds.
 type indexLog struct {
 	index                *Index
-	failures, failuresAt int64 // how many it has reported, and when last
-	haltedAt             int64 // 0 unless it has reported a halt that has not ended
+	failures, failuresAt int64 // failures logged so far, and when they were last logged
+	haltedAt             int64 // when the current halt was last logged, or 0
 }
 
 // noteFailures reports the documents that could not be indexed, once a minute at most.

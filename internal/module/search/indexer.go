@@ -26,7 +26,7 @@ func newPrefixTable(indexes []*Index) prefixTable {
 	return t
 }
 
-// appendCovering appends those indexes of a key that dst lacks.
+// appendCovering appends the indexes that cover key, unless they are already in dst.
 func (t *prefixTable) appendCovering(dst []*Index, db int, key []byte) []*Index {
 	for _, n := range t.lengths {
 		if n > len(key) {
@@ -47,7 +47,7 @@ type indexer struct {
 	prefixes prefixTable
 }
 
-// usualIndexes is for how many indexes of a write there is space on the stack.
+// usualIndexes is the size of the stack buffers that list the indexes affected by a write.
 const usualIndexes = 8
 
 func (x *indexer) Covers(db int, key []byte) bool {

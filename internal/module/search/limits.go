@@ -13,25 +13,26 @@ import (
 // It cannot pause before that.
 const minChunkTime = 500 * time.Millisecond
 
-// Limits are the time and the memory of one query.
+// Limits enforces the time and memory limits of one query.
 //
-// The command's budget has the memory and the operator's ceiling on time. When it is spent, the
-// command fails. The timer has the query's own timeout. When that is over, the search ends, but what
-// it has found can still be written.
+// The command's budget enforces the memory limit and search-max-timeout (the ceiling). When it is spent, the command
+// fails. The timer enforces the query's own timeout. When that expires, the search ends, but the results so far can
+// still be written.
 type Limits struct {
 	ctx      *command.Ctx
 	request  *Request
-	reader   *reader // ends a slice when either budget looks at its deadline
+	reader   *reader // polled on every deadline check, to end the time slice
 	clock    clock.Clock
 	timer    budget.Budget
-	deadline func() bool // of the timer
-	ceiling  int64       // milliseconds; 0 for none
+	deadline func() bool // the timer's deadline check
+	ceiling  int64       // search-max-timeout in milliseconds; 0 for none
 
-	arrived, began int64 // the command and its current attempt, in monotonic nanoseconds
+	// arrived and began are the start times of the command and of its current attempt, in monotonic nanoseconds.
+	arrived, began int64
 
 	cannotPause bool // a cursor that stopped now would have to do the same work again
 	searchEnded bool
-	late        bool // the time was over before EndSearch
+	late        bool // the timeout expired before EndSearch
 }
 
 func (l *Limits) init(s *Service, reader *reader, r *Request) {
@@ -45,7 +46,7 @@ func (l *Limits) init(s *Service, reader *reader, r *Request) {
 	b.SetPollSteps(s.Slice.Steps)
 	b.SetLocks(reader)
 	b.SetDeadline(func() bool {
-		if !l.timer.Check() { // work that only the budget hears of takes time too
+		if !l.timer.Check() { // work charged only to the budget also counts toward the timeout
 			l.reader.poll()
 		}
 		return l.over(l.arrived, l.ceiling)
@@ -63,7 +64,7 @@ func (l *Limits) end() {
 	b.SetDeadline(func() bool { return hasPassed(source, arrived, ceiling) })
 }
 
-// start begins an attempt.
+// start resets the timeout for a new attempt at the query.
 func (l *Limits) start() {
 	l.cannotPause = false
 	l.searchEnded = false
@@ -73,15 +74,15 @@ func (l *Limits) start() {
 	l.timer.SetDeadline(l.deadline)
 }
 
-// hasPassed reports whether a limit in milliseconds, unless it is 0, has passed since a monotonic time.
+// hasPassed reports whether limit milliseconds have elapsed since a monotonic time. A limit of 0 never passes.
 func hasPassed(c clock.Clock, since, limit int64) bool {
 	return limit > 0 && time.Duration(c.Mono()-since).Milliseconds() >= limit
 }
 
 func (l *Limits) over(since, limit int64) bool { return hasPassed(l.clock, since, limit) }
 
-// expired is the deadline of the timer. A spent budget and the ceiling stop a query at any stage. Its own
-// timeout stops only the search, and not the writing of the reply. It leaves out the waits between slices.
+// expired is the timer's deadline check. A spent budget and search-max-timeout stop a query at any stage. The query's
+// own timeout stops only the search, not the writing of the reply, and excludes the waits between time slices.
 func (l *Limits) expired() bool {
 	l.reader.poll()
 	began, timeout := l.began+l.reader.waited, l.request.Timeout
@@ -95,16 +96,17 @@ func (l *Limits) expired() bool {
 	case l.cannotPause:
 		return l.over(began, timeout) && l.over(began, minChunkTime.Milliseconds())
 	}
-	return l.over(began, timeout) || l.over(l.arrived, (l.ceiling+1)/2) // pause before the ceiling ends it
+	return l.over(began, timeout) || l.over(l.arrived, (l.ceiling+1)/2) // pause well before the ceiling
 }
 
-// Budget is the command's. Once it is spent, the query fails.
+// Budget returns the command's budget. Once it is spent, the query fails.
 func (l *Limits) Budget() *budget.Budget { return l.ctx.Budget() }
 
 // Expired counts a small piece of work and reports whether the query has to stop.
 func (l *Limits) Expired() bool { return !l.timer.Work(1) }
 
-// ChargeReply charges the reply so far and more bytes that follow, and reports whether the query may go on.
+// ChargeReply charges the budget for the reply so far, plus more bytes that are about to be written. It reports whether
+// the query may continue.
 func (l *Limits) ChargeReply(more int) bool {
 	const bytesPerStep = 64
 	if !l.Budget().Work(1+more/bytesPerStep) || !l.ctx.ChargeReply(more) {
@@ -130,7 +132,7 @@ func (l *Limits) EndSearch() {
 // NoteProgress says that a cursor has got further since Match, so that it can pause from now on.
 func (l *Limits) NoteProgress() { l.cannotPause = l.cannotPause && l.timer.Spent() }
 
-// Paused reports whether the time for a cursor's chunk is over, and nothing is lost by that.
+// Paused reports whether a cursor has run out of time for this chunk and can resume later without losing results.
 func (l *Limits) Paused() bool {
 	isCursor := l.request.Chunk > 0
 	mayPause := isCursor && !l.cannotPause && !l.searchEnded

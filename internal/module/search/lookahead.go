@@ -6,19 +6,19 @@ import "sigrun/internal/module/search/searcher"
 // has read the keys of the last batch, it prefetches the keys too. Otherwise a query would spend most of its time
 // waiting for one cache miss after another.
 //
-// The matches are ahead of the caller, so they cannot tell it the score or the distances of its document.
+// Because the underlying Matches run ahead, the caller cannot ask them for the current document's score or distances.
 type Lookahead struct {
 	view    *View
 	matches *searcher.Matches
 
 	ids      [PrefetchBatch]uint64
 	next, n  int  // ids[next:n] are still to come
-	read     int  // from the matches, in all
-	keysRead int  // by the query, when the batch began
-	ended    bool // the matches have no more
+	read     int  // total ids read from matches
+	keysRead int  // the reader's keysRead when the batch began
+	ended    bool // matches is exhausted
 }
 
-// NewLookahead returns one for matches of v.
+// NewLookahead returns a Lookahead over m, which must come from v.
 func NewLookahead(m *searcher.Matches, v *View) Lookahead { return Lookahead{view: v, matches: m} }
 
 // Next returns the id of the next match. ok is false after the last, and when the time is over.
@@ -30,7 +30,7 @@ func (l *Lookahead) Next() (id uint64, ok bool) {
 	return l.ids[l.next-1], true
 }
 
-// SkipTo is that of the matches.
+// SkipTo skips all matches with an id below id.
 func (l *Lookahead) SkipTo(id uint64) {
 	for l.next < l.n && l.ids[l.next] < id {
 		l.next++
@@ -40,8 +40,8 @@ func (l *Lookahead) SkipTo(id uint64) {
 	}
 }
 
-// fill reads the next batch, and reports whether it has any id. A query that stops after a few matches should not look
-// for more, and a profile should count only what was asked for. Those get one at a time.
+// fill reads the next batch, and reports whether it has any id. The first few matches are read one at a time, in case
+// the query stops early. So are all matches under FT.PROFILE, which should count only what the query consumed.
 func (l *Lookahead) fill() bool {
 	const few = 2 * PrefetchBatch
 	v := l.view

@@ -12,26 +12,26 @@ import (
 //   - A write may go as far beyond maxmemory as any command. Eviction then follows.
 //   - A load may go a little beyond it, so that a full cache gets its indexes back.
 //
-// If a large document does not fit, that is its own failure, like a value of the wrong type. If an
-// ordinary one does not, the server is out of memory. Then a backfill halts and a write defers the
-// document, and queries say that the index is incomplete.
+// If a document above ordinaryLimit does not fit, it counts as an indexing failure, like a value of the wrong type. If
+// a smaller ("ordinary") document does not fit, the server is out of memory. Then a backfill halts, a write defers the
+// document, and queries report that the index is incomplete.
 
-// A divisor d stands for the part 1/d.
+// Memory limits for indexing. A divisor d stands for the fraction 1/d.
 const (
-	// A backfill leaves this part of maxmemory, and at least minReserve bytes, to the buffers of clients.
+	// A backfill leaves maxmemory/reserveDivisor, and at least minReserve bytes, free for client buffers.
 	reserveDivisor = 64
 	minReserve     = 256 << 10
-	// loadDivisor is the part of maxmemory by which a load may exceed it.
+	// loadDivisor lets a load exceed maxmemory by maxmemory/loadDivisor.
 	loadDivisor = 16
-	// minWriteLimit is what the documents of a transaction may take however full the server is.
+	// minWriteLimit is how many bytes a transaction may use for indexing, however full the server is.
 	minWriteLimit = 2 << 20
-	// evictionDivisor is the part of maxmemory, at least minReserve bytes, that a backfill gets in a full cache.
+	// evictionDivisor lets a backfill in a full cache use maxmemory/evictionDivisor, and at least minReserve bytes.
 	evictionDivisor = 32
-	// An ordinary document keeps at most this part of the capacity, or minWriteLimit. While it is being
-	// indexed, it takes up to peakFactor times that.
+	// A document is ordinary (not large) if it adds at most max(capacity/ordinaryDivisor, minWriteLimit) bytes to the
+	// index, and needs at most peakFactor times that while being indexed.
 	ordinaryDivisor = 16
 	peakFactor      = 4
-	// The names of all deferred keys may take this part of the capacity, and minDeferred bytes more.
+	// The names of all deferred keys may take capacity/deferredDivisor + minDeferred bytes.
 	deferredDivisor = 16
 	minDeferred     = 4 << 20
 )
@@ -46,7 +46,7 @@ func DefinitionBytes(def *schema.Schema) int64 { return Resident(def.Bytes()) }
 type Memory struct {
 	budget.Usage
 	Ignored bool // the server is a replica that does not enforce MaxMemory
-	Evicts  bool // its policy is to evict keys
+	Evicts  bool // maxmemory-policy evicts keys
 }
 
 func (m Memory) free() int64    { return m.MaxMemory - m.Used }
@@ -63,7 +63,7 @@ func (m Memory) capacity() int64 {
 	return min(m.MaxMemory, m.Machine)
 }
 
-// ordinaryLimit tells ordinary documents from large ones. It does not depend on what is in use.
+// ordinaryLimit returns the size above which a document counts as large. It does not depend on current memory use.
 func (m Memory) ordinaryLimit() index.MemoryLimit {
 	kept := max(m.capacity()/ordinaryDivisor, minWriteLimit)
 	return index.MemoryLimit{Kept: kept, Peak: peakFactor * kept}
@@ -88,7 +88,7 @@ func (m Memory) backfillShare() int64 {
 	return max(m.MaxMemory/evictionDivisor, minReserve)
 }
 
-// backfillLimit is the limit for the next document of a backfill that has no share left.
+// backfillLimit is the limit for the next document of a backfill that has used up its backfillShare.
 func (m Memory) backfillLimit() index.MemoryLimit {
 	limit := m.writeLimit()
 	switch {
@@ -101,9 +101,9 @@ func (m Memory) backfillLimit() index.MemoryLimit {
 	return limit
 }
 
-// deferredLimit is the limit for the next document that a write has deferred. In a cache it reaches just
-// far enough beyond maxmemory for one document, and eviction makes room for the next. What that frees
-// in other indexes stays resident, so those stranded bytes count against the budget.
+// deferredLimit is the limit for the next document that a write has deferred. With eviction enabled, it exceeds
+// maxmemory by just enough for one document, and eviction then frees memory for the next. Memory that eviction frees
+// inside other indexes stays resident, so those stranded bytes count against the limit.
 func (m Memory) deferredLimit(stranded int64) index.MemoryLimit {
 	limit := m.backfillLimit()
 	if m.Evicts && m.MaxMemory > 0 {

@@ -16,11 +16,11 @@ import (
 // An index.Snapshot keeps the index as it was, but a query also reads the keys. So a writer copies a value before it
 // changes that, and hands the copy to the queries that have paused. One copy of each key is enough for a query.
 //
-// A short query never pauses, and should cost writers nothing. So a query asks for old values only from its first
-// pause on. A writer may be under way then: it has changed its key without a copy, and has yet to reach the index.
-// When it gets there, it notes that the query has missed that value. A query that turns out to need it starts again.
+// A short query never pauses, and should cost writers nothing. So a query asks for old values only from its first pause
+// on. At that moment a writer may already have changed a key without copying it, and not yet have updated the index.
+// When it updates the index, it marks the old value as missed. A query that needs a missed value restarts.
 
-// oldValues are those of the keys of one index. They are safe for concurrent use.
+// oldValues keeps the previous values of one index's keys for paused queries. It is safe for concurrent use.
 type oldValues struct {
 	index *Index
 	count atomic.Int32 // len(sets)
@@ -28,25 +28,25 @@ type oldValues struct {
 	mu   sync.Mutex // guards sets and their contents, and oldValue.holders
 	sets []*valueSet
 
-	heapMu sync.Mutex // a long copy must not keep queries from their sets
+	heapMu sync.Mutex // guards heap; separate from mu so that a long copy does not block queries
 	heap   *offheap.Heap
 }
 
 // oldValue is the copy of a value.
 type oldValue struct {
-	ref     offheap.Ref // of its record
+	ref     offheap.Ref // the record that holds the copy
 	holders int
 }
 
 // valueSet is the old values of one query.
 type valueSet struct {
-	snapshot *index.Snapshot      // nil until the query's instant
-	byKey    map[string]*oldValue // nil for a value that was missed
+	snapshot *index.Snapshot      // nil until the query has taken its snapshot
+	byKey    map[string]*oldValue // a nil entry means the key changed without being copied
 
 	// The query reads these without the lock.
-	bytes      atomic.Int64 // resident; 0 while byKey is empty
-	missedDocs atomic.Bool  // it has missed the value of a document
-	overflowed atomic.Bool  // it needs too much memory, and gets no more values
+	bytes      atomic.Int64 // resident memory; 0 while byKey is empty
+	missedDocs atomic.Bool  // an indexed key changed without being copied
+	overflowed atomic.Bool  // the set exceeded its memory limit and gets no more values
 }
 
 // oldValueBytes is about how many resident bytes an entry of a valueSet takes, besides its key and its copy.
@@ -76,14 +76,14 @@ func (o *oldValues) open() *valueSet {
 	return set
 }
 
-// begin says that the query of a set reads that snapshot. The caller has held the index's lock since it took that.
+// begin attaches the query's snapshot to set. The caller has held the index's lock since taking the snapshot.
 func (o *oldValues) begin(set *valueSet, snapshot *index.Snapshot) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	set.snapshot = snapshot
 }
 
-// close frees a set. That takes time, so the caller holds no lock, and gets a call of pause after each slice.
+// close frees a set. That takes time, so the caller must hold no lock, and close calls pause periodically.
 func (o *oldValues) close(set *valueSet, pause func()) {
 	const valuesPerSlice = 512
 	o.mu.Lock()
@@ -116,8 +116,9 @@ func (v *oldValue) release() (unused bool) {
 	return v.holders == 0
 }
 
-// find returns the value that a key had at the instant of a set. Unless changed, that is the present one. The caller
-// has locked the key's partition, so that no change of the key is under way.
+// find returns the value that key had at the set's snapshot. If changed is false, the current value applies. missed
+// means that the key changed without being copied. The caller has locked the key's partition, so no write to the key is
+// in progress.
 func (o *oldValues) find(set *valueSet, key []byte) (old value.Object, changed, missed bool) {
 	if set == nil || set.bytes.Load() == 0 {
 		return old, false, false
@@ -135,7 +136,7 @@ func (o *oldValues) object(v *oldValue) value.Object {
 	return value.Object{Heap: o.heap, Rec: dict.At(o.heap, v.ref)}
 }
 
-// needed reports whether a query lacks the value of a key.
+// needed reports whether any query still needs a copy of key's value.
 func (o *oldValues) needed(key []byte) bool {
 	if o.count.Load() == 0 {
 		return false
@@ -200,8 +201,8 @@ func (o *oldValues) free(v *oldValue) {
 	}
 }
 
-// changed is called for a changed key just before the locked index learns of that. It also ends the queries for which
-// writers have kept more than a write may take.
+// changed is called for a changed key, with the index locked, just before the index is updated. It also aborts queries
+// whose retained old data exceed the memory limit of a write.
 func (o *oldValues) changed(key []byte, m *Memory) {
 	if o.count.Load() == 0 {
 		return

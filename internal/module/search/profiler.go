@@ -7,9 +7,9 @@ import (
 
 // Profiler collects what a query has done, for FT.PROFILE. A query gets it as Request.Profiler.
 type Profiler struct {
-	Profiles          []searcher.Profile // of the iterators of each search
+	Profiles          []searcher.Profile // the iterator tree of each search
 	Stages            []Stage
-	Steps             []Stage // of an aggregation, which follow the stages
+	Steps             []Stage // aggregation steps, which come after the stages
 	Warnings          []string
 	Parsing, Planning float64 // milliseconds; vector searches are part of planning
 
@@ -21,10 +21,10 @@ type Profiler struct {
 type Stage struct {
 	Name   string
 	Millis float64
-	Count  int // its results
+	Count  int // number of results
 }
 
-// lap returns the milliseconds since the last one.
+// lap returns the milliseconds since the previous lap, and starts a new lap.
 func (p *Profiler) lap() float64 {
 	began := p.lapStart
 	p.lapStart = p.clock.Mono()

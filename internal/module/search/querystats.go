@@ -8,15 +8,15 @@ import (
 
 // QueryStats count the queries that a server has run, for INFO. In a cluster, each node counts its part of a query.
 type QueryStats struct {
-	Queries  atomic.Int64 // that have succeeded
-	Commands atomic.Int64 // the same, and each further read of a cursor
-	Nanos    atomic.Int64 // that those have taken
+	Queries  atomic.Int64 // successful queries
+	Commands atomic.Int64 // successful queries plus later cursor reads
+	Nanos    atomic.Int64 // total duration of Commands
 
 	SyntaxErrors                    atomic.Int64
-	Timeouts, OutOfMemory, Patterns Incompletions // Patterns have matched too many terms
+	Timeouts, OutOfMemory, Patterns Incompletions // Patterns counts queries with a pattern that matched too many terms
 }
 
-// Incompletions count the queries that lack results for one reason, by how their clients have learnt of that.
+// Incompletions counts incomplete queries, by whether the client got an error or a warning.
 type Incompletions struct{ Errors, Warnings atomic.Int64 }
 
 // add counts a query that has ended with err.
@@ -25,7 +25,7 @@ func (s *QueryStats) add(v *View, err error) {
 	if err == nil {
 		v.index.Usage.Dialects.Or(1 << r.Dialect)
 	}
-	isQuery := len(v.matches) > 0 || r.Resumed // and not a merge, or another kind of read
+	isQuery := len(v.matches) > 0 || r.Resumed // false for a merge or any other kind of read
 	if !isQuery {
 		return
 	}

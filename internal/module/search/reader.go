@@ -21,13 +21,13 @@ import (
 // Slice is how long a query keeps its locks at a time.
 type Slice struct {
 	Time  time.Duration
-	Steps int // of work between two looks at the clock; 0 for a budget's usual number
+	Steps int // units of work between clock checks; 0 for the budget's default
 }
 
 // DefaultSlice is long enough for most queries, and makes the cost of a pause negligible.
 var DefaultSlice = Slice{Time: 100 * time.Microsecond}
 
-// reader holds the locks of a query, and gives them up between slices.
+// reader holds the locks of a query, and releases them between time slices.
 //
 // During a slice it holds the index's read lock, and at most one partition. A writer holds its partition until it has
 // updated the index. So if the query can lock a key's partition, the key is just as the index knows it, or else the
@@ -45,35 +45,36 @@ type reader struct {
 	ctx     *command.Ctx
 	service *Service
 	index   *Index
-	content *index.Index // of index, where a load may replace it
+	content *index.Index // index.Index at the start; a load may replace that field
 	atomic  bool         // all partitions are locked
-	merges  bool         // the query has its rows from elsewhere, so the index may go
+	merges  bool         // the rows come from cluster shards, so the index may be dropped
 
-	// The instant that the query sees.
+	// The point-in-time state that the query sees.
 	snapshot   index.Snapshot
-	old        *valueSet         // nil until it is needed
-	charged    int64             // the bytes of both that the budget has paid for
-	db         int               // of the command
-	loads      uint64            // Service.loads
-	hidden     *hashslot.SlotSet // nil if no slot is
-	hiddenFrom uint64            // the version of that set
+	old        *valueSet         // previous values of changed keys; nil until needed
+	charged    int64             // bytes of snapshot and old charged to the budget
+	db         int               // the database that the command had selected
+	loads      uint64            // Service.loads when the query began
+	hidden     *hashslot.SlotSet // hash slots to exclude from results, or nil
+	hiddenFrom uint64            // the version of hidden
 
-	awaited         uint64 // a hash in the partition for which it waits
+	awaited         uint64 // a key hash in the partition that the query waits for
 	partitionLocked bool
-	keyInUse        bool // there are views of a value, so the partition has to stay locked
+	keyInUse        bool // a value is being read in place, so its partition must stay locked
 	keysRead        int
 	prepared        int // the length up to which the reply may grow with locks held
 
 	sliceEnd    int64  // in monotonic nanoseconds
-	slices      int    // that have ended since the attempt began
-	writes      uint64 // of the index, when the slice began
-	waited      int64  // nanoseconds, between slices
-	yielded     bool   // it has called Ctx.EndSlice
-	overdue     bool   // the last slice has ended without Ctx.EndSlice, for a key was in use
+	slices      int    // pauses since the attempt began
+	writes      uint64 // the index's write counter when the time slice began
+	waited      int64  // total nanoseconds spent between time slices
+	yielded     bool   // the query has called Ctx.EndSlice
+	overdue     bool   // the last pause skipped Ctx.EndSlice, because a key was in use
 	interrupted error
 }
 
-// errMissedValue says that the query needs an old value that it has missed. Read starts it again.
+// errMissedValue reports that the query needs a value that a writer changed without copying it. Read restarts the
+// query.
 var errMissedValue = errors.New("a key has changed without a copy")
 
 // errReplaced says that the query's index or its keys are no longer the same. Rerun starts the command again.
@@ -107,17 +108,17 @@ func (r *reader) interrupt(err error) {
 	panic(err)
 }
 
-// How far a query goes to miss no old value.
+// precaution says how early a query asks writers to copy the values that they change.
 type precaution int
 
 const (
-	askAtFirstPause precaution = iota // it misses those of the writers that have come during its first slice
-	askAtOnce                         // only of those that were under way before
-	awaitWriters                      // none, for it lets these finish first
+	askAtFirstPause precaution = iota // misses values changed during the first time slice
+	askAtOnce                         // misses only values of writes already in progress
+	awaitWriters                      // misses nothing: waits for writes in progress first
 )
 
-// open takes the snapshot. A cursor that goes on keeps its hidden slots. Any other query must have those with which it
-// began, because a cluster shard has already said which slots it answers for.
+// open takes the snapshot. Unless the query resumes a cursor, it is interrupted if the set of hidden slots has changed
+// since it began, because a cluster shard has already reported which slots it answers for.
 func (r *reader) open(p precaution, resumed bool) {
 	r.slices, r.keysRead = 0, 0
 	if r.yielded {
@@ -179,13 +180,13 @@ func (r *reader) close() {
 	if r.old != nil {
 		r.index.oldValues.close(r.old, func() {
 			r.yielded = true
-			_ = r.ctx.EndSlice() // they have to be freed even if the client has gone
+			_ = r.ctx.EndSlice() // the old values must be freed even if the client has gone
 		})
 		r.old = nil
 	}
 }
 
-// end follows the last close. It selects the command's database again.
+// end is called after the last close. It selects the command's database again.
 func (r *reader) end() {
 	if r.yielded {
 		r.ctx.Tx.Select(r.db)
@@ -226,7 +227,8 @@ func (r *reader) Unlocked(work func()) {
 	r.resume()
 }
 
-// endSlice lets others go first. The index is not locked. With a partition locked, that lets in only its writers.
+// endSlice ends the time slice and yields to other commands. The index is not locked. If a partition is still locked,
+// the query does not yield, so only writers waiting for the index get to run.
 func (r *reader) endSlice() {
 	began := r.service.Clock.Mono()
 	r.overdue = r.partitionLocked
@@ -281,11 +283,11 @@ func (r *reader) yieldToWriters() {
 	}
 }
 
-// A query that has read manyKeys in its first fewSlices is likely to need any value that it has missed. It starts again
-// at once, while that costs little.
+// If a query has read manyKeys keys in its first fewSlices time slices, it will probably need any old value that it has
+// missed. It then restarts at once, while that is still cheap.
 const manyKeys, fewSlices = 64, 4
 
-// resume locks the index again, and pays for what writers have kept for the query meanwhile.
+// resume locks the index again, and charges the budget for the old data that writers have retained for the query.
 func (r *reader) resume() {
 	err := r.snapshot.Resume()
 	if r.old.overflowed.Load() {
@@ -334,7 +336,7 @@ func (r *reader) unlockPartition() {
 	}
 }
 
-// lookUp returns the value that a key had at the query's instant. It is valid while its partition stays locked.
+// lookUp returns the value that key had at the query's snapshot. It is valid while its partition stays locked.
 func (r *reader) lookUp(key []byte) (o value.Object, found bool) {
 	if r.overdue {
 		r.Unlocked(r.endSlice)
@@ -355,10 +357,10 @@ func (r *reader) lookUp(key []byte) (o value.Object, found bool) {
 // doneWithKey lets the next pause unlock the partition. Until then the value stays valid, for it is often read again.
 func (r *reader) doneWithKey() { r.keyInUse = false }
 
-// prepareReply makes room for more bytes and for those that follow. It does that without locks, for a long reply may
-// have to move, and the first write to a huge page can take milliseconds.
+// prepareReply grows the reply buffer by more bytes plus a margin. It releases the locks meanwhile, because a long
+// reply may have to be copied, and the first write to a huge page can take milliseconds.
 func (r *reader) prepareReply(more int) {
-	const ahead, heads = budget.QuickCopy, 4 << 10 // the second is for what is written before it is charged
+	const ahead, heads = budget.QuickCopy, 4 << 10 // heads covers bytes that are written before they are charged
 	w := r.ctx.W
 	end := w.Mark() + more
 	r.prepared = end + ahead

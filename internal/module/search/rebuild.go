@@ -56,7 +56,7 @@ type rebuilder struct {
 	service  *Service
 	prefixes prefixTable
 	selectDB func(t *keyspace.Txn, db int)
-	// building has the indexes that are not given up, and the bytes with which each began.
+	// building maps each index that is still being built to its heap usage at the start, in bytes.
 	building map[*Index]int64
 }
 
@@ -92,14 +92,14 @@ func (r *rebuilder) putAll(db int) {
 			}
 		})
 		if t.Tiered() {
-			t.MakeRoom(keyspace.RoomForLoad) // for the documents that were cold
+			t.MakeRoom(keyspace.RoomForLoad) // evict to make up for the cold documents just recalled
 		}
 		workerLock.Unlock()
 	}
 }
 
-// put indexes a document. While that lacks memory, it gives up the index that has grown most, so that one oversized
-// index does not take the others with it.
+// put indexes a document. As long as memory is short, it gives up on the index that has grown most, so that one
+// oversized index does not starve the others.
 func (r *rebuilder) put(ix *Index, o value.Object, now int64) {
 	for r.isBuilding(ix) {
 		m := r.service.Memory()
@@ -120,7 +120,7 @@ func (r *rebuilder) byGrowth(x, y *Index) int {
 	return cmp.Compare(x.Heap.Used()-r.building[x], y.Heap.Used()-r.building[y])
 }
 
-// giveUp empties an index, for it has gone beyond maxmemory. Its backfill then stops short of that.
+// giveUp empties an index that has exceeded maxmemory, and starts a backfill, which halts below maxmemory.
 func (r *rebuilder) giveUp(ix *Index) {
 	r.service.Logf(logs.Warning, "Search index %q does not fit into maxmemory, "+
 		"so some documents will not be indexed. Raise maxmemory to index them.",

@@ -5,8 +5,8 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// WriteResultsHeader begins a reply of FT.SEARCH or FT.AGGREGATE in RESP3. The results follow, and then the warnings
-// with their name.
+// WriteResultsHeader begins a RESP3 reply of FT.SEARCH or FT.AGGREGATE. The caller then writes the results, followed by
+// the map key and value for the warnings.
 func WriteResultsHeader(w *resp.Writer, total int, expand bool) {
 	w.Raw("%5\r\n+attributes\r\n*0\r\n+total_results\r\n")
 	w.Int(int64(total))
@@ -17,7 +17,8 @@ func WriteResultsHeader(w *resp.Writer, total int, expand bool) {
 	}
 }
 
-// Patch calls insertHead, which moves all that w has behind mark. If that is much, the query unlocks meanwhile.
+// Patch calls insertHead, which inserts a header at mark and so shifts the rest of w. If there is much to shift, the
+// query's locks are released meanwhile.
 func Patch(w *resp.Writer, mark int, b *budget.Budget, insertHead func()) {
 	if w.Mark()-mark > budget.QuickCopy {
 		b.Unlocked(insertHead)

@@ -30,19 +30,19 @@ type Request struct {
 	// Subqueries is nil except in FT.HYBRID, where it has an entry for each call of View.Match.
 	Subqueries []Subquery
 
-	NoWarnings bool // the reply has no place for them
-	Chunk      int  // the rows that a cursor returns at a time; 0 without one
-	Resumed    bool // a cursor goes on, so Read must not start over
+	NoWarnings bool // the reply format has no place for warnings
+	Chunk      int  // rows per cursor read; 0 without a cursor
+	Resumed    bool // continues a cursor, so Read must not start over
 	Merged     bool // the rows come from the cluster shards
 
 	Profiler *Profiler // nil outside FT.PROFILE
 
 	scoring scorerInputs
-	schema  *schema.Schema   // unless nil, the one by which the query is understood
-	corpus  *searcher.Corpus // nil outside a cluster
+	schema  *schema.Schema   // if set, used instead of the index's current schema
+	corpus  *searcher.Corpus // cluster-wide term statistics; nil outside a cluster
 	slop    int
 	in      inOptions
-	given   struct{ language, dialect bool } // by the client
+	given   struct{ language, dialect bool } // whether the client gave these options
 }
 
 // inOptions are INKEYS, INFIELDS and INORDER.
@@ -54,7 +54,7 @@ type inOptions struct {
 // Subquery is one of the searches of a hybrid query.
 type Subquery struct {
 	Name   string                       // for warnings
-	Adjust func(root *query.Node) error // may change or refuse its tree; may be nil
+	Adjust func(root *query.Node) error // may change or reject the parsed query; may be nil
 }
 
 // subquery returns the entry for call i of View.Match, or the zero Subquery.
@@ -65,8 +65,8 @@ func (r *Request) subquery(i int) (s Subquery) {
 	return s
 }
 
-// canWarn reports whether the reply has a place for warnings. Those of FT.HYBRID and FT.PROFILE have one in RESP2 too.
-// Those of valkey-search never have one.
+// canWarn reports whether the reply has a place for warnings. RESP3 replies do, and so do FT.HYBRID and FT.PROFILE in
+// RESP2. Replies in valkey-search's format never do.
 func (r *Request) canWarn(resp3 bool) bool {
 	return (resp3 || r.Subqueries != nil || r.Profiler != nil) && !r.NoWarnings && !r.Valkey
 }
@@ -89,7 +89,7 @@ func (s *Service) NewRequest(q []byte) *Request {
 	}
 }
 
-// valkeyDialect is the only one of valkey-search. It is also the first with parameters and KNN.
+// valkeyDialect is the only query dialect that valkey-search supports, and the first with parameters and KNN.
 const valkeyDialect = 2
 
 // NewRequestFor is NewRequest with the defaults that the client of c expects.
@@ -107,10 +107,10 @@ const MaxDialect = 4
 
 const maxTanhFactor = 10000
 
-// multiValueDialect is the first in which a JSON path gives all its matches.
+// multiValueDialect is the first query dialect in which a JSON path returns all its matches.
 const multiValueDialect = 3
 
-// ParseOption takes the next option if it is one of the shared ones.
+// ParseOption consumes the next option if it is common to all searching commands, and reports whether it was.
 func (r *Request) ParseOption(a *command.Args) bool {
 	switch {
 	case a.Flag("DIALECT"):
@@ -195,7 +195,8 @@ func (r *Request) parseParams(a *command.Args) {
 	}
 }
 
-// Keep makes r outlive its command, and keeps the meaning that it has with s.
+// Keep copies the arguments that r points to, so that r can outlive its command. It also pins the schema s, so that
+// later schema changes do not alter the query's meaning.
 func (r *Request) Keep(s *schema.Schema) {
 	r.schema = s
 	r.Query = bytes.Clone(r.Query)
@@ -284,7 +285,7 @@ func (r *Request) checkInFields(s *schema.Schema) error {
 	return nil
 }
 
-// mask is the fields in which words may stand.
+// mask returns the text fields to search: those in INFIELDS, or else all.
 func (r *Request) mask(s *schema.Schema) (m schema.Mask) {
 	if len(r.in.fields) == 0 {
 		return schema.AllFields

@@ -6,10 +6,10 @@
 // by a file with saved content (contentfile.go). All three stay within limits on memory (memory.go), beyond which keys
 // have to wait (deferred.go). One goroutine does the work that nobody waits for (background.go).
 //
-// A query is a Request. Service.Read gives it a View, in which package query parses it and package searcher runs it.
-// A long one unlocks between its slices (reader.go), and writers hand it what they change (oldvalues.go). Its Limits
-// end it, and warnings.go says what it then replies. In a cluster, each node does that for its part, and one merges the
-// parts (cluster.go).
+// A query is a Request. Service.Read gives it a View, in which package query parses it and package searcher runs it. A
+// long query releases its locks between time slices (reader.go), and writers copy the values that they change for it
+// (oldvalues.go). Limits bounds its time and memory, and warnings.go decides how an incomplete result is reported. In a
+// cluster, each node runs its part of the query, and one node merges the parts (cluster.go).
 //
 // The definitions of indexes are saved with the keys (state.go, definitions.go).
 //
@@ -33,7 +33,7 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// Options are what a Service needs. They are complete before its first command.
+// Options are the dependencies of a Service. They must be set before its first command.
 type Options struct {
 	Keyspace *keyspace.Keyspace
 	Config   *config.Store
@@ -46,13 +46,14 @@ type Options struct {
 	// Account is told, on any goroutine, by how many resident bytes the definitions, dictionaries and cursors have
 	// grown or shrunk. It may be nil.
 	Account func(bytes int64)
-	// ShareSettings is module.Env.ShareSettings. It may be nil outside of a quorum group.
+	// ShareSettings replicates setting changes to the quorum group; see module.Env.ShareSettings. It may be nil outside
+	// of a quorum group.
 	ShareSettings func(c *command.Ctx, pairs []config.Pair) error
-	// Slice is that of long queries. With the zero Slice, they pause whenever they look at the clock.
+	// Slice is the time slice of long queries. With the zero Slice, they pause at every clock check.
 	Slice Slice
 }
 
-// Service is the search of one server.
+// Service holds the search state of one server.
 type Service struct {
 	Options
 	Catalog      Catalog
@@ -64,9 +65,9 @@ type Service struct {
 	loading       bool // data are being loaded, and the indexes ignore changes
 	background    background
 	content       contentFile
-	deferredBytes atomic.Int64  // of all indexes
+	deferredBytes atomic.Int64  // memory for the deferred keys of all indexes
 	loads         atomic.Uint64 // how many loads have begun
-	valueSets     atomic.Int32  // of all indexes
+	valueSets     atomic.Int32  // number of open valueSets across all indexes
 
 	backfillStopped event.Signal // fires when the backfill of any index has ended, or has halted for lack of memory
 }
@@ -97,9 +98,9 @@ func (s *Service) Used() bool { return s.background.started.Load() }
 func (s *Service) Close() {
 	dropped := s.background.stop()
 	for _, ix := range slices.Concat(dropped, s.Catalog.indexes) {
-		ix.freeSlice() // this stops the builders of graphs; the memory goes with the keyspace
+		ix.freeSlice() // stops the graph builders; the memory is freed with the keyspace
 	}
 }
 
-// Millis converts nanoseconds for the replies that report times.
+// Millis converts nanoseconds to milliseconds.
 func Millis(nanos int64) float64 { return float64(nanos) / float64(time.Millisecond) }

@@ -76,7 +76,7 @@ func TestAUseDisputesAMark(t *testing.T) {
 	var u Usage
 	u.use(1)
 	if !u.Mark() {
-		t.Fatal("a use before the mark disputes it")
+		t.Fatal("Mark = false, want true: the only use was before the mark")
 	}
 	u.Unmark()
 	u.use(2)
@@ -85,7 +85,7 @@ func TestAUseDisputesAMark(t *testing.T) {
 	}
 	u.Unmark()
 	if !u.Mark() {
-		t.Error("a settled dispute keeps the index for ever")
+		t.Error("Mark after Unmark = false, want true")
 	}
 }
 
@@ -109,14 +109,14 @@ func TestEveryDamageOfTheContentFileIsNoticed(t *testing.T) {
 		return offsets, err
 	}
 	if offsets, err := read(file.Bytes()); offsets[identity(0, ix.Signature())] != int64(len(contentMagic)) {
-		t.Fatalf("the intact file has the table %v: %v", offsets, err)
+		t.Fatalf("intact file: offsets %v, error %v, want offset %d", offsets, err, len(contentMagic))
 	}
 	for i := range file.Len() {
 		flipped := bytes.Clone(file.Bytes())
 		flipped[i] ^= 1
 		for _, damaged := range [][]byte{flipped, file.Bytes()[:i]} {
 			if _, err := read(damaged); err != errDamaged {
-				t.Errorf("damage at byte %d: %v", i, err)
+				t.Errorf("damage at byte %d: got error %v, want errDamaged", i, err)
 			}
 		}
 	}
@@ -130,7 +130,7 @@ func TestRefersTo(t *testing.T) {
 	}
 }
 
-// Whether a scan is halted depends on the free memory, so a query may begin to wait between two looks of the scan.
+// Whether a scan is halted depends on the free memory, so a query may begin to wait between two steps of the scan.
 func TestScanThatStaysHaltedWakesQueries(t *testing.T) {
 	s := newService(t, nil, "")
 	sc, b := new(scan), &s.Catalog.All()[0].backfill
@@ -138,6 +138,6 @@ func TestScanThatStaysHaltedWakesQueries(t *testing.T) {
 	b.scan.Store(sc)
 	stopped := s.backfillStopped.Next()
 	if more := b.step(nil); more || !stopped.Fired() {
-		t.Errorf("the scan goes on: %v; queries are woken: %v", more, stopped.Fired())
+		t.Errorf("step = %v, queries woken = %v, want false and true", more, stopped.Fired())
 	}
 }

@@ -32,7 +32,7 @@ func (st State) LeftOut() int64 { return st.s.LeftOut.Count() }
 
 // Export returns an RDB file with all definitions and no keys. The caller holds a worker lock.
 func (s *Service) Export() []byte {
-	var file bytes.Buffer // whose writes cannot fail
+	var file bytes.Buffer // writes to a Buffer cannot fail
 	w, _ := rdb.NewWriter(&file, rdb.Header{Version: rdb.Version}, true)
 	_ = w.WriteChunk(s.records(schema.CompleteVersion))
 	_ = w.Finish()
@@ -70,7 +70,7 @@ func (ds *Dictionaries) appendRecord(b []byte) []byte {
 		w.Uint(uint64(d.Len()))
 		for _, word := range d.sorted() {
 			w.CString([]byte(word))
-			w.Double(1) // its score
+			w.Double(1) // the word's score
 		}
 	}
 	return w.End()
@@ -106,7 +106,8 @@ func (st State) BeginLoad() persist.ModuleLoad {
 	return &load{Definitions: Definitions{panics: st.s.Panics}, s: st.s}
 }
 
-// Install adds the indexes whose names are free, and the dictionaries. With replace, all others go first.
+// Install adds the dictionaries, and the indexes whose names are not in use. With replace, it first drops all existing
+// indexes and dictionaries.
 func (l *load) Install(g keyspace.Global, replace bool) {
 	s, d := l.s, &l.Definitions
 	if replace {

@@ -5,13 +5,13 @@ import "sync/atomic"
 // Usage says how an index has been used, for FT.INFO and for the expiry of a temporary index.
 type Usage struct {
 	Uses       atomic.Int64
-	Cursors    atomic.Int64  // open ones, counted by their owner
+	Cursors    atomic.Int64  // idle cursors, maintained by Service.Cursors
 	Incomplete atomic.Int64  // queries that ended without their whole result
 	Dialects   atomic.Uint32 // bit n is set once dialect n was used
-	Nanos      atomic.Int64  // spent on indexing
+	Nanos      atomic.Int64  // time spent on indexing
 
-	last      atomic.Int64 // Unix milliseconds
-	elsewhere atomic.Int64 // Unix milliseconds; see UsedElsewhere
+	last      atomic.Int64 // last use on this server, in Unix milliseconds
+	elsewhere atomic.Int64 // last possible use on another server, in Unix milliseconds
 	expiry    atomic.Int32 // an Expiry
 }
 
@@ -25,8 +25,8 @@ const (
 	Disputed               // the index has been used since it was marked
 )
 
-// use records a use at a time, in Unix milliseconds. The time is stored first, so whoever marks the index and then
-// reads the time misses no use.
+// use records a use at now, in Unix milliseconds. The time is stored first, so a caller that calls Mark and then Last
+// cannot miss a use.
 func (u *Usage) use(now int64) {
 	u.last.Store(now)
 	u.expiry.CompareAndSwap(int32(Marked), int32(Disputed))
@@ -47,5 +47,6 @@ func (u *Usage) Mark() bool {
 	return u.Expiry() == Marked
 }
 
-// Unmark ends a disputed expiry. The caller knows that the other primaries keep the index.
+// Unmark cancels the expiry of an index that was used after it was marked. The caller knows that the other primaries
+// keep the index.
 func (u *Usage) Unmark() { u.expiry.CompareAndSwap(int32(Disputed), int32(Unmarked)) }

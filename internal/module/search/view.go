@@ -15,8 +15,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// View is an index and its keys at one instant. It stays so, although a long query lets writers in between its slices
-// (reader.go).
+// View is a point-in-time view of an index and its keys. It stays consistent even though a long query lets writers run
+// between its time slices (reader.go).
 type View struct {
 	Limits
 	service *Service
@@ -24,16 +24,16 @@ type View struct {
 	reader  reader
 	source  document.Source
 	arena   *searcher.Arena
-	value   []byte            // a copy of the last one
-	best    [10]collector.Hit // room for the default page of FT.SEARCH
+	value   []byte            // copy of the value that was read last
+	best    [10]collector.Hit // buffer for the default page of FT.SEARCH
 
-	// These belong to one attempt.
+	// These fields are reset for each attempt at the query.
 	matches        []*searcher.Matches
-	scan           *scan    // the backfill that was running at the instant, or nil
-	lacksDeferred  bool     // keys were waiting for memory then
+	scan           *scan    // the backfill that was running at the snapshot, or nil
+	lacksDeferred  bool     // some keys were not indexed at the snapshot, for lack of memory
 	reported       []string // the warnings of all cluster shards, while their parts are merged
 	partial        bool     // the index lacks documents that the query depends on
-	lacksNewFields bool     // its words may miss what only a new field has
+	lacksNewFields bool     // matches in newly added fields may be missing
 	opened         uint64   // the id of the document in source, unless the reader has unlocked its partition since
 }
 
@@ -42,16 +42,16 @@ var views arena.Pool[View]
 // Read calls f with a view of ix. It may cut the reply back and call f again. A result that
 // is incomplete becomes an error, unless the reply can carry a warning and the settings allow it.
 //
-// The command may have left its loop when f is called, and when Read returns. So both may use the index only through
-// the view, and neither may use the catalog. f may also end in a panic, which Read recovers.
-// The view must not be used after Read has returned, because other queries reuse it.
+// The command may have been moved off its event loop by the time f is called or Read returns. So f and the caller may
+// use the index only through the view, and must not use the catalog. f may be interrupted by a panic, which Read
+// recovers. The view must not be used after Read has returned, because other queries reuse it.
 func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) error) error {
 	if err := r.checkFormat(ix.Schema().JSON, c.W.Proto3); err != nil {
 		return err
 	}
 	mark := c.W.Mark()
 	used := c.Tx.Used
-	c.Tx.Used = nil // the keys are permitted by their prefixes
+	c.Tx.Used = nil // ACLs were checked against the index's prefixes, not per key
 	defer func() { c.Tx.Used = used }()
 
 	v := views.Get()
@@ -111,7 +111,7 @@ func (v *View) attempt(p precaution, f func(*View) error) (err error) {
 	v.partial, v.lacksNewFields = false, false
 	v.start()
 	if r.merges {
-		r.close() // it needs only the schema
+		r.close() // merging needs only the schema
 	}
 
 	profiler := v.request.Profiler
@@ -158,7 +158,7 @@ func (v *View) Match(r *Request) (*searcher.Matches, error) {
 	m, err := searcher.Run(root, &options)
 	v.matches = append(v.matches, m)
 	if profiler != nil {
-		v.Budget().Take(m.Nodes * ReportBytes) // a refusal ends the query
+		v.Budget().Take(m.Nodes * ReportBytes) // if the budget refuses, the query ends
 		profiler.Planning += profiler.lap()
 	}
 	return m, err
@@ -216,13 +216,13 @@ func (v *View) Sees(id uint64) bool {
 	return docs.Metadata(id).Expiry >= v.ctx.Now() && !v.Hidden(docs.ByID(id).Key())
 }
 
-// Hidden reports whether a key is in a hash slot that is arriving or has left.
+// Hidden reports whether key is in a hash slot that is being imported or has been migrated away.
 func (v *View) Hidden(key []byte) bool {
 	return v.reader.hidden != nil && v.reader.hidden.Has(hashslot.Slot(key))
 }
 
-// openKey makes d the document of the source, and reports whether that worked. If so, the caller must call
-// reader.doneWithKey once it is done with the views of the source.
+// openKey opens the key of d in v.source, and reports whether that worked. If so, the caller must call
+// reader.doneWithKey once it no longer uses slices from v.source.
 func (v *View) openKey(d index.Doc) bool {
 	const lookUpSteps = 16
 	r := &v.reader
@@ -243,7 +243,7 @@ func (v *View) openKey(d index.Doc) bool {
 // Vectors implements searcher.Keyspace.
 func (v *View) Vectors(d index.Doc, f *schema.Field) (blob []byte) {
 	if v.openKey(d) {
-		blob, _ = v.source.Vectors(f.Path, f.Vector.Type, f.Vector.Dim) // they fit when they were indexed
+		blob, _ = v.source.Vectors(f.Path, f.Vector.Type, f.Vector.Dim) // validated when they were indexed
 		v.reader.doneWithKey()
 	}
 	return blob
@@ -256,7 +256,7 @@ const PrefetchBatch = knn.PrefetchMax
 // one step for all of them at a time lets those overlap.
 func (v *View) Prefetch(ids []uint64) { v.prefetch(ids, nil, 0) }
 
-// PrefetchVectors implements match.Keyspace.
+// PrefetchVectors implements searcher.Keyspace.
 func (v *View) PrefetchVectors(hits []knn.Hit, f *schema.Field) {
 	const maxBytes = 1024 // the processor's own prefetcher takes over from there
 	var ids [PrefetchBatch]uint64

@@ -86,6 +86,7 @@ func (v *View) refusesPartialIndex(canWarn bool) bool {
 }
 
 func (v *View) refusesPartialResult(canWarn bool) bool {
-	mustFail := v.service.Config.Text(SettingOnTimeout) == "fail" && v.request.Profiler == nil // a profile says why
+	// FT.PROFILE does not fail, because its reply reports the timeout.
+	mustFail := v.service.Config.Text(SettingOnTimeout) == "fail" && v.request.Profiler == nil
 	return v.cutShort() || !canWarn || mustFail
 }

@@ -9,8 +9,8 @@ import (
 // writer indexes the documents of one transaction.
 type writer struct {
 	service *Service
-	limit   index.MemoryLimit // what is left
-	memory  Memory            // at the start
+	limit   index.MemoryLimit // memory that the transaction may still use
+	memory  Memory            // server memory when the writer was created
 }
 
 func newWriter(s *Service) writer {

@@ -28,7 +28,7 @@ const (
 	withPolicy   = 3
 	withMean     = 4
 	withAlign    = 6
-	withoutReset = 7 // a flag in the state of sum, count and last
+	withoutReset = 7 // dropped a flag from the state of sum, count and last
 	withIgnore   = 8
 	withNaN      = 9
 )
@@ -56,7 +56,7 @@ func init() {
 // Is reports whether o is a time series.
 func Is(o value.Object) bool { return o.Rec.Kind() == value.KindSeries }
 
-// Of is the series that o is.
+// Of returns the series stored in o.
 func Of(o value.Object) series.Series { return series.At(o.Heap, o.Root()) }
 
 // Tag is the hash under which the keyspace indexes the series that have a label. The rotation tells a=b from b=a.
@@ -77,7 +77,8 @@ func appendDump(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	return newEncoder(Of(o), o.Rec.Key(), withoutLinks).appendAll(dst, p)
 }
 
-// digest covers what a copy has: everything but the key, the rules and the hidden samples.
+// digest hashes the parts of a series that every copy shares: everything but the key, the rules and the samples outside
+// the retention.
 func digest(d value.Digester, o value.Object) {
 	s := Of(o)
 	e := &encoder{view: s.View()}

@@ -48,7 +48,8 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 	value.FinishLoad(r, b, value.KindSeries, s.Ref)
 }
 
-// maxRefined is how many rules of a series go back to its samples. It keeps the work of a load in proportion.
+// maxRefined is how many rules of a series have their open bucket recomputed from the samples on load. It bounds the
+// work of loading.
 const maxRefined = 64
 
 func resumeRules(s series.Series, links []series.Link, openBuckets []series.Saved) {
@@ -69,7 +70,7 @@ func readHead(r *rdb.ModuleReader, s series.Series) (o series.Options) {
 	o.Retention = nonNegative(r)
 	o.ChunkSize = int32(atMost(r, math.MaxInt32))
 	o.Uncompressed = version < withOptions || r.Uint()&optionUncompressed != 0
-	if version < withChunks { // the size was a number of samples then
+	if version < withChunks { // these versions counted the chunk size in samples
 		o.ChunkSize = min(o.ChunkSize, math.MaxInt32/SampleBytes) * SampleBytes
 		return o
 	}
@@ -93,7 +94,7 @@ func readHead(r *rdb.ModuleReader, s series.Series) (o series.Options) {
 
 func readLabels(r *rdb.ModuleReader) (labels series.Labels) {
 	for n := r.Uint(); n > 0 && r.Err() == nil; n-- {
-		name := bytes.Clone(r.String()) // the next read overwrites it
+		name := bytes.Clone(r.String()) // the next read reuses the buffer
 		labels = labels.With(name, r.String())
 	}
 	return labels
@@ -137,7 +138,7 @@ func readUncompressed(r *rdb.ModuleReader, add func(series.Sample) bool) bool {
 }
 
 func readCompressed(r *rdb.ModuleReader, add func(series.Sample) bool, wholeWords bool) bool {
-	const encoderFields = 5 // its state, which a reader does not need
+	const encoderFields = 5 // fields of encoder state, which a reader skips
 	var g chunk.Gorilla
 	size := r.Uint()
 	g.Count = r.Uint()

@@ -59,7 +59,7 @@ func TestDamage(t *testing.T) {
 		}
 		for i := range good {
 			if _, err := reencode(h, good[:i]); err == nil {
-				t.Fatalf("%v: loaded %d of %d bytes", kind, i, len(good))
+				t.Fatalf("%v: accepted a value truncated to %d of %d bytes", kind, i, len(good))
 			}
 			damaged := bytes.Clone(good)
 			damaged[i] ^= 1 << (kind % 8)

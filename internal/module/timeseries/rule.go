@@ -10,8 +10,8 @@ import (
 // A saved rule is its destination, its buckets, its aggregator and the start of its open bucket. The state of that
 // bucket follows, in a form that depends on the aggregator.
 
-// needsNaN reports whether r cannot be written in a version before withNaN. An open bucket without a sample that
-// counts has seen only NaN.
+// needsNaN reports whether saving r requires encoding version withNaN. It does if the aggregator counts NaN, or if the
+// open bucket has seen only NaN.
 func needsNaN(r series.Rule) bool {
 	_, hasSamples := r.Latest()
 	return r.State.Kind.TakesNaN() || r.Open != series.NoBucket && !hasSamples
@@ -56,7 +56,7 @@ func writeState(w *rdb.ModuleWriter, r *series.Rule, a series.Saved) {
 		writeInts(w, first, last+1, a.From, areaEnd)
 		writeBool(w, !a.Preceded)
 		w.Int(a.N)
-		writeBool(w, false) // not in reverse
+		writeBool(w, false) // the "reverse" flag
 	default: // deviations and variances
 		w.Double(a.X)
 		w.Double(a.Y)

@@ -12,7 +12,7 @@ import (
 
 const (
 	minChunkBytes = 48   // the smallest CHUNK_SIZE
-	chunkSamples  = 1024 // in a saved chunk; a fixed number, so that equal series give equal bytes
+	chunkSamples  = 1024 // samples per saved chunk; fixed, so that equal series give equal bytes
 )
 
 // SampleBytes is the size of a plain sample: the time and then the bits of the value, both little-endian.
@@ -36,8 +36,8 @@ const (
 	withoutLinks = false
 )
 
-// encoder writes a series chunk by chunk. The untrimmed samples get the last chunk to themselves. That is how a file
-// says when the next trim is due, to RedisTimeSeries as well.
+// encoder writes a series chunk by chunk. The samples appended since the last retention trim go into a last chunk of
+// their own. Its length tells the loader, including RedisTimeSeries, when the next trim is due.
 type encoder struct {
 	head         []byte // all that precedes the chunks; nil once it is written
 	view         series.View

@@ -17,7 +17,7 @@ const (
 type saving struct {
 	*encoder
 	snapshot *series.Snapshot
-	payload  []byte // of RESTORE, so far
+	payload  []byte // the RESTORE payload built so far
 }
 
 func freeze(o value.Object) value.Saving {

@@ -17,7 +17,7 @@ import (
 // The flags say whether the parts in brackets are there. The levels of a node start with 0. We write nodes of version
 // 0, for which Redis finds the longest links itself.
 const (
-	encodingVersion = 0 // of the whole value
+	encodingVersion = 0 // module encoding version; each node has its own version too
 
 	hasProjection = 1 << 0
 	hasAttributes = 1 << 1

@@ -13,8 +13,8 @@ import (
 // DefaultM is the M of a set that was given none.
 const DefaultM = 16
 
-// maxGrowth is how many bytes of memory each byte or integer in the RDB form justifies. Only a set with a large M and
-// few links takes more.
+// maxGrowth is how many bytes of memory a load may allocate per byte or integer of the RDB form. Only a set with a
+// large M and few links takes more.
 const maxGrowth = 256
 
 // header is what precedes the elements of a set.
@@ -25,7 +25,7 @@ type header struct {
 	matrix []byte // a view into the reader
 }
 
-// readHeader leaves an error in r.
+// readHeader reads and validates the header of a set. It records any error in r.
 func readHeader(r *rdb.ModuleReader) (h header) {
 	dim := r.Uint()
 	h.count = r.Uint()
@@ -33,7 +33,7 @@ func readHeader(r *rdb.ModuleReader) (h header) {
 	h.flags = r.Uint()
 
 	h.Dim = int(dim)
-	h.Quantization = vec.Quantization(config)   // its low byte
+	h.Quantization = vec.Quantization(config)   // the low byte of config
 	h.M = cmp.Or(int(config>>mShift), DefaultM) // early versions of Redis did not save M
 	if h.flags&hasProjection != 0 {
 		h.InputDim = int(min(r.Uint(), vset.MaxMatrix))
@@ -56,7 +56,7 @@ type loader struct {
 	r         *rdb.ModuleReader
 	set       vset.Set
 	ids       map[uint64]hnsw.ID // from the IDs in the input to ours
-	justified int64              // bytes of memory, by the input so far
+	justified int64              // bytes of memory that the input so far allows; see maxGrowth
 
 	// These hold the current element.
 	name, attributes, vector []byte
@@ -141,7 +141,7 @@ func (l *loader) addElement() bool {
 // addLinks connects a node to those of its neighbours that are loaded already. It reports whether the integers of its
 // levels are well-formed.
 func (l *loader) addLinks(id hnsw.ID, levels []uint64, version int) bool {
-	const before = 2 // integers before the links of a level: their number, and the room
+	const before = 2 // integers before a level's links: their count and capacity
 	after := version // version 1 adds the longest link
 
 	g := &l.set.Graph

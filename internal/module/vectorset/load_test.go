@@ -86,7 +86,7 @@ func TestLoadingRepairsLinks(t *testing.T) {
 	} {
 		s := decode(t, h, input{1, q8WithM4, "ab", nodes}.encode())
 		if s == nil {
-			t.Fatalf("%s: refused", name)
+			t.Fatalf("%s: the set was refused, want it repaired", name)
 		}
 		testkit.NoError(t, s.Graph.Check())
 

@@ -17,7 +17,7 @@ const (
 // firstItem is the position of the first argument after the key.
 const firstItem = 2
 
-// optionValue is command.Parse for the value of an option. If that is missing, RedisBloom reports a wrong arity.
+// optionValue parses the value of an option. A missing value is an arity error, as in RedisBloom.
 func optionValue[T any](c *command.Ctx, a *command.Args, parse func([]byte) (T, bool), invalid command.ReplyError) T {
 	if !a.More() {
 		a.Fail(command.ErrArity(c.Spec))
@@ -35,8 +35,8 @@ func parseRate(b []byte) (float64, bool) {
 	return f, ok && sketch.IsRate(f)
 }
 
-// propagate gives the feed a command on the first key in place of the client's. Blanks separate the words, and the raw
-// arguments follow them.
+// propagate sends "name key words... raw..." to the AOF and replicas in place of the client's command. key is the
+// command's first key, and words is split at spaces.
 func propagate(c *command.Ctx, name, words string, raw ...[]byte) {
 	head := [][]byte{[]byte(name), c.Arg(1)}
 	c.Effect(slices.Concat(head, bytes.Fields([]byte(words)), raw)...)

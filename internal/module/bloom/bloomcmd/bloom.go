@@ -108,7 +108,7 @@ func (o *bloomOptions) parseInsert(c *command.Ctx) (items [][]byte, err error) {
 	}
 
 	items = a.Rest()
-	valkeyDialect := o.asksForValkeyType() || o.scaleTo != 0 // which needs no items
+	valkeyDialect := o.asksForValkeyType() || o.scaleTo != 0 // valkey-bloom allows BF.INSERT without items
 	if len(items) == 0 && !valkeyDialect {
 		a.Fail(command.ErrArity(c.Spec))
 	}
@@ -173,7 +173,7 @@ func (in *instance) addToBloom(c *command.Ctx, items [][]byte, options func() bl
 	return nil
 }
 
-// addItems adds items and replies to each, until one fails. done is the number of those before that one.
+// addItems adds items and replies to each, until one fails. done is the number of items handled before the failure.
 func addItems(c *command.Ctx, b sketch.Bloom, items [][]byte, quota *sketch.Quota) (done int, changed bool, err error) {
 	for i, item := range items {
 		added, err := b.Add(item, quota)
@@ -186,9 +186,9 @@ func addItems(c *command.Ctx, b sketch.Bloom, items [][]byte, quota *sketch.Quot
 	return len(items), changed, nil
 }
 
-// refusedOnWriterToo reports whether the writer of a replayed command has had the same error. RedisBloom passes an item
-// on even if its filter was full, and that is no reason for a replica to give up its stream. A replayed script has to
-// get the error, as it did on its writer.
+// refusedOnWriterToo reports whether a replayed command also failed with err on the server that first ran it.
+// RedisBloom propagates an item even if its filter was full, and that is no reason for a replica to abort replication.
+// A replayed script must still get the error, as it did originally.
 func refusedOnWriterToo(c *command.Ctx, err error) bool {
 	return c.Origin == command.FromReplay && errors.Is(err, sketch.ErrFull)
 }

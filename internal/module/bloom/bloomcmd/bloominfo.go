@@ -15,7 +15,8 @@ type bloomField struct {
 	null         bool
 }
 
-// bloomFields are the fields that RedisBloom has. The size is what it would take.
+// bloomFields returns the BF.INFO fields that RedisBloom has. Size is the memory that the filter would take in
+// RedisBloom.
 func bloomFields(b sketch.Bloom) [5]bloomField {
 	const filterBytes, layerBytes = 32, 64
 	size := filterBytes + layerBytes*b.Arrays() + b.ArrayBytes()

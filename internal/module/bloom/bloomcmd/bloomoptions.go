@@ -43,7 +43,8 @@ func (in *instance) bloomDefaults() bloomOptions {
 	}
 }
 
-// minExpansion lets a primary with Redis 8 say 0 for NONSCALING.
+// minExpansion returns the smallest valid EXPANSION. Replayed commands may use 0, which a Redis 8 primary sends for
+// NONSCALING.
 func minExpansion(c *command.Ctx) int64 {
 	if c.Replayed() {
 		return 0

@@ -43,7 +43,7 @@ func (in *instance) cuckooDefaults() cuckooOptions {
 	return o
 }
 
-// minCapacity is that of the two buckets that an item needs.
+// minCapacity returns the smallest valid capacity: the two buckets that an item needs.
 func (o *cuckooOptions) minCapacity() int64 { return 2 * o.bucketSize }
 
 // create stores a new filter under the first key.
@@ -97,7 +97,8 @@ func (in *instance) cuckooReserve(c *command.Ctx) error {
 	return replyOK(c)
 }
 
-// openCuckoo opens the filter to add to into m. If there is none, it creates one as o says.
+// openCuckoo opens the command's filter for writing, through m. If the key is missing, it creates a filter with options
+// o.
 func (in *instance) openCuckoo(
 	c *command.Ctx, m *keyspace.Mutable, o cuckooOptions, quota *sketch.Quota,
 ) (filter sketch.Cuckoo, created bool, err error) {
@@ -148,7 +149,7 @@ func (in *instance) cuckooAdd(mode addMode) command.Handler {
 			return limitErrorOr(err, "Filter is full")
 		}
 		m.Changed(1)
-		if created { // the effect of the creation has replaced the command
+		if created { // create propagated CF.RESERVE in place of this command
 			c.Effect(c.Argv...)
 		}
 		c.W.Bool(true)
@@ -156,7 +157,7 @@ func (in *instance) cuckooAdd(mode addMode) command.Handler {
 	}
 }
 
-// parseInsert accepts abbreviations, like that of bloomOptions.
+// parseInsert parses the options of CF.INSERT and returns the items. Options may be abbreviated, as in RedisBloom.
 func (o *cuckooOptions) parseInsert(c *command.Ctx) (items [][]byte, err error) {
 	a := c.Args(2)
 	for a.More() && !a.Abbreviation("items", 1) {
@@ -194,7 +195,7 @@ func (in *instance) cuckooInsert(mode addMode) command.Handler {
 			return err
 		}
 
-		var added [][]byte // only for the feed
+		var added [][]byte // collected only for propagation
 		before := filter.State().Items
 		c.W.Array(len(items))
 		for _, item := range items {
@@ -262,7 +263,7 @@ func cuckooCount(c *command.Ctx) error {
 	return nil
 }
 
-// chargeCompaction charges for the work beyond that many steps for each slot.
+// chargeCompaction charges the budget for compacting filter. The first freePerSlot steps per slot are free.
 func chargeCompaction(c *command.Ctx, filter sketch.Cuckoo, freePerSlot int) error {
 	c.Budget().Allow(budget.Product(filter.ArrayBytes(), freePerSlot))
 	return charge(c, filter.CompactSteps())
@@ -276,7 +277,7 @@ func cuckooDel(c *command.Ctx) error {
 		return command.ReplyError("Not found")
 	}
 	if filter.CompactionDue() {
-		// Refusing would block all deletions, so this allows for the most tables that are usual.
+		// Refusing to compact would block all deletions, so compaction is free up to a typical maximum of tables.
 		const usualTables = 32
 		if err := chargeCompaction(c, filter, 2*usualTables); err != nil {
 			return err
@@ -315,7 +316,7 @@ func cuckooInfo(c *command.Ctx) error {
 		return err
 	}
 	s := filter.State()
-	const filterBytes, tableBytes = 40, 16 // in RedisBloom, whose size this reports
+	const filterBytes, tableBytes = 40, 16 // RedisBloom's overheads, so that Size matches its reply
 	c.W.Map(8)
 	writeField(c, "Size", filterBytes+tableBytes*filter.Arrays()+filter.ArrayBytes())
 	writeField(c, "Number of buckets", s.Buckets)

@@ -51,7 +51,8 @@ func (k kind[T]) mutate(c *command.Ctx, m *keyspace.Mutable, missing error) (T, 
 	return k.of(m.Object)
 }
 
-// checkAbsent returns an error if the first key exists: taken if it has this type.
+// checkAbsent returns nil if the first key does not exist, taken if it holds this kind of sketch, and WRONGTYPE
+// otherwise.
 func (k kind[T]) checkAbsent(c *command.Ctx, taken error) error {
 	o, ok := c.Tx.LookupWrite(c.Keys[0])
 	if !ok {
@@ -63,7 +64,7 @@ func (k kind[T]) checkAbsent(c *command.Ctx, taken error) error {
 	return taken
 }
 
-// heap is that of the first key.
+// heap returns the heap in which the first key's value is allocated.
 func heap(c *command.Ctx) *offheap.Heap { return c.Tx.Heap(c.Keys[0]) }
 
 // store makes s the value of the first key.

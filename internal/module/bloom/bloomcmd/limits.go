@@ -10,7 +10,8 @@ import (
 
 const errTooLarge = command.ReplyError("ERR Insufficient memory: the sketch exceeds sketch-max-allocation")
 
-// quota is what the command may use. A replayed command has no limits, because its writer has accepted it.
+// quota returns the command's memory and work limits. A replayed command has none, because the server that first ran it
+// has accepted it.
 func (in *instance) quota(c *command.Ctx) sketch.Quota {
 	if c.Replayed() {
 		return sketch.Quota{Bytes: sketch.MaxQuota}
@@ -18,7 +19,8 @@ func (in *instance) quota(c *command.Ctx) sketch.Quota {
 	return sketch.Quota{Bytes: uint64(in.config.Int(settingMaxAllocation)), Budget: c.Budget()}
 }
 
-// limitErrorOr returns the reply to an error of package sketch: that of a limit, or else the given one.
+// limitErrorOr maps an error of package sketch to a reply. Budget and size limits have their own replies; any other
+// error becomes otherwise.
 func limitErrorOr(err error, otherwise command.ReplyError) error {
 	switch {
 	case overBudget(err):
@@ -44,7 +46,7 @@ func stepsForItems(c *command.Ctx, steps int) int {
 	return budget.Product(len(c.Argv)-firstItem, steps)
 }
 
-// chargeGrid charges for visiting the cells of the command's items. Each item has that many arguments.
+// chargeGrid charges the budget for visiting the grid cells of each item in the command.
 func chargeGrid(c *command.Ctx, g sketch.Grid, argsPerItem int) error {
 	for i := firstItem; i < len(c.Argv); i += argsPerItem {
 		c.Budget().Work(g.Steps(c.Arg(i)))

@@ -40,7 +40,7 @@ func digestQuery(parse numberParser, write answer) command.Handler {
 	}
 }
 
-// chargeQueries charges for that many passes over the summary of t. The first is free.
+// chargeQueries charges the budget for n passes over the summary of t. The first is free.
 func chargeQueries(c *command.Ctx, t sketch.TDigest, n int) error {
 	const centroidsPerStep = 4
 	if !c.Budget().Take(t.SummaryBytes()) {
@@ -98,7 +98,7 @@ func writeRank(w *resp.Writer, t sketch.TDigest, x float64) {
 	}
 }
 
-// writeReverseRank is writeRank for the values above x.
+// writeReverseRank writes how many values are above x, plus half of those equal to it.
 func writeReverseRank(w *resp.Writer, t sketch.TDigest, x float64) {
 	switch s := t.State(); {
 	case s.Weight == 0:

@@ -47,7 +47,8 @@ func TestSizesBeyondTheSettingAreRefused(t *testing.T) {
 	} {
 		got := r.Line(line)
 		if !strings.Contains(got, "sketch-max-allocation") || len(r.Effects())+len(r.Events()) > 0 {
-			t.Errorf("%s: got %q, effects %q, events %q", line, got, r.Effects(), r.Events())
+			t.Errorf("%s: got %q, effects %q, events %q; want only a sketch-max-allocation error",
+				line, got, r.Effects(), r.Events())
 		}
 	}
 }
@@ -73,7 +74,7 @@ func TestValkeyDialect(t *testing.T) {
 	} {
 		got := r.Line(step.line)
 		if !strings.Contains(got, step.reply) || !slices.Equal(r.Events(), strings.Fields(step.events)) {
-			t.Errorf("%s: got %q, events %q", step.line, got, r.Events())
+			t.Errorf("%s: got %q, events %q; want %q, %q", step.line, got, r.Events(), step.reply, step.events)
 		}
 	}
 }

@@ -2,8 +2,8 @@ package bloomcmd
 
 import "sigrun/internal/command"
 
-// In the complexities, k is the number of hash functions, tables or leaders, i the number of evictions, and n the size
-// of the input.
+// In the complexities, k is the number of hash functions, tables or top-k items, i the number of evictions, and n the
+// size of the input.
 
 const (
 	reads = command.ReadOnly
@@ -12,10 +12,10 @@ const (
 
 // Most commands have one key, with the rights that command.OnFirstKey gives it. These are the others.
 var (
-	// A writer whose reply has stored data needs the right to read too.
+	// A write command whose reply reveals stored data also needs read permission.
 	revealingKey = command.KeyAt(1, command.KeyRW|command.KeyUpdate|command.KeyAccess)
 
-	// The destination of a merge is followed by the number of sources, and by those.
+	// A merge takes the destination key, the number of sources, and the source keys.
 	mergeKeys = []command.KeySpec{
 		command.KeyAt(1, command.KeyRW|command.KeyUpdate)[0],
 		{

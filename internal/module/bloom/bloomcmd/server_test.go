@@ -79,7 +79,7 @@ func TestReplicationWithPeer(t *testing.T) {
 	}
 }
 
-// The base file must hold each sketch as it was at the cut, or later writes would count twice.
+// The base file must hold each sketch as it was at the start of the snapshot, or later writes would count twice.
 func TestRewriteUnderWrites(t *testing.T) {
 	for _, preamble := range []string{"yes", "no"} {
 		s := testkit.StartSigrun(t, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", preamble)

@@ -43,7 +43,7 @@ func digestCreate(c *command.Ctx) error {
 		if !a.Has("compression") {
 			return errDigestKeyword
 		}
-		a.Next() // the value is the second argument, whichever is the keyword
+		a.Next() // the value is always taken from the last argument, even if the keyword is there
 		compression = takeCompression(c, &a)
 	}
 	if err := a.Err(); err != nil {
@@ -131,7 +131,7 @@ func digestAdd(c *command.Ctx) error {
 
 // mergeOptions are the arguments of TDIGEST.MERGE.
 type mergeOptions struct {
-	sources     int   // how many keys
+	sources     int   // number of source keys
 	compression int64 // 0 if not given
 	override    bool
 }
@@ -221,7 +221,7 @@ func digestInfo(c *command.Ctx) error {
 		return err
 	}
 	s := t.State()
-	const digestBytes, centroidBytes = 8, 16 // in RedisBloom, whose size this reports
+	const digestBytes, centroidBytes = 8, 16 // RedisBloom's sizes, so that "Memory usage" matches its reply
 	c.W.Map(9)
 	writeField(c, "Compression", s.Compression)
 	writeField(c, "Capacity", s.Capacity())

@@ -70,8 +70,8 @@ func topKIncrBy(c *command.Ctx) error {
 	return addToTopK(c, 2)
 }
 
-// addToTopK adds items that have that many arguments each. The error of a bad increment, or of
-// an item that is too much work, ends the reply. The items before it count.
+// addToTopK adds the command's items, which take argsPerItem arguments each. A bad increment, or an item that exceeds
+// the work budget, ends the reply with an error. Earlier items stay added.
 func addToTopK(c *command.Ctx, argsPerItem int) error {
 	var m keyspace.Mutable
 	t, err := topKs.mutate(c, &m, errNoTopK)
@@ -84,7 +84,7 @@ func addToTopK(c *command.Ctx, argsPerItem int) error {
 
 	mark := c.W.Mark()
 	entries := 0
-	end := firstItem // of the items that were added
+	end := firstItem // index in Argv just past the items added so far
 	for ; end < len(c.Argv); end += argsPerItem {
 		entries++
 		err := addOneToTopK(c, t, c.Argv[end:end+argsPerItem])

@@ -9,7 +9,7 @@ import (
 // header starts the first block of every sketch.
 type header struct {
 	typ                Type
-	frozen             bool // the heap's Saving has a Snapshot
+	frozen             bool // a Snapshot is in progress; Heap.Saving returns it
 	outside            int  // bytes in all other blocks
 	table, main, extra block
 }
@@ -100,7 +100,7 @@ func (s Sketch) dropArray() {
 // Size is the number of bytes in all blocks. It takes constant time.
 func (s Sketch) Size() int { return s.Heap.Size(s.Ref) + s.header().outside }
 
-// Effort is about the number of blocks.
+// Effort estimates the cost of freeing s, in blocks.
 func (s Sketch) Effort() int { return 1 + s.Arrays() }
 
 // FreeSome frees about n blocks and reports whether none is left. After the first call,
@@ -153,7 +153,7 @@ func (s Sketch) Copy(h *offheap.Heap) offheap.Ref {
 	return twin.Ref
 }
 
-// Defrag offers all blocks but the first to m. They are few, so it needs no cursor. s must not be frozen.
+// Defrag lets m relocate all blocks but the first. They are few, so it needs no cursor. s must not be frozen.
 func (s Sketch) Defrag(m *offheap.Mover, _ struct{}) (next struct{}, done bool) {
 	s.eachBlock(func(b *block) { b.ref = m.Move(b.ref, offheap.Values) })
 	return next, true

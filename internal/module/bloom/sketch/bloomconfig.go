@@ -11,7 +11,7 @@ type BloomConfig struct {
 	Options   uint32
 	Expansion uint32 // the ratio of the capacities of successive layers
 
-	Valkey     bool // the type is TypeValkeyBloom; the other fields are only for that
+	Valkey     bool // the type is TypeValkeyBloom; only it uses the fields below
 	RandomSeed bool
 	Tightening float64 // the ratio of the error rates of successive layers
 	Seed       [32]byte

@@ -24,9 +24,9 @@ type Cuckoo struct{ Sketch }
 
 // CuckooState is the configuration and the counters of a filter.
 type CuckooState struct {
-	Buckets       uint64 // of the first table
+	Buckets       uint64 // number of buckets in the first table
 	Items         uint64
-	Deletes       uint64 // since the last compaction
+	Deletes       uint64 // deletions since the last compaction
 	BucketSize    uint64 // 1 to 255
 	MaxIterations uint64 // evictions for one item, 1 to 65535
 	Expansion     uint64 // the ratio of successive tables, up to 32768; 0 if the filter does not grow
@@ -87,7 +87,7 @@ func (s *CuckooState) takeTable(i int, quota *Quota) (size int, err error) {
 	if i > 0 && s.Expansion == 0 || i == MaxArrays {
 		return 0, ErrFull
 	}
-	if s.bucketsOf(i) == 0 { // it has overflowed
+	if s.bucketsOf(i) == 0 { // the bucket count has overflowed
 		return 0, ErrTooLarge
 	}
 	return quota.take(s.bucketsOf(i), s.BucketSize)
@@ -102,12 +102,12 @@ func (c Cuckoo) Grow(quota *Quota) error {
 	return err
 }
 
-// freeSlot is no fingerprint.
+// freeSlot marks an empty slot. No fingerprint has this value.
 const freeSlot = 0
 
 // candidate is a fingerprint with one of its two buckets.
 type candidate struct {
-	hash        uint64 // its low bits are the bucket, in a table of any size
+	hash        uint64 // the low bits select the bucket, in a table of any size
 	fingerprint byte
 }
 
@@ -118,7 +118,7 @@ func candidateOf(item []byte) candidate {
 
 // alternate returns the same fingerprint with its other bucket. It is its own inverse.
 func (x candidate) alternate() candidate {
-	const multiplier = 0x5bd1e995 // that of MurmurHash2
+	const multiplier = 0x5bd1e995 // MurmurHash2's multiplier
 	return candidate{hash: x.hash ^ uint64(x.fingerprint)*multiplier, fingerprint: x.fingerprint}
 }
 

@@ -13,7 +13,7 @@ type Layer struct {
 	Error, BitsPerItem float64 // the error rate at its capacity, and the bits that this needs
 	Hashes             uint32  // the bits that an item sets
 	Capacity           uint64  // items
-	Log2               uint8   // of Bits, or 0 with ExactSize
+	Log2               uint8   // log2 of Bits, or 0 with ExactSize
 }
 
 // valid reports whether l is safe to use.

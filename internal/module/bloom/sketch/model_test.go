@@ -79,7 +79,8 @@ func FuzzBloom(f *testing.F) {
 			had := b.Has(item, nil)
 			added, err := b.Add(item, &Quota{Bytes: uint64(op)})
 			if has[string(item)] && !had || added != (!had && err == nil) || b.Has(item, nil) != (err == nil) {
-				t.Fatalf("%s: had %v, added %v, %v", item, had, added, err)
+				t.Fatalf("%s: Has = %v, then Add = %v, %v; want no false negative, and added only if new",
+					item, had, added, err)
 			}
 			has[string(item)] = err == nil
 		}
@@ -180,7 +181,8 @@ func FuzzTopK(f *testing.F) {
 				name := string(top.Name(l))
 				tooHigh := max(l.Count, top.Count(top.Name(l))) > counts[name]
 				if !leaders[name] || tooHigh || len(leaders) > len(top.HeapEntries()) {
-					t.Fatalf("%s has the count %d of %d; leaders %v", name, l.Count, counts[name], leaders)
+					t.Fatalf("%s has count %d, want at most %d and a place among the at most k items %v",
+						name, l.Count, counts[name], leaders)
 				}
 			}
 		}
@@ -199,7 +201,7 @@ func TestTopKFindsHeavyItemsThatComeLate(t *testing.T) {
 	}
 	for i := range byte(5) {
 		if !top.Has([]byte{i}) || top.Count([]byte{i}) < 1900 {
-			t.Errorf("item %d has the count %d of 2000", i, top.Count([]byte{i}))
+			t.Errorf("item %d has count %d, want at least 1900 and a place in the top k", i, top.Count([]byte{i}))
 		}
 	}
 }

@@ -137,9 +137,9 @@ func (g Grid) take(cellSize uint64, quota *Quota) (size int, err error) {
 
 // Quota is what operations may still use.
 type Quota struct {
-	Bytes uint64 // for arrays; see MaxQuota
-	// Budget, unless nil, has to grant those bytes too, and any work that depends on the shape of
-	// a sketch. If it does not, the operation returns its error.
+	Bytes uint64 // bytes left for allocating arrays; at most MaxQuota
+	// Budget, unless nil, is also charged for the arrays' bytes, and for any work that depends on the shape of a
+	// sketch. If it runs out, the operation returns its error.
 	Budget *budget.Budget
 }
 

@@ -9,8 +9,8 @@ const pageSize = 4 << 10
 // copies the pages that the snapshot has not yielded yet.
 type Snapshot struct {
 	ref    offheap.Ref
-	sizes  []int                // of the arrays
-	next   page                 // the first that was not yielded yet
+	sizes  []int                // length of each array in bytes, at the time of Freeze
+	next   page                 // the first page that has not been yielded yet
 	copies map[page]offheap.Ref // the old content of pages that have changed
 }
 

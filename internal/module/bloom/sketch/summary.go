@@ -12,7 +12,8 @@ type Summary struct {
 	min, max, weight float64
 }
 
-// exact is the weight on each side of c that is not spread.
+// exact returns the weight on each side of c that sits exactly at its mean and is not interpolated: 0.5 for a single
+// value, otherwise 0.
 func (c Centroid) exact() float64 {
 	if c.Weight == 1 {
 		return 0.5
@@ -79,7 +80,7 @@ func (s Summary) CDF(x float64) float64 {
 	}
 
 	left, right := Centroid{Mean: s.min}, Centroid{Mean: s.max} // the neighbors of x
-	var below, equal float64                                    // weights
+	var below, equal float64                                    // total weight of the centroids below x, and at x
 	for _, c := range s.centroids {
 		if c.Mean > x {
 			right = c
@@ -102,7 +103,7 @@ func (s Summary) CDF(x float64) float64 {
 	// Interpolate in the weight that is spread between the two means.
 	lower, upper := left.Weight/2-left.exact(), right.Weight/2-right.exact()
 	passed := (lower + upper) * (x - left.Mean) / (right.Mean - left.Mean)
-	if math.IsInf(passed, 0) || math.IsInf(right.Mean-left.Mean, 0) { // halves do not overflow
+	if math.IsInf(passed, 0) || math.IsInf(right.Mean-left.Mean, 0) { // on overflow, compute again with halved values
 		passed = float64((x/2 - left.Mean/2) / (right.Mean/2 - left.Mean/2) * (lower + upper))
 	}
 	return (below - lower + passed) / s.weight

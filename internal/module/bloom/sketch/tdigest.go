@@ -30,15 +30,15 @@ type Centroid struct{ Mean, Weight float64 }
 type TDigestState struct {
 	Compression  int64 // 1 to MaxCompression
 	Min, Max     float64
-	Weight       float64 // of all centroids; nothing is added beyond MaxWeight
-	Compressions int64   // of the main list
+	Weight       float64 // total weight of all centroids; nothing is added beyond MaxWeight
+	Compressions int64   // how often the main list has been compressed
 
 	// These are for TDIGEST.INFO, and differ between copies. Like RedisBloom's, they count a read after a write as a
 	// compression.
 	Merged, Unmerged, Summaries int64
 	UnmergedWeight              float64
 
-	sorted bool // the main list is
+	sorted bool // the main list is sorted by mean
 }
 
 // Limits of a digest.
@@ -64,7 +64,7 @@ func RestoreTDigest(h *offheap.Heap, s TDigestState, centroids []Centroid) (TDig
 	}
 	var sum float64
 	for _, c := range centroids {
-		if valid := c.Weight >= 1 && c.Weight <= 2*MaxWeight; !valid { // NaN is not
+		if valid := c.Weight >= 1 && c.Weight <= 2*MaxWeight; !valid { // written this way to reject NaN too
 			return TDigest{}, ErrInvalid
 		}
 		sum += c.Weight
@@ -179,7 +179,7 @@ func (t TDigest) Centroids() []Centroid {
 func sortStably(all []Centroid) {
 	byMean := func(a, b Centroid) int { return cmp.Compare(a.Mean, b.Mean) }
 	plain := func(c Centroid) bool {
-		negativeZero := c.Mean == 0 && math.Signbit(c.Mean) // it equals 0, but prints differently
+		negativeZero := c.Mean == 0 && math.Signbit(c.Mean) // -0 equals 0, but prints differently
 		return c.Weight == 1 && !negativeZero
 	}
 	start := len(all)

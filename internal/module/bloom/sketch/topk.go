@@ -32,10 +32,10 @@ type TopKState struct {
 	namesEnd int // the bytes of the extra list from here on are free
 }
 
-// HeapEntry is a place in the heap.
+// HeapEntry is one of the top k items, in the min-heap ordered by count.
 type HeapEntry struct {
 	Fingerprint, Count uint32
-	at, len            int // of its name in the extra list
+	at, len            int // offset and length of the item's name in the extra list
 }
 
 func (l HeapEntry) vacant() bool { return l.Fingerprint == 0 && l.Count == 0 && l.len == 0 }
@@ -60,7 +60,7 @@ func (t TopK) bucketOf(item []byte, row uint64) (b bucket, offset int) {
 }
 
 func fingerprintOf(item []byte) uint32 {
-	const seed = 1919 // RedisBloom's
+	const seed = 1919 // the seed that RedisBloom uses
 	return murmur.Sum32(item, seed)
 }
 
@@ -92,10 +92,10 @@ func (t TopK) State() *TopKState { return stateOf[TopKState](t.Sketch) }
 // HeapEntries is a read-only view of the heap, vacant places included.
 func (t TopK) HeapEntries() []HeapEntry { return view[HeapEntry](t.Sketch, t.header().main) }
 
-// Name is a view of a leader's item, valid until the next change.
+// Name returns a view of the item that l stands for, valid until the next change.
 func (t TopK) Name(l HeapEntry) []byte { return view[byte](t.Sketch, t.header().extra)[l.at:][:l.len] }
 
-// SetLeader puts an item into place i of the heap, without restoring its order.
+// SetLeader stores an item at index i of the heap, without restoring the heap order.
 func (t TopK) SetLeader(i int, item []byte, fingerprint, count uint32) {
 	s, l := t.State(), &t.HeapEntries()[i]
 	*l = HeapEntry{Fingerprint: fingerprint, Count: count}
@@ -106,7 +106,7 @@ func (t TopK) SetLeader(i int, item []byte, fingerprint, count uint32) {
 	s.namesEnd += copy(t.Name(*l), item)
 }
 
-// repack drops the names of former leaders and makes room for at least n more bytes.
+// repack drops the names of items that have left the top k, and makes room for at least n more bytes.
 func (t TopK) repack(n int) {
 	leaders := t.HeapEntries()
 	for _, l := range leaders {
@@ -134,7 +134,7 @@ func (t TopK) find(item []byte, fingerprint uint32) int {
 	return -1
 }
 
-// Has reports whether item is a leader.
+// Has reports whether item is among the top k.
 func (t TopK) Has(item []byte) bool { return t.find(item, fingerprintOf(item)) >= 0 }
 
 // Count estimates how often item was added, usually from below.
@@ -146,19 +146,19 @@ func (t TopK) Count(item []byte) (count uint32) {
 		}
 	}
 	if count < t.HeapEntries()[0].Count && t.find(item, fingerprint) >= 0 {
-		return 0 // as RedisBloom answers for a leader whose buckets have decayed
+		return 0 // as in RedisBloom, for a top-k item whose buckets have decayed
 	}
 	return count
 }
 
-// Ranking returns the leaders that have a count, the most frequent first.
+// Ranking returns the top-k entries with a non-zero count, the most frequent first.
 func (t TopK) Ranking() []HeapEntry {
 	ranking := slices.DeleteFunc(slices.Clone(t.HeapEntries()), func(l HeapEntry) bool { return l.Count == 0 })
 	slices.SortStableFunc(ranking, func(a, b HeapEntry) int { return cmp.Compare(b.Count, a.Count) })
 	return ranking
 }
 
-// Add counts item n times. If that expels a leader, it calls expel with a view of its name.
+// Add counts item n times. If that pushes another item out of the top k, it calls expel with a view of that item.
 func (t TopK) Add(item []byte, n uint32, expel func(name []byte)) (expelled bool) {
 	s := t.State()
 	s.Clock++
@@ -176,7 +176,7 @@ func (t TopK) Add(item []byte, n uint32, expel func(name []byte)) (expelled bool
 		return false
 	}
 	i := t.find(item, fingerprint)
-	if i < 0 { // it takes the place of the weakest leader
+	if i < 0 { // item replaces the entry with the lowest count
 		i = 0
 		expelled = !leaders[0].vacant()
 		if expelled {
@@ -189,7 +189,7 @@ func (t TopK) Add(item []byte, n uint32, expel func(name []byte)) (expelled bool
 	return expelled
 }
 
-// negligible is a probability that no draw can meet.
+// negligible is the resolution of the random numbers. A probability this small is treated as 0.
 const negligible = 0x1p-53
 
 // add counts n occurrences of an item. If another item owns b, they first have to decay its count to 0. add returns the
@@ -217,7 +217,7 @@ func (b bucket) add(fingerprint, n uint32, decay float64, random *splitMix) uint
 	return count
 }
 
-// FindSteps is the work of searching the leaders for an item.
+// FindSteps is the budget cost of searching the top k for an item.
 func (t TopK) FindSteps() int {
 	const leadersPerStep = 8
 	return len(t.HeapEntries()) / leadersPerStep
@@ -245,7 +245,7 @@ func (t TopK) AddSteps(item []byte, n uint32) int {
 			estimate = max(estimate, saturatingAdd(count, n))
 		} else if odds := power(s.Decay, count); odds > negligible {
 			tries := min(float64(n), float64(count)/odds)
-			successes := min(float64(n)*odds, float64(count)) // each computes new odds, in two steps
+			successes := min(float64(n)*odds, float64(count)) // each decay recomputes the odds, for 2 steps
 			draws += tries + 2*drawsPerStep*successes
 		}
 	}
@@ -256,8 +256,8 @@ func (t TopK) AddSteps(item []byte, n uint32) int {
 	return steps
 }
 
-// siftDown moves a leader down the heap. Its first step passes an equal count too, so that the older of two equal
-// leaders is expelled first.
+// siftDown moves an entry down the heap. Its first step also swaps with an equal count, so that the older of two equal
+// entries is expelled first.
 func siftDown(heap []HeapEntry, start int) {
 	for i := start; 2*i+1 < len(heap); {
 		child := 2*i + 1

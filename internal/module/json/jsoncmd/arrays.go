@@ -91,7 +91,7 @@ type popArgs struct {
 	hasFormat bool
 	path      []byte
 	index     int64
-	badIndex  bool // it is no integer
+	badIndex  bool // the index argument is not an integer
 }
 
 // afterPopFormat is the number of the first argument after the option FORMAT.
@@ -175,10 +175,10 @@ func poppedSize(doc jsondoc.Doc, targets targetList, index int64) (size int) {
 		return 0
 	}
 
-	targets = slices.Clone(targets) // their order decides the reply to a legacy path
+	targets = slices.Clone(targets) // the original order decides the reply to a legacy path
 	targets.sortByPlace()
 	for i, m := range targets {
-		if i > 0 && targets[i-1].contains(m) { // then one pop changes what another one takes
+		if i > 0 && targets[i-1].contains(m) { // nested arrays: one pop changes what the other returns
 			return doc.Root().PrintedSize()
 		}
 		if n := m.value.Len(); n > 0 {

@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	bytesPerStep = 8   // bytes that are printed, compared or copied in one step
-	stepsPerEdit = 100 // for changing one value
+	bytesPerStep = 8   // bytes printed, compared or copied per budget step
+	stepsPerEdit = 100 // budget cost of changing one value
 
-	// smallDocument is the size in bytes up to which no form of a document can be dangerously long. Replies about such
-	// a document are charged after they are written, which saves measuring them first.
+	// smallDocument is the size in bytes up to which a document cannot produce a dangerously long reply in any format.
+	// Such replies are charged after they are written, which saves measuring them first.
 	smallDocument = 4 << 10
-	// maxExpansion is how many bytes of a reply one byte of a document justifies.
+	// maxExpansion is how many reply bytes are allowed per byte of a document.
 	maxExpansion = 8
 )
 
@@ -31,7 +31,7 @@ type meter struct {
 	charged  int   // offset in ctx.W up to which the reply has been charged as work
 	maxReply int64 // offset in ctx.W beyond which the reply is too long
 
-	usedKeys map[uint64]bool // by hash; only for commands with several keys
+	usedKeys map[uint64]bool // hashes of the keys used so far; multi-key commands only
 	firstUse bool            // the command has not used the current key before
 }
 
@@ -64,7 +64,7 @@ func (m *meter) useKey(i int) {
 }
 
 // chargeReply charges for what the reply has gained since the last call, and for more bytes that are about to follow.
-// It also stops a reply that is longer than its documents justify by more than proto-max-bulk-len.
+// It fails if the reply exceeds proto-max-bulk-len plus maxExpansion times the size of its documents.
 func (m *meter) chargeReply(more int) error {
 	end := m.ctx.W.Mark()
 	if int64(end) > m.maxReply {
@@ -87,7 +87,8 @@ func (m *meter) chargeEdits(doc jsondoc.Doc, targets, values int) error {
 	}
 	steps := budget.Product(targets-1, values, stepsPerEdit)
 
-	// A command may change each value of its document once. Counting them takes a pass, which few edits do not merit.
+	// Changing each value of the document once is free. Counting the values takes a full pass, so do it only when there
+	// are many edits.
 	if m.firstUse && steps > doc.Size() {
 		m.budget.Allow(budget.Product(doc.Root().Descendants(), stepsPerEdit))
 	}

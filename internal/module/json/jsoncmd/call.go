@@ -20,7 +20,7 @@ const (
 type call struct {
 	ctx        *command.Ctx
 	out        *resp.Writer // ctx.W
-	replyStart int          // offset in out
+	replyStart int          // offset in out at which this command's reply begins
 	meter      meter
 
 	path   jsonpath.Path
@@ -52,7 +52,7 @@ func (c *call) end(err error) (reusable bool) {
 	return reusable
 }
 
-// setBudget says who pays from now on. With nil, everything is free.
+// setBudget sets the budget that further work is charged to. With nil, nothing is charged.
 func (c *call) setBudget(b *budget.Budget) {
 	c.meter.budget = b
 	c.finder.Budget = b
@@ -61,7 +61,8 @@ func (c *call) setBudget(b *budget.Budget) {
 // setPathOrProjection parses text and makes it the current path.
 func (c *call) setPathOrProjection(text []byte) error { return pathError(c.path.Reset(text)) }
 
-// setPath is setPathOrProjection for a command that needs values of the document.
+// setPath parses text and makes it the current path. It rejects projections, whose results are not part of the
+// document. For a replayed command, it falls back to the older path syntax.
 func (c *call) setPath(text []byte) error {
 	err := c.path.Reset(text)
 	refused := err != nil || c.path.IsProjection()

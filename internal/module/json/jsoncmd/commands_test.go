@@ -98,7 +98,8 @@ func TestErrorsChangeNothing(t *testing.T) {
 	} {
 		got := r.Line(line)
 		if !strings.Contains(got, want) || len(r.Effects())+len(r.Events()) > 0 {
-			t.Errorf("%.40s: got %.80s, effects %.40q, events %q", line, got, r.Effects(), r.Events())
+			t.Errorf("%.40s: got %.80s, effects %.40q, events %q; want only the error %q",
+				line, got, r.Effects(), r.Events(), want)
 		}
 		wantDocument(t, r, "k", doc)
 	}
@@ -116,7 +117,7 @@ func TestKeysShareTheLimitOfAReply(t *testing.T) {
 		strings.Repeat("k ", 50) + "$": false,
 	} {
 		if got := r.Line("json.mget " + args); strings.Contains(got, "proto-max-bulk-len") != refused {
-			t.Errorf("%s: %.80s", args, got)
+			t.Errorf("%s: got %.80s, want refused = %v", args, got, refused)
 		}
 	}
 }
@@ -132,7 +133,7 @@ func TestValuesAreNotMultipliedBeyondTheLimit(t *testing.T) {
 		{"json.get", "k", "NEWLINE", strings.Repeat(" ", 1000)},
 	} {
 		if reply := r.Ask(t, args...); !reply.IsError() || !strings.Contains(reply.Text, "proto-max-bulk-len") {
-			t.Errorf("%s: %.80s", args[0], reply.Text)
+			t.Errorf("%s: got %.80s, want a proto-max-bulk-len error", args[0], reply.Text)
 		}
 	}
 	wantDocument(t, r, "k", doc)
@@ -154,13 +155,13 @@ func TestWorkIsRefusedForRepetitionButNotForSize(t *testing.T) {
 		"json.mset k $.a[0][0] 1 k " + often + "[*][0] 5",
 	} {
 		if got := r.Line(line); !strings.Contains(got, "command-work-limit") {
-			t.Errorf("%.30s: got %.80s", line, got)
+			t.Errorf("%.30s: got %.80s, want a command-work-limit error", line, got)
 		}
 	}
 	wantDocument(t, r, "k", `{"a":`+moduletest.JSONArray("[1,2]", n)+"}")
 
 	if got := r.Ask(t, "json.arrpop", "k", "$.a[*]").Texts(); !slices.Equal(got, slices.Repeat([]string{"2"}, n)) {
-		t.Errorf("popped %.80q", got)
+		t.Errorf("popped %.80q, want 2 from each of %d arrays", got, n)
 	}
 	wantDocument(t, r, "k", `{"a":`+moduletest.JSONArray("[1]", n)+"}")
 }
@@ -188,7 +189,7 @@ func TestMSetRefusesOtherTypes(t *testing.T) {
 		r := newRig(t, 0)
 		r.Do("set", "text", "x")
 		if got := r.Line(line); !strings.Contains(got, "wrong Redis type") {
-			t.Errorf("%s replies %q", line, got)
+			t.Errorf("%s replies %q, want a wrong-type error", line, got)
 		}
 		if got := r.Do("exists", "k"); got != ":0\r\n" {
 			t.Errorf("%s has stored k", line)

@@ -171,7 +171,7 @@ func (m jsonMaker) path(overlap bool) string {
 	return path
 }
 
-// below is a path that does not match the root, which so remains an object.
+// below returns a path that does not match the root, so that the root stays an object.
 func (m jsonMaker) below() string {
 	for {
 		if path := m.path(false); len(path) > 1 {

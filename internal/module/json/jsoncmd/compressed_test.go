@@ -69,7 +69,8 @@ func TestCompressedDocuments(t *testing.T) {
 	}
 }
 
-// TestCompressionDuringSnapshot compresses while a snapshot waits to save a document that has changed since its cut.
+// TestCompressionDuringSnapshot compresses a document that has changed since a snapshot started, and that the snapshot
+// has yet to save.
 func TestCompressionDuringSnapshot(t *testing.T) {
 	c := testkit.StartSigrun(t, "--enable-debug-command", "yes", "--rdb-key-save-delay", "20000").Dial(t)
 	const keys = 30

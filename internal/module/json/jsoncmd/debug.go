@@ -23,7 +23,7 @@ func debugDepth(r *reader) error { return r.writeMeasures(jsondoc.Value.Depth) }
 
 // writeMeasures replies with a number for each match. measure may visit every value inside the match.
 func (r *reader) writeMeasures(measure func(jsondoc.Value) int) error {
-	const bytesPerValue = 2 // in an array of small integers
+	const bytesPerValue = 2 // size of an element in an array of small integers
 	m, err := r.inspect(pathArg(r.ctx, 3), anyKind, func(out *resp.Writer, v jsondoc.Value) {
 		if r.meter.budget.Work(v.Size() / bytesPerValue) {
 			out.Int(int64(measure(v)))

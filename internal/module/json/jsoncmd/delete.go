@@ -11,8 +11,8 @@ import (
 // delEvent is the keyspace event of JSON.DEL and of JSON.FORGET.
 const delEvent = "json.del"
 
-// del answers JSON.DEL key [path] and JSON.FORGET key [path] with the number of deleted values. As in Redis 8,
-// the key goes with the last child of the root.
+// del answers JSON.DEL key [path] and JSON.FORGET key [path] with the number of deleted values. As in Redis 8, deleting
+// the root's last child deletes the key.
 func del(w *writer) error {
 	if found, err := w.open(0); !found {
 		return w.ctx.OrZero(err)
@@ -72,7 +72,7 @@ func removeSiblings(e *jsondoc.Editor, children targetList) {
 
 // removeElements works from the end, so that the remaining positions stay valid. It deletes adjacent elements at once.
 func removeElements(e *jsondoc.Editor, array jsondoc.Place, elements targetList) {
-	last := len(elements) - 1 // of the current range
+	last := len(elements) - 1 // index of the last element in the current adjacent range
 	for i, m := range slices.Backward(elements) {
 		startsRange := i == 0 || elements[i-1].position()+1 < m.position()
 		if startsRange {

@@ -21,8 +21,8 @@ import (
 //   - That snapshot can be missing or outdated, as after an upgrade. But servers propagate only writes that have
 //     changed something. So a later write that does nothing here shows what the origin did with the key (reconcile).
 
-// finishEmptied ends a JSON.DEL that has emptied the root of its document. A program for valkey-json may go on to fill
-// it again, so its key stays.
+// finishEmptied handles a JSON.DEL that has emptied the root of its document. It deletes the key, as Redis 8 does. It
+// keeps the key for clients that expect valkey-json, and when replaying from a server that keeps it.
 func finishEmptied(c *command.Ctx) {
 	key := c.Keys[0]
 	if module.ForValkey(c) || c.Replayed() && !originDropsEmpty(c) {
@@ -43,7 +43,7 @@ func isEmptyContainer(v jsondoc.Value) bool { return v.Kind().IsContainer() && v
 var (
 	// conditionalCreators can do nothing, without an error, if one of their keys exists.
 	conditionalCreators = []string{"set", "setnx", "msetnx", "msetex"}
-	// conditionalMovers do the same if their last key exists in the database that they write to.
+	// conditionalMovers can do nothing, without an error, if their destination key exists.
 	conditionalMovers = []string{"renamenx", "copy", "move"}
 )
 
@@ -56,14 +56,15 @@ var emptyRootFor = map[string]string{
 	"json.arrinsert": "[]",
 }
 
-// reconcile takes a replayed command that has changed nothing, and its error. If an emptied document explains that, it
-// deletes or restores the key as the origin had it. It reports whether the command should run again.
+// reconcile is called after a replayed command has changed nothing; err is its error, if any. Servers disagree on
+// whether an emptied JSON document keeps its key. If that explains the outcome, reconcile deletes or restores the key
+// to match the server that first ran the command. It reports whether the command should run again.
 func reconcile(c *command.Ctx, err error) (again bool) {
 	name := c.Spec.Name
 	switch {
 	case !c.Spec.Is(command.Write) || len(c.Keys) == 0:
 		return false
-	case c.Origin == command.FromScript: // a script can be propagated whole, with calls that did nothing there either
+	case c.Origin == command.FromScript: // a script propagated whole may contain calls that were no-ops originally too
 		return false
 	case c.Spec.Categories&command.CatJSON != 0:
 		return reconcileJSON(c, err)
@@ -77,7 +78,8 @@ func reconcile(c *command.Ctx, err error) (again bool) {
 	return false
 }
 
-// reconcileJSON is reconcile for the commands of this package. Only they can also show that the origin has kept a key.
+// reconcileJSON is called after a replayed JSON command has changed nothing. It deletes an emptied document that the
+// originating server has dropped, or restores one that it has kept. It reports whether the command should run again.
 func reconcileJSON(c *command.Ctx, err error) (again bool) {
 	// JSON.SET of the root does nothing only because of NX or XX.
 	unmetCondition := err == nil && c.Spec.Name == "json.set" && isRoot(c.Arg(2))

@@ -51,7 +51,7 @@ func TestEmptyingARootPropagatesWhatHappened(t *testing.T) {
 			t.Errorf("the effects are %q, want %q", got, c.effect)
 		}
 		if got := c.rig.Line("exists k"); got != c.exists {
-			t.Errorf("after %s, EXISTS gives %q", c.effect, got)
+			t.Errorf("after %s, EXISTS = %q, want %q", c.effect, got, c.exists)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestMoveCorrectsTheGuessInItsDestination(t *testing.T) {
 
 	r.Select(0)
 	if got := r.Ask(t, "get", "k").Text; got != "text" {
-		t.Errorf("got %q", got)
+		t.Errorf("GET k = %q, want text", got)
 	}
 }
 
@@ -102,7 +102,7 @@ func TestOnlyEvidenceChangesAKey(t *testing.T) {
 	r.Line("json.set empty $ {}")
 	r.Line("json.set full $ [1]")
 
-	r.Line("get empty")               // is no write
+	r.Line("get empty")               // not a write
 	r.Line("set empty text NONSENSE") // fails on any server
 	r.Line("persist empty")           // does not need the key to be gone
 	r.Line("setnx full text")
@@ -113,6 +113,6 @@ func TestOnlyEvidenceChangesAKey(t *testing.T) {
 	wantDocument(t, r, "empty", "{}")
 	wantDocument(t, r, "full", "[1]")
 	if got := r.Line("exists missing"); got != ":0\r\n" {
-		t.Errorf("EXISTS gives %q", got)
+		t.Errorf("EXISTS missing = %q, want 0", got)
 	}
 }

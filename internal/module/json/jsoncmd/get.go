@@ -21,7 +21,7 @@ import (
 
 // get answers JSON.GET key [INDENT text] [NEWLINE text] [SPACE text] [FORMAT format] [NOESCAPE] [path ...].
 func get(r *reader) error {
-	const usualPaths = 4 // so many stay on the stack
+	const usualPaths = 4 // up to this many paths need no heap allocation
 	paths, expand, err := parseGet(r.ctx, &r.printer.Style, make([][]byte, 0, usualPaths))
 	if err != nil {
 		return err

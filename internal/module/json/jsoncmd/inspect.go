@@ -26,7 +26,7 @@ func (r *reader) inspect(path []byte, wanted kindSet, describe format) (miss, er
 	return r.inspectWith(r.setPath, path, wanted, describe)
 }
 
-// inspectWith is inspect with another function that sets the path.
+// inspectWith is like inspect, but parses the path with setPath, so that the caller can allow projections.
 func (r *reader) inspectWith(setPath func([]byte) error, path []byte, wanted kindSet, describe format) (miss, error) {
 	m, err := r.tryInspect(setPath, path, wanted, describe)
 	if m != noMiss && r.forValkey() {
@@ -129,7 +129,7 @@ func objLen(r *reader) error {
 // objKeys answers JSON.OBJKEYS key [path].
 func objKeys(r *reader) error {
 	path, wanted := pathArg(r.ctx, 2), anObject
-	if !jsonpath.IsLegacy(path) && r.forValkey() { // another value has no keys, rather than null
+	if !jsonpath.IsLegacy(path) && r.forValkey() { // valkey-json gives a non-object an empty array, not null
 		wanted = anyKind
 	}
 	m, err := r.inspect(path, wanted, func(out *resp.Writer, object jsondoc.Value) {

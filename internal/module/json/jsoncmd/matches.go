@@ -13,7 +13,7 @@ import (
 type match struct {
 	value jsondoc.Value // valid until the first edit
 	place jsondoc.Place
-	reply []byte // about its edit; nil unless the match is a target
+	reply []byte // encoded reply for this match; nil unless it is a target
 }
 
 // contains reports whether other is m or lies inside it.
@@ -24,13 +24,13 @@ func (m *match) contains(other *match) bool {
 // parent is the place of the container that holds m, which must not be the root.
 func (m *match) parent() jsondoc.Place { return m.place[:len(m.place)-1] }
 
-// position is that of m in its parent.
+// position returns the index of m in its parent container.
 func (m *match) position() int { return int(m.place[len(m.place)-1]) }
 
 // matchList holds all matches of a path, in the order of the reply.
 type matchList struct {
 	all    []match
-	places jsondoc.Place // the memory of their places
+	places jsondoc.Place // backing array for the place of each match
 }
 
 // collect fills l with the matches of p. If there are many, it first counts them, and charges the budget of f before it
@@ -71,7 +71,7 @@ func (l *matchList) collectUpTo(
 		if count <= limit {
 			start := len(l.places)
 			l.places = append(l.places, f.Place()...)
-			place := slices.Clip(l.places[start:]) // Editor.Merge appends to it
+			place := slices.Clip(l.places[start:]) // clipped because Editor.Merge appends to the place
 			l.all = append(l.all, match{value: v, place: place})
 		}
 		return true

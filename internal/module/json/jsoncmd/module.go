@@ -43,7 +43,8 @@ var settingMaxDocumentSize = config.Define(config.Row{
 	Name: "json.max-document-size", Kind: config.Size(0, math.MaxInt64), Default: "0", Flags: config.Hidden,
 })
 
-// settingMaxDepth comes from that module too. It can only lower jsondoc.MaxDepth.
+// settingMaxDepth limits the nesting depth of documents. It has the name that Valkey's JSON module gives it, and can
+// only lower jsondoc.MaxDepth.
 var settingMaxDepth = config.Define(config.Row{
 	Name: "json.max-path-limit", Kind: config.Integer(0, math.MaxInt32), Default: "128", Flags: config.Hidden,
 })

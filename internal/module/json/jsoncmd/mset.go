@@ -93,7 +93,7 @@ type changes struct {
 	size       int64 // bytes that are added at most
 }
 
-// add takes the assignment that w has just planned.
+// add records the effects of the assignment that w has just planned.
 func (c *changes) add(w *writer, a *assignment, todo action) {
 	switch todo {
 	case newDocument, replaceRoot:
@@ -132,7 +132,7 @@ func (w *writer) dryRun() error {
 	}
 
 	for i, key := range w.ctx.Keys {
-		if uses[string(key.B)] == 1 { // its check has been exact
+		if uses[string(key.B)] == 1 { // checkAssignments has fully checked a key that occurs once
 			continue
 		}
 		a := w.assignment(i)

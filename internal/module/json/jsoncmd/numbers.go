@@ -78,14 +78,14 @@ func (op *arithmetic) run(w *writer) error {
 		return errNoMatch(w.path.String(), aNumber)
 	}
 
-	var last *match // in the order of the path
+	var last *match // the last target in match order, before compute sorts them
 	if len(w.targets) > 0 {
 		last = w.targets[len(w.targets)-1]
 		if err := op.compute(w); err != nil {
 			return err
 		}
 	}
-	const bytesPerResult = 32 // as a value, and as text
+	const bytesPerResult = 32 // covers the packed value and its text
 	if b := w.meter.budget; !b.Take(bytesPerResult * len(w.matches.all)) {
 		return b.Err()
 	}
@@ -169,12 +169,13 @@ func (op *arithmetic) result(w *writer, m *match, operand jsondoc.Value) (jsondo
 	return op.floatResult(w, m, operand)
 }
 
-// floatResult is result for floats. One that FPHA has rounded keeps its format, as long as the result fits.
+// floatResult computes the new value of one target in floating point. A number that FPHA has rounded keeps its
+// precision, as long as the result fits.
 func (op *arithmetic) floatResult(w *writer, m *match, operand jsondoc.Value) (jsondoc.Value, error) {
 	v := m.value
 	f := op.floats(v.Float(), operand.Float())
 	switch {
-	case math.IsInf(f, 0) && !v.IsInteger() && w.isElement(m): // Redis has other words for arrays of floats
+	case math.IsInf(f, 0) && !v.IsInteger() && w.isElement(m): // Redis has a different error in float arrays
 		return v, errOverflow
 	case math.IsInf(f, 0) || math.IsNaN(f):
 		return v, errNotFinite
@@ -202,7 +203,7 @@ func writeNumbers(out *resp.Writer, matches []match) {
 
 func appendNumber(dst []byte, v jsondoc.Value) []byte { return v.AppendText(dst) }
 
-// writeNumbersAsText writes the same array as a string of JSON text.
+// writeNumbersAsText writes the matches as a JSON array in one bulk string, with null for non-numbers.
 func writeNumbersAsText(out *resp.Writer, matches []match, spell func([]byte, jsondoc.Value) []byte) {
 	mark := out.Mark()
 	out.Raw("[")

@@ -16,7 +16,7 @@ import (
 
 // node is a value with an identity. An edit of one node cannot move another, so the model needs no order of edits.
 type node struct {
-	scalar   any // unless it is a container
+	scalar   any // unused for a container
 	elements []*node
 	members  map[string]*node
 	deleted  bool

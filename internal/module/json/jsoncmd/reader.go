@@ -12,8 +12,8 @@ import (
 // besides the reply.
 type reader struct {
 	call
-	root    jsondoc.Value // of the current document
-	size    int           // of that document, in bytes
+	root    jsondoc.Value // root value of the current document
+	size    int           // size of the current document in bytes
 	printer jsondoc.Printer
 	first   jsondoc.Value // the result of findFirst
 }

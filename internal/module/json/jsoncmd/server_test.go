@@ -28,7 +28,7 @@ func TestJSONTracking(t *testing.T) {
 		})
 		c.MustDo("JSON.GET", "k")
 		if len(c.Pushes) != want {
-			t.Errorf("%d invalidations after %s", len(c.Pushes), line)
+			t.Errorf("%d invalidations after %s, want %d", len(c.Pushes), line, want)
 		}
 	}
 }
@@ -44,7 +44,7 @@ func largeJSON() string {
 	return `{"n":0,"users":` + users + `,"old":[1,` + users + `,2],"text":` + text + "}"
 }
 
-// The base file must hold the document as it was at the cut, or the writes after it would count twice.
+// The base file must hold the document as it was at the start of the snapshot, or later writes would count twice.
 func TestJSONRewriteUnderWrites(t *testing.T) {
 	settings := []string{"--aof-use-rdb-preamble no", "--rdbcompression yes"}
 	if testkit.All() {
@@ -147,7 +147,7 @@ func TestRoundedArraysTakeLessMemory(t *testing.T) {
 	full := size("FP64")
 	for format, percent := range map[string]int64{"FP32": 62, "FP16": 40, "BF16": 40} {
 		if got := size(format); got > full*percent/100 {
-			t.Errorf("%s takes %d bytes, and FP64 %d", format, got, full)
+			t.Errorf("%s takes %d bytes, want at most %d%% of FP64's %d", format, got, percent, full)
 		}
 	}
 }
@@ -167,7 +167,7 @@ func TestInteropJSONFilesGoBothWays(t *testing.T) {
 		to.Kill9()
 		to.Restart()
 		if got := to.Do("JSON.MGET", "k", "small", ".").Texts(); !slices.Equal(got, []string{want, "7"}) {
-			t.Fatalf("loaded %.80q", got)
+			t.Fatalf("loaded %.80q, want %.80q and 7", got, want)
 		}
 		from = to
 	}
@@ -219,7 +219,7 @@ func TestWhatAnIndexSees(t *testing.T) {
 	for _, query := range []string{"@g:{yes}", "@x:[2048 2048]", "@v:[VECTOR_RANGE 0.000001 $v]"} {
 		reply := c.MustDo("FT.SEARCH", "i", query, "NOCONTENT", "PARAMS", "2", "v", rounded, "DIALECT", "2")
 		if got := testkit.Show(reply); got != `*[:1 "k"]` {
-			t.Errorf("%s: %s", query, got)
+			t.Errorf("%s: got %s, want only the key k", query, got)
 		}
 	}
 }

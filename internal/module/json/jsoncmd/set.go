@@ -12,7 +12,7 @@ import (
 // assignment is one key, path and value of JSON.SET, JSON.MSET or JSON.MERGE. It is first planned, which can fail and
 // changes nothing, and then applied.
 type assignment struct {
-	key    int // its number among the command's keys
+	key    int // index into the command's keys
 	path   []byte
 	value  jsondoc.Value
 	nx, xx bool
@@ -132,7 +132,7 @@ func (a *assignment) checkWholeSize(w *writer) error {
 	return nil
 }
 
-// planChange is plan for the current document.
+// planChange finds the targets in the open document, checks the limits, and returns the action to take.
 func (a *assignment) planChange(w *writer) (action, error) {
 	// Setting the root needs no search for targets.
 	if isRoot(a.path) && !a.merge {
@@ -168,8 +168,7 @@ func (a *assignment) planChange(w *writer) (action, error) {
 	return changeTargets, w.checkLimits(added)
 }
 
-// planMember is planChange when no existing value is to change. The assignment can then only add a member to an
-// existing object.
+// planMember plans an assignment that changes no existing value. It can then only add a member to an existing object.
 func (a *assignment) planMember(w *writer) (action, error) {
 	parent, name, endsInName := w.path.CutName()
 	switch {

@@ -19,10 +19,11 @@ import (
 
 func (c *call) forValkey() bool { return module.ForValkey(c.ctx) }
 
-// resp2Commands have replies of their own in RESP3 with RedisJSON, but not with valkey-json.
+// resp2Commands lists the commands for which RedisJSON has a different reply in RESP3, while valkey-json keeps the
+// RESP2 form.
 var resp2Commands = []string{"json.numincrby", "json.nummultby", "json.numpowby", "json.resp", "json.type"}
 
-// The errors of valkey-json that several of RedisJSON turn into.
+// Errors of valkey-json that each replace several RedisJSON errors.
 const (
 	errValkeyNoKey    = command.ReplyError("NONEXISTENT Document key does not exist")
 	errValkeyNoPath   = command.ReplyError("NONEXISTENT JSON path does not exist")
@@ -68,7 +69,7 @@ func valkeyError(err error) error {
 		return errValkeyNoPath
 	case strings.Contains(text, "recursion limit exceeded at line"):
 		return errValkeyTooDeep
-	case strings.HasPrefix(text, "WRONGTYPE"): // it may quote anything
+	case strings.HasPrefix(text, "WRONGTYPE"): // the error may quote user input that matches the next case
 		return err
 	case strings.Contains(text, " at line "):
 		return command.ReplyError("SYNTAXERR Failed to parse JSON string: " + strings.TrimPrefix(text, withCode))
@@ -76,7 +77,8 @@ func valkeyError(err error) error {
 	return err
 }
 
-// valkeyError also tells a legacy path without a match from one whose matches have other kinds.
+// valkeyError translates an error to valkey-json's wording. It distinguishes a legacy path without a match from one
+// whose matches have the wrong kind.
 func (w *writer) valkeyError(err error) error {
 	if strings.HasPrefix(err.Error(), noMatchStart) && len(w.matches.all) > 0 {
 		return errValkeyWrongKind(w.wanted)
@@ -84,8 +86,8 @@ func (w *writer) valkeyError(err error) error {
 	return valkeyError(err)
 }
 
-// answerForValkey replies after a miss. A legacy path describes its first match of the wanted kinds, whatever comes
-// before that.
+// answerForValkey replies as valkey-json does to a missing key, a missing path or a value of the wrong kind. For a
+// legacy path, valkey-json skips ahead to the first match of a wanted kind.
 func (r *reader) answerForValkey(m miss, wanted kindSet, describe format) error {
 	name := r.ctx.Spec.Name
 	switch {
@@ -118,7 +120,8 @@ func (w *writer) valkeyLegacyTarget() *match {
 	return w.targets[i]
 }
 
-// replyNoParent answers an assignment that has done nothing although it has no condition.
+// replyNoParent answers an assignment without NX or XX that has stored nothing, because the new member's parent is
+// missing.
 func (w *writer) replyNoParent() error {
 	if w.forValkey() {
 		return errValkeyNoPath
@@ -132,7 +135,8 @@ func appendValkeyNumber(dst []byte, v jsondoc.Value) []byte {
 	return bytes.TrimSuffix(v.AppendText(dst), []byte(".0"))
 }
 
-// writeBracketedPairs is writeBracketed with an array for each member of an object.
+// writeBracketedPairs writes v in valkey-json's format of JSON.RESP. A container is an array that starts with its
+// opening bracket, and each object member is a [name, value] pair.
 func writeBracketedPairs(out *resp.Writer, v jsondoc.Value) {
 	switch v.Kind() {
 	case jsondoc.Array:

@@ -28,13 +28,13 @@ type writer struct {
 	checked bool // JSON.MSET has checked the sizes, and must not fail any more
 
 	doc     jsondoc.Doc      // the current document
-	record  keyspace.Mutable // of that document
+	record  keyspace.Mutable // keyspace record of the current document
 	editor  jsondoc.Editor
 	matches matchList
-	wanted  kindSet // of the targets
+	wanted  kindSet // the kinds of matches that become targets
 	targets targetList
 	values  []jsondoc.Value // the parsed arguments of a command that takes several values
-	replies resp.Writer     // about the targets, in the order of the edits
+	replies resp.Writer     // one reply per target, in the order of the edits
 }
 
 func (w *writer) hasSmallBuffers() bool {
@@ -44,7 +44,7 @@ func (w *writer) hasSmallBuffers() bool {
 // open makes key number i the current one. If it has no document, there is no current document.
 func (w *writer) open(i int) (found bool, err error) {
 	w.meter.useKey(i)
-	w.doc = jsondoc.Doc{} // the one before may have been freed
+	w.doc = jsondoc.Doc{} // the previous document may have been freed
 	found, err = w.ctx.Mutate(&w.record, w.ctx.Keys[i], json.Is)
 	if err != nil {
 		return false, errWrongType
@@ -66,7 +66,7 @@ func (w *writer) findTargets(path []byte, wanted kindSet) error {
 	return w.collect(&w.path, wanted)
 }
 
-// collect is findTargets for a parsed path.
+// collect finds the matches of a parsed path in the current document. Matches of the wanted kinds become the targets.
 func (w *writer) collect(path *jsonpath.Path, wanted kindSet) error {
 	err := w.matches.collect(&w.finder, path, w.doc.Root())
 	// A server propagates only writes that have changed something. So if a replayed one has no match here, it may come
@@ -170,7 +170,7 @@ func (w *writer) editEach(edit editFunc) error {
 	}
 	w.replies.Proto3 = w.out.Proto3
 
-	var only *match // about which a legacy path is told
+	var only *match // the single target whose reply a legacy path returns
 	if w.path.Legacy() {
 		only = w.legacyTarget()
 	}

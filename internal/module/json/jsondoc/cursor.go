@@ -6,7 +6,7 @@ import "iter"
 type Cursor struct {
 	container Value
 	run       []byte // the unread items of the current leaf; empty if the next leaf has to be found
-	next, end int    // numbers of items
+	next, end int    // index of the next item, and the total number of items
 }
 
 // Cursor returns a cursor that skips the first n items. For a scalar it is at its end.

@@ -13,7 +13,7 @@ import "sigrun/internal/sys/offheap"
 // has a [Snapshot].
 type Doc struct {
 	Heap *offheap.Heap
-	Ref  offheap.Ref // of the first block
+	Ref  offheap.Ref // the document's first block
 }
 
 // Offsets in a header.
@@ -136,14 +136,15 @@ func copyBlock(h *offheap.Heap, from offheap.Ref) offheap.Ref {
 // block up to the first.
 type DefragCursor []int
 
-// Defrag offers all blocks but the first to m, until m is spent. It starts at a cursor that it returned earlier, or at
-// the beginning for nil. The document may change between calls, but must not be frozen.
+// Defrag lets m relocate all blocks but the first, until m's budget is spent. It starts at a cursor that it returned
+// earlier, or at the beginning for nil. The document may change between calls, but must not be frozen.
 func (d Doc) Defrag(m *offheap.Mover, at DefragCursor) (next DefragCursor, done bool) {
 	next = moveLinks(m, d.rootLink(), at)
 	return next, next == nil
 }
 
-// moveLinks is Defrag for the blocks below a run. It returns nil when it has offered them all.
+// moveLinks lets m relocate the blocks that a run links to, recursively, starting at cursor at. It returns the cursor
+// to resume from, or nil when it is done.
 func moveLinks(m *offheap.Mover, run []byte, at DefragCursor) DefragCursor {
 	first := 0
 	if n := len(at); n > 0 {
@@ -179,7 +180,7 @@ type Snapshot struct {
 	// Root stays as it is until Release. Reading it needs no lock.
 	Root Value
 
-	header  []byte               // of the live document
+	header  []byte               // view of the live document's header
 	fresh   map[offheap.Ref]bool // blocks that only the live document uses
 	retired []offheap.Ref        // blocks that only the snapshot uses
 }

@@ -30,11 +30,11 @@ const (
 	tagTree
 	tagTable
 
-	// These have a size of 1 byte.
+	// These tags are followed by a 1-byte size field.
 	tagArray8
 	tagObject8
 
-	// These have a size of 4 bytes.
+	// These tags are followed by a 4-byte size field.
 	tagString32
 	tagArray32
 	tagObject32

@@ -192,7 +192,7 @@ func (r *trial) check() {
 func (r *trial) checkFlat(want string) {
 	flat, ok := r.editor.Doc.Root().AppendFlat([]byte("head"))
 	if !ok {
-		return // TestLongContainersAreNotFlat checks when
+		return // covered by TestLongContainersAreNotFlat
 	}
 	v := FromFlat(flat[len("head"):])
 	restored := new(Editor).New(r.heap, v)
@@ -206,7 +206,7 @@ func (r *trial) checkFlat(want string) {
 func TestLongContainersAreNotFlat(t *testing.T) {
 	for members, want := range map[int]bool{maxFlatItems / 2: true, maxFlatItems/2 + 1: false} {
 		if _, ok := largeObject(t, members).Doc.Root().AppendFlat(nil); ok != want {
-			t.Errorf("an object of %d members: %v", members, ok)
+			t.Errorf("AppendFlat of an object with %d members: ok = %v, want %v", members, ok, want)
 		}
 	}
 }
@@ -273,7 +273,8 @@ func TestEditsTouchFewBlocks(t *testing.T) {
 		e.Open(e.Doc)
 		edit()
 		if len(s.fresh) == 0 || len(s.fresh) > 24 || !s.Release(e.Doc.Heap, 24) {
-			t.Errorf("%s wrote %d blocks of a document of %d bytes", name, len(s.fresh), e.Doc.Size())
+			t.Errorf("%s wrote %d blocks of a %d-byte document, want 1 to 24 written and at most 24 retired",
+				name, len(s.fresh), e.Doc.Size())
 		}
 	}
 }
@@ -293,7 +294,7 @@ func TestLargeObjectShrinks(t *testing.T) {
 		e.RemoveMember(nil, at)
 	}
 	if size := e.Doc.Size(); size > splitSize {
-		t.Errorf("ten members take %d bytes", size)
+		t.Errorf("ten members take %d bytes, want at most %d", size, splitSize)
 	}
 }
 
@@ -364,6 +365,6 @@ func TestDefragVisitsEveryBlock(t *testing.T) {
 	}
 	// Each call offers the blocks on the way to its cursor again.
 	if extra := m.Moved + m.Stayed - whole.Moved - whole.Stayed; calls < 10 || extra < 0 || extra > 4*calls {
-		t.Errorf("%d calls offered %d blocks more than one call", calls, extra)
+		t.Errorf("%d calls visited %d extra blocks, want at least 10 calls and 0 to 4 extra each", calls, extra)
 	}
 }

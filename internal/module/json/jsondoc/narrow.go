@@ -27,11 +27,12 @@ const (
 	FP64                       // binary64, which only changes integers
 )
 
-// markEnd is the last byte of each mark. Usual text has no carriage return right before a number.
+// markEnd is the last byte of the white-space marks that record a narrow float's format in stored JSON. Ordinary JSON
+// has no carriage return right before a number.
 const markEnd = '\r'
 
 var precisions = [...]struct {
-	name     string // in the errors of RedisJSON
+	name     string // the format's name in RedisJSON's error messages
 	encoding vec.Type
 	mark     string
 }{
@@ -91,7 +92,8 @@ func (p *Parser) roundedNumber() bool {
 	return true
 }
 
-// markedNumber parses the number at pos, which may follow a mark. A mark never changes a value.
+// markedNumber parses the number at pos, and restores its narrow format if a white-space mark precedes it. It ignores a
+// mark that would change the value.
 func (p *Parser) markedNumber() bool {
 	before, start := p.text[:p.pos], len(p.out)
 	if !p.number() {
@@ -140,13 +142,13 @@ func (v Value) appendNarrow(dst []byte, n notation) []byte {
 // shortestHalf returns the number with the fewest decimals that a format of 16 bits rounds to f.
 func (p Precision) shortestHalf(f float64) float64 {
 	const (
-		maxDigits       = 5  // they identify each such number
-		maxExactPower10 = 22 // in a float64
+		maxDigits       = 5  // significant digits that identify any 16-bit float
+		maxExactPower10 = 22 // 1e22 is the largest power of 10 that is exact in a float64
 	)
 	if f == math.Trunc(f) {
 		return f
 	}
-	firstDigit := -int(math.Floor(math.Log10(math.Abs(f)))) // counted in decimals
+	firstDigit := -int(math.Floor(math.Log10(math.Abs(f)))) // decimal place of the first significant digit
 	for decimals := max(firstDigit, 1); decimals < firstDigit+maxDigits; decimals++ {
 		scale := math.Pow10(decimals)
 		candidate := math.Round(f*scale) / scale

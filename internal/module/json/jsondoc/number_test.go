@@ -19,7 +19,7 @@ func TestNumbersCompareExactly(t *testing.T) {
 			x, _ := new(big.Rat).SetString(a)
 			y, _ := new(big.Rat).SetString(b)
 			if got := mustParse(t, a).CompareNumber(mustParse(t, b)); got != x.Cmp(y) {
-				t.Errorf("%s against %s: %d", a, b, got)
+				t.Errorf("CompareNumber(%s, %s) = %d, want %d", a, b, got, x.Cmp(y))
 			}
 		}
 	}
@@ -44,13 +44,13 @@ func checkNarrow(t *testing.T, format Precision, f float64) {
 
 	loaded := mustParse(t, string(array.AppendStored(nil))).Child(0)
 	if loaded.Precision() != format || math.Float64bits(loaded.Float()) != math.Float64bits(f) {
-		t.Fatalf("%v of format %d is stored as %q", f, format, array.AppendStored(nil))
+		t.Fatalf("%v of format %d is stored as %q, which does not round-trip", f, format, array.AppendStored(nil))
 	}
 
 	text := string(array.AppendText(nil))
 	shown := mustParse(t, text).Child(0).Float()
 	if format.round(shown) != f || printInParts(array) != text {
-		t.Fatalf("%v of format %d is shown as %s", f, format, text)
+		t.Fatalf("%v of format %d is shown as %s, want text that round-trips, also in parts", f, format, text)
 	}
 	mantissa, _, _ := strings.Cut(strconv.FormatFloat(math.Abs(shown), 'e', -1, 64), "e")
 	if decimals := len(mantissa) - len("1."); decimals > 0 && f != math.Trunc(f) {
@@ -65,6 +65,6 @@ func TestMarksChangeNoValue(t *testing.T) {
 	mark := precisions[FP16].mark
 	array := mustParse(t, "["+mark+"0.1,"+mark+"1,"+mark+"1e9,\r0.300048828125]")
 	if got := string(array.AppendStored(nil)); got != "[0.1,1,1000000000.0,0.300048828125]" {
-		t.Errorf("got %q", got)
+		t.Errorf("AppendStored = %q, want the original values without marks", got)
 	}
 }

@@ -51,10 +51,10 @@ type Parser struct {
 	out []byte // the items of all values since the last Reset
 
 	text []byte
-	pos  int // in text
+	pos  int // offset of the next byte in text
 	err  error
 
-	hashes    []uint64 // of the names in the objects that are open, to detect duplicates
+	hashes    []uint64 // hashes of the member names in all open objects, to detect duplicates
 	unescaped []byte   // the content of the current string, if it has escapes
 }
 
@@ -147,7 +147,7 @@ func (p *Parser) Array(elements []Value) Value {
 	return Value{p.added(out).item, space}
 }
 
-// added takes p.out with one more item, and returns that item.
+// added sets p.out to out, which is p.out with one item appended, and returns that item.
 func (p *Parser) added(out []byte) Value {
 	v := Value{item: out[len(p.out):]}
 	p.out = out
@@ -236,7 +236,7 @@ type containerSyntax struct {
 	kind Kind
 	end  byte
 
-	// These are for errors.
+	// Phrases for error messages.
 	construct string
 	expected  string
 }

@@ -36,7 +36,8 @@ func FuzzParse(f *testing.F) {
 		printed := v.AppendText(nil)
 		sameValue := json.Unmarshal(printed, &got) == nil && reflect.DeepEqual(got, want)
 		if !valid || !sameValue || printInParts(v) != string(printed) {
-			t.Fatalf("valid: %v; printed as %s", valid, printed)
+			t.Fatalf("printed as %s; valid = %v, same value = %v; want both, and the same text in parts",
+				printed, valid, sameValue)
 		}
 		if members, ok := want.(map[string]any); ok && len(members) != v.Len() {
 			t.Fatalf("%d members, want %d", v.Len(), len(members))
@@ -53,7 +54,7 @@ func TestFloatsAreExact(t *testing.T) {
 		}
 		want, _ := strconv.ParseFloat(text, 64)
 		if v := mustParse(t, string(mustParse(t, text).AppendText(nil))); v.Kind() != Float || v.Float() != want {
-			t.Fatalf("%s became %s", text, v.AppendText(nil))
+			t.Fatalf("%s became %s, want the float %v", text, v.AppendText(nil), want)
 		}
 	}
 }
@@ -63,7 +64,7 @@ func TestDepthIsLimited(t *testing.T) {
 		for _, depth := range []int{p.DepthLimit(), p.DepthLimit() + 1} {
 			v, err := p.Parse([]byte(strings.Repeat("[", depth) + strings.Repeat("]", depth)))
 			if (err == nil) != (depth == p.DepthLimit()) || err == nil && v.Depth() != depth {
-				t.Errorf("depth %d: %v", depth, err)
+				t.Errorf("depth %d: err = %v, want that Depth up to %d and an error beyond", depth, err, p.DepthLimit())
 			}
 		}
 	}
@@ -74,7 +75,7 @@ func TestNamesRepeatOnlyAtTheDepthOfCommands(t *testing.T) {
 	for depth, want := range map[int]bool{MaxDepth: true, MaxDepth + 1: false} {
 		text := strings.Repeat("[", depth) + `{"a":1,"a":2}` + strings.Repeat("]", depth)
 		if _, err := p.Parse([]byte(text)); (err == nil) != want {
-			t.Errorf("depth %d: %v", depth, err)
+			t.Errorf("depth %d: err = %v, want accepted = %v", depth, err, want)
 		}
 	}
 }

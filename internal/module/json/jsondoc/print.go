@@ -132,7 +132,7 @@ type Printer struct {
 	Style
 
 	notation notation
-	level    int      // of the whole value
+	level    int      // nesting level at which the root is indented
 	root     Value    // the whole value, until it is begun; then the zero Value
 	blob     []byte   // what is left of the long string that is being printed
 	open     []Cursor // the containers that are begun and not closed, outermost first
@@ -225,7 +225,7 @@ func (v Value) PrintedSize() int {
 	const (
 		frame         = 5 // quotes or brackets and a comma, or the type and line end of RESP
 		longestEscape = len(`\u0000`)
-		digitsPerByte = 3 // of a packed number
+		digitsPerByte = 3 // characters of text per byte of a packed number
 	)
 	switch v.Kind() {
 	case String:
@@ -245,7 +245,7 @@ func (v Value) PrintedSize() int {
 		}
 		return size
 	}
-	if v.Precision() != Unrounded { // in RESP it has as many digits as any float
+	if v.Precision() != Unrounded { // in RESP, a narrow float has as many digits as a float64
 		return frame + digitsPerByte*int(tags[tagFloat64].head)
 	}
 	return frame + digitsPerByte*len(v.item)

@@ -51,7 +51,8 @@ func (l link) seek(s *offheap.Space, key uint64) (rank int, rest []byte) {
 	return rank + i, run[i*keySize:]
 }
 
-// findInTable is Find for a table. It tries each member whose name has the same hash.
+// findInTable looks up a member in the index of a large object, and returns its value and position, or -1. It tries
+// each member whose name has the same hash.
 func (v Value) findInTable(name []byte) (Value, int) {
 	lowest := keyOf(name, 0)
 	keys := Value{v.index(), v.space}.Cursor(0)

@@ -50,7 +50,7 @@ func (l link) itemsFrom(s *offheap.Space, i int) []byte {
 type change struct {
 	from, to int
 	run      []byte // the new items
-	count    int    // of the new items
+	count    int    // number of new items
 }
 
 // growth is the number of items that c adds. It may be negative.

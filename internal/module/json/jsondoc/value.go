@@ -205,7 +205,7 @@ func (v Value) Find(name []byte) (Value, int) {
 	return Value{}, -1
 }
 
-// Member is Find without the position.
+// Member returns the value of the named member. It returns false if v has no such member or is not an Object.
 func (v Value) Member(name []byte) (Value, bool) {
 	member, i := v.Find(name)
 	return member, i >= 0
@@ -269,7 +269,7 @@ func (v Value) Equal(w Value) bool {
 		}
 		return true
 	case Object:
-		if v.inline() { // search in the one that has an index, if any
+		if v.inline() { // look names up in the object that has an index, if either does
 			v, w = w, v
 		}
 		for name, a := range w.Members() {

@@ -14,7 +14,7 @@ const (
 // The limit depends only on the paths and on the content of the document, not on how that is stored. So all servers
 // agree on when it is spent. The zero value is ready for use.
 type Allowance struct {
-	paths, steps int64 // evaluated and spent so far
+	paths, steps int64 // paths evaluated and steps spent so far
 	stepsPerPath int64 // 0 until the document is measured
 	spent        bool
 }

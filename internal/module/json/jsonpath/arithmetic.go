@@ -21,7 +21,7 @@ type operation struct {
 	bigInts func(z, x, y *big.Int) *big.Int
 }
 
-// arithmetic has the operators by their signs.
+// arithmetic maps each arithmetic operator to its function.
 var arithmetic = map[byte]*function{
 	'+': {call: operation{add[float64], add[int64], (*big.Int).Add}.call},
 	'-': {call: operation{subtract[float64], subtract[int64], (*big.Int).Sub}.call},
@@ -59,7 +59,7 @@ func (c *calculator) remainder(a, b result) result {
 	if !isNumber || !isAlsoNumber || y.Float() == 0 {
 		return result{}
 	}
-	// math.Mod takes a round for each bit of the quotient.
+	// math.Mod loops once for each bit of the quotient.
 	_, xBits := math.Frexp(x.Float())
 	_, yBits := math.Frexp(y.Float())
 	if !c.finder.spend(max(xBits-yBits, 0)) {

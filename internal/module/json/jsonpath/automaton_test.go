@@ -30,7 +30,7 @@ func FuzzAutomatonAgreesWithRegexp(f *testing.F) {
 		}
 		for _, s := range []string{text, "x" + text, text} { // nothing may be left from the text before
 			if got := a.Match([]byte(s), func(int) bool { return true }); got != re.MatchString(s) {
-				t.Fatalf("%q in %q: got %v", pattern, s, got)
+				t.Fatalf("%q in %q: Match = %v, want %v", pattern, s, got, !got)
 			}
 		}
 	})
@@ -48,7 +48,7 @@ func TestUsualPatternsCostAFewPasses(t *testing.T) {
 			return true
 		})
 		if !matched || steps > 3*len(text) {
-			t.Errorf("%s: matched %v in %d steps for %d bytes", pattern, matched, steps, len(text))
+			t.Errorf("%s: Match = %v in %d steps, want true in at most %d", pattern, matched, steps, 3*len(text))
 		}
 	}
 }
@@ -61,6 +61,6 @@ func TestMatchStopsWhenItIsNotPaid(t *testing.T) {
 		return false
 	})
 	if matched || bills != 1 {
-		t.Errorf("matched %v after %d bills", matched, bills)
+		t.Errorf("Match = %v after %d charges, want false after 1", matched, bills)
 	}
 }

@@ -12,11 +12,11 @@ type calculator struct {
 
 	values   []jsondoc.Value
 	computed jsondoc.Parser // the content of the values that are in neither the document nor the path
-	charged  int            // bytes, at least as many as both stacks hold
+	charged  int            // bytes charged to the budget; at least the size of both stacks
 }
 
-// keptAliveFactor is the memory for each computed byte. The buffer grows by a quarter at a time, and the values in it
-// keep its earlier arrays alive.
+// keptAliveFactor is how many bytes of memory are charged per byte of computed values. The buffer grows by a quarter at
+// a time, and existing values keep its earlier arrays alive.
 const keptAliveFactor = 6
 
 // reserve charges the budget before the stacks grow by one value, and by size bytes of content.
@@ -32,7 +32,7 @@ func (c *calculator) reserve(size int) bool {
 	if size <= c.charged {
 		return true
 	}
-	more := max(size-c.charged, c.charged/4, minCharge) // as the slices grow
+	more := max(size-c.charged, c.charged/4, minCharge) // charge in steps of a quarter, as the slices grow
 	c.charged += more
 	return f.checkGranted(f.Budget.Take(more))
 }

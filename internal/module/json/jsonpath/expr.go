@@ -12,7 +12,7 @@ const (
 	// These have a result.
 	literal exprKind = iota
 	query
-	call // of a function, or of an operator of arithmetic
+	call // a function call or an arithmetic operation
 
 	// These are true or false.
 	comparison
@@ -27,16 +27,17 @@ type expr struct {
 	left, right *expr // the operands or arguments; right is nil if there is only one
 
 	literal  []jsondoc.Value // one value
-	function *function       // of a call
-	operator *operator       // of a comparison
+	function *function       // set if kind is call
+	operator *operator       // set if kind is comparison
 
 	// These are for a query.
 	selectors []selector
-	fromRoot  bool // it starts with "$"
+	fromRoot  bool // the query starts with "$", not "@"
 	singular  bool
 }
 
-// isBoolean reports whether e, as a test, stands for its value. Any other operand tests that it has a result.
+// isBoolean reports whether e is a boolean literal or a call that returns a boolean. A filter tests the value of such
+// an expression; for any other operand, it tests whether there is a result.
 func (e *expr) isBoolean() bool {
 	if e.kind == literal {
 		return e.literal[0].Kind() == jsondoc.Bool
@@ -73,13 +74,13 @@ func (r result) value() (v jsondoc.Value, ok bool) {
 	return r.values[0], true
 }
 
-// ofKind is value for a value of one kind.
+// ofKind returns the only value of r, if it has the given kind.
 func (r result) ofKind(kind jsondoc.Kind) (v jsondoc.Value, ok bool) {
 	v, ok = r.value()
 	return v, ok && v.Kind() == kind
 }
 
-// number is value for a number.
+// number returns the only value of r, if it is a number.
 func (r result) number() (v jsondoc.Value, ok bool) {
 	v, ok = r.value()
 	return v, ok && v.Kind().IsNumber()
@@ -184,8 +185,8 @@ func (f *Finder) call(e *expr, current jsondoc.Value) result {
 	return e.function.call(&f.calculator, a, b)
 }
 
-// argument is evaluate for a function. A literal is charged by its size, because finding one of its elements takes a
-// scan. In a document, only short arrays do.
+// argument evaluates a function argument. A literal is charged by its size, because finding one of its elements takes a
+// linear scan. In a document, only short arrays need such a scan.
 func (f *Finder) argument(e *expr, current jsondoc.Value) result {
 	if e.kind == literal {
 		f.spend(e.literal[0].Size() / bytesPerCompare)

@@ -153,7 +153,7 @@ func TestMalformedPathsAreErrors(t *testing.T) {
 	for _, path := range malformed {
 		got, err := results(t, stock, path)
 		if _, isSyntax := errors.AsType[*SyntaxError](err); !isSyntax {
-			t.Errorf("%s: got %s, %v", path, got, err)
+			t.Errorf("%s: got %s, %v; want a SyntaxError", path, got, err)
 		}
 	}
 }
@@ -171,7 +171,7 @@ func TestHostileExpressionsAreRefused(t *testing.T) {
 		"count($" + strings.Repeat("[0,0,0,0]", 10) + ")",
 	} {
 		if _, err := results(t, `[[[[[[[[[[1]]]]]]]]],"a"]`, path); !errors.Is(err, ErrTooComplex) {
-			t.Errorf("%.30s: %v", path, err)
+			t.Errorf("%.30s: err = %v, want ErrTooComplex", path, err)
 		}
 	}
 }
@@ -191,7 +191,7 @@ func TestExpressionsAreCharged(t *testing.T) {
 		testkit.NoError(t, p.Reset([]byte(path)))
 		f := Finder{Budget: budget.Steps(900)}
 		if err := f.Each(&p, root, func(jsondoc.Value) bool { return true }); !errors.Is(err, budget.ErrWork) {
-			t.Errorf("%s: %v", path, err)
+			t.Errorf("%s: err = %v, want ErrWork", path, err)
 		}
 	}
 }
@@ -207,7 +207,7 @@ func TestOnlyStandardDotsExcludeTheCarriageReturn(t *testing.T) {
 		`$[?@ =~ "a."]`:             true,
 	} {
 		if got, err := results(t, `["a\r"]`, path); (got != "") != want || err != nil {
-			t.Errorf("%s: got %s, %v", path, got, err)
+			t.Errorf("%s: got %s, %v; want match = %v", path, got, err, want)
 		}
 	}
 }
@@ -215,20 +215,20 @@ func TestOnlyStandardDotsExcludeTheCarriageReturn(t *testing.T) {
 func TestPathsOfIndexes(t *testing.T) {
 	for text, want := range map[string]string{"$g": "$.g", "$g.h[0]": "$.g.h[0]", "$": "$", "$['$g']": "$['$g']"} {
 		if p, err := Parse([]byte(text)); err != nil || p.String() != want {
-			t.Errorf("%s: got %v, %v", text, p, err)
+			t.Errorf("Parse(%s) = %v, %v; want %s", text, p, err, want)
 		}
 	}
 	if _, err := Parse([]byte("$.a.length()")); !errors.Is(err, ErrProjection) {
-		t.Errorf("a projection gives %v", err)
+		t.Errorf("Parse of a projection: err = %v, want ErrProjection", err)
 	}
 }
 
 func TestInvalidPatternsAreErrorsUnlessTheRFCForbidsIt(t *testing.T) {
 	if got, err := results(t, `["a"]`, `$[?!(@ =~ "(?x)a")]`); !errors.Is(err, ErrPattern) {
-		t.Errorf("=~ gives %s, %v", got, err)
+		t.Errorf("=~ gives %s, %v; want ErrPattern", got, err)
 	}
 	if got, err := results(t, `["a"]`, `$[?!search(@, "(?x)a")]`); got != `"a"` || err != nil {
-		t.Errorf("search gives %s, %v", got, err)
+		t.Errorf("search gives %s, %v; want \"a\" and no error", got, err)
 	}
 }
 
@@ -245,7 +245,7 @@ func TestRangesThatIgnoreCaseAreChargedByTheirWidth(t *testing.T) {
 		testkit.NoError(t, p.Reset([]byte(`$[?@=~"`+pattern+`"]`)))
 		f := Finder{Budget: budget.Steps(20_000)}
 		if err := f.Each(&p, root, func(jsondoc.Value) bool { return true }); !errors.Is(err, wantErr) {
-			t.Errorf("%s: %v", pattern, err)
+			t.Errorf("%s: err = %v, want %v", pattern, err, wantErr)
 		}
 	}
 }
@@ -264,7 +264,7 @@ func TestComputedValuesAreChargedForWhatTheyKeepAlive(t *testing.T) {
 		runtime.GC()
 		runtime.ReadMemStats(&during)
 		if alive := int(during.HeapAlloc) - int(before.HeapAlloc); alive > f.calculator.charged {
-			t.Errorf("%d bytes are alive, and %d charged", alive, f.calculator.charged)
+			t.Errorf("%d bytes are alive, want at most the %d charged", alive, f.calculator.charged)
 		}
 		return true
 	}))

@@ -20,20 +20,20 @@ type Finder struct {
 	OldRules bool
 
 	root       jsondoc.Value
-	place      jsondoc.Place // of the current value
-	skipPlaces bool          // nobody will ask for place
+	place      jsondoc.Place // path from the root to the current value
+	skipPlaces bool          // do not track place, because the caller does not need it
 	err        error
 
 	// See limits.go.
-	freeSteps       int        // left before an evaluation outside of a command gets a Budget
-	allowance       *Allowance // unless nil, it pays for the work in place of Budget
-	found, maxFound int        // matches; the limit is 0 until it matters
-	levels          int        // of recursion
+	freeSteps       int        // steps left before an evaluation outside of a command gets a Budget
+	allowance       *Allowance // if not nil, work is charged here instead of to Budget
+	found, maxFound int        // matches so far, and their limit (0 until computed)
+	levels          int        // current recursion depth
 
 	calculator calculator
 
-	patterns     map[patternKey]*automaton.NFA // nil for an invalid pattern
-	patternBytes int                           // taken from the budget
+	patterns     map[patternKey]*automaton.NFA // cache of compiled regexps; nil for an invalid one
+	patternBytes int                           // memory charged to the budget for patterns
 }
 
 // visitor gets a match, and returns false to end the evaluation.
@@ -88,7 +88,7 @@ func (f *Finder) walk(v jsondoc.Value, selectors []selector, visit visitor) bool
 	return f.apply(v, &selectors[0], selectors[1:], visit)
 }
 
-// apply goes on with the children of v that s selects.
+// apply evaluates the selectors in rest on each child of v that s selects.
 func (f *Finder) apply(v jsondoc.Value, s *selector, rest []selector, visit visitor) bool {
 	switch s.kind {
 	case union:
@@ -116,7 +116,7 @@ func (f *Finder) apply(v jsondoc.Value, s *selector, rest []selector, visit visi
 	return f.walkChild(child, i, rest, visit)
 }
 
-// walkChild is walk for child number i of the current value.
+// walkChild descends to child i of the current value and evaluates selectors on it.
 func (f *Finder) walkChild(child jsondoc.Value, i int, selectors []selector, visit visitor) bool {
 	if !f.skipPlaces {
 		f.place = append(f.place, int32(i))
@@ -151,7 +151,7 @@ func (f *Finder) child(v jsondoc.Value, s *selector) (jsondoc.Value, int) {
 	return v.Child(i), i
 }
 
-// member is Value.Find, and charges for it.
+// member returns the value and position of the named member of v, or position -1. It charges the budget for the lookup.
 func (f *Finder) member(v jsondoc.Value, name []byte) (jsondoc.Value, int) {
 	cost := len(name) / bytesPerLookup
 	if v.Kind() == jsondoc.Object {
@@ -172,7 +172,7 @@ func fromStart(i, n int) int {
 	return i
 }
 
-// selectChildren goes on with the children of v for which test holds, or with all if test is nil.
+// selectChildren evaluates rest on each child of v for which test holds, or on all if test is nil.
 func (f *Finder) selectChildren(v jsondoc.Value, test *expr, rest []selector, visit visitor) bool {
 	i := 0
 	for child := range v.Elements() {
@@ -188,7 +188,7 @@ func (f *Finder) selectChildren(v jsondoc.Value, test *expr, rest []selector, vi
 	return true
 }
 
-// selectSlice goes on with the elements that the slice s selects, if v is an array (RFC 9535, section 2.3.4.2).
+// selectSlice evaluates rest on each element that the slice s selects, if v is an array (RFC 9535, section 2.3.4.2).
 func (f *Finder) selectSlice(v jsondoc.Value, s *selector, rest []selector, visit visitor) bool {
 	if v.Kind() != jsondoc.Array || s.step == 0 {
 		return true
@@ -213,8 +213,8 @@ func (f *Finder) selectSlice(v jsondoc.Value, s *selector, rest []selector, visi
 	return true
 }
 
-// selectBackward is selectSlice for a negative step. Elements can only be read forward, and finding one takes a scan.
-// So it reads them in batches.
+// selectBackward evaluates rest on each element selected by s, a slice with a negative step. Elements can only be read
+// forward, and finding one takes a scan, so it reads them in batches.
 func (f *Finder) selectBackward(array jsondoc.Value, s *selector, rest []selector, visit visitor) bool {
 	const batchSize = 64
 	var batch [batchSize]jsondoc.Value

@@ -11,8 +11,8 @@ import (
 type function struct {
 	call       func(c *calculator, a, b result) result
 	arity      int
-	variadic   bool // it takes one or more arguments, and is applied to each in turn
-	takesQuery bool // its argument must not be a literal
+	variadic   bool // takes one or more arguments, and call is folded over them
+	takesQuery bool // the argument must not be a literal
 	result     resultType
 }
 
@@ -21,7 +21,7 @@ type resultType uint8
 
 const (
 	untyped     resultType = iota // a function of Redis, which may stand anywhere
-	valueType                     // has to be compared, and is no test
+	valueType                     // must be compared; not valid as a filter test by itself
 	logicalType                   // true or false
 )
 

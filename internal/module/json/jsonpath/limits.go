@@ -9,23 +9,23 @@ import "sigrun/internal/sys/budget"
 //   - Path.Each has baseSteps, and then a budget in proportion to the document.
 //   - An Allowance pays for several paths, in a way that is the same on every server.
 const (
-	// StepsPerByte is the work that each byte of a document justifies: a few passes over all of its values.
+	// StepsPerByte is the work budget granted per byte of a document: enough for a few passes over all of its values.
 	StepsPerByte = 8
-	// baseSteps is the work beyond that for an evaluation outside of a command.
+	// baseSteps is the fixed work budget of an evaluation outside of a command, on top of StepsPerByte.
 	baseSteps = 1 << 24
 
 	visitCost         = 3   // steps for applying one selector to one value
 	matchCost         = 4   // steps for a match; its depth is added, because callers keep the places of matches
 	bytesPerCompare   = 4   // bytes of values that are compared in one step
 	bytesPerLookup    = 64  // bytes of names and patterns that are hashed in one step
-	maxScannedMembers = 128 // a larger object has an index
+	maxScannedMembers = 128 // caps the cost of a lookup; larger objects have an index
 )
 
-// These limits on memory hold whatever the budget, because one long string justifies a lot of work.
+// These memory limits apply whatever the budget, because a single long string earns a document a large work budget.
 const (
 	baseMatches     = 1 << 19
 	matchesPerValue = 4       // further matches for each value in the document
-	maxLevels       = 1 << 15 // of recursion; each nested filter can descend from the root again
+	maxLevels       = 1 << 15 // recursion depth; each nested filter can descend from the root again
 	maxComputed     = 1 << 29 // bytes of the values that expressions hold at once
 )
 
@@ -49,7 +49,7 @@ func (f *Finder) spend(n int) bool {
 	return f.checkGranted(f.Budget.Work(n))
 }
 
-// checkGranted takes the answer of the budget to a charge.
+// checkGranted records the budget's error if a charge was refused. It reports whether the evaluation may go on.
 func (f *Finder) checkGranted(granted bool) bool {
 	if !granted {
 		f.err = f.Budget.Err()

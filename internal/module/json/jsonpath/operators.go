@@ -13,7 +13,7 @@ import (
 type operator struct {
 	token string
 	holds relation
-	// reflexive makes it hold if both sides are Nothing (RFC 9535, section 2.3.5.2.2).
+	// reflexive makes the comparison true if both sides are Nothing (RFC 9535, section 2.3.5.2.2).
 	reflexive bool
 	// negated inverts the outcome. So "!=" is true if no value on the left equals one on the right.
 	negated bool

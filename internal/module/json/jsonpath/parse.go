@@ -11,14 +11,14 @@ var ErrTooComplex = errors.New("the path is too complex")
 
 const (
 	maxParts   = 1 << 14 // selectors, operands, negations and calls
-	maxNesting = 128     // of filters, parentheses and calls
+	maxNesting = 128     // nesting depth of filters, parentheses and calls
 )
 
 // parser parses by recursive descent, with a method for each rule of the grammar in the package comment. This file has
 // the queries, and parse_expr.go the expressions.
 type parser struct {
 	scanner
-	parts, nesting int // so far, to enforce the limits
+	parts, nesting int // counters for maxParts and maxNesting
 }
 
 func (p *parser) countPart() {
@@ -44,7 +44,7 @@ func (p *parser) path(dst []selector) (_ []selector, projection *expr) {
 	if p.pos < len(p.text) {
 		p.fail(wantEnd)
 	}
-	if e.kind == query { // in parentheses
+	if e.kind == query { // a plain query in parentheses is not a projection
 		return e.selectors, nil
 	}
 	return dst, e

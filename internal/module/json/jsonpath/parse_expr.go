@@ -94,7 +94,7 @@ func (p *parser) product() *expr {
 	return e
 }
 
-// The factors that stand for a sign.
+// signs maps unary plus and minus to the factors 1 and -1.
 var signs = map[byte]*expr{
 	'+': newLiteral(new(jsondoc.Parser).Int(1)),
 	'-': newLiteral(new(jsondoc.Parser).Int(-1)),
@@ -110,7 +110,7 @@ func (p *parser) signed() *expr {
 	return p.newCall(arithmetic['*'], signs[sign], p.methods(p.primary()))
 }
 
-// methods parses the calls that follow their first argument.
+// methods parses method-style calls on e, such as .length(), or the ~ operator.
 func (p *parser) methods(e *expr) *expr {
 	if p.take("~") {
 		return p.newCall(functions["keys"], e, nil)

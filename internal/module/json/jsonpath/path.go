@@ -51,10 +51,10 @@ var ErrProjection = errors.New("computed/projection expressions are only support
 
 // Path is a parsed path. Any number of goroutines may evaluate it at once.
 type Path struct {
-	source     []byte // as it was written; empty after an error
-	text       []byte // as a JSONPath
+	source     []byte // the path as the client wrote it; empty after an error
+	text       []byte // the path in JSONPath syntax
 	legacy     bool
-	selectors  []selector // of a query
+	selectors  []selector // the steps of a query; unused for a projection
 	projection *expr      // nil for a query
 }
 
@@ -73,10 +73,10 @@ const (
 type selector struct {
 	kind      selectorKind
 	name      []byte
-	index     int        // of an element, or of the start of a slice; it may count from the end
-	end, step int        // of a slice
-	choices   []selector // of a union
-	test      *expr      // of a filter
+	index     int        // element index or slice start; negative counts from the end
+	end, step int        // set if kind is slice
+	choices   []selector // the selectors in a union
+	test      *expr      // the condition of a filter
 }
 
 // IsLegacy reports whether text starts like a legacy path. A name such as "$a" or "-$a" is one too.
@@ -134,8 +134,8 @@ func (p *Path) Reset(text []byte) error {
 	return err
 }
 
-// ResetOld is Reset for a path that another server has accepted. As in RedisJSON 2.8, a bare name may end in a tilde,
-// and any operand is a test that holds if it has a result.
+// ResetOld parses text into p with the syntax of RedisJSON 2.8, for a path that another server has accepted. A bare
+// name may end in a tilde, and any operand is a test that holds if it has a result.
 func (p *Path) ResetOld(text []byte) error {
 	p.source = p.source[:0] // Reset must not reuse the result
 	return p.parse(text, true)
@@ -204,7 +204,8 @@ func (p *Path) Each(root jsondoc.Value, visit func(jsondoc.Value) bool) error {
 // finders serves the callers that have no Finder of their own.
 var finders = sync.Pool{New: func() any { return &Finder{skipPlaces: true} }}
 
-// each is Each with an allowance, which may be nil.
+// each calls visit for the matches of p, using a pooled Finder. It charges the work to a, or applies a default limit if
+// a is nil.
 func (p *Path) each(root jsondoc.Value, a *Allowance, visit func(jsondoc.Value) bool) error {
 	f := finders.Get().(*Finder)
 	f.Budget = nil

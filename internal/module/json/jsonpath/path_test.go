@@ -65,20 +65,21 @@ func FuzzPaths(f *testing.F) {
 		p, err := Parse(AppendName([]byte("$"), []byte(want)))
 		testkit.NoError(t, err)
 		if _, name, _ := p.CutName(); string(name) != want {
-			t.Errorf("the name reads back as %q", name)
+			t.Errorf("the name reads back as %q, want %q", name, want)
 		}
 		if p.Reset([]byte(text)) != nil {
 			return
 		}
 		finder := Finder{Budget: budget.Steps(1 << 20)}
 		matches := 0
-		_ = finder.Each(p, root, func(v jsondoc.Value) bool { // it may be too complex
+		_ = finder.Each(p, root, func(v jsondoc.Value) bool { // ErrTooComplex is acceptable
 			matches++
 			if p.IsProjection() {
 				_, err := (&jsondoc.Parser{Lenient: true}).Parse(v.AppendText(nil))
 				testkit.NoError(t, err)
 			} else if !root.At(finder.Place()).Equal(v) || matches > 1 && p.Static() {
-				t.Fatalf("match %d at %v is %s", matches, finder.Place(), v.AppendText(nil))
+				t.Fatalf("match %d is %s, want the value at %v, and at most one for a static path",
+					matches, v.AppendText(nil), finder.Place())
 			}
 			return true
 		})
@@ -93,7 +94,7 @@ func TestAllowanceIsSharedAndFinal(t *testing.T) {
 	testkit.NoError(t, err)
 	visit := func(jsondoc.Value) bool { return true }
 
-	// Each path brings its own passes along, so any number of usual ones is allowed.
+	// Each path adds to the allowance, so any number of ordinary paths fits.
 	var a Allowance
 	for a.steps < 2*sharedSteps {
 		testkit.NoError(t, a.Each(cheap, root, visit))
@@ -102,7 +103,7 @@ func TestAllowanceIsSharedAndFinal(t *testing.T) {
 
 	a = Allowance{}
 	if err := a.Each(costly, root, visit); !errors.Is(err, ErrTooComplex) {
-		t.Errorf("the costly path ends with %v", err)
+		t.Errorf("the costly path ends with %v, want ErrTooComplex", err)
 	}
 	if a.Each(cheap, root, visit) == nil || a.Err() == nil {
 		t.Error("a spent allowance has recovered")
@@ -114,7 +115,7 @@ func TestLimitsOfTheParser(t *testing.T) {
 		p.text = []byte("[?(@.a)]")
 		p.segments(nil)
 		if !errors.Is(p.err, ErrTooComplex) {
-			t.Errorf("got %v", p.err)
+			t.Errorf("err = %v, want ErrTooComplex", p.err)
 		}
 	}
 }
@@ -129,7 +130,7 @@ func TestEveryKindOfStepIsCharged(t *testing.T) {
 		f.calculator.finder = &f
 		f.walk(root, p.selectors, nil)
 		if f.err == nil {
-			t.Errorf("%s is free", text)
+			t.Errorf("%s did not exhaust the budget", text)
 		}
 	}
 }
@@ -138,17 +139,17 @@ func TestLongNamesAndRepetitionsAreCharged(t *testing.T) {
 	f := Finder{Budget: budget.Steps(4)}
 	f.member(document(t), make([]byte, 5*bytesPerLookup))
 	if f.err == nil {
-		t.Error("a long name is free")
+		t.Error("looking up a long name did not exhaust the budget")
 	}
 	f = Finder{}
 	var values jsondoc.Parser
 	text := values.String([]byte(strings.Repeat("a", 99)))
 	matches := func(pattern string) bool { return f.matches(text, values.String([]byte(pattern)), byOperator) }
-	matches("a{2}") // compiles it for free
+	matches("a{2}") // compile both patterns before the budget applies
 	matches("a{99}")
 	f.Budget = budget.Steps(20)
 	if !matches("a{2}") || matches("a{99}") || f.err == nil {
-		t.Errorf("the patterns end with %v", f.err)
+		t.Errorf("err = %v, want a{2} to match and a{99} to exhaust the budget", f.err)
 	}
 }
 
@@ -157,7 +158,7 @@ func TestPathsOutsideOfCommandsHaveALimit(t *testing.T) {
 	testkit.NoError(t, err)
 	f := Finder{freeSteps: 100}
 	if err := f.Each(p, document(t), func(jsondoc.Value) bool { return true }); !errors.Is(err, budget.ErrWork) {
-		t.Errorf("got %v", err)
+		t.Errorf("err = %v, want ErrWork", err)
 	}
 }
 
@@ -175,7 +176,7 @@ func TestMemoryIsLimitedWhateverTheBudget(t *testing.T) {
 	testkit.NoError(t, err)
 	for _, f := range []Finder{{levels: maxLevels - 1}, {levels: maxLevels - 1, Unlimited: true}} {
 		if err := f.Each(p, root, func(jsondoc.Value) bool { return true }); (err == nil) != f.Unlimited {
-			t.Errorf("unlimited %v: %v", f.Unlimited, err)
+			t.Errorf("Unlimited = %v: err = %v, want an error exactly when limited", f.Unlimited, err)
 		}
 	}
 }

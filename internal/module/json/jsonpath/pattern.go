@@ -21,7 +21,7 @@ const (
 	maxProgramSize = 1 << 20 // in instructions
 
 	compileSteps = 32       // the work of compiling one instruction, or one byte of the source
-	compileBytes = 256      // the memory for the same
+	compileBytes = 256      // memory for compiling one instruction, or one byte of the source
 	classBytes   = 16 << 10 // the memory for a Unicode class such as \pL
 	foldSteps    = 4        // the work of finding the other cases of one character
 )
@@ -31,9 +31,9 @@ const (
 type patternUse uint8
 
 const (
-	byOperator patternUse = iota // =~ finds it anywhere in a string
-	bySearch                     // so does search(), with the dot of I-Regexp
-	byMatch                      // match() also requires that it is the whole string
+	byOperator patternUse = iota // =~ matches anywhere in a string
+	bySearch                     // search() matches anywhere, with the dot of I-Regexp
+	byMatch                      // match() is like search(), but must match the whole string
 )
 
 type patternKey struct {
@@ -76,8 +76,8 @@ func anchored(re *syntax.Regexp) *syntax.Regexp {
 	return &syntax.Regexp{Op: syntax.OpConcat, Sub: parts}
 }
 
-// beyondLimits are the errors of package syntax for an expression that may well be valid, such as a{2000}. That must
-// not pass for one without a match.
+// beyondLimits are the errors of package syntax for an expression that may be valid but is too large, such as a{2000}.
+// They must be reported, and not treated as "no match".
 var beyondLimits = []syntax.ErrorCode{syntax.ErrInvalidRepeatSize, syntax.ErrLarge, syntax.ErrNestingDepth}
 
 // foldedCharacters estimates from above how many characters the ranges of an expression span, if that may ignore case.

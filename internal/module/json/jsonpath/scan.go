@@ -12,7 +12,7 @@ import (
 
 // SyntaxError describes a malformed path in the words of RedisJSON.
 type SyntaxError struct {
-	Path     string // as a JSONPath
+	Path     string // the path in JSONPath syntax
 	Offset   int    // in bytes
 	Expected string
 }
@@ -231,7 +231,8 @@ func appendEscaped(dst []byte, c byte) []byte { return fmt.Appendf(dst, `\u%04x`
 // maxLiteralMembers limits the objects in a literal. They have no index, so comparing two takes quadratic time.
 const maxLiteralMembers = 1024
 
-// literal consumes a JSON value, whose strings may have either kind of quotes. The result is false after an error.
+// literal consumes a JSON value, whose strings may have either kind of quotes. After an error it returns the JSON value
+// false.
 func (s *scanner) literal() jsondoc.Value {
 	values := new(jsondoc.Parser) // a value lives in the memory of its parser
 	start := s.pos

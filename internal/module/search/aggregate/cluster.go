@@ -54,7 +54,8 @@ func (p *Pipeline) AddDropped(n int) { p.total += n }
 // ReadsAll reports whether the pipeline calls Source.Each.
 func (p *Pipeline) ReadsAll() bool { return p.scope.loadAll || p.collectsAll }
 
-// splitReducers are those that cluster shards can begin: what each cluster shard does, and what merges their results.
+// splitReducers lists the reducers that can be distributed, each with the reducer that runs on every cluster shard and
+// the reducer that merges their results.
 var splitReducers = map[string]struct{ clusterShard, merge func(reducerArgs) newReducer }{
 	"AVG":               {summing((*sum).partial), mergingSums((*sum).mean)},
 	"COUNT":             {count, reducers["SUM"]},
@@ -100,7 +101,8 @@ func (p *Pipeline) Columns() (names []string) {
 	return names
 }
 
-// Rows is Next for the head of a plan. Each row is valid until the next.
+// Rows yields the remaining rows as plain values, for the cluster shard's half of a split plan. Each row is valid until
+// the next.
 func (p *Pipeline) Rows(yield func([]expr.Value) bool) {
 	for r := p.last(); r != nil && yield(r.values); r = p.last() {
 	}

@@ -12,7 +12,7 @@ import (
 // collection is the arguments of a COLLECT.
 type collection struct {
 	sortStep
-	slots             []int // nil for FIELDS *
+	slots             []int // row slots of the collected fields; nil for FIELDS *
 	limited, distinct bool
 }
 
@@ -66,7 +66,7 @@ func (o *collection) parseFields(c reducerArgs) {
 	}
 }
 
-// parseOption takes the next option, unless that has come before.
+// parseOption consumes the next option and reports whether it did. It does not accept an option twice.
 func (o *collection) parseOption(c reducerArgs) bool {
 	switch {
 	case !o.distinct && c.Flag("distinct"):
@@ -120,7 +120,7 @@ func (o *collection) projection(p *Pipeline) func(*row) expr.Value {
 	}
 }
 
-// asMap returns copies of some fields.
+// asMap returns a map value with copies of fields.
 func asMap(fields []Field) expr.Value {
 	pairs := make([]expr.Value, 0, 2*len(fields))
 	for _, f := range fields {

@@ -7,7 +7,8 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// valueSets are the distinct values of one reducer in each group. They share a table, so a small one takes little.
+// valueSets holds one reducer's set of distinct values for each group. The sets share one hash table, so a small set
+// takes little memory.
 type valueSets struct {
 	table keyTable
 	sets  uint64
@@ -53,14 +54,14 @@ type distinctCounter struct {
 	valueSets
 	p *Pipeline
 
-	keys    []byte // of the pending values, end to end
+	keys    []byte // the concatenated keys of the pending values
 	pending []pendingValue
 }
 
 // pendingValue is a value that has not been looked up yet.
 type pendingValue struct {
-	end   int      // of its key in distinctCounter.keys
-	count *float64 // of its set
+	end   int      // end offset of the value's key in distinctCounter.keys
+	count *float64 // counter to increment if the value is new
 }
 
 // add increments count if v is new in the set, at the latest in the next flush.

@@ -25,7 +25,7 @@ func twoSum(a, b float64) (sum, err float64) {
 
 func isFinite(x float64) bool { return x-x == 0 }
 
-// add charges p if the sum grows.
+// add adds x to the sum, and charges p for any extra memory.
 func (s *exactSum) add(p *Pipeline, x float64) {
 	high, lost := twoSum(s.high, x)
 	low, lostAgain := twoSum(s.low, lost)
@@ -52,7 +52,7 @@ func (s *exactSum) over(n float64) float64 {
 	}
 	whole := s.whole()
 	if sum, _ := whole.Float64(); isFinite(sum) {
-		return sum / n // as above, so that the way in which the sum is held does not show
+		return sum / n // round as above, so the result does not depend on the representation
 	}
 	quotient, _ := whole.Quo(whole, big.NewFloat(n)).Float64()
 	return quotient

@@ -13,17 +13,17 @@ import (
 // has ended, each group becomes one row of a new scope: the values that it is grouped by, and then the result of each
 // reducer. Later steps cannot reach the documents any more.
 
-// maxFanOut is to how many groups the lists of one row may lead.
+// maxFanOut is the most groups that one row may belong to when it is grouped by list values.
 const maxFanOut = 1 << 16
 
-// groupBytes is what the allocator adds to a group's share of its block.
+// groupBytes is the allocator's overhead per group.
 const groupBytes = 12
 
 // reduceStep is a REDUCE as written.
 type reduceStep struct {
 	function, name string
 	args           [][]byte
-	override       func(reducerArgs) newReducer // unless nil, it stands for the function in a cluster
+	override       func(reducerArgs) newReducer // if set, replaces function in a plan that is split across a cluster
 }
 
 // parseReduction takes "function count argument… [AS name]". Without AS, it makes up a name from the rest.
@@ -68,7 +68,8 @@ type groupStep struct {
 	reductions []reduceStep
 }
 
-// build resolves all inputs in the old scope, before it switches to the new one.
+// build adds the GROUPBY stage to p. It resolves all inputs among the old columns, and then replaces those with the
+// columns of the groups.
 func (step *groupStep) build(p *Pipeline) {
 	by, reductions := step.by, step.reductions
 	g := &grouper{
@@ -97,8 +98,8 @@ func (step *groupStep) build(p *Pipeline) {
 // blockGroups is how many groups share a block.
 const blockGroups = 256
 
-// block has the values and the reducers of consecutive groups. One slice for all groups would be
-// copied whenever it grows, and two for each group would take half as much again.
+// block holds the values and the reducers of consecutive groups. One slice for all groups would be copied whenever it
+// grows, and two slices per group would take 50% more memory.
 type block struct {
 	values   []expr.Value
 	reducers []reducer
@@ -110,12 +111,12 @@ type grouper struct {
 	scope       *scope
 	slots       []int
 	newReducers []newReducer
-	keys        keyTable // numbers the groups by the AppendKey of their values
+	keys        keyTable // maps the encoded values of a group to its number
 	blocks      []block
 
-	reducerBytes int // of one new group
+	reducerBytes int // memory for the reducers of one new group
 
-	current []expr.Value // the values of the group that spread has got to
+	current []expr.Value // the combination of values that spread is building
 	key     []byte
 	out     row
 }
@@ -197,7 +198,7 @@ func (g *grouper) reducersOf(i int) []reducer {
 	return g.blocks[i/blockGroups].reducers[i%blockGroups*n:][:n]
 }
 
-// finish lets go of the keys, for no more rows come, and returns the number of groups.
+// finish frees the key table after the last row, and returns the number of groups.
 func (g *grouper) finish() int {
 	g.p.total = g.keys.count
 	g.keys = keyTable{}

@@ -58,7 +58,7 @@ func TestGroupsAreChargedWhatTheyTake(t *testing.T) {
 			most = taken + taken/8
 		}
 		if charged < taken-taken/16 || charged > most {
-			t.Errorf("%s: a group takes %d bytes and is charged %d", reduce, taken, charged)
+			t.Errorf("%s: a group is charged %d bytes, want %d to %d", reduce, charged, taken-taken/16, most)
 		}
 	}
 }

@@ -50,7 +50,7 @@ func fnv(h uint64, v expr.Value) uint64 {
 // The parameters of Redis Search's hash.
 const (
 	hllSeed     = 0x5f61767a
-	hllRankBits = 24 // the bits above them choose the register
+	hllRankBits = 24 // the remaining high bits choose the register
 )
 
 func (s *hyperLogLog) add(v expr.Value) {
@@ -66,7 +66,7 @@ func (s *hyperLogLog) add(v expr.Value) {
 
 func (s *hyperLogLog) encode() expr.Value { return expr.String(hllHeader + string(s[:])) }
 
-// merge ignores what encode has not made.
+// merge merges an encoded HyperLogLog into s. It ignores any other value.
 func (s *hyperLogLog) merge(v expr.Value) {
 	if other, ok := strings.CutPrefix(v.Text(), hllHeader); ok && len(other) == len(s) {
 		for i := range s {
@@ -75,8 +75,8 @@ func (s *hyperLogLog) merge(v expr.Value) {
 	}
 }
 
-// estimate is the paper's: a scaled harmonic mean of 2^rank, with linear counting for small numbers and a correction
-// for hash collisions for large ones.
+// estimate returns the cardinality estimate of Flajolet et al.: a scaled harmonic mean of 2^rank, with linear counting
+// for small cardinalities and a correction for hash collisions for large ones.
 func (s *hyperLogLog) estimate() expr.Value {
 	const m, hashes = float64(len(s)), 1 << 32
 	var sum, empty float64

@@ -17,7 +17,7 @@ import (
 //	slot:  | hash: 32 bits | chunk + 1: 16 bits | offset: 16 bits |
 //	entry: | number, u32 | length, uvarint | key |
 type keyTable struct {
-	slots  []uint64 // a power of two; 0 if free
+	slots  []uint64 // the length is a power of two; a free slot is 0
 	chunks [][]byte
 	count  int
 }
@@ -25,8 +25,8 @@ type keyTable struct {
 const (
 	offsetBits = 16
 	hashShift  = 32
-	// A chunk is twice as large as the one before, within these bounds. A longer entry has one to itself. MaxBytes
-	// keeps their number within its bits.
+	// Each chunk is twice as large as the previous one, within these bounds. A longer entry gets its own chunk.
+	// MaxBytes keeps the number of chunks within 16 bits.
 	minChunk, maxChunk = 256, 1 << offsetBits
 
 	minSlots     = 16
@@ -70,7 +70,7 @@ func (t *keyTable) intern(p *Pipeline, key hashedKey) (number int, isNew bool) {
 	return t.count - 1, true
 }
 
-// entry reads what store has written.
+// entry decodes the entry at place, a location returned by store.
 func (t *keyTable) entry(place uint32) (number int, key []byte) {
 	b := t.chunks[place>>offsetBits-1][place%maxChunk:]
 	length, n := binary.Uvarint(b[numberBytes:])
@@ -97,7 +97,7 @@ func (t *keyTable) store(p *Pipeline, key []byte) (place uint32) {
 
 // grow doubles the slots. They have the hashes, so it reads no key.
 func (t *keyTable) grow(p *Pipeline) {
-	const quick = 4096 // slots
+	const quick = 4096 // slots that can be rehashed without releasing the locks
 	size := max(2*len(t.slots), minSlots)
 	p.chargeUnpadded(slotBytes * (size - len(t.slots)))
 	if size <= quick {

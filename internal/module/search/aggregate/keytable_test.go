@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/base/rng"
 )
 
-// The keys have all lengths around those of a chunk, and come again at random.
+// The keys have lengths around the size of a chunk, and repeat at random.
 func TestKeyTableNumbersLikeAMap(t *testing.T) {
 	var table keyTable
 	p, random, model := &Pipeline{source: new(counter)}, rng.New(1), map[string]int{}
@@ -34,7 +34,7 @@ func TestKeyTableTellsKeysWithOneHashApart(t *testing.T) {
 	p := &Pipeline{source: new(counter)}
 	for i := range 200 {
 		if got, _ := table.intern(p, hashedKey{[]byte{byte(i % 100)}, 1<<32 - 1}); got != i%100 {
-			t.Fatalf("key %d has the number %d", i%100, got)
+			t.Fatalf("key %d has the number %d, want %d", i%100, got, i%100)
 		}
 	}
 }

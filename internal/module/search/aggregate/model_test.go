@@ -52,7 +52,7 @@ func parsePlan(t *testing.T, steps string) *Plan {
 	return plan
 }
 
-// results runs a plan to its end. The total is that of the first row.
+// results runs a plan to its end. total is Pipeline.Total after the first row.
 func results(t *testing.T, plan *Plan, source Source, dropped int) (rows []record, total int) {
 	p, err := plan.Start(source)
 	testkit.NoError(t, err)
@@ -69,7 +69,7 @@ func results(t *testing.T, plan *Plan, source Source, dropped int) (rows []recor
 	return rows, total
 }
 
-// clusterResults is results for documents that lie on three cluster shards.
+// clusterResults runs a plan to its end, with the documents spread over three cluster shards.
 func clusterResults(t *testing.T, plan *Plan, all []record) (rows []record, total int) {
 	head, tail := plan.Split()
 	var sent records
@@ -107,7 +107,7 @@ type model struct {
 	steps    string
 	rows     []record
 	total    int
-	arranged bool // since the last GROUPBY, so that a LIMIT would join that step
+	arranged bool // there was a SORTBY or LIMIT since the last GROUPBY
 }
 
 func (m *model) pick(n int) int { return int(m.Uint64n(uint64(n))) }

@@ -27,13 +27,14 @@ type Source interface {
 	// Next moves to the next document, and stores its properties in values. It may overwrite the strings that were read
 	// from earlier documents, so a stage that keeps a value calls Value.Clone.
 	Next(values []expr.Value) (doc uint64, ok bool)
-	// Pin returns what Locate needs besides the number. It is "" if documents cannot move.
+	// Pin returns a stable identifier, such as the key, by which Locate can find doc after its number has changed. It
+	// returns "" if numbers never change.
 	Pin(doc uint64) string
 	// Locate returns the present number of a document that Next gave, unless it is gone.
 	Locate(doc uint64, pin string) (now uint64, ok bool)
-	// Expired counts a small piece of work, and reports whether the time is over.
+	// Expired counts a unit of work, and reports whether the query has timed out.
 	Expired() bool
-	// Paused reports whether the time is over only for now, so that Next has not ended for good.
+	// Paused reports whether only a cursor's current chunk has timed out, so that Next may return more later.
 	Paused() bool
 	// Budget pays for the memory and the work of the pipeline in the running command.
 	Budget() *budget.Budget
@@ -60,7 +61,7 @@ const MaxBytes = 512 << 20
 // ErrTooLarge ends a pipeline that needs more than MaxBytes.
 const ErrTooLarge = command.ReplyError("The aggregation needs too much memory")
 
-// rowsAfterTimeout is how many sorted rows or groups a pipeline gives when its time is over.
+// rowsAfterTimeout is how many sorted rows or groups a pipeline still returns after a timeout.
 const rowsAfterTimeout = 100
 
 // columnBytes is about what a column takes, with its reader and its stage.
@@ -74,15 +75,16 @@ type row struct {
 	values []expr.Value
 }
 
-// stage returns the next row, or nil during a pause and from the end on. The row is the caller's to change until the
-// next call.
+// stage returns the next row, or nil if the source is paused or exhausted. The caller may change the row until the next
+// call.
 type stage func() *row
 
 type column struct {
 	name   string
-	unread func(doc uint64) expr.Value // set until a stage fills the column
-	copied bool                        // it shows a SORTABLE copy, which LOAD may replace
-	raw    bool                        // no step has computed or named it, so LOAD * shows the key's field of that name
+	unread func(doc uint64) expr.Value // reads the value; nil once a stage fills the column
+	copied bool                        // holds the index's SORTABLE copy, which LOAD may replace
+	// raw means that no step has computed or renamed the column, so LOAD * shows the key's field of that name.
+	raw bool
 }
 
 // internal reports whether the fields of a result leave c out.
@@ -93,7 +95,7 @@ type scope struct {
 	columns   []column
 	documents bool // the rows are documents, not groups
 	loadAll   bool
-	sortKeys  []sortKey // of the last SORTBY
+	sortKeys  []sortKey // keys of the last SORTBY
 }
 
 func (s *scope) find(name string) int {
@@ -113,18 +115,18 @@ func (s *scope) reset(r *row) *row {
 type Pipeline struct {
 	source              Source
 	limits              Limits
-	withCount, prefixed bool // see Plan
+	withCount, prefixed bool // copies of Plan.WithCount and Plan.Prefixed
 
-	params      map[string][]byte // only while it starts
+	params      map[string][]byte // query parameters; set only during Plan.Start
 	scope       *scope
 	last        stage
 	total       int
 	bytes       int
 	current     *row // the last result
 	fields      []Field
-	key         []byte // for looking up a value
+	key         []byte // scratch buffer for hash table keys
 	err         error
-	collectsAll bool // a COLLECT takes what LOAD * reads
+	collectsAll bool // a COLLECT uses the fields of LOAD *
 
 	clock  clock.Clock
 	stages []*Stage
@@ -150,7 +152,7 @@ func (plan *Plan) Start(source Source) (*Pipeline, error) {
 		p.total++
 		return r
 	}
-	p.measure("") // the source's time is not that of the first step
+	p.measure("") // time the source separately from the first step
 	for _, step := range plan.steps {
 		if p.err == nil {
 			step(p)
@@ -175,7 +177,7 @@ func (p *Pipeline) Next() (fields []Field, ok bool) {
 	return p.fields, true
 }
 
-// appendFields appends all that r shows to an empty list. LOAD * does not replace what a step has computed.
+// appendFields appends the visible fields of r to an empty list. LOAD * does not replace what a step has computed.
 func (s *scope) appendFields(fields []Field, r *row, source Source) []Field {
 	for i, c := range s.columns {
 		if r.values[i].Kind() != expr.KindMissing && !c.internal() {
@@ -247,11 +249,11 @@ func (p *Pipeline) fail(err error) {
 
 func (p *Pipeline) failf(format string, a ...any) { p.fail(command.Errorf(format, a...)) }
 
-// padded is what n bytes of rows or collected values cost a budget. Their lists and maps leave more
-// garbage than other data while they grow.
+// padded returns the budget cost of n bytes of rows or collected values. It adds half, because their lists and maps
+// produce extra garbage as they grow.
 func padded(n int) int { return n + n/2 }
 
-// charge counts memory that a stage keeps, or gives up.
+// charge accounts for n bytes that a stage keeps, or releases if n is negative.
 func (p *Pipeline) charge(n int) {
 	if n < 0 {
 		p.bytes += n
@@ -297,8 +299,8 @@ func (p *Pipeline) declare(name string) {
 	p.slot(name)
 }
 
-// use returns the slot of a property that the next stage reads. A field of the schema needs
-// no LOAD if it is sortable, or with implicit. unknown is the format of the error.
+// use returns the slot of a property that the next stage reads. A schema field is loaded automatically if it is
+// sortable or implicit is true. unknown is the error format for a property that is not available.
 func (p *Pipeline) use(name string, implicit bool, unknown string) int {
 	if s := p.scope; s.find(name) < 0 && name != expr.Terms {
 		known, sortable := p.source.Field(name)
@@ -335,7 +337,7 @@ func (p *Pipeline) assign(i int, value func(*row) expr.Value) {
 		}
 		r.values[i] = value(r)
 		size := expr.Size(r.values[i : i+1]...)
-		if size > held { // the largest so far stands for all, so that a cursor soon stops growing
+		if size > held { // charge only for the largest value, so a cursor's charge soon stops growing
 			p.charge(size - held)
 			held = size
 		}
@@ -346,8 +348,8 @@ func (p *Pipeline) assign(i int, value func(*row) expr.Value) {
 	}
 }
 
-// addBlockingStage adds a stage that sees all rows before it gives its own: as many as finish says. result may
-// leave one out by returning nil.
+// addBlockingStage adds a stage that passes all input rows to add before it emits any. finish returns the number of
+// output rows, and result returns row i, or nil to skip it.
 func (p *Pipeline) addBlockingStage(add func(*row), finish func() int, result func(i int) *row) {
 	before := p.last
 	next, count := 0, -1 // count is known once all rows are in
@@ -362,7 +364,7 @@ func (p *Pipeline) addBlockingStage(add func(*row), finish func() int, result fu
 			count = finish()
 		}
 		for r == nil {
-			// After a timeout, the first rows are still worth their time.
+			// Even after a timeout, return the first rowsAfterTimeout rows.
 			ended := next == count || p.err != nil
 			if ended || next >= rowsAfterTimeout && p.source.Expired() {
 				return nil
@@ -377,7 +379,7 @@ func (p *Pipeline) addBlockingStage(add func(*row), finish func() int, result fu
 // Stage is what a stage of a pipeline has done, for FT.PROFILE.
 type Stage struct {
 	Name  string // as in Redis Search
-	Rows  int    // that it gave
+	Rows  int    // number of rows produced
 	Nanos int64
 }
 

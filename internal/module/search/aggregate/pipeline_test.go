@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// counter has the documents 1 to 100, whose field n is their number and big a megabyte.
+// counter is a source of the documents 1 to 100. The field n is the document's number, and big is a 1 MB string.
 type counter struct{ last, reads uint64 }
 
 var megabyte = expr.String(strings.Repeat("x", 1<<20))
@@ -70,7 +70,7 @@ func run(source Source, steps string) (out string) {
 	return strings.TrimSpace(out)
 }
 
-// cases are those that Redis Stack 7.4 cannot decide. The scripts of searchcmd compare the others.
+// cases cannot be checked against Redis Stack 7.4. The scripts of searchcmd cover the cases that can.
 var cases = [][2]string{
 	{"SORTBY 2 @n DESC MAX 3 SORTBY 1 @n", "n=98 n=99 n=100"},
 	{"SORTBY 1 @n LIMIT 99 1000", "n=100"},
@@ -114,7 +114,7 @@ func TestFieldsAreReadLate(t *testing.T) {
 	var c counter
 	run(&c, "LOAD 2 @big @n SORTBY 1 @n MAX 3")
 	if c.reads != 100+3 {
-		t.Errorf("%d reads", c.reads)
+		t.Errorf("got %d field reads, want 103", c.reads)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/module/search/expr"
 )
 
-// A step comes to life in three phases:
+// A step goes through three phases:
 //
 //  1. ParseStep reads its arguments, and adds a function to the plan. No index is needed for that.
 //  2. Plan.Start calls the function. It resolves names to columns, and most steps wrap Pipeline.last in a new stage.
@@ -19,10 +19,10 @@ import (
 //
 // So a mistake in the arguments goes to the command's Args, but an unknown property goes to the pipeline.
 
-// Limits are what the settings allow.
+// Limits holds the configured maximums for an aggregation.
 type Limits struct {
-	Rows   int // that a LIMIT may ask for, and that a SORTBY keeps
-	Offset int // of a LIMIT
+	Rows   int // most rows that a LIMIT may request or a SORTBY keeps
+	Offset int // largest LIMIT offset
 	Groups int
 }
 
@@ -46,10 +46,10 @@ type Plan struct {
 	Terms   bool // a step reads expr.Terms
 
 	steps      []func(*Pipeline)
-	sortStep   *sortStep // the last one since a GROUPBY
-	endsSorted bool      // no step follows it
+	sortStep   *sortStep // the latest SORTBY or LIMIT; reset by GROUPBY
+	endsSorted bool      // sortStep is the last step
 	first      any       // the first *sortStep or *groupStep, where the work of cluster shards ends
-	firstAt    int       // its place among the steps
+	firstAt    int       // the index of first in steps
 }
 
 // ParseStep takes a step if one is next, and reports whether it did. Errors go to a.
@@ -80,7 +80,7 @@ func (plan *Plan) add(step func(*Pipeline)) {
 	plan.endsSorted = false
 }
 
-// Finish follows the last ParseStep. It ends the results after so many rows, which may be math.MaxInt.
+// Finish is called after the last ParseStep. It limits the number of results to rows, which may be math.MaxInt.
 func (plan *Plan) Finish(rows int) {
 	isShortEnough := rows >= math.MaxInt32 || plan.sortStep != nil && plan.sortStep.count <= rows
 	lacksCount := plan.WithCount && !plan.endsSorted // the step then waits for all rows, so that the total is known
@@ -89,7 +89,7 @@ func (plan *Plan) Finish(rows int) {
 	}
 }
 
-// checkPrefix checks a name in a clause, which the error names.
+// checkPrefix fails the pipeline if arg lacks a required @ or $ prefix. clause is used in the error message.
 func (p *Pipeline) checkPrefix(arg []byte, clause string) {
 	if p.prefixed && !isPrefixed(arg) {
 		p.failf(missingPrefix, arg, clause)
@@ -165,7 +165,7 @@ const notInPipeline = "Property not loaded nor in pipeline: `%s`"
 
 // compile returns a function whose errors go to p.
 func (p *Pipeline) compile(src string) func(*row) expr.Value {
-	const bytesPerByte = 128 // of the tree, for the densest source
+	const bytesPerByte = 128 // worst-case size of the syntax tree per byte of source
 	p.charge(bytesPerByte * min(len(src), 64<<10))
 	e, err := expr.CompileWith(src, p.param, func(name string) (int, error) {
 		i := p.use(name, false, notInPipeline)
@@ -174,7 +174,7 @@ func (p *Pipeline) compile(src string) func(*row) expr.Value {
 	p.fail(err)
 	var evaluator expr.Evaluator
 	return func(r *row) expr.Value {
-		p.source.Budget().Work(len(src) / 4) // the next charge notices a refusal
+		p.source.Budget().Work(len(src) / 4) // if the budget is spent, the next charge fails
 		v, err := evaluator.Eval(e, r.values, p.source.Budget())
 		p.fail(err)
 		return v
@@ -191,7 +191,8 @@ func (p *Pipeline) param(name string) (value string, ok bool) {
 	return string(v), ok
 }
 
-// useOperand is use for an argument of SORTBY or of a reducer. As in valkey-search, that may also be an expression.
+// useOperand returns the row slot for an argument of SORTBY or of a reducer. The argument is a property or, as in
+// valkey-search, an expression.
 func (p *Pipeline) useOperand(arg, unknown string) int {
 	name := strings.TrimPrefix(arg, "@")
 	isField, _ := p.source.Field(name)

@@ -46,8 +46,8 @@ var reducers = map[string]func(reducerArgs) newReducer{
 	"TOLIST":            toList,
 }
 
-// otherReducerBytes is the most that a new reducer takes, unless smallReducerBytes has less. Each
-// charges by itself for what it collects.
+// otherReducerBytes is the most memory that a new reducer takes, for functions not in smallReducerBytes. Values that a
+// reducer collects are charged separately.
 const otherReducerBytes = 208
 
 var smallReducerBytes = map[string]int{"COUNT": 56, "AVG": 128, "MAX": 112, "MIN": 112, "SUM": 128}
@@ -91,7 +91,7 @@ func (c reducerArgs) property() int {
 	return c.p.useOperand(string(arg), notInPipeline)
 }
 
-// items are those of a list, none of a missing value, or else the value itself.
+// items returns the value in slot as a slice: the items of a list, nothing if it is missing, or else the value itself.
 func (r *row) items(slot int) []expr.Value {
 	if k := r.values[slot].Kind(); k == expr.KindList || k == expr.KindMissing {
 		return r.values[slot].Items()
@@ -111,7 +111,7 @@ func count(c reducerArgs) newReducer {
 	}
 }
 
-// firstValue takes "property [BY property [ASC|DESC]]". Rows without the second come last.
+// firstValue parses FIRST_VALUE's "property [BY property [ASC|DESC]]". Rows that lack the BY property come last.
 func firstValue(c reducerArgs) newReducer {
 	slot, p := c.property(), c.p
 	by, direction := slot, 0

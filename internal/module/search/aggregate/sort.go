@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	defaultRows = 10 // after a SORTBY
+	defaultRows = 10 // rows returned by a SORTBY without LIMIT or MAX
 	maxSortKeys = 8
 )
 
 type sortKey struct {
-	operand   string // see useOperand
+	operand   string // a property or an expression
 	slot      int
 	direction int // 1 or -1
 }
@@ -147,7 +147,7 @@ func (step *sortStep) addPager(p *Pipeline) {
 type numberedRow struct {
 	row
 	number int
-	pin    string // see Source.Pin
+	pin    string // finds the document again; see Source.Pin
 }
 
 // sorter finds the rows of a sortStep. It holds about twice as
@@ -163,7 +163,7 @@ type sorter struct {
 	p    *Pipeline
 	rows []numberedRow
 	seen int
-	kept int // if not 0: so many sorted rows begin rows, and no worse one is needed
+	kept int // if not 0, rows[:kept] is sorted and worse rows can be skipped
 }
 
 func (step *sortStep) sorter(p *Pipeline) *sorter {
@@ -245,7 +245,7 @@ func (s *sorter) trim() {
 // dropDuplicates keeps the first row of each projection.
 func (s *sorter) dropDuplicates() {
 	const keySteps, bytesPerStep = 8, 32
-	seen := map[string]bool{} // it is smaller than the rows, whose charge is padded
+	seen := map[string]bool{} // not charged: the padding on the rows' charge covers it
 	s.rows = slices.DeleteFunc(s.rows, func(r numberedRow) bool {
 		s.p.key = r.projection().AppendKey(s.p.key[:0])
 		s.p.source.Budget().Work(keySteps + len(s.p.key)/bytesPerStep)

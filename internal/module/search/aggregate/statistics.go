@@ -53,7 +53,7 @@ func summing(finish func(*sum) expr.Value) func(reducerArgs) newReducer {
 	}
 }
 
-// mergingSums is summing for the results of sum.partial.
+// mergingSums makes the SUM and AVG reducers that add up the partial sums sent by cluster shards.
 func mergingSums(finish func(*sum) expr.Value) func(reducerArgs) newReducer {
 	return func(c reducerArgs) newReducer {
 		slot, p := c.property(), c.p
@@ -91,8 +91,8 @@ func extreme(pick func(x, y float64) float64, neutral float64) func(reducerArgs)
 }
 
 // deviation computes the standard deviation of a sample. It updates the mean and the sum of squared deviations with
-// each value (Welford, 1962). It measures all values from the first one, so an offset that they share costs no digits.
-// And it counts in a unit that follows their spread, so no square overflows or vanishes.
+// each value (Welford, 1962). It subtracts the first value from all values, so a large common offset costs no
+// precision. It also scales them by their spread, so squares neither overflow nor underflow.
 type deviation struct {
 	n, origin     float64
 	unit          float64 // a power of two; 0 while all values are equal
@@ -104,7 +104,7 @@ func (d *deviation) add(x float64) {
 		d.origin = x
 	}
 	d.n++
-	if !(math.Abs(x-d.origin) <= 2*d.unit) { // also if it is NaN
+	if !(math.Abs(x-d.origin) <= 2*d.unit) { // also true for NaN
 		d.widen(x)
 	}
 	if d.unit == 0 {
@@ -162,7 +162,7 @@ func quantile(c reducerArgs) newReducer {
 		}
 	}
 
-	const floatBytes = 16 // in a growing list
+	const floatBytes = 16 // bytes per number, including the slice's spare capacity
 	return func() reducer {
 		var all []float64
 		add := func(r *row) {

@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/module/search/args"
 )
 
-// newPlan returns a plan without steps, whose LIMIT may ask for as many rows as a setting says.
+// newPlan returns a plan without steps. rows names the setting that caps its LIMIT.
 func (f Commands) newPlan(rows config.ID, profiler *search.Profiler) aggregate.Plan {
 	limit := func(id config.ID) int { return int(f.svc.Config.Int(id)) }
 	plan := aggregate.Plan{Limits: aggregate.Limits{

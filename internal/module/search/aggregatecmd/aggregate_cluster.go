@@ -16,13 +16,14 @@ import (
 // For FT.AGGREGATE, each cluster shard sends its groups, or else the fields that the steps read, and the client's node
 // does the rest. So all reducers stay exact, and a cursor needs no other node.
 
-// The extra numbers of a table.
+// Positions in the atExtra list of a cluster shard's FT.AGGREGATE table.
 const (
-	atExtraK       = iota // of a KNN query, or search.NotKNN
+	atExtraK       = iota // K of a KNN query, or search.NotKNN
 	atExtraDropped        // the documents that count towards the total but are not sent
 )
 
-// AggregatePart writes a table. For a KNN query, the last property of a row is its distance.
+// AggregatePart runs one cluster shard's part of FT.AGGREGATE, and replies with a table of rows (see table.go). For a
+// KNN query, the last property of a row is its distance.
 func (f Commands) AggregatePart(c *command.Ctx, profiler *search.Profiler) error {
 	ix, q, err := f.parseAggregate(c, profiler)
 	if err != nil {
@@ -98,8 +99,8 @@ func (q *aggregation) send(out *tableWriter, found *matchSource, values []expr.V
 	return out.finish(search.NotKNN, dropped)
 }
 
-// MergeAggregate runs the plan on the rows of all cluster shards. If those have sent groups, only the tail of the plan
-// is left to run. Plan.Split decides that in the same way here as there.
+// MergeAggregate runs the plan on the rows of all cluster shards. If they have sent groups, only the tail of the plan
+// is left to run. Plan.Split makes the same decision on every node.
 func (f Commands) MergeAggregate(c *command.Ctx, parts []client.Reply) error {
 	ix, q, err := f.parseAggregate(c, nil)
 	if err != nil {
@@ -134,7 +135,7 @@ func (f Commands) MergeAggregate(c *command.Ctx, parts []client.Reply) error {
 	return f.withCursor(c, q.cursor, func() error { return f.svc.Merge(c, ix, q.request, parts, merge) })
 }
 
-// rank returns the n rows with the highest multiple of a property, among those that have it.
+// rank returns the n rows with the highest factor * property. It skips rows in which the property is not a number.
 func (s *tableSource) rank(property int, factor float64, n int) (top []ranked) {
 	for i, row := range s.rows {
 		if x, ok := s.row(row)[property].Float(); ok && s.Budget().Work(len(s.cells)) {

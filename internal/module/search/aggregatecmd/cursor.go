@@ -18,16 +18,16 @@ type cursor struct {
 	pipeline *aggregate.Pipeline
 	format   rowFormat
 	count    int
-	fixed    int // bytes that it holds because of its command
+	fixed    int // bytes for the cursor itself and its command's arguments
 	done     bool
 }
 
-// resumable is a source that can go on in a later view.
+// resumable is a source that can continue in a later command, with a new view.
 type resumable interface {
 	aggregate.Source
 	attach(v *search.View)
-	// detach forgets the view. It returns about how many bytes the source holds, and what has ended
-	// it early.
+	// detach forgets the view. It returns about how many bytes the source holds, and the error that ended it early, if
+	// any.
 	detach() (bytes int, err error)
 }
 
@@ -65,17 +65,17 @@ func (k *cursor) adopt(c *command.Ctx, ix *search.Index, r *search.Request, form
 	}
 }
 
-// fewDocuments is the size of an index up to which a list of its keys is small.
+// fewDocuments is the index size up to which a cursor simply lists all matching keys at the start.
 const fewDocuments = 64
 
 // markStart puts the cursor before all documents of v. That must precede the view's first pause.
 func (k *cursor) markStart(v *search.View) {
-	k.entry.Close() // of an earlier attempt
+	k.entry.Close() // release the resume point of an earlier attempt
 	k.entry.ResumePoint = v.Index().NewResumePoint()
 }
 
-// start writes the first chunk. It lists the matches first where running the query again for each
-// chunk would cost more than that, or give other documents.
+// start writes the first chunk. It lists all matches up front if rerunning the query for each chunk would cost more, or
+// would find different documents.
 func (k *cursor) start(c *command.Ctx, plan *aggregate.Plan, found *matchSource) (err error) {
 	if found.matches.Expensive || found.view.Index().Docs.Len() <= fewDocuments {
 		k.entry.Close()
@@ -93,7 +93,7 @@ func (k *cursor) start(c *command.Ctx, plan *aggregate.Plan, found *matchSource)
 	return k.read(c, found.view)
 }
 
-// read writes the next chunk, without the id.
+// read writes the next chunk of rows. The caller appends the cursor id.
 func (k *cursor) read(c *command.Ctx, v *search.View) (err error) {
 	k.source.attach(v)
 	c.W.Array(2)
@@ -102,7 +102,8 @@ func (k *cursor) read(c *command.Ctx, v *search.View) (err error) {
 	return cmp.Or(k.endRead(), err)
 }
 
-// endRead leaves the view, and notes the memory that k keeps. It returns what has ended the source early.
+// endRead detaches k from the view and records the memory that k keeps. It returns the error that ended the source
+// early, if any.
 func (k *cursor) endRead() error {
 	held, err := k.source.detach()
 	k.entry.Bytes = k.fixed + held + k.pipeline.ReleaseResult()
@@ -116,8 +117,8 @@ func (f Commands) park(c *command.Ctx, k *cursor) (id int64, err error) {
 	return f.svc.Cursors.Park(&k.entry, c.Now(), f.svc.Config.Int(search.SettingIndexCursorLimit))
 }
 
-// withCursor runs a query. With a cursor, it then keeps that for the next read or closes it, and
-// ends the reply with its id.
+// withCursor runs query. If k is not nil, it then parks k for the next read or closes it, and ends the reply with the
+// cursor id.
 func (f Commands) withCursor(c *command.Ctx, k *cursor, query func() error) error {
 	if k == nil {
 		return query()

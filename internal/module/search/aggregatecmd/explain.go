@@ -29,7 +29,7 @@ func explainScore(m *searcher.Matches, b *budget.Budget) expr.Value {
 	if !b.Work(m.Nodes*stepsPerNode) || !b.Take(size) {
 		return expr.Value{}
 	}
-	defer b.Release(size) // whoever keeps the value pays for it
+	defer b.Release(size) // a caller that keeps the value charges for it
 	return explanationOf(m.Explain())
 }
 
@@ -111,7 +111,7 @@ func (h *hybrid) explainVector(d *fusedDoc) expr.Value {
 	return explanation("vector branch ("+title+")", lines...)
 }
 
-// explanation writes one, or null for a row that has none.
+// explanation writes the explanation of a score, or null for a row that has none.
 func (r rowWriter) explanation(v expr.Value) {
 	switch {
 	case v.Kind() == expr.KindList:

@@ -62,7 +62,7 @@ func (f Commands) replyHybrid(
 	return err
 }
 
-// hybrid writes a reply of FT.HYBRID, but for the milliseconds at its end.
+// hybrid writes a reply of FT.HYBRID, except for the execution time at its end.
 func (r rowWriter) hybrid(p *aggregate.Pipeline) error {
 	fields, more := p.Next()
 	r.w.Map(4)
@@ -90,10 +90,10 @@ func (r rowWriter) hybrid(p *aggregate.Pipeline) error {
 	return p.Err()
 }
 
-// subqueries are the two queries, in the order in which they run.
+// subqueries are the text query and the vector query of FT.HYBRID, in the order in which they run.
 var subqueries = []search.Subquery{{Name: "SEARCH", Adjust: adjustText}, {Name: "VSIM"}}
 
-// adjustText checks the text query, and takes the weight from its tags, which only filter there.
+// adjustText validates the text query of FT.HYBRID, and sets the weight of tags to 0, so that they only filter.
 func adjustText(n *query.Node) error {
 	switch n.Kind {
 	case query.KNN, query.VectorRange:
@@ -108,7 +108,7 @@ func adjustText(n *query.Node) error {
 	return adjustChildren(n, adjustText)
 }
 
-// checkFilter checks the FILTER of the vector query, which has no say in the scores.
+// checkFilter validates the FILTER of the vector query, which must not affect scores.
 func checkFilter(n *query.Node) error {
 	switch {
 	case n.Kind == query.KNN || n.Kind == query.VectorRange:
@@ -149,7 +149,7 @@ func (h *hybrid) vectorRequest(v *search.View, field *schema.Field) (*search.Req
 	name, isParam := bytes.CutPrefix(vector, []byte("$"))
 	if value := h.request.Params[string(name)]; isParam && value != nil {
 		vector = value
-	} else if isParam && len(vector) != field.Vector.Bytes() { // a vector may begin with that byte
+	} else if isParam && len(vector) != field.Vector.Bytes() { // a raw vector may begin with '$'
 		return nil, command.Errorf("Parameter not found `%s`", name)
 	}
 

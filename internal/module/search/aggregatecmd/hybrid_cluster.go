@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// A row of HybridPart has these behind the two scores of the document.
+// Positions in a row of HybridPart, after the document's text score and vector score.
 const (
 	atKey = fusedScore + iota
 	atExplanation
@@ -23,7 +23,8 @@ var hybridProperties = []string{
 	textScore: "text", vectorScore: "vector", atKey: schema.KeyProperty, atExplanation: "explanation", atTerms: "terms",
 }
 
-// HybridPart writes a table with the documents of both rankings.
+// HybridPart runs one cluster shard's part of FT.HYBRID. It replies with a table of the documents in its text and
+// vector rankings.
 func (f Commands) HybridPart(c *command.Ctx, profiler *search.Profiler) error {
 	ix, h, err := f.openHybrid(c, profiler)
 	if err != nil {
@@ -39,7 +40,7 @@ func (f Commands) HybridPart(c *command.Ctx, profiler *search.Profiler) error {
 			return err
 		}
 		docs := h.fuse(v.Budget(), rankings)
-		// In this order, ties stay as they are.
+		// Send the rows in id order, so that the merging node breaks ties as this node would.
 		budget.SortFunc(v.Budget(), docs, func(a, b *fusedDoc) int { return cmp.Compare(a.id, b.id) })
 
 		out, err := newTableWriter(rowWriter{w: c.W, view: v}, &h.plan, h.localSource(v)(docs), hybridProperties)
@@ -56,7 +57,8 @@ func (f Commands) HybridPart(c *command.Ctx, profiler *search.Profiler) error {
 	})
 }
 
-// MergeHybrid merges each of the two rankings before it fuses them, because a rank in one cluster shard says nothing.
+// MergeHybrid combines the cluster shards' parts of FT.HYBRID. It merges the text rankings and the vector rankings
+// before it fuses the two, because ranks from different shards are not comparable.
 func (f Commands) MergeHybrid(c *command.Ctx, parts []client.Reply) error {
 	began := f.svc.Clock.Mono()
 	ix, h, err := f.openHybrid(c, nil)
@@ -91,7 +93,8 @@ func (h *hybrid) mergeRankings(s *tableSource) (both rankings) {
 	return both
 }
 
-// receivedSource is localSource for the results of mergeRankings.
+// receivedSource returns a makeSource that reads the rows sent by the cluster shards. It expects the ids of
+// mergeRankings, which are row numbers.
 func (h *hybrid) receivedSource(all *tableSource) makeSource {
 	properties, values := h.shown()
 	return func(docs []*fusedDoc) fused {

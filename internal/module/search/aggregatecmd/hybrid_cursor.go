@@ -38,10 +38,10 @@ func (h *hybrid) startCursors(c *command.Ctx, v *search.View, both rankings, sou
 	return nil
 }
 
-// adopt makes k a cursor over so many documents of h.
+// adopt makes k a cursor of the hybrid query h, and accounts for the memory of docs documents.
 func (h *hybrid) adopt(c *command.Ctx, k *cursor, docs int) {
 	request := *h.request
-	request.Subqueries = nil // its chunks are those of an aggregation
+	request.Subqueries = nil // cursor reads reply in the format of FT.AGGREGATE
 	k.adopt(c, h.index, &request, h.format)
 	k.fixed += fusedBytes * docs
 }

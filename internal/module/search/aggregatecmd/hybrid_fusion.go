@@ -26,8 +26,8 @@ func byScore(a, b ranked) int { return cmp.Or(cmp.Compare(b.score, a.score), cmp
 
 // rankings are the results of the text query and of the vector query.
 type rankings struct {
-	sides   [fusedScore][]ranked // each with the best first
-	details []textDetails        // by rank; nil unless the query needs any
+	sides   [fusedScore][]ranked // the text and vector rankings, best first
+	details []textDetails        // indexed by text rank; nil unless the query needs details
 }
 
 // textDetails is what the text query knows about a document besides its score. What nobody has asked for is missing.
@@ -45,7 +45,7 @@ func (h *hybrid) best(b *budget.Budget, m *searcher.Matches, score func() float6
 		}
 		top = budget.Append(b, top, next)
 		if len(top) <= h.window {
-			b.Take(fusedBytes) // a refusal ends the matches
+			b.Take(fusedBytes) // if the budget refuses, m.Next stops
 		}
 		if len(top) == 2*h.window {
 			budget.SortFunc(b, top, byScore)
@@ -86,7 +86,7 @@ func (h *hybrid) rank(v *search.View) (both rankings, err error) {
 		return 0
 	})
 
-	if !h.format.explanations { // those can take far longer than the search, so its timeout covers them
+	if !h.format.explanations { // explanations can be slow, so keep the timeout running for them
 		v.EndSearch()
 	}
 	if h.needsDetails() {
@@ -128,11 +128,11 @@ func similarity(metric vec.Metric, distance float64) float64 {
 	return 1 - distance/2
 }
 
-// fusedDoc has the scores of the queries that found it.
+// fusedDoc is a result of FT.HYBRID, with its scores and ranks from the text and vector queries.
 type fusedDoc struct {
 	ranked
 	scores [scores]expr.Value
-	ranks  [fusedScore]int // from 1; 0 if that query has not found it
+	ranks  [fusedScore]int // 1-based rank in each query; 0 if not found by it
 	textDetails
 }
 
@@ -178,8 +178,8 @@ type fused struct {
 // makeSource returns some documents of the rankings as a source.
 type makeSource func(docs []*fusedDoc) fused
 
-// shown returns the properties of the results: the scores that have a name, without a LOAD __key and __score too, and
-// the internal ones that the query needs.
+// shown returns the names of the results' properties, and a function that computes their values. The properties are the
+// named scores, __key and __score if there is no LOAD, and any internal properties that the query needs.
 func (h *hybrid) shown() (properties []string, values func(key string, d *fusedDoc) []expr.Value) {
 	type getter func(key string, d *fusedDoc) expr.Value
 	var getters []getter
@@ -207,7 +207,7 @@ func (h *hybrid) shown() (properties []string, values func(key string, d *fusedD
 	}
 }
 
-// localSource is for rankings that have the ids of documents in v.
+// localSource returns a makeSource that reads this server's keys. It expects the ids of documents in v.
 func (h *hybrid) localSource(v *search.View) makeSource {
 	properties, values := h.shown()
 	return func(docs []*fusedDoc) fused {

@@ -45,17 +45,17 @@ const (
 // hybrid is FT.HYBRID parsed.
 type hybrid struct {
 	index   *search.Index
-	request *search.Request // the text query, and the options of both
+	request *search.Request // the text query, and the options shared by both queries
 	plan    aggregate.Plan
-	names   [scores]string // under which results show the scores
+	names   [scores]string // the YIELD_SCORE_AS name of each score
 	format  rowFormat
 
 	cursor   *cursor // the options of WITHCURSOR, or nil
 	cursors  [fusedScore]*cursor
-	warnings []string // for the reply with their ids
+	warnings []string // sent in the reply with the cursor ids
 
 	field, filter string
-	vector        []byte // or "$parameter"
+	vector        []byte // the query vector, or "$parameter"
 	ranged        bool
 	k             int
 	radius        float64
@@ -111,7 +111,7 @@ func (c clause) require(name string) {
 	}
 }
 
-// number returns a finite value that is not below least, or otherwise if the clause lacks the name.
+// number returns the value of the option name, which must be finite and >= least. The default is otherwise.
 func (c clause) number(name string, least, otherwise float64) float64 {
 	if !c.has(name) {
 		return otherwise
@@ -123,7 +123,7 @@ func (c clause) number(name string, least, otherwise float64) float64 {
 	return x
 }
 
-// count is number for a positive integer.
+// count returns the value of the option name, which must be a positive integer. The default is otherwise.
 func (c clause) count(name string, otherwise int) int {
 	x := c.number(name, 1, float64(otherwise))
 	if x != math.Trunc(x) {
@@ -150,7 +150,7 @@ func (h *hybrid) tune(attribute, value string) {
 	}
 }
 
-// yield takes the name of a score, if one is next.
+// yield consumes "YIELD_SCORE_AS name" if that comes next, and reports whether it did.
 func (h *hybrid) yield(a *command.Args, score int) bool {
 	if !a.Flag(yieldAs) {
 		return false
@@ -237,7 +237,7 @@ func (f Commands) parseTail(a *command.Args, h *hybrid) {
 		a.Failf("NOSORT is not allowed with SORTBY")
 	case h.format.explanations && h.plan.Grouped:
 		a.Failf("EXPLAINSCORE is not supported with GROUPBY")
-	case h.format.explanations && h.cursor != nil: // it is the fusion that it explains
+	case h.format.explanations && h.cursor != nil: // EXPLAINSCORE explains the fusion, which cursors skip
 		a.Failf("EXPLAINSCORE is not supported with WITHCURSOR")
 	}
 
@@ -283,7 +283,7 @@ func (h *hybrid) parseVector(a *command.Args) {
 	}
 }
 
-// policies has the name that the query language has for each POLICY.
+// policies maps each POLICY of FT.HYBRID to its name in the query language.
 var policies = map[string]string{"ADHOC": "ADHOC_BF", "ADHOC_BF": "ADHOC_BF", "BATCHES": "BATCHES"}
 
 // parseFilter takes "query" or "count query [POLICY p] [BATCH_SIZE n]".

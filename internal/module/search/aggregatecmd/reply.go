@@ -20,7 +20,7 @@ type rowFormat struct {
 	countsRows bool // the total is the number of rows in the reply, as in valkey-search
 }
 
-// follow takes over what the shared options say about the format.
+// follow copies the format options from r.
 func (f *rowFormat) follow(r *search.Request) {
 	f.expand = r.Expand
 	f.countsRows = r.Valkey
@@ -52,7 +52,7 @@ func (f *rowFormat) parseOption(a *command.Args) bool {
 	return true
 }
 
-// parts is the number of things that a reply of FT.AGGREGATE says about each row.
+// parts returns how many elements (score, payload, sort key, fields) an FT.AGGREGATE reply has per row.
 func (f rowFormat) parts() (n int) {
 	for _, sent := range [...]bool{f.scores, f.payloads, f.sortKeys, !f.noContent} {
 		if sent {
@@ -69,8 +69,8 @@ type rowWriter struct {
 	rowFormat
 }
 
-// chunk writes a reply of FT.AGGREGATE with up to count rows, and reports whether the pipeline has ended. As in
-// Redis 8, the total is that at the first row in RESP2, and that at the last in RESP3.
+// chunk writes a reply of FT.AGGREGATE with up to count rows, and reports whether the pipeline has ended. As in Redis
+// 8, the reported total is read after the first row in RESP2, and after the last row in RESP3.
 func (r rowWriter) chunk(p *aggregate.Pipeline, count int) (done bool, err error) {
 	fields, more := p.Next()
 	total, mark, n := p.Total(), r.w.Mark(), 0
@@ -89,7 +89,7 @@ func (r rowWriter) chunk(p *aggregate.Pipeline, count int) (done bool, err error
 	} else if r.countsRows {
 		total = n
 	}
-	if n == 0 && r.view.Paused() { // it keeps its count for the next chunk
+	if n == 0 && r.view.Paused() { // the pipeline carries its total over to the next chunk
 		total = 0
 	} else {
 		p.ResetTotal()
@@ -178,7 +178,7 @@ func (r rowWriter) label(name string) {
 	}
 }
 
-// score writes that of the last result of p. A group has the score 0.
+// score writes the score of p's last result. A group has the score 0.
 func (r rowWriter) score(p *aggregate.Pipeline) {
 	score, _ := p.Value(shownScore).Float()
 	if !r.explanations {
@@ -190,7 +190,7 @@ func (r rowWriter) score(p *aggregate.Pipeline) {
 	r.explanation(p.Value(shownExplanation))
 }
 
-// sortKey writes a number behind #, or a text behind $.
+// sortKey writes a number prefixed with #, or a text prefixed with $.
 func (r rowWriter) sortKey(v expr.Value) {
 	const allDigits = 17
 	switch v.Kind() {

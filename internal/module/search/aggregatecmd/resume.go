@@ -8,10 +8,10 @@ import (
 	"sigrun/internal/module/search/postings"
 )
 
-// replanned is the documents of a query that is planned anew in each view, and goes on at a
-// resume point. So it takes the same memory however many there are.
+// replanned is a cursor source that reruns the query for each read and continues at a resume point. Its memory
+// therefore does not depend on the number of matches.
 type replanned struct {
-	*matchSource // its matches are nil until a view needs them
+	*matchSource // matches is nil until a read needs it
 	request      *search.Request
 	resumePoint  *index.ResumePoint
 	ended        bool
@@ -34,7 +34,7 @@ func (s *replanned) Next(values []expr.Value) (uint64, bool) {
 	}
 	for s.err == nil && !s.ended {
 		doc, found := s.seek(values)
-		if s.view.Expired() { // what the matches have said since means nothing
+		if s.view.Expired() { // after a timeout, the result of seek is unreliable
 			return 0, false
 		}
 		s.view.NoteProgress()

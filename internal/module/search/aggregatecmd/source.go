@@ -68,7 +68,7 @@ func (s *documents) CheckPath(path string) error {
 	return column.Err()
 }
 
-// Reader implements aggregate.Source. All matches of a JSON path compute like the first.
+// Reader implements aggregate.Source. If a JSON path has several matches, expressions use the first.
 func (s *documents) Reader(path string, original bool) func(uint64) expr.Value {
 	first := s.view.Column(path)
 	column := first
@@ -115,8 +115,8 @@ func (s *documents) Each(doc uint64, visit func(aggregate.Field)) {
 type matchSource struct {
 	documents
 	matches *searcher.Matches
-	ahead   search.Lookahead // of the matches, unless there are properties
-	values  []property       // by property
+	ahead   search.Lookahead // prefetches matches; used only if there are no properties
+	values  []property       // one function for each name in properties
 }
 
 // property computes something about the current document.
@@ -219,7 +219,7 @@ func (s *keyList) add(key []byte, values []expr.Value) {
 	size := endBytes + len(key) + expr.Size(values...)
 	s.bytes += size
 	b.Work(size / 16)
-	b.Take(size) // a refusal ends the matches
+	b.Take(size) // if the budget refuses, the search stops
 }
 
 // Locate implements aggregate.Source.

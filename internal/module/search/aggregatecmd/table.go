@@ -16,10 +16,10 @@ import (
 // The elements of a cluster shard's table. A row is the encoded values of its properties and its
 // columns, and then a map with what LOAD * reads.
 const (
-	atProperties = iota // names
-	atColumns           // columnName of each
-	atRows              // one string
-	atExtra             // a list of numbers, for the command
+	atProperties = iota // the property names
+	atColumns           // the columnName of each column
+	atRows              // all rows, encoded in one string
+	atExtra             // a list of command-specific numbers
 	tableElements
 )
 
@@ -114,11 +114,11 @@ type tableSource struct {
 	*keyList // for the schema, the clock and the size; it has no keys
 	columns  []string
 	rows     []string
-	shown    func(doc uint64) []expr.Value // the properties
+	shown    func(doc uint64) []expr.Value // returns the properties of a row
 
 	sent    int // how many properties a row has
 	decoded string
-	cells   []expr.Value // of the decoded row
+	cells   []expr.Value // the values of the row decoded last
 }
 
 // rowBytes is about what a received row takes besides its text, in lists and rankings.

@@ -36,7 +36,7 @@ func cutAffix(word string, cut func(word, affix string) (string, bool), affixes 
 // indonesian follows Tala, "A Study of Stemming Effects on Information Retrieval in Bahasa Indonesia", 2003.
 type indonesian struct{}
 
-// assimilated has the first letter that a root loses behind a prefix, if its second is a vowel.
+// assimilated maps a prefix to the first letter that it removes from a root whose second letter is a vowel.
 var assimilated = map[string]string{"meny": "s", "peny": "s", "mem": "p", "pem": "p", "men": "t", "pen": "t"}
 
 func (indonesian) stem(word string) string {

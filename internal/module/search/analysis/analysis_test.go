@@ -49,7 +49,7 @@ func TestSimilarWords(t *testing.T) {
 	for i := range 20000 {
 		a, b, edits := randomWord(r, "abé"), randomWord(r, "abé"), 1+i%4
 		if got := NewFuzzyMatcher(string(a), edits).Matches([]byte(string(b))); got != withinEdits(a, b, edits) {
-			t.Fatalf("%q and %q within %d edits: %t", a, b, edits, got)
+			t.Fatalf("%q and %q within %d edits: got %t, want %t", a, b, edits, got, !got)
 		}
 		pattern, word := string(randomWord(r, "ab*?")), string(randomWord(r, "ab"))
 		want, _ := path.Match(pattern, word)

@@ -14,13 +14,14 @@ import (
 // words, each of which is then a phrase of characters. So a text is found by each of its parts, wherever a segmenter
 // would have split it. And the content of an index depends on no dictionary.
 
-// standsAlone reports whether a character of a Chinese text is a term by itself. Punctuation is one, so that no phrase
-// reaches across it.
+// standsAlone reports whether a character of a Chinese text is a term by itself. That includes punctuation, so that no
+// phrase matches across it.
 func standsAlone(r rune) bool {
 	return r >= utf8.RuneSelf && (unicode.Is(unicode.Han, r) || unicode.IsPunct(r))
 }
 
-// HasChinese reports whether a Chinese index has several terms for word, or one that is Chinese.
+// HasChinese reports whether word contains an ideograph or non-ASCII punctuation, which a Chinese index stores as
+// separate terms.
 func HasChinese(word string) bool { return strings.ContainsFunc(word, standsAlone) }
 
 // ChineseTerms yields the terms that a Chinese index has for a word: single characters, and what stands between them.
@@ -73,7 +74,8 @@ func ChineseWords(text string) iter.Seq[string] {
 	}
 }
 
-// loadModel takes 3 ms and 1.3 MB, which a server without Chinese queries never spends.
+// loadModel loads the word segmentation model on first use. That takes 3 ms and 1.3 MB, which a server without Chinese
+// queries never spends.
 var loadModel = sync.OnceFunc(func() { hmm.LoadModel() })
 
 // segment splits ideographs into words, by the hidden Markov model of jieba. Nearly all words of four characters are

@@ -34,7 +34,7 @@ func TestChineseQueriesFitTheIndex(t *testing.T) {
 			t.Fatalf("%s has the terms %q, want %q", text, got, terms)
 		}
 		if got := strings.Join(slices.Collect(ChineseWords(text)), ""); got != strings.ReplaceAll(text, "，", "") {
-			t.Fatalf("the words of %s add up to %s", text, got)
+			t.Fatalf("the words of %s add up to %s, want the text without its commas", text, got)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 type lightStemmer struct {
 	spelling string   // "a=b" replaces a by b
 	minStem  int      // the characters that have to remain
-	steps    []string // each removes the longest of its endings
+	steps    []string // lists of endings; each step removes the longest match
 }
 
 func (s *lightStemmer) stem(word string) string {

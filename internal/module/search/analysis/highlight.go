@@ -75,7 +75,7 @@ type Tags struct{ Open, Close []byte }
 // Highlight returns a copy of text with its hits in tags.
 func (t Tags) Highlight(text []byte, hits []Hit) []byte { return t.highlight(text, 0, len(text), hits) }
 
-// highlight is Highlight for text[from:to], which has all the hits.
+// highlight returns a copy of text[from:to] with its hits in tags. All hits must lie in that range.
 func (t Tags) highlight(text []byte, from, to int, hits []Hit) []byte {
 	out := make([]byte, 0, to-from+len(hits)*(len(t.Open)+len(t.Close)))
 	for i, h := range hits {
@@ -95,8 +95,8 @@ func (t Tags) highlight(text []byte, from, to int, hits []Hit) []byte {
 // Summary says how a text is shortened.
 type Summary struct {
 	Fragments int    // how many passages to show
-	Words     int    // of context in each
-	Separator []byte // follows each
+	Words     int    // words of context per passage
+	Separator []byte // written after each passage
 }
 
 const (

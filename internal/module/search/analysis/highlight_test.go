@@ -13,7 +13,7 @@ func TestHighlightAndSummarize(t *testing.T) {
 
 	want := strings.NewReplacer("Running", "[Running]", "rare", "[rare]").Replace(string(text))
 	if got := tags.Highlight(text, hits); string(got) != want {
-		t.Errorf("got %q", got)
+		t.Errorf("Highlight = %q, want %q", got, want)
 	}
 
 	// Two words of context are six bytes on each side, without parts of words.
@@ -24,6 +24,6 @@ func TestHighlightAndSummarize(t *testing.T) {
 		}
 	}
 	if got := (Summary{Fragments: 1, Words: 3}).Summarize(text, nil, tags); string(got) != "Running in the park" {
-		t.Errorf("without hits: %q", got)
+		t.Errorf("Summarize without hits = %q, want %q", got, "Running in the park")
 	}
 }

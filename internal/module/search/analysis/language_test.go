@@ -46,7 +46,7 @@ func TestAnyWordHasAStem(t *testing.T) {
 	for i := range 10000 {
 		l, word := Language(i%Languages), string(randomWord(r, "aimnupeгς·ाן\u05b7"))
 		if stem := l.Stem(word); !utf8.ValidString(stem) || (stem == "") != (word == "") {
-			t.Fatalf("%v: %q has the stem %q", l, word, stem)
+			t.Fatalf("%v: stem of %q = %q, want valid UTF-8, empty only for an empty word", l, word, stem)
 		}
 	}
 }

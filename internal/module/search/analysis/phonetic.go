@@ -105,7 +105,7 @@ func allows(neighbors string, c byte) bool {
 	return neighbors == anything || strings.IndexByte(neighbors, c) >= 0
 }
 
-// codeAt returns the code of the letters at byte i of such a word, and how many bytes they take.
+// codeAt returns the phonetic code of the letters at byte i of a word padded with edge, and how many bytes they take.
 func codeAt(word string, i int) (code string, size int) {
 	for j := range phoneticRules {
 		if r := &phoneticRules[j]; r.fits(word, i) {

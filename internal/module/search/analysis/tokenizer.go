@@ -68,8 +68,8 @@ func Fold(s string) string {
 //	}
 type Tokenizer struct {
 	Word       []byte      // folded and unescaped; valid until the next call
-	Start, End int         // its byte offsets in the text
-	Separators *Separators // the caller may set it
+	Start, End int         // byte offsets of Word in the text
+	Separators *Separators // set by the caller; nil for the default
 
 	text    []byte
 	chinese bool
@@ -102,7 +102,7 @@ func (t *Tokenizer) Next() bool {
 			if text[i] == '\\' && i+1 < len(text) {
 				i++
 			} else if size := t.ideographAt(i); size > 0 {
-				if i == t.Start { // it is the word; otherwise it only ends the word
+				if i == t.Start { // a leading ideograph is the whole word; a later one ends the word
 					i += size
 				}
 				break
@@ -159,7 +159,7 @@ func (s StopWords) Has(word []byte) bool {
 	return false
 }
 
-// defaultStopWords are those that Has knows without a map.
+// defaultStopWords is the default list. It must match the switch in StopWords.Has.
 const defaultStopWords = "a an and are as at be but by for if in into is it no not of on or such that the their then " +
 	"there these they this to was will with"
 

@@ -10,7 +10,7 @@ import "unicode/utf8"
 func MatchWildcard(pattern string, term []byte, giveUp func() bool) bool {
 	p, t := 0, 0    // the next bytes of pattern and term
 	afterStar := -1 // where the pattern goes on after the last *
-	starEnd := 0    // where the part of term ends that this * has taken
+	starEnd := 0    // end of the part of term that the last * has consumed
 	for t < len(term) || p < len(pattern) {
 		if p < len(pattern) && pattern[p] == '*' {
 			p++

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// Of hands out values that all end at the same time. It has room for those of a usual query, and takes further ones
-// from the Go heap. The zero value is ready, and a nil one has no room.
+// Of allocates values that are all freed together. It has capacity for a typical query, and falls back to the Go heap.
+// The zero value is ready to use. A nil *Of always uses the heap.
 type Of[T any] struct {
 	items [32]T
 	used  int
@@ -29,8 +29,8 @@ func (a *Of[T]) Reset() {
 	a.used = 0
 }
 
-// Pool is a sync.Pool of large values that always keeps one. A plain one keeps its values with the scheduler's
-// processors. A loop often changes those, and so it would lose a value in nearly every collection.
+// Pool is a sync.Pool of large values that always retains one value. A plain sync.Pool caches values per scheduler P.
+// An event loop often changes its P, and so would lose a value in nearly every garbage collection.
 type Pool[T any] struct {
 	spare  atomic.Pointer[T]
 	others sync.Pool
@@ -47,7 +47,7 @@ func (p *Pool[T]) Get() *T {
 	return new(T)
 }
 
-// Put gives v up.
+// Put returns v to the pool.
 func (p *Pool[T]) Put(v *T) {
 	if !p.spare.CompareAndSwap(nil, v) {
 		p.others.Put(v)

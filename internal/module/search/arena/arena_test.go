@@ -11,7 +11,7 @@ func TestValuesAreZeroAndDistinct(t *testing.T) {
 			for range 100 {
 				v := a.New()
 				if *v != 0 {
-					t.Fatalf("a new value is %d", *v)
+					t.Fatalf("a new value is %d, want 0", *v)
 				}
 				*v = 1
 			}
@@ -29,6 +29,6 @@ func TestPoolKeepsOneValueAndSharesNone(t *testing.T) {
 	runtime.GC() // a sync.Pool is empty after two collections
 	runtime.GC()
 	if first, second := p.Get(), p.Get(); first != kept || second == kept {
-		t.Errorf("got %p and %p after putting %p", first, second, kept)
+		t.Errorf("Get returned %p and %p, want %p and then a different value", first, second, kept)
 	}
 }

@@ -20,7 +20,7 @@ const (
 // Bad fails because of an option's value.
 func Bad(a *command.Args, what, why string) { a.Failf("Bad arguments for %s: %s", what, why) }
 
-// Unknown fails because of the next argument, in a reader that began behind a query.
+// Unknown records an "Unknown argument" error for the next argument. a must begin right after the query string.
 func Unknown(a *command.Args) {
 	a.Failf("Unknown argument `%s` at position %d for <main>", a.Peek(), a.Pos()+1)
 }
@@ -47,7 +47,7 @@ func Int(a *command.Args, what string, lo, hi int64) int64 {
 	return 0
 }
 
-// IntOr is Int with the given errors for an argument that is absent or bad.
+// IntOr takes an integer in [lo, hi]. It fails with absent if there is no argument, and with bad if it is invalid.
 func IntOr(a *command.Args, lo, hi int64, absent, bad command.ReplyError) int64 {
 	a.Need(absent)
 	return a.IntIn(lo, hi, bad)

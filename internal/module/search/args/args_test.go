@@ -38,7 +38,7 @@ func TestErrorsNameTheOption(t *testing.T) {
 func TestListLeavesTheRest(t *testing.T) {
 	a := argsOf("2 a b c")
 	if got := fmt.Sprintf("%s %s", List(a, ""), Value(a, "")); got != "[a b] c" || a.Err() != nil {
-		t.Errorf("got %s, %v", got, a.Err())
+		t.Errorf("got %s, error %v, want [a b] c and no error", got, a.Err())
 	}
 }
 
@@ -50,7 +50,7 @@ func TestParseFloat(t *testing.T) {
 	}
 	for _, text := range []string{"", "0x", "0x1_0", "1x", "nan"} {
 		if got, ok := ParseFloat([]byte(text)); ok {
-			t.Errorf("%q is read as %v", text, got)
+			t.Errorf("ParseFloat(%q) = %v, want a failure", text, got)
 		}
 	}
 }

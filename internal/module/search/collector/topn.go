@@ -64,23 +64,23 @@ type TopN struct {
 
 	budget  *budget.Budget
 	charged int // the most bytes that the hits have taken
-	bytes   int // of the hits, and of some that have been dropped
+	bytes   int // size of the hits; may still include dropped hits
 }
 
 // maxSorted is the largest n for which the hits are kept sorted.
 const maxSorted = 32
 
-// NewTopN returns a collector that charges its memory to b. Once b is spent, it may lose hits. With an n of 0, it must
-// get none.
+// NewTopN returns a collector that charges its memory to b. Once b is spent, it may lose hits. If n is 0, the caller
+// must not add any hits.
 func NewTopN(n int, order Order, b *budget.Budget) TopN { return NewTopNIn(nil, n, order, b) }
 
-// NewTopNIn is NewTopN, but keeps the hits in room if that is large enough.
+// NewTopNIn is like NewTopN, but stores the hits in the given buffer if it is large enough.
 func NewTopNIn(room []Hit, n int, order Order, b *budget.Budget) TopN {
 	hits := slices.Grow(room[:0], min(n, maxSorted))
 	return TopN{n: n, order: order, hits: hits, threshold: math.Inf(-1), thresholdID: math.MaxUint64, budget: b}
 }
 
-// Collect copies the key if it keeps the hit.
+// Collect adds h if it can be among the first n hits. It copies the sort key.
 func (t *TopN) Collect(h Hit) {
 	if t.full && t.order.Compare(h, t.hits[t.n-1]) > 0 {
 		return
@@ -121,7 +121,8 @@ func (t *TopN) charge(h Hit) bool {
 	return t.budget.Take(more)
 }
 
-// CollectScore is Collect for the highest scores, in the ascending Order. No score may be NaN.
+// CollectScore adds a hit if its score can be among the n highest. The Order must be ascending, because scores are
+// stored negated. No score may be NaN.
 func (t *TopN) CollectScore(id uint64, score float64) {
 	if !t.Admits(id, score) {
 		return

@@ -23,7 +23,7 @@ func TestAgainstSorting(t *testing.T) {
 	for _, n := range []int{1, 10, maxSorted, maxSorted + 1, 100, 999} {
 		byScore, byText := NewTopN(n, Order{}, nil), NewTopN(n, Order{Descending: true}, nil)
 		scores := map[uint64]uint64{}
-		var text []byte // the collector has to copy it
+		var text []byte // reused, so the collector has to copy the sort key
 		for i := range uint64(500) {
 			id := i * 7 % 500 // in no order
 			scores[id] = random.Uint64n(50)

@@ -32,7 +32,7 @@ type Source struct {
 // maxKeptBuffer is how many bytes of scratch space outlive a key.
 const maxKeptBuffer = 1 << 20
 
-// Is reports whether o is a JSON document, or without wantJSON a hash.
+// Is reports whether o has the wanted type: JSON if wantJSON is set, and otherwise a hash.
 func Is(o value.Object, wantJSON bool) bool {
 	if wantJSON {
 		return json.Is(o)
@@ -40,7 +40,7 @@ func Is(o value.Object, wantJSON bool) bool {
 	return hash.Is(o)
 }
 
-// Open turns to o as of now, in Unix milliseconds. It reports whether o has the wanted type.
+// Open makes o the value that s reads, as of now in Unix milliseconds. It reports whether o has the wanted type.
 func (s *Source) Open(o value.Object, wantJSON bool, now int64) bool {
 	s.isJSON = wantJSON
 	s.allowance = jsonpath.Allowance{}
@@ -74,7 +74,7 @@ func (s *Source) charge(size int) bool {
 	return s.Budget.Take(growthFactor*more) && s.Budget.Work(1+more/bytesPerStep)
 }
 
-// keep takes over the buffer that something was appended to, and returns the new part.
+// keep stores grown, the result of appending to s.buf, and returns the appended part.
 func (s *Source) keep(grown []byte) []byte {
 	start := len(s.buf)
 	s.buf = grown
@@ -112,8 +112,8 @@ func (s *Source) First(p *Path) Value {
 	return Value{}
 }
 
-// mayFollow reports whether p is a JSON path for which there is time. One with several matches can take long, so the
-// budget checks its deadline first.
+// mayFollow reports whether p is a JSON path that may be evaluated now. A path with several matches can be slow, so the
+// budget's deadline is checked first.
 func (s *Source) mayFollow(p *Path) bool { return p.Valid() && (!p.Multiple() || s.Budget.Check()) }
 
 // follow visits the matches of a valid path.

@@ -34,13 +34,13 @@ func TestHash(t *testing.T) {
 	o := stored(t, "HSET k n 12 v abcd")
 	var s Source
 	if s.Open(o, true, 0) || !s.Open(o, false, 0) {
-		t.Fatal("a hash is taken for JSON")
+		t.Fatal("a hash must open as a hash, and not as JSON")
 	}
 	if got := show(s.First(NewPath("n")), false) + show(s.First(NewPath("x")), false); got != "$2 12_" {
-		t.Errorf("got %s", got)
+		t.Errorf("fields n and x = %q, want %q", got, "$2 12_")
 	}
 	if _, err := s.Vectors(NewPath("v"), vec.Float32, 2); err == nil {
-		t.Error("four bytes are taken for two floats")
+		t.Error("Vectors accepted four bytes as two float32s")
 	}
 }
 
@@ -59,15 +59,15 @@ func TestJSON(t *testing.T) {
 		}
 	}
 	if got := show(s.All(NewPath("$.a[*]")), true); got != "*4 ,0.5 :1 _ %1 $1 b $1 x" {
-		t.Errorf("all matches: %s", got)
+		t.Errorf("all matches = %q, want %q", got, "*4 ,0.5 :1 _ %1 $1 b $1 x")
 	}
 
 	if got, err := s.Vectors(NewPath("$.v[0,4]"), vec.Uint8, 2); err != nil || !bytes.Equal(got, []byte{1, 2, 5, 6}) {
-		t.Errorf("two vectors: %v, %v", got, err)
+		t.Errorf("two vectors = %v, error %v, want [1 2 5 6]", got, err)
 	}
 	for _, path := range []string{"$.v[1]", "$.v[2]", "$.v[3]", "$.v[*]"} {
 		if got, err := s.Vectors(NewPath(path), vec.Uint8, 2); err == nil {
-			t.Errorf("%s is the vector %v", path, got)
+			t.Errorf("Vectors(%s) = %v, want an error", path, got)
 		}
 	}
 }

@@ -23,10 +23,10 @@ const (
 // Value is a field as results show it. The zero Value is Missing.
 type Value struct {
 	Kind   Kind
-	Null   bool // a Missing value is JSON's null
-	Nested bool // a Text is that of a JSON array or object
+	Null   bool // with Kind Missing: the value is JSON's null
+	Nested bool // with Kind Text: Bytes is a serialized JSON array or object
 	Number float64
-	Bytes  []byte // of Text and JSON
+	Bytes  []byte // the content, for the kinds Text and JSON
 }
 
 // NumberValue returns a Value of the kind Number.
@@ -89,14 +89,14 @@ func (v Value) Write(w *resp.Writer, expand bool) {
 
 func writeExpanded(w *resp.Writer, text []byte) {
 	tree, err := new(jsondoc.Parser).Parse(text)
-	if err != nil { // the array around the matches has made it too deep
+	if err != nil { // the array around the matches exceeds the nesting limit
 		w.Bulk(text)
 		return
 	}
 	writeTree(w, tree)
 }
 
-// writeTree differs from the expanded form of JSON.GET in that booleans are integers.
+// writeTree writes v with RESP3 types, like the expanded form of JSON.GET, except that booleans are integers.
 func writeTree(w *resp.Writer, v jsondoc.Value) {
 	switch v.Kind() {
 	case jsondoc.Array:

@@ -67,7 +67,8 @@ func appendVector(dst []byte, v jsondoc.Value, t vec.Type, dim int) ([]byte, err
 	return out, nil
 }
 
-// appendSpelledVector is appendVector for a string such as "[1, 2.5]", which valkey-search takes for a vector too.
+// appendSpelledVector parses and appends a vector written as a string such as "[1, 2.5]", which valkey-search also
+// accepts.
 func appendSpelledVector(dst, text []byte, t vec.Type, dim int) ([]byte, error) {
 	isGap := func(r rune) bool { return r == ',' || r == '[' || r == ']' || unicode.IsSpace(r) }
 	out, count := dst, 0

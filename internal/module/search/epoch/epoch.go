@@ -14,12 +14,13 @@ import (
 // Epoch numbers the readers from 1, in the order in which they enter.
 type Epoch uint64
 
-// Readers are those of one structure. They are safe for concurrent use. The zero value has none, and so does nil.
+// Readers tracks the active readers of one data structure. It is safe for concurrent use. The zero value has no
+// readers, and neither does nil.
 type Readers struct {
 	mu     sync.Mutex
 	active []Epoch // ascending
 
-	latest atomic.Uint64 // the Epoch of the last one to enter
+	latest atomic.Uint64 // the Epoch of the last reader to enter
 	oldest atomic.Uint64 // active[0], or 0
 }
 
@@ -54,9 +55,10 @@ func (r *Readers) haveLeft(e Epoch) bool {
 	return oldest == 0 || oldest > e
 }
 
-// Queue is garbage that waits for readers. The zero value is empty. It is not safe for concurrent use.
+// Queue holds garbage until the readers that may use it have left. The zero value is empty. It is not safe for
+// concurrent use.
 type Queue[T any] struct {
-	// It is a list of chunks, so that no writer has to copy all of it.
+	// The items are in a linked list of chunks, so that growing never copies the whole queue.
 	head, tail *chunk[T]
 	length     int
 }
@@ -65,7 +67,7 @@ const chunkLen = 256
 
 type chunk[T any] struct {
 	items  []T
-	latest Epoch // the same for all items
+	latest Epoch // the newest reader that may still use these items
 	next   *chunk[T]
 }
 

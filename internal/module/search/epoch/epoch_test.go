@@ -12,7 +12,7 @@ func TestItemsWaitForTheirReaders(t *testing.T) {
 	var readers Readers
 	var queue Queue[int]
 	var active []Epoch
-	var needed [][]Epoch // for each item, the readers of its time
+	var needed [][]Epoch // for each item, the readers that were active when it was pushed
 	isActive := func(e Epoch) bool { return slices.Contains(active, e) }
 
 	random, popped := rng.New(1), 0

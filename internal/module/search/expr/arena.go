@@ -13,7 +13,7 @@ import (
 //
 // The zero value is ready. It must not be copied after its first use.
 type Arena struct {
-	chunk []byte // the latest; a full one is left to the garbage collector
+	chunk []byte // the current chunk; full chunks are left to the garbage collector
 }
 
 const (
@@ -41,7 +41,8 @@ func (a *Arena) Rewind() { a.chunk = a.chunk[:0] }
 // Reset lets go of the memory. The strings so far stay valid.
 func (a *Arena) Reset() { a.chunk = nil }
 
-// Clone returns v with a text that lies in no Arena. The items of a list in a row never do.
+// Clone returns v with its text copied out of any Arena. List items need no copy, because those in a row never point
+// into an Arena.
 func (v Value) Clone() Value {
 	if len(v.text) <= maxShared {
 		v.text = strings.Clone(v.text)

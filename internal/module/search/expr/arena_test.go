@@ -19,9 +19,9 @@ func TestStringsOfAnArenaStay(t *testing.T) {
 	}
 	for i, v := range all {
 		if v.Kind() != KindString || v.Text() != string(text(i)) || v.Clone() != v {
-			t.Fatalf("string %d has become %q", i, v.Text())
+			t.Fatalf("string %d = %q, want %q", i, v.Text(), text(i))
 		}
 	}
 	short := text(9)
-	testkit.Allocs(t, 0, func() { arena.String(short) }) // on average
+	testkit.Allocs(t, 0, func() { arena.String(short) }) // chunk allocations average out to 0 per call
 }

@@ -9,7 +9,8 @@ import (
 // Lengths and counts are varints. A JSON text comes first, as a string of kind withJSON.
 const withJSON Kind = 0xff
 
-// maxNesting is more than any source of rows needs. The deepest values explain the score of a nested query.
+// maxNesting bounds the depth of a decoded value, with a wide margin. The deepest real values are score explanations of
+// nested queries.
 const maxNesting = 4096
 
 // Encode appends v in a form that only Decode reads. The nodes of a cluster send each other rows in it.

@@ -13,7 +13,7 @@ func TestEncode(t *testing.T) {
 	})
 	text := string(v.Encode(nil))
 	if got, rest, ok := Decode(text + "rest"); !ok || rest != "rest" || !reflect.DeepEqual(got, v) {
-		t.Errorf("got %v, %q, %t", got, rest, ok)
+		t.Errorf("Decode = %v, %q, %t, want %v, %q, true", got, rest, ok, v, "rest")
 	}
 	for i := range len(text) {
 		if _, _, ok := Decode(text[:i]); ok {

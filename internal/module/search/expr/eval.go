@@ -12,13 +12,14 @@ import (
 // switch over kinds of nodes. The parser takes these functions from the table of operators below, or from the table in
 // functions.go.
 //
-// They return no errors. They note the first one in the frame and go on, and evaluate looks at it in the end. The frame
-// also counts the bytes that functions produce, because nested calls such as format() can multiply the size of a row.
+// These functions return no errors. They record the first error in the frame and continue, and evaluate checks it at
+// the end. The frame also counts the bytes that functions produce, because nested calls such as format() can multiply
+// the size of a row.
 
 const (
 	// maxProduced is how many bytes the functions of one evaluation may produce.
 	maxProduced = 64 << 20
-	// Without a budget, they may produce baseProduced bytes and rowFactor times the size of the row.
+	// Without a budget, an evaluation may produce baseProduced bytes plus rowFactor times the size of the row.
 	baseProduced = 4 << 20
 	rowFactor    = 2
 )
@@ -39,24 +40,24 @@ const (
 type Expr struct {
 	eval  func(e *Expr, f *frame) Value
 	args  []*Expr
-	value Value  // of a literal
-	name  string // of a property or a function
+	value Value  // the constant, for a literal
+	name  string // the property or function name
 
 	isProperty bool
-	slot       int // of a property
+	slot       int // a property's position in the row
 }
 
-// frame is one evaluation. After its first error, values mean nothing.
+// frame is the state of one evaluation. Once err is set, computed values are meaningless.
 type frame struct {
 	row   []Value
 	stack []Value // the arguments of functions
 	err   error
 
-	lenient bool // it is for Admits
+	lenient bool // tolerate missing properties, as Admits requires
 
 	budget   *budget.Budget
-	produced int // bytes
-	limit    int // of produced
+	produced int // bytes that functions have produced so far
+	limit    int // maximum for produced
 }
 
 // produce reports whether a function may produce n more bytes.
@@ -80,8 +81,8 @@ func (f *frame) fail(err error) Value {
 
 func (f *frame) value(e *Expr) Value { return e.eval(e, f) }
 
-// Admits reports whether e is true for a row that has all its slots. It is for the FILTER of an index, which has nobody
-// to tell of an error:
+// Admits reports whether e is true for row, which must have a slot for every property of e. It is used for the FILTER
+// of an index, where there is no client to report an error to:
 //
 //   - A comparison with a missing property is false, and so is such a property as an operand of && or ||.
 //   - Any other failure leaves the result unknown, unless the other operand of && or || decides it (Kleene's logic).
@@ -100,7 +101,7 @@ func (ev *Evaluator) Eval(e *Expr, row []Value, b *budget.Budget) (Value, error)
 	f := &ev.frame
 	*f = frame{row: row, stack: f.stack[:0], budget: b, limit: maxProduced}
 	v, err := e.evaluate(f)
-	clear(f.stack[:cap(f.stack)]) // the arguments may be large
+	clear(f.stack[:cap(f.stack)]) // do not keep large arguments alive
 	return v, err
 }
 
@@ -149,7 +150,8 @@ func or(e *Expr, f *frame) Value {
 	return boolean(f.value(e.args[0]).True() || f.value(e.args[1]).True())
 }
 
-// connect is && or || for Admits. An operand with the decisive truth value settles it, even if the other fails.
+// connect evaluates && (decisive is false) or || (decisive is true) for Admits. An operand whose truth value equals
+// decisive settles the result, even if the other operand fails.
 func (f *frame) connect(e *Expr, decisive bool) Value {
 	earlier := f.err
 	var unknown error
@@ -168,7 +170,7 @@ func (f *frame) connect(e *Expr, decisive bool) Value {
 	return boolean(!decisive)
 }
 
-// choose is the function case, which evaluates only the branch that it takes.
+// choose implements case(), which evaluates only the branch that it takes.
 func choose(e *Expr, f *frame) Value {
 	if f.value(e.args[0]).True() {
 		return f.value(e.args[1])
@@ -176,7 +178,7 @@ func choose(e *Expr, f *frame) Value {
 	return f.value(e.args[2])
 }
 
-// equality makes == and !=. A number and a string that spells none are just unequal, whereas ordering fails for them.
+// equality makes == and !=. A number and a non-numeric string are simply unequal, whereas < and > fail for them.
 func equality(want bool) func(*Expr, *frame) Value {
 	return func(e *Expr, f *frame) Value {
 		if f.skips(e) {

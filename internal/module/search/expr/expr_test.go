@@ -23,7 +23,7 @@ func evaluate(src string) string {
 	return v.Text()
 }
 
-// cases are those that Redis Stack 7.4 cannot decide. The scripts of searchcmd compare the others.
+// cases cannot be checked against Redis Stack 7.4. The scripts of searchcmd cover the cases that can.
 var cases = map[string]string{
 	"2*3^2":                                "18",
 	"2^3^2":                                "512",

@@ -16,8 +16,8 @@ import (
 type body func(f *frame, args []Value) Value
 
 type function struct {
-	minArgs, maxArgs int    // arguments
-	kinds            string // of the first arguments: s for a string, n for a number, . for any
+	minArgs, maxArgs int
+	kinds            string // required argument types in order: s string, n number, . any
 	body             body
 }
 
@@ -98,7 +98,7 @@ func (fn function) call(e *Expr, f *frame) Value {
 	}
 	before := f.produced
 	v := fn.body(f, args)
-	f.produce(max(Size(v)-(f.produced-before), 0)) // a body that can make much has told of it already
+	f.produce(max(Size(v)-(f.produced-before), 0)) // charge whatever the body has not charged itself
 	return v
 }
 

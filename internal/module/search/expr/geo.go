@@ -16,8 +16,8 @@ const (
 	errLongPoint = command.ReplyError("Geo string cannot be longer than 128 bytes")
 )
 
-// geoDistance gives metres, to the centimetre. It is NaN unless the arguments begin with two
-// points. Coordinates beyond their ranges go on around the earth.
+// geoDistance returns the distance between two points in metres, rounded to centimetres. It is NaN unless the arguments
+// begin with two points. Out-of-range coordinates wrap around the earth.
 func geoDistance(f *frame, args []Value) Value {
 	var points [2]geo.Point
 	for i := range points {

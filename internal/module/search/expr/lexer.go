@@ -6,9 +6,9 @@ import "strings"
 type lexer struct {
 	src    string
 	token  string // "" at the end
-	offset int    // of the last token
+	offset int    // start of the last token in src
 	end    int
-	word   string // the last token that was no operator, for errors
+	word   string // the last non-operator token, for error messages
 }
 
 func isDigit(c byte) bool  { return '0' <= c && c <= '9' }

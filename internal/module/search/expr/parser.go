@@ -39,7 +39,7 @@ func Compile(src string, slot func(name string) (int, error)) (*Expr, error) {
 // Params returns the value of a parameter, whose name comes without the "$".
 type Params func(name string) (value string, ok bool)
 
-// CompileWith is Compile for an expression in which a parameter may stand for a string, as in valkey-search.
+// CompileWith is like Compile, but also replaces $name by the string that params returns, as valkey-search does.
 func CompileWith(src string, params Params, slot func(name string) (int, error)) (*Expr, error) {
 	p := parser{lexer: lexer{src: src}, params: params}
 	p.next()

@@ -14,7 +14,7 @@ import (
 // Memory is counted by Size, which sees only the length of a string. A short piece of a long string would keep all of
 // that alive, so substr and split copy their results.
 
-// recase leaves bytes that are no UTF-8 as they are.
+// recase makes upper() and lower(). They return a string that is not valid UTF-8 unchanged.
 func recase(convert func(string) string) body {
 	return func(_ *frame, a []Value) Value {
 		switch {
@@ -94,7 +94,7 @@ func split(f *frame, a []Value) Value {
 
 // format takes a layout and its values. The only verbs are %s and %%.
 func format(f *frame, a []Value) Value {
-	size := Size(a...) // at least that of the result
+	size := Size(a...) // an upper bound on the result's size
 	if !f.produce(size) {
 		return Value{}
 	}
@@ -125,7 +125,8 @@ func format(f *frame, a []Value) Value {
 	}
 }
 
-// compact copies text if it fills only a small part of a buffer of that size, so that Size is true.
+// compact copies text if it fills less than half of a buffer of that size, so that Size does not underestimate its
+// memory.
 func compact(text string, size int) string {
 	if len(text) < size/2 {
 		return strings.Clone(text)

@@ -17,7 +17,8 @@ func timeOf(v Value) (t time.Time, ok bool) {
 	return time.Unix(int64(seconds), 0).UTC(), math.Abs(seconds) < 1<<55
 }
 
-// calendar makes a function of a time from 1970 on. It gives NULL for anything else.
+// calendar makes an expression function that applies part to a Unix timestamp. It returns NULL for a negative or
+// invalid timestamp.
 func calendar[T ~int | ~int64](part func(time.Time) T) body {
 	return func(_ *frame, a []Value) Value {
 		if t, ok := timeOf(a[0]); ok && floatOrNaN(a[0]) >= 0 {
@@ -57,8 +58,8 @@ func layoutIn(a []Value) string {
 // gmt is UTC under the name that C gives it.
 var gmt = time.FixedZone("GMT", 0)
 
-// parseTime ignores what follows the time, as strptime does. The library refuses that, so
-// it gets ever shorter texts.
+// parseTime implements parsetime(). Like strptime, it ignores trailing text. The timefmt library rejects that, so
+// parseTime tries ever shorter prefixes.
 func parseTime(_ *frame, a []Value) Value {
 	text, layout := strings.TrimLeft(a[0].text, " "), layoutIn(a)
 	for n := min(len(text), len(layout)+64); n > 0 && len(layout) <= maxTimeText; n-- {

@@ -34,7 +34,7 @@ type Value struct {
 	extra  *extra
 }
 
-// extra is the kind of a value, and what few values have. Plain values share theirs.
+// extra holds the kind of a Value and its rarely used fields. Plain values of one kind share a single extra.
 type extra struct {
 	kind  Kind
 	items []Value
@@ -74,14 +74,14 @@ func boolean(b bool) Value {
 	return Number(0)
 }
 
-// WithJSON returns a value that computes like v, which is no list, but that replies show as
-// the given JSON text.
+// WithJSON returns a value that behaves like v in expressions, but that replies show as the given JSON text. v must not
+// be a list.
 func (v Value) WithJSON(text string) Value {
 	v.extra = &extra{kind: v.Kind(), json: text, size: len(text)}
 	return v
 }
 
-// JSON is what WithJSON got, or "".
+// JSON returns the text attached by WithJSON, or "".
 func (v Value) JSON() string {
 	if v.extra == nil {
 		return ""
@@ -97,7 +97,7 @@ func (v Value) Kind() Kind {
 	return v.extra.kind
 }
 
-// Items are those of a list or map, and nil for other values. The caller must not change them.
+// Items returns the items of a list or map, and nil for other values. The caller must not change them.
 func (v Value) Items() []Value {
 	if v.extra == nil {
 		return nil
@@ -116,7 +116,7 @@ func (v Value) OrNull() Value {
 // True reports whether v is a number other than 0, or a string or list that is not empty.
 func (v Value) True() bool { return v.number != 0 || v.text != "" || len(v.Items()) > 0 }
 
-// Float returns a number, or the one that a string spells.
+// Float returns v as a number, parsing it if it is a string.
 func (v Value) Float() (f float64, ok bool) {
 	if v.Kind() == KindString {
 		return num.ParseBound([]byte(v.text))
@@ -158,7 +158,7 @@ func Size(values ...Value) (n int) {
 	return n
 }
 
-// AppendKey appends bytes that tell v from all other values, whatever follows them.
+// AppendKey appends a unique, prefix-free encoding of v, for use in a hash table key.
 func (v Value) AppendKey(dst []byte) []byte {
 	dst = append(dst, byte(v.Kind()))
 	if v.Kind() == KindNumber {
@@ -172,8 +172,8 @@ func (v Value) AppendKey(dst []byte) []byte {
 	return dst
 }
 
-// Compare orders two values. NULL is the least, and lists go by their first items. Beside a
-// number, a string counts as a number. If it spells none, it is the greater and ok is false.
+// Compare orders two values. NULL is the least, and lists are ordered by their first items. A string compared with a
+// number is parsed. If that fails, the string is the greater and ok is false.
 func Compare(a, b Value) (order int, ok bool) {
 	switch {
 	case a.Kind() == KindNull || b.Kind() == KindNull:

@@ -14,11 +14,11 @@ import (
 // spares a hash table for each document. A Slot that is left from an earlier document leads to another term, or none.
 type docTerm struct {
 	term         *postings.Term
-	size         int // of its text
+	size         int // length of the term in bytes
 	freq         uint64
 	mask         schema.Mask
 	lastPosition int
-	positions    []byte // the gaps between them
+	positions    []byte // delta-encoded, as uvarints
 }
 
 // analyzer turns the values of a document into postings. Tags are posted at once. The terms of text fields are
@@ -30,11 +30,11 @@ type analyzer struct {
 	position  int
 	spans     spanWriter
 	tokenizer analysis.Tokenizer
-	lookahead analysis.Tokenizer // see prefetchTerms
+	lookahead analysis.Tokenizer // runs ahead of tokenizer to prefetch terms
 	buf       []byte
 
-	length, maxFreq uint64 // see Metadata
-	footprint       uint64 // see Doc.footprint
+	length, maxFreq uint64 // become Metadata.Length and Metadata.MaxFreq
+	footprint       uint64 // approximate bytes of the document's postings and terms
 }
 
 // analyze writes the postings of the extracted document, under id.
@@ -200,12 +200,12 @@ func (a *analyzer) intern(l *postings.TermDict, text []byte) *postings.Term {
 	return t
 }
 
-// stemCache is the stem of a word, if that has the usual form. Stemming costs more than all the rest of indexing a
-// word, and a tenth of a short query. From the lowest, the bytes are: the language plus 1, how many bytes to drop from
-// the word, and one byte to append, or 0.
+// stemCache encodes the stem of a word as an edit of its ending, which fits most stems. Stemming costs more than all
+// the rest of indexing a word, and a tenth of a short query. From the lowest, the bytes are: the language plus 1, how
+// many bytes to drop from the word, and one byte to append, or 0.
 type stemCache uint32
 
-// newStemCache returns 0 for a stem that has no such form.
+// newStemCache encodes stem relative to word. It returns 0 unless stem is a prefix of word plus at most one byte.
 func newStemCache(l analysis.Language, word, stem []byte) stemCache {
 	kept, added := stem, byte(0)
 	if !bytes.HasPrefix(word, stem) {
@@ -228,7 +228,7 @@ func (c stemCache) appendStem(dst, word []byte) []byte {
 	return dst
 }
 
-// Stem is l.Stem, but quick for most words that have been indexed.
+// Stem returns the stem of word in language l. It uses the stem cached in the index if there is one.
 func (s *Snapshot) Stem(l analysis.Language, word string) string {
 	t := s.Terms.Find(s.Heap, []byte(word))
 	if t == nil || !stemCache(t.StemCache).isFor(l) {

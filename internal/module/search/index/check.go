@@ -80,7 +80,7 @@ func (c checker) documents() error {
 	return nil
 }
 
-// norms verifies that each norm is that of a document.
+// norms verifies that each stored Norm belongs to an existing document and matches its metadata.
 func (c checker) norms() error {
 	docs := &c.x.Docs
 	for i, word := docs.norms.Next(docs.heap, 0); word != 0; i, word = docs.norms.Next(docs.heap, i+1) {

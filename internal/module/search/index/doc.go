@@ -42,10 +42,10 @@ const (
 	cellNumbers     cellKind = iota // the document's distinct keys in the field's tree, as f64
 	cellColumn                      // the text of a sortable field or a short tag
 	cellShape                       // a box of four f64, and the shape
-	cellHandle                      // of the vectors, u32
-	cellPayload                     // of field 0
-	cellFieldExpiry                 // of field 0: when the first indexed field expires, f64
-	cellTextSpans                   // of field 0: see TextSpans
+	cellHandle                      // the knn.Handle of the field's vectors, u32
+	cellPayload                     // the document's payload; stored under field 0
+	cellFieldExpiry                 // when the first indexed field expires, f64; stored under field 0
+	cellTextSpans                   // the document's TextSpans; stored under field 0
 )
 
 const kindBits = 3
@@ -62,7 +62,7 @@ func nextCell(b []byte) (field int, kind cellKind, body, rest []byte) {
 	return int(tag >> kindBits), cellKind(tag % (1 << kindBits)), b[:size], b[size:]
 }
 
-// cell returns nil if there is none.
+// cell returns the body of the cell with that field and kind, or nil.
 func (d Doc) cell(field int, kind cellKind) []byte {
 	for b := d.b[atCells:]; len(b) > 0; {
 		f, k, body, rest := nextCell(b)
@@ -105,7 +105,7 @@ func (n Numbers) At(i int) float64 { return math.Float64frombits(le.Uint64(n[flo
 // Numbers returns the values of a numeric field, or the geohashes of a geo field.
 func (d Doc) Numbers(f *schema.Field) Numbers { return d.cell(f.Number, cellNumbers) }
 
-// Text returns what Column does for a field that is not numeric, or nil.
+// Text returns the index's copy of a sortable non-numeric field or of a short tag, or nil.
 func (d Doc) Text(f *schema.Field) []byte { return d.cell(f.Number, cellColumn) }
 
 // Column returns the first value of a numeric or sortable field, or a short tag.

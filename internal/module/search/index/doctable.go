@@ -11,16 +11,16 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// DocTable finds the documents of an index by key and by id. That of a Snapshot is a copy, which answers for the
-// snapshot's instant.
+// DocTable finds the documents of an index by key and by id. A Snapshot has a shallow copy, which answers as of the
+// time of the snapshot.
 type DocTable struct {
 	heap  *offheap.Heap
-	lock  *sync.RWMutex // the index's; only for assertions
+	lock  *sync.RWMutex // the index's lock; only for assertions
 	byKey dict.Dict
-	byID  idMap // see Metadata for its words
+	byID  idMap // record references; Metadata describes the encoding
 	norms idMap
 
-	last uint64 // higher ids do not count
+	last uint64 // the highest visible id
 	past *past  // nil, unless the table belongs to a snapshot that has paused
 }
 
@@ -43,7 +43,8 @@ func (t *DocTable) ByID(id uint64) Doc {
 	return d
 }
 
-// retiredID returns the id of the document that a key had at the table's instant, if that has gone since, or else 0.
+// retiredID returns the id that key had in the table's snapshot, if that document has since been changed or deleted, or
+// else 0.
 func (t *DocTable) retiredID(key []byte) uint64 {
 	if t.past == nil {
 		return 0
@@ -63,8 +64,8 @@ func (t *DocTable) ByKey(key []byte) Doc {
 	return t.ByID(t.retiredID(key))
 }
 
-// Next returns the first id from id on that may have a document, or postings.End. It has none only if the document is
-// retired for the sake of another snapshot.
+// Next returns the first id >= id that is in use, or postings.End. The id may belong to a deleted document that is kept
+// only for another snapshot.
 func (t *DocTable) Next(id uint64) uint64 {
 	if id, word := t.byID.Next(t.heap, id); word != 0 && id <= t.last {
 		return id
@@ -134,7 +135,7 @@ func (t *DocTable) setExpiry(d Doc, expiry int64, snapshots *Snapshots) {
 		t.mapID(t.ref(d.ID()))
 		return
 	}
-	// They would not look further than a packed word or a norm.
+	// Drop the packed metadata and the norm. Otherwise snapshots would trust them, and miss their saved expiry.
 	t.byID.Set(t.heap, d.ID(), uint64(t.ref(d.ID())))
 	t.setNorm(d.ID(), NoNorm)
 }
@@ -145,10 +146,10 @@ func (t *DocTable) setExpiry(d Doc, expiry int64, snapshots *Snapshots) {
 //
 //	| packed: 1 bit | length | highest frequency: 9 bits | reference |
 //
-// A packed word is true for each snapshot that has its id, and so is a Norm. Any other word is the reference, and
-// retiredBit if that applies.
+// A packed word is valid for every snapshot that sees its id, and so is a Norm. An unpacked word holds only the
+// reference, plus retiredBit for a deleted document that a snapshot still needs.
 type Metadata struct {
-	Expiry  int64   // of the key in Unix milliseconds, or document.Never
+	Expiry  int64   // when the key expires in Unix milliseconds, or document.Never
 	Score   float64 // the document's own weight
 	Length  uint32  // the weighted number of words
 	MaxFreq uint32  // the weighted count of the most frequent term
@@ -190,7 +191,8 @@ func (t *DocTable) mapID(ref offheap.Ref) {
 	t.setNorm(d.ID(), d.norm())
 }
 
-// Metadata returns that of a document. If there is none with that id, the expiry lies before all times.
+// Metadata returns the metadata of a document. If there is none with that id, Expiry is math.MinInt64, so it looks
+// expired.
 func (t *DocTable) Metadata(id uint64) Metadata {
 	switch word := t.byID.Get(t.heap, id); {
 	case word == 0 || id > t.last:
@@ -205,7 +207,7 @@ func (t *DocTable) Metadata(id uint64) Metadata {
 
 var noMetadata = Metadata{Expiry: math.MinInt64}
 
-// pastMetadata is Metadata for a document that may have changed since the table's instant.
+// pastMetadata returns a document's metadata as of the table's snapshot, even if the document has changed since.
 func (t *DocTable) pastMetadata(id uint64) Metadata {
 	d := t.ByID(id)
 	if !d.Exists() {

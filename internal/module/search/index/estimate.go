@@ -10,14 +10,14 @@ import (
 // MemoryLimit is the memory that indexing a document may take, in bytes. A document can need a thousand
 // times its own size, so Put estimates that before it changes anything.
 type MemoryLimit struct {
-	Kept int64 // in the index
-	Peak int64 // together with the scratch space on the Go heap
+	Kept int64 // bytes that stay in the index
+	Peak int64 // Kept plus temporary memory on the Go heap
 }
 
 // About how many bytes the parts of a document take.
 const (
-	recordBytes     = 128 // of a document, in its tables
-	numberBytes     = 40  // in the record and in a tree
+	recordBytes     = 128 // fixed cost of a document in the tables
+	numberBytes     = 40  // per number, in the record and in a tree
 	docTermScratch  = scratchFactor * 72
 	positionBytes   = 2
 	shapeFactor     = 4 // the bytes of a shape for each byte of its text

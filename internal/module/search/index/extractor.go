@@ -31,12 +31,12 @@ type extractor struct {
 	limit  MemoryLimit
 
 	values      []document.Value
-	ends        []int           // of each field's values
-	missing     []*schema.Field // with INDEXMISSING
+	ends        []int           // end offset in values for each field
+	missing     []*schema.Field // the INDEXMISSING fields that the document lacks
 	score       float64
 	language    analysis.Language
 	payload     document.Value
-	fieldExpiry int64 // when the first hash field expires that the index depends on
+	fieldExpiry int64 // earliest expiry of a hash field that the index uses
 
 	record  []byte // the value of the Doc
 	scratch []byte
@@ -45,8 +45,8 @@ type extractor struct {
 	copied  int          // bytes in row
 }
 
-// admits reports whether the document passes the filter of s. If the filter's inputs need too much
-// memory or work, it leaves the refusal to extract.
+// admits reports whether the document passes the filter of s. If the filter's inputs need too much memory or work, it
+// returns true, and extract then reports the error.
 func (e *extractor) admits(s *schema.Schema, key []byte) bool {
 	e.row, e.copied = e.row[:0], 0
 	if s.Filter.Expr == nil {
@@ -103,7 +103,7 @@ func (e *extractor) valuesOf(f *schema.Field) []document.Value {
 	return e.values[e.ends[f.Number-1]:e.ends[f.Number]]
 }
 
-// extract reads the values of all fields. With an error it returns the field at fault, if it is one.
+// extract reads the values of all fields. With an error it returns the field at fault, if any.
 func (e *extractor) extract(s *schema.Schema) (*schema.Field, error) {
 	e.values, e.ends, e.missing = e.values[:0], e.ends[:0], e.missing[:0]
 	e.fieldExpiry = document.Never
@@ -162,7 +162,7 @@ func (e *extractor) addText(b []byte) {
 	e.values = append(e.values, document.TextValue(b))
 }
 
-// extractField appends the values of one field. That of a hash is always text here, even in a numeric field, and encode
+// extractField appends the values of one field. A hash value is always text here, even in a numeric field, and encode
 // parses it. A field that is neither indexed nor sortable is not read at all.
 func (e *extractor) extractField(f *schema.Field, json bool) (found bool, err error) {
 	switch {
@@ -353,10 +353,10 @@ func geohash(b []byte) (float64, error) {
 	}
 }
 
-// Scratch space counts with the garbage that it leaves behind while it grows.
+// Estimates of scratch space include the garbage that buffers leave behind as they grow.
 const (
 	scratchFactor = 4
-	valueScratch  = scratchFactor * 40 // bytes
+	valueScratch  = scratchFactor * 40 // bytes per extracted value
 )
 
 // scratchBytes is the memory that the extracted values take so far.

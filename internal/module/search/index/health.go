@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/sys/contain"
 )
 
-// Health contains the panics of an index, because its keys must not suffer from them. It also says
-// whether the index is disabled. Such an index ignores all changes, and its content must not be read.
+// Health recovers from panics in an index, so that they cannot harm the keys. It also records whether the index is
+// disabled. A disabled index ignores all changes, and its content must not be read.
 //
 // Most of the work on a document only reads it: the filter, paths, shapes, words and stems. That
 // comes first. A panic there leaves at most the postings of an id that no document has, and those
@@ -58,7 +58,8 @@ func (h *Health) try(f func()) (returned bool) {
 	return returned
 }
 
-// change is try for a function that changes structures throughout.
+// change calls f, which modifies the index, and reports whether f returned. A panic in f disables the index. If the
+// index is already disabled, f is not called.
 func (h *Health) change(f func()) (returned bool) {
 	return h.try(func() {
 		h.changing = true

@@ -36,7 +36,7 @@ func (m *idMap) Get(h *offheap.Heap, id uint64) uint64 {
 
 var emptyBranch branch
 
-// branchOf returns the branch that covers id, which nobody may change.
+// branchOf returns the branch that covers id. The caller must not change it.
 func (m *idMap) branchOf(h *offheap.Heap, id uint64) *branch {
 	if id>>topShift >= uint64(len(m.top)) || m.top[id>>topShift] == 0 {
 		return &emptyBranch

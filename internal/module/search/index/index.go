@@ -45,15 +45,15 @@ type AnalyzerOptions struct {
 // Failures counts the documents that were left out because of a value or of their size.
 type Failures struct {
 	Count       int64
-	Reason, Key string // of the last one
+	Reason, Key string // describe the most recent failure
 }
 
 // Stats describe the content.
 type Stats struct {
 	LastID      uint64
-	Length      uint64 // of all documents
+	Length      uint64 // total weighted word count of all documents
 	Records     int64  // entries in posting lists and trees
-	Footprint   int64  // of all documents; see Doc.footprint
+	Footprint   int64  // sum of Doc.footprint over all documents
 	DocBytes    int64
 	ColumnBytes int64
 	ShapeBytes  int64
@@ -67,7 +67,7 @@ type Stats struct {
 type FieldIndex struct {
 	Tags        postings.TermDict
 	Vectors     *knn.Index
-	MaxBoxWidth float64 // of the shapes
+	MaxBoxWidth float64 // width of the widest bounding box in a shape field
 	Failures    Failures
 
 	tree btree.Tree
@@ -79,8 +79,8 @@ type Index struct {
 	Heap      *offheap.Heap
 	Docs      DocTable
 	Terms     postings.TermDict
-	Missing   postings.TermDict // the documents that lack a field, by its name
-	Fields    []*FieldIndex     // by the number of the field
+	Missing   postings.TermDict // maps a field name to the documents that lack the field
+	Fields    []*FieldIndex     // indexed by schema.Field.Number
 	Stats     Stats
 	Health    Health
 	Snapshots Snapshots
@@ -89,29 +89,29 @@ type Index struct {
 	schema        *schema.Schema
 	options       AnalyzerOptions
 	byFieldExpiry btree.Tree // the documents that have a cellFieldExpiry
-	epoch         uint8      // of the documents that Put has seen since BeginReconcile
+	epoch         uint8      // stamped on the documents that Put has seen since BeginReconcile
 	sweeper       sweeper
 	saver         *saver // nil unless Save runs
 	freeing       bool
 }
 
-// Figures are the state of an index when a writer last unlocked it. They need no lock.
+// Figures are the metrics of an index as of the last time a writer unlocked it. Reading them needs no lock.
 type Figures struct {
-	Bytes              atomic.Int64 // in its blocks
+	Bytes              atomic.Int64 // allocated in the index's heap
 	VectorBytes        atomic.Int64 // a part of Bytes
 	Docs, Failures     atomic.Int64
-	Sweeps, SweptBytes atomic.Int64 // see Stats
-	// Uncounted is the free bytes in its pages that Index.Size leaves out. They are resident, and only this index can
-	// use them.
+	Sweeps, SweptBytes atomic.Int64 // copied from Stats
+	// Uncounted is the free bytes in the index's heap pages that Index.Size leaves out. They are resident, and only
+	// this index can use them.
 	Uncounted atomic.Int64
 
-	failuresByType [8]atomic.Int64 // by the bit of a schema.Type
+	failuresByType [8]atomic.Int64 // indexed by the bit position of a schema.Type
 
-	account   func(bytes int64) // hears of each change of Index.Size
+	account   func(bytes int64) // called with each change of Index.Size
 	accounted int64
 }
 
-// update takes the figures of a locked index.
+// update refreshes the metrics from a locked index.
 func (f *Figures) update(x *Index) {
 	used, slack := x.Heap.Used(), x.Heap.Slack()
 	if size := countedSize(used-x.Snapshots.held, slack); size != f.accounted {
@@ -153,7 +153,7 @@ func (x *Index) VectorBytes() (bytes int64) {
 	return bytes
 }
 
-// publish stores a figure only if it has changed, for that is cheaper.
+// publish stores n only if the value has changed, because an atomic load is cheaper than a store.
 func publish(figure *atomic.Int64, n int64) {
 	if figure.Load() != n {
 		figure.Store(n)
@@ -174,8 +174,8 @@ func New(
 	return x
 }
 
-// maxSlack is up to how many free bytes in its pages count for an index. For a small one they are
-// most of its memory. More would keep eviction from seeing what it has freed.
+// maxSlack caps the free bytes in an index's heap pages that count towards maxmemory. They are most of a small index's
+// memory. Counting more would hide from eviction what it has freed.
 const maxSlack = 1 << 20
 
 // Size is the bytes of a locked index that count towards maxmemory. What it keeps for snapshots does not: their queries
@@ -203,7 +203,7 @@ func (x *Index) Unlock() {
 // Schema is the definition.
 func (x *Index) Schema() *schema.Schema { return x.schema }
 
-// Options are those with which the index was made.
+// Options returns the analyzer options that the index was created with.
 func (x *Index) Options() AnalyzerOptions { return x.options }
 
 // Values is how many vectors, numbers, points or shapes the index has in a field.
@@ -240,7 +240,7 @@ func vectorOptions(x *Index, f *schema.Field) knn.Options {
 	}
 }
 
-// vectorIndexes yields those of all vector fields.
+// vectorIndexes yields the knn.Index of each vector field.
 func (x *Index) vectorIndexes(yield func(*knn.Index) bool) {
 	for _, f := range x.Fields {
 		if f.Vectors != nil && !yield(f.Vectors) {
@@ -249,7 +249,7 @@ func (x *Index) vectorIndexes(yield func(*knn.Index) bool) {
 	}
 }
 
-// Backlog is the number of vectors that wait for their place in a graph.
+// Backlog is the number of vectors that wait to be linked into an HNSW graph.
 func (x *Index) Backlog() (n int) {
 	for vectors := range x.vectorIndexes {
 		n += vectors.Backlog()
@@ -260,7 +260,7 @@ func (x *Index) Backlog() (n int) {
 // fixedTermDicts is how many term dictionaries an index has besides those of its fields.
 const fixedTermDicts = 2
 
-// termDict numbers the term dictionaries from 0. It returns nil behind the last.
+// termDict returns term dictionary number i, or nil if i is past the last.
 func (x *Index) termDict(i int) *postings.TermDict {
 	switch {
 	case i == 0:
@@ -280,7 +280,7 @@ func assertLocked(mu *sync.RWMutex) {
 	}
 }
 
-// assertReadable is assertLocked for either lock.
+// assertReadable checks, in builds with invariants, that mu is locked for reading or writing.
 func assertReadable(mu *sync.RWMutex) {
 	if invariant.Enabled {
 		invariant.Assert(!mu.TryLock(), "an index is read without its lock")

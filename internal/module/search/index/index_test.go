@@ -118,7 +118,7 @@ func TestPostingsOfManyFields(t *testing.T) {
 		it.Seek(f.Stats.LastID)
 		positions := PositionsOf(&it).AppendTo(nil)
 		if FieldsOf(&it) != f.Schema().MaskOf(field) || !slices.Equal(positions, []int{1, 3}) {
-			t.Errorf("%s: fields %x, positions %v", field, FieldsOf(&it), positions)
+			t.Errorf("%s: fields %x, positions %v, want only that field and [1 3]", field, FieldsOf(&it), positions)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func TestOnlyIndexedValuesChangeTheID(t *testing.T) {
 	}
 	f.put(ample, "k", "n", "x")
 	if f.Docs.Len() != 0 || f.Fields[0].Failures.Key != "k" {
-		t.Errorf("a bad number leaves %d documents and %+v", f.Docs.Len(), f.Fields[0].Failures)
+		t.Errorf("got %d documents and %+v, want 0 and a failure for key k", f.Docs.Len(), f.Fields[0].Failures)
 	}
 }
 
@@ -148,7 +148,7 @@ func TestADocumentOverTheLimitChangesNothing(t *testing.T) {
 		distinct += fmt.Sprintf("w%d,", i)
 	}
 	if f.put(limit, "k", "t", distinct) || f.put(limit, "k", "t", "", "g", distinct) || f.Stats != before {
-		t.Errorf("a thousand terms fit into 20 KB: %+v", f.Stats)
+		t.Errorf("want 1000 terms refused at 20 KB, and stats %+v; got stats %+v", before, f.Stats)
 	}
 }
 
@@ -186,7 +186,7 @@ func TestOnlyAPanicDuringAChangeDisables(t *testing.T) {
 	h := Health{panics: contain.New(func(logs.Level, string, ...any) {})}
 	fail := func() { panic("injected") }
 	if h.try(fail) || h.Disabled() {
-		t.Error("a panic that changed nothing is mishandled")
+		t.Error("after a panic outside a change, want try to return false and the index enabled")
 	}
 	if h.change(fail) || h.Err() != errDamaged || h.try(func() {}) {
 		t.Error("a half changed index stays in use")

@@ -57,7 +57,7 @@ func (x *Index) Fits(o value.Object, now int64, limit MemoryLimit) (fits bool) {
 	return fits
 }
 
-// RejectTooLarge is Reject for a document that needs too much memory.
+// RejectTooLarge removes the document of key from the index, and records that it needs too much memory.
 func (x *Index) RejectTooLarge(key []byte) { x.Reject(key, errTooLarge) }
 
 // Reject leaves the document of a key out, and counts that as a failure.
@@ -75,7 +75,7 @@ func (x *Index) Put(o value.Object, now int64, limit MemoryLimit) (fits bool) {
 		return fits
 	}
 	if !x.Health.Disabled() {
-		x.sweeper.dead += termBytes // it may have left postings
+		x.sweeper.dead += termBytes // the failed document may have left postings
 		x.Stats.Failures.add(errPanicked, o.Rec.Key())
 		x.Delete(o.Rec.Key())
 	}
@@ -86,7 +86,7 @@ func (f *Failures) add(reason error, key []byte) {
 	*f = Failures{Count: f.Count + 1, Reason: reason.Error(), Key: string(key)}
 }
 
-// open turns to o, and reports whether it has the right type and passes the filter.
+// open starts reading o, and reports whether it has the right type and passes the filter.
 func (w *indexer) open(o value.Object, now int64) bool {
 	s := w.index.schema
 	return w.extractor.source.Open(o, s.JSON, now) && w.extractor.admits(s, o.Rec.Key())
@@ -108,7 +108,7 @@ func (w *indexer) dryRun(o value.Object, now int64) error {
 	return err
 }
 
-// put is Put without the handling of panics. It releases w.
+// put implements Index.Put, which recovers its panics. It releases w.
 func (w *indexer) put(o value.Object, now int64) (fits bool) {
 	defer w.release()
 	x, key := w.index, o.Rec.Key()
@@ -191,7 +191,7 @@ func (w *indexer) replace(old Doc, key []byte, id uint64) Doc {
 	}
 
 	doc := x.insert(key, w.extractor.record)
-	x.sweeper.payFor(x, garbage) // only now, or the sweep would take the new postings for dead
+	x.sweeper.payFor(x, garbage) // after insert, or the sweep would drop the new postings
 	x.sweeper.payFor(x, doc.footprint())
 	x.Health.changing = false
 	return doc

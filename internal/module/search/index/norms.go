@@ -23,10 +23,10 @@ const (
 // MaxNormLength is the highest Length of a norm.
 const MaxNormLength = 1<<(normBits-normFreqBits) - 2
 
-// Length is that of Metadata.
+// Length returns the document's weighted word count.
 func (n Norm) Length() uint32 { return uint32(n>>normFreqBits) - 1 }
 
-// MaxFreq is that of Metadata.
+// MaxFreq returns the weighted count of the document's most frequent term.
 func (n Norm) MaxFreq() uint32 { return uint32(n % (1 << normFreqBits)) }
 
 // Metadata is what a norm other than NoNorm stands for.
@@ -41,7 +41,7 @@ func (d Doc) norm() Norm {
 	return n
 }
 
-// normShift is the bit of its word at which the norm of an id begins.
+// normShift returns the bit offset of id's norm within its 64-bit word.
 func normShift(id uint64) uint64 { return id % normsPerWord * normBits }
 
 func (t *DocTable) setNorm(id uint64, n Norm) {
@@ -51,7 +51,7 @@ func (t *DocTable) setNorm(id uint64, n Norm) {
 	}
 }
 
-// Norm returns that of an id.
+// Norm returns the compact metadata of a document, or NoNorm.
 func (t *DocTable) Norm(id uint64) Norm {
 	if id > t.last {
 		return NoNorm

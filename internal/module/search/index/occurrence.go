@@ -21,10 +21,11 @@ func plainPosting(id uint64) *postings.Posting {
 
 func isWide(m schema.Mask) bool { return m[0]>>postings.ValueBits != 0 || m[1] != 0 }
 
-// MayHaveWideMasks reports whether the Fields of a posting may be other than the first word of its mask.
+// MayHaveWideMasks reports whether s has so many fields that a field mask may not fit into Posting.Fields.
 func MayHaveWideMasks(s *schema.Schema) bool { return len(s.Fields) > postings.ValueBits }
 
-// fill turns a plain posting into that of t, without the parts that s turns off. It may be called only once.
+// fill sets the frequency, field mask and positions of p from t, except for those that s turns off. It may be called
+// only once.
 func (t *docTerm) fill(p *postings.Posting, s *schema.Schema) {
 	if s.Has(schema.Freqs) {
 		p.Freq = t.freq

@@ -10,11 +10,11 @@ import (
 	"sigrun/internal/module/search/postings"
 )
 
-// ResumePoint is where a cursor goes on, which reads the documents by their ids and unlocks the index in between.
-// Each document that was there at the start is ahead of it until it has passed that once.
+// ResumePoint is the position of a cursor that reads documents in id order and unlocks the index between reads. Each
+// document that existed at the start is "ahead" until the cursor has read it once.
 //
-// A changed document gets a new id, beyond those of the start. So the resume point hears of each change,
-// and keeps one bit for the new id if the old one was ahead. Without changes it takes no memory.
+// A changed document gets a new, higher id. So writers notify the resume point of each change, and it sets a bit for
+// the new id if the old id was ahead. Without changes it takes no memory.
 //
 // Each read of the cursor goes through a snapshot, in which a document keeps its old id. If the cursor passes it there,
 // its new id must not be ahead any more.
@@ -22,14 +22,16 @@ import (
 // Only one goroutine at a time uses a resume point, and it holds at least the index's read lock.
 type ResumePoint struct {
 	index  *Index
-	passed uint64          // no id up to this one is ahead
-	last   uint64          // the highest id at the start
-	moved  idMap           // the new ids that are ahead, 64 in each word
-	taken  map[uint64]bool // those of them that have been read under their old ids; only a writer may change moved
+	passed uint64 // the last id that the cursor has read
+	last   uint64 // the highest id at the start
+	moved  idMap  // bitmap of the new ids of unread documents that changed
+	// taken has the ids in moved whose documents were already read under their old ids. Readers need it because only a
+	// writer may change moved.
+	taken  map[uint64]bool
 	closed atomic.Bool
 }
 
-// resumePoints are those of an index. The index's write lock, or its read lock and mu, guard them.
+// resumePoints lists the resume points of an index. Access needs the index's write lock, or its read lock and mu.
 type resumePoints struct {
 	mu  sync.Mutex
 	all []*ResumePoint
@@ -43,7 +45,7 @@ func (s *Snapshot) NewResumePoint() *ResumePoint {
 	points := &s.index.Snapshots.resumePoints
 	points.mu.Lock()
 	defer points.mu.Unlock()
-	// Only a writer may free bits, but there may be none for a long time.
+	// Drop closed points now, since the next writer may be a long way off. Only a writer may free a non-empty bitmap.
 	points.all = slices.DeleteFunc(points.all, func(old *ResumePoint) bool {
 		return old.Closed() && old.nextMoved(0) == postings.End
 	})
@@ -66,7 +68,7 @@ func (p *ResumePoint) ahead(id uint64) bool {
 	return id > p.passed && p.moved.Get(p.index.Heap, id/64)>>(id%64)&1 != 0 && !p.taken[id]
 }
 
-// Pass moves p behind the document of s with that id, and reports whether the reader had yet to see it.
+// Pass advances p past the document of s with that id, and reports whether the reader had yet to see it.
 func (p *ResumePoint) Pass(s *Snapshot, id uint64) (wasAhead bool) {
 	wasAhead = p.ahead(id)
 	p.passed = id
@@ -87,7 +89,7 @@ func (p *ResumePoint) take(d Doc) {
 	p.taken[d.ID()] = true
 }
 
-// Next returns the first id that is ahead, or postings.End.
+// Next returns the first id that the cursor may still have to read, or postings.End.
 func (p *ResumePoint) Next() uint64 {
 	if p.passed < p.last {
 		return p.passed + 1
@@ -112,8 +114,8 @@ func (p *ResumePoint) flip(id uint64) {
 	p.moved.Set(h, id/64, p.moved.Get(h, id/64)^1<<(id%64))
 }
 
-// renumber tells the resume points that a document has got a new id. With keepOld, a snapshot may still come by
-// the old one.
+// renumber tells the resume points that a document has a new id. keepOld means that a paused snapshot may still read it
+// under the old id.
 func (points *resumePoints) renumber(old, id uint64, keepOld bool) {
 	points.prune()
 	for _, p := range points.all {

@@ -36,7 +36,7 @@ func (x *Index) Signature() string {
 	s := x.schema.Clone()
 	for i, f := range s.Fields {
 		plain := *f
-		plain.Vector.Epsilon = 0 // it only concerns queries, and RDB files may lack it
+		plain.Vector.Epsilon = 0 // Epsilon only affects queries, and RDB files may lack it
 		s.Fields[i] = &plain
 	}
 	return fmt.Sprintf("%q %v %q", s.Name, x.options, s.Words())
@@ -100,7 +100,7 @@ func (s *saver) release(d Doc, f *schema.Field) knn.Handle {
 // saveSliceBytes is about how much is saved under one lock.
 const saveSliceBytes = 64 << 10
 
-// pair appends two strings and reports whether the slice is full.
+// pair appends two length-prefixed strings and reports whether the buffer has reached saveSliceBytes.
 func (s *saver) pair(a, b []byte) (full bool) {
 	s.buf = append(binary.AppendUvarint(s.buf, uint64(len(a))), a...)
 	s.buf = append(binary.AppendUvarint(s.buf, uint64(len(b))), b...)
@@ -179,7 +179,7 @@ var errUnusable = errors.New("the content of an index cannot be used")
 // loader reads saved content and keeps its first error.
 type loader struct {
 	r    *bufio.Reader
-	size int64 // no string is longer
+	size int64 // size of the input, which bounds the length of a string
 	a, b []byte
 	err  error
 }
@@ -260,7 +260,7 @@ func (l *loader) fill(x *Index) error {
 		}
 	}
 	if x.Stats.LastID > uint64(x.Docs.Len()) {
-		x.sweeper.dead = x.Stats.Footprint + 1 // the file does not say how much, so a round is due
+		x.sweeper.dead = x.Stats.Footprint + 1 // the amount of garbage is unknown, so force a sweep
 	}
 	if l.err != nil {
 		return l.err

@@ -29,9 +29,9 @@ func TestLoadChecksAnIDBeforeTheMapGrows(t *testing.T) {
 		return len(f.Docs.byID.top) > 0, err
 	}
 	if mapGrew, err := load(1); err != nil || !mapGrew {
-		t.Errorf("with the last id: error %v, and the map grew: %v", err, mapGrew)
+		t.Errorf("valid id: error %v, map grew = %v, want nil and true", err, mapGrew)
 	}
 	if mapGrew, err := load(0); err == nil || mapGrew {
-		t.Errorf("with an id beyond the last: error %v, and the map grew: %v", err, mapGrew)
+		t.Errorf("id beyond the last: error %v, map grew = %v, want an error and false", err, mapGrew)
 	}
 }

@@ -13,20 +13,20 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Snapshot is the content of an index at one instant. It holds the index's read lock, except between Pause and Resume.
-// One that never pauses costs writers nothing. For the others, four rules keep that instant alive:
+// Snapshot is a point-in-time view of an index. It holds the index's read lock, except between Pause and Resume. A
+// snapshot that never pauses costs writers nothing. Four rules keep a paused snapshot consistent:
 //
 //   - A changed document gets a new id, so the snapshot ignores the ids above its last one.
-//   - A document that goes is only retired: it stays in the map of ids, and so the sweep leaves its postings.
-//   - An expiry changes in place, so the writer hands the old one over.
-//   - No block of the heap is freed. So views of documents, terms and postings outlast a pause. Positions in trees do
-//     not, and TermsFrom and Span find theirs again.
+//   - A deleted or replaced document is only retired: it stays in the map of ids, so the sweep keeps its postings.
+//   - An expiry changes in place, so the writer saves the old value for the snapshot.
+//   - No block of the heap is freed, so pointers to documents, terms and postings outlast a pause. Positions in trees
+//     do not, and TermsFrom and Span seek again.
 //
 // The lengths of posting lists and of spans are the present ones. They are only estimates anyway.
 //
 // One goroutine uses a snapshot, and writers call Abort and Held. It must not be copied.
 type Snapshot struct {
-	// These are like those of Index. The tables are copies of its headers, which Resume renews.
+	// These fields mirror those of Index. The tables are shallow copies, which Resume refreshes.
 	Heap    *offheap.Heap
 	Docs    DocTable
 	Terms   postings.TermDict
@@ -41,8 +41,8 @@ type Snapshot struct {
 
 	// These are set by the first pause. The index's lock guards them.
 	epoch         epoch.Epoch
-	garbageBefore int64 // Snapshots.postponed at that time
-	err           error // see Abort
+	garbageBefore int64 // Snapshots.postponed at the first pause
+	err           error // set by Abort, returned by Resume
 }
 
 // Open locks x, and makes s its snapshot. s must be zero or closed.
@@ -126,10 +126,10 @@ func (s *Snapshot) Retired(yield func(Doc) bool) {
 	}
 }
 
-// IsRetired reports whether a document of s is one of those.
+// IsRetired reports whether a document of s has been changed or deleted since s was opened.
 func (s *Snapshot) IsRetired(id uint64) bool { return s.pauses > 0 && !s.index.Docs.ByID(id).Exists() }
 
-// TermsFrom is terms.From for a loop in which s may pause.
+// TermsFrom yields the terms >= from in order. Unlike terms.From, it allows s to pause during the loop.
 func (s *Snapshot) TermsFrom(terms *postings.TermDict, from []byte) iter.Seq2[[]byte, *postings.Term] {
 	return func(yield func([]byte, *postings.Term) bool) {
 		for paused := true; paused; {
@@ -149,7 +149,8 @@ func (s *Snapshot) TermsFrom(terms *postings.TermDict, from []byte) iter.Seq2[[]
 	}
 }
 
-// Between returns the documents with a number in [lo, hi]. That of a shape is its box's lowest x.
+// Between returns the documents whose value of f is in [lo, hi]. The value of a shape is the lowest x of its bounding
+// box.
 func (s *Snapshot) Between(f *schema.Field, lo, hi float64) Span {
 	invariant.Assert(s.locked, "a paused snapshot is read")
 	span := Span{snapshot: s, tree: &s.Fields[f.Number].tree, key: btree.Key(lo), end: btree.Key(hi) + 1}

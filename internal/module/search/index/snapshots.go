@@ -9,44 +9,45 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// past is what writers have handed over to one snapshot. The index's lock guards it.
+// past holds the old state that writers have saved for one paused snapshot. The index's lock guards it.
 type past struct {
-	documents int               // how many the snapshot has
-	retired   map[string]uint64 // the ids of those that have gone, by key
-	expiries  map[uint64]int64  // those that have changed, by id
-	bytes     int64             // about what the maps take
+	documents int               // number of documents in the snapshot
+	retired   map[string]uint64 // key to old id, for documents changed or deleted since
+	expiries  map[uint64]int64  // id to old expiry, for expiries changed since
+	bytes     int64             // approximate memory of the two maps
 }
 
-// pastEntryBytes is about how many resident bytes an entry of those maps takes, besides a key.
+// pastEntryBytes is about how many resident bytes a map entry in a past takes, besides its key string.
 const pastEntryBytes = 96
 
-// Snapshots is what the writers of an index do for the snapshots that have paused, and for the cursors that lie
-// between two snapshots.
+// Snapshots tracks the paused snapshots and the cursor positions of an index, so that writers can preserve what they
+// need.
 type Snapshots struct {
 	index        *Index
 	readers      epoch.Readers
 	resumePoints resumePoints
 
-	mu     sync.Mutex // guards the list, which readers change without the write lock
+	mu     sync.Mutex // guards paused, which readers change without the write lock
 	paused []*Snapshot
 
 	// The index's lock guards these.
 	garbage    epoch.Queue[block]
 	held       int64 // bytes in garbage
-	postponed  int64 // bytes that were ever put there
+	postponed  int64 // total bytes ever added to garbage
 	reclaiming bool
 
 	locks, writes atomic.Uint64 // the calls of Index.Lock and of Index.Unlock
 }
 
-// block is one that has been freed, or the record of a retired document.
+// block is a heap block that is freed once no snapshot needs it. It may be the record of a retired document.
 type block struct {
 	ref     offheap.Ref
 	purpose offheap.Purpose
 	retired bool
 }
 
-// Writes returns how often a writer has had the index, and whether one has it or waits for it now. It needs no lock.
+// Writes returns how often the index's write lock has been released, and whether a writer holds it or waits for it now.
+// It needs no lock.
 func (all *Snapshots) Writes() (done uint64, busy bool) {
 	done = all.writes.Load()
 	return done, all.locks.Load() != done
@@ -67,7 +68,8 @@ func (all *Snapshots) remove(s *Snapshot) {
 	all.paused = slices.DeleteFunc(all.paused, func(other *Snapshot) bool { return other == s })
 }
 
-// having visits the past of each paused snapshot that has the document with that id. The document has not gone yet.
+// having calls visit with the saved state of each paused snapshot that includes the document id. The document must
+// still be in the index.
 func (all *Snapshots) having(id uint64, visit func(*past)) {
 	if !all.readers.Any() {
 		return
@@ -81,8 +83,8 @@ func (all *Snapshots) having(id uint64, visit func(*past)) {
 	}
 }
 
-// retire hands a document that is about to go to the snapshots that have it. It reports whether there are any. If so,
-// reclaim is going to free its record.
+// retire preserves a document that is about to be removed for the paused snapshots that include it. It reports whether
+// there are any. If so, reclaim frees its record later.
 func (all *Snapshots) retire(d Doc) (needed bool) {
 	var key string
 	all.having(d.ID(), func(p *past) {
@@ -118,7 +120,8 @@ func (all *Snapshots) keepExpiry(d Doc) (needed bool) {
 	return needed
 }
 
-// postponeFree keeps a block of the heap while a snapshot may have a view of it. Nobody has one of a hash table.
+// postponeFree delays freeing a heap block while a snapshot may point into it. Snapshots keep no pointers into hash
+// tables, so those are freed at once.
 func (all *Snapshots) postponeFree(ref offheap.Ref, purpose offheap.Purpose) bool {
 	if !all.readers.Any() || all.reclaiming || purpose == offheap.Tables {
 		return false
@@ -140,7 +143,7 @@ const reclaimSlice = 1024
 // reclaimable reports whether there is garbage that no snapshot needs any more.
 func (all *Snapshots) reclaimable() bool { return all.garbage.Ready(&all.readers) }
 
-// reclaim frees a slice of that.
+// reclaim frees up to reclaimSlice blocks that no snapshot needs any more.
 func (all *Snapshots) reclaim() {
 	x := all.index
 	all.reclaiming = true

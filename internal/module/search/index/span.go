@@ -12,10 +12,10 @@ type Span struct {
 
 	snapshot *Snapshot
 	tree     *btree.Tree
-	key, end uint64 // of the first entry, and behind the last
-	member   []byte // with key, where the first entry lies
-	rank     int    // of the first entry
-	pauses   int    // of the snapshot, when rank and Len were right
+	key, end uint64 // the range of tree keys, [key, end)
+	member   []byte // document key of the first entry, to break ties in key
+	rank     int    // position of the first entry in the tree
+	pauses   int    // snapshot.pauses when rank and Len were computed
 }
 
 // locate finds the entries in the tree as it is now.

@@ -18,7 +18,7 @@ func (x *Index) insert(key, record []byte) Doc {
 	return d
 }
 
-// remove takes back insert. The postings of d stay, as garbage for the sweeper.
+// remove undoes insert. The postings of d stay, as garbage for the sweeper.
 func (x *Index) remove(d Doc) {
 	retired := x.Snapshots.retire(d)
 	if !retired {
@@ -112,8 +112,8 @@ func (x *Index) Clear() {
 	x.SetSchema(x.schema)
 }
 
-// Free frees the vectors and a slice of the rest, and reports whether nothing is left. After the first call, the index
-// may only be freed further. A disabled one only stops its goroutines.
+// Free frees the vectors and a bounded part of the rest, and reports whether nothing is left. After the first call, the
+// index may only be freed further. For a disabled index, Free only stops the goroutines.
 func (x *Index) Free() (done bool) {
 	assertLocked(&x.RWMutex)
 	if !x.freeing && !x.Health.Disabled() {

@@ -8,20 +8,20 @@ import (
 
 // Work is counted in entries of posting lists.
 const (
-	// sliceWork takes a fraction of a millisecond.
+	// sliceWork is the work that one call of Sweep does. It takes a fraction of a millisecond.
 	sliceWork = 8192
-	// termWork is what it costs to get to a list.
+	// termWork is the fixed cost of visiting a posting list.
 	termWork = 6
 )
 
 const (
-	// usualShare is how many bytes of live postings there are for each dead one when a round begins.
-	// Eviction removes about this share of the documents before their terms give memory back.
+	// usualShare starts a sweep round when dead postings exceed 1/usualShare of the live postings, in bytes. Eviction
+	// removes about this fraction of the documents before their terms give memory back.
 	usualShare = 8
-	// tightShare replaces it when memory is short.
+	// tightShare starts a sweep round when dead postings exceed 1/tightShare of the live postings, if memory is short.
 	tightShare = 64
-	// sweepRate makes writers finish a round, however fast they are, before they have added or
-	// deleted more than one part in so many of the index.
+	// sweepRate makes writers finish a sweep round, however fast they are, before they have added or deleted more than
+	// 1/sweepRate of the index.
 	sweepRate = 16
 )
 
@@ -36,15 +36,15 @@ const (
 type sweeper struct {
 	dead   int64 // the footprint of the documents deleted since the last round began
 	active bool
-	credit int // the work that it may still do
+	credit int // work that the sweeper may still do, in postings
 
-	// Where it goes on.
+	// The position at which the sweep continues.
 	dict int
 	term []byte
 	id   uint64
 }
 
-// beginAt begins a round if there is a dead byte for so many live ones.
+// beginAt begins a round if the dead bytes exceed live/share.
 func (s *sweeper) beginAt(share, live int64) {
 	if !s.active && s.dead*share > live {
 		*s = sweeper{active: true}
@@ -60,7 +60,7 @@ func (x *Index) Sweep(tight bool) (more bool) {
 	x.Health.change(func() {
 		x.Snapshots.resumePoints.prune()
 		more = !x.Snapshots.readers.Any() && x.sweeper.slice(x, tight)
-		more = more || x.Snapshots.reclaimable() // Unlock frees that
+		more = more || x.Snapshots.reclaimable() // Unlock frees the snapshots' garbage
 		for vectors := range x.vectorIndexes {
 			if vectors.Reclaimable() {
 				vectors.Reclaim()
@@ -80,7 +80,7 @@ func (s *sweeper) slice(x *Index, tight bool) (more bool) {
 	return more
 }
 
-// run does about so much work of the active round.
+// run advances the active round by about work postings.
 func (s *sweeper) run(x *Index, work int) {
 	before := x.Heap.Used()
 	s.credit += work
@@ -90,7 +90,7 @@ func (s *sweeper) run(x *Index, work int) {
 	x.Stats.SweptBytes += max(0, before-x.Heap.Used())
 }
 
-// payFor does the share of a round that a writer owes for a document with that footprint.
+// payFor makes a writer do sweep work in proportion to the footprint of a document that it has added or removed.
 func (s *sweeper) payFor(x *Index, footprint int64) {
 	s.beginAt(usualShare, x.Stats.Footprint)
 	if !s.active || footprint == 0 {

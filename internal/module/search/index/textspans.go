@@ -19,10 +19,10 @@ type TextSpan struct {
 	Last  int
 }
 
-// TextSpans are those of a document, in the order of their positions.
+// TextSpans lists the position ranges of a document's text fields, in order.
 type TextSpans []TextSpan
 
-// At returns the span that has a position. If the document keeps none, it is one that has all positions and fields.
+// At returns the span that contains position. If there is none, it returns a span that covers all positions and fields.
 func (s TextSpans) At(position int) TextSpan {
 	i := sort.Search(len(s), func(i int) bool { return s[i].Last >= position })
 	if i == len(s) {
@@ -31,7 +31,8 @@ func (s TextSpans) At(position int) TextSpan {
 	return s[i]
 }
 
-// AppendTextSpans appends those of d, which may be zero. It has none unless several of its fields have words.
+// AppendTextSpans appends the text spans of d, which may be zero. A document has none unless several of its fields have
+// words.
 func (d Doc) AppendTextSpans(dst TextSpans, s *schema.Schema) TextSpans {
 	if !d.Exists() {
 		return dst

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// minTasksToWake is how many tasks are worth a goroutine. Fewer add little to a search.
+	// minTasksToWake is the queue length at which the builder goroutine starts. A shorter queue barely slows searches.
 	minTasksToWake = 32
-	// reclaimPerWrite and reclaimSlice are how many nodes a write and Reclaim free.
+	// reclaimPerWrite is how many nodes each write frees. reclaimSlice is how many one call of Reclaim frees.
 	reclaimPerWrite = 16
 	reclaimSlice    = 16 << 10
 )
@@ -29,11 +29,11 @@ type builder struct {
 
 	mu       thread.Mutex // guards the rest; never held during a task
 	toLink   []hnsw.ID    // oldest first; elements are never overwritten, so readers keep views
-	linking  hnsw.ID      // toLink[0], while that is the task
+	linking  hnsw.ID      // toLink[0] while it is being linked, else 0
 	toUnlink []hnsw.ID
-	unlinked []hnsw.ID            // readers may still stand on these, so only a writer can free them
-	pinned   epoch.Queue[hnsw.ID] // unlinked nodes on which a reader without the lock may stand
-	snapshot *Snapshot            // while there is one, no link changes and no node is freed
+	unlinked []hnsw.ID            // searches may still be visiting these, so only a writer frees them
+	pinned   epoch.Queue[hnsw.ID] // unlinked nodes that a paused search may still be visiting
+	snapshot *Snapshot            // while set, no link changes and no node is freed
 	running  bool
 	closed   bool
 }
@@ -49,7 +49,7 @@ func (x *Index) enqueue(id hnsw.ID) {
 	}
 }
 
-// queued returns the nodes that the graph may lack. It has all others.
+// queued returns the nodes that wait to be linked. All other live nodes are in the graph.
 func (x *Index) queued() []hnsw.ID {
 	x.builder.mu.Lock()
 	defer x.builder.mu.Unlock()
@@ -105,7 +105,7 @@ func (x *Index) build(s *hnsw.Scratch) bool {
 		id := popFront(&b.toUnlink)
 		returned = b.changeGraph(x.options.Panics, func() { x.graph.Unlink(s, id) })
 		b.unlinked = append(b.unlinked, id)
-	case x.doc(b.toLink[0]) == deleted: // it never got into the graph
+	case x.doc(b.toLink[0]) == deleted: // deleted before it was linked
 		b.unlinked = append(b.unlinked, popFront(&b.toLink))
 	default:
 		// The node stays in the queue until it is linked, so that searches do not miss it. If it is deleted meanwhile,

@@ -35,12 +35,13 @@ func (c *collector) reset(q *Query, multi bool) {
 	}
 }
 
-// wants reports whether a candidate with that least distance can be in the result. NaN can, until there are k others.
+// wants reports whether a candidate whose distance is at least low can be in the result. A KNN search accepts NaN until
+// it has k other candidates.
 func (c *collector) wants(low float64) bool {
 	return low <= c.bound || !c.ranged && math.IsInf(c.bound, 1)
 }
 
-// add may get a document several times. The least distance counts.
+// add adds a candidate. If a document is added several times, its least distance counts.
 func (c *collector) add(next candidate) {
 	c.candidates = budget.Append(c.budget, c.candidates, next)
 	if len(c.candidates) >= max(c.trimAt, c.k) {

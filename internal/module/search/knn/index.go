@@ -42,18 +42,20 @@ type Options struct {
 	// M is the number of links of a new node, taken as 2 to hnsw.MaxM. With 0 there is no
 	// graph, and all searches are exact.
 	M int
-	// EFConstruction is among how many nodes the links are chosen.
+	// EFConstruction is the number of candidates from which a new node's links are chosen.
 	EFConstruction int
-	// Panics, unless nil, contains those of the builder. All searches are exact after one.
+	// Panics, unless nil, recovers panics of the graph builder. After a panic, all searches scan instead of using the
+	// graph.
 	Panics *contain.Panics
-	// Readers, unless nil, are the searches that have given up their lock for a while. No node is freed under them.
+	// Readers, unless nil, tracks the searches that have temporarily released their lock. No node that they may be
+	// visiting is freed.
 	Readers *epoch.Readers
 }
 
 // Handle names the vectors of one document. The zero Handle names none.
 type Handle uint32
 
-// The words of a node.
+// Indexes of the 64-bit words stored with each graph node.
 const (
 	docWord  = iota // the document, or deleted
 	nextWord        // with Multi: the document's next node
@@ -64,7 +66,8 @@ const deleted = math.MaxUint64
 // minCompactDim is the least dimension at which compact codes save enough to be worth it.
 const minCompactDim = 32
 
-// minTwoLevelDim is the same for codes with a coarse half. Shorter codes save less than two cache lines that way.
+// minTwoLevelDim is the least dimension at which codes get a coarse half that searches read first. Shorter codes would
+// save less than two cache lines.
 const minTwoLevelDim = 96
 
 // Index holds the vectors of one field.
@@ -72,9 +75,9 @@ type Index struct {
 	options Options
 	graph   hnsw.Graph
 	exact   vec.Space
-	compact bool // the graph's space is not the exact one
+	compact bool // the graph stores quantized codes, not the exact vectors
 	live    int
-	deleted int // vectors since the last ForceReclaim, up to a bound
+	deleted int // vectors deleted since the last ForceReclaim, at most reclaimSlice
 	buffer  vec.Buffer
 	builder builder
 }
@@ -115,7 +118,7 @@ func (o *Options) vectorSize() int { return o.Dim * o.Type.Size() }
 
 func (x *Index) doc(id hnsw.ID) uint64 { return atomic.LoadUint64(x.graph.Word(id, docWord)) }
 
-// setDoc needs the builder's lock.
+// setDoc sets the document of a node. The caller holds builder.mu.
 func (x *Index) setDoc(id hnsw.ID, doc uint64) {
 	x.builder.snapshot.remember(id, x.doc(id))
 	atomic.StoreUint64(x.graph.Word(id, docWord), doc)
@@ -165,10 +168,10 @@ func (x *Index) Delete(h Handle) {
 			x.builder.unlinked = append(x.builder.unlinked, id)
 		case x.graph.Linked(id) && id != x.builder.linking:
 			x.builder.toUnlink = append(x.builder.toUnlink, id)
-		} // The builder finds any other in its queue.
+		} // Any other node is still in toLink, where the builder notices the deletion.
 	}
 	x.reclaim(reclaimPerWrite)
-	x.wake(min(minTasksToWake, x.live+1)) // a small index must not stay mostly dead
+	x.wake(min(minTasksToWake, x.live+1)) // wake early if most of a small index is deleted
 }
 
 // Relabel gives the vectors of a document to another.
@@ -208,7 +211,7 @@ func (x *Index) Free() {
 	x.graph.FreeSome(math.MaxInt)
 }
 
-// Stop is the part of Free that touches no vector.
+// Stop stops the builder permanently and waits for it. It frees no memory.
 func (x *Index) Stop() {
 	x.builder.mu.Lock()
 	x.builder.closed = true
@@ -216,7 +219,8 @@ func (x *Index) Stop() {
 	x.builder.done.Wait()
 }
 
-// deadShare is how many live vectors there are for each deleted one that ForceReclaim leaves to the builder.
+// deadShare is the threshold of ForceReclaim, which acts only while deleted vectors exceed 1/deadShare of the live
+// vectors.
 const deadShare = 16
 
 // ForceReclaim frees deleted vectors for which the builder has found no time, about twice as many as were
@@ -246,8 +250,8 @@ func (x *Index) discardQueued() (unlink bool) {
 	}
 	queuedDead := x.graph.Len() - x.live - len(b.toUnlink) - len(b.unlinked) - b.pinned.Len()
 	worthAPass := 2*deadShare*queuedDead > len(b.toLink)
-	if queuedDead > 1 && worthAPass { // one may be the builder's task
-		b.toLink = slices.DeleteFunc(slices.Clone(b.toLink), func(id hnsw.ID) bool { // readers keep views
+	if queuedDead > 1 && worthAPass { // the builder may be linking one of the deleted nodes
+		b.toLink = slices.DeleteFunc(slices.Clone(b.toLink), func(id hnsw.ID) bool { // readers share it
 			gone := id != b.linking && x.doc(id) == deleted
 			if gone {
 				b.unlinked = append(b.unlinked, id)

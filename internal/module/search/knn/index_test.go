@@ -70,7 +70,7 @@ func saved(t *testing.T, s *Snapshot) []byte {
 func FuzzIndex(f *testing.F) {
 	for kind := range 144 {
 		if isLong := kind >= 72; isLong && vec.Type(kind%6) != vec.Float32 {
-			continue // only this type has other codes then
+			continue // only Float32 is encoded differently for long vectors
 		}
 		ops, src := make([]byte, 600), rng.New(uint64(kind))
 		for i := range ops {
@@ -161,7 +161,7 @@ func TestLoadSurvivesDamage(t *testing.T) {
 	file := saved(t, x.Freeze())
 	for i := range file {
 		if _, err := Load(x.graph.Heap, o, bytes.NewReader(file[:i])); err == nil {
-			t.Fatalf("%d of %d bytes load", i, len(file))
+			t.Fatalf("Load accepted a file truncated to %d of %d bytes", i, len(file))
 		}
 		for _, bit := range []byte{1, 0x80} {
 			damaged := slices.Clone(file)
@@ -218,7 +218,7 @@ func TestReadersBesideTheBuilder(t *testing.T) {
 				hits := x.Search(nil, &Query{Vector: v, K: 5})
 				unknown := func(h Hit) bool { return handles[h.Doc] == 0 }
 				if len(hits) < min(5, len(handles)) || slices.ContainsFunc(hits, unknown) {
-					t.Errorf("hits %v", hits)
+					t.Errorf("got hits %v, want %d hits, all of existing documents", hits, min(5, len(handles)))
 				}
 				mu.RUnlock()
 			}
@@ -227,7 +227,7 @@ func TestReadersBesideTheBuilder(t *testing.T) {
 	group.Wait()
 	loaded, err := Load(x.graph.Heap, o, bytes.NewReader(saved(t, x.Freeze())))
 	if err != nil || loaded.Len() != len(handles) {
-		t.Fatalf("loading: %v", err)
+		t.Fatalf("Load: error %v, want no error and %d vectors", err, len(handles))
 	}
 	loaded.Free()
 	for _, h := range handles {
@@ -236,6 +236,6 @@ func TestReadersBesideTheBuilder(t *testing.T) {
 	x.builder.done.Wait()
 	x.Reclaim()
 	if x.graph.Len() != 0 || x.Reclaimable() || x.Backlog() != 0 {
-		t.Errorf("%d nodes are left", x.graph.Len())
+		t.Errorf("%d nodes are left, want 0 and no pending work", x.graph.Len())
 	}
 }

@@ -14,7 +14,7 @@ import (
 type history struct {
 	*Index
 	all     model
-	handles map[uint64]Handle // of the documents that are still there
+	handles map[uint64]Handle // handles of the documents that still exist
 	random  *rng.Source
 }
 

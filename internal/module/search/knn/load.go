@@ -77,7 +77,8 @@ func (l loader) node(id hnsw.ID, tag byte) error {
 	return nil
 }
 
-// checkChains verifies that each node follows one other at most, of the same document.
+// checkChains verifies the lists that link a document's nodes: each node has at most one predecessor, which belongs to
+// the same document.
 func (l loader) checkChains() error {
 	x := l.index
 	follows := make([]bool, int(x.graph.Top())+1)

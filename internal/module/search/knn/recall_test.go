@@ -28,7 +28,7 @@ func clustered(dim, clusters int) func() []byte {
 	}
 }
 
-// manual returns an index whose builder runs only in work.
+// manual returns an index whose builder runs only when the test calls work.
 func manual(t testing.TB, o Options) *Index {
 	x := New(heaptest.New(t), o)
 	x.builder.running = true
@@ -88,7 +88,7 @@ func TestRecall(t *testing.T) {
 				q := q
 				q.Accept = func(doc uint64) bool { return doc%oneIn == 0 }
 				if searched, walked := recall(x, flat, next, q); min(searched, walked) < 0.99 {
-					t.Errorf("%v, %s, 1 in %d passes: recall %v, of the graph %v",
+					t.Errorf("%v, %s, 1 in %d passes: recall %v, graph alone %v, want >= 0.99",
 						metric, stage, oneIn, searched, walked)
 				}
 			}
@@ -98,7 +98,8 @@ func TestRecall(t *testing.T) {
 				want := flat.Search(nil, &q)
 				q.Range, q.EF, q.Radius, q.Epsilon = true, 0, want[n-1].Distance, 0.01
 				if got := x.Search(nil, &q); !slices.Equal(got, want) {
-					t.Errorf("%v, %s: a range has %d of %d", metric, stage, len(got), n)
+					t.Errorf("%v, %s: range search found %d hits, want exactly the %d nearest",
+						metric, stage, len(got), n)
 				}
 			}
 		}

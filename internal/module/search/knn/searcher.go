@@ -50,12 +50,12 @@ type Query struct {
 	// Budget may be nil. Long lists of candidates are sorted through it.
 	Budget *budget.Budget
 
-	// These let a search find the documents of one instant, although the index changes meanwhile.
+	// LastDoc and Retired give a search point-in-time results, although the index changes meanwhile.
 
 	// LastDoc, unless 0, leaves out the documents with higher numbers.
 	LastDoc uint64
-	// Retired yields the documents that pass the filters, but whose vectors have been deleted or relabelled since that
-	// instant. They are measured by Original, after the others.
+	// Retired yields the documents that pass the filters, but whose vectors have been deleted or relabelled since the
+	// caller's snapshot. Their distances are computed from Original, after the others.
 	Retired iter.Seq[uint64]
 }
 
@@ -155,12 +155,12 @@ func (q *Query) accepts(doc uint64) bool {
 
 func (q *Query) stopped() bool { return q.Stop != nil && q.Stop() }
 
-// scan measures nodes, offers them to the collector, and trims that.
+// scan computes the distance of each node, offers the nodes to the collector, and trims the collector.
 func (x *Index) scan(s *searchState, q *Query, nodes iter.Seq[hnsw.ID]) {
-	const bytesPerCheck, nodeBytes = 512 << 10, 128 // a node costs about so many bytes' worth besides its code
+	const bytesPerCheck, nodeBytes = 512 << 10, 128 // nodeBytes is the fixed cost of a node, besides its code
 	space := &x.graph.Space
 	bounds := space.Bounds(s.code)
-	unchecked := 0 // bytes
+	unchecked := 0 // bytes scanned since the last call of q.stopped
 	for ids := range s.scratch.Batches(nodes) {
 		unchecked += len(ids) * (nodeBytes + space.CodeSize())
 		ids = s.dropFar(&x.graph, ids)
@@ -218,7 +218,7 @@ func (x *Index) collect(s *searchState, q *Query, found []hnsw.Match) {
 	for _, m := range found {
 		s.ids = append(s.ids, m.ID())
 	}
-	nearest := min(s.collector.k, len(s.ids)) // they go first, so that their bound rules out most of the others
+	nearest := min(s.collector.k, len(s.ids)) // scanned first, so their bound rules out most others
 	x.scan(s, q, slices.Values(s.ids[:nearest]))
 	x.scan(s, q, slices.Values(s.ids[nearest:]))
 }
@@ -227,7 +227,7 @@ func (x *Index) collect(s *searchState, q *Query, found []hnsw.Match) {
 // scan is cheaper, or if the graph does not lead to enough nodes.
 func (x *Index) searchGraph(s *searchState, q *Query) bool {
 	queued := x.queued() // first, or a node that is linked meanwhile could be missed
-	if !x.hasGraph() {   // asked only now, because giving up empties the queue
+	if !x.hasGraph() {   // check after queued, because abandonGraph empties the queue
 		return false
 	}
 	// From this EF on, a graph search would measure about as many vectors as a scan.
@@ -300,8 +300,8 @@ func (x *Index) Refine(hits []Hit, q *Query) []Hit {
 	return s.collector.appendHits(hits[:0])
 }
 
-// measureOriginal offers a document to the collector, with the distance of the nearest of its vectors. It is done with
-// their view before the collector can unlock anything.
+// measureOriginal offers a document to the collector, with the distance of the nearest of its vectors. It finishes
+// reading vectors before it calls the collector, which may release locks.
 func (x *Index) measureOriginal(s *searchState, query vec.Code, doc uint64, vectors []byte) {
 	size := x.options.vectorSize()
 	if len(vectors) < size {

@@ -45,10 +45,10 @@ const absent = deleted - 1
 type Snapshot struct {
 	index *Index
 	top   hnsw.ID
-	past  map[hnsw.ID]uint64 // the documents that have changed
+	past  map[hnsw.ID]uint64 // original document of each node that has changed
 }
 
-// Freeze takes a snapshot, in constant time. The last one must have been released.
+// Freeze takes a snapshot, in constant time. The previous snapshot must have been released.
 func (x *Index) Freeze() *Snapshot {
 	x.builder.mu.Lock()
 	defer x.builder.mu.Unlock()
@@ -57,7 +57,7 @@ func (x *Index) Freeze() *Snapshot {
 	return x.builder.snapshot
 }
 
-// remember keeps the first document that it is told for a node. s may be nil.
+// remember saves the document that a node had before its first change. s may be nil.
 func (s *Snapshot) remember(id hnsw.ID, doc uint64) {
 	if s != nil && id <= s.top {
 		if _, known := s.past[id]; !known {
@@ -92,7 +92,7 @@ func (s *Snapshot) Save(w io.Writer) error {
 // saveSliceBytes is about how much is saved under one lock.
 const saveSliceBytes = 64 << 10
 
-// appendSome appends some IDs that follow id, and returns the last.
+// appendSome appends about saveSliceBytes of the nodes after id, and returns the last ID that it has written.
 func (s *Snapshot) appendSome(dst []byte, id hnsw.ID) ([]byte, hnsw.ID, error) {
 	b := &s.index.builder
 	b.step.Lock() // a task from before the snapshot may still run

@@ -16,7 +16,7 @@ const (
 	firstIDBytes      = 8
 )
 
-// shape is what the size of a block and the places of its parts follow from.
+// shape holds the values that determine the size of a block and the offsets of its parts.
 type shape struct {
 	payloadBytes uint32
 	rows         uint8
@@ -42,7 +42,7 @@ func (s shape) with(r row) (grown shape, ok bool) {
 	return grown, s.rows == 0 || s.rows < BlockLen && grown.usedBytes() <= maxBlockBytes
 }
 
-// capacity is the size of the allocation for so many bytes in use. So nobody has to ask the heap for it.
+// capacity returns the allocation size of a block with used bytes. Computing it avoids asking the heap.
 func capacity(used int) int {
 	step := 64
 	if used <= 32 {
@@ -55,7 +55,7 @@ func capacity(used int) int {
 
 // block describes a block. Each term has one, so its shape and its reference are interleaved to fit into 24 bytes.
 type block struct {
-	last         uint64 // the id of its last posting
+	last         uint64 // the id of the block's last posting
 	payloadBytes uint32
 	refLow       uint32
 	layout       layout
@@ -112,7 +112,8 @@ func (b *block) rowOf(p *Posting) row {
 	return r
 }
 
-// write appends p and its row to b, whose bytes are data. They have room for it, and the columns are wide enough.
+// write appends p and its row to b, whose bytes are data. data must have enough free space, and the columns must be
+// wide enough.
 func (b *block) write(data []byte, p *Posting, r row) {
 	if b.rows == 0 {
 		le.PutUint64(data[len(data)-firstIDBytes:], p.ID)
@@ -124,9 +125,9 @@ func (b *block) write(data []byte, p *Posting, r row) {
 	copy(data[len(data)-firstIDBytes-int(b.payloadBytes):], p.Payload)
 }
 
-// add appends a posting, unless it should begin a new block. The zero block takes any.
+// add appends a posting, or returns false if the posting should begin a new block. An empty block accepts any posting.
 //
-// It changes no bit that a reader may have seen. If the block needs more room or wider columns, it moves.
+// add changes no bit that a reader may have seen. If the block needs more space or wider columns, it is copied.
 func (b *block) add(h *offheap.Heap, p *Posting) bool {
 	r, old := b.rowOf(p), b.shape()
 	grown, ok := old.with(r)

@@ -1,6 +1,6 @@
 package postings
 
-// Hit is a document and a number. That is the frequency of a term at first, and a query turns it into a score.
+// Hit is a document id with a value. The value starts as a term's frequency, and a query turns it into a score.
 type Hit struct {
 	ID    uint64
 	Value float64
@@ -9,8 +9,9 @@ type Hit struct {
 // AnyField is the set of all fields.
 const AnyField = ^uint64(0)
 
-// AppendHits appends the current posting and those that follow in its block, as far as the id last. It leaves out those
-// that have none of the fields, and stops at the last that it has read. dst must have room for BlockLen more.
+// AppendHits appends the current posting and those that follow in its block, up to the id last. It skips postings that
+// have none of the fields, and leaves the iterator on the last posting read. dst must have capacity for BlockLen more
+// hits.
 func (it *Iterator) AppendHits(dst []Hit, last, fields uint64) []Hit {
 	hits, first := dst[len(dst):len(dst)+BlockLen], it.at
 	hits = hits[:it.readHits(hits, min(last, it.last))]
@@ -40,7 +41,7 @@ func (it *Iterator) readHits(hits []Hit, last uint64) (n int) {
 	return n
 }
 
-// keepInFields filters hits, whose rows begin at a bit.
+// keepInFields keeps the hits that occur in any of fields. at is the bit offset of the first hit's row.
 func (it *Iterator) keepInFields(hits []Hit, at uint, fields uint64) []Hit {
 	rows, rowBits, mask := &it.data[0], it.layout.rowBits(), maskOf(it.layout.fields)
 	at += it.layout.fieldsOffset()

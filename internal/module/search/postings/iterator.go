@@ -9,14 +9,15 @@ import (
 // Iterator reads a posting list forwards. The list may grow and be swept meanwhile, provided that the heap keeps freed
 // blocks intact. The iterator then finds all postings that were there at its start and still are, and perhaps others.
 type Iterator struct {
-	ID uint64 // of the current posting: 0 before the first, End behind the last
+	ID uint64 // current document id: 0 before the first posting, End after the last
 
 	data   []byte // the current block
-	last   uint64 // its last id
+	last   uint64 // the last id in the current block
 	layout layout
 	at     uint // the first bit of the current row
 
-	// Payloads are located only on demand. That of the row at the bit located ends at payloadEnd.
+	// Payloads are located on demand. located is the bit offset of a row, and payloadEnd is where that row's payload
+	// ends.
 	located    uint
 	payloadEnd int
 
@@ -25,7 +26,7 @@ type Iterator struct {
 	hint int // probably the number of the next block
 }
 
-// Iterator returns an iterator before the first posting, and starts loading what that reads first.
+// Iterator returns an iterator positioned before the first posting, and prefetches the memory that it reads first.
 func (l *List) Iterator(h *offheap.Heap) Iterator {
 	if l.sealed > 0 {
 		offheap.Prefetch(h.Ptr(l.dir))
@@ -89,10 +90,10 @@ func (it *Iterator) column(offset uint, width uint8) uint64 {
 	return bitsAt(&it.data[0], it.at+offset) & maskOf(width)
 }
 
-// Freq is that of the current posting.
+// Freq returns the term frequency of the current posting.
 func (it *Iterator) Freq() uint64 { return it.column(it.layout.freqOffset(), it.layout.freq) + 1 }
 
-// Fields are those of the current posting.
+// Fields returns the field mask of the current posting.
 func (it *Iterator) Fields() uint64 {
 	return it.column(it.layout.fieldsOffset(), it.layout.fields) ^ FirstField
 }

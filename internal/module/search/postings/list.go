@@ -31,17 +31,17 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// End is the id behind all documents.
+// End is a sentinel id, greater than the id of any document.
 const End = math.MaxUint64
 
-// FirstField is the Fields of a posting that costs no bits.
+// FirstField is the mask with only the first field. It is the default for Posting.Fields, and takes no bits to store.
 const FirstField = 1
 
 // Posting says how a term occurs in a document. Its numbers have at most ValueBits bits.
 type Posting struct {
-	ID      uint64 // at least 1
-	Freq    uint64 // at least 1
-	Fields  uint64 // a set of bits
+	ID      uint64 // document id, at least 1
+	Freq    uint64 // term frequency, at least 1
+	Fields  uint64 // bit mask of the fields that contain the term
 	Payload []byte // this package does not interpret it
 }
 
@@ -73,7 +73,8 @@ func (l *List) at(h *offheap.Heap, i int) *block {
 	return &l.tail
 }
 
-// find returns the number of the first block that reaches id, or else that of the tail. It tries guess first.
+// find returns the number of the first block whose last id is >= id, or else the number of the tail. It tries guess
+// first.
 func (l *List) find(h *offheap.Heap, id uint64, guess int) int {
 	dir := l.directory(h)
 	reaches := func(i int) bool { return i >= len(dir) || dir[i].last >= id }

@@ -29,7 +29,7 @@ func newModel(t *testing.T, seed uint64) *model {
 	return m
 }
 
-// number has mostly up to usual bits, and now and then up to most.
+// number returns a random number of up to usual bits, or occasionally up to most bits.
 func (m *model) number(usual, most uint64) uint64 {
 	if m.random.Uint64n(100) == 0 {
 		usual = most
@@ -179,11 +179,11 @@ func TestUsualPostingsTakeFewBits(t *testing.T) {
 		m.list.Append(m.heap, &Posting{ID: 1 + gap*i + outliers, Freq: 1, Fields: FirstField})
 	}
 	if bits := 8 * m.heap.Used() / postings; bits > 7 {
-		t.Errorf("a posting takes %d bits", bits)
+		t.Errorf("a posting takes %d bits, want at most 7", bits)
 	}
 }
 
-// Any bytes are refused, or give a sound list.
+// AppendBlock must either reject its input or produce a valid list.
 func FuzzAppendBlock(f *testing.F) {
 	h := heaptest.New(f)
 	var source List
@@ -204,7 +204,7 @@ func FuzzAppendBlock(f *testing.F) {
 		var l List
 		defer l.Free(h)
 		if err := l.AppendBlock(h, encoded, End); (err == nil) != (l.Len() > 0) {
-			t.Fatalf("%d postings, and the error %v", l.Len(), err)
+			t.Fatalf("got %d postings and error %v, want either postings or an error", l.Len(), err)
 		}
 		testkit.NoError(t, l.Check(h, End))
 		it, found := l.Iterator(h), 0

@@ -14,16 +14,16 @@ const ValueBits = 56
 
 // row is a posting without its payload, as a block stores it. The usual value of a column is 0, and takes no bits.
 type row struct {
-	gap    uint64 // to the id before; 0 in the first row
-	freq   uint64 // minus 1
-	fields uint64 // with FirstField inverted
-	size   uint64 // of the payload
+	gap    uint64 // difference from the previous id; 0 in the first row
+	freq   uint64 // Posting.Freq - 1
+	fields uint64 // Posting.Fields ^ FirstField
+	size   uint64 // payload length in bytes
 }
 
 // layout is how many bits each column of a block has.
 type layout struct{ gap, freq, fields, size uint8 }
 
-// The bits of a row at which its columns begin, and at which it ends.
+// The bit offsets of the columns within a row, and the row's total width.
 func (l layout) freqOffset() uint   { return uint(l.gap) }
 func (l layout) fieldsOffset() uint { return uint(l.gap + l.freq) }
 func (l layout) sizeOffset() uint   { return uint(l.gap + l.freq + l.fields) }
@@ -32,7 +32,7 @@ func (l layout) rowBits() uint      { return uint(l.gap + l.freq + l.fields + l.
 // rowBytes is the size of n rows.
 func (l layout) rowBytes(n uint8) int { return int((uint(n)*l.rowBits() + 7) / 8) }
 
-// isValid reports whether one load reads any column, and also the gap together with the frequency.
+// isValid reports whether a single 64-bit load can read any column, and also the gap together with the frequency.
 func (l layout) isValid() bool {
 	return max(uint(l.gap)+uint(l.freq), uint(l.fields), uint(l.size)) <= ValueBits
 }
@@ -71,11 +71,12 @@ func (l layout) set(rows *byte, bit uint, r row) {
 	setBits(rows, bit+l.sizeOffset(), l.size, r.size)
 }
 
-// maskOf has the lowest bits set. Here and elsewhere, the remainder spares a check for wide shifts.
+// maskOf returns a mask of the lowest width bits. Here and elsewhere, %64 lets the compiler omit its check for
+// oversized shifts.
 func maskOf(width uint8) uint64 { return 1<<(width%64) - 1 }
 
-// wordAt returns the eight bytes that begin with a bit of the rows. They lie within the block, because the first id
-// follows the rows.
+// wordAt returns the eight bytes starting at the byte that holds the given bit. They lie within the block, because the
+// 8-byte first id comes after the rows.
 func wordAt(rows *byte, bit uint) []byte {
 	return (*[8]byte)(unsafe.Add(unsafe.Pointer(rows), bit/8))[:]
 }

@@ -82,7 +82,7 @@ func (p *Prefetcher) Finish(h *offheap.Heap) {
 	}
 }
 
-// Intern is Find, but adds a term that is missing.
+// Intern returns the term with that text, adding it if it is missing.
 func (d *TermDict) Intern(h *offheap.Heap, text []byte) *Term {
 	if t := d.Find(h, text); t != nil {
 		return t

@@ -2,8 +2,8 @@ package query
 
 import "sigrun/internal/module/search/analysis"
 
-// chinese is expand for a phrase, a word or a pattern in Chinese, whose index has single characters. A word is the
-// phrase of its characters. That finds it inside longer words too, so a prefix or a suffix needs no more.
+// chinese expands a phrase, a word or a pattern for a Chinese index, whose terms are single characters. A word becomes
+// the phrase of its characters. That also matches inside longer words, so prefix and suffix queries need nothing more.
 func (e expander) chinese(n *Node) *Node {
 	var result *Node
 	switch {
@@ -38,7 +38,7 @@ func (e expander) segmented(clause *Node) *Node {
 		}
 		all.Children = append(all.Children, e.withSynonyms(clause, word, n))
 	}
-	if len(all.Children) == 0 { // it is only punctuation
+	if len(all.Children) == 0 { // the clause is only punctuation
 		return e.spelled(clause, clause.Text)
 	}
 	return orOnlyChild(all)
@@ -58,7 +58,7 @@ func (e expander) withSynonyms(clause *Node, word string, n *Node) *Node {
 	return orOnlyChild(union)
 }
 
-// spelled returns what finds exactly that word, in the fields of a clause.
+// spelled returns a node that matches exactly word, in the fields of clause.
 func (e expander) spelled(clause *Node, word string) *Node {
 	return orOnlyChild(e.characters(clause, word))
 }

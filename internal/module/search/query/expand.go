@@ -7,18 +7,19 @@ import (
 	"sigrun/internal/module/search/schema"
 )
 
-// expander adds to a tree what the index has made of its words.
+// expander adds stems, phonetic codes and synonyms to the words of a query tree.
 type expander struct {
-	parser   *parser // for its limits and its error
+	parser   *parser // enforces the limits and records errors
 	options  *Options
 	schema   *schema.Schema
-	phonetic phoneticMode // of the innermost clause that has the attribute
+	phonetic phoneticMode // the innermost $phonetic attribute in effect
 }
 
-// expanders are the names that Options.Expander may have. The last turns all off, as any unknown one does in Redis.
+// expanders are the valid values of Options.Expander. NOEXPANDER disables all expansion, as any unknown name does in
+// Redis.
 var expanders = []string{"DEFAULT", "SBSTEM", "PHONETIC", "SYNONYM", "NOEXPANDER"}
 
-// IsExpander reports whether name is that of an expander, which is in upper case.
+// IsExpander reports whether name, which must be in upper case, is a valid EXPANDER.
 func IsExpander(name string) bool { return slices.Contains(expanders, name) }
 
 // expand replaces each word by the union of its forms. A word means the same wherever it stands, except in a phrase.
@@ -79,7 +80,8 @@ func (e expander) forms(word *Node) *Node {
 		add(Term, string(analysis.PhoneticMark)+analysis.PhoneticCode(word.Text))
 	}
 
-	// FT.EXPLAIN shows no fields for a word that names none, so the planner narrows such a stem down.
+	// If the word names no fields, keep AllFields so that FT.EXPLAIN shows none. The planner then excludes the NOSTEM
+	// fields for its stem.
 	stemmed := word.Mask
 	if stemmed != schema.AllFields {
 		stemmed = stemmed.And(e.schema.MaskWithout(schema.NoStem))

@@ -23,7 +23,7 @@ type printer struct {
 	strings.Builder
 	schema  *schema.Schema
 	budget  *budget.Budget
-	charged int // bytes of the text
+	charged int // bytes of output already charged to the budget
 }
 
 func (p *printer) printf(format string, a ...any) { fmt.Fprintf(p, format, a...) }
@@ -31,7 +31,7 @@ func (p *printer) printf(format string, a ...any) { fmt.Fprintf(p, format, a...)
 // indent stops at some depth, so that the text stays proportional to the query.
 func (p *printer) indent(depth int) { p.WriteString(strings.Repeat("  ", min(depth, 64))) }
 
-// labels are the words of Redis Search. That of a pattern is a format for its text.
+// labels are the node names in Redis Search's FT.EXPLAIN. The label of a pattern is a format string for its text.
 var labels = [...]string{
 	MatchNone: "<empty>",
 	MatchAll:  "<WILDCARD>",
@@ -170,7 +170,7 @@ func (p *printer) vector(n *Node, depth int) {
 	p.WriteByte('}')
 }
 
-// attributes prints those that differ from their defaults. A slop always comes with its $inorder.
+// attributes prints the attributes of n that differ from their defaults. $slop is always printed with $inorder.
 func (p *printer) attributes(n *Node) {
 	list := ""
 	if n.Weight != 1 {

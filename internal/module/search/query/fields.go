@@ -40,8 +40,9 @@ var fieldTypes = [...]schema.Type{
 
 // checkField returns the field that t names, if that has one of the types.
 //
-// Any other is an error. Only in dialect 1 does its clause just match nothing, as in Redis Search. But that must not be
-// negated, or a typo would select all documents. Nor may a field with NOINDEX, which matches nothing in any dialect.
+// An unknown field or a wrong type is an error, except in dialect 1, where the clause just matches nothing, as in Redis
+// Search. Such a clause must not be negated, or a typo would select all documents. Nor may a field with NOINDEX, which
+// matches nothing in any dialect.
 func (p *parser) checkField(t token, types schema.Type) *schema.Field {
 	t.text = p.values.text(t)
 	f := p.schema.Field(t.text)
@@ -59,7 +60,7 @@ func (p *parser) checkField(t token, types schema.Type) *schema.Field {
 	return nil
 }
 
-// setField gives n, which is no clause of text, the field that t names.
+// setField checks the field that t names, and assigns it to n. n is not a text clause.
 func (p *parser) setField(n *Node, t token) {
 	n.Field = p.values.text(t)
 	if p.checkField(t, fieldTypes[n.Kind]) == nil {
@@ -148,7 +149,7 @@ func (p *parser) tags(f *schema.Field) *Node {
 			tag.Text = analysis.Fold(tag.Text)
 		}
 		n.Children = append(n.Children, tag)
-		for !p.sinceDialect2 && p.accept(tokCloseBrace) { // in dialect 1, the list may go on behind the brace
+		for !p.sinceDialect2 && p.accept(tokCloseBrace) { // in dialect 1, the list may continue after the brace
 		}
 	}
 	if p.sinceDialect2 {
@@ -179,7 +180,7 @@ func (p *parser) tag(start int) *Node {
 	return n
 }
 
-// operand is a number in a query, before it is known what for.
+// operand is a number or numeric parameter in a query, before its role (bound, coordinate, radius) is known.
 type operand struct {
 	token
 	open bool

@@ -41,20 +41,20 @@ const punctuation = `|(){}[]:;-~*%"`
 
 type token struct {
 	kind     tokenKind
-	affix    Kind // of a tokAffix
+	affix    Kind // for tokAffix: Prefix, Suffix, Infix or Wildcard
 	param    bool // text names a parameter
 	pos, end int
 
-	inBrackets   bool // a [ is open behind it
-	beforeNumber bool // a number may follow, and no word of a text
+	inBrackets   bool // the next token is inside [...]
+	beforeNumber bool // the next token is in a numeric context, not in free text
 
 	// text is without quotes, stars and other marks. Punctuation keeps the text of the token before
 	// it, because that is what syntax errors show.
 	text string
 }
 
-// lexer takes the longest token at each place. In a text it skips punctuation that means nothing, as the tokenizer of
-// documents does. Before a number it does not, because that would change the value.
+// lexer takes the longest token at each position. In free text it skips meaningless punctuation, as the document
+// tokenizer does. Before a number it does not, because that would change the value.
 //
 // It keeps no position. The parser asks for the token after a given one, so it can look ahead or go back by keeping a
 // token. after calls scan, which tries the tokens with a mark of their own (w'…', @field, =>, comparisons), then an
@@ -252,7 +252,7 @@ func (l *lexer) scan(i int, prev *token) token {
 	return token{}
 }
 
-// follow notes what may come behind t, given the token before it.
+// follow sets t's context flags, inBrackets and beforeNumber, from the previous token.
 func (t *token) follow(prev *token) {
 	t.inBrackets = t.kind == tokOpenBracket || prev.inBrackets && t.kind != tokCloseBracket
 	endsAttributeName := t.kind == tokColon && prev.kind == tokParam
@@ -260,7 +260,7 @@ func (t *token) follow(prev *token) {
 	t.beforeNumber = t.inBrackets || t.kind == tokCompare || endsAttributeName || isSign
 }
 
-// after returns the token that follows prev. The end has the place and the text of the last one.
+// after returns the token that follows prev. At the end of the input it returns tokEnd, with prev's position and text.
 func (l *lexer) after(prev token) token {
 	l.atNumber = prev.beforeNumber
 	for i := prev.end; i < len(l.src); i++ {
@@ -278,7 +278,8 @@ func (l *lexer) after(prev token) token {
 // unescape removes the backslashes that protect punctuation.
 func unescape(s string) string { return removeEscapes(s, isEscapable) }
 
-// unescapeParam is unescape for the value of a parameter. A backslash before a letter stays, in any script.
+// unescapeParam removes the backslashes before ASCII punctuation and white space in a parameter's value. A backslash
+// before a letter stays, in any script.
 func unescapeParam(s string) string {
 	return removeEscapes(s, func(c byte) bool { return c < utf8.RuneSelf && isEscapable(c) })
 }

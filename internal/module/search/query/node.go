@@ -56,7 +56,7 @@ const AnySlop = -1
 type phoneticMode int8
 
 const (
-	phoneticAsDefined phoneticMode = iota // as the fields say
+	phoneticAsDefined phoneticMode = iota // follow each field's PHONETIC option
 	phoneticOn
 	phoneticOff
 )
@@ -65,14 +65,14 @@ const (
 type Node struct {
 	Kind         Kind
 	InOrder      bool
-	Expanded     bool // the user did not write it
-	IsStem       bool // it is the stem of a word, and so means nothing in fields with NOSTEM
-	verbatim     bool // it is not to be expanded
-	stopWords    bool // it has nothing else; see join
+	Expanded     bool // added by query expansion, not written by the user
+	IsStem       bool // Text is a stem, so the node must not match NOSTEM fields
+	verbatim     bool // exempt from query expansion
+	stopWords    bool // the clause consists only of stop words; see join
 	severalWords bool // the query has this tag as more than one word
 	phonetic     phoneticMode
 	Relation     shape.Relation
-	Edits        uint8 // of Fuzzy
+	Edits        uint8 // maximum edit distance, for Fuzzy
 	Slop         int   // how many other words may stand between the children, or AnySlop
 	Weight       float64
 	Mask         schema.Mask
@@ -128,7 +128,7 @@ func (n *Node) NamesField(f *schema.Field) bool {
 	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.NamesField(f) })
 }
 
-// SearchesImplicitly reports whether the query has a word without a field, and f is among those that it looks in.
+// SearchesImplicitly reports whether the query has a word that names no field and therefore searches f.
 func (n *Node) SearchesImplicitly(f *schema.Field) bool {
 	switch {
 	case n.Kind == Tags:
@@ -179,13 +179,13 @@ func apply(k Kind, n *Node) *Node {
 	switch {
 	case n.stopWords:
 		return stopWords(k == Optional || n.Kind == MatchNone)
-	case k == Not && n.Kind == Not && n.phonetic == phoneticAsDefined: // else its words need the attribute
+	case k == Not && n.Kind == Not && n.phonetic == phoneticAsDefined: // cancel a double negation
 		return n.Children[0]
 	}
 	return New(k, n)
 }
 
-// WithFilters returns the root of a query that also asks for the conditions. It may change n.
+// WithFilters returns the root of a query that matches n and all the conditions. It may change n.
 func (n *Node) WithFilters(conditions []*Node) *Node {
 	switch {
 	case n.Kind == KNN:
@@ -224,7 +224,7 @@ type Range struct {
 	OpenMin, OpenMax bool
 }
 
-// check returns the reply error for a range of a field whose ends are swapped.
+// check returns a reply error that names field if Min is greater than Max.
 func (r Range) check(field string) error {
 	if r.Min > r.Max {
 		return command.Errorf("Invalid numeric range (min > max): @%s:[%s %s]", field, fixed(r.Min), fixed(r.Max))
@@ -271,7 +271,7 @@ func (c *Circle) Check() error {
 
 // Vector is a search by distance.
 type Vector struct {
-	Blob         []byte // a view of the parameter
+	Blob         []byte // the query vector; points into the parameter's value
 	K            int
 	Radius       float64
 	DistanceName string // the name of the distance in results, if it has one

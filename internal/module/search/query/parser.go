@@ -18,7 +18,7 @@ const (
 	MaxBytes = 16 << 20
 )
 
-// About how many bytes the tree takes for a token and for a byte of text, with stems and sounds.
+// About how many bytes the tree takes per token and per byte of text, including stems and phonetic codes.
 const (
 	tokenBytes = 512
 	textFactor = 8
@@ -31,7 +31,7 @@ type Options struct {
 	NoStopWords bool
 	Valkey      bool   // the client expects valkey-search, whose tags need no escapes
 	Verbatim    bool   // no stems, phonetic codes or synonyms
-	Expander    string // SBSTEM, PHONETIC or SYNONYM for only one of those
+	Expander    string // SBSTEM, PHONETIC or SYNONYM to use only that expansion
 	Language    analysis.Language
 }
 
@@ -40,10 +40,10 @@ type Options struct {
 // stands for an implicit AND.
 type grammar struct {
 	precedence [tokenKinds]int // 0 for a token that ends an expression
-	and, field int             // of the implicit AND, and of @field:
+	and, field int             // precedences of the implicit AND and of @field:
 }
 
-// dialect1Grammar is that of dialect 1, where | binds more tightly than AND.
+// dialect1Grammar has the precedences of dialect 1, where | binds more tightly than AND.
 var dialect1Grammar = grammar{
 	precedence: [tokenKinds]int{
 		tokTilde:  1,
@@ -57,7 +57,7 @@ var dialect1Grammar = grammar{
 	and:   10,
 }
 
-// dialect2Grammar is that of dialect 2 and later.
+// dialect2Grammar has the precedences of dialect 2 and later.
 var dialect2Grammar = grammar{
 	precedence: [tokenKinds]int{
 		tokOr:    1,
@@ -84,14 +84,14 @@ type parser struct {
 	values    resolver
 
 	depth, tokens int
-	inField       bool  // behind @field:
-	negations     int   // around the current clause
-	err           error // it ends the input
+	inField       bool  // parsing the text after @field:
+	negations     int   // number of negations around the current clause
+	err           error // the first error; parsing stops there
 }
 
 // Shortcuts make parsing cheaper, and do not change its result. Each may be nil.
 type Shortcuts struct {
-	Arena   *Arena // for the tree
+	Arena   *Arena // allocates the tree's nodes
 	Stemmer interface {
 		Stem(l analysis.Language, word string) string
 	}
@@ -102,7 +102,7 @@ func Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, e
 	return Shortcuts{}.Parse(src, s, o, b)
 }
 
-// Parse is the function of that name with shortcuts.
+// Parse is like the package-level Parse, but uses c's arena and stemmer.
 func (c Shortcuts) Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, error) {
 	p := parser{sinceDialect2: o.Dialect > 1, grammar: &dialect1Grammar, Options: o, schema: s, budget: b, shortcuts: c}
 	src = translate(src, o.Valkey, s.Text.Separators)

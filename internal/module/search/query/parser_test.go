@@ -56,7 +56,7 @@ func TestEquivalentQueries(t *testing.T) {
 			trees[i] = Explain(root, s, nil)
 		}
 		if trees[0] != trees[1] {
-			t.Errorf("%+v:\n%s\n%s", test, trees[0], trees[1])
+			t.Errorf("%+v: got different trees, want the same:\n%s\n%s", test, trees[0], trees[1])
 		}
 	}
 }
@@ -90,11 +90,11 @@ func TestDependsOn(t *testing.T) {
 	}
 }
 
-// Looking at the blanks again for each sign would take hours.
+// Rescanning the blanks for each "<" would take hours.
 func TestPunctuationBehindAFieldTakesLinearTime(t *testing.T) {
 	const n = 1 << 21
 	src := "@n" + strings.Repeat(" ", n) + "#" + strings.Repeat("<", n)
 	if _, err := parse(testSchema(t), src, 2); err == nil {
-		t.Error("it is no error")
+		t.Error("parse succeeded, want an error")
 	}
 }

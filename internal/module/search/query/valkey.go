@@ -11,8 +11,8 @@ import (
 // takes some characters literally which are syntax here, or which the lexer skips. They get a backslash.
 type translator struct {
 	lexer
-	literalTags bool                 // a tag is all that stands between the braces and bars, as in {a-b@c | d}
-	separators  *analysis.Separators // unless nil, words end where they do in the index's documents
+	literalTags bool                 // treat everything between braces and bars as a tag: {a-b@c | d}
+	separators  *analysis.Separators // the index's custom word separators, or nil
 
 	pos int
 	out []byte
@@ -26,7 +26,8 @@ const blanks = " \t\r\n"
 // needsEscape reports whether c is part of a word only behind a backslash.
 func needsEscape(c byte) bool { return isEscapable(c) && !isWordByte(c) }
 
-// translate returns src with the backslashes that it needs. That is at most twice as long.
+// translate adds the backslashes that the parser needs to read src as valkey-search would. The result is at most twice
+// as long.
 func translate(src string, literalTags bool, separators *analysis.Separators) string {
 	if separators == nil && !literalTags {
 		return src
@@ -124,7 +125,7 @@ func (t *translator) specialTagEnd() (end int, ok bool) {
 	return end, isAlone && (tag.kind == tokParam || tag.kind == tokQuoted || tag.kind == tokAffix || t.at(t.pos) == '"')
 }
 
-// literalTag escapes the input up to end, except for the blanks there and the star of a prefix.
+// literalTag escapes the input up to end, except for trailing blanks and the star of a prefix.
 func (t *translator) literalTag(end int) {
 	last := t.pos + len(strings.TrimSuffix(strings.TrimRight(t.src[t.pos:end], blanks), "*"))
 	for t.pos < last {

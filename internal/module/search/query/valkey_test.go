@@ -26,7 +26,7 @@ func FuzzTranslate(f *testing.F) {
 	f.Add(`@g:{a-b | $p | "q" | w'x*'} c-d\`)
 	f.Fuzz(func(t *testing.T, src string) {
 		if got := translate(src, true, analysis.NewSeparators("_")); len(got) < len(src) || len(got) > 2*len(src) {
-			t.Errorf("got %q", got)
+			t.Errorf("translate(%q) = %q, want one to two times the input's length", src, got)
 		}
 	})
 }

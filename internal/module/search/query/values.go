@@ -9,11 +9,11 @@ import (
 	"sigrun/internal/module/search/args"
 )
 
-// resolver gives the texts and numbers that tokens stand for, which may be those of parameters.
+// resolver turns tokens into strings and numbers, substituting $parameters.
 type resolver struct {
 	parser *parser
-	copied int   // bytes of parameters
-	err    error // about a value; it counts only if the syntax is right
+	copied int   // total bytes of parameter values substituted
+	err    error // first invalid value; reported only if there is no syntax error
 }
 
 // param returns the value of $name. Each use is charged, because a short query can name a large parameter many times.
@@ -39,8 +39,8 @@ func (r *resolver) text(t token) string {
 	return unescape(t.text)
 }
 
-// termText is text for a word, a tag or a pattern. Their parameters may have escapes too, because many clients escape
-// whatever they send. A wildcard keeps those that its matcher needs.
+// termText returns the text of a word, a tag or a pattern. It unescapes parameter values too, because many clients
+// escape whatever they send. A wildcard keeps the escapes that its matcher needs.
 func (r *resolver) termText(t token) string {
 	switch {
 	case t.affix == Wildcard && !t.param:

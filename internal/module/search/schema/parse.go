@@ -61,8 +61,8 @@ func Parse(name string, argv [][]byte) (*Schema, error) {
 	return s, a.Err()
 }
 
-// ParseParts is Parse for the words of the options, which end with SCHEMA, and those of each field. So a field may have
-// any name, even that of an option.
+// ParseParts is like Parse, but takes the index options (ending with SCHEMA) and each field's arguments separately. So
+// a field may have any name, even the name of an option.
 func ParseParts(name string, options []string, fields [][]string) (*Schema, error) {
 	if len(fields) == 0 {
 		return nil, errors.New("it has no fields")
@@ -107,8 +107,9 @@ func (s *Schema) Alter(argv [][]byte) (*Schema, error) {
 	return altered, a.Err()
 }
 
-// CheckNew returns the reply error for what a client may no longer define, in the fields from that number on. Such
-// definitions still load from files and from primaries. An invalid path then matches nothing.
+// CheckNew applies the stricter rules for definitions from clients to the fields from firstField on, and returns a
+// reply error. Definitions that break these rules still load from files and from primaries. An invalid path then
+// matches nothing.
 func (s *Schema) CheckNew(firstField int) error {
 	if err := s.checkNewOptions(); err != nil && firstField == 0 {
 		return err
@@ -128,7 +129,7 @@ func (s *Schema) CheckNew(firstField int) error {
 	return nil
 }
 
-// checkNewOptions is the part of CheckNew for what precedes the fields.
+// checkNewOptions checks the index-level options for CheckNew.
 func (s *Schema) checkNewOptions() error {
 	if s.Has(Wide) && !s.Has(FieldMasks) {
 		return command.Errorf("MAXTEXTFIELDS cannot be used with NOFIELDS")

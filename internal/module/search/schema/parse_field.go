@@ -103,7 +103,7 @@ func typeNamed(keyword string) Type {
 var optionWords = [...]struct {
 	word   string
 	option Option
-	types  Type // that may have it
+	types  Type // the field types that accept the option
 }{
 	{"CASESENSITIVE", CaseSensitive, Tag},
 	{"SORTABLE", Sortable, ^Vector},

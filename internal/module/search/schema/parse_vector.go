@@ -99,7 +99,7 @@ func (v *VectorOptions) parseOption(a *command.Args) bool {
 		v.Dim = int(args.Int(a, what+"dim", 1, vec.MaxDim))
 	case a.Flag("INITIAL_CAP"): // checked, but without effect
 		args.Int(a, what+"initial cap", 0, math.MaxInt64)
-	case !v.Graph && a.Flag("BLOCK_SIZE"): // likewise
+	case !v.Graph && a.Flag("BLOCK_SIZE"): // checked, but without effect
 		positive("blocksize")
 	case v.Graph && a.Flag("M"):
 		v.M = positive("m")

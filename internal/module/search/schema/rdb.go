@@ -31,7 +31,7 @@ const (
 	LatestVersion = versionRerank
 )
 
-// ownFlags are those that a Schema keeps.
+// ownFlags are the RDB flag bits that are kept in Schema.Flags.
 const ownFlags = Offsets | FieldMasks | Freqs | Highlights | Wide | Temporary | SkipScan
 
 // Flags that only files have. They repeat what the rest of the definition says.

@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/storage/rdb"
 )
 
-// Read reads one definition. If the reader has no error afterwards, it stands at the next one. The definition is then
-// valid unless Read returns an error, which says why this server cannot take it.
+// Read reads one definition. The caller must check from.Err: if it is nil, from is positioned at the next definition.
+// An error from Read itself says why this server does not support the definition.
 func Read(from *rdb.ModuleReader) (*Schema, error) {
 	r := decoder{from}
 	s := &Schema{Name: r.text()}
@@ -33,8 +33,8 @@ func Read(from *rdb.ModuleReader) (*Schema, error) {
 	return s, cmp.Or(unsupported, s.compileFilter())
 }
 
-// decoder reads the layout that rdb.go describes, in more versions than the encoder writes. The reader notes a damaged
-// file, so the methods need not check each step. The caller of Read asks it in the end.
+// decoder reads the layout that rdb.go describes, in more versions than the encoder writes. The ModuleReader remembers
+// its first error, so the methods need not check each step. The caller of Read checks it at the end.
 type decoder struct{ *rdb.ModuleReader }
 
 func (r decoder) since(version int) bool { return r.ID.Version() >= version }
@@ -136,11 +136,11 @@ func (r decoder) field() *Field {
 	}
 	f.Type = Type(r.between(int(Text), int(Shape)))
 	f.Options = Option(uint16(r.Uint()))
-	r.Int() // its number among the sortable fields
+	r.Int() // skip the field's number among the sortable fields
 
 	switch f.Type {
 	case Text:
-		r.Uint() // its bit in masks
+		r.Uint() // skip the field's bit in masks
 		f.Weight = r.Double()
 	case Tag:
 		if r.Uint()&tagCaseSensitive != 0 {

@@ -9,7 +9,8 @@ import (
 	"sigrun/internal/storage/rdb"
 )
 
-// Write appends s in a version of the encoding. That is one which Version can return, and at least s.Version().
+// Write appends s in the given version of the encoding. That must be a value that Version can return, and at least
+// s.Version().
 func (s *Schema) Write(to *rdb.ModuleWriter, version int) {
 	w := encoder{to, version}
 	w.text(s.Name)
@@ -130,7 +131,7 @@ func (w encoder) fields(s *Schema) {
 	w.ints(len(s.Fields))
 	sortables := 0
 	for _, f := range s.Fields {
-		column := -1 // its number among the sortable fields
+		column := -1 // the field's number among the sortable fields
 		if f.Is(Sortable) {
 			column = sortables
 			sortables++

@@ -62,12 +62,12 @@ type Flag uint32
 // The flags of indexes.
 const (
 	Offsets    Flag = 0x01   // postings have the positions of a term
-	FieldMasks Flag = 0x02   // postings say in which fields it occurs
-	Freqs      Flag = 0x10   // postings say how often it occurs
+	FieldMasks Flag = 0x02   // postings record the fields in which a term occurs
+	Freqs      Flag = 0x10   // postings record term frequencies
 	Highlights Flag = 0x40   // HIGHLIGHT and SUMMARIZE are allowed
 	Wide       Flag = 0x80   // there may be more than 32 text fields
 	Temporary  Flag = 0x200  // the index is dropped once it has been idle for a time
-	SkipScan   Flag = 0x1000 // FT.CREATE has started no backfill
+	SkipScan   Flag = 0x1000 // SKIPINITIALSCAN: FT.CREATE does not index existing keys
 
 	// IndexAll changes nothing, since the document table always lists all documents. Only newer files have it, outside
 	// of their flags.
@@ -82,7 +82,7 @@ func maskOfBit(i int) (m Mask) {
 	return m
 }
 
-// bit takes back maskOfBit. It returns -1 for the empty mask.
+// bit is the inverse of maskOfBit. It returns -1 for the empty mask.
 func (m Mask) bit() int {
 	if m[1] != 0 {
 		return 64 + bits.Len64(m[1]) - 1
@@ -116,9 +116,9 @@ type VectorOptions struct {
 
 	Graph          bool    // HNSW rather than FLAT; only then are the following set
 	M              int     // the links of a new node
-	EFConstruction int     // the candidates among which those are chosen
+	EFConstruction int     // candidates considered when linking a new node
 	EFRuntime      int     // the candidates that a search keeps
-	Epsilon        float64 // by what share a range search looks beyond its radius
+	Epsilon        float64 // fraction by which a range search looks beyond its radius
 }
 
 // Bytes is the size of one vector.
@@ -134,14 +134,14 @@ func (v *VectorOptions) Algorithm() string {
 
 // Field is an attribute of documents.
 type Field struct {
-	Name      string         // in queries
-	Path      *document.Path // where documents have it
-	Number    int            // its position in Schema.Fields
+	Name      string         // the name used in queries
+	Path      *document.Path // the hash field or JSON path that holds the value
+	Number    int            // position in Schema.Fields
 	Type      Type
 	Options   Option
-	Weight    float64 // of a text
-	Mask      Mask    // of an indexed text; empty for other fields
-	Separator string  // of tags: one byte, or none
+	Weight    float64 // scoring weight of a text field
+	Mask      Mask    // the bit of an indexed text field; empty for other fields
+	Separator string  // tag separator: one byte, or none
 	Vector    VectorOptions
 }
 
@@ -151,11 +151,11 @@ func (f *Field) hasAlias() bool { return f.Name != f.Path.Text }
 // Is reports whether f has any of the options.
 func (f *Field) Is(o Option) bool { return f.Options&o != 0 }
 
-// Filter is the condition that documents meet.
+// Filter is an index's FILTER expression, which a key must satisfy to be indexed.
 type Filter struct {
 	Source string
 	Expr   *expr.Expr
-	Inputs []*Field // by slot; nil stands for the key's name
+	Inputs []*Field // the field for each slot of Expr; nil stands for the key's name
 }
 
 // Schema is the definition of an index. Once an index has it, changes are made to a Clone.
@@ -181,7 +181,7 @@ type Schema struct {
 	Synonyms  map[string][]string // the groups of each word
 	Groups    map[string][]string // the words of each group
 
-	textFields   int // that are indexed
+	textFields   int // number of indexed text fields
 	synonymBytes int
 }
 

@@ -62,7 +62,7 @@ func TestWords(t *testing.T) {
 		f AS f GEOSHAPE FLAT r AS r GEOSHAPE SPHERICAL`
 	for _, line := range []string{definitions[0], want} {
 		if got := mustParse(t, line).Words(); !slices.Equal(got, strings.Fields(want)) {
-			t.Errorf("got %s", got)
+			t.Errorf("Words = %s, want %s", got, want)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func TestVamanaBecomesHNSW(t *testing.T) {
 	s := mustParse(t, `SCHEMA v VECTOR SVS-VAMANA 14 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2
 		GRAPH_MAX_DEGREE 40 CONSTRUCTION_WINDOW_SIZE 50 SEARCH_WINDOW_SIZE 60 COMPRESSION LVQ8`)
 	if v := s.Fields[0].Vector; !v.Graph || v.M != 20 || v.EFConstruction != 50 || v.EFRuntime != 60 {
-		t.Errorf("got %+v", v)
+		t.Errorf("got %+v, want a graph with M 20, EFConstruction 50, EFRuntime 60", v)
 	}
 }
 
@@ -87,12 +87,12 @@ func TestTextFieldsHaveTheirOwnBits(t *testing.T) {
 	var all Mask
 	for i, f := range s.Fields[1:] {
 		if all.Intersects(f.Mask) || f.Mask.bit() != i {
-			t.Fatalf("field %d has the mask %x", i, f.Mask)
+			t.Fatalf("field %d has the mask %x, want only bit %d", i, f.Mask, i)
 		}
 		all = all.Or(f.Mask)
 	}
 	if _, err := s.Alter(fields("more TEXT")); err == nil || all != AllFields || !s.Has(Wide) {
-		t.Errorf("masks %x, flags %x, error %v", all, s.Flags, err)
+		t.Errorf("masks %x, flags %x, error %v, want all bits, Wide, and an error", all, s.Flags, err)
 	}
 }
 

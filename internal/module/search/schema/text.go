@@ -14,11 +14,11 @@ import (
 // TextOptions are the options of an index that come from valkey-search. The zero value has the defaults.
 type TextOptions struct {
 	Punctuation string               // what ends a word, besides white space
-	Separators  *analysis.Separators // the same as a set
+	Separators  *analysis.Separators // Punctuation and white space as a lookup table
 	MinStemSize int                  // bytes of the shortest word that is stemmed
 }
 
-// parseOption takes the next option with its value, if it is one of these.
+// parseOption consumes PUNCTUATION or MINSTEMSIZE with its value, and reports whether it did.
 func (o *TextOptions) parseOption(a *command.Args) bool {
 	switch {
 	case a.Flag("PUNCTUATION"):
@@ -50,7 +50,8 @@ func (o *TextOptions) words() (words []string) {
 // refuse the whole file. So each is saved as a stop word: its name, a blank and its value. No real stop word looks
 // like that, since those are in lower case. Other servers just never find it in a text.
 
-// fileStopWords returns the stop words that a file has for s, or nil if it has no list.
+// fileStopWords returns the stop words to save in an RDB file, with the TextOptions encoded as extra entries. It
+// returns nil if no list is needed.
 func (s *Schema) fileStopWords() []string {
 	options := s.Text.words()
 	if s.StopWords == nil && options == nil {
@@ -63,7 +64,7 @@ func (s *Schema) fileStopWords() []string {
 	return list
 }
 
-// setFileStopWords takes back fileStopWords.
+// setFileStopWords restores the stop words and TextOptions from a list made by fileStopWords.
 func (s *Schema) setFileStopWords(list []string) error {
 	s.StopWords = analysis.StopWords{}
 	for _, word := range list {

@@ -194,7 +194,7 @@ func TestAggregateStreams(t *testing.T) {
 	})
 }
 
-// talk sends lines to a Sigrun of its own.
+// talk sends command lines to a dedicated Sigrun server.
 type talk struct {
 	*testkit.Client
 	t *testing.T
@@ -204,7 +204,7 @@ func newTalk(t *testing.T, lines ...string) talk {
 	c := talk{testkit.StartSigrun(t, "--search-timeout", "0").Dial(t), t}
 	for _, line := range lines {
 		if reply := c.say(line); reply.IsError() {
-			t.Fatal(line, reply.Text)
+			t.Fatalf("%s failed: %s", line, reply.Text)
 		}
 	}
 	return c

@@ -76,7 +76,7 @@ func newCluster(t *testing.T) cluster {
 	return c
 }
 
-// ask does what package fanout does.
+// ask runs a query on every shard and merges the parts, as package fanout does.
 func (c cluster) ask(line string, resp3 bool) client.Reply {
 	argv := bytes.Fields([]byte(line))
 	name := strings.ToLower(string(argv[0]))
@@ -180,7 +180,7 @@ func TestClusterProfileHasEachShard(t *testing.T) {
 		t.Errorf("got %s, want %s", show(got.At(0)), show(want))
 	}
 	if shards := got.At(1).At(1); strings.Count(show(shards), "Iterators profile") != len(c.shards) {
-		t.Errorf("the profiles are %s", show(shards))
+		t.Errorf("the profiles are %s, want one for each of %d shards", show(shards), len(c.shards))
 	}
 }
 
@@ -202,7 +202,7 @@ func TestShardsWithOtherFieldsAreRefused(t *testing.T) {
 	c := newCluster(t)
 	c.shards[2].do("FT.ALTER i SCHEMA ADD extra TAG")
 	if got := c.ask("FT.SEARCH i * SORTBY k", false); !strings.Contains(fmt.Sprint(got.Err), "differs between") {
-		t.Errorf("got %s %v", show(got), got.Err)
+		t.Errorf("got %s, error %v, want an error that the index differs between nodes", show(got), got.Err)
 	}
 }
 
@@ -212,6 +212,6 @@ func TestProfileEndsWithTheFirstChunk(t *testing.T) {
 	reply := c.askWhole("FT.PROFILE i AGGREGATE QUERY * WITHCURSOR COUNT 1", false)
 	entry := c.whole.Cursors.Take(c.whole.Catalog.Named(0, []byte("i")), reply.At(0).At(1).Int(), 0)
 	if entry == nil || entry.Request.Profiler != nil {
-		t.Errorf("no cursor without a profiler after %s", show(reply))
+		t.Errorf("after %s, want an idle cursor without a profiler", show(reply))
 	}
 }

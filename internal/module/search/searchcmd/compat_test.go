@@ -103,7 +103,7 @@ type corpus struct {
 	moduletest.Rand
 	json    bool
 	noStem  bool // the field u has NOSTEM
-	vectors bool // the documents have some
+	vectors bool // the documents have a vector field
 	dialect int
 }
 
@@ -117,7 +117,7 @@ func (c corpus) tag() string {
 	return c.pick("red", "Red", "green", "grey", "blue", "t1")
 }
 
-// twoWords are different, also in their stems.
+// twoWords returns two words with different stems.
 func (c corpus) twoWords() string {
 	i := c.IntN(len(vocabulary))
 	return vocabulary[i] + " " + vocabulary[(i+4+c.IntN(8))%len(vocabulary)]

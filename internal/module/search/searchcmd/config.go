@@ -96,7 +96,7 @@ func (f indexCommands) optionText(name string) bulk {
 func (f indexCommands) setOption(c *command.Ctx) error {
 	id, ok := moduleConfig.Setting(string(c.Arg(2)))
 	switch {
-	case !ok || id == search.SettingMaxTimeout: // that one is for those who may run CONFIG SET
+	case !ok || id == search.SettingMaxTimeout: // only CONFIG SET may change search-max-timeout
 		return command.ReplyError("Invalid option")
 	case id.Flags()&config.Immutable != 0:
 		return command.ReplyError("Not modifiable at runtime")

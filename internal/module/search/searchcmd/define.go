@@ -108,9 +108,9 @@ func (f indexCommands) create(c *command.Ctx) error {
 	return propagate(c, "FT.CREATE", c.Argv[1:]...)
 }
 
-// keepForCreator saves an expiring index that FT.CREATE has found under its name. Other primaries may
-// have dropped it already, or do so before the command reaches them. It then creates the index there
-// and succeeds, so that has to stay here. This holds even if the mark is still on its way.
+// keepForCreator cancels the expiry of a temporary index when FT.CREATE finds that it already exists. Other primaries
+// may have dropped the index by the time the command reaches them. FT.CREATE then recreates it there and succeeds, so
+// it must survive here too. This holds even if FT._IDLE MARK has not arrived here yet.
 func (f indexCommands) keepForCreator(c *command.Ctx, ix *search.Index) {
 	if !ix.Schema().Has(schema.Temporary) || !f.svc.Config.Bool(config.ClusterEnabled) {
 		return
@@ -187,13 +187,13 @@ func (f indexCommands) drop(c *command.Ctx) error {
 		return command.ReplyError(args.Unlisted)
 	}
 	if err := ix.Health.Err(); err != nil && dd && !replayed(c) {
-		return err // it does not know its documents
+		return err // a disabled index cannot list its documents
 	}
 
 	withDocuments := dd || !keep && def.Has(schema.Temporary)
 	if withDocuments && !ix.Health.Disabled() {
 		unindexed := ix.Unindexed(c.Tx)
-		ix.RLock() // which keeps the documents from being freed
+		ix.RLock() // keeps the dropped index from being freed while we read it
 		f.svc.Catalog.Drop(c.Tx, ix)
 		deleteDocuments(c, ix, unindexed)
 		ix.RUnlock()
@@ -210,8 +210,9 @@ func (f indexCommands) drop(c *command.Ctx) error {
 	return propagate(c, "FT.DROPINDEX", []byte(def.Name))
 }
 
-// mayBeRedisOMForNode recognizes the library under Redis OM for Node. That drops each index before it first creates it,
-// and compares the whole text of the error. The nodes of a cluster need the usual text from each other.
+// mayBeRedisOMForNode reports whether the client is node-redis, which Redis OM for Node uses. Redis OM drops each index
+// before it first creates it, and compares the whole text of the error. The result is false in a cluster, whose nodes
+// need the usual text from each other.
 func (f indexCommands) mayBeRedisOMForNode(c *command.Ctx) bool {
 	isNodeRedis := c.Caller != nil && strings.HasPrefix(c.Caller.Library(), "node-redis")
 	return isNodeRedis && !f.svc.Config.Bool(config.ClusterEnabled)
@@ -231,7 +232,7 @@ const keepDocuments = "_FORCEKEEPDOCS"
 func deleteDocuments(c *command.Ctx, ix *search.Index, unindexed [][]byte) {
 	del := []byte("DEL")
 	used := c.Tx.Used
-	c.Tx.Used = nil // the keys are permitted by their prefixes
+	c.Tx.Used = nil // ACLs were checked against the index's prefixes, not per key
 	remove := func(key []byte) {
 		if !c.Tx.Hidden(key) && c.Tx.Delete(keyspace.KeyOf(key)) {
 			c.Event(command.EventGeneric, "del", key)

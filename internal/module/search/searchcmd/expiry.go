@@ -18,12 +18,12 @@ type expirer struct {
 	env *module.Env
 	svc *search.Service
 
-	expiring   atomic.Bool // expireAll is at work
-	quietUntil int64       // its next warning waits for this time on the monotonic clock
-	settling   sync.Map    // its keys are the indexes that settleAll is at work for
+	expiring   atomic.Bool // the goroutine of expireAll is running or pausing
+	quietUntil int64       // monotonic time before which warn logs nothing
+	settling   sync.Map    // the set of indexes that settleAll is working on
 }
 
-// cron drops one index whose time is over. A cluster node asks the other nodes first.
+// cron drops one temporary index that has been idle for too long. A cluster node asks the other nodes first.
 func (e *expirer) cron(b *exec.Background) {
 	if !e.svc.Used() {
 		return

@@ -14,10 +14,10 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// A temporary index is in use as long as any node uses it, replicas included. Queries reach all
-// primaries, but writes to its documents, cursors and scripts reach only one node. So a primary
-// whose own time is over asks all nodes for theirs. If all are over, the primary with the smallest
-// ID drops the index everywhere. Clients go on meanwhile, so that takes two more steps:
+// A temporary index is in use as long as any node uses it, replicas included. Queries reach all primaries, but writes
+// to its documents, cursors and scripts reach only one node. So a primary on which the index has timed out asks all
+// nodes for their idle times. If it has timed out everywhere, the primary with the smallest ID drops it on all nodes.
+// Clients keep running meanwhile, so that takes two more steps:
 //
 //  1. It marks the index, here and then on all nodes, and asks for their times again.
 //  2. It drops the index here, which decides the matter, and then on the other primaries. Each of them
@@ -47,7 +47,7 @@ func (e *expirer) expireAll(overdue []*search.Index) {
 	}()
 }
 
-// inquiry is what the other nodes are asked about, and by whom.
+// inquiry holds the index and the cluster nodes for one round of FT._IDLE requests.
 type inquiry struct {
 	ix     *search.Index
 	name   string
@@ -67,7 +67,8 @@ func (e *expirer) newInquiry(ix *search.Index) (q inquiry, ok bool) {
 	return q, q.me != nil
 }
 
-// expire reports whether ix is dropped, or has turned out to be in use.
+// expire tries to drop the overdue index ix across the cluster. It reports whether ix was dropped or turned out to be
+// in use.
 func (e *expirer) expire(ix *search.Index) (decided bool) {
 	q, ok := e.newInquiry(ix)
 	if !ok {
@@ -78,13 +79,14 @@ func (e *expirer) expire(ix *search.Index) (decided bool) {
 		return inUse
 	}
 	precedes := func(n *topology.Node) bool { return !n.Replica && n.ID < q.me.ID }
-	if slices.ContainsFunc(holders, precedes) { // it is that primary's turn
+	if slices.ContainsFunc(holders, precedes) { // the primary with the smallest ID does the dropping
 		return false
 	}
 	return e.markAndDrop(q, holders)
 }
 
-// markAndDrop is the rest of expire, for an index that all its holders have found idle.
+// markAndDrop marks an idle index on all nodes that hold it, and drops it if it is still unused. It reports whether the
+// index was dropped or turned out to be in use.
 func (e *expirer) markAndDrop(q inquiry, holders []*topology.Node) (decided bool) {
 	if !q.ix.Usage.Mark() {
 		return false
@@ -137,7 +139,8 @@ func (e *expirer) settleAll(disputed []*search.Index) {
 	}
 }
 
-// settle leaves ix disputed if a primary does not answer. A replica only passes the use on, because its primary
+// settle tells the other primaries that ix was used after it was marked for expiry. It drops ix if one of them already
+// has, and clears the mark if all answer. Otherwise ix stays disputed. A replica never drops ix, because its primary
 // decides for both.
 func (e *expirer) settle(ix *search.Index) {
 	q, ok := e.newInquiry(ix)
@@ -147,7 +150,7 @@ func (e *expirer) settle(ix *search.Index) {
 	cluster := e.env.Fanout()
 	answers := cluster.Ask(primariesOf(q.others), q.db, "FT._IDLE", q.name, "RESET")
 	hasDropped := func(a fanout.Answer) bool {
-		return a.Err == nil && a.Reply.Nil && !a.Node.Slots.Empty() // one without slots may never have had it
+		return a.Err == nil && a.Reply.Nil && !a.Node.Slots.Empty() // a node without slots may never have had ix
 	}
 	if !q.me.Replica && slices.ContainsFunc(answers, hasDropped) {
 		cluster.Background.StopTheWorld(func(w *exec.World) { e.drop(w, ix, search.Disputed) })

@@ -45,8 +45,8 @@ func (f indexCommands) idle(c *command.Ctx) error {
 	return nil
 }
 
-// dropMarked is FT.DROPMARKED index. It drops a marked index with its documents, unless that has been
-// used since. It replies OK if it has, and nil otherwise.
+// dropMarked is FT.DROPMARKED index. It drops an index marked by FT._IDLE MARK, with its documents, unless the index
+// has been used since. It replies OK if it dropped the index, and nil otherwise.
 func (f indexCommands) dropMarked(c *command.Ctx) error {
 	ix := f.svc.Catalog.Named(c.Tx.DB(), c.Arg(1))
 	if ix == nil {

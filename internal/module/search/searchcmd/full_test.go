@@ -57,7 +57,7 @@ func TestSearchStepsOverAnOversizedDocument(t *testing.T) {
 	c.expect("HSET large n 1; FT.SEARCH full all LIMIT 0 0", "*[:1]")
 }
 
-// overfill writes 200 ordinary documents in one script, more than it has room to index.
+// overfill writes 200 ordinary documents in one script, more than the server has memory to index.
 func (c searcher) overfill() {
 	c.t.Helper()
 	c.leaveRoom(1 << 20)
@@ -133,13 +133,13 @@ func TestSearchAlterKeepsAnIndexInServiceInAFullCache(t *testing.T) {
 		c.expect("FT.SEARCH i "+query, "-OOM "+partialData)
 	}
 	if after := c.run("DBSIZE").Int(); before-after > 200 {
-		t.Errorf("the scan has evicted %d of %d keys", before-after, before)
+		t.Errorf("the scan evicted %d of %d keys, want at most 200", before-after, before)
 	}
 
 	c.Hello(3)
 	c.expect("FT.SEARCH i old LIMIT 0 0", `+warning *[+"`+partialData)
 	if got := testkit.Show(c.run("FT.SEARCH i @title:old LIMIT 0 0")); strings.Contains(got, partialData) {
-		t.Errorf("a query of a complete field: %s", got)
+		t.Errorf("query of a fully indexed field = %s, want no partial data warning", got)
 	}
 	c.expect("CONFIG SET search-on-oom fail; FT.SEARCH i old", "-OOM "+partialData)
 }

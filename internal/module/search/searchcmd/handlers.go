@@ -91,7 +91,8 @@ func gatherRules(svc *search.Service) map[string]gather.Rule {
 	}
 }
 
-// ignoring makes the form of a command for replicas, to which one error is a success.
+// ignoring wraps run so that it replies OK instead of the error harmless. The IFX and IFNX commands for replicas use
+// it.
 func ignoring(harmless error, run command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
 		if err := run(c); err != harmless {

@@ -130,7 +130,7 @@ func TestSearchesSeeWholeTransactions(t *testing.T) {
 			for i := 0; i < 2000 && !t.Failed(); i++ {
 				got := read("FT.SEARCH i @g:{token}")
 				if !strings.HasPrefix(got, "*5\r\n:2\r\n") || strings.Count(got, "token") != 2 {
-					t.Errorf("found %q", got)
+					t.Errorf("found %q, want two documents that each have the token", got)
 				}
 			}
 		})
@@ -160,7 +160,7 @@ func TestDamagedCommands(t *testing.T) {
 				got := do(strings.Join(slices.Concat(words[:i], []string{odd}, words[i+1:]), " "))
 				reply, err := testkit.ReadReply(bufio.NewReader(strings.NewReader(got)))
 				if err != nil || len(reply.Raw) != len(got) {
-					t.Fatalf("%s with %q as argument %d: %q", line, odd, i, got)
+					t.Fatalf("%s with %q as argument %d: got %q, want one valid reply", line, odd, i, got)
 				}
 				if words[0] == "FT.CREATE" {
 					do("FT.DROPINDEX i")
@@ -177,7 +177,7 @@ func TestFilterReadsEachFieldOnce(t *testing.T) {
 	r := newRig(t)
 	r.loop()("FT.CREATE i FILTER @a==@b||@a==@a||@b SCHEMA a TEXT")
 	if n := len(r.Catalog.Named(0, []byte("i")).Schema().Filter.Inputs); n != 2 {
-		t.Errorf("%d inputs", n)
+		t.Errorf("the filter has %d inputs, want 2", n)
 	}
 }
 
@@ -188,7 +188,7 @@ func TestFormsForReplicasCanBeRepeated(t *testing.T) {
 		"FT._ALIASDELIFX a", "FT._DROPINDEXIFX i",
 	} {
 		if got := do(line, line); got != strings.Repeat("+OK\r\n", 2) {
-			t.Errorf("%s twice: %q", line, got)
+			t.Errorf("%s twice = %q, want OK twice", line, got)
 		}
 	}
 }
@@ -200,6 +200,6 @@ func TestNoAnswerDuringALoad(t *testing.T) {
 	do("FT.CREATE i SCHEMA t TEXT")
 	do("HSET k t word")
 	if got := do("FT.SEARCH i word"); got[0] != '-' {
-		t.Errorf("got %q", got)
+		t.Errorf("FT.SEARCH during a load = %q, want an error", got)
 	}
 }

@@ -53,7 +53,8 @@ func (f indexCommands) info(c *command.Ctx) error {
 	return nil
 }
 
-// describe waits for one write or one slice of a query at most.
+// describe builds the reply of FT.INFO under the index's read lock. It waits for at most one write or one time slice of
+// a query.
 func (f indexCommands) describe(ix *search.Index, o infoOptions, resp3 bool) pairs {
 	ix.RLock()
 	defer ix.RUnlock()
@@ -117,7 +118,7 @@ func zeroOrOne(b bool) int {
 type indexingStatus struct {
 	progress     float64
 	busy, halted bool
-	failures     index.Failures // a halt counts as one
+	failures     index.Failures // running out of memory counts as one more failure
 }
 
 func indexingStatusOf(ix *search.Index) indexingStatus {
@@ -173,7 +174,7 @@ func fieldStats(ix *search.Index) (stats list) {
 	return stats
 }
 
-// countServed counts the documents that are not in slots that are arriving or have left.
+// countServed counts the documents, except those in hash slots that are being imported or have been migrated away.
 func (f indexCommands) countServed(c *command.Ctx, ix *search.Index) (n int, err error) {
 	const docSteps = 8
 	err = f.svc.Read(c, ix, new(search.Request), func(v *search.View) error {

@@ -107,7 +107,7 @@ func mergeInfoNumbers(name string, values []client.Reply) float64 {
 	return sum
 }
 
-// highestCounts has the numbers of which the highest stands for the cluster.
+// highestCounts lists the FT.INFO fields that are merged across cluster shards by taking the maximum.
 var highestCounts = []string{
 	"indexing", "number_of_uses", "max_doc_id", "backfill_in_progress", "backfill_complete_percent_max",
 }

@@ -17,7 +17,7 @@ import (
 // valkey-search describes an index with other names than Redis Search, in flat lists, and gives many numbers as
 // strings. This file has its form of FT.INFO.
 
-// infoOptions are those of FT.INFO. Only valkey-search has any, so each of them asks for its form of the reply.
+// infoOptions are the options of FT.INFO. Only valkey-search has any, so giving one selects its reply format.
 type infoOptions struct {
 	valkey bool
 	local  bool   // no other node is asked
@@ -54,8 +54,8 @@ const (
 	stateHalted      = "backfill_paused_by_oom"
 )
 
-// describeForValkey returns valkey-search's description. Those of the pairs in redis whose names are free follow it,
-// because Valkey's libraries descend from Redis's, and their users may wait for "indexing" to be 0.
+// describeForValkey returns FT.INFO in valkey-search's format, followed by the pairs from redis whose names it does not
+// use. Valkey's client libraries descend from Redis's, and their users may wait for "indexing" to be 0.
 func describeForValkey(ix *search.Index, mode string, redis pairs) (reply pairs) {
 	s, status := ix.Schema(), indexingStatusOf(ix)
 	if mode != "" {
@@ -120,7 +120,7 @@ func valkeyBackfill(status indexingStatus, mode string) pairs {
 	return backfill
 }
 
-// progressDigits follow the point in the progress of a backfill.
+// progressDigits is the number of decimal places in the progress of a backfill.
 const progressDigits = 6
 
 func digit(b bool) string { return strconv.Itoa(zeroOrOne(b)) }

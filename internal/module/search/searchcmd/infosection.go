@@ -20,12 +20,12 @@ type totals struct {
 	backfilling, halted            int
 	documents, incomplete, cursors int64
 	memory, vectorMemory           int64
-	smallest, largest              int64 // the memory of one index
-	failures, mostFailures         int64 // of all indexes, and of one
+	smallest, largest              int64 // bytes of the smallest and the largest index
+	failures, mostFailures         int64 // indexing failures: the total, and the most in one index
 	indexingTime                   time.Duration
 	sweeps, sweptBytes             int64
 	fields                         []*schema.Field
-	dialects                       uint32 // see search.Usage
+	dialects                       uint32 // bit n is set if dialect n has been used
 }
 
 func totalsOf(indexes []search.Listing) (t totals) {

@@ -45,7 +45,7 @@ func (c searcher) fillUnique(first, last, words int) {
 // counted is the memory that counts towards maxmemory, give or take the buffers of clients.
 func (c searcher) counted() int {
 	c.t.Helper()
-	c.await("INFO memory", "lazyfree_pending_objects:0") // no write is refused until then
+	c.await("INFO memory", "lazyfree_pending_objects:0") // no write is refused while lazy frees are pending
 	policy := c.run("CONFIG GET maxmemory-policy").Texts()[1]
 	low, high := 0, 1<<28
 	for high-low > 1<<16 {
@@ -165,11 +165,12 @@ func TestSearchEvictionConverges(t *testing.T) {
 			for i := range test.documents {
 				left := c.Pipeline([]string{"HSET", fmt.Sprint("d", i), "t", test.value(i)}, []string{"DBSIZE"})
 				if left[0].IsError() || int(left[1].Int()) < min(i, test.documents/6) {
-					t.Fatalf("write %d: %s, and %d keys are left", i, testkit.Show(left[0]), left[1].Int())
+					t.Fatalf("write %d: %s with %d keys left, want success and at least %d keys",
+						i, testkit.Show(left[0]), left[1].Int(), min(i, test.documents/6))
 				}
 			}
 			if c.Info("evicted_keys") == "0" {
-				t.Error("all documents fit")
+				t.Error("evicted_keys = 0, want some evictions")
 			}
 		})
 	}
@@ -213,7 +214,7 @@ func TestSearchDefinitionsCountTowardsMaxmemory(t *testing.T) {
 	}
 	for _, head := range [][]string{{"FT.DICTADD", "d", "a"}, {"FT.SYNUPDATE", "i", "g"}} {
 		if got := testkit.Show(c.Do(slices.Concat(head, words, words)...)); !strings.HasPrefix(got, "-OOM") {
-			t.Errorf("%s: %s", head[0], got)
+			t.Errorf("%s = %s, want an OOM error", head[0], got)
 		}
 	}
 	c.expect("FT.DICTDUMP d", "*[]")
@@ -231,7 +232,7 @@ func TestSearchSmallIndexesCountWithTheirPages(t *testing.T) {
 		c.run("HSET d%d n 1 t %s", i, strings.Repeat("w", 8*i+1))
 	}
 	if each := (c.counted() - before) / indexes; each < 10*4096 {
-		t.Errorf("%d bytes count for an index that has blocks of twenty sizes", each)
+		t.Errorf("an index with twenty block sizes counts as %d bytes, want at least 40960", each)
 	}
 }
 
@@ -258,10 +259,10 @@ func TestSearchQueriesKeepToTheirBudget(t *testing.T) {
 		"FT.HYBRID i SEARCH echo VSIM @v a LOAD 90" + numbered("@t AS a#", 30),
 	} {
 		if got := testkit.Show(c.run("%s", query)); !strings.HasPrefix(got, outOfBudget) {
-			t.Errorf("%.60s: %.100s", query, got)
+			t.Errorf("%.60s = %.100s, want %s", query, got, outOfBudget)
 		}
 	}
-	// All of that memory is back, and ordinary queries work on a full server.
+	// The failed queries have released their memory, and ordinary queries work on a full server.
 	c.expect("FT.SEARCH i all LIMIT 0 2000 HIGHLIGHT", "<b>all</b>")
 }
 
@@ -276,7 +277,7 @@ func TestHybridExplainsWithinItsTimeout(t *testing.T) {
 	query := strings.Repeat("echo ", 900)
 	reply := c.run("FT.HYBRID i SEARCH '%s' VSIM @v a COMBINE RRF 2 WINDOW 500 EXPLAINSCORE TIMEOUT 50", query)
 	if got := testkit.Show(reply); !strings.Contains(got, "Timeout") {
-		t.Errorf("%.200s", got)
+		t.Errorf("got %.200s, want a timeout", got)
 	}
 }
 
@@ -334,7 +335,7 @@ func TestCursorsAreSmallAndPause(t *testing.T) {
 	c.expect("FT.CURSOR DEL i "+first.Elems[1].Text+"; SET k v", "+OK")
 }
 
-// A cursor returns each document once that matches all the time, however the index changes.
+// A cursor returns each document that matches throughout exactly once, however the index changes.
 func TestCursorsUnderWrites(t *testing.T) {
 	testkit.Slow(t)
 	const documents = 400
@@ -369,12 +370,12 @@ func TestCursorsUnderWrites(t *testing.T) {
 		for i := 1; i <= documents; i++ {
 			key := fmt.Sprint("d", i)
 			if times[key] > 1 || times[key] == 0 && !deleted[key] {
-				t.Errorf("%s: %s came %d times", query, key, times[key])
+				t.Errorf("%s: %s was returned %d times, want once", query, key, times[key])
 			}
 			delete(times, key)
 		}
 		if len(times) > 0 {
-			t.Errorf("%s: new keys came: %v", query, times)
+			t.Errorf("%s: returned the new keys %v, want only keys from before the cursor", query, times)
 		}
 	}
 	id := c.run("FT.AGGREGATE i * WITHCURSOR COUNT 1").Elems[1].Text
@@ -396,7 +397,7 @@ func TestSearchTimeoutHasACeiling(t *testing.T) {
 		"FT.AGGREGATE i echo LOAD 1 @t" + strings.Repeat(" FILTER strlen(upper(@t))", 200),
 	} {
 		if got := testkit.Show(c.run("%s", query)); !strings.HasPrefix(got, "-Timeout limit was reached") {
-			t.Errorf("%.40s: %.100s", query, got)
+			t.Errorf("%.40s = %.100s, want a timeout error", query, got)
 		}
 	}
 }

@@ -28,7 +28,7 @@ const articleSchema = `FT.CREATE i SCORE_FIELD score SCHEMA t TEXT WEIGHT 2 u TE
 
 // article is a document. Its key and its vector are its number.
 type article struct {
-	text  map[rune][]string // of the fields t and u
+	text  map[rune][]string // the words of the fields t and u
 	tag   string            // "" if missing
 	n     float64
 	score float64
@@ -150,7 +150,7 @@ func (l *library) bm25(a article, f, n float64) float64 {
 	return idf * f * (k1 + 1) / (f + k1*(1-b+b*a.length()/(totalLength/all)))
 }
 
-// wordScore is that of a word as it is written, if the fields have it.
+// wordScore returns the score of an unstemmed word in a, if one of the fields has it.
 func (l *library) wordScore(a article, word, fields string, n float64) float64 {
 	if f, inFields := a.frequency(word, fields); inFields {
 		return l.bm25(a, f, n)
@@ -188,7 +188,7 @@ func (l *library) word(word, fields string) meaning {
 	return meaning{word, finds, score}
 }
 
-// phrase has all its words in one of the fields.
+// phrase returns a phrase query, whose words must all be in the same one of the fields.
 func (l *library) phrase(words []string, fields string) meaning {
 	finds := func(a article) bool {
 		return strings.ContainsFunc(fields, func(field rune) bool {
@@ -309,7 +309,7 @@ func (l *library) find(format string, a ...any) (set uint64) {
 	return set
 }
 
-// The constants of the engine have single precision.
+// isNear allows a small relative error, because the engine's constants have single precision.
 func isNear(x, y float64) bool { return math.Abs(x-y) <= 1e-6*math.Abs(y) }
 
 func TestQueriesMeanWhatTheySay(t *testing.T) {
@@ -350,7 +350,8 @@ func (l *library) checkFinds(m meaning, options ...string) {
 		for k, a := range l.articles {
 			isNegated := format[0] == '-'
 			if _, found := scores[k]; found != (m.finds(a) != isNegated) {
-				l.t.Fatalf("%s %s on t %q and u %q: found is %t", query, options, a.text['t'], a.text['u'], found)
+				l.t.Fatalf("%s %s on t %q and u %q: found = %t, want %t",
+					query, options, a.text['t'], a.text['u'], found, !found)
 			}
 		}
 	}
@@ -420,7 +421,7 @@ func TestLawsOfQueries(t *testing.T) {
 				"all fields":      {l.find("%s", w[0]), l.find("@t:%s | @u:%[1]s", w[0])},
 			} {
 				if sides[0] != sides[1] {
-					t.Fatalf("seed %d, %s: %b and %b for\nx = %s\ny = %s\nz = %s\nwords %s",
+					t.Fatalf("seed %d, %s: got %b and %b, want equal sets\nx = %s\ny = %s\nz = %s\nwords %s",
 						seed, law, sides[0], sides[1], x, y, z, w)
 				}
 			}
@@ -443,7 +444,7 @@ func TestScoresAreFinite(t *testing.T) {
 				}
 				for k, score := range scores {
 					if math.IsInf(score, 0) || math.IsNaN(score) {
-						t.Errorf("%s with %s gives %v to document %d", query, scorer, score, k)
+						t.Errorf("%s with %s gives %v to document %d, want a finite score", query, scorer, score, k)
 					}
 				}
 			}

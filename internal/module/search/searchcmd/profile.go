@@ -27,7 +27,7 @@ type profiledQuery struct {
 	argv      [][]byte // as if the client had sent that command, except for its name
 	limited   bool
 	hybrid    bool
-	valkey    bool // see profile_valkey.go
+	valkey    bool // reply in valkey-search's format; see profile_valkey.go
 }
 
 func (f queryCommands) parseProfile(c *command.Ctx) (q profiledQuery, err error) {
@@ -76,7 +76,8 @@ func (f queryCommands) profile(c *command.Ctx) error {
 	return err
 }
 
-// profilePart writes the part of the query, and then its profile.
+// profilePart runs one cluster shard's part of FT.PROFILE. It writes the shard's part of the query, and then its
+// profile.
 func (f queryCommands) profilePart(c *command.Ctx) error {
 	q, err := f.parseProfile(c)
 	if err != nil {
@@ -90,7 +91,7 @@ func (f queryCommands) profilePart(c *command.Ctx) error {
 	return err
 }
 
-// appendSecond makes a list of the reply that begins at mark, and a tree.
+// appendSecond wraps the reply that begins at mark in a two-element array, with tree as the second element.
 func appendSecond(w *resp.Writer, mark int, tree any) {
 	write(w, tree)
 	w.PatchArray(mark, 2)
@@ -143,7 +144,7 @@ func (f queryCommands) mergeProfile(c *command.Ctx, parts []client.Reply) error 
 	return nil
 }
 
-// appendProfile adds the profiles of all cluster shards to the reply that begins at mark. That of FT.HYBRID gets them
+// appendProfile adds the profiles of all cluster shards to the reply that begins at mark. An FT.HYBRID reply gets them
 // as its last entry. Any other reply becomes the first of two entries.
 func (q profiledQuery) appendProfile(w *resp.Writer, mark int, reports list, coordinator pairs) {
 	switch {
@@ -166,7 +167,7 @@ type profileFormat struct {
 	limited, timed bool
 }
 
-// times returns some names with their times, if a profile is to show times.
+// times returns its arguments, which are names and times, or nil if the profile shows no times.
 func (f profileFormat) times(all ...any) pairs {
 	if !f.timed {
 		return nil

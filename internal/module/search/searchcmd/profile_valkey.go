@@ -24,7 +24,7 @@ func timesOnly(p *search.Profiler, total float64) list {
 	return times
 }
 
-// slowest returns what timesOnly has given on the cluster shard that took longest.
+// slowest returns the profile, in the format of timesOnly, of the cluster shard that took longest.
 func slowest(parts []client.Reply) client.Reply {
 	total := func(part client.Reply) float64 { return gather.Float(part.At(1).At(0).At(1)) }
 	return slices.MaxFunc(parts, func(a, b client.Reply) int { return cmp.Compare(total(a), total(b)) }).At(1)

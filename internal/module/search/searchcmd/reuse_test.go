@@ -30,7 +30,7 @@ func TestQueriesLeaveLittleGarbage(t *testing.T) {
 		"FT.AGGREGATE i * LOAD 1 @t GROUPBY 0 REDUCE FIRST_VALUE 1 @t": 10_000,
 	} {
 		if reply := do(query); reply[0] != '*' {
-			t.Fatalf("%s: %q", query, reply)
+			t.Fatalf("%s = %q, want an array", query, reply)
 		}
 		// The least of several runs counts, because pools lose values and other goroutines allocate too.
 		least := ^uint64(0)

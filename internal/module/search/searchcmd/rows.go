@@ -6,11 +6,11 @@ import (
 	"sigrun/internal/command"
 )
 
-// specs returns the rows of all commands of the module.
+// specs returns the command table entries of the module.
 func specs() []*command.Spec {
 	rows := slices.Concat(indexRows, queryRows, aliasRows, wordRows, clusterRows, replicationRows)
 	for _, row := range rows {
-		row.Flags |= command.IndexedKeys // the name of an index is no key
+		row.Flags |= command.IndexedKeys // an index name is not a key
 	}
 	return append(rows, suggestionRows...)
 }

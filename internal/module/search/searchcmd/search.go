@@ -59,12 +59,12 @@ type results struct {
 	view    *search.View
 	matches *searcher.Matches
 	w       *resp.Writer
-	limit   int // where in w the reply has to end
+	limit   int // the offset in w that the reply must not exceed
 
 	sortOutput output    // what SORTBY names
-	outputs    []output  // all of RETURN, or what precedes the whole document
-	doc        index.Doc // the current one
-	written    int       // attributes of the current document
+	outputs    []output  // the RETURN fields, or else distances and the SORTBY field
+	doc        index.Doc // the document being written
+	written    int       // number of attributes written for doc
 }
 
 func (s *searchArgs) newResults(c *command.Ctx, v *search.View) results {
@@ -75,10 +75,10 @@ func (s *searchArgs) newResults(c *command.Ctx, v *search.View) results {
 // output is a value of each document: a distance, or else a column.
 type output struct {
 	name     []byte
-	distance int // its position in Matches.DistanceNames, or notDistance
+	distance int // index into Matches.DistanceNames, or notDistance
 	column   search.Column
 	own      *search.Column // a field of the hash with the same name, which is shown instead if it exists
-	present  bool           // the current document has it
+	present  bool           // the current document has this value
 }
 
 const notDistance = -1
@@ -145,7 +145,7 @@ func (r *results) resolveOutputs() error {
 			r.outputs = append(r.outputs, sorted)
 		}
 	}
-	r.sortOutput.column.Original = false // the index's copy is what sorts
+	r.sortOutput.column.Original = false // sort by the index's normalized copy
 	for _, o := range r.returned {
 		out := r.newOutput(o.path, o.name)
 		if err := out.column.Err(); err != nil {
@@ -180,7 +180,7 @@ func (r *results) collect() (total int, page []collector.Hit) {
 		total = m.Collect(nil)
 	case r.sortBy != nil:
 		total = r.collectSorted(&top)
-	case m.ByDistance: // they come in their final order
+	case m.ByDistance: // KNN matches are already in their final order
 		for ; m.Next(); total++ {
 			top.CollectScore(m.ID(), -float64(total))
 		}

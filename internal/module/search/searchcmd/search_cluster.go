@@ -19,14 +19,14 @@ import (
 // The elements of a cluster shard's part of FT.SEARCH.
 const (
 	atTotal = iota
-	atK     // of a KNN query, or search.NotKNN
+	atK     // K of a KNN query, or search.NotKNN
 	atHits
 	searchElements
 )
 
-// The elements of a hit there.
+// The elements of each hit in a cluster shard's part of FT.SEARCH.
 const (
-	atResult = iota // its piece of the reply, encoded
+	atResult = iota // the hit's piece of the final reply, as RESP
 	atID
 	atDistance
 	atKeyKind // the sort key
@@ -35,8 +35,8 @@ const (
 	hitElements
 )
 
-// searchPart writes each hit that may end up on the page. A KNN query with SORTBY sends all its hits, because the
-// nearest K of the cluster are chosen before that applies.
+// searchPart runs one cluster shard's part of FT.SEARCH, and writes each hit that may end up on the page. A KNN query
+// with SORTBY sends all its hits, because the nearest K of the cluster are chosen before SORTBY applies.
 func (f queryCommands) searchPart(c *command.Ctx, profiler *search.Profiler) error {
 	ix, s, err := f.parseSearch(c, profiler)
 	if err != nil {

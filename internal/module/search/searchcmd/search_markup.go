@@ -20,11 +20,11 @@ const (
 
 // markup is a HIGHLIGHT or SUMMARIZE clause.
 type markup[T any] struct {
-	fields [][]byte // none: all
+	fields [][]byte // the attributes to mark up; empty for all
 	how    T
 }
 
-// markupOf returns what the last clause says that covers an attribute.
+// markupOf returns the options of the last clause that applies to the attribute name.
 func markupOf[T any](all []markup[T], name []byte) (how T, ok bool) {
 	for _, t := range all {
 		named := slices.ContainsFunc(t.fields, func(f []byte) bool { return bytes.Equal(f, name) })
@@ -106,7 +106,7 @@ func (r *results) markUp(name []byte, f *schema.Field, v document.Value) documen
 	hits := analyzer.Hits(text, r.matches.IDFs(), b)
 	defer b.Release(len(hits) * analysis.HitBytes)
 
-	const copies = 3 // while a summary is put together
+	const copies = 3 // copies of the text that exist while a summary is built
 	perHit := len(tags.Open) + len(tags.Close) + len(summary.Separator)
 	size := copies * (len(text) + len(hits)*perHit)
 	if !b.Take(size) {

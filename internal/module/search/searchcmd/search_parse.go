@@ -138,7 +138,7 @@ func parseFilter(a *command.Args) *query.Node {
 	return n
 }
 
-// parseGeoFilter is parseFilter for "field longitude latitude radius unit".
+// parseGeoFilter takes GEOFILTER's "field longitude latitude radius unit", and returns the equivalent query node.
 func parseGeoFilter(a *command.Args) *query.Node {
 	if a.Left() < 5 {
 		a.Failf("GEOFILTER requires 5 arguments")

@@ -87,7 +87,7 @@ func (r *results) prefetch(page []collector.Hit) {
 
 // partsPerResult is the number of things that the reply says about each document.
 func (r *results) partsPerResult() int {
-	n := 1 // its key
+	n := 1 // the key is always sent
 	for _, sent := range [...]bool{r.scores, r.payloads, r.sortKeys, !r.noContent} {
 		if sent {
 			n++
@@ -147,7 +147,7 @@ func bulkOrNull(w *resp.Writer, b []byte) {
 	}
 }
 
-// sortKey is a value for WITHSORTKEYS: a number behind #, or a text behind $.
+// sortKey formats a value for WITHSORTKEYS: a number prefixed with #, or a text prefixed with $.
 func (r *results) sortKey(v document.Value) []byte {
 	const allDigits = 17
 	switch {
@@ -195,7 +195,8 @@ func (r *results) writeContent() {
 	r.w.PatchMap(mark, r.written)
 }
 
-// writeAttribute writes the value of a field. Without one, it is that of the field with the attribute's name, if any.
+// writeAttribute writes a name and its value, highlighted or summarized if requested. If f is nil, the schema field is
+// looked up by name.
 func (r *results) writeAttribute(name []byte, f *schema.Field, v document.Value) {
 	if r.hasMarkup() {
 		v = r.markUp(name, cmp.Or(f, r.schema.Field(string(name))), v)

@@ -142,7 +142,7 @@ func TestSearchIsCompleteOrSaysSo(t *testing.T) {
 		{"FT.ALTER i SCHEMA ADD n NUMERIC", "FT.SEARCH i @n>0 LIMIT 0 0 DIALECT 2"},
 	} {
 		if got := testkit.Show(c.Pipeline(strings.Fields(lines[0]), strings.Fields(lines[1]))[1]); got != "*[:3000]" {
-			t.Errorf("right after %s: %s", lines[0], got)
+			t.Errorf("search right after %s = %s, want *[:3000]", lines[0], got)
 		}
 	}
 	c.expect("MULTI; FT.CREATE j SCHEMA t TEXT; FT.SEARCH j w1* LIMIT 0 0; EXEC", "*[:1111]")
@@ -202,7 +202,7 @@ func TestSearchPermissions(t *testing.T) {
 			"FT.SPELLCHECK i x", "FT.PROFILE i SEARCH QUERY *",
 			"MULTI; FT.SEARCH i *; EXEC", `EVAL "return server.call('FT.SEARCH', 'i', '*')" 0`} {
 			if got := testkit.Show(c.run("%s", line)); strings.Contains(got, "NOPERM") == allowed {
-				t.Errorf("%s with %s: %s", line, patterns, got)
+				t.Errorf("%s with %s = %s, want allowed = %t", line, patterns, got, allowed)
 			}
 		}
 	}
@@ -224,7 +224,8 @@ func (c searcher) definitions() (all string) {
 	for _, name := range []string{"alias", "json"} {
 		all += testkit.Show(testkit.Reply{Kind: testkit.Array, Elems: c.MustDo("FT.INFO", name).Elems[:10]})
 	}
-	all = strings.NewReplacer(" +indexes_all +false", "", " +ef_runtime :10", "").Replace(all) // the peer lacks these
+	// The peer lacks these two FT.INFO fields.
+	all = strings.NewReplacer(" +indexes_all +false", "", " +ef_runtime :10", "").Replace(all)
 	all += fmt.Sprint(slices.Sorted(slices.Values(c.run("FT.DICTDUMP dict").Texts())))
 	all += testkit.Show(c.run("FT.SEARCH all 'le minou @g:{B}' TIMEOUT 0"))
 	return all + testkit.Show(c.run("FT.TAGVALS json g"))

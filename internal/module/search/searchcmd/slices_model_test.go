@@ -43,7 +43,7 @@ type conn struct {
 	rig        *rig
 	workerLock *keyspace.WorkerLock
 	db         int
-	asPart     bool // it runs queries as a cluster shard does
+	asPart     bool // run queries as a cluster shard does
 	reruns     int  // how often a command has asked to run again
 }
 
@@ -251,7 +251,7 @@ func (w *world) changing(n, slices int) func() error {
 	}
 }
 
-// Their scorers do without the frequencies of terms, which are estimates.
+// queries use only scorers that ignore document frequencies, because those are estimates.
 var queries = []string{
 	"FT.SEARCH i * LIMIT 0 999",
 	"FT.SEARCH i 'w1*|WORD' SCORER DISMAX WITHSCORES RETURN 2 t x LIMIT 0 50 HIGHLIGHT",
@@ -297,7 +297,7 @@ func canonical(r testkit.Reply) string {
 	return fmt.Sprint(parts)
 }
 
-// compare runs a query in a transaction, and then in slices. disturb gets the number of those.
+// compare runs a query in a transaction, and then in time slices. disturb gets the number of slices.
 func (w *world) compare(line string, disturb func(slices int) func() error) (got, want string) {
 	atomic := w.reader.exec(line)
 	if atomic.IsError() {
@@ -346,7 +346,8 @@ func TestALongQuerySeesOneInstant(t *testing.T) {
 	}
 }
 
-// This is the control: its writer changes a field outside the schema, and hands nothing over.
+// This is the negative control: its writer changes a field outside the schema without saving the old value for the
+// query.
 func TestTheModelNoticesAWriterThatHandsNothingOver(t *testing.T) {
 	w := newWorld(t, 1, 50)
 	cheat := func() error {
@@ -354,7 +355,7 @@ func TestTheModelNoticesAWriterThatHandsNothingOver(t *testing.T) {
 			w.writer.Tx.Global().SetIndexer(nil)
 			w.writer.begin(w.fill("HSET d:49 x changed"))
 			w.writer.run()
-			w.writer.begin("FT.ALIASUPDATE alias i") // which sets the indexer again
+			w.writer.begin("FT.ALIASUPDATE alias i") // reinstalls the indexer
 			w.writer.run()
 		})
 		return nil

@@ -115,7 +115,7 @@ func TestAQueryStopsWhenItsClientHasGone(t *testing.T) {
 			}
 		})
 		if !strings.Contains(got, command.ErrAbandoned.Error()) || calls != 1 {
-			t.Fatalf("%.99s goes on for %d slices, and gives %.99s", line, calls-1, got)
+			t.Fatalf("%.99s ran %d more slices and gave %.99s, want 0 and ErrAbandoned", line, calls-1, got)
 		}
 	}
 	w.verify()
@@ -196,7 +196,7 @@ func TestExpiredFieldsNeedOnlyTheirOwnPartitions(t *testing.T) {
 	defer w.writer.hold(w.inOtherPartition("d:7"))()
 	got := w.reader.query("FT.SEARCH i '@n:[999 999]' NOCONTENT", func() error { return nil })
 	if testkit.Show(got) != "*[:0]" {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want no matches", got)
 	}
 }
 
@@ -209,7 +209,7 @@ func TestInfoTakesNoLock(t *testing.T) {
 		info := make(chan string)
 		go func() { info <- string(appendInfo(nil, w.Service)) }()
 		if got := <-info; !strings.Contains(got, "indexes:2\r") || strings.Contains(got, "memory_indexes:0\r") {
-			t.Errorf("got %s", got)
+			t.Errorf("got %s, want 2 indexes with nonzero memory", got)
 		}
 	})
 }
@@ -236,7 +236,7 @@ func TestAQueryPaysForOldValues(t *testing.T) {
 		const count = "FT.AGGREGATE i * LOAD 1 @t GROUPBY 0 REDUCE COUNT_DISTINCT 1 @t"
 		got, _ := w.compare(count, func(int) func() error { return atSlice(1, write) })
 		if !strings.Contains(got, "OOM") {
-			t.Errorf("beyond the limit of %s, a query gives %s", name, got)
+			t.Errorf("beyond the limit of %s, a query gives %s, want an OOM error", name, got)
 		}
 		w.verify()
 	}
@@ -258,7 +258,7 @@ func TestSlotsThatLeaveDuringAQuery(t *testing.T) {
 			slots.Add(hashslot.Slot([]byte("d:7")))
 			w.writer.lockingAll(func() { w.writer.Tx.HashSlots().Hide(slots) })
 			if docs := moduletest.Field(w.writer.exec("FT.INFO i"), "num_docs").Int(); docs != 19 {
-				t.Errorf("FT.INFO counts %d documents", docs)
+				t.Errorf("FT.INFO counts %d documents, want 19", docs)
 			}
 			w.writer.exec("DEL d:7")
 			w.writer.lockingAll(func() { w.writer.Tx.HashSlots().Hide(hashslot.SlotSet{}) })
@@ -302,7 +302,7 @@ func TestSumsStayWhileWritersRun(t *testing.T) {
 	const sums = "FT.AGGREGATE i * LOAD 1 @x GROUPBY 0 REDUCE SUM 1 @n AS n REDUCE SUM 1 @x AS x"
 	for range testkit.Cases(20, 300) {
 		if got := testkit.Show(reader.query(sums, yield)); got != `*[:1 *["n" "1000" "x" "1000"]]` {
-			t.Errorf("got %s", got)
+			t.Errorf("got %s, want both sums to be 1000", got)
 			break
 		}
 	}
@@ -322,6 +322,6 @@ func TestTheTimeBetweenSlicesCountsOnlyTowardsTheCeiling(t *testing.T) {
 	}
 	testkit.NoError(t, w.Config.Assign(search.SettingMaxTimeout, "5000"))
 	if got := w.reader.query(readAll, wait); !strings.Contains(got.Text, "Timeout") {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want a timeout error", got)
 	}
 }

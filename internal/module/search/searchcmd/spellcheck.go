@@ -64,7 +64,7 @@ func (s *spellChecker) parseOption(c *command.Ctx, a *command.Args, dictionaries
 		s.distance = int(a.IntIn(1, maxDistance, bad))
 	case a.Flag("TERMS"):
 		s.parseTerms(c, a, dictionaries)
-	default: // the documented syntax has words behind a dictionary, which Redis Search skips
+	default: // the documented syntax allows words after a dictionary; Redis Search skips them
 		a.Next()
 	}
 }

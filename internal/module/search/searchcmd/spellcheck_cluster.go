@@ -29,7 +29,7 @@ func (f queryCommands) spellCheckPart(c *command.Ctx) error {
 type clusterShardCorrections struct {
 	documents   float64
 	terms       []string
-	suggestions map[string][]client.Reply // by term; each is a score and a word
+	suggestions map[string][]client.Reply // [score, word] pairs for each misspelled term
 }
 
 func readCorrections(part client.Reply) clusterShardCorrections {

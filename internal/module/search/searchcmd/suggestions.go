@@ -29,7 +29,7 @@ func parseSugAdd(c *command.Ctx) (e suggest.Entry, incr bool, err error) {
 			incr = true
 		case a.Option("payload"):
 			e.Payload = a.Next()
-		case a.Flag("payload"): // it has no value
+		case a.Flag("payload"): // PAYLOAD without a value
 			a.Failf("Invalid payload: %s", args.Absent)
 		default:
 			a.Fail(command.Errorf("Unknown argument `%s`", a.Next()))
@@ -59,7 +59,7 @@ func sugAdd(c *command.Ctx) error {
 		m.Open(c.Tx, c.Keys[0])
 	}
 	d := suggest.Of(m.Object)
-	// Without PAYLOAD, an entry keeps the one that it has. INCR can give NaN, by adding opposite infinities.
+	// Without PAYLOAD, an entry keeps its old payload. INCR can give NaN, by adding opposite infinities.
 	if suggest.Fits(e.Text) {
 		old, exists := d.Get(e.Text)
 		if incr {
@@ -80,7 +80,7 @@ func sugAdd(c *command.Ctx) error {
 	return nil
 }
 
-// sugDel is FT.SUGDEL key string: 1 if it was there. The key goes with its last entry.
+// sugDel is FT.SUGDEL key string: 1 if the string was there. Removing the last entry deletes the key.
 func sugDel(c *command.Ctx) error {
 	var m keyspace.Mutable
 	if ok, err := c.Mutate(&m, c.Keys[0], suggest.Is); !ok || !suggest.Of(m.Object).Delete(c.Arg(2)) {
@@ -107,8 +107,8 @@ func sugLen(c *command.Ctx) error {
 
 const (
 	maxPrefix  = 100 // characters
-	foundBytes = 128 // of a completion, in a growing list
-	trimFactor = 10  // TRIM drops the entries that are so much worse than the best
+	foundBytes = 128 // memory per completion, including spare slice capacity
+	trimFactor = 10  // TRIM drops entries that score below best/trimFactor
 )
 
 type sugGetArgs struct {
@@ -149,7 +149,7 @@ func parseSugGet(c *command.Ctx) (sugGetArgs, error) {
 			} else if n < 1 || n > math.MaxUint32 {
 				a.Fail(command.Errorf("MAX: %s", args.OutOfBounds))
 			}
-		case a.Flag("max"): // it has no value
+		case a.Flag("max"): // MAX without a value
 			a.Fail(command.Errorf("MAX: %s", args.Absent))
 		default:
 			a.Fail(command.Errorf("Unrecognized argument: %s", a.Next()))

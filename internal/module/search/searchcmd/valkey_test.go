@@ -34,7 +34,7 @@ func TestLibrariesChooseTheirReplies(t *testing.T) {
 				c.MustDo("CLIENT", "SETINFO", "LIB-NAME", name)
 			}
 			if got := c.run("FT.SEARCH i * NOCONTENT WITHPAYLOADS").Raw; !strings.HasPrefix(string(got), reply) {
-				t.Errorf("%s gets %q", library, got)
+				t.Errorf("%s gets %q, want the prefix %q", library, got, reply)
 			}
 		}
 	}
@@ -65,7 +65,7 @@ func TestInfoForValkey(t *testing.T) {
 
 	c.Hello(3)
 	if got := testkit.Show(c.run("FT.INFO i")); strings.Contains(got, "%[") || !strings.Contains(got, "+indexing :0") {
-		t.Errorf("in RESP3: %s", got)
+		t.Errorf("FT.INFO in RESP3 = %s, want flat lists with indexing 0", got)
 	}
 }
 
@@ -74,7 +74,7 @@ func TestRedisOMForNodeGetsItsExactError(t *testing.T) {
 	for _, name := range []string{"node-redis", "node-redis(shop)", "node-redis; CLIENT SETINFO LIB-NAME shop"} {
 		got := dialSearch(t, s).run("CLIENT SETINFO LIB-NAME %s; FT.DROPINDEX nope", name).Text
 		if got != "Unknown index name" {
-			t.Errorf("%s gets %q", name, got)
+			t.Errorf("%s gets %q, want %q", name, got, "Unknown index name")
 		}
 	}
 }

@@ -20,7 +20,7 @@ type run struct {
 	matches Matches
 }
 
-// The usual nodes lie beside their iterators.
+// The common kinds of nodes are allocated together with their iterators.
 type (
 	termNode struct {
 		node node
@@ -37,7 +37,7 @@ var arenas arena.Pool[Arena]
 // NewArena returns an empty arena, which should be released.
 func NewArena() *Arena { return arenas.Get() }
 
-// Release ends the life of all that was parsed or run with a.
+// Release returns a to the pool. All query trees and matches allocated from it become invalid.
 func (a *Arena) Release() {
 	a.Syntax.Reset()
 	a.runs.Reset()

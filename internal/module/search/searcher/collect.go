@@ -45,7 +45,8 @@ func collectResults(top *collector.TopN, hits []hit) {
 	}
 }
 
-// collectHits is Collect for up to BlockLen hits of a window. Most need no more than their norms.
+// collectHits offers up to BlockLen hits of a window to top, and returns how many are visible to the query. Most hits
+// can be ruled out by their norms alone.
 func (m *Matches) collectHits(top *collector.TopN, w *window, hits []hit) (visible int) {
 	norms := w.norms(hits)
 	for {
@@ -64,7 +65,8 @@ func (m *Matches) collectHits(top *collector.TopN, w *window, hits []hit) (visib
 	}
 }
 
-// onlyCount returns how many of the first hits are visible but of no use to top, as far as their norms tell.
+// onlyCount returns the number of leading hits that only need counting, because their norms show that they are visible
+// and cannot enter top.
 func (s *scoring) onlyCount(top *collector.TopN, hits []hit, norms []index.Norm) int {
 	if s.Hidden != nil || top != nil && !s.Scorer.isProportional() {
 		return 0

@@ -51,7 +51,7 @@ func (m *model) write(k int) {
 	case 0:
 		d.t = m.prose(200 + m.intN(1000))
 	case 1, 2, 3:
-		if k < modelKeys/2 { // so that some windows have none
+		if k < modelKeys/2 { // so that some windows have only default scores
 			d.score = pick(m, "0", "0.3", "7", "-2")
 		}
 	case 4, 5, 6:
@@ -179,7 +179,7 @@ func FuzzCollect(f *testing.F) {
 			m.snapshot.Close()
 		}
 		if windowed < rounds/4 {
-			t.Errorf("only %d queries have used a window", windowed)
+			t.Errorf("%d queries used a window, want at least %d", windowed, rounds/4)
 		}
 	})
 }
@@ -210,7 +210,7 @@ func TestCollectInManyWindows(t *testing.T) {
 	m.checkTimeouts("(w0|w1) w*", BM25Std)
 }
 
-// checkTimeouts ends the time ever later. What has been found until then must be right.
+// checkTimeouts times a query out at ever later points. The partial results must be correct.
 func (m *model) checkTimeouts(text string, scorer Scorer) {
 	scores := map[uint64]float64{}
 	for found := m.match(text, m.options(scorer)); found.Next(); {
@@ -235,7 +235,7 @@ func (m *model) checkTimeouts(text string, scorer Scorer) {
 	}
 }
 
-// Writers go on whenever the query looks at the clock, and it still sees its instant.
+// Writers run whenever the query checks the clock, and it must still see its snapshot.
 func TestCollectWhileTheIndexChanges(t *testing.T) {
 	const keys = 2500
 	m := newModel(t, 1)

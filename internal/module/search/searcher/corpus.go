@@ -12,11 +12,11 @@ import (
 type Corpus struct {
 	Documents, Length int
 	Terms             map[string]int // in how many documents each term of the query occurs
-	Complete          bool           // it is the sum; otherwise a query fills it in
+	Complete          bool           // holds the cluster-wide sums; if false, a query fills in local values
 }
 
-// statistics answers from the corpus where that is complete. Otherwise it answers from the index, and notes the
-// answers in the corpus.
+// statistics provides document and term counts for scoring. It uses the corpus if that is complete. Otherwise it uses
+// the local index, and records the counts in the corpus.
 type statistics struct {
 	index  *index.Snapshot
 	corpus *Corpus // nil outside a cluster
@@ -35,8 +35,8 @@ func (s statistics) size() (documents, length int) {
 	return documents, length
 }
 
-// documentFrequency returns in how many documents a term of a dictionary occurs, or without a dictionary the words of
-// a group of synonyms. own is that number for this index.
+// documentFrequency returns the number of documents that contain term, cluster-wide if that is known. If terms is nil,
+// term names a group of synonyms. own is the number for the local index.
 func (s statistics) documentFrequency(terms *postings.TermDict, term []byte, own int) int {
 	c := s.corpus
 	if c == nil {
@@ -62,7 +62,7 @@ func (s statistics) dictName(terms *postings.TermDict) string {
 	return "text"
 }
 
-// clusterSize is the size of n in all cluster shards, as far as the corpus knows it.
+// clusterSize estimates how many documents n matches in all cluster shards.
 func (s statistics) clusterSize(n *node) (size int) {
 	switch {
 	case s.corpus == nil:

@@ -61,7 +61,7 @@ func (s *scoring) explainTotal(root *node) Explanation {
 		s.TanhFactor, own*sum)
 }
 
-// normNames say what scoring.norm is.
+// normNames name the divisor of each TFIDF scorer, for EXPLAINSCORE.
 var normNames = [...]string{TFIDF: "max frequency", TFIDFDocNorm: "length"}
 
 func (s *scoring) explainClause(n *node) Explanation {

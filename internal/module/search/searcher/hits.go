@@ -48,7 +48,7 @@ func fold(hits []hit, slots []uint16, how combination) []hit {
 }
 
 // mergeRuns is one pass of a natural merge sort by id: it merges the ascending runs in pairs. It reports whether hits
-// is sorted then. It uses up to as many elements beyond the end of hits as that has.
+// is sorted then. It uses up to len(hits) elements of spare capacity as scratch space.
 func mergeRuns(hits []hit) (sorted bool) {
 	pairs := 0
 	for start := 0; start < len(hits); pairs++ {

@@ -11,18 +11,18 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// end is the id behind all documents.
+// end is a sentinel id, greater than the id of any document.
 const end = postings.End
 
 // About how many bytes a query takes for its parts.
 const (
 	idBytes   = 8
-	nodeBytes = 384 // with its entries in the lists of its parent
-	hitBytes  = 128 // a vector, from candidate to result
+	nodeBytes = 384 // per plan node, with its entries in its parent's lists
+	hitBytes  = 128 // per vector search hit
 )
 
-// iterator is a set of ids, which may contain those of deleted documents. Both methods may go backwards, but are
-// fastest if they go forwards. After the time is over, their results mean nothing.
+// iterator is a set of document ids, which may include deleted documents. Both methods may go backwards, but are
+// fastest if they go forwards. After the query has timed out, their results are meaningless.
 type iterator interface {
 	// seek returns the first member from id on, or end.
 	seek(id uint64) uint64
@@ -38,12 +38,12 @@ type node struct {
 	weight   float64
 	children []*node
 	active   []*node       // the children that take part in the current match
-	term     *termIterator // unless nil, the same as iter
+	term     *termIterator // iter, if the node scores as a term; else nil
 
-	from, id uint64 // seek(from) is id
-	rank     int    // its place among the children of a disjunction
+	from, id uint64 // cached result: seek(from) == id
+	rank     int    // position among the children of a disjunction
 
-	visits, listed int // the matches that it has given its parent, and a window; for FT.PROFILE
+	visits, listed int // matches found by seek or has, and by a window; for FT.PROFILE
 }
 
 func (n *node) seek(id uint64) uint64 {
@@ -72,7 +72,7 @@ func (n *node) isDisjunction() bool {
 	return ok
 }
 
-// forget drops what n remembers.
+// forget clears the cached position of n.
 func (n *node) forget() {
 	if d, ok := n.iter.(*disjunction); ok {
 		d.heap = d.heap[:0]
@@ -80,7 +80,7 @@ func (n *node) forget() {
 	n.from, n.id = 0, 0
 }
 
-// reset makes all nodes forget. The end of the time makes their answers unreliable.
+// reset clears the cached positions of n and all its descendants. After a timeout they are unreliable.
 func (n *node) reset(b *budget.Budget) {
 	n.forget()
 	for _, child := range n.children {
@@ -102,15 +102,15 @@ func (n *node) eachTerm(visit func(*termIterator)) {
 // termIterator is the documents in one posting list.
 type termIterator struct {
 	postings  postings.Iterator
-	target    uint64 // of the last move
+	target    uint64 // the id passed to the last move
 	text      []byte
 	mask      schema.Mask
 	masked    bool // only the occurrences in the fields of mask count
-	wideMasks bool // it is masked, and some postings may have their fields in the payload
-	tag       bool // it is no term of a text field, and has no positions
+	wideMasks bool // masked, and some postings may have their field mask in the payload
+	tag       bool // not a term of a text field, so there are no positions
 	time      *budget.Budget
-	idf       float64 // for the scorer in use
-	documents int     // that have it, in all cluster shards
+	idf       float64 // inverse document frequency, by the current scorer's formula
+	documents int     // number of documents with the term, in all cluster shards
 }
 
 func (t *termIterator) move(id uint64) uint64 {
@@ -151,7 +151,7 @@ type idList struct {
 
 // newIDList sorts ids in place, and drops repetitions.
 func newIDList(ids []uint64, b *budget.Budget) *idList {
-	const quick = 4096 // ids
+	const quick = 4096 // ids that can be sorted without releasing the locks
 	if len(ids) <= quick {
 		return sortIDs(ids)
 	}
@@ -202,14 +202,14 @@ func (l *idList) seek(id uint64) uint64 {
 
 func (l *idList) has(id uint64) bool { return l.seek(id) == id }
 
-// filterIterator is the documents that pass a test. If few can pass, spans has those. They are listed only if somebody
-// seeks, so a range costs next to nothing beside a more selective clause. Lucene's IndexOrDocValuesQuery makes the
-// same choice.
+// filterIterator is the documents that pass a test. If few can pass, spans has the candidates. They are listed only on
+// the first seek, so a range costs next to nothing beside a more selective clause. Lucene's IndexOrDocValuesQuery makes
+// the same choice.
 type filterIterator struct {
 	*Options
 	test  func(id uint64) bool
 	spans []index.Span
-	exact bool // all in spans pass
+	exact bool // every document in spans passes the test
 	list  *idList
 }
 
@@ -326,7 +326,7 @@ type disjunction struct {
 	*node
 	time   *budget.Budget
 	heap   []*node
-	target uint64 // of the last seek with the heap
+	target uint64 // the id passed to the last seekWithHeap
 }
 
 // maxLinearChildren is the most children that a disjunction asks one by one.
@@ -363,7 +363,7 @@ func (d *disjunction) seek(id uint64) uint64 {
 }
 
 func (d *disjunction) seekWithHeap(id uint64) uint64 {
-	const heapSteps = 8 // to move a child, and to find its place
+	const heapSteps = 8 // budget cost of advancing a child and sifting it down
 	if len(d.heap) == 0 || id < d.target {
 		d.heap = append(d.heap[:0], d.children...)
 		for i := len(d.heap) - 1; i >= 0 && d.time.Work(heapSteps); i-- {

@@ -32,26 +32,27 @@ type Keyspace interface {
 
 // Options are the context of a query.
 type Options struct {
-	Index    *index.Snapshot // open for as long as the matches are in use; it may pause whenever a budget counts work
+	// Index must stay open while the matches are in use. It may pause whenever a budget counts work.
+	Index    *index.Snapshot
 	Keyspace Keyspace
 	Arena    *Arena         // outlives the matches
 	Time     *budget.Budget // has the deadline, which also passes once Memory is spent
 	Memory   *budget.Budget
 	Batch    int                   // unless 0, about how many matches are going to be read
 	Now      int64                 // Unix milliseconds; documents that expired before are left out
-	Hidden   func(key []byte) bool // leaves out further ones; may be nil
+	Hidden   func(key []byte) bool // reports keys to exclude from the results; may be nil
 
-	Fields  schema.Mask // where words may stand
+	Fields  schema.Mask // the text fields to search
 	Keys    [][]byte    // unless nil, the only keys that may match
-	Slop    int         // -1 for any
+	Slop    int         // words allowed between query terms; -1 for any number
 	InOrder bool
 
 	Scorer        Scorer
 	Corpus        *Corpus // nil outside a cluster
-	Payload       []byte  // for Hamming
+	Payload       []byte  // the query's payload, for the HAMMING scorer
 	TanhFactor    float64
-	MinPrefix     int // bytes
-	MaxExpansions int // terms for all patterns together
+	MinPrefix     int // shortest prefix, suffix or infix to expand, in bytes
+	MaxExpansions int // most terms that all patterns together may expand to
 }
 
 func (o *Options) expired() bool { return !o.Time.Work(1) }
@@ -66,8 +67,8 @@ func (o *Options) isHidden(id uint64) bool { return o.Hidden(o.Index.Docs.ByID(i
 
 // Matches goes through the documents that a query finds.
 type Matches struct {
-	DistanceNames []string // the names of the distances
-	ByDistance    bool     // the nearest comes first; otherwise the oldest does
+	DistanceNames []string // result field name of each vector distance
+	ByDistance    bool     // ordered by KNN distance rather than by document id
 	Truncated     bool     // patterns matched more than MaxExpansions
 	Expensive     bool     // Run has searched vectors, or gone through all matches
 	Nodes         int      // the size of the plan
@@ -75,9 +76,9 @@ type Matches struct {
 
 	options   *Options
 	root      *node
-	next      uint64      // the last id that Next has passed; if ByDistance, how many neighbors
-	knn       neighbors   // if ByDistance
-	distances [][]knn.Hit // for each of DistanceNames, by id
+	next      uint64      // last id that Next visited; if ByDistance, the number of neighbors visited
+	knn       neighbors   // the KNN result, if ByDistance
+	distances [][]knn.Hit // hits for each of DistanceNames, sorted by id
 	scoring   scoring
 }
 
@@ -85,7 +86,7 @@ type Matches struct {
 type neighbors struct {
 	k      int
 	ranked []knn.Hit
-	byID   map[uint64]float64 // by id, once it is needed
+	byID   map[uint64]float64 // distance of each document; built on first use
 	policy string
 }
 
@@ -174,7 +175,7 @@ func (m *Matches) nextNeighbor() bool {
 	return m.options.Time.Work(1)
 }
 
-// SkipTo makes Next go on at id, which lies ahead. It is not for matches by distance.
+// SkipTo makes Next continue at id, which must be after the current document. It must not be used if ByDistance is set.
 func (m *Matches) SkipTo(id uint64) { m.next = id - 1 }
 
 // Revisit returns to a document that Next has found. Its score and its terms are valid only with rematch.
@@ -195,7 +196,7 @@ func (m *Matches) PrefetchDocs(ids []uint64) {
 // Doc is the current document.
 func (m *Matches) Doc() index.Doc { return m.options.Index.Docs.ByID(m.ID()) }
 
-// ID is that of Doc, but costs no look at its record.
+// ID returns the id of the current document, without reading its record.
 func (m *Matches) ID() uint64 { return m.scoring.id }
 
 // Score is the relevance of the current document. It is finite.

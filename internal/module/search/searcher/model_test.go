@@ -40,7 +40,7 @@ type model struct {
 	random   *rng.Source
 	heap     *offheap.Heap
 	index    *index.Index
-	snapshot index.Snapshot // of the queries
+	snapshot index.Snapshot // the snapshot that queries read
 	docs     map[int]record
 }
 
@@ -274,7 +274,7 @@ func FuzzModel(f *testing.F) {
 			m.check()
 		}
 		if records := m.index.Stats.Records; records > 12*modelKeys {
-			t.Errorf("%d records: deleted documents pile up", records)
+			t.Errorf("%d records, want at most %d: deleted documents pile up", records, 12*modelKeys)
 		}
 	})
 }
@@ -356,7 +356,7 @@ func TestQueryLimits(t *testing.T) {
 	m := newModel(t, 1)
 	for piece, want := range map[string]string{"(": "stack overflow", "w1|": "too long"} {
 		if _, err := m.run(strings.Repeat(piece, 140_000)+"w0", 2, never); !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("many of %q: %v", piece, err)
+			t.Errorf("many of %q: got error %v, want %q", piece, err, want)
 		}
 	}
 }

@@ -26,7 +26,7 @@ type planner struct {
 	schema   *schema.Schema
 	stats    statistics
 	expanded int // terms that patterns and synonyms have added
-	listed   int // ids that lists may take
+	listed   int // ids reserved so far for in-memory id lists
 	err      error
 }
 
@@ -59,7 +59,7 @@ func (p *planner) countNode() bool {
 	return p.Memory.Work(nodeSteps) && p.Memory.Take(nodeBytes)
 }
 
-// planRoot is plan for a whole query, which it restricts to Keys.
+// planRoot plans a whole query, and restricts it to the keys of INKEYS, if given.
 func (p *planner) planRoot(q *query.Node) *node {
 	var terms postings.Prefetcher
 	prefetchWords(p.Index, q, &terms)
@@ -212,7 +212,7 @@ func withoutNil(nodes []*node) []*node {
 	return slices.DeleteFunc(nodes, func(n *node) bool { return n == nil })
 }
 
-// uniteOrSingle is unite, but a single child stands for itself.
+// uniteOrSingle plans an OR of the non-nil children. If there is only one, it returns that child.
 func (p *planner) uniteOrSingle(q *query.Node, children []*node) *node {
 	children = withoutNil(children)
 	if len(children) == 1 {

@@ -11,10 +11,10 @@ import (
 // Profile is what an iterator has done, for FT.PROFILE.
 type Profile struct {
 	Type          string
-	Label, Detail string // a further name and its value, unless empty
-	Visits        int    // documents that it has matched
-	Size          int    // of a leaf; otherwise NoSize
-	Unary         bool   // it can have only one child
+	Label, Detail string // an optional extra name and value to show
+	Visits        int    // documents that the iterator has matched
+	Size          int    // estimated matches of a leaf; otherwise NoSize
+	Unary         bool   // this type of iterator has at most one child
 	Children      []Profile
 }
 

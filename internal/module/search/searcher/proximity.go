@@ -14,12 +14,12 @@ import (
 type positionBuffer struct {
 	index   *index.Snapshot
 	memory  *budget.Budget
-	charged int // positions
+	charged int // number of positions charged to memory
 	all     []int
 	lists   [][]int
 
 	spans   index.TextSpans
-	spansID uint64 // the document that they belong to
+	spansID uint64 // the document that spans belongs to
 }
 
 // selection says which positions of a match count.
@@ -74,7 +74,7 @@ func (p *positionBuffer) addTerm(t *termIterator, which selection, time *budget.
 	}
 }
 
-// spansOf returns those of a document. They are valid until the next call.
+// spansOf returns the position ranges of a document's text fields. They are valid until the next call.
 func (p *positionBuffer) spansOf(id uint64, time *budget.Budget) index.TextSpans {
 	if id != p.spansID {
 		p.spansID = id
@@ -126,8 +126,9 @@ func nextInOrder(lists [][]int, slop int, time *budget.Budget) (first int, found
 	return 0, false
 }
 
-// nearInAnyOrder reports whether there are such positions in any order, and not all the same. It slides a window that
-// has one position of each list, by advancing the list with the lowest.
+// nearInAnyOrder reports whether one position can be chosen from each list, in any order and not all equal, with at
+// most slop other words between them. It slides a window that has one position of each list, by advancing the list with
+// the lowest.
 func nearInAnyOrder(lists [][]int, slop int, time *budget.Budget) bool {
 	for !time.Spent() {
 		lowest, high := 0, 0
@@ -138,7 +139,7 @@ func nearInAnyOrder(lists [][]int, slop int, time *budget.Budget) bool {
 			}
 		}
 		width := high - lists[lowest][0]
-		if width == 0 { // any list may be the one that moves on
+		if width == 0 { // all lists are at the same position, so try the nearest later position
 			width = distanceToNext(lists, high)
 		}
 		if width > 0 && width-(len(lists)-1) <= slop {

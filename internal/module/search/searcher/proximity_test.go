@@ -32,7 +32,7 @@ func TestNearInAnyOrderAgainstModel(t *testing.T) {
 		}
 		slop := below(3)
 		if got := nearInAnyOrder(slices.Clone(lists), slop, nil); got != naiveNear(lists, slop) {
-			t.Fatalf("%v with a slop of %d: got %t", lists, slop, got)
+			t.Fatalf("%v with a slop of %d: got %t, want %t", lists, slop, got, !got)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 const (
 	// maxListed bounds the ids that one query keeps in lists.
 	maxListed = 1 << 22
-	// listingCost is how many documents can be tried in the time that listing and sorting one takes.
+	// listingCost is the cost of collecting and sorting one id, relative to testing one document.
 	listingCost = 4
 )
 
@@ -34,7 +34,8 @@ func (p *planner) inSpans(q *query.Node, spans []index.Span, exact bool, test fu
 	return n
 }
 
-// tries is how many documents a query has to try instead of listing a range of that size.
+// tries estimates how many documents a query must test one by one if it does not list the ids of a range with size
+// entries.
 func (p *planner) tries(size int) int {
 	if p.Batch == 0 || p.Batch >= size {
 		return p.Index.Docs.Len()
@@ -90,8 +91,9 @@ func (p *planner) geoRadius(q *query.Node) *node {
 	return p.inSpans(q, spans, false, anyNumber(f, inside))
 }
 
-// geoShape sweeps the x axis: a box can only touch the query's if its lowest x, by which the tree orders it, lies at
-// most the width of the widest box before that. Boxes decide most candidates, and the exact predicate the rest.
+// geoShape plans a GEOSHAPE clause. The tree orders bounding boxes by their lowest x, so the candidates lie between the
+// query's MinX, less the widest box's width, and its MaxX. Bounding boxes rule out most candidates, and the exact
+// predicate decides the rest.
 func (p *planner) geoShape(q *query.Node) *node {
 	f := p.field(q, schema.Shape)
 	if f == nil || !p.Time.Check() {

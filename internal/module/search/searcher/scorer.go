@@ -85,7 +85,7 @@ type scoring struct {
 	id            uint64
 	doc           index.Metadata
 	averageLength float64
-	best          float64 // what BM25STD is divided by
+	best          float64 // the best score for BM25STD.NORM, otherwise 1
 	positions     positionBuffer
 }
 
@@ -203,7 +203,7 @@ func lengthFactor(length uint32, average float64) float64 {
 // lengthFactors caches lengthFactor for the lengths of norms, as Lucene does. It spares one of two divisions.
 type lengthFactors struct {
 	average float64
-	known   uint32 // all shorter lengths are
+	known   uint32 // factors[:known] have been computed
 	factors [index.MaxNormLength + 1]float64
 }
 

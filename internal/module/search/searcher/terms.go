@@ -172,7 +172,7 @@ func (p *planner) tags(q *query.Node) *node {
 // missing plans ismissing(@field). The name of the field is the term.
 func (p *planner) missing(q *query.Node) *node {
 	n := p.lookUp(q, &p.Index.Missing, q.Field)
-	if n != nil { // it does not score as a term
+	if n != nil { // ismissing does not contribute to the score
 		n.term = nil
 		n.weight = 0
 	}

@@ -76,7 +76,8 @@ func (p *planner) vectorSearch(q *query.Node) *vectorSearch {
 	return nil
 }
 
-// retired is knn.Query.Retired for s.
+// retired yields the documents that pass the filter of s, but were changed or deleted after the snapshot. It supplies
+// knn.Query.Retired.
 func (s *vectorSearch) retired(o *Options) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		for d := range o.Index.Retired {
@@ -165,7 +166,7 @@ func (p *planner) vectorRange(q *query.Node) *node {
 	if s == nil || !p.Time.Check() {
 		return nil
 	}
-	s.Accept = func(uint64) bool { return p.Memory.Take(hitBytes) } // nobody knows before how many there are
+	s.Accept = func(uint64) bool { return p.Memory.Take(hitBytes) } // the count is unknown, so charge per hit
 	return p.hitsNode(q, s.vectors.Search(nil, &s.Query))
 }
 

@@ -23,9 +23,10 @@ import (
 type hit = postings.Hit
 
 const (
-	// usualWindowHits is how many hits a window aims at. They fit into the processor's first cache.
+	// usualWindowHits is the target number of hits per window. They fit into the L1 cache.
 	usualWindowHits = 2048
-	// maxWindowHits is how many it may have, at all levels of the tree together. Beyond that it tries a narrower range.
+	// maxWindowHits is the most hits that a window may hold, at all levels of the tree together. Beyond that it retries
+	// with a narrower range.
 	maxWindowHits = 4 * usualWindowHits
 	// maxWindowNodes is the largest plan for a window. The hits of a single id always fit.
 	maxWindowNodes = maxWindowHits / 2
@@ -51,13 +52,13 @@ type window struct {
 	docs    *index.DocTable
 	time    *budget.Budget
 	root    *node
-	scored  bool // otherwise the values of the hits mean nothing
+	scored  bool // compute scores; if false, the values of the hits are meaningless
 
-	first, last uint64 // the range
-	width       uint64 // of the next range
+	first, last uint64 // the current range of ids, inclusive
+	width       uint64 // number of ids in the next range
 
 	buffers   *windowBuffers
-	hits      []hit // a stack of lists; in the end, that of the root, in any order
+	hits      []hit // a stack of hit lists; after next, the root's hits in any order
 	peak      int   // the most hits that the range has had
 	ownScores bool  // scoreByLength has met a document in the range whose own score is not 1
 }
@@ -115,7 +116,7 @@ func (w *window) next() bool {
 
 func (w *window) overflows() bool { return w.peak > maxWindowHits }
 
-// goesOn charges steps, and reports whether there is time, and room for another block.
+// goesOn charges steps, and reports whether there is time left and buffer space for another block.
 func (w *window) goesOn(steps int) bool {
 	w.peak = max(w.peak, len(w.hits))
 	return !w.overflows() && w.time.Work(steps)
@@ -137,7 +138,7 @@ func (w *window) list(n *node, among []hit) {
 		w.askIterator(n, among)
 		return
 	}
-	n.forget() // the postings have moved
+	n.forget() // the iterators have moved, so the cached position is stale
 	if w.goesOn(1) {
 		n.listed += len(w.hits) - start
 	}
@@ -192,8 +193,8 @@ func (w *window) scoreWithoutLength(n *node, hits []hit) {
 	}
 }
 
-// scoreByLength is the same for BM25STD. As it looks at each document anyway, it keeps only those that exist and have
-// not expired.
+// scoreByLength replaces the frequencies of a term's hits by BM25STD scores. As it looks at each document anyway, it
+// keeps only those that exist and have not expired.
 func (w *window) scoreByLength(n *node, hits []hit) []hit {
 	lengths := &w.buffers.lengths
 	lengths.setAverage(w.scoring.averageLength)
@@ -230,7 +231,7 @@ func scoreByNorms(hits []hit, norms []index.Norm, lengths *lengthFactors, weight
 	return all
 }
 
-// scoreByMetadata scores any other hit, and reports whether its document exists and has not expired.
+// scoreByMetadata scores a hit that has no norm, and reports whether its document exists and has not expired.
 func (w *window) scoreByMetadata(n *node, h *hit) bool {
 	doc := w.docs.Metadata(h.ID)
 	if doc.Expiry < w.scoring.Now {
@@ -246,7 +247,7 @@ func (w *window) hasResults() bool {
 	return w.scored && w.scoring.Scorer == BM25Std && !w.ownScores && w.scoring.Hidden == nil
 }
 
-// norms returns those of up to BlockLen hits. They are valid until the next call.
+// norms returns the norms of up to BlockLen hits. They are valid until the next call.
 func (w *window) norms(hits []hit) []index.Norm {
 	norms := w.buffers.norms[:len(hits)]
 	w.time.Work(len(hits) / hitsPerStep)
@@ -272,7 +273,7 @@ func (w *window) unite(n *node, among []hit) {
 // combinationOf says how the scores of the children of a union count.
 func (w *window) combinationOf(n *node) combination {
 	switch {
-	case n.source.Kind.IsPattern(): // its children are in byte order
+	case n.source.Kind.IsPattern(): // only the first matching term, in byte order, scores
 		return takeFirst
 	case w.scoring.Scorer == DisMax:
 		return takeBest
@@ -301,7 +302,8 @@ func (w *window) intersect(n *node, among []hit) {
 	scale(among, n.weight)
 }
 
-// listSorted is list in the order of ids. It returns the hits, unless the window has to stop.
+// listSorted pushes the matches of n like list, sorts them by id, and returns them. ok is false after a timeout or an
+// overflow.
 func (w *window) listSorted(n *node, among []hit) (hits []hit, ok bool) {
 	start := len(w.hits)
 	w.list(n, among)

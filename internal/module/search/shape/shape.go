@@ -15,7 +15,7 @@ import (
 	"github.com/peterstace/simplefeatures/geom"
 )
 
-// Relation is how a document's shape lies to that of a query.
+// Relation is a spatial relation between a document's shape and a query's shape.
 type Relation uint8
 
 // The relations, with the numbers that FT.EXPLAIN prints.
@@ -158,7 +158,7 @@ func within(a, b geom.Geometry) (inside bool) {
 	if !touches || a.IsPoint() {
 		return !touches
 	}
-	// The overlay asserts its topology, which rounding can break. That must not stop the server.
+	// geom.Within can panic if rounding breaks its assumptions about topology. That must not stop the server.
 	defer func() { _ = recover() }()
 	inside, _ = geom.Within(a, b)
 	return inside

@@ -47,7 +47,7 @@ func TestRelations(t *testing.T) {
 			}
 		}
 		if strings.Join(got, " ") != test.want {
-			t.Errorf("%+v: got %v", test, got)
+			t.Errorf("%+v: got %v, want %s", test, got, test.want)
 		}
 		if test.want != "disjoint" && !a.Box().Intersects(b.Box()) {
 			t.Errorf("%+v: the boxes are disjoint", test)

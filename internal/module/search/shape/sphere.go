@@ -6,7 +6,7 @@ import (
 	"github.com/peterstace/simplefeatures/geom"
 )
 
-// vector points from the center of the earth: to longitude 0, to longitude 90, and to the north pole.
+// vector is a 3D vector from the center of the earth. Its axes point to longitude 0, longitude 90 and the north pole.
 type vector [3]float64
 
 func (v vector) dot(w vector) float64 { return v[0]*w[0] + v[1]*w[1] + v[2]*w[2] }
@@ -33,7 +33,7 @@ func boundingCap(points []geom.XY) (center vector, cos float64) {
 		}
 	}
 
-	const minLength = 1e-9 // for points all around the earth
+	const minLength = 1e-9 // avoids dividing by zero if the points surround the earth
 	length := max(math.Sqrt(center.dot(center)), minLength)
 	center = vector{center[0] / length, center[1] / length, center[2] / length}
 

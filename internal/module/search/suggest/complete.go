@@ -15,7 +15,7 @@ import (
 // to the best whenever it has twice as many as are wanted. The worst score that survives is the floor, and subtrees
 // that cannot beat it are skipped.
 
-// typoWeight is what is left of the score of an entry that needs an edit.
+// typoWeight multiplies the score of an entry that matches only after an edit.
 const typoWeight = 1 / (math.E * math.E)
 
 // search is one call of Complete.
@@ -81,7 +81,8 @@ func (s *search) variants() (prefixes [][]byte) {
 	return prefixes
 }
 
-// discount measures the prefix in bytes and the entry in characters, as Redis Search does.
+// discount lowers a score by the difference in length between the entry and the prefix. It measures the prefix in bytes
+// and the entry in characters, as Redis Search does.
 func (s *search) discount(score float32, runes int) float32 {
 	return float32(float64(score) / math.Sqrt(1+math.Abs(float64(runes-len(s.prefix)))))
 }

@@ -139,7 +139,7 @@ func (d Dictionary) Next(text []byte) (e Entry, ok bool) {
 	return e, false
 }
 
-// adopt sets a child of node r, restores invariant 2 for r, and returns r.
+// adopt sets a child of node r, recomputes r's best and shortestRunes, and returns r.
 func (d Dictionary) adopt(r offheap.Ref, side int, child offheap.Ref) offheap.Ref {
 	n := d.at(r)
 	n.child[side] = child
@@ -228,8 +228,8 @@ func (d Dictionary) Put(e Entry) {
 // Delete removes the entry of a text, and reports whether there was one.
 func (d Dictionary) Delete(text []byte) bool { return Fits(text) && d.replace(keyOf(text), 0) }
 
-// FreeSome frees about n entries, and reports whether the whole dictionary is gone. It is
-// good for nothing else from the first call on.
+// FreeSome frees about n entries, and reports whether the whole dictionary is gone. After the first call, the
+// dictionary may only be freed further.
 func (d Dictionary) FreeSome(n int) (done bool) {
 	top := &d.head().top
 	for ; *top != 0 && n > 0; n-- {
@@ -250,8 +250,8 @@ func (d Dictionary) FreeSome(n int) (done bool) {
 	return done
 }
 
-// Defrag offers the entries after a text to m, until m is spent. It returns a copy of the
-// last text, or nil at the end.
+// Defrag lets m relocate the entries after a text, until m's budget is spent. It returns a copy of the last text, or
+// nil at the end.
 func (d Dictionary) Defrag(m *offheap.Mover, after []byte) []byte {
 	for link := d.seek(keyOf(after), 1); link != nil; link = d.seek(d.at(*link).key(), 1) {
 		*link = m.Move(*link, offheap.Values)

@@ -13,10 +13,10 @@ import (
 // of order, which load does not mind.
 type frozen struct {
 	root    offheap.Ref
-	last    []byte           // the text up to which all is saved
-	changed map[string]bool  // later texts that are saved, or new
-	early   rdb.ModuleWriter // what is saved but not taken
-	left    int              // entries
+	last    []byte           // the last text that Take has visited
+	changed map[string]bool  // texts after last that Take must skip: saved early, or new
+	early   rdb.ModuleWriter // entries saved before a change, waiting for the next Take
+	left    int              // entries still to be saved
 }
 
 // freeze begins to save o in parts. It returns nil for a dictionary that is too small to need that.
@@ -31,7 +31,8 @@ func freeze(o value.Object) value.Saving {
 	return value.SaveInParts(moduleID, f)
 }
 
-// changing is called before the entry of a text comes, changes or goes.
+// changing is called before the entry for text is added, changed or deleted. It saves the old entry if Take has not
+// reached it yet.
 func (f *frozen) changing(d Dictionary, text []byte) {
 	if Compare(text, f.last) <= 0 || f.changed[string(text)] {
 		return
@@ -45,7 +46,7 @@ func (f *frozen) changing(d Dictionary, text []byte) {
 
 // Take appends about n more bytes of entries, for value.SaveInParts.
 func (f *frozen) Take(w *rdb.ModuleWriter, h *offheap.Heap, n int) (done bool) {
-	const seekCost = 64 // in bytes that take as long
+	const seekCost = 64 // the cost of one lookup, in bytes of output
 	d := Dictionary{Heap: h, Ref: f.root}
 	w.Buf = append(w.Buf, f.early.Buf...)
 	f.early.Buf = f.early.Buf[:0]

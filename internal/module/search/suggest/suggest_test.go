@@ -64,7 +64,7 @@ func FuzzDictionary(f *testing.F) {
 				_, had := model[text]
 				delete(model, text)
 				if d.Delete([]byte(text)) != had || d.Len() != len(model) {
-					t.Fatalf("deleting %q", text)
+					t.Fatalf("Delete(%q): want %t and %d entries left, got %d entries", text, had, len(model), d.Len())
 				}
 			default:
 				got, want := d.Complete([]byte(text), op == 1, 1+n*n), complete(model, text, op, 1+n*n)

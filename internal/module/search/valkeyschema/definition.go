@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/module/search/schema"
 )
 
-// The fields of a definition.
+// The protobuf field numbers of an index definition.
 const (
 	indexName        = 1
 	indexPrefixes    = 2
@@ -28,11 +28,11 @@ const (
 	indexScoreField  = 14
 )
 
-// The fields of an attribute, and of the messages in it.
+// The protobuf field numbers of an attribute, and of the messages in it.
 const (
 	attributeName = 1
 	attributePath = 2
-	attributeType = 3 // it has one of the next four
+	attributeType = 3 // a message with one of the four type fields below
 
 	typeVector  = 1
 	typeNumeric = 2

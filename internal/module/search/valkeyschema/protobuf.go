@@ -12,7 +12,7 @@ var errDamaged = errors.New("its encoding is damaged")
 // field that is missing. They skip unknown fields, as the format asks.
 type message struct {
 	b   []byte
-	err *error // the damage, if any; the outermost message shares it with those inside it
+	err *error // the decoding error, shared with all nested messages
 }
 
 func newMessage(b []byte) message { return message{b, new(error)} }

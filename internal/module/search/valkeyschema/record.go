@@ -22,7 +22,7 @@ import (
 // RecordVersion is the only version of the record so far.
 const RecordVersion = 1
 
-// The fields of the messages around a definition.
+// The protobuf field numbers of the messages that wrap a definition.
 const (
 	sectionSupplements = 2
 	sectionIndex       = 3 // other sections repeat the definitions for the nodes of a cluster
@@ -36,13 +36,13 @@ type Index struct {
 	Name   string
 	DB     int
 	Schema *schema.Schema // nil if there is an error, or if an update drops the index
-	Err    error          // why this server cannot take it
+	Err    error          // why this server cannot use the definition
 }
 
 // ReadRecord returns the definitions in a record, up to its end mark. If r has an error afterwards, the later ones are
 // missing.
 func ReadRecord(r *rdb.ModuleReader) (indexes []Index) {
-	r.Uint() // a newer version only adds fields and sections
+	r.Uint() // ignore the reader version: newer versions only add fields and sections
 	for left := r.Uint(); left > 0 && r.Err() == nil; left-- {
 		section := newMessage(r.String())
 		supplements := section.uint(sectionSupplements)

@@ -85,7 +85,7 @@ func TestRecord(t *testing.T) {
 	indexes, err := read(record(full, old, usual))
 	testkit.NoError(t, err)
 	if len(indexes) != 3 || indexes[0].Name != "all" || indexes[0].DB != 3 || indexes[1].DB != 0 {
-		t.Fatalf("got %+v", indexes)
+		t.Fatalf("got %+v, want 3 indexes: first all in database 3, then one in database 0", indexes)
 	}
 	wantSchema(t, indexes[0], fullWords)
 	wantSchema(t, indexes[1], "SCHEMA n NUMERIC")
@@ -107,7 +107,7 @@ func TestUnusableDefinitionLeavesTheOthers(t *testing.T) {
 	} {
 		indexes, err := read(record(bad, old))
 		if err != nil || len(indexes) != 2 || indexes[0].Err == nil || indexes[1].Schema == nil {
-			t.Errorf("%s: %+v, %v", name, indexes, err)
+			t.Errorf("%s: got %+v, error %v, want one unusable and one valid index", name, indexes, err)
 		}
 	}
 }
@@ -118,7 +118,7 @@ func TestUpdate(t *testing.T) {
 		"i": {Name: "i"}, "{12}i": {Name: "i", DB: 12}, "{tag}i": {Name: "{tag}i"}, "{-1}i": {Name: "{-1}i"},
 	} {
 		if got := ReadUpdate([]byte(id), []byte(encode(1, 2))); got != want {
-			t.Errorf("dropping %s: %+v", id, got)
+			t.Errorf("dropping %s: got %+v, want %+v", id, got, want)
 		}
 	}
 	if got := ReadUpdate([]byte("i"), []byte("\x22\x05a")); got.Err == nil {
@@ -132,7 +132,7 @@ func FuzzRecord(f *testing.F) {
 		indexes, _ := read(record)
 		for _, ix := range indexes {
 			if (ix.Err == nil) == (ix.Schema == nil) {
-				t.Fatalf("got %+v", ix)
+				t.Fatalf("got %+v, want either a schema or an error", ix)
 			}
 			if ix.Schema == nil {
 				continue

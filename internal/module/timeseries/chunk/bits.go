@@ -6,7 +6,7 @@ import "encoding/binary"
 type bitWriter struct {
 	buf     []byte
 	pending uint64 // the bits that do not fill a word yet
-	used    int    // how many those are
+	used    int    // number of bits in pending
 }
 
 // write appends x, which is below 2^width.

@@ -43,7 +43,7 @@ func TestSizes(t *testing.T) {
 			samples[i] = Sample{1_700_000_000_000 + 1000*int64(i), v}
 		}
 		if got := float64(len(new(Codec).Append(nil, samples))) / 512; got > shape.bytes {
-			t.Errorf("%s: %.2f bytes per sample", shape.name, got)
+			t.Errorf("%s: %.2f bytes per sample, want at most %v", shape.name, got, shape.bytes)
 		}
 	}
 }

@@ -54,8 +54,8 @@ func scaled(v, scale float64) (n, correction int64) {
 	return n, int64(math.Float64bits(v) - math.Float64bits(float64(n)/scale))
 }
 
-// decimalsOf returns the number of decimals that suits nearly all values. It gives up once about a quarter of them are
-// no decimals.
+// decimalsOf returns the number of decimal places that represents nearly all values. It gives up once about a quarter
+// of them have no short decimal form.
 func decimalsOf(samples []Sample) (decimals int, ok bool) {
 	misfits := 0
 	for i, s := range samples {
@@ -143,7 +143,8 @@ func (c *Codec) appendBits(dst []byte, samples []Sample) []byte {
 	return appendColumn(dst, column)
 }
 
-// Decode fills samples from a chunk that Append has made of as many. It trusts the chunk.
+// Decode fills samples from a chunk that Append has written. len(samples) must be the chunk's sample count. It does not
+// validate the chunk.
 func (c *Codec) Decode(samples []Sample, chunk []byte) {
 	times, values := c.corrections[:len(samples)], c.column[:len(samples)]
 	chunk = readColumn(times, chunk)

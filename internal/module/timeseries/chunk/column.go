@@ -177,7 +177,7 @@ func chooseOrder(xs []int64, best *frames) (order int) {
 	}
 }
 
-// appendColumn overwrites xs.
+// appendColumn appends the compressed form of xs. It overwrites xs.
 func appendColumn(dst []byte, xs []int64) []byte {
 	var best frames
 	order := chooseOrder(xs, &best)
@@ -193,7 +193,7 @@ func appendColumn(dst []byte, xs []int64) []byte {
 	return dst
 }
 
-// readColumn fills xs from a column of as many numbers.
+// readColumn decodes a column of len(xs) numbers into xs, and returns the rest of src.
 func readColumn(xs []int64, src []byte) (rest []byte) {
 	order := int(src[0])
 	src = src[1:]

@@ -44,7 +44,7 @@ const (
 	maxLeading  = 1<<leadingBits - 1
 )
 
-// EncodeGorilla compresses samples. The result's Data reuses room.
+// EncodeGorilla compresses samples. The result's Data reuses the given buffer.
 func EncodeGorilla(room []byte, samples []Sample) Gorilla {
 	// The first window is empty, so that no XOR fits it.
 	g := Gorilla{Count: uint64(len(samples)), Leading: 32, Trailing: 32}
@@ -120,7 +120,7 @@ func (g *Gorilla) Decode(add func(Sample) bool) bool {
 	r := bitReader{buf: g.Data}
 	s := g.First
 	var delta int64
-	var width, trailing int // of the window
+	var width, trailing int // the XOR window's width and trailing zeros, in bits
 	for n := g.Count; n > 1; n-- {
 		delta += readDeltaOfDeltas(&r)
 		s.Time += delta

@@ -20,7 +20,7 @@ const (
 	Last
 	Range
 	StdP // the standard deviation of a population
-	StdS // that of a sample
+	StdS // the sample standard deviation
 	VarP
 	VarS
 	TWA // the time-weighted average; see twa.go
@@ -48,15 +48,15 @@ func AggregatorNamed(name string) Aggregator {
 
 func (a Aggregator) counts() bool { return a == Count || a == CountNaN || a == CountAll }
 
-// TakesNaN reports whether NaN counts for a.
+// TakesNaN reports whether the aggregator includes NaN samples.
 func (a Aggregator) TakesNaN() bool { return a == CountNaN || a == CountAll }
 
-// TakesNumbers reports whether values other than NaN count for a.
+// TakesNumbers reports whether the aggregator includes samples other than NaN.
 func (a Aggregator) TakesNumbers() bool { return a != CountNaN }
 
 func (a Aggregator) measuresSpread() bool { return StdP <= a && a <= VarS }
 
-// takes reports whether v counts for a.
+// takes reports whether the aggregator includes a sample with the value v.
 func (a Aggregator) takes(v float64) bool { return a == CountAll || math.IsNaN(v) == (a == CountNaN) }
 
 // Buckets divides time into spans of Duration > 0 milliseconds, one of which starts at Align ≥ 0.
@@ -83,10 +83,10 @@ func later(t, d int64) int64 { return t + min(d, math.MaxInt64-t) }
 // Accumulator is the aggregation of one bucket in progress. Each Kind uses only some of the fields.
 type Accumulator struct {
 	Kind     Aggregator
-	preceded bool  // TWA: there is a number before the bucket
-	n        int64 // the samples that counted
+	preceded bool  // TWA: a non-NaN sample precedes the bucket
+	n        int64 // number of samples aggregated
 	extremes extremes
-	total    total // of the values; for TWA, the area under them
+	total    total // sum of the values; for TWA, the area under them
 	spread   spread
 	kept     Sample // the first sample for First, and the last for Last and TWA; or the one that precedes the bucket
 	from     int64  // TWA: the time at which the area begins
@@ -109,11 +109,11 @@ func (a *Accumulator) add(samples []Sample) {
 			a.addValid(samples[:n])
 			a.n += int64(n)
 		}
-		samples = samples[min(n+1, len(samples)):] // sample n does not count
+		samples = samples[min(n+1, len(samples)):] // skip sample n, which the aggregator ignores
 	}
 }
 
-// addValid takes samples that all count. The caller then adds their number to n.
+// addValid aggregates samples, none of which the aggregator ignores. The caller then adds their number to n.
 func (a *Accumulator) addValid(samples []Sample) {
 	switch a.Kind {
 	case Min, Max, Range:
@@ -149,7 +149,7 @@ func (a *Accumulator) addExtremes(samples []Sample) {
 	a.extremes = extremes{low, high}
 }
 
-// value is the result so far. n must not be 0, unless a counts.
+// value returns the aggregate so far. Except for the count aggregators, it needs at least one sample.
 func (a *Accumulator) value() float64 {
 	switch a.Kind {
 	case Min:

@@ -20,7 +20,7 @@ func (s Series) Size() int {
 	return n
 }
 
-// Effort is about the number of blocks.
+// Effort estimates the cost of freeing s, in blocks.
 func (s Series) Effort() int {
 	const otherBlocks = 3 // the root, the directory and the tail
 	return s.chunks.len + otherBlocks
@@ -65,7 +65,7 @@ func (s Series) Copy(h *offheap.Heap) offheap.Ref {
 	return twin.Ref
 }
 
-// Defrag offers all blocks but the root to m, until m is spent. from and next are the numbers of chunks.
+// Defrag lets m relocate all blocks but the root, until m's budget is spent. from and next are chunk indexes.
 func (s Series) Defrag(m *offheap.Mover, from int) (next int, done bool) {
 	for _, r := range s.arrays() {
 		if from == 0 && *r != 0 {
@@ -73,7 +73,7 @@ func (s Series) Defrag(m *offheap.Mover, from int) (next int, done bool) {
 		}
 	}
 
-	if len(s.loans()) > 0 { // they know the chunks by their blocks
+	if len(s.loans()) > 0 { // detached views refer to the chunks, so they must not move
 		return 0, true
 	}
 	chunks := s.chunks.all(s.heap)

@@ -11,7 +11,7 @@ import (
 
 func (r *runner) aggregate() {
 	r.neighbors = newNeighbors()
-	r.last = math.MaxInt64 // no bucket is adjacent to it
+	r.last = math.MaxInt64 // so that the first bucket is never taken as adjacent
 	from, to := r.From, r.To
 	if r.Empty {
 		from, to = r.extent()
@@ -74,7 +74,8 @@ func (r *runner) aggregateSpan(from, to int64) {
 
 // take aggregates the next samples. It overwrites run.
 func (r *runner) take(run []Sample) (more bool) {
-	// Without NaN, the first sample of a bucket is the neighbor of the bucket before, and needs no search.
+	// With NaN removed, the first sample of a bucket is the next value that the previous bucket needs, which saves a
+	// search.
 	linked := r.state.Kind == TWA || r.state.Kind == Last && r.Empty
 	if linked && !r.Occupied {
 		run = slices.DeleteFunc(run, isNaN)
@@ -107,7 +108,8 @@ func (r *runner) inBucket(run []Sample) int {
 	return sort.Search(min(n, len(run)), func(i int) bool { return run[i].Time > r.last })
 }
 
-// edges returns the times between which the bucket [first, last] has its TWA. The range may cut it.
+// edges returns the interval over which the bucket [first, last] computes its time-weighted average, clipped to the
+// query's range.
 func (r *runner) edges(first, last int64) (from, to int64) {
 	return max(first, r.From), min(later(last, 1), r.To)
 }

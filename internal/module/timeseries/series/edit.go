@@ -20,10 +20,10 @@ type Outcome uint8
 // The outcomes.
 const (
 	Appended  Outcome = iota // the sample is the newest
-	Amended                  // it is late, or gave its time another value
+	Amended                  // the sample was out of order, or replaced a value
 	Unchanged                // the policy kept the old value
-	Refused                  // by the policy
-	Expired                  // its time is before the retention
+	Refused                  // the duplicate policy rejected the sample
+	Expired                  // the sample is older than the retention period
 )
 
 // Changed reports whether the series has changed.
@@ -129,7 +129,8 @@ func (s Series) rewrite(w *workspace, i, j int, samples []Sample) {
 	}
 }
 
-// amend is Put for a sample that is not the newest.
+// amend stores a sample whose time is not after the newest one. If that time has a sample already, p decides which
+// value stays.
 func (s Series) amend(x Sample, p Policy) Outcome {
 	w := workspaces.Get().(*workspace)
 	defer workspaces.Put(w)
@@ -184,11 +185,11 @@ func (s Series) Delete(from, to int64) int {
 	} else if s.stored < had {
 		s.summaries.dropFrom(s.heap, from)
 	}
-	s.SetUntrimmed(s.untrimmed) // it must not exceed what is left
+	s.SetUntrimmed(s.untrimmed) // clamp untrimmed to the remaining samples
 	return had - s.stored
 }
 
-// remove is Delete without the update of s.last and s.untrimmed.
+// remove deletes the samples in [from, to], without updating s.last and s.untrimmed.
 func (s Series) remove(from, to int64) {
 	if from > to {
 		return

@@ -9,10 +9,11 @@ import (
 // This file makes the rows of empty buckets, for Query.Empty. Their number does not depend on the samples, so the
 // budget pays for each.
 
-const stepsPerRow = 10 // to make and print the row of an empty bucket
+const stepsPerRow = 10 // budget cost of making and printing an empty bucket's row
 
-// extent returns the times whose buckets get rows. They reach from the first sample in the range to the last. They go
-// on to an end of the range if the series has numbers on both sides of that end. Without any rows, from exceeds to.
+// extent returns the time range whose buckets get rows with EMPTY. It reaches from the first sample in the query's
+// range to the last. It extends to an end of the range if the series has non-NaN samples on both sides of that end.
+// Without any rows, from exceeds to.
 func (r *runner) extent() (from, to int64) {
 	from, to = r.From, r.To
 	if from == 0 || !r.numbersSurround(from-1) {
@@ -29,7 +30,7 @@ func (r *runner) extent() (from, to int64) {
 	return from, to
 }
 
-// numbersSurround reports whether there is a number up to time t, and another one after it.
+// numbersSurround reports whether there are non-NaN samples both at or before time t and after it.
 func (r *runner) numbersSurround(t int64) bool {
 	if _, ok := r.numberAfter(t); !ok {
 		return false
@@ -53,13 +54,13 @@ func (r *runner) fillUpTo(t int64) {
 	}
 }
 
-// gap is the numbers on both sides of empty buckets, as far as the aggregator needs them.
+// gap holds the nearest non-NaN samples on both sides of a run of empty buckets, as far as the aggregator needs them.
 type gap struct {
 	previous, next       Sample
 	hasPrevious, hasNext bool
 }
 
-// gapBetween returns the gap of the times (after, to], which have no number.
+// gapBetween finds the samples around the range (after, to], which must have no samples other than NaN.
 func (r *runner) gapBetween(after, to int64) (g gap) {
 	kind := r.state.Kind
 	if kind == Last || kind == TWA {
@@ -71,8 +72,8 @@ func (r *runner) gapBetween(after, to int64) (g gap) {
 	return g
 }
 
-// emptyValue is the value of the bucket [first, last] in g. Last repeats the number before it, and a TWA lies on the
-// line that crosses it.
+// emptyValue returns the value of the empty bucket [first, last] in g. Last repeats the previous value, and TWA
+// interpolates between the samples on both sides.
 func (r *runner) emptyValue(g gap, first, last int64) float64 {
 	switch kind := r.state.Kind; {
 	case kind == Sum || kind.counts():

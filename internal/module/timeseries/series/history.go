@@ -8,7 +8,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// History is what a rule can know of its source. It is valid until the source changes.
+// History gives a compaction rule access to the past samples of its source, to recompute buckets. It is valid until the
+// source changes.
 //
 // A rule computes a bucket again when one of its samples changes. The bucket may begin before the retention, and its
 // result must still cover all the samples that it ever got. Two things see to that:
@@ -20,11 +21,11 @@ import (
 type History struct {
 	rule   *Rule
 	source Series
-	view   View // with the hidden samples
+	view   View // includes the samples outside the retention
 }
 
-// maxSpared bounds the memory of a long bucket under a short retention. It is more than a day has seconds. Tests lower
-// it.
+// maxSpared is how many samples outside the retention a trim keeps for a rule. It bounds the memory of a long bucket
+// under a short retention, and exceeds the seconds in a day. Tests lower it.
 var maxSpared = 1 << 17
 
 // History returns the history of r, which is a rule of source.
@@ -57,7 +58,7 @@ func (h *History) replay(t, until int64) Rule {
 	again.Open = first
 	if summary, ok := h.summary(); ok && summary.Open == first {
 		again = summary
-		if h.weighted() { // a line cannot go back
+		if h.weighted() { // a TWA can only continue after the summary's last sample
 			first = later(summary.State.kept.Time, 1)
 		}
 	} else if h.weighted() {
@@ -77,7 +78,7 @@ func (h *History) feed(a *Accumulator, from, to int64) {
 	})
 }
 
-// numberBefore returns the last number before time t that a TWA knows of.
+// numberBefore returns the last non-NaN sample before time t. It falls back to the TWA summary of the freed samples.
 func (h *History) numberBefore(t int64) (Sample, bool) {
 	if number, ok := h.view.lastNumber(0, t); ok {
 		return number, true
@@ -86,7 +87,8 @@ func (h *History) numberBefore(t int64) (Sample, bool) {
 	return summary.State.kept, ok && summary.State.kept.Time < t
 }
 
-// numberAfter returns the first number after time t. If there is none, it returns NaN at the time of the newest sample.
+// numberAfter returns the first non-NaN sample after time t. If there is none, it returns NaN at the time of the newest
+// sample.
 func (h *History) numberAfter(t int64) Sample {
 	if number, ok := h.view.firstNumber(t, math.MaxInt64); ok {
 		return number
@@ -94,8 +96,9 @@ func (h *History) numberAfter(t int64) Sample {
 	return Sample{Time: h.source.last.Time, Value: math.NaN()}
 }
 
-// Neighbors returns a time in each other bucket that depends on the samples in [from, to]. Only a TWA has such buckets:
-// those of the nearest numbers on both sides. If only NaN follows, the later one is the open bucket.
+// Neighbors returns a time in each other bucket that depends on the samples in [from, to]. Only a time-weighted average
+// has such buckets: the buckets of the nearest non-NaN samples on both sides. If only NaN follows, the later one is the
+// open bucket.
 func (h *History) Neighbors(from, to int64) (times []int64) {
 	if !h.weighted() {
 		return nil
@@ -119,10 +122,11 @@ func (h *History) Steps(t int64) int {
 	return h.view.Steps(first, last)
 }
 
-// neededFrom is the time of the oldest sample that a trim spares, if samples can change from floor on.
+// neededFrom returns the time of the oldest sample that a trim must keep for the rule, if samples can still change from
+// floor on.
 func (h *History) neededFrom(floor int64) int64 {
 	from, _ := h.rule.Around(floor)
-	if h.weighted() { // it also needs the neighboring bucket, and the number before that
+	if h.weighted() { // a TWA also needs the previous bucket, and the last non-NaN sample before that
 		if previous, ok := h.view.lastNumber(0, floor); ok {
 			from, _ = h.rule.Around(previous.Time)
 		}
@@ -139,7 +143,7 @@ func (h *History) neededFrom(floor int64) int64 {
 // summarize returns the summary that the rule needs once the samples before cut are freed, if it needs one.
 func (h *History) summarize(cut int64) (summary Rule, needed bool) {
 	t := cut
-	if h.weighted() { // later lines start at the last freed number, whatever its bucket
+	if h.weighted() { // a TWA interpolates from the last freed non-NaN sample, whatever its bucket
 		previous, _ := h.numberBefore(cut)
 		t = previous.Time
 	}
@@ -156,8 +160,8 @@ func (h *History) summary() (summary Rule, ok bool) {
 	return all[i], true
 }
 
-// summaries are those of a series, in the order of compareKinds. Each belongs to a kind of rule and not to one rule, so
-// they need no care when rules come and go.
+// summaries holds the partial aggregates of a series' freed samples, sorted by compareKinds. They are keyed by
+// aggregator and buckets, not by rule, so adding or removing a rule does not affect them.
 type summaries struct{ array[Rule] }
 
 func compareKinds(a, b Rule) int {

@@ -38,7 +38,7 @@ func (c *compaction) put(x Sample) {
 	c.accepted = slices.Replace(c.accepted, before(c.accepted, x.Time), upTo(c.accepted, x.Time), x)
 }
 
-// reload keeps only what a file has.
+// reload simulates saving and loading, which keeps only the state that an RDB file has.
 func (c *compaction) reload() {
 	old, r := c.Series, *c.rule()
 	c.Series = At(c.heap, old.Copy(c.heap))
@@ -101,7 +101,7 @@ func TestBucketsOutliveTheRetention(t *testing.T) {
 			c.expect(late, same)
 		}
 		if !spared && c.Stored() > 100+60+2*TrimEvery {
-			t.Fatalf("%v: %d samples in memory", kind, c.Stored())
+			t.Fatalf("%v: %d samples in memory, want at most %d", kind, c.Stored(), 100+60+2*TrimEvery)
 		}
 	}
 }

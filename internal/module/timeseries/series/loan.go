@@ -20,24 +20,27 @@ type loan struct {
 	grant  func(bytes int) bool
 
 	mu     thread.Mutex
-	chunks []Chunk          // nil once the loan has ended
-	copies map[int64][]byte // of the freed chunks, by their first times; nil where the memory was refused
+	chunks []Chunk // nil once the loan has ended
+	// copies holds the chunks that the series has freed, by Chunk.First. An entry is nil if grant refused the memory.
+	copies map[int64][]byte
 }
 
-// register leads from a series to its loans, because memory outside the Go heap cannot point to them.
+// register maps each series to the loans of its detached views, because memory outside the Go heap cannot point to
+// them.
 //
-// The numbers need not be unique. If two series come to share one, each finds that the other's loans lack its chunks.
+// The keys (root.lender) need not be unique. If two series come to share one, each finds that the other's loans lack
+// its chunks.
 var register struct {
 	sync.Mutex
-	loans map[uint32][]*loan // by root.lender; a list never changes
+	loans map[uint32][]*loan // keyed by root.lender; the slices are copy-on-write
 	last  uint32
 }
 
 // Detach makes v, a view of s, independent of s. From then on it shows the same samples without any lock, whatever
 // happens to s, until its Release. v may be in the middle of a scan. Detach copies v.DetachedSize bytes.
 //
-// grant is asked for the memory of each chunk that has to be copied later, by whoever changes s. If it refuses, v
-// lacks that chunk's samples.
+// Before a writer frees a chunk that v shares, it copies the chunk, and calls grant for the memory. If grant refuses, v
+// loses that chunk's samples.
 func (s Series) Detach(v *View, grant func(bytes int) bool) {
 	v.tail = slices.Clone(v.tail)
 	if len(v.chunks) == 0 {
@@ -87,7 +90,8 @@ func (v *View) Release() {
 	}
 }
 
-// loans returns the loans of s. Once they have all ended, it costs nothing again.
+// loans returns the chunk sets that detached views share with s. If there are none, it clears s.lender, so that later
+// calls skip the lock.
 func (s Series) loans() []*loan {
 	if s.lender == 0 {
 		return nil
@@ -101,7 +105,7 @@ func (s Series) loans() []*loan {
 	return loans
 }
 
-// recall has the loans of s copy the chunks that s is about to free.
+// recall gives each detached view of s its own copy of the chunks that s is about to free.
 func (s Series) recall(chunks []Chunk) {
 	for _, l := range s.loans() {
 		for _, c := range chunks {

@@ -41,7 +41,7 @@ func TestLoansOutlastReusedBlocks(t *testing.T) {
 		views[i].Release()
 	}
 	if s.loans() != nil || s.lender != 0 || register.loans != nil {
-		t.Error("something is left of the loans")
+		t.Error("loans are still registered after all views were released")
 	}
 }
 
@@ -52,6 +52,6 @@ func TestRefusedChunkIsLeftOut(t *testing.T) {
 	defer v.Release()
 	s.Put(Sample{Time: 0, Value: 9}, KeepLast)
 	if got := v.Append(nil, 0, math.MaxInt); !slices.Equal(got, samples[v.Chunk(0).Len():]) {
-		t.Errorf("%d of %d samples are left", len(got), len(samples))
+		t.Errorf("the view has %d of %d samples, want all but the first chunk", len(got), len(samples))
 	}
 }

@@ -163,8 +163,8 @@ func modelRows(q Query, kind Aggregator, samples []Sample) (rows []Sample) {
 // population makes values of one sort.
 type population struct {
 	name  string
-	value func(n float64) float64 // of an integer from -3 to 3
-	noise float64                 // the absolute error that twice the precision allows a sum
+	value func(n float64) float64 // maps an integer from -3 to 3 to a sample value
+	noise float64                 // absolute error allowed in a compensated sum
 }
 
 var populations = []population{

@@ -11,11 +11,11 @@ import (
 type Query struct {
 	From, To int64 // both included
 	Reverse  bool  // the same rows, but the newest comes first
-	Count    int   // the most rows; at least 1
+	Count    int   // maximum number of rows; at least 1
 	Filter
 
 	Buckets Buckets
-	Offset  int64 // from the start of a bucket to the time of its row
+	Offset  int64 // milliseconds from a bucket's start to the timestamp of its row
 	Empty   bool  // empty buckets between samples get rows too
 	// Occupied gives a row to each bucket that has a sample, even if none of its samples counts for the aggregator.
 	Occupied bool
@@ -56,7 +56,7 @@ func (f *Filter) narrow(from, to int64) (int64, int64) {
 
 const (
 	drainRows      = 1024 // the size of a batch for Query.Drain
-	stepsPerBucket = 3    // to end a bucket and begin the next
+	stepsPerBucket = 3    // budget cost of ending a bucket and beginning the next
 )
 
 // LooksBeyondRange reports whether samples before From or after To can change the rows of an aggregator. With
@@ -92,9 +92,9 @@ type runner struct {
 	rows []Sample
 	left int // rows that may still be added
 
-	state       Accumulator // of the current bucket
+	state       Accumulator // aggregate of the current bucket
 	started     bool        // there is a current bucket
-	first, last int64       // its times
+	first, last int64       // first and last millisecond of the current bucket
 	done        int64       // the buckets up to this time have their rows
 	pending     []Sample    // rows that have yet to be reversed
 	neighbors   neighbors

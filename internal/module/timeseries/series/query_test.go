@@ -108,7 +108,7 @@ func TestGapsAreSearchedOnce(t *testing.T) {
 			return true
 		}
 		if rows := q.Run(nil, new(s.View()), TWA); len(rows) != n+2 || steps > 10*n {
-			t.Errorf("reverse %v: %d rows in %d steps", reverse, len(rows), steps)
+			t.Errorf("reverse %v: %d rows in %d steps, want %d in at most %d", reverse, len(rows), steps, n+2, 10*n)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func TestExtremeTimes(t *testing.T) {
 		for _, reverse := range []bool{false, true} {
 			q := Query{To: math.MaxInt64, Reverse: reverse, Count: 2, Buckets: Buckets{Duration: duration}, Empty: true}
 			if rows := q.Run(nil, &v, TWA); len(rows) != 2 || rows[0].Value != 1 || rows[1].Value != 1 {
-				t.Errorf("%+v: %v", q, rows)
+				t.Errorf("%+v: got %v, want two rows with the value 1", q, rows)
 			}
 		}
 	}
@@ -181,7 +181,8 @@ func TestPoliciesWithNaN(t *testing.T) {
 	} {
 		got, ok := c.policy.resolve(c.old, c.v)
 		if math.Float64bits(got) != math.Float64bits(c.want) || ok == c.refused {
-			t.Errorf("policy %d, %v and then %v: got %v, %v", c.policy, c.old, c.v, got, ok)
+			t.Errorf("policy %d: resolve(%v, %v) = %v, %v; want %v, %v",
+				c.policy, c.old, c.v, got, ok, c.want, !c.refused)
 		}
 	}
 }

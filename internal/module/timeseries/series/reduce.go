@@ -13,12 +13,12 @@ import (
 type Reduction struct {
 	kind     Aggregator
 	budget   *budget.Budget
-	partials []partial     // in the order in which their times turned up
-	totals   []total       // for each partial
-	spreads  []spread      // likewise
-	places   map[int64]int // the index of each time; filled only when a time has to be looked up
-	latest   int64         // of the times
-	next     int           // the index after that of the last sample
+	partials []partial     // one per timestamp, in order of first appearance
+	totals   []total       // parallel to partials, for Sum and Avg
+	spreads  []spread      // parallel to partials, for variances and deviations
+	places   map[int64]int // timestamp → index in partials; filled lazily
+	latest   int64         // the greatest timestamp so far
+	next     int           // index in partials at which the next sample is expected
 }
 
 // partial is the aggregate of one time so far. Each series passes over all partials, so their size decides the speed.
@@ -40,7 +40,7 @@ func NewReduction(kind Aggregator, b *budget.Budget) *Reduction {
 // Release returns the memory to the budget. It ends the use of r.
 func (r *Reduction) Release() { r.budget.Release(bytesPerTime * len(r.partials)) }
 
-// Add takes the samples of one series, or the next of them. It stops when the budget is spent.
+// Add aggregates a batch of samples from one series. It stops when the budget is spent.
 func (r *Reduction) Add(samples []Sample) {
 	at, kind := r.next, r.kind
 	if len(samples) > 0 && len(r.partials) > 0 && samples[0].Time == r.partials[0].time { // the next series begins

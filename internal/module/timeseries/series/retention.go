@@ -9,8 +9,8 @@ package series
 // When samples are freed depends only on the samples, the rules and the count of untrimmed samples,
 // not on the layout of the chunks. Files carry that count, so all copies of a series agree.
 
-// TrimEvery is how many samples are appended between two trims. It is also how many it takes,
-// at least, before a mistake becomes final.
+// TrimEvery is how many samples are appended between two retention trims. So a wrong timestamp or retention can be
+// undone for at least that many appends.
 const TrimEvery = 512
 
 // Floor is the earliest time within the retention.
@@ -39,7 +39,8 @@ func (s Series) trimIfDue() {
 		return
 	}
 	if s.untrimmed == TrimEvery {
-		// Count from the oldest of these samples, for the later ones may have wrong times.
+		// Measure the retention from the oldest sample since the last trim, because later ones may have wrong
+		// timestamps.
 		v := s.View()
 		floor := v.timeOfNewest(TrimEvery) - s.options.Retention
 		trimBefore(floor, s)

@@ -39,7 +39,8 @@ func (r *Rule) Latest() (s Sample, ok bool) {
 	return Sample{Time: r.Open, Value: r.State.value()}, true
 }
 
-// closedBy is Latest for a bucket that the sample next follows.
+// closedBy returns the final value of the open bucket, given next, the first sample after it. ok is false if the bucket
+// is empty.
 func (r *Rule) closedBy(next Sample) (s Sample, ok bool) {
 	s, ok = r.Latest()
 	if ok && r.State.Kind == TWA && !math.IsNaN(next.Value) {
@@ -63,8 +64,8 @@ func (r *Rule) Feed(s Sample) (closed Sample, ok bool) {
 	return closed, ok
 }
 
-// AwaitsNumber reports whether the next number will change a closed bucket. That is a TWA which only NaN has followed,
-// so that its last line has no end yet.
+// AwaitsNumber reports whether the next non-NaN sample will change a closed bucket. That happens to a time-weighted
+// average if only NaN has followed the bucket, so that there was no value to interpolate towards.
 func (r *Rule) AwaitsNumber() bool { return r.State.preceded && r.State.n == 0 }
 
 // Link is a rule with the key of its destination.

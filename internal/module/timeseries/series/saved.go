@@ -19,12 +19,12 @@ type Saved struct {
 	N        int64 // the samples that counted; where a file does not have their number, 1 stands for any
 	X, Y     float64
 	Mean     bool   // Avg: the sum has overflowed, and X is the mean
-	Preceded bool   // TWA: there is a number before the bucket
-	Previous Sample // TWA: the last number, or the one before the bucket while N is 0
+	Preceded bool   // TWA: a non-NaN sample precedes the bucket
+	Previous Sample // TWA: the last non-NaN sample, which precedes the bucket while N is 0
 	From     int64  // TWA: the time at which the area begins
 }
 
-// Saved returns a in the form of files.
+// Saved converts a to the form that RDB files store.
 func (a *Accumulator) Saved() Saved {
 	s := Saved{N: a.n, X: a.total.value()}
 	switch a.Kind {
@@ -91,8 +91,9 @@ func (s Saved) accumulator(kind Aggregator) Accumulator {
 // Resume gives r its open bucket as it was saved.
 func (r *Rule) Resume(saved Saved) { r.State = saved.accumulator(r.State.Kind) }
 
-// Refine follows Resume, once the source has all its samples and its options. It passes over the open bucket a few
-// times. The rule then goes on exactly as the one that was saved, unless samples of that bucket had been freed.
+// Refine recomputes the precise state of a loaded rule from the samples of its open bucket, in a few scans. Call it
+// after Resume, once the source has all its samples and its options. The rule then continues exactly like the one that
+// was saved, unless samples of that bucket had been freed.
 func (h *History) Refine(saved Saved) {
 	r, s := h.rule, h.source
 	inUse := saved.N > 0 && s.stored > 0 && r.Holds(s.last.Time)
@@ -118,7 +119,8 @@ func (h *History) rebuild(saved Saved) bool {
 	return false
 }
 
-// rebuildFrom is rebuild with the samples from a time on.
+// rebuildFrom aggregates the samples from a time on. If the result agrees with saved, it becomes the rule's state, and
+// rebuildFrom returns true.
 func (h *History) rebuildFrom(saved Saved, from int64) bool {
 	a := Accumulator{Kind: h.rule.State.Kind}
 	if saved.Preceded {
@@ -139,7 +141,7 @@ func (h *History) rebuildFrom(saved Saved, from int64) bool {
 	return true
 }
 
-// eachNumberBackwards yields the numbers of the open bucket, newest first.
+// eachNumberBackwards yields the non-NaN samples of the open bucket, newest first.
 func (h *History) eachNumberBackwards(yield func(x Sample)) {
 	h.view.Scan(h.rule.Open, math.MaxInt64, true, func(run []Sample) bool {
 		for _, x := range run {
@@ -151,7 +153,8 @@ func (h *History) eachNumberBackwards(yield func(x Sample)) {
 	})
 }
 
-// startOfNewest is the time at which the newest n numbers begin, or else the start of the bucket.
+// startOfNewest returns the time of the nth newest non-NaN sample in the open bucket, or the bucket's start if it has
+// fewer.
 func (h *History) startOfNewest(n int64) int64 {
 	start := h.rule.Open
 	h.eachNumberBackwards(func(x Sample) {
@@ -176,7 +179,8 @@ func (h *History) startOfSum(sum float64) int64 {
 	return start
 }
 
-// freedPart returns what the saved bucket has beyond the stored samples. ok is false if that is nothing.
+// freedPart returns the contribution of already freed samples to the saved bucket, by subtracting the stored samples.
+// ok is false if there is none.
 func (h *History) freedPart(saved Saved) (freed Saved, ok bool) {
 	if h.rule.Open >= h.source.Floor() || h.view.oldest() < h.rule.Open {
 		return freed, false
@@ -203,7 +207,7 @@ func (h *History) freedPart(saved Saved) (freed Saved, ok bool) {
 	case Sum:
 		freed.X -= stored.X
 		return freed, true
-	case TWA: // the freed part reaches up to the first stored number
+	case TWA: // the freed part reaches up to the first stored non-NaN sample
 		freed.N, freed.X = max(1, saved.N-stored.N+1), saved.X-stored.X
 		freed.Previous = h.numberAfter(h.rule.Open - 1)
 		return freed, saved.From < stored.From

@@ -36,7 +36,7 @@ type Options struct {
 // lines.
 type root struct {
 	options   Options
-	last      Sample // zero without samples
+	last      Sample // the newest sample; zero if there is none
 	stored    int
 	untrimmed int // see Series.Untrimmed
 	tail      array[Sample]
@@ -44,19 +44,19 @@ type root struct {
 
 	chunks       array[Chunk]
 	labels       array[byte]
-	source       array[byte] // a key after its length; empty if no rule writes to the series
-	destinations array[byte] // such a key for each rule
-	summaries    summaries   // of freed samples; see History
-	chunkBytes   int         // in the blocks of all chunks
-	frozen       bool        // the heap's Saving has a Snapshot
-	lender       uint32      // its number in the register of loans, or 0
+	source       array[byte] // length-prefixed source key; empty if no rule writes to the series
+	destinations array[byte] // length-prefixed destination key of each rule
+	summaries    summaries   // partial aggregates of freed samples; see History
+	chunkBytes   int         // total size of the chunks' blocks
+	frozen       bool        // a Snapshot is in progress; Heap.Saving returns it
+	lender       uint32      // key of the series' detached views in register.loans, or 0
 }
 
 // Series is a handle of a time series. It is not safe for concurrent use.
 type Series struct {
 	*root
 	heap *offheap.Heap
-	Ref  offheap.Ref // of the root
+	Ref  offheap.Ref // the root block
 }
 
 // New returns an empty series, which its owner frees with FreeSome. It copies labels.
@@ -102,7 +102,7 @@ func (s Series) View() View {
 	}
 }
 
-// Stored is the number of samples in memory, hidden ones included.
+// Stored is the number of samples in memory, including those outside the retention that are not freed yet.
 func (s Series) Stored() int { return s.stored }
 
 // Snapshot is the samples of a series at one moment. It shares the chunks with the series, and has its own copy of the

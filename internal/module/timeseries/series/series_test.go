@@ -12,10 +12,10 @@ import (
 	"sigrun/internal/testkit/heaptest"
 )
 
-// modeled is a series beside a slice that must hold the same.
+// modeled pairs a series with a slice of the samples that it should hold.
 type modeled struct {
 	Series
-	want      []Sample // hidden ones included
+	want      []Sample // including the samples outside the retention
 	untrimmed int
 }
 
@@ -111,7 +111,7 @@ func FuzzSeries(f *testing.F) {
 			detached.Release()
 			m.Series = copied
 			if int64(m.Size()) != h.Used() {
-				t.Fatalf("size %d in a heap of %d", m.Size(), h.Used())
+				t.Fatalf("Size = %d, want the heap's %d bytes", m.Size(), h.Used())
 			}
 		}
 		m.FreeSome(math.MaxInt)
@@ -125,7 +125,7 @@ func TestRetentionFreesMemory(t *testing.T) {
 		s.Put(Sample{Time: i}, Block)
 	}
 	if s.Stored() > 1000+2*TrimEvery {
-		t.Errorf("%d samples in memory", s.Stored())
+		t.Errorf("%d samples in memory, want at most %d", s.Stored(), 1000+2*TrimEvery)
 	}
 }
 
@@ -135,7 +135,7 @@ func TestEmptyBucketsAreLimited(t *testing.T) {
 		q := Query{To: math.MaxInt64, Count: count, Buckets: Buckets{Duration: 1}, Empty: true}
 		q.Budget = budget.Steps(100 * stepsPerRow)
 		if rows := q.Run(nil, &v, Sum); q.Budget.Spent() == fits || len(rows) == count != fits {
-			t.Errorf("COUNT %d: %d rows, %v", count, len(rows), q.Budget.Err())
+			t.Errorf("COUNT %d: %d rows, %v; want within budget = %v", count, len(rows), q.Budget.Err(), fits)
 		}
 	}
 }

@@ -19,11 +19,12 @@ func (e *extremes) add(v float64, isFirst bool) {
 
 // total is a sum that survives cancellation and overflow.
 type total struct {
-	sum    compensated // times scale
+	sum    compensated // the sum, multiplied by scale()
 	shrunk bool
 }
 
-// shrunkScale leaves room for any sum or area. It is a power of two, so it changes no digit.
+// shrunkScale is the factor by which a total is scaled down so that no sum or area overflows. It is a power of two, so
+// scaling loses no precision.
 const shrunkScale = 0x1p-200
 
 func (t *total) scale() float64 {
@@ -76,8 +77,8 @@ func (t *total) value() float64 { return t.over(1) }
 // from the first value, so a large mean cannot swamp a small variance. Unlike Welford's, it does not divide.
 type spread struct {
 	origin       float64
-	scale        float64     // of the distances, so that their squares stay in range; 0 before the first value
-	sum, squares compensated // of the distances
+	scale        float64     // factor that keeps the squared distances in range; 0 before the first value
+	sum, squares compensated // sums of the scaled distances from origin, and of their squares
 }
 
 const (

@@ -7,12 +7,12 @@ import "math"
 // trapezoidal rule gives that area exactly.
 //
 // The lines continue to the samples on both sides of a bucket, so the area reaches the bucket's edges. On a side
-// without such a sample, it ends at the bucket's outermost sample. The lines pass over NaN.
+// without such a sample, it ends at the bucket's outermost sample. NaN samples are skipped.
 
 // maxHeight is the largest value whose area cannot overflow, however wide it is.
 const maxHeight = 0x1p800
 
-// makeRoom shrinks t if an area under the value v could overflow.
+// makeRoom scales t down if an area under the value v could overflow.
 func (t *total) makeRoom(v float64) {
 	if math.Abs(v) > maxHeight {
 		t.shrink()
@@ -35,7 +35,8 @@ func (t *total) addTrapezoid(left, right compensated, width int64) {
 	t.sum = t.sum.plus(left.plus(right).times(float64(width) / 2))
 }
 
-// averageOfLine is the TWA of the times from one to another, which both lie between p and q.
+// averageOfLine returns the time-weighted average over [from, to] of the straight line from p to q. Both times lie
+// between the two samples.
 func averageOfLine(p, q Sample, from, to int64) float64 {
 	var t total
 	left, right := t.heightAt(from, p, q), t.heightAt(to, p, q)
@@ -43,7 +44,7 @@ func averageOfLine(p, q Sample, from, to int64) float64 {
 	return t.over(2)
 }
 
-// setSampleBefore tells a TWA of the number before its bucket, which starts at edge.
+// setSampleBefore records s as the last non-NaN sample before a TWA bucket that starts at edge.
 func (a *Accumulator) setSampleBefore(s Sample, edge int64) {
 	a.kept = s
 	a.from = edge
@@ -82,7 +83,8 @@ func (a *Accumulator) beginArea(s Sample) {
 	a.kept = s
 }
 
-// averageBefore is the TWA of a bucket that ends at edge, and that the number next follows. n must not be 0.
+// averageBefore returns the time-weighted average of a non-empty bucket that ends at edge. next is the first non-NaN
+// sample after the bucket.
 func (a Accumulator) averageBefore(next Sample, edge int64) float64 {
 	atEdge := a.total.heightAt(edge, a.kept, next)
 	a.total.addTrapezoid(a.total.heightOf(a.kept), atEdge, edge-a.kept.Time)

@@ -44,15 +44,15 @@ type View struct {
 	tail   []Sample
 	floor  int64 // earlier samples are hidden
 	stored int   // samples, hidden ones included
-	loan   *loan // of the chunks, if the view is detached
+	loan   *loan // the chunks shared with the series, if the view is detached
 
-	// Those of the running query.
+	// Query.Run sets these for the running query.
 	pacer  Pacer
 	filter *Filter
 }
 
-// Pacer hears of the work of a long query, in the steps of a budget. It may pause the query, after it has detached
-// the view that is being read. It returns false once the query has to end.
+// Pacer is called during a long query with the work done, in budget steps. It may pause the query, after it has
+// detached the view that is being read. It returns false once the query has to end.
 type Pacer func(steps int) (more bool)
 
 // Spend calls p, unless it is nil.
@@ -204,7 +204,7 @@ func (v *View) Steps(from, to int64) int {
 // NumChunks is the number of chunks. The newest samples, which are not compressed yet, count as one.
 func (v *View) NumChunks() int { return max(1, len(v.chunks)+min(1, len(v.tail))) }
 
-// Chunk describes chunk i. That of an empty series has the times -1.
+// Chunk describes chunk i. For an empty series, First and Last are -1.
 func (v *View) Chunk(i int) Chunk {
 	switch {
 	case i < len(v.chunks):

@@ -80,7 +80,8 @@ func (in instance) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, op
 	case exists && reachesDestination(s.Series, t, 0):
 		again, err = lockDestinations(c, s)
 	case err == errNoKey:
-		policy, _ = parseCompactionPolicy(in.config.String(settingCompactionPolicy)) // the setting has checked it
+		// validated when the setting was set
+		policy, _ = parseCompactionPolicy(in.config.String(settingCompactionPolicy))
 		again, err = lockPolicy(c, k.B, policy)
 	}
 	if again && err == nil {
@@ -89,7 +90,7 @@ func (in instance) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, op
 	if err != nil {
 		return s, false, err
 	}
-	if exists { // it keeps its definition
+	if exists { // an existing series keeps its options, so only check the syntax
 		a := c.Args(options)
 		checkOptions(c, &a, options, seriesOptions)
 		return s, false, a.Err()
@@ -153,7 +154,7 @@ func (in instance) runMAdd(c *command.Ctx) error {
 		}
 	}
 
-	const usualSamples = 16 // so many need no allocation
+	const usualSamples = 16 // up to this many samples need no heap allocation
 	done := make([]addition, 0, usualSamples)
 	verbatim := true
 	late := backfill{c: c}
@@ -178,7 +179,7 @@ func (in instance) runMAdd(c *command.Ctx) error {
 	return nil
 }
 
-// anyReachesDestination is reachesDestination for the samples of TS.MADD.
+// anyReachesDestination reports whether any sample of TS.MADD may change the destination of a compaction rule.
 func anyReachesDestination(c *command.Ctx) bool {
 	var pending int64
 	for i, k := range c.Keys {

@@ -29,11 +29,13 @@ func timeOrNow(c *command.Ctx, b []byte) (int64, error) {
 // addition is one sample on its way into a series, and what became of it.
 type addition struct {
 	series.Sample
-	args          [][]byte      // they begin with its key, time and value
-	policy        series.Policy // for a duplicate; 0 for that of the series
-	outcome       series.Outcome
-	nearDuplicate bool // it is within the IGNORE limits of the newest sample, so the policy LAST drops it
-	inserted      bool // it was late, and its time had no sample
+	args    [][]byte      // the command's arguments, from this sample's key on
+	policy  series.Policy // duplicate policy; 0 selects the series' policy
+	outcome series.Outcome
+	// nearDuplicate is set if the sample is within the IGNORE limits of the newest one, so that the policy LAST drops
+	// it.
+	nearDuplicate bool
+	inserted      bool // the sample was out of order, and its timestamp was new
 }
 
 // The positions in addition.args.
@@ -45,7 +47,7 @@ const (
 
 func (a *addition) parse(c *command.Ctx, args [][]byte) (err error) {
 	a.args = args
-	a.outcome = series.Refused // until it is added
+	a.outcome = series.Refused // overwritten once the sample is stored
 
 	var ok bool
 	if a.Value, ok = parseValue(args[valueArg], c.Origin == command.FromReplay); !ok {

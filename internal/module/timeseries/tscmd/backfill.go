@@ -60,7 +60,8 @@ func (b *backfill) insert(m *keyspace.Mutable, s keyedSeries, a *addition) bool 
 	return true
 }
 
-// beforeAdd ends the gaps that matter to a sample that is about to go into s in the usual way.
+// beforeAdd is called before a sample is added to s without the backfill shortcut. It runs the postponed recomputations
+// that the sample depends on.
 func (b *backfill) beforeAdd(s keyedSeries) {
 	if len(b.gaps) == 0 {
 		return
@@ -73,11 +74,13 @@ func (b *backfill) beforeAdd(s keyedSeries) {
 	}
 }
 
-// afterAdd follows a sample that went into s in the usual way, and may begin a gap with it.
+// afterAdd is called after a sample was added to s without the backfill shortcut. An out-of-order sample may start a
+// new gap.
 func (b *backfill) afterAdd(s keyedSeries, a *addition) {
 	switch {
 	case a.outcome.Changed() && !a.storedUnderAnyPolicy():
-		// Replicas get another command from here on. Their work must not exceed what was charged.
+		// This sample splits the TS.MADD that replicas get. End the gaps here too, so that their work does not exceed
+		// what was charged.
 		b.finish()
 	case a.inserted && b.mayPostpone(s, a.Time):
 		if b.byRef == nil {
@@ -89,8 +92,8 @@ func (b *backfill) afterAdd(s keyedSeries, a *addition) {
 	}
 }
 
-// mayPostpone reports whether only the last result of each rule of s at time t matters. In a
-// chain, the results in between can leave a trace.
+// mayPostpone reports whether the rules of s may defer recomputing the buckets of time t. They may not if s is part of
+// a chain of rules, where intermediate results can have lasting effects.
 func (b *backfill) mayPostpone(s keyedSeries, t int64) bool {
 	if _, isDestination := s.Source(); isDestination || len(s.Rules()) == 0 {
 		return false

@@ -22,7 +22,7 @@ func TestBackfill(t *testing.T) {
 		}
 		c.MustDo(args...)
 	}
-	moduletest.Converse(t, c, "TS.ADD a 86400000 1") // closes the bucket; that of b stays open
+	moduletest.Converse(t, c, "TS.ADD a 86400000 1") // closes a's bucket; b's stays open
 	args := []string{"TS.MADD"}
 	for second := range 1799 {
 		time := strconv.Itoa(1000 * second)

@@ -62,7 +62,8 @@ func (cs cascade) charge(s keyedSeries, t int64) bool {
 	return true
 }
 
-// chargeBucket is charge for the bucket of time t under one rule.
+// chargeBucket charges the budget for recomputing rule r's bucket at time t, and for the rules of its destination. It
+// reports whether the budget allows that.
 func (cs cascade) chargeBucket(s keyedSeries, r *series.Rule, key []byte, t int64) bool {
 	if !cs.c.Budget().Work(stepsPerRule + r.History(s.Series).Steps(t)) {
 		return false

@@ -79,7 +79,7 @@ func writePartEntry(w *resp.Writer, key string, labels series.Labels, t *table, 
 	}
 }
 
-// remoteSeries is an entry of a part.
+// remoteSeries is one series in a primary's partial reply to a cluster-wide query.
 type remoteSeries struct {
 	entry  client.Reply
 	labels series.Labels

@@ -2,7 +2,7 @@ package tscmd
 
 import "testing"
 
-// SetSliceSteps changes the length of slices until the test ends.
+// SetSliceSteps sets how much work a query does between two pauses, until the test ends.
 func SetSliceSteps(t *testing.T, steps int) {
 	usual := sliceSteps
 	t.Cleanup(func() { sliceSteps = usual })

@@ -112,7 +112,7 @@ const (
 
 func stepsToMatch(labels series.Labels) int { return stepsPerMatcher + len(labels)/labelBytesPerStep }
 
-// steps is the most work of matches.
+// steps returns the maximum budget cost of matching f against labels.
 func (f *filter) steps(labels series.Labels) int { return len(f.matchers) * stepsToMatch(labels) }
 
 // matches returns false once the budget is spent.

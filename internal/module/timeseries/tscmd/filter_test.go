@@ -14,7 +14,7 @@ func FuzzFilter(f *testing.F) {
 			parsed, _ := parseFilter([][]byte{[]byte("l=v"), word})
 			for _, m := range parsed.matchers {
 				if len(m.name) == 0 || !slices.IsSortedFunc(m.values, bytes.Compare) {
-					t.Errorf("%q is read as %+v", word, m)
+					t.Errorf("%q is parsed as %+v, want a name and sorted values", word, m)
 				}
 			}
 		}

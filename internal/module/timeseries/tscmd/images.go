@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// state is a series at the instant of a query: the series itself, or its image if it has changed since.
+// state is a series as it was when a query began: the series itself, or its before-image if it has changed since.
 type state interface {
 	Labels() series.Labels
 	Last() (series.Sample, bool)
@@ -24,18 +24,18 @@ type state interface {
 // needs says which parts of which series a query reads.
 type needs struct {
 	filter   *filter
-	samples  bool // those in [from, to]
+	samples  bool // the query reads the samples in [from, to]
 	from, to int64
-	links    bool // the source and the rules, also of the series that do not match
+	links    bool // the query reads sources and rules, even of series that do not match
 }
 
-// image is a before-image: a copy of those parts, made before the series changed.
+// image is a before-image: a copy of the parts of a series that a query reads, made before the series changed.
 type image struct {
 	key        string
 	labels     series.Labels
 	last       series.Sample
 	hasSamples bool
-	view       series.View // detached
+	view       series.View // detached, so later writes do not affect it
 	source     []byte
 	hasSource  bool
 	links      []series.Link
@@ -68,8 +68,8 @@ type images struct {
 	memory sharedBudget
 
 	mu       thread.Mutex
-	changed  map[string]*image // by key; nil if the query needs nothing of what the key had
-	matching []*image          // those that the filter selects
+	changed  map[string]*image // changed key → image, or nil if the query needs none
+	matching []*image          // the images that the filter selects
 	closed   bool
 }
 

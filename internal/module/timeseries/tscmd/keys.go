@@ -34,7 +34,7 @@ func read(c *command.Ctx, k keyspace.Key) (keyedSeries, error) {
 	}
 }
 
-// mutate is read for a series that may change. It opens the key into m.
+// mutate opens an existing series for writing, through m.
 func mutate(c *command.Ctx, m *keyspace.Mutable, k keyspace.Key) (keyedSeries, error) {
 	switch {
 	case !m.Open(c.Tx, k):

@@ -44,7 +44,7 @@ func runQueryIndex(c *command.Ctx) error {
 // labelQuery is a TS.QUERYLABELS.
 type labelQuery struct {
 	filter filter
-	values bool // it asks for the values of label, and not for the names of all labels
+	values bool // list the values of label, instead of all label names
 	label  []byte
 }
 
@@ -101,7 +101,7 @@ func (q *labelQuery) collect(r *reader) (map[string]bool, error) {
 	const overhead = 64 // bytes for a text in the map and in the sorted list
 	texts := map[string]bool{}
 	add := func(text []byte) {
-		size := overhead + 2*len(text) // the reply has it once more
+		size := overhead + 2*len(text) // one copy in the map, and one in the reply
 		if !texts[string(text)] && r.c.Budget().Take(size) {
 			texts[string(text)] = true
 		}

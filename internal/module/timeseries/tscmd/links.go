@@ -34,7 +34,7 @@ func follow(c *command.Ctx, s keyedSeries, key []byte) (other keyedSeries, ok bo
 		return other, false
 	}
 	if c.Tx.Expiry().Hides(o) {
-		if !c.Spec.Is(command.Write) || !c.Tx.Exists(k) { // Exists deletes it
+		if !c.Spec.Is(command.Write) || !c.Tx.Exists(k) { // Exists deletes the expired key
 			return other, false
 		}
 	}

@@ -26,8 +26,8 @@ const maxFollowed = maxChain + 1
 // a hash slot, and so within a partition.
 func holdsLinkedKeys(c *command.Ctx) bool { return c.Settings.Cluster != nil || c.Tx.Locks.All() }
 
-// lock locks the missing partitions, and reports whether there were any. Earlier lookups are then no longer valid. The
-// error is that of command.Ctx.Relock, here and below.
+// lock locks the missing partitions, and reports whether there were any. Earlier lookups are then no longer valid. It
+// returns the error of command.Ctx.Relock.
 func (m missingKeys) lock(c *command.Ctx) (again bool, err error) {
 	if len(m) == 0 {
 		return false, nil
@@ -35,7 +35,7 @@ func (m missingKeys) lock(c *command.Ctx) (again bool, err error) {
 	return true, c.Relock(m)
 }
 
-// with adds key if it is missing. Otherwise it returns the key's series, if there is one.
+// with adds key to m if its partition is not locked. Otherwise it returns the key's series, if there is one.
 func (m missingKeys) with(c *command.Ctx, key []byte) (_ missingKeys, s keyedSeries, ok bool) {
 	k := keyspace.KeyOf(key)
 	if !c.Tx.Locks.HoldsAll([]keyspace.Key{k}) {
@@ -45,7 +45,8 @@ func (m missingKeys) with(c *command.Ctx, key []byte) (_ missingKeys, s keyedSer
 	return m, s, ok
 }
 
-// withDestinations adds what is missing of the destinations of s, and of theirs, up to depth rules away.
+// withDestinations follows the rules of s up to depth levels down, and adds each destination whose partition is not
+// locked.
 func (m missingKeys) withDestinations(c *command.Ctx, s keyedSeries, depth int) missingKeys {
 	for _, key := range s.EachRule {
 		more, d, ok := m.with(c, key)
@@ -57,7 +58,7 @@ func (m missingKeys) withDestinations(c *command.Ctx, s keyedSeries, depth int) 
 	return m
 }
 
-// withSources adds what is missing of the source of s, and of its sources.
+// withSources follows the chain of sources up from s, and adds the first one whose partition is not locked.
 func (m missingKeys) withSources(c *command.Ctx, s keyedSeries) missingKeys {
 	for range maxFollowed {
 		key, ok := s.Source()
@@ -107,7 +108,8 @@ func lockIfLinked(c *command.Ctx) (linked bool, err error) {
 	}
 }
 
-// lockDestinations is one round of locking for a sample that leaves the open buckets of s. See missingKeys.lock.
+// lockDestinations locks the partitions of the rule destinations reachable from s. If again is true, the locks were
+// released meanwhile, and the caller must start over.
 func lockDestinations(c *command.Ctx, s keyedSeries) (again bool, err error) {
 	if holdsLinkedKeys(c) {
 		return false, nil
@@ -116,7 +118,8 @@ func lockDestinations(c *command.Ctx, s keyedSeries) (again bool, err error) {
 	return missing.withDestinations(c, s, maxFollowed).lock(c)
 }
 
-// lockPolicy is one round of locking for a new series, to which the compaction policy will add destinations.
+// lockPolicy locks the partitions of the destinations that the compaction policy will create for a new series. If again
+// is true, the locks were released meanwhile, and the caller must start over.
 func lockPolicy(c *command.Ctx, key []byte, rules []policyRule) (again bool, err error) {
 	if holdsLinkedKeys(c) {
 		return false, nil

@@ -51,7 +51,7 @@ func TestRulesLockOnlyTheirOwnPartitions(t *testing.T) {
 		clear(changed)
 		prepare(t, r, line)
 		if !changed["b"] || !changed["d"] {
-			t.Errorf("%s has changed only %v", line, changed)
+			t.Errorf("%s changed %v, want b and d among them", line, changed)
 		}
 	}
 	prepare(t, r, "TS.ADD new 1 1; TS.GET new_MAX_10")
@@ -164,7 +164,8 @@ func expectEqualEntries(t *testing.T, r *cmdtest.Rig, query string) {
 		entries := r.Ask(t, strings.Fields(query)...).Elems
 		for _, entry := range entries {
 			if testkit.Show(entry.Elems[2]) != testkit.Show(entries[0].Elems[2]) {
-				t.Errorf("%s: %s beside %s", query, testkit.Show(entry), testkit.Show(entries[0]))
+				t.Errorf("%s: got %s and %s, want equal samples",
+					query, testkit.Show(entry), testkit.Show(entries[0]))
 				return
 			}
 		}

@@ -29,7 +29,7 @@ func (m *maker) maybe(format string, args ...any) string {
 
 func (m *maker) past() int { return firstTime + m.IntN(m.now-firstTime+1) }
 
-// time mostly advances now.
+// time returns a timestamp for a new sample. Most calls advance m.now.
 func (m *maker) time() int {
 	if m.IntN(5) == 0 {
 		return m.past()

@@ -15,7 +15,7 @@ import (
 type match struct {
 	key   string
 	order uint64  // the first 8 bytes of the key after the prefix that all matches share
-	group *string // its value of the label of GROUPBY, which equal values share; nil without GROUPBY
+	group *string // interned value of the GROUPBY label; nil without GROUPBY
 }
 
 // bytesPerGroup is the memory for a value of the label of GROUPBY, apart from its text.
@@ -35,7 +35,7 @@ func (r *reader) findMatches(groupBy []byte) (found []match, denied bool, err er
 			}
 		}
 		if len(found) == cap(found) {
-			r.unlock() // a long list takes long to copy
+			r.unlock() // do not hold the partition lock while a long list is copied
 		}
 		if room, ok := budget.Grow(b, found, 1); ok {
 			found = append(room, m)
@@ -50,8 +50,8 @@ func (r *reader) findMatches(groupBy []byte) (found []match, denied bool, err er
 // prefetchBatch is how many series are prefetched together.
 const prefetchBatch = 16
 
-// prefetch starts loading the first matches. Each is several cache misses away, which overlap this way. No partition is
-// locked, unless all are.
+// prefetch starts loading the first prefetchBatch series of next, so that their cache misses overlap. The caller holds
+// either no partition lock or all of them.
 func (r *reader) prefetch(next []match) {
 	next = next[:min(len(next), prefetchBatch)]
 	r.names = r.names[:0]
@@ -81,7 +81,8 @@ func intern(known map[string]*string, value []byte, b *budget.Budget) *string {
 	return shared
 }
 
-// sortMatches also removes repetitions. With match.order, most comparisons need not load the keys.
+// sortMatches sorts by group and key, and removes duplicates. With match.order, most comparisons need not load the
+// keys.
 func sortMatches(all []match) []match {
 	if len(all) < 2 {
 		return all

@@ -9,12 +9,12 @@ import (
 // option is a keyword that a command knows.
 type option struct {
 	keyword string
-	values  func(rest [][]byte) int // how many of the arguments after it are its own; nil for none
+	values  func(rest [][]byte) int // counts the option's arguments; nil if it has none
 }
 
 var (
-	// seriesOptions are those of all commands that define a series. Clients build these commands from the same parts,
-	// so each accepts the options of the others.
+	// seriesOptions lists the options of all commands that define a series. Clients build these commands from the same
+	// parts, so each accepts the options of the others.
 	seriesOptions = []option{
 		{"labels", allValues}, {"retention", oneValue}, {"duplicate_policy", oneValue}, {"on_duplicate", oneValue},
 		{"timestamp", oneValue}, {"chunk_size", oneValue}, {"encoding", oneValue}, {"ignore", twoValues},
@@ -58,7 +58,7 @@ func unknownOption(word []byte) error {
 //
 // A replayed command always passes. Its server may have ignored such words, as RedisTimeSeries does.
 func checkOptions(c *command.Ctx, a *command.Args, first int, known []option) {
-	var seen uint64 // a bit for each of known
+	var seen uint64 // bit k is set once known[k] has occurred
 	for i := first; i < len(c.Argv) && a.Err() == nil && !c.Replayed(); i++ {
 		word := c.Argv[i]
 		k := findOption(known, word)

@@ -8,22 +8,22 @@ import (
 
 // Work in steps of about ten nanoseconds. Counting steps is cheaper than reading a clock, and repeatable.
 const (
-	stepsPerSeries = 40 // to find a series and read its labels
-	stepsPerValue  = 5  // to print a value
+	stepsPerSeries = 40 // cost of finding a series and reading its labels
+	stepsPerValue  = 5  // cost of printing a value
 )
 
 // sliceSteps is the work between two pauses. Tests lower it.
 var sliceSteps = 10_000
 
-// batchSize is how many samples are printed or reduced between two looks at the budget and the pacer.
+// batchSize is how many samples are printed or reduced between two checks of the budget and the pacer.
 const batchSize = 512
 
-// pacer divides a query by labels into slices; see [command.Ctx.EndSlice].
+// pacer makes a query by labels pause at intervals, so that other commands can run; see [command.Ctx.EndSlice].
 type pacer struct {
 	c       *command.Ctx
-	left    int    // steps in this slice
+	left    int    // steps left until the next pause
 	release func() // unless nil, gives up the query's lock before a pause
-	ended   error  // of EndSlice
+	ended   error  // the error that EndSlice returned, if any
 }
 
 func newPacer(c *command.Ctx) *pacer {

@@ -18,7 +18,7 @@ import (
 // policyRule is a rule of the compaction policy.
 type policyRule struct {
 	series.Rule
-	retention int64 // of the destination, in milliseconds
+	retention int64 // the destination's retention, in milliseconds
 }
 
 var errCompactionPolicy = errors.New("argument must be rules like avg:1M:30d, separated by semicolons")

@@ -78,7 +78,8 @@ func runRange(c *command.Ctx) error {
 	return r.Budget.Err()
 }
 
-// addColumns runs the request on s, which is its key with that number.
+// addColumns runs the request on s, and adds a column to t for each aggregator. key is the index of s among the
+// request's keys.
 func (r *request) addColumns(c *command.Ctx, t *table, s keyedSeries, key int) error {
 	var open []series.Sample
 	if r.latest {
@@ -89,7 +90,8 @@ func (r *request) addColumns(c *command.Ctx, t *table, s keyedSeries, key int) e
 	return r.Budget.Err()
 }
 
-// addColumnsOf is addColumns for the samples of v, which the open bucket of a compaction may follow.
+// addColumnsOf runs the request on the samples of v followed by open, the unfinished compaction bucket for LATEST. It
+// adds a column to t for each aggregator.
 func (r *request) addColumnsOf(t *table, v *series.View, open []series.Sample, key int) {
 	v.Extend(open)
 	r.Occupied = needsAllBuckets(r.kindsOf(key))
@@ -100,8 +102,8 @@ func (r *request) addColumnsOf(t *table, v *series.View, open []series.Sample, k
 	}
 }
 
-// needsAllBuckets reports whether each sample counts for one of the aggregators, though not for all. Each of them then
-// needs a value for any bucket with a sample.
+// needsAllBuckets reports whether there are several aggregators that together cover both NaN and other samples. Each of
+// them must then produce a row for every bucket that has any sample.
 func needsAllBuckets(kinds []series.Aggregator) bool {
 	takesNaN := slices.ContainsFunc(kinds, series.Aggregator.TakesNaN)
 	return len(kinds) > 1 && takesNaN && slices.ContainsFunc(kinds, series.Aggregator.TakesNumbers)
@@ -130,7 +132,8 @@ func (r *request) writeRows(c *command.Ctx, t *table) {
 	c.W.PatchArray(mark, rows)
 }
 
-// stream is addColumns and writeRows for a single column, which it never holds as a whole.
+// stream runs a single-column request on s, and writes the rows to the reply in batches instead of collecting them
+// first.
 func (r *request) stream(c *command.Ctx, t *table, s keyedSeries) error {
 	mark := c.W.Mark()
 	rows := 0

@@ -22,12 +22,13 @@ const (
 // reading is a TS.READ. While it waits, the lock of its key's partition guards it.
 type reading struct {
 	after       int64           // samples up to this time are not wanted
-	least, most int64           // samples; least is 0 without BLOCK
+	least, most int64           // minimum and maximum sample count; least is 0 without BLOCK
 	deadline    int64           // in Unix milliseconds, or 0 for none
-	found       []series.Sample // as of the last change of the key; the reply after a timeout
+	found       []series.Sample // samples collected at the key's last change; sent on a timeout
 }
 
-// maxHeld is how many samples end a wait early. No budget pays for what a waiting client holds.
+// maxHeld is the number of samples at which a blocked TS.READ replies even if it asked for more. A waiting client's
+// memory is not charged to any budget.
 const maxHeld = 1 << 16
 
 // parseReading is stricter than the other commands: it refuses any word beyond its two options and their values.

@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// reader shows a query by labels all series as they were when it began, while writes go on.
+// reader gives a query by labels a consistent view of all series as of its start, while writes go on.
 //
 // It reads a series in place, with its partition locked, unless the series has changed: then the writer has left an
 // image (images.go). If a slice ends in the middle of a series, the reader detaches its view, and reads the rest
@@ -16,10 +16,10 @@ type reader struct {
 	readView *keyspace.ReadView
 	images   images
 
-	current  series.Series // the last one that was found unchanged
+	current  series.Series // the live series that lookup returned last
 	view     series.View   // the samples that are being read
-	attached bool          // view is one of current, and so needs its partition
-	names    []byte        // of the keys that are being prefetched
+	attached bool          // view points into current, and needs its partition locked
+	names    []byte        // buffer for the keys being prefetched
 }
 
 // newReader begins a query, whose reader the caller must close. The command has locked all partitions or none.
@@ -55,7 +55,7 @@ func (r *reader) check() error {
 	return r.err()
 }
 
-// lookup returns the series that a key had at the instant. It leaves the key's partition locked.
+// lookup returns the series that a key held when the query began. It leaves the key's partition locked.
 func (r *reader) lookup(key string) (s state, ok bool) {
 	o, ok := r.readView.Lookup(key)
 	if x, changed := r.images.of(key); changed {

@@ -23,7 +23,7 @@ func keepingRules(rename command.Handler) command.Handler {
 		}
 		oldKey, newKey := c.Keys[0], c.Keys[1]
 		if s, ok := peek(c, newKey); ok {
-			old := keyedSeries{s.Series, oldKey} // as its source and its destinations still know it
+			old := keyedSeries{s.Series, oldKey} // the source and the destinations still use the old key
 			relinkDestinations(c, old, newKey)
 			relinkSource(c, old, newKey)
 		}

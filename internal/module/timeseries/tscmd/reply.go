@@ -31,7 +31,7 @@ func writeSamples(c *command.Ctx, samples []series.Sample, p series.Pacer) {
 	writeEach(c, samples, p)
 }
 
-// writeEach is writeSamples without the head of the array.
+// writeEach writes samples without an array header. It stops when the budget is spent, or when p, if not nil, says so.
 func writeEach(c *command.Ctx, samples []series.Sample, p series.Pacer) {
 	for batch := range slices.Chunk(samples, batchSize) {
 		for _, s := range batch {
@@ -61,7 +61,7 @@ func beginEntries(w *resp.Writer, n int) {
 	}
 }
 
-// endEntries is beginEntries for the entries that were written since mark.
+// endEntries inserts the header for the n entries written since mark: a map in RESP3, and an array in RESP2.
 func endEntries(w *resp.Writer, mark, n int) {
 	if w.Proto3 {
 		w.PatchMap(mark, n)
@@ -70,7 +70,8 @@ func endEntries(w *resp.Writer, mark, n int) {
 	}
 }
 
-// beginEntry starts an entry of such a map, whose value has that many fields. In RESP3 it has extra ones too.
+// beginEntry starts a named entry whose value has the given number of fields. In RESP3 it is a map entry, with extra
+// more fields. In RESP2 it is an array that starts with the name.
 func beginEntry(w *resp.Writer, name []byte, fields, extra int) {
 	if w.Proto3 {
 		w.Bulk(name)

@@ -17,15 +17,15 @@ type report struct {
 	w           *resp.Writer
 	mark        int // where the reply starts
 	entries     int
-	aggregators []string // the names of those that were asked for
-	group       *group   // the one that is being filled, or nil
+	aggregators []string // names of the requested aggregators
+	group       *group   // the group being filled, or nil
 }
 
 // group is the series that have the same value of the label of GROUPBY.
 type group struct {
 	*series.Reduction
-	value   []byte   // of its label
-	sources []string // their keys
+	value   []byte   // the shared value of the GROUPBY label
+	sources []string // keys of the series in the group
 }
 
 func newReport(c *command.Ctx, s *selection) *report {
@@ -74,7 +74,8 @@ func (r *report) addToGroup(key string, value []byte, samples []series.Sample) {
 	}
 }
 
-// beginEntry writes an entry up to its labels. That many lists follow in RESP3, and then the samples.
+// beginEntry writes the name and the labels of an entry. lists is the number of lists that the caller writes before the
+// samples in RESP3.
 func (r *report) beginEntry(name []byte, labels series.Labels, lists int) {
 	r.entries++
 	beginEntry(r.w, name, 2, lists)

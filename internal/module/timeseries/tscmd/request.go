@@ -41,12 +41,12 @@ const maxKinds = 16
 type request struct {
 	series.Query
 	latest bool                  // the destination of a rule also shows the open bucket
-	kinds  [][]series.Aggregator // for each key; nil without AGGREGATION
+	kinds  [][]series.Aggregator // the aggregators for each key; nil without AGGREGATION
 }
 
 var unaggregated = []series.Aggregator{series.None}
 
-// kindsOf returns an aggregator for each column of the request's key with that number.
+// kindsOf returns the aggregators for the key with the given index, one per column.
 func (r *request) kindsOf(key int) []series.Aggregator {
 	if r.kinds == nil {
 		return unaggregated
@@ -73,8 +73,8 @@ func takeSpan(a *command.Args) span {
 	return s
 }
 
-// parse reads the arguments of a, which begin with the span. AGGREGATION has a list for each of that many keys. The
-// order of the steps decides which of several errors a gets.
+// parse reads the time range and the options from a. keys is the number of aggregator lists that AGGREGATION takes. The
+// order of the steps decides which of several errors is reported.
 func (r *request) parse(c *command.Ctx, a *command.Args, keys int) {
 	r.Budget = c.Budget()
 	r.Reverse = strings.HasSuffix(c.Spec.Name, "revrange")

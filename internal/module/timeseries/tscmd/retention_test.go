@@ -64,7 +64,8 @@ func TestCopiesTrimAlike(t *testing.T) {
 		moduletest.Converse(t, c, "COPY a all REPLACE; TS.ALTER all RETENTION 0; TS.ALTER b RETENTION 0")
 		original, loaded := c.MustDo("TS.RANGE", "all", "-", "+").Elems, c.MustDo("TS.RANGE", "b", "-", "+").Elems
 		if len(original) != len(loaded) || len(loaded) < 400 || len(loaded) > 1200 {
-			t.Fatalf("at time %d the original has %d samples, the copy %d", now, len(original), len(loaded))
+			t.Fatalf("at time %d the original has %d samples, the copy %d; want equal counts of 400 to 1200",
+				now, len(original), len(loaded))
 		}
 	}
 	moduletest.Converse(t, c, "TS.ALTER b RETENTION 1")

@@ -234,7 +234,7 @@ func TestChains(t *testing.T) {
 		prepare(t, r, fmt.Sprintf(`TS.CREATE a; TS.CREATE b; TS.CREATE c;
 			TS.CREATERULE b c AGGREGATION %s 50; TS.CREATERULE a b AGGREGATION %[1]s 10`, kind))
 		if got := ask(t, r, "TS.CREATERULE c a AGGREGATION sum 1"); !strings.HasPrefix(got, "-ERR") {
-			t.Fatalf("a cycle gets %s", got)
+			t.Fatalf("creating a cycle of rules: got %s, want an error", got)
 		}
 
 		for range 60 {
@@ -261,7 +261,7 @@ func TestChainsHaveAtMostEightRules(t *testing.T) {
 	}
 	for _, keys := range []string{"k0 k1", "k9 k10"} {
 		if got := ask(t, r, "TS.CREATERULE %s AGGREGATION sum 1", keys); !strings.Contains(got, "already has") {
-			t.Errorf("a ninth rule for %s gets %s", keys, got)
+			t.Errorf("a ninth rule for %s: got %s, want an \"already has\" error", keys, got)
 		}
 	}
 

@@ -46,7 +46,7 @@ var (
 	keysOfSamples = []command.KeySpec{
 		{Flags: updateKey, Search: command.SearchIndex, Pos: 1, Find: command.FindRange, Last: -1, Step: 3},
 	}
-	// countedKeys follow their number.
+	// countedKeys describes the arguments "numkeys key ...".
 	countedKeys = []command.KeySpec{
 		{Flags: readKey, Search: command.SearchIndex, Pos: 1, Find: command.FindKeyNum, FirstKey: 1, Step: 1},
 	}

@@ -53,7 +53,7 @@ func runCreateRule(c *command.Ctx) error {
 }
 
 func parseRule(c *command.Ctx) (r series.Rule, err error) {
-	const plain, aligned = 6, 7 // arguments
+	const plain, aligned = 6, 7 // argument counts without and with an alignment
 	a := c.Args(3)
 	if !a.Seek("aggregation") || len(c.Argv) != plain && len(c.Argv) != aligned {
 		return r, command.ErrArity(c.Spec)
@@ -78,7 +78,7 @@ func parseRule(c *command.Ctx) (r series.Rule, err error) {
 
 // checkChain refuses a rule that makes a second source, a cycle or too long a chain.
 func checkChain(c *command.Ctx, from, to keyedSeries) error {
-	room := maxChain - 1 // for the rules before and after the new one
+	room := maxChain - 1 // rules allowed in the chain besides the new one
 	for s, r := sourceOf(c, from); r != nil; s, r = sourceOf(c, s) {
 		room--
 		if room < 0 || s.Ref == to.Ref {

@@ -26,7 +26,7 @@ const (
 // maxSelected is the most names after SELECTED_LABELS.
 const maxSelected = 50
 
-// endsOfSelected are the keywords that end those names.
+// endsOfSelected are the keywords that end the list of SELECTED_LABELS.
 var endsOfSelected = []string{
 	"aggregation", "align", "limit", "groupby", "reduce", "filter", "filter_by_value", "filter_by_ts", "count",
 	"excludeempty",
@@ -45,7 +45,8 @@ type selection struct {
 	reducer      series.Aggregator // None without GROUPBY
 }
 
-// parseSelection takes its steps in the order that decides which of several errors the client gets.
+// parseSelection parses TS.MGET, TS.MRANGE or TS.MREVRANGE. The order of its steps decides which of several errors the
+// client gets.
 func parseSelection(c *command.Ctx) (*selection, error) {
 	s := &selection{pacer: newPacer(c), newestOnly: c.Spec.Name == "ts.mget"}
 	s.Pacer = s.pacer.spend
@@ -185,8 +186,8 @@ func (s *selection) needs() needs {
 	return n
 }
 
-// each passes the result for each of this server's series to visit, in the order of their groups and keys. No partition
-// is locked then, unless all are.
+// each passes the result for each of this server's series to visit, in the order of their groups and keys. visit runs
+// without a partition lock, unless the command holds them all.
 func (s *selection) each(visit func(key string, labels series.Labels, t *table)) error {
 	r := newReader(s.pacer, s.needs())
 	defer r.close()
@@ -228,7 +229,7 @@ func (s *selection) read(r *reader, key string, t *table, dst series.Labels) ser
 		open = r.openBucket(key)
 	}
 	one, ok := r.lookup(key)
-	if !ok { // its image was refused
+	if !ok { // the series changed, and there was no memory for its before-image
 		return dst
 	}
 	if s.allLabels || s.someLabels != nil || s.grouped() {

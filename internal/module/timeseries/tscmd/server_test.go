@@ -51,7 +51,7 @@ func TestEvents(t *testing.T) {
 		}
 	}
 	if !slices.Equal(heard[0], heard[1]) {
-		t.Errorf("\npeer: %q\nours: %q", heard[0], heard[1])
+		t.Errorf("events = %q, want the peer's %q", heard[1], heard[0])
 	}
 }
 
@@ -68,7 +68,7 @@ func TestBlockingRead(t *testing.T) {
 		moduletest.AwaitInfo(t, c, "blocked_clients:1")
 		moduletest.Converse(t, c, step[1])
 		if got, err := reader.Receive(); err != nil || testkit.Show(got) != step[2] {
-			t.Fatalf("%q: %s, %v", step, testkit.Show(got), err)
+			t.Fatalf("%q: got %s, %v; want %s", step, testkit.Show(got), err, step[2])
 		}
 	}
 	moduletest.Converse(t, c, "MULTI; TS.READ s - BLOCK 0 1; EXEC => *[-\"TSDB: blocking")
@@ -116,7 +116,7 @@ func TestInteropFilesGoBothWays(t *testing.T) {
 		moduletest.Converse(t, a, more)
 		moduletest.Converse(t, b, more)
 		if !sameAsPeer(a, b, "none") {
-			t.Fatalf("other data after move %d", i)
+			t.Fatalf("the two servers hold different series after transfer %d", i)
 		}
 		from = to
 	}

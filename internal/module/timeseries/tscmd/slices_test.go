@@ -44,13 +44,13 @@ type world struct {
 	t          *testing.T
 	reader     *cmdtest.Rig
 	writer     *cmdtest.Rig
-	workerLock *keyspace.WorkerLock // for what no command of the rig does
+	workerLock *keyspace.WorkerLock // for changes that no command of the rig makes
 	tx         *keyspace.Txn
 }
 
 const worldKeys = 10
 
-// newWorld has the handlers of a cluster's parts if asPart is set.
+// newWorld returns a test world. With asPart, queries run the handlers that give a cluster node's partial reply.
 func newWorld(t *testing.T, seed uint64, asPart bool) *world {
 	in := startModule(t)
 	for name, rule := range in.Gather {
@@ -244,20 +244,21 @@ func TestLongQueriesPause(t *testing.T) {
 		for _, last = range []int{1, pauses / 2, pauses} {
 			pauses = 0
 			if reply := r.Line(query); pauses != last || !strings.HasSuffix(reply, "the client has gone\r\n") {
-				t.Errorf("%s was abandoned at pause %d, and made %d", query, last, pauses)
+				t.Errorf("%s made %d pauses, want it to fail at pause %d", query, pauses, last)
 			}
 		}
 	}
 }
 
-// Writers copy for a query only what the server can spare. The query then fails, and never answers with less.
+// Writers make before-images for a query only while memory allows. Beyond that, the query must fail instead of
+// returning partial data.
 func TestQueryFailsWithoutMemoryForImages(t *testing.T) {
 	r := newRig(t)
 	writer := r.Beside()
 	r.Ctx.Settings.Memory = &budget.Pool{Usage: func() budget.Usage { return budget.Usage{Machine: 1, Used: 1} }}
 	prepare(t, writer, moduletest.Counting("TS.ADD many%d 1 1 LABELS is many;", 1000)+"TS.CREATE long LABELS is long")
 	long, random := timeseries.Of(writer.Object("long")), moduletest.NewRand(1)
-	for time := range 50_000 { // they do not compress
+	for time := range 50_000 { // random values do not compress
 		long.Put(series.Sample{Time: int64(time), Value: random.Float64()}, series.Block)
 	}
 
@@ -273,7 +274,7 @@ func TestQueryFailsWithoutMemoryForImages(t *testing.T) {
 			return nil
 		})
 		if reply := r.Line(query); !strings.HasPrefix(reply, "-OOM") {
-			t.Errorf("%s: got %.50q", label, reply)
+			t.Errorf("%s: got %.50q, want an OOM error", label, reply)
 		}
 	}
 }

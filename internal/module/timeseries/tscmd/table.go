@@ -11,7 +11,7 @@ import (
 // table is the result of a request, with one column for each key and aggregator. Its rows are the columns merged by
 // time.
 type table struct {
-	samples []series.Sample // those of all columns, one column after the other
+	samples []series.Sample // all columns, concatenated
 	columns []column
 }
 

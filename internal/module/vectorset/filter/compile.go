@@ -5,7 +5,7 @@ import "sigrun/internal/sys/budget"
 // Sizes in bytes.
 const (
 	maxSource = 1 << 20 // the longest filter
-	maxQuoted = 32      // of a filter that is too long, in its error
+	maxQuoted = 32      // how much of an overlong filter its error quotes
 
 	bytesPerToken = 320 // the memory for a token in three lists and on the stack
 	bytesPerItem  = 48  // the memory for an item of a list

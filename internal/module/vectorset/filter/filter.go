@@ -25,16 +25,16 @@ type Filter struct {
 
 	// Match reuses this memory.
 	stack  []operand
-	items  []operand // of the lists on the stack
+	items  []operand // backing array for the lists on the stack
 	parser jsondoc.Parser
 }
 
 const (
 	// Each object allows this much work, so that a usual filter is never refused just because the set is large.
 	stepsPerObject = 256
-	stepsPerByte   = 2 // of its text
+	stepsPerByte   = 2 // extra steps allowed per byte of the object's JSON
 
-	bytesPerStep = 8 // of texts that are compared or read as numbers
+	bytesPerStep = 8 // bytes of text compared or parsed as numbers per step
 )
 
 // cost is the most steps that any operator takes with these operands. That is "in", which reads a for each item of b.

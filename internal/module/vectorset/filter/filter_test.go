@@ -23,7 +23,7 @@ func TestCases(t *testing.T) {
 		}
 		doc := []byte(document)
 		if n := testing.AllocsPerRun(10, func() { f.Match(doc) }); n != 0 {
-			t.Errorf("%s allocates %v times", src, n)
+			t.Errorf("%s allocates %v times, want 0", src, n)
 		}
 	}
 }

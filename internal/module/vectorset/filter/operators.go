@@ -22,8 +22,8 @@ type operand struct {
 	kind     kind
 	number   float64
 	text     []byte
-	items    []operand // of a list in the attributes
-	literals *literals // of a list in the filter
+	items    []operand // elements of a list from the element's attributes
+	literals *literals // elements of a list literal in the filter
 }
 
 // float returns v as a number. Text that does not parse is 0, and so are lists and null.
@@ -88,7 +88,7 @@ func (p precedence) groupsRight() bool { return p == precPower || p == precNot }
 
 type operator struct {
 	symbol     string
-	word       string // another way to write it, or ""
+	word       string // keyword form of the operator, or ""
 	precedence precedence
 	operands   int
 	apply      func(a, b *operand) float64

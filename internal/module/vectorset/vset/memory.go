@@ -66,14 +66,15 @@ func (s *Set) FreeSome(n int) (done bool) {
 	return s.root.FreeSome(n, nil)
 }
 
-// Defrag offers the blocks of the elements to m, until m is spent. It goes by name, starting at a rank, and returns the
-// rank to go on from.
+// Defrag lets m relocate the blocks of the elements, in name order from the given rank, until m's budget is spent. It
+// returns the rank to resume from.
 func (s *Set) Defrag(m *offheap.Mover, rank int) (next int, done bool) {
 	next = s.head.order.Defrag(m, rank, func(record offheap.Ref) offheap.Ref { return s.defragElement(m, record) })
 	return next, next == 0
 }
 
-// defragElement offers the blocks of one element to m. It returns where the record of its name is then, for the tree.
+// defragElement lets m relocate the blocks of one element. It returns the new location of the name's record, for the
+// tree.
 func (s *Set) defragElement(m *offheap.Mover, record offheap.Ref) offheap.Ref {
 	id := s.idOf(record)
 	s.Graph.Defrag(m, id)

@@ -48,16 +48,16 @@ func (o *Options) MatrixBytes() int { return float32Size * o.InputDim * o.Dim }
 type header struct {
 	options    Options
 	graph      hnsw.Header
-	order      btree.Tree  // of the names
+	order      btree.Tree  // the element names, in byte order
 	matrix     offheap.Ref // 0 without a projection
-	attributes int         // how many elements have them
-	frozen     bool        // a Watcher has to hear of changes
+	attributes int         // number of elements with attributes
+	frozen     bool        // a snapshot is running, so changes go to its Watcher first
 }
 
 // The words that a set keeps in each node. Both refer to records.
 const (
 	nameWord       = iota
-	attributesWord // 0 if there are none
+	attributesWord // 0 if the element has no attributes
 	numWords
 )
 
@@ -192,7 +192,7 @@ func (s *Set) AddName(id hnsw.ID, name []byte) {
 	s.head.order.Insert(h, 0, r)
 
 	*s.word(id, nameWord) = s.track(r)
-	*s.word(id, attributesWord) = 0 // a copied node still refers to those of the original
+	*s.word(id, attributesWord) = 0 // a copied node still points to the original's attributes
 }
 
 // Put adds an element, or replaces its vector and keeps its attributes. Nothing changes if the element has that vector
@@ -223,7 +223,7 @@ func (s *Set) Put(scratch *hnsw.Scratch, name []byte, code vec.Code, ef int) (id
 func (s *Set) maxEF() int {
 	const (
 		maxComparedBytes = 2e9
-		overhead         = 256 // of a comparison, in bytes
+		overhead         = 256 // fixed cost of a comparison, as an equivalent in bytes
 		usualEF          = 200
 	)
 	// Each candidate is compared with up to M neighbours.

@@ -61,7 +61,7 @@ func (r *trial) change(names uint64) {
 		code := s.Graph.Space.Encode(new(vec.Buffer), v)
 		now := element{string(s.Graph.Space.Bytes(code)), old.attributes}
 		if _, changed := s.Put(&r.scratch, []byte(name), code, 20); changed != (now != old) {
-			r.t.Fatalf("Put of %s reports %v", name, changed)
+			r.t.Fatalf("Put of %s: changed = %v, want %v", name, changed, !changed)
 		}
 		r.model[name] = now
 	case choice == 2:
@@ -87,7 +87,7 @@ func (r *trial) check(s *Set) {
 		id := s.Find(name)
 		got := element{string(s.CodeBytes(id)), string(s.Attributes(id))}
 		if string(s.Name(id)) != sorted[rank] || got != r.model[sorted[rank]] {
-			r.t.Fatalf("rank %d holds %s: %q", rank, name, got)
+			r.t.Fatalf("rank %d holds %s: %q, want %s: %q", rank, name, got, sorted[rank], r.model[sorted[rank]])
 		}
 		if s.Rank(name, false) != rank || s.Rank(name, true) != rank+1 {
 			r.t.Fatalf("%s does not have rank %d", name, rank)
@@ -126,7 +126,7 @@ func TestAgainstAMap(t *testing.T) {
 	}
 }
 
-// recorder is a Watcher that keeps each element as it was when it first heard of it.
+// recorder is a Watcher that records each element's state before its first change.
 type recorder map[hnsw.ID]string
 
 func describe(s *Set, id hnsw.ID) string {
@@ -166,7 +166,7 @@ func TestWatcherHearsOfEveryChangeBeforehand(t *testing.T) {
 	}
 
 	for id := range s.Graph.All() {
-		watcher.Changing(s, id) // adds those that have not changed
+		watcher.Changing(s, id) // records the elements that have not changed
 	}
 	maps.DeleteFunc(watcher, func(_ hnsw.ID, old string) bool { return old == "" })
 	if !maps.Equal(before, watcher) {

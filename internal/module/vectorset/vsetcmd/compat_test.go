@@ -182,7 +182,8 @@ func TestVectorSetGraphsCross(t *testing.T) {
 					}
 				}
 				if right < 35 {
-					p.T.Errorf("round %d, ours %v: %d of 50 answers are exact", round, c == p.Ours, right)
+					p.T.Errorf("round %d, ours %v: %d of 50 answers are exact, want at least 35",
+						round, c == p.Ours, right)
 				}
 			}
 		}

@@ -136,7 +136,7 @@ func TestRecallWithFilters(t *testing.T) {
 			}
 		}
 		if found < 198 {
-			t.Errorf("1 in %d passes: found %d of 200", oneIn, found)
+			t.Errorf("filter that accepts 1 in %d: found %d of 200, want at least 198", oneIn, found)
 		}
 	}
 	if got := m.ask("VSIM v ELE e1 FILTER .n%200==0 FILTER-EF 5"); len(got) == 10 {
@@ -149,14 +149,14 @@ func TestRandomMembersAreDistinctAndFair(t *testing.T) {
 	for range 1000 {
 		names := slices.Compact(slices.Sorted(slices.Values(m.ask("VRANDMEMBER v 3"))))
 		if len(names) != 3 {
-			t.Fatal(names)
+			t.Fatalf("VRANDMEMBER returned the distinct names %v, want 3", names)
 		}
 		for _, name := range names {
 			drawn[name]++
 		}
 	}
 	if len(drawn) != 6 || slices.Min(slices.Collect(maps.Values(drawn))) < 350 { // nine standard deviations
-		t.Error(drawn)
+		t.Errorf("draws per name = %v, want 6 names with at least 350 each", drawn)
 	}
 }
 
@@ -181,12 +181,13 @@ func TestOnlyChangesHaveEffects(t *testing.T) {
 	} {
 		r.Line(step[0])
 		if strings.Join(r.Events(), " ") != step[1] || (len(r.Effects()) > 0) != (step[1] != "") {
-			t.Errorf("%.40s: events %v, %d effects", step[0], r.Events(), len(r.Effects()))
+			t.Errorf("%.40s: events %v, %d effects; want events %q, and effects only with events",
+				step[0], r.Events(), len(r.Effects()), step[1])
 		}
 	}
 }
 
-// unrationed is a builder like that of a file.
+// unrationed is a value.Builder without a memory limit, as when loading an RDB file.
 type unrationed struct {
 	value.Builder
 	heap *offheap.Heap
@@ -205,7 +206,7 @@ func TestOnlyRestoreRefusesASparseGraph(t *testing.T) {
 	for limit, refused := range map[int64]bool{1 << 20: true, math.MaxInt64: false} {
 		m.Ctx.Settings.MaxBulk = limit
 		if reply := m.Ask(t, "RESTORE", "w", "0", payload, "REPLACE"); reply.IsError() != refused {
-			t.Errorf("limit %d: %s", limit, reply.Text)
+			t.Errorf("limit %d: got %s, want refused = %v", limit, reply.Text, refused)
 		}
 	}
 	_, err := value.Load(payload[0], rdb.NewBytesReader([]byte(payload[1:])), unrationed{heap: m.Object("v").Heap})

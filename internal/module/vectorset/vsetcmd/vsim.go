@@ -28,7 +28,7 @@ type simOptions struct {
 	filterEF       int // 0 if not given
 }
 
-// parseSimOptions leaves an error in a. b pays for the filter.
+// parseSimOptions parses the options of VSIM, and records any error in a. The filter is charged to b.
 func parseSimOptions(a *command.Args, b *budget.Budget) simOptions {
 	const errEpsilon = command.ReplyError("ERR invalid EPSILON")
 	o := simOptions{count: defaultCount, ef: defaultSearchEF, epsilon: 1}

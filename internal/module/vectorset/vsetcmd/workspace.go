@@ -28,7 +28,7 @@ type workspace struct {
 	set     vset.Set
 	scratch hnsw.Scratch
 
-	values    vector // parsed or decoded
+	values    vector // buffer for parseVector and decode
 	projected vector
 	code      vec.Buffer
 }

@@ -128,7 +128,7 @@ func runAdd(c *command.Ctx, w *workspace) error {
 	if !exists {
 		s.Create(c.Tx.Heap(c.Keys[0]), p.Options)
 	}
-	code, err := p.encode(w) // cannot fail for a new set, so that does not leak
+	code, err := p.encode(w) // cannot fail for a new set, so the set cannot leak
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (w *workspace) findTarget(c *command.Ctx, m *keyspace.Mutable) (hnsw.ID, er
 	return w.set.Find(c.Arg(2)), nil
 }
 
-// runRem answers VREM key element with whether the element existed. The key goes with its last element.
+// runRem answers VREM key element with whether the element existed. Removing the last element deletes the key.
 func runRem(c *command.Ctx, w *workspace) error {
 	var m keyspace.Mutable
 	id, err := w.findTarget(c, &m)
