@@ -14,7 +14,7 @@ import (
 // error but an [Error], the connection is useless.
 type Conn struct {
 	Socket net.Conn      // for deadlines, and for writing raw bytes
-	In     *bufio.Reader // all reads go through it
+	In     *bufio.Reader // buffers Socket; use for all reads
 }
 
 // NewConn takes over an open socket.

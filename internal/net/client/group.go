@@ -33,8 +33,9 @@ func (i Info) GroupOutage() string {
 	return message
 }
 
-// GroupOutage is Info.GroupOutage for a server that has just closed a connection, as a member without a leader does
-// instead of replying. It asks on a new connection, and returns "" if that fails.
+// GroupOutage returns a message for the user if the server belongs to a quorum group without a leader, or else "". Call
+// it after the server closed a connection, which such a member does instead of replying. It asks on a new connection,
+// and returns "" if that fails.
 func (e Endpoint) GroupOutage(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, outageTimeout)
 	defer cancel()
@@ -45,6 +46,6 @@ func (e Endpoint) GroupOutage(ctx context.Context) string {
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, c.Close)()
-	reply, _ := c.Do("INFO", "quorum") // after an error, it has no fields
+	reply, _ := c.Do("INFO", "quorum") // after an error the reply is empty, which yields ""
 	return ParseInfo(reply.Text).GroupOutage()
 }

@@ -63,7 +63,7 @@ func (i Info) TierCapacity() int64 { return i.Int("tier_capacity_bytes") }
 // IsReplica reports whether the server has a primary.
 func (i Info) IsReplica() bool { return i["role"] == "slave" }
 
-// Follows reports whether the server is a connected replica with the history of other.
+// Follows reports whether the server is a connected replica with the same replication ID as other.
 func (i Info) Follows(other Info) bool {
 	return i["master_link_status"] == "up" && i["master_replid"] == other["master_replid"]
 }

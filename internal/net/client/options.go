@@ -36,8 +36,8 @@ type Options struct {
 	Passwords PasswordSource
 
 	hasHostOrPort bool   // from -h or -p
-	urls          int    // the calls of SetURL
-	prefix        string // of the latest DefineLogin
+	urls          int    // number of SetURL calls
+	prefix        string // option prefix passed to the latest DefineLogin
 	urlErr        error  // kept for Resolve, because package flag would quote the URL with its password
 }
 
@@ -57,7 +57,8 @@ func (o *Options) Define(set *flag.FlagSet) {
 	o.DefineLogin(set, "")
 }
 
-// SetURL is [Flags.SetURL]. Resolve fails if the server has also been named in another way.
+// SetURL sets the server from a URL, as [Flags.SetURL] does. Resolve fails if the server has also been named in another
+// way.
 func (o *Options) SetURL(text string) error {
 	o.urls++
 	return o.Flags.SetURL(text)
@@ -93,7 +94,7 @@ func (o *Options) DefineLogin(set *flag.FlagSet, prefix string) {
 		set.StringVar(value, prefix+strings.TrimLeft(name, "-"), "", "")
 	}
 	if prefix == "" {
-		set.Bool("no-auth-warning", false, "") // scripts pass it along with -a
+		set.Bool("no-auth-warning", false, "") // ignored; scripts pass this flag along with -a
 		set.StringVar(&o.Password, "a", "", "")
 	}
 }
@@ -122,9 +123,10 @@ func (o *Options) Resolve(getenv func(string) string) (Endpoint, error) {
 	return e, err
 }
 
-// ParseAnywhere also takes options after an operand, where package flag stops. Its errors quote no URL.
+// ParseAnywhere parses args like set.Parse, but also accepts options after operands. Its errors never quote a URL,
+// which may contain a password.
 func ParseAnywhere(set *flag.FlagSet, args []string) (operands []string, err error) {
-	if len(args) == 1 && args[0] == "-h" { // anywhere else, it needs a host
+	if len(args) == 1 && args[0] == "-h" { // on its own, -h means help; otherwise it sets the host
 		return nil, flag.ErrHelp
 	}
 	for len(args) > 0 {

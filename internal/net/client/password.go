@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// PasswordSource says where a tool looks for a password that is not on its command line. The zero value has only the
-// variables of valkey-cli.
+// PasswordSource says where a tool looks for a password that is not on its command line. The zero value reads only
+// VALKEYCLI_AUTH and REDISCLI_AUTH.
 type PasswordSource struct {
 	// Role, such as "source", adds SIGRUN_SOURCE_PASSWORD and SIGRUN_SOURCE_PASSWORD_FILE, which come first.
 	Role string
@@ -17,7 +17,7 @@ type PasswordSource struct {
 	RoleOnly bool
 }
 
-// CLIPassword returns the password in the variables of valkey-cli, or "".
+// CLIPassword returns the password in VALKEYCLI_AUTH or REDISCLI_AUTH, or "".
 func CLIPassword(getenv func(string) string) string {
 	return cmp.Or(getenv("VALKEYCLI_AUTH"), getenv("REDISCLI_AUTH"))
 }
@@ -39,7 +39,8 @@ func (s PasswordSource) Complete(user, password string, getenv func(string) stri
 	return user, password, nil
 }
 
-// RolePassword returns the password in the variables of the role, or "".
+// RolePassword returns the password from SIGRUN_<ROLE>_PASSWORD or the file named by SIGRUN_<ROLE>_PASSWORD_FILE, or
+// "".
 func (s PasswordSource) RolePassword(getenv func(string) string) (string, error) {
 	if s.Role == "" {
 		return "", nil

@@ -93,7 +93,7 @@ func readString(in *bufio.Reader, kind resp.Kind, n int) (Reply, error) {
 		}
 		b.Grow(len(part))
 		b.Write(part)
-		_, _ = in.Discard(len(part)) // they are buffered
+		_, _ = in.Discard(len(part)) // cannot fail: the bytes are buffered
 	}
 	_, err := in.Discard(len("\r\n"))
 	text := b.String()

@@ -20,7 +20,7 @@ func TestReplyInPieces(t *testing.T) {
 	r, err := read(wire)
 	list := r.At(1)
 	if err != nil || list.At(0).Int() != -7 || !list.At(1).Nil || r.Field("b").Text != "01234567890123456789" {
-		t.Errorf("got %+v, %v", r, err)
+		t.Errorf("got %+v, %v, want the decoded form of %q", r, err, wire)
 	}
 	for n := range len(wire) {
 		if _, err := read(wire[:n]); err == nil {
@@ -32,7 +32,7 @@ func TestReplyInPieces(t *testing.T) {
 func TestAnnouncedLengthsTakeNoMemory(t *testing.T) {
 	for _, kind := range "$*%" {
 		if n := testkit.Allocated(func() { _, _ = read(string(kind) + "10000000\r\n") }); n > 1<<20 {
-			t.Errorf("%c took %d bytes", kind, n)
+			t.Errorf("a %c header allocated %d bytes, want at most 1 MB", kind, n)
 		}
 	}
 }

@@ -13,11 +13,11 @@ const CoordinatorShard = 1
 
 // ShardList is the reply of QUORUM SHARD LIST: a cluster of groups, as one of its members knows it.
 type ShardList struct {
-	Cluster     string     `json:"cluster"`   // its random name
+	Cluster     string     `json:"cluster"`   // the cluster's random name
 	ThisShard   int64      `json:"thisShard"` // the ID of the shard that has replied
 	SlotsToMove int64      `json:"slotsToMove"`
-	PausedMs    int64      `json:"pausedMs"`  // for how much longer no move starts
-	Move        *ShardMove `json:"move"`      // the open one, or nil
+	PausedMs    int64      `json:"pausedMs"`  // milliseconds until moves may start again
+	Move        *ShardMove `json:"move"`      // the move in progress, or nil
 	LastError   string     `json:"lastError"` // why the last move has failed; "" after a success
 	Shards      []Shard    `json:"shards"`    // in the order of their IDs
 }
@@ -26,18 +26,18 @@ type ShardList struct {
 type ShardMove struct {
 	Source int64  `json:"source"`
 	Target int64  `json:"target"`
-	Slots  string `json:"slots"` // as ranges, for people
+	Slots  string `json:"slots"` // human-readable ranges
 }
 
 // Shard is one group of a ShardList.
 type Shard struct {
 	ID      int64    `json:"id"`
 	State   string   `json:"state"`   // active, joining, draining, recovering or down
-	Leader  string   `json:"leader"`  // host:port of the last known one, or ""
+	Leader  string   `json:"leader"`  // host:port of the last known leader, or ""
 	Members []string `json:"members"` // as in quorum-members
-	Slots   int64    `json:"slots"`   // how many it serves
-	Goal    int64    `json:"goal"`    // how many it is to serve in the end
-	Problem string   `json:"problem"` // why it is down or waits, or ""
+	Slots   int64    `json:"slots"`   // number of slots served now
+	Goal    int64    `json:"goal"`    // number of slots once all moves are done
+	Problem string   `json:"problem"` // why the shard is down or waiting, or ""
 }
 
 // ParseShardList reads the reply of QUORUM SHARD LIST.

@@ -15,12 +15,12 @@ const MarkSize = 40
 // Snapshot reads the RDB file that a server sends after SYNC or PSYNC. It consumes nothing beyond the file and its
 // mark, because a stream of writes may follow in the same buffer.
 type Snapshot struct {
-	// Size is the length of the file in bytes. If that is streamed, it is what has been read so far.
+	// Size is the length of the file in bytes. For a streamed file, it is the number of bytes read so far.
 	Size int64
 
 	in    *bufio.Reader
-	left  int64  // of a file with a known size
-	mark  []byte // follows a streamed file
+	left  int64  // unread bytes, if the size is known
+	mark  []byte // the EOF mark of a streamed file, or nil
 	ended bool   // the mark has been read
 }
 
@@ -64,7 +64,7 @@ func (s *Snapshot) readToMark(p []byte) (int, error) {
 	n := bytes.Index(window, s.mark)
 	if n == 0 {
 		s.ended = true
-		_, _ = s.in.Discard(MarkSize) // it is buffered
+		_, _ = s.in.Discard(MarkSize) // cannot fail: the mark is buffered
 		return 0, io.EOF
 	}
 	if n < 0 {

@@ -26,10 +26,10 @@ func TestSnapshotAtAnyBoundary(t *testing.T) {
 		for cut := range len(wire) {
 			got, rest, err := read(wire[:cut], wire[cut:])
 			if err != nil || string(got) != file || string(rest) != "stream" {
-				t.Fatalf("%s, split at %d: got %q, then %q, %v", header, cut, got, rest, err)
+				t.Fatalf("%s, split at %d: got %q, %q, %v, want %q, stream, nil", header, cut, got, rest, err, file)
 			}
 			if _, _, err := read(wire[:cut], ""); cut < len(body) && err != io.ErrUnexpectedEOF {
-				t.Fatalf("%s, ended at %d: got %v", header, cut, err)
+				t.Fatalf("%s, truncated at %d: got %v, want io.ErrUnexpectedEOF", header, cut, err)
 			}
 		}
 	}

@@ -22,7 +22,7 @@ func (e Endpoint) TLSConfig() *tls.Config {
 	return config
 }
 
-// names returns the names of which the server's certificate needs one. The first is the best choice for SNI.
+// names returns the names accepted in the server's certificate. The first is the best choice for SNI.
 //
 // Clusters and Sentinels mostly name their servers by IP addresses, which certificates rarely contain. So a discovered
 // server may also have the name that is announced for it, or share the host name of the seed.

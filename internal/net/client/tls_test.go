@@ -18,7 +18,7 @@ func TestNamesOfADiscoveredServer(t *testing.T) {
 		e := seed.At("earlier:1").At(c.addr)
 		e.Announced = c.announced
 		if got := strings.Join(e.names(), " "); got != c.want {
-			t.Errorf("%+v: got the names %q", c, got)
+			t.Errorf("%+v: names = %q, want %q", c, got, c.want)
 		}
 		if sent := e.TLSConfig().ServerName; sent != e.names()[0] || seed.TLS.ServerName != c.sni {
 			t.Errorf("%+v: got SNI %q and the seed's %q, want the first name and no change",

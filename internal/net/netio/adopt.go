@@ -52,7 +52,7 @@ type rawSocket interface {
 	syscall.Conn
 }
 
-// config reports whether sock needs a handshake, and returns its configuration.
+// config reports whether sock needs a TLS handshake, and returns the configuration to use.
 func (a adoption) config(sock handshake.Socket) (config *tls.Config, needed bool) {
 	if a.TLS != nil {
 		return a.TLS, true

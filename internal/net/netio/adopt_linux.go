@@ -23,7 +23,7 @@ func (a adoption) toEpollLoop(sock rawSocket, remote netip.AddrPort) error {
 	if err := s.addTasks(1); err != nil {
 		return err
 	}
-	defer s.wg.Done() // Close empties the inboxes only after this
+	defer s.wg.Done() // Close must not drain the inboxes before the postCall below
 	fd, err := sockets.Duplicate(sock)
 	if err != nil {
 		return err

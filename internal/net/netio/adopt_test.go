@@ -18,7 +18,7 @@ import (
 // detour is a listener that diverts connections to the test.
 type detour struct {
 	*Listener
-	addr  string // for dial
+	addr  string // the address to pass to dial
 	off   atomic.Bool
 	conns chan net.Conn
 }
@@ -31,7 +31,7 @@ func listenDiverting(t *testing.T, s *Server) *detour {
 		}
 		return func(nc net.Conn, ln *Listener) {
 			if _, ok := nc.(*net.TCPConn); !ok || ln.Tag() != 7 {
-				t.Errorf("a %T from listener %d", nc, ln.Tag())
+				t.Errorf("diverted a %T with tag %d, want a *net.TCPConn with tag 7", nc, ln.Tag())
 			}
 			d.conns <- nc
 		}
@@ -68,7 +68,7 @@ func TestDivert(t *testing.T) {
 		c.expect("+diverted")
 		c.expectEOF()
 		if h.opened.Load() != 0 {
-			t.Error("the handler has seen the connection")
+			t.Error("Open was called for a diverted connection")
 		}
 
 		d.off.Store(true)
@@ -76,7 +76,7 @@ func TestDivert(t *testing.T) {
 		c.send("echo served\n")
 		c.expect("+served")
 		if tag := h.only().Socket().Listener().Tag(); tag != 7 || (*Listener)(nil).Tag() != 0 {
-			t.Errorf("tag %d", tag)
+			t.Errorf("Tag = %d, want 7, and 0 for a nil listener", tag)
 		}
 	})
 }
@@ -92,10 +92,11 @@ func TestAdopt(t *testing.T) {
 		conn := h.only()
 		sock := conn.Socket()
 		if sock.Listener() != d.Listener || sock.Origin() != nil || sock.RemoteAddr() != c.LocalAddr().String() {
-			t.Errorf("listener %v, origin %v, remote %s", sock.Listener(), sock.Origin(), sock.RemoteAddr())
+			t.Errorf("listener %v, origin %v, remote %s, want the diverting listener, nil, %s",
+				sock.Listener(), sock.Origin(), sock.RemoteAddr(), c.LocalAddr())
 		}
 		if onEpoll := sock.Fd() >= 0; onEpoll != (o.Driver == DriverEpoll) {
-			t.Errorf("descriptor %d", sock.Fd())
+			t.Errorf("Fd = %d, want >= 0 with the epoll driver and -1 otherwise", sock.Fd())
 		}
 		if (conn.TLS() == nil) != (d.TLS() == nil) {
 			t.Error("TLS differs from the listener's")
@@ -105,7 +106,7 @@ func TestAdopt(t *testing.T) {
 
 var farAway = &Origin{Remote: netip.MustParseAddrPort("192.0.2.1:4711"), Local: "192.0.2.2:6379", Via: 3}
 
-// greet is a preamble of five bytes, and a line in return.
+// greet is a preamble that reads five bytes and replies with a line.
 func greet(rw io.ReadWriter) (*Origin, error) {
 	var hello [5]byte
 	if _, err := io.ReadFull(rw, hello[:]); err != nil {
@@ -131,10 +132,12 @@ func TestAdoptWithOrigin(t *testing.T) {
 		sock := conn.Socket()
 		isRemote := sock.Remote() == farAway.Remote && sock.RemoteAddr() == "192.0.2.1:4711"
 		if !isRemote || sock.LocalAddr() != farAway.Local {
-			t.Errorf("from %s to %s", sock.RemoteAddr(), sock.LocalAddr())
+			t.Errorf("remote %s, local %s, want %s, %s",
+				sock.RemoteAddr(), sock.LocalAddr(), farAway.Remote, farAway.Local)
 		}
 		if sock.Origin() != farAway || sock.Listener() != nil || conn.TLS() != nil {
-			t.Errorf("origin %v, listener %v, TLS %v", sock.Origin(), sock.Listener(), conn.TLS())
+			t.Errorf("origin %v, listener %v, TLS %v, want farAway, nil, nil",
+				sock.Origin(), sock.Listener(), conn.TLS())
 		}
 	})
 }
@@ -150,7 +153,7 @@ func TestAdoptAPipe(t *testing.T) {
 	c.send("echo piped\n")
 	c.expect("+piped")
 	if h.only().Socket().Origin() != farAway {
-		t.Error("no origin")
+		t.Error("Origin is not the one that the preamble returned")
 	}
 }
 
@@ -173,13 +176,13 @@ func TestFailedPreambles(t *testing.T) {
 		expectFailure(c, result, os.ErrDeadlineExceeded)
 
 		closeServer := func(rw io.ReadWriter) (*Origin, error) {
-			_ = s.Close() // it never fails
+			_ = s.Close() // Close never fails
 			return greet(rw)
 		}
 		c, result = d.adopt(t, AdoptOptions{TLS: d.TLS(), Preamble: closeServer, PreambleTime: time.Hour})
 		expectFailure(c, result, ErrServerClosed)
 		if h.opened.Load() != 0 {
-			t.Error("the handler has seen a connection")
+			t.Error("Open was called although the preamble failed")
 		}
 	})
 }

@@ -14,7 +14,7 @@ import (
 // sampleNs is the period of load samples in nanoseconds.
 const sampleNs = 100_000_000
 
-// balancer runs the policy on loop 0.
+// balancer samples the load of the epoll loops and applies the decisions of a balance.Policy. It runs on loop 0.
 type balancer struct {
 	s       *Server
 	policy  balance.Policy
@@ -24,7 +24,7 @@ type balancer struct {
 	idle    int64   // idle time of all CPUs in ticks, at the last sample; -1 unknown
 	spare   float64 // idle CPUs on average over the last periods; -1 unknown
 	sched   []int   // descriptors of the loops' scheduling statistics
-	stat    int     // descriptor of the system's; -1 without
+	stat    int     // descriptor of /proc/stat, or -1
 	buf     [1024]byte
 }
 
@@ -46,7 +46,7 @@ func (b *balancer) tick(now int64) {
 	}
 	b.at = now
 	if b.s.fixed.Load() {
-		b.policy = balance.Policy{} // what it has learnt is about another number of loops
+		b.policy = balance.Policy{} // the policy's history applies to a different number of loops
 		b.act(balance.Decision{Move: balance.Resize, To: int(b.s.maximum.Load())})
 		return
 	}
@@ -62,7 +62,7 @@ func (b *balancer) tick(now int64) {
 		b.samples = append(b.samples, balance.Sample{
 			Busy: float64(r.ran-was.ran) / float64(span),
 			Wait: float64(r.waited-was.waited) / float64(span),
-			Work: float64(max(int64(r.bytes-was.bytes), 0)) / float64(span) * 1e9, // it may have been reset
+			Work: float64(max(int64(r.bytes-was.bytes), 0)) / float64(span) * 1e9, // counters can be reset
 
 			Exclusive: float64(r.exclusive-was.exclusive) / float64(span),
 		})
@@ -73,7 +73,8 @@ func (b *balancer) tick(now int64) {
 	}
 }
 
-// open opens the statistics. They are kept open: a read is one system call.
+// open opens the statistics files in /proc and keeps them open, so that each sample takes one system call. It returns
+// false until all loops are running.
 func (b *balancer) open() bool {
 	for _, e := range b.s.epolls {
 		if e.tid.Load() == 0 {

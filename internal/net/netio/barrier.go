@@ -11,10 +11,10 @@ import (
 
 // Barriers keep a reply from leaving before what it reports is safe: synced to the AOF, or committed by a quorum.
 //
-// A loop could wait for the disk or the network before it writes. But it would run no commands meanwhile, so few
-// writes would share each sync. Instead the loop goes on, and only the output waits. A barrier is a position in a
-// stream that all loops share, in practice an offset of the feed. Whoever makes the stream safe calls Server.Release.
-// A connection's output of one turn leaves when the released position has reached the highest of:
+// A loop could wait for the disk or the network before it writes. But it would run no commands meanwhile, so few writes
+// would share each sync. Instead the loop goes on, and only the output waits. A barrier is a position in a stream that
+// all loops share, in practice an offset of the feed. The code that syncs or commits the stream calls Server.Release. A
+// connection's output of one turn is sent when the released position has reached the highest of:
 //
 //   - the turn's Loop.SetBarrier;
 //   - the barriers that Loop.QueueAfter was given for the connection;
@@ -38,8 +38,8 @@ import (
 
 // barriers is what decides, for all loops, which output may leave. Any goroutine may use it.
 type barriers struct {
-	released   atomic.Uint64 // all barriers up to here
-	readable   atomic.Uint64 // barriers up to here for output that promises nothing
+	released   atomic.Uint64 // barriers up to this position are released
+	readable   atomic.Uint64 // like released, but only for output that acknowledges no write
 	generation atomic.Uint32 // counts the calls of Revoke
 	guard      atomic.Pointer[func() uint64]
 	lease      Lease
@@ -78,24 +78,24 @@ func (s *Server) Release(n uint64) {
 	}
 }
 
-// ReleaseReads is Release for the output of connections that have not called
-// Promise in the turn that it comes from. It means that Release may never come: a connection
-// whose promise still waits a second later is closed with ErrUnkept.
+// ReleaseReads releases barriers up to n, but only for output that acknowledges no write (see Conn.Promise). Call it
+// when Release may never come, as after a disk error. A connection whose acknowledgement still waits a second later is
+// closed with ErrUnkept.
 func (s *Server) ReleaseReads(n uint64) {
 	if raise(&s.barriers.readable, n) {
 		s.wakeHeld()
 	}
 }
 
-// SetLease lets promises leave until a time on the clock's Mono, or always for NoLease. After that
-// time they wait for a renewal. The promises of an earlier term never leave: their connections
-// close with ErrRevoked.
+// SetLease allows write acknowledgements (see Conn.Promise) to be sent until the given monotonic time, or indefinitely
+// for NoLease. After that they wait for a renewal. Acknowledgements from an earlier term are never sent: their
+// connections close with ErrRevoked.
 //
 // SetLease reports whether it has renewed a lease that had run out. One goroutine at a time may
 // call it.
 func (s *Server) SetLease(term uint32, until int64) (resumed bool) {
 	lease := &s.barriers.lease
-	lease.term.Store(term) // first, so that no promise of the old term can use the new time
+	lease.term.Store(term) // store the term first, so that old acknowledgements cannot use the new expiry
 	before := lease.until.Swap(until)
 	now := s.opts.Clock.Mono()
 	resumed = before <= now && now < until
@@ -124,7 +124,8 @@ func (s *Server) wakeHeld() {
 	}
 }
 
-// askGuard returns the guard's barrier for all output so far, or 0 without a guard.
+// askGuard returns the default barrier for all output so far, from the function given to Server.SetGuard. It returns 0
+// if none is set.
 func (b *barriers) askGuard() uint64 {
 	if f := b.guard.Load(); f != nil {
 		return (*f)()
@@ -144,24 +145,23 @@ func (b *barriers) passedFor(c *Conn) outq.Passed {
 		lapsed := b.lease.until.Load() != NoLease && !b.lease.Holds(b.clk.Mono())
 		p.NoPromises = lapsed || c.revoked()
 	}
-	p.Nothing = b.dropped(c) // last, so that no release that follows a Revoke counts
+	p.Nothing = b.dropped(c) // check last, so that a release after a Revoke has no effect on c
 	return p
 }
 
 // dropped reports whether Revoke was called since c was opened.
 func (b *barriers) dropped(c *Conn) bool { return c.born != b.generation.Load() }
 
-// NoLease is the end of a lease that never runs out.
+// NoLease is the expiry time of a lease that never expires.
 const NoLease = math.MaxInt64
 
-// Lease is the time for which a server may send promises; see Server.SetLease. Any goroutine may
-// read it.
+// Lease is the period during which a server may acknowledge writes; see Server.SetLease. Any goroutine may read it.
 type Lease struct {
-	until atomic.Int64 // by the clock's Mono
+	until atomic.Int64 // expiry time in monotonic nanoseconds
 	term  atomic.Uint32
 }
 
-// Holds reports whether promises may leave at a time on the clock's Mono.
+// Holds reports whether the lease is valid at now, in monotonic nanoseconds.
 func (l *Lease) Holds(now int64) bool { return now < l.until.Load() }
 
 // Term returns the present term.

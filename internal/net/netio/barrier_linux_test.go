@@ -8,7 +8,7 @@ func TestRevokeDuringAMove(t *testing.T) {
 	s, h, addr := start(t, Options{Driver: DriverEpoll, Loops: 2, Fixed: true})
 	c, conn := dial(t, addr), h.only()
 	conn.Post(func(l *Loop) {
-		s.Revoke() // the other loop hears of it before it gets the connection, and this one too late
+		s.Revoke() // both loops handle the Revoke while neither owns the connection
 		l.drv.(*epollLoop).give([]*Conn{conn}, 1, s.epolls[1-l.Index])
 	})
 	c.expectNothing()

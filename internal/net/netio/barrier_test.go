@@ -14,7 +14,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// guardAt gives s a guard that answers with what the result holds.
+// guardAt calls SetGuard with a function that returns the value of the result, initially barrier.
 func guardAt(s *Server, barrier uint64) *atomic.Uint64 {
 	at := new(atomic.Uint64)
 	at.Store(barrier)
@@ -133,7 +133,7 @@ func TestQueueAfter(t *testing.T) {
 		c.send("after 0\n")
 		c.expect("+after")
 
-		c.send("after 5\nafter 3\n") // the highest one counts
+		c.send("after 5\nafter 3\n") // the highest barrier applies
 		awaitHeld(t, conn, 14)
 		s.Release(4)
 		c.send("after 0\n") // behind held output
@@ -143,14 +143,14 @@ func TestQueueAfter(t *testing.T) {
 			c.expect("+after")
 		}
 
-		c.send("after 0\npush a\n") // other output brings in the guard
+		c.send("after 0\npush a\n") // other output makes the guard's barrier apply
 		awaitHeld(t, conn, 10)
 		s.Release(100)
 		c.expect("+after")
 		c.expect("+a")
 
 		at.Store(101)
-		c.send("after 102\npush b\n") // but does not replace the barrier
+		c.send("after 102\npush b\n") // the guard does not replace a higher explicit barrier
 		awaitHeld(t, conn, 10)
 		s.Release(101)
 		c.send("after 0\n")
@@ -213,7 +213,7 @@ func TestRevokeDropsHeldOutput(t *testing.T) {
 	})
 }
 
-// The guard answers 0, because the Revoke has come between the output and the question.
+// Revoke is called after the output is queued and before the guard runs, so the guard returns 0.
 func TestRevokeBeforeTheGuardAnswers(t *testing.T) {
 	drivers(t, func(t *testing.T, o Options) {
 		s, h, addr := start(t, o)
@@ -273,7 +273,7 @@ func TestLease(t *testing.T) {
 		renew(1)
 		reader.send("promise 0\n")
 		reader.expect("+done")
-		now.Advance(time.Second) // for a cron
+		now.Advance(time.Second) // trigger a Cron
 		writer.expectEOF()
 	})
 }

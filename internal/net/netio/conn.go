@@ -24,12 +24,12 @@ const (
 	isReadOff                // input is not polled
 	isHalf                   // the peer has closed its sending side
 	inCarry                  // In is a view of carry, not of the arena
-	isAcking                 // this turn's output makes a promise
+	isAcking                 // this turn's output acknowledges a write; see Promise
 	isSuspended              // is not read, and stays open if the peer closes; see Suspend
-	isDetached               // belongs to a Tick that has handed its loop over
-	isGuarded                // this turn's output needs the guard's barrier
-	isExempt                 // unless it is guarded, this turn's output needs no barrier at all
-	isInheriting             // its socket has inherited the keep-alive options of the listener
+	isDetached               // owned by a slow Tick that has detached from the loop
+	isGuarded                // this turn's output needs the default barrier; see Server.SetGuard
+	isExempt                 // this turn's output needs no barrier, unless isGuarded is set too
+	isInheriting             // the socket inherited the listener's keep-alive options
 )
 
 // Conn is a connection. Its methods and fields belong to the goroutine that runs
@@ -38,7 +38,7 @@ type Conn struct {
 	// In is the unconsumed input, valid until the turn ends. It is empty outside
 	// Handler.Tick.
 	In []byte
-	// User is the handler's.
+	// User holds the handler's per-connection state.
 	User any
 	// ID is unique within the Server, and never 0.
 	ID uint64
@@ -51,27 +51,29 @@ type Conn struct {
 	net    *netLink
 	tls    *secure // TLS with the epoll driver, else nil
 	peer   peer
-	failed error // why it closes
+	failed error // the error to pass to Handler.Closed
 
-	want     int    // bytes that In must have before the next Tick; once flushing: unsent bytes at the last check
+	// want is the number of bytes that In must have before the next Tick. After CloseAfterFlush, it is the number of
+	// unsent bytes at the last check for a stalled peer.
+	want     int
 	carryAt  int    // consumed bytes at the front of carry
 	outStart uint64 // queue position at which this turn's output begins
-	most     int32  // bytes of input that are kept while it is paused
+	most     int32  // limit on input bytes buffered while paused
 	fd       int32  // -1 with the net driver
 	slot     int32  // index in Loop.conns; -1 while on no loop
-	first    int32  // first and last segment of this turn's arena output,
-	last     int32  // valid if first >= 0
+	first    int32  // index in Loop.segs of this turn's first output segment, or -1
+	last     int32  // index of the last segment; valid if first >= 0
 	seen     uint32 // Loop.epoch of the last input
-	term     uint32 // of the lease, when it made its oldest unsent promise
-	born     uint32 // the generation in which it was opened; see Server.Revoke
+	term     uint32 // lease term of the oldest unsent write acknowledgement
+	born     uint32 // barriers.generation when opened; see Server.Revoke
 	state    uint32
 	gone     atomic.Bool
 }
 
 func (c *Conn) is(bits uint32) bool { return c.state&bits != 0 }
 
-// Loop returns the loop on which c lives. Any goroutine may call it, but on any other than that
-// loop's the answer may be out of date at once.
+// Loop returns the loop that serves c. Any goroutine may call it, but outside that loop the result may be stale,
+// because connections move.
 func (c *Conn) Loop() *Loop { return c.loop.Load() }
 
 // Discard consumes the first n bytes of In.
@@ -94,10 +96,10 @@ func (c *Conn) Promise() {
 // Lease returns the lease of c's server. Any goroutine may ask.
 func (c *Conn) Lease() *Lease { return &c.Loop().srv.barriers.lease }
 
-// owesPromise reports whether c has a promise that has yet to pass its barrier and the lease.
+// owesPromise reports whether c has a write acknowledgement that has yet to pass its barrier and the lease check.
 func (c *Conn) owesPromise() bool { return c.is(isAcking) || c.out != nil && c.out.HoldsPromise() }
 
-// revoked reports whether c owes a promise from an earlier term of the lease.
+// revoked reports whether c has an unsent write acknowledgement from an earlier term of the lease.
 func (c *Conn) revoked() bool { return c.owesPromise() && c.term != c.Lease().Term() }
 
 // Closing reports whether c is closed, or will be as soon as its output is sent.
@@ -167,8 +169,8 @@ func (c *Conn) Pause(most int) {
 	c.most = int32(min(most, maxPausedInput))
 }
 
-// Suspend is Pause for a request that has to run even if its sender leaves meanwhile. The loop
-// reads nothing until Resume, and keeps c open when the peer closes it.
+// Suspend is like Pause, but the loop reads nothing until Resume and keeps c open if the peer closes it. Use it for a
+// request that must run even if its client disconnects.
 func (c *Conn) Suspend() {
 	c.Pause(0)
 	c.suspend()
@@ -210,7 +212,7 @@ func (c *Conn) Resume() {
 	c.listen()
 }
 
-// listen has the driver report input again.
+// listen ends a suspension and resumes polling c for input.
 func (c *Conn) listen() {
 	c.state &^= isSuspended
 	if c.is(isReadOff) && !c.is(isHalf) {
@@ -242,7 +244,7 @@ func (c *Conn) CloseAfterFlush() {
 	c.want = 0
 	c.Loop().touch(c)
 	if !c.is(isSuspended) {
-		c.listen() // the peer may not read before it has sent everything
+		c.listen() // keep reading: the peer may not read until it has finished sending
 	}
 }
 

@@ -11,7 +11,7 @@ const (
 	closeTimeout = 10 * time.Second
 	// lingerTime is how long a peer has to be silent before a graceful close lets go of the socket.
 	lingerTime = 500 * time.Millisecond
-	// promiseTime is how long a promise may block a connection once the disk has failed.
+	// promiseTime is how long an unsent write acknowledgement may block a connection after the disk has failed.
 	promiseTime = time.Second
 	// trimEvery is how often idle buffers go back to the system.
 	trimEvery = time.Second
@@ -38,10 +38,9 @@ func (l *Loop) cron() {
 	}
 }
 
-// endUnkeptPromises closes connections whose next output is a promise that ReleaseReads passed
-// over promiseTime ago. Neither that reply nor an error would be true, and no later reply may
-// overtake it. A closed connection tells the client just that: the outcome is unknown. The same
-// goes for a promise from an earlier term of the lease.
+// endUnkeptPromises closes connections that are blocked by a write acknowledgement that ReleaseReads skipped at least
+// promiseTime ago, or that belongs to an earlier lease term. Neither that reply nor an error would be true, and later
+// replies cannot overtake it. Closing tells the client that the outcome is unknown.
 func (l *Loop) endUnkeptPromises(now int64) {
 	p := l.srv.barriers.passed()
 	for _, c := range l.holds.conns {

@@ -14,7 +14,7 @@ import (
 // acceptMost bounds the connections taken from one listener per turn.
 const acceptMost = 64
 
-// acceptor is the listeners that loop 0 watches, by the key of their events.
+// acceptor maps epoll event keys to the listeners that loop 0 polls.
 type acceptor map[int32]*watched
 
 // watched is a listener that loop 0 watches.

@@ -8,9 +8,9 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// relay decides which goroutine runs an epoll loop. The original one keeps its thread for good, so
-// that the thread's statistics stay the loop's. A substitute ends as soon as another goroutine wants
-// the loop.
+// relay decides which goroutine runs an epoll loop when slow Ticks detach and rejoin. The loop's original goroutine
+// stays locked to its thread, so that the thread's statistics keep describing the loop. A substitute goroutine exits as
+// soon as another one wants the loop.
 type relay struct {
 	// waiting has a channel for each goroutine that wants the loop, oldest first. Closing one passes the loop on. Like
 	// the rest of the loop, the list belongs to the goroutine that runs it.
@@ -47,7 +47,7 @@ func (e *epollLoop) handOver(d *Detached) {
 		if e.in == nil {
 			e.in = make([]byte, arenaSize)
 		}
-		e.l.turn() // for the output of the Tick so far
+		e.l.turn() // send the output that the detached Tick has produced so far
 		e.drive(false)
 	})
 }
@@ -59,5 +59,5 @@ func (e *epollLoop) rejoin(d *Detached) {
 	e.l.postCall(func(*Loop) { e.relay.waiting = append(e.relay.waiting, granted) })
 	<-granted
 	e.relay.spareIn, e.in = e.in, d.in
-	e.inAt = arenaSize // the Tick's views may be anywhere in it
+	e.inAt = arenaSize // mark the arena full: the Tick may still reference any part of it
 }

@@ -30,8 +30,8 @@ const (
 	readMost  = 512 << 10
 	writeMost = 2 << 20
 	turnMost  = 2 << 20
-	// drainMost bounds what is read from one connection per turn. Once the ready ones carry
-	// carriedMost, the turn runs before more is read, and frees their buffers for the next.
+	// drainMost limits the bytes read from one connection per turn. Once the ready connections have carriedMost bytes
+	// in their carry buffers, the loop runs a turn to free them before reading more.
 	drainMost   = 2 << 20
 	carriedMost = 1 << 20
 	iovMax      = 64
@@ -42,7 +42,7 @@ type epollLoop struct {
 	l    *Loop
 	set  epollSet
 	tid  atomic.Int32 // 0 while the loop has no thread
-	ran0 int64        // what the thread had run before it became the loop's
+	ran0 int64        // the thread's CPU time in nanoseconds when the loop started
 
 	in        []byte // input arena
 	inAt      int    // used bytes of in
@@ -51,12 +51,12 @@ type epollLoop struct {
 	moderator moderator
 	lowWaters lowWaters
 	lingering lingering
-	cronAt    int64     // when Cron is due, by the clock's Mono,
-	sleepTo   int64     // and until when the loop may sleep, if nothing happens
-	bal       *balancer // of loop 0
+	cronAt    int64     // when Cron is next due, in monotonic nanoseconds
+	sleepTo   int64     // when an idle loop must wake up, in monotonic nanoseconds
+	bal       *balancer // set on loop 0 only
 	relay     relay
-	moves     []func()    // give connections away at the end of the turn, when none of them is in use
-	accepts   acceptor    // of loop 0
+	moves     []func()    // connection moves to run after this turn, when none is in use
+	accepts   acceptor    // set on loop 0 only
 	tls       *tlsScratch // nil before the first connection with TLS
 }
 
@@ -86,14 +86,15 @@ func (s *Server) addEpollLoops(n int) error {
 func (e *epollLoop) run() {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	thread.Hurry() // so that it preempts the server's background threads
+	thread.Hurry() // let the loop preempt the server's background threads
 	tid := int32(unix.Gettid())
 	e.ran0 = threadTime(tid)
 	e.tid.Store(tid)
 	e.drive(true)
 }
 
-// drive makes turns until the loop ends, or a substitute is no longer needed.
+// drive runs turns until the loop stops. If original is false, the caller is a substitute goroutine, and drive also
+// returns when another goroutine wants the loop.
 func (e *epollLoop) drive(original bool) {
 	l := e.l
 	n := 0 // events of the last turn
@@ -147,14 +148,14 @@ func (e *epollLoop) wait() int {
 	return n
 }
 
-// awake reports whether the loop has a Cron.
+// awake reports whether the loop must run Cron periodically: it is loop 0, or has open sockets.
 func (e *epollLoop) awake() bool {
 	return e.l.Index == 0 || e.l.counts.conns.Load() > 0 || len(e.lingering.sockets) > 0
 }
 
 // betweenTurns moves connections if the loop was asked to, and runs the periodic work when it is due.
 func (e *epollLoop) betweenTurns() {
-	e.sleepTo = e.cronAt // whatever woke the loop has ended its rest
+	e.sleepTo = e.cronAt // any wake-up cancels the delay requested by Loop.Rest
 	for _, move := range e.moves {
 		move()
 	}
@@ -197,7 +198,7 @@ func (e *epollLoop) collect(n int) {
 		l.gatherAgain() // waiting input goes before new input
 	}
 	for i := range n {
-		ev := e.set.events[i] // after a hand-over it may be old, or repeat another one
+		ev := e.set.events[i] // after a hand-over, an event may be stale or a duplicate
 		if ev.Fd < 0 {
 			e.otherEvent(ev)
 			continue
@@ -243,7 +244,7 @@ func (e *epollLoop) connOf(ev unix.EpollEvent) *Conn {
 	return nil
 }
 
-// lacksRoomFor reports whether the input so far has to run before c is read.
+// lacksRoomFor reports whether the input buffers are too full to read from c, so that a turn must run first.
 func (e *epollLoop) lacksRoomFor(c *Conn) bool {
 	return arenaSize-e.inAt < c.arenaRoom() || e.l.carried >= carriedMost
 }
@@ -267,7 +268,7 @@ func eventsOf(c *Conn) uint32 {
 		events |= unix.EPOLLOUT
 	}
 	if c.is(isSuspended) && c.is(isReadOff) {
-		events |= unix.EPOLLET // the end of the connection cannot be masked
+		events |= unix.EPOLLET // EPOLLHUP cannot be masked, so have it reported only once
 	}
 	return events
 }

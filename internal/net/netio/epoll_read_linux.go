@@ -20,7 +20,7 @@ func (e *epollLoop) input(c *Conn, events uint32) {
 	switch {
 	case c.is(isSuspended):
 		e.ignoreInput(c, events)
-	case c.is(isClosing | isReady | isAgain): // its pending input runs first
+	case c.is(isClosing | isReady | isAgain): // process c's pending input before reading more
 	case c.is(isFlushing) && !c.is(isHalf):
 		if err := e.lingering.discard(c.fd); err != nil {
 			e.l.hungUp(c, err)
@@ -82,7 +82,7 @@ func (c *Conn) readSize() int {
 	return readRoom
 }
 
-// arenaRoom is how many bytes of the input arena such a read needs.
+// arenaRoom returns how many free bytes the input arena needs for one read from c.
 func (c *Conn) arenaRoom() int {
 	if c.tls != nil {
 		return c.readSize() + recordMost
@@ -90,7 +90,7 @@ func (c *Conn) arenaRoom() int {
 	return c.readSize()
 }
 
-// readArena reads by way of the arena.
+// readArena reads from c into the input arena. If c has leftover input, the new bytes are appended to its carry buffer.
 func (e *epollLoop) readArena(c *Conn) {
 	room := e.in[e.inAt:][:c.readSize()]
 	switch k := e.receive(c, room); {
@@ -143,7 +143,7 @@ func (e *epollLoop) readCarried(c *Conn) {
 	e.offer(c)
 }
 
-// receive reads from c's socket into room, and ends c if the peer has.
+// receive reads from c's socket into room and returns the number of bytes. On EOF or an error, it starts closing c.
 func (e *epollLoop) receive(c *Conn, room []byte) int {
 	k, err := readRaw(int(c.fd), room)
 	if err != nil {
@@ -153,7 +153,7 @@ func (e *epollLoop) receive(c *Conn, room []byte) int {
 	return k
 }
 
-// offer makes c ready if it carries all that the handler wants.
+// offer schedules c for the next Tick if its carry buffer has as many bytes as the handler asked for.
 func (e *epollLoop) offer(c *Conn) {
 	if c.offer() {
 		e.makeReady(c)

@@ -39,8 +39,8 @@ type epollSet struct {
 	epfd     int
 	wakefd   int
 	timerfd  int
-	deadline int64                      // for which the timer is set, by the clock's Mono; never once it has expired
-	events   [eventsMax]unix.EpollEvent // of the last wait
+	deadline int64                      // timer expiry in monotonic nanoseconds; never if not armed
+	events   [eventsMax]unix.EpollEvent // results of the last wait
 }
 
 func (s *epollSet) open() (err error) {
@@ -59,7 +59,7 @@ func (s *epollSet) open() (err error) {
 	if s.timerfd, err = unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_CLOEXEC); err != nil {
 		return fmt.Errorf("creating a timerfd: %w", err)
 	}
-	// Edge-triggered: they need not be read to be armed again.
+	// Edge-triggered, so the eventfd and timerfd fire again without being read.
 	if err = s.ctl(unix.EPOLL_CTL_ADD, s.wakefd, unix.EPOLLIN|unix.EPOLLET, wakeKey, 0); err != nil {
 		return fmt.Errorf("watching an eventfd: %w", err)
 	}
@@ -92,7 +92,7 @@ func (s *epollSet) wakeBy(deadline, now int64) {
 	if deadline < s.deadline {
 		s.deadline = deadline
 		spec := unix.ItimerSpec{Value: unix.NsecToTimespec(deadline - now)}
-		_ = unix.TimerfdSettime(s.timerfd, 0, &spec, nil) // it fails only for invalid arguments
+		_ = unix.TimerfdSettime(s.timerfd, 0, &spec, nil) // fails only for invalid arguments
 	}
 }
 
@@ -116,7 +116,8 @@ func (s *epollSet) poll(timeout uintptr) int {
 	return s.dropExpiry(int(n))
 }
 
-// sleep is poll(noTimeout) for a thread that gives up its Go processor.
+// sleep blocks until there are events, and returns how many. Unlike poll, it gives up the thread's Go processor
+// meanwhile.
 func (s *epollSet) sleep() int {
 	n, _, errno := unix.Syscall6(unix.SYS_EPOLL_PWAIT, uintptr(s.epfd),
 		uintptr(unsafe.Pointer(&s.events)), eventsMax, noTimeout, 0, 0)
@@ -126,8 +127,8 @@ func (s *epollSet) sleep() int {
 	return s.dropExpiry(int(n))
 }
 
-// dropExpiry removes the timer's event from the first n, and returns how many are left. The timer reports its expiry
-// only once, so noting that cannot wait for the loop: a hand-over drops the events that it has not yet looked at.
+// dropExpiry removes the timer's event from the first n events, and returns how many are left. The expiry is recorded
+// here because epoll reports it only once, and a hand-over may drop events that the loop has not processed yet.
 func (s *epollSet) dropExpiry(n int) int {
 	for i := range s.events[:n] {
 		if s.events[i].Fd == timerKey {
@@ -143,20 +144,20 @@ func (s *epollSet) dropExpiry(n int) int {
 // hundred requests a second, that cost four times as much as the requests.
 type sleeper struct {
 	hadEvents bool  // the last sleep ended with events
-	keepUntil int64 // by the clock's Mono
+	keepUntil int64 // keep the Go processor until this time, in monotonic nanoseconds
 }
 
 // keepFor is how long after an event a loop keeps its processor, in nanoseconds. Go interrupts it
 // every 10 to 20 ms meanwhile, so beyond that an ordinary sleep costs less.
 const keepFor = 100e6
 
-// sleep waits for events, at most until a time after now, which may be never. It may return early.
+// sleep waits for events until the deadline until, which must be after now and may be never. It may return early.
 func (s *sleeper) sleep(set *epollSet, now, until int64) (events int) {
 	if s.hadEvents && thread.Spare.Load() {
 		s.keepUntil = now + keepFor
 	}
 	if now < s.keepUntil {
-		set.wakeBy(min(until, s.keepUntil), now) // Go's signals may be turned off
+		set.wakeBy(min(until, s.keepUntil), now) // don't rely on Go's preemption signals, which may be disabled
 		events = set.poll(noTimeout)
 	} else {
 		set.wakeBy(until, now)

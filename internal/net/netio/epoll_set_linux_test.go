@@ -27,7 +27,7 @@ func endsByItself(t *testing.T, what string, sleep func() int) {
 	go func() { events.Store(int64(sleep())) }()
 	testkit.Eventually(t, what, func() bool { return events.Load() >= 0 })
 	if n := events.Load(); n != 0 {
-		t.Errorf("%s: %d events", what, n)
+		t.Errorf("%s: %d events, want 0", what, n)
 	}
 }
 
@@ -38,19 +38,19 @@ func TestSleeperKeepsItsProcessorAfterEvents(t *testing.T) {
 	var s sleeper
 	set.wake()
 	if n := s.sleep(set, 0, never); n != 1 {
-		t.Fatalf("%d events after a wake-up", n)
+		t.Fatalf("%d events after a wake-up, want 1", n)
 	}
 
 	endsByItself(t, "a sleep soon after an event", func() int { return s.sleep(set, 1, never) })
 	if s.keepUntil != 1+keepFor {
-		t.Errorf("it keeps its processor until %d", s.keepUntil)
+		t.Errorf("keepUntil = %d, want %d", s.keepUntil, int64(1+keepFor))
 	}
 	if set.deadline != never && set.deadline != s.keepUntil {
-		t.Errorf("the timer is set for %d", set.deadline)
+		t.Errorf("timer deadline = %d, want %d or never", set.deadline, s.keepUntil)
 	}
 	s.sleep(set, 2, 3)
 	if s.keepUntil != 1+keepFor {
-		t.Error("a sleep without events has made it keep its processor for longer")
+		t.Error("a sleep without events changed keepUntil")
 	}
 }
 
@@ -69,7 +69,7 @@ func TestTimerEndsSleepsByTheEarliestDeadline(t *testing.T) {
 			set.wakeBy(deadline, 0)
 		}
 		if set.deadline != soon {
-			t.Fatalf("after %v, the timer is set for %d", deadlines, set.deadline)
+			t.Fatalf("timer deadline after %v = %d, want the earliest", deadlines, set.deadline)
 		}
 		endsByItself(t, fmt.Sprint("a sleep after ", deadlines), sleepUntilExpiry)
 	}
@@ -82,7 +82,7 @@ func TestExpiryIsNoEvent(t *testing.T) {
 	testkit.Eventually(t, "the expiry", func() bool {
 		set.wake()
 		if n := set.pollNow(); n != 1 || set.events[0].Fd != wakeKey {
-			t.Fatalf("events %v", set.events[:n])
+			t.Fatalf("events = %v, want only the wake-up", set.events[:n])
 		}
 		return set.deadline == never
 	})

@@ -61,7 +61,7 @@ func moves(t *testing.T) {
 				if i%50 == 49 { // moves with unsent output
 					c.send("big 3000000\necho %d\n", i)
 					if n, err := io.CopyN(io.Discard, c.r, 3_000_001); err != nil {
-						t.Errorf("%d bytes, %v", n, err)
+						t.Errorf("read %d bytes, want 3000001: %v", n, err)
 					}
 					c.expect(fmt.Sprintf("+%d", i))
 				}
@@ -119,7 +119,7 @@ func wrapMailed(t *testing.T, h *lines, addr string, stop chan struct{}, wg *syn
 	return m
 }
 
-// A server that closes while connections are on their way closes them too.
+// Closing the server also closes the connections that are moving between loops.
 func TestCloseWhileMoving(t *testing.T) {
 	for seed := range uint64(20) {
 		s, h, addr := start(t, Options{Loops: 3, Fixed: true})
@@ -140,7 +140,7 @@ func TestCloseWhileMoving(t *testing.T) {
 		}
 		wg.Wait()
 		if o, e := h.opened.Load(), h.ended.Load(); o != 30 || e != 30 {
-			t.Fatalf("seed %d: %d opened, %d closed", seed, o, e)
+			t.Fatalf("seed %d: %d opened, %d closed, want 30 each", seed, o, e)
 		}
 	}
 }
@@ -185,7 +185,7 @@ func TestTurnsDoNotAllocate(t *testing.T) {
 		round()
 	}
 	if n := testing.AllocsPerRun(300, round); n > 0.1 {
-		t.Errorf("%.2f allocations in a round of %d turns", n, 2*len(fds))
+		t.Errorf("%.2f allocations in a round of %d turns, want 0", n, 2*len(fds))
 	}
 }
 
@@ -234,7 +234,7 @@ func rawDial(t testing.TB, port int) int {
 
 func rawWrite(t testing.TB, fd int, b []byte) {
 	if n, err := unix.Write(fd, b); n != len(b) || err != nil {
-		t.Fatal(n, err)
+		t.Fatalf("Write = %d, %v, want %d, nil", n, err, len(b))
 	}
 }
 
@@ -242,7 +242,7 @@ func rawRead(t testing.TB, fd int, b []byte) {
 	for len(b) > 0 {
 		n, err := unix.Read(fd, b)
 		if n <= 0 || err != nil {
-			t.Fatal(n, err)
+			t.Fatalf("Read = %d, %v, want more data", n, err)
 		}
 		b = b[n:]
 	}
@@ -270,7 +270,7 @@ func TestAcceptTrouble(t *testing.T) {
 		t.Fatal(err)
 	}
 	var late [3]int
-	for i := range late { // sockets beforehand: soon there are no descriptors
+	for i := range late { // create the sockets now, before descriptors run out
 		late[i], _ = unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 		defer unix.Close(late[i])
 	}
@@ -299,10 +299,10 @@ func TestAcceptTrouble(t *testing.T) {
 	testkit.Eventually(t, "all served", func() bool { return h.ended.Load() >= 3 })
 }
 
-// What an idle connection costs, kernel memory aside.
+// An idle connection takes at most 1 KB, not counting kernel memory.
 func TestIdleConnectionMemory(t *testing.T) {
 	if size := unsafe.Sizeof(Conn{}); size > 256 {
-		t.Errorf("a Conn has %d bytes", size)
+		t.Errorf("a Conn has %d bytes, want at most 256", size)
 	}
 	const n = 1000
 	s, _, _ := start(t, Options{Loops: 1})
@@ -323,11 +323,11 @@ func TestIdleConnectionMemory(t *testing.T) {
 	per := (int64(after.HeapAlloc) - int64(before.HeapAlloc)) / n
 	t.Logf("%d bytes per idle connection", per)
 	if per > 1024 {
-		t.Errorf("%d bytes per idle connection", per)
+		t.Errorf("%d bytes per idle connection, want at most 1024", per)
 	}
 }
 
-// An idle server hardly runs.
+// An idle server uses almost no CPU.
 func TestIdleCPU(t *testing.T) {
 	s, _, addr := start(t, Options{Loops: 4})
 	c := dial(t, addr)
@@ -361,7 +361,7 @@ func TestGiveUpLoop(t *testing.T) {
 	b.act(balance.Decision{Move: balance.Resize, From: 1, To: 2})
 	testkit.Eventually(t, "about half moved", func() bool { n := s.Loops()[1].NumConns(); return n == 4 || n == 5 })
 	if s.Active() != 2 {
-		t.Errorf("%d loops in use", s.Active())
+		t.Errorf("Active = %d, want 2", s.Active())
 	}
 	held := cs[9]
 	held.send("barrier 5\n")
@@ -382,7 +382,7 @@ func TestGiveUpLoop(t *testing.T) {
 // endless never consumes its input, like a handler whose clients all have long pipelines of heavy commands.
 type endless struct {
 	quiet
-	ticked sync.Map // by *Conn: the loop of its last Tick
+	ticked sync.Map // maps each *Conn to the loop of its last Tick
 }
 
 func (h *endless) Tick(l *Loop, ready []*Conn) {
@@ -458,8 +458,7 @@ func BenchmarkPipeline(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*depth*len(fds)), "ns/line")
 }
 
-// TestRest lets a loop rest: it has no Cron until something happens, and then has it
-// at once.
+// TestRest checks that after Loop.Rest a loop runs no Cron until something wakes it, and then runs it at once.
 func TestRest(t *testing.T) {
 	_, h, addr := start(t, Options{Loops: 1, CronEvery: time.Millisecond})
 	c := dial(t, addr)
@@ -470,8 +469,8 @@ func TestRest(t *testing.T) {
 		before := h.crons.Load()
 		time.Sleep(100 * time.Millisecond) // a hundred periods; a slow machine makes it fewer
 		resting := h.crons.Load()
-		if resting > before+2 { // one that was under way, and the one that let it rest
-			t.Errorf("%d crons of a loop that rests", resting-before)
+		if resting > before+2 { // allow the Cron in progress, and the Cron that called Rest
+			t.Errorf("a resting loop ran Cron %d times, want at most 2", resting-before)
 		}
 		c.send("echo y\n")
 		c.expect("+y")

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// flush implements driver. The usual case is one range of the arena and nothing
-// older: it goes out by one write from where it lies.
+// flush implements driver. In the usual case c has one range of the arena and no older output, and a single write sends
+// it without copying.
 func (e *epollLoop) flush(c *Conn) {
 	l := e.l
 	if c.tls != nil {
@@ -38,7 +38,7 @@ func (e *epollLoop) flush(c *Conn) {
 // send implements driver.
 func (e *epollLoop) send(c *Conn, b []byte, end string) (done int) {
 	if c.tls != nil {
-		return 0 // encrypting this much must wait until the shard is unlocked
+		return 0 // encrypting this much must wait until the partition is unlocked
 	}
 	for done < len(b) && done < turnMost {
 		iovs, before := e.gather(c, writeMost)
@@ -58,7 +58,7 @@ func (e *epollLoop) send(c *Conn, b []byte, end string) (done int) {
 		}
 		k, full, err := e.writev(c, iovs)
 		if err != nil || full {
-			return done // the flush at the turn's end will see it too
+			return done // the flush at the end of the turn handles the error or full socket
 		}
 		e.sent(k)
 		e.advance(c, min(k, before))
@@ -195,7 +195,7 @@ func writeRaw(fd int, b []byte) (done int, full bool, err error) {
 
 // writev writes the first iovs entries of e.iov without blocking. full reports that the socket took nothing.
 func (e *epollLoop) writev(c *Conn, iovs int) (n int, full bool, err error) {
-	if iovs == 1 { // which spares the kernel a copy of the list
+	if iovs == 1 { // a plain write saves the kernel from copying the iovec array
 		n, full, err = writeRaw(int(c.fd), unsafe.Slice(e.iov[0].Base, e.iov[0].Len))
 		return n, full && n == 0, err
 	}

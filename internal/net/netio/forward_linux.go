@@ -62,14 +62,14 @@ func (f *Forwarder) Forward(ctx context.Context, client, server net.Conn, admits
 // pair is one call of Forward.
 type pair struct {
 	flows   [2]flow
-	stopped chan struct{} // closed when the loop has let go of it
+	stopped chan struct{} // closed when the pair is removed from its loop
 }
 
 // flow is one direction of a pair.
 type flow struct {
 	pair         *pair
 	from, to     net.Conn
-	source, sink *forwardable // their sockets
+	source, sink *forwardable // the sockets underlying from and to
 	admits       func() bool
 }
 
@@ -88,7 +88,7 @@ func (f *flow) pass(buffer []byte) bool {
 	}
 }
 
-// send reports whether all of b has left.
+// send forwards b, and reports whether the socket accepted all of it.
 func (f *flow) send(b []byte) bool {
 	if !f.admits() {
 		return false
@@ -107,7 +107,7 @@ func readAvailable(nc net.Conn, buffer []byte) (n int, err error) {
 	return n, err
 }
 
-// forwardLoop has a goroutine while it has pairs.
+// forwardLoop is one epoll loop of a Forwarder. Its goroutine runs only while it has connection pairs.
 type forwardLoop struct {
 	mu     sync.Mutex // guards what follows, and the connections of the pairs
 	set    *epollSet  // nil without a goroutine
@@ -115,7 +115,8 @@ type forwardLoop struct {
 	buffer []byte
 }
 
-// add reports whether the loop has taken p. It may have let go of it again already.
+// add puts p on the loop, and returns false if the loop cannot start. p may already have been removed again when add
+// returns.
 func (l *forwardLoop) add(p *pair) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,14 +142,14 @@ func (l *forwardLoop) add(p *pair) bool {
 	return true
 }
 
-// remove lets go of p, unless that has happened. REQUIRES: l.mu.
+// remove takes p off the loop, unless it has been removed already. REQUIRES: l.mu.
 func (l *forwardLoop) remove(p *pair) {
 	if l.flows[int32(p.flows[0].source.fd)] == nil {
 		return
 	}
 	for _, f := range p.flows {
 		delete(l.flows, int32(f.source.fd))
-		_ = l.set.ctl(unix.EPOLL_CTL_DEL, f.source.fd, 0, 0, 0) // it fails only if add has not got that far
+		_ = l.set.ctl(unix.EPOLL_CTL_DEL, f.source.fd, 0, 0, 0) // fails only if add never registered the socket
 	}
 	close(p.stopped)
 	if len(l.flows) == 0 {

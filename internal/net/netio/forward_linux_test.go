@@ -110,7 +110,7 @@ func TestForwardCopiesAndGivesBackOrdinaryConnections(t *testing.T) {
 
 		testkit.NoError(t, f.client.inner.SetReadDeadline(clock.Deadline(-time.Second)))
 		if _, err := f.client.inner.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("a read after the deadline returns %v", err)
+			t.Fatalf("Read after the deadline = %v, want os.ErrDeadlineExceeded", err)
 		}
 		testkit.NoError(t, f.client.inner.SetReadDeadline(time.Time{}))
 		f.send(f.client.outer, "late")
@@ -144,7 +144,7 @@ func TestForwardLeavesAResetToTheCaller(t *testing.T) {
 		testkit.NoError(t, errors.Join(socket.SetLinger(0), socket.Close()))
 		testkit.Eventually(t, "the reset", f.hasReturned)
 		if _, err := f.client.inner.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
-			t.Fatalf("a read returns %v", err)
+			t.Fatalf("Read = %v, want ECONNRESET", err)
 		}
 	})
 }

@@ -32,15 +32,15 @@ func FlushForwarded(nc net.Conn) error {
 	return nil
 }
 
-// forwardable is a socket that moves from Go's poller to a forwarding loop, and back. On the loop it never blocks, and
-// like secure it keeps what the socket does not take, because TLS cannot resume a write.
+// forwardable is a socket that moves from Go's poller to a forwarding loop, and back. On the loop it never blocks. It
+// buffers whatever the socket does not accept, because TLS cannot resume a partial write.
 type forwardable struct {
 	net.Conn
-	fd      int   // -1 unless it is on a loop
+	fd      int   // the descriptor while on a loop, or -1
 	mayRead bool  // the loop allows one read for each event, so none is spent on an empty socket
-	end     error // of the input; the system reports a reset only once
+	end     error // sticky read error; the kernel reports a reset only once
 
-	mu     sync.Mutex // off the loop, the goroutine that reads may write an alert
+	mu     sync.Mutex // guards unsent: off the loop, the reading goroutine may write a TLS alert
 	unsent []byte
 }
 
@@ -61,8 +61,8 @@ func withoutForwardable(nc net.Conn) net.Conn {
 	return nc
 }
 
-// leavePoller reports whether it has succeeded. s may be nil. Go's poller would wake a thread for each packet, and lets
-// go of a descriptor only when that is closed.
+// leavePoller takes the socket out of Go's poller, which would wake a thread for each packet, and reports whether it
+// succeeded. The poller drops only closed descriptors, so it duplicates and closes. s may be nil.
 func (s *forwardable) leavePoller() bool {
 	if s == nil {
 		return false
@@ -76,7 +76,8 @@ func (s *forwardable) leavePoller() bool {
 	return true
 }
 
-// rejoinPoller follows leavePoller. It cannot fail, because unlike net.FileConn it needs no further descriptor.
+// rejoinPoller returns the socket to Go's poller after leavePoller. It cannot fail, because unlike net.FileConn it
+// needs no extra descriptor.
 func (s *forwardable) rejoinPoller() {
 	s.Conn, s.fd = fileConn{os.NewFile(uintptr(s.fd), "socket"), s.LocalAddr(), s.RemoteAddr()}, -1
 }
@@ -117,7 +118,7 @@ func (s *forwardable) flush() error {
 		return nil
 	}
 	n, err := s.Conn.Write(s.unsent)
-	s.unsent = bytes.Clone(s.unsent[n:]) // which frees the buffer
+	s.unsent = bytes.Clone(s.unsent[n:]) // copy, so that the old buffer can be freed
 	return err
 }
 
@@ -134,7 +135,7 @@ func (s *forwardable) CloseWrite() error {
 	return s.control(func(fd int) error { return unix.Shutdown(fd, unix.SHUT_WR) })
 }
 
-// SetLinger is as for a net.TCPConn.
+// SetLinger sets SO_LINGER, as net.TCPConn.SetLinger does.
 func (s *forwardable) SetLinger(seconds int) error {
 	var linger unix.Linger
 	if seconds >= 0 {

@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Handler is what loops drive. For one Loop its methods are never called
-// concurrently; for two loops they are. They must not block.
+// Handler receives the events of a server's loops. One Loop never calls its methods concurrently, but different loops
+// do. They must not block.
 type Handler interface {
 	// Open announces a new connection, on its loop. It may Write to it and close it.
 	Open(c *Conn)
@@ -21,10 +21,9 @@ type Handler interface {
 	// Backlog is called after the writes of a turn in which c had output, if some
 	// of it could not be sent. It may close c; it must not write to it.
 	Backlog(c *Conn)
-	// Drained follows Backlog once nothing of c's output is unsent any more.
+	// Drained is called after Backlog, once all of c's output has been sent.
 	Drained(c *Conn)
-	// Moved reports that one or more connections have left from. They all live on the loop whose goroutine makes this
-	// call now.
+	// Moved is called on the destination loop after one or more connections have moved there from the loop from.
 	Moved(conns []*Conn, from *Loop)
 	// Closed reports that c is gone. err is nil after Conn.CloseAfterFlush, io.EOF when
 	// the peer closed, else the cause.

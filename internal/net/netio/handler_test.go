@@ -44,8 +44,8 @@ type lines struct {
 	drained atomic.Int64
 	moved   atomic.Int64
 	crons   atomic.Int64
-	rest    atomic.Int64 // what Cron lets its loop rest
-	news    atomic.Bool  // Cron tells each connection something
+	rest    atomic.Int64 // the duration that Cron passes to Loop.Rest
+	news    atomic.Bool  // makes Cron send a line to each connection
 	ticks   atomic.Int64
 	refuse  atomic.Bool
 	away    chan *Conn    // a slow command sends its connection when it has handed over
@@ -54,7 +54,7 @@ type lines struct {
 	mu     sync.Mutex
 	conns  map[uint64]*Conn
 	errs   map[uint64]error
-	owners [16]atomic.Int32 // of each loop: handler calls at this moment
+	owners [16]atomic.Int32 // handler calls in progress, per loop
 }
 
 // lineSession is a connection's state.
@@ -125,7 +125,7 @@ func (h *lines) Tick(l *Loop, ready []*Conn) {
 	}
 }
 
-// one runs one command and reports whether there was a whole one.
+// one runs the next command, and returns false if none is complete.
 func (h *lines) one(l *Loop, c *Conn, s *lineSession) bool {
 	if s.bulk > 0 {
 		if len(c.In) < s.bulk {
@@ -193,7 +193,7 @@ func (h *lines) one(l *Loop, c *Conn, s *lineSession) bool {
 	return true
 }
 
-// slow writes half of its reply before it hands the loop over, and the rest while it is away.
+// slow writes half of its reply before it hands the loop over, and the rest while it is detached.
 func (h *lines) slow(l *Loop, c *Conn) {
 	from := len(l.Out)
 	l.Out = append(l.Out, "+sl"...)
@@ -260,14 +260,14 @@ func (h *lines) Closed(c *Conn, err error) {
 	h.ended.Add(1) // last, because tests wait for it
 }
 
-// news is what Cron tells connections.
+// news is the line that Cron sends to connections.
 const news = "the arena was to shrink"
 
 func (h *lines) Cron(l *Loop) {
 	defer h.enter(l)()
 	h.crons.Add(1)
 	if h.news.Load() {
-		l.Out = slices.Grow(l.Out, 1<<20) // as if there were much more
+		l.Out = slices.Grow(l.Out, 1<<20) // grow the arena as a large output would
 		l.Conns(func(c *Conn) bool {
 			h.reply(l, c, "%s\n", news)
 			return true
@@ -276,7 +276,7 @@ func (h *lines) Cron(l *Loop) {
 	l.Rest(time.Duration(h.rest.Load()))
 }
 
-// resume is a message that ends a block; pushed one that is written to a connection.
+// resume is a message that unblocks a connection. pushed is a message whose text is written to one.
 type (
 	resume struct{ c *Conn }
 	pushed struct {
@@ -322,8 +322,7 @@ func (h *lines) closedWith(id uint64) (err error, closed bool) {
 	return err, closed
 }
 
-// drivers runs f for each driver of this build, and over TLS for the one that its
-// servers use.
+// drivers runs f for each driver of this build, and once more with TLS on the default driver.
 func drivers(t *testing.T, f func(t *testing.T, o Options)) {
 	t.Run("net", func(t *testing.T) { f(t, Options{Driver: DriverNet, Loops: 2}) })
 	if defaultDriver == DriverEpoll {
@@ -358,16 +357,16 @@ func start(t testing.TB, o Options) (*Server, *lines, string) {
 			t.Error(err)
 		}
 		if o, e := h.opened.Load(), h.ended.Load(); o != e {
-			t.Errorf("%d connections opened, %d closed", o, e)
+			t.Errorf("%d connections opened and %d closed, want equal numbers", o, e)
 		}
 		if n := s.NumConns(); n != 0 {
-			t.Errorf("%d connections left", n)
+			t.Errorf("NumConns after Close = %d, want 0", n)
 		}
 	})
 	return s, h, prefix + ln.Addr()
 }
 
-// testTLS is what servers of tests with TLS go by.
+// testTLS returns the TLS configuration of the test servers.
 var testTLS = sync.OnceValue(func() *tls.Config {
 	web := httptest.NewTLSServer(nil)
 	defer web.Close()
@@ -410,8 +409,8 @@ func wrap(t testing.TB, nc net.Conn) *client {
 	return c
 }
 
-// hurry gives the server half a minute for the next step: thousands of handshakes may take
-// longer.
+// hurry resets the connection's deadline to 30 s from now. One deadline for a whole test would be too short for
+// thousands of handshakes.
 func (c *client) hurry() { _ = c.SetDeadline(time.Now().Add(30 * time.Second)) }
 
 func (c *client) send(format string, args ...any) {

@@ -60,9 +60,9 @@ func (l *Loop) Detach(stay *Conn) *Detached {
 // HandOver lets another goroutine run the loop. The caller must not use it any more.
 func (l *Loop) HandOver(d *Detached) { l.drv.handOver(d) }
 
-// Rejoin waits until the loop is between two turns, and gives it back to the Tick that d was taken
-// from. That Tick must call it before it returns, and must hold no lock that the loop may wait for.
-// Out is the old one again, and the result replaces the Tick's argument.
+// Rejoin waits until the loop is between two turns, and gives it back to the Tick that detached as d. That Tick must
+// call it before returning, and must hold no lock that the loop may wait for. Rejoin restores the Tick's Out, and
+// returns the slice to use in place of the Tick's ready argument.
 func (l *Loop) Rejoin(d *Detached) (ready []*Conn) {
 	l.drv.rejoin(d)
 	l.detached--
@@ -73,7 +73,7 @@ func (l *Loop) Rejoin(d *Detached) (ready []*Conn) {
 	c.state &^= isDetached
 	l.ready = append(l.ready, c)
 	if c.is(isClosing) {
-		l.closing = append(l.closing, c) // endClosing has passed it over
+		l.closing = append(l.closing, c) // endClosing skipped c while it was detached
 		return l.ready
 	}
 	c.listen()
@@ -81,8 +81,8 @@ func (l *Loop) Rejoin(d *Detached) (ready []*Conn) {
 	return l.ready
 }
 
-// closeAll closes the connections of a loop that has to stop. It reports whether the loop can end,
-// which it must not while a Tick is away.
+// closeAll closes the connections of a stopping loop. It reports whether the loop can exit, which it must not while a
+// Tick is detached.
 func (l *Loop) closeAll() (done bool) {
 	l.Conns(func(c *Conn) bool {
 		c.Close(ErrServerClosed)

@@ -14,15 +14,15 @@ import "slices"
 // No wake-up is lost, because each side writes before it reads. A release stores the position and then reads the flag.
 // addHeld sets the flag and then reads the position again. At least one of them sees the other's write.
 
-// holds is a loop's part in holding output back.
+// holds tracks the output of one loop that is waiting for barriers.
 type holds struct {
-	conns    []*Conn // have output behind a barrier
-	barrier  uint64  // of all output of this turn; 0 for none
-	guarded  uint64  // the guard's last answer
-	outdated bool    // there is output that is newer than that answer
+	conns    []*Conn // connections with output behind a barrier
+	barrier  uint64  // applies to all output of this turn; 0 for none
+	guarded  uint64  // cached result of askGuard
+	outdated bool    // output has been queued since guarded was cached
 }
 
-// guard notes that c has new output that needs the guard's barrier.
+// guard records that c has new output that must wait for the default barrier; see Server.SetGuard.
 func (h *holds) guard(c *Conn) {
 	c.state |= isGuarded
 	h.outdated = true
@@ -86,8 +86,8 @@ func (l *Loop) removeHeld(c *Conn) {
 // postUnhold has l call unhold. Any goroutine may call it.
 func (l *Loop) postUnhold() { l.postCall((*Loop).unhold) }
 
-// unhold schedules a flush of the held connections whose first barrier has been released. Those
-// that have further ones return to the list then.
+// unhold schedules a flush of each held connection whose first barrier has been released. The flush lists the
+// connection again if it has more barriers.
 func (l *Loop) unhold() {
 	l.holds.conns = slices.DeleteFunc(l.holds.conns, func(c *Conn) bool {
 		if !c.is(isClosing) {
@@ -112,5 +112,5 @@ func (l *Loop) closeDropped() {
 		}
 		return true
 	})
-	l.unhold() // in one pass, where removeHeld would search the list for each
+	l.unhold() // prune the list in one pass; removeHeld would search it per connection
 }

@@ -5,18 +5,17 @@ import (
 	"sync/atomic"
 )
 
-// Other goroutines never touch a loop's state. They post letters to its inbox, which the loop empties between turns.
+// Other goroutines never touch a loop's state. They post entries to its inbox, which the loop empties between turns.
 //
 // A channel would not do: a loop sleeps in epoll, where it cannot select, and two loops that post to each other must
 // never block. So the inbox is an unbounded lock-free list. Waking a loop takes a system call, which a poster makes
 // only if the loop sleeps. The loop announces its sleep and then checks the inbox once more, while a poster adds its
-// letter and then checks for the announcement. At least one of them sees the other.
+// entry and then checks for the announcement. At least one of them sees the other.
 //
 // A message for a connection goes into that connection's own mailbox, and the loop only gets a note. If the messages
 // themselves were forwarded after a move, newer ones could overtake them.
 
-// letter is one entry of an inbox: a call for the loop itself, a note that conn
-// has mail, or else a message for the handler.
+// letter is a function for the loop to call, a notice that conn has messages, or else a message for the handler.
 type letter struct {
 	next *letter
 	call func(l *Loop)
@@ -26,15 +25,15 @@ type letter struct {
 
 var letters = sync.Pool{New: func() any { return new(letter) }}
 
-// stack is a lock-free list of letters, with many producers and one consumer that takes all at
-// once. Nothing is popped singly, so there is no ABA problem: a producer links to whatever is on
-// top, even if that letter was reused meanwhile.
+// stack is a lock-free list of inbox entries, with many producers and one consumer that takes all at once. Nothing is
+// popped singly, so there is no ABA problem: a producer links to whatever is on top, even if that entry was reused
+// meanwhile.
 type stack struct{ head atomic.Pointer[letter] }
 
-// closedBox marks a stack that takes no more letters.
+// closedBox marks a stack that accepts no more entries.
 var closedBox = new(letter)
 
-// push reports whether the letter was taken, and whether the stack was empty.
+// push adds n unless the stack is shut. It reports whether n was added, and whether the stack was empty.
 func (s *stack) push(n *letter) (taken, first bool) {
 	for {
 		head := s.head.Load()
@@ -50,7 +49,7 @@ func (s *stack) push(n *letter) (taken, first bool) {
 
 func (s *stack) empty() bool { return s.head.Load() == nil }
 
-// take empties the stack and returns its letters, oldest first.
+// take empties the stack and returns its entries, oldest first.
 func (s *stack) take() *letter {
 	if head := s.head.Load(); head == nil || head == closedBox {
 		return nil
@@ -58,7 +57,7 @@ func (s *stack) take() *letter {
 	return reverse(s.head.Swap(nil))
 }
 
-// shut returns the letters that were left, oldest first, and refuses further ones.
+// shut returns the remaining entries, oldest first, and makes later pushes fail.
 func (s *stack) shut() *letter {
 	return reverse(s.head.Swap(closedBox))
 }
@@ -74,7 +73,7 @@ func reverse(n *letter) *letter {
 	return first
 }
 
-// recycle gives n back and returns its successor.
+// recycle returns n to the pool and returns the next entry.
 func (n *letter) recycle() *letter {
 	next := n.next
 	*n = letter{}
@@ -82,22 +81,22 @@ func (n *letter) recycle() *letter {
 	return next
 }
 
-// States of a bell.
+// Values of inbox.state, which says whether the loop needs a wake-up.
 const (
-	bellAwake = iota // the loop will look into its inbox before it sleeps
+	bellAwake = iota // the loop will check its inbox before it sleeps
 	bellAsleep
 	bellGone // the loop has ended: its wake-up channel may be gone too
 )
 
-// inbox is a loop's stack of letters and the bell that wakes the loop.
+// inbox holds the messages posted to a loop, and wakes the loop if it is asleep.
 type inbox struct {
 	stack
 	state   atomic.Int32
-	ringers atomic.Int32 // posters that may be about to ring
+	ringers atomic.Int32 // number of posters that may be about to wake the loop
 	ring    func()
 }
 
-// post adds a letter from any goroutine. After the loop has ended, letters pile up until
+// post adds an entry and wakes the loop. Any goroutine may call it. After the loop has ended, entries pile up until
 // Server.Close drops them.
 func (b *inbox) post(n *letter) {
 	if taken, _ := b.push(n); !taken || b.state.Load() != bellAsleep {
@@ -152,7 +151,7 @@ func (l *Loop) postMail(c *Conn) {
 	l.inbox.post(n)
 }
 
-// receive handles the letters that are in the inbox now.
+// receive processes the entries that are in the inbox now.
 func (l *Loop) receive() {
 	for n := l.inbox.take(); n != nil; n = n.recycle() {
 		switch {

@@ -13,10 +13,10 @@ const carrySlack = 16 << 10
 const (
 	carrySmall = 1 << 10
 	carryLarge = 16 << 10
-	carryKept  = 64 // of each size
+	carryKept  = 64 // buffers kept per size
 )
 
-// bufPool keeps carry buffers. It belongs to one loop.
+// bufPool is one loop's free list of carry buffers, which hold unconsumed input between turns.
 type bufPool struct{ small, large [][]byte }
 
 // get returns an empty buffer that takes at least n bytes.
@@ -60,7 +60,7 @@ const (
 	// maxReserveRatio is the most bytes that are reserved per byte received. A length that a client
 	// merely announces must not take memory.
 	maxReserveRatio = 64
-	// usualMax bounds largeInput.usual.
+	// usualMax caps the request size, in bytes, that a connection remembers for sizing its next buffer.
 	usualMax = 16 << 20
 )
 
@@ -113,7 +113,7 @@ func (l *Loop) reserve(c *Conn, n int) []byte {
 	switch {
 	case l.borrow(c, n):
 	case cap(c.carry) >= have+n:
-		if c.carryAt > 0 { // never in a borrowed block: see keep
+		if c.carryAt > 0 { // never true for a borrowed block; see keep
 			c.carry, c.carryAt = append(c.carry[:0], unread...), 0
 		}
 	case c.borrowed() || c.carryAt > 0 || cap(c.carry) < bigbuf.Min:
@@ -129,7 +129,7 @@ func (c *Conn) capacityFor(n int) int {
 	likely := c.want
 	switch in := c.large; {
 	case in == nil || c.want == 0:
-	case in.to > 0: // just enough to qualify for a block
+	case in.to > 0: // buffer only as much as must arrive before borrow takes a block
 		likely = in.to/maxReserveRatio + 1
 	default:
 		likely = max(likely, in.usual)
@@ -151,7 +151,8 @@ func (l *Loop) borrow(c *Conn, n int) bool {
 	}
 	size := in.to
 	if c.tls != nil || c.net != nil {
-		// Their reads cannot stop where the block ends. What overflows costs a copy of it all.
+		// Reads through TLS or the net driver cannot stop exactly at the end of the value. Add some slack, because
+		// overflowing the block would copy the whole value.
 		size += min(in.to/128, bigbuf.Min)
 	}
 	in.to = 0
@@ -173,7 +174,7 @@ func (l *Loop) moveCarry(c *Conn, b, unread []byte) {
 // received adds k bytes that were written into what reserve returned.
 func (c *Conn) received(k int) { c.carry = c.carry[:len(c.carry)+k] }
 
-// offer makes c's carried input its In and reports whether Tick is due.
+// offer points c.In at the buffered input, if the handler wants it now, and reports whether c needs a Tick.
 func (c *Conn) offer() bool {
 	if c.carry == nil || c.is(isPaused|isClosing|isFlushing) {
 		return false
@@ -198,7 +199,7 @@ func (l *Loop) keep(c *Conn) {
 	carried := c.is(inCarry)
 	c.state &^= inCarry | isReady
 	if c.is(isFlushing | isClosing) {
-		rest = nil // nobody will read it
+		rest = nil // c is closing, so drop the remaining input
 	}
 	if len(rest) == 0 && c.carry == nil {
 		return

@@ -19,11 +19,11 @@ const lingerSpare = 16
 // until the peer has its output; see "Closing" in the package comment.
 type lingering struct {
 	sockets map[int32]lingerState // by descriptor
-	trash   []byte                // what input is read into
+	trash   []byte                // read buffer for discarded input
 }
 
 type lingerState struct {
-	began, heard int64 // by the clock's Mono
+	began, heard int64 // start of lingering and time of the last input, in monotonic nanoseconds
 	awaitsReset  bool  // the end of the input does not close the socket; see Origin.Resets
 }
 
@@ -46,7 +46,7 @@ func (g *lingering) add(e *epollLoop, fd int32, awaitsReset bool) {
 	g.sockets[fd] = lingerState{now, now, awaitsReset}
 }
 
-// discard drops up to readMost bytes of a socket's input. It returns an error once that has ended.
+// discard drops up to readMost bytes of a socket's input. It returns an error at EOF or if the connection is broken.
 func (g *lingering) discard(fd int32) error {
 	if g.trash == nil {
 		g.trash = make([]byte, readRoom)

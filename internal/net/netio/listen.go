@@ -25,17 +25,16 @@ type ListenOptions struct {
 	Tag int
 }
 
-// Listener is a place where connections arrive.
+// Listener is a listening socket of a Server.
 type Listener struct {
 	srv     *Server
 	sock    *sockets.Listener // has Fd with the epoll driver, and Net with the net driver
 	opts    ListenOptions
-	direct  route // of the connections that have no Origin
+	direct  route // shared by all connections that are not relayed
 	stopped atomic.Bool
 }
 
-// Addr is where it listens: "127.0.0.1:6379" with the port that was really chosen,
-// or a Unix socket's path.
+// Addr returns the listening address: "127.0.0.1:6379" with the port actually bound, or a Unix socket's path.
 func (ln *Listener) Addr() string { return ln.sock.Addr }
 
 // Port is the TCP port, 0 for others.
@@ -64,7 +63,7 @@ func (ln *Listener) TLS() *tls.Config {
 
 func (ln *Listener) usesTLS() bool { return ln != nil && ln.opts.TLS != nil }
 
-// diversion returns who takes the connection that has just been accepted, or nil if the server does.
+// diversion returns the function that takes over a newly accepted connection, or nil if the server should serve it.
 func (ln *Listener) diversion() func(nc net.Conn, ln *Listener) {
 	if ln.opts.Divert == nil {
 		return nil

@@ -68,14 +68,14 @@ func TestBothFamilies(t *testing.T) {
 			t.Fatal(err)
 		}
 		if four.Port() != ln.Port() {
-			t.Errorf("ports %d and %d", four.Port(), ln.Port())
+			t.Errorf("IPv4 port = %d, want the IPv6 port %d", four.Port(), ln.Port())
 		}
 		_, err = s.Listen("tcp4", addr, ListenOptions{})
 		if !errors.Is(err, syscall.EADDRINUSE) {
-			t.Errorf("a second listener: %v", err)
+			t.Errorf("second Listen = %v, want EADDRINUSE", err)
 		}
 		if _, err := s.Listen("udp", ":0", ListenOptions{}); !errors.Is(err, errors.ErrUnsupported) {
-			t.Errorf("udp: %v", err)
+			t.Errorf("Listen on udp = %v, want ErrUnsupported", err)
 		}
 	})
 }
@@ -87,7 +87,7 @@ func TestUnixSocket(t *testing.T) {
 	drivers(t, func(t *testing.T, o Options) {
 		s, h, _ := start(t, o)
 		path := filepath.Join(t.TempDir(), "s")
-		// What a crash leaves behind is replaced.
+		// A stale socket file, as left by a crash, is replaced.
 		stale, err := net.ListenUnix("unix", &net.UnixAddr{Name: path})
 		if err != nil {
 			t.Fatal(err)
@@ -100,7 +100,7 @@ func TestUnixSocket(t *testing.T) {
 		}
 		st, err := os.Stat(path)
 		if err != nil || st.Mode().Perm() != 0o640 {
-			t.Errorf("mode %v, %v", st.Mode(), err)
+			t.Errorf("socket file mode = %v, %v, want 0640", st.Mode(), err)
 		}
 		c := dial(t, path)
 		c.send("echo hello\n")
@@ -108,7 +108,8 @@ func TestUnixSocket(t *testing.T) {
 		conn := h.only()
 		socket := conn.Socket()
 		if want := "[" + path + ":0]:0"; socket.RemoteAddr() != want || socket.LocalAddr() != want || !socket.Unix() {
-			t.Errorf("remote %q, local %q", conn.Socket().RemoteAddr(), conn.Socket().LocalAddr())
+			t.Errorf("remote %q, local %q, want a Unix socket with both %q",
+				socket.RemoteAddr(), socket.LocalAddr(), want)
 		}
 		if err := conn.Socket().SetKeepAlive(time.Second); err != nil {
 			t.Error(err)
@@ -117,7 +118,7 @@ func TestUnixSocket(t *testing.T) {
 			t.Error(err)
 		}
 		if err := ln.Close(); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("second Close: %v", err)
+			t.Errorf("second Close = %v, want net.ErrClosed", err)
 		}
 		if _, err := os.Stat(path); !os.IsNotExist(err) {
 			t.Errorf("the socket is still there: %v", err)
@@ -129,7 +130,7 @@ func TestUnixSocket(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := s.Listen("unix", path, ListenOptions{}); !errors.Is(err, syscall.EADDRINUSE) {
-			t.Errorf("listening on a file: %v", err)
+			t.Errorf("Listen on a regular file = %v, want EADDRINUSE", err)
 		}
 	})
 }

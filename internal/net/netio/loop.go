@@ -30,13 +30,13 @@ type Loop struct {
 	free  []int32 // free slots
 	holds holds
 	gathered
-	detached int // Ticks that are away; see handover.go
+	detached int // number of detached Ticks; see handover.go
 
 	readLimiter readlimit.Queue[*Conn]
 	bufs        bufPool
-	epoch       uint32 // counts load samples
-	trimAt      int64  // when idle memory is given back next, by the clock's Mono
-	staleAt     int64  // when endStalledCloses runs next, by the clock's Mono
+	epoch       uint32 // incremented at each Cron
+	trimAt      int64  // when idle memory is next freed, in monotonic nanoseconds
+	staleAt     int64  // when endStalledCloses next runs, in monotonic nanoseconds
 	rest        int64  // how much later than usual the next Cron may be, in nanoseconds
 	stopped     bool
 	counts      counters
@@ -44,19 +44,19 @@ type Loop struct {
 
 // gathered is the work lists of the current turn.
 type gathered struct {
-	ready []*Conn // have In
-	again []*Conn // have carried input that wants a Tick
-	dirty []*Conn // have output, or may send older output now
-	// promising have made a promise in this turn, with output or without
+	ready []*Conn // connections with input in Conn.In
+	again []*Conn // connections whose buffered input needs another Tick
+	dirty []*Conn // connections to flush at the end of the turn
+	// promising is the connections that called Promise in this turn, even if they have no output.
 	promising []*Conn
 	closing   []*Conn
 
-	carried int // bytes that the ready ones have in carry buffers
+	carried int // bytes in the carry buffers of the ready connections
 	segs    []segment
 	arena   bigbuf.Arena // provides Out
 }
 
-// counters may be read by any goroutine.
+// counters holds a loop's statistics. Any goroutine may read them.
 type counters struct {
 	conns    atomic.Int64
 	bytesIn  atomic.Uint64
@@ -65,7 +65,7 @@ type counters struct {
 	writes   atomic.Uint64 // flushes of connections
 	turns    atomic.Uint64
 	held     atomic.Bool                // some output waits for a barrier
-	unused   atomic.Pointer[cpuReading] // the last one taken while the loop had no connections
+	unused   atomic.Pointer[cpuReading] // CPU time cached while the loop has no connections
 }
 
 // cpuReading is a loop's CPU time after some number of turns.
@@ -85,16 +85,16 @@ type driver interface {
 	send(c *Conn, b []byte, end string) int
 	// poll is called after isReadOff or isHalf has changed, to start or stop watching for input.
 	poll(c *Conn)
-	// hangUp lets go of c's transport.
+	// hangUp closes c's socket, possibly after lingering.
 	hangUp(c *Conn)
 	keepAlive(c *Conn, interval time.Duration) error
 	// coalesce implements Socket.Coalesce.
 	coalesce(c *Conn) error
 	// cpu is how long the loop's thread ran.
 	cpu() time.Duration
-	// thread is the system's number of the loop's thread, 0 if it has none of its own.
+	// thread returns the OS thread ID of the loop, or 0 if it has no dedicated thread.
 	thread() int
-	// handOver has the loop run elsewhere while the Tick of d is away.
+	// handOver lets another goroutine run the loop while the Tick of d is detached.
 	handOver(d *Detached)
 	// rejoin returns when the calling goroutine runs the loop, which is then between two turns. It
 	// is the one method that is called from outside the loop.
@@ -154,8 +154,7 @@ func (l *Loop) BusyNanos() int64 {
 	return last.nanos
 }
 
-// Thread is the system's number of the thread that l runs on; 0 if l has none of its
-// own, or has ended. Any goroutine may ask.
+// Thread returns the OS thread ID of l, or 0 if l has no dedicated thread or has ended. Any goroutine may call it.
 func (l *Loop) Thread() int { return l.drv.thread() }
 
 // Conns calls f for each connection on l until it returns false. f may close
@@ -200,7 +199,7 @@ func (l *Loop) turn() {
 
 func (l *Loop) emptyArena() {
 	l.Out = l.arena.Reset(l.Out)
-	if l.Index > 0 && len(l.free) == len(l.conns) { // without connections it has no Cron to do this
+	if l.Index > 0 && len(l.free) == len(l.conns) { // a loop without connections runs no Cron to shrink the arena
 		l.Out = l.arena.Shrink(l.arena.Shrink(l.Out))
 	}
 	l.segs = l.segs[:0]
@@ -211,7 +210,7 @@ func (l *Loop) endClosing() {
 	for i := 0; i < len(l.closing); i++ {
 		c := l.closing[i]
 		if c.is(isDetached) {
-			continue // its Tick still has views of its input
+			continue // the detached Tick still references c's input
 		}
 		l.remove(c)
 		l.drv.hangUp(c)

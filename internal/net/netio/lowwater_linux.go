@@ -10,13 +10,13 @@ import "golang.org/x/sys/unix"
 //
 // A mark is always below what the request still lacks, so a complete request never waits for it.
 
-// The bytes that a request must lack to get a mark, and the highest mark.
+// A socket gets a low-water mark if its request still lacks lowWaterFrom bytes. The mark is at most lowWaterMost bytes.
 const (
 	lowWaterFrom = 128 << 10
 	lowWaterMost = 1 << 20
 )
 
-// lowWaterFor returns the mark of a socket whose request lacks some bytes, or 0 for none.
+// lowWaterFor returns the SO_RCVLOWAT value for a socket whose request still lacks missing bytes, or 0 for none.
 func lowWaterFor(fd, missing int) int {
 	if missing < lowWaterFrom {
 		return 0
@@ -32,9 +32,9 @@ func lowWaterFor(fd, missing int) int {
 	return min(early, buffer/4, lowWaterMost)
 }
 
-// lowWaters keeps the marks of a loop's connections.
+// lowWaters manages the low-water marks (SO_RCVLOWAT) of a loop's connections.
 type lowWaters struct {
-	some bool // a connection may have one
+	some bool // some connection may have a mark set
 }
 
 // adjust updates the mark of c after a read.

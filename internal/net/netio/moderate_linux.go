@@ -21,28 +21,28 @@ import (
 // A pause is wasted if few clients became ready, or if most did and so had to wait for it. The
 // moderator then skips the next pauses, with exponential backoff.
 type moderator struct {
-	turns   int // with input since the last call of pause
-	ready   int // connections that had input in the last one
-	bulk    int // requests that they brought
-	active  int // connections that sent something in the last epoch,
-	counted int // and in this one so far
+	turns   int // turns with input since the last call of pause
+	ready   int // connections that had input in the last turn
+	bulk    int // requests in the last turn
+	active  int // connections that sent input in the last Cron period
+	counted int // connections that have sent input in this Cron period
 	skip    int // pauses to leave out
-	penalty int // and how many the next time
+	penalty int // current backoff, as a number of pauses to skip
 }
 
 const (
 	pauseNs     = 20_000 // the kernel's timer slack adds up to 50 µs
 	pauseTurns  = 3      // a loop that sleeps after fewer turns is not busy
-	pauseReady  = 4      // if more are ready, turns are long enough
+	pauseReady  = 4      // with more ready connections, batches are large enough
 	pauseBulk   = 8      // requests per connection that make a pipeline
-	pauseActive = 16     // with fewer clients each one waits for the loop
+	pauseActive = 16     // with fewer active clients, a pause would delay them all
 	penaltyMost = 255
 )
 
-// sent counts a connection's first input in an epoch.
+// sent counts a connection as active. It is called for its first input in each Cron period.
 func (m *moderator) sent() { m.counted++ }
 
-// epoch begins a new epoch.
+// epoch starts a new period for counting active connections. It is called at each Cron.
 func (m *moderator) epoch() { m.active, m.counted = m.counted, 0 }
 
 // turn records a turn's number of ready connections and of requests.
@@ -56,7 +56,7 @@ func (m *moderator) watches() bool {
 	return m.active >= pauseActive && m.bulk >= pauseBulk*m.ready
 }
 
-// pause reports whether to let input gather, now that there is none.
+// pause reports whether a loop that has run out of input should sleep briefly to let more accumulate.
 func (m *moderator) pause() bool {
 	busy := m.turns >= pauseTurns
 	m.turns = 0
@@ -86,7 +86,7 @@ func (e *epollLoop) pollOrPause() int {
 		return n
 	}
 	ts := unix.NsecToTimespec(pauseNs)
-	// Raw: short enough not to tell the scheduler. A signal may end it early.
+	// The sleep is short enough for a raw system call, which bypasses Go's scheduler. A signal may end it early.
 	_, _, _ = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&ts)), 0, 0)
 	n := e.set.pollNow()
 	e.moderator.gathered(n)

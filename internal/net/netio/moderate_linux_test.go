@@ -4,7 +4,7 @@ package netio
 
 import "testing"
 
-// busyTurns are turns of a loop that runs dry although many clients pipeline.
+// busyTurns records enough turns for the moderator to consider the loop busy.
 func busyTurns(m *moderator, ready, requests int) {
 	for range pauseTurns {
 		m.turn(ready, requests)
@@ -32,13 +32,12 @@ func TestModeratorPauses(t *testing.T) {
 			m.turn(c.ready, c.requests)
 		}
 		if got := m.watches() && m.pause(); got != c.want {
-			t.Errorf("%s: %t", c.name, got)
+			t.Errorf("%s: pauses = %t, want %t", c.name, got, c.want)
 		}
 	}
 }
 
-// TestModeratorBacksOff: pauses that don't pay become rare, and come back when
-// one pays.
+// Useless pauses become rare, and pausing resumes after a useful one.
 func TestModeratorBacksOff(t *testing.T) {
 	m := moderator{active: 20}
 	pauses := func(rounds, gathered int) (n int) {
@@ -54,13 +53,13 @@ func TestModeratorBacksOff(t *testing.T) {
 	for _, useless := range []int{0, 2, 11} {
 		m = moderator{active: 20}
 		if n := pauses(1000, useless); n > 12 {
-			t.Errorf("%d pauses in 1000 rounds after which %d were ready", n, useless)
+			t.Errorf("%d pauses in 1000 rounds with %d ready afterwards, want at most 12", n, useless)
 		}
 	}
 	if n := pauses(penaltyMost+1, 5); n == 0 {
 		t.Error("no pause is tried again")
 	}
 	if n := pauses(100, 5); n != 100 {
-		t.Errorf("%d pauses in 100 rounds that pay", n)
+		t.Errorf("%d pauses in 100 rounds in which they help, want 100", n)
 	}
 }

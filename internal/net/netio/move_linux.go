@@ -29,14 +29,14 @@ import (
 //
 // Connections travel in batches, one for each pair of loops, because the handler stops all loops for a move.
 
-// Connections are shared out by number. The two kinds are counted apart, or a loop could get only idle ones.
+// Connections are balanced by count. Idle and busy ones are counted separately, or a loop could get only idle ones.
 const (
 	idleConns = iota
-	busyConns // have had input since the Cron before the last, or have some waiting
+	busyConns // input in this or the previous Cron period, or still buffered
 	connKinds
 )
 
-// byKind returns the connections of the loop.
+// byKind returns the loop's connections, split into idle and busy.
 func (e *epollLoop) byKind() (kinds [connKinds][]*Conn) {
 	for c := range e.l.Conns {
 		kind := idleConns
@@ -95,7 +95,7 @@ func (s *Server) spread(counts [connKinds][]int) {
 	}
 }
 
-// giveRest gives away what is left on a loop that is out of use.
+// giveRest moves the remaining connections of a deactivated loop to an active one.
 func (e *epollLoop) giveRest() {
 	s := e.l.srv
 	e.give(slices.Collect(e.l.Conns), e.l.NumConns(), s.epolls[e.l.Index%s.Active()])
@@ -119,7 +119,7 @@ func (e *epollLoop) give(conns []*Conn, n int, to *epollLoop) {
 			c.Close(err)
 			continue
 		}
-		c.seen -= l.epoch // each loop counts its own epochs, so the connection travels with its age
+		c.seen -= l.epoch // epochs are per loop, so make seen relative; register converts it back
 		c.loop.Store(to.l)
 		batch = append(batch, c)
 	}

@@ -32,8 +32,9 @@ type netLoop struct {
 	mu   sync.Mutex    // held while the loop runs
 	bell chan struct{} // wakes run; capacity 1
 	ran  atomic.Int64  // nanoseconds between enter and leave
-	in   int64         // Mono of the last enter
-	// runner counts the goroutines that have served the inbox; inRun says that the latest holds mu.
+	in   int64         // time of the last enter, in monotonic nanoseconds
+	// runner is the generation of the goroutine that executes run; handOver increments it when it starts a replacement.
+	// inRun is set while that goroutine holds mu.
 	runner int
 	inRun  bool
 }
@@ -84,7 +85,7 @@ func (n *netLoop) run() {
 		if l.inbox.prepareToSleep() {
 			ticks := ticker.C
 			if l.Index > 0 && l.NumConns() == 0 {
-				ticks = nil // the first connection rings the bell
+				ticks = nil // no Cron needed; the first connection wakes the loop
 			}
 			select {
 			case <-n.bell:
@@ -103,7 +104,7 @@ func (n *netLoop) run() {
 	}
 }
 
-// serve makes one turn for run, and reports whether run goes on.
+// serve runs one turn on behalf of run, and reports whether run should continue.
 func (n *netLoop) serve(cronDue bool) bool {
 	l := n.l
 	n.enter()
@@ -124,13 +125,13 @@ func (n *netLoop) serve(cronDue bool) bool {
 	return n.runner == self
 }
 
-// handOver implements driver. If the slow Tick is one of run, another goroutine takes its place.
+// handOver implements driver. If the slow Tick is on the run goroutine, it starts a replacement.
 func (n *netLoop) handOver(*Detached) {
 	if n.inRun {
 		n.runner++
 		n.l.srv.wg.Go(n.run)
 	}
-	n.l.srv.wg.Go(n.leave) // it sends the output of the Tick so far
+	n.l.srv.wg.Go(n.leave) // sends the output that the Tick has produced so far
 }
 
 // rejoin implements driver.
@@ -151,17 +152,17 @@ type netLink struct {
 	n  *netLoop
 	nc net.Conn
 
-	resumed *sync.Cond // of n.mu: the reader may go on, or must end
+	resumed *sync.Cond // wakes the reader to continue or exit; uses n.mu
 
 	mu     sync.Mutex // guards what follows
-	work   *sync.Cond // of mu: the writer has work, or c is gone
-	queue  outq.Queue // waits for the writer
-	gone   bool       // hung up
-	bye    bool       // hang up gracefully: what is queued was sent
+	work   *sync.Cond // signalled when output is queued or c is closed; uses mu
+	queue  outq.Queue // output waiting for the writer goroutine
+	gone   bool       // hangUp has been called
+	bye    bool       // close gracefully: all output has been sent
 	unsent atomic.Int64
 }
 
-// attach serves nc, which leads to p.
+// attach starts serving nc, whose remote end is p, on a loop of the net driver.
 func (s *Server) attach(nc net.Conn, p peer) error {
 	if err := s.addTasks(2); err != nil {
 		_ = nc.Close() // the first error matters
@@ -226,7 +227,7 @@ func (k *netLink) linger(buf []byte, err error) {
 	if bye && err == nil {
 		k.discard(buf)
 	}
-	_ = k.nc.Close() // unblocks the writer, if it is not at its end
+	_ = k.nc.Close() // unblocks the writer, if it is still running
 }
 
 // discard reads until the peer closes, falls silent, or has taken too long.
@@ -276,7 +277,7 @@ func (k *netLink) input(b []byte, err error) bool {
 			l.turn()
 		}
 	}
-	for err != nil && c.is(isAgain|isSuspended) && !c.is(isClosing) { // its pending input runs before it closes
+	for err != nil && c.is(isAgain|isSuspended) && !c.is(isClosing) { // run pending input before closing
 		k.awaitResume(err)
 		l.gatherAgain()
 		l.turn()
@@ -288,7 +289,7 @@ func (k *netLink) input(b []byte, err error) bool {
 	return !c.is(isClosing)
 }
 
-// awaitResume waits while the connection is suspended. err is that of the last read.
+// awaitResume waits while the connection is suspended. err is the error of the last read.
 func (k *netLink) awaitResume(err error) {
 	c := k.c
 	for c.is(isSuspended) && !c.is(isClosing) {
@@ -384,7 +385,7 @@ func (k *netLink) send(q *outq.Queue) (err error) {
 // closeWrite tells the peer that nothing more comes. The reader closes the transport.
 func (k *netLink) closeWrite() {
 	if half, ok := k.nc.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
-		_ = k.nc.Close() // it cannot be half-closed
+		_ = k.nc.Close() // half-closing is unsupported or failed
 		return
 	}
 	_ = k.nc.SetReadDeadline(clock.Deadline(lingerTime))
@@ -401,7 +402,7 @@ func (n *netLoop) flush(c *Conn) {
 	if c.out != nil {
 		may = c.out.Sendable(l.srv.barriers.passedFor(c))
 		if may < c.out.Len() {
-			l.spill(c, 0) // stays behind what is held
+			l.spill(c, 0) // new output must queue behind the held output
 		}
 	}
 	if may == 0 && c.first < 0 {
@@ -436,7 +437,7 @@ func (n *netLoop) hangUp(c *Conn) {
 	k.work.Broadcast()
 	k.resumed.Broadcast()
 	if bye {
-		return // writer and reader close it
+		return // the writer and reader goroutines close the socket
 	}
 	// There is no output to deliver, so close at once.
 	_ = beneath(k.nc).Close() // unblocks both goroutines

@@ -58,7 +58,7 @@ func TestPartialInput(t *testing.T) {
 	})
 }
 
-// carried asks c's loop for its carried bytes.
+// carried returns the number of c's buffered input bytes, read on c's loop.
 func carried(c *Conn) int {
 	got := make(chan int, 1)
 	c.Post(func(*Loop) { got <- c.InputBytes() })
@@ -76,7 +76,7 @@ func TestBigBulk(t *testing.T) {
 			c.expect(fmt.Sprintf("%08x", crc32.ChecksumIEEE(b)))
 			c.expect(fmt.Sprintf("+after %d", size))
 			if n := h.ticks.Load() - ticks; n > 6 {
-				t.Errorf("bulk of %d bytes: %d ticks", size, n)
+				t.Errorf("bulk of %d bytes took %d ticks, want at most 6", size, n)
 			}
 		}
 		testkit.Eventually(t, "no carried input", func() bool { return carried(h.only()) == 0 })
@@ -97,7 +97,7 @@ func TestLyingHeader(t *testing.T) {
 			mem <- own + shared
 		})
 		if n := <-mem; n > 128<<10 {
-			t.Errorf("%d bytes of memory for 10 of input", n)
+			t.Errorf("%d bytes of memory for 10 bytes of input, want at most 128 KB", n)
 		}
 		c.Close()
 		testkit.Eventually(t, "Closed", func() bool { return h.ended.Load() == 1 })
@@ -114,7 +114,7 @@ func TestPauseResume(t *testing.T) {
 		testkit.Eventually(t, "the rest", func() bool { return carried(conn) == 7 })
 		ticks := h.ticks.Load()
 		c.send("echo 3\n")
-		conn.Post(func(*Loop) {}) // the loop has looked at its sockets since
+		conn.Post(func(*Loop) {}) // make the loop poll its sockets again
 		carried(conn)
 		if h.ticks.Load() != ticks {
 			t.Error("Tick for a paused connection")
@@ -139,7 +139,7 @@ func TestEndWhilePaused(t *testing.T) {
 			c.Close()
 			testkit.Eventually(t, "Closed", func() bool { return h.ended.Load() == before+1 })
 			if err, _ := h.closedWith(conn.ID); err != io.EOF && !isReset(err) {
-				t.Errorf("closed with %v", err)
+				t.Errorf("closed with %v, want EOF or a reset", err)
 			}
 		}
 	})
@@ -212,7 +212,7 @@ func TestSlowReader(t *testing.T) {
 		}
 		for i := range times {
 			if n, err := io.CopyN(io.Discard, slow.r, size+1); err != nil {
-				t.Fatalf("%d bytes, %v", n, err)
+				t.Fatalf("read %d bytes, want %d: %v", n, size+1, err)
 			}
 			slow.expect(fmt.Sprintf("+%d", i))
 			slow.expect(fmt.Sprintf("+p%d", i))
@@ -258,7 +258,7 @@ func TestBarrier(t *testing.T) {
 	})
 }
 
-// TestReleaseReads: output that promises nothing may leave before what does.
+// ReleaseReads releases only the output that acknowledges no write.
 func TestReleaseReads(t *testing.T) {
 	drivers(t, func(t *testing.T, o Options) {
 		o.Clock = clock.NewManual(0) // the promise never times out
@@ -313,7 +313,7 @@ func TestPost(t *testing.T) {
 			wg.Go(func() {
 				for i := range each {
 					if !conn.Post(pushed{conn, fmt.Sprintf("%d %d\n", p, i)}) {
-						t.Error("closed")
+						t.Error("Post to an open connection = false, want true")
 					}
 				}
 			})
@@ -330,7 +330,7 @@ func TestPost(t *testing.T) {
 		c.Close()
 		testkit.Eventually(t, "Closed", func() bool { return h.ended.Load() == 1 })
 		if conn.Post(resume{conn}) {
-			t.Error("a closed connection takes mail")
+			t.Error("Post to a closed connection = true, want false")
 		}
 		got := make(chan int, len(s.Loops()))
 		for _, l := range s.Loops() {
@@ -425,15 +425,15 @@ func TestAttach(t *testing.T) {
 		go c.send("echo through a pipe\nbig 100000\n")
 		c.expect("+through a pipe")
 		if n, err := io.CopyN(io.Discard, c.r, 100_001); err != nil {
-			t.Fatalf("%d bytes, %v", n, err)
+			t.Fatalf("read %d bytes, want 100001: %v", n, err)
 		}
 		conn := h.only()
 		if conn.Socket().Fd() != -1 || conn.Socket().RemoteAddr() != "pipe" {
-			t.Errorf("fd %d, remote %q", conn.Socket().Fd(), conn.Socket().RemoteAddr())
+			t.Errorf("fd %d, remote %q, want -1, pipe", conn.Socket().Fd(), conn.Socket().RemoteAddr())
 		}
 		go c.send("kill\n")
 		c.expectEOF()
-		// One that never reads does not keep the server from closing.
+		// A client that never reads does not keep the server from closing.
 		_, theirs = net.Pipe()
 		if err := s.Attach(theirs); err != nil {
 			t.Fatal(err)
@@ -444,7 +444,7 @@ func TestAttach(t *testing.T) {
 			t.Error(err)
 		}
 		if err := s.Attach(theirs); !errors.Is(err, ErrServerClosed) {
-			t.Errorf("Attach after Close: %v", err)
+			t.Errorf("Attach after Close = %v, want ErrServerClosed", err)
 		}
 	})
 }
@@ -459,7 +459,7 @@ func TestCron(t *testing.T) {
 	})
 }
 
-// What Cron queues is sent as it was, although the arena that it lies in is too large.
+// Output that Cron queues is sent intact, even if its arena is due to shrink.
 func TestCronQueues(t *testing.T) {
 	drivers(t, func(t *testing.T, o Options) {
 		o.CronEvery = time.Millisecond
@@ -491,7 +491,7 @@ func TestStaleFarewell(t *testing.T) {
 			return told && s.NumConns() == 0
 		})
 		if err, _ := h.closedWith(id); !errors.Is(err, ErrStale) {
-			t.Errorf("closed with %v", err)
+			t.Errorf("closed with %v, want ErrStale", err)
 		}
 	})
 }
@@ -521,7 +521,7 @@ func TestTLS(t *testing.T) {
 		c.send("echo secret\nbig 1000000\n")
 		c.expect("+secret")
 		if n, err := io.CopyN(io.Discard, c.r, 1_000_001); err != nil {
-			t.Fatalf("%d bytes, %v", n, err)
+			t.Fatalf("read %d bytes, want 1000001: %v", n, err)
 		}
 		if err := h.only().Socket().SetKeepAlive(time.Minute); err != nil {
 			t.Error(err)
@@ -531,7 +531,7 @@ func TestTLS(t *testing.T) {
 		c.expectEOF()
 		c.Close()
 		testkit.Eventually(t, "Closed", func() bool { return s.NumConns() == 0 })
-		// One that says nothing, and one in the middle of its handshake.
+		// Add an idle connection, and another in the middle of its handshake.
 		open()
 		dial(t, ln.Addr())
 		testkit.Eventually(t, "both there", func() bool { return s.NumConns() == 2 })

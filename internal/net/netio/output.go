@@ -23,9 +23,9 @@ func (l *Loop) Queue(c *Conn, from, to int) {
 	}
 }
 
-// QueueAfter is Queue for output that needs only barrier, 0 for none, in place of the guard's. If c
-// gets any other output in this turn, the guard's barrier applies to all of it as well. SetBarrier
-// always applies.
+// QueueAfter is like Queue, but the output waits for barrier (0 for none) instead of the default barrier from
+// Server.SetGuard. If c gets any other output in this turn, the default barrier applies to all of it as well.
+// SetBarrier always applies.
 func (l *Loop) QueueAfter(c *Conn, from, to int, barrier uint64) {
 	c.state &^= isExempt
 	if l.enqueue(c, from, to) && barrier > l.srv.Released() {
@@ -33,8 +33,8 @@ func (l *Loop) QueueAfter(c *Conn, from, to int, barrier uint64) {
 	}
 }
 
-// QueueExempt is Queue for output that needs no barrier, not even that of SetBarrier. If c has any
-// other output that is not sent yet, or gets some in this turn, it is like QueueAfter with 0.
+// QueueExempt is like Queue, but the output waits for no barrier, not even one from SetBarrier. If c has other unsent
+// output, or gets some in this turn, it behaves like QueueAfter with 0.
 func (l *Loop) QueueExempt(c *Conn, from, to int) {
 	first := c.first < 0 && c.out == nil
 	if l.enqueue(c, from, to) && first {

@@ -8,26 +8,26 @@ import (
 func TestStack(t *testing.T) {
 	var s stack
 	if s.take() != nil {
-		t.Error("letters in an empty stack")
+		t.Error("take returned an entry from an empty stack")
 	}
 	for i := range 3 {
 		if taken, first := s.push(&letter{msg: i}); !taken || first != (i == 0) {
-			t.Errorf("letter %d: taken %v, first %v", i, taken, first)
+			t.Errorf("push %d = %v, %v, want true, %v", i, taken, first, i == 0)
 		}
 	}
 	i := 0
 	for n := s.take(); n != nil; n = n.recycle() {
 		if n.msg != i {
-			t.Errorf("letter %d is %v", i, n.msg)
+			t.Errorf("message = %v, want %d", n.msg, i)
 		}
 		i++
 	}
 	_, _ = s.push(&letter{msg: "last"})
 	if n := s.shut(); n == nil || n.msg != "last" || n.next != nil {
-		t.Error("shut lost a letter")
+		t.Error("shut did not return exactly the remaining entry")
 	}
 	if taken, _ := s.push(&letter{}); taken || s.take() != nil || s.shut() != nil {
-		t.Error("a shut stack takes letters")
+		t.Error("the stack accepted or returned an entry after shut")
 	}
 }
 
@@ -55,12 +55,12 @@ func FuzzCarry(f *testing.F) {
 				continue
 			}
 			if len(c.In) != have {
-				t.Fatalf("offered %d bytes of %d", len(c.In), have)
+				t.Fatalf("len(In) = %d, want %d", len(c.In), have)
 			}
 			eat := min(have, int(p)*17)
 			for _, x := range c.In[:eat] {
 				if x != byte(eaten) {
-					t.Fatalf("byte %d is %d", eaten, x)
+					t.Fatalf("byte %d = %d, want %d", eaten, x, byte(eaten))
 				}
 				eaten++
 			}
@@ -71,7 +71,7 @@ func FuzzCarry(f *testing.F) {
 			}
 			l.keep(c)
 			if c.InputBytes() != have {
-				t.Fatalf("kept %d bytes of %d", c.InputBytes(), have)
+				t.Fatalf("InputBytes = %d, want %d", c.InputBytes(), have)
 			}
 		}
 		if c.carry != nil {

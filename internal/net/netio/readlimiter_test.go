@@ -25,7 +25,7 @@ func TestIntake(t *testing.T) {
 		l.advanceReadLimiter()
 		for i, c := range conns {
 			if c.is(isReadOff) != (i >= heard) {
-				t.Fatalf("%s: connection %d waits: %v", when, i, c.is(isReadOff))
+				t.Fatalf("%s: connection %d waits = %v, want %v", when, i, c.is(isReadOff), i >= heard)
 			}
 		}
 	}

@@ -20,18 +20,18 @@ type Server struct {
 
 	planning atomic.Int32 // calls of resize that have not posted their moves yet
 
-	loops    []*Loop // first the ones that serve sockets, then those of Attach and Serve
+	loops    []*Loop // the loops for sockets, then the loops for Attach and Serve
 	epolls   []*epollLoop
 	nets     []*netLoop
 	lastID   atomic.Uint64
-	lastLoop atomic.Uint32 // the last connection's loop, in turn
+	lastLoop atomic.Uint32 // round-robin counter for assigning new connections
 	conns    atomic.Int64
 	barriers barriers
-	active   atomic.Int32 // loops that new connections may go to: the first ones
-	maximum  atomic.Int32 // bound of active
+	active   atomic.Int32 // new connections go to loops[:active]
+	maximum  atomic.Int32 // upper limit of active
 	fixed    atomic.Bool  // active follows maximum, not the load
 	cronNs   atomic.Int64
-	wakeAt   atomic.Int64 // when KeepAwake next wakes a loop, by the clock's Mono
+	wakeAt   atomic.Int64 // when KeepAwake next wakes a loop, in monotonic nanoseconds
 	shakes   *handshake.Limiter
 
 	mu        sync.Mutex // guards what follows
@@ -81,8 +81,8 @@ func (s *Server) Loops() []*Loop { return s.loops }
 // Active is the number of loops among which sockets are spread now.
 func (s *Server) Active() int { return int(s.active.Load()) }
 
-// SetActiveMax bounds the number of loops among which sockets are spread from now on, and
-// reports whether there are as many.
+// SetActiveMax limits the number of loops that serve sockets to n, and reports whether the server has at least n such
+// loops.
 func (s *Server) SetActiveMax(n int) bool {
 	s.maximum.Store(int32(max(1, min(n, s.opts.Loops))))
 	return n <= s.opts.Loops
@@ -185,14 +185,14 @@ func (s *Server) StopListening() {
 	}
 }
 
-// StopListeningOn is StopListening for the listeners with that tag.
+// StopListeningOn closes the listeners with the given tag. Their connections stay open.
 func (s *Server) StopListeningOn(tag int) {
 	s.mu.Lock()
 	listeners := slices.Clone(s.listeners)
 	s.mu.Unlock()
 	for _, ln := range listeners {
 		if ln.Tag() == tag {
-			_ = ln.Close() // it fails only if it is closed already
+			_ = ln.Close() // fails only if already closed
 		}
 	}
 }

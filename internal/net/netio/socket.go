@@ -25,7 +25,7 @@ type Origin struct {
 	// Resets says that the relay answers the close_notify of TLS with a reset. The epoll driver then waits for that
 	// in place of sending a FIN, which would leave the relay's port in TIME_WAIT if its client has closed first.
 	Resets bool
-	// Login says as whom the relay has authenticated the client, or is "". This package does not interpret it.
+	// Login is the identity under which the relay authenticated the client, or "". This package does not interpret it.
 	Login string
 }
 
@@ -124,7 +124,8 @@ func (s Socket) Coalesce() error {
 	return s.c.Loop().drv.coalesce(s.c)
 }
 
-// InitKeepAlive is SetKeepAlive for Handler.Open. It saves the system calls if the socket has inherited that interval.
+// InitKeepAlive is like SetKeepAlive, but skips the system calls if the socket inherited the same interval from its
+// listener. Call it from Handler.Open.
 func (s Socket) InitKeepAlive(interval time.Duration) error {
 	if s.c.is(isInheriting) && interval == s.c.peer.ln.opts.KeepAlive {
 		return nil

@@ -18,9 +18,9 @@ import (
 
 // Sizes of TLS on an epoll loop, in bytes.
 const (
-	recordMost  = 16 << 10 // of plain text in one record
-	answersRoom = 4 << 10  // behind records that wait for the socket, for alerts and new keys
-	tlsMemory   = 4 << 10  // of a connection, beside its buffers
+	recordMost  = 16 << 10 // maximum plaintext in one record
+	answersRoom = 4 << 10  // spare capacity after unsent records, for alerts and key updates
+	tlsMemory   = 4 << 10  // estimated memory per connection, excluding buffers
 )
 
 // A batch is the plain text that is encrypted for one write, in bytes. The kernel's cost goes by
@@ -28,7 +28,7 @@ const (
 // answersRoom they also fit buffers of 64 and 256 KB.
 const (
 	smallBatch = 60_000
-	largeBatch = 15 * recordMost // only if the socket has room for it
+	largeBatch = 15 * recordMost // used only if the socket's send buffer has enough space
 )
 
 // secure is TLS over a connection of an epoll loop. The handshake is made on a
@@ -45,18 +45,18 @@ const (
 // and key updates that tls.Conn writes meanwhile.
 type secure struct {
 	tc    *tls.Conn
-	shake *handshake.Conn // nil once it is done
+	shake *handshake.Conn // nil after the handshake
 	in    []byte          // read from the socket, not yet by tc
-	end   error           // what comes after in; nil if more may come
+	end   error           // error to report once in is consumed; nil if more may come
 	out   []byte          // records that the socket has not taken
 	owned bool            // out is a buffer from the pool, not tlsScratch.records
 }
 
 // tlsScratch is the buffers that the TLS connections of a loop share. They hold nothing between two calls.
 type tlsScratch struct {
-	plain   []byte // what becomes one record
+	plain   []byte // joins short pieces of plaintext into one record
 	records []byte
-	ending  []*Conn // have ended, but the handler has yet to see their last input
+	ending  []*Conn // connections to close once the handler has seen their last input
 }
 
 func (e *epollLoop) scratchTLS() *tlsScratch {
@@ -199,7 +199,7 @@ func (e *epollLoop) readTLS(c *Conn) (more bool) {
 	invariant.Assert(len(t.in) == 0 || err != nil, "netio: encrypted input was left over")
 	t.in = nil
 	if t.unsent() > 0 {
-		l.touch(c) // an alert, or new keys
+		l.touch(c) // flush the alert or key update that the read produced
 	}
 	count(&l.counts.bytesIn, n)
 	switch {
@@ -256,7 +256,7 @@ func (e *epollLoop) endings() {
 	for _, c := range e.tls.ending {
 		switch {
 		case c.is(isClosing):
-		case c.is(isReady | isAgain | isSuspended): // its pending input runs before it closes
+		case c.is(isReady | isAgain | isSuspended): // run pending input before closing
 			c.gone.Store(c.is(isSuspended))
 			wait = append(wait, c)
 		default:
@@ -268,8 +268,8 @@ func (e *epollLoop) endings() {
 	e.l.turn()
 }
 
-// flushTLS is flush for a connection with TLS. It encrypts little more than the
-// socket takes: what is not encrypted yet can be counted, held back and dropped.
+// flushTLS encrypts and sends c's output. It encrypts little more than the socket accepts, because only plaintext can
+// still be counted, held back or dropped.
 func (e *epollLoop) flushTLS(c *Conn) {
 	l, t := e.l, c.tls
 	l.holdBack(c)
@@ -374,8 +374,7 @@ func (e *epollLoop) dropRecords(c *Conn) {
 	c.tls.out = nil
 }
 
-// sendCloseNotify tells the peer that nothing more comes, if the socket takes that at
-// once. It reports whether the socket has.
+// sendCloseNotify tries to send the TLS close_notify alert without blocking, and reports whether it was sent.
 func (e *epollLoop) sendCloseNotify(c *Conn) (sent bool) {
 	defer e.dropRecords(c)
 	// CloseWrite fails after an error, for which the peer has had an alert.

@@ -24,7 +24,8 @@ func TestPeerThatNeverReads(t *testing.T) {
 		_, err = s.Write(answer)
 	}
 	if n < answersRoom/len(answer) || cap(s.out) != room {
-		t.Errorf("%d answers, capacity %d, was %d", n, cap(s.out), room)
+		t.Errorf("buffered %d answers in capacity %d, want at least %d in %d",
+			n, cap(s.out), answersRoom/len(answer), room)
 	}
 }
 
@@ -67,7 +68,7 @@ func TestSlowReaderHoldsASmallBatch(t *testing.T) {
 		c.send("big %d\n", size)
 		testkit.Eventually(t, "a backlog", func() bool { return h.backlog.Load() > 0 })
 		if n := onLoop(conn, conn.tls.memory); n > tlsMemory+64<<10 {
-			t.Errorf("TLS takes %d bytes", n)
+			t.Errorf("TLS takes %d bytes, want at most %d", n, tlsMemory+64<<10)
 		}
 		_, err := io.CopyN(io.Discard, c.r, size)
 		testkit.NoError(t, err)

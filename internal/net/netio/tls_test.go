@@ -24,7 +24,7 @@ func secureDrivers(t *testing.T, f func(t *testing.T, o Options)) {
 	})
 }
 
-// failures collects what HandshakeFailed hears.
+// failures collects the errors passed to HandshakeFailed.
 type failures struct {
 	mu   sync.Mutex
 	errs []error
@@ -77,7 +77,7 @@ func TestRecordsInPieces(t *testing.T) {
 			c.expect("+" + long)
 			c.expect("+done")
 			if n, err := io.CopyN(io.Discard, c.r, 300_001); err != nil {
-				t.Fatalf("%d bytes, %v", n, err)
+				t.Fatalf("read %d bytes, want 300001: %v", n, err)
 			}
 		}
 	})
@@ -135,11 +135,11 @@ func (h *holding) Write(b []byte) (int, error) {
 
 func (h *holding) release() {
 	h.open = true
-	_ = h.SetWriteDeadline(time.Time{}) // CloseWrite has left one that is over
+	_ = h.SetWriteDeadline(time.Time{}) // CloseWrite left an expired deadline
 	_, _ = h.Conn.Write(h.kept)         // the test notices what is missing
 }
 
-// Handshakes that come to nothing are reported, and leave nothing.
+// Failed handshakes are reported, and leak no connections.
 func TestFailedHandshakes(t *testing.T) {
 	secureDrivers(t, func(t *testing.T, o Options) {
 		var f failures
@@ -161,9 +161,9 @@ func TestFailedHandshakes(t *testing.T) {
 		}
 		testkit.Eventually(t, "a report", func() bool { return f.count() == 5 })
 		if n := h.opened.Load(); n != 0 || s.NumConns() != 0 {
-			t.Errorf("%d connections opened, %d are left", n, s.NumConns())
+			t.Errorf("%d connections opened, %d left, want 0, 0", n, s.NumConns())
 		}
-		testkit.Retry(t, 20, func() error { // a sound handshake has no more time than the others
+		testkit.Retry(t, 20, func() error { // the short timeout can also hit a valid handshake
 			c, err := connect(addr)
 			if err != nil {
 				return err
@@ -176,7 +176,7 @@ func TestFailedHandshakes(t *testing.T) {
 	})
 }
 
-// What no TLS is ends a connection, also later, and so does a changed record.
+// Non-TLS bytes or a corrupted record close a connection, even after the handshake.
 func TestBrokenRecords(t *testing.T) {
 	secureDrivers(t, func(t *testing.T, o Options) {
 		_, h, addr := start(t, o)
@@ -195,18 +195,17 @@ func TestBrokenRecords(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := c.r.ReadByte(); err == nil || err == io.EOF {
-				t.Errorf("after %q: %v", garbage, err)
+				t.Errorf("read after %q = %v, want an error other than EOF", garbage, err)
 			}
 			testkit.Eventually(t, "Closed", func() bool { _, closed := h.closedWith(id); return closed })
 			if err, _ := h.closedWith(id); err == nil || err == io.EOF {
-				t.Errorf("after %q: closed with %v", garbage, err)
+				t.Errorf("after %q: closed with %v, want an error other than EOF", garbage, err)
 			}
 		}
 	})
 }
 
-// The oldest handshakes make room when there are too many, and all end with the
-// server.
+// The oldest handshakes are aborted when there are too many, and closing the server aborts the rest.
 func TestHandshakesMakeRoom(t *testing.T) {
 	secureDrivers(t, func(t *testing.T, o Options) {
 		var f failures
@@ -223,7 +222,7 @@ func TestHandshakesMakeRoom(t *testing.T) {
 		cs[1].expectEOF()
 		testkit.Eventually(t, "two reports", func() bool { return f.count() == 2 })
 		if !errors.Is(f.errs[0], handshake.ErrCrowded) || s.shakes.Len() != 3 {
-			t.Errorf("%v, %d are left", f.errs, s.shakes.Len())
+			t.Errorf("errors %v, %d handshakes left, want ErrCrowded, 3", f.errs, s.shakes.Len())
 		}
 		c := dial(t, addr)
 		c.send("echo fine\n")
@@ -231,9 +230,8 @@ func TestHandshakesMakeRoom(t *testing.T) {
 	})
 }
 
-// TestHandshakeStorm: while thousands connect at the same time a client that is
-// there already is served as ever. What it waited is bounded generously: without
-// bounds on handshakes it would be seconds.
+// An existing client is served normally while thousands of others connect at once. The latency bound is generous:
+// without a limit on handshakes, it would wait for seconds.
 func TestHandshakeStorm(t *testing.T) {
 	testkit.Slow(t)
 	secureDrivers(t, func(t *testing.T, o Options) {
@@ -259,7 +257,7 @@ func TestHandshakeStorm(t *testing.T) {
 						return
 					}
 					_, _ = fmt.Fprintf(c, "quit\n")
-					_, _ = io.Copy(io.Discard, c) // its end is what counts
+					_, _ = io.Copy(io.Discard, c) // only wait for the connection to close
 					c.Close()
 				})
 			}
@@ -276,7 +274,7 @@ func TestHandshakeStorm(t *testing.T) {
 	})
 }
 
-// TestTLSState tells what was agreed upon, and nothing without TLS.
+// TestTLSState checks that Conn.TLS returns the negotiated state, or nil without TLS.
 func TestTLSState(t *testing.T) {
 	drivers(t, func(t *testing.T, o Options) {
 		_, h, addr := start(t, o)
@@ -284,7 +282,7 @@ func TestTLSState(t *testing.T) {
 		state := h.only().TLS()
 		secure := strings.HasPrefix(addr, "tls!")
 		if secure != (state != nil) || secure && state.Version != tls.VersionTLS13 {
-			t.Errorf("%v over %s", state, addr)
+			t.Errorf("TLS state over %s = %v, want TLS 1.3, or nil without TLS", addr, state)
 		}
 	})
 }

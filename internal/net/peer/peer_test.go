@@ -65,7 +65,7 @@ func TestOnlyOpenTiesTheConnectionToItsContext(t *testing.T) {
 
 	cancel()
 	if _, err := opened.Read(make([]byte, 1)); !errors.Is(err, net.ErrClosed) {
-		t.Errorf("a read after Open and the end of the context: %v", err)
+		t.Errorf("Read after cancelling Open's context = %v, want net.ErrClosed", err)
 	}
 	io.WriteString(server, "x")
 	if _, err := dialed.Read(make([]byte, 1)); err != nil {
@@ -96,7 +96,7 @@ func TestResetOnClose(t *testing.T) {
 		server := accept(t, ln)
 		conn.Close()
 		if _, err := server.Read(make([]byte, 1)); (err != io.EOF) != reset {
-			t.Errorf("ResetOnClose %v: the other side reads %v", reset, err)
+			t.Errorf("ResetOnClose %v: the peer reads %v, want EOF exactly if it is false", reset, err)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func TestUntrustedServerIsRefused(t *testing.T) {
 	testkit.NoError(t, err)
 	conn, err := d.Open(t.Context(), "127.0.0.1:"+serveTLS(t, other))
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); !ok || conn != nil {
-		t.Errorf("got %v, %v", conn, err)
+		t.Errorf("Open = %v, %v, want nil and a CertificateVerificationError", conn, err)
 	}
 }
 
@@ -133,7 +133,7 @@ func TestMissingCertificateDoesNotFallBackToPlainTCP(t *testing.T) {
 	missing := errors.New("no certificate")
 	d := Dialer{TLS: func() (*tls.Config, error) { return nil, missing }}
 	if conn, err := d.Dial(t.Context(), listen(t).Addr().String()); err != missing || conn != nil {
-		t.Errorf("got %v, %v", conn, err)
+		t.Errorf("Dial = %v, %v, want nil, %v", conn, err, missing)
 	}
 }
 
@@ -141,7 +141,7 @@ func TestHandshakeTimeout(t *testing.T) {
 	silent := listen(t)
 	d := Dialer{TLS: trustAnybody, HandshakeTimeout: time.Millisecond}
 	if _, err := d.Dial(t.Context(), silent.Addr().String()); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("got %v", err)
+		t.Errorf("Dial = %v, want context.DeadlineExceeded", err)
 	}
 }
 

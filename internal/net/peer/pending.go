@@ -9,22 +9,22 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// MaxStrangers is how many connections a port for other servers keeps open before it knows who has made them.
+// MaxStrangers is the limit on not yet identified connections to a server-to-server port.
 const MaxStrangers = 512
 
-// Pending bounds the number and the lifetime of connections that anybody can cause, such as those that have yet to
-// authenticate. It closes the oldest to make room, so that silent strangers cannot keep a prompt peer out. It is safe
-// for concurrent use once its exported fields are set.
+// Pending bounds the number and the lifetime of connections that anybody can open, such as those that have yet to
+// authenticate. At the limit it closes the oldest, so that idle connections cannot lock out a real peer. It is safe for
+// concurrent use once its exported fields are set.
 type Pending struct {
-	Limit   int           // how many there may be; at least 1
-	Timeout time.Duration // how long each may stay
+	Limit   int           // maximum number of connections; at least 1
+	Timeout time.Duration // how long a connection may stay pending
 
 	mu    sync.Mutex
-	conns list.List // of io.Closer, the oldest in front; the Value of a removed element is nil
+	conns list.List // io.Closer values, oldest first; a removed element's Value is nil
 }
 
-// Add notes conn, which is closed when its time is up or its room is needed. remove ends that, and reports whether conn
-// was still noted.
+// Add tracks conn, and closes it after Timeout or when newer connections exceed Limit. remove stops the tracking, and
+// reports whether conn was still tracked.
 func (p *Pending) Add(conn io.Closer) (remove func() bool) {
 	p.mu.Lock()
 	entry := p.conns.PushBack(conn)
@@ -35,12 +35,12 @@ func (p *Pending) Add(conn io.Closer) (remove func() bool) {
 	}
 	p.mu.Unlock()
 	if crowded {
-		_ = evicted.Close() // its owner sees the next read fail
+		_ = evicted.Close() // the owner's next read fails
 	}
 
 	stopTimer := clock.AfterFunc(clock.Real, p.Timeout, func() {
 		if p.remove(entry) {
-			_ = conn.Close() // likewise
+			_ = conn.Close() // the owner's next read fails
 		}
 	})
 	return func() bool {

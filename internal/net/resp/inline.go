@@ -20,7 +20,7 @@ func inline(b []byte, args [][]byte) (out [][]byte, used int, err error) {
 	return out, end + 1, nil
 }
 
-// isSpace is C's isspace: what may stand before a word. Fewer bytes end one, see isWordEnd.
+// isSpace is C's isspace: the bytes skipped before a word. Not all of them end a word; see isWordEnd.
 func isSpace(c byte) bool { return c == ' ' || c-'\t' < 5 }
 
 // isWordEnd tells whether c ends a word outside quotes.
@@ -49,7 +49,7 @@ func AppendWords(args [][]byte, line []byte) (out [][]byte, ok bool) {
 	}
 }
 
-// word unquotes the word at the start of b in place: it takes used bytes and leaves size of them.
+// word unquotes the word at the start of b in place. It consumes b[:used] and leaves the result in b[:size].
 func word(b []byte) (size, used int, ok bool) {
 	var quote byte // the open quote, or 0
 	for used < len(b) {
@@ -123,7 +123,7 @@ func hexDigit(c byte) byte {
 	return 16
 }
 
-// named are the letters of escapes, by the byte that they stand for.
+// named maps a byte to the letter of its backslash escape, or to 0.
 var named = [256]byte{'\\': '\\', '"': '"', '\n': 'n', '\r': 'r', '\t': 't', '\a': 'a', '\b': 'b'}
 
 // AppendQuoted appends b to dst as one word in double quotes, which AppendWords reads back.

@@ -35,10 +35,10 @@ type Limits struct {
 //
 // Invariant: left is 0 between requests; otherwise left arguments are unread and the first of them starts at pos.
 type Parser struct {
-	pos  int // offset of the first argument not seen whole
-	data int // offset of its bytes, once its length is known; else 0
-	left int // arguments not seen whole
-	want int // see Want
+	pos  int // offset of the first incomplete argument
+	data int // offset of that argument's data, or 0 until its length is known
+	left int // number of arguments not yet complete
+	want int // buffered bytes needed to make progress; see Want
 }
 
 // Next parses the first request in buf, the connection's unconsumed bytes, and appends its arguments to args.
@@ -48,8 +48,8 @@ type Parser struct {
 // Want. Even then n can be positive, for empty requests are skipped. Otherwise n is the size of the request,
 // with the empty ones before it.
 //
-// The arguments are views of buf, and an inline request is unquoted in place: the consumed bytes belong to
-// whoever holds args. After an error, always a ProtocolError, the Parser must not be used again.
+// The arguments point into buf, and an inline request is unquoted in place, so the consumed bytes must not be reused
+// while args is in use. After an error, always a ProtocolError, the Parser must not be used again.
 func (p *Parser) Next(buf []byte, args [][]byte, lim Limits) (out [][]byte, n int, err error) {
 	have := len(args)
 	p.want = 0
@@ -75,8 +75,8 @@ func (p *Parser) Want() int { return p.want }
 // optionsMax is how many arguments may follow the value of a request: SET k v NX GET PX 100.
 const optionsMax = 4
 
-// Value tells where in the unconsumed bytes the argument that is arriving will lie, if no more than a few options
-// follow it; otherwise 0, 0. It is meaningful when Want is.
+// Value returns the range of the unconsumed bytes that the incomplete argument will occupy, if at most optionsMax
+// arguments follow it; otherwise 0, 0. Call it after Next has found an incomplete request.
 func (p *Parser) Value() (from, to int) {
 	if p.want == 0 || p.left > 1+optionsMax {
 		return 0, 0
@@ -84,8 +84,8 @@ func (p *Parser) Value() (from, to int) {
 	return p.data, p.want - len(crlf)
 }
 
-// Scanned is how many of the unconsumed bytes have been understood: those before the bytes of the argument that
-// arrives.
+// Scanned returns how many of the unconsumed bytes have been parsed: everything before the data of the incomplete
+// argument.
 func (p *Parser) Scanned() int {
 	if p.left == 0 {
 		return 0
@@ -150,8 +150,8 @@ func (p *Parser) resume(b []byte, lim Limits, maxBulk int) error {
 	return nil
 }
 
-// await notes that the argument at p.pos, whose bytes begin at data, needs so many bytes in all; data is 0 if its
-// length is not known.
+// await records that the incomplete argument's data begins at offset data, and that the buffer must grow to need bytes.
+// data is 0 if the argument's length is not known yet.
 func (p *Parser) await(data, need int) {
 	p.data, p.want = data, need
 	if data == 0 {
@@ -182,8 +182,8 @@ func smallHeader(b []byte, pos int) (v, next int) {
 	return 0, 0
 }
 
-// bulk finds the argument whose length line is at b[pos:]: its bytes are b[start:end]. When it is incomplete,
-// -end is how many bytes b needs to have; start is 0 if that is the next one.
+// bulk locates the argument whose length line is at b[pos:]: its data is b[start:end]. If the data is incomplete, -end
+// is the length that b must reach. If the length line is incomplete, it returns 0, -1.
 func bulk(b []byte, pos int, lim Limits, maxBulk int) (start, end int, err error) {
 	size, start := smallHeader(b, pos)
 	if start == 0 || b[pos] != '$' || size > maxBulk {
@@ -259,7 +259,7 @@ func line(b []byte, pos int, tooBig error) (text []byte, next int, err error) {
 	return b[pos+min(i, 1) : pos+i], pos + i + 2, nil
 }
 
-// bulk is the greatest length of an argument that needs no closer look.
+// bulk returns the maximum length of an argument, which is lower before authentication.
 func (lim Limits) bulk() int {
 	if lim.Unauthenticated {
 		return min(lim.MaxBulk, unauthBulk)

@@ -37,7 +37,7 @@ func parseAll(lim Limits, pieces ...[]byte) (reqs [][]string, used int, err erro
 	return reqs, used, nil
 }
 
-// TestParser holds what a real server answers; "more" is silence.
+// TestParser expects the same results as from a real server. "more" means that it waits for more input.
 func TestParser(t *testing.T) {
 	const echo = "*2\r\n$4\r\nECHO\r\n$3\r\nabc\r\n"
 	long := strings.Repeat("1", maxLine)
@@ -212,7 +212,7 @@ func TestWant(t *testing.T) {
 	}
 }
 
-// TestManyArgsInPieces is linear or takes minutes.
+// TestManyArgsInPieces would take minutes if parsing were not linear in the input.
 func TestManyArgsInPieces(t *testing.T) {
 	const count = 1_000_000
 	args := make([]string, count)
@@ -229,16 +229,16 @@ func TestManyArgsInPieces(t *testing.T) {
 		end = min(end+16<<10, len(data))
 		out, n, err := p.Next(data[:end], nil, open)
 		if err != nil || (n > 0) != (end == len(data)) {
-			t.Fatalf("after %d of %d bytes: used %d, error %v", end, len(data), n, err)
+			t.Fatalf("%d of %d bytes: used %d, %v, want no error and 0 used until the end", end, len(data), n, err)
 		}
 		got = out
 	}
 	if len(got) != count || p.Pending() {
-		t.Fatalf("got %d arguments, pending %v", len(got), p.Pending())
+		t.Fatalf("got %d arguments, pending %v, want %d, false", len(got), p.Pending(), count)
 	}
 	for i, a := range got {
 		if string(a) != args[i] {
-			t.Fatalf("argument %d is %q", i, a)
+			t.Fatalf("argument %d = %q, want %q", i, a, args[i])
 		}
 	}
 }
@@ -249,15 +249,15 @@ func TestViewsCannotGrow(t *testing.T) {
 	for _, n := range []int{0, 18} {
 		args, _, err := new(Parser).Next(buf[n:], nil, open)
 		if err != nil || len(args) != 2 {
-			t.Fatal(args, err)
+			t.Fatalf("Next = %q, %v, want 2 arguments", args, err)
 		}
 		for _, a := range args {
 			if cap(a) != len(a) {
-				t.Errorf("view %q has room for %d bytes of its neighbour", a, cap(a)-len(a))
+				t.Errorf("argument %q has %d bytes of spare capacity, want 0", a, cap(a)-len(a))
 			}
 		}
 		if n == 0 && string(buf) != want {
-			t.Errorf("buffer changed to %q", buf)
+			t.Errorf("buffer = %q, want it unchanged: %q", buf, want)
 		}
 	}
 }
@@ -293,7 +293,7 @@ func FuzzCommandRoundTrip(f *testing.F) {
 		wire := AppendCommand(nil, args...)
 		got, n, err := new(Parser).Next(wire, nil, open)
 		if err != nil || n != len(wire) || !slices.EqualFunc(got, args, bytes.Equal) {
-			t.Errorf("%q: got %q, used %d of %d, error %v", args, got, n, len(wire), err)
+			t.Errorf("Next = %q, %d, %v, want %q, %d, nil", got, n, err, args, len(wire))
 		}
 	})
 }
@@ -310,7 +310,7 @@ func TestParserAllocs(t *testing.T) {
 		}
 	})
 	if allocs != 0 {
-		t.Errorf("%v allocations", allocs)
+		t.Errorf("%v allocations, want 0", allocs)
 	}
 }
 

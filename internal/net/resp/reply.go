@@ -29,9 +29,9 @@ const (
 
 // Reply is a reply in RESP2 or RESP3.
 type Reply struct {
-	Text  string  // of a string, a number or a boolean ("t" or "f"), as it was sent
-	Elems []Reply // of an aggregate; a map's keys and values alternate
-	Err   error   // a [ReplyError] if the reply is one
+	Text  string  // a string, number or boolean ("t" or "f"), as sent
+	Elems []Reply // an aggregate's elements; a map's keys and values alternate
+	Err   error   // a [ReplyError] for an error reply, or nil
 	Kind  Kind    // every null is Null, and every error Error
 	Nil   bool
 }

@@ -14,7 +14,7 @@ type ProtocolError string
 // Error implements error.
 func (e ProtocolError) Error() string { return string(e) }
 
-// What Parser.Next can find wrong with a request. One more has a varying text: see unexpectedByte.
+// The errors that Parser.Next returns. unexpectedByte builds one more, whose text varies.
 var (
 	ErrInlineTooBig    error = ProtocolError("ERR Protocol error: too big inline request")
 	ErrQuotes          error = ProtocolError("ERR Protocol error: unbalanced quotes in request")

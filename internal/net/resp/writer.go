@@ -27,10 +27,9 @@ const crlf = "\r\n"
 type Writer struct {
 	Buf    []byte
 	Proto3 bool
-	// Large, if set, is offered strings of LargeMin bytes and more that View is
-	// given, and shorter ones once Buf has Plenty; the end of Buf is their head. It
-	// may send what is in Buf and then some of b and the line end behind it, and
-	// returns how many bytes of these it sent; the others are copied.
+	// Large, if set, can send a string without copying it to Buf. View calls it for strings of at least LargeMin bytes,
+	// and for all strings once Buf holds Plenty bytes. Buf then ends with the string's header. Large may send Buf
+	// followed by a prefix of b+end, and returns the length of that prefix. View copies the rest.
 	Large func(b []byte, end string) (sent int)
 }
 
@@ -38,14 +37,14 @@ type Writer struct {
 // cheaper than copying it.
 const LargeMin = 64 << 10
 
-// Plenty is how many bytes of replies make Writer.Large worth a question for each string:
-// a command may ask for the same one a million times.
+// Plenty is the size of Writer.Buf in bytes from which View offers even short strings to Writer.Large. One command may
+// return the same string a million times.
 const Plenty = 16 << 20
 
-// smallHeads is the most counts and lengths, from 0, whose digits and line end are ready made.
+// smallHeads is the size of the table of preformatted counts and lengths, which covers 0 to smallHeads-1.
 const smallHeads = 128
 
-// heads[n] is n and the line end; headLens[n] is its length.
+// heads[n] is the digits of n followed by CRLF, and headLens[n] is the length of that text.
 var heads, headLens = func() (h [smallHeads][8]byte, lens [smallHeads]uint8) {
 	for n := range h {
 		b := append(num.AppendInt(nil, int64(n)), crlf...)
@@ -74,7 +73,7 @@ func (w *Writer) bigHead(kind byte, n int64) {
 // Raw appends bytes that are already replies, or parts of one that BulkHeader began.
 func (w *Writer) Raw(s string) { w.Buf = append(w.Buf, s...) }
 
-// RawBytes is Raw for a byte slice.
+// RawBytes appends bytes that are already RESP-encoded, or part of a string begun with BulkHeader.
 func (w *Writer) RawBytes(b []byte) { w.Buf = append(w.Buf, b...) }
 
 // OK appends the status OK.
@@ -108,8 +107,8 @@ func (w *Writer) Bulk(b []byte) {
 	w.Buf = append(append(w.Buf, b...), crlf...)
 }
 
-// View is Bulk for a string that may be sent in place (see Large). Offsets into Buf,
-// marks too, are void after it.
+// View appends a string like Bulk, but may send it without copying (see Large). It invalidates all marks and other
+// offsets into Buf.
 func (w *Writer) View(b []byte) {
 	w.head('$', int64(len(b)))
 	end := crlf
@@ -158,7 +157,7 @@ func (w *Writer) NullArray() {
 	w.Buf = append(w.Buf, "*-1\r\n"...)
 }
 
-// UpgradeNulls gives the nulls behind mark the spelling of RESP3. What stands there was written in RESP2.
+// UpgradeNulls rewrites the nulls in Buf[mark:], which must hold RESP2 replies, as RESP3 nulls.
 func (w *Writer) UpgradeNulls(mark int) {
 	const null = "_\r\n"
 	in, out := w.Buf[mark:], w.Buf[:mark] // out never overtakes in
@@ -210,8 +209,8 @@ func (w *Writer) Push(n int) {
 	w.head('*', int64(n))
 }
 
-// Attribute begins a map of n pairs that says something about the reply after it. Version 2 knows nothing of
-// the kind: there it must not be called.
+// Attribute begins a map of n pairs with metadata about the next reply. It must not be called in RESP2, which has no
+// attributes.
 func (w *Writer) Attribute(n int) { w.head('|', int64(n)) }
 
 // Bool appends a truth value. In version 2 it is the integer 1 or 0.
@@ -234,7 +233,7 @@ func (w *Writer) Double(f float64) {
 	w.number(',', num.AppendDouble(text[:0], f))
 }
 
-// DoubleText is Double for a number that is formatted already.
+// DoubleText appends a floating-point number that is already formatted. In RESP2 it is a string.
 func (w *Writer) DoubleText(text []byte) { w.number(',', text) }
 
 // BigNumber appends an integer of any size, given as its digits. In version 2 it is a string.

@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestWriter holds the bytes of a real server in both versions.
+// TestWriter expects the bytes that a real server sends in RESP2 and RESP3.
 func TestWriter(t *testing.T) {
 	tests := []struct {
 		name         string
@@ -76,7 +76,7 @@ func TestUpgradeNulls(t *testing.T) {
 	w := Writer{Buf: []byte(earlier + "*5\r\n$-1\r\n" + text + "*-1\r\n:-1\r\n$0\r\n\r\n")}
 	w.UpgradeNulls(len(earlier))
 	if want := earlier + "*5\r\n_\r\n" + text + "_\r\n:-1\r\n$0\r\n\r\n"; string(w.Buf) != want {
-		t.Errorf("got %q", w.Buf)
+		t.Errorf("got %q, want %q", w.Buf, want)
 	}
 }
 
@@ -86,7 +86,7 @@ func TestLengthen(t *testing.T) {
 		w := Writer{Buf: []byte(earlier + head + elements)}
 		w.Lengthen(len(earlier))
 		if string(w.Buf) != earlier+want+elements {
-			t.Errorf("%q becomes %q", head, w.Buf)
+			t.Errorf("Lengthen of %q = %q, want %q", head, w.Buf, earlier+want+elements)
 		}
 	}
 }
@@ -114,7 +114,7 @@ func TestWriterAllocs(t *testing.T) {
 		}
 	})
 	if allocs != 0 {
-		t.Errorf("%v allocations", allocs)
+		t.Errorf("%v allocations, want 0", allocs)
 	}
 }
 
@@ -180,7 +180,7 @@ func writeTrees(w *Writer, src *[]byte, depth, n int) {
 	}
 }
 
-// FuzzWriterReader: what is written is one reply, which the rig's strict reader takes to its last byte.
+// FuzzWriterReader checks that testkit's strict reader parses the Writer's output as exactly one reply.
 func FuzzWriterReader(f *testing.F) {
 	f.Add([]byte{11, 3, 0, 0, 0, 0, 0, 0, 0, 1, 5, 0, 0, 0, 0, 0, 0, 0, 'h', 'e', 'l', 'l', 'o'}, true)
 	f.Fuzz(func(t *testing.T, src []byte, proto3 bool) {
@@ -195,7 +195,7 @@ func FuzzWriterReader(f *testing.F) {
 			t.Fatalf("wrote %q, read back as %q", w.Buf, rep.Raw)
 		}
 		if n := in.Buffered(); n != 0 {
-			t.Fatalf("%q: %d bytes left", w.Buf, n)
+			t.Fatalf("%q: %d bytes left unread, want 0", w.Buf, n)
 		}
 	})
 }

@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// authorities reads the certificates that may have signed those of peers. Without any the
-// pool is empty: the system's authorities are not trusted.
+// authorities loads the CA certificates for verifying peers. If none are configured, the pool is empty: the system's
+// CAs are not trusted.
 func (l *loader) authorities(o Options) (*x509.CertPool, error) {
 	pool := x509.NewCertPool()
 	if o.CACertFile != "" {
@@ -51,7 +51,7 @@ func (l *loader) trustFolder(pool *x509.CertPool, dir string) error {
 	for _, e := range entries {
 		b, err := l.read(filepath.Join(dir, e.Name()))
 		if err != nil {
-			continue // a folder, or gone
+			continue // a subdirectory, or deleted meanwhile
 		}
 		if certs, err := parseCerts(b); err == nil {
 			first = append(first, certs[0])

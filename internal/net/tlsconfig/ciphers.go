@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// suite is a cipher suite up to TLS 1.2 as OpenSSL names it, with the words of its
-// cipher lists that stand for it among others.
+// suite is a cipher suite for TLS 1.2 or older. name is its OpenSSL name, and words lists the cipher list keywords that
+// select it.
 type suite struct {
 	name  string
 	id    uint16
 	words string
 }
 
-// suites are those that crypto/tls has and OpenSSL has in its usual builds.
+// suites lists the cipher suites that both crypto/tls and common OpenSSL builds support.
 var suites = []suite{
 	{
 		"ECDHE-ECDSA-AES256-GCM-SHA384", tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
@@ -40,8 +40,8 @@ var suites = []suite{
 	{"AES128-SHA", tls.TLS_RSA_WITH_AES_128_CBC_SHA, "kRSA aRSA AES128 CBC SHA1"},
 }
 
-// aliases are other words of cipher lists, by the words of the suites that any of
-// them stands for.
+// aliases maps further OpenSSL cipher list keywords to those in suite.words. An alias selects the suites that have any
+// of its words; "" selects all.
 var aliases = map[string]string{
 	"ALL": "", "DEFAULT": "", "COMPLEMENTOFALL": "-", "HIGH": "", "TLSv1.2": "AEAD SHA256",
 	"EECDH": "ECDHE", "kECDHE": "ECDHE", "kEECDH": "ECDHE", "ECDH": "ECDHE", "aECDSA": "ECDSA",
@@ -59,7 +59,7 @@ var suites13 = map[string]uint16{
 	"TLS_AES_128_CCM_8_SHA256": 0,
 }
 
-// has reports whether s is meant by word.
+// has reports whether the OpenSSL cipher name or keyword word selects s.
 func (s *suite) has(word string) bool {
 	if s.name == word {
 		return true
@@ -72,7 +72,7 @@ func (s *suite) has(word string) bool {
 	return slices.Contains(strings.Fields(s.words), word)
 }
 
-// matches reports whether s is meant by all parts of a term such as ECDHE+AESGCM.
+// matches reports whether all parts of a term such as ECDHE+AESGCM select s.
 func (s *suite) matches(term string) bool {
 	for word := range strings.SplitSeq(term, "+") {
 		if !s.has(word) {
@@ -84,7 +84,7 @@ func (s *suite) matches(term string) bool {
 
 // chosenSuites are the cipher suites that settings allow.
 type chosenSuites struct {
-	upTo12 []uint16 // nil for those that crypto/tls thinks safe
+	upTo12 []uint16 // nil for the defaults of crypto/tls
 	only13 []uint16 // nil for all
 }
 
@@ -120,9 +120,9 @@ func (l *loader) suites(o Options) (c chosenSuites, err error) {
 	return c, nil
 }
 
-// parseCiphers is the suites that an OpenSSL cipher list leaves: terms add suites,
-// those after "-" and "!" take some away, the latter for good. "+" would move some to
-// the end, but crypto/tls has an order of its own.
+// parseCiphers returns the suites that an OpenSSL cipher list selects. A plain term adds suites, a "-" prefix removes
+// them, and "!" bans them permanently. Terms that start with "+" only reorder, and are ignored because crypto/tls uses
+// its own order.
 func parseCiphers(list string) (ids []uint16) {
 	chosen, banned := map[uint16]bool{}, map[uint16]bool{}
 	for _, term := range strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(":, ;", r) }) {
@@ -159,7 +159,7 @@ var protocolNames = map[string]uint16{
 var errProtocols = errors.New(
 	"Invalid tls-protocols specified. Use a combination of 'TLSv1', 'TLSv1.1', 'TLSv1.2' and 'TLSv1.3'.")
 
-// parseProtocols reads tls-protocols. Without it those are allowed that are safe.
+// parseProtocols parses tls-protocols. An empty list allows TLS 1.2 and 1.3.
 func parseProtocols(list string) (v versions, err error) {
 	if list == "" {
 		return versions{tls.VersionTLS12, tls.VersionTLS13}, nil
@@ -180,10 +180,9 @@ var (
 	errSuite   = errors.New("tls-ciphersuites does not allow the cipher suite")
 )
 
-// restrict makes c allow only the versions in v and, unless only13 is nil, only those suites of TLS
-// 1.3. crypto/tls has settings for the lowest and highest version, but none for the suites of TLS
-// 1.3. So restrict hides from it what it must not choose, or detects that before the handshake
-// ends.
+// restrict makes c allow only the versions in v and, unless only13 is nil, only those TLS 1.3 suites. crypto/tls cannot
+// disable TLS 1.3 suites. So a client that offers an excluded one is downgraded to TLS 1.2 if v allows it, and
+// otherwise rejected if that suite is negotiated.
 func (v versions) restrict(c *tls.Config, only13 []uint16) {
 	c.MinVersion, c.MaxVersion = slices.Min(v), slices.Max(v)
 	c.VerifyConnection = func(s tls.ConnectionState) error {

@@ -12,7 +12,7 @@ import (
 
 // Client holds the TLS options of a command-line tool. Unset ones are empty.
 type Client struct {
-	CAFile, CADir         string // without both, the system's authorities are trusted
+	CAFile, CADir         string // if both are empty, the system's CAs are trusted
 	CertFile, KeyFile     string // one of them is enough if it holds both parts
 	ServerName            string // sent as SNI, and expected in the certificate
 	Ciphers, Ciphersuites string
@@ -57,7 +57,7 @@ func (c Client) Load(fs vfs.FS, clk clock.Clock) (*tls.Config, error) {
 // Dialing returns a configuration for a connection to another server. The caller owns it.
 func (s *Set) Dialing() *tls.Config { return s.dialing.Clone() }
 
-// dialingConfig derives the client's side from the server's.
+// dialingConfig derives the configuration for outgoing connections from the one for incoming connections.
 //
 // The dialed address says nothing about the certificate: Sentinels and FAILOVER name servers by addresses that
 // certificates rarely contain. crypto/tls cannot skip the name alone, so VerifyConnection checks the chain.

@@ -72,8 +72,7 @@ var (
 	oidPBKDF2 = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 5, 12}
 )
 
-// prfs are the functions that PBKDF2 is used with, by the end of their names
-// 1.2.840.113549.2.*.
+// prfs maps the OID of each supported PBKDF2 pseudorandom function to its hash. "" is the default.
 var prfs = map[string]func() hash.Hash{
 	"":                    sha1.New,
 	"1.2.840.113549.2.7":  sha1.New,

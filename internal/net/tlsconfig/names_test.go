@@ -39,7 +39,7 @@ func TestExpectedPeerName(t *testing.T) {
 		_, _, dialing := shake(t, other.Config(AuthPeer), ours.Dialing())
 		_, _, accepting := shake(t, ours.Config(AuthPeer), other.Dialing())
 		if (dialing == nil) != c.accepts || (accepting == nil) != c.accepts {
-			t.Errorf("%+v: got %v when dialing, and %v when accepting", c, dialing, accepting)
+			t.Errorf("%+v: got %v dialing and %v accepting, want success = %v", c, dialing, accepting, c.accepts)
 		}
 		if _, _, err := shake(t, ours.Config(AuthYes), other.Dialing()); err != nil {
 			t.Errorf("%+v: an ordinary client got %v, want no check of its name", c, err)

@@ -29,19 +29,20 @@ type Options struct {
 	ClientCertFile, ClientKeyFile, ClientKeyPass string
 	CACertFile, CACertDir, DHParamsFile          string
 	Protocols, Ciphers, Ciphersuites             string
-	PeerNames                                    string // of which another server needs one; separated by spaces
-	NeedCA                                       bool   // peers must show certificates
-	Resume                                       bool   // clients may resume sessions
-	ResumeSeconds                                int64  // for so long
+	// space-separated; another server's certificate must have one of them
+	PeerNames     string
+	NeedCA        bool  // peers must show certificates
+	Resume        bool  // clients may resume sessions
+	ResumeSeconds int64 // how long a session can be resumed
 }
 
 // Auth is whether clients must show a certificate.
 type Auth uint8
 
 const (
-	AuthNo       Auth = iota // they are not asked for one
-	AuthYes                  // a client without a valid one is refused
-	AuthOptional             // a client with an invalid one is refused
+	AuthNo       Auth = iota // no client certificate is requested
+	AuthYes                  // a valid client certificate is required
+	AuthOptional             // a client certificate is verified if given
 	AuthPeer                 // the client is another server, and also needs one of Options.PeerNames
 	numAuths
 )
@@ -59,17 +60,17 @@ type Info struct {
 	Expires int64  // Unix seconds
 }
 
-// Set is what Load made of the files.
+// Set holds the TLS configurations that Load built from one version of the files. It is immutable.
 type Set struct {
-	// Server and Client are the certificate shown to clients, and to servers, if
-	// that is another one. CA is the authority that expires first.
+	// Server describes the certificate presented to clients, and Client the one presented to other servers, if
+	// configured separately. CA describes the CA certificate that expires first.
 	Server, Client, CA Info
 	// Notes describe the settings that cannot take full effect.
 	Notes []string
 
 	configs [numAuths]*tls.Config
 	dialing *tls.Config
-	sum     [sha256.Size]byte // of all files
+	sum     [sha256.Size]byte // hash of all files that were read
 }
 
 // Config returns the configuration for handshakes with clients. The caller must not
@@ -79,7 +80,7 @@ func (s *Set) Config(a Auth) *tls.Config { return s.configs[a] }
 // Same reports whether the files of s and o had the same content.
 func (s *Set) Same(o *Set) bool { return s.sum == o.sum }
 
-// What Load says of settings that are missing.
+// Errors of Load for missing settings and invalid CA certificates.
 var (
 	errNoCert = errors.New("No tls-cert-file configured!")
 	errNoKey  = errors.New("No tls-key-file configured!")
@@ -156,11 +157,11 @@ type loader struct {
 	fs      vfs.FS
 	now     time.Time
 	set     *Set
-	sum     []byte              // of the files that were read
+	sum     []byte              // running hash of the files read so far
 	issuers []*x509.Certificate // the authorities that are valid now
 }
 
-// read reads a file and notes its content.
+// read reads a file and adds it to the running hash.
 func (l *loader) read(path string) ([]byte, error) {
 	b, err := vfs.ReadFile(l.fs, path)
 	if err != nil {
@@ -178,7 +179,7 @@ func (l *loader) note(path string, b []byte) {
 	l.sum = h.Sum(nil)
 }
 
-// pair reads a certificate, with those that lead to its authority, and its key.
+// pair loads a certificate chain and its private key.
 func (l *loader) pair(whose, certFile, keyFile, pass string) (tls.Certificate, error) {
 	var none tls.Certificate
 	chain, err := l.read(certFile)
@@ -206,7 +207,7 @@ func (l *loader) pair(whose, certFile, keyFile, pass string) (tls.Certificate, e
 	return pair, nil
 }
 
-// valid reports whether it is the time for which c was made.
+// valid reports whether the current time is within c's validity period.
 func (l *loader) valid(c *x509.Certificate) bool {
 	return !l.now.Before(c.NotBefore) && !l.now.After(c.NotAfter)
 }
@@ -234,7 +235,7 @@ func infoOf(c *x509.Certificate) Info {
 	return Info{Serial: serial(c.SerialNumber), Expires: c.NotAfter.Unix()}
 }
 
-// serial is n in whole bytes, as OpenSSL shows it.
+// serial formats a serial number as OpenSSL does: two hexadecimal digits per byte.
 func serial(n *big.Int) string {
 	if n.Sign() == 0 {
 		return "0"
@@ -262,10 +263,9 @@ func (l *loader) dhParams(path string) error {
 	return nil
 }
 
-// resume lets clients resume sessions for so many seconds, or not at all. There is no
-// cache of sessions here: a session is in the ticket that its client keeps, sealed
-// with a key that the Config renews every day and forgets with itself. The ticket
-// tells when it was made; each connection gets a new one.
+// resume turns session resumption on or off, with a lifetime in seconds. There is no server-side session cache. The
+// client keeps a ticket, encrypted with a key that belongs to c and is rotated daily. Each connection gets a new
+// ticket, which records when it was issued.
 func resume(c *tls.Config, clk clock.Clock, on bool, seconds int64) {
 	c.SessionTicketsDisabled = !on
 	if !on {
@@ -303,7 +303,8 @@ func CommonName(s *tls.ConnectionState) []string {
 	return nil
 }
 
-// URIs are the URIs among the other names in such a certificate, in its order.
+// URIs returns the URI subject alternative names of the peer's verified certificate, in order. It returns nil without
+// such a certificate.
 func URIs(s *tls.ConnectionState) (names []string) {
 	if len(s.VerifiedChains) == 0 {
 		return nil
@@ -314,8 +315,7 @@ func URIs(s *tls.ConnectionState) (names []string) {
 	return names
 }
 
-// whole appends name, unless it is empty, or a zero byte in it may hide from some
-// readers what follows.
+// whole appends name, unless it is empty or contains a NUL byte, at which other software might truncate it.
 func whole(names []string, name string) []string {
 	if name == "" || strings.IndexByte(name, 0) >= 0 {
 		return names

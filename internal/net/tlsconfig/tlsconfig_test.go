@@ -58,7 +58,7 @@ func usual() Options {
 	}
 }
 
-// TestRefusals: what can't be used is refused with the line that tells why.
+// Load rejects unusable settings and files with an error that says why.
 func TestRefusals(t *testing.T) {
 	f := newFiles(t)
 	f.write(t, "empty", nil)
@@ -120,7 +120,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestSet: what is told of the files, and when they are the same.
+// TestSet checks the certificate details in a Set, and Set.Same.
 func TestSet(t *testing.T) {
 	f := newFiles(t)
 	load := func(o Options) *Set {
@@ -131,17 +131,17 @@ func TestSet(t *testing.T) {
 	}
 	first := load(usual())
 	if first.Server.Serial == "" || first.CA.Serial == "" || first.Client.Serial != "" {
-		t.Errorf("%+v", first)
+		t.Errorf("got %+v, want serials for Server and CA only", first)
 	}
 	if !first.Same(load(usual())) {
-		t.Error("the same files are not the same")
+		t.Error("Same = false for unchanged files, want true")
 	}
 	f.pair(t, "server", testkit.Cert{Name: "server"})
 	second := load(usual())
 	if first.Same(second) || first.Server.Serial == second.Server.Serial {
-		t.Error("other files are the same")
+		t.Error("Same or the serial does not reflect a new server certificate")
 	}
-	// Of several authorities the one that expires first is told of.
+	// With several CAs, Set.CA describes the one that expires first.
 	sooner := testkit.NewAuthority(t, testkit.Cert{Name: "sooner", For: 2 * time.Hour})
 	f.write(t, "both.crt", slices.Concat(f.ca.PEM, sooner.PEM))
 	testkit.NoError(t, f.MkdirAll("/dir", 0o700))
@@ -151,7 +151,7 @@ func TestSet(t *testing.T) {
 	o.CACertFile = "/both.crt"
 	both := load(o)
 	if left := both.CA.Expires - time.Now().Unix(); left < 3000 || left > 3600 {
-		t.Errorf("%d seconds are left", left)
+		t.Errorf("the CA expires in %d seconds, want 3000 to 3600", left)
 	}
 	o = usual()
 	o.CACertDir, o.DHParamsFile = "/dir", "/dh"
@@ -184,13 +184,13 @@ func TestEncryptedKeys(t *testing.T) {
 			o.KeyFile, o.KeyPass = "/"+name, pass
 			_, err := Load(f, clock.Real, o)
 			if ok != (err == nil) || !ok && !strings.Contains(err.Error(), errPass.Error()) {
-				t.Errorf("%s with %q: %v", name, pass, err)
+				t.Errorf("%s with %q: got %v, want success = %v, or else errPass", name, pass, err, ok)
 			}
 		}
 	}
-	for i := range 2000 { // some of them leave a padding that looks right
+	for i := range 2000 { // some wrong passphrases yield valid padding
 		if _, err := plainKey(pem.EncodeToMemory(old), "wrong"+strconv.Itoa(i)); err != errPass {
-			t.Fatalf("wrong%d: %v", i, err)
+			t.Fatalf("passphrase wrong%d: got %v, want errPass", i, err)
 		}
 	}
 }
@@ -226,8 +226,7 @@ func encryptPKCS8(t *testing.T, der []byte, pass string) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: key.FullBytes})
 }
 
-// FuzzEncryptedKey: no file makes the decryption fail in another way than with an
-// error.
+// FuzzEncryptedKey checks that no input makes decryptPKCS8 panic.
 func FuzzEncryptedKey(f *testing.F) {
 	f.Add([]byte("0"))
 	f.Fuzz(func(t *testing.T, der []byte) {
@@ -235,7 +234,7 @@ func FuzzEncryptedKey(f *testing.F) {
 		if unmarshal(der, &p) && len(der) > 4096 {
 			return
 		}
-		_, _ = decryptPKCS8(der, "x") // nothing can be said of the answer
+		_, _ = decryptPKCS8(der, "x") // any result is acceptable
 	})
 }
 
@@ -265,7 +264,8 @@ func TestCiphers(t *testing.T) {
 	}
 }
 
-// shake has a client make a handshake with a server, which says something to it.
+// shake runs a TLS handshake, after which the client reads a byte from the server. It returns the client's and the
+// server's state.
 func shake(t *testing.T, server, client *tls.Config) (state, seen tls.ConnectionState, err error) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -286,7 +286,7 @@ func shake(t *testing.T, server, client *tls.Config) (state, seen tls.Connection
 	}()
 	c, err := tls.Dial("tcp", ln.Addr().String(), client)
 	if err == nil {
-		_, err = io.ReadFull(c, make([]byte, 1)) // the session's ticket comes before
+		_, err = io.ReadFull(c, make([]byte, 1)) // also receives the session ticket
 		state = c.ConnectionState()
 		c.Close()
 	}
@@ -334,7 +334,7 @@ func TestVersions(t *testing.T) {
 			got = tls.VersionName(state.Version)
 		}
 		if got != c.want {
-			t.Errorf("%+v: %s, %v", c, got, err)
+			t.Errorf("%+v: got %s, %v, want %s", c, got, err, c.want)
 		}
 	}
 }
@@ -357,7 +357,7 @@ func TestClientCertificates(t *testing.T) {
 		},
 		"stranger": {stranger, [numAuths]bool{true, false, false, false}},
 	} {
-		// The client would otherwise not show what the server does not want.
+		// Force the client to send its certificate, even if the server would not accept it.
 		for _, pair := range c.client.Certificates {
 			c.client.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 				return &pair, nil
@@ -365,7 +365,7 @@ func TestClientCertificates(t *testing.T) {
 		}
 		for a := range numAuths {
 			if _, _, err := shake(t, set.Config(a), c.client); c.in[a] != (err == nil) {
-				t.Errorf("%s with %d: %v", name, a, err)
+				t.Errorf("%s with Auth %d: got %v, want success = %v", name, a, err, c.in[a])
 			}
 		}
 	}
@@ -380,12 +380,12 @@ func TestNames(t *testing.T) {
 	_, seen, err := shake(t, set.Config(AuthOptional), client)
 	testkit.NoError(t, err)
 	if got := fmt.Sprint(CommonName(&seen), URIs(&seen)); got != "[alice] [urn:user:one spiffe://here/two]" {
-		t.Error(got)
+		t.Errorf("names = %s, want [alice] [urn:user:one spiffe://here/two]", got)
 	}
 	_, seen, err = shake(t, set.Config(AuthNo), client)
 	testkit.NoError(t, err)
 	if got := fmt.Sprint(CommonName(&seen), URIs(&seen)); got != "[] []" {
-		t.Error(got)
+		t.Errorf("names with AuthNo = %s, want none", got)
 	}
 }
 
@@ -400,7 +400,7 @@ func TestNameWithNUL(t *testing.T) {
 			PeerCertificates: []*x509.Certificate{cert}, VerifiedChains: [][]*x509.Certificate{{cert}},
 		}
 		if got := fmt.Sprint(CommonName(&seen)); got != want {
-			t.Errorf("%q names %s", name, got)
+			t.Errorf("CommonName for %q = %s, want %s", name, got, want)
 		}
 	}
 }
@@ -426,7 +426,7 @@ func TestResumption(t *testing.T) {
 			state, _, err := shake(t, cfg, client)
 			testkit.NoError(t, err)
 			if state.DidResume != want {
-				t.Errorf("%s: resumed %v", tls.VersionName(version), state.DidResume)
+				t.Errorf("%s: DidResume = %v, want %v", tls.VersionName(version), state.DidResume, want)
 			}
 		}
 		with := load(func(*Options) {})
@@ -444,7 +444,7 @@ func TestResumption(t *testing.T) {
 	}
 }
 
-// zeros is a source of chance that has none: what is encrypted here is no secret.
+// zeros is a fake random source that yields only zeros. Nothing encrypted here is secret.
 type zeros struct{}
 
 func (zeros) Read(b []byte) (int, error) { clear(b); return len(b), nil }

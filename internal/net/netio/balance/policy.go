@@ -17,12 +17,12 @@ import "fmt"
 
 // Sample is what one loop did in one period.
 type Sample struct {
-	Busy float64 // share of the period that its thread ran
-	Wait float64 // share that its thread was ready to run but waited for a CPU
+	Busy float64 // fraction of the period in which the loop's thread ran
+	Wait float64 // fraction in which the thread was runnable but waited for a CPU
 	Work float64 // bytes moved per second
 
-	// Exclusive is the share that it spent on work that stops all other loops, such as KEYS, or on
-	// waiting for its turn to do so.
+	// Exclusive is the fraction of the period that the loop spent on, or waiting to start, stop-the-world work such as
+	// KEYS.
 	Exclusive float64
 }
 
@@ -52,21 +52,21 @@ func (d Decision) String() string { return fmt.Sprintf("%v %d→%d", d.Move, d.F
 const (
 	saturated   = 0.90 // busy share from which a loop is a bottleneck
 	contended   = 0.10 // wait share from which the CPUs, not the loop, are the bottleneck
-	crowded     = 0.25 // wait share at which a loop is one too many
-	serial      = 0.50 // exclusive share from which loops would mostly take turns
+	crowded     = 0.25 // mean Wait from which there are too many loops
+	serial      = 0.50 // mean Exclusive from which the loops mostly run one at a time
 	spareCPU    = 0.60 // idle CPUs that a further loop needs to be worth it
-	fits        = 0.60 // busy share to which loops are filled when some are given up
-	slack       = 0.60 // busy share up to which a loop takes over from a saturated one
-	gainShare   = 0.20 // part of a step's ideal gain that justifies it
-	gainMin     = 0.03 // but at least this growth of work
+	fits        = 0.60 // target Busy per loop when scaling down
+	slack       = 0.60 // Busy below which a loop can take connections from a saturated loop
+	gainShare   = 0.20 // fraction of a linear speedup that added loops must deliver
+	gainMin     = 0.03 // minimum relative throughput gain that added loops must deliver
 	hotPeriods  = 2    // periods of saturation before a move
 	calmPeriods = 10   // periods without a busy loop after which failures are forgotten
-	coldPeriods = 30   // periods of slack before loops are given up
-	crowdPeriod = 3    // periods of waiting before loops are given up
-	settle      = 2    // periods after a move that are not judged
-	trial       = 5    // periods in which further loops must prove themselves
-	restMin     = 10   // periods without a further attempt after one that failed,
-	restMax     = 600  // doubled with each failure up to here
+	coldPeriods = 30   // periods of low load before scaling down
+	crowdPeriod = 3    // periods of contention before scaling down
+	settle      = 2    // periods ignored after a move
+	trial       = 5    // periods that added loops get to show a gain
+	restMin     = 10   // initial backoff after a failed trial, in periods
+	restMax     = 600  // maximum backoff, in periods; it doubles with each failure
 )
 
 // A trial adds the present number of loops divided by 2, or after failures by 4 and then by smallStep. The gain of a
@@ -76,25 +76,25 @@ const smallStep = 8
 // Policy decides how many loops serve. The zero value is ready. It reads no clock: one call is one period.
 type Policy struct {
 	backoff
-	hot, cold, crowd, calm int     // periods in a row
-	settling               int     // periods left that are not judged
-	hotWork                float64 // mean work of the latest hot periods
-	coldPeak               float64 // the largest sum of busy shares in the cold periods
+	hot, cold, crowd, calm int     // consecutive periods: saturated, underused, contended, without a busy loop
+	settling               int     // periods still to ignore after a move
+	hotWork                float64 // mean throughput of the latest saturated periods
+	coldPeak               float64 // peak total Busy during the underused periods
 	attempt                attempt
 }
 
 // backoff is what the policy remembers of failures.
 type backoff struct {
-	resting int // periods left in which not to grow
-	rest    int // length of the last rest
-	divisor int // of the next step; 0 stands for 2
+	resting int // periods left before scaling up is allowed again
+	rest    int // length of the last backoff, in periods
+	divisor int // the next trial adds 1/divisor more loops; 0 means 2
 }
 
-// attempt is a running trial.
+// attempt is a running trial: loops were added, and stay only if throughput rises.
 type attempt struct {
-	from    int     // loops before it
-	periods int     // that are left; 0 if no trial runs
-	owed    float64 // work that these periods still have to show, summed up
+	from    int     // number of loops before the trial
+	periods int     // periods left; 0 if no trial is running
+	owed    float64 // sum of Sample.Work still needed for the trial to succeed
 }
 
 // Next decides on a move. loops has a sample for each loop in use, most is the limit on their
@@ -154,7 +154,7 @@ func count(periods *int, yes bool) {
 	}
 }
 
-// grow begins a trial, unless the policy rests or there is no room for another loop.
+// grow adds loops on trial, unless the policy is backing off, the limit is reached or no CPU is idle.
 func (p *Policy) grow(n, most int, idle float64) Decision {
 	room := most - n
 	if idle >= 0 {
@@ -175,8 +175,8 @@ func (p *Policy) grow(n, most int, idle float64) Decision {
 	return d
 }
 
-// judge follows a trial. That succeeds as soon as the loops have done the work that it asks for, and is undone if they
-// fail to do so in time.
+// judge evaluates one period of a trial. The trial succeeds as soon as the loops have done the required work, and is
+// undone if they don't in time.
 func (p *Policy) judge(loops []Sample) Decision {
 	a := &p.attempt
 	a.periods--

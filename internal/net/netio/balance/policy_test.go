@@ -103,7 +103,7 @@ type machine struct {
 	clients float64 // threads of clients; each runs whenever it can
 	client  float64 // client CPU per operation, in microseconds
 	server  float64 // server CPU per operation with one loop
-	dearer  float64 // factor of server with each further loop
+	dearer  float64 // factor by which each extra loop raises the server's CPU cost
 	demand  float64 // operations per second that are asked for; 0 for as many as can be
 }
 
@@ -137,7 +137,7 @@ func TestPolicySettles(t *testing.T) {
 		m        machine
 		most     int
 		min, max float64 // mean number of loops in the last half
-		moves    int     // at most so many changes in a minute
+		moves    int     // maximum number of moves per minute
 	}{
 		{"light on two CPUs", machine{2, 1, 0.9, 0.8, 1.4, 0}, 2, 1, 1, 0},
 		{"the client needs half of a CPU", machine{2, 1, 0.5, 1, 1.4, 0}, 2, 1, 1, 0},
@@ -187,7 +187,7 @@ func power(exponent float64) scaling {
 	return func(n float64) (rate, busy float64) { return math.Pow(n, exponent), n }
 }
 
-// demand is clients that ask for only so much.
+// demand models clients whose load can saturate at most limit loops.
 func demand(limit float64) scaling {
 	return func(n float64) (rate, busy float64) { return min(n, limit), min(n, limit) }
 }

@@ -23,7 +23,8 @@ func TestSpread(t *testing.T) {
 		}
 		even := slices.Max(conns[:n])-slices.Min(conns[:n]) <= 1 && slices.Max(conns[n:]) == 0
 		if !even || slices.Min(conns) < 0 || len(plan) >= max(before, n) {
-			t.Fatalf("from %d to %d loops, %v leaves %v", before, n, plan, conns)
+			t.Fatalf("%d to %d loops: %v leaves %v, want an even spread in fewer moves than loops",
+				before, n, plan, conns)
 		}
 	}
 }

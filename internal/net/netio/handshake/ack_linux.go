@@ -14,7 +14,7 @@ func acknowledge(conn io.Reader) {
 		return
 	}
 	if raw, err := sc.SyscallConn(); err == nil {
-		// An even value lets the kernel go on delaying later ones, so that replies carry them.
+		// With an even value, the kernel still delays later ACKs, so that they piggyback on replies.
 		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_QUICKACK, 2) })
 	}
 }

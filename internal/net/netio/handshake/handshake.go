@@ -41,7 +41,7 @@ type Limiter struct {
 	turns turnstile
 
 	mu      sync.Mutex
-	pending list.List // of *Conn, the oldest in front
+	pending list.List // *Conn values, oldest first
 	closed  error     // the argument of Close
 }
 
@@ -91,7 +91,7 @@ func (l *Limiter) add(c *Conn) {
 	c.at, c.quit = l.pending.PushBack(c), make(chan struct{})
 	switch {
 	case l.closed != nil:
-		l.abortOldest(l.closed) // c is the only one
+		l.abortOldest(l.closed) // aborts c, since Close has emptied the list
 	case l.pending.Len() > maxPending:
 		l.abortOldest(ErrCrowded)
 	}
@@ -141,8 +141,8 @@ func (l *Limiter) Close(why error) {
 	}
 }
 
-// Conn wraps the socket of one handshake. During Limiter.Run it gives up its turn for each read and write. Afterwards
-// it only passes them on.
+// Conn wraps the socket of one handshake. During Limiter.Run it releases the limiter's semaphore around each read and
+// write. Afterwards it passes them straight through.
 type Conn struct {
 	Socket
 
@@ -150,7 +150,7 @@ type Conn struct {
 	hasTurn  bool
 	deadline time.Time
 
-	at      *list.Element // in Limiter.pending
+	at      *list.Element // this handshake's element in Limiter.pending
 	aborted error         // guarded by Limiter.mu
 	quit    chan struct{} // closed by an abort
 }
@@ -187,7 +187,7 @@ func (c *Conn) enter() bool {
 	c.hasTurn = c.turns.enter(c.quit)
 	if c.hasTurn {
 		c.deadline = c.deadline.Add(time.Duration(c.turns.clk.Mono() - began))
-		_ = c.SetDeadline(c.deadline) // all such sockets have deadlines
+		_ = c.SetDeadline(c.deadline) // every socket used here supports deadlines
 	}
 	return c.hasTurn
 }

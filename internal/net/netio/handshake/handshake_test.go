@@ -40,16 +40,16 @@ func TestTurns(t *testing.T) {
 	given := make(chan struct{})
 	close(given)
 	if ts.enter(given) || len(ts.queue) > 0 {
-		t.Error("who has given up has got a turn, or still waits")
+		t.Error("a cancelled waiter acquired the semaphore or is still queued")
 	}
 	ts.leave()
 	ts.leave()
 	if ts.free != 2 {
-		t.Errorf("%d are free", ts.free)
+		t.Errorf("free = %d, want 2", ts.free)
 	}
 }
 
-// patient is a connection that notes until when it may take.
+// patient is a connection that records its deadline.
 type patient struct {
 	net.Conn
 	end time.Time
@@ -75,6 +75,6 @@ func TestTurnsAreNotThePeers(t *testing.T) {
 	clk.Advance(3 * time.Second)
 	all.turns.leave()
 	if !<-got || !conn.end.Equal(began.Add(3*time.Second)) {
-		t.Errorf("the peer has until %v, not three seconds more than %v", conn.end, began)
+		t.Errorf("deadline = %v, want a successful enter and 3 s after %v", conn.end, began)
 	}
 }

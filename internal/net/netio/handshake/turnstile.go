@@ -24,11 +24,11 @@ type turnstile struct {
 
 // ticket is a waiter's place in the queue.
 type ticket struct {
-	turn  chan struct{} // closed when it is its turn
-	since int64         // by the clock's Mono
+	turn  chan struct{} // closed when the waiter acquires the semaphore
+	since int64         // start of the wait, in monotonic nanoseconds
 }
 
-// enter waits for a turn, or until quit is closed, and reports whether it has got one.
+// enter waits to acquire the semaphore, or until quit is closed. It reports whether it acquired it.
 func (t *turnstile) enter(quit <-chan struct{}) bool {
 	t.mu.Lock()
 	if t.free > 0 {
@@ -50,13 +50,13 @@ func (t *turnstile) enter(quit <-chan struct{}) bool {
 		t.queue = slices.Delete(t.queue, i, i+1)
 	}
 	t.mu.Unlock()
-	if i < 0 { // it got the turn just as it quit
+	if i < 0 { // we acquired the semaphore just as quit was closed
 		t.leave()
 	}
 	return false
 }
 
-// leave ends a turn.
+// leave releases the semaphore, passing it to a waiter if there is one.
 func (t *turnstile) leave() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -35,35 +35,35 @@ type Queue struct {
 	chunks []chunk // the first unsent byte is chunks[0].b[off]
 	off    int
 	n      int    // unsent bytes
-	own    int    // of them, those that were copied to the queue
+	own    int    // unsent bytes that are not shared
 	sent   uint64 // position of the first unsent byte
-	marks  []mark // ascending in pos; the first that holds back holds back all, whatever the barriers of the others
-	needs  uint64 // see Require
+	marks  []mark // sorted by pos; an unreleased mark also blocks all later bytes
+	needs  uint64 // highest barrier passed to Require since the last TakeRequired
 }
 
-// chunk is a piece of a queue: a buffer of its own, or bytes that it holds.
+// chunk is a piece of a queue: either a buffer that the queue owns, or a reference to external bytes.
 type chunk struct {
 	b      []byte
 	held   *bigbuf.Shared // keeps b alive; nil if b is the queue's buffer
 	shared bool           // other queues, or a key, may have the same bytes
-	before int            // bytes in front of b that were sent at once, but that held keeps in memory too
+	before int            // already sent bytes before b that held also keeps in memory
 }
 
 // mark holds back all bytes at and after pos until barrier is released.
 type mark struct {
 	pos, barrier uint64
-	acks         bool  // there is a promise among the bytes, see netio.Conn.Promise
-	deadline     int64 // by the clock's Mono, or 0; see Overdue
+	acks         bool  // the bytes acknowledge a write; see netio.Conn.Promise
+	deadline     int64 // monotonic nanoseconds, or 0; see Overdue
 }
 
-// Passed is how far barriers have been released: for all output, and for output without a promise.
+// Passed is how far barriers have been released: for all output, and for output that acknowledges no write.
 type Passed struct {
 	All, Reads uint64
-	NoPromises bool // they wait, whatever their barrier
+	NoPromises bool // write acknowledgements wait, regardless of their barrier
 	Nothing    bool // no output passes, not even without a barrier
 }
 
-// Lets reports whether output behind barrier may leave. acks says that it makes a promise.
+// Lets reports whether output behind barrier may be sent. acks means that it acknowledges a write.
 func (p Passed) Lets(barrier uint64, acks bool) bool {
 	if p.Nothing {
 		return false
@@ -74,7 +74,7 @@ func (p Passed) Lets(barrier uint64, acks bool) bool {
 	return barrier <= max(p.All, p.Reads)
 }
 
-// New returns an empty queue, which ends with Free.
+// New returns an empty queue. Call Free when done with it.
 func New() *Queue { return queues.Get().(*Queue) }
 
 // Free drops everything. q must not be used again.
@@ -106,7 +106,7 @@ func (q *Queue) Append(b []byte) {
 	}
 }
 
-// push puts c at the end of the queue, which takes over its buffer or its hold.
+// push appends c to the queue, which takes ownership of its buffer or reference.
 func (q *Queue) push(c chunk) {
 	if c.held != nil {
 		c.b = slices.Clip(c.b) // nothing may be appended
@@ -127,13 +127,13 @@ func (q *Queue) Take(b []byte, sent int, a *bigbuf.Arena) {
 	q.push(chunk{b: b[sent:], held: a.Share(), before: sent})
 }
 
-// Share puts what s holds from off on at the end of the queue, which holds s until
-// that is sent.
+// Share appends s.Bytes()[off:] without copying. The queue takes over the caller's reference to s, and releases it once
+// the bytes are sent.
 func (q *Queue) Share(s *bigbuf.Shared, off int) {
 	q.push(chunk{b: s.Bytes()[off:], held: s, shared: true})
 }
 
-// MoveTo moves the first n bytes to the end of another queue. Held bytes are not copied.
+// MoveTo moves the first n bytes to the end of another queue. Chunks that reference external bytes are not copied.
 func (q *Queue) MoveTo(to *Queue, n int) {
 	i := 0
 	q.Each(n, func(b []byte) bool {
@@ -173,11 +173,10 @@ func (c chunk) free() {
 	}
 }
 
-// Hold puts all bytes at and after pos behind barrier. acks tells that there is a
-// promise among them.
+// Hold puts all bytes at and after pos behind barrier. acks means that they include a write acknowledgement.
 func (q *Queue) Hold(pos, barrier uint64, acks bool) {
 	if k := len(q.marks); k > 0 && q.marks[k-1].barrier >= barrier && (q.marks[k-1].acks || !acks) {
-		return // already behind that one
+		return // the previous mark is at least as strict
 	}
 	q.marks = append(q.marks, mark{pos: pos, barrier: barrier, acks: acks})
 }
@@ -191,21 +190,21 @@ func (q *Queue) TakeRequired() (barrier uint64) {
 	return barrier
 }
 
-// Held reports whether a barrier held back bytes when Sendable looked last, or was added since.
+// Held reports whether q has a barrier that Sendable has not yet found released.
 func (q *Queue) Held() bool { return len(q.marks) > 0 }
 
-// HoldsPromise is Held for the bytes that make a promise.
+// HoldsPromise reports whether the bytes held behind barriers include a write acknowledgement.
 func (q *Queue) HoldsPromise() bool {
 	return slices.ContainsFunc(q.marks, func(m mark) bool { return m.acks })
 }
 
-// Blocked reports whether the first of these barriers still holds at p.
+// Blocked reports whether q's first barrier is still unreleased according to p.
 func (q *Queue) Blocked(p Passed) bool {
 	return q.Held() && !p.Lets(q.marks[0].barrier, q.marks[0].acks)
 }
 
-// Overdue reports whether q is blocked by a promise that p.Reads has passed, and an earlier call
-// saw that at least patience ago. Times are in nanoseconds.
+// Overdue reports whether q is blocked by a write acknowledgement whose barrier p.Reads has reached, and has been for
+// the timeout since a call first saw this. Times are in nanoseconds.
 func (q *Queue) Overdue(p Passed, now, patience int64) bool {
 	if !q.Blocked(p) || q.marks[0].barrier > p.Reads {
 		return false
@@ -283,13 +282,13 @@ func (q *Queue) Reset() {
 	*q = Queue{chunks: q.chunks[:0], marks: q.marks[:0]}
 }
 
-// Size is the memory that q holds, in bytes: alone, and with others.
+// Size returns the bytes of memory that q uses exclusively, and the bytes that it shares.
 func (q *Queue) Size() (own, shared int) {
 	for _, c := range q.chunks {
 		if c.shared {
 			shared += cap(c.b)
 		} else {
-			touched := max(len(c.b), min(cap(c.b), chunkSize)) // not the rest of a large buffer
+			touched := max(len(c.b), min(cap(c.b), chunkSize)) // don't count the unused part of a large buffer
 			own += c.before + touched
 		}
 	}

@@ -17,7 +17,7 @@ func FuzzQueue(f *testing.F) {
 			want    []byte
 			behind  []int // how many marks each byte of want is behind
 			marks   []mark
-			before  int // the first of them that still holds back, as last seen
+			before  int // index of the first mark not yet seen as released
 			next    byte
 			barrier uint64
 			p       Passed
@@ -44,7 +44,7 @@ func FuzzQueue(f *testing.F) {
 					q.Append(b)
 				}
 				want = append(want, b...)
-			case 1: // send what may go
+			case 1: // send the released bytes
 				k := 0
 				for len(marks) > before && p.Lets(marks[before].barrier, marks[before].acks) {
 					before++
@@ -79,7 +79,7 @@ func FuzzQueue(f *testing.F) {
 		}
 		q.Reset()
 		if own, shared := q.Size(); own+shared != 0 {
-			t.Errorf("%d and %d bytes left", own, shared)
+			t.Errorf("Size after Reset = %d, %d, want 0, 0", own, shared)
 		}
 		for _, s := range all {
 			if s.Bytes() != nil {
@@ -99,7 +99,7 @@ func TestSizeCountsTheSentFrontOfAnArena(t *testing.T) {
 	defer q.Reset()
 	q.Take(reply, adoptMin, &arena)
 	if own, _ := q.Size(); own != len(reply) || q.Len() != 3*adoptMin {
-		t.Errorf("%d unsent bytes take %d", q.Len(), own)
+		t.Errorf("Len = %d, own size = %d, want %d, %d", q.Len(), own, 3*adoptMin, len(reply))
 	}
 }
 
@@ -112,6 +112,6 @@ func TestGapsBetweenSharedStringsAreSmall(t *testing.T) {
 		q.Append([]byte("\r\n$100000\r\n"))
 	}
 	if own, _ := q.Size(); own != gaps*gapSize {
-		t.Errorf("%d gaps take %d bytes", gaps, own)
+		t.Errorf("%d gaps take %d bytes, want %d", gaps, own, gaps*gapSize)
 	}
 }

@@ -23,7 +23,7 @@ const (
 	// minBytes is the least that a permit counts for, because more arguments may follow the announced ones.
 	minBytes = 512 << 10
 
-	minPermits = 2                      // are granted whatever their size
+	minPermits = 2                      // this many permits are granted regardless of size
 	permitTime = 200 * time.Millisecond // how long a permit can keep others waiting
 	maxWait    = 2 * time.Second
 )
@@ -33,13 +33,13 @@ const (
 type Queue[C comparable] struct {
 	granted []permit[C] // oldest first
 	waiting []permit[C] // oldest first
-	bytes   int         // the sum over granted
+	bytes   int         // total size of the granted permits
 }
 
 type permit[C comparable] struct {
 	conn  C
 	bytes int
-	since int64 // when it entered its list
+	since int64 // when the permit was granted, or began to wait
 }
 
 // Enter asks for a permit for a request of that many bytes, and reports whether c has got it. Otherwise c waits until
@@ -69,7 +69,8 @@ func (q *Queue[C]) Leave(c C) (waited bool) {
 // HasWaiters reports whether any request waits. While one does, call Next periodically and after each Leave.
 func (q *Queue[C]) HasWaiters() bool { return len(q.waiting) > 0 }
 
-// Next grants a permit to the oldest waiter and returns it, unless that has to wait longer or there is none.
+// Next grants a permit to the oldest waiter and returns its connection. ok is false if there is no waiter, or if it
+// must keep waiting.
 func (q *Queue[C]) Next(limit int, now int64) (c C, ok bool) {
 	if !q.HasWaiters() {
 		return c, false
