@@ -9,18 +9,18 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// Box holds the pending messages for one line's listeners.
+// Box is the mailbox of one event loop. It holds the pending messages for that loop's subscribers.
 type Box struct {
 	full atomic.Bool
 
 	mu     sync.Mutex
 	batch  Batch
-	seq    uint64 // of the last item
+	seq    uint64 // sequence number of the last item
 	called bool   // wake was called since the last Take
 	wake   func()
 }
 
-// Batch is the items that a line takes at once.
+// Batch is the items that an event loop takes from its Box at once.
 type Batch struct {
 	Items []Item
 
@@ -28,12 +28,11 @@ type Batch struct {
 	copied int    // bytes that were copied, for all items
 }
 
-// Copied returns the total size in bytes of the small items, which the line copies
-// again when it sends them.
+// Copied returns the total size in bytes of the small items, which the event loop copies again when it sends them.
 func (b *Batch) Copied() int { return b.copied }
 
-// A full block is not moved to a larger one, but followed by another: many items may be
-// published before a line comes to take them. Sizes are in bytes.
+// A batch copies messages into blocks of these sizes, in bytes. A full block is followed by a new one rather than
+// reallocated, because many items may be published before the event loop takes them.
 const (
 	blockMin = 4 << 10
 	blockMax = 256 << 10
@@ -82,12 +81,12 @@ type Item struct {
 	Push bool
 	// Heads is the prefix to send before Bytes, or nil.
 	Heads *Heads
-	// Bytes is what to send, in RESP2. The reader must not change it. It dies with Batch.Release,
-	// unless the reader holds Shared, which is nil for small items.
+	// Bytes is what to send, in RESP2. The reader must not change it. It is valid until Batch.Release, unless the
+	// reader holds Shared, which is nil for small items.
 	Bytes  []byte
 	Shared *bigbuf.Shared
 
-	own bool // of the command that the line is executing
+	own bool // published by the command that the box's event loop is running
 	seq uint64
 }
 
@@ -112,7 +111,7 @@ func (i *Item) Head(c *Client, proto3 bool) (head string, ok bool) {
 func (i *Item) Append(dst []byte, head string, proto3 bool) []byte {
 	at := len(dst)
 	dst = append(append(dst, head...), i.Bytes...)
-	if i.Push { // else there may be nothing
+	if i.Push { // other items may be empty
 		dst[at] = i.Mark(dst[at], proto3)
 	}
 	return dst
@@ -130,14 +129,14 @@ func (i *Item) Mark(first byte, proto3 bool) byte {
 // For reports whether c, one of i.To, has yet to get the item.
 func (i *Item) For(c *Client) bool { return i.own || i.seq > c.heard }
 
-// keptItems is for how many items the memory of a batch is kept.
+// keptItems is the largest capacity, in items, that a batch keeps for reuse.
 const keptItems = 4 << 10
 
 // Empty reports whether nothing is in the box.
 func (b *Box) Empty() bool { return !b.full.Load() }
 
-// put adds an item. If it is own the line itself puts it, and takes it when its command
-// has ended.
+// put adds an item and wakes the event loop. An item with own set needs no wake-up: the loop itself put it, and takes
+// it when its command ends.
 func (b *Box) put(i Item) {
 	b.mu.Lock()
 	b.seq++
@@ -157,8 +156,8 @@ func (b *Box) put(i Item) {
 	}
 }
 
-// Take moves the box's items into batch, and reuses batch's memory for later items.
-// Only the box's line may call it.
+// Take moves the box's items into batch, and reuses batch's memory for later items. Only the box's event loop may call
+// it.
 func (b *Box) Take(batch *Batch) {
 	batch.reset()
 	b.mu.Lock()
@@ -168,8 +167,8 @@ func (b *Box) Take(batch *Batch) {
 	b.mu.Unlock()
 }
 
-// Extract appends c's pending messages to dst, in RESP3 if proto3 is set, and marks
-// them as delivered. It skips the messages of the line's running command.
+// Extract appends c's pending messages to dst, in RESP3 if proto3 is set, and marks them as delivered. It skips the
+// messages of the event loop's running command.
 func (b *Box) Extract(dst []byte, c *Client, proto3 bool) []byte {
 	if b.Empty() {
 		return dst
@@ -179,8 +178,8 @@ func (b *Box) Extract(dst []byte, c *Client, proto3 bool) []byte {
 	return b.extract(dst, c, proto3)
 }
 
-// depart is Extract for a client that is leaving the line. It includes the messages of
-// the line's running command, which must be one that has yielded to other clients.
+// depart appends to dst the pending messages of a client that is moving to another event loop. Unlike Extract, it
+// includes the messages of the running command, which must have yielded to other clients.
 func (b *Box) depart(dst []byte, c *Client, proto3 bool) []byte {
 	if b.Empty() {
 		return dst

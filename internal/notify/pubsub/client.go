@@ -1,19 +1,21 @@
 package pubsub
 
-// Client holds one connection's subscriptions. It belongs to its line; other goroutines
-// may only find it in lists.
+// Client holds one connection's subscriptions. It belongs to its event loop; other goroutines may only find it in
+// lists.
 type Client struct {
 	// Owner is for the caller's use.
 	Owner any
 
-	hub   *Hub
-	line  int
-	heard uint64 // items of the line's box up to here reached it before their turn
+	hub  *Hub
+	line int
+	// heard is the sequence number up to which the box's items have already been delivered to this client, ahead of the
+	// others.
+	heard uint64
 	subs  [kinds]subscriptions
-	bytes int // that the subscriptions take, about
+	bytes int // approximate memory of the subscriptions
 }
 
-// NewClient returns a client on a line that listens to nothing yet.
+// NewClient returns a client without subscriptions. line is the index of its event loop.
 func (h *Hub) NewClient(line int, owner any) *Client {
 	return &Client{Owner: owner, hub: h, line: line}
 }
@@ -90,8 +92,8 @@ func (c *Client) Leave() {
 	}
 }
 
-// Move moves c to another line, and appends to dst the messages that were waiting for c on the old one, in RESP3 if
-// proto3 is set. The caller has stopped all lines. Publishers without a line wait meanwhile.
+// Move moves c to the event loop with index line. It appends to dst the messages that were waiting for c on the old
+// loop, in RESP3 if proto3 is set. The caller has stopped all event loops; other publishers block on the hub's lock.
 func (c *Client) Move(dst []byte, line int, proto3 bool) []byte {
 	c.hub.mu.Lock()
 	defer c.hub.mu.Unlock()

@@ -50,7 +50,7 @@ const (
 type Hub struct {
 	boxes   []Box
 	clients atomic.Int64
-	counts  [kinds]atomic.Int64 // the sizes of topics, which commands read without the lock
+	counts  [kinds]atomic.Int64 // number of topics of each kind, readable without the lock
 
 	_        [64]byte   // keeps the lock off the cache line of counts
 	mu       sync.Mutex // taken before the lock of a box
@@ -61,14 +61,14 @@ type Hub struct {
 // topic is guarded by Hub.mu.
 type topic struct {
 	name  []byte
-	lists []list // of the lines that have listeners, in no order
+	lists []list // one per event loop that has listeners, unordered
 	count int    // listeners in all
 }
 
-// list is a topic's listeners on one line.
+// list is a topic's listeners on one event loop.
 type list struct {
 	line int
-	lent bool // items in a box may look at to
+	lent bool // queued items may share the slice below, so copy it before removing
 	to   []Listener
 }
 
@@ -78,9 +78,8 @@ type Listener struct {
 	sub    *subscription
 }
 
-// New returns an empty hub for the given number of lines. wake is called when a line
-// that may be asleep should check its box. It runs on any goroutine with locks held, so
-// it must not block.
+// New returns an empty hub for the given number of event loops. wake is called when a loop that may be asleep should
+// check its box. It runs on any goroutine with locks held, so it must not block.
 func New(lines int, wake func(line int)) *Hub {
 	h := &Hub{boxes: make([]Box, lines)}
 	for k := range h.topics {
@@ -92,7 +91,7 @@ func New(lines int, wake func(line int)) *Hub {
 	return h
 }
 
-// Box is the box of a line.
+// Box returns the mailbox of the event loop with index line.
 func (h *Hub) Box(line int) *Box { return &h.boxes[line] }
 
 // Topics is how many topics of a kind have listeners.
@@ -148,7 +147,7 @@ func (h *Hub) join(k Kind, name []byte, c *Client) *subscription {
 	return sub
 }
 
-// quit takes c out of the list of a topic, which goes with its last listener.
+// quit removes c from a topic, and deletes the topic if c was its last listener.
 func (h *Hub) quit(k Kind, c *Client, sub *subscription) {
 	t := sub.topic
 	h.mu.Lock()
@@ -169,7 +168,7 @@ func (t *topic) listOf(line int) int {
 	return slices.IndexFunc(t.lists, func(l list) bool { return l.line == line })
 }
 
-// enter adds a listener to the list of its client's line.
+// enter adds a listener to the topic's list for its client's event loop.
 func (t *topic) enter(l Listener) {
 	i := t.listOf(l.Client.line)
 	if i < 0 {
@@ -181,7 +180,7 @@ func (t *topic) enter(l Listener) {
 	t.count++
 }
 
-// leave removes the listener of sub from the list of a line.
+// leave removes the listener of sub from the topic's list for an event loop.
 func (t *topic) leave(line int, sub *subscription) {
 	i := t.listOf(line)
 	l := &t.lists[i]

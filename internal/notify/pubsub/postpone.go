@@ -48,12 +48,12 @@ func (p *Publisher) EndPostponing() (any bool) {
 	return len(p.postponed.list) > 0
 }
 
-// SendPostponed sends the kept messages to those who listen by now, with no other message between them.
+// SendPostponed sends the kept messages to their current subscribers, with no other message between them.
 func (p *Publisher) SendPostponed() {
 	p.hub.mu.Lock()
 	for _, m := range p.postponed.list {
 		switch {
-		case m.forward != nil: // below, because the links to other servers have locks of their own
+		case m.forward != nil: // sent after unlocking, because links to other servers have their own locks
 		case m.to != nil:
 			p.sendToLocked(m.to, m.heads, m.body)
 		case m.kind == Monitor:

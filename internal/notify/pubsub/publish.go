@@ -6,11 +6,9 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// Publisher publishes messages from one line, or from outside all lines. It belongs to
-// one goroutine.
+// Publisher publishes messages from one event loop, or from outside all loops. It belongs to one goroutine.
 type Publisher struct {
-	// Own means that the line checks its box when the running command ends, so it need not
-	// be woken.
+	// Own means that the publisher's event loop checks its box when the running command ends, so it need not be woken.
 	Own bool
 
 	hub       *Hub
@@ -19,14 +17,14 @@ type Publisher struct {
 	postponed postponed
 }
 
-// NewPublisher returns the publisher of a line; -1 is no line.
+// NewPublisher returns a publisher for the event loop with index line, or for another goroutine if line is -1.
 func (h *Hub) NewPublisher(line int) *Publisher { return &Publisher{hub: h, line: line} }
 
 // keptFrame is how much memory for a message is kept, in bytes. A larger message is not copied
 // into the boxes: they share it.
 const keptFrame = 64 << 10
 
-// words are how the messages of a kind begin.
+// words holds the first element of each kind's message array.
 var words = [...]string{Channel: "message", Pattern: "pmessage", Shard: "smessage"}
 
 // Publish sends a message to the subscribers of a channel and of matching patterns
@@ -49,7 +47,8 @@ func (p *Publisher) Publish(k Kind, channel, message []byte) (n int) {
 	return n
 }
 
-// Notify is Publish of kind Channel for a caller that needs no count. That saves matching the patterns twice.
+// Notify publishes a message to a channel without counting the receivers. For a postponed message, that saves matching
+// the patterns twice.
 func (p *Publisher) Notify(channel, message []byte) {
 	if p.postponed.on {
 		p.postponed.add(postponedMessage{kind: Channel}, channel, message)
@@ -89,7 +88,7 @@ func (h *Hub) eachMatch(k Kind, channel []byte, visit func(Kind, *topic)) {
 func (p *Publisher) begin(word string, parts ...[]byte) {
 	size := 0
 	for _, part := range parts {
-		size += len(part) + 32 // with what is around it
+		size += len(part) + 32 // plus RESP framing
 	}
 	w := resp.Writer{Buf: p.room(size + 32)}
 	w.Array(1 + len(parts))
@@ -127,13 +126,13 @@ func (p *Publisher) send(t *topic, push bool) int {
 	return t.count
 }
 
-// Tell queues a complete reply for a client on the publisher's own line, after
-// everything already in the box. If push is set, the reply starts with an array marker.
+// Tell queues a complete reply for a client on the publisher's own event loop, after everything already in the box. If
+// push is set, the reply starts with an array marker.
 func (p *Publisher) Tell(c *Client, bytes []byte, push bool) {
 	p.hub.boxes[c.line].put(Item{To: []Listener{{Client: c}}, Push: push, Bytes: bytes, own: p.Own})
 }
 
-// Send sends a message to one client on any line.
+// Send sends a message to one client on any event loop.
 func (p *Publisher) Send(c *Client, heads *Heads, body []byte) {
 	if p.postponed.on {
 		p.postponed.add(postponedMessage{to: c, heads: heads}, nil, body)

@@ -29,7 +29,7 @@ func newRig(lines int) *rig {
 	return r
 }
 
-// take delivers what is in the box of a line.
+// take delivers the messages in an event loop's box.
 func (r *rig) take(line int) {
 	b := &r.batches[line]
 	r.hub.Box(line).Take(b)
@@ -50,7 +50,7 @@ func (r *rig) extract(c *Client) {
 	}
 }
 
-// move moves c to a line, and delivers what was waiting for it.
+// move moves c to another event loop, and delivers its pending messages.
 func (r *rig) move(c *Client, line int) {
 	if b := c.Move(nil, line, false); len(b) > 0 {
 		r.heard[c] = append(r.heard[c], string(b))
@@ -71,7 +71,7 @@ type topicKey struct {
 	name string
 }
 
-// modelOf is what a client should have, and hear.
+// modelOf is a client's expected subscriptions and messages.
 type modelOf struct {
 	topics map[topicKey]bool
 	heard  string
@@ -122,7 +122,7 @@ func TestModel(t *testing.T) {
 				c, kind := client(), topic().kind
 				name := c.UnsubscribeOldest(kind)
 				if had := len(ofKind(model[c], kind)) > 0; had != (name != nil) {
-					t.Fatalf("unsubscribing any gave %q", name)
+					t.Fatalf("UnsubscribeOldest = %q, want a name: %v", name, had)
 				}
 				delete(model[c].topics, topicKey{kind, string(name)})
 			},
@@ -234,8 +234,8 @@ func checkModel(t *rapid.T, r *rig, model map[*Client]*modelOf) {
 	}
 }
 
-// TestSameOrderForAll has several lines publish to one channel at once: whoever
-// listens hears the same messages in the same order.
+// TestSameOrderForAll has several event loops publish to one channel at once. All subscribers must get the same
+// messages in the same order.
 func TestSameOrderForAll(t *testing.T) {
 	const lines, each = 4, 2000
 	r := newRig(lines)
@@ -245,7 +245,7 @@ func TestSameOrderForAll(t *testing.T) {
 		c.Subscribe(Channel, []byte("news"))
 		all = append(all, c)
 	}
-	var mu sync.Mutex // of the rig's map; a box has one taker
+	var mu sync.Mutex // guards the rig's map; each box has only one reader
 	var wg sync.WaitGroup
 	for line := range lines {
 		wg.Go(func() {
@@ -269,7 +269,7 @@ func TestSameOrderForAll(t *testing.T) {
 	}
 	for _, c := range all {
 		if !slices.Equal(r.heard[c], r.heard[all[0]]) {
-			t.Fatal("two clients heard something else")
+			t.Fatal("two clients received different sequences of messages")
 		}
 	}
 	if n := len(r.heard[all[0]]); n != lines*each {
@@ -277,8 +277,7 @@ func TestSameOrderForAll(t *testing.T) {
 	}
 }
 
-// TestOwn wants what a running command publishes to stay where it is until the
-// command has ended, and its line not to be woken for that.
+// TestOwn checks that a running command's messages stay in the box until it ends, and do not wake its own event loop.
 func TestOwn(t *testing.T) {
 	woken := 0
 	h := New(1, func(int) { woken++ })
@@ -288,15 +287,15 @@ func TestOwn(t *testing.T) {
 	p.Own = true
 	p.Publish(Channel, []byte("a"), []byte("x"))
 	if woken > 0 {
-		t.Error("the line was woken for its own message")
+		t.Error("the event loop was woken for its own message")
 	}
 	if b := h.Box(0).Extract(nil, c, true); len(b) > 0 {
-		t.Errorf("extracted %q", b)
+		t.Errorf("Extract = %q, want nothing", b)
 	}
 	var b Batch
 	h.Box(0).Take(&b)
 	if len(b.Items) != 1 || !b.Items[0].For(c) || !b.Items[0].Push {
-		t.Fatalf("took %+v", b.Items)
+		t.Fatalf("Take = %+v, want one push item for the client", b.Items)
 	}
 	p.Own = false
 	p.Publish(Channel, []byte("a"), []byte("x"))
@@ -310,11 +309,11 @@ func TestOwn(t *testing.T) {
 	}
 	h.Box(0).Take(&b)
 	if b.Items[0].For(c) || b.Items[1].For(c) {
-		t.Error("the client would hear it twice")
+		t.Error("an extracted item would be delivered again")
 	}
 }
 
-// TestAllocsPublish wants a message to one line to need no memory.
+// TestAllocsPublish checks that publishing to one event loop does not allocate.
 func TestAllocsPublish(t *testing.T) {
 	h := New(1, func(int) {})
 	p := h.NewPublisher(0)
@@ -327,7 +326,7 @@ func TestAllocsPublish(t *testing.T) {
 		p.Publish(Channel, channel, text)
 		h.Box(0).Take(&b)
 	}); n > 0 {
-		t.Errorf("%v allocations for a message", n)
+		t.Errorf("got %v allocations per message, want 0", n)
 	}
 }
 
@@ -347,8 +346,8 @@ func BenchmarkSubscribeMany(b *testing.B) {
 	}
 }
 
-// TestDepart has a client leave a line whose running command, which lets others go on,
-// has published, and come back: it hears that once.
+// TestDepart moves a client off an event loop and back, while a command that has published there is yielding. The
+// client must get the message exactly once.
 func TestDepart(t *testing.T) {
 	r := newRig(2)
 	c, other := r.hub.NewClient(0, nil), r.hub.NewClient(0, nil)
@@ -364,7 +363,7 @@ func TestDepart(t *testing.T) {
 	r.move(c, 0)
 	r.take(0)
 	if got := joined(r.heard[c]); got != "" {
-		t.Errorf("who came back is sent %q again", got)
+		t.Errorf("the returning client got %q again, want nothing", got)
 	}
 	if got := joined(r.heard[other]); got != want {
 		t.Errorf("who stayed is sent %q, want %q", got, want)

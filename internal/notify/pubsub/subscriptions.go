@@ -3,8 +3,8 @@ package pubsub
 // subscription ties a client to a topic.
 type subscription struct {
 	topic      *topic
-	at         int           // in the topic's list for the client's line; Hub.mu guards it
-	prev, next *subscription // among the client's subscriptions
+	at         int           // index in the topic's listener list; guarded by Hub.mu
+	prev, next *subscription // links in the client's list of subscriptions
 }
 
 // subscriptions are a client's topics of one kind, oldest first. UNSUBSCRIBE
@@ -12,7 +12,7 @@ type subscription struct {
 type subscriptions struct {
 	first, last *subscription
 	n           int
-	index       map[string]*subscription // by name; nil while they are few
+	index       map[string]*subscription // keyed by topic name; nil while a linear search suffices
 }
 
 // few is how many subscriptions are searched one by one.

@@ -55,8 +55,7 @@ func count(s Session, k pubsub.Kind) int {
 	return s.Subscriptions(pubsub.Channel) + s.Subscriptions(pubsub.Pattern)
 }
 
-// confirm tells the client of a subscription that began or ended; a nil name is
-// none.
+// confirm sends the reply to a subscribe or unsubscribe. A nil name is sent as null.
 func confirm(c *command.Ctx, k pubsub.Kind, name []byte) {
 	s := session(c)
 	s.Confirm(c, func(w *resp.Writer) {

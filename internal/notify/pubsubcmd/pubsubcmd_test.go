@@ -22,13 +22,13 @@ func listener(t *testing.T, s *testkit.Server, proto int, channel string) *testk
 	}
 	c.Send("SUBSCRIBE", channel)
 	if r, err := c.ReceiveAny(); err != nil || len(r.Elems) != 3 {
-		t.Fatalf("SUBSCRIBE: %s, %v", r, err)
+		t.Fatalf("SUBSCRIBE = %s, %v, want a confirmation", r, err)
 	}
 	return c
 }
 
-// TestSlowListener wants who doesn't read to be closed at the limit of its class,
-// hard or soft, while others hear everything.
+// TestSlowListener checks that a subscriber that does not read is disconnected at its hard or soft output buffer limit,
+// while the others get every message.
 func TestSlowListener(t *testing.T) {
 	s := testkit.StartSigrun(t, "--client-output-buffer-limit", "pubsub 16mb 4mb 1")
 	const messages, size = 48, 1 << 20
@@ -41,7 +41,7 @@ func TestSlowListener(t *testing.T) {
 			t.Fatalf("after %d messages: %v", heard, err)
 		}
 	}
-	for range 14 { // of which the kernel takes up to ten
+	for range 14 { // the kernel buffers up to ten of these messages
 		me.MustDo("PUBLISH", "some", text)
 	}
 	testkit.Eventually(t, "both are closed", func() bool {
@@ -49,13 +49,13 @@ func TestSlowListener(t *testing.T) {
 	})
 	for _, c := range []*testkit.Client{slow, soft} {
 		if n := len(c.ReadAll()); n > 30<<20 {
-			t.Errorf("%d bytes came", n)
+			t.Errorf("a slow subscriber received %d bytes, want at most 30 MiB", n)
 		}
 	}
 	// A loop closes the socket first, and ends the subscriptions afterwards.
 	testkit.Eventually(t, "INFO to count one listener", func() bool { return me.Info("pubsub_clients") == "1" })
 	if n := me.Do("PUBLISH", "all", "x").Int(); n != 1 {
-		t.Errorf("%d listeners are left", n)
+		t.Errorf("PUBLISH = %d, want 1", n)
 	}
 }
 
@@ -68,13 +68,13 @@ func TestTimeoutSpares(t *testing.T) {
 	idle.ReadAll()
 	me := s.Dial(t)
 	if n := me.Do("PUBLISH", "a", "x").Int(); n != 1 {
-		t.Errorf("PUBLISH reached %d", n)
+		t.Errorf("PUBLISH = %d, want 1", n)
 	}
 	if r, err := a.ReceiveAny(); err != nil || r.Elems[2].Text != "x" {
-		t.Errorf("heard %s, %v", r, err)
+		t.Errorf("received %s, %v, want the message x", r, err)
 	}
 	if r, err := monitor.ReceiveAny(); err != nil || !strings.HasSuffix(r.Text, `"PUBLISH" "a" "x"`) {
-		t.Errorf("MONITOR: %s, %v", r, err)
+		t.Errorf("MONITOR = %s, %v, want the PUBLISH", r, err)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestManyListeners(t *testing.T) {
 	for i := range messages {
 		text := fmt.Sprint("message ", i)
 		if n := me.Do("PUBLISH", "all", text).Int(); n != int64(many) {
-			t.Fatalf("PUBLISH reached %d", n)
+			t.Fatalf("PUBLISH = %d, want %d", n, int64(many))
 		}
 		want += fmt.Sprintf("*3\r\n$7\r\nmessage\r\n$3\r\nall\r\n$%d\r\n%s\r\n", len(text), text)
 	}
@@ -111,7 +111,7 @@ func TestManyListeners(t *testing.T) {
 	for i, c := range conns {
 		testkit.NoError(t, c.SetReadDeadline(time.Now().Add(testkit.DefaultTimeout)))
 		if _, err := io.ReadFull(c, got); err != nil || string(got) != want {
-			t.Fatalf("listener %d heard %q, %v", i, got, err)
+			t.Fatalf("listener %d got %q, %v, want %q", i, got, err, want)
 		}
 		testkit.NoError(t, c.Close())
 	}
@@ -120,8 +120,8 @@ func TestManyListeners(t *testing.T) {
 	})
 }
 
-// TestNoReplies wants confirmations and messages to come also to who wants no
-// replies, in transactions behind them.
+// TestNoReplies checks that a client with CLIENT REPLY OFF still gets confirmations and messages. Those from a
+// transaction arrive after it.
 func TestNoReplies(t *testing.T) {
 	for proto, mark := range map[string]string{"2": "*", "3": ">"} {
 		s := testkit.StartSigrun(t)

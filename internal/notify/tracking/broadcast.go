@@ -15,12 +15,12 @@ import (
 type prefixes struct {
 	mu      sync.RWMutex
 	byName  map[string]*prefix
-	lengths []int // ascending, each once
+	lengths []int // the distinct prefix lengths, ascending
 	count   atomic.Int64
 }
 
 type prefix struct {
-	clients []*Client // in the order in which they came; replaced, never changed
+	clients []*Client // in order of arrival; copy-on-write
 }
 
 // Prefixes is the number of different prefixes.
@@ -51,7 +51,7 @@ func (ps *prefixes) replace(a, b *Client) {
 		p := ps.byName[name]
 		i := slices.Index(p.clients, a)
 		if i < 0 {
-			continue // b has taken the place
+			continue // b has replaced a above
 		}
 		p.clients = slices.Delete(slices.Clone(p.clients), i, i+1)
 		if len(p.clients) == 0 {
@@ -87,7 +87,7 @@ func (ps *prefixes) clientsOf(name string) []*Client {
 // Changes collects the keys that one goroutine changed during its turn and that clients
 // in broadcasting mode track. The zero value is empty.
 type Changes struct {
-	by map[string]map[dbKey]uint64 // by prefix and key: the id of the last client to change it, or 0
+	by map[string]map[dbKey]uint64 // prefix → key → ID of the last client to change the key, or 0
 }
 
 // dbKey is a key with its database. Invalidations name no database, but a user's rights depend on it.

@@ -14,9 +14,9 @@ type Mode uint8
 
 // Modes, as the options of CLIENT TRACKING name them.
 const (
-	Broadcast Mode = 1 << iota // all keys with certain prefixes, whether it reads them or not
-	OptIn                      // what it reads after CLIENT CACHING YES
-	OptOut                     // what it reads but after CLIENT CACHING NO
+	Broadcast Mode = 1 << iota // tracks all keys with certain prefixes, read or not
+	OptIn                      // tracks only reads that follow CLIENT CACHING YES
+	OptOut                     // tracks all reads except after CLIENT CACHING NO
 	NoLoop                     // gets no invalidations for its own changes
 )
 
@@ -24,10 +24,9 @@ const (
 // immutable: the next CLIENT TRACKING creates a new Client.
 type Client struct {
 	ID    uint64
-	Owner any // the user's
+	Owner any // for the caller's use
 	Mode  Mode
-	// Prefixes are those of Broadcast, in ascending order: at least one, which may be
-	// empty.
+	// Prefixes are the sorted key prefixes for Broadcast mode. There is at least one, which may be empty.
 	Prefixes []string
 	// Target receives the notifications. It is nil if the client receives them itself.
 	Target *Target
@@ -60,7 +59,7 @@ const (
 type Target struct {
 	ID    uint64
 	Owner any
-	Gone  atomic.Bool // it is closed
+	Gone  atomic.Bool // the connection is closed
 }
 
 // Clients is the set of tracking clients.

@@ -8,20 +8,19 @@ import (
 // idSize is the size of an id in an entry, in bytes.
 const idSize = 8
 
-// Few ids lie in an entry as they are, ascending. More than these are preceded by their
-// number and how many of them are in order, and followed by room for more. Those out of
-// order are the latest: a key that all clients cache is read by one after the other as
-// soon as it has changed, and none should have to move the ids of the others.
+// An entry with up to fewIDs client IDs stores just the IDs, sorted. A larger entry has a header (the number of IDs,
+// and how many are sorted), the sorted IDs, an unsorted tail of recent IDs, and spare capacity. The tail keeps inserts
+// cheap when all clients re-read a popular key right after it changes.
 const (
 	fewIDs     = 8
 	headerSize = 8
-	maxLoose   = 128 // ids out of order
+	maxLoose   = 128 // maximum number of IDs in the unsorted tail
 )
 
-// holders are the ids in an entry: its value, changed in place.
+// holders is the value of a table entry: the IDs of the clients that may have cached the key. It is edited in place.
 type holders []byte
 
-// newSize is the size of an entry with room for another id than the n that it has.
+// newSize returns the size in bytes to which a full entry with n IDs grows.
 func newSize(n int) int {
 	if n < fewIDs {
 		return (n + 1) * idSize
@@ -31,7 +30,7 @@ func newSize(n int) int {
 
 func (h holders) few() bool { return len(h) <= fewIDs*idSize }
 
-// ids are those in order, those that are not, and the room after them.
+// ids splits h into its sorted IDs, its unsorted tail and its spare capacity.
 func (h holders) ids() (ordered, loose, room []byte) {
 	if h.few() {
 		return h, nil, nil
@@ -46,7 +45,7 @@ func (h holders) setCounts(n, ordered int) {
 	binary.LittleEndian.PutUint32(h[4:], uint32(ordered))
 }
 
-// has reports whether id is among them.
+// has reports whether h contains id.
 func (h holders) has(id uint64) bool {
 	ordered, loose, _ := h.ids()
 	for ; len(loose) > 0; loose = loose[idSize:] {
@@ -73,7 +72,7 @@ func (h holders) add(id uint64) bool {
 	return true
 }
 
-// order puts the loose ids into their places.
+// order merges the unsorted tail into the sorted IDs.
 func (h holders) order() {
 	ordered, loose, _ := h.ids()
 	if len(loose) == 0 {
@@ -126,7 +125,7 @@ func appendIDs(dst []uint64, ids []byte) []uint64 {
 	return dst
 }
 
-// find is where an id stands among ids in ascending order, or should stand, in bytes.
+// find binary-searches the sorted ids, and returns the byte offset where id is or belongs.
 func find(ids []byte, id uint64) (at int, found bool) {
 	low, high := 0, len(ids)/idSize
 	for low < high {

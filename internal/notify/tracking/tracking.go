@@ -56,7 +56,7 @@ type stripe struct {
 	mu   sync.Mutex
 	heap *offheap.Heap
 	dict dict.Dict
-	dead []dict.Dict // flushed: to be freed a little at a time
+	dead []dict.Dict // flushed tables, freed incrementally
 	used int64       // bytes of heap, as accounted
 }
 
@@ -84,7 +84,7 @@ func (t *Table) Active() bool { return t.Clients.Len() > 0 || t.keys.Load() > 0 
 
 func (t *Table) stripe(hash uint64) *stripe { return &t.parts[hash>>(64-stripeBits)] }
 
-// settle accounts for what has changed in s, which is locked.
+// settle reports the change in the memory usage of s, which is locked, to t.account.
 func (t *Table) settle(s *stripe) {
 	if used := s.heap.Used(); used != s.used {
 		t.account(used - s.used)
@@ -208,7 +208,7 @@ func (t *Table) FreeFlushed() (more bool) {
 	return more
 }
 
-// tidy frees some of what lies dead in s, which is locked.
+// tidy frees about freeSlice entries of the flushed tables of s, which is locked.
 func (t *Table) tidy(s *stripe) {
 	n := len(s.dead)
 	if n == 0 {

@@ -66,7 +66,7 @@ func TestModel(t *testing.T) {
 			},
 			"remember a crowd": func(rt *rapid.T) {
 				k, id := key.Draw(rt, "key"), rapid.Uint64Range(1, 50).Draw(rt, "first id")
-				step := rapid.Uint64Range(1, 1<<40).Draw(rt, "step") // also down, by overflow
+				step := rapid.Uint64Range(1, 1<<40).Draw(rt, "step") // overflow makes some IDs descend
 				for range rapid.IntRange(1, 300).Draw(rt, "ids") {
 					m.remember(table, k, id)
 					id += step<<23 | step
@@ -81,7 +81,7 @@ func TestModel(t *testing.T) {
 			"evict": func(rt *rapid.T) {
 				k, ids, ok := table.Evict(chance, nil, nil)
 				if ok != (len(m) > 0) || ok && !slices.Equal(ids, m.take(string(k))) {
-					rt.Fatalf("evicted %q, %v", k, ids)
+					rt.Fatalf("Evict = %q, %v, %v, want an entry of the model", k, ids, ok)
 				}
 			},
 			"flush": func(rt *rapid.T) {
@@ -105,7 +105,7 @@ func TestModel(t *testing.T) {
 		for table.FreeFlushed() {
 		}
 		if n := used.Load(); n > 64<<10 {
-			rt.Fatalf("%d bytes are left of an empty table", n)
+			rt.Fatalf("an empty table uses %d bytes, want at most 64 KiB", n)
 		}
 	})
 }
@@ -134,17 +134,17 @@ func TestMemory(t *testing.T) {
 	each := float64(used.Load()) / keys
 	t.Logf("%.1f bytes for a key of 16 bytes that one client reads", each)
 	if each < 24 || each > 60 {
-		t.Errorf("%.1f bytes for each key", each)
+		t.Errorf("%.1f bytes per key, want 24 to 60", each)
 	}
 	table.Flush()
 	for table.FreeFlushed() {
 	}
 	if n := used.Load(); n != 0 {
-		t.Errorf("%d bytes in use after a flush", n)
+		t.Errorf("%d bytes in use after a flush, want 0", n)
 	}
 }
 
-// TestConcurrent has every id that was remembered be taken by exactly one.
+// TestConcurrent checks that no remembered ID is lost or taken twice.
 func TestConcurrent(t *testing.T) {
 	table, _ := newTable(t)
 	const workers, rounds, keys = 4, 5000, 64
@@ -169,14 +169,14 @@ func TestConcurrent(t *testing.T) {
 	}
 	all.Wait()
 	if left := table.Items(); taken.Load()+left != put.Load() {
-		t.Errorf("%d put, %d taken, %d left", put.Load(), taken.Load(), left)
+		t.Errorf("%d taken + %d left, want %d in all", taken.Load(), left, put.Load())
 	}
 	if err := table.Check(); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestBroadcast tells changes as a plain search through all prefixes would.
+// TestBroadcast compares the invalidations with a naive search through all prefixes.
 func TestBroadcast(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		table, _ := newTable(t)
@@ -222,7 +222,8 @@ func TestBroadcast(t *testing.T) {
 					}
 				}
 				if table.Prefixes() != int64(len(names)) || table.Clients.Len() != int64(len(clients)) {
-					rt.Fatalf("%d prefixes of %d clients", table.Prefixes(), table.Clients.Len())
+					rt.Fatalf("%d prefixes, %d clients, want %d, %d",
+						table.Prefixes(), table.Clients.Len(), len(names), len(clients))
 				}
 			},
 		})
@@ -261,16 +262,16 @@ func TestOverlapping(t *testing.T) {
 		{[]string{"foo"}, []string{"x", "xy", "foo"}, Overlap{"x", "xy", false}, true},
 	} {
 		if got, found := Overlapping(c.have, c.given); got != c.want || found != c.found {
-			t.Errorf("%q, %q: %v, %v", c.have, c.given, got, found)
+			t.Errorf("Overlapping(%q, %q) = %v, %v, want %v, %v", c.have, c.given, got, found, c.want, c.found)
 		}
 	}
 }
 
-// TestAppendKeys wants RESP.
+// TestAppendKeys checks the RESP encoding, filtering and deduplication of keys.
 func TestAppendKeys(t *testing.T) {
 	keys := []dbKey{{"", 0}, {"a", 0}, {"b\r\n", 0}, {"b\r\n", 1}}
 	got := appendKeys(nil, keys, func(k dbKey) bool { return k.name == "a" })
 	if want := "*2\r\n$0\r\n\r\n$3\r\nb\r\n\r\n"; !bytes.Equal(got, []byte(want)) {
-		t.Errorf("%q", got)
+		t.Errorf("appendKeys = %q, want %q", got, want)
 	}
 }
