@@ -18,7 +18,7 @@ type Log struct {
 	Text  string
 }
 
-// Fail ends the process, because the member can no longer keep its promises.
+// Fail ends the process after an error that makes it unsafe for the member to continue.
 type Fail struct{ Err error }
 
 // Send sends a message. If the link breaks, or drops messages, the driver calls Node.Unreachable.
@@ -33,13 +33,15 @@ type Probe struct{ To Addr }
 // Write changes the log on disk. The driver calls Run, which may take long, and then Node.Written.
 type Write struct{ Run func() error }
 
-// Release lets the replies go that wait for the effects before an offset.
+// Release sends the client replies that were waiting for the effects before Offset to commit.
 type Release struct{ Offset uint64 }
 
-// SetLease lets reads go without a commit of their own, until a time on the node's clock. 0 ends the lease.
+// SetLease lets the leader answer reads without waiting for a commit, until a time on the node's clock. 0 ends the
+// lease.
 type SetLease struct{ Until time.Duration }
 
-// Fence holds back all further output, and ends a running script even if it has written. Depose follows.
+// Fence blocks all further output to clients, and kills a running script even if it has written. A Depose job comes
+// next.
 type Fence struct{}
 
 // ClosePipes closes the client connections that a member relays to this one.
@@ -51,13 +53,13 @@ type Answer struct {
 	Err  error
 }
 
-// TakeSnapshot writes the data as they are now to a wal.Draft. The driver reports its cut to Node.SnapshotStarted,
-// finishes the draft with Snapshot and the offset of that cut, and calls Node.SnapshotTaken. Jobs go on meanwhile. It
-// must fail if the data hold changes without an offset.
+// TakeSnapshot writes the current keyspace to a wal.Draft. The driver reports the offset at which the snapshot starts
+// to Node.SnapshotStarted, finishes the draft with Snapshot and that offset, and calls Node.SnapshotTaken. Jobs keep
+// running meanwhile. The snapshot must fail if the keyspace holds changes that have no offset in the feed.
 type TakeSnapshot struct {
 	Snapshot wal.Snapshot
-	Founds   bool // it is the first of a new group
-	Recovers bool // that group comes from Node.Recover
+	Founds   bool // this is the first snapshot of a new group
+	Recovers bool // Node.Recover is creating the new group
 }
 
 // Discard removes a snapshot that is of no use. That may take long.
@@ -70,10 +72,10 @@ type SendSnapshot struct {
 	Transfer Transfer
 }
 
-// Transfer is the header of a snapshot on its way.
+// Transfer is the header of a snapshot that is sent to another member.
 type Transfer struct {
 	Envelope
-	Term uint64 // of the leader that sends it
+	Term uint64 // the sending leader's term
 }
 
 // Job is work on the keyspace. Only one runs at a time, and the driver calls Node.Done when it ends.
@@ -85,10 +87,10 @@ func (job) isJob() {}
 
 // Result is the outcome of a Job.
 type Result struct {
-	// Offset lies after the last effect that the data hold, for Resign and Depose. For an Apply that has failed, it
-	// lies between two units, and all effects before it were sound.
+	// Offset is, after Resign and Depose, the end of the last effect in the keyspace. After a failed Apply it is a
+	// boundary between two atomic units of the feed, and all effects before it succeeded.
 	Offset   uint64
-	Snapshot wal.Snapshot // of Load: the one that was loaded
+	Snapshot wal.Snapshot // the snapshot that a Load job loaded
 	Err      error
 }
 
@@ -99,15 +101,15 @@ type LoadFiles struct{ job }
 // gone, the error is wal.ErrNoSpace, and the old data must still be there for Rescue.
 type Load struct{ job }
 
-// Follow says that the data are the committed prefix of a group up to an offset. Clients may read them.
+// Follow lets clients read the keyspace, which holds exactly the committed effects of Group up to Offset.
 type Follow struct {
 	job
 	Group  string
 	Offset uint64
 }
 
-// Apply runs committed effects. Together they are whole units, and begin at the offset of the data. After an error,
-// clients must not see the data.
+// Apply runs committed effects. They start at the keyspace's current offset and end on a boundary between atomic units
+// of the feed. After an error, clients must not see the data.
 type Apply struct {
 	job
 	Effects [][]byte
@@ -118,7 +120,8 @@ type Configure struct {
 	job
 	Shared  *Shared // nil if the group has changed nothing
 	Version SharedVersion
-	// Confirmed is what Conditions.Confirmed will be after the job. The first such job comes even without a change.
+	// Confirmed is the value of Conditions.Confirmed after the job. When it first becomes true, a Configure job runs
+	// even if no setting has changed.
 	Confirmed bool
 }
 
@@ -130,11 +133,13 @@ type Lead struct {
 	Offset uint64
 }
 
-// Resign stops running commands. Clients get the replies that Release lets go, and then their connections close.
+// Resign stops running commands for a leadership transfer. Clients get their pending replies as the writes commit, and
+// then their connections close.
 type Resign struct{ job }
 
-// Depose stops running commands, closes all connections, and drops the replies that were not released. Clients must not
-// see the data until Follow. Its error says that the data hold changes without an offset, such as half a script.
+// Depose stops running commands, closes all connections, and drops the replies that still wait for a commit. Clients
+// must not see the data until Follow. An error means that the keyspace holds changes that never reached the feed, such
+// as half a script.
 type Depose struct{ job }
 
 // RescueFile is the name of the RDB file in dir that Rescue writes.

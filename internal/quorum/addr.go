@@ -15,14 +15,14 @@ const MaxMembers = 7
 // LinkPortOffset is the default distance between a member's client port and its link port.
 const LinkPortOffset = 10000
 
-// maxHostLength is that of a DNS name.
+// maxHostLength is the maximum length of a DNS name, in bytes.
 const maxHostLength = 253
 
 // Addr is where a member is reached. The zero Addr is unknown.
 type Addr struct {
 	Host     string // a name in lower case, or an IP address without brackets
-	Port     int    // for clients
-	LinkPort int    // for the other members
+	Port     int    // the port that clients connect to
+	LinkPort int    // the port that other members connect to
 }
 
 // ParseAddr parses host:port or host:port@link-port. An IPv6 address stands in brackets.
@@ -68,13 +68,13 @@ func ParseMembers(words []string) ([]Addr, error) {
 	return list, nil
 }
 
-// validHost keeps out what would break the syntax of INFO or of a config file.
+// validHost rejects host names that would break the syntax of INFO or of a config file.
 func validHost(host string) bool {
 	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789.-_:%"
 	return host != "" && len(host) <= maxHostLength && strings.Trim(strings.ToLower(host), allowed) == ""
 }
 
-// parsePort returns 0 for what is no port.
+// parsePort returns 0 if text is not a valid port number.
 func parsePort(text string) int {
 	port, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
@@ -105,7 +105,7 @@ func (a Addr) String() string {
 	return a.Client() + "@" + strconv.Itoa(a.LinkPort)
 }
 
-// overlaps reports whether two addresses cannot be those of different servers.
+// overlaps reports whether two addresses have the same host and a port in common.
 func (a Addr) overlaps(b Addr) bool {
 	uses := func(port int) bool { return port == a.Port || port == a.LinkPort }
 	return a.Host == b.Host && (uses(b.Port) || uses(b.LinkPort))
@@ -119,11 +119,11 @@ func joinAddrs(list []Addr) string {
 	return strings.Join(words, " ")
 }
 
-// Ports are the settings port and tls-port of a member that has both. Otherwise they are zero.
+// Ports holds a member's port and tls-port settings. Both fields are zero unless the member uses both.
 type Ports struct{ Plain, TLS int }
 
-// For returns the port for a client with or without TLS. listed is the port in the member's Addr. That one counts as
-// the plain port unless it is the TLS port, because it may be mapped to another number.
+// For returns the port for a client with or without TLS. listed is the port in the member's Addr. Unless listed is the
+// TLS port, it is preferred to p.Plain, because port mapping may give the plain port another number.
 func (p Ports) For(tls bool, listed int) int {
 	switch {
 	case p.TLS == 0:

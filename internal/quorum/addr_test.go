@@ -19,7 +19,8 @@ func TestParseAddr(t *testing.T) {
 	} {
 		got, err := ParseAddr(c.text)
 		if err != nil || got != c.want || got.String() != c.says || got.Link() != c.link {
-			t.Errorf("%s: got %#v, which is %s with the link %s, and %v", c.text, got, got, got.Link(), err)
+			t.Errorf("ParseAddr(%q) = %#v (%s, link %s), %v, want %#v (%s, link %s)",
+				c.text, got, got, got.Link(), err, c.want, c.says, c.link)
 		}
 	}
 }
@@ -41,7 +42,7 @@ func TestParseAddrRefuses(t *testing.T) {
 
 func TestZeroAddrIsEmpty(t *testing.T) {
 	if a := (Addr{}); !a.IsZero() || a.String() != "" || a.Client() != "" {
-		t.Errorf("the zero Addr is %q", a)
+		t.Errorf("zero Addr: IsZero = %v, String = %q, Client = %q, want true and empty", a.IsZero(), a, a.Client())
 	}
 }
 
@@ -58,7 +59,7 @@ func TestParseMembers(t *testing.T) {
 	} {
 		got, err := ParseMembers(strings.Fields(list))
 		if (err == nil) != valid || valid && joinAddrs(got) != list {
-			t.Errorf("%s: got %v and %v", list, got, err)
+			t.Errorf("ParseMembers(%q) = %v, %v, want valid = %v and the same list", list, got, err, valid)
 		}
 	}
 }

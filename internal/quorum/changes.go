@@ -5,28 +5,28 @@ import (
 	"time"
 )
 
-// changes makes a leader's changes of the metadata, one at a time.
+// changes proposes the leader's metadata changes, such as membership changes, one at a time.
 //
 // A server joins in single steps: the old identity at its address is removed, the new one is added as a learner, and
 // it gets a vote when it has caught up. The leader acts only on an identity that it has probed itself.
 type changes struct {
 	t          *leadership
-	queue      []request // the first may be proposed
-	index      uint64    // of that proposal; 0 if there is none
-	removes    bool      // that proposal removes a member
+	queue      []request // only the first request can be in flight
+	index      uint64    // log index of the change in flight, or 0
+	removes    bool      // the change in flight removes a member
 	candidates []Member  // servers that were found at a member's address under another identity
 }
 
-// request is a change that waits for its turn.
+// request is a queued metadata change.
 type request struct {
 	// prepare returns the change, once all earlier ones are committed.
 	prepare func(*Metadata) (change, error)
 	done    func(error) // nil if nobody waits
-	// rollCall, unless 0, makes it wait until each member has been heard after that time, or counts as down.
+	// rollCall, unless 0, delays the request until every member has either responded after this time or counts as down.
 	rollCall time.Duration
 }
 
-// Add makes room for a member. A server that is empty and has this address then joins by itself.
+// Add adds addr to the membership. An empty server at that address then joins automatically.
 func (n *Node) Add(addr Addr, done func(error)) {
 	n.request(request{done: done, prepare: func(meta *Metadata) (change, error) {
 		switch _, taken := meta.find(func(m Member) bool { return m.Addr.overlaps(addr) }); {
@@ -92,9 +92,9 @@ func (c *changes) inEffect() bool {
 	return n.committed.index >= c.index && n.log.State().Commit >= c.index && n.data.isConfigured()
 }
 
-// holdsEffects reports whether a member is about to be removed, and must not get later entries. After a crash, the
-// others may not know that the removal was committed, and need its vote. With a longer log than theirs it would refuse
-// that, and never stand for election itself.
+// holdsEffects reports whether new effects must wait because a member's removal is not yet committed. That member must
+// not get later entries. After a crash, the others may not know that the removal was committed, and need its vote. With
+// a longer log than theirs it would refuse to vote for them, and would never campaign itself.
 func (c *changes) holdsEffects() bool { return c.removes && c.t.n.committed.index < c.index }
 
 // propose proposes the first request, or answers it with an error.
@@ -122,7 +122,7 @@ func (c *changes) propose() {
 	c.index, c.removes = t.lastIndex, next.Remove != nil
 }
 
-// answer ends the first request.
+// answer completes the first queued request with err and removes it.
 func (c *changes) answer(err error) {
 	if done := c.queue[0].done; done != nil {
 		c.t.n.do(Answer{done, err})
@@ -130,7 +130,7 @@ func (c *changes) answer(err error) {
 	c.queue, c.index = c.queue[1:], 0
 }
 
-// abandon ends all requests with the leadership.
+// abandon fails all queued requests when the leadership ends.
 func (c *changes) abandon() {
 	if c.index != 0 {
 		c.answer(ErrUnknown)
@@ -140,7 +140,7 @@ func (c *changes) abandon() {
 	}
 }
 
-// found notes the server at a member's address. id is 0 if none is there that could join.
+// found records the ID of the server that a probe found at a member's address. id is 0 if no server there can join.
 func (c *changes) found(addr Addr, id ID) {
 	c.candidates = slices.DeleteFunc(c.candidates, func(m Member) bool { return m.Addr == addr })
 	if id != 0 {
@@ -155,7 +155,8 @@ func (c *changes) plan() {
 	if !c.idle() || !t.established || t.handover != nil || !t.n.committed.meta.majority(t.followers.up) {
 		return
 	}
-	if t.n.data.state == standalone { // it must stay the only voter until its writes go through the log
+	// The founding member must stay the only voter until its writes go through the log.
+	if t.n.data.state == standalone {
 		return
 	}
 	for _, planner := range [...]func(*Metadata) *change{c.admit, c.promote, c.form, c.raiseLevel} {
@@ -166,7 +167,7 @@ func (c *changes) plan() {
 	}
 }
 
-// admit returns the next step of a candidate towards being a learner.
+// admit returns the next change needed to make one of c.candidates a learner, or nil.
 func (c *changes) admit(meta *Metadata) *change {
 	n := c.t.n
 	for _, candidate := range c.candidates {

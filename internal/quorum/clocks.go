@@ -10,16 +10,16 @@ import (
 // Keys expire by the leader's wall clock, so a leader whose clock is ahead deletes them early. The group's time is
 // what a majority of the clocks say. A member whose clock differs from that does not serve while another one can.
 //
-// A clock can also jump while its member serves. Each step looks for that before it proposes anything. So whatever has
-// run by the new time stays uncommitted until the leader has compared the clocks again.
+// A clock can also jump while its member is serving. Each step checks for a jump before it proposes anything, so
+// commands that ran with the new time stay uncommitted until the leader has compared the clocks again.
 
 // maxClockSkew is the largest difference between two wall clocks that counts as agreement, in milliseconds.
 const maxClockSkew = 1000
 
-// ClockRecord says how a member's clock compared with the group's time, when a majority last agreed on that.
+// ClockRecord says whether a member's wall clock was right the last time that a majority agreed on the time.
 type ClockRecord int8
 
-// The records of a clock, from the best to the worst.
+// The values of ClockRecord, from best to worst.
 const (
 	ClockWasRight ClockRecord = iota - 1
 	ClockUntested
@@ -33,11 +33,11 @@ type ownClock struct {
 	n      *Node
 	record ClockRecord
 	// These are in Unix milliseconds.
-	origin   int64 // when Node.now was 0, by the wall clock of the last step
+	origin   int64 // the wall clock minus Node.now, as of the last step
 	jumpedTo int64 // the time after the last jump, or 0
 }
 
-// watch begins each step, and forgets what was known about a clock that has jumped.
+// watch runs at the start of each step. If the wall clock has jumped, it marks the clock as untested.
 func (c *ownClock) watch() {
 	n := c.n
 	wall, before := n.cfg.Facts().Wall, c.origin
@@ -51,12 +51,12 @@ func (c *ownClock) watch() {
 	}
 }
 
-// isSinceJump reports whether this clock has shown a time after its last jump.
+// isSinceJump reports whether the timestamp wall lies between this clock's last jump and now.
 func (c *ownClock) isSinceJump(wall int64) bool {
 	return c.jumpedTo <= wall && wall <= c.n.cfg.Facts().Wall
 }
 
-// compare takes ClockReport.GroupTime.
+// compare records whether this clock agrees with groupTime, which is in Unix milliseconds, or 0 if unknown.
 func (c *ownClock) compare(groupTime int64) {
 	switch {
 	case groupTime == 0:
@@ -67,9 +67,9 @@ func (c *ownClock) compare(groupTime int64) {
 	}
 }
 
-// skewOf returns how far the clock of a follower is ahead of the leader's, in milliseconds. The follower has read its
-// clock between the echo and now, by the leader's. Of the possible differences this is the smallest, so that a slow
-// answer does not look like a wrong clock.
+// skewOf returns how far a follower's clock is ahead of the leader's, in milliseconds. The follower read its clock at
+// some point between r.Clock.Echo and now, both on the leader's clock. skewOf picks the possible skew closest to zero,
+// so that a slow response does not look like a wrong clock.
 func skewOf(r *Report, now int64) int64 {
 	least, most := r.Wall-max(now, r.Clock.Echo), r.Wall-min(now, r.Clock.Echo)
 	return min(max(least, 0), most)
@@ -80,7 +80,7 @@ type clocks struct {
 	t *leadership
 	// reference is how far the group's time is ahead of the leader's clock, in milliseconds.
 	reference int64
-	agreed    bool // a majority of the voters has that time
+	agreed    bool // a majority of the voters agree on the group's time
 	// unconfirmed says that the leader's clock has jumped, and has yet to be compared. No effect is proposed meanwhile.
 	unconfirmed bool
 }
@@ -91,7 +91,8 @@ type reading struct {
 	record ClockRecord
 }
 
-// read returns false for a member that is down, or has not told its time since the leader's clock has jumped.
+// read returns a member's clock reading. It returns false if the member is down, or has not reported its time since the
+// leader's clock last jumped.
 func (c *clocks) read(m Member) (reading, bool) {
 	fs := &c.t.followers
 	f := fs.of(m.ID)
@@ -102,11 +103,12 @@ func (c *clocks) read(m Member) (reading, bool) {
 	return reading{f.skew, f.report.Clock.Record}, fs.up(m) && echo != 0 && c.t.n.clock.isSinceJump(echo)
 }
 
-// update finds the group's time. Without a majority it takes the clock with the best record, and of those the earliest,
-// which deletes nothing too soon. Each member would choose the same, so the lead does not go back and forth.
+// update determines the group's time, on which a majority of the clocks agree. Without a majority it picks the clock
+// with the best ClockRecord, and on a tie the earliest, which expires no key too soon. Every member would pick the same
+// clock, so leadership does not flap.
 func (c *clocks) update() {
 	meta := c.t.n.committed.meta
-	readings := []reading{{record: c.t.n.clock.record}} // the leader's own has the first try
+	readings := []reading{{record: c.t.n.clock.record}} // try the leader's clock first
 	for _, m := range meta.Members {
 		if r, known := c.read(m); known && m.Voter && m.ID != c.t.n.id {
 			readings = append(readings, r)
@@ -128,8 +130,8 @@ func (c *clocks) update() {
 	}).skew
 }
 
-// judgeJump lets the leader go on after a jump of its clock, or ends its leadership. A handover would commit what the
-// leader has run by the wrong time.
+// judgeJump decides, after the leader's clock has jumped, whether the leader continues or steps down. It does not
+// transfer leadership, because that would commit the commands that ran with the wrong time.
 func (c *clocks) judgeJump() {
 	if !c.unconfirmed {
 		return
@@ -138,7 +140,7 @@ func (c *clocks) judgeJump() {
 	hasAnswered := func(m Member) bool {
 		_, known := c.read(m)
 		f := c.t.followers.of(m.ID)
-		return known || f != nil && c.t.followers.up(m) && f.report.Clock.Echo == 0 // an older build never tells
+		return known || f != nil && c.t.followers.up(m) && f.report.Clock.Echo == 0 // old builds send no Echo
 	}
 	c.update()
 	switch {
@@ -152,7 +154,7 @@ func (c *clocks) judgeJump() {
 	}
 }
 
-// groupTime returns ClockReport.GroupTime.
+// groupTime returns the time on which a majority of the clocks agree, in Unix milliseconds, or 0 if there is none.
 func (c *clocks) groupTime() int64 {
 	if !c.agreed {
 		return 0
@@ -160,7 +162,7 @@ func (c *clocks) groupTime() int64 {
 	return c.t.n.cfg.Facts().Wall + c.reference
 }
 
-// errorOf returns MemberStatus.ClockError.
+// errorOf returns how far a member's clock is ahead of the group's time, or 0 if the two agree or the skew is unknown.
 func (c *clocks) errorOf(m Member) time.Duration {
 	r, known := c.read(m)
 	if !known || clocksAgree(r.skew, c.reference) {
@@ -171,8 +173,8 @@ func (c *clocks) errorOf(m Member) time.Duration {
 
 func (c *clocks) leaderIsWrong() bool { return !clocksAgree(0, c.reference) }
 
-// awaitsSuccessor reports whether the leader should not begin to serve, because its clock is wrong and a member with a
-// better one may become fit to take over.
+// awaitsSuccessor reports whether the leader should hold off serving, because its clock is wrong and a member with a
+// better clock may soon be able to take over.
 func (c *clocks) awaitsSuccessor() bool {
 	if !c.leaderIsWrong() {
 		return false

@@ -2,25 +2,28 @@ package quorum
 
 import "time"
 
-// These times are in timeouts.
+// These durations are multiples of Config.Timeout.
 const (
-	// compactDelay keeps the log behind a new snapshot for a while, in case a new leader needs it for a follower.
+	// compactDelay is how long the entries covered by a new snapshot are kept, in case a new leader needs them for a
+	// follower.
 	compactDelay = 2
 	// retainFor is how long the leader keeps the log for a follower that makes no progress.
 	retainFor = 30
 )
 
-// retainedSnapshots bounds the log that the leader keeps for a follower, and the log that a follower has yet to apply:
-// to so many times the growth that makes a snapshot due. One slow member would otherwise fill a disk.
+// retainedSnapshots limits both the log that the leader keeps for a follower and the log that a follower has yet to
+// apply. The limit is this multiple of the log growth that triggers a snapshot. Without it, one slow member could fill
+// a disk.
 const retainedSnapshots = 4
 
 // compaction drops the part of the log that the snapshot covers, and that neither a follower nor an archiver may need.
-// Its numbers are indexes.
+// Its uint64 fields are log indexes.
 type compaction struct {
 	n       *Node
-	settled uint64 // of a snapshot that is older than compactDelay
-	recent  uint64 // of one that will be at settleAt
-	// settleAt does not move for newer snapshots. They may follow each other faster than compactDelay.
+	settled uint64 // index of a snapshot older than compactDelay
+	recent  uint64 // index of a newer snapshot, still within compactDelay
+	// settleAt is when recent becomes settled. Newer snapshots do not postpone it, because they may come more often
+	// than compactDelay.
 	settleAt time.Duration
 	done     uint64
 	running  bool
@@ -56,7 +59,7 @@ func (c *compaction) start(index uint64, then func()) {
 	})
 }
 
-// age follows the index of the log's snapshot.
+// age advances c.settled once a snapshot is older than compactDelay. latest is the index of the current snapshot.
 func (c *compaction) age(latest uint64) {
 	if c.n.now < c.settleAt {
 		return
@@ -67,16 +70,17 @@ func (c *compaction) age(latest uint64) {
 	}
 }
 
-// neededByFollowers lowers index to that of the entry after which a follower will continue, if it is worth waiting for.
+// neededByFollowers lowers the compaction index so that lagging followers can still catch up from the log. It ignores
+// followers that make no progress or are too far behind.
 func (c *compaction) neededByFollowers(index uint64) uint64 {
 	n := c.n
 	if n.leadership == nil {
 		return index
 	}
-	first, _ := n.log.FirstIndex() // it cannot fail
+	first, _ := n.log.FirstIndex() // FirstIndex never fails
 	for _, f := range n.leadership.followers.all {
 		has := max(f.match, f.sentFrom)
-		if has == 0 { // it has not answered in this term, and may need all that there is
+		if has == 0 { // no response in this term, so the follower may need the whole log
 			has = first - 1
 		}
 		advances := f.sending || n.now-max(f.movedAt, f.sentAt) < retainFor*n.cfg.Timeout
@@ -95,8 +99,8 @@ func (c *compaction) affordable(index uint64) bool {
 	return uint64(size) <= n.cfg.MaxBehind || !n.cfg.SnapshotDue(size/retainedSnapshots, n.log.Snapshot().Size)
 }
 
-// isOverdue reports whether the log that the data have yet to read has reached its bound. The first part of a large
-// write does not count once it is read, because the data need the rest to apply it.
+// isOverdue reports whether the unapplied part of the log has reached its size limit. Entries of a large write that
+// were already read do not count, because the write cannot be applied until the rest arrives.
 func (c *compaction) isOverdue() bool {
 	n := c.n
 	return !c.affordable(max(n.data.read.index, n.log.Snapshot().Index))

@@ -12,23 +12,25 @@ import (
 	"sigrun/internal/quorum/wal"
 )
 
-// What the leader sends to one follower before that acknowledges it: a number of messages, and of the largest entries.
-// For a follower that lags, the leader reads that much from its disk at once, and maxmemory does not count it.
+// Limits on the unacknowledged appends to one follower: a number of messages, and a size in multiples of
+// Config.EntrySize. For a lagging follower the leader reads that much from disk at once, and maxmemory does not count
+// it.
 const (
 	maxInflightMessages = 256
 	maxInflightEntries  = 8
 )
 
-// consensus runs the library. Its methods drain and term work on nil.
+// consensus drives etcd's Raft library. Its methods drain and term accept a nil receiver.
 type consensus struct {
 	n       *Node
 	node    *raft.RawNode
 	storage *storage
-	hard    wal.State // the library's; the disk may be behind
+	hard    wal.State // Raft's current HardState; the disk may be behind
 	leader  ID        // 0 if none is known
 	leads   bool
-	// requests ask for votes, and wait for the write with this member's own. The library would send them at once. A
-	// candidate could then win a term, forget it in a crash, and win it again with another log.
+	// requests holds outgoing MsgVote messages until this member's vote for itself is durable. The Raft library would
+	// send them at once. A candidate could then win a term, forget it in a crash, and win it again with a different
+	// log.
 	requests []*pb.Message
 }
 
@@ -50,7 +52,7 @@ func newConsensus(n *Node) *consensus {
 		PreVote:            true,
 		StepDownOnRemoval:  true,
 		ReadOnlyOption:     raft.ReadOnlySafe,
-		// The effects of a deposed leader must not land on top of other data.
+		// A deposed leader's effects were computed from its own data, so they must not be forwarded to the new leader.
 		DisableProposalForwarding: true,
 		// MaxUncommittedEntriesSize stays off. No proposal may be dropped, because its effects have happened.
 	})
@@ -69,7 +71,7 @@ func (c *consensus) term() uint64 {
 	return c.hard.Term
 }
 
-// exchanged are the messages that members send each other.
+// exchanged is the set of Raft message types that are accepted from other members.
 var exchanged = map[pb.MessageType]bool{
 	pb.MsgApp: true, pb.MsgAppResp: true, pb.MsgHeartbeat: true, pb.MsgHeartbeatResp: true,
 	pb.MsgPreVote: true, pb.MsgPreVoteResp: true, pb.MsgVote: true, pb.MsgVoteResp: true, pb.MsgTimeoutNow: true,
@@ -95,9 +97,10 @@ func (c *consensus) receive(m *pb.Message) {
 	}
 }
 
-// standAgain follows a higher term that has ended a leadership. It may come from the loser of a close election, who
-// cannot win that term either. Everybody else would then wait for a whole timeout. If there is a new leader after all,
-// its followers refuse the pre-vote. So do those that still follow this member, which a group of five has to wait for.
+// standAgain starts an early election after a message with a higher term has deposed this leader. The sender may be the
+// loser of a close election, who cannot win that term either, and everybody else would wait for a full timeout. If
+// there is a new leader after all, its followers reject the pre-vote. So do members that still follow this one, so a
+// group of five has to wait for them.
 func (c *consensus) standAgain() {
 	c.drain()
 	if c.n.raft == c && c.leader == 0 && c.hard.Vote == 0 {
@@ -105,12 +108,13 @@ func (c *consensus) standAgain() {
 	}
 }
 
-// checkCommit finds a log that has lost its end. A heartbeat commits only what this member has acknowledged.
+// checkCommit detects a log that has lost its tail. A heartbeat's commit index never exceeds what this member has
+// acknowledged.
 func (c *consensus) checkCommit(m *pb.Message) error {
 	if m.GetType() != pb.MsgHeartbeat {
 		return nil
 	}
-	last, _ := c.n.log.LastIndex() // it cannot fail
+	last, _ := c.n.log.LastIndex() // LastIndex never fails
 	if m.GetCommit() <= last {
 		return nil
 	}
@@ -118,16 +122,17 @@ func (c *consensus) checkCommit(m *pb.Message) error {
 	return &wal.DamageError{Path: "the log", Reason: reason}
 }
 
-// step passes a message to the library. That refuses only answers from members that it no longer has.
+// step passes a message to Raft. It ignores the error, which occurs only for responses from removed members.
 func (c *consensus) step(m *pb.Message) { _ = c.node.Step(m) }
 
-// stepDown ends a leadership. Any member may move on to the next term, but the library does so only for a message.
+// stepDown makes the leader a follower. The Raft library has no call for that, so stepDown feeds it a message with the
+// next term. Advancing the term is always safe.
 func (c *consensus) stepDown() {
 	self := uint64(c.n.id)
 	c.step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: &self, To: &self, Term: new(c.hard.Term + 1)})
 }
 
-// drain does all that the library asks for.
+// drain processes raft.Ready values until there are none left.
 func (c *consensus) drain() {
 	for c != nil && c.n.raft == c && c.node.HasReady() {
 		ready := c.node.Ready()
@@ -146,7 +151,7 @@ func (c *consensus) drain() {
 	}
 }
 
-// observe follows changes of the role, the term and the commit index.
+// observe reacts to changes of the role, the term and the commit index.
 func (c *consensus) observe(ready *raft.Ready) {
 	n, before := c.n, c.leader
 	if hard := ready.HardState; !raft.IsEmptyHardState(hard) {
@@ -167,7 +172,7 @@ func (c *consensus) observe(ready *raft.Ready) {
 	if n.leadership == nil {
 		n.leadership = newLeadership(n)
 	}
-	// The library hands out an entry only once this member's disk has it. The followers can commit it sooner.
+	// Raft delivers a committed entry only once this member's disk has it, but the followers can commit it sooner.
 	n.leadership.committed(c.hard.Commit)
 	for _, confirmed := range ready.ReadStates {
 		n.leadership.lease.confirmed(confirmed.RequestCtx)
@@ -182,7 +187,9 @@ func (c *consensus) route(m *pb.Message) {
 		c.apply(m)
 	case pb.MsgSnap:
 		c.n.snapshots.send(ID(m.GetTo()))
-	case pb.MsgPreVote: // a member with another history must not win, for its entries would land on top of the voter's
+	// Send the history first. A candidate whose log has forked must not win, because its entries would be appended to
+	// the voter's different log.
+	case pb.MsgPreVote:
 		c.n.discovery.send(ID(m.GetTo()), Message{Report: &Report{History: new(c.n.committed.history())}})
 		c.deliver(m)
 	case pb.MsgVote:
@@ -199,7 +206,7 @@ func (c *consensus) deliver(m *pb.Message) {
 	case c.n.raft != c:
 	case to == c.n.id:
 		c.step(m)
-	case isAppend && c.n.leadership.followers.spares(to): // to the library, the message is lost
+	case isAppend && c.n.leadership.followers.spares(to): // Raft treats the message as lost
 	case isAppend && c.n.leadership.pacing.hold(m):
 	default:
 		c.n.discovery.send(to, Message{Raft: m})
@@ -210,12 +217,13 @@ func (c *consensus) votesForOther(m *pb.Message) bool {
 	return m.GetType() == pb.MsgVoteResp && !m.GetReject() && ID(m.GetTo()) != c.n.id
 }
 
-// store queues a write. Its responses, among them all votes and acknowledgements, leave when that is synced.
+// store queues a write to the log. The attached responses, including all votes and acknowledgements, are sent once the
+// write is synced.
 func (c *consensus) store(m *pb.Message) {
 	if !raft.IsEmptySnap(m.GetSnapshot()) {
 		c.n.snapshots.install(c.hard)
 	}
-	// A voter that stood for election during this write would depose its own candidate.
+	// Reset the election timer. Campaigning while the vote is being written would depose the candidate it is for.
 	if slices.ContainsFunc(m.GetResponses(), c.votesForOther) {
 		c.n.election.restart()
 	}
@@ -228,7 +236,7 @@ func (c *consensus) store(m *pb.Message) {
 	})
 }
 
-// apply takes committed entries into the metadata at once. The keyspace follows at its own pace.
+// apply applies committed entries to the metadata at once. The keyspace applies them later, at its own pace.
 func (c *consensus) apply(m *pb.Message) {
 	n := c.n
 	before := n.committed.meta
@@ -239,7 +247,7 @@ func (c *consensus) apply(m *pb.Message) {
 			err = n.cfg.checkFit(n.committed.meta)
 		}
 		switch {
-		case errors.Is(err, errOtherHistory): // the entry was quicker than its leader's report
+		case errors.Is(err, errOtherHistory): // the entry arrived before the report that reveals the fork
 			n.warnf("%v", err)
 			n.forks.giveUp()
 			return

@@ -12,7 +12,8 @@ const readSize = 4 << 20
 // cursor moves through the log.
 type cursor struct {
 	position
-	whole position // the last one at which no unit was unfinished; a snapshot can continue from there
+	// whole is the latest position between two atomic units of the feed. Replay after a snapshot can start there.
+	whole position
 }
 
 func newCursor(p position) cursor { return cursor{position: p, whole: p} }
@@ -25,7 +26,7 @@ func (c *cursor) advance(e *pb.Entry) (content, error) {
 	return found, err
 }
 
-// replay takes the log's entries up to an index as committed. The library is not running.
+// replay advances c to the index last, and marks the entries up to there as applied. Raft must not be running.
 func (c *cursor) replay(log *wal.Log, last uint64) error {
 	if err := c.readTo(log, last); err != nil {
 		return err
@@ -59,15 +60,15 @@ func NewReader(s wal.Snapshot) (*Reader, error) {
 	return &Reader{start}, err
 }
 
-// Next takes the next entry, and returns its effects, if any. They may end within a unit. If a new term begins before
-// that unit is complete, the unit is void.
+// Next consumes the next entry and returns its effects, if any. They may end inside an atomic unit of the feed. If a
+// new term begins before that unit is complete, the unit must be discarded.
 func (r *Reader) Next(e *pb.Entry) (effects []byte, err error) {
 	found, err := r.at.advance(e)
 	return found.effects, err
 }
 
-// End returns the offset after the last whole unit so far.
+// End returns the offset after the last complete atomic unit of effects read so far.
 func (r *Reader) End() uint64 { return r.at.end }
 
-// Metadata returns what the entries so far add up to. The pointer changes with each entry that holds a change.
+// Metadata returns the metadata as of the last entry read. The pointer changes with each entry that holds a change.
 func (r *Reader) Metadata() *Metadata { return r.at.meta }

@@ -20,7 +20,7 @@ import (
 // A handover avoids the question: the leader stops running commands, and stays until their effects are committed.
 //
 // Loading and applying can take long, and the member has to vote and acknowledge entries meanwhile. So the node only
-// chooses the next Job, the driver runs it beside the steps, and Done reports the result.
+// chooses the next Job, the driver runs it in the background, and Done reports the result.
 
 // dataState says what the keyspace holds.
 //
@@ -30,37 +30,40 @@ import (
 type dataState uint8
 
 const (
-	unloaded   dataState = iota // nothing that may be shown
+	unloaded   dataState = iota // no data that clients may see
 	clean                       // a committed prefix, which clients do not see yet
-	following                   // a committed prefix
-	leading                     // commands run
+	following                   // a committed prefix, which clients may read
+	leading                     // this member runs clients' commands as the leader
 	resigned                    // no more commands run, and their replies are being released
 	doubtful                    // effects of a past leadership, which may yet be committed
 	standalone                  // commands run, but there is no group yet
 )
 
-// data decides the jobs of the keyspace.
+// data tracks the state of the keyspace and chooses the next Job to run on it.
 type data struct {
 	n     *Node
 	state dataState
-	job   Job // the running one, or nil
+	job   Job // the running job, or nil
 
-	// the keyspace holds the effects before it; in the states leading and unloaded perhaps more
-	offset             uint64
-	read               cursor   // the effects up to here are applied, or on their way
-	applied            position // those up to here are applied
-	unfinished         [][]byte // the effects of read.partial, as far as they lie beyond offset
-	caughtUp           bool     // with Node.committed, at some time since the last load
-	needsSnapshotStart uint64   // see Report.NeedsSnapshotStart
-	discarded          bool     // the content is void, whatever the running job returns
+	// offset is the end of the effects that the keyspace holds. In the states leading and unloaded it may hold more.
+	offset  uint64
+	read    cursor   // effects up to here are applied or being applied
+	applied position // effects up to here are applied
+	// unfinished buffers the effects of an incomplete atomic unit (read.partial), except for those before offset.
+	unfinished         [][]byte
+	caughtUp           bool   // the keyspace has reached Node.committed since the last load
+	needsSnapshotStart uint64 // minimum offset of the next snapshot to load, or 0
+	discarded          bool   // the keyspace is invalid, whatever the running job returns
 
-	gatherUntil time.Duration // see gathers
+	gatherUntil time.Duration // small Apply jobs are delayed until this time
 	rescue      rescue
 
-	recovery   func(error) // waits until the new group serves; usually nil
+	recovery   func(error) // Node.Recover's callback, called once the new group serves
 	configured *Shared
-	confirmed  bool        // see Conditions.Confirmed
-	leadership *leadership // whose commands have run, until the state is clean or unloaded again
+	confirmed  bool // settings and users have caught up with a leader's
+	// leadership is the leadership that ran commands on the keyspace. It is set until the state is clean or unloaded
+	// again.
+	leadership *leadership
 }
 
 // canServe reports whether the member could lead soon.
@@ -69,8 +72,9 @@ func (d *data) canServe() bool { return d.loaded() && !d.n.cfg.Facts().Stopping 
 // loaded reports whether the data have caught up since they were last loaded.
 func (d *data) loaded() bool { return d.caughtUp && !d.discarded }
 
-// replays reports whether the data are catching up with the member's own log. Under a leader there is always more to
-// apply, so only the time after a load counts. Without the folder they never will catch up.
+// replays reports whether the keyspace is catching up with the member's own log. While there is a leader there is
+// always more to apply, so only the catch-up after a load counts. It returns false if the quorum directory was removed,
+// because catching up is then impossible.
 func (d *data) replays() bool {
 	n := d.n
 	hasLeader := n.raft != nil && n.raft.leader != 0
@@ -143,7 +147,8 @@ func (d *data) advance() {
 	}
 }
 
-// confirmationDue reports whether the log has caught up with a leader's for the first time.
+// confirmationDue reports whether this member's log has just caught up with a leader's for the first time since
+// startup.
 func (d *data) confirmationDue() bool { return !d.confirmed && d.n.election.hasReachedLeader() }
 
 func (d *data) configure() {
@@ -151,7 +156,7 @@ func (d *data) configure() {
 	d.start(Configure{Shared: at.meta.Shared, Version: at.sharedVersion(), Confirmed: confirmed})
 }
 
-// settle makes the changes of the state that need no job.
+// settle makes the state transitions that need no job.
 func (d *data) settle() {
 	switch {
 	case d.state == resigned && !d.leadership.ended && d.leadership.effects.released == d.offset:
@@ -178,7 +183,7 @@ func (d *data) judge() {
 		term, err := n.log.Term(last.index)
 		kept = err == nil && term == t.term
 	case n.committed.term <= t.term && n.founding == nil && !d.waitsInVain():
-		return // it is too early to tell
+		return // too early to tell whether the entries will commit
 	}
 	if kept {
 		d.state, d.leadership = clean, nil
@@ -188,15 +193,16 @@ func (d *data) judge() {
 	d.unload()
 }
 
-// waitsInVain reports whether doubtful data should be reloaded because the group has long had no leader. Doubtful data
-// are hidden even from SAVE. After a reload, the last member of a group can at least show and save what is committed.
+// waitsInVain reports whether a deposed leader should reload its data because the group has had no leader for a
+// timeout. Data with uncommitted writes are hidden even from SAVE. After a reload, the last member of a group can at
+// least show and save what is committed.
 func (d *data) waitsInVain() bool {
 	n := d.n
 	canLoad := !n.log.Vanished() && !n.log.Repair.InProgress()
 	return canLoad && n.election.expired && n.now-n.election.lostAt >= n.cfg.Timeout
 }
 
-// discard makes the data void as soon as no command runs on them.
+// discard marks the keyspace as invalid. It is unloaded as soon as no command runs on it.
 func (d *data) discard() {
 	d.discarded, d.needsSnapshotStart = true, 0
 	d.endRecovery(ErrUnknown)
@@ -209,16 +215,16 @@ func (d *data) endRecovery(err error) {
 	}
 }
 
-// unload gives the data up. They stay in memory until a Load has opened its snapshot.
+// unload moves to the state unloaded. The old data stay in memory until a Load has opened its snapshot.
 func (d *data) unload() {
-	d.offset = d.releasedOffset() // the advice for a rescued file names it
+	d.offset = d.releasedOffset() // the operator's message about RescueFile quotes this offset
 	d.state, d.leadership, d.unfinished = unloaded, nil, nil
 	d.caughtUp, d.discarded = false, false
 	d.n.snapshots.spoil()
 }
 
-// leadershipEnded holds back the output of a leadership at once. Depose comes too late for that: it has to wait for the
-// running job and for all shards.
+// leadershipEnded blocks output to clients as soon as t ends. Depose would be too late, because it has to wait for the
+// running job and lock all partitions.
 func (d *data) leadershipEnded(t *leadership) {
 	if d.leadership == t {
 		d.n.do(Fence{})
@@ -240,15 +246,16 @@ func (d *data) load() {
 // applyPeriod is the least time between two small Apply jobs of a follower.
 const applyPeriod = 5 * time.Millisecond
 
-// gathers reports whether committed effects should wait for more. Each job wakes a goroutine, which costs more than a
-// few small writes do, and no reply of the leader waits for it. A write that follows a pause is applied at once.
+// gathers reports whether to delay applying committed effects in order to batch them. Each job wakes a goroutine, which
+// costs more than a few small writes, and no client reply waits for the job. The first write after a pause is applied
+// at once.
 func (d *data) gathers() bool {
 	n, size := d.n, d.backlog()
 	small := 0 < size && size < uint64(n.cfg.EntrySize/8)
 	return small && n.now < d.gatherUntil && n.leadership == nil
 }
 
-// deadline is when the data need a step, or 0.
+// deadline returns when a delayed Apply job is due, or 0.
 func (d *data) deadline() time.Duration {
 	if d.job == nil && d.gathers() {
 		return d.gatherUntil
@@ -256,7 +263,7 @@ func (d *data) deadline() time.Duration {
 	return 0
 }
 
-// follow applies what is committed, and takes the lead when there is nothing left.
+// follow applies committed entries. Once none are left, it starts a Lead job if this member is a leader that may serve.
 func (d *data) follow() {
 	n := d.n
 	if d.gathers() {
@@ -280,12 +287,12 @@ func (d *data) follow() {
 	}
 }
 
-// applyNext reads some committed entries, and starts a job for the units that they complete. If it lacks a file
-// descriptor, or the log's folder is gone, a later step has to try again.
+// applyNext reads some committed entries, and starts an Apply job for the atomic units that they complete. It returns
+// true if a later step has to retry, because file descriptors have run out or the log's directory is gone.
 func (d *data) applyNext() (blocked bool) {
 	n := d.n
 	entries, err := n.log.Entries(d.read.index+1, n.committed.index+1, readSize)
-	if errors.Is(err, raft.ErrCompacted) { // the leader's snapshot has replaced them
+	if errors.Is(err, raft.ErrCompacted) { // the leader's snapshot has replaced the entries
 		d.unload()
 		d.load()
 		return false
@@ -318,8 +325,9 @@ func (d *data) applyNext() (blocked bool) {
 	return false
 }
 
-// collect keeps the effects that were just read, without those that the keyspace has. It has them from a snapshot
-// whose cut lies behind its entry, or from its own time as the leader. A recovery may also leave out the last ones.
+// collect buffers the effects that were just read, and skips any that the keyspace already has: from a snapshot that
+// started after its log entry, or from this member's time as the leader. During a recovery it also skips effects beyond
+// the replay limit.
 func (d *data) collect(effects []byte) {
 	end := d.read.end + d.read.partial
 	start := end - uint64(len(effects))

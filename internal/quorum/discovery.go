@@ -12,34 +12,36 @@ import (
 )
 
 const (
-	// suspicionRetry is the pause between the probes of a leader whose link has broken. One probe is not enough,
-	// because a dying process still accepts connections for a moment.
+	// suspicionRetry is the interval between probes of the leader after the link to it has broken. One probe is not
+	// enough, because a dying process still accepts connections for a moment.
 	suspicionRetry = 10 * time.Millisecond
-	// probePeriod is the longest pause between two probes of a server that answers. The pause grows to that.
+	// probePeriod caps the backoff between two probes of a server that answers.
 	probePeriod = time.Second
-	// patience is how long a problem must last before it is logged. Most vanish while the servers start.
+	// patience is how long a problem must last before it is logged. Most problems clear up once all servers have
+	// started.
 	patience = 2 * time.Second
 )
 
-// discovery probes the addresses at which something is amiss: all of them without a leader, on the leader those of the
-// members that are silent, and on such a member the leader's. From the answers a server learns its own address, a
-// founder that it may found, a leader whom to admit, and a follower that its leader is dead.
+// discovery probes the servers that this member is out of touch with. Without a leader it probes all addresses. A
+// leader probes unresponsive members, and such a member probes the leader. From the answers a server learns its own
+// address and whether it may bootstrap a group, a leader learns whom to admit, and a follower learns that its leader is
+// dead.
 type discovery struct {
 	n        *Node
 	contacts []*contact
-	// sender is the last member that was heard. A new member knows no other address until it has a snapshot.
+	// sender is the member that sent the latest message. A new member knows no other address until it has a snapshot.
 	sender     Member
 	suspecting bool          // the link to the leader has broken
-	retryAt    time.Duration // of the next probe of that leader
-	own        problem       // about this server
-	group      problem       // about a group that serves, but not as it should
+	retryAt    time.Duration // when to probe the suspected leader again
+	own        problem       // what is wrong with this server
+	group      problem       // what is wrong with a group that may still be serving
 }
 
 // contact is what is known about one address.
 type contact struct {
 	addr      Addr
 	probing   bool
-	probeAt   time.Duration // the next probe waits until then
+	probeAt   time.Duration // earliest time of the next probe
 	pause     time.Duration
 	hello     *Hello // the answer to the last probe, or nil
 	seenAt    time.Duration
@@ -47,7 +49,7 @@ type contact struct {
 	distrusts bool // the last probe has ended with ErrWrongSecret
 }
 
-// problem is something that an operator has to repair. It is logged once, when it has lasted.
+// problem is something that an operator has to repair. It is logged once, and only if it persists.
 type problem struct {
 	text   string
 	since  time.Duration
@@ -109,13 +111,13 @@ func (n *Node) Hello() Hello {
 func (n *Node) logEnd() position {
 	end := n.committed
 	if n.raft != nil {
-		last, _ := n.log.LastIndex() // it cannot fail
+		last, _ := n.log.LastIndex() // LastIndex never fails
 		_ = end.readTo(n.log, last)  // a bad entry is reported when it is committed
 	}
 	return end.position
 }
 
-// AsSource describes this group, as far as its log is committed.
+// AsSource returns this group's name, members and settings version as of the last committed entry.
 func (n *Node) AsSource() Source {
 	return Source{Group: n.group, Members: n.committed.meta.Members, Version: n.committed.sharedVersion()}
 }
@@ -140,7 +142,7 @@ func (d *discovery) heard(id ID, addr Addr) {
 	}
 }
 
-// addrOf returns the address of an identity.
+// addrOf returns the address of the member with the given ID.
 func (d *discovery) addrOf(id ID) (Addr, bool) {
 	if member, ok := d.n.committed.meta.member(id); ok {
 		return member.Addr, true
@@ -170,7 +172,7 @@ func (d *discovery) targets() (addrs []Addr) {
 		return append(addrs, n.recoverer.possibleMembers()...)
 	}
 	for _, addr := range n.cfg.Members {
-		if !slices.Contains(addrs, addr) { // also its own, which may have been a name that lagged
+		if !slices.Contains(addrs, addr) { // including our own, in case its DNS record was stale
 			addrs = append(addrs, addr)
 		}
 	}
@@ -219,7 +221,7 @@ func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 	if hello != nil {
 		c.seenAt = n.now
 	}
-	if errors.Is(err, ErrRefused) { // that costs next to nothing, and the server may be back at any moment
+	if errors.Is(err, ErrRefused) { // refused probes are cheap, and the server may be back at any moment
 		c.pause = 0
 	}
 	c.probeAt = n.now + c.pause
@@ -273,7 +275,7 @@ func candidate(addr Addr, hello *Hello, blockedReason string) ID {
 	return hello.ID
 }
 
-// checkLeader ends the wait for a leader whose process is gone.
+// checkLeader expires the election timer early if a probe shows that the leader's process has died or restarted.
 func (d *discovery) checkLeader(addr Addr, hello *Hello, err error) {
 	n := d.n
 	leader, known := d.addrOf(n.raft.leader)
@@ -287,8 +289,8 @@ func (d *discovery) checkLeader(addr Addr, hello *Hello, err error) {
 	}
 }
 
-// foundIfFirst founds a group if this server is the first of its list, and all others have never had one. A majority is
-// not enough: two members that have lost their disks would then start again from nothing.
+// foundIfFirst bootstraps a group if this server is first in quorum-members, and no listed server has ever belonged to
+// a group. A majority is not enough: two members that have lost their disks would then start again from nothing.
 func (d *discovery) foundIfFirst() {
 	n := d.n
 	isFirst := n.self == n.cfg.Members[0]
@@ -333,12 +335,12 @@ func (d *discovery) ownAddr() Addr {
 	return d.n.self
 }
 
-// envelope addresses something from this member to another.
+// envelope returns the Envelope for a message from this member to another.
 func (d *discovery) envelope(to ID) Envelope {
 	return Envelope{Group: d.n.group, From: d.n.id, To: to, FromAddr: d.ownAddr()}
 }
 
-// send sends m, which lacks only its envelope, to an identity. It drops m if it knows no address for that.
+// send fills in m's envelope and sends m to a member. It drops m if the member's address is unknown.
 func (d *discovery) send(to ID, m Message) {
 	if addr, ok := d.addrOf(to); ok {
 		m.Envelope = d.envelope(to)

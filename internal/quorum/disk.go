@@ -23,34 +23,34 @@ const fullDiskRetry = 5 * Beat
 // disk is the queue of writes to the log. One runs at a time, and the appends that arrive meanwhile share one sync.
 type disk struct {
 	n       *Node
-	queue   []*write      // in their order; the first may be running
-	running *write        // nil if none is
-	queued  wal.State     // of the last append
-	since   time.Duration // when the write that the queue waits for was first tried; 0 if there is none
+	queue   []*write      // oldest first; the first write may be running
+	running *write        // nil if no write is running
+	queued  wal.State     // the hard state in the last queued append
+	since   time.Duration // when the write blocking the queue was first tried, or 0
 	retryAt time.Duration
 	full    bool // the first write of the queue has found the disk full
 
-	startedAt time.Duration // of the last write
+	startedAt time.Duration // when the latest write started
 
-	// cleanups shorten the log. They concern only entries that are committed and stored, so they need not keep their
-	// place in the queue. They must not, because an append may be waiting for the room that they make.
+	// cleanups are writes that shorten the log. They bypass the queue, because an append may be waiting for the disk
+	// space that they free. That is safe, because they touch only entries that are committed and durable.
 	cleanups       []*write
 	cleanupRetryAt time.Duration
 }
 
-// write is some appends, or one other operation.
+// write is either a batch of appends or one other operation on the log.
 type write struct {
 	batches   []wal.Batch
-	size      int // of the batches' entries, in bytes
+	size      int // bytes of entry data in batches
 	operation func() error
 	staged    *wal.Staged // a snapshot that the operation gives to the log, or nil
 	then      []func()
 	cancelled bool
 }
 
-// append queues b, and calls then once b and all earlier writes are durable.
+// append queues b. The callback runs once b and all earlier writes are durable.
 //
-// A new commit index alone is not worth a write before the next beat. The leader repeats it after a restart.
+// A new commit index alone is not written before the next heartbeat, because the leader resends it after a restart.
 func (d *disk) append(b wal.Batch, then func()) {
 	voteChanged := b.State.Term != d.queued.Term || b.State.Vote != d.queued.Vote
 	if voteChanged || len(b.Entries) > 0 {
@@ -60,7 +60,7 @@ func (d *disk) append(b wal.Batch, then func()) {
 		then()
 		return
 	}
-	// Even if b needs no write, then may acknowledge entries that are still in the queue.
+	// Even if b needs no write, the callback must wait: it may acknowledge entries that are still in the queue.
 	last := d.queue[len(d.queue)-1]
 	last.then = append(last.then, then)
 }
@@ -80,7 +80,8 @@ func (d *disk) beat() {
 	}
 }
 
-// writeEntries bounds one write, in the largest entries. A disk that works through a backlog then shows progress.
+// writeEntries limits the size of one write, in multiples of Config.EntrySize, so that a disk that works through a
+// backlog shows progress.
 const writeEntries = 4
 
 func (d *disk) add(b wal.Batch) {
@@ -109,17 +110,17 @@ func (d *disk) endsWithOpenAppend() bool {
 	return count > 0 && !tried && d.queue[count-1].operation == nil
 }
 
-// run queues another operation of the log, which takes staged unless that is nil.
+// run queues a log operation other than an append. The operation takes ownership of staged, which may be nil.
 func (d *disk) run(staged *wal.Staged, operation func() error, then func()) {
 	d.queue = append(d.queue, &write{operation: operation, staged: staged, then: []func(){then}})
 }
 
-// cleanUp is run for an operation that shortens the log. It goes ahead of the queue.
+// cleanUp schedules an operation that shortens the log. It runs ahead of the queued writes.
 func (d *disk) cleanUp(staged *wal.Staged, operation func() error, then func()) {
 	d.cleanups = append(d.cleanups, &write{operation: operation, staged: staged, then: []func(){then}})
 }
 
-// cancel forgets all writes. One that is running still ends before the next begins.
+// cancel drops all pending writes and their callbacks. A running write still finishes before the next one starts.
 func (d *disk) cancel() {
 	for _, w := range slices.Concat(d.queue, d.cleanups) {
 		w.cancelled = true
@@ -183,7 +184,7 @@ func (n *Node) Written(err error) {
 	}
 }
 
-// endCleanup ends the first cleanup. One that has found the disk full lets the others try.
+// endCleanup completes the first cleanup. If the disk was full, it requeues that cleanup behind the others instead.
 func (d *disk) endCleanup(w *write, noSpace bool) {
 	invariant.Assert(w == d.cleanups[0], "quorum: cleanups end out of order")
 	d.cleanups = d.cleanups[1:]

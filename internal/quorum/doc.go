@@ -33,5 +33,6 @@
 //	forks       members that have committed different writes, after one has come back from an old copy
 //	founding    the first snapshot of a new group
 //
-// An offset counts the bytes of effects since the group was founded. An index counts the entries of the log.
+// An offset counts the bytes of effects since the group was created. An index counts the entries of the log. A unit is
+// a run of effects that must be applied atomically, such as a transaction.
 package quorum

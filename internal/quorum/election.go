@@ -13,33 +13,34 @@ const (
 	rankDelay = 40 * time.Millisecond
 	// firstRetry is the least time before a second campaign. It doubles up to the timeout, for slow disks.
 	firstRetry = 100 * time.Millisecond
-	// notReadyDelay is how many timeouts later than the others a member stands for election if it cannot serve, or has
-	// stepped down as the last leader.
+	// notReadyDelay is how much later than the others a member campaigns if it cannot serve, or has just stepped down
+	// as the leader. It is a multiple of Config.Timeout.
 	notReadyDelay = 2
 )
 
-// election is a follower's view of its leader, and the timer that replaces a silent one.
+// election holds a follower's view of its leader, and its election timer.
 //
-// The library has such a timer too, but draws its delays from a source that no seed repeats. So only a leader ticks
-// the library. Safety does not depend on either timer.
+// The Raft library has an election timer too, but its random delays cannot be seeded. So only a leader ticks the
+// library. Safety does not depend on either timer.
 type election struct {
 	n           *Node
-	deadline    time.Duration // of the leader, or if that has expired, of the next campaign
+	deadline    time.Duration // when the leader times out or, once expired, when to campaign next
 	expired     bool
 	lostAt      time.Duration // when the timer expired
 	retry       time.Duration
 	wasNotReady bool    // the last leader was this member, which has stepped down of its own accord
-	report      *Report // the last one of the present leader, or nil
-	// yieldUntil ends the head start that an unfit member gives the others. It is 0 until a leader is lost. An election
-	// that fails does not renew the head start, because the others have had their chance, and may be unfit too.
+	report      *Report // the current leader's latest report, or nil
+	// yieldUntil is the time until which a member that is not ready to serve lets the others campaign first. It is 0
+	// until a leader is lost. A failed election does not extend it, because the others have had their chance and may
+	// not be ready either.
 	yieldUntil time.Duration
-	// firstCommit is the commit index that the present leader has reported first while it served, or 0.
+	// firstCommit is the commit index in the first report received from the current leader while it was serving, or 0.
 	firstCommit uint64
-	// campaigns says when each member has asked for this one's vote, if that was its last message.
+	// campaigns holds the arrival time of each member's pre-vote request, if that was its latest message.
 	campaigns map[ID]time.Duration
 }
 
-// start begins without a leader, but leaves one the time to make itself known.
+// start starts the election timer with no known leader, and gives an existing leader time to send a heartbeat.
 func (e *election) start() {
 	e.n.disk.queued = e.n.raft.hard
 	e.campaigns = map[ID]time.Duration{}
@@ -51,7 +52,7 @@ func (e *election) start() {
 
 func (e *election) stop() { *e = election{n: e.n} }
 
-// restart gives a leader, or a candidate that has this member's vote, a whole timeout.
+// restart resets the election timer to a full timeout, for a leader or for a candidate that has this member's vote.
 func (e *election) restart() { e.deadline, e.expired = e.n.now+e.n.cfg.Timeout, false }
 
 // expire gives up on the leader. From now on this member grants votes, and soon it asks for them.
@@ -63,7 +64,7 @@ func (e *election) expire() {
 	if !e.alone() {
 		e.deadline += time.Duration(e.rank())*rankDelay + e.upTo(rankDelay/2)
 	}
-	_ = n.raft.node.ForgetLeader() // it fails only with another kind of reads
+	_ = n.raft.node.ForgetLeader() // fails only with raft.ReadOnlyLeaseBased
 }
 
 // letOthersGoFirst delays this member's campaigns until there has been another election.
@@ -109,12 +110,13 @@ func (e *election) advance() {
 	if leavesItToOthers {
 		return
 	}
-	_ = n.raft.node.Campaign() // the library ignores it in a member without a vote
+	_ = n.raft.node.Campaign() // Raft ignores this call on a learner
 	e.deadline = n.now + e.retry + e.upTo(e.retry)
 	e.retry = min(2*e.retry, n.cfg.Timeout/2)
 }
 
-// beatPeriod is the time until the next beat. A follower of a leader has next to no periodic work.
+// beatPeriod returns the interval of the node's periodic work. It is longer on a follower that has a leader, which has
+// little to do.
 func (e *election) beatPeriod() time.Duration {
 	if n := e.n; n.raft != nil && n.raft.leader != 0 && !n.raft.leads && !n.snapshots.asked {
 		return 5 * Beat
@@ -138,7 +140,7 @@ func (e *election) hasReachedLeader() bool {
 	return e.firstCommit != 0 && e.n.committed.index >= e.firstCommit
 }
 
-// noteCampaign sees each of the library's messages from a member.
+// noteCampaign is called for each incoming Raft message, and records whether its sender is asking for pre-votes.
 func (e *election) noteCampaign(m *pb.Message) {
 	from := ID(m.GetFrom())
 	if m.GetType() == pb.MsgPreVote {
@@ -148,14 +150,14 @@ func (e *election) noteCampaign(m *pb.Message) {
 	}
 }
 
-// isCampaigning reports whether a member keeps asking for votes, which it does at least once in a timeout. It is alive
-// then, even if its address does not lead to it.
+// isCampaigning reports whether a member has recently asked for a pre-vote, which a candidate does at least once per
+// timeout. Such a member is alive, even if it cannot be reached at its address.
 func (e *election) isCampaigning(id ID) bool {
 	at, asked := e.campaigns[id]
 	return asked && e.n.now-at < 2*e.n.cfg.Timeout
 }
 
-// leaderChanged follows a change of consensus.leader.
+// leaderChanged is called after consensus.leader has changed.
 func (e *election) leaderChanged() {
 	n := e.n
 	e.report, e.firstCommit = nil, 0
@@ -174,7 +176,7 @@ func (e *election) leaderChanged() {
 	}
 }
 
-// reported takes the report of a leader, and answers it.
+// reported stores the leader's report, and answers with this member's own.
 func (e *election) reported(from ID, r *Report) {
 	n := e.n
 	n.raft.drain() // the heartbeat before the report may have named a new leader

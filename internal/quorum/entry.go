@@ -18,12 +18,12 @@ import (
 //	kindChange                a change, in JSON; one with a Mark changes the history instead of the metadata
 //	kindHandover              nothing more
 //
-// A change that the library has to know is in the context of a ConfChange entry instead.
+// A change of Raft's voters or learners is stored in the Context of a ConfChange entry instead.
 const (
-	kindEffects  byte = 1 + iota // it ends with a whole unit of the feed
-	kindPartial                  // a later entry of the same term has to complete it
-	kindChange                   // it changes the metadata
-	kindHandover                 // its leader has given up the lease, and will serve nobody in this term
+	kindEffects  byte = 1 + iota // effects that complete an atomic unit of the feed
+	kindPartial                  // part of a unit that a later entry of this term must complete
+	kindChange                   // a metadata change
+	kindHandover                 // the leader has dropped its lease and serves no more in this term
 )
 
 const effectsHeaderSize = 1 + 8
@@ -45,7 +45,7 @@ func effectsEntry(offset uint64, parts [][]byte, whole bool) []byte {
 	return data
 }
 
-// entryEffects is what effectsEntry has encoded.
+// entryEffects is a decoded entry of kindEffects or kindPartial.
 type entryEffects struct {
 	offset uint64
 	bytes  []byte
@@ -73,14 +73,14 @@ func mustJSON(v any) []byte {
 	return text
 }
 
-// position is a place in the log, with what the entries up to there add up to.
+// position is a place in the log, with the state that results from the entries up to there.
 type position struct {
 	index, term uint64
-	end         uint64 // the offset after the last whole unit
+	end         uint64 // the offset after the last complete atomic unit of the feed
 	partial     uint64 // bytes after end that a later entry has to complete
 	handedOver  bool   // no lease is left: the last entry is of kindHandover, or there is none
 	meta        *Metadata
-	terms       []Term // see History
+	terms       []Term // the most recent terms, oldest first; see History
 }
 
 func (p *position) sharedVersion() SharedVersion {
@@ -91,9 +91,9 @@ func (p *position) sharedVersion() SharedVersion {
 	return version
 }
 
-// content is what an entry means besides its effect on a position.
+// content is the payload of an entry, which the caller of position.advance has to apply.
 type content struct {
-	effects    []byte         // they begin where the position ended before, with its partial bytes
+	effects    []byte         // feed bytes, starting at the previous position's end + partial
 	confChange *pb.ConfChange // nil for most entries
 }
 
@@ -107,7 +107,7 @@ func (p *position) advance(e *pb.Entry) (c content, err error) {
 	beginsTerm := e.GetTerm() != p.term
 	p.index, p.term, p.handedOver = e.GetIndex(), e.GetTerm(), false
 	if beginsTerm {
-		p.partial = 0 // the last leader did not live to complete the unit
+		p.partial = 0 // drop the unit that the previous leader left incomplete
 		p.beginTerm()
 	}
 	switch data, effects := e.GetData(), effectsIn(e); {
@@ -161,13 +161,13 @@ func (p *position) change(text []byte) error {
 // snapshotMeta is the content of wal.Snapshot.Meta, in JSON.
 type snapshotMeta struct {
 	*Metadata
-	// End is the offset after the snapshot's entry. The cut may lie further on. End is nil in the first snapshot of a
-	// group, whose log begins at the cut.
+	// End is the offset after the snapshot's log entry. The snapshot's data may reach a later offset. End is nil in a
+	// group's first snapshot, where the log begins at wal.Snapshot.Offset.
 	End   *uint64 `json:",omitempty"`
 	Terms []Term  `json:",omitempty"`
 }
 
-// positionOf returns the place after which the log continues a snapshot.
+// positionOf returns the log position of a snapshot. Replay continues with the next entry.
 func positionOf(s wal.Snapshot) (position, error) {
 	meta := snapshotMeta{Metadata: new(Metadata)}
 	if s.Index == 0 {

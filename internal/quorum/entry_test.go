@@ -78,7 +78,7 @@ func TestChangeCopiesTheMetadata(t *testing.T) {
 	data := confChangeData(t, change{Put: &learner})
 	found, err := p.advance(&pb.Entry{Index: new(uint64(7)), Type: pb.EntryConfChange.Enum(), Data: data})
 	if err != nil || ID(found.confChange.GetNodeId()) != learner.ID {
-		t.Fatalf("got %v and %v", found.confChange, err)
+		t.Fatalf("advance = %v, %v, want a ConfChange for node %d", found.confChange, err, learner.ID)
 	}
 	if want := (&Metadata{Members: []Member{learner}, Index: 7}); !reflect.DeepEqual(p.meta, want) {
 		t.Errorf("got %+v, want %+v", p.meta, want)
@@ -124,7 +124,8 @@ func FuzzPositionAdvance(f *testing.F) {
 		}
 		found, err := p.advance(e)
 		if p.end+p.partial != begin+uint64(len(found.effects)) || p.end < 10 {
-			t.Errorf("got %+v after %d bytes and %v", p, len(found.effects), err)
+			t.Errorf("position = %+v (error %v), want it %d bytes after %d, with end >= 10",
+				p, err, len(found.effects), begin)
 		}
 		if !reflect.DeepEqual(before, &Metadata{Members: []Member{learner}}) {
 			t.Errorf("the old metadata have become %+v", before)

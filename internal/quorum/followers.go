@@ -12,34 +12,35 @@ import (
 type followers struct {
 	t   *leadership
 	all []*follower
-	// recent is the commit indexes of the last beats, oldest first. A follower that has the oldest has caught up.
+	// recent holds the commit index at each of the last heartbeats, oldest first. A follower that has reached recent[0]
+	// counts as caught up.
 	recent [3]uint64
 }
 
 type follower struct {
 	id       ID
-	heardAt  time.Duration // or when the leader first knew of it
+	heardAt  time.Duration // time of the last message, or of this record's creation
 	heard    bool
-	broken   bool          // its link has broken since it was last heard
-	refused  bool          // likewise, a probe has found nobody at its address
-	match    uint64        // it has synced the log up to this index
+	broken   bool          // the link has broken since the last message
+	refused  bool          // a probe was refused since the last message
+	match    uint64        // highest log index that the follower has synced
 	movedAt  time.Duration // when match last grew
-	fedAt    time.Duration // when entries last left for it
-	report   Report        // its last one
-	silent   bool          // for a whole timeout
-	skew     int64         // see skewOf
-	sending  bool          // a snapshot is on its way to it
-	sentAt   time.Duration // when the last one ended
-	sentFrom uint64        // the index of the last one
-	resendAt time.Duration // the next one waits until then, because the last one has failed
-	deferred bool          // one is waiting
+	fedAt    time.Duration // when entries were last sent to the follower
+	report   Report        // the follower's latest report
+	silent   bool          // no message has arrived for a full timeout
+	skew     int64         // milliseconds by which the follower's clock is ahead
+	sending  bool          // a snapshot transfer is in progress
+	sentAt   time.Duration // when the last snapshot transfer ended
+	sentFrom uint64        // log index of the last snapshot sent
+	resendAt time.Duration // earliest retry of a failed snapshot transfer
+	deferred bool          // a snapshot transfer is waiting for resendAt
 
-	downloadedAt time.Duration // when it last reported more bytes of a snapshot
-	appliedAt    time.Duration // when it last reported that it has applied more, or everything
-	unhealthyAt  time.Duration // when it was last unhealthy, or unknown; see priority.go
+	downloadedAt time.Duration // when the follower last reported progress on a snapshot
+	appliedAt    time.Duration // when the follower last reported apply progress or no backlog
+	unhealthyAt  time.Duration // when the follower was last unhealthy or unknown; see priority.go
 }
 
-// of returns the follower with an identity, or nil if that is no other member's.
+// of returns the follower with the given ID, or nil if the ID is the leader's own or not a member's.
 func (fs *followers) of(id ID) *follower {
 	n := fs.t.n
 	for _, f := range fs.all {
@@ -129,7 +130,7 @@ func (fs *followers) checkSilence(addr Addr, f *follower) {
 	f.silent = silent
 }
 
-// snapshotSent lets the library go on with a follower.
+// snapshotSent reports the outcome of a snapshot transfer to Raft, which then resumes replication to the follower.
 func (fs *followers) snapshotSent(to ID, err error) {
 	n, f := fs.t.n, fs.of(to)
 	if f == nil {
@@ -146,7 +147,7 @@ func (fs *followers) snapshotSent(to ID, err error) {
 	n.raft.node.ReportSnapshot(uint64(to), status)
 }
 
-// report sends the leader's report to all.
+// report sends the leader's report to all followers.
 func (fs *followers) report() {
 	n := fs.t.n
 	r := n.discovery.report()
@@ -172,7 +173,8 @@ func (fs *followers) up(m Member) bool {
 	return m.ID == n.id || f != nil && f.heard && !f.broken && n.now-f.heardAt < n.cfg.Timeout
 }
 
-// mayBeAlive is more patient than up. A link can break for a moment, so it takes a refusal or a timeout of silence.
+// mayBeAlive is like up, but tolerates a link that breaks for a moment. A member counts as dead only after a refused
+// connection or a full timeout of silence.
 func (fs *followers) mayBeAlive(m Member) bool {
 	n := fs.t.n
 	f := fs.of(m.ID)
@@ -197,7 +199,7 @@ func (fs *followers) caughtUp(m Member) bool {
 	return fs.up(m) && f.report.canServe() && f.match >= max(fs.recent[0], n.committed.meta.Index, 1)
 }
 
-// settled is caughtUp for a member that also knows the present members, and will after a restart. Until then, the loss
+// settled reports whether a member has caught up and has durably committed the current membership. Until then, the loss
 // of another disk could leave it waiting for a voter that is gone.
 func (fs *followers) settled(m Member) bool {
 	n := fs.t.n
@@ -215,20 +217,21 @@ func (fs *followers) holdsUpCommit(m Member) bool {
 	return lacksNext && t.stuckFor() >= t.n.cfg.Timeout
 }
 
-// keepsUp reports whether a member's data are so close to its log that no write would have to wait for them.
+// keepsUp reports whether a member's apply backlog is below Config.MaxBehind, so that writes need not wait for it.
 func (fs *followers) keepsUp(m Member) bool {
 	f := fs.of(m.ID)
 	return f == nil || f.report.Backlog < fs.t.n.cfg.MaxBehind
 }
 
-// spares reports whether a follower should get no entries, because it cannot apply those that it has, and the others
+// spares reports whether to pause appends to a follower, because it has too many unapplied entries and the others can
 // commit without it. It catches up later like a member that was down: from the leader's log, or from a snapshot.
 func (fs *followers) spares(id ID) bool {
 	t := fs.t
 	if f := fs.of(id); f == nil || !f.report.LogFull {
 		return false
 	}
-	// Only commits count. This follower's own progress must not cut it off again while a commit waits for it.
+	// Only commits count as progress here. Otherwise this follower's own progress would pause its appends again while a
+	// commit is waiting for it.
 	commitsGoOn := t.serving && t.n.now-t.committedAt < t.n.cfg.Timeout
 	return commitsGoOn && t.n.committed.meta.majority(func(m Member) bool {
 		f := fs.of(m.ID)
@@ -236,7 +239,7 @@ func (fs *followers) spares(id ID) bool {
 	})
 }
 
-// anyVoterCatchesUp reports whether a voter that lacks committed entries has lately got more of them, or of a snapshot.
+// anyVoterCatchesUp reports whether a lagging voter has received entries or snapshot bytes within the last timeout.
 func (fs *followers) anyVoterCatchesUp() bool {
 	n := fs.t.n
 	catchingUp, _ := n.committed.meta.voters(func(m Member) bool {
@@ -270,7 +273,8 @@ func (fs *followers) disksFull() bool {
 	return withRoom < all && !meta.majority(func(m Member) bool { return fs.up(m) && fs.hasRoom(m) })
 }
 
-// allBehind reports whether some follower is applying, and none keeps up. A failover would then take long.
+// allBehind reports whether every follower that could take over has an apply backlog of at least Config.MaxBehind. A
+// failover would then take long. It returns false if there is no such follower.
 func (fs *followers) allBehind() (behind bool) {
 	for _, f := range fs.all {
 		if f.silent || !f.report.canServe() {

@@ -9,13 +9,14 @@ import (
 	"sigrun/internal/quorum/wal"
 )
 
-// founding makes this server the only voter of a new group. Its data become the first snapshot: those of its files,
-// those that it is serving, or in a recovery all that its log has. The others then join as empty servers do.
+// founding bootstraps a new group with this server as the only voter. The first snapshot comes from the server's data
+// files, from the keyspace that it is serving, or in a recovery from its whole log. The other members then join as
+// empty servers.
 //
-// Its methods work on nil.
+// The methods that other parts of the node call accept a nil receiver, except for recovers.
 type founding struct {
 	n        *Node
-	done     func(error) // nil unless it is a recovery
+	done     func(error) // Node.Recover's callback; nil unless this is a recovery
 	prepared bool        // in a recovery: the whole log counts as committed
 	limit    uint64      // in a recovery: the effect at this offset has failed, so the new group ends before it
 	identity wal.Identity
@@ -48,8 +49,8 @@ func (f *founding) cancel() {
 	}
 }
 
-// snapshotFailed ends a recovery, because the other members wait for it. This server is then a member of the old group
-// again. Any other founding keeps trying.
+// snapshotFailed aborts a recovery, because the other members are blocked until it ends. This server then returns to
+// the old group. An ordinary bootstrap keeps retrying instead.
 func (f *founding) snapshotFailed(cause error) {
 	if f == nil || !f.recovers() {
 		return
@@ -57,7 +58,7 @@ func (f *founding) snapshotFailed(cause error) {
 	n := f.n
 	n.founding = nil
 	n.do(Answer{f.done, fmt.Errorf("nothing has changed, because the new group's snapshot has failed: %w", cause)})
-	n.data.discard() // they may have writes that were never committed
+	n.data.discard() // the keyspace may hold writes that were never committed
 	if err := n.resume(); err != nil {
 		n.repairs.readFailed(err)
 	}
@@ -80,14 +81,14 @@ func (f *founding) advance() {
 	}
 }
 
-// takeWholeLog counts every entry as committed, because the old group may have answered it.
+// takeWholeLog treats every entry as committed, because the old group may have acknowledged it to a client.
 func (f *founding) takeWholeLog() {
 	n := f.n
 	if !n.disk.idle() {
 		return
 	}
 	f.prepared = true
-	last, _ := n.log.LastIndex() // it cannot fail
+	last, _ := n.log.LastIndex() // LastIndex never fails
 	if err := n.committed.replay(n.log, last); err != nil {
 		n.repairs.readFailed(err)
 	}
@@ -103,7 +104,7 @@ func (f *founding) replayLimit() uint64 {
 
 // replayFailed makes the next replay end before the effect that has failed.
 func (f *founding) replayFailed(r Result) {
-	if !f.prepared { // a leader's snapshot may still be on its way to the disk, and cover that effect
+	if !f.prepared { // a snapshot from the leader may still be being written, and cover the failed effect
 		return
 	}
 	f.limit = r.Offset
@@ -155,7 +156,7 @@ func (f *founding) write() {
 		n.snapshots.reset()
 		n.data.restartAt(n.committed.position, staged.Offset)
 		if n.data.state == following {
-			n.data.state = clean // it has to follow the new group
+			n.data.state = clean // triggers a Follow job for the new group
 		}
 		n.founding, n.data.recovery = nil, f.done
 	})

@@ -7,25 +7,26 @@ import (
 	"sigrun/internal/base/invariant"
 )
 
-// handover is the planned end of a leadership. Every command that ran gets its reply, and the successor needs no wait:
+// handover is a leadership transfer. Every command that ran gets its reply, and the successor need not wait for a lease
+// to expire:
 //
 //  1. The data stop running commands, and the rest of their effects commit.
 //  2. The leader drops its lease, and commits an entry that says so.
 //  3. The library makes the successor stand for election at once.
 //
-// Its methods advance and finish work on nil.
+// Its methods advance and finish accept a nil receiver.
 type handover struct {
 	t         *leadership
 	successor ID
 	deadline  time.Duration
-	index     uint64 // of the entry of step 2; 0 before
-	asked     bool   // step 3 has begun
+	index     uint64 // log index of the kindHandover entry, or 0 until proposed
+	asked     bool   // TransferLeader has been called
 	waiting   []func(error)
-	failure   error // for those who wait
+	failure   error // the error passed to the waiting callbacks
 }
 
-// SuccessorWait is how long a request for a handover waits for a member to become fit. A healthy one looks unfit for a
-// moment after a broken link or a slow sync.
+// SuccessorWait is how long a requested leadership transfer waits for an eligible successor. A healthy member looks
+// ineligible for a moment after a broken link or a slow sync.
 const SuccessorWait = 3 * Beat
 
 // handoverRequest is a call of HandOver that has no answer yet.
@@ -35,10 +36,10 @@ type handoverRequest struct {
 	deadline       time.Duration
 }
 
-// HandOver makes another member the leader: the one at an address, or the best one for the zero Addr. If none is fit,
-// the leader goes on serving, and waits a few beats for one. started gets nil if the handover begins, or is under way
-// to that member already. ended, which may be nil, then follows the end of the leadership. It gets ErrNoSuccessor if
-// too few members are left to elect one.
+// HandOver transfers leadership to the member at the given address, or to the best member for the zero Addr. If none is
+// eligible, the leader keeps serving and waits up to SuccessorWait for one. started gets nil if the transfer begins, or
+// is already under way to that member. In that case ended, which may be nil, is called when the leadership ends. It
+// gets ErrNoSuccessor if too few members are left to elect a leader.
 func (n *Node) HandOver(to Addr, started, ended func(error)) {
 	t := n.leadership
 	if t == nil {
@@ -62,7 +63,8 @@ func (t *leadership) tryHandover(r handoverRequest) {
 	}
 }
 
-// expectsSuccessor reports whether a member may soon be fit to take over. If to is not zero, only that one counts.
+// expectsSuccessor reports whether a member may soon be eligible to take over. A non-zero address restricts the check
+// to that member.
 func (t *leadership) expectsSuccessor(to Addr) bool {
 	meta, fs := t.n.committed.meta, &t.followers
 	named, _ := meta.memberAt(to)
@@ -111,7 +113,8 @@ func (h *handover) checkSuccessor(to Addr) error {
 	return ErrHandingOver
 }
 
-// chooseSuccessor returns the best of the fit members. If to is not zero, only that one counts.
+// chooseSuccessor returns the best member that is eligible to take over. A non-zero address restricts the choice to
+// that member.
 func (t *leadership) chooseSuccessor(to Addr) (best Member, err error) {
 	meta, fs := t.n.committed.meta, &t.followers
 	candidates := meta.Members
@@ -159,7 +162,7 @@ func (t *leadership) prefers(f, other *follower) bool {
 // handOverIfNotReady hands over if another member would serve better. Without such a member, nothing changes.
 func (t *leadership) handOverIfNotReady() {
 	n := t.n
-	leftBehind := t.commit > n.committed.index // the others' disks work
+	leftBehind := t.commit > n.committed.index // the followers have committed entries that our disk lacks
 	switch {
 	case n.cfg.Facts().Stopping:
 		_ = t.handOver(Addr{}, "it shuts down")
@@ -178,8 +181,8 @@ func (t *leadership) handOverIfNotReady() {
 	}
 }
 
-// isHeldUp reports whether the leadership has waited a timeout for its keyspace, while a successor's has nothing to do.
-// A script on the local port can hold a keyspace for ever.
+// isHeldUp reports whether a busy keyspace has kept this leader from serving for a full timeout, while a successor has
+// nothing left to apply. A script on the local port can block a keyspace forever.
 func (t *leadership) isHeldUp() bool {
 	if t.serving || !t.mayServe() || t.n.now < t.unreadyAt+t.n.cfg.Timeout {
 		return false
@@ -188,7 +191,7 @@ func (t *leadership) isHeldUp() bool {
 	return err == nil && t.followers.of(successor.ID).report.Backlog == 0
 }
 
-// wantsResignation reports whether the data should stop running commands now.
+// wantsResignation reports whether the leadership transfer is ready for this member to stop running commands.
 func (h *handover) wantsResignation() bool { return h != nil && h.t.changes.idle() }
 
 func (h *handover) advance() {
@@ -197,7 +200,7 @@ func (h *handover) advance() {
 	}
 	t, n := h.t, h.t.n
 	if _, resigning := n.data.job.(Resign); resigning {
-		h.deadline = n.now + n.cfg.Timeout // a slow command may finish
+		h.deadline = n.now + n.cfg.Timeout // give a slow command time to finish
 	}
 	h.replaceLostSuccessor()
 	switch {
@@ -228,8 +231,9 @@ func (h *handover) replaceLostSuccessor() {
 	}
 }
 
-// announce makes step 2 once step 1 is complete. The entry tells the successor that no lease at all is left, so the
-// leases of earlier leaders must have run out too.
+// announce drops the lease and proposes the kindHandover entry, once commands have stopped and their effects are
+// committed. The entry tells the successor that no lease at all is left, so the leases of earlier leaders must have
+// expired too.
 func (h *handover) announce() {
 	t, n := h.t, h.t.n
 	if !t.established || n.now < t.waitUntil || !t.changes.idle() || n.data.leadership == t {

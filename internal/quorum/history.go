@@ -14,14 +14,15 @@ import (
 // PostgreSQL compare timelines. Members whose histories have forked ignore each other. The side with a majority goes
 // on. A member of the other side keeps its files for the operator, and joins again as a new member.
 
-// maxTerms is how many terms a history has. A fork that lies further back goes unnoticed.
+// maxTerms is the maximum number of terms in a History. An older fork goes unnoticed.
 const maxTerms = 64
 
 // Term is one leader's part of the log.
 type Term struct {
 	Number uint64
 	First  uint64 // the index of its first entry
-	Mark   uint64 `json:",omitempty"` // 0 until the entry with the mark, which precedes all effects of the term
+	// Mark is a random number that the leader logs before any effects of the term. It is 0 until that entry.
+	Mark uint64 `json:",omitempty"`
 }
 
 // History is the latest terms of a log, oldest first, up to a committed index. Nobody may change Terms.
@@ -32,7 +33,7 @@ type History struct {
 
 func (p *position) history() History { return History{Terms: p.terms, Index: p.index} }
 
-// beginTerm follows the first entry of a term. Like markTerm it makes a copy, because positions share their lists.
+// beginTerm appends the current term to p.terms. Like markTerm it copies the slice, because positions share it.
 func (p *position) beginTerm() {
 	kept := p.terms[max(len(p.terms)+1-maxTerms, 0):]
 	p.terms = slices.Concat(kept, []Term{{Number: p.term, First: p.index}})
@@ -45,10 +46,10 @@ func (p *position) markTerm(mark uint64) {
 	}
 }
 
-// digest tells lists of terms apart.
+// digest returns a checksum of h.Terms.
 func (h History) digest() uint32 { return crc32.ChecksumIEEE(fmt.Append(nil, h.Terms)) }
 
-// forksFrom reports whether two histories differ where both know the log.
+// forksFrom reports whether two histories differ within the range of indexes that both cover.
 func (h History) forksFrom(other History) bool {
 	if len(h.Terms) == 0 || len(other.Terms) == 0 {
 		return false
@@ -63,15 +64,16 @@ func (h History) forksFrom(other History) bool {
 	})
 }
 
-// forks is what a member knows about histories other than its own.
+// forks tracks the members whose committed history has diverged from this member's.
 type forks struct {
 	n       *Node
-	members []ID // those that have one
+	members []ID // members whose history has diverged
 }
 
 func (f *forks) separates(id ID) bool { return slices.Contains(f.members, id) }
 
-// compare takes the history of a leader or a candidate.
+// compare checks the history of a leader or a candidate. If it has diverged from ours, the sender is ignored from now
+// on.
 func (f *forks) compare(from Envelope, h History) {
 	n := f.n
 	if f.separates(from.From) || !n.committed.history().forksFrom(h) {
@@ -85,8 +87,9 @@ func (f *forks) compare(from Envelope, h History) {
 	}
 }
 
-// yieldToMajority takes the report of a leader with another history. A member that is up there has answered that
-// leader's reports, and so shares its history.
+// yieldToMajority handles a report from a leader whose history has diverged, and gives up this member's log if a
+// majority follows that leader. A member that the report lists as up has answered that leader, and so shares its
+// history.
 func (f *forks) yieldToMajority(r *Report) {
 	n := f.n
 	voters, following := 0, 0

@@ -25,20 +25,20 @@ import (
 // A proposal cannot be skipped or retried later, because its effects have happened and later ones build on them. If the
 // library refuses one, the leadership ends.
 
-// leadership is one term as the leader. The methods that Node and consensus call work on nil.
+// leadership is the state of one term as the leader. The methods that Node and consensus call accept a nil receiver.
 type leadership struct {
 	n    *Node
 	term uint64
 
-	established bool          // its first entry is committed, and so are all earlier ones
-	waitUntil   time.Duration // the lease of an earlier leader may last until then
-	unreadyAt   time.Duration // the last beat at which mayServe was false
-	committedAt time.Duration // when it last committed an entry, or had none to commit
-	nearedAt    time.Duration // when it last came closer to the next commit
+	established bool          // the term's first entry, and so every earlier one, is committed
+	waitUntil   time.Duration // when any earlier leader's lease has expired
+	unreadyAt   time.Duration // the last heartbeat at which mayServe was false
+	committedAt time.Duration // when an entry last committed, or none was pending
+	nearedAt    time.Duration // when work that the next commit needs last made progress
 	serving     bool          // clients' commands run
 	ended       bool
 
-	lastIndex uint64 // of its last entry; 0 while it is not established
+	lastIndex uint64 // index of the leader's last entry; 0 until established
 	commit    uint64
 	effects   proposals
 	lease     lease
@@ -46,9 +46,9 @@ type leadership struct {
 	changes   changes
 	pacing    pacing
 	clocks    clocks
-	handover  *handover // nil unless one is under way
+	handover  *handover // the leadership transfer in progress, or nil
 
-	handoverRequests []handoverRequest // those that wait for a fit successor
+	handoverRequests []handoverRequest // requests waiting for an eligible successor
 }
 
 func newLeadership(n *Node) *leadership {
@@ -58,7 +58,8 @@ func newLeadership(n *Node) *leadership {
 	return t
 }
 
-// deadline is when the leadership needs a step besides its beats. It needs none if that has passed.
+// deadline returns when the leader next needs a step, apart from heartbeats. A time in the past means that it needs
+// none.
 func (t *leadership) deadline() time.Duration {
 	switch {
 	case t == nil:
@@ -93,8 +94,8 @@ func (t *leadership) applied(afterHandover bool) {
 	t.propose(append([]byte{kindChange}, mustJSON(mark)...))
 }
 
-// checkProposals compares the entry that has just reached Node.committed with the leadership's own records. The library
-// does not say which index it gives a proposal, so the leadership counts them. If it miscounted, it could release
+// checkProposals compares the entry that has just reached Node.committed with the leader's own records. The Raft
+// library does not return a proposal's index, so the leader counts proposals. If it miscounted, it could release
 // replies before their commit.
 func (t *leadership) checkProposals() {
 	if t == nil || !t.established {
@@ -106,7 +107,7 @@ func (t *leadership) checkProposals() {
 	invariant.Assert(!known || offset == at.end+at.partial, "quorum: a proposal has another index than expected")
 }
 
-// committed takes the library's commit index, and releases the replies that it covers.
+// committed records Raft's commit index, and releases the replies that it covers.
 func (t *leadership) committed(index uint64) {
 	if index > t.commit {
 		t.commit, t.committedAt = index, t.n.now
@@ -116,7 +117,7 @@ func (t *leadership) committed(index uint64) {
 	}
 }
 
-// setServing tells the followers at once, because their clients are waiting.
+// setServing sets t.serving and tells the followers at once, because their clients are waiting.
 func (t *leadership) setServing(serving bool) {
 	t.serving = serving
 	if !t.ended {
@@ -124,7 +125,7 @@ func (t *leadership) setServing(serving bool) {
 	}
 }
 
-// propose appends an entry, and reports whether the library has taken it. If not, the leadership is about to end.
+// propose appends an entry, and reports whether Raft accepted it. If not, the leadership is about to end.
 func (t *leadership) propose(data []byte) bool { return t.proposed(t.n.raft.node.Propose(data)) }
 
 func (t *leadership) proposed(err error) bool {
@@ -134,8 +135,8 @@ func (t *leadership) proposed(err error) bool {
 	return err == nil
 }
 
-// Room returns how many bytes Replicate takes in its next call for the leadership of a term. It is 0 if the disks have
-// to catch up first, or if that leadership is over.
+// Room returns how many bytes the next call of Replicate accepts in the given term. It is 0 if the disks have to catch
+// up first, or if this member no longer leads that term.
 func (n *Node) Room(term uint64) int {
 	t := n.leadership
 	if t == nil || t.term != term || !t.established {
@@ -147,9 +148,9 @@ func (n *Node) Room(term uint64) int {
 	return n.cfg.EntrySize
 }
 
-// disksBehind reports whether too many proposed effects wait for a disk. The followers can commit without the
-// leader's, but what that lacks stays in memory. During a handover only uncommitted effects count, because that very
-// disk may be the reason for it.
+// disksBehind reports whether too many proposed effects are waiting for a disk. The followers can commit without the
+// leader's disk, but entries stay in memory until the leader has written them. During a leadership transfer only
+// uncommitted effects count, because the leader's slow disk may be the reason for the transfer.
 func (t *leadership) disksBehind() bool {
 	stored := t.n.committed.end + t.n.committed.partial
 	if t.handover != nil {
@@ -158,8 +159,8 @@ func (t *leadership) disksBehind() bool {
 	return t.effects.end-stored >= t.n.cfg.MaxBehind
 }
 
-// Replicate proposes the next effects of a leadership that has Room for them. whole says that they end with a unit of
-// the feed. It copies them.
+// Replicate proposes a copy of the leader's next effects. Their size must not exceed Node.Room. whole says that they
+// end on a boundary between atomic units of the feed.
 func (n *Node) Replicate(effects [][]byte, whole bool) {
 	t := n.leadership
 	invariant.Assert(t != nil && t.established, "quorum: effects without an established leadership")
@@ -170,11 +171,12 @@ func (n *Node) Replicate(effects [][]byte, whole bool) {
 		t.effects.add(t.lastIndex, len(data)-effectsHeaderSize, whole)
 		return
 	}
-	t.end() // no later effect may take the place of these
+	t.end() // later effects must not be proposed at the offset of the dropped ones
 	n.raft.stepDown()
 }
 
-// received sees each message before the library does. A pre-vote may name this term, but its sender hears no leader.
+// received records a follower's activity before Raft gets the message. A pre-vote does not count even if it names this
+// term, because its sender is not hearing from the leader.
 func (t *leadership) received(m *pb.Message) {
 	if t != nil && m.GetTerm() == t.term && m.GetType() != pb.MsgPreVote {
 		t.followers.received(m)
@@ -210,12 +212,13 @@ func (t *leadership) beat() {
 	t.stepDownIfStuck()
 }
 
-// stuckTimeouts is for how many timeouts a commit may make no progress. That is far longer than a slow sync takes.
+// stuckTimeouts is how long a commit may stall before the leader steps down, in multiples of Config.Timeout. That is
+// far longer than a slow sync takes.
 const stuckTimeouts = 10
 
-// stepDownIfStuck ends a leadership that cannot commit, whatever the reason. The library does not, because heartbeats
-// need no disk and have a connection of their own. Another leader may do better, so the others get the first try. If
-// none does, clients at least stop waiting behind that commit.
+// stepDownIfStuck makes a leader that cannot commit step down, whatever the reason. Raft would not notice, because
+// heartbeats need no disk and have their own connection. Another leader may do better, so the others campaign first.
+// Even if none does better, clients at least stop waiting for the commit.
 func (t *leadership) stepDownIfStuck() {
 	n := t.n
 	switch {
@@ -235,7 +238,8 @@ func (t *leadership) awaitsCommit() bool {
 	return !t.established || t.serving && (t.commit < t.lastIndex || t.disksBehind())
 }
 
-// nearsCommit reports whether long work is under way that the next commit needs, and that stepping down would spoil.
+// nearsCommit reports whether the next commit is waiting for slow work that stepping down would abort: a snapshot that
+// frees disk space, or a voter that is catching up.
 func (t *leadership) nearsCommit() bool {
 	if t.followers.disksFull() {
 		return t.n.snapshots.makesRoom()
@@ -246,7 +250,7 @@ func (t *leadership) nearsCommit() bool {
 // laggards returns the voters that have yet to store what the leadership is waiting for.
 func (t *leadership) laggards() (addrs []Addr) {
 	n := t.n
-	last, _ := n.log.LastIndex() // it cannot fail
+	last, _ := n.log.LastIndex() // LastIndex never fails
 	for _, m := range n.committed.meta.Members {
 		lags := !n.disk.idle()
 		if f := t.followers.of(m.ID); f != nil {
@@ -259,7 +263,7 @@ func (t *leadership) laggards() (addrs []Addr) {
 	return addrs
 }
 
-// stuckFor is how long the next commit has made no progress, to within a beat.
+// stuckFor returns how long the next commit has made no progress, accurate to one heartbeat.
 func (t *leadership) stuckFor() time.Duration { return t.n.now - max(t.committedAt, t.nearedAt) }
 
 func (t *leadership) advance() {
@@ -272,7 +276,8 @@ func (t *leadership) advance() {
 	}
 }
 
-// end stops releasing. The data may be ahead of what will ever be committed; see data.go.
+// end ends the leadership, so no more replies are released. The keyspace may hold writes that will never commit; see
+// data.go.
 func (t *leadership) end() {
 	if t == nil || t.ended {
 		return
@@ -290,13 +295,13 @@ func (t *leadership) end() {
 // recentProposals is how many committed proposals are kept to tell the offsets of followers that lag.
 const recentProposals = 1024
 
-// proposals is the entries with effects of one leadership.
+// proposals maps the log indexes of the entries that a leader has proposed to offsets in the feed.
 type proposals struct {
 	list      []proposal // oldest first
-	done      int        // how many of them are committed
-	end       uint64     // the offset after the last one
-	committed uint64     // the offset after the last committed one
-	released  uint64     // the offset after the last committed unit
+	done      int        // number of committed proposals in list
+	end       uint64     // the offset after the last proposal
+	committed uint64     // the offset after the last committed proposal
+	released  uint64     // the offset after the last fully committed atomic unit
 }
 
 type proposal struct {

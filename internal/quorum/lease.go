@@ -19,11 +19,11 @@ const (
 	leaseWait = 300 * time.Millisecond
 )
 
-// lease is the right of one leadership to answer reads.
+// lease is the leader's right to answer reads without contacting a majority.
 type lease struct {
 	n       *Node
 	until   time.Duration
-	dropped bool // for the rest of the term
+	dropped bool // the lease is given up for the rest of the term
 }
 
 // renew asks the followers to confirm the leader. The request carries the time at which the lease would end.
@@ -33,7 +33,7 @@ func (l *lease) renew() {
 	}
 }
 
-// confirmed takes a request of renew that a majority has confirmed.
+// confirmed extends the lease after a majority has confirmed a ReadIndex request. request holds the new end time.
 func (l *lease) confirmed(request []byte) {
 	until := time.Duration(binary.LittleEndian.Uint64(request))
 	if !l.dropped && until > l.until {

@@ -14,9 +14,10 @@ import (
 type storage struct {
 	log     *wal.Log
 	members *pb.ConfState
-	damage  error // that a read has found, until the node has dealt with it
-	// snapshotUseless says that the last read has failed, although the log has the entries, and that the snapshot is no
-	// way around that. The library may then ask for the snapshot. If it asks for another reason, it has to ask again.
+	damage  error // a read error that the node has yet to handle, or nil
+	// snapshotUseless is set when reading existing entries failed and sending the snapshot would not help. Raft asks
+	// for the snapshot after a failed read, so the next Snapshot call is refused. If that call had another cause, Raft
+	// has to retry it.
 	snapshotUseless bool
 }
 
@@ -45,7 +46,7 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 		s.snapshotUseless = s.log.Snapshot().Index < lo
 	}
 	if err != nil {
-		return nil, raft.ErrCompacted // the library would panic at any other error
+		return nil, raft.ErrCompacted // Raft would panic on any other error
 	}
 	return entries, nil
 }
@@ -60,7 +61,7 @@ func (s *storage) Snapshot() (*pb.Snapshot, error) {
 	return &pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: &snapshot.Index, Term: &snapshot.Term}}, nil
 }
 
-// quietLogger implements raft.Logger. It drops the library's lines, which name identities that no operator knows. The
+// quietLogger implements raft.Logger. It drops Raft's log lines, which name members by IDs that no operator knows. The
 // node logs the same events by address.
 type quietLogger struct{}
 

@@ -18,22 +18,24 @@ const Level = 2
 // ID is the identity of a member. It is random, and lives and dies with the member's directory. 0 is nobody.
 type ID uint64
 
-// Member is a place in a group.
+// Member is one entry in a group's membership.
 type Member struct {
 	Addr  Addr
 	ID    ID   // 0 while no server has joined at this address
-	Voter bool // or else it is a learner, which gets the log but has no vote
+	Voter bool // false for a learner, which gets the log but has no vote
 }
 
 // Metadata is all that a group replicates besides the data. A value never changes: a change makes a copy.
 type Metadata struct {
 	Members []Member
-	Formed  bool   // all founding members have had a vote
-	Serves  bool   // the group has formed, or its founder was serving clients already, or has recovered it
-	Level   int    // the format level
-	Layout  string // the settings that shape the keyspace; see fitTogether
-	Shared  *Shared
-	Index   uint64 // of the entry that last changed Members
+	Formed  bool // all initial members have become voters
+	// Serves allows the leader to run commands. It is set once the group has formed, or from the start if the group was
+	// created by a recovery or by a server that was already serving clients.
+	Serves bool
+	Level  int    // the format level
+	Layout string // the settings that shape the keyspace; see fitTogether
+	Shared *Shared
+	Index  uint64 // index of the entry that last changed Members
 
 	// Replaces has the recovery.Origin of each group that this one was recovered from, directly or not.
 	Replaces []string `json:",omitempty"`
@@ -42,15 +44,15 @@ type Metadata struct {
 // Shared is the settings and users that were changed in the running group. They override each member's files.
 // The values are bytes because they need not be UTF-8, which JSON requires of a string.
 type Shared struct {
-	Settings map[string][]byte `json:",omitempty"` // values by name
-	Users    map[string][]byte `json:",omitempty"` // whole rules by the name in hexadecimal; nil for a deleted user
+	Settings map[string][]byte `json:",omitempty"` // setting name to value
+	Users    map[string][]byte `json:",omitempty"` // hex-encoded user name to full ACL rules; nil if deleted
 	// AllUsers says that Users is complete, as it is after ACL LOAD. Other users in a member's files do not count.
 	AllUsers bool `json:",omitempty"`
 	// Index is the log entry of the last change.
 	Index uint64 `json:",omitempty"`
-	// From names the state of a cluster's coordinator that the last change has copied, or is "".
+	// From identifies the version of the cluster coordinator's settings that the last change copied, or is "".
 	From string `json:",omitempty"`
-	// Source says where that state came from, or is nil.
+	// Source is the group from which the last change was copied, or nil.
 	Source *Source `json:",omitempty"`
 }
 
@@ -59,15 +61,15 @@ type Shared struct {
 type Source struct {
 	Group   string
 	Members []Member
-	Version SharedVersion // of the copy, in the history of Group
+	Version SharedVersion // the version of Group's settings that was copied
 }
 
 // SharedVersion is a place in a group's history, by which two members' values of Shared can be compared. A group
 // reaches or passes the version of every entry, because only a later term or a recovery can discard an entry.
 type SharedVersion struct {
-	Recoveries int    // a recovery may continue from a lower term
-	Term       uint64 // of the last entry of any kind
-	Index      uint64 // Shared.Index
+	Recoveries int    // number of recoveries; each may continue from a lower term
+	Term       uint64 // term of the last entry of any kind
+	Index      uint64 // index of the entry that last changed Shared
 }
 
 // Before reports whether v is older than other.
@@ -109,7 +111,8 @@ type change struct {
 	Formed bool    `json:",omitempty"`
 	Level  int     `json:",omitempty"`
 	Shared *Shared `json:",omitempty"`
-	// Mark is Term.Mark, and comes alone. It travels as a change because older releases pass over unknown fields.
+	// Mark sets Term.Mark, and excludes all other fields. It is encoded as a change because older releases ignore
+	// unknown fields.
 	Mark uint64 `json:",omitempty"`
 }
 
@@ -146,7 +149,7 @@ func (m *Metadata) put(member Member) {
 	m.Members = append(m.Members, member)
 }
 
-// member returns the member with an identity.
+// member returns the member with the given ID.
 func (m *Metadata) member(id ID) (Member, bool) {
 	return m.find(func(o Member) bool { return id != 0 && o.ID == id })
 }
@@ -163,7 +166,7 @@ func (m *Metadata) find(matches func(Member) bool) (Member, bool) {
 	return Member{}, false
 }
 
-// voters counts the voters for which a condition holds, and all of them.
+// voters returns the number of voters that satisfy a condition, and the total number of voters.
 func (m *Metadata) voters(holds func(Member) bool) (some, all int) {
 	for _, member := range m.Members {
 		if !member.Voter {
@@ -183,7 +186,7 @@ func (m *Metadata) majority(holds func(Member) bool) bool {
 	return 2*some > all
 }
 
-// confState is the members as the library knows them.
+// confState returns the membership as a Raft ConfState.
 func (m *Metadata) confState() *pb.ConfState {
 	state := &pb.ConfState{AutoLeave: new(false)}
 	for _, member := range m.Members {
@@ -197,7 +200,7 @@ func (m *Metadata) confState() *pb.ConfState {
 	return state
 }
 
-// confChange returns what c means to the library, or nil if it leaves the identities and votes as they are.
+// confChange converts c to a Raft ConfChange. It returns nil if c changes no voter or learner.
 func (m *Metadata) confChange(c change) *pb.ConfChange {
 	var before, after Member
 	switch {

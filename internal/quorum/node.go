@@ -26,16 +26,16 @@ const (
 // Config is what a node needs to know. It does not change.
 type Config struct {
 	Members []Addr        // the setting quorum-members
-	Timeout time.Duration // of silence, after which the leader is replaced; at least 3 Beat
-	Layout  string        // see Metadata.Layout; it appears in messages
+	Timeout time.Duration // the election timeout; at least 3*Beat
+	Layout  string        // the settings that shape the keyspace, as shown in messages
 	// FirstLevel is the format level of a group that this server founds. 0 means 1, which any release can join.
 	FirstLevel int
 	HasFiles   bool // the server has data from before the group
-	Serving    bool // the server is serving such data now; it may found a group, but never joins one
+	Serving    bool // the server is serving its own data; it may bootstrap a group, but not join one
 
 	Files recovery.Files // what an empty server has in its dir
 
-	Random *rng.Source // for identities and delays
+	Random *rng.Source // the source of IDs and election delays
 	Facts  func() Facts
 	// SnapshotDue reports whether a log that has grown by so many bytes since its snapshot needs a new one.
 	SnapshotDue func(growth, snapshotSize int64) bool
@@ -45,9 +45,9 @@ type Config struct {
 
 	// These are for tests. 0 means the default.
 	Level     int
-	EntrySize int           // the most effects in one entry, in bytes
+	EntrySize int           // maximum bytes of effects in one entry
 	MaxBehind uint64        // bytes by which the commit, the leader's disk or the best follower's data may lag
-	Probation time.Duration // how long a member has to be healthy at first, before its priority counts
+	Probation time.Duration // initial time that a member must stay healthy before its priority counts
 }
 
 // checkFit returns why this server cannot be a member of a group, or nil.
@@ -63,7 +63,7 @@ func (c *Config) checkFit(meta *Metadata) error {
 	return nil
 }
 
-// newID returns an identity that is neither 0 nor one of the two highest, which the library keeps for itself.
+// newID returns a random ID that is neither 0 nor one of the two highest values, which the Raft library reserves.
 func (c *Config) newID() ID { return ID(c.Random.Uint64()>>1 + 1) }
 
 // Node is one member. It is not safe for concurrent use.
@@ -76,13 +76,13 @@ type Node struct {
 	failed   bool
 
 	id    ID
-	group string // "" while it belongs to none
-	self  Addr   // zero while unknown
+	group string // "" while the member is in no group
+	self  Addr   // this member's address; zero while unknown
 
-	committed  cursor      // as far as this member's disk has the entries
+	committed  cursor      // the last committed entry that is on this member's disk
 	raft       *consensus  // nil while there is no log, or during a recovery
-	leadership *leadership // nil unless it is the leader
-	founding   *founding   // nil unless it founds a group
+	leadership *leadership // nil unless this member is the leader
+	founding   *founding   // nil unless this member is bootstrapping a group
 	disk       disk
 	election   election
 	data       data
@@ -96,8 +96,8 @@ type Node struct {
 	probation  probation
 }
 
-// New returns the node for a log that wal.Open has returned, with its *wal.DamageError if there was one. now is on a
-// monotonic clock that counts the time of a suspension. An error says why the server must not start.
+// New returns a node for log. damage is the *wal.DamageError that wal.Open returned with it, or nil. now comes from a
+// monotonic clock that keeps running while the machine is suspended. An error says why the server must not start.
 func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, error) {
 	cfg.Level = cmp.Or(cfg.Level, Level)
 	cfg.EntrySize = cmp.Or(cfg.EntrySize, DefaultEntrySize)
@@ -127,7 +127,7 @@ func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, erro
 	return n, err
 }
 
-// resume takes up the identity and the state that the log has.
+// resume restores the member's identity and state from the log, and starts Raft.
 func (n *Node) resume() error {
 	start, err := positionOf(n.log.Snapshot())
 	if err != nil {
@@ -153,7 +153,7 @@ func (n *Node) resume() error {
 	return nil
 }
 
-// At begins a step. now never goes back.
+// At begins a step of the state machine by setting the node's clock. now must never decrease.
 func (n *Node) At(now time.Duration) {
 	n.now = now
 	n.clock.watch()
@@ -170,8 +170,8 @@ func (n *Node) Actions() []Action {
 	return actions
 }
 
-// checkRoles asserts that the library, the leadership and the data agree on whether this member leads. They may differ
-// within a step, but not at its end.
+// checkRoles asserts that Raft, n.leadership and n.data agree on whether this member leads. They may differ within a
+// step, but not at its end.
 func (n *Node) checkRoles() {
 	d, t := &n.data, n.leadership
 	ranCommands := d.state == leading || d.state == resigned || d.state == doubtful
@@ -199,7 +199,7 @@ func (n *Node) Deadline() time.Duration {
 
 // advance lets each part react to the step's events and to the time.
 func (n *Node) advance() {
-	n.raft.drain() // so that no part acts on a role that the events have ended
+	n.raft.drain() // process role changes first, so that no part acts on a stale role
 	if n.now >= n.nextBeat {
 		n.nextBeat = n.now + n.election.beatPeriod()
 		n.leadership.beat()

@@ -10,15 +10,15 @@ import (
 const (
 	// pacingDelay is the longest that an append is held back.
 	pacingDelay = 5 * time.Millisecond
-	// maxPacedSize is that of the largest append that is held back, in bytes. A larger one is worth a sync of its own.
+	// maxPacedSize is the size of the largest append that is delayed, in bytes. A larger one is worth its own sync.
 	maxPacedSize = 64 << 10
 )
 
-// pacing holds back those of the leader's appends that no client waits for. Messages and syncs are the cost of small
-// writes, whatever they carry. To the library, such an append is merely late, or lost.
+// pacing delays and batches the leader's appends that no client waits for. The cost of small writes lies in the number
+// of messages and syncs, not in their size. To Raft, a delayed append is merely late, or lost.
 //
-// An append without entries tells of a commit. The library sends one to each follower after every commit, although the
-// next entry brings the same news a moment later. So a later append replaces it.
+// An append without entries only announces the commit index. Raft sends one to each follower after every commit,
+// although the next entry carries the same index a moment later. So a later append replaces it.
 //
 // A commit needs only a majority. The followers that are furthest get each entry at once. Under load the others get
 // several together, and sync them once. If one of the first stalls, one of the others overtakes it within pacingDelay.
@@ -27,17 +27,18 @@ type pacing struct {
 	t           *leadership
 	held        []*pb.Message // oldest first
 	sendAt      time.Duration
-	pausedUntil time.Duration // until then it holds nothing back
+	pausedUntil time.Duration // no append is delayed before this time
 }
 
-// Hurry says that a client waits for all followers, and not only for a majority.
+// Hurry sends delayed appends now, and suspends pacing for one heartbeat. Call it when a client waits for all
+// followers, not just a majority.
 func (n *Node) Hurry() {
 	if t := n.leadership; t != nil {
 		t.pacing.pausedUntil, t.pacing.sendAt = n.now+Beat, n.now
 	}
 }
 
-// hold sees each append that is about to leave, and reports whether it keeps it.
+// hold is called for each outgoing append. It returns true if it has queued m to be sent later.
 func (p *pacing) hold(m *pb.Message) bool {
 	t, to := p.t, m.GetTo()
 	p.held = slices.DeleteFunc(p.held, func(old *pb.Message) bool {
@@ -48,7 +49,7 @@ func (p *pacing) hold(m *pb.Message) bool {
 		p.noteLeaving(m)
 		return false
 	}
-	if p.sendAt <= t.n.now { // an earlier time stays, so that the driver's timer is not set anew for each commit
+	if p.sendAt <= t.n.now { // keep a pending deadline, so that the driver's timer is not reset for each commit
 		p.advance()
 		p.sendAt = t.n.now + pacingDelay
 	}
@@ -69,7 +70,7 @@ func (p *pacing) isUrgent(m *pb.Message) bool {
 		return false
 	}
 	f, now := t.followers.of(ID(m.GetTo())), t.n.now
-	sparse := f == nil || now-f.fedAt >= pacingDelay // no other entry is likely to join it
+	sparse := f == nil || now-f.fedAt >= pacingDelay // traffic is too light for batching
 	return sparse || size > maxPacedSize || now < p.pausedUntil || p.completesMajority(f)
 }
 

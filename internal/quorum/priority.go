@@ -5,25 +5,26 @@ import "time"
 // A leader hands over to a member with a higher priority once that member has been healthy for a while, its probation.
 // Elections know nothing of priorities.
 //
-// Each change of the leader closes all connections, and a member may look healthy as a follower and yet fail as the
-// leader. So each such handover doubles the next probation, until the lead has stayed away for a long time.
+// Each leader change closes all connections, and a member may look healthy as a follower and yet fail as the leader. So
+// each such transfer doubles the next probation. It is reset once this member has not led for a long time.
 
 const (
 	// DefaultProbation is the default of Config.Probation.
 	DefaultProbation = 10 * time.Second
-	// forgetProbations is after how many first probations without the lead a member forgets its handovers: an hour.
+	// forgetProbations is how long a member must go without leading before its probation is reset, in multiples of
+	// Config.Probation. By default that is an hour.
 	forgetProbations = 360
-	// maxApplyPause is how long the keyspace of a healthy member may leave its backlog alone.
+	// maxApplyPause is how long a member with a backlog may apply nothing and still count as healthy.
 	maxApplyPause = time.Second
 )
 
 // probation is how long a member has to be healthy before its priority counts. It outlasts leaderships.
 type probation struct {
 	length time.Duration
-	ledAt  time.Duration // this member's last beat as the leader
+	ledAt  time.Duration // time of this member's last heartbeat as the leader
 }
 
-// watchHealth notes at each beat since when each follower has been healthy.
+// watchHealth runs at each heartbeat, and records when each follower was last unhealthy.
 func (t *leadership) watchHealth() {
 	n, p := t.n, &t.n.probation
 	if n.now-p.ledAt >= forgetProbations*n.cfg.Probation {
@@ -51,8 +52,8 @@ func (t *leadership) provenPriority(f *follower) int {
 	return f.report.Priority
 }
 
-// handOverIfOutranked follows watchHealth. It waits for the healthy member with the highest priority, so that the lead
-// does not get there in two steps.
+// handOverIfOutranked transfers leadership to a member with a higher priority. It waits for the healthy member with the
+// highest priority to pass its probation, to avoid two transfers. It must be called after watchHealth.
 func (t *leadership) handOverIfOutranked() {
 	n := t.n
 	isSteady := t.serving && t.handover == nil && t.changes.idle() && n.committed.meta.Formed
@@ -71,7 +72,7 @@ func (t *leadership) handOverIfOutranked() {
 	}
 	successor, err := t.chooseSuccessor(Addr{})
 	if err == nil && t.provenPriority(t.followers.of(successor.ID)) == highest {
-		_ = t.handOver(successor.Addr, "its quorum-priority is lower") // the successor is fit
+		_ = t.handOver(successor.Addr, "its quorum-priority is lower") // the successor is eligible
 		n.probation.length *= 2
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/quorum/recovery"
 )
 
-// This file explains to an operator why a server does not become a member, or is not a sound one.
+// This file explains to an operator why a server cannot join the group, or why a member is unhealthy.
 
 // blockedReason returns why the server that was probed at addr cannot be in one group with this one, or "".
 func (d *discovery) blockedReason(addr Addr, hello *Hello, err error) string {
@@ -45,7 +45,7 @@ func (d *discovery) blockedReason(addr Addr, hello *Hello, err error) string {
 	return ""
 }
 
-// isAlias reports whether a member has answered at an address that was added for a new one.
+// isAlias reports whether an existing member has answered at an address that was added for a new member.
 func (d *discovery) isAlias(addr Addr, hello *Hello) bool {
 	meta := d.n.committed.meta
 	place, listed := meta.memberAt(addr)
@@ -67,7 +67,8 @@ func (d *discovery) bootstrapBlockedReason(addr Addr, hello *Hello) string {
 	return d.overlooked(addr, hello.InSight)
 }
 
-// overlooked names data in a server's dir that keep this one from founding the group, or returns "".
+// overlooked describes data in the dir of the server at addr that a new group would ignore, and that therefore block
+// the bootstrap. It returns "" if there are none.
 func (d *discovery) overlooked(addr Addr, inSight []recovery.Copy) string {
 	if d.n.self != d.n.cfg.Members[0] || d.anyBelonged() {
 		return ""
@@ -150,8 +151,8 @@ func sizeProblem(members []MemberStatus) string {
 	return "The group has fewer than three members and cannot lose one. Add a member with QUORUM ADD."
 }
 
-// usersProblem names a member whose users differ from the leader's, or returns "". Only the leader checks the clients
-// of all ports, so an election would decide who gets in.
+// usersProblem names a member whose users differ from the leader's, or returns "". The leader authenticates the clients
+// of all members, so an election would change who can log in.
 func usersProblem(members []MemberStatus) string {
 	leader := slices.IndexFunc(members, func(m MemberStatus) bool { return m.Role == RoleLeader })
 	if leader < 0 {
@@ -194,7 +195,7 @@ func settingsProblem(members []MemberStatus) string {
 	return ""
 }
 
-// relayProblem names a member that cannot lead its clients to the leader, or returns "".
+// relayProblem names a member that cannot relay its clients to the leader, or returns "".
 func relayProblem(members []MemberStatus) string {
 	for _, m := range members {
 		if m.RelayError != "" && m.Role != RoleDown {
@@ -233,7 +234,8 @@ func (d *discovery) any(holds func(*Hello) bool) bool {
 	return slices.ContainsFunc(d.contacts, func(c *contact) bool { return c.hello != nil && holds(c.hello) })
 }
 
-// firstProblem returns a problem that has lasted, or "". A refused link comes first, because it causes other problems.
+// firstProblem returns the most important persistent problem, or "". A link that fails authentication comes first,
+// because it causes other problems.
 func (d *discovery) firstProblem() string {
 	var refused, other string
 	for _, c := range d.contacts {

@@ -7,11 +7,11 @@ import (
 	"sigrun/internal/quorum/recovery"
 )
 
-// recoverer takes account of the other members before a recovery, and follows one that has happened elsewhere.
+// recoverer checks the other members before a recovery (QUORUM RECOVER), and reacts to a recovery on another member.
 type recoverer struct {
 	n        *Node
 	rollCall recovery.RollCall[Addr]
-	asked    func(error) // a request that waits for the roll call; usually nil
+	asked    func(error) // Node.Recover's callback while the members are probed, or nil
 
 	provisional        *Shared // nil until Node.SetProvisional
 	provisionalVersion SharedVersion
@@ -36,16 +36,16 @@ func (r *recoverer) sharedForNewGroup(index uint64) *Shared {
 	return &shared
 }
 
-// Recover founds a new group with all that this member has, committed or not. If it cannot replay an effect, it gives
-// up that one and all later ones. It serves at once, and is done then. The servers at the members' addresses join it,
-// and those of the old group set their files aside first.
+// Recover creates a new group from this member's whole log, committed or not. If an effect cannot be replayed, it is
+// dropped with all later ones. The new group serves without waiting for other members, and done is called then. The
+// servers at the members' addresses join it, after quarantining any files from the old group.
 //
 // It first probes all other members, and refuses if they offer a way that loses less; see recovery.Check.
 func (n *Node) Recover(done func(error)) {
 	switch self := n.recoverer.standing(); {
 	case self.Recovering:
 		n.do(Answer{done, ErrFounding})
-	case self.HasLeader: // a roll call would only disturb the group
+	case self.HasLeader: // probing the members would only disturb the group
 		n.do(Answer{done, recovery.ErrHasLeader})
 	default:
 		n.recoverer.asked = done
@@ -53,7 +53,7 @@ func (n *Node) Recover(done func(error)) {
 	}
 }
 
-// advance begins or refuses the requested recovery, once the roll call has ended.
+// advance starts or refuses the requested recovery, once the other members have been probed.
 func (r *recoverer) advance() {
 	n, done := r.n, r.asked
 	if done == nil || r.rollCall.Running(n.now) {
@@ -92,8 +92,8 @@ func (r *recoverer) check() error {
 
 func (r *recoverer) standing() recovery.Standing {
 	n := r.n
-	lastIndex, _ := n.log.LastIndex()    // it cannot fail
-	lastTerm, _ := n.log.Term(lastIndex) // it is 0 if a write has just replaced the end of the log
+	lastIndex, _ := n.log.LastIndex()    // LastIndex never fails
+	lastTerm, _ := n.log.Term(lastIndex) // 0 if a write has just replaced the end of the log
 	return recovery.Standing{
 		Addr: n.discovery.ownAddr().String(), Origin: recovery.Origin(n.group), Replaces: n.committed.meta.Replaces,
 		HasLeader: n.raft != nil && n.raft.leader != 0, LastTerm: lastTerm, LastIndex: lastIndex,
@@ -101,7 +101,7 @@ func (r *recoverer) standing() recovery.Standing {
 	}
 }
 
-// standings returns those of the other servers that have answered their last probe.
+// standings returns the recovery.Standing of each other server that answered its last probe.
 func (d *discovery) standings() (all []recovery.Standing) {
 	for _, c := range d.contacts {
 		if c.hello != nil && c.hello.ID != d.n.id {
@@ -111,7 +111,7 @@ func (d *discovery) standings() (all []recovery.Standing) {
 	return all
 }
 
-// callRoll probes all other members. Until that has ended, this one acts on no message and does not begin to serve.
+// callRoll probes all other members. Until the probes end, this member ignores messages and does not start serving.
 func (r *recoverer) callRoll() {
 	n := r.n
 	r.rollCall.Begin(n.now)
@@ -160,8 +160,9 @@ func (r *recoverer) yieldIfReplaced(addr Addr, h *Hello) {
 	member, isListed := n.committed.meta.memberAt(addr)
 	switch {
 	case h == nil || !slices.Contains(h.Standing.Replaces, recovery.Origin(n.group)):
-	case isListed && member.ID == 0: // QUORUM ADD must not give the group away to a member that was removed long ago
-	case n.log.Vanished(): // only its memory has the data, and quorum_problem says how to keep them
+	// QUORUM ADD of a member that was removed long ago, and has run a recovery, must not replace this group.
+	case isListed && member.ID == 0:
+	case n.log.Vanished(): // the data exist only in memory; quorum_problem says how to save them
 		n.leave()
 	default:
 		n.repairs.keepAndRejoin("replaced", fmt.Sprintf("%s belongs to a new group created by QUORUM RECOVER. The "+

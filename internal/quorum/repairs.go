@@ -7,11 +7,13 @@ import (
 	"sigrun/internal/quorum/wal"
 )
 
-// repairs deals with bad files. While the data in memory do not need the bad bytes, a member replaces its files from
-// there. Otherwise it gives up its log and its identity, so that it never votes with a log that it has forgotten.
+// repairs handles corrupt files. If the keyspace does not need the corrupt bytes, the member rewrites its files from
+// memory. Otherwise it gives up its log and its ID, so that it never votes after having lost entries.
 type repairs struct {
-	n         *Node
-	keptFiles string // tells the operator about files that this process has kept for their writes, or is ""
+	n *Node
+	// keptFiles tells the operator about files that were quarantined because they may hold the only copy of some
+	// writes. It is "" if this process has kept none.
+	keptFiles string
 }
 
 // FileDamaged reports a file of the log that is damaged or cannot be read, such as an error of a wal.Scrubber. The
@@ -25,12 +27,12 @@ func (n *Node) FileDamaged(err error) {
 	n.disk.cleanUp(nil, n.log.Repair.Roll, func() {})
 }
 
-// readFailed handles an error from reading what the data in memory still lack.
+// readFailed handles an error from reading entries or a snapshot that the keyspace still needs.
 func (r *repairs) readFailed(err error) {
 	switch {
 	case !isDamage(err):
 		r.n.fail(err)
-	case r.n.id != 0: // or else it has given up its log already
+	case r.n.id != 0: // ID 0 means that the log was already given up
 		r.giveUpLog(err)
 	}
 }
@@ -43,8 +45,8 @@ func (r *repairs) giveUpLog(damage error) {
 	r.rejoin(r.n.log.SetAside)
 }
 
-// keepAndRejoin is rejoin for a sound log that may be the only copy of some writes. The name of its new folder begins
-// with kind. The reason is a sentence for the operator.
+// keepAndRejoin rejoins the group as a new member, and keeps the old log, which is intact and may be the only copy of
+// some writes. The log moves to a directory whose name begins with kind. reason is a sentence for the operator.
 func (r *repairs) keepAndRejoin(kind, reason string) {
 	log, name := r.n.log, fmt.Sprintf("%s-%016x", kind, uint64(r.n.id))
 	r.keptFiles = reason + " This member joins the group again and keeps its old files in quorum/" + name + ". Run " +

@@ -6,34 +6,34 @@ import "time"
 // the last copy. It acts when the data are hidden even from SAVE, and before a shutdown.
 type rescue struct {
 	d         *data
-	holdsData bool        // the keyspace has the group's data, however old or doubtful
-	asked     func(error) // waits for the next attempt; usually nil
+	holdsData bool        // the keyspace has the group's data, even if stale or uncommitted
+	asked     func(error) // Node.Rescue's callback until the next attempt ends, or nil
 
 	retryAt time.Duration
 	saved   bool
-	failure error // of the last attempt
+	failure error // the error of the last attempt
 }
 
-// Rescue precedes a shutdown. If the member's folder is gone, it writes the data to RescueFile. done gets the error of
-// that, or nil if there was nothing to do. A later call takes the place of one that still waits.
+// Rescue is called before a shutdown. If the quorum directory is gone, it writes the data to RescueFile. done gets the
+// error of that write, or nil if there was nothing to do. A later call replaces a pending one.
 func (n *Node) Rescue(done func(error)) { n.data.rescue.asked = done }
 
 // dataInUse forgets the attempts so far, because the data will change.
 func (r *rescue) dataInUse() { *r = rescue{d: r.d, asked: r.asked, holdsData: true} }
 
-// dataFreed follows a load, which has freed the old data. The new ones count once they are in use.
+// dataFreed is called after a load has freed the old data. The new data need rescuing only after dataInUse.
 func (r *rescue) dataFreed() { *r = rescue{d: r.d, asked: r.asked} }
 
 func (r *rescue) dataAtRisk() bool { return r.holdsData && r.d.n.log.Vanished() }
 
-// hiddenForGood reports whether the data may never be shown again. Either a leader has yet to decide on their last
-// effects, or they should be loaded again, which the folder no longer allows.
+// hiddenForGood reports whether the quorum directory is gone and clients may never see the data again. Either the last
+// effects are not known to be committed, or the data need a reload, which is now impossible.
 func (r *rescue) hiddenForGood() bool {
 	hidden := r.d.state == doubtful || r.d.state == unloaded
 	return hidden && r.dataAtRisk()
 }
 
-// due reports whether an attempt should begin.
+// due reports whether a Rescue job should start.
 func (r *rescue) due() bool {
 	if r.asked != nil {
 		return r.dataAtRisk()
@@ -41,7 +41,8 @@ func (r *rescue) due() bool {
 	return r.hiddenForGood() && !r.saved && r.d.n.now >= r.retryAt
 }
 
-// dismiss answers a request that needs no attempt, so that a shutdown does not wait for other jobs.
+// dismiss completes a Node.Rescue call at once if there is nothing to save, so that a shutdown does not wait for other
+// jobs.
 func (r *rescue) dismiss() {
 	if !r.dataAtRisk() {
 		r.answer(nil)
@@ -52,7 +53,7 @@ func (r *rescue) ended(err error) {
 	n := r.d.n
 	switch {
 	case !r.hiddenForGood(): // the data may still change
-	case r.saved: // the first file is as good
+	case r.saved: // an earlier attempt has saved the same data
 		err = nil
 	default:
 		r.saved, r.failure = err == nil, err

@@ -6,11 +6,11 @@ import "fmt"
 type Sample struct {
 	Term      uint64
 	Offset    uint64
-	Number    int `json:",omitempty"` // within its round, from 0
+	Number    int `json:",omitempty"` // position in the current pass over all keys, from 0
 	DB        int
 	Keys      []SampledKey `json:",omitempty"`
-	EndsRound bool         `json:",omitempty"` // the samples since the last such one have covered all keys
-	Total     int          `json:",omitempty"` // the number of keys in all databases, if it ends a round
+	EndsRound bool         `json:",omitempty"` // this sample completes a pass over all keys
+	Total     int          `json:",omitempty"` // the number of keys in all databases, if EndsRound is set
 }
 
 // SampledKey is one key of a Sample.
@@ -32,7 +32,8 @@ func (n *Node) SendSample(sample *Sample) {
 	}
 	version := n.cfg.Facts().Version
 	for _, f := range t.followers.all {
-		// Other releases have other samples. Builds that echo no time have none, and would close the link.
+		// Samples are comparable only within a release. Old builds, which send no Clock.Echo, do not know samples and
+		// would close the link.
 		readsSamples := f.report.Version == version && f.report.Clock.Echo != 0
 		if readsSamples && !f.silent && f.report.Loaded {
 			n.discovery.send(f.id, Message{Sample: sample})

@@ -13,35 +13,35 @@ import (
 // A Raft snapshot normally shows the state after exactly one committed entry. A busy leader never has such a state: its
 // data are ahead of the commit, and it would have to stop all writes to let the commit catch up.
 //
-// So a snapshot has two positions. Its entry is the last one that was applied when the snapshot was requested, and its
-// cut is the offset that the data had when the snapshot began, which may be later. A member that loads the file replays
-// the log after the entry, and skips the effects before the cut (data.collect). The file becomes the log's snapshot
-// only once its cut is committed. If the leadership ends before that, the file is discarded.
+// So a snapshot has two positions. Its entry is the last one that was applied when the snapshot was requested. Its
+// offset is where the keyspace was when the snapshot started, which may be later. A member that loads the file replays
+// the log after the entry, and skips the effects before the offset (data.collect). The file becomes the log's snapshot
+// only once its offset is committed. If the leadership ends before that, the file is discarded.
 
-// After a snapshot or its transfer has failed, the next one waits for some timeouts. The pause before a member's own
-// doubles up to a limit, because each attempt may take the last room on its disk.
+// The backoff after a failed snapshot or transfer, in multiples of Config.Timeout. For a member's own snapshots it
+// doubles up to the maximum, because each attempt may use up the remaining disk space.
 const (
 	snapshotRetry    = 1
 	maxSnapshotRetry = 8
 )
 
-// noCut stands for the offset of a snapshot that still waits for its turn, such as behind BGSAVE.
+// noCut is the placeholder offset of a snapshot that has not started yet, for example because BGSAVE is running.
 const noCut = math.MaxUint64
 
 // snapshots takes the member's own snapshots, and exchanges them with the others.
 type snapshots struct {
 	n       *Node
 	taking  bool
-	cut     uint64 // the offset of the one that is being taken, or noCut
-	spoiled bool   // the one that is being taken may hold what will never be committed
-	asked   bool   // an operator wants one
+	cut     uint64 // offset of the snapshot being taken, or noCut
+	spoiled bool   // the snapshot being taken may hold writes that never commit
+	asked   bool   // a snapshot was requested, whatever the size of the log
 	retryAt time.Duration
-	pause   time.Duration // before retryAt; 0 after a success
+	pause   time.Duration // the current retry backoff; 0 after a success
 	lastErr string
 
-	own      *wal.Staged // it becomes the log's snapshot once its cut is committed
-	foreign  *wal.Staged // from the leader; it does once this log has its entry
-	incoming *wal.Staged // from the leader, while the library decides whether it replaces the log
+	own      *wal.Staged // a local snapshot, adopted once its offset is committed
+	foreign  *wal.Staged // the leader's snapshot, adopted once its entry is committed here
+	incoming *wal.Staged // the leader's snapshot, while Raft decides whether it replaces the log
 	adopting bool
 }
 
@@ -63,7 +63,7 @@ func (s *snapshots) beat() {
 	n.compaction.beat()
 }
 
-// inProgress reports whether a snapshot has begun, and is not the log's yet.
+// inProgress reports whether a snapshot has been started but not yet adopted by the log.
 func (s *snapshots) inProgress() bool { return s.taking || s.own != nil || s.adopting }
 
 func (s *snapshots) busy() bool { return s.inProgress() || s.n.now < s.retryAt }
@@ -95,7 +95,7 @@ func (s *snapshots) take(snapshot wal.Snapshot) {
 	s.n.do(TakeSnapshot{Snapshot: snapshot, Founds: f != nil, Recovers: f != nil && f.recovers()})
 }
 
-// SnapshotStarted reports the offset at which TakeSnapshot has made its cut.
+// SnapshotStarted reports the offset at which TakeSnapshot has captured the keyspace.
 func (n *Node) SnapshotStarted(offset uint64) { n.snapshots.cut = offset }
 
 // makesRoom reports whether a snapshot is under way that will shorten the log on a full disk without another commit.
@@ -124,20 +124,20 @@ func (n *Node) SnapshotTaken(staged *wal.Staged, err error) {
 	}
 }
 
-// spoil voids the snapshot that is being taken, because the data may hold what is not committed.
+// spoil invalidates the snapshot in progress, because the keyspace may hold uncommitted writes.
 func (s *snapshots) spoil() {
 	s.spoiled = true
 	s.discard(&s.own)
 }
 
-// reset forgets all that belongs to the present log.
+// reset drops all snapshot and compaction state when the log is replaced.
 func (s *snapshots) reset() {
 	s.spoil()
 	s.discard(&s.foreign)
 	s.adopting, s.n.compaction = false, compaction{n: s.n}
 }
 
-// discard removes a file that may be nil, and forgets it.
+// discard deletes the staged snapshot, if any, and sets *staged to nil.
 func (s *snapshots) discard(staged **wal.Staged) {
 	if *staged != nil {
 		s.n.do(Discard{*staged})
@@ -169,7 +169,8 @@ func (s *snapshots) adopt(from **wal.Staged) {
 	}, func() { s.adopting = false })
 }
 
-// serveRequests sends a snapshot to the followers whose data have failed, and takes one first if need be.
+// serveRequests sends a snapshot to followers that failed to apply an effect. It asks for a new snapshot first if the
+// current one is too old.
 func (s *snapshots) serveRequests() {
 	n := s.n
 	if n.leadership == nil {
@@ -186,10 +187,10 @@ func (s *snapshots) serveRequests() {
 	}
 }
 
-// reaches reports whether the entry of the log's snapshot lies at an offset or beyond. A late cut is not enough: the
-// follower's own snapshot may have a later entry, and then it could not adopt this one.
+// reaches reports whether the log entry of the current snapshot ends at or after offset. Checking wal.Snapshot.Offset
+// is not enough: the follower's own snapshot may have a later entry, and then it could not adopt this one.
 func (s *snapshots) reaches(offset uint64) bool {
-	start, _ := positionOf(s.n.log.Snapshot()) // it was checked when it became the log's
+	start, _ := positionOf(s.n.log.Snapshot()) // validated when the log adopted the snapshot
 	return start.end >= offset
 }
 
@@ -252,18 +253,18 @@ func (n *Node) SnapshotReceived(t Transfer, staged *wal.Staged) {
 	s.incoming = staged
 	n.raft.step(snapshotMessage(t, start))
 	n.raft.drain()
-	if s.incoming != nil && n.data.needsSnapshotStart != 0 { // the log has its entry, so only the data need it
+	if s.incoming != nil && n.data.needsSnapshotStart != 0 { // Raft did not need the snapshot, but the keyspace does
 		s.discard(&s.foreign)
 		s.foreign, s.incoming = s.incoming, nil
 	}
 	s.discard(&s.incoming)
 }
 
-// snapshotMessage is the message with which the leader's library would have sent the snapshot.
+// snapshotMessage builds the MsgSnap for a snapshot that was transferred outside of Raft.
 func snapshotMessage(t Transfer, start position) *pb.Message {
 	members := start.meta.confState()
 	if _, known := start.meta.member(t.To); !known {
-		// It is older than this member, and the library would refuse it. The entry that adds the learner follows.
+		// The snapshot predates this member, so Raft would reject it. A later entry adds this member as a learner.
 		members.Learners = append(members.Learners, uint64(t.To))
 	}
 	metadata := &pb.SnapshotMetadata{Index: &start.index, Term: &start.term, ConfState: members}
@@ -273,12 +274,12 @@ func snapshotMessage(t Transfer, start position) *pb.Message {
 	}
 }
 
-// install replaces the log by the incoming snapshot, as the library has decided.
+// install replaces the log with the incoming snapshot, after Raft has accepted it.
 func (s *snapshots) install(state wal.State) {
 	n, staged := s.n, s.incoming
 	s.incoming = nil
 	log, identity := n.log, wal.Identity{Group: n.group, Member: uint64(n.id)}
-	start, _ := positionOf(staged.Snapshot) // SnapshotReceived has checked it
+	start, _ := positionOf(staged.Snapshot) // SnapshotReceived has validated the metadata
 	state.Commit = staged.Index
 	n.disk.queued = state
 	n.disk.run(staged, func() error { return log.Restart(identity, state, staged) }, func() {

@@ -7,7 +7,7 @@ import (
 
 // Conditions is what a node's state means for clients. The driver applies it after each step.
 type Conditions struct {
-	Group   string // "" while it belongs to none
+	Group   string // "" while the member is in no group
 	Self    ID
 	Term    uint64
 	Serving bool // this member runs the clients' commands
@@ -22,7 +22,7 @@ type Conditions struct {
 	// Confirmed says that the settings and users have caught up with those of a leader since the process started.
 	Confirmed bool
 
-	// These are false unless it is the leader.
+	// These fields are false unless this member is the leader.
 	FollowersBehind bool // writes should wait for the followers to apply earlier ones
 	DisksFull       bool // writes must be refused
 }
@@ -61,7 +61,7 @@ type State string
 const (
 	StateOK       State = "ok" // all members are well, and the group can lose any one of them
 	StateForming  State = "forming"
-	StateDegraded State = "degraded" // it serves, but is not ok
+	StateDegraded State = "degraded" // the group serves, but does not qualify for StateOK
 	StateNoLeader State = "no-leader"
 )
 
@@ -85,12 +85,12 @@ type MemberStatus struct {
 	Member
 	Facts
 	Role     Role
-	Up       bool          // it is reachable in its present identity, not stopping, undamaged, and keeps up
+	Up       bool          // reachable under this ID, not stopping, undamaged, and keeping up
 	DiskFull bool          `json:",omitempty"`
-	Offset   uint64        // up to which it has synced the effects
-	Lag      uint64        // committed bytes that it has not applied
-	LastSeen time.Duration // how long ago; negative if never
-	// ClockError is how far its clock is ahead of the group's time, or 0 if the two agree within a second.
+	Offset   uint64        // the member has synced the effects up to this offset
+	Lag      uint64        // committed bytes that the member has not applied
+	LastSeen time.Duration // time since the member last responded; negative if never
+	// ClockError is how far the member's clock is ahead of the group's time, or 0 if the two agree within a second.
 	ClockError time.Duration `json:",omitempty"`
 }
 
@@ -112,19 +112,19 @@ type Status struct {
 	State        State
 	Group        string
 	Self         Member
-	Leader       Addr // zero without one
-	Served       bool // that leader runs commands; it may do so while the group is forming
+	Leader       Addr // zero if there is no leader
+	Served       bool // the leader runs commands, possibly while the group is still forming
 	Term         uint64
 	Level        int
 	Voters       int
 	VotersUp     int
 	CommitOffset uint64
-	Members      []MemberStatus // nobody may change them
+	Members      []MemberStatus // shared; must not be modified
 	Problem      string         // what an operator has to repair, or ""
 
-	LogSize, SnapshotSize int64 // in bytes; the log's is that since the snapshot
+	LogSize, SnapshotSize int64 // bytes; LogSize counts only the log since the snapshot
 	Snapshotting          bool
-	Standalone            bool // the server serves on its own, and has not begun to found the group
+	Standalone            bool // the server serves on its own, and has not begun to bootstrap the group
 }
 
 // Status describes the group.
@@ -177,7 +177,7 @@ func (d *discovery) reportedMembers() []MemberStatus {
 func (s *Status) state(n *Node) State {
 	meta := n.committed.meta
 	mayBeNew := len(meta.Members) > 0 || n.group != "" || !n.discovery.anyBelonged() || n.discovery.anyLeads()
-	isRecovered := len(meta.Replaces) > 0 // it serves before the others have joined
+	isRecovered := len(meta.Replaces) > 0 // a recovered group serves before the others have joined
 	anyNotReady := slices.ContainsFunc(s.Members, MemberStatus.isImpaired)
 	switch {
 	case !meta.Formed && mayBeNew && !isRecovered:
@@ -222,7 +222,7 @@ func followerRole(m Member, loaded bool) Role {
 	return RoleFollower
 }
 
-// statuses is the view of a server that has only its probes.
+// statuses describes the members from probe results alone, for when there is no report from a leader.
 func (d *discovery) statuses() (all []MemberStatus) {
 	n := d.n
 	members := n.committed.meta.Members

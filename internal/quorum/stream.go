@@ -20,8 +20,8 @@ var errBeforeLog = errors.New("the group's log begins later")
 type Stream struct {
 	log     *wal.Log
 	group   string
-	offset  uint64      // of the next byte to return
-	entries []*pb.Entry // read, but not used up
+	offset  uint64      // offset of the next byte to return
+	entries []*pb.Entry // entries read from the log but not yet consumed
 	next    uint64      // the index after entries
 	unitEnd *pb.Entry   // the first entry of kindEffects after the latest one of kindPartial, or nil
 }
@@ -40,14 +40,14 @@ func OpenStream(log *wal.Log, group string, offset uint64) (*Stream, error) {
 	}
 }
 
-// seek finds the unit that holds s.offset by a binary search. It compares only the ends of whole units, because the
-// offsets of a void unit are used again.
+// seek finds the atomic unit that holds s.offset by binary search. It compares only the ends of complete units, because
+// the next leader reuses the offsets of an abandoned unit.
 func (s *Stream) seek() error {
 	snapshot, err := positionOf(s.log.Snapshot())
 	if err != nil {
 		return err
 	}
-	low, _ := s.log.FirstIndex() // it cannot fail
+	low, _ := s.log.FirstIndex() // FirstIndex never fails
 	for high := s.log.State().Commit + 1; low < high; {
 		middle := low + (high-low)/2
 		last, err := s.findUnitEnd(middle)

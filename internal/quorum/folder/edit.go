@@ -24,13 +24,13 @@ import (
 // never shared a setting. Indexes, terms and votes stay. So members with the same edits have logs that fit together,
 // however far each of them had come.
 //
-// Members with different edits must not exchange entries. So an edit also changes the end of the group's name, which is
-// the sum of the hashes of all edits so far. To Raft, that is a partition, which heals once the sums are equal. The
-// order of the edits does not matter, and a move back cancels a move.
+// Members with different edits must not exchange entries. So an edit also changes the suffix of the group's name, which
+// is the sum of the hashes of all edits so far. To Raft this looks like a network partition, which heals once the sums
+// are equal. The order of the edits does not matter, and a move back cancels a move.
 type edit struct {
-	moves    map[quorum.Addr]quorum.Addr // a permutation
+	moves    map[quorum.Addr]quorum.Addr // old address to new address; a permutation
 	settings []string
-	users    []string // as keys of quorum.Shared.Users
+	users    []string // hex-encoded names, as in quorum.Shared.Users
 	hash     uint64
 }
 
@@ -39,7 +39,7 @@ func hashOf(parts ...string) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// ErrDone is the error of an edit that the folder has already.
+// ErrDone is returned for an edit that has already been applied to the folder.
 var ErrDone = errors.New("this change has already been applied")
 
 // Move gives members other addresses, and closes the folder. The keys of moves are their present addresses.
@@ -94,8 +94,8 @@ func (ed *edit) closeCycles() {
 // ErrNotShared is wrapped in the error of Reset for a name that the folder does not have.
 var ErrNotShared = errors.New("is not shared according to this member's files")
 
-// Reset makes the group forget shared settings and users, and closes the folder. The settings have their present names,
-// in lower case. With force it takes names that the folder does not have, for a member that has missed their entries.
+// Reset removes shared settings and users from the group, and closes the folder. settings must hold canonical names, in
+// lower case. With force, Reset accepts names that the folder does not have, for a member that missed their entries.
 func (f *Folder) Reset(settings, users []string, force bool) error {
 	if err := f.checkEditable(); err != nil {
 		return err
@@ -129,13 +129,13 @@ func (f *Folder) SharedSettings() []string {
 	return slices.Sorted(maps.Keys(f.Meta.Shared.Settings))
 }
 
-// SharedUsers is like SharedSettings for users, including those that the group has deleted.
+// SharedUsers returns the sorted names of the users that override the members' files, including deleted users.
 func (f *Folder) SharedUsers() (names []string) {
 	if f.Meta.Shared == nil {
 		return nil
 	}
 	for _, key := range slices.Sorted(maps.Keys(f.Meta.Shared.Users)) {
-		name, _ := hex.DecodeString(key) // a member has encoded it
+		name, _ := hex.DecodeString(key) // members write only valid hex
 		names = append(names, string(name))
 	}
 	return names

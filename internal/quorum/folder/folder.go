@@ -14,20 +14,20 @@ import (
 
 // Folder is an open folder. Nobody else can use it until Close.
 //
-// All entries count, as they do in a recovery. A member learns only later that an entry is committed, so the group may
-// well have answered those that seem not to be.
+// Uncommitted entries are included, as in a recovery. A member learns of a commit only later, so the group may well
+// have acknowledged entries that look uncommitted.
 type Folder struct {
 	*wal.Offline
 	Path      string
 	Meta      *quorum.Metadata // after the last entry; empty without a snapshot
 	Last      Place
-	Committed Place // as far as this member knew
+	Committed Place // the last entry that this member knew to be committed
 }
 
 // Place is the point in a log after an entry.
 type Place struct {
 	Index, Term uint64
-	Offset      uint64 // of the data
+	Offset      uint64 // the feed offset that the data have reached
 }
 
 // Open reads and checks a folder. Its errors are those of wal.OpenOffline, or name an entry that makes no sense.
@@ -68,10 +68,10 @@ func (f *Folder) summarize() error {
 	return err
 }
 
-// HasData reports whether the folder has a sound snapshot. One whose member had only begun to join has none.
+// HasData reports whether the folder has an intact snapshot. A member that had only begun to join has none.
 func (f *Folder) HasData() bool { return f.Snapshot().Index != 0 }
 
-// Databases returns how many databases the group has. The folder has data.
+// Databases returns how many databases the group has. HasData must be true.
 func (f *Folder) Databases() (count int, err error) {
 	var clusterEnabled, setting string
 	if _, err := fmt.Sscanf(f.Meta.Layout, "cluster-enabled %s %s %d", &clusterEnabled, &setting, &count); err != nil {
@@ -80,8 +80,9 @@ func (f *Folder) Databases() (count int, err error) {
 	return count, nil
 }
 
-// EachEffect calls apply with the effects between the snapshot's cut and the offset end, which lies between two units.
-// Each call gets whole units, and the offset of the first. The slice is valid during the call.
+// EachEffect calls apply with the effects from the snapshot's offset up to end, which must be a boundary between atomic
+// units of the feed. Each call gets complete units, and the offset of the first. The slice is valid only during the
+// call.
 func (f *Folder) EachEffect(end uint64, apply func(offset uint64, units []byte) error) error {
 	snapshot := f.Snapshot()
 	r, err := quorum.NewReader(snapshot)
@@ -111,7 +112,7 @@ func (f *Folder) EachEffect(end uint64, apply func(offset uint64, units []byte) 
 
 // Within returns the paths of the folders in dir that seem to hold a log, whatever their names are.
 func Within(fsys vfs.FS, dir string) (paths []string) {
-	entries, _ := fsys.List(dir) // what cannot be listed is not in sight
+	entries, _ := fsys.List(dir) // an unreadable directory counts as empty
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
 		if _, err := fsys.List(path); err == nil && wal.Exists(wal.Options{FS: fsys, Dir: path}) {

@@ -38,7 +38,7 @@ func change(c editable) *pb.Entry {
 	return &pb.Entry{Term: new(uint64(1)), Data: append([]byte{3}, toJSON(c)...)}
 }
 
-// newDisk returns the folder of the member a of the group a, b, c. The cut of its snapshot lies at the offset 2.
+// newDisk returns the folder of member a in the group a, b, c. Its snapshot is at offset 2.
 func newDisk(t *testing.T, entries ...*pb.Entry) *vfs.Mem {
 	disk := vfs.NewMem()
 	log, err := wal.Open(wal.Options{FS: disk, Dir: testPath, SegmentSize: 1024})
@@ -67,7 +67,7 @@ func open(t *testing.T, disk vfs.FS) *Folder {
 	return f
 }
 
-// move takes pairs of hosts, and returns the folder afterwards. It is closed.
+// move applies Folder.Move to pairs of old and new hosts, and returns the resulting folder, already closed.
 func move(t *testing.T, disk vfs.FS, hosts ...string) (*Folder, error) {
 	t.Helper()
 	moves := map[quorum.Addr]quorum.Addr{}
@@ -94,7 +94,7 @@ func TestEffectsAreWholeUnitsAfterTheCut(t *testing.T) {
 		effects(1, 0, "abc", true), effects(1, 3, "d", false), effects(1, 4, "e", true), effects(1, 5, "void", false),
 		effects(2, 5, "fg", true), effects(2, 7, "unfinished", false)))
 	if want := (Place{7, 2, 7}); f.Last != want || f.Committed != (Place{2, 1, 3}) {
-		t.Errorf("the log ends at %v, and is committed up to %v", f.Last, f.Committed)
+		t.Errorf("Last = %v, Committed = %v, want %v and {2 1 3}", f.Last, f.Committed, want)
 	}
 	for end, want := range map[uint64]string{7: "c de fg", 6: "c de f", 2: ""} {
 		var got []string
@@ -124,12 +124,13 @@ func TestMove(t *testing.T) {
 			change(editable{Put: &quorum.Member{Addr: addr("b"), ID: 7}}))
 		f, err := move(t, disk, strings.Fields(c.moves)...)
 		if (err == nil) != (c.complaint == "") || err != nil && !strings.Contains(err.Error(), c.complaint) {
-			t.Errorf("%s: %v", c.moves, err)
+			t.Errorf("moves %s: error = %v, want %q", c.moves, err, c.complaint)
 		}
 		renamed := f.Identity().Group != testGroup
 		keepsIDs := f.Meta.Members[0].ID == 1<<62+1 && f.Meta.Members[1].ID == 7
 		if hosts(f) != c.want || !keepsIDs || renamed != (err == nil) {
-			t.Errorf("%s: the group %s has %v", c.moves, f.Identity().Group, f.Meta.Members)
+			t.Errorf("%s: group %s has %v, want hosts %v, the same IDs, and renamed = %v",
+				c.moves, f.Identity().Group, f.Meta.Members, c.want, err == nil)
 		}
 	}
 }
@@ -164,15 +165,15 @@ func TestResetGivesTheSameGroupHoweverLongTheLogIs(t *testing.T) {
 	testkit.NoError(t, open(t, ahead).Reset(settings, users, false))
 	f := open(t, behind)
 	if err := f.Reset(settings, users, false); !errors.Is(err, ErrNotShared) {
-		t.Errorf("without force: %v", err)
+		t.Errorf("Reset without force = %v, want ErrNotShared", err)
 	}
 	testkit.NoError(t, f.Reset(settings, users, true))
 
 	f = open(t, ahead)
 	if name := f.Identity().Group; name == testGroup || name != open(t, behind).Identity().Group {
-		t.Errorf("the name is %s", name)
+		t.Errorf("group name = %s, want a new name that both folders share", name)
 	}
 	if !slices.Equal(f.SharedSettings(), []string{"other"}) || !slices.Equal(f.SharedUsers(), []string{"b"}) {
-		t.Errorf("the group shares %+v", f.Meta.Shared)
+		t.Errorf("Shared = %+v, want only the setting other and the user b", f.Meta.Shared)
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// retryPause follows a failed attempt to open a pipe.
+	// retryPause is the delay after a failed attempt to open a pipe to the leader.
 	retryPause = 50 * time.Millisecond
 	// checkPeriod is how often a waiting connection is checked for a client that has hung up.
 	checkPeriod = 250 * time.Millisecond
@@ -23,26 +23,26 @@ const (
 // replyTooMany is the only reply that the router gives itself.
 const replyTooMany = "-ERR max number of clients reached\r\n"
 
-// outcome is how the wait of a client ends.
+// outcome is the result of a client's wait for a leader.
 type outcome int
 
 const (
 	undecided outcome = iota
 	dropped           // the client has gone, or the router closes
-	adopted           // this member answers
+	adopted           // this member serves the client itself
 	refused           // the client has waited for too long
-	relayed           // the leader has given its go-ahead
+	relayed           // the leader has accepted a pipe for the client
 )
 
-// client is a diverted connection, until it is adopted or becomes a pipe.
+// client is a connection that waits for a leader, until this member serves it or relays it.
 type client struct {
 	r        *Router
 	listener *netio.Listener
 	socket   net.Conn
 	conn     net.Conn // socket, or TLS over it
-	deadline int64    // when it has waited long enough, on the monotonic clock
+	deadline int64    // when to stop waiting for a leader, in monotonic nanoseconds
 
-	// These are set with the outcome relayed.
+	// These fields are set if the outcome is relayed.
 	leader     *tls.Conn
 	leadership *leadership
 }
@@ -101,7 +101,7 @@ func (c *client) wait() outcome {
 	}
 }
 
-// try does what v allows.
+// try makes one attempt to route the client according to v. It returns undecided if the client has to keep waiting.
 func (c *client) try(v *view) outcome {
 	overdue := timeUntil(c.deadline) <= 0 // read first, so that a client is not refused just as the router gives up
 	switch {
@@ -117,7 +117,7 @@ func (c *client) try(v *view) outcome {
 		return dropped
 	}
 
-	// The handshake is put off until now, because the server serves a connection best if it has made that itself.
+	// The TLS handshake is deferred until now, because if this member serves the client, it is best left to the server.
 	if err := c.secure(); err != nil {
 		c.logFailure(err)
 		return dropped
@@ -131,7 +131,8 @@ func (c *client) try(v *view) outcome {
 	return relayed
 }
 
-// secure makes the TLS handshake, if the listener asks for one and it is still to do. That does not count as waiting.
+// secure performs the TLS handshake, if the listener needs one and it has not happened yet. It extends c.deadline by
+// the time taken.
 func (c *client) secure() error {
 	if c.conn != c.socket {
 		return nil
@@ -150,7 +151,7 @@ func (c *client) secure() error {
 	return err
 }
 
-// open returns a connection on which the leader of v has given its go-ahead for this client.
+// open opens a pipe to v's leader for this client, and records whether that worked.
 func (c *client) open(v *view) (*tls.Conn, error) {
 	// An attempt that begins at the last moment still gets a fair chance.
 	ctx, cancel := context.WithTimeout(v.leadership.ctx, max(timeUntil(c.deadline), c.r.opts.Timeout/2))
@@ -161,7 +162,8 @@ func (c *client) open(v *view) (*tls.Conn, error) {
 	return leader, err
 }
 
-// openPipe is open for any client. With nil, the pipe stands for its own client.
+// openPipe dials v's leader, sends the preamble for client, and waits until the leader accepts it. client is nil for a
+// health check, and the preamble then describes the pipe's own socket.
 func (r *Router) openPipe(ctx context.Context, v *view, client net.Conn) (*tls.Conn, error) {
 	select {
 	case r.dials <- struct{}{}:

@@ -6,10 +6,10 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// outage is a time in which no pipe to the leader could be opened. It never changes.
+// outage is a period in which no pipe to the leader could be opened. It is immutable.
 type outage struct {
 	since int64 // when the first attempt began, on the monotonic clock
-	cause error // of that attempt
+	cause error // the error of the first failed attempt
 }
 
 // Failure returns why no client can be relayed to the leader, once that has lasted for a timeout. Otherwise it returns
@@ -22,7 +22,8 @@ func (r *Router) Failure() error {
 	return o.cause
 }
 
-// noteAttempt follows each attempt to open a pipe to the leader of v. The caller is one of r.tasks.
+// noteAttempt records the outcome of an attempt to open a pipe to v's leader. The first failure starts background
+// retries. The caller must be counted in r.tasks.
 func (r *Router) noteAttempt(v *view, began int64, err error) {
 	if err == nil {
 		v.leadership.outage.Store(nil)
@@ -34,8 +35,8 @@ func (r *Router) noteAttempt(v *view, began int64, err error) {
 	}
 }
 
-// retryDuring opens pipes without a client until the outage is over. A member that is not ready gets no clients, so it
-// would otherwise never find out.
+// retryDuring opens test pipes until the outage is over. A member that reports itself as not ready gets no clients, so
+// it would otherwise never notice that pipes work again.
 func (r *Router) retryDuring(o *outage, v *view) {
 	pause := clock.NewTimer(checkPeriod)
 	defer pause.Stop()

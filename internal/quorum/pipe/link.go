@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/quorum"
 )
 
-// OpenLink connects to the leader of another group with the same secret. That leader serves the link like a client
-// that may do everything, so its replies wait for their commit. The link closes when that leader's leadership ends.
+// OpenLink connects to the leader of another group with the same secret. The leader treats the link as a client with
+// all permissions, so replies wait for their commit. The link closes when that leader steps down.
 //
 // It fails unless the member at the address serves, and the name of its group begins with group. ctx limits only the
 // opening. The caller owns the result. Closing it discards the bytes that are still unsent. Otherwise the system would
@@ -61,7 +61,7 @@ func (r *Router) OpenFor(ctx context.Context, client netio.Origin) (net.Conn, er
 	}}, nil
 }
 
-// introduce is exchange within the time that ctx allows. It closes the connection after an error.
+// introduce sends p and waits until the leader accepts it or ctx ends. It closes the connection after an error.
 func (p *preamble) introduce(ctx context.Context, leader net.Conn) error {
 	stop := context.AfterFunc(ctx, func() { closeSocket(leader) })
 	err := p.exchange(leader)
@@ -74,10 +74,10 @@ func (p *preamble) introduce(ctx context.Context, leader net.Conn) error {
 	return err
 }
 
-// link closes without the farewell of TLS, which could wait for a frozen peer.
+// link is a connection that closes without sending the TLS close_notify alert, which could block on a frozen peer.
 type link struct {
 	net.Conn
-	unbind []func() bool // from contexts
+	unbind []func() bool // stop functions from context.AfterFunc
 }
 
 func (l *link) Close() error {

@@ -28,16 +28,16 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
 	long     = time.Hour              // a timeout that no test reaches
-	short    = 100 * time.Millisecond // one that tests wait for
+	short    = 100 * time.Millisecond // a timeout that tests wait for
 	patience = time.Minute
 )
 
-// group is a few members that share an authority.
+// group is a few members that share a certificate authority.
 type group struct {
 	t         testing.TB
 	timeout   time.Duration
 	authority *testkit.Authority
-	config    *tls.Config // for all ends
+	config    *tls.Config // used by both ends of every pipe
 }
 
 func newGroup(t testing.TB, timeout time.Duration) *group {
@@ -52,7 +52,7 @@ type member struct {
 	*Router
 	g             *group
 	self          quorum.Member
-	plain, secure string // its client addresses
+	plain, secure string // the addresses for plain and TLS clients
 	maxClients    atomic.Int64
 	dialed        atomic.Int64
 }
@@ -252,7 +252,7 @@ func (c *conn) reset() {
 	closeSocket(c.Conn)
 }
 
-// flood writes until that fails.
+// flood writes requests until a write fails.
 func (c *conn) flood() {
 	requests := []byte(strings.Repeat("late\n", 1000))
 	for write(c, requests) {

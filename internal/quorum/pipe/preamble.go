@@ -19,12 +19,13 @@ import (
 )
 
 const (
-	// maxPreamble is in bytes. It has room for the largest certificate that package tls accepts.
+	// maxPreamble is the maximum size of a preamble, in bytes. It fits the largest certificate that package tls
+	// accepts.
 	maxPreamble = 512 << 10
-	// goAhead is the leader's answer to a preamble. It refuses by closing the connection.
+	// goAhead is the byte with which the leader accepts a preamble. To refuse, the leader closes the connection.
 	goAhead = '+'
-	// goAheadAsUser takes its place for a preamble with a Login. An older leader ignores that field, and would run the
-	// commands as the default user.
+	// goAheadAsUser replaces goAhead for a preamble with a Login. It exposes an older leader, which ignores that field
+	// and would run the commands as the default user.
 	goAheadAsUser = 'U'
 )
 
@@ -41,14 +42,16 @@ type preamble struct {
 	Local       string
 	TLS         bool   `json:",omitempty"`
 	Certificate []byte `json:",omitempty"` // in DER, and only if it was verified
-	Login       string `json:",omitempty"` // see OpenFor
-	// Link says that there is no client; see OpenLink. Group is then only the beginning of the name.
+	Login       string `json:",omitempty"` // the user that the follower has authenticated; see OpenFor
+	// Link marks a connection from another group instead of a client; see OpenLink. Group is then only a prefix of the
+	// name.
 	Link bool `json:",omitempty"`
-	// Resets is netio.Origin.Resets. Older releases neither send nor read it.
+	// Resets says that the follower resets the connection once it has read to the end; see netio.Origin.Resets. Older
+	// releases neither send nor read it.
 	Resets bool `json:",omitempty"`
 }
 
-// isFor reports whether the pipe is meant for the member that has a route.
+// isFor reports whether the pipe is meant for this member, which route.Group and route.Self identify.
 func (p *preamble) isFor(route Route) bool {
 	if p.Link {
 		return strings.HasPrefix(route.Group, p.Group)
@@ -80,7 +83,7 @@ func (p *preamble) acceptance() byte {
 	return goAhead
 }
 
-// exchange sends p, and waits for the go-ahead.
+// exchange sends p, and waits until the leader accepts it.
 func (p *preamble) exchange(leader io.ReadWriter) error {
 	body, err := json.Marshal(p)
 	if err != nil {
@@ -142,7 +145,7 @@ func (r *Router) Accept(nc net.Conn, config *tls.Config) {
 	}
 }
 
-// answer reads a preamble, and gives the go-ahead if it can.
+// answer reads a preamble, and accepts it if this member is the intended leader and is serving.
 func (r *Router) answer(follower io.ReadWriter) (*netio.Origin, error) {
 	p, err := readPreamble(follower)
 	if err != nil {
@@ -160,8 +163,8 @@ func (r *Router) answer(follower io.ReadWriter) (*netio.Origin, error) {
 	}, nil
 }
 
-// awaitServing returns nil if this member is the leader that p names, and serves. It waits a little for that, because a
-// follower may hear the news before this router does.
+// awaitServing returns nil if this member is the leader that p names, and is serving. It waits briefly, because a
+// follower may learn that the leader serves before this router does.
 func (r *Router) awaitServing(p *preamble) error {
 	timer := clock.NewTimer(r.opts.Timeout / 4)
 	defer timer.Stop()

@@ -20,7 +20,7 @@ const (
 	drainTime = 10 * time.Second
 )
 
-// relay is an open pipe that the forwarder has given back, with a goroutine for each direction.
+// relay is an open pipe that netio.Forwarder no longer handles. It copies with one goroutine for each direction.
 //
 // It ends by draining: it discards further requests, delivers the remaining replies, and then closes gracefully. Only a
 // broken client makes it close at once.
@@ -28,10 +28,10 @@ type relay struct {
 	client     net.Conn
 	leader     *tls.Conn
 	leadership *leadership
-	running    atomic.Int32 // goroutines
+	running    atomic.Int32 // number of copying goroutines still running
 
 	drainOnce sync.Once
-	stopTimer func() // of drainTime; set by drainOnce
+	stopTimer func() // cancels the drainTime timer; set under drainOnce
 	drains    atomic.Bool
 	delivered atomic.Bool // the client gets no more replies
 }
@@ -74,8 +74,8 @@ func (r *Router) startGoroutines(p *relay) {
 // draining reports whether requests must no longer be passed on.
 func (p *relay) draining() bool { return p.drains.Load() || p.leadership.over.Load() }
 
-// drain begins to drain, and interrupts both goroutines so that they notice. Once it has returned, it leaves the
-// deadlines to them.
+// drain starts draining, and interrupts both copying goroutines with expired deadlines. Only the first call sets
+// deadlines, so the goroutines can set their own afterwards.
 func (p *relay) drain() {
 	p.drainOnce.Do(func() {
 		p.drains.Store(true)
@@ -114,7 +114,7 @@ func (p *relay) passRequests() {
 	}
 	in.release()
 	p.drain()
-	// This begins before the last reply, because a client may not read until it has sent everything.
+	// Discard input while replies are still being sent, because a client may not read until it has sent everything.
 	discardInput(beneath(p.client), p.delivered.Load)
 }
 
@@ -131,7 +131,7 @@ func (p *relay) passReplies() {
 	p.delivered.Store(true)
 }
 
-// copyReplies returns when the leader has no more to say, or false when the client cannot take it.
+// copyReplies copies until the leader's replies end. It returns false if a write to the client fails.
 func (p *relay) copyReplies() bool {
 	in := newSource(p.leader)
 	defer in.release()

@@ -45,7 +45,7 @@ func TestEachReplyCarriesItsRequestsNumber(t *testing.T) {
 				got := make([]byte, replies.Len())
 				_, err := io.ReadFull(c, got)
 				if string(got) != replies.String() {
-					t.Errorf("client %d has got other replies: %v", client, err)
+					t.Errorf("client %d: the replies do not match its requests (read error: %v)", client, err)
 				}
 				c.Close()
 			})
@@ -77,7 +77,7 @@ func TestHalfClose(t *testing.T) {
 		client.send("last\n")
 		closeWrite(client.Conn)
 		leader.expectRest("last\n")
-		clock.Sleep(2 * silenceTime) // silence does not end such a pipe
+		clock.Sleep(2 * silenceTime) // silence does not end a half-closed pipe
 		leader.send("reply\n")
 		leader.Close()
 		client.expectRest("reply\n")
@@ -122,7 +122,7 @@ func TestLeaderChangeDeliversRepliesToPipeliningClient(t *testing.T) {
 
 func TestRequestsStopBeforeThePipeIsInterrupted(t *testing.T) {
 	m, client, leader := newGroup(t, long).scripted((*member).dialPlain)
-	m.view.Load().leadership.over.Store(true) // all that SetRoute has done for certain when it returns
+	m.view.Load().leadership.over.Store(true) // the only step that SetRoute completes before it returns
 	client.send("late\n")
 	leader.expectRest("")
 	client.Close()
@@ -165,7 +165,7 @@ func TestIdleSourceReturnsItsLargeBuffer(t *testing.T) {
 	in := newSource(near)
 	for _, borrowed := range []bool{true, false} {
 		if _, err := in.read(); err != nil || borrowed != (in.large != nil) {
-			t.Fatalf("%v; borrowed should be %v", err, borrowed)
+			t.Fatalf("read: error %v, large buffer held = %v, want nil, %v", err, in.large != nil, borrowed)
 		}
 	}
 }
@@ -217,7 +217,7 @@ func TestOverTransport(t *testing.T) {
 		c.expect("1 hello\n")
 	}
 	if !resumed.Load() {
-		t.Error("the second pipe has made a full handshake")
+		t.Error("the second pipe made a full handshake, want a resumed session")
 	}
 }
 

@@ -1,4 +1,5 @@
-// Package pipe leads the clients of any member of a quorum group to its leader. It makes no decisions about the group.
+// Package pipe relays client connections from any member of a quorum group to its leader. It makes no decisions about
+// the group.
 //
 // Clients of a single server do not follow redirections. A follower could forward their commands one by one, but it
 // would have to mirror the state of each connection: its user, its transaction, its subscriptions. So it forwards the
@@ -30,12 +31,13 @@ import (
 )
 
 const (
-	// waitTimeouts is the number of timeouts for which clients wait for a leader.
+	// waitTimeouts is how long clients wait for a leader, in multiples of Options.Timeout.
 	waitTimeouts = 2
 	// maxDials bounds the pipes that are being opened. Without a bound, a crowd of clients would slow each other's
 	// handshakes down until all of them time out.
 	maxDials = 64
-	// maxStrangers bounds the pipes that have yet to authenticate. It has room for the dials of all followers.
+	// maxStrangers limits the accepted pipes that have not authenticated yet. It allows for maxDials from every
+	// follower.
 	maxStrangers = (quorum.MaxMembers + 1) * maxDials
 	// maxRefusals bounds the clients that are being turned away.
 	maxRefusals = 256
@@ -69,7 +71,7 @@ type Options struct {
 	Timeout time.Duration
 	// MaxClients bounds the connections that wait or are relayed. It is called for each new one.
 	MaxClients func() int
-	// Logf must limit its rate, because clients can cause lines.
+	// Logf must be rate-limited, because clients can trigger log lines.
 	Logf logs.Func
 }
 
@@ -78,13 +80,13 @@ type Router struct {
 	opts          Options
 	handshakeTime time.Duration
 	take          func(net.Conn, *netio.Listener) // r.divert, bound only once
-	dials         chan struct{}                   // a semaphore
+	dials         chan struct{}                   // a semaphore that limits concurrent dials to maxDials
 	forwarder     *netio.Forwarder
 	strangers     peer.Pending
 	refusals      peer.Pending
 
 	view     atomic.Pointer[view]
-	stopping atomic.Bool // see StopRelaying
+	stopping atomic.Bool // no new pipes are opened; see StopRelaying
 
 	ctx    context.Context // ends when Close stops waiting, which closes all sockets
 	cancel context.CancelFunc
@@ -94,20 +96,23 @@ type Router struct {
 	waiting, relayed int
 }
 
-// view is the router's knowledge at one time. It never changes.
+// view is an immutable snapshot of the routing state.
 type view struct {
 	Route
-	closed     bool
-	giveUpAt   int64 // on the monotonic clock; never while a member serves
+	closed bool
+	// giveUpAt is when clients stop waiting for a leader, on the monotonic clock. It equals the constant never while a
+	// member serves.
+	giveUpAt   int64
 	leadership *leadership
 	outdated   chan struct{} // closed when another view has replaced this one
 }
 
-// leadership is the time for which Route.Leader stays the same.
+// leadership is the state shared by all pipes to one leader. It lasts until Route.Leader changes.
 type leadership struct {
 	over   atomic.Bool
 	outage atomic.Pointer[outage] // nil unless the last attempt to open a pipe has failed
-	// patience is how long its pipes wait for further replies once it is over, in nanoseconds; 0 means silenceTime.
+	// patience is how long the pipes wait for further replies after the leadership ends, in nanoseconds. 0 means
+	// silenceTime.
 	patience atomic.Int64
 	ctx      context.Context // ends soon after over is set
 	cancel   context.CancelFunc
@@ -135,8 +140,8 @@ func New(o Options) *Router {
 	return r
 }
 
-// SetRoute changes where clients go. If the leader is another one, no pipe to the old one passes on a request that
-// arrives after the call. It never blocks, and costs one comparison if nothing has changed.
+// SetRoute changes where clients go. If the leader has changed, no request that arrives after the call is relayed to
+// the old leader. It never blocks, and costs one comparison if nothing has changed.
 func (r *Router) SetRoute(route Route) {
 	if r.view.Load().Route == route {
 		return
@@ -179,16 +184,17 @@ func (r *Router) replace(old, next *view) {
 			old.leadership.patience.Store(int64(r.opts.Timeout))
 		}
 		old.leadership.over.Store(true)
-		r.tasks.Go(old.leadership.cancel) // with thousands of pipes, that takes too long for the caller
+		r.tasks.Go(old.leadership.cancel) // with thousands of pipes, cancel is too slow to call inline
 	}
 	r.view.Store(next)
 	close(old.outdated)
 }
 
-// waitEnd is when a wait for a leader ends that begins now, on the monotonic clock.
+// waitEnd returns the deadline of a wait for a leader that starts now, on the monotonic clock.
 func (r *Router) waitEnd() int64 { return clock.Real.Mono() + int64(waitTimeouts*r.opts.Timeout) }
 
-// Divert is for netio.ListenOptions.Divert. It returns nil while this member serves.
+// Divert returns the function that takes over new client connections, or nil while this member serves them itself. It
+// implements netio.ListenOptions.Divert.
 func (r *Router) Divert() func(net.Conn, *netio.Listener) {
 	if r.view.Load().Serving {
 		return nil
@@ -212,7 +218,7 @@ func (r *Router) Count() (waiting, relayed int) {
 	return r.waiting, r.relayed
 }
 
-// count changes the results of Count.
+// count adds its arguments to the numbers of waiting and relayed connections.
 func (r *Router) count(waiting, relayed int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -233,7 +239,7 @@ func (r *Router) admit() bool {
 	return true
 }
 
-// enter adds a task for which Close waits, unless that has begun.
+// enter adds the caller to r.tasks, which Close waits for. It returns false if the router is closed.
 func (r *Router) enter() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -244,8 +250,8 @@ func (r *Router) enter() bool {
 	return true
 }
 
-// StopRelaying precedes Close. Open pipes go on, but a client that would need a new one is closed, and can try another
-// member. Close could otherwise cut off the replies to its first commands.
+// StopRelaying is called before Close. Open pipes continue, but a client that would need a new one is disconnected, and
+// can try another member. Close could otherwise cut off the replies to its first commands.
 func (r *Router) StopRelaying() { r.stopping.Store(true) }
 
 // Close closes all connections that the router owns, and waits for its goroutines. Pipes get a moment to deliver the

@@ -13,7 +13,7 @@ import (
 func TestServingMemberDivertsNothing(t *testing.T) {
 	m := newGroup(t, long).start(1)
 	if m.Divert() == nil || m.lead().Divert() != nil {
-		t.Error("Divert does not follow Serving")
+		t.Error("Divert must return nil if, and only if, the member serves")
 	}
 }
 
@@ -84,7 +84,8 @@ func TestGivingUp(t *testing.T) {
 		c.send("hello\n")
 		c.expect("1 hello\n")
 		if waited := -timeUntil(began); waited < waitTimeouts*short || !m.GaveUp() {
-			t.Errorf("answered after %v; GaveUp is %v", waited, m.GaveUp())
+			t.Errorf("answered after %v with GaveUp = %v, want at least %v and true",
+				waited, m.GaveUp(), waitTimeouts*short)
 		}
 	})
 }
@@ -110,10 +111,10 @@ func TestWhatRestartsTheWait(t *testing.T) {
 		}
 		m.SetRoute(step.route)
 		if m.GaveUp() != step.gaveUp {
-			t.Errorf("step %d: GaveUp is %v", i, m.GaveUp())
+			t.Errorf("step %d: GaveUp = %v, want %v", i, m.GaveUp(), step.gaveUp)
 		}
 		if serves := step.route.Serving || step.route.Leader == leader; serves != (m.view.Load().giveUpAt == never) {
-			t.Errorf("step %d: the wait has the wrong end", i)
+			t.Errorf("step %d: giveUpAt == never is %v, want %v", i, !serves, serves)
 		}
 	}
 }
@@ -155,7 +156,7 @@ func TestLeaderThatCannotBeUsed(t *testing.T) {
 func TestFailureToRelayShowsAndEndsWithoutAClient(t *testing.T) {
 	g := newGroup(t, short)
 	a, b := g.start(1), g.start(2)
-	a.follow(b.self) // which does not serve yet
+	a.follow(b.self) // b does not serve yet
 	c := a.dialPlain()
 	testkit.Eventually(t, "the failure", func() bool { return a.Failure() != nil })
 	c.Close()
@@ -200,7 +201,7 @@ func TestSilentHandshakesEnd(t *testing.T) {
 	b.follow(a.self)
 	dialTCP(t, b.secure).expectRest("")
 	if b.dialed.Load() != 0 {
-		t.Error("the leader was bothered")
+		t.Error("the follower dialled the leader before the client's TLS handshake")
 	}
 	testkit.Retry(t, 3, func() error {
 		began := clock.Real.Mono()
@@ -218,7 +219,7 @@ func TestClose(t *testing.T) {
 	for m, c := range map[*member]*conn{relaying: piped, leaderless: waiting} {
 		m.Close()
 		if w, r := m.Count(); w+r != 0 {
-			t.Errorf("%d wait and %d are relayed", w, r)
+			t.Errorf("Count after Close = %d waiting, %d relayed, want 0, 0", w, r)
 		}
 		c.expectRest("")
 		m.lead().dialPlain().expectRest("")

@@ -34,8 +34,8 @@ func newSource(conn net.Conn) source { return source{conn: conn, small: new([sma
 
 // read returns the next bytes, which are valid until the next call. A deadline makes it return nothing and no error.
 //
-// It sets the read deadline itself. So whoever interrupts it with a deadline must raise a flag first, and the caller
-// must look at that flag after each call.
+// It sets the read deadline itself. So a goroutine that interrupts it with a deadline must set a flag first, and the
+// caller must check that flag after each call.
 func (s *source) read() ([]byte, error) {
 	data, err := s.fill()
 	if len(data) == 0 && errors.Is(err, os.ErrDeadlineExceeded) {
@@ -43,7 +43,7 @@ func (s *source) read() ([]byte, error) {
 		_ = s.conn.SetReadDeadline(time.Time{}) // the next read reports a broken connection
 	}
 	if s.borrowAfter(data) {
-		_ = s.conn.SetReadDeadline(clock.Deadline(loanTime)) // likewise
+		_ = s.conn.SetReadDeadline(clock.Deadline(loanTime)) // the next read reports a broken connection
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return data, nil
@@ -107,7 +107,7 @@ func beneath(conn net.Conn) net.Conn {
 	return conn
 }
 
-// closeSocket closes conn without the alert of TLS, which could block.
+// closeSocket closes conn without sending the TLS close_notify alert, which could block.
 func closeSocket(conn net.Conn) {
 	_ = beneath(conn).Close() // an error changes nothing now
 }
@@ -119,7 +119,7 @@ func setResetOnClose(conn net.Conn, reset bool) {
 		seconds = 0
 	}
 	if tcp, ok := beneath(conn).(interface{ SetLinger(seconds int) error }); ok {
-		_ = tcp.SetLinger(seconds) // it fails only if the connection has ended
+		_ = tcp.SetLinger(seconds) // fails only if the connection has ended
 	}
 }
 

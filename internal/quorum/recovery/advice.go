@@ -25,12 +25,12 @@ const AfterLossOfMajority = "If most members have lost their data then first loo
 // RescueFile is the name of the RDB file in dir to which a member without a folder saves its data.
 const RescueFile = "rescued.rdb"
 
-// Rescue is how far a member without a folder has come in saving its data.
+// Rescue is a member's progress in saving its data after its quorum directory was removed.
 type Rescue struct {
-	Needed  bool // its data are hidden even from SAVE
+	Needed  bool // the member's data are hidden even from SAVE
 	Saved   bool
-	Failure error  // of the last attempt
-	Offset  uint64 // up to which its data are complete
+	Failure error  // the error of the last attempt
+	Offset  uint64 // the data are complete up to this feed offset
 }
 
 // The advice for a removed folder has no commas, because INFO would replace them.

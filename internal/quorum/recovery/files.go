@@ -5,19 +5,19 @@ import "fmt"
 // Copy is data that an empty server has found in its dir.
 type Copy struct {
 	Path    string
-	Origin  string // of the group or the replication history that they belong to; "" if that is unknown
-	Offset  uint64 // in that history
-	OfGroup bool   // only a member leaves such a copy: it is a folder, or a rescued file
+	Origin  string // the group or replication history that the data belong to, or ""
+	Offset  uint64 // the offset that the data have reached in Origin's history
+	OfGroup bool   // left by a group member: a quorum directory or a rescue file
 }
 
 // Files is what an empty server has found in its dir.
 type Files struct {
-	Source  Copy // the RDB file that a group would begin with, if this server founded it; or zero
+	Source  Copy // the RDB file from which this server would bootstrap a group, or zero
 	InSight []Copy
 }
 
-// Overlooked says what a group would lack of the data that a server has in sight, if it began with source. It returns
-// "" if the group may be founded.
+// Overlooked returns advice for the operator if one of the copies on a server has data that a group bootstrapped from
+// source would lack. It returns "" if bootstrapping is safe.
 func Overlooked(source Copy, server string, inSight []Copy) string {
 	for _, c := range inSight {
 		sameHistory := c.Origin == source.Origin

@@ -16,7 +16,7 @@ func TestOverlooked(t *testing.T) {
 		"an unrelated RDB file":        {backup, Copy{Origin: "h", Offset: 101}, false},
 	} {
 		if text := Overlooked(c.source, "a", []Copy{c.inSight}); (text != "") != c.refused {
-			t.Errorf("%s: got %q", name, text)
+			t.Errorf("%s: Overlooked = %q, want refused = %v", name, text, c.refused)
 		}
 	}
 }

@@ -16,7 +16,7 @@ const OriginLength = 24
 // Origin returns the part of a group's name that never changes.
 func Origin(group string) string { return group[:min(len(group), OriginLength)] }
 
-// The errors with which a recovery defers to other members. They may be wrapped.
+// The errors with which a recovery is refused because of other members. They may be wrapped.
 var (
 	ErrHasLeader   = errors.New("the group has a leader, so there is nothing to recover")
 	ErrHasMajority = errors.New("a majority of members are reachable and can elect a leader; see quorum_problem " +
@@ -25,14 +25,14 @@ var (
 	ErrShorterLog    = errors.New("another member has a longer log")
 )
 
-// Standing is what a server tells the others for the sake of a recovery.
+// Standing is the state that a server reports so that the others can decide whether a recovery is safe.
 type Standing struct {
 	Addr                string
-	Origin              string   // of its group; "" without one
-	Replaces            []string // the origins of the groups that its group was recovered from, directly or not
-	HasLeader           bool     // it leads, or follows a leader
-	Recovering          bool     // QUORUM RECOVER is under way on it
-	LastTerm, LastIndex uint64   // of the last entry on its disk
+	Origin              string   // the fixed prefix of the server's group name, or ""
+	Replaces            []string // origins of the groups that this group was recovered from, transitively
+	HasLeader           bool     // the server is the leader or knows one
+	Recovering          bool     // the server is running QUORUM RECOVER
+	LastTerm, LastIndex uint64   // the last log entry on the server's disk
 }
 
 // compareLogs orders two logs as an election does.

@@ -27,7 +27,7 @@ func TestCheck(t *testing.T) {
 		}
 	}
 	if err := Check(self, nil, true); err != ErrHasMajority {
-		t.Errorf("with a majority: %v", err)
+		t.Errorf("Check with a majority = %v, want ErrHasMajority", err)
 	}
 	longer := []Standing{{Addr: "b", Origin: "g", LastTerm: 4}, {Addr: "c", Origin: "g", LastTerm: 3}}
 	if err := Check(self, longer, false); !strings.Contains(err.Error(), "on b ") {
@@ -41,10 +41,10 @@ func TestRollCallWaitsForFreshProbes(t *testing.T) {
 	r.Await("idle", false)
 	r.Await("busy", true)
 	if r.Probed("idle") || !r.Probed("busy") || !r.Running(time.Second) {
-		t.Error("the probe that was under way has counted")
+		t.Error("a probe that began before Await counted as a fresh one")
 	}
 	if r.Running(MaxRollCall) {
-		t.Error("the wait has no bound")
+		t.Error("Running = true after MaxRollCall, want false")
 	}
 	if r.Probed("busy") || r.Running(time.Second) {
 		t.Error("the roll call has not ended")

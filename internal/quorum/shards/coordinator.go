@@ -49,7 +49,7 @@ func (m *Machine) advanceCoordinator() {
 	m.openMove()
 }
 
-// advanceShard makes the next change of a shard in the map, if one is due.
+// advanceShard updates a shard's entry in the map if its members or its state need to change.
 func (m *Machine) advanceShard(s *Shard) {
 	status := m.StatusOf(s.ID)
 	isMoving := m.record.Map.Move.involves(s.ID)
@@ -108,10 +108,10 @@ func (m *Machine) closeMove() {
 	hasDecided := func(phase Phase) bool {
 		return sourceSays != nil && !source.Recovering && sourceSays.Step.is(phase, move)
 	}
-	// A target that knows the source's new group no longer listens to the old one, which may have released.
+	// Once the target knows the source's new group, it ignores the old group, which may have released the slots.
 	sourceIsGone := source.Recovering && targetSays != nil && targetSays.MapVersion >= source.Since
 	targetIs := func(phase Phase) bool { return targetSays != nil && targetSays.Step.is(phase, move) }
-	// A recovered target takes no step of its own.
+	// A recovered target does not advance the move itself.
 	isStranded := hasDecided(Released) && target.Recovering && targetSays != nil
 	keptCopy := isStranded && targetIs(Ready)
 	switch {
@@ -160,7 +160,7 @@ func (m *Machine) openMove() {
 	}
 }
 
-// BlockedReason says why the coordinator does not go on with a shard, or is "".
+// BlockedReason says what a joining or recovering shard is waiting for, or returns "".
 func (m *Machine) BlockedReason(s *Shard) string {
 	switch {
 	case !m.leadsCluster():

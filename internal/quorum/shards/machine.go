@@ -31,7 +31,8 @@ type Conditions struct {
 	Committed *Record
 }
 
-// Machine is the part of one shard in a cluster, for one leadership of its leader. It is not safe for concurrent use.
+// Machine is one shard's state machine in a cluster. It runs on the shard's leader, for one term. It is not safe for
+// concurrent use.
 //
 // A step is At, any number of events, and Advance. No client's command may run meanwhile. Before the next one does,
 // the driver puts a changed record into the feed, and applies Holding, Awaiting, Exporting and Importing.
@@ -41,11 +42,11 @@ type Machine struct {
 	record *Record
 	heard  map[ID]*Status // the newest status of each other shard
 
-	export    *export       // nil unless this leadership sends slots
+	export    *export       // nil unless this leader is sending slots
 	importing uint64        // the number of the move whose stream is arriving, or 0
-	readyAt   time.Duration // when this leadership first saw the phase Ready
+	readyAt   time.Duration // when this leader first saw the phase Ready
 	retryAt   time.Duration // the coordinator opens no move before this
-	claim     *Status       // see Claimed
+	claim     *Status       // status from a cluster that expects a lost shard at our addresses
 	claimedAt time.Duration
 	measured  measurement
 }
@@ -55,12 +56,12 @@ func New(cfg Config, record *Record, now time.Duration) *Machine {
 	return &Machine{cfg: cfg, record: record, heard: map[ID]*Status{}, readyAt: now}
 }
 
-// At begins a step.
+// At begins a step of the state machine by setting the current conditions.
 func (m *Machine) At(c Conditions) { m.at = c }
 
 // Advance ends a step, and returns the record. The pointer is the same as before unless the record has changed.
 func (m *Machine) Advance() *Record {
-	for before := (*Record)(nil); before != m.record; { // the coordinator may be a party of its own move
+	for before := (*Record)(nil); before != m.record; { // the coordinator may itself be a move's source or target
 		before = m.record
 		m.recoverMap()
 		m.takePlace()
@@ -89,9 +90,9 @@ func (m *Machine) change(edit func(r *Record)) {
 	m.record = &next
 }
 
-// Heard reports the status with which another leader has called this one.
+// Heard processes a status received from another shard's leader.
 func (m *Machine) Heard(s *Status) {
-	if s.Shard == 0 { // a group outside of the cluster has no say
+	if s.Shard == 0 { // ignore groups outside of the cluster
 		return
 	}
 	m.adoptMap(s)
@@ -101,7 +102,7 @@ func (m *Machine) Heard(s *Status) {
 	}
 }
 
-// ErrStranger is the error of Replied.
+// ErrStranger is returned by Replied when an unrelated group answers at a shard's addresses.
 var ErrStranger = errors.New("another group answers at its addresses")
 
 // Replied reports the reply from the addresses of a shard. There is one request at a time for each shard, so a reply
@@ -154,7 +155,7 @@ func (m *Machine) note(s *Status) {
 	m.setPeer(Peer{Shard: s.Shard, Membership: s.Membership})
 }
 
-// setPeer puts news about another shard into the record, so that the followers and the next leader have them too.
+// setPeer stores another shard's state in the record, so that the followers and the next leader have it too.
 func (m *Machine) setPeer(p Peer) {
 	r := m.record
 	i := r.peerIndex(p.Shard)
@@ -179,7 +180,8 @@ func (m *Machine) StatusOf(id ID) *Status {
 	return nil
 }
 
-// adoptMap takes the map that comes with a status, if that is the next one for this group.
+// adoptMap adopts the map in a status if it is a newer one from this group's coordinator, or invites this group into a
+// cluster.
 func (m *Machine) adoptMap(s *Status) {
 	r, offered := m.record, s.Map
 	if offered == nil || r.Shard == Coordinator {
@@ -203,7 +205,7 @@ func (m *Machine) setMap(next *Map) {
 	})
 }
 
-// takePlace makes the group the shard that the map says it is.
+// takePlace updates this group's shard ID and recovery state to match the map.
 func (m *Machine) takePlace() {
 	r := m.record
 	if r.Map == nil || r.awaitsMap() {
@@ -212,7 +214,7 @@ func (m *Machine) takePlace() {
 	place := r.Map.shardOf(m.at.Self.Group)
 	isMissing := r.Shard != 0 && r.Map.Shard(r.Shard) == nil
 	switch {
-	case isMissing && !r.Served().Empty(): // its keys may be the only copy
+	case isMissing && !r.Served().Empty(): // this group's keys may be the only copy
 		m.cfg.Logf(logs.Warning, "The cluster has gone on without this group as shard %d. It keeps its keys, but "+
 			"serves none. Save them with sigrun quorum export. A recovery would delete them.", r.Shard)
 		m.change(func(r *Record) { r.Shard, r.Step, r.Recovered = 0, Step{}, true })

@@ -24,13 +24,14 @@ type Map struct {
 	Shards  []Shard // in the order of their IDs, so the coordinator is the first
 	LastID  ID
 
-	Move        Move   `json:",omitzero"`  // the open one
+	Move        Move   `json:",omitzero"`  // the move in progress, or zero
 	Completed   uint64 `json:",omitempty"` // the number of the last move that has succeeded
-	Failures    int    `json:",omitempty"` // moves that have failed since then
-	LastError   string `json:",omitempty"` // of the last of those
+	Failures    int    `json:",omitempty"` // number of failed moves since the last success
+	LastError   string `json:",omitempty"` // why the latest move failed
 	PausedUntil int64  `json:",omitempty"` // no move opens before this Unix time in milliseconds
 
-	// ByHand says that an operator has chosen the goals. The coordinator then changes them only to finish a drain.
+	// ByHand says that an operator has assigned the slots. The coordinator then changes Shard.Goal only to finish a
+	// drain.
 	ByHand bool `json:",omitempty"`
 	// AvoidsEviction says that a move fails rather than make a cache evict keys.
 	AvoidsEviction bool `json:",omitempty"`
@@ -38,12 +39,12 @@ type Map struct {
 
 // Move is one attempt to move some slots.
 type Move struct {
-	Number         uint64 // the version of the map that has opened it; 0 for no move
+	Number         uint64 // the map version that started the move; 0 for no move
 	Source, Target ID
 	Slots          SlotSet
 }
 
-// Encode returns the form of m on a link, which is JSON.
+// Encode returns m in its wire format, which is JSON.
 func (m *Move) Encode() []byte { return encode(m) }
 
 // DecodeMove is the inverse of Encode.
@@ -59,9 +60,9 @@ type State string
 
 // The states of a shard.
 const (
-	Joining  State = "joining" // it gets no slots until all shards know it
+	Joining  State = "joining" // gets no slots until all other shards know the new shard
 	Active   State = "active"
-	Draining State = "draining" // it leaves the map with its last slot
+	Draining State = "draining" // removed from the map once the last slot has moved away
 )
 
 // Shard is one group in the map.
@@ -74,8 +75,8 @@ type Shard struct {
 	Recovering bool   `json:",omitempty"`
 	Since      uint64 // the version of the map that first named Group
 
-	Slots SlotSet // it had them when the last move closed
-	Goal  SlotSet // it is to have them in the end
+	Slots SlotSet // the slots that the shard owned when the last move ended
+	Goal  SlotSet // the slots that the shard should own after all moves
 }
 
 func (s Shard) lacksMembers() bool { return len(s.Members) == 0 }
@@ -83,7 +84,7 @@ func (s Shard) lacksMembers() bool { return len(s.Members) == 0 }
 // Shard returns the shard with an ID, or nil.
 func (m *Map) Shard(id ID) *Shard { return m.find(func(s Shard) bool { return s.ID == id }) }
 
-// shardOf returns the shard that a group is, or nil.
+// shardOf returns the shard that the named group serves, or nil.
 func (m *Map) shardOf(group string) *Shard {
 	return m.find(func(s Shard) bool { return s.Group == group })
 }
@@ -98,7 +99,7 @@ func (m *Map) find(matches func(Shard) bool) *Shard {
 	return nil
 }
 
-// version is 0 for nil.
+// version returns m.Version, or 0 if m is nil.
 func (m *Map) version() uint64 {
 	if m == nil {
 		return 0
@@ -111,7 +112,7 @@ func (m *Map) hasClosed(move *Move) bool {
 	return m.Version >= move.Number && m.Move.Number != move.Number
 }
 
-// Pending counts the slots that are not at their goal.
+// Pending counts the slots that have yet to move to their planned shard.
 func (m *Map) Pending() (slots int) {
 	for i := range m.Shards {
 		s := &m.Shards[i]

@@ -12,7 +12,7 @@ import (
 // layout is the planner's input. It names a shard by its index in bins.
 type layout struct {
 	bins  []bin
-	slots []sizedSlot // in the order of their numbers
+	slots []sizedSlot // sorted by slot number
 }
 
 // bin is a shard, as far as the planner cares.
@@ -25,7 +25,7 @@ type bin struct {
 type sizedSlot struct {
 	number      int
 	bytes       int64
-	owner, goal int // the goal is never a draining shard
+	owner, goal int // current and planned shard, as indexes into bins; goal is never draining
 }
 
 // loads returns the bytes that each shard has now.
@@ -67,8 +67,8 @@ func (l layout) fitting(transfer []sizedSlot, loads []int64) (prefix []sizedSlot
 	return transfer, bytes
 }
 
-// shortages returns by how many bytes each shard is too small for the slots that are to move there. It plays the moves
-// through, because two full shards cannot exchange slots even if the result would fit.
+// shortages returns by how many bytes each shard is too small for the slots that are to move there. It simulates the
+// moves, because two full shards cannot exchange slots even if the result would fit.
 func (l layout) shortages() []int64 {
 	loads, transfers := l.loads(), l.transfers()
 	for progress := true; progress; {
@@ -109,11 +109,13 @@ type strategy struct {
 	bestFit   bool // a large slot moves only if it must, and then to the fullest shard that has room
 }
 
-// strategies begins with the one that moves the least data and leaves the most headroom.
+// strategies lists the packing strategies in the order they are tried. The first moves the least data and leaves the
+// most headroom.
 var strategies = []strategy{{}, {displaces: true}, {bestFit: true}, {displaces: true, bestFit: true}}
 
-// balanced returns the layout with new goals. A slot keeps its goal unless that shard would get clearly more than its
-// share of the bytes. If no strategy makes the data fit, the result is the one that comes closest.
+// balanced returns the layout with rebalanced slot assignments. A slot keeps its planned shard unless that shard would
+// get clearly more than its share of the bytes. If no strategy makes the data fit, the result is the attempt that comes
+// closest.
 func (l layout) balanced() layout {
 	var attempts []layout
 	for _, how := range strategies {
@@ -133,13 +135,15 @@ func (l layout) balanced() layout {
 const (
 	// A slot is large if it has more than 1/largeDivisor of an average shard's bytes.
 	largeDivisor = 64
-	// A shard may exceed its share by 1/slackDivisor of the room that the share leaves.
+	// A shard may exceed its fair share of the bytes by 1/slackDivisor of the capacity beyond that share.
 	slackDivisor = 8
-	// minNominalCapacity keeps a few megabytes from splitting the ranges of shards that have no limit.
+	// minNominalCapacity is the least capacity assumed for a shard without a limit, in bytes. It keeps a few megabytes
+	// of imbalance from fragmenting the slot ranges.
 	minNominalCapacity = 512 << 20
 )
 
-// capacities returns the bytes that each shard offers. Those without a limit count as half full with all of the data.
+// capacities returns each shard's capacity in bytes. Shards without a limit get a nominal capacity, such that all the
+// data would fill them at most halfway.
 func (l layout) capacities() []int64 {
 	total, largest := l.totalAndLargest()
 	capacities := make([]int64, len(l.bins))
@@ -166,7 +170,7 @@ func (l layout) quotas(capacities []int64) []int64 {
 	for _, capacity := range capacities {
 		offered += float64(capacity)
 	}
-	fillOfLargest := min(float64(largest)/float64(slices.Max(capacities)), 1) // no plan can split that slot
+	fillOfLargest := min(float64(largest)/float64(slices.Max(capacities)), 1) // no plan can split the largest slot
 	fill := max(float64(total)/offered, fillOfLargest)
 	slack := max(1-fill, fill-1) / float64(max(slackDivisor, len(l.bins))) // caches can be more than full
 
@@ -185,7 +189,8 @@ type packing struct {
 	strategy
 	bins                       []bin
 	capacities, quotas, placed []int64 // in bytes
-	// closed marks the shards that have turned a small slot down. Smaller ones would fit, but would split the ranges.
+	// closed marks the shards that have rejected a small slot. Even smaller slots might fit, but would fragment the
+	// slot ranges.
 	closed     []bool
 	largeBytes int64 // a slot with more bytes is large
 }
@@ -277,7 +282,7 @@ func (p *packing) put(s *sizedSlot, shard int) {
 	p.placed[shard] += s.bytes
 }
 
-// roomiest returns the staying shard that is furthest below its limit.
+// roomiest returns the non-draining shard that is furthest below its limit.
 func (p *packing) roomiest(limits []int64) int {
 	best := 0 // the coordinator never drains
 	for i, b := range p.bins {

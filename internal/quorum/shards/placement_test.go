@@ -15,7 +15,7 @@ const megabyte = 1 << 20
 // model is a cluster whose moves take no time. Like a real source, it cancels a move that does not fit.
 type model struct {
 	coordinator *Machine
-	limits      []Limit // by ID, less one
+	limits      []Limit // indexed by shard ID - 1
 	sizes       [hashslot.Slots]int64
 }
 
@@ -78,7 +78,7 @@ const (
 	refused outcome = "a refusal"
 )
 
-// run makes the moves that follow a request with this result.
+// run performs all planned moves. err is the result of the request that planned them.
 func (c *model) run(err error) outcome {
 	if err != nil {
 		return refused
@@ -212,7 +212,7 @@ func TestRequestsByRoom(t *testing.T) {
 	for name, test := range map[string]struct {
 		request      func(*model) error
 		even, tags   []int64 // megabytes in each shard, and in the slots from tag on; each shard holds 100
-		growth       int64   // of the first tag, after the request
+		growth       int64   // growth of the slot tag after the request
 		store, cache outcome
 	}{
 		"another shard has room":      {remove, []int64{60, 0}, []int64{60}, 0, fitted, fitted},
@@ -264,7 +264,7 @@ func TestPlanFromAnIncompleteMeasurementAsksForAnother(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := coordinator.WantsSizes(); got != isCutShort {
-			t.Errorf("cut short: %t, but WantsSizes returns %t", isCutShort, got)
+			t.Errorf("WantsSizes = %t, want %t", got, isCutShort)
 		}
 	}
 }

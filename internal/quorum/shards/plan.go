@@ -7,7 +7,8 @@ import (
 	"sigrun/internal/base/hashslot"
 )
 
-// spread gives the shards that stay equal numbers of slots as their goals, and moves as few slots as possible.
+// spread sets each Shard.Goal so that the non-draining shards get equal numbers of slots, moving as few slots as
+// possible.
 func (m *Map) spread() {
 	var staying []*Shard
 	var spare SlotSet
@@ -62,7 +63,7 @@ func (m *Map) checkParties(statusOf func(ID) *Status) error {
 	return nil
 }
 
-// balance corrects the goals of a new map by the sizes in its layout. It fails if the data would not fit.
+// balance adjusts each Shard.Goal of a new map for the slot sizes in l. It fails if the data would not fit.
 func (m *Map) balance(l layout) error {
 	balanced := l.balanced()
 	goals := make([]*SlotSet, len(l.bins))
@@ -77,7 +78,7 @@ func (m *Map) balance(l layout) error {
 	return m.checkRoom(balanced, func(b bin) bool { return !b.Evicts })
 }
 
-// checkRoom returns a *Shortage if one of the shards that need room lacks it.
+// checkRoom returns a *Shortage if a shard selected by needsRoom is too small for its planned slots.
 func (m *Map) checkRoom(l layout, needsRoom func(bin) bool) error {
 	for i, lacking := range l.shortages() {
 		if lacking == 0 || !needsRoom(l.bins[i]) {
@@ -99,8 +100,8 @@ func (m *Map) checkRoom(l layout, needsRoom func(bin) bool) error {
 	return nil
 }
 
-// checkJoinersRoom returns an error if a new group is too small to be of use. Beside a shard without a limit there is
-// no proportion to go by, so the group has to hold an equal share of the data, not counting the largest slot.
+// checkJoinersRoom returns an error if a new group is too small to be of use. If some shard has no limit, shares cannot
+// be proportional to capacity, so the group must hold an equal share of the data, not counting the largest slot.
 func checkJoinersRoom(l layout, joiners map[ID]*Status) error {
 	var share int64
 	if slices.ContainsFunc(l.bins, func(b bin) bool { return b.Capacity == 0 }) {
@@ -120,7 +121,7 @@ func checkJoinersRoom(l layout, joiners map[ID]*Status) error {
 // A cache counts as full if less than 1/fullDivisor of its capacity is free.
 const fullDivisor = 16
 
-// isFullCache reports whether all shards that stay are full caches. These evict wherever the slots go.
+// isFullCache reports whether all non-draining shards are full caches, so that keys are evicted wherever the slots go.
 func (l layout) isFullCache() bool {
 	for i, load := range l.loads() {
 		b := l.bins[i]
@@ -132,8 +133,8 @@ func (l layout) isFullCache() bool {
 	return true
 }
 
-// Replan finds other goals if the data have outgrown the present ones. If there are none, the moves keep failing until
-// an operator has made room.
+// Replan makes a new slot assignment if the data have outgrown the current one. If no assignment fits, the moves keep
+// failing until an operator frees or adds capacity.
 func (m *Machine) Replan() {
 	if !m.leadsCluster() {
 		return
@@ -158,10 +159,11 @@ func (m *Machine) Replan() {
 	m.pursue(next)
 }
 
-// nextMove returns a move without a number that brings slots to their goal, or false if none is possible now.
+// nextMove picks the next slots to move to their planned shard. The caller sets Move.Number. It returns false if no
+// move is possible now.
 //
-// Moves that fit go first, and may make room for the others. After that a move opens although it seems not to fit.
-// Its source has the present sizes, and names the slot if it has to cancel.
+// Moves that fit go first, and may free capacity for the others. After that a move is tried even if it seems not to
+// fit. Its source knows the current sizes, and names the offending slot if it has to cancel.
 func (m *Machine) nextMove() (Move, bool) {
 	present := m.record.Map
 	if !m.canMove() {
@@ -178,7 +180,7 @@ func (m *Machine) nextMove() (Move, bool) {
 	if len(fitting) > 0 {
 		possible = fitting
 	}
-	transfer := possible[present.Failures%len(possible)] // one that keeps failing must not stop the others
+	transfer := possible[present.Failures%len(possible)] // rotate, so that a failing move cannot block the others
 	source, target := transfer[0].owner, transfer[0].goal
 	move := Move{Source: l.bins[source].id, Target: l.bins[target].id}
 	for _, s := range transfer[:m.slotsPerMove(transfer, present.Shard(move.Source), loads[source])] {
@@ -187,7 +189,7 @@ func (m *Machine) nextMove() (Move, bool) {
 	return move, true
 }
 
-// statusIfAble is StatusOf for a shard that can take part in a move now, and nil for any other.
+// statusIfAble returns a shard's newest status if the shard can take part in a move now, and nil otherwise.
 func (m *Machine) statusIfAble(id ID) *Status {
 	s, status := m.record.Map.Shard(id), m.StatusOf(id)
 	if status == nil || status.Recovered || s.Recovering || s.State == Joining {
@@ -196,7 +198,8 @@ func (m *Machine) statusIfAble(id ID) *Status {
 	return status
 }
 
-// canMove reports whether a slot has yet to move between two shards that are able to. It is cheaper than a layout.
+// canMove reports whether a slot is due to move between two shards that are both available. It is cheaper than building
+// a layout.
 func (m *Machine) canMove() bool {
 	present := m.record.Map
 	var offered, wanted SlotSet
@@ -208,8 +211,8 @@ func (m *Machine) canMove() bool {
 	return offered.Overlaps(&wanted)
 }
 
-// slotsPerMove returns how many slots of a transfer one move takes. Each failure in a row halves the result. Whatever
-// the source has beyond its measured bytes counts as spread over its slots.
+// slotsPerMove returns how many slots of a transfer go into one move. Each consecutive failure halves the result. The
+// source's growth since it was measured is assumed to be spread evenly over its slots.
 func (m *Machine) slotsPerMove(transfer []sizedSlot, source *Shard, measured int64) int {
 	growth := max(m.StatusOf(source.ID).Bytes-measured, 0) / int64(source.Slots.Len())
 	count, left := 0, m.cfg.MoveSize()

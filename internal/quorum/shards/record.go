@@ -19,27 +19,28 @@ type SlotSet = hashslot.SlotSet
 // a copy. The zero value is a new group that has no slots and belongs to no cluster.
 type Record struct {
 	Shard ID      `json:",omitempty"` // 0 unless the group is part of a cluster
-	Slots SlotSet // it has their data, and serves them unless it is Recovered
+	Slots SlotSet // the slots whose data the group holds; served unless Recovered
 	Step  Step    `json:",omitzero"`
-	// Arrivals grows whenever clients may be sent here for further slots, and again when the shard serves these.
+	// Arrivals is a counter that is incremented when clients may be redirected here for new slots, and again when the
+	// shard starts serving them.
 	Arrivals uint64 `json:",omitempty"`
 	// Recovered says that the group may have forgotten part of its log. It serves nothing until the coordinator admits
 	// it.
 	Recovered bool `json:",omitempty"`
-	// Restored has the slots that the file covered from which a new group has loaded its keys. It is empty if there
-	// was no file, or if the file did not say.
+	// Restored is the set of slots covered by the backup file from which this new group loaded its keys. It is empty if
+	// there was no file, or if the file did not say.
 	Restored SlotSet `json:",omitzero"`
 
-	// the newest that it has seen; a removed shard keeps it to direct clients
+	// Map is the newest map that the group has seen. A removed shard keeps it to redirect clients.
 	Map              *Map   `json:",omitempty"`
-	CoordinatorGroup string `json:"HomeGroup,omitempty"` // the group whose maps it accepts
-	Peers            []Peer `json:",omitempty"`          // the other shards, as far as it has heard them
+	CoordinatorGroup string `json:"HomeGroup,omitempty"` // only maps from this group are accepted
+	Peers            []Peer `json:",omitempty"`          // last known state of the other shards
 	// Removed is the shards that the coordinator has taken out of the map, until that is committed. A log that ends
 	// before then may be a deposed leader's, whose successor has given them slots. So a recovery has to ask them.
 	Removed []Shard `json:",omitempty"`
 }
 
-// Standalone returns what stands for the record of a group that has none. Such a group serves all slots.
+// Standalone returns the implied record of a group that has none. Such a group serves all slots.
 func Standalone() *Record { return &Record{Slots: *hashslot.All()} }
 
 // Phase is how far a shard has come in a move.
@@ -48,11 +49,11 @@ type Phase string
 // The phases of a target, and then those of a source.
 const (
 	Importing Phase = "importing" // keys are arriving
-	Ready     Phase = "ready"     // it has all keys, and awaits the source's decision
-	Owned     Phase = "owned"     // it serves the slots
+	Ready     Phase = "ready"     // the target has all keys, and awaits the source's decision
+	Owned     Phase = "owned"     // the target serves the slots
 	Dropped   Phase = "dropped"   // the move has failed, and the copy is garbage
-	Released  Phase = "released"  // the slots are the target's
-	Cancelled Phase = "cancelled" // the slots stay here
+	Released  Phase = "released"  // the source has given the slots to the target
+	Cancelled Phase = "cancelled" // the source keeps the slots
 )
 
 // Step is the last thing that a shard has done in a move.
@@ -62,7 +63,7 @@ type Step struct {
 	Reason string `json:",omitempty"` // why the source has cancelled
 }
 
-// is reports whether the step is a phase of a move.
+// is reports whether s is the given phase of the given move.
 func (s *Step) is(phase Phase, of *Move) bool { return s.Phase == phase && s.Number == of.Number }
 
 // Peer is what a shard knows about another.
@@ -130,9 +131,9 @@ func (r *Record) Kept() *SlotSet {
 	switch phase := r.Step.Phase; {
 	case r.Map == nil: // a new group may have loaded a backup
 		return hashslot.All()
-	case r.Recovered: // the coordinator may give it these slots, but half an import is of no use
+	case r.Recovered: // the coordinator may assign it the move's slots, but a partial import is useless
 		keepsMove = phase == Ready || phase == Released
-	case phase == Released: // if the target is lost first, or this entry is, the keys are still needed
+	case phase == Released: // the keys are still needed if the target or the Released entry is lost
 		keepsMove = !r.Map.hasClosed(&r.Step.Move)
 	default:
 		keepsMove = phase == Importing || phase == Ready
@@ -143,8 +144,8 @@ func (r *Record) Kept() *SlotSet {
 	return &r.Slots
 }
 
-// SlotsOf returns the slots for which this shard sends clients to another one. That is what the map says, corrected by
-// this shard's own steps.
+// SlotsOf returns the slots for which this shard redirects clients to other. It corrects the map for moves in which
+// this shard is further along than the map shows.
 func (r *Record) SlotsOf(other *Shard) *SlotSet {
 	slots := other.Slots.Without(r.Served())
 	step := &r.Step
@@ -167,8 +168,8 @@ func (r *Record) Others() (others []*Shard) {
 	return others
 }
 
-// Peer returns what is known about another shard. Until that has been heard, the map's first address stands in for
-// its leader.
+// Peer returns what is known about another shard. Until that shard has sent a status, its first address in the map is
+// assumed to be its leader.
 func (r *Record) Peer(of *Shard) Peer {
 	if i := r.peerIndex(of.ID); i >= 0 {
 		return r.Peers[i]
@@ -188,7 +189,7 @@ func (r *Record) peerIndex(id ID) int {
 type Contact struct {
 	Shard ID
 	Group string        // the group that is expected to answer
-	Addrs []quorum.Addr // one of them should be its leader's
+	Addrs []quorum.Addr // the members' addresses, which should include the leader's
 }
 
 // Contact returns how to reach another shard.
@@ -203,7 +204,7 @@ func (r *Record) Contact(s *Shard) Contact {
 	return c
 }
 
-// groupOf returns the group whose word counts for a shard.
+// groupOf returns the name of the group whose statuses are accepted for a shard.
 func (r *Record) groupOf(s *Shard) string {
 	if s.ID == Coordinator {
 		return r.CoordinatorGroup

@@ -10,17 +10,17 @@ import (
 	"sigrun/internal/quorum"
 )
 
-// QUORUM RECOVER makes a new group from one member's log. That log may lack a release, or end with entries that were
-// never committed. So the new group's record is Recovered, and its own word about slots no longer counts.
+// QUORUM RECOVER makes a new group from one member's log. That log may lack a Released step, or end with entries that
+// were never committed. So the new group's record is marked Recovered, and its own list of slots is no longer trusted.
 //
-// The coordinator names the new group in the map, and from then on the shards ignore the old one. It settles an open
-// move of that shard by what the other party says. Then the map is right about the shard, which takes its slots from
-// there.
+// The coordinator puts the new group into the map, and from then on the shards ignore the old one. If the shard was
+// part of an open move, the coordinator resolves the move from the other party's state. The map is then correct, and
+// the shard takes its slots from it.
 //
 // If the coordinator itself was recovered, its map may be outdated too. It first needs each shard's promise to accept
 // no further map of the old group, as in the first phase of Paxos. Then it goes on from the newest map that any has.
 
-// AfterRecovery returns the record of a group that is recovered from one with r.
+// AfterRecovery returns the record for the new group that QUORUM RECOVER creates from a group whose record is r.
 func (r *Record) AfterRecovery() *Record {
 	next := *r
 	next.Recovered = r.Recovered || r.Shard != 0
@@ -33,10 +33,10 @@ func (r *Record) AfterRecovery() *Record {
 	return &next
 }
 
-// AfterRestore returns the record of a new group that has loaded a file with r.
+// AfterRestore returns the record for a new group that has loaded a backup file containing the record r.
 func (r *Record) AfterRestore() *Record {
 	next := &Record{Restored: r.Slots}
-	if r.Map == nil && r.Slots.Empty() { // the file is of a group that had itself only been restored
+	if r.Map == nil && r.Slots.Empty() { // the file came from a restored group that had not joined a cluster yet
 		next.Restored = r.Restored
 	}
 	return next
@@ -45,11 +45,12 @@ func (r *Record) AfterRestore() *Record {
 // awaitsMap reports whether this is a recovered coordinator that has yet to find the newest map.
 func (r *Record) awaitsMap() bool { return r.Shard == Coordinator && r.CoordinatorGroup == "" }
 
-// claimLife is how long a claim counts. The shards repeat it every second.
+// claimLife is how long this group remembers that a cluster expects a lost shard at its addresses. The shards repeat
+// that claim every second.
 const claimLife = 10 * time.Second
 
-// noteClaim remembers that a cluster takes this empty group for one of its shards. A group that is to replace the
-// coordinator learns the map in this way.
+// noteClaim records that a cluster expects one of its shards at this empty group's addresses. This is also how a
+// replacement for the coordinator learns the map.
 func (m *Machine) noteClaim(s *Status) {
 	r := m.record
 	expected := s.To
@@ -69,7 +70,7 @@ func (m *Machine) noteClaim(s *Status) {
 	m.followClaim()
 }
 
-// followClaim makes a replacement the coordinator, if that is the shard which the cluster has lost.
+// followClaim makes this group the coordinator if it is replacing a lost shard, and that shard was the coordinator.
 func (m *Machine) followClaim() {
 	theirs := cmp.Or(m.claim.Map, m.record.Map)
 	if m.record.Recovered && m.claim.To.Shard == Coordinator && theirs != nil {
@@ -77,7 +78,8 @@ func (m *Machine) followClaim() {
 	}
 }
 
-// Claimed says that this group stands where a cluster has lost a shard, and what to do. Otherwise it is "".
+// Claimed returns advice for the operator if this new group has the addresses of a shard that a cluster has lost.
+// Otherwise it returns "".
 func (m *Machine) Claimed() string {
 	if m.claim == nil || m.record.Shard != 0 || m.at.Now > m.claimedAt+claimLife {
 		return ""
@@ -87,7 +89,7 @@ func (m *Machine) Claimed() string {
 		"replace it", m.claim.Cluster, m.claim.To.Shard)
 }
 
-// ErrNotClaimed is the error of Replace.
+// ErrNotClaimed is returned by Replace when there is no lost shard to replace.
 var ErrNotClaimed = errors.New("no cluster expects a shard at this group's addresses")
 
 // Replace lets this new group take the place of the lost shard that had its addresses. It keeps any keys of that
@@ -136,10 +138,10 @@ func (m *Machine) noteReplacement(asked ID, s *Status) {
 	}
 	isSame := r.groupOf(shard) == s.Group
 	wasRecovered := s.Cluster == r.Map.Cluster && s.Shard == asked
-	// A name may lead to the wrong group for a while, so a group without a past has to know itself by that name.
+	// A stale DNS name may reach the wrong group, so a new group must itself list one of the shard's addresses.
 	replaces := s.Shard == 0 && s.Recovered && s.hasAny(r.Contact(shard).Addrs)
 	switch {
-	case r.awaitsMap() && s.Shard == 0 && (isSame || replaces): // it is removed, not invited yet, or lost too
+	case r.awaitsMap() && s.Shard == 0 && (isSame || replaces): // the shard is removed, not yet invited, or lost too
 		m.heard[asked] = s
 	case isSame, !wasRecovered && !replaces:
 	case asked == Coordinator:
@@ -165,7 +167,7 @@ func (m *Machine) newestMap() (newest *Map) {
 	return newest
 }
 
-// others returns the shards that this one has to hear.
+// others returns the shards with which this one has to exchange statuses.
 func (m *Machine) others() []*Shard {
 	r := m.record
 	if !r.awaitsMap() {
@@ -197,8 +199,9 @@ func (m *Machine) Unheard() (ids []ID) {
 	return ids
 }
 
-// hasAnswered reports whether a shard's group has given a recovered coordinator its promise, or is outside the cluster.
-// A group that was removed and added again has two IDs and knows only one, so its name or its addresses count too.
+// hasAnswered reports whether a shard's group has promised to accept maps only from this recovered coordinator, or is
+// outside the cluster. A group that was removed and added again has two IDs and knows only one, so it is also matched
+// by name or address.
 func (m *Machine) hasAnswered(shard *Shard) bool {
 	addrs := m.record.Contact(shard).Addrs
 	for _, s := range m.heard {
@@ -218,16 +221,16 @@ const (
 	idGap      = 100
 )
 
-// recoverMap lets a recovered coordinator go on from the newest map, once all shards have promised to take only its
-// own.
+// recoverMap lets a recovered coordinator continue from the newest map, once all shards have promised to accept maps
+// only from it.
 func (m *Machine) recoverMap() {
 	r := m.record
 	if !r.awaitsMap() || len(m.Unheard()) > 0 {
 		return
 	}
-	// This log may end with versions that were never committed, while others of the same number were. But the version
-	// that opened a completed move was committed, so this log's map has all that came before. It may be the only
-	// witness of moves whose other party is lost too.
+	// Prefer the other shards' map: this log may end with map versions that never committed, while different maps with
+	// the same numbers did. But the version that started a completed move was committed, so our map includes everything
+	// up to it. Our map may also be the only record of moves whose other party is lost too.
 	newest := m.newestMap()
 	if r.Map.Completed >= newest.version() {
 		newest = r.Map
@@ -238,7 +241,7 @@ func (m *Machine) recoverMap() {
 	next.LastID += idGap
 	next.Shard(Coordinator).replaceBy(&m.at.Self.Membership, next.Version)
 	m.setMap(next)
-	if move := &next.Move; move.Number != 0 && move.Number == r.Map.Completed { // no other shard has seen it close
+	if move := &next.Move; move.Number != 0 && move.Number == r.Map.Completed { // only our log shows that it completed
 		m.completeMove(move)
 	}
 }

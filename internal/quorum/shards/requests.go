@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/base/hashslot"
 )
 
-// An operator's request changes the goals in the map, and the moves follow by themselves. A request that fails changes
-// nothing. Its error tells the operator what to do.
+// An operator's request only changes the planned slots (Shard.Goal) in the map, and the moves then happen
+// automatically. A request that fails changes nothing. Its error tells the operator what to do.
 
 // The errors of requests that need no details.
 var (
@@ -38,9 +38,9 @@ func (m *Machine) checkIsCoordinator() error {
 	return nil
 }
 
-// Add adds the groups that have just replied with these statuses, and evens out the data. A group that is part of the
-// cluster already stays, even if it was being removed. If this group is in no cluster, it becomes the coordinator of a
-// new one, and gets all slots.
+// Add adds the groups that have just replied with these statuses, and rebalances the slots. A group that is already
+// part of the cluster stays, even if it was being removed. If this group is in no cluster, it becomes the coordinator
+// of a new one, and starts with all slots.
 func (m *Machine) Add(groups []*Status) error {
 	next, err := m.mapToExtend()
 	if err != nil {
@@ -50,7 +50,7 @@ func (m *Machine) Add(groups []*Status) error {
 	for _, group := range groups {
 		known := next.shardOf(group.Group)
 		if known != nil {
-			m.Heard(group) // its addresses may have changed
+			m.Heard(group) // the group's addresses may have changed
 			if known.State == Draining {
 				known.State = Active
 			}
@@ -92,7 +92,7 @@ func (m *Map) add(group *Membership, state State) *Shard {
 // checkJoiner returns why a group cannot become a new shard, or nil.
 func (m *Machine) checkJoiner(to *Map, group *Status) error {
 	const startEmpty = "Start its members with empty directories and quorum-sharded yes"
-	wasRemoved := group.Cluster == to.Cluster && to.Shard(group.Shard) == nil // it may not have heard that yet
+	wasRemoved := group.Cluster == to.Cluster && to.Shard(group.Shard) == nil // the group may not know yet
 	hadCoordinatorHere := group.Map != nil && m.at.Self.hasAny(group.Map.Shards[0].Members)
 	isAtAShard := func(member Member) bool { return m.record.Find(member.Addr.Client()) != nil }
 	switch {
@@ -123,11 +123,11 @@ func (m *Machine) checkJoiner(to *Map, group *Status) error {
 	return nil
 }
 
-// evenOut gives a new map even goals and pursues them, if the data will fit. joiners are the statuses of the groups
-// that are new in that map.
+// evenOut plans a balanced slot assignment in next and installs that map, if the data will fit. joiners holds the
+// statuses of the groups that are new in it.
 func (m *Machine) evenOut(next *Map, joiners map[ID]*Status) error {
 	statusOf := func(id ID) *Status {
-		if id == Coordinator { // the record does not say so before the first map
+		if id == Coordinator { // before the first map, StatusOf does not know that this group is the coordinator
 			return &Status{Self: m.at.Self}
 		}
 		return cmp.Or(joiners[id], m.StatusOf(id))
@@ -144,7 +144,7 @@ func (m *Machine) evenOut(next *Map, joiners map[ID]*Status) error {
 	return nil
 }
 
-// pursue makes a map with new goals the present one.
+// pursue installs a map with a new slot assignment, and resets the backoff for failed moves.
 func (m *Machine) pursue(next *Map) {
 	if m.record.Map == nil {
 		m.change(func(r *Record) { *r = Record{Shard: Coordinator, Slots: *hashslot.All()} })
@@ -170,14 +170,14 @@ func (m *Machine) Remove(client string) error {
 	return m.evenOut(next, nil)
 }
 
-// Assignment is slots, and the shard that is to have them.
+// Assignment assigns a set of slots to a shard.
 type Assignment struct {
 	Slots SlotSet
 	To    ID
 }
 
-// Assign moves particular slots. They stay there until the next Add or Remove. A cache needs room for them too,
-// unless all shards are full.
+// Assign moves particular slots, which stay on their new shards until the next Add or Remove. Even a target that evicts
+// keys needs free capacity for them, unless all shards are full caches.
 func (m *Machine) Assign(wanted []Assignment) error {
 	if err := m.checkIsCoordinator(); err != nil {
 		return err
@@ -206,7 +206,7 @@ func (m *Machine) Assign(wanted []Assignment) error {
 	return nil
 }
 
-// Pause lets no move open for at least d. An open move goes on. 0 ends all pauses.
+// Pause keeps new moves from starting for at least d. A move in progress continues. 0 ends all pauses.
 func (m *Machine) Pause(d time.Duration) error {
 	if err := m.checkIsCoordinator(); err != nil {
 		return err

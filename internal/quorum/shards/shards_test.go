@@ -55,12 +55,13 @@ func TestSpreadIsEvenAndMovesTheLeast(t *testing.T) {
 			isEven := s.State == Draining && s.Goal.Empty() || s.State == Active && (extra == 0 || extra == 1)
 			givesAndTakes := !s.Goal.Without(&s.Slots).Empty() && !s.Slots.Without(&s.Goal).Empty()
 			if !isEven || givesAndTakes || all.Overlaps(&s.Goal) {
-				t.Fatalf("the %s shard %d goes from %s to %s", s.State, s.ID, s.Slots.Text(), s.Goal.Text())
+				t.Fatalf("%s shard %d goes from %s to %s, want an even, disjoint share with minimal moves",
+					s.State, s.ID, s.Slots.Text(), s.Goal.Text())
 			}
 			all = *all.Union(&s.Goal)
 		}
 		if all.Len() != hashslot.Slots {
-			t.Fatalf("the goals have %d slots", all.Len())
+			t.Fatalf("the goals have %d slots, want %d", all.Len(), hashslot.Slots)
 		}
 	})
 }
@@ -120,7 +121,8 @@ func TestLastCopyOutlastsALostTarget(t *testing.T) {
 			atCoordinator := coordinator.record.Served().Overlaps(&move.Slots)
 			atTarget := target.Advance().Served().Overlaps(&move.Slots)
 			if atCoordinator == keepsCopy || atTarget != keepsCopy {
-				t.Errorf("the source serves the slots: %v; the target does: %v", atCoordinator, atTarget)
+				t.Errorf("source serves the slots: %v, target: %v, want %v, %v",
+					atCoordinator, atTarget, !keepsCopy, keepsCopy)
 			}
 		})
 	}
@@ -138,7 +140,8 @@ func TestEmptyCoordinatorBeginsWithTheNewestMap(t *testing.T) {
 		empty.Heard(s)
 	}
 	if err := empty.Replace(); err != nil || empty.record.Map.version() != old.record.Map.Version {
-		t.Errorf("it has version %d of %d: %v", empty.record.Map.version(), old.record.Map.Version, err)
+		t.Errorf("Replace = %v with map version %d, want nil and %d",
+			err, empty.record.Map.version(), old.record.Map.Version)
 	}
 }
 
@@ -155,7 +158,7 @@ func TestRecoveredCoordinatorDoesNotWaitForAnUncommittedID(t *testing.T) {
 			coordinator.Heard(NewStatus(other.Advance(), other.at.Self, seq, status))
 		}
 		if unheard := coordinator.Unheard(); len(unheard) > 0 {
-			t.Errorf("with the group %q, the coordinator waits for the shards %v", group, unheard)
+			t.Errorf("group %q: Unheard = %v, want none", group, unheard)
 		}
 	}
 }
@@ -175,7 +178,8 @@ func TestRecoveredCoordinatorKeepsAMoveThatNoOtherMapShows(t *testing.T) {
 		_ = other.Replied(Coordinator, status)
 		coordinator.Heard(NewStatus(other.Advance(), other.at.Self, 0, status))
 		if got := coordinator.Advance().Map; got.Version < versionGap || got.Shards[1].Slots != moved {
-			t.Errorf("after %d changes it goes on with %s", changesDuringMove, encode(got))
+			t.Errorf("after %d changes the map is %s, want a recovered map with the completed move",
+				changesDuringMove, encode(got))
 		}
 	}
 }
@@ -188,7 +192,8 @@ func TestRecoveredCoordinatorAsksAShardUntilItsRemovalIsCommitted(t *testing.T) 
 		record := coordinator.Advance()
 		unheard := newMachine("home", record.AfterRecovery()).Unheard()
 		if record.Map.Shard(2) != nil || len(unheard) != want {
-			t.Errorf("it waits for %v after a recovery from %s", unheard, record.Encode())
+			t.Errorf("Unheard = %v after recovering %s, want %d shards, and shard 2 out of the map",
+				unheard, record.Encode(), want)
 		}
 		coordinator.at.Committed = record
 	}
@@ -202,7 +207,8 @@ func TestForgottenShardKeepsItsKeys(t *testing.T) {
 	coordinator.changeMap(func(next *Map) { next.Shards, next.Move = next.Shards[:1], Move{} })
 	forgotten.Heard(NewStatus(coordinator.record, coordinator.at.Self, 1, nil))
 	if r := forgotten.Advance(); !r.Served().Empty() || *r.Kept() != before.Shards[1].Goal {
-		t.Errorf("it serves %s, and keeps %s", r.Served().Text(), r.Kept().Text())
+		t.Errorf("Served = %s, Kept = %s, want none served and its former slots kept",
+			r.Served().Text(), r.Kept().Text())
 	}
 }
 
@@ -219,7 +225,7 @@ func TestRecoveredGroupOutsideTheMapKeepsNoKeys(t *testing.T) {
 	}
 	for _, r := range []*Record{hear(record.AfterRecovery()), hear(record).AfterRecovery()} {
 		if !r.Kept().Empty() {
-			t.Errorf("it keeps keys with %s", r.Encode())
+			t.Errorf("Kept = %s for the record %s, want no slots", r.Kept().Text(), r.Encode())
 		}
 	}
 }
@@ -259,7 +265,7 @@ func TestClusterHasAtMost64Shards(t *testing.T) {
 	}
 	coordinator := newMachine("home", new(Record))
 	if err := coordinator.Add(groups); err == nil || coordinator.record.Map != nil {
-		t.Errorf("one too many gives %v", err)
+		t.Errorf("Add beyond MaxShards = %v, want an error and no map", err)
 	}
 	if err := coordinator.Add(groups[1:]); err != nil {
 		t.Error(err)
@@ -279,7 +285,7 @@ func FuzzRecord(f *testing.F) {
 		}
 		again, err := DecodeRecord(record.Encode())
 		if err != nil || !bytes.Equal(again.Encode(), record.Encode()) {
-			t.Fatalf("%s comes back as %v, %v", record.Encode(), again, err)
+			t.Fatalf("DecodeRecord(%s) = %v, %v, want the same record", record.Encode(), again, err)
 		}
 		record.Kept()
 		for _, s := range record.Others() {

@@ -13,7 +13,7 @@ import (
 
 // Limit is how much data a shard can hold.
 type Limit struct {
-	Capacity int64 // in bytes; 0 for no limit, and NoRoom at least otherwise
+	Capacity int64 // in bytes; 0 means no limit, and the minimum limit is NoRoom
 	Evicts   bool  // the shard is a cache, which evicts keys to take more
 }
 
@@ -42,11 +42,11 @@ func (s *Sizes) Sum() (bytes int64, largest int) {
 	return bytes, largest
 }
 
-// measurement is what the coordinator has learned from Measured.
+// measurement holds the slot sizes and shard capacities from the last call of Machine.Measured.
 type measurement struct {
 	slots   []int64          // the bytes of each slot, wherever it is by now
-	limits  map[string]Limit // of the groups that have been measured, less their overhead
-	isFresh bool             // no move has failed since
+	limits  map[string]Limit // each measured group's limit, minus its overhead
+	isFresh bool             // no move has failed since the measurement
 }
 
 // WantsSizes reports whether the driver should measure the shards, and then call Measured and Replan. The moves do not
@@ -63,7 +63,7 @@ func (m *Machine) Measured(statuses []*Status) {
 		if s.Sizes == nil {
 			continue
 		}
-		for slot, bytes := range &s.Sizes.Slots { // both parties of a move have keys of its slots
+		for slot, bytes := range &s.Sizes.Slots { // source and target both hold the keys of a moving slot
 			m.measured.slots[slot] = max(m.measured.slots[slot], bytes)
 		}
 		limit := s.limit()
@@ -122,7 +122,7 @@ func (m *Machine) sizesOf(s *Shard, status *Status) (limit Limit, bytesOf func(s
 type Shortage struct {
 	Target       *Shard
 	Needed, Room int64
-	Largest      int // the number of the largest of those slots
+	Largest      int // the slot number of the largest slot to be moved
 	LargestBytes int64
 }
 

@@ -9,17 +9,17 @@ import "time"
 // The stream need not wait for the commit of what it carries. Released follows those effects in the same log, so it
 // commits only if they do. Otherwise the target drops its copy, which nobody has seen.
 
-// export is this leadership's attempt to send the slots of the open move.
+// export is this leader's attempt to send the slots of the move in progress.
 type export struct {
 	move     Move
 	holding  bool
-	deadline time.Duration // of the hold
+	deadline time.Duration // when to cancel the move if commands are still blocked
 }
 
 // Exporting returns the move whose slots the driver has to send, or nil. It is read-only.
 //
-// The driver connects to the target, sends a cut of the slots and their later effects, and calls CaughtUp. Then it
-// sends the rest and an end mark, and reports the reply to TargetReady. It may call ExportFailed at any time.
+// The driver connects to the target, sends a snapshot of the slots and their later effects, and calls CaughtUp. Then it
+// sends the rest and an end marker, and reports the reply to TargetReady. It may call ExportFailed at any time.
 func (m *Machine) Exporting() *Move {
 	if m.export == nil {
 		return nil
@@ -40,7 +40,8 @@ func (m *Machine) exports(number uint64) bool {
 	return m.export != nil && m.export.move.Number == number
 }
 
-// CaughtUp reports that the target has nearly all effects of a move. The hold begins.
+// CaughtUp reports that the target has nearly all effects of a move. From now on, commands on the moving slots are
+// blocked.
 func (m *Machine) CaughtUp(number uint64) {
 	if m.exports(number) && !m.export.holding {
 		m.export.holding, m.export.deadline = true, m.at.Now+m.cfg.Timeout
@@ -69,7 +70,7 @@ func (m *Machine) ExportFailed(number uint64, reason string) {
 	}
 }
 
-// cancel decides against the move that is being sent. The held commands run after this entry.
+// cancel aborts the move that is being sent. Blocked commands resume after the Cancelled record is logged.
 func (m *Machine) cancel(reason string) {
 	move := m.export.move
 	m.export = nil
@@ -77,8 +78,8 @@ func (m *Machine) cancel(reason string) {
 	m.change(func(r *Record) { r.Step = Step{Move: move, Phase: Cancelled, Reason: reason} })
 }
 
-// revokeRelease serves released slots again if the coordinator has closed their move in the source's favour. The
-// coordinator does that only if the target's group is gone, and its keys with it. So the source has the last copy.
+// revokeRelease serves released slots again if the coordinator has ended their move and left them with the source. The
+// coordinator does that only if the target's group is lost with its keys, so the source has the last copy.
 func (m *Machine) revokeRelease() {
 	r := m.record
 	move := r.Step.Move

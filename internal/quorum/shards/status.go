@@ -15,7 +15,7 @@ type Member struct {
 	Addr      quorum.Addr
 	LocalPort int          `json:",omitempty"`
 	Ports     quorum.Ports `json:",omitzero"`
-	Down      bool         `json:",omitempty"` // it cannot serve reads
+	Down      bool         `json:",omitempty"` // the member cannot serve reads
 }
 
 // Membership is who makes up a group. It has at least its leader among its members.
@@ -24,7 +24,7 @@ type Membership struct {
 	Term    uint64
 	Leader  quorum.Addr
 	Members []Member
-	// Arrivals is that of the group's Record.
+	// Arrivals is a copy of Record.Arrivals, a counter that grows when the group gains slots.
 	Arrivals uint64 `json:",omitempty"`
 }
 
@@ -61,12 +61,12 @@ type Self struct {
 	// Settings is the digest of the shared settings and users: the coordinator's own, or those that another shard has
 	// adopted.
 	Settings string `json:",omitempty"`
-	HasKeys  bool   `json:",omitempty"` // in slots that it does not serve
+	HasKeys  bool   `json:",omitempty"` // the group has keys in slots that it does not serve
 
-	Bytes    int64 // of its data, in memory and in the tier
+	Bytes    int64 // size of the group's data, in memory and in the disk tier
 	Capacity int64 `json:",omitempty"` // the most that Bytes can be; 0 for no limit
-	// CacheCapacity takes the place of Capacity in a cache. A coordinator of an older version ignores it, and so lets a
-	// full cache shrink.
+	// CacheCapacity is set instead of Capacity if the shard evicts keys. An older coordinator ignores it, and so allows
+	// removing shards from a full cache.
 	CacheCapacity int64 `json:",omitempty"`
 }
 
@@ -84,12 +84,12 @@ func (s *Self) limit() Limit {
 
 // Progress is the part of a Record that other shards act on.
 type Progress struct {
-	Cluster          string `json:",omitempty"` // of its map
+	Cluster          string `json:",omitempty"` // the cluster name from the group's map
 	Shard            ID     `json:",omitempty"`
 	MapVersion       uint64 `json:",omitempty"`
 	CoordinatorGroup string `json:"HomeGroup,omitempty"`
 	Recovered        bool   `json:",omitempty"`
-	Standalone       bool   `json:",omitempty"` // it serves all slots, and has never been part of a cluster
+	Standalone       bool   `json:",omitempty"` // the group serves all slots, and was never in a cluster
 	Step             Step   `json:",omitzero"`
 }
 
@@ -101,16 +101,16 @@ type Status struct {
 	Seq uint64   // orders the statuses of one term
 	To  *Contact `json:",omitempty"` // in a request: whom the sender means to reach
 
-	WantsSizes bool   `json:",omitempty"` // in a request; older versions ignore it
-	Sizes      *Sizes `json:",omitempty"` // in the reply to such a request
+	WantsSizes bool   `json:",omitempty"` // in a request: asks for Sizes; older versions ignore it
+	Sizes      *Sizes `json:",omitempty"` // in the reply to a request with WantsSizes
 
 	// These are nil if the receiver has them already.
 	Map    *Map           `json:",omitempty"`
 	Shared *quorum.Shared `json:",omitempty"` // only from the coordinator
 }
 
-// NewStatus returns the status of a group for a receiver whose own last status is known, or nil. The record must be
-// committed.
+// NewStatus builds the status to send to another shard. receiver is that shard's last status, or nil, and decides
+// whether the map is included. r must be committed.
 func NewStatus(r *Record, self Self, seq uint64, receiver *Status) *Status {
 	s := &Status{Self: self, Progress: r.progress(), Seq: seq}
 	hasMap := receiver != nil && receiver.Cluster == s.Cluster && receiver.MapVersion >= s.MapVersion
@@ -133,7 +133,7 @@ func (r *Record) progress() Progress {
 	return p
 }
 
-// Encode returns the form of s on a link, which is JSON.
+// Encode returns s in its wire format, which is JSON.
 func (s *Status) Encode() []byte { return encode(s) }
 
 // DecodeStatus is the inverse of Encode.
@@ -149,7 +149,7 @@ func DecodeStatus(text []byte) (*Status, error) {
 	return s, nil
 }
 
-// Repeats reports whether s says nothing that a Machine would act on after an earlier status, which may be nil.
+// Repeats reports whether s adds nothing to an earlier status that a Machine would act on. earlier may be nil.
 func (s *Status) Repeats(earlier *Status) bool {
 	if earlier == nil || s.Map != nil || s.Shared != nil {
 		return false

@@ -16,7 +16,7 @@ var (
 	errEnded     = errors.New("the target has given this move up")
 )
 
-// ErrReady is the error of Flushing.
+// ErrReady is returned by Flushing while the shard has imported all keys of a move and awaits the source's decision.
 var ErrReady = errors.New("the shard is about to take over slots")
 
 // BeginImport reports that a source wants to send the slots of a move. Unless it fails, the driver applies the stream,
@@ -54,7 +54,7 @@ func (m *Machine) EndImport(number uint64) error {
 	return nil
 }
 
-// ImportFailed reports that a stream has ended without its mark.
+// ImportFailed reports that an incoming slot stream has ended without its end marker.
 func (m *Machine) ImportFailed(number uint64) {
 	if m.importing == number {
 		m.importing = 0
@@ -71,8 +71,8 @@ func (m *Machine) Awaiting() (slots *SlotSet, overdue bool) {
 	return new(SlotSet), false
 }
 
-// Flushing precedes a command that deletes keys without naming them. It ends a stream on either side. The error is
-// ErrReady if the command must not run, because the source relies on this shard's copy.
+// Flushing is called before a command that deletes keys without naming them, such as FLUSHALL. It aborts any slot
+// import or export. It returns ErrReady if the command must not run, because the source relies on this shard's copy.
 func (m *Machine) Flushing() error {
 	if awaited, _ := m.Awaiting(); !awaited.Empty() {
 		return ErrReady
@@ -94,7 +94,8 @@ func (m *Machine) advanceTarget() {
 		return
 	}
 	var decision Step
-	if source := m.StatusOf(step.Source); source != nil && !source.Recovered { // that one may show uncommitted entries
+	// A recovered source's step may come from entries that never committed.
+	if source := m.StatusOf(step.Source); source != nil && !source.Recovered {
 		decision = source.Step
 	}
 	streamEnded := step.Phase == Importing && m.importing != step.Number

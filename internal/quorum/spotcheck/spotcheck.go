@@ -1,9 +1,9 @@
 // Package spotcheck compares the data of a follower with the leader's, a few keys at a time. Replication should make
 // them equal, so a difference means a bug or bad memory.
 //
-// The leader takes a sample at some offset of the group's history, and a follower looks at the same keys when it has
-// applied exactly that much. One sample after the other covers all keys, and the last of such a round has their number.
-// The content of a large value is not compared, nor that of a value which reads can change.
+// The leader takes a sample at some offset of the group's history, and a follower checks the same keys when it has
+// applied exactly that much. Successive samples make up a round over all keys, and the last sample of a round carries
+// the total key count. The content is not compared for large values, or for values that reads can change.
 package spotcheck
 
 import (
@@ -23,14 +23,14 @@ import (
 // All partitions are locked for a sample, so these keep it to a fraction of a millisecond.
 const (
 	sampleKeys  = 256
-	sampleBytes = 64 << 10 // of names and values; a larger value counts as large
+	sampleBytes = 64 << 10 // bytes of keys and values; a larger value's content is skipped
 )
 
 // Sampler takes the leader's samples. The zero value is at the beginning of a round.
 type Sampler struct {
 	db     int
 	cursor uint64
-	number int // of the next sample
+	number int // the next sample's position in the round
 }
 
 // Take returns the next sample, without its offset. t has locked all partitions.
@@ -80,7 +80,7 @@ func countKeys(t *keyspace.Txn) (total int) {
 }
 
 func sizeOutside(o value.Object) int {
-	if o.IsString() { // it may be compressed
+	if o.IsString() { // the stored string may be compressed
 		return o.StringLen()
 	}
 	return o.Class().Outside(o)
@@ -95,7 +95,7 @@ func changesWhenRead(o value.Object) bool {
 	return o.Class().StableDigest != nil
 }
 
-// Difference is what a follower has found.
+// Difference describes a mismatch between a follower's data and the leader's sample.
 type Difference struct {
 	Key  []byte // nil if the number of keys differs
 	Text string // says what is wrong, without the key's name
@@ -114,7 +114,7 @@ func Compare(t *keyspace.Txn, s *quorum.Sample) *Difference {
 		switch {
 		case !found:
 			return &Difference{Key: key.Name, Text: fmt.Sprintf("a key of database %d is missing", s.DB)}
-		case key.Whole && o.Cold(): // a read would hold up the whole member
+		case key.Whole && o.Cold(): // reading from the disk tier would block the whole member
 		case digest(o, key.Whole) != key.Digest:
 			return &Difference{Key: key.Name, Text: fmt.Sprintf("a key of database %d is different", s.DB)}
 		}
@@ -130,8 +130,8 @@ type Verdict struct {
 	differs atomic.Bool
 
 	mu    sync.Mutex
-	term  uint64 // of the present round
-	equal int    // how many of its first samples were equal
+	term  uint64 // the leader's term in the current round
+	equal int    // consecutive matching samples since the round began
 }
 
 // Differs returns the verdict. It is cheap.

@@ -47,7 +47,7 @@ func compareRound(t *testing.T, leader, follower *keyspace.Txn) string {
 	for {
 		sample := sampler.Take(leader)
 		if len(sample.Keys) > 2*sampleKeys {
-			t.Fatalf("a sample has %d keys", len(sample.Keys))
+			t.Fatalf("a sample has %d keys, want at most %d", len(sample.Keys), 2*sampleKeys)
 		}
 		if found := Compare(follower, &sample); found != nil {
 			return found.Text
@@ -108,10 +108,10 @@ func TestDigestKnowsOrderAndBoundaries(t *testing.T) {
 		t.Error("two different lists have the same digest")
 	}
 	if pairs([2]string{"a", "1"}, [2]string{"b", "2"}) != pairs([2]string{"b", "2"}, [2]string{"a", "1"}) {
-		t.Error("the order of a hash's fields counts")
+		t.Error("the digest depends on the order of a hash's fields")
 	}
 	if pairs([2]string{"a", "1"}, [2]string{"b", "2"}) == pairs([2]string{"a", "2"}, [2]string{"b", "1"}) {
-		t.Error("two fields can swap their values")
+		t.Error("swapping two fields' values does not change the digest")
 	}
 }
 
@@ -138,7 +138,7 @@ func TestOnlyAWholeRoundClearsAVerdict(t *testing.T) {
 			v.Note(&quorum.Sample{Term: o.term, Number: o.number, EndsRound: o.number == last}, o.isEqual)
 		}
 		if v.Differs() != c.differs {
-			t.Errorf("%s: the verdict is %v", name, v.Differs())
+			t.Errorf("%s: Differs = %v, want %v", name, v.Differs(), c.differs)
 		}
 	}
 }

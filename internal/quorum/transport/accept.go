@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// acceptPause follows a failed accept, whose usual cause is a lack of descriptors.
+// acceptPause is the delay after a failed accept, whose usual cause is a lack of file descriptors.
 const acceptPause = 50 * time.Millisecond
 
 // Serve accepts connections from ln in the background. It owns ln.
@@ -19,7 +19,7 @@ func (t *Transport) Serve(ln net.Listener) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed {
-		_ = ln.Close() // nobody is left to tell
+		_ = ln.Close() // the transport is closed, so the error is of no use
 		return
 	}
 	t.listeners = append(t.listeners, ln)
@@ -62,7 +62,7 @@ func (t *Transport) serve(nc net.Conn, admit func() bool) {
 	_ = nc.Close() // an error changes nothing now
 
 	level := logs.Verbose
-	if errors.Is(err, errMalformed) { // only a member gets that far
+	if errors.Is(err, errMalformed) { // only an authenticated member can cause this error
 		level = logs.Warning
 	}
 	if err != nil {
@@ -89,7 +89,8 @@ func (t *Transport) serveMember(nc net.Conn, k kind, config *tls.Config, admit f
 	return t.answerProbe(conn)
 }
 
-// answerProbe pads its answer, so that a probe fails wherever messages would.
+// answerProbe sends this server's Hello. It pads the frame to a full packet, so that a probe also fails on a network
+// that drops large packets.
 func (t *Transport) answerProbe(conn net.Conn) error {
 	frame, err := appendPaddedJSON(nil, frameHello, t.opts.Handler.Hello())
 	if err != nil {

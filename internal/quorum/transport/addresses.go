@@ -10,13 +10,14 @@ import (
 	"sigrun/internal/quorum"
 )
 
-// connect makes a TCP connection to a member, and depends on its name as little as it can:
+// connect makes a TCP connection to a member, and relies on DNS as little as it can:
 //
-//   - While the connection for heartbeats is open, the others go to the same IP address.
-//   - Otherwise it looks the name up. If that fails, it tries the IP address from which the member has called
-//     last, and then the one that the name had last.
+//   - While the heartbeat connection is open, other connections go to the same IP address.
+//   - Otherwise it resolves the host name. If that fails, it tries the IP address from which the member last connected,
+//     and then the one to which the name last resolved.
 //
-// The other end checks whether it is meant. A probe uses only the name, because it is to find out where that leads.
+// The other end checks that it is the intended recipient. A probe always resolves the name, because its purpose is to
+// find out which server the name reaches.
 func (t *Transport) connect(ctx context.Context, to quorum.Addr, k kind) (net.Conn, error) {
 	dialer := t.opts.Dialer
 	dialer.TLS, dialer.ResetOnClose, dialer.ConnectTimeout = nil, true, t.opts.Timeout
@@ -40,8 +41,8 @@ func (t *Transport) connect(ctx context.Context, to quorum.Addr, k kind) (net.Co
 	return socket, err
 }
 
-// knownAddresses returns where the connection for heartbeats leads, or "", and where the member has been before.
-// Each is ip:port.
+// knownAddresses returns the remote address of the heartbeat connection to a member, or "", and the member's earlier
+// addresses. Each is ip:port.
 func (t *Transport) knownAddresses(of quorum.Addr) (linked string, earlier []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -54,13 +55,13 @@ func (t *Transport) knownAddresses(of quorum.Addr) (linked string, earlier []str
 
 // noteAddress enters the IP address of remote into lastSeen or lastCaller, with the member's quorum port.
 func (t *Transport) noteAddress(table map[quorum.Addr]string, of quorum.Addr, remote net.Addr) {
-	ip, _, _ := net.SplitHostPort(remote.String()) // it is an address of TCP
+	ip, _, _ := net.SplitHostPort(remote.String()) // a TCP address always has a port
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	table[of] = net.JoinHostPort(ip, strconv.Itoa(of.LinkPort))
 }
 
-// setRemote says where the connection of o leads, or with "" that it has none.
+// setRemote records the remote ip:port of o's connection, or "" if there is none.
 func (o *outbox) setRemote(remote string) {
 	o.t.mu.Lock()
 	defer o.t.mu.Unlock()

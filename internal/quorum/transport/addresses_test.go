@@ -32,7 +32,7 @@ func (m *member) echoThroughPipe(t *testing.T, to quorum.Addr) {
 	_, err = io.WriteString(conn, "echo")
 	testkit.NoError(t, errors.Join(err, conn.CloseWrite()))
 	if got, err := io.ReadAll(conn); string(got) != "echo" {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("read %q, %v, want echo", got, err)
 	}
 }
 
@@ -60,7 +60,7 @@ func TestLastAddressServesWhileTheNameFails(t *testing.T) {
 	a.post(b.addr, heartbeat(0))
 	b.await(t, 1)
 	if _, err := a.Probe(t.Context(), b.addr); err == nil {
-		t.Error("a probe hides that the name fails")
+		t.Error("Probe succeeded although the name does not resolve")
 	}
 }
 

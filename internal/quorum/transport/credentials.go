@@ -22,8 +22,8 @@ type Credentials struct {
 	// Strangers can test guesses offline, so each must be long and random.
 	Secrets []string
 
-	// Client and Server are used if there are no Secrets. Their results are not changed. That of Server needs
-	// ClientCAs. TLS 1.3 and the verification of both ends are enforced.
+	// Client and Server supply the TLS configurations if there are no Secrets. The transport does not modify them.
+	// Server's must set ClientCAs. TLS 1.3 and the verification of both ends are enforced.
 	Client func() (*tls.Config, error)
 	Server func() *tls.Config
 }
@@ -31,7 +31,8 @@ type Credentials struct {
 // keyPurpose separates these keys from any others that are derived from the same secret. It is part of the protocol.
 const keyPurpose = "sigrun quorum link ed25519"
 
-// noExpiry is the date that RFC 5280 gives to a certificate that never expires. No session of an expired one resumes.
+// noExpiry is the date that RFC 5280 gives to a certificate that never expires. TLS does not resume sessions whose
+// certificate has expired.
 var noExpiry = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
 
 var (
@@ -77,16 +78,16 @@ func (t *Transport) serverConfig(k kind) (*tls.Config, error) {
 func (c Credentials) restrict(base *tls.Config, k kind) *tls.Config {
 	config := base.Clone()
 	config.MinVersion, config.MaxVersion = tls.VersionTLS13, tls.VersionTLS13
-	config.GetConfigForClient = nil // its result would not have these rules
-	// Each relayed client costs a handshake, so pipes resume sessions. They must not with configured certificates,
-	// whose tickets the ports for clients hand out too.
+	config.GetConfigForClient = nil // the config it returns would bypass these restrictions
+	// Each relayed client costs a handshake, so pipes resume TLS sessions. That is not allowed with configured
+	// certificates, because the client ports issue session tickets for those too.
 	config.SessionTicketsDisabled = k != kindPipe || len(c.Secrets) == 0
 	config.DynamicRecordSizingDisabled = true
 	config.NextProtos = []string{k.prefix()} // so the handshake fails if the plain prefix was altered
 	return config
 }
 
-// asDistrust makes err a quorum.ErrWrongSecret, unless it is nil.
+// asDistrust wraps a non-nil err in quorum.ErrWrongSecret.
 func asDistrust(err error) error {
 	if err == nil {
 		return nil
@@ -94,7 +95,7 @@ func asDistrust(err error) error {
 	return fmt.Errorf("%w: %w", quorum.ErrWrongSecret, err)
 }
 
-// keyring keeps the configuration for the latest secrets, which serves both ends.
+// keyring caches the TLS configuration derived from the latest secrets. It is used for both dialling and accepting.
 type keyring struct {
 	mu      sync.Mutex
 	secrets []string
@@ -139,8 +140,8 @@ func (r *keyring) forSecrets(secrets []string) (*tls.Config, error) {
 	return r.config, nil
 }
 
-// configFromSecrets returns a configuration that looks only at the key in the peer's certificate. The handshake proves
-// that the peer has the private half. The sessions and the keys of their tickets belong to the result, so no ticket
+// configFromSecrets returns a configuration that checks only the public key in the peer's certificate. The handshake
+// proves that the peer has the private key. Each result has its own session cache and ticket keys, so no ticket
 // outlives its secret.
 func configFromSecrets(secrets []string) (*tls.Config, error) {
 	var keys []ed25519.PrivateKey
@@ -152,11 +153,12 @@ func configFromSecrets(secrets []string) (*tls.Config, error) {
 		keys = append(keys, ed25519.NewKeyFromSeed(seed))
 	}
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: noExpiry}
-	der, err := x509.CreateCertificate(nil, template, template, keys[0].Public(), keys[0]) // Ed25519 needs no chance
+	// Ed25519 signing needs no source of randomness.
+	der, err := x509.CreateCertificate(nil, template, template, keys[0].Public(), keys[0])
 	if err != nil {
 		return nil, err
 	}
-	tickets := new(tls.Config) // each copy of the result would otherwise make its own keys
+	tickets := new(tls.Config) // shared, or each clone of the config would have its own ticket keys
 	return &tls.Config{
 		WrapSession:        tickets.EncryptTicket,
 		UnwrapSession:      tickets.DecryptTicket,

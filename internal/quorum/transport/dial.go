@@ -36,8 +36,8 @@ func (t *Transport) Probe(ctx context.Context, to quorum.Addr) (*quorum.Hello, e
 }
 
 // DialPipe returns a connection whose other end goes to Handler.Pipe. It takes a few timeouts at most. The caller owns
-// the result. If the other end rejects this one's key, only the first read tells. Closing the socket resets it, so
-// that failed attempts hold no ports, until the caller changes that with SetLinger.
+// the result. If the peer rejects our key, the error appears only on the first read. Until the caller calls SetLinger,
+// closing the socket resets it, so that failed attempts hold no ports.
 func (t *Transport) DialPipe(ctx context.Context, to quorum.Addr) (*tls.Conn, error) {
 	return t.dial(ctx, to, kindPipe)
 }

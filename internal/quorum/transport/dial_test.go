@@ -32,7 +32,7 @@ func TestSecrets(t *testing.T) {
 		b.setSecrets(strings.Fields(c.listener)...)
 		hello, err := a.Probe(t.Context(), b.addr)
 		if !errors.Is(err, c.want) || err == nil && hello.ID != 7 {
-			t.Errorf("%s to %s: %v, %v", c.dialer, c.listener, hello, err)
+			t.Errorf("%s to %s: Probe = %v, %v, want error %v (ID 7 if nil)", c.dialer, c.listener, hello, err, c.want)
 		}
 	}
 }
@@ -46,7 +46,7 @@ func TestRejectedDialerDeliversNothing(t *testing.T) {
 		t.Error("a snapshot was accepted")
 	}
 	if len(b.received()) > 0 {
-		t.Error("a message has arrived")
+		t.Error("a message from a rejected dialer was delivered")
 	}
 }
 
@@ -72,28 +72,28 @@ func TestCertificates(t *testing.T) {
 		a.useCertificates(c.dialer, ours)
 		b.useCertificates(c.listener, ours)
 		if _, err := a.Probe(t.Context(), b.addr); !errors.Is(err, c.want) {
-			t.Errorf("case %d: %v", i, err)
+			t.Errorf("case %d: Probe = %v, want %v", i, err, c.want)
 		}
 	}
 	b.setSecrets("secret")
 	if _, err := a.Probe(t.Context(), b.addr); !errors.Is(err, quorum.ErrWrongSecret) {
-		t.Errorf("a certificate against a secret: %v", err)
+		t.Errorf("Probe with a certificate against a secret = %v, want ErrWrongSecret", err)
 	}
 	a.setSecrets()
 	if _, err := a.Probe(t.Context(), b.addr); !errors.Is(err, errNoCredentials) {
-		t.Errorf("without credentials: %v", err)
+		t.Errorf("Probe without credentials = %v, want errNoCredentials", err)
 	}
 }
 
 func TestProbeOfSomethingElse(t *testing.T) {
 	a := start(t, long)
 	if _, err := a.Probe(t.Context(), nobody); !errors.Is(err, quorum.ErrRefused) {
-		t.Errorf("a closed port: %v", err)
+		t.Errorf("Probe of a closed port = %v, want ErrRefused", err)
 	}
 
 	ln, addr := listen(t)
 	if _, err := start(t, short).Probe(t.Context(), addr); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a silent port: %v", err)
+		t.Errorf("Probe of a silent port = %v, want DeadlineExceeded", err)
 	}
 	go func() {
 		for {
@@ -106,7 +106,7 @@ func TestProbeOfSomethingElse(t *testing.T) {
 		}
 	}()
 	if _, err := a.Probe(t.Context(), addr); !errors.Is(err, errOtherProtocol) {
-		t.Errorf("a client port: %v", err)
+		t.Errorf("Probe of a client port = %v, want errOtherProtocol", err)
 	}
 }
 
@@ -115,15 +115,15 @@ func TestPipe(t *testing.T) {
 	conn, err := a.DialPipe(t.Context(), b.addr)
 	testkit.NoError(t, err)
 	defer conn.Close()
-	a.Close() // the pipe is not the transport's
+	a.Close() // closing the transport must not close the pipe
 	_, err = io.WriteString(conn, "echo")
 	testkit.NoError(t, errors.Join(err, conn.CloseWrite()))
 	if got, err := io.ReadAll(conn); string(got) != "echo" {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("read %q, %v, want echo", got, err)
 	}
 }
 
-// openPipe reports whether a pipe that has carried a byte has resumed a session.
+// openPipe opens a pipe, sends a byte through it, and reports whether it resumed a TLS session.
 func (m *member) openPipe(ctx context.Context, to quorum.Addr) (resumed bool, err error) {
 	conn, err := m.DialPipe(ctx, to)
 	if err != nil {
@@ -152,7 +152,8 @@ func TestPipesResumeSessionsWhileTheSecretsStay(t *testing.T) {
 		a.setSecrets(strings.Fields(c.dialer)...)
 		b.setSecrets(strings.Fields(c.listener)...)
 		if resumed, err := a.openPipe(t.Context(), b.addr); resumed != c.resumes || (err != nil) != c.fails {
-			t.Errorf("step %d: resumed is %v, and the error %v", i, resumed, err)
+			t.Errorf("step %d: resumed = %v, error %v, want resumed = %v, failure = %v",
+				i, resumed, err, c.resumes, c.fails)
 		}
 	}
 
@@ -161,7 +162,7 @@ func TestPipesResumeSessionsWhileTheSecretsStay(t *testing.T) {
 	b.useCertificates(authority, authority)
 	for range 2 {
 		if resumed, err := a.openPipe(t.Context(), b.addr); resumed || err != nil {
-			t.Errorf("with certificates, resumed is %v, and the error %v", resumed, err)
+			t.Errorf("openPipe with certificates = %v, %v, want false, nil", resumed, err)
 		}
 	}
 }
@@ -226,6 +227,6 @@ func TestAlteredPrefixFailsTheHandshake(t *testing.T) {
 	config, err := b.clientConfig(kindPipe, b.addr.Host)
 	testkit.NoError(t, err)
 	if tls.Client(stranger(t, b.addr, kindMessages.prefix()), config).Handshake() == nil {
-		t.Error("a pipe was taken for a link")
+		t.Error("a pipe's handshake succeeded after the prefix of a message connection")
 	}
 }

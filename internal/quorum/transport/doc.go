@@ -9,10 +9,11 @@
 //	pipe       whatever package quorum/pipe sends
 //
 // Messages flow one way, over two connections per address, so that heartbeats and votes never queue behind entries.
-// Each keeps its messages in order. A message is never sent twice, and Handler.Unreachable follows if it may be lost.
+// Each connection keeps its messages in order. A message is never sent twice, and Handler.Unreachable is called if it
+// may be lost.
 //
-// An address may lead to the wrong member for a while, as when members have moved and their names lag. So whatever
-// travels names the identity that it is meant for, and any other receiver hangs up. The sender then dials again.
+// An address may reach the wrong member for a while, as when members have moved and DNS is stale. So everything that is
+// sent names the ID of its recipient, and any other receiver closes the connection. The sender then dials again.
 //
 // TCP alone recovers slowly from a partition, because its pauses between retransmissions grow to minutes. So the
 // receiver acknowledges how many bytes it has read, and the sender replaces a connection on which data have gone

@@ -26,17 +26,17 @@ const (
 	frameReport    frameType = 'R' // a quorum.Report in JSON
 	frameSample    frameType = 'S' // a quorum.Sample in JSON
 	frameHello     frameType = 'H' // a quorum.Hello in JSON
-	frameOffer     frameType = 'O' // an offer in JSON
-	frameKeepAlive frameType = 'K' // empty: the receiver of a snapshot is at work
-	frameProceed   frameType = 'P' // empty: it asks for the file
-	frameDone      frameType = 'D' // empty: it has succeeded
-	frameFailed    frameType = 'F' // the text of its error
+	frameOffer     frameType = 'O' // a snapshot offer in JSON
+	frameKeepAlive frameType = 'K' // empty: the snapshot's receiver is still working
+	frameProceed   frameType = 'P' // empty: the receiver asks for the snapshot file
+	frameDone      frameType = 'D' // empty: the receiver has stored the snapshot
+	frameFailed    frameType = 'F' // the error text from the snapshot's receiver
 )
 
 // Sizes in bytes.
 const (
-	maxMessageFrame = 64 << 20 // of a body on a connection for messages, and of a Hello, which lists all users
-	maxSmallFrame   = 1 << 20  // of any other body
+	maxMessageFrame = 64 << 20 // body limit for messages, and for a Hello, which lists all users
+	maxSmallFrame   = 1 << 20  // body limit for all other frames
 	maxKeptBuffer   = 4 << 20  // a buffer that has grown beyond this is not reused
 	readStep        = 1 << 20  // how far a buffer grows ahead of the bytes that have arrived
 	largestPacket   = 9216     // a jumbo frame of Ethernet
@@ -68,7 +68,7 @@ func appendJSON(dst []byte, t frameType, v any) ([]byte, error) {
 	})
 }
 
-// appendPaddedJSON is appendJSON for a frame that fills at least one packet of any network. The padding is white space.
+// appendPaddedJSON appends v as a JSON frame, padded with spaces to fill at least one packet on any network.
 func appendPaddedJSON(dst []byte, t frameType, v any) ([]byte, error) {
 	return appendFrame(dst, t, func(b []byte) ([]byte, error) {
 		body, err := json.Marshal(v)
@@ -104,7 +104,7 @@ func emptied(b []byte) []byte {
 // encoder turns the messages of one connection into frames.
 type encoder struct {
 	frames   []byte
-	envelope quorum.Envelope // of the last message
+	envelope quorum.Envelope // the last message's envelope
 }
 
 // add appends m to e.frames. After an error, the connection must end.
@@ -137,7 +137,7 @@ func (e *encoder) pad() (err error) {
 // frameReader reads frames, and never beyond the end of one.
 type frameReader struct {
 	r        io.Reader
-	limit    uint32 // of a body, in bytes
+	limit    uint32 // maximum body size, in bytes
 	header   [frameHeaderSize]byte
 	body     []byte
 	envelope quorum.Envelope
@@ -231,8 +231,8 @@ const (
 	kindPipe     kind = 'p'
 )
 
-// A prefix is the magic, the version, the kind and a line end. To a client port it is a malformed array, so that such
-// a port answers at once, and does not take the handshake for commands.
+// Every connection starts with a prefix: the magic, the version, the kind and CRLF. To a client port this is a
+// malformed RESP array, so such a port answers at once, and does not parse the TLS handshake as commands.
 const (
 	magic      = "*SIGRUN-QUORUM"
 	version    = "1"

@@ -20,7 +20,7 @@ func TestEnvelopeIsSentOnlyWhenItChanges(t *testing.T) {
 		testkit.NoError(t, e.add(m))
 	}
 	if n := bytes.Count(e.frames, []byte("Group")); n != 3 {
-		t.Errorf("%d envelopes", n)
+		t.Errorf("encoded %d envelopes, want 3", n)
 	}
 }
 
@@ -35,7 +35,7 @@ func TestBadFrames(t *testing.T) {
 	} {
 		frames := newFrameReader(bytes.NewBufferString(input), maxMessageFrame)
 		if _, err := frames.readMessage(); !errors.Is(err, want) {
-			t.Errorf("%q: %v", input, err)
+			t.Errorf("readMessage(%q) = %v, want %v", input, err, want)
 		}
 	}
 }
@@ -56,13 +56,13 @@ func FuzzFrameReader(f *testing.F) {
 				return
 			}
 			if (m.Raft == nil) == (m.Report == nil) {
-				t.Fatalf("the message is %v", m)
+				t.Fatalf("message = %v, want exactly one of Raft and Report", m)
 			}
 			var e encoder
 			testkit.NoError(t, e.add(m))
 			again, err := newFrameReader(bytes.NewReader(e.frames), maxMessageFrame).readMessage()
 			if err != nil || again.Envelope != m.Envelope || !proto.Equal(again.Raft, m.Raft) {
-				t.Fatalf("%v became %v, %v", m, again, err)
+				t.Fatalf("round trip = %v, %v, want %v", again, err, m)
 			}
 		}
 	})

@@ -23,13 +23,13 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
 	long  = time.Hour              // a timeout that no test reaches
-	short = 200 * time.Millisecond // one that tests wait for
+	short = 200 * time.Millisecond // a timeout that tests wait for
 )
 
 // member is a Transport with a Handler that records.
 type member struct {
 	*Transport
-	id          quorum.ID // unless 0, it takes only the messages for this identity
+	id          quorum.ID // unless 0, only messages for this ID are accepted
 	addr        quorum.Addr
 	credentials atomic.Pointer[Credentials]
 	losses      atomic.Int64
@@ -139,13 +139,13 @@ func entry(index int, data []byte) quorum.Message {
 // proxy stands for the network in front of a member.
 type proxy struct {
 	addr     quorum.Addr
-	target   atomic.Pointer[quorum.Addr] // of new connections
-	pause    time.Duration               // after each 16 KB
+	target   atomic.Pointer[quorum.Addr] // where new connections are forwarded
+	pause    time.Duration               // delay after each 16 KB
 	accepted atomic.Int64
-	// The connections with a number up to these carry nothing any more, not even their end.
+	// Connections numbered up to these values drop everything in that direction, even a close.
 	lostForth, lostBack atomic.Int64
 	hungUp              atomic.Int64 // connections that the member has closed
-	// mtu, unless 0, makes a connection carry nothing more in one direction once more bytes than that come at once.
+	// mtu, unless 0, black-holes one direction of a connection once more bytes than this arrive at once.
 	mtu atomic.Int64
 }
 

@@ -49,10 +49,10 @@ func TestMessagesKeepOrderAndEnvelope(t *testing.T) {
 		i := next[m.Bulk()]
 		next[m.Bulk()]++
 		if m.Envelope != envelopeOf(i) {
-			t.Fatalf("message %d has the envelope %v", i, m.Envelope)
+			t.Fatalf("message %d has the envelope %v, want %v", i, m.Envelope, envelopeOf(i))
 		}
 		if m.Bulk() && (m.Raft.GetIndex() != uint64(i) || !bytes.Equal(m.Raft.Entries[0].Data, dataOf(i))) {
-			t.Fatalf("entry %d is wrong, and has the index %d", i, m.Raft.GetIndex())
+			t.Fatalf("got entry %d, want entry %d with its original data", m.Raft.GetIndex(), i)
 		}
 		if !m.Bulk() && m.Report.Term != uint64(i) {
 			t.Fatalf("report %d came in place of %d", m.Report.Term, i)
@@ -71,7 +71,7 @@ func TestOneFlushIsOneBatch(t *testing.T) {
 	a.post(b.addr, heartbeat(1), heartbeat(2), heartbeat(3))
 	b.await(t, 4)
 	if b.largestBatch != 3 {
-		t.Errorf("the largest batch had %d messages", b.largestBatch)
+		t.Errorf("the largest batch had %d messages, want 3", b.largestBatch)
 	}
 }
 
@@ -101,7 +101,7 @@ func TestFullSocketBlocksNobodyAndLosesNothing(t *testing.T) {
 	b.stall.Unlock()
 	for i, m := range b.await(t, count) {
 		if m.Raft.GetIndex() != uint64(i) || !bytes.Equal(m.Raft.Entries[0].Data, data) {
-			t.Fatalf("message %d is wrong", i)
+			t.Fatalf("got entry %d, want entry %d with its original data", m.Raft.GetIndex(), i)
 		}
 	}
 }
@@ -114,7 +114,7 @@ func TestHeartbeatsOvertakeEntries(t *testing.T) {
 	p.cut()
 	a.post(p.addr, entry(1, nil), heartbeat(2))
 	if got := b.await(t, 2)[1].Raft.GetIndex(); got != 2 {
-		t.Errorf("message %d arrived", got)
+		t.Errorf("message %d arrived, want 2", got)
 	}
 }
 
@@ -129,7 +129,7 @@ func TestLargeMessages(t *testing.T) {
 	a.awaitLoss(t)
 	a.post(b.addr, entry(3, nil))
 	if got := b.await(t, 2)[1].Raft.GetIndex(); got != 3 {
-		t.Errorf("message %d arrived", got)
+		t.Errorf("message %d arrived, want 3", got)
 	}
 }
 
@@ -166,7 +166,7 @@ func TestFailedDialsDropMessagesAndArePaced(t *testing.T) {
 	b.setSecrets("secret")
 	a.post(p.addr, heartbeat(1))
 	if got := b.await(t, 1)[0].Raft.GetIndex(); got != 1 {
-		t.Errorf("message %d arrived", got)
+		t.Errorf("message %d arrived, want 1", got)
 	}
 }
 
@@ -246,10 +246,10 @@ func TestLinkThatLosesLargePacketsFailsWhole(t *testing.T) {
 	beatUntil("the link is given up", 0, func() bool { return p.accepted.Load() > dials })
 	beatUntil("new connections fail too", 1, func() bool { return p.accepted.Load() > dials+2 })
 	if slices.ContainsFunc(b.received(), func(m quorum.Message) bool { return m.Raft.GetIndex() == 1 }) {
-		t.Error("a heartbeat has passed")
+		t.Error("a heartbeat got through a link that loses large packets")
 	}
 	if _, err := a.Probe(t.Context(), p.addr); err == nil {
-		t.Error("a probe has passed")
+		t.Error("a probe got through a link that loses large packets")
 	}
 }
 

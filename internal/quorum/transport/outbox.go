@@ -55,13 +55,14 @@ type outbox struct {
 	t *Transport
 	destination
 	wake      peer.Signal
-	unflushed bool   // it is in t.unflushed; guarded by t.mu
-	remote    string // the ip:port to which its connection leads, or ""; guarded by t.mu
+	unflushed bool   // the outbox is in t.unflushed; guarded by t.mu
+	remote    string // the connection's remote ip:port, or ""; guarded by t.mu
 
 	mu    sync.Mutex
 	queue []quorum.Message
 	size  int
-	// ready is the connection while the goroutine does not use it, and all earlier bytes are in the socket.
+	// ready is the connection that flush may write to directly. It is nil while the outbox's goroutine uses the
+	// connection, or earlier bytes are still unwritten.
 	ready *sender
 }
 
@@ -136,7 +137,7 @@ func (o *outbox) run() {
 }
 
 func (o *outbox) logFailure(err error) {
-	level := logs.Debug // the node explains a member's absence, and does so only once
+	level := logs.Debug // quorum.Node already logs an unreachable member, once
 	if errors.Is(err, errMalformed) {
 		level = logs.Warning
 	}

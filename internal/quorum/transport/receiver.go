@@ -16,19 +16,20 @@ import (
 )
 
 const (
-	// acksPerTimeout is how often a receiver at work gives a sign of life.
+	// acksPerTimeout is how many acknowledgements or keepalives a busy receiver sends per Options.Timeout.
 	acksPerTimeout = 4
-	// staleTimeouts is the number of silent timeouts after which a receiver hangs up. A sender that is still there has
-	// done so before.
+	// staleTimeouts is how long a receiver keeps a silent connection, in multiples of Options.Timeout. A live sender
+	// closes an idle connection sooner.
 	staleTimeouts = idleTimeouts + 10
 )
 
 var errMisdirected = errors.New("its messages are meant for another member")
 
-// hookedConn lies beneath TLS, and tells when that has used up all that has arrived.
+// hookedConn wraps the socket under TLS. It calls beforeRead whenever TLS has consumed its buffered input and needs
+// more.
 type hookedConn struct {
 	net.Conn
-	beforeRead func() error // may be nil; its error becomes that of Read
+	beforeRead func() error // may be nil; Read returns its error
 }
 
 // Read implements net.Conn.
@@ -51,7 +52,7 @@ type receiver struct {
 
 	received   atomic.Uint64 // bytes after decryption
 	delivering atomic.Bool
-	ackDue     atomic.Bool // ackTimer runs
+	ackDue     atomic.Bool // ackTimer is running
 	ackTimer   *time.Timer
 }
 
@@ -68,7 +69,7 @@ func (t *Transport) receiveMessages(conn *tls.Conn, socket *hookedConn) error {
 	acknowledger.Go(func() { r.acknowledgeUntil(ended) })
 	err := r.readAll(func(from quorum.Addr) { t.noteAddress(t.lastCaller, from, socket.RemoteAddr()) })
 	close(ended)
-	_ = socket.Close() // that interrupts a write
+	_ = socket.Close() // interrupts a blocked write of an acknowledgement
 	acknowledger.Wait()
 	if err == io.EOF {
 		return nil
@@ -76,7 +77,7 @@ func (t *Transport) receiveMessages(conn *tls.Conn, socket *hookedConn) error {
 	return err
 }
 
-// readAll calls noteSender once the sender has named itself.
+// readAll reads messages until the connection ends. It calls noteSender when it learns the sender's address.
 func (r *receiver) readAll(noteSender func(quorum.Addr)) error {
 	frames := newFrameReader(r, maxMessageFrame)
 	var sender quorum.Addr
@@ -93,7 +94,7 @@ func (r *receiver) readAll(noteSender func(quorum.Addr)) error {
 	}
 }
 
-// Read reads decrypted bytes, and has them acknowledged.
+// Read reads decrypted bytes, and schedules their acknowledgement.
 func (r *receiver) Read(b []byte) (int, error) {
 	n, err := r.conn.Read(b)
 	r.received.Add(uint64(n))
@@ -101,7 +102,7 @@ func (r *receiver) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// deliver passes the batch on. After an error, the connection must end.
+// deliver passes the batched messages to the handler. After an error, the connection must be closed.
 func (r *receiver) deliver() error {
 	if len(r.batch) == 0 {
 		return nil
@@ -133,12 +134,12 @@ func (r *receiver) acknowledgeUntil(ended <-chan struct{}) {
 			return
 		case <-r.ackTimer.C:
 		}
-		r.ackDue.Store(false) // before the loads, so that whatever they miss schedules the next one
+		r.ackDue.Store(false) // before the loads below, so that later activity schedules another ack
 		if r.delivering.Load() {
 			r.scheduleAck()
 		}
 		binary.BigEndian.PutUint64(ack[:], r.received.Load())
 		_ = r.conn.SetDeadline(clock.Deadline(staleTimeouts * r.timeout)) // the reader reports a broken connection
-		_, _ = r.conn.Write(ack[:])                                       // likewise
+		_, _ = r.conn.Write(ack[:])                                       // the reader reports a broken connection
 	}
 }

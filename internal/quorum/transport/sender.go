@@ -18,9 +18,10 @@ import (
 const (
 	// idleTimeouts is the number of timeouts after which a sender closes a connection that it has not used.
 	idleTimeouts = 60
-	// writeSize is the number of bytes from which on a part of a batch is worth a write of its own.
+	// writeSize is the number of encoded bytes at which a sender writes without waiting for the rest of the batch.
 	writeSize = 256 << 10
-	// ackSize is that of an acknowledgement: the number of decrypted bytes read so far, in big-endian order.
+	// ackSize is the size of an acknowledgement in bytes. It holds the number of decrypted bytes read so far,
+	// big-endian.
 	ackSize = 8
 )
 
@@ -36,7 +37,7 @@ type sender struct {
 	socket  *bufferedConn
 	timeout time.Duration
 	encoder encoder
-	padAt   int64         // the first message from then on follows a large frame; on the monotonic clock
+	padAt   int64         // when the next padding frame is due, on the monotonic clock
 	ended   chan struct{} // closed when the socket is closed and its reader has returned
 
 	mu          sync.Mutex // guards the read deadline too
@@ -69,7 +70,8 @@ func (s *sender) send(batch []quorum.Message) {
 	s.write()
 }
 
-// trySend takes all of batch without blocking. If it returns false, a call of send must follow.
+// trySend buffers all of batch, and writes what it can without blocking. If it returns false, send must be called to
+// finish.
 func (s *sender) trySend(batch []quorum.Message) bool {
 	for _, m := range batch {
 		if !s.encode(m) {
@@ -89,7 +91,8 @@ func (s *sender) encode(m quorum.Message) bool {
 	return s.check(s.padIfDue()) && s.check(s.encoder.add(m))
 }
 
-// padIfDue adds a large frame at the start of the connection, and then once in each timeout.
+// padIfDue adds a packet-sized frame that exposes MTU problems, at the start of the connection and then once per
+// timeout.
 func (s *sender) padIfDue() error {
 	now := clock.Real.Mono()
 	if now < s.padAt {
@@ -113,7 +116,7 @@ func (s *sender) encrypt() bool {
 	return s.check(err)
 }
 
-// expectAck counts n more bytes as sent, and starts the timeout unless it runs.
+// expectAck counts n more bytes as sent, and starts the acknowledgement timeout unless it is already running.
 func (s *sender) expectAck(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,7 +153,7 @@ func (s *sender) readAcks() error {
 	}
 }
 
-// check fails the connection unless err is nil, and reports whether it is.
+// check reports whether err is nil. Otherwise it fails the connection.
 func (s *sender) check(err error) bool {
 	if err != nil {
 		s.fail(err)
@@ -178,13 +181,13 @@ func (s *sender) cause() error {
 	return s.err
 }
 
-// bufferedConn lies beneath TLS, which cannot resume a write that has stopped halfway. Once it is buffering, Write
-// always takes everything, and only flush can block.
+// bufferedConn wraps the socket under TLS, because TLS cannot resume a partial write. Once buffering is set, Write
+// always accepts everything, and only flush can block.
 type bufferedConn struct {
 	net.Conn
 	buffering bool
 
-	mu     sync.Mutex // the goroutine that reads may write an alert
+	mu     sync.Mutex // guards buffer, because the reading goroutine may write a TLS alert
 	buffer []byte
 }
 

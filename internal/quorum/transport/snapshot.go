@@ -32,9 +32,9 @@ type offer struct {
 	Size     int64 // in bytes
 }
 
-// SendSnapshot sends size bytes of file over a connection of their own, and returns after the receiver's
-// Handler.ReceiveSnapshot has. The error wraps that of file, or quotes that of the receiver. It gives up after a few
-// timeouts without a sign of life, however long the whole takes. It does not use file after it has returned.
+// SendSnapshot sends size bytes of file over a dedicated connection, and waits until the receiver's
+// Handler.ReceiveSnapshot has returned. The error wraps a read error of file, or quotes the receiver's error. There is
+// no overall deadline, but it gives up after a few timeouts of silence. It does not use file after it has returned.
 func (t *Transport) SendSnapshot(
 	ctx context.Context, to quorum.Addr, tr quorum.Transfer, file io.Reader, size int64,
 ) error {
@@ -143,11 +143,11 @@ func (t *Transport) receiveSnapshot(conn *tls.Conn, socket net.Conn) error {
 	return nil
 }
 
-// download is the receiver's view of a file.
+// download reads an incoming snapshot file from its connection.
 type download struct {
 	conn     *tls.Conn
 	patience time.Duration
-	left     int64 // bytes
+	left     int64 // bytes still to be read
 }
 
 // Read implements io.Reader.

@@ -25,7 +25,7 @@ func receiving(t *testing.T, timeout time.Duration, f func(open func() io.Reader
 	m := newMember(t, timeout)
 	m.onSnapshot = func(got quorum.Transfer, _ int64, open func() io.Reader) error {
 		if got != transfer {
-			t.Errorf("the transfer is %v", got)
+			t.Errorf("transfer = %v, want %v", got, transfer)
 		}
 		return f(open)
 	}
@@ -68,7 +68,7 @@ func TestReceiverFailsSnapshot(t *testing.T) {
 		}
 		err := start(t, long).SendSnapshot(t.Context(), b.addr, transfer, file, 1<<50)
 		if err == nil || !strings.Contains(err.Error(), errDisk.Error()) || errors.Is(err, errDisk) {
-			t.Errorf("after %d bytes: %v", after, err)
+			t.Errorf("after %d bytes: SendSnapshot = %v, want %q quoted but not wrapped", after, err, errDisk)
 		}
 	}
 }
@@ -122,7 +122,7 @@ func TestSnapshotEndsInBlackHole(t *testing.T) {
 			return err // the dial has timed out
 		}
 		if err == nil || <-seen == nil {
-			t.Error("an end has not noticed")
+			t.Error("the sender or the receiver reported success, want both to fail")
 		}
 		return nil
 	})

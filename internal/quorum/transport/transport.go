@@ -17,7 +17,8 @@ import (
 // closeTime is how long Close tries to deliver what is queued.
 const closeTime = 250 * time.Millisecond
 
-// Handler gets what arrives. Its methods are called concurrently. They may block, but Transport.Close waits for them.
+// Handler receives incoming messages, probes, snapshots and pipes. Its methods are called concurrently. They may block,
+// but Transport.Close waits for them.
 type Handler interface {
 	// Receive gets all messages that have arrived on one connection, on the goroutine that reads it. The slice is
 	// valid only during the call. The messages belong to the callee. If it reports that one of them was meant for
@@ -28,11 +29,12 @@ type Handler interface {
 	Unreachable(to quorum.Addr)
 	// Hello returns the answer to a probe.
 	Hello() quorum.Hello
-	// ReceiveSnapshot takes a file of size bytes. It may refuse without calling open, and then none of them is sent.
+	// ReceiveSnapshot receives a file of size bytes. It may refuse without calling open, and then the file is not sent.
 	// The reader is valid only during the call, and fails if the file ends early. The sender gets the error's text.
 	ReceiveSnapshot(t quorum.Transfer, size int64, open func() io.Reader) error
-	// Pipe takes over a connection from DialPipe, of which exactly the prefix has been read. The peer is a stranger
-	// until the callee has made the server's handshake with config, so the callee must bound that.
+	// Pipe takes over a connection from DialPipe, of which exactly the prefix has been read. The peer is
+	// unauthenticated until the callee completes the server-side TLS handshake with config, so the callee must limit
+	// pending handshakes.
 	Pipe(nc net.Conn, config *tls.Config)
 }
 
@@ -45,7 +47,7 @@ type Options struct {
 	Dialer peer.Dialer
 	// Timeout is the setting quorum-timeout.
 	Timeout time.Duration
-	// Logf must limit its rate, because strangers can cause lines.
+	// Logf must be rate-limited, because unauthenticated peers can trigger log lines.
 	Logf logs.Func
 }
 
@@ -61,16 +63,16 @@ type Transport struct {
 	writers sync.WaitGroup // the goroutines of the outboxes
 	others  sync.WaitGroup
 
-	mu         sync.Mutex // comes before the lock of an outbox
+	mu         sync.Mutex // acquired before outbox.mu
 	closed     bool
 	epoch      context.Context
 	endEpoch   context.CancelFunc
 	listeners  []net.Listener
 	outboxes   map[destination]*outbox
-	lastSeen   map[quorum.Addr]string // the ip:port to which each name has led last
-	lastCaller map[quorum.Addr]string // likewise, with the IP address from which each member has sent messages last
+	lastSeen   map[quorum.Addr]string // the ip:port to which each address last resolved
+	lastCaller map[quorum.Addr]string // each member's last source IP, with its quorum port
 	unflushed  []*outbox
-	losses     map[quorum.Addr]bool // what Handler.Unreachable has yet to hear
+	losses     map[quorum.Addr]bool // addresses not yet reported to Handler.Unreachable
 	lossNoted  peer.Signal
 }
 
@@ -121,8 +123,9 @@ func (t *Transport) Flush() {
 	t.unflushed = t.unflushed[:0]
 }
 
-// Reconnect breaks the connections for messages, and all accepted ones but pipes. It follows a change of the
-// credentials: a mistake then shows at once, and whoever knows only the old ones is shut out. It never blocks.
+// Reconnect closes the outgoing message connections, and all accepted connections except pipes. Call it after the
+// credentials change: a mistake then shows at once, and peers with only the old credentials are locked out. It never
+// blocks.
 func (t *Transport) Reconnect() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -183,7 +186,7 @@ func (t *Transport) retire(o *outbox) bool {
 	return true
 }
 
-// lose drops the messages of o, and has the handler told.
+// lose drops the messages queued in o, and schedules a call of Handler.Unreachable.
 func (t *Transport) lose(o *outbox) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -191,7 +194,7 @@ func (t *Transport) lose(o *outbox) {
 	t.noteLoss(o.addr)
 }
 
-// noteLoss has the handler told that messages to an address may be lost. The caller holds mu.
+// noteLoss schedules a call of Handler.Unreachable for an address. The caller holds mu.
 func (t *Transport) noteLoss(to quorum.Addr) {
 	if !t.closed {
 		t.losses[to] = true

@@ -14,7 +14,7 @@ type cache struct {
 	entries []*pb.Entry
 	size    int    // in bytes
 	limit   int    // in bytes
-	applied uint64 // later entries stay, whatever the limit
+	applied uint64 // entries after this index are never evicted
 }
 
 // first is the index of the oldest entry, or higher than any index if there is none.

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// contents is what the records of a log add up to. Recovery and the writer build it with the same code, so a log
-// looks the same after a restart as before.
+// contents is the in-memory state that results from a log's records. Recovery and the writer build it with the same
+// code, so a log looks the same after a restart as before.
 type contents struct {
 	id       Identity
 	state    State
@@ -19,7 +19,8 @@ type contents struct {
 	// ends has for each segment the offset after its last record, or 0 if it has only its header.
 	ends []int64
 
-	// These are the last segment and the number of the snapshot at Repair.Begin, or 0. Only Log.mu guards them.
+	// The numbers of the last segment and of the snapshot when Repair.Begin was called, or 0. Even the writer must hold
+	// Log.mu to read them.
 	damagedSegment, damagedSnapshot uint64
 }
 
@@ -45,7 +46,8 @@ func (c *contents) addSegment() { c.bases, c.ends = append(c.bases, c.index.last
 
 func (c *contents) lastSegment() uint64 { return c.firstSegment + uint64(max(len(c.bases), 1)) - 1 }
 
-// apply takes in the record r, which lies at the cursor. It reports false if r cannot follow the records before it.
+// apply updates c with the record r, which is located at the cursor. It returns false if r cannot follow the records
+// before it.
 func (c *contents) apply(r record, at cursor) bool {
 	c.ends[len(c.ends)-1] = at.offset + int64(len(r))
 	body := r.body()
@@ -73,7 +75,8 @@ func (c *contents) applyEntry(r record, at cursor) bool {
 		c.bases[n] = i
 	}
 	if i <= c.index.base {
-		// It replaces an entry of a deleted segment. The term before it is unknown, so it can only serve as the base.
+		// The entry overwrites one in a deleted segment. The previous entry's term is unknown, so this one can only
+		// become the base of the index.
 		c.index = newIndex(i, term)
 	} else {
 		c.index.add(i, term, at, len(r))
@@ -113,7 +116,7 @@ func (c *contents) isObsolete(name string) bool {
 	return n != 0 && n != c.snapshot.number
 }
 
-// extent returns what the mark has to cover if the log stops at end.
+// extent returns the range to record in the mark file as durable, for a log that stops at end.
 func (c *contents) extent(end cursor) extent {
 	return extent{first: c.firstSegment, last: end.segment, offset: end.offset}
 }

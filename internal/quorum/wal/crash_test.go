@@ -40,7 +40,7 @@ func recovered(t *testing.T, what string, fs vfs.FS, possible ...model) (*Log, m
 		t.Fatalf("%s: %v", what, err)
 	}
 	if m.belonged && !exists {
-		t.Fatalf("%s: Exists is false", what)
+		t.Fatalf("%s: Exists = false, want true", what)
 	}
 	checkNoLeftovers(t, l)
 	return l, m
@@ -57,7 +57,7 @@ func checkCrashes(t *testing.T, what string, mem *vfs.Mem, chance *rng.Source, p
 			}
 		}), possible...)
 		opening = false
-		// What Open has shown must stay, and the log must be able to go on.
+		// What Open has returned must survive a power cut, and the log must accept more writes.
 		if seen.id != (Identity{}) && chance.Uint64n(2) == 0 {
 			e := entry(seen.last()+1, seen.state.Term, 50)
 			must(t, l.Append([]Batch{{seen.state, []*pb.Entry{e}}}))
@@ -102,7 +102,7 @@ func TestRecordsBehindTornOneStayDead(t *testing.T) {
 	l = open(t, mem)
 	appendEach(t, l, 1, 2, 30) // the very same bytes, so the checksums of the old 2 and 3 would fit
 	if last, _ := open(t, mem.Clone()).LastIndex(); last != 1 {
-		t.Errorf("the log ends at %d", last)
+		t.Errorf("LastIndex = %d, want 1", last)
 	}
 }
 
@@ -119,7 +119,7 @@ func TestOpenWritesUnmarkedRecordsAgain(t *testing.T) {
 	failing = true
 	err := l.Append([]Batch{{Entries: []*pb.Entry{entry(1, 0, 100)}}})
 	if err == nil || errors.Is(err, ErrNoSpace) {
-		t.Fatalf("a failed sync gave %v", err)
+		t.Fatalf("Append with a failed sync = %v, want an error other than ErrNoSpace", err)
 	}
 	var ops []string
 	open(t, beforeChanges(mem.Clone(), func(op vfs.Op) {
@@ -129,7 +129,7 @@ func TestOpenWritesUnmarkedRecordsAgain(t *testing.T) {
 	}))
 	rewrite := fmt.Sprint(vfs.OpWrite, frameSize+entryFieldsSize+100)
 	if ops[0] != rewrite || ops[len(ops)-1] != fmt.Sprint(vfs.OpSync, 0) {
-		t.Errorf("Open did %q", ops)
+		t.Errorf("Open did %q, want %q first and a sync last", ops, rewrite)
 	}
 }
 
@@ -158,10 +158,11 @@ func TestCrashInSetAsideKeepsDamageVisible(t *testing.T) {
 	}
 }
 
-// checkSetAside checks that the log in fs is damaged or set aside, and that its first segment ends up in the copy.
+// checkSetAside checks that the log in fs is damaged or quarantined, and that its first segment ends up in the
+// quarantine directory.
 func checkSetAside(t *testing.T, fs vfs.FS) {
 	damagedOrWhole(t, "after a power cut", fs, model{belonged: true})
 	if !bytes.Contains(readFile(t, fs, damagedName+"/"+segmentFiles.name(1)), []byte(testID.Group)) {
-		t.Fatal("the copy is lost")
+		t.Fatal("the quarantined copy of the first segment has lost its content")
 	}
 }

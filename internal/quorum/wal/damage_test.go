@@ -25,7 +25,7 @@ func readFile(t testing.TB, fs vfs.FS, name string) []byte {
 	return b
 }
 
-// writeFile durably gives a file other bytes, in place.
+// writeFile durably overwrites a file in place.
 func writeFile(t testing.TB, fs vfs.FS, name string, b []byte) {
 	t.Helper()
 	f, err := vfs.Create(fs, filepath.Join(testDir, name), fileMode)
@@ -69,7 +69,7 @@ func sample(t testing.TB) (mem *vfs.Mem, m model, names []string) {
 	names, err := l.dir.names()
 	must(t, err)
 	if len(names) < 5 || slices.Contains(names, segmentFiles.name(1)) {
-		t.Fatalf("the sample has the files %v", names)
+		t.Fatalf("the sample has the files %v, want at least 5, without segment 1", names)
 	}
 	return mem, m, names
 }
@@ -162,7 +162,7 @@ func TestDamageWhileOpen(t *testing.T) {
 		l := open(t, mem)
 		harm(mem, segmentFiles.name(3))
 		if _, err := l.Entries(11, 25, math.MaxUint64); !isDamage(err) {
-			t.Errorf("%s: Entries gave %v", what, err)
+			t.Errorf("%s: Entries = %v, want a DamageError", what, err)
 		}
 		harm(mem, snapshotFiles.name(1))
 		f, err := l.OpenSnapshot()
@@ -188,7 +188,7 @@ func TestUnreadableFileIsNoDamage(t *testing.T) {
 				return vfs.Fault{}
 			})))
 			if l != nil || isDamage(err) || !errors.Is(err, syscall.EIO) {
-				t.Fatalf("%v %s: %v", kind, name, err)
+				t.Fatalf("%v %s: Open = %v, want no log and a plain EIO", kind, name, err)
 			}
 			recovered(t, name, disk, m)
 		}
@@ -205,7 +205,7 @@ func TestNewerVersionAsksForUpgrade(t *testing.T) {
 		appendChecksum(signature[:signatureSize-crcSize], 0)
 		writeFile(t, disk, name, b)
 		if l, err := Open(options(disk)); l != nil || isDamage(err) || !strings.Contains(err.Error(), "upgrade") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Open = %v, want no log and the advice to upgrade", name, err)
 		}
 	}
 }
@@ -227,7 +227,7 @@ func TestReceiveRefusesBadFiles(t *testing.T) {
 	refuse := func(b []byte, size int) {
 		t.Helper()
 		if _, err := l.Receive(bytes.NewReader(b), int64(size), nil); err == nil || isDamage(err) {
-			t.Fatalf("%q of %d bytes: %v", b, size, err)
+			t.Fatalf("Receive(%q, %d) = %v, want an error other than DamageError", b, size, err)
 		}
 		checkNoLeftovers(t, l)
 	}
@@ -278,7 +278,7 @@ func FuzzOpen(f *testing.F) {
 		last, _ := l.LastIndex()
 		entries, err := l.Entries(first, last+1, math.MaxUint64)
 		if err != nil || uint64(len(entries)) != last+1-first || l.Growth() < 0 {
-			t.Fatalf("%d entries from %d to %d: %v", len(entries), first, last, err)
+			t.Fatalf("got %d entries, %v, want all from %d to %d and Growth >= 0", len(entries), err, first, last)
 		}
 		if l.Identity() != (Identity{}) {
 			appendEach(t, l, last+1, last+2, 700)

@@ -11,11 +11,11 @@ import (
 // Draft is a snapshot that is being written. It has one user at a time, and ends with Finish or Discard.
 type Draft struct {
 	dir  directory
-	name string // empty once it has ended
+	name string // "" after Finish or Discard
 	file vfs.WritebackFile
 	size int64
 	crc  uint32
-	err  error // of the first write that failed
+	err  error // the first write error
 }
 
 // NewDraft begins a snapshot in a temporary file. There may be several drafts at once.
@@ -45,13 +45,13 @@ func (d *Draft) Discard() {
 	if d.name == "" {
 		return
 	}
-	_ = d.file.Close() // its content no longer matters
+	_ = d.file.Close() // the file's content no longer matters
 	d.dir.discard(d.name)
 	d.name = ""
 }
 
-// Finish adds the description s, whose Index is not 0 and whose Size is ignored. It syncs the file, reads it back and
-// checks it. After an error the file is gone. The error is never a *DamageError, for the log is unharmed.
+// Finish appends s as the file's trailer. s.Index must not be 0, and s.Size is ignored. It syncs the file, reads it
+// back and checks it. After an error the file is gone. The error is never a *DamageError, because the log is unharmed.
 func (d *Draft) Finish(s Snapshot) (*Staged, error) {
 	if s.Index == 0 || d.name == "" {
 		panic("BUG: a snapshot at index 0, or of a draft that has ended")
@@ -60,12 +60,13 @@ func (d *Draft) Finish(s Snapshot) (*Staged, error) {
 	return d.stage(writeAll(d, encodeTrailer(s, d.crc)), nil)
 }
 
-// Receive stores size bytes from r, which are a file as SnapshotFile.Whole gave it. It syncs the file, reads it back
-// and checks it. After an error the file is gone. The error is a *DamageError only if r returned one.
+// Receive stores a snapshot file of size bytes from r, in the form that SnapshotFile.Whole produces. It syncs the file,
+// reads it back and checks it. After an error the file is gone. The error is a *DamageError only if r returned one.
 //
-// The check of a large file takes long. So checked, unless nil, gets the size of each part that has been read back.
+// Checking a large file takes long, so the callback checked, unless nil, is told the size of each chunk that was read
+// back.
 func (l *Log) Receive(r io.Reader, size int64, checked func(bytes int)) (*Staged, error) {
-	if l.dir.fs.Available(l.dir.root) < size { // an attempt would take the room that the log needs
+	if l.dir.fs.Available(l.dir.root) < size { // an attempt would use up disk space that the log needs
 		return nil, fmt.Errorf("%w: a snapshot needs %d bytes", ErrNoSpace, size)
 	}
 	d, err := l.NewDraft()
@@ -79,7 +80,7 @@ func (l *Log) Receive(r io.Reader, size int64, checked func(bytes int)) (*Staged
 	return d.stage(err, checked)
 }
 
-// stage ends a draft that has its trailer. err is the outcome of writing it.
+// stage syncs, closes and verifies a fully written draft. err is the outcome of writing it.
 func (d *Draft) stage(err error, checked func(bytes int)) (*Staged, error) {
 	s := &Staged{dir: d.dir, name: d.name}
 	d.name = ""
@@ -98,11 +99,11 @@ func (d *Draft) stage(err error, checked func(bytes int)) (*Staged, error) {
 type Staged struct {
 	Snapshot
 	dir  directory
-	name string // empty once it is discarded, or belongs to the log
+	name string // "" once the file is discarded, or belongs to the log
 	ref  snapshotRef
 }
 
-// readBack checks the file, and takes the description from it.
+// readBack verifies the file, and fills in s from its trailer.
 func (s *Staged) readBack(checked func(bytes int)) error {
 	f, err := openSnapshotFile(s.dir, s.name)
 	if err == nil {
@@ -129,8 +130,8 @@ func (s *Staged) publish(number uint64) error {
 	return nil
 }
 
-// handOver takes the outcome of writing a record that refers to s, and returns it. The record may be on the disk even
-// after a failure, so only ErrNoSpace leaves the file with s.
+// handOver passes ownership of the file to the log, and returns err, the outcome of writing the record that refers to
+// s. The record may be on disk even after a failure, so s keeps the file only after ErrNoSpace.
 func (s *Staged) handOver(err error) error {
 	if !errors.Is(err, ErrNoSpace) {
 		s.name = ""

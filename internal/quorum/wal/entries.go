@@ -9,9 +9,10 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// Entries is as in raft.Storage. The caller owns the slice, but must not change the entries. What is not cached comes
-// from the disk and is checked, so the error may be a *DamageError. If Compact or Restart takes the entries away
-// meanwhile, it is raft.ErrCompacted. If the log has Vanished, it is ErrNoSpace.
+// Entries returns the entries in [lo, hi), limited to maxSize bytes as in raft.Storage. The caller owns the slice, but
+// must not change the entries. Uncached entries are read from disk and verified, so the error may be a *DamageError. If
+// Compact or Restart removes the entries meanwhile, it is raft.ErrCompacted. If the log's files were removed, it is
+// ErrNoSpace.
 func (l *Log) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	q := query{lo: lo, hi: hi, maxSize: maxSize}
 	for {
@@ -36,7 +37,7 @@ type query struct {
 	lo, hi, maxSize uint64
 
 	entries []*pb.Entry
-	size    uint64 // of all entries that were offered
+	size    uint64 // bytes of all entries passed to offer
 
 	// These tell whether the log is still the one that the entries came from.
 	contents    *contents
@@ -65,7 +66,7 @@ func (q *query) plan(l *Log) (span, error) {
 	case restarted || q.lo <= x.base:
 		return span{}, raft.ErrCompacted
 	case q.truncations != x.truncations:
-		q.entries, q.size = nil, 0 // they may have been replaced
+		q.entries, q.size = nil, 0 // the entries read so far may have been overwritten
 	}
 	q.contents, q.truncations = l.contents, x.truncations
 	if q.hi > x.last+1 {
@@ -88,7 +89,8 @@ func (q *query) lost(l *Log, s span) bool {
 	return q.contents != l.contents || s.start.segment < l.contents.firstSegment
 }
 
-// readSpan offers q the entries of s that it wants. It keeps no file open, as a log may have thousands.
+// readSpan reads s from disk, and adds the requested entries to q. It keeps no file open, because a log may have
+// thousands of segments.
 func (q *query) readSpan(dir directory, s span) error {
 	name := segmentFiles.name(s.start.segment)
 	f, err := dir.open(name, vfs.Read)

@@ -39,7 +39,7 @@ func retryable(err error) error {
 	return err
 }
 
-// ignoreNoSpace is for work that Upkeep will repeat.
+// ignoreNoSpace turns ErrNoSpace into nil. It is for work that Upkeep will retry.
 func ignoreNoSpace(err error) error {
 	if errors.Is(err, ErrNoSpace) {
 		return nil

@@ -56,7 +56,7 @@ func isLogFile(name string) bool {
 
 func isTemp(name string) bool { return strings.HasSuffix(name, tempSuffix) }
 
-// isTrace reports whether a file of that name shows that a log was set aside.
+// isTrace reports whether a file of that name shows that a log was once quarantined.
 func isTrace(name string) bool {
 	return name == belongedName || name == settingAsideName || name == damagedName
 }
@@ -74,7 +74,7 @@ func (d directory) sync() error { return d.fs.SyncDir(d.root) }
 // syncParents makes the directory's own name durable.
 func (d directory) syncParents() error {
 	for at := filepath.Clean(d.root); at != filepath.Dir(at); at = filepath.Dir(at) {
-		// A directory that we may not read or write has no entry of our making.
+		// Skip a parent that we may not read or write, because we cannot have created anything in it.
 		if err := d.fs.SyncDir(filepath.Dir(at)); err != nil && !vfs.IsReadOnly(err) {
 			return err
 		}
@@ -149,10 +149,10 @@ func (d directory) remove(name string) error {
 	return err
 }
 
-// discard is remove for callers that have no use for an error.
+// discard deletes a file and ignores errors.
 func (d directory) discard(name string) { _ = d.remove(name) }
 
-// removeAll removes those of names that unwanted picks.
+// removeAll removes the files in names for which unwanted returns true.
 func (d directory) removeAll(names []string, unwanted func(name string) bool) error {
 	for _, name := range names {
 		if !unwanted(name) {
@@ -169,7 +169,7 @@ func (d directory) damage(name string, offset int64, reason string) error {
 	return &DamageError{Path: d.path(name), Offset: offset, Reason: reason}
 }
 
-// syncAndClose ends the writing of f, whose outcome so far is err. It returns the first error.
+// syncAndClose closes f, and syncs it first if err, the outcome of writing it, is nil. It returns the first error.
 func syncAndClose(f vfs.File, err error) error {
 	if err == nil {
 		err = f.Sync()

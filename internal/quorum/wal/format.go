@@ -61,7 +61,7 @@ func appendUint64s(b []byte, values ...uint64) []byte {
 	return b
 }
 
-// decoder holds the fields that are not read yet. Its user has checked the length.
+// decoder reads fixed-width fields from the front of a byte slice. The caller must have checked the length.
 type decoder []byte
 
 func (d *decoder) uint64() uint64 {

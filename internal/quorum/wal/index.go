@@ -12,7 +12,7 @@ const spanBytes = 64 << 10
 
 // span is a run of consecutive entries in one segment. Records of other kinds may lie between them.
 type span struct {
-	first, last uint64 // indexes
+	first, last uint64 // log indexes, inclusive
 	start       cursor
 	size        int64 // in bytes; may include replaced entries after last
 	before      int64 // the size of all earlier spans
@@ -24,7 +24,7 @@ type termRun struct{ first, term uint64 }
 // index finds the entries in (base, last]. It takes memory for each span and each term, but not for each entry.
 type index struct {
 	base, last  uint64
-	terms       []termRun // cover base too
+	terms       []termRun // the terms of the entries in [base, last]
 	spans       []span
 	truncations uint64 // how often entries were replaced
 }
@@ -106,7 +106,8 @@ func (x *index) compact(i uint64) {
 	x.spans = slices.Delete(x.spans, 0, x.spanAt(i+1))
 }
 
-// size is where the last span ends, on the scale of span.before.
+// size returns the cumulative size of all spans in bytes. Like span.before, it may include spans that were compacted
+// away.
 func (x *index) size() int64 {
 	if len(x.spans) == 0 {
 		return 0

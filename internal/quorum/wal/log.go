@@ -18,7 +18,7 @@ const (
 	defaultCacheSize   = 8 << 20
 )
 
-// Options says where a log is, and how much room it takes.
+// Options configures a log's location and sizes.
 type Options struct {
 	FS          vfs.FS
 	ReadFS      vfs.FS // takes the place of FS in Entries and for a Scrubber, unless it is nil
@@ -30,7 +30,7 @@ type Options struct {
 	Background func(work func() error)
 }
 
-// Identity says whose log it is. The zero value means that there is no log.
+// Identity names the group and the member that own a log. The zero value means that there is no log.
 type Identity struct {
 	Group  string // 40 hex digits
 	Member uint64
@@ -47,10 +47,10 @@ type Batch struct {
 
 // Snapshot describes a snapshot. An Index of 0 means that there is none.
 type Snapshot struct {
-	Index, Term uint64 // of the entry after which the log continues
-	Offset      uint64 // of the cut in the feed
+	Index, Term uint64 // the last log entry that the snapshot replaces
+	Offset      uint64 // the feed offset at which the snapshot started
 	Meta        []byte // opaque; nobody may change it
-	Size        int64  // of the payload, in bytes
+	Size        int64  // payload size in bytes
 }
 
 // Log is a member's durable state.
@@ -67,13 +67,13 @@ type Log struct {
 	spare    spare
 	obsolete obsolete
 
-	// These belong to the writer.
+	// Only the writing goroutine uses these fields.
 	unlock  func()
 	tail    tail
 	buf     []byte // for the records of one write
 	damaged bool   // only SetAside and Close may be called
 
-	lastDraft, lastSnapshot atomic.Uint64 // the highest numbers that such files have had
+	lastDraft, lastSnapshot atomic.Uint64 // the highest draft and snapshot file numbers used so far
 	full                    atomic.Bool   // the writer's last operation found the disk full
 
 	// mu is never held during I/O. Only the writer changes what it guards, and so reads it without mu. The cache is
@@ -82,11 +82,11 @@ type Log struct {
 	contents *contents // a new log gets a new pointer
 	snapshot Snapshot
 	cache    cache
-	setAside bool // at any time in the past
+	setAside bool // a log in this directory was once quarantined
 }
 
-// Exists reports whether the directory holds a log or part of one, or the trace of one that was set aside. A
-// directory that cannot be read counts as one that does.
+// Exists reports whether the directory holds a log or part of one, or traces of a quarantined one. It also returns true
+// if the directory cannot be read.
 func Exists(o Options) bool {
 	names, err := directory{o.FS, o.Dir}.names()
 	if err != nil {
@@ -112,7 +112,7 @@ func (l *Log) closeFiles() error {
 	return errors.Join(l.obsolete.deleteAll(), l.mark.close(), l.tail.close())
 }
 
-// install shows readers another log.
+// install replaces the contents and the snapshot that readers see, and empties the cache.
 func (l *Log) install(c *contents, s Snapshot) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -120,14 +120,15 @@ func (l *Log) install(c *contents, s Snapshot) {
 	l.cache = cache{limit: l.cache.limit, applied: c.state.Commit}
 }
 
-// Identity returns whose log it is.
+// Identity returns the group and the member that own the log.
 func (l *Log) Identity() Identity {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.contents.id
 }
 
-// Belonged reports whether the log has an identity, or has ever set one aside.
+// Belonged reports whether this server is or ever was in a group: the log has an identity, or an earlier log was
+// quarantined.
 func (l *Log) Belonged() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -148,21 +149,21 @@ func (l *Log) Snapshot() Snapshot {
 	return l.snapshot
 }
 
-// FirstIndex is as in raft.Storage. It never fails.
+// FirstIndex returns the index of the first entry that has not been compacted. It never fails.
 func (l *Log) FirstIndex() (uint64, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.contents.index.base + 1, nil
 }
 
-// LastIndex is as in raft.Storage. It never fails.
+// LastIndex returns the index of the last entry. It never fails.
 func (l *Log) LastIndex() (uint64, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.contents.index.last, nil
 }
 
-// Term is as in raft.Storage. It never reads the disk.
+// Term returns the term of entry i, with the errors of raft.Storage. It never reads the disk.
 func (l *Log) Term(i uint64) (uint64, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -200,7 +201,8 @@ func (l *Log) SizeAfter(index uint64) int64 {
 	return x.bytesAfter(min(max(index, x.base), x.last))
 }
 
-// IndexBeforeLast returns the highest index whose SizeAfter is at least size, or the one before FirstIndex.
+// IndexBeforeLast returns the highest index that is followed by at least size bytes of log, or FirstIndex-1 if the log
+// is shorter.
 func (l *Log) IndexBeforeLast(size int64) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -209,8 +211,8 @@ func (l *Log) IndexBeforeLast(size int64) uint64 {
 	return x.base + uint64(sort.Search(int(x.last-x.base), tooLate))
 }
 
-// LowOnSpace reports whether the last attempt to write the log, or to make a spare segment, found the disk full.
-// A log that has Vanished counts too, because it cannot grow either.
+// LowOnSpace reports whether the last attempt to write the log, or to make a spare segment, found the disk full. It is
+// also true if the log's files were removed, because such a log cannot grow either.
 func (l *Log) LowOnSpace() bool {
 	return l.full.Load() || l.spare.full.Load() || l.mark.stuck() || l.Vanished()
 }
@@ -219,14 +221,15 @@ func (l *Log) LowOnSpace() bool {
 // The open ones still take writes, but a restart would not find them.
 func (l *Log) Vanished() bool { return l.mark.unlinked.Load() }
 
-// CheckFolder brings Vanished up to date. It may wait for the disk.
+// CheckFolder checks whether the log's files were removed or replaced, and updates Log.Vanished. It may wait for the
+// disk.
 func (l *Log) CheckFolder() { _ = l.mark.checkLinked(l.dir) } // Vanished has the result
 
 // NeedsUpkeep reports whether Upkeep has work to do. It is cheap, and false in an idle log.
 func (l *Log) NeedsUpkeep() bool { return l.mark.dirty.Load() || l.spare.missing() || l.Vanished() }
 
 // NeedsSpare reports whether Upkeep should run soon, because the spare segment was used up. It is cheap. Once Upkeep
-// has found the disk full it is false, so that only the calls for NeedsUpkeep try again.
+// has found the disk full it is false, which leaves retries to the periodic calls.
 func (l *Log) NeedsSpare() bool { return l.spare.missing() && !l.spare.full.Load() && !l.Vanished() }
 
 // Upkeep syncs the mark and makes a spare segment, as far as needed, and checks that the folder is still there.

@@ -22,7 +22,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// watched is a disk in memory that calls a function before each operation, once it has one.
+// watched is an in-memory disk that calls an optional hook before each operation.
 type watched struct {
 	vfs.FS
 	before func(op vfs.Op)
@@ -49,14 +49,14 @@ func TestOnRealFiles(t *testing.T) {
 	o := options(vfs.OS(t.TempDir()))
 	o.Dir = "quorum"
 	if Exists(o) {
-		t.Error("a missing directory exists")
+		t.Error("Exists = true for a missing directory")
 	}
 	s := newScript(t, 3, o)
 	for range 80 {
 		s.step()
 	}
 	if _, err := Open(o); !errors.Is(err, vfs.ErrLocked) {
-		t.Errorf("a second Open gave %v", err)
+		t.Errorf("a second Open = %v, want ErrLocked", err)
 	}
 	must(t, s.log.Close())
 	must(t, s.log.Close())
@@ -64,7 +64,7 @@ func TestOnRealFiles(t *testing.T) {
 	must(t, err)
 	for _, name := range names {
 		if perm := vfs.Perm(o.FS, s.log.dir.path(name)); perm&0o077 != 0 && runtime.GOOS != "windows" {
-			t.Errorf("%s has the mode %v", name, perm)
+			t.Errorf("%s has the mode %v, want access for the owner only", name, perm)
 		}
 	}
 }
@@ -75,7 +75,7 @@ func TestEmptyLogLeavesNoTrace(t *testing.T) {
 	must(t, l.Upkeep())
 	must(t, l.Compact(5))
 	if _, err := l.OpenSnapshot(); err == nil || isDamage(err) {
-		t.Errorf("OpenSnapshot gave %v", err)
+		t.Errorf("OpenSnapshot = %v, want an error other than DamageError", err)
 	}
 	if l.NeedsUpkeep() || l.Belonged() || l.Growth() != 0 || Exists(options(mem)) {
 		t.Error("the log is not empty")
@@ -119,7 +119,7 @@ func TestCacheKeepsWhatIsNotApplied(t *testing.T) {
 				must(t, err)
 			})
 			if cached := ops == ""; cached != (lo >= want) {
-				t.Fatalf("entries from %d cached: %v", lo, cached)
+				t.Fatalf("entries from %d cached = %v, want %v", lo, cached, lo >= want)
 			}
 		}
 	}
@@ -130,7 +130,7 @@ func TestCacheKeepsWhatIsNotApplied(t *testing.T) {
 	l = open(t, disk)
 	cachedFrom(11)
 	l.Applied(40)
-	cachedFrom(39) // 600 bytes hold two
+	cachedFrom(39) // 600 bytes hold two entries
 }
 
 func TestLargeSegmentsHaveSparseIndex(t *testing.T) {
@@ -147,7 +147,7 @@ func TestLargeSegmentsHaveSparseIndex(t *testing.T) {
 	l.Applied(count)
 	must(t, m.compare(l))
 	if n := len(l.contents.index.spans); n < count*recordSize/spanBytes || n > count*recordSize/spanBytes+3 {
-		t.Errorf("%d spans", n)
+		t.Errorf("the index has %d spans, want %d or up to 3 more", n, count*recordSize/spanBytes)
 	}
 	for _, index := range []uint64{1, 12345, count} {
 		adopt(t, l, index, "")
@@ -170,7 +170,8 @@ func TestWireSizeIsTheLibrarys(t *testing.T) {
 		fitting, _ := oracle.Entries(1, 3, total)
 		tight, _ := oracle.Entries(1, 3, total-1)
 		if len(fitting) != 2 || len(tight) != 1 {
-			t.Errorf("wrong size for %d bytes of data", size)
+			t.Errorf("%d bytes of data: wireSize fits %d entries, one byte less %d, want 2 and 1",
+				size, len(fitting), len(tight))
 		}
 	}
 }
@@ -202,7 +203,7 @@ func TestLateDeletionSparesTheNextLog(t *testing.T) {
 	l := create(t, o)
 	must(t, l.Restart(testID, State{}, nil))
 	if len(pending) != 1 {
-		t.Fatalf("%d deletions are pending", len(pending))
+		t.Fatalf("%d deletions are pending, want 1", len(pending))
 	}
 	must(t, l.SetAside())
 	must(t, l.Restart(testID, State{}, nil))
@@ -220,7 +221,7 @@ func TestOpenSnapshotOutlivesItsReplacement(t *testing.T) {
 	must(t, err)
 	adopt(t, l, 17, "a later one")
 	if b, err := io.ReadAll(f.Payload()); string(b) != "the payload" || err != nil {
-		t.Errorf("read %q, %v", b, err)
+		t.Errorf("read %q, %v, want %q", b, err, "the payload")
 	}
 }
 
@@ -253,7 +254,7 @@ func TestWriterOvertakesReader(t *testing.T) {
 			c.change(l)
 		}
 		if got, err := l.Entries(1, 5, math.MaxUint64); err != c.err || !sameEntries(got, c.want) {
-			t.Errorf("%s: %d entries, %v", what, len(got), err)
+			t.Errorf("%s: Entries = %v, %v, want %v, %v", what, got, err, c.want, c.err)
 		}
 	}
 }
@@ -274,19 +275,20 @@ func TestReadersDoNotWaitForTheDisk(t *testing.T) {
 	}
 }
 
-// The Append would deadlock if it waited. It must leave both slots alone, or a power cut could tear both.
+// Append would deadlock here if it waited for the mark file's sync. It must write neither slot, or a power cut could
+// tear both.
 func TestAppendDuringSyncOfMark(t *testing.T) {
 	disk := newWatched()
 	l := create(t, options(disk))
 	appendEach(t, l, 1, 2, 10)
 	disk.before = func(vfs.Op) {
 		if ops := disk.during(func() { appendEach(t, l, 2, 3, 10) }); strings.Contains(ops, markName) {
-			t.Errorf("Append did %s", ops)
+			t.Errorf("Append did %s, want no access to the mark file", ops)
 		}
 	}
 	must(t, l.Upkeep())
 	if marked, _, err := readMark(l.dir); marked != l.contents.extent(l.tail.end) || err != nil || !l.NeedsUpkeep() {
-		t.Errorf("the mark is at %v, the log at %v: %v", marked, l.contents.extent(l.tail.end), err)
+		t.Errorf("readMark = %v, %v, want %v and NeedsUpkeep", marked, err, l.contents.extent(l.tail.end))
 	}
 }
 
@@ -394,7 +396,7 @@ func TestMisuseIsABug(t *testing.T) {
 		func() {
 			defer func() {
 				if r := recover(); !strings.HasPrefix(fmt.Sprint(r), "BUG:") {
-					t.Errorf("%s: %v", what, r)
+					t.Errorf("%s: recovered %v, want a BUG panic", what, r)
 				}
 			}()
 			_ = misuse(open(t, mem))

@@ -19,8 +19,8 @@ const (
 
 // extent is the part of a log that is known to be durable. The zero value stands for no log.
 type extent struct {
-	first, last uint64 // segments
-	offset      int64  // in the last one
+	first, last uint64 // segment numbers, inclusive
+	offset      int64  // the end offset in the last segment
 }
 
 func (e extent) after(other extent) bool {
@@ -67,22 +67,22 @@ func readMark(dir directory) (latest extent, slot int64, err error) {
 	return latest, slot, nil
 }
 
-// mark writes the file that tells a torn write from damage. One slot always holds a synced extent and is left alone,
-// so no power cut can spoil both.
+// mark maintains the file that records how far the log is durable, which distinguishes a torn write from corruption.
+// One of the file's two slots always holds a synced extent and is not written, so a power cut cannot corrupt both.
 type mark struct {
-	dirty    atomic.Bool // wanted is not synced
+	dirty    atomic.Bool // m.wanted has not been synced yet
 	full     atomic.Bool // the last write found the disk full
-	unlinked atomic.Bool // at the last checkLinked
+	unlinked atomic.Bool // the last checkLinked found the file removed or replaced
 
 	syncMu sync.Mutex // held during a sync; taken before linkMu and mu
 	linkMu sync.Mutex // held during checkLinked, which must not wait for a sync; taken before mu
 
 	mu                      sync.Mutex
 	file                    vfs.File     // nil without a log
-	opened                  vfs.FileInfo // of file
+	opened                  vfs.FileInfo // the file's identity when it was opened
 	slot                    int64        // the offset of the slot that may be written
 	wanted, written, synced extent
-	syncing                 bool // neither slot may be written
+	syncing                 bool // a sync is running, so neither slot may be written
 	buf                     [slotSize]byte
 }
 
@@ -137,7 +137,7 @@ func (m *mark) openFile() vfs.FileInfo {
 // checkLinked returns an ErrNoSpace if the file is open, but no longer in dir. A copy in its place does not count,
 // because the log would go on writing to the files that it has open.
 func (m *mark) checkLinked(dir directory) error {
-	m.linkMu.Lock() // the file is closed before the log itself moves it
+	m.linkMu.Lock() // blocks close, so that the log's own move of the file is not taken for a removal
 	defer m.linkMu.Unlock()
 	opened := m.openFile()
 	if opened == nil {
@@ -153,7 +153,7 @@ func (m *mark) checkLinked(dir directory) error {
 	return nil
 }
 
-// stuck reports whether a full disk keeps the mark from moving.
+// stuck reports whether a full disk is blocking an update of the mark file.
 func (m *mark) stuck() bool { return m.full.Load() && m.dirty.Load() }
 
 // move writes e without syncing it, and without waiting for a sync. If the disk is full, sync tries again.
@@ -196,7 +196,7 @@ func (m *mark) sync() error {
 		return err
 	}
 	m.synced, m.slot = m.written, slotDistance-m.slot
-	return ignoreNoSpace(m.write()) // it may have moved meanwhile
+	return ignoreNoSpace(m.write()) // m.wanted may have advanced during the sync
 }
 
 // syncUnlocked syncs the file, and releases m.mu for that time. REQUIRES: m.syncMu, m.mu.

@@ -181,8 +181,8 @@ type script struct {
 	chance *rng.Source
 	opts   Options
 	log    *Log
-	now    model   // after the last step
-	coming []model // what the running step passes through, in order
+	now    model   // the expected state after the last step
+	coming []model // the states that the running step passes through, in order
 	doing  string
 	// call runs one operation of the log.
 	call func(op func() error)
@@ -374,7 +374,7 @@ func (s *script) checkQueries() {
 			s.t.Fatalf("Term(%d) = %d, %v; want %d, %v", lo, got, err, want, wantErr)
 		}
 		if _, err := s.log.Entries(max(lo, first), m.last()+2, 0); err != raft.ErrUnavailable {
-			s.t.Fatalf("entries beyond the end: %v", err)
+			s.t.Fatalf("Entries beyond the end = %v, want ErrUnavailable", err)
 		}
 		if lo > m.last() {
 			continue

@@ -50,7 +50,7 @@ func TestFullDiskAtEveryOperation(t *testing.T) {
 				}
 				what := fmt.Sprintf("seed %d, %s, attempt %d", seed, s.doing, attempt)
 				if !errors.Is(err, ErrNoSpace) {
-					t.Fatalf("%s: %v", what, err)
+					t.Fatalf("%s: error = %v, want ErrNoSpace", what, err)
 				}
 				refused[s.doing]++
 				s.checkRefused(t, what, mem, chance)
@@ -109,7 +109,8 @@ func TestFullDiskShowsEarly(t *testing.T) {
 	expect := func(low, needsUpkeep, needsSpare bool) {
 		t.Helper()
 		if l.LowOnSpace() != low || l.NeedsUpkeep() != needsUpkeep || l.NeedsSpare() != needsSpare {
-			t.Fatalf("low on space %v, needs upkeep %v, a spare %v", l.LowOnSpace(), l.NeedsUpkeep(), l.NeedsSpare())
+			t.Fatalf("LowOnSpace, NeedsUpkeep, NeedsSpare = %v, %v, %v, want %v, %v, %v",
+				l.LowOnSpace(), l.NeedsUpkeep(), l.NeedsSpare(), low, needsUpkeep, needsSpare)
 		}
 		checkNoLeftovers(t, l)
 	}
@@ -148,7 +149,7 @@ func TestOpenAndSetAsideOnFullDisk(t *testing.T) {
 	must(t, l.Restart(testID, State{}, nil))
 	must(t, l.SetAside())
 	if names, _ := l.dir.names(); strings.Join(names, " ") != "belonged damaged" {
-		t.Errorf("the directory has %v", names)
+		t.Errorf("the directory has %v, want [belonged damaged]", names)
 	}
 }
 
@@ -165,7 +166,7 @@ func TestRefusedCompactionDoesNotHappenLater(t *testing.T) {
 	recovered(t, "after Upkeep", mem.Clone(), m)
 }
 
-// An error that is neither of the two named ones must reach the caller, and leave a log that opens.
+// An I/O error other than a full disk or damage must reach the caller, and leave a log that opens.
 func TestIOErrorAtEveryOperation(t *testing.T) {
 	testkit.Slow(t)
 	for failAt := range harness.Repeats(600, 1000, 3000) {
@@ -189,7 +190,7 @@ func TestIOErrorAtEveryOperation(t *testing.T) {
 			}
 			mayIgnore := failed.Kind == vfs.OpRemove && isTemp(failed.Path) || s.doing == "set aside"
 			if errors.Is(err, ErrNoSpace) || isDamage(err) || !mayIgnore && !errors.Is(err, syscall.EIO) {
-				t.Fatalf("%s: a failure of %v gave %v", s.doing, failed, err)
+				t.Fatalf("%s: a failure of %v gave %v, want a plain EIO", s.doing, failed, err)
 			}
 			checkCrashes(t, s.doing, mem, rng.New(1), s.possible())
 			panic(errStop)
@@ -211,7 +212,7 @@ func (s *script) runUntilStopped() {
 	}
 }
 
-// Any other error would end the process, whose memory may have the last copy of the data.
+// Any error but ErrNoSpace would end the process, whose memory may have the last copy of the data.
 func TestRemovedFolderCountsAsAFullDisk(t *testing.T) {
 	for name, take := range map[string]func(l *Log, s *Staged) error{
 		"adopt":   (*Log).Adopt,
@@ -228,7 +229,7 @@ func TestRemovedFolderCountsAsAFullDisk(t *testing.T) {
 			testkit.NoError(t, o.FS.Remove(path))
 		}
 		if err := take(l, staged); !errors.Is(err, ErrNoSpace) || !l.Vanished() {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: error = %v, want ErrNoSpace and the removal noticed", name, err)
 		}
 	}
 }
@@ -240,7 +241,7 @@ func TestReplacedFolderCountsAsRemoved(t *testing.T) {
 		l := create(t, o)
 		testkit.NoError(t, l.Upkeep())
 		if l.Vanished() {
-			t.Fatalf("%s: it has vanished by itself", name)
+			t.Fatalf("%s: untouched files are reported as removed", name)
 		}
 		path := o.Dir + "/" + markName
 		content, err := vfs.ReadFile(fsys, path)
@@ -251,7 +252,7 @@ func TestReplacedFolderCountsAsRemoved(t *testing.T) {
 		}))
 		testkit.NoError(t, l.Upkeep())
 		if !l.Vanished() {
-			t.Errorf("%s: a copy passes for the file", name)
+			t.Errorf("%s: replacing the file with a copy went unnoticed", name)
 		}
 	}
 }

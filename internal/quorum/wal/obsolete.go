@@ -13,7 +13,7 @@ type obsolete struct {
 	names    []string
 }
 
-// add has some files deleted, now or soon.
+// add deletes the named files, in the background if Options.Background is set.
 func (o *obsolete) add(names []string) error {
 	if len(names) == 0 {
 		return nil

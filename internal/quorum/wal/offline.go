@@ -19,8 +19,8 @@ var errNotDurable = errors.New("the change is made, but a power cut may undo it"
 
 // Offline is a log that no member is using. Only Rewrite changes its files. It is not safe for concurrent use.
 type Offline struct {
-	// Damage is the first that was found, or nil. The log is then what could be salvaged: the newest sound snapshot, if
-	// there is one, and the entries that follow it without a gap.
+	// Damage is the first corruption that was found, or nil. If set, the log holds what could be salvaged: the newest
+	// intact snapshot, if there is one, and the entries that follow it without a gap.
 	Damage error
 
 	log         *Log
@@ -32,7 +32,7 @@ type Offline struct {
 func OpenOffline(fsys vfs.FS, path string) (*Offline, error) {
 	dir := directory{fsys, path}
 	unlock, err := fsys.Lock(dir.path(lockName))
-	if vfs.IsReadOnly(err) { // a running member would have made the lock's file, which anybody can lock
+	if vfs.IsReadOnly(err) { // no member is running: it would have created the lock file, which anybody can lock
 		unlock, err = func() {}, nil
 	}
 	if err != nil {
@@ -65,7 +65,7 @@ func (o *Offline) read() error {
 	return err
 }
 
-// numbers returns those of the series among names, in the same order.
+// numbers returns the numbers of the files in names that belong to the series, in the same order.
 func (s series) numbers(names []string) (numbers []uint64) {
 	for _, name := range names {
 		if n := s.number(name); n != 0 {
@@ -75,7 +75,7 @@ func (s series) numbers(names []string) (numbers []uint64) {
 	return numbers
 }
 
-// readWhole makes the checks of Open.
+// readWhole reads the log and verifies its mark file, segments and snapshot, as Open does.
 func (o *Offline) readWhole() error {
 	dir := o.log.dir
 	marked, _, err := readMark(dir)
@@ -110,7 +110,7 @@ func (o *Offline) salvage(segments, snapshots []uint64) error {
 	return nil
 }
 
-// newestSoundSnapshot returns zero values if all are damaged.
+// newestSoundSnapshot returns the newest snapshot that passes verification, or zero values if all are damaged.
 func newestSoundSnapshot(dir directory, numbers []uint64) (snapshotRef, Snapshot, error) {
 	for _, number := range slices.Backward(numbers) {
 		f, err := openSnapshotFile(dir, snapshotFiles.name(number))
@@ -128,7 +128,8 @@ func newestSoundSnapshot(dir directory, numbers []uint64) (snapshotRef, Snapshot
 	return snapshotRef{}, Snapshot{}, nil
 }
 
-// salvageSegments reads up to the first gap after the entry covered. The snapshot makes up for gaps before that.
+// salvageSegments reads the log up to the first gap after the snapshot, whose index is covered. Earlier gaps do not
+// matter.
 func salvageSegments(dir directory, segments []uint64, covered uint64) (*contents, error) {
 	r := replay{dir: dir, contents: emptyContents()}
 	for _, segment := range segments {
@@ -151,16 +152,16 @@ func salvageSegments(dir directory, segments []uint64, covered uint64) (*content
 	return r.contents, nil
 }
 
-// Identity is as in Log. After damage it may be zero.
+// Identity returns the group and the member that own the log. After damage it may be zero.
 func (o *Offline) Identity() Identity { return o.log.Identity() }
 
-// State is as in Log.
+// State returns the stored Raft hard state.
 func (o *Offline) State() State { return o.log.State() }
 
-// Snapshot is as in Log.
+// Snapshot describes the log's snapshot.
 func (o *Offline) Snapshot() Snapshot { return o.log.Snapshot() }
 
-// OpenSnapshot is as in Log.
+// OpenSnapshot opens the log's snapshot file; see Log.OpenSnapshot.
 func (o *Offline) OpenSnapshot() (*SnapshotFile, error) { return o.log.OpenSnapshot() }
 
 // offlineReadSize is how many bytes of entries are read at once.
@@ -186,20 +187,21 @@ func (o *Offline) EachEntry(visit func(*pb.Entry) error) error {
 }
 
 // Close releases the lock. It may be called again.
-func (o *Offline) Close() { _ = o.log.Close() } // it has no open file
+func (o *Offline) Close() { _ = o.log.Close() } // an offline log has no open files
 
 // Edit is what Rewrite changes.
 type Edit struct {
 	Group string
-	Meta  []byte // of the snapshot
-	// Entry returns what takes the place of an entry, with the same index and term. It gets them in their order.
+	Meta  []byte // the new Snapshot.Meta
+	// Entry is called for each entry in order, and returns its replacement, which must have the same index and term.
 	Entry func(*pb.Entry) (*pb.Entry, error)
 }
 
 // Rewrite replaces a sound log that has a snapshot by an edited copy, and closes it. The member's identity, its state
 // and the payload stay. An error or a crash leaves the old log whole, or the new one.
 //
-// The copy is a snapshot, and one segment that begins a new log. As in Restart, that segment's name makes the change.
+// The copy is a snapshot, and one segment that begins a new log. As in Restart, renaming that segment into place
+// commits the change.
 func (o *Offline) Rewrite(edit Edit) error {
 	defer o.Close()
 	if o.Damage != nil || o.Snapshot().Index == 0 {
@@ -213,7 +215,7 @@ func (o *Offline) Rewrite(edit Edit) error {
 	defer staged.Discard()
 	number := o.log.lastSnapshot.Add(1)
 	if err := staged.publish(number); err != nil {
-		dir.discard(snapshotFiles.name(number)) // only the sync may have failed
+		dir.discard(snapshotFiles.name(number)) // the rename may have succeeded before the sync failed
 		return err
 	}
 	const temp = "rewrite" + tempSuffix
@@ -225,12 +227,12 @@ func (o *Offline) Rewrite(edit Edit) error {
 	if err != nil {
 		return err
 	}
-	_ = staged.handOver(nil) // it only repeats its argument
+	_ = staged.handOver(nil) // handOver only returns its argument
 	if err := dir.sync(); err != nil {
 		return fmt.Errorf("%w: %w", errNotDurable, err)
 	}
 	o.Close()
-	// This moves the mark and deletes the old files. If it fails, the member's start does so.
+	// Opening the log updates the mark file and deletes the old files. If this fails, the member does it at startup.
 	if l, _ := Open(Options{FS: dir.fs, Dir: dir.root}); l != nil {
 		_ = l.Close()
 	}
@@ -254,7 +256,7 @@ func (o *Offline) copySnapshot(meta []byte) (*Staged, error) {
 	return draft.Finish(Snapshot{Index: old.Index, Term: old.Term, Offset: old.Offset, Meta: meta})
 }
 
-// copyEntries writes the segment that follows the last one.
+// copyEntries writes the edited entries to w, as a new segment that follows the last one.
 func (o *Offline) copyEntries(w io.Writer, edit Edit, snapshot snapshotRef) error {
 	state := o.State()
 	h := header{

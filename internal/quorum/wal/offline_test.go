@@ -28,7 +28,7 @@ func TestOfflineRefusesALogInUse(t *testing.T) {
 	mem, _, _ := sample(t)
 	defer open(t, mem).Close()
 	if _, err := OpenOffline(mem, testDir); !errors.Is(err, vfs.ErrLocked) {
-		t.Errorf("got %v", err)
+		t.Errorf("OpenOffline = %v, want ErrLocked", err)
 	}
 }
 
@@ -40,21 +40,22 @@ func TestOfflineSalvagesAllBeforeTheFirstGapThatMatters(t *testing.T) {
 		for at := range readFile(t, mem, name) {
 			what, disk := fmt.Sprintf("a flip in %s at %d", name, at), mem.Clone()
 			flip(t, disk, name, int64(at))
-			o, got := openOffline(t, beforeChanges(disk, func(op vfs.Op) { t.Fatalf("%s: %v", what, op) }))
+			o, got := openOffline(t, beforeChanges(disk, func(op vfs.Op) { t.Fatalf("%s: unexpected %v", what, op) }))
 			// The entries 25 and 26 of the first term were replaced, which only the damaged records may say.
 			got = slices.DeleteFunc(got, func(e *pb.Entry) bool { return e.GetIndex() > 24 && e.GetTerm() == 1 })
 			mustBeWhole := o.Damage == nil || name == markName || name == names[1]
 			if !sameEntries(got, want[:len(got)]) || mustBeWhole && len(got) < len(want) {
-				t.Fatalf("%s leaves %d entries, with %v", what, len(got), o.Damage)
+				t.Fatalf("%s leaves %d entries (%v), want a prefix of the %d written (all: %v)",
+					what, len(got), o.Damage, len(want), mustBeWhole)
 			}
 			if lost := o.Snapshot().Index == 0; lost != (snapshotFiles.number(name) != 0) {
-				t.Fatalf("%s leaves the snapshot %v", what, o.Snapshot())
+				t.Fatalf("%s leaves the snapshot %v, want lost = %v", what, o.Snapshot(), !lost)
 			}
 			counts[len(got)] = true
 		}
 	}
 	if len(counts) != len(want)+1 {
-		t.Errorf("the flips have left only these numbers of entries: %v", counts)
+		t.Errorf("the flips left the entry counts %v, want each from 0 to %d", counts, len(want))
 	}
 }
 
@@ -103,7 +104,7 @@ func TestFailedRewriteChangesNothing(t *testing.T) {
 			recovered(t, what, mem, after)
 		} else {
 			if left, _ := o.log.dir.names(); !slices.Equal(left, names) {
-				t.Fatalf("%s leaves the files %v", what, left)
+				t.Fatalf("%s leaves the files %v, want %v", what, left, names)
 			}
 			recovered(t, what, mem, before)
 		}

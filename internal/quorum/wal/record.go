@@ -61,7 +61,7 @@ func appendFrame(b []byte, k kind, bodySize int) []byte {
 	return append(b, byte(k))
 }
 
-// seal fills in the checksums of records, so that they follow crc. It returns the last one.
+// seal fills in the chained checksums of records, starting from crc. It returns the last checksum.
 func seal(records []byte, crc uint32) uint32 {
 	for len(records) > 0 {
 		r := firstRecord(records)
@@ -76,7 +76,7 @@ func seal(records []byte, crc uint32) uint32 {
 type cursor struct {
 	segment uint64
 	offset  int64
-	crc     uint32 // of the record before
+	crc     uint32 // the previous record's checksum
 }
 
 func (c *cursor) advance(r record) {
@@ -94,7 +94,7 @@ func (d *decoder) state() State { return State{Term: d.uint64(), Vote: d.uint64(
 
 // snapshotRef is what the records know about a snapshot file. The zero value stands for none.
 type snapshotRef struct {
-	number      uint64 // in the file's name
+	number      uint64 // the number in the file's name
 	index, term uint64
 	fileSize    int64
 	crc         uint32

@@ -32,7 +32,7 @@ func Open(o Options) (*Log, error) {
 	if err == nil {
 		return l, nil
 	}
-	_ = l.closeFiles() // the first error is the one to tell
+	_ = l.closeFiles() // the recovery error is the one to report
 	if !isDamage(err) {
 		unlock()
 		return nil, err
@@ -43,7 +43,7 @@ func Open(o Options) (*Log, error) {
 }
 
 func (l *Log) recover() error {
-	// A process that was killed may have left names that a power cut would still take back.
+	// A process that was killed may have left directory entries that are not durable yet.
 	if err := l.dir.sync(); err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (l *Log) recover() error {
 		return err
 	}
 	l.setAside = slices.ContainsFunc(names, isTrace)
-	// They go first, because the rest may need their room.
+	// Remove temporary files first, because recovery may need the disk space.
 	if err := l.dir.removeAll(names, isTemp); err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ type replay struct {
 
 	// These describe the segment that was read last.
 	data       []byte
-	start, end cursor // of its valid records, without the header
+	start, end cursor // the range of the segment's valid records, without the header
 }
 
 // run reads the log that ends with the segment last, which is 0 if there is none.

@@ -3,15 +3,15 @@ package wal
 // Repair is the part of a Log that deals with files which go bad while it is open. A running member has its data in
 // memory, so it can replace all files without giving up its log:
 //
-//  1. Begin distrusts all present files.
+//  1. Begin marks all current files as suspect.
 //  2. Roll continues the log in a new segment.
 //  3. Log.Adopt takes a new snapshot, which covers the entries of the old segments. WantsSnapshot says when.
-//  4. Log.Compact deletes the old segments. Steps 2 and 4 each write one slot of the mark.
+//  4. Log.Compact deletes the old segments. Steps 2 and 4 each rewrite one slot of the mark file.
 //
 // A crash before the end leaves the damage for Open to find.
 type Repair struct{ log *Log }
 
-// Begin distrusts all present files.
+// Begin starts a repair, by marking all current files of the log as due for replacement.
 func (r Repair) Begin() {
 	r.log.mu.Lock()
 	defer r.log.mu.Unlock()
@@ -26,7 +26,7 @@ func (r Repair) InProgress() bool {
 	return r.log.contents.isDamaged()
 }
 
-// Roll continues the log in a new segment. It belongs to the log's writer.
+// Roll continues the log in a new segment. Only the log's writer may call it.
 func (r Repair) Roll() error {
 	l := r.log
 	l.tail.requireOpen()
@@ -36,8 +36,9 @@ func (r Repair) Roll() error {
 	return l.syncMark()
 }
 
-// WantsSnapshot reports whether a new snapshot at an index is what the repair needs next. The first one does not wait
-// until it would cover the old segments, because the commit of their last entries may need a follower that needs it.
+// WantsSnapshot reports whether the repair's next step is a new snapshot at index. A suspect snapshot is replaced
+// without waiting until the new one would cover the old segments: committing their last entries may depend on a
+// follower that needs a good snapshot.
 func (r Repair) WantsSnapshot(index uint64) bool {
 	r.log.mu.Lock()
 	defer r.log.mu.Unlock()

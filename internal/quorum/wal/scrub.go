@@ -11,10 +11,10 @@ import (
 // scrubBufferSize is how many bytes Scrub reads at once.
 const scrubBufferSize = 32 << 10
 
-// Scrubber checks the files of an open log, a little at a time. It is for one goroutine, which may be any.
+// Scrubber checks the files of an open log, a little at a time. Any one goroutine may use it.
 type Scrubber struct {
 	Log  *Log
-	pass *scrubPass // may be nil
+	pass *scrubPass // the pass in progress, or nil
 }
 
 // Scrub checks about the next budget bytes, bypassing the page cache. Repeated calls go through the segments, the
@@ -46,15 +46,15 @@ func (s *Scrubber) Scrub(budget int64) error {
 type scrubPass struct {
 	log      *Log
 	contents *contents
-	budget   int64 // bytes that are left of this call
+	budget   int64 // bytes still to check in this Scrub call
 	done     bool
 
-	at          cursor // of the next record; its offset is 0 at the start of a segment
+	at          cursor // the next record; the offset is 0 at the start of a segment
 	lastSegment uint64
 
 	snapshot       snapshotRef
 	snapshotOffset int64
-	snapshotCRC    uint32 // of the bytes before snapshotOffset
+	snapshotCRC    uint32 // checksum of the bytes before snapshotOffset
 }
 
 // newPass returns nil if there is no log, or if its damage is known already.
@@ -110,7 +110,7 @@ func (p *scrubPass) segmentEnd() (int64, bool) {
 	return c.ends[p.at.segment-c.firstSegment], true
 }
 
-// checkSegment goes on to the end of the present segment, or of the budget.
+// checkSegment verifies the current segment, until its end or until p.budget is used up.
 func (p *scrubPass) checkSegment() error {
 	end, isNeeded := p.segmentEnd()
 	var err error
@@ -192,8 +192,8 @@ func take(r *bufio.Reader, n int) ([]byte, error) {
 	return b, err
 }
 
-// checkSnapshot goes on to the end of the snapshot, or of the budget. A snapshot that has been replaced counts as
-// finished, because its successor was checked when it was written.
+// checkSnapshot verifies the snapshot, until its end or until p.budget is used up. A snapshot that has been replaced
+// counts as finished, because its successor was verified when it was written.
 func (p *scrubPass) checkSnapshot() (finished bool, err error) {
 	if p.snapshot.index == 0 {
 		return true, nil

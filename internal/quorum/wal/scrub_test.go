@@ -66,13 +66,13 @@ func TestScrubFindsWhatOpenWould(t *testing.T) {
 				}
 				restarted, err := Open(options(disk.Clone()))
 				if err != nil || restarted.State() != l.State() {
-					t.Fatalf("after %s, a start finds %v", what, err)
+					t.Fatalf("after %s: Open = %v, want success and the same hard state", what, err)
 				}
 			}
 		}
 	}
 	if found < 300 {
-		t.Errorf("only %d harms were found", found)
+		t.Errorf("found %d corruptions, want at least 300", found)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// damagedPrefix goes before the names of the files that are set aside, if the disk has no room for a directory.
+// damagedPrefix is prepended to the names of quarantined files if the disk is too full to create a directory.
 const damagedPrefix = damagedName + "-"
 
 // SetAside moves the log's files to the subdirectory "damaged", in place of an earlier copy. It leaves an empty Log
@@ -22,8 +22,8 @@ func (l *Log) SetAside() error {
 	l.setAside = true
 	l.mu.Unlock()
 	l.install(emptyContents(), Snapshot{})
-	// A crash may yet leave the old log, and its damage must not pass for a torn write then. Errors are no reason to
-	// keep these files.
+	// A crash may still leave the old log in place, so sync the mark file, or the damage could look like a torn write.
+	// Errors must not stop the quarantine.
 	_ = l.mark.sync()
 	_ = l.closeFiles()
 	if err := l.noteSpace(l.dir.setAside()); err != nil {
@@ -33,9 +33,9 @@ func (l *Log) SetAside() error {
 	return nil
 }
 
-// SetAsideAs is Log.SetAside for files that may be the only copy of some writes. They end in a subdirectory with the
-// given name, which no later call replaces. After a crash, or without room for a directory, they are where SetAside
-// puts them.
+// SetAsideAs quarantines files that may be the only copy of some writes. It moves the log to a subdirectory with the
+// given name, which no later call replaces. After a crash, or if the disk is too full for a directory, the files stay
+// where Log.SetAside puts them.
 func (r Repair) SetAsideAs(name string) error {
 	if err := r.log.SetAside(); err != nil {
 		return err
@@ -87,7 +87,8 @@ func (d directory) beginSettingAside(names []string) error {
 	if err == nil {
 		return errors.Join(f.Close(), d.sync())
 	}
-	// Without room for a new file, an old one has to do. The mark is the first by name, and the least loss.
+	// The disk is too full for a new file, so rename an existing one. The mark file sorts first, and is the smallest
+	// loss.
 	if n := slices.IndexFunc(names, isLogFile); n >= 0 && vfs.IsNoSpace(err) {
 		return d.publish(names[n], settingAsideName)
 	}

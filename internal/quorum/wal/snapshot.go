@@ -32,12 +32,12 @@ func encodeTrailer(s Snapshot, crc uint32) []byte {
 type SnapshotFile struct {
 	Snapshot
 	file    vfs.File
-	ref     snapshotRef // without the number
+	ref     snapshotRef // ref.number is not set
 	trailer []byte
 }
 
-// OpenSnapshot opens the present snapshot. A missing or short file is a *DamageError, unless the whole log has
-// Vanished: that gives ErrNoSpace. It is an error if the log has no snapshot.
+// OpenSnapshot opens the current snapshot. A missing or short file is a *DamageError, unless all of the log's files
+// were removed: that gives ErrNoSpace. It is an error if the log has no snapshot.
 func (l *Log) OpenSnapshot() (*SnapshotFile, error) {
 	for {
 		ref, s := l.presentSnapshot()
@@ -46,7 +46,7 @@ func (l *Log) OpenSnapshot() (*SnapshotFile, error) {
 		}
 		f, err := openReferenced(l.dir, ref)
 		if err == nil {
-			f.Snapshot = s // the file's own description is not checked until its end is read
+			f.Snapshot = s // the file's own trailer is unverified until the payload has been read
 			return f, nil
 		}
 		if now, _ := l.presentSnapshot(); now == ref {
@@ -83,7 +83,7 @@ func openReferenced(dir directory, ref snapshotRef) (*SnapshotFile, error) {
 	}
 	ref.number = 0
 	if f.ref != ref {
-		_ = f.Close() // it was only read
+		_ = f.Close() // the file was only read
 		return nil, dir.damage(name, 0, "it is not the snapshot that the log refers to")
 	}
 	return f, nil
@@ -96,7 +96,7 @@ func openSnapshotFile(dir directory, name string) (*SnapshotFile, error) {
 	}
 	f := &SnapshotFile{file: file}
 	if err := f.readTrailer(); err != nil {
-		_ = f.Close() // it was only read
+		_ = f.Close() // the file was only read
 		return nil, err
 	}
 	return f, nil
@@ -130,7 +130,7 @@ func (f *SnapshotFile) readTrailer() error {
 	return readAt(f.file, f.Meta, f.Size)
 }
 
-// verify reads the payload. checked, unless nil, gets the size of each part.
+// verify reads the whole payload and compares its checksum. checked, unless nil, gets the size of each chunk read.
 func (f *SnapshotFile) verify(checked func(bytes int)) error {
 	payload, buf := f.Payload(), copyBuffer(f.Size)
 	for {
@@ -167,7 +167,7 @@ type payloadReader struct {
 	f            *SnapshotFile
 	offset, size int64
 	crc          uint32
-	err          error // for all further calls
+	err          error // returned by all further calls
 }
 
 func (r *payloadReader) Read(p []byte) (int, error) {

@@ -16,9 +16,9 @@ type spare struct {
 	size int64
 
 	mu     sync.Mutex  // held during I/O, and to change the flags
-	wanted atomic.Bool // there is a log
+	wanted atomic.Bool // a log exists, so a spare segment is needed
 	ready  atomic.Bool
-	full   atomic.Bool // the last attempt to fill it found the disk full
+	full   atomic.Bool // the last fill found the disk full
 }
 
 func (s *spare) missing() bool { return s.wanted.Load() && !s.ready.Load() }
@@ -54,7 +54,7 @@ func (s *spare) replenish() error {
 func (s *spare) fill() error {
 	var err error
 	if s.dir.fs.Available(s.dir.root) < s.size {
-		// An attempt would take the last bytes from other writers, once a second.
+		// Do not even try: each retry, once a second, would take the last free bytes from other writers.
 		err = fmt.Errorf("%w: %s needs %d bytes", ErrNoSpace, s.dir.path(spareName), s.size)
 	} else {
 		err = s.dir.write(spareName, vfs.MakeNew|vfs.Trunc, func(w io.Writer) error { return writeZeros(w, s.size) })

@@ -10,8 +10,8 @@ import (
 // tail is the segment that is being written.
 type tail struct {
 	file  vfs.File // positioned at end; nil without a log
-	end   cursor   // all before it is durable, and only zeros follow
-	empty bool     // it has only its header
+	end   cursor   // everything before end is durable, and only zeros follow
+	empty bool     // the segment has only its header
 }
 
 // open makes the segment of end the tail, in place of the present one.
@@ -38,7 +38,7 @@ func (t *tail) seek(offset int64) error {
 	return err
 }
 
-// write seals records and appends them durably.
+// write fills in the checksums of records and appends them durably.
 func (t *tail) write(records []byte) error {
 	crc := seal(records, t.end.crc)
 	if n, err := t.file.Write(records); err != nil {
@@ -53,8 +53,8 @@ func (t *tail) write(records []byte) error {
 	return nil
 }
 
-// undo takes back the n bytes of a write that failed with cause, and returns the error to report. It cuts the file,
-// because writing zeros might need room too.
+// undo removes the n bytes of a write that failed with cause, and returns the error to report. It truncates the file,
+// because writing zeros might need disk space too.
 func (t *tail) undo(n int, cause error) error {
 	if n == 0 || !vfs.IsNoSpace(cause) {
 		return retryable(cause)

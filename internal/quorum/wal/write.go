@@ -33,7 +33,7 @@ func (l *Log) Append(batches []Batch) error {
 }
 
 func (l *Log) appendRecords(records []byte, batches []Batch) error {
-	// One segment takes them all, so that a full disk never leaves a part of them behind.
+	// All records go into one segment, so that a full disk never leaves only some of them written.
 	fits := l.tail.end.offset+int64(len(records)) <= l.spare.size
 	if !fits && !l.tail.empty {
 		if err := l.roll(); err != nil {
@@ -50,7 +50,7 @@ func (l *Log) appendRecords(records []byte, batches []Batch) error {
 // encoder turns batches into records.
 type encoder struct {
 	records []byte
-	state   State  // after the records
+	state   State  // the hard state after the records
 	last    uint64 // the last index after the records
 }
 
@@ -84,7 +84,8 @@ func (e *encoder) setState(s State) {
 	}
 }
 
-// store durably appends records to the tail, and shows them to readers. It calls alongside in the same step, with l.mu.
+// store durably appends records to the last segment, and makes them visible to readers. It runs the callback alongside
+// in the same critical section, with l.mu held.
 func (l *Log) store(records []byte, alongside func()) error {
 	at := l.tail.end
 	if err := l.tail.write(records); err != nil {
@@ -107,8 +108,8 @@ func (l *Log) store(records []byte, alongside func()) error {
 	return l.mark.move(l.contents.extent(l.tail.end))
 }
 
-// checkContents follows a write or a compaction. Open has refused files that are inconsistent, so a failure here is
-// the writer's fault. REQUIRES: l.mu.
+// checkContents asserts the log's invariants after a write or a compaction. Open refuses inconsistent files, so a
+// failure here is a bug in the writer. REQUIRES: l.mu.
 func (l *Log) checkContents() {
 	invariant.Assert(l.contents.consistent(), "wal: the snapshot, the commit index and the entries do not fit")
 	cached := uint64(len(l.cache.entries))
@@ -171,7 +172,7 @@ func (l *Log) restart(id Identity, st State, s *Staged) error {
 	old := l.contents
 	l.install(newContents(h, l.tail.end.segment), s.Snapshot)
 	l.spare.start()
-	// As in Compact, the mark moves before the old files go.
+	// Update the mark file before deleting the old files, or Open would report them as missing.
 	if err := l.syncMark(); err != nil {
 		return err
 	}
@@ -203,7 +204,7 @@ func (l *Log) adopt(s *Staged) error {
 		return cmp.Or(l.mark.checkLinked(l.dir), err)
 	}
 	old := l.contents.snapshot
-	// This never rolls. A full disk has no room for a segment, and a new snapshot is the way to make room.
+	// Never start a new segment here. A full disk has no space for one, and adopting a snapshot is how space is freed.
 	err := l.store(appendSnapshotRecord(l.buf[:0], s.ref), func() { l.snapshot = s.Snapshot })
 	if s.handOver(err) != nil {
 		return err
@@ -220,7 +221,7 @@ func (l *Log) Compact(index uint64) error {
 	if after == before {
 		return nil
 	}
-	// The mark goes first, or the deleted segments would count as lost.
+	// Update the mark file first, or Open would report the deleted segments as missing.
 	if err := l.mark.move(after); err != nil {
 		return err
 	}
