@@ -24,14 +24,14 @@ type (
 		Level logs.Level
 		Text  string
 	}
-	// SetHistory names the stream from its present end on. The driver keeps a backlog,
-	// and saves the ID with the data. With an empty ID it does neither.
+	// SetHistory sets the replication ID of the stream from its current end on. The driver keeps a backlog, and saves
+	// the ID with the data. With an empty ID it does neither.
 	SetHistory struct {
 		action
 		ID string
 	}
-	// Rebase gives the present end of the stream a new offset and selected database.
-	// SetHistory follows.
+	// Rebase sets the current offset and the selected database of the stream. It is always followed by a SetHistory
+	// action.
 	Rebase struct {
 		action
 		Offset int64
@@ -52,8 +52,8 @@ type (
 		Peer PeerID
 		Text string
 	}
-	// Identify sends commands without arguments to the port on which a peer listens, without
-	// logging in. The driver calls Primary.Identified within a few seconds.
+	// Identify probes a replica's version by sending Commands, without arguments or login, to its listening port. The
+	// driver calls Primary.Identified within a few seconds.
 	Identify struct {
 		action
 		Peer     PeerID

@@ -29,7 +29,7 @@ type archive struct {
 	stored        Stored
 }
 
-// trackArchive follows changes of ArchiveView.Expected.
+// trackArchive recomputes whether an archive is expected, and resets the archivers' reports when that changes.
 func (n *Node) trackArchive() {
 	p := &n.Primary
 	addsTimestamps := n.core.settings.Primary.Timestamps && !n.IsReplica() && !n.Group.Follows()
@@ -41,8 +41,8 @@ func (n *Node) trackArchive() {
 
 func (p *Primary) countArchivers() int { return len(p.peers) - p.countReplicas() }
 
-// AckStored reports the Stored of an ArchiverAck. Of several archivers, the one that is furthest ahead counts. Writes
-// may go on.
+// AckStored records how much an archiver has stored. With several archivers, the one that is furthest ahead counts. It
+// may run concurrently with writes.
 func (p *Primary) AckStored(id PeerID, s Stored) {
 	if r := p.find(id); r == nil || !r.options.Archiver {
 		return
@@ -55,7 +55,7 @@ func (p *Primary) AckStored(id PeerID, s Stored) {
 	}
 }
 
-// view takes the time in milliseconds since the epoch.
+// view describes the archive as of now, in Unix milliseconds.
 func (a *archive) view(now int64) ArchiveView {
 	if !a.expected {
 		return ArchiveView{}

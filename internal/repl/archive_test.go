@@ -37,7 +37,7 @@ func TestAgeOfTheArchive(t *testing.T) {
 	equal(t, "after a report", r.archiveAt(130), ArchiveView{true, stored, 40 * time.Second})
 	r.Primary.AckStored(1, Stored{})
 	r.attach(2)
-	r.Primary.AckStored(2, Stored{Offset: 2000, UnixMilli: 130_000}) // a replica has no say
+	r.Primary.AckStored(2, Stored{Offset: 2000, UnixMilli: 130_000}) // ignored: peer 2 is no archiver
 	r.Primary.Closed(1)
 	equal(t, "after the archiver has left", r.archiveAt(140), ArchiveView{true, stored, 50 * time.Second})
 

@@ -11,14 +11,14 @@ import (
 type failure uint8
 
 const (
-	cheap  failure = iota // a connection
-	costly                // a snapshot, and the next attempt will probably fail too
+	cheap  failure = iota // cost the primary only a connection
+	costly                // cost a snapshot, and the next attempt will probably fail too
 )
 
 // firstDelay is the pause after the second failure in a row. The first has none.
 const firstDelay = 100 * time.Millisecond
 
-// maxDelay is the longest pause. A link that stays up so long also clears the count.
+// maxDelay is the longest backoff for each kind of failure. A link that stays up that long resets the failure count.
 var maxDelay = [...]time.Duration{cheap: time.Second, costly: 30 * time.Second}
 
 // backoff spaces a replica's attempts. Each pause is twice as long as the one before, less
@@ -31,7 +31,7 @@ type backoff struct {
 
 func (b *backoff) reset() { *b = backoff{random: b.random} }
 
-// wasUpFor forgets the failures of each kind if the link has lasted for their longest pause.
+// wasUpFor resets the count of each kind of failure whose maxDelay is at most d, the time that the link was up.
 func (b *backoff) wasUpFor(d time.Duration) {
 	for kind, enough := range maxDelay {
 		if d >= enough {
@@ -44,7 +44,7 @@ func (b *backoff) wasUpFor(d time.Duration) {
 func (b *backoff) failed(kind failure, now time.Duration) {
 	b.next = now
 	if n := b.failures[kind]; n > 0 {
-		const maxShift = 16 // against an overflow
+		const maxShift = 16 // prevents overflow
 		delay := min(firstDelay<<min(n-1, maxShift), maxDelay[kind])
 		jitter := time.Duration(b.random.Uint64n(uint64(delay / 2)))
 		b.next += delay - jitter
@@ -61,10 +61,11 @@ const (
 	maxRepeatDelay   = 5 * time.Minute
 )
 
-// maxFailedCommands bounds how many names a replica remembers.
+// maxFailedCommands limits how many names of failed commands a replica remembers.
 const maxFailedCommands = 16
 
-// divergences is what has failed in the stream since the link last stayed up for firstRepeatDelay.
+// divergences records the replicated commands that failed on this replica since the link last stayed up for
+// firstRepeatDelay.
 type divergences struct {
 	commands []string // the latest is last
 	delay    time.Duration

@@ -17,7 +17,7 @@ func TestBackoffDoublesWithJitter(t *testing.T) {
 			before := b.next
 			b.failed(kind, 0)
 			if b.due(limit/2) || !b.due(limit) || b.next == before {
-				t.Fatalf("a pause of %v follows one of %v; the limit is %v", b.next, before, limit)
+				t.Fatalf("delay = %v after %v, want a different one in (%v, %v]", b.next, before, limit/2, limit)
 			}
 			limit = min(2*limit, longest)
 		}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Each case damages a sound node as a bug would. The simulation shows that no event does.
+// Each case corrupts a valid node as a bug would. The simulation checks that real events never do.
 func TestCheckNoticesDamage(t *testing.T) {
 	for want, damage := range map[string]func(r *rig){
 		"another node may append": func(r *rig) { r.Replica.stop() },

@@ -2,13 +2,13 @@ package repl
 
 import "slices"
 
-// Restraints are what a cluster node demands of its replication.
+// Restraints are the limits that the cluster layer places on replication.
 type Restraints struct {
 	HoldWrites bool // a replica is about to take over
 	RefuseSync bool // the node has lost its data, so no replica may copy it
 }
 
-// Restrain replaces the restraints.
+// Restrain sets the limits that the cluster layer places on replication.
 func (n *Node) Restrain(r Restraints) { n.restraints = r }
 
 // Listeners counts the replicas that acknowledge the stream. It returns 0 if any replica is older
@@ -25,7 +25,8 @@ func (n *Node) Listeners(version int) (count int) {
 	return count
 }
 
-// Instruct appends a command that changes no data, and reports whether the stream could take it.
+// Instruct appends a command that changes no data to the replication stream. It returns false on a replica or follower,
+// or while writes are paused.
 func (n *Node) Instruct(words ...string) bool {
 	if !n.mayAppend() {
 		return false
@@ -63,8 +64,8 @@ func (n *Node) FailOverOnShutdown() bool {
 	return false
 }
 
-// Relocate makes a replica look for the same primary at another address. Unlike Follow, it keeps
-// the guard against a primary that has come back empty.
+// Relocate makes a replica connect to the same primary at a new address. Unlike Follow, it keeps the protection against
+// a primary that has restarted empty.
 func (n *Node) Relocate(primary Addr) {
 	if r := &n.Replica; !r.primary.equal(primary) {
 		guard := r.guard

@@ -35,7 +35,7 @@
 //
 // A driver makes a step in three parts. It calls Node.At with the time and the extent of the stream, reports one event
 // by calling a method, and carries out Node.Actions in order. No write may enter the stream during a step, unless the
-// event's comment says "Writes may go on".
+// event's comment says that it "may run concurrently with writes".
 //
 // # Invariants
 //

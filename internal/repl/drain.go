@@ -18,7 +18,7 @@ func (n *Node) BeginDrain() {
 	switch {
 	case n.Drained():
 		return
-	case n.failover.state == WaitingForSync: // the stream stands still already
+	case n.failover.state == WaitingForSync: // the failover has already paused writes
 		n.drain.fence = n.failover.fence
 	default:
 		n.drain.fence = n.fence()

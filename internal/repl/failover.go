@@ -88,8 +88,8 @@ func (n *Node) successor(req FailoverRequest, offset int64) *peer {
 	return nil
 }
 
-// fence asks for acknowledgements one last time before the stream stands still. It returns
-// an offset that only a replica with all writes acknowledges.
+// fence requests final acknowledgements as writes are paused. It returns an offset that only a replica with all writes
+// can acknowledge.
 //
 // Valkey answers GETACK with the offset before that command, which a periodic
 // acknowledgement could report too. A target that took over then would lack the GETACK,

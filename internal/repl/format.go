@@ -24,8 +24,8 @@ type Format struct {
 	ToDisk              bool // save it as the RDB file first, and send it with its length
 }
 
-// chooseFormat returns the format for a peer with these options. reads is the RDB version that an
-// unnamed one was found to read, or 0.
+// chooseFormat returns the snapshot format for a peer with these options. reads is the RDB version detected by probing
+// a peer that announced no version, or 0.
 func chooseFormat(o *Options, legacy bool, reads int, s *PrimarySettings) Format {
 	format := Format{NoKeys: o.NoKeys, NoFunctions: o.NoFunctions}
 	switch {
@@ -54,16 +54,16 @@ func chooseFormat(o *Options, legacy bool, reads int, s *PrimarySettings) Format
 	return format
 }
 
-// unnamed reports whether nothing says which format a peer reads. Redis 5 to 7.4 and Valkey 7.2
-// all introduce themselves alike, and so do the tools that imitate them.
+// unnamed reports whether a peer's RDB version is unknown from both its handshake and our settings. Redis 5 to 7.4 and
+// Valkey 7.2 all send the same handshake, and so do the tools that imitate them.
 func unnamed(o *Options, legacy bool, s *PrimarySettings) bool {
 	isTool := !o.EOF || o.SnapshotOnly || legacy
 	return s.RDBVersion == 0 && o.Version == 0 && !o.Redis8 && !isTool
 }
 
-// generations tell unnamed replicas apart, oldest first. Each command came with the first server
-// that reads the version. Without arguments it does nothing, and the error shows whether a server
-// knows it even before a login. So no password goes to an address that a client has chosen.
+// generations lists the probes for replicas that announce no version, oldest first. Each command first appeared in the
+// release that reads the RDB version next to it. Without arguments it does nothing, and the error shows whether the
+// server knows it, even before AUTH. So we never send a password to an address that a client has chosen.
 var generations = []struct {
 	command string
 	reads   int
@@ -72,7 +72,8 @@ var generations = []struct {
 	{"EXPIRETIME", rdbRedis70},
 	{"WAITAOF", rdbRedis72},
 	{"HTTL", rdbRedis74},
-	// Valkey 9 names its version, so this is another server. Behind NAT it is often the primary itself.
+	// A Valkey 9 replica would have announced its version, so the probe has reached a different server. Behind NAT that
+	// is often the primary itself.
 	{"DELIFEQ", 0},
 }
 
@@ -102,18 +103,18 @@ func versionRead(errors []string) (version int) {
 	return version
 }
 
-// losses tell what the old versions drop without refusing the data.
+// losses describes the metadata that each old RDB version silently drops.
 var losses = map[int]string{
 	rdbRedis5:  "when stream consumers were last active, and the counters behind a group's lag",
 	rdbRedis70: "when stream consumers were last active",
 }
 
-// attempts counts the full syncs of each unnamed replica since it last completed one.
+// attempts counts, for each replica that announces no version, the full syncs tried since its last successful one.
 type attempts map[Addr]int
 
-// ignoreProbeEvery is how often a replica that completes no sync is treated as if its port had not
-// answered. The answer may come from another server behind the same address. But the syncs may also
-// fail for other reasons, so most attempts still use it.
+// ignoreProbeEvery makes every nth attempt of a replica that keeps failing to sync ignore the version probe, which may
+// have reached another server behind the same address. Syncs also fail for other reasons, so most attempts still use
+// the probe.
 const ignoreProbeEvery = 4
 
 func (a attempts) count(replica Addr) {
@@ -123,7 +124,7 @@ func (a attempts) count(replica Addr) {
 	a[replica]++
 }
 
-// ignoresProbe reports whether the next attempt ignores what the replica's port says.
+// ignoresProbe reports whether the replica's next sync attempt ignores the result of the version probe.
 func (a attempts) ignoresProbe(replica Addr) bool { return (a[replica]+1)%ignoreProbeEvery == 0 }
 
 // refusals holds the last reason that was logged for refusing each replica.

@@ -84,7 +84,7 @@ var (
 	redis74 = []string{known, known, known, known, unknown}
 )
 
-// startSync is identify, and then takes the snapshot.
+// startSync adds a peer that announces no version, takes its snapshot, and returns the chosen RDB version.
 func (r *rig) startSync(id PeerID, errors []string) int {
 	version := r.identify(id, errors...)
 	r.Primary.SnapshotTaken(Format{Version: version}, 0)
@@ -106,7 +106,8 @@ func TestLossyVersionComesWithWarning(t *testing.T) {
 	}
 }
 
-// The port may belong to a neighbor. But the syncs may also have failed for another reason.
+// Repeated sync failures may mean that the version probe reached another server. They may also have another cause, so
+// only some attempts ignore the probe.
 func TestProbeIsDoubtedAfterUnfinishedSyncs(t *testing.T) {
 	r := newPrimary(t)
 	for i, want := range []int{12, 12, 12, 10, 12, 12, 12, 10} {

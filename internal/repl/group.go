@@ -9,7 +9,7 @@ type groupRole uint8
 
 const (
 	noGroup        groupRole = iota
-	memberHidden             // its data may hold what is not committed
+	memberHidden             // the data may include uncommitted writes, so syncs are refused
 	memberFollower           // the leader appends to the stream, and this node relays it
 	memberLeader
 )
@@ -18,8 +18,8 @@ const (
 type GroupView struct {
 	Leader             Addr // where a follower sends its clients
 	LinkUp             bool // the follower has a leader, and has caught up with it
-	Followers          int  // of the leader; they count as good replicas
-	OthersHaveReplicas bool // those need the leader's pings
+	Followers          int  // the leader's followers, which count for min-replicas-to-write
+	OthersHaveReplicas bool // other members have replicas, which need the leader's pings
 }
 
 type group struct {
@@ -54,16 +54,16 @@ type Membership struct {
 	downstream *Primary
 }
 
-// Follows reports whether the node is a member, and another one appends to its stream.
+// Follows reports whether the node belongs to a quorum group but is not its leader.
 func (m Membership) Follows() bool { return m.core.group.follows() }
 
-// SetView reports a change in the group. Writes may go on.
+// SetView updates the node's view of its group. It may run concurrently with writes.
 func (m Membership) SetView(v GroupView) { m.core.group.GroupView = v }
 
-// Lead makes the node the leader of a group, whose history its data have reached at p.
+// Lead makes the node the leader of a quorum group. p is the position of its data in the group's history.
 func (m Membership) Lead(p Position) { m.join(memberLeader, p) }
 
-// Follow is Lead for a follower.
+// Follow makes the node a follower in a quorum group. p is the position of its data in the group's history.
 func (m Membership) Follow(p Position) { m.join(memberFollower, p) }
 
 func (m Membership) join(role groupRole, p Position) {
@@ -80,7 +80,7 @@ func (m Membership) join(role groupRole, p Position) {
 // HideStream makes the node a member that neither appends nor takes new replicas, until Lead or Follow.
 func (m Membership) HideStream() { m.core.group.role = memberHidden }
 
-// DropHistory precedes the replacement of a member's data.
+// DropHistory disconnects all replicas and discards the replication history. Call it before replacing a member's data.
 func (m Membership) DropHistory() {
 	m.downstream.dropAll()
 	m.core.forgetHistory()

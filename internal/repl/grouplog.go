@@ -14,7 +14,7 @@ func (c *core) isGroupArchiver(req Request) bool {
 	return req.Options.Archiver && c.group.role != noGroup && req.ID == c.history.ID
 }
 
-// LogFound answers SendLog if the log has the offset. Writes may go on.
+// LogFound answers SendLog if the log has the offset, and grants a partial sync. It may run concurrently with writes.
 func (p *Primary) LogFound(id PeerID) {
 	if r := p.find(id); r != nil {
 		r.enter(SendingLog, p.core.at.Now)
@@ -34,7 +34,7 @@ func (p *Primary) LogMissing(id PeerID, reason string) {
 }
 
 // LogSent reports that a peer has been sent the log up to offset, and that the driver still has the stream from there
-// in memory. It returns false if the driver has to send more of the log. Writes may go on.
+// in memory. It returns false if the driver has to send more of the log. It may run concurrently with writes.
 func (p *Primary) LogSent(id PeerID, offset int64) (done bool) {
 	r := p.find(id)
 	if r == nil {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// refusalLimit is how long a refusal may endanger the service. A failover that saves the data has
-// to begin within this time.
+// refusalLimit is how long a replica refuses to sync from an empty primary when writes or failovers may depend on that
+// replica. A failover that saves the data has to begin within this time.
 const refusalLimit = 10 * time.Second
 
 // emptyGuard keeps a replica from copying a primary that has restarted without its data.
@@ -17,11 +17,11 @@ const refusalLimit = 10 * time.Second
 // The replica then saves its data to a file and copies the primary.
 type emptyGuard struct {
 	armed     bool   // the data came from this primary, and there was no REPLICAOF since
-	followed  string // that primary's history at the time
-	refusedID string // the history of the empty primary
+	followed  string // the primary's replication ID when the guard was armed
+	refusedID string // the empty primary's replication ID
 	reason    string // "" unless a snapshot was refused
 
-	refusedAt time.Duration // the first time
+	refusedAt time.Duration // time of the first refusal
 	needed    bool          // writes or failovers may depend on this replica
 	givingUp  bool          // the refusal has lasted too long, so the next snapshot is accepted
 	saved     bool          // the driver has been told to save the data
@@ -32,8 +32,8 @@ func (g *emptyGuard) arm(c *core) { *g = emptyGuard{armed: true, followed: c.his
 
 // Origin is what a primary tells about where its data comes from. The zero value tells nothing.
 type Origin struct {
-	Replica    bool   // it follows another server
-	PreviousID string // as in History
+	Replica    bool   // the primary is itself a replica of another server
+	PreviousID string // the primary's History.PreviousID
 	BranchedAt int64
 }
 
@@ -52,7 +52,8 @@ func (g *emptyGuard) suspects(c *core, id string) bool {
 	return g.armed && c.settings.Replica.KeepData && id != g.followed
 }
 
-// refuses judges a snapshot of the suspected history id at offset.
+// refuses reports whether to reject a snapshot with replication ID id at offset because the primary seems to have lost
+// its data. If so, it records the refusal.
 //
 // A primary that was flushed on purpose keeps its ID. One that has lost its data has a new
 // ID and starts again at offset 0. Clients may already have written to it, so it need not
@@ -82,7 +83,8 @@ func (g *emptyGuard) stillRefuses(c *core, id string) bool {
 	return g.refusing() && !g.givingUp && id == g.refusedID && c.settings.Replica.KeepData
 }
 
-// startsGivingUp reports, once, that a refusal has endangered the service for too long.
+// startsGivingUp ends a refusal that has lasted for refusalLimit while writes or failovers may depend on this replica.
+// It returns true only once.
 func (g *emptyGuard) startsGivingUp(c *core, clustered bool) bool {
 	endangers := g.needed || clustered
 	if !g.refusing() || g.givingUp || !endangers || c.since(g.refusedAt) < refusalLimit {

@@ -78,7 +78,7 @@ func (r *Replica) whenAnswered(ch *channel, next func()) {
 func (r *Replica) required(name string) func(line string) {
 	return func(line string) {
 		if line[0] != '+' {
-			line, _, _ = strings.Cut(line, ", with args") // they may hold the password
+			line, _, _ = strings.Cut(line, ", with args") // the echoed arguments may include the password
 			r.fail(cheap, "Unable to "+name+" to PRIMARY: "+printable(line))
 		}
 	}
@@ -113,7 +113,8 @@ func hasAnyPrefix(line string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(line, p) })
 }
 
-// onPong accepts an error that only asks for a login, which comes next.
+// onPong handles the reply to PING and continues the handshake. It tolerates authentication errors, because AUTH comes
+// next.
 func (r *Replica) onPong(line string) {
 	if !hasAnyPrefix(line, "+", "-NOAUTH", "-NOPERM", "-ERR operation not permitted") {
 		r.fail(cheap, "Error reply to PING from primary: '"+printable(line)+"'")
@@ -182,7 +183,7 @@ func (r *Replica) onPsyncReply(line string) {
 	}
 }
 
-// continueAs completes a partial sync. id is the primary's, or "" if it does not tell.
+// continueAs completes a partial sync. id is the primary's replication ID, or "" if it sent none.
 func (r *Replica) continueAs(id string) {
 	c := r.core
 	c.noticef("Successful partial resynchronization with primary.")

@@ -108,7 +108,7 @@ func FuzzPrimaryLines(f *testing.F) {
 			r.tickAfter(time.Second)
 			r.serveLinks(open)
 			if v := r.View(); !validID(v.History.ID) || v.Offset < 0 || len(open) > 2 {
-				t.Fatalf("links %v, view %+v", open, v)
+				t.Fatalf("links %v, view %+v, want at most 2 links, a valid ID and offset >= 0", open, v)
 			}
 		}
 	})
@@ -141,7 +141,7 @@ func (r *rig) serveLinks(open map[LinkID]bool) {
 				delete(open, a.Link)
 			}
 			if !ok {
-				r.t.Fatalf("%#v with the links %v", action, open)
+				r.t.Fatalf("invalid action %#v while the open links are %v", action, open)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // IDLength is the number of hexadecimal digits in a replication ID.
 const IDLength = 40
 
-// History names the stream of a node.
+// History identifies a node's replication stream by its current and previous replication IDs.
 type History struct {
 	ID string
 	// PreviousID is the history from which this one branched, or "". Both are the same up
@@ -26,8 +26,8 @@ type History struct {
 	first int64 // the offset at which the backlog began
 }
 
-// contains reports whether a node at this ID and offset has a prefix of our stream, as far
-// as the names tell.
+// contains reports whether a node at this ID and offset has a prefix of our stream, judging only by the replication IDs
+// and the branch point.
 func (h *History) contains(id string, offset int64) bool {
 	if strings.EqualFold(id, h.ID) {
 		return true

@@ -31,7 +31,7 @@ func New(newID func() string, random *rng.Source) *Node {
 // Configure replaces the settings.
 func (n *Node) Configure(s Settings) { n.core.settings = s }
 
-// At begins a step.
+// At begins a step by giving the node the current time and stream offsets.
 func (n *Node) At(m Moment) {
 	n.core.at = m
 	n.trackArchive()
@@ -72,8 +72,8 @@ func (n *Node) Start(restored *Position, primary *Addr) {
 // IsReplica reports whether the node follows a primary, or tries to.
 func (n *Node) IsReplica() bool { return n.Replica.state != NoPrimary }
 
-// AwaitsFirstSync reports whether the node has not been in sync since it became a replica. Files
-// that were saved at a position of the stream count as a sync. A change of the primary undoes none.
+// AwaitsFirstSync reports whether the node has not been in sync since it became a replica. Loading a file with a
+// replication position counts as a sync. Switching to another primary does not reset this.
 func (n *Node) AwaitsFirstSync() bool { return n.IsReplica() && !n.Replica.hasCopy }
 
 const errFailingOver = Error("ERR REPLICAOF not allowed while failing over.")
@@ -157,7 +157,7 @@ func (n *Node) Sync(req Request) (accepted bool, err error) {
 	return n.Primary.sync(req), nil
 }
 
-// RequestAcks makes the replicas acknowledge the stream up to offset soon. Writes may go on.
+// RequestAcks asks the replicas to acknowledge the stream up to offset. It may run concurrently with writes.
 func (n *Node) RequestAcks(offset int64) {
 	p := &n.Primary
 	alreadyAsked := p.askedAt >= offset
@@ -174,8 +174,8 @@ func (n *Node) holdsWrites() bool {
 // mayAppend reports whether the node may add commands of its own to the stream.
 func (n *Node) mayAppend() bool { return !n.IsReplica() && !n.Group.Follows() && !n.holdsWrites() }
 
-// Tick lets time pass. The driver calls it about ten times a second unless the node is
-// Idle, and right after a step if it WantsFastTick.
+// Tick runs the periodic work and timeouts. The driver calls it about ten times a second unless the node is Idle, and
+// right after a step if WantsFastTick is true.
 func (n *Node) Tick() {
 	n.advanceFailover()
 	n.Replica.tick()

@@ -144,7 +144,7 @@ func TestPromotionBranchesHistory(t *testing.T) {
 	h := r.View().History
 	r.expect(Hangup{Link: 1}, Drop{Peer: 7}, SetHistory{ID: h.ID})
 	if !changed || h.ID == idA || h.PreviousID != idA || h.BranchedAt != 1050 {
-		t.Fatalf("changed %v, history %+v", changed, h)
+		t.Fatalf("changed %v, history %+v, want true and a branch from idA at 1050", changed, h)
 	}
 	changed, _ = r.Promote()
 	equal(t, "changed again", changed, false)

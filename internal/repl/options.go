@@ -12,24 +12,25 @@ import (
 
 // Options is what a replica says about itself with REPLCONF before it asks for data.
 type Options struct {
-	Addr         Addr // where it listens; the driver presets Host to the connection's address
+	Addr         Addr // the replica's listening address; Host defaults to the connection's
 	Version      int  // the major version of Valkey; 0 for Redis, and for Valkey before 8
 	MinorVersion int
-	NodeID       string // in a cluster; the driver checks and sets it
+	NodeID       string // cluster node ID; the driver validates and sets it
 
-	EOF         bool // it reads a snapshot of unknown length
-	PSync2      bool // it understands +CONTINUE with a new ID
-	DualChannel bool // it can fetch the snapshot on a second connection
-	Redis8      bool // it named a capability that only Redis 8 has
+	EOF         bool // the replica can read a snapshot of unknown length
+	PSync2      bool // the replica understands +CONTINUE with a new ID
+	DualChannel bool // the replica can fetch the snapshot on a second connection
+	Redis8      bool // the replica named a capability that only Redis 8 has
 
-	SnapshotOnly        bool // it wants no stream
-	NoKeys, NoFunctions bool // what it does not want in the snapshot
+	SnapshotOnly        bool // rdb-only: send no stream after the snapshot
+	NoKeys, NoFunctions bool // what to leave out of the snapshot
 
-	// Archiver says that it only stores the stream. It is no replica to WAIT, Sentinel, a failover or a shutdown.
+	// Archiver marks a peer that only stores the stream. It does not count as a replica for WAIT, Sentinel, failover or
+	// shutdown.
 	Archiver bool
 
-	SnapshotChannel bool   // this is that second connection
-	SnapshotPeer    PeerID // on the first connection: the second one
+	SnapshotChannel bool   // this is the snapshot connection of a dual-channel sync
+	SnapshotPeer    PeerID // on a dual-channel main connection: the snapshot connection
 }
 
 // isBackup reports whether the peer wants a snapshot and will never ask for the stream, on any connection.
@@ -45,8 +46,8 @@ func ValidHost(host string) bool {
 	return len(host) < maxHostLength && !strings.ContainsFunc(host, isSeparator)
 }
 
-// SetOption applies one option of REPLCONF, other than ACK and GETACK, to the options of a connection. Writes may
-// go on.
+// SetOption applies one option of REPLCONF, other than ACK and GETACK, to the options of a connection. It may run
+// concurrently with writes.
 func (p *Primary) SetOption(o *Options, name, value string) error {
 	if !strings.EqualFold(name, "set-rdb-client-id") {
 		return o.set(name, value)

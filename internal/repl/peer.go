@@ -2,21 +2,21 @@ package repl
 
 import "time"
 
-// PeerState is how far a peer has come.
+// PeerState is the stage of a replica's sync, as its primary sees it.
 type PeerState uint8
 
 // The states of a peer.
 const (
-	Identifying  PeerState = iota // the driver finds out which format it reads
-	Waiting                       // for its snapshot to be taken
-	Saving                        // its snapshot is being written to disk
-	SendingFile                   // that file is being sent
-	SendingLive                   // its snapshot is being sent while it is written
-	Buffering                     // it collects the stream, and loads the snapshot of its other connection
-	Online                        // it has its snapshot, or needed none
-	SnapshotDone                  // it wanted only the snapshot
-	SeekingLog                    // the driver looks for its offset in the group's log
-	SendingLog                    // that log is being sent
+	Identifying  PeerState = iota // the driver is probing which RDB version the peer reads
+	Waiting                       // waiting for a snapshot to start
+	Saving                        // the snapshot is being written to disk
+	SendingFile                   // the snapshot file is being sent
+	SendingLive                   // the snapshot is being streamed (diskless sync)
+	Buffering                     // dual channel: the peer buffers the stream while loading the snapshot
+	Online                        // the sync is complete
+	SnapshotDone                  // a dual-channel snapshot connection has finished its transfer
+	SeekingLog                    // the driver is searching the quorum group's log for the peer's offset
+	SendingLog                    // the quorum group's log is being sent
 )
 
 var peerStateNames = [...]string{
@@ -40,7 +40,7 @@ type Progress struct {
 	Received, Sent uint64 // bytes on the connection so far
 	Stalled        bool   // output waits for the socket
 	Retained       int64  // bytes at the end of the stream that stay in memory for this peer
-	Spilling       bool   // the driver moves these to disk, as fast as that takes them
+	Spilling       bool   // the driver is moving the retained bytes to disk as fast as it can
 }
 
 // peer is a connection from a replica that has asked for data.
@@ -48,22 +48,22 @@ type peer struct {
 	id      PeerID
 	options Options
 	state   PeerState
-	format  Format // of its snapshot; zero after a partial sync
-	history string // the ID under which the stream is kept for it; "" until then
+	format  Format // snapshot format; zero after a partial sync
+	history string // replication ID of the stream retained for the peer; "" until Retain
 
-	legacy    bool // it used SYNC, so it sends no acknowledgements
-	guessed   bool // it does not name its version, so its format may be wrong
-	streaming bool // SendStream was given
-	pinned    bool // it keeps the stream for its other connection
+	legacy    bool // the peer used SYNC, so it sends no acknowledgements
+	guessed   bool // the peer announced no version, so format may be wrong
+	streaming bool // the SendStream action has been issued
+	pinned    bool // this snapshot connection pins the backlog for the main connection
 	closed    bool // the connection is gone, and only the pin is left
 
-	acked, durable int64 // as it last reported them
+	acked, durable int64 // highest offsets reported as applied (ACK) and fsynced (FACK)
 	everAcked      bool
 
 	progress  Progress
-	changed   time.Duration // when it entered its state
+	changed   time.Duration // when state last changed
 	lastAlive time.Duration
-	underSoft time.Duration // when it was last seen below the soft limit
+	underSoft time.Duration // when the peer was last seen below the soft output limit
 }
 
 func (p *peer) name() string {
@@ -85,7 +85,8 @@ func (p *peer) awaitsSnapshot() bool {
 
 func (p *peer) getsSnapshot() bool { return p.state == SendingFile || p.state == SendingLive }
 
-// mayAcknowledge reports whether p can have its data. A quick replica acknowledges before SnapshotSent is reported.
+// mayAcknowledge reports whether an ACK from p is valid in its state. A fast replica can acknowledge before the driver
+// calls SnapshotSent.
 func (p *peer) mayAcknowledge() bool {
 	return p.state == Online || p.state == Buffering || p.getsSnapshot()
 }

@@ -24,7 +24,7 @@ type Primary struct {
 
 // Stats counts what has happened since the statistics were reset.
 type Stats struct {
-	Full, PartialOK, PartialFailed int64 // requests for data
+	Full, PartialOK, PartialFailed int64 // numbers of SYNC and PSYNC requests, by outcome
 	OverLimit                      int64 // peers dropped for their output limit
 }
 
@@ -37,7 +37,7 @@ func (p *Primary) find(id PeerID) *peer {
 	return nil
 }
 
-// replicas yields the peers other than archivers. Only they may count for anything.
+// replicas yields the peers other than archivers. Only these count for WAIT, failover and min-replicas-to-write.
 func (p *Primary) replicas(yield func(*peer) bool) {
 	for _, r := range p.peers {
 		if !r.options.Archiver && !yield(r) {
@@ -54,14 +54,14 @@ func (p *Primary) countReplicas() (n int) {
 	return n
 }
 
-// Ack reports a REPLCONF ACK. durable is -1 if it had no FACK. Writes may go on.
+// Ack handles a REPLCONF ACK. durable is -1 if it had no FACK. It may run concurrently with writes.
 func (p *Primary) Ack(id PeerID, applied, durable int64) {
 	r := p.find(id)
 	if r == nil || !r.mayAcknowledge() {
 		return
 	}
 	r.lastAlive = p.core.at.Now
-	if applied <= p.core.at.End { // or it would count for writes that are yet to come
+	if applied <= p.core.at.End { // an offset beyond the end would acknowledge future writes
 		r.acked = max(r.acked, applied)
 	}
 	if durable <= p.core.at.End {
@@ -96,7 +96,7 @@ func (p *Primary) startStream(r *peer) {
 // that have it in their AOF on disk.
 func (p *Primary) Acked(offset int64) (applied, durable int) {
 	for r := range p.replicas {
-		if r.state != Online || !r.everAcked { // it may still be loading
+		if r.state != Online || !r.everAcked { // without an ACK, the replica may still be loading
 			continue
 		}
 		if r.acked >= offset {
@@ -116,11 +116,11 @@ func (p *Primary) Observe(id PeerID, seen Progress) {
 	}
 }
 
-// Closed reports that a peer's connection is gone. Writes may go on.
+// Closed is called when a peer's connection has closed. It may run concurrently with writes.
 func (p *Primary) Closed(id PeerID) {
 	switch r := p.find(id); {
 	case r == nil || r.closed:
-	case r.pinned: // it may have loaded a small snapshot before its PSYNC arrives
+	case r.pinned: // keep the pin: a small snapshot may be loaded before the main channel's PSYNC arrives
 		r.closed = true
 		r.enter(SnapshotDone, p.core.at.Now)
 	default:
@@ -128,7 +128,7 @@ func (p *Primary) Closed(id PeerID) {
 	}
 }
 
-// Failed reports that the driver cannot serve a peer. Writes may go on.
+// Failed drops a peer that the driver cannot serve. It may run concurrently with writes.
 func (p *Primary) Failed(id PeerID, reason string) {
 	if r := p.find(id); r != nil {
 		p.core.warnf("SYNC failed for replica %s: %s", r.name(), reason)
@@ -151,14 +151,15 @@ func (p *Primary) drop(r *peer, flush bool) {
 	p.remove(r, flush)
 }
 
-// remove builds a new slice, so that callers may range over the old one.
+// remove forgets r and has the driver close its connection. It builds a new peers slice, so that callers may range over
+// the old one.
 func (p *Primary) remove(r *peer, flush bool) {
 	p.peers = slices.DeleteFunc(slices.Clone(p.peers), func(o *peer) bool { return o == r })
 	p.lastPeer = p.core.at.Now
 	p.core.do(Drop{Peer: r.id, Flush: flush})
 }
 
-// dropAll drops all peers. Every change of the ID needs that.
+// dropAll disconnects all peers. It must be called whenever the replication ID changes.
 func (p *Primary) dropAll() {
 	for _, r := range p.peers {
 		p.drop(r, false)
@@ -167,15 +168,15 @@ func (p *Primary) dropAll() {
 	p.askedAt = -1
 }
 
-// pinGrace is how long the stream is kept for a replica's first connection after its
-// second one has received the snapshot.
+// pinGrace is how long a dual-channel sync keeps the backlog pinned after the snapshot was sent, waiting for the main
+// connection's PSYNC.
 const pinGrace = 5 * time.Second
 
 // dropIfUnhealthy drops a peer that is dead or too far behind.
 func (p *Primary) dropIfUnhealthy(r *peer) {
 	c := p.core
 	silent := c.since(r.lastAlive) > c.settings.Timeout
-	// While its other connection exists, that one shows whether a buffering replica is alive.
+	// In a dual-channel sync, the snapshot connection shows whether the replica is alive for as long as it exists.
 	awaitsFirstAck := r.state == Buffering && p.find(r.options.SnapshotPeer) == nil
 	switch {
 	case r.overLimit(&c.settings.Primary, c.at.Now):

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// survival returns for how many seconds, up to 100, peer 1 stays with this progress.
+// survival returns how many seconds, up to 100, peer 1 stays connected with the given progress.
 func (r *rig) survival(progress func(second uint64) Progress) (seconds uint64) {
 	for ; seconds < 100; seconds++ {
 		r.core.at.Now += time.Second
@@ -94,7 +94,7 @@ func TestBacklogExpiresWithItsID(t *testing.T) {
 	r.tickAfter(1)
 	r.expect(SetHistory{})
 	if h := r.View().History; h.ID == old || h.PreviousID != "" {
-		t.Fatalf("history %+v", h)
+		t.Fatalf("history = %+v, want a new ID and no previous ID", h)
 	}
 }
 

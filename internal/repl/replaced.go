@@ -8,7 +8,8 @@ import (
 const (
 	// helloLife is how long a hello counts unless a Sentinel repeats it. Each does so every two seconds.
 	helloLife = 10 * time.Second
-	// ackGap is the longest silence of a replica that still follows. It acknowledges every second.
+	// ackGap is how long a replica may be silent and still count as following this node. Replicas acknowledge every
+	// second.
 	ackGap = 1500 * time.Millisecond
 	// maxKnownReplicas bounds how many replicas a primary remembers.
 	maxKnownReplicas = 256
@@ -26,12 +27,12 @@ type sentinelView struct {
 	heardAt   time.Duration
 	changedAt time.Duration // when a hello first named primary
 
-	history       string // the node's ID while it had knownReplicas
+	history       string // the replication ID under which knownReplicas was collected
 	knownReplicas []Addr // the oldest first
-	namesReplica  bool   // primary is one of them
+	namesReplica  bool   // the Sentinels' primary is one of knownReplicas
 }
 
-// SentinelHello reports a Sentinel's hello, with its primary and config epoch. Writes may go on.
+// SentinelHello records the primary and config epoch from a Sentinel's hello. It may run concurrently with writes.
 func (n *Node) SentinelHello(primary Addr, epoch int64) {
 	c, v := &n.core, &n.sentinels
 	if c.group.role != noGroup { // no Sentinel can replace a member

@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// LinkState is how far a replica has come with its primary.
+// LinkState is the state of a replica's connection to its primary.
 type LinkState uint8
 
 // The states of a replica.
 const (
 	NoPrimary   LinkState = iota // the node is a primary
-	Retrying                     // it waits for its next attempt
+	Retrying                     // waiting for the next attempt
 	Connecting                   // TCP and TLS
 	Handshaking                  // from PING to the reply to PSYNC
-	Syncing                      // it waits for the snapshot, or loads it
-	Connected                    // it applies the stream
+	Syncing                      // waiting for the snapshot, or loading it
+	Connected                    // applying the stream
 )
 
 var linkStateNames = [...]string{"none", "connect", "connecting", "handshake", "sync", "connected"}
@@ -26,7 +26,7 @@ func (s LinkState) String() string { return linkStateNames[s] }
 
 // Replica is the side of a node that follows a primary.
 type Replica struct {
-	NodeID string // of this server in a cluster, for its primary to know; the driver sets it
+	NodeID string // this server's cluster node ID, sent to the primary; set by the driver
 
 	core       *core
 	downstream *Primary
@@ -42,15 +42,16 @@ type Replica struct {
 	hasCopy bool // see Node.AwaitsFirstSync
 	everUp  bool
 	changed time.Duration // when the link last went up or down
-	// handover, unless nil, makes PSYNC ask the primary to take over. It gets the answer.
+	// handover is set during a FAILOVER, and makes the next PSYNC ask the target to become primary. It is called with
+	// the target's answer.
 	handover func(accepted bool)
 }
 
 // attempt is one try to connect and synchronize, and then the life of that link.
 type attempt struct {
-	main, snapshot channel // the second is used only in a dual-channel sync
+	main, snapshot channel // snapshot is used only in a dual-channel sync
 
-	id     string // the position of the snapshot; "" if the primary does not tell
+	id     string // the snapshot's replication ID; "" if the primary sent none
 	offset int64
 
 	loading   LinkID // the link whose snapshot is being loaded
@@ -58,7 +59,7 @@ type attempt struct {
 	continued bool // the stream follows on the main channel
 
 	explained bool // the primary's Origin shows that it has not lost its data, however few keys it has
-	givingUp  bool // it may have, but the replica copies it anyway
+	givingUp  bool // sync even though the primary may have lost its data
 
 	received  uint64
 	lastHeard time.Duration
@@ -138,7 +139,7 @@ func (r *Replica) hangUp() {
 // fail ends the attempt and schedules the next one.
 func (r *Replica) fail(kind failure, reason string) { r.failFor(0, kind, reason) }
 
-// failFor is fail with a pause of at least d.
+// failFor ends the attempt and schedules the next one, at least d from now.
 func (r *Replica) failFor(d time.Duration, kind failure, reason string) {
 	now := r.core.at.Now
 	r.core.warnf("%s", reason)
@@ -179,8 +180,8 @@ func (r *Replica) NeedsOrigin() bool {
 	return !a.explained && !a.givingUp && r.guard.suspects(r.core, a.id)
 }
 
-// SetNeeded reports whether writes or failovers may depend on a replica that refuses its primary. The
-// driver asks the primary before each attempt. Writes may go on.
+// SetNeeded records whether writes or failovers may depend on this replica while it refuses an empty primary. The
+// driver asks the primary before each attempt. It may run concurrently with writes.
 func (r *Replica) SetNeeded(needed bool) { r.guard.needed = needed }
 
 // MustSaveData reports whether the snapshot that is about to be loaded replaces what may be the last
@@ -194,7 +195,7 @@ func (r *Replica) MustSaveData() bool {
 	return true
 }
 
-// ReportOrigin reports the origin of the snapshot from link. Writes may go on.
+// ReportOrigin records where the data of the snapshot on link comes from. It may run concurrently with writes.
 func (r *Replica) ReportOrigin(link LinkID, o Origin) {
 	if r.attempt.loading == link {
 		r.attempt.explained = r.guard.explains(r.core, o)
@@ -205,8 +206,8 @@ func (r *Replica) ReportOrigin(link LinkID, o Origin) {
 // if it has some keys. The driver then has to count them first.
 func (r *Replica) NeedsKeyCount() bool { return r.NeedsOrigin() && r.attempt.offset <= r.core.at.End }
 
-// Discard asks whether the old data may go, in favour of the snapshot from link. newKeys
-// is -1 if it is unknown. After a refusal the driver abandons the load.
+// Discard reports whether the old data can be deleted and replaced by the snapshot from link. newKeys is -1 if unknown.
+// If it returns false, the driver abandons the load.
 func (r *Replica) Discard(link LinkID, oldKeys, newKeys int64) bool {
 	a := &r.attempt
 	if a.loading != link {

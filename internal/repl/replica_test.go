@@ -17,7 +17,7 @@ func TestSilentPrimaryTimesOut(t *testing.T) {
 		r.tickAfter(time.Minute)
 		r.Replica.Observe(1, false) // a byte has arrived
 		r.tickAfter(time.Minute)
-		r.Replica.Observe(1, true) // the replica is busy with it
+		r.Replica.Observe(1, true) // the replica is busy processing its input
 		r.tickAfter(time.Minute)
 		r.Replica.Observe(1, false)
 		equal(t, "state", r.View().Link.State, state)

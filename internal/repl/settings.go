@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Moment is what a node knows about the world during one step.
+// Moment holds the time and the stream offsets at the start of a step.
 type Moment struct {
 	Now     time.Duration // on a monotonic clock
 	Wall    int64         // milliseconds since the epoch

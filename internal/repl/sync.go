@@ -11,9 +11,9 @@ import (
 type Request struct {
 	Peer     PeerID
 	Options  Options
-	Legacy   bool   // SYNC, which has none of the following
+	Legacy   bool   // SYNC instead of PSYNC; ID, Next and Failover are unset
 	ID       string // "?" asks for a full sync
-	Next     int64  // the offset of the first byte that it wants
+	Next     int64  // offset of the first byte that the replica wants
 	Failover bool
 }
 
@@ -78,11 +78,11 @@ func (p *Primary) Identified(id PeerID, errors []string) {
 	p.awaitSnapshot(r, reads)
 }
 
-// awaitSnapshot queues r for a snapshot. reads is as for chooseFormat.
+// awaitSnapshot queues r for a snapshot. reads is the RDB version detected by probing r, or 0.
 func (p *Primary) awaitSnapshot(r *peer, reads int) {
 	c, s := p.core, &p.core.settings.Primary
 	r.format = chooseFormat(&r.options, r.legacy, reads, s)
-	r.state = Waiting // the delay counts from its request
+	r.state = Waiting // not r.enter: repl-diskless-sync-delay counts from the request
 	r.guessed = unnamed(&r.options, r.legacy, s)
 	if slices.ContainsFunc(p.peers, func(o *peer) bool { return o.state == SendingLive }) {
 		c.noticef("Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC")
@@ -204,8 +204,8 @@ func (p *Primary) continueStream(r *peer, offset int64) {
 	}
 }
 
-// Pinned reports whether id is the second connection of a dual-channel sync, and still
-// waits for the first one.
+// Pinned reports whether id is the snapshot connection of a dual-channel sync whose main connection has yet to send
+// PSYNC.
 func (p *Primary) Pinned(id PeerID) bool {
 	r := p.find(id)
 	return r != nil && r.pinned
@@ -292,15 +292,15 @@ func (p *Primary) SnapshotImpossible(format Format, reason string) {
 	}
 }
 
-// SnapshotSaved reports that the file for a peer is complete. The driver calls it before
-// it sends the file. Writes may go on.
+// SnapshotSaved is called when a peer's snapshot file is complete, before the driver sends it. It may run concurrently
+// with writes.
 func (p *Primary) SnapshotSaved(id PeerID) {
 	if r := p.find(id); r != nil && r.state == Saving {
 		r.enter(SendingFile, p.core.at.Now)
 	}
 }
 
-// SnapshotSent reports that the last byte of a peer's snapshot is queued. Writes may go on.
+// SnapshotSent is called when the last byte of a peer's snapshot is queued. It may run concurrently with writes.
 func (p *Primary) SnapshotSent(id PeerID) {
 	switch r := p.find(id); {
 	case r == nil:
@@ -312,7 +312,7 @@ func (p *Primary) SnapshotSent(id PeerID) {
 	case r.format.ToDisk || r.everAcked:
 		p.putOnline(r)
 		p.startStream(r)
-	default: // the replica finds the mark only if nothing follows it
+	default: // wait for an ACK: the replica detects the EOF mark only if nothing follows it
 		p.core.noticef("Streamed RDB transfer with replica %s succeeded (socket). "+
 			"Waiting for REPLCONF ACK from replica to enable streaming", r.name())
 		p.putOnline(r)

@@ -10,7 +10,7 @@ const idleTimestampPeriod = time.Second
 
 // timestamps is what a node knows about the last timestamp that it has appended.
 type timestamps struct {
-	end  int64 // the offset after it
+	end  int64 // stream offset just after the last timestamp
 	sent time.Duration
 }
 

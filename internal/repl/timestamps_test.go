@@ -33,7 +33,7 @@ func TestTimestamps(t *testing.T) {
 	r.tickAt(6, tick)
 	r.expect(timestamp("6"))
 	r.write(10)
-	r.KeepAlive() // writes may go on meanwhile
+	r.KeepAlive() // no timestamp: KeepAlive may run concurrently with writes
 	r.expect()
 	r.tickAt(7, tick)
 	r.expect(timestamp("7"))
@@ -64,7 +64,7 @@ func TestOnlyALeaderAddsTimestamps(t *testing.T) {
 
 func TestArchiverIsNoReplica(t *testing.T) {
 	r := newPrimary(t)
-	archiver := valkey9 // it even names a port
+	archiver := valkey9 // the archiver even announces a port, like a replica
 	archiver.Archiver = true
 	request := Request{Peer: 1, Options: archiver, ID: r.core.history.ID, Next: r.core.at.End + 1}
 	_, err := r.Sync(request)

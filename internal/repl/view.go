@@ -6,7 +6,7 @@ import "time"
 // of each step.
 type Conditions struct {
 	Replica        bool
-	Primary        Addr // of a replica
+	Primary        Addr // set if Replica is true
 	LinkDown       bool // a replica's data may be stale
 	FailingOver    bool // it is not yet known whether Primary takes over
 	TooFewReplicas bool // min-replicas-to-write refuses writes
@@ -42,7 +42,7 @@ type View struct {
 	Peers        []PeerView // without archivers
 	Archivers    int
 	Archive      ArchiveView
-	GoodPeers    int // those that min-replicas-to-write counts
+	GoodPeers    int // replicas that count for min-replicas-to-write
 	PinnedPeers  int // dual-channel syncs whose first connection has yet to ask for the stream
 	Stats        Stats
 }
@@ -51,13 +51,13 @@ type View struct {
 type LinkView struct {
 	State     LinkState
 	Primary   Addr
-	Silence   time.Duration // since the primary was last heard
+	Silence   time.Duration // time since the primary was last heard from
 	DownFor   time.Duration // negative if the link was never up
 	LastError string        // one line; "" while the link is up
-	Refusing  bool          // the primary has come back empty
+	Refusing  bool          // the replica refuses to sync from a primary that restarted empty
 
-	FailedCommand string        // the last one of the stream that failed, until the link has stayed up for a minute
-	RetryIn       time.Duration // until the next attempt; 0 unless the replica waits for it
+	FailedCommand string        // last replicated command that failed; cleared once the link is up for a minute
+	RetryIn       time.Duration // time until the next attempt; 0 unless State is Retrying
 }
 
 // PeerView describes a connection from a replica.
@@ -67,8 +67,8 @@ type PeerView struct {
 	State    PeerState
 	Kind     string // replica, main-channel or rdb-channel
 	Acked    int64
-	Lag      time.Duration // since it was last heard; 0 unless it is online
-	Retained int64         // bytes of the stream that are in memory for it
+	Lag      time.Duration // time since the peer was last heard from; 0 unless Online
+	Retained int64         // bytes of the stream kept in memory for the peer
 }
 
 // View describes the node as of the last At.

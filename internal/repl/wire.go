@@ -38,7 +38,8 @@ func Ack(applied, durable int64) string {
 	return encode("REPLCONF", "ACK", itoa(applied), "FACK", itoa(durable))
 }
 
-// ArchiverAck is Ack for an archiver, which also reports what it has stored. Older servers ignore that part.
+// ArchiverAck returns the REPLCONF ACK with which an archiver reports how far it has read and stored the stream. Older
+// servers ignore the stored part.
 func ArchiverAck(read int64, s Stored) string {
 	return encode("REPLCONF", "ACK", itoa(read), "STORED", itoa(s.Offset), "UNTIL", itoa(s.UnixMilli))
 }
@@ -47,7 +48,7 @@ func validID(id string) bool {
 	return len(id) == IDLength && strings.Trim(id, "0123456789abcdefABCDEF") == ""
 }
 
-// parseOffset accepts only offsets that leave room to grow.
+// parseOffset parses a replication offset. It accepts at most 62 bits, so that the offset cannot overflow as it grows.
 func parseOffset(text string) (int64, bool) {
 	n, err := strconv.ParseUint(text, 10, 62)
 	return int64(n), err == nil

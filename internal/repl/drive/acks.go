@@ -4,8 +4,8 @@ package drive
 // again, and the answer is then under way before they ask.
 const eagerAcks = 16
 
-// AckPacer decides when a link that applies the stream sends repl.Ack, beyond the node's own one per second. Each link
-// starts with the zero value.
+// AckPacer decides when a replica sends REPLCONF ACK in addition to the periodic one each second. Each link starts with
+// the zero value.
 type AckPacer struct{ left int }
 
 // Due reports whether to acknowledge a read. applied is how many of its bytes were applied, and requested says that

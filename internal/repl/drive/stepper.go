@@ -22,7 +22,7 @@ type Host interface {
 	RequestTick()
 }
 
-// Stepper makes the steps of a node. It is not safe for concurrent use.
+// Stepper feeds events to a repl.Node and has a Host perform the resulting actions. It is not safe for concurrent use.
 type Stepper struct {
 	// OnViolation, unless nil, turns on repl.Node.Check after each step, and gets its error.
 	OnViolation func(err error)
@@ -47,8 +47,8 @@ func (s *Stepper) Step(m repl.Moment, settings repl.Settings, event func(n *repl
 	return before, s.conditions
 }
 
-// ConcurrentStep reports an event during which writes may go on. The host cannot apply new conditions then, so they
-// wait for a tick, which follows at once.
+// ConcurrentStep reports an event without stopping writes. The host cannot apply new conditions meanwhile, so if they
+// change, it requests an immediate tick.
 func (s *Stepper) ConcurrentStep(m repl.Moment, event func(n *repl.Node)) {
 	s.run(m, event)
 	if s.node.Conditions() != s.conditions {
@@ -81,8 +81,8 @@ func (s *Stepper) run(m repl.Moment, event func(n *repl.Node)) {
 	}
 }
 
-// reselect runs wherever a reader may join the stream without knowing which database is selected. A replica cannot add
-// SELECT, because it passes its primary's stream on unchanged.
+// reselect makes the next write start with SELECT, for readers that join the stream without knowing the selected
+// database. It returns false on a replica or follower, which relays its stream unchanged.
 func (s *Stepper) reselect() (done bool) {
 	if s.node.IsReplica() || s.node.Group.Follows() {
 		return false
@@ -99,8 +99,8 @@ func (s *Stepper) SnapshotTaken(format repl.Format, db int) {
 	s.node.Primary.SnapshotTaken(format, db)
 }
 
-// Tick lets time pass. Call it in the event of a Step. It reports whether the host has to tick again after TickPeriod.
-// If not, the node is idle, and Host.RequestTick tells when that ends.
+// Tick runs the node's periodic work. Call it from the event function of a Step. It reports whether the host has to
+// tick again after TickPeriod. If not, the node is idle until the Stepper calls Host.RequestTick.
 func (s *Stepper) Tick() (again bool) {
 	s.node.Tick()
 	s.asleep = s.node.Idle()

@@ -111,7 +111,7 @@ func TestConcurrentStepLeavesConditionsToATick(t *testing.T) {
 		t.Error("the conditions have changed while writes went on")
 	}
 	if before, now := r.step(func(*repl.Node) {}); before.TooFewReplicas || !now.TooFewReplicas {
-		t.Errorf("the next step changes %+v to %+v", before, now)
+		t.Errorf("the next step changes %+v to %+v, want TooFewReplicas to turn on", before, now)
 	}
 }
 
@@ -149,6 +149,6 @@ func TestAcksFollowAGetAckForAWhile(t *testing.T) {
 		}
 	}
 	if acks != 16 { // a GETACK covers the next 16 reads, which speeds up a series of WAITs
-		t.Errorf("%d reads are acknowledged", acks)
+		t.Errorf("%d reads are acknowledged, want 16", acks)
 	}
 }

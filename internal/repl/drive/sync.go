@@ -14,20 +14,21 @@ import (
 
 // Link is a link to the primary, with the server around it. Its methods may block.
 type Link interface {
-	// ConcurrentStep is Stepper.ConcurrentStep at the present moment.
+	// ConcurrentStep runs event on the node without stopping writes; see Stepper.ConcurrentStep.
 	ConcurrentStep(event func(n *repl.Node))
 	// Ask logs in to the primary on another connection, and sends commands. It returns one reply for each, or nil if
 	// the primary does not answer in time.
 	Ask(primary repl.Addr, commands ...[]string) []resp.Reply
 	// CountKeys counts this server's keys in all databases.
 	CountKeys() int64
-	// CountExpired counts those of them that have expired. It may be slow.
+	// CountExpired counts this server's expired keys in all databases. It may be slow.
 	CountExpired() int64
 	// SaveLastCopy saves all data to a file of its own, because the primary has lost it.
 	SaveLastCopy()
 }
 
-// BeforeDial runs before each repl.Dial. It tells a node that refuses its primary whether anything depends on it.
+// BeforeDial runs before each repl.Dial. If the replica is refusing an empty primary, it asks that primary whether
+// writes or Sentinel failovers may depend on the replica, and tells the node.
 //
 // Sentinels find replicas through the primary, so they may not know one that refuses. But they all subscribe to the
 // primary's hello channel.
@@ -58,8 +59,8 @@ func needsReplica(info, subscribers resp.Reply) (needed, known bool) {
 	return mayNeedReplicas || mayHaveSentinels, true
 }
 
-// failedForNow reports whether r is an error that may pass, such as BUSY or LOADING. That says nothing about the
-// primary, unlike a command that is forbidden or renamed.
+// failedForNow reports whether r is a transient error, such as BUSY or LOADING. That says nothing about the primary,
+// unlike a command that is forbidden or renamed.
 func failedForNow(r resp.Reply) bool {
 	if r.Err == nil {
 		return false
@@ -70,9 +71,9 @@ func failedForNow(r resp.Reply) bool {
 
 // LoadPlan says how to count keys for repl.Replica.Discard.
 type LoadPlan struct {
-	CountKeys bool // the snapshot's keys have to be counted before the old data goes
+	CountKeys bool // count the snapshot's keys before deleting the old data
 
-	expired int64 // of the old keys; 0 if they cannot change the node's answer
+	expired int64 // expired keys in the old data; 0 if they cannot affect the decision
 }
 
 // LiveKeys returns how many of the stored keys count as data. A replica keeps expired keys while its link is down, but
@@ -97,8 +98,8 @@ func BeforeLoad(l Link, id repl.LinkID) (plan LoadPlan) {
 	return plan
 }
 
-// reportOrigin tells the node where the snapshot comes from, if it might refuse that. It returns how many keys the
-// primary has, and whether the node still might.
+// reportOrigin tells the node where the primary's data comes from, if the node might refuse the snapshot. It returns
+// the primary's key count, and whether a refusal is still possible.
 func reportOrigin(l Link, id repl.LinkID) (primaryKeys int64, mayRefuse bool) {
 	var primary repl.Addr
 	l.ConcurrentStep(func(n *repl.Node) {

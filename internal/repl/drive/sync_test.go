@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// A replica that is needed gives up the last copy of the data. A passing error must not cause that.
+// A replica that is needed gives up the last copy of the data. A transient error must not cause that.
 func TestNeedsReplica(t *testing.T) {
 	const info, nobody = "$11\r\nrole:master", "*2\r\n$1\r\nc\r\n:0"
 	parse := func(wire string) client.Reply {
@@ -34,7 +34,8 @@ func TestNeedsReplica(t *testing.T) {
 		{"-ERR max number of clients reached", nobody, false, false},
 	} {
 		if needed, known := needsReplica(parse(c.info), parse(c.listeners)); needed != c.needed || known != c.known {
-			t.Errorf("%q and %q: needed is %t, known is %t", c.info, c.listeners, needed, known)
+			t.Errorf("needsReplica(%q, %q) = %t, %t, want %t, %t",
+				c.info, c.listeners, needed, known, c.needed, c.known)
 		}
 	}
 }
@@ -43,7 +44,7 @@ func TestNeedsReplica(t *testing.T) {
 type fakeLink struct {
 	*recorder
 	id      repl.LinkID
-	replies map[string]resp.Reply // by command; nil if the primary does not answer
+	replies map[string]resp.Reply // keyed by command name; nil if the primary does not answer
 	saves   int
 }
 
@@ -106,7 +107,8 @@ func TestBeforeLoad(t *testing.T) {
 	} {
 		plan, accepted := newFakeLink(c.replies).sync(c.newKeys)
 		if plan.CountKeys != c.countKeys || accepted != c.accepted {
-			t.Errorf("%s: the plan is %+v, accepted is %t", name, plan, accepted)
+			t.Errorf("%s: plan %+v, accepted %t, want CountKeys %t, accepted %t",
+				name, plan, accepted, c.countKeys, c.accepted)
 		}
 	}
 }
@@ -120,7 +122,8 @@ func TestReplicaSavesAndFollowsOnlyIfSentinelsListen(t *testing.T) {
 		l.moment.Now += time.Minute
 		l.tick()
 		if _, accepted := l.sync(0); accepted != (wantSaves > 0) || l.saves != wantSaves {
-			t.Errorf("%s subscribers: accepted is %t after %d saves", subscribers, accepted, l.saves)
+			t.Errorf("%s subscribers: accepted %t, %d saves, want %t, %d",
+				subscribers, accepted, l.saves, wantSaves > 0, wantSaves)
 		}
 	}
 }

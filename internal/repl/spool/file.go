@@ -66,7 +66,7 @@ func (f *file) open() error {
 	if err != nil {
 		return err
 	}
-	// A file without a name vanishes even if the process is killed. Windows does not allow that.
+	// Unlink the file now, so that it is deleted even if the process is killed. Windows does not allow that.
 	f.f = opened
 	if f.disk.FS.Remove(path) != nil {
 		f.path = path
@@ -76,7 +76,7 @@ func (f *file) open() error {
 
 func (f *file) read(buf []byte, offset int64) error {
 	if n, err := f.f.ReadAt(buf, offset); n < len(buf) {
-		return fmt.Errorf("reading %s at offset %d: %v", f.f.Name(), offset, err) // never io.EOF
+		return fmt.Errorf("reading %s at offset %d: %v", f.f.Name(), offset, err) // not %w, to hide io.EOF
 	}
 	return nil
 }

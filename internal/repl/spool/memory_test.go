@@ -10,12 +10,12 @@ func TestMemoryIsCountedUntilLastReaderCloses(t *testing.T) {
 	}
 	readers[0].Close()
 	if disk.Memory() != ChunkSize {
-		t.Errorf("%d bytes with one chunk", disk.Memory())
+		t.Errorf("Memory with one chunk = %d, want %d", disk.Memory(), ChunkSize)
 	}
 	for range 2 {
 		readers[1].Close()
 		if disk.Memory() != 0 {
-			t.Errorf("%d bytes without readers", disk.Memory())
+			t.Errorf("Memory without readers = %d, want 0", disk.Memory())
 		}
 	}
 }

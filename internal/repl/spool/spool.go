@@ -44,7 +44,7 @@ type Disk struct {
 // Used is the size of all files, in bytes.
 func (d *Disk) Used() int64 { return d.used.Load() }
 
-// Memory is what all spools hold in memory instead, in bytes.
+// Memory returns the bytes that all spools hold in memory.
 func (d *Disk) Memory() int64 { return d.memory.Load() }
 
 // Spool is one queue. It is safe for concurrent use. Its methods may wait for the disk, so
@@ -52,12 +52,12 @@ func (d *Disk) Memory() int64 { return d.memory.Load() }
 type Spool struct {
 	mu      sync.Mutex
 	chunks  []chunk
-	first   int64 // the number of chunks[0]
+	first   int64 // sequence number of chunks[0]
 	readers []*Reader
 	end     error // what readers get after the last chunk; nil while more may come
 
-	buffers int      // allocated, in chunks or spare
-	spare   [][]byte // of those, the unused ones
+	buffers int      // memory buffers allocated, whether in chunks or in spare
+	spare   [][]byte // allocated buffers that are unused
 	file    file
 }
 
@@ -138,7 +138,7 @@ func (s *Spool) release() {
 // Reader reads a spool from its beginning. One goroutine uses it at a time.
 type Reader struct {
 	spool *Spool
-	next  int64 // the number of its next chunk
+	next  int64 // sequence number of the next chunk to read
 	ready peer.Signal
 }
 

@@ -14,7 +14,7 @@ import (
 
 var errDisk = errors.New("no space left on device")
 
-// newDisk has room for so many slots. The operations in the map fail while they are true.
+// newDisk returns a Disk limited to that many chunks. Setting an operation to true in the returned map makes it fail.
 func newDisk(slots int64) (*Disk, map[vfs.OpKind]bool) {
 	failing := map[vfs.OpKind]bool{}
 	fs := vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) vfs.Fault {
@@ -48,7 +48,7 @@ func expectError(t *testing.T, got, want error) {
 func expectUnused(t *testing.T, disk *Disk) {
 	t.Helper()
 	if files, _ := disk.FS.List("/"); len(files) > 0 || disk.Used() != 0 {
-		t.Fatalf("%d bytes are in use, and the files are %v", disk.Used(), files)
+		t.Fatalf("%d bytes used, files %v, want 0 and none", disk.Used(), files)
 	}
 }
 
@@ -119,7 +119,7 @@ func FuzzModel(f *testing.F) {
 				delete(m.next, r)
 			}
 			if disk.Used() > disk.Limit() {
-				t.Fatalf("%d bytes are in use", disk.Used())
+				t.Fatalf("Used = %d, want at most %d", disk.Used(), disk.Limit())
 			}
 		}
 		readers[0].Close()
@@ -170,7 +170,7 @@ func TestErrorsReachReader(t *testing.T) {
 	buf := make([]byte, ChunkSize)
 	for i := range memoryChunks + 1 {
 		if _, err := readers[0].Next(buf); (err != nil) != (i == memoryChunks) || errors.Is(err, io.EOF) {
-			t.Fatalf("chunk %d: error %v", i, err)
+			t.Fatalf("chunk %d: error %v, want a non-EOF error for chunk %d only", i, err, memoryChunks)
 		}
 	}
 	s.End(io.ErrClosedPipe)
@@ -196,7 +196,7 @@ func TestReadersWaitForWriter(t *testing.T) {
 				case err == nil && bytes.Equal(buf[:n], content(i)):
 					i++
 				default:
-					t.Errorf("chunk %d: %d bytes, error %v", i, n, err)
+					t.Errorf("chunk %d: got %d bytes, %v, want the pushed content", i, n, err)
 					return
 				}
 			}

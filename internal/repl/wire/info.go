@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Role is a word of the protocol for what an instance is.
+// Role is an instance's role, spelled as in the protocol.
 type Role string
 
 // The roles.
@@ -28,7 +28,7 @@ type Info struct {
 	Keys     int64
 	Replicas []Listed
 
-	NeedsReplicas bool // it has min-replicas-to-write
+	NeedsReplicas bool // min-replicas-to-write is in effect
 
 	History         string // the replication ID
 	PreviousHistory string
@@ -40,7 +40,7 @@ type Info struct {
 	Follows     Addr
 	LinkUp      bool
 	LinkDownFor time.Duration // negative if the link was never up
-	Applied     int64         // the offset of its data
+	Applied     int64         // slave_repl_offset
 	Priority    int64
 	Hidden      bool // replica-announced no
 }
@@ -54,7 +54,8 @@ type Listed struct {
 // FailingOver reports whether a FAILOVER command is running.
 func (i *Info) FailingOver() bool { return i.FailoverState != "" && i.FailoverState != "no-failover" }
 
-// Succeeds reports whether this server's history branched off from the one that other has.
+// Succeeds reports whether this server was promoted from other's history: its previous replication ID is other's
+// current one.
 func (i *Info) Succeeds(other *Info) bool {
 	return other.History != "" && i.PreviousHistory == other.History
 }

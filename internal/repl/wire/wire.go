@@ -46,7 +46,7 @@ func IsWord(s string) bool {
 	return s != "" && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == ',' || r == 0x7f })
 }
 
-// MaxEpoch is the highest epoch that is accepted from outside. It leaves room to count on.
+// MaxEpoch is the highest epoch that is accepted from outside. It is low enough that later increments cannot overflow.
 const MaxEpoch = math.MaxInt64 / 2
 
 // ParseEpoch accepts a number from 0 to MaxEpoch.
@@ -65,7 +65,7 @@ type Hello struct {
 	CurrentEpoch int64
 	Name         string
 	Primary      Addr
-	ConfigEpoch  int64 // of the failover that chose Primary
+	ConfigEpoch  int64 // epoch of the failover that chose Primary
 }
 
 // String returns the message: eight fields with commas between them.

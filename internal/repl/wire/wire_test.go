@@ -12,7 +12,7 @@ func FuzzTexts(f *testing.F) {
 		ParseInfo(text)
 		if h, ok := ParseHello(text); ok {
 			if again, ok := ParseHello(h.String()); !ok || again != h {
-				t.Errorf("%v comes back as %v", h, again)
+				t.Errorf("round trip = %v, want %v", again, h)
 			}
 		}
 	})
@@ -24,6 +24,6 @@ func TestListsInInfo(t *testing.T) {
 		"slave_read_only:1\r\ndb0:keys=2,expires=1\r\ndb12:keys=3\r\n")
 	want := []Listed{{Addr{"::1", 1}, true}, {Addr{"10.0.0.2", 2}, false}}
 	if !slices.Equal(i.Replicas, want) || i.Keys != 5 {
-		t.Errorf("got %+v", i)
+		t.Errorf("got %+v, want replicas %v and 5 keys", i, want)
 	}
 }
