@@ -6,11 +6,11 @@ type builtin int
 const (
 	forbidden   builtin = iota // anything that is not listed below
 	harmless                   // can reach only its arguments
-	reader                     // also neither changes, keeps nor returns its first argument
+	reader                     // harmless, and does not change, keep or return its first argument
 	iterator                   // pairs and ipairs
 	unpack                     // returns elements of its first argument
 	pcall                      // calls its first argument
-	setting                    // follows a setting of the server, so two loads of a library may see different values
+	setting                    // depends on the server's configuration, so two loads of a library may differ
 	callCommand                // redis.call and redis.pcall
 	register                   // redis.register_function
 	redisLibrary
@@ -24,8 +24,8 @@ func (b builtin) mustNotEscape() bool {
 	return b == callCommand || b == register || members[b] != nil
 }
 
-// globals leaves out what gives access to other globals (_G, load, loadstring, getfenv, setfenv), and what depends on
-// the Lua state (collectgarbage, gcinfo).
+// globals classifies the globals that a closed script may use. It leaves out those that give access to other globals
+// (_G, load, loadstring, getfenv, setfenv), or depend on the Lua state (collectgarbage, gcinfo).
 var globals = map[string]builtin{
 	"redis": redisLibrary, "server": redisLibrary, "math": mathLibrary, "cjson": cjsonLibrary, "table": tableLibrary,
 	"pairs": iterator, "ipairs": iterator, "unpack": unpack, "pcall": pcall, "type": reader, "next": reader,
@@ -36,7 +36,8 @@ var globals = map[string]builtin{
 	"struct": harmless, "tonumber": harmless, "tostring": harmless, "xpcall": harmless,
 }
 
-// members leaves out what later scripts would notice: math.random, math.randomseed and the settings of cjson.
+// members classifies the library members that a closed script may use. It leaves out those that affect later scripts:
+// math.random, math.randomseed and the settings of cjson.
 var members = map[builtin]map[constant]builtin{
 	redisLibrary: {
 		"call": callCommand, "pcall": callCommand, "register_function": register,

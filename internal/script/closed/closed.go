@@ -60,12 +60,12 @@ func Functions(source string, table *command.Table) map[string]bool {
 type analysis struct {
 	table   *command.Table
 	locals  map[*syntax.Local]value
-	current *function // whose body is being visited
+	current *function // the function being visited
 
 	keys *parameter // the global KEYS; nil in a library
 
 	library *syntax.Function // the top level; nil in a script
-	closed  map[string]bool  // by registered name
+	closed  map[string]bool  // registered function name → whether it is closed
 }
 
 // register visits a call of redis.register_function.
@@ -78,7 +78,7 @@ func (a *analysis) register(args []syntax.Expr) {
 	}
 	fn, isKnown := callback.(*function)
 	closed := isKnown && fn.closedAsEntryPoint()
-	if earlier, ok := a.closed[string(text)]; ok { // in another branch of an "if"
+	if earlier, ok := a.closed[string(text)]; ok { // already registered, as in another branch of an "if"
 		closed = closed && earlier
 	}
 	a.closed[string(text)] = closed

@@ -114,6 +114,6 @@ func TestLargeScript(t *testing.T) {
 		strings.Repeat("local f = function(k) f(k) f(k) end ", 150) +
 		"f(KEYS[1" + strings.Repeat("+0", 9000) + "])"
 	if !Script(source, coreTable(t)) {
-		t.Error("the script is open")
+		t.Error("the script is classified as open, want closed")
 	}
 }

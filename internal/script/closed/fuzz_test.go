@@ -134,8 +134,8 @@ func (r *recorder) strays(t *testing.T, source string) bool {
 	return r.strayed
 }
 
-// search generates scripts and runs those that are called closed, alone or as the callback of a library. It returns
-// the first one that strays, or "", and how many it has run.
+// search generates scripts and runs those classified as closed, alone or as the callback of a library. It returns the
+// first one that uses an undeclared key, or "", and how many it has run.
 func search(t *testing.T, seed uint64, scripts int) (unsound string, ran int) {
 	random, r := rng.New(seed), newRecorder(t)
 	for range scripts {

@@ -11,9 +11,9 @@ type constant string
 
 // parameter stands for the argument of a function, and collects what the function does with it.
 type parameter struct {
-	mustBeKey  bool // it is used as a key
-	mustBeKeys bool // its elements are used as keys
-	escapes    bool // if it is a table, it may be changed
+	mustBeKey  bool // the argument is used as a key
+	mustBeKeys bool // the argument's elements are used as keys
+	escapes    bool // the argument escapes, so a table may be modified
 }
 
 // element is the result of indexing a parameter.
@@ -30,7 +30,7 @@ type function struct {
 	tree      *syntax.Function
 	params    []*parameter
 	variables []*variable
-	open      bool // whatever the arguments are
+	open      bool // the function is open regardless of its arguments
 }
 
 // closedAsEntryPoint reports whether f is closed if its first argument is KEYS and the others are unknown.
@@ -48,7 +48,7 @@ func (f *function) closedAsEntryPoint() bool {
 type list struct {
 	fixed    []value
 	variadic bool  // the last expression is a call or "...", so any number of values follow
-	rest     value // each of those values
+	rest     value // what is known about each variadic value
 }
 
 // at returns the value at index i. At run time it may be nil instead, if the list is shorter.
@@ -65,7 +65,7 @@ func (l list) from(n int) list {
 	return l
 }
 
-// giveUp makes the current function open.
+// giveUp marks the current function as open: it may touch undeclared keys or leave state behind.
 func (a *analysis) giveUp() { a.current.open = true }
 
 // escape notes that v goes where the analysis does not follow it.
@@ -82,7 +82,7 @@ func (a *analysis) escape(v value) {
 	}
 }
 
-// escapeAll can ignore l.rest, which is an element or unknown.
+// escapeAll marks all values in l as escaping. It can ignore l.rest, which is an element or unknown.
 func (a *analysis) escapeAll(l list) {
 	for _, v := range l.fixed {
 		a.escape(v)

@@ -46,7 +46,7 @@ func (a *analysis) declare(local *syntax.Local, v value) {
 // store adds v to the values of a local, if they are being collected.
 func (a *analysis) store(local *syntax.Local, v value) {
 	if _, isVariable := v.(*variable); isVariable {
-		v = nil // or the variables would have to be checked in the order of their dependencies
+		v = nil // treat as unknown, to avoid checking variables in dependency order
 	}
 	if target, ok := a.locals[local].(*variable); ok {
 		target.values = append(target.values, v)
@@ -229,7 +229,7 @@ func (a *analysis) index(object, key value) value {
 		name, _ := key.(constant)
 		return a.mention(members[library][name])
 	}
-	a.escape(key) // to an __index function
+	a.escape(key) // an __index function may receive the key
 	return a.read(object)
 }
 

@@ -2,7 +2,7 @@ package lua
 
 import "fmt"
 
-// Errorf raises a text, with the position of the calling Lua code before it.
+// Errorf raises a Lua error with a formatted message, prefixed by the position of the calling Lua code.
 func (t *Thread) Errorf(format string, args ...any) {
 	t.Raise(t.NewString(t.where() + fmt.Sprintf(format, args...)))
 }
@@ -12,7 +12,7 @@ func (f *frame) fail(s *site, format string, args ...any) {
 	f.t.Errorf(format, args...)
 }
 
-// typeFail is an operation on a value of the wrong type, with the name of it if it has one.
+// typeFail raises the error for an operation on a value of the wrong type. It names the variable if s has one.
 func (f *frame) typeFail(s *site, what string, v Value) {
 	if s.kind != "" {
 		f.fail(s, "attempt to %s %s '%s' (a %s value)", what, s.kind, s.name, v.TypeName())
@@ -64,8 +64,8 @@ func (t *Thread) push(n int) int {
 	return base
 }
 
-// Keep has v count as reachable until Drop is called with the result, or an error has
-// ended the native function that called it.
+// Keep pushes v onto the stack, so that it counts as reachable memory, and returns its index. v stays until Drop, or
+// until an error ends the calling native function.
 func (t *Thread) Keep(v Value) int {
 	at := t.push(1)
 	t.stack[at] = v
@@ -75,11 +75,11 @@ func (t *Thread) Keep(v Value) int {
 // Kept returns the values that were kept from at on. They are valid until the next Keep or call.
 func (t *Thread) Kept(at int) []Value { return t.stack[at:t.top] }
 
-// Drop ends what Keep began, and all that was kept after it.
+// Drop pops the value that Keep stored at index at, and everything above it.
 func (t *Thread) Drop(at int) { t.top = at }
 
-// invoke calls what lies in fv with the n arguments from base on, which are the topmost of the stack. They are gone
-// when it returns; the results are valid until the next call.
+// invoke calls fv, or its __call metamethod, with the n arguments on top of the stack, which start at base. It pops the
+// arguments. The results are valid until the next call.
 func (t *Thread) invoke(fv Value, base, n int) []Value {
 	if fv.o == nil || fv.o.kind != KindFunction {
 		h := t.Metamethod(fv, "__call")
@@ -98,7 +98,7 @@ func (t *Thread) invoke(fv Value, base, n int) []Value {
 	return fn.native.call(t, base, n)
 }
 
-// call is Thread.invoke for a function of the host.
+// call runs the native function with the n arguments at base, and pops them.
 func (fn Native) call(t *Thread, base, n int) []Value {
 	t.bare = false
 	t.State.budget--
@@ -114,7 +114,7 @@ func (t *Thread) notCallable(v Value) {
 	t.Errorf("attempt to call a %s value", v.TypeName())
 }
 
-// callLua runs a Lua function whose n arguments lie at base, and what it calls at its very end.
+// callLua runs a Lua function whose n arguments lie at base, followed by any tail calls.
 func (t *Thread) callLua(fn *Function, base, n int) []Value {
 	if t.depth >= maxDepth {
 		t.Errorf("stack overflow")
@@ -135,7 +135,7 @@ func (t *Thread) callLua(fn *Function, base, n int) []Value {
 				f.ret = nil
 			}
 			t.top = start
-			// What nobody can reach any more must not stay. For a few registers a loop beats clear.
+			// Clear the registers, so that they keep no garbage alive. For a few registers a loop is faster than clear.
 			for i, regs := 0, f.regs; i < len(regs); i++ {
 				regs[i] = Nil
 			}
@@ -175,7 +175,7 @@ func (f *frame) prepare(fn *Function, base, n int) {
 		t.stack[base+i] = Nil
 	}
 	top := base + max(p.slots, p.params)
-	if top > len(t.stack) { // top is still above the arguments, which have to come along
+	if top > len(t.stack) { // grow before changing t.top, so that the arguments are copied
 		t.grow(top - t.top)
 	}
 	t.top = top
@@ -215,7 +215,7 @@ func (t *Thread) Call(fn Value, args ...Value) []Value {
 	return ret
 }
 
-// callMeta calls a metamethod: for errors it was called by Lua code.
+// callMeta calls a metamethod. Unlike with Call, error messages treat the running Lua function as the caller.
 func (t *Thread) callMeta(fn Value, args ...Value) []Value {
 	t.State.native++
 	if t.State.native >= maxNative {

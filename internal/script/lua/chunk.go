@@ -45,8 +45,8 @@ func (c *Chunk) Bytes() int { return c.bytes }
 
 const (
 	chunkBytes = 512
-	tokenBytes = 56  // of code for each token of usual source
-	codeBytes  = 112 // for each byte of source, at the worst
+	tokenBytes = 56  // bytes of compiled code per token, for typical source
+	codeBytes  = 112 // bytes of compiled code per source byte, in the worst case
 )
 
 // CodeBytes is about the most memory that so many bytes of source compile to.

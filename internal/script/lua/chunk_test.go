@@ -14,7 +14,7 @@ func compiledSize(t *testing.T, src string) (*lua.Chunk, int) {
 	live := func() int {
 		var m runtime.MemStats
 		runtime.GC()
-		runtime.GC() // pools let go a cycle late
+		runtime.GC() // sync.Pool contents survive one collection
 		runtime.ReadMemStats(&m)
 		return int(m.HeapAlloc)
 	}
@@ -41,7 +41,7 @@ func TestCodeEstimates(t *testing.T) {
 	} {
 		src := "local x " + strings.Repeat(dense, 2000)
 		if _, size := compiledSize(t, src); size > lua.CodeBytes(len(src)) {
-			t.Errorf("%q takes %d bytes for each byte of source", dense, size/len(src))
+			t.Errorf("%q compiles to %d bytes, want at most %d", dense, size, lua.CodeBytes(len(src)))
 		}
 	}
 }

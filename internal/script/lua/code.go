@@ -35,13 +35,13 @@ type proto struct {
 	source   *source
 	params   int
 	vararg   bool
-	slots    int       // registers that it needs
-	cells    int       // captured locals that it declares
-	captures []capture // ups, in the few bytes that making a closure needs
+	slots    int       // number of registers
+	cells    int       // number of locals that closures capture
+	captures []capture // compact form of ups, for creating closures
 	ups      []syntax.Upvalue
 	body     exec
 	argCell  []int // the cell of each parameter, or -1
-	cost     int   // ticks of a call
+	cost     int   // ticks charged per call
 }
 
 // capture is a variable that a new closure takes from the running function: one of its cells, or of its upvalues.
@@ -54,8 +54,8 @@ type capture struct {
 type source struct {
 	name   string // "@user_script"
 	short  string // as error messages show it: "user_script"
-	bytes  int    // of its code if a script loaded it; the host accounts for its own chunks
-	hook   Hook   // nil unless it is being debugged
+	bytes  int    // code size, if a script loaded the chunk; the host accounts for its own
+	hook   Hook   // nil unless the chunk is being debugged
 	fields int    // how many inline caches its code needs
 }
 
@@ -71,8 +71,8 @@ func computed(e eval) operand { return operand{slot: -1, eval: e} }
 
 func (o *operand) get(f *frame) Value { return o.read(f, o.eval) }
 
-// read takes e as a parameter because Go inlines a function that calls a parameter, but
-// not one of this size that calls a field.
+// read returns the operand's value. e must be o.eval: Go inlines a function that calls a parameter, but not one of this
+// size that calls a field.
 func (o *operand) read(f *frame, e eval) Value {
 	if e != nil {
 		return e(f)
@@ -83,7 +83,7 @@ func (o *operand) read(f *frame, e eval) Value {
 	return o.constant
 }
 
-// site is a place in the source where something may fail, with the name that it has there.
+// site is a source position at which an operation may fail, with the variable name to show in the error.
 type site struct {
 	line int32
 	call bool   // the name is that of a function that is called here
@@ -91,5 +91,5 @@ type site struct {
 	name string
 }
 
-// unnamed is the same place for a value that has no name.
+// unnamed returns a site on the same line without a variable name.
 func (s *site) unnamed() *site { return &site{line: s.line} }

@@ -80,7 +80,7 @@ func genSetIndex(b *binary, val *operand, keep bool) exec {
 // and keys of the targets, then the values, and assigns from the right.
 type assignment struct {
 	places  list  // the tables and keys
-	late    []int // those of places to read again after the values; see readLate
+	late    []int // indexes in places to read again after the values; see readLate
 	values  list
 	targets []target
 }
@@ -88,7 +88,7 @@ type assignment struct {
 // target is a variable, or a table and a key.
 type target struct {
 	set   setter // nil for a table
-	place int    // of the table in assignment.places; the key follows
+	place int    // index of the table in assignment.places; the key follows
 	at    *site
 }
 

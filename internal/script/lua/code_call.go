@@ -5,7 +5,7 @@ import "slices"
 // list is a list of expressions. The last one may give any number of values.
 type list struct {
 	fixed []operand
-	rest  multi // or nil
+	rest  multi // a final call or "...", or nil
 }
 
 // push evaluates the list onto the stack, and returns where it starts and how long it is.
@@ -28,7 +28,7 @@ func (l *list) push(f *frame) (base, n int) {
 // call is the call of a function or of a method.
 type call struct {
 	target operand // the function, or the object of a method
-	method *field  // or nil
+	method *field  // the method to look up; nil for a plain call
 	args   list
 	at     *site
 }
@@ -50,7 +50,7 @@ func (c *call) results(f *frame) []Value {
 	if c.method != nil {
 		return f.t.invoke(c.push(f))
 	}
-	// The commonest call goes around push and invoke.
+	// Fast path for a plain function call, with c.push and invoke inlined.
 	fn := c.target.get(f)
 	base, n := c.args.push(f)
 	f.site = c.at

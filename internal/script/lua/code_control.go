@@ -61,7 +61,7 @@ type loop struct {
 	at   *site
 }
 
-// tick counts a turn. An error that interrupts the loop names its line.
+// tick charges one loop iteration. An error that interrupts the loop names its line.
 func (l *loop) tick(st *State) {
 	st.budget--
 	if st.budget < 0 {
@@ -121,7 +121,7 @@ func (l *numericFor) run(f *frame) signal {
 	if !l.captured && step != 0 && countable(from) && countable(limit) && countable(step) {
 		return l.count(f, int64(from), int64(limit), int64(step))
 	}
-	// C Lua takes a step back before it starts, which may round.
+	// C Lua subtracts step once before the first iteration and adds it back, which may round.
 	for i := from - step + step; step > 0 && i <= limit || step <= 0 && i >= limit; i += step {
 		l.tick(f.t.State)
 		l.declare(f, Number(i))
@@ -134,11 +134,11 @@ func (l *numericFor) run(f *frame) signal {
 
 func countable(n float64) bool { return n > -maxCount && n < maxCount && float64(int64(n)) == n }
 
-// turnsPerCharge is how many turns a counted loop pays for at once.
+// turnsPerCharge is how many iterations of an integer loop are charged at once.
 const turnsPerCharge = 64
 
-// count runs the loop on an integer, which takes one comparison a turn in either direction.
-// A turn only reads the budget, to notice at once when its body has used it up.
+// count runs the loop with an integer counter, which takes one comparison per iteration in either direction. An
+// iteration only reads the budget, to notice at once when the body has used it up.
 func (l *numericFor) count(f *frame, i, limit, step int64) signal {
 	st := f.t.State
 	for turns := (limit - i + step) / step; turns > 0; turns -= turnsPerCharge {
@@ -172,7 +172,7 @@ type genericFor struct {
 	loop
 	values list
 	vars   []setter
-	base   int // of three hidden registers: iterator, state and control
+	base   int // first of three hidden registers: iterator, state and control
 }
 
 func (l *genericFor) run(f *frame) signal {

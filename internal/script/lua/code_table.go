@@ -141,7 +141,7 @@ func genElement(x *operand, i int, at *site) eval {
 // constructor is a table constructor.
 type constructor struct {
 	items       []item
-	rest        multi // the last item if it gives any number of values
+	rest        multi // the last item, if it is a call or "..."
 	array, hash int   // the sizes that the table starts with
 	at          *site
 }
@@ -152,8 +152,8 @@ type item struct {
 	keyed bool
 }
 
-// batch is how many positional items C Lua collects before it stores them. Those that still
-// wait will overwrite a keyed item: {'x', [1] = 'y'} holds 'x'.
+// batch is how many positional items of a table constructor C Lua collects before it stores them. Items not stored yet
+// will overwrite a keyed item: {'x', [1] = 'y'} holds 'x'.
 const batch = 50
 
 func (c *constructor) build(f *frame) Value {
@@ -197,7 +197,7 @@ func (f *frame) setItem(tb *Table, n int, v Value, at *site) {
 
 var countKey = Constant("n")
 
-// argTable holds what came for "...", and its number as n.
+// argTable builds the legacy "arg" table: the varargs, and their count in the field n.
 func (f *frame) argTable() Value {
 	tb := f.t.NewTable(len(f.varargs), 1)
 	for i, v := range f.varargs {
@@ -207,7 +207,7 @@ func (f *frame) argTable() Value {
 	return tb.Value()
 }
 
-// roundSize is the precision that sizes of constructors have in Lua 5.1: three bits and an exponent.
+// roundSize rounds a constructor's size up to the precision that Lua 5.1 stores: three bits and an exponent.
 func roundSize(n int) int {
 	e := 0
 	x := n

@@ -52,7 +52,7 @@ func (c compiler) function(fn *syntax.Function) *proto {
 func (c compiler) block(tree []syntax.Stmt) exec {
 	b := make([]exec, 0, len(tree))
 	for _, s := range tree {
-		if code := c.statement(s); code != nil { // "do end" has none
+		if code := c.statement(s); code != nil { // an empty "do end" compiles to nil
 			b = append(b, code)
 		}
 	}
@@ -312,7 +312,8 @@ func (c compiler) pair(x, y syntax.Expr, line int) *binary {
 	return b
 }
 
-// keptPair is pair for operations whose left operand is often more than a number.
+// keptPair compiles two operands, and keeps a temporary left one on the stack while the right one runs, so that it
+// counts as reachable memory. It is for operations whose left operand is often a table or a string.
 func (c compiler) keptPair(x, y syntax.Expr, line int) *binary {
 	b := c.pair(x, y, line)
 	if temporary(x) && calls(y) {

@@ -2,16 +2,16 @@ package lua
 
 import "iter"
 
-// Coroutine is a thread whose body runs in an iter.Pull, so that a switch is no scheduling.
+// Coroutine is a Lua coroutine. Its body runs under iter.Pull, so that a switch bypasses the Go scheduler.
 type Coroutine struct {
 	self   object
 	t      *Thread
-	fn     Value                  // its body
-	resume func() (yielded, bool) // nil until it has begun
+	fn     Value                  // the function that the coroutine runs
+	resume func() (yielded, bool) // nil until the first Resume
 	stop   func()
-	lasts  bool    // it has outlived the run that began it
-	mark   uint32  // the round of measuring that has seen it
-	in     []Value // what resume passes
+	lasts  bool    // the coroutine has outlived the run that started it
+	mark   uint32  // State.round of the last memory measurement that reached co
+	in     []Value // arguments of the pending Resume
 	status string
 	parent *Coroutine
 }
@@ -53,7 +53,7 @@ func (t *Thread) NewCoroutine(fn Value) *Coroutine {
 	return co
 }
 
-// begin has co run with the next resume. From now on it has a goroutine, which has to be stopped.
+// begin creates the goroutine of co, which starts with the next resume. From now on, co.stop must eventually be called.
 func (co *Coroutine) begin(t *Thread) {
 	if len(t.State.coroutines)+len(t.State.lasting.coroutines) >= maxCoroutines {
 		t.Errorf(errMemory)
@@ -175,7 +175,7 @@ func (t *Thread) Yield(args []Value) []Value {
 	return t.co.take()
 }
 
-// take is what resume has passed, which the coroutine has from now on.
+// take returns the arguments of the pending Resume, and clears them.
 func (co *Coroutine) take() []Value {
 	in := co.in
 	co.in = nil

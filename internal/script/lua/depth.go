@@ -13,20 +13,20 @@ import (
 const (
 	shallow       = 256       // nested calls of simple functions that need no check
 	fewCoroutines = 8         // coroutines that need no check
-	minStacks     = 128 << 20 // bytes that stacks may take whatever the memory limit: 20,000 simple calls need them
-	maxStacks     = 256 << 20 // the same, if there is none
-	restful       = 16 << 20  // bytes of stacks that may stay when a script has ended
+	minStacks     = 128 << 20 // lowest stack limit in bytes; 20,000 simple nested calls need this much
+	maxStacks     = 256 << 20 // highest stack limit in bytes; applies if there is no memory limit
+	restful       = 16 << 20  // stack growth, in bytes, that may remain after a script has ended
 )
 
 const (
 	stacksMetric  = "/memory/classes/heap/stacks:bytes"
-	objectsMetric = "/memory/classes/heap/objects:bytes" // with those that nobody can reach
+	objectsMetric = "/memory/classes/heap/objects:bytes" // includes garbage not yet collected
 )
 
 // stackWatch is what checkStacks knows about the present run.
 type stackWatch struct {
-	others  int  // bytes of stacks that were there at the first check; -1 before
-	deep    bool // the script took much room on stacks
+	others  int  // total stack bytes at the run's first check; -1 until then
+	deep    bool // stacks grew by more than restful, and should be shrunk
 	resumed bool // the script has resumed a coroutine
 }
 
@@ -39,7 +39,8 @@ func heapBytes(metric string) int {
 	return int(sample[0].Value.Uint64())
 }
 
-// nestsDeeply weighs each active call by its cost, which grows with the nesting inside the function.
+// nestsDeeply reports whether the call stack is deep enough to need checking. It weighs each active call by its cost,
+// which grows with the nesting inside the function.
 func (t *Thread) nestsDeeply() bool {
 	if t.depth > shallow {
 		return true
@@ -51,7 +52,7 @@ func (t *Thread) nestsDeeply() bool {
 	return weight > shallow
 }
 
-// checkStacks raises an error if the stacks take too much.
+// checkStacks raises "stack overflow" if goroutine stacks have grown too much during this run.
 func (st *State) checkStacks() {
 	t := st.current()
 	manyStacks := st.watch.resumed && len(st.coroutines)+len(st.lasting.coroutines) > fewCoroutines
@@ -59,7 +60,7 @@ func (st *State) checkStacks() {
 		return
 	}
 	if st.watch.others < 0 {
-		st.watch.others = min(stacks(), maxStacks/2) // never so much that a stack of half a gigabyte passes
+		st.watch.others = min(stacks(), maxStacks/2) // capped, so that a 512 MB stack always fails the check
 	}
 	limit := maxStacks
 	if st.MemoryLimit > 0 {
@@ -73,8 +74,8 @@ func (st *State) checkStacks() {
 	}
 }
 
-// shrinkStacks gives back what a script took that nested its calls deeply. A collection
-// halves a stack that is hardly used.
+// shrinkStacks releases the stack memory that a deeply recursive script has left. It forces garbage collections, each
+// of which halves a mostly unused stack.
 func (st *State) shrinkStacks() {
 	for i := 0; st.watch.deep && i < 10 && stacks()-st.watch.others > restful; i++ {
 		runtime.GC()

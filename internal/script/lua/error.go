@@ -5,7 +5,7 @@ import "fmt"
 // Error is a Lua error on its way up: any value, and where it was raised.
 type Error struct {
 	Value  Value
-	Source string // of the innermost Lua function, such as "@user_script"; "" if there was none
+	Source string // chunk name of the innermost Lua function, such as "@user_script", or ""
 	Line   int
 	fatal  bool // cannot be caught by the script
 }
@@ -33,7 +33,7 @@ func (f *frame) where() string {
 	return fmt.Sprintf("%s:%d: ", f.fn.proto.source.short, f.site.line)
 }
 
-// newError makes an error at the place where the innermost Lua function stands.
+// newError returns an error with the current position of the innermost Lua function.
 func (t *Thread) newError(v Value, fatal bool) *Error {
 	e := &Error{Value: v, fatal: fatal}
 	if f := t.caller(); f != nil && f.site != nil {

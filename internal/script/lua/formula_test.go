@@ -31,7 +31,7 @@ func TestFormulasAgreeWithGeneralArithmetic(t *testing.T) {
 				for _, shape := range []string{"%s %c %s", "(%s %c %s) + a"} {
 					expression := fmt.Sprintf(shape, x, op, y)
 					if got := outcomeOf(t, fmt.Sprintf(source, expression)); got != "same" {
-						t.Errorf("%s: %s", expression, got)
+						t.Errorf("%s: got %q, want \"same\"", expression, got)
 					}
 				}
 			}

@@ -23,7 +23,7 @@ var seeds = []string{
 	`local t = {5, 2, 8} table.sort(t, function(a, b) return a > b end) return unpack(t), next(t), loadstring("return ...")(1)`,
 }
 
-// patience is how much longer than it may a script is waited for.
+// patience is how long a script may run before the test reports a hang.
 const patience = 5 * time.Second
 
 // FuzzRun runs any text as a script. Whatever it is, it has to end when it is told to,
@@ -57,7 +57,7 @@ func FuzzRun(f *testing.F) {
 		}
 		st.Interrupt = nil
 		if ret, failure := st.Run(again.Function()); failure != nil || len(ret) != 1 || ret[0] != lua.Number(4) {
-			t.Errorf("afterwards: %v, %v", ret, failure)
+			t.Errorf("the next script returned %v, %v; want 4", ret, failure)
 		}
 	})
 }

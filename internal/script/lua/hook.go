@@ -28,9 +28,9 @@ type Variable struct {
 
 // Activation is a running function, as a debugger shows it.
 type Activation struct {
-	Name     string // by which it was called; "" if that is unknown
+	Name     string // the name used at the call site; "" if unknown
 	Line     int
-	Locals   []Variable // the oldest first
+	Locals   []Variable // in order of declaration
 	Upvalues []Variable
 }
 

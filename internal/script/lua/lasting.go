@@ -10,8 +10,8 @@ package lua
 // lasting is the coroutines that have outlived the run that began them.
 type lasting struct {
 	coroutines map[*Coroutine]struct{}
-	settled    int  // how many there were after the last Settle
-	running    bool // the present run is one of RunLasting
+	settled    int  // len(coroutines) after the last Settle
+	running    bool // RunLasting is in progress
 }
 
 // RunLasting is Run, but the coroutines that fn leaves suspended stay alive, and a later RunLasting may resume them.
@@ -27,7 +27,7 @@ func (st *State) RunLasting(fn Value, args ...Value) (ret []Value, err *Error) {
 // Close ends the lasting coroutines, whose goroutines would otherwise keep the State in memory.
 func (st *State) Close() { st.lasting.end(func(*Coroutine) bool { return true }) }
 
-// keepCoroutines makes the suspended coroutines of the ending run last.
+// keepCoroutines moves the suspended coroutines of the ending run to st.lasting, so that a later run can resume them.
 func (st *State) keepCoroutines() {
 	l := &st.lasting
 	if l.coroutines == nil {
@@ -38,7 +38,7 @@ func (st *State) keepCoroutines() {
 		co.lasts = true
 	}
 	st.coroutines = nil
-	if st.watch.deep { // those stacks may belong to garbage, which only Settle can free
+	if st.watch.deep { // the large stacks may be unreachable coroutines, which only Settle frees
 		st.watch.deep, st.settled = false, -1
 	}
 }
@@ -57,7 +57,8 @@ func (l *lasting) end(unwanted func(*Coroutine) bool) {
 	l.settled = len(l.coroutines)
 }
 
-// crowded reports whether new coroutines, which may all be garbage, take half of the room that the last Settle left.
+// crowded reports whether coroutines created since the last Settle, which may all be garbage, have used over half of
+// the remaining slots.
 func (l *lasting) crowded() bool { return len(l.coroutines) > (l.settled+maxCoroutines)/2 }
 
 // onAnyThread calls f on a goroutine that is not locked to a thread, and waits for it. A panic goes on in the caller.

@@ -91,7 +91,7 @@ func TestMemoryAfterwards(t *testing.T) {
 	} {
 		runtime.GC() // operands show as growth of the heap, which earlier garbage would hide
 		if run(greedy) == nil {
-			t.Fatal("memory for everything")
+			t.Fatal("a script that exceeds the memory limit succeeded")
 		}
 		if err := run("local t = {} for i = 1, 1000 do t[i] = {i} end return #t"); err != nil {
 			t.Error(err)

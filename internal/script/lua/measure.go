@@ -23,7 +23,7 @@ func (st *State) walk(roots []Value) *meter {
 	for _, c := range st.coroutines {
 		m.coroutine(c)
 	}
-	for c := st.running; c != nil; c = c.parent { // these may be from an earlier run
+	for c := st.running; c != nil; c = c.parent { // running coroutines may be from an earlier run
 		m.coroutine(c)
 	}
 	for {
@@ -49,7 +49,7 @@ func pop[T any](list *[]T) T {
 	return v
 }
 
-// meter walks values without recursion.
+// meter adds up the memory of reachable values, without recursion.
 type meter struct {
 	round   uint32
 	bytes   int
@@ -191,7 +191,7 @@ func (m *meter) thread(t *Thread) {
 	m.value(t.one[0])
 	m.value(t.pair[0])
 	m.value(t.pair[1])
-	for _, v := range t.stack { // above the top, too: it stays until it is overwritten
+	for _, v := range t.stack { // including stale values above the top, which stay alive
 		m.value(v)
 	}
 	for _, f := range t.frames {

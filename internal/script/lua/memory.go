@@ -9,8 +9,7 @@ import (
 // errMemory is what C Lua says when it is out of memory.
 const errMemory = "not enough memory"
 
-// Alloc counts bytes that the script is about to take, and raises an error if they are too many. Long work costs ticks,
-// too.
+// Alloc charges n bytes to the memory limit, and raises an error if it is exceeded. Large allocations also cost ticks.
 func (st *State) Alloc(n int) {
 	st.used += n
 	if n >= 256 {
@@ -24,7 +23,7 @@ func (st *State) Alloc(n int) {
 // makeRoom is called when the last n bytes have taken st.used above the ceiling. It raises the ceiling, discounts
 // garbage, or fails. See shared.go.
 func (st *State) makeRoom(n int) {
-	if st.reserve(st.used, st.MemoryLimit/8) { // with this much room left, garbage is in nobody's way
+	if st.reserve(st.used, st.MemoryLimit/8) { // while reservations are this small, there is no need to measure
 		return
 	}
 	st.used -= n
@@ -36,7 +35,7 @@ func (st *State) makeRoom(n int) {
 	st.check()
 }
 
-// litter is the least garbage, in bytes, that scripts must leave before sweep acts.
+// litter is the minimum garbage, in bytes, that scripts must produce before sweep considers forcing a collection.
 const litter = 64 << 20
 
 // sweep counts the bytes that a script has dropped. A process with a small heap lets it grow to
@@ -57,7 +56,7 @@ func (st *State) sweep(dropped int) {
 	}
 	runtime.GC()
 	if heapBytes(objectsMetric) > st.heap+3*limit {
-		// The script holds what nobody has counted. It must not catch this and go on.
+		// The script holds memory that was never accounted for. It must not catch this error and go on.
 		panic(&Error{Value: st.limitError(), fatal: true})
 	}
 }
@@ -74,15 +73,15 @@ func (st *State) Settle(roots ...Value) int {
 	return st.used
 }
 
-// Unsettled reports whether scripts have allocated so much since Settle that another one costs
-// little beside it: as much as it found, and at least a megabyte. It is also true if coroutines are running short.
+// Unsettled reports whether Settle is due. That is when scripts have allocated more than the last Settle found, and at
+// least a megabyte, which amortizes its cost. It is also due if coroutines are running short.
 func (st *State) Unsettled() bool {
 	return st.settled < 0 || st.used-st.settled > max(st.settled, 1<<20) || st.lasting.crowded()
 }
 
 // Collect stops counting what the running script can no longer reach.
 func (st *State) Collect() {
-	st.recycler.abandon() // the pools would hold what no longer counts
+	st.recycler.abandon() // the pools would keep uncounted garbage alive
 	before := st.used
 	st.used, st.settled = st.measure(), -1
 	st.Charge(st.used >> 8)
@@ -104,7 +103,7 @@ func MemoryError(name string, limit int) error {
 // maxString is the longest string that a script may make, in bytes.
 const maxString = 1 << 31
 
-// AllocString is Alloc for a string of n bytes.
+// AllocString charges a string of n bytes to the memory limit. It raises an error if the string is too long.
 func (t *Thread) AllocString(n int) {
 	if n > maxString {
 		t.Raise(String(errMemory))
@@ -112,8 +111,8 @@ func (t *Thread) AllocString(n int) {
 	t.State.Alloc(stringBytes + n)
 }
 
-// NewFunction makes a native function that counts. So do the values that fn has captured, for as long as the
-// function is reachable.
+// NewFunction makes a native function that counts against the memory limit. So do the values that fn has captured, for
+// as long as the function is reachable.
 func (t *Thread) NewFunction(fn Native, captured ...Value) Value {
 	t.State.Alloc(2 * functionBytes)
 	r := &t.State.recycler
@@ -129,25 +128,26 @@ func (t *Thread) NewFunction(fn Native, captured ...Value) Value {
 	return Value{o: &f.self}
 }
 
-// NewString makes a string that counts.
+// NewString makes a string that counts against the memory limit.
 func (t *Thread) NewString(s string) Value {
 	t.AllocString(len(s))
 	return t.State.recycler.string(s)
 }
 
-// CloneString is Thread.NewString for a part of a longer string, which it does not keep alive.
+// CloneString makes a string from a copy of s, so that a substring does not keep its parent alive. It counts against
+// the memory limit.
 func (st *State) CloneString(s string) Value {
 	st.current().AllocString(len(s))
 	return st.recycler.clone(s)
 }
 
-// CopyString is Thread.NewString for bytes, which it does not keep.
+// CopyString makes a string from a copy of b. It counts against the memory limit.
 func (st *State) CopyString(b []byte) Value {
 	st.current().AllocString(len(b))
 	return st.recycler.copy(b)
 }
 
-// NewList makes a table with a string for each item. It is not counted, and does not keep items.
+// NewList makes a table with a copy of each item as a string. It is not charged to the memory limit.
 func (st *State) NewList(items [][]byte) Value {
 	tb := st.recycler.table(len(items), 0)
 	for i, item := range items {
@@ -159,8 +159,8 @@ func (st *State) NewList(items [][]byte) Value {
 // scratchBytes is the capacity of Scratch.
 const scratchBytes = 16 << 10
 
-// Scratch returns an empty buffer in which to put a short string together. It is not counted. It is the caller's
-// until that returns or calls into Lua.
+// Scratch returns an empty buffer for building a short string. It is not charged to the memory limit. The caller may
+// use it until it returns or calls into Lua.
 func (st *State) Scratch() []byte {
 	if st.scratch == nil {
 		st.scratch = make([]byte, 0, scratchBytes)
@@ -168,13 +168,13 @@ func (st *State) Scratch() []byte {
 	return st.scratch
 }
 
-// NewTable makes a table that counts.
+// NewTable makes a table that counts against the memory limit.
 func (t *Thread) NewTable(array, hash int) *Table {
 	t.State.Alloc(tableBytes + array*valueBytes + hash*nodeBytes)
 	return t.State.recycler.table(array, hash)
 }
 
-// CloneTable makes a table that counts, with the keys and values of tb in the same places.
+// CloneTable makes a shallow copy of tb with the same layout. It counts against the memory limit.
 func (t *Thread) CloneTable(tb *Table) *Table {
 	c := t.NewTable(len(tb.array), len(tb.nodes))
 	copy(c.array, tb.array)
@@ -183,7 +183,7 @@ func (t *Thread) CloneTable(tb *Table) *Table {
 	return c
 }
 
-// NewUserdata makes an empty userdata that counts. Its metatable may be nil.
+// NewUserdata makes an empty userdata that counts against the memory limit. Its metatable may be nil.
 func (t *Thread) NewUserdata(meta *Table) Value {
 	t.State.Alloc(stringBytes)
 	return Value{o: &object{kind: KindUserdata, table: meta}}

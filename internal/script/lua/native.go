@@ -12,7 +12,7 @@ func (t *Thread) Return2(a, b Value) []Value {
 	return t.pair[:]
 }
 
-// Results returns room for n results. A native function fills all of it and returns it at once.
+// Results reserves n stack slots for results. A native function must fill them all and return them at once.
 func (t *Thread) Results(n int) []Value {
 	at := t.push(n)
 	return t.stack[at : at+n]
@@ -36,8 +36,8 @@ func (t *Thread) ArgError(i int, msg string) {
 	t.Errorf("bad argument #%d to '%s' (%s)", i, name, msg)
 }
 
-// frameAbove returns the activation so many calls above the running native function; ok is
-// false if there are fewer calls. Native functions have none, and neither have those that ended with a tail call.
+// frameAbove returns the frame level calls above the running native function. ok is false if the stack is not that
+// deep. f is nil for a native function, and for one that has been replaced by a tail call.
 func (t *Thread) frameAbove(level int) (f *frame, ok bool) {
 	native := t.bare
 	for depth := t.depth; depth > 0; depth-- {
@@ -98,7 +98,7 @@ func (t *Thread) Less(a, b Value) bool {
 	return f.less(a, b, f.here())
 }
 
-// here is the call in which f stands.
+// here returns the current source position of f. It is never nil.
 func (f *frame) here() *site {
 	if f.site == nil {
 		return &site{}

@@ -88,7 +88,7 @@ func (f *frame) setIndex(obj, k, v Value, s *site) {
 	f.fail(s, "loop in settable")
 }
 
-// checkKey fails for what can be no key of a table.
+// checkKey raises an error if k is nil or NaN, which cannot be table keys.
 func (f *frame) checkKey(k Value, s *site) {
 	if k.o == nil {
 		f.fail(s, "table index is nil")
@@ -237,7 +237,7 @@ func (f *frame) orderFail(a, b Value, s *site) {
 	f.fail(s, "%s", orderText(a, b))
 }
 
-// orderText says that a and b have no order.
+// orderText returns the error message for two values that cannot be compared.
 func orderText(a, b Value) string {
 	x, y := a.TypeName(), b.TypeName()
 	if x == y {

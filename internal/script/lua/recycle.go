@@ -24,7 +24,7 @@ const maxRecycled = 1 << 20
 type recycler struct {
 	active     bool
 	usedBefore int // State.used at the start of the run
-	bytes      int // in the pools
+	bytes      int // total size of the pools
 
 	strings   pool[object]
 	tables    pool[Table]
@@ -81,18 +81,18 @@ func (r *recycler) admit(bytes int) bool {
 // abandon leaves the objects of the run, and those in the pools, to Go's collector.
 func (r *recycler) abandon() {
 	if r.active {
-		*r = recycler{text: r.text} // which points to nothing
+		*r = recycler{text: r.text} // the text arena has no pointers, so it can stay
 	}
 }
 
-// string makes a string of s itself.
+// string wraps s in a Value without copying it.
 func (r *recycler) string(s string) Value {
 	o := r.strings.get(r, stringBytes)
 	o.kind, o.transient, o.s = KindString, r.active, s
 	return Value{o: o}
 }
 
-// fits reports whether a string of n bytes goes into r.text.
+// fits reports whether recycling is active and r.text has space for n more bytes.
 func (r *recycler) fits(n int) bool { return r.active && n <= cap(r.text)-len(r.text) }
 
 // copy makes a string of a copy of b.

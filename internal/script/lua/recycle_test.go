@@ -74,7 +74,7 @@ func TestImmutable(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := st.Immutable(ret[0]); got != want {
-			t.Errorf("%s: immutable is %v", text, got)
+			t.Errorf("%s: Immutable = %v, want %v", text, got, want)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func TestInlineCachesForgetRecycledKeys(t *testing.T) {
 	st, fn := sealed(t, nil), function(t, "local args = ... local t = {[args[1]] = 'found'} return t.a")
 	for _, c := range []struct{ key, want string }{{"a", "found"}, {"b", "nil"}, {"a", "found"}} {
 		if got := recycled(t, st, fn, []byte(c.key)); got != c.want {
-			t.Errorf("with the key %s, the field a is %s", c.key, got)
+			t.Errorf("with the key %s, t.a = %s, want %s", c.key, got, c.want)
 		}
 	}
 }
@@ -98,7 +98,7 @@ func TestTextsOutgrowTheArena(t *testing.T) {
 		return #all`)
 	for _, size := range []int{1000, 0, 700} {
 		if got := recycled(t, st, fn, bytes.Repeat([]byte("x"), size)); got != "200" {
-			t.Errorf("of texts with %d bytes, number %s is wrong", size, got)
+			t.Errorf("strings of %d bytes: number %s is corrupt, want all 200 intact", size, got)
 		}
 	}
 }
@@ -149,7 +149,7 @@ func TestRunOutgrowsThePools(t *testing.T) {
 		return #all == n`)
 	for _, n := range []string{"100", "10000", "1000", "100"} {
 		if got := recycled(t, st, fn, []byte(n)); got != "true" {
-			t.Errorf("of %s values, number %s is wrong", n, got)
+			t.Errorf("%s values: number %s is corrupt, want all intact", n, got)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func TestStatesShareAChunk(t *testing.T) {
 		group.Go(func() {
 			ret, err := sharingState(&shared).Run(chunk.Function(), lua.Number(float64(id)))
 			if err != nil || ret[0].Num() != float64(200*id) {
-				t.Errorf("state %d: %v, %v", id, ret, err)
+				t.Errorf("state %d: got %v, %v; want %d", id, ret, err, 200*id)
 			}
 		})
 	}
@@ -82,7 +82,7 @@ func TestSharedLimit(t *testing.T) {
 				beside = second()
 			})
 			if !strings.HasSuffix(first, "done") || (beside == "") != c.fits {
-				t.Errorf("the first script got %q, and the second %q", first, beside)
+				t.Errorf("first script: %q, second: %q; want \"done\", and second fits = %v", first, beside, c.fits)
 			}
 			if alone := second(); alone != "" {
 				t.Errorf("after the first script has ended: %s", alone)

@@ -12,11 +12,11 @@ const (
 	maxNative     = 200   // calls from native functions and metamethods, nested
 	maxStack      = 1 << 20
 	ticksPerCheck = 1000
-	mainStack     = 256 // values that the main thread has room for
-	firstStack    = 32  // how many of them a run starts with; it has to clear all that it may have used
+	mainStack     = 256 // initial capacity of the main thread's stack, in values
+	firstStack    = 32  // stack length at the start of a run; short, because each run clears it
 )
 
-// State is a world of globals in which chunks run. It belongs to one goroutine at a time.
+// State is a Lua interpreter: the globals in which chunks run, and their limits. It belongs to one goroutine at a time.
 type State struct {
 	// Interrupt is asked every so often during a run; its error ends the script. It may be nil.
 	Interrupt func() error
@@ -27,7 +27,7 @@ type State struct {
 	SharedLimit *SharedLimit
 	// LimitName is what users call MemoryLimit. The error about memory mentions it.
 	LimitName string
-	// Random is where math.random continues. States may share one while only one of them runs.
+	// Random is the generator behind math.random. States may share one while only one of them runs.
 	Random *num.Random
 	// StringMeta is the metatable of strings, or nil.
 	StringMeta *Table
@@ -47,15 +47,15 @@ type State struct {
 	running    *Coroutine
 	budget     int // ticks until Interrupt is asked
 	used       int // bytes, as of the last measuring plus what was allocated since
-	dropped    int // bytes since a collection was thought of
-	settled    int // bytes that Settle found; -1 if they were measured since
+	dropped    int // bytes of garbage since sweep last checked Go's heap
+	settled    int // reachable bytes at the last Settle; -1 forces another Settle
 	round      uint32
 	native     int          // nesting of calls from native functions
-	coroutines []*Coroutine // those that the present run has begun
+	coroutines []*Coroutine // unfinished coroutines that the current run has started
 	lasting    lasting
 	rets       []Value
 	watch      stackWatch
-	heap       int // bytes of Go's heap when a collection was first thought of in this run; -1 before
+	heap       int // bytes in Go's heap at this run's first sweep; -1 until then
 }
 
 // Thread is a stack: that of a State's main program or of a coroutine.
@@ -69,10 +69,10 @@ type Thread struct {
 	depth  int
 	one    [1]Value
 	pair   [2]Value
-	bare   bool // the running native function was called by another
+	bare   bool // the current call came from Go code, not from Lua
 	co     *Coroutine
 	yield  func(yielded) bool
-	held   int // bytes that native functions are putting together
+	held   int // bytes in native functions' Go buffers; see Hold
 }
 
 // frame is one activation of a Lua function.
@@ -82,15 +82,15 @@ type frame struct {
 	base    int
 	fn      *Function
 	varargs []Value
-	ret     []Value // what return gave; valid until the next call
+	ret     []Value // the return values; valid until the next call
 	one     [1]Value
 	cells   []*cell
-	site    *site // what is being called or has failed
-	tail    Value // the function to go on with, its arguments in ret
-	tails   int   // how many functions ended by calling the next one, the last of which is this
+	site    *site // position of the current call or error
+	tail    Value // target of a pending tail call; ret has the arguments
+	tails   int   // number of tail calls that have reused this frame
 	outer   bool  // called by a native function
 
-	mark *syntax.Mark // the last one that it passed, if its source has a hook
+	mark *syntax.Mark // the last debugger mark passed, if the source has a hook
 }
 
 // New makes a state without any globals.
@@ -146,11 +146,11 @@ func (st *State) Metatable(v Value) *Table {
 	return nil
 }
 
-// Run calls a function from outside with nothing else running, and puts the state in order afterwards. The results are
-// valid until the next call. The State keeps them alive until then, unless the caller clears the slice.
+// Run calls a function from the host, and cleans up the state afterwards. Nothing else may be running in st. The
+// results are valid until the next call. The State keeps them alive until then, unless the caller clears the slice.
 func (st *State) Run(fn Value, args ...Value) (ret []Value, err *Error) {
 	st.budget, st.watch.others, st.heap = ticksPerCheck, -1, -1
-	st.native = 0 // a coroutine that is stopped leaves any value here
+	st.native = 0 // stopping a coroutine can leave the count wrong
 	st.quota = st.firstQuota()
 	defer st.endRun()
 	ret, err = st.main.PCall(fn, args...)
@@ -239,7 +239,7 @@ func (st *State) Poll() {
 	}
 }
 
-// checkAt is check for a Lua function that stands at s.
+// checkAt runs the periodic stack and interrupt checks, and reports any error at position s.
 func (st *State) checkAt(s *site) {
 	st.current().caller().site = s
 	st.check()

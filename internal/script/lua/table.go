@@ -6,21 +6,21 @@ import (
 	"math/bits"
 )
 
-// Table is a Lua table. Keys lie where Lua 5.1 puts them, since pairs shows it: positive integers up to a size of which
-// more than half is in use lie in an array, all else in nodes chained from their main position (Brent's variation).
+// Table is a Lua table. It has the same layout as in Lua 5.1, because the order of pairs exposes it. Integer keys from
+// 1 to n are in an array, where n is chosen so that more than half is in use. All other keys are in nodes chained from
+// their main position (Brent's variation).
 type Table struct {
 	self     object
 	array    []Value
-	nodes    []node // a power of two, or none
-	lastFree int    // all nodes at and above it are taken
+	nodes    []node // the hash part; the length is 0 or a power of two
+	lastFree int    // all nodes from this index on are in use
 	meta     *Table
-	recycler *recycler // makes its array and nodes
+	recycler *recycler // allocator for array and nodes
 	readonly bool
-	mark     uint32 // the round of measuring that saw it last
+	mark     uint32 // State.round of the last memory measurement that reached t
 }
 
-// node is a place for a key. A nil value with a key is a removed one, whose place is reused only by the same key or a
-// rehash.
+// node is a slot in the hash part of a table. A key with a nil value marks a removed entry.
 type node struct {
 	key, val Value
 	next     int32 // index plus one of the next node of the chain
@@ -37,7 +37,8 @@ func NewTable(array, hash int) *Table {
 	return heap.table(array, hash)
 }
 
-// heap is never active. It serves the tables that may outlive a run.
+// heap is a recycler that is never active, and so always allocates from Go's heap. It serves the tables that may
+// outlive a run.
 var heap recycler
 
 func (t *Table) init(r *recycler, array, hash int) {
@@ -96,7 +97,7 @@ func (t *Table) mainPosition(k Value) int {
 	case KindBool:
 		return int(uint32(k.n) & (size - 1))
 	}
-	if !k.o.hashed { // never so if States may share it
+	if !k.o.hashed { // objects that States share are hashed in advance
 		k.o.hash, k.o.hashed = newIdentity(), true
 	}
 	return int(k.o.hash % ((size - 1) | 1))
@@ -192,7 +193,7 @@ func (t *Table) Set(k, v Value) int {
 		*p = v
 		return 0
 	}
-	before := t.bytes() // a new key takes a place also for nil, as in C: it may have the table sized anew
+	before := t.bytes() // as in C Lua, a new key takes a slot even for nil, and may cause a rehash
 	*t.insert(k) = v
 	return max(t.bytes()-before, 0)
 }
@@ -253,7 +254,7 @@ func (t *Table) freePosition() int {
 	return -1
 }
 
-// arrayClass returns in which power of two a key counts, the first i with k <= 1<<i, or -1 if it is no array index.
+// arrayClass returns the smallest i with k <= 1<<i, or -1 if k cannot be an array index.
 func arrayClass(k Value) int {
 	i := int(k.n)
 	if k.o != &numberObject || float64(i) != k.n || i < 1 || i > 1<<26 {
@@ -304,7 +305,8 @@ func (t *Table) place(k Value) *Value {
 	return t.insert(k)
 }
 
-// arraySize finds the largest power of two of which more than half is in use, and how much is.
+// arraySize returns the largest power of two for which the array part would be more than half full, and the number of
+// keys that it would hold.
 func arraySize(nums *[28]int, candidates int) (size, used int) {
 	sum := 0
 	for i, p := 0, 1; p/2 < candidates && i < len(nums); i, p = i+1, p*2 {
@@ -344,7 +346,7 @@ func (t *Table) resize(array, hash int) {
 	}
 }
 
-// Len returns a border, the one that Lua 5.1 finds.
+// Len implements the # operator. For a table with holes, it finds the same border as Lua 5.1.
 func (t *Table) Len() int {
 	j := len(t.array)
 	if j > 0 && t.array[j-1].o == nil {

@@ -9,8 +9,8 @@ import (
 // textBytes is the size of a textArena.
 const textBytes = 128 << 10
 
-// textArena holds the bytes of the strings of one recycled run, side by side. Whoever appends to it has made sure
-// of the room.
+// textArena holds the bytes of the strings of one recycled run, side by side. Callers must check the capacity before
+// they append.
 type textArena []byte
 
 // since returns what was appended behind the first n bytes. The string changes after reset.

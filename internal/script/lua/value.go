@@ -28,15 +28,15 @@ const (
 
 var kindNames = [...]string{"nil", "boolean", "number", "string", "table", "function", "userdata", "thread"}
 
-// object is what a value points to. A string lies in it; tables, functions and threads contain theirs and are pointed
-// back to.
+// object is what a Value points to. It holds a string directly. Tables, functions and coroutines embed their object,
+// which points back to them.
 type object struct {
 	kind      Kind
 	hashed    bool
-	transient bool   // a later run may use it for another string; see recycle.go
-	hash      uint32 // of s, if hashed; or the identity of anything else
+	transient bool   // a later run may reuse the object for another string; see recycle.go
+	hash      uint32 // valid if hashed: the hash of s, or a non-string's identity
 	s         string
-	table     *Table // or the metatable of a userdata
+	table     *Table // the table, or the metatable of a userdata
 	fn        *Function
 	co        *Coroutine
 }
@@ -233,8 +233,8 @@ type Function struct {
 	up        []*cell
 	native    Native
 	statement Native       // takes the place of native if the caller drops the results
-	env       *Table       // of global names; nil for the globals of the State
-	caches    []fieldCache // of the whole chunk; shared with the closures that this one creates
+	env       *Table       // table for global names; nil for the globals of the State
+	caches    []fieldCache // the chunk's inline caches, shared with nested closures
 }
 
 // cell holds a local variable that a closure has captured.
@@ -247,15 +247,15 @@ func NewNative(fn Native) Value {
 	return Value{o: &f.self}
 }
 
-// NewNativePair makes a function of two that differ only in this: statement need not make any results. It runs in
-// place of fn if the call is a statement.
+// NewNativePair makes a native function with two implementations. statement runs in place of fn when the call's results
+// are discarded. It must have the same effects, but need not build results.
 func NewNativePair(fn, statement Native) Value {
 	v := NewNative(fn)
 	v.o.fn.statement = statement
 	return v
 }
 
-// identities numbers what is no number, string or boolean, for tables that have it as a key.
+// identities generates the hashes of table keys that compare by identity: all but numbers, strings and booleans.
 var identities atomic.Uint32
 
 func newIdentity() uint32 { return identities.Add(2654435761) }

@@ -13,7 +13,7 @@ import (
 // command is one of the debugger's commands.
 type command struct {
 	names       string
-	least, most int // arguments
+	least, most int // minimum and maximum number of arguments
 	run         func(d *Debugger, args []string)
 	usage, help string
 }
@@ -82,7 +82,7 @@ func (d *Debugger) help([]string) {
 func (d *Debugger) list(args []string) {
 	numbers := []int{0, 5}
 	for i, arg := range args {
-		n, _ := strconv.ParseInt(arg, 10, 31) // their sum must not overflow
+		n, _ := strconv.ParseInt(arg, 10, 31) // 31 bits, so that line + radius cannot overflow
 		numbers[i] = int(n)
 	}
 	d.printAround(cmp.Or(max(numbers[0], 0), d.line), numbers[1])

@@ -21,21 +21,21 @@ const (
 
 var errAborted = errors.New("script aborted for user request")
 
-// Debugger debugs one run of a script. It belongs to whoever runs that script.
+// Debugger debugs one run of a script. Only the caller that runs the script may use it.
 type Debugger struct {
 	await       func() ([]string, error)
 	source      []string
 	breakpoints []int
-	thread      *lua.Thread // that is stopped; nil while the script runs
-	line        int         // that runs, from 1
+	thread      *lua.Thread // the stopped thread; nil while the script runs
+	line        int         // the current line, counted from 1
 	stepping    bool
 	requested   string // why the script must stop at the next line; "" if it need not
 	aborted     bool
 
 	output      []string
 	outputBytes int
-	maxLen      int  // of a value or a reply, in bytes; 0 for no limit
-	knowsMaxLen bool // the user needs no hint about it
+	maxLen      int  // bytes shown of a value or a reply; 0 for no limit
+	knowsMaxLen bool // the user has set maxlen, or has seen the hint about it
 }
 
 // New returns a debugger that stops at the first line. Whenever it needs a command, it calls
@@ -99,13 +99,13 @@ func (d *Debugger) Hook(t *lua.Thread, line int) error {
 // TimeOut stops a script that has run for too long, at its next line.
 func (d *Debugger) TimeOut() { d.requested = "timeout reached, infinite loop?" }
 
-// Breakpoint is server.breakpoint.
+// Breakpoint implements the Lua function server.breakpoint, which stops at the next line.
 func (d *Debugger) Breakpoint(t *lua.Thread, _ []lua.Value) []lua.Value {
 	d.requested = "server.breakpoint() called"
 	return t.Return1(lua.Bool(true))
 }
 
-// Debug is server.debug.
+// Debug implements the Lua function server.debug, which prints its arguments.
 func (d *Debugger) Debug(t *lua.Thread, args []lua.Value) []lua.Value {
 	p := printer{limit: maxOutput - d.outputBytes}
 	for i, v := range args {

@@ -138,7 +138,7 @@ func TestScriptCannotCatchItsEnd(t *testing.T) {
 	} {
 		lines, failure := lastOutput(t, source, commands)
 		if failure == nil || failure.Value.String() != want || strings.Contains(strings.Join(lines, ""), "survived") {
-			t.Errorf("%s: the script printed %q and ended with %v", commands, lines, failure)
+			t.Errorf("%s: printed %q and ended with %v, want the uncaught error %q", commands, lines, failure, want)
 		}
 	}
 }
@@ -154,7 +154,7 @@ func TestTimeOut(t *testing.T) {
 func TestRefusedCommand(t *testing.T) {
 	got, _ := lastOutput(t, "return 1", "v nonsense")
 	if got[0] != "<command> nonsense" || got[len(got)-1] != "<error> Unknown command called from script" {
-		t.Errorf("got %q", got)
+		t.Errorf("output = %q, want the command and an \"Unknown command\" error", got)
 	}
 }
 
@@ -184,7 +184,7 @@ func TestOutputLimit(t *testing.T) {
 
 	d.printf("again")
 	if got := d.Output(); !slices.Equal(got, []string{"again"}) {
-		t.Errorf("after Output: got %q", got)
+		t.Errorf("second Output = %q, want only \"again\"", got)
 	}
 }
 
@@ -192,7 +192,7 @@ func TestOutputLimit(t *testing.T) {
 func TestPrintingStopsAtMaxLen(t *testing.T) {
 	got, _ := lastOutput(t, "local t = {} for i = 1, 20 do t[i] = t end\nreturn t", "b 2;c;maxlen 100;p t")
 	if len(got) != 1 || len(got[0]) != 100+len(" ...") || !strings.HasPrefix(got[0], "<value> {{{{") {
-		t.Errorf("got %q", got)
+		t.Errorf("output = %q, want one <value> line truncated at 100 bytes", got)
 	}
 }
 

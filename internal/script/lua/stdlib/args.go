@@ -57,7 +57,7 @@ func checkNumber(t *lua.Thread, args []lua.Value, i int) float64 {
 	return n
 }
 
-// checkInt takes an argument that is an int in C's Lua: the lower 32 bits count.
+// checkInt returns argument i truncated to 32 bits, for parameters that are an int in C Lua.
 func checkInt(t *lua.Thread, args []lua.Value, i int) int {
 	n := checkNumber(t, args, i)
 	if !(n > -1<<63 && n < 1<<63) {
@@ -73,7 +73,7 @@ func optInt(t *lua.Thread, args []lua.Value, i, d int) int {
 	return checkInt(t, args, i)
 }
 
-// checkOffset takes an argument that has 64 bits there, too.
+// checkOffset returns argument i as an integer, for parameters that have 64 bits in C Lua.
 func checkOffset(t *lua.Thread, args []lua.Value, i int) int { return toInt(checkNumber(t, args, i)) }
 
 func optOffset(t *lua.Thread, args []lua.Value, i, d int) int {
@@ -91,7 +91,7 @@ func checkTable(t *lua.Thread, args []lua.Value, i int) *lua.Table {
 	return tb
 }
 
-// readonly is what C code raises that changes a protected table; it has no position.
+// readonly raises the error for modifying a read-only table. As in C, the message has no position.
 func readonly(t *lua.Thread) { t.Raise(lua.String("Attempt to modify a readonly table")) }
 
 func checkFunction(t *lua.Thread, args []lua.Value, i int) lua.Value {
@@ -136,7 +136,7 @@ func first(results []lua.Value) lua.Value { return arg(results, 0) }
 // maxResults is how many values a function may return: the size of a native function's stack in C.
 const maxResults = 8000
 
-// checkKey fails for what can be no key of a table.
+// checkKey raises an error if k is nil or NaN, which cannot be table keys.
 func checkKey(t *lua.Thread, k lua.Value) {
 	switch {
 	case k.IsNil():

@@ -74,7 +74,7 @@ func baseError(t *lua.Thread, args []lua.Value) []lua.Value {
 	return nil
 }
 
-// raise raises v. A text gets the position of the function so many calls up before it.
+// raise raises v. A string or number is prefixed with the position of the function level calls up the stack.
 func raise(t *lua.Thread, v lua.Value, level int) {
 	if text, ok := v.ToText(); ok && level > 0 {
 		v = t.NewString(t.Where(level) + text)
@@ -131,7 +131,7 @@ func basePairs(t *lua.Thread, args []lua.Value) []lua.Value {
 func baseNext(t *lua.Thread, args []lua.Value) []lua.Value {
 	k, v, ok := checkTable(t, args, 0).Next(arg(args, 1))
 	if !ok {
-		t.Raise(lua.String("invalid key to 'next'")) // as all of the core, without the position
+		t.Raise(lua.String("invalid key to 'next'")) // without a position, as in C Lua
 	}
 	if k.IsNil() {
 		return t.Return1(lua.Nil)
@@ -259,7 +259,7 @@ func baseToNumber(t *lua.Thread, args []lua.Value) []lua.Value {
 	switch {
 	case errors.Is(err, strconv.ErrSyntax):
 		return t.Return1(lua.Nil)
-	case negative && err == nil: // as C's strtoul, which has no signs
+	case negative && err == nil: // wrap around, as C's strtoul does
 		n = -n
 	}
 	return t.Return1(lua.Number(float64(n)))

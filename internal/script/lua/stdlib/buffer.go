@@ -2,21 +2,22 @@ package stdlib
 
 import "sigrun/internal/script/lua"
 
-// buffer is a string that a library function puts together. What it takes counts as
-// reachable until the function is done with it, or an error has ended that (see PCall).
+// buffer builds a string for a library function. Its capacity counts as reachable memory until value is called, or an
+// error ends the function (see PCall).
 type buffer struct {
 	t    *lua.Thread
 	b    []byte
 	held int // the capacity of b when it was last counted
 }
 
-// newBuffer returns a buffer for a function that does not call into Lua before it is done with it.
+// newBuffer returns a buffer that starts in the State's scratch space. The caller must not call into Lua while using
+// it.
 func newBuffer(t *lua.Thread) buffer {
 	return buffer{t: t, b: t.State.Scratch()}
 }
 
-// room makes sure of n more bytes. The larger block is counted before it is there, while
-// the present one still counts.
+// room ensures capacity for n more bytes. A larger block is charged before it is allocated, while the old one still
+// counts.
 func (o *buffer) room(n int) {
 	if n > cap(o.b)-len(o.b) {
 		o.grow(n)
@@ -30,8 +31,8 @@ func (o *buffer) grow(n int) {
 	o.count()
 }
 
-// count has what b takes count as reachable. After small pieces that were appended
-// without room, it is enough to count now and then.
+// count records the capacity of b as reachable memory. After small appends that did not reserve capacity, it is enough
+// to call it now and then.
 func (o *buffer) count() {
 	o.t.Hold(cap(o.b) - o.held)
 	o.held = cap(o.b)

@@ -17,13 +17,13 @@ type builder struct {
 	seen *seen // nil for a document that is too short to repeat itself
 }
 
-// seen is what a builder remembers of its document.
+// seen caches the keys and the table layouts that a builder has met in its document.
 type seen struct {
-	keys   [128]lua.Value // short strings, by a hash of their text
-	shapes [32]shape      // by a hash of their keys
+	keys   [128]lua.Value // short keys, indexed by a hash of their text
+	shapes [32]shape      // earlier tables, indexed by a hash of their keys
 }
 
-// shortDocument is the most bytes of a document that is not worth remembering.
+// shortDocument is the size in bytes up to which a document is decoded without caching keys and table layouts.
 const shortDocument = 512
 
 // newBuilder returns a builder for a document of so many bytes.
@@ -44,11 +44,11 @@ type shape struct {
 // A nil value ends the wait too, because it changes where later entries go.
 const maxPending = 64
 
-// draft is a table whose entries are still coming.
+// draft is a table under construction. Its first entries are buffered on the Lua stack.
 type draft struct {
-	at    int        // where its entries lie on the stack, or the table
-	n     int        // how many keys and values have come
-	table *lua.Table // nil while the entries wait
+	at    int        // stack index of the buffered entries, or of the table
+	n     int        // number of keys and values added so far
+	table *lua.Table // nil while the entries are still buffered
 }
 
 // sketch is a hash that is cheap rather than good: a collision only costs a cache miss.

@@ -88,6 +88,6 @@ func TestDecodeAllocations(t *testing.T) {
 		}
 	})
 	if allocs > 2.1*records {
-		t.Errorf("%v allocations for %d records", allocs, records)
+		t.Errorf("%v allocations for %d records, want at most 2.1 per record", allocs, records)
 	}
 }

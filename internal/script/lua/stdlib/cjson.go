@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/script/lua"
 )
 
-// jsonConfig is what the functions of cjson that set something set. It lasts as long as the state.
+// jsonConfig holds the settings of a cjson instance. It lasts as long as the state.
 type jsonConfig struct {
 	sparseConvert    bool
 	sparseRatio      int
@@ -82,7 +82,7 @@ func fillCJSON(tb *lua.Table, arrayMarks bool) {
 	tb.SetString("_VERSION", lua.String("2.1.0"))
 }
 
-// jsonSetter takes at most one argument.
+// jsonSetter wraps the setter of a cjson setting that takes at most one argument.
 func jsonSetter(set lua.Native) lua.Native {
 	return func(t *lua.Thread, args []lua.Value) []lua.Value {
 		beginSetter(t, args, 1)
@@ -189,7 +189,7 @@ func (e *jsonEncoder) number(v lua.Value) {
 	e.b = lua.AppendNumber(e.b, v.Num(), e.c.precision)
 }
 
-// jsonEscapes has what stands for each byte in a string, or "" if the byte itself does.
+// jsonEscapes maps each byte to its JSON escape sequence, or to "" if it needs none.
 var jsonEscapes = func() [256]string {
 	escapes := [256]string{
 		'"': `\"`, '\\': `\\`, '/': `\/`, 8: `\b`, 9: `\t`, 10: `\n`, 12: `\f`, 13: `\r`, 127: `\u007f`,

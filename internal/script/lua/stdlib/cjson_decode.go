@@ -49,10 +49,10 @@ type jsonDecoder struct {
 	build builder
 	s     string
 	pos   int
-	start int // of the token
+	start int // offset of the current token
 	tok   jsonToken
-	text  string    // of a string, maybe a part of s; or what is wrong with an invalid token
-	val   lua.Value // of a number, a boolean or null
+	text  string    // a string token's content (may alias s), or an invalid token's error
+	val   lua.Value // value of a number, boolean or null token
 	depth int
 }
 
@@ -126,7 +126,7 @@ func (d *jsonDecoder) word(n int, tok jsonToken, v lua.Value) {
 	d.tok, d.val = tok, v
 }
 
-// How deep values may be nested whatever a script sets: as deep as C's Lua has room for.
+// Hard limits on nesting, whatever a script configures. They match the stack capacity of C Lua.
 const (
 	maxEncodeDepth = 7997
 	maxDecodeDepth = 7998
@@ -162,8 +162,8 @@ func (d *jsonDecoder) number() {
 			return
 		}
 	}
-	// The longest prefix that is a number, as strtod takes it. No number that anybody
-	// writes is as long as the most that is tried.
+	// Take the longest prefix that is a number, as strtod does. maxNumber bounds the search, and is longer than any
+	// realistic number.
 	for i = min(i, d.pos+maxNumber); i > d.pos; i-- {
 		if n, ok := syntax.ParseNumber(d.s[d.pos:i]); ok {
 			d.word(i-d.pos, jsonNumber, lua.Number(n))

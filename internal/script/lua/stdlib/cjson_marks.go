@@ -5,10 +5,10 @@ import "sigrun/internal/script/lua"
 // Lua cannot tell an empty array from an empty object. The cjson of newer Redis therefore encodes a table as an array
 // if its metatable has a mark, and can mark the arrays that it decodes.
 
-// markSetting is the function of cjson that has decoded arrays marked.
+// markSetting names the cjson function that turns on the marking of decoded arrays.
 const markSetting = "decode_array_with_array_mt"
 
-// arrayMark is the field of the metatable.
+// arrayMark is the metatable field that marks a table as a JSON array.
 var arrayMark = lua.Constant("__is_cjson_array")
 
 // SetArrayMarks chooses between the cjson of Redis, which knows marked arrays, and that of Valkey. A change puts a new

@@ -26,7 +26,7 @@ func msgPack(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) == 0 {
 		t.ArgError(0, "MessagePack pack needs input.")
 	}
-	if len(args) > maxResults/2 { // in C they are copied on the stack
+	if len(args) > maxResults/2 { // the C version copies the arguments on the Lua stack
 		t.ArgError(0, "Too many arguments for MessagePack pack.")
 	}
 	p := packer{newBuffer(t)}
@@ -170,7 +170,7 @@ func unpackLimited(t *lua.Thread, args []lua.Value, offset, limit int) []lua.Val
 
 func unpackMany(t *lua.Thread, s string, offset, limit int) ([]lua.Value, int) {
 	u := unpacker{t: t, s: s, pos: offset, build: newBuilder(t, len(s)-offset)}
-	below := t.Keep(lua.Nil) // the values follow it
+	below := t.Keep(lua.Nil) // placeholder; the values are pushed above it
 	for n := 0; u.pos < len(s) && n < limit; n++ {
 		if n >= maxResults {
 			t.Errorf("too many values to unpack")
@@ -238,7 +238,7 @@ func (u *unpacker) value(depth int) lua.Value {
 	case 0xcb:
 		return lua.Number(math.Float64frombits(u.uint(8)))
 	case 0xcc, 0xcd, 0xce, 0xcf:
-		return lua.Number(float64(int64(u.uint(1 << (c - 0xcc))))) // from 2^63 up it wraps around, as Valkey's
+		return lua.Number(float64(int64(u.uint(1 << (c - 0xcc))))) // values from 2^63 wrap, as in Valkey
 	case 0xd0, 0xd1, 0xd2, 0xd3:
 		n := 1 << (c - 0xd0)
 		shift := 64 - 8*n
@@ -275,7 +275,7 @@ func (u *unpacker) object(n, depth int) lua.Value {
 	return u.build.object(&tb)
 }
 
-// key is value, but shares short strings with earlier keys.
+// key decodes a map key. Short strings are shared with earlier equal keys.
 func (u *unpacker) key(depth int) lua.Value {
 	if u.pos < len(u.s) && u.s[u.pos]&0xe0 == 0xa0 {
 		return u.build.key(u.take(int(u.uint(1) & 31)))

@@ -67,7 +67,7 @@ func TestFunctionsTakeExtremeArguments(t *testing.T) {
 				}
 			}
 			if used := testkit.Allocated(func() { try(nil) }); used > 1<<30 {
-				t.Errorf("allocated %d MB", used>>20)
+				t.Errorf("allocated %d MB, want at most 1024", used>>20)
 			}
 		})
 	}

@@ -36,7 +36,7 @@ func strFormat(t *lua.Thread, args []lua.Value) []lua.Value {
 		if n >= len(args) {
 			t.ArgError(n+1, "no value")
 		}
-		if spec == "" && verb == 'd' { // the commonest, without a string in between
+		if spec == "" && verb == 'd' { // fast path for plain %d, without a temporary string
 			b.room(maxNumberText)
 			b.b = strconv.AppendInt(b.b, num.ToInt64(checkNumber(t, args, n)), 10)
 			continue

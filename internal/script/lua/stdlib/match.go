@@ -13,7 +13,7 @@ const (
 	capturePosition = -2
 )
 
-// matcher matches a Lua pattern at one place after the other.
+// matcher holds the state for matching a Lua pattern at successive positions of src.
 type matcher struct {
 	t       *lua.Thread
 	src     string
@@ -318,7 +318,7 @@ func (m *matcher) back(s int, digit byte) int {
 		m.t.Errorf("invalid capture index")
 	}
 	if m.capture[l].n == capturePosition {
-		return -1 // it has no text
+		return -1 // a position capture has no text
 	}
 	c := m.src[m.capture[l].at : m.capture[l].at+m.capture[l].n]
 	m.t.State.Charge(len(c) >> 8)
@@ -345,7 +345,7 @@ func (m *matcher) value(i, from, to int) lua.Value {
 	return part(m.t, m.src, c.at, c.at+c.n)
 }
 
-// captures returns what the match captured, or all of it. The values are kept, see Keep.
+// captures pushes and returns the captures of the match, or the whole match if the pattern has none.
 func (m *matcher) captures(from, to int) []lua.Value {
 	at := m.t.Keep(m.value(0, from, to))
 	for i := 1; i < m.level; i++ {
@@ -354,7 +354,8 @@ func (m *matcher) captures(from, to int) []lua.Value {
 	return m.t.Kept(at)
 }
 
-// positions is captures for string.find, which begins with the first and the last position of the match.
+// positions pushes and returns the results of string.find: the first and the last position of the match, and then any
+// captures.
 func (m *matcher) positions(from, to int) []lua.Value {
 	at := m.t.Keep(lua.Number(float64(from + 1)))
 	m.t.Keep(lua.Number(float64(to)))
@@ -470,7 +471,7 @@ func strGsub(t *lua.Thread, args []lua.Value) []lua.Value {
 	return t.Return2(b.value(), lua.Number(float64(n)))
 }
 
-// replace appends what stands for the match.
+// replace appends gsub's replacement for the match src[from:to].
 func (m *matcher) replace(b *buffer, repl lua.Value, from, to int) {
 	t := m.t
 	var v lua.Value

@@ -13,7 +13,7 @@ func math1(fn func(float64) float64) lua.Native {
 	}
 }
 
-// math2 looks at the second argument first, as C does there.
+// math2 wraps a function of two numbers. It checks the second argument first, as C Lua does.
 func math2(fn func(a, b float64) float64) lua.Native {
 	return func(t *lua.Thread, args []lua.Value) []lua.Value {
 		b := checkNumber(t, args, 1)
@@ -78,7 +78,7 @@ func mathModf(t *lua.Thread, args []lua.Value) []lua.Value {
 	return t.Return2(lua.Number(i), lua.Number(math.Copysign(n-i, n)))
 }
 
-// extreme is the argument than which no other is better.
+// extreme builds math.min or math.max: a function that returns the best of its arguments.
 func extreme(better func(a, b float64) bool) lua.Native {
 	return func(t *lua.Thread, args []lua.Value) []lua.Value {
 		m := checkNumber(t, args, 0)

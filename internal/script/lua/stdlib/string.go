@@ -73,8 +73,8 @@ func strChar(t *lua.Thread, args []lua.Value) []lua.Value {
 	return retString(t, string(b))
 }
 
-// chunkHeader is how a compiled chunk of C Lua begins. There is no byte code behind it
-// here, and it can't be loaded there either.
+// chunkHeader is the header of a compiled chunk in C Lua, and all that string.dump returns here, since there is no byte
+// code. Scripts cannot load a dump in Valkey either.
 const chunkHeader = "\x1bLuaQ\x00\x01\x04\x08\x04\x08\x00"
 
 func strDump(t *lua.Thread, args []lua.Value) []lua.Value {
@@ -88,7 +88,7 @@ func strLen(t *lua.Thread, args []lua.Value) []lua.Value {
 	return t.Return1(lua.Number(float64(len(checkString(t, args, 0)))))
 }
 
-// mapBytes changes single bytes; letters are those of ASCII only.
+// mapBytes flips the ASCII case of the bytes from low to high.
 func mapBytes(t *lua.Thread, s string, low, high byte) []lua.Value {
 	t.AllocString(len(s))
 	b := []byte(s)

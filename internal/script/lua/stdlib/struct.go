@@ -60,7 +60,7 @@ func (l *layout) next(total int) (opt byte, size, padding int) {
 	if size == 0 || opt == 'x' {
 		return opt, size, 0
 	}
-	align := min(size, l.align) // if it is no power of two, this is no alignment, but what C computes
+	align := min(size, l.align) // not always a power of two, but the padding must match the C library's
 	return opt, size, (align - total&(align-1)) & (align - 1)
 }
 
@@ -92,7 +92,7 @@ func structPack(t *lua.Thread, args []lua.Value) []lua.Value {
 		b.room(size + padding)
 		b.b = append(b.b, make([]byte, padding)...)
 		if n == len(args) {
-			args = append(args, lua.Nil) // errors name it so
+			args = append(args, lua.Nil) // so that the error says "got nil", not "got no value"
 		}
 		switch opt {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'T', 'i', 'I':
@@ -209,7 +209,7 @@ func structUnpack(t *lua.Thread, args []lua.Value) []lua.Value {
 	return append(out, lua.Number(float64(pos+1)))
 }
 
-// sized is the length of "c0": the number before it.
+// sized returns the length of a "c0" field. That is the previously unpacked value, which it removes from out.
 func (l *layout) sized(out *[]lua.Value, data string, pos int) int {
 	vals := *out
 	n, ok := arg(vals, max(len(vals)-1, 0)).ToNumber()

@@ -43,7 +43,7 @@ func tableConcat(t *lua.Thread, args []lua.Value) []lua.Value {
 		}
 	}
 	text := b.String()
-	if len(text) < size/2 { // of many numbers, which took less
+	if len(text) < size/2 { // the numbers were much shorter than estimated, so free the excess
 		text = strings.Clone(text)
 	}
 	return t.Return1(lua.String(text))
@@ -135,7 +135,8 @@ func tableRemove(t *lua.Thread, args []lua.Value) []lua.Value {
 	return t.Return1(v)
 }
 
-// sorter is C Lua's quicksort: what an invalid order function sees, and its error, are the same.
+// sorter sorts with the same comparisons as C Lua's quicksort, so an invalid order function gets the same calls and
+// causes the same error.
 type sorter struct {
 	t  *lua.Thread
 	tb *lua.Table

@@ -7,17 +7,17 @@ package syntax
 // Chunk is a whole source: a function with "..." and no upvalues.
 type Chunk struct {
 	Function
-	Tokens int // how many it has
-	Text   int // bytes of its string constants
+	Tokens int // number of tokens in the source
+	Text   int // total bytes of the string constants
 }
 
 // Function is a function as written.
 type Function struct {
-	Line       int // where it is defined; 0 for a chunk
+	Line       int // line of the definition; 0 for a chunk
 	Params     []*Local
 	Vararg     bool
-	Slots      int // registers that it needs
-	Cells      int // captured locals that it declares
+	Slots      int // number of registers
+	Cells      int // number of locals that closures capture
 	Upvalues   []Upvalue
 	Body       []Stmt
 	ParamCells []int // the cell of each parameter, or -1
@@ -26,9 +26,9 @@ type Function struct {
 
 // Upvalue says where a new closure finds a variable that it captures.
 type Upvalue struct {
-	FromLocal bool   // the enclosing function declares it
+	FromLocal bool   // the variable is a local of the enclosing function
 	Local     *Local // the declaration
-	Index     int    // among the upvalues of the enclosing function, unless FromLocal
+	Index     int    // index into the enclosing function's upvalues, unless FromLocal
 }
 
 // Local is a local variable. It lives in a slot, or in a cell if a closure captures it.
@@ -48,7 +48,7 @@ type (
 
 	ConstExpr    struct{ Value any } // nil, bool, float64 or string
 	VarargExpr   struct{ Line int }
-	ArgExpr      struct{} // the table arg
+	ArgExpr      struct{} // the legacy "arg" table of a vararg function
 	FunctionExpr struct{ Func *Function }
 	LocalExpr    struct{ Local *Local }
 	UpvalueExpr  struct {

@@ -89,21 +89,21 @@ func (t token) String() string {
 
 // lexer turns source into tokens. Errors are panics of *Error, caught by Parse.
 type lexer struct {
-	src      string        // as far as it is known
-	more     func() string // the next part of it, "" at its end; nil if src is all
+	src      string        // the source read so far
+	more     func() string // reads more source, "" at the end; nil if src is complete
 	parts    strings.Builder
 	pos      int
-	start    int // of the token
+	start    int // offset of the current token
 	name     string
-	line     int // where pos is
-	lastLine int // of the token before
+	line     int // line number at pos
+	lastLine int // line number of the previous token
 	tok      token
 	str      string
 	num      float64
 	ahead    bool
 	next     lexed
-	tokens   int // consumed so far
-	text     int // bytes of the strings among them
+	tokens   int // number of tokens consumed so far
+	text     int // total bytes of the string tokens consumed so far
 }
 
 type lexed struct {
@@ -132,7 +132,7 @@ func (l *lexer) fail(msg, near string) {
 // failHere complains about the current token.
 func (l *lexer) failHere(msg string) { l.fail(msg, l.tokenText(l.tok)) }
 
-// tokenText is how errors name a token: not at all if it is a NUL.
+// tokenText returns the text of a token for error messages, or "" for a NUL.
 func (l *lexer) tokenText(t token) string {
 	switch t {
 	case 0:
@@ -145,7 +145,7 @@ func (l *lexer) tokenText(t token) string {
 	return t.String()
 }
 
-// stringText is the current string between its delimiters, with what its escapes mean.
+// stringText returns the current string token with its delimiters, and with its escapes decoded.
 func (l *lexer) stringText() string {
 	opening := l.src[l.start : l.start+1]
 	if opening != "[" {
@@ -168,7 +168,7 @@ func (l *lexer) advance() {
 		return
 	}
 	l.tok = l.scan()
-	l.has(1) // the next byte is always known, so that readers are called as often as by Lua
+	l.has(1) // read one byte ahead, so that load calls its reader as often as in C Lua
 }
 
 // peek looks at the token after the current one.
@@ -436,7 +436,7 @@ func (l *lexer) expect(t token) {
 	}
 }
 
-// close expects the end of what was opened by another token in some line.
+// close consumes the closing token t. opened and line describe the opening token, for the error message.
 func (l *lexer) close(t, opened token, line int) {
 	if l.accept(t) {
 		return
@@ -451,7 +451,7 @@ func (l *lexer) nameToken() string {
 	if l.tok != tokName {
 		l.expected(tokName)
 	}
-	s := strings.Clone(l.str) // not the whole source
+	s := strings.Clone(l.str) // so that the name does not keep the whole source alive
 	l.advance()
 	return s
 }

@@ -6,7 +6,7 @@ import "slices"
 // is always true. Only ParseMarked makes marks.
 type Mark struct {
 	Line   int
-	Locals []*Local // in scope there, the oldest first
+	Locals []*Local // the locals in scope, in order of declaration
 }
 
 // ParseMarked is Parse for a debugger. It marks each line on which a statement or a condition

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestParseNumberRounds holds the quick way for short decimals to the bits that strconv finds.
+// TestParseNumberRounds checks that the fast path for short decimals gives exactly the same bits as strconv.
 func TestParseNumberRounds(t *testing.T) {
 	decimals := rapid.SliceOfN(rapid.StringMatching(`-?[0-9]{0,12}\.?[0-9]{0,12}`), 50, 50)
 	rapid.Check(t, func(t *rapid.T) {

@@ -14,10 +14,10 @@ const (
 type parser struct {
 	lex   lexer
 	fn    *funcState
-	depth int // of nested constructs
-	links int // of chains in the present statement, see link
+	depth int // current nesting depth of blocks and expressions
+	links int // chained operators and suffixes in this statement; see link
 
-	marking bool // for a debugger
+	marking bool // insert a Mark wherever a debugger may stop
 }
 
 // funcState is a function that is being parsed.
@@ -28,9 +28,9 @@ type funcState struct {
 	slots  int
 	loops  int
 	upAt   map[*Local]int
-	dots   bool // it has "..." in its body
-	most   int  // links of its longest statement, with those of the functions in it
-	marked Mark // the last one
+	dots   bool // the body uses "..."
+	most   int  // highest parser.links of any statement, including nested functions
+	marked Mark // the most recent debugger mark
 }
 
 // Parse parses a chunk. If more is not nil, src must be empty and more returns the source
@@ -86,8 +86,8 @@ func (ps *parser) link(n int) {
 	ps.addLinks(1)
 }
 
-// addLinks counts n links. Those of a function count for what is around it, too: it is
-// compiled on top of that.
+// addLinks adds n to the chain length of the current statement, and fails above maxLinks. A nested function's chains
+// count for the enclosing statement too, because it is compiled recursively.
 func (ps *parser) addLinks(n int) {
 	ps.links += n
 	if ps.links > maxLinks {
@@ -97,13 +97,13 @@ func (ps *parser) addLinks(n int) {
 	ps.fn.p.Depth = max(ps.fn.p.Depth, ps.depth+ps.links)
 }
 
-// row counts the links of items that stand beside each other: they take the same room on
-// the stack, one after the other, so only the most of one item count.
+// row tracks the chain length across a list of sibling expressions. They are evaluated one after the other, so only the
+// longest chain adds to the stack depth.
 type row struct{ before, most int }
 
 func (ps *parser) beginRow() row { return row{ps.links, ps.links} }
 
-// item ends an item of r, before the next one or the end of the row.
+// item is called after each expression of a list. It records the chain length in r, and resets it for the next sibling.
 func (ps *parser) item(r *row) {
 	r.most = max(r.most, ps.links)
 	ps.links = r.before
@@ -425,8 +425,8 @@ func (ps *parser) functionBody(method bool, line int) *FunctionExpr {
 	return &FunctionExpr{f.p}
 }
 
-// bodyWithArg parses the body of a function with "...". As in Lua 5.0 it has the local
-// variable arg, a table of what came for the dots, unless it uses these.
+// bodyWithArg parses the body of a vararg function. As in Lua 5.0, the function has a local "arg" with a table of the
+// extra arguments. It is nil if the body uses "...".
 func (ps *parser) bodyWithArg() []Stmt {
 	l, line := ps.declare("arg"), ps.lex.line
 	ps.activate(l)
