@@ -15,7 +15,7 @@ type LinkID uint64
 // Dial opens a link. The driver answers with Node.Connected or, within a few seconds, Node.Lost.
 type Dial struct {
 	Link LinkID
-	Addr wire.Addr // with an IP address
+	Addr wire.Addr // Host is always an IP address
 	Name string    // the host as it was given, for TLS
 }
 
@@ -25,13 +25,13 @@ type Send struct {
 	Command []string
 }
 
-// Hangup closes a link. Each Dial gets one, also after Node.Lost.
+// Hangup closes a link. Every Dial is eventually followed by a Hangup, even after Node.Lost.
 type Hangup struct{ Link LinkID }
 
 // Resolve looks up a name. The driver answers with Node.Resolved.
 type Resolve struct{ Host string }
 
-// Save replaces the file durably. The driver answers with Node.Saved before it gets the next.
+// Save replaces the config file durably. No further Save is issued until the driver has called Node.Saved.
 type Save struct{ File conf.File }
 
 // Event goes to the log, and to the subscribers of the channel Type.

@@ -71,7 +71,7 @@ func (g *Group) forget() {
 // Remove is SENTINEL REMOVE. The group must not be used afterwards.
 func (g *Group) Remove() {
 	g.primary.warn("-monitor")
-	g.awake = true // for good, so that a late answer cannot add it to core.awake again
+	g.awake = true // never cleared, so a late reply cannot add g to core.awake again
 	g.forget()
 
 	c := g.core

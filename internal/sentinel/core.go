@@ -31,18 +31,18 @@ type core struct {
 	periods     conf.Periods
 	crashPoints CrashPoints
 
-	now      time.Duration // of the present step
+	now      time.Duration // time of the current step
 	wall     time.Time     // the same moment on the wall clock
 	nextTick time.Duration
 	tilt     tilt
 
 	groups   []*Group
-	awake    []*Group // those that advance at the end of this step
+	awake    []*Group // groups to advance at the end of this step
 	links    map[LinkID]*link
 	lastLink LinkID
 	names    map[string]*lookup
 	saves    saves
-	actions  []Action // of this step
+	actions  []Action // actions queued in this step
 }
 
 // do hands an action to the driver at the end of the step.
@@ -69,8 +69,8 @@ func (c *core) jitter(limit time.Duration) time.Duration {
 	return time.Duration(c.opt.Random.Uint64() % uint64(limit))
 }
 
-// pollPeriod returns how often to ask for news that has been expected for some time. The period starts very short,
-// and grows with the wait until it is the usual one.
+// pollPeriod returns how often to poll for a change that has been expected since expectedSince. The period starts at 5
+// ms and grows with the wait, up to usual.
 func (c *core) pollPeriod(expectedSince, usual time.Duration) time.Duration {
 	const shortest = 5 * time.Millisecond
 	return min(shortest+c.since(expectedSince)/4, usual)

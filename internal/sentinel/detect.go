@@ -83,7 +83,7 @@ func (s *server) onDownChanged() {
 	s.info.invalidate()
 	if s.down() {
 		if s.kind == wire.Replica {
-			s.aliases = nil // if one still works, it is discovered again and takes over
+			s.aliases = nil // an alias that still works is rediscovered and replaces this address
 		}
 		return
 	}
@@ -111,11 +111,11 @@ func (s *server) stuckAsReplica() bool {
 // reboot is a restart of the primary. A quick one misses too few PINGs to be noticed, but may have lost the data.
 type reboot struct {
 	at         time.Duration
-	oldHistory string // its replication ID before the restart
+	oldHistory string // the primary's replication ID before the restart
 
 	loading  bool
 	loadedAt time.Duration
-	keys     int64 // right after loading
+	keys     int64 // number of keys right after loading
 }
 
 // notReadyAfterReboot reports whether a restarted primary loads for too long, or has come back without data that a
@@ -129,7 +129,7 @@ func (s *server) notReadyAfterReboot() bool {
 		limit := g.policy.RebootDownAfter.Duration()
 		return limit > 0 && c.reached(r.at+limit)
 	case c.reached(r.loadedAt+c.periods.Election.Duration()) && !g.failover.elected():
-		s.reboot = nil // nobody replaces it, and an empty primary is better than none
+		s.reboot = nil // no failover has started, and an empty primary is better than none
 		return false
 	}
 

@@ -26,13 +26,14 @@ const (
 	stagger = 100 * time.Millisecond
 	// rivalWait is how long an operator's failover waits to hear whether a peer runs one too.
 	rivalWait = 2 * stagger
-	// maxDelayJitter is the most that chance adds to the delay before another attempt.
+	// maxDelayJitter is the maximum random jitter added to the delay between failover attempts.
 	maxDelayJitter = time.Second
 	// maxBackoffShift keeps the delay after many split votes from overflowing.
 	maxBackoffShift = 16
 )
 
-// Nobody stands for the leader in a question that asks for no vote, and in an answer that gives none.
+// Nobody is the leader ID in a SENTINEL IS-MASTER-DOWN-BY-ADDR request that asks for no vote, and in a reply that gives
+// none.
 const Nobody = "*"
 
 // Vote names a Sentinel, by its ID, as the leader for an epoch.
@@ -47,13 +48,13 @@ var noVote = Vote{Leader: Nobody}
 type ballot struct {
 	group *Group
 
-	Vote                      // the last one given; after a restart only its epoch is known, and the leader is Nobody
-	delayUntil  time.Duration // no automatic failover starts before
+	Vote                      // the last vote cast; after a restart only Epoch is known, and Leader is Nobody
+	delayUntil  time.Duration // earliest start of the next automatic failover
 	delayLogged bool
 	splits      int // elections in a row that nobody has won
 }
 
-// delay keeps this Sentinel from standing for a little more than d.
+// delay keeps this Sentinel from starting an automatic failover for d plus jitter.
 func (b *ballot) delay(d time.Duration) {
 	c := b.group.core
 	b.delayUntil = c.now + d + c.jitter(maxDelayJitter)
@@ -80,8 +81,8 @@ func (b *ballot) mustBeDurable() bool {
 	return c.settings.DurableVotes && !lastResort
 }
 
-// cast gives the proposed vote, unless its epoch is over or has a vote already. Once the disk allows it, report gets
-// the last vote given, or one for Nobody.
+// cast casts the proposed vote, unless its epoch is over or already has a vote. After the save, it calls report with
+// the last vote cast, or with noVote if the save failed and the vote must be durable.
 func (b *ballot) cast(proposed Vote, report func(Vote)) {
 	c, g := b.group.core, b.group
 	g.adoptEpoch(proposed.Epoch)
@@ -109,7 +110,7 @@ func (b *ballot) considerStanding() {
 	if !g.odown() {
 		return
 	}
-	if c.saves.failing && b.mustBeDurable() { // it could not even vote for itself
+	if c.saves.failing && b.mustBeDurable() { // we could not even save a vote for ourselves
 		return
 	}
 	if !c.reached(b.delayUntil) {
@@ -154,7 +155,7 @@ func (f *failover) onOwnVote(v Vote) {
 	g := f.group
 	g.wake()
 	switch {
-	case g.failover != f: // it has ended during the save
+	case g.failover != f: // the failover ended during the save
 	case !f.mode.needsVotes():
 		f.voted = true
 		f.enter(electing) // rivalWait counts from here
@@ -178,7 +179,7 @@ func (f *failover) retryElectionAfter(delay time.Duration) {
 	}
 }
 
-// elect is the step of the stage electing.
+// elect checks whether the election is won, lost or timed out. It runs in the electing stage.
 func (f *failover) elect() {
 	switch {
 	case f.voted && f.mode.needsVotes():
@@ -243,7 +244,7 @@ func (f *failover) checkRivals() {
 	}
 }
 
-// lastVoteQuestion makes a peer report its last vote. It cannot get a new one, because nobody votes in epoch 0.
+// lastVoteQuestion returns a vote request that only makes a peer report its last vote, because nobody votes in epoch 0.
 func (c *core) lastVoteQuestion() Vote { return Vote{c.id, 0} }
 
 // pollPeers asks the peers for their votes during an election, and for their opinions while the primary is down.
@@ -263,7 +264,7 @@ func (g *Group) pollPeers() {
 			p.ask(c.lastVoteQuestion(), usual)
 		case g.odown():
 			p.ask(opinionOnly, usual)
-		case g.primary.down(): // the peers are about to notice it too
+		case g.primary.down(): // poll faster: the peers are about to see the primary as down too
 			p.ask(opinionOnly, c.pollPeriod(g.primary.downSince, usual))
 		}
 	}

@@ -31,11 +31,11 @@ func (m Mode) needsVotes() bool { return m == automatic || m == Coordinated }
 type stage uint8
 
 const (
-	electing          stage = iota // it waits for votes
-	selecting                      // it waits for the replicas' offsets, and chooses the best
-	promoting                      // it sends SLAVEOF NO ONE to that replica, or FAILOVER to the primary
-	awaitingPromotion              // it waits for an INFO in which the replica is a primary
-	reconfiguring                  // it points the other replicas to the new primary
+	electing          stage = iota // waiting for votes
+	selecting                      // waiting for the replicas' offsets, to choose the best replica
+	promoting                      // sending SLAVEOF NO ONE to the chosen replica, or FAILOVER to the primary
+	awaitingPromotion              // waiting for INFO to show the replica as a primary
+	reconfiguring                  // pointing the other replicas to the new primary
 )
 
 var stageNames = [...]string{
@@ -151,7 +151,7 @@ func (f *failover) startSelection() {
 	}
 }
 
-// selectReplica is the step of the stage selecting.
+// selectReplica waits for fresh INFO from the replicas, and chooses which to promote. It runs in the selecting stage.
 func (f *failover) selectReplica() {
 	g := f.group
 	owesInfo := func(s *server) bool { return !s.down() && (!s.info.fresh() || !s.connected()) }
@@ -166,7 +166,7 @@ func (f *failover) selectReplica() {
 	}
 
 	switch {
-	case g.failover != f: // selectForHandover has aborted it
+	case g.failover != f: // selectForHandover aborted the failover
 	case f.chosen != nil:
 		f.chosen.warn("+selected-slave")
 		f.enter(promoting)
@@ -179,7 +179,7 @@ func (f *failover) selectReplica() {
 	}
 }
 
-// promote is the step of the stage promoting.
+// promote sends SLAVEOF NO ONE to the chosen replica, or starts a handover. It runs in the promoting stage.
 func (f *failover) promote() {
 	switch {
 	case f.handover.wanted:
@@ -194,7 +194,7 @@ func (f *failover) promote() {
 	f.chosen.notice("+failover-state-wait-promotion")
 }
 
-// awaitPromotion is the step of the stage awaitingPromotion.
+// awaitPromotion announces the chosen replica once it reports being a primary. It runs in the awaitingPromotion stage.
 func (f *failover) awaitPromotion() {
 	switch {
 	case f.handover.wanted:

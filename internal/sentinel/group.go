@@ -21,10 +21,10 @@ type Group struct {
 	replicas []*server
 	peers    []*peer
 
-	odownSince time.Duration // or never
+	odownSince time.Duration // when the primary became ODOWN, or never
 	ballot     ballot
-	failover   *failover // the one that this Sentinel leads or stands for, or nil
-	awake      bool      // it is in core.awake
+	failover   *failover // this Sentinel's failover in progress, or nil
+	awake      bool      // the group is in core.awake
 }
 
 // Name returns the name under which the primary is monitored.
@@ -55,13 +55,13 @@ func (g *Group) wake() {
 	}
 }
 
-// changed follows each change that belongs in the file.
+// changed schedules a save of the config file and wakes the group. Call it after each change to persistent state.
 func (g *Group) changed() {
 	g.core.saves.dirty = true
 	g.wake()
 }
 
-// advance draws all conclusions from what the group knows, and sends what is due.
+// advance runs failure detection, failover and repair for the group, and sends the monitoring commands that are due.
 func (g *Group) advance() {
 	if !g.core.tilt.on {
 		g.detectFailures()
@@ -169,7 +169,7 @@ func (g *Group) switchTo(next *server, addr wire.Addr) {
 	}
 }
 
-// forgetOutage drops the conclusions that were drawn under the previous primary.
+// forgetOutage resets the failure detection and election state after the primary has changed.
 func (g *Group) forgetOutage() {
 	g.failover = nil
 	g.odownSince = never

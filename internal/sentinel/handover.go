@@ -30,10 +30,10 @@ const (
 
 // handover is the old primary's part in a failover.
 type handover struct {
-	wanted   bool   // the failover counts on it
+	wanted   bool   // the failover intends to use the primary's FAILOVER command
 	paused   bool   // the primary has been told to pause, and not yet to resume
-	accepted bool   // it has started FAILOVER
-	refusal  string // why it has not, or ""
+	accepted bool   // the primary has accepted FAILOVER
+	refusal  string // why the primary refused FAILOVER, or ""
 
 	deadline time.Duration // when a Planned failover stops waiting for a primary that is unable to start
 }
@@ -53,7 +53,7 @@ func (f *failover) mayPause() bool {
 	return f != nil && f.stage < reconfiguring && (f.handover.wanted || f.handover.paused)
 }
 
-// prepareHandover makes the failover count on the primary, and asks that server whether it can take part.
+// prepareHandover plans a handover, and requests a fresh INFO to see whether the primary can take part.
 func (f *failover) prepareHandover() {
 	f.handover = handover{wanted: true, deadline: f.core.now + f.core.handoverTimeout()}
 	f.group.primary.info.invalidate()
@@ -97,7 +97,7 @@ func (f *failover) handoverBlockedReason() blockedReason {
 		return blockedReason{reason: "it is loading", unable: true}
 	case primary.info.FailoverState == "":
 		return blockedReason{reason: "it has no FAILOVER command", permanent: true, unable: true}
-	case h.refusal != "": // if it has paused, it has run the transaction, and only objects to the replica
+	case h.refusal != "": // a paused primary has run the transaction, and rejected only the chosen replica
 		return blockedReason{reason: h.refusal, permanent: true, unable: !h.paused}
 	}
 	return blockedReason{}
@@ -168,7 +168,7 @@ func (f *failover) onHandoverReply(r resp.Reply) {
 
 	executed := len(r.Elems) == 2
 	if executed {
-		r = r.Elems[1] // of FAILOVER
+		r = r.Elems[1] // the reply to FAILOVER
 	} else {
 		h.paused = false
 	}
@@ -196,7 +196,7 @@ func (f *failover) awaitHandover() {
 	case h.paused:
 		if h.accepted && primaryStays || f.stageLasted(pauseLimit(f.group.policy)) {
 			f.resumePrimary()
-			f.enter(awaitingPromotion) // it may have succeeded at the last moment, which the next INFO shows
+			f.enter(awaitingPromotion) // the next INFO may show that the handover succeeded after all
 		}
 	case primaryStays, primary.down(), f.stageLasted(max(f.timeout(), stragglerWait)):
 		f.core.logf(logs.Warning, "%s has not taken over from %s, so nothing changes. "+

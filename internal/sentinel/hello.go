@@ -65,7 +65,7 @@ func (c *core) onChannelHello(text string) {
 		sender = h.registerSender()
 	}
 	if h.isNewer() && !h.confirmedByServers() {
-		h.group.invalidateOldInfos() // they may confirm the next one
+		h.group.invalidateOldInfos() // fresh INFOs may confirm the next hello
 		return
 	}
 	h.accept(sender)
@@ -117,7 +117,8 @@ func (s *server) streamsFrom(a wire.Addr) bool {
 	return s.info.Role == wire.Replica && s.info.LinkUp && s.core.same(s.info.Follows, a)
 }
 
-// invalidateOldInfos leaves recent INFOs alone. Otherwise a flood of hellos would keep all of them from being fresh.
+// invalidateOldInfos requests a new INFO from each server whose last one is older than a ping period. Without that
+// limit, a flood of hellos would keep every INFO stale.
 func (g *Group) invalidateOldInfos() {
 	for _, s := range g.servers() {
 		if s.info.fresh() && g.core.since(s.info.receivedAt) > g.core.periods.Ping.Duration() {

@@ -35,7 +35,8 @@ func TestChannelHelloNeedsConfirmation(t *testing.T) {
 		primary, _ := r.Group("m").Primary()
 		adopted := primary == at(c.named)
 		if adopted != c.wantAdoption || slices.Contains(r.dialed, "::4") && !adopted {
-			t.Errorf("%s: the primary is %v, and the Sentinel has dialed %q", name, primary, r.dialed)
+			t.Errorf("%s: primary %v, dialed %q, want adopted = %v, and no dial of ::4 unless so",
+				name, primary, r.dialed, c.wantAdoption)
 		}
 	}
 }
@@ -47,7 +48,7 @@ func TestChannelHelloLeavesALivePeerAlone(t *testing.T) {
 	r.helloOnChannel("::8,1,other,0,m,::1,1,0")
 	r.helloOnChannel("::7,1,another,0,m,::1,1,0")
 	if peers := r.file.Groups[0].Peers; len(peers) != 1 || peers[0].ID != "other" || peers[0].Addr != at("::7") {
-		t.Errorf("the peers are %v", peers)
+		t.Errorf("peers = %v, want only other at ::7", peers)
 	}
 	r.kill("::7")
 	r.helloOnChannel("::8,1,other,0,m,::1,1,0")
@@ -59,6 +60,6 @@ func TestChannelEpochsAreBounded(t *testing.T) {
 	r.helloOnChannel("::7,1,other,7,m,::1,1,0")
 	r.helloOnChannel("::7,1,other," + itoa(int64(maxChannelEpoch+1)) + ",m,::1,1,0")
 	if r.file.CurrentEpoch != 7 {
-		t.Errorf("the epoch is %d", r.file.CurrentEpoch)
+		t.Errorf("epoch = %d, want 7", r.file.CurrentEpoch)
 	}
 }

@@ -17,8 +17,8 @@ type helloLink struct {
 	server *server
 }
 
-// keepOpen is link.maintain, and also logs in. Each hello of this Sentinel brings traffic on both links, so a long
-// silence means that the connection may be broken.
+// keepOpen connects and logs in as needed, and reports whether the connection is new. It also replaces a connection
+// that has long been silent, since our own hellos should cause traffic on it.
 func (l *helloLink) keepOpen(purpose string, redialPause time.Duration) (isNew bool) {
 	silent := l.core.since(l.heardAt) > maxMissedHellos*l.core.periods.Hello.Duration()
 	if l.up && silent && l.oldEnoughToReplace() {
@@ -62,7 +62,7 @@ func (l *helloLink) keepSubscribed(redialPause time.Duration) {
 	}
 	l.send(onSubscribed, "SUBSCRIBE", wire.HelloChannel)
 	l.onMessage = func(r resp.Reply) {
-		if len(r.Elems) == 3 && r.Elems[0].Text == "message" { // the others are the channel and the text
+		if len(r.Elems) == 3 && r.Elems[0].Text == "message" { // ["message", channel, text]
 			l.core.onChannelHello(r.Elems[2].Text)
 		}
 	}

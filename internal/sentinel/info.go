@@ -16,7 +16,7 @@ type cachedInfo struct {
 	wire.Info
 	text       string
 	receivedAt time.Duration
-	generation int // in which it was asked for
+	generation int // wantedGeneration at the time this INFO was requested
 
 	wantedGeneration int
 	askedAt          time.Duration
@@ -96,7 +96,7 @@ func (s *server) applyInfo(info wire.Info) {
 	}
 }
 
-// onRestart follows a change of the run ID. s.info is still that of the previous process.
+// onRestart is called when the server's run ID has changed. s.info still describes the previous process.
 func (s *server) onRestart() {
 	s.notice("+reboot")
 	s.aliases = nil

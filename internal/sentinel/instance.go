@@ -13,11 +13,11 @@ type instance struct {
 	group *Group
 	addr  wire.Addr
 	cmd   *commandLink
-	kind  wire.Role // what the group lists it as
-	runID string    // "" until a server has told it
+	kind  wire.Role // the role that this Sentinel expects the instance to have
+	runID string    // "" until a server's first INFO
 
 	downSince time.Duration // the start of SDOWN, or never
-	helloAt   time.Duration // when it was last sent a hello; never makes the next one due at once
+	helloAt   time.Duration // when we last sent the instance a hello; set to never to send the next at once
 }
 
 func newInstance(g *Group, kind wire.Role, addr wire.Addr, cmd *commandLink) instance {

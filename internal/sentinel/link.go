@@ -13,8 +13,8 @@ import (
 const (
 	// MaxPending is how many commands may be unanswered before a link gets no periodic ones.
 	MaxPending = 100
-	// quickRedial is the least time between two dials if the first connection worked. It is short because each
-	// change of a role cuts all links to that server.
+	// quickRedial is the minimum time between dials if the previous connection worked. It is short because every role
+	// change closes all links to that server.
 	quickRedial = 10 * time.Millisecond
 	// shortIDLength is how much of the Sentinel's ID appears in the names of its connections.
 	shortIDLength = 8
@@ -27,11 +27,11 @@ type replyHandler func(resp.Reply)
 // up and logged in.
 type link struct {
 	core   *core
-	group  *Group       // is woken by the link's events; nil for a link to a peer, which groups share
-	policy *conf.Policy // renames commands; nil for a link to a peer
+	group  *Group       // the group to wake on link events; nil for a peer link, which groups share
+	policy *conf.Policy // supplies rename-command; nil for a link to a peer
 
-	id        LinkID // of the present connection; 0 while there is none
-	resolving bool   // it dials when the lookup has ended
+	id        LinkID // the current connection, or 0
+	resolving bool   // waiting for a DNS lookup before dialing
 	up        bool
 	loggedIn  bool // AUTH and CLIENT SETNAME have been sent, so other commands may follow
 	worked    bool // the last connection got a valid reply to PING or SUBSCRIBE
@@ -63,7 +63,7 @@ func (l *link) maintain(to wire.Addr, pause time.Duration) (isNew bool) {
 	return l.up && !l.loggedIn
 }
 
-// dial does nothing if the host has no known address.
+// dial starts a new connection. It does nothing if the host has no known IP address.
 func (l *link) dial(to wire.Addr) {
 	c := l.core
 	addr := c.numeric(to)
@@ -76,7 +76,7 @@ func (l *link) dial(to wire.Addr) {
 	c.do(Dial{Link: l.id, Addr: addr, Name: to.Host})
 }
 
-// logIn sends the first commands of a connection. purpose ends the name that CLIENT LIST shows for it.
+// logIn sends AUTH and CLIENT SETNAME. purpose is the suffix of the connection's name.
 func (l *link) logIn(user, password, purpose string) {
 	l.loggedIn = true
 	switch {
@@ -102,7 +102,8 @@ func (l *link) close() {
 // ready reports whether the link takes periodic commands.
 func (l *link) ready() bool { return l.loggedIn && len(l.pending) < MaxPending }
 
-// oldEnoughToReplace keeps a slow instance from being dialed over and over.
+// oldEnoughToReplace reports whether the last dial was more than MinLinkAge ago. Waiting that long avoids redialing a
+// slow instance over and over.
 func (l *link) oldEnoughToReplace() bool {
 	return l.core.since(l.dialedAt) > l.core.periods.MinLinkAge.Duration()
 }

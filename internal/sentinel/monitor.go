@@ -59,7 +59,7 @@ func (s *server) pingPeriod() time.Duration {
 		return period
 	}
 	period = min(period, downAfter/pingsPerTimeout)
-	if s.group.failover.mayPause() { // a lost link must not cost the handover
+	if s.group.failover.mayPause() { // ping and redial faster, so that a lost link does not time out the handover
 		period = min(period, s.core.handoverTimeout()/pingsPerTimeout)
 	}
 	return period

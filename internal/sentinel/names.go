@@ -22,13 +22,13 @@ type lookup struct {
 	answered  bool   // a lookup has ended, if only with a failure
 	running   bool
 	startedAt time.Duration
-	waiting   []*Group // those that want to dial it
+	waiting   []*Group // groups waiting to dial the host
 }
 
 // resolve starts a lookup of host, unless one is running or there is no need.
 func (c *core) resolve(host string) {
 	l := c.names[host]
-	forbidden := l == nil && !c.settings.ResolveHostnames // a name that is in use already stays in use
+	forbidden := l == nil && !c.settings.ResolveHostnames // names already in use are still resolved
 	if wire.IsIP(host) || forbidden {
 		return
 	}
@@ -43,7 +43,7 @@ func (c *core) resolve(host string) {
 	}
 }
 
-// resolveFor is resolve for a group that has to advance when the answer comes. g may be nil.
+// resolveFor starts a lookup of host if needed, and wakes g when it finishes. g may be nil.
 func (c *core) resolveFor(g *Group, host string) {
 	c.resolve(host)
 	if l := c.names[host]; l != nil {

@@ -26,7 +26,7 @@ func TestOldAddressOfANameIsNotDialed(t *testing.T) {
 	r.Group("m").primary.disconnect()
 	r.pass(time.Second)
 	if !slices.Equal(r.dialed, []string{"::5", "::5", "::5"}) {
-		t.Errorf("dialed %q", r.dialed)
+		t.Errorf("dialed %q, want ::5 three times", r.dialed)
 	}
 }
 
@@ -39,7 +39,7 @@ func TestNamesThatDoNotResolveAreListed(t *testing.T) {
 	}
 	g := r.file.Groups[0]
 	if len(g.Peers) != 1 || !slices.Contains(g.Replicas, at("replica")) || g.ConfigEpoch == 0 {
-		t.Errorf("the file has %+v", g)
+		t.Errorf("saved group = %+v, want 1 peer, the host replica and a config epoch > 0", g)
 	}
 	r.expect("+slave +sentinel +config-update-from +switch-master")
 }
@@ -53,6 +53,6 @@ func TestPeerAsksByAnotherName(t *testing.T) {
 		r.pass(100 * time.Millisecond)
 	}
 	if given.Leader != "other" {
-		t.Errorf("the vote is %v", given)
+		t.Errorf("vote = %v, want one for other", given)
 	}
 }

@@ -81,7 +81,7 @@ func (n *Node) Actions() []Action {
 // NextTick returns when Tick is due, by the monotonic clock.
 func (n *Node) NextTick() time.Duration { return n.core.nextTick }
 
-// Tick lets time pass.
+// Tick wakes all groups for their periodic work, and schedules the next tick.
 func (n *Node) Tick() {
 	c := &n.core
 	c.nextTick = c.now + minTick + c.jitter(minTick)
@@ -134,7 +134,7 @@ func (n *Node) Resolved(host, ip string) {
 	}
 	if moved || !before.answered {
 		for _, g := range c.groups {
-			g.primary.info.invalidate() // it may list a replica by this name
+			g.primary.info.invalidate() // the primary may list a replica under this host name
 		}
 	}
 }

@@ -16,16 +16,16 @@ const answerLife = 5
 // peer is another Sentinel of a group.
 type peer struct {
 	instance
-	heardAt time.Duration // its last hello
+	heardAt time.Duration // when the peer's last hello arrived
 	askedAt time.Duration
 	asking  LinkID // the connection with an unanswered question, or 0
 	answer  answer
-	vote    Vote // the last one that it has reported
+	vote    Vote // the last vote that the peer reported
 }
 
 // answer is a peer's last reply to SENTINEL IS-MASTER-DOWN-BY-ADDR about the present primary.
 type answer struct {
-	proposed   Vote // in the question
+	proposed   Vote // the vote that we asked for
 	askedAt    time.Duration
 	receivedAt time.Duration
 	down       bool

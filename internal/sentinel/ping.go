@@ -12,13 +12,13 @@ import (
 // peer share one, so that a hundred groups do not need a hundred connections.
 type commandLink struct {
 	link
-	users int // the instances that share it
+	users int // number of instances sharing the link
 
 	pingedAt    time.Duration
 	pinging     LinkID        // the connection with an unanswered PING, or 0
 	repliedAt   time.Duration // the last reply of any kind
 	aliveAt     time.Duration // the last valid reply
-	silentSince time.Duration // since when the instance owes a valid reply, or never
+	silentSince time.Duration // when we began waiting for a valid reply, or never
 	status      string        // the first word of the last reply
 }
 
@@ -85,7 +85,7 @@ func (l *commandLink) onPong(r resp.Reply) {
 	}
 }
 
-// silentFor reports whether the instance has owed a valid reply for d.
+// silentFor reports whether we have been waiting at least d for a valid reply to PING.
 func (l *commandLink) silentFor(d time.Duration) bool {
 	return l.silentSince != never && l.core.reached(l.silentSince+d)
 }

@@ -13,14 +13,14 @@ type reconfState string
 
 const (
 	reconfWaiting reconfState = ""
-	reconfSent    reconfState = "reconf_sent"   // it has been sent SLAVEOF
-	reconfSyncing reconfState = "reconf_inprog" // it names the new primary
-	reconfDone    reconfState = "reconf_done"   // its link is up, or it has ignored SLAVEOF for too long
+	reconfSent    reconfState = "reconf_sent"   // SLAVEOF has been sent
+	reconfSyncing reconfState = "reconf_inprog" // the replica's INFO names the new primary
+	reconfDone    reconfState = "reconf_done"   // the replica's link is up, or it ignored SLAVEOF for too long
 )
 
-// reconfigureReplicas is the step of the stage reconfiguring. It points the other replicas to the new primary. A
-// replica may be unable to serve reads while it syncs, so only parallel-syncs of them do so at a time. After
-// failover-timeout, all remaining ones are told at once.
+// reconfigureReplicas points the other replicas to the new primary, in the reconfiguring stage. A replica may be unable
+// to serve reads while it syncs, so only parallel-syncs of them do so at a time. After failover-timeout, all remaining
+// ones are told at once.
 func (f *failover) reconfigureReplicas() {
 	g := f.group
 	unfinished, syncing := f.unfinishedReplicas()

@@ -13,7 +13,8 @@ import (
 // The Sentinel may be the one that is wrong, because it has missed a failover. So it acts only while its own primary
 // looks healthy, and first leaves time for a newer hello to arrive.
 
-// demotionWait is how many hello periods a replica may claim to be a primary, unless there is proof against it.
+// demotionWait is how many hello periods we wait before demoting a replica that claims to be a primary, unless it is
+// provably an old primary.
 const demotionWait = 4
 
 // repair corrects a replica that claims to be a primary, or follows the wrong one.
@@ -46,7 +47,7 @@ func (s *server) repair() {
 	s.follow(primary)
 }
 
-// steadyFor returns how long the server has been up, and been left alone, in a state that began at t.
+// steadyFor returns the time since t, the server's last SDOWN change or its last repair, whichever is latest.
 func (s *server) steadyFor(t time.Duration) time.Duration {
 	return s.core.since(max(t, s.upSince, s.repairedAt))
 }

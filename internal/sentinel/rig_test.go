@@ -19,10 +19,10 @@ type fakeServer struct {
 	id      string
 	follows string                // host and port; "" on a primary
 	info    string                // lines that override the usual ones
-	replies map[string]resp.Reply // by command, in place of obeying it
+	replies map[string]resp.Reply // canned replies by command name, sent instead of executing it
 	heard   []string
 
-	onFailover string // joins info with FAILOVER TO
+	onFailover string // lines appended to info on FAILOVER TO
 }
 
 // rig is one Sentinel with a quorum of 1, over the primary a and the replicas b and c.
@@ -31,14 +31,14 @@ type rig struct {
 	t       *testing.T
 	at      Moment
 	a, b, c *fakeServer
-	hosts   map[string]*fakeServer // by IP address
+	hosts   map[string]*fakeServer // keyed by IP address
 	refused string                 // an IP address that takes no connections
 	names   map[string]string
 	links   map[LinkID]string
 	dialed  []string
 	events  []string
 	file    conf.File
-	diskErr error // of each save
+	diskErr error // the error that every save returns
 }
 
 func at(host string) wire.Addr { return wire.Addr{Host: host, Port: 1} }
@@ -112,7 +112,7 @@ func (p *fakeServer) answer(c []string) resp.Reply {
 	case "FAILOVER":
 		if c[1] == "TO" {
 			p.info += "\n" + p.onFailover
-		} else if info := wire.ParseInfo(p.info); info.FailingOver() { // ABORT
+		} else if info := wire.ParseInfo(p.info); info.FailingOver() { // FAILOVER ABORT
 			p.info += "\nmaster_failover_state:no-failover"
 			p.follows = ""
 		}
@@ -135,14 +135,14 @@ func (r *rig) expect(events string) {
 	for e := range strings.FieldsSeq(events) {
 		i := slices.Index(rest, e)
 		if i < 0 {
-			r.t.Fatalf("no %s at its place in %q", e, r.events)
+			r.t.Fatalf("event %s is missing or out of order in %q", e, r.events)
 		}
 		rest = rest[i+1:]
 	}
 	r.events = nil
 }
 
-// expectPrimary takes "" for the first one.
+// expectPrimary checks the host of the group's primary. "" means the original primary.
 func (r *rig) expectPrimary(host string) {
 	r.t.Helper()
 	if got, _ := r.Group("m").Primary(); got != at(cmp.Or(host, "::1")) {

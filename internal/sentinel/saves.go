@@ -20,8 +20,8 @@ type saves struct {
 	awaitRunning []func(saved bool)
 	awaitNext    []func(saved bool)
 
-	runningEpoch int64 // in the file that is being written
-	savedEpoch   int64 // on disk
+	runningEpoch int64 // the epoch in the file being written
+	savedEpoch   int64 // the epoch in the file on disk
 }
 
 // whenSaved calls done once the present state is on disk, or has failed to get there.

@@ -34,7 +34,7 @@ func (g *Group) bestReplica(matches func(*server) bool) *server {
 		if !s.eligible() || !matches(s) {
 			continue
 		}
-		if s.swappedRoles() { // the servers have made the choice
+		if s.swappedRoles() { // the primary already follows this replica
 			return s
 		}
 		candidates = append(candidates, s)
@@ -76,7 +76,7 @@ func (g *Group) outage() (d time.Duration) {
 	if g.primary.down() {
 		d = g.core.since(g.primary.downSince)
 	}
-	if g.primary.role == wire.Replica { // it stopped serving long before it counted as down
+	if g.primary.role == wire.Replica { // the primary stopped serving when it became a replica, long before SDOWN
 		d = max(d, g.core.since(g.primary.roleSince))
 	}
 	return d

@@ -35,7 +35,7 @@ func TestEventsOfAFailover(t *testing.T) {
 		-role-change +promoted-slave +failover-state-reconf-slaves +slave-reconf-sent +slave-reconf-inprog
 		+slave-reconf-done -odown +failover-end +switch-master +slave +slave +sdown`)
 	if !slices.Equal(r.events, want) {
-		t.Errorf("got %q", r.events)
+		t.Errorf("events = %q, want %q", r.events, want)
 	}
 	r.expectHeard(r.b, "MULTI;SLAVEOF NO ONE;CONFIG REWRITE;CLIENT KILL TYPE normal;CLIENT KILL TYPE pubsub;EXEC", 1)
 }
@@ -92,7 +92,7 @@ func TestReplicasThatDoNotObey(t *testing.T) {
 	r.expectPrimary("")
 	r.pass(5 * time.Second)
 	if g := r.file.Groups[0]; g.Primary != at("::2") || !slices.Contains(g.Replicas, at("::1")) {
-		t.Errorf("after the promotion the file has %+v", g)
+		t.Errorf("saved group after the promotion = %+v, want primary ::2 and replica ::1", g)
 	}
 	r.pass(75 * time.Second)
 	r.expect("+promoted-slave -slave-reconf-sent-timeout +switch-master +fix-slave-config")
@@ -129,7 +129,7 @@ func TestHandoverWaitsForALostLink(t *testing.T) {
 func TestHandoversThatFail(t *testing.T) {
 	aborted := errorReply("EXECABORT")
 	for name, c := range map[string]struct {
-		refusal string // to queue FAILOVER
+		refusal string // the error reply when FAILOVER is queued
 		exec    resp.Reply
 		paused  int    // 1 if the primary has run CLIENT PAUSE
 		planned string // the primary after a Planned failover
@@ -233,7 +233,7 @@ func TestReplicasThatThePrimaryDoesNotList(t *testing.T) {
 func TestHandoverWithoutItsLeaderIsAnnounced(t *testing.T) {
 	r := newRig(t)
 	r.a.follows, r.c.follows = "::3 1", ""
-	r.pass(12 * time.Second) // INFO shows it after nine
+	r.pass(12 * time.Second) // the next INFO shows the change after 9 s
 	r.expectPrimary("::3")
 }
 
@@ -253,7 +253,7 @@ func TestOnlyAnOperatorOverridesTheMajority(t *testing.T) {
 func TestStrayPrimaryGetsEightSeconds(t *testing.T) {
 	r := newRig(t)
 	r.b.follows = ""
-	r.pass(17 * time.Second) // INFO shows it after nine
+	r.pass(17 * time.Second) // the next INFO shows the change after 9 s
 	r.expectHeard(r.b, "SLAVEOF", 0)
 	r.pass(time.Second)
 	r.expectHeard(r.b, "SLAVEOF ::1 1", 1)
@@ -294,7 +294,7 @@ func TestAddressesThatChange(t *testing.T) {
 	r.names["first"], r.hosts["::5"], r.hosts["::6"], r.a.info = "::5", r.a, r.b, "slave0:::6,1,online"
 	r.pass(15 * time.Second)
 	if g := r.file.Groups[0]; g.Primary != at("::5") || !slices.Equal(g.Replicas, []wire.Addr{at("::3"), at("::6")}) {
-		t.Errorf("the file has %+v", g)
+		t.Errorf("saved group = %+v, want primary ::5 and replicas ::3, ::6", g)
 	}
 	clear(r.names) // the last good answer stays
 	r.Group("m").Reset()

@@ -13,18 +13,18 @@ import (
 type server struct {
 	instance
 	aliases      []wire.Addr // other addresses that have led to the same run ID
-	subscription helloLink   // to the hello channel
-	publisher    helloLink   // for this Sentinel's hellos
+	subscription helloLink   // subscribes to the hello channel
+	publisher    helloLink   // publishes this Sentinel's hellos
 	info         cachedInfo
 
-	role         wire.Role     // what it last said it is, which may differ from its kind
-	roleSince    time.Duration // since when it has said so, under the present primary
-	followsSince time.Duration // since when it has followed the same server, under the present primary
-	upSince      time.Duration // the last time that it entered or left SDOWN
-	repairedAt   time.Duration // when it was last told whom to follow, outside a failover
+	role         wire.Role     // the role last reported in INFO; may differ from kind
+	roleSince    time.Duration // when role last changed, or the group switched primaries
+	followsSince time.Duration // when info.Follows last changed, or the group switched primaries
+	upSince      time.Duration // when the server last entered or left SDOWN
+	repairedAt   time.Duration // when the server was last reconfigured outside a failover
 
-	reboot        *reboot // nil unless it is a primary whose restart is still being judged
-	formerPrimary bool    // it was the primary, and has not been seen as a replica since
+	reboot        *reboot // set while a primary's restart is being evaluated
+	formerPrimary bool    // the server was the primary, and has not been seen as a replica since
 	scriptKilled  bool    // SCRIPT KILL has been sent during the present outage
 }
 
@@ -128,9 +128,10 @@ func (s *server) distinctFrom(primary *server) bool {
 // follow makes the server a replica of primary, or a primary if that is nil.
 func (s *server) follow(primary *server) { s.reconfigure(s.roleCommands(primary)...) }
 
-// roleCommands returns the transaction for follow. It says SLAVEOF, because servers before Redis 5 lack REPLICAOF.
+// roleCommands returns the commands that make s a replica of primary, or a primary if that is nil. It uses SLAVEOF,
+// because servers before Redis 5 lack REPLICAOF.
 func (s *server) roleCommands(primary *server) (commands [][]string) {
-	if s.info.FailingOver() { // it would refuse SLAVEOF
+	if s.info.FailingOver() { // a server refuses SLAVEOF during FAILOVER
 		commands = append(commands, []string{"FAILOVER", "ABORT"})
 	}
 	if primary == nil {

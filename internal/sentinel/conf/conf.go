@@ -27,8 +27,8 @@ type Group struct {
 	Policy
 	Name        string
 	Primary     wire.Addr
-	ConfigEpoch int64 // of the failover that chose Primary
-	VoteEpoch   int64 // the last in which this Sentinel has voted
+	ConfigEpoch int64 // epoch of the failover that chose Primary
+	VoteEpoch   int64 // last epoch in which this Sentinel voted
 	Replicas    []wire.Addr
 	Peers       []Peer
 }
@@ -43,13 +43,13 @@ type Peer struct {
 type Settings struct {
 	ResolveHostnames, AnnounceHostnames bool
 	AnnounceHost                        string // "" for the local address of each link
-	AnnouncePort                        int64  // 0 for the port that it listens on
+	AnnouncePort                        int64  // 0 for the Sentinel's listening port
 	User, Password                      string // for other Sentinels
 	DenyScriptsReconfig                 bool
 
 	// Valkey lacks the following.
 	CoordinatedFailover  bool   // a plain SENTINEL FAILOVER tries a handover first
-	HandoverTimeout      Millis // for each answer of the primary in that handover
+	HandoverTimeout      Millis // how long a handover waits for each reply from the primary
 	DurableVotes         bool   // a vote that cannot be saved is given only as a last resort
 	IdentifyByRunID      bool   // a server has one entry, however many addresses lead to it
 	FastDemotion         bool   // a server that is proven to be an old primary is demoted at once
@@ -85,7 +85,7 @@ type Policy struct {
 
 type rename struct{ from, to string }
 
-// Command returns what the group's servers call a command.
+// Command returns the name of a command on the group's servers, after applying rename-command.
 func (p *Policy) Command(name string) string {
 	for _, r := range p.renames {
 		if strings.EqualFold(r.from, name) {
@@ -95,7 +95,7 @@ func (p *Policy) Command(name string) string {
 	return name
 }
 
-// Rename sets the result of Command.
+// Rename records that the group's servers know the command from under the name to.
 func (p *Policy) Rename(from, to string) {
 	sameCommand := func(r rename) bool { return strings.EqualFold(r.from, from) }
 	p.renames = slices.DeleteFunc(slices.Clone(p.renames), sameCommand)
@@ -115,23 +115,23 @@ func (m Millis) Duration() time.Duration {
 
 // Periods are the protocol's constants. SENTINEL DEBUG changes them until the next start.
 type Periods struct {
-	Info  Millis // between INFOs to a healthy server
-	Ping  Millis // between PINGs, at most
-	Ask   Millis // between the same questions to a peer
-	Hello Millis // between hello messages
+	Info  Millis // interval between INFOs to a healthy server
+	Ping  Millis // maximum interval between PINGs
+	Ask   Millis // interval for repeating IS-MASTER-DOWN-BY-ADDR to a peer
+	Hello Millis // interval between hello messages
 
-	DownAfter       Millis // of new groups
-	FailoverTimeout Millis // of new groups
+	DownAfter       Millis // default down-after-milliseconds for new groups
+	FailoverTimeout Millis // default failover-timeout for new groups
 
 	TiltTrigger Millis // a gap between two steps that starts TILT
 	Tilt        Millis // how long TILT lasts
 	Reconf      Millis // how long a failover waits for a replica to obey SLAVEOF
-	MinLinkAge  Millis // before which a silent connection is not replaced
+	MinLinkAge  Millis // minimum age at which a silent connection is replaced
 	Election    Millis // how long an election may take
 	LastResort  Millis // how long a primary is down before votes are given that cannot be saved
 
-	ScriptRuntime    Millis // after which a script is killed
-	ScriptRetryDelay Millis // before its second try
+	ScriptRuntime    Millis // how long a script may run before it is killed
+	ScriptRetryDelay Millis // delay before a script's first retry
 }
 
 // DefaultPeriods returns Valkey's periods.

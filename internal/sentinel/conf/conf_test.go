@@ -55,7 +55,7 @@ rename-command m CONFIG c
 `
 	f, err := parse(sample)
 	if err != nil || format(f) != want {
-		t.Errorf("%v\n%s", err, format(f))
+		t.Errorf("got error %v and\n%s\nwant\n%s", err, format(f), want)
 	}
 	for _, l := range f.Lines() {
 		if !slices.Contains(Directives(), l.Name) {
@@ -90,7 +90,7 @@ func FuzzRoundTrip(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		if first, err := parse(text); err == nil {
 			if second, err := parse(format(first)); err != nil || format(second) != format(first) {
-				t.Errorf("%q comes back as %q: %v", format(first), format(second), err)
+				t.Errorf("round trip = %q, %v, want %q", format(second), err, format(first))
 			}
 		}
 	})

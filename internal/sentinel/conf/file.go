@@ -31,7 +31,7 @@ const (
 	errUnknown = Error("Unrecognized sentinel configuration statement.")
 )
 
-// Machine answers what Parse cannot tell from the lines.
+// Machine lets Parse check facts about the local host.
 type Machine struct {
 	Executable func(path string) bool
 }
@@ -128,7 +128,7 @@ func (p *parser) group(name string) *Group {
 	return nil
 }
 
-// addr accepts a name whether or not it resolves. Its machine may not be up yet.
+// addr parses a host and port. A host name need not resolve, because its machine may not be up yet.
 func (p *parser) addr(host, port string) (wire.Addr, error) {
 	a, ok := wire.ParseAddr(host, port)
 	switch {
@@ -172,7 +172,7 @@ func (p *parser) detail(g *Group, name string, args []string) error {
 		a, err := p.addr(args[0], args[1])
 		g.Replicas = append(g.Replicas, a)
 		return err
-	case name == "parallel-syncs" && slices.Equal(args, []string{"0"}): // Valkey takes that from a file
+	case name == "parallel-syncs" && slices.Equal(args, []string{"0"}): // ignored; Valkey accepts 0 in a file
 		return nil
 	case name == "known-sentinel" && len(args) == 2: // an old form without the ID
 		return nil

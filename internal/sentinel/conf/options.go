@@ -15,7 +15,7 @@ type Option struct {
 	Get  func() string
 	// Set reports whether the value is valid. If it is not, nothing changes.
 	Set    func(value string) bool
-	Script string // what errors call the program that the value names, if it names one
+	Script string // if the value is a script's path, what error messages call that script
 
 	traits    Trait
 	errorText string // for a bad value in a file
@@ -27,8 +27,8 @@ type Trait uint8
 // The traits.
 const (
 	Secret    Trait = 1 << iota // logs and events do not show the value
-	Own                         // Valkey lacks it, so patterns do not match it
-	FileOnly                    // commands cannot change it
+	Own                         // Sigrun only; not matched by glob patterns
+	FileOnly                    // can be set only in the config file
 	unwritten                   // another line of the file has the value
 )
 

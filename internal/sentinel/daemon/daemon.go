@@ -58,7 +58,7 @@ func Start(o Options) (*Daemon, error) {
 	p := &process{opt: o}
 	o.Config.OnRewrite(p.saving.Lines, conf.Directives()...)
 	saveErr := p.saveNow(file)
-	if vfs.IsReadOnly(saveErr) { // other errors, such as a full disk, may pass
+	if vfs.IsReadOnly(saveErr) { // other errors, such as a full disk, may be temporary
 		const format = "Sentinel config file %s is not writable: %v. Exiting..."
 		return nil, conf.Error(fmt.Sprintf(format, o.Config.File(), saveErr))
 	}

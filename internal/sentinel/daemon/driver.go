@@ -53,7 +53,7 @@ type Link interface {
 	Close()
 }
 
-// LinkEvents takes the events of one link. Each is a step.
+// LinkEvents reports the events of one link to the Driver. Each call runs one step.
 type LinkEvents struct {
 	driver *Driver
 	id     sentinel.LinkID
@@ -74,8 +74,8 @@ func (e LinkEvents) Lost() {
 	e.driver.Step(func(n *sentinel.Node) { n.Lost(e.id) })
 }
 
-// Driver makes the steps of a sentinel.Node, and has a System carry out its actions. It starts no goroutine, and is
-// safe for concurrent use.
+// Driver feeds events to a sentinel.Node, and has a System carry out the resulting actions. It starts no goroutine, and
+// is safe for concurrent use.
 type Driver struct {
 	system System
 

@@ -21,7 +21,7 @@ import (
 // fakeSystem keeps every request until the test answers it.
 type fakeSystem struct {
 	now     time.Duration
-	timer   func() // nil unless one is set
+	timer   func() // the pending timer's callback, or nil
 	lookups []func(ip string)
 	saves   []func(error)
 	dials   []sentinel.Dial
@@ -74,33 +74,33 @@ func startDriver(saveErr error) (*Driver, *fakeSystem) {
 func TestDialWaitsForItsLookup(t *testing.T) {
 	_, system := startDriver(nil)
 	if len(system.lookups) != 1 || len(system.dials) != 0 {
-		t.Fatalf("%d lookups, and the dials %v", len(system.lookups), system.dials)
+		t.Fatalf("%d lookups, dials %v, want 1 and none", len(system.lookups), system.dials)
 	}
 	system.lookups[0]("10.0.0.1")
 	if len(system.dials) != 3 || system.dials[0].Addr.Host != "10.0.0.1" || system.dials[0].Name != "db" {
-		t.Errorf("the dials for commands and hellos are %v", system.dials)
+		t.Errorf("dials = %v, want 3, to 10.0.0.1 with the name db", system.dials)
 	}
 }
 
 func TestScriptsGetValkeysLimits(t *testing.T) {
 	_, system := startDriver(nil)
 	if !slices.Equal(system.scripts, []string{"notify +monitor master main db 1 quorum 2"}) {
-		t.Errorf("the scripts are %q", system.scripts)
+		t.Errorf("scripts = %q, want notify +monitor master main db 1 quorum 2", system.scripts)
 	}
 	if system.limits != (notifier.Limits{Runtime: time.Minute, RetryDelay: 30 * time.Second}) {
-		t.Errorf("the limits are %+v", system.limits)
+		t.Errorf("limits = %+v, want Runtime 1m and RetryDelay 30s", system.limits)
 	}
 }
 
 func TestFailedFirstSaveIsRepeatedAfterASecond(t *testing.T) {
 	_, system := startDriver(errors.New("no space left"))
 	if len(system.saves) != 0 {
-		t.Fatal("it is repeated at once")
+		t.Fatal("the failed save was retried at once, want a delay")
 	}
 	system.now += time.Second
 	system.timer()
 	if len(system.saves) != 1 {
-		t.Errorf("%d saves", len(system.saves))
+		t.Errorf("%d saves after a second, want 1", len(system.saves))
 	}
 }
 
@@ -110,11 +110,11 @@ func TestStopWaitsForTheLastSave(t *testing.T) {
 	stopped := false
 	d.Stop(func() { stopped = true })
 	if stopped {
-		t.Fatal("it has stopped during a save")
+		t.Fatal("Stop finished while a save was running")
 	}
 	system.saves[0](nil)
 	if !stopped || system.timer != nil {
-		t.Fatalf("after the save, stopped is %t, or a tick is still scheduled", stopped)
+		t.Fatalf("after the save: stopped %t, tick scheduled %t, want true, false", stopped, system.timer != nil)
 	}
 
 	system.lookups[0]("10.0.0.1")

@@ -23,14 +23,14 @@ const (
 // socketLink is a Link over TCP or TLS, with a goroutine for each direction.
 type socketLink struct {
 	process *process
-	ctx     context.Context // ending it closes the connection
+	ctx     context.Context // cancelled to close the connection
 	cancel  context.CancelFunc
 	queued  peer.Signal
 
 	// step is the lock that the Driver holds during a step. It guards unsent, so that the commands of one step, such as
 	// a transaction, leave in one write.
 	step   *sync.Mutex
-	unsent []byte // sentinel.MaxPending bounds it
+	unsent []byte // encoded commands; bounded by sentinel.MaxPending
 }
 
 func (p *process) Dial(to sentinel.Dial, report LinkEvents) Link {

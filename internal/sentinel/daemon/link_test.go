@@ -68,15 +68,15 @@ func TestLinksOverSockets(t *testing.T) {
 	p.cancel()
 	p.running.Wait()
 	if _, err := io.ReadAll(commands); err == nil {
-		t.Error("the link was closed in order, so an old command could still arrive")
+		t.Error("the link was closed without a reset, so an old command could still arrive")
 	}
 }
 
 func TestLookUp(t *testing.T) {
 	if ip := lookUp(t.Context(), "localhost"); ip != "127.0.0.1" {
-		t.Errorf("localhost is %q", ip)
+		t.Errorf("lookUp of localhost = %q, want 127.0.0.1", ip)
 	}
 	if ip := lookUp(t.Context(), "not a name"); ip != "" {
-		t.Errorf("a malformed name is %q", ip)
+		t.Errorf("lookUp of a malformed name = %q, want none", ip)
 	}
 }

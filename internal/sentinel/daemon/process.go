@@ -26,7 +26,7 @@ const lookupTimeout = 5 * time.Second
 type process struct {
 	opt     Options
 	scripts *notifier.Queue
-	saving  conf.File // belongs to the one save that runs
+	saving  conf.File // the state being written; only the running save uses it
 
 	ctx     context.Context // ends with Daemon.Close
 	cancel  context.CancelFunc

@@ -36,10 +36,10 @@ type Job struct {
 	Running bool
 	PID     int
 	Tries   int
-	Start   time.Duration // when it started or may start, by the monotonic clock
+	Start   time.Duration // when the script started or may next start, on the monotonic clock
 
 	limits Limits
-	stop   func() // cancels its timer
+	stop   func() // cancels the job's timeout or retry timer
 }
 
 // Queue starts scripts in the order of their arrival. It is safe for concurrent use.

@@ -16,7 +16,8 @@ import (
 
 var limits = Limits{Runtime: time.Minute, RetryDelay: 30 * time.Second}
 
-// pretend runs a program that exits with its name, or hangs if that is no number.
+// pretend returns a fake Start. A program whose name is a number exits with that status, "missing" fails to start, and
+// others hang.
 func pretend(starts *atomic.Int64) Start {
 	return func(ctx context.Context, argv []string) (int, func() (int, int), error) {
 		starts.Add(1)
@@ -59,7 +60,8 @@ func TestOutcomes(t *testing.T) {
 			}
 			q.Close()
 			if starts.Load() != want.starts || took != want.took || !slices.Equal(events, want.events) {
-				t.Errorf("%s: %d starts in %v, events %q", program, starts.Load(), took, events)
+				t.Errorf("%s: %d starts in %v, events %q, want %d in %v, %q",
+					program, starts.Load(), took, events, want.starts, want.took, want.events)
 			}
 		})
 	}
@@ -76,7 +78,8 @@ func TestFullQueue(t *testing.T) {
 		}
 		jobs := q.Jobs()
 		if starts.Load() != maxRunning || len(jobs) != maxQueued || jobs[maxRunning].Argv[0] != "hang20" {
-			t.Errorf("%d of %d run, and the next is %v", starts.Load(), len(jobs), jobs[maxRunning].Argv)
+			t.Errorf("%d of %d jobs run, next is %v, want %d of %d, hang20",
+				starts.Load(), len(jobs), jobs[maxRunning].Argv, maxRunning, maxQueued)
 		}
 	})
 }

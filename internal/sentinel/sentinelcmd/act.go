@@ -22,7 +22,7 @@ func publish(c call) error {
 	if string(c.ctx.Arg(1)) != wire.HelloChannel {
 		return command.ReplyError("ERR Only HELLO messages are accepted by Sentinel instances.")
 	}
-	// A hello can name a new primary, so it takes the right that a Sentinel needs to get elected.
+	// A hello can name a new primary, so require the same ACL permission as for requesting votes.
 	if exec.MayRun(c.ctx, "sentinel", "is-master-down-by-addr", "host", "0", "0", sentinel.Nobody) {
 		c.node.Hello(string(c.ctx.Arg(2)))
 	}

@@ -23,7 +23,8 @@ type call struct {
 
 type handler func(c call) error
 
-// Handlers returns the commands of this package. They call running only once the server runs.
+// Handlers returns the commands of this package. running returns the Daemon, and is not called until the server has
+// started.
 func Handlers(running func() *daemon.Daemon) map[string]command.Handler {
 	all := map[string]command.Handler{"sentinel|help": help}
 	for name, h := range map[string]handler{
@@ -74,7 +75,7 @@ func (h handler) run(ctx *command.Ctx, d *daemon.Daemon) (err error) {
 	return err
 }
 
-// named is for a subcommand whose first argument names a group.
+// named wraps the handler of a subcommand whose first argument names a group, and looks that group up.
 func named(h func(c call, g *sentinel.Group) error) handler {
 	return func(c call) error {
 		if g := c.node.Group(c.args[0]); g != nil {

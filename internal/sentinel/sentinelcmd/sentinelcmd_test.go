@@ -72,7 +72,7 @@ func TestSimulateFailureReplacesTheCrashPoints(t *testing.T) {
 	} {
 		*n.CrashPoints() = sentinel.AfterElection | sentinel.AfterPromotion
 		if _, err := run(t, n, simulateFailure, args); err != nil || *n.CrashPoints() != want {
-			t.Errorf("%s: the points are %d: %v", args, *n.CrashPoints(), err)
+			t.Errorf("%s: crash points = %d, %v, want %d", args, *n.CrashPoints(), err, want)
 		}
 	}
 }
@@ -82,11 +82,11 @@ func TestDebugChangesPeriods(t *testing.T) {
 	_, err := run(t, n, debug, "ping-period 250 TILT-PERIOD 9")
 	testkit.NoError(t, err)
 	if p := n.Periods(); p.Ping != 250 || p.Tilt != 9 {
-		t.Errorf("the periods are %+v", p)
+		t.Errorf("periods = %+v, want Ping 250 and Tilt 9", p)
 	}
 	shown, _ := run(t, n, debug, "")
 	if ping, _ := shown.Get("PING-PERIOD"); ping.Text != "250" {
-		t.Errorf("SENTINEL DEBUG shows %s", shown)
+		t.Errorf("SENTINEL DEBUG = %s, want PING-PERIOD 250", shown)
 	}
 
 	_, err = run(t, n, debug, "ping-period 0")
@@ -107,7 +107,7 @@ func TestOwnOptionsMustBeNamed(t *testing.T) {
 		"Durable-Votes":         "durable-votes yes",
 	} {
 		if got, _ := run(t, nil, show, patterns); !slices.Equal(got.Texts(), strings.Fields(want)) {
-			t.Errorf("%s: got %q", patterns, got.Texts())
+			t.Errorf("%s: got %q, want %q", patterns, got.Texts(), want)
 		}
 	}
 }
@@ -116,10 +116,10 @@ func TestEventsDoNotShowPasswords(t *testing.T) {
 	var policy conf.Policy
 	shown, err := setOne(&policy, strings.Fields("auth-pass secret quorum 3"), true)
 	if err != nil || policy.Password != "secret" || policy.Quorum != 0 {
-		t.Errorf("the policy is %+v: %v", policy, err)
+		t.Errorf("policy = %+v, %v, want only the password set", policy, err)
 	}
 	if !slices.Equal(shown, []string{"auth-pass", "******"}) {
-		t.Errorf("the event shows %q", shown)
+		t.Errorf("the event shows %q, want auth-pass ******", shown)
 	}
 }
 
@@ -131,6 +131,6 @@ func TestClientsCannotChooseScripts(t *testing.T) {
 	_, err = setOne(&policy, args, false)
 	expectError(t, "without it", err, "non existing or non executable")
 	if policy.NotificationScript != "" {
-		t.Errorf("the script is %q", policy.NotificationScript)
+		t.Errorf("NotificationScript = %q, want it unset", policy.NotificationScript)
 	}
 }
