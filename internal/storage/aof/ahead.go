@@ -7,33 +7,33 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// reader reads a file ahead of whoever runs its commands, on a goroutine of its
-// own: to read and take apart is a third of the work of loading.
+// reader reads and parses a file on its own goroutine, ahead of the goroutine that runs the commands. Reading and
+// parsing are a third of the work of loading.
 type reader struct {
-	batches chan *batch // read
-	spare   chan *batch // to be filled
+	batches chan *batch // parsed batches, ready to run
+	spare   chan *batch // used batches, ready to be refilled
 	quit    chan struct{}
 	done    sync.WaitGroup
 	blocks  blocks
 
-	now  *batch // whose commands are being run
-	next int    // of now
+	now  *batch // the batch whose commands are being run
+	next int    // index of the next command in now.cmds
 }
 
-// batch is the commands that stood together in a buffer.
+// batch is the commands that were parsed from one buffer.
 type batch struct {
 	buf  []byte
-	args [][]byte // of all commands
+	args [][]byte // the arguments of all commands, in order
 	cmds []parsed
-	err  error // what came behind the last command
-	off  int64 // where that was
+	err  error // the error or io.EOF that followed the last command
+	off  int64 // the file offset of err
 }
 
 // parsed is a command of a batch.
 type parsed struct {
-	first, end int // of its arguments
+	first, end int // the command's arguments are batch.args[first:end]
 	raw        []byte
-	off        int64 // behind it in the file
+	off        int64 // the file offset after the command
 }
 
 const (
@@ -66,13 +66,13 @@ func (r *reader) stop() {
 	r.blocks.release(math.MaxInt64)
 }
 
-// read cuts the file into batches until it ends or makes no sense.
+// read parses the file into batches, until the end of the file or an error.
 func (r *reader) read(s *scanner) {
 	b := <-r.spare
 	alive := true
 	s.renew = func(size int) []byte {
 		switch {
-		case len(b.cmds) == 0: // its buffer holds the beginning of a command, to be copied
+		case len(b.cmds) == 0: // b's buffer holds a partial command that has yet to be copied, so do not reuse it
 			b = &batch{}
 		case alive && r.send(b):
 			b = <-r.spare
@@ -81,7 +81,7 @@ func (r *reader) read(s *scanner) {
 		}
 		old := b.buf
 		*b = batch{args: b.args[:0], cmds: b.cmds[:0]}
-		// Being longer than maxSpare, a block is never used again.
+		// A borrowed block is longer than maxSpare, so it is never reused as a buffer.
 		if from, to := s.parser.Value(); to-from > maxSpare {
 			if block := r.blocks.borrow(s.off, from, to); block != nil {
 				return block
@@ -107,8 +107,7 @@ func (r *reader) read(s *scanner) {
 	}
 }
 
-// send hands over b, whose buffer the scanner does not use any more. It returns
-// false if nobody wants it.
+// send passes b to the consumer. The scanner must no longer use b's buffer. It returns false if the reader was stopped.
 func (r *reader) send(b *batch) bool {
 	select {
 	case r.batches <- b:
@@ -118,12 +117,12 @@ func (r *reader) send(b *batch) bool {
 	}
 }
 
-// drained tells whether the next call of command hands on the buffers of all commands
-// before.
+// drained reports whether the current batch is used up, so that the next call of command recycles the buffers of all
+// earlier commands.
 func (r *reader) drained() bool { return r.next == len(r.now.cmds) }
 
-// command returns the next command, as scanner.next does, and the offset behind
-// it. What it returned before is dead then.
+// command returns the next command's arguments, its raw bytes and the file offset after it. The call may invalidate
+// earlier results.
 func (r *reader) command() (args [][]byte, raw []byte, off int64, err error) {
 	for r.drained() {
 		if r.now.err != nil {
@@ -143,14 +142,14 @@ func (r *reader) command() (args [][]byte, raw []byte, off int64, err error) {
 // blocks are the buffers of commands with a large value. They are borrowed from the keys'
 // memory, so that the key can keep the value where it was read.
 type blocks struct {
-	space *offheap.Space // nil lends nothing
+	space *offheap.Space // where blocks are borrowed; nil disables borrowing
 
 	mu   sync.Mutex
-	lent []lentBlock // in the order of the file
+	lent []lentBlock // borrowed blocks, in file order
 }
 
 type lentBlock struct {
-	off int64 // of its command in the file
+	off int64 // file offset of the command in the block
 	pin offheap.Pin
 }
 
@@ -169,7 +168,7 @@ func (b *blocks) borrow(off int64, from, to int) []byte {
 	return buf
 }
 
-// release ends the buffers that begin before offset off.
+// release frees the blocks of the commands that begin before file offset off.
 func (b *blocks) release(off int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

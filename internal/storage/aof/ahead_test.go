@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestReadAhead: what is read ahead is what a scanner finds, in small commands
-// and in ones larger than any buffer, up to the end or to damage.
+// TestReadAhead checks that the reader returns the same commands as a plain scanner, up to the end or to damage. Some
+// are larger than any buffer.
 func TestReadAhead(t *testing.T) {
 	testkit.Slow(t)
 	seed := rng.NewRandom().Uint64()
@@ -42,7 +42,7 @@ func TestReadAhead(t *testing.T) {
 			}
 			if err != nil {
 				if n != 30_000 {
-					t.Errorf("round %d: %d commands", round, n)
+					t.Errorf("round %d: read %d commands, want 30000", round, n)
 				}
 				break
 			}
@@ -72,17 +72,18 @@ func TestReadAheadLong(t *testing.T) {
 	}
 	for i := range 3 {
 		if got, _, err := s.next(); err != nil || i == 1 && len(got) != len(args) {
-			t.Fatalf("command %d: %d arguments, %v", i, len(got), err)
+			t.Fatalf("command %d: %d arguments, %v, want no error and %d in command 1", i, len(got), err, len(args))
 		}
 	}
 	if renewals > 6 {
-		t.Errorf("%d buffers for a command of %d bytes", renewals, len(text))
+		t.Errorf("%d buffers for a command of %d bytes, want at most 6", renewals, len(text))
 	}
 	r := readAhead(scan(t, fsys), nil)
 	defer r.stop()
 	for i := range 3 {
 		if got, _, _, err := r.command(); err != nil || i == 1 && len(got) != len(args) {
-			t.Fatalf("command %d ahead: %d arguments, %v", i, len(got), err)
+			t.Fatalf("command %d ahead: %d arguments, %v, want no error and %d in command 1",
+				i, len(got), err, len(args))
 		}
 	}
 }

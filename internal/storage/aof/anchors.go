@@ -8,13 +8,13 @@ import (
 	"sigrun/internal/storage/feed"
 )
 
-// anchor says which replication position an offset of the feed is. See position.go.
+// anchor maps an offset in the feed to a replication position. See position.go.
 type anchor struct {
 	at uint64
 	Position
 }
 
-// movedTo is the anchor of the same history at a later place of the feed.
+// movedTo returns the anchor for the same replication history at a later position in the feed.
 func (a anchor) movedTo(to feed.Pos) anchor {
 	a.Offset += int64(to.Offset - a.at)
 	a.at = to.Offset
@@ -27,11 +27,11 @@ func (a anchor) movedTo(to feed.Pos) anchor {
 // anchorQueue holds the anchors that wait to be written, in the order of the feed. It has
 // its own lock, so that a change of history never waits for the disk.
 type anchorQueue struct {
-	due     atomic.Bool // waiting is not empty
+	due     atomic.Bool // len(waiting) > 0, readable without mu
 	mu      sync.Mutex
 	waiting []anchor
 	latest  anchor
-	open    bool // there is a file to write them to
+	open    bool // there is a file to write anchors to
 }
 
 // edit calls f under the lock.
@@ -42,7 +42,7 @@ func (q *anchorQueue) edit(f func()) {
 	q.due.Store(len(q.waiting) > 0)
 }
 
-// add notes a change of history.
+// add records that the replication history changes at a, and queues a if it has to be written.
 func (q *anchorQueue) add(a anchor) {
 	q.edit(func() {
 		if q.open && (a.ID != "" || q.latest.ID != "") {
@@ -52,7 +52,8 @@ func (q *anchorQueue) add(a anchor) {
 	})
 }
 
-// start begins with the latest history, for a writer that joins the feed at pos.
+// start enables the queue for a writer that begins reading the feed at pos, and queues the current replication
+// position.
 func (q *anchorQueue) start(pos feed.Pos) {
 	q.edit(func() {
 		q.open = true
@@ -62,10 +63,10 @@ func (q *anchorQueue) start(pos feed.Pos) {
 	})
 }
 
-// stop takes back start.
+// stop disables the queue and drops the waiting anchors.
 func (q *anchorQueue) stop() { q.edit(func() { q.open, q.waiting = false, nil }) }
 
-// repeat puts a in front, for a new file.
+// repeat puts the anchor at the front of the queue, so that a new file begins with it.
 func (q *anchorQueue) repeat(a anchor) {
 	if a.ID != "" {
 		q.edit(func() { q.waiting = slices.Insert(q.waiting, 0, a) })
@@ -96,17 +97,18 @@ func (q *anchorQueue) first(end uint64) (a anchor, ok bool) {
 // pop removes the first anchor.
 func (q *anchorQueue) pop() { q.edit(func() { q.waiting = q.waiting[1:] }) }
 
-// annotator makes the markers of position.go. Writer.mu guards all but its queue.
+// annotator generates the markers that record the replication position in the AOF; see position.go. Writer.mu guards
+// all fields but queue.
 type annotator struct {
 	queue   anchorQueue
 	bases   bases
 	current anchor
-	fresh   bool   // current has to go into the next head
-	crc     uint32 // of the runs since then
-	runEnd  uint64 // where the last announced run ends in the feed
+	fresh   bool   // the current anchor has yet to be written
+	crc     uint32 // checksum of the feed bytes since the last anchor
+	runEnd  uint64 // feed offset at which the last repl-run marker's range ends
 }
 
-// appendAnchor appends the current anchor if it is fresh.
+// appendAnchor appends a marker for the current anchor, unless that was already done.
 func (a *annotator) appendAnchor(head []byte) []byte {
 	if !a.fresh {
 		return head
@@ -115,7 +117,8 @@ func (a *annotator) appendAnchor(head []byte) []byte {
 	return appendAnchor(head, a.current.Position, a.bases)
 }
 
-// appendRun announces views, the bytes of the feed before offset end.
+// appendRun appends a repl-run marker with the size and the checksum of views, which are the feed's bytes up to offset
+// end.
 func (a *annotator) appendRun(head []byte, views [][]byte, end uint64) []byte {
 	size := 0
 	for _, v := range views {

@@ -58,7 +58,7 @@ var (
 	ErrAborted = errors.New("append-only file rewriting was aborted")
 )
 
-// The parts that names are made of.
+// The prefixes and suffixes of the AOF's file names.
 const (
 	tempPrefix     = "temp-"
 	manifestSuffix = ".manifest"
@@ -79,14 +79,13 @@ const (
 // path is where the file called name is.
 func (c *Config) path(name string) string { return filepath.Join(c.Dir, name) }
 
-// shownDir is how the log names the directory: as the setting does.
+// shownDir returns the directory's name for log messages, in the form of appenddirname.
 func (c *Config) shownDir() string { return filepath.Base(c.Dir) }
 
-// shown is how the log names the path of the file called name.
+// shown returns the path of the named file for log messages.
 func (c *Config) shown(name string) string { return filepath.Join(c.shownDir(), name) }
 
-// OldPath is where servers before there were manifests had their only file: in the
-// directory above.
+// OldPath returns the path of an old-style single-file AOF, which is in the parent of Dir.
 func (c *Config) OldPath() string { return filepath.Join(filepath.Dir(filepath.Clean(c.Dir)), c.Name) }
 
 func (c *Config) manifestName() string     { return c.Name + manifestSuffix }

@@ -15,13 +15,12 @@ import (
 // remains is what a crash before some operation left on the disk.
 type remains struct {
 	op      vfs.Op
-	killed  *vfs.Mem // the process died
+	killed  *vfs.Mem // the disk after the process was killed
 	powered []*vfs.Mem
-	written int // effects that the client has heard of
+	written int // number of effects acknowledged to the client
 	durable int // effects that were promised to survive a power cut
 }
 
-// crasher keeps what a crash before each changing operation would leave.
 var errTest = errors.New("test fault")
 
 type crasher struct {
@@ -52,8 +51,7 @@ func (c *crasher) inject(op vfs.Op) vfs.Fault {
 	return vfs.Fault{}
 }
 
-// life is a server's life with all that a writer can go through. heard is called
-// when replies have left.
+// life takes a writer through all of its states, and records in c which effects were acknowledged and synced.
 func life(t *testing.T, r *rig, c *crasher) {
 	heard := func() {
 		r.await()
@@ -70,7 +68,7 @@ func life(t *testing.T, r *rig, c *crasher) {
 	r.w.syncRound()
 	heard()
 	step(2)
-	rw, err := r.w.BeginRewrite(true) // an ordinary one
+	rw, err := r.w.BeginRewrite(true) // a rewrite that succeeds
 	must(t, err)
 	step(2)
 	must(t, r.base(rw))
@@ -78,12 +76,12 @@ func life(t *testing.T, r *rig, c *crasher) {
 	step(2)
 	must(t, rw.Commit())
 	step(2)
-	rw, err = r.w.BeginRewrite(true) // given up before its cut
+	rw, err = r.w.BeginRewrite(true) // aborted before its snapshot
 	must(t, err)
 	step(1)
 	rw.Abort(true)
 	step(1)
-	rw, err = r.w.BeginRewrite(true) // given up after its cut
+	rw, err = r.w.BeginRewrite(true) // aborted after its snapshot
 	must(t, err)
 	must(t, r.base(rw))
 	step(2)
@@ -104,9 +102,8 @@ func life(t *testing.T, r *rig, c *crasher) {
 	c.synced.Store(int64(r.next))
 }
 
-// TestCrashEverywhere kills the process and cuts the power before every
-// operation on the disk. What a start then finds is a whole prefix of what
-// happened, that holds all that was promised, and is fit to go on with.
+// TestCrashEverywhere kills the process and cuts the power before every disk operation. A restart must find a prefix of
+// the effects that includes all guaranteed ones, and must be able to continue from it.
 func TestCrashEverywhere(t *testing.T) {
 	testkit.Slow(t)
 	for name, policy := range map[string]Policy{"everysec": EverySecond, "always": Always, "no": Never} {
@@ -117,7 +114,7 @@ func TestCrashEverywhere(t *testing.T) {
 				r := newRig(t, vfs.NewFaulty(mem, c.inject), Settings{Policy: policy}, nil)
 				life(t, r, c)
 				if len(c.all) < 100 {
-					t.Fatalf("only %d operations", len(c.all))
+					t.Fatalf("recorded %d operations, want at least 100", len(c.all))
 				}
 				for i, left := range c.all {
 					where := fmt.Sprintf("seed %d, before operation %d (%v)", seed, i, left.op)
@@ -134,7 +131,7 @@ func TestCrashEverywhere(t *testing.T) {
 	}
 }
 
-// checkRemains starts on what a crash has left.
+// checkRemains restarts on the disk that a crash has left, and expects to recover between atLeast and atMost effects.
 func checkRemains(t *testing.T, where string, disk *vfs.Mem, atLeast, atMost int) {
 	t.Helper()
 	back, err := recoverFrom(disk, true)
@@ -142,13 +139,13 @@ func checkRemains(t *testing.T, where string, disk *vfs.Mem, atLeast, atMost int
 		t.Fatalf("%s: %v\n%s", where, err, back.journal.String())
 	}
 	if back.next < atLeast || back.next > atMost {
-		t.Fatalf("%s: found %d effects, promised were %d of %d\n%s",
+		t.Fatalf("%s: recovered %d effects, want %d to %d\n%s",
 			where, back.next, atLeast, atMost, back.journal.String())
 	}
 	r := newRig(t, disk, Settings{Policy: Always}, back)
 	r.push(2)
 	r.await()
-	// What is promised now rests on all that the last process has left to the system.
+	// The new writes are durable only if everything that the previous process left unsynced is durable too.
 	if cut, err := recoverFrom(disk.CrashClone(rng.New(uint64(r.next))), true); err != nil || cut.next != r.next {
 		t.Fatalf("%s: a power cut after more work left %d effects of %d: %v\n%s",
 			where, cut.next, r.next, err, cut.journal.String())

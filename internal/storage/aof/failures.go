@@ -8,15 +8,15 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// UnknownCommandError is for LoadOptions.Apply to return. It is the text of the
-// error reply, without its code.
+// UnknownCommandError is returned by LoadOptions.Apply for a command that does not exist. It is the text of the error
+// reply, without its code.
 type UnknownCommandError string
 
 // Error implements error.
 func (e UnknownCommandError) Error() string { return string(e) }
 
-// SyntaxError is like UnknownCommandError, for a known command whose subcommand, number of
-// arguments or options are not. It is the text of the error reply.
+// SyntaxError is returned by LoadOptions.Apply for a known command with an unknown subcommand or option, or the wrong
+// number of arguments. It is the text of the error reply.
 type SyntaxError string
 
 // Error implements error.
@@ -28,10 +28,10 @@ type ReplyError string
 // Error implements error.
 func (e ReplyError) Error() string { return string(e) }
 
-// Failure is a command of a file that has failed.
+// Failure describes a command that failed while an AOF was loaded.
 type Failure struct {
-	Offset  int64  // in bytes, where it begins in the file
-	Command string // its name
+	Offset  int64  // byte offset of the command in the file
+	Command string // the command's name
 	Err     error  // as LoadOptions.Apply returns it
 }
 
@@ -47,22 +47,22 @@ func NewFailure(off int64, args [][]byte, err error) Failure {
 
 // Skip is all the commands of one name that a load has skipped.
 type Skip struct {
-	Failure // of the first
+	Failure // the first skipped command of this name
 	Count   int64
 }
 
-// Tolerance says which failed commands a load passes over.
+// Tolerance says which failed commands a load skips.
 type Tolerance struct {
-	// SkipUnknown passes over an UnknownCommandError or a SyntaxError (aof-skip-unknown-commands).
+	// SkipUnknown skips commands that fail with an UnknownCommandError or a SyntaxError (aof-skip-unknown-commands).
 	SkipUnknown bool
 	// Strict ends the load at a ReplyError (propagation-error-behavior panic).
 	Strict bool
 }
 
-// Failures are the commands that a load has passed over.
+// Failures summarizes the commands that failed without ending the load.
 type Failures struct {
-	Count   int64  // of all of them
-	Skipped []Skip // those that the server does not understand, up to mostReported names
+	Count   int64  // total number of failed commands
+	Skipped []Skip // commands that the server does not understand, up to mostReported names
 }
 
 // mostReported bounds the lines that failed commands put into the log, and Failures.Skipped.
@@ -73,11 +73,11 @@ type applyError struct{ error }
 
 func (e *applyError) Unwrap() error { return e.error }
 
-// judge decides about the failed commands of a load, and logs them.
+// judge decides whether a failed command ends the load, and logs the failure.
 type judge struct {
 	Tolerance
 	Failures
-	logged int64 // failures that were understood and have a line of their own
+	logged int64 // number of ReplyError failures that were logged individually
 	logf   logs.Func
 }
 
@@ -111,7 +111,7 @@ func (j *judge) failed(f Failure, name string) error {
 	return &applyError{fmt.Errorf("command '%s' at offset %d: %w", f.Command, f.Offset, f.Err)}
 }
 
-// count notes a command that was understood.
+// count counts and logs a command that was understood but returned an error.
 func (j *judge) count(f Failure) {
 	j.Count++
 	if j.logged < mostReported {
@@ -138,7 +138,7 @@ func (j *judge) skip(f Failure, name string) {
 	}
 }
 
-// summarize ends the report of a load, unless each failure has had its own line.
+// summarize logs the total number of failed commands, unless each was already logged.
 func (j *judge) summarize() {
 	if j.Count > j.logged {
 		j.logf(logs.Warning, "WARNING: %d commands of the append only file have failed. Their changes are missing.",

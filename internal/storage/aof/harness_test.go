@@ -28,7 +28,7 @@ func command(words ...string) []byte {
 	return b.Bytes()
 }
 
-// journal is a log of log lines.
+// journal records log lines.
 type journal struct {
 	mu    sync.Mutex
 	lines []string
@@ -104,12 +104,12 @@ func (m *model) loadSnapshot(r vfs.File, _ string) (int64, error) {
 	return int64(len(line) + 1), nil
 }
 
-// config is the usual place.
+// config returns a Config with the default names, which logs to j.
 func config(fsys vfs.FS, j *journal) Config {
 	return Config{FS: fsys, Dir: "appendonlydir", Name: "appendonly.aof", Logf: j.Logf}
 }
 
-// recovered is what a start finds.
+// recovered is the result of loading an AOF at startup.
 type recovered struct {
 	model
 	manifest *Manifest
@@ -117,7 +117,7 @@ type recovered struct {
 	journal  journal
 }
 
-// recover loads what is in fsys.
+// recoverFrom loads the AOF in fsys.
 func recoverFrom(fsys vfs.FS, truncated bool) (*recovered, error) {
 	r := &recovered{}
 	c := config(fsys, &r.journal)
@@ -135,7 +135,7 @@ func recoverFrom(fsys vfs.FS, truncated bool) (*recovered, error) {
 	return r, err
 }
 
-// rig is a writer at work on a model.
+// rig is a running Writer, with a feed of numbered effects.
 type rig struct {
 	t     *testing.T
 	w     *Writer
@@ -146,13 +146,13 @@ type rig struct {
 	ends  []uint64 // ends[n] is the offset after effect n
 	safe  chan struct{}
 	fatal atomic.Int32
-	// readable is up to where replies to reads need not wait for a failing disk.
+	// readable is the offset up to which replies to reads need not wait for a failing disk.
 	readable atomic.Uint64
-	timing   atomic.Bool // took is kept,
-	took     sync.Map    // by event: the nanoseconds of the last one
+	timing   atomic.Bool // enables recording in took
+	took     sync.Map    // event name to its latest duration in nanoseconds
 }
 
-// newRig starts a writer on what recovered has found; nil for an empty place.
+// newRig starts a writer on a recovered AOF, or on an empty directory if from is nil.
 func newRig(t *testing.T, fsys vfs.FS, s Settings, from *recovered) *rig {
 	t.Helper()
 	r := &rig{t: t, feed: feed.New(1000), clk: clock.NewManual(1e12), safe: make(chan struct{}, 1)}
@@ -209,7 +209,7 @@ func (r *rig) await() {
 		select {
 		case <-r.safe:
 		case <-time.After(10 * time.Second):
-			r.t.Fatalf("nobody was told of Safe = %d, End = %d\n%s", r.w.Safe(), r.feed.End(), r.j.String())
+			r.t.Fatalf("no call of OnSafe in 10 s: Safe = %d, want %d\n%s", r.w.Safe(), r.feed.End(), r.j.String())
 		}
 	}
 }
@@ -236,7 +236,7 @@ func (r *rig) rewrite() error {
 	return rw.Commit()
 }
 
-// base cuts and writes the base.
+// base marks the rewrite's snapshot and writes the new base.
 func (r *rig) base(rw *Rewrite) error {
 	rw.MarkSnapshot()
 	at := r.next

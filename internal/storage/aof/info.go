@@ -13,10 +13,10 @@ type Info struct {
 	CurrentRewrite int64 // seconds that the present rewrite has been running; -1 if there is none
 	LastRewriteOK  bool
 	Rewrites       int64
-	RewriteFails   int64 // in a row
+	RewriteFails   int64 // consecutive failed rewrites
 	LastWriteOK    bool
 	CurrentSize    int64  // bytes of all files
-	BaseSize       int64  // bytes of all files after the last rewrite or, of the base, at the start
+	BaseSize       int64  // bytes of all files after the last rewrite, or of the base at startup
 	BufferLength   uint64 // bytes of the feed that are not written yet
 	PendingSyncs   int    // syncs under way
 	DelayedSyncs   uint64 // syncs that were due while another was still under way
@@ -59,9 +59,9 @@ func (w *Writer) ResetCounts() {
 
 // The bounds of the pause between rewrites that fail.
 const (
-	limitAfter      = 3  // failures in a row
+	limitAfter      = 3  // consecutive failures before rewrites pause
 	limitMaxMinutes = 60 // the longest pause
-	urgentPause     = 5  // seconds, while only a rewrite can have writes accepted again
+	urgentPause     = 5  // the pause in seconds while writes are refused until a rewrite succeeds
 )
 
 // rewriteLimit is the pause after rewrites that failed. Times are in seconds of

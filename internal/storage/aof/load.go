@@ -36,13 +36,12 @@ type LoadOptions struct {
 	Flush func() []Failure
 	// Space, unless nil, is where large values are read to, so that Apply need not copy them.
 	Space *offheap.Space
-	// NewFile is called before each file with its name: database 0 is selected.
+	// NewFile is called with each file's name before the file is loaded. Every file starts in database 0.
 	NewFile func(name string)
 	// LoadRDB loads a snapshot from f, read from its start, and returns how many
 	// bytes it takes up.
 	LoadRDB func(f vfs.File, name string) (int64, error)
-	// Progress, unless nil, is called from time to time with how many bytes of
-	// how many have been loaded.
+	// Progress, unless nil, is called periodically with the bytes loaded so far and the total size.
 	Progress func(done, total int64)
 }
 
@@ -106,15 +105,14 @@ func Load(m *Manifest, o *LoadOptions) (LoadResult, error) {
 	l.report(l.result.Total)
 	l.judge.summarize()
 	l.result.Failures = l.judge.Failures
-	if l.judge.Count == 0 { // otherwise the data are not those of the history
+	if l.judge.Count == 0 { // after a failed command, the data no longer match the replication position
 		l.result.Position = l.tracker.position()
 	}
 	return l.result, nil
 }
 
-// lastWithBytes is the index of the last file that is not empty. A rewrite lists
-// its increment before the one at work gets its last bytes, so empty files may
-// follow one that was cut short.
+// lastWithBytes returns the index of the last file that is not empty. A rewrite adds its new increment to the manifest
+// while the previous one is still being written, so empty files may follow a truncated one.
 func lastWithBytes(sizes []int64) int {
 	last := len(sizes) - 1
 	for last > 0 && sizes[last] == 0 {
@@ -168,9 +166,9 @@ type loader struct {
 	tracker    positionTracker
 	judge      judge
 	done       int64   // bytes of the files before the present one
-	commands   uint64  // read so far
-	txn        []byte  // the commands since MULTI, as they stand in the file
-	txnOffsets []int64 // where each of them begins there
+	commands   uint64  // number of commands read so far
+	txn        []byte  // the raw bytes of the commands since MULTI
+	txnOffsets []int64 // the file offset of each command in txn
 	inTxn      bool
 	txnUnknown bool // txn has a command that does not exist
 }
@@ -203,7 +201,7 @@ func (l *loader) file(name string, last bool) error {
 		l.Logf(logs.Warning, "Fatal error: can't open the append log file %s for reading: %s", name, vfs.Reason(err))
 		return err
 	}
-	defer f.Close() // nothing was written: its error would say nothing
+	defer f.Close() // the file is only read, so the error does not matter
 	l.NewFile(name)
 	start, err := l.snapshot(f, name)
 	if err != nil {
@@ -298,9 +296,9 @@ func (l *loader) report(done int64) {
 	}
 }
 
-// command applies the command at offset off, or keeps it if it is part of a transaction.
-// What older servers left when they cut a file off inside of a transaction is taken
-// as they take it: a second MULTI is nothing, an EXEC without MULTI is reported.
+// command applies the command at offset off, or buffers it if it is part of a transaction. Older servers could truncate
+// a file inside a transaction, so it follows their rules: a second MULTI is ignored, and an EXEC without MULTI is
+// reported.
 func (l *loader) command(args [][]byte, raw []byte, off int64, name string) error {
 	switch {
 	case isWord(args, "MULTI"):
@@ -313,7 +311,8 @@ func (l *loader) command(args [][]byte, raw []byte, off int64, name string) erro
 		l.inTxn = false
 		return l.transaction(name)
 	case len(args) > 1 && isWord(args[:1], "EXEC"):
-		// Inside the transaction it would make the rest of the file look unfinished, which is then cut off.
+		// Reject an EXEC with arguments. Buffering it would make the rest of the file look like an unfinished
+		// transaction, which would be truncated.
 		l.inTxn = false
 		return l.judge.failed(NewFailure(off, args, SyntaxError("EXEC with conditions")), name)
 	case l.inTxn:
@@ -326,7 +325,7 @@ func (l *loader) command(args [][]byte, raw []byte, off int64, name string) erro
 	return nil
 }
 
-// transaction applies the commands that were kept.
+// transaction applies the commands that were buffered since MULTI.
 func (l *loader) transaction(name string) error {
 	var s scanner
 	rest := l.txn
@@ -367,8 +366,8 @@ func (l *loader) flush(name string) error {
 	return nil
 }
 
-// unfinished decides about a file whose reading ended with err. Up to offset good
-// all is well.
+// unfinished handles a file whose reading ended with err. It truncates a torn end if that is allowed, and otherwise
+// returns an error. The file is valid up to offset good.
 func (l *loader) unfinished(s *scanner, name string, good int64, last bool, err error) error {
 	if errors.As(err, new(*applyError)) {
 		return err
@@ -419,7 +418,8 @@ func (l *loader) diagnose(s *scanner, good int64, last bool, err error) error {
 	switch closer := checkTorn(s.f, s.off, s.size); {
 	case closer != nil && (short || errors.Is(closer, errLineEnds)):
 		return closer
-	case closer != nil, !short && !(last && l.Truncated): // zeros pass only where they may be cut off
+	// Trailing zeros are tolerated only in a file that may be truncated.
+	case closer != nil, !short && !(last && l.Truncated):
 		return err
 	case l.inTxn && l.txnUnknown:
 		return &formatError{good, errNoExec}

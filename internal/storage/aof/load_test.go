@@ -27,9 +27,8 @@ func disk(t *testing.T, manifest string, files map[string]string) *vfs.Mem {
 	return mem
 }
 
-// pushes is an increment with the effects from from to to, with transactions,
-// comments and changes of database. ends[i] is where effect or comment i ends,
-// units[i] how many effects a file cut there recovers.
+// pushes returns an increment with the effects in [from, to), mixed with transactions, comments and changes of
+// database.
 func pushes(from, to int) string {
 	var b strings.Builder
 	db := -1
@@ -63,7 +62,7 @@ func TestEveryTailCut(t *testing.T) {
 		manifest string
 		files    map[string]string
 		last     string // the file that is cut
-		from     int    // effects before it
+		from     int    // number of effects in earlier files
 	}{
 		"increment": {
 			oneBase + "file i seq 1 type i\n", map[string]string{"b": string(snapshot(5)), "i": pushes(5, 30)}, "i", 5,
@@ -98,15 +97,17 @@ func TestEveryTailCut(t *testing.T) {
 					t.Fatalf("cut at %d: %v\n%s", cut, err, back.journal.String())
 				}
 				if back.next < best {
-					t.Fatalf("cut at %d recovers %d effects, an earlier cut %d", cut, back.next, best)
+					t.Fatalf("cut at %d recovers %d effects, want at least %d", cut, back.next, best)
 				}
 				best = back.next
 				if (serr == nil) == back.result.Truncated {
-					t.Fatalf("cut at %d: strictly %v, else truncated = %v", cut, serr, back.result.Truncated)
+					t.Fatalf("cut at %d: strict load = %v, Truncated = %v, want an error only if truncated",
+						cut, serr, back.result.Truncated)
 				}
 				if serr != nil &&
 					strict.journal.has("Unexpected end of file reading the append only file "+c.last) != 1 {
-					t.Fatalf("cut at %d: %s", cut, strict.journal.String())
+					t.Fatalf("cut at %d: want one 'Unexpected end of file' in the log:\n%s",
+						cut, strict.journal.String())
 				}
 				again, err := recoverFrom(mem, false) // what is left is good
 				if err != nil || again.next != back.next {
@@ -114,13 +115,14 @@ func TestEveryTailCut(t *testing.T) {
 				}
 			}
 			if best != 20 && best != 30 {
-				t.Fatalf("the whole file recovers %d effects", best)
+				t.Fatalf("the whole file recovers %d effects, want 20 or 30", best)
 			}
 		})
 	}
 }
 
-// TestUnfinishedTransaction: a cut inside of MULTI goes back to before it, wherever it is.
+// TestUnfinishedTransaction checks that a file that ends anywhere inside a transaction is truncated to before its
+// MULTI.
 func TestUnfinishedTransaction(t *testing.T) {
 	before := string(command("SELECT", "0")) + string(command("PUSH", "0"))
 	txn := string(command("MULTI")) + string(command("PUSH", "1")) + string(command("PUSH", "2")) +
@@ -130,10 +132,11 @@ func TestUnfinishedTransaction(t *testing.T) {
 		back, err := recoverFrom(mem, true)
 		must(t, err)
 		if back.next != 1 || readFile(t, mem, "appendonlydir/i") != before {
-			t.Fatalf("cut at %d: %d effects, left is %q", cut, back.next, readFile(t, mem, "appendonlydir/i"))
+			t.Fatalf("cut at %d: %d effects and the file %q, want 1 and %q",
+				cut, back.next, readFile(t, mem, "appendonlydir/i"), before)
 		}
 		if back.journal.has(fmt.Sprintf("!!! Truncating the AOF i at offset %d !!!", len(before))) != 1 {
-			t.Fatal(back.journal.String())
+			t.Fatalf("want one truncation at offset %d in the log:\n%s", len(before), back.journal.String())
 		}
 	}
 }
@@ -146,7 +149,7 @@ func TestZerosAtTheEnd(t *testing.T) {
 		must(t, err)
 		mem := disk(t, "file i seq 1 type i\n", map[string]string{"i": whole[:cut] + strings.Repeat("\x00", 5000)})
 		if back, err := recoverFrom(mem, false); !errors.Is(err, ErrDamaged) {
-			t.Fatalf("cut at %d with zeros loads strictly: %d effects", cut, back.next)
+			t.Fatalf("cut at %d with zeros: strict load = %d effects, %v, want ErrDamaged", cut, back.next, err)
 		}
 		back, err := recoverFrom(mem, true)
 		if err != nil || back.next != want.next {
@@ -156,7 +159,7 @@ func TestZerosAtTheEnd(t *testing.T) {
 	}
 	mem := disk(t, "file i seq 1 type i\n", map[string]string{"i": whole + "\x00\x00x"})
 	if _, err := recoverFrom(mem, true); !errors.Is(err, ErrDamaged) {
-		t.Fatalf("zeros that are not the end: %v", err)
+		t.Fatalf("load with data after the zeros = %v, want ErrDamaged", err)
 	}
 }
 
@@ -212,7 +215,7 @@ func TestRefuses(t *testing.T) {
 		mem := disk(t, c.manifest, c.files)
 		back, err := recoverFrom(mem, true)
 		if err == nil || back.journal.has("# "+c.log) != 1 {
-			t.Errorf("%s: %v\n%s", name, err, back.journal.String())
+			t.Errorf("%s: load = %v, want an error and %q in the log:\n%s", name, err, c.log, back.journal.String())
 		}
 		for file, text := range c.files {
 			if readFile(t, mem, "appendonlydir/"+file) != text {
@@ -231,7 +234,7 @@ func TestOldTransactions(t *testing.T) {
 	back, err := recoverFrom(disk(t, "file i seq 1 type i\n", map[string]string{"i": text}), false)
 	if err != nil || back.next != 3 ||
 		back.journal.has("'EXEC without MULTI' after processing the command 'exec'") != 1 {
-		t.Fatalf("%d effects, %v\n%s", back.next, err, back.journal.String())
+		t.Fatalf("load = %d effects, %v, want 3 and the stray EXEC logged:\n%s", back.next, err, back.journal.String())
 	}
 }
 
@@ -241,12 +244,12 @@ func TestNothingToLoad(t *testing.T) {
 		"comments": disk(t, "# nothing\n", nil), "history": disk(t, "file h seq 1 type h\n", nil),
 	} {
 		if back, err := recoverFrom(mem, true); err != nil || back.result.Found {
-			t.Errorf("%s: %+v, %v", name, back.result, err)
+			t.Errorf("%s: load = %+v, %v, want Found = false and no error", name, back.result, err)
 		}
 	}
 	back, err := recoverFrom(disk(t, oneBase, map[string]string{"b": ""}), true)
 	if err != nil || !back.result.Found || back.result.Total != 0 {
-		t.Errorf("empty base: %+v, %v", back.result, err)
+		t.Errorf("empty base: load = %+v, %v, want Found with Total 0", back.result, err)
 	}
 }
 
@@ -272,7 +275,7 @@ func TestAdoptOldFile(t *testing.T) {
 		}
 		back, err := recoverFrom(left, true)
 		if err != nil || back.next != 9 {
-			t.Fatalf("died before operation %d: %d effects, %v\n%s", at, back.next, err, back.journal.String())
+			t.Fatalf("died before operation %d: %d effects, %v, want 9\n%s", at, back.next, err, back.journal.String())
 		}
 		if vfs.Exists(left, "appendonly.aof") ||
 			readFile(t, left, manifestPath) != "file appendonly.aof seq 1 type b\n" {
@@ -282,7 +285,7 @@ func TestAdoptOldFile(t *testing.T) {
 		r.push(1)
 		must(t, r.rewrite())
 		if got := names(t, left); got != "appendonly.aof.2.base.rdb appendonly.aof.2.incr.aof appendonly.aof.manifest" {
-			t.Fatalf("files after a rewrite: %s", got)
+			t.Fatalf("files after a rewrite = %s, want only base 2, increment 2 and the manifest", got)
 		}
 		if n <= at {
 			return
@@ -304,12 +307,12 @@ func TestFlips(t *testing.T) {
 			if err != nil {
 				refused++
 			} else if back.next != 13 && whole[i] != '#' {
-				t.Fatalf("byte %d, bit %d: %d effects were loaded and nothing was said\n%q", i, bit, back.next, b)
+				t.Fatalf("byte %d, bit %d: loaded %d effects, want 13 or an error\n%q", i, bit, back.next, b)
 			}
 		}
 	}
 	if refused < len(whole)*6 {
-		t.Errorf("only %d of %d flips were refused", refused, 8*len(whole))
+		t.Errorf("%d of %d flips were refused, want at least %d", refused, 8*len(whole), 6*len(whole))
 	}
 }
 
@@ -318,11 +321,11 @@ func TestHugeLengthTakesNoMemory(t *testing.T) {
 	used := testkit.Allocated(func() {
 		back, err := recoverFrom(mem, true)
 		if err != nil || !back.result.Truncated || back.next != 0 {
-			t.Fatalf("%v, %+v", err, back.result)
+			t.Fatalf("load = %+v, %v, want Truncated and no effects", back.result, err)
 		}
 	})
 	if used > 50<<20 {
-		t.Errorf("loading took %d MB", used>>20)
+		t.Errorf("loading took %d MB, want at most 50", used>>20)
 	}
 }
 
@@ -357,7 +360,7 @@ func TestLargeCommands(t *testing.T) {
 	})
 	must(t, err)
 	if fmt.Sprint(got) != fmt.Sprint(want) || last != int64(b.Len()) {
-		t.Fatalf("got %v, progress %d of %d", got, last, b.Len())
+		t.Fatalf("got %v with progress %d, want %v and %d", got, last, want, b.Len())
 	}
 }
 
@@ -371,7 +374,7 @@ func FuzzLoad(f *testing.F) {
 		var err error
 		used := testkit.Allocated(func() { back, err = recoverFrom(mem, truncated) })
 		if used > uint64(4*len(data)+1<<20) {
-			t.Fatalf("%d bytes took %d bytes of memory", len(data), used)
+			t.Fatalf("%d bytes took %d bytes of memory, want at most %d", len(data), used, 4*len(data)+1<<20)
 		}
 		left := readFile(t, mem, "appendonlydir/i")
 		if err != nil || !truncated {

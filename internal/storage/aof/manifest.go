@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// Type is what a file of the manifest is.
+// Type is the role of a file in the manifest.
 type Type byte
 
 // The types, by the letters that the manifest has for them.
@@ -27,7 +27,7 @@ const (
 
 // File is one file of the manifest.
 type File struct {
-	Name string // in the directory of the manifest
+	Name string // relative to the manifest's directory
 	Seq  int64  // number within its type, never 0
 	Type Type
 }
@@ -35,13 +35,13 @@ type File struct {
 // Manifest is the list of files that make up the append-only file.
 type Manifest struct {
 	Base    *File  // nil if there is none
-	Incrs   []File // in the order of their numbers, which increase
+	Incrs   []File // sorted by sequence number
 	History []File
-	// Unloaded names files whose data the server has never loaded, so no new base holds
-	// them. When they become history they are set aside, not removed. It is not stored.
+	// Unloaded names files whose data the server has never loaded, so no new base holds that data. When they become
+	// history files they are renamed instead of deleted. The list is not stored on disk.
 	Unloaded []string
 
-	baseSeq, incrSeq int64 // the last numbers given, so that none is given twice
+	baseSeq, incrSeq int64 // the last sequence numbers assigned
 }
 
 // Empty reports whether there is nothing to load.
@@ -72,8 +72,7 @@ func (m *Manifest) clone() *Manifest {
 	return &c
 }
 
-// addBase makes a new base the base, and the old one history. It returns the
-// new one's name.
+// addBase adds a new base and marks the old one as history. It returns the new base's name.
 func (m *Manifest) addBase(name string, rdb bool) string {
 	if m.Base != nil {
 		m.addHistory(*m.Base)
@@ -95,8 +94,8 @@ func (m *Manifest) addIncr(name string) string {
 	return f.Name
 }
 
-// next counts seq up and returns the name that goes with it. A name that waits
-// for removal is passed over. After the highest number comes the lowest.
+// next increments *seq, and returns the file name and the number. It skips names of history files, and wraps around to
+// 1.
 func (m *Manifest) next(seq *int64, prefix, suffix string) (string, int64) {
 	for {
 		*seq++
@@ -110,8 +109,7 @@ func (m *Manifest) next(seq *int64, prefix, suffix string) (string, int64) {
 	}
 }
 
-// retire makes history of all increments before the one called name, or of all
-// if there is none of that name.
+// retire marks as history the increments before the one called name, or all increments if none has that name.
 func (m *Manifest) retire(name string) {
 	n := 0
 	for n < len(m.Incrs) && m.Incrs[n].Name != name {
@@ -150,8 +148,7 @@ func (f *File) appendLine(dst []byte) []byte {
 	return append(dst, " type "+string(rune(f.Type))+"\n"...)
 }
 
-// escapes are the characters that a quoted name holds in another form, but for
-// those that are written as two hexadecimal digits.
+// escapes maps characters to their escape sequences in a quoted name. Other unprintable bytes are written as \xNN.
 var escapes = map[byte]string{
 	'\\': `\\`, '"': `\"`, '\n': `\n`, '\r': `\r`, '\t': `\t`, '\a': `\a`, '\b': `\b`,
 }
@@ -180,13 +177,13 @@ func appendName(dst []byte, name string) []byte {
 	return append(dst, '"')
 }
 
-// ManifestError is a manifest that breaks the rules.
+// ManifestError describes an invalid or unreadable manifest.
 type ManifestError struct {
 	Path   string
-	Line   int    // counted from 1; 0 if the error is of no line
+	Line   int    // counted from 1; 0 if the error is not about one line
 	Text   string // the line without the white space around it
 	Reason string
-	err    error // what the system said
+	err    error // the underlying I/O error, or nil
 }
 
 // Error implements error.
@@ -197,7 +194,7 @@ func (e *ManifestError) Error() string {
 	return fmt.Sprintf("%s:%d: %s: %q", e.Path, e.Line, e.Reason, e.Text)
 }
 
-// Unwrap says that the file is damaged, or what kept it from being read.
+// Unwrap returns the underlying I/O error, or ErrDamaged if there is none.
 func (e *ManifestError) Unwrap() error {
 	if e.err != nil {
 		return e.err
@@ -205,7 +202,7 @@ func (e *ManifestError) Unwrap() error {
 	return ErrDamaged
 }
 
-// Log writes the error the way that tools wait for.
+// Log logs the error in the format that existing tools expect.
 func (e *ManifestError) Log(logf logs.Func) {
 	logf(logs.Warning, "\n*** FATAL AOF MANIFEST FILE ERROR ***\n")
 	if e.Line > 0 {
@@ -267,7 +264,7 @@ func (m *Manifest) parseLine(line []byte) (reason string) {
 	var f File
 	for ; len(words) > 0; words = words[2:] {
 		value := string(words[1])
-		switch strings.ToLower(string(words[0])) { // other words are for later versions
+		switch strings.ToLower(string(words[0])) { // unknown keys are ignored, for forward compatibility
 		case "file":
 			if strings.ContainsAny(value, `/\`) {
 				return reasonPath
@@ -306,8 +303,7 @@ func (m *Manifest) add(f File) (reason string) {
 	return ""
 }
 
-// leadingInt is the number that s begins with, 0 if it begins with none. A
-// number too large is the largest.
+// leadingInt returns the integer that s begins with, or 0 if there is none. A number out of range is clamped.
 func leadingInt(s string) int64 {
 	end := 0
 	for end < len(s) && (s[end] >= '0' && s[end] <= '9' || end == 0 && (s[end] == '-' || s[end] == '+')) {
@@ -317,8 +313,8 @@ func leadingInt(s string) int64 {
 	return v
 }
 
-// ReadManifest reads the manifest of the append-only file. A missing directory
-// or manifest gives an empty one. An error has been logged.
+// ReadManifest reads the manifest of the append-only file. A missing directory or manifest gives an empty one. It logs
+// any error that it returns.
 func ReadManifest(c *Config) (*Manifest, error) {
 	info, err := c.FS.Stat(c.Dir)
 	if errors.Is(err, vfs.ErrNotExist) || err == nil && !info.IsDir() {
@@ -340,8 +336,8 @@ func ReadManifest(c *Config) (*Manifest, error) {
 	return m, err
 }
 
-// LoadManifest reads the manifest at path. One that breaks the rules, or breaks
-// off, gives a *ManifestError.
+// LoadManifest reads the manifest at path. It returns a *ManifestError if the content is invalid or cannot be read in
+// full.
 func LoadManifest(fs vfs.FS, path string) (*Manifest, error) {
 	f, err := vfs.OpenData(fs, path)
 	if err != nil {
@@ -359,9 +355,8 @@ func LoadManifest(fs vfs.FS, path string) (*Manifest, error) {
 	return m, err
 }
 
-// writeManifest replaces the manifest on disk by m. placed tells whether the new
-// one is in place: if so and there is an error, nobody knows which one a power
-// cut would leave. An error has been logged.
+// writeManifest replaces the manifest on disk with m. placed reports whether the rename succeeded. If it did and err is
+// not nil, a power cut may leave either manifest. It logs any error that it returns.
 func (c *Config) writeManifest(m *Manifest) (placed bool, err error) {
 	temp, name := c.tempManifestName(), c.manifestName()
 	f, err := vfs.Create(c.FS, c.path(temp), filePerm)
@@ -382,7 +377,7 @@ func (c *Config) writeManifest(m *Manifest) (placed bool, err error) {
 		}
 	}
 	if err != nil {
-		_ = c.FS.Remove(c.path(temp)) // a leftover is overwritten by the next
+		_ = c.FS.Remove(c.path(temp)) // the next attempt overwrites a leftover
 		return false, err
 	}
 	if err = c.FS.SyncDir(c.Dir); err != nil {

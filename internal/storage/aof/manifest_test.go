@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// badManifests are the rules of the file, each broken once.
+// badManifests has one invalid manifest for each rule of the format.
 var badManifests = []struct {
 	name, text string
 	line       int
@@ -43,7 +43,7 @@ func TestBadManifests(t *testing.T) {
 		_, err := ParseManifest([]byte(c.text))
 		var me *ManifestError
 		if !errors.As(err, &me) || !errors.Is(err, ErrDamaged) || me.Line != c.line || me.Reason != c.reason {
-			t.Errorf("%s: %v", c.name, err)
+			t.Errorf("%s: error = %v, want a ManifestError %q at line %d", c.name, err, c.reason, c.line)
 		}
 	}
 }
@@ -54,7 +54,7 @@ func TestManifestLog(t *testing.T) {
 	writeFile(t, mem, manifestPath, []byte("# no file\nfile a seq 1 type x \n"))
 	c := config(mem, j)
 	if _, err := ReadManifest(&c); err == nil || !strings.HasPrefix(err.Error(), manifestPath+":2: ") {
-		t.Errorf("error %v", err)
+		t.Errorf("ReadManifest = %v, want an error at %s:2", err, manifestPath)
 	}
 	want := "# \n*** FATAL AOF MANIFEST FILE ERROR ***\n\n" +
 		"# Reading the manifest file, at line 2\n\n" +
@@ -74,28 +74,28 @@ func TestManifestAccepts(t *testing.T) {
 		baseSeq: 7, incrSeq: 3,
 	}
 	if !reflect.DeepEqual(m, want) {
-		t.Fatalf("got %+v", m)
+		t.Fatalf("got %+v, want %+v", m, want)
 	}
 	text := "file a.base seq 7 type b\nfile h seq 1 type h\nfile \"a b\\x00\\n.incr\" seq 3 type i\n"
 	if got := string(m.AppendTo(nil)); got != text {
-		t.Fatalf("written as %q", got)
+		t.Fatalf("AppendTo = %q, want %q", got, text)
 	}
 }
 
 func TestNextNames(t *testing.T) {
 	m := &Manifest{}
 	if b, i := m.addBase("f", true), m.addIncr("f"); b != "f.1.base.rdb" || i != "f.1.incr.aof" {
-		t.Fatal(b, i)
+		t.Fatalf("names = %s, %s, want f.1.base.rdb, f.1.incr.aof", b, i)
 	}
 	m.addIncr("f")
 	if b, i := m.addBase("f", false), m.addIncr("f"); b != "f.2.base.aof" || i != "f.3.incr.aof" {
-		t.Fatal(b, i)
+		t.Fatalf("names = %s, %s, want f.2.base.aof, f.3.incr.aof", b, i)
 	}
 	m.retire("f.3.incr.aof")
 	want := "file f.2.base.aof seq 2 type b\nfile f.1.incr.aof seq 1 type h\nfile f.2.incr.aof seq 2 type h\n" +
 		"file f.1.base.rdb seq 1 type h\nfile f.3.incr.aof seq 3 type i\n"
 	if got := string(m.AppendTo(nil)); got != want {
-		t.Fatalf("got\n%s", got)
+		t.Fatalf("got\n%s\nwant\n%s", got, want)
 	}
 	back, err := ParseManifest([]byte(want))
 	must(t, err)
@@ -104,7 +104,7 @@ func TestNextNames(t *testing.T) {
 	again, err := ParseManifest(back.AppendTo(nil)) // only history is left
 	must(t, err)
 	if b, i := again.addBase("f", false), again.addIncr("f"); b != "f.1.base.aof" || i != "f.4.incr.aof" {
-		t.Fatalf("a name was given that waits for its removal: %s %s", b, i)
+		t.Fatalf("names = %s, %s, want f.1.base.aof, f.4.incr.aof, which avoid the history files", b, i)
 	}
 }
 
@@ -117,11 +117,11 @@ func FuzzManifest(f *testing.F) {
 		var m *Manifest
 		var err error
 		if used := testkit.Allocated(func() { m, err = ParseManifest(text) }); used > uint64(4*len(text)+1<<20) {
-			t.Fatalf("%d bytes took %d bytes of memory", len(text), used)
+			t.Fatalf("%d bytes took %d bytes of memory, want at most %d", len(text), used, 4*len(text)+1<<20)
 		}
 		if err != nil {
 			if !errors.Is(err, ErrDamaged) {
-				t.Fatalf("an error of another kind: %v", err)
+				t.Fatalf("error = %v, want ErrDamaged", err)
 			}
 			return
 		}
@@ -133,19 +133,19 @@ func FuzzManifest(f *testing.F) {
 		if err != nil {
 			for _, line := range bytes.Split(written, []byte("\n")) {
 				if len(line) >= maxLine {
-					return // quoting has made it longer
+					return // quoting has made a line too long
 				}
 			}
-			t.Fatalf("%q was read but its own form %q is not: %v", text, written, err)
+			t.Fatalf("%q parses, but its rewritten form %q does not: %v", text, written, err)
 		}
 		if !reflect.DeepEqual(m, back) {
-			t.Fatalf("%+v became %+v", m, back)
+			t.Fatalf("round trip = %+v, want %+v", back, m)
 		}
 	})
 }
 
-// TestHighestNumbers: the highest number is followed by the lowest where no order has
-// to be kept, and by none in the middle of the AOF: a start would refuse the manifest.
+// TestHighestNumbers checks that sequence numbers wrap around only where their order does not matter. If increments
+// wrapped, the next start would refuse the manifest.
 func TestHighestNumbers(t *testing.T) {
 	mem := vfs.NewMem()
 	must(t, mem.MkdirAll("appendonlydir", 0o755))
@@ -159,14 +159,14 @@ func TestHighestNumbers(t *testing.T) {
 	r := newRig(t, mem, Settings{}, back)
 	r.push(3)
 	if err := r.rewrite(); !errors.Is(err, errLastNumber) || !strings.Contains(r.j.String(), errLastNumber.Error()) {
-		t.Fatalf("a rewrite that needs the number after the highest: %v", err)
+		t.Fatalf("rewrite after the highest number = %v, want errLastNumber, also in the log", err)
 	}
 	must(t, r.w.Disable())
 	r.w.Enable()
 	must(t, r.rewrite())
 	want := "file appendonly.aof.1.base.rdb seq 1 type b\nfile appendonly.aof.1.incr.aof seq 1 type i\n"
 	if got := readFile(t, mem, manifestPath); got != want {
-		t.Errorf("manifest\n%s", got)
+		t.Errorf("manifest:\n%s\nwant:\n%s", got, want)
 	}
 	must(t, r.w.Close())
 	if back, err = recoverFrom(mem, false); err != nil || back.next != r.next {

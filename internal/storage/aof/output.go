@@ -20,34 +20,34 @@ import (
 type segment struct {
 	file vfs.File
 	name string
-	size int64 // bytes in it
-	db   int   // of next: selected in the feed where it takes over
+	size int64 // the file's size in bytes
+	db   int   // in output.next: the database that the feed has selected at the switch
 }
 
 // output is the writing half of a Writer: Writer.mu guards it.
 type output struct {
 	reader  *feed.Reader // nil while there is no current file
 	cur     *segment
-	next    *segment     // takes over at Writer.split
+	next    *segment     // the file that replaces cur at offset Writer.split
 	total   atomic.Int64 // bytes of base and increments (aof_current_size)
-	db      int          // to select before the next bytes of the feed; -1 if they do it themselves
+	db      int          // the database to SELECT before the next feed bytes, or -1
 	stamp   int64        // the second of the last timestamp in cur
-	head    []byte       // goes into the file before the next bytes of the feed, of which it is no part
-	tail    []byte       // goes behind them: their checksum
+	head    []byte       // markers and annotations to write before the next feed bytes
+	tail    []byte       // the checksum line to write after the feed bytes
 	sums    blockState
-	torn    bool // cur ends inside of a command, for an undo has failed
+	torn    bool // cur ends inside a command, because undoing a short write failed
 	views   [][]byte
-	joined  []byte // small views as one
+	joined  []byte // buffer for merging small views into one write
 	repl    annotator
 	lastLog int64 // when an error was last logged, monotonic; 0 if never
 }
 
-// blockState tells where the end of the file stands in its blocks, see Sums.
+// blockState says where the end of the file is relative to its checksum blocks; see Sums.
 type blockState uint8
 
 const (
-	uncovered blockState = iota // in no block
-	begins                      // the head begins one
+	uncovered blockState = iota // not in a checksum block
+	begins                      // output.head starts a new block
 	between                     // at the end of a block
 )
 
@@ -70,8 +70,8 @@ func (o *output) close() error {
 	return err
 }
 
-// writeOut writes the bytes and anchors up to offset end. An error has been dealt
-// with. REQUIRES: w.mu, and that end is the end of a unit.
+// writeOut writes the feed and the replication markers up to offset end. On an error, the writer is already in its
+// error state. REQUIRES: w.mu, and that end is a boundary between atomic units of the feed.
 func (w *Writer) writeOut(end uint64) error {
 	o := &w.out
 	if o.cur == nil {
@@ -81,7 +81,7 @@ func (w *Writer) writeOut(end uint64) error {
 		a, anchored := o.repl.queue.first(end)
 		var err error
 		switch written := w.written.Load(); {
-		case written < o.repl.runEnd: // a failed write has announced that much
+		case written < o.repl.runEnd: // first finish the run that a failed write announced
 			err = w.writePiece(o.repl.runEnd)
 		case anchored && (written < a.at || len(o.head) > 0 || o.torn):
 			err = w.writePiece(a.at)
@@ -105,8 +105,7 @@ func (w *Writer) writeOut(end uint64) error {
 	}
 }
 
-// writePiece writes a head and the bytes before offset end, or none of them.
-// REQUIRES: w.mu.
+// writePiece writes the pending markers and the feed up to offset end, all or nothing. REQUIRES: w.mu.
 func (w *Writer) writePiece(end uint64) error {
 	o := &w.out
 	if !o.torn && len(o.head) == 0 {
@@ -145,7 +144,7 @@ func (w *Writer) writePiece(end uint64) error {
 	return nil
 }
 
-// maxJoined is up to how many bytes a copy is cheaper than a second system call.
+// maxJoined is the largest total size, in bytes, at which merging buffers is cheaper than a second system call.
 const maxJoined = 32 << 10
 
 // join makes one view of several small ones.
@@ -165,7 +164,7 @@ func (o *output) join() {
 	o.views = append(o.views[:0], o.joined)
 }
 
-// writeEvent is how LATENCY calls a write, by what else is done to the disk meanwhile.
+// writeEvent returns the LATENCY event name for a write, which depends on whether a sync or a save is running.
 func (w *Writer) writeEvent() string {
 	switch {
 	case w.synced.started.Load() != 0:
@@ -205,8 +204,7 @@ func (w *Writer) makeHead(end uint64) {
 	}
 }
 
-// makeTail makes the checksum of what is about to be written, w.out.views, if it is a
-// block. REQUIRES: w.mu.
+// makeTail sets w.out.tail to the checksum line for w.out.views, or empties it if no checksum is due. REQUIRES: w.mu.
 func (w *Writer) makeTail() {
 	o := &w.out
 	o.tail = o.tail[:0]
@@ -230,9 +228,8 @@ func AppendTimestamp(dst []byte, second int64) []byte {
 	return append(strconv.AppendInt(append(dst, timestampPrefix...), second, 10), "\r\n"...)
 }
 
-// pass counts n more bytes in the current file: those of the head, those of the feed
-// before offset end, and those of the tail, in this order. What is left of a tail that
-// has been begun is the next head.
+// pass accounts for n bytes written to the current file, taken in order from o.head, the feed up to offset end, and
+// o.tail. The rest of a partly written tail becomes the next head.
 func (o *output) pass(n int64, end uint64) {
 	o.cur.size += n
 	o.total.Add(n)
@@ -246,8 +243,7 @@ func (o *output) pass(n int64, end uint64) {
 	}
 }
 
-// append writes all views at the end of the file, as far as it can, and returns
-// how many bytes that were.
+// append writes the views to the end of the file, and returns the number of bytes written.
 func (s *segment) append(views [][]byte) (n int64, err error) {
 	for _, v := range views {
 		k, err := s.file.Write(v)
@@ -259,7 +255,7 @@ func (s *segment) append(views [][]byte) (n int64, err error) {
 	return n, nil
 }
 
-// undo removes n bytes that a failed append has left.
+// undo truncates the file to s.size, which removes the bytes of a failed append.
 func (s *segment) undo() error {
 	if err := s.file.Truncate(s.size); err != nil {
 		return err
@@ -293,7 +289,7 @@ func (w *Writer) writeFailed(n int64, end uint64, err error) {
 		if uerr := o.cur.undo(); uerr != nil {
 			say("Could not remove short write from the append-only file. The server may refuse to load the AOF "+
 				"the next time it starts.  ftruncate: %s", vfs.Reason(uerr))
-			o.pass(n, end) // they stay: the rest will have to follow them
+			o.pass(n, end) // the partial bytes stay, so the next write must continue them
 			o.torn, o.sums = true, uncovered
 			err = errors.Join(err, uerr)
 		}

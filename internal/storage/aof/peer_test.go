@@ -17,14 +17,14 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// damage is a directory that some accident has left.
+// damage is a test case with a damaged AOF directory.
 type damage struct {
 	name, manifest string
 	files          map[string]string
 }
 
-// damages are loaded by the real server and by us: both start, or neither, and
-// the log says the same.
+// damages returns the cases that both the reference server and this package load. Both must start or both refuse, with
+// the same log.
 func damages() []damage {
 	sel, multi, exec := string(command("SELECT", "0")), string(command("MULTI")), string(command("EXEC"))
 	two := sel + string(command("SET", "a", "1")) + string(command("SET", "b", "2"))
@@ -65,8 +65,8 @@ func damages() []damage {
 	return out
 }
 
-// intended are the damages that we treat in another way than the real server,
-// and why. All lead to the same result but those of the log.
+// intended lists the cases in which we deliberately differ from the reference server, and why. Only the log differs,
+// not the outcome.
 var intended = map[string]string{
 	"manifest: empty name": "the server takes it for the directory and fails later",
 }
@@ -110,7 +110,7 @@ func lay(t *testing.T, fsys vfs.FS, d damage) {
 	}
 }
 
-// telling are the parts of log lines that are about the append-only file.
+// telling lists the substrings that identify log lines about the append-only file.
 var telling = []string{
 	"AOF", "append only file", "manifest", ">>> '", "duplicate base", "non-monotonic", "File can't be a path",
 	"truncated file is not the last", "sending an error to its", "history file",
@@ -120,7 +120,7 @@ var telling = []string{
 func tell(lines []string, line string) []string {
 	line = strings.TrimSpace(line)
 	if strings.Contains(line, "DB loaded from append only file") {
-		return lines // said by the server, not by us
+		return lines // logged outside of this package
 	}
 	if strings.Contains(line, "is damaged at offset") {
 		return lines // only Sigrun says where
@@ -181,12 +181,12 @@ func ourStart(fsys vfs.FS, truncated bool) (up bool, log []string) {
 	for _, line := range j.lines {
 		log = tell(log, line[2:])
 	}
-	// Older versions say it in the second way, and so do we.
+	// Ignore the extra "Unknown command" line, which we log as older versions did.
 	log = slices.DeleteFunc(log, func(l string) bool { return strings.HasPrefix(l, "Unknown command") })
 	return err == nil, log
 }
 
-// applyKnown knows three commands, and what the real server says of others.
+// applyKnown accepts SELECT, SET and PING, and returns the reference server's error for other commands.
 func applyKnown(args [][]byte) error {
 	if slices.Contains([]string{"SELECT", "SET", "PING"}, string(args[0])) {
 		return nil
@@ -310,6 +310,6 @@ func TestOursReadsPeer(t *testing.T) {
 	})
 	must(t, err)
 	if got["0"] != 1 || got["1"] != 2 || got["2"] != 2 {
-		t.Fatalf("found %v\n%s", got, j.String())
+		t.Fatalf("counts = %v, want 0:1 1:2 2:2\n%s", got, j.String())
 	}
 }

@@ -85,7 +85,7 @@ func sumBase(c *Config, name string, isRDB bool) uint64 {
 	return uint64(size+1)<<32 | uint64(crc.Sum32())
 }
 
-// sumBaseOf is sumBase for the base of m, which may have none.
+// sumBaseOf returns the checksum of m's base file, 0 if it cannot be read, or 1 if m has no base.
 func sumBaseOf(c *Config, m *Manifest) uint64 {
 	if m.Base == nil {
 		return 1
@@ -95,8 +95,8 @@ func sumBaseOf(c *Config, m *Manifest) uint64 {
 
 // bases are the checksums of the bases that an increment may follow. 0 stands for none.
 type bases struct {
-	current uint64 // of the manifest on disk
-	next    uint64 // of a rewrite that is about to replace that manifest
+	current uint64 // the base that the manifest on disk names
+	next    uint64 // the base that a rewrite is about to install
 }
 
 func appendMarker(dst, message []byte) []byte {
@@ -111,7 +111,7 @@ func appendAnchor(dst []byte, p Position, b bases) []byte {
 	return appendMarker(dst, message)
 }
 
-// parseAnchor reads what follows anchorPrefix. Anything but a position is the unknown one.
+// parseAnchor parses the text after anchorPrefix. It returns zero values if that is not a valid position.
 func parseAnchor(text []byte) (p Position, b bases) {
 	const positionFields = 3
 	n, _ := fmt.Sscanf(string(text), "%40s:%d:%d:%x:%x", &p.ID, &p.Offset, &p.DB, &b.current, &b.next)
@@ -128,11 +128,11 @@ func appendRun(dst []byte, size uint64, crc uint32) []byte {
 	return appendMarker(dst, message)
 }
 
-// run is the part of a run that has not been read yet.
+// run tracks the range of the file that a repl-run marker covers, while that range is read.
 type run struct {
-	left    int64  // bytes
-	crc     uint32 // expected at its end
-	selects bool   // it has had a SELECT
+	left    int64  // bytes not read yet
+	crc     uint32 // the checksum expected at the end of the run
+	selects bool   // the run has contained a SELECT
 }
 
 // parseRun reads what follows runPrefix. A damaged marker announces no bytes.
@@ -149,12 +149,12 @@ func parseRun(text []byte) run {
 // positionTracker keeps track of the position while the files are read in order.
 type positionTracker struct {
 	base      uint64 // checksum of the base that was loaded
-	baseNamed bool   // an anchor has named it
+	baseNamed bool   // a repl-at marker has named the loaded base
 
-	read    Position // behind the last command
-	applied Position // behind the last command outside of an open transaction
+	read    Position // the position after the last command
+	applied Position // the position after the last command outside an open transaction
 	inTxn   bool
-	lost    bool // the file has departed from the history read.ID
+	lost    bool // the file has diverged from the replication history read.ID
 	run     run
 	crc     uint32
 }
@@ -173,7 +173,7 @@ func (f *positionTracker) intact() bool {
 	return !f.lost && !suspectRun
 }
 
-// marker takes a command if it is a marker, and reports whether it is.
+// marker reports whether args is a replication marker, and processes it if so.
 func (f *positionTracker) marker(args [][]byte) bool {
 	if len(args) != 2 || string(args[0]) != markerCommand {
 		return false
@@ -190,7 +190,7 @@ func (f *positionTracker) marker(args [][]byte) bool {
 	return ok
 }
 
-// annotation takes a comment line.
+// annotation processes a comment line, which may be a replication marker in the old format.
 func (f *positionTracker) annotation(line []byte) {
 	if text, ok := bytes.CutPrefix(line, []byte(oldRunPrefix)); ok {
 		f.beginRun(parseRun(text))
@@ -205,13 +205,14 @@ func (f *positionTracker) beginRun(r run) {
 	f.run = r
 }
 
-// anchor continues at p. Within one history, that must be where the commands have led.
+// anchor resets the tracker to position p. If the replication ID is unchanged, p must match the tracked offset, or the
+// position is lost.
 func (f *positionTracker) anchor(p Position, namesBase bool) {
 	gap := p.ID == f.read.ID && (!f.intact() || f.applied.Offset != p.Offset)
 	*f = positionTracker{base: f.base, baseNamed: f.baseNamed || namesBase, read: p, applied: p, lost: gap}
 }
 
-// command takes a command other than a marker, and its bytes.
+// command advances the position over a command other than a marker. raw is the command's bytes in the file.
 func (f *positionTracker) command(args [][]byte, raw []byte) {
 	if f.read.ID == "" || f.lost {
 		return
@@ -227,7 +228,7 @@ func (f *positionTracker) command(args [][]byte, raw []byte) {
 	f.lost = f.run.left < 0 || f.run.left == 0 && f.crc != f.run.crc
 	switch {
 	case selects:
-		db, _ := num.ParseInt(args[1]) // anything else fails the load
+		db, _ := num.ParseInt(args[1]) // an invalid number fails the load anyway
 		f.read.DB, f.run.selects = int(db), true
 	case isWord(args, "MULTI"):
 		f.inTxn = true

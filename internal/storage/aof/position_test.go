@@ -40,7 +40,7 @@ func TestPositionFollowsTheFeed(t *testing.T) {
 		mem := vfs.NewMem()
 		r := newRig(t, mem, s, nil)
 		for _, id := range []string{"", idA, idB, "", idB} {
-			r.feed.Append(dbOf(r.next), command("PUSH", strconv.Itoa(r.next))) // unwritten at the change
+			r.feed.Append(dbOf(r.next), command("PUSH", strconv.Itoa(r.next))) // not yet written at SetPosition
 			r.next++
 			r.w.SetPosition(r.at(id))
 			for _, step := range []func(){func() {}, func() { r.push(4) }, func() { must(t, r.rewrite()) }} {
@@ -95,7 +95,7 @@ func TestPositionOfTornFile(t *testing.T) {
 	}
 }
 
-// positionIn follows the AOF in fsys without running its commands.
+// positionIn returns the replication position of the AOF in fsys, without running its commands.
 func positionIn(t *testing.T, fsys vfs.FS) Position {
 	f, err := vfs.Open(fsys, firstIncr)
 	must(t, err)
@@ -144,7 +144,7 @@ func TestEditedFileHasNoPosition(t *testing.T) {
 		"anchored again":  text + ping + string(appendAnchor(nil, end, bases{current: 1})),
 	} {
 		if p := positionIn(t, withIncr(t, vfs.NewMem(), edited)); p.ID != "" {
-			t.Errorf("%s: position %v", name, p)
+			t.Errorf("%s: position = %v, want none", name, p)
 		}
 	}
 }
@@ -198,7 +198,7 @@ func TestMarkersArePlainCommands(t *testing.T) {
 	replies, err := io.ReadAll(conn)
 	must(t, err)
 	if strings.Contains("\n"+string(replies), "\n-") || s.Dial(t).MustDo("GET", "b").Text != "2" {
-		t.Errorf("the replies to %q are %q", text, replies)
+		t.Errorf("the replies to %q are %q, want no errors, and b set to 2", text, replies)
 	}
 }
 
@@ -208,11 +208,11 @@ func TestPeerReadsAndSpoilsPosition(t *testing.T) {
 	fsys := withIncr(t, vfs.OS(dir), text)
 	c := testkit.StartPeer(t, "--dir", dir, "--appendonly", "yes").Dial(t)
 	if got := c.MustDo("GET", "b").Text; got != "2" || positionIn(t, fsys) != end {
-		t.Fatalf("the peer has loaded %q, and the position is %v", got, positionIn(t, fsys))
+		t.Fatalf("the peer has b = %q at position %v, want 2 at %v", got, positionIn(t, fsys), end)
 	}
 	c.MustDo("SET", "c", "3")
 	if p := positionIn(t, fsys); p.ID != "" {
-		t.Errorf("position %v after the peer's write", p)
+		t.Errorf("position after the peer's write = %v, want none", p)
 	}
 }
 

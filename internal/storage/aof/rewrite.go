@@ -28,9 +28,8 @@ import (
 //	  manifest                   base2 incr2                  base2 incr2
 //	  the old files removed
 //
-// While the writer is Waiting the increment has a temporary name, as it is not
-// complete without the base, and only Commit enters it in the manifest. While
-// it is Off there is a base only.
+// While the writer is Waiting, the increment has a temporary name, because it is incomplete without the base. Only
+// Commit adds it to the manifest. While the writer is Off, a rewrite creates only a base.
 //
 // A Rewrite has one user, but the Writer may cancel it. Commit or Abort ends it.
 type Rewrite struct {
@@ -43,13 +42,13 @@ type Rewrite struct {
 	cut   bool
 	gone  atomic.Bool
 
-	baseMu sync.Mutex // guards what follows: it may be given up while it is written
+	baseMu sync.Mutex // guards base and err, because an abort may race with Write
 	base   vfs.File   // nil when it is closed
-	err    error      // what the disk said to it
+	err    error      // the I/O error that failed the rewrite, or nil
 }
 
-// BeginRewrite opens the files of a rewrite, whose base is an RDB or RESP
-// commands. It is slow. Of an error the reason has been logged.
+// BeginRewrite opens the files for a rewrite. rdb says whether the base is an RDB or RESP commands. It is slow, and
+// logs the reason for an error.
 func (w *Writer) BeginRewrite(rdb bool) (*Rewrite, error) {
 	w.admin.Lock()
 	defer w.admin.Unlock()
@@ -100,7 +99,7 @@ func (r *Rewrite) open() error {
 	return nil
 }
 
-// errLastNumber is why no increment can follow: its number has to be higher.
+// errLastNumber says that no increment can be added, because the sequence numbers have run out.
 var errLastNumber = errors.New("the AOF incr files have run out of sequence numbers. Turn " +
 	"appendonly off and on again to restart the numbering")
 
@@ -108,7 +107,7 @@ var errLastNumber = errors.New("the AOF incr files have run out of sequence numb
 // present one is synced now, so that little is left for the switch.
 func (r *Rewrite) openNext() error {
 	w := r.w
-	w.switchFiles() // what an earlier rewrite has left to do
+	w.switchFiles() // complete any file switch left over from an earlier rewrite
 	if w.split.Load() != noSplit {
 		return fmt.Errorf("cannot write the incr file of the last rewrite: %w", w.Err())
 	}
@@ -124,14 +123,14 @@ func (r *Rewrite) openNext() error {
 	}
 	placed, err := w.writeManifest(m)
 	if placed {
-		w.manifest = m // an empty last file does no harm, whatever comes
+		w.manifest = m // an empty last increment is harmless, even if the rewrite fails
 	}
 	if err != nil {
 		return errors.Join(err, next.file.Close())
 	}
 	w.syncRound()
 	w.mu.Lock()
-	if w.out.next != nil { // of a rewrite that was given up before its cut
+	if w.out.next != nil { // left by a rewrite that was aborted before MarkSnapshot
 		_ = w.out.next.file.Close()
 	}
 	w.out.next, r.next = next, next
@@ -140,9 +139,8 @@ func (r *Rewrite) openNext() error {
 	return nil
 }
 
-// MarkSnapshot fixes the offset that the snapshot belongs to: the effects before it are
-// in the base, those after it in the new increment. Call it once, inside the
-// snapshot's cut of the keyspace, so that no command is half-way.
+// MarkSnapshot fixes the snapshot's feed offset: earlier effects are in the base, later ones go into the new increment.
+// Call it once, at the start of the keyspace snapshot, while no command is running.
 func (r *Rewrite) MarkSnapshot() (offset uint64) {
 	w := r.w
 	w.admin.Lock()
@@ -169,7 +167,7 @@ func (r *Rewrite) MarkSnapshot() (offset uint64) {
 // RDB reports whether the base is to be written in RDB format.
 func (r *Rewrite) RDB() bool { return r.rdb }
 
-// Write appends p to the new base. An error has been logged.
+// Write appends p to the new base. It logs I/O errors.
 func (r *Rewrite) Write(p []byte) (int, error) {
 	r.baseMu.Lock()
 	base := r.base
@@ -179,7 +177,7 @@ func (r *Rewrite) Write(p []byte) (int, error) {
 	}
 	n, err := base.Write(p)
 	switch {
-	case err != nil && r.gone.Load(): // it was closed meanwhile
+	case err != nil && r.gone.Load(): // an abort closed the file during the write
 		return n, ErrAborted
 	case err != nil:
 		r.failedWith(err)
@@ -188,7 +186,7 @@ func (r *Rewrite) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// takeBase is the base, which from now on is the caller's to close; nil if it is closed.
+// takeBase returns the base file, which the caller must close, or nil if it was already taken.
 func (r *Rewrite) takeBase() vfs.File {
 	r.baseMu.Lock()
 	defer r.baseMu.Unlock()
@@ -199,8 +197,8 @@ func (r *Rewrite) takeBase() vfs.File {
 
 const writeErrorText = "Write error writing append only file on disk: %s"
 
-// Commit makes the new base the base. If it fails, the old files are all still
-// valid, and the reason has been logged.
+// Commit replaces the old base and increments with the new base. If it fails, the old files are all still valid, and
+// the reason has been logged.
 func (r *Rewrite) Commit() error {
 	w := r.w
 	w.admin.Lock()
@@ -226,7 +224,7 @@ func (r *Rewrite) Commit() error {
 	return nil
 }
 
-// commit is Commit up to where there is no way back. REQUIRES: w.admin.
+// commit syncs the new base, renames the files into place and replaces the manifest. REQUIRES: w.admin.
 func (r *Rewrite) commit() error {
 	w := r.w
 	size, err := r.closeBase()
@@ -273,8 +271,8 @@ func (r *Rewrite) commit() error {
 	return err
 }
 
-// makeRoom saves the files of an AOF that has lost its manifest from being replaced by the
-// new base, called base, and by the increment. REQUIRES: w.admin.
+// makeRoom backs up existing files that the new base, called base, or the new increment would overwrite. They may
+// belong to an AOF that has lost its manifest. REQUIRES: w.admin.
 func (r *Rewrite) makeRoom(base string) error {
 	w := r.w
 	if !w.manifest.Empty() {
@@ -283,8 +281,8 @@ func (r *Rewrite) makeRoom(base string) error {
 	return errors.Join(w.setAside(base), w.setAside(w.manifest.clone().addIncr(w.Name)))
 }
 
-// settleIncr sees to it that the effects after the cut, and only those, are in
-// the new increment.
+// settleIncr makes sure that the writer has switched to the new increment, which holds exactly the effects after the
+// snapshot.
 func (r *Rewrite) settleIncr() error {
 	w := r.w
 	if r.next == nil {
@@ -301,8 +299,8 @@ func (r *Rewrite) settleIncr() error {
 	return nil
 }
 
-// keepPosition makes the new increment name the new base, durably. The old files must not go
-// before the new ones prove the replication position.
+// keepPosition durably writes a marker with the new base's checksum to the new increment. The old files must not be
+// deleted before the new ones prove the replication position.
 func (r *Rewrite) keepPosition() {
 	w := r.w
 	base := sumBase(&w.Config, w.tempBaseName(), r.rdb)
@@ -316,9 +314,8 @@ func (r *Rewrite) keepPosition() {
 	w.afterWrite()
 }
 
-// adopted brings the writer in line with the manifest that names the new base of
-// size bytes, and that is in place, but with an error maybe not for long.
-// REQUIRES: w.admin.
+// adopted updates the writer after the new manifest has been renamed into place. size is the new base's size in bytes.
+// A non-nil err means that the rename may not be durable. REQUIRES: w.admin.
 func (r *Rewrite) adopted(size int64, err error) {
 	w := r.w
 	if r.next == nil {
@@ -329,7 +326,7 @@ func (r *Rewrite) adopted(size int64, err error) {
 	case err == nil:
 		w.syncHealed(r.split)
 	case r.state == Waiting:
-		w.syncFailed(err) // the older manifest does not know the increment
+		w.syncFailed(err) // a power cut could restore the old manifest, which lacks the increment
 	}
 	w.syncMu.Unlock()
 	w.mu.Lock()
@@ -349,7 +346,7 @@ func (r *Rewrite) adopted(size int64, err error) {
 func (w *Writer) firstDone() {
 	w.mu.Lock()
 	if w.writeOut(w.Feed.End()) == nil {
-		w.writeWorked() // of attempts before this one
+		w.writeWorked() // clear the error of an earlier failed rewrite
 	}
 	w.mu.Unlock()
 	w.state.CompareAndSwap(uint32(Waiting), uint32(On))
@@ -379,9 +376,9 @@ func (w *Writer) abandon() {
 	}
 }
 
-// abort ends the rewrite. The writer keeps writing to the new increment, which
-// the manifest already names, if the cut has been; if not, it is left empty.
-// While Waiting nothing is written before the next rewrite. REQUIRES: w.admin.
+// abort ends the rewrite. If the snapshot has started, the writer keeps writing to the new increment, which the
+// manifest already names. Otherwise that file stays empty. In the state Waiting, nothing is written until the next
+// rewrite. REQUIRES: w.admin.
 func (r *Rewrite) abort(o outcome) {
 	w := r.w
 	r.gone.Store(true)
@@ -392,7 +389,7 @@ func (r *Rewrite) abort(o outcome) {
 		return
 	}
 	if r.cut {
-		_ = w.finish() // what was written counts for nothing
+		_ = w.finish() // the increment is deleted below, so errors do not matter
 	} else {
 		_ = r.next.file.Close()
 	}
@@ -403,9 +400,8 @@ func (r *Rewrite) abort(o outcome) {
 	}
 }
 
-// refuseWrites has write commands refused after a first rewrite that err has made
-// fail, until another one succeeds: as long as it does not, nothing that is written
-// gets to the disk. REQUIRES: w.admin.
+// refuseWrites makes the server refuse write commands after the initial rewrite has failed with err. That lasts until a
+// rewrite succeeds, because no write reaches the disk before then. REQUIRES: w.admin.
 func (r *Rewrite) refuseWrites(err error) {
 	w := r.w
 	if err == nil || r.state != Waiting || w.State() != Waiting {
@@ -456,8 +452,8 @@ func (w *Writer) RemoveHistory() {
 	w.removeHistory(w.FS)
 }
 
-// removeHistory is RemoveHistory. A file that cannot be removed stays listed, for
-// the next time. REQUIRES: w.admin.
+// removeHistory deletes the manifest's history files. A file that cannot be removed stays listed for the next attempt.
+// REQUIRES: w.admin.
 func (w *Writer) removeHistory(files vfs.FS) {
 	if len(w.manifest.History) == 0 || w.settings.Load().KeepHistory {
 		return
@@ -465,7 +461,7 @@ func (w *Writer) removeHistory(files vfs.FS) {
 	m := w.manifest.clone()
 	m.History = nil
 	for _, f := range w.manifest.History {
-		if m.needs(f.Name) { // the manifest lists it twice
+		if m.needs(f.Name) { // the manifest also lists the file as a base or an increment
 			continue
 		}
 		if slices.Contains(m.Unloaded, f.Name) && w.setAside(f.Name) != nil {
@@ -489,19 +485,19 @@ type outcome uint8
 const (
 	outcomeDone outcome = iota
 	outcomeFailed
-	outcomeStopped // by the user's wish; neither a success nor a failure
+	outcomeStopped // cancelled; neither a success nor a failure
 )
 
 // rewriteStats are the figures about rewrites that INFO shows.
 type rewriteStats struct {
-	baseSize atomic.Int64 // bytes of all files after the last rewrite or, of the base, at the start
+	baseSize atomic.Int64 // bytes of all files after the last rewrite, or of the base at startup
 
 	mu        sync.Mutex
 	count     int64
-	failures  int64 // in a row
-	failed    bool  // the last one
-	seconds   int64 // the last one took; -1 if there was none
-	startedAt int64 // the present one, in seconds of the wall clock; -1 if there is none
+	failures  int64 // consecutive failed rewrites
+	failed    bool  // the last rewrite failed
+	seconds   int64 // duration of the last rewrite; -1 if there was none
+	startedAt int64 // start of the running rewrite in Unix seconds; -1 if there is none
 	limit     rewriteLimit
 }
 
@@ -528,8 +524,8 @@ func (s *rewriteStats) end(c clock.Clock, o outcome) {
 	}
 }
 
-// Restart is for data that are replaced as a whole. Unless the writer is Off, it closes the
-// files, which keep the old data, and is Waiting for the Rewrite that the caller must start.
+// Restart is called when the whole data set is replaced. Unless the writer is Off, it closes the files, which keep the
+// old data, and enters the state Waiting. The caller must then start a Rewrite.
 func (w *Writer) Restart() {
 	w.admin.Lock()
 	defer w.admin.Unlock()

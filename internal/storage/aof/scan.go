@@ -19,16 +19,16 @@ import (
 //	file offset      off
 type scanner struct {
 	f          vfs.File
-	size       int64 // of the file
+	size       int64 // the file's size in bytes
 	off        int64
 	buf        []byte
 	start, end int
 	parser     resp.Parser
 	args       [][]byte
-	sums       *Sums            // nil to believe all that can be read
+	sums       *Sums            // verifies checksums; nil skips the verification
 	tracker    *positionTracker // nil if the position is of no interest
-	// renew, unless nil, takes over what the buffer holds and returns another one of
-	// size bytes, or at least of as many as the parser wants.
+	// renew, unless nil, takes ownership of the current buffer and returns a new one. The new buffer has size bytes, or
+	// at least as many as the parser needs.
 	renew func(size int) []byte
 }
 
@@ -39,7 +39,7 @@ const scanBuffer = 256 << 10
 // errShort says that the file ends inside of a command.
 var errShort = errors.New("unexpected end of file")
 
-// formatError is something that cannot stand where it stands.
+// formatError is a syntax or checksum error at an offset in the file.
 type formatError struct {
 	off int64 // where the command begins
 	err error
@@ -104,8 +104,8 @@ func (s *scanner) next() (args [][]byte, raw []byte, err error) {
 	}
 }
 
-// command passes over a command and its bytes. It reports whether that was a marker of the
-// replication position, which is not to be run.
+// command consumes a parsed command, and updates the checksum and the position. It reports whether the command is a
+// replication marker, which must not be run.
 func (s *scanner) command(args [][]byte, raw []byte) (isMarker bool) {
 	s.consume(len(raw))
 	if s.sums != nil {
@@ -147,12 +147,12 @@ func (s *scanner) fill(need int) error {
 		if have == 0 && s.off == s.size {
 			return io.EOF
 		}
-		return errShort // and no memory is taken for what a damaged length says
+		return errShort // without allocating for a length that may be corrupt
 	}
 	if s.start+need > len(s.buf) {
 		buf := s.buf
 		switch {
-		case s.renew != nil && have > len(buf)/2: // grow, or each argument of a long command copies it
+		case s.renew != nil && have > len(buf)/2: // double, or each argument of a long command would cause a copy
 			buf = s.renew(max(need, 2*len(buf)))
 		case s.renew != nil:
 			buf = s.renew(need)
@@ -174,8 +174,8 @@ func (s *scanner) fill(need int) error {
 	return err
 }
 
-// HasEffects reports whether text, the content of a file of commands, has more than annotations
-// and markers of the replication position. A damaged file may have.
+// HasEffects reports whether text, the content of a file of commands, has more than annotations and replication
+// markers. It returns true for a damaged file.
 func HasEffects(text []byte) bool {
 	s := scanner{size: int64(len(text)), buf: text, end: len(text), tracker: &positionTracker{}}
 	_, _, err := s.next()

@@ -11,16 +11,14 @@ import (
 	"sigrun/internal/base/crc64"
 )
 
-// Checksums (aof-checksum) divide a file into blocks, by annotations that other
-// servers pass over like any comment:
+// Checksums (aof-checksum) divide a file into blocks, using annotations that other servers skip like any comment:
 //
 //	#CRC:0:0                     here the first block begins
 //	*3 $3 SET $1 k $1 v          whole commands and transactions, and annotations
 //	#CRC:27:3d1f0a9b5c2e4d68     CRC-64 of the 27 bytes before, back to the last
 //	                             such line; the next block begins
 //
-// A block without a line at its end is not covered: a process that died left it.
-// Whoever goes on begins with a new first block.
+// If a process dies before it ends a block, that block is not verified. The next process starts a new first block.
 const (
 	sumPrefix = "#CRC:"
 	sumStart  = sumPrefix + "0:0\r\n"
@@ -42,7 +40,7 @@ type Sums struct {
 	crc  uint64
 }
 
-// Add takes the next bytes of the file, which are no annotations.
+// Add adds the file's next bytes to the current block's checksum. Annotations go to Line instead.
 func (s *Sums) Add(p []byte) {
 	if s.open {
 		s.n += int64(len(p))
@@ -50,8 +48,8 @@ func (s *Sums) Add(p []byte) {
 	}
 }
 
-// Line takes the next bytes of the file, which are an annotation with its line end.
-// ends reports whether what comes next begins a block. The error is a *SumError.
+// Line processes an annotation, including its line end, and verifies it if it is a checksum. ends reports whether a new
+// block begins after it. The error is a *SumError.
 func (s *Sums) Line(line []byte) (ends bool, err error) {
 	switch {
 	case !bytes.HasPrefix(line, []byte(sumPrefix)):
@@ -64,9 +62,9 @@ func (s *Sums) Line(line []byte) (ends bool, err error) {
 	return true, nil
 }
 
-// SumError says that a block is not what was written.
+// SumError says that a block does not match its checksum.
 type SumError struct {
-	Bytes int64 // in the block
+	Bytes int64 // the block's size
 }
 
 // Error implements error.
@@ -74,7 +72,7 @@ func (e *SumError) Error() string {
 	return fmt.Sprintf("the checksum of the previous %d bytes does not match", e.Bytes)
 }
 
-// sumWriter makes a block of each write.
+// sumWriter appends a checksum line after each write.
 type sumWriter struct {
 	w     io.Writer
 	begun bool

@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// sealed is an increment with checksums, as two lives of a writer leave it.
+// sealed returns an increment with checksums, written by two successive writers.
 func sealed(t *testing.T) []byte {
 	t.Helper()
 	mem := vfs.NewMem()
@@ -20,7 +20,7 @@ func sealed(t *testing.T) []byte {
 		r.push(2)
 	}
 	r.w.Configure(Settings{})
-	r.push(1) // in no block
+	r.push(1) // not covered by a checksum
 	r.w.Configure(Settings{Checksums: true})
 	r.push(2)
 	must(t, r.w.Close())
@@ -49,13 +49,13 @@ func loadText(t *testing.T, text []byte, truncated bool) (commands []string, cut
 		LoadRDB: func(vfs.File, string) (int64, error) { return 0, errTest },
 	})
 	if bad := (*SumError)(nil); errors.As(err, &bad) && j.has("Checksum error in the append only file i: the") != 1 {
-		t.Errorf("not logged: %s", j.String())
+		t.Errorf("want one checksum error in the log:\n%s", j.String())
 	}
 	return commands, result.Truncated, err
 }
 
-// TestFlippedBits flips each bit of a file. Whatever it was, what is loaded is what
-// was written, or nothing; but for what looks cut short and is allowed to be.
+// TestFlippedBits flips each bit of a file. The load must return what was written or fail, unless the file looks
+// truncated and truncation is allowed.
 func TestFlippedBits(t *testing.T) {
 	text := sealed(t)
 	want, _, err := loadText(t, text, false)
@@ -74,11 +74,12 @@ func TestFlippedBits(t *testing.T) {
 			case err != nil:
 				found++
 			case !same(at, got):
-				t.Fatalf("bit %d of byte %d flipped: %q", bit, at, got)
+				t.Fatalf("bit %d of byte %d flipped: loaded %q, want the original or an error", bit, at, got)
 			}
 			got, cut, err := loadText(t, bad, true)
 			if err == nil && !cut && !same(at, got) {
-				t.Fatalf("bit %d of byte %d flipped: %q", bit, at, got)
+				t.Fatalf("bit %d of byte %d flipped: loaded %q, want the original, truncation or an error",
+					bit, at, got)
 			}
 		}
 	}
@@ -101,12 +102,12 @@ func TestCutSums(t *testing.T) {
 	for n := range text {
 		got, _, err := loadText(t, text[:n], true)
 		if err != nil || len(got) > len(want) || !slices.Equal(got, want[:len(got)]) {
-			t.Fatalf("cut at %d: %v, %q", n, err, got)
+			t.Fatalf("cut at %d: loaded %q, %v, want a prefix of %q", n, got, err, want)
 		}
 	}
 }
 
-// TestSumWriter makes blocks of a base.
+// TestSumWriter checks the checksums that NewSumWriter adds to a base file.
 func TestSumWriter(t *testing.T) {
 	var b bytes.Buffer
 	w := NewSumWriter(&b)
@@ -115,11 +116,11 @@ func TestSumWriter(t *testing.T) {
 		must(t, err)
 	}
 	if got, _, err := loadText(t, b.Bytes(), false); err != nil || len(got) != 2 {
-		t.Fatalf("%v, %q", err, got)
+		t.Fatalf("loaded %q, %v, want 2 commands", got, err)
 	}
 	bad := bytes.Replace(b.Bytes(), []byte("value"), []byte("valuf"), 1)
 	var sum *SumError
 	if _, _, err := loadText(t, bad, true); !errors.As(err, &sum) || !errors.Is(err, ErrDamaged) {
-		t.Fatalf("%v", err)
+		t.Fatalf("loading a changed value = %v, want a SumError that is ErrDamaged", err)
 	}
 }

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	syncPeriod = 1e9  // between two syncs of EverySecond, in ns
-	syncBrief  = 1e6  // a loop may write and sync itself for Always if the last sync took less, in ns,
-	syncSmall  = 1e6  // and if there is no more to sync, in bytes
-	syncSlow   = 50e6 // a sync that takes longer makes writes go to the committer, in ns
+	syncPeriod = 1e9  // nanoseconds between two syncs under EverySecond
+	syncBrief  = 1e6  // under Always, a loop syncs inline only if the last sync took fewer nanoseconds
+	syncSmall  = 1e6  // the most bytes that a loop syncs inline
+	syncSlow   = 50e6 // nanoseconds of a running sync after which loops leave writes to the committer
 	syncStuck  = 2e9  // a sync that takes longer is reported, in ns
 )
 
@@ -28,15 +28,15 @@ type syncState struct {
 	curBroken    bool   // a sync of the current file has failed
 	brokenBefore uint64 // a sync of an earlier file has failed: bytes before here may be lost; 0 if none
 
-	took     atomic.Int64  // last.took, for those without syncMu
+	took     atomic.Int64  // a copy of last.took that can be read without syncMu
 	started  atomic.Int64  // when the sync under way began, monotonic; 0 if there is none
 	asked    atomic.Int64  // when EverySecond last asked for a sync, monotonic
 	delayed  atomic.Uint64 // syncs that were due while another was still under way
-	anchored atomic.Bool   // an anchor has been written since the last sync; it does not move upTo
+	anchored atomic.Bool   // a replication marker is unsynced, which upTo does not show
 	reported atomic.Bool   // the sync under way has been logged as too slow
 }
 
-// commit is what there was to write, written and synced.
+// commit records the timing of one write and sync, for group commit.
 type commit struct {
 	ended, took int64 // monotonic; in nanoseconds
 	// expect is where the feed will end once the clients that this commit answers have
@@ -45,12 +45,12 @@ type commit struct {
 }
 
 func (s *syncState) reset(upTo uint64, now int64) {
-	s.took.Store(syncBrief) // nobody knows yet
+	s.took.Store(syncBrief) // unknown so far; leave the first sync to the committer
 	s.upTo, s.curBroken, s.brokenBefore = upTo, false, 0
 	s.asked.Store(now)
 }
 
-// broken tells whether bytes that are in no base may have been lost.
+// broken reports whether a failed sync may have lost bytes that no newer base holds.
 func (s *syncState) broken() bool { return s.curBroken || s.brokenBefore > 0 }
 
 // slow tells whether a sync is under way that takes long.
@@ -64,7 +64,7 @@ func (s *syncState) slow(clk clock.Clock) bool {
 func (w *Writer) syncCurrent(f vfs.File, upTo uint64) error {
 	s := &w.synced
 	if anchored := s.anchored.Swap(false); s.upTo >= upTo && !anchored || s.curBroken {
-		return nil // of a broken file a later success would say nothing
+		return nil // after a failed sync, a later success would prove nothing
 	}
 	began := max(w.Clock.Mono(), 1)
 	s.started.Store(began)
@@ -85,7 +85,8 @@ func (w *Writer) syncCurrent(f vfs.File, upTo uint64) error {
 	return nil
 }
 
-// syncFailed enters the state in which only a rewrite helps. REQUIRES: w.syncMu.
+// syncFailed records a failed sync. Under the policy Always that is fatal. Otherwise only a rewrite clears the error.
+// REQUIRES: w.syncMu.
 func (w *Writer) syncFailed(err error) {
 	w.synced.curBroken = true
 	if w.settings.Load().Policy == Always && w.State() == On {
@@ -98,8 +99,8 @@ func (w *Writer) syncFailed(err error) {
 	w.syncErr.Store(&err)
 }
 
-// syncHealed is called when a base holds all bytes before offset split.
-// REQUIRES: w.syncMu.
+// syncHealed clears a sync error if a new base, which holds all effects before offset split, covers the bytes that may
+// have been lost. REQUIRES: w.syncMu.
 func (w *Writer) syncHealed(split uint64) {
 	s := &w.synced
 	if s.brokenBefore > 0 && s.brokenBefore <= split {
@@ -116,7 +117,7 @@ func (w *Writer) syncHealed(split uint64) {
 // NeedsRewrite reports whether only a rewrite can end the error state.
 func (w *Writer) NeedsRewrite() bool { return w.syncErr.Load() != nil }
 
-// syncRound writes what there is to the current file and syncs it.
+// syncRound writes the pending part of the feed to the current file, and syncs the file.
 func (w *Writer) syncRound() {
 	w.syncMu.Lock()
 	w.commitLocked()
@@ -124,9 +125,8 @@ func (w *Writer) syncRound() {
 	w.afterWrite()
 }
 
-// trySyncRound is syncRound for a loop that needs it for the policy Always, if that
-// will be brief: not while others are at it, or the files are about to change. It
-// reports whether it has done it.
+// trySyncRound writes and syncs on the calling event loop under the policy Always, and reports whether it did. It
+// declines if the sync may be slow, another sync is running, or a file switch is pending.
 func (w *Writer) trySyncRound() bool {
 	if !w.syncsAlways() || w.State() != On || w.split.Load() != noSplit {
 		return false
@@ -141,7 +141,7 @@ func (w *Writer) trySyncRound() bool {
 	return true
 }
 
-// commitLocked is syncRound without waking anybody. REQUIRES: w.syncMu.
+// commitLocked writes the pending part of the feed and syncs it, but does not wake waiting replies. REQUIRES: w.syncMu.
 func (w *Writer) commitLocked() {
 	began, before := w.Clock.Mono(), w.synced.upTo
 	w.mu.Lock()
@@ -149,18 +149,18 @@ func (w *Writer) commitLocked() {
 	cur, upTo := w.out.cur, w.written.Load()
 	w.mu.Unlock()
 	if err == nil && cur != nil {
-		_ = w.syncCurrent(cur.file, upTo) // has been dealt with
+		_ = w.syncCurrent(cur.file, upTo) // syncCurrent has recorded the error
 	}
-	if n := w.synced.upTo - before; n > 0 { // else it tells nothing about the disk
+	if n := w.synced.upTo - before; n > 0 { // an empty round says nothing about the disk's speed
 		now := w.Clock.Mono()
 		w.synced.last = commit{ended: now, took: now - began, expect: w.Feed.End() + n}
 		w.synced.took.Store(now - began)
 	}
 }
 
-// switchFiles moves to the next file if a rewrite's cut asks for it. The present one is
-// complete and durable before the next one gets its first byte: otherwise a power cut
-// could leave a hole in the middle of the AOF. Loops park their replies meanwhile.
+// switchFiles moves to the next file if a rewrite has started its snapshot. The current file is complete and durable
+// before the next one gets its first byte: otherwise a power cut could leave a hole in the middle of the AOF. Loops
+// park their replies meanwhile.
 func (w *Writer) switchFiles() {
 	if w.split.Load() == noSplit {
 		return
@@ -173,7 +173,8 @@ func (w *Writer) switchFiles() {
 	w.afterWrite()
 }
 
-// switchLocked is switchFiles. REQUIRES: w.syncMu and w.mu.
+// switchLocked writes, syncs and closes the current file at offset w.split, and continues in the next one. REQUIRES:
+// w.syncMu and w.mu.
 func (w *Writer) switchLocked() {
 	o, s, split := &w.out, &w.synced, w.split.Load()
 	if split == noSplit || w.writeOut(split) != nil {
@@ -183,7 +184,8 @@ func (w *Writer) switchLocked() {
 		return
 	}
 	if err := o.cur.file.Close(); err != nil {
-		w.Logf(logs.Warning, "Error closing the AOF file %s: %s", o.cur.name, vfs.Reason(err)) // its bytes are durable
+		// The file was synced above, so this error is only logged.
+		w.Logf(logs.Warning, "Error closing the AOF file %s: %s", o.cur.name, vfs.Reason(err))
 	}
 	if s.curBroken {
 		s.curBroken, s.brokenBefore = false, split
@@ -195,7 +197,7 @@ func (w *Writer) switchLocked() {
 	w.split.Store(noSplit)
 }
 
-// commitRound does what loops leave to the committer.
+// commitRound does the committer goroutine's work: a pending file switch, the write and, under Always, the sync.
 func (w *Writer) commitRound() {
 	w.switchFiles()
 	if w.syncsAlways() {
@@ -205,7 +207,8 @@ func (w *Writer) commitRound() {
 	}
 }
 
-// commit is Writer.commitRound as the committer does it.
+// commit runs one round of the committer goroutine. Under Always, it first waits briefly for more writes to share the
+// sync.
 func (c *groupCommit) commit(w *Writer) {
 	if w.syncsAlways() {
 		w.syncMu.Lock()
@@ -221,23 +224,24 @@ func (c *groupCommit) commit(w *Writer) {
 //
 // Only the committer uses it, except that loops read expect.
 type groupCommit struct {
-	expect  atomic.Uint64 // loops need not call the committer before the feed ends here
+	expect  atomic.Uint64 // loops need not wake the committer until the feed reaches this offset
 	skip    int           // how many of the next syncs are not delayed
-	penalty int           // the value of skip after the next delay that is in vain
+	penalty int           // the backoff for skip; doubles each time that a delay times out
 }
 
-// A sync is delayed by at most half of the time that the last one took. That time counts up to longSync nanoseconds.
+// Group commit delays a sync by at most half the duration of the last one, counting no more than longSync nanoseconds
+// of that duration. penaltyMost caps groupCommit.penalty.
 const (
 	longSync    = 10e6
 	penaltyMost = 63
 )
 
-// await waits until the feed reaches the end that last expects, or until it times out.
+// await waits until the feed reaches the offset last.expect, or until it times out.
 func (c *groupCommit) await(w *Writer, last commit) {
 	left := last.ended + min(last.took, longSync)/2 - w.Clock.Mono()
 	switch {
 	case left <= 0, last.took < syncBrief:
-		return // whoever was answered has had the time, or costs more than a sync
+		return // clients have had time to write again, or waiting would cost more than a sync
 	case c.skip > 0:
 		c.skip--
 		return
@@ -281,8 +285,8 @@ func (w *Writer) Cron() {
 	}
 }
 
-// Hasten asks for a sync ahead of its time, unless the bytes before offset upTo are durable. It
-// reports whether they are as safe as the settings will ever make them. It never blocks.
+// Hasten requests an early sync, unless the bytes before offset upTo are durable. It reports whether they are as safe
+// as the settings will ever make them. It never blocks.
 func (w *Writer) Hasten(upTo uint64) bool {
 	switch state := w.State(); {
 	case state != On:
@@ -362,6 +366,6 @@ func (k *workers) sync()   { request(k.toSync) }
 func request(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
-	default: // one is already waiting
+	default: // a request is already pending
 	}
 }

@@ -18,7 +18,7 @@ import (
 // add zeros. Only such a torn end may be cut off without asking. Damage can look much the
 // same to the scanner, which just runs out of bytes.
 
-// Why the end of a file is not a torn one.
+// The reasons why the end of a file is corrupt instead of merely torn by a crash.
 var (
 	errMalformed = errors.New("expected the start of a command")
 	errLineEnds  = errors.New("a line ends with LF instead of CRLF: an editor or git may have converted the file")
@@ -48,7 +48,7 @@ func checkTorn(f vfs.File, off, size int64) error {
 		return t.err
 	case reason == errShort:
 		return nil
-	case reason == nil: // it is whole, so the scanner had another objection
+	case reason == nil: // the entry is complete, so the scanner rejected it for another reason
 		reason = errMalformed
 	}
 	return &formatError{off, reason}
@@ -59,15 +59,15 @@ func checkTorn(f vfs.File, off, size int64) error {
 type tail struct {
 	r    *bufio.Reader
 	left int64    // unread bytes
-	err  error    // of the disk; nothing is left then
-	last argument // the last one that entry has come to; zero if there was none
+	err  error    // the read error, which also sets left to 0
+	last argument // the last argument that entry reached, or zero
 }
 
 // argument is where an argument of a command lies, according to its length.
 type argument struct {
 	length    int64 // as the file states it
-	toEnd     int64 // bytes from its beginning to the end of the file
-	following int64 // the number of arguments behind it
+	toEnd     int64 // bytes from the start of the argument to the end of the file
+	following int64 // the number of arguments after this one
 }
 
 // newTail returns a tail for the bytes of f from offset off to end.
@@ -122,7 +122,7 @@ func (t *tail) restOfLine() error {
 	return t.expect("\r\n")
 }
 
-// number consumes a line of prefix and a number from least to most.
+// number consumes a line that holds prefix and then a number in [least, most].
 func (t *tail) number(prefix string, least, most int64) (n int64, err error) {
 	if err := t.expect(prefix); err != nil {
 		return 0, err
@@ -190,17 +190,17 @@ func (t *tail) commands() (whole int64, toEnd bool) {
 	}
 }
 
-// look returns up to n of the next bytes.
+// look returns up to n of the next bytes without consuming them.
 func (t *tail) look(n int64) []byte {
-	b, _ := t.r.Peek(int(n)) // consuming them reports an error of the disk
+	b, _ := t.r.Peek(int(n)) // a read error shows when the bytes are consumed
 	return b
 }
 
 func (t *tail) startsWith(prefix string) bool { return string(t.look(int64(len(prefix)))) == prefix }
 
-// hidesCommands reports whether the rest, which begins with the argument arg, is
-// really the rest of the file: the command's other arguments or further commands run up to its
-// end, or commands make up most of it.
+// hidesCommands reports whether arg, which begins at the read position, has a corrupt length that covers later
+// commands. That is assumed if the command's other arguments or further commands parse up to the end of the file, or if
+// commands make up most of the remaining bytes.
 func (t *tail) hidesCommands(arg argument) bool {
 	size := t.left
 	if t.startsWith("*") {
@@ -232,10 +232,9 @@ func (t *tail) arguments(n int64) bool {
 	return true
 }
 
-// leadingCommands consumes the commands that an argument begins with. If they never break off,
-// they are a value that holds commands. But the same bytes arise if a value ends in a command
-// without its line end, and the file goes on behind it. That counts as damage if one wrong digit
-// in the stated length explains it.
+// leadingCommands consumes the commands that an argument begins with. If they parse up to the end of the file, the
+// argument is a torn value that holds commands. But the same bytes arise if a value ends in a command without its line
+// end, and more commands follow in the file. That counts as damage if one wrong digit in the stated length explains it.
 func (t *tail) leadingCommands(stated int64) (isValue, isDamage bool) {
 	size := t.left
 	var begun, mayHaveEnded bool
@@ -262,8 +261,9 @@ func oneDigitWrong(got, want int64) bool {
 	return false
 }
 
-// swallowsCommands reports whether commands run up to the end of the file, and begin before its last
-// unread bytes. A wrong length has then covered them, and happens to end in front of a line end.
+// swallowsCommands reports whether a sequence of valid commands starts before the point where parsing stopped, and runs
+// to the end of the file. unread is the number of bytes after that point. If so, a corrupt length has covered the
+// commands, and happens to end at a line end.
 func (t *tail) swallowsCommands(unread int64) bool {
 	for t.left > unread {
 		if t.restOfLine() != nil || t.left <= unread {
@@ -316,8 +316,8 @@ func trailingZeros(f vfs.File, size int64) (int64, error) {
 
 // Truncation says what became of the bytes that TruncateTail has removed.
 type Truncation struct {
-	Kept    string // the path of their copy
-	NotKept error  // why there is none
+	Kept    string // the path of the copy of the removed bytes
+	NotKept error  // why no copy could be made, or nil
 }
 
 // String is a sentence for the user.
@@ -328,7 +328,8 @@ func (c Truncation) String() string {
 	return "The removed bytes are kept in " + c.Kept
 }
 
-// copyAttempts is how often TruncateTail tries to keep the bytes. A passing error must not cost them.
+// copyAttempts is how often TruncateTail tries to copy the bytes that it removes, so that a transient error does not
+// lose them.
 const copyAttempts = 2
 
 // TruncateTail durably shortens the file at path to size bytes. First it copies the rest to a new file

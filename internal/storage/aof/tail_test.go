@@ -44,7 +44,8 @@ func TestDamageIsNoTornEnd(t *testing.T) {
 		back, err := recoverFrom(mem, true)
 		if !errors.Is(err, ErrDamaged) || back.journal.has("is damaged at offset") != 1 ||
 			readFile(t, mem, "appendonlydir/i") != text {
-			t.Errorf("%s: %v\n%s", name, err, back.journal.String())
+			t.Errorf("%s: load = %v, want ErrDamaged, logged, and the file unchanged\n%s",
+				name, err, back.journal.String())
 		}
 	}
 }
@@ -93,7 +94,7 @@ func TestEveryTornEnd(t *testing.T) {
 		last := string(command("MSET", "k", value, "j", value))
 		for cut := 1; cut < len(last); cut++ {
 			if !loadAnything(t, set+last[:cut]).Truncated {
-				t.Errorf("%q is not cut", last[:cut])
+				t.Errorf("the torn end %q was not truncated", last[:cut])
 			}
 		}
 	}
@@ -106,7 +107,7 @@ func TestTornValueWithCommands(t *testing.T) {
 	for cut := 1; cut < len(last); cut++ {
 		mem := disk(t, oneIncr, map[string]string{"i": before + last[:cut]})
 		if back, err := recoverFrom(mem, true); err != nil || back.next != 3 {
-			t.Fatalf("cut at %d: %v", cut, err)
+			t.Fatalf("cut at %d: load = %v, want success with 3 effects", cut, err)
 		}
 	}
 }
@@ -126,7 +127,7 @@ func TestTornTransactionWithExecInAValue(t *testing.T) {
 		rest := string(command("INCR", "jobs")) + string(command("EXEC"))
 		for cut := range len(rest) {
 			if !loadAnything(t, begun+rest[:cut]).Truncated {
-				t.Errorf("%q is not cut", begun+rest[:cut])
+				t.Errorf("the torn transaction %q was not truncated", begun+rest[:cut])
 			}
 		}
 	}
@@ -155,7 +156,7 @@ func TestShortBaseIsDamage(t *testing.T) {
 		mem := disk(t, "file "+name+" seq 1 type b\n"+oneIncr, map[string]string{name: text, "i": ""})
 		_, err := recoverFrom(mem, true)
 		if !errors.Is(err, ErrDamaged) || readFile(t, mem, "appendonlydir/"+name) != text {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: load = %v, want ErrDamaged and the file unchanged", name, err)
 		}
 	}
 }
@@ -181,12 +182,12 @@ func TestCutIsKept(t *testing.T) {
 				text += readFile(t, left, "appendonlydir/"+earlier+".2")
 			}
 			if text != good+torn || readFile(t, left, "appendonlydir/"+earlier) != "earlier" {
-				t.Fatalf("operation %d fails: %q is left", fail, text)
+				t.Fatalf("operation %d fails: %q is left, want %q and the earlier copy intact", fail, text, good+torn)
 			}
 		}
 		done = ops.Load() < fail
 		if done && (err != nil || back.journal.has(earlier+".2") != 1) {
-			t.Errorf("%v\n%s", err, back.journal.String())
+			t.Errorf("load = %v, want success and the copy's name in the log:\n%s", err, back.journal.String())
 		}
 	}
 }
@@ -201,11 +202,11 @@ func TestTornEndOnAFullDisk(t *testing.T) {
 		return f
 	}), true)
 	if err != nil || readFile(t, mem, "appendonlydir/i") != good || back.journal.has("No copy of the removed") != 1 {
-		t.Errorf("%v\n%s", err, back.journal.String())
+		t.Errorf("load = %v, want truncation and a warning that no copy was kept:\n%s", err, back.journal.String())
 	}
 }
 
-// TestWrongManifestDeletesNothing has one that lacks its increment and calls its base history too.
+// TestWrongManifestDeletesNothing uses a manifest that omits its increment and also lists its base as history.
 func TestWrongManifestDeletesNothing(t *testing.T) {
 	const incr = "appendonly.aof.1.incr.aof"
 	mem := disk(t, oneBase+"file b seq 1 type h\n", map[string]string{"b": pushes(0, 3), incr: pushes(3, 9)})

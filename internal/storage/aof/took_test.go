@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// TestTook has a disk take 5 ms for each write, and 7 ms for each sync, and whoever wants to
-// know told so. Syncs count if commands wait for them.
+// TestTook checks the latencies that Options.Took gets from a disk that takes 5 ms per write and 7 ms per sync. Syncs
+// count only if commands wait for them.
 func TestTook(t *testing.T) {
 	for policy, want := range map[Policy]map[string]time.Duration{
 		Never:  {"aof-write": 5, "aof-write-alone": 5},
@@ -40,7 +40,7 @@ func TestTook(t *testing.T) {
 			}
 		}
 		if len(got) != len(want) {
-			t.Errorf("policy %v: %v", policy, got)
+			t.Errorf("policy %v: events = %v, want %v", policy, got, want)
 		}
 	}
 }

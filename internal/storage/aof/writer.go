@@ -42,8 +42,9 @@ import (
 //     then read parked. So either Flush sees the progress, or OnSafe is called.
 //
 // Two goroutines do what may take long (sync.go). The committer writes what the loops have left, does the slow syncs of
-// Always, and moves to the next file at the cut of a rewrite. The syncer does the syncs of EverySecond. A loop waits
-// for a slow disk on purpose only when maxBehind bytes are unwritten, since the feed would otherwise fill the memory.
+// Always, and moves to the next file when a rewrite starts its snapshot. The syncer does the syncs of EverySecond. A
+// loop waits for a slow disk on purpose only when maxBehind bytes are unwritten, since the feed would otherwise fill
+// the memory.
 //
 // With Always, a failed write or sync is fatal. Otherwise Err makes the server refuse writes until the failure is
 // repaired. A failed write is undone and repeated, and its commands are acknowledged only then. A failed sync cannot be
@@ -61,8 +62,8 @@ type Policy uint8
 // The policies.
 const (
 	EverySecond Policy = iota // once a second, in the background
-	Always                    // before any reply that tells of it
-	Never                     // when the operating system likes
+	Always                    // before any reply that depends on the write
+	Never                     // left to the operating system
 )
 
 // Settings are the directives that can change while the writer works.
@@ -75,22 +76,21 @@ type Settings struct {
 	IncrementalSync bool // aof-rewrite-incremental-fsync
 }
 
-// Options are what a Writer is made of.
+// Options configure a Writer.
 type Options struct {
 	Config
 	Settings Settings
 	Feed     *feed.Feed
 	Clock    clock.Clock
-	// OnSafe, unless nil, is called when Safe has moved and a Flush has returned false
-	// since it last did: replies that are parked up to Safe may leave. It is called on any
-	// goroutine and must neither block nor use the writer, except for Safe.
+	// OnSafe, unless nil, is called when Safe has advanced while replies are parked, after a Flush returned false.
+	// Replies up to Safe may then be sent. It is called on any goroutine and must neither block nor use the writer,
+	// except for Safe.
 	OnSafe func()
 	// OnDurable, unless nil, is called when Durable has moved. It is called on any
 	// goroutine and must neither block nor use the writer, except for Durable.
 	OnDurable func()
-	// Fatal is called once, after the reason has been logged, when nothing can be
-	// promised any more: the server must exit. Nothing becomes safe from then on.
-	// It must not use the writer.
+	// Fatal is called once, after the reason has been logged, when durability can no longer be guaranteed. The server
+	// must exit, and Safe no longer advances. It must not use the writer.
 	Fatal func(cause error)
 	// Trouble, unless nil, is called when a write fails, possibly several times. Err makes
 	// the server refuse commands until a write succeeds. Replies that acknowledge a change
@@ -103,7 +103,7 @@ type Options struct {
 	Took func(event string, nanos int64)
 }
 
-// took tells Took of what began at the given time.
+// took reports the time since began, a monotonic timestamp, to o.Took.
 func (o *Options) took(event string, began int64) {
 	if o.Took != nil {
 		o.Took(event, o.Clock.Mono()-began)
@@ -125,14 +125,14 @@ type Writer struct {
 	Options
 	settings atomic.Pointer[Settings]
 	saving   atomic.Bool
-	sleep    atomic.Int64 // before each write, in nanoseconds
+	sleep    atomic.Int64 // artificial delay before each write, in nanoseconds
 
 	state    atomic.Uint32
 	active   atomic.Bool   // there is a current file
-	written  atomic.Uint64 // changed under mu
-	durable  atomic.Uint64 // changed under syncMu
+	written  atomic.Uint64 // feed offset written to the file; changed under mu
+	durable  atomic.Uint64 // feed offset synced to disk; changed under syncMu
 	split    atomic.Uint64 // from this offset on bytes belong to the next file; noSplit if there is none
-	parked   atomic.Uint64 // the highest offset that a Flush has refused, 0 if none waits
+	parked   atomic.Uint64 // the highest offset that a reply is waiting for, or 0
 	writeErr atomic.Pointer[error]
 	syncErr  atomic.Pointer[error]
 	dead     atomic.Bool // Fatal has been called
@@ -152,10 +152,10 @@ type Writer struct {
 	groupCommit groupCommit
 }
 
-// noSplit is the split that is never reached.
+// noSplit is the value of Writer.split when no file switch is pending.
 const noSplit = math.MaxUint64
 
-// NewWriter returns a writer for the files of m, which it takes over. It is Off.
+// NewWriter returns a writer for the files of m, in the state Off. It takes ownership of m.
 func NewWriter(o Options, m *Manifest) *Writer {
 	w := &Writer{Options: o, manifest: m}
 	w.rewrites.init()
@@ -180,7 +180,7 @@ func (w *Writer) SetSaving(on bool) {
 	w.kick.commit()
 }
 
-// SetSleep makes each write come d later, as on a slow disk.
+// SetSleep delays each write by d, to simulate a slow disk.
 func (w *Writer) SetSleep(d time.Duration) { w.sleep.Store(int64(d)) }
 
 // State is the present state.
@@ -190,7 +190,7 @@ func (w *Writer) State() State { return State(w.state.Load()) }
 // the client is that of vfs.Reason.
 func (w *Writer) Err() error {
 	if w.State() == Off {
-		return nil // what failed is not wanted any more
+		return nil // earlier errors no longer matter once the AOF is off
 	}
 	for _, p := range []*atomic.Pointer[error]{&w.writeErr, &w.syncErr} {
 		if err := p.Load(); err != nil {
@@ -203,7 +203,7 @@ func (w *Writer) Err() error {
 // Written is the offset up to which the operating system has the bytes.
 func (w *Writer) Written() uint64 { return w.written.Load() }
 
-// Quiet reports whether nothing is left to be written, synced or mended.
+// Quiet reports whether nothing is left to write or sync, and no error is pending.
 func (w *Writer) Quiet() bool {
 	if !w.active.Load() {
 		return true
@@ -224,7 +224,7 @@ func (w *Writer) setDurable(upTo uint64) {
 	}
 }
 
-// syncless tells whether nothing is synced at present by the user's wish.
+// syncless reports whether the settings currently disable syncing.
 func (w *Writer) syncless(s *Settings) bool {
 	return s.Policy == Never || s.NoSyncOnRewrite && w.saving.Load()
 }
@@ -273,13 +273,13 @@ func (w *Writer) Flush(upTo uint64) bool {
 	}
 	w.park(upTo)
 	if w.Safe() >= upTo {
-		return true // it became so before OnSafe could know of us
+		return true // Safe advanced before park, so OnSafe may not be called
 	}
 	switch {
 	case w.written.Load() >= upTo:
 		w.kick.commit() // only the sync is missing
 	case w.writeErr.Load() != nil:
-		w.trouble(upTo) // it may have failed before it could know of us
+		w.trouble(upTo) // the write may have failed before park, so Trouble missed this offset
 	}
 	return false
 }
@@ -297,7 +297,7 @@ func (w *Writer) WriteAll() error {
 // errBehind tells that the file could not be brought up to the end of the feed.
 var errBehind = errors.New("the append-only file is behind the feed")
 
-// mayBlock tells whether a write is better left to the committer.
+// mayBlock reports whether writing could block an event loop, and should be left to the committer goroutine.
 func (w *Writer) mayBlock() bool {
 	return w.settings.Load().Policy == Always || w.synced.slow(w.Clock)
 }
@@ -306,8 +306,8 @@ func (w *Writer) mayBlock() bool {
 // than the clients. Some clients keep writing without waiting for replies.
 const maxBehind = 256 << 20
 
-// writable returns the offset up to which the feed belongs in the current file. It reads the end before the split, so
-// that it cannot see bytes after a cut and miss the cut.
+// writable returns the offset up to which the feed belongs in the current file. It reads the feed's end before w.split,
+// so that it cannot see bytes beyond a split and miss the split itself.
 func (w *Writer) writable() uint64 { return min(w.Feed.End(), w.split.Load()) }
 
 // catchUp writes what the feed holds, however long that takes.
@@ -339,8 +339,8 @@ func (w *Writer) push() {
 	w.afterWrite()
 }
 
-// afterWrite hands what others have appended while mu was held to the committer,
-// and wakes those whose replies are safe now.
+// afterWrite is called after releasing mu. It wakes the committer for bytes that were appended to the feed meanwhile,
+// and releases the replies that are now safe.
 func (w *Writer) afterWrite() {
 	if w.active.Load() && w.written.Load() < w.Feed.End() && w.writeErr.Load() == nil && !w.dead.Load() {
 		w.kick.commit()
@@ -358,7 +358,7 @@ func (w *Writer) park(upTo uint64) {
 	}
 }
 
-// trouble tells that a write failed.
+// trouble reports a failed write to Options.Trouble, unless the failure was fatal.
 func (w *Writer) trouble(upTo uint64) {
 	if w.Trouble != nil && !w.dead.Load() {
 		w.Trouble(upTo)
@@ -372,7 +372,7 @@ func (w *Writer) wake() {
 		return
 	}
 	if w.Safe() >= p {
-		w.parked.CompareAndSwap(p, 0) // if it fails, a reply waits for more
+		w.parked.CompareAndSwap(p, 0) // fails if a reply has parked at a later offset
 	}
 	if w.OnSafe != nil {
 		w.OnSafe()
@@ -386,10 +386,9 @@ func (w *Writer) die(cause error) {
 	}
 }
 
-// Start switches the writer on when the server starts, after Load: it goes on
-// with the last increment, or creates the first, and a base that writeBase fills
-// if there is nothing yet. Of an error everything has been logged: the server
-// must exit.
+// Start switches the writer on at server startup, after Load. It appends to the last increment, or creates the first
+// one. If there are no files yet, it also creates a base, which writeBase fills. It logs any error that it returns, and
+// the server must then exit.
 func (w *Writer) Start(loaded LoadResult, rdb bool, writeBase func(io.Writer) error) error {
 	w.admin.Lock()
 	defer w.admin.Unlock()
@@ -405,7 +404,7 @@ func (w *Writer) Start(loaded LoadResult, rdb bool, writeBase func(io.Writer) er
 			return err
 		}
 		w.Logf(logs.Notice, "Creating AOF base file %s on server start", name)
-		if loaded.Found { // it has the data of a snapshot, and automatic rewrites go by its size
+		if loaded.Found { // the base holds a snapshot's data, and automatic rewrites go by its size
 			if info, err := w.FS.Stat(w.path(name)); err == nil {
 				loaded.Base, loaded.Total = info.Size(), info.Size()
 			}
@@ -437,9 +436,8 @@ func (w *Writer) Start(loaded LoadResult, rdb bool, writeBase func(io.Writer) er
 	return nil
 }
 
-// settle makes durable what the last process may have left to the system: files before
-// the last one, in the middle of a rewrite, an adopted base, which grew until now, and
-// names.
+// settle syncs what the previous process may have left unsynced: the earlier increments of an interrupted rewrite, an
+// old-style AOF that has just become the base, and the directories.
 func (w *Writer) settle(m *Manifest) error {
 	var unsure []File
 	if m.Base != nil && m.Base.Name == w.Name {
@@ -480,13 +478,13 @@ func (w *Writer) Adopt(c Config, m *Manifest) {
 // sweep removes what a rewrite left behind when the process died.
 func (w *Writer) sweep() {
 	for _, name := range []string{w.tempBaseName(), w.tempIncrName(), w.tempManifestName()} {
-		_ = w.FS.Remove(w.path(name)) // nearly always it is not there
+		_ = w.FS.Remove(w.path(name)) // usually the file does not exist
 	}
 }
 
-// openSegment opens the increment called name for writing at its end, durable up
-// to there. An error has been logged. Flags have vfs.Append: should two processes use one
-// folder for a moment, neither may write over what the other has promised.
+// openSegment opens the named increment for appending, and syncs its existing content. It logs any error that it
+// returns. flag includes vfs.Append so that two processes that briefly share the directory cannot overwrite each
+// other's acknowledged writes.
 func (w *Writer) openSegment(name string, flag vfs.Flag) (*segment, error) {
 	if flag&vfs.Trunc != 0 && name != w.tempIncrName() {
 		if err := w.setAside(name); err != nil {
@@ -523,7 +521,7 @@ func (w *Writer) begin(seg *segment, s State, base uint64) feed.Pos {
 	w.written.Store(pos.Offset)
 	w.durable.Store(pos.Offset)
 	w.synced.reset(pos.Offset, w.Clock.Mono())
-	if s == On { // else an attempt before this one may have failed
+	if s == On { // while Waiting, keep the error of an earlier failed rewrite
 		w.writeErr.Store(nil)
 	}
 	w.syncErr.Store(nil)
@@ -563,7 +561,7 @@ func (w *Writer) Disable() error {
 	return err
 }
 
-// Close is Disable when the server stops; it also ends the writer's goroutines.
+// Close writes and syncs everything, switches the writer Off, and stops its goroutines.
 func (w *Writer) Close() error {
 	err := w.Disable()
 	w.kick.stop()

@@ -28,7 +28,7 @@ func TestWriteRewriteLoad(t *testing.T) {
 			r.push(20)
 			r.await()
 			if got := r.w.Written(); got != r.feed.End() {
-				t.Fatalf("written up to %d of %d", got, r.feed.End())
+				t.Fatalf("Written = %d, want %d", got, r.feed.End())
 			}
 			must(t, r.rewrite())
 			r.await()
@@ -40,7 +40,7 @@ func TestWriteRewriteLoad(t *testing.T) {
 			}
 			const files = "appendonly.aof.2.base.rdb appendonly.aof.2.incr.aof appendonly.aof.manifest"
 			if got := names(t, mem); got != files {
-				t.Errorf("files %s", got)
+				t.Errorf("files = %s, want %s", got, files)
 			}
 			back, err := recoverFrom(mem, false)
 			must(t, err)
@@ -49,11 +49,11 @@ func TestWriteRewriteLoad(t *testing.T) {
 			}
 			info := r.w.Info()
 			if info.CurrentSize != back.result.Total || !info.LastRewriteOK || info.Rewrites != 1 {
-				t.Errorf("info %+v, loaded %+v", info, back.result)
+				t.Errorf("Info = %+v, want CurrentSize %d and one successful rewrite", info, back.result.Total)
 			}
 			stamps := strings.Count(readFile(t, mem, "appendonlydir/appendonly.aof.2.incr.aof"), "#TS:1000000\r\n")
 			if want := map[bool]int{true: 1}[s.Timestamps]; stamps != want {
-				t.Errorf("%d timestamps", stamps)
+				t.Errorf("got %d timestamps, want %d", stamps, want)
 			}
 		})
 	}
@@ -70,11 +70,11 @@ func TestRestartAppends(t *testing.T) {
 		back, err = recoverFrom(mem, false)
 		must(t, err)
 		if back.next != 5*(round+1) {
-			t.Fatalf("round %d: recovered %d effects", round, back.next)
+			t.Fatalf("round %d: recovered %d effects, want %d", round, back.next, 5*(round+1))
 		}
 	}
 	if back.journal.has("DB loaded from incr file appendonly.aof.1.incr.aof") != 1 {
-		t.Error(back.journal.String())
+		t.Errorf("want one load of increment 1 in the log:\n%s", back.journal.String())
 	}
 }
 
@@ -84,7 +84,7 @@ func TestEnableDisable(t *testing.T) {
 	r.push(4)
 	must(t, r.w.Disable())
 	if r.feed.Enabled() || r.w.State() != Off {
-		t.Fatal("still on")
+		t.Fatal("the writer or the feed is still on after Disable")
 	}
 	r.next += 10 // effects that no file gets
 	r.ends = make([]uint64, r.next)
@@ -94,21 +94,22 @@ func TestEnableDisable(t *testing.T) {
 	must(t, r.base(alone))
 	must(t, alone.Commit())
 	if back, err := recoverFrom(mem, false); err != nil || back.next != at || len(back.manifest.Incrs) != 0 {
-		t.Fatalf("a base alone: %v, %d effects of %d", err, back.next, at)
+		t.Fatalf("rewrite while off: recovered %d effects, %v, want %d and no increments", back.next, err, at)
 	}
 	r.w.Enable()
 	if !r.push(1) {
-		t.Fatal("replies are parked though nothing is promised yet")
+		t.Fatal("Flush = false before the first rewrite, want true")
 	}
 	rw, err := r.w.BeginRewrite(true)
 	must(t, err)
 	must(t, r.base(rw))
 	if got := names(t, mem); !strings.Contains(got, "temp-appendonly.aof.incr") {
-		t.Errorf("files %s", got)
+		t.Errorf("files = %s, want temp-appendonly.aof.incr among them", got)
 	}
 	rw.Abort(true) // the effects of the first try are in no file
 	if r.w.State() != Waiting || strings.Contains(names(t, mem), "temp-") {
-		t.Fatalf("after a failed first rewrite: state %d, files %s", r.w.State(), names(t, mem))
+		t.Fatalf("after a failed first rewrite: state %d, files %s, want Waiting and no temp files",
+			r.w.State(), names(t, mem))
 	}
 	must(t, r.rewrite())
 	if r.w.State() != On {
@@ -123,12 +124,12 @@ func TestEnableDisable(t *testing.T) {
 	}
 	want := "file appendonly.aof.3.base.rdb seq 3 type b\nfile appendonly.aof.2.incr.aof seq 2 type i\n"
 	if got := readFile(t, mem, manifestPath); got != want {
-		t.Errorf("manifest\n%s", got)
+		t.Errorf("manifest:\n%s\nwant:\n%s", got, want)
 	}
 }
 
-// TestFirstRewriteFails: after a first rewrite that failed writes are refused until
-// one succeeds, or nobody wants the file any more.
+// TestFirstRewriteFails checks that after a failed first rewrite, writes are refused until a rewrite succeeds or the
+// AOF is disabled.
 func TestFirstRewriteFails(t *testing.T) {
 	for _, kind := range []vfs.OpKind{vfs.OpOpen, vfs.OpWrite, vfs.OpSync} {
 		var bad atomic.Bool
@@ -144,10 +145,11 @@ func TestFirstRewriteFails(t *testing.T) {
 			r.w.Enable()
 			for attempt := range 2 {
 				if err := r.rewrite(); err == nil || vfs.Reason(r.w.Err()) != "No space left on device" {
-					t.Fatalf("%v, attempt %d: %v, the reason to refuse writes is %v", kind, attempt, err, r.w.Err())
+					t.Fatalf("%v, attempt %d: rewrite = %v, Err = %v, want a failure and ENOSPC",
+						kind, attempt, err, r.w.Err())
 				}
 				if !r.push(1) {
-					t.Fatal("replies are parked though nothing is promised yet")
+					t.Fatal("Flush = false before the first rewrite, want true")
 				}
 			}
 			bad.Store(false)
@@ -157,7 +159,7 @@ func TestFirstRewriteFails(t *testing.T) {
 				must(t, r.rewrite())
 			}
 			if err := r.w.Err(); err != nil || (r.w.State() == On) != (round == 1) {
-				t.Fatalf("%v: in the end %v, state %d", kind, err, r.w.State())
+				t.Fatalf("%v: Err = %v, state %d, want nil and on = %v", kind, err, r.w.State(), round == 1)
 			}
 		}
 		must(t, r.w.Close())
@@ -171,25 +173,25 @@ func TestRewriteGivenUp(t *testing.T) {
 	rw, err := r.w.BeginRewrite(true)
 	must(t, err)
 	if _, err := r.w.BeginRewrite(true); !errors.Is(err, ErrRewriting) {
-		t.Fatalf("a second rewrite at once: %v", err)
+		t.Fatalf("a second BeginRewrite = %v, want ErrRewriting", err)
 	}
-	rw.Abort(false) // before its cut
+	rw.Abort(false) // before MarkSnapshot
 	r.push(3)
 	rw, err = r.w.BeginRewrite(true)
 	must(t, err)
 	must(t, r.base(rw))
-	rw.Abort(true) // after its cut
+	rw.Abort(true) // after MarkSnapshot
 	if err := rw.Commit(); !errors.Is(err, ErrAborted) {
-		t.Fatalf("commit after abort: %v", err)
+		t.Fatalf("Commit after Abort = %v, want ErrAborted", err)
 	}
 	r.await()
 	if info := r.w.Info(); info.LastRewriteOK || info.RewriteFails != 1 || info.RewriteRunning {
-		t.Errorf("info %+v", info)
+		t.Errorf("Info = %+v, want one failed rewrite and none running", info)
 	}
 	back, err := recoverFrom(mem.Clone(), false)
 	must(t, err)
 	if back.next != r.next || len(back.manifest.Incrs) != 3 {
-		t.Fatalf("recovered %d effects of %d from %v", back.next, r.next, back.manifest.Incrs)
+		t.Fatalf("recovered %d effects from %v, want %d from 3 increments", back.next, back.manifest.Incrs, r.next)
 	}
 	must(t, r.rewrite())
 	want := "file appendonly.aof.2.base.rdb seq 2 type b\n" +
@@ -204,13 +206,13 @@ func TestRewriteGivenUp(t *testing.T) {
 	r.w.Configure(Settings{})
 	r.w.RemoveHistory()
 	if got := names(t, mem); got != "appendonly.aof.2.base.rdb appendonly.aof.4.incr.aof appendonly.aof.manifest" {
-		t.Errorf("files %s", got)
+		t.Errorf("files = %s, want only base 2, increment 4 and the manifest", got)
 	}
 	rw, err = r.w.BeginRewrite(true)
 	must(t, err)
 	must(t, r.w.Disable())
 	if _, err := rw.Write([]byte("x")); !errors.Is(err, ErrAborted) {
-		t.Errorf("a rewrite outlived the file: %v", err)
+		t.Errorf("Write after Disable = %v, want ErrAborted", err)
 	}
 }
 
@@ -249,7 +251,7 @@ func (r *rig) until(what string, ok func() bool) {
 		r.w.Cron()
 		time.Sleep(time.Millisecond)
 	}
-	r.t.Fatalf("never: %s\n%s", what, r.j.String())
+	r.t.Fatalf("timed out waiting for: %s\n%s", what, r.j.String())
 }
 
 func TestDiskFull(t *testing.T) {
@@ -272,15 +274,15 @@ func TestDiskFull(t *testing.T) {
 		}
 		safe := r.w.Safe()
 		if err := r.w.Err(); !vfs.IsNoSpace(err) || r.w.Info().LastWriteOK {
-			t.Fatalf("Err = %v", err)
+			t.Fatalf("Err = %v, want ENOSPC and LastWriteOK = false", err)
 		}
 		if back, err := recoverFrom(mem.Clone(), false); err != nil || back.next != before {
-			t.Fatalf("short %d: the file is torn: %v, %d effects", short, err, back.next)
+			t.Fatalf("short %d: recovered %d effects, %v, want %d", short, back.next, err, before)
 		}
 		r.until("several tries", func() bool { return r.clk.Wall() > 1e12+40e6 })
 		said := r.j.has("Error writing to the AOF file: No space left on device") + r.j.has("Short write while writing")
 		if said != 2 {
-			t.Errorf("reported %d times in 40 s", said)
+			t.Errorf("the error was logged %d times in 40 s, want 2", said)
 		}
 		if r.w.Flush(r.feed.End()) || r.w.Safe() != safe || safe >= r.feed.End() {
 			t.Fatal("what could not be written is said to be safe")
@@ -289,7 +291,7 @@ func TestDiskFull(t *testing.T) {
 		r.until("recovery", func() bool { return r.w.Err() == nil })
 		r.await()
 		if r.j.has("* AOF write error looks solved. The server can write again.") != 1 {
-			t.Error(r.j.String())
+			t.Errorf("want one 'error looks solved' in the log:\n%s", r.j.String())
 		}
 		must(t, r.w.Close())
 		if back, err := recoverFrom(mem, false); err != nil || back.next != r.next {
@@ -298,13 +300,14 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
-// TestUndoFails leaves half a write in the file, and at every byte the rest must follow it.
+// TestUndoFails leaves a partial write of every length in the file. The next write must continue exactly where it
+// ended.
 func TestUndoFails(t *testing.T) {
 	for i := 4; i < 720; i++ {
 		short := i / 4
 		mem, x := vfs.NewMem(), &faults{}
 		r := newRig(t, vfs.NewFaulty(mem, x.inject), Settings{Timestamps: true, Checksums: i&2 != 0}, nil)
-		r.push(i % 2) // with an effect before, the first bytes to fail are not the head's
+		r.push(i % 2) // after an earlier effect, the failed write starts with feed bytes
 		x.set(func(op vfs.Op) vfs.Fault {
 			if onIncr(op, vfs.OpWrite) {
 				return vfs.Fault{Err: syscall.EIO, Short: min(short, op.Size-1)}
@@ -329,7 +332,8 @@ func TestUndoFails(t *testing.T) {
 	}
 }
 
-// TestFailedSync is promise P7: what a failed sync may have lost does not count as durable before a rewrite.
+// TestFailedSync checks that bytes which a failed sync may have lost do not count as durable until a rewrite (promise
+// P7).
 func TestFailedSync(t *testing.T) {
 	mem, x := vfs.NewMem(), &faults{}
 	r := newRig(t, vfs.NewFaulty(mem, x.inject), Settings{}, nil)
@@ -346,7 +350,7 @@ func TestFailedSync(t *testing.T) {
 	r.until("failed sync", func() bool { return r.w.NeedsRewrite() })
 	x.set(nil)
 	if !r.push(2) {
-		t.Fatal("the death of the process would lose nothing, so replies may leave")
+		t.Fatal("Flush = false after a failed sync, want true because the bytes were written")
 	}
 	for range 50 {
 		r.clk.Advance(time.Second)
@@ -362,7 +366,7 @@ func TestFailedSync(t *testing.T) {
 	r.w.Configure(Settings{})
 	must(t, r.rewrite())
 	if r.w.Err() != nil || r.w.NeedsRewrite() {
-		t.Fatalf("a rewrite did not heal: %v", r.w.Err())
+		t.Fatalf("Err after a rewrite = %v, want nil and NeedsRewrite = false", r.w.Err())
 	}
 	r.until("sync", func() bool { return r.w.Durable() == r.feed.End() })
 }
@@ -394,7 +398,7 @@ func TestAlwaysIsFatal(t *testing.T) {
 			}
 		}
 		if r.fatal.Load() != 1 || r.j.has("Exiting...") != 1 {
-			t.Fatalf("died %d times\n%s", r.fatal.Load(), r.j.String())
+			t.Fatalf("Fatal was called %d times, want once, with one log line:\n%s", r.fatal.Load(), r.j.String())
 		}
 	}
 }
@@ -424,14 +428,14 @@ func TestStalledSync(t *testing.T) {
 	}
 	info := r.w.Info()
 	if info.DelayedSyncs < 5 || info.PendingSyncs != 1 || r.j.has("Asynchronous AOF fsync is taking too long") != 1 {
-		t.Errorf("info %+v\n%s", info, r.j.String())
+		t.Errorf("Info = %+v, want at least 5 delayed syncs, 1 pending, and one warning:\n%s", info, r.j.String())
 	}
 	close(stall)
 	r.until("sync", func() bool { return r.w.Durable() == r.feed.End() })
 }
 
-// TestManyLoops has loops append and flush at once, with all that can happen between, and
-// checks that every reply that left was in the file, and that all replies leave.
+// TestManyLoops has several loops append and flush concurrently. Every reply must be released, and only after its
+// effects are in the file.
 func TestManyLoops(t *testing.T) {
 	for name, policy := range map[string]Policy{"everysec": EverySecond, "always": Always} {
 		t.Run(name, func(t *testing.T) {
@@ -464,7 +468,7 @@ func TestManyLoops(t *testing.T) {
 							<-wakeUp[i]
 						}
 						if w.Written() < end || policy == Always && w.Durable() < end {
-							t.Errorf("a reply at %d left before its time", end)
+							t.Errorf("a reply at offset %d was released before it was safe", end)
 						}
 					}
 				})
@@ -536,11 +540,11 @@ func TestFlushDoesNotAllocate(t *testing.T) {
 		r.feed.Append(0, unit)
 		r.w.Flush(r.feed.End())
 	}); n != 0 {
-		t.Fatalf("%v allocations per flush", n)
+		t.Fatalf("%v allocations per flush, want 0", n)
 	}
 }
 
-// BenchmarkFlush is a tick of one loop with one effect; with "write" as the floor.
+// BenchmarkFlush measures one loop's tick with one effect. The case "write" is the lower bound.
 func BenchmarkFlush(b *testing.B) {
 	unit := command("SET", "key:000000000001", strings.Repeat("v", 64))
 	b.Run("flush", func(b *testing.B) {
@@ -569,8 +573,8 @@ func BenchmarkFlush(b *testing.B) {
 	})
 }
 
-// TestGroupCommit: a commit waits for those whom the last one answered, though not for
-// ever, and not again and again in vain.
+// TestGroupCommit checks that a sync waits for the clients that the previous one answered, that the wait times out, and
+// that it backs off after timeouts.
 func TestGroupCommit(t *testing.T) {
 	w := &Writer{Options: Options{Feed: feed.New(0), Clock: clock.NewManual(0)}}
 	w.kick.init()
@@ -589,7 +593,7 @@ func TestGroupCommit(t *testing.T) {
 		}
 	}()
 	w.groupCommit.penalty = 5
-	for w.groupCommit.penalty != 0 { // on a busy machine they may be late
+	for w.groupCommit.penalty != 0 { // on a busy machine the writes may be late
 		w.groupCommit.skip = 0
 		w.groupCommit.await(w, all)
 	}
@@ -598,7 +602,7 @@ func TestGroupCommit(t *testing.T) {
 	}
 
 	for want := 1; want <= 3; want = 2*want + 1 {
-		w.groupCommit.await(w, last(longSync)) // returns although nobody comes
+		w.groupCommit.await(w, last(longSync)) // times out, because no write arrives
 		if w.groupCommit.skip != want {
 			t.Errorf("%d commits wait for nobody, want %d", w.groupCommit.skip, want)
 		}

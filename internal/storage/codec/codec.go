@@ -31,17 +31,17 @@ const (
 // Frame is a compressed value.
 type Frame struct {
 	Body       []byte // a zstd frame without its header, which follows from the other fields
-	Length     int    // of the plain value, in bytes
+	Length     int    // the uncompressed length in bytes
 	Dictionary uint8
 }
 
 // Stats are what a Codec holds and what it has done. They may be read at any time.
 type Stats struct {
-	Frames          atomic.Int64 // that are retained
-	PlainBytes      atomic.Int64 // their lengths
-	FrameBytes      atomic.Int64 // their bodies
+	Frames          atomic.Int64 // number of retained frames
+	PlainBytes      atomic.Int64 // uncompressed size of the retained frames
+	FrameBytes      atomic.Int64 // compressed size of the retained frames
 	Dictionaries    atomic.Int64
-	DictionaryBytes atomic.Int64 // of the Go heap, estimated
+	DictionaryBytes atomic.Int64 // estimated Go heap used by the dictionaries
 
 	Decodes     atomic.Int64
 	DecodeNanos atomic.Int64 // estimated from a sample
@@ -61,8 +61,8 @@ type Codec struct {
 
 	slots   [maxDictionaries]atomic.Pointer[dictionary]
 	current atomic.Pointer[dictionary] // nil until one is needed
-	mu      sync.Mutex                 // held to change those two, and for idle and dictionary.lent
-	idle    []*Encoder                 // of the current dictionary
+	mu      sync.Mutex                 // guards idle, dictionary.lent, and changes of slots and current
+	idle    []*Encoder                 // unused encoders for the current dictionary
 }
 
 // dictionary is a zstd dictionary. The first one is blank: it compresses without any.
@@ -70,12 +70,12 @@ type dictionary struct {
 	slot       uint8
 	encoded    []byte // in zstd's format; nil if it is blank
 	decoder    *zstd.Decoder
-	plainBytes atomic.Int64 // of the retained frames
-	held       atomic.Int64 // frames outside of memory; see Hold
-	lent       int          // encoders in use
+	plainBytes atomic.Int64 // uncompressed size of the retained frames
+	held       atomic.Int64 // number of frames outside of memory; see Hold
+	lent       int          // number of encoders in use
 }
 
-// dictionaryID is what zstd knows each dictionary by. They can share it, because each has its own decoder.
+// dictionaryID is the zstd ID of every dictionary. They can share it, because each has its own decoder.
 const dictionaryID = 1
 
 func newDictionary(encoded []byte) (*dictionary, error) {
@@ -110,14 +110,15 @@ func (c *Codec) count(f Frame, n int64) {
 	c.Stats.FrameBytes.Add(n * int64(len(f.Body)))
 }
 
-// Hold counts n more frames of a dictionary that are not in memory, and so in no Stats. They keep it alive all the
-// same. n may be negative. The caller has retained or holds a frame of that dictionary.
+// Hold adds n references to a dictionary for frames outside of memory, such as in the disk tier. They keep the
+// dictionary alive, but do not appear in Stats. n may be negative. The caller must already retain or hold a frame of
+// that dictionary.
 func (c *Codec) Hold(dictionary uint8, n int64) {
 	left := c.slots[dictionary].Load().held.Add(n)
 	invariant.Assert(left >= 0, "codec: a frame released twice")
 }
 
-// timedDecodes is how many decodes one timed decode stands for.
+// timedDecodes is the sampling interval for Stats.DecodeNanos: one in this many decodes is timed.
 const timedDecodes = 16
 
 // Decode appends the plain value of a retained or held frame to dst.
@@ -133,7 +134,7 @@ func (c *Codec) Decode(dst []byte, f Frame) []byte {
 	return dst
 }
 
-// wholeFrames are buffers in which a body gets its header back.
+// wholeFrames pools the buffers in which a frame's header and body are reassembled for decoding.
 var wholeFrames = sync.Pool{New: func() any { return new([]byte) }}
 
 // overrun is the spare capacity in bytes with which the decoder may copy in whole words.
@@ -161,15 +162,15 @@ func (d *dictionary) appendHeader(dst []byte, length int) []byte {
 	return binary.LittleEndian.AppendUint32(dst, uint32(length))
 }
 
-// A dictionary pays for itself while it serves payingRatio times its memory. Values of up to helpedLength bytes shrink
-// much more with one than without.
+// A dictionary is worth keeping while the uncompressed size of its frames is at least payingRatio times its own memory.
+// Values of up to helpedLength bytes shrink much more with a dictionary than without.
 const (
 	payingRatio  = 4
 	helpedLength = 64 << 10
 )
 
-// Outdated reports whether a retained frame should be compressed again, with the current dictionary. Either it had
-// none, or it is among the last that keep an old one alive.
+// Outdated reports whether a retained frame should be recompressed with the current dictionary. Either it was
+// compressed without a dictionary, or it is among the last frames that keep an old one alive.
 func (c *Codec) Outdated(f Frame) bool {
 	d := c.slots[f.Dictionary].Load()
 	if d == c.current.Load() {
@@ -191,7 +192,7 @@ func (c *Codec) HasOld() bool {
 	return false
 }
 
-// dwindling reports whether d has frames, but too few to pay for it.
+// dwindling reports whether d still has frames, but too few to justify its memory.
 func (d *dictionary) dwindling() bool {
 	served := d.plainBytes.Load()
 	return 0 < served && served < payingRatio*d.memory()

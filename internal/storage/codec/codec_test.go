@@ -66,7 +66,7 @@ func FuzzRoundTrip(f *testing.F) {
 func TestNoiseIsRefused(t *testing.T) {
 	var c Codec
 	if _, ok := c.Encoder().Encode([]byte(testkit.Noise(1, 5000))); ok {
-		t.Error("noise shrinks")
+		t.Error("Encode accepted incompressible data")
 	}
 }
 
@@ -76,7 +76,7 @@ func TestDamageIsNoticed(t *testing.T) {
 	f.Length++
 	defer func() {
 		if text, _ := recover().(string); !strings.HasPrefix(text, "BUG: ") {
-			t.Errorf("decoding a wrong frame ends with %q", text)
+			t.Errorf("decoding a corrupt frame: recovered %q, want a BUG panic", text)
 		}
 	}()
 	c.Decode(nil, f)
@@ -100,7 +100,7 @@ func TestOnlyBetterDictionariesAreAdopted(t *testing.T) {
 	before := store(t, &c, unseen)
 	train(t, &c, documents(0, LeastSamples))
 	if after := store(t, &c, unseen); 3*len(after.Body) > len(before.Body) {
-		t.Errorf("a document takes %d bytes with a dictionary, and %d without", len(after.Body), len(before.Body))
+		t.Errorf("size with a dictionary = %d, want at most a third of %d", len(after.Body), len(before.Body))
 	}
 	if c.Train(documents(0, LeastSamples)) {
 		t.Error("the same dictionary was adopted again")
@@ -138,6 +138,6 @@ func TestDictionariesLiveAsLongAsTheirFrames(t *testing.T) {
 	c.Release(fresh)
 	expect("without frames", 0)
 	if saved := c.Stats.Saved(); saved != 0 {
-		t.Errorf("an empty codec saves %d bytes", saved)
+		t.Errorf("an empty codec saves %d bytes, want 0", saved)
 	}
 }

@@ -19,10 +19,11 @@ type Encoder struct {
 	dictionary *dictionary
 	zstd       *zstd.Encoder // nil until it is needed
 	whole      []byte        // the latest frame, with its header
-	check      []byte        // what that decodes to
+	check      []byte        // the latest frame decoded again, for verification
 }
 
-// Encoder lends an Encoder until Return. It returns nil in the rare case that there is no room for a dictionary.
+// Encoder returns an encoder from the pool, which the caller gives back with Return. It returns nil in the rare case
+// that there is no current dictionary and no free slot for one.
 func (c *Codec) Encoder() *Encoder {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -40,7 +41,7 @@ func (c *Codec) Encoder() *Encoder {
 	return e
 }
 
-// Return ends the use of e, and of those of its frames that are not retained.
+// Return gives e back to the pool. Frames from e that were not retained become invalid.
 func (c *Codec) Return(e *Encoder) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -50,7 +51,8 @@ func (c *Codec) Return(e *Encoder) {
 	}
 }
 
-// A frame has to save leastSaving bytes, which pays for the reference to it, and beyond that a part of the length.
+// A frame has to save leastSaving bytes, which pays for the reference to it, plus 1/savedPart of the uncompressed
+// length.
 const (
 	leastSaving = 16
 	savedPart   = 8
@@ -90,7 +92,7 @@ func (d *dictionary) encoderOptions() []zstd.EOption {
 		zstd.WithEncoderConcurrency(1),
 		zstd.WithLowerEncoderMem(true),
 		zstd.WithAllLitEntropyCompression(true), // text without repetitions, such as hex digits, still shrinks
-		zstd.WithSingleSegment(true),            // as appendHeader says
+		zstd.WithSingleSegment(true),            // must match the header that appendHeader rebuilds
 		zstd.WithEncoderCRC(false),
 	}
 	if !d.blank() {

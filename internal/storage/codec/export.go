@@ -2,8 +2,8 @@ package codec
 
 import "fmt"
 
-// Export returns the dictionaries that held frames need, by their numbers. It is for a process that leaves such frames
-// to the next one.
+// Export returns the dictionaries that frames outside of memory need, by slot number. A process uses it to leave such
+// frames to its successor.
 func (c *Codec) Export() map[uint8][]byte {
 	dictionaries := map[uint8][]byte{}
 	for i := range c.slots {

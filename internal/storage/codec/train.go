@@ -8,21 +8,22 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// The bounds in bytes of all samples for one call of Train. Twice the most would save 1 % more on documents.
+// The minimum and maximum total size of the samples for one call of Train, in bytes. Doubling the maximum would save
+// only 1 % more on documents.
 const (
 	LeastSamples = 128 << 10
 	MostSamples  = 1 << 20
 )
 
 const (
-	heldOut        = 8   // one of this many samples judges the dictionary, and takes no part in it
-	samplesPerByte = 14  // of the dictionary, so that MostSamples give 64 KB
-	entropySamples = 256 // how many are enough for the statistics of symbols
+	heldOut        = 8   // one in this many samples is held out to evaluate the dictionary
+	samplesPerByte = 14  // sample bytes per dictionary byte, so that MostSamples give 64 KB
+	entropySamples = 256 // number of samples used for the symbol statistics
 	leastGain      = 5   // percent by which a new dictionary has to beat the current one
 )
 
-// Train makes a dictionary from samples of values. It reports whether that has become the current one, because it is
-// clearly better on such values. A megabyte takes some 20 ms.
+// Train builds a dictionary from sample values, and makes it the current one if it compresses them clearly better. It
+// reports whether it did. A megabyte takes about 20 ms.
 func (c *Codec) Train(samples [][]byte) (adopted bool) {
 	var training, judges [][]byte
 	for i, s := range samples {
@@ -65,7 +66,7 @@ func buildDictionary(samples [][]byte) (*dictionary, error) {
 		ID:       dictionaryID,
 		History:  selectSegments(text, len(text)/samplesPerByte/segmentLength),
 		Contents: samples[:min(len(samples), entropySamples)],
-		Offsets:  [3]int{1, 4, 8}, // those with which a frame without a dictionary begins
+		Offsets:  [3]int{1, 4, 8}, // zstd's default repeat offsets
 		Level:    level,
 	})
 	if err != nil {
@@ -77,7 +78,7 @@ func buildDictionary(samples [][]byte) (*dictionary, error) {
 const (
 	segmentLength = 512 // bytes
 	gramLength    = 8   // bytes
-	gramBits      = 17  // of a gram's hash
+	gramBits      = 17  // bits in a gram's hash
 )
 
 // gramCounts has a number for each hash of a gram, which is a short run of bytes.

@@ -7,7 +7,7 @@ import (
 
 const (
 	accessMask = 1<<24 - 1
-	lfuInitial = 5 // of a new key, so that it isn't evicted at once
+	lfuInitial = 5 // a new key's LFU counter, so that the key isn't evicted at once
 
 	stateShift = 24 - adaptive.StateBits
 	shortTime  = 1<<stateShift - 1 // the bits that an adaptive policy leaves for the time
@@ -25,7 +25,7 @@ type Clock struct {
 	lru      uint32
 	minutes  uint32
 	policy   Policy
-	lfu, lrm bool // of policy
+	lfu, lrm bool // cached policy.LFU() and policy.LRM()
 	factor   uint32
 	decay    uint32
 	random   uint64
@@ -52,7 +52,7 @@ func (c *Clock) SeesReads() bool { return !c.lrm }
 // StateOf returns the state in the access bits of an adaptive policy.
 func StateOf(bits uint32) adaptive.State { return adaptive.State(bits >> stateShift) }
 
-// WithState replaces that state.
+// WithState returns the access bits with their adaptive state replaced by s.
 func WithState(bits uint32, s adaptive.State) uint32 { return uint32(s)<<stateShift | bits&shortTime }
 
 // Use is a kind of access.
@@ -61,7 +61,7 @@ type Use uint8
 // The kinds of access.
 const (
 	Read  Use = iota
-	Write     // by a command that may change the key
+	Write     // an access by a command that may change the key
 )
 
 // Touch notes an access to r.
@@ -75,8 +75,8 @@ func (c *Clock) Touch(r dict.Rec, u Use) {
 	}
 }
 
-// Touched returns what an access makes of a key's bits under p. Under LRM, it is for the caller to renew a key that
-// has really changed.
+// Touched returns a key's access bits after an access under p. Under LRM they are unchanged, and the caller must
+// refresh them if the key was really modified.
 func (c *Clock) Touched(p Policy, bits uint32, u Use) uint32 {
 	switch {
 	case p.Adaptive():
@@ -179,7 +179,8 @@ func (c *Clock) Score(p Policy, r dict.Rec) uint64 {
 	return c.ScoreOf(p, r.Access(), expiry)
 }
 
-// ScoreOf is Score for a key with these access bits, which expires at the given Unix milliseconds.
+// ScoreOf ranks a key for eviction under p by its access bits and its expiry in Unix milliseconds. Higher scores are
+// evicted first.
 func (c *Clock) ScoreOf(p Policy, bits uint32, expiry int64) uint64 {
 	switch {
 	case p.LFU():

@@ -4,7 +4,7 @@ package eviction
 
 import "sync/atomic"
 
-// Policy says which keys may be evicted and which goes first.
+// Policy says which keys may be evicted, and in which order.
 type Policy uint8
 
 // The policies of maxmemory-policy.
@@ -26,19 +26,19 @@ const (
 // Adaptive reports whether package adaptive chooses the keys.
 func (p Policy) Adaptive() bool { return p == VolatileAdaptive || p == AllKeysAdaptive }
 
-// ByAge reports whether the key goes first that was used or changed longest ago.
+// ByAge reports whether p evicts the least recently used or modified key first.
 func (p Policy) ByAge() bool { return p == VolatileLRU || p == AllKeysLRU || p.LRM() }
 
 // LRM reports whether only changes count as accesses.
 func (p Policy) LRM() bool { return p == VolatileLRM || p == AllKeysLRM }
 
-// LFU reports whether the key goes first that is used least often.
+// LFU reports whether p evicts the least frequently used key first.
 func (p Policy) LFU() bool { return p == VolatileLFU || p == AllKeysLFU }
 
-// Random reports whether any key may go first.
+// Random reports whether p evicts keys in random order.
 func (p Policy) Random() bool { return p == VolatileRandom || p == AllKeysRandom }
 
-// Volatile reports whether only keys with an expiry may go.
+// Volatile reports whether p evicts only keys with an expiry.
 func (p Policy) Volatile() bool {
 	return p >= VolatileLRU && p <= VolatileTTL || p == VolatileLRM || p == VolatileAdaptive
 }

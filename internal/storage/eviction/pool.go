@@ -11,13 +11,13 @@ const (
 type Candidate struct {
 	Score uint64 // see Clock.Score
 	DB    int
-	Hash  uint64 // of Key
+	Hash  uint64 // the hash of Key
 	Key   []byte
 }
 
 // Pool keeps the best candidates of all samples so far. The zero value is empty.
 type Pool struct {
-	best  []Candidate // by ascending score
+	best  []Candidate // sorted by ascending score
 	spare [][]byte    // key buffers of dropped candidates, for reuse
 }
 

@@ -9,25 +9,26 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Policy is that of one keyspace. The zero value lets no read expand a value. It is safe for concurrent use, but the
-// caller has locked the partition of any value that it passes. hash is that of the value's key.
+// Policy decides when to decompress the values of one keyspace. The zero value lets no read expand a value. It is safe
+// for concurrent use, but the caller must have locked the partition of any value that it passes. The hash parameters
+// are the hash of the value's key.
 type Policy struct {
-	// Count is how many values it has expanded.
+	// Count is the number of values decompressed so far.
 	Count atomic.Int64
 
-	// Bytes by which the data may still grow for values that are read often, and for hot ones.
+	// often and hot are the remaining budgets, in bytes, for decompressing values that reach OftenReads and HotReads.
 	often, hot atomic.Int64
-	// reserve is how many more of those bytes may go to values that are then protected.
+	// reserve is the remaining budget, in bytes of growth, for protecting expanded values from being compressed again.
 	reserve atomic.Int64
-	// protected has the low halves of the hashes of some keys that were expanded for their use. Other bits of a hash
-	// choose its place.
+	// protected holds the low 32 bits of the hashes of keys whose values must stay uncompressed. The high bits choose
+	// the slot.
 	protected [protectedKeys]atomic.Uint32
 }
 
 // protectedKeys bounds the number of values that stay plain however short memory is.
 const protectedKeys = 4096
 
-// The reads in one second from which a value counts as read often, and as hot.
+// The reads per second at which a value counts as often read, and as hot.
 const (
 	OftenReads = 4
 	HotReads   = 32
@@ -43,8 +44,8 @@ func (p *Policy) Allow(often, hot int64) {
 	p.hot.Store(hot)
 }
 
-// Renew ends the protection of all values. Those that reads and edits expand from now on get it until they have grown
-// by reserve bytes together.
+// Renew lets all protected values be compressed again. Values that reads and edits expand from now on are protected,
+// until their total growth reaches reserve bytes.
 func (p *Policy) Renew(reserve int64) {
 	for i := range p.protected {
 		p.protected[i].Store(0)
@@ -52,7 +53,7 @@ func (p *Policy) Renew(reserve int64) {
 	p.reserve.Store(reserve)
 }
 
-// Reserve is what is left of the argument of Renew.
+// Reserve returns how many bytes are left of the budget that Renew set for protecting expanded values.
 func (p *Policy) Reserve() int64 { return p.reserve.Load() }
 
 // NoteRead counts a read of the compressed value o at a time in Unix milliseconds, and expands it if it deserves the
@@ -62,7 +63,7 @@ func (p *Policy) NoteRead(hash uint64, o value.Object, now int64) {
 	weight := min(1+o.Frame().Length/bytesPerRead, HotReads/2)
 	reads := o.CountReads(weight, now/1000)
 	if reads == weight {
-		return // a single read says nothing, as of a backup tool that reads all keys
+		return // a single read may just be a backup tool that reads all keys
 	}
 	allowed := reads >= OftenReads && spend(&p.often, o) || reads >= HotReads && spend(&p.hot, o)
 	if !allowed {
@@ -71,8 +72,8 @@ func (p *Policy) NoteRead(hash uint64, o value.Object, now int64) {
 	p.expandForUse(hash, o)
 }
 
-// expandForUse expands o, and protects it if the reserve allows. Without that bound, a client that touches one value
-// after the other would fill the memory with values that nobody may compress.
+// expandForUse decompresses o, and protects it from being compressed again if p.reserve allows. Without that limit, a
+// client that touches one value after another would fill the memory with protected values.
 func (p *Policy) expandForUse(hash uint64, o value.Object) {
 	if spend(&p.reserve, o) {
 		p.protect(hash)
@@ -80,7 +81,7 @@ func (p *Policy) expandForUse(hash uint64, o value.Object) {
 	p.Expand(o)
 }
 
-// spend takes from an allowance what expanding o adds, and reports whether there was enough.
+// spend deducts the bytes by which decompressing o would grow it from allowance, and reports whether there were enough.
 func spend(allowance *atomic.Int64, o value.Object) bool {
 	f := o.Frame()
 	growth := int64(f.Length - len(f.Body))
@@ -91,12 +92,13 @@ func spend(allowance *atomic.Int64, o value.Object) bool {
 	return true
 }
 
-// BeforeEdit prepares any value for a change in place, after which it may compress better.
+// BeforeEdit prepares a value for a change in place. It decompresses the value if needed, and clears its incompressible
+// flag.
 func (p *Policy) BeforeEdit(hash uint64, o value.Object) {
 	if o.Compressed() {
 		p.expandForUse(hash, o)
 	}
-	o.Rec.SetResidency(dict.Plain) // it may have been Incompressible
+	o.Rec.SetResidency(dict.Plain) // the record may have been marked Incompressible
 }
 
 // Expand makes the compressed value o plain.
@@ -105,7 +107,7 @@ func (p *Policy) Expand(o value.Object) {
 	p.Count.Add(1)
 }
 
-// ExpandIfRoom is Expand within the allowance for values that are read often. It reports whether that sufficed.
+// ExpandIfRoom decompresses o if the budget for often-read values allows, and reports whether it did.
 func (p *Policy) ExpandIfRoom(o value.Object) bool {
 	room := spend(&p.often, o)
 	if room {

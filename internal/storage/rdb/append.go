@@ -32,9 +32,8 @@ func AppendLen(dst []byte, n uint64) []byte {
 	}
 }
 
-// AppendString appends s in its shortest form: as an integer if it is the text
-// of one of at most 32 bits, compressed if p isn't nil and that saves at least
-// four bytes, else as it is. p may leave the compressing for later.
+// AppendString appends s in its shortest encoding: as an integer if s is the text of a 32-bit integer, compressed if p
+// isn't nil and that saves at least four bytes, or else raw. p may defer the compression.
 func AppendString(dst, s []byte, p *Compressor) []byte {
 	if len(s) <= maxIntText {
 		if v, ok := num.ParseInt(s); ok && v == int64(int32(v)) {
@@ -77,14 +76,14 @@ func AppendMillis(dst []byte, ms int64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, uint64(ms))
 }
 
-// AppendAux appends an AUX record: something about the file. A loader that
-// doesn't know the name skips it.
+// AppendAux appends an AUX record, a named piece of metadata about the file. A loader that doesn't know the name skips
+// it.
 func AppendAux(dst []byte, name, value string) []byte {
 	dst = AppendString(append(dst, OpAux), []byte(name), nil)
 	return AppendString(dst, []byte(value), nil)
 }
 
-// AppendAuxInt is AppendAux for a number.
+// AppendAuxInt appends an AUX record whose value is an integer.
 func AppendAuxInt(dst []byte, name string, value int64) []byte {
 	dst = AppendString(append(dst, OpAux), []byte(name), nil)
 	return AppendIntString(dst, value)

@@ -47,19 +47,18 @@ func TestStringBytes(t *testing.T) {
 	}
 }
 
-// TestLongCompressed covers lengths whose short forms differ in size, so that
-// the guessed place of the compressed length is wrong.
+// TestLongCompressed covers compressed lengths whose encoding is shorter than the space reserved for it.
 func TestLongCompressed(t *testing.T) {
 	var p Compressor
 	for _, n := range []int{60, 70, 100, 16380, 16390, 20000, 2 << 20} {
 		want := bytes.Repeat([]byte("z"), n)
 		packed := AppendString([]byte("head"), want, &p)
 		if len(packed) > n/20+40 {
-			t.Errorf("%d bytes take %d", n, len(packed))
+			t.Errorf("%d bytes compress to %d, want at most %d", n, len(packed), n/20+40)
 		}
 		got, err := NewBytesReader(packed[4:]).String()
 		if err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%d bytes: got %d, %v", n, len(got), err)
+			t.Errorf("read back %d bytes, %v, want the original %d", len(got), err, n)
 		}
 	}
 }
@@ -78,7 +77,7 @@ func TestLen(t *testing.T) {
 			t.Errorf("%d: got %s, want %s", c.n, got, c.packed)
 		}
 		if got, err := NewBytesReader(packed).Len(); err != nil || got != c.n {
-			t.Errorf("%s: got %d, %v", c.packed, got, err)
+			t.Errorf("Len of %s = %d, %v, want %d", c.packed, got, err, c.n)
 		}
 	}
 }
@@ -102,7 +101,7 @@ func TestStringForms(t *testing.T) {
 		} {
 			checkString(t, name, r, want, rapid.IntRange(0, 2).Draw(t, "way"))
 			if rest, err := r.Bytes(4); err != nil || string(rest) != "tail" {
-				t.Fatalf("%s: behind the string: %q, %v", name, rest, err)
+				t.Fatalf("%s: bytes after the string = %q, %v, want tail", name, rest, err)
 			}
 		}
 	})
@@ -146,7 +145,7 @@ func TestIntString(t *testing.T) {
 		p, n, isInt, err := NewBytesReader(AppendIntString(nil, v)).StringOrInt()
 		small := v == int64(int32(v))
 		if err != nil || isInt != small || small && n != v {
-			t.Errorf("%d: got %q, %d, %v, %v", v, p, n, isInt, err)
+			t.Errorf("StringOrInt = %q, %d, %v, %v, want %d with isInt = %v", p, n, isInt, err, v, small)
 		}
 	}
 }
@@ -154,20 +153,20 @@ func TestIntString(t *testing.T) {
 func TestDoubles(t *testing.T) {
 	for _, f := range []float64{0, math.Copysign(0, -1), 1.5, math.Inf(1), math.Inf(-1), math.MaxFloat64} {
 		if got, err := NewBytesReader(AppendBinaryDouble(nil, f)).BinaryDouble(); err != nil || got != f {
-			t.Errorf("%v: got %v, %v", f, got, err)
+			t.Errorf("BinaryDouble = %v, %v, want %v", got, err, f)
 		}
 	}
 	for packed, want := range map[string]float64{
 		"\x031.5": 1.5, "\xfe": math.Inf(1), "\xff": math.Inf(-1), "\x05-1e10": -1e10,
 	} {
 		if got, err := NewBytesReader([]byte(packed)).Double(); err != nil || got != want {
-			t.Errorf("%q: got %v, %v", packed, got, err)
+			t.Errorf("Double of %q = %v, %v, want %v", packed, got, err, want)
 		}
 	}
 	if got, err := NewBytesReader([]byte("\xfd")).Double(); err != nil || !math.IsNaN(got) {
-		t.Errorf("NaN: got %v, %v", got, err)
+		t.Errorf("Double = %v, %v, want NaN", got, err)
 	}
 	if _, err := NewBytesReader([]byte("\x03abc")).Double(); err == nil {
-		t.Error("abc is no double")
+		t.Error("Double accepted abc")
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// auxFields holds what loading does by itself with a known AUX record.
+// auxFields maps the names of known AUX records to the loader's own handlers.
 var auxFields = map[string]func(l *loader, value []byte) error{
 	"redis-ver":    auxLog("Loading RDB produced by Redis version %s"),
 	"valkey-ver":   auxLog("Loading RDB produced by Valkey version %s"),
@@ -18,7 +18,7 @@ var auxFields = map[string]func(l *loader, value []byte) error{
 	"aof-base":     auxFlag("RDB is base AOF"),
 	"slot-info":    (*loader).auxSlotInfo,
 
-	// These are the Sink's, or nobody's.
+	// The loader only passes these on to the Sink.
 	"redis-bits":      auxSilent,
 	AuxAOFID:          auxSilent,
 	AuxDropsEmptyJSON: auxSilent,

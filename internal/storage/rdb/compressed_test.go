@@ -34,10 +34,11 @@ func TestCompressedFileHasTheSameData(t *testing.T) {
 		got := newMemorySink()
 		stats, err := Load(iotest.OneByteReader(bytes.NewReader(file)), LoadOptions{Log: got.logf}, got)
 		if err != nil || !reflect.DeepEqual(got.dbs, want.dbs) || stats.Bytes != int64(len(file)) {
-			t.Errorf("%s: %v after %d of %d bytes", codec, err, stats.Bytes, len(file))
+			t.Errorf("%s: Load = %v after %d bytes, want the plain file's data and %d",
+				codec, err, stats.Bytes, len(file))
 		}
 		if strings.Contains(got.logged(), "checksum disabled") {
-			t.Errorf("%s: the log denies the frame's checksum: %s", codec, got.logged())
+			t.Errorf("%s: the log wrongly says that the checksum is disabled: %s", codec, got.logged())
 		}
 	}
 }
@@ -66,7 +67,7 @@ func TestDamagedCompressedFile(t *testing.T) {
 	for codec, file := range compressedFiles(t, plain) {
 		for i := range file {
 			if _, err := Load(bytes.NewReader(file[:i]), LoadOptions{}, newMemorySink()); err == nil {
-				t.Errorf("%s: %d of %d bytes load", codec, i, len(file))
+				t.Errorf("%s: Load accepted a file truncated to %d of %d bytes", codec, i, len(file))
 			}
 			damaged, got := bytes.Clone(file), newMemorySink()
 			damaged[i] ^= 1 << (i % 8)

@@ -9,7 +9,7 @@ type copier struct {
 	err error
 }
 
-// spill passes the buffer on if it is full.
+// spill writes the buffer to c.out if it is full.
 func (c *copier) spill() {
 	if c.out != nil && c.err == nil && len(c.buf) >= bufferSize {
 		c.err = c.out.WriteChunk(c.buf)
@@ -98,7 +98,7 @@ func (c *copier) each(item func()) {
 	}
 }
 
-// module copies a module's id and the parts behind it.
+// module copies a module value: its id and its tagged parts.
 func (c *copier) module() {
 	c.len()
 	c.moduleParts()

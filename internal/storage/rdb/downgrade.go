@@ -19,8 +19,8 @@ import (
 // UnsupportedError says that the data has something which the wanted version can't hold.
 type UnsupportedError struct {
 	Version int
-	What    string // names no user data
-	Key     []byte // nil for a library and in a payload
+	What    string // the unsupported feature; contains no user data
+	Key     []byte // nil for a function library or a DUMP payload
 }
 
 // Error implements error. It does not name the key.
@@ -28,11 +28,10 @@ func (e *UnsupportedError) Error() string {
 	return fmt.Sprintf("rdb-version %d can't hold %s", e.Version, e.What)
 }
 
-// Downgrade converts the file that Sigrun writes to src, and finishes out with it. out has
-// its own header, of a version from VersionRedis5 to VersionRedis88, or of VersionValkey92. p, unless nil,
-// compresses the strings that change. It holds one listpack, one hash with expiring
-// fields, or the IDs of one group's released entries in memory. The error is an *UnsupportedError, or that of src or
-// out.
+// Downgrade reads an RDB file in Sigrun's format from src, writes it to out in another version, and finishes out. out
+// must already have its header, of a version from VersionRedis5 to VersionRedis88, or of VersionValkey92. p, unless
+// nil, compresses the strings that change. At most one listpack, one hash with expiring fields, or the IDs of one
+// consumer group's released entries are held in memory. The error is an *UnsupportedError, or comes from src or out.
 func Downgrade(out *Writer, src io.Reader, version int, p *Compressor) error {
 	d := downgrader{copier: copier{r: NewReader(src), out: out}, version: version, pack: p}
 	if _, err := d.r.ReadVersion(); err != nil {
@@ -41,7 +40,7 @@ func Downgrade(out *Writer, src io.Reader, version int, p *Compressor) error {
 	return d.file()
 }
 
-// ErrOtherVersion says that a file to be converted does not begin as one of Version.
+// ErrOtherVersion says that the header of a file to be converted does not name Version.
 var ErrOtherVersion = errors.New("the file is not of the version that Sigrun writes")
 
 // Writable reports whether this package can write files of that version.
@@ -49,13 +48,13 @@ func Writable(version int) bool {
 	return version >= VersionRedis5 && version <= VersionRedis88 || version == Version || version == VersionValkey92
 }
 
-// Convert is Downgrade for a whole file of Version, whose AUX records it keeps. version may be Version too. It does not
-// check the checksum of src. The error may also be ErrOtherVersion.
+// Convert rewrites a whole RDB file from Version to the given version, which may be the same, and keeps its AUX
+// records. It does not verify the checksum of src. It returns the errors of Downgrade, or ErrOtherVersion.
 func Convert(dst io.Writer, src io.Reader, version int) error {
 	return convert(dst, src, downgrader{version: version})
 }
 
-// ConvertExactly is Convert, but returns an *UnsupportedError instead of dropping the producers of a stream.
+// ConvertExactly is like Convert, but returns an *UnsupportedError instead of dropping a stream's idempotent producers.
 // VersionRedis72 then loses nothing.
 func ConvertExactly(dst io.Writer, src io.Reader, version int) error {
 	return convert(dst, src, downgrader{version: version, exact: true})
@@ -85,8 +84,8 @@ func (d *downgrader) file() error {
 	return d.out.Finish()
 }
 
-// DowngradeDump is Downgrade for a payload that Sigrun has made for DUMP or FUNCTION DUMP.
-// For Version, or 0, it returns payload itself.
+// DowngradeDump converts a payload that Sigrun has made for DUMP or FUNCTION DUMP to another RDB version. For Version,
+// or 0, it returns payload itself.
 func DowngradeDump(payload []byte, version int, p *Compressor) ([]byte, error) {
 	if version == 0 || version == Version {
 		return payload, nil
@@ -111,15 +110,15 @@ func AppendDowngraded(dst, payload []byte, version int, p *Compressor) ([]byte, 
 type downgrader struct {
 	copier
 	version  int
-	keepsAux bool // the output has no header of its own
+	keepsAux bool // copy AUX records, because the output has no header of its own
 	exact    bool // dropping the producers of a stream is an error
 	pack     *Compressor
-	key      []byte // of the present record; a payload has none
+	key      []byte // the current record's key; a DUMP payload has none
 	text     []byte // scratch: one element
 	node     []byte // scratch: one ziplist
 }
 
-// valueForms convert the types that Sigrun writes.
+// valueForms holds the converter for each type byte that Sigrun writes.
 var valueForms = [256]func(d *downgrader, typ byte){
 	TypeString:          (*downgrader).blob,
 	TypeSetIntset:       (*downgrader).blob,
@@ -135,7 +134,7 @@ var valueForms = [256]func(d *downgrader, typ byte){
 	TypeModule2:         (*downgrader).moduleValue,
 }
 
-// opcodeForms copy what follows the opcodes that stay as they are.
+// opcodeForms holds, for each opcode that needs no conversion, the function that copies its operands.
 var opcodeForms = [256]func(d *downgrader){
 	OpSelectDB:  func(d *downgrader) { d.len() },
 	OpIdle:      func(d *downgrader) { d.len() },
@@ -161,7 +160,7 @@ func (d *downgrader) record() bool {
 		d.buf = append(d.buf, code)
 		d.string()
 		d.string()
-	case code == OpAux: // the new header has them
+	case code == OpAux: // the output's header already has the AUX records
 		d.err = d.r.times(2, skipString)
 	case opcodeForms[code] != nil:
 		d.buf = append(d.buf, code)
@@ -198,7 +197,8 @@ func (d *downgrader) blob(typ byte) {
 	d.string()
 }
 
-// copyTable copies a value whose elements are some strings and then some bytes.
+// copyTable returns a converter that copies a collection unchanged. Each element consists of the given number of
+// strings, then the given number of raw bytes.
 func copyTable(strings int, bytes uint64) func(*downgrader, byte) {
 	return func(d *downgrader, typ byte) {
 		d.begin(typ)
@@ -219,7 +219,7 @@ func (d *downgrader) valid(lp []byte) bool {
 	return d.err == nil
 }
 
-// texts goes through the entries of a valid listpack as text. It puts each into *room.
+// texts iterates over the entries of a valid listpack as text. It reuses the given buffer for each entry.
 func texts(lp []byte, room *[]byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for p := listpack.First(lp); p != listpack.End; {
@@ -259,7 +259,8 @@ func (d *downgrader) smallSet(typ byte) {
 	}
 }
 
-// convertPairs converts a small hash or sorted set, which had type old before listpacks.
+// convertPairs returns the converter for a small hash or sorted set. old is its ziplist type byte, for versions without
+// listpacks.
 func convertPairs(old byte) func(*downgrader, byte) {
 	return func(d *downgrader, typ byte) {
 		if d.version >= VersionRedis70 {
@@ -272,7 +273,7 @@ func convertPairs(old byte) func(*downgrader, byte) {
 }
 
 func (d *downgrader) list(typ byte) {
-	const plainNode = 1 // it is one element, not a listpack
+	const plainNode = 1 // the node is a single element, not a listpack
 	if d.version >= VersionRedis70 {
 		d.begin(typ)
 		d.each(func() { d.len(); d.string() })
@@ -300,7 +301,7 @@ func (d *downgrader) timedHash(typ byte) {
 		return
 	}
 	type field struct {
-		from, to int // of name and value in all.buf
+		from, to int // the field's name and value are all.buf[from:to]
 		expiry   int64
 	}
 	var fields []field

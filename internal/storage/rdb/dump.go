@@ -42,7 +42,7 @@ func AppendDump(dst []byte, typ byte, body []byte) []byte {
 // AppendDumpFooter ends a payload whose type byte and body are in dst[start:].
 func AppendDumpFooter(dst []byte, start int) []byte { return AppendDumpFooterFor(dst, start, Version) }
 
-// AppendDumpFooterFor is AppendDumpFooter for a payload of another RDB version.
+// AppendDumpFooterFor appends the given RDB version and the checksum to the DUMP payload in dst[start:].
 func AppendDumpFooterFor(dst []byte, start, version int) []byte {
 	dst = binary.LittleEndian.AppendUint16(dst, uint16(version))
 	return binary.LittleEndian.AppendUint64(dst, crc64.Checksum(dst[start:]))
@@ -52,14 +52,14 @@ func AppendDumpFooterFor(dst []byte, start, version int) []byte {
 type DumpOptions struct {
 	Relaxed      bool // rdb-version-check relaxed: any version
 	SkipChecksum bool // as DEBUG SET-SKIP-CHECKSUM-VALIDATION asks
-	// OptionalChecksum takes a checksum of 0 for none. Redis writes that for the keys of CLUSTER MIGRATION, and the
+	// OptionalChecksum treats a checksum of 0 as absent. Redis writes that for the keys of CLUSTER MIGRATION, and the
 	// importing node passes them on to its AOF and its replicas.
 	OptionalChecksum bool
 }
 
-// ParseDump takes a payload apart. The body is a view into p. The errors are
-// ErrDumpFooter, ErrDumpFormat and ForeignTypeError; a body that turns out to
-// be damaged is an ErrDumpFormat too. What follows a whole value is ignored.
+// ParseDump splits a DUMP payload into its type byte and its body, which aliases p. The errors are ErrDumpFooter,
+// ErrDumpFormat and ForeignTypeError. A body that later turns out to be damaged is an ErrDumpFormat too. Bytes after a
+// complete value are ignored.
 func ParseDump(p []byte, o DumpOptions) (typ byte, body []byte, err error) {
 	whole, version, err := parseDumpFooter(p, o)
 	if err != nil {
@@ -69,8 +69,8 @@ func ParseDump(p []byte, o DumpOptions) (typ byte, body []byte, err error) {
 	if !ok || len(value) == 0 {
 		return 0, nil, ErrDumpFormat
 	}
-	// Migration tools cut values out of files and give them a version that the target
-	// accepts. The types that only Redis has are unambiguous under any that Valkey 9.1 knows.
+	// Migration tools extract values from files and label them with a version that the target accepts. The type bytes
+	// that only Redis has are unambiguous in every version that Valkey 9.1 knows, so accept them.
 	if version <= Version && !foreign(version) && value[0] > TypePathHash {
 		if typ, ok := TypeOf(value[0], lastRedis); ok {
 			return typ, value[1:], nil
@@ -110,8 +110,8 @@ func parseDumpFooter(p []byte, o DumpOptions) (whole []byte, version int, err er
 	return p[:end], version, nil
 }
 
-// withoutKeyMeta is p without the metadata of modules in front of its value, if
-// it has some and the modules let others ignore it. ok is false if it is damaged.
+// withoutKeyMeta strips the modules' key metadata from the front of p, if there is any and it is marked as optional. ok
+// is false if the metadata is damaged.
 func withoutKeyMeta(p []byte, version int) (rest []byte, ok bool) {
 	if len(p) == 0 || p[0] != OpKeyMeta || !foreign(version) || version < firstKeyMeta {
 		return p, true

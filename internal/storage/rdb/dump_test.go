@@ -85,10 +85,10 @@ func TestParseDump(t *testing.T) {
 			want = redis[want]
 		}
 		if err == nil && (typ != want || len(body) != len(c.payload)-11) {
-			t.Errorf("%s: got type %d and %d bytes", c.name, typ, len(body))
+			t.Errorf("%s: got type %d and %d bytes, want %d and %d", c.name, typ, len(body), want, len(c.payload)-11)
 		}
 	}
 	if got := ForeignTypeError(22).Error(); got != "Unsupported foreign data type: 22" {
-		t.Error(got)
+		t.Errorf("Error = %q, want %q", got, "Unsupported foreign data type: 22")
 	}
 }

@@ -11,17 +11,17 @@ type Kind uint8
 
 // The kinds of Error.
 const (
-	Short   Kind = iota + 1 // it ends, or can't be read, inside a record
-	Corrupt                 // it holds what no server writes
-	Refused                 // it is sound, but not for this server
+	Short   Kind = iota + 1 // the input ends, or can't be read, inside a record
+	Corrupt                 // the input is malformed
+	Refused                 // the input is valid, but this server does not support it
 )
 
-// Error is a stream that can't be read. The reader is of no more use after it.
+// Error describes why an RDB stream can't be read. The Reader is unusable afterwards.
 type Error struct {
-	Offset int64 // where the thing begins that couldn't be read
+	Offset int64 // the start of the item that couldn't be read
 	Kind   Kind
 	Msg    string // as Valkey logs it
-	Err    error  // why reading failed, if not by the end of the stream
+	Err    error  // the underlying read error, unless the stream simply ended
 }
 
 // Error names the damage and its offset; the caller knows the path.
@@ -43,18 +43,17 @@ func (e *Error) Unwrap() error {
 
 const msgShort = "Unexpected EOF reading RDB file"
 
-// What a Sink's Key returns for a key that it read but didn't keep. Load counts
-// them and goes on.
+// The errors that Sink.Key returns for a key that it read but didn't keep. Load counts such keys and continues.
 var (
 	ErrEmptyKey      = errors.New("collection without elements")
 	ErrExpiredKey    = errors.New("key has expired")
 	ErrExpiredFields = errors.New("all fields of the hash have expired")
 )
 
-// ErrBusy is what TryKey returns for a key that it could not take yet.
+// ErrBusy is returned by SharedSink.TryKey if it would have to wait for a lock.
 var ErrBusy = errors.New("the shard is busy")
 
-// Internal is the line in which Valkey reports damage found while reading.
+// Internal formats e as the "Internal error" line that Valkey logs for a corrupt file.
 func (e *Error) Internal() string {
 	return fmt.Sprintf("Internal error in RDB reading offset %d, function at rdb.Load -> %s", e.Offset, e.Msg)
 }

@@ -9,25 +9,24 @@ import (
 	"sigrun/internal/ds/listpack"
 )
 
-// What only files and payloads of Redis 7.4 and later hold. Their types 22 to 33
-// and opcodes 242 and 243 are other ones in those of Valkey.
+// This file handles what only the files and DUMP payloads of Redis 7.4 and later contain. Their types 22 to 33 and
+// opcodes 242 and 243 mean something else in Valkey.
 
-// Types of Redis 7.4 and later. In its files and payloads they are 22 and those
-// that follow; everywhere else in this program they go by numbers that nobody
-// writes.
+// The types of Redis 7.4 and later. Redis numbers them from 22. Internally they are renumbered from 150, a range that
+// no server writes.
 const (
-	TypeRedisHashCandidate = 150 + iota // count, then expiry, field, value; of the candidates for 7.4
-	TypeRedisPackCandidate              // listpack of field, value, expiry; of the candidates for 7.4
+	TypeRedisHashCandidate = 150 + iota // count, then expiry, field, value; 7.4 release candidates
+	TypeRedisPackCandidate              // listpack of field, value, expiry; 7.4 release candidates
 	TypeRedisHash                       // earliest expiry, count, then expiry counted from that, field, value
 	TypeRedisPack                       // earliest expiry, listpack of field, value, expiry
-	TypeRedisStream4                    // with what producers have sent; Redis 8.6
+	TypeRedisStream4                    // stream with idempotent producers; Redis 8.6
 	TypeRedisStream5                    // with pending entries that no consumer owns; Redis 8.8
 	TypeRedisArray                      // Redis 8.8; see Array
 	TypeRedisTemplatePack               // template, listpack of a number and values; Redis 8.10, in payloads
 	TypeRedisPackRef                    // listpack of a template's number and values; Redis 8.10, in files
 	TypeRedisTemplateArray              // template, values; Redis 8.10, in payloads
 	TypeRedisArrayRef                   // a template's number, values; Redis 8.10, in files
-	typeRedisLimiter                    // of some builds of the candidates for Redis 8.8; refused
+	typeRedisLimiter                    // rate limiter in some 8.8 release candidates; refused
 
 	firstRedisType = TypeRedisHashCandidate
 	lastRedisType  = typeRedisLimiter
@@ -48,18 +47,18 @@ func TypeOf(code byte, version int) (typ byte, ok bool) {
 	return typ, KnownType(typ) && !tooNew
 }
 
-// Opcodes of Redis that are other ones in files of Valkey.
+// Redis opcodes whose numbers have a different meaning, or none, in Valkey's files.
 const (
 	OpRAMUse       = 107 // when a key was used last; Redis Enterprise
 	OpSlotNumber   = 121 // the slot of the keys that follow; Redis Enterprise
 	OpHashTemplate = 242 // names of fields that hashes refer to; Redis 8.10
-	OpKeyMeta      = 243 // what modules have noted of the next key; Redis 8.6
+	OpKeyMeta      = 243 // module metadata for the next key; Redis 8.6
 )
 
-// strangers are the types and opcodes of Redis that are known, and refused. The first row that fits counts.
+// strangers lists the Redis types and opcodes that are known but unsupported. The first matching row applies.
 var strangers = []struct {
 	code  byte
-	since int // the version
+	since int // the first RDB version in which code has this meaning
 	name  string
 }{
 	{33, firstRoaring, "a Redis 8.12 Roaring bitmap"},
@@ -70,8 +69,7 @@ var strangers = []struct {
 	{241, firstRoaring, "a key that Redis 8.12 shields from eviction with BLESS"},
 }
 
-// stranger names what code stands for in a file of this version, if that is a
-// type which this server has nothing for.
+// stranger describes the unsupported Redis type or opcode that code stands for in a file of this version, if any.
 func (v FileVersion) stranger(code byte) (name string, ok bool) {
 	for _, s := range strangers {
 		if s.code == code && v.Version >= s.since && v.Foreign() {
@@ -81,16 +79,15 @@ func (v FileVersion) stranger(code byte) (name string, ok bool) {
 	return "", false
 }
 
-// Notes are what was dropped while reading values, because there is no room for
-// it here.
+// Notes is a set of flags for the anomalies that were corrected while reading values. Load logs each kind once.
 type Notes uint32
 
-// What a file may hold that is dropped.
+// The anomalies that loading corrects.
 const (
-	// NoteStreamLength: a stored length of a stream that is not the number of its entries.
-	// Redis once miscounted, and later versions carried the number on.
+	// NoteStreamLength says that a stream's stored length differed from its number of entries. Redis once miscounted,
+	// and later versions kept the wrong number.
 	NoteStreamLength Notes = 1 << iota
-	// NoteStreamOrder: the order of groups or consumers, which was not that of their names.
+	// NoteStreamOrder says that a stream's groups or consumers were not sorted by name.
 	NoteStreamOrder
 )
 
@@ -108,7 +105,7 @@ type fileState struct {
 	templates map[uint64]Fields
 }
 
-// state returns what r knows of its file, for changing it.
+// state returns the per-file state of r, and creates it if needed.
 func (r *Reader) state() *fileState {
 	if r.file == nil {
 		r.file = new(fileState)
@@ -116,26 +113,25 @@ func (r *Reader) state() *fileState {
 	return r.file
 }
 
-// SameFile makes r read values of the file that of reads: with its templates of
-// hashes, and what is noted of either is noted of both.
+// SameFile makes r share the hash templates and the Notes of another Reader of the same file.
 func (r *Reader) SameFile(of *Reader) { r.file = of.state() }
 
 // InFile reports whether r reads a file, as opposed to a payload.
 func (r *Reader) InFile() bool { return r.file != nil && r.file.hasHeader }
 
-// Note remembers that something was dropped.
+// Note records that an anomaly was corrected, so that Load can log it.
 func (r *Reader) Note(n Notes) { r.state().notes.Or(uint32(n)) }
 
 // Fields are the names of the fields of a hash, in order.
 type Fields struct {
 	n      int
-	packed []byte // each behind its length, so that many short ones take no more than in the file
+	packed []byte // length-prefixed names, so that many short ones take no more than in the file
 }
 
 // Len is how many names there are.
 func (f Fields) Len() int { return f.n }
 
-// All goes through the names, which are views.
+// All iterates over the names. The slices alias f.
 func (f Fields) All() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for p := f.packed; len(p) > 0; {
@@ -190,7 +186,7 @@ func (r *Reader) ReadTemplate() error {
 	return nil
 }
 
-// How the names of fields stand in a value that refers to no template.
+// The encodings of the field names in a hash that carries its template inline.
 const (
 	fieldsPacked = 0 // a listpack
 	fieldsRaw    = 1 // a count and strings
@@ -267,8 +263,8 @@ func skipArrayRef(r *Reader) error {
 	return r.times(uint64(fields.Len()), skipString)
 }
 
-// SkipKeyMeta reads over what follows OpKeyMeta: the pieces of metadata that modules have put on the next key. It
-// returns their number. Unless force is set, a piece that its module does not let others ignore is Refused.
+// SkipKeyMeta skips what follows OpKeyMeta: the metadata that modules have attached to the next key. It returns the
+// number of items. Unless force is set, an item that is not marked as optional is an error of kind Refused.
 func (r *Reader) SkipKeyMeta(force bool) (skipped int64, err error) {
 	err = r.counted(func(r *Reader) error {
 		class, err := r.Uint32() // 24 bits of name, 5 of version and 3 of flags
@@ -292,7 +288,7 @@ func (l *loader) hashTemplate() error {
 	return l.r.ReadTemplate()
 }
 
-// keyMeta reads over the metadata of the next key, if their modules let that be.
+// keyMeta skips the module metadata of the next key, if it is optional or SkipModules is set.
 func (l *loader) keyMeta() error {
 	if l.file.Version < firstKeyMeta {
 		return l.refuseType(OpKeyMeta)

@@ -24,7 +24,7 @@ func (s *greedySink) Key(key []byte, m Meta, typ byte, r *Reader) error {
 	return err
 }
 
-// Memory follows what a file holds, whatever lengths it claims.
+// Memory use must depend on a file's real size, not on the lengths that it claims.
 func TestClaimedLengthsTakeNoMemory(t *testing.T) {
 	for bits := 23; bits < 64; bits += 4 {
 		checkClaimedLength(t, string(AppendLen(nil, 1<<bits)))
@@ -48,7 +48,8 @@ func checkClaimedLength(t *testing.T, huge string) {
 		var err error
 		used := testkit.Allocated(func() { _, err = Load(bytes.NewReader([]byte(file)), LoadOptions{}, sink) })
 		if err == nil || used > uint64(4*len(file)+1<<20) {
-			t.Errorf("%s: %d bytes took %d bytes of memory, error %v", name, len(file), used, err)
+			t.Errorf("%s: allocated %d bytes, error %v, want at most %d and an error",
+				name, used, err, 4*len(file)+1<<20)
 		}
 	}
 }
@@ -112,10 +113,11 @@ func FuzzLoad(f *testing.F) {
 		})
 		var bad *Error
 		if err != nil && !errors.As(err, &bad) {
-			t.Fatalf("error %v", err)
+			t.Fatalf("error = %v, want nil or an *Error", err)
 		}
 		if used > uint64(4*len(file)+1<<20)+4*sink.bytes {
-			t.Fatalf("%d bytes took %d bytes of memory for %d bytes of strings", len(file), used, sink.bytes)
+			t.Fatalf("allocated %d bytes, want at most 1 MB + 4 * (%d of file + %d of strings)",
+				used, len(file), sink.bytes)
 		}
 	})
 }
@@ -134,14 +136,14 @@ func FuzzParseDump(f *testing.F) {
 		}
 		r := NewBytesReader(body)
 		if used := testkit.Allocated(func() { err = Skip(r, typ) }); used > uint64(4*len(p)+1<<20) {
-			t.Fatalf("%d bytes took %d bytes of memory", len(p), used)
+			t.Fatalf("%d bytes took %d bytes of memory, want at most %d", len(p), used, 4*len(p)+1<<20)
 		}
 		if r.Offset() > int64(len(body)) {
-			t.Fatalf("read %d bytes of %d", r.Offset(), len(body))
+			t.Fatalf("read %d bytes, want at most %d", r.Offset(), len(body))
 		}
 		if again, _, err := ParseDump(AppendDump(nil, typ, body), DumpOptions{Relaxed: relaxed}); err != nil ||
 			again != typ {
-			t.Fatalf("framed again: type %d, %v", again, err)
+			t.Fatalf("round trip = type %d, %v, want type %d", again, err, typ)
 		}
 	})
 }

@@ -31,13 +31,13 @@ func (r *Reader) ReadVersion() (FileVersion, error) {
 	switch magic := string(p[:len(magicValkey)]); magic {
 	case magicValkey:
 		return FileVersion{int(leadingInt(p[len(magicValkey):])), true}, nil
-	case magicRedis: // the zero is the first digit
+	case magicRedis: // the magic's trailing 0 is the version's first digit
 		return FileVersion{int(leadingInt(p[len(magicRedis):])), false}, nil
 	}
 	return FileVersion{}, r.Refusef("Wrong signature trying to load DB from file: %s", printable(p))
 }
 
-// printable is p with what could disturb a log replaced.
+// printable returns p with all bytes other than printable ASCII replaced by '?', for logging.
 func printable(p []byte) string {
 	out := []byte(string(p))
 	for i, b := range out {
@@ -48,8 +48,8 @@ func printable(p []byte) string {
 	return string(out)
 }
 
-// Impossible reports that no file is like v: its version isn't one of its
-// magic's. Foreign versions may have either.
+// Impossible reports whether v's version number cannot occur with its magic string. The versions of Redis 7.4 and later
+// are allowed with either magic.
 func (v FileVersion) Impossible() bool {
 	if v.Valkey {
 		return v.Version < firstForeign

@@ -12,11 +12,11 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// LogFunc takes one log line without its end.
+// LogFunc logs one line, given without a newline.
 type LogFunc logs.Func
 
-// Sink takes what a file holds, in its order. An error from it ends the load
-// and is returned as it is. Views are dead when the method returns.
+// Sink receives a file's records in order. An error from it ends the load and is returned unchanged. Byte slices are
+// valid only during the call.
 type Sink interface {
 	// SelectDB announces the database of the keys that follow; it is 0 until
 	// then and below LoadOptions.Databases.
@@ -24,20 +24,19 @@ type Sink interface {
 	// ResizeDB tells how many keys the database holds. The file may lie: no
 	// more than a bounded amount of memory may be spent on it.
 	ResizeDB(keys, expires uint64) error
-	// Aux is a record about the file. Unknown names are to be ignored.
+	// Aux receives an AUX record, which holds metadata about the file. Unknown names must be ignored.
 	Aux(name, value []byte) error
-	// Key is a key whose value of a known type the Sink must read from r, all
-	// of it. The type bytes of old encodings come too. It returns ErrEmptyKey,
-	// ErrExpiredKey or ErrExpiredFields for a key that it didn't keep, and
-	// r.Corruptf for a value that no server writes.
+	// Key receives a key of a known type, possibly in an old encoding, and must read its whole value from r. It returns
+	// ErrEmptyKey, ErrExpiredKey or ErrExpiredFields for a key that it didn't keep, and r.Corruptf for a malformed
+	// value.
 	Key(key []byte, m Meta, typ byte, r *Reader) error
 }
 
-// SharedSink is a Sink that stores keys where others do so at the same time.
+// SharedSink is a Sink that stores keys concurrently with other sinks, in the same destination.
 type SharedSink interface {
 	Sink
-	// TryKey is Key, unless it would have to wait for a lock: then it returns ErrBusy, has
-	// read nothing, and is called for the key again.
+	// TryKey stores a key like Key, but never waits for a lock. Instead it returns ErrBusy without reading anything,
+	// and the key is delivered again later.
 	TryKey(key []byte, m Meta, typ byte, r *Reader) error
 	// KeyAhead announces a key early, so that its memory can be prefetched. Not every key
 	// is announced.
@@ -94,7 +93,7 @@ func (Discard) SlotImport([]byte, []SlotRange) error { return nil }
 
 // LoadOptions control what Load accepts and where it reports.
 type LoadOptions struct {
-	Databases    int         // a file with more of them is refused; 0: 16
+	Databases    int         // a file with more databases is refused; 0 means 16
 	Relaxed      bool        // rdb-version-check relaxed: try foreign and newer files
 	SkipChecksum bool        // don't compute, don't compare
 	SkipModules  bool        // leave out what belongs to unknown modules instead of refusing the file
@@ -107,9 +106,9 @@ type LoadOptions struct {
 	Progress      func(offset int64) error
 	ProgressEvery int64
 
-	// Helpers are further sinks, to which goroutines of Load deliver keys at the same
-	// time as to the first, which must be of their kind, and in no order. All but keys
-	// goes to the first alone. Log must be safe for concurrent use then.
+	// Helpers are additional sinks to which Load delivers keys concurrently, in no particular order. The main sink must
+	// then be a SharedSink too, and it alone gets the records other than keys. Log must then be safe for concurrent
+	// use.
 	Helpers []SharedSink
 }
 
@@ -129,16 +128,16 @@ const (
 	defaultDatabases = 16
 	defaultProgress  = 2 << 20
 	emptyKeysLogged  = 10
-	// bufferShared is the buffer of a Reader whose records are shared out.
+	// bufferShared is the size in bytes of the read buffer when several workers load the keys.
 	bufferShared = 256 << 10
 )
 
-// Load reads a whole file from src, up to and with its checksum, and delivers
-// it to sink. It logs what Valkey logs. It may read ahead of the file's end; LoadStats.Bytes says where that is.
-// If the file is compressed as a whole, the offsets in errors are those in its content.
+// Load reads a whole file from src, including its checksum, and delivers it to sink. It logs what Valkey logs. It may
+// read past the end of the RDB; LoadStats.Bytes says where that is. If the file is compressed as a whole, offsets in
+// errors refer to the uncompressed content.
 //
-// Errors of the stream are *Error, those of sink and options come back as they
-// are. What was delivered before an error stays delivered.
+// Errors in the stream are of type *Error. Errors from sink and from callbacks are returned unchanged. Records that
+// were delivered before an error are not undone.
 func Load(src io.Reader, o LoadOptions, sink Sink) (LoadStats, error) {
 	l := &loader{o: o, sink: sink, deliver: sink.Key, meta: NoMeta, emptyLogged: &atomic.Int64{}}
 	l.setDefaults()
@@ -172,14 +171,14 @@ type loader struct {
 
 	file  FileVersion
 	stats LoadStats
-	meta  Meta   // of the next key
+	meta  Meta   // the next key's metadata
 	key   []byte // scratch
-	db    int    // of the keys that follow
+	db    int    // the selected database
 	start int64  // offset of the present record
 	next  int64  // offset of the next report of progress
 	done  bool
 
-	emptyLogged *atomic.Int64 // empty keys that all workers have met
+	emptyLogged *atomic.Int64 // number of empty keys that all workers have found
 }
 
 func (l *loader) setDefaults() {
@@ -227,8 +226,8 @@ func (l *loader) records() error {
 	return c.end(l, l.oneByOne(func() error { return c.share(l) }))
 }
 
-// oneByOne reads records up to the end of the file. It calls before in front of
-// each, which may take some of them out of its hands.
+// oneByOne reads records up to the end of the file. Ahead of each record it runs the callback, which may consume some
+// records itself.
 func (l *loader) oneByOne(before func() error) error {
 	for !l.done {
 		if err := before(); err != nil {
@@ -330,7 +329,7 @@ func (l *loader) readKey(typ byte) (err error) {
 	return nil
 }
 
-// footer compares the checksum behind the EOF opcode.
+// footer verifies the checksum that follows the EOF opcode.
 func (l *loader) footer() error {
 	if !l.file.HasChecksum() {
 		return nil

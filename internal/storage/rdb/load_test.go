@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// summed ends a file that is written by hand: its EOF opcode is in body.
+// summed appends the checksum to a hand-written file. body includes the EOF opcode.
 func summed(body string) []byte {
 	return binary.LittleEndian.AppendUint64([]byte(body), crc64.Checksum([]byte(body)))
 }
@@ -50,7 +50,7 @@ func sampleFile(t testing.TB, version, long int, checksum bool) []byte {
 		t.Fatal(err)
 	}
 	if w.Size() != int64(out.Len()) || w.WriteChunk(nil) == nil {
-		t.Fatalf("Size %d of %d bytes; a finished file must take no more", w.Size(), out.Len())
+		t.Fatalf("Size = %d, want %d and an error from WriteChunk after Finish", w.Size(), out.Len())
 	}
 	return out.Bytes()
 }
@@ -72,27 +72,26 @@ func TestRoundTrip(t *testing.T) {
 			3: {"long": {strings.Repeat("xyz", 100_000), Meta{None, 100, None}, 0}},
 		}
 		if !reflect.DeepEqual(sink.dbs, want) {
-			t.Errorf("got %v", sink.dbs)
+			t.Errorf("got %v, want %v", sink.dbs, want)
 		}
 		wantAux := "valkey-ver=9.1.2 redis-bits=64 ctime=1700000000 used-mem=1048576 repl-stream-db=2 " +
 			"repl-id=" + strings.Repeat("0123abcd", 5) + " repl-offset=1099511627776 aof-base=0"
 		if got := strings.Join(sink.aux, " "); got != wantAux {
-			t.Errorf("got %s", got)
+			t.Errorf("AUX records = %q, want %q", got, wantAux)
 		}
 		wantLog := "Loading RDB produced by Valkey version 9.1.2\nRDB age 100 seconds\n" +
 			"RDB memory usage when created 1.00 Mb\n" +
 			"Done loading RDB, keys loaded: 3, keys expired: 0, all fields expired hashes: 0."
 		if got := sink.logged(); got != wantLog {
-			t.Errorf("got %s", got)
+			t.Errorf("logged %q, want %q", got, wantLog)
 		}
 		if got := strings.Join(sink.sizes, ";"); got != "0 2 1" {
-			t.Errorf("sizes: got %s", got)
+			t.Errorf("sizes = %s, want 0 2 1", got)
 		}
 	}
 }
 
-// TestCuts loads every beginning of a file: each is a short read, reported
-// where a part begins.
+// TestCuts loads every prefix of a file. Each must fail as a short read, at the start of the incomplete item.
 func TestCuts(t *testing.T) {
 	file := sampleFile(t, Version, 100_000, true)
 	for n := range len(file) {
@@ -100,18 +99,17 @@ func TestCuts(t *testing.T) {
 		_, err := Load(bytes.NewReader(file[:n]), LoadOptions{Log: sink.logf}, sink)
 		var bad *Error
 		if !errors.As(err, &bad) || bad.Kind != Short || bad.Offset > int64(n) || !errors.Is(err, io.ErrUnexpectedEOF) {
-			t.Fatalf("%d bytes of %d: %v", n, len(file), err)
+			t.Fatalf("%d bytes of %d: Load = %v, want a short read within them", n, len(file), err)
 		}
 		const logged = "Short read or OOM loading DB. Unrecoverable error, aborting now.\n" +
 			"Internal error in RDB reading offset "
 		if !strings.Contains(sink.logged(), logged) {
-			t.Fatalf("%d bytes: log is %s", n, sink.logged())
+			t.Fatalf("%d bytes: logged %q, want it to contain %q", n, sink.logged(), logged)
 		}
 	}
 }
 
-// TestBitFlips proves that the checksum finds every change of a bit, unless it
-// is found before.
+// TestBitFlips checks that every flipped bit is detected, by the checksum at the latest.
 func TestBitFlips(t *testing.T) {
 	testkit.SkipUnderRace(t, "it is a long test of file formats")
 	file := sampleFile(t, Version, 20, true)
@@ -129,24 +127,24 @@ func TestReadErrors(t *testing.T) {
 	broken := errors.New("broken disk")
 	src := io.MultiReader(bytes.NewReader(file[:100]), iotest.ErrReader(broken))
 	if _, err := Load(src, LoadOptions{}, newMemorySink()); !errors.Is(err, broken) {
-		t.Errorf("got %v", err)
+		t.Errorf("Load = %v, want %v", err, broken)
 	}
 	if _, err := Load(stuck{}, LoadOptions{}, newMemorySink()); !errors.Is(err, io.ErrNoProgress) {
-		t.Errorf("got %v", err)
+		t.Errorf("Load = %v, want io.ErrNoProgress", err)
 	}
 	sink := newMemorySink()
 	sink.refuse = broken
 	if _, err := Load(bytes.NewReader(file), LoadOptions{}, sink); err != broken {
-		t.Errorf("got %v", err)
+		t.Errorf("Load = %v, want the sink's error %v", err, broken)
 	}
 }
 
-// stuck reads nothing and says nothing.
+// stuck is a reader that returns neither bytes nor an error.
 type stuck struct{}
 
 func (stuck) Read([]byte) (int, error) { return 0, nil }
 
-// TestDisks feeds the loader through readers with habits.
+// TestDisks loads through readers that return short reads, or data together with io.EOF.
 func TestDisks(t *testing.T) {
 	file := sampleFile(t, Version, 100_000, true)
 	for name, wrap := range map[string]func(io.Reader) io.Reader{
@@ -155,21 +153,21 @@ func TestDisks(t *testing.T) {
 		sink := newMemorySink()
 		stats, err := Load(wrap(bytes.NewReader(file)), LoadOptions{}, sink)
 		if err != nil || stats.Loaded != 3 || stats.Bytes != int64(len(file)) {
-			t.Errorf("%s: got %+v, %v", name, stats, err)
+			t.Errorf("%s: Load = %+v, %v, want 3 keys and %d bytes", name, stats, err, len(file))
 		}
 	}
 }
 
-// TestWhatFollows finds the end of the file, as an RDB preamble needs it.
+// TestWhatFollows checks that Load reports where the RDB ends, which an AOF preamble needs.
 func TestWhatFollows(t *testing.T) {
 	file := append(sampleFile(t, Version, 10, false), "*1\r\n$4\r\nPING\r\n"...)
 	sink := newMemorySink()
 	stats, err := Load(bytes.NewReader(file), LoadOptions{Log: sink.logf}, sink)
 	if rest := file[stats.Bytes:]; err != nil || string(rest) != "*1\r\n$4\r\nPING\r\n" {
-		t.Errorf("got %q, %v", rest, err)
+		t.Errorf("bytes after the RDB = %q, %v, want the PING command", rest, err)
 	}
 	if !strings.Contains(sink.logged(), "RDB file was saved with checksum disabled: no check performed.") {
-		t.Errorf("log is %s", sink.logged())
+		t.Errorf("logged %q, want the notice about the disabled checksum", sink.logged())
 	}
 }
 
@@ -184,12 +182,12 @@ func TestProgress(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(seen) < 3 {
-		t.Errorf("progress %v", seen)
+		t.Errorf("progress reports = %v, want at least 3", seen)
 	}
 	stop := errors.New("stop")
 	o.Progress = func(int64) error { return stop }
 	if _, err := Load(bytes.NewReader(file), o, newMemorySink()); err != stop {
-		t.Errorf("got %v", err)
+		t.Errorf("Load = %v, want %v", err, stop)
 	}
 }
 
@@ -201,10 +199,10 @@ func TestFailingWriter(t *testing.T) {
 	}
 	first := w.WriteChunk(make([]byte, 500))
 	if !errors.Is(first, full) || !strings.Contains(first.Error(), "offset 300") {
-		t.Errorf("got %v", first)
+		t.Errorf("WriteChunk = %v, want %v at offset 300", first, full)
 	}
 	if err := w.Finish(); err != first {
-		t.Errorf("after an error: got %v", err)
+		t.Errorf("Finish after an error = %v, want %v", err, first)
 	}
 }
 

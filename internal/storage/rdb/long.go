@@ -13,25 +13,25 @@ const (
 	// longPiece is how many bytes are compressed at a time. LZF refers back only 8 KB, and two
 	// of its streams in a row are one stream.
 	longPiece = 128 << 10
-	// packedKept is how many compressed bytes of a string wait for their length to be known.
-	// The rest is compressed twice: first to count, then to write.
+	// packedKept is how many compressed bytes of a string are buffered until the total length is known. The rest is
+	// compressed twice: first to count, then to write.
 	packedKept = 6 << 20
-	// borrowMax is the longest length in a file that gets a block before its bytes have come.
-	// That takes addresses, and a thousandth as much memory.
+	// borrowMax is the largest claimed string length for which a block is reserved before the bytes have been read. A
+	// reservation costs address space, and a thousandth as much memory.
 	borrowMax = 4 << 30
 	// maxExpansion is the most that LZF can expand its input: an instruction of 3 bytes yields up to 264.
 	maxExpansion = 88
 )
 
-// LongString is AppendString in small steps.
+// LongString encodes a long string in RDB format, one piece at a time.
 type LongString struct {
 	p       *Compressor // nil if the string is written as it is
 	s       []byte
-	counted int    // bytes of s that have been compressed once,
-	size    int    // and what they came to
+	counted int    // bytes of s that the sizing pass has compressed
+	size    int    // the compressed size of s[:counted]
 	begun   bool   // the lengths have been returned
-	ready   []byte // is to be returned next
-	rest    []byte // of s; is to be compressed again after that
+	ready   []byte // encoded bytes to return next
+	rest    []byte // the part of s to compress again once ready is used up
 }
 
 // NewLongString begins to encode s, which must not change meanwhile. p may be nil; it serves one
@@ -91,12 +91,12 @@ func cutPiece(s []byte) (piece, rest []byte) {
 }
 
 func (p *Compressor) appendPiece(dst, piece []byte) []byte {
-	dst, _ = p.lzf.Append(dst, piece, 2*longPiece) // it always fits: LZF adds at most one byte in 32
+	dst, _ = p.lzf.Append(dst, piece, 2*longPiece) // always fits: LZF adds at most one byte in 32
 	return dst
 }
 
-// Borrow has r read long strings into blocks of space, which offheap.Heap.Clone takes over
-// without a copy. Their views must not be changed. Borrow(nil) ends that, and the last view.
+// Borrow makes r read long strings into off-heap blocks from space, which offheap.Heap.Clone takes over without a copy.
+// Such strings must not be modified. Borrow(nil) turns this off, and invalidates the last string.
 func (r *Reader) Borrow(space *offheap.Space) {
 	r.block.Release()
 	r.space = space

@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// longText is noise bytes that do not compress, and then plain ones that do.
+// longText returns incompressible bytes followed by compressible ones. noise and plain are their lengths.
 func longText(noise, plain int) []byte {
 	src, piece := rng.New(1), make([]byte, 20_011)
 	for i := range piece {
@@ -28,7 +28,7 @@ func emitted(s []byte, p *Compressor) (file []byte) {
 	return file
 }
 
-// readBothWays reads a string into a block and onto the Go heap, which has to end the same way.
+// readBothWays reads a string into an off-heap block and onto the Go heap, and checks that the results agree.
 func readBothWays(t *testing.T, file []byte) []byte {
 	space, err := offheap.NewSpace(offheap.Options{Reserve: 64 << 20})
 	testkit.NoError(t, err)
@@ -44,7 +44,7 @@ func readBothWays(t *testing.T, file []byte) []byte {
 	pins := space.Pins()
 	r.Borrow(nil)
 	if pins != 1 || space.InUse() != 0 {
-		t.Fatalf("%d blocks were borrowed, %d bytes are left", pins, space.InUse())
+		t.Fatalf("%d blocks were borrowed, %d bytes are left, want 1 and 0", pins, space.InUse())
 	}
 	return want
 }
@@ -55,7 +55,7 @@ func TestLongStrings(t *testing.T) {
 		text := longText(c.noise, c.plain)
 		file := emitted(text, p)
 		if len(file) < len(text) != (c.plain > 0) || !bytes.Equal(readBothWays(t, file), text) {
-			t.Errorf("%+v: saved as %d bytes, or loaded wrong", c, len(file))
+			t.Errorf("%+v: saved as %d bytes, want compressed = %v and the same text back", c, len(file), c.plain > 0)
 		}
 	}
 }

@@ -14,7 +14,7 @@ type entry struct {
 	Type  byte
 }
 
-// memorySink keeps strings in maps, and of other types only that they came.
+// memorySink stores keys in maps. It keeps the values of strings only.
 type memorySink struct {
 	dbs    map[int]map[string]entry
 	db     int

@@ -43,7 +43,8 @@ const (
 	AfterKeys  ModuleWhen = 2
 )
 
-// ModuleWriter appends parts to Buf. It compresses strings unless Compressor is nil.
+// ModuleWriter appends the tagged integers, floats and strings of a module value to Buf. It compresses strings unless
+// Compressor is nil.
 type ModuleWriter struct {
 	Buf        []byte
 	Compressor *Compressor
@@ -92,8 +93,8 @@ func (w *ModuleWriter) Entry(e listpack.Entry) {
 // StringHead starts an uncompressed string of n bytes, which the caller appends to Buf.
 func (w *ModuleWriter) StringHead(n int) { w.Buf = AppendLen(append(w.Buf, moduleString), uint64(n)) }
 
-// PiecesHead starts a string of n bytes that the caller appends with Piece. A trial run of
-// the same calls must have shown that they take packed bytes.
+// PiecesHead starts a string of n bytes that the caller appends with Piece. packed is the encoded size in bytes, which
+// the caller must have measured in a dry run of the same calls.
 func (w *ModuleWriter) PiecesHead(n, packed int) {
 	if w.Compressor == nil {
 		w.StringHead(n)
@@ -120,15 +121,15 @@ func (w *ModuleWriter) CString(s []byte) {
 // End appends the end mark and returns the buffer.
 func (w *ModuleWriter) End() []byte { return append(w.Buf, moduleEOF) }
 
-// ModuleReader reads parts. After its first error it returns only zeros, so a loop over a
-// count from the input must check Err.
+// ModuleReader reads the tagged integers, floats and strings of a module value. After its first error it returns only
+// zeros, so a loop over a count from the input must check Err.
 type ModuleReader struct {
 	ID  ModuleID
 	r   *Reader
 	err error
 
-	unwrapped bool    // see WrappedType.Read
-	resumable bool    // err concerns only what the parts mean, so Abandon can read on
+	unwrapped bool    // the parts have no type codes; see WrappedType.Read
+	resumable bool    // err is about content, not framing, so Abandon can continue
 	pending   *uint64 // the code of a part that was not the expected one
 }
 
@@ -141,7 +142,7 @@ func ReadModule(r *Reader) *ModuleReader {
 // Err is the first error.
 func (m *ModuleReader) Err() error { return m.err }
 
-// Corruptf reports content that no server writes, unless there is an error already.
+// Corruptf records an error for malformed content, unless there is an error already.
 func (m *ModuleReader) Corruptf(format string, args ...any) {
 	if m.err == nil {
 		m.err = m.r.Corruptf(format, args...)
@@ -196,7 +197,7 @@ func (m *ModuleReader) Bits() uint64 { return readPart(m, moduleDouble, (*Reader
 // String reads a string. The view is valid until the next call, End included.
 func (m *ModuleReader) String() []byte { return readPart(m, moduleString, (*Reader).String) }
 
-// CString is String without the NUL that must end it.
+// CString reads a string that must end with NUL, and returns it without the NUL.
 func (m *ModuleReader) CString() []byte {
 	s := m.String()
 	if len(s) == 0 || s[len(s)-1] != 0 {
@@ -212,14 +213,15 @@ func (m *ModuleReader) End() error {
 	return m.err
 }
 
-// EndEmpty is End for a value without elements, whose key is to be left out. The error is then ErrEmptyKey.
+// EndEmpty reads the end mark of a value without elements, and sets the error to ErrEmptyKey so that the key is
+// skipped.
 func (m *ModuleReader) EndEmpty() {
 	if m.End() == nil {
 		m.err = ErrEmptyKey
 	}
 }
 
-// Skip is End for a reader that ignores the remaining parts.
+// Skip skips the remaining parts and the end mark, and returns the first error.
 func (m *ModuleReader) Skip() error {
 	if m.err == nil {
 		m.err = SkipModuleParts(m.r)
@@ -227,9 +229,8 @@ func (m *ModuleReader) Skip() error {
 	return m.err
 }
 
-// Abandon is Skip for a reader that can do without the content. It forgives parts that were not
-// what the reader expected, and fails only if the file itself is damaged. blank reports whether
-// all that was left is zeros and empty strings.
+// Abandon skips the rest of a value that the caller can do without. It ignores earlier errors about unexpected content,
+// and fails only if the file itself is damaged. blank reports whether only zeros and empty strings were left.
 func (m *ModuleReader) Abandon() (blank bool, err error) {
 	if m.err != nil && !m.resumable {
 		return false, m.err

@@ -27,15 +27,15 @@ func TestModuleParts(t *testing.T) {
 	}
 	for n := range len(body) {
 		if m := ReadModule(NewBytesReader(body[:n])); readsAllParts(m) || m.Err() == nil {
-			t.Errorf("the first %d bytes pass for a value", n)
+			t.Errorf("a value truncated to %d bytes was accepted", n)
 		}
 	}
 	if m := ReadModule(NewBytesReader(body)); m.Double() != 0 || m.Err() == nil {
-		t.Error("an integer passes for a double")
+		t.Error("Double accepted an integer part")
 	}
 	old, err := DowngradeDump(AppendDump(nil, TypeModule2, body), VersionRedis70, nil)
 	if err != nil || !bytes.Equal(old[1:len(old)-dumpFooterLen], body) {
-		t.Errorf("downgraded to %q, %v", old, err)
+		t.Errorf("DowngradeDump = %q, %v, want the body %q", old, err, body)
 	}
 }
 
@@ -61,7 +61,7 @@ func TestRegisteredModules(t *testing.T) {
 		body = allParts(BeginModuleAux(body, id, AfterKeys, nil))
 		stats, err := Load(bytes.NewReader(summed(string(body)+"\xff")), LoadOptions{}, sink)
 		if (err == nil) != known || (stats.Loaded == 1) != known || sink.read != known {
-			t.Errorf("version %d: %+v, %v", version, stats, err)
+			t.Errorf("version %d: Load = %+v, %v, want loaded = %v", version, stats, err, known)
 		}
 	}
 }

@@ -16,11 +16,12 @@ func (m moduleVersions) knows(id ModuleID) bool {
 // encoding. It is for init functions.
 func RegisterModule(name string, latest int) { moduleValues[NewModuleID(name, 0)] = latest }
 
-// RegisterModuleAux is RegisterModule for auxiliary records.
+// RegisterModuleAux makes Load deliver a module's auxiliary records, up to a version of their encoding. It is for init
+// functions.
 func RegisterModuleAux(name string, latest int) { moduleRecords[NewModuleID(name, 0)] = latest }
 
-// ModuleAuxSink is a Sink that takes the registered auxiliary records too. Without it, a
-// file is refused unless they are blank.
+// ModuleAuxSink is a Sink that also receives the auxiliary records of registered modules. With any other Sink, a file
+// is refused unless these records hold only zeros and empty strings.
 type ModuleAuxSink interface {
 	Sink
 	// ModuleAux must read r to its end.
@@ -34,7 +35,7 @@ func AtKnownModule(r *Reader) bool {
 		moduleValues.knows(ModuleID(binary.BigEndian.Uint64(r.buf[r.pos+1:])))
 }
 
-// unknownModule refuses a value of a module that is not built in, or reads over it.
+// unknownModule refuses a value of a module that is not built in, or skips it if SkipModules is set.
 func (l *loader) unknownModule() error {
 	m := ReadModule(l.r)
 	name := ModuleTypeName(uint64(m.ID))

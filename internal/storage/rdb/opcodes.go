@@ -23,7 +23,7 @@ var opcodes = [256]func(*loader) error{
 	OpEOF:           (*loader).eof,
 }
 
-// foreignOpcodes are those that mean something else in files of Redis.
+// foreignOpcodes holds the handlers for opcodes that mean something else in the files of Redis 7.4 and later.
 var foreignOpcodes = [256]func(*loader) error{
 	OpRAMUse:       (*loader).hint,
 	OpSlotNumber:   (*loader).hint,
@@ -102,10 +102,10 @@ func (l *loader) freq() error {
 	return err
 }
 
-// slotInfo reads over Redis's hint about the size of a slot.
+// slotInfo skips Redis's hint about the size of a slot.
 func (l *loader) slotInfo() error { return l.r.SkipLens(3) }
 
-// hint reads over a number that is of no use here.
+// hint skips a number that Sigrun does not use.
 func (l *loader) hint() error { return skipLen(l.r) }
 
 func (l *loader) functionPreGA() error {
@@ -139,7 +139,8 @@ func (r *Reader) ReadModuleAux() (id uint64, when ModuleWhen, err error) {
 	return head[0], ModuleWhen(head[2]), nil
 }
 
-// moduleAux delivers a module's own data. It refuses what nobody takes, unless it is blank.
+// moduleAux delivers a module's auxiliary record to the sink. A record that the sink cannot take is refused, unless it
+// is empty or SkipModules is set.
 func (l *loader) moduleAux() error {
 	id, when, err := l.r.ReadModuleAux()
 	if err != nil {
@@ -162,8 +163,7 @@ func (l *loader) moduleAux() error {
 	return nil
 }
 
-// ReadSlotImport reads the record of a slot import: the job's name, a view, and
-// its slots.
+// ReadSlotImport reads a slot import record, and returns the job's name and its slot ranges.
 func (r *Reader) ReadSlotImport() (job []byte, ranges []SlotRange, err error) {
 	view, err := r.String()
 	if err != nil {

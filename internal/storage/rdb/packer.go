@@ -34,8 +34,8 @@ func (p *Compressor) Release() {
 	}
 }
 
-// leftString is a string that was appended as it is: its length begins at head, its bytes
-// at from, and it ends at end.
+// leftString locates a string whose compression was deferred. Its length prefix begins at offset head, and its bytes
+// are [from, end).
 type leftString struct{ head, from, end int }
 
 // Later turns deferred compression on or off, for callers that append strings while
@@ -43,8 +43,8 @@ type leftString struct{ head, from, end int }
 // pass that to Pack.
 func (p *Compressor) Later(on bool) { p.later = on }
 
-// Pack appends src to dst, and compresses what was left as it is in it. src and dst must
-// not overlap.
+// Pack appends src to dst, and compresses the strings in it whose compression was deferred. src and dst must not
+// overlap.
 func (p *Compressor) Pack(dst, src []byte) []byte {
 	if need := len(dst) + len(src) + maxHead; need > cap(dst) {
 		// Unlike slices.Grow, make leaves fresh pages untouched, and compression needs few of them.
@@ -64,10 +64,10 @@ func (p *Compressor) Pack(dst, src []byte) []byte {
 	return append(dst, src[done:]...)
 }
 
-// maxHead is how many bytes can stand before a compressed string.
+// maxHead is the maximum size of a compressed string's header: the encoding byte and two lengths.
 const maxHead = 1 + 9 + 9
 
-// appendString appends s, which is worth a try.
+// appendString appends s, and tries to compress it now or, if compression is deferred, in Pack.
 func (p *Compressor) appendString(dst, s []byte) []byte {
 	if !p.later {
 		if out, ok := p.compress(dst, s); ok {
@@ -84,9 +84,8 @@ func (p *Compressor) appendString(dst, s []byte) []byte {
 	return dst
 }
 
-// compress appends s as LZF: both lengths, then the bytes. The length of what isn't
-// compressed yet isn't known, so its place is guessed and the bytes moved if the guess was
-// wrong.
+// compress appends s as LZF: both lengths, then the bytes. The compressed length isn't known in advance, so it reserves
+// space for the largest possible one, and moves the bytes if less is needed.
 func (p *Compressor) compress(dst, s []byte) ([]byte, bool) {
 	start := len(dst)
 	out := AppendLen(append(dst, encLZF), uint64(len(s)-compressedGain))

@@ -8,40 +8,37 @@ import (
 	"sigrun/internal/base/invariant"
 )
 
-// workerPool loads the keys of a file on several goroutines. The one that reads the
-// file only looks for where records end (Skip), and hands runs of whole records,
-// with their expiries and the like, to whoever is free; it works itself while the
-// others are busy. Records that are not keys, and keys too big for the buffer, it
-// loads itself as they come. So the keys of a database are delivered in no order,
-// by several sinks at the same time; everything else is in the order of the file. A
-// worker that would have to wait for a key's place loads the rest of its run first.
+// workerPool loads the keys of a file on several goroutines. The reading goroutine only finds the record boundaries
+// (Skip), and hands batches of whole records, with their expiries and other metadata, to a free worker. If all workers
+// are busy, it loads the batch itself. It also loads records other than keys, and keys too big for the buffer. So
+// several sinks get a database's keys concurrently and in no order, while everything else stays in file order. A worker
+// that would block on a key's lock loads the rest of its batch first.
 //
-// A run that cannot be looked over is left to the reading goroutine too: damage is
-// found and reported by the code that reads records one by one, with the offset
-// that it would have had there.
+// Records whose boundaries cannot be found are also left to the reading goroutine. So the sequential code reports the
+// damage, with the same offset as without workers.
 type workerPool struct {
-	runs    chan *run // to the workers
+	runs    chan *run // batches waiting for a worker
 	spare   chan *run
 	workers []*worker
 	done    sync.WaitGroup
-	own     *worker      // of the goroutine that reads the file
+	own     *worker      // the reading goroutine's own worker
 	scan    Reader       // looks for the ends of records
-	barren  int64        // up to which offset it found none
-	limit   atomic.Int64 // offset of err
+	barren  int64        // scan found no complete record before this offset
+	limit   atomic.Int64 // file offset of err, or noLimit
 
 	mu  sync.Mutex
-	err error // of all that workers met the one at the lowest offset
+	err error // the workers' error with the lowest offset
 }
 
 // run is a part of the file that consists of whole records of keys.
 type run struct {
 	data    []byte
 	records []span
-	offset  int64 // of data[0] in the file
+	offset  int64 // file offset of data[0]
 	db      int
 }
 
-// span is where in a run a record begins and where its key does.
+// span holds the offsets of a record and of its key within run.data.
 type span struct{ start, key int32 }
 
 // end is where record i of r ends.
@@ -52,21 +49,20 @@ func (r *run) end(i int) int {
 	return len(r.data)
 }
 
-// worker loads runs.
+// worker loads batches of records into one sink.
 type worker struct {
 	loader
 	sink  SharedSink
-	later []int // records whose turn comes when the others have been loaded
+	later []int // indexes of the records to retry after ErrBusy
 }
 
-// keysAhead is how many keys ahead they are announced to a sink.
+// keysAhead is the prefetch distance for SharedSink.KeyAhead, in keys.
 const keysAhead = 12
 
-// retries is how many times a worker comes back to keys that it could not take
-// before it waits for them.
+// retries is how many times a worker retries keys that returned ErrBusy before it blocks on their locks.
 const retries = 3
 
-// noLimit is the offset of an error that has not happened.
+// noLimit is the value of workerPool.limit while no error has occurred.
 const noLimit = int64(1) << 62
 
 // runsAhead is how many runs may wait for each worker.
@@ -147,7 +143,7 @@ func (w *worker) load(r *run) error {
 	return nil
 }
 
-// try loads record i of r, or puts it off.
+// try loads record i of r, or adds it to w.later if its lock is busy.
 func (w *worker) try(r *run, i int) error {
 	err := w.key(r, i)
 	if err == ErrBusy {
@@ -168,8 +164,7 @@ func (w *worker) key(r *run, i int) error {
 	return nil
 }
 
-// announce tells the sink of the key of record i of r, if its text stands there as
-// it is.
+// announce lets the sink prefetch for the key of record i of r, if that key is stored as a short raw string.
 func (w *worker) announce(r *run, i int) {
 	if i >= len(r.records) {
 		return
@@ -209,7 +204,7 @@ func (c *workerPool) share(l *loader) error {
 	select {
 	case c.runs <- r:
 	default:
-		c.own.db = l.db // that is what the sink is at
+		c.own.db = l.db // the main sink already has this database selected
 		c.work(c.own, r)
 	}
 	if c.limit.Load() != noLimit {
@@ -249,7 +244,8 @@ func (c *workerPool) wholeKeys(l *loader, p []byte, r *run) (n int) {
 		if err := Skip(&c.scan, typ); err != nil && err != ErrEmptyKey {
 			return n
 		}
-		if typ == TypeStream3 && len(c.scan.buffered()) < len(producersAux) { // its producers may follow
+		// The stream's producer records may follow beyond the buffer.
+		if typ == TypeStream3 && len(c.scan.buffered()) < len(producersAux) {
 			return n
 		}
 		r.records = append(r.records, span{start: int32(n), key: int32(key)})
@@ -257,7 +253,7 @@ func (c *workerPool) wholeKeys(l *loader, p []byte, r *run) (n int) {
 	}
 }
 
-// attributes read over what may stand in front of a key.
+// attributes holds the functions that skip the metadata opcodes that may precede a key.
 var attributes = [256]func(*Reader) error{
 	OpExpireMs: fixed(8),
 	OpExpire:   fixed(4),
@@ -265,8 +261,8 @@ var attributes = [256]func(*Reader) error{
 	OpFreq:     fixed(1),
 }
 
-// end waits for the workers and adds their counts to l's. It returns the error that
-// a reader of the records one by one would have met first; err is that of l itself.
+// end waits for the workers and adds their counts to l's. It returns the error that a sequential load would have hit
+// first. err is the reading goroutine's own error.
 func (c *workerPool) end(l *loader, err error) error {
 	close(c.runs)
 	c.done.Wait()

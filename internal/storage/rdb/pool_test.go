@@ -18,13 +18,13 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// sharedSink is a memorySink that is busy at times, the first time among them.
+// sharedSink is a memorySink whose TryKey sometimes returns ErrBusy, and always does so the first time.
 type sharedSink struct {
 	*memorySink
 	chance *rng.Source
-	busy   int // how often
+	busy   int // number of ErrBusy results
 	ahead  int
-	start  func() // called before the first key that it may refuse to take; may be nil
+	start  func() // called before the first TryKey; may be nil
 }
 
 func (s *sharedSink) TryKey(key []byte, m Meta, typ byte, r *Reader) error {
@@ -41,9 +41,8 @@ func (s *sharedSink) TryKey(key []byte, m Meta, typ byte, r *Reader) error {
 
 func (s *sharedSink) KeyAhead([]byte) { s.ahead++ }
 
-// together has first, the sink of the goroutine that reads the file, wait with its
-// share until a helper has begun. The reader works only while the helpers have work
-// to come, so that one will begin if the file is sound.
+// together makes first, the reading goroutine's sink, wait until a helper has begun. That goroutine loads a batch
+// itself only while the helpers have work queued, so a helper will begin if the file is valid.
 func together(first *sharedSink, helpers ...*sharedSink) {
 	begun := make(chan struct{})
 	first.start = func() { <-begun }
@@ -53,8 +52,7 @@ func together(first *sharedSink, helpers ...*sharedSink) {
 	}
 }
 
-// outcome is what a load came to. A file that is refused may have been loaded up
-// to anywhere, so only the error counts then.
+// outcome is the result of a load. A refused file may have been loaded up to any point, so only the error counts then.
 type outcome struct {
 	stats LoadStats
 	err   string
@@ -62,7 +60,7 @@ type outcome struct {
 	logs  int
 }
 
-// loadShared loads file with so many helpers. Of a sound one they do a part.
+// loadShared loads file with the given number of helpers. If sound is set, it checks that they took part.
 func loadShared(t *testing.T, file []byte, helpers int, sound bool, chance *rng.Source) outcome {
 	var sinks []*sharedSink
 	for range helpers + 1 {
@@ -100,7 +98,7 @@ func loadShared(t *testing.T, file []byte, helpers int, sound bool, chance *rng.
 		}
 	}
 	if helpers > 0 && sound && (busy == 0 || ahead == 0) {
-		t.Errorf("the helpers were busy %d times and told of %d keys: they had no part in the load", busy, ahead)
+		t.Errorf("the helpers were busy %d times and prefetched %d keys, want both above 0", busy, ahead)
 	}
 	return got
 }
@@ -125,7 +123,7 @@ func manyKeys(n int, chance *rng.Source) []byte {
 		}
 		key := fmt.Appendf(nil, "key:%d:%s", i, strings.Repeat("k", int(chance.Uint64n(80))))
 		if chance.Uint64n(50) == 0 {
-			out = append(AppendString(append(out, TypeSet), key, &p), 0) // a set of none
+			out = append(AppendString(append(out, TypeSet), key, &p), 0) // an empty set
 			continue
 		}
 		size := chance.Uint64n(200)
@@ -142,7 +140,7 @@ func manyKeys(n int, chance *rng.Source) []byte {
 	return binary.LittleEndian.AppendUint64(out, crc64.Checksum(out))
 }
 
-// TestHelpers: however many load a file, the same comes of it.
+// TestHelpers checks that the result of a load does not depend on the number of helpers.
 func TestHelpers(t *testing.T) {
 	seed := rng.NewRandom().Uint64()
 	t.Logf("seed %d", seed)
@@ -160,13 +158,13 @@ func TestHelpers(t *testing.T) {
 		}
 		for db, keys := range want.dbs {
 			if !maps.Equal(keys, got.dbs[db]) {
-				t.Fatalf("with %d helpers: other keys in database %d", helpers, db)
+				t.Fatalf("with %d helpers: database %d differs from a sequential load", helpers, db)
 			}
 		}
 	}
 }
 
-// TestHelpersDamage: damage is found at the place at which one by one finds it.
+// TestHelpersDamage checks that a parallel load reports damage at the same offset as a sequential one.
 func TestHelpersDamage(t *testing.T) {
 	seed := rng.NewRandom().Uint64()
 	t.Logf("seed %d", seed)
@@ -191,8 +189,8 @@ func TestHelpersDamage(t *testing.T) {
 	}
 }
 
-// TestHelpersBarren: what is looked over in vain is looked over once. A file of
-// nothing but attributes takes no time.
+// TestHelpersBarren checks that bytes without a complete key record are scanned only once, so that a file of nothing
+// but key metadata loads in linear time.
 func TestHelpersBarren(t *testing.T) {
 	file := []byte(v80)
 	for range 200_000 {
@@ -216,7 +214,7 @@ func TestHelpersBarren(t *testing.T) {
 		return err
 	})
 	if c.end(l, err) == nil || scans > 2*len(file)/bufferSize {
-		t.Errorf("%d scans, %v", scans, err)
+		t.Errorf("%d scans, error %v, want at most %d and an error", scans, err, 2*len(file)/bufferSize)
 	}
 }
 
@@ -230,6 +228,6 @@ func TestHelpersRefusal(t *testing.T) {
 	together(first, helper)
 	_, err := Load(bytes.NewReader(manyKeys(20_000, chance)), LoadOptions{Helpers: []SharedSink{helper}}, first)
 	if !errors.Is(err, refusal) {
-		t.Errorf("got %v", err)
+		t.Errorf("Load = %v, want %v", err, refusal)
 	}
 }

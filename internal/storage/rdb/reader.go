@@ -14,26 +14,25 @@ import (
 
 const (
 	bufferSize = 64 << 10
-	// firstStep is how much is read of a long string before its length is
-	// believed; each further step doubles what is there.
+	// firstStep is how many bytes are first allocated for a long string, whose length is not trusted. Each further step
+	// doubles the buffer.
 	firstStep = 256 << 10
 	// maxKept bounds the scratch memory that stays with a Reader.
 	maxKept = 1 << 20
 )
 
-// Reader takes an RDB stream or a DUMP body apart. It believes no length:
-// memory is taken in steps, as bytes prove to be there, and for a compressed
-// string only after its true size has been found out.
+// Reader decodes an RDB stream or a DUMP body. It trusts no length: it allocates in steps as the bytes arrive, and for
+// a compressed string only after finding its true size.
 //
-// Slices that its methods return are views, dead with the next call. Errors are
-// *Error and final. Not safe for concurrent use.
+// Returned slices are valid only until the next call. Errors are of type *Error, and final. It is not safe for
+// concurrent use.
 type Reader struct {
-	src    io.Reader // nil: all there is stands in buf
+	src    io.Reader // nil if buf holds the whole input
 	buf    []byte
 	pos    int   // buf[pos:end] is read and not consumed
 	end    int   //
 	base   int64 // offset of buf[0]
-	srcErr error // why src gives no more
+	srcErr error // the error or io.EOF that src returned
 
 	skimming bool // SkipString does not look into compressed strings; Reset clears it
 
@@ -41,13 +40,13 @@ type Reader struct {
 	summed  int // buf[:summed] is in crc
 	crc     uint64
 
-	long  []byte // a string that doesn't fit in buf
-	plain []byte // a string that was compressed or a number
+	long  []byte // buffer for a string that doesn't fit in buf
+	plain []byte // buffer for a decompressed string or a formatted integer
 
 	space *offheap.Space // see Borrow
-	block offheap.Pin    // of the last string that was read into space
+	block offheap.Pin    // pins the last string that was read into space
 
-	file *fileState // nil until there is something in it
+	file *fileState // state shared by the file's Readers; nil until needed
 }
 
 // NewReader returns a Reader over src, which it reads ahead.
@@ -74,8 +73,8 @@ func (r *Reader) Offset() int64 { return r.base + int64(r.pos) }
 // buffered is what was read and not consumed.
 func (r *Reader) buffered() []byte { return r.buf[r.pos:r.end] }
 
-// Read implements io.Reader: it gives what follows the parts taken so far, such
-// as the commands behind an RDB preamble.
+// Read implements io.Reader. It returns the bytes that have not been consumed yet, such as the commands after an RDB
+// preamble.
 func (r *Reader) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
@@ -91,7 +90,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// StartChecksum makes r sum up all that it consumes from here on.
+// StartChecksum starts a checksum over everything that r consumes from here on.
 func (r *Reader) StartChecksum() {
 	r.summing, r.summed, r.crc = true, r.pos, 0
 }
@@ -109,18 +108,18 @@ func (r *Reader) sum() {
 	}
 }
 
-// Corruptf returns the error of a stream that holds what no server writes. The
-// message is logged; it must not quote user data.
+// Corruptf returns an error for malformed input at the current offset. The message is logged, so it must not quote user
+// data.
 func (r *Reader) Corruptf(format string, args ...any) error {
 	return &Error{Offset: r.Offset(), Kind: Corrupt, Msg: fmt.Sprintf(format, args...)}
 }
 
-// Refusef returns the error of a stream that this server can't take.
+// Refusef returns an error for input that this server does not support.
 func (r *Reader) Refusef(format string, args ...any) error {
 	return &Error{Offset: r.Offset(), Kind: Refused, Msg: fmt.Sprintf(format, args...)}
 }
 
-// short returns the error of a stream that ends inside the thing at offset.
+// short returns the error for input that ends inside the item that starts at offset.
 func (r *Reader) short(offset int64) error {
 	e := &Error{Offset: offset, Kind: Short, Msg: msgShort}
 	if r.srcErr != nil && r.srcErr != io.EOF {
@@ -129,7 +128,7 @@ func (r *Reader) short(offset int64) error {
 	return e
 }
 
-// fill makes n bytes stand in buf, or fails.
+// fill ensures that buf holds at least n unread bytes, or fails.
 func (r *Reader) fill(n int) error {
 	if r.end-r.pos >= n {
 		return nil
@@ -197,8 +196,7 @@ func scratch(p []byte) []byte {
 	return p[:0]
 }
 
-// appendBytes appends the next n bytes to dst, which grows with what is there
-// and not with n.
+// appendBytes appends the next n bytes to dst. It grows dst as the bytes arrive, because n may be corrupt.
 func (r *Reader) appendBytes(dst []byte, n int) ([]byte, error) {
 	start, offset := len(dst), r.Offset()
 	for step := firstStep; len(dst)-start < n; step = len(dst) - start {
@@ -281,8 +279,7 @@ func (r *Reader) BinaryDouble() (float64, error) {
 	return math.Float64frombits(v), err
 }
 
-// Double returns a score as old files have it: a length byte and text, or one
-// of three bytes that stand for what has no text.
+// Double reads a score in the old text encoding: a length byte and text, or a single byte for NaN or an infinity.
 func (r *Reader) Double() (float64, error) {
 	n, err := r.Byte()
 	if err != nil {
@@ -307,8 +304,8 @@ func (r *Reader) Double() (float64, error) {
 	return f, nil
 }
 
-// length returns a length as AppendLen writes it, or, with special set, the
-// code of a special string.
+// length reads a length as AppendLen writes it. If special is true, n is instead the encoding byte of an integer or LZF
+// string.
 func (r *Reader) length() (n uint64, special bool, err error) {
 	b, err := r.Byte()
 	if err != nil {

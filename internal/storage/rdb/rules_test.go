@@ -10,9 +10,8 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// loadCase is a file written by hand, and the lines that a real server logs
-// for it, without those that are the same for all and with our place instead
-// of a line of C.
+// loadCase is a hand-written file and the lines that the reference server logs for it. Lines common to all files are
+// omitted, and our function name replaces the C source location.
 type loadCase struct {
 	name    string
 	file    []byte
@@ -255,12 +254,12 @@ const (
 	// stream3 is a stream without entries and groups, in version 3: later ones
 	// have added to its end.
 	stream3 = "\x00\x00\x05\x00\x00\x00\x00\x00\x01\x00"
-	// idmp is an end: 100 seconds, 10 for each producer, of which there is p, who
-	// has sent i, which became 5-0.
+	// idmp is a stream's idempotent producer section: a duration of 100 seconds, 10 records per producer, and one
+	// producer p whose message i became entry 5-0.
 	idmp = "\x40\x64\x0a\x01\x01p\x01\x01i\x05\x00\x01\x00"
-	// metaKMT1 is the name of a class of metadata, behind its version 5 and flags.
+	// metaKMT1 is the encoded name of a key metadata class. It follows the byte with version 5 and the flags.
 	metaKMT1 = "\xf5\xc4\x28"
-	// moduleID is that of JSON values in version 3.
+	// moduleID is the encoded module ID of JSON values, version 3.
 	moduleID = "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03"
 )
 
@@ -286,11 +285,11 @@ func checkRule(t *testing.T, c loadCase) {
 	}
 	var bad *Error
 	if fine := strings.Contains(c.log, "Done loading"); fine != (err == nil) || !fine && !errors.As(err, &bad) {
-		t.Errorf("got error %v", err)
+		t.Errorf("Load = %v, want success = %v, and otherwise an *Error", err, fine)
 	}
 }
 
-// TestUse reads the attributes in front of a key, and that they end with it.
+// TestUse checks that the metadata before a key is read, and applies only to that key.
 func TestUse(t *testing.T) {
 	sink := newMemorySink()
 	file := summed(v80 + "\xf9\x05\xf8\x0a\xfd\x02\x00\x00\x00\x00\x01k\x01v\x00\x01n\x01v\xff")
@@ -301,7 +300,7 @@ func TestUse(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if got := sink.dbs[0]["n"].Meta; got != NoMeta {
-		t.Errorf("the next key has %+v", got)
+		t.Errorf("the next key has %+v, want NoMeta", got)
 	}
 }
 
@@ -312,7 +311,7 @@ func TestSkipChecksum(t *testing.T) {
 		t.Error(err)
 	}
 	if got := sink.logged(); got != done(0, 0) {
-		t.Errorf("logged %s", got)
+		t.Errorf("logged %q, want %q", got, done(0, 0))
 	}
 }
 
@@ -342,7 +341,7 @@ func TestWideSinks(t *testing.T) {
 		narrow := newMemorySink()
 		_, err := Load(bytes.NewReader(summed(v80+body+"\xff")), LoadOptions{Log: narrow.logf}, narrow)
 		if err == nil || narrow.logged() != log {
-			t.Errorf("got %v and log %s", err, narrow.logged())
+			t.Errorf("Load = %v and logged %q, want an error and %q", err, narrow.logged(), log)
 		}
 	}
 	wide := &wideSink{memorySink: newMemorySink()}
@@ -350,6 +349,6 @@ func TestWideSinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := strings.Join(wide.got, "; "); got != "aa[{1 2} {5 16383}]; #!lua name=x" {
-		t.Errorf("got %s", got)
+		t.Errorf("the sink got %q, want %q", got, "aa[{1 2} {5 16383}]; #!lua name=x")
 	}
 }

@@ -10,12 +10,11 @@ const (
 	moduleString = 5
 )
 
-// Skip reads over a value of type typ, which must be a known one. It checks the
-// outer form only: lengths, encodings, compression. A collection without
-// elements is ErrEmptyKey; the stream goes on behind it.
+// Skip skips a value of type typ, which must be a known type. It checks only the framing: lengths, encodings,
+// compression. It returns ErrEmptyKey for a collection without elements, after which reading can continue.
 func Skip(r *Reader, typ byte) error { return types[typ].skip(r) }
 
-// repeated reads over a count and that many times the parts.
+// repeated returns a function that reads a count, and runs parts that many times. A count of 0 gives ErrEmptyKey.
 func repeated(parts ...func(*Reader) error) func(*Reader) error {
 	return func(r *Reader) error {
 		n, err := r.Len()
@@ -29,13 +28,12 @@ func repeated(parts ...func(*Reader) error) func(*Reader) error {
 	}
 }
 
-// inTurn reads over the parts.
+// inTurn returns a function that runs parts once, in order.
 func inTurn(parts ...func(*Reader) error) func(*Reader) error {
 	return func(r *Reader) error { return r.times(1, parts...) }
 }
 
-// times reads n times over the parts. Each takes at least a byte, so that a
-// wrong n ends with the stream.
+// times runs parts in order, n times. Each part consumes at least a byte, so a corrupt n fails at the end of the input.
 func (r *Reader) times(n uint64, parts ...func(*Reader) error) error {
 	for ; n > 0; n-- {
 		for _, part := range parts {
@@ -47,7 +45,7 @@ func (r *Reader) times(n uint64, parts ...func(*Reader) error) error {
 	return nil
 }
 
-// fixed reads over n bytes.
+// fixed returns a function that skips n bytes.
 func fixed(n uint64) func(*Reader) error {
 	return func(r *Reader) error { return r.discard(n) }
 }
@@ -59,7 +57,7 @@ func skipLen(r *Reader) error {
 	return err
 }
 
-// SkipLens reads over n lengths or counts.
+// SkipLens skips n lengths or counts.
 func (r *Reader) SkipLens(n uint64) error { return r.times(n, skipLen) }
 
 func skipDouble(r *Reader) error {
@@ -67,7 +65,7 @@ func skipDouble(r *Reader) error {
 	return err
 }
 
-// counted reads over a count and that many times the parts; none is fine.
+// counted reads a count, which may be 0, and runs parts that many times.
 func (r *Reader) counted(parts ...func(*Reader) error) error {
 	n, err := r.Len()
 	if err != nil {
@@ -76,8 +74,7 @@ func (r *Reader) counted(parts ...func(*Reader) error) error {
 	return r.times(n, parts...)
 }
 
-// skipStream reads over a stream in its version 1 to 5, the last two of which
-// are Redis's:
+// skipStream returns a function that skips a stream in encoding version 1 to 5. Only Redis writes 4 and 5:
 //
 //	count, (first id, listpack)…
 //	length, last id, [2: first id, highest deleted id, entries added]
@@ -88,7 +85,7 @@ func (r *Reader) counted(parts ...func(*Reader) error) error {
 //	[4: the producers, see stream.go]
 func skipStream(version int) func(*Reader) error {
 	id := fixed(16)
-	var meta, group uint64 = 3, 2 // numbers in front of groups, behind a group's name
+	var meta, group uint64 = 3, 2 // how many numbers precede the groups, and follow each group's name
 	if version >= 2 {
 		meta, group = 8, 3
 	}
@@ -121,7 +118,7 @@ func skipStream(version int) func(*Reader) error {
 	}
 }
 
-// skipStreamKey reads over the first id of a block of entries.
+// skipStreamKey skips the first id of a block of entries.
 func skipStreamKey(r *Reader) error {
 	id, err := r.String()
 	if err == nil && len(id) != 16 {
@@ -134,7 +131,7 @@ func refuseModulePreGA(r *Reader) error {
 	return r.Corruptf("Pre-release module format not supported")
 }
 
-// skipModule reads over a module's value: its id, then tagged parts.
+// skipModule skips a module's value: its id, then tagged parts.
 func skipModule(r *Reader) error {
 	if _, err := r.Len(); err != nil {
 		return err
@@ -142,14 +139,13 @@ func skipModule(r *Reader) error {
 	return SkipModuleParts(r)
 }
 
-// SkipModuleParts reads over the tagged parts of a module's value or auxiliary
-// data, the end mark included.
+// SkipModuleParts skips the tagged parts of a module's value or auxiliary data, including the end mark.
 func SkipModuleParts(r *Reader) error {
 	_, err := readModuleParts(r)
 	return err
 }
 
-// readModuleParts is SkipModuleParts, and reports whether all parts are 0 or empty.
+// readModuleParts skips a module's tagged parts and the end mark, and reports whether all parts are 0 or empty.
 func readModuleParts(r *Reader) (blank bool, err error) {
 	for blank = true; ; {
 		code, err := r.Len()
@@ -164,7 +160,7 @@ func readModuleParts(r *Reader) (blank bool, err error) {
 	}
 }
 
-// skipModulePart reads over the part that follows code. n is 0 if it is blank.
+// skipModulePart skips the part that follows code. n is 0 if the part is zero or an empty string.
 func skipModulePart(r *Reader, code uint64) (n uint64, err error) {
 	switch code {
 	case moduleSint, moduleUint:

@@ -9,42 +9,44 @@ import (
 // The streams of Redis 8.6 and 8.8 have two things that TypeStream3 has no place for. Sigrun adds them in ways that
 // older servers accept, in files and in payloads alike.
 //
-// Released entries belong to a placeholder: the first consumer of their group, which lists them in the order of their
-// queue. Older servers take it for an ordinary consumer, so XAUTOCLAIM finds the entries there.
+// Entries released by XNACK belong to a placeholder: the first consumer of their group, which lists them in queue
+// order. Older servers treat it as an ordinary consumer, so XAUTOCLAIM finds the entries there.
 //
-// The producers follow the value. In Redis's types they are its end:
+// The idempotent producers follow the value. Redis's types store them at the end of the value:
 //
 //	seconds, records for each producer, count
 //	for each producer: name, count, (IID, ms, seq)…
 //	records added, duplicates
 //
-// Here each of these lines is a part, which is the value of an AUX record. Older servers pass over unknown AUX records
-// in files, and over whatever follows the value in a payload.
+// Sigrun stores each of these lines, called a part, in its own AUX record. Older servers skip unknown AUX records in
+// files, and whatever follows the value in a DUMP payload.
 
-// ReleasedConsumer begins the name of the placeholder for released entries.
+// ReleasedConsumer is the name prefix of the placeholder consumer that holds the entries released by XNACK.
 const ReleasedConsumer = "xnack"
 
-// IsPlaceholder reports whether a consumer only stands for released entries. No real one was last seen in 1970.
+// IsPlaceholder reports whether a consumer only exists to hold the entries released by XNACK. Its last-seen time is 0,
+// unlike that of any real consumer.
 func IsPlaceholder(name []byte, seen int64) bool {
 	return seen == 0 && bytes.HasPrefix(name, []byte(ReleasedConsumer))
 }
 
-// producersAux precedes each part: OpAux, and the record's name behind its length.
+// producersAux starts each AUX record of a stream's producers: OpAux and the length-prefixed record name.
 const producersAux = "\xfa\x10sigrun-producers"
 
-// noProducers is the end of a stream that has never had any: 100 seconds, 100 records, and three zeros.
+// noProducers is Redis's encoding for a stream that has never had an idempotent producer: 100 seconds, 100 records, and
+// three zeros.
 const noProducers = "\x40\x64\x40\x64\x00\x00\x00"
 
-// AppendProducersPart appends the record of one part.
+// AppendProducersPart appends an AUX record with one part of a stream's idempotent producer state.
 func AppendProducersPart(dst, part []byte) []byte {
 	return AppendString(append(dst, producersAux...), part, nil)
 }
 
-// ProducerParts reads the parts that follow a stream.
+// ProducerParts reads the AUX records that follow a stream and hold its idempotent producers.
 type ProducerParts struct{ Reader *Reader }
 
-// More reports whether the record of a part comes next. It reads ahead only as far as the bytes match, so it never
-// waits for any beyond the end of a file.
+// More reports whether another producer record comes next. It reads ahead only as far as the bytes match, so it never
+// waits for bytes beyond the end of a file.
 func (p ProducerParts) More() bool {
 	for i := range len(producersAux) {
 		if p.Reader.fill(i+1) != nil || p.Reader.buffered()[i] != producersAux[i] {
@@ -54,7 +56,7 @@ func (p ProducerParts) More() bool {
 	return true
 }
 
-// Next returns a view of the part that has to come next.
+// Next returns the content of the next producer record, which must exist. The slice is valid until the next read.
 func (p ProducerParts) Next() ([]byte, error) {
 	if !p.More() {
 		return nil, p.Reader.Corruptf("Stream IDMP entries loading failed.")
@@ -70,7 +72,7 @@ func (p ProducerParts) skip() (err error) {
 	return err
 }
 
-// skipProducers reads over the end of one of Redis's types.
+// skipProducers skips the idempotent producers at the end of a stream from Redis 8.6 or later.
 func skipProducers(r *Reader) error {
 	records := func(r *Reader) error { return r.counted(skipString, skipLen, skipLen) }
 	producers := func(r *Reader) error { return r.counted(skipString, records) }
@@ -97,7 +99,8 @@ func streamType(version int) byte {
 	return TypeStream
 }
 
-// stream leaves out the counters, times and producers that the version lacks; skipStream shows where they are.
+// stream converts a stream, and leaves out the counters, times and producers that the target version lacks. skipStream
+// shows the layout.
 func (d *downgrader) stream(byte) {
 	counters := d.version >= VersionRedis70
 	d.begin(streamType(d.version))
@@ -169,7 +172,8 @@ func (d *downgrader) consumerRest() {
 	d.each(func() { d.bytes(streamIDLen) })
 }
 
-// consumersAndReleased moves the IDs of the placeholder behind the real consumers.
+// consumersAndReleased converts a group's consumers for Redis 8.8. It drops the placeholder consumer, and lists its
+// released IDs after the real consumers.
 func (d *downgrader) consumersAndReleased() {
 	n := d.readLen()
 	if n == 0 {
@@ -195,7 +199,8 @@ func (d *downgrader) consumersAndReleased() {
 	d.buf = append(d.buf, released.buf...)
 }
 
-// producers joins the parts for Redis. For Valkey they stay as they are.
+// producers converts a stream's producer records. They are concatenated for Redis 8.6 and later, copied for Valkey 9,
+// and dropped for older versions.
 func (d *downgrader) producers() {
 	parts, join := ProducerParts{d.r}, foreign(d.version) && d.version >= VersionRedis86
 	if join && !parts.More() {

@@ -8,8 +8,7 @@ import (
 	"sigrun/internal/base/num"
 )
 
-// String returns a string, whatever form it has in the stream. The view is dead
-// with the next call.
+// String reads a string in any encoding. The slice is valid until the next call.
 func (r *Reader) String() ([]byte, error) {
 	p, v, isInt, err := r.StringOrInt()
 	if isInt {
@@ -26,7 +25,7 @@ func (r *Reader) AppendString(dst []byte) ([]byte, error) {
 	case err != nil:
 		return dst, err
 	case !special && n > uint64(r.end-r.pos) && r.src != nil && n <= math.MaxInt:
-		return r.appendBytes(dst, int(n)) // saves the copy in between
+		return r.appendBytes(dst, int(n)) // avoids an intermediate copy
 	case !special:
 		p, err := r.Bytes(n)
 		return append(dst, p...), err
@@ -44,8 +43,8 @@ func (r *Reader) AppendString(dst []byte) ([]byte, error) {
 	return num.AppendInt(dst, v), nil
 }
 
-// StringOrInt returns a string as a view, or, with isInt set, as the number
-// that stands for its text.
+// StringOrInt reads a string. If it is encoded as an integer, the result is v, with isInt set. Otherwise it is p, which
+// is valid until the next call.
 func (r *Reader) StringOrInt() (p []byte, v int64, isInt bool, err error) {
 	n, special, err := r.length()
 	switch {
@@ -62,7 +61,7 @@ func (r *Reader) StringOrInt() (p []byte, v int64, isInt bool, err error) {
 	return nil, v, err == nil, err
 }
 
-// intString returns the number of a string with the special code enc.
+// intString reads an integer-encoded string whose encoding byte is enc.
 func (r *Reader) intString(enc uint64) (int64, error) {
 	switch enc {
 	case encInt8:
@@ -81,7 +80,7 @@ func (r *Reader) intString(enc uint64) (int64, error) {
 	return 0, r.Corruptf("Unknown RDB string encoding type %d", enc-encInt8)
 }
 
-// packedLens reads the lengths before an LZF string: compressed, and as it claims to be.
+// packedLens reads the header of an LZF string: its compressed size, and its claimed uncompressed size.
 func (r *Reader) packedLens() (size, n uint64, err error) {
 	if size, err = r.Len(); err == nil {
 		n, err = r.Len()
@@ -102,7 +101,7 @@ func (r *Reader) viewLZF() ([]byte, error) {
 	return r.plain, err
 }
 
-// appendLZF appends the n bytes that the next size bytes stand for.
+// appendLZF decompresses the next size bytes, and appends the n resulting bytes to dst.
 func (r *Reader) appendLZF(dst []byte, size, n uint64) ([]byte, error) {
 	p, err := r.Bytes(size)
 	if err != nil {
@@ -116,8 +115,8 @@ func (r *Reader) appendLZF(dst []byte, size, n uint64) ([]byte, error) {
 	return dst, r.Corruptf("Invalid LZF compressed string")
 }
 
-// SkipString reads over a string. It costs no memory except for compressed ones larger
-// than the buffer, and finds all the damage that String finds, unless r is skimming.
+// SkipString skips a string. It allocates only for compressed strings larger than the buffer. It detects the same
+// corruption as String, unless r.skimming is set.
 func (r *Reader) SkipString() error {
 	n, special, err := r.length()
 	switch {

@@ -50,7 +50,7 @@ const (
 	TypeZset            = 3  // count, then member and score as text
 	TypeHash            = 4  // count, then field and value
 	TypeZset2           = 5  // count, then member and score in binary
-	TypeModulePreGA     = 6  // of the candidates for Redis 4.0; refused
+	TypeModulePreGA     = 6  // Redis 4.0 release candidates; refused
 	TypeModule2         = 7  // module id, tagged parts
 	TypeHashZipmap      = 9  // Redis before 2.6
 	TypeListZiplist     = 10 // Redis before 3.2
@@ -75,14 +75,14 @@ const (
 	OpSlotImport    = 243 // Valkey 9.0: a slot import under way
 	OpSlotInfo      = 244 // Redis 7.4: sizes of a slot; a hint
 	OpFunction      = 245 // source of a function library
-	OpFunctionPreGA = 246 // of the candidates for Redis 7.0; refused
+	OpFunctionPreGA = 246 // Redis 7.0 release candidates; refused
 	OpModuleAux     = 247 // a module's own data
 	OpIdle          = 248 // seconds since the next key was used
 	OpFreq          = 249 // the next key's use counter
-	OpAux           = 250 // name and value about the file
+	OpAux           = 250 // a name and a value of file metadata
 	OpResizeDB      = 251 // number of keys, and of those with expiry; a hint
 	OpExpireMs      = 252 // the next key's expiry, 8 bytes of milliseconds
-	OpExpire        = 253 // the same, 4 bytes of seconds
+	OpExpire        = 253 // the next key's expiry, 4 bytes of seconds
 	OpSelectDB      = 254 // database of the keys that follow
 	OpEOF           = 255 // checksum follows
 )
@@ -103,10 +103,10 @@ const (
 // typeInfo is what this package knows of a type byte.
 type typeInfo struct {
 	name string                // as valkey-check-rdb names it
-	skip func(r *Reader) error // reads over one value
+	skip func(r *Reader) error // skips one value
 }
 
-// types is indexed by type byte. Its holes are no types of this format.
+// types is indexed by type byte. Zero entries are not valid types.
 var types = [...]typeInfo{
 	TypeString:          {"string", skipString},
 	TypeList:            {"list-linked", repeated(skipString)},
@@ -145,8 +145,7 @@ var types = [...]typeInfo{
 	TypeRedisArrayRef:      {"hash-tmpl-array-ref", skipArrayRef},
 }
 
-// KnownType reports whether typ is a type, by the number that it has in this
-// program.
+// KnownType reports whether typ is a supported type, in the internal numbering that TypeOf returns.
 func KnownType(typ byte) bool {
 	return int(typ) < len(types) && types[typ].skip != nil
 }

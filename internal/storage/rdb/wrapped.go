@@ -1,28 +1,29 @@
 package rdb
 
-// Version has no type bytes for the arrays of Redis 8.8 and the path hashes of Valkey 9.2. So it holds them as module
-// values, which every reader of that version can at least pass over. Such a value is the type's own encoding, with the
-// code of a part before each length and each string. One decoder therefore reads both forms, and Downgrade only has to
-// drop the codes.
+// The RDB version that Sigrun writes has no type bytes for the arrays of Redis 8.8 and the path hashes of Valkey 9.2.
+// So they are stored as module values, which every reader of that version can at least skip. Such a value is the type's
+// own encoding, with a module type code before each length and each string. One decoder therefore reads both forms, and
+// Downgrade only has to drop the codes.
 
-// WrappedType is a type of a newer server, which Version holds as a module value.
+// WrappedType is a type from a newer server, which Sigrun's RDB version stores as a module value.
 type WrappedType struct {
-	Type byte     // by the number that it has in this program
-	ID   ModuleID // of the module value
+	Type byte     // the internal type number; see TypeOf
+	ID   ModuleID // the module type that wraps the value
 
-	code byte   // its type byte in the versions that have it
-	what string // for an UnsupportedError
+	code byte   // the type byte in versions with native support
+	what string // the type's name in an UnsupportedError
 }
 
 // The wrapped types.
 var (
-	// Array is a count, then 0, or 1 and the index of the last insert. Each element follows as its index, its form
-	// and its value.
+	// Array is the array type of Redis 8.8. It is encoded as a count, then 0, or 1 and the index of the last insert.
+	// Each element follows as its index, its form and its value.
 	Array = WrappedType{
 		Type: TypeRedisArray, ID: NewModuleID("SigrArray", 0),
 		code: TypeRedisArray - firstRedisType + FirstOwnType, what: "arrays",
 	}
-	// PathHash is a count of paths. Each is followed by a count of fields, and those by their values.
+	// PathHash is the path hash type of Valkey 9.2. It is encoded as a count of paths, and then each path with its
+	// count of fields and its field-value pairs.
 	PathHash = WrappedType{Type: TypePathHash, ID: NewModuleID("SigrPaths", 0), code: TypePathHash, what: "path hashes"}
 )
 
@@ -39,7 +40,7 @@ func (t WrappedType) Read(r *Reader) *ModuleReader {
 	return &ModuleReader{ID: t.ID, r: r, unwrapped: true}
 }
 
-// skipWith returns the function that reads over a value of t, given one that reads over its parts.
+// skipWith returns a function that skips a value of t, given one that skips its parts.
 func (t WrappedType) skipWith(skip func(m *ModuleReader)) func(*Reader) error {
 	return func(r *Reader) error {
 		m := t.Read(r)

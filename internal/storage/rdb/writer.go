@@ -22,11 +22,12 @@ type Header struct {
 	// DropsEmptyJSON says that the commands which follow the file may come from a server that
 	// deletes a JSON key when its root is emptied.
 	DropsEmptyJSON bool
-	// Imports are left out of the versions of Redis, which cannot hold them.
+	// Imports lists the slot imports in progress. They are omitted in the versions of Redis, which cannot hold them.
 	Imports []SlotImport
-	// Scripts are those of SCRIPT LOAD. Only the snapshots of a quorum group have any.
+	// Scripts holds the scripts from SCRIPT LOAD. Only the snapshots of a quorum group have any.
 	Scripts []string
-	// ShardRecord, unless nil, says which slots a group in a cluster of groups had. Keys of others may be incomplete.
+	// ShardRecord, unless nil, says which slots a quorum group owned in its cluster. The keys of other slots may be
+	// incomplete.
 	ShardRecord []byte
 }
 
@@ -45,7 +46,7 @@ const AuxDropsEmptyJSON = "sigrun-drops-empty-json"
 
 // ReplPosition is a file's position in the replication stream.
 type ReplPosition struct {
-	DB     int    // database selected there
+	DB     int    // the database that the stream has selected
 	ID     string // 40 hexadecimal digits
 	Offset int64
 }

@@ -26,20 +26,19 @@ import (
 
 // Options says what to examine and what to do about it.
 type Options struct {
-	Path  string // of a file or a manifest, relative to the FS
+	Path  string // an AOF or a manifest, relative to FS
 	FS    vfs.FS
-	Out   io.Writer // the report's; what it refuses is lost
+	Out   io.Writer // receives the report; write errors are ignored
 	Clock clock.Clock
 	// Tool is the program's name in the advice to run it again.
 	Tool string
-	// Fix cuts the last file after its last whole command, if Confirm, which is
-	// asked after the question has been written, agrees.
+	// Fix truncates the last file after its last complete command. Check first prints a prompt, and continues only if
+	// Confirm returns true.
 	Fix     bool
 	Confirm func() bool
-	// Until, unless 0, cuts the last file before the first annotation of a later
-	// time, in Unix seconds.
+	// Until, unless 0, truncates the last file before the first timestamp later than this Unix time in seconds.
 	Until int64
-	// Values looks into the values of a preamble; nil: at their outer form only.
+	// Values validates the values in an RDB preamble. With nil, only their framing is checked.
 	Values rdbcheck.Values
 	// Load, unless nil, runs the well-formed file called name in the directory of c as a server
 	// would, and skips the commands that it does not understand. The first preamble bytes are an
@@ -49,7 +48,7 @@ type Options struct {
 	Logf logs.Func
 }
 
-// Check examines the file and reports whether it is sound, now at least.
+// Check examines the file at o.Path, and reports whether it is valid after any requested repair.
 func Check(o *Options) bool {
 	head, err := readHead(o.FS, o.Path)
 	switch {
@@ -64,13 +63,13 @@ func Check(o *Options) bool {
 	return o.file(&file{path: o.Path, name: o.Path, kind: "AOF", last: true, line: new(int64)})
 }
 
-// sayf writes to the report and returns false, as most that is said is bad news.
+// sayf writes to the report. It returns false, so that a caller can report a failure and return in one statement.
 func (o *Options) sayf(format string, args ...any) bool {
 	fmt.Fprintf(o.Out, format, args...)
 	return false
 }
 
-// headSize is enough to know a kind of file by.
+// headSize is how many bytes are read to detect a file's type.
 const headSize = 1024
 
 func readHead(fs vfs.FS, path string) ([]byte, error) {
@@ -95,7 +94,7 @@ func isManifest(head []byte) bool {
 	return bytes.HasPrefix(head, []byte("file"))
 }
 
-// hasPreamble: the file begins with a snapshot.
+// hasPreamble reports whether a file that begins with head has an RDB preamble.
 func hasPreamble(head []byte) bool {
 	return len(head) >= 8 && rdb.HasMagic(head)
 }
@@ -157,16 +156,15 @@ func (o *Options) allEmpty(dir string, files []aof.File) bool {
 // file is one file under examination.
 type file struct {
 	path, name string
-	kind       string // in the verdict
-	last       bool   // no file behind it in the manifest has any bytes
+	kind       string // the file's type as the report names it, such as "BASE AOF"
+	last       bool   // all later files in the manifest are empty
 	line       *int64 // lines of commands read so far, in all files
 	size       int64
-	preamble   int64 // bytes
-	refused    bool  // it is well-formed, but a server would not load it
+	preamble   int64 // size of the RDB preamble in bytes
+	refused    bool  // the file is well-formed, but a server would not load it
 }
 
-// file examines f, mends it if that is wanted, and reports whether it is sound
-// then.
+// file examines f, repairs it if requested, and reports whether it is then valid.
 func (o *Options) file(f *file) bool {
 	flag := vfs.Read
 	if o.Fix || o.Until != 0 {
@@ -237,8 +235,8 @@ func (o *Options) loads(f *file) bool {
 	return false
 }
 
-// source is a file that remembers that it could not be read. What follows may be
-// sound, so nothing may be cut off then.
+// source is a file that records read errors. The data after such an error may be intact, so the file must not be
+// truncated.
 type source struct {
 	vfs.File
 	err error
@@ -253,8 +251,8 @@ func (s *source) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// scan reads f to its end, or as far as it goes; ok is false if even its preamble
-// is bad, or the disk is.
+// scan reads f up to its end or the first malformed entry. ok is false after a bad preamble, a bad timestamp or a read
+// error.
 func (o *Options) scan(in *source, f *file) (s *scanner, ok bool) {
 	s = newScanner(in, f.path, f.line, o.Until)
 	head, _ := s.r.Peek(8)
@@ -279,7 +277,7 @@ func (o *Options) scan(in *source, f *file) (s *scanner, ok bool) {
 	return s, true
 }
 
-// preamble examines the snapshot that f begins with and moves s behind it.
+// preamble examines the RDB that f begins with, and moves s past it.
 func (o *Options) preamble(in vfs.File, f *file, s *scanner) bool {
 	found := rdbcheck.Check(in, o.Out, rdbcheck.Options{Name: f.name, Clock: o.Clock, Values: o.Values})
 	if !found.OK {
@@ -295,7 +293,7 @@ func (o *Options) preamble(in vfs.File, f *file, s *scanner) bool {
 	return true
 }
 
-// cut offers to shorten f to its sound bytes.
+// cut offers to truncate f at offset good, where its valid content ends.
 func (o *Options) cut(f *file, good int64) bool {
 	switch {
 	case !o.Fix:
@@ -318,7 +316,7 @@ func (o *Options) cut(f *file, good int64) bool {
 	return true
 }
 
-// cutToTime shortens f to the bytes from before the time asked for.
+// cutToTime truncates f at offset good, which drops the commands after Options.Until.
 func (o *Options) cutToTime(f *file, good int64) bool {
 	switch {
 	case good == 0:
@@ -336,8 +334,7 @@ func (o *Options) cutToTime(f *file, good int64) bool {
 	return true
 }
 
-// shorten cuts f off at size bytes and keeps the rest beside it, unless a server is
-// writing to it.
+// shorten truncates f to size bytes, and saves the removed bytes in a new file. It fails if a server is using the AOF.
 func (o *Options) shorten(f *file, size int64) error {
 	c := aof.Config{FS: o.FS, Dir: filepath.Dir(o.Path), Name: aof.NameOf(filepath.Base(o.Path)), Logf: o.Logf}
 	unlock, ok := c.Lock()

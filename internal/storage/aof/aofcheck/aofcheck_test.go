@@ -45,8 +45,7 @@ func put(t *testing.T, fs vfs.FS, path, text string) {
 	}
 }
 
-// TestFile wants the reports of redis-check-aof 7.0, of which these are the lines
-// after the first.
+// TestFile expects the same reports as redis-check-aof 7.0. The cases omit the first line.
 func TestFile(t *testing.T) {
 	analyzed := "AOF analyzed: filename=f, size=%d, ok_up_to=%d, ok_up_to_line=%d, diff=%d\n"
 	bad := "AOF f is not valid. Use the --fix option to try fixing it.\n"
@@ -109,16 +108,16 @@ func TestPreamble(t *testing.T) {
 	got, ok := examine(t, fs, "f", func(o *Options) { o.Fix = true })
 	if !ok || !strings.Contains(got, "RDB preamble is OK, proceeding with AOF tail...\n") ||
 		!strings.Contains(got, "size=38, ok_up_to=18,") {
-		t.Errorf("%t\n%s", ok, got)
+		t.Errorf("Check = %t, want true, a good preamble and ok_up_to=18:\n%s", ok, got)
 	}
 	put(t, fs, "f", empty[:9]+"\xaa")
 	if got, ok := examine(t, fs, "f", nil); ok ||
 		!strings.HasSuffix(got, "RDB preamble of AOF file is not sane, aborting.\n") {
-		t.Errorf("%t\n%s", ok, got)
+		t.Errorf("Check = %t, want false and a bad preamble:\n%s", ok, got)
 	}
 }
 
-// TestManifest has three files checked, mended and cut to a time.
+// TestManifest checks, repairs and truncates to a timestamp an AOF of three files.
 func TestManifest(t *testing.T) {
 	files := map[string]string{
 		"d/m":      "# by hand\nfile b seq 1 type b\nfile i1 seq 1 type i\nfile i2 seq 2 type i\n",
@@ -178,7 +177,7 @@ func TestManifest(t *testing.T) {
 		}
 		got, ok := examine(t, fs, "d/m", c.change)
 		if ok != c.ok || !strings.HasSuffix(got, c.last) {
-			t.Errorf("%s: %t\n%s", c.name, ok, got)
+			t.Errorf("%s: Check = %t, want %t and the ending %q:\n%s", c.name, ok, c.ok, c.last, got)
 		}
 		if again, ok := examine(t, fs, "d/m", nil); c.ok && !ok {
 			t.Errorf("%s: not sound afterwards\n%s", c.name, again)
@@ -186,8 +185,7 @@ func TestManifest(t *testing.T) {
 	}
 }
 
-// FuzzScan wants every cut of a file to be told, and never more bytes called sound
-// than there are.
+// FuzzScan checks that the valid prefix that the scanner reports lies within the file, and scans cleanly by itself.
 func FuzzScan(f *testing.F) {
 	for _, text := range []string{
 		set, multi + set + exec, "#TS:5\r\n" + set, empty + set, "*1\r\n$99999999999\r\nab", "*9999999999999\r\n$1\r\n",
@@ -198,12 +196,13 @@ func FuzzScan(f *testing.F) {
 		s := newScanner(bytes.NewReader(text), "f", new(int64), until)
 		s.run()
 		if s.good < 0 || s.good > int64(len(text)) {
-			t.Fatalf("sound up to %d of %d", s.good, len(text))
+			t.Fatalf("valid prefix = %d bytes, want 0 to %d", s.good, len(text))
 		}
 		again := newScanner(bytes.NewReader(text[:s.good]), "f", new(int64), until)
 		again.run()
 		if again.good != s.good || again.problem != "" || again.format {
-			t.Fatalf("%d bytes are sound, of these %d: %s", s.good, again.good, again.problem)
+			t.Fatalf("rescan of the valid prefix = %d bytes, problem %q, want %d and none",
+				again.good, again.problem, s.good)
 		}
 	})
 }
@@ -226,7 +225,7 @@ func TestChecksums(t *testing.T) {
 	mem := vfs.NewMem()
 	put(t, mem, "f", text)
 	if got, ok := examine(t, mem, "f", nil); !ok {
-		t.Fatal(got)
+		t.Fatalf("Check rejected an intact file:\n%s", got)
 	}
 	for at := begins; at < begins+70000; at += 997 {
 		bad := []byte(text)
@@ -235,11 +234,11 @@ func TestChecksums(t *testing.T) {
 		got, ok := examine(t, mem, "f", nil)
 		want := fmt.Sprintf("Checksum error: the checksum of the previous %d bytes does not match\n", 70000+30)
 		if ok || !strings.Contains(got, want) || !strings.Contains(got, fmt.Sprintf("ok_up_to=%d,", second)) {
-			t.Fatalf("byte %d: %s", at, got)
+			t.Fatalf("byte %d: want failure with %q and ok_up_to=%d, got:\n%s", at, want, second, got)
 		}
 	}
 	if got, ok := examine(t, mem, "f", func(o *Options) { o.Fix = true }); !ok {
-		t.Fatal(got)
+		t.Fatalf("Check with Fix failed:\n%s", got)
 	}
 }
 
@@ -257,14 +256,14 @@ func TestCutIsKept(t *testing.T) {
 		unlock, _ := (&aof.Config{FS: fs, Name: "a"}).Lock()
 		for _, path := range []string{"a.manifest", incr} {
 			if report, ok := examine(t, fs, path, option); ok || !strings.Contains(report, "another server") {
-				t.Errorf("beside a server: %s", report)
+				t.Errorf("want a refusal because another server has the lock, got:\n%s", report)
 			}
 		}
 		unlock()
 		report, ok := examine(t, fs, "a.manifest", option)
 		kept, _ := vfs.ReadFile(fs, incr+".cut-at-27")
 		if !ok || string(kept) != rest || !strings.Contains(report, incr+".cut-at-27") {
-			t.Errorf("kept %q\n%s", kept, report)
+			t.Errorf("kept %q, want success and %q in a file that the report names:\n%s", kept, rest, report)
 		}
 	}
 }

@@ -12,24 +12,24 @@ import (
 	"sigrun/internal/storage/aof"
 )
 
-// scanner goes over the commands and annotations of a file. It keeps nothing of
-// them, so lengths that are not true cost neither memory nor time.
+// scanner checks the syntax of a file's commands and annotations. It stores none of them, so corrupt lengths cost
+// neither memory nor time.
 type scanner struct {
 	r     *bufio.Reader
-	path  string // of the file
-	off   int64  // of what comes next
+	path  string // the file's path, for messages
+	off   int64  // offset of the next byte
 	line  *int64 // lines of commands so far, counted from 1
-	until int64  // Unix seconds, 0 for all
+	until int64  // stop at a timestamp after this Unix time in seconds; 0 for no limit
 
 	item     int64  // where the line or string that is being read begins
 	good     int64  // where the last whole command, or transaction, ends
 	multi    bool   // inside a transaction
 	late     bool   // an annotation is later than until
-	timeless bool   // an annotation that should tell a time does not
+	timeless bool   // a #TS annotation has an invalid time
 	format   bool   // something is neither command nor annotation
-	problem  string // what is wrong at item
+	problem  string // what is wrong at offset item, or ""
 	sums     aof.Sums
-	block    int64 // where the present block of sums begins
+	block    int64 // where the current checksum block begins
 }
 
 // maxLine is the most bytes of a line that begins a command or a string.
@@ -42,13 +42,13 @@ func newScanner(r io.Reader, path string, line *int64, until int64) *scanner {
 	return &scanner{r: bufio.NewReaderSize(r, 1<<16), path: path, line: line, until: until}
 }
 
-// restart goes on at offset off, which is where r stands.
+// restart continues scanning from r, which is positioned at offset off.
 func (s *scanner) restart(r io.Reader, off int64) {
 	s.r.Reset(r)
 	s.off, s.good, s.block = off, off, off
 }
 
-// run reads until the end, or as far as it goes.
+// run scans up to the end of the file, the first problem, or the time limit.
 func (s *scanner) run() {
 	for ok := true; ok; {
 		if !s.multi {
@@ -72,8 +72,7 @@ func (s *scanner) run() {
 	}
 }
 
-// annotation reads a line of text. One that tells a time later than until ends
-// the file.
+// annotation reads a comment line. A timestamp later than s.until ends the scan.
 func (s *scanner) annotation() bool {
 	text, err := s.r.ReadSlice('\n')
 	if time, ok := bytes.CutPrefix(text, []byte("#TS:")); ok && s.until != 0 {
@@ -95,7 +94,7 @@ func (s *scanner) annotation() bool {
 	for s.add(text); errors.Is(err, bufio.ErrBufferFull); s.add(text) {
 		text, err = s.r.ReadSlice('\n')
 	}
-	if err != nil { // the server would refuse to append behind it
+	if err != nil { // the server would refuse to append after an unterminated line
 		s.item, s.problem = start, "Expected a line end after an annotation"
 	}
 	return err == nil
@@ -107,8 +106,7 @@ func (s *scanner) add(p []byte) {
 	s.off += int64(len(p))
 }
 
-// sum takes an annotation, which may be the checksum of a block. A block that is bad
-// is bad from its beginning.
+// sum processes an annotation, and verifies it if it is a checksum. A mismatch invalidates the whole block.
 func (s *scanner) sum(line []byte) bool {
 	ends, err := s.sums.Line(line)
 	if err != nil {
@@ -131,8 +129,7 @@ func (s *scanner) command() bool {
 	return ok
 }
 
-// number reads a line of prefix and a number. At the end of the file it fails
-// without a problem.
+// number reads a line that holds prefix and a number. At the end of the file it fails without setting s.problem.
 func (s *scanner) number(prefix byte) (n int64, ok bool) {
 	s.item = s.off
 	line, _ := s.r.Peek(maxLine)
@@ -164,7 +161,7 @@ func (s *scanner) number(prefix byte) (n int64, ok bool) {
 	return n, true
 }
 
-// lineEnd counts a line if it ends as it should.
+// lineEnd reports whether b begins with CRLF, and counts the line if so.
 func (s *scanner) lineEnd(b []byte) bool {
 	var got [2]byte
 	copy(got[:], b)
@@ -225,11 +222,11 @@ func (s *scanner) discard(n int64) (done int64) {
 	return done
 }
 
-// transaction follows MULTI and EXEC.
+// transaction tracks MULTI and EXEC, and returns false if one is out of place. word is a command's name.
 func (s *scanner) transaction(word string) bool {
 	for _, w := range []struct {
 		name  string
-		multi bool // after it
+		multi bool // the value of s.multi after the command
 	}{{"MULTI", true}, {"EXEC", false}} {
 		if strings.EqualFold(word, w.name) {
 			if s.multi == w.multi {

@@ -1,5 +1,5 @@
 // Package adaptive is the eviction policy behind allkeys-adaptive and volatile-adaptive. It sees a cache only through
-// the interface Table, so the keyspace and the miniatures of package forecast run the same code.
+// the interface Table, so the keyspace and the simulated caches of package forecast run the same code.
 //
 // Many keys of a cache are never read after they were stored. LRU keeps such a key as long as any other, and LFU is
 // slow to forget what was popular once. This policy puts new keys on probation instead, as S3-FIFO does (Yang et al.,
@@ -49,8 +49,8 @@ type Table interface {
 	Len() int
 	// FindNew returns a new key with the given hash, if there is one.
 	FindNew(hash uint64) (Key, bool)
-	// Next moves the hand to the next key, in any cyclic order. To bound its work it may stop short of a key, and then
-	// returns false.
+	// Next moves the CLOCK hand to the next key, in any cyclic order. To bound its work it may stop short of a key, and
+	// then returns false.
 	Next() (Key, bool)
 	// IsRecent reports whether the key with the given hash was written too recently to be evicted.
 	IsRecent(hash uint64) bool
@@ -69,7 +69,7 @@ const (
 	maxTarget   = 0.9
 )
 
-// handReach is the most keys that the hand passes in one call of Step or Force.
+// handReach is the most keys that the CLOCK hand passes in one call of Step or Force.
 const handReach = 16
 
 // Policy chooses the keys to evict from one Table. It is not safe for concurrent use.
@@ -92,7 +92,7 @@ func (p *Policy) Size() int { return p.queue.size() + 8*len(p.ghosts.words) }
 // Upcoming returns the hash that is i places from the front of the queue, for prefetching. i is below 8.
 func (p *Policy) Upcoming(i int) (hash uint64, ok bool) { return p.queue.at(i) }
 
-// GhostWord returns where the ghost of an Upcoming hash would be stored, for prefetching.
+// GhostWord returns the address at which the fingerprint of hash would be stored after its eviction, for prefetching.
 func (p *Policy) GhostWord(hash uint64) *uint64 {
 	word, _ := p.ghosts.locate(hash)
 	return word
@@ -109,7 +109,8 @@ func (p *Policy) Added(k Key, hash uint64) {
 		return
 	}
 	p.table.SetState(k, New|maxHits)
-	// The side that has fewer ghosts sees fewer keys return, so each of them weighs more.
+	// As in ARC, a ghost hit weighs more on the side (queue or CLOCK) that has fewer ghosts, because it sees fewer
+	// hits.
 	own, other := p.ghosts.count[by]+1, p.ghosts.count[by^1]
 	shift := max(1, float64(other)/float64(own)) / float64(keys)
 	if by == byHand {
@@ -118,8 +119,8 @@ func (p *Policy) Added(k Key, hash uint64) {
 	p.target = min(max(p.target+shift, minTarget), maxTarget)
 }
 
-// Replayed is Added for a key from a file or a primary. The hits of such keys have happened elsewhere, so they pass
-// their probation without any. Only the latest few stay in the queue.
+// Replayed queues a key that came from a file or a primary. The hits on such keys happened elsewhere, so they leave the
+// probation queue without needing any. Only the latest few stay in the queue.
 func (p *Policy) Replayed(k Key, hash uint64) {
 	p.Added(k, hash)
 	if p.queueExceeds(minTarget) {
@@ -164,7 +165,7 @@ func (p *Policy) stepQueue() (victim Key, ok bool) {
 		return 0, false
 	}
 	if hits := p.table.State(k).hits(); hits > 0 {
-		// Hits right after a key was stored say little about its future, so only a full count is worth one.
+		// Hits right after a key was stored say little about its future, so a full count becomes 1 and a lower count 0.
 		p.table.SetState(k, hits/maxHits)
 		return 0, false
 	}
@@ -200,9 +201,9 @@ func (p *Policy) stepHand() (victim Key, ok bool) {
 	return 0, false
 }
 
-// Force is Step for a caller that cannot wait any longer: if all keys have been hit, Step needs up to three laps to
-// find a victim. Force takes the front of the queue despite its hits, or else the key with the lowest State among
-// the next few. It spares recent keys too, so it may still fail.
+// Force picks a victim for a caller that cannot wait for Step, which needs up to three laps if all keys have been hit.
+// It takes the front of the queue despite its hits, or else the key with the lowest State among the next few. It still
+// spares recently written keys, so it may fail.
 func (p *Policy) Force() (victim Key, ok bool) {
 	if p.queueExceeds(p.target) {
 		if k, hash, live := p.dequeue(); live && !p.table.IsRecent(hash) {

@@ -165,14 +165,14 @@ func TestShortLivedKeysTakeNoMemory(t *testing.T) {
 		table.remove(p, 2)
 	}
 	if p.Size() > 300 {
-		t.Errorf("two keys take %d bytes", p.Size())
+		t.Errorf("two keys take %d bytes, want at most 300", p.Size())
 	}
 }
 
 func TestForceTakesTheFewestHits(t *testing.T) {
 	p := NewPolicy(&mapTable{states: map[Key]State{1: 3, 2: 1, 3: 2}})
 	if k, ok := p.Force(); !ok || k != 2 {
-		t.Errorf("got %d, %v", k, ok)
+		t.Errorf("Force = %d, %v, want 2, true", k, ok)
 	}
 }
 

@@ -10,9 +10,9 @@ const (
 // be copied whenever it grows or shrinks. The zero value is empty.
 type fifo struct {
 	head, tail *chunk
-	popped     int // hashes of head
+	popped     int // number of hashes already popped from head
 	len        int
-	capacity   int // of all chunks
+	capacity   int // total capacity of all chunks, in hashes
 }
 
 type chunk struct {

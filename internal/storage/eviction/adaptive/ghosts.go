@@ -20,7 +20,7 @@ const (
 // the low end of the word, and shifts the oldest one out. The zero value remembers nothing.
 type ghosts struct {
 	words []uint64
-	count [2]int // by side
+	count [2]int // number of ghosts, indexed by side
 }
 
 // fit makes room for about one ghost for each key. A fingerprint is too short to be rehashed, so resizing forgets all

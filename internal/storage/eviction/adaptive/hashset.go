@@ -70,7 +70,7 @@ func (s *hashSet) remove(hash uint64) {
 	}
 }
 
-// firstSlot returns the address of the home of hash, or nil in an empty set.
+// firstSlot returns the address of the slot at which the search for hash begins, or nil in an empty set.
 func (s *hashSet) firstSlot(hash uint64) *uint64 {
 	if s.len == 0 {
 		return nil

@@ -53,7 +53,7 @@ type Recent struct {
 	current, previous hashSet
 	reported          struct{ keys, written int } // this table's part of Generations.keys and Generation.written
 
-	// A slot is seldom in the CPU's cache. So the latest hash waits here while the caller prefetches its slot.
+	// A hash set's slot is seldom in the CPU cache, so the latest hash waits here while the caller prefetches its slot.
 	pending    uint64
 	hasPending bool
 }

@@ -33,7 +33,7 @@ const (
 	Adaptive // the real limit with the adaptive policy
 	Actual   // the real cache
 
-	scenarios = Actual // how many have a miniature
+	scenarios = Actual // the number of simulated scenarios
 )
 
 // memoryFactors are the limits of the scenarios, as multiples of the real one.
@@ -43,7 +43,7 @@ const (
 	sampleKeys = 1000 // about how many keys of the full real cache are in the sample
 	stripes    = 8
 	tolerance  = 1.25             // the factor by which the limit or the best sampling rate may drift without effect
-	halfLife   = 10 * time.Minute // of the weight of a read
+	halfLife   = 10 * time.Minute // the time in which a read's weight halves
 	maxWarmUp  = time.Hour
 )
 
@@ -53,11 +53,11 @@ type Cache struct {
 	Limit  int64 // maxmemory; 0 if the cache evicts nothing
 	Fixed  int64 // the memory in use that eviction cannot free
 	Keys   int64 // how many keys the policy may evict
-	Used   int64 // the memory that those keys take, with their tables and indexes
-	Sizes  int64 // the sum of their Value.Size
+	Used   int64 // the memory of the evictable keys, with their tables and indexes
+	Sizes  int64 // the sum of Value.Size over the evictable keys
 }
 
-// room is the sum of Value.Size that fits into a multiple of the limit.
+// room returns the total Value.Size that would fit if the memory limit were multiplied by factor.
 func (c Cache) room(factor float64) float64 {
 	bytes := max(factor*float64(c.Limit)-float64(c.Fixed), 1)
 	return bytes * float64(c.Sizes+1) / float64(c.Used+1)
@@ -71,7 +71,8 @@ func (c Cache) rate() float64 {
 	return min(sampleKeys*meanSize/float64(max(c.Limit-c.Fixed, 1)), 1)
 }
 
-// Forecast runs the miniatures of one cache. It is safe for concurrent use. The zero value samples nothing.
+// Forecast predicts one cache's hit ratios by running small simulated caches, the miniatures, on a sample of its keys.
+// It is safe for concurrent use. The zero value samples nothing.
 type Forecast struct {
 	_         [64]byte
 	threshold atomic.Uint64 // see Samples; every command reads it, so it has a cache line of its own
@@ -79,10 +80,10 @@ type Forecast struct {
 	stripes   [stripes]stripe
 
 	mu     sync.Mutex // guards the rest, and is taken before the lock of a stripe
-	start  Cache      // at the last restart
+	start  Cache      // the real cache when the forecast last restarted
 	rate   float64
-	age    time.Duration // since the last restart
-	stored float64       // what clients have added since then, as a multiple of the largest scenario's room
+	age    time.Duration // time since the forecast last restarted
+	stored float64       // data added since the restart, relative to the largest scenario's capacity
 	counts counts
 }
 
@@ -95,7 +96,7 @@ type counts struct {
 // Samples reports whether the key with this hash is in the sample. Read, Write and Delete are only for such keys.
 func (f *Forecast) Samples(hash uint64) bool { return ID(hash).draw() < f.threshold.Load() }
 
-// Follow sizes the miniatures for the present state of the cache. Call it several times a second. Another policy or a
+// Follow resizes the simulated caches to match the real cache c. Call it several times a second. Another policy or a
 // clearly different limit restarts the forecast.
 func (f *Forecast) Follow(c Cache) {
 	f.mu.Lock()
@@ -140,12 +141,12 @@ func (f *Forecast) MeanSize() (bytes float64, ok bool) {
 	return float64(sum) / float64(max(keys, 1)), keys > 0
 }
 
-// Flush deletes the keys of a database from the miniatures.
+// Flush deletes the keys of a database from the simulated caches.
 func (f *Forecast) Flush(db int) {
 	f.forget(func(id ID) bool { return id == IDOf(uint64(id), db) })
 }
 
-// FlushAll deletes all keys from the miniatures.
+// FlushAll deletes all keys from the simulated caches.
 func (f *Forecast) FlushAll() { f.forget(func(ID) bool { return true }) }
 
 func (f *Forecast) forget(matches func(ID) bool) {

@@ -68,6 +68,6 @@ func TestMemoryIsBounded(t *testing.T) {
 	f.Follow(small)
 	miss(&f, 50_000, 1)
 	if n := len(f.stripes[0].entries); n > 2*maxMembers {
-		t.Errorf("a stripe has %d keys", n)
+		t.Errorf("a stripe has %d keys, want at most %d", n, 2*maxMembers)
 	}
 }

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// maxMembers bounds a miniature while the sampling rate is too high, as after the keys have become much smaller. It
-	// is twice what the largest one should hold.
+	// maxMembers limits the keys in a simulated cache while the sampling rate is too high, as after the keys have
+	// become much smaller. It is twice what the largest one should hold.
 	maxMembers = 8 * sampleKeys / stripes
 	// candidates is how many keys a sampling policy compares. It is above the default of maxmemory-samples, to make up
 	// for the real evictor's pool.
@@ -21,13 +21,13 @@ const (
 type miniature struct {
 	scenario   Scenario
 	policy     eviction.Policy
-	adaptive   *adaptive.Policy // nil under other policies
-	recent     adaptive.Recent  // unused under other policies
+	adaptive   *adaptive.Policy // nil unless the policy is adaptive
+	recent     adaptive.Recent  // unused unless the policy is adaptive
 	entries    map[ID]*entry    // shared with the other miniatures of the stripe
-	members    []member         // in no order
-	used, room int64            // bytes
+	members    []member         // the cached keys, unordered
+	used, room int64            // current size and capacity, in bytes
 	hand       int              // the index at which Next has stopped
-	swept      int              // the same for findExpired
+	swept      int              // the index at which findExpired has stopped
 	random     *rng.Source
 }
 
@@ -35,7 +35,7 @@ type miniature struct {
 type member struct {
 	entry  *entry
 	expiry int64  // Unix milliseconds
-	bits   uint32 // see eviction.Clock
+	bits   uint32 // access bits; see eviction.Clock
 }
 
 func newMiniature(scenario Scenario, p eviction.Policy, entries map[ID]*entry) *miniature {

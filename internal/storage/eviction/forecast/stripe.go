@@ -27,7 +27,8 @@ func IDOf(hash uint64, db int) ID {
 
 const draws = 1 << 32
 
-// draw is a number below draws that depends neither on the key's partition nor on its database.
+// draw returns the key's pseudo-random number for sampling, in [0, draws). It depends neither on the key's partition
+// nor on its database.
 func (id ID) draw() uint64 { return uint64(id) >> dict.SpareBits % draws }
 
 // Value is what a key holds in the real cache.
@@ -51,16 +52,16 @@ type entry struct {
 	id     ID
 	ttl    int64             // the milliseconds that the key had left at its last write; math.MaxInt64 for no expiry
 	size   uint32            // bytes
-	writes uint16            // wraps around
-	missed bool              // by the real cache, since the last write
+	writes uint16            // number of writes; wraps around
+	missed bool              // the real cache has missed the key since the last write
 	places [scenarios]uint16 // for each miniature, 1 + the index in its members, or 0
 }
 
-// stripe is the miniatures for one part of the sample.
+// stripe holds the simulated caches for one part of the sampled keys, under its own lock.
 type stripe struct {
 	mu         sync.Mutex
 	entries    map[ID]*entry
-	miniatures []*miniature // by Scenario; none while the forecast is off
+	miniatures []*miniature // indexed by Scenario; nil while the forecast is off
 	weight     float64      // how many keys a sampled key stands for
 
 	// Since the last Forecast.Count:

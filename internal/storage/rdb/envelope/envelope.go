@@ -21,7 +21,7 @@ const (
 	Magic = "VCS"
 
 	headerLen = 7
-	peekLen   = headerLen + 4 // with the magic number of the frame
+	peekLen   = headerLen + 4 // the header and the frame's magic number
 	version   = 1
 	kindRDB   = 1 // the other kinds are streams of commands
 
@@ -46,7 +46,8 @@ type File struct {
 	packed *counter // nil for a plain file
 }
 
-// Open looks at the first bytes of src. The error says what is unknown about an envelope. Errors of src come from Read.
+// Open detects from the first bytes whether src is compressed. It fails only for an unsupported compression header.
+// Errors from src are returned later, by Read.
 func Open(src io.Reader) (File, error) {
 	buffered := bufio.NewReaderSize(src, peekLen) // longer reads bypass this buffer
 	head, err := buffered.Peek(peekLen)
@@ -68,7 +69,7 @@ func Open(src io.Reader) (File, error) {
 		return File{}, fmt.Errorf("The RDB file is compressed with codec %d, which is neither LZ4 nor Zstandard",
 			head[codecAt])
 	}
-	_, _ = buffered.Discard(headerLen) // it has been peeked at
+	_, _ = buffered.Discard(headerLen) // cannot fail after Peek
 	f := File{packed: &counter{src: buffered, n: headerLen}}
 	f.Reader, err = newDecoder(f.packed)
 	return f, err
@@ -78,7 +79,7 @@ func Open(src io.Reader) (File, error) {
 // checksums.
 func (f File) Compressed() bool { return f.packed != nil }
 
-// Position returns how much of the file it took to read that many bytes of content.
+// Position returns how many bytes of the file were consumed, given the number of uncompressed bytes read so far.
 func (f File) Position(content int64) int64 {
 	if f.Compressed() {
 		return f.packed.n
@@ -86,7 +87,8 @@ func (f File) Position(content int64) int64 {
 	return content
 }
 
-// End checks the end of the frame, with its checksum. rest reads what follows the last record. A plain file may go on.
+// End checks the end of the compressed frame, with its checksum. rest reads what follows the last record. An
+// uncompressed file may have trailing data.
 func (f File) End(rest io.Reader) error {
 	if !f.Compressed() {
 		return nil

@@ -19,36 +19,36 @@ import (
 
 // Options configure Check.
 type Options struct {
-	Name  string      // of the file, for the report
+	Name  string      // the file's name, for the report
 	Clock clock.Clock // for counting expired keys; nil: the real one
-	// Values reads the values; nil checks their outer form only, with rdb.Skip.
+	// Values validates the values. With nil, rdb.Skip checks only their framing.
 	Values Values
 	// Counted, unless nil, is called when the counts have been printed.
 	Counted func()
 }
 
-// Values looks into the values of a file.
+// Values validates the values of a file.
 type Values interface {
-	// Value reads the value of key, a view, and says what is wrong with it. m holds only
-	// the key's expiry.
+	// Value reads a key's value from r, and returns an error if it is invalid. key is valid only during the call. m
+	// holds only the key's expiry.
 	Value(db uint64, key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error
 }
 
 // Result is what was found.
 type Result struct {
 	OK      bool
-	Size    int64 // bytes up to the end of the file, or to what is wrong
+	Size    int64 // the RDB's size in bytes, or the offset of the error
 	Version int
 	Aux     []Aux
 	Finding *Finding // nil if OK
 	Counts
 }
 
-// Aux is a record about the file.
+// Aux is an AUX record, a named piece of metadata about the file.
 type Aux struct{ Name, Value string }
 
-// Finding is what is wrong with a file: where, what was being read then, and of
-// which key. Without a key Key is nil, without a type Type is "".
+// Finding describes an error in a file: its offset, and what was being read. Key is nil and Type is "" if no key or
+// type was being read.
 type Finding struct {
 	Offset      int64
 	Text, Doing string
@@ -56,7 +56,7 @@ type Finding struct {
 	Type        string
 }
 
-// Counts are how much was read.
+// Counts holds the numbers of keys, functions and scripts that were read.
 type Counts struct {
 	Keys, Expires, Expired, Functions, Scripts int64
 }
@@ -95,7 +95,7 @@ func Check(r io.Reader, w io.Writer, o Options) Result {
 	return c.Result
 }
 
-// outerForm is Values that looks at where a value ends only.
+// outerForm implements Values by skipping each value, which checks only its framing.
 type outerForm struct{}
 
 func (outerForm) Value(_ uint64, _ []byte, _ rdb.Meta, typ byte, r *rdb.Reader) error {
@@ -113,26 +113,26 @@ type checker struct {
 	r        *rdb.Reader
 	w        io.Writer
 	o        *Options
-	now      int64 // milliseconds
+	now      int64 // Unix milliseconds
 	file     rdb.FileVersion
 	doing    string // what is being read, for the report
 	db       uint64
 	selected map[uint64]bool // databases that have been reported
-	meta     rdb.Meta        // of the next key
+	meta     rdb.Meta        // the next key's metadata
 	typ      int             // type being read, or noType
 	key      []byte          // key being read
 	hasKey   bool
 	end      bool
 }
 
-// finding is damage that is reported in its own words.
+// finding is an error whose text appears in the report unchanged.
 type finding string
 
 func (f finding) Error() string { return string(f) }
 
 func findingf(format string, args ...any) error { return finding(fmt.Sprintf(format, args...)) }
 
-// errEnd is how valkey-check-rdb names all damage that it has no words for.
+// errEnd is the message that valkey-check-rdb prints for any damage without a more specific one.
 const errEnd = finding("Unexpected EOF reading RDB file")
 
 func (c *checker) run() error {
@@ -193,12 +193,12 @@ func (c *checker) footer() error {
 	return nil
 }
 
-// info prints a line with the place reached.
+// info prints a line of the report, prefixed with the current offset.
 func (c *checker) info(format string, args ...any) {
 	fmt.Fprintf(c.w, "[offset %d] %s\n", c.r.Offset(), fmt.Sprintf(format, args...))
 }
 
-// locate returns where err was found, and its words.
+// locate returns the offset and the message to report for err.
 func (c *checker) locate(err error) (offset int64, text string) {
 	var bad *rdb.Error
 	if errors.As(err, &bad) {
@@ -233,7 +233,7 @@ func (c *checker) fail(f *Finding) {
 	fmt.Fprintf(c.w, verdict, f.Offset, 1)
 }
 
-// describe words an error of the stream as valkey-check-rdb does.
+// describe formats a read error as valkey-check-rdb does.
 func describe(e *rdb.Error) string {
 	switch {
 	case e.Err != nil:

@@ -17,7 +17,7 @@ import (
 
 const v80 = "VALKEY080"
 
-// summed ends a file that is written by hand.
+// summed appends the checksum to a hand-written file.
 func summed(body string) string {
 	return string(binary.LittleEndian.AppendUint64([]byte(body), crc64.Checksum([]byte(body))))
 }
@@ -35,7 +35,7 @@ func sound(lines, offset, counts string) string {
 		"[offset " + offset + "] \\o/ RDB looks OK! \\o/\n" + info(counts)
 }
 
-// damaged is the report on a file that isn't.
+// damaged returns the expected report for a damaged file.
 func damaged(lines, offset, what, additional, counts string) string {
 	return "[offset 0] Checking RDB file x\n" + lines + "--- RDB ERROR DETECTED ---\n" +
 		"[offset " + offset + "] " + what + "\n" + additional + info(counts) +
@@ -171,10 +171,10 @@ func TestOwnFile(t *testing.T) {
 	r := rdb.NewReader(io.MultiReader(&file, strings.NewReader("more")))
 	var out strings.Builder
 	if !Check(r, &out, Options{Name: "x"}).OK || !strings.Contains(out.String(), "AUX FIELD ctime = '5'") {
-		t.Errorf("got %s", out.String())
+		t.Errorf("want success and the AUX field ctime = 5, got:\n%s", out.String())
 	}
 	if rest, err := io.ReadAll(r); err != nil || string(rest) != "more" {
-		t.Errorf("left %q, %v", rest, err)
+		t.Errorf("bytes after the file = %q, %v, want %q", rest, err, "more")
 	}
 }
 
@@ -183,11 +183,11 @@ func TestReadError(t *testing.T) {
 	src := io.MultiReader(strings.NewReader(v80), iotest.ErrReader(errors.New("broken disk")))
 	if Check(src, &out, Options{}).OK ||
 		!strings.Contains(out.String(), "[offset 9] Unexpected EOF reading RDB file: broken disk\n") {
-		t.Errorf("got %s", out.String())
+		t.Errorf("want failure with the read error at offset 9, got:\n%s", out.String())
 	}
 }
 
-// refusing is Values that find fault with everything.
+// refusing is a Values that rejects every value.
 type refusing struct{ seen string }
 
 func (v *refusing) Value(db uint64, key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
@@ -195,8 +195,7 @@ func (v *refusing) Value(db uint64, key []byte, m rdb.Meta, typ byte, r *rdb.Rea
 	return r.Corruptf("Listpack integrity check failed.")
 }
 
-// TestValues proves that a caller's own reading of values counts, and what of it
-// comes back.
+// TestValues checks that an error from Options.Values appears in the report and in the Result.
 func TestValues(t *testing.T) {
 	var out strings.Builder
 	v, counted := new(refusing), false
@@ -206,18 +205,18 @@ func TestValues(t *testing.T) {
 		})
 	if !strings.Contains(out.String(), "-> Listpack integrity check failed.\n") ||
 		!strings.Contains(out.String(), "[info] 1 lua scripts read\n") || !counted {
-		t.Errorf("got %s", out.String())
+		t.Errorf("want the listpack error, 1 script and a call of Counted, got:\n%s", out.String())
 	}
 	if v.seen != "3k5000 0" {
-		t.Errorf("read %s", v.seen)
+		t.Errorf("Values saw %q, want %q", v.seen, "3k5000 0")
 	}
 	f := found.Finding
 	if found.OK || f == nil || f.Offset != found.Size || found.Size != 26 || string(f.Key) != "k" ||
 		f.Type != "string" || f.Doing != "read-object-value" {
-		t.Errorf("found %+v, %+v", found, f)
+		t.Errorf("Check = %+v, %+v, want an error at offset 26 in the string value of k", found, f)
 	}
 	if found.Version != 80 || fmt.Sprint(found.Aux) != "[{Lua x}]" || found.Counts != (Counts{Keys: 1, Scripts: 1}) {
-		t.Errorf("found %+v", found)
+		t.Errorf("Check = %+v, want version 80, the AUX record Lua, 1 key and 1 script", found)
 	}
 }
 
@@ -228,7 +227,7 @@ func FuzzCheck(f *testing.F) {
 	f.Fuzz(func(t *testing.T, file []byte) {
 		got, ok := report(string(file))
 		if ok == strings.Contains(got, "\n--- RDB ERROR DETECTED ---\n") {
-			t.Fatalf("ok %v, report:\n%s", ok, got)
+			t.Fatalf("ok = %v, want %v to match the report:\n%s", ok, !ok, got)
 		}
 	})
 }

@@ -24,7 +24,7 @@ var opcodes = [256]func(*checker) error{
 	rdb.OpEOF:           (*checker).eof,
 }
 
-// foreignOpcodes are those that mean something else in files of Redis.
+// foreignOpcodes holds the handlers for opcodes that mean something else in the files of Redis 7.4 and later.
 var foreignOpcodes = [256]func(*checker) error{
 	rdb.OpRAMUse:       (*checker).idle,
 	rdb.OpSlotNumber:   (*checker).idle,
@@ -146,7 +146,7 @@ func (c *checker) aux() error {
 	if err != nil {
 		return err
 	}
-	if strings.EqualFold(string(name), "lua") { // Redis before 7.0 kept scripts so
+	if strings.EqualFold(string(name), "lua") { // Redis before 7.0 stored scripts as AUX records
 		c.Scripts++
 	}
 	c.Aux = append(c.Aux, Aux{string(name), string(value)})
@@ -194,7 +194,7 @@ func (c *checker) keyMeta() error {
 	return err
 }
 
-// plainly makes damage be reported by its message alone.
+// plainly reduces a corruption error to its bare message, without the "Internal error" prefix.
 func plainly(err error) error {
 	var bad *rdb.Error
 	if errors.As(err, &bad) && bad.Kind == rdb.Corrupt {
