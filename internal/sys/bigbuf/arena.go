@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	arenaSize  = min(4<<30, math.MaxInt/2+1) // bytes of addresses
+	arenaSize  = min(4<<30, math.MaxInt/2+1) // address space per arena, in bytes
 	arenaSmall = 2 << 20                     // bytes at the front that never become huge pages
 	arenaSpare = 256 << 10                   // bytes of memory that an idle arena keeps
 	arenaStart = 16 << 10                    // first capacity on the Go heap
@@ -16,12 +16,11 @@ const (
 	arenasMax = 2048
 )
 
-var arenas atomic.Int32 // mapped and in use
+var arenas atomic.Int32 // number of arenas that are mapped and in use
 
-// Arena provides a slice that its owner appends to, round after round, with Go's own append.
-// The slice has gigabytes of addresses as its capacity, so it does not move, and N bytes take N
-// bytes of memory. If it outgrows them, or there are none, append moves it to the Go heap and
-// everything else works the same.
+// Arena backs a reusable append buffer with gigabytes of reserved address space, so append never moves it, and N bytes
+// take N bytes of memory. If the slice outgrows that space, or none is available, append moves it to the Go heap and
+// everything else works the same. A round is the time between two calls of Reset.
 //
 // Methods take the slice as it is now. The zero Arena is ready for Reset(nil). It belongs
 // to one goroutine at a time.
@@ -62,14 +61,14 @@ func (a *Arena) Reset(b []byte) []byte {
 	return a.b[:0]
 }
 
-// release gives up the mapping. Those that share it may still need the first n bytes.
+// release gives up the mapping. Holders of a Share may still need the first n bytes.
 func (a *Arena) release(n int) {
 	s := a.shared
 	if s == nil {
 		s = Share(nil)
 	}
 	if a.b != nil {
-		a.keep(2*n + arenaSmall) // a slow reader is not to hold what earlier rounds left
+		a.keep(2*n + arenaSmall) // a slow reader must not pin pages left from earlier rounds
 		b, used := a.b[:min(n, arenaSize)], min(a.used, arenaSize)
 		s.free = func() {
 			mappings.put(b, used)
@@ -80,8 +79,8 @@ func (a *Arena) release(n int) {
 	s.Release()
 }
 
-// keep gives back the memory behind the first n bytes. It does not trust used: what was
-// appended and taken back within a round has touched pages too.
+// keep returns the pages after the first n bytes to the OS. It ignores a.used, because bytes that were appended and
+// then truncated have touched pages too.
 func (a *Arena) keep(n int) {
 	n = roundUp(n)
 	if n < len(a.b) {

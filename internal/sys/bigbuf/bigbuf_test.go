@@ -9,7 +9,7 @@ import (
 func noLeaks(t *testing.T) {
 	t.Cleanup(func() {
 		if n := InUse(); n != 0 {
-			t.Errorf("%d mappings are left", n)
+			t.Errorf("%d mappings leaked", n)
 		}
 	})
 }
@@ -20,7 +20,7 @@ func TestGrow(t *testing.T) {
 	for _, size := range []int{100, Min + 1, 5 << 20, keptEach + 1, 3 * keptEach} {
 		b = Grow(b, size)
 		if cap(b) < size || string(b) != "abc" {
-			t.Errorf("grown to %d bytes, it has room for %d and holds %q", size, cap(b), b)
+			t.Errorf("Grow gave capacity %d and %q, want at least %d and abc", cap(b), b, size)
 		}
 	}
 	Free(b)
@@ -34,7 +34,7 @@ func TestSharedLivesUntilTheLastRelease(t *testing.T) {
 	s.Release()
 	Keep(nil, make([]byte, Min)).Release() // would reuse the buffer
 	if !bytes.Equal(s.Bytes(), text) {
-		t.Error("the bytes went with their first holder")
+		t.Error("the bytes were freed before the last Release")
 	}
 	s.Release()
 }

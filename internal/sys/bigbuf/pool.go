@@ -32,7 +32,8 @@ const (
 	keptAll  = 64 << 20
 )
 
-// A process that is short of memory keeps less than keptEach and keptAll. 0 means that it is not.
+// arenaLimit and idleLimit lower keptEach and keptAll when the process is short of memory. They are in bytes, and 0
+// means no lower limit.
 var arenaLimit, idleLimit atomic.Int64
 
 // LimitUnused lowers how many bytes each arena, and all freed buffers together, may keep for
@@ -61,16 +62,16 @@ func Discard(b []byte) {
 // mapping is a range of addresses in the pool.
 type mapping struct {
 	b     []byte
-	used  int  // how many bytes at its front may hold memory
-	stale bool // the last Trim saw it already
+	used  int  // length of the prefix that may be resident, in bytes
+	stale bool // already idle at the last Trim
 }
 
 // pool knows all mappings of the process.
 type pool struct {
 	mu    sync.Mutex
-	taken map[*byte]int // the sizes of those in use, by address
+	taken map[*byte]int // start address → size, for the mappings in use
 	idle  []mapping     // in the order in which they were freed
-	kept  int           // the sum of their used
+	kept  int           // sum of mapping.used over idle
 }
 
 var mappings = pool{taken: map[*byte]int{}}

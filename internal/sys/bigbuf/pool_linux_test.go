@@ -21,7 +21,7 @@ func TestPoolIsBoundedAndDrains(t *testing.T) {
 	}
 	Trim()
 	if mappings.kept != 0 {
-		t.Errorf("%d idle bytes are kept", mappings.kept)
+		t.Errorf("%d idle bytes after Trim, want 0", mappings.kept)
 	}
 	Free(again)
 }
@@ -31,7 +31,7 @@ func TestFreeTwicePanics(t *testing.T) {
 	Free(b)
 	defer func() {
 		if recover() == nil {
-			t.Error("no panic")
+			t.Error("a second Free did not panic")
 		}
 	}()
 	Free(b)

@@ -12,7 +12,7 @@ import (
 // call its methods.
 type Shared struct {
 	b    []byte
-	free func() // may be nil
+	free func() // called by the last Release; may be nil
 	pin  offheap.Pin
 	refs atomic.Int32
 }
@@ -40,7 +40,7 @@ func Keep(space *offheap.Space, b []byte) *Shared {
 	return Own(append(Alloc(len(b)), b...))
 }
 
-// Pin is Keep without the copy: it returns nil if space cannot pin b.
+// Pin shares b by pinning its block in space. It returns nil if the block cannot be pinned.
 func Pin(space *offheap.Space, b []byte) *Shared {
 	pin, ok := space.Pin(b)
 	if !ok {
@@ -51,7 +51,7 @@ func Pin(space *offheap.Space, b []byte) *Shared {
 	return s
 }
 
-// Bytes are the bytes. They must not change, and die with the last Release.
+// Bytes returns the shared bytes. They are read-only, and valid until the last Release.
 func (s *Shared) Bytes() []byte { return s.b }
 
 // Hold adds a holder. Only a holder may call it.

@@ -39,12 +39,12 @@ const (
 	// freeBytes is what a command gets without asking the pool, however full the server is.
 	// It is also the unit in which it asks for more.
 	freeBytes = 512 << 10
-	// freeDataBytes is the most stored data that those bytes cover at once.
+	// freeDataBytes is the largest single charge for stored data that freeBytes can cover.
 	freeDataBytes = 16 << 10
 	// garbageFactor is the resident memory that a live byte on the Go heap costs: the heap
 	// doubles between two collections.
 	garbageFactor = 2
-	// pollSteps is how many steps pass between two looks at a deadline.
+	// pollSteps is the number of steps between two deadline checks.
 	pollSteps = 1024
 	// huge is more bytes or steps than any budget has. Sums of a few such amounts do not overflow.
 	huge = math.MaxInt64 >> 4
@@ -57,14 +57,14 @@ type Budget struct {
 	held int64 // bytes reserved in the pool
 	need int64 // see Need
 
-	batch   *Tally // the data of the transaction or script, or nil for a single command
+	batch   *Tally // data added by the transaction or script; nil for a single command
 	shrinks bool   // the command is a write that adds no data
 
 	standing Standing
-	crowded  bool // the refused memory would have been there without the other commands
+	crowded  bool // memory was refused only because other commands held it
 
-	steps    int64 // done so far
-	stepsDue int64 // the count at which Work has to look at the limit or the deadline
+	steps    int64 // steps charged so far
+	stepsDue int64 // step count at which Work next checks the limit or the deadline
 	maxSteps int64 // 0 for no limit
 	expired  func() bool
 	poll     int64 // see SetPollSteps
@@ -89,11 +89,11 @@ func (t *Tally) Due() bool { return t.bytes > freeBytes }
 // Reset starts again from zero.
 func (t *Tally) Reset() { t.bytes = 0 }
 
-// CountDataIn makes the command one of a transaction or script, whose new data adds up in t.
+// CountDataIn marks the command as part of a transaction or script, whose new data is summed in t.
 func (b *Budget) CountDataIn(t *Tally) { b.batch = t }
 
-// SetShrinking marks the command as a write that adds no data, such as a delete. It gets its
-// temporary memory even far above maxmemory, because it is the way back.
+// SetShrinking marks the command as a write that adds no data, such as a delete. It gets its temporary memory even far
+// above maxmemory, because such writes are how memory gets freed.
 func (b *Budget) SetShrinking() { b.shrinks = true }
 
 // Deny spends the budget for lack of memory, unless it is spent already.
@@ -138,7 +138,8 @@ func (b *Budget) refuse(why error) bool {
 // allocate them.
 func (b *Budget) Take(n int) bool { return b.charge(garbageFactor*clamp(n), false) }
 
-// TakeMapped is Take for memory outside the Go heap, which leaves no garbage.
+// TakeMapped charges n bytes of temporary memory outside the Go heap, and reports whether the command may allocate
+// them. Unlike Take, it adds nothing for garbage.
 func (b *Budget) TakeMapped(n int) bool { return b.charge(clamp(n), false) }
 
 // Require raises the command's share of the pool to total bytes, for a command that must not fail. It reports false
@@ -200,7 +201,8 @@ func (b *Budget) charge(n int64, lasting bool) bool {
 	return true
 }
 
-// room is how many bytes the running commands may hold together after a charge of this one.
+// room returns the limit on the bytes that all running commands hold, as it applies to a charge by b. lasting is set
+// for stored data.
 func (b *Budget) room(lasting bool) int64 {
 	usage := b.pool.Usage()
 	onlyToFreeMemory := b.shrinks && !lasting
@@ -263,9 +265,8 @@ func (b *Budget) Allow(n int) {
 	}
 }
 
-// SetDeadline limits work by time instead of steps: it ends with ErrDeadline once expired
-// returns true. A new deadline forgives an earlier one, so that a search can still write what
-// it has found.
+// SetDeadline limits work by time instead of steps: it ends with ErrDeadline once expired returns true. It clears an
+// earlier ErrDeadline, so that a search can still write what it has found.
 func (b *Budget) SetDeadline(expired func() bool) {
 	if errors.Is(b.err, ErrDeadline) {
 		b.err = nil

@@ -39,7 +39,7 @@ func TestMemory(t *testing.T) {
 		b.Close()
 		b = pool.Open(0)
 		if c.charge(&b, c.denied) || !errors.Is(b.Err(), ErrMemory) {
-			t.Errorf("%s: %d bytes are granted", c.name, c.denied)
+			t.Errorf("%s: charging %d bytes gave %v, want ErrMemory", c.name, c.denied, b.Err())
 		}
 		if b.Take(1) || b.Work(1) {
 			t.Errorf("%s: the refusal is not final", c.name)
@@ -51,7 +51,7 @@ func TestCommandsShareThePool(t *testing.T) {
 	pool := poolOf(Usage{MaxMemory: 100 * mb, Used: 100 * mb})
 	first, second, small := pool.Open(0), pool.Open(0), pool.Open(0)
 	if !first.Take(27*mb) || second.Take(20*mb) || !small.Take(100<<10) {
-		t.Fatalf("got %v, %v and %v", first.Err(), second.Err(), small.Err())
+		t.Fatalf("got %v, %v and %v, want only the second refused", first.Err(), second.Err(), small.Err())
 	}
 	first.Release(20 * mb)
 	if !first.Take(20 * mb) {
@@ -70,7 +70,7 @@ func TestClaimedRoomIsLeftAlone(t *testing.T) {
 		pool.Reserved = func() bool { return reserved }
 		b := pool.Open(0)
 		if !b.Keep(40*mb) || b.Keep(40*mb) == reserved {
-			t.Errorf("if claimed is %t, the error is %v", reserved, b.Err())
+			t.Errorf("reserved %t: Err = %v, want the second Keep refused only if reserved", reserved, b.Err())
 		}
 		b.Close()
 	}
@@ -84,7 +84,7 @@ func TestWork(t *testing.T) {
 		done++
 	}
 	if done != 150 || !errors.Is(b.Err(), ErrWork) {
-		t.Errorf("%d steps, then %v", done, b.Err())
+		t.Errorf("%d steps, then %v; want 150, then ErrWork", done, b.Err())
 	}
 	if Steps(100).Work(Product(1<<40, 1<<40, 3)) {
 		t.Error("a product has overflowed")
@@ -99,11 +99,11 @@ func TestDeadline(t *testing.T) {
 	}
 	late = true
 	if b.Work(pollSteps) || !errors.Is(b.Err(), ErrDeadline) {
-		t.Fatalf("got %v after the deadline", b.Err())
+		t.Fatalf("got %v after the deadline, want ErrDeadline", b.Err())
 	}
 	b.SetDeadline(func() bool { return false })
 	if !b.Work(1) {
-		t.Error("a new deadline does not forgive the old one")
+		t.Error("SetDeadline did not clear ErrDeadline")
 	}
 }
 
@@ -142,7 +142,7 @@ func TestReadsWaitForEachOther(t *testing.T) {
 	}
 	running.Close()
 	if !first.Ready().Fired() || second.Ready().Fired() {
-		t.Errorf("ready: %v and %v", first.Ready().Fired(), second.Ready().Fired())
+		t.Errorf("ready: %v and %v, want true and false", first.Ready().Fired(), second.Ready().Fired())
 	}
 	if b, granted := open(MayWait, 30); granted || !b.ShouldWait() {
 		t.Error("a large read overtakes the queue")
@@ -150,14 +150,14 @@ func TestReadsWaitForEachOther(t *testing.T) {
 	waited, granted := open(HasWaited, 55)
 	small, smallGranted := open(MayWait, 15)
 	if !granted || !smallGranted {
-		t.Errorf("granted to the first: %v, and to a small read beside it: %v", granted, smallGranted)
+		t.Errorf("granted to the first waiter: %v, to a small read: %v; want both", granted, smallGranted)
 	}
 	waited.Close()
 	first.Leave()
 	first.Leave()
 	small.Close()
 	if !second.Ready().Fired() || pool.Held() != 0 {
-		t.Errorf("the second is ready: %v, with %d bytes held", second.Ready().Fired(), pool.Held())
+		t.Errorf("second ready: %v, %d bytes held; want true, 0", second.Ready().Fired(), pool.Held())
 	}
 }
 
@@ -169,7 +169,7 @@ func TestRequiredMemoryIsSharedOnlyBelowMaxMemory(t *testing.T) {
 		second.SetStanding(MayWait)
 		alone, beside := first.Require(1<<20), second.Require(1<<20)
 		if !alone || beside == wantWait || second.ShouldWait() != wantWait {
-			t.Errorf("%d bytes used: granted alone %v, and beside another %v", used, alone, beside)
+			t.Errorf("%d bytes used: Require = %v, then %v; want true, then %v", used, alone, beside, !wantWait)
 		}
 	}
 }

@@ -12,7 +12,7 @@ type Usage struct {
 	MaxMemory int64 // the setting; 0 for none
 	Machine   int64 // what the process can have; 0 if that is not known
 	Used      int64 // what counts against MaxMemory
-	Clients   int64 // the part of Used that is their buffers, such as unsent replies
+	Clients   int64 // the part of Used in client buffers, such as unsent replies
 	Extra     int64 // what the operator adds to the margin above MaxMemory
 	Cache     bool  // keys are evicted to bring Used back to MaxMemory
 }
@@ -25,8 +25,8 @@ type Usage struct {
 type Pool struct {
 	// Usage measures the server. It is called only for commands that need much memory.
 	Usage func() Usage
-	// Granted, unless nil, follows each reservation with the bytes that commands hold and may hold.
-	// Garbage that does not fit into the difference has to be collected now.
+	// Granted, unless nil, is called after each reservation with the bytes that commands hold and their limit. Garbage
+	// that does not fit into the difference has to be collected now.
 	Granted func(held, room int64)
 	// Reserved, unless nil, reports whether a cache is making room for a write that waits. Other
 	// writes must leave that room alone, so they get only what they would in a full cache.
@@ -34,13 +34,14 @@ type Pool struct {
 
 	held      atomic.Int64
 	line      event.WaitQueue // the reads that wait for memory; see queue.go
-	firstHeld atomic.Int64    // the part of held that the first in the line has
+	firstHeld atomic.Int64    // the part of held that belongs to the head of the queue
 }
 
 const (
-	// backlogPart is the part of maxmemory that a cache gives up for replies that nobody reads.
+	// backlogPart sets the share of a cache, maxmemory/backlogPart, above which unread replies may not cause more
+	// evictions.
 	backlogPart = 4
-	// unknownMachine stands in for the memory of a machine that does not tell.
+	// unknownMachine is the free memory, in bytes, assumed when the machine's size is unknown.
 	unknownMachine = 64 << 30
 )
 
@@ -99,7 +100,7 @@ func (u Usage) FitsAfterEviction(n, kept int64) bool {
 	}
 	u.Used = max(u.Used, u.MaxMemory)
 	if n <= u.Spare() {
-		return false // the margin takes it as soon as other commands have ended
+		return false // n fits into the margin once other commands have ended
 	}
 	u.Used = u.MaxMemory - n
 	return n <= u.Spare() // the machine may be smaller than maxmemory
@@ -131,8 +132,8 @@ func (u Usage) room(lasting bool) int64 {
 	return min(room, max(free, forReads-u.Clients))
 }
 
-// roomToShrink is the room for the temporary memory of a write that adds no data. Above
-// maxmemory, it is that of a server whose data just fits.
+// roomToShrink returns the limit on temporary memory for a write that adds no data. If the data exceeds maxmemory, it
+// acts as if maxmemory were just large enough.
 func (u Usage) roomToShrink() int64 {
 	if u.MaxMemory > 0 {
 		u.MaxMemory = max(u.MaxMemory, u.Used-u.Clients)

@@ -5,29 +5,30 @@ import "sigrun/internal/base/event"
 // Slow reads run side by side, so their scratch memory adds up. A read that would fit alone must not fail because of
 // the others. If it simply tried again later, several such reads could keep taking memory from each other.
 //
-// So the read gives back all that it has, and joins the pool's line. While anybody is in the line, the other reads that
-// can start again share only a part of the room. Small reads therefore go on, and the rest of the room becomes free for
-// the first in the line. That read then starts again, and either finishes or fails for good.
+// So the read releases all its memory, and joins the pool's wait queue. While the queue is not empty, the other
+// restartable reads share only a part of the pool. Small reads therefore continue, and the rest becomes free for the
+// head of the queue. That read then restarts, and either finishes or fails for good.
 
-// sharedPart says that the other reads share a quarter of the room.
+// sharedPart limits restartable reads to 1/sharedPart of the pool while another read waits for memory.
 const sharedPart = 4
 
-// Enqueue returns the last place in the line of reads. The caller must give it up with Leave.
+// Enqueue joins the queue of reads that wait for memory. The caller must call Leave on the result.
 func (p *Pool) Enqueue() *event.Waiter {
 	return p.line.Join(func() bool { return p.Held() <= max(p.Usage().room(false)/sharedPart, 0) })
 }
 
-// Standing is how a command relates to the line of its pool.
+// Standing says whether a command can wait in the pool's queue for memory, or has done so.
 type Standing uint8
 
-// The standings. A new budget has the first.
+// The values of Standing. A new budget has CannotWait.
 const (
-	CannotWait Standing = iota // it takes what there is, or fails
-	MayWait                    // it can start again, and so gives way to those that wait
-	HasWaited                  // it has its turn
+	CannotWait Standing = iota // the command gets memory at once or fails
+	MayWait                    // the command can restart, so it yields to waiters
+	HasWaited                  // the command is at the head of the queue
 )
 
-// SetStanding tells b how its command relates to the line. HasWaited has to precede all charges, and is final.
+// SetStanding sets whether b's command can wait for memory, or has waited. HasWaited must be set before any charge, and
+// is final.
 func (b *Budget) SetStanding(s Standing) {
 	if b.standing != HasWaited {
 		b.standing = s

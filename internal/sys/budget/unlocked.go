@@ -11,7 +11,7 @@ import (
 
 // Locks are what a command holds while it reads shared data.
 type Locks interface {
-	// Unlocked releases them, calls work, and takes them again.
+	// Unlocked releases the locks, calls work, and takes them again.
 	Unlocked(work func())
 }
 
@@ -34,8 +34,8 @@ const (
 	QuickCopy = 128 << 10
 )
 
-// SortFunc is slices.SortFunc for a slice of the command's own. It sorts a long one without the command's locks, and
-// gives up once b is spent.
+// SortFunc sorts a slice that is private to the command. For a long slice it releases the command's locks, and gives up
+// once b is spent.
 func SortFunc[T any](b *Budget, s []T, compare func(x, y T) int) {
 	if len(s) <= quickSort {
 		slices.SortFunc(s, compare)
@@ -51,8 +51,8 @@ func SortFunc[T any](b *Budget, s []T, compare func(x, y T) int) {
 	})
 }
 
-// Reserve is slices.Grow for a slice of the command's own. It copies a long one without the command's locks. Unlike
-// Grow, it charges nothing.
+// Reserve grows a slice that is private to the command, like slices.Grow. It releases the command's locks while copying
+// a long slice. Unlike Grow, it charges nothing.
 func Reserve[T any](b *Budget, s []T, n int) []T {
 	if n <= cap(s)-len(s) {
 		return s

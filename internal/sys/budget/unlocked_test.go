@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// countingLocks counts how often they are released.
+// countingLocks is a Locks that counts the calls of Unlocked.
 type countingLocks struct{ releases int }
 
 func (l *countingLocks) Unlocked(work func()) {
@@ -29,7 +29,7 @@ func TestOnlyLongStepsAreUnlocked(t *testing.T) {
 		s := Append(&b, slices.Clip(descending(n)), 0)
 		SortFunc(&b, s, cmp.Compare)
 		if len(s) != n+1 || !slices.IsSorted(s) || locks.releases != want {
-			t.Errorf("%d numbers become %d, with %d releases", n, len(s), locks.releases)
+			t.Errorf("got %d numbers, %d releases; want %d sorted, %d", len(s), locks.releases, n+1, want)
 		}
 	}
 }
@@ -48,6 +48,6 @@ func TestASortEndsWithItsBudget(t *testing.T) {
 		return cmp.Compare(x, y)
 	})
 	if compared != 10*polls-1 {
-		t.Errorf("%d comparisons", compared)
+		t.Errorf("got %d comparisons, want %d", compared, 10*polls-1)
 	}
 }

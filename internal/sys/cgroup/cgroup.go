@@ -44,8 +44,8 @@ func MemoryLimit(fs vfs.FS) int64 {
 	return least
 }
 
-// unlimited is less than what version 1 says where there is no limit: the largest
-// number of whole pages, whose size differs between machines.
+// unlimited is the threshold from which a limit counts as none. For "no limit", cgroup v1 reports MaxInt64 rounded down
+// to the page size, which differs between machines.
 const unlimited = math.MaxInt64 - 1<<20
 
 // CPULimit is how many CPUs the process may keep busy, such as 1.5; 0 if there is no
@@ -53,7 +53,7 @@ const unlimited = math.MaxInt64 - 1<<20
 func CPULimit(fs vfs.FS) float64 {
 	least := math.Inf(1)
 	for _, dir := range folders(fs, "cpu") {
-		n := numbers(fs, dir, "cpu.max") // how long, in each period of how long
+		n := numbers(fs, dir, "cpu.max") // quota and period, in microseconds
 		if len(n) == 0 {
 			n = append(numbers(fs, dir, "cpu.cfs_quota_us"), numbers(fs, dir, "cpu.cfs_period_us")...)
 		}
@@ -79,15 +79,14 @@ func TasksLeft(fs vfs.FS) int64 {
 	return least
 }
 
-// folders are where the files of a controller may lie whose limits count for the
-// process.
+// folders returns the directories whose limits for a controller may apply to the process: its cgroup and all ancestors.
 func folders(fs vfs.FS, controller string) (dirs []string) {
 	groups, err := vfs.ReadFile(fs, self)
 	if err != nil {
 		return nil
 	}
 	for line := range strings.Lines(string(groups)) {
-		// A number, the controllers, the path.
+		// Each line is "hierarchy-ID:controllers:path".
 		fields := strings.SplitN(strings.TrimSuffix(line, "\n"), ":", 3)
 		switch {
 		case len(fields) != 3:
@@ -110,8 +109,7 @@ func appendUpwards(dirs []string, root, group string) []string {
 	}
 }
 
-// numbers are those that a file consists of; none if it holds anything else, such as
-// "max".
+// numbers parses a file of integers. It returns nil if the file is unreadable or holds anything else, such as "max".
 func numbers(fs vfs.FS, dir, name string) (list []int64) {
 	text, err := vfs.ReadFile(fs, path.Join(dir, name))
 	if err != nil {

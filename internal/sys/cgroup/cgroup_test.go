@@ -110,7 +110,7 @@ func TestCPULimit(t *testing.T) {
 	}
 }
 
-// files is a machine with these files.
+// files returns an in-memory file system with these files.
 func files(t *testing.T, texts map[string]string) vfs.FS {
 	fs := vfs.NewMem()
 	for name, text := range texts {

@@ -1,4 +1,5 @@
-// Package contain keeps a bug from ending the process where it has changed nothing.
+// Package contain recovers from panics in code that has not changed any data, so that such a bug does not end the
+// process.
 //
 // A panic in the middle of a write must end the process, because the data may be half changed
 // and must not reach a file or a replica. A read, or the indexing of a document, can simply fail.
@@ -20,7 +21,7 @@ import (
 
 // Panics records the contained panics of one server. It is safe for concurrent use.
 //
-// A nil *Panics contains nothing. Tests use that, so that no bug hides behind an error.
+// A nil *Panics does not recover. Tests use that, so that no bug hides behind an error.
 type Panics struct {
 	logf   logs.Func
 	count  atomic.Int64

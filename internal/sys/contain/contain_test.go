@@ -27,22 +27,22 @@ func TestEachPlaceIsLoggedOnce(t *testing.T) {
 	for range 3 {
 		for _, bug := range bugs {
 			if p.Try("a test", bug) {
-				t.Fatal("a panic passes for a return")
+				t.Fatal("Try of a panicking function = true, want false")
 			}
 		}
 	}
 	if !p.Try("a test", func() {}) || p.Count() != int64(3*len(bugs)) {
-		t.Errorf("%d panics are counted", p.Count())
+		t.Errorf("Count = %d, want %d, and Try true without a panic", p.Count(), 3*len(bugs))
 	}
 	if n := strings.Count(log.String(), "Contained a panic in a test"); n != len(bugs) {
-		t.Errorf("%d reports:\n%s", n, log.String())
+		t.Errorf("got %d reports, want %d:\n%s", n, len(bugs), log.String())
 	}
 }
 
 func TestNilContainsNothing(t *testing.T) {
 	defer func() {
 		if recover() == nil {
-			t.Error("the panic is gone")
+			t.Error("a nil *Panics recovered the panic")
 		}
 	}()
 	(*Panics)(nil).Try("a test", func() { panic("bug") })

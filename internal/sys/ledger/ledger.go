@@ -7,7 +7,7 @@
 // the sum of the limits. docs/operating/memory.md gives that sum, and the tests of this package check the page.
 //
 // The ledger holds no state. Each owner of memory asks here for its limit and enforces it, and admin/infocmd/ledger.go
-// measures the accounts. server/pressure.go has the steps that bring the data and its gaps back within their limits.
+// measures the accounts. server/pressure.go has the steps that bring data and fragmentation back within their limits.
 //
 // All sizes are in bytes. As in the settings, a limit of 0 means that there is none.
 package ledger
@@ -27,7 +27,7 @@ const (
 	Replication                  // the part of the feed that is in memory
 	Scripts                      // the values of Lua
 	Snapshots                    // old values that a running snapshot has yet to save
-	Accounts                     // how many there are
+	Accounts                     // the number of accounts
 )
 
 // Settings are what the limits depend on.
@@ -42,9 +42,9 @@ type Settings struct {
 
 // Table has a row for each account.
 var Table = [Accounts]struct {
-	Name    string // in INFO
+	Name    string // the account's name in INFO
 	Limit   func(Settings) int64
-	AtLimit string // what the server does there
+	AtLimit string // what the server does when the limit is reached
 }{
 	Data:          {"data", Settings.data, "Offloads, compresses, evicts, then rejects writes"},
 	Clients:       {"clients", func(s Settings) int64 { return s.Clients }, "Disconnects the largest clients"},
@@ -76,11 +76,12 @@ func (s Settings) runtime() int64 {
 	if s.MaxMemory == 0 {
 		return 0
 	}
-	const program = 46 * mb // its code, and the Go heap of a busy server
+	const program = 46 * mb // the binary's code, and the Go heap of a busy server
 	return program + 2*IdleBuffers(s.MaxMemory)
 }
 
-// replication applies to all replicas together, because they read the same feed.
+// replication returns the limit of the Replication account. It covers all replicas together, because they read the same
+// feed.
 func (s Settings) replication() int64 {
 	if s.ReplicaOutput == 0 {
 		return 0
@@ -88,11 +89,12 @@ func (s Settings) replication() int64 {
 	return max(s.ReplicaOutput, s.Backlog)
 }
 
-// fragmentation is the limit in a full server.
+// fragmentation returns the limit of the Fragmentation account when the server is at maxmemory.
 func (s Settings) fragmentation() int64 { return sixteenth(s.MaxMemory, 4*mb) }
 
-// FragmentationLimit is what Fragmentation may take while used bytes count against maxmemory: their limit, and whatever
-// is free. A replica that ignores maxmemory may be far above it, and then gets the limit for its real size.
+// FragmentationLimit returns the fragmentation allowed while used bytes count against maxmemory: the account's limit,
+// plus the unused part of maxmemory. A replica that ignores maxmemory may be far above it, and then gets the limit for
+// its real size.
 func FragmentationLimit(maxMemory, used int64) int64 {
 	if maxMemory == 0 || maxMemory > huge {
 		return huge
@@ -133,7 +135,7 @@ func Spill(container int64) int64 { return min(cmp.Or(container, huge)/4, 1024*m
 // it always gets more than its live heap and its overhead, or it would collect garbage without pause.
 func GoLimit(container, offHeap, live, overhead int64) int64 {
 	const (
-		programCode = 16 * mb // the part that is in constant use
+		programCode = 16 * mb // the part of the binary that is in constant use
 		minOverhead = 16 * mb // so that a small heap has room for garbage too
 	)
 	room := container - offHeap - programCode

@@ -10,22 +10,22 @@ import (
 // LimitPeriod is the time for which the limits of a Limiter hold.
 const LimitPeriod = time.Minute
 
-// Limiter bounds the lines that clients can cause, so that they can't fill a disk. It counts the
-// others by their source S, and reports the counts when the period ends. It is safe for concurrent
-// use once its exported fields are set.
+// Limiter rate-limits the log lines that clients can cause, so that they can't fill a disk. It counts suppressed lines
+// by their source S, and reports the counts when the period ends. It is safe for concurrent use once its exported
+// fields are set.
 type Limiter[S comparable] struct {
 	Clock clock.Clock
 	// PerSource and Total are the lines allowed in a period. So one source can't silence the others.
 	PerSource, Total int
-	// Report receives how many lines of a source were suppressed. The zero source stands for all
-	// that came too late in a period for a line of their own. Report must not use the Limiter.
+	// Report receives how many lines of a source were suppressed. The zero source stands for all sources after the
+	// first Total of a period. Report must not use the Limiter.
 	Report func(source S, suppressed int64)
 
 	mu         sync.Mutex
-	sources    map[S]*lineCounts // of this period, at most Total+1; nil between periods
-	allowed    int               // in this period
+	sources    map[S]*lineCounts // this period's counts, at most Total+1; nil between periods
+	allowed    int               // lines written in this period
 	stopTimer  func()
-	suppressed int64 // in all periods
+	suppressed int64 // lines suppressed in all periods
 }
 
 type lineCounts struct {
@@ -56,7 +56,7 @@ func (l *Limiter[S]) Suppress(source S) {
 	l.countsOf(source).suppressed++
 }
 
-// countsOf begins a period if none is running. REQUIRES: l.mu.
+// countsOf returns the counters of source, and begins a period if none is running. REQUIRES: l.mu.
 func (l *Limiter[S]) countsOf(source S) *lineCounts {
 	if l.sources == nil {
 		l.sources = map[S]*lineCounts{}

@@ -31,7 +31,8 @@ func TestLimiter(t *testing.T) {
 		suppressed := l.Suppressed()
 		want := map[string]int64{"a": 2, "b": 2, "c": 1, "": 2}
 		if allowed != "aab" || !maps.Equal(reported, want) || suppressed != 7*(period+1) {
-			t.Errorf("allowed %s, reported %v, suppressed %d", allowed, reported, suppressed)
+			t.Errorf("allowed %s, reported %v, suppressed %d; want aab, %v, %d",
+				allowed, reported, suppressed, want, 7*(period+1))
 		}
 	}
 }

@@ -21,7 +21,7 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// Level is the weight of a line. Scripts and the setting loglevel have the same numbers.
+// Level is the severity of a line. Scripts and the setting loglevel use the same numbers.
 type Level uint8
 
 // The levels. There is no line of level Nothing: that silences all of them.
@@ -35,11 +35,11 @@ const (
 
 // levels are how a level is written.
 var levels = [Nothing]struct {
-	mark byte   // in the legacy form
-	name string // in the others
+	mark byte   // the level's symbol in the legacy format
+	name string // the level's name in logfmt and JSON
 }{{'.', "debug"}, {'-', "info"}, {'*', "notice"}, {'#', "warning"}}
 
-// Form is the form of a line.
+// Form is a log line format.
 type Form uint8
 
 // The forms, as the values of log-format are numbered.
@@ -49,7 +49,7 @@ const (
 	JSON
 )
 
-// Stamp is the form of a line's time.
+// Stamp is a timestamp format.
 type Stamp uint8
 
 // The forms of time, as the values of log-timestamp-format are numbered.
@@ -76,7 +76,7 @@ type Options struct {
 	MayBlock bool
 	// Syslog gets each message without pid and time; nil for none.
 	Syslog func(l Level, message string)
-	// Sentinel makes each line show that role.
+	// Sentinel makes each line show the role "sentinel".
 	Sentinel bool
 	// OnTerminal says that a person reads the log.
 	OnTerminal bool
@@ -85,7 +85,7 @@ type Options struct {
 // Logger writes the log. It is safe for concurrent use.
 type Logger struct {
 	opt   Options
-	level atomic.Uint32 // the least that is written
+	level atomic.Uint32 // the lowest Level that is written
 	form  atomic.Uint32
 	stamp atomic.Uint32
 
@@ -130,7 +130,8 @@ func (l *Logger) SetReplica(on bool) {
 	}
 }
 
-// Product is what the first and the last line call the server. Tools wait for those of Valkey. l may be nil.
+// Product returns the server's name for the startup and shutdown lines. It is "Valkey" except on a terminal, because
+// tools wait for Valkey's lines. l may be nil.
 func (l *Logger) Product() string {
 	if l != nil && l.opt.OnTerminal {
 		return "Sigrun"
@@ -239,8 +240,7 @@ func appendTime(b []byte, wall int64, s Stamp) []byte {
 
 const hexDigits = "0123456789abcdef"
 
-// appendPlain appends s for a place between double quotes that knows no
-// escapes.
+// appendPlain appends s for a quoted logfmt value. Instead of escaping, it replaces double quotes and line breaks.
 func appendPlain(b []byte, s string) []byte {
 	for i := range len(s) {
 		switch c := s[i]; c {

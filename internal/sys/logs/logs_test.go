@@ -58,7 +58,7 @@ func TestForms(t *testing.T) {
 	}
 }
 
-// Every line in the form of JSON can be read, whatever it tells.
+// Every line in the JSON format parses, whatever its message.
 func TestJSONIsJSON(t *testing.T) {
 	l, out := newLogger(t)
 	l.SetForm(logs.JSON, logs.ISO8601)
@@ -69,14 +69,14 @@ func TestJSONIsJSON(t *testing.T) {
 		out.Reset()
 		l.Logf(logs.Notice, "%s", message)
 		if !utf8.ValidString(out.String()) || strings.Count(out.String(), "\n") != 1 {
-			t.Errorf("%q is the line %q", message, out)
+			t.Errorf("%q is logged as %q, want one line of valid UTF-8", message, out)
 		}
 		var line map[string]any
 		if err := json.Unmarshal([]byte(out.String()), &line); err != nil || len(line) != 5 {
-			t.Errorf("%q is the line %s, %v", message, out, err)
+			t.Errorf("%q is logged as %s (%v), want a JSON object with 5 fields", message, out, err)
 		}
 		if utf8.ValidString(message) && len(message) < 1000 && line["message"] != message {
-			t.Errorf("%q is told as %q", message, line["message"])
+			t.Errorf("message = %q, want %q", line["message"], message)
 		}
 	}
 }
@@ -142,7 +142,7 @@ func TestSyslogGetsTheMessageAlone(t *testing.T) {
 	l.Logf(logs.Debug, "b")
 	l.Flush(time.Minute)
 	if got != "3a 1" {
-		t.Errorf("the system's log got %q", got)
+		t.Errorf("syslog got %q, want %q", got, "3a 1")
 	}
 }
 
@@ -170,6 +170,6 @@ func TestStalledReader(t *testing.T) {
 	}
 	l.Logf(logs.Notice, "again")
 	if !in.Scan() || !strings.HasSuffix(in.Text(), "again") {
-		t.Errorf("then came %q", in.Text())
+		t.Errorf("next line = %q, want the suffix again", in.Text())
 	}
 }

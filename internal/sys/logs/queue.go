@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	queueBytes = 256 << 10              // of lines that wait for their reader
+	queueBytes = 256 << 10              // limit on the bytes of undelivered lines
 	queueGrace = 200 * time.Millisecond // how long a full queue waits, once, before it drops lines
 )
 
@@ -48,7 +48,7 @@ func (q *queue) put(level Level, text string) {
 		return
 	}
 	q.lines = append(q.lines, queuedLine{level, text})
-	q.bytes += len(text) + 1 // empty ones count too
+	q.bytes += len(text) + 1 // empty lines count too
 	if q.drained == nil {
 		q.drained = make(chan struct{})
 		go q.drain()

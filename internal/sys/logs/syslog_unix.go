@@ -13,8 +13,8 @@ var facilities = [...]syslog.Priority{
 	syslog.LOG_LOCAL4, syslog.LOG_LOCAL5, syslog.LOG_LOCAL6, syslog.LOG_LOCAL7,
 }
 
-// Syslog returns what Options.Syslog wants. The facility is a number of
-// syslog-facility. The system's log may come later than the server, or never.
+// Syslog returns a function for Options.Syslog. facility is the index of the syslog-facility value. It connects lazily,
+// because the syslog daemon may start after the server, or never.
 func Syslog(facility int, ident string) (func(l Level, message string), error) {
 	var mu sync.Mutex
 	var write map[Level]func(string) error // nil until there is a connection
@@ -28,6 +28,6 @@ func Syslog(facility int, ident string) (func(l Level, message string), error) {
 			}
 			write = map[Level]func(string) error{Debug: w.Debug, Verbose: w.Info, Notice: w.Notice, Warning: w.Warning}
 		}
-		_ = write[l](message) // a log that is gone comes back by itself, or not
+		_ = write[l](message) // package syslog reconnects by itself
 	}, nil
 }

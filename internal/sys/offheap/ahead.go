@@ -11,25 +11,25 @@ import (
 // on the host. That would stall an event loop for milliseconds. So when few touched pages are left,
 // a background goroutine commits the next chunk and touches it.
 
-// aheadPages is when: enough for some thousand small records, few enough that
-// hardly any memory lies ready for nothing.
+// aheadPages is the number of remaining free pages at which the next chunk is prefaulted. It is enough for a few
+// thousand small records, yet wastes little memory.
 const aheadPages = chunkPages / 10
 
-// ahead is the making of the next chunk. Space.mu guards it.
+// ahead is the state of prefaulting the next chunk in the background. Space.mu guards it.
 type ahead struct {
 	busy  bool
-	seen  uint32 // first of the free pages at the top when ReleaseUnused looked last
-	age   int    // how often it was the same
+	seen  uint32 // first page of the free span at the top, as of the last ReleaseUnused
+	age   int    // consecutive calls of ReleaseUnused that found seen unchanged
 	wide  int    // chunks below hugeFrom that were made huge pages
 	small uint32 // first page of the chunk that keepSmall has chosen, or 0
 	done  sync.WaitGroup
 }
 
-// patience is how many calls of ReleaseUnused the free pages at the top may lie ready
-// for nothing.
+// patience is the number of ReleaseUnused calls for which the free pages at the top must stay unused before they are
+// released.
 const patience = 2
 
-// start begins it unless it is under way. s is locked.
+// start begins prefaulting the next chunk, unless that is running or not needed yet. s is locked.
 func (a *ahead) start(s *Space) {
 	if a.busy || uint64(s.committed)<<pageShift < hugeFrom || s.top != s.committed {
 		return
@@ -45,7 +45,7 @@ func (a *ahead) wait() { a.done.Wait() }
 func (s *Space) prepare() {
 	from, pages := s.nextChunk()
 	chunk, widen := s.nextToWiden()
-	thread.Briefly(func() { // takes no lock: a loop might wait for it
+	thread.Briefly(func() { // must not take a lock that an event loop might wait for
 		s.advise(populate, from, pages)
 		if widen {
 			collapse(unsafe.Add(s.base, chunk*chunkSize), chunkSize)
@@ -71,7 +71,7 @@ func (s *Space) ReleaseUnused() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.top == 1 {
-		return // nothing was ever needed
+		return // nothing was ever allocated
 	}
 	s.resumeHuge()
 	i := *s.page(s.top - 1)
@@ -98,8 +98,8 @@ func (s *Space) ReleaseUnused() {
 	s.giveFree(i)
 }
 
-// keepSmall keeps Linux from making a huge page of the chunk in which the data ends. That would take back the pages
-// from end on within seconds. s is locked.
+// keepSmall disables huge pages for the chunk in which the data ends. Otherwise Linux would make the released pages
+// from end on resident again within seconds. s is locked.
 func (a *ahead) keepSmall(s *Space, end uint32) {
 	first := end - end%chunkPages
 	if first != end && first >= hugeFrom>>pageShift {
@@ -123,7 +123,7 @@ func (s *Space) nextChunk() (from, pages uint32) {
 	from = s.top
 	next := s.committed + chunkPages
 	if tail := s.span(*s.page(s.top - 1)); tail.state == spanFree && tail.pages >= aheadPages {
-		return 0, 0 // whoever needed it was quicker
+		return 0, 0 // an allocation has already grown the space
 	}
 	if s.top != s.committed || uint64(next)<<pageShift > s.size || s.commitTo(next) != nil {
 		return 0, 0

@@ -17,7 +17,7 @@ const (
 type class struct {
 	size    uint32 // bytes of a block
 	inverse uint32 // ceil(2^32 / size): offset*inverse>>32 is the block's index
-	pages   uint32 // of a span, but for a heap's first ones
+	pages   uint32 // pages per slab; a heap's first slabs are shorter
 }
 
 var classes = buildClasses()
@@ -41,11 +41,10 @@ func classSize(i int) int {
 	return low + (i%16+1)*(low/16)
 }
 
-// spanPages chooses how many pages a span of blocks of size has: the fewest that
-// leave little of it unused, else the best. Small blocks have spans of many, so
-// that a heap rarely needs another. Larger ones have short spans: those of tables
-// come and go with each growth, and what they leave is of use to others only once
-// a whole span is empty.
+// spanPages chooses the slab length, in pages, for blocks of size bytes: the shortest that wastes little, or else the
+// one that wastes least. Small blocks get long slabs, so that a heap rarely needs another. Larger blocks get short
+// slabs, because growing tables keep freeing such blocks, and other classes can reuse the memory only once a whole slab
+// is empty.
 func spanPages(size int) uint32 {
 	step, most := 4, 1.0/48
 	switch {
@@ -100,7 +99,7 @@ func classOf(n int) int {
 	return fineClasses + e*16 + (n-low-1)/(low/16)
 }
 
-// RoundUp is the number of bytes that a block really has for which Alloc is asked with n.
+// RoundUp returns the actual size of the block that Alloc returns for n bytes.
 func RoundUp(n int) int {
 	switch {
 	case n <= 0:
@@ -111,7 +110,7 @@ func RoundUp(n int) int {
 	return (n + pageSize - 1) &^ (pageSize - 1)
 }
 
-// PrefetchAt is Prefetch for a variable in any kind of memory.
+// PrefetchAt starts loading the cache line of *p, which may be on or off the Go heap.
 func PrefetchAt[T any](p *T) { Prefetch(unsafe.Pointer(p)) }
 
 // SizeOf is the size of a T in bytes, in any kind of memory.

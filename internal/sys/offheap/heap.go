@@ -14,31 +14,30 @@ import (
 type Heap struct {
 	space   *Space
 	partial [classCount]list   // spans with a free block
-	slabs   [classCount]uint32 // spans in all
-	shared  [classCount]uint32 // about how many blocks it has in shared slabs
+	slabs   [classCount]uint32 // number of slabs per class
+	shared  [classCount]uint32 // approximate number of this heap's blocks in shared slabs, per class
 	shares  bool               // see ShareSlabs
 	id      uint16
 	lazy    bool                   // postpone is set; this shares a cache line with id
 	kept    [keptSlabs]uint32      // the spans that became empty last, newest first; 0 for none
 	used    [purposes]atomic.Int64 // bytes of blocks; written by the owner only
-	Batch   *Batch                 // if set, it collects the changes to total; it is the owner's
+	Batch   *Batch                 // if set, batches the changes to total; used only by the heap's owner
 	total   *Total                 // see CountIn; may be nil
-	pages   int64                  // of its spans; only a private heap sees them all come and go
+	pages   int64                  // pages in this heap's spans; exact only for a private heap
 	strays  strays                 // blocks that other heaps freed
 
-	// Guard, if set, is called before block r of a structure that is being saved
-	// changes. It is the owner's.
+	// Guard, if set, is called before a change to block r of a structure that a snapshot is saving. Only the heap's
+	// owner may use this field.
 	Guard func(structure unsafe.Pointer, r Ref)
 
-	// Saving, if set, is what keeps the past of a structure that is being saved while
-	// it changes. It is the owner's.
+	// Saving, if set, returns the snapshot state of a frozen structure, in which writers preserve old contents. Only
+	// the heap's owner may use this field.
 	Saving func(structure unsafe.Pointer) any
 
 	postpone func(r Ref, p Purpose) bool
 }
 
-// NewHeap returns an empty heap. It must be made before blocks are freed
-// concurrently. The id is its alone in s.
+// NewHeap returns an empty heap. Call it before any blocks are freed concurrently. id must be unique in s.
 func NewHeap(s *Space, id uint16) *Heap {
 	h := &Heap{space: s, id: id}
 	s.enlist(h)
@@ -87,7 +86,8 @@ func (h *Heap) count(p Purpose, n int64) {
 // Alloc returns a block of at least n bytes. Its contents are undefined.
 func (h *Heap) Alloc(n int, p Purpose) Ref { return h.alloc(n, p, MaxSlab) }
 
-// alloc is Alloc with the size of the largest block that may lie in a slab: MaxSlab, or maxClass for a string.
+// alloc returns a block of at least n bytes: from a slab if n <= inSlab, and otherwise as whole pages. inSlab is
+// MaxSlab, or maxClass for a string.
 func (h *Heap) alloc(n int, p Purpose, inSlab int) Ref {
 	if n > inSlab {
 		return h.allocLarge(n, p)
@@ -210,7 +210,7 @@ func (h *Heap) Free(r Ref, p Purpose) {
 	}
 }
 
-// freeForeign is Free for a block of span sp, which is not h's own.
+// freeForeign frees block r of span sp, which belongs to another heap or is shared.
 func (h *Heap) freeForeign(r Ref, sp *span, p Purpose) {
 	if sp.heap == sharedID {
 		h.freeShared(r, sp, p)
@@ -223,7 +223,7 @@ func (h *Heap) freeForeign(r Ref, sp *span, p Purpose) {
 // of that many classes: for its record, its value, and the segment and the directory of its table.
 const keptSlabs = 4
 
-// keep lets the empty span i stay, in place of the one that has been kept longest.
+// keep caches the empty slab i, and evicts the slab that has been cached longest.
 func (h *Heap) keep(i uint32) {
 	if slices.Contains(h.kept[:], i) {
 		return
@@ -261,7 +261,7 @@ func (h *Heap) Size(r Ref) int {
 	return int(classes[sp.class].size)
 }
 
-// Trim frees the empty span that Free keeps, and takes back all strays.
+// Trim releases the empty slabs that Free caches, and reclaims all of h's blocks that other heaps have freed.
 func (h *Heap) Trim() {
 	h.TakeBack(math.MaxInt)
 	if h.shares {
@@ -281,7 +281,7 @@ func (h *Heap) Trim() {
 // Builds with invariants overwrite freed blocks, so that a use after free fails soon.
 const (
 	poisonByte = 0xdb
-	poisoned   = 64 << 10 // bytes of a large block
+	poisoned   = 64 << 10 // at most this many bytes of a large block are overwritten
 )
 
 func poison(b []byte) {
@@ -290,8 +290,8 @@ func poison(b []byte) {
 	}
 }
 
-// checkPoison looks at a free block but for its first two bytes, which say which
-// block is free behind it.
+// checkPoison verifies that a free block has not been written to. It skips the first two bytes, which link the free
+// list.
 
 func checkPoison(b []byte) {
 	for i := 2; i < len(b); i++ {

@@ -38,16 +38,16 @@ func TestClasses(t *testing.T) {
 		blocks := c.pages << pageShift / c.size
 		for b := range uint64(blocks) {
 			if got := b * uint64(c.size) * uint64(c.inverse) >> 32; got != b {
-				t.Fatalf("class %d: block %d has index %d", i, b, got)
+				t.Fatalf("class %d: block index = %d, want %d", i, got, b)
 			}
 		}
 		if waste := c.pages<<pageShift - blocks*c.size; waste*16 > c.pages<<pageShift {
-			t.Errorf("class %d (%d bytes) wastes %d of %d pages", i, c.size, waste, c.pages)
+			t.Errorf("class %d (%d bytes) wastes %d bytes of %d pages, want at most 1/16", i, c.size, waste, c.pages)
 		}
 	}
 }
 
-// block is one that a model has allocated: its mark stands at both ends.
+// block is an allocation of the model. Its mark is written at both ends.
 type block struct {
 	ref  Ref
 	size int
@@ -61,7 +61,7 @@ type model struct {
 	h     *Heap
 	live  []block
 	total int64
-	marks uint64 // so many were given
+	marks uint64 // the last mark assigned
 }
 
 // alloc takes a block of n bytes, 8 at least.
@@ -73,7 +73,7 @@ func (m *model) alloc(n int, p Purpose) {
 	binary.LittleEndian.PutUint64(v[n-8:], b.mark)
 	m.total += int64(RoundUp(n))
 	if m.h.Size(b.ref) != RoundUp(n) {
-		m.t.Fatalf("size %d of a block of %d", m.h.Size(b.ref), n)
+		m.t.Fatalf("Size after Alloc(%d) = %d, want %d", n, m.h.Size(b.ref), RoundUp(n))
 	}
 	m.live = append(m.live, b)
 }
@@ -103,12 +103,12 @@ func (m *model) end() {
 	}
 	h.Trim()
 	if h.Used() != 0 || h.space.InUse() != 0 {
-		m.t.Fatalf("left over: used %d, in spans %d", h.Used(), h.space.InUse())
+		m.t.Fatalf("Used = %d, InUse = %d, want 0", h.Used(), h.space.InUse())
 	}
 	mapped := h.space.Mapped()
 	given := h.space.Scavenge(func(int64) bool { return true })
 	if left := h.space.Mapped(); left != mapped-given || left > 64<<10 {
-		m.t.Fatalf("scavenging gave %d of %d bytes, and left %d", given, mapped, left)
+		m.t.Fatalf("Scavenge = %d of %d bytes, %d left; want the rest, at most 64 KiB", given, mapped, left)
 	}
 }
 
@@ -137,8 +137,7 @@ func TestModel(t *testing.T) {
 // fuzzRoom is how many bytes FuzzModel holds at most, and one block more.
 const fuzzRoom = 32 << 20
 
-// FuzzModel does what its input says, four bytes a step: 1 to 16 blocks of one size come,
-// or as many go, from one place on.
+// FuzzModel reads four input bytes per step. Each step allocates 1 to 16 blocks of one size, or frees as many.
 func FuzzModel(f *testing.F) {
 	f.Add([]byte("\x0f\x00\x10\x00\x1e\x07\xff\x00\x8f\x00\x00\x05\x02\x01\x00\x20\x90\x00\x01\x00\xf0\x00\x00\x00"))
 	f.Fuzz(func(t *testing.T, in []byte) {

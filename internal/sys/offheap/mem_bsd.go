@@ -10,7 +10,7 @@ import (
 
 const mapNoReserve = 0
 
-// machineMemory is unknown, because macOS adds swap on demand.
+// machineMemory returns 0 for unknown, because macOS adds swap on demand.
 func machineMemory() int64 { return 0 }
 
 func adviseHuge(unsafe.Pointer, uintptr) {}

@@ -18,8 +18,8 @@ func machineMemory() int64 {
 	return (int64(info.Totalram) + int64(info.Totalswap)) * int64(info.Unit)
 }
 
-// adviseHuge asks for huge pages: a look-up in a large table touches a few
-// random lines, each a miss of the TLB with small ones. Refusal is no matter.
+// adviseHuge asks for huge pages, and ignores a refusal. A lookup in a large table touches a few random cache lines,
+// and with small pages each is a TLB miss.
 func adviseHuge(p unsafe.Pointer, size uintptr) {
 	_ = unix.Madvise(unsafe.Slice((*byte)(p), size), unix.MADV_HUGEPAGE)
 }

@@ -46,5 +46,5 @@ func releasePages(p unsafe.Pointer, size uintptr) {
 	_, _ = windows.VirtualAlloc(uintptr(p), size, memReset, windows.PAGE_READWRITE)
 }
 
-// machineMemory is unknown, because the page file grows on demand.
+// machineMemory returns 0 for unknown, because the page file grows on demand.
 func machineMemory() int64 { return 0 }

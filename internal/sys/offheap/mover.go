@@ -15,7 +15,7 @@ type Mover struct {
 	// and a block that moves takes more, by its size.
 	Budget int
 
-	Moved, Stayed int64 // blocks
+	Moved, Stayed int64 // numbers of blocks moved and left in place
 	Gained        int64 // bytes of slabs that became free, roughly
 }
 
@@ -25,11 +25,11 @@ const (
 	moveBytes = 512
 )
 
-// Spent reports whether the slice is over. Move works regardless.
+// Spent reports whether the budget is used up. Move works regardless.
 func (m *Mover) Spent() bool { return m.Budget <= 0 }
 
-// Move offers block r, which was allocated for p, and returns where it is now. If that
-// is not r, then r and all views of it are dead. The block keeps its size.
+// Move relocates block r, which was allocated for p, if that reduces fragmentation. It returns the block's current ref;
+// if that differs, r and all views of it are invalid. The block keeps its size.
 func (m *Mover) Move(r Ref, p Purpose) Ref {
 	if !m.Wants(r) {
 		return r

@@ -27,8 +27,8 @@ const align = 1 << unitShift
 // pins are the pinned spans of a Space.
 type pins struct {
 	spans     map[uint32]pinned // guarded by Space.mu
-	count     atomic.Int64      // of all pins; it spares writers the lock while there are none
-	ownerless atomic.Int64      // bytes
+	count     atomic.Int64      // total number of pins; while it is 0, writers skip the lock
+	ownerless atomic.Int64      // bytes that only pins keep alive
 }
 
 type pinned struct {
@@ -71,7 +71,7 @@ const (
 	tailRoom = 128
 )
 
-// BorrowFor is Borrow for a command whose bytes from..to are a value. It places b so that the
+// BorrowFor borrows a buffer (see Borrow) for a command whose bytes from..to are a value. It offsets b so that the
 // value is aligned.
 func (s *Space) BorrowFor(from, to int) (b []byte, pin Pin, ok bool) {
 	pad := -from & (align - 1)
@@ -94,8 +94,8 @@ func (s *Space) Pin(b []byte) (pin Pin, ok bool) {
 	return s.addPin(i, s.pins.spans[i]), true
 }
 
-// View returns b, which lies in the pinned block. Whoever keeps the result instead of b lets the
-// compiler leave its callers' small buffers on the stack.
+// View returns the same bytes as b, which lies in the pinned block. Storing the result instead of b keeps b from
+// escaping, so callers' small buffers can stay on the stack.
 func (p Pin) View(b []byte) []byte {
 	_, offset := p.space.pinnable(b)
 	return p.space.View(offset, len(b))
@@ -205,7 +205,7 @@ func (s *Space) givePinnable(i uint32) {
 	if invariant.Enabled {
 		b := s.spanBytes(i)
 		poison(b[:poisoned])
-		poison(b[len(b)-poisoned:]) // a slow reader needs the end last
+		poison(b[len(b)-poisoned:]) // a use after free by a slow reader most likely hits the end
 	}
 	s.span(i).pinnable = false
 	s.giveSpan(i)
@@ -272,13 +272,14 @@ func (s *Space) isPinned(i uint32) bool {
 	return s.pins.spans[i].pins > 0
 }
 
-// freePinnable is Free for span i.
+// freePinnable gives up ownership of the pinnable span i. Its pages are released now, or with its last pin.
 func (h *Heap) freePinnable(i uint32, p Purpose) {
 	s, sp := h.space, h.space.span(i)
 	if sp.heap == h.id {
 		h.count(p, -sp.blockSize())
 	} else {
-		// Linking it as a stray would overwrite its first word. It only counts as one, for good.
+		// Pushing the block onto its heap's remote-free stack would overwrite its first word. So only adjust that
+		// heap's count of remotely freed bytes, permanently.
 		s.heaps[sp.heap].countStray(p, sp.blockSize())
 	}
 	if !s.setOwnerless(i, true) {

@@ -72,7 +72,7 @@ func TestPins(t *testing.T) {
 	}
 	if adopted == 0 || s.Pins() != 0 || s.InUse() != 0 || heaps[0].Used() != 0 || heaps[1].Used() != 0 ||
 		s.Check() != nil {
-		t.Errorf("%d adopted; left: %d pins, %d bytes, in heaps %d and %d; %v",
+		t.Errorf("%d adopted, want some; pins %d, InUse %d, Used %d and %d, want 0; Check: %v",
 			adopted, s.Pins(), s.InUse(), heaps[0].Used(), heaps[1].Used(), s.Check())
 	}
 }
@@ -87,7 +87,7 @@ func TestPinRefuses(t *testing.T) {
 		"a small part of a string":      s.Bytes(h.AllocString(3*PinMin), PinMin),
 	} {
 		if _, ok := s.Pin(b); ok {
-			t.Errorf("pinned %s", name)
+			t.Errorf("Pin accepted %s", name)
 		}
 	}
 }

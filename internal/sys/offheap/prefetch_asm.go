@@ -10,7 +10,7 @@ import "unsafe"
 //go:noescape
 func Prefetch(p unsafe.Pointer)
 
-// PrefetchPair is Prefetch for the line of p and the next one.
+// PrefetchPair starts loading the cache line of p and the next line.
 //
 //go:noescape
 func PrefetchPair(p unsafe.Pointer)

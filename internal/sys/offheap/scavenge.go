@@ -87,7 +87,7 @@ const lazyZero = 16 << 20
 // Zero clears a part of a block. A long one takes next to no time, and no memory until it is written.
 func Zero(b []byte) {
 	if len(b) >= lazyZero {
-		const chunk = chunkPages << pageShift // whole ones can still become huge pages
+		const chunk = chunkPages << pageShift // whole chunks can still become huge pages
 		head := int(-uintptr(unsafe.Pointer(&b[0])) % chunk)
 		size := (len(b) - head) / chunk * chunk
 		if zeroPages(unsafe.Pointer(&b[head]), uintptr(size)) {

@@ -26,7 +26,7 @@ func TestScavengeHoles(t *testing.T) {
 		return true
 	})
 	if s.Idle() != 0 || s.smallBelow == 0 {
-		t.Errorf("%d bytes are idle; huge pages are suspended below page %d", s.Idle(), s.smallBelow)
+		t.Errorf("Idle = %d, smallBelow = %d, want 0 and nonzero", s.Idle(), s.smallBelow)
 	}
 	for _, r := range refs[1] {
 		if !bytes.Equal(s.Bytes(r, size), want) {

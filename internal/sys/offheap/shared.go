@@ -12,9 +12,9 @@ import (
 // Alloc shares no slabs of the fine classes: commands on such small blocks are too fast to pay for a lock.
 
 const (
-	sharedID      = math.MaxUint16 - 1 // the owner of a shared slab
+	sharedID      = math.MaxUint16 - 1 // the heap ID of shared slabs
 	sharedSlabs   = 32                 // how many slabs of a class a heap may fill before it gets its own
-	sharedStripes = 8                  // locks; neighbouring classes have different ones
+	sharedStripes = 8                  // number of locks; neighbouring classes use different locks
 )
 
 // sharedHeap has the shared slabs of some classes. Its blocks count as used in the heaps that ask for them.
@@ -52,17 +52,18 @@ func (h *Heap) allocShared(ci int, p Purpose) Ref {
 	return shared.heap.alloc(size, p, maxClass)
 }
 
-// freeShared is Free for a block of the shared slab sp.
+// freeShared frees block r of the shared slab sp.
 func (h *Heap) freeShared(r Ref, sp *span, p Purpose) {
 	h.shared[sp.class] -= min(h.shared[sp.class], 1)
-	h.strays.bytes[p].Add(sp.blockSize()) // h may not have allocated it, so it counts as a stray, for good
+	h.strays.bytes[p].Add(sp.blockSize()) // not h.used, because another heap may have allocated the block
 	h.report(-sp.blockSize())
 	shared := h.space.shared.lock(int(sp.class))
 	defer shared.mu.Unlock()
 	shared.heap.Free(r, p)
 }
 
-// drains is Heap.drains for the shared slab sp, whose index is i. The slab that is being filled stays.
+// drains reports whether defragmentation should empty the shared slab sp, whose index is i. The slab that is being
+// filled stays.
 func (all *sharedHeaps) drains(i uint32, sp *span) bool {
 	shared := all.lock(int(sp.class))
 	defer shared.mu.Unlock()

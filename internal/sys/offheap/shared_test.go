@@ -44,7 +44,7 @@ func TestMixedSizesWasteLittle(t *testing.T) {
 			asked += int64(n)
 		}
 		if taken := heaps[0].Space().InUse(); taken > asked*(100+c.percent)/100 {
-			t.Errorf("%s: %d bytes take %d", c.name, asked, taken)
+			t.Errorf("%s: %d bytes take %d, want at most %d%% more", c.name, asked, taken, c.percent)
 		}
 	}
 }
@@ -57,7 +57,7 @@ func TestLargeHeapsGetTheirOwnSlabs(t *testing.T) {
 		last = h.Alloc(1000, Values)
 	}
 	if owner(first) != sharedID || owner(last) != h.id {
-		t.Errorf("the first block belongs to heap %d, and the last to %d", owner(first), owner(last))
+		t.Errorf("first and last block are in heaps %d, %d, want %d, %d", owner(first), owner(last), sharedID, h.id)
 	}
 }
 
@@ -101,11 +101,11 @@ func TestSharedSlabs(t *testing.T) {
 	}
 	space := heaps[0].Space()
 	if used := usedByAll(heaps); space.InUse() > used*5/4 {
-		t.Errorf("after defragmentation %d bytes take %d", used, space.InUse())
+		t.Errorf("after defragmentation %d bytes take %d, want at most 25%% more", used, space.InUse())
 	}
 	eachOfNeighbour(true, free)
 	together(func(_ int, h *Heap) { h.Trim() })
 	if used := usedByAll(heaps); used != 0 || space.InUse() != 0 {
-		t.Errorf("%d bytes in blocks and %d in spans are left", used, space.InUse())
+		t.Errorf("%d bytes in blocks and %d in spans leaked", used, space.InUse())
 	}
 }

@@ -15,7 +15,7 @@ import (
 const (
 	chunkSize  = 2 << 20 // memory is asked from the system in multiples of this
 	chunkPages = chunkSize / pageSize
-	// Small processes stay small: huge pages only from here on.
+	// hugeFrom is the offset in bytes from which the space uses huge pages, so that small processes stay small.
 	hugeFrom = 8 << 20
 	// Free spans are kept in exact lists up to this many pages, then by power of two.
 	// Each length has two lists: an even one for dirty spans, then one for clean spans.
@@ -30,17 +30,17 @@ type Space struct {
 
 	// Codec is what decodes the compressed values in the space. Its owner sets it before there are any.
 	Codec any
-	// Cold is the same for the values that are on disk.
+	// Cold gives access to the values that are on disk. The space's owner sets it before there are any.
 	Cold any
 
 	mu        sync.Mutex
 	size      uint64 // bytes reserved
 	top       uint32 // first page that was never handed out
-	committed uint32 // pages usable
-	spans     table  // of span
-	pageMap   table  // of uint32: page to span
-	spanCount uint32 // descriptors ever used, the none of index 0 included
-	unused    list   // of descriptors
+	committed uint32 // number of usable pages
+	spans     table  // array of span descriptors
+	pageMap   table  // array of uint32: page number → span index
+	spanCount uint32 // descriptors ever used, including the reserved index 0
+	unused    list   // free list of span descriptors
 	free      [freeLists]list
 	nonEmpty  [(freeLists + 63) / 64]uint64
 	dirty     uint64 // bytes of free spans whose memory the system still provides
@@ -48,14 +48,14 @@ type Space struct {
 	holes      uint32 // free pages in chunks that are partly in use
 	smallBelow uint32 // the pages below this one get no new huge pages
 
-	heaps  []*Heap // by id
+	heaps  []*Heap // indexed by heap ID
 	shared sharedHeaps
 	ahead  ahead
 	pins   pins
 
 	inUse atomic.Int64  // bytes of slab and large spans
 	grown atomic.Int64  // see Grown
-	limit atomic.Uint64 // refs below it may be read, whatever they are: see Readable
+	limit atomic.Uint64 // any lower ref points to readable memory; see Readable
 }
 
 // table is a lazily committed array outside the Go heap.
@@ -194,7 +194,7 @@ func (s *Space) spanOf(r Ref) uint32 { return *s.page(uint32(r >> refsPage)) }
 // InUse is the number of bytes in spans that hold blocks.
 func (s *Space) InUse() int64 { return s.inUse.Load() }
 
-// Mapped is the number of bytes that the system provides or would provide.
+// Mapped is the number of bytes that may be resident: spans in use, plus free spans not yet returned to the system.
 func (s *Space) Mapped() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

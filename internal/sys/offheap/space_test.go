@@ -31,7 +31,7 @@ func TestExhaustionIsExplained(t *testing.T) {
 	defer func() {
 		message, _ := recover().(string)
 		if !strings.Contains(message, "4 MiB of addresses") {
-			t.Errorf("the panic says %q", message)
+			t.Errorf("panic = %q, want it to mention 4 MiB of addresses", message)
 		}
 	}()
 	NewHeap(s, 0).Alloc(5<<20, Values)

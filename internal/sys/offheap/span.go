@@ -19,13 +19,13 @@ type span struct {
 	prev     uint32
 	state    state
 	class    uint8
-	clean    bool // free: the system holds no memory for it
-	pinnable bool // large: see pin.go
+	clean    bool // free span: the pages are not resident
+	pinnable bool // large span: the block can be pinned; see pin.go
 	head     uint16
 	fresh    uint16 // slab: blocks from here on were never used
 	used     uint16 // slab: blocks in use
 	heap     uint16 // slab and large: the heap that allocated it
-	blocks   uint16 // slab: as many fit
+	blocks   uint16 // slab: capacity in blocks
 	_        [2]byte
 }
 

@@ -2,22 +2,19 @@ package offheap
 
 import "sync/atomic"
 
-// A value can move from one partition to another with all its blocks where they are
-// (RENAME costs no more than it does elsewhere). So a block may be freed by a
-// heap that did not allocate it: a stray. Strays wait in a stack of the heap they
-// belong to, linked through their own first word, until that heap takes them
-// back: when it needs memory, or is asked to. Any goroutine may add to the stack;
-// only the heap's owner empties it, at once, so nodes can't come back between a
-// look and a swap.
+// strays is a heap's remote-free list. RENAME moves a value to another partition without moving its blocks, so a block
+// may be freed by a heap that did not allocate it. Such a stray waits on this stack, linked through its first word,
+// until its own heap needs memory or is asked to take it back. Any goroutine may push. Only the heap's owner pops, and
+// it takes the whole stack at once, so there is no ABA problem.
 //
 //	top ──► [ next ref 40 bits | purpose 8 bits ] ──► …
 type strays struct {
 	top   atomic.Uint64
-	taken atomic.Uint64 // the rest of a stack that was emptied; only the owner changes it
+	taken atomic.Uint64 // popped blocks that are not freed yet; only the owner changes it
 	bytes [purposes]atomic.Int64
 }
 
-// takeBack is how many strays are taken back when memory is needed.
+// takeBack is how many remotely freed blocks a heap reclaims before it allocates a new slab.
 const takeBack = 256
 
 // enlist registers h, so that other heaps can return its blocks.
@@ -30,7 +27,7 @@ func (s *Space) enlist(h *Heap) {
 	s.heaps[h.id] = h
 }
 
-// stray puts block r of span sp, allocated for p, onto its heap's stack.
+// stray pushes block r of span sp, allocated for p, onto the remote-free stack of the heap that allocated it.
 func (s *Space) stray(r Ref, sp *span, p Purpose) {
 	owner := s.heaps[sp.heap]
 	owner.countStray(p, sp.blockSize())
@@ -68,7 +65,7 @@ func (h *Heap) TakeBack(n int) {
 	st.taken.Store(next)
 }
 
-// Strays reports whether there is something to take back.
+// Strays reports whether blocks of h that other heaps have freed are waiting for TakeBack.
 func (h *Heap) Strays() bool { return h.strays.taken.Load() != 0 || h.strays.top.Load() != 0 }
 
 // blockSize is the number of bytes of each block of sp.

@@ -40,12 +40,12 @@ func TestStrays(t *testing.T) {
 			owner.Free(r, Values)
 		}
 		if n := owner.Used(); n != 0 {
-			t.Fatalf("%d bytes in use", n)
+			t.Fatalf("Used = %d, want 0", n)
 		}
 	}
 	owner.Trim()
 	if owner.Strays() {
-		t.Error("strays are left")
+		t.Error("Strays after Trim = true, want false")
 	}
 	for _, h := range others {
 		if n := h.Used(); n != 0 {
@@ -53,7 +53,7 @@ func TestStrays(t *testing.T) {
 		}
 	}
 	if n := s.InUse(); n != 0 {
-		t.Errorf("%d bytes of spans in use", n)
+		t.Errorf("InUse = %d, want 0", n)
 	}
 	if err := s.Check(); err != nil {
 		t.Error(err)
@@ -78,7 +78,7 @@ func TestReleaseUnused(t *testing.T) {
 		s.ReleaseUnused()
 	}
 	if spare := s.Mapped() - s.InUse(); spare != 0 {
-		t.Errorf("%d bytes are kept for growth", spare)
+		t.Errorf("%d bytes are kept for growth, want 0", spare)
 	}
 	for range 3000 {
 		h.Alloc(5000, Values)

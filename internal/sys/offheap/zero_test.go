@@ -10,6 +10,6 @@ func TestZeroLeavesItsNeighbours(t *testing.T) {
 	b := bytes.Repeat([]byte{1}, lazyZero+2*margin)
 	Zero(b[margin:][:lazyZero])
 	if bytes.IndexByte(b, 0) != margin || bytes.Count(b, []byte{0}) != lazyZero || b[margin+lazyZero-1] != 0 {
-		t.Error("other bytes are zero")
+		t.Error("Zero did not clear exactly the given range")
 	}
 }

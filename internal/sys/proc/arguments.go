@@ -16,10 +16,10 @@ import (
 // knowledge of each tool's options, and also covers commands and mistakes. isSecretSetting takes
 // a name without dashes in front.
 func HideSecrets(isSecretSetting func(name string) bool) {
-	if runtime.GOOS == "windows" { // its arguments are ordinary strings, which may be in read-only memory
+	if runtime.GOOS == "windows" { // os.Args holds ordinary strings there, possibly in read-only memory
 		return
 	}
-	shown := slices.Clone(os.Args) // the runtime has left these in the memory that the system shows
+	shown := slices.Clone(os.Args) // these strings point into the memory that the process list shows
 	for i, arg := range shown {
 		os.Args[i] = strings.Clone(arg)
 	}

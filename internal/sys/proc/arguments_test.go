@@ -31,7 +31,7 @@ func TestFirstSecret(t *testing.T) {
 			argv[i] = strings.ReplaceAll(argv[i], "_", " ")
 		}
 		if got, want := firstSecret(argv, noSetting), len(strings.Fields(shown)); got != want {
-			t.Errorf("%s: hides from argument %d", line, got)
+			t.Errorf("firstSecret(%s) = %d, want %d", line, got, want)
 		}
 	}
 }

@@ -4,5 +4,5 @@ package proc
 
 import "syscall"
 
-// Die returns: only on Linux can this package restore a signal's default action.
+// Die does nothing: only on Linux can this package restore a signal's default action.
 func Die(syscall.Signal) {}

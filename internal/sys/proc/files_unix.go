@@ -24,7 +24,7 @@ func RaiseFileLimit(want uint64) (got uint64, err error) {
 		return want, nil
 	}
 	err = fmt.Errorf("raising the limit of open files from %d to %d: %w", have, want, err)
-	for refused := want; have+1 < refused; { // have is granted
+	for refused := want; have+1 < refused; { // binary search; the limit have is always accepted
 		if try := have + (refused-have)/2; setFiles(now, try) == nil {
 			have = try
 		} else {

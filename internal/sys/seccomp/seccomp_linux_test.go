@@ -43,7 +43,7 @@ func TestAllows(t *testing.T) {
 
 	// Without a filter there is no probe, so not even the fatal call is tried.
 	if got := Allows(fatal); got == hasFilter {
-		t.Errorf("with filter = %t, Allows(fatal) = %t", hasFilter, got)
+		t.Errorf("with filter = %t, Allows(fatal) = %t, want %t", hasFilter, got, !hasFilter)
 	}
 	if !Allows(harmless) {
 		t.Error("a harmless call is forbidden")

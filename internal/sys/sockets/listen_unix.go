@@ -43,7 +43,7 @@ func (ln *Listener) open(o Options, raw bool) error {
 	defer f.Close()
 	ln.Net, err = net.FileListener(f)
 	if u, ok := ln.Net.(*net.UnixListener); ok {
-		u.SetUnlinkOnClose(false) // RemoveFile does it
+		u.SetUnlinkOnClose(false) // RemoveFile removes the socket file
 	}
 	return err
 }
@@ -176,7 +176,7 @@ func removeStaleSocket(path string) {
 	var st unix.Stat_t
 	isSocket := unix.Lstat(path, &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFSOCK
 	if isSocket && !isListening(path) {
-		_ = unix.Unlink(path) // bind reports what matters
+		_ = unix.Unlink(path) // if this fails, bind reports the error
 	}
 }
 
@@ -188,7 +188,7 @@ func isListening(path string) bool {
 	}
 	defer unix.Close(fd)
 	err = unix.Connect(fd, &unix.SockaddrUnix{Name: path})
-	return err == nil || errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EINPROGRESS) // or its queue is full
+	return err == nil || errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EINPROGRESS) // EAGAIN: full backlog
 }
 
 // socketRemover returns a function that removes the file which is at path now, but none that has taken

@@ -32,6 +32,6 @@ func control(nc net.Conn, f func(fd uintptr)) {
 		return
 	}
 	if raw, err := socket.SyscallConn(); err == nil {
-		_ = raw.Control(f) // it fails only if nc is closed
+		_ = raw.Control(f) // fails only if nc is closed
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"sigrun/internal/base/event"
 )
 
-// Aging counts the transactions that are starving. One that gives up at a stall holds no lock and
-// no place in a queue, so slow commands that follow each other could overtake it for ever. The
-// executor therefore holds back new slow commands while Urgency says so. It is safe for concurrent use.
+// Aging counts the transactions that are starving for locks. A transaction that backs off from a stalled lock holds no
+// lock and no place in a queue, so a series of slow commands could overtake it forever. The executor therefore holds
+// back new slow commands while Urgency says so. It is safe for concurrent use.
 type Aging struct {
 	// Eased fires when the urgency falls.
 	Eased event.Signal
@@ -16,7 +16,7 @@ type Aging struct {
 	overtaken, starving atomic.Int32
 }
 
-// Age is how often one transaction has given up. The zero value is never.
+// Age is how often a transaction has backed off from a stalled lock.
 type Age uint8
 
 // Urgency says how much a transaction has been overtaken.
@@ -24,9 +24,9 @@ type Urgency uint8
 
 // The urgencies, from the lowest.
 const (
-	Patient   Urgency = iota // it has waited for one stall at most
-	Overtaken                // another stall followed the first
-	Starving                 // several did
+	Patient   Urgency = iota // the transaction has waited for at most one stall
+	Overtaken                // at least overtakenAge stalls
+	Starving                 // at least starvingAge stalls
 )
 
 // The ages at which the urgencies begin.
@@ -46,7 +46,7 @@ func (age Age) Urgency() Urgency {
 	return Patient
 }
 
-// Refused notes that a transaction has given up once more.
+// Refused records that a transaction has backed off from a stalled lock once more.
 func (a *Aging) Refused(age *Age) {
 	if *age == starvingAge {
 		return

@@ -23,14 +23,14 @@ import (
 // wait for its end, so an event loop can do something else meanwhile.
 type Mutex struct {
 	state  futex
-	passed atomic.Int32 // how many still wait although they were woken
+	passed atomic.Int32 // number of waiters that woke up but lost the lock to another thread
 	stalls event.Signal // fires when a stall ends
 }
 
 // States of a Mutex.
 const (
 	free    = iota
-	held    // and nobody sleeps
+	held    // locked, and no waiter is asleep
 	wanted  // held, and a waiter may be asleep
 	stalled // held for long, and a waiter may be asleep
 	granted // free, but reserved for waiters that have slept
@@ -60,7 +60,7 @@ func (m *Mutex) TryLockSpinning() bool {
 }
 
 // LockUnlessStalled locks m and returns the zero Event. If m is marked as stalled, or stays locked for longer than
-// Patience, it returns the end of that stall instead.
+// StallThreshold, it instead returns an event that fires when the stall ends.
 func (m *Mutex) LockUnlessStalled() event.Event {
 	if m.state.CompareAndSwap(free, held) {
 		return event.Event{}
@@ -86,7 +86,7 @@ func (m *Mutex) MarkStalled() {
 	}
 }
 
-// Stall returns the end of the present stall of m, or the zero Event if m is not stalled.
+// Stall returns an event that fires when the current stall of m ends, or the zero Event if m is not stalled.
 func (m *Mutex) Stall() event.Event {
 	end := m.stalls.Next()
 	if m.state.Load() != stalled {
@@ -146,7 +146,7 @@ const spins = 1000
 // P for up to 10 ms, which can starve the holder.
 const maxYields = 100
 
-// wait locks m. If impatient, it returns a stall instead of waiting for its end.
+// wait locks m. If impatient is set and m stalls, it gives up and returns the event for the end of the stall.
 func (m *Mutex) wait(impatient bool) event.Event {
 	if m.TryLockSpinning() {
 		return event.Event{}
@@ -169,7 +169,7 @@ type waiter struct {
 	m        *Mutex
 	deadline int64 // in monotonic nanoseconds; 0 for none
 	sleeps   int
-	passed   bool // it counts in m.passed
+	passed   bool // this waiter is counted in m.passed
 }
 
 // take locks the mutex if the waiter may have it now.
@@ -187,12 +187,14 @@ func (w *waiter) take() bool {
 	return true
 }
 
-// mayTake allows for a grant whose waiter has given up.
+// mayTake reports whether w may lock a mutex in this state. A granted mutex is reserved for waiters that have slept,
+// unless they have all given up.
 func (w *waiter) mayTake(state uint32) bool {
 	return state == free || state == granted && (w.sleeps > 0 || w.m.passed.Load() == 0)
 }
 
-// giveUp returns the stall for which an impatient waiter leaves, if there is one.
+// giveUp returns the end-of-stall event if w has a deadline and the mutex is stalled. Otherwise it returns the zero
+// Event, and w keeps waiting.
 func (w *waiter) giveUp() event.Event {
 	if w.deadline == 0 {
 		return event.Event{}

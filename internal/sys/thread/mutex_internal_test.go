@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Who was woken in vain once has the lock next, however quick others are.
+// A waiter that has lost the lock once after waking gets it next, however quick the others are.
 func TestMutexIsGranted(t *testing.T) {
 	var m Mutex
 	m.Lock()
@@ -20,7 +20,7 @@ func TestMutexIsGranted(t *testing.T) {
 	for !m.Wanted() {
 		runtime.Gosched()
 	}
-	m.state.Store(held)                       // somebody has unlocked it, and somebody else was quicker
+	m.state.Store(held)                       // as if a newcomer took the lock right after an Unlock
 	for m.passed.Load() == 0 || !m.Wanted() { // the waiter may have slept before the lock was marked as only held
 		m.state.wakeOne()
 		runtime.Gosched()
@@ -28,7 +28,7 @@ func TestMutexIsGranted(t *testing.T) {
 	m.Unlock()
 	<-got
 	if m.passed.Load() != 0 || m.TryLock() {
-		t.Error("who has the lock still counts as waiting, or two have it")
+		t.Error("the holder still counts as a waiter, or TryLock took a held mutex")
 	}
 
 	m.passed.Store(1) // as if the waiter were about to sleep again
@@ -45,6 +45,6 @@ func TestGrantWithoutAWaiterFreesTheMutex(t *testing.T) {
 	m.MarkStalled()
 	m.release(granted) // Unlock saw a waiter, which gave up right afterwards
 	if state := m.state.Load(); state != free {
-		t.Errorf("the state is %d", state)
+		t.Errorf("state = %d, want free", state)
 	}
 }

@@ -29,7 +29,7 @@ func TestMutexExcludes(t *testing.T) {
 					t.Error("two hold the lock")
 				}
 				if n%64 == 0 {
-					thread.Yield() // and have the others fall asleep
+					thread.Yield() // so that the other goroutines go to sleep on the lock
 				}
 				count++
 				inside--

@@ -21,18 +21,19 @@ type Pacer struct {
 
 	// Monotonic nanoseconds.
 	resumed int64 // when the last yield returned
-	debt    int64 // time lost and not yet earned
-	until   int64 // the work insists until then
-	spell   int64 // how long it insisted last time
+	debt    int64 // time lost to yields and not yet offset by work
+	until   int64 // the work does not yield before this time
+	spell   int64 // length of the last period without yielding
 }
 
 const (
 	// lostPerWorked sets the minimum pace: a quarter of a core.
 	lostPerWorked = 3
-	// maxDebt is more than the time slice of a process that merely passes by.
+	// maxDebt is how much time the work may lose before it stops yielding. It exceeds one time slice, so a process that
+	// runs only briefly does not trigger that.
 	maxDebt = int64(8 * time.Millisecond)
-	// The first spell is short, because the cause may be gone at once. Spells that follow
-	// each other closely grow, because each attempt to give way loses a time slice.
+	// The first period without yielding is short, because the contention may end at once. Periods in close succession
+	// grow, because each attempt to yield loses a time slice.
 	firstSpell  = int64(20 * time.Millisecond)
 	spellGrowth = 8
 	maxSpell    = int64(time.Second)
@@ -108,8 +109,8 @@ func elsewhere(f func()) {
 	<-done
 }
 
-// crowdedUntil is the monotonic time until which single calls keep their priority, because
-// a thread has starved. Unlike the steps of a Pacer they cannot change their mind halfway.
+// crowdedUntil is the monotonic time, in nanoseconds, until which RunAtLowPriority and Briefly use normal priority,
+// because a thread has starved. Unlike a Pacer, they cannot change priority halfway through.
 var crowdedUntil atomic.Int64
 
 func noteCrowded(now int64) { crowdedUntil.Store(now + 2*maxSpell) }
@@ -117,8 +118,8 @@ func noteCrowded(now int64) { crowdedUntil.Store(now + 2*maxSpell) }
 // RunAtLowPriority calls f at low priority, unless such threads have starved lately, and waits for it.
 func RunAtLowPriority(f func()) { runWithNice(niceLow, f) }
 
-// Briefly is RunAtLowPriority, at a still lower priority, for a call that computes for a millisecond or
-// two and waits for no device. If it takes much longer, it has starved.
+// Briefly calls f at the lowest priority, unless threads have starved lately, and waits for it. f should compute for a
+// millisecond or two and wait for no device. If it takes much longer, it counts as starved.
 func Briefly(f func()) {
 	began := clock.Real.Mono()
 	runWithNice(niceLowest, f)

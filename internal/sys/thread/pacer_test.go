@@ -26,7 +26,7 @@ func simulate(lost time.Duration) (took time.Duration, yielding float64) {
 
 func TestPacerYieldsToALoop(t *testing.T) {
 	if _, yielding := simulate(50 * time.Microsecond); yielding != 1 {
-		t.Errorf("only %.2f of the slices yield", yielding)
+		t.Errorf("%.2f of the slices yield, want all", yielding)
 	}
 }
 
@@ -37,7 +37,7 @@ func TestPacerKeepsAMinimumPace(t *testing.T) {
 			limit = 1150 * time.Millisecond
 		}
 		if took, _ := simulate(lost); took > limit {
-			t.Errorf("a second of work takes %v if each yield loses %v", took, lost)
+			t.Errorf("1s of work takes %v if each yield loses %v, want at most %v", took, lost, limit)
 		}
 	}
 }
@@ -53,7 +53,7 @@ func TestPacerLeavesTheLowThread(t *testing.T) {
 		step = func() bool {
 			steps++
 			if p.low != (steps == 1) {
-				t.Errorf("%s: step %d has low priority: %v", name, steps, p.low)
+				t.Errorf("%s: step %d has low priority: %v, want %v", name, steps, p.low, steps == 1)
 			}
 			if steps == 1 {
 				insist(&p)

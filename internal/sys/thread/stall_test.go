@@ -16,15 +16,15 @@ func TestImpatientWaiterMarksAStall(t *testing.T) {
 	}
 	stall := m.LockUnlessStalled()
 	if !stall.Exists() || stall != m.Stall() || stall.Fired() {
-		t.Fatalf("while it is held: %v", stall)
+		t.Fatalf("LockUnlessStalled of a held mutex = %v, want its unfired stall event", stall)
 	}
 	m.Unlock()
 	if !stall.Fired() {
-		t.Errorf("afterwards: %v", stall)
+		t.Errorf("the stall event %v has not fired after Unlock", stall)
 	}
 }
 
-// Waiters that give up must not take a wake-up or a grant with them, or the patient ones would hang.
+// Waiters that give up must not take a wake-up or a grant with them, or the callers of Lock would hang.
 func TestWaitersGiveUpWithoutHarm(t *testing.T) {
 	const goroutines, rounds = 8, 2000
 	var m thread.Mutex

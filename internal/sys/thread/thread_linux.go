@@ -15,12 +15,12 @@ import (
 // milliseconds, so workers call it through a Pacer.
 func Yield() { _, _, _ = syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) }
 
-// ShortSleep is clock.Sleep for short times. In an idle process, Go's timers cannot sleep for less than a
-// millisecond. Nap blocks a thread.
+// ShortSleep sleeps for d and blocks its thread meanwhile. Use it for short times: in an idle process, Go's timers
+// cannot sleep for less than a millisecond.
 func ShortSleep(d time.Duration) {
 	ts := syscall.NsecToTimespec(int64(d))
 	for syscall.Nanosleep(&ts, &ts) == syscall.EINTR {
-		continue // for as long as is left
+		continue // ts now holds the remaining time
 	}
 }
 

@@ -12,10 +12,10 @@ import (
 // Yield lets others run that wait for this core.
 func Yield() { runtime.Gosched() }
 
-// ShortSleep is clock.Sleep for short times.
+// ShortSleep sleeps for d, using Go's timers on this platform.
 func ShortSleep(d time.Duration) { clock.Sleep(d) }
 
-// SleepOnProcessor is ShortSleep.
+// SleepOnProcessor sleeps for d. Only on Linux does it keep its Go processor.
 func SleepOnProcessor(d time.Duration) { clock.Sleep(d) }
 
 // Hurry does nothing here.

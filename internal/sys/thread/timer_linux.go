@@ -29,7 +29,7 @@ func (t timerFD) Close()              { _ = unix.Close(int(t)) }
 
 func (t timerFD) setTime(d time.Duration) {
 	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(d))}
-	_ = unix.TimerfdSettime(int(t), 0, &spec, nil) // it fails only for invalid arguments
+	_ = unix.TimerfdSettime(int(t), 0, &spec, nil) // fails only for invalid arguments
 }
 
 func (t timerFD) Wait() {

@@ -137,6 +137,6 @@ func (a *aio) reap() {
 }
 
 func (a *aio) close() {
-	_, _, _ = unix.Syscall(unix.SYS_IO_DESTROY, a.context, 0, 0) // it fails only for a wrong context
+	_, _, _ = unix.Syscall(unix.SYS_IO_DESTROY, a.context, 0, 0) // fails only for an invalid context
 	<-a.reaped
 }

@@ -15,13 +15,14 @@ type BlockFile interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
-	// Sync is as for a File.
+	// Sync makes the file's bytes and length durable.
 	Sync() error
 	// Truncate sets the length to size bytes.
 	Truncate(size int64) error
 	// Allocate reserves room on the disk for n bytes at offset off, if the file system can do that.
 	Allocate(off, n int64) error
-	// Deallocate gives that room back, if the file system can do that. The content of the range is then undefined.
+	// Deallocate releases the disk space of n bytes at offset off, if the file system can do that. The content of the
+	// range is then undefined.
 	Deallocate(off, n int64) error
 	// Alignment is a divisor of BlockSize. It is 1 if the file system has no direct I/O.
 	Alignment() int
@@ -103,7 +104,7 @@ type faultyBlocks struct {
 	path string
 }
 
-// inject asks about an operation on size bytes.
+// inject asks Faulty.Inject whether an operation on size bytes should fail, or lie (see Fault.Lie).
 func (f faultyBlocks) inject(kind OpKind, size int) (lies bool, err error) {
 	fault := f.fs.Inject(Op{Kind: kind, Path: f.path, Size: size})
 	if fault.Err != nil {
@@ -118,7 +119,7 @@ func (f faultyBlocks) ReadAt(b []byte, off int64) (int, error) {
 		return 0, err
 	}
 	n, err := f.BlockFile.ReadAt(b, off)
-	const distance = 23 // so that no record of a few dozen bytes is spared
+	const distance = 23 // bytes between flipped bits, so that even small records are hit
 	for i := distance; lies && i < n; i += distance {
 		b[i] ^= 1
 	}

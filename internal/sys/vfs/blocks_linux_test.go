@@ -46,6 +46,6 @@ func TestBlocksLeaveThePageCache(t *testing.T) {
 		cached += int(page & 1)
 	}
 	if errno != 0 || cached > len(pages)/2 { // dropping is only a hint
-		t.Errorf("%d of %d pages are cached: %v", cached, len(pages), errno)
+		t.Errorf("%d of %d pages are cached (%v), want at most half", cached, len(pages), errno)
 	}
 }

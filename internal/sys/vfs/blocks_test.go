@@ -53,15 +53,15 @@ func TestReadQueue(t *testing.T) {
 			pending.Wait()
 			for i, r := range reads[2:] {
 				if r.Err != nil || bytes.Count(r.Buf, []byte{byte(i)}) != small {
-					t.Fatalf("block %d: %v, %x", i, r.Err, r.Buf[:8])
+					t.Fatalf("block %d = %x, %v, want only bytes %02x", i, r.Buf[:8], r.Err, byte(i))
 				}
 			}
 		}
 		if large.Err != nil || large.Buf[len(large.Buf)-1] != 31 {
-			t.Errorf("the large read: %v", large.Err)
+			t.Errorf("the large read failed or does not end in 31; error: %v", large.Err)
 		}
 		if !errors.Is(beyond.Err, io.EOF) {
-			t.Errorf("a read beyond the end: %v", beyond.Err)
+			t.Errorf("a read beyond the end = %v, want EOF", beyond.Err)
 		}
 	})
 }
@@ -74,17 +74,17 @@ func TestDeallocateKeepsTheRest(t *testing.T) {
 		}
 		last := AlignedBuffer(BlockSize)
 		if _, err := f.ReadAt(last, (blocks-1)*BlockSize); err != nil || last[0] != blocks-1 {
-			t.Errorf("the last block has %d: %v", last[0], err)
+			t.Errorf("the last block starts with %d, %v, want %d", last[0], err, blocks-1)
 		}
 		info, err := fsys.Stat("blocks")
 		if err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
-			t.Errorf("the file has the mode %v: %v", info.Mode(), err)
+			t.Errorf("mode = %v, %v, want 0600", info.Mode(), err)
 		}
 	})
 }
 
 func TestBlocksOfAMissingFolder(t *testing.T) {
 	if _, err := OS(t.TempDir()).OpenBlocks(filepath.Join("missing", "blocks")); !errors.Is(err, ErrNotExist) {
-		t.Errorf("got %v", err)
+		t.Errorf("OpenBlocks = %v, want ErrNotExist", err)
 	}
 }

@@ -17,13 +17,12 @@ import (
 // were synced.
 func (m *Mem) CrashClone(chance *rng.Source) *Mem { return m.crash(chance, survivingData) }
 
-// TornClone is CrashClone for a disk that tears and reorders writes. Each sector of 64
-// bytes that has changed since its file's Sync has its synced or its current bytes,
-// whatever became of the others. The file's length lies between the synced and the
-// current one, and a new sector that is lost reads as zeros.
+// TornClone returns what a disk that tears and reorders writes could hold after a power cut now. Each 64-byte sector
+// that has changed since its file's Sync independently has its synced or its current bytes. The file's length lies
+// between the synced and the current one, and a new sector that is lost reads as zeros.
 func (m *Mem) TornClone(chance *rng.Source) *Mem { return m.crash(chance, tornData) }
 
-// crash returns what a power cut leaves, if survive says what it leaves of each file.
+// crash returns a copy of m after a power cut. survive chooses the surviving bytes of each file.
 func (m *Mem) crash(chance *rng.Source, survive func(*memNode, *rng.Source) []byte) *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -120,7 +119,7 @@ func survivingData(n *memNode, chance *rng.Source) []byte {
 // tornSector is far smaller than a real sector, so that small files are torn too.
 const tornSector = 64
 
-// tornData is survivingData for TornClone.
+// tornData returns the bytes of n that survive a power cut in which each unsynced sector is written or lost at random.
 func tornData(n *memNode, chance *rng.Source) []byte {
 	shorter, longer := min(len(n.data), len(n.synced)), max(len(n.data), len(n.synced))
 	size := shorter

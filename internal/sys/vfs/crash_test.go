@@ -32,7 +32,7 @@ func expect(t *testing.T, got map[string]int, want ...string) {
 	}
 	for g := range got {
 		if !allowed[g] {
-			t.Errorf("%q must not happen", g)
+			t.Errorf("a crash left %q, want one of %q", g, want)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func TestCrashKeepsOrderInDirectory(t *testing.T) {
 	expect(t, outcomes(t, mem, count), "", "f0", "f0f1", "f0f1f2", "f1f2")
 }
 
-// TestCrashSyncedSurvives is the promise that all users rest on, under random operations.
+// TestCrashSyncedSurvives checks that synced data survives a crash, under random operations.
 func TestCrashSyncedSurvives(t *testing.T) {
 	for seed := range uint64(200) {
 		chance := rng.New(seed)

@@ -17,7 +17,7 @@ func syncDir(dir string) error {
 	}
 	err = d.Sync()
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTSUP) {
-		err = nil // file systems that keep directories in order by themselves say so this way
+		err = nil // the file system does not support or need directory syncs
 	}
 	return errors.Join(err, d.Close())
 }

@@ -35,6 +35,6 @@ func Entered(dir string) bool {
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		return errors.Is(err, unix.EWOULDBLOCK)
 	}
-	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // a child that is just being started shares f
+	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // closing may not unlock, because a child being started shares f
 	return false
 }

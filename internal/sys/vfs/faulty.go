@@ -39,9 +39,9 @@ func (k OpKind) String() string { return opNames[k] }
 // Op is one operation about to happen.
 type Op struct {
 	Kind OpKind
-	Path string // of a rename the new path
+	Path string // for a rename, the new path
 	Size int    // bytes of a read or write
-	Flag Flag   // of an open
+	Flag Flag   // set only for OpOpen
 }
 
 // String describes op for a test's log.
@@ -58,7 +58,7 @@ func (o Op) Mutates() bool {
 	return false
 }
 
-// Fault is what befalls an operation. The zero Fault lets it pass.
+// Fault is the failure to inject into an operation. The zero Fault lets it succeed.
 type Fault struct {
 	Err   error // the operation fails with it, wrapped with name and path
 	Short int   // with Err: a write first puts that many bytes into the file
@@ -78,7 +78,7 @@ func NewFaulty(inner FS, inject func(op Op) Fault) *Faulty {
 	return &Faulty{FS: inner, Inject: inject}
 }
 
-// check asks about op and returns the error it is to fail with.
+// check calls Inject for op and returns the injected error, if any.
 func (f *Faulty) check(op Op) error {
 	if fault := f.Inject(op); fault.Err != nil {
 		return &fs.PathError{Op: op.Kind.String(), Path: op.Path, Err: fault.Err}

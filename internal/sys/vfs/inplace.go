@@ -141,7 +141,7 @@ var mountEscapes = strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, 
 
 // IsMountPoint reports whether Linux lists path among the mounts of this process.
 func IsMountPoint(fsys FS, path string) bool {
-	const mountPoint = 4 // its field in a line
+	const mountPoint = 4 // index of the mount point field in a mountinfo line
 	table, err := ReadFile(fsys, "/proc/self/mountinfo")
 	if err == nil {
 		path, err = filepath.Abs(path)

@@ -39,7 +39,7 @@ func TestMountedFile(t *testing.T) {
 				done = ops < fail
 				if done != (err == nil) || done && (string(now) != text || staged != nil) ||
 					string(now) != old && string(staged) != text && !strings.Contains(string(now), text) {
-					t.Fatalf("read-only %v, operation %d fails: %v; file %q, staged %q",
+					t.Fatalf("read-only %v, operation %d fails: %v; file %q, staged %q; want a whole text",
 						readOnlyDir, fail, err, now, staged)
 				}
 			}
@@ -55,7 +55,7 @@ func TestLock(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := fsys.Lock("lock"); !errors.Is(err, ErrLocked) {
-				t.Errorf("a second lock: %v", err)
+				t.Errorf("second Lock = %v, want ErrLocked", err)
 			}
 			unlock()
 			if Exists(fsys, "lock") {
@@ -84,7 +84,7 @@ func TestOverwriteTextLeavesOneWholeText(t *testing.T) {
 			now, _ := ReadFile(mem, path)
 			lines := strings.TrimRight(string(now), "\n") + "\n"
 			if lines != old && lines != text || done && string(now) != text {
-				t.Fatalf("after %d operations the file has %q", last, now)
+				t.Fatalf("after %d operations the file has %q, want %q or %q", last, now, old, text)
 			}
 		}
 	}

@@ -14,7 +14,7 @@ func lockFile(path string) (unlock func(), err error) {
 	for {
 		f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644) // NFS locks only files that are open for writing
 		if errors.Is(err, fs.ErrPermission) {
-			f, err = os.Open(path) // it belongs to another user
+			f, err = os.Open(path) // the file belongs to another user
 		}
 		if err != nil {
 			return nil, err

@@ -37,9 +37,9 @@ type Mem struct {
 type memNode struct {
 	dir     bool
 	mode    fs.FileMode
-	data    []byte              // of a file
+	data    []byte              // a file's current content
 	synced  []byte              // data at the last Sync; nobody writes into it
-	entries map[string]*memNode // of a directory
+	entries map[string]*memNode // a directory's current entries
 	durable map[string]*memNode // entries that a power cut leaves
 }
 
@@ -276,8 +276,8 @@ func (m *Mem) Lock(p string) (unlock func(), err error) {
 
 func (e memEdit) touches(n *memNode) bool { return e[0].dir == n || e[1].dir == n }
 
-// closure marks the journal's edits that want names, and all earlier ones that
-// those rest on (invariant 2). REQUIRES: m.mu.
+// closure marks the journal edits for which want returns true, and all earlier edits that they depend on (invariant 2
+// of Mem). REQUIRES: m.mu.
 func (m *Mem) closure(want func(i int) bool) []bool {
 	chosen := make([]bool, len(m.journal))
 	needed := map[*memNode]bool{}
@@ -426,7 +426,7 @@ func (f *memFile) Sync() error {
 	return nil
 }
 
-// Flush does nothing: what of it would survive a power cut nobody can count on.
+// Flush does nothing, because it promises no durability.
 func (f *memFile) Flush(int64, int64) error { return nil }
 
 func (f *memFile) Truncate(size int64) error {

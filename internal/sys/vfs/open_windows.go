@@ -37,7 +37,7 @@ func access(mode int) uint32 {
 	return rights
 }
 
-// disposition is what is to happen when the file is there, and when it is not.
+// disposition converts open flags to the creation disposition for CreateFile.
 func disposition(mode int) uint32 {
 	switch {
 	case mode&os.O_CREATE != 0 && mode&os.O_EXCL != 0:

@@ -75,7 +75,7 @@ func (o osFS) List(dir string) ([]FileInfo, error) {
 		info, err := e.Info()
 		if err != nil {
 			if os.IsNotExist(err) {
-				continue // it went away while we looked
+				continue // the entry was removed after ReadDir
 			}
 			return nil, err
 		}
@@ -91,7 +91,7 @@ func (o osFS) Lock(path string) (func(), error) { return lockFile(o.resolve(path
 
 type osFile struct{ *os.File }
 
-// Enter makes dir the folder of the process, in which relative names begin. Other processes can see that with Entered.
+// Enter makes dir the working directory of the process. Other processes can see that with Entered.
 func Enter(dir string) error {
 	if err := os.Chdir(dir); err != nil {
 		return err
@@ -100,12 +100,11 @@ func Enter(dir string) error {
 	return nil
 }
 
-// SetCrashOutput has the runtime report a failure of the process to f too. f, which is
-// one of OS's, may be closed afterwards.
+// SetCrashOutput makes the runtime write crash reports to f too, if f is a real file. f may be closed afterwards.
 func SetCrashOutput(f File) error {
 	o, ok := f.(osFile)
 	if !ok {
-		return nil // no process fails into a file in memory
+		return nil // the runtime cannot write to an in-memory file
 	}
 	return debug.SetCrashOutput(o.File, debug.CrashOptions{})
 }

@@ -23,7 +23,7 @@ func (f osFile) Flush(off, n int64) error {
 		return unix.SyncFileRange(fd, 0, off, written)
 	})
 	for _, unable := range []error{unix.ENOSYS, unix.EINVAL, unix.ESPIPE, unix.EPERM} {
-		// some file systems and sandboxes
+		// Some file systems and sandboxes do not support sync_file_range.
 		if errors.Is(err, unable) {
 			return f.Sync()
 		}

@@ -13,11 +13,11 @@ import (
 // descriptorPoll is how often a Patient tries again. It is short, because listeners compete for each free descriptor.
 const descriptorPoll = time.Millisecond
 
-// Patient is a file system that waits while the process or the machine is out of file descriptors. Clients can cause
-// that, and to a caller that has to end at any error it then looks like a slow disk.
+// Patient is a file system that retries while the process or the machine is out of file descriptors. Clients can cause
+// that shortage, and a caller for which any error is fatal then sees only a slow disk.
 type Patient struct {
 	FS
-	Context context.Context // once it has ended, nothing waits
+	Context context.Context // retries stop once this context ends
 }
 
 // OpenFile implements FS.

@@ -23,11 +23,11 @@ type ReadQueue struct {
 	ended  func(reads []*AsyncRead)
 	kernel kernelQueue // may be nil
 
-	blocking chan *AsyncRead // for the pool
+	blocking chan *AsyncRead // reads waiting for a pool goroutine
 	running  sync.WaitGroup
 
 	mu      sync.Mutex
-	workers int // of the pool
+	workers int // number of goroutines in the pool
 	busy    int // reads that the pool has not finished
 }
 

@@ -27,8 +27,8 @@ func WriteFileAtomic(fsys FS, path string, data []byte, perm fs.FileMode) error 
 	})
 }
 
-// ReplaceFile is WriteFileAtomic for content that write produces, by way of the
-// given temporary path, which must be in the same directory as path.
+// ReplaceFile atomically and durably replaces the content of path with what write produces; see WriteFileAtomic. temp
+// is the temporary file, and must be in the same directory as path.
 func ReplaceFile(fsys FS, path, temp string, perm fs.FileMode, write func(io.Writer) error) error {
 	f, err := Create(fsys, temp, perm)
 	if IsReadOnly(err) && IsMountPoint(fsys, path) {
@@ -52,7 +52,7 @@ func ReplaceFile(fsys FS, path, temp string, perm fs.FileMode, write func(io.Wri
 		}
 	}
 	if err != nil {
-		// The error to tell is the first; a leftover file is swept by its name.
+		// Report the original error. A leftover temporary file is cleaned up later by its name.
 		_ = fsys.Remove(temp)
 		return err
 	}
@@ -93,7 +93,7 @@ func Copy(fsys FS, from string, off int64, to string) error {
 	})
 }
 
-// MkdirDurable is FS.MkdirAll for directories that have to survive a crash.
+// MkdirDurable creates dir and its missing parents, and syncs them so that they survive a crash.
 func MkdirDurable(fsys FS, dir string, perm fs.FileMode) error {
 	parent := filepath.Dir(filepath.Clean(dir))
 	if _, err := fsys.Stat(dir); !errors.Is(err, ErrNotExist) || parent == dir {

@@ -18,9 +18,8 @@ func Open(fsys FS, path string) (File, error) { return fsys.OpenFile(path, Read,
 // ErrNotRegular is the error of StatData and OpenData.
 var ErrNotRegular = errors.New("not a regular file")
 
-// StatData is Stat for a data file. For a pipe, socket or device it returns
-// ErrNotRegular, because opening or reading one could block forever. A directory is
-// accepted here and fails when it is read.
+// StatData describes a data file. For a pipe, socket or device it returns ErrNotRegular, because opening or reading one
+// could block forever. A directory is accepted here and fails when it is read.
 func StatData(fsys FS, path string) (FileInfo, error) {
 	const endless = fs.ModeNamedPipe | fs.ModeSocket | fs.ModeDevice | fs.ModeIrregular
 	info, err := fsys.Stat(path)

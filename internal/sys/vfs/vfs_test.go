@@ -57,7 +57,7 @@ func TestFiles(t *testing.T) {
 		write(t, fsys, "d/e/a", "hello", true)
 		write(t, fsys, "d/e/a", " world", false)
 		if got := read(t, fsys, "d/e/a"); got != "hello world" {
-			t.Fatalf("content %q", got)
+			t.Fatalf("content = %q, want hello world", got)
 		}
 		f, err := fsys.OpenFile("d/e/a", vfs.ReadWrite, 0)
 		must(t, err)
@@ -68,14 +68,14 @@ func TestFiles(t *testing.T) {
 		must(t, err)
 		b := make([]byte, 4)
 		if n, err := f.ReadAt(b, 5); n != 2 || err != io.EOF || string(b[:n]) != "-W" {
-			t.Fatalf("ReadAt = %q, %v", b[:n], err)
+			t.Fatalf("ReadAt = %q, %v, want -W, EOF", b[:n], err)
 		}
 		if n, err := f.Size(); n != 7 || err != nil {
-			t.Fatalf("Size = %d, %v", n, err)
+			t.Fatalf("Size = %d, %v, want 7", n, err)
 		}
 		must(t, f.Close())
 		if err := f.Close(); !errors.Is(err, vfs.ErrClosed) {
-			t.Fatalf("second Close: %v", err)
+			t.Fatalf("second Close = %v, want ErrClosed", err)
 		}
 		must(t, fsys.Rename("d/e/a", "d/b"))
 		must(t, fsys.SyncDir("d"))
@@ -86,7 +86,7 @@ func TestFiles(t *testing.T) {
 		list, err := fsys.List("d")
 		must(t, err)
 		if len(list) != 1 || list[0].Name() != "b" || list[0].Size() != 7 {
-			t.Fatalf("List = %v", list)
+			t.Fatalf("List = %v, want only b with 7 bytes", list)
 		}
 	})
 }
@@ -98,19 +98,19 @@ func TestErrors(t *testing.T) {
 		_, err := vfs.Open(fsys, "nope")
 		var pe *fs.PathError
 		if !errors.Is(err, vfs.ErrNotExist) || !errors.As(err, &pe) || !strings.HasSuffix(pe.Path, "nope") {
-			t.Errorf("open of a missing file: %v", err)
+			t.Errorf("Open of a missing file = %v, want ErrNotExist with its path", err)
 		}
 		if got := vfs.Reason(err); got != "No such file or directory" {
-			t.Errorf("Reason = %q", got)
+			t.Errorf("Reason = %q, want No such file or directory", got)
 		}
 		if _, err := fsys.OpenFile("dir/f", vfs.Write|vfs.MakeNew|vfs.Exclusive, 0o644); !errors.Is(err, vfs.ErrExist) {
-			t.Errorf("exclusive open of an existing file: %v", err)
+			t.Errorf("exclusive open of an existing file = %v, want ErrExist", err)
 		}
 		if err := fsys.Remove("dir"); err == nil {
 			t.Error("a directory with a file in it was removed")
 		}
 		if err := fsys.Rename("nope", "dir/g"); !errors.Is(err, vfs.ErrNotExist) {
-			t.Errorf("rename of a missing file: %v", err)
+			t.Errorf("Rename of a missing file = %v, want ErrNotExist", err)
 		}
 		if _, err := fsys.OpenFile("dir", vfs.Write, 0); err == nil {
 			t.Error("a directory was opened for writing")
@@ -130,7 +130,7 @@ func TestHelpers(t *testing.T) {
 		must(t, vfs.WriteFileAtomic(fsys, "x/y/conf", []byte("one"), 0o644))
 		must(t, vfs.WriteFileAtomic(fsys, "x/y/conf", []byte("two"), 0o644))
 		if got := read(t, fsys, "x/y/conf"); got != "two" {
-			t.Fatalf("content %q", got)
+			t.Fatalf("content = %q, want two", got)
 		}
 		write(t, fsys, "x/y/b.conf", "", false)
 		got, err := vfs.Glob(fsys, "x/y/*conf")
@@ -140,7 +140,7 @@ func TestHelpers(t *testing.T) {
 			t.Fatalf("Glob = %v, want %v", got, want)
 		}
 		if got, err := vfs.Glob(fsys, "missing/*"); got != nil || err != nil {
-			t.Fatalf("Glob in a missing directory = %v, %v", got, err)
+			t.Fatalf("Glob in a missing directory = %v, %v, want nil, nil", got, err)
 		}
 		if !vfs.Exists(fsys, "x") {
 			t.Fatal("x is not there")
@@ -159,7 +159,7 @@ func TestOSAbsolutePath(t *testing.T) {
 	dir := t.TempDir()
 	write(t, vfs.OS(t.TempDir()), filepath.Join(dir, "f"), "abs", true)
 	if got := read(t, vfs.OS(""), filepath.Join(dir, "f")); got != "abs" {
-		t.Fatalf("content %q", got)
+		t.Fatalf("content = %q, want abs", got)
 	}
 }
 
@@ -185,7 +185,7 @@ func TestAtomicEveryFault(t *testing.T) {
 			return
 		}
 		if !vfs.IsNoSpace(err) || vfs.Reason(err) != "No space left on device" {
-			t.Fatalf("%v failed, but the error is %v", hit, err)
+			t.Fatalf("after a failed %v: got %v, want ENOSPC", hit, err)
 		}
 		want := "old"
 		if hit.Kind == vfs.OpSyncDir {
@@ -194,7 +194,7 @@ func TestAtomicEveryFault(t *testing.T) {
 		list, lerr := mem.List("/")
 		must(t, lerr)
 		if got := read(t, mem, "f"); got != want || len(list) != 1 {
-			t.Fatalf("after a failed %v: content %q, files %v", hit, got, list)
+			t.Fatalf("after a failed %v: content %q, files %v; want %q and one file", hit, got, list, want)
 		}
 	}
 }

@@ -7,8 +7,8 @@ const writebackBytes = 4 << 20
 // keeps the disk evenly busy, and the final sync short.
 type WritebackFile struct {
 	File
-	fresh int64 // bytes since the last time
-	at    int64 // where these begin
+	fresh int64 // bytes written since the last flush
+	at    int64 // file offset of the first unflushed byte
 }
 
 // Write implements io.Writer. The error may be that of a Flush.

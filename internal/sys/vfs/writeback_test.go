@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestWritebackOnDisk: a file of the system takes all bytes on this way, too.
+// TestWritebackOnDisk checks that all bytes written through a WritebackFile reach a real file.
 func TestWritebackOnDisk(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f")
 	f, err := Create(OS(""), path, 0o600)
@@ -31,12 +31,11 @@ func TestWritebackOnDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := ReadFile(OS(""), path); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("%d bytes, %v", len(got), err)
+		t.Errorf("read %d bytes, %v, want the %d bytes written", len(got), err, len(want))
 	}
 }
 
-// TestWriteback: a file is synced each time that some MB are new, and an error of that
-// is one of the write.
+// TestWriteback checks that the file is flushed every writebackBytes, and that Write returns a flush error.
 func TestWriteback(t *testing.T) {
 	syncs := 0
 	var bad error
@@ -55,12 +54,12 @@ func TestWriteback(t *testing.T) {
 	block := make([]byte, writebackBytes/4)
 	for i := 1; i <= 12; i++ {
 		if n, err := s.Write(block); n != len(block) || err != nil || syncs != i/4 {
-			t.Fatalf("block %d: %d bytes, %v, %d syncs", i, n, err, syncs)
+			t.Fatalf("block %d: %d bytes, %v, %d syncs; want %d, nil, %d", i, n, err, syncs, len(block), i/4)
 		}
 	}
 	bad = syscall.EIO
 	if _, err := s.Write(make([]byte, writebackBytes)); !errors.Is(err, syscall.EIO) {
-		t.Errorf("a sync that failed: %v", err)
+		t.Errorf("Write with a failing flush = %v, want EIO", err)
 	}
 	if err := s.Close(); err != nil {
 		t.Error(err)
