@@ -26,9 +26,9 @@ type Event struct {
 	Result string // "ok", "pending", or the code of the error
 	User   string
 	As     string // the user that a refused login named
-	Client uint64 // id
+	Client uint64 // client ID
 	Addr   string
-	Name   string // that the client gave itself
+	Name   string // from CLIENT SETNAME
 	DB     int
 	Cmd    string
 	Within string // "script" or "transaction" for a command inside one
@@ -39,27 +39,27 @@ type Event struct {
 
 // Limits on how much of an event is written.
 const (
-	maxList = 16  // keys, arguments
-	maxText = 128 // bytes of a text
+	maxList = 16  // keys or arguments per event
+	maxText = 128 // bytes per string
 )
 
 // Log is an open audit file. It is safe for concurrent use.
 type Log struct {
 	file     vfs.File
-	most     int // bytes in waiting
+	most     int // limit on len(waiting), in bytes
 	kick     chan struct{}
 	done     chan struct{}
-	dropped  atomic.Int64 // since the start
+	dropped  atomic.Int64 // lines dropped since Open
 	written  atomic.Int64
 	refusals logs.Limiter[source]
 
 	mu      sync.Mutex
 	waiting []byte
-	lines   int // of events in waiting
+	lines   int // number of events in waiting
 	closed  bool
 }
 
-// perm lets nobody else read what users did.
+// perm makes the audit file accessible only to its owner.
 const perm = 0o600
 
 // Open opens or creates the file at path for appending. most limits the bytes that may
@@ -82,7 +82,8 @@ func (l *Log) Counts() (written, dropped int64) { return l.written.Load(), l.dro
 // Add records an event. It retains nothing that e refers to.
 func (l *Log) Add(e *Event) { l.addLine(e.append, 1) }
 
-// addLine queues the JSON object that appendTo appends, which counts as so many events.
+// addLine queues the JSON object that appendTo appends. events is how much the line adds to the count of written
+// events.
 func (l *Log) addLine(appendTo func([]byte) []byte, events int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,7 +95,7 @@ func (l *Log) addLine(appendTo func([]byte) []byte, events int) {
 	l.lines += events
 	select {
 	case l.kick <- struct{}{}:
-	default: // it is about to
+	default: // the writer has already been signalled
 	}
 }
 
@@ -126,9 +127,9 @@ func (l *Log) write() {
 // writer is the state of the goroutine that writes.
 type writer struct {
 	log   *Log
-	spare []byte // to take turns with Log.waiting
+	spare []byte // swapped with Log.waiting in each round (double buffering)
 	torn  bool   // the file ends in the middle of a line
-	told  int64  // dropped lines that the file tells of
+	told  int64  // dropped lines already reported in the file
 }
 
 func (w *writer) round() {
@@ -246,13 +247,14 @@ func text(b, s []byte) []byte {
 	return append(b, '"')
 }
 
-// Refusals recorded in a logs.LimitPeriod. A client needs no rights to be refused.
+// Limits on the refusals recorded per logs.LimitPeriod. Without them, a client with no permissions could flood the
+// file.
 const (
 	refusalsPerSource = 50
 	refusalsInAll     = 500
 )
 
-// source is what shares a limit: one kind of event from one host, over any number of connections.
+// source is the rate-limiting key for refusals: one kind of event from one host, over any number of connections.
 type source struct{ kind, host string }
 
 func sourceOf(kind, addr string) source {
@@ -272,7 +274,7 @@ func (l *Log) CountRefusal(kind, addr string) { l.refusals.Suppress(sourceOf(kin
 // Suppressed returns how many refusals were only counted.
 func (l *Log) Suppressed() int64 { return l.refusals.Suppressed() }
 
-// addSuppressed records the count of a source at the end of a period.
+// addSuppressed logs, at the end of a rate-limiting period, that n refusals from s were suppressed.
 func (l *Log) addSuppressed(s source, n int64) {
 	l.addLine(func(b []byte) []byte {
 		b = appendTime(b, l.refusals.Clock.Wall())

@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// lines are the objects of a file, each of which must be one.
+// lines parses each line of the audit file as a JSON object.
 func lines(t *testing.T, fs vfs.FS) (all []map[string]any) {
 	t.Helper()
 	b, err := vfs.ReadFile(fs, "/audit")
@@ -49,13 +49,13 @@ func TestLines(t *testing.T) {
 	m := lines(t, fs)[0]
 	if m["time"] != "2023-11-14T22:13:20.000001Z" || m["user"] != "a\"b\\\n\x00\u00ff\u00e9" || m["client"] != 7.0 ||
 		m["db"] != 3.0 || m["more_keys"] != 4.0 {
-		t.Errorf("the line is %v", m)
+		t.Errorf("line = %v, want the event's time and user, client 7, db 3, more_keys 4", m)
 	}
 	if first := m["keys"].([]any)[0].(string); first != strings.Repeat("k", 128)+"..." {
-		t.Errorf("a long key is %q", first)
+		t.Errorf("long key = %q, want its first 128 bytes and an ellipsis", first)
 	}
 	if w, d := l.Counts(); w != 1 || d != 1 {
-		t.Errorf("%d written, %d dropped", w, d)
+		t.Errorf("%d written, %d dropped, want 1, 1", w, d)
 	}
 }
 
@@ -91,11 +91,11 @@ func TestFullDisk(t *testing.T) {
 	testkit.NoError(t, err)
 	if !strings.Contains(string(b), `{"event":"dropped","lines":10}`) ||
 		strings.Count(string(b), `"cmd":"set"}`+"\n") != 2 {
-		t.Errorf("the file is %q", b)
+		t.Errorf("file = %q, want 2 complete events and a report of 10 dropped lines", b)
 	}
 }
 
-// TestBounded: a disk that stands still keeps nobody waiting.
+// A stalled disk does not block Add.
 func TestBounded(t *testing.T) {
 	stand := make(chan struct{})
 	fs := vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) (f vfs.Fault) {
@@ -110,7 +110,7 @@ func TestBounded(t *testing.T) {
 		l.Add(&audit.Event{Kind: "write", Cmd: "set"})
 	}
 	if _, d := l.Counts(); d < 90_000 {
-		t.Errorf("%d of 100000 were dropped", d)
+		t.Errorf("%d of 100000 events were dropped, want at least 90000", d)
 	}
 	close(stand)
 	testkit.NoError(t, l.Close())

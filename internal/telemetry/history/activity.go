@@ -16,7 +16,7 @@ const (
 	durationBuckets = 28 * octaveBuckets
 )
 
-// Record counts n calls that took so long.
+// Record counts n calls that each took nanos.
 func (d *Durations) Record(nanos, n uint64) {
 	nanos = max(nanos, 1<<leastOctave)
 	octave := bits.Len64(nanos) - 1
@@ -58,7 +58,7 @@ type CommandActivity struct {
 type Activity struct {
 	// Values has the increase of each metric that is a rate, and the last value of each gauge.
 	Values   [Metrics]float64
-	commands []*CommandActivity // by Spec.ID; nil for one that has never run
+	commands []*CommandActivity // indexed by Spec.ID; nil for a command that has never run
 }
 
 // Command returns the activity of the command with this Spec.ID, for the caller to add to.
@@ -107,7 +107,7 @@ func (a *Activity) Reset() {
 	}
 }
 
-// sample describes a, which has lasted so many seconds and has ended at a Unix time.
+// sample converts a to rates and percentiles. The interval lasted for seconds, and ended at the Unix time end.
 func (a *Activity) sample(end int64, seconds float64) Sample {
 	s := Sample{Time: end}
 	for m, v := range a.Values {

@@ -37,7 +37,7 @@ type Event struct {
 }
 
 const (
-	keptEvents = 128 // of each kind, so that frequent saves do not push out a failover
+	keptEvents = 128 // per kind, so that frequent saves do not push out a failover
 	maxDetail  = 160 // bytes
 )
 

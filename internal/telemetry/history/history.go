@@ -30,8 +30,8 @@ type History struct {
 	mu      sync.Mutex
 	seconds ring.Buffer[Sample]
 	minutes ring.Buffer[minute]
-	open    Activity      // of the minute that is under way
-	openFor time.Duration // how long that has lasted
+	open    Activity      // totals for the current minute
+	openFor time.Duration // time covered by open so far
 }
 
 type minute struct {
@@ -120,7 +120,7 @@ type CommandUse struct {
 	ID            int // Spec.ID
 	Calls, Errors int64
 	Micros        float64
-	P99           float64 // of its worst minute, in microseconds; 0 if no call was timed
+	P99           float64 // highest per-minute p99, in microseconds; 0 if no call was timed
 }
 
 // Commands returns the commands of the minutes that overlap a window, those that took the most time first.
@@ -137,7 +137,7 @@ func (h *History) Commands(w Window) []CommandUse {
 			sum.Calls += int64(c.calls)
 			sum.Errors += int64(c.errors)
 			sum.Micros += float64(c.micros)
-			if p99 := float64(c.p99); p99 > sum.P99 { // unlike max, this passes over NaN
+			if p99 := float64(c.p99); p99 > sum.P99 { // unlike max, this ignores NaN
 				sum.P99 = p99
 			}
 			byID[c.id] = sum

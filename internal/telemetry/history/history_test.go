@@ -50,21 +50,22 @@ func TestADayByTheMinuteAndTenMinutesByTheSecond(t *testing.T) {
 	var h History
 	record(&h, now)
 	if s := h.Samples(Window{now - 600, now}); len(s) != 600 || s[0].Values[Reads] != now-599 || s[599].Time != now {
-		t.Errorf("ten minutes have %d samples, from %v", len(s), s[0])
+		t.Errorf("ten minutes have %d samples from %v, want the last 600 seconds", len(s), s[0])
 	}
 	all := h.Samples(Window{0, now})
 	first, open := all[0], all[len(all)-1]
 	if len(all) != 1441 || first.Time != 3660 || first.Values[Reads] != 3630.5 || first.Values[Clients] != 3660 {
-		t.Errorf("a day has %d samples, from %v", len(all), first)
+		t.Errorf("%d samples from %v, want 1441 from time 3660, 3630.5 reads, 3660 clients", len(all), first)
 	}
 	if open.Time != now || open.Values[Reads] != now-14.5 {
-		t.Errorf("the last half minute is %v", open)
+		t.Errorf("last half minute = %v, want time %v and %v reads", open, now, now-14.5)
 	}
 	uses := h.Commands(Window{7200, 7200 + 600})
 	top := uses[0]
 	if len(uses) != KeptCommands || top.ID != 19 || top.Calls != 10 ||
 		top.Micros != 200e3 || math.Abs(top.P99-20e3) > 2500 {
-		t.Errorf("%d commands, led by %+v", len(uses), top)
+		t.Errorf("%d commands, first %+v, want %d, first ID 19, 10 calls, 200 ms, p99 20 ms",
+			len(uses), top, KeptCommands)
 	}
 }
 
@@ -72,7 +73,7 @@ func TestRatesCountTheWholeOfALongInterval(t *testing.T) {
 	var h History
 	h.Record(100, 4*time.Second, &Activity{Values: [Metrics]float64{Writes: 10, Keys: 10}})
 	if v := h.Samples(Window{0, 100})[0].Values; v[Writes] != 2.5 || v[Keys] != 10 || !math.IsNaN(float64(v[P99])) {
-		t.Errorf("got %v", v)
+		t.Errorf("got %v, want Writes 2.5, Keys 10, P99 NaN", v)
 	}
 }
 
@@ -83,7 +84,7 @@ func TestFrequentEventsKeepRareOnes(t *testing.T) {
 		e.Add(int64(2+i), Save, "")
 	}
 	if all := e.In(Window{0, 1000}); len(all) != keptEvents || all[0].Kind != Role || all[len(all)-1].Time != 1000 {
-		t.Errorf("%d events, from %v", len(all), all[0])
+		t.Errorf("%d events from %v, want %d, from the role event to time 1000", len(all), all[0], keptEvents)
 	}
 }
 
@@ -103,7 +104,7 @@ func TestFullHistoryTakesUnderOneMegabyte(t *testing.T) {
 		}
 	}
 	if taken := live() - before; taken > 1<<20 {
-		t.Errorf("it takes %d bytes", taken)
+		t.Errorf("a full history takes %d bytes, want at most 1 MB", taken)
 	}
 	runtime.KeepAlive(h)
 }

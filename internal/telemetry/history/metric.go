@@ -31,7 +31,7 @@ const (
 	P50
 	P99
 
-	Metrics // how many there are
+	Metrics // the number of metrics
 )
 
 // Names are the metrics as HISTORY METRICS calls them.
@@ -47,6 +47,6 @@ func (m Metric) isRate() bool { return m < Clients }
 
 // Sample describes the interval since the sample before it.
 type Sample struct {
-	Time   int64            // of its end, in Unix seconds
+	Time   int64            // end of the interval, in Unix seconds
 	Values [Metrics]float32 // a percentile is NaN if no command was timed
 }

@@ -14,8 +14,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestSketch compares with counts of every key: what has more than its share is
-// there, and its true weight lies within the bounds that are told.
+// TestSketch compares the sketch with exact counts. The heavy keys must be present, and their true weights must lie
+// within the reported bounds.
 func TestSketch(t *testing.T) {
 	const seed, keys, n, t0 = 11, 5000, 40_000, int64(1_700_000_000_000)
 	r := rng.New(seed)
@@ -24,7 +24,7 @@ func TestSketch(t *testing.T) {
 	for i := range n {
 		id := r.Uint64n(keys)
 		if r.Uint64n(2) == 0 {
-			id = r.Uint64n(8) // half of all is for eight keys
+			id = r.Uint64n(8) // eight keys get half of all samples
 		}
 		key := fmt.Appendf(nil, "key:%d", id)
 		u := hotkeys.Sample{
@@ -32,24 +32,25 @@ func TestSketch(t *testing.T) {
 		}
 		s.Add(&u, t0+int64(i/1000))
 		truth[string(key)] += u.Weight
-		clear(key) // it was only lent
+		clear(key) // the sketch must have copied the key
 	}
 	tops, over := hotkeys.Merge(t0+100, &s)
 	if over != 100 {
-		t.Errorf("seed %d: gathered over %d ms", seed, over)
+		t.Errorf("seed %d: Merge covers %d ms, want 100", seed, over)
 	}
 	heaviest := slices.SortedFunc(maps.Keys(truth), func(a, b string) int { return int(truth[b]) - int(truth[a]) })
 	for _, key := range heaviest[:8] {
 		i := slices.IndexFunc(tops, func(x hotkeys.Top) bool { return string(x.Key) == key })
 		if i < 0 || i >= 8 {
-			t.Fatalf("seed %d: %s with weight %d is at %d", seed, key, truth[key], i)
+			t.Fatalf("seed %d: %s with weight %d has rank %d, want 0 to 7", seed, key, truth[key], i)
 		}
 		x := tops[i]
 		if w := truth[key]; x.Weight < w || x.Weight-x.Error > w {
-			t.Errorf("seed %d: %s has weight %d, told is %d with error %d", seed, key, w, x.Weight, x.Error)
+			t.Errorf("seed %d: %s has Weight %d, Error %d, want bounds that include %d",
+				seed, key, x.Weight, x.Error, w)
 		}
 		if (key == "key:0") != (x.Writes > 0) || x.Writes > x.Weight || fmt.Sprint(x.DB) != fmt.Sprint((key[4]-'0')%2) {
-			t.Errorf("seed %d: %s is %+v", seed, key, x)
+			t.Errorf("seed %d: %s = %+v, want writes for key:0 only, and DB = its number mod 2", seed, key, x)
 		}
 	}
 }
@@ -71,31 +72,31 @@ func TestSketchForgets(t *testing.T) {
 	add("a", t0)
 	add("b", t0+61_000)
 	if got := has(t0 + 61_000); !slices.Equal(got, []string{"a", "b"}) {
-		t.Errorf("a minute later there are %q", got)
+		t.Errorf("keys after a minute = %q, want a, b", got)
 	}
 	add("c", t0+122_000)
 	if got := has(t0 + 122_000); !slices.Equal(got, []string{"b", "c"}) {
-		t.Errorf("two minutes later there are %q", got)
+		t.Errorf("keys after two minutes = %q, want b, c", got)
 	}
 	if got := has(t0 + 400_000); len(got) != 0 {
-		t.Errorf("long after there are %q", got)
+		t.Errorf("keys after 400 s = %q, want none", got)
 	}
 	add("d", t0) // the clock was set back
 	if got := has(t0); !slices.Equal(got, []string{"d"}) {
-		t.Errorf("after a step back there are %q", got)
+		t.Errorf("keys after the clock went back = %q, want d", got)
 	}
 	long := strings.Repeat("x", 100_000)
 	add(long, t0)
 	if tops, _ := hotkeys.Merge(t0, &s); len(tops[1].Key) > 1000 || !tops[1].Cut {
-		t.Errorf("of a long key %d bytes are kept, cut: %v", len(tops[1].Key), tops[1].Cut)
+		t.Errorf("long key: %d bytes kept, Cut = %v, want at most 1000, true", len(tops[1].Key), tops[1].Cut)
 	}
 	s.Reset()
 	if len(has(t0)) != 0 {
-		t.Error("a reset forgets nothing")
+		t.Error("keys remain after Reset, want none")
 	}
 }
 
-// TestAddAllocatesNothing once keys have their room.
+// TestAddAllocatesNothing measures Add after the counters have allocated their key buffers.
 func TestAddAllocatesNothing(t *testing.T) {
 	var s hotkeys.Sketch
 	keys := make([][]byte, 200)
@@ -112,7 +113,7 @@ func TestAddAllocatesNothing(t *testing.T) {
 		add()
 	}
 	if n := testing.AllocsPerRun(1000, add); n != 0 {
-		t.Errorf("a sample allocates %v times", n)
+		t.Errorf("Add allocates %v times, want 0", n)
 	}
 }
 
@@ -146,7 +147,7 @@ func TestLargest(t *testing.T) {
 	visited := uint64(0)
 	for i := 0; ; i++ {
 		l.Step(tx, 7)
-		set(3, i%50, 5) // neither large nor for long
+		set(3, i%50, 5) // write small keys during the scan
 		rounds, seen := l.Rounds()
 		visited = seen
 		if rounds > 0 {
@@ -157,7 +158,7 @@ func TestLargest(t *testing.T) {
 		}
 	}
 	if visited < n+40 || visited > n+100 {
-		t.Errorf("%d keys were visited, there are %d and some more", visited, n+40)
+		t.Errorf("visited %d keys, want %d to %d", visited, n+40, n+100)
 	}
 	found := map[string]hotkeys.Found{}
 	for _, f := range l.All() {
@@ -166,13 +167,12 @@ func TestLargest(t *testing.T) {
 	for i := 8; i < 40; i++ { // the 32 largest
 		f, ok := found[fmt.Sprintf("key:%d", n+i)]
 		if !ok || f.Len != 1000+i || f.Type != "string" || f.DB != i%3 {
-			t.Errorf("the string of %d bytes is %+v", 1000+i, f)
+			t.Errorf("got %+v, want a string of %d bytes in database %d", f, 1000+i, i%3)
 		}
 	}
 }
 
-// TestLargestOfLongKeys: a key of 512 MB was copied ten times a second, and several of
-// the copies were kept.
+// Regression test: a key name of 512 MB used to be copied ten times a second, and several copies were kept.
 func TestLargestOfLongKeys(t *testing.T) {
 	ks, err := keyspace.New(keyspace.Options{Databases: 1})
 	testkit.NoError(t, err)
@@ -192,6 +192,6 @@ func TestLargestOfLongKeys(t *testing.T) {
 		}
 	})
 	if all := l.All(); len(all) != 1 || all[0].Size != 10<<20 || !all[0].Cut() || bytes > 1<<20 {
-		t.Errorf("%d bytes were allocated for %d keys", bytes, len(all))
+		t.Errorf("allocated %d bytes for %d keys, want <= 1 MB for 1 truncated key of 10 MB", bytes, len(all))
 	}
 }

@@ -22,10 +22,10 @@ type Largest struct {
 	lastSeen    uint64 // keys in the last round
 }
 
-// kept is how many keys of each type are known, by memory and by elements each.
+// kept is how many of the largest keys are remembered per type, in each of the two rankings: by memory and by elements.
 const kept = 32
 
-// names are those of the classes of values.
+// names lists the value types that are ranked separately.
 var names = [...]string{"string", "list", "set", "zset", "hash", "stream", "array", "pathhash", "module"}
 
 const kinds = len(names)
@@ -33,11 +33,11 @@ const kinds = len(names)
 // Found is a key that was large when the scan reached it.
 type Found struct {
 	DB     int
-	Key    []byte // or only its beginning: see Cut
+	Key    []byte // may be truncated; see Cut
 	KeyLen int    // bytes of the whole key
 	Type   string
 	Size   int // bytes
-	Len    int // elements; of a string bytes
+	Len    int // number of elements, or bytes for a string
 }
 
 // Cut reports whether Key was truncated. Keeping hundreds of arbitrarily long names
@@ -50,7 +50,7 @@ func (f *Found) name(o value.Object) {
 	f.Key, f.KeyLen = slices.Clone(key[:min(len(key), maxName)]), len(key)
 }
 
-// largest are the largest of one type, in no order.
+// largest holds the largest keys of one type. Each list is unsorted until it is full.
 type largest struct{ bySize, byLen []Found }
 
 // NewLargest returns an empty Largest. size returns the bytes that a key uses.
@@ -99,8 +99,8 @@ func Len(o value.Object) int {
 func (f Found) size() int { return f.Size }
 func (f Found) len() int  { return f.Len }
 
-// offer puts f into a list in the place of its smallest if it is larger. The key is
-// copied only then.
+// offer adds f to the list. A full list accepts f only if it is larger than the smallest entry, which is dropped. The
+// key is copied only if f is added.
 func (f *Found) offer(to *[]Found, o value.Object, by func(Found) int) {
 	if len(*to) < kept {
 		f.name(o)

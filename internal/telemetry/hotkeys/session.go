@@ -24,9 +24,9 @@ const (
 // SessionOptions are the arguments of HOTKEYS START.
 type SessionOptions struct {
 	Tracks      [Metrics]bool
-	Count       int               // of the keys to report
+	Count       int               // number of keys to report
 	Duration    time.Duration     // 0: until Stop
-	SampleRatio uint64            // one command in so many counts; at least 1
+	SampleRatio uint64            // sample one in SampleRatio commands; at least 1
 	Slots       *hashslot.SlotSet // nil: all
 }
 
@@ -43,7 +43,7 @@ type Session struct {
 	Began Moment
 
 	now       func() Moment
-	ended     atomic.Pointer[Moment] // nil while it runs
+	ended     atomic.Pointer[Moment] // nil while the session runs
 	stopTimer func()
 }
 
@@ -82,9 +82,9 @@ func (s *Session) Until() Moment {
 
 // Totals are sums of one metric.
 type Totals struct {
-	All      uint64 // of all commands
-	Selected uint64 // of those in the session's slots
-	Sampled  uint64 // of those that were also drawn, and charged to their keys
+	All      uint64 // sum over all commands
+	Selected uint64 // sum over commands in the session's slots
+	Sampled  uint64 // the part of Selected that was sampled and charged to keys
 }
 
 // Tally is what one worker has counted of one metric. The zero value is empty.

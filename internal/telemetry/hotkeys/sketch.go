@@ -4,8 +4,8 @@ package hotkeys
 // concurrent use. The zero value is empty.
 type Sketch struct {
 	now, before summary
-	began       int64 // when now began, and
-	begunBefore int64 // when before did, in Unix milliseconds
+	began       int64 // start of the current span, in Unix milliseconds
+	begunBefore int64 // start of the previous span, in Unix milliseconds
 }
 
 const (
@@ -24,7 +24,7 @@ func (s *Sketch) turn(now int64) {
 	switch age := now - s.began; {
 	case age >= 0 && age < span:
 		return
-	case age < 0 || age >= 2*span: // the clock was set, or nothing came for long
+	case age < 0 || age >= 2*span: // the clock went back, or there were no samples for a whole span
 		s.before = s.before[:0]
 		s.begunBefore = now
 	default:

@@ -22,10 +22,10 @@ type counter struct {
 	hash   uint64
 	db     int
 	weight uint64
-	taken  uint64 // the part of weight that others may have
-	writes uint64 // the part of weight that changes
+	taken  uint64 // the part of weight inherited from the evicted key
+	writes uint64 // the part of weight that comes from writes
 	key    []byte
-	cut    bool // key is only its beginning
+	cut    bool // key is truncated
 }
 
 // Sample is a use of a key. The key is copied if it is kept.
@@ -33,7 +33,7 @@ type Sample struct {
 	DB     int
 	Hash   uint64
 	Key    []byte
-	Weight uint64 // what it stands for
+	Weight uint64 // the amount to add to the key's counter
 	Write  bool
 }
 
@@ -49,7 +49,7 @@ func (s *summary) add(u *Sample, width int) {
 	}
 }
 
-// counter is the one of u's key.
+// counter returns the counter for u's key. A new key takes over the smallest counter if all are in use.
 func (s *summary) counter(u *Sample) *counter {
 	all, least := *s, 0
 	for i := range all {
@@ -80,10 +80,10 @@ func (s *summary) counter(u *Sample) *counter {
 type Top struct {
 	DB     int
 	Key    []byte
-	Cut    bool   // Key is only its beginning
-	Weight uint64 // the most that it can be
-	Error  uint64 // the part of it that may be others'
-	Writes uint64 // the part that changes
+	Cut    bool   // Key is truncated
+	Weight uint64 // upper bound of the key's true weight
+	Error  uint64 // the part of Weight that may belong to other keys
+	Writes uint64 // the part of Weight that comes from writes
 }
 
 // Guaranteed is the least that the key's weight can be.

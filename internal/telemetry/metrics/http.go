@@ -27,8 +27,8 @@ const (
 type Server struct {
 	src       Source
 	gathering chan struct{} // full while a report is being gathered
-	report    []byte        // the last one
-	gathered  int64         // when it was, by the clock's Mono
+	report    []byte        // the last report, cached
+	gathered  int64         // when report was gathered, in monotonic nanoseconds
 	profiling sync.Mutex    // one profile at a time
 
 	http     http.Server

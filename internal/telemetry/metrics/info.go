@@ -26,7 +26,7 @@ func (p *page) info(text string) {
 	}
 }
 
-// sections are those whose fields have a form of their own.
+// sections maps each INFO section that needs special handling to the function that converts its fields.
 var sections = map[string]func(p *page, name, value string){
 	"Cluster Info":      (*page).cluster,
 	"Commandstats":      (*page).command,
@@ -43,7 +43,8 @@ var sections = map[string]func(p *page, name, value string){
 	"TLS":               (*page).certificate,
 }
 
-// field is a field that is a number, or a word that stands for one.
+// field adds the metric for a generic INFO field. It ignores unknown fields, and values that are neither numbers nor
+// words such as "ok".
 func (p *page) field(name, value string) {
 	kind := gauge
 	metric, ok := gauges[name]
@@ -65,8 +66,8 @@ func (p *page) field(name, value string) {
 	p.described("redis_"+metric, "From the field "+name+" of INFO.", kind, v)
 }
 
-// cluster is a field of CLUSTER INFO. Which of them exist depends on the packets that the node has
-// seen, so a field that no table renames keeps its own name.
+// cluster adds the metric for a field of CLUSTER INFO. Which fields exist depends on the packets that the node has
+// seen, so a field that is not in gauges keeps its own name.
 func (p *page) cluster(name, value string) {
 	v, isNumber := valueOf(value)
 	switch {
@@ -78,7 +79,7 @@ func (p *page) cluster(name, value string) {
 	}
 }
 
-// own is a field of Sigrun's own section.
+// own adds a gauge for a numeric field of INFO sigrun.
 func (p *page) own(name, value string) {
 	if v, ok := valueOf(value); ok {
 		p.described(name, "From the field "+name+" of INFO sigrun.", gauge, v)
@@ -96,7 +97,7 @@ func valueOf(s string) (v float64, ok bool) {
 	return v, err == nil
 }
 
-// number is a number that the server itself has written.
+// number parses a number that the server itself has formatted, so it ignores errors.
 func number(s string) float64 {
 	v, _ := valueOf(s)
 	return v
@@ -127,7 +128,7 @@ func (p *page) errors(name, value string) {
 
 func (p *page) percentiles(name, value string) {
 	cmd := strings.TrimPrefix(name, "latency_percentiles_usec_")
-	calls := p.fields["cmdstat_"+cmd] // its section comes first
+	calls := p.fields["cmdstat_"+cmd] // Commandstats precedes Latencystats in INFO
 	f := p.family("redis_latency_percentiles_usec", summary)
 	for pair := range strings.SplitSeq(value, ",") {
 		if percentile, v, ok := strings.Cut(pair, "="); ok && percentile != "" {
@@ -146,7 +147,7 @@ func (p *page) database(name, value string) {
 	p.add("redis_db_avg_ttl_seconds", gauge, db, number(part(value, "avg_ttl"))/1e3)
 }
 
-// engine is a field about one engine of scripts, or about all of them.
+// engine adds the metrics for a field of the Scripting Engines section of INFO.
 func (p *page) engine(name, value string) {
 	if !strings.HasPrefix(name, "engine_") {
 		p.field(name, value)
@@ -159,8 +160,7 @@ func (p *page) engine(name, value string) {
 	p.add("redis_scripting_engine_memory_overhead_bytes", gauge, which, number(part(value, "memory_overhead")))
 }
 
-// certificate is a field about a certificate in use. Serial numbers are no figures:
-// they stand in a label.
+// certificate adds the metric for a field of INFO tls. A serial number becomes a label instead of a value.
 func (p *page) certificate(name, value string) {
 	if whose, ok := strings.CutSuffix(strings.TrimPrefix(name, "tls_"), "_cert_serial"); ok {
 		p.add("redis_tls_certificate_info", gauge, labels("certificate", whose, "serial", value), 1)
@@ -173,7 +173,7 @@ func (p *page) certificate(name, value string) {
 	p.field(name, value)
 }
 
-// databases adds those that have no keys.
+// databases adds zero key counts for the empty databases, which INFO omits.
 func (p *page) databases(count string) {
 	n, _ := strconv.Atoi(count)
 	for i := range min(n, maxEmpty) {
@@ -188,7 +188,7 @@ func (p *page) databases(count string) {
 // maxEmpty bounds how many empty databases are reported.
 const maxEmpty = 1024
 
-// replication is a field about a replica, or about the primary of this server.
+// replication adds the metrics for a field of INFO replication.
 func (p *page) replication(name, value string) {
 	if strings.HasPrefix(name, "slave") && strings.Contains(value, "offset=") {
 		who := labels("slave_ip", part(value, "ip"), "slave_port", part(value, "port"),
@@ -200,15 +200,15 @@ func (p *page) replication(name, value string) {
 	p.field(name, value)
 }
 
-// ofPrimary are the fields that a replica has.
+// ofPrimary lists the INFO fields of a replica that are labelled with its primary's address.
 var ofPrimary = []string{"master_last_io_seconds_ago", "master_sync_in_progress", "slave_repl_offset"}
 
-// instance adds what concerns the server as a whole.
+// instance adds the metrics for the server's start time, its identity and, on a replica, its primary.
 func (p *page) instance() {
 	fields := p.fields
 	p.one("redis_start_time_seconds", gauge,
 		float64(int64(number(fields["server_time_usec"])/1e6))-number(fields["uptime_in_seconds"]))
-	if fields["redis_mode"] == "" { // so it is called with extended-redis-compatibility only
+	if fields["redis_mode"] == "" { // INFO has redis_mode only with extended-redis-compatibility
 		fields["redis_mode"] = fields["server_mode"]
 	}
 	var pairs []string
@@ -236,9 +236,9 @@ func (p *page) instance() {
 		labels("master_host", host, "master_port", port, "read_only", fields["slave_read_only"]), 1)
 }
 
-// settings adds those that are of interest beside what is measured.
+// settings adds gauges for selected configuration settings.
 func (p *page) settings(setting func(string) string) {
-	p.one("redis_config_maxmemory", gauge, number(p.fields["maxmemory"])) // in bytes, which the setting need not be
+	p.one("redis_config_maxmemory", gauge, number(p.fields["maxmemory"])) // from INFO, which always uses bytes
 	for _, name := range configured {
 		p.described("redis_config_"+strings.ReplaceAll(name, "-", "_"), "The setting "+name+".", gauge,
 			number(setting(name)))

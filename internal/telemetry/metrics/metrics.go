@@ -9,13 +9,13 @@ package metrics
 // Report is the data of one scrape. Its parts belong to the code that gathered it until Append returns.
 type Report struct {
 	Info      string                     // text of INFO everything
-	Setting   func(name string) string   // as CONFIG GET tells it
-	Latencies []Latency                  // by command
-	Delays    []Delay                    // by event
-	Logs      map[string]int             // entries of COMMANDLOG, by metric name
+	Setting   func(name string) string   // returns a value as CONFIG GET shows it
+	Latencies []Latency                  // one histogram per command
+	Delays    []Delay                    // the latest latency spike of each event
+	Logs      map[string]int             // length of each COMMANDLOG, keyed by metric name
 	Slow      struct{ ID, Micros int64 } // the newest entry of the slow log
-	Watched   []Watched                  // by a Sentinel
-	Commits   Commits                    // of a quorum group
+	Watched   []Watched                  // the primaries that a Sentinel monitors
+	Commits   Commits                    // commit latencies of a quorum group
 
 	// DiskAvailable is the free space for the data directory in bytes, or nil if that is unknown.
 	DiskAvailable *int64
@@ -23,18 +23,18 @@ type Report struct {
 
 // Latency is how long the calls of a command took.
 type Latency struct {
-	Command string // as "config|get"
+	Command string // full name, such as "config|get"
 	Calls   uint64
 	Steps   []Step // ascending
 }
 
-// Step is how many calls took up to so many microseconds.
+// Step is a cumulative histogram bucket: Calls calls took at most Micros microseconds.
 type Step struct{ Micros, Calls uint64 }
 
 // Delay is the last delay of an event, as LATENCY LATEST tells it.
 type Delay struct {
 	Event        string
-	Time, Millis int64 // Unix seconds
+	Time, Millis int64 // Time in Unix seconds; Millis is the duration
 }
 
 // Append appends the report as Prometheus text, version 0.0.4.
@@ -44,7 +44,7 @@ func Append(dst []byte, r *Report) []byte {
 	p.info(r.Info)
 	p.instance()
 	p.databases(r.Setting("databases"))
-	if p.fields["redis_mode"] == "sentinel" { // it has none of the commands that report the rest
+	if p.fields["redis_mode"] == "sentinel" { // a Sentinel lacks the commands behind the remaining metrics
 		for _, w := range r.Watched {
 			p.watched(w)
 		}

@@ -20,10 +20,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// source is a server that tells what it is told to.
+// source is a fake metrics.Source with preset answers.
 type source struct {
 	report    metrics.Report
-	stuck     chan struct{} // unless nil, a report takes until it is closed
+	stuck     chan struct{} // if not nil, Report blocks until the channel is closed
 	ready     error
 	profiling atomic.Bool
 }
@@ -67,7 +67,7 @@ func TestText(t *testing.T) {
 	}
 	for _, never := range []string{"unknown_field", "sigrun_version", "tls_ca_cert_expires"} {
 		if strings.Contains(text, never) {
-			t.Errorf("the text has %s", never)
+			t.Errorf("the output contains %s, want it omitted", never)
 		}
 	}
 }
@@ -126,7 +126,7 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// TestQuestions has what no client of good will sends.
+// TestQuestions sends malformed and unusual HTTP requests.
 func TestQuestions(t *testing.T) {
 	addr, _ := serve(t, &source{report: *metricstest.Report()})
 	const tooLarge = "HTTP/1.1 431 Request Header Fields Too Large"
@@ -144,13 +144,13 @@ func TestQuestions(t *testing.T) {
 	} {
 		c, err := net.Dial("tcp", addr)
 		testkit.NoError(t, err)
-		_, _ = io.WriteString(c, question) // it may hang up before the end
+		_, _ = io.WriteString(c, question) // the server may close the connection early
 		in := bufio.NewReader(c)
 		got, err := in.ReadString('\n')
 		if strings.TrimSpace(got) != want {
 			t.Errorf("%.40q: %q, %v, want %q", question, got, err, want)
 		}
-		rest, _ := io.ReadAll(in) // ends when it hangs up
+		rest, _ := io.ReadAll(in) // returns when the server closes the connection
 		head, body, _ := strings.Cut(string(rest), "\r\n\r\n")
 		if strings.HasPrefix(question, "HEAD") && (body != "" || head == "") {
 			t.Errorf("HEAD gets a body: %q", body)
@@ -159,8 +159,7 @@ func TestQuestions(t *testing.T) {
 	}
 }
 
-// TestProbeGetsThrough: whoever asks for reports that don't come, and stays, leaves room for
-// a probe.
+// A health probe succeeds even while many connections wait for a report that is stuck.
 func TestProbeGetsThrough(t *testing.T) {
 	src := &source{report: *metricstest.Report(), stuck: make(chan struct{})}
 	addr, _ := serve(t, src)
@@ -178,7 +177,7 @@ func TestProbeGetsThrough(t *testing.T) {
 	_, err = io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
 	testkit.NoError(t, err)
 	if got, err := bufio.NewReader(c).ReadString('\n'); got != "HTTP/1.1 200 OK\r\n" {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("status line = %q, %v, want 200 OK", got, err)
 	}
 }
 
@@ -193,11 +192,11 @@ func TestOldestConnectionMakesRoom(t *testing.T) {
 	}
 	testkit.NoError(t, conns[0].SetDeadline(time.Now().Add(30*time.Second)))
 	if _, err := conns[0].Read(make([]byte, 1)); err != io.EOF {
-		t.Errorf("the oldest connection got %v", err)
+		t.Errorf("the oldest connection got %v, want EOF", err)
 	}
 }
 
-// TestClose: neither a connection that asks nothing nor a profile holds it up.
+// Neither an idle connection nor a running profile blocks Close.
 func TestClose(t *testing.T) {
 	src := &source{}
 	src.profiling.Store(true)
@@ -212,7 +211,7 @@ func TestClose(t *testing.T) {
 	testkit.NoError(t, err)
 	testkit.NoError(t, s.Close())
 	if b, err := io.ReadAll(silent); len(b) > 0 {
-		t.Errorf("who asked nothing got %q, %v", b, err)
+		t.Errorf("an idle connection got %q, %v, want no data", b, err)
 	}
 	ln, err := net.Listen("tcp4", "127.0.0.1:0")
 	testkit.NoError(t, err)

@@ -31,7 +31,7 @@ var (
 type page struct {
 	families []*family // in the order of their first samples
 	byName   map[string]*family
-	fields   map[string]string // of INFO
+	fields   map[string]string // INFO field names and values
 }
 
 // family is a metric with all its samples.
@@ -84,7 +84,7 @@ func (p *page) states(name string, all []string, now string) {
 	}
 }
 
-// described is one for a metric whose help text is not in the table.
+// described adds an unlabelled sample with the given help text, for a metric that is not in the help table.
 func (p *page) described(name, text string, kind metricType, v float64) {
 	p.one(name, kind, v)
 	p.byName[name].help = text

@@ -8,14 +8,14 @@ import (
 // Commits is a histogram of the times that a quorum group has taken to commit.
 type Commits struct {
 	Bounds  []time.Duration // ascending; nil without a group
-	Buckets []uint64        // how many took at most that bound, and longer than the one before
-	Count   uint64          // also of those that took longer than the last bound
+	Buckets []uint64        // commits per bound; not cumulative
+	Count   uint64          // all commits, including any above the last bound
 	Sum     time.Duration
 }
 
 var quorumStates = []string{"ok", "forming", "degraded", "no-leader"}
 
-// quorum is a field of INFO quorum.
+// quorum adds the metrics for a field of INFO quorum.
 func (p *page) quorum(name, value string) {
 	switch v, isNumber := valueOf(value); {
 	case name == "quorum_state":
@@ -39,7 +39,7 @@ func (p *page) quorumMember(line string) {
 	}
 }
 
-// shards is a field of INFO shards.
+// shards adds the metrics for a field of INFO shards.
 func (p *page) shards(name, value string) {
 	id := strings.TrimPrefix(name, "shard")
 	_, isShard := valueOf(id)
@@ -53,7 +53,8 @@ func (p *page) shards(name, value string) {
 	}
 }
 
-// group adds what is no field of INFO quorum, or only sometimes.
+// group adds a quorum group's commit latency histogram and its problem gauges, whose INFO fields are not always
+// present.
 func (p *page) group(c Commits) {
 	if c.Bounds == nil {
 		return

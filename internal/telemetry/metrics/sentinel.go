@@ -32,7 +32,7 @@ var (
 	}
 )
 
-// sentinel is a field of INFO sentinel.
+// sentinel adds the metrics for a field of INFO sentinel.
 func (p *page) sentinel(name, value string) {
 	if slices.Contains(sentinelGauges, name) {
 		p.described("redis_"+name, "From the field "+name+" of INFO.", gauge, number(value))
@@ -47,7 +47,7 @@ func (p *page) sentinel(name, value string) {
 	p.ofWatched("sentinels", "Known Sentinels, with this one.", number(part(value, "sentinels")), who)
 }
 
-// watched adds what INFO does not tell of a primary.
+// watched adds the metrics of a monitored primary that INFO sentinel does not provide.
 func (p *page) watched(w Watched) {
 	name := fieldOf(w.Primary, "name")
 	who := []string{"master_name", name, "master_address", fieldOf(w.Primary, "ip") + ":" + fieldOf(w.Primary, "port")}

@@ -12,25 +12,24 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// Source is the server that is looked into. Its methods are called by several
-// goroutines, but Report by one at a time.
+// Source is the server whose metrics are served. Its methods may be called concurrently, but only one Report runs at a
+// time.
 type Source interface {
 	// Report gathers the data of one scrape. It may wait for running commands.
 	Report() *Report
 	// Ready says why the server can't serve clients now, or nil.
 	Ready() error
-	// Profiling reports whether /debug/pprof is there.
+	// Profiling reports whether /debug/pprof is enabled.
 	Profiling() bool
 }
 
-// answer finds out what is asked for.
+// answer routes a request by its path, and returns the response.
 func (s *Server) answer(u *url.URL) answer {
 	switch u.Path {
 	case "/metrics":
 		return s.metrics()
 	case "/healthz", "/livez":
-		// That the process answers at all is what is asked. A long command, or data
-		// that is being loaded, is no reason to end it.
+		// Liveness only means that the process responds. A slow command, or loading data, is no reason to restart it.
 		return say(200, "ok")
 	case "/readyz":
 		if err := s.src.Ready(); err != nil {
@@ -46,15 +45,15 @@ func (s *Server) answer(u *url.URL) answer {
 
 func say(status int, text string) answer { return answer{status: status, body: []byte(text + "\n")} }
 
-// reportPause is how long a report is good for further requests: commands wait for a
-// moment while one is gathered, and anybody may ask.
+// reportPause is how long a report is cached. Gathering one briefly blocks commands, and scraping needs no
+// authentication.
 const reportPause = 100 * time.Millisecond
 
-// reportWait is how long a request waits for a report that is being gathered for another.
-// A script may keep that for ever, and requests go on coming.
+// reportWait is how long a request waits while another one gathers a report. A script can block gathering indefinitely,
+// and requests must not pile up.
 const reportWait = 5 * time.Second
 
-// metrics answers one at a time.
+// metrics serves /metrics. Only one request gathers a report at a time.
 func (s *Server) metrics() answer {
 	late := clock.NewTimer(reportWait)
 	defer late.Stop()
@@ -79,7 +78,7 @@ const (
 	profileMost = 5 * time.Minute
 )
 
-// profile has the paths and parameters of net/http/pprof, which tools know.
+// profile serves /debug/pprof/, with the same paths and parameters as net/http/pprof.
 func (s *Server) profile(name string, query url.Values) answer {
 	if !s.src.Profiling() {
 		return say(403, "profiles are off: CONFIG SET metrics-pprof yes")
@@ -122,7 +121,7 @@ func (s *Server) profile(name string, query url.Values) answer {
 	return answer{kind: "application/octet-stream", body: b.Bytes()}
 }
 
-// rest waits so long, or until Close.
+// rest sleeps for d, or until Close.
 func (s *Server) rest(d time.Duration) {
 	over := make(chan struct{})
 	defer clock.AfterFunc(clock.Real, d, func() { close(over) })()
@@ -132,7 +131,7 @@ func (s *Server) rest(d time.Duration) {
 	}
 }
 
-// seconds is the parameter of that name, or usual without one.
+// seconds returns the query parameter "seconds", capped at profileMost, or usual if it is missing or invalid.
 func seconds(query url.Values, usual time.Duration) time.Duration {
 	n, err := strconv.Atoi(query.Get("seconds"))
 	if err != nil || n <= 0 {

@@ -10,7 +10,7 @@ var tierCounters = map[string]bool{
 	"tier_offloaded_values": true, "tier_recalled_values": true, "tier_errors": true,
 }
 
-// tier is a field of INFO tier.
+// tier adds the metrics for a field of INFO tier.
 func (p *page) tier(name, value string) {
 	text := "From the field " + name + " of INFO tier."
 	switch stem, isTime := strings.CutSuffix(name, "_usec"); {

@@ -9,7 +9,7 @@ type overflow [512]candidate
 type candidate struct {
 	hash uint32
 	lead int64  // a lower bound of the prefix's size
-	name []byte // of one of its keys
+	name []byte // the name of a key with this prefix
 }
 
 // hashOf identifies the prefix that a label makes beneath a node.
@@ -29,7 +29,7 @@ func (o *overflow) vote(hash uint32, name []byte, size int64) {
 	}
 }
 
-// A prefix is large from one part in so many of all bytes.
+// A prefix counts as large if it has more than 1/largeShare of all bytes.
 const largeShare = 50
 
 // ForRecount returns nil unless t has counted a large prefix as Other. It then returns an empty tree with room for all

@@ -11,15 +11,15 @@ const (
 	Number = "{n}"     // a number, a date or an IPv4 address
 	ID     = "{id}"    // a UUID, a digest, a token or a mail address
 	Other  = "{other}" // any segment for which the tree had no room
-	Empty  = "{empty}" // nothing at the end of a name, which would otherwise have the prefix of its folder
+	Empty  = "{empty}" // an empty last segment, to tell the key "a:" from the folder "a:"
 )
 
 const (
 	maxSegment   = 64 // bytes; a longer segment is an ID
-	minHexID     = 8  // bytes of an ID that has only hexadecimal digits and punctuation
-	minToken     = 16 // bytes of an ID that has other letters too
-	minTokenRuns = 3  // its separate runs of digits
-	minSuffix    = 3  // digits at the end of a word that are a number; "v2" and "i18" are names
+	minHexID     = 8  // minimum length of an ID of only hexadecimal digits and punctuation
+	minToken     = 16 // minimum length of a token: an ID with other letters too
+	minTokenRuns = 3  // minimum number of separate runs of digits in a token
+	minSuffix    = 3  // minimum trailing digits that count as a number; "v2" and "i18" are names
 )
 
 // The classes of bytes.
@@ -102,7 +102,8 @@ func appendLabel(dst, segment, separator []byte, isFolder bool) []byte {
 	return dst
 }
 
-// appendWord is appendShape for text that contains no separator.
+// appendWord appends word, which contains no separator. It substitutes a placeholder for a number, an ID or a numeric
+// suffix.
 func appendWord(dst, word []byte) []byte {
 	if len(word) > maxSegment {
 		return append(dst, ID...)

@@ -13,16 +13,18 @@ import (
 
 // The bounds of a Tree.
 const (
-	MaxDepth   = 6   // levels; a row of the last one counts all that lies beneath it
-	MaxLargest = 10  // keys that a row names
-	MaxName    = 512 // bytes of a name that are looked at; a row does not name a longer key
+	MaxDepth   = 6   // levels; a row on the last level also counts everything deeper
+	MaxLargest = 10  // largest keys listed per row
+	MaxName    = 512 // bytes of a key name that are examined; longer keys are never listed
 
-	// A node has this many folders, and as many leaves. So names without a separator cannot crowd out folders.
+	// The most folders, and separately the most leaves, beneath the root and beneath any other node. With separate
+	// limits, names without a separator cannot crowd out folders.
 	maxTopFanOut = 500
 	maxFanOut    = 100
-	// Each level has a limit of its own. So a bushy branch cannot crowd out a rare prefix of a higher level.
+	// maxLevel limits the nodes on each level. It is per level so that a wide branch cannot crowd out a rare prefix on
+	// a higher level.
 	maxLevel = 2048
-	// maxNameBytes bounds the memory of the keys that all rows name.
+	// maxNameBytes limits the total size of the key names in all lists of largest keys.
 	maxNameBytes = 2 << 20
 )
 
@@ -55,7 +57,7 @@ type Key struct {
 // A row that has children counts exactly their keys.
 type Row struct {
 	Prefix string
-	Depth  int // from 1
+	Depth  int // 1 for the top level
 	Counts
 	Largest []Key // the largest first; only in a row without children
 }
@@ -65,23 +67,23 @@ type Row struct {
 type Tree struct {
 	separator []byte
 	root      node
-	levels    [MaxDepth]int // nodes in each
+	levels    [MaxDepth]int // number of nodes on each level
 	nameBytes int
-	label     []byte // reused
+	label     []byte // scratch buffer for find
 	overflow  overflow
 	isRecount bool
 }
 
 type node struct {
 	Counts
-	children        map[string]*node // by label: the shape of a segment, and for a folder the separator
+	children        map[string]*node // keyed by label: the segment with placeholders, plus the separator for a folder
 	folders, leaves int
-	hash            uint32 // of the prefix
+	hash            uint32 // hash of the node's full prefix
 	largest         []Key
 
-	// These spare most keys the search in children, which is half the cost of a count.
+	// label, latest and literal let most keys skip the lookup in children, which is half the cost of counting a key.
 	label   string
-	latest  *node   // the child that was last found there
+	latest  *node   // result of the last lookup in children
 	literal []*node // some of the folders whose labels have no placeholder
 }
 
@@ -101,7 +103,7 @@ func (n *node) literalFolder(rest []byte) *node {
 // NewTree returns an empty tree. separator must not be empty.
 func NewTree(separator string) *Tree { return &Tree{separator: []byte(separator)} }
 
-// Add counts a key with so many bytes in memory and in the tier. It does not keep name.
+// Add counts a key that takes memory bytes in memory and cold bytes in the disk tier. It does not keep name.
 func (t *Tree) Add(name []byte, memory, cold int64, expires bool) {
 	one := Counts{Keys: 1, Memory: memory, Cold: cold}
 	if !expires {
@@ -191,7 +193,7 @@ func (t *Tree) find(parent *node, segment []byte, isFolder bool) *node {
 	return parent.latest
 }
 
-// rank names a key in n if it is among the largest.
+// rank adds a key to n.largest if it is large enough.
 func (t *Tree) rank(n *node, name []byte, memory int64) {
 	at := len(n.largest)
 	for at > 0 && n.largest[at-1].Memory < memory {

@@ -29,7 +29,7 @@ func TestShape(t *testing.T) {
 	}
 }
 
-// The model gives each key the prefixes of its shape.
+// In the reference model, a key counts under every prefix of its Shape.
 func TestTreeCountsLikeAModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		separator := rapid.SampledFrom([]string{":", "/", "*", "::"}).Draw(t, "separator")
@@ -60,7 +60,7 @@ func TestTreeCountsLikeAModel(t *testing.T) {
 	})
 }
 
-// checkRow takes the keys of a row in ascending order of memory, and all keys.
+// checkRow verifies a row. own is its keys in ascending order of memory, and all is every key in the tree.
 func checkRow(t *rapid.T, row Row, separator string, own []Key, all []string) {
 	var want Counts
 	for _, k := range own {
@@ -68,14 +68,14 @@ func checkRow(t *rapid.T, row Row, separator string, own []Key, all []string) {
 	}
 	slices.Reverse(own)
 	if row.Counts != want || row.Largest != nil && !slices.Equal(row.Largest, own[:min(len(own), MaxLargest)]) {
-		t.Fatalf("got %+v for the keys %v", row, own)
+		t.Fatalf("row = %+v, want counts %+v and the largest of %v", row, want, own)
 	}
 	for _, key := range all {
 		isOwn := slices.ContainsFunc(own, func(k Key) bool { return k.Name == key })
 		pattern := Glob(row.Prefix, separator)
 		matches := pattern == "*" || glob.Match([]byte(pattern), []byte(key))
 		if Covers(row.Prefix, separator, key) != isOwn || isOwn && !matches {
-			t.Fatalf("%q is misjudged for the row %q", key, row.Prefix)
+			t.Fatalf("Covers or Glob is wrong for key %q and row %q, want covered = %v", key, row.Prefix, isOwn)
 		}
 	}
 }
@@ -97,7 +97,7 @@ func TestTreeIsBoundedAndLosesNoKey(t *testing.T) {
 
 	rows := tree.Rows()
 	if first := rows[0]; first.Prefix != "late:" || first.Keys != 1 {
-		t.Errorf("the first row is %+v", first)
+		t.Errorf("first row = %+v, want prefix late: with 1 key", first)
 	}
 	var inLeaves int64
 	names := 0
@@ -110,7 +110,8 @@ func TestTreeIsBoundedAndLosesNoKey(t *testing.T) {
 		}
 	}
 	if inLeaves != keys+1 || len(rows) > 2*MaxDepth*maxLevel || names > maxNameBytes {
-		t.Errorf("%d keys in %d rows, with %d bytes of names", inLeaves, len(rows), names)
+		t.Errorf("%d keys, %d rows, %d bytes of names, want %d, <= %d, <= %d",
+			inLeaves, len(rows), names, keys+1, 2*MaxDepth*maxLevel, maxNameBytes)
 	}
 }
 
@@ -147,7 +148,7 @@ func TestCovers(t *testing.T) {
 		"": false, "{a:": false, "{a:b}": false, "{other}:d": false, "{a:b}:c:": false, "{a:b}:{other}:": false,
 	} {
 		if got := Covers(prefix, ":", "{a:b}:c"); got != want {
-			t.Errorf("%q: got %v", prefix, got)
+			t.Errorf("Covers(%q) = %v, want %v", prefix, got, want)
 		}
 	}
 }

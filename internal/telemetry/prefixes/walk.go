@@ -15,7 +15,7 @@ import (
 // Query says which keys to count, and how. Clients with equal queries and equal rights share a walk.
 type Query struct {
 	DB         int
-	Generation keyspace.Generation // of DB; the walk is dropped when that ends
+	Generation keyspace.Generation // generation of DB; the walk is dropped when the generation ends
 	Separator  string
 	Match      string // a glob pattern; "" for all keys
 	Type       string // as TYPE names it; "" for all
@@ -34,12 +34,12 @@ type Result struct {
 // Walk is one count of a database. It is no snapshot: a key that comes or goes meanwhile may be counted or not.
 type Walk struct {
 	query    Query
-	user     string   // who has started it
+	user     string   // the ACL user who started the walk
 	readable []string // glob patterns, of which a key must match one
 	result   atomic.Pointer[Result]
-	ended    atomic.Bool  // it is complete, or the Walker has dropped it
+	ended    atomic.Bool  // the walk is complete, or the Walker has dropped it
 	asked    atomic.Int64 // when a client last showed interest, in monotonic nanoseconds
-	served   int64        // nanoseconds of work, plus what Join has started it at; Walker.mu guards it
+	served   int64        // virtual runtime in nanoseconds, for fair scheduling; guarded by Walker.mu
 	scan     *scan        // only the Walker's goroutine uses it; nil once the walk is complete
 }
 
@@ -69,8 +69,8 @@ type scan struct {
 	cursor   keyspace.DatabaseCursor
 	tree     *Tree
 	copied   []copiedKey
-	names    []byte // of the copied keys, one after the other
-	due      int64  // of the next result, in monotonic nanoseconds
+	names    []byte // the names of the copied keys, concatenated
+	due      int64  // when the next result is due, in monotonic nanoseconds
 }
 
 type copiedKey struct {
@@ -105,7 +105,7 @@ func (s *scan) copyKeys(t *keyspace.Txn) (stalled bool) {
 			return
 		}
 		name := o.Rec.Key()
-		name = name[:min(len(name), maxMatched+1)] // enough to show that it is too long
+		name = name[:min(len(name), maxMatched+1)] // the extra byte shows that the name exceeds maxMatched
 		s.names = append(s.names, name...)
 		s.copied = append(s.copied, copiedKey{len(name), memory, cold, o.Rec.HasExpiry()})
 	})
@@ -118,14 +118,15 @@ func (s *scan) selects(o value.Object) bool {
 	return s.Type == "" || strings.EqualFold(s.Type, o.TypeName())
 }
 
-// selectsName may take milliseconds, so it runs without a lock. The rights come first, or that time would tell a user
-// about the names of other keys.
+// selectsName reports whether the user may read the key and its name matches the query. It may take milliseconds, so it
+// runs without a lock. Permissions are checked first, or the timing would leak the names of other keys.
 func (s *scan) selectsName(name []byte) bool {
 	mayRead := slices.ContainsFunc(s.readable, func(pattern string) bool { return matches(pattern, name) })
 	return mayRead && (s.Match == "" || matches(s.Match, name))
 }
 
-// matches reports whether a copied name matches for certain. One that was cut does so only if its rest cannot matter.
+// matches reports whether a copied name certainly matches pattern. A truncated name can match only a pattern that ends
+// in a wildcard.
 func matches(pattern string, name []byte) bool {
 	if len(name) > maxMatched && !endsInWildcard(pattern) {
 		return false
@@ -134,7 +135,7 @@ func matches(pattern string, name []byte) bool {
 }
 
 func endsInWildcard(pattern string) bool {
-	return strings.HasSuffix(pattern, "*") && !strings.ContainsAny(pattern, `\[`) // those may make the star literal
+	return strings.HasSuffix(pattern, "*") && !strings.ContainsAny(pattern, `\[`) // \ or [ may make the star literal
 }
 
 // count adds the copied keys to the tree. It returns a new result if one is due, or else nil.

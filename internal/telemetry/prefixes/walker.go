@@ -16,7 +16,7 @@ import (
 const (
 	// MaxWalks is how many walks a Walker has, complete ones included.
 	MaxWalks = 8
-	// MaxWalksPerUser is how many of them one ACL user may have under way, so that others still find room.
+	// MaxWalksPerUser limits the running walks of one ACL user, so that other users can still start theirs.
 	MaxWalksPerUser = 4
 	// A walk that no client asks for is dropped after this long: soon while it costs CPU, later once it is complete.
 	keepRunning  = 3 * time.Second
@@ -84,7 +84,7 @@ func (k *Walker) underWay(user string) (walks int) {
 	return walks
 }
 
-// makeRoom reports whether there is room for a walk. It drops the least wanted complete one if it has to.
+// makeRoom reports whether another walk can be added. At MaxWalks, it evicts the least recently requested complete one.
 func (k *Walker) makeRoom() bool {
 	if len(k.walks) < MaxWalks {
 		return true
@@ -140,8 +140,8 @@ func (k *Walker) run() {
 	})
 }
 
-// charge counts nanoseconds of work for w. Turns go by time, because a costly pattern makes a step thousands of times
-// longer.
+// charge adds nanos to the runtime of w. Walks are scheduled by time instead of by steps, because a costly pattern
+// makes a step thousands of times slower.
 func (k *Walker) charge(w *Walk, nanos int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -172,7 +172,7 @@ func (k *Walker) leastServed() (least *Walk) {
 
 func (k *Walker) step(w *Walk, workerLock *keyspace.WorkerLock, t *keyspace.Txn) {
 	workerLock.Lock()
-	began := clock.Real.Mono() // only now, because the wait is not the walk's fault
+	began := clock.Real.Mono() // after locking, so that the walk is not charged for the wait
 	defer func() { k.charge(w, clock.Real.Mono()-began) }()
 	if k.Loading() {
 		workerLock.Unlock()

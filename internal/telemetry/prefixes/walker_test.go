@@ -42,13 +42,13 @@ func TestWalksAreSharedAndBounded(t *testing.T) {
 	for db := 2; db <= MaxWalks; db++ {
 		w := k.Join(Query{DB: db, Separator: ":"}, strconv.Itoa(db), allKeys, 0)
 		if (w == nil) != (db == MaxWalks) {
-			t.Errorf("walk %d is %v", db+1, w)
+			t.Errorf("walk %d = %v, want nil only beyond %d walks", db+1, w, MaxWalks)
 		}
 	}
 	release()
 	testkit.Eventually(t, "the end of the walk", first.Ended)
 	if k.Join(q, "ada", allKeys, time.Hour) != first || k.Join(q, "ada", allKeys, 0) == first {
-		t.Error("a result must serve exactly those who accept its age")
+		t.Error("Join must reuse a result if and only if it is younger than maxAge")
 	}
 	testkit.Eventually(t, "room", func() bool { return k.Join(Query{Separator: "/"}, "ada", allKeys, 0) != nil })
 }
@@ -102,14 +102,15 @@ func TestSwapEndsOnlyTheWalksOfItsDatabases(t *testing.T) {
 	other := k.Join(queries[1], "ada", allKeys, 0)
 	testkit.Eventually(t, "the end of both walks", func() bool { return swapped.Ended() && other.Ended() })
 	if !swapped.Dropped() || other.Dropped() {
-		t.Errorf("dropped: %v for the swapped database, %v for another", swapped.Dropped(), other.Dropped())
+		t.Errorf("Dropped = %v for the swapped database, %v for another, want true, false",
+			swapped.Dropped(), other.Dropped())
 	}
 }
 
 func TestWalksShareTimeAndNotSteps(t *testing.T) {
-	k := &Walker{running: true} // so the test takes the turns itself
+	k := &Walker{running: true} // start no goroutine; the test schedules the steps
 	costly := k.Join(Query{Separator: ":"}, "eve", allKeys, 0)
-	k.charge(costly, int64(time.Hour)) // what it has had alone does not count against it
+	k.charge(costly, int64(time.Hour)) // time used while running alone must not count against a walk
 	cheap := k.Join(Query{Separator: "/"}, "ada", allKeys, 0)
 	cost := map[*Walk]int64{costly: 1000, cheap: 1}
 	steps := map[*Walk]int{}
@@ -119,6 +120,6 @@ func TestWalksShareTimeAndNotSteps(t *testing.T) {
 		k.charge(w, cost[w])
 	}
 	if steps[costly] != 10 {
-		t.Errorf("the costly walk has had %d steps, and the cheap one %d", steps[costly], steps[cheap])
+		t.Errorf("the costly walk got %d steps, want 10 (the cheap one got %d)", steps[costly], steps[cheap])
 	}
 }

@@ -26,17 +26,17 @@ type Entry struct {
 	Value  int64 // microseconds, or bytes
 	Args   [][]byte
 	Client string // address
-	Name   string // of the client
+	Name   string // client name
 }
 
 // LogLimits say how much a command log keeps.
 type LogLimits struct {
 	Entries int
-	Args    int // of each entry; at least 2
-	Bytes   int // of each argument
+	Args    int // arguments per entry; at least 2
+	Bytes   int // bytes per argument
 }
 
-// CommandLog is the three logs. It is safe for concurrent use.
+// CommandLog holds the logs of slow commands, large requests and large replies. It is safe for concurrent use.
 type CommandLog struct {
 	mu   sync.Mutex
 	logs [LogKinds]struct {
@@ -49,10 +49,10 @@ type CommandLog struct {
 // would make the log unreadable long after that client has gone.
 const maxClientName = 1024
 
-// Add logs a command line; what is long in it is cut.
+// Add appends e to a log, truncating its arguments and client name.
 func (l *CommandLog) Add(kind LogKind, e Entry, limits LogLimits) {
 	if limits.Entries <= 0 {
-		return // what there is stays
+		return // existing entries are kept
 	}
 	e.Args = limits.Cut(e.Args)
 	if len(e.Name) > maxClientName {

@@ -2,13 +2,12 @@ package stats
 
 import "math/bits"
 
-// Histogram counts times by their length. Up to 255 ns each length has a count of
-// its own, from there on each power of two is cut into 128 slots, so that a time is
-// known to less than 1 %. Slots and the questions asked of them are those of
-// Valkey's histograms, so that equal times give equal answers.
+// Histogram counts durations. Up to 255 ns each value has its own slot. Above that, each power of two is divided into
+// 128 slots, for an error below 1 %. The slots and queries match those of Valkey's histograms, so equal inputs give
+// equal results.
 //
-// Only the blocks of 128 slots exist in which something was counted: a command whose
-// times lie within a factor of 100 takes 7 KB. The zero value is empty.
+// Blocks of 128 slots are allocated on first use: a command whose durations lie within a factor of 100 takes 7 KB. The
+// zero value is empty.
 type Histogram struct {
 	blocks [histogramBlocks]*[blockSlots]uint64
 	total  uint64
@@ -20,8 +19,8 @@ const (
 	mostTime  = 1e9
 )
 
-// Slot i is the i-th of its block: blocks 0 and 1 hold lengths up to 255, block b
-// those from 64<<b on.
+// Slots are grouped into blocks. Blocks 0 and 1 cover durations up to 255 ns, and each later block b starts at 64<<b
+// ns.
 const (
 	histogramBlocks = 24
 	blockBits       = 7
@@ -29,7 +28,7 @@ const (
 	slots           = histogramBlocks * blockSlots
 )
 
-// slotOf is the slot of a time.
+// slotOf returns the histogram slot for a duration.
 func slotOf(nanos uint64) int {
 	nanos = min(max(nanos, leastTime), mostTime)
 	shift := max(bits.Len64(nanos)-blockBits-1, 0)
@@ -43,7 +42,7 @@ func bounds(slot int) (least, most uint64) {
 	return least, least + 1<<shift - 1
 }
 
-// Record counts n times of this length.
+// Record counts n occurrences of the duration nanos.
 func (h *Histogram) Record(nanos, n uint64) {
 	slot := slotOf(nanos)
 	b := h.blocks[slot>>blockBits]
@@ -71,10 +70,10 @@ func (h *Histogram) Add(o *Histogram) {
 	h.total += o.total
 }
 
-// Total is how many times were counted.
+// Total returns the number of recorded durations.
 func (h *Histogram) Total() uint64 { return h.total }
 
-// upTo is the first slot by whose end at least n times are counted.
+// upTo returns the first slot at which the cumulative count reaches n.
 func (h *Histogram) upTo(n uint64) (slot int) {
 	var sum uint64
 	for i, b := range h.blocks {
@@ -91,8 +90,8 @@ func (h *Histogram) upTo(n uint64) (slot int) {
 	return slots - 1
 }
 
-// Percentile is the length in nanoseconds that p percent of the times don't exceed;
-// for 0 it is the shortest one. Something must have been counted.
+// Percentile returns the duration in nanoseconds that p percent of the recorded ones don't exceed, or the minimum for p
+// = 0. The histogram must not be empty.
 func (h *Histogram) Percentile(p float64) uint64 {
 	n := uint64(p/100*float64(h.total) + 0.5)
 	least, most := bounds(h.upTo(max(n, 1)))
@@ -102,11 +101,11 @@ func (h *Histogram) Percentile(p float64) uint64 {
 	return most
 }
 
-// firstStep is the length of the first of Steps, in nanoseconds.
+// firstStep is the approximate upper bound of the first bucket that Steps reports, in nanoseconds.
 const firstStep = 1024
 
-// Steps calls f for lengths in nanoseconds, each about twice the one before, with how
-// many times don't exceed it; it leaves out those to which nothing was added.
+// Steps calls f with the upper bound in nanoseconds and the cumulative count of each non-empty bucket. The bounds
+// roughly double.
 func (h *Histogram) Steps(f func(nanos, count uint64)) {
 	var sum, told uint64
 	slot := 0

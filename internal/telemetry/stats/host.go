@@ -11,15 +11,15 @@ import (
 type Host struct {
 	Tier       Tier
 	RunID      string // 40 hexadecimal digits
-	Executable string // absolute name
+	Executable string // absolute path
 	PID        int
-	Supervisor string // of the process, as INFO calls it
+	Supervisor string // process_supervised in INFO
 	Started    int64  // Unix milliseconds
 	Machine    Machine
 	Meter      *Meter
 	KeyCounts  keyspace.KeyCounts
-	Clients    atomic.Int64 // bytes that clients take, as their loops have measured them,
-	Shared     atomic.Int64 // and the part that several may take together: it counts for each
+	Clients    atomic.Int64 // bytes used by clients, as last measured by their loops
+	Shared     atomic.Int64 // bytes that clients may share, counted once for each client
 	Rates      Rates
 	Cycle      Cycle
 	Knobs      Knobs
@@ -31,9 +31,9 @@ type Host struct {
 // it. Unavailable values are 0.
 type Machine struct {
 	OS          string        // name, release and architecture
-	TotalMemory int64         // bytes that the process can have: the machine's, or a limit below
+	TotalMemory int64         // bytes of RAM, or the process's memory limit if that is lower
 	Limited     bool          // TotalMemory is a limit
-	RSS         func() int64  // bytes of the process that lie in memory
+	RSS         func() int64  // resident set size in bytes
 	CPU         func() Usages // time that the process has run
 
 	// Free is how many more bytes of memory the process can use. Nil where that is unknown.
@@ -43,7 +43,7 @@ type Machine struct {
 	Thread func(id int) (system, user int64, ok bool)
 }
 
-// Usages are times on CPUs in microseconds.
+// Usages holds CPU times in microseconds.
 type Usages struct {
 	System, User                 int64
 	ChildrenSystem, ChildrenUser int64
@@ -51,11 +51,11 @@ type Usages struct {
 
 // Cycle counts what the periodic work did. It is safe for concurrent use.
 type Cycle struct {
-	RoundMicros    atomic.Int64 // spent on periodic work in all
-	ExpireMicros   atomic.Int64 // spent on looking for expired keys
-	ExpireCapped   atomic.Int64 // times that the search ended because its time was up
-	StalePerMille  atomic.Int64 // of the keys with an expiry, those found expired, averaged
-	EvictionNanos  atomic.Int64 // spent over the limit of memory, before now
+	RoundMicros    atomic.Int64 // total time spent on periodic work
+	ExpireMicros   atomic.Int64 // time spent on active expiry
+	ExpireCapped   atomic.Int64 // active expiry cycles that hit their time limit
+	StalePerMille  atomic.Int64 // reported as expired_stale_perc, in tenths of a percent
+	EvictionNanos  atomic.Int64 // time spent over the memory limit, excluding the current period
 	EvictionSince  atomic.Int64 // monotonic nanoseconds since when memory is over its limit; 0 if it isn't
 	EvictedClients atomic.Int64
 	LazyFreed      atomic.Int64 // objects freed in the background
@@ -67,11 +67,11 @@ type Cycle struct {
 type Compress struct {
 	Stored          atomic.Int64 // values that were compressed
 	Rejected        atomic.Int64 // values that did not shrink
-	BackgroundNanos atomic.Int64 // of the compressor's own goroutine
-	ForegroundNanos atomic.Int64 // of commands and loaders that had to make room
+	BackgroundNanos atomic.Int64 // time spent by the background compressor
+	ForegroundNanos atomic.Int64 // time spent by commands and loaders that had to free memory
 }
 
-// Reset sets the counts to zero that CONFIG RESETSTAT does.
+// Reset clears the counters for CONFIG RESETSTAT.
 func (c *Cycle) Reset() {
 	c.Reclaim.reset()
 	for _, n := range []*atomic.Int64{
@@ -82,12 +82,12 @@ func (c *Cycle) Reset() {
 	}
 }
 
-// Knobs are what DEBUG turns.
+// Knobs are the switches that the DEBUG command sets.
 type Knobs struct {
 	NoActiveExpire atomic.Bool // expired keys stay until a command looks them up
 	NoCron         atomic.Bool // no periodic work at all
 	NoChecksum     atomic.Bool // RDB files and payloads are read without checking their sums
-	TrialScripts   atomic.Bool // scripts may run some commands that are not for them
+	TrialScripts   atomic.Bool // scripts may run DEBUG PROTOCOL, DEBUG SLEEP and CLIENT LIST
 	NoSlotPause    atomic.Bool // the source of a slot migration does not begin the handover
-	NoSlotFailover atomic.Bool // the target does not complete it
+	NoSlotFailover atomic.Bool // the target of a slot migration does not complete the handover
 }

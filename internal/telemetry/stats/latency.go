@@ -15,12 +15,12 @@ type Delay struct {
 // keptDelays is how many delays of an event are kept.
 const keptDelays = 160
 
-// Delays are those of one event.
+// Delays holds the latency spikes of one event.
 type Delays struct {
 	Recent []Delay // oldest first
-	Max    int64   // milliseconds, of all that were ever noted,
-	Sum    int64   // as is this
-	Count  int64   // and how many those are
+	Max    int64   // longest spike ever recorded, in milliseconds
+	Sum    int64   // sum of all recorded spikes, in milliseconds
+	Count  int64   // number of recorded spikes
 }
 
 // LatencyMonitor remembers latency spikes by event name. It is safe for concurrent use;

@@ -44,7 +44,7 @@ func TestHistogram(t *testing.T) {
 	}
 }
 
-// TestSteps has the figures of a real server.
+// TestSteps expects the same buckets as a real server reports.
 func TestSteps(t *testing.T) {
 	type step struct{ nanos, count uint64 }
 	for _, c := range []struct {
@@ -84,12 +84,12 @@ func TestLatencyMonitor(t *testing.T) {
 	}
 	d, _ = m.Get("command")
 	if len(d.Recent) != 160 || d.Recent[159].Millis != 999 || d.Recent[0].Millis != 840 {
-		t.Errorf("%d delays are kept, the last %v", len(d.Recent), d.Recent[len(d.Recent)-1])
+		t.Errorf("kept %d delays, the last %v, want 160, from 840 to 999 ms", len(d.Recent), d.Recent[len(d.Recent)-1])
 	}
 	if got := m.Events(); !slices.Equal(got, []string{"command", "other"}) {
-		t.Errorf("events are %v", got)
+		t.Errorf("Events = %v, want [command other]", got)
 	}
 	if !m.Reset("command") || m.Reset("command") || len(m.Events()) != 1 {
-		t.Error("an event is not forgotten, or twice")
+		t.Error("Reset must remove only its event, and return true only the first time")
 	}
 }

@@ -10,21 +10,21 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Memory is what the server takes, in bytes.
+// Memory is a breakdown of the server's memory use, in bytes.
 type Memory struct {
 	Data     int64  // blocks off the Go heap: keys, values, tables
 	Tables   int64  // the part of Data that is tables
-	Mapped   int64  // what the system provides for Data
+	Mapped   int64  // memory mapped from the OS for Data
 	Snapshot int64  // old values that a snapshot has yet to save, mostly off the Go heap too
 	Clients  int64  // buffers and state of clients, as last measured
-	Modules  int64  // what modules hold on the Go heap, with the garbage that they allow
+	Modules  int64  // modules' Go heap objects, plus an allowance for garbage
 	Scripts  int64  // cached scripts and function libraries
 	Own      int64  // Go objects of the server itself, when it was empty, and the dictionaries of compression
-	Other    int64  // Go objects beyond these, in use when garbage was last collected
-	Live     int64  // all Go objects that were in use then
-	Heap     int64  // Go objects, garbage among them
-	Runtime  int64  // what the system provides for Go, the heap and all else
-	Resident int64  // what of the process lies in memory
+	Other    int64  // live Go objects at the last GC that no field above accounts for
+	Live     int64  // all live Go objects at the last GC
+	Heap     int64  // all Go objects, including garbage
+	Runtime  int64  // memory that the Go runtime holds from the OS, including the heap
+	Resident int64  // resident set size
 	Peak     int64  // the largest Used
 	Startup  int64  // Used when the server was empty
 	GCMicros int64  // CPU time of all collections
@@ -34,11 +34,11 @@ type Memory struct {
 // Used is what is in use, as used_memory counts it.
 func (m Memory) Used() int64 { return m.Data + m.Clients + m.Modules + m.Scripts + m.Own + m.Other }
 
-// Provided is what the system provides for what is in use.
+// Provided returns the bytes obtained from the OS for the data and for the Go runtime.
 func (m Memory) Provided() int64 { return m.Mapped + m.Runtime }
 
-// Meter measures memory. The data is counted as it changes; the Go heap and what
-// the system says are as old as the last Sample. It is safe for concurrent use.
+// Meter measures memory use. Data is counted as it changes, while the Go heap and the resident size are as of the last
+// Sample. It is safe for concurrent use.
 type Meter struct {
 	ks       *keyspace.Keyspace
 	clients  func() int64
@@ -55,7 +55,7 @@ type Meter struct {
 	last   Memory
 }
 
-// The places in Meter.values.
+// Indexes into Meter.values.
 const (
 	liveAt = iota
 	heapAt
@@ -80,13 +80,13 @@ func NewMeter(ks *keyspace.Keyspace, clients, resident func() int64) *Meter {
 	return m
 }
 
-// mostOwn bounds what counts as the server's own, in bytes: it may live in a program
-// that has more.
+// mostOwn caps the bytes of Go heap attributed to the empty server, which may be embedded in a program with a larger
+// heap.
 const mostOwn = 4 << 20
 
-// Begin measures the empty server: all that it needs for good has been allocated.
+// Begin measures the baseline of the empty server. Call it once all permanent structures have been allocated.
 func (m *Meter) Begin() {
-	runtime.GC() // before the first one nobody knows what is in use
+	runtime.GC() // the live heap size is unknown until the first GC
 	m.Sample()
 	m.own.Add(min(m.Read().Live, mostOwn))
 	m.Sample()
@@ -100,7 +100,8 @@ func (m *Meter) Limited() int64 {
 	return m.ks.Used() + m.clients() + m.scripts.Load() + m.modules.Load() + m.own.Load()
 }
 
-// LimitedFor is Limited for the owner of tx. It includes the changes that tx has not published yet.
+// LimitedFor returns the memory that counts toward maxmemory, including the changes that tx has not published yet. Only
+// the owner of tx may call it.
 func (m *Meter) LimitedFor(tx *keyspace.Txn) int64 { return m.Limited() + tx.Usage.Unpublished() }
 
 // AddModules reports by how many bytes search has grown on the Go heap, or shrunk.
@@ -119,7 +120,7 @@ func (m *Meter) used() int64 { return m.Limited() + m.other.Load() }
 // depends on when it was last collected.
 const noise = 2 << 20
 
-// Sample measures what is not counted as it changes.
+// Sample refreshes the Go runtime statistics and the resident size.
 func (m *Meter) Sample() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -138,14 +139,14 @@ func (m *Meter) Sample() {
 	m.notePeak()
 }
 
-// RuntimeBytes is Memory.Runtime at this moment.
+// RuntimeBytes returns the memory that the Go runtime currently holds from the OS.
 func RuntimeBytes() int64 {
 	values := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(values)
 	return int64(values[0].Value.Uint64() - values[1].Value.Uint64())
 }
 
-// notePeak raises the peak if it is passed.
+// notePeak updates the peak if current usage exceeds it.
 func (m *Meter) notePeak() {
 	for used := m.used(); ; {
 		peak := m.peak.Load()

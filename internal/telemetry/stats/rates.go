@@ -9,8 +9,8 @@ const rateSamples = 16
 // adds samples; any may ask.
 type Rate struct {
 	seen    bool
-	last    int64 // the count, at
-	lastAt  int64 // monotonic nanoseconds
+	last    int64 // the count at the last sample
+	lastAt  int64 // time of the last sample, in monotonic nanoseconds
 	samples [rateSamples]float64
 	next    int
 	mean    atomic.Int64 // thousandths per second
@@ -38,5 +38,5 @@ func (r *Rate) PerSecond() float64 { return float64(r.mean.Load()) / 1000 }
 type Rates struct {
 	Calls, NetIn, NetOut Rate
 	ReplIn, ReplOut      Rate // bytes from the primary, and to replicas
-	Turns, Busy          Rate // of all event loops: turns, and nanoseconds on a CPU
+	Turns, Busy          Rate // turns and CPU nanoseconds, summed over all event loops
 }

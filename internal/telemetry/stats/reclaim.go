@@ -5,19 +5,19 @@ import "sync/atomic"
 // Reclaim counts the work of defragmenting memory and of returning it to the system. It is
 // safe for concurrent use. Times are monotonic nanoseconds of the machine's clock.
 type Reclaim struct {
-	Percent            atomic.Int64 // of a core that the running pass may take; 0 if none runs
+	Percent            atomic.Int64 // percent of a core that the running pass may use; 0 if none runs
 	Hits, Misses       atomic.Int64 // blocks that moved, and that stayed
-	KeyHits, KeyMisses atomic.Int64 // the same for keys
+	KeyHits, KeyMisses atomic.Int64 // keys that were moved, and keys that were not
 	Scavenged          atomic.Int64 // bytes returned to the system
 
-	began atomic.Int64 // of the running pass; 0 if none runs
+	began atomic.Int64 // start of the running pass; 0 if none runs
 	past  atomic.Int64 // the duration of earlier passes
 }
 
 // BeginPass notes that a pass of defragmentation begins.
 func (r *Reclaim) BeginPass(now int64) { r.began.Store(now) }
 
-// EndPass notes that it has ended.
+// EndPass records the end of a defragmentation pass.
 func (r *Reclaim) EndPass(now int64) {
 	r.past.Add(now - r.began.Swap(0))
 	r.Percent.Store(0)

@@ -2,12 +2,12 @@
 // per code, and the logs of slow and large commands.
 package stats
 
-// Command is what is counted of one command by one worker.
+// Command holds one worker's statistics for one command.
 type Command struct {
 	Calls    uint64
 	Nanos    uint64
-	Rejected uint64 // before it ran
-	Failed   uint64 // while it ran
+	Rejected uint64 // calls refused before execution
+	Failed   uint64 // calls that ran and returned an error
 }
 
 // Add adds o to c.
@@ -24,8 +24,8 @@ type Errors struct {
 	Total  uint64
 }
 
-// maxCodes is from how many codes on those that scripts make up are counted together,
-// as overflowCode. From twice as many on that goes for all.
+// Once there are maxCodes distinct error codes, new codes from scripts are counted under overflowCode. At twice that
+// number, all new codes are.
 const (
 	maxCodes     = 128
 	overflowCode = "ERRORSTATS_OVERFLOW"
@@ -34,12 +34,12 @@ const (
 // Count counts an error reply given its text without the leading minus.
 func (e *Errors) Count(text string) { e.count(text, false) }
 
-// CountCustom is Count for an error that a script has made up.
+// CountCustom counts an error reply whose code a script has chosen. Such codes have a lower limit; see maxCodes.
 func (e *Errors) CountCustom(text string) { e.count(text, true) }
 
 func (e *Errors) count(text string, custom bool) {
 	e.Total++
-	code := "ERR" // of a single word, which may be anything
+	code := "ERR" // the default, since a one-word error has no code
 	for i := range len(text) {
 		if text[i] == ' ' {
 			code = text[:i]

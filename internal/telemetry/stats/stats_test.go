@@ -15,9 +15,9 @@ const second = int64(1e9)
 func TestRate(t *testing.T) {
 	var r stats.Rate
 	now, count := int64(5*second), int64(1000)
-	r.Add(count, now) // what was before isn't known
+	r.Add(count, now) // the first sample only sets the baseline
 	if r.PerSecond() != 0 {
-		t.Errorf("after one sample the rate is %v", r.PerSecond())
+		t.Errorf("rate after one sample = %v, want 0", r.PerSecond())
 	}
 	for range 16 {
 		now += second / 10
@@ -28,17 +28,17 @@ func TestRate(t *testing.T) {
 		t.Errorf("50 in each tenth of a second are %v per second, want 500", got)
 	}
 	now += second / 10
-	r.Add(0, now) // reset: nothing is known to have grown
+	r.Add(0, now) // a counter reset counts as no growth
 	for range 15 {
 		now += second / 10
 		r.Add(0, now)
 	}
 	if got := r.PerSecond(); got != 0 {
-		t.Errorf("without growth the rate is %v", got)
+		t.Errorf("rate without growth = %v, want 0", got)
 	}
 	r.Add(7, now) // no time has passed
 	if got := r.PerSecond(); got != 0 {
-		t.Errorf("in no time the rate has become %v", got)
+		t.Errorf("rate after a sample at the same time = %v, want 0", got)
 	}
 }
 
@@ -76,7 +76,7 @@ func TestCommandLogIsBounded(t *testing.T) {
 	}
 	all := l.Get(stats.LargeReply, -1)
 	if len(all) != 3 || all[0].ID != 9 || all[2].ID != 7 {
-		t.Errorf("the newest entries are %v", all)
+		t.Errorf("entries = %v, want IDs 9 to 7", all)
 	}
 	l.Reset(stats.LargeReply)
 	l.Add(stats.LargeReply, stats.Entry{}, stats.LogLimits{Entries: 3, Args: 32, Bytes: 128})
@@ -85,7 +85,7 @@ func TestCommandLogIsBounded(t *testing.T) {
 	}
 	l.Add(stats.LargeReply, stats.Entry{}, stats.LogLimits{Entries: 0, Args: 32, Bytes: 128})
 	if all := l.Get(stats.LargeReply, -1); len(all) != 1 || all[0].ID != 10 {
-		t.Errorf("a length of 0 leaves %v", all)
+		t.Errorf("entries after Add with a limit of 0 = %v, want only ID 10", all)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestErrors(t *testing.T) {
 	sum := map[string]uint64{"ERR": 1}
 	e.AddTo(sum)
 	if e.Total != 5 || sum["ERR"] != 5 || sum["WRONGTYPE"] != 1 {
-		t.Errorf("counted %v, %d together", sum, e.Total)
+		t.Errorf("counts %v, total %d, want ERR 5, WRONGTYPE 1, total 5", sum, e.Total)
 	}
 	for i := range 1000 {
 		e.CountCustom(fmt.Sprintf("CODE%d x", i))
@@ -105,9 +105,9 @@ func TestErrors(t *testing.T) {
 	e.Count("LOADING x")
 	sum = map[string]uint64{}
 	e.AddTo(sum)
-	// There is room for 126 of them; those of the server's own count on.
+	// Only 126 custom codes fit under the limit. The server's own codes are still added beyond it.
 	if len(sum) != 130 || e.Total != 1006 || sum["ERRORSTATS_OVERFLOW"] != 1000-126 || sum["LOADING"] != 1 {
-		t.Errorf("%d codes are kept of %d errors: %v", len(sum), e.Total, sum)
+		t.Errorf("%d codes, %d errors, want 130, 1006 (874 overflow, 1 LOADING): %v", len(sum), e.Total, sum)
 	}
 	for i := range 1000 {
 		e.Count(fmt.Sprintf("OTHER%d x", i))
@@ -115,7 +115,7 @@ func TestErrors(t *testing.T) {
 	clear(sum)
 	e.AddTo(sum)
 	if len(sum) != 256 {
-		t.Errorf("%d codes are kept, whoever makes them up", len(sum))
+		t.Errorf("%d codes are kept, want the hard limit of 256", len(sum))
 	}
 }
 
@@ -129,7 +129,7 @@ func TestMeter(t *testing.T) {
 	m := stats.NewMeter(ks, none, none)
 	empty := m.Read()
 	if empty.Startup != empty.Used() || empty.Peak < empty.Used() {
-		t.Errorf("empty: %+v", empty)
+		t.Errorf("empty server: %+v, want Startup = Used <= Peak", empty)
 	}
 	workerLock := ks.NewWorkerLock()
 	workerLock.Lock()
@@ -144,11 +144,11 @@ func TestMeter(t *testing.T) {
 	tx.Unlock()
 	workerLock.Unlock()
 	if grown := full.Data - empty.Data; grown < 1_000_000 || grown > 1_200_000 {
-		t.Errorf("a million bytes in a thousand keys take %d", grown)
+		t.Errorf("1000 keys with 1 MB of values take %d bytes, want 1 to 1.2 MB", grown)
 	}
 	after := m.Read()
 	if after.Data > empty.Data+10_000 || after.Peak < full.Used() || after.Resident < after.Data {
-		t.Errorf("after a flush: %+v", after)
+		t.Errorf("after a flush: %+v, want Data freed, Peak kept and Resident >= Data", after)
 	}
 }
 
@@ -162,6 +162,6 @@ func TestFullCommandLogIsNotCopied(t *testing.T) {
 	}
 	fill()
 	if n := testing.AllocsPerRun(10, fill); n > 0 {
-		t.Errorf("%v allocations for %d entries without arguments", n, limit)
+		t.Errorf("%v allocations for %d entries without arguments, want 0", n, limit)
 	}
 }

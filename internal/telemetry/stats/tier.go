@@ -11,8 +11,8 @@ type TierState uint32
 // The states of a tier.
 const (
 	TierOK             TierState = iota
-	TierFull                     // it has reached tier-max-size
-	TierKeysFillMemory           // what cannot go cold takes most of maxmemory
+	TierFull                     // the tier has reached tier-max-size
+	TierKeysFillMemory           // data that cannot move to disk takes most of maxmemory
 	TierFailing                  // the disk is full, or fails writes
 )
 
@@ -26,7 +26,8 @@ type Tier struct {
 	state atomic.Uint32
 
 	mu sync.Mutex
-	// The times of reads, since the last two calls of Rotate. Those of last week say nothing about the disk now.
+	// recent has the read latencies since the last Rotate, and earlier those of the period before. Older ones say
+	// nothing about the disk now.
 	recent, earlier Histogram
 }
 
@@ -43,7 +44,7 @@ func (t *Tier) ReadTook(nanos int64) {
 	t.recent.Record(uint64(nanos), 1)
 }
 
-// Rotate forgets the reads before its previous call.
+// Rotate starts a new period of read latencies, keeping only the period that just ended.
 func (t *Tier) Rotate() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

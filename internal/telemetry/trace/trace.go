@@ -19,14 +19,14 @@ const (
 	MaxTraces = 4
 	// MaxUnread is how many entries wait for the reader of a trace.
 	MaxUnread = 1000
-	// keepEnded is how long they wait after the trace's deadline.
+	// keepEnded is how long a trace and its unread entries are kept after its deadline.
 	keepEnded = time.Minute
 )
 
 // Filter selects commands. Each pattern is a glob, and an empty one selects everything.
 type Filter struct {
 	Command  []byte // the full name, such as client|list, in any case
-	Key      []byte // one of the keys
+	Key      []byte // must match at least one of the command's keys
 	Client   []byte // the client's name or address
 	User     []byte
 	MinNanos int64
@@ -47,7 +47,7 @@ func matches(pattern, name []byte) bool {
 	return glob.Match(pattern, name[:min(len(name), maxMatched)])
 }
 
-// SelectsClient applies the rest. It calls addr only if it has to.
+// SelectsClient applies the User and Client patterns. It calls addr only if necessary.
 func (f *Filter) SelectsClient(user, name string, addr func() string) bool {
 	if len(f.User) > 0 && !glob.Match(f.User, []byte(user)) {
 		return false
@@ -69,15 +69,15 @@ type Entry struct {
 // Trace is one trace. Set the exported fields before Set.Start. It is safe for concurrent use.
 type Trace struct {
 	Filter
-	Owner    string // the user who may read it
-	Sample   uint64 // it takes one in so many of the selected commands
-	Count    int    // it ends after so many entries,
-	Deadline int64  // or at this time in monotonic nanoseconds
+	Owner    string // the user who may read the trace
+	Sample   uint64 // record one in Sample of the selected commands
+	Count    int    // number of entries after which the trace ends
+	Deadline int64  // when the trace ends, in monotonic nanoseconds
 
 	id      int64
 	ended   atomic.Bool
 	dropped atomic.Int64
-	full    atomic.Bool // spares the loops the lock while the trace only drops
+	full    atomic.Bool // unread is full; lets Add drop entries without locking
 
 	mu     sync.Mutex
 	unread []Entry
@@ -87,7 +87,7 @@ type Trace struct {
 // Running reports whether the trace still takes entries.
 func (t *Trace) Running() bool { return !t.ended.Load() }
 
-// Add takes the entry that describe returns. If there is no room, it only counts a drop.
+// Add records the entry that describe returns. If MaxUnread entries are waiting, it only counts a drop.
 func (t *Trace) Add(describe func() Entry) {
 	if t.full.Load() {
 		t.dropped.Add(1)
@@ -131,7 +131,7 @@ type Set struct {
 	running atomic.Pointer[[]*Trace] // nil for none
 }
 
-// Start starts t and returns its ID. It forgets an ended trace if it needs the room. ok is false if MaxTraces run.
+// Start starts t and returns its ID. A full set evicts an ended trace. ok is false if MaxTraces traces are running.
 func (s *Set) Start(t *Trace) (id int64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
