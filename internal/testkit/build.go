@@ -75,8 +75,8 @@ func buildOptions() (name string, flags []string) {
 		name += "-quick"
 	}
 
-	// The compiler's profile makes Go compile every package again. Only the plain build of the whole suite is
-	// worth that, since it stands for the one in the packages.
+	// PGO makes Go recompile every package. That is only worthwhile for the full suite's plain build, which stands in
+	// for the released binary.
 	profile := "-pgo=off"
 	if name == "sigrun" {
 		profile = "-pgo=auto"

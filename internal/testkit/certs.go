@@ -18,7 +18,7 @@ import (
 
 // Authority signs the certificates of a test.
 type Authority struct {
-	PEM []byte // its own certificate
+	PEM []byte // the authority's own certificate
 
 	t    testing.TB // nil outside of tests
 	cert *x509.Certificate
@@ -30,14 +30,14 @@ type Cert struct {
 	Name  string
 	Hosts []string // DNS names; without any, the certificate is for the loopback addresses
 	URIs  []string
-	From  time.Duration // from now on, by default an hour ago
-	For   time.Duration // by default a day
+	From  time.Duration // start of validity, relative to now; default -1 hour
+	For   time.Duration // length of validity; default 1 day
 }
 
 // serials numbers certificates.
 var serials atomic.Int64
 
-// NewAuthority returns an authority of that name.
+// NewAuthority returns a self-signed certificate authority described by c.
 func NewAuthority(t testing.TB, c Cert) *Authority {
 	t.Helper()
 	a, err := MakeAuthority(c)
@@ -46,7 +46,7 @@ func NewAuthority(t testing.TB, c Cert) *Authority {
 	return a
 }
 
-// MakeAuthority is NewAuthority for those that are no test; they call Sign alone.
+// MakeAuthority returns a self-signed certificate authority for use outside tests. Only its Sign method may be called.
 func MakeAuthority(c Cert) (*Authority, error) { return makeAuthority(c, nil) }
 
 // Intermediate returns an authority that a has signed.
@@ -118,7 +118,7 @@ func (a *Authority) Issue(c Cert) (cert, key []byte) {
 	return cert, key
 }
 
-// Sign is Issue for callers outside tests.
+// Sign issues a certificate and its key, as PEM. Unlike Issue, it returns errors, so it works outside tests.
 func (a *Authority) Sign(c Cert) (cert, key []byte, err error) {
 	template, err := c.template()
 	if err != nil {

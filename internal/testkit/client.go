@@ -73,7 +73,7 @@ func (c *Client) Do(args ...string) Reply {
 	return reply
 }
 
-// TryDo is Do for a server that may go away: it returns the connection's error.
+// TryDo sends one command and returns its reply. It returns connection errors instead of failing the test.
 func (c *Client) TryDo(args ...string) (Reply, error) {
 	if err := c.SendRaw(AppendCommand(nil, args...)); err != nil {
 		return Reply{}, err
@@ -81,7 +81,7 @@ func (c *Client) TryDo(args ...string) (Reply, error) {
 	return c.Receive()
 }
 
-// MustDo is Do for a command that has to succeed.
+// MustDo sends one command and returns its reply. An error reply fails the test.
 func (c *Client) MustDo(args ...string) Reply {
 	c.t.Helper()
 	reply := c.Do(args...)
@@ -118,8 +118,8 @@ func (c *Client) Pipeline(commands ...[]string) []Reply {
 	return replies
 }
 
-// TryPipeline is Pipeline for a server that may go away. With an error it returns the replies that came before. It
-// reads nothing until all commands are sent.
+// TryPipeline sends all commands and then reads their replies. On a connection error, it returns the error and the
+// replies received so far.
 func (c *Client) TryPipeline(commands ...[]string) (replies []Reply, err error) {
 	_ = c.TrySend(commands...) // replies may have come nevertheless
 	for range commands {
@@ -170,8 +170,8 @@ func (c *Client) ReceiveAny() (Reply, error) {
 	return ReadReply(c.in)
 }
 
-// limitRead gives the next read its time. A pipe takes none once its other end is closed:
-// then there is what was read before, and nothing to wait for.
+// limitRead sets the deadline for the next read. It ignores the error from a closed net.Pipe: buffered data can still
+// be read, and the read cannot block.
 func (c *Client) limitRead() error {
 	err := c.conn.SetReadDeadline(time.Now().Add(c.Timeout))
 	if errors.Is(err, io.ErrClosedPipe) {

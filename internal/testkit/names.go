@@ -38,7 +38,7 @@ func StartNames(t testing.TB, addr string) *Names {
 	return n
 }
 
-// Set makes a name lead to an IP address. With "", the server fails to answer for it.
+// Set makes name resolve to ip. If ip is "", queries for the name get SERVFAIL.
 func (n *Names) Set(name, ip string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -27,8 +27,7 @@ func FreePort(t testing.TB) int {
 	return port
 }
 
-// ReservePort is FreePort for callers outside tests. The port stays reserved until they
-// call release, which they must do only once.
+// ReservePort reserves a free TCP port, for callers outside tests. Call release exactly once to free it.
 func ReservePort() (port int, release func() error, err error) {
 	low, high, err := portRange()
 	if err != nil {
@@ -44,9 +43,8 @@ func ReservePort() (port int, release func() error, err error) {
 	return 0, nil, fmt.Errorf("no free port between %d and %d", low, high)
 }
 
-// reserve takes a TCP port if it is free; release is nil if it is not. The sign that
-// others see is that the UDP port of the same number is in use; the TCP port itself is
-// for a server.
+// reserve reserves a TCP port, or returns a nil release if the port is taken. It marks the reservation by binding the
+// UDP port with the same number, which leaves the TCP port free for a server.
 func reserve(port int) (release func() error, err error) {
 	address := net.JoinHostPort(loopback, strconv.Itoa(port))
 	sign, err := net.ListenPacket("udp", address)

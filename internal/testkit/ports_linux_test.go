@@ -12,7 +12,7 @@ import (
 // TestPortIsFreeBesideForks: a reserved port can be used at once, and again after AwaitPort,
 // although other tests start processes meanwhile.
 func TestPortIsFreeBesideForks(t *testing.T) {
-	missing := t.TempDir() + "/missing" // the child exists before exec finds that out
+	missing := t.TempDir() + "/missing" // starting a missing program still forks a child
 	var stop atomic.Bool
 	var forking sync.WaitGroup
 	defer forking.Wait()

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// terminate asks the process to end in good order.
+// terminate asks the process to shut down gracefully.
 func terminate(p *os.Process) error { return p.Signal(syscall.SIGTERM) }
 
 // Pause suspends the process, to simulate a machine that hangs. On Linux it returns when all threads have stopped.

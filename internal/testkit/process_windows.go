@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// terminate kills: Windows has no signal that asks.
+// terminate kills the process, because Windows has no SIGTERM.
 func terminate(p *os.Process) error { return p.Kill() }
 
 func requestCounters(*os.Process) error { return errors.ErrUnsupported }

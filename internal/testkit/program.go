@@ -13,11 +13,11 @@ var ErrExited = errors.New("exited")
 type Program struct {
 	Name    string   // for messages
 	Command []string // the binary, and the words that come before the config file and the options
-	Host    string   // where it listens; the default is loopback
-	Port    int      // one from FreePort; the default is any of those
-	Dir     string   // its working directory; the default is a new one
+	Host    string   // listen address; the default is loopback
+	Port    int      // a port from FreePort; 0 picks one
+	Dir     string   // working directory; the default is a new temporary one
 	Env     []string // added to the environment
-	// MayLoad lets a start end while the server is still loading its data.
+	// MayLoad lets Start return while the server is still loading its data.
 	MayLoad bool
 	// Launch takes the place of Cmd.Start, for example to pin the process to some cores.
 	Launch func(*exec.Cmd) error
@@ -29,7 +29,8 @@ func (p Program) Start(t testing.TB, args ...string) *Server {
 	return start(t, p.server(), args)
 }
 
-// TryStart is Start for a server that may refuse to start. It returns the Server even then, for its log and its state.
+// TryStart starts the server, and returns an error instead of failing the test. It returns the Server even then, for
+// its log and exit state.
 func (p Program) TryStart(t testing.TB, args ...string) (*Server, error) {
 	t.Helper()
 	s := p.server()

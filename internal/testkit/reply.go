@@ -36,10 +36,10 @@ const maxReply = 1 << 30
 // Reply is one RESP2 or RESP3 reply as a tree.
 type Reply struct {
 	Kind  byte
-	Text  string  // of a scalar kind, as on the wire; Verbatim keeps its "txt:"
-	Elems []Reply // of an aggregate; in a Map keys and values alternate
+	Text  string  // a scalar's text, as on the wire; Verbatim keeps its "txt:"
+	Elems []Reply // an aggregate's elements; in a Map, keys and values alternate
 	Nil   bool    // "$-1", "*-1" or "_"
-	Attrs []Reply // what an attribute before the reply held, keys and values
+	Attrs []Reply // keys and values of a preceding RESP3 attribute
 	Raw   []byte  // the wire form, of the outermost reply only
 }
 
@@ -150,7 +150,7 @@ func (p *replyParser) blob(reply Reply) (Reply, error) {
 	if err != nil || reply.Nil {
 		return reply, err
 	}
-	var body bytes.Buffer // grows with what comes, not with what is promised
+	var body bytes.Buffer // not preallocated, since the declared length may be wrong
 	_, err = io.CopyN(&body, p.in, int64(n)+2)
 	p.raw = append(p.raw, body.Bytes()...)
 	if err != nil {
@@ -234,7 +234,8 @@ var scalarForms = map[byte]string{
 	Double: "(double) %s", BigNumber: "(bignum) %s", Verbatim: "(verbatim) %s",
 }
 
-// aggregateForms gives the sign after an element's number and the word for none.
+// aggregateForms gives, for each aggregate kind, the character after an element's number and the text for an empty
+// aggregate.
 var aggregateForms = map[byte]struct{ sign, empty string }{
 	Array: {")", "(empty array)"}, Set: {"~", "(empty set)"},
 	Map: {"#", "(empty hash)"}, Push: {">", "(empty push)"},

@@ -35,7 +35,7 @@ type Server struct {
 	Addr string // host:port
 	Host string
 	Port int
-	Dir  string // its working directory, removed with the test
+	Dir  string // working directory, removed when the test ends
 	Pid  int
 	// Startup is the time from the latest start of the process to its first PONG.
 	Startup time.Duration
@@ -44,7 +44,7 @@ type Server struct {
 	name    string // for messages
 	binary  string
 	word    []string // what comes before the options: "server" for sigrun
-	own     []string // defaults of the rig for this kind of server
+	own     []string // default options for this kind of server
 	args    []string
 	env     []string
 	launch  func(*exec.Cmd) error // nil stands for Cmd.Start
@@ -57,19 +57,19 @@ type Server struct {
 	paused         atomic.Bool
 }
 
-// ExpectPanics lets the test pass although the server has contained a panic.
+// ExpectPanics lets the test pass even if the server logs a recovered panic.
 func (s *Server) ExpectPanics() { s.panicsExpected = true }
 
-// failOnContainedPanic keeps a bug from passing for an error reply that the test accepts.
+// failOnContainedPanic fails the test if the server logged a recovered panic, which could otherwise be mistaken for an
+// expected error reply.
 func (s *Server) failOnContainedPanic() {
 	if _, report, found := strings.Cut(s.Log(), "Contained a panic"); found && !s.panicsExpected {
 		s.t.Errorf("%s contained a panic%.4000s", s.name, report)
 	}
 }
 
-// StartPeer starts the real Valkey with args after the defaults of the rig:
-// a free port on loopback, its own folder, no save points, DEBUG allowed. If
-// the first of args does not begin with "--" it is the config file.
+// StartPeer starts the real Valkey. args override the test defaults: a free port on loopback, its own directory, no
+// save points, DEBUG allowed. If args[0] does not begin with "--", it is the config file.
 func StartPeer(t testing.TB, args ...string) *Server {
 	t.Helper()
 	return start(t, &Server{name: "peer", binary: PeerBinary(t)}, args)
@@ -82,8 +82,8 @@ func StartRedis(t testing.TB, series string, args ...string) *Server {
 	return start(t, &Server{name: "Redis " + series, binary: RedisBinary(t, series)}, args)
 }
 
-// StartModulePeer is StartPeer with the JSON, search, time series and Bloom modules of Redis
-// Stack loaded. If they are missing, it behaves like StartRedis.
+// StartModulePeer starts the real Valkey with the JSON, search, time series and Bloom modules of Redis Stack. If they
+// are missing, the test is skipped, or fails in CI.
 func StartModulePeer(t testing.TB, args ...string) *Server {
 	t.Helper()
 	return start(t, &Server{name: "the peer with modules", binary: ModulePeerBinary(t)}, args)
@@ -113,7 +113,7 @@ func start(t testing.TB, s *Server, args []string) *Server {
 	return s
 }
 
-// tryStart runs the server for the first time. It takes another port if a stranger has been quicker.
+// tryStart runs the server for the first time. It retries on another port if another process took the port first.
 func (s *Server) tryStart(t testing.TB, args []string) (err error) {
 	t.Helper()
 	s.t, s.args = t, args
@@ -155,7 +155,7 @@ func (s *Server) Restart(args ...string) {
 	}
 }
 
-// argv is the command line: config file, defaults of the rig, then the test's.
+// argv returns the command line: the config file, testkit's default options, then the test's options.
 func (s *Server) argv() []string {
 	argv, rest := append([]string{}, s.word...), s.args
 	if len(rest) > 0 && !strings.HasPrefix(rest[0], "--") {
@@ -185,10 +185,10 @@ func (s *Server) run() error {
 	began := time.Now()
 	launched, exited := make(chan error), make(chan struct{})
 	go func() {
-		runtime.LockOSThread() // so that nobody else ends it; see DieWithUs
+		runtime.LockOSThread() // the child dies if this thread exits; see DieWithUs
 		defer runtime.UnlockOSThread()
 		launched <- launch(cmd)
-		_ = cmd.Wait() // its exit code is read from cmd.ProcessState
+		_ = cmd.Wait() // the exit code is read from cmd.ProcessState
 		close(exited)
 	}()
 	if err := <-launched; err != nil {
@@ -207,9 +207,8 @@ func (s *Server) run() error {
 	return nil
 }
 
-// serves reports whether the server executes commands: PING tells that it is loading,
-// but only to those who need no password; for others the log, from the byte started on,
-// tells when it is done.
+// serves reports whether the server is ready for commands, according to PING. If PING needs a password, it looks for
+// the "Ready" message in the log, from byte offset started.
 func (s *Server) serves(started int) bool {
 	conn, err := net.DialTimeout("tcp", s.Addr, time.Second)
 	if err != nil {
@@ -257,7 +256,7 @@ func (s *Server) Kill9() {
 		return
 	}
 	s.collectCoverage()
-	_ = s.cmd.Process.Kill() // it may be gone already
+	_ = s.cmd.Process.Kill() // the process may have exited already
 	<-s.exited
 }
 
@@ -303,8 +302,8 @@ func (s *Server) Log() string {
 	return string(text)
 }
 
-// LogTail is the end of Log. If the Go runtime has reported a crash, it is the beginning of that report
-// instead, which has the cause. The rest are the stacks of bystanders.
+// LogTail returns the last lines of the log. After a Go crash it returns the start of the crash report instead, which
+// shows the cause.
 func (s *Server) LogTail() string { return tailOf(s.Log()) }
 
 var crashReport = regexp.MustCompile(`^(panic: |fatal error: |unexpected fault address )`)
@@ -348,7 +347,7 @@ func Covering() bool { return coverDir != "" }
 func init() {
 	// `go test` points GOCOVERDIR to a folder of its own, and drops what other programs write there.
 	if Covering() {
-		_ = os.Setenv("GOCOVERDIR", coverDir) // it fails only for a malformed name
+		_ = os.Setenv("GOCOVERDIR", coverDir) // fails only for a malformed name
 	}
 }
 

@@ -26,11 +26,11 @@ import (
 )
 
 const (
-	// The pause between two looks at a condition grows within these limits, because asking a server costs CPU time.
+	// The polling interval grows within these limits, because querying a server costs CPU time.
 	shortestPause = time.Millisecond
 	longestPause  = 5 * time.Millisecond
-	// patience is how long Eventually waits: long enough for a slow machine with
-	// much else to do, for only a test that fails waits so long.
+	// patience is how long Eventually waits. It is generous, for slow and busy machines; only a failing test waits that
+	// long.
 	patience = time.Minute
 )
 
@@ -43,7 +43,7 @@ func Root(t testing.TB) string {
 	return dir
 }
 
-// FindRoot is Root for callers outside tests.
+// FindRoot returns the project's directory: the nearest ancestor of the working directory that contains cmd/sigrun.
 var FindRoot = sync.OnceValues(func() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -66,14 +66,13 @@ var FindRoot = sync.OnceValues(func() (string, error) {
 func Eventually(t testing.TB, what string, cond func() bool) {
 	t.Helper()
 	if !poll(patience, cond) {
-		t.Fatalf("not within %v: %s", patience, what)
+		t.Fatalf("timed out after %v waiting for: %s", patience, what)
 	}
 }
 
-// Retry is for a bound that a busy machine can break without any fault of the server, such as
-// one on real time. It calls attempt until that returns nil, and ends the test after so many
-// tries. attempt returns an error only for what scheduling can cause, and reports any other
-// failure through t.
+// Retry calls attempt until it returns nil, and fails the test after the given number of tries. Use it for checks that
+// a busy machine can break, such as time limits. attempt should return an error only for such failures, and report all
+// others through t.
 func Retry(t testing.TB, tries int, attempt func() error) {
 	t.Helper()
 	for range tries {
@@ -94,7 +93,7 @@ func AtMost(what string, took, limit time.Duration) error {
 	return nil
 }
 
-// poll looks at cond until it holds or d has passed, and reports which.
+// poll checks cond until it holds or d has passed, and reports whether it held.
 func poll(d time.Duration, cond func() bool) bool {
 	began := time.Now()
 	for !cond() {

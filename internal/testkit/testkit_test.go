@@ -56,7 +56,7 @@ func TestReplyForms(t *testing.T) {
 			t.Errorf("%q: got %q %v, want %q", c.wire, reply, err, c.want)
 		}
 		if string(reply.Raw) != c.wire {
-			t.Errorf("%q: raw is %q", c.wire, reply.Raw)
+			t.Errorf("Raw = %q, want %q", reply.Raw, c.wire)
 		}
 		for cut := range len(c.wire) {
 			want := io.ErrUnexpectedEOF
@@ -103,10 +103,10 @@ func FuzzQuote(f *testing.F) {
 func TestLogTailShowsTheCauseOfACrash(t *testing.T) {
 	filler := strings.Repeat("other\n", 2*tailLines)
 	if got := tailOf(filler + "panic: the cause\n" + filler); !strings.HasPrefix(got, "panic: the cause\n") {
-		t.Errorf("the tail of a crash begins with %.30q", got)
+		t.Errorf("the tail of a crash begins with %.30q, want the panic line", got)
 	}
 	if got := tailOf(filler + "last\n"); strings.Count(got, "\n") != tailLines-1 || !strings.HasSuffix(got, "last") {
-		t.Errorf("the tail of an ordinary log is %q", got)
+		t.Errorf("tail = %q, want the last %d lines", got, tailLines)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestServerLife(t *testing.T) {
 	c := s.Dial(t)
 	replies := c.Pipeline([]string{"SET", "k", "v"}, []string{"INCR", "k"}, []string{"GET", "k"})
 	if !replies[0].IsOK() || !replies[1].IsError() || replies[2].Text != "v" {
-		t.Fatalf("pipeline: %v", replies)
+		t.Fatalf("Pipeline = %v, want OK, an error and v", replies)
 	}
 	first := s.Pid
 	s.Kill9()
@@ -125,11 +125,11 @@ func TestServerLife(t *testing.T) {
 	}
 	s.Restart()
 	if got := s.Do("GET", "k"); got.Text != "v" || s.Pid == first {
-		t.Errorf("after the restart: %v, pid %d and %d", got, first, s.Pid)
+		t.Errorf("after the restart: GET = %v, pid %d, want v and a pid other than %d", got, s.Pid, first)
 	}
 	s.WaitLog("Ready to accept connections")
 	if code := s.Stop(); code != 0 {
-		t.Errorf("exit code %d", code)
+		t.Errorf("exit code = %d, want 0", code)
 	}
 }
 

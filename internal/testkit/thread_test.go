@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestServerOutlivesThreads ends threads, as a server in the test's own process does.
+// TestServerOutlivesThreads checks that a server process survives when OS threads of the test process exit. See
+// DieWithUs.
 func TestServerOutlivesThreads(t *testing.T) {
 	c := StartSigrun(t).Dial(t)
 	for range 100 {

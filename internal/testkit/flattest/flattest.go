@@ -1,4 +1,4 @@
-// Package flattest checks what the flat forms of all collections have to do. See value.FlatForm.
+// Package flattest has shared checks for the flat (serialized) forms of collections. See value.FlatForm.
 package flattest
 
 import (
@@ -32,8 +32,9 @@ func RoundTrip(t testing.TB, h *offheap.Heap, kind dict.Kind, word uint64, n int
 	return restored
 }
 
-// Golden restores a flat form of an earlier build in the empty heap h, and returns the word. want is the parts of its
-// digest, separated by commas. Those without an order are sorted, and have "=" between their own parts.
+// Golden restores a flat form written by an earlier build into the empty heap h, and returns the value's word. want
+// lists the expected digest parts, separated by commas. Unordered parts are sorted, and their pieces are joined with
+// "=".
 func Golden(t testing.TB, h *offheap.Heap, kind dict.Kind, flat, want string) (word uint64) {
 	t.Helper()
 	word = restore(t, h, kind, flat)
@@ -58,7 +59,7 @@ func restore(t testing.TB, h *offheap.Heap, kind dict.Kind, flat string) (word u
 		clear(unaligned)
 		word = o.Rec.Word()
 		if got, used := o.Class().Outside(o), int(h.Used()-empty); got != used {
-			t.Fatalf("kind %d: counts %d bytes, uses %d", kind, got, used)
+			t.Fatalf("kind %d: Outside = %d bytes, want the heap usage of %d", kind, got, used)
 		}
 		if table := o.Table(); table != nil {
 			if err := table.Check(h); err != nil {
@@ -77,11 +78,11 @@ func viewOf(t testing.TB, h *offheap.Heap, kind dict.Kind, word uint64) (view ma
 		class, form := o.Class(), value.FlatFormOf(kind)
 		flat, ok := form.Append([]byte(prefix), o)
 		if !ok || !bytes.HasPrefix(flat, []byte(prefix)) {
-			t.Fatalf("kind %d: appended %.200q, %v", kind, flat, ok)
+			t.Fatalf("kind %d: Append = %.200q, %v, want prefix %q and true", kind, flat, ok, prefix)
 		}
 		flat = flat[len(prefix):]
 		if estimate := form.Length(o); estimate < len(flat) {
-			t.Fatalf("kind %d: %d bytes, estimated at %d", kind, len(flat), estimate)
+			t.Fatalf("kind %d: Length = %d, want at least %d", kind, estimate, len(flat))
 		}
 		var d digest
 		class.Digest(&d, o)

@@ -3,10 +3,10 @@ package heaptest
 
 import "sigrun/internal/sys/offheap"
 
-// reserve is how many bytes of addresses a heap may grow into.
+// reserve is the address space reserved for a heap, in bytes.
 const reserve = 1 << 33
 
-// TB is what a heap needs of a test; those of package rapid have it, too.
+// TB is the subset of testing.TB that this package needs. *rapid.T implements it too.
 type TB interface {
 	Helper()
 	Cleanup(f func())
@@ -14,8 +14,7 @@ type TB interface {
 	Fatalf(format string, args ...any)
 }
 
-// New returns a heap that goes with the test, which fails if anything is left in it
-// then.
+// New returns a heap that is closed when the test ends. The test fails if memory is still allocated then.
 func New(t TB) *offheap.Heap {
 	t.Helper()
 	return open(t, true)
@@ -39,7 +38,7 @@ func open(t TB, strict bool) *offheap.Heap {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if strict && left != 0 { // Fatalf, as package rapid does not hear Errorf here
+		if strict && left != 0 { // Fatalf, because rapid ignores Errorf in a cleanup
 			t.Fatalf("%d bytes were not freed", left)
 		}
 	})

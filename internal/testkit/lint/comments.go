@@ -9,8 +9,7 @@ import (
 	"strings"
 )
 
-// notes matches notes to self: what they say belongs into the code, or nowhere.
-// The words are put together here so that this file does not hold them.
+// notes matches the markers of unfinished work. The words are split so that this file does not match itself.
 var notes = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X|HA` + `CK)\b`)
 
 func checkComments(t *Tree) []Finding {

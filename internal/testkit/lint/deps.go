@@ -15,7 +15,7 @@ const rootName = "./"
 
 // Deps are the rules of deps.txt.
 type Deps struct {
-	orders    []order // the first one has a place for every package
+	orders    []order // orders[0] covers every package
 	forbidden []forbiddenPairs
 	tests     []string            // folders that only tests and measurements use
 	modules   map[string][]string // module path → the folders that may import it

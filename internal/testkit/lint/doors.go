@@ -8,8 +8,7 @@ import (
 	"strings"
 )
 
-// door is something of the outside world that the server uses in few places
-// only. Tests are free to use it, unless inTests is set.
+// door limits an import, or some of its names, to a few packages. Tests are exempt unless inTests is set.
 type door struct {
 	imports string   // the import path
 	names   []string // the banned names of that package; none bans the import
@@ -18,7 +17,7 @@ type door struct {
 	why     string
 }
 
-// nowhere are the folders of what is banned in the whole tree.
+// nowhere is the empty list of allowed folders, for something that is banned everywhere.
 var nowhere []string
 
 var doors = []door{
@@ -83,7 +82,7 @@ var doors = []door{
 		why: "only a command writes to standard output",
 	},
 	{
-		imports: "regexp", folders: []string{"module/json/jsonpath", "datatype/array/ere"}, // clients send these
+		imports: "regexp", folders: []string{"module/json/jsonpath", "datatype/array/ere"}, // for clients' regexps
 		why: "what clients send is parsed by hand, in linear time and without allocations",
 	},
 	{
@@ -111,7 +110,7 @@ func checkDoors(t *Tree, deps *Deps) []Finding {
 	return findings
 }
 
-// breaches returns what file does with an import that it may not use freely.
+// breaches returns a finding for each banned use of the import spec in file.
 func (d *door) breaches(file *File, spec *ast.ImportSpec) []Finding {
 	if len(d.names) == 0 {
 		return []Finding{d.breach(file, spec, d.imports)}

@@ -31,9 +31,9 @@ import (
 type Finding struct {
 	Rule    string // the first word of an exception
 	Subject string // what an exception has to name
-	Size    int    // of a breach of size; otherwise 0
+	Size    int    // the line count, for a size rule; otherwise 0
 	Where   string // file:line
-	Text    string // for a person
+	Text    string // human-readable message
 }
 
 // String is the finding as a compiler would print it.
@@ -44,7 +44,7 @@ func (f Finding) String() string {
 // File is one Go file of the tree.
 type File struct {
 	Path   string // from the project's root, with slashes
-	Folder string // of Path; "." for the root
+	Folder string // directory of Path; "." for the root
 	Test   bool   // a _test.go file
 	Lines  int
 	Syntax *ast.File
@@ -66,7 +66,7 @@ func importPath(spec *ast.ImportSpec) string { return strings.Trim(spec.Path.Val
 
 // Tree is the source of the project, or of a part of it in tests of the rules.
 type Tree struct {
-	Files []*File // by path
+	Files []*File // sorted by path
 }
 
 // ReadTree parses every Go file of fsys, whatever its build tags. Left out are the folders that the go tool ignores,

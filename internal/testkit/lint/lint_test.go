@@ -26,14 +26,14 @@ func TestTree(t *testing.T) {
 	tree, err := ReadTree(os.DirFS(testkit.Root(t)))
 	testkit.NoError(t, err)
 	if len(tree.Files) < 20 {
-		t.Fatalf("only %d files found", len(tree.Files))
+		t.Fatalf("found %d files, want at least 20", len(tree.Files))
 	}
 	for _, finding := range exceptions.Apply(tree.Check(deps)) {
 		t.Error(finding)
 	}
 }
 
-// testDeps is a small world for the tests of the rules.
+// testDeps is a small deps.txt for testing the rules.
 const testDeps = `
 order base sys ds
 	storage module ./ ./cmd
@@ -44,7 +44,7 @@ module golang.org/x/sys: sys
 module example.com/check: tests
 `
 
-// TestImports shows one import to the rules of deps.txt.
+// TestImports checks single imports against the dependency rules.
 func TestImports(t *testing.T) {
 	for _, c := range []struct {
 		file, target string
@@ -212,7 +212,7 @@ func TestPackageComment(t *testing.T) {
 		parsed, err := ReadTree(tree)
 		testkit.NoError(t, err)
 		if got := checkComments(parsed); len(got) != c.want {
-			t.Errorf("%q: got %v", c.sources, got)
+			t.Errorf("%q: got %v, want %d findings", c.sources, got, c.want)
 		}
 	}
 }
@@ -227,11 +227,11 @@ func TestExceptions(t *testing.T) {
 	})
 	if len(got) != 3 || got[0].Size != 81 || got[1].Subject != "a.g" ||
 		!strings.Contains(got[2].Text, "no longer needed") {
-		t.Errorf("got %v", got)
+		t.Errorf("got %v, want findings for size 81, a.g and an unused exception", got)
 	}
 	for _, text := range []string{"function a.f -- why", "door b os.Exit", "door", "function a.f 80 -- "} {
 		if _, err := ParseExceptions(text); err == nil {
-			t.Errorf("%q: no error", text)
+			t.Errorf("ParseExceptions(%q) succeeded, want an error", text)
 		}
 	}
 }

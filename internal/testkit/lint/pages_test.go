@@ -78,7 +78,7 @@ func TestUsersPagesAreShort(t *testing.T) {
 // A page gives a path from the root or from internal/. The first element tells it from other words with a slash.
 func TestPathsInPagesExist(t *testing.T) {
 	root, pages := readPages(t)
-	delete(pages, changelog) // it speaks of the past
+	delete(pages, changelog) // the changelog may name paths that no longer exist
 	for name, text := range pages {
 		for _, file := range captures(quotedPath, text) {
 			first, _, _ := strings.Cut(file, "/")

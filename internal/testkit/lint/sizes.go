@@ -6,8 +6,7 @@ import (
 	"regexp"
 )
 
-// The sizes beyond which code is to be divided. Lines are counted from "func" to
-// the closing brace, and of whole files; of test files only the hard limit holds.
+// Size limits. A function is counted from "func" to its closing brace. Only hardFile applies to test files.
 const (
 	maxFunction = 70   // lines
 	maxFile     = 600  // lines

@@ -21,7 +21,7 @@ func Converse(t testing.TB, c *testkit.Client, commands string) {
 		reply := c.Do(strings.Fields(command)...)
 		got := testkit.Show(reply)
 		if !strings.HasPrefix(got, want) || want == "" && reply.IsError() {
-			t.Fatalf("%.200s: got %.200s", line, got)
+			t.Fatalf("%.200s: got %.200s, want prefix %q (if empty, no error)", command, got, want)
 		}
 	}
 }
@@ -47,7 +47,7 @@ func AwaitLastWrite(t testing.TB, primary, replica *testkit.Server) {
 	c.MustDo("SET", "end", "1")
 	testkit.Eventually(t, "the last write to arrive", func() bool {
 		if syncs := c.Info("sync_full"); syncs != "1" {
-			t.Fatalf("the replica has needed %s full syncs", syncs)
+			t.Fatalf("sync_full = %s, want 1", syncs)
 		}
 		return replica.Do("GET", "end").Text == "1"
 	})

@@ -22,7 +22,7 @@ import (
 type Suite struct {
 	// Peer starts the server for Run and Stream; nil stands for testkit.StartModulePeer. A script names its own.
 	Peer  func(t testing.TB, args ...string) *testkit.Server
-	Args  []string // for both servers
+	Args  []string // command-line options for both servers
 	Rules []Rule
 }
 
@@ -55,8 +55,8 @@ func (s Suite) Run(t *testing.T, test func(p *Pair)) {
 	}
 }
 
-// Stream is Run for random commands. It calls round that many times for each protocol, each time without data and with
-// another seed.
+// Stream compares both servers on random commands. For each protocol it calls round the given number of times, each
+// time with empty databases and a new seed.
 func (s Suite) Stream(t *testing.T, rounds int, round func(p *Pair, r Rand)) {
 	if n, err := strconv.Atoi(os.Getenv("SIGRUN_MODULE_ROUNDS")); err == nil {
 		rounds = n

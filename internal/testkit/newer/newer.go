@@ -1,5 +1,5 @@
-// Package newer takes out of Sigrun's description of its commands what Valkey 9.1 does not have yet, so that the rest
-// can be compared with that peer.
+// Package newer strips features newer than Valkey 9.1 from Sigrun's COMMAND replies, so that the rest can be compared
+// with that server.
 package newer
 
 import (
@@ -18,7 +18,8 @@ func isLater(doc testkit.Reply) bool {
 	return laterVersion.MatchString(since.Text)
 }
 
-// WithoutLaterDocs returns a reply of COMMAND DOCS without the commands, subcommands and arguments that came later.
+// WithoutLaterDocs returns a reply of COMMAND DOCS without the commands, subcommands and arguments that are newer than
+// Valkey 9.1.
 func WithoutLaterDocs(docs testkit.Reply) testkit.Reply {
 	var left []testkit.Reply
 	for pair := range slices.Chunk(docs.Elems, 2) {
@@ -30,7 +31,8 @@ func WithoutLaterDocs(docs testkit.Reply) testkit.Reply {
 	return docs
 }
 
-// withoutLaterParts does that for the doc of one command or argument.
+// withoutLaterParts removes the subcommands and arguments that are newer than Valkey 9.1 from the doc of one command or
+// argument.
 func withoutLaterParts(doc testkit.Reply) testkit.Reply {
 	var left []testkit.Reply
 	for field := range slices.Chunk(doc.Elems, 2) {
@@ -53,7 +55,7 @@ func withoutLaterParts(doc testkit.Reply) testkit.Reply {
 	return doc
 }
 
-// The places in a row of COMMAND INFO.
+// Indexes of the fields in a row of COMMAND INFO.
 const arity, flags, keySpecs, subcommands = 1, 2, 8, 9
 
 // WithOldRows returns a reply of COMMAND INFO as it was before Valkey 9.2: MOVE, SISMEMBER and EXEC had no options, so
@@ -80,7 +82,7 @@ func WithOldRows(rows testkit.Reply) testkit.Reply {
 	return rows
 }
 
-// without leaves out a text, or the row that begins with it.
+// without returns a copy of list without the elements that equal text, or are rows that begin with text.
 func without(list []testkit.Reply, text string) []testkit.Reply {
 	return slices.DeleteFunc(slices.Clone(list), func(r testkit.Reply) bool {
 		return r.Text == text || len(r.Elems) > 0 && r.Elems[0].Text == text

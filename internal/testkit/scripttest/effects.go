@@ -43,7 +43,7 @@ type observer struct {
 }
 
 func newObserver(t testing.TB, server *testkit.Server) *observer {
-	// Otherwise an expiry would not be the effect of any step.
+	// Disable active expiry, so that every expiration is caused by a step.
 	server.Do("DEBUG", "SET-ACTIVE-EXPIRE", "0")
 
 	file, err := os.Open(filepath.Join(server.Dir, "appendonlydir", "appendonly.aof.1.incr.aof"))
@@ -55,8 +55,8 @@ func newObserver(t testing.TB, server *testkit.Server) *observer {
 	return &observer{t: t, aof: bufio.NewReader(file), listener: listener}
 }
 
-// logged returns the commands that the AOF has gained, without those that only frame others. A server writes them
-// before it replies.
+// logged returns the commands appended to the AOF since the last call, except SELECT, MULTI and EXEC. A server writes
+// them before it replies.
 func (o *observer) logged() [][]string {
 	var commands [][]string
 	for {
@@ -73,7 +73,8 @@ func (o *observer) logged() [][]string {
 	}
 }
 
-// events returns the new events. Those outside the database selected end in "@" and their own.
+// events returns the keyspace events since the last call. Events outside the selected database end in "@" and their
+// database number.
 func (o *observer) events(selected string) []string {
 	var events []string
 	o.listener.Send("PING")

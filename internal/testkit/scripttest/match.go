@@ -11,15 +11,15 @@ import (
 // leeway says how a reply may differ from the recorded one.
 type leeway struct {
 	unordered bool     // the outermost elements may come in any order
-	pairs     bool     // they move in pairs
+	pairs     bool     // unordered elements are matched in pairs
 	allVary   bool     // only types and lengths count
-	varying   []string // patterns for the names after which allVary holds
+	varying   []string // patterns for the field names whose values may vary
 	timed     bool     // integers are times
 
 	slack int64 // by how many milliseconds times may differ
 }
 
-// add reads a line of a script, and reports whether it was one that gives leeway.
+// add applies an "unordered", "varies" or "timed" line of a script. It returns false for any other line.
 func (l *leeway) add(word string, args []string) bool {
 	switch {
 	case word == "unordered" && (len(args) == 0 || slices.Equal(args, []string{"pairs"})):
@@ -120,7 +120,7 @@ func Accepts(rules []Rule, args []string, peer, ours testkit.Reply) bool {
 type comparer struct {
 	script *Script
 	rules  []Rule
-	slack  int64 // milliseconds; 0 if the clock stands still
+	slack  int64 // tolerance for times in ms; 0 with a fake clock
 }
 
 // sameReply compares the replies in the step at index i.

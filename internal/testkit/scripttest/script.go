@@ -19,7 +19,7 @@ type Script struct {
 	Steps []*Step
 
 	peer    string   // a key of peers, or noPeer
-	config  []string // as arguments of a server
+	config  []string // @config settings, as command-line options
 	effects bool
 	retry   bool
 	tail    []string // the comments and empty lines after the last step
@@ -30,14 +30,14 @@ type Step struct {
 	Client string
 	Verb   Verb
 	Args   []string
-	Wait   time.Duration // of VerbWait
+	Wait   time.Duration // only for VerbWait
 	Line   int           // in the file, from 1
 
 	leeway leeway
 	peer   record
 	ours   *record // nil unless Sigrun differs on purpose
 
-	// A rewrite copies what people wrote. It lies before and after the peer's lines.
+	// head and foot are the handwritten lines before and after the peer's lines. -rewrite preserves them.
 	head, foot []string
 	source     string // the step's own line
 }
@@ -162,7 +162,7 @@ func (s *Step) parse(line string) error {
 	return nil
 }
 
-// add reads a line that follows the step. The file has it as the lines of raw.
+// add parses a line that follows the step. raw holds its original lines, before continuations were joined.
 func (s *Step) add(line string, raw []string) error {
 	word, rest, _ := strings.Cut(line, " ")
 	if word == "!" {

@@ -104,7 +104,7 @@ func TestComparison(t *testing.T) {
 		compare := comparer{script: mustParse(t, "> X\n"+c.recorded), slack: c.slack}
 		err := compare.checkSigrun([]Outcome{outcomeOf(t, c.got)}, max(c.proto, 2))
 		if (err == nil) != c.same {
-			t.Errorf("%+v: got error %v", c, err)
+			t.Errorf("%+v: got error %v, want a match: %v", c, err, c.same)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func TestRulesApplyToTheirCommands(t *testing.T) {
 			outcomes = append(outcomes, outcomeOf(t, reply))
 		}
 		if err := (comparer{script: script, rules: []Rule{lenient}}).checkSigrun(outcomes, 2); (err == nil) != same {
-			t.Errorf("%s: got error %v", replies, err)
+			t.Errorf("%s: got error %v, want a match: %v", replies, err, same)
 		}
 	}
 }
@@ -154,10 +154,10 @@ func TestMalformedScripts(t *testing.T) {
 		"> A\n:1\n:2", "> A\n*[:1", "> A\n:1 :2", "> A\n!\n:1", "> A\nunordered triples",
 	} {
 		if _, err := parse("script", text); err == nil {
-			t.Errorf("%q: no error", text)
+			t.Errorf("parse(%q) succeeded, want an error", text)
 		}
 	}
 	if mustParse(t, "> A\n:1\n! why\n:1").checkDifferences() == nil {
-		t.Error("a difference that is none was accepted")
+		t.Error("checkDifferences accepted a declared difference between equal replies")
 	}
 }

@@ -50,7 +50,7 @@ const timingTries = 10
 // Suite says how scripts are played and compared. The zero value plays each on new servers, and accepts only the
 // differences that the script names.
 type Suite struct {
-	Args  []string // for both servers
+	Args  []string // command-line options for both servers
 	Rules []Rule
 
 	// Rig, if set, plays a script in place of a Sigrun process, and returns an outcome for each step. Its clock moves
@@ -58,7 +58,7 @@ type Suite struct {
 	Rig func(t *testing.T, script *Script, proto int) []Outcome
 }
 
-// Run is [Suite.Run] of the zero Suite.
+// Run checks the scripts that match pattern, with the default [Suite].
 func Run(t *testing.T, pattern string) {
 	t.Helper()
 	Suite{}.Run(t, pattern)
@@ -158,7 +158,8 @@ func (s *Script) normalize(outcomes []Outcome) []Outcome {
 	return outcomes
 }
 
-// checkDifferences returns an error for each intended difference that is none.
+// checkDifferences returns an error for each step that declares an intended difference but expects the same as the
+// peer.
 func (s *Script) checkDifferences() error {
 	var errs []error
 	for _, step := range s.Steps {
