@@ -1,5 +1,12 @@
 // Package backup takes, lists and verifies backups of running servers. Its parts are:
 //
+//	shards   finds the servers behind an address, and starts their snapshots at one instant
+//	archive  the files of a backup, their checksums, and which backups can be deleted
+//	store    a folder, or a bucket of an S3-compatible service
+//	follow   stores the replication stream of a shard, for a restore to any point in time
+//	restore  loads a backup into a directory, a running server or a scratch server
+//	report   results, warnings and progress
+//
 //	shards    finds the servers behind an address, and cuts their snapshots at one instant
 //	archive   the files of a backup, their checksums, and which backups may go
 //	store     a folder, or a bucket of an S3-compatible service
@@ -28,8 +35,8 @@ import (
 type Job struct {
 	Source   shards.Seed
 	Store    archive.Store
-	Name     string        // of the source in the store; "" derives it from the address
-	Keep     int           // how many good backups of that name stay; 0 for all
+	Name     string        // the source's name in the store; "" derives it from the address
+	Keep     int           // number of good backups of this source to keep; 0 for all
 	MaxPause time.Duration // how long the writes of a cluster may wait; at least a millisecond
 	Out      report.Printer
 	// Reload, unless nil, returns Source with its password and certificates read anew. A job that keeps running calls
@@ -105,7 +112,7 @@ func (j Job) Repeat(ctx context.Context, interval time.Duration) error {
 	}
 }
 
-// freshSource returns Source with the present login. It keeps the old login while a file cannot be read.
+// freshSource returns Source with reloaded credentials. It keeps the old credentials if they cannot be read.
 func (j Job) freshSource() shards.Seed {
 	if j.Reload == nil {
 		return j.Source

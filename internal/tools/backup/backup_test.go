@@ -13,6 +13,6 @@ func TestSocketsHaveDifferentNames(t *testing.T) {
 		return defaultName(shards.Seed{Endpoint: client.Endpoint{Addr: path, Unix: true}})
 	}
 	if got := name("/run/a"); got == name("/run/b") {
-		t.Errorf("both are named %q", got)
+		t.Errorf("both sockets are named %q, want different names", got)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"sigrun/internal/tools/backup/restore"
 )
 
-// A restore without options promises the latest state of all data. This file has the reasons to doubt that the store's
-// last state keeps that promise. The user then has to choose a point.
+// A restore without options promises the latest state of all data. The checks in this file detect when the store's last
+// state may be incomplete. The user must then choose a restore point.
 
 // newestBackup returns the last backup of all shards, even if it is damaged. It is nil if there is none.
 func (p *plan) newestBackup() (newest *archive.Backup) {
@@ -51,8 +51,8 @@ const maxLag = time.Minute
 
 // checkEnds fails if a shard has gone on without being archived. A shard that was down cannot have taken writes.
 func (p *plan) checkEnds() error {
-	witness := p.states[0] // it ends last
-	var lastArchived int64 // also in a stream that no backup leads to
+	witness := p.states[0] // the shard whose archive ends last
+	var lastArchived int64 // Unix ms; includes streams without a base backup
 	if streams := p.history.streams; len(streams) > 0 {
 		lastArchived = streams[len(streams)-1].LastTime()
 	}

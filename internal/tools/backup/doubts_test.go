@@ -36,7 +36,7 @@ func TestArchiveMayEndEarlyOnlyIfItsShardWasDown(t *testing.T) {
 		p.history.streams = []*archive.Stream{{Segments: []*archive.Segment{{Last: coordinator.Time}}}}
 		p.history.backups = []*archive.Backup{{Manifest: archive.Manifest{SegmentTime: at(c.segmentTime)}}}
 		if err := p.checkEnds(); (err == nil) != c.isComplete {
-			t.Errorf("%+v: got %v", c, err)
+			t.Errorf("%+v: checkEnds = %v, want success: %v", c, err, c.isComplete)
 		}
 	}
 }

@@ -45,7 +45,7 @@ var rewrites = []struct{ commands, effects string }{
 	{"FT.DROP", "FT.DROPINDEX"},
 }
 
-// containers run other commands. The stream has only the effects of those.
+// containers are the commands that run other commands. Only the inner commands' effects are archived.
 var containers = strings.Fields("EVAL EVALSHA FCALL MULTI EXEC")
 
 // effectsOf returns the names under which the stream may have a command, with the command's own name first. name is in

@@ -32,16 +32,16 @@ type supervisor struct {
 	interval time.Duration
 
 	ctx      context.Context // ends all archivers
-	earlier  history         // what the store had at the start
+	earlier  history         // the store's contents at startup
 	tried    peer.Signal     // an archiver has connected, failed to connect, or ended
-	started  chan struct{}   // closed once the archivers may take bases of their own
+	started  chan struct{}   // closed once archivers may take their own base backups
 	routines sync.WaitGroup
 
 	mu         sync.Mutex             // guards what follows, and the state of each shardArchiver
 	archivers  map[int]*shardArchiver // by shard number
-	layout     shards.Layout          // the newest so far
-	lastBackup time.Time              // of all shards; zero if there is none
-	failures   error                  // of the archivers that have ended
+	layout     shards.Layout          // the newest cluster layout seen
+	lastBackup time.Time              // time of the last backup of all shards; zero if none
+	failures   error                  // errors from archivers that have ended
 }
 
 // Follow stores the source's replication streams until ctx ends, in a segment at each segmentTime. It takes a backup at
@@ -100,14 +100,15 @@ func (s *supervisor) run() error {
 	if connected == 0 && len(s.earlier.backups) == 0 {
 		return unreachable
 	}
-	// One backup of all shards saves each its own base, but no shard should wait while the cluster settles.
+	// Try one backup of all shards first, so that each need not take its own base backup. Do not wait for the cluster
+	// to settle, which would delay them all.
 	if unreachable == nil && s.untilDue() <= 0 {
 		_ = s.backUpAll(0) // the next attempt reports a failure that lasts
 	}
 	close(s.started)
 
 	for retry := firstRetry; clock.SleepContext(s.ctx, max(s.untilDue(), min(retry, s.interval))); {
-		if s.untilDue() > 0 { // the base of the only shard has been a backup of all
+		if s.untilDue() > 0 { // with a single shard, its base backup counts as the scheduled one
 			continue
 		}
 		err := s.backUpAll(s.Source.Timeout)
@@ -226,7 +227,8 @@ func (s *supervisor) backUpAll(maxWait time.Duration) error {
 	return s.backUp(s.ctx, seed, maxWait, (*archive.Backup).CheckCoverage)
 }
 
-// backUp is Job.take, and makes the backup the base of its shards.
+// backUp takes a backup and makes it the base of its shards' streams. After a backup of all shards, it prunes old
+// backups.
 func (s *supervisor) backUp(
 	ctx context.Context, seed shards.Seed, maxWait time.Duration, check func(*archive.Backup) error,
 ) error {
@@ -277,7 +279,7 @@ func (s *supervisor) noteBackup(b *archive.Backup) {
 	}
 }
 
-// summarize says how far the shard is archived that lags most. All archivers have ended.
+// summarize prints the time up to which every shard is archived. It is called after all archivers have ended.
 func (s *supervisor) summarize() {
 	all := slices.Collect(maps.Values(s.archivers))
 	last := slices.MinFunc(all, func(a, b *shardArchiver) int { return cmp.Compare(a.Restorable(), b.Restorable()) })

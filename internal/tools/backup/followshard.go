@@ -29,13 +29,13 @@ type shardArchiver struct {
 
 	// The parent's mutex guards what follows.
 	cluster     string           // the name of the cluster that has last listed the shard
-	announced   []string         // the shard's addresses in that list
+	announced   []string         // the shard's addresses in the cluster layout
 	members     []string         // the addresses that the shard's own group has named
 	connectedAt string           // the address of the last connection, or ""
 	memberAddr  string           // the announced address of the member that has last answered, or ""
 	lastFailure error            // why the last attempt to connect has failed
-	reminder    report.Reminder  // of such failures
-	start       archive.Position // the stream is known to have its present history from here on
+	reminder    report.Reminder  // rate-limits warnings about connection failures
+	start       archive.Position // earliest known position under the current replication ID
 	base        *archive.Period  // nil while the stream has no base
 }
 
@@ -51,7 +51,8 @@ func newShardArchiver(s *supervisor, number int) *shardArchiver {
 	return a
 }
 
-// run is follow.Archiver.Run with the bases.
+// run archives the shard's stream, resuming from the store if possible, and takes a base backup whenever the stream
+// lacks one.
 func (a *shardArchiver) run(ctx context.Context) error {
 	var reminder report.Reminder
 	for err := a.resume(ctx); err != nil; err = a.resume(ctx) {
@@ -139,7 +140,8 @@ func (a *shardArchiver) streamHolds(p archive.Position) bool {
 	return p.ID != "" && p.ID == a.start.ID && p.Offset >= a.start.Offset
 }
 
-// checkBase forgets a base that has vanished, as when an operator has replaced the store's full or broken disk.
+// checkBase forgets the base backup if it is gone from the store, as when an operator has replaced a full or broken
+// disk.
 func (a *shardArchiver) checkBase(ctx context.Context) {
 	base := a.currentBase()
 	if base == nil || !base.Base.IsGone(ctx) {

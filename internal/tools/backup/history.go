@@ -90,7 +90,7 @@ func (h history) recentPeriods() map[int]archive.Period {
 	return byShard
 }
 
-// from returns the history as if the shards of one backup had no other bases, and no other streams.
+// from narrows the history to backup b, the later bases of shards that b lacks, and the streams that continue them.
 func (h history) from(b *archive.Backup) history {
 	isOwnShard := func(number int) bool { return hasShard(b.Alone(), number) }
 	narrow := history{name: h.name, backups: []*archive.Backup{b}}
@@ -162,8 +162,8 @@ func (h history) latest() (periods []archive.Period, gaps error) {
 	return periods, gaps
 }
 
-// resumable returns the period that a restarted archiver should continue. That is only a base if the last archiver was
-// killed before its first segment.
+// resumable returns the period that a restarted archiver should continue. The period has no segments if the last
+// archiver was killed before storing any.
 func (h history) resumable(shard int) (p archive.Period, ok bool) {
 	if periods := h.of(shard); len(periods) > 0 {
 		p, ok = periods[len(periods)-1], true

@@ -21,7 +21,7 @@ import (
 
 // Filter selects effects. A field that is zero allows all.
 type Filter struct {
-	Since, Until time.Time // the first is included, and the second is not
+	Since, Until time.Time // Since is inclusive, Until exclusive
 	Command      string    // in any case, with or without a subcommand
 	Key          string    // a glob pattern for any of the keys
 }
@@ -40,12 +40,13 @@ type logPrinter struct {
 	Filter
 	out   *bufio.Writer
 	specs map[string]*command.Spec
-	names []string // the effects of Command; nil for all
+	names []string // names under which Command is archived; nil for all
 
-	reached archive.Position // in the stream
-	lines   []string         // wait for their time
+	reached archive.Position // how far the stream has been read
+	lines   []string         // output lines waiting for the next timestamp
 	printed int
-	// A filter by key hides the commands that change whole databases. These fields count them like lines and printed.
+	// A key filter hides FLUSHALL, FLUSHDB and SWAPDB. pendingFlushes counts the hidden commands that await a
+	// timestamp, and flushes those found to be in the time range.
 	pendingFlushes, flushes int
 }
 
@@ -121,7 +122,7 @@ func (f Filter) inRange(segments []*archive.Segment) []*archive.Segment {
 func (p *logPrinter) printStream(ctx context.Context, stream *archive.Stream) (problems error) {
 	segments := p.inRange(stream.Segments)
 	p.reached = archive.Position{ID: segments[0].Start.ID, Offset: segments[0].Start.Offset}
-	var last int64 // timestamp
+	var last int64 // latest timestamp seen, in Unix ms
 	err := archive.ReadEach(ctx, segments, func(s *archive.Segment, content []byte, err error) error {
 		if s.End.Offset <= p.reached.Offset { // a second archiver has stored it too
 			return nil
@@ -138,7 +139,7 @@ func (p *logPrinter) printStream(ctx context.Context, stream *archive.Stream) (p
 		}
 		return errors.Join(err, p.out.Flush())
 	})
-	p.print("-", last == 0 || p.admits(last)) // no timestamp follows them
+	p.print("-", last == 0 || p.admits(last)) // the lines after the last timestamp
 	return errors.Join(problems, err)
 }
 
@@ -169,7 +170,7 @@ func (p *logPrinter) visitEffect(e *archive.Entry) {
 	}
 }
 
-// print ends the wait of the lines, and prints them if they are wanted.
+// print prints the pending lines with the given time if wanted is true, and otherwise discards them.
 func (p *logPrinter) print(time string, wanted bool) {
 	if wanted {
 		for _, line := range p.lines {
@@ -190,7 +191,7 @@ func (p *logPrinter) describe(args [][]byte) (name string, keys [][]byte) {
 	if spec == nil || !spec.ArityOK(len(args)) {
 		return string(appendWord(nil, bytes.ToUpper(args[0]))), nil
 	}
-	positions, _ := spec.AppendKeys(args, nil) // its error means that there are none
+	positions, _ := spec.AppendKeys(args, nil) // an error means that there are no keys
 	for _, at := range positions {
 		keys = append(keys, args[at.Index])
 	}

@@ -20,7 +20,7 @@ import (
 type Request struct {
 	Point
 	Slots *hashslot.SlotSet // nil for all
-	Shard int               // unless 0, the number of the shard whose slots at that point take the place of Slots
+	Shard int               // if nonzero, restore this shard's slots instead of Slots
 }
 
 // plan says where each requested slot comes from.
@@ -28,9 +28,9 @@ type plan struct {
 	Request
 	history    history // with --id, only what follows from that backup
 	allStreams []*archive.Stream
-	backups    []*archive.Backup     // the finished ones, with those whose manifest cannot be read
+	backups    []*archive.Backup     // finished backups, even with an unreadable manifest
 	states     []*archive.ShardState // in the order of preference
-	parts      []*archive.Part       // they have each requested slot exactly once
+	parts      []*archive.Part       // each requested slot is in exactly one part
 }
 
 // Open calls use with the requested data, or fails if the store lacks any of it. Archived writes are first replayed
@@ -109,8 +109,9 @@ func (s Selection) plan(ctx context.Context, r Request) (p *plan, err error) {
 	return p, err
 }
 
-// divide sets the states and the parts. gaps says why further shards have no period. That explains missing slots.
-// Damage is an error even without those, unless the user has selected the slots.
+// divide fills in p.states and p.parts, and fails if a requested slot is missing. gaps says why some shards have no
+// period, and is included in that error. Damage is an error even if no slot is missing, unless the user has selected
+// slots.
 func (p *plan) divide(ctx context.Context, periods []archive.Period, gaps error) error {
 	var named, others []*archive.ShardState
 	for i, period := range periods {

@@ -19,7 +19,7 @@ type Point struct {
 	// Before has the first transactions to leave out, at most one for each shard. The other shards end at the last
 	// timestamp that precedes all of them.
 	Before []archive.Position
-	Until  time.Time // without any write from this time on
+	Until  time.Time // excludes all writes at or after this time
 	// Latest asks for the latest state even if there is a reason to doubt that it has all of the data.
 	Latest bool
 }

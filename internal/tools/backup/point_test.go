@@ -8,7 +8,8 @@ import (
 	"sigrun/internal/tools/backup/archive"
 )
 
-// A refusal recommends such a position for a shard whose server died before its first segment.
+// --before accepts the position of a base backup without segments. Error messages suggest such a position if a server
+// died before its first segment.
 func TestPositionOfABaseWithoutSegments(t *testing.T) {
 	at := archive.Position{ID: strings.Repeat("a", 40), Offset: 700}
 	base := &archive.Backup{Manifest: archive.Manifest{Shards: []archive.Shard{{Position: at}}}}
@@ -22,6 +23,6 @@ func TestPositionOfABaseWithoutSegments(t *testing.T) {
 	}
 	typed.Offset++
 	if _, err := h.find(t.Context(), Point{Before: []archive.Position{typed}}); err == nil {
-		t.Error("the base has passed for a later position")
+		t.Error("find accepted a position beyond a base without segments")
 	}
 }

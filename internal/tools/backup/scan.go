@@ -50,9 +50,9 @@ type scanSink struct {
 	rdb.Discard
 	slots      *hashslot.SlotSet // nil for all
 	lastDB     int
-	unreported int // keys
+	unreported int // keys not yet added to the progress meter
 	position   archive.Position
-	record     string // "" outside of a cluster of groups
+	record     string // the shard record; "" outside a cluster of quorum groups
 }
 
 func (s *scanSink) read(file io.Reader, meter *report.Meter) (rdb.LoadStats, error) {

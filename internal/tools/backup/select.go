@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/tools/backup/restore"
 )
 
-// Selection is the backups in a store that the user means.
+// Selection identifies the backups in a store that the user has asked for.
 type Selection struct {
 	Store archive.Store
 	Name  string // "" for any
@@ -54,7 +54,7 @@ func (s Selection) chosen(backups []*archive.Backup) *archive.Backup {
 	return nil
 }
 
-// finished is find without the unfinished ones.
+// finished returns the selected backups that are finished, or an error if there are none.
 func (s Selection) finished(ctx context.Context) ([]*archive.Backup, error) {
 	found, err := s.find(ctx)
 	found = slices.DeleteFunc(found, func(b *archive.Backup) bool { return b.Problem == archive.ErrUnfinished })

@@ -39,7 +39,7 @@ func TestBackupOfAnotherUser(t *testing.T) {
 		return f
 	})}
 	if s.VerifyAll(t.Context(), Point{}) == nil {
-		t.Error("verifying nothing has succeeded")
+		t.Error("VerifyAll succeeded without verifying any backup")
 	}
 
 	own := addEmpty(t, s.Store, now.Add(-time.Hour))

@@ -43,7 +43,7 @@ func (s Selection) Verify(ctx context.Context, point Point) error {
 		proof = "replays its segments and ends with"
 		result = &archive.Backup{Manifest: archive.Manifest{Shards: []archive.Shard{{Keys: total}}}}
 	}
-	if doubt := s.checkSize(p, result); doubt != nil { // that is no fault of the store
+	if doubt := s.checkSize(p, result); doubt != nil { // only a warning: the store itself is intact
 		s.Out.Warn("%v", doubt)
 	}
 	s.Out.Say("%s is good: the checksums match, and Sigrun %s %s in %s.",

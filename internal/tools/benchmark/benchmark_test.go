@@ -147,7 +147,7 @@ func TestEveryOptionIsKnownAndDocumented(t *testing.T) {
 	for _, name := range regexp.MustCompile(`(?m)^ -\S+`).FindAllString(string(help), -1) {
 		_, err := parseOptions([]string{name[1:], "1"})
 		if err == invalidOption(name[1:]) || !strings.Contains(ourHelp.String(), name) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: parse error %v, want the option accepted and listed in the help", name, err)
 		}
 	}
 }
@@ -155,7 +155,7 @@ func TestEveryOptionIsKnownAndDocumented(t *testing.T) {
 func summaryOf(t *testing.T, o outcome) (s summary) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(o.stdout), &s); err != nil || o.status != 0 {
-		t.Fatalf("%v: %+v", err, o)
+		t.Fatalf("got %+v (%v), want status 0 and valid JSON", o, err)
 	}
 	return s
 }
@@ -166,7 +166,7 @@ func TestCompareSendsTheSameLoad(t *testing.T) {
 	s := summaryOf(t, ours(a, "--json "+args))
 	sameLoad := s.Requests == 100 && s.Other.Requests == 100
 	if !sameLoad || s.Other.Server != b.Addr || s.Ratios["rps"] != s.RPS/s.Other.RPS || s.Latency.Max <= 0 {
-		t.Errorf("%+v and %+v", s, s.Other)
+		t.Errorf("got %+v and %+v, want 100 requests on each server, with ratios and latencies", s, s.Other)
 	}
 	if a.Do("DBSIZE").Int() != 100 || a.Do("DEBUG", "DIGEST").Text != b.Do("DEBUG", "DIGEST").Text {
 		t.Error("the servers should hold the same 100 keys")
@@ -177,7 +177,7 @@ func TestCompareSendsTheSameLoad(t *testing.T) {
 		"--csv ": `^"test","figure","server","other","ratio"\n"SET","rps"(,"\d+\.\d+"){3}\n`,
 	} {
 		if got := ours(a, option+args); !regexp.MustCompile(pattern).MatchString(got.stdout) {
-			t.Errorf("%s: %+v", option, got)
+			t.Errorf("%s: got %+v, want output matching %s", option, got, pattern)
 		}
 	}
 }
@@ -192,7 +192,7 @@ func TestTLS(t *testing.T) {
 	for _, mode := range []string{"-3", "-k 0", "--rate 100000"} {
 		args := fmt.Sprintf("-p %d --tls --insecure --json %s -c 2 -n 12 -d 300000 set k __data__ ; get k", port, mode)
 		if got := summaryOf(t, ours(s, args)); got.Requests != 12 {
-			t.Errorf("%s: %+v", mode, got)
+			t.Errorf("%s: got %+v, want 12 requests", mode, got)
 		}
 	}
 }
@@ -208,7 +208,7 @@ func TestRefusals(t *testing.T) {
 		{"-I -c 30", "Error"},
 	} {
 		if got := ours(s, c[0]); got.status != 1 || !strings.Contains(got.stderr, c[1]) {
-			t.Errorf("%s: %+v", c[0], got)
+			t.Errorf("%s: got %+v, want status 1 and %q", c[0], got, c[1])
 		}
 	}
 }
@@ -217,17 +217,17 @@ func TestFuzz(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	got := ours(s, "--fuzz --fuzz-mode malformed-commands,config-commands -c 1 -n 1000 --seed 1")
 	if got.status != 0 || !regexp.MustCompile(`(?s)sent: 1000\n.*Success rate: [6-9]\d\.`).MatchString(got.stdout) {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want status 0, 1000 commands and a success rate of 60-99%%", got)
 	}
 	if kinds := strings.Count(s.Do("INFO", "commandstats").Text, "cmdstat_"); kinds < 150 {
-		t.Errorf("only %d different commands", kinds)
+		t.Errorf("sent %d different commands, want at least 150", kinds)
 	}
 }
 
 func TestEverySlotHasATag(t *testing.T) {
 	for slot, tag := range newTagTable() {
 		if hashslot.Slot(tag[:]) != slot || tag[0] != '{' {
-			t.Fatalf("slot %d has the tag %q", slot, tag)
+			t.Fatalf("slot %d has the tag %q, want a tag that hashes to it", slot, tag)
 		}
 	}
 }
@@ -238,7 +238,7 @@ func TestCluster(t *testing.T) {
 	entry := c.Nodes[0].Process
 	got := ours(entry, "--cluster --threads 1 -c 2 -n 20 -r 9 --num-keys-in-fcall 3")
 	if got.status != 0 || got.stderr != "" || !strings.Contains(got.stdout, "cluster mode: yes (2 primary)") {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want a clean run on 2 primaries", got)
 	}
 	for _, n := range c.Nodes {
 		if n.Do("DBSIZE").Int() == 0 {
@@ -257,7 +257,7 @@ func TestCluster(t *testing.T) {
 	first.slots.Store(&[]uint16{0, 1, 16383})
 	testkit.NoError(t, targets[0].checkErrorReply(0, loadgen.ReplyError{Text: "MOVED 16383 " + c.Nodes[1].Addr}))
 	if slots := *first.slots.Load(); len(slots) != hashslot.Slots/2 {
-		t.Errorf("the first node has %d slots", len(slots))
+		t.Errorf("the first node has %d slots, want %d", len(slots), hashslot.Slots/2)
 	}
 }
 
@@ -266,7 +266,7 @@ func TestWarmupIsNotMeasured(t *testing.T) {
 	s := startPeer(t)
 	got := ours(s, "--warmup 1 --rate 100 -c 1 -n 5 incr n")
 	if !strings.Contains(got.stdout, "  5 requests completed") || s.Do("GET", "n").Int() != 105 {
-		t.Errorf("the counter is %s after %+v", s.Do("GET", "n"), got)
+		t.Errorf("counter = %s after %+v, want 105 with 5 requests reported", s.Do("GET", "n"), got)
 	}
 }
 
@@ -299,6 +299,6 @@ func TestDistributions(t *testing.T) {
 100.000% <= 3.000 milliseconds (cumulative count 6)
 `
 	if got.String() != want {
-		t.Errorf("got\n%s", &got)
+		t.Errorf("got\n%s\nwant\n%s", &got, want)
 	}
 }

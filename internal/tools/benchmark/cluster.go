@@ -14,7 +14,7 @@ import (
 	"sigrun/internal/tools/loadgen"
 )
 
-// refreshInterval is the least time between two questions about the slots.
+// refreshInterval is the minimum time between two CLUSTER SLOTS queries.
 const refreshInterval = 100 * time.Millisecond
 
 // nodeKinds names the nodes that each value of --rfr selects.
@@ -31,7 +31,7 @@ type cluster struct {
 	unserved    int64 // requests that were redirected, or met a cluster that was down
 }
 
-// tagTable has a replacement of tagPlaceholder for each slot.
+// tagTable holds, for each slot, a hash tag that maps to it. The tag replaces tagPlaceholder.
 type tagTable [hashslot.Slots][len(tagPlaceholder)]byte
 
 // newTagTable tries all tags of three characters. The alphabet is large enough to reach every slot.
@@ -167,7 +167,7 @@ func (c *cluster) checkErrorReply(from *node, reply string) error {
 	return nil
 }
 
-// takeUnserved returns the count and resets it. c may be nil. No load may be running.
+// takeUnserved returns and resets the count of redirected or refused requests. c may be nil. No load may be running.
 func (c *cluster) takeUnserved() (n int64) {
 	if c != nil {
 		n, c.unserved = c.unserved, 0

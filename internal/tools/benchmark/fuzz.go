@@ -85,7 +85,7 @@ func (p *program) fuzz(t *target) error {
 	return nil
 }
 
-// client sends so many commands on one connection, or fewer if the deadline comes first.
+// client sends the given number of commands on one connection, or fewer if the deadline comes first.
 func (f *fuzzer) client(n *node, g *grammar, commands int) error {
 	c, err := n.connect()
 	if err != nil {

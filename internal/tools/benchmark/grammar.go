@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/net/client"
 )
 
-const fuzzKeys = 100 // of each type, unless -r says otherwise
+const fuzzKeys = 100 // keys per type, unless -r says otherwise
 
 var (
 	// fuzzGroups are the groups of commands that work on data.
@@ -79,11 +79,11 @@ type grammar struct {
 	opts     *options
 	commands []commandDoc
 	random   *rng.Source
-	tag      string // of all keys, in a cluster
+	tag      string // hash tag for all keys, in a cluster
 
-	words []string // of the command so far
-	group string   // whose keys it uses
-	count int      // how often its repeatable arguments occur
+	words []string // the command being built
+	group string   // the command group whose keys it uses, such as "list"
+	count int      // repetitions of each repeatable argument
 }
 
 func (g *grammar) below(n int) int { return int(below(uint64(n), g.random)) }

@@ -25,7 +25,7 @@ type measurement struct {
 	elapsed            time.Duration
 	latencies          *hdrhistogram.Histogram // microseconds
 	rates              *hdrhistogram.Histogram // requests per second, of each progressInterval
-	cpuSeconds         float64                 // of the servers
+	cpuSeconds         float64                 // CPU time used by all the servers
 	cpuUnknown         bool
 }
 
@@ -49,7 +49,7 @@ type recorders []recorder
 func (all recorders) record(conn, n int, due, now time.Duration) {
 	r := &all[conn%len(all)]
 	micros := min(now-due, maxLatency).Microseconds()
-	_ = r.latencies.RecordValues(micros, int64(n)) // it is within the range
+	_ = r.latencies.RecordValues(micros, int64(n)) // cannot fail: micros is capped at maxLatency
 	r.replies.Add(int64(n))
 	r.micros.Add(int64(n) * micros)
 }

@@ -16,7 +16,7 @@ import (
 const (
 	defaultRequests = 100_000
 	maxThreads      = 500
-	maxCount        = 1 << 20 // of clients, keys, functions and the like
+	maxCount        = 1 << 20 // upper limit for the numbers of clients, keys, functions and rounds
 	maxDataSize     = 1 << 30
 )
 
@@ -49,7 +49,7 @@ type loadOptions struct {
 	clients, threads, keepAlive int
 	requests                    int
 	duration, warmup            int // seconds
-	rps, rate                   int // of a closed loop, of an open loop
+	rps, rate                   int // requests per second: closed loop (rps), open loop (rate)
 }
 
 // workOptions say what is sent.
@@ -64,7 +64,7 @@ type workOptions struct {
 	functions, functionKeys int
 }
 
-// invalidOption is a word of the command line that makes no sense there.
+// invalidOption is the error for an invalid command-line argument.
 type invalidOption string
 
 func (e invalidOption) Error() string {

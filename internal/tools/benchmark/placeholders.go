@@ -15,7 +15,8 @@ const (
 	tagPlaceholder  = "{tag}"
 )
 
-// The first placeholder gets a new number at each place. The others keep theirs for a sequence.
+// numberPlaceholders are replaced by numbers. Each __rand_int__ gets a new number; each of the others has the same
+// number throughout one command sequence.
 var numberPlaceholders = [...]string{"__rand_int__", "__rand_1st__", "__rand_2nd__", "__rand_3rd__", "__rand_4th__",
 	"__rand_5th__", "__rand_6th__", "__rand_7th__", "__rand_8th__", "__rand_9th__"}
 

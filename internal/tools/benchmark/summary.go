@@ -54,7 +54,7 @@ func distributionOf(h *hdrhistogram.Histogram, unit float64) distribution {
 	}
 }
 
-// columns are those of valkey-benchmark's tables.
+// columns returns the values in the column order of valkey-benchmark's tables.
 func (s distribution) columns() []any { return []any{s.Avg, s.Min, s.P50, s.P95, s.P99, s.Max} }
 
 func (p *program) summarize(m *measurement) *summary {

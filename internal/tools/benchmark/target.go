@@ -25,9 +25,9 @@ const controlTimeout = time.Minute
 // target is a server or a cluster under test.
 type target struct {
 	name    string
-	nodes   []*node     // that get load
+	nodes   []*node     // the nodes that receive load
 	cluster *cluster    // nil for a single server
-	seeds   *rng.Source // for the connections; compared targets get the same
+	seeds   *rng.Source // seeds each connection; identical for compared targets
 }
 
 // node is one server.
@@ -38,7 +38,7 @@ type node struct {
 	configKnown      bool
 	save, appendOnly string
 
-	id      string // this and the rest only in a cluster
+	id      string // id, replica and slots are set only in a cluster
 	replica bool
 	slots   atomic.Pointer[[]uint16] // never empty
 }

@@ -50,7 +50,7 @@ func (w *workOptions) chooseTests(cluster bool, stdin io.Reader) ([]test, error)
 	return tests, nil
 }
 
-// buildTest adds what a row of the table of standard tests cannot say.
+// buildTest builds a test from a row of standardTests, and handles the special cases of inline PING and functions.
 func (w *workOptions) buildTest(s standardTest, cluster bool) test {
 	line := s.command
 	if !cluster {

@@ -67,7 +67,7 @@ type Tally struct {
 
 const (
 	sampleKeys  = 5
-	sampleBytes = 200 // of each name
+	sampleBytes = 200 // maximum length of a sampled name
 )
 
 func (t *Tally) add(name string) {

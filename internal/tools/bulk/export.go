@@ -107,7 +107,7 @@ func (k key) record(replies []client.Reply) (*record, error) {
 	case f.shape == scalar:
 		r.setValue(scalarInDump(r.Dump))
 	default:
-		r.setValue(elements.Texts()) // there are none if the key is large, or has changed its type since the scan
+		r.setValue(elements.Texts()) // empty if the key is large, or changed type since the scan
 	}
 	return r, nil
 }

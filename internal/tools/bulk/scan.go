@@ -18,7 +18,7 @@ import (
 // Other clients wait while the server handles a batch, so batches are small.
 const (
 	batchKeys    = 200
-	batchBytes   = 1 << 20 // a batch of values ends with the one that reaches this size
+	batchBytes   = 1 << 20 // a batch ends once its values reach this size
 	batchTimeout = time.Minute
 )
 
@@ -28,7 +28,7 @@ var errTooLarge = errors.New("a key is too large for the console; use sigrun cli
 type shard struct {
 	addr     string
 	conn     *gateway.Conn
-	maxReply int // bytes for each batch
+	maxReply int // maximum reply bytes per batch
 	cursor   string
 }
 

@@ -14,7 +14,7 @@ import (
 // Selection selects the keys that meet all of its conditions. An empty field is no condition.
 type Selection struct {
 	keys.Filter
-	Prefix gateway.Bytes // literal
+	Prefix gateway.Bytes // matched literally, not as a glob
 	Folder gateway.Bytes // a row of the tree of prefixes, such as user:{n}:
 	All    bool          // allows a selection without any condition
 }

@@ -30,7 +30,7 @@ type bulkRun struct {
 	job     bulk.Job         // each pass runs a copy
 	out     io.Writer        // for counts and results
 	total   int64            // the keys that the first pass has counted
-	layout  *topology.Layout // of the last pass; nil if that has only read a file
+	layout  *topology.Layout // from the last pass; nil if that only read a file
 }
 
 // bulkPass is a pass over the keys.
@@ -108,7 +108,7 @@ func (b *bulkRun) export(path string) error {
 	case path == "-":
 		b.out = b.program.session.ErrOut
 		apply = func(j *bulk.Job, ctx context.Context) error { return j.Export(ctx, b.program.session.Out) }
-	case vfs.Exists(disk, path): // it may hold the only copy of deleted keys
+	case vfs.Exists(disk, path): // the file may hold the only copy of deleted keys
 		return fmt.Errorf("%s already exists; remove it or choose another name", path)
 	}
 	return b.run(bulkPlan{(*bulk.Job).Count, apply, "", "Exported"})

@@ -45,7 +45,7 @@ func TestBulkOperations(t *testing.T) {
 	expectBulk(t, n, "--expire 5000 --prefix other --yes", 0, "Set the TTL of 1 key.")
 	expectBulk(t, n, "--expire 9000 --no-ttl --type string --min-memory 1 --yes", 0, "Set the TTL of 1,000 keys.")
 	if ttl := n.Run("TTL other").Int(); ttl < 4000 || ttl > 5000 {
-		t.Errorf("the TTL is %d", ttl)
+		t.Errorf("TTL = %d, want 4000 to 5000", ttl)
 	}
 	expectBulk(t, n, "-n 1 --delete --all --yes", 0, "Found 0 keys.")
 }

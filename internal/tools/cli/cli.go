@@ -39,7 +39,7 @@ type program struct {
 
 // mode is something that the cli does instead of running commands.
 type mode struct {
-	options string // any of them selects it
+	options string // space-separated options; any one selects the mode
 	run     func(*program) error
 }
 
@@ -152,7 +152,7 @@ func (p *program) configure() (err error) {
 		return fmt.Errorf("Could not negotiate a TLS connection: %w", err)
 	}
 
-	if p.has("-a", "--pass", "--askpass") && p.server.Password == "" { // a user with "nopass" takes any
+	if p.has("-a", "--pass", "--askpass") && p.server.Password == "" { // a "nopass" user accepts any password
 		s.Endpoint.User = p.server.User
 	}
 	s.Endpoint.PasswordHint = client.PasswordSource{}.Hint()

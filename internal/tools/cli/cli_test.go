@@ -37,7 +37,7 @@ func TestOwnWords(t *testing.T) {
 	} {
 		got := clitest.Run(t, port, clitest.Call{Args: c.args})
 		if got.Status != c.status || !strings.Contains(got.Stdout+got.Stderr, c.want) {
-			t.Errorf("%s: %s", c.args, got)
+			t.Errorf("%s: got %s, want %q and status %d", c.args, got, c.want, c.status)
 		}
 	}
 }
@@ -60,10 +60,10 @@ func TestHintFile(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "hints")
 		testkit.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 		if got := clitest.Run(t, port, clitest.Call{Args: "--test_hint_file " + testkit.Quote(path)}); got != want {
-			t.Errorf("%q: %s", content, got)
+			t.Errorf("%q: got %s, want %s", content, got, want)
 		}
 	}
 	if got := clitest.Run(t, port, clitest.Call{Args: `--test_hint "INCRBY k "`}); got.Stdout != "increment\n" {
-		t.Errorf("--test_hint: %s", got)
+		t.Errorf("--test_hint: got %s, want increment", got)
 	}
 }

@@ -19,7 +19,7 @@ import (
 type options struct {
 	given      map[string]string // the options by name, with their last values
 	withValues [][2]string       // the name and value of each option that has a value, including repeats
-	command    []string          // what follows them
+	command    []string          // the arguments after the options
 
 	server            client.Flags
 	format            format.Format

@@ -19,7 +19,7 @@ import (
 // This file has the endpoints of the Backups screen. None of them accepts a location or a node, returns the data in a
 // backup, or deletes one.
 
-// These are the defaults of sigrun backup.
+// The same defaults as in sigrun backup.
 const (
 	backupTimeout  = time.Minute
 	backupMaxPause = 3 * time.Second
@@ -47,7 +47,7 @@ func (c *Console) forBackupUsers(next endpoint) endpoint {
 // backupRow describes one backup. Without a readable manifest, it has only ID, Time, Age and Problem.
 type backupRow struct {
 	ID      string `json:"id"`
-	Name    string `json:"name"` // of its source
+	Name    string `json:"name"` // the source's name
 	Time    int64  `json:"time"` // Unix seconds
 	Age     int64  `json:"age"`  // seconds
 	Keys    int64  `json:"keys"`

@@ -20,7 +20,7 @@ import (
 // export, and the console stores neither. The page gets progress and the outcome from bulkStatus.
 
 const (
-	maxBulkRequest = 64 << 10 // without the file
+	maxBulkRequest = 64 << 10 // bytes, excluding the uploaded file
 	maxBulkValue   = 64 << 20
 )
 

@@ -71,7 +71,7 @@ func (r *request) decode(in decodeRequest) (any, error) {
 
 type downloadRequest struct {
 	gateway.Target
-	Command gateway.Command // it replies with one string
+	Command gateway.Command // must reply with a single string
 }
 
 // download passes a value on as it arrives, so its size does not matter.
@@ -99,7 +99,7 @@ func (r *request) downloadFrom(in downloadRequest) (result any, err error) {
 			return err
 		}
 		r.beginAttachment()
-		r.response.Header().Set("Content-Length", strconv.FormatInt(size, 10)) // so the browser notices a cut
+		r.response.Header().Set("Content-Length", strconv.FormatInt(size, 10)) // lets the browser detect truncation
 		result = streamed{}
 		_, err = io.Copy(r.response, value)
 		return err
@@ -116,7 +116,7 @@ func (r *request) beginAttachment() {
 const (
 	listenTime     = 50 * time.Second // proxies often end a silent response after a minute
 	listenMessages = 1000
-	listenBytes    = 1024 // of each message
+	listenBytes    = 1024 // longer messages are truncated
 )
 
 type listenRequest struct {

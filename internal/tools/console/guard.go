@@ -26,7 +26,7 @@ func (o *Options) guard(next http.Handler) http.Handler {
 		for _, header := range securityHeaders {
 			w.Header().Set(header[0], header[1])
 		}
-		// A page that has pointed its own name at this address is of the same origin. Only the name gives it away.
+		// Prevent DNS rebinding: such a page counts as same-origin, and only the Host header reveals it.
 		if host := hostOf(r.Host); !isLoopback(host) && !slices.Contains(o.Hosts, host) {
 			http.Error(w, "The console does not know this host name. Add it with --host.",
 				http.StatusMisdirectedRequest)
@@ -78,7 +78,8 @@ func (o *Options) browserOf(r *http.Request) netip.Addr {
 	return addr
 }
 
-// identityOf returns who has signed in at the proxy, or "". Of two headers, one would be the browser's own.
+// identityOf returns the identity that the SSO proxy has authenticated, or "". It rejects duplicate headers, since one
+// could come from the browser.
 func (o *Options) identityOf(r *http.Request) string {
 	if values := r.Header.Values(o.SSOHeader); len(values) == 1 && o.isProxy(peerOf(r)) {
 		return values[0]

@@ -18,7 +18,7 @@ import (
 	"sigrun/internal/tools/topology"
 )
 
-// This file has the endpoints that say how the session and its servers are.
+// This file has the endpoints that report the status of the session and its servers.
 
 func (r *request) describeSession(struct{}) (any, error) {
 	c, s := r.console, r.session
@@ -118,7 +118,7 @@ var bundled = []string{
 	"HISTORY METRICS LAST 86400", "HISTORY COMMANDS LAST 86400", "HISTORY EVENTS",
 }
 
-// bundle sends a ZIP file with the reply to each of those.
+// bundle sends a support bundle: a ZIP file with the reply to each command in bundled.
 func (r *request) bundle(in gateway.Target) (any, error) {
 	var commands [][]string
 	for _, line := range bundled {
@@ -142,7 +142,7 @@ func (r *request) bundle(in gateway.Target) (any, error) {
 		if err != nil {
 			return streamed{}, err
 		}
-		_, _ = io.WriteString(file, text) // Close reports it
+		_, _ = io.WriteString(file, text) // Close reports write errors
 	}
 	return streamed{}, archive.Close()
 }

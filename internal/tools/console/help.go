@@ -22,7 +22,7 @@ func (r *request) reference(struct{}) (any, error) {
 	}, nil
 }
 
-// help answers a line of the prompt that begins with that word.
+// help returns the output for "help TOPIC" at the prompt.
 func help(topic []string, width int) string {
 	text := reference.Terminal{Width: width}.Help(cmp.Or(strings.Join(topic, " "), "@"))
 	return cmp.Or(text, "There is no such command, setting or @group.\n")

@@ -48,7 +48,7 @@ Connecting:
 
 // Options configure a console.
 type Options struct {
-	Server     client.Endpoint // its credentials are those of the printed link
+	Server     client.Endpoint // the one-time link signs in with these credentials
 	Listen     string          // host:port; "" for a port of loopback
 	ReadOnly   bool
 	Production bool
@@ -57,13 +57,13 @@ type Options struct {
 	Backups    store.Store // nil without --backups
 	BackupName string      // see backup.Job.Name
 
-	Hosts             []string // besides the names of loopback
+	Hosts             []string // allowed host names, in addition to loopback
 	CertFile, KeyFile string
 	Proxies           []netip.Prefix
 	SSOHeader         string
-	SSOUsers          map[string]Credentials // by identity
+	SSOUsers          map[string]Credentials // SSO identity → ACL credentials
 
-	Clock clock.Clock // ends sessions; nil means clock.Real
+	Clock clock.Clock // for session expiry; nil means clock.Real
 }
 
 // Credentials are those of an ACL user.

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	maxPrompts = 8         // of a session; one more closes the one that was used least lately
+	maxPrompts = 8         // per session; the least recently used is closed beyond this
 	maxLine    = 512 << 10 // bytes
 	maxOutput  = 256 << 10 // bytes of a formatted reply
 )
@@ -37,15 +37,15 @@ type prompt struct {
 type transaction struct {
 	inMulti  bool
 	watching bool
-	changes  bool     // it has a command that needs an unlocked session
+	changes  bool     // a queued command needs an unlocked session
 	refused  []string // the last line, if the console has refused it
-	spoiled  bool     // it lacks a refused line
+	spoiled  bool     // a refused line is missing from the transaction
 }
 
 // prompts is the idle prompts of a session. It is safe for concurrent use. The zero value is empty.
 type prompts struct {
 	mu     sync.Mutex
-	idle   []*prompt // the latest last
+	idle   []*prompt // most recently used last
 	closed bool
 }
 
@@ -86,7 +86,7 @@ type promptRequest struct {
 	Tab          string
 	Line         string
 	Width        int  // in columns
-	AllPrimaries bool // of a cluster
+	AllPrimaries bool // run on every primary of the cluster
 	Transaction  bool // the tab has sent WATCH or MULTI, and relies on its connection
 }
 

@@ -76,7 +76,7 @@ func withJSON[In any](f func(*request, In) (any, error)) endpoint {
 // unmarshalBounded is json.Unmarshal for a body of less than maxTokens.
 func unmarshalBounded(body []byte, into any) error {
 	tokens := json.NewDecoder(bytes.NewReader(body))
-	tokens.UseNumber() // so that only the end or bad syntax stops it
+	tokens.UseNumber() // otherwise a number that overflows would end the count early
 	for range maxTokens {
 		if _, err := tokens.Token(); err != nil {
 			return json.Unmarshal(body, into)
@@ -125,7 +125,7 @@ func (c *Console) serveAPI(e endpoint) http.HandlerFunc {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
-		_ = json.NewEncoder(w).Encode(result) // the browser has gone
+		_ = json.NewEncoder(w).Encode(result) // fails only if the browser has disconnected
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	idleLimit     = time.Hour // without a key or a click; a page that only polls does not keep its session
+	idleLimit     = time.Hour // time without a keystroke or click; polling does not count
 	absoluteLimit = 12 * time.Hour
 	unlockedFor   = 10 * time.Minute
 
@@ -32,8 +32,8 @@ const (
 // session is one login. Its times are in monotonic nanoseconds.
 type session struct {
 	Credentials
-	owner    bool   // it began with the printed link
-	identity string // it began with single sign-on, and every request must come with this identity
+	owner    bool   // signed in with the one-time link
+	identity string // the SSO identity that every request must carry; "" without SSO
 
 	ctx context.Context // ends with the session
 	end context.CancelFunc
@@ -42,12 +42,12 @@ type session struct {
 	active        atomic.Int64
 	unlockedUntil atomic.Int64
 
-	running  chan struct{} // a semaphore
+	running  chan struct{} // semaphore that limits concurrent requests
 	gateway  *gateway.Gateway
 	trees    keys.Counter
 	prompts  prompts
 	bulkJobs bulkJobs
-	topology atomic.Pointer[topology.Topology] // the last one found
+	topology atomic.Pointer[topology.Topology] // the most recently discovered topology
 }
 
 // newSession returns a session that is not registered yet. The caller must end it or add it.
@@ -62,7 +62,7 @@ func (c *Console) newSession(login Credentials) *session {
 	context.AfterFunc(s.ctx, s.gateway.Close)
 	context.AfterFunc(s.ctx, s.prompts.closeAll)
 	s.gateway.TrustsAll = c.TrustNodes
-	s.gateway.Discover = func(ctx context.Context) { _, _ = s.findTopology(ctx) } // the node then stays unknown
+	s.gateway.Discover = func(ctx context.Context) { _, _ = s.findTopology(ctx) } // on error, the node stays unknown
 	return s
 }
 
@@ -92,7 +92,7 @@ func (s *session) findTopology(ctx context.Context) (*topology.Topology, error) 
 	return found, err
 }
 
-// digest is the hash of a token. Comparing digests tells nothing about a token by the time that it takes.
+// digest is the hash of a token. Comparing digests instead of tokens prevents timing attacks.
 type digest [sha256.Size]byte
 
 func digestOf(token string) digest { return sha256.Sum256([]byte(token)) }

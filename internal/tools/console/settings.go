@@ -16,10 +16,10 @@ import (
 type setting struct {
 	reference.Setting
 	Value     gateway.Bytes `json:"value"`   // masked for a secret, unless that is empty
-	Differs   bool          `json:"differs"` // from Sigrun's default
+	Differs   bool          `json:"differs"` // Value differs from Sigrun's default
 	Secret    bool          `json:"secret"`
 	Immutable bool          `json:"immutable"` // false on other servers, which decide for themselves
-	Local     bool          `json:"local"`     // a quorum group does not share it
+	Local     bool          `json:"local"`     // not shared within a quorum group
 }
 
 const masked = "********"

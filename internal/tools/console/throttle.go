@@ -25,7 +25,7 @@ type throttle struct {
 // charge counts a login before it is tried, so that parallel attempts gain nothing. It returns how long the address
 // has to wait, or else a function that takes the charge back.
 func (t *throttle) charge(addr netip.Addr, now int64) (wait time.Duration, refund func()) {
-	network, _ := addr.Prefix(min(addr.BitLen(), 64)) // one IPv6 host has that many addresses
+	network, _ := addr.Prefix(min(addr.BitLen(), 64)) // an IPv6 host typically owns a whole /64
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.paidOff == nil {

@@ -107,7 +107,7 @@ func (c *cluster) form(ctx context.Context, nodes []*node) error {
 		if err := create(nodes, c.replicas); err != nil {
 			return err
 		}
-	case joined: // by an earlier run
+	case joined: // an earlier run formed the cluster
 	default:
 		return fmt.Errorf("%s holds a cluster with other nodes. "+
 			"Repeat the options that made it, remove it, or choose another --dir.", c.dir)

@@ -32,7 +32,7 @@ func TestParseCluster(t *testing.T) {
 	} {
 		plan, err := ParseCluster(strings.Fields(args))
 		if got := fmt.Sprint(plan, err); !strings.Contains(got, want) {
-			t.Errorf("%s: %s", args, got)
+			t.Errorf("%s: got %s, want it to contain %q", args, got, want)
 		}
 	}
 }
@@ -48,7 +48,7 @@ func TestEachNodeHasItsOwnMetricsPort(t *testing.T) {
 	for first, nodes := range map[int][]*node{9000: c.(*cluster).nodes(), 8000: members} {
 		for i, n := range nodes {
 			if !strings.HasSuffix(strings.Join(n.args, " "), fmt.Sprint("--metrics-port ", first+i)) {
-				t.Errorf("node %d gets %q", i, n.args)
+				t.Errorf("node %d gets %q, want --metrics-port %d last", i, n.args, first+i)
 			}
 		}
 	}
@@ -120,10 +120,10 @@ func TestUpKeepsTheClusterAndItsData(t *testing.T) {
 
 	alone := slices.Concat(common, []string{"--port", entries[0], "--replicas", "0"})
 	if err := up(t, alone, func() {}); !strings.Contains(fmt.Sprint(err), "holds a cluster with other nodes") {
-		t.Errorf("with fewer nodes: %v", err)
+		t.Errorf("with fewer nodes: got %v, want an error about other nodes", err)
 	}
 	broken := slices.Concat(alone, []string{"--", "--nonsense", "1"})
 	if err := up(t, broken, func() {}); !strings.Contains(fmt.Sprint(err), "nonsense") {
-		t.Errorf("with a wrong setting: %v", err)
+		t.Errorf("with an unknown setting: got %v, want an error naming it", err)
 	}
 }

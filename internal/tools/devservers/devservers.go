@@ -62,7 +62,7 @@ func (p *processes) start(ctx context.Context, n *node) error {
 		return err
 	}
 	p.running.Go(func() {
-		_ = n.process.Wait() // ProcessState tells the same
+		_ = n.process.Wait() // the exit status is read from ProcessState
 		p.ended <- n
 	})
 	return nil

@@ -19,15 +19,15 @@ import (
 // node is one server, which may run several times.
 type node struct {
 	addr      string          // for the user's clients
-	endpoint  client.Endpoint // leads to this very server
+	endpoint  client.Endpoint // reaches this server itself, never relayed to a leader
 	questions [][]string      // commands whose replies have the form of INFO
 	dir       string
 	args, env []string
-	kill      bool // the end of the run kills it, instead of asking it to shut down
+	kill      bool // stop the server by killing it, not gracefully
 
 	process *exec.Cmd
-	stderr  strings.Builder // why it could not start
-	info    client.Info     // its last answers
+	stderr  strings.Builder // captures startup errors
+	info    client.Info     // the latest replies to questions
 }
 
 const (
@@ -56,7 +56,7 @@ func (o *options) newNode(i int, args ...string) *node {
 	if o.metricsPorts != nil {
 		n.args = append(n.args, metricsOption, strconv.Itoa(o.metricsPorts[i].client))
 	}
-	if o.password != "" { // other users could see it among the arguments
+	if o.password != "" { // other users could see a password on the command line
 		n.env = []string{"SIGRUN_REQUIREPASS=" + o.password, "SIGRUN_PRIMARYAUTH=" + o.password}
 	}
 	return n
@@ -84,7 +84,8 @@ func (n *node) fate() error {
 	return errors.New(strings.TrimSpace(text))
 }
 
-// isOurProcess is false while another server has the port. That one must never be drawn in.
+// isOurProcess reports whether the server that answered is the process we started. An unrelated server on the same port
+// must never be joined.
 func (n *node) isOurProcess() bool { return n.info.Int("process_id") == int64(n.pid()) }
 
 // await polls the node until ready holds for its info.
@@ -102,7 +103,7 @@ func (n *node) await(ctx context.Context, ready func() bool) error {
 	return ctx.Err()
 }
 
-// refresh asks the questions again. After an error, info is empty.
+// refresh runs n.questions and stores the replies in n.info. After an error, info is empty.
 func (n *node) refresh(ctx context.Context) error {
 	n.info = nil
 	c, err := n.endpoint.Connect(ctx)

@@ -14,15 +14,15 @@ import (
 // maxNodes keeps a slip of the finger from filling the machine with processes.
 const maxNodes = 100
 
-// options are those that both commands have.
+// options holds the options shared by "cluster up" and "quorum up".
 type options struct {
 	ports         []ports // one for each node
-	metricsPorts  []ports // likewise, or none
+	metricsPorts  []ports // one for each node, or nil
 	dir, password string
 	serverArgs    []string
 }
 
-// ports are those at which a node listens for clients, and for the other nodes.
+// ports holds a node's client port and its node-to-node port.
 type ports struct{ client, peer int }
 
 // parse reads "up", the options, and those for the servers. It adds --dir and --password to flags.
@@ -58,7 +58,7 @@ func (o *options) spreadMetrics() (err error) {
 			first = o.serverArgs[i]
 		}
 	}
-	if port, _ := strconv.Atoi(first); port != 0 { // the servers judge any other value
+	if port, _ := strconv.Atoi(first); port != 0 { // leave other values for the servers to validate
 		o.metricsPorts, err = parsePorts(metricsOption, first, len(o.ports), 0)
 	}
 	return err

@@ -55,7 +55,7 @@ type quorumPlan struct {
 // group is the part of a quorumPlan for one group, with that group's ports and directory.
 type group struct {
 	quorumPlan
-	name string // at the start of a sentence
+	name string // capitalized for messages, such as "Group 2"
 }
 
 // ParseQuorum reads the words after "quorum". It returns [flag.ErrHelp] if they ask for [QuorumUsage].
@@ -119,7 +119,8 @@ func (g *group) members(secret string) (nodes []*node, err error) {
 			"--save", "", // the group has files of its own
 		)
 		n.env = append(n.env, "SIGRUN_QUORUM_SECRET="+secret)
-		// A member loses nothing that way. A leader that shuts down would wait for a successor that is stopping too.
+		// Killing a member loses no data, and a leader that shut down gracefully would wait for a successor that is
+		// stopping too.
 		n.kill = true
 		n.endpoint.Addr = address(localPort)
 		n.questions = [][]string{{"INFO", "server", "replication", "quorum"}}

@@ -28,7 +28,7 @@ func TestParseQuorum(t *testing.T) {
 	} {
 		plan, err := ParseQuorum(strings.Fields(args))
 		if got := fmt.Sprint(plan, err); !strings.Contains(got, want) {
-			t.Errorf("%s: %s", args, got)
+			t.Errorf("%s: got %s, want it to contain %q", args, got, want)
 		}
 	}
 }
@@ -112,7 +112,7 @@ func TestGroupOutlivesItsLeaderAndKeepsItsData(t *testing.T) {
 	}
 	testkit.NoError(t, stop())
 	if _, err := os.Stat(filepath.Join(dir, leaderFile)); err == nil {
-		t.Error("the number of an ended process stays behind")
+		t.Error("the leader's PID file still exists after shutdown")
 	}
 
 	term, stop = quorumUp(t, args)
@@ -125,7 +125,7 @@ func TestGroupOutlivesItsLeaderAndKeepsItsData(t *testing.T) {
 	testkit.NoError(t, err)
 	_, err = plan.(*quorumPlan).groups()[0].members("secret")
 	if !strings.Contains(fmt.Sprint(err), "holds a group with other members") {
-		t.Errorf("with other ports: %v", err)
+		t.Errorf("with other ports: got %v, want an error about other members", err)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestGroupBecomesAClusterThatGrowsAndShrinks(t *testing.T) {
 		return fmt.Sprintf("--restart 0s --dir %s --port %s --local-port %s", dir,
 			strings.Join(ports[:members], ","), strings.Join(localPorts[:members], ","))
 	}
-	const key = "a" // it belongs to the second of two shards
+	const key = "a" // hashes to the second of two shards
 	expectKeyAt := func(member int) {
 		leader := harness.Attach(t, addrs[member]).Info("quorum")["quorum_leader"] // a follower would say MOVED
 		n := harness.Attach(t, leader)
@@ -182,7 +182,7 @@ func TestGroupBecomesAClusterThatGrowsAndShrinks(t *testing.T) {
 
 	_, err := ParseQuorum(strings.Fields("up " + options(3)))
 	if !strings.Contains(fmt.Sprint(err), "holds a cluster") {
-		t.Errorf("without --shards: %v", err)
+		t.Errorf("without --shards: got %v, want an error that the directory holds a cluster", err)
 	}
 
 	term, _ = quorumUp(t, options(6)+" --shards 1")

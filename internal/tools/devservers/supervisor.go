@@ -28,7 +28,7 @@ type supervisor struct {
 	nodes     []*node
 
 	down   map[*node]int64 // when each member starts again, on the monotonic clock
-	leader int             // the process that leads, or 0
+	leader int             // the leader's PID, or 0
 	wasOK  bool
 }
 
@@ -98,7 +98,7 @@ func (q *quorumPlan) start(ctx context.Context, groups []*group, p *processes, o
 	})
 }
 
-// form returns when the group is ok. It shows what a member says is in the way.
+// form waits until the group is ok, and prints any problems that members report meanwhile.
 func (s *supervisor) form(ctx context.Context) error {
 	shown := map[string]bool{"": true}
 	for !s.isOK() {
@@ -139,10 +139,10 @@ func (s *supervisor) noteLeader(n *node) error {
 	return s.store(leaderFile, strconv.Itoa(s.leader))
 }
 
-// forgetLeader removes the number of a process that has ended, because another process may get it.
+// forgetLeader clears the leader's PID and removes its PID file, because the PID may be reused.
 func (s *supervisor) forgetLeader() {
 	s.leader = 0
-	_ = vfs.OS("").Remove(s.path(leaderFile)) // it may be gone already
+	_ = vfs.OS("").Remove(s.path(leaderFile)) // the file may be gone already
 }
 
 func (s *supervisor) listMembers() {

@@ -77,7 +77,7 @@ func ForJSON(r client.Reply) any {
 	return AllForJSON(r.Elems)
 }
 
-// AllForJSON is ForJSON for each reply.
+// AllForJSON converts each reply to a value that can be encoded as JSON; see ForJSON.
 func AllForJSON(replies []client.Reply) []any {
 	all := make([]any, len(replies))
 	for i, r := range replies {

@@ -56,14 +56,14 @@ type Gateway struct {
 	revoked atomic.Bool
 
 	mu     sync.Mutex
-	pools  map[string]*pool // by address; several may name the seed
+	pools  map[string]*pool // keyed by address; several addresses may map to the seed
 	closed bool
 }
 
 // pool is the connections to one node. Gateway.mu guards the fields that change.
 type pool struct {
 	endpoint    client.Endpoint
-	inUse       chan struct{} // a semaphore
+	inUse       chan struct{} // semaphore with poolSize slots
 	unconfirmed atomic.Bool
 	idle        []*Conn
 	checked     int64 // when the node last accepted the credentials, in monotonic nanoseconds
@@ -104,11 +104,12 @@ func (g *Gateway) Confirm(addr string) {
 	}
 }
 
-// Propose is Allow for an address that a client of the server may have chosen. A session with a password dials it
-// only after Confirm.
+// Propose registers an untrusted node address, which a client of the server may have chosen, and returns the address by
+// which the node is known. A session with a password dials it only after Confirm.
 func (g *Gateway) Propose(addr string) string { return g.ProposeNamed(addr, "") }
 
-// ProposeNamed is Propose for a node whose cluster announces a host name for it. A known node keeps its name.
+// ProposeNamed registers an untrusted node address like Propose, along with the host name that its cluster announces. A
+// known node keeps its name.
 func (g *Gateway) ProposeNamed(addr, hostname string) string {
 	e := g.seed.At(addr)
 	e.Announced = hostname
@@ -173,7 +174,7 @@ func (g *Gateway) find(ctx context.Context, node string) (*pool, error) {
 	return p, nil
 }
 
-// Endpoint is SeedEndpoint for any node that the Gateway may dial.
+// Endpoint returns a node's address with the session's credentials. It fails if the Gateway may not dial the node.
 func (g *Gateway) Endpoint(ctx context.Context, node string) (client.Endpoint, error) {
 	p, err := g.find(ctx, node)
 	if err != nil {
@@ -307,7 +308,7 @@ func (g *Gateway) Run(ctx context.Context, t Target, commands ...[]string) ([]cl
 	return replies, nil
 }
 
-// Do is Run for one command. It returns an error reply as a client.Error.
+// Do runs one command, following a cluster redirection once. It returns an error reply as a client.Error.
 func (g *Gateway) Do(ctx context.Context, t Target, command ...string) (client.Reply, error) {
 	replies, err := g.Run(ctx, t, command)
 	if err != nil {

@@ -21,7 +21,7 @@ func TestEveryByteSurvivesJSON(t *testing.T) {
 	var got Bytes
 	testkit.NoError(t, json.Unmarshal(text, &got))
 	if got != sent {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want %q", got, sent)
 	}
 	for _, text := range []string{`["\u0100"]`, `[]`, `null`, `[1]`} {
 		if json.Unmarshal([]byte(text), new(Command)) == nil {
@@ -35,7 +35,7 @@ func TestWhichNodesMayBeDialled(t *testing.T) {
 	g := New(client.Endpoint{Addr: seed, Password: "secret"}, clock.Real)
 	g.Propose(proposed)
 	g.Allow(allowed)
-	g.Propose(allowed) // that takes nothing back
+	g.Propose(allowed) // must not revoke the earlier Allow
 	g.Confirm(unknown)
 	for node, want := range map[string]error{"": nil, allowed: nil, proposed: ErrUnconfirmed, unknown: ErrUnknownNode} {
 		if _, err := g.find(t.Context(), node); !errors.Is(err, want) {

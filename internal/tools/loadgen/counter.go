@@ -14,7 +14,7 @@ const (
 // ReplyError is an error reply of the server.
 type ReplyError struct {
 	Text   string // without the leading '-'
-	Nested bool   // it is an element of a reply, such as that of EXEC
+	Nested bool   // the error is an element of a reply, such as EXEC's
 }
 
 // Error quotes the reply.
@@ -37,7 +37,7 @@ type Counter struct {
 	values int64  // still to come in the current reply, at any depth
 	push   bool   // the current reply is a push
 	skip   int64  // bytes still to come of a string, with its CRLF
-	line   []byte // the start of a line that the last piece cut
+	line   []byte // an incomplete line from the previous piece
 }
 
 // Add takes the next piece of the stream. After an error the counter is useless.
@@ -118,7 +118,7 @@ func (c *Counter) expect(kind byte, n int64) {
 	case kind == '%':
 		c.values += 2 * n
 	case kind == '|':
-		c.values += 2*n + 1 // and the value that the attributes describe
+		c.values += 2*n + 1 // the pairs, plus the value that they describe
 	default:
 		c.values += n
 	}

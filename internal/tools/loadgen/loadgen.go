@@ -43,13 +43,13 @@ type Plan struct {
 	OwnCore   bool    // never sleep or yield while waiting
 	Reconnect bool    // use a new connection for each batch; not with Open
 
-	// The rest is optional.
+	// The remaining fields are optional.
 
 	// Clock replaces the monotonic clock.
 	Clock func() time.Duration
 	// Replied reports n replies that arrived at now, to requests that were due at due.
 	Replied func(conn, n int, due, now time.Duration)
-	// Refused judges an error reply: see [Counter].
+	// Refused is called for each error reply. If it returns nil, the load continues; see [Counter].
 	Refused func(conn int, reply ReplyError) error
 	// Check runs between any two waits, which last at most 50 ms. An error aborts the run.
 	Check func() error

@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// echo returns a plan for a server that sends back what it gets, so requests are written as replies.
-// The server starts to do so when gate returns.
+// echo returns a plan for a server that sends back what it gets, so requests are written as replies. The server starts
+// echoing once the callback returns.
 func echo(t *testing.T, request string, batch int, gate func(net.Conn)) Plan {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testkit.NoError(t, err)
@@ -52,10 +52,10 @@ func TestWholeBatches(t *testing.T) {
 		change(&plan)
 		got, err := run(t, plan, Limit{Requests: 1000})
 		if err != nil || got.Replies != 1008 || got.Nils != 1008 || plan.Rate > 0 && got.Elapsed < 10*time.Millisecond {
-			t.Errorf("%s: %+v, %v", name, got, err)
+			t.Errorf("%s: got %+v, %v, want 1008 replies and nils, and at least 10 ms with a rate", name, got, err)
 		}
 		if n := accepted.Load(); (n == 63) != plan.Reconnect {
-			t.Errorf("%s: %d connections for 63 batches", name, n)
+			t.Errorf("%s: %d connections, want 63 if and only if Reconnect is set", name, n)
 		}
 	}
 }
@@ -65,7 +65,7 @@ func TestBatchLargerThanSocketBuffers(t *testing.T) {
 	plan := echo(t, "$1000000\r\n"+strings.Repeat("x", 1e6)+"\r\n", 16, func(net.Conn) {})
 	plan.Conns, plan.Rate, plan.Open = 1, 1e6, true
 	if got, err := run(t, plan, Limit{Requests: 32}); err != nil || got.Replies != 32 {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("got %+v, %v, want 32 replies", got, err)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestDuration(t *testing.T) {
 	plan := echo(t, "+OK\r\n", 1, func(net.Conn) {})
 	plan.Threads, plan.Rate, plan.Open = 3, 1000, true
 	if got, err := run(t, plan, Limit{Duration: 20 * time.Millisecond}); err != nil || got.Replies != 20 {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("got %+v, %v, want 20 replies", got, err)
 	}
 }
 
@@ -111,7 +111,7 @@ func TestOneFailureEndsAllThreads(t *testing.T) {
 	})
 	plan.Threads = 3
 	if _, err := run(t, plan, Limit{}); !errors.Is(err, ErrClosed) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrClosed", err)
 	}
 }
 
@@ -125,7 +125,7 @@ func TestRepliesInPieces(t *testing.T) {
 			testkit.NoError(t, c.Add([]byte(stream[at:min(at+size, len(stream))])))
 		}
 		if c.Replies != 12 || c.Nils != 4 {
-			t.Errorf("in pieces of %d: %d replies, %d nils", size, c.Replies, c.Nils)
+			t.Errorf("in pieces of %d: %d replies, %d nils, want 12, 4", size, c.Replies, c.Nils)
 		}
 	}
 	c, whole := Counter{}, []byte(stream)

@@ -129,7 +129,7 @@ func (s *socket) write() {
 		b, s.output = s.output, b[:0]
 		s.mu.Unlock()
 		if _, err := s.conn.Write(b); err != nil {
-			return // the reader reports it
+			return // the read goroutine reports the failure
 		}
 	}
 }

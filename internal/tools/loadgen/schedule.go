@@ -13,7 +13,7 @@ type schedule struct {
 	begin, end time.Duration
 	open       bool
 	gap        float64 // nanoseconds between this thread's batches; 0 for no pacing
-	next       float64 // nanoseconds from begin to the next one
+	next       float64 // nanoseconds from begin to the next batch
 }
 
 func newSchedule(plan *Plan, thread int, begin, duration time.Duration) schedule {

@@ -66,7 +66,7 @@ func (c *secureConn) decrypt(records, scratch []byte, counter *Counter) error {
 // errDrained is an error after which crypto/tls can go on reading.
 var errDrained = os.ErrDeadlineExceeded
 
-// wire is what crypto/tls takes for the network.
+// wire is the net.Conn underneath crypto/tls. Once detached, it reads and writes buffers instead of the socket.
 type wire struct {
 	net.Conn
 	detached      bool

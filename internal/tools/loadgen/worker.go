@@ -25,7 +25,7 @@ type conn struct {
 	id      int
 	socket  *socket
 	tls     *secureConn // nil without TLS
-	spent   bool        // it must reconnect before its next batch
+	spent   bool        // must reconnect before the next batch
 	source  Source
 	counter Counter
 	waiting queue[sentBatch]
@@ -51,8 +51,8 @@ type worker struct {
 	plain  []byte // for decrypted input
 
 	schedule   schedule
-	ready      queue[*conn] // whose turn it is to send; in an open loop, all connections
-	unanswered int          // batches
+	ready      queue[*conn] // connections that may send next; all of them in an open loop
+	unanswered int          // number of batches awaiting replies
 	result     Result
 }
 

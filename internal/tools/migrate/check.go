@@ -19,13 +19,13 @@ import (
 const (
 	byReplication = "replication"
 	byScan        = "scan"
-	byFailover    = "failover" // of a cluster or of Sentinels, which the operator asks for; the tool only checks
+	byFailover    = "failover" // the operator runs a cluster or Sentinel failover; the tool only checks
 )
 
 const howToReplace = "Replace the servers one at a time, and let the cluster or the Sentinels fail over. " +
 	"docs/operating/migration.md has the steps."
 
-// checker turns the surveys of both servers into a report.
+// checker turns the facts collected from both servers into a report.
 //
 // Each rule is a method that looks at one subject. It can find three things:
 //
@@ -107,7 +107,7 @@ func (c *checker) method() {
 		return
 	}
 	c.Method = byScan
-	if blockedReason != nil && !inGroup(c.dst.info) { // groups has better advice
+	if blockedReason != nil && !inGroup(c.dst.info) { // checker.groups gives better advice
 		c.warn("Replication is not possible (%v).", blockedReason)
 	}
 	c.warn("A copy by SCAN is consistent only once writes have stopped, " +

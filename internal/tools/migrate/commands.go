@@ -92,8 +92,8 @@ func withContainers(names []string) []string {
 	return all
 }
 
-// missing is lacks for a name that may be a subcommand. The table must also describe its container. Before Redis 7.0 a
-// server does not list subcommands, so the container must do.
+// missing reports whether the server lacks a command or subcommand. The table must also describe a subcommand's
+// container. Before Redis 7.0 a server does not list subcommands, so only the container is checked.
 func (t commandTable) missing(name string) bool {
 	container, _, _ := strings.Cut(name, "|")
 	listsSubcommands := len(t[container].At(subcommandsIndex).Elems) > 0

@@ -58,7 +58,7 @@ func Verify(ctx context.Context, o Options) error {
 type dataset struct {
 	role    string       // "source" or "target"
 	seed    *remote.Conn // to the server in the URL
-	info    client.Info  // of the seed
+	info    client.Info  // the seed's INFO
 	gateway *gateway.Gateway
 
 	servers []holder

@@ -55,7 +55,7 @@ func (r roleSwap) run(ctx context.Context) error {
 func (r roleSwap) checkPromotion(ctx context.Context, swapped bool) error {
 	info, err := r.Target.Info(ctx, "replication")
 	if err != nil {
-		return nil // without an answer, the source's word counts
+		return nil // without an answer, trust the source
 	}
 	promoted := !info.IsReplica()
 	if promoted == swapped {

@@ -54,7 +54,7 @@ func raiseFence(ctx context.Context, fence *settingChanges) error {
 	if err != nil {
 		return err
 	}
-	if lag.At(1).Text == "0" { // that would disable the fence
+	if lag.At(1).Text == "0" { // a maximum lag of 0 would disable the fence
 		if err := fence.set(ctx, setting{lagSetting, "10"}); err != nil {
 			return err
 		}

@@ -21,7 +21,7 @@ import (
 type job struct {
 	verify.Pair
 	options  Options
-	canFence bool // the source allows it
+	canFence bool // the source's writes can be blocked with CONFIG SET
 
 	sourceSettings, targetSettings *settingChanges
 	failedBefore                   int64    // the target's failedCommands when the run began

@@ -130,7 +130,7 @@ func TestLoginLastsUntilALaterRunCutsOver(t *testing.T) {
 	r.to.Expect("$1\r\nw", "GETDEL", "k")
 	files, err := os.ReadDir(r.StateDir)
 	if err != nil || len(files) != 1 || !strings.HasPrefix(files[0].Name(), "cut-over-") {
-		t.Errorf("the state files are %v: %v", files, err)
+		t.Errorf("state files = %v, %v, want only a cut-over file", files, err)
 	}
 }
 
@@ -205,7 +205,7 @@ func TestScanCopiesCompactionRulesWithOpenBuckets(t *testing.T) {
 	r.expect(Run, nil)
 	send(r.to, "TS.MADD raw 3 4 raw 10 8")
 	if got := r.to.Run("TS.GET total").Texts(); strings.Join(got, " ") != "0 7" {
-		t.Errorf("the first bucket is %q", got)
+		t.Errorf("the first bucket is %q, want 0 7", got)
 	}
 }
 
@@ -269,7 +269,7 @@ func TestSyncProgress(t *testing.T) {
 	} {
 		p, done, total := syncProgress(src, c.dst, before)
 		if p.text() != c.text || done != c.done || total != c.total {
-			t.Errorf("%v: %s; %d of %d", c.dst, p.text(), done, total)
+			t.Errorf("%v: got %q, %d of %d, want %q, %d of %d", c.dst, p.text(), done, total, c.text, c.done, c.total)
 		}
 	}
 }
@@ -287,6 +287,6 @@ func TestSaysWhatItWaitsFor(t *testing.T) {
 	}
 	err := Run(ctx, r.Options)
 	if !errors.Is(ctx.Err(), context.Canceled) {
-		t.Errorf("it has not named the delay, and ends with %v", err)
+		t.Errorf("Run ended with %v without reporting the sync delay", err)
 	}
 }

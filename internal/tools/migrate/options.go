@@ -14,7 +14,7 @@ import (
 // Side is one of the two servers.
 type Side struct {
 	client.Endpoint
-	PeerAddr string // host:port at which the other server reaches it; "" for Addr
+	PeerAddr string // this server's host:port as seen by the other one; "" for Addr
 }
 
 func (s Side) hostPort() (host, port string) {
@@ -29,10 +29,10 @@ type Options struct {
 	Sample   int           // compare about this many keys; 0 for all
 	Timeout  time.Duration // how long a server may be silent or make no progress; positive
 	MaxPause time.Duration // how long writes may wait at a time; at least 1 ms
-	Pause    bool          // Verify may pause writes to decide busy keys
+	Pause    bool          // Verify may pause writes to compare keys that keep changing
 
 	CheckOnly      bool // stop after the report
-	Replace        bool // the target's data may go
+	Replace        bool // the target's data can be deleted
 	Scan           bool // copy key by key even if replication is possible
 	NoWayBack      bool // do not make the source a replica of the target
 	WritersStopped bool // the user vouches that nobody writes to the source at the cutover

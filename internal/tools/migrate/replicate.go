@@ -62,7 +62,7 @@ func (r *replicator) copy(ctx context.Context) error {
 
 // targetTakesWrites reports whether clients may write to the target although it is a replica.
 func (r *replicator) targetTakesWrites(ctx context.Context) bool {
-	readOnly, _ := r.Target.Do(ctx, "CONFIG", "GET", "replica-read-only") // without an answer, it may
+	readOnly, _ := r.Target.Do(ctx, "CONFIG", "GET", "replica-read-only") // on an error, assume writable
 	return readOnly.At(1).Text != "yes"
 }
 
@@ -89,7 +89,8 @@ func (r *replicator) syncAndCompare(ctx context.Context, src, dst client.Info) e
 	r.say(Copying, "The target is a replica of the source. Waiting for the data.")
 	err := r.awaitSync(ctx, src, dst)
 	if err != nil && !dst.IsReplica() {
-		// Detach the target again. A user who interrupts may have noticed that its data is about to go.
+		// Detach the target again. The user may have interrupted the run to keep the target's data from being
+		// overwritten.
 		_, failed := r.Target.Do(context.WithoutCancel(ctx), "REPLICAOF", "NO", "ONE")
 		return errors.Join(err, failed)
 	}
@@ -125,7 +126,7 @@ func (r *replicator) attach(ctx context.Context, src, dst client.Info) error {
 	switch {
 	case !dst.IsReplica():
 		_, err = r.Target.Do(context.WithoutCancel(ctx), "REPLICAOF", sourceHost, sourcePort)
-	case dst.Follows(src) && !announced: // it reconnects, announces itself and continues
+	case dst.Follows(src) && !announced: // make the target reconnect and announce its address
 		_, err = r.Target.Do(ctx, "CLIENT", "KILL", "TYPE", "master")
 	}
 	return err

@@ -83,7 +83,7 @@ func (s *scanner) summary() string {
 	return text
 }
 
-// converge makes passes until one has nothing to copy, or it has made so many.
+// converge repeats the copy until a pass finds nothing to copy, at most passes times.
 func (s *scanner) converge(ctx context.Context, step Step, passes int) (equal bool, err error) {
 	for range passes {
 		if _, err := s.followEvents(ctx); err != nil {
@@ -247,7 +247,7 @@ func (s *scanner) followEvents(ctx context.Context) (writes int, err error) {
 }
 
 func (s *scanner) keepUp(ctx context.Context) error {
-	if _, _, err := s.Info(ctx, "keyspace"); err != nil { // or the servers may close idle connections
+	if _, _, err := s.Info(ctx, "keyspace"); err != nil { // keeps the idle connections alive
 		return err
 	}
 	_, err := s.followEvents(ctx)

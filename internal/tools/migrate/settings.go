@@ -30,7 +30,7 @@ func loginSettings(primary Side) []setting {
 	}
 }
 
-// change is a setting that does not have the user's value.
+// change records a setting that this tool has changed and must restore.
 type change struct {
 	Original []byte   // the user's value
 	Written  []string // fingerprints of the values that we have set

@@ -12,7 +12,8 @@ import (
 	"sigrun/internal/tools/migrate/remote"
 )
 
-// survey is what a server says about itself. A reply holds an error if the server would not say.
+// survey holds the facts that the checks need about one server. A reply holds an error if the server refused the
+// command.
 type survey struct {
 	info      client.Info
 	settings  client.Reply // CONFIG GET
@@ -20,7 +21,7 @@ type survey struct {
 	libraries client.Reply // FUNCTION LIST
 	sentinels client.Reply // PUBSUB NUMSUB of the channel of Sentinel
 
-	noPsync, noFailover, noReplicaOf, noConfig error // why it forbids each command; nil if it does not
+	noPsync, noFailover, noReplicaOf, noConfig error // the refusal of each command; nil if allowed
 
 	modules   []string
 	search    *definitions.Set // as far as it can be read without a snapshot
@@ -120,7 +121,8 @@ func (s *survey) summary(addr string) Summary {
 		Libraries: len(s.libraries.Elems),
 		Search:    len(s.search.Objects),
 	}
-	for _, product := range []string{"Redis", "Valkey", "Sigrun"} { // each also poses as those before it
+	// the last match wins: each also reports the earlier ones
+	for _, product := range []string{"Redis", "Valkey", "Sigrun"} {
 		if version := s.info[strings.ToLower(product)+"_version"]; version != "" {
 			sum.Version = product + " " + version
 		}

@@ -91,7 +91,7 @@ func (t tool) run(do subcommand, args []string) (complete bool, err error) {
 	return do(t, f, args[1:])
 }
 
-// open takes a member's dir for the folder in it.
+// open opens the quorum folder at path, which may also be the member's data directory that contains it.
 func (t tool) open(path string) (*folder.Folder, error) {
 	if inner := filepath.Join(path, member.DirName); vfs.Exists(t.fs, inner) {
 		path = inner

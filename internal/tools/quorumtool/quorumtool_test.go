@@ -58,7 +58,7 @@ func TestExportEndsBeforeAWriteThatFails(t *testing.T) {
 	file, err := vfs.ReadFile(disk, "/out.rdb")
 	testkit.NoError(t, err)
 	if !strings.Contains(string(file), "sound") || strings.Contains(string(file), "half") {
-		t.Errorf("the file is %q", file)
+		t.Errorf("the file is %q, want it to contain \"sound\" but not \"half\"", file)
 	}
 }
 

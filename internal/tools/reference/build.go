@@ -31,7 +31,7 @@ func readFiles() (files []*file) {
 	for _, source := range sources {
 		names, _ := fs.Glob(source, "*/*.txt") // the pattern is valid
 		for _, name := range names {
-			text, _ := source.ReadFile(name) // it is embedded
+			text, _ := source.ReadFile(name) // an embedded file is always readable
 			sections, err := parse(string(text))
 			if err != nil {
 				panic(fmt.Sprintf("BUG: %s:%v", name, err))
@@ -49,9 +49,9 @@ type manual struct {
 	settings []Setting
 	errors   []Error
 
-	specs   map[string]*command.Spec // by Command.Name
-	entries map[string]entry         // the same
-	setups  map[string]string        // their descriptions
+	specs   map[string]*command.Spec // keyed by Command.Name
+	entries map[string]entry         // keyed by Command.Name
+	setups  map[string]string        // setup name → description
 }
 
 // entry is a section with the file that it stands in.
@@ -166,7 +166,7 @@ func categories(spec *command.Spec) string {
 	return strings.Join(names, " ")
 }
 
-// lineage returns e, the entry that it is like, and so on.
+// lineage returns e and the chain of entries that it inherits from through "like" headings.
 func (m *manual) lineage(e entry) (all []entry) {
 	for e.section != nil && !slices.Contains(all, e) {
 		all = append(all, e)
@@ -203,7 +203,7 @@ func (m *manual) explanation(e entry, word string) *option {
 
 func (e entry) setupName() string { return cmp.Or(e.setup, e.file.sections[0].setup) }
 
-// example returns the steps of e, after those of the data that they name.
+// example returns e's example steps, preceded by the steps of each "data" section that they mention.
 func (e entry) example() (steps []*exchange) {
 	var words []string
 	for _, x := range e.steps {

@@ -72,7 +72,7 @@ func checkReplies(c *conversation, e entry) {
 		})
 		got := c.show(r)
 		if r.IsError() != (x.cause != "") {
-			c.t.Errorf("%s.txt:%d: %s gives %s", e.file.name, x.line, x.Command, got)
+			c.t.Errorf("%s.txt:%d: %s gives %s, want an error: %v", e.file.name, x.line, x.Command, got, x.cause != "")
 			continue
 		}
 		repliesMu.Lock()
@@ -164,7 +164,7 @@ func (c *conversation) show(r testkit.Reply) string {
 	return text
 }
 
-// About so many bytes are shown of a reply, and of one string.
+// Approximate limits, in bytes, on how much of a reply and of one string is shown.
 const replyRoom, stringRoom = 150, 100
 
 // abridge formats r until it has used up room. Where it stops does not depend on the values that may vary.
@@ -235,7 +235,7 @@ func TestOnlyValuesWithDigitsMayVary(t *testing.T) {
 	} {
 		const recorded = `["idle", 1, "1-0"]`
 		if agrees(Step{Reply: recorded, Varies: true}, got) != want || agrees(Step{Reply: recorded}, got) {
-			t.Errorf("%s is misjudged", got)
+			t.Errorf("agrees is wrong for %s, want %v with Varies and false without", got, want)
 		}
 	}
 }

@@ -17,7 +17,7 @@ type Group struct {
 	Name     string   `json:"name"` // such as "sorted-set" or "json"
 	Title    string   `json:"title"`
 	Remarks  string   `json:"remarks"`
-	Commands []string `json:"commands"` // their names, sorted
+	Commands []string `json:"commands"` // command names, sorted
 }
 
 // Command describes a command or a subcommand.
@@ -31,10 +31,10 @@ type Command struct {
 	Categories  string   `json:"categories,omitempty"` // for ACLs, such as "@read @string @fast"
 	Since       string   `json:"since,omitempty"`      // a version of the server or module that introduced it
 	ReplacedBy  string   `json:"replacedBy,omitempty"`
-	Subcommands []string `json:"subcommands,omitempty"` // their full names
+	Subcommands []string `json:"subcommands,omitempty"` // full names, such as "CONFIG GET"
 	Options     []Option `json:"options,omitempty"`     // in the order of the syntax
 	Reply       string   `json:"reply,omitempty"`       // in RESP2; empty if it only has subcommands
-	RESP3       string   `json:"resp3,omitempty"`       // how the reply differs there
+	RESP3       string   `json:"resp3,omitempty"`       // how the reply differs in RESP3
 	Errors      []Error  `json:"errors,omitempty"`      // besides CommonErrors
 	ErrorsLike  string   `json:"errorsLike,omitempty"`  // a related command that lists further errors
 	ExampleNote string   `json:"exampleNote,omitempty"` // what the example needs, or why there is none
@@ -66,7 +66,7 @@ type Setting struct {
 	Group   string `json:"group"` // a title, such as "Memory"
 	Text    string `json:"text"`
 	Type    string `json:"type"`             // see config.ID.Domain
-	Values  string `json:"values,omitempty"` // its range or its choices
+	Values  string `json:"values,omitempty"` // the allowed range or choices
 	Default string `json:"default"`
 	Alias   string `json:"alias,omitempty"`
 	Change  string `json:"change"` // when it can be set, such as "at run time"

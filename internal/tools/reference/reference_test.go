@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/tools/cli/syntax"
 )
 
-// sections returns those of the given kinds, from all files.
+// sections returns the sections of the given kinds, from all files.
 func sections(kinds ...string) (found []entry) {
 	for _, f := range files {
 		for _, s := range f.sections {
@@ -42,7 +42,7 @@ func TestEveryCommandHasText(t *testing.T) {
 			t.Errorf("%s belongs in %s.txt", name, spec.Group)
 		}
 		if len(spec.Sub) > 0 && !spec.ArityOK(1) {
-			continue // it does not run by itself
+			continue // only its subcommands can run
 		}
 		c := m.describe(e)
 		if c.Reply == "" {
@@ -118,7 +118,7 @@ func TestExamplesFitTheSyntax(t *testing.T) {
 		for _, x := range e.steps {
 			words := syntax.Parse(placeholder.ReplaceAllString(x.Command, "1")).Words
 			if m := syntax.Docs(builtin.Commands()).Match(words); m.Problem != "" {
-				t.Errorf("%s: %s", x.Command, m.Problem)
+				t.Errorf("%s does not fit the syntax: %s", x.Command, m.Problem)
 			}
 		}
 	}
@@ -147,7 +147,7 @@ func TestEverySettingHasText(t *testing.T) {
 func TestParseRefusesMalformedLines(t *testing.T) {
 	for _, text := range []string{"\nreply OK.", "# GET\n  OK", "# GET\n- NX", "# GET\n! GET"} {
 		if _, err := parse(text); err == nil || !strings.HasPrefix(err.Error(), "2: ") {
-			t.Errorf("%q gives %v", text, err)
+			t.Errorf("parse(%q) = %v, want an error for line 2", text, err)
 		}
 	}
 }

@@ -146,7 +146,7 @@ func startSentinels(t *testing.T, kinds ...harness.Kind) target {
 // startRecorded starts a server that has exactly one sample at <time>, and has run no other command than the one that
 // asks for it. Which of several commands takes the most time would be a matter of chance.
 func startRecorded(t *testing.T) target {
-	n := sigrun.StartWithFile(t, "rename-command PING \"\"\n") // the harness sends one
+	n := sigrun.StartWithFile(t, "rename-command PING \"\"\n") // the harness sends a PING
 	var times []string
 	n.Await("samples", func() bool {
 		times = n.Run("HISTORY METRICS LAST 600 FIELDS keys").Elems[1].Texts()

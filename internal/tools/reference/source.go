@@ -51,8 +51,8 @@ type option struct {
 // exchange is a command line with its recorded reply.
 type exchange struct {
 	Step
-	cause string // of an error
-	line  int    // in its file, from 1
+	cause string // for a failing command: when the error occurs
+	line  int    // 1-based line number
 }
 
 // file is one parsed text.
@@ -65,7 +65,7 @@ const replyIndent = "  "
 
 // parse reads a file. Its errors begin with the number of the line.
 func parse(text string) (sections []*section, err error) {
-	var open *exchange // that of the line before
+	var open *exchange // the exchange on the previous line, if any
 	for i, line := range strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n") {
 		before := open
 		open = nil

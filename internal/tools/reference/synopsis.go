@@ -30,7 +30,7 @@ func showArg(a command.Arg) string {
 	case a.Type == command.ArgBlock:
 		value = joinArgs(a.Sub, " ")
 	case a.Type == command.ArgOneOf && a.Token == "" && a.Flags&command.Optional != 0:
-		value = joinArgs(a.Sub, " | ") // the brackets enclose it
+		value = joinArgs(a.Sub, " | ") // no parentheses: the square brackets suffice
 	case a.Type == command.ArgOneOf:
 		value = "(" + joinArgs(a.Sub, " | ") + ")"
 	}

@@ -43,7 +43,7 @@ func ParseGroups(words []string) (groups []Group, err error) {
 // is reports whether a shard has one of these members.
 func (g Group) is(shard client.Shard) bool {
 	return slices.ContainsFunc(shard.Members, func(text string) bool {
-		member, _ := quorum.ParseAddr(text) // the server has written it
+		member, _ := quorum.ParseAddr(text) // addresses from the server are valid
 		return slices.ContainsFunc(g, func(a quorum.Addr) bool { return a.Client() == member.Client() })
 	})
 }

@@ -103,7 +103,7 @@ func (r *run) round(ctx context.Context) error {
 	case err != nil:
 		return err
 	case len(d.missing) > 0 || list.Cluster == "":
-		return r.add(ctx, d.missing) // first, so that the new shards count as room for the data of the old
+		return r.add(ctx, d.missing) // add first, so that new shards can take the removed shards' data
 	case slices.ContainsFunc(d.surplus, isStaying):
 		return r.remove(ctx, d.surplus)
 	case len(d.surplus) > 0:
@@ -127,7 +127,7 @@ type difference struct {
 
 func (r *run) compare(ctx context.Context, list *client.ShardList) (d difference, err error) {
 	listed := map[int64]Group{client.CoordinatorShard: r.Groups[0]}
-	var unknown error // about a group that could be any shard
+	var unknown error // set if a group could not be identified
 	for _, group := range r.Groups[1:] {
 		id, err := r.identify(ctx, group, list)
 		switch {

@@ -71,7 +71,7 @@ func TestMembersOfOneGroupNeedAComma(t *testing.T) {
 	r := newRun(t, Job{}, "a1:1 a2:1 b2:1")
 	_, err := r.compare(t.Context(), clusterOf("active", "active"))
 	if !errors.Is(err, errWrongList) || !r.isFinal(err) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want errWrongList as a final error", err)
 	}
 }
 

@@ -41,7 +41,7 @@ func (r *run) isSurplusGone(ctx context.Context, list *client.ShardList) bool {
 		return s.State != "down" && !slices.ContainsFunc(r.Groups, func(g Group) bool { return g.is(s) })
 	}
 	if list != nil && slices.ContainsFunc(list.Shards, isLiveSurplus) {
-		r.Surplus = "" // it exists, so a later failure of DNS must not end the wait
+		r.Surplus = "" // a surplus shard exists, so a later DNS failure must not end the wait
 	}
 	return r.Surplus != "" && isUnknownName(ctx, r.Surplus, r.Groups[0][0].Host)
 }

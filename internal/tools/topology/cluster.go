@@ -94,7 +94,7 @@ func (s *survey) clusterNodes(start *Node) (map[string]*Node, error) {
 		}
 	}
 	if myself := byID[table.Myself().ID]; myself != nil && myself != start {
-		s.Nodes = slices.DeleteFunc(s.Nodes, func(n *Node) bool { return n == start }) // it would count twice
+		s.Nodes = slices.DeleteFunc(s.Nodes, func(n *Node) bool { return n == start }) // start would be listed twice
 	}
 	return byID, nil
 }
@@ -155,7 +155,7 @@ func (s *survey) atomicMigrations(n *Node, name func(id string) string) (sentenc
 	return sentences
 }
 
-// maxKeyMigrations is how many open slots of a node the picture shows.
+// maxKeyMigrations is the maximum number of migrating slots listed per node.
 const maxKeyMigrations = 8
 
 // keyMigrations describes the slots that move key by key. Only a node's own line has them.

@@ -46,7 +46,7 @@ func (s *survey) groups(start *Node) {
 	s.addSlots(start)
 }
 
-// maxListSources is how many members are asked for the list of shards. Each one that hangs delays the picture.
+// maxListSources is how many members are asked for the list of shards. Each one that hangs delays the result.
 const maxListSources = 3
 
 // shardList prefers the list of the coordinator, which alone knows what a new shard waits for. A member without a
@@ -72,7 +72,7 @@ func (s *survey) shardList(start *Node) *client.ShardList {
 	return list
 }
 
-// shardsInInfo has no open move, and only the leader of each shard.
+// shardsInInfo builds a shard list from INFO. The list lacks the open move, and names only the leader of each shard.
 func shardsInInfo(info client.Info) *client.ShardList {
 	list := &client.ShardList{ThisShard: info.Int("shard_id"), SlotsToMove: info.Int("shard_slots_to_move")}
 	for id, line := range info.Shards() {
@@ -136,7 +136,7 @@ func (s *survey) silentMembers(shard client.Shard, failure string) (nodes []*Nod
 func (s *survey) addSlots(start *Node) {
 	table, err := s.tableOf(start)
 	if err != nil {
-		return // the picture then lacks only the bar of slots
+		return // only the slot ranges are missing then
 	}
 	for _, line := range table.Nodes {
 		addr := line.Address.IP + ":" + strconv.Itoa(line.Address.Port)

@@ -153,7 +153,8 @@ func (l *Layout) addPrimary(ctx context.Context, addr string, line *nodesconf.No
 	}
 	state, err := l.fields(ctx, addr, "CLUSTER", "INFO")
 	owner.epoch = line.Epoch
-	owner.isDown = state["cluster_state"] == "fail" || owner.Info.IsReplica() // as a leader without a majority is
+	// A group's leader that has lost its majority reports itself as a replica.
+	owner.isDown = state["cluster_state"] == "fail" || owner.Info.IsReplica()
 	l.Owners = append(l.Owners, owner)
 	return err
 }

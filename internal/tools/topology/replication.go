@@ -59,7 +59,7 @@ func linkProblem(info client.Info) string {
 // linkToReplicas takes the lags from the primary, which knows both offsets at the same instant. find may return nil.
 func (s *survey) linkToReplicas(n *Node, find func(addr string) *Node) {
 	for line := range numbered(n.info, "slave") {
-		if line.Int("port") == 0 { // a backup
+		if line.Int("port") == 0 { // a backup tool, not a real replica
 			continue
 		}
 		replica := find(net.JoinHostPort(line["ip"], line["port"]))

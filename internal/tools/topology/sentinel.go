@@ -11,11 +11,11 @@ import (
 // View is what one Sentinel believes about one monitored primary.
 type View struct {
 	Name      string `json:"name"`
-	Primary   string `json:"primary"` // its address, as the Sentinel has it
+	Primary   string `json:"primary"` // the primary's address, according to this Sentinel
 	Down      bool   `json:"down"`
 	Quorum    int64  `json:"quorum"`
 	Epoch     int64  `json:"epoch"`
-	Problem   string `json:"problem"`   // why it could not authorize a failover now
+	Problem   string `json:"problem"`   // why the Sentinel could not authorize a failover now
 	Disagrees bool   `json:"disagrees"` // no majority of the Sentinels that have answered shares this view
 }
 

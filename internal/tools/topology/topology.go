@@ -20,12 +20,12 @@ import (
 
 // Topology is the nodes that belong together.
 type Topology struct {
-	Kind    string  `json:"kind"`    // replication, sentinel, cluster, quorum or shards; a lone server is the first
-	State   string  `json:"state"`   // of a cluster or a group, in its own word
-	Problem string  `json:"problem"` // of the whole, as a sentence
+	Kind    string  `json:"kind"`    // replication (also a lone server), sentinel, cluster, quorum or shards
+	State   string  `json:"state"`   // cluster or group state, such as "ok"
+	Problem string  `json:"problem"` // a deployment-wide problem, as a sentence
 	Nodes   []*Node `json:"nodes"`
 
-	Shards *client.ShardList `json:"shards"` // of a cluster of groups, or nil
+	Shards *client.ShardList `json:"shards"` // nil except in a cluster of quorum groups
 }
 
 // The roles of nodes. The leader of a group is a Primary, and its other members are Replicas.
@@ -43,10 +43,10 @@ type Node struct {
 	Version string `json:"version"`
 	Problem string `json:"problem"` // what is wrong with it, as it or the others say
 	Error   string `json:"error"`   // why the console could not ask it
-	Asked   bool   `json:"asked"`   // it has answered, so the figures below are known
+	Asked   bool   `json:"asked"`   // the node answered, so its statistics are known
 
 	Unconfirmed bool `json:"unconfirmed"` // Error is gateway.ErrUnconfirmed
-	Reachable   bool `json:"reachable"`   // it has answered, or its group says that it is up
+	Reachable   bool `json:"reachable"`   // the node answered, or its group reports it as up
 
 	Keys       int64   `json:"keys"`
 	Ops        int64   `json:"ops"` // per second
@@ -56,27 +56,27 @@ type Node struct {
 	LagSeconds float64 `json:"lagSeconds"` // since its primary last heard from it
 
 	Announced  string   `json:"announced"`  // the address by which the others know it
-	Shard      int64    `json:"shard"`      // its ID in a cluster of groups, or 0
-	Slots      [][2]int `json:"slots"`      // ranges, with both ends
-	Migrations []string `json:"migrations"` // of slots, as sentences
-	Views      []View   `json:"views"`      // of a Sentinel
+	Shard      int64    `json:"shard"`      // shard ID in a cluster of groups, or 0
+	Slots      [][2]int `json:"slots"`      // inclusive slot ranges
+	Migrations []string `json:"migrations"` // running slot migrations, as sentences
+	Views      []View   `json:"views"`      // a Sentinel's view of each monitored primary
 
 	info client.Info
 }
 
 const (
-	// patience is how long a node may take. One that is dead must not keep the picture of the others away.
+	// patience is how long a node may take to answer. It is short, so that a dead node does not hold up the result.
 	patience    = 3 * time.Second
 	parallelism = 32
 	maxNodes    = 1000
 )
 
-// survey is one search for the topology.
+// survey holds the state of one topology discovery.
 type survey struct {
 	Topology
 	ctx     context.Context
 	gateway *gateway.Gateway
-	aliases map[string]string // further addresses of nodes, and the one that each goes by
+	aliases map[string]string // alias address → the node's canonical address
 }
 
 // Find starts at the first of the nodes that answers, and allows g to dial all that it finds. The error is that of the
@@ -100,7 +100,7 @@ func Find(ctx context.Context, g *gateway.Gateway, starts ...string) (*Topology,
 func (s *survey) explore(start *Node) error {
 	err := s.ask(start)
 	switch {
-	case gateway.Unavailable(err) && s.cluster(start) == nil: // an application's user may have only that right
+	case gateway.Unavailable(err) && s.cluster(start) == nil: // the user may be allowed CLUSTER NODES but not INFO
 	case err != nil:
 		return err
 	case start.info.Int("shard_id") != 0 && start.info["shard1"] != "":
@@ -124,7 +124,8 @@ func (s *survey) node(announced string) *Node {
 	return s.proposedNode(announced)
 }
 
-// proposedNode is node for an address that a client may have made up.
+// proposedNode returns the node for an untrusted address, which a client may have made up, and adds it if it is new. It
+// does not confirm the address for dialing.
 func (s *survey) proposedNode(announced string) *Node {
 	addr := s.gateway.Propose(announced)
 	addr = cmp.Or(s.aliases[addr], addr)
@@ -170,7 +171,7 @@ func (s *survey) ask(n *Node) error {
 // askNew asks the nodes that have not been tried yet, and returns them.
 func (s *survey) askNew() []*Node {
 	fresh := slices.DeleteFunc(slices.Clone(s.Nodes), func(n *Node) bool { return n.Asked || n.Error != "" })
-	inParallel(fresh, func(n *Node) { _ = s.ask(n) }) // the node keeps its error
+	inParallel(fresh, func(n *Node) { _ = s.ask(n) }) // ask stores the error in n.Error
 	return fresh
 }
 

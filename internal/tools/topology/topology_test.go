@@ -19,7 +19,7 @@ func TestClusterNodesLeavesOutTypedAddresses(t *testing.T) {
 		t.Fatal(err)
 	}
 	if lines := dialable(table); len(lines) != 1 || lines[0].Address.Port != 1 || lines[0].Slots.Len() != 7 {
-		t.Errorf("got %+v", lines)
+		t.Errorf("got %+v, want one node, with port 1 and 7 slots", lines)
 	}
 	text += "cut short\n"
 	if _, err := ClusterNodes(t.Context(), "seed:1", do); err == nil {
@@ -37,7 +37,7 @@ func TestSentinelsOutsideAMajorityDisagree(t *testing.T) {
 		markDisagreement(nodes)
 		for i, n := range nodes {
 			if n.Views[0].Disagrees != (want[i] == '!') {
-				t.Errorf("%s: Sentinel %d has %+v", primaries, i, n.Views[0])
+				t.Errorf("%s: Sentinel %d has %+v, want Disagrees = %v", primaries, i, n.Views[0], want[i] == '!')
 			}
 		}
 	}

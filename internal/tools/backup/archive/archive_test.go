@@ -75,7 +75,7 @@ func TestExtraBackupsDoNotShortenTheSpan(t *testing.T) {
 	}
 	p, err := newest.Prune(t.Context(), 3, 48*time.Hour, io.Discard)
 	if err != nil || len(p.Removed) != 1 || now.Sub(p.Removed[0].Time) < 72*time.Hour {
-		t.Errorf("removed %v, with the error %v", p.Removed, err)
+		t.Errorf("Prune removed %v, error %v, want one backup at least 72h old", p.Removed, err)
 	}
 }
 
@@ -203,13 +203,13 @@ func TestRunsAtOnceLeaveABackup(t *testing.T) {
 			runs.Go(func() {
 				err := errors.Join(write(t, b, 1), b.Commit(t.Context(), io.Discard))
 				if _, pruning := b.Prune(t.Context(), 1, 0, io.Discard); err != nil || pruning != nil {
-					t.Error(err, pruning)
+					t.Errorf("writing the backup: %v; pruning: %v; want no errors", err, pruning)
 				}
 			})
 		}
 		runs.Wait()
 		if left := good(t, s); len(left) != 1 {
-			t.Fatalf("left %v", ids(left))
+			t.Fatalf("remaining backups = %v, want exactly one", ids(left))
 		}
 	}
 }
@@ -228,7 +228,7 @@ func TestPruneRemovesOnlyAbandonedFiles(t *testing.T) {
 		{dead + "/shard-1.rdb.zst.copy", past, true},
 		{"mine/shard-1.rdb.zst", past, true},
 		{"dump.rdb", past, true},
-		{newID(past) + "/manifest.json", past, true}, // of a later release
+		{newID(past) + "/manifest.json", past, true}, // written by a later release
 		{newID(past) + "/shard-1.rdb.zst.partial", now, true},
 		{newID(now) + "/shard-1.rdb.zst.partial", past, true},
 	}
@@ -241,12 +241,12 @@ func TestPruneRemovesOnlyAbandonedFiles(t *testing.T) {
 	prune(t, take(t, Store{Store: s}, 1), 1)
 	for _, f := range files {
 		if vfs.Exists(s.FS, filepath.Join(s.Path, f.name)) != f.stays {
-			t.Errorf("%s should stay: %t", f.name, f.stays)
+			t.Errorf("%s exists after pruning = %t, want %t", f.name, !f.stays, f.stays)
 		}
 	}
 }
 
-// Root leaves such a backup in the store of a service.
+// A backup owned by another user, such as root, must not block new backups or pruning.
 func TestBackupOfAnotherUserStopsNothing(t *testing.T) {
 	for _, denied := range []vfs.OpKind{vfs.OpList, vfs.OpOpen, vfs.OpRemove} {
 		disk := vfs.NewMem()
@@ -262,7 +262,7 @@ func TestBackupOfAnotherUserStopsNothing(t *testing.T) {
 		prune(t, newest, 1)
 		left := ids(good(t, folderIn(disk)))
 		if len(left) != 2 || !slices.Contains(left, foreign.ID) || !slices.Contains(left, newest.ID) {
-			t.Errorf("%v: the store is left with %v", denied, left)
+			t.Errorf("%v denied: remaining backups = %v, want %s and %s", denied, left, foreign.ID, newest.ID)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func Whole(backups []*Backup) []*Backup {
 	return slices.DeleteFunc(slices.Clone(backups), (*Backup).IsPartial)
 }
 
-// IsProblem reports whether err says that a backup does not count.
+// IsProblem reports whether err means that a backup is unusable, rather than that the store has failed.
 func IsProblem(err error) bool {
 	problems := []error{ErrUnfinished, ErrDamaged, ErrNewer, ErrDenied}
 	return slices.ContainsFunc(problems, func(problem error) bool { return errors.Is(err, problem) })

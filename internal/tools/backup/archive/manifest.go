@@ -1,4 +1,4 @@
-// Package archive is the format of backups in a store, and decides which of them count and which may go.
+// Package archive defines the format of backups in a store, and decides which are usable and which can be deleted.
 //
 // Each backup has a folder of its own, which no other run writes to. So runs need no lock.
 //
@@ -42,7 +42,7 @@ const (
 	idDigits     = 8
 )
 
-// The reasons why a backup does not count. Other errors say nothing about the backup, such as a store that is down.
+// The reasons why a backup is unusable. Other errors, such as an unreachable store, say nothing about the backup.
 var (
 	ErrUnfinished = errors.New("unfinished")
 	ErrDamaged    = errors.New("damaged")
@@ -66,14 +66,14 @@ type Manifest struct {
 
 // Shard describes the snapshot of one server.
 type Shard struct {
-	Server    string   `json:"server"`           // its address
-	Number    int      `json:"number,omitempty"` // in a cluster of groups; otherwise 0
+	Server    string   `json:"server"`           // the server's address
+	Number    int      `json:"number,omitempty"` // shard number in a cluster of quorum groups; otherwise 0
 	Slots     [][2]int `json:"slots,omitzero"`   // the first and last of each range; nil outside of a cluster
 	Keys      int64    `json:"keys"`
-	Databases int      `json:"databases"` // how many a server needs for them
+	Databases int      `json:"databases"` // highest database number used, plus 1
 	RDBSize   int64    `json:"rdb_size"`  // in bytes, before compression
-	Size      int64    `json:"size"`      // of the file, in bytes
-	SHA256    string   `json:"sha256"`    // of the file
+	Size      int64    `json:"size"`      // stored file size, in bytes
+	SHA256    string   `json:"sha256"`    // checksum of the stored file
 	// Position is where the snapshot lies in the server's replication stream. It is zero if that is unknown.
 	Position Position `json:"position,omitzero"`
 	// Time is the server's time just before the snapshot, in milliseconds since the epoch. It is 0 if that is unknown.
@@ -173,12 +173,12 @@ func (m *Manifest) Total() (total Shard) {
 type envelope struct {
 	Format int             `json:"format"`
 	Backup json.RawMessage `json:"backup"`
-	SHA256 string          `json:"sha256"` // of Backup without white space
+	SHA256 string          `json:"sha256"` // checksum of Backup without white space
 }
 
 func (e envelope) checksum() string {
 	var compact bytes.Buffer
-	_ = json.Compact(&compact, e.Backup) // it is valid or empty
+	_ = json.Compact(&compact, e.Backup) // Backup is valid JSON or empty
 	return fmt.Sprintf("%x", sha256.Sum256(compact.Bytes()))
 }
 
@@ -213,7 +213,7 @@ func decodeManifest(file []byte) (m Manifest, err error) {
 
 func newID(now time.Time) string { return now.UTC().Format(idTimeLayout) + "-" + rng.Hex(idDigits) }
 
-// idTime returns when a backup began, or zero if id is none.
+// idTime returns the start time encoded in a backup ID, or the zero time if id is malformed.
 func idTime(id string) time.Time {
 	stamp, digits, _ := strings.Cut(id, "-")
 	began, err := time.Parse(idTimeLayout, stamp)
@@ -231,6 +231,6 @@ func isOurs(name string) bool {
 	name = strings.TrimSuffix(name, store.Unfinished)
 	name = strings.TrimSuffix(name, encryptedSuffix)
 	var number int
-	_, _ = fmt.Sscanf(name, shardFile, &number) // the comparison decides
+	_, _ = fmt.Sscanf(name, shardFile, &number) // on a parse error, the comparison below fails
 	return name == manifestFile || name == fmt.Sprintf(shardFile, number)
 }

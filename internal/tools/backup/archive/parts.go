@@ -22,15 +22,16 @@ type Part struct {
 	Slots hashslot.SlotSet
 	// Time is the last time at which the slots are known to have had this data, in milliseconds since the epoch.
 	Time int64
-	// Owner is the number of the shard whose archive says so. For slots in transit, that is the target of their move.
+	// Owner is the number of the shard whose archive vouches for Time. For slots in transit, it is the target of their
+	// move.
 	Owner int
 }
 
 // ShardState is a shard at the end of a period. Its Part has the slots that the shard serves there.
 type ShardState struct {
 	Part
-	// DownSince says, by shard number, since when the shard has not heard another shard. The times are in milliseconds
-	// since the epoch.
+	// DownSince maps the number of each peer shard that this shard considers down to the time since when, in Unix
+	// milliseconds.
 	DownSince map[int]int64
 	// OpenRestore is the last message on RestoreChannel in the period.
 	OpenRestore string
@@ -59,9 +60,10 @@ func (e *Entry) Record() []byte {
 // once it has succeeded. A message changes no data, but is archived. So the archive tells if its end is half a restore.
 const RestoreChannel = "__sigrun__:restore"
 
-// arePointOptions is strict, because any client may have published the text, and users paste it into a shell.
+// arePointOptions reports whether text consists only of --before, --id and --until options. It is strict, because any
+// client may have published the text, and users paste it into a shell.
 func arePointOptions(text string) bool {
-	const valueCharacters = "0123456789abcdefTZ:.-" // of positions, IDs and times
+	const valueCharacters = "0123456789abcdefTZ:.-" // as used in positions, IDs and times
 	for text != "" {
 		var name, value string
 		name, text, _ = strings.Cut(text, " ")

@@ -111,7 +111,7 @@ func TestEachSlotIsInOnePartWhereverThePeriodsEnd(t *testing.T) {
 			}
 		}
 		if slots != hashslot.Slots {
-			t.Errorf("ends %v: the parts have %d slots", ends, slots)
+			t.Errorf("ends %v: the parts have %d slots, want %d", ends, slots, hashslot.Slots)
 		}
 	}
 }
@@ -150,7 +150,7 @@ func TestArePointOptions(t *testing.T) {
 		"--id 1\n--id 2": false,
 	} {
 		if got := arePointOptions(text); got != want {
-			t.Errorf("%q: got %t", text, got)
+			t.Errorf("arePointOptions(%q) = %t, want %t", text, got, want)
 		}
 	}
 }

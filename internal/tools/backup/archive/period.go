@@ -10,7 +10,7 @@ import (
 // Period is what can be restored from one shard of a backup: each position from Start to End.
 type Period struct {
 	Base       *Backup
-	Shard      int        // counted from 0
+	Shard      int        // index in Base.Shards
 	Stream     *Stream    // nil if the period is only its base
 	Segments   []*Segment // each continues the one before, and the first holds Start
 	Start, End Position
@@ -64,7 +64,7 @@ func (s *Stream) periodFrom(start Position) (p Period, ok bool) {
 	return p, true
 }
 
-// ShardNumber is Manifest.Number for the period's shard.
+// ShardNumber returns the number by which users know the period's shard.
 func (p Period) ShardNumber() int { return p.Base.Number(p.Shard) }
 
 // BaseTime returns about when the shard's snapshot began, in milliseconds since the epoch.
@@ -117,8 +117,8 @@ func (p Period) Before(end Position) (Period, bool) {
 
 var errFound = errors.New("found")
 
-// Until returns the part of the period that has no write from a time on, in milliseconds since the epoch. It ends at
-// the timestamp before the first one that is that late. ok is false unless the period has both.
+// Until returns the part of the period before time, in Unix milliseconds. The part ends at the last timestamp before
+// time. ok is false unless the period has that timestamp and also one at or after time.
 func (p Period) Until(ctx context.Context, time int64) (part Period, ok bool, err error) {
 	late := slices.IndexFunc(p.Segments, func(s *Segment) bool { return s.Last >= time })
 	for _, s := range slices.Backward(p.Segments[:late+1]) {

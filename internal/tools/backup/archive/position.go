@@ -14,7 +14,7 @@ const shortID = 8
 // so is the data.
 type Position struct {
 	ID     string `json:"id"`     // the replication ID; from a user, only its first digits
-	Offset int64  `json:"offset"` // bytes before it
+	Offset int64  `json:"offset"` // replication offset, in bytes
 	DB     int    `json:"db"`     // the database that the stream has selected
 }
 

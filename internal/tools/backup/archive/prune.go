@@ -12,16 +12,16 @@ import (
 	"sigrun/internal/tools/backup/store"
 )
 
-// abandonedAfter is how long an unfinished backup has to lie still before its run counts as dead.
+// abandonedAfter is how long an unfinished backup must be unmodified before it counts as abandoned.
 const abandonedAfter = 24 * time.Hour
 
 // Pruned says what Prune has done.
 type Pruned struct {
 	Removed  []*Backup
-	Damaged  []*Backup // did not count, and stay; their Problem says why
-	Spared   []*Backup // stay, because their source has Shrunk
-	Foreign  []*Backup // stay, because this user may not remove them
-	Segments int       // how many were removed
+	Damaged  []*Backup // kept, but not counted as good; see their Problem
+	Spared   []*Backup // kept because the source has since lost many keys; see Shrunk
+	Foreign  []*Backup // kept because this user may not remove them
+	Segments int       // number of segments removed
 }
 
 // Shrunk reports whether the source has lost so many keys since b that this may have been an accident. That is so if
@@ -43,10 +43,9 @@ func (b *Backup) Shrunk(later ...*Backup) bool {
 	return b.Total().Keys > 2*mostKeys || slices.ContainsFunc(b.Shards, hasShrunk)
 }
 
-// Prune removes the backups of b's name that are older than the newest keep good ones, and abandoned ones of any name.
-// Further backups stay if they are needed to reach back for span. The segments and the bases of single shards that
-// precede all these backups go too. b has just been committed, and keep is positive. The result holds even after an
-// error.
+// Prune keeps the newest keep good backups with b's name, and any more that are needed to cover span. It removes older
+// backups, the segments and single-shard bases that precede all kept backups, and abandoned backups of any name. b must
+// just have been committed, and keep must be positive. The result is valid even after an error.
 //
 // A backup is good if its checksums match now, so Prune reads those that it keeps. progress is as for Check.
 func (b *Backup) Prune(ctx context.Context, keep int, span time.Duration, progress io.Writer) (p Pruned, err error) {
@@ -123,7 +122,7 @@ func (p *Pruned) pruneStreams(ctx context.Context, kept []*Backup, oldest *Backu
 	return nil
 }
 
-// sharesHistory reports whether one of the backups is of a history that the stream has too.
+// sharesHistory reports whether any of the backups has a replication ID that occurs in the stream.
 func (s *Stream) sharesHistory(backups []*Backup) bool {
 	histories := map[string]bool{}
 	for _, b := range backups {
@@ -150,7 +149,7 @@ func (s *Stream) firstNeeded(backups []*Backup, isRecent func(store.File) bool) 
 	return len(s.Segments)
 }
 
-// surplus returns the backups of a series that may go, and the oldest one that counts toward keep.
+// surplus returns the backups of a series that can be deleted, and the oldest one that counts toward keep.
 func (p *Pruned) surplus(
 	series []*Backup, keep int, check func(*Backup) error,
 ) (surplus []*Backup, oldestKept *Backup, err error) {

@@ -32,7 +32,8 @@ func (b *Backup) Check(ctx context.Context, progress io.Writer) error {
 	return nil
 }
 
-// CheckShard is Check for shard i, counted from 0. It also fails if the store lacks the key for the file.
+// CheckShard verifies the checksum of shard i, counted from 0. It also fails if the store lacks the key to decrypt the
+// file.
 func (b *Backup) CheckShard(ctx context.Context, i int, progress io.Writer) error {
 	return b.read(ctx, i, func(file io.Reader) error {
 		content, err := b.store.decrypt(b.shardPath(i), file)

@@ -14,11 +14,11 @@ type Entry struct {
 	Args [][]byte // views of the input; the slice itself is valid until the next entry
 	// Position is where its transaction begins, or the command itself outside of one.
 	Position Position
-	DB       int // in which it runs
+	DB       int // the database in which the command runs
 	// IsEffect is false for what only structures the stream, such as SELECT, MULTI and PING.
 	IsEffect bool
-	// Time is that of a timestamp, in milliseconds since the epoch, and otherwise 0. All earlier effects were made by
-	// then.
+	// Time is the value of a timestamp entry in Unix milliseconds, and 0 for other entries. All earlier effects
+	// happened by then.
 	Time int64
 }
 

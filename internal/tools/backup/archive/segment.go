@@ -39,18 +39,18 @@ const SegmentSize = 8 << 20
 
 // Segment is a part of a replication stream. It has whole transactions, and is not empty.
 type Segment struct {
-	Start, End Position // in one history; for End.DB of a listed segment, see ReadEnd
-	// Previous is the history of the segment before. It differs from Start.ID after a restart or a failover, and the
-	// server has then confirmed that both are the same up to Start.
+	Start, End Position // same replication ID; for End.DB of a listed segment, see ReadEnd
+	// Previous is the replication ID of the preceding segment. It differs from Start.ID after a restart or a failover;
+	// the server has then confirmed that both histories agree up to Start.
 	Previous string
-	// First and Last are its timestamps, in milliseconds since the epoch. Both are 0 if it has none.
+	// First and Last are the segment's first and last timestamps, in Unix milliseconds. Both are 0 if it has none.
 	First, Last int64
 
 	store Store
 	file  store.File
 }
 
-// Size returns the number of its bytes before compression.
+// Size returns the segment's uncompressed size in bytes.
 func (s *Segment) Size() int64 { return s.End.Offset - s.Start.Offset }
 
 // holds reports whether p lies within the segment or at one of its ends.
@@ -76,7 +76,7 @@ func (s *Segment) encryptedName() string {
 func parseSegment(name string) *Segment {
 	s := new(Segment)
 	stem, endings, _ := strings.Cut(name, ".")
-	_, _ = fmt.Sscanf(endings, "%d", &s.End.DB) // a plain segment lacks it
+	_, _ = fmt.Sscanf(endings, "%d", &s.End.DB) // only an encrypted segment's name has End.DB
 	fields := strings.ReplaceAll(stem, "_", " ")
 	_, err := fmt.Sscanf(fields, "%d %d %d %d %d %s %s",
 		&s.Start.Offset, &s.End.Offset, &s.Start.DB, &s.First, &s.Last, &s.Previous, &s.Start.ID)
@@ -89,14 +89,15 @@ func parseSegment(name string) *Segment {
 }
 
 var encoder = sync.OnceValue(func() *zstd.Encoder {
-	e, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest)) // valid
+	// NewWriter cannot fail with these options.
+	e, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
 	return e
 })
 
 // Encode returns the segment's file before any encryption. content is its bytes.
 func (s *Segment) Encode(content []byte) []byte {
 	frame := encoder().EncodeAll(content, nil)
-	return slices.Concat(frame, s.trailer(frame)) // frame has room for all of content
+	return slices.Concat(frame, s.trailer(frame)) // a copy, to drop frame's excess capacity
 }
 
 func (s *Segment) trailer(frame []byte) []byte {
@@ -187,7 +188,7 @@ func (s *Segment) Scan(content []byte, visit func(*Entry) error) (Position, erro
 	return scanner.Whole, nil
 }
 
-// Entries is Read and then Scan.
+// Entries reads the segment, calls visit for each entry, and returns the position at the end.
 func (s *Segment) Entries(ctx context.Context, visit func(*Entry) error) (Position, error) {
 	content, err := s.Read(ctx)
 	if err != nil {

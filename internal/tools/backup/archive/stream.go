@@ -107,7 +107,7 @@ func ListStreams(ctx context.Context, s Store, name string) ([]*Stream, error) {
 	return streams, nil
 }
 
-// add takes a listed file, unless that is somebody else's.
+// add records a listed file as a segment or an unfinished upload. It ignores files with other names.
 func (s *Stream) add(f store.File) {
 	name, unfinished := strings.CutSuffix(path.Base(f.Name), store.Unfinished)
 	switch segment := parseSegment(name); {

@@ -33,7 +33,7 @@ type recorder struct {
 	store  Store
 	stream *Stream
 	at     Position
-	keys   int64 // of the next base
+	keys   int64 // key count for the next base backup
 }
 
 func newRecorder(t *testing.T) *recorder {
@@ -108,7 +108,7 @@ func TestPeriodFollowsOnlyItsOwnHistory(t *testing.T) {
 	r.add(r.at.ID, "DEL y;DEL y;DEL y;DEL y;DEL y;DEL y;DEL y;DEL y;DEL y;DEL y")
 	periods := r.periods()
 	if len(periods) != 2 {
-		t.Fatalf("got %d periods", len(periods))
+		t.Fatalf("got %d periods, want 2", len(periods))
 	}
 	r.expect(periods[0], "2b 2c 3d 3e")
 	r.expect(periods[1], "3e")
@@ -124,7 +124,7 @@ func TestSegmentsOfTwoArchiversOverlap(t *testing.T) {
 	r.add(idA, "DEL c;DEL d")
 	r.expect(r.periods()[0], "0a 0b 0c 0d")
 
-	// Only one of them has got the last write of the old primary.
+	// Only one of the two archivers received the old primary's last write.
 	second.add(idB, "DEL x;DEL y")
 	r.expect(r.periods()[0], "0a 0b 0c 0d")
 }
@@ -142,7 +142,7 @@ func TestPeriodEndsAtATimeOrAPosition(t *testing.T) {
 	} {
 		part, ok, err := p.Until(t.Context(), time)
 		if err != nil || ok == (want == "refused") {
-			t.Fatalf("until %d: %v, %v", time, ok, err)
+			t.Fatalf("Until(%d): ok = %v, error %v, want ok = %v", time, ok, err, want != "refused")
 		}
 		if ok {
 			r.expect(part, want)
@@ -155,7 +155,7 @@ func TestPeriodEndsAtATimeOrAPosition(t *testing.T) {
 	part, _ = p.Before(transaction)
 	err := part.Replay(t.Context(), func(*Entry) error { return nil }, func(*Segment) error { return nil })
 	if err != ErrNoBoundary {
-		t.Fatalf("a position within a transaction gives %v", err)
+		t.Fatalf("Replay to a position within a transaction = %v, want ErrNoBoundary", err)
 	}
 }
 
@@ -167,12 +167,12 @@ func TestSegmentsStayWithTheirBases(t *testing.T) {
 	r.base("DEL c")
 	r.add(idA, "DEL c;DEL d")
 	r.add(idB, "DEL e")
-	newest := r.base("DEL f") // its segment is not stored yet
+	newest := r.base("DEL f") // the segment for this base is not stored yet
 	if p := prune(t, newest, 3); p.Segments != 0 {
-		t.Fatalf("removed %d segments", p.Segments)
+		t.Fatalf("removed %d segments, want 0", p.Segments)
 	}
 	if p := prune(t, newest, 2); p.Segments != 2 {
-		t.Fatalf("removed %d segments", p.Segments)
+		t.Fatalf("removed %d segments, want 2", p.Segments)
 	}
 	r.add(idB, "DEL f;DEL g")
 	r.expect(r.periods()[0], "0d 0e 0f 0g")
@@ -248,13 +248,13 @@ func TestAnyDamageToASegmentIsNoticed(t *testing.T) {
 		flipped[i] ^= 1
 		for _, bad := range [][]byte{flipped, file[:i]} {
 			if _, err := s.decode(bad); !errors.Is(err, ErrDamaged) {
-				t.Fatalf("damage at byte %d gives %v", i, err)
+				t.Fatalf("damage at byte %d: got %v, want ErrDamaged", i, err)
 			}
 		}
 	}
 	s.Start.DB++ // as if the file were renamed
 	if _, err := s.decode(file); !errors.Is(err, ErrDamaged) {
-		t.Fatalf("another name gives %v", err)
+		t.Fatalf("decoding a renamed segment: got %v, want ErrDamaged", err)
 	}
 }
 
@@ -275,7 +275,7 @@ func FuzzSegment(f *testing.F) {
 		}
 		s := &Segment{End: Position{Offset: int64(len(data))}}
 		if content, err := s.decode(s.Encode(data)); err != nil || !bytes.Equal(content, data) {
-			t.Fatalf("the content comes back as %q and %v", content, err)
+			t.Fatalf("decode = %q, %v, want %q", content, err, data)
 		}
 		checkScan(t, s, data)
 	})

@@ -52,7 +52,7 @@ func (b *Backup) WriteShard(ctx context.Context, i int, write func(rdb io.Writer
 		}
 		rdb := &countingWriter{to: encoder}
 		if err := write(rdb); err != nil {
-			return cmp.Or(file.err, err) // write may take a full disk for a bad snapshot
+			return cmp.Or(file.err, err) // write may misreport a full disk as a bad snapshot
 		}
 		err = cmp.Or(encoder.Close(), compressed.Close())
 		shard := &b.Shards[i]

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/tools/backup/archive"
 )
 
-// readSize is how many bytes one read may return at least.
+// readSize is the minimum buffer space for one read, in bytes.
 const readSize = 256 << 10
 
 // cutter collects the bytes of a stream, and cuts them into segments between two transactions.
@@ -18,22 +18,22 @@ type cutter struct {
 	stream   *archive.Stream
 	recorded func(record []byte) // see Owner.Recorded
 
-	previous    string           // the history in which the last segment has ended
-	start       archive.Position // of pending
-	pending     []byte           // what is in no segment yet
+	previous    string           // replication ID at the end of the last segment
+	start       archive.Position // stream position of pending[0]
+	pending     []byte           // bytes not yet in a segment
 	scanner     *archive.Scanner
 	first, last int64 // the timestamps in pending
-	time        int64 // the last timestamp of all
+	time        int64 // latest timestamp in the stream, in Unix ms
 }
 
-// begin makes the next segment the one of a stream that begins at start.
+// begin switches to stream s. The next segment begins at start.
 func (c *cutter) begin(s *archive.Stream, start archive.Position) {
 	c.stream, c.previous, c.start = s, start.ID, start
 	c.resume(start.ID)
 }
 
-// resume prepares for a new connection, which continues the last segment as the history id. It sends an unfinished
-// transaction again.
+// resume prepares for a new connection that continues after the last segment, under replication ID id. It drops any
+// unfinished transaction, which the server sends again.
 func (c *cutter) resume(id string) {
 	c.start.ID = id
 	c.pending = c.pending[:0]
@@ -73,7 +73,7 @@ func (c *cutter) cut() {
 	c.queue.add(upload{c.stream, s, s.Encode(c.pending[:size])})
 
 	rest := c.pending[size:]
-	if size > 2*archive.SegmentSize { // let go of the room for a huge value
+	if size > 2*archive.SegmentSize { // free a buffer that grew for a huge value
 		c.pending = nil
 	}
 	c.pending = append(c.pending[:0], rest...)

@@ -35,7 +35,7 @@ const (
 
 // Owner tells an archiver where its shard is, and learns what the archiver has seen. No method may block.
 type Owner interface {
-	// Seeds returns the addresses that may lead to the shard, the most likely one first. Each stands Alone.
+	// Seeds returns the addresses that may lead to the shard, the most likely first. Each has Alone set.
 	Seeds() []shards.Seed
 	// Identify returns an error unless the server that has answered at a seed is the shard.
 	Identify(seed shards.Seed, server *shards.Shard) error
@@ -56,10 +56,10 @@ type Owner interface {
 // Archiver stores the stream of one shard. Set its exported fields, and call Run once.
 type Archiver struct {
 	Owner       Owner
-	Shard       int // its number
+	Shard       int // shard number
 	Store       archive.Store
-	Name        string        // of the source in the store
-	SegmentTime time.Duration // between two segments
+	Name        string        // the source's name in the store
+	SegmentTime time.Duration // interval between segments
 	StopTimeout time.Duration // how long the last segments may wait for the store
 	Out         report.Printer
 	// Position reads a snapshot to its end, and returns its position.
@@ -232,7 +232,7 @@ func (a *Archiver) read(ctx context.Context, feed *remote.Feed) error {
 	c := &a.cutter
 	began := clock.Real.Mono()
 	heard, stamped, lastCut := began, began, began
-	var stopped, stopTime int64 // on our clock and on the server's
+	var stopped, stopTime int64 // when stopping began, by our clock and by the server's
 	for {
 		storedOffset := a.noteStored()
 		feed.SetStored(storedOffset, a.restorable)

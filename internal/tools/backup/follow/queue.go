@@ -65,7 +65,7 @@ func (q *queue) add(u upload) {
 	q.added.Raise()
 }
 
-// size returns how many bytes wait.
+// size returns the number of bytes waiting to be uploaded.
 func (q *queue) size() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -130,7 +130,7 @@ func (q *queue) removeFirst() {
 	q.waiting = q.waiting[1:]
 }
 
-// store reports whether the store has taken u before the end of ctx.
+// store uploads u, retrying until it succeeds. It returns false if ctx ends first.
 func (q *queue) store(ctx context.Context, u upload) bool {
 	// A frozen store gives no error for minutes.
 	var hasWarned atomic.Bool

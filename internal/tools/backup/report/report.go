@@ -33,7 +33,7 @@ func (p Printer) Warn(format string, args ...any) {
 // Reminder prints the warnings about a failure that lasts: the first one at once, and then one every half minute. The
 // zero value is ready for a new failure. It is not safe for concurrent use.
 type Reminder struct {
-	due int64 // of the next warning, in monotonic nanoseconds; 0 before the first
+	due int64 // time of the next warning, in monotonic ns; 0 before the first
 }
 
 // Warn prints a warning if one is due.
@@ -69,7 +69,7 @@ type Meter struct {
 
 	mu   sync.Mutex
 	done int64
-	due  int64 // of the next line, in monotonic nanoseconds
+	due  int64 // time of the next progress line, in monotonic ns
 }
 
 // Meter begins a step. unit is Bytes or Keys. total may be an estimate, or 0 if it is unknown.

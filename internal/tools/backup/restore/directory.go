@@ -21,8 +21,8 @@ import (
 
 const (
 	nodesFile    = "nodes.conf"
-	asideFolder  = "before-restore" // takes the data that is replaced
-	stagedSuffix = ".restoring"     // of a new file, until the old data is out of the way
+	asideFolder  = "before-restore" // replaced data is moved here
+	stagedSuffix = ".restoring"     // marks a new file until the old data has been moved
 )
 
 // Directory restores into the data directory of a server that is not running. It writes an RDB file, which Sigrun loads
@@ -34,8 +34,8 @@ type Directory struct {
 	Path     string
 	FileName string // the server's dbfilename
 	Replace  bool   // move existing data aside
-	// RDBVersion is one that the setting rdb-version takes. 0 is the newest that both Valkey and Redis read, if the
-	// data allows that, and otherwise the backup's own.
+	// RDBVersion is the RDB version to write, as in the rdb-version setting. 0 means the newest version that both
+	// Valkey and Redis read, if the data allows it, and otherwise the backup's own.
 	RDBVersion int
 	Loader
 }
@@ -133,7 +133,7 @@ func (n node) fill(ctx context.Context, from Source) (int64, error) {
 		return 0, err
 	}
 	stagedSnapshot, stagedNodes := n.join(n.FileName+stagedSuffix), n.join(nodesFile+stagedSuffix)
-	defer n.FS.Remove(stagedSnapshot) // after a failure
+	defer n.FS.Remove(stagedSnapshot) // cleans up after a failure
 	keys, err := n.stageSnapshot(ctx, from, stagedSnapshot)
 	if err != nil {
 		return 0, err
@@ -183,7 +183,7 @@ func (d Directory) install(staged []move) error {
 	if err != nil {
 		return err
 	}
-	defer d.FS.Remove(aside) // if it stays empty
+	defer d.FS.Remove(aside) // succeeds only if the folder is still empty
 	if err := vfs.MkdirDurable(d.FS, aside, 0o750); err != nil {
 		return err
 	}
@@ -217,7 +217,7 @@ func (d Directory) warnOfPitfalls(old survey) {
 
 type move struct{ from, to string }
 
-// moveAll makes the moves durable one by one. After a failure it takes them back.
+// moveAll renames the files one by one, syncing after each. After a failure it undoes the renames.
 func (d Directory) moveAll(moves []move) error {
 	for i, m := range moves {
 		if err := d.FS.Rename(m.from, m.to); err != nil {

@@ -94,7 +94,7 @@ func (d Directory) writeSnapshot(path string, read snapshot) error {
 		return rdb.Convert(w, file, d.RDBVersion)
 	})
 	unsupported, isUnsupported := errors.AsType[*rdb.UnsupportedError](err)
-	_, isUnreadable := errors.AsType[*rdb.Error](err) // by the conversion; the server will judge for itself
+	_, isUnreadable := errors.AsType[*rdb.Error](err) // the converter cannot read the file, but the server may
 	switch {
 	case d.RDBVersion != 0 && isUnsupported:
 		return describeUnsupported(unsupported)

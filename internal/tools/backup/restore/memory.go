@@ -14,7 +14,7 @@ import (
 // shardSize is how large one shard of the backup is.
 type shardSize struct {
 	memory   int64             // the bytes that its data takes in a scratch server
-	payloads map[*target]int64 // the bytes of the payloads for each target, which tell how the data divides
+	payloads map[*target]int64 // DUMP payload bytes per target, used to apportion memory
 }
 
 // memoryFor estimates how many bytes a target needs for its part of the shards. Other servers than Sigrun usually need
@@ -62,7 +62,7 @@ func (r *run) checkMemory(ctx context.Context, sizes []shardSize) error {
 
 // compresses reports whether the target compresses values when its memory is short. That is Sigrun's default.
 func (t *target) compresses(ctx context.Context) bool {
-	defer t.Conn.Close() // the server might close it before its next use
+	defer t.Conn.Close() // the server might close an idle connection
 	setting, _ := t.Conn.Do(ctx, "CONFIG", "GET", "value-compression")
 	return t.IsSigrun() && setting.At(1).Text != "no"
 }

@@ -70,7 +70,7 @@ func (l Loader) Temporary(ctx context.Context) (s archive.Store, discard func(),
 	return s, func() {
 		files, _ := s.List(ctx, func(string) bool { return true })
 		for _, f := range files {
-			_ = s.Remove(ctx, f) // as in discard
+			_ = s.Remove(ctx, f) // leftover files are harmless
 		}
 		w.discard()
 	}, err
@@ -81,9 +81,9 @@ type replay struct {
 	to    *exec.Replayer
 	meter *report.Meter
 
-	args    [][]byte // of the queued effects
+	args    [][]byte // arguments of all queued effects
 	queued  int
-	effects int64 // so far
+	effects int64 // number of effects replayed so far
 }
 
 func (r *replay) run(e *archive.Entry) error {

@@ -70,7 +70,7 @@ func (l Loader) Verify(ctx context.Context, p *archive.Part) (keys int64, err er
 
 // leftOut counts the keys of a backup that do not come back.
 type leftOut struct {
-	skipped int64 // because of their types
+	skipped int64 // excluded by --skip-types
 	expired int64
 }
 

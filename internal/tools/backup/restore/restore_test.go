@@ -41,7 +41,7 @@ func TestVerifyLoadsValues(t *testing.T) {
 	testkit.NoError(t, verify("\x01a\x01b"))
 	err := verify("\x01a\x01a")
 	if err == nil || !strings.Contains(err.Error(), "cannot load") {
-		t.Errorf("a set with one member twice: got %v", err)
+		t.Errorf("a set with a duplicate member: got %v, want a load error", err)
 	}
 }
 
@@ -75,11 +75,11 @@ func TestFailureLeavesDirectoryAsItWas(t *testing.T) {
 		}
 		for name, content := range want {
 			if got, _ := vfs.ReadFile(disk, d.join(name)); string(got) != content {
-				t.Fatalf("step %d, %v: %s holds %q", step, failure, name, got)
+				t.Fatalf("step %d, %v: %s holds %q, want %q", step, failure, name, got, content)
 			}
 		}
 		if entries, _ := disk.List(d.Path); len(entries) != 3 {
-			t.Fatalf("step %d, %v: left %v", step, failure, entries)
+			t.Fatalf("step %d, %v: the directory has %v, want 3 entries", step, failure, entries)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestSnapshotOfAnyNameIsData(t *testing.T) {
 		d := Directory{FS: disk, Path: "/", FileName: "dump.rdb", Loader: quiet}
 		d.Out.Err = &warnings
 		if err := d.Restore(t.Context(), backupOf(t, header)); err == nil || !strings.Contains(err.Error(), "(my.db)") {
-			t.Fatalf("%s: got %v", header, err)
+			t.Fatalf("%s: got %v, want an error naming my.db", header, err)
 		}
 
 		d.Replace = true

@@ -29,7 +29,7 @@ import (
 
 const (
 	scratchFile    = "dump.rdb"
-	scratchTimeout = time.Hour // no network is in between
+	scratchTimeout = time.Hour // generous, since the server is in this process
 	// scratchMemory is the maxmemory of a scratch server with a tier. A load goes on if the keys alone take more.
 	scratchMemory = "256mb"
 )
@@ -37,8 +37,8 @@ const (
 // Loader says how the shards of a backup are loaded into scratch servers.
 type Loader struct {
 	SkipTypes Types
-	// TierDir is a folder for the files of those servers, and for their tier on disk. If it is empty, they keep all
-	// that in memory.
+	// TierDir is a folder for the scratch servers' files and disk tiers. If it is empty, they keep everything in
+	// memory.
 	TierDir string
 	Out     report.Printer
 }
@@ -77,7 +77,8 @@ func (l Loader) newWorkspace() (workspace, error) {
 
 func (w workspace) snapshotPath() string { return filepath.Join(w.dir, scratchFile) }
 
-// discard ignores errors. What remains does no harm, and the folder's name explains it.
+// discard deletes the workspace's files. It ignores errors: leftovers are harmless, and the folder's name explains
+// them.
 func (w workspace) discard() {
 	if !w.onDisk {
 		return
@@ -209,7 +210,7 @@ func (s *scratch) dial(context.Context) (net.Conn, error) {
 
 func (s *scratch) close() {
 	s.Conn.Close()
-	_ = s.server.Close() // it has nothing to save
+	_ = s.server.Close() // a scratch server has nothing to save
 	s.server.Wait()
 	s.discard()
 }

@@ -19,7 +19,8 @@ type Servers struct {
 	Match  []string // glob patterns; a key has to match one, unless there are none
 	// Replace deletes all data of the target first. If only some keys are selected, it overwrites those instead.
 	Replace bool
-	// KeepExisting leaves the selected keys alone that the target has. Without it or Replace, they must not differ.
+	// KeepExisting skips selected keys that the target already has. Without it or Replace, such keys must match the
+	// backup.
 	KeepExisting bool
 	Loader
 }
@@ -78,12 +79,12 @@ type run struct {
 	targets []*target
 	meter   *report.Meter
 
-	hasTried   bool  // any trial is over
+	hasTried   bool  // the dry run, if any, is over
 	changed    bool  // a target may have been written to
-	copied     int64 // keys
+	copied     int64 // number of keys copied
 	leftOut    leftOut
-	counts     keyCounts       // of a restore that selects keys
-	hasMatched map[string]bool // by pattern
+	counts     keyCounts       // used only when restoring selected keys
+	hasMatched map[string]bool // the Match patterns that have matched a key
 }
 
 // admit checks that all targets can and may take the backup.
@@ -145,7 +146,7 @@ func (r *run) copyShard(ctx context.Context, i int) error {
 	defer source.close()
 	r.leftOut.add(source.leftOut)
 	isFirst := !r.changed
-	if isFirst { // only now, when there has been enough memory for the load
+	if isFirst { // flush the targets only after a shard has fit in memory
 		if err := r.prepare(ctx); err != nil {
 			return err
 		}
@@ -195,7 +196,7 @@ func (r *run) prepare(ctx context.Context) error {
 func (r *run) announce(ctx context.Context, message string) {
 	for _, t := range r.targets {
 		if t.IsSigrun() && !r.selectsKeys() {
-			_, _ = t.Conn.Do(ctx, "PUBLISH", archive.RestoreChannel, message) // the user need not be allowed that
+			_, _ = t.Conn.Do(ctx, "PUBLISH", archive.RestoreChannel, message) // the user may lack permission
 		}
 	}
 }

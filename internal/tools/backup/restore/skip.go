@@ -15,7 +15,7 @@ import (
 // Types names what a restore leaves out: replies of TYPE, "functions" and "search". Case does not matter.
 type Types []string
 
-// The names of what is not a key.
+// The --skip-types names for data other than keys.
 const (
 	functionsType = "functions"
 	searchType    = "search" // indexes and dictionaries

@@ -16,15 +16,15 @@ import (
 
 // keyCounts counts the selected keys in one pass over the backup.
 type keyCounts struct {
-	existing  int64  // the target has them, and they stay as they are
+	existing  int64  // keys that the target already has, and keeps
 	conflicts int64  // the existing keys that differ from the backup
-	conflict  string // the name of one of those
+	conflict  string // the name of one conflicting key
 }
 
 // selectsKeys reports whether the user has asked for only some of the keys.
 func (r *run) selectsKeys() bool { return len(r.Match) > 0 || r.source.Selected != nil }
 
-// matches also notes which patterns have found a key.
+// matches reports whether key matches any Match pattern, or there are none. It records which patterns matched.
 func (r *run) matches(key string) bool {
 	isSelected := len(r.Match) == 0
 	for _, pattern := range r.Match {
@@ -125,7 +125,7 @@ func (r *run) checkSelection() error {
 	return nil
 }
 
-// describeCopied returns the subject of the last line.
+// describeCopied describes the copied keys for the final summary line.
 func (r *run) describeCopied() string {
 	text := report.Keys(r.copied)
 	if len(r.Match) > 0 {

@@ -21,10 +21,10 @@ var (
 // otherServers are the names of processes that take none of Sigrun's locks.
 var otherServers = []string{"valkey-server", "redis-server"}
 
-// survey is what a directory holds. Config files, logs and the like do not matter.
+// survey describes the data files in a directory. It ignores config files, logs and the like.
 type survey struct {
 	data      []string // the entries that a server may load
-	snapshots []string // the RDB files among them
+	snapshots []string // the RDB files in data
 	inUse     bool
 }
 

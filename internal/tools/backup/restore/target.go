@@ -28,7 +28,7 @@ type target struct {
 }
 
 func newTarget(s *shards.Shard) *target {
-	allowSnapshot := func() {} // only that shows the aliases and dictionaries of Redis
+	allowSnapshot := func() {} // Redis shows its aliases and dictionaries only in a snapshot
 	search := &definitions.Reader{Conn: s.Conn, BeforeSnapshot: allowSnapshot}
 	return &target{Shard: s, search: search, gaps: map[string]string{}}
 }

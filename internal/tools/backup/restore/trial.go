@@ -15,7 +15,8 @@ import (
 	"sigrun/internal/tools/migrate/remote"
 )
 
-// trial offers the whole backup to the targets before their data is deleted, in ways that store nothing.
+// trial is a dry run of a restore. It checks that the targets accept the whole backup, without storing anything, before
+// their data is deleted.
 type trial struct {
 	*run
 	trials      map[*target]*keycopy.Trial
@@ -66,10 +67,10 @@ func (t *trial) tryAll(ctx context.Context) error {
 	return t.checkMemory(ctx, t.sizes)
 }
 
-// tryFlush sends the commands of flush with an invalid argument, which a server notices after all else. In a cluster,
-// one primary must not be emptied before another refuses.
+// tryFlush checks that FLUSHALL and FUNCTION FLUSH are permitted, by sending them with an invalid argument, which a
+// server checks last. In a cluster, one primary must not be emptied before another refuses.
 func (t *target) tryFlush(ctx context.Context) error {
-	defer t.Conn.Close() // the server might close it before its next use
+	defer t.Conn.Close() // the server might close an idle connection
 	if _, err := t.Conn.Do(ctx, "FLUSHALL", "invalid"); !remote.Refused(err, "syntax error") {
 		return err
 	}
@@ -99,7 +100,7 @@ func (t *trial) tryShard(ctx context.Context, i int, meter *report.Meter) error 
 		if err == nil && to.takesKeysOf(t.source.Shards[i]) {
 			size.payloads[to], err = t.tryKeys(ctx, source, to, meter)
 		}
-		to.Conn.Close() // the server might close it before its next use
+		to.Conn.Close() // the server might close an idle connection
 		if err != nil {
 			return err
 		}

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	retryInterval = 250 * time.Millisecond // between two looks at an unsettled cluster
-	maxPauses     = 3                      // for one snapshot
-	staleSeconds  = 15                     // a primary pings its replicas every 10 by default
+	retryInterval = 250 * time.Millisecond // between checks of an unsettled cluster
+	maxPauses     = 3                      // write pauses allowed per snapshot
+	staleSeconds  = 15                     // by default, a primary pings its replicas every 10 s
 )
 
 // Snapshot is the data of all shards at one instant, ready to be read.
@@ -111,7 +111,7 @@ func (s *Shard) CheckSlots(ctx context.Context) error {
 		return nil
 	}
 	migrations, err := s.Conn.Do(ctx, "CLUSTER", "GETSLOTMIGRATIONS")
-	if err != nil && !remote.Refused(err) { // older servers lack it
+	if err != nil && !remote.Refused(err) { // older servers lack the command
 		return err
 	}
 	for _, m := range migrations.Elems {

@@ -12,12 +12,13 @@ import (
 )
 
 // The shards of a cluster share no clock and no log. Snapshots taken one by one could hold a write and lack an earlier
-// one, and a key that moves could be in two of them or in none. So all primaries pause their writes, then all cut, and
-// then all confirm that the pause still holds and that their slots are the same. The data is sent after the pause.
+// one, and a key that moves could be in two of them or in none. So all primaries pause their writes, then all start
+// their snapshots, and then all confirm that the pause still holds and that their slots are unchanged. The data is sent
+// after the pause.
 //
 // The pause has a timeout, and is never extended. So the servers end it themselves if this process dies.
 
-// pausing is one shard on its way through a pause.
+// pausing holds one shard's state during the cluster-wide write pause.
 type pausing struct {
 	*Shard
 	diskless bool
@@ -37,7 +38,7 @@ func (s *Snapshot) cutInPause(ctx context.Context, limit time.Duration) error {
 		return err
 	}
 
-	// Our time begins before that of any server, and so ends first.
+	// Our timer starts before any server's pause, so it also expires first.
 	began := clock.Real.Mono()
 	elapsed := func() time.Duration { return time.Duration(clock.Real.Mono() - began) }
 	tooSlow := fmt.Errorf("not all shards began their snapshots within the pause of %v; see --max-pause", limit)
@@ -59,7 +60,7 @@ func (s *Snapshot) cutInPause(ctx context.Context, limit time.Duration) error {
 	}
 	for _, do := range []step{pause, (*pausing).takeCut, (*pausing).confirm} {
 		err := onAll(ctx, do)
-		if elapsed() >= limit { // the timer of ctx can be late, and a dial has its own words for the deadline
+		if elapsed() >= limit { // ctx's timer can fire late, and a dial timeout has a different error
 			return tooSlow
 		}
 		if err != nil {
@@ -69,16 +70,16 @@ func (s *Snapshot) cutInPause(ctx context.Context, limit time.Duration) error {
 	return nil
 }
 
-// obstacles are the fields of INFO that speak against a pause, unless they are missing or have the idle value.
+// obstacles are the INFO fields that prevent a pause, unless they are missing or have the idle value.
 var obstacles = []struct{ field, idle, why string }{
 	{"rdb_bgsave_in_progress", "0", "is saving a snapshot"},
 	{"aof_rewrite_in_progress", "0", "is rewriting its AOF"},
-	{"paused_actions", "none", "is paused already"}, // we would end that pause with ours
+	{"paused_actions", "none", "is paused already"}, // our UNPAUSE would end the other client's pause
 	{"sigrun_cluster_dirty_keys", "0", "still has keys in slots that it no longer owns"},
 	{"shard_hidden_slots", "0", "still has keys in slots that it no longer owns"},
 }
 
-// prepare makes sure that the shard can cut at once.
+// prepare checks that the shard can start a snapshot immediately.
 func (p *pausing) prepare(ctx context.Context) error {
 	if err := p.CheckSlots(ctx); err != nil {
 		return err
@@ -92,7 +93,7 @@ func (p *pausing) prepare(ctx context.Context) error {
 		p.diskless = true
 		return nil
 	}
-	// The others delay a diskless snapshot, by five seconds by default.
+	// Valkey and Redis delay a diskless snapshot, by five seconds by default.
 	delay, err := p.Conn.Do(ctx, "CONFIG", "GET", "repl-diskless-sync-delay")
 	p.diskless = delay.At(1).Text == "0"
 	if remote.Refused(err) {
@@ -115,7 +116,8 @@ func (p *pausing) takeCut(ctx context.Context) error {
 	return nil
 }
 
-// confirm checks that nothing can have changed since the cut. Any client can end a pause, for example another backup.
+// confirm checks that nothing can have changed since the snapshot started. Any client can end a pause, for example
+// another backup.
 func (p *pausing) confirm(ctx context.Context) error {
 	info, err := p.Conn.Info(ctx, "everything")
 	if err != nil {

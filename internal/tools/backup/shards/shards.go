@@ -30,7 +30,7 @@ type Seed struct {
 	// Primary, unless empty, says that the address is a Sentinel's, and names the primary to ask it for.
 	Primary          string
 	SentinelPassword string
-	// Alone says that a quorum group stands only for itself, even if it is a shard.
+	// Alone restricts the seed to its own quorum group, even if that group is a shard of a cluster.
 	Alone bool
 }
 
@@ -166,7 +166,7 @@ func (s *Shard) Members() (addrs []string) {
 	}
 }
 
-// DescribeSlots is topology.DescribeSlots, or "all slots".
+// DescribeSlots describes a set of slots for the user. The full set is "all slots".
 func DescribeSlots(slots *hashslot.SlotSet) string {
 	if slots.Len() == hashslot.Slots {
 		return "all slots"
@@ -174,7 +174,7 @@ func DescribeSlots(slots *hashslot.SlotSet) string {
 	return topology.DescribeSlots(slots)
 }
 
-// errUnsettled is a state of a cluster that usually passes.
+// errUnsettled reports a cluster state that is usually temporary, such as a slot migration.
 var errUnsettled = errors.New("the cluster is not ready")
 
 func (seed Seed) conn(e client.Endpoint) *remote.Conn {

@@ -18,6 +18,6 @@ func TestFirstErrorCancelsTheOtherShards(t *testing.T) {
 		return ctx.Err()
 	})
 	if err != failure {
-		t.Errorf("got %v", err)
+		t.Errorf("Each = %v, want %v", err, failure)
 	}
 }

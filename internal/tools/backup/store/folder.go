@@ -27,7 +27,7 @@ func (f Folder) Put(_ context.Context, name string, write func(io.Writer) error)
 	}
 	err := vfs.ReplaceFile(f.FS, path, path+Unfinished, 0o640, write)
 	if err != nil {
-		_ = f.FS.Remove(dir) // if it is empty
+		_ = f.FS.Remove(dir) // succeeds only if the folder is empty
 	}
 	return err
 }
@@ -62,11 +62,11 @@ func (f Folder) List(_ context.Context, wanted func(string) bool) (files []File,
 	return files, nil
 }
 
-// Remove implements Store. A folder goes with its last file.
+// Remove implements Store. Removing a folder's last file also removes the folder.
 func (f Folder) Remove(_ context.Context, file File) error {
 	path := filepath.Join(f.Path, file.Name)
 	err := f.FS.Remove(path)
-	_ = f.FS.Remove(filepath.Dir(path)) // if it is empty
+	_ = f.FS.Remove(filepath.Dir(path)) // succeeds only if the folder is empty
 	return unlessMissing(err)
 }
 

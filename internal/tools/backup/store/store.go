@@ -34,10 +34,10 @@ type File struct {
 	Name     string
 	Size     int64     // in bytes
 	Modified time.Time // by the store's clock; may be zero if the file is unfinished
-	// Denied says that this stands for a whole folder, which this user may not list. Name then ends in a slash.
+	// Denied marks an entry for a whole folder that this user may not list. Name then ends in a slash.
 	Denied bool
 
-	uploadID string // of an unfinished multipart upload
+	uploadID string // set for an unfinished S3 multipart upload
 }
 
 // New returns the store at a location, which is s3://bucket/prefix or the path of a folder.

@@ -52,7 +52,7 @@ var variables = []string{"FAKETTY", "TERM", "NO_COLOR", "VALKEYCLI_AUTH", "REDIS
 func Run(t *testing.T, port int, c Call) Result {
 	t.Helper()
 	for _, name := range variables {
-		t.Setenv(name, "") // which restores it later
+		t.Setenv(name, "") // t.Setenv restores the variable after the test
 		testkit.NoError(t, os.Unsetenv(name))
 	}
 	for assignment := range strings.FieldsSeq(c.Env) {

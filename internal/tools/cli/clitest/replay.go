@@ -56,7 +56,7 @@ func Replay(t *testing.T, path string, ports Ports) {
 
 // entry is one call of a recording.
 type entry struct {
-	input, output string // its lines as they stand in the file
+	input, output string // the entry's lines, verbatim
 	call          Call
 }
 

@@ -36,7 +36,7 @@ func addNode(c *cluster, args []string) error {
 		}
 		return err
 	}
-	if a.primary == nil { // a replica gets them from its primary
+	if a.primary == nil { // a replica gets the functions from its primary
 		if err := a.copyFunctions(); err != nil {
 			return err
 		}
@@ -52,7 +52,7 @@ func addNode(c *cluster, args []string) error {
 type addition struct {
 	*cluster
 	newcomer *node
-	primary  *node // whose replica it becomes; nil if it stays a primary
+	primary  *node // the node that newcomer will replicate; nil if none
 }
 
 // choosePrimary picks the node that the newcomer is to replicate, if the options ask for a replica.

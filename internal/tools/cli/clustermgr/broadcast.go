@@ -36,7 +36,7 @@ func call(c *cluster, args []string) error {
 		} else {
 			c.say(plain, "%s: %s", n, c.session.Format.AppendRaw(nil, reply))
 		}
-		unanswered := lost && !session.Is(command, "shutdown") // which never replies
+		unanswered := lost && !session.Is(command, "shutdown") // SHUTDOWN never replies
 		if unanswered || reply.Err != nil && c.session.FailOnError {
 			missed = append(missed, n)
 		}

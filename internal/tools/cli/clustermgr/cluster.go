@@ -28,7 +28,7 @@ const (
 type cluster struct {
 	console
 	options Options
-	nodes   []*node // those that answer, beginning with the one on the command line
+	nodes   []*node // reachable nodes, starting with the one on the command line
 	down    []*node
 	conns   []*client.Conn
 

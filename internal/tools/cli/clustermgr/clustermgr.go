@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/tools/cli/session"
 )
 
-// subcommand takes from least to most arguments.
+// subcommand is a --cluster subcommand. least and most bound its number of arguments.
 type subcommand struct {
 	least, most int
 	run         func(c *cluster, args []string) error
@@ -84,15 +84,15 @@ func Run(s *session.Session, in *bufio.Reader, o Options, name string, args []st
 type Options struct {
 	Yes, Verbose bool
 
-	Replicas  int    // create: for each primary
+	Replicas  int    // create: replicas per primary
 	AsReplica bool   // add-node
-	PrimaryID string // add-node: whose replica; "" to choose
+	PrimaryID string // add-node: the primary to replicate; "" picks one
 
 	From, To               string // reshard: node IDs. import: From is an address
 	FromUser, FromPassword string // import
 	Copy                   bool   // import: leave the keys at the source
 	OnlyDB0                bool   // import: the user has asked to leave out the other databases
-	Slots                  int    // reshard: how many
+	Slots                  int    // reshard: number of slots to move
 
 	Weights            []string // rebalance: ID=weight, where a unique prefix of an ID will do
 	Threshold          float64  // rebalance: the imbalance to tolerate, in percent
@@ -100,7 +100,7 @@ type Options struct {
 
 	Atomic   bool // move slots with CLUSTER MIGRATESLOTS
 	Replace  bool // overwrite keys that the target already has
-	Timeout  int  // of one MIGRATE, in milliseconds
+	Timeout  int  // timeout per MIGRATE, in milliseconds
 	Pipeline int  // keys in one MIGRATE
 
 	SearchOwners, FixUnreachable bool // check and fix

@@ -51,7 +51,7 @@ func (o *operator) run(wantStatus int, line string, wantTexts []string) {
 	o.input = ""
 
 	if status != wantStatus {
-		o.t.Fatalf("%s exits with %d:\n%.4000s", line, status, &output)
+		o.t.Fatalf("%s exits with %d, want %d:\n%.4000s", line, status, wantStatus, &output)
 	}
 	for _, text := range wantTexts {
 		if !strings.Contains(output.String(), o.expand(text)) {
@@ -126,7 +126,7 @@ func TestCreateInspectAndBackUp(t *testing.T) {
 	o.expectSlots(1, "8192-16383")
 	for replica, primary := range map[int]int{3: 0, 2: 1} {
 		if got := o.nodes[replica].Field("master_port"); got != o.nodes[primary].Port {
-			t.Fatalf("node %d replicates port %s", replica, got)
+			t.Fatalf("node %d replicates port %s, want %s", replica, got, o.nodes[primary].Port)
 		}
 	}
 	o.fails("create @0 @1 @2", "is not empty")
@@ -135,7 +135,7 @@ func TestCreateInspectAndBackUp(t *testing.T) {
 	o.succeeds("info @1", "-> 1 keys | 8192 slots | 1 replicas.", "[OK] 1 keys in 2 primaries.")
 	o.succeeds("check @2", "S: $2 @2", "replicates $1", "All nodes agree")
 	o.succeeds("call @0 DBSIZE --cluster-only-primaries", "@0: 1\n@1: 0\n")
-	o.succeeds("set-timeout @0 700000", "0 OK, 4 ERR") // they have no config file to rewrite
+	o.succeeds("set-timeout @0 700000", "0 OK, 4 ERR") // the nodes have no config file to rewrite
 	o.nodes[3].Expect("*2\r\n$20\r\ncluster-node-timeout\r\n$6\r\n700000", "CONFIG", "GET", "cluster-node-timeout")
 
 	dir := t.TempDir()
@@ -157,7 +157,7 @@ func checkBackup(t *testing.T, dir string, first *harness.Node) {
 	}
 	testkit.NoError(t, json.Unmarshal(text, &nodes))
 	if len(nodes) != 4 || nodes[0].Name != first.ID || fmt.Sprint(nodes[0].Slots) != "[[0 8191]]" {
-		t.Errorf("nodes.json is %s", text)
+		t.Errorf("nodes.json = %s, want 4 nodes, the first being %s with slots 0-8191", text, first.ID)
 	}
 }
 
@@ -187,7 +187,7 @@ func TestAddAndDeleteNodes(t *testing.T) {
 func TestReshardAndRebalance(t *testing.T) {
 	t.Parallel()
 	o := withTwoShards(t)
-	for i := range 25 { // more than one MIGRATE takes
+	for i := range 25 { // more keys than fit in one MIGRATE
 		o.send(0, fmt.Sprint("SET ", slot0, i, " v"))
 	}
 

@@ -22,7 +22,7 @@ func deleteNode(c *cluster, args []string) error {
 		return failf("[ERR] No such node ID %s", id)
 	case !removed.Slots.Empty():
 		return failf("[ERR] Node %s is not empty! Reshard data away and try again.", removed)
-	case removed.isPrimary() && len(removed.openSlots(importing)) > 0: // it may have the only copy of some keys
+	case removed.isPrimary() && len(removed.openSlots(importing)) > 0: // the node may have the only copy of some keys
 		return failf("[ERR] Node %s is importing a slot. Run --cluster fix and try again.", removed)
 	}
 
@@ -62,7 +62,7 @@ func forget(c *cluster, removed *node) error {
 	}
 	return each(except(c.nodes, removed), func(n *node) error {
 		err := n.clusterDo("FORGET %s", removed.ID)
-		if refusal(err) == "ERR Unknown node "+removed.ID { // gossip has already told it
+		if refusal(err) == "ERR Unknown node "+removed.ID { // already forgotten through gossip
 			return nil
 		}
 		return err

@@ -38,7 +38,7 @@ func fix(c *cluster) error {
 	if err := r.slotBySlot("open slots", open, r.closeSlot); err != nil {
 		return err
 	}
-	if covered { // valkey-cli reports it here
+	if covered { // same output order as valkey-cli
 		in.coverage()
 	}
 
@@ -67,7 +67,8 @@ func (r repair) requireReachable(what string) error {
 	return session.ErrReported
 }
 
-// slotBySlot calls mend with each slot and the nodes that have keys of it.
+// slotBySlot calls the given function for each slot, with the nodes that have keys in it. what names the repair in
+// messages.
 func (r repair) slotBySlot(what string, slots []int, mend func(slot int, holders []*node) error) error {
 	if len(slots) == 0 {
 		return nil

@@ -17,13 +17,13 @@ import (
 
 // node is a server and the connection to it.
 type node struct {
-	nodesconf.Node // what it says of itself; if it is down, what another node says
+	nodesconf.Node // the node's own view of itself; if it is down, another node's
 
 	host  string
 	port  int
 	conn  *client.Conn
 	db    int              // selected on conn
-	table []nodesconf.Node // its last CLUSTER NODES
+	table []nodesconf.Node // the node's last CLUSTER NODES reply, parsed
 }
 
 var errAddress = errors.New("[ERR] Invalid arguments: you need to pass either a valid address (ie. 120.0.0.1:7000) " +

@@ -15,7 +15,7 @@ func place(nodes []*node, count, replicas int) (primaries []*node, pairs []pairi
 	}
 
 	for i := 0; len(free) > 0; i++ {
-		primary := primaries[i%count] // extra replicas go round
+		primary := primaries[i%count] // extra replicas are assigned round-robin
 		if i < count*replicas {
 			primary = primaries[i/replicas]
 		}

@@ -19,7 +19,7 @@ func splitSlots(count int) (runs []hashslot.SlotRange) {
 		end += hashslot.Slots / float32(count)
 		last := int(math.Round(float64(end - 1)))
 		last = max(last, first)               // this run needs a slot
-		last = min(last, hashslot.Slots-left) // and so does each later one
+		last = min(last, hashslot.Slots-left) // leave a slot for each later run
 		if left == 1 {
 			last = hashslot.Slots - 1
 		}

@@ -17,12 +17,12 @@ func TestSplitCoversEachSlotOnce(t *testing.T) {
 			size := run.Last - run.First + 1
 			tooLong := count <= 1000 && size > hashslot.Slots/count+2
 			if run.First != next || size < 1 || tooLong {
-				t.Fatalf("%d primaries: run %v after slot %d", count, run, next-1)
+				t.Fatalf("%d primaries: got range %v, want an even share starting at slot %d", count, run, next)
 			}
 			next = run.Last + 1
 		}
 		if next != hashslot.Slots {
-			t.Fatalf("%d primaries cover %d slots", count, next)
+			t.Fatalf("%d primaries cover %d slots, want %d", count, next, hashslot.Slots)
 		}
 	}
 }
@@ -95,11 +95,12 @@ func TestShardsSpreadOverHosts(t *testing.T) {
 					}
 				}
 				if len(shard) != size || primary.host != strconv.Itoa(i) {
-					t.Errorf("%d hosts: shard %d of %d nodes is on the hosts %v", hosts, i, size, shard)
+					t.Errorf("%d hosts: shard %d is on %v, want %d hosts and its primary on host %d",
+						hosts, i, shard, size, i)
 				}
 			}
 			if len(unused) > 0 {
-				t.Errorf("%d hosts: %v have no place", hosts, unused)
+				t.Errorf("%d hosts: nodes %v were not assigned to a shard", hosts, unused)
 			}
 		}
 	}
@@ -111,7 +112,7 @@ func TestBadWeights(t *testing.T) {
 	for word, valid := range map[string]bool{"AB=0": true, "ac=2.5": true,
 		"a=1": false, "x=1": false, "ab": false, "ab=two": false, "ab=-1": false, "ab=nan": false, "ab=inf": false} {
 		if _, err := sharesOf([]*node{a, b}, Options{Weights: []string{word}}); (err == nil) != valid {
-			t.Errorf("%s: %v", word, err)
+			t.Errorf("weight %s: got error %v, want valid: %v", word, err, valid)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func (f Format) Append(dst []byte, r client.Reply) []byte {
 	return append(dst, '\n')
 }
 
-// AppendPush is Append for a message that the server sent by itself.
+// AppendPush appends a push message. The Standard style has a special form for key invalidations.
 func (f Format) AppendPush(dst []byte, r client.Reply) []byte {
 	invalidatesKeys := len(r.Elems) == 2 && r.At(0).Text == "invalidate" && len(r.At(1).Elems) > 0
 	if f.Style == Standard && invalidatesKeys {
@@ -131,7 +131,7 @@ func appendTree(dst []byte, r client.Reply, leaf func(client.Reply) string, inde
 		}
 		dst = fmt.Appendf(dst, "%*d%c ", digits, number, bullet)
 		dst = appendTree(dst, entry[0], leaf, inner)
-		for _, value := range entry[1:] { // only a map has one
+		for _, value := range entry[1:] { // only map entries have a value
 			dst = append(dst, " => "...)
 			if isMultiline(value) {
 				dst = newLine(dst, inner)

@@ -15,6 +15,6 @@ func TestRepliesThatValkeyCliCannotPrint(t *testing.T) {
 	call := clitest.Call{Args: "--no-raw say " + attributeBigNumberAndBulkError}
 	got := clitest.Run(t, clitest.Fake(t, clitest.Parrot), call)
 	if want := (clitest.Result{Stdout: "1) (big number) 123\n2) (error) ERR\n"}); got != want {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

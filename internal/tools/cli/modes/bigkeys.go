@@ -23,8 +23,8 @@ type keyType struct {
 type sizeScan struct {
 	keyScan
 	types     []*keyType // in the order of the summary
-	unknown   keyType    // the model for further types
-	options   []string   // follow the key in a type's command
+	unknown   keyType    // template for types that are not listed
+	options   []string   // extra arguments after the key, such as SAMPLES n
 	nameBytes int64
 }
 

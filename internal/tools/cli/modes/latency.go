@@ -45,7 +45,7 @@ func (l *latencies) add(d time.Duration) {
 
 // latencyLayouts print the minimum, the maximum, the mean and the count in each style.
 var latencyLayouts = [...]string{
-	format.Standard:   "\x1b[0G\x1b[2Kmin: %d, max: %d, avg: %.2f (%d samples)", // it overwrites the line
+	format.Standard:   "\x1b[0G\x1b[2Kmin: %d, max: %d, avg: %.2f (%d samples)", // overwrites the line
 	format.Raw:        "%d %d %.2f %d\n",
 	format.CSV:        "%d,%d,%.2f,%d\n",
 	format.JSON:       latencyJSON,
@@ -83,7 +83,7 @@ func Latency(s *session.Session, _ Options) error {
 	return err
 }
 
-// LatencyHistory is Latency with a new start after each interval.
+// LatencyHistory prints round-trip statistics continuously, and resets them after each interval.
 func LatencyHistory(s *session.Session, _ Options) error {
 	for {
 		begun := now()

@@ -13,7 +13,7 @@ import (
 // LRUTest uses the server as a cache, and prints the hit rate each second.
 func LRUTest(s *session.Session, o Options) error {
 	const (
-		batch = 250 // so many writes, and then so many reads
+		batch = 250 // SETs per round, followed by as many GETs
 		skew  = 7.2 // a fifth of the keys get 1 - 0.8^7.2 = 80 % of the requests
 	)
 	random := rng.NewRandom()

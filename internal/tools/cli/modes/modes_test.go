@@ -96,13 +96,13 @@ func TestPipe(t *testing.T) {
 	many := strings.Repeat("*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n", 20_000)
 	got := clitest.Run(t, server.Port, clitest.Call{Args: "--pipe --pipe-timeout 0", Stdin: many})
 	if n := server.Do("GET", "n").Text; n != "20000" || !strings.HasSuffix(got.Stdout, "errors: 0, replies: 20000\n") {
-		t.Errorf("the counter is %s\n%s", n, got)
+		t.Errorf("counter = %s, want 20000 and no errors; output:\n%s", n, got)
 	}
 
 	got = clitest.Run(t, server.Port, clitest.Call{Args: "--pipe --pipe-timeout 1", Stdin: "BLPOP none 0\n"})
 	const timedOut = "errors: 1, replies: 0\n<stderr>No replies for 1 seconds: exiting.\n<status 1>"
 	if !strings.HasSuffix(got.String(), timedOut) {
-		t.Errorf("without a reply: %s", got)
+		t.Errorf("without a reply: got %s, want suffix %q", got, timedOut)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestLatency(t *testing.T) {
 	} {
 		got := clitest.Run(t, port, clitest.Call{Args: args + " -i 0.000000001"})
 		if !regexp.MustCompile(pattern).MatchString(got.Stdout) {
-			t.Errorf("%s: %q", args, got)
+			t.Errorf("%s: got %q, want output matching %s", args, got, pattern)
 		}
 	}
 }
@@ -159,6 +159,6 @@ func TestLRUTestCountsHits(t *testing.T) {
 		Status: 1,
 	}
 	if got != want {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

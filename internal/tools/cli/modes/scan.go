@@ -63,7 +63,7 @@ func (sc *scope) walk(o Options, pauseEvery int, visit func(keys []string) error
 type keyScan struct {
 	*scope
 	sampled  int64
-	progress string // starts each line
+	progress string // percentage prefix for each output line
 }
 
 // run visits all keys and prints the start of the summary. goal is "biggest" or "hot".
@@ -81,7 +81,7 @@ func (v *keyScan) run(o Options, goal string, visit func(keys []string) error) e
 		"# average sizes per key type.  You can use -i 0.1 to sleep 0.1 sec\n"+
 		"# per 100 SCAN commands (not usually needed).\n\n", goal)
 	err = v.eachServer(func() error {
-		_, _ = v.s.Conn.Do("READONLY") // only a cluster's replicas need it, and others may refuse it
+		_, _ = v.s.Conn.Do("READONLY") // needed on cluster replicas; other servers may refuse
 		return v.walk(o, 100, func(keys []string) error {
 			v.progress = fmt.Sprintf("[%05.2f%%] ", ratio(100*v.sampled, total))
 			return visit(keys)

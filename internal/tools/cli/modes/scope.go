@@ -17,7 +17,7 @@ import (
 type scope struct {
 	s           *session.Session
 	layout      *topology.Layout // nil for the session's server alone
-	interrupted bool             // by Ctrl-C
+	interrupted bool             // the user pressed Ctrl-C
 }
 
 // inScope runs a mode, and then says on standard error what the mode has covered. A script that scans a standalone

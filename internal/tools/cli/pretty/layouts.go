@@ -82,7 +82,7 @@ func (p Printer) summarised(r client.Reply) string {
 		return ""
 	}
 	rows := each(r.At(len(r.Elems)-1).Elems, func(row client.Reply) record {
-		return recordOf(row).leading("time-usec", "usec", "command") // of a trace
+		return recordOf(row).leading("time-usec", "usec", "command") // fields of TRACE READ
 	})
 	return p.records(rows, summary[:len(summary)-1]...)
 }

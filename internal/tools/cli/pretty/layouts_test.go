@@ -83,7 +83,7 @@ func TestWideTablesWrap(t *testing.T) {
 	r := client.Reply{Kind: resp.Bulk, Text: "id=1 a=12 b=34 c=5\nid=2 c=6 b=7\n"}
 	const want = "id  a   b\n1   12  34\n2       7\n\nid  c\n1   5\n2   6\n"
 	if got := (Printer{Width: 10}).Reply([]string{"client", "list"}, r); got != want {
-		t.Errorf("got\n%s", got)
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestRepliesOfAnyShapeAreShownSafely(t *testing.T) {
 		r := reply(4)
 		for line := range tables {
 			if text := (Printer{Width: 40}).Reply(strings.Fields(line), r); text == "" || strings.Contains(text, "\a") {
-				t.Fatalf("%s shows %v as %q", line, r, text)
+				t.Fatalf("%s shows %v as %q, want non-empty text without control characters", line, r, text)
 			}
 		}
 	}

@@ -100,8 +100,8 @@ func (p Printer) records(all []record, summary ...field) string {
 	return text + p.caption(summary)
 }
 
-// drawWrapped is draw for any number of columns. Those that do not fit go into further tables below, each of which
-// repeats the first column.
+// drawWrapped formats a table with any number of columns. Columns that do not fit go into further tables below, each of
+// which repeats the first column.
 func (p Printer) drawWrapped(g grid) string {
 	count := len(g[0])
 	if count <= 2 {

@@ -43,7 +43,7 @@ func (p Printer) aggregated(r client.Reply) string {
 	return p.records(each(r.Elems[1:], recordOf), field{"total", cell(r.At(0))})
 }
 
-// results draws the map with which both commands reply in RESP3.
+// results draws the RESP3 reply of FT.SEARCH or FT.AGGREGATE.
 func (p Printer) results(r client.Reply) string {
 	const content = "extra_attributes"
 	rows := each(r.Field("results").Elems, func(result client.Reply) record {

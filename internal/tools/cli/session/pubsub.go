@@ -28,7 +28,7 @@ func (st *State) confirmations(command []string) int {
 		return 0
 	}
 	n := len(command) - 1
-	if n == 0 { // it ends all subscriptions of its kind
+	if n == 0 { // without arguments, all subscriptions of this kind end
 		for sub := range st.subscriptions {
 			if sub.command == subscribeCommandOf[name] {
 				n++
@@ -71,8 +71,8 @@ func (s *Session) ShowNext() error {
 	return s.show(nil, r)
 }
 
-// Listen prints messages until ctx ends, and leaves the connection ready for commands. While it
-// waits, it shows the notice, if there is one. For a person, it outlasts a lost connection.
+// Listen prints messages until ctx ends, and leaves the connection ready for commands. While it waits, it shows the
+// notice, if there is one. On a terminal, it reconnects and resubscribes after a lost connection.
 func (s *Session) Listen(ctx context.Context, notice string) error {
 	for s.State.Subscribed() && s.awaitMessage(ctx, notice) {
 		subscriptions := s.State.subscriptions

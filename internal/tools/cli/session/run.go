@@ -94,7 +94,7 @@ func (s *Session) exchange(command []string) error {
 
 	reply, err := s.awaitReply(command)
 	if err != nil {
-		if s.Conn == nil && Is(command, "shutdown") { // its success is that the server hangs up
+		if s.Conn == nil && Is(command, "shutdown") { // a successful SHUTDOWN closes the connection
 			return nil
 		}
 		return err
@@ -123,7 +123,7 @@ func (s *Session) exchange(command []string) error {
 // A command such as SUBSCRIBE has no single reply, but one confirmation for each channel. The last of them counts as
 // its reply.
 func (s *Session) awaitReply(command []string) (client.Reply, error) {
-	due := s.State.confirmations(command) // how many are still to come
+	due := s.State.confirmations(command) // confirmations still expected
 	listening := due > 0 || s.State.Subscribed()
 	for {
 		r, err := s.Conn.Receive()

@@ -31,7 +31,8 @@ type Options struct {
 	Colour        bool          // the terminal understands colours
 }
 
-// Person is someone at a terminal. A session that has one takes more care of its connection.
+// Person is an interactive user at a terminal. A session that has one reconnects automatically, and remembers the
+// login.
 type Person interface {
 	// Approve reports whether to send a command. It is called again after each redirection.
 	Approve(command []string) bool
@@ -50,7 +51,7 @@ type Session struct {
 	Names       Names
 
 	Conn  *client.Conn // nil while there is none
-	State State        // of Conn
+	State State        // reset when Conn closes
 
 	advised bool // Advise has printed its hint
 }
@@ -175,8 +176,8 @@ func (s *Session) ensureConnected(ctx context.Context) error {
 	return err
 }
 
-// hungUp reports whether the server has closed an idle connection. It looks several times, because on a busy machine
-// the short deadline can pass before the read begins, and the read then does not look at all.
+// hungUp reports whether the server has closed an idle connection. It tries several times, because on a busy machine
+// the short deadline can pass before the read even checks the socket.
 func hungUp(c *client.Conn) bool {
 	defer c.Socket.SetReadDeadline(time.Time{})
 	for range 4 {
@@ -191,7 +192,7 @@ func hungUp(c *client.Conn) bool {
 // Failure turns an error of a connection into a line for the user.
 func Failure(err error) error { return WordedFailure("Error: "+Reason(err), err) }
 
-// WordedFailure is Failure with a line of the caller's.
+// WordedFailure returns an error that prints as line and wraps err.
 func WordedFailure(line string, err error) error { return failure{line, err} }
 
 type failure struct {

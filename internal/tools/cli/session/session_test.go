@@ -72,7 +72,7 @@ func TestOnlyACompleteSnapshotReplacesTheFile(t *testing.T) {
 		content, err := os.ReadFile(path)
 		testkit.NoError(t, err)
 		if !strings.HasSuffix(got.String(), c.message) || string(content) != c.content {
-			t.Errorf("%q: the file holds %q\n%s", c.transfer, content, got)
+			t.Errorf("%q: file %q, output %q, want %q and suffix %q", c.transfer, content, got, c.content, c.message)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestPasswordHintIsOnlyForTerminals(t *testing.T) {
 			s.Report(s.Run(t.Context(), []string{"PING"}, 2))
 			s.Close()
 			if strings.Count(stderr.String(), "the hint") != want {
-				t.Errorf("password %q, terminal %v: got %q", password, onTerminal, &stderr)
+				t.Errorf("password %q, terminal %v: got %q, want %d hints", password, onTerminal, &stderr, want)
 			}
 		}
 	}

@@ -114,7 +114,7 @@ func Notice(s *session.Session) string {
 func (p *Plain) Docs() syntax.Docs {
 	var r client.Reply
 	if s := p.Session; s.Conn != nil && !s.State.InMulti && !s.State.Subscribed() {
-		r, _ = s.Conn.Do("COMMAND", "DOCS") // the built-in docs will do
+		r, _ = s.Conn.Do("COMMAND", "DOCS") // on an error, fall back to the built-in docs
 	}
 	return syntax.FromReply(r)
 }
@@ -129,7 +129,7 @@ func (p *Plain) Help(topic []string) {
 	}
 
 	found := p.Docs().About(topic)
-	if len(found) == 0 { // valkey-cli has no answer to match
+	if len(found) == 0 { // valkey-cli prints nothing here, so we can add our own help
 		s.Printf("%s", reference.Terminal{}.Help(strings.Join(topic, " ")))
 	}
 	for _, spec := range found {

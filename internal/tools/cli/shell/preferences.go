@@ -64,7 +64,7 @@ func (p *Preferences) Load(out io.Writer) {
 }
 
 func (p *Preferences) loadFile(out io.Writer, name, override string) {
-	text, _ := vfs.ReadFile(vfs.OS(""), Dotfile(name, override)) // most people have none
+	text, _ := vfs.ReadFile(vfs.OS(""), Dotfile(name, override)) // the file is optional
 	for line := range strings.Lines(string(text)) {
 		words, _ := syntax.Split(line)
 		if len(words) == 0 || strings.HasPrefix(words[0], "#") {

@@ -50,10 +50,10 @@ func TestPreferencesFromBothFiles(t *testing.T) {
 
 	want := shell.Preferences{NoHints: true, NoScan: true, Production: []string{"a:*", "b:*"}}
 	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if complaints.String() != ".sigrunclirc: unknown sigrun cli preference 'colour'\n" {
-		t.Errorf("it complains: %q", &complaints)
+		t.Errorf("Load printed %q, want one error about 'colour'", &complaints)
 	}
 }
 

@@ -20,14 +20,14 @@ type stage uint8
 
 const (
 	untouched  stage = iota
-	afterToken       // its value is due
-	repeatable       // it is complete, and may come again
+	afterToken       // the token was typed; the value comes next
+	repeatable       // the argument is complete, and may be repeated
 )
 
 // item is an argument that is still expected.
 type item struct {
 	*command.Arg
-	parent *command.Arg // nil at the top
+	parent *command.Arg // nil for a top-level argument
 	stage  stage
 }
 
@@ -78,7 +78,7 @@ func (it item) required() bool {
 
 // derivative is a word that may come next, and what remains after it.
 type derivative struct {
-	item item // takes the word, as its token if that is due
+	item item // the argument that consumes the word, as token or value
 	rest sequence
 }
 
@@ -139,7 +139,7 @@ func (s sequence) derivatives() (derivatives []derivative) {
 	return derivatives
 }
 
-// mayPrecede reports whether an earlier option is still allowed after it.
+// mayPrecede reports whether the option earlier, which the docs list first, may still be typed after this item.
 func (it item) mayPrecede(earlier item) bool {
 	stillOpen := earlier.stage == untouched || earlier.tokenDue()
 	return it.declaredOptional() && earlier.parent == it.parent && stillOpen

@@ -16,17 +16,17 @@ type Role uint8
 // The roles.
 const (
 	Value Role = iota
-	Name       // of a command or a subcommand
+	Name       // a command or subcommand name
 	Token
 	Key
 	Mistake
 )
 
-// Match is what the docs make of the words typed so far.
+// Match is the result of parsing the words typed so far against the command docs.
 type Match struct {
 	Command *command.Spec // nil if the words name none
-	Roles   []Role        // of the words, up to the first mistake
-	Problem string        // describes that mistake
+	Roles   []Role        // each word's role, up to the first mistake
+	Problem string        // describes the first mistake; "" if there is none
 
 	names    Docs       // the commands or subcommands that may follow
 	readings []sequence // the arguments that may follow; the likeliest reading comes first

@@ -18,7 +18,7 @@ func TestParseAgreesWithSplit(t *testing.T) {
 		}
 		words, ok := Split(string(text))
 		if l := Parse(string(text)); l.Open == ok || ok && !slices.Equal(l.Words, words) {
-			t.Fatalf("%q: Parse gives %+v, Split %q, %v", text, l, words, ok)
+			t.Fatalf("%q: Parse gives %+v, Split %q, %v, want them to agree", text, l, words, ok)
 		}
 		if back, _ := Split(Quote(string(text))); !slices.Equal(back, []string{string(text)}) {
 			t.Fatalf("%q comes back as %q", text, back)
@@ -39,7 +39,7 @@ func TestMatch(t *testing.T) {
 		{"expire k 1 nx nx", "", "too many arguments"},
 	} {
 		if m := Docs(builtin.Commands()).Match(Parse(c[0]).Words); m.Hint() != c[1] || m.Problem != c[2] {
-			t.Errorf("%q: hint %q, problem %q", c, m.Hint(), m.Problem)
+			t.Errorf("%q: hint %q, problem %q, want %q, %q", c[0], m.Hint(), m.Problem, c[1], c[2])
 		}
 	}
 }

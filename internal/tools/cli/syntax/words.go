@@ -33,7 +33,7 @@ type Line struct {
 	Words  []string
 	Spans  []Span // one for each word
 	Typing bool   // the last word reaches the end of the line
-	Open   bool   // and its quote is not closed
+	Open   bool   // the last word has an unclosed quote
 	Pipe   int    // the offset of a lone "|", at which the words end; 0 for none
 }
 

@@ -44,7 +44,7 @@ func (e *editor) complete(line []rune, cursor int) readline.Completions {
 	}
 
 	_, partial := a.Finished()
-	typed := "" // partial with its quotes
+	typed := "" // the partial word as typed, with its quotes
 	if a.Typing {
 		typed = text[a.Spans[len(a.Spans)-1].Start:]
 	}
@@ -84,8 +84,8 @@ func (e *editor) complete(line []rune, cursor int) readline.Completions {
 	return completions
 }
 
-// fitMenu drops the descriptions, and then candidates, until the menu has no more than so many
-// rows. It keeps the first and the last candidate, and with them the common prefix of all.
+// fitMenu drops the descriptions, and then candidates, until the menu fits in the given number of rows. It keeps the
+// first and the last candidate, which preserves the common prefix.
 func fitMenu(all []readline.Completion, width, rows int) []readline.Completion {
 	if len(all) <= rows {
 		return all

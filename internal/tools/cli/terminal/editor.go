@@ -32,7 +32,7 @@ type editor struct {
 	history  *history
 	prompt   string
 	kind     inputKind
-	note     string // about a completion; it replaces the next hint
+	note     string // a message about a completion, shown instead of the next hint
 	reserved int    // rows of the screen that the current input may use
 }
 
@@ -40,7 +40,7 @@ func newEditor(server *serverInfo, prefs *shell.Preferences, h *history) *editor
 	line := readline.NewShell(inputrc.WithApp("sigrun"))
 	e := &editor{line: line, server: server, prefs: prefs, history: h}
 	for name, value := range map[string]any{
-		"cursor-position-probe":        false, // it waits for ever if the terminal does not answer
+		"cursor-position-probe":        false, // the probe hangs if the terminal does not answer
 		"echo-control-characters":      false,
 		"enable-bracketed-paste":       true,
 		"menu-complete-display-prefix": true,
@@ -125,8 +125,8 @@ func lastCommand(text string) string {
 // analysis is one command, as far as it is typed.
 type analysis struct {
 	syntax.Line
-	before syntax.Match // of the finished words
-	whole  syntax.Match // with the last word too, unless that may still become right
+	before syntax.Match // match of the finished words
+	whole  syntax.Match // includes the last word, unless it could still become valid
 }
 
 // analyse matches a command against the docs.
@@ -134,7 +134,7 @@ func (e *editor) analyse(text string) analysis {
 	a := analysis{Line: syntax.Parse(text)}
 	finished, _ := a.Finished()
 	startsWithCount := len(a.Words) > 0 && strings.Trim(a.Words[0], "0123456789") == ""
-	if startsWithCount || shell.IsHelp(finished) { // a command follows either
+	if startsWithCount || shell.IsHelp(finished) { // skip a leading repeat count or "help"
 		a.Words, a.Spans = a.Words[1:], a.Spans[1:]
 		a.Typing = a.Typing && len(a.Words) > 0
 	}

@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/tools/cli/syntax"
 )
 
-// keptLines is how much of the history file survives when it has grown to twice that.
+// keptLines is the number of lines to which the history file is trimmed once it has twice as many.
 const keptLines = 5000
 
 // history implements readline.History on a file that it shares with valkey-cli, and with other
@@ -24,7 +24,7 @@ type history struct {
 func openHistory(path string) *history {
 	h := &history{path: path}
 	fs := vfs.OS("")
-	text, _ := vfs.ReadFile(fs, path) // the first session has none
+	text, _ := vfs.ReadFile(fs, path) // the file may not exist yet
 	h.lines = strings.FieldsFunc(string(text), func(c rune) bool { return c == '\n' || c == '\r' })
 	if len(h.lines) > 2*keptLines {
 		h.lines = h.lines[len(h.lines)-keptLines:]

@@ -23,9 +23,9 @@ import (
 type output struct {
 	session *session.Session
 	prefs   *shell.Preferences
-	program func([]byte) // takes the replies instead of the screen, unless it is nil
-	paging  bool         // a long reply may wait for flush
-	long    string       // that reply
+	program func([]byte) // if not nil, receives the replies instead of the screen
+	paging  bool         // long replies are held for the pager until flush
+	long    string       // the reply held for the pager
 	sent    int64        // when the last command left, in monotonic nanoseconds
 }
 
@@ -134,7 +134,7 @@ func (o *output) pipe(ctx context.Context, line string, run func(context.Context
 	}
 	o.program = nil
 	in.Close()
-	_ = cmd.Wait() // it has printed its own errors
+	_ = cmd.Wait() // the program prints its own errors
 	return err
 }
 

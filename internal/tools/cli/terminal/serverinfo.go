@@ -13,9 +13,9 @@ import (
 	"sigrun/internal/tools/cli/syntax"
 )
 
-// Limits that keep these questions from burdening the server, or making the user wait.
+// Limits that keep the queries for prompts and completion from burdening the server or delaying the user.
 const (
-	askTimeout = 2 * time.Second // for a question, unless -t allows more
+	askTimeout = 2 * time.Second // per query, unless -t allows more
 	roleTTL    = 5 * time.Second
 	scanCalls  = 20 // for one completion
 	scanCount  = "500"
@@ -31,8 +31,8 @@ type serverInfo struct {
 	role    string // "" if unknown
 	cluster bool
 
-	hasDocs   bool         // they come from a server
-	server    string       // the name and version of that server
+	hasDocs   bool         // docs came from a server, not from the built-in table
+	server    string       // mode, name and version of the server that sent docs
 	checked   *client.Conn // the session's connection when role was asked
 	checkedAt int64        // monotonic nanoseconds
 }

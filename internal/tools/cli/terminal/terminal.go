@@ -28,9 +28,9 @@ type Terminal struct {
 	output  output
 
 	queued       []string     // the rest of several pasted commands
-	program      string       // after the "|" of the current line
+	program      string       // the shell command after "|" on the current line
 	asksRedirect bool         // -c: a replica should send writes to its primary
-	asked        *client.Conn // the connection that has said so
+	asked        *client.Conn // the connection that has sent CLIENT CAPA redirect
 }
 
 // New returns a terminal that is the Person of s. From now on, s follows redirections.
@@ -140,11 +140,11 @@ func (t *Terminal) Run(command []string, times int64) error {
 	if ctx.Err() != nil {
 		s.Printf("\n")
 	}
-	if err == nil && s.Conn == nil && !session.Is(command, "shutdown") { // Ctrl-C or the debugger has closed it
+	if err == nil && s.Conn == nil && !session.Is(command, "shutdown") { // closed by Ctrl-C or the debugger
 		err = t.reconnect()
 	}
 	if err != nil || ctx.Err() != nil {
-		t.queued = nil // they may depend on this one
+		t.queued = nil // later pasted commands may depend on the failed one
 	}
 	t.output.flush()
 	t.server.ran(command)

@@ -27,7 +27,7 @@ sentinel set main auth-pass s
 sentinel config set sentinel-pass s
 get author`)
 	if !slices.Equal(h.lines, []string{"get author"}) {
-		t.Errorf("it keeps %q", h.lines)
+		t.Errorf("history = %q, want only %q", h.lines, "get author")
 	}
 }
 
@@ -36,7 +36,7 @@ func TestCompletedWordsReadBack(t *testing.T) {
 		for _, rest := range []string{"", "b", " b", "'", `"`, `\`, "\xff\n", "é"} {
 			got, ok := syntax.Split(completeWord(typed, rest) + " ")
 			if !ok || !slices.Equal(got, []string{"a" + rest}) {
-				t.Errorf("%s and %q give %q", typed, rest, got)
+				t.Errorf("completing %s with %q parses as %q, want %q", typed, rest, got, "a"+rest)
 			}
 		}
 	}
@@ -54,7 +54,7 @@ func TestAnyInputIsShownAsTyped(t *testing.T) {
 		e.hint(text)
 		e.complete([]rune(text), len([]rune(text)))
 		if got := e.highlight([]rune(text)); got != text {
-			t.Fatalf("%q is shown as %q", text, got)
+			t.Fatalf("highlight(%q) = %q, want it unchanged", text, got)
 		}
 	}
 }

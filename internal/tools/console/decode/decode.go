@@ -39,7 +39,7 @@ type View struct {
 	Choices []string `json:"choices"` // the formats that Value takes
 }
 
-// compressions are told by their first bytes.
+// compressions are the supported compression formats, recognized by their magic bytes.
 var compressions = []struct {
 	name   string
 	magics []string
@@ -62,7 +62,7 @@ var compressions = []struct {
 var serializations = []struct {
 	name       string
 	read       func(*reader) *node
-	onlyBinary bool // it is not guessed for a text
+	onlyBinary bool // never auto-detected for valid text
 }{
 	{"Java", readJava, false},
 	{"Ruby Marshal", readMarshal, false},

@@ -63,7 +63,7 @@ func TestSamples(t *testing.T) {
 		format := strings.Join(Value(data, "").Formats, "")
 		for end := range data {
 			if Value(data[:end], format).Error == "" {
-				t.Errorf("the first %d bytes of %s pass for the whole", end, name)
+				t.Errorf("the first %d bytes of %s decoded, want a truncation error", end, name)
 			}
 		}
 	}
@@ -104,14 +104,14 @@ func TestCompression(t *testing.T) {
 func TestLimits(t *testing.T) {
 	nested := strings.Repeat("\x91", maxDepth+1) + "\x01"
 	if v := Value([]byte(nested), "MessagePack"); !strings.Contains(v.Error, "deep") {
-		t.Errorf("a deep list gives %+v", v)
+		t.Errorf("a deep list gives %+v, want a nesting error", v)
 	}
 	if v := Value([]byte(strings.Repeat("[", 25)+strings.Repeat("]", 25)), ""); len(v.Text) != 50 {
-		t.Errorf("deep JSON is indented to %d bytes", len(v.Text))
+		t.Errorf("deep JSON gives %d bytes, want 50 (not indented)", len(v.Text))
 	}
 	longArray := "\xdc\xff\xff" + strings.Repeat("\xc2", 0xffff)
 	if v := Value([]byte(longArray), ""); !strings.HasSuffix(v.Text, "(truncated)") {
-		t.Errorf("a long list gives %d bytes", len(v.Text))
+		t.Errorf("a long list gives %d bytes, want it marked as truncated", len(v.Text))
 	}
 }
 
@@ -121,7 +121,7 @@ func FuzzValue(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if v := Value(data, ""); len(v.Text) > MaxOutput+100 {
-			t.Errorf("%d bytes of text", len(v.Text))
+			t.Errorf("got %d bytes of text, want at most %d", len(v.Text), MaxOutput+100)
 		}
 	})
 }

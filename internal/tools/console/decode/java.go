@@ -11,7 +11,8 @@ type java struct {
 	handles []javaHandle
 }
 
-// javaHandle is something that has come before. For an object, both fields are nil.
+// javaHandle is an earlier string, class or object that the stream can refer back to. For an object, both fields are
+// nil.
 type javaHandle struct {
 	text  *node
 	class *javaClass
@@ -114,7 +115,7 @@ func (j *java) newInstance() *javaClass {
 	return class
 }
 
-// class may return nil.
+// class reads a class descriptor or a reference to one. It may return nil.
 func (j *java) class() (class *javaClass) {
 	switch j.byte() {
 	case javaNull:
@@ -141,7 +142,7 @@ func (j *java) newClass() *javaClass {
 	for range j.times(int(j.bigEndian(2))) {
 		field := javaField{j.byte(), scalar(name(j.counted(2)))}
 		if field.kind == 'L' || field.kind == '[' {
-			j.nested(j.value) // the name of its type
+			j.nested(j.value) // the field's type name
 		}
 		class.fields = append(class.fields, field)
 	}

@@ -5,7 +5,7 @@ import "strings"
 // marshal reads Ruby's Marshal format 4.8; see docs.ruby-lang.org/en/3.3/marshal_rdoc.html.
 type marshal struct {
 	*reader
-	symbols []*node // each is sent once, and then by its index
+	symbols []*node // symbols seen so far; repeats refer to them by index
 }
 
 func readMarshal(r *reader) *node {
@@ -29,7 +29,7 @@ func (m *marshal) value() *node {
 	case '"':
 		return quoted(m.bytes())
 	case '/':
-		defer m.byte() // its options
+		defer m.byte() // skip the regexp's options
 		return scalar("/" + name(m.bytes()) + "/")
 	case ':':
 		m.symbols = append(m.symbols, scalar(":"+name(m.bytes())))

@@ -43,7 +43,7 @@ func phpNumber(r *reader, end byte) int {
 	return n
 }
 
-// phpBytes reads a length, and so many bytes between two delimiters.
+// phpBytes reads a length, and then that many bytes between two delimiters.
 func phpBytes(r *reader, before, after string) []byte {
 	n := phpNumber(r, ':')
 	r.expect(before)
@@ -62,7 +62,7 @@ func phpPairs(r *reader, class string) *node {
 // have three tags in a row, for a number of 1, 2 or 4 bytes.
 type igbinary struct {
 	*reader
-	strings []*node // each is sent once, and then by its index
+	strings []*node // strings seen so far; repeats refer to them by index
 }
 
 // The first tag of each type.
@@ -71,7 +71,7 @@ const (
 	igReference      = 0x01
 	igFalse          = 0x04
 	igTrue           = 0x05
-	igInteger        = 0x06 // positive and negative in turns
+	igInteger        = 0x06 // tags alternate between positive and negative
 	igDouble         = 0x0c
 	igEmpty          = 0x0d
 	igStringByIndex  = 0x0e

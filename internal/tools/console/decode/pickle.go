@@ -10,7 +10,7 @@ import (
 type pickle struct {
 	*reader
 	stack []*node
-	marks []int // lengths of the stack
+	marks []int // stack length at each open MARK
 	memo  map[uint64]*node
 }
 
@@ -76,7 +76,8 @@ func (p *pickle) literal(op byte) *node {
 	return nil
 }
 
-// construct returns the value of an opcode that makes one of others, or nil for another.
+// construct runs an opcode that builds a value from values on the stack, and returns it. It returns nil for any other
+// opcode.
 func (p *pickle) construct(op byte) *node {
 	switch op {
 	case 0x85, 0x86, 0x87: // TUPLE1, TUPLE2, TUPLE3
@@ -158,7 +159,8 @@ func (p *pickle) long(size int) *node {
 	return scalar(n)
 }
 
-// recall repeats only a scalar, so that the result is a tree.
+// recall returns the memoized value with this id if it is a scalar, and otherwise a placeholder, so that the result has
+// no cycles.
 func (p *pickle) recall(id uint64) *node {
 	switch value := p.memo[id]; {
 	case value == nil:

@@ -51,6 +51,6 @@ func messageOrString(b []byte, depth int) *node {
 // consume reads a value with one of protowire's Consume functions.
 func consume[T any](r *reader, parse func([]byte) (T, int)) T {
 	value, size := parse(r.data[r.pos:])
-	r.take(size) // it fails for a negative size, which is how parse reports an error
+	r.take(size) // fails for a negative size, which is how parse reports an error
 	return value
 }

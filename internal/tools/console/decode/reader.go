@@ -45,7 +45,7 @@ func (r *reader) take(n int) []byte {
 
 func (r *reader) byte() byte { return byte(r.bigEndian(1)) }
 
-// skip passes over text if that comes next.
+// skip consumes text if it comes next, and reports whether it did.
 func (r *reader) skip(text string) bool {
 	return r.err == nil && bytes.HasPrefix(r.data[r.pos:], []byte(text)) && r.take(len(text)) != nil
 }
@@ -56,7 +56,7 @@ func (r *reader) expect(text string) {
 	}
 }
 
-// until returns the bytes before the next end, and passes over that too.
+// until returns the bytes before the next delimiter end, and consumes the delimiter too.
 func (r *reader) until(end byte) []byte {
 	b := r.take(bytes.IndexByte(r.data[r.pos:], end))
 	r.byte()
@@ -71,7 +71,7 @@ func (r *reader) bigEndian(size int) (n uint64) {
 	return n
 }
 
-// signed is bigEndian for two's complement.
+// signed reads a big-endian two's complement integer of size bytes.
 func (r *reader) signed(size int) int64 {
 	unused := 64 - 8*size
 	return int64(r.bigEndian(size)<<unused) >> unused
@@ -84,7 +84,7 @@ func (r *reader) littleEndian(size int) (n uint64) {
 	return n
 }
 
-// counted reads a big-endian length of so many bytes, and then that many.
+// counted reads a big-endian length prefix of size bytes, and returns the data that follows it.
 func (r *reader) counted(size int) []byte { return r.take(int(r.bigEndian(size))) }
 
 func (r *reader) float32() *node { return scalar(math.Float32frombits(uint32(r.bigEndian(4)))) }
@@ -104,7 +104,8 @@ func (r *reader) integer(size int) *big.Int {
 	return new(big.Int).SetBytes(b)
 }
 
-// times counts n elements, each of which takes at least a byte.
+// times yields 0 to n-1, and stops after a read error. It fails at once if fewer than n bytes remain, since each
+// element takes at least one.
 func (r *reader) times(n int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		r.has(n)

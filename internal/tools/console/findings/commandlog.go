@@ -25,7 +25,7 @@ type LogQuery struct {
 // the slow log, and bytes in the others.
 type LogGroup struct {
 	Command string        `json:"command"` // for a script, with its SHA or its function
-	Cost    string        `json:"cost"`    // of the command, from its documentation
+	Cost    string        `json:"cost"`    // the command's documented time complexity
 	Pattern gateway.Bytes `json:"pattern"`
 	Count   int           `json:"count"`
 	Total   int64         `json:"total"`
@@ -46,7 +46,7 @@ const maxEntries = "1000"
 // GroupLog returns the groups of a log, those with the largest total first.
 func GroupLog(ctx context.Context, g *gateway.Gateway, q LogQuery) ([]*LogGroup, error) {
 	command := []string{"COMMANDLOG", "GET", maxEntries, q.Kind}
-	if q.Kind == "slow" { // every server has this one
+	if q.Kind == "slow" { // every server has SLOWLOG, but not COMMANDLOG
 		command = []string{"SLOWLOG", "GET", maxEntries}
 	}
 	entries, err := g.Do(ctx, gateway.Target{Node: q.Node}, command...)

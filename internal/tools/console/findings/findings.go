@@ -25,8 +25,8 @@ type Level int
 // The levels.
 const (
 	Note     Level = iota // worth knowing
-	Warning               // will hurt
-	Critical              // hurts now
+	Warning               // will cause trouble
+	Critical              // is causing trouble now
 )
 
 // Finding is one thing that is wrong.
@@ -41,17 +41,17 @@ type Finding struct {
 // Report is the findings about a node, the most urgent first.
 type Report struct {
 	Findings  []Finding `json:"findings"`
-	Unchecked []string  `json:"unchecked"` // the errors that have withheld facts
+	Unchecked []string  `json:"unchecked"` // errors from queries whose checks were skipped
 }
 
-// facts is what a node has said. A part that it has withheld is empty.
+// facts holds a node's replies to the diagnostic queries. A field is empty if its query failed.
 type facts struct {
 	info        client.Info
 	settings    client.Info
-	defaultUser []string     // its flags
-	metrics     client.Reply // of HISTORY, for the last ten minutes
-	commands    client.Reply // for the last hour
-	events      client.Reply // all that it has
+	defaultUser []string     // the default user's ACL flags
+	metrics     client.Reply // HISTORY METRICS for the last ten minutes
+	commands    client.Reply // HISTORY COMMANDS for the last hour
+	events      client.Reply // all of HISTORY EVENTS
 }
 
 // Examine asks a node and applies all rules.
@@ -133,7 +133,7 @@ func (f *facts) recent(metric, field string) (count int64, when string) {
 	return int64(math.Round(sum)), "in the last ten minutes"
 }
 
-// details returns those of the events of a kind that are younger than maxAge.
+// details returns the detail text of each event of the given kind that is no older than maxAge.
 func (f *facts) details(kind string, maxAge time.Duration) (details []string) {
 	for _, e := range f.events.Elems {
 		if e.Field("event").Text == kind && f.now()-e.Field("time").Int() <= int64(maxAge.Seconds()) {

@@ -122,7 +122,7 @@ func TestRules(t *testing.T) {
 			texts += finding.Text + finding.Evidence
 		}
 		if names != c.rule || !strings.Contains(texts, c.text) || strings.Contains(texts, "%!") {
-			t.Errorf("case %d finds %q: %s", i, names, texts)
+			t.Errorf("case %d finds %q: %s, want %q with the text %q", i, names, texts, c.rule, c.text)
 		}
 		tested[c.rule] = true
 	}

@@ -2,7 +2,7 @@ package findings
 
 // This file has the rules for a server with a tier on disk. Its memory is nearly full by design.
 
-// hasTier is false too if tier-max-size is 0. Then only the memory counts.
+// hasTier reports whether the server has a disk tier with nonzero capacity.
 func (f *facts) hasTier() bool { return f.info.Int("tier_capacity_bytes") > 0 }
 
 func tierFailing(f *facts) *Finding {

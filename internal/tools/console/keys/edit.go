@@ -14,9 +14,9 @@ import (
 type Edit struct {
 	gateway.Target
 	Key      gateway.Bytes     `json:"key"`
-	Type     string            `json:"type"` // that the key must have; "none" to create it
+	Type     string            `json:"type"` // the type the key must have; "none" to create it
 	Expect   []Expectation     `json:"expect"`
-	Commands []gateway.Command `json:"commands"` // they run as one transaction
+	Commands []gateway.Command `json:"commands"` // run as one transaction
 }
 
 // Expectation is a read of the key, and the one value that it must return. It may return that in an array.
@@ -28,7 +28,7 @@ type Expectation struct {
 // Conflict says why an Edit has changed nothing.
 type Conflict struct {
 	Message string
-	Found   any // instead of the expected value, in the form of gateway.ForJSON
+	Found   any // the actual value, encoded by gateway.ForJSON
 }
 
 // Error implements error.

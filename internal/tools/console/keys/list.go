@@ -53,12 +53,12 @@ const (
 	stint = 300 * time.Millisecond
 )
 
-// scanner passes over the keys of one node with SCAN.
+// scanner iterates over the keys of one node with SCAN.
 type scanner struct {
 	Filter
 	prefix *gateway.Bytes // unless nil, only the keys of this row of the tree
 	cursor string         // "" before the first step, and "0" after the last
-	looked int64          // about how many keys it has passed
+	looked int64          // approximate number of keys scanned
 }
 
 func (s *scanner) done() bool { return s.cursor == "0" }

@@ -36,8 +36,8 @@ type Tree struct {
 }
 
 const (
-	// maxAge is how long the tree of a large database serves those who do not ask for a fresh one. A database is large
-	// from manyKeys on. A smaller one is counted anew for each viewer.
+	// maxAge is how long the tree of a large database (manyKeys or more) is reused, unless the caller asks for a fresh
+	// one. A smaller database is recounted each time.
 	maxAge   = 30 * time.Second
 	manyKeys = 100_000
 	// firstWait is enough for the first estimates of PREFIXES.
@@ -49,7 +49,7 @@ const (
 // Counter builds the trees of a session. It is safe for concurrent use. The zero value is ready.
 type Counter struct {
 	mu     sync.Mutex
-	counts []*count // the latest last
+	counts []*count // most recently used last
 }
 
 // count is the work on one tree.
@@ -115,7 +115,8 @@ func (k *Counter) countOf(f Filter) *count {
 	return c
 }
 
-// worthKeeping is false for what servers have counted in full. They keep that themselves, and know of flushes.
+// worthKeeping reports whether c is recent and either unfinished or the result of an expensive SCAN. A finished
+// PREFIXES result is not kept: the server caches it, and knows when a flush invalidates it.
 func (c *count) worthKeeping() bool {
 	hasCostMuch := slices.ContainsFunc(c.parts, func(p *part) bool {
 		hasScannedMany := p.tree != nil && p.size >= manyKeys
@@ -139,7 +140,7 @@ func (c *count) begin(ctx context.Context, g *gateway.Gateway, fresh bool) {
 
 func (p *part) advance(ctx context.Context, g *gateway.Gateway) error {
 	if !p.begun {
-		size, _ := g.Do(ctx, p.Target, "DBSIZE") // without it, the database counts as small
+		size, _ := g.Do(ctx, p.Target, "DBSIZE") // on an error, the database counts as small
 		p.begun, p.size = true, size.Int()
 		p.fresh = p.fresh || p.size < manyKeys
 	}
@@ -160,7 +161,7 @@ func (p *part) advance(ctx context.Context, g *gateway.Gateway) error {
 	return p.countByScan(ctx, g)
 }
 
-// countByScan is advance for a server without PREFIXES.
+// countByScan advances the count with SCAN for a short time, on a server without PREFIXES.
 func (p *part) countByScan(ctx context.Context, g *gateway.Gateway) error {
 	for until := clock.Real.Mono() + int64(stint); !p.done() && clock.Real.Mono() < until; {
 		found, err := p.next(ctx, g)

@@ -36,10 +36,11 @@ const looking = `ping echo time info role lastsave command history trace pubsub 
 	sentinel|slaves
 	ft._list ft.config|get`
 
-// flaggedReadOnly commands have that flag, and still need an unlocked session. A script can keep all clients waiting.
+// flaggedReadOnly commands have the readonly flag, but still need an unlocked session. A script can keep all clients
+// waiting.
 const flaggedReadOnly = `touch eval_ro evalsha_ro fcall_ro ft.config ft._idle`
 
-// destructive commands need the name of their node.
+// destructive commands must be confirmed by typing the node's name.
 const destructive = `flushall flushdb swapdb trimslots shutdown debug failover replicaof slaveof client|pause
 	function|flush function|restore script|flush ft.drop ft.dropindex
 	cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslot cluster|flushslots cluster|forget

@@ -1,7 +1,7 @@
 // Package policy decides which commands a console session may send.
 //
-// It only takes away from what the user's ACL rules allow. It guards against slips, and keeps a browser from gaining by
-// the console's place on the server's machine. A command that it does not know counts as a change.
+// It only restricts what the user's ACL rules allow. It guards against mistakes, and keeps a browser from gaining
+// privileges because the console runs on the server's machine. An unknown command counts as a change.
 package policy
 
 import (
@@ -40,7 +40,7 @@ type Caller struct {
 	User, Password string
 
 	Owner     bool // has used the link that the console printed, and so has access to its machine anyway
-	ReadOnly  bool // the whole console is
+	ReadOnly  bool // the console was started with --read-only
 	Unlocked  bool
 	Confirmed bool // has typed the name of the node
 	OwnConn   bool // the connection is not shared, so a command may change its state

@@ -34,6 +34,6 @@ func Handler() http.Handler {
 			return
 		}
 		w.Header().Set("Content-Type", types[path.Ext(name)]+"; charset=utf-8")
-		_, _ = w.Write(content) // the browser has gone
+		_, _ = w.Write(content) // fails only if the browser has disconnected
 	})
 }

@@ -20,7 +20,7 @@ func TestAssetsAreSmallAndKeepTheRules(t *testing.T) {
 		for i, line := range strings.Split(string(content), "\n") {
 			for _, banned := range []string{"innerHTML", "insertAdjacentHTML", "https://", `="/`, "from '/"} {
 				if strings.Contains(line, banned) {
-					t.Errorf("%s:%d has %s", path, i+1, banned)
+					t.Errorf("%s:%d contains the banned text %s", path, i+1, banned)
 				}
 			}
 			if utf8.RuneCountInString(line) > 120 {
@@ -30,6 +30,6 @@ func TestAssetsAreSmallAndKeepTheRules(t *testing.T) {
 		return err
 	}))
 	if total > 300_000 {
-		t.Errorf("the assets have %d bytes", total)
+		t.Errorf("the assets have %d bytes, want at most 300,000", total)
 	}
 }

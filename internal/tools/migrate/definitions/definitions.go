@@ -61,7 +61,8 @@ func indexName(db int, name string) string {
 	return "index:" + strconv.Itoa(db) + "/" + name
 }
 
-// arguments is the reverse of schema.ParseParts.
+// arguments returns the FT.CREATE arguments for s: the index options, and the words for each field. It reverses
+// schema.ParseParts.
 func arguments(s *schema.Schema) (options []string, fields [][]string) {
 	bare := *s
 	bare.Fields = nil
@@ -74,7 +75,7 @@ func arguments(s *schema.Schema) (options []string, fields [][]string) {
 // canonical returns the options and fields of s in a form that is the same on all servers.
 func canonical(s *schema.Schema) (string, error) {
 	options, fields := arguments(s)
-	parsed, err := schema.ParseParts(s.Name, options, fields) // which adds the options that others imply
+	parsed, err := schema.ParseParts(s.Name, options, fields) // parsing adds the implied options
 	if err != nil {
 		return "", err
 	}
@@ -131,7 +132,7 @@ func (set *Set) unreadable(db int, name string, err error) {
 }
 
 func (set *Set) addDictionary(name string, words []string) {
-	if len(words) > 0 { // only some servers keep an empty one
+	if len(words) > 0 { // only some servers keep an empty dictionary
 		set.Objects["dictionary:"+name] = dictionary(name, words)
 	}
 }

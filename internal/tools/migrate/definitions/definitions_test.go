@@ -76,7 +76,7 @@ func TestCopyRemovesEachDifference(t *testing.T) {
 	words := to.Run("FT.DICTDUMP slang").Texts()
 	slices.Sort(words)
 	if strings.Join(words, " ") != "sup yo" {
-		t.Errorf("the dictionary has %q", words)
+		t.Errorf("the dictionary has %q, want sup and yo", words)
 	}
 }
 
@@ -86,12 +86,12 @@ func TestRefusedObjectBecomesAGap(t *testing.T) {
 	c := compare(t, source, target, map[string]string{"index:i": "missing on the target"})
 	copyAll(t, c, target, 0)
 	if !strings.Contains(c.Gaps["index:i"], "NOPERM") {
-		t.Errorf("the gaps are %q", c.Gaps)
+		t.Errorf("Gaps = %q, want NOPERM for index:i", c.Gaps)
 	}
 
 	to.Run("ACL SETUSER default -ft._definitions -ft._list")
 	if c := compare(t, source, target, nil); c.Gaps[All] == "" {
-		t.Errorf("the gaps are %q", c.Gaps)
+		t.Errorf("Gaps = %q, want an entry for %q", c.Gaps, All)
 	}
 }
 
@@ -105,7 +105,7 @@ func TestOutlineAndSnapshot(t *testing.T) {
 		"index:docs":   "missing on the target",
 	})
 	if len(c.Gaps) != 1 || c.Gaps[Details] == "" {
-		t.Fatalf("the gaps are %q", c.Gaps)
+		t.Fatalf("Gaps = %q, want only %q", c.Gaps, Details)
 	}
 	copyAll(t, c, target, 2)
 
@@ -118,7 +118,7 @@ func TestOutlineAndSnapshot(t *testing.T) {
 	copyAll(t, c, target, 2)
 	compare(t, source, target, nil)
 	if snapshots != 1 {
-		t.Errorf("%d snapshots of definitions that have not changed", snapshots)
+		t.Errorf("took %d snapshots of unchanged definitions, want 1", snapshots)
 	}
 
 	from.Run("FT.DICTADD slang late")

@@ -132,7 +132,7 @@ func load(file io.Reader) (*Set, error) {
 	return set, nil
 }
 
-// definitionSink keeps the definitions in a file and passes over the rest.
+// definitionSink collects the search definitions in an RDB file and skips the rest.
 type definitionSink struct {
 	db    int
 	found search.Definitions

@@ -25,11 +25,11 @@ type Copier struct {
 	// KeepsExisting makes the copier leave every key alone that the target has.
 	KeepsExisting bool
 
-	Bytes       int64 // of the values copied so far
+	Bytes       int64 // total size of the payloads copied so far
 	Skipped     int64 // keys whose type package verify does not know
 	RuleRefusal error // why the target last refused a compaction rule
 
-	series map[int]map[string]bool // by database: those that were overwritten on the target
+	series map[int]map[string]bool // database → time series overwritten on the target
 }
 
 // New returns a copier for the two connections of p.
@@ -119,7 +119,8 @@ func (c *Copier) dropUnknownTypes(ctx context.Context, db int, keys []string) (k
 // compress much.
 const oomTimeout = 3 * time.Second
 
-// sendPatiently is Pipeline on the target, but repeats the commands that get OOM while the target makes room.
+// sendPatiently pipelines the commands to the target. It retries from the first OOM reply while the target frees
+// memory, and gives up after oomTimeout without progress.
 func (c *Copier) sendPatiently(ctx context.Context, commands []remote.Command) ([]client.Reply, error) {
 	replies := make([]client.Reply, len(commands))
 	sent, giveUpAt := 0, clock.Real.Mono()+int64(oomTimeout)
@@ -137,7 +138,7 @@ func (c *Copier) sendPatiently(ctx context.Context, commands []remote.Command) (
 
 // dumpVersions has the RDB version that servers read from a release on. The first row that applies wins.
 var dumpVersions = []struct {
-	field        string // of INFO
+	field        string // INFO field with the server's version
 	major, minor int
 	rdb          int
 }{

@@ -29,7 +29,7 @@ type Trial struct {
 
 	target *remote.Conn
 	slots  *hashslot.SlotSet
-	name   string // nothing on the target has it
+	name   string // a random name that is unused on the target
 	full   bool   // the target is above its maxmemory
 }
 
@@ -43,7 +43,7 @@ func NewTrial(target *remote.Conn, slots *hashslot.SlotSet) *Trial {
 // Name returns a word that nothing on the target is named by.
 func (t *Trial) Name() string { return t.name }
 
-// dumped is a key of the source.
+// dumped is a source key with its type and DUMP payload.
 type dumped struct{ key, kind, payload string }
 
 // TryKeys tries keys of a database that source has selected, and returns how many bytes their payloads have. A
@@ -76,7 +76,7 @@ func (t *Trial) dump(ctx context.Context, source *remote.Conn, keys []string) (v
 	for i, key := range keys {
 		kind, payload := replies[i], replies[len(keys)+i]
 		err := cmp.Or(kind.Err, payload.Err)
-		if err != nil && !remote.Refused(err, "can't hold") { // which Sigrun says of its rdb-version
+		if err != nil && !remote.Refused(err, "can't hold") { // Sigrun's error if its rdb-version is too old
 			return nil, err
 		}
 		if payload.Nil || t.Unsupported[kind.Text] != nil {
@@ -117,7 +117,7 @@ func (t *Trial) tryValues(ctx context.Context, values []dumped) error {
 			return t.tryValues(ctx, values[i:])
 		case remote.Refused(err, "Bad data format", "payload version", "foreign data type"):
 			t.Unsupported[v.kind] = cmp.Or(t.Unsupported[v.kind], t.failure(v, err))
-		case remote.Refused(err, "Protocol error"): // it closes the connection after this reply
+		case remote.Refused(err, "Protocol error"): // the server closes the connection after this reply
 			return t.explainHangUp(values[i:i+1], err)
 		case t.full:
 			return fmt.Errorf("%w (it is above its maxmemory, so the trial needs a script)", t.failure(v, err))
@@ -152,7 +152,7 @@ func (t *Trial) unusedKey(key string) string {
 
 // explainHangUp names the value that has probably made the target close the connection, because it is too large.
 func (t *Trial) explainHangUp(values []dumped, hangUp error) error {
-	const smallestLimit = 1 << 20 // that a server allows for the two settings
+	const smallestLimit = 1 << 20 // minimum of proto-max-bulk-len and client-query-buffer-limit
 	var largest dumped
 	for _, v := range values {
 		if len(v.payload) > len(largest.payload) {
@@ -180,7 +180,7 @@ func (t *Trial) TryLibrary(ctx context.Context, code string) error {
 	missingFunction := t.name + "_passed"
 	_, err := t.target.Do(ctx, "FUNCTION", "LOAD", engine+" name="+t.name+"\n"+body+"\n"+missingFunction+"()")
 	switch {
-	case err == nil: // the code has returned before that line
+	case err == nil: // the library returned before our failing line, so it was loaded
 		_, err = t.target.Do(ctx, "FUNCTION", "DELETE", t.name)
 	case remote.Refused(err, missingFunction, "already exists", "OOM"):
 		err = nil

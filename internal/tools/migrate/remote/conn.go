@@ -50,7 +50,7 @@ func (c *Conn) Do(ctx context.Context, command ...string) (client.Reply, error) 
 	return replies[0], nil
 }
 
-// DoAll is Pipeline for commands that must all succeed. It returns the first error reply as a *Refusal.
+// DoAll pipelines commands that must all succeed. It returns the first error reply as a *Refusal.
 func (c *Conn) DoAll(ctx context.Context, commands ...Command) ([]client.Reply, error) {
 	replies, err := c.Pipeline(ctx, commands...)
 	for _, reply := range replies {
@@ -178,7 +178,7 @@ func (c *Conn) connect(ctx context.Context) error {
 	replies, err := c.Pipeline(ctx,
 		Command{"CLIENT", "SETNAME", cmp.Or(c.Name, "sigrun-migrate")},
 		Command{"CLIENT", "NO-TOUCH", "ON"}, // our reads should not change which keys get evicted
-		Command{"READONLY"},                 // or a replica in a cluster would redirect them
+		Command{"READONLY"},                 // or a cluster replica would redirect our reads
 		Command{"TIME"},
 	)
 	if err != nil {

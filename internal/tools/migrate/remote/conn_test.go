@@ -31,16 +31,16 @@ func TestRefusalsNameTheServerAndHideArguments(t *testing.T) {
 	c.Password = "right"
 	_, err := c.Do(t.Context(), "LOGIN", "s3cret")
 	if !Unknown(err) || err.Error() != server.Addr+" refused LOGIN: ERR unknown command 'LOGIN'" {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an unknown command error with the address and no arguments", err)
 	}
 	if !c.Lacks("LOGIN") || c.Lacks("PING") {
-		t.Errorf("it lacks %v", c.unknown)
+		t.Errorf("unknown commands = %v, want LOGIN and not PING", c.unknown)
 	}
 
 	replies, err := c.Pipeline(t.Context(), Command{"MULTI"}, Command{"INCRBY", "k", "x"}, Command{"EXEC"})
 	testkit.NoError(t, err)
 	if nested := replies[2].At(0).Err; !Refused(nested, "other", "not an integer") || Refused(nested, "other") {
-		t.Errorf("inside EXEC: %v", nested)
+		t.Errorf("inside EXEC: got %v, want a Refusal that matches only \"not an integer\"", nested)
 	}
 }
 
@@ -63,17 +63,17 @@ func TestReconnectsButNeverRepeats(t *testing.T) {
 	proxy.AwaitHolding()
 	cancel(interrupted)
 	if err := <-done; err != interrupted {
-		t.Fatalf("got %v", err)
+		t.Fatalf("got %v, want %v", err, interrupted)
 	}
 	if _, err := c.Do(ctx, "INCR", "n"); err != interrupted {
-		t.Fatalf("after the interruption: %v", err)
+		t.Fatalf("after the interruption: got %v, want %v", err, interrupted)
 	}
 
 	proxy.Release()
 	reply, err := c.Do(t.Context(), "INCR", "n")
 	testkit.NoError(t, err)
 	if reply.Int() != 2 {
-		t.Errorf("the counter is %s", reply.Text)
+		t.Errorf("counter = %s, want 2", reply.Text)
 	}
 	server.Expect("$1\r\n2", "GET", "n")
 
@@ -81,7 +81,7 @@ func TestReconnectsButNeverRepeats(t *testing.T) {
 	c.Timeout = 10 * time.Millisecond
 	proxy.Hold()
 	if _, err := c.Do(t.Context(), "PING"); err == nil || Refused(err) {
-		t.Errorf("a silent server gives %v", err)
+		t.Errorf("a silent server gives %v, want a connection error", err)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestExpiries(t *testing.T) {
 		testkit.NoError(t, err)
 		deviation := time.Duration(times[0]-at) * time.Millisecond
 		if gotExact != exact || !slices.Equal(times[1:], []int64{-1, -2}) {
-			t.Errorf("exact %v: got %v, %v", exact, times, gotExact)
+			t.Errorf("Expiries = %v, %v, want [a time, -1, -2], %v", times, gotExact, exact)
 		}
 		if deviation.Abs() > time.Minute || (exact && deviation != 0) {
 			t.Errorf("exact %v: the time is off by %v", exact, deviation)
@@ -117,11 +117,11 @@ func TestSnapshot(t *testing.T) {
 		return err
 	}
 	if err := c.Snapshot(t.Context(), read); err != nil || !bytes.Equal(magic, []byte("VALKEY")) {
-		t.Errorf("the file starts with %q: %v", magic, err)
+		t.Errorf("the file starts with %q, error %v, want VALKEY", magic, err)
 	}
 	server.Run("ACL SETUSER default -psync")
 	if err := c.Snapshot(t.Context(), read); !Refused(err, "NOPERM") {
-		t.Errorf("got %v", err)
+		t.Errorf("Snapshot = %v, want NOPERM", err)
 	}
 }
 
@@ -133,6 +133,6 @@ func TestCallsCountsSuccesses(t *testing.T) {
 		"db0":                   "calls=1",
 	})
 	if len(calls) != 2 || calls["json.set"] != 3 || calls["xgroup|create"] != 1 {
-		t.Errorf("got %v", calls)
+		t.Errorf("Calls = %v, want json.set:3 and xgroup|create:1", calls)
 	}
 }

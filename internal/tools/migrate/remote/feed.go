@@ -22,12 +22,12 @@ const (
 
 // Feed is the replication stream of a Sigrun, read as an archiver. The caller must close it.
 type Feed struct {
-	ID        string // of the replication history that the bytes belong to
+	ID        string // the stream's replication ID
 	Continued bool   // the stream goes on at the offset that was asked for
 
 	link   *Conn
 	offset int64 // after the last byte that was read
-	acked  int64 // when that was last reported, in monotonic nanoseconds
+	acked  int64 // time of the last ACK to the server, in monotonic ns
 	stored repl.Stored
 }
 

@@ -14,8 +14,8 @@ import (
 
 // Cut is a snapshot that a server has begun, on a connection of its own. The caller must close it.
 type Cut struct {
-	ID     string // of the replication history
-	Offset int64  // the replication offset that it shows, in bytes
+	ID     string // replication ID
+	Offset int64  // the snapshot's replication offset, in bytes
 	link   *Conn
 }
 
@@ -29,8 +29,8 @@ func (c *Conn) Snapshot(ctx context.Context, read func(file io.Reader) error) er
 	return cut.Read(ctx, read)
 }
 
-// Cut poses as a replica, and returns once the server has fixed the instant that its snapshot shows. ctx only limits
-// that. Unless diskless is set, the server saves the snapshot as its RDB file before it sends it.
+// Cut poses as a replica, and returns once the server has started a snapshot. ctx limits only this call, not the
+// transfer. Unless diskless is set, the server saves the snapshot as its RDB file before it sends it.
 func (c *Conn) Cut(ctx context.Context, diskless bool) (*Cut, error) {
 	link := &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout, Name: c.Name, Dialer: c.Dialer}
 	cut := &Cut{link: link}
@@ -44,7 +44,7 @@ func (c *Conn) Cut(ctx context.Context, diskless bool) (*Cut, error) {
 func (c *Cut) request(ctx context.Context, diskless bool) error {
 	options := []Command{ // the server may refuse each of these
 		{"REPLCONF", "rdb-only", "1"},           // no writes follow the file
-		{"REPLCONF", "version", version.Valkey}, // it may hold all types
+		{"REPLCONF", "version", version.Valkey}, // so that the file may hold all types
 	}
 	if diskless {
 		options = append(options, Command{"REPLCONF", "capa", "eof"})

@@ -10,7 +10,7 @@ import (
 
 // The commands that a server may lack.
 const (
-	fieldExpiry = "HPEXPIRETIME" // its fields then never expire
+	fieldExpiry = "HPEXPIRETIME" // without this command, hash fields never expire
 	vectorRange = "VRANGE"       // the handler gets the error
 )
 
@@ -34,7 +34,7 @@ func (q *queue) ask(command remote.Command, handle func(client.Reply)) {
 	q.handlers = append(q.handlers, handler{handle: handle})
 }
 
-// try is ask for a handler that also gets an error reply.
+// try queues a command. handle gets the reply, even if it is an error.
 func (q *queue) try(command remote.Command, handle func(client.Reply)) {
 	q.ask(command, handle)
 	q.handlers[len(q.handlers)-1].takesErrors = true
@@ -79,6 +79,6 @@ func (h handler) dispatch(command string, reply client.Reply) error {
 
 func (q *queue) close() {
 	if q.values != nil {
-		_ = q.values.Close() // it only frees memory
+		_ = q.values.Close() // only frees memory
 	}
 }

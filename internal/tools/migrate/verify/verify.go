@@ -33,14 +33,14 @@ type Result struct {
 	Equal           int64 `json:"equal"`
 	Different       int64 `json:"different"`
 	Busy            int64 `json:"busy"`
-	Unsure          int64 `json:"unsure"` // Gaps says why
+	Unsure          int64 `json:"unsure"` // keys not fully compared; Gaps says why
 	FunctionsDiffer bool  `json:"functions_differ"`
 	// Definitions says by name how search indexes and dictionaries differ.
 	Definitions map[string]string `json:"definitions,omitempty"`
 	Gaps        Gaps              `json:"gaps,omitempty"`
 	Examples    []Example         `json:"examples,omitempty"` // the first different keys
 
-	busy map[int][]string // by database
+	busy map[int][]string // database → keys that changed too often to compare
 }
 
 // Example is a key that differs.
@@ -101,7 +101,7 @@ func (p Pair) CompareSearch(ctx context.Context) (*definitions.Comparison, error
 	return definitions.Compare(ctx, p.SourceSearch, p.TargetSearch, p.Accepts)
 }
 
-// compareSearch compares the definitions of search, and also tries several times.
+// compareSearch compares the search definitions. It retries after a difference, because a client may be changing them.
 func (p Pair) compareSearch(ctx context.Context, r *Result) error {
 	for attempt := 1; ; attempt++ {
 		if err := p.CatchUp(ctx); err != nil {
@@ -158,7 +158,7 @@ func (p Pair) decide(ctx context.Context, r *Result, db int, keys []string) (bus
 	}
 	r.Equal += int64(len(keys) - len(second))
 
-	var unsure []string // they look the same in both reads, but one of the group was written
+	var unsure []string // keys unchanged between both reads, although some watched key was written
 	for _, key := range second.Keys() {
 		mismatch := second[key]
 		switch {
@@ -182,7 +182,7 @@ func (p Pair) decide(ctx context.Context, r *Result, db int, keys []string) (bus
 	return append(busy, unsure...), err
 }
 
-// decideEach is decide for one group of keys after the other.
+// decideEach counts the equal and different keys of each group in turn, and returns the keys that remain undecided.
 func decideEach(ctx context.Context, p Pair, r *Result, db int, groups iter.Seq[[]string]) (busy []string, err error) {
 	for keys := range groups {
 		if err == nil {
@@ -205,7 +205,7 @@ func groupBySlot(keys []string) (groups [][]string) {
 	return groups
 }
 
-// count adds a key that held still while it was compared.
+// count records a mismatch for a key that was not written while it was compared.
 func (r *Result) count(db int, key string, m Mismatch) {
 	if m.Reason() == "" {
 		r.Unsure++
@@ -245,7 +245,7 @@ func (p Pair) readWatched(ctx context.Context, keys []string) (first, second Mis
 	return first, second, !written[source] && !written[target], err
 }
 
-// readCaughtUp is Read after the replica has caught up.
+// readCaughtUp waits for the replica to catch up, and then returns the keys that are not equal.
 func (p Pair) readCaughtUp(ctx context.Context, keys []string) (Mismatches, error) {
 	if len(keys) == 0 {
 		return nil, nil

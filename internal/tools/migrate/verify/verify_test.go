@@ -108,11 +108,11 @@ func TestEachChangeShowsWhateverTheEncoding(t *testing.T) {
 		run(a, "SELECT 2; FLUSHALL; "+c.setup)
 		run(b, "SELECT 2; FLUSHALL; "+c.setup)
 		if r := compare(t, p, 0); r.Differs() || r.Unsure+r.Busy > 0 {
-			t.Errorf("%s: equal values give %+v", c.setup, r)
+			t.Errorf("%s: got %+v, want all keys equal", c.setup, r)
 		}
 		run(b, c.write)
 		if r := compare(t, p, 0); r.Different != 1 || r.Examples[0] != (Example{2, "k", c.reason}) {
-			t.Errorf("%s: after %s it gives %+v", c.setup, c.write, r)
+			t.Errorf("%s: after %s got %+v, want one difference in k: %s", c.setup, c.write, r, c.reason)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func TestDetailsThatMayDifferAreAGap(t *testing.T) {
 	run(a, "TOPK.RESERVE k 3; TOPK.ADD k a")
 	run(b, "TOPK.RESERVE k 3; TOPK.ADD k b")
 	if r := compare(t, pairOf(t, a.Addr, b.Addr), 0); r.Differs() || r.Unsure != 1 || r.Gaps["type:TopK-TYPE"] == "" {
-		t.Errorf("got %+v", r)
+		t.Errorf("got %+v, want no difference, 1 unsure key and a TopK gap", r)
 	}
 }
 
@@ -138,7 +138,7 @@ func TestProducersOfStreams(t *testing.T) {
 	} {
 		run(b, stream+lines)
 		if r := compare(t, pairOf(t, a.Addr, b.Addr), 0); r.Differs() || (r.Gaps["stream-producers"] != "") != isGap {
-			t.Errorf("%s: got %+v", lines, r)
+			t.Errorf("%s: got %+v, want no difference, and a stream-producers gap: %v", lines, r, isGap)
 		}
 	}
 }
@@ -153,11 +153,11 @@ func TestFunctionsAndSamples(t *testing.T) {
 	// A sample takes some keys of every database.
 	r := compare(t, p, 10)
 	if r.Equal < 1 || r.Equal > 10 || r.Different != 1 || r.Examples[0].Key != "lonely" || !r.FunctionsDiffer {
-		t.Errorf("got %+v", r)
+		t.Errorf("got %+v, want 1-10 equal keys, and differences in lonely and the functions", r)
 	}
 	b.Run("ACL SETUSER default -function")
 	if r := compare(t, p, 10); r.FunctionsDiffer || r.Gaps[FunctionsGap] == "" {
-		t.Errorf("without FUNCTION LIST: %+v", r)
+		t.Errorf("without FUNCTION LIST: got %+v, want a functions gap, not a difference", r)
 	}
 }
 
@@ -182,11 +182,11 @@ func TestBusyKeyHidesNoDifferenceAndAPauseDecidesIt(t *testing.T) {
 
 	r := compare(t, p, 0)
 	if r.Busy != 1 || r.Different != 1 || r.Examples[0].Key != "cold" {
-		t.Fatalf("got %+v", r)
+		t.Fatalf("got %+v, want 1 busy key and a difference in cold", r)
 	}
 	testkit.NoError(t, p.DecideBusyInPause(t.Context(), r, time.Hour))
 	if r.Busy != 0 || r.Different != 2 {
-		t.Errorf("after the pause: %+v", r)
+		t.Errorf("after the pause: got %+v, want 0 busy and 2 different keys", r)
 	}
 	a.Run("SET writes resume")
 }
@@ -204,7 +204,7 @@ func TestEstimatedExpiriesMayDifferALittle(t *testing.T) {
 	} {
 		s, other := state{expiry: c.source, exact: true}, state{expiry: c.target, exact: c.exact}
 		if s.sameExpiry(other) != c.same {
-			t.Errorf("%+v", c)
+			t.Errorf("%+v: sameExpiry = %v, want %v", c, !c.same, c.same)
 		}
 	}
 }
@@ -213,13 +213,13 @@ func TestDamagedHyperLogLogIsAPlainString(t *testing.T) {
 	header := "HYLL\x01" + strings.Repeat("\x00", 11)
 	for runs, valid := range map[string]bool{
 		"\x7f\xff":     true, // 16,384 zeros
-		"\x7f\xfe\x80": true, // one fewer, and a 1
+		"\x7f\xfe\x80": true, // 16,383 zeros and a 1
 		"\x7f\xfe":     false,
 		"\x7f\xff\x00": false,
 		"\x7f":         false,
 	} {
 		if got := hllRegisters(header+runs) != nil; got != valid {
-			t.Errorf("%q: valid is %v", runs, got)
+			t.Errorf("%q: valid = %v, want %v", runs, got, valid)
 		}
 	}
 }
