@@ -34,7 +34,7 @@ func TestArmReplica(t *testing.T) {
 
 	replica := f.AddReplica(arm)
 	if !replica.Shows("INFO server", "aarch64") {
-		t.Fatalf("the replica runs on %s", replica.Field("os"))
+		t.Fatalf("the replica runs on %s, want aarch64", replica.Field("os"))
 	}
 	last := harness.StartMember(t, harness.Sigrun)
 	last.ReplicaOf(replica.Port)

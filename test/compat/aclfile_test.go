@@ -161,7 +161,7 @@ func refusal(t *testing.T, binary string, ours bool, file string, lines []string
 	}
 	out, code := runIn(t, dir, binary, args...)
 	if code == 0 {
-		t.Fatalf("%q: it starts", lines)
+		t.Fatalf("%q: the server started, want a refusal", lines)
 	}
 	out = strings.TrimSpace(out)
 	if _, why, found := strings.Cut(out, "*** FATAL CONFIG FILE ERROR"); found {

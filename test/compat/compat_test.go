@@ -232,7 +232,7 @@ func TestDifferences(t *testing.T) {
 				testkit.ShowArgs(d.example), peer, ours)
 		}
 		if d.why == "" {
-			t.Errorf("%s: no reason", d.command)
+			t.Errorf("%s is listed as different without a reason", d.command)
 		}
 	}
 }

@@ -40,9 +40,9 @@ var frequentCron = []string{"--hz", "500"}
 type side struct {
 	t       testing.TB
 	server  *testkit.Server
-	addr    string // of the server, or of a proxy before it
+	addr    string // the server's address, or that of a proxy in front of it
 	clients []*testkit.Client
-	ids     []string        // of the connections
+	ids     []string        // the CLIENT ID of each connection
 	probe   *testkit.Client // see ask; nil if there is none
 	stale   bool            // the connections may be in a state that RESET leaves as it is
 	crashes int
@@ -70,7 +70,7 @@ func startPair(t testing.TB, ours func(testing.TB, ...string) *testkit.Server, a
 		p.peer.close()
 		p.ours.close()
 		if p.unstable > maxUnstable {
-			t.Errorf("%d conversations hang on the moment: their comparison says little", p.unstable)
+			t.Errorf("%d conversations depend on timing, want at most %d", p.unstable, maxUnstable)
 		}
 	})
 	return p
@@ -232,10 +232,10 @@ func (s *side) maskIDs(args []string, r testkit.Reply) testkit.Reply {
 
 // transcript is what one server did in a conversation.
 type transcript struct {
-	outcomes []scripttest.Outcome // of each step
-	pushes   [][]testkit.Reply    // of each connection
-	digest   string               // of all data at the end
-	events   []string             // that happened to keys, if somebody listened
+	outcomes []scripttest.Outcome // one per step
+	pushes   [][]testkit.Reply    // push messages, per connection
+	digest   string               // DEBUG DIGEST at the end
+	events   []string             // keyspace events, if a listener was subscribed
 	err      error                // why the conversation broke off, if it did
 }
 
@@ -253,7 +253,7 @@ func (s *side) play(st stream, clients int) transcript {
 	}
 	var tr transcript
 	if s.events != nil {
-		_, tr.err = s.events.heard() // those of the conversations before
+		_, tr.err = s.events.heard() // discard the events of earlier conversations
 	}
 	for at := 0; at < len(st.steps) && tr.err == nil; {
 		end := at + 1
@@ -406,7 +406,7 @@ func (p *pair) playOnce(st stream, clients int) (peer, ours transcript) {
 
 // diff is the first difference in a conversation.
 type diff struct {
-	call []string // whose reply differs; nil if it is no reply
+	call []string // the command whose reply differs; nil for other differences
 	text string   // for people, with the whole conversation; "" if nothing differs
 }
 

@@ -126,7 +126,7 @@ var absent = []string{"migrate"}
 // tried is one argument of a command, and calls that have it.
 type tried struct {
 	kind  *kind
-	name  string // of the argument
+	name  string // the argument's name
 	calls [][]word
 }
 
@@ -151,11 +151,11 @@ func TestExtremes(t *testing.T) {
 	}
 	t.Logf("%d arguments, %d calls", arguments, calls)
 	if arguments < 150 {
-		t.Errorf("only %d arguments of numbers were found", arguments)
+		t.Errorf("found %d numeric arguments, want at least 150", arguments)
 	}
 	const room = 64 << 20
 	if grown := peak(t, p.ours.server) - before; grown > room {
-		t.Errorf("some call took memory: the peak has grown by %d bytes", grown)
+		t.Errorf("peak memory grew by %d bytes, want at most %d", grown, room)
 	}
 }
 
@@ -187,7 +187,7 @@ type extremist struct {
 	t                *testing.T
 	p                *pair
 	group            string
-	name             string // of the command, in lower case
+	name             string // the command's name, in lower case
 	tried            []*tried
 	arguments, calls int
 }
@@ -304,7 +304,7 @@ func (e *extremist) choose(a *tried, forms [][]word) {
 		return
 	}
 	if !slices.Contains(heldBack, e.name+" "+a.name) {
-		e.t.Errorf("no call with %s %s is right, as in %s",
+		e.t.Errorf("the peer accepts no call with %s %s, for example %s",
 			e.name, a.name, testkit.ShowArgs(step{words: forms[0]}.args(0)))
 	}
 	a.calls = forms[:1]

@@ -36,7 +36,7 @@ func (d *duo) dumpFunctions(libraries []string) (dumps [2]string) {
 	d.loadFunctions(libraries)
 	peer, ours := d.both("FUNCTION", "DUMP")
 	if !sameFunctions(peer, ours) {
-		d.t.Errorf("other libraries are dumped: %s and %s", peer, ours)
+		d.t.Errorf("FUNCTION DUMP has different libraries:\nvalkey: %s\nsigrun: %s", peer, ours)
 	}
 	return [2]string{peer.Text, ours.Text}
 }

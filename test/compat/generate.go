@@ -33,7 +33,7 @@ type group struct {
 type step struct {
 	client int
 	words  []word
-	script string // of wrappers, which makes the call; "" if the client does
+	script string // the script from wrappers that makes the call; "" for a direct call
 }
 
 // args is what the step sends when it stands at position at.
@@ -50,7 +50,7 @@ func (s step) args(at int) []string {
 
 // stream is one conversation with both servers.
 type stream struct {
-	proto int  // of all connections
+	proto int  // the RESP version of all connections
 	burst bool // neighbouring calls of a connection go out in one write
 	fresh bool // on connections that were never used
 	steps []step

@@ -110,7 +110,7 @@ func TestHashScan(t *testing.T) {
 		for _, options := range optionSets {
 			peer, ours := scanned(d.peer, options), scanned(d.ours, options)
 			if len(peer) != len(ours) {
-				t.Errorf("%d fields, %v: %d were found, not %d", n, options, len(ours), len(peer))
+				t.Errorf("%d fields, %v: the scan found %d, want %d", n, options, len(ours), len(peer))
 			}
 			for field := range peer {
 				if !ours[field] {

@@ -22,7 +22,7 @@ func TestNewerForms(t *testing.T) {
 	for _, f := range newerForms {
 		st := stream{proto: 2, steps: inTransaction([]step{call(strings.Fields(f.example)...)})}
 		if peer, ours := p.play(st, 1); diffTranscripts(st, peer, ours).text == "" {
-			t.Errorf("%s: the servers agree on\n%s", f.why, st)
+			t.Errorf("%s: want a difference, but the servers agree on\n%s", f.why, st)
 		}
 		report(t, p.compare(st, 1))
 	}
@@ -161,7 +161,7 @@ func asValkeyWould(redis, ours *transcript) {
 			redis.outcomes[i].Reply.Raw = []byte("-" + redis.outcomes[i].Reply.Text + "\r\n")
 		}
 	}
-	for i, event := range ours.events { // of SET with a time in the past
+	for i, event := range ours.events { // SET with an expiry in the past emits del in Redis
 		ours.events[i] = strings.Replace(event, "__:expired ", "__:del ", 1)
 	}
 }
@@ -202,7 +202,7 @@ func checkAgainstRedis(t *testing.T, p *pair, follower *testkit.Server, g *group
 		}
 		st := newerStream(g, g != &hashOrderGroup).Draw(rt, "stream") // hashes have Valkey's errors and limits
 		if g.name == "increx" {
-			st.proto = 2 // its numbers may be too large for a client's double
+			st.proto = 2 // the stream's numbers may be too large for a client's double
 		}
 		began := time.Now()
 		want, got := p.play(st, 1)

@@ -30,8 +30,8 @@ const (
 // node is a part of a parsed pattern.
 type node struct {
 	op   op
-	text string // of a literal
-	kind *kind  // of an argument
+	text string // the word, for a literal
+	kind *kind  // the type of value, for an argument
 	kids []*node
 }
 

@@ -21,7 +21,7 @@ func TestPeerBugs(t *testing.T) {
 		for shift, steps := range [][]step{steps, inTransaction(steps)} {
 			st := stream{proto: 2 + shift, steps: steps}
 			if peer, ours := p.play(st, 1); diffTranscripts(st, peer, ours).text == "" {
-				t.Errorf("%s: the servers agree on\n%s", b.why, st)
+				t.Errorf("%s: want a difference, but the servers agree on\n%s", b.why, st)
 			}
 			if got, want := p.peerBugSteps(st, 1), len(b.example)-1+shift; !slices.Equal(got, []int{want}) {
 				t.Errorf("%s: steps %v meet it, want only %d", b.why, got, want)

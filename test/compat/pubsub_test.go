@@ -55,7 +55,7 @@ type talk struct {
 	addr  string
 	conns []*chatter
 	asked int
-	ids   []string // of the connections; nil if nobody wants to know
+	ids   []string // the CLIENT ID of each connection; nil if not needed
 }
 
 func (k *talk) connect(i int) error {

@@ -440,7 +440,7 @@ func (r *replayer) lookAtPeer(h holdings) string {
 	testkit.NoError(r.t, os.CopyFS(folder, os.DirFS(filepath.Join(r.ours.server.Dir, "appendonlydir"))))
 	r.peer.Restart()
 	digest := ""
-	for end := time.Now().Add(replyTimeout); time.Now().Before(end); { // it sweeps, too
+	for end := time.Now().Add(replyTimeout); time.Now().Before(end); { // wait for the peer to expire keys
 		digest = r.peer.Do("DEBUG", "DIGEST").Text
 		if digest == h.digest {
 			return ""
@@ -563,7 +563,7 @@ func withoutFields(fields []string, r testkit.Reply) testkit.Reply {
 	var left []testkit.Reply
 	for i := 0; i < len(r.Elems); i++ {
 		if slices.Contains(fields, r.Elems[i].Text) {
-			i++ // its value
+			i++ // skip the field's value too
 			continue
 		}
 		left = append(left, withoutFields(fields, r.Elems[i]))

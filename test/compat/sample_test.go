@@ -15,7 +15,7 @@ import (
 
 // The limits of a sample, which keep its file small.
 const (
-	sampleSteps   = 200  // of each group
+	sampleSteps   = 200  // steps per group of commands
 	sampleStream  = 12   // at least, in each stream
 	sampleCall    = 160  // bytes in one call
 	sampleReplies = 4000 // bytes in the replies to one stream

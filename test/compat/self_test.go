@@ -52,12 +52,12 @@ func TestFindsSeededDifference(t *testing.T) {
 			p.ours.addr = harness.NewFilteringProxy(t, p.ours.addr, filters).Addr
 			rec := record(t.Name(), func(tb *recorder) { checkStreams(tb, p, c.g) })
 			if !rec.failed {
-				t.Fatal("not found\n" + rec.text.String())
+				t.Fatal("the seeded difference was not found\n" + rec.text.String())
 			}
 			_, reduced, _ := strings.Cut(rec.text.String(), "REDUCED: ")
 			_, calls, _ := strings.Cut(reduced, "\nin\n")
 			if !strings.Contains(calls, c.wantShown) || strings.Count(calls, ">") > 4 {
-				t.Errorf("not reduced to the point:\n%s", reduced)
+				t.Errorf("want at most 4 calls, including %q, after reduction; got\n%s", c.wantShown, reduced)
 			}
 		})
 	}
@@ -71,7 +71,7 @@ func TestFindsLostWrite(t *testing.T) {
 	p.ours.addr = harness.NewFilteringProxy(t, p.ours.addr, filters).Addr
 	diff := p.compare(stream{proto: 2, steps: []step{call("SET", "k", "hello")}}, 1)
 	if !strings.Contains(diff, digestDiffers) || !strings.Contains(diff, "DUMP k") {
-		t.Errorf("got %q", diff)
+		t.Errorf("got %q, want a digest difference that shows DUMP k", diff)
 	}
 }
 
@@ -144,7 +144,7 @@ func TestForms(t *testing.T) {
 	}
 	for _, pattern := range []string{"A [B", "A B)", "A nokind"} {
 		if failed := panics(func() { parseCommand(pattern) }); !failed {
-			t.Errorf("%s: no panic", pattern)
+			t.Errorf("parseCommand(%q) did not panic", pattern)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func TestTimesNeverMeet(t *testing.T) {
 		for at := range maxSteps {
 			rendered := word{text: text, kind: kinds["ttl"]}.render(at)
 			if seen[rendered] {
-				t.Fatalf("%s twice", rendered)
+				t.Fatalf("the TTL %s was generated twice, want distinct values", rendered)
 			}
 			seen[rendered] = true
 		}

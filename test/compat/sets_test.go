@@ -15,7 +15,7 @@ import (
 type duo struct {
 	t *testing.T
 	*pair
-	clients [2]*testkit.Client // of peer and ours
+	clients [2]*testkit.Client // connections to the peer and to Sigrun
 	calls   [][]string         // see queue
 }
 
@@ -194,7 +194,8 @@ func TestPop(t *testing.T) {
 				all := slices.Sorted(slices.Values(append(popped, left...)))
 				want := slices.Sorted(slices.Values(members))
 				if len(popped) != min(n, count) || !slices.Equal(all, want) {
-					t.Fatalf("SPOP %d of %d: %d popped, %d left", count, n, len(popped), len(left))
+					t.Fatalf("SPOP %d of %d: %d popped, %d left, want %d popped and the others left",
+						count, n, len(popped), len(left), min(n, count))
 				}
 			}
 			d.same("SCARD", "k")

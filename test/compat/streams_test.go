@@ -58,7 +58,7 @@ func TestStreamDumps(t *testing.T) {
 		someStream(from, "k", seed)
 		payload := from.Do("DUMP", "k")
 		if reply := to.Do("RESTORE", "k", "0", payload.Text); reply.Text != "OK" {
-			t.Fatalf("seed %d: %s", seed, reply)
+			t.Fatalf("seed %d: RESTORE = %s, want OK", seed, reply)
 		}
 		questions := [][]string{
 			{"DUMP", "k"}, {"DEBUG", "DIGEST-VALUE", "k"}, {"XINFO", "STREAM", "k", "FULL", "COUNT", "0"},
@@ -70,7 +70,7 @@ func TestStreamDumps(t *testing.T) {
 				a, b = withoutFields([]string{"lag"}, a), withoutFields([]string{"lag"}, b)
 			}
 			if !sameTree(a, b) {
-				t.Errorf("seed %d: %v\n%.3000s\n%.3000s", seed, question, a, b)
+				t.Errorf("seed %d: the replies to %v differ:\n%.3000s\n%.3000s", seed, question, a, b)
 			}
 		}
 	}
@@ -92,7 +92,7 @@ func TestStreamsRestart(t *testing.T) {
 	}
 	before := look()
 	if reply := ours.Do("DEBUG", "RELOAD"); reply.Text != "OK" {
-		t.Fatal(reply)
+		t.Fatalf("DEBUG RELOAD = %s, want OK", reply)
 	}
 	if after := look(); after != before {
 		t.Errorf("after DEBUG RELOAD\n%.2000s\nbefore\n%.2000s", after, before)
@@ -114,7 +114,7 @@ func TestStreamAOF(t *testing.T) {
 	for _, s := range []*testkit.Server{p.peer.server, p.ours.server} {
 		s.Do("CONFIG", "SET", "aof-use-rdb-preamble", "no")
 		if reply := s.Do("CONFIG", "SET", "appendonly", "yes"); reply.Text != "OK" {
-			t.Fatal(reply)
+			t.Fatalf("CONFIG SET appendonly = %s, want OK", reply)
 		}
 		for seed := range uint64(streams) {
 			someStream(s, "k"+strconv.FormatUint(seed, 10), seed)
@@ -134,7 +134,7 @@ func TestStreamAOF(t *testing.T) {
 		for _, group := range []string{"first", "group0", "group1", "group2"} {
 			args := []string{"XPENDING", "k" + strconv.FormatUint(seed, 10), group}
 			if a, b := p.peer.server.Do(args...), p.ours.server.Do(args...); !sameTree(a, b) {
-				t.Errorf("%v\n%s\n%s", args, a, b)
+				t.Errorf("%v\nvalkey: %s\nsigrun: %s", args, a, b)
 			}
 		}
 	}

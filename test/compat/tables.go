@@ -95,7 +95,7 @@ func withoutProse(r testkit.Reply) testkit.Reply {
 	var left []testkit.Reply
 	for i := 0; i < len(r.Elems); i++ {
 		if slices.Contains(prose, r.Elems[i].Text) {
-			i++ // its text
+			i++ // skip the field's text too
 			continue
 		}
 		left = append(left, withoutProse(r.Elems[i]))

@@ -80,7 +80,7 @@ func TestTypes(t *testing.T) {
 				checkType(d, &v)
 				d.same("FLUSHALL", "SYNC")
 				if after := used(d, func(d *duo, n int) bool { return n == before && freed(d, n) }); after != before {
-					t.Errorf("%d bytes are left, %d at first", after, before)
+					t.Errorf("%d bytes are in use after FLUSHALL, want %d as at the start", after, before)
 				}
 			})
 		}
@@ -135,7 +135,7 @@ func checkType(d *duo, v *value) {
 		}
 		slices.Sort(found)
 		if !slices.Equal(found, want) {
-			d.t.Errorf("SCAN TYPE %s: %q", name, found)
+			d.t.Errorf("SCAN TYPE %s = %q, want %q", name, found, want)
 		}
 	}
 	d.same("UNLINK", "twin", "target", "nothing")
@@ -201,7 +201,7 @@ func TestMemoryUsage(t *testing.T) {
 			told := int(ours.Do("MEMORY", "USAGE", "k").Int())
 			// The first key of a shard takes a whole table; it is told its share.
 			if off := max(took, told) - min(took, told); off > took/20+100 {
-				t.Errorf("%s of %d: %d bytes told, %d taken", v.name, n, told, took)
+				t.Errorf("%s of %d: MEMORY USAGE = %d, want about %d", v.name, n, told, took)
 			}
 		}
 	}

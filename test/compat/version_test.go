@@ -22,7 +22,7 @@ func TestRepliesChangeAtTheirRedisVersion(t *testing.T) {
 			c.MustDo("CONFIG", "SET", "redis-version", release)
 			reply := c.MustDo(strings.Fields(change.line)...)
 			if strings.Contains(string(reply.Raw), change.text) != want {
-				t.Errorf("%s as Redis %s: %v", change.line, release, reply)
+				t.Errorf("%s as Redis %s = %v, want contains %q = %t", change.line, release, reply, change.text, want)
 			}
 		}
 	}

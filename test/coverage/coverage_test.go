@@ -41,7 +41,7 @@ internal/net/b.go:5-6
 func TestBadProfiles(t *testing.T) {
 	for _, text := range []string{"", "mode: set\n", "a.go:1.2 3\n"} {
 		if _, err := readProfile(strings.NewReader(text)); err == nil {
-			t.Errorf("%q: no error", text)
+			t.Errorf("readProfile(%q) succeeded, want an error", text)
 		}
 	}
 }

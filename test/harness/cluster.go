@@ -35,7 +35,7 @@ func StartClusterNode(t testing.TB, k Kind, settings ...string) *Node {
 		"repl-ping-replica-period 1", // a replica whose offset is still 0 counts as loading
 	)
 	if k.IsRedis() {
-		k = k.withDefaults("cluster-node-timeout 30000") // it pings after half of that, and has no other setting
+		k = k.withDefaults("cluster-node-timeout 30000") // Redis always pings at half this timeout
 	} else {
 		k = k.withDefaults(
 			"cluster-node-timeout 600000",

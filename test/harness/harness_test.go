@@ -64,12 +64,12 @@ func TestScope(t *testing.T) {
 		t.Error("the function goes on after a failure")
 	})
 	if err == nil || !strings.Contains(err.Error(), "unknown command") {
-		t.Fatalf("Try returns %v", err)
+		t.Fatalf("Try = %v, want an unknown command error", err)
 	}
 
 	scope.Errorf("noted")
 	if err := scope.Close(); err == nil || err.Error() != "noted" {
-		t.Errorf("Close returns %v", err)
+		t.Errorf("Close = %v, want the error %q", err, "noted")
 	}
 	if _, err := os.Stat(n.Process.Dir); err == nil || !n.Process.Exited() {
 		t.Error("the server or its folder has outlived the scope")

@@ -30,7 +30,7 @@ type Node struct {
 	Reconnects bool
 
 	t      testing.TB
-	args   []string // of the process
+	args   []string // the server's command-line arguments
 	client *testkit.Client
 }
 

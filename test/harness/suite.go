@@ -41,6 +41,6 @@ func SetParallelism(n int) {
 
 	parallel := flag.Lookup("test.parallel").Value.(flag.Getter)
 	if !given && parallel.Get().(int) < n {
-		_ = parallel.Set(strconv.Itoa(n)) // it takes any number
+		_ = parallel.Set(strconv.Itoa(n)) // cannot fail for an integer
 	}
 }

@@ -27,7 +27,7 @@ func await(t testing.TB, patience time.Duration, what string, cond func() bool) 
 	for !cond() {
 		waited := time.Since(began)
 		if waited > patience {
-			t.Fatalf("not within %v: %s", patience, what)
+			t.Fatalf("timed out after %v waiting for %s", patience, what)
 		}
 		time.Sleep(min(max(waited/8, shortestPause), longestPause))
 	}

@@ -70,7 +70,7 @@ func TestTimersDieWithTheirProcess(t *testing.T) {
 		w.Advance(time.Hour)
 	})
 	if v == nil || v.Invariant != NoPanic || v.At != 3*time.Second {
-		t.Errorf("the run ended with %v", v)
+		t.Errorf("the run ended with %v, want a NoPanic violation at 3s", v)
 	}
 }
 
@@ -89,6 +89,6 @@ func TestDiskFillsAndLosesTails(t *testing.T) {
 		})
 	}
 	if len(left) != 3 || !left["ab"] || !left["abc"] || !left["abcd"] {
-		t.Errorf("power cuts left %v", left)
+		t.Errorf("power cuts left %v, want ab, abc and abcd", left)
 	}
 }

@@ -45,15 +45,15 @@ func TestCacheEvictsForALargeWrite(t *testing.T) {
 		converse(t, c, g.prepare+"; CONFIG RESETSTAT")
 		got := c.Do(strings.Fields(g.command)...)
 		if strings.Contains(string(got.Raw), "OOM") || c.MustDo("MEMORY", "USAGE", "k").Int() < 24<<20 {
-			t.Fatalf("%.40s: got %.80q", g.command, got.Raw)
+			t.Fatalf("%.40s: got %.80q, want success and a key of at least 24 MB", g.command, got.Raw)
 		}
 		if keys := c.MustDo("DBSIZE").Int(); keys < 100 {
-			t.Errorf("%.40s has left %d keys", g.command, keys)
+			t.Errorf("%.40s has left %d keys, want at least 100", g.command, keys)
 		}
 		name := strings.ToLower(strings.Fields(g.command)[0])
 		stats := strings.ToLower(c.MustDo("INFO", "commandstats", "errorstats").Text)
 		if !strings.Contains(stats, name+":calls=1,") || strings.Contains(stats, "errorstat_") {
-			t.Errorf("the first try was counted:\n%s", stats)
+			t.Errorf("want one call and no errors in the statistics, got:\n%s", stats)
 		}
 	}
 }
@@ -128,12 +128,12 @@ func TestCacheEvictsOnceForTheSameWrite(t *testing.T) {
 		c.MustDo("CLIENT", "UNPAUSE")
 		for _, writer := range writers {
 			if got, err := writer.Receive(); err != nil || got.Int() != 1 {
-				t.Errorf("got %q and %v", got.Raw, err)
+				t.Errorf("got %q and error %v, want 1", got.Raw, err)
 			}
 		}
 		converse(t, c, "BF.CARD k => :5")
 		if keys := c.MustDo("DBSIZE").Int(); keys < 100 {
-			t.Errorf("%d keys are left with %s loops", keys, loops)
+			t.Errorf("%d keys are left with %s loops, want at least 100", keys, loops)
 		}
 	}
 }
@@ -173,6 +173,6 @@ func TestCacheEvictsAfterAPause(t *testing.T) {
 	testkit.NoError(t, err)
 	c.MustDo("CLIENT", "PAUSE", "200", "WRITE")
 	if got, err := writer.Receive(); err != nil || got.Text != "OK" {
-		t.Errorf("got %q and %v", got.Raw, err)
+		t.Errorf("got %q and error %v, want OK", got.Raw, err)
 	}
 }

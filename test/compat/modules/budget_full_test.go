@@ -26,7 +26,7 @@ func checkCachePeak(t *testing.T, c *testkit.Client) {
 		return
 	}
 	if peak := residentPeak(t, c.Info("process_id")); peak > 20<<20*3/2+50<<20 {
-		t.Errorf("%d MB were resident", peak>>20)
+		t.Errorf("peak resident memory = %d MB, want at most 80", peak>>20)
 	}
 }
 
@@ -46,7 +46,7 @@ func TestBudgetAddsUpSmallCommands(t *testing.T) {
 			converse(t, c, "JSON.SET j $ "+jsonString(14_000)+"; MULTI;"+strings.ReplaceAll(queued, "SHA 0", sha+" 0"))
 			got := c.MustDo("EXEC").Elems
 			if got[len(got)/5].IsError() || !strings.HasPrefix(got[len(got)-1].Text, "OOM ") {
-				t.Errorf("got %.40q … %.40q", got[len(got)/5].Text, got[len(got)-1].Text)
+				t.Errorf("got %.40q … %.40q, want success and then OOM", got[len(got)/5].Text, got[len(got)-1].Text)
 			}
 			checkCachePeak(t, c)
 		})
@@ -54,7 +54,7 @@ func TestBudgetAddsUpSmallCommands(t *testing.T) {
 	t.Run("script", func(t *testing.T) {
 		_, c := startFullCache(t, "noeviction")
 		if got := c.Do("EVAL", "for i = 1, 8000 do "+create+" end", "0", "k"); !strings.HasPrefix(got.Text, "OOM ") {
-			t.Errorf("got %s", got)
+			t.Errorf("got %s, want an OOM error", got)
 		}
 		checkCachePeak(t, c)
 	})
@@ -70,7 +70,7 @@ func TestBudgetKeepsTheCacheFromUnreadReplies(t *testing.T) {
 		testkit.NoError(t, deaf.SendRaw([]byte(requests)))
 		testkit.Eventually(t, "the end of the pipeline", func() bool { return c.Do("GET", "done").Text == "1" })
 		if keys := c.MustDo("DBSIZE").Int(); keys < 600 {
-			t.Errorf("replies of %d bytes have left %d of 1200 keys", size, keys)
+			t.Errorf("replies of %d bytes have left %d of 1200 keys, want at least 600", size, keys)
 		}
 		c.MustDo("JSON.SET", "other", "$", jsonString(1_000_000))
 		c.MustDo("JSON.GET", "other")
@@ -95,7 +95,7 @@ func TestBudgetTakesExtraMemory(t *testing.T) {
 	_, c := startFullCache(t, "noeviction")
 	reserve := []string{"CMS.INITBYDIM", "k", "6000000", "1"}
 	if got := c.Do(reserve...); !strings.HasPrefix(got.Text, "OOM ") {
-		t.Fatalf("got %s", got)
+		t.Fatalf("got %s, want an OOM error", got)
 	}
 	c.MustDo("CONFIG", "SET", "command-extra-memory", "20mb")
 	c.MustDo(reserve...)
@@ -114,6 +114,6 @@ func TestSavingFullDictionariesStaysBounded(t *testing.T) {
 	c.MustDo("SAVE")
 	// The words are a quarter of what they count for, and a snapshot needs one copy of them.
 	if grown := residentPeak(t, c.Info("process_id")) - before; grown > 50<<20 {
-		t.Errorf("SAVE has taken %d MB", grown>>20)
+		t.Errorf("SAVE has taken %d MB, want at most 50", grown>>20)
 	}
 }

@@ -118,7 +118,7 @@ func refuses(t *testing.T, c *testkit.Client, cases []greedy, want string) {
 		converse(t, c, g.prepare)
 		before := c.Do("DEBUG", "DIGEST").Text
 		if got := c.Do(strings.Fields(g.command)...); !got.IsError() || !strings.Contains(got.Text, want) {
-			t.Errorf("%.60s: got %.80q", g.command, got.Raw)
+			t.Errorf("%.60s: got %.80q, want an error with %q", g.command, got.Raw, want)
 		}
 		if c.Do("DEBUG", "DIGEST").Text != before {
 			t.Errorf("%.60s has changed the data", g.command)
@@ -158,7 +158,7 @@ func TestBudgetEndsABatch(t *testing.T) {
 	} {
 		got := c.MustDo(strings.Fields(command)...).Elems
 		if got[0].IsError() || !strings.Contains(got[len(got)-1].Text, "command-work-limit") {
-			t.Errorf("%.30s: got %s … %s", command, got[0], got[len(got)-1])
+			t.Errorf("%.30s: got %s … %s, want success and then a work limit error", command, got[0], got[len(got)-1])
 		}
 	}
 	testkit.Eventually(t, "equal data", func() bool {
@@ -214,16 +214,16 @@ func TestBudgetCoversTransactions(t *testing.T) {
 	c := testkit.StartSigrun(t, "--maxmemory", "10mb").Dial(t)
 	converse(t, c, oneLongText+"; MULTI;"+repeat("JSON.GET k;", 400))
 	if got := c.MustDo("EXEC").Elems; got[0].IsError() || !strings.HasPrefix(got[len(got)-1].Text, "OOM ") {
-		t.Errorf("EXEC: got %.40q … %.40q", got[0].Text, got[len(got)-1].Text)
+		t.Errorf("EXEC: got %.40q … %.40q, want success and then OOM", got[0].Text, got[len(got)-1].Text)
 	}
 	got := c.Do("EVAL", "for i = 1, 500 do server.call('CMS.INITBYDIM', i, 5000, 5) end", "0")
 	if !strings.HasPrefix(got.Text, "OOM ") {
-		t.Errorf("EVAL: got %s", got)
+		t.Errorf("EVAL: got %s, want an OOM error", got)
 	}
 	c.MustDo("FLUSHALL", "SYNC")
 	got = c.Do("EVAL", "for i = 1, 5000 do server.call('JSON.SET', i, '$', ARGV[1]) end", "0", jsonString(10_000))
 	if !strings.HasPrefix(got.Text, "OOM ") {
-		t.Errorf("EVAL with one value for many keys: got %s", got)
+		t.Errorf("EVAL with one value for many keys: got %s, want an OOM error", got)
 	}
 }
 
@@ -251,7 +251,7 @@ func TestResidentMemoryStaysBounded(t *testing.T) {
 		}
 		clients.Wait()
 		if peak := residentPeak(t, c.Info("process_id")); peak > bound {
-			t.Fatalf("%.60s: %d MB were resident", g.command, peak>>20)
+			t.Fatalf("%.60s: peak resident memory = %d MB, want at most %d", g.command, peak>>20, bound>>20)
 		}
 	}
 }

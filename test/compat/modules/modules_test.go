@@ -16,7 +16,8 @@ func TestAnnouncements(t *testing.T) {
 		hello := moduletest.Field(c.Hello(proto), "modules")
 		list := c.MustDo("MODULE", "LIST")
 		if len(list.Elems) == 0 || testkit.Show(hello) != testkit.Show(list) {
-			t.Errorf("HELLO has %s, MODULE LIST %s", testkit.Show(hello), testkit.Show(list))
+			t.Errorf("HELLO has %s, MODULE LIST %s, want the same non-empty list",
+				testkit.Show(hello), testkit.Show(list))
 		}
 
 		info := c.MustDo("INFO", "modules").Text

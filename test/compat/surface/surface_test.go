@@ -161,7 +161,7 @@ func ourCells(t *testing.T, name string, keywords []string, ours surface) string
 	}
 	gap, listed := catalog.GapWith(name)
 	if served == listed {
-		t.Errorf("%s: served %t, among catalog's gaps %t", name, served, listed)
+		t.Errorf("%s: served = %t, listed as a gap = %t, want exactly one", name, served, listed)
 	}
 	if !served {
 		return "**no** | | " + gap.Advice

@@ -54,7 +54,7 @@ func TestToolsBehindALoadBalancer(test *testing.T) {
 	expectEachKeyOnce := func(what, text string) {
 		for _, key := range keys {
 			if count := strings.Count(text, key); count != 1 {
-				t.Errorf("%s has %s %d times", what, key, count)
+				t.Errorf("%s has %s %d times, want once", what, key, count)
 			}
 		}
 	}

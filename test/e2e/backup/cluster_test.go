@@ -108,7 +108,7 @@ func TestPauseAlwaysEnds(test *testing.T) {
 	p.ends(-1, "")
 	for _, n := range c.Nodes {
 		if left := n.Number("paused_timeout_milliseconds"); left <= 0 || left > 50_000 {
-			t.Errorf("the pause lasts another %d ms", left)
+			t.Errorf("the pause lasts another %d ms, want 1 to 50000", left)
 		}
 	}
 	t.run("backup", "list", t.store).ends(1, "no backup")

@@ -28,7 +28,7 @@ func TestUndoFlushAll(test *testing.T) {
 	testkit.Slow(test)
 	t := newTool(test)
 	source := timestamped.Start(t, "databases 200", "repl-diskless-sync-delay 0")
-	replica := harness.Valkey.OrSigrun().Start(t, "databases 200") // it has to ignore the timestamps
+	replica := harness.Valkey.OrSigrun().Start(t, "databases 200") // the replica has to ignore the timestamps
 	replica.ReplicaOf(source.Port)
 	replica.AwaitLink()
 	load := workload.New(t)
@@ -170,7 +170,7 @@ func TestUncommittedWriteIsInNoSegment(test *testing.T) {
 	m.writeAndWait(g.Leader().Node)
 	archiver.stop()
 	if lines := t.log("--key", "uncommitted"); len(lines) > 0 {
-		t.Fatalf("the archive has %v", lines)
+		t.Fatalf("the archive has %v, want no uncommitted write", lines)
 	}
 }
 
@@ -244,7 +244,7 @@ func TestReplicaIsTheSource(test *testing.T) {
 	m.writeAndWait(f.Replicas[0])
 	archiver.stop()
 	if line := t.log("--key", "early")[0]; line.db != "7" {
-		t.Errorf("the log has %v", line)
+		t.Errorf("the log has %v, want database 7", line)
 	}
 	t.wantListed("complete", 1)
 	t.wantPeriods(1)
@@ -270,7 +270,7 @@ func TestDamagedOrMissingSegmentChangesNothing(test *testing.T) {
 		t.run("backup", "verify", t.store).ends(1, why)
 		t.run("backup", "log", t.store).ends(1, why)
 		if _, err := os.Stat(dir); err == nil || source.Digest() != digest {
-			t.Fatal("something has changed")
+			t.Fatal("the failed restore created the directory or changed the data")
 		}
 		testkit.NoError(t, m.compare(spare, want, "--before", early.position))
 	}
@@ -304,7 +304,7 @@ func TestModelCatchesAWrongSegment(test *testing.T) {
 		testkit.NoError(t, streams[0].Put(t.Context(), s, s.Encode(content)))
 	}
 	if m.compare(spare, m.last, "--until", "latest") == nil {
-		t.Fatal("the model has not noticed")
+		t.Fatal("the model did not detect the wrong write")
 	}
 }
 

@@ -66,7 +66,7 @@ func TestVersionThatCannotHoldTheData(test *testing.T) {
 	t.restore("--dir", dir, "--rdb-version", "15").ends(2, "--rdb-version takes")
 	t.restore("--dir", dir, "--rdb-version", "12").ends(1, `"sparse"`)
 	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) > 0 {
-		t.Errorf("it has left %q", left)
+		t.Errorf("the failed restore left %q, want an empty directory", left)
 	}
 	t.restore("--dir", dir).ends(0, "For Redis, pass --rdb-version")
 	t.startOnRestored(harness.Sigrun, "--rdb-version", "12", "--skip-types", "array").Expect(":6", "DBSIZE")

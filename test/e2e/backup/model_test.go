@@ -71,7 +71,7 @@ func (t *tool) awaitArchived(key string) (line logged) {
 	t.Helper()
 	harness.Await(t, "a segment with "+key, func() bool {
 		p := t.runLog("--key", key)
-		_ = p.Cmd.Wait() // it fails until there is a segment, and after a gap
+		_ = p.Cmd.Wait() // fails until there is a segment, and after a gap
 		if lines := parseLog(p.Output()); len(lines) > 0 {
 			line = lines[0]
 		}
@@ -119,7 +119,7 @@ type model struct {
 	*tool
 	random *rng.Source
 	steps  map[string]*step // by key
-	last   *step            // that the server has
+	last   *step            // the latest step that the server has applied
 }
 
 func newModel(t *tool) *model {

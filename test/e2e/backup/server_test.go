@@ -217,7 +217,7 @@ func TestLoginStaysSecret(test *testing.T) {
 	t.backup(url, tls...).ends(0, "")
 	manifest, err := os.ReadFile(filepath.Join(t.store, t.list("complete")[0], "manifest.json"))
 	if err != nil || strings.Contains(string(manifest), secret) {
-		t.Errorf("%v: %s", err, manifest)
+		t.Errorf("got error %v and manifest %s, want a manifest without the password", err, manifest)
 	}
 
 	file := filepath.Join(t.TempDir(), "password")

@@ -22,7 +22,7 @@ import (
 // repeats the last one. So a restore shows if it has lost, repeated or torn a transaction.
 type trails struct {
 	*tool
-	sent [12][]time.Time // of each number, by trail
+	sent [12][]time.Time // when each number was sent, per trail
 }
 
 const extendTrail = "redis.call('SET', KEYS[2], redis.call('RPUSH', KEYS[1], ARGV[1])) return 1"
@@ -194,7 +194,7 @@ func TestUndoFlushAllOfACluster(test *testing.T) {
 	t.restore(args...).ends(0, "Restored")
 	m.wantAll(m.lengths(s.Do))
 	if got := s.Keys(); got != int64(stillKeys+2*len(m.sent)) {
-		t.Errorf("the cluster has %d keys", got)
+		t.Errorf("the cluster has %d keys, want %d", got, stillKeys+2*len(m.sent))
 	}
 	t.run("backup", "verify", t.store).ends(0, "replays its segments")
 }

@@ -74,7 +74,7 @@ func within(t *testing.T, what string, got time.Duration, err error, low, high t
 func says(t *testing.T, err error, text string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), text) {
-		t.Errorf("%v does not say %q", err, text)
+		t.Errorf("got error %v, want one that contains %q", err, text)
 	}
 }
 

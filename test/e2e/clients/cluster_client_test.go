@@ -48,7 +48,7 @@ func (p program) clusterClient(t *testing.T, ports []string) clusterClient {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*runTimeout) // the test's own ends before its cleanup
 	stdin, stdout, wait := p.start(ctx, t, ports...)
 	t.Cleanup(func() {
-		_ = stdin.Close() // that ends the program, unless a call hangs
+		_ = stdin.Close() // EOF ends the program, unless a call hangs
 		time.AfterFunc(exitTimeout, cancel)
 		wait()
 	})

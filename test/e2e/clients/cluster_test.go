@@ -111,7 +111,7 @@ func followClusterWithGoRedis(t *testing.T, answer func(stage string), args ...s
 		testkit.NoError(t, err)
 		for _, r := range append(replies, c.Eval(ctx, "return redis.call('GET', KEYS[1])", []string{"key:0"})) {
 			if n, _ := r.Int(); n != round+1 {
-				t.Fatalf("%s: %v", stage, r)
+				t.Fatalf("%s: got %v, want %d", stage, r, round+1)
 			}
 		}
 		testkit.NoError(t, c.SPublish(ctx, "news", stage).Err())

@@ -103,7 +103,7 @@ func export(t *testing.T, s *testkit.Server) []string {
 	testkit.NoError(t, cmd.Start())
 	defer func() {
 		cancel()
-		_ = cmd.Wait() // it was killed
+		_ = cmd.Wait() // fails because the exporter was killed
 	}()
 	testkit.Eventually(t, "redis_exporter listens", func() bool {
 		answer, err := http.Get("http://" + addr + "/health")

@@ -62,7 +62,7 @@ func (g *goRedis) strings(t *testing.T) {
 	part, err := c.GetRange(ctx, "s", -5, -1).Result()
 	equal(t, "GETRANGE", part, err, "world")
 	if _, err := c.SetArgs(ctx, "s", "x", redis.SetArgs{Mode: "NX"}).Result(); !errors.Is(err, redis.Nil) {
-		t.Errorf("SET NX of a key that is there: %v", err)
+		t.Errorf("SET NX of an existing key: got %v, want a nil reply", err)
 	}
 	old, err := c.SetArgs(ctx, "s", "x", redis.SetArgs{Mode: "XX", Get: true}).Result()
 	equal(t, "SET XX GET", old, err, "hello world")
@@ -73,7 +73,7 @@ func (g *goRedis) strings(t *testing.T) {
 	f, err := c.IncrByFloat(ctx, "f", 0.5).Result()
 	equal(t, "INCRBYFLOAT", f, err, 0.5)
 	if got, err := c.MGet(ctx, "s", "none", "n").Result(); err != nil || !slices.Equal(got, []any{"x", nil, "4"}) {
-		t.Errorf("MGET: %v, %v", got, err)
+		t.Errorf("MGET = %v, error %v, want [x <nil> 4]", got, err)
 	}
 	n, err = c.Exists(ctx, "s", "none", "n").Result()
 	equal(t, "EXISTS", n, err, 2)
@@ -137,7 +137,7 @@ func (g *goRedis) watch(t *testing.T) {
 		}, "w")
 	}
 	if err := set("lost", func() { g.c.Set(ctx, "w", "2", 0) }); !errors.Is(err, redis.TxFailedErr) {
-		t.Errorf("EXEC after a conflict: %v", err)
+		t.Errorf("EXEC after a conflict: got %v, want TxFailedErr", err)
 	}
 	testkit.NoError(t, set("0", func() {}))
 	const goroutines, each = 4, 25
@@ -291,6 +291,6 @@ func (g *goRedis) reconnect(t *testing.T) {
 	got, err := own.Get(ctx, "back").Result()
 	equal(t, "GET after CLIENT KILL", got, err, "again")
 	if after, err := own.ClientID(ctx).Result(); err != nil || after == before {
-		t.Errorf("CLIENT ID: %d, %v; it was %d before", after, err, before)
+		t.Errorf("CLIENT ID = %d, error %v, want an ID other than %d", after, err, before)
 	}
 }

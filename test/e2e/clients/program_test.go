@@ -28,7 +28,7 @@ type program struct {
 	manifest string   // names the packages' versions; a change of it fetches anew
 	fetch    []string // a command, run in DIR beside a copy of the manifest
 	env      []string
-	command  []string // its own arguments follow
+	command  []string // the program's own arguments are appended
 }
 
 const (
@@ -201,7 +201,7 @@ func judge(t *testing.T, checks []string, said map[string]string) (failed []stri
 	for _, name := range checks {
 		passed := t.Run(name, func(t *testing.T) {
 			if said[name] != "ok" {
-				t.Errorf("the program says %q", said[name])
+				t.Errorf("the program says %q, want ok", said[name])
 			}
 		})
 		if !passed {

@@ -44,7 +44,7 @@ func TestSentinel(t *testing.T) {
 				}
 			}, ports...))
 			if keys := g.Settle().Ask("KEYS *").Texts(); len(keys) != len(failoverStages) {
-				t.Errorf("the last primary has the keys %q", keys)
+				t.Errorf("the last primary has the keys %q, want %d keys", keys, len(failoverStages))
 			}
 		})
 	}

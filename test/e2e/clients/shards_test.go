@@ -99,7 +99,7 @@ func (stage shardStage) run(t *testing.T, s *harness.Shards, w *listWriter) {
 	t.Logf("%s: %d writes, 0 lost, %d doubled; working after %v; errors: %v",
 		stage.name, len(w.writes)-first, doubled, took, failures)
 	if !stage.cuts && doubled+len(failures) > 0 {
-		t.Errorf("%s: the application has noticed the change", stage.name)
+		t.Errorf("%s: the application saw errors or duplicate writes, want none", stage.name)
 	}
 }
 

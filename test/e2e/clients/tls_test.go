@@ -35,7 +35,7 @@ func TestGoRedisOverTLS(t *testing.T) {
 		testkit.NoError(t, err)
 		testkit.NoError(t, rdb.Publish(ctx, "news", "hello").Err())
 		if m := <-sub.Channel(); m == nil || m.Payload != "hello" {
-			t.Errorf("heard %v", m)
+			t.Errorf("received %v, want the message hello", m)
 		}
 		var wg sync.WaitGroup
 		for range 8 {
@@ -51,13 +51,13 @@ func TestGoRedisOverTLS(t *testing.T) {
 		}
 		wg.Go(func() {
 			if got, err := rdb.BLPop(ctx, 20*time.Second, "list").Result(); err != nil || got[1] != "x" {
-				t.Errorf("%v, %v", got, err)
+				t.Errorf("BLPOP = %v, error %v, want the element x", got, err)
 			}
 		})
 		testkit.NoError(t, rdb.RPush(ctx, "list", "x").Err())
 		wg.Wait()
 	}
 	if got := s.Do("GET", "n").String(); !strings.Contains(got, "3200") {
-		t.Errorf("the pipelines have counted to %s", got)
+		t.Errorf("the pipelines have counted to %s, want 3200", got)
 	}
 }

@@ -82,7 +82,7 @@ func (g *valkeyGo) strings(t *testing.T) {
 	g.number(t, 11, "APPEND", "s", " world")
 	g.text(t, "world", "GETRANGE", "s", "-5", "-1")
 	if err := g.do(t, "SET", "s", "x", "NX").Error(); !valkey.IsValkeyNil(err) {
-		t.Errorf("SET NX of a key that is there: %v", err)
+		t.Errorf("SET NX of an existing key: got %v, want a nil reply", err)
 	}
 	g.text(t, "hello world", "SET", "s", "x", "XX", "GET")
 	g.number(t, 5, "INCRBY", "n", "5")
@@ -90,7 +90,7 @@ func (g *valkeyGo) strings(t *testing.T) {
 	g.text(t, "0.5", "INCRBYFLOAT", "f", "0.5")
 	values, err := g.do(t, "MGET", "s", "none", "n").ToArray()
 	if err != nil || len(values) != 3 || !values[1].IsNil() {
-		t.Errorf("MGET: %v, %v", values, err)
+		t.Errorf("MGET = %v, error %v, want 3 values with nil as the second", values, err)
 	}
 	g.number(t, 2, "EXISTS", "s", "none", "n")
 	g.number(t, 3, "DEL", "s", "n", "f")
@@ -132,7 +132,7 @@ func (g *valkeyGo) transaction(t *testing.T) {
 		do("GET", "t")
 		replies, err := do("EXEC").ToArray()
 		if err != nil || len(replies) != 3 {
-			t.Fatalf("EXEC: %v, %v", replies, err)
+			t.Fatalf("EXEC = %v, error %v, want 3 replies", replies, err)
 		}
 		got, err := replies[2].ToString()
 		equal(t, "GET in the transaction", got, err, "2")
@@ -154,14 +154,14 @@ func (g *valkeyGo) watch(t *testing.T) {
 		do("MULTI")
 		do("SET", "w", "lost")
 		if err := do("EXEC").Error(); !valkey.IsValkeyNil(err) {
-			t.Errorf("EXEC after a conflict: %v", err)
+			t.Errorf("EXEC after a conflict: got %v, want a nil reply", err)
 		}
 		do("WATCH", "w")
 		do("MULTI")
 		do("APPEND", "w", "3")
 		replies, err := do("EXEC").AsIntSlice()
 		if err != nil || !slices.Equal(replies, []int64{2}) {
-			t.Errorf("EXEC without a conflict: %v, %v", replies, err)
+			t.Errorf("EXEC without a conflict = %v, error %v, want [2]", replies, err)
 		}
 	})
 	g.text(t, "23", "GET", "w")
@@ -284,6 +284,6 @@ func (g *valkeyGo) reconnect(t *testing.T) {
 	got, err := on(t, own, "GET", "back").ToString()
 	equal(t, "GET after CLIENT KILL", got, err, "again")
 	if after, err := on(t, own, "CLIENT", "ID").AsInt64(); err != nil || after == before {
-		t.Errorf("CLIENT ID: %d, %v; it was %d before", after, err, before)
+		t.Errorf("CLIENT ID = %d, error %v, want an ID other than %d", after, err, before)
 	}
 }

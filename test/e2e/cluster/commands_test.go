@@ -93,7 +93,7 @@ func TestConfigFileTrouble(t *testing.T) {
 	n.AwaitReply("CLUSTER SAVECONFIG", "-ERR error saving")
 	n.Client().Send("CONFIG", "SET", "cluster-config-save-behavior", "sync")
 	if code := n.Process.WaitExit(testkit.DefaultTimeout); code != 1 {
-		t.Errorf("the exit code is %d", code)
+		t.Errorf("exit code = %d, want 1", code)
 	}
 
 	testkit.NoError(t, os.Remove(path))
@@ -149,7 +149,7 @@ func TestBusClosesOnGarbage(t *testing.T) {
 	stranger := testkit.Dial(t, "127.0.0.1:"+n.BusPort)
 	stranger.Send("ECHO", "this is not the clients' port")
 	if got := stranger.ReadAll(); len(got) > 0 {
-		t.Errorf("the bus has answered %q", got)
+		t.Errorf("the cluster bus answered %q, want it to close silently", got)
 	}
 	n.AwaitReply("CLUSTER INFO", "cluster_known_nodes:1\r\n")
 }

@@ -30,7 +30,7 @@ func expectNoAcknowledgement(t *testing.T, c *testkit.Client, count int) {
 			return
 		}
 		if !r.IsError() {
-			t.Fatalf("the old primary has replied %q", r.Raw)
+			t.Fatalf("the old primary replied %q, want an error", r.Raw)
 		}
 	}
 }

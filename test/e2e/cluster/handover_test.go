@@ -33,7 +33,7 @@ func TestUnheardClaimTakesNoWrites(t *testing.T) {
 		n.Run("DEBUG CLUSTERLINK KILL FROM %s", to.ID) // or the target waits long for the lost answers
 	}
 	if reply, err := writer.Receive(); err != nil || reply.Int() != 2 {
-		t.Errorf("got %q, %v", reply.Raw, err)
+		t.Errorf("got %q, error %v, want 2", reply.Raw, err)
 	}
 	awaitJob(from, "success", "")
 }
@@ -57,7 +57,7 @@ func TestResetWithHiddenKeys(t *testing.T) {
 	from, to := c.Nodes[0], c.Nodes[1]
 	from.Run("SET b left-behind")
 	from.Run("CLUSTER SETSLOT %d MIGRATING %s", movedSlot, to.ID)
-	to.Run("CLUSTER SETSLOT %d NODE %s", movedSlot, to.ID) // it has the higher epoch
+	to.Run("CLUSTER SETSLOT %d NODE %s", movedSlot, to.ID) // the target has the higher epoch
 	from.AwaitField("sigrun_cluster_dirty_keys", "1")
 	from.Run("CLUSTER RESET")
 }

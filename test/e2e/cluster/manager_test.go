@@ -121,7 +121,7 @@ func playManager(t *testing.T, tool []string, compare bool) (transcript []string
 		case "run":
 			output := byChance.ReplaceAllString(o.run(tool, "--cluster "+rest), "$1$2$3")
 			if !strings.HasSuffix(output, "<status 0>") {
-				t.Fatalf("%s%s", line, output)
+				t.Fatalf("want status 0 from %s%s", line, output)
 			}
 			transcript = append(transcript, line+strings.Join(slices.Sorted(strings.SplitSeq(output, "\n")), "\n"))
 		case "members":

@@ -158,7 +158,7 @@ func (c *cluster) checkMessages() {
 			n.Run("%sPUBLISH %s %s", prefix, harness.ShardKeys[0], message)
 			for _, l := range listeners {
 				if got, err := l.Receive(); err != nil || got.Elems[2].Text != message {
-					c.t.Fatalf("%sPUBLISH on node %d: got %.100s, %v", prefix, i, got, err)
+					c.t.Fatalf("%sPUBLISH on node %d: got %.100s, error %v, want %.100s", prefix, i, got, err, message)
 				}
 			}
 		}
@@ -229,7 +229,7 @@ func TestTLS(t *testing.T) {
 		_, err = testkit.NewClient(t, conn).Receive()
 	}
 	if err == nil || !strings.Contains(err.Error(), "certificate") {
-		t.Errorf("a node without a certificate gets: %v", err)
+		t.Errorf("a node without a certificate gets %v, want a certificate error", err)
 	}
 }
 

@@ -50,7 +50,7 @@ func TestRepairs(t *testing.T) {
 				o.expect("--cluster check"+everything, 0, "[OK] 3 keys")
 				nodes.Agree()
 				if got := fmt.Sprint(o.nodes[c.owner].Run("MGET {b}1 {b}2 {b}3").Texts()); got != "[x y z]" {
-					t.Errorf("the owner has %s", got)
+					t.Errorf("the owner has %s, want [x y z]", got)
 				}
 			})
 		}

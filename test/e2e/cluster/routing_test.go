@@ -113,7 +113,7 @@ func TestClusterScan(t *testing.T) {
 				return reply
 			}
 		}
-		t.Fatalf("%q: %v", args, reply)
+		t.Fatalf("%q: gave up after the reply %v", args, reply)
 		return reply
 	}
 	for i := range 300 {

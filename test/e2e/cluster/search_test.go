@@ -147,7 +147,7 @@ func (w twins) compare(n *harness.Node, queries string, setup ...string) {
 			w.t.Errorf("the cursor gave %q, want %q", got, want)
 		}
 		if count, _ := ours.MustDo("FT.INFO", "i").Get("num_docs"); count.Int() != documents {
-			w.t.Errorf("num_docs is %v", count)
+			w.t.Errorf("num_docs = %v, want %d", count, documents)
 		}
 	}
 }
@@ -199,7 +199,8 @@ func TestSearchAnswersLikeOneServer(t *testing.T) {
 		inTransactions += replies[2].Elems[0].Elems[0].Int()
 	}
 	if inScripts != documents || inTransactions != documents {
-		t.Errorf("the shards have %d documents in scripts, and %d in transactions", inScripts, inTransactions)
+		t.Errorf("the shards have %d documents in scripts and %d in transactions, want %d",
+			inScripts, inTransactions, documents)
 	}
 
 	w.Nodes[0].Run("FT.DROPINDEX i DD")
@@ -228,7 +229,7 @@ func (w twins) checkValkeyReplies() {
 		found += n.Run("FT.SEARCH i * LOCALONLY").Elems[0].Int()
 	}
 	if described != documents || found != documents {
-		w.t.Errorf("the shards describe %d documents of their own, and find %d", described, found)
+		w.t.Errorf("the shards describe %d local documents and find %d, want %d", described, found, documents)
 	}
 }
 
@@ -374,7 +375,7 @@ func TestLinksFollowChangesOfUsers(t *testing.T) {
 		expect(t, ann.Do(countAll...), ":0")
 		far.Run("%s", change)
 		if r := ann.Do(countAll...); !r.IsError() {
-			t.Errorf("after %s the query gives %v", change, r)
+			t.Errorf("after %s the query gives %v, want an error", change, r)
 		}
 	}
 	near.Run("CONFIG SET primaryuser default primaryauth secret")

@@ -171,7 +171,7 @@ func TestFailedMigrations(t *testing.T) {
 		{"Data was flushed", func() { to.Run("FLUSHALL") }},
 		{"Ran out of memory", func() {
 			to.Run("CONFIG SET maxmemory-policy allkeys-random maxmemory 1")
-			to.Await("a refused write", func() bool { // it takes writes while it still frees the flushed keys
+			to.Await("a refused write", func() bool { // writes succeed until the flushed keys are freed
 				from.Run("SET {b}:0 value:0")
 				return to.Shows("CLUSTER GETSLOTMIGRATIONS", "Ran out of memory")
 			})
@@ -270,7 +270,7 @@ func TestHandover(t *testing.T) {
 		}
 	}
 	if reply := cache.Do("EXEC"); !reply.Nil {
-		t.Errorf("EXEC after a watched key has moved: %v", reply)
+		t.Errorf("EXEC after a watched key has moved = %v, want nil", reply)
 	}
 	to.Expect("$1\r\n1", "GET", "b")
 }

@@ -20,7 +20,7 @@ func TestReshardToRedis(t *testing.T) {
 		const reshard = "--cluster reshard @0 --cluster-from $0 --cluster-to $1 --cluster-slots 1 --cluster-yes"
 		got := operate(t, from, to).run(target.tool, reshard)
 		if n := to.Run("CLUSTER COUNTKEYSINSLOT 0").Int(); n != 2 {
-			t.Fatalf("%s has %d keys after:\n%s", target.redis, n, got)
+			t.Fatalf("%s has %d keys, want 2, after:\n%s", target.redis, n, got)
 		}
 		to.Expect(":2", "LLEN", "{06S}list")
 	}

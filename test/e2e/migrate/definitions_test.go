@@ -200,7 +200,7 @@ func TestWhatOnlyRedis8Has(t *testing.T) {
 		m.Scan = scan
 		m.succeeds(t)
 		if n := do(t, to, "XADD orders IDMP shop 1 * n 1; XLEN orders").Int(); n != 2 {
-			t.Errorf("%d entries after a repeat", n)
+			t.Errorf("%d entries after a repeated XADD, want 2", n)
 		}
 	}
 }

@@ -94,7 +94,7 @@ func TestManagedSource(t *testing.T) {
 	m.succeeds(t)
 	contains(t, to.Try("GET", "k").Text, "2")
 	if strings.Count(m.output.String(), "copied 1") != 1 {
-		t.Error("the second write was left to a pass, although it had an event")
+		t.Error("the second write was copied by a scan pass, not by its keyspace event")
 	}
 
 	m.fails(t, "has taken over") // the same command once more
@@ -223,7 +223,7 @@ func TestFailedCutOver(t *testing.T) {
 			}
 			m.fails(t, "")
 			if !harmed {
-				t.Fatal("it failed too early")
+				t.Fatal("the migration failed before the fault was injected")
 			}
 			inCharge(t, from)
 			contains(t, do(t, from, "CONFIG GET masterauth").String(), "earlier")
@@ -272,7 +272,7 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 					if !m.Scan || left.Load() > 0 {
 						return
 					}
-					do(t, from, "CONFIG SET min-replicas-to-write 0") // it could do without that request, so go on
+					do(t, from, "CONFIG SET min-replicas-to-write 0") // the migration succeeded anyway, so reset
 					do(t, to, "FLUSHALL")
 				}
 				requireSettings(t, from, fromBefore)
@@ -344,6 +344,7 @@ func TestIntoATier(t *testing.T) {
 	w.requireAll(t, to)
 	sameDigest(t, from, to)
 	if strings.Contains(m.output.String(), "may not fit") || to.Number("tier_values") < 200 {
-		t.Errorf("%d values are cold after:\n%s", to.Number("tier_values"), &m.output)
+		t.Errorf("%d values are cold, want at least 200 and no size warning, after:\n%s",
+			to.Number("tier_values"), &m.output)
 	}
 }

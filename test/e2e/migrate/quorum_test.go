@@ -74,7 +74,7 @@ func TestFoundAGroupAfterMigrating(t *testing.T) {
 	w := write(t, founder.Public, "during")
 	founder.Do("CONFIG", "SET", "quorum-secret", harness.GroupSecret)
 	founder.Do("CONFIG", "SET", "quorum-members", g.List())
-	w.advance(t) // it serves while it waits for the others
+	w.advance(t) // the founder serves writes while it waits for the others
 	for _, m := range g.Members[1:] {
 		m.Start()
 	}
@@ -87,7 +87,7 @@ func TestFoundAGroupAfterMigrating(t *testing.T) {
 	before.requireAll(t, leader.Public)
 	w.requireAll(t, leader.Public)
 	g.Converge()
-	from.Do("REPLICAOF", harness.Host, leader.Public.Port) // it followed the member that is gone
+	from.Do("REPLICAOF", harness.Host, leader.Public.Port) // the old server followed the killed leader
 	harness.Await(t, "the old server", func() bool { return from.Replicates(leader.Public) })
 	runMigrate(t, 0, "", "verify", leader.Public.Addr, from.Addr)
 }

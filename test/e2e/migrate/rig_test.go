@@ -119,7 +119,7 @@ func (m *migration) fails(t *testing.T, reason string) {
 	t.Helper()
 	err := migrate.Run(t.Context(), m.Options)
 	if err == nil {
-		t.Fatal("the migration succeeded")
+		t.Fatal("the migration succeeded, want an error")
 	}
 	contains(t, m.output.String()+err.Error(), reason)
 }
@@ -139,7 +139,7 @@ func inCharge(t *testing.T, s *harness.Node) {
 	info := s.Info()
 	state := []string{info["role"], info["paused_actions"], info["master_failover_state"]}
 	if !slices.Equal(state, []string{"master", "none", "no-failover"}) {
-		t.Fatalf("the role, the pause and the failover on port %s are %q", s.Port, state)
+		t.Fatalf("role, pause and failover on port %s = %q, want master, none, no-failover", s.Port, state)
 	}
 	do(t, s, "DEL nothing")
 }

@@ -26,7 +26,7 @@ func quickRules(t *testing.T) string {
 type panel struct {
 	Type, Title string
 	Targets     []struct{ Expr string }
-	Panels      []panel // of a collapsed row; those of an open one follow it
+	Panels      []panel // set for a collapsed row; an open row's panels come after it
 }
 
 // dashboardQueries returns the queries of each row by its title in lower case, with the variables filled in.

@@ -53,7 +53,7 @@ type rig struct {
 	*testing.T
 	prometheus *prometheus
 	targets    []string
-	queries    []string // of the set-up's row in the dashboard
+	queries    []string // the queries in this set-up's dashboard row
 	fired      map[string]bool
 }
 

@@ -36,7 +36,7 @@ func TestClusterTopology(t *testing.T) {
 	leader, one, other := g.Members[0], g.Members[1], g.Members[2]
 	leaderID, id := leader.Do("CLUSTER", "MYID").Text, one.Do("CLUSTER", "MYID").Text
 	if len(id) != 40 || strings.Trim(id, "0123456789abcdef") != "" || id == leaderID {
-		t.Fatalf("the IDs are %q and %q", leaderID, id)
+		t.Fatalf("the IDs are %q and %q, want different IDs of 40 hex digits", leaderID, id)
 	}
 	for _, n := range []*harness.Node{leader.Node, one.Node, one.Public} {
 		awaitSlots(n, leader, one, other)
@@ -51,7 +51,7 @@ func TestClusterTopology(t *testing.T) {
 	one.AwaitReply("CLUSTER NODES", "myself,slave "+leaderID)
 	for _, line := range []string{"CLUSTER MEET ::1 1", "CLUSTER DELSLOTS 1", "CLUSTER RESET", "CLUSTER FAILOVER"} {
 		if !leader.Shows(line, "not allowed in a quorum group") {
-			t.Errorf("%s: %v", line, leader.Ask(line))
+			t.Errorf("%s = %v, want it refused in a quorum group", line, leader.Ask(line))
 		}
 	}
 
@@ -109,7 +109,7 @@ func TestClusterFollowerRedirects(t *testing.T) {
 	subscriber.MustDo("SSUBSCRIBE", "b")
 	leader.Do("SPUBLISH", "b", "hello")
 	if reply, err := subscriber.ReceiveAny(); err != nil || reply.Texts()[2] != "hello" {
-		t.Errorf("the subscriber got %v, %v", reply, err)
+		t.Errorf("the subscriber got %v, error %v, want hello", reply, err)
 	}
 
 	leader.AwaitReply("FAILOVER TO "+follower.HostPort(), "+OK")
@@ -137,7 +137,7 @@ func TestClusterServicesAreNotNeeded(t *testing.T) {
 		"FT.AGGREGATE docs * WITHCURSOR", "REPLCONF SET-CLUSTER-NODE-ID x", "MIGRATE 127.0.0.1 1 a 0 10", "SAVE",
 	}
 	for _, name := range leader.Run("COMMAND LIST FILTERBY PATTERN cluster|*").Texts() {
-		if name == "cluster|failover" { // it would change the leader
+		if name == "cluster|failover" { // this command would change the leader
 			continue
 		}
 		for _, arguments := range []string{"", " 1", " 1 1", " SLOTSRANGE 1 1 NODE x"} {

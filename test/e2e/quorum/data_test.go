@@ -102,7 +102,7 @@ func TestConnectionStateThroughAPipe(t *testing.T) {
 	leader.AwaitField("blocked_clients", "1")
 	other.Do("RPUSH", "queue", "job")
 	if reply, err := c.Receive(); err != nil || reply.Texts()[1] != "job" {
-		t.Errorf("BLPOP got %v, %v", reply, err)
+		t.Errorf("BLPOP got %v, error %v, want job", reply, err)
 	}
 
 	c.MustDo("WATCH", "k")
@@ -117,7 +117,7 @@ func TestConnectionStateThroughAPipe(t *testing.T) {
 	other.Do("PUBLISH", "news", "hello")
 	for _, subscriber := range []*testkit.Client{c, local} {
 		if reply, err := subscriber.ReceiveAny(); err != nil || reply.Texts()[2] != "hello" {
-			t.Errorf("a subscriber got %v, %v", reply, err)
+			t.Errorf("a subscriber got %v, error %v, want hello", reply, err)
 		}
 	}
 }
@@ -160,7 +160,7 @@ func TestChangesWithoutAnEffectAreRefused(t *testing.T) {
 		"REPLICAOF 127.0.0.1 1", "REPLICAOF NO ONE",
 	} {
 		if !leader.Shows(line, "not allowed in a quorum group") {
-			t.Errorf("%s: %v", line, leader.Ask(line))
+			t.Errorf("%s = %v, want it refused in a quorum group", line, leader.Ask(line))
 		}
 	}
 	leader.Do("EVAL", "redis.set_repl(redis.REPL_NONE) return redis.call('SET', 'k', 'v')", "0")

@@ -25,7 +25,7 @@ func TestIdleClientsDoNotUseUpAFollowersDescriptors(t *testing.T) {
 		}
 	}
 	if reply.Text != "ERR max number of clients reached" {
-		t.Fatalf("the last client got %v", reply)
+		t.Fatalf("the last client got %v, want a maxclients error", reply)
 	}
 	g.Leader().Do("SET", "large", strings.Repeat("x", 20<<20))
 	g.Converge()

@@ -130,7 +130,7 @@ func TestShutdownKeepsTheLastCopy(t *testing.T) {
 
 	unblock()
 	if code := leader.Process.Stop(); code != 0 {
-		t.Errorf("the exit code is %d", code)
+		t.Errorf("exit code = %d, want 0", code)
 	}
 	expectRescued(t, leader)
 	leader.Process.Restart()

@@ -23,7 +23,7 @@ func TestMembersReportThatTheyAreDurable(t *testing.T) {
 	for _, m := range g.Members {
 		info := m.Info("persistence")
 		if info["aof_enabled"] != "1" || info["aof_current_size"] == info["aof_base_size"] {
-			t.Errorf("%s reports %v", m.Listed, info)
+			t.Errorf("%s reports %v, want an enabled AOF that has grown past its base", m.Listed, info)
 		}
 	}
 }

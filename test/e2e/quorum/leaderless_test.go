@@ -76,7 +76,7 @@ func TestWithoutALeaderAHandshakeSucceeds(t *testing.T) {
 	c.MustDo("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
 	survivor.Await("its leadership", survivor.Leads)
 	if reply, err := c.TryDo("CLIENT", "INFO"); err == nil && !strings.Contains(reply.Text, " db=3 ") {
-		t.Errorf("the connection is served as %v", reply)
+		t.Errorf("CLIENT INFO = %v, want db=3 or a closed connection", reply)
 	}
 }
 
@@ -90,7 +90,7 @@ func TestMemberThatShutsDownRefusesConnections(t *testing.T) {
 	m.Process.WaitLog("Saving the final RDB snapshot")
 	if c, err := net.Dial("tcp", m.Public.Addr); err == nil {
 		_ = c.Close()
-		t.Error("its port is still open")
+		t.Error("the member's port is still open during its shutdown")
 	}
 	m.Kill()
 }

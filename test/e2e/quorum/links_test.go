@@ -20,7 +20,7 @@ func TestWrongSecretAtRunTimeShowsAtOnce(t *testing.T) {
 		m.AwaitReply("INFO quorum", "Give all members the same quorum-secret")
 	}
 	if status, reason := fetch(odd.Node, "/readyz"); status != http.StatusServiceUnavailable {
-		t.Errorf("with the wrong secret: %d %s", status, reason)
+		t.Errorf("/readyz with the wrong secret = %d %s, want 503", status, reason)
 	}
 	odd.Do("CONFIG", "SET", "quorum-secret", harness.GroupSecret)
 	g.Settle()
@@ -40,7 +40,7 @@ func TestFollowerThatCannotRelaySaysSo(t *testing.T) {
 	odd.Await("readiness", isReady)
 	odd.Do("CONFIG", "SET", "bind-source-addr", "192.0.2.1")
 	odd.Await("the truth", func() bool {
-		_, _ = odd.Public.Dial().TryDo("FAILOVER") // that gets through only if a stall has made it the leader
+		_, _ = odd.Public.Dial().TryDo("FAILOVER") // succeeds only if a stall has made odd the leader
 		info := odd.Info("quorum")
 		return info["quorum_state"] != "ok" && info["quorum_problem"] != "" && !isReady()
 	})

@@ -83,7 +83,7 @@ func TestGroupThatCannotLoseAMemberIsNotOK(t *testing.T) {
 		leaving.Kill()
 		leader.AwaitField("quorum_voters_up", strconv.Itoa(2-i))
 		if state := leader.Field("quorum_state"); state != "degraded" {
-			t.Fatalf("the state is %s after %d removals", state, i+1)
+			t.Fatalf("the state is %s after %d removals, want degraded", state, i+1)
 		}
 	}
 	leader.AwaitReply("INFO quorum", "Add a member with QUORUM ADD")
@@ -155,7 +155,7 @@ func TestMistakesGetAMessageAndChangeNothing(t *testing.T) {
 				m.Process.WaitLog(c.message)
 				m.AwaitField("quorum_state", "forming")
 				if files, _ := filepath.Glob(filepath.Join(m.Dir, "quorum", "s*")); len(files) > 0 {
-					t.Errorf("%s has written %v", m.Listed, files)
+					t.Errorf("%s has written %v, want no files", m.Listed, files)
 				}
 			}
 		})
@@ -208,7 +208,7 @@ func TestStartRefusesSettingsThatWouldHideTheGroup(t *testing.T) {
 	} {
 		program := testkit.Program{Name: "Sigrun", Command: harness.Sigrun.Command(t), Dir: m.Dir}
 		if s, err := program.TryStart(t, harness.Options(t, settings...)...); err == nil {
-			t.Errorf("%q: the server has started", settings)
+			t.Errorf("%q: the server started, want a refusal", settings)
 			s.Kill9()
 		} else if !strings.Contains(s.Log(), message) {
 			t.Errorf("%q: the log lacks %q", settings, message)

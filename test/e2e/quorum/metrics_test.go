@@ -62,7 +62,7 @@ func TestMetricsAndReadiness(t *testing.T) {
 	leader.Await("the commits", func() bool { return sampleOf(leader, "commit_duration_seconds_count") >= writes })
 	quick := sampleOf(leader, `commit_duration_seconds_bucket{le="0.25"}`)
 	if all := sampleOf(leader, `commit_duration_seconds_bucket{le="1"}`); quick < 1 || all < quick {
-		t.Errorf("%v commits took up to 0.25 s, and %v up to 1 s", quick, all)
+		t.Errorf("%v commits took up to 0.25 s and %v up to 1 s, want 1 <= first <= second", quick, all)
 	}
 
 	other.Kill()
@@ -74,7 +74,7 @@ func TestMetricsAndReadiness(t *testing.T) {
 	leader.Kill()
 	awaitSamples(one, map[string]float64{`state{state="no-leader"}`: 1, "has_leader": 0})
 	if status, reason := fetch(one.Node, "/readyz"); status != http.StatusServiceUnavailable {
-		t.Errorf("without a leader: %d %s", status, reason)
+		t.Errorf("/readyz without a leader = %d %s, want 503", status, reason)
 	}
 }
 
@@ -82,6 +82,6 @@ func TestServerWithoutAGroupHasNoQuorumMetrics(t *testing.T) {
 	t.Parallel()
 	n := harness.Sigrun.Start(t, "metrics-port "+harness.FreePort(t))
 	if _, page := fetch(n, "/metrics"); strings.Contains(page, "sigrun_quorum") {
-		t.Error(page)
+		t.Errorf("want no quorum metrics, got:\n%s", page)
 	}
 }

@@ -69,13 +69,13 @@ func TestCheckAndExport(t *testing.T) {
 	m.Do("EVAL", "redis.call('SET', 'kept', 'v', 'PX', 1) redis.call('PERSIST', 'kept')", "0")
 	digest := m.Digest()
 	g.Converge()
-	m = g.Followers()[0] // its disk has what it has applied, whereas the leader's may lag
+	m = g.Followers()[0] // a follower's disk has all that it has applied; the leader's may lag
 	runTool(t, 2, "is in use", "export", m.Dir, file)
 	killAll(g)
 
 	report := runTool(t, 0, m.Listed+", voter, this one", "check", m.Dir)
 	if !strings.Contains(report, `timeout "1234"`) || strings.Contains(report, "a secret") {
-		t.Errorf("the report is:\n%s", report)
+		t.Errorf("want the timeout setting and no secret in the report, got:\n%s", report)
 	}
 	runTool(t, 0, "Wrote", "export", m.Dir, file)
 	runTool(t, 2, "exists already", "export", m.Dir, file)
@@ -118,7 +118,7 @@ func relocated(t *testing.T, g *harness.Group) (moved *harness.Group, moves []st
 
 func TestAllAddressesChange(t *testing.T) {
 	g := startThree(t)
-	g.Followers()[1].Kill() // its log is shorter, and has no snapshot but the first
+	g.Followers()[1].Kill() // leaves this follower with a shorter log and only the first snapshot
 	leader := g.Leader()
 	leader.Do("SET", "k", "v")
 	takeSnapshot(leader)
@@ -130,7 +130,7 @@ func TestAllAddressesChange(t *testing.T) {
 	program := testkit.Program{Name: "Sigrun", Command: harness.Sigrun.Command(t), Dir: leader.Dir}
 	settings := harness.Options(t, "quorum-members "+moved.List(), "quorum-secret "+harness.GroupSecret)
 	if s, err := program.TryStart(t, settings...); err == nil || !strings.Contains(s.Log(), "sigrun quorum move") {
-		t.Fatalf("the start has ended with %v:\n%s", err, s.Log())
+		t.Fatalf("the start returned %v, want a failure that suggests sigrun quorum move:\n%s", err, s.Log())
 	}
 	for _, m := range slices.Backward(moved.Members) {
 		runTool(t, 0, "Changed", append([]string{"move", m.Dir}, moves...)...)

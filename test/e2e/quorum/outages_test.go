@@ -44,7 +44,7 @@ func TestShutdownEndsAScriptThatBecomesBusy(t *testing.T) {
 	leader.Dial().Send("EVAL", endless, "0")
 	leader.Process.WaitLog("half written")
 	if code := leader.Process.Stop(); code != 0 {
-		t.Errorf("the exit code is %d", code)
+		t.Errorf("exit code = %d, want 0", code)
 	}
 	g.Leader().AwaitReply("EXISTS half", ":0")
 }

@@ -30,7 +30,7 @@ func TestOldMembersJoinTheRecoveredGroup(t *testing.T) {
 	survivor.Do("QUORUM", "RECOVER", "ACCEPT-DATA-LOSS")
 	survivor.Do("SET", "k", "new")
 	if state := survivor.Field("quorum_state"); state != "degraded" {
-		t.Errorf("the state is %s while one member has the only copy", state)
+		t.Errorf("the state is %s while one member has the only copy, want degraded", state)
 	}
 
 	starts := []int{len(old[0].Process.Log()), len(old[1].Process.Log())}
@@ -46,7 +46,7 @@ func TestOldMembersJoinTheRecoveredGroup(t *testing.T) {
 		kept, err := filepath.Glob(filepath.Join(m.Dir, "quorum", "*", "snapshot-*.rdb"))
 		testkit.NoError(t, err)
 		if len(kept) != 1 {
-			t.Fatalf("%s has kept the snapshots %v", m.Listed, kept)
+			t.Fatalf("%s has kept the snapshots %v, want exactly one", m.Listed, kept)
 		}
 		loadExport(t, filepath.Dir(kept[0]), 0, "Wrote").Expect(":1", "EXISTS", "only in the old group")
 		m.AwaitReply("INFO quorum", "keeps its old files in quorum/replaced-")

@@ -99,7 +99,7 @@ func TestShardsToolEndsAtARefusal(t *testing.T) {
 	} {
 		output := runTool(t, 1, message, "shards", addresses(s.Groups[0]), addresses(group), "--timeout", "1m")
 		if strings.Contains(output, "not done after") {
-			t.Errorf("the tool has waited:\n%s", output)
+			t.Errorf("the tool waited for its timeout, want an immediate failure:\n%s", output)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func TestShardsToolEndsAtAPlainGroup(t *testing.T) {
 	output := runTool(t, 1, "one member at a time", "shards", addresses(harness.StartGroup(t, harness.Sigrun)),
 		"--timeout", "1m")
 	if strings.Contains(output, "not done after") {
-		t.Errorf("the tool has waited:\n%s", output)
+		t.Errorf("the tool waited for its timeout, want an immediate failure:\n%s", output)
 	}
 }
 

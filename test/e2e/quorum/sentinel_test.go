@@ -42,7 +42,7 @@ func TestSentinelAnswers(t *testing.T) {
 	for _, n := range []*harness.Node{leader.Node, one.Node, one.Public} {
 		for _, name := range []string{"GET-MASTER-ADDR-BY-NAME", "GET-PRIMARY-ADDR-BY-NAME"} {
 			if got := strings.Join(n.Do("SENTINEL", name, "shop").Texts(), ":"); got != leader.Public.Addr {
-				t.Errorf("%s on port %s: %s", name, n.Port, got)
+				t.Errorf("%s on port %s = %s, want %s", name, n.Port, got, leader.Public.Addr)
 			}
 		}
 		awaitInstances(n, "SENTINEL MASTERS", leader.Public.Port+" master")

@@ -49,6 +49,6 @@ func TestMovesAreSmallBesideMaxmemory(t *testing.T) {
 	before := s.Coordinator().Number("shard_moves_received")
 	s.Remove(1)
 	if moves := s.Coordinator().Number("shard_moves_received") - before; moves < 4 {
-		t.Errorf("half of maxmemory has come in %d moves, and none of its keys could be evicted meanwhile", moves)
+		t.Errorf("half of maxmemory arrived in %d moves, want at least 4 to allow for eviction", moves)
 	}
 }

@@ -65,7 +65,8 @@ func (c *counter) run(t *testing.T, stop *atomic.Bool) {
 			c.inDoubt.Add(1)
 		case !reply.IsError():
 			if acked := c.acked.Add(1); reply.Int() < acked || reply.Int() > acked+c.inDoubt.Load() {
-				t.Errorf("%s is %d after %d replies and %d without one", c.key, reply.Int(), acked, c.inDoubt.Load())
+				t.Errorf("%s = %d, want %d acknowledged increments plus at most %d in doubt",
+					c.key, reply.Int(), acked, c.inDoubt.Load())
 				return
 			}
 			continue
@@ -125,7 +126,7 @@ func TestClusterGrowsAndShrinksUnderWrites(t *testing.T) {
 		s.Remove(2)
 	})
 	if keys := s.Keys(); keys != 3006 {
-		t.Errorf("the shards serve %d keys", keys)
+		t.Errorf("the shards serve %d keys, want 3006", keys)
 	}
 	removed := s.Leader(2)
 	removed.Expect("-MOVED ", "GET", lowKey)
@@ -148,7 +149,7 @@ func TestLeadersDieDuringMoves(t *testing.T) {
 		s.AwaitMoves()
 	})
 	if keys := s.Keys(); keys != 4006 {
-		t.Errorf("the shards serve %d keys", keys)
+		t.Errorf("the shards serve %d keys, want 4006", keys)
 	}
 	for _, g := range s.Groups {
 		harness.Await(t, "equal data on all members", g.Agree)
@@ -189,7 +190,7 @@ func TestRecordOutlastsSnapshotsAndRestarts(t *testing.T) {
 	s.Coordinator().Expect("+OK", "SET", lowKey, "still here")
 	if !s.Coordinator().Shows("CLUSTER INFO", "cluster_state:ok") ||
 		!s.Coordinator().Shows("INFO shards", "shard 2 is down") {
-		t.Errorf("the coordinator says %s", s.Coordinator().Ask("INFO shards").Text)
+		t.Errorf("want cluster_state:ok with shard 2 down, got %s", s.Coordinator().Ask("INFO shards").Text)
 	}
 }
 
@@ -217,7 +218,7 @@ func TestClientsOfAMovingSlot(t *testing.T) {
 		}
 	}
 	if got := watcher.Pipeline([]string{"MULTI"}, []string{"PING"}, []string{"EXEC"})[2]; !got.Nil {
-		t.Errorf("EXEC replies %v after its watched key has left", got)
+		t.Errorf("EXEC after its watched key has moved = %v, want nil", got)
 	}
 }
 
@@ -231,7 +232,7 @@ func TestCopiesOfAMoveCauseNoEvents(t *testing.T) {
 	s.AwaitMoves()
 	s.Do("APPEND", lowKey, "w")
 	if first, err := subscriber.ReceiveAny(); err != nil || first.Elems[2].Text != "__keyevent@0__:append" {
-		t.Errorf("the first event is %v, %v", first, err)
+		t.Errorf("the first event is %v, error %v, want append", first, err)
 	}
 }
 
@@ -266,7 +267,7 @@ func TestMessagesReachAllShards(t *testing.T) {
 	for shard, c := range subscribers {
 		for i := range messages + 1 {
 			if got, err := c.ReceiveAny(); err != nil || got.Elems[2].Text != strconv.Itoa(i) {
-				t.Fatalf("message %d on shard %d is %v, %v", i, shard+1, got, err)
+				t.Fatalf("shard %d got %v, error %v, want message %d", shard+1, got, err, i)
 			}
 		}
 	}
@@ -295,7 +296,7 @@ func TestUncommittedChangesStayInTheirShard(t *testing.T) {
 	}
 	resume()
 	if got, err := subscriber.ReceiveAny(); got.Elems[2].Text != "late" {
-		t.Errorf("got %v, %v", got, err)
+		t.Errorf("got %v, error %v, want the message %q", got, err, "late")
 	}
 	other.AwaitReply("FT._LIST", "ix")
 }
@@ -355,7 +356,7 @@ func TestSearchAndFunctionsSpanTheShards(t *testing.T) {
 	countAll := func(n *harness.Node, index string) {
 		t.Helper()
 		if got := n.Run("FT.SEARCH %s * LIMIT 0 0", index).Elems[0].Int(); got != 100 {
-			t.Fatalf("the index %s finds %d documents", index, got)
+			t.Fatalf("the index %s finds %d documents, want 100", index, got)
 		}
 	}
 	coordinator.Await("the move", func() bool {
@@ -373,7 +374,7 @@ func TestSearchAndFunctionsSpanTheShards(t *testing.T) {
 	limited := coordinator.Dial()
 	limited.MustDo("AUTH", "limited", "any")
 	if reply := limited.Do("FT.SEARCH", "after", "*"); !reply.IsError() {
-		t.Errorf("a user without the keys finds %v", reply)
+		t.Errorf("a user without access to the keys finds %v, want an error", reply)
 	}
 }
 
@@ -387,7 +388,7 @@ func TestShardWithoutSlotsDoesNotDenyAnIndex(t *testing.T) {
 	s.Leader(1).AwaitField("shard_id", "2")
 	for _, line := range []string{"FT.SEARCH books *", "FT.INFO books", "FT.CREATE books SCHEMA title TEXT"} {
 		if reply := s.Leader(1).Dial().Do(strings.Fields(line)...); !strings.HasPrefix(reply.Text, "CLUSTERDOWN") {
-			t.Errorf("%s gives %v", line, reply)
+			t.Errorf("%s = %v, want CLUSTERDOWN", line, reply)
 		}
 	}
 }
@@ -476,11 +477,11 @@ func TestPauseHoldsMovesBack(t *testing.T) {
 	s.Coordinator().Run("QUORUM SHARD PAUSE 3600")
 	s.BeginAdding(1)
 	s.Coordinator().AwaitReply("INFO shards", "shard2:state=active")
-	s.Leader(1).Run("QUORUM SHARD PAUSE 1") // it does not shorten the first
+	s.Leader(1).Run("QUORUM SHARD PAUSE 1") // must not shorten the earlier pause
 	list := s.Coordinator().Ask("QUORUM SHARD LIST")
 	paused, _ := list.Get("paused-ms")
 	if move, _ := list.Get("move"); paused.Int() < 3e6 || !move.Nil {
-		t.Fatalf("the list is %v", list)
+		t.Fatalf("QUORUM SHARD LIST = %v, want paused-ms >= 3000000 and no move", list)
 	}
 	s.Leader(1).Run("QUORUM SHARD PAUSE 0")
 	s.AwaitMoves()
@@ -507,7 +508,7 @@ func TestSingleGroupBecomesACluster(t *testing.T) {
 	s.Coordinator().Run("CONFIG SET cluster-cross-slot no")
 	s.Add(1)
 	if keys := s.Keys(); keys != 1002 {
-		t.Errorf("the shards serve %d keys", keys)
+		t.Errorf("the shards serve %d keys, want 1002", keys)
 	}
 
 	m := g.Followers()[0]
@@ -515,7 +516,7 @@ func TestSingleGroupBecomesACluster(t *testing.T) {
 	m.Restart("cluster-enabled no", "quorum-sharded no")
 	harness.Await(t, "the end of a member that would serve all slots", m.Process.Exited)
 	if !strings.Contains(m.Process.Log(), "each member needs cluster-enabled yes") {
-		t.Errorf("its log is:\n%s", m.Process.Log())
+		t.Errorf("want the log to ask for cluster-enabled yes, got:\n%s", m.Process.Log())
 	}
 }
 
@@ -546,11 +547,11 @@ func TestColdValuesMove(t *testing.T) {
 	target := s.Leader(1)
 	for i := 0; i < keys; i += 7 {
 		if got := target.Do("GET", fmt.Sprint("{", highKey, "}", i)).Text; got != value(i) {
-			t.Fatalf("key %d has %.40q", i, got)
+			t.Fatalf("key %d = %.40q, want %.40q", i, got, value(i))
 		}
 	}
 	if target.Number("tier_plain_bytes") == 0 {
-		t.Error("the target has needed no tier")
+		t.Error("the target's tier_plain_bytes = 0, want cold values")
 	}
 }
 
@@ -590,6 +591,6 @@ func TestIdleClusterCountsNoCommands(t *testing.T) {
 		}
 	}
 	if total := info["total_commands_processed"]; total != strconv.Itoa(counted) {
-		t.Errorf("the total is %s, and clients have sent %d commands", total, counted)
+		t.Errorf("total_commands_processed = %s, want the %d sent by clients", total, counted)
 	}
 }

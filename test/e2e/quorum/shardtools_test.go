@@ -44,7 +44,7 @@ func TestOtherToolsOnShards(t *testing.T) {
 	}
 	expectOutput(t, true, "", cli+"--yes --import "+file)
 	if keys := s.Keys(); keys != 1001 {
-		t.Errorf("%d keys have come back", keys)
+		t.Errorf("%d keys after the import, want 1001", keys)
 	}
 
 	single := harness.Sigrun.Start(t)

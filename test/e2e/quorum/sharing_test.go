@@ -57,7 +57,7 @@ func TestRefusedChangesChangeNothing(t *testing.T) {
 	for _, line := range []string{"CONFIG SET timeout 5", "ACL SETUSER u on", "ACL DELUSER u", "ACL LOAD"} {
 		leader.Do("MULTI")
 		if !leader.Shows(line, "not allowed inside a transaction") {
-			t.Errorf("%s was queued", line)
+			t.Errorf("%s was not refused inside MULTI", line)
 		}
 		leader.Expect("-EXECABORT", "EXEC")
 	}
@@ -74,7 +74,7 @@ func TestCommandsAboutAMachineAreRefusedThroughAPipe(t *testing.T) {
 		"SHUTDOWN", "SAVE", "BGSAVE", "DEBUG SLEEP 0", "CONFIG REWRITE", "ACL SAVE", "CONFIG SET loglevel debug",
 	} {
 		if !follower.Public.Shows(line, "is relayed to the leader "+leader.Public.Addr) {
-			t.Errorf("%s: %v", line, follower.Public.Ask(line))
+			t.Errorf("%s = %v, want a refusal that names the leader", line, follower.Public.Ask(line))
 		}
 	}
 	follower.Do("CONFIG", "SET", "loglevel", "verbose")
@@ -104,7 +104,7 @@ func TestUsersAreShared(t *testing.T) {
 	self.MustDo("AUTH", "app", "secret")
 	other.MustDo("AUTH", "app", "secret")
 	if n := self.MustDo("ACL", "DELUSER", "app", "nobody", "app").Int(); n != 1 {
-		t.Errorf("ACL DELUSER has deleted %d users", n)
+		t.Errorf("ACL DELUSER has deleted %d users, want 1", n)
 	}
 	expectClosed(t, self)
 	expectClosed(t, other)
@@ -197,7 +197,7 @@ func TestRefusedACLLoadChangesNothing(t *testing.T) {
 	writeACLFile(t, follower, "user new on\n")
 	for _, port := range []*harness.Node{follower.Node, follower.Public} {
 		if !port.Shows("ACL LOAD", "connect to the leader "+leader.Public.Addr) {
-			t.Errorf("ACL LOAD on %s: %v", port.Addr, port.Ask("ACL LOAD"))
+			t.Errorf("ACL LOAD on %s = %v, want a refusal that names the leader", port.Addr, port.Ask("ACL LOAD"))
 		}
 	}
 	writeACLFile(t, leader, "user new on\nuser wrong nonsense\n")

@@ -55,7 +55,7 @@ func TestShardsToolGivesWayToARemoval(t *testing.T) {
 	s.Coordinator().Expect("+OK", "QUORUM", "SHARD", "REMOVE", second)
 	rest, _ := io.ReadAll(output) // Wait reports how the tool has ended
 	if tool.Wait() == nil || !strings.Contains(string(rest), "somebody else") {
-		t.Errorf("the tool goes on with:\n%s", rest)
+		t.Errorf("want the tool to fail because of the concurrent removal, got:\n%s", rest)
 	}
 	s.Coordinator().AwaitField("shard_count", "1")
 }

@@ -71,11 +71,11 @@ func TestEveryWayOutWaitsForTheCommit(t *testing.T) {
 	replica.Expect("$3\r\nold", "GET", "tracked")
 	target.Expect(":0", "DBSIZE")
 	if _, err := os.Stat(filepath.Join(leader.Dir, "dump.rdb")); err == nil {
-		t.Error("SAVE has named its file without a majority")
+		t.Error("SAVE created dump.rdb without a majority")
 	}
 
 	resume()
-	delete(clients, "SYNC") // its answer is no reply
+	delete(clients, "SYNC") // SYNC gets a snapshot, not a RESP reply
 	for name, c := range clients {
 		if _, err := c.ReceiveAny(); err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -122,7 +122,7 @@ func TestFlushAllWaitsForTheCommit(t *testing.T) {
 	expectSilence(t, map[string]*testkit.Client{"FLUSHALL": c})
 	resume()
 	if reply, err := c.Receive(); err != nil || !reply.IsOK() {
-		t.Errorf("got %v, %v", reply, err)
+		t.Errorf("got %v, error %v, want OK", reply, err)
 	}
 }
 
@@ -136,7 +136,7 @@ func TestReadWithoutALeaseWaits(t *testing.T) {
 	expectSilence(t, map[string]*testkit.Client{"GET": c})
 	resume()
 	if reply, err := c.Receive(); err != nil || reply.Text != "v" {
-		t.Errorf("got %v, %v", reply, err)
+		t.Errorf("got %v, error %v, want %q", reply, err, "v")
 	}
 }
 

@@ -105,7 +105,7 @@ func (r *reader) enter(command, want string) {
 		r.t.Cleanup(r.serve(strings.TrimSuffix(command, "&"), "Ready to accept connections"))
 	case !strings.HasPrefix(command, "sudo "):
 		r.run(command, want)
-	case os.Geteuid() == 0: // it must not change this machine
+	case os.Geteuid() == 0: // the command must not change this machine
 		r.run("packaging/test/fresh-root "+command, want)
 	default:
 		why := errors.New("only root can make a fresh system for: " + command)
@@ -121,7 +121,7 @@ func (r *reader) killLeader(lines string) {
 	r.t.Logf("%s%s", lines, out)
 	found := counts.FindStringSubmatch(string(out))
 	if err != nil || found == nil || found[1] != found[2] {
-		r.t.Fatalf("error: %v, counts: %q", err, found)
+		r.t.Fatalf("got error %v and counts %q, want no error and equal counts", err, found)
 	}
 }
 
@@ -147,7 +147,7 @@ func (r *reader) serve(command, ready string) (stop func()) {
 	var log strings.Builder
 	for lines := bufio.NewScanner(io.TeeReader(out, &log)); !strings.Contains(lines.Text(), ready); {
 		if !lines.Scan() {
-			r.t.Fatalf("%v\n%s", cmd.Wait(), &log)
+			r.t.Fatalf("the process ended before it was ready: %v\n%s", cmd.Wait(), &log)
 		}
 	}
 	return sync.OnceFunc(func() {

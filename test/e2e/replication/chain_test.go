@@ -144,7 +144,7 @@ func (c *chain) killBusyReplica() {
 		victim.Kill()
 		victim.restartBehind(c.members[i-1])
 	})
-	fullSyncs := len(c.members) - 1 - i // its own replicas may be ahead of its files
+	fullSyncs := len(c.members) - 1 - i // the victim's replicas may be ahead of its files
 	if hasAOF(victim.Kind) {
 		fullSyncs++ // a torn write can cost the AOF its position
 	}
@@ -186,5 +186,5 @@ func (c *chain) killPrimary() {
 	c.settle(0)
 	c.load.During(c.members[0].Node, func() { old.restartBehind(c.members[len(c.members)-1]) })
 	c.members = append(c.members, old)
-	c.settle(1) // it may have writes that nobody else got
+	c.settle(1) // the old primary may have writes that nobody else got
 }

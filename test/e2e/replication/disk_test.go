@@ -102,7 +102,7 @@ func TestFullDiskOnReplica(t *testing.T) {
 			})
 		}
 		if got := p.primary.Do("WAITAOF", "0", "1", "20"); got.Elems[1].Int() != 0 {
-			t.Errorf("WAITAOF: %s", got)
+			t.Errorf("WAITAOF = %s, want 0 replicas", got)
 		}
 		p.replica.diskFull.Store(false)
 		p.converge(1)

@@ -69,7 +69,7 @@ func (c tool) snapshot() (preamble string, file []byte) {
 			return preamble, file
 		}
 		if line[0] == '-' {
-			c.t.Fatal(line)
+			c.t.Fatalf("got the error %q, want a snapshot", line)
 		}
 	}
 }
@@ -97,7 +97,7 @@ func TestSnapshotOnly(t *testing.T) {
 		primary.Do("SET", "too late", "v")
 		_, file := c.snapshot()
 		if rest, err := io.ReadAll(c.in); len(rest) > 0 || err != nil {
-			t.Errorf("after the snapshot: %q, %v", rest, err)
+			t.Errorf("after the snapshot: got %q, error %v, want EOF", rest, err)
 		}
 		primary.ExpectNumber("connected_slaves", 0)
 		restored := startFrom(t, file)
@@ -138,7 +138,7 @@ func TestDataTooNewForReplica(t *testing.T) {
 	replica.ReplicaOf(primary.Port)
 	harness.Await(t, "three refusals", func() bool { return replica.logged("Can't SYNC: ") >= 3 })
 	if why := replica.Field("master_link_down_reason"); !strings.Contains(why, "field") {
-		t.Errorf("the replica gives the reason %q", why)
+		t.Errorf("the replica gives the reason %q, want it to contain %q", why, "field")
 	}
 	warnings, snapshots := primary.logged("Refusing to synchronize"), primary.logged("Starting BGSAVE")
 	if warnings != 1 || snapshots != 0 {
@@ -157,7 +157,7 @@ func TestToolThatHangsUpKeepsItsFormat(t *testing.T) {
 		for range 3 {
 			c := request(t, primary.Node, "capa eof capa psync2 listening-port "+port, "PSYNC ? -1")
 			if _, file := c.snapshot(); !bytes.HasPrefix(file, []byte("REDIS0010")) {
-				t.Fatalf("with port %s the snapshot starts with %.9q", port, file)
+				t.Fatalf("with port %s the snapshot starts with %.9q, want REDIS0010", port, file)
 			}
 			c.Close()
 			primary.AwaitReplicas(0)

@@ -72,7 +72,7 @@ func TestNewerDataReplicates(t *testing.T) {
 			writeNewer(f.Primary, 2)
 			f.CatchUp()
 			if n := f.Primary.Client().InfoInt("sync_full"); n != 1 {
-				t.Errorf("%d full syncs", n)
+				t.Errorf("%d full syncs, want 1", n)
 			}
 			replica.Run("REPLICAOF NO ONE")
 			expectNewer(t, f.Primary, replica)

@@ -29,7 +29,7 @@ func TestInterruptedRedisReplicaKeepsItsFormat(t *testing.T) {
 	primary.proxy.Release()
 	replica.AwaitLink()
 	if added, _ := replica.Do("XINFO", "STREAM", "s").Get("entries-added"); added.Int() != 3 {
-		t.Errorf("entries-added is %s", added)
+		t.Errorf("entries-added = %s, want 3", added)
 	}
 }
 

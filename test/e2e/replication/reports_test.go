@@ -14,7 +14,7 @@ func TestDualChannelHandshakeLastsUntilSnapshot(t *testing.T) {
 	p.follow()
 	p.primary.AwaitField("connected_slaves", "1")
 	if state := p.replica.Do("ROLE").Elems[3].Text; state != "handshake" {
-		t.Errorf("the link is in state %q", state)
+		t.Errorf("the link is in state %q, want handshake", state)
 	}
 	p.primary.set("repl-diskless-sync-delay", "0")
 	p.converge(1)

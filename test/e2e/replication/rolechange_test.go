@@ -14,8 +14,8 @@ import (
 type outcome string
 
 const (
-	waits     outcome = "waits"     // it is still blocked or paused
-	idle      outcome = "idle"      // it is connected and gets nothing
+	waits     outcome = "waits"     // the client is still blocked or paused
+	idle      outcome = "idle"      // the client is connected and gets nothing
 	dismissed outcome = "dismissed" // UNBLOCKED, and the end of the connection
 	killed    outcome = "killed"    // the end of the connection, without a word
 )

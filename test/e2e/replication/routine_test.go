@@ -223,7 +223,7 @@ func TestOldPrimaryRejoinsWithoutSaving(t *testing.T) {
 			p.restore()
 		}
 		if files := p.primary.unreplicatedFiles(); len(files) > 0 {
-			t.Errorf("files: %q", files)
+			t.Errorf("files of unreplicated writes: %q, want none", files)
 		}
 		if o.warning != "" && p.primary.logged(o.warning) != 2 {
 			t.Errorf("%d warnings, want 2", p.primary.logged(o.warning))

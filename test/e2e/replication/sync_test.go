@@ -116,7 +116,7 @@ func TestClientKillByType(t *testing.T) {
 		other.Expect(":0\r\n", "CLIENT", "KILL", "TYPE", kind)
 		list := owner.Do("CLIENT", "LIST", "TYPE", kind).Text
 		if strings.Count(list, "\n") != 1 || !strings.Contains(list, flags) {
-			t.Errorf("CLIENT LIST: %q", list)
+			t.Errorf("CLIENT LIST = %q, want one client with %q", list, flags)
 		}
 		p.load.During(p.primary.Node, func() {
 			owner.Expect(":1\r\n", "CLIENT", "KILL", "TYPE", kind)
@@ -162,7 +162,7 @@ func TestEmptyPrimaryIsRefused(t *testing.T) {
 		state := p.replica.Do("ROLE").Elems[3].Text
 		why := p.replica.Field("master_link_down_reason")
 		if state != "refused-empty-primary" || !strings.Contains(why, reason) {
-			t.Fatalf("ROLE says %q, and INFO says %q", state, why)
+			t.Fatalf("ROLE says %q and INFO %q, want refused-empty-primary and %q", state, why, reason)
 		}
 		if after := p.replica.Digest(); after != before {
 			t.Fatalf("the digest went from %s to %s", before, after)
@@ -198,7 +198,7 @@ func TestTooFewDatabases(t *testing.T) {
 	replica.awaitLog("Failed trying to load the PRIMARY synchronization DB")
 	why := replica.Field("master_link_down_reason")
 	if !strings.Contains(why, "databases") || replica.Digest() != before {
-		t.Fatalf("the link is down because of %q, and k is %s", why, replica.Do("GET", "k"))
+		t.Fatalf("link down reason %q, k = %s, want too few databases and unchanged data", why, replica.Do("GET", "k"))
 	}
 	primary.Do("FLUSHDB")
 	primary.Do("SELECT", "0")

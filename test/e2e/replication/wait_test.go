@@ -55,7 +55,7 @@ func TestWaitIgnoresLoadingReplica(t *testing.T) {
 func TestWaitAOF(t *testing.T) {
 	t.Parallel()
 	p := syncedPair(t, "appendonly yes", "appendfsync always")
-	p.addReplica() // it has no AOF
+	p.addReplica() // this replica has no AOF
 	p.proxy.Hold()
 	blocked := p.primary.blockIn("WAITAOF", "1", "1", "0")
 	p.primary.Do("INCR", "n")

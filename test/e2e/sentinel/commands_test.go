@@ -99,7 +99,7 @@ func TestFileKeepsItsShapeAndTheVote(t *testing.T) {
 	s.Kill()
 	text := readFile(t, s.ConfigFile)
 	if !strings.HasPrefix(text, fmt.Sprintf(head, 800000)) || strings.Contains(text, "Known-Slave") {
-		t.Errorf("the file is now:\n%s", text)
+		t.Errorf("want the file to keep its first lines and drop Known-Slave, got:\n%s", text)
 	}
 	s.Restart()
 	for _, again := range []harness.Sentinel{s, harness.StartSentinel(t, peer, text)} {
@@ -125,7 +125,7 @@ func TestLeavesDataFilesAlone(t *testing.T) {
 	s := harness.StartSentinel(t, k, "appendonly yes\nshutdown-on-sigterm save")
 	status := s.Process.Stop()
 	if files, _ := os.ReadDir(dir); status != 0 || len(files) != 1 || readFile(t, dir+"/dump.rdb") != "a server's" {
-		t.Errorf("exit status %d, files %v", status, files)
+		t.Errorf("exit status %d, files %v, want 0 and only the untouched dump.rdb", status, files)
 	}
 }
 

@@ -195,6 +195,6 @@ func (o outage) play(t *testing.T, g *harness.SentinelGroup, savesWrites bool) {
 		return // the new primary had missed the end of its stream, so it has saved all data
 	}
 	if saved := strings.Count(savedWrites(t, old), key); savesWrites && int64(saved) < late.acknowledged.Load() {
-		t.Errorf("%s: only %d late writes were saved", o.name, saved)
+		t.Errorf("%s: %d late writes were saved, want %d", o.name, saved, late.acknowledged.Load())
 	}
 }

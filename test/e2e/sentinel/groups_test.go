@@ -18,7 +18,7 @@ type mix struct {
 	servers   harness.Kind
 	sentinels []harness.Kind
 	planned   string // the option with which the first Sentinel loses no write
-	always    bool   // it also runs without `make test-exhaustive`
+	always    bool   // run even without `make test-exhaustive`
 }
 
 var mixes = []mix{

@@ -93,7 +93,7 @@ func TestFailoverThatCannotCompleteChangesNothing(t *testing.T) {
 					p.old.AwaitReply("INCR acknowledged", ":2")
 					expect(p.next, "ROLE", "slave")
 					if named := p.sentinel.PrimaryHostPort(); named != p.old.HostPort() {
-						t.Errorf("the Sentinel names %s", named)
+						t.Errorf("the Sentinel names %s, want the old primary %s", named, p.old.HostPort())
 					}
 				})
 			}

@@ -31,7 +31,7 @@ func savedWrites(t *testing.T, s *harness.Node) (text string) {
 // succession is a primary whose replica has just been promoted. The test plays the Sentinel.
 type succession struct {
 	old, next *harness.Node
-	client    *testkit.Client // of old, in database 3
+	client    *testkit.Client // connected to the old primary, in database 3
 }
 
 func newSuccession(t *testing.T, config string) succession {
@@ -110,7 +110,7 @@ func TestRestartedPrimarySavesOnlyNewWrites(t *testing.T) {
 	s.run("SET late 1")
 	s.demote(t)
 	if !strings.Contains(savedWrites(t, s.old), "late") || len(savedFiles(t, s.old, "")) != 1 {
-		t.Errorf("files: %q", savedFiles(t, s.old, ""))
+		t.Errorf("saved files: %q, want one, with the late write", savedFiles(t, s.old, ""))
 	}
 }
 
@@ -126,7 +126,7 @@ func (s succession) demoteWithSnapshot(t *testing.T) {
 	s.demote(t)
 	files := savedFiles(t, s.old, ".rdb")
 	if len(files) != 1 {
-		t.Fatalf("snapshots: %q", files)
+		t.Fatalf("saved snapshots: %q, want exactly one", files)
 	}
 	loaded := peer.Start(t, "dir "+testkit.Quote(s.old.Process.Dir), "dbfilename "+filepath.Base(files[0]))
 	expect(loaded, "DEBUG DIGEST", digest)
@@ -151,7 +151,7 @@ func TestReplacedPrimarySavesNothing(t *testing.T) {
 			s.run(c.late)
 			s.demote(t)
 			if len(savedFiles(t, s.old, "")) > 0 {
-				t.Error("there is a file")
+				t.Error("the old primary saved a file, want none")
 			}
 		})
 	}
@@ -174,7 +174,7 @@ func TestHellosTakeTheRightToReconfigure(t *testing.T) {
 	first, err := listener.Receive()
 	testkit.NoError(t, err)
 	if !strings.HasSuffix(first.Texts()[2], ",2") {
-		t.Errorf("a subscriber got %q", first.Raw)
+		t.Errorf("a subscriber got %q, want a message that ends in %q", first.Raw, ",2")
 	}
 }
 

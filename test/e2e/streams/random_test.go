@@ -184,7 +184,7 @@ func expectSameHidden(t *testing.T, a, b *harness.Node) {
 func expectSameReply(t *testing.T, args []string, a, b testkit.Reply) {
 	t.Helper()
 	if x, y := testkit.Show(withoutIdleTimes(args, a)), testkit.Show(withoutIdleTimes(args, b)); x != y {
-		t.Fatalf("%s:\n%s\n%s", args, x, y)
+		t.Fatalf("%s: the replies differ:\n%s\n%s", args, x, y)
 	}
 }
 

@@ -66,7 +66,7 @@ func follow(t *testing.T, primary, replica harness.Kind, templates []string, nes
 		expectSame(t, f.Primary, follower, ignored...)
 	}
 	if n := f.Primary.Client().InfoInt("sync_full"); n != 1 {
-		t.Errorf("%d full syncs", n)
+		t.Errorf("%d full syncs, want 1", n)
 	}
 	return f.Primary, follower
 }
@@ -208,7 +208,7 @@ func TestVersion80InValkey(t *testing.T) {
 	peer.Do("RESTORE", "restored", "0", from.Run("DUMP s").Text)
 	for _, key := range []string{"s", "restored"} {
 		if n := len(peer.Run("XPENDING %s g - + 99 xnack", key).Elems); n != 3 {
-			t.Errorf("%s: %d released entries", key, n)
+			t.Errorf("%s: %d released entries, want 3", key, n)
 		}
 	}
 	expectSame(t, from, loadSnapshot(t, peer, sigrun), producers, totals)
@@ -286,7 +286,7 @@ func TestSlotMigration(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 2, sigrun, sigrun)
 	source, target, single := c.Nodes[0], c.Nodes[1], sigrun.Start(t)
-	const slot = 3828 // of the key
+	const slot = 3828 // the hash slot of the stream's key
 	ours, same := newGenerator(releasing, source), newGenerator(releasing, single)
 	drive := func(templates []string, nested bool) {
 		ours.templates, same.templates = templates, templates

@@ -95,7 +95,7 @@ func TestDamagedPayloadsAreRefusedOrUsable(t *testing.T) {
 			}
 		}
 		if taken == 0 || refused == 0 {
-			t.Errorf("%s: %d payloads were taken and %d refused", value.add, taken, refused)
+			t.Errorf("%s: %d payloads were accepted and %d refused, want some of each", value.add, taken, refused)
 		}
 	}
 	r.wantNoLeak()

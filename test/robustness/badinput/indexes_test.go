@@ -50,7 +50,7 @@ func TestUnusableDefinitionsAreLeftOut(t *testing.T) {
 		r.want("HGET a t", "word")
 		r.server.ExpectNumber("sigrun_index_definitions_left_out", 1)
 		if got := r.run("FT._LIST").Texts(); len(got) != edit.left {
-			t.Errorf("%s leaves the indexes %q", name, got)
+			t.Errorf("%s leaves the indexes %q, want %d indexes", name, got, edit.left)
 		}
 	}
 	r.server.Process.WaitLog(`Skipping the search index "second": "Unknown function name 'new'"`)

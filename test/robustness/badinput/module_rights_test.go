@@ -44,7 +44,7 @@ func TestClientsCannotSendFormsForReplicas(t *testing.T) {
 		line := append([]string{spec.Name}, slices.Repeat([]string{"i"}, max(spec.Arity, -spec.Arity)-1)...)
 		for _, way := range ways(line) {
 			if replies := r.Pipeline(way...); !anyHas(replies, "only from a primary") {
-				t.Errorf("%q: %s", way, replies)
+				t.Errorf("%q = %s, want an error that only a primary may send it", way, replies)
 			}
 		}
 	}
@@ -135,7 +135,7 @@ func TestKeylessCommandsRespectKeyPatterns(t *testing.T) {
 					r.Pipeline(lines(foreignSetup + "; AUTH " + user + " x")...)
 					replies := r.Pipeline(way...)
 					if denied := anyHas(replies, "NOPERM"); denied == allowed {
-						t.Errorf("%q as %s: %s", way, user, replies)
+						t.Errorf("%q as %s = %s, want allowed = %t", way, user, replies, allowed)
 					}
 				}
 			}
@@ -147,7 +147,7 @@ func TestDefinitionsNeedAllKeys(t *testing.T) {
 	r := start(t)
 	replies := r.Pipeline(lines("ACL SETUSER owner on nopass +@all ~their:*; AUTH owner x; FT._DEFINITIONS")...)
 	if !anyHas(replies, "NOPERM") {
-		t.Error(replies)
+		t.Errorf("got %v, want NOPERM", replies)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestIndexesAndAliasesShareOneNamespace(t *testing.T) {
 	const clashes = "FT.CREATE their:alias SCHEMA t TEXT; FT.ALIASADD theirs mine; FT.ALIASUPDATE theirs mine"
 	for _, line := range lines(clashes) {
 		if reply := r.Do(line...); !strings.Contains(reply.Text, "conflicts with an existing") {
-			t.Errorf("%q: %s", line, reply)
+			t.Errorf("%q = %s, want a name conflict", line, reply)
 		}
 	}
 }
@@ -179,7 +179,7 @@ func TestQuotedCommandsHideTheirSecrets(t *testing.T) {
 	testkit.NoError(t, err)
 	for name, text := range map[string]string{"slow log": slowLog, "audit file": string(audit)} {
 		if strings.Contains(text, "hush") || !strings.Contains(text, "MIGRATE") {
-			t.Errorf("the %s is:\n%s", name, text)
+			t.Errorf("want MIGRATE without its password in the %s, got:\n%s", name, text)
 		}
 	}
 }

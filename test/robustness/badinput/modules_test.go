@@ -182,7 +182,7 @@ func (r *rig) survive(data [][]string, calls [][]string) {
 		}
 	}
 	if reload, end := replies[len(replies)-2], replies[len(replies)-1]; reload.IsError() || end.Text != "end" {
-		r.t.Fatalf("the replies end with %s and %s after %.200q", reload, end, calls)
+		r.t.Fatalf("the replies end with %s and %s, want success and %q, after %.200q", reload, end, "end", calls)
 	}
 }
 
@@ -208,7 +208,8 @@ func TestEveryModuleCommandIsTried(t *testing.T) {
 		}
 	}
 	for name := range moduleSpecs {
-		forReplicas := strings.HasSuffix(name, "ifx") || strings.HasSuffix(name, "ifnx") // they share their handlers
+		// The IFX and IFNX commands share the handlers of the plain commands.
+		forReplicas := strings.HasSuffix(name, "ifx") || strings.HasSuffix(name, "ifnx")
 		if !slices.Contains(tried, name) && !forReplicas {
 			t.Errorf("%s needs an example", name)
 		}

@@ -149,7 +149,7 @@ func TestTemporaryMemoryIsLimited(t *testing.T) {
 	for length, refused := range map[string]bool{"100": false, "5000": true} {
 		r.MustDo("SETRANGE", length, length, "x")
 		if reply := r.Do("LCS", length, length); reply.IsError() != refused {
-			t.Errorf("LCS of %s bytes: %.80s", length, reply)
+			t.Errorf("LCS of %s bytes = %.80s, want refused = %t", length, reply, refused)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func everyReadFailsAlone(t *testing.T) {
 		setup := lines("RESET; DEL k;" + sampleFor(spec) + "; PFCOUNT k; CLIENT SETNAME read")
 		replies := r.Pipeline(slices.Concat(setup, atOnce(calls[0].line(), []string{"ECHO", "next"}))...)
 		if got := string(replies[len(replies)-1].Raw); got != "*2\r\n"+panicReply+"$4\r\nnext\r\n" {
-			t.Errorf("%q: %q", calls[0].line(), got)
+			t.Errorf("%q: got %q, want the panic error and then the next reply", calls[0].line(), got)
 		}
 		failed++
 	}
@@ -109,7 +109,7 @@ func nestedReadsFailAlone(t *testing.T) {
 	r.server.AwaitField("blocked_clients", "1")
 	r.server.Do("XADD", "s", "1", "f", "v")
 	if reply, err := r.Receive(); err != nil || string(reply.Raw) != panicReply {
-		t.Errorf("the blocked reader got %q, %v", reply.Raw, err)
+		t.Errorf("the blocked reader got %q, error %v, want %q", reply.Raw, err, panicReply)
 	}
 	r.restart()
 	r.want("EXISTS a b c s", ":4")
@@ -120,7 +120,7 @@ func replyThatHasLeftIsCutOff(t *testing.T) {
 	r.run("SETRANGE big 200000 x; SET small 1; CLIENT SETNAME read")
 	r.Send("MGET", "big", "small")
 	if reply, err := r.Receive(); err == nil {
-		t.Errorf("got a whole reply: %.80q", reply.Raw)
+		t.Errorf("got the whole reply %.80q, want a closed connection", reply.Raw)
 	}
 	r.Client = r.server.Dial()
 	r.want("DEL big small", ":2")
@@ -130,10 +130,10 @@ func queriesReleaseTheirLocks(t *testing.T) {
 	r := startPanicking(t)
 	r.run("FT.CREATE i SCHEMA n NUMERIC; HSET a n 1 x 1; HSET b n 2 x 2; HSET c n 3 x 3")
 	const steps = "FT.AGGREGATE i * LOAD 1 @x APPLY @x<3||panic() AS y"
-	r.want(steps, panicReply) // it holds the index and one shard
+	r.want(steps, panicReply) // panics with the index and one partition locked
 	r.run("HSET c n 4")
 	cursor := r.run(steps + " WITHCURSOR COUNT 1").Elems[1].Text
-	r.want("FT.CURSOR READ i "+cursor+" COUNT 9", panicReply) // it holds all shards
+	r.want("FT.CURSOR READ i "+cursor+" COUNT 9", panicReply) // panics with all partitions locked
 	r.want("FT.CURSOR READ i "+cursor, "Cursor not found")
 	r.run("HSET c n 5; MULTI; HSET a n 6;" + steps)
 	r.want("EXEC", "*2\r\n:0\r\n"+panicReply)
@@ -151,7 +151,7 @@ func queryFailsAloneInACluster(t *testing.T) {
 	here.run("FT.CREATE i SCHEMA n NUMERIC SORTABLE; HSET b n 1")
 	there.run("HSET a n 2")
 	failure := strings.TrimSpace(panicReply)
-	here.want("FT.AGGREGATE i * FILTER @n==2||panic() GROUPBY 1 @n", failure) // its own part
+	here.want("FT.AGGREGATE i * FILTER @n==2||panic() GROUPBY 1 @n", failure) // the local part panics
 	here.want("FT.AGGREGATE i * FILTER @n==1||panic() GROUPBY 1 @n", failure+" (on node")
 	here.want("FT.AGGREGATE i * GROUPBY 1 @n FILTER panic()", failure) // the merge
 	here.run("HSET b n 3")
@@ -200,7 +200,7 @@ func damagedIndexIsDisabled(t *testing.T) {
 	r.run("FT.DROPINDEX i; DEL fatal; FT.CREATE i SCHEMA g TAG")
 	r.want("FT.SEARCH i @g:{y} NOCONTENT", ":1")
 	if code := r.server.Process.Stop(); code != 0 {
-		t.Errorf("exit code %d", code)
+		t.Errorf("exit code = %d, want 0", code)
 	}
 }
 
@@ -240,7 +240,7 @@ func changeEndsTheProcess(t *testing.T) {
 		}
 		c.Send(commands[len(commands)-1]...)
 		if code := s.WaitExit(time.Minute); code == 0 || !strings.Contains(s.Log(), "panic: injected") {
-			t.Errorf("%s: exit code %d", text, code)
+			t.Errorf("%s: exit code %d, want a crash with the injected panic in the log", text, code)
 		}
 	}
 }

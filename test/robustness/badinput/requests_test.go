@@ -26,7 +26,7 @@ func TestRequestsMayArriveInPieces(t *testing.T) {
 				testkit.NoError(t, err)
 			}
 			if got := r.MustDo("GETDEL", text).Text; got != text+text {
-				t.Errorf("twice %d bytes came back as %d other ones", size, len(got))
+				t.Errorf("want the text of %d bytes twice, got %d different bytes", size, len(got))
 			}
 		}
 	}

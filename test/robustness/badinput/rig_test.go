@@ -173,7 +173,7 @@ func (r *rig) commands() (found []*command.Spec) {
 		}
 	}
 	if len(found) < 150 {
-		r.t.Fatalf("only %d commands found", len(found))
+		r.t.Fatalf("found %d commands, want at least 150", len(found))
 	}
 	return found
 }

@@ -53,7 +53,7 @@ func TestScriptsSeeOnlyTheSandbox(t *testing.T) {
 		}
 	}
 	if reply := r.Do("EVAL", "return unknown", "0"); !reply.IsError() {
-		t.Errorf("an unknown global is %s", reply)
+		t.Errorf("reading an unknown global = %s, want an error", reply)
 	}
 }
 
@@ -71,7 +71,7 @@ func TestScriptsCannotChangeSharedTables(t *testing.T) {
 	r := start(t)
 	before := r.MustDo("EVAL", describe, "0").Texts()
 	if len(before) < 100 {
-		t.Fatalf("only %d shared values found", len(before))
+		t.Fatalf("found %d shared values, want at least 100", len(before))
 	}
 	for _, path := range sampled(&r.gen, r.paths("table"), 4) {
 		r.MustDo("EVAL", reachable+`
@@ -136,7 +136,8 @@ func TestScriptsSendOneReply(t *testing.T) {
 					replies := r.Pipeline([]string{"EVAL", script, "0", fmt.Sprint(i)}, []string{"PING"})
 					oneLine := strings.ContainsRune("+-(", rune(replies[0].Kind))
 					if replies[1].Text != "PONG" || oneLine && strings.ContainsAny(replies[0].Text, "\r\n") {
-						t.Fatalf("RESP%d, %s(%s) with value %d: %.200s", proto, exit, shape, i+1, replies)
+						t.Fatalf("RESP%d, %s(%s) with value %d: got %.200s, want one valid reply and PONG",
+							proto, exit, shape, i+1, replies)
 					}
 				}
 			}
@@ -174,7 +175,7 @@ func TestIncompleteTextsAreHandled(t *testing.T) {
 			}
 		}
 		if refused < len(text)/2 {
-			t.Errorf("%q refused only %d texts", reader, refused)
+			t.Errorf("%q refused %d texts, want at least %d", reader, refused, len(text)/2)
 		}
 		r.MustDo(append(reader, text)...)
 	}
@@ -221,7 +222,7 @@ func TestScriptMemoryIsLimited(t *testing.T) {
 			r := start(t, "lua-memory-limit 4mb")
 			reply := r.Do("EVAL", prelude+script, "0")
 			if reply.IsError() && !strings.Contains(reply.Text, "memory") {
-				t.Errorf("failed for another reason: %s", reply)
+				t.Errorf("got %s, want success or a memory error", reply)
 			}
 			r.wantPeakBelow(96 << 20)
 			r.MustDo("EVAL", prelude, "0")
@@ -245,11 +246,11 @@ func TestScriptStacksAreLimited(t *testing.T) {
 		reply := r.Do("EVAL", fmt.Sprintf(recursion, c.step)+c.run, "0")
 		hitLimit := strings.Contains(reply.Text, "stack overflow") || strings.Contains(reply.Text, "memory")
 		if reply.IsError() && !hitLimit {
-			t.Errorf("%.20s failed for another reason: %s", c.step, reply)
+			t.Errorf("%.20s: got %s, want success, a stack overflow or a memory error", c.step, reply)
 		}
 		r.wantPeakBelow(768 << 20) // a stack of 128 MB that doubles takes 384 for a moment
 		if reply := r.Do("EVAL", fmt.Sprintf(recursion, "f(n-1) + 1")+"return f(10000)", "0"); reply.Int() != 10_000 {
-			t.Errorf("afterwards: %s", reply)
+			t.Errorf("a moderate recursion afterwards = %s, want 10000", reply)
 		}
 		r.server.Kill()
 	}

@@ -46,7 +46,7 @@ func New(t testing.TB, size int64) *Disk {
 		testkit.NotRun(t, err)
 	}
 	t.Cleanup(func() {
-		_ = d.request(thawRequest, 0) // it seldom is frozen
+		_ = d.request(thawRequest, 0) // fails unless the disk is frozen
 		_ = unix.Unmount(d.Path, unix.MNT_DETACH)
 	})
 	return d

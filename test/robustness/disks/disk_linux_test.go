@@ -15,6 +15,6 @@ func TestNotMounted(t *testing.T) {
 	d := New(t, 16<<20)
 	testkit.NoError(t, unix.Unmount(d.Path, 0))
 	if err := d.request(thawRequest, 0); err == nil || !strings.Contains(err.Error(), "not mounted") {
-		t.Errorf("%v", err)
+		t.Errorf("got error %v, want %q", err, "not mounted")
 	}
 }

@@ -32,7 +32,7 @@ func TestControlCalls(t *testing.T) {
 	t.Run("slow sync", func(t *testing.T) {
 		lack(t, "patience")
 		if longest, _ := slowSyncs(t); longest < slowSync()/2 {
-			t.Errorf("nobody waited for longer than %v", longest)
+			t.Errorf("the longest wait was %v, want at least %v", longest, slowSync()/2)
 		}
 	})
 }

@@ -28,11 +28,11 @@ func TestControlPower(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			lack(t, c.lacks)
 			cutter := c.cutter(t)
-			cutter.least = maxLoss // it could not lose more than it may
+			cutter.least = maxLoss // a shorter round could not lose more than is allowed
 			v := cutter.cutRepeatedly(controlCuts)
 			t.Log(v)
 			if c.broken(v) == 0 {
-				t.Errorf("nothing was noticed in %d cuts", v.Kills)
+				t.Errorf("the injected bug went undetected in %d power cuts", v.Kills)
 			}
 		})
 	}
@@ -52,7 +52,7 @@ func TestControlFull(t *testing.T) {
 	t.Run("always", func(t *testing.T) {
 		lack(t, "exit")
 		if f := fullAlways(t, 5*time.Second); len(f.complaints) == 0 {
-			t.Error("that the server went on was not noticed")
+			t.Error("the check missed that the server kept running on a full disk")
 		}
 	})
 }

@@ -21,7 +21,7 @@ func TestControlKill(t *testing.T) {
 			v := killRepeatedly(t, testkit.StartSigrun(t, mode(policy)...), controlKills, lost)
 			t.Log(v)
 			if v.Lost == 0 {
-				t.Errorf("no acknowledged write was lost in %d kills", v.Kills)
+				t.Errorf("the injected bug lost no acknowledged write in %d kills, want some lost", v.Kills)
 			}
 		})
 	}

@@ -138,15 +138,16 @@ func TestTailCut(t *testing.T) {
 		disk := onDisk(t, twoIncrs, base.text, incr.text, last.text[:off])
 		_, wrong, err := loadAOF(disk, false)
 		if refused := err != nil; refused != (off != end) || wrong != "" {
-			t.Fatalf("cut at %d of a whole %d, not to be shortened: %v %s", off, end, err, wrong)
+			t.Fatalf("cut at %d, repair off: error %v, wrong data %q, want refused = %t", off, err, wrong, off != end)
 		}
 		keys, wrong, err := loadAOF(disk, true)
 		if err != nil || keys != 2*keysBefore+sets || wrong != "" {
-			t.Fatalf("cut at %d: %d keys of %d: %v %s", off, keys, 2*keysBefore+sets, err, wrong)
+			t.Fatalf("cut at %d: got %d keys, want %d; error %v, wrong data %q",
+				off, keys, 2*keysBefore+sets, err, wrong)
 		}
 		left, err := vfs.ReadFile(disk, aofDir+"/"+aofName+".2.incr.aof")
 		if err != nil || len(left) != end {
-			t.Fatalf("cut at %d: %d bytes are left of %d: %v", off, len(left), end, err)
+			t.Fatalf("cut at %d: the file has %d bytes, want %d; error %v", off, len(left), end, err)
 		}
 	}
 	for off := range len(incr.text) {
@@ -181,7 +182,8 @@ func TestFlips(t *testing.T) {
 		text[at] ^= bit
 		keys, _, err := loadAOF(onDisk(t, twoIncrs, base.text, incr.text, string(text)), false)
 		if err == nil && (last.structure[at] || keys > whole) {
-			t.Errorf("byte %d was %q and is %q: %d keys of %d were loaded", at, last.text[at], text[at], keys, whole)
+			t.Errorf("byte %d changed from %q to %q: loaded %d of %d keys, want an error",
+				at, last.text[at], text[at], keys, whole)
 		}
 		if err == nil {
 			loaded++
@@ -190,7 +192,7 @@ func TestFlips(t *testing.T) {
 		manifest[random.Uint64n(uint64(len(manifest)))] ^= bit
 		keys, _, err = loadAOF(onDisk(t, string(manifest), base.text, incr.text, last.text), false)
 		if err == nil && keys > whole {
-			t.Errorf("manifest %q: %d keys of %d", manifest, keys, whole)
+			t.Errorf("manifest %q: loaded %d keys, want at most %d", manifest, keys, whole)
 		}
 	}
 	t.Logf("%d flips were inside of arguments and have been loaded", loaded)

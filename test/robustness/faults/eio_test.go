@@ -31,11 +31,11 @@ const (
 type life struct {
 	t        *testing.T
 	dir      string
-	args     []string // of all servers
+	args     []string // command-line arguments for every server
 	p        *process
 	written  int   // keys that may be there
 	acked    []int // keys whose writes were acknowledged
-	promised []int // those of them that have to survive
+	promised []int // the written keys that must survive
 	logged   bool  // the AOF works, so an acknowledgement is a promise
 }
 
@@ -195,7 +195,7 @@ func aofLife(l *life) error {
 		return err
 	}
 	if l.p.c != nil && !l.p.Exited() {
-		l.p.kill() // its shutdown has failed
+		l.p.kill() // the shutdown has failed
 	}
 	return steps(l.starting(), set, l.heal, set, l.heal)
 }

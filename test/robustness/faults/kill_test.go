@@ -72,7 +72,7 @@ func mustHold(t *testing.T, v *ledger.Verdict) {
 	t.Helper()
 	t.Log(v)
 	if v.Broken() > 0 {
-		t.Errorf("%s", v)
+		t.Errorf("durability was violated: %s", v)
 		keep(t, func(w io.Writer) error { return v.Report(w, v.Last) })
 	}
 }

@@ -30,7 +30,7 @@ const (
 type load struct {
 	addr      string
 	began     time.Time
-	pause     time.Duration // of a writer between two pipelines
+	pause     time.Duration // how long a writer waits between two pipelines
 	histories []*ledger.History
 	acked     atomic.Int64
 	over      atomic.Bool       // the fault has come: the round ends

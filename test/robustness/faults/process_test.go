@@ -36,7 +36,7 @@ func startProcess(t *testing.T, dir string, args ...string) (*process, error) {
 	case err != nil:
 		return p, fmt.Errorf("%w\n%s", err, s.Log())
 	}
-	p.c, _ = dial(s.Addr) // it may have exited since, which do reports
+	p.c, _ = dial(s.Addr) // the server may have exited since; do reports that
 	return p, nil
 }
 

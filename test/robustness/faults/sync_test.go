@@ -148,7 +148,7 @@ func slowSyncs(t *testing.T) (longest time.Duration, v *ledger.Verdict) {
 		}
 		time.Sleep(time.Millisecond)
 		if time.Since(began) > ioTimeout/2 {
-			t.Fatalf("%d slow syncs, %s delayed", len(lines(in.hits)), delayed())
+			t.Fatalf("timed out with only %d slow syncs and %s delayed", len(lines(in.hits)), delayed())
 		}
 	}
 	l.over.Store(true)

@@ -87,9 +87,9 @@ type Verdict struct {
 	Blind   bool // values that were read may be gone, but no acknowledged write
 	Safe    time.Duration
 	Ended   time.Duration   // when the fault came
-	losses  []time.Duration // of each round: from the oldest acknowledged write that is gone to the fault
+	losses  []time.Duration // per round: time from the oldest lost acknowledged write to the fault
 	Damaged int             // snapshots that cannot be loaded
-	Last    []*History      // of the last round
+	Last    []*History      // the histories of the last round
 }
 
 // Broken is the sum of all that must not happen.

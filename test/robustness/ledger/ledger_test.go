@@ -29,13 +29,13 @@ func TestControlJudge(t *testing.T) {
 			return ValueOf(key), !strings.Contains(c.gone, key)
 		})
 		if got.Lost != c.want.Lost || got.Ghost != c.want.Ghost || got.Torn != c.want.Torn || got.Hole != c.want.Hole {
-			t.Errorf("without %s: %s", c.gone, &got)
+			t.Errorf("without %s: got %s, want %s", c.gone, &got, &c.want)
 		}
 	}
 	var got Verdict
 	got.Judge(h, func(key string) (string, bool) { return "other", key == "h:0:0" })
 	got.JudgeSeen([]string{"h:0:0"}, func(string) (string, bool) { return "", false })
 	if got.Ghost != 1 || got.Seen != 1 {
-		t.Errorf("a foreign value and a value that was read and is gone: %s", &got)
+		t.Errorf("a foreign value and a read value that is gone: got %s, want Ghost 1, Seen 1", &got)
 	}
 }

@@ -20,7 +20,7 @@ type client struct {
 	id      int
 	c       *testkit.Client
 	chance  *rng.Source
-	began   time.Time // of the history
+	began   time.Time // the start of the history
 	history []porcupine.Operation
 	unique  int64 // the last value it set; no two clients set the same
 }
@@ -188,7 +188,7 @@ func (c *client) transfer() {
 	reads := []action{{kind: actGet, key: a}, {kind: actGet, key: b}}
 	seen := numbers(answer)
 	if len(seen) != 2 {
-		c.t.Errorf("MGET of two keys: %s", answer)
+		c.t.Errorf("MGET of two keys = %s, want two values", answer)
 		return
 	}
 	c.book(reads, seen, sent, answered)

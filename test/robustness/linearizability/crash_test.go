@@ -145,7 +145,8 @@ func TestCrashes(t *testing.T) {
 		seed := first + uint64(i)
 		history := recordCrashes(t, s, seed)
 		if result := porcupine.CheckOperationsTimeout(models.CrashModel, history, checkLimit); result != porcupine.Ok {
-			t.Fatalf("seed %d: %s; the history is in %s", seed, result, keepHistory(t, history))
+			t.Fatalf("seed %d: linearizability check = %s, want Ok; the history is in %s",
+				seed, result, keepHistory(t, history))
 		}
 	}
 }
@@ -204,5 +205,5 @@ func TestControlCrashes(t *testing.T) {
 			return
 		}
 	}
-	t.Error("a server that answers before it has written made 100 histories that can be explained")
+	t.Error("100 histories passed, although the server replies before it has written")
 }

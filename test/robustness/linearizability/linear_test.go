@@ -23,7 +23,7 @@ var (
 
 const (
 	clients    = 8
-	keyOps     = 200 // of each client
+	keyOps     = 200 // operations per client
 	groupOps   = 60
 	manySeeds  = 200         // if the whole fault matrix is wanted
 	checkLimit = time.Minute // to explain one history
@@ -102,7 +102,7 @@ func (k kind) mustHold(t *testing.T, s *testkit.Server, seeds int) {
 		testkit.NoError(t, err)
 		testkit.NoError(t, porcupine.Visualize(k.model, info, page))
 		testkit.NoError(t, page.Close())
-		t.Fatalf("seed %d: %s; drawn in %s", seed, result, page.Name())
+		t.Fatalf("seed %d: linearizability check = %s, want Ok; see %s", seed, result, page.Name())
 	}
 }
 
@@ -126,7 +126,7 @@ func TestControlWatch(t *testing.T) {
 			return
 		}
 	}
-	t.Error("a server whose EXEC ignores WATCH made 100 histories that can be explained")
+	t.Error("100 histories passed, although the server's EXEC ignores WATCH")
 }
 
 // TestControlModel: the model of a group knows right from wrong.
@@ -138,6 +138,6 @@ func TestControlModel(t *testing.T) {
 		{ClientId: 1, Input: getBoth, Output: []int64{1, 0}, Call: 10, Return: 20},
 	}
 	if porcupine.CheckOperations(groupModel, half) {
-		t.Error("half a transaction was read, and explained")
+		t.Error("the model accepted a read of half a transaction")
 	}
 }

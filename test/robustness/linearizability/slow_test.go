@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	slowOps = 16 // of each client
+	slowOps = 16 // operations per client
 	// dawdleBytes is the length of two strings whose LCS takes several milliseconds.
 	dawdleBytes = 1800
 )
@@ -101,7 +101,7 @@ func TestSlowCommands(t *testing.T) {
 		isRare := func(count string) bool { return c.InfoInt("sigrun_"+count) < 10 }
 		for round := 0; slices.ContainsFunc(counts, isRare); round++ {
 			if round == 100 {
-				t.Fatalf("there are hardly any %s", counts[slices.IndexFunc(counts, isRare)])
+				t.Fatalf("%s is below 10 after 100 rounds", counts[slices.IndexFunc(counts, isRare)])
 			}
 			slowGroups.mustHold(t, s, max(seedCount(manySeeds)/3, 1))
 		}
@@ -119,5 +119,5 @@ func TestControlSlowScripts(t *testing.T) {
 			return
 		}
 	}
-	t.Error("a server whose scripts are not atomic made 100 histories that can be explained")
+	t.Error("100 histories passed, although the server's scripts are not atomic")
 }

@@ -44,8 +44,8 @@ type Call struct {
 // Reply is what the server told of the key as it was before the call.
 type Reply struct {
 	Told  bool  // whether the reply says if the key was there
-	There bool  // it was
-	Value int64 // it held; 0 if the reply does not say
+	There bool  // the key existed
+	Value int64 // the key's value; 0 if the reply does not say
 	Exact bool  // whether value counts
 	TTL   int64 // the reply to PTTL
 }

@@ -33,7 +33,8 @@ func TestOneWriteGrowsTheLogOnce(t *testing.T) {
 	for _, m := range g.members {
 		growth, length := logSize(m)-before[m], m.Do("STRLEN", "key").Int()
 		if growth < size/2 || growth > size*3/2 || length != size {
-			t.Errorf("on %s the log has grown by %d bytes, and the value by %d", m.Listed, growth, length)
+			t.Errorf("on %s the log grew by %d bytes and the value by %d, want about %v each",
+				m.Listed, growth, length, size)
 		}
 	}
 }
@@ -113,7 +114,7 @@ func TestHandoversAnswerAllThatRan(t *testing.T) {
 	for range harness.Repeats(0, 3, 50) {
 		r.awaitProgress(200)
 		old := g.awaitOK()
-		g.await("a handover", func() bool { // it is refused if no follower has answered lately
+		g.await("a handover", func() bool { // FAILOVER is refused if no follower has answered lately
 			reply, _ := ask(old.Addr, patience, "FAILOVER")
 			return reply.IsOK()
 		})

@@ -55,7 +55,7 @@ func TestFullDisks(t *testing.T) {
 	second.disk.Fill()
 	g.await("MISCONF", func() bool { return strings.HasPrefix(setLarge(second), "MISCONF") })
 	if got := g.do(getKey...).Text; got != "new" {
-		t.Errorf("a read with full disks returns %q", got)
+		t.Errorf("a read with full disks = %q, want %q", got, "new")
 	}
 
 	first.disk.Free()
@@ -76,7 +76,7 @@ func TestFailedSyncEndsTheProcess(t *testing.T) {
 
 	failing := g.members[0].Process
 	if code := failing.WaitExit(patience); code != 1 || !strings.Contains(failing.Log(), syscall.EIO.Error()) {
-		t.Errorf("the member has ended with exit code %d", code)
+		t.Errorf("the member's exit code = %d, want 1 and an I/O error in the log", code)
 	}
 	r.awaitProgress(200)
 	r.judge()

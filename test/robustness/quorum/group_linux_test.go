@@ -111,7 +111,7 @@ func (g *group) await(what string, cond func() bool) {
 	for began := time.Now(); !cond(); time.Sleep(10 * time.Millisecond) {
 		g.checkCrashes()
 		if time.Since(began) > patience {
-			g.t.Fatalf("not within %v: %s\n%s", patience, what, g.describe())
+			g.t.Fatalf("timed out after %v waiting for %s\n%s", patience, what, g.describe())
 		}
 	}
 }
@@ -209,7 +209,7 @@ func (g *group) compareDigests(addrs ...string) {
 		return before != "" && len(digests) == len(addrs) && commonPosition(addrs) == before
 	})
 	if len(slices.Compact(slices.Clone(digests))) != 1 {
-		g.t.Fatalf("%v have the digests %v", addrs, digests)
+		g.t.Fatalf("%v have the digests %v, want all equal", addrs, digests)
 	}
 }
 
@@ -316,7 +316,7 @@ func (g *group) terminate(m *member) {
 	g.t.Helper()
 	testkit.NoError(g.t, syscall.Kill(m.Process.Pid, syscall.SIGTERM))
 	if code := m.Process.WaitExit(patience); code != 0 {
-		g.t.Fatalf("%s has ended with exit code %d", m.Listed, code)
+		g.t.Fatalf("%s has ended with exit code %d, want 0", m.Listed, code)
 	}
 }
 

@@ -49,7 +49,7 @@ func (g *group) swapAddresses(members ...*member) {
 func (g *group) awaitService(through ...*member) {
 	g.t.Helper()
 	write := "SET"
-	if g.isShard() { // it may have no slots, but a message needs a commit too
+	if g.isShard() { // a shard may have no slots, but PUBLISH needs a commit too
 		write = "PUBLISH"
 	}
 	g.await("a write while the fault lasts", func() bool {
@@ -70,7 +70,7 @@ func TestGroupHealsWhenItsNamesFollow(t *testing.T) {
 	g.publishNames()
 	g.awaitOK()
 	if got := g.do(getKey...).Text; got != "new" {
-		t.Errorf("the key is %q", got)
+		t.Errorf("GET = %q, want %q", got, "new")
 	}
 }
 

@@ -128,7 +128,7 @@ type streamGroup struct {
 
 type delivery struct {
 	id, token string
-	ack       ledger.State // of XACK; Refused also if none was sent
+	ack       ledger.State // the outcome of XACK; Refused also if none was sent
 }
 
 func (w *streamGroup) start(r *round) {

@@ -70,9 +70,9 @@ type machine struct {
 	host    string // the address at which the test reaches it
 	roaming string // the address at which the other machines reach it, which may move
 	mac     string
-	port    string         // of the bridge, in the test's namespace
+	port    string         // the bridge port, in the test's network namespace
 	enter   []string       // a command that runs another one there
-	names   *testkit.Names // its name server
+	names   *testkit.Names // the DNS server for this namespace
 }
 
 // ip runs the lines of text as commands of ip.
@@ -142,7 +142,7 @@ func holdNamespace(t testing.TB) (pid string) {
 	testkit.NoError(t, holder.Start())
 	t.Cleanup(func() {
 		_ = input.Close()
-		_ = holder.Wait() // its exit code tells nothing
+		_ = holder.Wait() // the exit code is irrelevant
 	})
 	return strconv.Itoa(holder.Process.Pid)
 }

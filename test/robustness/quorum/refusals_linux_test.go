@@ -23,7 +23,8 @@ func TestClientsAcceptOnlyExpectedRefusals(t *testing.T) {
 			{Kind: testkit.Error, Text: reply},
 		})
 		if state != ledger.Refused || c.round.found[wrong] != wantWrong {
-			t.Errorf("%q gives the state %v, and %s", reply, state, c.round.tally)
+			t.Errorf("%q gives the state %v and %s, want Refused and %d wrong replies",
+				reply, state, c.round.tally, wantWrong)
 		}
 	}
 }

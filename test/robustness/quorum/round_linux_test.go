@@ -33,7 +33,7 @@ var anomalies = []anomaly{lost, stale, ghost, seen, hole, torn, wrong}
 type tally struct {
 	outcomes [ledger.Refused + 1]atomic.Int64 // requests by their ledger.State
 	messages atomic.Int64
-	searches atomic.Int64 // that were answered
+	searches atomic.Int64 // number of answered searches
 
 	mu        sync.Mutex
 	found     map[anomaly]int
@@ -88,7 +88,7 @@ type workload interface {
 type round struct {
 	*tally
 	g       *group
-	prefix  string // of the keys
+	prefix  string // prepended to this round's keys
 	chance  *rng.Source
 	timeout time.Duration // about how long a client waits for a reply
 	pause   time.Duration // the mean time between two calls of a client

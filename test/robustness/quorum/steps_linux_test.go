@@ -19,7 +19,7 @@ var moveSteps = []string{"open", "importing", "keys", "ready", "released", "owne
 type shuttle struct {
 	*cluster
 	slot           int
-	source, target *group // of the next move
+	source, target *group // the groups for the next slot move
 }
 
 func (c *cluster) newShuttle(slot int) *shuttle {
@@ -190,7 +190,7 @@ func TestShardsGuardAnUndecidedMove(t *testing.T) {
 	s.moveUntil("ready written")
 	s.pause(s.target.members...)
 	if reply, err := ask(source.Addr, patience, "GET", key); reply.Text != "kept" {
-		t.Fatalf("the source answers %v, %v", reply, err)
+		t.Fatalf("GET on the source = %v, error %v, want %q", reply, err, "kept")
 	}
 	if info(source.Addr)["shard_moves_cancelled"] == cancelled {
 		t.Fatal("the source has answered during the hold")
@@ -200,7 +200,7 @@ func TestShardsGuardAnUndecidedMove(t *testing.T) {
 
 	testkit.Retry(t, 5, func() error { return refusesWhileReady(s, key) })
 	if reply := s.source.do("GET", key); reply.Text != "kept" {
-		t.Fatalf("the new owner has %v", reply)
+		t.Fatalf("GET on the new owner = %v, want %q", reply, "kept")
 	}
 }
 

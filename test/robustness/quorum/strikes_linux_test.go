@@ -49,9 +49,9 @@ type striker struct {
 	*group
 	chance *rng.Source
 	kinds  []fault
-	deck   []fault // those that come next; each kind comes once before any comes again
+	deck   []fault // upcoming faults; each kind comes once before any repeats
 	counts map[string]int
-	log    []string // of the present round
+	log    []string // what has happened in the current round
 	// meanwhile, unless nil, is called in each episode while its first fault lasts.
 	meanwhile func()
 }

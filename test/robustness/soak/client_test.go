@@ -21,7 +21,7 @@ type client struct {
 	chance           *rng.Source
 	primary, replica *testkit.Client
 
-	commands [][]string    // of the next pipeline
+	commands [][]string    // the next pipeline to send
 	expected map[int]value // by the index of a read in commands
 }
 

@@ -153,7 +153,7 @@ func (v value) allows(reply testkit.Reply, sent, answered int64) bool {
 	if reply.Nil || reply.Kind == testkit.Array && len(reply.Elems) == 0 {
 		return !v.exists || expires && answered >= v.deadline
 	}
-	const staleness = 100 // of the clock by which a server expires keys
+	const staleness = 100 // how far the server's expiry clock may lag
 	return v.exists && (!expires || sent <= v.deadline+staleness) && v.equals(reply)
 }
 

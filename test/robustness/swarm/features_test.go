@@ -53,7 +53,7 @@ func aof(sync string) feature {
 
 var commonSettings = []string{
 	"value-compression no",
-	"repl-backlog-size 512kb", // it counts towards maxmemory
+	"repl-backlog-size 512kb", // the backlog counts towards maxmemory
 	"busy-reply-threshold 600000",
 	"shutdown-timeout 600",
 	"tier-timeout 600000",

@@ -62,8 +62,8 @@ type run struct {
 	maxMemory string      // the current setting
 	clients   []*client
 
-	addrs      []string    // of each server, for applications
-	localAddrs []string    // of each server, without TLS or relaying
+	addrs      []string    // each server's address for applications
+	localAddrs []string    // each server's address without TLS or relaying
 	tls        *tls.Config // nil without TLS
 
 	// inRound is held for reading during each round of a client. Locking it pauses the applications.

@@ -143,10 +143,10 @@ func TestPitfallHandlerMeetsColdValue(t *testing.T) {
 	cold := start(t, `tier-dir ""`, "debug-tier-always yes", "maxmemory 0", "databases 2")
 	plain := start(t, `tier-dir ""`, "maxmemory 0", "databases 2")
 	commands := commandLines(cold.do("COMMAND DOCS"), map[string][][]string{})
-	delete(commands, "migrate") // it would dial the host "1"
-	delete(commands, "watch")   // it is refused in a transaction
+	delete(commands, "migrate") // MIGRATE would dial the host "1"
+	delete(commands, "watch")   // WATCH is refused in a transaction
 	if len(commands) < 250 {
-		t.Fatalf("only %d commands have keys", len(commands))
+		t.Fatalf("%d commands have keys, want at least 250", len(commands))
 	}
 	succeeded := map[string]bool{}
 	for name, all := range commands {
@@ -212,15 +212,15 @@ func TestKeysThatNoRequestNames(t *testing.T) {
 
 	n.do("RPUSH from second")
 	if r, err := blocked.Receive(); r.Text != "second" {
-		t.Fatalf("got %v, %v", r, err)
+		t.Fatalf("got %v, error %v, want %q", r, err, "second")
 	}
 	n.expect("LLEN to", "2")
 	if got := n.do("SORT l BY w* GET # GET h*->f").Texts(); !slices.Equal(got, []string{"2", "", "1", "one"}) {
-		t.Errorf("SORT: got %q", got)
+		t.Errorf("SORT = %q, want %q", got, []string{"2", "", "1", "one"})
 	}
 	n.do("DEBUG TIER COLD")
 	if r := n.MustDo("EVAL", "return redis.call('GET', 'w1')", "0"); r.Text != "9.5" {
-		t.Errorf("EVAL: got %v", r)
+		t.Errorf("EVAL = %v, want 9.5", r)
 	}
 	n.expectInfo("tier_sync_reads", 5)
 }
@@ -268,7 +268,7 @@ func TestLargeCommandReadsInFewRounds(t *testing.T) {
 		}
 	}
 	if waits := n.InfoInt("tier_sync_reads"); waits > 10 {
-		t.Errorf("it has waited %d times with its partitions", waits)
+		t.Errorf("tier_sync_reads = %d, want at most 10", waits)
 	}
 }
 
@@ -297,7 +297,7 @@ func TestTransactionWithMoreColdValuesThanMemory(t *testing.T) {
 		return n.Do("EXEC")
 	}
 	if r := transaction(key); !r.IsError() || !strings.Contains(r.Text, "OOM") {
-		t.Errorf("got %.100s", testkit.Show(r))
+		t.Errorf("EXEC = %.100s, want an OOM error", testkit.Show(r))
 	}
 	const source = "redis.call('INCR', 'counter') return redis.call('MGET', unpack(KEYS))"
 	script := []string{"EVAL", source, fmt.Sprint(keys)}
@@ -305,7 +305,7 @@ func TestTransactionWithMoreColdValuesThanMemory(t *testing.T) {
 		script = append(script, key(i))
 	}
 	if r := n.Do(script...); !strings.HasPrefix(r.Text, "OOM") {
-		t.Errorf("got %.100s", testkit.Show(r))
+		t.Errorf("the script returned %.100s, want an OOM error", testkit.Show(r))
 	}
 	n.expect("GET counter", "")
 	if r := transaction(func(int) string { return key(0) }); r.IsError() {

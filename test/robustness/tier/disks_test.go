@@ -40,7 +40,7 @@ func TestHotKeysGoOnWhileReadsHang(t *testing.T) {
 	release()
 	for i, want := range []string{"new", "new", strconv.Itoa(valueLength + 1), valueOf(2)} {
 		if r, err := clients[i].Receive(); r.Text != want {
-			t.Errorf("%.20q: got %.20q, %v", requests[i], r.Text, err)
+			t.Errorf("%.20q: got %.20q, error %v, want %.20q", requests[i], r.Text, err, want)
 		}
 	}
 	n.await("tier_waiting_clients", "0")
@@ -59,7 +59,7 @@ func TestLoopGoesOnDuringASyncRead(t *testing.T) {
 	n.expectInfo("tier_sync_reads", 1)
 	release()
 	if r, err := script.Receive(); r.Text != valueOf(0) {
-		t.Errorf("got %.20q, %v", r.Text, err)
+		t.Errorf("got %.20q, error %v, want %.20q", r.Text, err, valueOf(0))
 	}
 }
 
@@ -94,7 +94,7 @@ func TestDiskFailsOnce(t *testing.T) {
 		}
 		n.inject.Store(&once)
 		if r := n.Do(get(0)...); r.Text != valueOf(0) || !failed.Load() {
-			t.Errorf("%s: got %.60q", name, r.Text)
+			t.Errorf("%s: got %.60q, fault hit = %t, want the stored value and true", name, r.Text, failed.Load())
 		}
 	}
 }
@@ -121,7 +121,7 @@ func TestUnreadableValues(t *testing.T) {
 			undeclared := n.Do("EVAL", "return redis.pcall('GET', 'key:0').err", "0")
 			for _, r := range []testkit.Reply{replies[3], script, undeclared} {
 				if !strings.Contains(r.Text, "IOERR") {
-					t.Errorf("got %s", testkit.Show(r))
+					t.Errorf("got %s, want IOERR", testkit.Show(r))
 				}
 			}
 			n.expect("GET counter", "")
@@ -189,7 +189,7 @@ func TestReplicaReadsAhead(t *testing.T) {
 	held, release := replica.hang(vfs.OpRead)
 	mustEach(t, primary.Client, 0, keys, func(i int) []string { return []string{"APPEND", key(i), "x"} })
 	testkit.Eventually(t, "a read", func() bool { return held.Load() > 0 })
-	replica.expect("DBSIZE", strconv.Itoa(keys)) // it needs the applier's worker lock
+	replica.expect("DBSIZE", strconv.Itoa(keys)) // DBSIZE needs the applier's worker lock
 	release()
 	replica.catchUp(primary)
 	replica.expectInfo("tier_sync_reads", 0, "tier_reads", keys)
@@ -205,7 +205,7 @@ func TestLoadStopsAtAnUnreadableValue(t *testing.T) {
 	n.stop()
 	n.fail(vfs.Fault{Err: syscall.EIO}, vfs.OpRead)
 	if err := n.run(); err == nil || !slices.Contains(strings.Fields(err.Error()), "IOERR") {
-		t.Errorf("got %v", err)
+		t.Errorf("the start returned %v, want IOERR", err)
 	}
 }
 
@@ -220,7 +220,7 @@ func TestTransactionFailsBeforeItsFirstCommand(t *testing.T) {
 		n.do(line)
 	}
 	if r := n.Do("EXEC"); !r.IsError() || !strings.Contains(r.Text, "IOERR") {
-		t.Errorf("got %s", testkit.Show(r))
+		t.Errorf("EXEC = %s, want IOERR", testkit.Show(r))
 	}
 	n.expect("GET counter", "")
 }
@@ -235,7 +235,7 @@ func TestDebuggerMeetsAnUnreadableValue(t *testing.T) {
 	debugger.MustDo("EVAL", "return redis.call('GET', 'key:0')", "0")
 	debugger.Send("continue")
 	if output := string(debugger.ReadAll()); !strings.Contains(output, "IOERR") {
-		t.Errorf("got %q", output)
+		t.Errorf("got %q, want IOERR", output)
 	}
 	n.expectInfo("sigrun_contained_panics", 0)
 }
@@ -253,7 +253,8 @@ func TestPopsStayWithinMemoryWhileWritesFail(t *testing.T) {
 		}
 	})
 	if refused < lists/2 {
-		t.Errorf("only %d of %d were refused, and %s bytes are in use", refused, lists, n.Info("used_memory"))
+		t.Errorf("%d of %d pops were refused, want at least half; %s bytes are in use",
+			refused, lists, n.Info("used_memory"))
 	}
 	n.heal()
 	n.await("tier_state", "ok")

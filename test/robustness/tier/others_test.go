@@ -20,7 +20,8 @@ func expectCold(t *testing.T, nodes ...*harness.Node) {
 	t.Helper()
 	for _, n := range nodes {
 		if cold := n.Number("tier_values"); cold < beyondMemory/2 || n.Number("tier_errors") > 0 {
-			t.Errorf("port %s has %d cold values, and %d errors", n.Port, cold, n.Number("tier_errors"))
+			t.Errorf("port %s has %d cold values and %d errors, want at least %d and 0",
+				n.Port, cold, n.Number("tier_errors"), beyondMemory/2)
 		}
 	}
 }
@@ -58,7 +59,7 @@ func TestSlotMoves(t *testing.T) {
 	t.Parallel()
 	primaries := harness.StartCluster(t, 2, tiered, tiered).Primaries()
 	source, target := primaries[0], primaries[1]
-	const tag = "{b}" // of the first partition
+	const tag = "{b}" // hashes to a slot of the first shard
 	setTagged := func(i int) []string { return []string{"SET", tag + key(i), valueOf(i)} }
 	mustEach(t, source.Dial(), 0, beyondMemory, setTagged)
 	digest, slot := source.Digest(), hashslot.Slot([]byte(tag))

@@ -89,7 +89,7 @@ func TestPitfallIndexMeetsColdHash(t *testing.T) {
 		t.Helper()
 		for query, want := range map[string]int64{"lorem": docs + 2, "outside": 1, "moved": 1} {
 			if got := n.do("FT.SEARCH ix " + query + " LIMIT 0 1000").Elems[0].Int(); got != want {
-				t.Fatalf("%d documents have %q", got, query)
+				t.Fatalf("%d documents have %q, want %d", got, query, want)
 			}
 		}
 		n.do("DEBUG TIER COLD")
@@ -153,7 +153,7 @@ func TestPitfallLoadAndSyncPassTheLimit(t *testing.T) {
 	check := func(what string, s *testkit.Server) {
 		const runtime = 50 * mb // the account of that name; the others together get a fifth of the limit
 		if peak := peakMemory(t, s); peak > limit*6/5+runtime {
-			t.Errorf("%s has taken %d MB", what, peak/mb)
+			t.Errorf("%s has taken %d MB, want at most %d", what, peak/mb, (limit*6/5+runtime)/mb)
 		}
 	}
 	mustEach(t, primary.Dial(t), 0, keysFor(10*limit), set)
@@ -190,7 +190,8 @@ func TestPitfallLoadLosesKeys(t *testing.T) {
 			testkit.NoError(t, n.run())
 			n.expect("DBSIZE", strconv.Itoa(keys))
 			if n.digest() != want || n.InfoInt("sigrun_data_bytes") > 2*maxMemory {
-				t.Errorf("the data differs, or takes %s bytes", n.Info("sigrun_data_bytes"))
+				t.Errorf("want the same data in at most twice maxmemory; the data takes %s bytes",
+					n.Info("sigrun_data_bytes"))
 			}
 		})
 	}
@@ -228,7 +229,7 @@ func TestPitfallKeysAloneFillTheMemory(t *testing.T) {
 	})
 	n.await("tier_state", "keys-fill-memory")
 	if refused == 0 || n.InfoInt("tier_values") == 0 {
-		t.Errorf("%d writes were refused, with %s cold values", refused, n.Info("tier_values"))
+		t.Errorf("%d writes were refused, with %s cold values, want some of each", refused, n.Info("tier_values"))
 	}
 	testkit.Eventually(t, "the advice", func() bool { return strings.Contains(n.logged(), "Raise maxmemory") })
 
@@ -249,10 +250,10 @@ func TestPitfallFullTierEvictsNothing(t *testing.T) {
 	n.await("tier_state", "full")
 	// Evicting a cold key frees little memory. Counting only that would empty the cache.
 	if kept := int(n.do("DBSIZE").Int()); kept < keysFor(smallCapacity) || kept > keysFor(smallCapacity+maxMemory*9/8) {
-		t.Errorf("%d keys are left", kept)
+		t.Errorf("%d keys are left, want %d to %d", kept, keysFor(smallCapacity), keysFor(smallCapacity+maxMemory*9/8))
 	}
 	if size := n.InfoInt("tier_file_bytes"); size > 64*mb {
-		t.Errorf("the file has %d bytes", size)
+		t.Errorf("the file has %d bytes, want at most 64 MB", size)
 	}
 }
 
@@ -278,7 +279,8 @@ func TestPitfallFillStallsHotReads(t *testing.T) {
 		n.verify(0, 100) // these are being written
 		n.expect("DEL hot", "1")
 		if held.Load() > 1 || n.InfoInt("sigrun_data_bytes") > maxMemory*17/16 {
-			t.Errorf("%d operations hang, with %s bytes in use", held.Load(), n.Info("sigrun_data_bytes"))
+			t.Errorf("%d operations hang with %s bytes in use, want at most 1 and %d",
+				held.Load(), n.Info("sigrun_data_bytes"), maxMemory*17/16)
 		}
 		release()
 		<-filled
@@ -347,7 +349,7 @@ func TestPitfallBulkRefreshDisplacesHotValues(t *testing.T) {
 		}
 	}
 	if misses > rounds*hot/50 {
-		t.Errorf("%d of %d reads of hot values have missed", misses, rounds*hot)
+		t.Errorf("%d of %d reads of hot values have missed, want at most 2%%", misses, rounds*hot)
 	}
 }
 
@@ -468,7 +470,7 @@ func TestPitfallFullDiskNeverRecovers(t *testing.T) {
 	n.verify(1, 2*stored)
 	for _, line := range []string{"No space left on device", "can be written again"} {
 		if count := strings.Count(n.logged(), line); count != 1 {
-			t.Errorf("the log says %q %d times", line, count)
+			t.Errorf("the log says %q %d times, want once", line, count)
 		}
 	}
 }
@@ -503,10 +505,10 @@ func TestCommandWithMoreColdValuesThanMemory(t *testing.T) {
 		all = append(all, key(i))
 	}
 	if r := n.Do(all...); !strings.HasPrefix(r.Text, "OOM") {
-		t.Errorf("got %.100s", testkit.Show(r))
+		t.Errorf("got %.100s, want an OOM error", testkit.Show(r))
 	}
 	if r := n.Do(all[:keys/10]...); len(r.Elems) != keys/10-1 || r.Elems[keys/20].Text != valueOf(keys/20) {
-		t.Errorf("got %.100s", testkit.Show(r))
+		t.Errorf("got %.100s, want the %d stored values", testkit.Show(r), keys/10-1)
 	}
 }
 

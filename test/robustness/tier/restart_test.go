@@ -27,7 +27,7 @@ func TestStartSaysWhatToDo(t *testing.T) {
 	} {
 		n := newNode(t, setting)
 		if err := n.run(); err == nil || !strings.Contains(n.logged(), want) {
-			t.Errorf("%s: %v", setting, err)
+			t.Errorf("%s: the start returned %v, want a failure that logs %q", setting, err, want)
 		}
 	}
 	running.fillCold(0, 1)
@@ -186,7 +186,7 @@ func TestShutdownWithoutPersistenceRemovesTheTier(t *testing.T) {
 	n.fillCold(0, 10)
 	n.shutDown()
 	if left, err := os.ReadDir(filepath.Join(n.dir, "tier")); len(left) > 0 {
-		t.Errorf("%v is left: %v", left, err)
+		t.Errorf("the tier's folder has %v (error %v), want no files", left, err)
 	}
 }
 
@@ -199,7 +199,7 @@ func TestRestartFormat(t *testing.T) {
 		value.KindSetPack, value.KindSet, value.KindZSetPack, value.KindZSet, value.KindJSON,
 	}
 	if want := []dict.Kind{9, 15, 16, 17, 18, 19, 20, 21, 22, 23, 25}; !slices.Equal(kinds, want) {
-		t.Errorf("the kinds are %v", kinds)
+		t.Errorf("the kinds are %v, want %v", kinds, want)
 	}
 	n := start(t, withSnapshot, "tier-min-value-size 1", "maxmemory-policy allkeys-lfu")
 	n.do(`JSON.SET k $ {"a":[1,2.5,null,true],"b":"text"}`)
@@ -213,7 +213,7 @@ func TestRestartFormat(t *testing.T) {
 	for name, want := range pinned {
 		content := n.file(name)
 		if got := hex.EncodeToString([]byte(content[:min(len(content), 200)])); !strings.Contains(got, want) {
-			t.Errorf("%s begins with %s", name, got)
+			t.Errorf("%s begins with %s, want it to contain %s", name, got, want)
 		}
 	}
 }

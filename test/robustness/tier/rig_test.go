@@ -21,7 +21,7 @@ import (
 
 const (
 	mb          = 1 << 20
-	maxMemory   = 8 * mb // of a node, unless its settings say otherwise; up to half of it is the server's own
+	maxMemory   = 8 * mb // a node's default; up to half of it is the server's own overhead
 	valueLength = 4000
 )
 

@@ -44,7 +44,7 @@ func TestMisfitsAreNoticed(t *testing.T) {
 		"ambiguous text": {File: "go.mod", Old: "github.com"},
 	} {
 		if _, err := apply(testkit.Root(t), []Edit{edit}); err == nil {
-			t.Errorf("%s: the edit fits", name)
+			t.Errorf("%s: apply succeeded, want an error", name)
 		}
 	}
 }

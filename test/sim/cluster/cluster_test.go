@@ -72,7 +72,7 @@ func TestSeedRepeatsRun(t *testing.T) {
 	}
 	for seed := range uint64(4) {
 		if first := trace(seed); first != trace(seed) || first == trace(seed+1) {
-			t.Errorf("seed %d does not decide its trace", seed)
+			t.Errorf("seed %d: want the same trace twice, and a different one for the next seed", seed)
 		}
 	}
 }

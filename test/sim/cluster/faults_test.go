@@ -123,9 +123,9 @@ func chainReplicas(s *server) {
 	s.change(func() { s.m.Admin.Detach() })
 	s.After(cluster.TickPeriod, func() {
 		if other.Running() {
-			_ = other.server.replicate(s.host) // it may not have heard yet
+			_ = other.server.replicate(s.host) // may fail if other has not heard of the change
 		}
-		_ = s.replicate(primary) // that may have been replaced
+		_ = s.replicate(primary) // may fail if primary has been replaced
 	})
 }
 

@@ -28,7 +28,7 @@ type store struct {
 	lists  map[int][]int
 
 	stepper migration.Stepper
-	jobs    *migration.Machine // that of the stepper
+	jobs    *migration.Machine // the stepper's state machine
 	view    *topology.View
 }
 
@@ -45,8 +45,8 @@ func (r *migrations) newStore(s *server) *store {
 // The words of the SYNCSLOTS commands, as package migration writes them.
 const (
 	wordSubcommand = 2
-	wordSource     = 4 // of ESTABLISH
-	wordState      = 4 // of FINISH
+	wordSource     = 4 // in SYNCSLOTS ESTABLISH
+	wordState      = 4 // in SYNCSLOTS FINISH
 	wordName       = 6
 	wordFirstSlot  = 8
 )
@@ -278,7 +278,7 @@ type pipe struct {
 	input     []byte
 
 	streaming bool                   // an export passes new writes on
-	wait      *migration.ReplicaWait // of an import, or nil
+	wait      *migration.ReplicaWait // an import's wait for replicas, or nil
 	awaited   int                    // the replicas have to get this far in the stream
 }
 

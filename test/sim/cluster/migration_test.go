@@ -180,7 +180,7 @@ var migrationFaults = []func(r *migrations, s *server, p *pipe){
 
 func (r *migrations) replace(primary *server, mode cluster.FailoverMode) {
 	if heir := r.replicaOf(primary.host); heir != nil && heir.Running() {
-		_ = heir.failover(mode) // it may be refused
+		_ = heir.failover(mode) // the failover may be refused
 		r.healedAt = max(r.healedAt, r.w.Now()+heir.settings.ManualTimeout)
 	}
 }

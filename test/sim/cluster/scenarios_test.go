@@ -316,7 +316,7 @@ func newAddress(f *fleet) {
 		f.byIP[s.Name] = &host{Host: sim.NewHost(f.w, s.Name)}
 		s.Name = "1" + s.Name
 		f.byIP[s.Name] = s.host
-		s.settings.NodeTimeout = time.Hour // they must not need a suspicion
+		s.settings.NodeTimeout = time.Hour // recovery must not rely on failure detection
 		s.settings.PingInterval = time.Second
 		s.start(0)
 	}

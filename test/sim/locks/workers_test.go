@@ -14,7 +14,7 @@ const (
 	partitions = 4
 	loops      = 2
 	background = 2
-	requests   = 5 // of each worker
+	requests   = 5 // requests per worker
 )
 
 // server is the locks under test, and the oracle: who uses each thing that they protect.
@@ -36,7 +36,7 @@ type worker struct {
 	locking.Locks
 	name       string
 	workerLock *locking.WorkerLock
-	index      int // of the worker lock; those of the loops come first
+	index      int // the worker lock's number; event loops come first
 }
 
 // play gives each loop two workers, which compete for its worker lock. That includes every order that a hand-over

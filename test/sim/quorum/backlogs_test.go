@@ -112,7 +112,7 @@ func TestStuckLeaderFinishesTheSnapshotThatMakesRoom(t *testing.T) {
 		g.idle = true
 		p.m.disk.snapshotTime = stuckLimit * g.set.timeout
 		p.ask(p.node.Snapshot)
-		g.w.Advance(time.Second) // it makes its cut
+		g.w.Advance(time.Second) // the snapshot starts
 		p.m.disk.capacity = p.m.disk.used()
 		p.burst(100)
 		g.w.Advance((stuckLimit + 5) * g.set.timeout)

@@ -18,7 +18,7 @@ type route struct {
 
 type connection struct {
 	to     *machine
-	peer   *process      // it ends with this one
+	peer   *process      // the connection ends when this process does
 	padAt  time.Duration // the first message from then on follows a large frame
 	endsAt time.Duration // unless 0, it has stalled, and is given up then
 }

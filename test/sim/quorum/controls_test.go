@@ -67,7 +67,7 @@ var bugs = map[string]sim.Invariant{
 
 // scenariosOfBugs replace the random runs for the bugs that few of those would show.
 var scenariosOfBugs = map[string]func(g *group){
-	"forward proposals":            deposeLeaders, // it takes a write in the very step that deposes a leader
+	"forward proposals":            deposeLeaders, // needs a write just as a leader is deposed
 	"skip the probation":           flapPreferredMember,
 	"never lengthen the probation": crashPreferredLeader,
 }

@@ -20,7 +20,7 @@ type disk struct {
 	hangUntil   time.Duration
 	slowUntil   time.Duration
 	fullUntil   time.Duration
-	timePerByte time.Duration // that a write to the log takes besides the usual
+	timePerByte time.Duration // extra latency of a log write, per byte
 	capacity    int64         // in bytes, unless 0; a new segment needs room within it
 	// snapshotTime is what a snapshot takes after its cut, besides the usual.
 	snapshotTime time.Duration

@@ -37,11 +37,11 @@ type process struct {
 	pausedUntil time.Duration
 
 	inbox     []func()      // the events of the next step
-	wakeAt    time.Duration // of the timer, on its own clock; 0 without one
+	wakeAt    time.Duration // when the timer fires, on the process's clock; 0 if unset
 	upkeepDue bool
 	writing   bool
 	electedAt time.Duration
-	checked   snapshotName // of the log's snapshot that the oracle has seen last
+	checked   snapshotName // the log's snapshot that the oracle saw last
 }
 
 func newProcess(m *machine) *process {
@@ -291,7 +291,7 @@ func (p *process) write(a quorum.Write) {
 	p.onDisk(func() {
 		err = a.Run()
 		p.g.oracle.checkLog(p)
-		if !p.dead && err == nil && p.log.Identity().Member == 0 { // it has set its files aside
+		if !p.dead && err == nil && p.log.Identity().Member == 0 { // the damaged files were moved away
 			p.m.disk.damaged = false
 		}
 	}, func() {

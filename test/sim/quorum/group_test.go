@@ -95,7 +95,7 @@ type group struct {
 	poison    []byte        // a unit that no member can apply, or nil
 	hasForked bool          // a member has been started from an old copy
 	units     int           // how many were written
-	events    int           // of all nodes
+	events    int           // total number of events on all nodes
 	reached   map[string]int
 	onEvent   func(m *machine, event string) // may be nil; it must not call a node
 }
@@ -221,21 +221,21 @@ type machine struct {
 	proc  *process // nil while none runs
 	seat  seat
 
-	listed    bool // it is in quorum-members of each process that starts
+	listed    bool // included in quorum-members of each process that starts
 	retired   bool // nobody starts it
-	powerless bool // it does not even refuse connections
-	flaky     bool // its Apply fails now and then
+	powerless bool // powered off, so connections time out instead of being refused
+	flaky     bool // Apply fails now and then
 	priority  int
 	files     []byte
-	serving   bool // its next process begins as a server on its own
+	serving   bool // the next process starts as a standalone server
 	// onlyReadsUntil keeps writes away. A leader that is cut off would hold all later reads behind them.
 	onlyReadsUntil time.Duration
 
 	// These are for the scenarios.
-	wallOffset time.Duration // of its wall clock
-	differs    bool          // it has found its data to differ from a leader's
+	wallOffset time.Duration // skew of the machine's wall clock
+	differs    bool          // the machine has found its data to differ from a leader's
 	secret     string
-	forked     bool // it has another history than the oracle
+	forked     bool // the machine's history differs from the oracle's
 	configure  func(*quorum.Config)
 	mayFail    bool
 	failure    error

@@ -35,7 +35,7 @@ func TestHandoverToALostMemberIsRefused(t *testing.T) {
 			playFormed(t, plainSettings(3), func(g *group) {
 				p, lost := g.leader().proc, g.follower()
 				lose(g, lost)
-				g.w.Advance(2 * latency) // its last messages arrive
+				g.w.Advance(2 * latency) // let the lost member's last messages arrive
 				begin := g.w.Now()
 				err := g.request(p, func(done func(error)) {
 					p.node.Unreachable(lost.addr)

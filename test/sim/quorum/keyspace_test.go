@@ -20,7 +20,7 @@ var (
 // keyspace is the model of a server's data: all units that it has run or applied, one after the other.
 type keyspace struct {
 	p      *process
-	bytes  []byte // they only grow, until a load replaces them
+	bytes  []byte // append-only, until a load replaces the data
 	base   int    // how many of them lie before the offset 0
 	dirty  bool   // there are changes without an offset
 	group  string

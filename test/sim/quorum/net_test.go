@@ -30,10 +30,10 @@ type network struct {
 
 // link is one direction between two machines.
 type link struct {
-	cutUntil           time.Duration // it is silent
+	cutUntil           time.Duration // the link drops everything until then
 	rejectsUntil       time.Duration // a firewall refuses, although a process may be there
-	erraticUntil       time.Duration // it loses, delays and reorders
-	narrowUntil        time.Duration // it loses large packets
+	erraticUntil       time.Duration // the link loses, delays and reorders until then
+	narrowUntil        time.Duration // the link loses large packets until then
 	blocksEntriesUntil time.Duration // the connection for entries gets nothing through
 	lastArrival        time.Duration
 	breaking           bool // the sender is about to learn of a loss

@@ -14,17 +14,17 @@ type operator struct {
 	g           *group
 	lostDisk    bool     // the group has not been seen healthy since
 	lossPlanned bool     // one is about to be destroyed
-	survivor    *machine // it was told to recover
+	survivor    *machine // the machine that was told to recover
 	survived    []byte   // what it showed then
 }
 
 // seat is what the operator knows about the membership of one machine.
 type seat struct {
 	taken   bool
-	term    uint64   // of the last request
-	refused bool     // that request was
+	term    uint64   // the term of the last membership request
+	refused bool     // the last request was refused
 	asking  *process // has yet to answer it
-	unsure  bool     // its outcome is unknown, until a later leader begins
+	unsure  bool     // the request's outcome is unknown until a later leader begins
 }
 
 func (s *seat) abandon(p *process) {

@@ -167,7 +167,7 @@ func (o *oracle) leadBegins(k *keyspace, j quorum.Lead) {
 	o.checkGroup(k, o.g.w.Now())
 	data := k.upTo(j.Offset)
 	switch {
-	case j.Term < h.term: // it was replaced before it began
+	case j.Term < h.term: // this leader was replaced before it began
 		return
 	case j.Term == h.term:
 		o.g.w.Failf(oneLeader, "%v is the second leader of term %d", p.m, j.Term)

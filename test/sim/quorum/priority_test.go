@@ -83,7 +83,7 @@ func TestLeadGoesStraightToTheHighestPriority(t *testing.T) {
 		g.awaitHealth()
 		followers[0].priority, followers[1].priority = 1, 2
 		g.w.Advance(shortProbation / 4)
-		followers[1].kill(0) // its probation ends later
+		followers[1].kill(0) // so that this follower's probation ends later
 		g.awaitPreferredLeader()
 		g.expect(g.reached[outranked] == 1, "there were %d handovers", g.reached[outranked])
 	})

@@ -256,7 +256,7 @@ func TestSeedRepeatsRun(t *testing.T) {
 	for seed := range uint64(8) {
 		first := trace(seed)
 		if first != trace(seed) || first == previous {
-			t.Errorf("seed %d does not decide its trace", seed)
+			t.Errorf("seed %d: want the same trace twice, and a different one from the last seed", seed)
 		}
 		previous = first
 	}

@@ -179,7 +179,7 @@ func (l *shardLeader) serve(slot int) {
 		l.reply(slot)
 	default:
 		if k := l.k; k.p.now() >= k.leaseUntil {
-			k.appendUnit() // it stands for PING
+			k.appendUnit() // simulates a PING
 			k.p.ask(func() {})
 		}
 		l.reply(slot)
@@ -240,7 +240,7 @@ func (l *shardLeader) commitBugs() {
 type shardLink struct {
 	l          *shardLeader
 	contact    shards.Contact
-	last       *shards.Status // of that shard
+	last       *shards.Status // the latest status from the other shard
 	busy, due  bool
 	repliedAt  time.Duration
 	isDown     bool
@@ -347,7 +347,7 @@ type shardStream struct {
 	source, target *shardLeader
 	move           shards.Move
 	isCut          bool      // effects on its slots have to be sent
-	pending        []*effect // those that are not yet
+	pending        []*effect // effects not sent yet
 	broken         bool
 }
 

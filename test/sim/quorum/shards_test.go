@@ -58,7 +58,7 @@ type site struct {
 	committed   shardData
 	judged      int   // how many bytes of the group's history that covers
 	recoveredAt []int // the lengths of the history at each recovery
-	isLost      bool  // it has lost part of its log, and is not readmitted yet
+	isLost      bool  // the shard has lost part of its log, and is not readmitted yet
 	mayHaveLost [len(usedSlots)]bool
 	// flushedMove is a move whose release a flush has followed. If a recovery undoes that release, the flush counts.
 	flushedMove uint64

@@ -14,7 +14,7 @@ import (
 type downstream struct {
 	s        *Server
 	peers    []*peer
-	asking   *peer // whose PSYNC is being served
+	asking   *peer // the replica whose PSYNC is being served
 	lastID   repl.PeerID
 	lastDrop time.Duration
 
@@ -31,7 +31,7 @@ type peer struct {
 
 	retained, pinned, streaming bool
 	position                    int64 // in the stream, if retained
-	caughtUp                    bool  // it no longer spills to disk
+	caughtUp                    bool  // the replica's stream no longer spills to disk
 	awaitsSnapshot, inSnapshot  bool  // until its last byte is queued; from its first
 	awaitsAck                   bool  // nothing may follow the mark yet
 	gone                        bool

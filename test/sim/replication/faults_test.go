@@ -13,7 +13,7 @@ const longestFault = 12 * time.Second
 // fault is something that happens to a server, by accident or by an operator's hand.
 type fault struct {
 	name    string
-	command bool // it needs a server that answers
+	command bool // the fault is a command, so the server must be responsive
 	strike  func(s *Server)
 }
 

@@ -42,7 +42,7 @@ func TestSeedRepeatsRun(t *testing.T) {
 	}
 	for seed := range uint64(5) {
 		if first := trace(seed); first != trace(seed) || first == trace(seed+1) {
-			t.Errorf("seed %d does not decide its trace", seed)
+			t.Errorf("seed %d: want the same trace twice, and a different one for the next seed", seed)
 		}
 	}
 }

@@ -16,7 +16,7 @@ type store struct {
 
 	useAOF    bool
 	stale     bool   // the AOF holds an older state, and needs a rewrite
-	unwritten []byte // of the AOF, while the disk is full
+	unwritten []byte // pending AOF bytes, while the disk is full
 	synced    state  // what the AOF would restore after a power cut
 }
 

@@ -19,7 +19,7 @@ type upstream struct {
 	lastLink  repl.LinkID
 	received  uint64
 	loader    *link // one load runs at a time, and may outlast its link
-	inPlace   bool  // that load has dropped the old data
+	inPlace   bool  // the running load has dropped the old data
 	protected bool  // the data came from the present primary
 
 	needed bool    // the primary has depended on this replica, at some question since the last sync
@@ -52,7 +52,7 @@ type link struct {
 	// What the oracle has to know about the replica at this end.
 	asked           state // when it sent PSYNC
 	forced          bool
-	fromReplica     bool // its snapshot comes from the middle of a chain
+	fromReplica     bool // the snapshot comes from another replica
 	applied, synced WriteID
 }
 

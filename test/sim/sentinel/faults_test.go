@@ -35,7 +35,7 @@ var faults = []struct {
 	{"operators ask for failovers", func(f *fleet, _ time.Duration) {
 		for range 1 + f.w.Intn(3) {
 			if s := f.anyWatcher(); s.Running() {
-				_ = s.askForFailover(sentinel.Coordinated) // it may well refuse
+				_ = s.askForFailover(sentinel.Coordinated) // the Sentinel may refuse
 			}
 		}
 	}},

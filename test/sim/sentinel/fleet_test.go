@@ -41,7 +41,7 @@ const (
 type defect struct {
 	setting              string // is turned off
 	waitsForPrimary      bool   // a planned failover waits a minute for the primary
-	operatorAsksForVotes bool   // it asks for votes
+	operatorAsksForVotes bool   // a failover requested by an operator asks for votes
 	withholdsVotes       bool   // no answer has a vote
 	skipsElection        bool   // Sentinels do not wait for a majority
 	forgetsVotes         bool   // a restart forgets the last vote

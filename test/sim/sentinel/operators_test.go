@@ -115,7 +115,7 @@ func (f *fleet) hopelessFailover() {
 		if !leader.Running() {
 			continue
 		}
-		_ = leader.askForFailover(sim.Pick(f.w, sentinel.Planned, sentinel.Coordinated)) // it may refuse
+		_ = leader.askForFailover(sim.Pick(f.w, sentinel.Planned, sentinel.Coordinated)) // may be refused
 		if f.w.OneIn(3) {
 			f.w.Advance(f.uniform(time.Second))
 			f.restart(machine{leader.Host, leader.start}, f.w.UpTo(span/2))
@@ -168,7 +168,8 @@ func (f *fleet) loseHinderedPrimary() {
 		f.w.Advance(downAfter * 3 / 4) // so voters could take the failover for an automatic one
 	}
 	f.askedByOperator = leader
-	_ = leader.askForFailover(sim.Pick(f.w, sentinel.Planned, sentinel.Coordinated, sentinel.Forced)) // it may refuse
+	// The Sentinel may refuse.
+	_ = leader.askForFailover(sim.Pick(f.w, sentinel.Planned, sentinel.Coordinated, sentinel.Forced))
 	f.w.Advance(sim.Pick(f.w, f.w.UpTo(30*time.Millisecond), downAfter/5))
 	f.askedByOperator, f.onEvent = nil, ignoreEvents
 	if f.w.OneIn(2) {

@@ -10,7 +10,7 @@ import (
 type pipe struct {
 	f      *fleet
 	conn   *sim.Conn
-	sent   []any // that the other end has yet to read
+	sent   []any // messages that the other end has yet to read
 	closed bool
 }
 

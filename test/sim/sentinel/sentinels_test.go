@@ -68,9 +68,9 @@ func (f *fleet) plannedFailover() {
 	}
 	for range sim.Pick(f.w, 0, 0, 1, 2) { // the hooks of several containers ask at once
 		f.w.Advance(f.w.UpTo(10 * time.Millisecond))
-		_ = f.anyWatcher().askForFailover(sentinel.Planned) // it may be the leader again
+		_ = f.anyWatcher().askForFailover(sentinel.Planned) // may ask the same Sentinel again
 	}
-	if f.w.OneIn(8) { // it loses nothing even if its leader dies halfway
+	if f.w.OneIn(8) { // a planned failover loses nothing even if its leader dies halfway
 		f.w.Advance(f.w.UpTo(50 * time.Millisecond))
 		f.restart(machine{leader.Host, leader.start}, 0)
 		f.w.Advance(2*failoverTimeout + time.Second) // until its voters may stand again

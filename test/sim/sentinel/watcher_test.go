@@ -22,7 +22,7 @@ type watcher struct {
 	f      *fleet
 	driver *daemon.Driver
 	node   *sentinel.Node // the driver's; checks read it without a step, which would disturb a paused Sentinel
-	skew   time.Duration  // of the wall clock
+	skew   time.Duration  // offset of this Sentinel's wall clock
 
 	file                 conf.File // on disk
 	slowUntil, fullUntil time.Duration

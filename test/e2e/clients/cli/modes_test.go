@@ -49,7 +49,8 @@ func TestSnapshotAndReplica(t *testing.T) {
 			content, err := os.ReadFile(path)
 			testkit.NoError(t, err)
 			if hasKeys := len(content) > 200000; hasKeys != (option == "--rdb ") || content[len(content)-9] != 0xff {
-				t.Errorf("%s wrote %d bytes that end in %q", option, len(content), content[len(content)-9:])
+				t.Errorf("%s wrote %d bytes ending in %q, want a whole RDB file, with keys only for --rdb",
+					option, len(content), content[len(content)-9:])
 			}
 		}
 		replica := ours(t).start(t, s.Port, call{Args: "--replica"})

@@ -32,7 +32,7 @@ func words(t *testing.T, line string) []string {
 
 // kill ends a process and waits for it.
 func kill(cmd *exec.Cmd) {
-	_ = cmd.Process.Kill() // it may have ended already
+	_ = cmd.Process.Kill() // the process may have ended already
 	_ = cmd.Wait()
 }
 

@@ -33,7 +33,7 @@ type screen struct {
 
 // open starts the cli and waits for its prompt.
 func open(t *testing.T, port int, with call) *screen {
-	with.Args = "-t 120 " + with.Args // its own questions must not time out on a slow machine
+	with.Args = "-t 120 " + with.Args // the cli's internal requests must not time out on a slow machine
 	with.Env = "TERM=xterm INPUTRC=/dev/null HOME=" + t.TempDir() + " " + with.Env
 	s := &screen{t: t, cmd: ours(t).Command(t, port, with)}
 	s.view = vt10x.New(vt10x.WithSize(screenWidth, screenHeight))
@@ -50,7 +50,7 @@ func open(t *testing.T, port int, with call) *screen {
 }
 
 func (s *screen) close() {
-	if testkit.Covering() && s.cmd.Process.Signal(syscall.SIGUSR2) == nil { // it writes its counters and exits
+	if testkit.Covering() && s.cmd.Process.Signal(syscall.SIGUSR2) == nil { // the cli saves its coverage and exits
 		_ = s.cmd.Wait()
 	}
 	kill(s.cmd)

@@ -118,7 +118,7 @@ func TestExamples(t *testing.T) {
 func TestHelpWithoutTerminal(t *testing.T) {
 	got := ours(t).run(t, testkit.StartSigrun(t).Port, call{Stdin: "help @search\nhelp maxmemory\n"})
 	if !strings.Contains(got, "FT.SEARCH") || !strings.Contains(got, "setting: maxmemory") {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want help for FT.SEARCH and maxmemory", got)
 	}
 }
 

@@ -162,7 +162,7 @@ func (r response) has(status int, texts ...string) response {
 func (r response) lacks(text string) {
 	r.t.Helper()
 	if strings.Contains(r.body, text) {
-		r.t.Fatalf("%q is in %.2000s", text, r.body)
+		r.t.Fatalf("want no %q in the response, got %.2000s", text, r.body)
 	}
 }
 

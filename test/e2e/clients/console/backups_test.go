@@ -118,7 +118,7 @@ func TestMistakenBackupOptionsAreRejected(t *testing.T) {
 	for _, line := range []string{"--backups redis://:hunter2@db", "--backup-name shop", "--backups dir -s socket"} {
 		_, err := console.Parse(strings.Fields(line), noVariables)
 		if err == nil || !strings.Contains(err.Error(), "--backups") || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%s: got %v", line, err)
+			t.Errorf("%s: got %v, want an error about --backups without the password", line, err)
 		}
 	}
 }

@@ -115,7 +115,7 @@ func TestBarsOfOtherClients(t *testing.T) {
 	slices.Sort(burning)
 	t.Logf("the median ratio is %.2f, and %.2f in the control", counting[rounds/2], burning[rounds/2])
 	if counting[rounds/2] > 1.2 {
-		t.Error("that is more than 1.2")
+		t.Errorf("the median p99 ratio is %.2f, want at most 1.2", counting[rounds/2])
 	}
 }
 

@@ -158,7 +158,7 @@ func (p *page) sees(texts ...string) *page {
 func (p *page) lacks(text string) *page {
 	p.t.Helper()
 	if strings.Contains(p.settled().text(), text) {
-		p.t.Fatalf("the page shows %q", text)
+		p.t.Fatalf("the page shows %q, want it absent", text)
 	}
 	return p
 }

@@ -61,7 +61,7 @@ func TestJSONInsideOtherTypes(t *testing.T) {
 		n.Do(slices.Concat(strings.Fields(c.write), []string{c.value})...)
 		p.key("k").click("Edit").sees("Valid JSON", "Nothing has changed").click("Format").click("Minify").save()
 		if got := n.Ask(c.read).Text; got != fragileJSON {
-			t.Errorf("%q has become %q", c.value, got)
+			t.Errorf("%q has become %q, want %q", c.value, got, fragileJSON)
 		}
 	}
 	p.key("k").click("Edit").click("Format").holds(indented).eval("document.execCommand('undo')")
@@ -83,7 +83,7 @@ func TestJSONEditor(t *testing.T) {
 	p.until(painted, ".editor .matched", "[ ]").until("document.querySelector('dialog .primary').disabled")
 	p.fits("json-error").press("2").save()
 	if got := n.Run("JSON.GET k").Text; got != `{"a[\"":[1],"b":[true,2]}` {
-		t.Errorf("the document is %s", got)
+		t.Errorf("the document is %s, want %s", got, `{"a[\"":[1],"b":[true,2]}`)
 	}
 }
 

@@ -73,7 +73,7 @@ func TestLayout(t *testing.T) {
 	p := c.open().until("!!document.querySelector('.chart')")
 	links := strings.Fields(p.eval("[...document.querySelectorAll('nav a')].map((a) => a.hash.slice(1)).join(' ')"))
 	if len(links) < len(screens) {
-		t.Fatalf("the navigation has only %q", links)
+		t.Fatalf("the navigation has %q, want at least %d links", links, len(screens))
 	}
 	for _, screen := range links {
 		p.visit(screen).fits(screen)

@@ -88,14 +88,14 @@ func TestEditingChangesNoOtherByte(t *testing.T) {
 		n.Do("SET", "k", value)
 		p.key("k").click("Edit").sees("Nothing has changed").press("!").save()
 		if got := n.Do("GET", "k").Text; got != value+"!" {
-			t.Errorf("%q has become %q", value, got)
+			t.Errorf("the edited value is %q, want %q", got, value+"!")
 		}
 	}
 	const document = `{"id":9007199254740993,"max":18446744073709551615,"zip":"00014","n":1.0,"s":"é\u0001"}`
 	n.Do("JSON.SET", "doc", "$", document)
 	p.key("doc").sees("9007199254740993", `"00014"`).click("Edit").press(" ").save()
 	if got := n.Do("JSON.GET", "doc").Text; got != document {
-		t.Errorf("the document has become %s", got)
+		t.Errorf("the document has become %s, want %s", got, document)
 	}
 }
 
@@ -128,7 +128,7 @@ func TestLargeValuesStayOnTheServer(t *testing.T) {
 	p.key("string").sees("the first 64 KB of 32 MB").key("set").sees("200,000 members").key("hash").sees("20 MB")
 	p.key("json").click(`a "b`).sees("300,001 members").click("3").sees("12345")
 	if sent := n.Number("total_net_output_bytes") - before; sent > 2<<20 {
-		t.Errorf("the server has sent %d bytes", sent)
+		t.Errorf("the server has sent %d bytes, want at most 2 MiB", sent)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestLookingLeavesNoTrace(t *testing.T) {
 	n.ExpectNumber("keyspace_misses", 0)
 	n.Expect("*0", "HOTKEYS")
 	if idle := n.Run("OBJECT IDLETIME old").Int(); idle < 86000 {
-		t.Errorf("the key has been idle for %d s", idle)
+		t.Errorf("the key has been idle for %d s, want at least 86000", idle)
 	}
 }
 
@@ -267,7 +267,7 @@ func TestMistakenAddressesAreRefused(t *testing.T) {
 	} {
 		_, err := console.Parse([]string{address}, noVariables)
 		if err == nil || !strings.Contains(err.Error(), advice) {
-			t.Errorf("%s: got %v", address, err)
+			t.Errorf("%s: got error %v, want %q", address, err, advice)
 		}
 	}
 }

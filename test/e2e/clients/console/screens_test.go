@@ -108,7 +108,7 @@ func TestPrompt(t *testing.T) {
 	p.sees("(integer) 42").enter("ACL SETUSER ada >hunter2").enter("help getdel").sees("syntax:  GETDEL key")
 	if history := p.eval("JSON.stringify(sessionStorage)"); strings.Contains(history, "hunter2") ||
 		!strings.Contains(history, "HGETALL") {
-		t.Errorf("the history is %s", history)
+		t.Errorf("the history is %s, want HGETALL and no password", history)
 	}
 
 	p.enter("MULTI").sees("(TX)>")

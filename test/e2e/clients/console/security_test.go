@@ -37,12 +37,12 @@ func startWithAdmin(t *testing.T, args ...string) (*harness.Node, *running) {
 func TestRule1LoopbackByDefault(t *testing.T) {
 	first, second := start(t, "--listen", ""), start(t, "--listen", "")
 	if !strings.HasPrefix(first.URL(), "http://127.0.0.1:") || first.URL() == second.URL() {
-		t.Errorf("two consoles are at %s and %s", first.URL(), second.URL())
+		t.Errorf("two consoles are at %s and %s, want different ports on 127.0.0.1", first.URL(), second.URL())
 	}
 	other := strings.Trim(strings.Replace(first.URL(), "http://127.0.0.1", "127.0.0.2", 1), "/")
 	if conn, err := net.DialTimeout("tcp", other, time.Second); err == nil {
 		conn.Close()
-		t.Error("it listens on all addresses")
+		t.Error("the console accepts connections on 127.0.0.2, want only 127.0.0.1")
 	}
 }
 
@@ -167,7 +167,7 @@ func TestRule6BrowserKeepsNoSecret(t *testing.T) {
 	const kept = "JSON.stringify([location.href, localStorage, sessionStorage]) + 'cookies:' + document.cookie"
 	p := c.openAs("admin", "secret")
 	if text := p.eval(kept); strings.Contains(text, "secret") || !strings.HasSuffix(text, "cookies:") {
-		t.Errorf("the browser has %s", text)
+		t.Errorf("the browser has %s, want no password and no cookies", text)
 	}
 	p.click("Sign out").sees("Sign in")
 	if token := c.token(); strings.Contains(c.open().eval(kept), token) {
@@ -204,12 +204,13 @@ func TestRule7HeadersAndDownloads(t *testing.T) {
 	owner.run("GET page").has(failed, "larger than")
 	download := owner.post("download", object{"command": []string{"GET", "page"}})
 	if download.body != value || download.Header.Get("Content-Disposition") != "attachment" {
-		t.Errorf("the download has %d bytes and the headers %v", len(download.body), download.Header)
+		t.Errorf("the download has %d bytes and headers %v, want the value as an attachment",
+			len(download.body), download.Header)
 	}
 	for _, r := range []response{download, owner.send(http.MethodGet, "", nil), c.stranger().run("PING")} {
 		wanted := []string{"default-src 'self'", "frame-ancestors 'none'", "nosniff", "no-store"}
 		if all := fmt.Sprint(r.Header); !containsAll(all, wanted) || strings.Contains(all, "unsafe") {
-			t.Errorf("%s has the headers %s", r.Request.URL, all)
+			t.Errorf("%s has the headers %s, want %q and nothing unsafe", r.Request.URL, all, wanted)
 		}
 	}
 	bundle := owner.post("bundle", nil).has(ok).body
@@ -218,14 +219,14 @@ func TestRule7HeadersAndDownloads(t *testing.T) {
 	settings, err := fs.ReadFile(archive, "config-get.txt")
 	testkit.NoError(t, err)
 	if !strings.Contains(string(settings), "maxmemory 0") || strings.Contains(string(settings), "hunter2") {
-		t.Errorf("the bundle has the settings %s, %v", settings, err)
+		t.Errorf("the bundle has the settings %s, want maxmemory 0 and no password", settings)
 	}
 }
 
 func TestRule8TLS(t *testing.T) {
 	for _, listen := range []string{":8379", "0.0.0.0:8379", "192.0.2.1:8379"} {
 		if _, err := console.Parse([]string{"--listen", listen}, noVariables); err == nil {
-			t.Errorf("it would serve plain HTTP at %s", listen)
+			t.Errorf("Parse accepted plain HTTP at %s, want an error", listen)
 		}
 	}
 	files, port := harness.NewTLSFiles(t), harness.FreePort(t)

@@ -60,7 +60,7 @@ func TestSettingsAreEditedAndSaved(t *testing.T) {
 	saved, err := os.ReadFile(file)
 	testkit.NoError(t, err)
 	if !containsAll(string(saved), []string{"maxmemory-samples 7", "hunter2"}) {
-		t.Errorf("the file has:\n%s", saved)
+		t.Errorf("want maxmemory-samples 7 and the password in the file, got:\n%s", saved)
 	}
 }
 

@@ -32,7 +32,7 @@ func TestShardsAreDrawnFromAnyMember(t *testing.T) {
 	p.until("document.querySelectorAll('.card').length === 6").withoutProblems().fits("shards")
 
 	successor := coordinator.Followers()[0]
-	testkit.Eventually(t, "checks that pass", func() bool { // they fail for a moment after a stall
+	testkit.Eventually(t, "checks that pass", func() bool { // the checks fail for a moment after a stall
 		p.visit("topology").clickIn(successor.Public.Addr, "Fail over…").fill("Name of the node", successor.Public.Addr)
 		return !strings.Contains(p.text(), "A check has failed")
 	})

@@ -21,7 +21,7 @@ func TestConsoleNameHidesOnlyPolls(t *testing.T) {
 		n.Run("SLOWLOG RESET")
 		impostor.MustDo(strings.Fields(line)...)
 		if logged := n.Shows("SLOWLOG GET", gateway.ClientName); logged != want {
-			t.Errorf("%s: logged is %v", line, logged)
+			t.Errorf("%s: logged = %v, want %v", line, logged, want)
 		}
 	}
 }
@@ -38,9 +38,9 @@ func TestPollsStayOutOfTheSlowLog(t *testing.T) {
 	}
 	for _, entry := range n.Run("SLOWLOG GET -1").Elems {
 		line, name := entry.Elems[3].Elems, entry.Elems[5].Text
-		isLogin := line[0].Text == "HELLO" // it comes before CLIENT NO-TOUCH
+		isLogin := line[0].Text == "HELLO" // HELLO comes before CLIENT NO-TOUCH
 		if name == gateway.ClientName && !isLogin {
-			t.Errorf("the slow log has %v", line)
+			t.Errorf("the slow log has %v, want no polls from the console", line)
 		}
 	}
 }
@@ -72,7 +72,7 @@ func TestStatusCallsInfoOnce(t *testing.T) {
 	n.Run("CONFIG RESETSTAT")
 	start(t, n.Addr).owner().post("status", nil).has(ok, `"version":"Sigrun`, "used_memory")
 	if !n.Shows("INFO commandstats", "cmdstat_info:calls=1,") {
-		t.Error(n.Run("INFO commandstats").Text)
+		t.Errorf("want exactly one INFO call, got:\n%s", n.Run("INFO commandstats").Text)
 	}
 }
 
@@ -84,7 +84,7 @@ func TestOtherServersShowNoRawErrors(t *testing.T) {
 			n.Run("XGROUP CREATE orders billing 0 MKSTREAM")
 			p := start(t, n.Addr, "--backups", t.TempDir()).open()
 			for _, screen := range screens {
-				if screen == "reference" { // it quotes errors
+				if screen == "reference" { // the reference quotes error messages
 					continue
 				}
 				p.visit(screen).withoutProblems().lacks("ERR ").lacks("undefined").lacks("NaN")

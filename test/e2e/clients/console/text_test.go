@@ -18,7 +18,7 @@ func TestOnlyInvisibleCharactersAreEscaped(t *testing.T) {
 		n.Do("SET", "k", value)
 		p.key("k").sees(shown).click("Edit").holds(shown).sees("Nothing has changed").press("!").save()
 		if got := n.Do("GET", "k").Text; got != value+"!" {
-			t.Errorf("%q has become %q", value, got)
+			t.Errorf("the edited value is %q, want %q", got, value+"!")
 		}
 	}
 

@@ -32,7 +32,7 @@ func TestLibrariesDial(t *testing.T) {
 		})
 		testkit.NoError(t, err)
 		if got, err := rdb.Get(ctx, "k").Int(); err != nil || got != proto+1000 {
-			t.Errorf("protocol %d: %d, %v", proto, got, err)
+			t.Errorf("protocol %d: GET = %d, error %v, want %d", proto, got, err, proto+1000)
 		}
 		testkit.NoError(t, rdb.Close())
 	}
@@ -41,7 +41,7 @@ func TestLibrariesDial(t *testing.T) {
 		DialCtxFn: func(ctx context.Context, a string, _ *net.Dialer, _ *tls.Config) (net.Conn, error) {
 			return s.Dial(ctx, "", a)
 		},
-		DisableCache: true, // it asks for tracking
+		DisableCache: true, // the cache needs CLIENT TRACKING
 	})
 	testkit.NoError(t, err)
 	defer vk.Close()

@@ -45,6 +45,6 @@ func TestReadmeExample(t *testing.T) {
 		}
 	}
 	if !strings.HasSuffix(string(out), "PONG\n") {
-		t.Errorf("the program printed %q", out)
+		t.Errorf("the program printed %q, want PONG at the end", out)
 	}
 }

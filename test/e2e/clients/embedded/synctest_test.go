@@ -25,10 +25,10 @@ func TestGoRedisInBubbles(t *testing.T) {
 			testkit.NoError(t, client.Set(ctx, "k", "v", time.Minute).Err())
 			time.Sleep(time.Minute + time.Millisecond)
 			if err := client.Get(ctx, "k").Err(); !errors.Is(err, redis.Nil) {
-				t.Errorf("GET after the TTL: %v", err)
+				t.Errorf("GET after the TTL: got %v, want redis.Nil", err)
 			}
 			if err := client.BLPop(ctx, time.Minute, "jobs").Err(); !errors.Is(err, redis.Nil) {
-				t.Errorf("BLPOP: %v", err)
+				t.Errorf("BLPOP: got %v, want redis.Nil", err)
 			}
 
 			subscription := client.Subscribe(ctx, "news")
@@ -37,7 +37,7 @@ func TestGoRedisInBubbles(t *testing.T) {
 			synctest.Wait()
 			testkit.NoError(t, client.Publish(ctx, "news", "hello").Err())
 			if message := <-messages; message.Payload != "hello" {
-				t.Errorf("got %v", message)
+				t.Errorf("got %v, want the message hello", message)
 			}
 		})
 	}

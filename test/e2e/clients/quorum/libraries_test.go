@@ -41,7 +41,7 @@ func goRedis(t *testing.T, m mode, addrs []string) func(string) (int64, error) {
 	t.Cleanup(func() { _ = c.Close() })
 	return func(member string) (int64, error) {
 		if err := c.SAdd(t.Context(), "set", member).Err(); err != nil {
-			if cluster, ok := c.(*redis.ClusterClient); ok { // it renews its map only now and then
+			if cluster, ok := c.(*redis.ClusterClient); ok { // go-redis rarely reloads its slot map
 				cluster.ReloadState(t.Context())
 			}
 			return 0, err

@@ -102,7 +102,7 @@ func restart() error {
 	if err := errors.Join(err, rig.Ask("restart"), done()); err != nil {
 		return err
 	}
-	return inspector.DeleteTask("default", later.ID) // it is still there
+	return inspector.DeleteTask("default", later.ID) // fails unless the task still exists
 }
 
 func full() error {
