@@ -31,7 +31,7 @@ func expectFigures(t *testing.T, r *rig.Rig, names string) {
 	for _, c := range chosen {
 		res := c.Measure(r)
 		if res.Err != nil || res.Peer == rig.None || res.Ours == rig.None || math.IsNaN(res.Peer+res.Ours) {
-			t.Errorf("%s: %+v", c.Name, res)
+			t.Errorf("%s: got %+v, want a measurement for both servers", c.Name, res)
 		}
 	}
 }
@@ -45,7 +45,7 @@ func TestSomeCells(t *testing.T) {
 		return r.Each(1, nil, func(_ int, s *harness.Node) float64 { return float64(s.Do("NOSUCH").Int()) })
 	}}
 	if res := broken.Measure(r); res.Err == nil || !strings.HasPrefix(res.Err.Error(), "peer: ") {
-		t.Errorf("a failing command gives %+v", res)
+		t.Errorf("a failing command gives %+v, want an error from the peer", res)
 	}
 }
 
@@ -86,7 +86,7 @@ func TestEveryCell(t *testing.T) {
 			t.Parallel()
 			rows := runProgram(t, names)
 			if len(rows) != len(names) {
-				t.Fatalf("%d of %d cells", len(rows), len(names))
+				t.Fatalf("got results for %d cells, want %d", len(rows), len(names))
 			}
 			for _, got := range rows {
 				checkRow(t, got)

@@ -30,10 +30,10 @@ func TestMissingInputIsReported(t *testing.T) {
 	rep.add(c, c.Measure(r))
 	const want = "NOT RUN   `bench/inputs/install` has not installed wordnet"
 	if strings.Count(table.String(), want) != 2 || runs != 1 || rep.rows[1].NotRun == "" {
-		t.Errorf("after %d runs the rows are %+v, and the table is\n%s", runs, rep.rows, table.String())
+		t.Errorf("got %d runs and rows %+v, want 1 run and two NOT RUN rows in\n%s", runs, rep.rows, table.String())
 	}
 	if plain, checking := rep.verdict(false), rep.verdict(true); plain != nil || checking == nil {
-		t.Errorf("the verdict is %v, and with -check %v", plain, checking)
+		t.Errorf("the verdict is %v, and with -check %v, want an error only with -check", plain, checking)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestRedrawTakesTheLastFigures(t *testing.T) {
 	svg, err := os.ReadFile(o.chartFile)
 	testkit.NoError(t, err)
 	if strings.Contains(string(svg), ">1.41<") || !strings.Contains(string(svg), ">0.63<") {
-		t.Errorf("the chart is\n%s", svg)
+		t.Errorf("want 0.63 instead of 1.41 in the chart, got\n%s", svg)
 	}
 }
 

@@ -16,7 +16,7 @@ func TestScatteredDrawsEachOnce(t *testing.T) {
 		seen[s.Next()] = true
 	}
 	if len(seen) != n || seen[n] {
-		t.Errorf("drew %d different numbers", len(seen))
+		t.Errorf("drew %d different numbers, want each number below %v", len(seen), n)
 	}
 }
 
@@ -59,7 +59,8 @@ func TestLimits(t *testing.T) {
 	} {
 		out := rig.Outcome{Peer: c.peer, Ours: c.ours}
 		if got := c.limit.Holds(out, c.higher); got != c.holds {
-			t.Errorf("%s of %v: %v for %v", c.limit.Text(c.higher), c.peer, got, c.ours)
+			t.Errorf("limit %s, peer %v, ours %v: Holds = %v, want %v",
+				c.limit.Text(c.higher), c.peer, c.ours, got, c.holds)
 		}
 		if got := c.limit.Text(c.higher); got != c.text {
 			t.Errorf("printed as %s, want %s", got, c.text)

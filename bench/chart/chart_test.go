@@ -69,6 +69,6 @@ func TestPerfectScalingIsAStraightLine(t *testing.T) {
 	}
 	slope := func(i int) float64 { return (y[0] - y[i]) / (x[i] - x[0]) }
 	if len(x) != 3 || slope(1) <= 0 || math.Abs(slope(1)-slope(2)) > 0.01 {
-		t.Errorf("dots at %v, %v", x, y)
+		t.Errorf("dots at x = %v, y = %v, want three on a rising straight line", x, y)
 	}
 }

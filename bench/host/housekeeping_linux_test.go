@@ -10,7 +10,7 @@ import (
 // is back where it was at the end.
 func TestKernelThreads(t *testing.T) {
 	if ids := kernelThreads([]string{"bench.test"}); len(ids) != 0 {
-		t.Errorf("this test is taken for threads of the kernel: %v", ids)
+		t.Errorf("kernelThreads with this test's name = %v, want none", ids)
 	}
 	before := map[int]unix.CPUSet{}
 	for _, pid := range kernelThreads(reclaimers) {
@@ -20,7 +20,7 @@ func TestKernelThreads(t *testing.T) {
 	back()
 	for pid, home := range before {
 		if affinity(t, pid) != home {
-			t.Errorf("thread %d did not come home", pid)
+			t.Errorf("the CPU affinity of thread %d was not restored", pid)
 		}
 	}
 }

@@ -88,7 +88,7 @@ func TestOpenLoopForgivesItself(t *testing.T) {
 		load := Load{sharing: sharing, kinds: []Kind{{Times: times}}, begin: time.Now().Add(-pause)}
 		now := load.now()
 		if away := now >= pause; away != sharing {
-			t.Errorf("sharing %v: it is %v after the start", sharing, now)
+			t.Errorf("sharing %v: elapsed time %v, want it to include the pause only when sharing", sharing, now)
 		}
 		for _, due := range []time.Duration{0, 0, 0, now + 1} {
 			load.record(0, due, now+1)
@@ -151,6 +151,6 @@ func TestOpenLoopAsksTheWitness(t *testing.T) {
 		}
 	}
 	if longest := times.Max(); longest/100 != 180 || load.stops.Server != 2*time.Millisecond {
-		t.Errorf("longest %d µs, the server was away for %v", longest, load.stops.Server)
+		t.Errorf("longest latency %d µs, server stopped for %v, want 18 ms and 2 ms", longest, load.stops.Server)
 	}
 }

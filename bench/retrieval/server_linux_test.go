@@ -47,7 +47,7 @@ func TestServerAnswersVectorQueries(t *testing.T) {
 	e := load(t, c, Vectors)
 	for query := range c.Neighbours {
 		if recall := e.recall(query, widest); recall != 1 {
-			t.Errorf("%s has a recall of %v", query, recall)
+			t.Errorf("%s has a recall of %v, want 1", query, recall)
 		}
 	}
 }

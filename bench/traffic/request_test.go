@@ -29,6 +29,6 @@ func TestUniformStaysBelow(t *testing.T) {
 		seen[u.Next()] = true
 	}
 	if len(seen) != 7 || seen[7] {
-		t.Errorf("drew %v", seen)
+		t.Errorf("drew %v, want the numbers 0 to 6", seen)
 	}
 }

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	if os.Getenv(Env) != "" {
-		_ = Testify(os.Stdout) // it ends when nobody listens
+		_ = Testify(os.Stdout) // returns when the parent closes the pipe
 		return
 	}
 	os.Exit(m.Run())
@@ -36,7 +36,7 @@ func TestExcuses(t *testing.T) {
 		w.hear(said)
 	}
 	if w.Seen != 9000 || w.Longest != 500 || len(w.gaps) != 4 {
-		t.Fatalf("heard %+v", w)
+		t.Fatalf("got %+v, want Seen 9000, Longest 500 and 4 gaps", w)
 	}
 	for _, c := range []struct{ due, done, excused int64 }{
 		{0, 50, 50},
@@ -61,7 +61,7 @@ func TestExcuses(t *testing.T) {
 func TestWitnessSeesAbsence(t *testing.T) {
 	const pause = 50 * time.Millisecond
 	allowed := make(chan error)
-	go func() { // its thread ends with it, and the priority
+	go func() { // the thread with the raised priority ends with this goroutine
 		_, err := outrank()
 		allowed <- err
 	}()
@@ -71,7 +71,7 @@ func TestWitnessSeesAbsence(t *testing.T) {
 	w, err := Call(cores[0])
 	if forbidden != nil {
 		if !errors.Is(forbidden, unix.EPERM) || err == nil {
-			t.Errorf("outranking others: %v; yet the witness: %v", forbidden, err)
+			t.Errorf("raising priority: %v; starting the witness: %v; want EPERM and an error", forbidden, err)
 		}
 		return
 	}
@@ -88,7 +88,8 @@ func TestWitnessSeesAbsence(t *testing.T) {
 		return w.Seen > end
 	})
 	if time.Duration(w.Longest) < pause || w.Excuses((begin+end)/2, end) != end-(begin+end)/2 {
-		t.Errorf("longest absence %v, %v in all; it was stopped for %v", time.Duration(w.Longest), w.gaps, pause)
+		t.Errorf("longest gap %v, all gaps %v, want one that covers the stop of %v",
+			time.Duration(w.Longest), w.gaps, pause)
 	}
 }
 
