@@ -50,10 +50,10 @@ func TestServerEndsWithTest(t *testing.T) {
 func TestFailedStartEndsTest(t *testing.T) {
 	err := errorOf(t, func(tb testing.TB) {
 		sigruntest.Start(tb, sigrun.Options{Dir: filepath.Join(t.TempDir(), "missing")})
-		t.Error("the test went on")
+		t.Error("the test continued after Start failed")
 	})
 	if !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the test reported %v", err)
+		t.Errorf("the test reported %v, want os.ErrNotExist", err)
 	}
 }
 
@@ -64,6 +64,6 @@ func TestFailedCloseFailsTest(t *testing.T) {
 		testkit.NoError(tb, os.RemoveAll(dir))
 	})
 	if !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the test reported %v", err)
+		t.Errorf("the test reported %v, want os.ErrNotExist", err)
 	}
 }

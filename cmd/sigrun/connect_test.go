@@ -64,7 +64,7 @@ func startProtected(t *testing.T) *strings.Replacer {
 	c.MustDo("ACL", "SETUSER", "ann", "on", ">s3cret2", "~*", "&*", "+@all")
 	c.MustDo("ACL", "SETUSER", "guest", "on", ">s3cret3", ">s3@cret")
 	if output, ok := runLine(t, "backup "+dir+"/store --source :s3cret@"+s.Addr); !ok {
-		t.Fatal(output)
+		t.Fatalf("backup failed:\n%s", output)
 	}
 	open := testkit.StartSigrun(t, "--repl-diskless-sync-delay", "0")
 	return strings.NewReplacer("$HOST", s.Host, "$PORT", strconv.Itoa(s.Port), "$TLS", tlsPort, "$DIR", dir,
@@ -111,7 +111,7 @@ func TestToolsConnectAlike(t *testing.T) {
 			switch {
 			case hasOperand && way.port == "":
 				continue
-			case tool.name == "cluster" && way.port == "$OPEN": // it fails, as valkey-cli does
+			case tool.name == "cluster" && way.port == "$OPEN": // the tool fails here, as valkey-cli does
 				continue
 			case !hasOperand && way.port != "":
 				way.options += " -h $HOST -p " + way.port
@@ -127,7 +127,8 @@ func TestToolsConnectAlike(t *testing.T) {
 				loggedIn := strings.Contains(output, tool.loggedIn)
 				explained := way.works || strings.Contains(output, tool.refused)
 				if loggedIn != way.works || !explained || strings.Contains(output, "s3cret") {
-					t.Errorf("%s %s:\n%s", way.env, line, output)
+					t.Errorf("%s %s: want logged in = %t, any refusal explained, and no password; got\n%s",
+						way.env, line, way.works, output)
 				}
 			})
 		}
@@ -171,7 +172,7 @@ func TestEachServerGetsItsOwnLogin(t *testing.T) {
 	} {
 		output, _ := runLine(t, fill.Replace(c.line))
 		if !strings.Contains(output, c.want) || strings.Contains(output, "s3cret") {
-			t.Errorf("%s:\n%s", c.line, output)
+			t.Errorf("%s: want %q and no password, got\n%s", c.line, c.want, output)
 		}
 	}
 }
@@ -205,7 +206,7 @@ func TestConsoleChecksTheServer(t *testing.T) {
 	} {
 		output, ok := runLine(t, consoleLine+fill.Replace(c.args))
 		if ok != c.starts || strings.Contains(output, "is ready") != c.starts || !strings.Contains(output, c.want) {
-			t.Errorf("%s:\n%s", c.args, output)
+			t.Errorf("%s: want started = %t and %q, got\n%s", c.args, c.starts, c.want, output)
 		}
 	}
 }
@@ -214,6 +215,6 @@ func TestConsoleRefusesASilentPort(t *testing.T) {
 	t.Parallel()
 	output, ok := runLine(t, consoleLine+"-p "+harness.SilentPort(t))
 	if ok || !strings.Contains(output, "not responding") {
-		t.Error(output)
+		t.Errorf("want a failure that says the server is not responding, got\n%s", output)
 	}
 }

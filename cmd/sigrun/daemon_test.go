@@ -35,7 +35,7 @@ func TestDaemonize(t *testing.T) {
 		c := exec.Command(called(t, testkit.SigrunBinary(t), "redis-server").path, args[1:]...)
 		c.Dir, c.Stdin = dir, strings.NewReader(text)
 		if out, err := c.CombinedOutput(); err != nil || len(out) > 0 {
-			t.Fatalf("%s: %v, %s", by, err, out)
+			t.Fatalf("%s: got error %v and output %q, want neither", by, err, out)
 		}
 		var pid int
 		testkit.Eventually(t, "its id", func() bool {
@@ -48,15 +48,15 @@ func TestDaemonize(t *testing.T) {
 			return err == nil && strings.Contains(string(log), "Ready to accept connections")
 		})
 		if pid == c.Process.Pid {
-			t.Errorf("%s: it is still the same process", by)
+			t.Errorf("%s: the daemon has the launcher's PID, want a new process", by)
 		}
 		name, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/comm")
 		if runtime.GOOS == "linux" && string(name) != "redis-server\n" {
-			t.Errorf("%s: the process is called %q", by, name)
+			t.Errorf("%s: the process is called %q, want redis-server", by, name)
 		}
 		client := testkit.Dial(t, "127.0.0.1:"+strconv.Itoa(port))
 		if r, _ := client.MustDo("CONFIG", "GET", "daemonize").Get("daemonize"); r.Text != "yes" {
-			t.Errorf("%s: daemonize is %q", by, r.Text)
+			t.Errorf("%s: daemonize = %q, want yes", by, r.Text)
 		}
 		client.Send("SHUTDOWN")
 		testkit.Eventually(t, "its end", func() bool { return hasEnded(pid) })

@@ -38,7 +38,7 @@ func TestHelp(t *testing.T) {
 			got = complaint
 		}
 		if status != e.status || !strings.Contains(got, e.want) {
-			t.Errorf("%s: status %d, %s", e.args, status, got)
+			t.Errorf("%s: got status %d and %q, want %d and %q", e.args, status, got, e.status, e.want)
 		}
 	}
 }

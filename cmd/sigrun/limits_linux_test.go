@@ -23,7 +23,7 @@ func TestLimitedAddressSpace(t *testing.T) {
 	c.MustDo("SET", "large", strings.Repeat("x", 8<<20))
 	c.MustDo("DEBUG", "RELOAD")
 	if total := c.InfoInt("total_system_memory"); total <= 0 || total > 2<<30 {
-		t.Errorf("total_system_memory is %d", total)
+		t.Errorf("total_system_memory = %d, want a positive value up to 2 GiB", total)
 	}
 }
 
@@ -39,7 +39,7 @@ func TestLoopsCountTowardsTheLimitOnOpenFiles(t *testing.T) {
 	refusal, err := s.Dial(t).ReceiveAny()
 	testkit.NoError(t, err)
 	if !strings.Contains(refusal.Text, "max number of clients") {
-		t.Errorf("one client too many got %q", refusal.Text)
+		t.Errorf("one client too many got %q, want a maxclients error", refusal.Text)
 	}
 	c.MustDo("SAVE")
 }
@@ -47,7 +47,7 @@ func TestLoopsCountTowardsTheLimitOnOpenFiles(t *testing.T) {
 func hasOpen(pid int, path string) bool {
 	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
 	return slices.ContainsFunc(links, func(link string) bool {
-		target, _ := os.Readlink(link) // it may have been closed since
+		target, _ := os.Readlink(link) // the descriptor may have been closed since
 		return target == path
 	})
 }

@@ -43,7 +43,7 @@ func TestMigrateCertificates(t *testing.T) {
 	own, err := config.GetClientCertificate(nil)
 	testkit.NoError(t, err)
 	if f.options.Source.TLS != nil || len(own.Certificate) != 1 || !trusts {
-		t.Errorf("got %+v", f.options)
+		t.Errorf("got %+v, want TLS only for the target, with the certificate and the CA", f.options)
 	}
 
 	for args, want := range map[string]string{
@@ -54,7 +54,7 @@ func TestMigrateCertificates(t *testing.T) {
 	} {
 		err := new(migrateFlags).parse(strings.Fields(args))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%s: %v", args, err)
+			t.Errorf("%s: got error %v, want %q and no password", args, err, want)
 		}
 	}
 }
@@ -62,6 +62,6 @@ func TestMigrateCertificates(t *testing.T) {
 func TestURLCannotSelectADatabase(t *testing.T) {
 	var f migrateFlags
 	if err := f.parse([]string{"redis://a/3", "b"}); err == nil || !strings.Contains(err.Error(), "all databases") {
-		t.Errorf("got %v", err)
+		t.Errorf("got error %v, want one that mentions all databases", err)
 	}
 }

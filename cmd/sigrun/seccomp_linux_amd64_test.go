@@ -104,11 +104,11 @@ func TestSystemdFilter(t *testing.T) {
 		})
 	}
 	if s.Stop() != 0 {
-		t.Fatalf("the server ended with %v", s.State())
+		t.Fatalf("the server ended with %v, want status 0", s.State())
 	}
 	s.Restart()
 	if got := len(s.Do("GET", "large").Text); got != 2<<20 {
-		t.Errorf("%d bytes after the restart", got)
+		t.Errorf("the value has %d bytes after the restart, want %d", got, 2<<20)
 	}
 }
 
@@ -126,7 +126,7 @@ func TestProbe(t *testing.T) {
 			"--unixsocket", "socket", "--unixsocketgroup", group.Name, "--audit-file", "missing/audit")
 		out, _, status := tool{argv[0]}.run(t, t.TempDir(), argv[1:]...)
 		if status != 1 || strings.Contains(out, "does not allow chown") != forbidden {
-			t.Errorf("%s: status %d\n%s", name, status, out)
+			t.Errorf("%s: status %d, want 1 and chown reported as forbidden = %t\n%s", name, status, forbidden, out)
 		}
 	}
 }

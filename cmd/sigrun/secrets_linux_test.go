@@ -48,7 +48,7 @@ func TestToolsHidePasswords(t *testing.T) {
 		_ = cmd.Wait()
 		conn.Close()
 		if strings.Contains(shown, "s3cret") || !strings.Contains(shown, strings.Fields(line)[0]) {
-			t.Errorf("%s shows as %q", line, shown)
+			t.Errorf("%s shows as %q, want the tool's name and no password", line, shown)
 		}
 	}
 }
@@ -56,10 +56,10 @@ func TestToolsHidePasswords(t *testing.T) {
 func TestServerWithoutTitleHidesPasswords(t *testing.T) {
 	s := testkit.StartSigrun(t, "--set-proc-title", "no", "--primaryauth", "s3cret")
 	if shown := commandLine(t, s.Dial(t).Info("process_id")); strings.Contains(shown, "s3cret") {
-		t.Errorf("the server shows as %q", shown)
+		t.Errorf("the server shows as %q, want no password", shown)
 	}
 	if got := s.Do("CONFIG", "GET", "primaryauth").Texts()[1]; got != "s3cret" {
-		t.Errorf("the setting is %q", got)
+		t.Errorf("primaryauth = %q, want s3cret", got)
 	}
 }
 

@@ -30,12 +30,12 @@ func TestFailuresReachTheTerminal(t *testing.T) {
 			args := strings.Fields("server --port 0 --unixsocket socket " + hidden + " " + mistake)
 			_, got, status := sigrun.run(t, dir, args...)
 			if status != 1 || !strings.Contains(got, want) {
-				t.Errorf("%s %s: status %d, %q", hidden, mistake, status, got)
+				t.Errorf("%s %s: got status %d and %q, want 1 and %q", hidden, mistake, status, got, want)
 			}
 		}
 	}
 	if _, got, status := sigrun.run(t, "", "foo"); status != 1 || !strings.Contains(got, `unknown command "foo"`) {
-		t.Errorf("sigrun foo: status %d, %q", status, got)
+		t.Errorf("sigrun foo: got status %d and %q, want 1 and unknown command", status, got)
 	}
 }
 
@@ -99,7 +99,7 @@ func TestFileInPlaceOfSocket(t *testing.T) {
 		testkit.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 		testkit.StartSigrun(t, "--unixsocket", path)
 		if kept, _ := filepath.Glob(path + ".replaced-*"); len(kept) != copies {
-			t.Errorf("kept %q for the content %q", kept, content)
+			t.Errorf("kept %q for the content %q, want %d copies", kept, content, copies)
 		}
 	}
 }
@@ -115,7 +115,7 @@ func TestUnreadLog(t *testing.T) {
 				c.MustDo("DEBUG", "LOG", strings.Repeat("x", 1000))
 			}
 			if s.Stop() != 0 {
-				t.Errorf("ended with %v", s.State())
+				t.Errorf("the server ended with %v, want status 0", s.State())
 			}
 		})
 	}

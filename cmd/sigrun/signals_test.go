@@ -41,13 +41,13 @@ func TestSignals(t *testing.T) {
 	s.Do("SET", "k", "v")
 	testkit.NoError(t, syscall.Kill(s.Pid, syscall.SIGTERM))
 	if status := s.WaitExit(patience); status != 0 {
-		t.Errorf("status %d", status)
+		t.Errorf("exit status %d, want 0", status)
 	}
 	rest := s.Log()
 	for _, line := range lines {
 		at := strings.Index(rest, line)
 		if at < 0 {
-			t.Fatalf("no %q where it is due", line)
+			t.Fatalf("the log line %q is missing or out of order", line)
 		}
 		rest = rest[at:]
 	}
@@ -61,16 +61,16 @@ func TestSignals(t *testing.T) {
 	testkit.NoError(t, os.WriteFile(stale, []byte("half"), 0o600))
 	s.Restart("--save", "3600 1", "--rdb-key-save-delay", "1000000000")
 	if left := temps(t, s.Dir); len(left) > 0 {
-		t.Errorf("left by the process before: %q", left)
+		t.Errorf("temporary files after the restart: %q, want none", left)
 	}
 	s.Do("SET", "k", "v")
 	testkit.NoError(t, syscall.Kill(s.Pid, syscall.SIGTERM))
 	testkit.Eventually(t, "a save under way", func() bool { return len(temps(t, s.Dir)) == 1 })
 	testkit.NoError(t, syscall.Kill(s.Pid, syscall.SIGINT))
 	if status := s.WaitExit(patience); status != 1 || !strings.Contains(s.Log(), "You insist... exiting now.") {
-		t.Errorf("status %d", status)
+		t.Errorf("exit status %d, want 1 and %q in the log", status, "You insist")
 	}
 	if left := temps(t, s.Dir); len(left) > 0 {
-		t.Errorf("left behind: %q", left)
+		t.Errorf("temporary files after the exit: %q, want none", left)
 	}
 }

@@ -123,19 +123,20 @@ func TestCheckRDBOutput(t *testing.T) {
 	figures, err := os.ReadFile(filepath.Join(s.Dir, "figures"))
 	complete := strings.HasSuffix(string(figures), "biggest.1,0,string,2,1,\"k\"\n")
 	if err != nil || status != 0 || strings.Contains(report, "db.0") || !complete {
-		t.Errorf("status %d, %v\n%s\n%s", status, err, report, figures)
+		t.Errorf("status %d, error %v, want 0 and statistics only in the file\nstdout: %s\nfile: %s",
+			status, err, report, figures)
 	}
 	_, errs, status := ours.run(t, s.Dir, "dump.rdb", "--stats", "--output", "no/folder")
 	if status != 1 || errs != "Cannot open output file: 'no/folder': No such file or directory\n" {
-		t.Errorf("status %d, %s", status, errs)
+		t.Errorf("got status %d and %q, want 1 and Cannot open output file", status, errs)
 	}
 	document, _, status := ours.run(t, s.Dir, "dump.rdb", "--format", "json")
 	if status != 0 || !strings.HasPrefix(document, "{\n  \"file\": \"dump.rdb\",\n  \"ok\": true,") {
-		t.Errorf("status %d\n%s", status, document)
+		t.Errorf("status %d, want 0 and a JSON report with ok = true; got\n%s", status, document)
 	}
 	_, errs, status = ours.run(t, s.Dir, "missing")
 	if status != 1 || errs != "Cannot open file missing: No such file or directory\n" {
-		t.Errorf("status %d, %s", status, errs)
+		t.Errorf("got status %d and %q, want 1 and Cannot open file", status, errs)
 	}
 }
 
@@ -144,7 +145,7 @@ func (c tool) expect(t *testing.T, dir, args string, wantStatus int, text string
 	t.Helper()
 	stdout, stderr, status := c.run(t, dir, strings.Fields(args)...)
 	if status != wantStatus || !strings.Contains(stdout+stderr, text) {
-		t.Errorf("%s: status %d\n%s%s", args, status, stdout, stderr)
+		t.Errorf("%s: status %d, want %d and %q in\n%s%s", args, status, wantStatus, text, stdout, stderr)
 	}
 }
 
@@ -189,7 +190,7 @@ func TestCheckAOF(t *testing.T) {
 	expectContent := func(want string) {
 		t.Helper()
 		if got, err := os.ReadFile(path); err != nil || string(got) != want {
-			t.Fatalf("the file holds %q: %v", got, err)
+			t.Fatalf("the file holds %q (error %v), want %q", got, err, want)
 		}
 	}
 
@@ -229,6 +230,6 @@ func TestProgress(t *testing.T) {
 	read(true)
 	read(false)
 	if want := "dump.rdb: 200 of 400 bytes read, 50%\n"; out.String() != want {
-		t.Errorf("said %q", out.String())
+		t.Errorf("progress output = %q, want %q", out.String(), want)
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 const (
 	port      = ":6379"
-	localPort = ":6380" // of a quorum member; it never relays to the leader
+	localPort = ":6380" // a quorum member's port that never relays to the leader
 )
 
 // client is a minimal RESP client. It reconnects after any error but a redirection, and never repeats a command.

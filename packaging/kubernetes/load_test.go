@@ -196,6 +196,6 @@ func TestLoadDetectsLostWritesAndStaleReads(t *testing.T) {
 	r.awaitReply("OK", r.address(service), "FLUSHALL")
 	l.awaitProgress()
 	if lost := l.finish(); lost == 0 || l.stale.Load() == 0 {
-		t.Errorf("the checker found %d lost writes and %d stale reads", lost, l.stale.Load())
+		t.Errorf("the checker found %d lost writes and %d stale reads, want some of each", lost, l.stale.Load())
 	}
 }

@@ -139,7 +139,7 @@ func (n *namespace) run(cmd *exec.Cmd) string {
 func (n *namespace) start(cmd *exec.Cmd) {
 	n.check(cmd.Start())
 	n.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have ended already
+		_ = cmd.Process.Kill() // the process may have ended already
 		_ = cmd.Wait()
 	})
 }

@@ -104,7 +104,7 @@ func TestRestoreLatestFromEncryptedArchive(t *testing.T) {
 		log := r.command("kubectl", "exec", "-i", archiver, "--",
 			"sigrun", "backup", "log", "/data", "--identity=/dev/stdin")
 		log.Stdin = strings.NewReader(identity)
-		out, _ := log.CombinedOutput() // it fails until there is a segment
+		out, _ := log.CombinedOutput() // fails until the archive has a segment
 		return string(out)
 	})
 	r.run(r.command("helm", "uninstall", "cache", "--cascade=foreground", "--wait"))

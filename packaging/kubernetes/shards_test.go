@@ -171,7 +171,7 @@ func TestShardsFromPlainGroup(t *testing.T) {
 	c.resize(2)
 	c.kubectl("get", "pvc", "data-"+thirdShard+"-0") // although keepPvc is off
 	if c.kubectl("get", "pods", "--selector=app.kubernetes.io/component=primary", uids) != home {
-		t.Error("resizing has restarted pods of the home")
+		t.Error("resizing has restarted pods of the coordinator")
 	}
 	c.verify()
 }
@@ -299,7 +299,7 @@ func TestShardsFlushIsUndone(t *testing.T) {
 	c.kubectl("create", "--filename=testdata/backups.yaml")
 	c.deploy(currentChart, values)
 	c.await("Backed up", func() string { return c.tryKubectl("logs", archiver) })
-	c.load.finish() // its last writes are only in segments
+	c.load.finish() // the load's last writes are only in archive segments
 	for _, shard := range []string{service, secondShard} {
 		c.awaitReply("OK", c.address(shard+"-0"), "FLUSHALL")
 	}

@@ -66,6 +66,6 @@ func TestChartsBackupIsValid(t *testing.T) {
 	output(t, validation(t, output(t, render(only, enabled, toS3, "-f", "testdata/replicated.yaml"))+"\n"+
 		output(t, render(only, enabled, "--set=backup.persistentVolumeClaimName=backups"))))
 	if out, _ := render(enabled).CombinedOutput(); !strings.Contains(string(out), "either s3.url or") {
-		t.Errorf("a backup without a store gives:\n%s", out)
+		t.Errorf("want a backup without a store to be refused, got:\n%s", out)
 	}
 }

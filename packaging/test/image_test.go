@@ -119,7 +119,7 @@ func TestImageRuns(t *testing.T) {
 	check(t, server.Process.Signal(syscall.SIGTERM))
 	check(t, server.Wait())
 	if owner := output(t, exec.Command("stat", "-c%u", c.root+"/data/dump.rdb")); owner != "999" {
-		t.Errorf("the server ran as user %s", owner)
+		t.Errorf("the server ran as user %s, want 999", owner)
 	}
 	c.start("redis-server", "--port", "7000")
 	c.await("hello", "sigrun", "cli", "-p", "7000", "get", "greeting")

@@ -31,7 +31,7 @@ func TestChartOfAGroup(t *testing.T) {
 		manifests := output(t, render("-f", quorumValues, "--set", values))
 		for _, text := range slices.Concat(c.has, c.lacks) {
 			if got := strings.Contains(manifests, text); got != slices.Contains(c.has, text) {
-				t.Errorf("%s: the manifests have %q: %t", values, text, got)
+				t.Errorf("%s: manifests contain %q = %t, want %t", values, text, got, !got)
 			}
 		}
 	}

@@ -20,7 +20,7 @@ func TestReleaseNotes(t *testing.T) {
 		shell(t, `printf '# Changelog\n## %s\n### New\n## 0.0.1\n### Old\n' `+c.heading+" >tagged/CHANGELOG.md")
 		out, err := script("tagged/packaging/release-notes v" + c.tag).CombinedOutput()
 		if (err != nil) != c.fails || !strings.HasSuffix(string(out), c.want) {
-			t.Errorf("%+v: got %q, %v", c, out, err)
+			t.Errorf("%+v: got %q and error %v, want %q and failure = %t", c, out, err, c.want, c.fails)
 		}
 	}
 }

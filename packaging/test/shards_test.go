@@ -64,7 +64,7 @@ func TestChartOfACluster(t *testing.T) {
 			}
 			for _, text := range slices.Concat(want.has, want.lacks) {
 				if got := strings.Contains(all[name], text); got != slices.Contains(want.has, text) {
-					t.Errorf("%s: %s has %q: %t", values, name, text, got)
+					t.Errorf("%s: %s contains %q = %t, want %t", values, name, text, got, !got)
 				}
 			}
 		}
@@ -85,6 +85,6 @@ func TestChangingTheShardsRestartsNoMember(t *testing.T) {
 		return names[slices.IndexFunc(names, func(name string) bool { return strings.Contains(name, "-grow-") })]
 	}
 	if growJob(one) == growJob(three) {
-		t.Errorf("both have the %s", growJob(one))
+		t.Errorf("one shard and three shards both use %s, want different Job names", growJob(one))
 	}
 }
