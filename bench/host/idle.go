@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	idleShare    = 0.1 // of a core; an idle server still runs its timers
-	idlePatience = 15 * time.Minute
+	idleShare     = 0.1 // of a core; an idle server still runs its timers
+	idleWaitLimit = 15 * time.Minute
 )
 
 // AwaitIdle returns when a process has used next to no CPU time for the length of quiet.
@@ -16,7 +16,7 @@ func AwaitIdle(pid int, quiet time.Duration) error {
 	if err != nil {
 		return err
 	}
-	for began := time.Now(); time.Since(began) < idlePatience; {
+	for began := time.Now(); time.Since(began) < idleWaitLimit; {
 		time.Sleep(quiet)
 		after, err := CPUNanos(pid)
 		if err != nil {
@@ -27,5 +27,5 @@ func AwaitIdle(pid int, quiet time.Duration) error {
 		}
 		before = after
 	}
-	return fmt.Errorf("process %d is still busy after %v", pid, idlePatience)
+	return fmt.Errorf("process %d is still busy after %v", pid, idleWaitLimit)
 }

@@ -14,7 +14,7 @@ import (
 
 const (
 	defaultConns = 8
-	patience     = 15 * time.Minute // beyond the schedule: a server that hangs must not hang the run
+	waitLimit    = 15 * time.Minute // beyond the schedule: a server that hangs must not hang the run
 )
 
 // Load is load at a fixed rate: request i is due at i/rate after the start,
@@ -151,7 +151,7 @@ func (g *Load) Run(total int64, done func() bool) error {
 	g.last = 0
 	g.absences = nil
 	ask, stopped := askEvery, false
-	deadline := g.begin.Add(patience + time.Duration(float64(total)/g.rate)*time.Second)
+	deadline := g.begin.Add(waitLimit + time.Duration(float64(total)/g.rate)*time.Second)
 	g.check = func() error {
 		if g.last < ask {
 			return nil

@@ -30,10 +30,10 @@ func Failf(format string, args ...any) { harness.Must(fmt.Errorf(format, args...
 // NewKind returns a kind of server that runs with its own defaults.
 func NewKind(name string, command ...string) harness.Kind {
 	return harness.Kind{
-		Name:     name,
-		Command:  func(testing.TB) []string { return command },
-		Untuned:  true,
-		Patience: ReplyTimeout,
+		Name:      name,
+		Command:   func(testing.TB) []string { return command },
+		Untuned:   true,
+		WaitLimit: ReplyTimeout,
 	}
 }
 

@@ -22,7 +22,7 @@ func temps(t *testing.T, dir string) []string {
 	return found
 }
 
-const patience = 20 * time.Second
+const waitLimit = 20 * time.Second
 
 // TestSignals: the first SIGTERM or SIGINT ends the server in order, a second SIGINT
 // at once, without a trace.
@@ -40,7 +40,7 @@ func TestSignals(t *testing.T) {
 		"--pidfile", "pid", "--unixsocket", "socket", "--unixsocketperm", "700")
 	s.Do("SET", "k", "v")
 	testkit.NoError(t, syscall.Kill(s.Pid, syscall.SIGTERM))
-	if status := s.WaitExit(patience); status != 0 {
+	if status := s.WaitExit(waitLimit); status != 0 {
 		t.Errorf("exit status %d, want 0", status)
 	}
 	rest := s.Log()
@@ -67,7 +67,7 @@ func TestSignals(t *testing.T) {
 	testkit.NoError(t, syscall.Kill(s.Pid, syscall.SIGTERM))
 	testkit.Eventually(t, "a save under way", func() bool { return len(temps(t, s.Dir)) == 1 })
 	testkit.NoError(t, syscall.Kill(s.Pid, syscall.SIGINT))
-	if status := s.WaitExit(patience); status != 1 || !strings.Contains(s.Log(), "You insist... exiting now.") {
+	if status := s.WaitExit(waitLimit); status != 1 || !strings.Contains(s.Log(), "You insist... exiting now.") {
 		t.Errorf("exit status %d, want 1 and %q in the log", status, "You insist")
 	}
 	if left := temps(t, s.Dir); len(left) > 0 {

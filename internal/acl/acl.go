@@ -14,7 +14,7 @@
 //
 // A command rule sets or clears bits in the selector when it is applied, so checking a
 // command means testing one bit. The rule's text is kept for display. A session whose
-// user may do everything (User.Free) skips all checks.
+// user may do everything (User.Unrestricted) skips all checks.
 //
 // Users change only while all partitions are locked, so the holder of any worker lock may read
 // them without a lock. The ACL log has its own lock, and its counters are atomic.
@@ -54,20 +54,20 @@ type Users struct {
 	// Changed, unless nil, is called for each user that Commit, Delete or Replace changes.
 	Changed func(Change)
 
-	opt      Options
-	commands *Commands
-	byName   map[string]*User
-	standard *User // the default user, which is always there
-	super    *User
+	opt         Options
+	commands    *Commands
+	byName      map[string]*User
+	defaultUser *User // the default user, which is always there
+	super       *User
 }
 
 // New returns a set that holds only the default user, who may do everything without a
 // password.
 func New(o Options) *Users {
 	us := &Users{opt: o, commands: NewCommands(o.Rows, o.Sentinel)}
-	us.standard = &User{name: DefaultName, profile: us.open()}
+	us.defaultUser = &User{name: DefaultName, profile: us.open()}
 	us.super = &User{name: "(superuser)", profile: us.open()}
-	us.byName = map[string]*User{DefaultName: us.standard}
+	us.byName = map[string]*User{DefaultName: us.defaultUser}
 	return us
 }
 
@@ -75,7 +75,7 @@ func New(o Options) *Users {
 func (us *Users) Commands() *Commands { return us.commands }
 
 // Default is the default user.
-func (us *Users) Default() *User { return us.standard }
+func (us *Users) Default() *User { return us.defaultUser }
 
 // Superuser may do everything, and never changes. It is in no list, so no client can log in as it.
 func (us *Users) Superuser() *User { return us.super }
@@ -139,7 +139,7 @@ type Edit struct {
 
 // Describe returns the rules that the user would have after e, as ACL LIST shows them.
 func (e *Edit) Describe() string {
-	e.p.settle()
+	e.p.updateUnrestricted()
 	return (&User{name: e.name, profile: e.p}).Describe()
 }
 
@@ -152,7 +152,7 @@ func (e *Edit) RevokesLogin(u *User) bool {
 
 // Commit applies e and returns the user. The caller has locked all partitions.
 func (us *Users) Commit(e *Edit) *User {
-	e.p.settle()
+	e.p.updateUnrestricted()
 	u := us.byName[e.name]
 	if u == nil {
 		u = &User{name: e.name}
@@ -168,7 +168,7 @@ func (us *Users) Commit(e *Edit) *User {
 // cannot be deleted. The caller has locked all partitions.
 func (us *Users) Delete(name string) *User {
 	u := us.byName[name]
-	if u == nil || u == us.standard {
+	if u == nil || u == us.defaultUser {
 		return nil
 	}
 	us.remove(name)
@@ -179,7 +179,7 @@ func (us *Users) Delete(name string) *User {
 // it is empty, the user needs none. Calling undo right afterwards reverts the change.
 // The caller has locked all partitions.
 func (us *Users) SetDefaultPassword(password string) (undo func()) {
-	p := &us.standard.profile
+	p := &us.defaultUser.profile
 	before := *p
 	p.passwords, p.noPass = nil, password == ""
 	if password != "" {
@@ -241,7 +241,7 @@ func (us *Users) open() profile {
 	s := p.selectors[0]
 	s.setAll(true)
 	s.allKeys, s.allChannels = true, true
-	p.settle()
+	p.updateUnrestricted()
 	return p
 }
 

@@ -63,7 +63,7 @@ func request(t testing.TB, table *command.Table, db int, line string) *Request {
 func TestDefault(t *testing.T) {
 	us, table := newTestUsers(t)
 	u := us.Default()
-	if !u.Free() || !u.Open() || u != us.Get(DefaultName) || !slices.Equal(us.Names(), []string{DefaultName}) {
+	if !u.Unrestricted() || !u.Open() || u != us.Get(DefaultName) || !slices.Equal(us.Names(), []string{DefaultName}) {
 		t.Errorf("default user = %q, want the only user, unrestricted and with nopass", u.Describe())
 	}
 	if got := us.Lines(); !slices.Equal(got, []string{"user default on nopass ~* &* +@all"}) {

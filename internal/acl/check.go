@@ -53,7 +53,7 @@ type dbArg struct {
 
 // Check reports whether u may run r. It does not allocate once r.Keys has grown.
 func (us *Users) Check(u *User, r *Request) (worst Denial) {
-	if u.free {
+	if u.unrestricted {
 		return Denial{}
 	}
 	r.located = false
@@ -234,7 +234,7 @@ func (k keyPattern) covers(prefix string, write bool) bool {
 
 // grantedBy reports whether u has a selector that satisfies suits and permits r.
 func (us *Users) grantedBy(u *User, r *Request, suits func(*selector) bool) bool {
-	if u.free {
+	if u.unrestricted {
 		return true
 	}
 	r.located = false

@@ -115,34 +115,34 @@ func (f *fileReader) read(line string) {
 	}
 	words := strings.Split(line, " ")
 	if words[0] == "role" {
-		f.wrong("%s:%d: %s. ", f.name, f.line, errRoles)
+		f.errorf("%s:%d: %s. ", f.name, f.line, errRoles)
 		return
 	}
 	if words[0] != "user" || len(words) < 2 {
-		f.wrong("%s:%d should start with user keyword followed by the username. ", f.name, f.line)
+		f.errorf("%s:%d should start with user keyword followed by the username. ", f.name, f.line)
 		return
 	}
 	name := words[1]
 	if hasBlanks(name) {
-		f.wrong("'%s:%d: username '%s' contains invalid characters. ", f.name, f.line, name)
+		f.errorf("'%s:%d: username '%s' contains invalid characters. ", f.name, f.line, name)
 		return
 	}
 	if f.to[name] != nil {
-		f.wrong("WARNING: Duplicate user '%s' found on line %d. ", name, f.line)
+		f.errorf("WARNING: Duplicate user '%s' found on line %d. ", name, f.line)
 		return
 	}
 	p := f.us.blank()
 	f.to[name] = &p
-	f.obey(&p, words[2:])
-	p.settle()
+	f.applyRules(&p, words[2:])
+	p.updateUnrestricted()
 }
 
-// obey applies the rules in words to p. It reports every unknown command, but only the first of any other errors,
+// applyRules applies the rules in words to p. It reports every unknown command, but only the first of any other errors,
 // because that may cause the rest.
-func (f *fileReader) obey(p *profile, words []string) {
+func (f *fileReader) applyRules(p *profile, words []string) {
 	rules, unmatched := mergeSelectors(words)
 	if unmatched != nil {
-		f.wrong("%s:%d: Unmatched parenthesis in selector definition.", f.name, f.line)
+		f.errorf("%s:%d: Unmatched parenthesis in selector definition.", f.name, f.line)
 		return
 	}
 	e := editor{f.us, p}
@@ -151,15 +151,15 @@ func (f *fileReader) obey(p *profile, words []string) {
 		r = strings.Trim(r, "\t\r\n")
 		switch err := e.apply(ruleOf(r)); {
 		case errors.Is(err, errUnknown):
-			f.wrong("%s:%d: Error in applying operation '%s': %s. ", f.name, f.line, r, err)
+			f.errorf("%s:%d: Error in applying operation '%s': %s. ", f.name, f.line, r, err)
 		case err != nil && !told:
-			f.wrong("%s:%d: %s. ", f.name, f.line, err)
+			f.errorf("%s:%d: %s. ", f.name, f.line, err)
 			told = true
 		}
 	}
 }
 
-func (f *fileReader) wrong(format string, args ...any) { fmt.Fprintf(&f.errors, format, args...) }
+func (f *fileReader) errorf(format string, args ...any) { fmt.Fprintf(&f.errors, format, args...) }
 
 // Replace replaces all users with those of r and returns the deleted ones. A user that
 // remains keeps its *User. The caller has locked all partitions.

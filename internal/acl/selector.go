@@ -76,8 +76,10 @@ func (s *selector) clone() *selector {
 	return &c
 }
 
-// free reports whether s allows everything.
-func (s *selector) free() bool { return s.allCommands && s.allKeys && s.allChannels && s.allDBs }
+// unrestricted reports whether s allows everything.
+func (s *selector) unrestricted() bool {
+	return s.allCommands && s.allKeys && s.allChannels && s.allDBs
+}
 
 // permits reports whether the bit of command n is set.
 func (s *selector) permits(n int32) bool { return s.commands[n/64]>>(n%64)&1 != 0 }

@@ -17,18 +17,18 @@ type User struct {
 
 // profile is a user's state, apart from the name.
 type profile struct {
-	on        bool
-	noPass    bool
-	passwords []string    // SHA-256, 64 hexadecimal digits
-	selectors []*selector // the first one is the root
-	free      bool        // nothing is denied
+	on           bool
+	noPass       bool
+	passwords    []string    // SHA-256, 64 hexadecimal digits
+	selectors    []*selector // the first one is the root
+	unrestricted bool        // nothing is denied
 }
 
 // Name is the user's name.
 func (u *User) Name() string { return u.name }
 
-// Free reports whether the user may do everything, so that checks can be skipped.
-func (u *User) Free() bool { return u.free }
+// Unrestricted reports whether the user may do everything, so that checks can be skipped.
+func (u *User) Unrestricted() bool { return u.unrestricted }
 
 // On reports whether the user is enabled.
 func (u *User) On() bool { return u.on }
@@ -129,7 +129,7 @@ func (p *profile) clone() profile {
 	return q
 }
 
-// settle recomputes p.free after the selectors have changed.
-func (p *profile) settle() {
-	p.free = slices.ContainsFunc(p.selectors, (*selector).free)
+// updateUnrestricted recomputes p.free after the selectors have changed.
+func (p *profile) updateUnrestricted() {
+	p.unrestricted = slices.ContainsFunc(p.selectors, (*selector).unrestricted)
 }

@@ -136,11 +136,11 @@ type loader struct {
 	s     *Store
 	table map[string]directive
 	// again marks the settings that an earlier line has set. Further lines of a list then append to it.
-	again     [maxSettings]bool
-	mainLines int  // how many lines the main file has
-	inOptions bool // now reading command-line options
-	mistakes  []*FileError
-	alien     *line // the first line that looks like an unknown module's setting
+	again             [maxSettings]bool
+	mainLines         int  // how many lines the main file has
+	inOptions         bool // now reading command-line options
+	mistakes          []*FileError
+	unknownModuleLine *line // the first line that looks like an unknown module's setting
 }
 
 // line is one line of a config file.
@@ -419,8 +419,8 @@ func (l *loader) moduleSetting(ln *line) error {
 	}
 	d := &l.s.directives
 	d.Settings = append(d.Settings, ln.words)
-	if l.alien == nil {
-		l.alien = ln
+	if l.unknownModuleLine == nil {
+		l.unknownModuleLine = ln
 	}
 	return nil
 }
@@ -434,9 +434,9 @@ func (l *loader) finish() error {
 	if err := s.CheckGroup(); err != nil {
 		return &FileError{Version: s.opt.Version, Reason: err.Error()}
 	}
-	if l.alien != nil && len(s.directives.Modules) == 0 {
+	if l.unknownModuleLine != nil && len(s.directives.Modules) == 0 {
 		const reason = "Module Configuration detected without loadmodule directive or no ApplyConfig call: aborting"
-		return l.wrong(l.alien, reason+l.suggestLine(l.alien))
+		return l.wrong(l.unknownModuleLine, reason+l.suggestLine(l.unknownModuleLine))
 	}
 	for _, id := range All() {
 		if s.given[id] && !s.IsDefault(id) {

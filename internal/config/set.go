@@ -131,7 +131,7 @@ func (u *update) apply() error {
 		name := ran[len(ran)-1].name
 		u.store.log(LevelWarning, "Failed applying new configuration. Possibly related to new "+name+
 			" setting. Restoring previous settings.")
-		u.takeBack(ran)
+		u.rollBack(ran)
 		return &SetError{name, err.Error()}
 	}
 	for _, c := range u.changes {
@@ -169,13 +169,13 @@ func (u *update) runHooks() (ran []call, err error) {
 	return ran, nil
 }
 
-// takeBack restores the old values, and reruns the hooks in ran.
-func (u *update) takeBack(ran []call) {
+// rollBack restores the old values, and reruns the hooks in ran.
+func (u *update) rollBack(ran []call) {
 	for _, c := range slices.Backward(u.changes) {
 		u.store.publish(c.id, c.old)
 	}
-	u.store.takingBack = true
-	defer func() { u.store.takingBack = false }()
+	u.store.rollingBack = true
+	defer func() { u.store.rollingBack = false }()
 	for _, c := range ran {
 		if err := u.store.hooks[c.hook].apply(); err != nil {
 			u.store.log(LevelWarning, "Failed applying restored failed CONFIG SET command: "+c.name+": "+err.Error())
@@ -183,8 +183,8 @@ func (u *update) takeBack(ran []call) {
 	}
 }
 
-// TakingBack tells a hook whether it is being called to restore the old values after a failed Set.
-func (s *Store) TakingBack() bool { return s.takingBack }
+// RollingBack tells a hook whether it is being called to restore the old values after a failed Set.
+func (s *Store) RollingBack() bool { return s.rollingBack }
 
 // Assign changes a setting on the server's own behalf, as REPLICAOF does. It ignores flags such as Immutable and runs
 // no hooks. It fails only if words is not a valid value.

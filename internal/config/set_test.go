@@ -193,8 +193,8 @@ func TestFailedHookTakesAllBack(t *testing.T) {
 	s := New(Options{Log: func(_ int64, line string) { logged = append(logged, line) }})
 	var seen []int64
 	s.OnApply(func() error {
-		if s.TakingBack() != (len(seen) > 0) {
-			t.Errorf("rolling back = %v after the values %v, want %v", s.TakingBack(), seen, len(seen) > 0)
+		if s.RollingBack() != (len(seen) > 0) {
+			t.Errorf("rolling back = %v after the values %v, want %v", s.RollingBack(), seen, len(seen) > 0)
 		}
 		seen = append(seen, s.Int(Hz))
 		return nil

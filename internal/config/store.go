@@ -46,18 +46,18 @@ type Store struct {
 
 	opt Options
 
-	mu         sync.Mutex // held by writers, while hooks run too
-	hooks      []hook
-	takingBack bool // see TakingBack
-	rewriters  []rewriter
-	defaults   [maxSettings]stored
-	given      [maxSettings]bool // settings that were set explicitly
-	warned     [maxSettings]bool // settings whose "no effect" notice was logged
-	file       string            // absolute name of the config file, or ""
-	directives Directives
-	includes   []string      // the absolute names or patterns of all include lines
-	included   map[ID]string // the values that included files gave
-	users      userSources
+	mu          sync.Mutex // held by writers, while hooks run too
+	hooks       []hook
+	rollingBack bool // see RollingBack
+	rewriters   []rewriter
+	defaults    [maxSettings]stored
+	given       [maxSettings]bool // settings that were set explicitly
+	warned      [maxSettings]bool // settings whose "no effect" notice was logged
+	file        string            // absolute name of the config file, or ""
+	directives  Directives
+	includes    []string      // the absolute names or patterns of all include lines
+	included    map[ID]string // the values that included files gave
+	users       userSources
 }
 
 // hook is a function that runs when one of ids changes.

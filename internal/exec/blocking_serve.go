@@ -145,7 +145,7 @@ func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) 
 // stillPermitted checks the ACL rules again, and ends the wait if they now deny the command.
 func (b *blockedClients) stillPermitted(cmd *blockedCommand) bool {
 	u := cmd.session.User()
-	if u.Free() {
+	if u.Unrestricted() {
 		return true
 	}
 	d := b.w.Access.check(u, cmd.spec, cmd.argv, cmd.waiter.DB)

@@ -27,6 +27,9 @@ import (
 // A detached command needs only the worker lock to commit, and never its loop. If it had to visit the loop while it
 // holds partitions, a loop that waits for one of those partitions would never let it in.
 
+// SlowThreshold is how long a command runs before it counts as slow, and may be preempted.
+const SlowThreshold = preempt.Limit
+
 // SlowLimits bound what runs beside the loops.
 type SlowLimits struct {
 	CPUs    int // how many long reads run at once; 0 means 1

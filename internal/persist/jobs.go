@@ -155,7 +155,7 @@ func (j *jobs) awaitIdle() {
 			return
 		}
 		if now.snap != nil {
-			now.snap.Pacer.Hurry()
+			now.snap.Pacer.UseShortTimeSlices()
 		}
 		changed.Await()
 	}

@@ -93,7 +93,7 @@ func (r *Restart) writeData(w io.Writer) (err error) {
 		if err == nil {
 			snap = t.Global().StartSnapshot(snapshot.NewEncoders(options))
 			snap.LeaveOutCold()
-			snap.Pacer.Hurry()
+			snap.Pacer.UseShortTimeSlices()
 		}
 	})
 	if err == nil {

@@ -116,7 +116,7 @@ func (r *Rewriter) writeFirstBase(w io.Writer) error {
 	r.Keyspace.StopTheWorld(func(t *keyspace.Txn) {
 		img = r.source.capture(t, baseForm(r.Config.Bool(config.AOFUseRDBPreamble)))
 	})
-	img.snap.Pacer.Hurry()
+	img.snap.Pacer.UseShortTimeSlices()
 	return r.source.write(img, w)
 }
 

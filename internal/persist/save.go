@@ -119,7 +119,7 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 		img.awaitCommit = s.source.committed()
 	}
 	if !kind.background {
-		img.snap.Pacer.Hurry()
+		img.snap.Pacer.UseShortTimeSlices()
 	}
 	return img, nil
 }

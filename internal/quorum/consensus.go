@@ -93,15 +93,15 @@ func (c *consensus) receive(m *pb.Message) {
 	t.received(m)
 	c.step(m)
 	if outranked := t != nil && t.handover == nil && m.GetTerm() > t.term; outranked {
-		c.standAgain()
+		c.campaignEarly()
 	}
 }
 
-// standAgain starts an early election after a message with a higher term has deposed this leader. The sender may be the
-// loser of a close election, who cannot win that term either, and everybody else would wait for a full timeout. If
+// campaignEarly starts an early election after a message with a higher term has deposed this leader. The sender may be
+// the loser of a close election, who cannot win that term either, and everybody else would wait for a full timeout. If
 // there is a new leader after all, its followers reject the pre-vote. So do members that still follow this one, so a
 // group of five has to wait for them.
-func (c *consensus) standAgain() {
+func (c *consensus) campaignEarly() {
 	c.drain()
 	if c.n.raft == c && c.leader == 0 && c.hard.Vote == 0 {
 		c.n.election.expire()
@@ -206,7 +206,7 @@ func (c *consensus) deliver(m *pb.Message) {
 	case c.n.raft != c:
 	case to == c.n.id:
 		c.step(m)
-	case isAppend && c.n.leadership.followers.spares(to): // Raft treats the message as lost
+	case isAppend && c.n.leadership.followers.pausesAppends(to): // Raft treats the message as lost
 	case isAppend && c.n.leadership.pacing.hold(m):
 	default:
 		c.n.discovery.send(to, Message{Raft: m})

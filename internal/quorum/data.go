@@ -55,8 +55,8 @@ type data struct {
 	needsSnapshotStart uint64 // minimum offset of the next snapshot to load, or 0
 	discarded          bool   // the keyspace is invalid, whatever the running job returns
 
-	gatherUntil time.Duration // small Apply jobs are delayed until this time
-	rescue      rescue
+	batchUntil time.Duration // small Apply jobs are delayed until this time
+	rescue     rescue
 
 	recovery   func(error) // Node.Recover's callback, called once the new group serves
 	configured *Shared
@@ -79,7 +79,7 @@ func (d *data) replays() bool {
 	n := d.n
 	hasLeader := n.raft != nil && n.raft.leader != 0
 	isBehind := !d.loaded() || !hasLeader && d.backlog() > 0
-	return isBehind && !n.log.Vanished()
+	return isBehind && !n.log.FilesRemoved()
 }
 
 // isConfigured reports whether the committed settings and users, if there are any, are in effect.
@@ -198,7 +198,7 @@ func (d *data) judge() {
 // least show and save what is committed.
 func (d *data) waitsInVain() bool {
 	n := d.n
-	canLoad := !n.log.Vanished() && !n.log.Repair.InProgress()
+	canLoad := !n.log.FilesRemoved() && !n.log.Repair.InProgress()
 	return canLoad && n.election.expired && n.now-n.election.lostAt >= n.cfg.Timeout
 }
 
@@ -220,7 +220,7 @@ func (d *data) unload() {
 	d.offset = d.releasedOffset() // the operator's message about RescueFile quotes this offset
 	d.state, d.leadership, d.unfinished = unloaded, nil, nil
 	d.caughtUp, d.discarded = false, false
-	d.n.snapshots.spoil()
+	d.n.snapshots.invalidate()
 }
 
 // leadershipEnded blocks output to clients as soon as t ends. Depose would be too late, because it has to wait for the
@@ -228,14 +228,14 @@ func (d *data) unload() {
 func (d *data) leadershipEnded(t *leadership) {
 	if d.leadership == t {
 		d.n.do(Fence{})
-		d.n.snapshots.spoil()
+		d.n.snapshots.invalidate()
 	}
 }
 
 func (d *data) load() {
 	n := d.n
 	switch snapshot := n.log.Snapshot(); {
-	case n.log.Vanished(): // there is nothing to load, unless the folder comes back
+	case n.log.FilesRemoved(): // there is nothing to load, unless the folder comes back
 	case n.founding.loadsFiles():
 		d.start(LoadFiles{})
 	case n.group != "" && n.committed.index > 0 && snapshot.Offset >= d.needsSnapshotStart:
@@ -246,19 +246,19 @@ func (d *data) load() {
 // applyPeriod is the least time between two small Apply jobs of a follower.
 const applyPeriod = 5 * time.Millisecond
 
-// gathers reports whether to delay applying committed effects in order to batch them. Each job wakes a goroutine, which
-// costs more than a few small writes, and no client reply waits for the job. The first write after a pause is applied
-// at once.
-func (d *data) gathers() bool {
+// delaysApply reports whether to delay applying committed effects in order to batch them. Each job wakes a goroutine,
+// which costs more than a few small writes, and no client reply waits for the job. The first write after a pause is
+// applied at once.
+func (d *data) delaysApply() bool {
 	n, size := d.n, d.backlog()
 	small := 0 < size && size < uint64(n.cfg.EntrySize/8)
-	return small && n.now < d.gatherUntil && n.leadership == nil
+	return small && n.now < d.batchUntil && n.leadership == nil
 }
 
 // deadline returns when a delayed Apply job is due, or 0.
 func (d *data) deadline() time.Duration {
-	if d.job == nil && d.gathers() {
-		return d.gatherUntil
+	if d.job == nil && d.delaysApply() {
+		return d.batchUntil
 	}
 	return 0
 }
@@ -266,7 +266,7 @@ func (d *data) deadline() time.Duration {
 // follow applies committed entries. Once none are left, it starts a Lead job if this member is a leader that may serve.
 func (d *data) follow() {
 	n := d.n
-	if d.gathers() {
+	if d.delaysApply() {
 		return
 	}
 	for d.job == nil && d.state == following && d.read.index < n.committed.index && !d.discarded && !n.failed {
@@ -317,7 +317,7 @@ func (d *data) applyNext() (blocked bool) {
 	case err != nil:
 		n.repairs.readFailed(err)
 	case len(effects) > 0:
-		d.gatherUntil = n.now + applyPeriod
+		d.batchUntil = n.now + applyPeriod
 		d.start(Apply{Effects: effects})
 	default:
 		d.applied = d.read.whole

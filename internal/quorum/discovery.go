@@ -17,9 +17,9 @@ const (
 	suspicionRetry = 10 * time.Millisecond
 	// probePeriod caps the backoff between two probes of a server that answers.
 	probePeriod = time.Second
-	// patience is how long a problem must last before it is logged. Most problems clear up once all servers have
-	// started.
-	patience = 2 * time.Second
+	// problemGracePeriod is how long a problem must last before it is logged. Most problems clear up once all servers
+	// have started.
+	problemGracePeriod = 2 * time.Second
 )
 
 // discovery probes the servers that this member is out of touch with. Without a leader it probes all addresses. A
@@ -39,14 +39,14 @@ type discovery struct {
 
 // contact is what is known about one address.
 type contact struct {
-	addr      Addr
-	probing   bool
-	probeAt   time.Duration // earliest time of the next probe
-	pause     time.Duration
-	hello     *Hello // the answer to the last probe, or nil
-	seenAt    time.Duration
-	problem   problem
-	distrusts bool // the last probe has ended with ErrWrongSecret
+	addr       Addr
+	probing    bool
+	probeAt    time.Duration // earliest time of the next probe
+	pause      time.Duration
+	hello      *Hello // the answer to the last probe, or nil
+	seenAt     time.Duration
+	problem    problem
+	authFailed bool // the last probe has ended with ErrWrongSecret
 }
 
 // problem is something that an operator has to repair. It is logged once, and only if it persists.
@@ -60,7 +60,7 @@ func (p *problem) set(n *Node, text string) {
 	if text != p.text {
 		*p = problem{text: text, since: n.now}
 	}
-	if text != "" && !p.logged && n.now-p.since >= patience {
+	if text != "" && !p.logged && n.now-p.since >= problemGracePeriod {
 		p.logged = true
 		n.warnf("%s", text)
 	}
@@ -217,7 +217,7 @@ func (d *discovery) advance() {
 func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 	d := &n.discovery
 	c := d.contact(addr)
-	c.probing, c.hello, c.distrusts = false, hello, errors.Is(err, ErrWrongSecret)
+	c.probing, c.hello, c.authFailed = false, hello, errors.Is(err, ErrWrongSecret)
 	if hello != nil {
 		c.seenAt = n.now
 	}
@@ -248,7 +248,7 @@ func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 	case n.raft != nil:
 		d.checkLeader(addr, hello, err)
 	default:
-		d.foundIfFirst()
+		d.bootstrapIfFirst()
 	}
 }
 
@@ -264,7 +264,7 @@ func (d *discovery) foundSelf(c *contact) {
 	}
 	c.problem.set(n, "")
 	n.self = c.addr
-	d.foundIfFirst()
+	d.bootstrapIfFirst()
 }
 
 // candidate returns the identity that a leader may admit at an address, or 0.
@@ -289,9 +289,9 @@ func (d *discovery) checkLeader(addr Addr, hello *Hello, err error) {
 	}
 }
 
-// foundIfFirst bootstraps a group if this server is first in quorum-members, and no listed server has ever belonged to
-// a group. A majority is not enough: two members that have lost their disks would then start again from nothing.
-func (d *discovery) foundIfFirst() {
+// bootstrapIfFirst bootstraps a group if this server is first in quorum-members, and no listed server has ever belonged
+// to a group. A majority is not enough: two members that have lost their disks would then start again from nothing.
+func (d *discovery) bootstrapIfFirst() {
 	n := d.n
 	isFirst := n.self == n.cfg.Members[0]
 	if !isFirst || d.belonged() || n.founding != nil || d.overlooked(n.self, n.cfg.Files.InSight) != "" {

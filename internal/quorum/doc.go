@@ -18,12 +18,12 @@
 //	consensus   the library's RawNode, and what it has committed
 //	disk        the queue of writes to the log
 //	election    when a follower stands for election
-//	leadership      one term as the leader: proposals, the lease, the followers' progress
+//	leadership  one term as the leader: proposals, the lease, the followers' progress
 //	pacing      the leader's appends that can wait a moment
 //	changes     the leader's changes of the metadata: members, shared settings, the format level
 //	clocks      the leader's view of the wall clocks, by which keys expire
 //	handover    the planned end of a leadership
-//	data        which job the keyspace does next: load, apply, lead or step back
+//	data        which job the keyspace does next: load, apply, lead or step down
 //	rescue      saving the last copy of the data, after the folders were removed
 //	snapshots   taking, sending and installing them
 //	compaction  dropping the log behind a snapshot

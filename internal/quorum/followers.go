@@ -18,22 +18,22 @@ type followers struct {
 }
 
 type follower struct {
-	id       ID
-	heardAt  time.Duration // time of the last message, or of this record's creation
-	heard    bool
-	broken   bool          // the link has broken since the last message
-	refused  bool          // a probe was refused since the last message
-	match    uint64        // highest log index that the follower has synced
-	movedAt  time.Duration // when match last grew
-	fedAt    time.Duration // when entries were last sent to the follower
-	report   Report        // the follower's latest report
-	silent   bool          // no message has arrived for a full timeout
-	skew     int64         // milliseconds by which the follower's clock is ahead
-	sending  bool          // a snapshot transfer is in progress
-	sentAt   time.Duration // when the last snapshot transfer ended
-	sentFrom uint64        // log index of the last snapshot sent
-	resendAt time.Duration // earliest retry of a failed snapshot transfer
-	deferred bool          // a snapshot transfer is waiting for resendAt
+	id         ID
+	heardAt    time.Duration // time of the last message, or of this record's creation
+	heard      bool
+	broken     bool          // the link has broken since the last message
+	refused    bool          // a probe was refused since the last message
+	match      uint64        // highest log index that the follower has synced
+	movedAt    time.Duration // when match last grew
+	appendedAt time.Duration // when entries were last sent to the follower
+	report     Report        // the follower's latest report
+	silent     bool          // no message has arrived for a full timeout
+	skew       int64         // milliseconds by which the follower's clock is ahead
+	sending    bool          // a snapshot transfer is in progress
+	sentAt     time.Duration // when the last snapshot transfer ended
+	sentFrom   uint64        // log index of the last snapshot sent
+	resendAt   time.Duration // earliest retry of a failed snapshot transfer
+	deferred   bool          // a snapshot transfer is waiting for resendAt
 
 	downloadedAt time.Duration // when the follower last reported progress on a snapshot
 	appliedAt    time.Duration // when the follower last reported apply progress or no backlog
@@ -223,9 +223,10 @@ func (fs *followers) keepsUp(m Member) bool {
 	return f == nil || f.report.Backlog < fs.t.n.cfg.MaxBehind
 }
 
-// spares reports whether to pause appends to a follower, because it has too many unapplied entries and the others can
-// commit without it. It catches up later like a member that was down: from the leader's log, or from a snapshot.
-func (fs *followers) spares(id ID) bool {
+// pausesAppends reports whether to pause appends to a follower, because it has too many unapplied entries and the
+// others can commit without it. It catches up later like a member that was down: from the leader's log, or from a
+// snapshot.
+func (fs *followers) pausesAppends(id ID) bool {
 	t := fs.t
 	if f := fs.of(id); f == nil || !f.report.LogFull {
 		return false

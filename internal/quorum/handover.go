@@ -166,7 +166,7 @@ func (t *leadership) handOverIfNotReady() {
 	switch {
 	case n.cfg.Facts().Stopping:
 		_ = t.handOver(Addr{}, "it shuts down")
-	case n.log.Vanished():
+	case n.log.FilesRemoved():
 		_ = t.handOver(Addr{}, "its quorum directory has been removed")
 	case n.log.LowOnSpace():
 		_ = t.handOver(Addr{}, "its disk is full")

@@ -39,7 +39,7 @@ func (s *storage) Term(index uint64) (uint64, error) { return s.log.Term(index) 
 // Entries implements raft.Storage. Only the entries for a follower that lags come from the disk, and can fail.
 func (s *storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	entries, err := s.log.Entries(lo, hi, maxSize)
-	unreadable := err != nil && !errors.Is(err, raft.ErrCompacted) && !s.log.Vanished()
+	unreadable := err != nil && !errors.Is(err, raft.ErrCompacted) && !s.log.FilesRemoved()
 	s.snapshotUseless = unreadable
 	if unreadable && !wal.IsTransient(err) {
 		s.damage = err

@@ -70,7 +70,7 @@ func (p *pacing) isUrgent(m *pb.Message) bool {
 		return false
 	}
 	f, now := t.followers.of(ID(m.GetTo())), t.n.now
-	sparse := f == nil || now-f.fedAt >= pacingDelay // traffic is too light for batching
+	sparse := f == nil || now-f.appendedAt >= pacingDelay // traffic is too light for batching
 	return sparse || size > maxPacedSize || now < p.pausedUntil || p.completesMajority(f)
 }
 
@@ -109,6 +109,6 @@ func (p *pacing) send(picks func(*pb.Message) bool) {
 
 func (p *pacing) noteLeaving(m *pb.Message) {
 	if f := p.t.followers.of(ID(m.GetTo())); f != nil && len(m.GetEntries()) > 0 {
-		f.fedAt = p.t.n.now
+		f.appendedAt = p.t.n.now
 	}
 }

@@ -81,7 +81,7 @@ func (d *discovery) ownProblem() string { return cmp.Or(d.storageProblem(), d.me
 
 func (d *discovery) storageProblem() string {
 	switch n := d.n; {
-	case n.log.Vanished():
+	case n.log.FilesRemoved():
 		r := &n.data.rescue
 		return recovery.ExplainRemovedFolder(recovery.Rescue{
 			Needed: r.hiddenForGood(), Saved: r.saved, Failure: r.failure, Offset: n.data.releasedOffset(),
@@ -239,7 +239,7 @@ func (d *discovery) any(holds func(*Hello) bool) bool {
 func (d *discovery) firstProblem() string {
 	var refused, other string
 	for _, c := range d.contacts {
-		if c.distrusts {
+		if c.authFailed {
 			refused = cmp.Or(refused, c.problem.lasting())
 		}
 		other = cmp.Or(other, c.problem.lasting())

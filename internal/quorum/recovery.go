@@ -66,7 +66,7 @@ func (r *recoverer) advance() {
 	}
 	n.self = n.discovery.ownAddr()
 	n.leave()
-	n.snapshots.spoil()
+	n.snapshots.invalidate()
 	n.data.needsSnapshotStart = 0 // no leader will send a snapshot
 	n.founding = newFounding(n, done)
 }
@@ -74,11 +74,11 @@ func (r *recoverer) advance() {
 // check returns why this member must not recover the group, or nil.
 func (r *recoverer) check() error {
 	n, d := r.n, &r.n.discovery
-	distrusting := slices.IndexFunc(d.contacts, func(c *contact) bool { return c.distrusts })
+	distrusting := slices.IndexFunc(d.contacts, func(c *contact) bool { return c.authFailed })
 	switch {
 	case n.raft == nil || n.committed.index == 0 || d.ownAddr().IsZero():
 		return ErrNoData
-	case n.log.Vanished():
+	case n.log.FilesRemoved():
 		return ErrNoFolder
 	case distrusting >= 0:
 		return fmt.Errorf("cannot query the state of %s: %w", d.contacts[distrusting].addr, ErrWrongSecret)
@@ -162,7 +162,7 @@ func (r *recoverer) yieldIfReplaced(addr Addr, h *Hello) {
 	case h == nil || !slices.Contains(h.Standing.Replaces, recovery.Origin(n.group)):
 	// QUORUM ADD of a member that was removed long ago, and has run a recovery, must not replace this group.
 	case isListed && member.ID == 0:
-	case n.log.Vanished(): // the data exist only in memory; quorum_problem says how to save them
+	case n.log.FilesRemoved(): // the data exist only in memory; quorum_problem says how to save them
 		n.leave()
 	default:
 		n.repairs.keepAndRejoin("replaced", fmt.Sprintf("%s belongs to a new group created by QUORUM RECOVER. The "+

@@ -42,7 +42,7 @@ func isDamage(err error) bool { return errors.As(err, new(*wal.DamageError)) }
 func (r *repairs) giveUpLog(damage error) {
 	r.n.warnf("This member's files are damaged: %v. It moves them aside, and joins the group again as a new member.",
 		damage)
-	r.rejoin(r.n.log.SetAside)
+	r.rejoin(r.n.log.Quarantine)
 }
 
 // keepAndRejoin rejoins the group as a new member, and keeps the old log, which is intact and may be the only copy of
@@ -52,11 +52,11 @@ func (r *repairs) keepAndRejoin(kind, reason string) {
 	r.keptFiles = reason + " This member joins the group again and keeps its old files in quorum/" + name + ". Run " +
 		"sigrun quorum export on that directory to get the data. This message remains until the next restart."
 	r.n.warnf("%s", r.keptFiles)
-	r.rejoin(func() error { return log.Repair.SetAsideAs(name) })
+	r.rejoin(func() error { return log.Repair.QuarantineAs(name) })
 }
 
-// rejoin gives up this member's identity and its log, which setAside moves out of the way.
-func (r *repairs) rejoin(setAside func() error) {
+// rejoin gives up this member's identity and its log, which renameToBackup moves out of the way.
+func (r *repairs) rejoin(quarantine func() error) {
 	n := r.n
 	n.self = n.discovery.ownAddr()
 	n.forks.members = nil
@@ -67,5 +67,5 @@ func (r *repairs) rejoin(setAside func() error) {
 	n.data.discard()
 	n.snapshots.reset()
 	n.disk.cancel()
-	n.disk.run(nil, setAside, func() { n.id = n.cfg.newID() })
+	n.disk.run(nil, quarantine, func() { n.id = n.cfg.newID() })
 }

@@ -24,7 +24,7 @@ func (r *rescue) dataInUse() { *r = rescue{d: r.d, asked: r.asked, holdsData: tr
 // dataFreed is called after a load has freed the old data. The new data need rescuing only after dataInUse.
 func (r *rescue) dataFreed() { *r = rescue{d: r.d, asked: r.asked} }
 
-func (r *rescue) dataAtRisk() bool { return r.holdsData && r.d.n.log.Vanished() }
+func (r *rescue) dataAtRisk() bool { return r.holdsData && r.d.n.log.FilesRemoved() }
 
 // hiddenForGood reports whether the quorum directory is gone and clients may never see the data again. Either the last
 // effects are not known to be committed, or the data need a reload, which is now impossible.

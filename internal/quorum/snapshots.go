@@ -25,19 +25,19 @@ const (
 	maxSnapshotRetry = 8
 )
 
-// noCut is the placeholder offset of a snapshot that has not started yet, for example because BGSAVE is running.
-const noCut = math.MaxUint64
+// notStarted is the placeholder offset of a snapshot that has not started yet, for example because BGSAVE is running.
+const notStarted = math.MaxUint64
 
 // snapshots takes the member's own snapshots, and exchanges them with the others.
 type snapshots struct {
-	n       *Node
-	taking  bool
-	cut     uint64 // offset of the snapshot being taken, or noCut
-	spoiled bool   // the snapshot being taken may hold writes that never commit
-	asked   bool   // a snapshot was requested, whatever the size of the log
-	retryAt time.Duration
-	pause   time.Duration // the current retry backoff; 0 after a success
-	lastErr string
+	n           *Node
+	taking      bool
+	startOffset uint64 // offset of the snapshot being taken, or notStarted
+	invalidated bool   // the snapshot being taken may hold writes that never commit
+	asked       bool   // a snapshot was requested, whatever the size of the log
+	retryAt     time.Duration
+	pause       time.Duration // the current retry backoff; 0 after a success
+	lastErr     string
 
 	own      *wal.Staged // a local snapshot, adopted once its offset is committed
 	foreign  *wal.Staged // the leader's snapshot, adopted once its entry is committed here
@@ -90,17 +90,17 @@ func (s *snapshots) due() bool {
 
 func (s *snapshots) take(snapshot wal.Snapshot) {
 	invariant.Assert(!s.inProgress(), "quorum: two snapshots at once")
-	s.taking, s.spoiled, s.cut = true, false, noCut
+	s.taking, s.invalidated, s.startOffset = true, false, notStarted
 	f := s.n.founding
 	s.n.do(TakeSnapshot{Snapshot: snapshot, Founds: f != nil, Recovers: f != nil && f.recovers()})
 }
 
 // SnapshotStarted reports the offset at which TakeSnapshot has captured the keyspace.
-func (n *Node) SnapshotStarted(offset uint64) { n.snapshots.cut = offset }
+func (n *Node) SnapshotStarted(offset uint64) { n.snapshots.startOffset = offset }
 
 // makesRoom reports whether a snapshot is under way that will shorten the log on a full disk without another commit.
 func (s *snapshots) makesRoom() bool {
-	return s.taking && s.n.log.LowOnSpace() && s.cut <= s.n.data.committedOffset()
+	return s.taking && s.n.log.LowOnSpace() && s.startOffset <= s.n.data.committedOffset()
 }
 
 // SnapshotTaken reports the end of TakeSnapshot. The node owns staged, which is nil after an error.
@@ -109,7 +109,7 @@ func (n *Node) SnapshotTaken(staged *wal.Staged, err error) {
 	invariant.Assert(s.taking, "quorum: SnapshotTaken without TakeSnapshot")
 	s.taking = false
 	switch {
-	case s.spoiled:
+	case s.invalidated:
 		s.discard(&staged)
 	case err != nil:
 		s.pause = min(max(2*s.pause, snapshotRetry*n.cfg.Timeout), maxSnapshotRetry*n.cfg.Timeout)
@@ -124,15 +124,15 @@ func (n *Node) SnapshotTaken(staged *wal.Staged, err error) {
 	}
 }
 
-// spoil invalidates the snapshot in progress, because the keyspace may hold uncommitted writes.
-func (s *snapshots) spoil() {
-	s.spoiled = true
+// invalidate invalidates the snapshot in progress, because the keyspace may hold uncommitted writes.
+func (s *snapshots) invalidate() {
+	s.invalidated = true
 	s.discard(&s.own)
 }
 
 // reset drops all snapshot and compaction state when the log is replaced.
 func (s *snapshots) reset() {
-	s.spoil()
+	s.invalidate()
 	s.discard(&s.foreign)
 	s.adopting, s.n.compaction = false, compaction{n: s.n}
 }
@@ -177,9 +177,9 @@ func (s *snapshots) serveRequests() {
 		return
 	}
 	for _, f := range n.leadership.followers.all {
-		switch cut := f.report.NeedsSnapshotStart; {
-		case cut == 0 || f.silent:
-		case !s.reaches(cut):
+		switch minOffset := f.report.NeedsSnapshotStart; {
+		case minOffset == 0 || f.silent:
+		case !s.reaches(minOffset):
 			s.asked = s.asked || !s.busy()
 		case n.now-f.sentAt >= retainFor*n.cfg.Timeout || f.sentFrom < n.log.Snapshot().Index:
 			s.send(f.id)

@@ -29,7 +29,7 @@ type Format struct {
 func chooseFormat(o *Options, legacy bool, reads int, s *PrimarySettings) Format {
 	format := Format{NoKeys: o.NoKeys, NoFunctions: o.NoFunctions}
 	switch {
-	case unnamed(o, legacy, s):
+	case versionUnknown(o, legacy, s):
 		format.Version = cmp.Or(reads, rdbRedis70)
 	case s.RDBVersion != 0:
 		format.Version = s.RDBVersion
@@ -54,17 +54,17 @@ func chooseFormat(o *Options, legacy bool, reads int, s *PrimarySettings) Format
 	return format
 }
 
-// unnamed reports whether a peer's RDB version is unknown from both its handshake and our settings. Redis 5 to 7.4 and
-// Valkey 7.2 all send the same handshake, and so do the tools that imitate them.
-func unnamed(o *Options, legacy bool, s *PrimarySettings) bool {
+// versionUnknown reports whether a peer's RDB version is unknown from both its handshake and our settings. Redis 5 to
+// 7.4 and Valkey 7.2 all send the same handshake, and so do the tools that imitate them.
+func versionUnknown(o *Options, legacy bool, s *PrimarySettings) bool {
 	isTool := !o.EOF || o.SnapshotOnly || legacy
 	return s.RDBVersion == 0 && o.Version == 0 && !o.Redis8 && !isTool
 }
 
-// generations lists the probes for replicas that announce no version, oldest first. Each command first appeared in the
-// release that reads the RDB version next to it. Without arguments it does nothing, and the error shows whether the
+// versionProbes lists the probes for replicas that announce no version, oldest first. Each command first appeared in
+// the release that reads the RDB version next to it. Without arguments it does nothing, and the error shows whether the
 // server knows it, even before AUTH. So we never send a password to an address that a client has chosen.
-var generations = []struct {
+var versionProbes = []struct {
 	command string
 	reads   int
 }{
@@ -77,20 +77,20 @@ var generations = []struct {
 	{"DELIFEQ", 0},
 }
 
-func generationCommands() (commands []string) {
-	for _, g := range generations {
+func probeCommands() (commands []string) {
+	for _, g := range versionProbes {
 		commands = append(commands, g.command)
 	}
 	return commands
 }
 
 // versionRead returns the RDB version that a server reads, given its errors for
-// generationCommands. It returns 0 if they prove nothing.
+// probeCommands. It returns 0 if they prove nothing.
 func versionRead(errors []string) (version int) {
-	if len(errors) != len(generations) {
+	if len(errors) != len(versionProbes) {
 		return 0
 	}
-	for i, g := range generations {
+	for i, g := range versionProbes {
 		switch {
 		case strings.HasPrefix(errors[i], "ERR wrong number of arguments"):
 			version = g.reads

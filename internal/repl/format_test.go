@@ -44,7 +44,7 @@ const (
 func (r *rig) identify(id PeerID, errors ...string) int {
 	r.take()
 	r.sync(Request{Peer: id, Options: oldRedis, ID: "?"})
-	r.expect(Identify{Peer: id, Addr: replicaAddr, Commands: generationCommands()})
+	r.expect(Identify{Peer: id, Addr: replicaAddr, Commands: probeCommands()})
 	r.Primary.Identified(id, errors)
 	return r.take()[0].(TakeSnapshot).Format.Version
 }

@@ -48,8 +48,8 @@ func (p *Primary) sync(req Request) (accepted bool) {
 		c.startHistory(c.newOwnID())
 		c.noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", c.history.ID, NoID)
 	}
-	if unnamed(&r.options, r.legacy, &c.settings.Primary) && r.options.Addr.Port > 0 {
-		c.do(Identify{Peer: r.id, Addr: r.options.Addr, Commands: generationCommands()})
+	if versionUnknown(&r.options, r.legacy, &c.settings.Primary) && r.options.Addr.Port > 0 {
+		c.do(Identify{Peer: r.id, Addr: r.options.Addr, Commands: probeCommands()})
 	} else {
 		p.awaitSnapshot(r, 0)
 	}
@@ -83,7 +83,7 @@ func (p *Primary) awaitSnapshot(r *peer, reads int) {
 	c, s := p.core, &p.core.settings.Primary
 	r.format = chooseFormat(&r.options, r.legacy, reads, s)
 	r.state = Waiting // not r.enter: repl-diskless-sync-delay counts from the request
-	r.guessed = unnamed(&r.options, r.legacy, s)
+	r.guessed = versionUnknown(&r.options, r.legacy, s)
 	if slices.ContainsFunc(p.peers, func(o *peer) bool { return o.state == SendingLive }) {
 		c.noticef("Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC")
 	}

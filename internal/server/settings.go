@@ -55,7 +55,7 @@ func (s *Server) onChange(apply func(), settings ...config.ID) {
 func (s *Server) boundLoops() func() error {
 	now, before := math.MaxInt32, math.MaxInt32
 	return func() error {
-		if s.opt.Config.TakingBack() {
+		if s.opt.Config.RollingBack() {
 			s.net.SetActiveMax(before)
 			now = before
 			return nil

@@ -36,7 +36,7 @@ func withSlowCommands(t *testing.T, f func(t *testing.T, r *slowRig), settings .
 			r.await("sigrun_slow_commands", 0)
 			r.await("sigrun_parked_clients", 0)
 			testkit.Eventually(t, "the end of all waits and pins", func() bool {
-				return r.ks.Manager.Aging.Urgency() == thread.Patient && r.ks.Space().Pins() == 0
+				return r.ks.Manager.Aging.Urgency() == thread.NotUrgent && r.ks.Space().Pins() == 0
 			})
 			testkit.NoError(t, r.Close())
 			if n := bigbuf.InUse() - buffers; n > 0 {
@@ -304,7 +304,7 @@ func TestRequestThatHasItsPartitionsHoldsNobodyBack(t *testing.T) {
 		}
 		p.letGo()
 		p.await()
-		overtaken := func() bool { return r.ks.Manager.Aging.Urgency() > thread.Patient }
+		overtaken := func() bool { return r.ks.Manager.Aging.Urgency() > thread.NotUrgent }
 		testkit.Eventually(t, "the last request is parked again", overtaken)
 		p.letGo()
 		p.await()
@@ -565,7 +565,7 @@ func TestOverlappingSlowCommandsStarveNobody(t *testing.T) {
 			baton.Lock()
 			defer baton.Unlock()
 			defer running.Add(-1)
-			relieved := func() bool { return running.Load() > 1 || r.ks.Manager.Aging.Urgency() != thread.Patient }
+			relieved := func() bool { return running.Load() > 1 || r.ks.Manager.Aging.Urgency() != thread.NotUrgent }
 			testkit.Eventually(t, "a successor", func() bool { return relieved() || done.Load() })
 			return run(c)
 		})

@@ -101,7 +101,7 @@ func (c *credentials) load() error {
 	switch {
 	case err == nil:
 		c.logNotes(set)
-	case c.Config.TakingBack() && c.before != nil && c.was == o:
+	case c.Config.RollingBack() && c.before != nil && c.was == o:
 		set = c.before
 	default:
 		c.Logf(logs.Warning, "%v", err)

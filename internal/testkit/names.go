@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// Names is a DNS server for IPv4 addresses, whose answers a test decides. It is safe for concurrent use.
-type Names struct {
+// DNSServer is a DNS server for IPv4 addresses, whose answers a test decides. It is safe for concurrent use.
+type DNSServer struct {
 	Addr string // host:port, for UDP
 
 	mu      sync.Mutex
@@ -18,13 +18,13 @@ type Names struct {
 	queries int
 }
 
-// StartNames starts a server at an address, which knows no name yet. It ends with the test.
-func StartNames(t testing.TB, addr string) *Names {
+// StartDNSServer starts a server at an address, which knows no name yet. It ends with the test.
+func StartDNSServer(t testing.TB, addr string) *DNSServer {
 	t.Helper()
 	socket, err := net.ListenPacket("udp", addr)
 	NoError(t, err)
 	t.Cleanup(func() { _ = socket.Close() })
-	n := &Names{Addr: socket.LocalAddr().String(), hosts: map[string]net.IP{}}
+	n := &DNSServer{Addr: socket.LocalAddr().String(), hosts: map[string]net.IP{}}
 	go func() {
 		query := make([]byte, 1500)
 		for {
@@ -39,21 +39,21 @@ func StartNames(t testing.TB, addr string) *Names {
 }
 
 // Set makes name resolve to ip. If ip is "", queries for the name get SERVFAIL.
-func (n *Names) Set(name, ip string) {
+func (n *DNSServer) Set(name, ip string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.hosts[name] = net.ParseIP(ip).To4()
 }
 
 // Queries counts the queries so far.
-func (n *Names) Queries() int {
+func (n *DNSServer) Queries() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.queries
 }
 
 // answer returns the response to a query with one question, in the format of RFC 1035.
-func (n *Names) answer(query []byte) []byte {
+func (n *DNSServer) answer(query []byte) []byte {
 	const headerSize, typeA, success, serverFailure = 12, 1, 0x8180, 0x8182
 	var labels []string
 	at := headerSize

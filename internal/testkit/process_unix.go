@@ -20,7 +20,7 @@ func terminate(p *os.Process) error { return p.Signal(syscall.SIGTERM) }
 func (s *Server) Pause() {
 	s.paused.Store(true)
 	s.signal(syscall.SIGSTOP)
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(eventuallyTimeout)
 	for hasRunningThreads(s.cmd.Process.Pid) {
 		if time.Now().After(deadline) {
 			s.t.Fatalf("%s does not stop", s.name)

@@ -29,9 +29,9 @@ const (
 	// The polling interval grows within these limits, because querying a server costs CPU time.
 	shortestPause = time.Millisecond
 	longestPause  = 5 * time.Millisecond
-	// patience is how long Eventually waits. It is generous, for slow and busy machines; only a failing test waits that
-	// long.
-	patience = time.Minute
+	// eventuallyTimeout is how long Eventually waits. It is generous, for slow and busy machines; only a failing test
+	// waits that long.
+	eventuallyTimeout = time.Minute
 )
 
 // Root returns the project's directory: the nearest ancestor that holds cmd/sigrun. A go.mod would not tell, because
@@ -65,8 +65,8 @@ var FindRoot = sync.OnceValues(func() (string, error) {
 // minute. The text says what was waited for.
 func Eventually(t testing.TB, what string, cond func() bool) {
 	t.Helper()
-	if !poll(patience, cond) {
-		t.Fatalf("timed out after %v waiting for: %s", patience, what)
+	if !poll(eventuallyTimeout, cond) {
+		t.Fatalf("timed out after %v waiting for: %s", eventuallyTimeout, what)
 	}
 }
 

@@ -26,11 +26,11 @@ type Kind struct {
 	Untuned bool
 
 	// The other fields are optional.
-	Host     string                // where it listens
-	Login    []string              // the arguments of AUTH, for each connection of the Node
-	Env      []string              // added to its environment
-	Launch   func(*exec.Cmd) error // takes the place of Cmd.Start
-	Patience time.Duration         // how long to wait for a reply or a condition; the default is a minute
+	Host      string                // where it listens
+	Login     []string              // the arguments of AUTH, for each connection of the Node
+	Env       []string              // added to its environment
+	Launch    func(*exec.Cmd) error // takes the place of Cmd.Start
+	WaitLimit time.Duration         // how long to wait for a reply or a condition; the default is a minute
 }
 
 // The kinds of server. All but Sigrun skip the test unless SIGRUN_TESTS=all.

@@ -46,14 +46,14 @@ func Attach(t testing.TB, addr string) *Node {
 // T returns the test that the node belongs to.
 func (n *Node) T() testing.TB { return n.t }
 
-func (n *Node) patience() time.Duration { return cmp.Or(n.Kind.Patience, defaultPatience) }
+func (n *Node) waitLimit() time.Duration { return cmp.Or(n.Kind.WaitLimit, defaultWaitLimit) }
 
 // Dial returns a new connection, which closes when the test ends. It waits until the server accepts the Kind's Login.
 func (n *Node) Dial() (c *testkit.Client) {
 	n.t.Helper()
 	n.Await("a login", func() bool {
 		c = testkit.Dial(n.t, n.Addr)
-		c.Timeout = n.patience()
+		c.Timeout = n.waitLimit()
 		if n.Kind.Login == nil {
 			return true
 		}
@@ -139,7 +139,7 @@ func (n *Node) Shows(line, text string) bool {
 // Await waits until cond holds. The text says what the test is waiting for.
 func (n *Node) Await(what string, cond func() bool) {
 	n.t.Helper()
-	await(n.t, n.patience(), what+" on port "+n.Port, cond)
+	await(n.t, n.waitLimit(), what+" on port "+n.Port, cond)
 }
 
 // AwaitReply repeats a command line until the node Shows text.
@@ -164,7 +164,7 @@ func (n *Node) Kill() {
 func (n *Node) Shutdown(options ...string) {
 	n.t.Helper()
 	n.Client().Send(append([]string{"SHUTDOWN"}, options...)...)
-	if code := n.Process.WaitExit(n.patience()); code != 0 {
+	if code := n.Process.WaitExit(n.waitLimit()); code != 0 {
 		n.t.Fatalf("the server on port %s has ended with exit code %d", n.Port, code)
 	}
 	n.Disconnect()

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// defaultPatience is long enough for a slow machine with much else to do. Only a failing test waits so long.
-	defaultPatience = time.Minute
+	// defaultWaitLimit is long enough for a slow machine with much else to do. Only a failing test waits so long.
+	defaultWaitLimit = time.Minute
 
 	shortestPause = time.Millisecond
 	longestPause  = 25 * time.Millisecond
@@ -18,16 +18,16 @@ const (
 // costs CPU time.
 func Await(t testing.TB, what string, cond func() bool) {
 	t.Helper()
-	await(t, defaultPatience, what, cond)
+	await(t, defaultWaitLimit, what, cond)
 }
 
-func await(t testing.TB, patience time.Duration, what string, cond func() bool) {
+func await(t testing.TB, waitLimit time.Duration, what string, cond func() bool) {
 	t.Helper()
 	began := time.Now()
 	for !cond() {
 		waited := time.Since(began)
-		if waited > patience {
-			t.Fatalf("timed out after %v waiting for %s", patience, what)
+		if waited > waitLimit {
+			t.Fatalf("timed out after %v waiting for %s", waitLimit, what)
 		}
 		time.Sleep(min(max(waited/8, shortestPause), longestPause))
 	}

@@ -86,7 +86,7 @@ func (st *Store) Start() error {
 	}
 	undo := func() {}
 	st.config.OnApply(func() error {
-		if st.config.TakingBack() {
+		if st.config.RollingBack() {
 			undo() // the password may not have been that of requirepass
 			return nil
 		}

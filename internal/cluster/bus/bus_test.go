@@ -92,7 +92,7 @@ func TestStrangersAreBounded(t *testing.T) {
 	}
 	testkit.NoError(t, exchange(oldest, strings.Repeat("f", wire.IDLength)))
 
-	for range peer.MaxStrangers {
+	for range peer.MaxUnidentified {
 		dialBus(t, n)
 	}
 	if _, err := oldest.Read(make([]byte, 1)); !testkit.IsClosed(err) {

@@ -141,7 +141,7 @@ func (im *importer) awaitReplicas(w *exec.World, wait migration.ReplicaWait) {
 	end := s.Feed.End()
 	aof := s.Persist.AOF
 
-	synced := aof.Hasten(end)
+	synced := aof.RequestSync(end)
 	if online > 0 {
 		s.Replication.RequestAcks(end)
 	} else if wait.Over(migration.Progress{Synced: synced}) {
@@ -152,7 +152,7 @@ func (im *importer) awaitReplicas(w *exec.World, wait migration.ReplicaWait) {
 	s.running.Go(func() {
 		for !im.ended.Load() && s.ctx.Err() == nil {
 			acked, _ := s.Replication.Acked(end)
-			synced := aof.Hasten(end)
+			synced := aof.RequestSync(end)
 			if wait.Over(migration.Progress{Online: online, Acked: acked, Synced: synced}) {
 				s.event(func(m *migration.Machine) { m.Replicated(im.job) })
 				return

@@ -100,7 +100,7 @@ func (m chunkMap) overwrite(c chunk, p listpack.Pos, v Value) bool {
 	if size > maxBytes {
 		return false
 	}
-	m.edit(c, size, func(pack []byte) { listpack.Exchange(pack, p, item) })
+	m.edit(c, size, func(pack []byte) { listpack.ReplaceItem(pack, p, item) })
 	return true
 }
 

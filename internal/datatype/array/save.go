@@ -65,7 +65,7 @@ func (c chunk) WriteRDB(w *rdb.ModuleWriter) {
 // AppendCommands implements value.Part.
 func (c chunk) AppendCommands(dst, key []byte) []byte {
 	var room [maxElements]element
-	var text listpack.TextRoom
+	var text listpack.TextBuffer
 	w := resp.Writer{Buf: dst}
 	w.Array(2 + 2*c.count())
 	w.BulkString("ARMSET")

@@ -46,18 +46,18 @@ func (s *Shape) extent() area {
 		return s.bounds
 	}
 	c := s.Center
-	var up, aside float64 // half the height and half the width, in radians
+	var up, halfWidth float64 // half the height and half the width, in radians
 	if s.Kind == Circle {
 		up = angle(s.Radius * s.Unit)
-		aside = widening(up, s.cosine)
+		halfWidth = widening(up, s.cosine)
 	} else {
 		// A box measures its width at the latitude of each place, so it spans the most degrees nearest to a pole.
 		up = angle(s.Height * s.Unit / 2)
 		nearestToPole := min(radians(math.Abs(c.Lat))+up, radians(LatMax))
-		aside = 2 * widening(angle(s.Width*s.Unit/2)/2, math.Cos(nearestToPole))
+		halfWidth = 2 * widening(angle(s.Width*s.Unit/2)/2, math.Cos(nearestToPole))
 	}
-	up, aside = degrees(up), degrees(aside)
-	return area{Point{c.Lon - aside, c.Lat - up}, Point{c.Lon + aside, c.Lat + up}}
+	up, halfWidth = degrees(up), degrees(halfWidth)
+	return area{Point{c.Lon - halfWidth, c.Lat - up}, Point{c.Lon + halfWidth, c.Lat + up}}
 }
 
 // angle returns the radians of an arc of a great circle, and a little more for the rounding in Contains.

@@ -118,8 +118,8 @@ func (s *Shape) bound() {
 	if c.Lat < 0 {
 		widest = c.Lat - up
 	}
-	aside := degrees(width / EarthRadius / math.Cos(radians(widest)))
-	s.bounds = area{Point{c.Lon - aside, c.Lat - up}, Point{c.Lon + aside, c.Lat + up}}
+	halfWidth := degrees(width / EarthRadius / math.Cos(radians(widest)))
+	s.bounds = area{Point{c.Lon - halfWidth, c.Lat - up}, Point{c.Lon + halfWidth, c.Lat + up}}
 }
 
 // boundPolygon computes a polygon's bounding box and its center, which is the mean of its corners as 3D vectors.
@@ -189,7 +189,7 @@ func (s *Shape) appendNeighbours(dst []Range) (_ []Range, step uint) {
 	a := c.area()
 	var last cell
 	for i, d := range around {
-		if step >= 2 && s.spares(a, d) {
+		if step >= 2 && s.missesNeighbour(a, d) {
 			continue
 		}
 		n := c.moved(d[0], d[1])
@@ -218,9 +218,9 @@ func (s *Shape) exceeds(c cell) bool {
 		c.moved(-1, 0).area().low.Lon > s.bounds.low.Lon
 }
 
-// spares reports whether the neighbour in direction d can be skipped because s does not reach it. a is the area of the
-// center cell.
-func (s *Shape) spares(a area, d [2]int) bool {
+// missesNeighbour reports whether the neighbour in direction d can be skipped because s does not reach it. a is the
+// area of the center cell.
+func (s *Shape) missesNeighbour(a area, d [2]int) bool {
 	return d[1] < 0 && a.low.Lat < s.bounds.low.Lat ||
 		d[1] > 0 && a.high.Lat > s.bounds.high.Lat ||
 		d[0] < 0 && a.low.Lon < s.bounds.low.Lon ||

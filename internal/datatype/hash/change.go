@@ -68,7 +68,7 @@ func (h *Hash) Set(l *value.Limits, field, b []byte, expiry int64) Outcome {
 		t.put(&p, field, b, expiry)
 	}
 	if expiry >= 0 || h.Timed() {
-		h.settle()
+		h.updateKind()
 	}
 	return out
 }
@@ -102,11 +102,11 @@ func (h *Hash) replace(lp []byte, p listpack.Pos, it listpack.Item) {
 	}
 	size := used - (end - int(p)) + it.Size()
 	if size == used {
-		listpack.Exchange(lp, p, it)
+		listpack.ReplaceItem(lp, p, it)
 		return
 	}
 	h.Word, lp = value.GrowPack(h.Heap, h.Word, used, size)
-	lp = listpack.Exchange(lp, p, it)
+	lp = listpack.ReplaceItem(lp, p, it)
 	if size < used {
 		h.Word = value.PutPack(h.Heap, h.Word, lp)
 	}

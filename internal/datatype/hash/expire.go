@@ -37,7 +37,7 @@ func (h *Hash) SetExpiry(field []byte, ms int64) {
 	var p dict.Pos
 	if h.find(field, &p) {
 		h.table().setExpiry(&p, ms)
-		h.settle()
+		h.updateKind()
 	}
 }
 
@@ -60,7 +60,7 @@ func expire(o value.Object, now int64, n int, gone func(field []byte)) (kind dic
 	h := whole(o)
 	t := h.table()
 	t.setDue(t.expire(now, n, gone))
-	h.settle()
+	h.updateKind()
 	return h.Kind, h.Len()
 }
 

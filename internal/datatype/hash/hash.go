@@ -186,7 +186,7 @@ func (h *Hash) Remove(field []byte) bool {
 		return false
 	}
 	h.table().remove(&p)
-	h.settle()
+	h.updateKind()
 	return true
 }
 
@@ -199,8 +199,8 @@ func (h *Hash) Discard(field []byte) bool {
 	return removed
 }
 
-// settle sets a table's Kind to KindHashTimed if any field has an expiry, and otherwise to KindHash.
-func (h *Hash) settle() {
+// updateKind sets a table's Kind to KindHashTimed if any field has an expiry, and otherwise to KindHash.
+func (h *Hash) updateKind() {
 	h.Kind = value.KindHash
 	if h.table().Dict().Expires() > 0 {
 		h.Kind = value.KindHashTimed

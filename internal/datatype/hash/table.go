@@ -83,11 +83,11 @@ func (t table) record(field, b []byte, expiry int64) offheap.Ref {
 // insert adds a field that is not there. hash is its dict.Hash.
 func (t table) insert(hash uint64, field, b []byte, expiry int64) {
 	t.Dict().Insert(t.Heap, hash, t.record(field, b, expiry))
-	t.note(expiry)
+	t.lowerDue(expiry)
 }
 
-// note lowers the table's due time if a field's new expiry is earlier.
-func (t table) note(expiry int64) {
+// lowerDue lowers the table's due time if a field's new expiry is earlier.
+func (t table) lowerDue(expiry int64) {
 	if expiry >= 0 && expiry < t.due() {
 		t.setDue(expiry)
 	}
@@ -97,12 +97,12 @@ func (t table) note(expiry int64) {
 // its record.
 func (t table) put(p *dict.Pos, field, b []byte, expiry int64) {
 	old := p.Ref()
-	t.Dict().Shield(t.Heap, old)
+	t.Dict().BeforeChange(t.Heap, old)
 	rec := dict.At(t.Heap, old)
 	had := rec.HasExpiry()
 	if rec.Kind() == dict.KindRaw && len(rec.Value()) == len(b) && had == (expiry >= 0) {
 		copy(rec.Value(), b)
-		t.move(p, had, expiry)
+		t.recordExpiry(p, had, expiry)
 		return
 	}
 	s := shape(len(b), expiry)
@@ -118,12 +118,12 @@ func (t table) put(p *dict.Pos, field, b []byte, expiry int64) {
 		t.Heap.Free(old, offheap.Values)
 		t.AddBytes(after - before)
 	}
-	t.move(p, had, expiry)
+	t.recordExpiry(p, had, expiry)
 }
 
-// move sets the expiry of the record at p, which must already have the right layout, and updates the table's expiry
-// bookkeeping. had says whether the field had an expiry before.
-func (t table) move(p *dict.Pos, had bool, expiry int64) {
+// recordExpiry sets the expiry of the record at p, which must already have the right layout, and updates the table's
+// expiry bookkeeping. had says whether the field had an expiry before.
+func (t table) recordExpiry(p *dict.Pos, had bool, expiry int64) {
 	if !had && expiry < 0 {
 		return
 	}
@@ -131,13 +131,13 @@ func (t table) move(p *dict.Pos, had bool, expiry int64) {
 		dict.At(t.Heap, p.Ref()).SetExpiry(expiry)
 	}
 	t.Dict().SetExpiry(t.Heap, p, had, expiry)
-	t.note(expiry)
+	t.lowerDue(expiry)
 }
 
 // setExpiry changes the expiry of the field at p.
 func (t table) setExpiry(p *dict.Pos, expiry int64) {
 	old := p.Ref()
-	t.Dict().Shield(t.Heap, old)
+	t.Dict().BeforeChange(t.Heap, old)
 	rec := dict.At(t.Heap, old)
 	had := rec.HasExpiry()
 	if had != (expiry >= 0) {
@@ -149,13 +149,13 @@ func (t table) setExpiry(p *dict.Pos, expiry int64) {
 		t.Dict().Renew(t.Heap, p, r)
 		t.Heap.Free(old, offheap.Values)
 	}
-	t.move(p, had, expiry)
+	t.recordExpiry(p, had, expiry)
 }
 
 // remove takes the field at p out.
 func (t table) remove(p *dict.Pos) {
 	r := p.Ref()
-	t.Dict().Shield(t.Heap, r)
+	t.Dict().BeforeChange(t.Heap, r)
 	rec := dict.At(t.Heap, r)
 	t.drop(rec)
 	t.AddBytes(-offheap.RoundUp(rec.Size()))

@@ -96,10 +96,10 @@ type Editor struct {
 	// Limit is the size in bytes up to which a value stays sparse.
 	Limit int
 
-	b     []byte
-	lent  bool   // b is the argument of Load, and must not be changed
-	room  []byte // reusable buffer into which b is copied on the first write
-	whole Set    // scratch space for ToDense
+	b        []byte
+	borrowed bool   // b is the argument of Load, and must not be changed
+	room     []byte // reusable buffer into which b is copied on the first write
+	whole    Set    // scratch space for ToDense
 
 	// from and first let a search for a later register resume near the previous search. from is the byte offset of a
 	// run, and first is that run's first register.
@@ -110,28 +110,28 @@ type Editor struct {
 // moved on to another value.
 func (e *Editor) Load(b []byte) {
 	e.keepRoom()
-	e.b, e.lent = b, true
+	e.b, e.borrowed = b, true
 	e.from, e.first = HeaderSize, 0
 }
 
 // Reset makes e hold an empty value.
 func (e *Editor) Reset() {
 	e.keepRoom()
-	e.b, e.lent = AppendEmpty(e.room), false
+	e.b, e.borrowed = AppendEmpty(e.room), false
 	e.from, e.first = HeaderSize, 0
 }
 
 // keepRoom saves e's buffer for reuse by the next value, unless it is borrowed.
 func (e *Editor) keepRoom() {
-	if !e.lent {
+	if !e.borrowed {
 		e.room = e.b[:0]
 	}
 }
 
 // own copies a borrowed value into e's buffer, so that it can be modified.
 func (e *Editor) own() {
-	if e.lent {
-		e.b, e.lent = append(e.room, e.b...), false
+	if e.borrowed {
+		e.b, e.borrowed = append(e.room, e.b...), false
 	}
 }
 

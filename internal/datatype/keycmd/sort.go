@@ -55,8 +55,8 @@ type sorter struct {
 
 var sorters = sync.Pool{New: func() any { return new(sorter) }}
 
-// give frees the large arrays of s, and returns s to the pool.
-func (s *sorter) give() {
+// release frees the large arrays of s, and returns s to the pool.
+func (s *sorter) release() {
 	clear(s.gets)
 	*s = sorter{
 		gets: s.gets[:0], name: s.name[:0], pack: s.pack,
@@ -119,7 +119,7 @@ func runSortRO(c *command.Ctx) error { return run(c, true) }
 // or with STORE their number.
 func run(c *command.Ctx, readOnly bool) error {
 	s := sorters.Get().(*sorter)
-	defer s.give()
+	defer s.release()
 	if err := s.parse(c, readOnly); err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (s *sorter) bytesPerElement() int {
 func (s *sorter) answer(src source) error {
 	s.load(src)
 	if !s.asIs {
-		s.rate()
+		s.computeRanks()
 		s.order()
 	}
 	switch {

@@ -20,8 +20,9 @@ type sortKey struct {
 	i    int32 // index into sorter.elems
 }
 
-// rate computes the sortKey of each element. A missing weight counts as 0 or, with ALPHA, sorts before all strings.
-func (s *sorter) rate() {
+// computeRanks computes the sortKey of each element. A missing weight counts as 0 or, with ALPHA, sorts before all
+// strings.
+func (s *sorter) computeRanks() {
 	s.keys = bigbuf.Array(s.keys, len(s.elems))
 	for i, h := range s.elems {
 		elem := s.entries.Get(h)

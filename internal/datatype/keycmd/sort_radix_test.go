@@ -33,7 +33,7 @@ func TestSort(t *testing.T) {
 			}
 			s.add(listpack.Entry{Bytes: []byte(text)})
 		}
-		s.rate()
+		s.computeRanks()
 		if s.alpha {
 			for i := range s.elems {
 				if i%11 == 10 {

@@ -47,7 +47,7 @@ func encoding(o value.Object) string {
 
 func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
 	l := Of(o)
-	if l.short() {
+	if l.packed() {
 		return nil
 	}
 	i, _ := cursor.(int)
@@ -66,7 +66,7 @@ const (
 
 func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	l := Of(o)
-	if l.short() {
+	if l.packed() {
 		lp := l.pack()
 		dst = rdb.AppendLen(rdb.AppendLen(dst, 1), rdbPacked)
 		return rdb.AppendString(dst, lp[:listpack.Bytes(lp)], p)
@@ -159,17 +159,17 @@ func start(b value.Builder) quicklist.List {
 // give passes the loaded list q to b, as a listpack if it is small enough. If err is set or q is empty, it frees q and
 // returns an error.
 func give(b value.Builder, q quicklist.List, err error) error {
-	if err = keep(q, err); err != nil {
+	if err = checkLoaded(q, err); err != nil {
 		return err
 	}
 	l := List{b.Heap(), value.KindList, uint64(q.Ref())}
-	l.shorten(b.Limits(), 1)
+	l.toListpackIfSmall(b.Limits(), 1)
 	b.Value(l.Kind, l.Word)
 	return nil
 }
 
-// keep returns nil if the loaded list q is usable. If err is set or q is empty, it frees q and returns an error.
-func keep(q quicklist.List, err error) error {
+// checkLoaded returns nil if the loaded list q is usable. If err is set or q is empty, it frees q and returns an error.
+func checkLoaded(q quicklist.List, err error) error {
 	if err == nil && q.Len() == 0 {
 		err = rdb.ErrEmptyKey
 	}
@@ -255,7 +255,7 @@ func loadZiplistNode(r *rdb.Reader, q quicklist.List) error {
 func loadZiplist(r *rdb.Reader, b value.Builder) error {
 	q := start(b)
 	var room [num.MaxIntLen]byte
-	err := keep(q, readZiplist(r, func(e ziplist.Entry) {
+	err := checkLoaded(q, readZiplist(r, func(e ziplist.Entry) {
 		if e.IsInt {
 			e.Bytes = num.AppendInt(room[:0], e.Int)
 		}

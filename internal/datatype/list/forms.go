@@ -43,7 +43,7 @@ func (l *List) slim(lp []byte) {
 // Grow readies l for elements to come: it becomes a quicklist if a listpack would get
 // too large with them.
 func (l *List) Grow(lim *value.Limits, elements ...[]byte) {
-	if !l.short() {
+	if !l.packed() {
 		return
 	}
 	size := 0
@@ -54,22 +54,22 @@ func (l *List) Grow(lim *value.Limits, elements ...[]byte) {
 	if !quicklist.Exceeds(lim.ListSize, listpack.Bytes(lp)+size, listpack.Len(lp)+len(elements)) {
 		return
 	}
-	l.lengthen(lim)
+	l.toQuicklist(lim)
 }
 
-// lengthen converts l from a listpack to a quicklist.
-func (l *List) lengthen(lim *value.Limits) {
+// toQuicklist converts l from a listpack to a quicklist.
+func (l *List) toQuicklist(lim *value.Limits) {
 	q := quicklist.FromPack(l.Heap, offheap.Ref(l.Word), lim.ListSize, lim.ListCompress)
 	l.Kind, l.Word = value.KindList, uint64(q.Ref())
 }
 
 // Shrink readies l, from which something was removed, to be stored: a quicklist that
 // is well below the limits of a listpack becomes one.
-func (l *List) Shrink(lim *value.Limits) { l.shorten(lim, 2) }
+func (l *List) Shrink(lim *value.Limits) { l.toListpackIfSmall(lim, 2) }
 
-// shorten converts a single-node quicklist to a listpack if it is within 1/part of the listpack limits.
-func (l *List) shorten(lim *value.Limits, part int) {
-	if l.short() {
+// toListpackIfSmall converts a single-node quicklist to a listpack if it is within 1/part of the listpack limits.
+func (l *List) toListpackIfSmall(lim *value.Limits, part int) {
+	if l.packed() {
 		return
 	}
 	q := l.quick()
@@ -110,7 +110,7 @@ func outside(o value.Object) int {
 
 func copyList(h *offheap.Heap, dst []byte, o value.Object) {
 	l := Of(o)
-	if l.short() {
+	if l.packed() {
 		lp := l.pack()
 		dict.PutWord(dst, value.PutPack(h, 0, lp[:listpack.Bytes(lp)]))
 		return

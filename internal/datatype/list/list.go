@@ -54,7 +54,7 @@ func New(h *offheap.Heap) List {
 // Free frees a list that no record holds.
 func (l *List) Free() { value.Discard(l.Heap, l.Kind, l.Word) }
 
-func (l *List) short() bool { return l.Kind == value.KindListPack }
+func (l *List) packed() bool { return l.Kind == value.KindListPack }
 
 // pack returns the block of a list in the listpack encoding.
 func (l *List) pack() []byte { return value.Pack(l.Heap, l.Word) }
@@ -62,11 +62,11 @@ func (l *List) pack() []byte { return value.Pack(l.Heap, l.Word) }
 func (l *List) quick() quicklist.List { return quicklist.At(l.Heap, offheap.Ref(l.Word)) }
 
 // Quick returns the list's quicklist. ok is false if the list is a listpack.
-func (l *List) Quick() (q quicklist.List, ok bool) { return l.quick(), !l.short() }
+func (l *List) Quick() (q quicklist.List, ok bool) { return l.quick(), !l.packed() }
 
 // Len is the number of elements.
 func (l *List) Len() int {
-	if l.short() {
+	if l.packed() {
 		return listpack.Len(l.pack())
 	}
 	return l.quick().Len()
@@ -76,7 +76,7 @@ func (l *List) Len() int {
 // goes on towards the end, or backwards. If the index is out of range, the Reader is
 // empty.
 func (l *List) Read(index int, back bool) Reader {
-	if l.short() {
+	if l.packed() {
 		return quicklist.ReadPack(l.pack(), index, back)
 	}
 	return l.quick().Read(index, back)
@@ -84,7 +84,7 @@ func (l *List) Read(index int, back bool) Reader {
 
 // At is the element with an index, counted from the end if negative.
 func (l *List) At(index int) (e Element, ok bool) {
-	if l.short() {
+	if l.packed() {
 		lp := l.pack()
 		p := listpack.Seek(lp, index)
 		if p == listpack.End {
@@ -103,9 +103,9 @@ func (l *List) At(index int) (e Element, ok bool) {
 // End is the first element, or the last one.
 func (l *List) End(front bool) Element {
 	switch {
-	case l.short() && front:
+	case l.packed() && front:
 		return listpack.Get(l.pack(), listpack.HeaderSize)
-	case l.short():
+	case l.packed():
 		lp := l.pack()
 		return listpack.Get(lp, listpack.Last(lp))
 	case front:
@@ -117,7 +117,7 @@ func (l *List) End(front bool) Element {
 // Push adds b at the front or the back. b must not point into l. Call Grow with b first.
 func (l *List) Push(b []byte, front bool) {
 	switch {
-	case l.short():
+	case l.packed():
 		it := listpack.ItemOf(b)
 		p := listpack.End
 		if front {
@@ -134,7 +134,7 @@ func (l *List) Push(b []byte, front bool) {
 // Drop removes n elements from an end, or all there are.
 func (l *List) Drop(n int, front bool) {
 	switch {
-	case l.short():
+	case l.packed():
 		lp := l.pack()
 		p := listpack.Pos(listpack.HeaderSize)
 		if !front {
@@ -151,7 +151,7 @@ func (l *List) Drop(n int, front bool) {
 
 // Keep trims the list to the n elements that start at index, which must not be negative.
 func (l *List) Keep(index, n int) {
-	if l.short() {
+	if l.packed() {
 		lp := l.pack()
 		if tail := listpack.Seek(lp, index+n); tail != listpack.End {
 			lp, _ = listpack.DeleteRange(lp, tail, listpack.Len(lp))
@@ -170,7 +170,7 @@ func (l *List) Keep(index, n int) {
 // negative, and reports whether there is one. b must not point into l. Grow has been
 // called for it.
 func (l *List) Replace(index int, b []byte) bool {
-	if !l.short() {
+	if !l.packed() {
 		q := l.quick()
 		c := q.Seek(index)
 		if c.Valid() {
@@ -183,7 +183,7 @@ func (l *List) Replace(index int, b []byte) bool {
 		return false
 	}
 	it := listpack.ItemOf(b)
-	l.slim(listpack.Exchange(l.room(it.Size()-listpack.SizeAt(l.pack(), p)), p, it))
+	l.slim(listpack.ReplaceItem(l.room(it.Size()-listpack.SizeAt(l.pack(), p)), p, it))
 	return true
 }
 
@@ -191,7 +191,7 @@ func (l *List) Replace(index int, b []byte) bool {
 // whether there is one. b must not point into l. Grow has been called for it.
 func (l *List) Insert(pivot, b []byte, after bool) bool {
 	m := listpack.NewMatcher(pivot)
-	if !l.short() {
+	if !l.packed() {
 		q := l.quick()
 		c := q.Find(&m)
 		if c.Valid() {
@@ -216,7 +216,7 @@ func (l *List) Insert(pivot, b []byte, after bool) bool {
 // on, or from the last if back is set, and returns how many it removed.
 func (l *List) Remove(b []byte, limit int, back bool) (n int) {
 	m := listpack.NewMatcher(b)
-	if !l.short() {
+	if !l.packed() {
 		return l.quick().DeleteEqual(&m, limit, back)
 	}
 	lp := l.pack()

@@ -88,7 +88,7 @@ func (p PathHash) Defrag(m *offheap.Mover, from Position) (next Position, done b
 }
 
 func digest(d value.Digester, o value.Object) {
-	var rooms [2]listpack.TextRoom
+	var rooms [2]listpack.TextBuffer
 	for path, h := range Of(o).Paths(nil, nil) {
 		for field, v := range h.Each {
 			d.Unordered(path, rooms[0].Text(field), rooms[1].Text(v))

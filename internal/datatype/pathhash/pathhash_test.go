@@ -26,7 +26,7 @@ type fact struct{ path, field string }
 func contents(t heaptest.TB, p PathHash) map[fact]string {
 	t.Helper()
 	all, size := map[fact]string{}, 0
-	var room listpack.TextRoom
+	var room listpack.TextBuffer
 	for path, h := range p.Paths(nil, nil) {
 		if h.Len() == 0 {
 			t.Fatalf("%q has no fields", path)

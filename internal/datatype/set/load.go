@@ -19,8 +19,8 @@ func give(b value.Builder, s *Set) error {
 	return nil
 }
 
-// believed caps the members preallocated for a count read from a file, which may be corrupt.
-const believed = 1 << 16
+// maxPreallocated caps the members preallocated for a count read from a file, which may be corrupt.
+const maxPreallocated = 1 << 16
 
 // loadMembers reads a set stored as a count followed by the members.
 func loadMembers(r *rdb.Reader, b value.Builder) error {
@@ -37,7 +37,7 @@ func loadMembers(r *rdb.Reader, b value.Builder) error {
 		kind = value.KindSet
 	}
 	s := New(b.Heap(), kind)
-	s.Reserve(int(min(n, believed)))
+	s.Reserve(int(min(n, maxPreallocated)))
 	for range n {
 		p, v, isInt, err := r.StringOrInt()
 		if err == nil && !s.Add(l, Member{Bytes: p, Int: v, IsInt: isInt}) {

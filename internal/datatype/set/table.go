@@ -55,10 +55,10 @@ func (t table) remove(b []byte) bool {
 
 // each visits the members in hash order. It repeats the loop of Root.Each to save a function call per member.
 func (t table) each(visit func(m Member) bool) {
-	var room [dict.SomeRoom]offheap.Ref
+	var room [dict.BatchCap]offheap.Ref
 	for pos, more := uint64(0), true; more; more = pos != 0 {
 		var refs []offheap.Ref
-		refs, pos = t.Some(pos, room[:0])
+		refs, pos = t.NextBatch(pos, room[:0])
 		for _, r := range refs {
 			dict.PrefetchRef(t.Heap, r)
 		}
@@ -73,10 +73,10 @@ func (t table) each(visit func(m Member) bool) {
 // compare visits the members of t with whether o has them, too, until visit
 // returns false.
 func (t table) compare(o table, visit func(m Member, both bool) bool) {
-	var room [dict.SomeRoom]offheap.Ref
+	var room [dict.BatchCap]offheap.Ref
 	for pos, more := uint64(0), true; more; more = pos != 0 {
 		var refs []offheap.Ref
-		refs, pos = t.Some(pos, room[:0])
+		refs, pos = t.NextBatch(pos, room[:0])
 		if !o.Dict().FindEach(t.Heap, refs, func(r offheap.Ref, found bool) bool {
 			return visit(Text(dict.At(t.Heap, r).Key()), found)
 		}) {

@@ -62,7 +62,7 @@ func runLCS(c *command.Ctx) error {
 	}
 	return c.WithScratch(scratchSize(len(a), len(b), l.onlyLen), func() error {
 		s := takeScratch()
-		defer s.give()
+		defer s.release()
 		switch {
 		case l.onlyLen:
 			c.W.Int(int64(s.length(a, b)))

@@ -32,7 +32,7 @@ var scratches = sync.Pool{New: func() any { return new(lcsScratch) }}
 
 func takeScratch() *lcsScratch { return scratches.Get().(*lcsScratch) }
 
-func (s *lcsScratch) give() {
+func (s *lcsScratch) release() {
 	s.rows, s.masks = bigbuf.FreeArray(s.rows), bigbuf.FreeArray(s.masks)
 	scratches.Put(s)
 }

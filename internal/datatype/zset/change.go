@@ -5,8 +5,8 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// How holds the ZADD options for Put.
-type How struct {
+// PutOptions holds the ZADD options for Put.
+type PutOptions struct {
 	NX, XX bool // only add new members; only update existing members
 	GT, LT bool // update a member only if its score increases; decreases
 	Incr   bool // add to the current score
@@ -26,7 +26,7 @@ const (
 
 // Put adds or updates a member and returns its resulting score. score must not be NaN. It converts the set to the large
 // encoding if needed.
-func (s *Set) Put(l *value.Limits, member []byte, score float64, how How) (float64, Outcome) {
+func (s *Set) Put(l *value.Limits, member []byte, score float64, how PutOptions) (float64, Outcome) {
 	if s.Small() {
 		if now, o, done := s.putPacked(l, member, score, how); done {
 			return now, o
@@ -51,7 +51,7 @@ func (s *Set) Put(l *value.Limits, member []byte, score float64, how How) (float
 }
 
 // decide applies the options to an existing member with the score old, and returns the resulting score.
-func (how How) decide(old, score float64) (float64, Outcome) {
+func (how PutOptions) decide(old, score float64) (float64, Outcome) {
 	if how.NX {
 		return old, Refused
 	}
@@ -72,7 +72,9 @@ func (how How) decide(old, score float64) (float64, Outcome) {
 
 // putPacked adds or updates a member of a listpack. done is false if the set must be converted to the large encoding
 // first.
-func (s *Set) putPacked(l *value.Limits, member []byte, score float64, how How) (now float64, o Outcome, done bool) {
+func (s *Set) putPacked(
+	l *value.Limits, member []byte, score float64, how PutOptions,
+) (now float64, o Outcome, done bool) {
 	lp := s.pack()
 	p := findPacked(lp, member)
 	if p == listpack.End {

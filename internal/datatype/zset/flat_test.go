@@ -29,7 +29,7 @@ func TestFlat(t *testing.T) {
 	for i := range testkit.Cases(33, 880) {
 		src, s, want := rng.New(uint64(i)), New(h, &limits, 1, 0), map[string]bool{"": true}
 		members := uint64(2) << (i % 11)
-		s.Put(&limits, nil, 1, How{})
+		s.Put(&limits, nil, 1, PutOptions{})
 		for _, removals := range []float64{0.1, 0.95, 0.3} { // each round goes on with the restored set
 			for range 2 * members {
 				member := strconv.Itoa(int(src.Uint64n(members)))
@@ -38,7 +38,7 @@ func TestFlat(t *testing.T) {
 					s.Delete([]byte(member))
 					delete(want, member)
 				} else {
-					s.Put(&limits, []byte(member), some[src.Uint64n(uint64(len(some)))], How{})
+					s.Put(&limits, []byte(member), some[src.Uint64n(uint64(len(some)))], PutOptions{})
 					want[member] = true
 				}
 			}

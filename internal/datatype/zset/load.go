@@ -20,8 +20,8 @@ func init() {
 	value.RegisterLoader(rdb.TypeZsetZiplist, loadZiplist)
 }
 
-// believed caps the members preallocated for a count read from a file, which may be corrupt.
-const believed = 1 << 14
+// maxPreallocated caps the members preallocated for a count read from a file, which may be corrupt.
+const maxPreallocated = 1 << 14
 
 // loadPairs reads a set stored as a count followed by members and scores. It converts to a listpack only at the end, so
 // that a set that stays large keeps a score of -0.
@@ -34,7 +34,7 @@ func loadPairs(r *rdb.Reader, b value.Builder, readScore func() (float64, error)
 		return rdb.ErrEmptyKey
 	}
 	s := NewLarge(b.Heap())
-	s.Reserve(int(min(n, believed)))
+	s.Reserve(int(min(n, maxPreallocated)))
 	var member []byte
 	for range n {
 		p, err := r.String()
@@ -61,7 +61,7 @@ func loadScore(r *rdb.Reader, b value.Builder, s *Set, member []byte, readScore 
 	case score != score:
 		return r.Corruptf("Zset with NAN score detected")
 	}
-	if _, o := s.Put(b.Limits(), member, score, How{}); o != Added {
+	if _, o := s.Put(b.Limits(), member, score, PutOptions{}); o != Added {
 		return r.Corruptf("Duplicate zset fields detected")
 	}
 	return nil

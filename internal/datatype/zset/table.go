@@ -98,7 +98,7 @@ func (t table) add(member []byte, score float64) {
 
 // move gives the member whose record is r another score.
 func (t table) move(r offheap.Ref, score float64) {
-	t.Dict().Shield(t.Heap, r)
+	t.Dict().BeforeChange(t.Heap, r)
 	rec := dict.At(t.Heap, r)
 	from := math.Float64frombits(rec.Word())
 	rec.SetWord(memberKind, math.Float64bits(score))

@@ -67,7 +67,7 @@ func (m *model) put() {
 	if score != score {
 		return
 	}
-	how := How{
+	how := PutOptions{
 		NX: rapid.IntRange(0, 5).Draw(m.T, "nx") == 0, XX: rapid.IntRange(0, 5).Draw(m.T, "xx") == 0,
 		GT: rapid.IntRange(0, 5).Draw(m.T, "gt") == 0, LT: rapid.IntRange(0, 5).Draw(m.T, "lt") == 0,
 		Incr: rapid.IntRange(0, 3).Draw(m.T, "incr") == 0,
@@ -212,7 +212,7 @@ func TestModel(t *testing.T) {
 func build(h *offheap.Heap, n int) Set {
 	s := New(h, &limits, n, 0)
 	for i := range n {
-		s.Put(&limits, []byte("m"+strconv.Itoa(i*7919%n)), float64(i%10)/4, How{})
+		s.Put(&limits, []byte("m"+strconv.Itoa(i*7919%n)), float64(i%10)/4, PutOptions{})
 	}
 	return s
 }
@@ -229,8 +229,8 @@ func TestMembers(t *testing.T) {
 	members := []string{"", "5", "12", "a", "ab", "b", "c", "cc"}
 	slices.Sort(members)
 	for _, m := range members {
-		small.Put(&limits, []byte(m), 1, How{})
-		large.Put(&limits, []byte(m), 1, How{})
+		small.Put(&limits, []byte(m), 1, PutOptions{})
+		large.Put(&limits, []byte(m), 1, PutOptions{})
 	}
 	for i := range bounds {
 		for j := range bounds {
@@ -531,7 +531,7 @@ func FuzzLoad(f *testing.F) {
 		}
 		n := s.Len()
 		for i := range n {
-			s.Put(&limits, strconv.AppendInt(nil, int64(i), 10), float64(i), How{})
+			s.Put(&limits, strconv.AppendInt(nil, int64(i), 10), float64(i), PutOptions{})
 		}
 		s.DeleteRange(0, s.Len())
 		s.Free()

@@ -150,12 +150,12 @@ func (t *Tree) findRank(h *offheap.Heap, rank int, p *place) {
 }
 
 // Rank is the number of elements before the one with this key and member.
-func (t *Tree) Rank(h *offheap.Heap, key uint64, member []byte) int { return t.count0(h, key, member) }
+func (t *Tree) Rank(h *offheap.Heap, key uint64, member []byte) int { return t.rankOf(h, key, member) }
 
 // Below is the number of elements whose key is less than key.
-func (t *Tree) Below(h *offheap.Heap, key uint64) int { return t.count0(h, key, nil) }
+func (t *Tree) Below(h *offheap.Heap, key uint64) int { return t.rankOf(h, key, nil) }
 
-func (t *Tree) count0(h *offheap.Heap, key uint64, member []byte) int {
+func (t *Tree) rankOf(h *offheap.Heap, key uint64, member []byte) int {
 	if t.count == 0 {
 		return 0
 	}

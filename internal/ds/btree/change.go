@@ -260,9 +260,9 @@ func (t *Tree) removeAt(h *offheap.Heap, p *place, k int) {
 	}
 	switch {
 	case n < minLeaf && height > 0:
-		t.joinLeaf(h, p)
+		t.rebalanceLeaf(h, p)
 	case n < p.leaf.room()*3/4:
-		if leafSize(roomFor(n, maxLeaf), p.leaf.stride()) <= p.leaf.blockSize()*7/8 {
+		if leafSize(capacityFor(n, maxLeaf), p.leaf.stride()) <= p.leaf.blockSize()*7/8 {
 			r, l := t.resized(h, p.ref, p.leaf, n)
 			t.splice(h, p, height, []child{l.asChild(r)}, 0)
 		}
@@ -277,17 +277,17 @@ func (t *Tree) drop(h *offheap.Heap, p *place, level int) {
 	}
 	s := p.path[level-1]
 	s.n.remove(s.i)
-	t.settle(h, p, level-1)
+	t.rebalance(h, p, level-1)
 }
 
-// settle repairs the inner node at level after it has lost a child. It updates the first element in the ancestors, and
-// rebalances if too few children are left.
-func (t *Tree) settle(h *offheap.Heap, p *place, level int) {
+// rebalance repairs the inner node at level after it has lost a child. It updates the first element in the ancestors,
+// and rebalances if too few children are left.
+func (t *Tree) rebalance(h *offheap.Heap, p *place, level int) {
 	n := p.path[level].n
 	p.setFirst(level, n.at(0).first())
 	switch {
 	case level > 0 && n.n() < minInner:
-		t.joinInner(h, p, level)
+		t.rebalanceInner(h, p, level)
 	case level == 0 && n.n() == 1:
 		r := n.child(0)
 		t.freeInner(h, t.rootRef())
@@ -302,8 +302,8 @@ func (p *place) pair(level int) (parent inner, i int) {
 	return s.n, max(s.i-1, 0)
 }
 
-// joinLeaf merges p's leaf with a sibling, or redistributes their entries evenly if there are too many.
-func (t *Tree) joinLeaf(h *offheap.Heap, p *place) {
+// rebalanceLeaf merges p's leaf with a sibling, or redistributes their entries evenly if there are too many.
+func (t *Tree) rebalanceLeaf(h *offheap.Heap, p *place) {
 	height := t.height()
 	parent, i := p.pair(height)
 	a, b := parent.child(i), parent.child(i+1)
@@ -315,7 +315,7 @@ func (t *Tree) joinLeaf(h *offheap.Heap, p *place) {
 	if len(items) <= joinedLeaf {
 		*parent.at(i) = t.leafOf(h, items)
 		parent.remove(i + 1)
-		t.settle(h, p, height-1)
+		t.rebalance(h, p, height-1)
 		return
 	}
 	half := len(items) / 2
@@ -323,9 +323,9 @@ func (t *Tree) joinLeaf(h *offheap.Heap, p *place) {
 	*parent.at(i + 1) = t.leafOf(h, items[half:])
 }
 
-// joinInner merges the inner node at level with a sibling, or redistributes their children evenly if there are too
+// rebalanceInner merges the inner node at level with a sibling, or redistributes their children evenly if there are too
 // many.
-func (t *Tree) joinInner(h *offheap.Heap, p *place, level int) {
+func (t *Tree) rebalanceInner(h *offheap.Heap, p *place, level int) {
 	parent, i := p.pair(level)
 	a, b := parent.child(i), parent.child(i+1)
 	var room [scratchInner]child
@@ -336,7 +336,7 @@ func (t *Tree) joinInner(h *offheap.Heap, p *place, level int) {
 	if len(all) <= joinedInner {
 		*parent.at(i) = t.innerOf(h, all)
 		parent.remove(i + 1)
-		t.settle(h, p, level-1)
+		t.rebalance(h, p, level-1)
 		return
 	}
 	half := len(all) / 2

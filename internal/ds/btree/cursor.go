@@ -33,7 +33,7 @@ func (c *Cursor) Forward(h *offheap.Heap, dst []offheap.Ref) (n int) {
 		n += k
 		c.p.i += k
 		if c.p.i == c.p.leaf.n() {
-			c.turn(h, 1)
+			c.stepLeaf(h, 1)
 		}
 	}
 	return n
@@ -49,14 +49,14 @@ func (c *Cursor) Backward(h *offheap.Heap, dst []offheap.Ref) (n int) {
 		n += k
 		c.p.i -= k
 		if c.p.i < 0 {
-			c.turn(h, -1)
+			c.stepLeaf(h, -1)
 		}
 	}
 	return n
 }
 
-// turn goes to the next leaf, or with d = -1 to the one before.
-func (c *Cursor) turn(h *offheap.Heap, d int) {
+// stepLeaf goes to the next leaf, or with d = -1 to the one before.
+func (c *Cursor) stepLeaf(h *offheap.Heap, d int) {
 	level := c.height - 1
 	for ; level >= 0; level-- {
 		s := &c.p.path[level]

@@ -117,7 +117,7 @@ func innerSize(room int) int { return innerHeader + room*childSize }
 
 // newInner is a new inner node with these children.
 func (t *Tree) newInner(h *offheap.Heap, children []child) offheap.Ref {
-	size := offheap.RoundUp(innerSize(roomFor(len(children), maxInner)))
+	size := offheap.RoundUp(innerSize(capacityFor(len(children), maxInner)))
 	r := h.Alloc(size, offheap.Values)
 	t.bytes += uint64(size)
 	n := innerAt(h, r)

@@ -155,9 +155,9 @@ func (l leaf) appendItems(dst []item) []item {
 	return dst
 }
 
-// roomFor returns the capacity, in entries, for a new block that holds n. Small, single-block trees grow in larger
+// capacityFor returns the capacity, in entries, for a new block that holds n. Small, single-block trees grow in larger
 // steps.
-func roomFor(n, most int) int {
+func capacityFor(n, most int) int {
 	if n < most/4 {
 		return n + n/4 + 2
 	}
@@ -177,7 +177,7 @@ func (t *Tree) newLeaf(h *offheap.Heap, items []item) offheap.Ref {
 // emptyLeaf is a new leaf with room for n entries and some more.
 func (t *Tree) emptyLeaf(h *offheap.Heap, f frame, n int) (offheap.Ref, leaf) {
 	stride := refSize + f.width
-	size := offheap.RoundUp(leafSize(roomFor(n, maxLeaf), stride))
+	size := offheap.RoundUp(leafSize(capacityFor(n, maxLeaf), stride))
 	r := h.Alloc(size, offheap.Values)
 	t.bytes += uint64(size)
 	l := leafAt(h, r)

@@ -25,18 +25,18 @@ func (d *Dict) Reserve(h *offheap.Heap, n int) {
 	atomic.StoreUint64(&d.dir.root, next.root)
 }
 
-// batch is how many lookups FindEach prefetches together. A table of up to nearBy records is likely to be in the CPU
-// caches, so its keys are looked up one by one.
+// batch is how many lookups FindEach prefetches together. A table of up to maxCachedRecords records is likely to be in
+// the CPU caches, so its keys are looked up one by one.
 const (
-	batch  = 64
-	nearBy = 1 << 13
+	batch            = 64
+	maxCachedRecords = 1 << 13
 )
 
 // FindEach looks up the key of each record in refs, in order, and tells visit whether d has it. It stops and returns
 // false if visit does. The records may belong to another table with the same shift. The lookups are batched so that
 // their cache misses overlap. visit may insert or delete the key that it is called for.
 func (d *Dict) FindEach(h *offheap.Heap, refs []offheap.Ref, visit func(r offheap.Ref, found bool) bool) bool {
-	if d.Len() <= nearBy {
+	if d.Len() <= maxCachedRecords {
 		return d.findNear(h, refs, visit)
 	}
 	for len(refs) > 0 {

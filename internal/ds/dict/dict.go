@@ -283,7 +283,7 @@ func place(h *offheap.Heap, b unsafe.Pointer, tag uint8, r offheap.Ref) {
 // Delete removes the record at p from the table. It does not free the record.
 func (d *Dict) Delete(h *offheap.Heap, p *Pos) {
 	if d.frozen {
-		d.Shield(h, p.Ref())
+		d.BeforeChange(h, p.Ref())
 	}
 	d.forget(At(h, p.Ref()))
 	d.count--

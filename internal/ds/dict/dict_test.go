@@ -184,10 +184,10 @@ func TestEmptyKeyAbsent(t *testing.T) {
 	h := heaptest.NewLoose(t)
 	for tag := range uint64(256) {
 		d := New(0)
-		d.Insert(h, tag<<16, newRecord(h, "some", "value", -1))
+		d.Insert(h, tag<<(SpareBits+8), newRecord(h, "some", "value", -1))
 		for sought := range uint64(256) {
 			var p Pos
-			if d.Find(h, sought<<16, nil, &p) {
+			if d.Find(h, sought<<(SpareBits+8), nil, &p) {
 				t.Fatalf("a record with tag %d: the empty key was found under tag %d", tag, sought)
 			}
 		}

@@ -8,9 +8,9 @@ import (
 
 // A table that holds a collection's elements can be snapshotted while it keeps changing. Freeze flips the table's epoch
 // bit, so that it differs from the bit of every record. That marks all records as unsaved. The snapshot then scans the
-// table, a few buckets at a time, and calls Take for each record. A writer calls Shield before it changes or deletes a
-// record, and the heap's Guard saves the record first if it is still unsaved. New records get the new bit. Once all
-// records are saved, all bits agree again, and Thaw ends the snapshot.
+// table, a few buckets at a time, and calls Take for each record. A writer calls BeforeChange before it changes or
+// deletes a record, and the heap's Guard saves the record first if it is still unsaved. New records get the new bit.
+// Once all records are saved, all bits agree again, and Thaw ends the snapshot.
 
 // Freeze starts a snapshot of the table by marking all records as unsaved. The table must not be frozen already.
 func (d *Dict) Freeze() { d.epoch, d.frozen = d.epoch^1, true }
@@ -32,9 +32,9 @@ func (d *Dict) Take(h *offheap.Heap, r offheap.Ref) bool {
 	return true
 }
 
-// Shield saves record r if a running snapshot still needs it. Call it before changing or replacing r, and before
+// BeforeChange saves record r if a running snapshot still needs it. Call it before changing or replacing r, and before
 // freeing any block that r refers to. Delete calls it itself.
-func (d *Dict) Shield(h *offheap.Heap, r offheap.Ref) {
+func (d *Dict) BeforeChange(h *offheap.Heap, r offheap.Ref) {
 	if d.frozen && d.Take(h, r) {
 		h.Guard(unsafe.Pointer(d), r)
 	}

@@ -55,16 +55,16 @@ func (t Root) AddBytes(n int) { *t.word() += uint64(n) }
 // ahead is how many records are prefetched together: enough for their cache misses to overlap.
 const ahead = 32
 
-// SomeRoom is enough capacity for the records that Root.Some appends, barring deliberate hash collisions.
-const SomeRoom = 4 * ahead
+// BatchCap is enough capacity for the records that Root.NextBatch appends, barring deliberate hash collisions.
+const BatchCap = 4 * ahead
 
 // Each calls visit for every record, in the order of their hashes, until it returns
 // false. visit must not change the table.
 func (t Root) Each(visit func(r offheap.Ref) bool) {
-	var room [SomeRoom]offheap.Ref
+	var room [BatchCap]offheap.Ref
 	for pos, more := uint64(0), true; more; more = pos != 0 {
 		var refs []offheap.Ref
-		refs, pos = t.Some(pos, room[:0])
+		refs, pos = t.NextBatch(pos, room[:0])
 		for _, r := range refs {
 			PrefetchRef(t.Heap, r)
 		}
@@ -76,9 +76,9 @@ func (t Root) Each(visit func(r offheap.Ref) bool) {
 	}
 }
 
-// Some appends the records of a few buckets from position pos on, and returns the next
+// NextBatch appends the records of a few buckets from position pos on, and returns the next
 // position, or 0 at the end. It avoids the cost of a callback per record.
-func (t Root) Some(pos uint64, refs []offheap.Ref) ([]offheap.Ref, uint64) {
+func (t Root) NextBatch(pos uint64, refs []offheap.Ref) ([]offheap.Ref, uint64) {
 	d := t.Dict()
 	for {
 		refs, pos = d.Scan(t.Heap, pos, refs)

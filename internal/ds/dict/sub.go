@@ -43,19 +43,19 @@ func (d *Dict) Random(h *offheap.Heap, src *rng.Source) offheap.Ref {
 		// Rejection sampling: each directory entry owns the same number of lottery tickets, and a segment's records
 		// hold the first tickets of its entries. Draw again if no record holds this ticket.
 		first := d.dir.index(x) - i
-		handle := int(first*handles + x%handles)
-		if room := handles << (d.dir.depth() - e.depth()); e.count() > room {
-			handle = int(src.Uint64n(uint64(e.count()))) // only if hashes collide on purpose
+		ticket := int(first*ticketsPerEntry + x%ticketsPerEntry)
+		if room := ticketsPerEntry << (d.dir.depth() - e.depth()); e.count() > room {
+			ticket = int(src.Uint64n(uint64(e.count()))) // only if hashes collide on purpose
 		}
-		if handle < e.count() {
-			return nthOf(h, e, handle)
+		if ticket < e.count() {
+			return nthOf(h, e, ticket)
 		}
 	}
 }
 
-// handles is the number of lottery tickets per directory entry in Random. It exceeds the record count of any segment
-// whose hashes are random.
-const handles = 512
+// ticketsPerEntry is the number of lottery tickets per directory entry in Random. It exceeds the record count of any
+// segment whose hashes are random.
+const ticketsPerEntry = 512
 
 // nthOf is record n of the segment of e, counted from 0 through its buckets.
 func nthOf(h *offheap.Heap, e *entry, n int) offheap.Ref {

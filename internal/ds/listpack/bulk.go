@@ -22,7 +22,7 @@ func PrependBack(buf []byte, off int, it Item) int {
 func DropFirst(lp []byte, n int) []byte {
 	off, gone := HeaderSize, 0
 	for ; gone < n && lp[off] != terminator; gone++ {
-		off = behind(lp, off)
+		off = entryEnd(lp, off)
 	}
 	shift := off - HeaderSize
 	rest := lp[shift:Bytes(lp)]
@@ -92,10 +92,10 @@ func Split(dst, lp []byte, p Pos, n int) []byte {
 	dst = append(dst[:start+HeaderSize], lp[p:total]...)
 	out := dst[start:]
 	binary.LittleEndian.PutUint32(out, uint32(len(out)))
-	binary.LittleEndian.PutUint16(out[4:], manyMark)
+	binary.LittleEndian.PutUint16(out[4:], unknownCount)
 	if n < 0 {
 		n = Len(out)
 	}
-	binary.LittleEndian.PutUint16(out[4:], uint16(min(n, manyMark)))
+	binary.LittleEndian.PutUint16(out[4:], uint16(min(n, unknownCount)))
 	return dst
 }

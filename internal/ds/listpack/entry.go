@@ -207,11 +207,11 @@ func (m *Matcher) Match(e Entry) bool {
 	return string(e.Bytes) == string(m.text)
 }
 
-// TextRoom is a buffer for the decimal text of an integer.
-type TextRoom [num.MaxIntLen]byte
+// TextBuffer is a buffer for the decimal text of an integer.
+type TextBuffer [num.MaxIntLen]byte
 
 // Text returns the text of e. A string is not copied; an integer is formatted into r.
-func (r *TextRoom) Text(e Entry) []byte {
+func (r *TextBuffer) Text(e Entry) []byte {
 	if e.IsInt {
 		return num.AppendInt(r[:0], e.Int)
 	}

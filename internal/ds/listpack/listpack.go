@@ -47,9 +47,9 @@ const (
 	// EmptySize is the number of bytes of an empty list.
 	EmptySize = HeaderSize + 1
 
-	terminator = 0xff
-	manyMark   = 1<<16 - 1 // count in the header that means "unknown"
-	maxTotal   = 1 << 30   // largest list that SafeToAdd allows, in bytes
+	terminator   = 0xff
+	unknownCount = 1<<16 - 1 // count in the header that means "unknown"
+	maxTotal     = 1 << 30   // largest list that SafeToAdd allows, in bytes
 )
 
 // First bytes of entries.
@@ -77,7 +77,7 @@ func Bytes(lp []byte) int { return int(binary.LittleEndian.Uint32(lp)) }
 
 // Len is the number of entries. It costs O(1) up to 65534 of them.
 func Len(lp []byte) int {
-	if n := count(lp); n != manyMark {
+	if n := count(lp); n != unknownCount {
 		return n
 	}
 	n := 0
@@ -98,8 +98,8 @@ func count(lp []byte) int { return int(binary.LittleEndian.Uint16(lp[4:])) }
 
 // addCount adjusts the count by n; once unknown it stays so.
 func addCount(lp []byte, n int) {
-	if c := count(lp); c != manyMark {
-		binary.LittleEndian.PutUint16(lp[4:], uint16(min(c+n, manyMark)))
+	if c := count(lp); c != unknownCount {
+		binary.LittleEndian.PutUint16(lp[4:], uint16(min(c+n, unknownCount)))
 	}
 }
 
@@ -110,7 +110,7 @@ func First(lp []byte) Pos { return at(lp, HeaderSize) }
 func Last(lp []byte) Pos { return Prev(lp, Pos(Bytes(lp)-1)) }
 
 // Next is the position of the entry after the one at p.
-func Next(lp []byte, p Pos) Pos { return at(lp, behind(lp, int(p))) }
+func Next(lp []byte, p Pos) Pos { return at(lp, entryEnd(lp, int(p))) }
 
 // Prev is the position of the entry before the one at p.
 func Prev(lp []byte, p Pos) Pos {
@@ -142,14 +142,14 @@ func at(lp []byte, off int) Pos {
 	return Pos(off)
 }
 
-// behind returns the offset just past the entry at off.
-func behind(lp []byte, off int) int {
+// entryEnd returns the offset just past the entry at off.
+func entryEnd(lp []byte, off int) int {
 	size := entrySize(lp, off)
 	return off + size + backSize(size)
 }
 
 // SizeAt is the number of bytes that the entry at p takes.
-func SizeAt(lp []byte, p Pos) int { return behind(lp, int(p)) - int(p) }
+func SizeAt(lp []byte, p Pos) int { return entryEnd(lp, int(p)) - int(p) }
 
 // entrySize is the length of head and data of the entry at off.
 func entrySize(lp []byte, off int) int {
@@ -180,7 +180,7 @@ func longIntSize(c byte) int {
 // Seek is the position of the entry with an index from 0, or counted from the
 // end if negative: -1 is the last.
 func Seek(lp []byte, index int) Pos {
-	if n := count(lp); n != manyMark {
+	if n := count(lp); n != unknownCount {
 		if index >= n || index < -n {
 			return End
 		}
@@ -227,14 +227,14 @@ func Insert(lp []byte, p Pos, it Item) []byte {
 }
 
 // Replace puts b in the place of the entry at p. b must not point into lp.
-func Replace(lp []byte, p Pos, b []byte) []byte { return Exchange(lp, p, ItemOf(b)) }
+func Replace(lp []byte, p Pos, b []byte) []byte { return ReplaceItem(lp, p, ItemOf(b)) }
 
 // ReplaceInt puts n in the place of the entry at p.
-func ReplaceInt(lp []byte, p Pos, n int64) []byte { return Exchange(lp, p, ItemOfInt(n)) }
+func ReplaceInt(lp []byte, p Pos, n int64) []byte { return ReplaceItem(lp, p, ItemOfInt(n)) }
 
-// Exchange replaces the entry at p with a prepared Item.
-func Exchange(lp []byte, p Pos, it Item) []byte {
-	lp = splice(lp, int(p), behind(lp, int(p))-int(p), it.Size())
+// ReplaceItem replaces the entry at p with a prepared Item.
+func ReplaceItem(lp []byte, p Pos, it Item) []byte {
+	lp = splice(lp, int(p), entryEnd(lp, int(p))-int(p), it.Size())
 	it.put(lp[p:])
 	return lp
 }
@@ -250,7 +250,7 @@ func DeleteRange(lp []byte, p Pos, n int) (out []byte, next Pos) {
 	}
 	off, gone := int(p), 0
 	for ; gone < n && lp[off] != terminator; gone++ {
-		off = behind(lp, off)
+		off = entryEnd(lp, off)
 	}
 	lp = splice(lp, int(p), off-int(p), 0)
 	addCount(lp, -gone)
@@ -262,7 +262,7 @@ func AppendList(lp, from []byte) []byte {
 	end := Bytes(lp) - 1
 	body := from[HeaderSize : Bytes(from)-1]
 	n := count(from)
-	if n == manyMark {
+	if n == unknownCount {
 		n = Len(from)
 	}
 	lp = splice(lp, end, 0, len(body))

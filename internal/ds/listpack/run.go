@@ -33,7 +33,7 @@ func Skip(lp []byte, p Pos, n int) Pos {
 		if size := int(shortSizes[lp[off]]); size > 0 {
 			off += size
 		} else {
-			off = behind(lp, off)
+			off = entryEnd(lp, off)
 		}
 	}
 	return at(lp, off)

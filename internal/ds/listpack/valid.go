@@ -20,7 +20,7 @@ func Valid(b []byte, deep bool) bool {
 		}
 		off = next
 	}
-	return off == len(b)-1 && (count(b) == n || count(b) == manyMark)
+	return off == len(b)-1 && (count(b) == n || count(b) == unknownCount)
 }
 
 // validEntry checks the entry at off, which must end within b, and returns the offset just past it.

@@ -29,11 +29,11 @@ type Entry struct {
 }
 
 const (
-	headerSize = 10
-	lastOffset = 4
-	terminator = 0xff
-	longBefore = 0xfe      // a length of 4 bytes follows
-	manyMark   = 1<<16 - 1 // count in the header that means "unknown"
+	headerSize   = 10
+	lastOffset   = 4
+	terminator   = 0xff
+	longBefore   = 0xfe      // a length of 4 bytes follows
+	unknownCount = 1<<16 - 1 // count in the header that means "unknown"
 )
 
 // Each calls visit for each entry of the list b, and reports whether all of b is well-formed. If not, visit may already
@@ -55,7 +55,7 @@ func Each(b []byte, visit func(e Entry)) (sound bool) {
 		off += size
 		n++
 	}
-	return last == uint64(start) && (count == n || count == manyMark)
+	return last == uint64(start) && (count == n || count == unknownCount)
 }
 
 // ToListpack returns a listpack of the entries of the list b; ok is false if not all of b
@@ -153,6 +153,6 @@ func Append(dst []byte, entries iter.Seq[[]byte]) []byte {
 	dst = append(dst, terminator)
 	binary.LittleEndian.PutUint32(dst[start:], uint32(len(dst)-start))
 	binary.LittleEndian.PutUint32(dst[start+lastOffset:], uint32(last-start))
-	binary.LittleEndian.PutUint16(dst[start+8:], uint16(min(count, manyMark)))
+	binary.LittleEndian.PutUint16(dst[start+8:], uint16(min(count, unknownCount)))
 	return dst
 }

@@ -185,7 +185,7 @@ func (s *Session) User() *acl.User { return s.user }
 // SetUser makes u the session's user. It does not change whether s has authenticated.
 func (s *Session) SetUser(u *acl.User) {
 	s.user = u
-	s.Set(Restricted, !u.Free())
+	s.Set(Restricted, !u.Unrestricted())
 }
 
 // LogIn makes u the session's user. The caller has checked the credentials.

@@ -386,7 +386,7 @@ func (w *world) settle() {
 		require(*n == 1, "W4: Ended was not called exactly once")
 	}
 	w.checkCounts()
-	require(len(w.timers) == 0 && w.aging.Urgency() == thread.Patient, "a timer or an age has outlived its request")
+	require(len(w.timers) == 0 && w.aging.Urgency() == thread.NotUrgent, "a timer or an age has outlived its request")
 }
 
 func TestLostWakeupIsNoticed(t *testing.T) {

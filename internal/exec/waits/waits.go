@@ -248,7 +248,7 @@ func (r *Request) HasEnded() bool { return r.ended }
 // Urgency says how much slow commands have overtaken the request. A nil r has never waited.
 func (r *Request) Urgency() thread.Urgency {
 	if r == nil {
-		return thread.Patient
+		return thread.NotUrgent
 	}
 	return r.age.Urgency()
 }

@@ -57,7 +57,7 @@ func decodeTopK(r *rdb.ModuleReader, h *offheap.Heap) (sketch.Sketch, error) {
 	for i := 0; i < int(s.K) && r.Err() == nil; i++ {
 		saved := heap[i*leaderSize:]
 		name := r.CString()
-		t.SetLeader(i, name, le.Uint32(saved), le.Uint32(saved[atCount:]))
+		t.SetHeapEntry(i, name, le.Uint32(saved), le.Uint32(saved[atCount:]))
 	}
 	return t.Sketch, nil
 }

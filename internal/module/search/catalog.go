@@ -24,7 +24,7 @@ type Catalog struct {
 type Listing struct {
 	Index   *Index // only for Usage, Progress and Halted
 	Fields  []*schema.Field
-	Figures *index.Figures
+	Metrics *index.Metrics
 }
 
 // List returns a Listing for every index. Unlike All, it needs no worker lock.
@@ -39,7 +39,7 @@ func (c *Catalog) List() []Listing {
 func (c *Catalog) list() {
 	list := make([]Listing, len(c.indexes))
 	for i, ix := range c.indexes {
-		list[i] = Listing{ix, ix.Schema().Fields, &ix.Figures}
+		list[i] = Listing{ix, ix.Schema().Fields, &ix.Metrics}
 	}
 	c.listed.Store(&list)
 }

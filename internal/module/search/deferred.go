@@ -88,7 +88,7 @@ func (d *deferred) pick() (key []byte, ok bool) {
 func (d *deferred) strandedElsewhere() (bytes int64) {
 	for _, other := range d.index.service.Catalog.indexes {
 		if other != d.index {
-			bytes += other.Figures.Uncounted.Load()
+			bytes += other.Metrics.Uncounted.Load()
 		}
 	}
 	return bytes

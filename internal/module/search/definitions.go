@@ -30,21 +30,21 @@ func init() {
 
 func isRecord(r *rdb.ModuleReader, name string) bool { return r.ID.Type() == rdb.NewModuleID(name, 0) }
 
-// Omissions counts the index definitions and definition changes, from a file or a primary, that this server had to
-// skip. It is safe for concurrent use.
-type Omissions struct {
+// SkippedDefinitions counts the index definitions and definition changes, from a file or a primary, that this server
+// had to skip. It is safe for concurrent use.
+type SkippedDefinitions struct {
 	logf  logs.Func
 	count atomic.Int64
 }
 
 // Add logs and counts a skipped definition. what names the definition and gives the reason.
-func (o *Omissions) Add(what string) {
+func (o *SkippedDefinitions) Add(what string) {
 	o.count.Add(1)
 	o.logf(logs.Warning, "Skipping %s. No keys are lost, but you must recreate the definition.", what)
 }
 
 // Count is how often Add was called.
-func (o *Omissions) Count() int64 { return o.count.Load() }
+func (o *SkippedDefinitions) Count() int64 { return o.count.Load() }
 
 // Definitions holds the index definitions and dictionaries read from one RDB file. The zero value is empty.
 type Definitions struct {

@@ -12,12 +12,13 @@ type QueryStats struct {
 	Commands atomic.Int64 // successful queries plus later cursor reads
 	Nanos    atomic.Int64 // total duration of Commands
 
-	SyntaxErrors                    atomic.Int64
-	Timeouts, OutOfMemory, Patterns Incompletions // Patterns counts queries with a pattern that matched too many terms
+	SyntaxErrors atomic.Int64
+	// Patterns counts queries with a pattern that matched too many terms
+	Timeouts, OutOfMemory, Patterns IncompleteCounts
 }
 
-// Incompletions counts incomplete queries, by whether the client got an error or a warning.
-type Incompletions struct{ Errors, Warnings atomic.Int64 }
+// IncompleteCounts counts incomplete queries, by whether the client got an error or a warning.
+type IncompleteCounts struct{ Errors, Warnings atomic.Int64 }
 
 // add counts a query that has ended with err.
 func (s *QueryStats) add(v *View, err error) {
@@ -50,7 +51,7 @@ func (s *QueryStats) add(v *View, err error) {
 	}
 }
 
-func (n *Incompletions) add(err error) {
+func (n *IncompleteCounts) add(err error) {
 	if err == nil {
 		n.Warnings.Add(1)
 	} else {

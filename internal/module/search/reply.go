@@ -17,9 +17,9 @@ func WriteResultsHeader(w *resp.Writer, total int, expand bool) {
 	}
 }
 
-// Patch calls insertHead, which inserts a header at mark and so shifts the rest of w. If there is much to shift, the
-// query's locks are released meanwhile.
-func Patch(w *resp.Writer, mark int, b *budget.Budget, insertHead func()) {
+// InsertHeader calls insertHead, which inserts a header at mark and so shifts the rest of w. If there is much to shift,
+// the query's locks are released meanwhile.
+func InsertHeader(w *resp.Writer, mark int, b *budget.Budget, insertHead func()) {
 	if w.Mark()-mark > budget.QuickCopy {
 		b.Unlocked(insertHead)
 	} else {

@@ -59,7 +59,7 @@ type Service struct {
 	Catalog      Catalog
 	Dictionaries Dictionaries
 	Cursors      Cursors
-	LeftOut      Omissions
+	LeftOut      SkippedDefinitions
 	Queries      QueryStats
 
 	loading       bool // data are being loaded, and the indexes ignore changes

@@ -150,7 +150,7 @@ func (b *barriers) passedFor(c *Conn) outq.Passed {
 }
 
 // dropped reports whether Revoke was called since c was opened.
-func (b *barriers) dropped(c *Conn) bool { return c.born != b.generation.Load() }
+func (b *barriers) dropped(c *Conn) bool { return c.generation != b.generation.Load() }
 
 // NoLease is the expiry time of a lease that never expires.
 const NoLease = math.MaxInt64

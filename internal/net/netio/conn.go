@@ -55,19 +55,19 @@ type Conn struct {
 
 	// want is the number of bytes that In must have before the next Tick. After CloseAfterFlush, it is the number of
 	// unsent bytes at the last check for a stalled peer.
-	want     int
-	carryAt  int    // consumed bytes at the front of carry
-	outStart uint64 // queue position at which this turn's output begins
-	most     int32  // limit on input bytes buffered while paused
-	fd       int32  // -1 with the net driver
-	slot     int32  // index in Loop.conns; -1 while on no loop
-	first    int32  // index in Loop.segs of this turn's first output segment, or -1
-	last     int32  // index of the last segment; valid if first >= 0
-	seen     uint32 // Loop.epoch of the last input
-	term     uint32 // lease term of the oldest unsent write acknowledgement
-	born     uint32 // barriers.generation when opened; see Server.Revoke
-	state    uint32
-	gone     atomic.Bool
+	want             int
+	carryAt          int    // consumed bytes at the front of carry
+	outStart         uint64 // queue position at which this turn's output begins
+	pausedInputLimit int32  // limit on input bytes buffered while paused
+	fd               int32  // -1 with the net driver
+	slot             int32  // index in Loop.conns; -1 while on no loop
+	first            int32  // index in Loop.segs of this turn's first output segment, or -1
+	last             int32  // index of the last segment; valid if first >= 0
+	seen             uint32 // Loop.epoch of the last input
+	term             uint32 // lease term of the oldest unsent write acknowledgement
+	generation       uint32 // barriers.generation when opened; see Server.Revoke
+	state            uint32
+	gone             atomic.Bool
 }
 
 func (c *Conn) is(bits uint32) bool { return c.state&bits != 0 }
@@ -153,7 +153,7 @@ func (c *Conn) Write(b []byte) {
 // between loops. Any goroutine may call it. If c is closed, Post returns false and drops m. m is
 // also dropped if c closes before it is delivered.
 func (c *Conn) Post(m any) bool {
-	n := letters.Get().(*letter)
+	n := inboxEntryPool.Get().(*inboxEntry)
 	n.msg = m
 	taken, first := c.mail.push(n)
 	if taken && first {
@@ -166,7 +166,7 @@ func (c *Conn) Post(m any) bool {
 // most bytes, so that it notices when the peer disconnects.
 func (c *Conn) Pause(most int) {
 	c.state |= isPaused
-	c.most = int32(min(most, maxPausedInput))
+	c.pausedInputLimit = int32(min(most, maxPausedInput))
 }
 
 // Suspend is like Pause, but the loop reads nothing until Resume and keeps c open if the peer closes it. Use it for a

@@ -43,7 +43,7 @@ func (e *epollLoop) handOver(d *Detached) {
 	e.l.srv.wg.Go(func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		thread.Hurry()
+		thread.UseShortTimeSlices()
 		if e.in == nil {
 			e.in = make([]byte, arenaSize)
 		}

@@ -86,7 +86,7 @@ func (s *Server) addEpollLoops(n int) error {
 func (e *epollLoop) run() {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	thread.Hurry() // let the loop preempt the server's background threads
+	thread.UseShortTimeSlices() // let the loop preempt the server's background threads
 	tid := int32(unix.Gettid())
 	e.ran0 = threadTime(tid)
 	e.tid.Store(tid)
@@ -137,7 +137,7 @@ func (e *epollLoop) wait() int {
 		}
 	}
 	now, until := l.srv.opts.Clock.Mono(), int64(never)
-	if e.awake() {
+	if e.needsCron() {
 		until = e.sleepTo
 	}
 	if until <= now || !l.inbox.prepareToSleep() {
@@ -148,8 +148,8 @@ func (e *epollLoop) wait() int {
 	return n
 }
 
-// awake reports whether the loop must run Cron periodically: it is loop 0, or has open sockets.
-func (e *epollLoop) awake() bool {
+// needsCron reports whether the loop must run Cron periodically: it is loop 0, or has open sockets.
+func (e *epollLoop) needsCron() bool {
 	return e.l.Index == 0 || e.l.counts.conns.Load() > 0 || len(e.lingering.sockets) > 0
 }
 
@@ -160,7 +160,7 @@ func (e *epollLoop) betweenTurns() {
 		move()
 	}
 	e.moves = nil
-	if !e.awake() {
+	if !e.needsCron() {
 		return
 	}
 	now := e.l.srv.opts.Clock.Mono()

@@ -48,7 +48,7 @@ func (e *epollLoop) ignoreInput(c *Conn, events uint32) {
 
 // readsWhilePaused reports whether c is paused, but has room to buffer more input; see Conn.Pause.
 func (e *epollLoop) readsWhilePaused(c *Conn) bool {
-	return c.is(isPaused) && !c.is(isFlushing) && c.tls == nil && c.InputBytes() < int(c.most)
+	return c.is(isPaused) && !c.is(isFlushing) && c.tls == nil && c.InputBytes() < int(c.pausedInputLimit)
 }
 
 // read takes what c's socket has, into the arena or into c's carry buffer.

@@ -31,7 +31,7 @@ func (e *epollLoop) flush(c *Conn) {
 	}
 	if k < len(b) {
 		l.spill(c, k)
-		e.waitOrGoOn(c, full)
+		e.watchWritable(c, full)
 	}
 }
 
@@ -95,13 +95,13 @@ func (e *epollLoop) flushQueue(c *Conn) {
 		e.advance(c, k)
 		if full || k < total {
 			l.spill(c, 0)
-			e.waitOrGoOn(c, true)
+			e.watchWritable(c, true)
 			return
 		}
 		budget -= k
 	}
 	l.spill(c, 0)
-	e.waitOrGoOn(c, c.out != nil && c.out.Sendable(l.srv.barriers.passedFor(c)) > 0)
+	e.watchWritable(c, c.out != nil && c.out.Sendable(l.srv.barriers.passedFor(c)) > 0)
 }
 
 // gather collects up to limit bytes that c may send now.
@@ -155,8 +155,8 @@ func (e *epollLoop) advance(c *Conn, k int) {
 	}
 }
 
-// waitOrGoOn turns epoll's reports that c's socket is writable on or off.
-func (e *epollLoop) waitOrGoOn(c *Conn, wait bool) {
+// watchWritable turns epoll's reports that c's socket is writable on or off.
+func (e *epollLoop) watchWritable(c *Conn, wait bool) {
 	c.state &^= isWritable
 	if wait == c.is(isWaiting) {
 		return

@@ -37,19 +37,19 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 //	slow           → +slow, handing the loop over until the test sends to finish
 //	quit, kill     → ends the connection, with or without a reply
 type lines struct {
-	t       testing.TB
-	opened  atomic.Int64
-	ended   atomic.Int64
-	backlog atomic.Int64
-	drained atomic.Int64
-	moved   atomic.Int64
-	crons   atomic.Int64
-	rest    atomic.Int64 // the duration that Cron passes to Loop.Rest
-	news    atomic.Bool  // makes Cron send a line to each connection
-	ticks   atomic.Int64
-	refuse  atomic.Bool
-	away    chan *Conn    // a slow command sends its connection when it has handed over
-	finish  chan struct{} // ends a slow command
+	t          testing.TB
+	opened     atomic.Int64
+	ended      atomic.Int64
+	backlog    atomic.Int64
+	drained    atomic.Int64
+	moved      atomic.Int64
+	crons      atomic.Int64
+	rest       atomic.Int64 // the duration that Cron passes to Loop.Rest
+	cronWrites atomic.Bool  // makes Cron send a line to each connection
+	ticks      atomic.Int64
+	refuse     atomic.Bool
+	away       chan *Conn    // a slow command sends its connection when it has handed over
+	finish     chan struct{} // ends a slow command
 
 	mu     sync.Mutex
 	conns  map[uint64]*Conn
@@ -260,16 +260,16 @@ func (h *lines) Closed(c *Conn, err error) {
 	h.ended.Add(1) // last, because tests wait for it
 }
 
-// news is the line that Cron sends to connections.
-const news = "the arena was to shrink"
+// cronLine is the line that Cron sends to connections.
+const cronLine = "the arena was to shrink"
 
 func (h *lines) Cron(l *Loop) {
 	defer h.enter(l)()
 	h.crons.Add(1)
-	if h.news.Load() {
+	if h.cronWrites.Load() {
 		l.Out = slices.Grow(l.Out, 1<<20) // grow the arena as a large output would
 		l.Conns(func(c *Conn) bool {
-			h.reply(l, c, "%s\n", news)
+			h.reply(l, c, "%s\n", cronLine)
 			return true
 		})
 	}

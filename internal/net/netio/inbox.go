@@ -15,26 +15,26 @@ import (
 // A message for a connection goes into that connection's own mailbox, and the loop only gets a note. If the messages
 // themselves were forwarded after a move, newer ones could overtake them.
 
-// letter is a function for the loop to call, a notice that conn has messages, or else a message for the handler.
-type letter struct {
-	next *letter
+// inboxEntry is a function for the loop to call, a notice that conn has messages, or else a message for the handler.
+type inboxEntry struct {
+	next *inboxEntry
 	call func(l *Loop)
 	conn *Conn
 	msg  any
 }
 
-var letters = sync.Pool{New: func() any { return new(letter) }}
+var inboxEntryPool = sync.Pool{New: func() any { return new(inboxEntry) }}
 
 // stack is a lock-free list of inbox entries, with many producers and one consumer that takes all at once. Nothing is
 // popped singly, so there is no ABA problem: a producer links to whatever is on top, even if that entry was reused
 // meanwhile.
-type stack struct{ head atomic.Pointer[letter] }
+type stack struct{ head atomic.Pointer[inboxEntry] }
 
 // closedBox marks a stack that accepts no more entries.
-var closedBox = new(letter)
+var closedBox = new(inboxEntry)
 
 // push adds n unless the stack is shut. It reports whether n was added, and whether the stack was empty.
-func (s *stack) push(n *letter) (taken, first bool) {
+func (s *stack) push(n *inboxEntry) (taken, first bool) {
 	for {
 		head := s.head.Load()
 		if head == closedBox {
@@ -50,7 +50,7 @@ func (s *stack) push(n *letter) (taken, first bool) {
 func (s *stack) empty() bool { return s.head.Load() == nil }
 
 // take empties the stack and returns its entries, oldest first.
-func (s *stack) take() *letter {
+func (s *stack) take() *inboxEntry {
 	if head := s.head.Load(); head == nil || head == closedBox {
 		return nil
 	}
@@ -58,15 +58,15 @@ func (s *stack) take() *letter {
 }
 
 // shut returns the remaining entries, oldest first, and makes later pushes fail.
-func (s *stack) shut() *letter {
+func (s *stack) shut() *inboxEntry {
 	return reverse(s.head.Swap(closedBox))
 }
 
-func reverse(n *letter) *letter {
+func reverse(n *inboxEntry) *inboxEntry {
 	if n == closedBox {
 		return nil
 	}
-	var first *letter
+	var first *inboxEntry
 	for n != nil {
 		n, n.next, first = n.next, first, n
 	}
@@ -74,58 +74,58 @@ func reverse(n *letter) *letter {
 }
 
 // recycle returns n to the pool and returns the next entry.
-func (n *letter) recycle() *letter {
+func (n *inboxEntry) recycle() *inboxEntry {
 	next := n.next
-	*n = letter{}
-	letters.Put(n)
+	*n = inboxEntry{}
+	inboxEntryPool.Put(n)
 	return next
 }
 
 // Values of inbox.state, which says whether the loop needs a wake-up.
 const (
-	bellAwake = iota // the loop will check its inbox before it sleeps
-	bellAsleep
-	bellGone // the loop has ended: its wake-up channel may be gone too
+	loopAwake = iota // the loop will check its inbox before it sleeps
+	loopAsleep
+	loopEnded // the loop has ended: its wake-up channel may be gone too
 )
 
 // inbox holds the messages posted to a loop, and wakes the loop if it is asleep.
 type inbox struct {
 	stack
-	state   atomic.Int32
-	ringers atomic.Int32 // number of posters that may be about to wake the loop
-	ring    func()
+	state  atomic.Int32
+	wakers atomic.Int32 // number of posters that may be about to wake the loop
+	ring   func()
 }
 
 // post adds an entry and wakes the loop. Any goroutine may call it. After the loop has ended, entries pile up until
 // Server.Close drops them.
-func (b *inbox) post(n *letter) {
-	if taken, _ := b.push(n); !taken || b.state.Load() != bellAsleep {
+func (b *inbox) post(n *inboxEntry) {
+	if taken, _ := b.push(n); !taken || b.state.Load() != loopAsleep {
 		return
 	}
-	b.ringers.Add(1)
-	if b.state.CompareAndSwap(bellAsleep, bellAwake) {
+	b.wakers.Add(1)
+	if b.state.CompareAndSwap(loopAsleep, loopAwake) {
 		b.ring()
 	}
-	b.ringers.Add(-1)
+	b.wakers.Add(-1)
 }
 
 // prepareToSleep announces that the loop will sleep, and reports whether the inbox is still empty.
 // If it is not, the loop must not sleep.
 func (b *inbox) prepareToSleep() bool {
-	b.state.Store(bellAsleep)
+	b.state.Store(loopAsleep)
 	if b.empty() {
 		return true
 	}
-	b.state.Store(bellAwake)
+	b.state.Store(loopAwake)
 	return false
 }
 
-func (b *inbox) wakeUp() { b.state.Store(bellAwake) }
+func (b *inbox) wakeUp() { b.state.Store(loopAwake) }
 
 // retire stops further wake-ups, and waits for those in progress.
 func (b *inbox) retire(yield func()) {
-	b.state.Store(bellGone)
-	for b.ringers.Load() != 0 {
+	b.state.Store(loopEnded)
+	for b.wakers.Load() != 0 {
 		yield()
 	}
 }
@@ -134,19 +134,19 @@ func (b *inbox) retire(yield func()) {
 // posted to l before. Any goroutine may call it; it never blocks. Messages that are
 // left when the server closes are dropped.
 func (l *Loop) Post(m any) {
-	n := letters.Get().(*letter)
+	n := inboxEntryPool.Get().(*inboxEntry)
 	n.msg = m
 	l.inbox.post(n)
 }
 
 func (l *Loop) postCall(f func(l *Loop)) {
-	n := letters.Get().(*letter)
+	n := inboxEntryPool.Get().(*inboxEntry)
 	n.call = f
 	l.inbox.post(n)
 }
 
 func (l *Loop) postMail(c *Conn) {
-	n := letters.Get().(*letter)
+	n := inboxEntryPool.Get().(*inboxEntry)
 	n.conn = c
 	l.inbox.post(n)
 }

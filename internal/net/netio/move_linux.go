@@ -160,7 +160,7 @@ func (e *epollLoop) take(batch []*Conn, from *Loop) {
 func (e *epollLoop) adopt(c *Conn) {
 	srv := e.l.srv
 	err := e.register(c)
-	c.born = srv.barriers.generation.Load()
+	c.generation = srv.barriers.generation.Load()
 	srv.handler.Open(c)
 	switch {
 	case err != nil:

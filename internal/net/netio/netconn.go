@@ -154,12 +154,12 @@ type netLink struct {
 
 	resumed *sync.Cond // wakes the reader to continue or exit; uses n.mu
 
-	mu     sync.Mutex // guards what follows
-	work   *sync.Cond // signalled when output is queued or c is closed; uses mu
-	queue  outq.Queue // output waiting for the writer goroutine
-	gone   bool       // hangUp has been called
-	bye    bool       // close gracefully: all output has been sent
-	unsent atomic.Int64
+	mu            sync.Mutex // guards what follows
+	work          *sync.Cond // signalled when output is queued or c is closed; uses mu
+	queue         outq.Queue // output waiting for the writer goroutine
+	gone          bool       // hangUp has been called
+	gracefulClose bool       // close gracefully: all output has been sent
+	unsent        atomic.Int64
 }
 
 // attach starts serving nc, whose remote end is p, on a loop of the net driver.
@@ -185,7 +185,7 @@ func (s *Server) attach(nc net.Conn, p peer) error {
 	if l.NumConns() == 1 {
 		n.ring() // run has to start calling Cron
 	}
-	c.born = s.barriers.generation.Load()
+	c.generation = s.barriers.generation.Load()
 	l.srv.handler.Open(c)
 	if l.stopped {
 		c.Close(ErrServerClosed)
@@ -222,7 +222,7 @@ func (k *netLink) linger(buf []byte, err error) {
 	for !k.gone {
 		k.work.Wait()
 	}
-	bye := k.bye
+	bye := k.gracefulClose
 	k.mu.Unlock()
 	if bye && err == nil {
 		k.discard(buf)
@@ -315,7 +315,7 @@ func (k *netLink) mayRead() bool {
 	k.n.mu.Lock()
 	defer k.n.mu.Unlock()
 	c := k.c
-	for c.is(isPaused) && !c.Closing() && c.InputBytes() >= int(c.most) {
+	for c.is(isPaused) && !c.Closing() && c.InputBytes() >= int(c.pausedInputLimit) {
 		c.state |= isReadOff
 		k.resumed.Wait()
 	}
@@ -333,7 +333,7 @@ func (k *netLink) write() {
 			k.work.Wait()
 		}
 		batch, k.queue = k.queue, batch
-		gone, bye = k.gone, k.bye
+		gone, bye = k.gone, k.gracefulClose
 		k.mu.Unlock()
 		if gone && !bye {
 			break
@@ -430,8 +430,8 @@ func (n *netLoop) hangUp(c *Conn) {
 	k := c.net
 	k.mu.Lock()
 	k.gone = true
-	k.bye = c.is(isFlushing) && k.unsent.Load() == 0
-	bye := k.bye
+	k.gracefulClose = c.is(isFlushing) && k.unsent.Load() == 0
+	bye := k.gracefulClose
 	k.queue.Reset() // the writer may have ended already
 	k.mu.Unlock()
 	k.work.Broadcast()

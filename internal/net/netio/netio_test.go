@@ -466,11 +466,11 @@ func TestCronQueues(t *testing.T) {
 		_, h, addr := start(t, o)
 		c := dial(t, addr)
 		h.only()
-		h.news.Store(true)
+		h.cronWrites.Store(true)
 		for range 3 {
-			c.expect(news)
+			c.expect(cronLine)
 		}
-		h.news.Store(false)
+		h.cronWrites.Store(false)
 	})
 }
 

@@ -11,7 +11,7 @@ func TestStack(t *testing.T) {
 		t.Error("take returned an entry from an empty stack")
 	}
 	for i := range 3 {
-		if taken, first := s.push(&letter{msg: i}); !taken || first != (i == 0) {
+		if taken, first := s.push(&inboxEntry{msg: i}); !taken || first != (i == 0) {
 			t.Errorf("push %d = %v, %v, want true, %v", i, taken, first, i == 0)
 		}
 	}
@@ -22,11 +22,11 @@ func TestStack(t *testing.T) {
 		}
 		i++
 	}
-	_, _ = s.push(&letter{msg: "last"})
+	_, _ = s.push(&inboxEntry{msg: "last"})
 	if n := s.shut(); n == nil || n.msg != "last" || n.next != nil {
 		t.Error("shut did not return exactly the remaining entry")
 	}
-	if taken, _ := s.push(&letter{}); taken || s.take() != nil || s.shut() != nil {
+	if taken, _ := s.push(&inboxEntry{}); taken || s.take() != nil || s.shut() != nil {
 		t.Error("the stack accepted or returned an entry after shut")
 	}
 }

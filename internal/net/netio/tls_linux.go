@@ -301,7 +301,7 @@ func (e *epollLoop) flushTLS(c *Conn) {
 		}
 	}
 	l.spill(c, 0)
-	e.waitOrGoOn(c, full || c.out != nil && c.out.Sendable(l.srv.barriers.passedFor(c)) > 0)
+	e.watchWritable(c, full || c.out != nil && c.out.Sendable(l.srv.barriers.passedFor(c)) > 0)
 }
 
 // encrypt turns one batch of what c may send now into records, but no more than limit bytes.

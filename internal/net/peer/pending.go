@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// MaxStrangers is the limit on not yet identified connections to a server-to-server port.
-const MaxStrangers = 512
+// MaxUnidentified is the limit on not yet identified connections to a server-to-server port.
+const MaxUnidentified = 512
 
 // Pending bounds the number and the lifetime of connections that anybody can open, such as those that have yet to
 // authenticate. At the limit it closes the oldest, so that idle connections cannot lock out a real peer. It is safe for

@@ -28,7 +28,7 @@ type Writer struct {
 	Buf    []byte
 	Proto3 bool
 	// Large, if set, can send a string without copying it to Buf. View calls it for strings of at least LargeMin bytes,
-	// and for all strings once Buf holds Plenty bytes. Buf then ends with the string's header. Large may send Buf
+	// and for all strings once Buf holds LargeBufMin bytes. Buf then ends with the string's header. Large may send Buf
 	// followed by a prefix of b+end, and returns the length of that prefix. View copies the rest.
 	Large func(b []byte, end string) (sent int)
 }
@@ -37,9 +37,9 @@ type Writer struct {
 // cheaper than copying it.
 const LargeMin = 64 << 10
 
-// Plenty is the size of Writer.Buf in bytes from which View offers even short strings to Writer.Large. One command may
-// return the same string a million times.
-const Plenty = 16 << 20
+// LargeBufMin is the size of Writer.Buf in bytes from which View offers even short strings to Writer.Large. One command
+// may return the same string a million times.
+const LargeBufMin = 16 << 20
 
 // smallHeads is the size of the table of preformatted counts and lengths, which covers 0 to smallHeads-1.
 const smallHeads = 128
@@ -112,7 +112,7 @@ func (w *Writer) Bulk(b []byte) {
 func (w *Writer) View(b []byte) {
 	w.head('$', int64(len(b)))
 	end := crlf
-	if (len(b) >= LargeMin || len(w.Buf) >= Plenty) && w.Large != nil {
+	if (len(b) >= LargeMin || len(w.Buf) >= LargeBufMin) && w.Large != nil {
 		n := w.Large(b, end)
 		end = end[max(n-len(b), 0):]
 		b = b[min(n, len(b)):]

@@ -297,7 +297,7 @@ func CommonName(s *tls.ConnectionState) []string {
 	}
 	for _, n := range s.PeerCertificates[0].Subject.Names {
 		if name, ok := n.Value.(string); ok && n.Type.Equal(oidCommonName) {
-			return whole(nil, name)
+			return appendValidName(nil, name)
 		}
 	}
 	return nil
@@ -310,13 +310,13 @@ func URIs(s *tls.ConnectionState) (names []string) {
 		return nil
 	}
 	for _, u := range s.PeerCertificates[0].URIs {
-		names = whole(names, u.String())
+		names = appendValidName(names, u.String())
 	}
 	return names
 }
 
-// whole appends name, unless it is empty or contains a NUL byte, at which other software might truncate it.
-func whole(names []string, name string) []string {
+// appendValidName appends name, unless it is empty or contains a NUL byte, at which other software might truncate it.
+func appendValidName(names []string, name string) []string {
 	if name == "" || strings.IndexByte(name, 0) >= 0 {
 		return names
 	}

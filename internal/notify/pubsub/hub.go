@@ -67,9 +67,9 @@ type topic struct {
 
 // list is a topic's listeners on one event loop.
 type list struct {
-	line int
-	lent bool // queued items may share the slice below, so copy it before removing
-	to   []Listener
+	line   int
+	shared bool // queued items may share the slice below, so copy it before removing
+	to     []Listener
 }
 
 // Listener is a client in the list of a topic.
@@ -184,8 +184,8 @@ func (t *topic) enter(l Listener) {
 func (t *topic) leave(line int, sub *subscription) {
 	i := t.listOf(line)
 	l := &t.lists[i]
-	if l.lent {
-		l.to, l.lent = slices.Clone(l.to), false
+	if l.shared {
+		l.to, l.shared = slices.Clone(l.to), false
 	}
 	last := len(l.to) - 1
 	l.to[sub.at] = l.to[last]

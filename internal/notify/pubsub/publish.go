@@ -119,7 +119,7 @@ func (p *Publisher) send(t *topic, push bool) int {
 	}
 	for n := range t.lists {
 		l := &t.lists[n]
-		l.lent = true
+		l.shared = true
 		i.To, i.own = l.to, p.Own && l.line == p.line
 		p.hub.boxes[l.line].put(i)
 	}

@@ -84,8 +84,8 @@ func (t *Table) Active() bool { return t.Clients.Len() > 0 || t.keys.Load() > 0 
 
 func (t *Table) stripe(hash uint64) *stripe { return &t.parts[hash>>(64-stripeBits)] }
 
-// settle reports the change in the memory usage of s, which is locked, to t.account.
-func (t *Table) settle(s *stripe) {
+// accountMemory reports the change in the memory usage of s, which is locked, to t.account.
+func (t *Table) accountMemory(s *stripe) {
 	if used := s.heap.Used(); used != s.used {
 		t.account(used - s.used)
 		s.used = used
@@ -108,7 +108,7 @@ func (t *Table) Remember(hash uint64, key []byte, id uint64) {
 		return
 	}
 	t.items.Add(1)
-	t.settle(s)
+	t.accountMemory(s)
 }
 
 // join adds an id to the entry at p, and reports whether it is new there.
@@ -153,7 +153,7 @@ func (t *Table) remove(s *stripe, p *dict.Pos, ids []uint64) []uint64 {
 	s.dict.Delete(s.heap, p)
 	s.heap.Free(r, offheap.Records)
 	t.keys.Add(-1)
-	t.settle(s)
+	t.accountMemory(s)
 	return ids
 }
 
@@ -201,15 +201,15 @@ func (t *Table) FreeFlushed() (more bool) {
 	for i := range t.parts {
 		s := &t.parts[i]
 		s.mu.Lock()
-		t.tidy(s)
+		t.freeFlushedIn(s)
 		more = more || len(s.dead) > 0
 		s.mu.Unlock()
 	}
 	return more
 }
 
-// tidy frees about freeSlice entries of the flushed tables of s, which is locked.
-func (t *Table) tidy(s *stripe) {
+// freeFlushedIn frees about freeSlice entries of the flushed tables of s, which is locked.
+func (t *Table) freeFlushedIn(s *stripe) {
 	n := len(s.dead)
 	if n == 0 {
 		return
@@ -230,7 +230,7 @@ func (t *Table) tidy(s *stripe) {
 		}
 		freed += len(refs)
 	}
-	t.settle(s)
+	t.accountMemory(s)
 }
 
 // Check verifies the tables and counts, for tests. No other goroutine may use the table

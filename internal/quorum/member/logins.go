@@ -152,7 +152,7 @@ func (sh *sharing) withholds(spec *command.Spec, argv [][]byte) bool {
 		return slices.ContainsFunc(argv[2:], isGroupSecret)
 	}
 	stranger := sh.d.ACL.Default()
-	isProtected := !stranger.Open() || !stranger.Free()
+	isProtected := !stranger.Open() || !stranger.Unrestricted()
 	return isProtected && revealsData(spec, argv)
 }
 

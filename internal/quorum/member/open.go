@@ -44,7 +44,7 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 	d.tasks.timeout = time.Duration(cfg.Int(config.QuorumTimeout)) * time.Millisecond
 	d.tasks.ctx, d.tasks.cancel = context.WithCancel(context.Background())
 	logOptions := o.logOptions()
-	logOptions.FS = vfs.Patient{FS: o.FS, Context: d.tasks.ctx}
+	logOptions.FS = vfs.RetryingFS{FS: o.FS, Context: d.tasks.ctx}
 	logOptions.ReadFS = o.FS // steps read entries, and the loops that could free a descriptor may be waiting for a step
 	logOptions.Background = func(work func() error) { d.tasks.startDeletion(work, o.Logf) }
 	var damage error

@@ -59,7 +59,7 @@ func folderIsGone(log *wal.Log, patience time.Duration) bool {
 	case <-checked:
 	case <-timer.C:
 	}
-	return log.Vanished()
+	return log.FilesRemoved()
 }
 
 // rescuer waits for the node's rescue on behalf of a shutdown.

@@ -27,9 +27,9 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
-	long     = time.Hour              // a timeout that no test reaches
-	short    = 100 * time.Millisecond // a timeout that tests wait for
-	patience = time.Minute
+	long      = time.Hour              // a timeout that no test reaches
+	short     = 100 * time.Millisecond // a timeout that tests wait for
+	ioTimeout = time.Minute
 )
 
 // group is a few members that share a certificate authority.
@@ -215,7 +215,7 @@ func dialTCP(t testing.TB, addr string) *conn {
 
 func wrap(t testing.TB, nc net.Conn) *conn {
 	t.Cleanup(func() { closeSocket(nc) })
-	testkit.NoError(t, nc.SetDeadline(clock.Deadline(patience)))
+	testkit.NoError(t, nc.SetDeadline(clock.Deadline(ioTimeout)))
 	return &conn{nc, t, bufio.NewReader(nc)}
 }
 

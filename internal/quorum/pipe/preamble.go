@@ -129,7 +129,7 @@ func (r *Router) Accept(nc net.Conn, config *tls.Config) {
 	}
 	defer r.tasks.Done()
 	defer context.AfterFunc(r.ctx, func() { closeSocket(nc) })()
-	authenticated := r.strangers.Add(nc)
+	authenticated := r.unauthenticated.Add(nc)
 	defer authenticated()
 
 	err := r.opts.Net.Adopt(nc, netio.AdoptOptions{

@@ -140,7 +140,7 @@ func (p *relay) copyReplies() bool {
 		var err error
 		if p.draining() {
 			p.drain()
-			replies, err = in.readWithin(max(silenceTime, time.Duration(p.leadership.patience.Load())))
+			replies, err = in.readWithin(max(silenceTime, time.Duration(p.leadership.drainTimeout.Load())))
 		} else {
 			replies, err = in.read()
 		}

@@ -36,9 +36,9 @@ const (
 	// maxDials bounds the pipes that are being opened. Without a bound, a crowd of clients would slow each other's
 	// handshakes down until all of them time out.
 	maxDials = 64
-	// maxStrangers limits the accepted pipes that have not authenticated yet. It allows for maxDials from every
+	// maxUnauthenticated limits the accepted pipes that have not authenticated yet. It allows for maxDials from every
 	// follower.
-	maxStrangers = (quorum.MaxMembers + 1) * maxDials
+	maxUnauthenticated = (quorum.MaxMembers + 1) * maxDials
 	// maxRefusals bounds the clients that are being turned away.
 	maxRefusals = 256
 	// handshakeTime is how long the TLS handshake of a client may take.
@@ -77,13 +77,13 @@ type Options struct {
 
 // Router owns the connections that wait for a leader or are relayed to one. It is safe for concurrent use.
 type Router struct {
-	opts          Options
-	handshakeTime time.Duration
-	take          func(net.Conn, *netio.Listener) // r.divert, bound only once
-	dials         chan struct{}                   // a semaphore that limits concurrent dials to maxDials
-	forwarder     *netio.Forwarder
-	strangers     peer.Pending
-	refusals      peer.Pending
+	opts            Options
+	handshakeTime   time.Duration
+	take            func(net.Conn, *netio.Listener) // r.divert, bound only once
+	dials           chan struct{}                   // a semaphore that limits concurrent dials to maxDials
+	forwarder       *netio.Forwarder
+	unauthenticated peer.Pending
+	refusals        peer.Pending
 
 	view     atomic.Pointer[view]
 	stopping atomic.Bool // no new pipes are opened; see StopRelaying
@@ -113,9 +113,9 @@ type leadership struct {
 	outage atomic.Pointer[outage] // nil unless the last attempt to open a pipe has failed
 	// patience is how long the pipes wait for further replies after the leadership ends, in nanoseconds. 0 means
 	// silenceTime.
-	patience atomic.Int64
-	ctx      context.Context // ends soon after over is set
-	cancel   context.CancelFunc
+	drainTimeout atomic.Int64
+	ctx          context.Context // ends soon after over is set
+	cancel       context.CancelFunc
 }
 
 func newLeadership() *leadership {
@@ -127,12 +127,12 @@ func newLeadership() *leadership {
 // New returns a Router that knows no leader. The caller must close it.
 func New(o Options) *Router {
 	r := &Router{
-		opts:          o,
-		handshakeTime: handshakeTime,
-		dials:         make(chan struct{}, maxDials),
-		forwarder:     netio.NewForwarder(max(1, len(o.Net.Loops())/2)),
-		strangers:     peer.Pending{Limit: maxStrangers, Timeout: waitTimeouts * o.Timeout},
-		refusals:      peer.Pending{Limit: maxRefusals, Timeout: drainTime},
+		opts:            o,
+		handshakeTime:   handshakeTime,
+		dials:           make(chan struct{}, maxDials),
+		forwarder:       netio.NewForwarder(max(1, len(o.Net.Loops())/2)),
+		unauthenticated: peer.Pending{Limit: maxUnauthenticated, Timeout: waitTimeouts * o.Timeout},
+		refusals:        peer.Pending{Limit: maxRefusals, Timeout: drainTime},
 	}
 	r.take = r.divert
 	r.ctx, r.cancel = context.WithCancel(context.Background())
@@ -181,7 +181,7 @@ func (r *Router) replace(old, next *view) {
 	if next.Leader != old.Leader || next.Group != old.Group || next.closed {
 		next.leadership = newLeadership()
 		if handsOver := next.Elected && next.Leader.ID == 0; handsOver { // the last replies wait for a commit
-			old.leadership.patience.Store(int64(r.opts.Timeout))
+			old.leadership.drainTimeout.Store(int64(r.opts.Timeout))
 		}
 		old.leadership.over.Store(true)
 		r.tasks.Go(old.leadership.cancel) // with thousands of pipes, cancel is too slow to call inline

@@ -52,8 +52,8 @@ func (s *source) read() ([]byte, error) {
 }
 
 // readWithin is like read, but fails if nothing arrives in time.
-func (s *source) readWithin(patience time.Duration) ([]byte, error) {
-	_ = s.conn.SetReadDeadline(clock.Deadline(patience)) // the read reports a broken connection
+func (s *source) readWithin(timeout time.Duration) ([]byte, error) {
+	_ = s.conn.SetReadDeadline(clock.Deadline(timeout)) // the read reports a broken connection
 	data, err := s.fill()
 	s.borrowAfter(data)
 	return data, err

@@ -64,7 +64,7 @@ func (m *Machine) Advance() *Record {
 	for before := (*Record)(nil); before != m.record; { // the coordinator may itself be a move's source or target
 		before = m.record
 		m.recoverMap()
-		m.takePlace()
+		m.syncWithMap()
 		m.advanceSource()
 		m.advanceTarget()
 		m.advanceCoordinator()
@@ -102,18 +102,18 @@ func (m *Machine) Heard(s *Status) {
 	}
 }
 
-// ErrStranger is returned by Replied when an unrelated group answers at a shard's addresses.
-var ErrStranger = errors.New("another group answers at its addresses")
+// ErrWrongGroup is returned by Replied when an unrelated group answers at a shard's addresses.
+var ErrWrongGroup = errors.New("another group answers at its addresses")
 
 // Replied reports the reply from the addresses of a shard. There is one request at a time for each shard, so a reply
 // is never older than the one before. That is why only a reply can introduce a group that has replaced another.
 //
-// The error is ErrStranger if the group is not that shard, and is not about to become it.
+// The error is ErrWrongGroup if the group is not that shard, and is not about to become it.
 func (m *Machine) Replied(asked ID, s *Status) error {
 	m.noteReplacement(asked, s)
 	m.Heard(s)
 	if expected := m.shard(asked); expected != nil && m.record.groupOf(expected) != s.Group {
-		return ErrStranger
+		return ErrWrongGroup
 	}
 	return nil
 }
@@ -205,8 +205,8 @@ func (m *Machine) setMap(next *Map) {
 	})
 }
 
-// takePlace updates this group's shard ID and recovery state to match the map.
-func (m *Machine) takePlace() {
+// syncWithMap updates this group's shard ID and recovery state to match the map.
+func (m *Machine) syncWithMap() {
 	r := m.record
 	if r.Map == nil || r.awaitsMap() {
 		return

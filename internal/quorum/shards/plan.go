@@ -156,7 +156,7 @@ func (m *Machine) Replan() {
 		return
 	}
 	m.noticef("The data have outgrown the plan for the moves, so there is a new one.")
-	m.pursue(next)
+	m.applyPlan(next)
 }
 
 // nextMove picks the next slots to move to their planned shard. The caller sets Move.Number. It returns false if no

@@ -62,7 +62,7 @@ func (m *Machine) Add(groups []*Status) error {
 		next.add(&group.Membership, Joining)
 		joiners[next.LastID] = group
 	}
-	return m.evenOut(next, joiners)
+	return m.rebalance(next, joiners)
 }
 
 // mapToExtend returns a copy of the map for Add, or the first map of a new cluster.
@@ -123,9 +123,9 @@ func (m *Machine) checkJoiner(to *Map, group *Status) error {
 	return nil
 }
 
-// evenOut plans a balanced slot assignment in next and installs that map, if the data will fit. joiners holds the
+// rebalance plans a balanced slot assignment in next and installs that map, if the data will fit. joiners holds the
 // statuses of the groups that are new in it.
-func (m *Machine) evenOut(next *Map, joiners map[ID]*Status) error {
+func (m *Machine) rebalance(next *Map, joiners map[ID]*Status) error {
 	statusOf := func(id ID) *Status {
 		if id == Coordinator { // before the first map, StatusOf does not know that this group is the coordinator
 			return &Status{Self: m.at.Self}
@@ -140,12 +140,12 @@ func (m *Machine) evenOut(next *Map, joiners map[ID]*Status) error {
 	if err := next.balance(l); err != nil {
 		return err
 	}
-	m.pursue(next)
+	m.applyPlan(next)
 	return nil
 }
 
-// pursue installs a map with a new slot assignment, and resets the backoff for failed moves.
-func (m *Machine) pursue(next *Map) {
+// applyPlan installs a map with a new slot assignment, and resets the backoff for failed moves.
+func (m *Machine) applyPlan(next *Map) {
 	if m.record.Map == nil {
 		m.change(func(r *Record) { *r = Record{Shard: Coordinator, Slots: *hashslot.All()} })
 	}
@@ -167,7 +167,7 @@ func (m *Machine) Remove(client string) error {
 	}
 	next := m.record.Map.next()
 	next.Shard(leaving.ID).State = Draining
-	return m.evenOut(next, nil)
+	return m.rebalance(next, nil)
 }
 
 // Assignment assigns a set of slots to a shard.
@@ -202,7 +202,7 @@ func (m *Machine) Assign(wanted []Assignment) error {
 		return err
 	}
 	next.ByHand, next.AvoidsEviction = true, !l.isFullCache()
-	m.pursue(next)
+	m.applyPlan(next)
 	return nil
 }
 

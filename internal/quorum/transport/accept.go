@@ -31,7 +31,7 @@ func (t *Transport) acceptAll(ln net.Listener) {
 		nc, err := ln.Accept()
 		switch {
 		case err == nil:
-			admit := t.strangers.Add(nc)
+			admit := t.unauthenticated.Add(nc)
 			t.others.Go(func() { t.serve(nc, admit) })
 		case errors.Is(err, net.ErrClosed):
 			return

@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-func startNamed(t *testing.T) (a, b *member, names *testkit.Names) {
-	a, b, names = newMember(t, long), start(t, long), testkit.StartNames(t, "127.0.0.1:0")
+func startNamed(t *testing.T) (a, b *member, names *testkit.DNSServer) {
+	a, b, names = newMember(t, long), start(t, long), testkit.StartDNSServer(t, "127.0.0.1:0")
 	a.opts.Dialer.Resolver = &net.Resolver{
 		PreferGo: true,
 		Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {

@@ -195,24 +195,24 @@ func expectHangUp(t *testing.T, nc net.Conn) {
 }
 
 func TestStrangersAreClosed(t *testing.T) {
-	patient, impatient := start(t, long), start(t, short/4)
+	withLongTimeout, withShortTimeout := start(t, long), start(t, short/4)
 	garbage := []string{"GET / HTTP/1.1\r\nHost: x\r\n\r\n", magic + "2m\r\n", kindMessages.prefix() + "garbage"}
 	for _, says := range garbage {
-		expectHangUp(t, stranger(t, patient.addr, says))
+		expectHangUp(t, stranger(t, withLongTimeout.addr, says))
 	}
 	for _, says := range []string{"", magic, kindSnapshot.prefix()} {
-		expectHangUp(t, stranger(t, impatient.addr, says))
+		expectHangUp(t, stranger(t, withShortTimeout.addr, says))
 	}
 }
 
 func TestStrangersCannotKeepMembersOut(t *testing.T) {
 	a, b := start(t, long), newMember(t, long)
-	b.strangers.Limit = 4
+	b.unauthenticated.Limit = 4
 	b.listen(t)
 	a.post(b.addr, heartbeat(0))
 	b.await(t, 1)
 	oldest := stranger(t, b.addr, "")
-	for range b.strangers.Limit {
+	for range b.unauthenticated.Limit {
 		stranger(t, b.addr, "")
 	}
 	expectHangUp(t, oldest)

@@ -131,11 +131,11 @@ func (s *sender) acknowledge(total uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.acked = total
-	patience := s.timeout
+	timeout := s.timeout
 	if s.acked == s.sent {
-		patience *= idleTimeouts
+		timeout *= idleTimeouts
 	}
-	_ = s.socket.SetReadDeadline(clock.Deadline(patience)) // the reader reports a broken connection
+	_ = s.socket.SetReadDeadline(clock.Deadline(timeout)) // the reader reports a broken connection
 }
 
 // readAcks returns the error that ends the connection.

@@ -70,10 +70,10 @@ func (t *Transport) SendSnapshot(
 }
 
 // awaitResult reads the receiver's frames up to the last. It calls proceed for frameProceed.
-func awaitResult(conn net.Conn, patience time.Duration, proceed func()) error {
+func awaitResult(conn net.Conn, timeout time.Duration, proceed func()) error {
 	frames := newFrameReader(conn, maxSmallFrame)
 	for {
-		_ = conn.SetReadDeadline(clock.Deadline(patience)) // the read reports a broken connection
+		_ = conn.SetReadDeadline(clock.Deadline(timeout)) // the read reports a broken connection
 		t, body, err := frames.read()
 		if isCertificateAlert(err) {
 			return asDistrust(err)
@@ -114,8 +114,8 @@ func upload(conn io.Writer, file io.Reader, size int64) error {
 
 // receiveSnapshot serves conn, which runs over socket.
 func (t *Transport) receiveSnapshot(conn *tls.Conn, socket net.Conn) error {
-	d := &download{conn: conn, patience: stallTimeouts * t.opts.Timeout}
-	_ = conn.SetReadDeadline(clock.Deadline(d.patience)) // the read reports a broken connection
+	d := &download{conn: conn, stallTimeout: stallTimeouts * t.opts.Timeout}
+	_ = conn.SetReadDeadline(clock.Deadline(d.stallTimeout)) // the read reports a broken connection
 	var o offer
 	if err := newFrameReader(conn, maxSmallFrame).readJSON(frameOffer, &o); err != nil {
 		return err
@@ -138,16 +138,16 @@ func (t *Transport) receiveSnapshot(conn *tls.Conn, socket net.Conn) error {
 	}
 
 	// Closing with unread input would reset the connection, and that could destroy the result on its way.
-	_ = socket.SetReadDeadline(clock.Deadline(d.patience))
+	_ = socket.SetReadDeadline(clock.Deadline(d.stallTimeout))
 	_, _ = io.Copy(io.Discard, socket)
 	return nil
 }
 
 // download reads an incoming snapshot file from its connection.
 type download struct {
-	conn     *tls.Conn
-	patience time.Duration
-	left     int64 // bytes still to be read
+	conn         *tls.Conn
+	stallTimeout time.Duration
+	left         int64 // bytes still to be read
 }
 
 // Read implements io.Reader.
@@ -155,7 +155,7 @@ func (d *download) Read(b []byte) (int, error) {
 	if d.left == 0 {
 		return 0, io.EOF
 	}
-	_ = d.conn.SetReadDeadline(clock.Deadline(d.patience)) // the read reports a broken connection
+	_ = d.conn.SetReadDeadline(clock.Deadline(d.stallTimeout)) // the read reports a broken connection
 	n, err := d.conn.Read(b[:min(int64(len(b)), d.left)])
 	d.left -= int64(n)
 	if d.left == 0 {
@@ -166,7 +166,7 @@ func (d *download) Read(b []byte) (int, error) {
 
 // tell writes a frame. It ignores errors, because the sender gives up if it hears nothing.
 func (d *download) tell(t frameType, text string) {
-	_ = d.conn.SetWriteDeadline(clock.Deadline(d.patience))
+	_ = d.conn.SetWriteDeadline(clock.Deadline(d.stallTimeout))
 	_ = writeText(d.conn, t, text)
 }
 

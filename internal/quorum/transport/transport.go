@@ -53,9 +53,9 @@ type Options struct {
 
 // Transport is one member's end of all links. It is safe for concurrent use.
 type Transport struct {
-	opts      Options
-	keys      keyring
-	strangers peer.Pending // accepted connections that have yet to authenticate
+	opts            Options
+	keys            keyring
+	unauthenticated peer.Pending // accepted connections that have yet to authenticate
 
 	closing chan struct{}   // closed when Close begins
 	ctx     context.Context // ends when Close stops trying to deliver, which closes all sockets
@@ -79,14 +79,14 @@ type Transport struct {
 // New returns a Transport without connections. The caller must close it.
 func New(o Options) *Transport {
 	t := &Transport{
-		opts:       o,
-		strangers:  peer.Pending{Limit: peer.MaxStrangers, Timeout: 2 * o.Timeout},
-		closing:    make(chan struct{}),
-		outboxes:   map[destination]*outbox{},
-		lastSeen:   map[quorum.Addr]string{},
-		lastCaller: map[quorum.Addr]string{},
-		losses:     map[quorum.Addr]bool{},
-		lossNoted:  peer.NewSignal(),
+		opts:            o,
+		unauthenticated: peer.Pending{Limit: peer.MaxUnidentified, Timeout: 2 * o.Timeout},
+		closing:         make(chan struct{}),
+		outboxes:        map[destination]*outbox{},
+		lastSeen:        map[quorum.Addr]string{},
+		lastCaller:      map[quorum.Addr]string{},
+		losses:          map[quorum.Addr]bool{},
+		lossNoted:       peer.NewSignal(),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.epoch, t.endEpoch = context.WithCancel(t.ctx)

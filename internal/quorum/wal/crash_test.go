@@ -134,14 +134,14 @@ func TestOpenWritesUnmarkedRecordsAgain(t *testing.T) {
 }
 
 // The mark is not synced here, so a power cut could turn the damage into a torn write.
-func TestCrashInSetAsideKeepsDamageVisible(t *testing.T) {
+func TestCrashInQuarantineKeepsDamageVisible(t *testing.T) {
 	for _, reopens := range []bool{false, true} {
 		mem, chance := vfs.NewMem(), rng.New(1)
 		found := false
 		check := func(op vfs.Op) {
 			syncsMark := op.Kind == vfs.OpSync && filepath.Base(op.Path) == markName
 			for n := 0; found && !syncsMark && n < 20; n++ {
-				checkSetAside(t, mem.TornClone(chance))
+				checkQuarantine(t, mem.TornClone(chance))
 			}
 		}
 		l := create(t, options(beforeChanges(mem, check)))
@@ -154,13 +154,13 @@ func TestCrashInSetAsideKeepsDamageVisible(t *testing.T) {
 			wantDamage(t, err)
 		}
 		found = true
-		must(t, l.SetAside())
+		must(t, l.Quarantine())
 	}
 }
 
-// checkSetAside checks that the log in fs is damaged or quarantined, and that its first segment ends up in the
+// checkQuarantine checks that the log in fs is damaged or quarantined, and that its first segment ends up in the
 // quarantine directory.
-func checkSetAside(t *testing.T, fs vfs.FS) {
+func checkQuarantine(t *testing.T, fs vfs.FS) {
 	damagedOrWhole(t, "after a power cut", fs, model{belonged: true})
 	if !bytes.Contains(readFile(t, fs, damagedName+"/"+segmentFiles.name(1)), []byte(testID.Group)) {
 		t.Fatal("the quarantined copy of the first segment has lost its content")

@@ -80,7 +80,7 @@ func damagedOrWhole(t testing.TB, what string, fs vfs.FS, m model) (damaged bool
 	l, err := Open(options(fs))
 	damaged = isDamage(err)
 	if damaged {
-		err = l.SetAside()
+		err = l.Quarantine()
 		m = model{belonged: true}
 	}
 	if err == nil {
@@ -270,7 +270,7 @@ func FuzzOpen(f *testing.F) {
 		writeFile(t, disk, name, b)
 		l, err := Open(options(disk))
 		if isDamage(err) {
-			must(t, l.SetAside())
+			must(t, l.Quarantine())
 		} else if err != nil {
 			return // a newer version
 		}

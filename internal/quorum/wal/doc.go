@@ -10,9 +10,9 @@
 //	spare.tmp         zeros that become the next segment, so that a sync changes no metadata
 //	rewrite.tmp       the segment that Offline.Rewrite is writing
 //	draft-N.tmp       a snapshot that is not part of the log yet
-//	setting-aside     SetAside has begun, and Open finishes it
-//	belonged          SetAside has finished
-//	damaged/          the files that it moved; SetAsideAs gives the directory another name
+//	setting-aside     Quarantine has begun, and Open finishes it
+//	belonged          Quarantine has finished
+//	damaged/          the files that it moved; QuarantineAs gives the directory another name
 //
 // # Formats
 //

@@ -15,7 +15,7 @@ import (
 const (
 	lockName         = "lock"
 	markName         = "mark"
-	settingAsideName = "setting-aside"
+	quarantiningName = "setting-aside"
 	belongedName     = "belonged"
 	damagedName      = "damaged"
 	tempSuffix       = ".tmp"
@@ -58,7 +58,7 @@ func isTemp(name string) bool { return strings.HasSuffix(name, tempSuffix) }
 
 // isTrace reports whether a file of that name shows that a log was once quarantined.
 func isTrace(name string) bool {
-	return name == belongedName || name == settingAsideName || name == damagedName
+	return name == belongedName || name == quarantiningName || name == damagedName
 }
 
 // directory is where the log lives. Its methods take names within it.

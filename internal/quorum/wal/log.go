@@ -55,7 +55,7 @@ type Snapshot struct {
 
 // Log is a member's durable state.
 //
-// Append, Restart, Adopt, Compact, SetAside and Close belong to the writer, which is one goroutine at a time. Each
+// Append, Restart, Adopt, Compact, Quarantine and Close belong to the writer, which is one goroutine at a time. Each
 // returns when its result is durable and visible, though Options.Background may delete files later. One other goroutine
 // may call Upkeep. All other methods are for any goroutine, and never wait for the writer's I/O.
 type Log struct {
@@ -71,18 +71,18 @@ type Log struct {
 	unlock  func()
 	tail    tail
 	buf     []byte // for the records of one write
-	damaged bool   // only SetAside and Close may be called
+	damaged bool   // only Quarantine and Close may be called
 
 	lastDraft, lastSnapshot atomic.Uint64 // the highest draft and snapshot file numbers used so far
 	full                    atomic.Bool   // the writer's last operation found the disk full
 
 	// mu is never held during I/O. Only the writer changes what it guards, and so reads it without mu. The cache is
 	// the exception.
-	mu       sync.Mutex
-	contents *contents // a new log gets a new pointer
-	snapshot Snapshot
-	cache    cache
-	setAside bool // a log in this directory was once quarantined
+	mu          sync.Mutex
+	contents    *contents // a new log gets a new pointer
+	snapshot    Snapshot
+	cache       cache
+	quarantined bool // a log in this directory was once quarantined
 }
 
 // Exists reports whether the directory holds a log or part of one, or traces of a quarantined one. It also returns true
@@ -132,7 +132,7 @@ func (l *Log) Identity() Identity {
 func (l *Log) Belonged() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.setAside || l.contents.id != Identity{}
+	return l.quarantined || l.contents.id != Identity{}
 }
 
 // State returns the stored state. Its Commit is at least the snapshot's index, and at most the last index.
@@ -214,23 +214,25 @@ func (l *Log) IndexBeforeLast(size int64) uint64 {
 // LowOnSpace reports whether the last attempt to write the log, or to make a spare segment, found the disk full. It is
 // also true if the log's files were removed, because such a log cannot grow either.
 func (l *Log) LowOnSpace() bool {
-	return l.full.Load() || l.spare.full.Load() || l.mark.stuck() || l.Vanished()
+	return l.full.Load() || l.spare.full.Load() || l.mark.stuck() || l.FilesRemoved()
 }
 
-// Vanished reports whether the log's files were removed or replaced, as far as the last check has found.
+// FilesRemoved reports whether the log's files were removed or replaced, as far as the last check has found.
 // The open ones still take writes, but a restart would not find them.
-func (l *Log) Vanished() bool { return l.mark.unlinked.Load() }
+func (l *Log) FilesRemoved() bool { return l.mark.unlinked.Load() }
 
-// CheckFolder checks whether the log's files were removed or replaced, and updates Log.Vanished. It may wait for the
-// disk.
+// CheckFolder checks whether the log's files were removed or replaced, and updates Log.FilesRemoved. It may wait for
+// the disk.
 func (l *Log) CheckFolder() { _ = l.mark.checkLinked(l.dir) } // Vanished has the result
 
 // NeedsUpkeep reports whether Upkeep has work to do. It is cheap, and false in an idle log.
-func (l *Log) NeedsUpkeep() bool { return l.mark.dirty.Load() || l.spare.missing() || l.Vanished() }
+func (l *Log) NeedsUpkeep() bool { return l.mark.dirty.Load() || l.spare.missing() || l.FilesRemoved() }
 
 // NeedsSpare reports whether Upkeep should run soon, because the spare segment was used up. It is cheap. Once Upkeep
 // has found the disk full it is false, which leaves retries to the periodic calls.
-func (l *Log) NeedsSpare() bool { return l.spare.missing() && !l.spare.full.Load() && !l.Vanished() }
+func (l *Log) NeedsSpare() bool {
+	return l.spare.missing() && !l.spare.full.Load() && !l.FilesRemoved()
+}
 
 // Upkeep syncs the mark and makes a spare segment, as far as needed, and checks that the folder is still there.
 // Call it at least once a second while NeedsUpkeep is true, and now and then for that check. A full disk is no error

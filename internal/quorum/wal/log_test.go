@@ -176,25 +176,25 @@ func TestWireSizeIsTheLibrarys(t *testing.T) {
 	}
 }
 
-func TestSetAsideKeepsOneCopy(t *testing.T) {
+func TestQuarantineKeepsOneCopy(t *testing.T) {
 	mem, _, names := sample(t)
 	l := open(t, mem)
 	for _, want := range [][]string{names, {markName, segmentFiles.name(1)}} {
-		must(t, l.SetAside())
+		must(t, l.Quarantine())
 		got, err := directory{mem, l.dir.path(damagedName)}.names()
 		if fmt.Sprint(got) != fmt.Sprint(want) || err != nil || l.NeedsUpkeep() {
 			t.Errorf("the copy has %v, want %v: %v", got, want, err)
 		}
 		must(t, l.Restart(testID, State{}, nil))
 	}
-	must(t, l.SetAside())
+	must(t, l.Quarantine())
 	for _, name := range []string{"damaged/mark", "damaged/" + segmentFiles.name(1), "damaged"} {
 		must(t, mem.Remove(l.dir.path(name)))
 	}
 	recovered(t, "without the copy", mem.Clone(), model{belonged: true})
 }
 
-// After SetAside, the numbers of the segments begin again.
+// After Quarantine, the numbers of the segments begin again.
 func TestLateDeletionSparesTheNextLog(t *testing.T) {
 	mem := vfs.NewMem()
 	var pending []func() error
@@ -205,7 +205,7 @@ func TestLateDeletionSparesTheNextLog(t *testing.T) {
 	if len(pending) != 1 {
 		t.Fatalf("%d deletions are pending, want 1", len(pending))
 	}
-	must(t, l.SetAside())
+	must(t, l.Quarantine())
 	must(t, l.Restart(testID, State{}, nil))
 	must(t, pending[0]())
 	readFile(t, mem, segmentFiles.name(1))

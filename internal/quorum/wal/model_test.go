@@ -217,7 +217,7 @@ var actions = []struct {
 	{"apply", 8, func(s *script) { s.log.Applied(s.between(0, s.now.state.Commit)) }},
 	{"reopen", 6, (*script).reopen},
 	{"restart", 3, (*script).restart},
-	{"set aside", 1, (*script).setAside},
+	{"set aside", 1, (*script).quarantine},
 }
 
 // step does one thing, and compares the log with the model.
@@ -354,9 +354,9 @@ func (s *script) restart() {
 	s.call(func() error { return s.log.Restart(m.id, st, staged) })
 }
 
-func (s *script) setAside() {
+func (s *script) quarantine() {
 	s.coming = []model{{belonged: true}}
-	s.call(s.log.SetAside)
+	s.call(s.log.Quarantine)
 }
 
 // checkQueries compares random calls of Entries and Term with those of the library's own storage.

@@ -133,21 +133,21 @@ func TestFullDiskShowsEarly(t *testing.T) {
 	expect(false, false, false)
 }
 
-func TestOpenAndSetAsideOnFullDisk(t *testing.T) {
+func TestOpenAndQuarantineOnFullDisk(t *testing.T) {
 	disk := newFillable()
 	l := create(t, options(disk))
 	appendEach(t, l, 1, 20, 100)
 	must(t, l.Close())
 	disk.full = true
 	l = open(t, disk)
-	must(t, l.SetAside())
+	must(t, l.Quarantine())
 	must(t, l.Close())
 	l, _ = recovered(t, "full", disk, model{belonged: true})
 	readFile(t, disk, damagedPrefix+segmentFiles.name(2))
 
 	disk.full = false
 	must(t, l.Restart(testID, State{}, nil))
-	must(t, l.SetAside())
+	must(t, l.Quarantine())
 	if names, _ := l.dir.names(); strings.Join(names, " ") != "belonged damaged" {
 		t.Errorf("the directory has %v, want [belonged damaged]", names)
 	}
@@ -228,7 +228,7 @@ func TestRemovedFolderCountsAsAFullDisk(t *testing.T) {
 		for _, path := range paths {
 			testkit.NoError(t, o.FS.Remove(path))
 		}
-		if err := take(l, staged); !errors.Is(err, ErrNoSpace) || !l.Vanished() {
+		if err := take(l, staged); !errors.Is(err, ErrNoSpace) || !l.FilesRemoved() {
 			t.Errorf("%s: error = %v, want ErrNoSpace and the removal noticed", name, err)
 		}
 	}
@@ -240,7 +240,7 @@ func TestReplacedFolderCountsAsRemoved(t *testing.T) {
 		o := options(fsys)
 		l := create(t, o)
 		testkit.NoError(t, l.Upkeep())
-		if l.Vanished() {
+		if l.FilesRemoved() {
 			t.Fatalf("%s: untouched files are reported as removed", name)
 		}
 		path := o.Dir + "/" + markName
@@ -251,7 +251,7 @@ func TestReplacedFolderCountsAsRemoved(t *testing.T) {
 			return writeAll(w, content)
 		}))
 		testkit.NoError(t, l.Upkeep())
-		if !l.Vanished() {
+		if !l.FilesRemoved() {
 			t.Errorf("%s: replacing the file with a copy went unnoticed", name)
 		}
 	}

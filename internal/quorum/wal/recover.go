@@ -10,7 +10,7 @@ import (
 // Open creates the directory if it is missing, locks it, and recovers the log in it. It reads and checks every segment
 // and the snapshot. An empty directory gives an empty Log, which Restart gives an identity.
 //
-// If the files are damaged, Open returns both a Log and a *DamageError. Only SetAside and Close may then be called.
+// If the files are damaged, Open returns both a Log and a *DamageError. Only Quarantine and Close may then be called.
 // With any other error the Log is nil: a file cannot be read, has a newer format, or is locked (vfs.ErrLocked).
 func Open(o Options) (*Log, error) {
 	dir := directory{o.FS, o.Dir}
@@ -51,14 +51,14 @@ func (l *Log) recover() error {
 	if err != nil {
 		return err
 	}
-	l.setAside = slices.ContainsFunc(names, isTrace)
+	l.quarantined = slices.ContainsFunc(names, isTrace)
 	// Remove temporary files first, because recovery may need the disk space.
 	if err := l.dir.removeAll(names, isTemp); err != nil {
 		return err
 	}
 	switch {
-	case slices.Contains(names, settingAsideName):
-		return l.dir.finishSettingAside()
+	case slices.Contains(names, quarantiningName):
+		return l.dir.finishQuarantine()
 	case slices.ContainsFunc(names, isLogFile):
 		return l.load(names)
 	}

@@ -94,7 +94,7 @@ func TestScrubFindsMissingAndUnreadableFiles(t *testing.T) {
 		disk := mem.Clone()
 		l = open(t, disk)
 		must(t, disk.Remove(filepath.Join(testDir, name)))
-		if scrubAll(l, 100) == nil && !l.Vanished() {
+		if scrubAll(l, 100) == nil && !l.FilesRemoved() {
 			t.Errorf("%s is missing, and Scrub says nothing", name)
 		}
 	}

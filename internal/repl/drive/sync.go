@@ -50,7 +50,7 @@ func BeforeDial(l Link, primary repl.Addr) {
 // needsReplica interprets a primary's replies to INFO and PUBSUB NUMSUB. A primary that does not allow one of these
 // commands may well need its replicas.
 func needsReplica(info, subscribers resp.Reply) (needed, known bool) {
-	if failedForNow(info) || failedForNow(subscribers) {
+	if isTransientError(info) || isTransientError(subscribers) {
 		return false, false
 	}
 	parsed := wire.ParseInfo(info.Text)
@@ -59,9 +59,9 @@ func needsReplica(info, subscribers resp.Reply) (needed, known bool) {
 	return mayNeedReplicas || mayHaveSentinels, true
 }
 
-// failedForNow reports whether r is a transient error, such as BUSY or LOADING. That says nothing about the primary,
-// unlike a command that is forbidden or renamed.
-func failedForNow(r resp.Reply) bool {
+// isTransientError reports whether r is a transient error, such as BUSY or LOADING. That says nothing about the
+// primary, unlike a command that is forbidden or renamed.
+func isTransientError(r resp.Reply) bool {
 	if r.Err == nil {
 		return false
 	}

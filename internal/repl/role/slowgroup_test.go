@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
-	"sigrun/internal/exec/internal/preempt"
+	"sigrun/internal/exec"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
@@ -37,7 +37,7 @@ func newSlowReplica(t *testing.T) *slowReplica {
 		}
 	}
 	r.keys = strings.NewReplacer(pairs...)
-	r.before("sunionstore", func(*command.Ctx) { clock.Sleep(preempt.Limit) })
+	r.before("sunionstore", func(*command.Ctx) { clock.Sleep(exec.SlowThreshold) })
 	r.apply(r.keys.Replace("sadd $b 1; sadd $d 2; sunionstore none none"))
 	r.trap("sunionstore")
 	return r
@@ -221,7 +221,7 @@ func TestGroupsGiveTheSameDataAsOneLane(t *testing.T) {
 		fmt.Fprintf(&stream, forms[random.Uint64()%uint64(len(forms))], random.Uint64()%keys, random.Uint64()%keys)
 	}
 	r, model := newReplica(t, 4), newReplica(t, 1)
-	r.before("sunionstore", func(*command.Ctx) { clock.Sleep(preempt.Limit) })
+	r.before("sunionstore", func(*command.Ctx) { clock.Sleep(exec.SlowThreshold) })
 	r.apply("sunionstore none none")
 	r.apply(stream.String())
 	model.apply(stream.String())

@@ -8,7 +8,7 @@ func (t *Thread) Errorf(format string, args ...any) {
 }
 
 func (f *frame) fail(s *site, format string, args ...any) {
-	f.site, f.t.bare = s, false
+	f.site, f.t.fromNative = s, false
 	f.t.Errorf(format, args...)
 }
 
@@ -100,7 +100,7 @@ func (t *Thread) invoke(fv Value, base, n int) []Value {
 
 // call runs the native function with the n arguments at base, and pops them.
 func (fn Native) call(t *Thread, base, n int) []Value {
-	t.bare = false
+	t.fromNative = false
 	t.State.budget--
 	ret := fn(t, t.stack[base:base+n:base+n])
 	t.top = base
@@ -108,7 +108,7 @@ func (fn Native) call(t *Thread, base, n int) []Value {
 }
 
 func (t *Thread) notCallable(v Value) {
-	if f := t.caller(); f != nil && f.site != nil && f.site.call && !t.bare {
+	if f := t.caller(); f != nil && f.site != nil && f.site.call && !t.fromNative {
 		f.typeFail(f.site, "call", v)
 	}
 	t.Errorf("attempt to call a %s value", v.TypeName())
@@ -120,7 +120,7 @@ func (t *Thread) callLua(fn *Function, base, n int) []Value {
 		t.Errorf("stack overflow")
 	}
 	f := t.frameAt(t.depth + 1)
-	f.tails, f.outer, t.bare = 0, t.bare, false
+	f.tails, f.outer, t.fromNative = 0, t.fromNative, false
 	t.State.budget -= fn.proto.cost
 	if t.State.budget < 0 {
 		t.State.check()
@@ -202,15 +202,15 @@ func (t *Thread) Call(fn Value, args ...Value) []Value {
 	base := t.push(len(args))
 	copy(t.stack[base:], args)
 	if fn.IsFunction() && fn.o.fn.native != nil {
-		t.bare = true
+		t.fromNative = true
 		ret := fn.o.fn.native(t, t.stack[base:base+len(args):base+len(args)])
-		t.top, t.bare = base, false
+		t.top, t.fromNative = base, false
 		t.State.native--
 		return ret
 	}
-	t.bare = true
+	t.fromNative = true
 	ret := t.invoke(fn, base, len(args))
-	t.bare = false
+	t.fromNative = false
 	t.State.native--
 	return ret
 }
@@ -252,7 +252,7 @@ func (c *checkpoint) try(fn Value, args []Value) (ret []Value, err *Error) {
 	t := c.t
 	defer func() {
 		if r := recover(); r != nil {
-			t.depth, t.top, t.State.native, t.held, t.bare = c.depth, c.top, c.native, c.held, false
+			t.depth, t.top, t.State.native, t.held, t.fromNative = c.depth, c.top, c.native, c.held, false
 			e, ok := r.(*Error)
 			if !ok {
 				panic(r)

@@ -134,15 +134,15 @@ func (l *numericFor) run(f *frame) signal {
 
 func countable(n float64) bool { return n > -maxCount && n < maxCount && float64(int64(n)) == n }
 
-// turnsPerCharge is how many iterations of an integer loop are charged at once.
-const turnsPerCharge = 64
+// iterationsPerCharge is how many iterations of an integer loop are charged at once.
+const iterationsPerCharge = 64
 
 // count runs the loop with an integer counter, which takes one comparison per iteration in either direction. An
 // iteration only reads the budget, to notice at once when the body has used it up.
 func (l *numericFor) count(f *frame, i, limit, step int64) signal {
 	st := f.t.State
-	for turns := (limit - i + step) / step; turns > 0; turns -= turnsPerCharge {
-		n := min(turns, turnsPerCharge)
+	for turns := (limit - i + step) / step; turns > 0; turns -= iterationsPerCharge {
+		n := min(turns, iterationsPerCharge)
 		st.Charge(int(n))
 		for end := i + n*step; i != end; i += step {
 			if st.budget < 0 {

@@ -15,7 +15,7 @@ const (
 	fewCoroutines = 8         // coroutines that need no check
 	minStacks     = 128 << 20 // lowest stack limit in bytes; 20,000 simple nested calls need this much
 	maxStacks     = 256 << 20 // highest stack limit in bytes; applies if there is no memory limit
-	restful       = 16 << 20  // stack growth, in bytes, that may remain after a script has ended
+	maxIdleStacks = 16 << 20  // stack growth, in bytes, that may remain after a script has ended
 )
 
 const (
@@ -67,7 +67,7 @@ func (st *State) checkStacks() {
 		limit = min(max(st.MemoryLimit, minStacks), maxStacks)
 	}
 	n := stacks() - st.watch.others
-	st.watch.deep = st.watch.deep || n > restful
+	st.watch.deep = st.watch.deep || n > maxIdleStacks
 	if n > limit {
 		st.budget = 0 // if pcall catches this, the next tick checks again
 		t.Raise(String(t.where() + "stack overflow"))
@@ -77,7 +77,7 @@ func (st *State) checkStacks() {
 // shrinkStacks releases the stack memory that a deeply recursive script has left. It forces garbage collections, each
 // of which halves a mostly unused stack.
 func (st *State) shrinkStacks() {
-	for i := 0; st.watch.deep && i < 10 && stacks()-st.watch.others > restful; i++ {
+	for i := 0; st.watch.deep && i < 10 && stacks()-st.watch.others > maxIdleStacks; i++ {
 		runtime.GC()
 	}
 	st.watch.deep = false

@@ -20,7 +20,7 @@ func (e *Error) Error() string {
 
 // where returns "script:line: " of the innermost Lua function.
 func (t *Thread) where() string {
-	if f := t.caller(); f != nil && !t.bare {
+	if f := t.caller(); f != nil && !t.fromNative {
 		return f.where()
 	}
 	return ""

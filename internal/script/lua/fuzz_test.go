@@ -23,8 +23,8 @@ var seeds = []string{
 	`local t = {5, 2, 8} table.sort(t, function(a, b) return a > b end) return unpack(t), next(t), loadstring("return ...")(1)`,
 }
 
-// patience is how long a script may run before the test reports a hang.
-const patience = 5 * time.Second
+// hangTimeout is how long a script may run before the test reports a hang.
+const hangTimeout = 5 * time.Second
 
 // FuzzRun runs any text as a script. Whatever it is, it has to end when it is told to,
 // within its memory, and to leave a state that others can use.
@@ -48,7 +48,7 @@ func FuzzRun(f *testing.F) {
 			}
 			return nil
 		}
-		watch := time.AfterFunc(patience, func() { panic(fmt.Sprintf("does not end: %q", text)) })
+		watch := time.AfterFunc(hangTimeout, func() { panic(fmt.Sprintf("does not end: %q", text)) })
 		_, _ = st.Run(chunk.Function())
 		watch.Stop()
 		again, err := lua.Compile("return #'abc' + 1", "again")

@@ -35,14 +35,14 @@ func (st *State) makeRoom(n int) {
 	st.check()
 }
 
-// litter is the minimum garbage, in bytes, that scripts must produce before sweep considers forcing a collection.
-const litter = 64 << 20
+// minGarbage is the minimum garbage, in bytes, that scripts must produce before sweep considers forcing a collection.
+const minGarbage = 64 << 20
 
 // sweep counts the bytes that a script has dropped. A process with a small heap lets it grow to
 // many times its size before it collects garbage. So sweep forces a collection if the heap has
 // grown by more than scripts need.
 func (st *State) sweep(dropped int) {
-	limit := max(st.MemoryLimit, litter)
+	limit := max(st.MemoryLimit, minGarbage)
 	if st.heap < 0 {
 		st.heap = heapBytes(objectsMetric)
 	}

@@ -21,7 +21,7 @@ func (t *Thread) Results(n int) []Value {
 // ArgError raises the error of a bad argument, counted from 1, in the words of Lua's library.
 func (t *Thread) ArgError(i int, msg string) {
 	name, method := "?", false
-	if f := t.caller(); f != nil && f.site != nil && f.site.call && !t.bare {
+	if f := t.caller(); f != nil && f.site != nil && f.site.call && !t.fromNative {
 		if f.site.name != "" {
 			name = f.site.name
 		}
@@ -39,7 +39,7 @@ func (t *Thread) ArgError(i int, msg string) {
 // frameAbove returns the frame level calls above the running native function. ok is false if the stack is not that
 // deep. f is nil for a native function, and for one that has been replaced by a tail call.
 func (t *Thread) frameAbove(level int) (f *frame, ok bool) {
-	native := t.bare
+	native := t.fromNative
 	for depth := t.depth; depth > 0; depth-- {
 		if native {
 			level--

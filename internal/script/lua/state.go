@@ -63,16 +63,16 @@ type Thread struct {
 	// State is what all threads of a script share: its globals and its limits.
 	State *State
 
-	stack  []Value
-	top    int
-	frames []*frame
-	depth  int
-	one    [1]Value
-	pair   [2]Value
-	bare   bool // the current call came from Go code, not from Lua
-	co     *Coroutine
-	yield  func(yielded) bool
-	held   int // bytes in native functions' Go buffers; see Hold
+	stack      []Value
+	top        int
+	frames     []*frame
+	depth      int
+	one        [1]Value
+	pair       [2]Value
+	fromNative bool // the current call came from Go code, not from Lua
+	co         *Coroutine
+	yield      func(yielded) bool
+	held       int // bytes in native functions' Go buffers; see Hold
 }
 
 // frame is one activation of a Lua function.

@@ -192,7 +192,7 @@ func (w *worker) tidy() {
 	off := situation.task == nothing && w.mode() == config.CompressNothing
 	done := off || situation == w.finished || now-max(w.gathered, w.relief.gainedAt.Load()) > releaseAfter
 	if done {
-		w.codec.Rest()
+		w.codec.ReleaseIdle()
 	} else {
 		w.codec.Collect()
 	}

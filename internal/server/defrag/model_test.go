@@ -207,7 +207,7 @@ func (w *twins) saveAndLoad() *rig {
 	o := snapshot.Options{Keyspace: r.Keyspace(), Header: rdb.Header{Version: rdb.Version}}
 	var snap *keyspace.Snapshot
 	r.withAll(func() { snap = r.tx.Global().StartSnapshot(snapshot.NewEncoders(o)) })
-	snap.Pacer.Hurry() // keeps the turns on this goroutine
+	snap.Pacer.UseShortTimeSlices() // keeps the turns on this goroutine
 	for range 500 {
 		w.turn()
 	}

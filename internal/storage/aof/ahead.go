@@ -144,11 +144,11 @@ func (r *reader) command() (args [][]byte, raw []byte, off int64, err error) {
 type blocks struct {
 	space *offheap.Space // where blocks are borrowed; nil disables borrowing
 
-	mu   sync.Mutex
-	lent []lentBlock // borrowed blocks, in file order
+	mu       sync.Mutex
+	borrowed []borrowedBlock // borrowed blocks, in file order
 }
 
-type lentBlock struct {
+type borrowedBlock struct {
 	off int64 // file offset of the command in the block
 	pin offheap.Pin
 }
@@ -163,7 +163,7 @@ func (b *blocks) borrow(off int64, from, to int) []byte {
 	if ok {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.lent = append(b.lent, lentBlock{off, pin})
+		b.borrowed = append(b.borrowed, borrowedBlock{off, pin})
 	}
 	return buf
 }
@@ -172,7 +172,7 @@ func (b *blocks) borrow(off int64, from, to int) []byte {
 func (b *blocks) release(off int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for ; len(b.lent) > 0 && b.lent[0].off < off; b.lent = b.lent[1:] {
-		b.lent[0].pin.Release()
+	for ; len(b.borrowed) > 0 && b.borrowed[0].off < off; b.borrowed = b.borrowed[1:] {
+		b.borrowed[0].pin.Release()
 	}
 }

@@ -65,9 +65,9 @@ func (c *Config) AdoptFirstBase(m *Manifest, file string) bool {
 	return true
 }
 
-// setAside moves the named file to a backup name, unless it is missing or empty. Call it before replacing or removing a
-// file whose data may exist nowhere else. It logs its error.
-func (c *Config) setAside(name string) error {
+// renameToBackup moves the named file to a backup name, unless it is missing or empty. Call it before replacing or
+// removing a file whose data may exist nowhere else. It logs its error.
+func (c *Config) renameToBackup(name string) error {
 	info, err := c.FS.Stat(c.path(name))
 	if errors.Is(err, vfs.ErrNotExist) || err == nil && (info.Size() == 0 || info.IsDir()) {
 		return nil

@@ -20,7 +20,7 @@ import (
 //	                             on disk                      a crash here loads
 //	BeginRewrite                 base1 incr1                  base1 incr1
 //	  manifest + empty incr2     base1 incr1 incr2            base1 incr1
-//	Cut, inside the snapshot's   the committer completes and  base1 incr1 incr2
+//	MarkSnapshot                 the committer completes and  base1 incr1 incr2
 //	                             syncs incr1, then writes
 //	                             incr2
 //	Write ... the new base       temp file                    base1 incr1 incr2
@@ -33,14 +33,14 @@ import (
 //
 // A Rewrite has one user, but the Writer may cancel it. Commit or Abort ends it.
 type Rewrite struct {
-	w     *Writer
-	rdb   bool
-	state State
-	incr  string // name of the new increment; empty if there is none
-	next  *segment
-	split uint64
-	cut   bool
-	gone  atomic.Bool
+	w              *Writer
+	rdb            bool
+	state          State
+	incr           string // name of the new increment; empty if there is none
+	next           *segment
+	split          uint64
+	snapshotMarked bool
+	gone           atomic.Bool
 
 	baseMu sync.Mutex // guards base and err, because an abort may race with Write
 	base   vfs.File   // nil when it is closed
@@ -145,10 +145,10 @@ func (r *Rewrite) MarkSnapshot() (offset uint64) {
 	w := r.w
 	w.admin.Lock()
 	defer w.admin.Unlock()
-	if r.cut || r.gone.Load() {
+	if r.snapshotMarked || r.gone.Load() {
 		return r.split
 	}
-	r.cut = true
+	r.snapshotMarked = true
 	switch r.state {
 	case On:
 		r.split = w.Feed.SnapshotPos(func(pos feed.Pos) {
@@ -206,7 +206,7 @@ func (r *Rewrite) Commit() error {
 	if r.gone.Load() {
 		return ErrAborted
 	}
-	if !r.cut {
+	if !r.snapshotMarked {
 		panic("BUG: aof: a rewrite is committed that has no cut")
 	}
 	err := r.commit()
@@ -278,7 +278,7 @@ func (r *Rewrite) makeRoom(base string) error {
 	if !w.manifest.Empty() {
 		return nil
 	}
-	return errors.Join(w.setAside(base), w.setAside(w.manifest.clone().addIncr(w.Name)))
+	return errors.Join(w.renameToBackup(base), w.renameToBackup(w.manifest.clone().addIncr(w.Name)))
 }
 
 // settleIncr makes sure that the writer has switched to the new increment, which holds exactly the effects after the
@@ -388,7 +388,7 @@ func (r *Rewrite) abort(o outcome) {
 	if r.state != Waiting || w.State() == On {
 		return
 	}
-	if r.cut {
+	if r.snapshotMarked {
 		_ = w.finish() // the increment is deleted below, so errors do not matter
 	} else {
 		_ = r.next.file.Close()
@@ -464,7 +464,7 @@ func (w *Writer) removeHistory(files vfs.FS) {
 		if m.needs(f.Name) { // the manifest also lists the file as a base or an increment
 			continue
 		}
-		if slices.Contains(m.Unloaded, f.Name) && w.setAside(f.Name) != nil {
+		if slices.Contains(m.Unloaded, f.Name) && w.renameToBackup(f.Name) != nil {
 			m.History = append(m.History, f)
 			continue
 		}

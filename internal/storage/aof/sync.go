@@ -280,18 +280,18 @@ func (w *Writer) Cron() {
 	if (behind < w.Feed.End() || w.out.repl.queue.due.Load()) && !w.dead.Load() {
 		w.kick.commit()
 	}
-	if s.Policy == EverySecond && !w.syncless(s) {
+	if s.Policy == EverySecond && !w.syncDisabled(s) {
 		w.syncEverySecond()
 	}
 }
 
-// Hasten requests an early sync, unless the bytes before offset upTo are durable. It reports whether they are as safe
-// as the settings will ever make them. It never blocks.
-func (w *Writer) Hasten(upTo uint64) bool {
+// RequestSync requests an early sync, unless the bytes before offset upTo are durable. It reports whether they are as
+// safe as the settings will ever make them. It never blocks.
+func (w *Writer) RequestSync(upTo uint64) bool {
 	switch state := w.State(); {
 	case state != On:
 		return state == Off
-	case w.syncless(w.settings.Load()):
+	case w.syncDisabled(w.settings.Load()):
 		return w.Written() >= upTo
 	case w.Durable() >= upTo:
 		return true

@@ -209,7 +209,7 @@ func (w *Writer) Quiet() bool {
 		return true
 	}
 	end, s := w.Feed.End(), w.settings.Load()
-	return w.Err() == nil && w.written.Load() >= end && (w.syncless(s) || w.durable.Load() >= end)
+	return w.Err() == nil && w.written.Load() >= end && (w.syncDisabled(s) || w.durable.Load() >= end)
 }
 
 // Durable is the offset up to which the bytes survive a power cut. It means
@@ -224,15 +224,15 @@ func (w *Writer) setDurable(upTo uint64) {
 	}
 }
 
-// syncless reports whether the settings currently disable syncing.
-func (w *Writer) syncless(s *Settings) bool {
+// syncDisabled reports whether the settings currently disable syncing.
+func (w *Writer) syncDisabled(s *Settings) bool {
 	return s.Policy == Never || s.NoSyncOnRewrite && w.saving.Load()
 }
 
 // syncsAlways reports whether the settings ask for a sync before each reply at present.
 func (w *Writer) syncsAlways() bool {
 	s := w.settings.Load()
-	return s.Policy == Always && !w.syncless(s)
+	return s.Policy == Always && !w.syncDisabled(s)
 }
 
 // Safe returns the offset up to which the current policy's guarantee holds. Replies
@@ -243,7 +243,7 @@ func (w *Writer) Safe() uint64 {
 	switch {
 	case w.State() != On:
 		return math.MaxUint64
-	case s.Policy == Always && (w.dead.Load() || !w.syncless(s) && w.syncErr.Load() == nil):
+	case s.Policy == Always && (w.dead.Load() || !w.syncDisabled(s) && w.syncErr.Load() == nil):
 		return w.durable.Load()
 	}
 	return w.written.Load()
@@ -487,7 +487,7 @@ func (w *Writer) sweep() {
 // other's acknowledged writes.
 func (w *Writer) openSegment(name string, flag vfs.Flag) (*segment, error) {
 	if flag&vfs.Trunc != 0 && name != w.tempIncrName() {
-		if err := w.setAside(name); err != nil {
+		if err := w.renameToBackup(name); err != nil {
 			return nil, err
 		}
 	}

@@ -61,18 +61,18 @@ type Codec struct {
 
 	slots   [maxDictionaries]atomic.Pointer[dictionary]
 	current atomic.Pointer[dictionary] // nil until one is needed
-	mu      sync.Mutex                 // guards idle, dictionary.lent, and changes of slots and current
+	mu      sync.Mutex                 // guards idle, dictionary.encodersInUse, and changes of slots and current
 	idle    []*Encoder                 // unused encoders for the current dictionary
 }
 
 // dictionary is a zstd dictionary. The first one is blank: it compresses without any.
 type dictionary struct {
-	slot       uint8
-	encoded    []byte // in zstd's format; nil if it is blank
-	decoder    *zstd.Decoder
-	plainBytes atomic.Int64 // uncompressed size of the retained frames
-	held       atomic.Int64 // number of frames outside of memory; see Hold
-	lent       int          // number of encoders in use
+	slot          uint8
+	encoded       []byte // in zstd's format; nil if it is blank
+	decoder       *zstd.Decoder
+	plainBytes    atomic.Int64 // uncompressed size of the retained frames
+	held          atomic.Int64 // number of frames outside of memory; see Hold
+	encodersInUse int          // number of encoders in use
 }
 
 // dictionaryID is the zstd ID of every dictionary. They can share it, because each has its own decoder.
@@ -236,12 +236,12 @@ func (c *Codec) Collect() {
 
 // unused reports whether no frame and no encoder needs d. The caller holds Codec.mu.
 func (d *dictionary) unused() bool {
-	return d.lent == 0 && d.plainBytes.Load() == 0 && d.held.Load() == 0
+	return d.encodersInUse == 0 && d.plainBytes.Load() == 0 && d.held.Load() == 0
 }
 
-// Rest drops the idle encoders, which take a megabyte each. If no frame is left, it frees all dictionaries too, because
-// they contain pieces of values that were deleted.
-func (c *Codec) Rest() {
+// ReleaseIdle drops the idle encoders, which take a megabyte each. If no frame is left, it frees all dictionaries too,
+// because they contain pieces of values that were deleted.
+func (c *Codec) ReleaseIdle() {
 	c.mu.Lock()
 	c.idle = nil
 	if d := c.current.Load(); d != nil && d.unused() && c.Stats.Frames.Load() == 0 {

@@ -111,14 +111,14 @@ func TestDictionariesLiveAsLongAsTheirFrames(t *testing.T) {
 	var c Codec
 	expect := func(when string, want int64) {
 		t.Helper()
-		c.Rest()
+		c.ReleaseIdle()
 		if got := c.Stats.Dictionaries.Load(); got != want {
 			t.Fatalf("%d dictionaries %s, want %d", got, when, want)
 		}
 	}
 	samples := documents(0, LeastSamples)
 	train(t, &c, samples)
-	old, lent := store(t, &c, samples[0]), c.Encoder()
+	old, encoder := store(t, &c, samples[0]), c.Encoder()
 	if c.Outdated(old) || c.HasOld() {
 		t.Error("the current dictionary counts as old")
 	}
@@ -133,7 +133,7 @@ func TestDictionariesLiveAsLongAsTheirFrames(t *testing.T) {
 	}
 	c.Release(old)
 	expect("while an encoder has the old one", 2)
-	c.Return(lent)
+	c.Return(encoder)
 	expect("when nothing needs the old one", 1)
 	c.Release(fresh)
 	expect("without frames", 0)

@@ -31,7 +31,7 @@ func (c *Codec) Encoder() *Encoder {
 		return nil
 	}
 	d := c.current.Load()
-	d.lent++
+	d.encodersInUse++
 	last := len(c.idle) - 1
 	if last < 0 {
 		return &Encoder{dictionary: d}
@@ -45,7 +45,7 @@ func (c *Codec) Encoder() *Encoder {
 func (c *Codec) Return(e *Encoder) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.dictionary.lent--
+	e.dictionary.encodersInUse--
 	if e.dictionary == c.current.Load() {
 		c.idle = append(c.idle, e)
 	}

@@ -68,7 +68,7 @@ type Saver interface {
 
 // Snapshot is a point-in-time snapshot of the keyspace, which is read while commands go on changing it.
 type Snapshot struct {
-	// Pacer makes Walk yield to the event loops. A caller that waits for the walk calls its Hurry.
+	// Pacer makes Walk yield to the event loops. A caller that waits for the walk calls its UseShortTimeSlices.
 	Pacer thread.Pacer
 
 	ks         *Keyspace
@@ -120,7 +120,7 @@ func (c *Snapshot) Len(db int) (n, expires int) { return c.sizes[db][0], c.sizes
 // Abort makes the rest of the walk save nothing.
 func (c *Snapshot) Abort() {
 	c.broken.Store(true)
-	c.Pacer.Hurry() // the next snapshot, or the exit, waits
+	c.Pacer.UseShortTimeSlices() // the next snapshot, or the exit, waits
 }
 
 // needs reports whether r is unsaved. The caller has locked its partition.

@@ -234,7 +234,7 @@ func (listSaver) Record(dst []byte, o value.Object) []byte {
 func (f *tierFixture) walk(meanwhile func()) (saved map[string]string, err error) {
 	var snapshot *Snapshot
 	f.locked(func() { snapshot = f.Global().StartSnapshot(listSaver{}, listSaver{}) })
-	snapshot.Pacer.Hurry()
+	snapshot.Pacer.UseShortTimeSlices()
 	saved = map[string]string{}
 	f.workerLock.Unlock()
 	defer f.workerLock.Lock()

@@ -51,7 +51,7 @@ var (
 )
 
 // ErrBusy is returned by SharedSink.TryKey if it would have to wait for a lock.
-var ErrBusy = errors.New("the shard is busy")
+var ErrBusy = errors.New("the partition is busy")
 
 // Internal formats e as the "Internal error" line that Valkey logs for a corrupt file.
 func (e *Error) Internal() string {

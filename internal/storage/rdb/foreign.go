@@ -55,8 +55,8 @@ const (
 	OpKeyMeta      = 243 // module metadata for the next key; Redis 8.6
 )
 
-// strangers lists the Redis types and opcodes that are known but unsupported. The first matching row applies.
-var strangers = []struct {
+// unsupportedTypes lists the Redis types and opcodes that are known but unsupported. The first matching row applies.
+var unsupportedTypes = []struct {
 	code  byte
 	since int // the first RDB version in which code has this meaning
 	name  string
@@ -69,9 +69,10 @@ var strangers = []struct {
 	{241, firstRoaring, "a key that Redis 8.12 shields from eviction with BLESS"},
 }
 
-// stranger describes the unsupported Redis type or opcode that code stands for in a file of this version, if any.
-func (v FileVersion) stranger(code byte) (name string, ok bool) {
-	for _, s := range strangers {
+// unsupportedType describes the unsupported Redis type or opcode that code stands for in a file of this version, if
+// any.
+func (v FileVersion) unsupportedType(code byte) (name string, ok bool) {
+	for _, s := range unsupportedTypes {
 		if s.code == code && v.Version >= s.since && v.Foreign() {
 			return s.name, true
 		}

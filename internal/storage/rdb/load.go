@@ -286,14 +286,14 @@ func (l *loader) record() error {
 
 // refuseType returns the error for a type or opcode that only other servers write.
 func (l *loader) refuseType(code byte) error {
-	if name, ok := l.file.stranger(code); ok {
+	if name, ok := l.file.unsupportedType(code); ok {
 		return l.r.Refusef("The RDB file contains %s (type %d), which Sigrun does not support", name, code)
 	}
 	return l.r.Refusef("Can't handle foreign type or opcode %d in RDB with version %d", code, l.file.Version)
 }
 
 func (l *loader) unknownType(code byte) error {
-	if _, ok := l.file.stranger(code); ok {
+	if _, ok := l.file.unsupportedType(code); ok {
 		return l.refuseType(code)
 	}
 	if l.o.Relaxed {

@@ -17,14 +17,14 @@ import (
 // Records whose boundaries cannot be found are also left to the reading goroutine. So the sequential code reports the
 // damage, with the same offset as without workers.
 type workerPool struct {
-	runs    chan *run // batches waiting for a worker
-	spare   chan *run
-	workers []*worker
-	done    sync.WaitGroup
-	own     *worker      // the reading goroutine's own worker
-	scan    Reader       // looks for the ends of records
-	barren  int64        // scan found no complete record before this offset
-	limit   atomic.Int64 // file offset of err, or noLimit
+	runs        chan *run // batches waiting for a worker
+	spare       chan *run
+	workers     []*worker
+	done        sync.WaitGroup
+	own         *worker      // the reading goroutine's own worker
+	scan        Reader       // looks for the ends of records
+	scannedUpTo int64        // scan found no complete record before this offset
+	limit       atomic.Int64 // file offset of err, or noLimit
 
 	mu  sync.Mutex
 	err error // the workers' error with the lowest offset
@@ -188,14 +188,14 @@ func (c *workerPool) fail(offset int64, err error) {
 // share hands out the records of keys that are complete in l's buffer. It stops at an incomplete
 // record, or at one that the workers cannot load.
 func (c *workerPool) share(l *loader) error {
-	if l.meta != NoMeta || l.r.Offset() < c.barren { // the next record began earlier, or was already scanned
+	if l.meta != NoMeta || l.r.Offset() < c.scannedUpTo { // the next record began earlier, or was already scanned
 		return nil
 	}
 	view := l.r.buffered()
 	r := <-c.spare
 	n := c.wholeKeys(l, view, r)
 	if n == 0 {
-		c.barren = l.r.Offset() + int64(c.scan.pos)
+		c.scannedUpTo = l.r.Offset() + int64(c.scan.pos)
 		c.spare <- r
 		return nil
 	}

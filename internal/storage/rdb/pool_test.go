@@ -206,9 +206,9 @@ func TestHelpersBarren(t *testing.T) {
 	c := newWorkerPool(l)
 	scans := 0
 	err := l.oneByOne(func() error {
-		before := c.barren
+		before := c.scannedUpTo
 		err := c.share(l)
-		if c.barren != before {
+		if c.scannedUpTo != before {
 			scans++
 		}
 		return err

@@ -33,7 +33,7 @@ type Pool struct {
 	Reserved func() bool
 
 	held      atomic.Int64
-	line      event.WaitQueue // the reads that wait for memory; see queue.go
+	queue     event.WaitQueue // the reads that wait for memory; see queue.go
 	firstHeld atomic.Int64    // the part of held that belongs to the head of the queue
 }
 

@@ -14,7 +14,7 @@ const sharedPart = 4
 
 // Enqueue joins the queue of reads that wait for memory. The caller must call Leave on the result.
 func (p *Pool) Enqueue() *event.Waiter {
-	return p.line.Join(func() bool { return p.Held() <= max(p.Usage().room(false)/sharedPart, 0) })
+	return p.queue.Join(func() bool { return p.Held() <= max(p.Usage().room(false)/sharedPart, 0) })
 }
 
 // Standing says whether a command can wait in the pool's queue for memory, or has done so.
@@ -41,7 +41,7 @@ func (b *Budget) ShouldWait() bool { return b.crowded && b.standing == MayWait }
 // reserve takes n bytes from the pool if all commands together then hold no more than room.
 func (b *Budget) reserve(n, room int64) bool {
 	p, fitsAlone := b.pool, b.held+n <= room
-	if b.standing == MayWait && !p.line.Empty() {
+	if b.standing == MayWait && !p.queue.Empty() {
 		room = min(room, room/sharedPart+p.firstHeld.Load())
 	}
 	if !p.reserve(n, room) {
@@ -61,5 +61,5 @@ func (b *Budget) release() {
 		b.pool.firstHeld.Add(-b.held)
 	}
 	b.pool.held.Add(-b.held)
-	b.pool.line.Advance()
+	b.pool.queue.Advance()
 }

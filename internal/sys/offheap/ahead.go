@@ -25,9 +25,9 @@ type ahead struct {
 	done  sync.WaitGroup
 }
 
-// patience is the number of ReleaseUnused calls for which the free pages at the top must stay unused before they are
-// released.
-const patience = 2
+// idleCallsBeforeRelease is the number of ReleaseUnused calls for which the free pages at the top must stay unused
+// before they are released.
+const idleCallsBeforeRelease = 2
 
 // start begins prefaulting the next chunk, unless that is running or not needed yet. s is locked.
 func (a *ahead) start(s *Space) {
@@ -45,7 +45,7 @@ func (a *ahead) wait() { a.done.Wait() }
 func (s *Space) prepare() {
 	from, pages := s.nextChunk()
 	chunk, widen := s.nextToWiden()
-	thread.Briefly(func() { // must not take a lock that an event loop might wait for
+	thread.RunAtLowestPriority(func() { // must not take a lock that an event loop might wait for
 		s.advise(populate, from, pages)
 		if widen {
 			collapse(unsafe.Add(s.base, chunk*chunkSize), chunkSize)
@@ -88,7 +88,7 @@ func (s *Space) ReleaseUnused() {
 		return
 	}
 	a.age++
-	if a.age != patience {
+	if a.age != idleCallsBeforeRelease {
 		return
 	}
 	s.removeFree(i)

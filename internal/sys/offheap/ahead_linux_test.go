@@ -48,7 +48,7 @@ func TestReleasedTailStaysSmall(t *testing.T) {
 	s := h.space
 	h.Alloc(hugeFrom+chunkSize/2, Values)
 	last := h.Alloc(2*MaxSlab, Values)
-	for range patience + 1 {
+	for range idleCallsBeforeRelease + 1 {
 		s.ReleaseUnused()
 	}
 	if !refusesHugePages(t, s.Ptr(last)) {

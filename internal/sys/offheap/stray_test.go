@@ -74,7 +74,7 @@ func TestReleaseUnused(t *testing.T) {
 		h.Alloc(5000, Values)
 	}
 	s.ahead.wait()
-	for range patience + 1 {
+	for range idleCallsBeforeRelease + 1 {
 		s.ReleaseUnused()
 	}
 	if spare := s.Mapped() - s.InUse(); spare != 0 {

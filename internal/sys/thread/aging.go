@@ -24,7 +24,7 @@ type Urgency uint8
 
 // The urgencies, from the lowest.
 const (
-	Patient   Urgency = iota // the transaction has waited for at most one stall
+	NotUrgent Urgency = iota // the transaction has waited for at most one stall
 	Overtaken                // at least overtakenAge stalls
 	Starving                 // at least starvingAge stalls
 )
@@ -43,7 +43,7 @@ func (age Age) Urgency() Urgency {
 	case age >= overtakenAge:
 		return Overtaken
 	}
-	return Patient
+	return NotUrgent
 }
 
 // Refused records that a transaction has backed off from a stalled lock once more.
@@ -64,7 +64,7 @@ func (a *Aging) Refused(age *Age) {
 func (a *Aging) Served(age *Age) {
 	urgency := age.Urgency()
 	*age = 0
-	if urgency == Patient {
+	if urgency == NotUrgent {
 		return
 	}
 	lastStarving := urgency == Starving && a.starving.Add(-1) == 0
@@ -78,7 +78,7 @@ func (a *Aging) Served(age *Age) {
 func (a *Aging) Urgency() Urgency {
 	switch {
 	case a.overtaken.Load() == 0:
-		return Patient
+		return NotUrgent
 	case a.starving.Load() == 0:
 		return Overtaken
 	}

@@ -18,7 +18,7 @@ func TestAging(t *testing.T) {
 	}
 	var young, old Age
 	aging.Refused(&young)
-	expect(Patient, 0)
+	expect(NotUrgent, 0)
 	aging.Refused(&young)
 	expect(Overtaken, 0)
 	for range 300 { // more than an Age can count
@@ -29,5 +29,5 @@ func TestAging(t *testing.T) {
 	expect(Overtaken, 1)
 	aging.Served(&young)
 	aging.Served(&young)
-	expect(Patient, 2)
+	expect(NotUrgent, 2)
 }

@@ -147,12 +147,12 @@ const spins = 1000
 const maxYields = 100
 
 // wait locks m. If impatient is set and m stalls, it gives up and returns the event for the end of the stall.
-func (m *Mutex) wait(impatient bool) event.Event {
+func (m *Mutex) wait(giveUpOnStall bool) event.Event {
 	if m.TryLockSpinning() {
 		return event.Event{}
 	}
 	w := waiter{m: m}
-	if impatient {
+	if giveUpOnStall {
 		w.deadline = clock.Real.Mono() + int64(StallThreshold)
 	}
 	for !w.take() {

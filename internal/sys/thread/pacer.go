@@ -14,7 +14,7 @@ import (
 // the time lost by yielding uses it up. When the credit is gone the work insists on its fair
 // share for a while: it runs at normal priority and does not yield.
 //
-// The zero value is ready. Only Hurry may be called concurrently with other methods.
+// The zero value is ready. Only UseShortTimeSlices may be called concurrently with other methods.
 type Pacer struct {
 	hurried atomic.Bool
 	low     bool // the work is on a thread of low priority
@@ -39,8 +39,8 @@ const (
 	maxSpell    = int64(time.Second)
 )
 
-// Hurry stops all yielding for good. Call it when something waits for the work.
-func (p *Pacer) Hurry() { p.hurried.Store(true) }
+// UseShortTimeSlices stops all yielding for good. Call it when something waits for the work.
+func (p *Pacer) UseShortTimeSlices() { p.hurried.Store(true) }
 
 // MayYield reports whether the work can afford to let others go first now.
 func (p *Pacer) MayYield() bool {
@@ -109,8 +109,8 @@ func elsewhere(f func()) {
 	<-done
 }
 
-// crowdedUntil is the monotonic time, in nanoseconds, until which RunAtLowPriority and Briefly use normal priority,
-// because a thread has starved. Unlike a Pacer, they cannot change priority halfway through.
+// crowdedUntil is the monotonic time, in nanoseconds, until which RunAtLowPriority and RunAtLowestPriority use normal
+// priority, because a thread has starved. Unlike a Pacer, they cannot change priority halfway through.
 var crowdedUntil atomic.Int64
 
 func noteCrowded(now int64) { crowdedUntil.Store(now + 2*maxSpell) }
@@ -118,9 +118,9 @@ func noteCrowded(now int64) { crowdedUntil.Store(now + 2*maxSpell) }
 // RunAtLowPriority calls f at low priority, unless such threads have starved lately, and waits for it.
 func RunAtLowPriority(f func()) { runWithNice(niceLow, f) }
 
-// Briefly calls f at the lowest priority, unless threads have starved lately, and waits for it. f should compute for a
-// millisecond or two and wait for no device. If it takes much longer, it counts as starved.
-func Briefly(f func()) {
+// RunAtLowestPriority calls f at the lowest priority, unless threads have starved lately, and waits for it. f should
+// compute for a millisecond or two and wait for no device. If it takes much longer, it counts as starved.
+func RunAtLowestPriority(f func()) {
 	began := clock.Real.Mono()
 	runWithNice(niceLowest, f)
 	if now := clock.Real.Mono(); now-began > firstSpell {

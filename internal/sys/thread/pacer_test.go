@@ -44,7 +44,7 @@ func TestPacerKeepsAMinimumPace(t *testing.T) {
 
 func TestPacerLeavesTheLowThread(t *testing.T) {
 	for name, insist := range map[string]func(*Pacer){
-		"hurried": (*Pacer).Hurry,
+		"hurried": (*Pacer).UseShortTimeSlices,
 		"starved": func(p *Pacer) { p.until = math.MaxInt64 },
 	} {
 		var p Pacer

@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-func TestImpatientWaiterMarksAStall(t *testing.T) {
+func TestWaiterMarksAStallAtTheThreshold(t *testing.T) {
 	var m thread.Mutex
 	m.MarkStalled()
 	if m.LockUnlessStalled().Exists() || m.Stall().Exists() {

@@ -34,10 +34,10 @@ func SleepOnProcessor(d time.Duration) {
 // sliceNs is the shortest time slice that Linux grants, in nanoseconds.
 const sliceNs = 100_000
 
-// Hurry requests short time slices for the calling thread. When it wakes up, it then preempts a
+// UseShortTimeSlices requests short time slices for the calling thread. When it wakes up, it then preempts a
 // thread in the middle of a long slice. Its share of the CPU stays the same. Linux before 6.12
 // ignores the request.
-func Hurry() {
+func UseShortTimeSlices() {
 	if !seccomp.Allows(seccomp.SchedSetattr) {
 		return
 	}

@@ -18,8 +18,8 @@ func ShortSleep(d time.Duration) { clock.Sleep(d) }
 // SleepOnProcessor sleeps for d. Only on Linux does it keep its Go processor.
 func SleepOnProcessor(d time.Duration) { clock.Sleep(d) }
 
-// Hurry does nothing here.
-func Hurry() {}
+// UseShortTimeSlices does nothing here.
+func UseShortTimeSlices() {}
 
 // Nice values of background threads. They have no effect here.
 const (

@@ -19,13 +19,13 @@ type summary []counter
 const maxName = 512
 
 type counter struct {
-	hash   uint64
-	db     int
-	weight uint64
-	taken  uint64 // the part of weight inherited from the evicted key
-	writes uint64 // the part of weight that comes from writes
-	key    []byte
-	cut    bool // key is truncated
+	hash      uint64
+	db        int
+	weight    uint64
+	inherited uint64 // the part of weight inherited from the evicted key
+	writes    uint64 // the part of weight that comes from writes
+	key       []byte
+	cut       bool // key is truncated
 }
 
 // Sample is a use of a key. The key is copied if it is kept.
@@ -70,7 +70,7 @@ func (s *summary) counter(u *Sample) *counter {
 	}
 	c := &(*s)[least]
 	*c = counter{
-		hash: u.Hash, db: u.DB, weight: taken, taken: taken,
+		hash: u.Hash, db: u.DB, weight: taken, inherited: taken,
 		key: append(c.key[:0], u.Key[:min(len(u.Key), maxName)]...), cut: len(u.Key) > maxName,
 	}
 	return c
@@ -105,7 +105,7 @@ func rank(summaries []summary) (tops []Top) {
 		}
 		t := &tops[i]
 		t.Weight += c.weight
-		t.Error += c.taken
+		t.Error += c.inherited
 		t.Writes += c.writes
 	}
 	slices.SortFunc(tops, func(a, b Top) int {

@@ -45,9 +45,9 @@ func (s *Server) answer(u *url.URL) answer {
 
 func say(status int, text string) answer { return answer{status: status, body: []byte(text + "\n")} }
 
-// reportPause is how long a report is cached. Gathering one briefly blocks commands, and scraping needs no
+// reportCacheTime is how long a report is cached. Gathering one briefly blocks commands, and scraping needs no
 // authentication.
-const reportPause = 100 * time.Millisecond
+const reportCacheTime = 100 * time.Millisecond
 
 // reportWait is how long a request waits while another one gathers a report. A script can block gathering indefinitely,
 // and requests must not pile up.
@@ -65,7 +65,7 @@ func (s *Server) metrics() answer {
 		return say(503, "the server is shutting down")
 	}
 	defer func() { <-s.gathering }()
-	if s.report == nil || time.Duration(clock.Real.Mono()-s.gathered) >= reportPause {
+	if s.report == nil || time.Duration(clock.Real.Mono()-s.gathered) >= reportCacheTime {
 		s.report = Append(nil, s.src.Report())
 		s.gathered = clock.Real.Mono()
 	}

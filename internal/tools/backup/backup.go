@@ -162,7 +162,7 @@ func (j Job) writeShards(ctx context.Context, b *archive.Backup, from shards.See
 	meter := j.Out.Meter("Backing up", report.Keys, expected)
 	b.Shards = make([]archive.Shard, len(snapshot.Shards))
 	return snapshot.Shards.Each(ctx, func(ctx context.Context, i int, s *shards.Shard) error {
-		return snapshot.Cuts[i].Read(ctx, func(file io.Reader) error {
+		return snapshot.Pending[i].Read(ctx, func(file io.Reader) error {
 			return writeShard(ctx, b, i, file, s, meter)
 		})
 	})

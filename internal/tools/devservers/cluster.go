@@ -67,7 +67,7 @@ func (c *cluster) run(ctx context.Context, p *processes, out io.Writer) error {
 	for range nodes {
 		n := <-p.ended
 		if ctx.Err() == nil {
-			fmt.Fprintln(out, n.fate())
+			fmt.Fprintln(out, n.exitError())
 		}
 	}
 	return nil

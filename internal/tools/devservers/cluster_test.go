@@ -76,11 +76,11 @@ func launcher(t *testing.T) Launcher {
 // up runs a cluster until use returns.
 func up(t *testing.T, args []string, use func()) error {
 	t.Helper()
-	patient := strings.Fields("--cluster-node-timeout 600000 --cluster-ping-interval 100")
+	longTimeouts := strings.Fields("--cluster-node-timeout 600000 --cluster-ping-interval 100")
 	plan, err := ParseCluster(append([]string{"up"}, args...))
 	testkit.NoError(t, err)
 	c := plan.(*cluster)
-	c.serverArgs = append(c.serverArgs, patient...)
+	c.serverArgs = append(c.serverArgs, longTimeouts...)
 
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()

@@ -50,7 +50,7 @@ func (p *processes) startAll(ctx context.Context, nodes []*node, form func() err
 	p.running.Go(func() { formed <- form() })
 	select {
 	case n := <-p.ended:
-		return n.fate()
+		return n.exitError()
 	case err := <-formed:
 		return err
 	}

@@ -78,8 +78,8 @@ func (n *node) start(ctx context.Context, launch Launcher) error {
 
 func (n *node) pid() int { return n.process.Process.Pid }
 
-// fate says how the process has ended.
-func (n *node) fate() error {
+// exitError says how the process has ended.
+func (n *node) exitError() error {
 	text := fmt.Sprintf("The server at %s has exited (%s).\n%s", n.addr, n.process.ProcessState, &n.stderr)
 	return errors.New(strings.TrimSpace(text))
 }

@@ -186,7 +186,7 @@ func (s *supervisor) noteEnd(n *node) {
 	}
 	n.info = nil
 	s.down[n] = clock.Real.Mono() + int64(s.restart)
-	fmt.Fprintln(s.out, n.fate())
+	fmt.Fprintln(s.out, n.exitError())
 }
 
 func (s *supervisor) reportState() error {

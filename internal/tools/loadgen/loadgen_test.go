@@ -14,7 +14,7 @@ import (
 
 // echo returns a plan for a server that sends back what it gets, so requests are written as replies. The server starts
 // echoing once the callback returns.
-func echo(t *testing.T, request string, batch int, gate func(net.Conn)) Plan {
+func echo(t *testing.T, request string, batch int, beforeEcho func(net.Conn)) Plan {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testkit.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
@@ -22,7 +22,7 @@ func echo(t *testing.T, request string, batch int, gate func(net.Conn)) Plan {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 			go func() {
 				defer c.Close()
-				gate(c)
+				beforeEcho(c)
 				_, _ = io.Copy(c, c)
 			}()
 		}

@@ -37,14 +37,14 @@ const howToReplace = "Replace the servers one at a time, and let the cluster or 
 type checker struct {
 	Report
 	options  Options
-	src, dst *survey
+	src, dst *serverFacts
 	gaps     verify.Gaps
 	tookOver bool // the target has taken over from the source in an earlier run
 	replaces bool // the target has data that the copy would delete
 }
 
 // check looks for all that could prevent a migration or surprise the user. It changes nothing.
-func check(ctx context.Context, j *job, src, dst *survey) (*Report, error) {
+func check(ctx context.Context, j *job, src, dst *serverFacts) (*Report, error) {
 	c := &checker{options: j.options, src: src, dst: dst, gaps: verify.Gaps{}}
 	c.tookOver = j.lastCutOver.shows(src.info, dst.info)
 	c.Source = src.summary(j.Source.Addr)
@@ -169,7 +169,7 @@ func (c *checker) roles() {
 
 // standalone refuses a server whose role something else controls: Sentinel, a failover, or an earlier
 // cutover that has left it fenced. advice is for Sentinel.
-func (c *checker) standalone(name string, s *survey, advice string) {
+func (c *checker) standalone(name string, s *serverFacts, advice string) {
 	if s.hasSentinels() {
 		c.refuse("Sentinel watches the %s and would undo the change of roles. %s", name, advice)
 	}
@@ -307,7 +307,7 @@ func (c *checker) definitions() {
 
 // definitionsOf notes what one server does not reveal about its functions and its search. If a snapshot can show the
 // rest about search, that is a warning about its cost instead of a gap.
-func (c *checker) definitionsOf(side string, s *survey) {
+func (c *checker) definitionsOf(side string, s *serverFacts) {
 	// A server that is too old for functions matters only if there are some to copy.
 	if err := s.libraries.Err; err != nil && (!remote.Unknown(err) || c.Source.Libraries > 0) {
 		c.gaps.AddFunctions(err)

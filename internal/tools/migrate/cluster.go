@@ -38,7 +38,7 @@ func refuseClusters(o Options, src, dst client.Info) error {
 
 // checkCluster checks each primary of the source's cluster against the target.
 func checkCluster(ctx context.Context, j *job) error {
-	dst, err := takeSurvey(ctx, j.Target)
+	dst, err := collectFacts(ctx, j.Target)
 	if err != nil {
 		return err
 	}
@@ -63,12 +63,12 @@ func checkCluster(ctx context.Context, j *job) error {
 	return nil
 }
 
-func checkPrimary(ctx context.Context, o Options, owner topology.Owner, dst *survey) error {
+func checkPrimary(ctx context.Context, o Options, owner topology.Owner, dst *serverFacts) error {
 	o.Source.Endpoint = owner.Endpoint
 	j := newJob(o)
 	defer j.close()
 	j.Slots = &owner.Slots
-	src, err := takeSurvey(ctx, j.Source)
+	src, err := collectFacts(ctx, j.Source)
 	if err == nil {
 		_, err = checkAndReport(ctx, j, src, dst)
 	}

@@ -48,11 +48,11 @@ func Run(ctx context.Context, o Options) error {
 
 func runStandalone(ctx context.Context, j *job) error {
 	o := j.options
-	src, err := takeSurvey(ctx, j.Source)
+	src, err := collectFacts(ctx, j.Source)
 	if err != nil {
 		return err
 	}
-	dst, err := takeSurvey(ctx, j.Target)
+	dst, err := collectFacts(ctx, j.Target)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func runStandalone(ctx context.Context, j *job) error {
 var errProblems = errors.New("the checks found problems; nothing was changed")
 
 // checkAndReport shows the report of the checks, and returns errProblems if it has any.
-func checkAndReport(ctx context.Context, j *job, src, dst *survey) (*Report, error) {
+func checkAndReport(ctx context.Context, j *job, src, dst *serverFacts) (*Report, error) {
 	report, err := check(ctx, j, src, dst)
 	if err != nil {
 		return nil, err

@@ -7,7 +7,7 @@ import (
 )
 
 // loadState reads what earlier runs have stored about the two servers.
-func loadState(j *job, src, dst *survey) {
+func loadState(j *job, src, dst *serverFacts) {
 	var once sync.Once
 	dir := stateDir{dir: j.options.StateDir, warn: func(err error) {
 		once.Do(func() {
@@ -32,7 +32,7 @@ func restoreSettings(ctx context.Context, j *job, succeeded bool) {
 // dropForeignLogin takes the source's password off a target that has taken over, because its next failover would fail
 // with it. That is needed only if the target followed the source before this run, and no state file says what it had
 // before. It then gets its own login.
-func dropForeignLogin(ctx context.Context, j *job, target *survey) {
+func dropForeignLogin(ctx context.Context, j *job, target *serverFacts) {
 	const user, password = 0, 1 // indexes of loginSettings
 	own := loginSettings(j.options.Target)
 	foreign := loginSettings(j.options.Source)[password]

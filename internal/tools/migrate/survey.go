@@ -12,9 +12,9 @@ import (
 	"sigrun/internal/tools/migrate/remote"
 )
 
-// survey holds the facts that the checks need about one server. A reply holds an error if the server refused the
+// serverFacts holds the facts that the checks need about one server. A reply holds an error if the server refused the
 // command.
-type survey struct {
+type serverFacts struct {
 	info      client.Info
 	settings  client.Reply // CONFIG GET
 	users     client.Reply // ACL LIST
@@ -32,8 +32,8 @@ type survey struct {
 const moduleSettings = `search-default-dialect search-default-scorer search-min-prefix search-min-stem-len
 	ts-compaction-policy ts-duplicate-policy ts-retention-policy`
 
-// takeSurvey asks a server all that the checks need to know. It changes nothing.
-func takeSurvey(ctx context.Context, c *remote.Conn) (*survey, error) {
+// collectFacts asks a server all that the checks need to know. It changes nothing.
+func collectFacts(ctx context.Context, c *remote.Conn) (*serverFacts, error) {
 	info, err := c.Info(ctx, "all")
 	if err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func takeSurvey(ctx context.Context, c *remote.Conn) (*survey, error) {
 	}
 	maps.Copy(info, sigrunSection)
 
-	s := &survey{info: info}
+	s := &serverFacts{info: info}
 	if err := s.askQuestions(ctx, c); err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func takeSurvey(ctx context.Context, c *remote.Conn) (*survey, error) {
 }
 
 // askQuestions fills in the replies.
-func (s *survey) askQuestions(ctx context.Context, c *remote.Conn) error {
+func (s *serverFacts) askQuestions(ctx context.Context, c *remote.Conn) error {
 	var named client.Reply // Sigrun shows its own settings only when it is asked for them by name
 	for _, question := range []struct {
 		command string
@@ -87,7 +87,7 @@ func (s *survey) askQuestions(ctx context.Context, c *remote.Conn) error {
 
 // probeCommands finds out which commands the server forbids, without running them. Each probe has a bad argument. A
 // server that complains about that argument would run the command.
-func (s *survey) probeCommands(ctx context.Context, c *remote.Conn) error {
+func (s *serverFacts) probeCommands(ctx context.Context, c *remote.Conn) error {
 	for _, probe := range []struct {
 		command    string
 		complaints []string
@@ -111,9 +111,9 @@ func (s *survey) probeCommands(ctx context.Context, c *remote.Conn) error {
 	return nil
 }
 
-func (s *survey) setting(name string) string { return s.settings.Field(name).Text }
+func (s *serverFacts) setting(name string) string { return s.settings.Field(name).Text }
 
-func (s *survey) summary(addr string) Summary {
+func (s *serverFacts) summary(addr string) Summary {
 	sum := Summary{
 		Address:   addr,
 		Keys:      s.info.Keys(),
@@ -130,21 +130,21 @@ func (s *survey) summary(addr string) Summary {
 	return sum
 }
 
-func (s *survey) isSigrun() bool { return s.info["sigrun_version"] != "" }
+func (s *serverFacts) isSigrun() bool { return s.info["sigrun_version"] != "" }
 
-func (s *survey) hasSentinels() bool { return s.sentinels.At(1).Int() > 0 }
+func (s *serverFacts) hasSentinels() bool { return s.sentinels.At(1).Int() > 0 }
 
 // canFence reports whether we can stop all writes. Before Redis 7.0 that is not assured.
-func (s *survey) canFence() bool { return s.noConfig == nil && !s.beforeRedis7() }
+func (s *serverFacts) canFence() bool { return s.noConfig == nil && !s.beforeRedis7() }
 
-func (s *survey) beforeRedis7() bool {
+func (s *serverFacts) beforeRedis7() bool {
 	text, _, _ := strings.Cut(s.info["redis_version"], ".")
 	major, _ := strconv.Atoi(text)
 	return major < 7
 }
 
 // rules returns the ACL rules by user, without those that only some versions list.
-func (s *survey) rules() map[string]string {
+func (s *serverFacts) rules() map[string]string {
 	versionSpecific := func(rule string) bool {
 		return rule == "sanitize-payload" || rule == "alldbs" || rule == "resetchannels"
 	}

@@ -12,7 +12,7 @@ import (
 const typeSample = 1000
 
 // countTypes counts the source's keys by type, and adds gaps for what the target cannot hold.
-func countTypes(ctx context.Context, j *job, src *survey, gaps verify.Gaps) (map[string]int, error) {
+func countTypes(ctx context.Context, j *job, src *serverFacts, gaps verify.Gaps) (map[string]int, error) {
 	checkStreams, err := dropsProducers(ctx, j.Pair)
 	if err != nil {
 		return nil, err

@@ -50,7 +50,7 @@ func SlotsOfShard(table *nodesconf.File) *hashslot.SlotSet {
 }
 
 // propose tells the gateway about a line in the table of the node at from, and returns the line's address.
-func (s *survey) propose(from string, line nodesconf.Node) string {
+func (s *discovery) propose(from string, line nodesconf.Node) string {
 	addr := line.Address.IP + ":" + strconv.Itoa(line.Address.Port) // as in redirections, without brackets
 	s.gateway.ProposeNamed(addr, line.Address.Hostname)
 	isSeed := line.Flags.Any(wire.Myself) && from == s.gateway.Seed()
@@ -60,14 +60,14 @@ func (s *survey) propose(from string, line nodesconf.Node) string {
 	return addr
 }
 
-func (s *survey) tableOf(n *Node) (*nodesconf.File, error) {
+func (s *discovery) tableOf(n *Node) (*nodesconf.File, error) {
 	return ClusterNodes(s.ctx, n.Addr, func(_ context.Context, command ...string) (client.Reply, error) {
 		return s.do(n, command...)
 	})
 }
 
 // clusterNodes adds the nodes that start knows, without asking them. It returns them by ID.
-func (s *survey) clusterNodes(start *Node) (map[string]*Node, error) {
+func (s *discovery) clusterNodes(start *Node) (map[string]*Node, error) {
 	table, err := s.tableOf(start)
 	if err != nil {
 		return nil, err
@@ -101,7 +101,7 @@ func (s *survey) clusterNodes(start *Node) (map[string]*Node, error) {
 
 // answersAt reports whether a node answers at the address that it announces. The seed must not stand in for such a
 // node. The seed may be a load balancer, or a follower that has relayed the question and that redirects other commands.
-func (s *survey) answersAt(line nodesconf.Node, addr string) bool {
+func (s *discovery) answersAt(line nodesconf.Node, addr string) bool {
 	if line.Address.IP == "" { // a node learns its address from the others
 		return false
 	}
@@ -113,7 +113,7 @@ func (s *survey) answersAt(line nodesconf.Node, addr string) bool {
 	return slices.ContainsFunc(table.Nodes, func(n nodesconf.Node) bool { return n.ID == line.ID })
 }
 
-func (s *survey) cluster(start *Node) error {
+func (s *discovery) cluster(start *Node) error {
 	byID, err := s.clusterNodes(start)
 	if err != nil {
 		return err
@@ -141,7 +141,7 @@ func (s *survey) cluster(start *Node) error {
 }
 
 // atomicMigrations describes the exports of CLUSTER MIGRATESLOTS. name gives the address for a node's ID.
-func (s *survey) atomicMigrations(n *Node, name func(id string) string) (sentences []string) {
+func (s *discovery) atomicMigrations(n *Node, name func(id string) string) (sentences []string) {
 	jobs, _ := s.do(n, "CLUSTER", "GETSLOTMIGRATIONS") // older servers have none
 	for _, job := range jobs.Elems {
 		state := job.Field("state").Text
@@ -159,7 +159,7 @@ func (s *survey) atomicMigrations(n *Node, name func(id string) string) (sentenc
 const maxKeyMigrations = 8
 
 // keyMigrations describes the slots that move key by key. Only a node's own line has them.
-func (s *survey) keyMigrations(n *Node, name func(id string) string) (sentences []string) {
+func (s *discovery) keyMigrations(n *Node, name func(id string) string) (sentences []string) {
 	table, err := s.tableOf(n)
 	if err != nil {
 		return nil
@@ -178,7 +178,7 @@ func (s *survey) keyMigrations(n *Node, name func(id string) string) (sentences 
 // Elsewhere it is the node itself. If a cluster does not name its nodes, Primaries returns that node and an error.
 func Primaries(ctx context.Context, g *gateway.Gateway, node string) ([]string, error) {
 	start := &Node{Addr: cmp.Or(node, g.Seed())}
-	s := &survey{Topology: Topology{Nodes: []*Node{start}}, ctx: ctx, gateway: g}
+	s := &discovery{Topology: Topology{Nodes: []*Node{start}}, ctx: ctx, gateway: g}
 	alone := []string{start.Addr}
 	if hello, _ := s.do(start, "HELLO", "2"); hello.Field("mode").Text != "cluster" {
 		return alone, nil

@@ -11,7 +11,7 @@ import (
 )
 
 // groups describes the cluster of groups that start is a member of.
-func (s *survey) groups(start *Node) {
+func (s *discovery) groups(start *Node) {
 	s.Kind, s.State, s.Problem = "shards", "ok", start.info["shard_problem"]
 	s.Shards, s.Nodes = s.shardList(start), nil
 	witnesses := make([]*Node, len(s.Shards.Shards))
@@ -51,7 +51,7 @@ const maxListSources = 3
 
 // shardList prefers the list of the coordinator, which alone knows what a new shard waits for. A member without a
 // leader has no list, so the other shards come last. A user who may not run QUORUM gets what INFO says.
-func (s *survey) shardList(start *Node) *client.ShardList {
+func (s *discovery) shardList(start *Node) *client.ShardList {
 	list := shardsInInfo(start.info)
 	sources := []*Node{start}
 	for _, shard := range list.Shards {
@@ -85,7 +85,7 @@ func shardsInInfo(info client.Info) *client.ShardList {
 }
 
 // askGroup returns the first member of a shard that answers, or else its leader with the error.
-func (s *survey) askGroup(shard client.Shard) (leader *Node) {
+func (s *discovery) askGroup(shard client.Shard) (leader *Node) {
 	others := slices.DeleteFunc(clientAddrs(shard), func(addr string) bool { return addr == shard.Leader })
 	for _, addr := range append([]string{shard.Leader}, others...) {
 		n := &Node{Addr: s.gateway.Allow(addr)}
@@ -99,7 +99,7 @@ func (s *survey) askGroup(shard client.Shard) (leader *Node) {
 
 // preferLeader returns the leader of a member that has answered for itself, as on its local port. Only the leader's
 // figures count for the shard. If there is no leader that answers, preferLeader returns the member.
-func (s *survey) preferLeader(member *Node) *Node {
+func (s *discovery) preferLeader(member *Node) *Node {
 	addr := member.info["quorum_leader"]
 	if addr == "" || addr == member.info["quorum_self"] {
 		return member
@@ -120,7 +120,7 @@ func clientAddrs(shard client.Shard) (addrs []string) {
 }
 
 // silentMembers describes a shard of which no member has answered.
-func (s *survey) silentMembers(shard client.Shard, failure string) (nodes []*Node) {
+func (s *discovery) silentMembers(shard client.Shard, failure string) (nodes []*Node) {
 	for _, addr := range clientAddrs(shard) {
 		n := s.member(addr)
 		n.Role, n.Error = Primary, cmp.Or(failure, "This server is no longer a member of a group.")
@@ -133,7 +133,7 @@ func (s *survey) silentMembers(shard client.Shard, failure string) (nodes []*Nod
 }
 
 // addSlots gives the slots of each shard to the member that start takes for its leader.
-func (s *survey) addSlots(start *Node) {
+func (s *discovery) addSlots(start *Node) {
 	table, err := s.tableOf(start)
 	if err != nil {
 		return // only the slot ranges are missing then

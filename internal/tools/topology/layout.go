@@ -98,7 +98,7 @@ func (l *Layout) addPrimaries(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot list the nodes of the cluster: %w", err)
 	}
-	s := &survey{ctx: ctx, gateway: l.gateway}
+	s := &discovery{ctx: ctx, gateway: l.gateway}
 	for _, line := range dialable(table) {
 		isReplaced := line.Flags.Any(wire.Failed) && line.Slots.Empty()
 		if isReplaced || line.Flags.Any(wire.Replica) {

@@ -23,7 +23,7 @@ func numbered(info client.Info, name string) iter.Seq[client.Info] {
 }
 
 // followLinks adds the primaries and replicas of all nodes, until it finds no more.
-func (s *survey) followLinks() {
+func (s *discovery) followLinks() {
 	for {
 		for _, n := range s.Nodes {
 			s.linkToPrimary(n)
@@ -36,7 +36,7 @@ func (s *survey) followLinks() {
 	}
 }
 
-func (s *survey) linkToPrimary(n *Node) {
+func (s *discovery) linkToPrimary(n *Node) {
 	if !n.info.IsReplica() {
 		return
 	}
@@ -57,7 +57,7 @@ func linkProblem(info client.Info) string {
 }
 
 // linkToReplicas takes the lags from the primary, which knows both offsets at the same instant. find may return nil.
-func (s *survey) linkToReplicas(n *Node, find func(addr string) *Node) {
+func (s *discovery) linkToReplicas(n *Node, find func(addr string) *Node) {
 	for line := range numbered(n.info, "slave") {
 		if line.Int("port") == 0 { // a backup tool, not a real replica
 			continue
@@ -77,7 +77,7 @@ func (s *survey) linkToReplicas(n *Node, find func(addr string) *Node) {
 }
 
 // mergeAliases removes the nodes that have turned out to be an earlier one under another address.
-func (s *survey) mergeAliases() {
+func (s *discovery) mergeAliases() {
 	byID := map[string]*Node{}
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n *Node) bool {
 		first := byID[n.info["run_id"]]
@@ -91,7 +91,7 @@ func (s *survey) mergeAliases() {
 }
 
 // quorum describes a group as its leader sees it. It asks no other member, because each one's port leads to the leader.
-func (s *survey) quorum(start *Node) {
+func (s *discovery) quorum(start *Node) {
 	info := start.info
 	s.Kind, s.State, s.Problem = "quorum", info["quorum_state"], info["quorum_problem"]
 	s.Nodes = s.members(start)
@@ -99,13 +99,13 @@ func (s *survey) quorum(start *Node) {
 
 // member returns a new node for a member of a group. It keeps its own address even if the gateway knows that as an
 // alias of the seed, which may be another member that forwards to it.
-func (s *survey) member(addr string) *Node {
+func (s *discovery) member(addr string) *Node {
 	s.gateway.Allow(addr)
 	return &Node{Addr: addr, Announced: addr}
 }
 
 // members describes a group as one of its members sees it.
-func (s *survey) members(witness *Node) (nodes []*Node) {
+func (s *discovery) members(witness *Node) (nodes []*Node) {
 	info := witness.info
 	for line := range numbered(info, "member") {
 		n := s.member(line["addr"])

@@ -23,7 +23,7 @@ func addrOf(r client.Reply) string { return net.JoinHostPort(r.Field("ip").Text,
 
 func isDown(r client.Reply) bool { return strings.Contains(r.Field("flags").Text, "_down") }
 
-func (s *survey) sentinels(start *Node) error {
+func (s *discovery) sentinels(start *Node) error {
 	s.Kind = "sentinel"
 	monitored, err := s.do(start, "SENTINEL", "MASTERS")
 	if err != nil {
@@ -61,7 +61,7 @@ func (s *survey) sentinels(start *Node) error {
 	return nil
 }
 
-func (s *survey) askViews(n *Node) {
+func (s *discovery) askViews(n *Node) {
 	monitored, err := s.do(n, "SENTINEL", "MASTERS")
 	if err != nil {
 		n.Error = err.Error()

@@ -65,14 +65,14 @@ type Node struct {
 }
 
 const (
-	// patience is how long a node may take to answer. It is short, so that a dead node does not hold up the result.
-	patience    = 3 * time.Second
+	// nodeTimeout is how long a node may take to answer. It is short, so that a dead node does not hold up the result.
+	nodeTimeout = 3 * time.Second
 	parallelism = 32
 	maxNodes    = 1000
 )
 
-// survey holds the state of one topology discovery.
-type survey struct {
+// discovery holds the state of one topology discovery.
+type discovery struct {
 	Topology
 	ctx     context.Context
 	gateway *gateway.Gateway
@@ -84,7 +84,7 @@ type survey struct {
 func Find(ctx context.Context, g *gateway.Gateway, starts ...string) (*Topology, error) {
 	var firstErr error
 	for _, addr := range starts {
-		s := &survey{ctx: ctx, gateway: g, aliases: map[string]string{}}
+		s := &discovery{ctx: ctx, gateway: g, aliases: map[string]string{}}
 		start := &Node{Addr: cmp.Or(addr, g.Seed())}
 		s.Nodes = []*Node{start}
 		err := s.explore(start)
@@ -97,7 +97,7 @@ func Find(ctx context.Context, g *gateway.Gateway, starts ...string) (*Topology,
 	return nil, firstErr
 }
 
-func (s *survey) explore(start *Node) error {
+func (s *discovery) explore(start *Node) error {
 	err := s.ask(start)
 	switch {
 	case gateway.Unavailable(err) && s.cluster(start) == nil: // the user may be allowed CLUSTER NODES but not INFO
@@ -119,14 +119,14 @@ func (s *survey) explore(start *Node) error {
 }
 
 // node returns the node with an address that another has named, and adds it if it is new.
-func (s *survey) node(announced string) *Node {
+func (s *discovery) node(announced string) *Node {
 	s.gateway.Allow(announced)
 	return s.proposedNode(announced)
 }
 
 // proposedNode returns the node for an untrusted address, which a client may have made up, and adds it if it is new. It
 // does not confirm the address for dialing.
-func (s *survey) proposedNode(announced string) *Node {
+func (s *discovery) proposedNode(announced string) *Node {
 	addr := s.gateway.Propose(announced)
 	addr = cmp.Or(s.aliases[addr], addr)
 	if i := slices.IndexFunc(s.Nodes, func(n *Node) bool { return n.Addr == addr }); i >= 0 {
@@ -140,14 +140,14 @@ func (s *survey) proposedNode(announced string) *Node {
 	return n
 }
 
-func (s *survey) do(n *Node, command ...string) (client.Reply, error) {
-	ctx, cancel := context.WithTimeout(s.ctx, patience)
+func (s *discovery) do(n *Node, command ...string) (client.Reply, error) {
+	ctx, cancel := context.WithTimeout(s.ctx, nodeTimeout)
 	defer cancel()
 	return s.gateway.Do(ctx, gateway.Target{Node: n.Addr}, command...)
 }
 
 // ask fills in what a node says about itself.
-func (s *survey) ask(n *Node) error {
+func (s *discovery) ask(n *Node) error {
 	r, err := s.do(n, "INFO", "everything")
 	if err != nil {
 		n.Error, n.Unconfirmed = err.Error(), errors.Is(err, gateway.ErrUnconfirmed)
@@ -169,7 +169,7 @@ func (s *survey) ask(n *Node) error {
 }
 
 // askNew asks the nodes that have not been tried yet, and returns them.
-func (s *survey) askNew() []*Node {
+func (s *discovery) askNew() []*Node {
 	fresh := slices.DeleteFunc(slices.Clone(s.Nodes), func(n *Node) bool { return n.Asked || n.Error != "" })
 	inParallel(fresh, func(n *Node) { _ = s.ask(n) }) // ask stores the error in n.Error
 	return fresh

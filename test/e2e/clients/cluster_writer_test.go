@@ -19,8 +19,8 @@ var shardLists = []string{"list:13", "list:1", "list:0", "list:11", "list:3", "l
 // listOf returns the key of the list that gets a token.
 func listOf(token int) string { return shardLists[token%len(shardLists)] }
 
-// shardPatience is how long a library may take to find its way. BullMQ needs a minute to take up a stalled job.
-const shardPatience = 3 * time.Minute
+// shardWaitLimit is how long a library may take to find its way. BullMQ needs a minute to take up a stalled job.
+const shardWaitLimit = 3 * time.Minute
 
 // listWriter appends the tokens 0, 1, 2 and so on to each of shardLists in turn, and records each call.
 type listWriter struct {
@@ -80,8 +80,8 @@ func awaitWorking(writers ...*listWriter) {
 	began := time.Now()
 	for _, w := range writers {
 		for w.successes.Load() < int64(5*len(shardLists)) {
-			if time.Since(began) > shardPatience {
-				w.t.Fatalf("%s still fails after %v; last error: %v", w.library, shardPatience, w.lastError.Load())
+			if time.Since(began) > shardWaitLimit {
+				w.t.Fatalf("%s still fails after %v; last error: %v", w.library, shardWaitLimit, w.lastError.Load())
 			}
 			time.Sleep(10 * time.Millisecond)
 		}

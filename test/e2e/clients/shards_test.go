@@ -110,7 +110,7 @@ func awaitAcknowledged(t *testing.T, s *harness.Shards, w *listWriter) map[int]i
 		if len(lost) == 0 {
 			return copies
 		}
-		if time.Since(began) > shardPatience {
+		if time.Since(began) > shardWaitLimit {
 			t.Fatalf("these acknowledged writes are missing: %v", lost)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 // runMigrate runs the command. Every password in these tests contains "s3cret".
 func runMigrate(t *testing.T, status int, input string, args ...string) string {
 	t.Helper()
-	args = slices.Concat([]string{"migrate"}, args, []string{"--max-pause", patience.String()})
+	args = slices.Concat([]string{"migrate"}, args, []string{"--max-pause", waitLimit.String()})
 	cmd := exec.Command(testkit.SigrunBinary(t), args...)
 	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir())
 	cmd.Stdin = strings.NewReader(input)

@@ -328,7 +328,7 @@ func TestFenceWaitsForTheLastWrite(t *testing.T) {
 	inCharge(t, from)
 
 	do(t, to, "CLIENT UNPAUSE")
-	m.MaxPause = patience
+	m.MaxPause = waitLimit
 	m.succeeds(t)
 	contains(t, to.Try("GET", "last").Text, "write")
 }

@@ -17,7 +17,7 @@ import (
 	"sigrun/test/harness"
 )
 
-const patience = time.Minute
+const waitLimit = time.Minute
 
 func TestMain(m *testing.M) {
 	harness.SetParallelism(4)
@@ -94,7 +94,7 @@ func between(t *testing.T, source, target *harness.Node) *migration {
 		return migrate.Side{Endpoint: client.Endpoint{Addr: s.Addr}, PeerAddr: s.Addr}
 	}
 	m := &migration{onAsk: func() {}, onEvent: func(string) {}}
-	m.Options = migrate.Options{Source: side(source), Target: side(target), Timeout: patience, MaxPause: patience}
+	m.Options = migrate.Options{Source: side(source), Target: side(target), Timeout: waitLimit, MaxPause: waitLimit}
 	m.StateDir = t.TempDir()
 	m.Report = func(e migrate.Event) {
 		t.Log(e)
@@ -157,7 +157,7 @@ type writer struct {
 
 func write(t *testing.T, s *harness.Node, key string) *writer {
 	w, c := &writer{key: key}, s.Dial()
-	c.Timeout = 2 * patience
+	c.Timeout = 2 * waitLimit
 	w.done.Go(func() {
 		for !w.quit.Load() {
 			r, err := c.TryDo("INCR", key)

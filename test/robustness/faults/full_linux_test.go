@@ -243,12 +243,12 @@ func TestFullAlways(t *testing.T) {
 }
 
 // fullAlways gives the server some time to end.
-func fullAlways(t *testing.T, patience time.Duration) *fullDisk {
+func fullAlways(t *testing.T, waitLimit time.Duration) *fullDisk {
 	f := newFullDisk(t, mode("always")...)
 	f.dies = true
 	f.load(func(*load) {
 		f.disk.Fill()
-		if !endsWithin(f.s, patience) {
+		if !endsWithin(f.s, waitLimit) {
 			f.complain("the server goes on though it cannot keep its promise")
 		} else if code := f.s.WaitExit(time.Second); code != 1 {
 			f.complain("exit code %d", code)

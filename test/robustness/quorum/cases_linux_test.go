@@ -108,14 +108,14 @@ func TestHandoversAnswerAllThatRan(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, harness.Sigrun.With(busy...), steady)
 	r := newRound(g, &tally{}, source(t))
-	r.timeout, r.pause = 8*patience, time.Millisecond // no client gives up
+	r.timeout, r.pause = 8*waitLimit, time.Millisecond // no client gives up
 	keys := &uniqueKeys{}
 	r.start(keys, numbered{})
 	for range harness.Repeats(0, 3, 50) {
 		r.awaitProgress(200)
 		old := g.awaitOK()
 		g.await("a handover", func() bool { // FAILOVER is refused if no follower has answered lately
-			reply, _ := ask(old.Addr, patience, "FAILOVER")
+			reply, _ := ask(old.Addr, waitLimit, "FAILOVER")
 			return reply.IsOK()
 		})
 		g.awaitLeader(g.others(old)...)

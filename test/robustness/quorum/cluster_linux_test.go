@@ -119,7 +119,7 @@ func (c *cluster) beginMove(slot int, to *group) {
 	c.t.Helper()
 	c.await("the coordinator's consent to a move", func() bool {
 		through := c.coordinator().running()[0]
-		reply, _ := ask(through.Public.Addr, patience, moveCommand(to, slot)...)
+		reply, _ := ask(through.Public.Addr, waitLimit, moveCommand(to, slot)...)
 		return reply.IsOK()
 	})
 }

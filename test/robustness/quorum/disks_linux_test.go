@@ -75,7 +75,7 @@ func TestFailedSyncEndsTheProcess(t *testing.T) {
 	r.start(&uniqueKeys{}, &appends{})
 
 	failing := g.members[0].Process
-	if code := failing.WaitExit(patience); code != 1 || !strings.Contains(failing.Log(), syscall.EIO.Error()) {
+	if code := failing.WaitExit(waitLimit); code != 1 || !strings.Contains(failing.Log(), syscall.EIO.Error()) {
 		t.Errorf("the member's exit code = %d, want 1 and an I/O error in the log", code)
 	}
 	r.awaitProgress(200)

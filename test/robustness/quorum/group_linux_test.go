@@ -17,8 +17,8 @@ import (
 const (
 	groupSize = 3
 	diskSize  = 256 << 20
-	// patience bounds each wait for progress. Only a failing test waits so long.
-	patience = time.Minute
+	// waitLimit bounds each wait for progress. Only a failing test waits so long.
+	waitLimit = time.Minute
 )
 
 // With steady, a stall causes no election, and a leader that is cut off believes for a minute that it leads.
@@ -110,8 +110,8 @@ func (g *group) await(what string, cond func() bool) {
 	g.t.Helper()
 	for began := time.Now(); !cond(); time.Sleep(10 * time.Millisecond) {
 		g.checkCrashes()
-		if time.Since(began) > patience {
-			g.t.Fatalf("timed out after %v waiting for %s\n%s", patience, what, g.describe())
+		if time.Since(began) > waitLimit {
+			g.t.Fatalf("timed out after %v waiting for %s\n%s", waitLimit, what, g.describe())
 		}
 	}
 }
@@ -174,7 +174,7 @@ func (g *group) must(commands ...[]string) (replies []testkit.Reply) {
 	turn := 0
 	g.await(fmt.Sprintf("a reply to %.100q", commands[0]), func() bool {
 		turn++
-		c, err := testkit.TryDial(g.members[turn%len(g.members)].Public.Addr, patience/4)
+		c, err := testkit.TryDial(g.members[turn%len(g.members)].Public.Addr, waitLimit/4)
 		if err != nil {
 			return false
 		}
@@ -202,7 +202,7 @@ func (g *group) compareDigests(addrs ...string) {
 		before := commonPosition(addrs)
 		digests = nil
 		for _, addr := range addrs {
-			if reply, err := ask(addr, patience, "DEBUG", "DIGEST"); err == nil && !reply.IsError() {
+			if reply, err := ask(addr, waitLimit, "DEBUG", "DIGEST"); err == nil && !reply.IsError() {
 				digests = append(digests, reply.Text)
 			}
 		}
@@ -315,7 +315,7 @@ func (m *member) folder() string { return filepath.Join(m.disk.Path, "quorum") }
 func (g *group) terminate(m *member) {
 	g.t.Helper()
 	testkit.NoError(g.t, syscall.Kill(m.Process.Pid, syscall.SIGTERM))
-	if code := m.Process.WaitExit(patience); code != 0 {
+	if code := m.Process.WaitExit(waitLimit); code != 0 {
 		g.t.Fatalf("%s has ended with exit code %d, want 0", m.Listed, code)
 	}
 }

@@ -70,9 +70,9 @@ type machine struct {
 	host    string // the address at which the test reaches it
 	roaming string // the address at which the other machines reach it, which may move
 	mac     string
-	port    string         // the bridge port, in the test's network namespace
-	enter   []string       // a command that runs another one there
-	names   *testkit.Names // the DNS server for this namespace
+	port    string             // the bridge port, in the test's network namespace
+	enter   []string           // a command that runs another one there
+	names   *testkit.DNSServer // the DNS server for this namespace
 }
 
 // ip runs the lines of text as commands of ip.
@@ -111,7 +111,7 @@ func newMachines(t testing.TB, count int) (machines []machine) {
 		m.ip(t, "address add %s/32 dev eth", m.roaming)
 		// The test's packets are small enough to pass narrow, and whatever address resolv.conf names is local.
 		m.ip(t, "route add %s100 dev eth mtu 1200 advmss 1160\nroute add local default dev lo", subnet)
-		inNamespace(t, pid, func() { m.names = testkit.StartNames(t, ":53") })
+		inNamespace(t, pid, func() { m.names = testkit.StartDNSServer(t, ":53") })
 		machines = append(machines, m)
 	}
 	return machines

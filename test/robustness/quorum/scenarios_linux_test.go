@@ -33,7 +33,7 @@ func when(broken bool, err error) error {
 
 // send sends commands on a new connection to the local port of m, and reads nothing.
 func (g *group) send(m *member, commands ...[]string) *testkit.Client {
-	c, err := testkit.TryDial(m.Addr, patience)
+	c, err := testkit.TryDial(m.Addr, waitLimit)
 	testkit.NoError(g.t, err)
 	g.t.Cleanup(func() { c.Close() })
 	testkit.NoError(g.t, c.TrySend(commands...))

@@ -52,7 +52,7 @@ func (w *searches) document(i int) string { return w.index + strconv.Itoa(i) }
 func (w *searches) start(r *round) {
 	w.index = strings.Trim(r.prefix, "{}") + "documents:"
 	r.g.await("an index", func() bool {
-		reply, _ := ask(r.public[0], patience,
+		reply, _ := ask(r.public[0], waitLimit,
 			"FT.CREATE", w.index, "PREFIX", "1", w.index, "SCHEMA", "version", "NUMERIC")
 		return reply.IsOK() || strings.Contains(reply.Text, "already exists") // a reply may have been lost
 	})
@@ -71,7 +71,7 @@ func (g *group) mustEach(commands [][]string) {
 	turn := 0
 	g.await("replies from all shards", func() bool {
 		turn++
-		c, err := testkit.TryDial(g.members[turn%len(g.members)].Public.Addr, patience/4)
+		c, err := testkit.TryDial(g.members[turn%len(g.members)].Public.Addr, waitLimit/4)
 		if err != nil {
 			return false
 		}

@@ -189,7 +189,7 @@ func TestShardsGuardAnUndecidedMove(t *testing.T) {
 	cancelled := info(source.Addr)["shard_moves_cancelled"]
 	s.moveUntil("ready written")
 	s.pause(s.target.members...)
-	if reply, err := ask(source.Addr, patience, "GET", key); reply.Text != "kept" {
+	if reply, err := ask(source.Addr, waitLimit, "GET", key); reply.Text != "kept" {
 		t.Fatalf("GET on the source = %v, error %v, want %q", reply, err, "kept")
 	}
 	if info(source.Addr)["shard_moves_cancelled"] == cancelled {
@@ -230,7 +230,7 @@ func resumeAll(members []*member) {
 
 // lastReplyHas reports whether a request ends with an error that has a text.
 func lastReplyHas(m *member, r request, text string) bool {
-	c, err := testkit.TryDial(m.Public.Addr, patience)
+	c, err := testkit.TryDial(m.Public.Addr, waitLimit)
 	if err != nil {
 		return false
 	}

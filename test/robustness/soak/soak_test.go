@@ -15,8 +15,8 @@ import (
 	"sigrun/test/harness"
 )
 
-// patience covers a sync, a snapshot or a digest of all data.
-const patience = time.Hour
+// waitLimit covers a sync, a snapshot or a digest of all data.
+const waitLimit = time.Hour
 
 // tierReserve is for the segments that a tier keeps free, which matter in a small run.
 const tierReserve = 128 << 20
@@ -37,7 +37,7 @@ func TestSoak(t *testing.T) {
 	data, snapshots := setting(t, "DATA_MB", 7500)<<20, setting(t, "SNAPSHOTS", 10)
 	k := harness.Sigrun.With(fmt.Sprintf("maxmemory %dmb", setting(t, "MEMORY_MB", 2048)),
 		fmt.Sprint("tier-max-size ", data/4*5+tierReserve), "client-output-buffer-limit replica 0 0 0")
-	k.Patience = patience
+	k.WaitLimit = waitLimit
 	start := func() *harness.Node { return harness.StartMember(t, k, "tier-dir "+testkit.Quote(t.TempDir())) }
 	primary, replica := start(), start()
 	team := s.newClients(primary, replica, data)

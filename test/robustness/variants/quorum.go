@@ -55,8 +55,8 @@ var QuorumBugs = []Edit{
 	},
 	{ // It ends a deposed leadership in the middle of the step, and so would hide the bug.
 		File: "internal/quorum/consensus.go",
-		Old:  "func (c *consensus) standAgain() {\n",
-		New: `func (c *consensus) standAgain() {
+		Old:  "func (c *consensus) campaignEarly() {\n",
+		New: `func (c *consensus) campaignEarly() {
 			if hasBug("forward proposals") { return }
 		`,
 	},

@@ -280,7 +280,7 @@ func TestSlowDisksCauseNoElection(t *testing.T) {
 				m.disk.hangUntil = g.w.Now() + 8*g.set.timeout
 			}
 			g.w.Advance(quorum.Beat)
-			g.awaitWrite(resumes, patience)
+			g.awaitWrite(resumes, waitLimit)
 		}
 		g.expect(g.term() == term, "there was an election")
 	})
@@ -324,7 +324,7 @@ func TestBacklogMakesNoSnapshotDue(t *testing.T) {
 		g.w.Advance(3 * g.set.timeout)
 		g.expect(slow.log.Snapshot().Index == before, "it has taken a snapshot")
 		slow.data.heldUntil = 0
-		g.await(asPlanned, patience, "a snapshot", func() bool { return slow.log.Snapshot().Index > before })
+		g.await(asPlanned, waitLimit, "a snapshot", func() bool { return slow.log.Snapshot().Index > before })
 	})
 }
 
@@ -391,7 +391,7 @@ func TestFollowerGetsAWriteThatIsLargerThanTheBoundOfItsLog(t *testing.T) {
 		})
 		g.w.Advance(quorum.Beat)
 		hasWrite := func() bool { return follower.proc.data.offset() == leader.data.offset() }
-		g.await(converges, patience, "the large write", hasWrite)
+		g.await(converges, waitLimit, "the large write", hasWrite)
 		leader.m.disk.timePerByte, g.idle = 0, false
 	})
 }

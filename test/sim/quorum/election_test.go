@@ -25,7 +25,7 @@ func (g *group) electAmongNotReady(until pb.MessageType) (sender *machine, sent 
 			g.w.After(0, func() { to.kill(forever) })
 		}
 	}
-	g.await(asPlanned, patience, until.String(), func() bool { return sender != nil })
+	g.await(asPlanned, waitLimit, until.String(), func() bool { return sender != nil })
 	return sender, sent
 }
 

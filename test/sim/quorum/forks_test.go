@@ -27,7 +27,7 @@ func (g *group) forkHistory(sameTerm bool, lostWrites int) fork {
 	elections := len(g.oracle.elections)
 	if sameTerm {
 		keeper.kill(0)
-		g.awaitWrite(asPlanned, patience)
+		g.awaitWrite(asPlanned, waitLimit)
 	}
 	g.fill(lostWrites)
 	g.fill(1) // so that the keeper's disk knows of the commit
@@ -43,13 +43,13 @@ func (g *group) forkHistory(sameTerm bool, lostWrites int) fork {
 	restored.disk.mem = oldCopy
 	restored.start()
 	absent.start()
-	g.awaitWrite(asPlanned, patience)
+	g.awaitWrite(asPlanned, waitLimit)
 	return f
 }
 
 // expectKeptFiles waits until the keeper has joined the others, and looks for its old log.
 func (g *group) expectKeptFiles(f fork) {
-	g.await(converges, 2*patience, "the keeper to join", func() bool {
+	g.await(converges, 2*waitLimit, "the keeper to join", func() bool {
 		return uint64(f.keeper.id()) != f.keeperID && g.healthy()
 	})
 	f.keeper.forked = false

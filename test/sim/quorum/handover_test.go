@@ -60,7 +60,7 @@ func TestDeposedLeaderAnswersAWaitingHandover(t *testing.T) {
 				reply = m
 			}
 		}
-		g.await(asPlanned, patience, "a heartbeat", func() bool { return reply.Raft != nil })
+		g.await(asPlanned, waitLimit, "a heartbeat", func() bool { return reply.Raft != nil })
 		g.net.tap = nil
 		nextTerm := reply.Raft.GetTerm() + 1
 		reply.Raft = &pb.Message{Type: reply.Raft.Type, From: reply.Raft.From, To: reply.Raft.To, Term: &nextTerm}

@@ -10,7 +10,7 @@ import (
 
 // awaitAllCommitted waits until a member shows all that its group has committed, and so could save it.
 func (g *group) awaitAllCommitted(m *machine) {
-	g.await(asPlanned, patience, "the committed data", func() bool {
+	g.await(asPlanned, waitLimit, "the committed data", func() bool {
 		return m.proc.data.visible && bytes.Equal(m.proc.data.bytes, g.oracle.latest().data)
 	})
 }

@@ -236,7 +236,7 @@ func TestFullDisksAreReportedAndShortenTheirLogs(t *testing.T) {
 		g.w.Advance(3 * time.Second)
 		g.expectProblem(m, "has no room")
 		g.expect(g.leader().proc.node.Status().State == quorum.StateDegraded, "the group is not degraded")
-		g.await(asPlanned, patience, "a snapshot", func() bool { return m.proc.log.Snapshot().Index > 1 })
+		g.await(asPlanned, waitLimit, "a snapshot", func() bool { return m.proc.log.Snapshot().Index > 1 })
 	})
 }
 

@@ -33,7 +33,7 @@ func (g *group) drawPriority(m *machine, _ time.Duration) {
 
 // awaitPreferredLeader allows for probations that the faults have doubled many times.
 func (g *group) awaitPreferredLeader() {
-	g.await(followsPriority, patience+64*g.set.probation, "the preferred leader", func() bool {
+	g.await(followsPriority, waitLimit+64*g.set.probation, "the preferred leader", func() bool {
 		outranks := func(m *machine) bool { return m.priority > g.leader().priority }
 		return g.leader() != nil && !slices.ContainsFunc(g.members(), outranks)
 	})

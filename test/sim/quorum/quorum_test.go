@@ -16,8 +16,8 @@ import (
 
 const defaultSeeds = 300
 
-// patience is the limit for what has no promised time.
-const patience = 15 * time.Second
+// waitLimit is the limit for what has no promised time.
+const waitLimit = 15 * time.Second
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(1600) // a run keeps little, but each message is garbage soon
@@ -89,7 +89,7 @@ func (g *group) bearOneFault() {
 	}
 }
 
-func (g *group) awaitHealth() { g.await(converges, patience, "a healthy group", g.healthy) }
+func (g *group) awaitHealth() { g.await(converges, waitLimit, "a healthy group", g.healthy) }
 
 // awaitWrite waits for the reply to a write that arrives from now on, and returns how long that took.
 func (g *group) awaitWrite(broken sim.Invariant, limit time.Duration) time.Duration {
@@ -107,7 +107,7 @@ func (g *group) awaitWrite(broken sim.Invariant, limit time.Duration) time.Durat
 func (g *group) converge() {
 	g.awaitHealth()
 	g.idle = true
-	g.await(converges, patience, "equal data", g.agrees)
+	g.await(converges, waitLimit, "equal data", g.agrees)
 	g.idle = false
 	leader := g.leader().proc
 	g.operator.checkSeats(leader, leader.data.term)
@@ -204,14 +204,14 @@ func (g *group) loseMajority() {
 	if w.OneIn(2) {
 		survivor.disk.strikeIn(w.Intn(20), func() { sim.Pick(w, survivor.kill, survivor.cutPower)(0) })
 	}
-	g.await(converges, patience, "the recovery", func() bool {
+	g.await(converges, waitLimit, "the recovery", func() bool {
 		if p := survivor.proc; p != nil && !p.data.recovering && len(g.oracle.histories) == 1 {
 			g.operator.recover(p)
 		}
 		return len(g.oracle.histories) == 2
 	})
 	survivor.disk.strike = nil
-	g.awaitWrite(converges, patience)
+	g.awaitWrite(converges, waitLimit)
 	g.converge()
 }
 

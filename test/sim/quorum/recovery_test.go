@@ -202,7 +202,7 @@ func TestTwoRecoveriesAtOnceFoundOneGroupAtMost(t *testing.T) {
 			p.ask(func() { p.node.Recover(func(err error) { answers = append(answers, err) }) })
 		}
 		g.when("Creating the group", func(m *machine) { g.operator.survivor = m })
-		g.await(asPlanned, patience, "the answers", func() bool { return len(answers) == 2 })
+		g.await(asPlanned, waitLimit, "the answers", func() bool { return len(answers) == 2 })
 		g.expect(slices.Contains(answers, recovery.ErrOtherRecovers), "the answers are %v", answers)
 		startAll(killed)
 		g.idle = false

@@ -16,19 +16,19 @@ func playRescue(t *testing.T, scenario func(g *group, m *machine)) {
 	set.segmentSize = 1 << 20 // so that the open segment still takes votes
 	playSeeds(t, set, func(g *group) {
 		g.start()
-		g.awaitWrite(converges, patience)
+		g.awaitWrite(converges, waitLimit)
 		g.converge()
 		m := g.leader()
 		scenario(g, m)
 
-		g.await(asPlanned, patience, "the rescue", func() bool { return m.disk.rescued != nil })
+		g.await(asPlanned, waitLimit, "the rescue", func() bool { return m.disk.rescued != nil })
 		g.expect(bytes.HasPrefix(m.disk.rescued, g.oracle.latest().data), "answered writes are missing")
 		g.awaitProblem(m, "has saved its data")
 	})
 }
 
 func (g *group) awaitProblem(m *machine, part string) {
-	g.await(asPlanned, patience, "the problem "+part, func() bool {
+	g.await(asPlanned, waitLimit, "the problem "+part, func() bool {
 		return strings.Contains(m.proc.node.Status().Problem, part)
 	})
 }
@@ -59,7 +59,7 @@ func TestRescueAfterAnUnnoticedRemoval(t *testing.T) {
 		before := m.timesLogged("has no leader")
 		g.killOthers(m)
 		m.proc.burst(200)
-		for deadline := g.w.Now() + patience; m.timesLogged("has no leader") == before && g.w.Now() < deadline; {
+		for deadline := g.w.Now() + waitLimit; m.timesLogged("has no leader") == before && g.w.Now() < deadline; {
 			g.w.Advance(time.Millisecond)
 		}
 		m.disk.removeFolder()
@@ -90,7 +90,7 @@ func TestRescueOutlastsAnElection(t *testing.T) {
 		g.w.Advance(4 * g.set.timeout)
 		leaderships := m.timesLogged("This member is the leader")
 		g.net.heal()
-		g.await(asPlanned, patience, "the election", func() bool {
+		g.await(asPlanned, waitLimit, "the election", func() bool {
 			return m.timesLogged("This member is the leader") > leaderships
 		})
 	})
@@ -113,7 +113,7 @@ func TestFailedSecondRescueDoesNotCount(t *testing.T) {
 func TestRescueNamesItsOffset(t *testing.T) {
 	playSeeds(t, plainSettings(3), func(g *group) {
 		g.start()
-		g.awaitWrite(converges, patience)
+		g.awaitWrite(converges, waitLimit)
 		g.converge()
 		m := g.leader()
 		g.net.isolate(m, 1000*g.set.timeout)
@@ -131,7 +131,7 @@ func TestNoRescueBeforeTheFirstLoad(t *testing.T) {
 	playFormed(t, plainSettings(3), func(g *group) {
 		m := g.follower()
 		m.kill(g.set.timeout)
-		g.await(asPlanned, patience, "the load", func() bool { return m.proc != nil && m.proc.data.loads() })
+		g.await(asPlanned, waitLimit, "the load", func() bool { return m.proc != nil && m.proc.data.loads() })
 		m.disk.removeFolder()
 		g.awaitProblem(m, "has been removed")
 		g.w.Advance(20 * g.set.timeout)

@@ -30,7 +30,7 @@ func (m *machine) wouldStart() bool {
 func (g *group) awaitSoundFiles(rotten ...*machine) {
 	for _, m := range rotten {
 		id := m.id()
-		g.await(outlivesRot, 2*patience, "sound files", m.wouldStart)
+		g.await(outlivesRot, 2*waitLimit, "sound files", m.wouldStart)
 		if m.id() != id {
 			g.w.Failf(outlivesRot, "%v has given up its log", m)
 		}
@@ -55,7 +55,7 @@ func (g *group) rotEverywhere() {
 		m.disk.damaged = false
 		m.kill(0)
 	}
-	g.awaitWrite(outlivesRot, patience)
+	g.awaitWrite(outlivesRot, waitLimit)
 	g.converge()
 }
 

@@ -33,10 +33,10 @@ func playFormed(t *testing.T, set settings, scenario func(g *group)) {
 	t.Helper()
 	playSeeds(t, set, func(g *group) {
 		g.start()
-		g.awaitWrite(converges, patience)
+		g.awaitWrite(converges, waitLimit)
 		g.converge()
 		scenario(g)
-		g.awaitWrite(converges, patience)
+		g.awaitWrite(converges, waitLimit)
 		g.converge()
 	})
 }
@@ -53,7 +53,7 @@ func (g *group) term() uint64 { return g.oracle.latest().term }
 
 func (g *group) awaitEvent(event string) {
 	before := g.reached[event]
-	g.await(asPlanned, patience, event, func() bool { return g.reached[event] > before })
+	g.await(asPlanned, waitLimit, event, func() bool { return g.reached[event] > before })
 }
 
 // when calls f right after the next step that has an event.
@@ -75,14 +75,14 @@ func (g *group) fill(writes int) {
 		}
 	})
 	g.w.Advance(quorum.Beat)
-	g.awaitWrite(asPlanned, patience)
+	g.awaitWrite(asPlanned, waitLimit)
 }
 
 func (g *group) snapshot(m *machine) {
 	log := m.proc.log
 	before := log.Snapshot().Index
 	g.operator.askForSnapshot(m.proc)
-	g.await(asPlanned, patience, "a snapshot", func() bool { return log.Snapshot().Index > before })
+	g.await(asPlanned, waitLimit, "a snapshot", func() bool { return log.Snapshot().Index > before })
 }
 
 func (g *group) restartAll() {
@@ -173,7 +173,7 @@ func crashAtEachChange(t *testing.T, prepare func(g *group) *machine, begin func
 			id, state := m.id(), m.proc.log.State()
 			m.disk.strikeIn(changes, func() { sim.Pick(g.w, m.kill, m.cutPower, m.cutPower)(forever) })
 			done := begin(g, m)
-			g.await(asPlanned, patience, "the end", func() bool { return m.proc == nil || done() })
+			g.await(asPlanned, waitLimit, "the end", func() bool { return m.proc == nil || done() })
 			crashed = crashed || m.proc == nil
 			m.disk.strike, g.idle = nil, false
 			m.start()
@@ -351,7 +351,7 @@ func TestCrashAfterTheRemovalOfTheOnlyFollower(t *testing.T) {
 					g.w.After(0, func() { m.kill(forever) })
 				}
 			})
-			g.await(asPlanned, patience, "the crash", func() bool { return p.dead })
+			g.await(asPlanned, waitLimit, "the crash", func() bool { return p.dead })
 			g.net.tap = nil
 		})
 	}

@@ -50,7 +50,7 @@ func TestMistakesKeepAGroupFromBeingFounded(t *testing.T) {
 				}
 				odd.secret, odd.configure = "", nil
 				odd.wipe(0)
-				g.awaitWrite(converges, patience)
+				g.awaitWrite(converges, waitLimit)
 			})
 		})
 	}
@@ -63,7 +63,7 @@ func TestFilesThatTheGroupIgnoresAreNamed(t *testing.T) {
 		const warning = "has data files, which the group does not load"
 		g.machines[1].files = g.newUnit()
 		g.start()
-		g.awaitWrite(converges, patience)
+		g.awaitWrite(converges, waitLimit)
 		for i, want := range []int{0, 1, 0} {
 			m := g.machines[i]
 			g.expect(m.timesLogged(warning) == want, "%v has logged %q", m, m.logged)

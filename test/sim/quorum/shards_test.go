@@ -301,7 +301,7 @@ func (c *cluster) strike(s *site) {
 
 // await lets time pass until a condition holds.
 func (c *cluster) await(broken sim.Invariant, what string, holds func() bool) {
-	for end := c.w.Now() + 4*patience; !holds(); c.w.Advance(quorum.Beat) {
+	for end := c.w.Now() + 4*waitLimit; !holds(); c.w.Advance(quorum.Beat) {
 		if c.w.Now() >= end {
 			c.w.Failf(broken, "waited in vain for %s\n%s", what, c.describe())
 		}
@@ -334,7 +334,7 @@ func (c *cluster) loseGroup(s *site) {
 	for _, m := range g.others(survivor) {
 		m.wipe(w.UpTo(g.set.timeout))
 	}
-	g.await(converges, patience, "the recovery", func() bool {
+	g.await(converges, waitLimit, "the recovery", func() bool {
 		if p := survivor.proc; p != nil && !p.data.recovering && len(g.oracle.histories) == histories {
 			g.operator.recover(p)
 		}

@@ -35,7 +35,7 @@ func TestStoppingLeaderHandsOverOnceItCan(t *testing.T) {
 		g.expect(leader.timesLogged("Transferring leadership") == 0, "it hands over to a member that stops")
 
 		restarted.kill(0)
-		g.await(asPlanned, patience, "the handover", func() bool { return g.leader() == restarted })
+		g.await(asPlanned, waitLimit, "the handover", func() bool { return g.leader() == restarted })
 		g.restartAll()
 	})
 }

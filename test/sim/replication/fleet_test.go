@@ -95,7 +95,7 @@ func (f *Fleet) play() {
 
 // settle waits until the fleet has converged. It calls meanwhile for each server that lags.
 func (f *Fleet) settle(meanwhile func(s *Server)) {
-	const patience = 2 * time.Minute // more than a fault, a dead connection and a backoff together
+	const waitLimit = 2 * time.Minute // more than a fault, a dead connection and a backoff together
 	for began := f.w.Now(); ; {
 		f.w.Advance(sim.Pick(f.w, 200*time.Millisecond, 730*time.Millisecond))
 		var problems []string
@@ -108,7 +108,7 @@ func (f *Fleet) settle(meanwhile func(s *Server)) {
 		if len(problems) == 0 {
 			return
 		}
-		if f.w.Now()-began > patience {
+		if f.w.Now()-began > waitLimit {
 			f.w.Failf(converges, "%q", problems)
 		}
 	}

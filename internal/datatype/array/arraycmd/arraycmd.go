@@ -158,7 +158,7 @@ func replyUint(w *resp.Writer, n uint64) {
 		w.Int(int64(n))
 		return
 	}
-	var room listpack.TextRoom
+	var room listpack.TextBuffer
 	w.BigNumber(num.AppendUint(room[:0], n))
 }
 

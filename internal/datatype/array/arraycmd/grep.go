@@ -45,7 +45,7 @@ func runARGrep(c *command.Ctx) error {
 		return err
 	}
 
-	var room listpack.TextRoom
+	var room listpack.TextBuffer
 	mark, n := c.W.Mark(), 0
 	for index, v := range a.Range(from.in(a), to.in(a)) {
 		if g.matches(room.Text(v), c.Budget()) {

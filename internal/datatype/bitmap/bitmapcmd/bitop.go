@@ -133,7 +133,7 @@ func combine(c *command.Ctx, op operation, size int, scratch *offheap.Heap) offh
 	case steps != nil:
 		fold(c, opOr, out, sources[1:])
 		var buf [num.MaxIntLen]byte
-		first := again(c, sources[0], buf[:])
+		first := reread(c, sources[0], buf[:])
 		for _, step := range steps {
 			step.apply(out, out, first)
 		}
@@ -146,7 +146,7 @@ func combine(c *command.Ctx, op operation, size int, scratch *offheap.Heap) offh
 // fold combines the sources into out by AND, OR, XOR or NOT.
 func fold(c *command.Ctx, op operation, out []byte, sources []keyspace.Key) {
 	var bufA, bufB [num.MaxIntLen]byte
-	a := again(c, sources[0], bufA[:])
+	a := reread(c, sources[0], bufA[:])
 	switch {
 	case op == opNot:
 		bitmap.Not(out, a)
@@ -154,7 +154,7 @@ func fold(c *command.Ctx, op operation, out []byte, sources []keyspace.Key) {
 		clear(out[copy(out, a):])
 	}
 	for _, k := range sources[1:] {
-		op.apply(out, a, again(c, k, bufB[:]))
+		op.apply(out, a, reread(c, k, bufB[:]))
 		a = out
 	}
 }
@@ -168,7 +168,7 @@ func exactlyOne(c *command.Ctx, h *offheap.Heap, out []byte, sources []keyspace.
 	clear(out)
 	var buf [num.MaxIntLen]byte
 	for _, k := range sources {
-		bitmap.Tally(out, repeated, again(c, k, buf[:]))
+		bitmap.Tally(out, repeated, reread(c, k, buf[:]))
 	}
 	bitmap.Or(out, out, repeated)
 	bitmap.Xor(out, out, repeated)
@@ -186,7 +186,7 @@ func (op operation) propagate(c *command.Ctx, size int) {
 		c.Effect(wordDel, dst.B)
 	case steps == nil || bytes.Equal(dst.B, first.B):
 		var buf [num.MaxIntLen]byte
-		c.Effect(wordSet, dst.B, again(c, dst, buf[:]))
+		c.Effect(wordSet, dst.B, reread(c, dst, buf[:]))
 	default:
 		const secondSource = 4
 		c.Effect(slices.Concat([][]byte{wordBitOp, opOr.word(), dst.B}, c.Argv[secondSource:])...)
@@ -198,9 +198,9 @@ func (op operation) propagate(c *command.Ctx, size int) {
 
 func (op operation) word() []byte { return []byte(operations[op].word) }
 
-// again returns the string at k, which the command has already looked up, without counting another access. It returns
+// reread returns the string at k, which the command has already looked up, without counting another access. It returns
 // nil if the key is absent.
-func again(c *command.Ctx, k keyspace.Key, buf []byte) []byte {
+func reread(c *command.Ctx, k keyspace.Key, buf []byte) []byte {
 	o, ok := c.Tx.LookupRaw(k)
 	if !ok || c.Tx.Expiry().Hides(o) {
 		return nil

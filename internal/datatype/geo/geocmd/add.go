@@ -11,7 +11,7 @@ var wordZAdd = []byte("ZADD")
 
 // addArgs is GEOADD parsed.
 type addArgs struct {
-	how     zset.How
+	how     zset.PutOptions
 	changed bool     // CH: count updates, too
 	options int      // number of option arguments
 	places  [][]byte // longitude, latitude, member, …

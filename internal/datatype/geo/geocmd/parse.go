@@ -34,7 +34,7 @@ func (p *searchArgs) parse(c *command.Ctx, f flavour) error {
 			done, err = p.target(c, &a, f)
 		}
 		if !done && err == nil && f.modern {
-			done, err = p.what(c, &a)
+			done, err = p.centerOrShape(c, &a)
 		}
 		switch {
 		case err != nil:
@@ -54,7 +54,7 @@ func (p *searchArgs) parse(c *command.Ctx, f flavour) error {
 
 // parseCircle parses the leading arguments of the GEORADIUS commands: coordinates or a member, the radius and its unit.
 func (p *searchArgs) parseCircle(c *command.Ctx, f flavour) (err error) {
-	if f.byMember && !p.there {
+	if f.byMember && !p.keyExists {
 		return nil // for a missing key, only the options affect the reply
 	}
 	if f.byMember {
@@ -143,27 +143,27 @@ func (p *searchArgs) target(c *command.Ctx, a *command.Args, f flavour) (done bo
 	return true, nil
 }
 
-// what parses a FROM… or BY… option of GEOSEARCH, which gives the center or the shape.
-func (p *searchArgs) what(c *command.Ctx, a *command.Args) (done bool, err error) {
-	polygon := p.by && p.shape.Kind == geo.Polygon
+// centerOrShape parses a FROM… or BY… option of GEOSEARCH, which gives the center or the shape.
+func (p *searchArgs) centerOrShape(c *command.Ctx, a *command.Args) (done bool, err error) {
+	polygon := p.hasShape && p.shape.Kind == geo.Polygon
 	switch {
 	case !p.fromLonLat && !polygon && a.Option("frommember"):
 		member := a.Next()
 		p.fromName = true
-		if p.there {
+		if p.keyExists {
 			err = p.fromMember(member)
 		}
 	case !p.fromName && !polygon && a.Left() > 2 && a.Flag("fromlonlat"):
 		p.fromLonLat = true
 		p.shape.Center, err = parsePoint(c, a.Next(), a.Next())
-	case (!p.by || p.shape.Kind == geo.Circle) && a.Left() > 2 && a.Flag("byradius"):
-		p.by = true
+	case (!p.hasShape || p.shape.Kind == geo.Circle) && a.Left() > 2 && a.Flag("byradius"):
+		p.hasShape = true
 		err = p.circle(c, a.Next(), a.Next())
-	case (!p.by || p.shape.Kind == geo.Box) && a.Left() > 3 && a.Flag("bybox"):
-		p.by = true
+	case (!p.hasShape || p.shape.Kind == geo.Box) && a.Left() > 3 && a.Flag("bybox"):
+		p.hasShape = true
 		err = p.box(c, a.Next(), a.Next(), a.Next())
-	case (!p.by || polygon) && !p.fromName && !p.fromLonLat && a.Left() > 2 && a.Flag("bypolygon"):
-		p.by = true
+	case (!p.hasShape || polygon) && !p.fromName && !p.fromLonLat && a.Left() > 2 && a.Flag("bypolygon"):
+		p.hasShape = true
 		err = p.polygon(c, a)
 	default:
 		return false, nil
@@ -220,9 +220,9 @@ func (p *searchArgs) check(c *command.Ctx, f flavour) error {
 	case p.store && with:
 		return command.ReplyError(
 			"ERR STORE option in GEORADIUS is not compatible with WITHDIST, WITHHASH and WITHCOORD options")
-	case f.modern && !p.fromName && !p.fromLonLat && !(p.by && p.shape.Kind == geo.Polygon):
+	case f.modern && !p.fromName && !p.fromLonLat && !(p.hasShape && p.shape.Kind == geo.Polygon):
 		return command.ReplyError("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + name)
-	case f.modern && !p.by:
+	case f.modern && !p.hasShape:
 		return command.ReplyError("ERR exactly one of BYRADIUS, BYBOX and BYPOLYGON can be specified for " + name)
 	case p.any && p.count == 0:
 		return errAny

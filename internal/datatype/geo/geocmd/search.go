@@ -33,7 +33,7 @@ type searchArgs struct {
 	shape      geo.Shape
 	fromName   bool // the center is a member
 	fromLonLat bool // the center is given as coordinates
-	by         bool // BYRADIUS, BYBOX or BYPOLYGON was given
+	hasShape   bool // BYRADIUS, BYBOX or BYPOLYGON was given
 	order      order
 	count      int  // COUNT; 0 means no limit
 	any        bool // ANY: stop after count matches
@@ -45,10 +45,10 @@ type searchArgs struct {
 	asScores  bool   // STOREDIST: store the distances as scores
 	storeName string // keyspace event for storing the result
 
-	set     zset.Set // the set to search
-	there   bool     // the source key exists
-	found   []place
-	members handle.Table // resolves the member handles in found
+	set       zset.Set // the set to search
+	keyExists bool     // the source key exists
+	found     []place
+	members   handle.Table // resolves the member handles in found
 }
 
 // place is a member that was found.
@@ -89,7 +89,7 @@ func runGeoSearchStore(c *command.Ctx) error {
 func search(c *command.Ctx, f flavour) error {
 	var p searchArgs
 	var err error
-	if p.set, p.there, err = read(c, c.Keys[f.key]); err != nil {
+	if p.set, p.keyExists, err = read(c, c.Keys[f.key]); err != nil {
 		return err
 	}
 	if err := p.parse(c, f); err != nil {
@@ -102,7 +102,7 @@ func search(c *command.Ctx, f flavour) error {
 		defer bigbuf.FreeArray(p.found)
 		p.find(spans)
 		if p.store {
-			p.keep(c)
+			p.storeResult(c)
 		} else {
 			p.reply(c)
 		}
@@ -126,7 +126,7 @@ func (s *span) locate(set *zset.Set) {
 
 // candidates appends the spans to search to dst. It also returns the most places that the search can find.
 func (p *searchArgs) candidates(dst []span) (spans []span, most int) {
-	if !p.there {
+	if !p.keyExists {
 		return dst, 0
 	}
 	var room [9]geo.Range
@@ -222,9 +222,9 @@ func (p *searchArgs) reply(c *command.Ctx) {
 	}
 }
 
-// keep stores the matches and replies with their number. It propagates the result rather than the command: on another
-// processor a distance can differ in its last bit, and Valkey's search can miss members.
-func (p *searchArgs) keep(c *command.Ctx) {
+// storeResult stores the matches and replies with their number. It propagates the result rather than the command: on
+// another processor a distance can differ in its last bit, and Valkey's search can miss members.
+func (p *searchArgs) storeResult(c *command.Ctx) {
 	n := len(p.found)
 	c.W.Int(int64(n))
 	if n == 0 {

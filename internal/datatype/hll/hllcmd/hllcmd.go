@@ -49,7 +49,7 @@ func takeScratch(c *command.Ctx) *scratch {
 	return s
 }
 
-func (s *scratch) give() { scratches.Put(s) }
+func (s *scratch) release() { scratches.Put(s) }
 
 // check fails if o is no HyperLogLog.
 func check(o value.Object) error {

@@ -57,7 +57,7 @@ func addSparse(
 	c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, found bool, elems [][]byte,
 ) (changes int, err error) {
 	s := takeScratch(c)
-	defer s.give()
+	defer s.release()
 	if found {
 		s.ed.Load(m.Bytes())
 	} else {

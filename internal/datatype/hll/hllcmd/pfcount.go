@@ -13,7 +13,7 @@ func runPFCount(c *command.Ctx) error {
 		return countOne(c)
 	}
 	s := takeScratch(c)
-	defer s.give()
+	defer s.release()
 	if err := s.union(c); err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func countOne(c *command.Ctx) error {
 
 // union makes s.set the union of what the command's keys hold.
 func (s *scratch) union(c *command.Ctx) error {
-	var room [usual]value.Object
+	var room [maxStackValues]value.Object
 	values, err := gather(c, room[:0])
 	if s.unite(values) != nil {
 		return errCorrupt
@@ -73,8 +73,8 @@ func (s *scratch) unite(values []value.Object) error {
 	return nil
 }
 
-// usual is the number of values that can be listed without allocating.
-const usual = 8
+// maxStackValues is the number of values that can be listed without allocating.
+const maxStackValues = 8
 
 // gather appends the values of the command's keys to dst, up to the first that is not a
 // HyperLogLog. If key misses are published, it also stops at a damaged value, because no later key

@@ -60,7 +60,7 @@ func toDense(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable) (changed bool,
 		return false, nil
 	}
 	s := takeScratch(c)
-	defer s.give()
+	defer s.release()
 	s.ed.Load(m.Bytes())
 	if s.ed.ToDense() != nil {
 		return false, errCorrupt
@@ -72,7 +72,7 @@ func toDense(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable) (changed bool,
 // debugRegisters answers with all registers. A sparse value becomes dense.
 func debugRegisters(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable) error {
 	s := takeScratch(c)
-	defer s.give()
+	defer s.release()
 	clear(s.set[:])
 	if s.set.Merge(m.Bytes()) != nil {
 		return errCorrupt
@@ -92,7 +92,7 @@ func debugDecode(c *command.Ctx, _ keyspace.Key, m *keyspace.Mutable) error {
 		return errNotSparse
 	}
 	s := takeScratch(c)
-	defer s.give()
+	defer s.release()
 	s.buf = hll.AppendRuns(s.buf[:0], b)
 	c.W.Bulk(s.buf)
 	return nil

@@ -10,7 +10,7 @@ import (
 // runPFMerge answers PFMERGE destkey [sourcekey …]: OK. The elements of all sources
 // are added to destkey. It becomes dense if one of them is.
 func runPFMerge(c *command.Ctx) error {
-	var room [usual]value.Object
+	var room [maxStackValues]value.Object
 	values, failed := gather(c, room[:0])
 	dense, all := anyDense(values)
 	k := c.Keys[0]
@@ -22,7 +22,7 @@ func runPFMerge(c *command.Ctx) error {
 		}
 	}
 	s := takeScratch(c)
-	defer s.give()
+	defer s.release()
 	if s.unite(values) != nil {
 		return errCorrupt
 	}

@@ -16,7 +16,7 @@ const selfTestElements = 1_000_000
 // many elements they hold and are about right, for every power of ten.
 func runPFSelfTest(c *command.Ctx) error {
 	s := takeScratch(c)
-	defer s.give()
+	defer s.release()
 	s.ed.Reset()
 	clear(s.set[:])
 	dense := s.set.AppendDense(nil, s.ed.Bytes())

@@ -31,8 +31,8 @@ const rootSize = int(unsafe.Sizeof(root{}))
 
 func (c chain) node(r offheap.Ref) *node { return (*node)(c.h.Ptr(r)) }
 
-// maybe is the node at r, nil if r is 0.
-func (c chain) maybe(r offheap.Ref) *node {
+// nodeOrNil is the node at r, nil if r is 0.
+func (c chain) nodeOrNil(r offheap.Ref) *node {
 	if r == 0 {
 		return nil
 	}
@@ -99,7 +99,7 @@ func (c chain) replacePlain(r offheap.Ref, b []byte) {
 	}
 	past := c.newDescriptor()
 	*c.node(past) = was
-	c.past().keep(c, r, past)
+	c.snapshot().keep(c, r, past)
 }
 
 // link inserts the filled node r after prev, or at the head if prev is 0. The caller must update the root's element
@@ -140,7 +140,7 @@ func (c chain) unlink(r offheap.Ref) {
 	}
 	t.nodes--
 	t.bytes -= uint64(c.h.Size(r) + c.h.Size(n.block()))
-	if t.frozen && c.past().leave(c, r, next) {
+	if t.frozen && c.snapshot().leave(c, r, next) {
 		return
 	}
 	c.freeNode(r)
@@ -207,8 +207,8 @@ func (c chain) before(r offheap.Ref) offheap.Ref {
 
 // mergePair merges node r, which may be 0, with the next node if they fit together. It reports whether it did.
 func (c chain) mergePair(r offheap.Ref) bool {
-	n := c.maybe(r)
-	if n == nil || !c.mergeable(n, c.maybe(n.next())) {
+	n := c.nodeOrNil(r)
+	if n == nil || !c.mergeable(n, c.nodeOrNil(n.next())) {
 		return false
 	}
 	c.edit(r).join()

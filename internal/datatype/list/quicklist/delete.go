@@ -8,7 +8,7 @@ import (
 // DeleteEqual removes the elements that m matches, at most limit of them from the
 // head on, or from the tail on if back is set, and returns how many it removed.
 func (l List) DeleteEqual(m *listpack.Matcher, limit int, back bool) (gone int) {
-	l.chain.seeker().forget()
+	l.chain.seeker().dropIndex()
 	t := l.chain.root
 	r := t.head
 	if back {

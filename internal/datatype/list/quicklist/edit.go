@@ -7,7 +7,7 @@ import (
 
 // Insert puts b before the element at c, or after it. It must not point into the list.
 func (c Cursor) Insert(b []byte, after bool) {
-	c.chain.seeker().forget()
+	c.chain.seeker().dropIndex()
 	c.chain.root.count++
 	n := c.chain.node(c.r)
 	var lp []byte
@@ -63,11 +63,11 @@ func (c Cursor) insertBeside(b []byte, after bool) {
 	n, it := c.chain.node(c.r), listpack.ItemOf(b)
 	next, prev := n.next(), n.prev()
 	switch {
-	case after && c.chain.takes(c.chain.maybe(next), len(b)):
+	case after && c.chain.takes(c.chain.nodeOrNil(next), len(b)):
 		c.chain.edit(next).prepend(it)
 	case after:
 		c.chain.link(c.r, c.chain.newPack(it))
-	case c.chain.takes(c.chain.maybe(prev), len(b)):
+	case c.chain.takes(c.chain.nodeOrNil(prev), len(b)):
 		c.chain.edit(prev).insert(listpack.End, it)
 	default:
 		c.chain.link(prev, c.chain.newPack(it))
@@ -106,7 +106,7 @@ func (c Cursor) Replace(b []byte) {
 // replaceByLarge puts b as a node of its own in the place of an element of a
 // listpack, which is split for it.
 func (c Cursor) replaceByLarge(b []byte) {
-	c.chain.seeker().forget()
+	c.chain.seeker().dropIndex()
 	if lp := c.chain.node(c.r).pack(c.chain.h); listpack.Next(lp, c.p) != listpack.End {
 		c.halve(true)
 	}

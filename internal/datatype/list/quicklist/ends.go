@@ -11,7 +11,7 @@ func (l List) PushFront(b []byte) {
 		return
 	}
 	it := listpack.ItemOf(b)
-	n := l.chain.maybe(t.head)
+	n := l.chain.nodeOrNil(t.head)
 	if !l.chain.takes(n, len(b)) {
 		l.chain.fit(n)
 		l.chain.link(0, l.chain.newPack(it))
@@ -30,7 +30,7 @@ func (l List) PushBack(b []byte) {
 		return
 	}
 	it := listpack.ItemOf(b)
-	n := l.chain.maybe(t.tail)
+	n := l.chain.nodeOrNil(t.tail)
 	if !l.chain.takes(n, len(b)) {
 		l.chain.fit(n)
 		l.chain.link(t.tail, l.chain.newPack(it))

@@ -61,8 +61,8 @@ func (l List) Freeze() *Frozen {
 // Identity returns the key under which Heap.Saving looks up this list.
 func (l List) Identity() unsafe.Pointer { return unsafe.Pointer(l.chain.root) }
 
-// past returns the snapshot of the list, which must be frozen.
-func (c chain) past() *Frozen { return c.h.Saving(unsafe.Pointer(c.root)).(*Frozen) }
+// snapshot returns the snapshot of the list, which must be frozen.
+func (c chain) snapshot() *Frozen { return c.h.Saving(unsafe.Pointer(c.root)).(*Frozen) }
 
 // unsaved reports whether node r is still to be saved.
 func (c chain) unsaved(r offheap.Ref) bool {
@@ -85,7 +85,7 @@ func (c chain) shield(r offheap.Ref) {
 		p.setBlock(c.copyOf(n.pack(c.h)))
 		p.setPack(n.count(), 0)
 	}
-	c.past().keep(c, r, past)
+	c.snapshot().keep(c, r, past)
 }
 
 // keep attaches past, the old version of node r, to r's kept chain, and marks r as saved.

@@ -74,8 +74,8 @@ func (x *index) marks() []mark {
 	return all[x.from:x.to]
 }
 
-// forget drops the index. Call it before inserting or deleting in the middle of the list.
-func (s seeker) forget() {
+// dropIndex drops the index. Call it before inserting or deleting in the middle of the list.
+func (s seeker) dropIndex() {
 	if t := s.chain.root; t.index != 0 {
 		s.chain.h.Free(t.index, offheap.Values)
 		t.index = 0

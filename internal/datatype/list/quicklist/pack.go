@@ -125,6 +125,6 @@ func (e packNode) exchange(p listpack.Pos, it listpack.Item) {
 	if extra := it.Size() - old; off+listpack.Bytes(block[off:])+extra > len(block) {
 		block, off = e.makeRoom(block, extra, false)
 	}
-	listpack.Exchange(block[off:], p, it)
+	listpack.ReplaceItem(block[off:], p, it)
 	e.slim()
 }

@@ -116,7 +116,7 @@ func (l List) Free() {
 // FreeSome frees about n blocks of a list that is used for nothing else any more,
 // and reports whether it is all gone.
 func (l List) FreeSome(n int) (done bool) {
-	l.chain.seeker().forget()
+	l.chain.seeker().dropIndex()
 	t := l.chain.root
 	for r := t.head; r != 0; n -= 2 {
 		if n <= 0 {
@@ -169,14 +169,14 @@ func (l List) OnePack() (bytes int, ok bool) {
 // Unwrap converts a single-listpack list (see OnePack) into a block that begins with that listpack. The list is freed
 // or, if frozen, left to its Frozen.
 func (l List) Unwrap() offheap.Ref {
-	l.chain.seeker().forget()
+	l.chain.seeker().dropIndex()
 	r := l.chain.root.head
 	n := l.chain.node(r)
 	lp, block := n.pack(l.chain.h), n.block()
 	if l.chain.root.frozen {
 		block = l.chain.copyOf(lp)
 		l.chain.remove(r)
-		l.chain.past().gone = true
+		l.chain.snapshot().gone = true
 		return block
 	}
 	if offheap.RoundUp(len(lp)) < l.chain.h.Size(block) {

@@ -55,7 +55,7 @@ func runPHScan(c *command.Ctx) error {
 
 	c.ReplyScan(&scan, dict.SpareCursorBits, func(position uint64, count int) (next uint64, n int) {
 		var refs [64]offheap.Ref
-		var room listpack.TextRoom
+		var room listpack.TextBuffer
 		step := h.Scan(position, count, refs[:0])
 		for field, v := range step.Each {
 			if scan.Matches(room.Text(field)) {

@@ -19,7 +19,7 @@ func runSAdd(c *command.Ctx) error {
 	}
 	s.Prepare(c.Settings.Limits, len(members))
 	added := add(c, &s, members)
-	keep(&m, &s)
+	writeBack(&m, &s)
 	if added > 0 {
 		m.Changed(added)
 		c.Event(command.EventSet, "sadd", k.B)
@@ -95,7 +95,7 @@ func runSMove(c *command.Ctx) error {
 	if !ok {
 		create(c, to, member)
 	} else if add(c, &s, member) > 0 {
-		keep(&m, &s)
+		writeBack(&m, &s)
 		m.Changed(1)
 		c.Event(command.EventSet, "sadd", to.B)
 	}

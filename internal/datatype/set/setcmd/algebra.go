@@ -13,18 +13,18 @@ import (
 // source is one input of a union, intersection or difference.
 type source struct {
 	set.Set
-	there bool
+	exists bool
 }
 
 func (s *source) size() int {
-	if !s.there {
+	if !s.exists {
 		return 0
 	}
 	return s.Len()
 }
 
 // same reports whether s and o are the same stored set.
-func (s *source) same(o *source) bool { return s.there && o.there && s.Set == o.Set }
+func (s *source) same(o *source) bool { return s.exists && o.exists && s.Set == o.Set }
 
 // gather reads the sets of keys into dst.
 func gather(c *command.Ctx, keys []keyspace.Key, dst []source) ([]source, error) {
@@ -38,8 +38,8 @@ func gather(c *command.Ctx, keys []keyspace.Key, dst []source) ([]source, error)
 	return dst, nil
 }
 
-// usual is the number of sets that can be listed without allocating.
-const usual = 8
+// maxStackSets is the number of sets that can be listed without allocating.
+const maxStackSets = 8
 
 // store makes k hold s, or deletes it if s is empty, and answers with the number
 // of members.
@@ -73,7 +73,7 @@ func storeNothing(c *command.Ctx, k keyspace.Key) {
 // size. Nothing is visited if one is absent.
 func intersect(sets []source, visit func(m set.Member) bool) {
 	slices.SortStableFunc(sets, func(a, b source) int { return cmp.Compare(a.size(), b.size()) })
-	if !sets[0].there {
+	if !sets[0].exists {
 		return
 	}
 	first := sets[0]
@@ -97,7 +97,7 @@ func intersect(sets []source, visit func(m set.Member) bool) {
 
 // runSInter answers SINTER key [key …]: the members that all sets have.
 func runSInter(c *command.Ctx) error {
-	var room [usual]source
+	var room [maxStackSets]source
 	sets, err := gather(c, c.Keys, room[:0])
 	if err != nil {
 		return err
@@ -116,12 +116,12 @@ func runSInter(c *command.Ctx) error {
 // runSInterStore answers SINTERSTORE destination key [key …]: how many members
 // the destination has then.
 func runSInterStore(c *command.Ctx) error {
-	var room [usual]source
+	var room [maxStackSets]source
 	sets, err := gather(c, c.Keys[1:], room[:0])
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(sets, func(s source) bool { return !s.there }) {
+	if slices.ContainsFunc(sets, func(s source) bool { return !s.exists }) {
 		storeNothing(c, c.Keys[0])
 		return nil
 	}

@@ -41,7 +41,7 @@ func parseCard(c *command.Ctx, takesApprox bool) (limit int, err error) {
 
 // runSInterCard answers SINTERCARD: how many members all sets have, at most the limit.
 func runSInterCard(c *command.Ctx) error {
-	var room [usual]source
+	var room [maxStackSets]source
 	sets, limit, err := gatherCounted(c, false, room[:0])
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func runSInterCard(c *command.Ctx) error {
 
 // runSUnionCard answers SUNIONCARD: how many members some set has, at most the limit. Even with APPROX, that is exact.
 func runSUnionCard(c *command.Ctx) error {
-	var room [usual]source
+	var room [maxStackSets]source
 	sets, limit, err := gatherCounted(c, true, room[:0])
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func runSUnionCard(c *command.Ctx) error {
 
 // runSDiffCard answers SDIFFCARD: how many members of the first set no other has, at most the limit.
 func runSDiffCard(c *command.Ctx) error {
-	var room [usual]source
+	var room [maxStackSets]source
 	sets, limit, err := gatherCounted(c, false, room[:0])
 	if err != nil {
 		return err

@@ -116,7 +116,7 @@ func popMost(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *set.Set, n 
 		return true
 	})
 	log.flush()
-	keep(m, s)
+	writeBack(m, s)
 	c.Tx.Store(k, rest.Kind, rest.Word, keyspace.KeepTTL) // frees s, perhaps later
 	c.Tx.Dirty += n - 1
 }

@@ -60,8 +60,8 @@ func mutate(c *command.Ctx, k keyspace.Key) (m keyspace.Mutable, s set.Set, ok b
 	return m, s, ok, err
 }
 
-// keep writes s back to the record m if its encoding or block has changed.
-func keep(m *keyspace.Mutable, s *set.Set) {
+// writeBack writes s back to the record m if its encoding or block has changed.
+func writeBack(m *keyspace.Mutable, s *set.Set) {
 	if s.Kind != m.Kind() || s.Word != m.Word() {
 		m.Set(s.Kind, s.Word)
 	}
@@ -70,7 +70,7 @@ func keep(m *keyspace.Mutable, s *set.Set) {
 // shrunk finishes the removal of n members from s, the set at k. It saves s, sends the event, and deletes the key if s
 // is empty.
 func shrunk(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *set.Set, n int, event string) {
-	keep(m, s)
+	writeBack(m, s)
 	m.Changed(n)
 	c.Event(command.EventSet, event, k.B)
 	if s.Len() == 0 {

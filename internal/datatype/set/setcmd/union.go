@@ -16,7 +16,7 @@ import (
 func withScratch(c *command.Ctx, sets []source, build func(s set.Set) set.Set, reply func(s set.Set)) error {
 	kind, size, maxSize := value.KindSetInts, 0, 0
 	for i := range sets {
-		if !sets[i].there {
+		if !sets[i].exists {
 			continue
 		}
 		if sets[i].Kind != kind {
@@ -66,7 +66,7 @@ func largest(sets []source) (n int) {
 
 // runSUnion answers SUNION key [key …]: the members that some set has.
 func runSUnion(c *command.Ctx) error {
-	var room [usual]source
+	var room [maxStackSets]source
 	sets, err := gather(c, c.Keys, room[:0])
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func runSUnion(c *command.Ctx) error {
 // runSUnionStore answers SUNIONSTORE destination key [key …]: how many members the
 // destination has then.
 func runSUnionStore(c *command.Ctx) error {
-	var room [usual]source
+	var room [maxStackSets]source
 	sets, err := gather(c, c.Keys[1:], room[:0])
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func runSUnionStore(c *command.Ctx) error {
 
 func unite(l *value.Limits, sets []source, into *set.Set) {
 	for i := range sets {
-		if sets[i].there {
+		if sets[i].exists {
 			into.AddAll(l, &sets[i].Set)
 		}
 	}
@@ -99,7 +99,7 @@ func unite(l *value.Limits, sets []source, into *set.Set) {
 // runSDiff answers SDIFF key [key …]: the members of the first set that no other
 // has.
 func runSDiff(c *command.Ctx) error {
-	var room [usual]source
+	var room [maxStackSets]source
 	sets, err := gather(c, c.Keys, room[:0])
 	if err != nil {
 		return err
@@ -125,13 +125,13 @@ func runSDiff(c *command.Ctx) error {
 // runSDiffStore answers SDIFFSTORE destination key [key …]: how many members the
 // destination has then.
 func runSDiffStore(c *command.Ctx) error {
-	var room [usual]source
+	var room [maxStackSets]source
 	sets, err := gather(c, c.Keys[1:], room[:0])
 	if err != nil {
 		return err
 	}
 	rest, l := set.New(c.Tx.Heap(c.Keys[0]), value.KindSetInts), c.Settings.Limits
-	if sets[0].there && sets[0].Kind == value.KindSetInts {
+	if sets[0].exists && sets[0].Kind == value.KindSetInts {
 		rest.Reserve(sets[0].Len())
 	}
 	switch planDiff(sets) {
@@ -160,12 +160,12 @@ const (
 // encoding of a stored result.
 func planDiff(sets []source) diffPlan {
 	first := &sets[0]
-	if !first.there || slices.ContainsFunc(sets[1:], func(s source) bool { return first.same(&s) }) {
+	if !first.exists || slices.ContainsFunc(sets[1:], func(s source) bool { return first.same(&s) }) {
 		return diffNothing
 	}
 	each, all := 0, 0
 	for i := range sets {
-		if sets[i].there {
+		if sets[i].exists {
 			each += first.Len()
 			all += sets[i].Len()
 		}
@@ -181,7 +181,7 @@ func planDiff(sets []source) diffPlan {
 func subtractEach(sets []source, visit func(m set.Member) bool) {
 	first, others := &sets[0], sets[1:]
 	slices.SortStableFunc(others, func(a, b source) int { return cmp.Compare(b.size(), a.size()) })
-	for len(others) > 0 && !others[len(others)-1].there {
+	for len(others) > 0 && !others[len(others)-1].exists {
 		others = others[:len(others)-1]
 	}
 	if len(others) == 0 {
@@ -201,7 +201,7 @@ func subtractAll(l *value.Limits, sets []source, into *set.Set) {
 	unite(l, sets[:1], into)
 	for i := range sets[1:] {
 		other := &sets[1+i]
-		if !other.there {
+		if !other.exists {
 			continue
 		}
 		other.Each(func(m set.Member) bool {

@@ -146,8 +146,8 @@ const fewStreams = 4
 // onlyNew represents XREADGROUP's ">", which asks for entries not yet delivered to the group.
 var onlyNew = streamlog.MaxID
 
-// look looks up the i-th stream and parses the ID after which to read.
-func (p *readArgs) look(c *command.Ctx, i int) (from source, err error) {
+// openSource looks up the i-th stream and parses the ID after which to read.
+func (p *readArgs) openSource(c *command.Ctx, i int) (from source, err error) {
 	k, text := c.Keys[i], c.Argv[p.id(i)]
 	if from.s, from.ok, err = read(c, k); err != nil {
 		return from, err
@@ -182,8 +182,8 @@ func (p *readArgs) look(c *command.Ctx, i int) (from source, err error) {
 	return from, err
 }
 
-// hasBehind reports whether s has entries after id.
-func hasBehind(s streamlog.Stream, id streamlog.ID) bool {
+// hasEntriesAfter reports whether s has entries after id.
+func hasEntriesAfter(s streamlog.Stream, id streamlog.ID) bool {
 	return s.Len() > 0 && id.Less(s.LastID()) && id.Less(s.LastValidID())
 }
 
@@ -196,7 +196,7 @@ func runXRead(c *command.Ctx) error {
 	var few [fewStreams]source
 	streams := few[:0]
 	for i := range p.n {
-		from, err := p.look(c, i)
+		from, err := p.openSource(c, i)
 		if err != nil {
 			return err
 		}
@@ -205,7 +205,7 @@ func runXRead(c *command.Ctx) error {
 	r := newReading(c.W, p.limits)
 	for i, from := range streams {
 		lookedUp(c, c.Keys[i], from.ok)
-		if from.ok && hasBehind(from.s, from.after) {
+		if from.ok && hasEntriesAfter(from.s, from.after) {
 			r.begin(c.Argv[p.keys+i])
 			for it := rangeFrom(from.s, from.after); r.wants() && it.Next(); {
 				replyEntry(c.W, &it)

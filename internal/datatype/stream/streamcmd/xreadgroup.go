@@ -18,7 +18,7 @@ func runXReadGroup(c *command.Ctx) error {
 	var few [fewStreams]source
 	streams, some := few[:0], false
 	for i := range p.n {
-		from, err := p.look(c, i)
+		from, err := p.openSource(c, i)
 		if err != nil {
 			return err
 		}
@@ -43,7 +43,7 @@ func runXReadGroup(c *command.Ctx) error {
 // hasAny reports whether s has an entry not yet delivered to p's group, or one idle enough for CLAIM.
 func (p *readArgs) hasAny(s streamlog.Stream, now int64) bool {
 	g, _ := s.FindGroup(p.group)
-	return hasBehind(s, g.LastID()) || p.claim && p.firstClaim(g) <= now
+	return hasEntriesAfter(s, g.LastID()) || p.claim && p.firstClaim(g) <= now
 }
 
 // never is later than any time.
@@ -219,7 +219,7 @@ func (d *delivery) own(n streamlog.Nack) {
 // advance moves g's last delivered ID forward to id, and updates its entries-read counter.
 func advance(s streamlog.Stream, g streamlog.Group, id streamlog.ID) {
 	switch read := g.EntriesRead(); {
-	case read != streamlog.Unknown && !g.LastID().Less(s.FirstID()) && !s.GapBehind(g.LastID()):
+	case read != streamlog.Unknown && !g.LastID().Less(s.FirstID()) && !s.HasDeletedFrom(g.LastID()):
 		g.SetEntriesRead(read + 1)
 	case s.Added() > 0:
 		g.SetEntriesRead(s.EntriesUpTo(id))

@@ -90,7 +90,7 @@ func entryBound(pairs [][]byte) int {
 // appendNode begins a new block with an entry.
 func (bs blocks) appendNode(id ID, pairs [][]byte) {
 	bs.seal()
-	bs.bearNode(id)
+	bs.noteNewNode(id)
 	n := len(pairs) / 2
 	size := listpack.EmptySize + masterInts*listpack.IntSize(0) + 2*listpack.IntSize(int64(n)+extraSame)
 	for _, b := range pairs {

@@ -27,9 +27,9 @@ type Frozen struct {
 	Producers Summary
 
 	ref       offheap.Ref
-	nodes     past
-	producers past       // a preserved entry holds its index in copies, plus 1
-	copies    []Producer // old versions of the producers changed since the freeze
+	nodes     treeSnapshot
+	producers treeSnapshot // a preserved entry holds its index in copies, plus 1
+	copies    []Producer   // old versions of the producers changed since the freeze
 }
 
 // FrozenGroup is a consumer group as of the freeze.
@@ -43,8 +43,8 @@ type FrozenGroup struct {
 
 	ref      offheap.Ref // the live group's block; 0 once the group is removed
 	ours     offheap.Ref // the block of a removed group, which the snapshot must free
-	pending  past
-	released past // a preserved entry holds a 1, followed by the ID
+	pending  treeSnapshot
+	released treeSnapshot // a preserved entry holds a 1, followed by the ID
 }
 
 // FrozenConsumer is a consumer as of the freeze.
@@ -54,7 +54,7 @@ type FrozenConsumer struct {
 	Pending      uint64
 
 	ref     offheap.Ref // the live consumer's block; 0 once the consumer is removed
-	pending past
+	pending treeSnapshot
 }
 
 // Identity returns the key under which Heap.Saving looks up this stream.

@@ -30,8 +30,8 @@ func (s Stream) EntriesUpTo(id ID) int64 {
 	return Unknown
 }
 
-// GapBehind reports whether an entry with an ID of at least from was deleted individually, as by XDEL.
-func (s Stream) GapBehind(from ID) bool {
+// HasDeletedFrom reports whether an entry with an ID of at least from was deleted individually, as by XDEL.
+func (s Stream) HasDeletedFrom(from ID) bool {
 	return s.r.length > 0 && !s.r.deleted.IsZero() && !s.r.deleted.Less(from)
 }
 
@@ -43,7 +43,7 @@ func (g Group) Lag() (n int64, ok bool) {
 	if length == 0 || last.Less(s.r.first) && s.r.deleted.Less(s.r.first) {
 		return length, true // g's counter knows nothing of trimmed entries
 	}
-	if g.p.read != Unknown && !s.GapBehind(last) {
+	if g.p.read != Unknown && !s.HasDeletedFrom(last) {
 		if !last.Less(s.LastValidID()) {
 			return 0, true
 		}

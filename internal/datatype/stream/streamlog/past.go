@@ -2,12 +2,12 @@ package streamlog
 
 import "sigrun/internal/base/invariant"
 
-// past is a copy-on-write snapshot of a tree, read once in ID order. Before a writer adds, changes or removes an entry,
-// it records the old state in a second tree, unless that ID was already read or recorded. Overlaying the second tree on
-// the live one gives the original contents.
+// treeSnapshot is a copy-on-write snapshot of a tree, read once in ID order. Before a writer adds, changes or removes
+// an entry, it records the old state in a second tree, unless that ID was already read or recorded. Overlaying the
+// second tree on the live one gives the original contents.
 //
 // The blocks of the second tree count towards the stream's size until the save ends.
-type past struct {
+type treeSnapshot struct {
 	live *tree // nil once the tree is freed and all its entries are in kept
 	// kept holds the old versions of changed entries. Each has at least one word, and a first word of 0 means that the
 	// ID did not exist.
@@ -19,8 +19,8 @@ type past struct {
 }
 
 // begin starts a snapshot of t. Invariant builds call sum to checksum each entry.
-func (p *past) begin(a arena, t *tree, sum func(id ID, words []uint64) uint64) {
-	*p = past{live: t, left: t.count}
+func (p *treeSnapshot) begin(a arena, t *tree, sum func(id ID, words []uint64) uint64) {
+	*p = treeSnapshot{live: t, left: t.count}
 	if last := t.seekBack(a, MaxID); last.ok() {
 		p.end = last.id()
 	}
@@ -32,7 +32,7 @@ func (p *past) begin(a arena, t *tree, sum func(id ID, words []uint64) uint64) {
 }
 
 // needs reports whether the old state of id must be preserved before it changes.
-func (p *past) needs(a arena, id ID) bool {
+func (p *treeSnapshot) needs(a arena, id ID) bool {
 	if p.left == 0 || id.Less(p.at) || p.end.Less(id) {
 		return false
 	}
@@ -42,14 +42,14 @@ func (p *past) needs(a arena, id ID) bool {
 
 // note preserves the old words of id, of which the first must not be 0. Passing no words records that id did not exist.
 // Call it only if needs returned true.
-func (p *past) note(a arena, width int, id ID, words ...uint64) {
+func (p *treeSnapshot) note(a arena, width int, id ID, words ...uint64) {
 	w := p.kept.insert(a, width, id)
 	clear(w)
 	copy(w, words)
 }
 
 // find returns the words that id had at the freeze.
-func (p *past) find(a arena, id ID) (words []uint64, ok bool) {
+func (p *treeSnapshot) find(a arena, id ID) (words []uint64, ok bool) {
 	if words, ok = p.kept.find(a, id); ok {
 		return words, words[0] != 0
 	}
@@ -58,7 +58,7 @@ func (p *past) find(a arena, id ID) (words []uint64, ok bool) {
 
 // next returns the snapshot's next entry. noted means that it is a preserved copy, whose first word the caller may set
 // to 0. ok is false if there is none left.
-func (p *past) next(a arena) (id ID, words []uint64, noted, ok bool) {
+func (p *treeSnapshot) next(a arena) (id ID, words []uint64, noted, ok bool) {
 	for p.left > 0 {
 		kept, live := p.kept.seek(a, p.at), cursor{}
 		if p.live != nil {
@@ -82,7 +82,7 @@ func (p *past) next(a arena) (id ID, words []uint64, noted, ok bool) {
 }
 
 // check asserts that the entry just returned by next has the checksum that it had at the freeze.
-func (p *past) check(sum uint64) {
+func (p *treeSnapshot) check(sum uint64) {
 	if invariant.Enabled {
 		invariant.Assert(sum == p.sums[len(p.sums)-int(p.left)-1], "an entry changed before it was saved")
 	}
@@ -90,7 +90,7 @@ func (p *past) check(sum uint64) {
 
 // drop ends the snapshot and discards about n preserved entries, calling free with the words of each. It returns the
 // unused part of n; a positive result means that none are left.
-func (p *past) drop(a arena, n int, free func(words []uint64)) (rest int) {
+func (p *treeSnapshot) drop(a arena, n int, free func(words []uint64)) (rest int) {
 	p.left = 0
 	for ; p.kept.count > 0 && n > 0; n-- {
 		p.kept.dropLeaf(a, func(words []uint64) {

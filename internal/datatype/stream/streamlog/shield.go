@@ -10,8 +10,8 @@ import (
 
 // These hooks keep what a snapshot still needs. Each is called before its change.
 
-// past returns the stream's snapshot, or nil if it is not frozen.
-func (r *root) past(h *offheap.Heap) *Frozen {
+// snapshot returns the stream's snapshot, or nil if it is not frozen.
+func (r *root) snapshot(h *offheap.Heap) *Frozen {
 	if !r.frozen {
 		return nil
 	}
@@ -20,26 +20,26 @@ func (r *root) past(h *offheap.Heap) *Frozen {
 
 // shieldNode copies block r for a running snapshot, before its entries change.
 func (bs blocks) shieldNode(key ID, r offheap.Ref) {
-	f := bs.r.past(bs.mem.h)
+	f := bs.r.snapshot(bs.mem.h)
 	if f == nil || !f.nodes.needs(bs.mem, key) {
 		return
 	}
 	lp := bs.mem.list(r)
-	past := bs.mem.alloc(len(lp))
-	copy(bs.mem.h.Space().Bytes(past, len(lp)), lp)
-	f.nodes.note(bs.mem, 1, key, uint64(past))
+	treeSnapshot := bs.mem.alloc(len(lp))
+	copy(bs.mem.h.Space().Bytes(treeSnapshot, len(lp)), lp)
+	f.nodes.note(bs.mem, 1, key, uint64(treeSnapshot))
 }
 
-// bearNode tells a running snapshot to skip the block that is about to be added at key.
-func (bs blocks) bearNode(key ID) {
-	if f := bs.r.past(bs.mem.h); f != nil && f.nodes.needs(bs.mem, key) {
+// noteNewNode tells a running snapshot to skip the block that is about to be added at key.
+func (bs blocks) noteNewNode(key ID) {
+	if f := bs.r.snapshot(bs.mem.h); f != nil && f.nodes.needs(bs.mem, key) {
 		f.nodes.note(bs.mem, 1, key)
 	}
 }
 
 // takeNode is called before block r is removed. It reports whether a running snapshot has taken ownership of the block.
 func (bs blocks) takeNode(key ID, r offheap.Ref) bool {
-	f := bs.r.past(bs.mem.h)
+	f := bs.r.snapshot(bs.mem.h)
 	if f == nil || !f.nodes.needs(bs.mem, key) {
 		return false
 	}
@@ -49,7 +49,7 @@ func (bs blocks) takeNode(key ID, r offheap.Ref) bool {
 
 // frozen returns the snapshot of g, or nil if the stream is not frozen or g was created later.
 func (g Group) frozen() *FrozenGroup {
-	f := g.s.r.past(g.s.h)
+	f := g.s.r.snapshot(g.s.h)
 	if f == nil {
 		return nil
 	}
@@ -105,7 +105,7 @@ func (n Nack) shieldReleased(place ID) {
 // shield copies producer r for a running snapshot, before it changes or is removed. r is 0 for a producer that is being
 // added.
 func (p Producers) shield(key ID, r offheap.Ref) {
-	f, a := p.s.r.past(p.s.h), p.s.arena()
+	f, a := p.s.r.snapshot(p.s.h), p.s.arena()
 	switch {
 	case f == nil || !f.producers.needs(a, key):
 	case r == 0:

@@ -262,12 +262,12 @@ func (t *tree) remove(a arena, id ID) bool {
 	}
 	leaf.close(i)
 	t.count--
-	t.settle(a, &p, d)
+	t.rebalance(a, &p, d)
 	return true
 }
 
-// settle rebalances the tree after the node at depth d of p has lost an entry.
-func (t *tree) settle(a arena, p *path, d int) {
+// rebalance rebalances the tree after the node at depth d of p has lost an entry.
+func (t *tree) rebalance(a arena, p *path, d int) {
 	n := a.node(p[d].ref)
 	switch {
 	case d == 0:
@@ -290,7 +290,7 @@ func (t *tree) settle(a arena, p *path, d int) {
 	}
 	a.free(parent.child(at))
 	parent.close(at)
-	t.settle(a, p, d-1)
+	t.rebalance(a, p, d-1)
 }
 
 // lower removes root nodes that are empty or have a single child.
@@ -317,7 +317,7 @@ func (t *tree) dropLeaf(a arena, f func(words []uint64)) {
 	}
 	t.count -= uint64(leaf.n)
 	leaf.n = 0
-	t.settle(a, &p, d)
+	t.rebalance(a, &p, d)
 }
 
 // dropSome removes up to n leaves, and returns what is left of n. The tree is empty if that is above 0.

@@ -16,7 +16,7 @@ const (
 
 // addArgs is ZADD parsed.
 type addArgs struct {
-	how     zset.How
+	how     zset.PutOptions
 	changed bool     // CH: count updates, too
 	pairs   [][]byte // score, member, score, member …
 	longest int      // bytes of the longest member
@@ -109,7 +109,7 @@ func add(c *command.Ctx, incr bool) error {
 	}
 	added, updated := count[zset.Added], count[zset.Updated]
 	if found {
-		keep(&m, &s, added+updated)
+		writeBack(&m, &s, added+updated)
 	} else {
 		c.Tx.Store(k, s.Kind, s.Word, keyspace.NoExpiry)
 		c.Tx.Dirty += added + updated - 1

@@ -29,7 +29,7 @@ const (
 // source is a set that is combined with others: a sorted set, or a plain one whose
 // members have the score 1.
 type source struct {
-	there  bool
+	exists bool
 	plain  bool
 	sorted zset.Set
 	set    set.Set
@@ -41,7 +41,7 @@ type source struct {
 
 func (s *source) size() int {
 	switch {
-	case !s.there:
+	case !s.exists:
 		return 0
 	case s.plain:
 		return s.set.Len()
@@ -53,7 +53,7 @@ func (s *source) size() int {
 func (s *source) bytes() int {
 	const overhead = 32 // bytes per member in the table and the tree
 	switch {
-	case !s.there:
+	case !s.exists:
 		return 0
 	case s.plain:
 		return s.set.TextSize() + s.size()*overhead
@@ -65,7 +65,7 @@ func (s *source) bytes() int {
 // true except for integers.
 func (s *source) each(visit func(member []byte, score float64, kept bool) bool) {
 	switch {
-	case !s.there:
+	case !s.exists:
 	case s.plain:
 		var room [num.MaxIntLen]byte
 		s.set.Each(func(m set.Member) bool {
@@ -86,7 +86,7 @@ func (s *source) each(visit func(member []byte, score float64, kept bool) bool) 
 // score is the score of member, if it is there.
 func (s *source) score(member []byte) (float64, bool) {
 	switch {
-	case !s.there:
+	case !s.exists:
 		return 0, false
 	case s.plain:
 		return 1, s.set.Has(set.Text(member))
@@ -190,7 +190,7 @@ func (s *source) read(c *command.Ctx, k keyspace.Key) error {
 	default:
 		return command.ErrWrongType
 	}
-	s.there = true
+	s.exists = true
 	return nil
 }
 

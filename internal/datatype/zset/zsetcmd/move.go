@@ -190,7 +190,7 @@ func removeMembers(c *command.Ctx, k keyspace.Key, members []zset.Element) {
 	for _, e := range members {
 		s.Delete(e.Member)
 	}
-	removed := keep(&m, &s, len(members))
+	removed := writeBack(&m, &s, len(members))
 	notifyChange(c, k, "zrem", removed)
 }
 
@@ -207,10 +207,10 @@ func addMembers(c *command.Ctx, k keyspace.Key, members []zset.Element) {
 		s = zset.New(c.Tx.Heap(k), c.Settings.Limits, len(members), longest)
 	}
 	for _, e := range members {
-		s.Put(c.Settings.Limits, e.Member, e.Score, zset.How{})
+		s.Put(c.Settings.Limits, e.Member, e.Score, zset.PutOptions{})
 	}
 	if found {
-		keep(&m, &s, len(members))
+		writeBack(&m, &s, len(members))
 	} else {
 		c.Tx.Store(k, s.Kind, s.Word, keyspace.NoExpiry)
 		c.Event(command.EventNew, "new", k.B)

@@ -46,7 +46,7 @@ func (e *end) take(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *zset.
 		from = s.Len() - n
 	}
 	s.DeleteRange(from, from+n)
-	removed := keep(m, s, n)
+	removed := writeBack(m, s, n)
 	if c.Notifying() {
 		notifyChange(c, k, e.event, removed)
 	}

@@ -18,7 +18,7 @@ func runZRem(c *command.Ctx) error {
 			}
 		}
 	}
-	removed := keep(&m, &s, n)
+	removed := writeBack(&m, &s, n)
 	if n > 0 && c.Notifying() {
 		notifyChange(c, k, "zrem", removed)
 	}
@@ -45,7 +45,7 @@ func removeSpan(c *command.Ctx, by selector, event string) error {
 	}
 	from, to := sp.ranks(&s, false)
 	s.DeleteRange(from, to)
-	removed := keep(&m, &s, to-from)
+	removed := writeBack(&m, &s, to-from)
 	if to > from {
 		notifyChange(c, k, event, removed)
 	}

@@ -81,8 +81,8 @@ func change(c *command.Ctx, k keyspace.Key) (m keyspace.Mutable, s zset.Set, ok 
 	return m, s, ok, err
 }
 
-// keep writes s back to m and records n changes. If s has become empty, it deletes the key and returns true.
-func keep(m *keyspace.Mutable, s *zset.Set, n int) (removed bool) {
+// writeBack writes s back to m and records n changes. If s has become empty, it deletes the key and returns true.
+func writeBack(m *keyspace.Mutable, s *zset.Set, n int) (removed bool) {
 	if s.Kind != m.Kind() || s.Word != m.Word() {
 		m.Set(s.Kind, s.Word)
 	}

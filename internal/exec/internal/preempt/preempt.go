@@ -139,7 +139,7 @@ func (m *Monitor) run() {
 		// Go's timers are late while the other processors are busy, which is when they matter here.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		thread.Hurry()
+		thread.UseShortTimeSlices()
 		sleep = thread.SleepOnProcessor
 	}
 	for !m.closed.Load() {

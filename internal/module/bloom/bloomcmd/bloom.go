@@ -149,7 +149,7 @@ func (in *instance) addToBloom(c *command.Ctx, items [][]byte, options func() bl
 	done, changed, err := addItems(c, b, items, &quota)
 	switch {
 	case err == nil:
-	case !variadic(c) && refusedOnWriterToo(c, err):
+	case !variadic(c) && failedOnOriginToo(c, err):
 		c.W.Bool(false)
 		return nil
 	case !variadic(c), overBudget(err) && !changed && !created: // the error is the whole reply
@@ -186,10 +186,10 @@ func addItems(c *command.Ctx, b sketch.Bloom, items [][]byte, quota *sketch.Quot
 	return len(items), changed, nil
 }
 
-// refusedOnWriterToo reports whether a replayed command also failed with err on the server that first ran it.
+// failedOnOriginToo reports whether a replayed command also failed with err on the server that first ran it.
 // RedisBloom propagates an item even if its filter was full, and that is no reason for a replica to abort replication.
 // A replayed script must still get the error, as it did originally.
-func refusedOnWriterToo(c *command.Ctx, err error) bool {
+func failedOnOriginToo(c *command.Ctx, err error) bool {
 	return c.Origin == command.FromReplay && errors.Is(err, sketch.ErrFull)
 }
 

@@ -95,8 +95,8 @@ func (t TopK) HeapEntries() []HeapEntry { return view[HeapEntry](t.Sketch, t.hea
 // Name returns a view of the item that l stands for, valid until the next change.
 func (t TopK) Name(l HeapEntry) []byte { return view[byte](t.Sketch, t.header().extra)[l.at:][:l.len] }
 
-// SetLeader stores an item at index i of the heap, without restoring the heap order.
-func (t TopK) SetLeader(i int, item []byte, fingerprint, count uint32) {
+// SetHeapEntry stores an item at index i of the heap, without restoring the heap order.
+func (t TopK) SetHeapEntry(i int, item []byte, fingerprint, count uint32) {
 	s, l := t.State(), &t.HeapEntries()[i]
 	*l = HeapEntry{Fingerprint: fingerprint, Count: count}
 	if s.namesEnd+len(item) > t.header().extra.len {
@@ -182,7 +182,7 @@ func (t TopK) Add(item []byte, n uint32, expel func(name []byte)) (expelled bool
 		if expelled {
 			expel(t.Name(leaders[0]))
 		}
-		t.SetLeader(0, item, fingerprint, estimate)
+		t.SetHeapEntry(0, item, fingerprint, estimate)
 	}
 	leaders[i].Count = estimate
 	siftDown(leaders, i)

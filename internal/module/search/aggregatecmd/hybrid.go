@@ -84,7 +84,7 @@ func (r rowWriter) hybrid(p *aggregate.Pipeline) error {
 		r.fields(fields)
 		n++
 	}
-	search.Patch(r.w, mark, r.view.Budget(), func() { r.w.PatchArray(mark, n) })
+	search.InsertHeader(r.w, mark, r.view.Budget(), func() { r.w.PatchArray(mark, n) })
 	writeWarnings(r.w, "warnings", r.view.Warnings())
 	r.w.SimpleString("execution_time")
 	return p.Err()

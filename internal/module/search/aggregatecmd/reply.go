@@ -113,7 +113,7 @@ func (r rowWriter) insertHead(mark, total, n int) {
 		head.Array(1 + n*r.parts())
 		head.Int(int64(total))
 	}
-	search.Patch(r.w, mark, r.view.Budget(), func() { r.w.Buf = slices.Insert(r.w.Buf, mark, head.Buf...) })
+	search.InsertHeader(r.w, mark, r.view.Budget(), func() { r.w.Buf = slices.Insert(r.w.Buf, mark, head.Buf...) })
 }
 
 // profile tells the profiler, if there is one, what the stages of p have done.

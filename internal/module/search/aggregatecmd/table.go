@@ -101,7 +101,7 @@ func (s *tableWriter) finish(extra ...int) error {
 	if !s.fits() {
 		return aggregate.ErrTooLarge
 	}
-	search.Patch(s.w, s.mark, s.view.Budget(), func() { s.w.PatchBulk(s.mark) })
+	search.InsertHeader(s.w, s.mark, s.view.Budget(), func() { s.w.PatchBulk(s.mark) })
 	s.w.Array(len(extra))
 	for _, n := range extra {
 		s.w.Int(int64(n))

@@ -75,8 +75,8 @@ const maxSorted = 32
 func NewTopN(n int, order Order, b *budget.Budget) TopN { return NewTopNIn(nil, n, order, b) }
 
 // NewTopNIn is like NewTopN, but stores the hits in the given buffer if it is large enough.
-func NewTopNIn(room []Hit, n int, order Order, b *budget.Budget) TopN {
-	hits := slices.Grow(room[:0], min(n, maxSorted))
+func NewTopNIn(buf []Hit, n int, order Order, b *budget.Budget) TopN {
+	hits := slices.Grow(buf[:0], min(n, maxSorted))
 	return TopN{n: n, order: order, hits: hits, threshold: math.Inf(-1), thresholdID: math.MaxUint64, budget: b}
 }
 

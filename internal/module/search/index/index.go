@@ -84,7 +84,7 @@ type Index struct {
 	Stats     Stats
 	Health    Health
 	Snapshots Snapshots
-	Figures   Figures
+	Metrics   Metrics
 
 	schema        *schema.Schema
 	options       AnalyzerOptions
@@ -95,8 +95,8 @@ type Index struct {
 	freeing       bool
 }
 
-// Figures are the metrics of an index as of the last time a writer unlocked it. Reading them needs no lock.
-type Figures struct {
+// Metrics are the metrics of an index as of the last time a writer unlocked it. Reading them needs no lock.
+type Metrics struct {
 	Bytes              atomic.Int64 // allocated in the index's heap
 	VectorBytes        atomic.Int64 // a part of Bytes
 	Docs, Failures     atomic.Int64
@@ -112,7 +112,7 @@ type Figures struct {
 }
 
 // update refreshes the metrics from a locked index.
-func (f *Figures) update(x *Index) {
+func (f *Metrics) update(x *Index) {
 	used, slack := x.Heap.Used(), x.Heap.Slack()
 	if size := countedSize(used-x.Snapshots.held, slack); size != f.accounted {
 		f.account(size - f.accounted)
@@ -129,7 +129,7 @@ func (f *Figures) update(x *Index) {
 	publish(&f.Uncounted, max(slack-maxSlack, 0))
 }
 
-func (f *Figures) updateFailures(x *Index) {
+func (f *Metrics) updateFailures(x *Index) {
 	f.Failures.Store(x.Stats.Failures.Count)
 	counts := map[schema.Type]int64{}
 	for i, field := range x.Fields {
@@ -141,7 +141,7 @@ func (f *Figures) updateFailures(x *Index) {
 }
 
 // FailuresOf counts the failures for which the fields of one type are to blame.
-func (f *Figures) FailuresOf(t schema.Type) *atomic.Int64 {
+func (f *Metrics) FailuresOf(t schema.Type) *atomic.Int64 {
 	return &f.failuresByType[bits.TrailingZeros8(uint8(t))]
 }
 
@@ -164,7 +164,7 @@ func publish(figure *atomic.Int64, n int64) {
 func New(
 	space *offheap.Space, s *schema.Schema, o AnalyzerOptions, account func(bytes int64), panics *contain.Panics,
 ) *Index {
-	x := &Index{Heap: offheap.NewPrivateHeap(space), options: o, Figures: Figures{account: account}}
+	x := &Index{Heap: offheap.NewPrivateHeap(space), options: o, Metrics: Metrics{account: account}}
 	x.Docs = DocTable{heap: x.Heap, lock: &x.RWMutex, last: math.MaxUint64}
 	x.Snapshots.index = x
 	x.Heap.PostponeFrees(x.Snapshots.postponeFree)
@@ -196,7 +196,7 @@ func (x *Index) Unlock() {
 		x.Health.change(x.Snapshots.reclaim)
 	}
 	x.Snapshots.writes.Add(1)
-	x.Figures.update(x)
+	x.Metrics.update(x)
 	x.RWMutex.Unlock()
 }
 

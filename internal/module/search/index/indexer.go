@@ -191,8 +191,8 @@ func (w *indexer) replace(old Doc, key []byte, id uint64) Doc {
 	}
 
 	doc := x.insert(key, w.extractor.record)
-	x.sweeper.payFor(x, garbage) // after insert, or the sweep would drop the new postings
-	x.sweeper.payFor(x, doc.footprint())
+	x.sweeper.assist(x, garbage) // after insert, or the sweep would drop the new postings
+	x.sweeper.assist(x, doc.footprint())
 	x.Health.changing = false
 	return doc
 }

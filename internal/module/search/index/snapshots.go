@@ -68,9 +68,9 @@ func (all *Snapshots) remove(s *Snapshot) {
 	all.paused = slices.DeleteFunc(all.paused, func(other *Snapshot) bool { return other == s })
 }
 
-// having calls visit with the saved state of each paused snapshot that includes the document id. The document must
-// still be in the index.
-func (all *Snapshots) having(id uint64, visit func(*past)) {
+// eachContaining calls visit with the saved state of each paused snapshot that includes the document id. The document
+// must still be in the index.
+func (all *Snapshots) eachContaining(id uint64, visit func(*past)) {
 	if !all.readers.Any() {
 		return
 	}
@@ -87,7 +87,7 @@ func (all *Snapshots) having(id uint64, visit func(*past)) {
 // there are any. If so, reclaim frees its record later.
 func (all *Snapshots) retire(d Doc) (needed bool) {
 	var key string
-	all.having(d.ID(), func(p *past) {
+	all.eachContaining(d.ID(), func(p *past) {
 		if !needed {
 			key, needed = string(d.Key()), true
 		}
@@ -106,7 +106,7 @@ func (all *Snapshots) retire(d Doc) (needed bool) {
 // keepExpiry hands the expiry of a document to the snapshots that have it, before it changes. It reports whether there
 // are any.
 func (all *Snapshots) keepExpiry(d Doc) (needed bool) {
-	all.having(d.ID(), func(p *past) {
+	all.eachContaining(d.ID(), func(p *past) {
 		needed = true
 		if _, known := p.expiries[d.ID()]; known {
 			return

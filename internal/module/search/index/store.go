@@ -82,7 +82,7 @@ func (x *Index) delete(d Doc) {
 	}
 	garbage := d.footprint()
 	x.remove(d)
-	x.sweeper.payFor(x, garbage)
+	x.sweeper.assist(x, garbage)
 }
 
 // BeginReconcile begins a comparison with the keyspace. Call Put for every key, and then Prune.

@@ -90,8 +90,8 @@ func (s *sweeper) run(x *Index, work int) {
 	x.Stats.SweptBytes += max(0, before-x.Heap.Used())
 }
 
-// payFor makes a writer do sweep work in proportion to the footprint of a document that it has added or removed.
-func (s *sweeper) payFor(x *Index, footprint int64) {
+// assist makes a writer do sweep work in proportion to the footprint of a document that it has added or removed.
+func (s *sweeper) assist(x *Index, footprint int64) {
 	s.beginAt(usualShare, x.Stats.Footprint)
 	if !s.active || footprint == 0 {
 		return

@@ -63,8 +63,8 @@ func sameFields(_ []string, peer, ours testkit.Reply) bool {
 	return show(peer, 0) == show(ours, 0)
 }
 
-// patient keeps a stalled machine from timing a query out.
-var patient = []string{"FT.CONFIG", "SET", "TIMEOUT", "0"}
+// disableTimeout keeps a stalled machine from timing a query out.
+var disableTimeout = []string{"FT.CONFIG", "SET", "TIMEOUT", "0"}
 
 var searchSuite = moduletest.Suite{Rules: []moduletest.Rule{
 	missingIndexRule,
@@ -296,7 +296,7 @@ func (c corpus) combine(p *moduletest.Pair, depth int) (query string, want uint3
 func TestSearchStream(t *testing.T) {
 	searchSuite.Stream(t, 6, func(p *moduletest.Pair, r moduletest.Rand) {
 		c := corpus{Rand: r, json: r.IntN(2) == 0, noStem: r.IntN(3) == 0}
-		p.Do(patient...)
+		p.Do(disableTimeout...)
 		p.Do(c.create()...)
 		for k := range 30 {
 			p.Do(c.put(k)...)

@@ -31,22 +31,22 @@ type totals struct {
 func totalsOf(indexes []search.Listing) (t totals) {
 	t.smallest = math.MaxInt64
 	for _, listed := range indexes {
-		ix, figures := listed.Index, listed.Figures
+		ix, metrics := listed.Index, listed.Metrics
 		_, halted := ix.Halted()
 		t.backfilling += zeroOrOne(ix.Progress() < 1)
 		t.halted += zeroOrOne(halted)
-		t.documents += figures.Docs.Load()
+		t.documents += metrics.Docs.Load()
 		t.incomplete += ix.Usage.Incomplete.Load()
 		t.cursors += ix.Usage.Cursors.Load()
-		t.memory += figures.Bytes.Load()
-		t.vectorMemory += figures.VectorBytes.Load()
-		t.smallest = min(t.smallest, figures.Bytes.Load())
-		t.largest = max(t.largest, figures.Bytes.Load())
-		t.failures += figures.Failures.Load()
-		t.mostFailures = max(t.mostFailures, figures.Failures.Load())
+		t.memory += metrics.Bytes.Load()
+		t.vectorMemory += metrics.VectorBytes.Load()
+		t.smallest = min(t.smallest, metrics.Bytes.Load())
+		t.largest = max(t.largest, metrics.Bytes.Load())
+		t.failures += metrics.Failures.Load()
+		t.mostFailures = max(t.mostFailures, metrics.Failures.Load())
 		t.indexingTime += time.Duration(ix.Usage.Nanos.Load())
-		t.sweeps += figures.Sweeps.Load()
-		t.sweptBytes += figures.SweptBytes.Load()
+		t.sweeps += metrics.Sweeps.Load()
+		t.sweptBytes += metrics.SweptBytes.Load()
 		t.dialects |= ix.Usage.Dialects.Load()
 		t.fields = append(t.fields, listed.Fields...)
 	}
@@ -89,7 +89,7 @@ func fieldCounts(indexes []search.Listing, fields []*schema.Field) (lines pairs)
 		}
 		var failures int64
 		for _, listed := range indexes {
-			failures += listed.Figures.FailuresOf(typ).Load()
+			failures += listed.Metrics.FailuresOf(typ).Load()
 		}
 		lines = append(lines, "fields_"+lower, fmt.Sprintf("%s,IndexErrors=%d", text, failures))
 	}

@@ -87,7 +87,7 @@ type library struct {
 func newLibrary(t *testing.T, client *testkit.Client, seed int) *library {
 	l := &library{Rand: moduletest.NewRand(uint64(seed)), t: t, client: client}
 	client.MustDo("FLUSHALL")
-	client.MustDo(patient...)
+	client.MustDo(disableTimeout...)
 	client.MustDo(strings.Fields(articleSchema)...)
 	client.MustDo(append([]string{"FT.SYNUPDATE", "i", "places"}, synonyms...)...)
 	for k := range 40 {

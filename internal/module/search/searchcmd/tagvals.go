@@ -40,7 +40,7 @@ func (f queryCommands) tagVals(c *command.Ctx) error {
 				n++
 			}
 		}
-		search.Patch(c.W, mark, v.Budget(), func() { c.W.PatchSet(mark, n) })
+		search.InsertHeader(c.W, mark, v.Budget(), func() { c.W.PatchSet(mark, n) })
 		return nil
 	})
 }

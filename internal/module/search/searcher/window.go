@@ -116,8 +116,8 @@ func (w *window) next() bool {
 
 func (w *window) overflows() bool { return w.peak > maxWindowHits }
 
-// goesOn charges steps, and reports whether there is time left and buffer space for another block.
-func (w *window) goesOn(steps int) bool {
+// canContinue charges steps, and reports whether there is time left and buffer space for another block.
+func (w *window) canContinue(steps int) bool {
 	w.peak = max(w.peak, len(w.hits))
 	return !w.overflows() && w.time.Work(steps)
 }
@@ -139,7 +139,7 @@ func (w *window) list(n *node, among []hit) {
 		return
 	}
 	n.forget() // the iterators have moved, so the cached position is stale
-	if w.goesOn(1) {
+	if w.canContinue(1) {
 		n.listed += len(w.hits) - start
 	}
 }
@@ -165,14 +165,14 @@ func (w *window) readPostings(t *termIterator) {
 	if t.masked {
 		fields = t.mask[0]
 	}
-	for t.move(w.first); t.postings.ID <= w.last && w.goesOn(postings.BlockLen/hitsPerStep); {
+	for t.move(w.first); t.postings.ID <= w.last && w.canContinue(postings.BlockLen/hitsPerStep); {
 		w.hits = t.postings.AppendHits(w.hits, w.last, fields)
 		t.move(t.postings.ID + 1)
 	}
 }
 
 func (w *window) seekPostings(t *termIterator, among []hit) {
-	for len(among) > 0 && w.goesOn(1) {
+	for len(among) > 0 && w.canContinue(1) {
 		id := t.move(among[0].ID)
 		if id != among[0].ID {
 			among = skipTo(among, id)
@@ -264,7 +264,7 @@ func (w *window) unite(n *node, among []hit) {
 			lists++
 		}
 	}
-	if lists > 1 && w.goesOn((len(w.hits)-start)/hitsPerStep) {
+	if lists > 1 && w.canContinue((len(w.hits)-start)/hitsPerStep) {
 		w.keep(start, fold(w.hits[start:], w.buffers.slots[:], w.combinationOf(n)))
 	}
 	scale(w.hits[start:], n.weight)
@@ -308,7 +308,7 @@ func (w *window) listSorted(n *node, among []hit) (hits []hit, ok bool) {
 	start := len(w.hits)
 	w.list(n, among)
 	hits = w.hits[start:]
-	for w.goesOn(len(hits) / hitsPerStep) {
+	for w.canContinue(len(hits) / hitsPerStep) {
 		if !n.isDisjunction() || mergeRuns(hits) {
 			return hits, true
 		}
@@ -326,7 +326,7 @@ func (w *window) prefetchDocs(hits []hit) {
 func (w *window) askIterator(n *node, among []hit) {
 	readsRecords := len(n.children) == 0
 	for i, h := range among {
-		if !w.goesOn(1) {
+		if !w.canContinue(1) {
 			return
 		}
 		if readsRecords && i%prefetchedDocs == 0 {

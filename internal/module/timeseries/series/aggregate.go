@@ -71,8 +71,8 @@ func (b Buckets) Around(t int64) (first, last int64) {
 	return max(0, t-offset), later(t, b.Duration-offset-1)
 }
 
-// Share reports whether two times are in one bucket.
-func (b Buckets) Share(t, u int64) bool {
+// SameBucket reports whether two times are in one bucket.
+func (b Buckets) SameBucket(t, u int64) bool {
 	first, last := b.Around(t)
 	return first <= u && u <= last
 }

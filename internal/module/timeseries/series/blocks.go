@@ -30,7 +30,7 @@ func (s Series) Effort() int {
 // operation.
 func (s Series) FreeSome(n int) (done bool) {
 	keep := max(0, s.chunks.len-n)
-	s.recall(s.chunks.all(s.heap)[keep:])
+	s.copyForViews(s.chunks.all(s.heap)[keep:])
 	for _, c := range s.chunks.all(s.heap)[keep:] {
 		s.heap.Free(c.ref(), offheap.Values)
 	}

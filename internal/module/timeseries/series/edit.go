@@ -106,7 +106,7 @@ func (s Series) newChunk(w *workspace, samples []Sample) Chunk {
 
 // splice replaces the chunks [i, j) by new ones.
 func (s Series) splice(i, j int, with ...Chunk) {
-	s.recall(s.chunks.all(s.heap)[i:j])
+	s.copyForViews(s.chunks.all(s.heap)[i:j])
 	for _, c := range s.chunks.all(s.heap)[i:j] {
 		s.stored -= c.Len()
 		s.freeChunk(c)

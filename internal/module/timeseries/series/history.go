@@ -103,10 +103,10 @@ func (h *History) Neighbors(from, to int64) (times []int64) {
 	if !h.weighted() {
 		return nil
 	}
-	if previous, ok := h.numberBefore(from); ok && !h.rule.Share(from, previous.Time) {
+	if previous, ok := h.numberBefore(from); ok && !h.rule.SameBucket(from, previous.Time) {
 		times = append(times, previous.Time)
 	}
-	if next := h.numberAfter(to); next.Time > to && !h.rule.Share(to, next.Time) {
+	if next := h.numberAfter(to); next.Time > to && !h.rule.SameBucket(to, next.Time) {
 		times = append(times, next.Time)
 	}
 	return times

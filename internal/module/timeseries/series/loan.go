@@ -105,8 +105,8 @@ func (s Series) loans() []*loan {
 	return loans
 }
 
-// recall gives each detached view of s its own copy of the chunks that s is about to free.
-func (s Series) recall(chunks []Chunk) {
+// copyForViews gives each detached view of s its own copy of the chunks that s is about to free.
+func (s Series) copyForViews(chunks []Chunk) {
 	for _, l := range s.loans() {
 		for _, c := range chunks {
 			l.keep(c)

@@ -67,7 +67,7 @@ func (in instance) add(c *command.Ctx, m *keyspace.Mutable, s keyedSeries, a *ad
 }
 
 // errRelocked makes a handler start over: other commands have run, so the present time may have changed.
-var errRelocked = errors.New("the shards were locked again")
+var errRelocked = errors.New("the partitions were locked again")
 
 // openOrCreate opens the command's key into m, and locks the partitions that a sample at time t needs. If the key is
 // missing, it creates the series from the arguments c.Argv[options:], and returns true. It may return errRelocked.

@@ -29,7 +29,7 @@ type gap struct {
 func (g *gap) covers(t int64) bool {
 	rules := g.s.Rules()
 	for i := range rules {
-		if !rules[i].Share(g.from, t) {
+		if !rules[i].SameBucket(g.from, t) {
 			return false
 		}
 	}

@@ -120,7 +120,7 @@ func (cs cascade) afterAmend(s keyedSeries, from, to int64) {
 // refresh has a rule compute the bucket of time t again, whether that is open or closed.
 func (cs cascade) refresh(s keyedSeries, r *series.Rule, key []byte, t int64) {
 	newest, _ := s.Last()
-	if r.Share(newest.Time, t) || r.Holds(t) {
+	if r.SameBucket(newest.Time, t) || r.Holds(t) {
 		r.History(s.Series).Reopen(t)
 	} else {
 		cs.recomputeBucket(s, r, key, t)

@@ -99,19 +99,19 @@ func TestPolicy(t *testing.T) {
 
 // machine is a model of a saturating benchmark: clients and loops share CPUs.
 type machine struct {
-	cpus    float64
-	clients float64 // threads of clients; each runs whenever it can
-	client  float64 // client CPU per operation, in microseconds
-	server  float64 // server CPU per operation with one loop
-	dearer  float64 // factor by which each extra loop raises the server's CPU cost
-	demand  float64 // operations per second that are asked for; 0 for as many as can be
+	cpus             float64
+	clients          float64 // threads of clients; each runs whenever it can
+	client           float64 // client CPU per operation, in microseconds
+	server           float64 // server CPU per operation with one loop
+	costPerExtraLoop float64 // factor by which each extra loop raises the server's CPU cost
+	demand           float64 // operations per second that are asked for; 0 for as many as can be
 }
 
 // run returns the samples for n loops in use, the idle CPUs and the rate.
 func (m machine) run(n int, noise *rng.Source) (s []Sample, idle, rate float64) {
 	cost := m.server
 	for range n - 1 {
-		cost *= m.dearer
+		cost *= m.costPerExtraLoop
 	}
 	rate = m.cpus * 1e6 / (cost + m.client)        // what the CPUs allow
 	rate = min(rate, float64(n)*1e6/cost)          // what the loops allow

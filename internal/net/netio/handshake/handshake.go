@@ -38,7 +38,7 @@ type Socket interface {
 
 // Limiter keeps track of the handshakes of one server. Any goroutine may use it.
 type Limiter struct {
-	turns turnstile
+	turns lifoSemaphore
 
 	mu      sync.Mutex
 	pending list.List // *Conn values, oldest first
@@ -47,7 +47,7 @@ type Limiter struct {
 
 // NewLimiter returns a Limiter that lets n handshakes compute at the same time.
 func NewLimiter(clk clock.Clock, n int) *Limiter {
-	return &Limiter{turns: turnstile{clk: clk, free: n}}
+	return &Limiter{turns: lifoSemaphore{clk: clk, free: n}}
 }
 
 // Run performs the handshake of tc, which must read and write through c. The peer has timeout for it, not counting the
@@ -146,7 +146,7 @@ func (l *Limiter) Close(why error) {
 type Conn struct {
 	Socket
 
-	turns    *turnstile // nil outside Run
+	turns    *lifoSemaphore // nil outside Run
 	hasTurn  bool
 	deadline time.Time
 

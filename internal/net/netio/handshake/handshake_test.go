@@ -13,7 +13,7 @@ import (
 // Turns go to the oldest waiter, or to the newest once the oldest has waited too long.
 func TestTurns(t *testing.T) {
 	clk := clock.NewManual(0)
-	ts := &turnstile{clk: clk, free: 2}
+	ts := &lifoSemaphore{clk: clk, free: 2}
 	ts.enter(nil)
 	ts.enter(nil)
 	order := make(chan int, 4)
@@ -49,13 +49,13 @@ func TestTurns(t *testing.T) {
 	}
 }
 
-// patient is a connection that records its deadline.
-type patient struct {
+// deadlineRecorder is a connection that records its deadline.
+type deadlineRecorder struct {
 	net.Conn
 	end time.Time
 }
 
-func (p *patient) SetDeadline(t time.Time) error {
+func (p *deadlineRecorder) SetDeadline(t time.Time) error {
 	p.end = t
 	return nil
 }
@@ -63,7 +63,7 @@ func (p *patient) SetDeadline(t time.Time) error {
 // The time that a handshake waits for its turn does not count against the peer.
 func TestTurnsAreNotThePeers(t *testing.T) {
 	clk := clock.NewManual(0)
-	all, conn, began := NewLimiter(clk, 0), &patient{}, time.Unix(1000, 0)
+	all, conn, began := NewLimiter(clk, 0), &deadlineRecorder{}, time.Unix(1000, 0)
 	h := &Conn{Socket: conn, turns: &all.turns, deadline: began}
 	got := make(chan bool)
 	go func() { got <- h.enter() }()

@@ -11,10 +11,10 @@ import (
 // lateTurn is how long the oldest waiter may wait before the turnstile switches to newest first.
 const lateTurn = time.Second
 
-// turnstile is a semaphore with an adaptive LIFO queue. Normally the oldest waiter goes first.
+// lifoSemaphore is a semaphore with an adaptive LIFO queue. Normally the oldest waiter goes first.
 // Under overload that would serve every waiter only after its client has given up. So the newest
 // then goes first, and as many as possible are served in time.
-type turnstile struct {
+type lifoSemaphore struct {
 	clk clock.Clock
 
 	mu    sync.Mutex
@@ -29,7 +29,7 @@ type ticket struct {
 }
 
 // enter waits to acquire the semaphore, or until quit is closed. It reports whether it acquired it.
-func (t *turnstile) enter(quit <-chan struct{}) bool {
+func (t *lifoSemaphore) enter(quit <-chan struct{}) bool {
 	t.mu.Lock()
 	if t.free > 0 {
 		t.free--
@@ -57,7 +57,7 @@ func (t *turnstile) enter(quit <-chan struct{}) bool {
 }
 
 // leave releases the semaphore, passing it to a waiter if there is one.
-func (t *turnstile) leave() {
+func (t *lifoSemaphore) leave() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.queue) == 0 {

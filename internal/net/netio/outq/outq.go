@@ -205,13 +205,13 @@ func (q *Queue) Blocked(p Passed) bool {
 
 // Overdue reports whether q is blocked by a write acknowledgement whose barrier p.Reads has reached, and has been for
 // the timeout since a call first saw this. Times are in nanoseconds.
-func (q *Queue) Overdue(p Passed, now, patience int64) bool {
+func (q *Queue) Overdue(p Passed, now, timeout int64) bool {
 	if !q.Blocked(p) || q.marks[0].barrier > p.Reads {
 		return false
 	}
 	m := &q.marks[0]
 	if m.deadline == 0 {
-		m.deadline = now + patience
+		m.deadline = now + timeout
 	}
 	return now >= m.deadline
 }

@@ -16,9 +16,9 @@ func newBuffer(t *lua.Thread) buffer {
 	return buffer{t: t, b: t.State.Scratch()}
 }
 
-// room ensures capacity for n more bytes. A larger block is charged before it is allocated, while the old one still
+// reserve ensures capacity for n more bytes. A larger block is charged before it is allocated, while the old one still
 // counts.
-func (o *buffer) room(n int) {
+func (o *buffer) reserve(n int) {
 	if n > cap(o.b)-len(o.b) {
 		o.grow(n)
 	}
@@ -39,12 +39,12 @@ func (o *buffer) count() {
 }
 
 func (o *buffer) add(s string) {
-	o.room(len(s))
+	o.reserve(len(s))
 	o.b = append(o.b, s...)
 }
 
 func (o *buffer) put(c byte) {
-	o.room(1)
+	o.reserve(1)
 	o.b = append(o.b, c)
 }
 

@@ -51,8 +51,8 @@ type draft struct {
 	table *lua.Table // nil while the entries are still buffered
 }
 
-// sketch is a hash that is cheap rather than good: a collision only costs a cache miss.
-func sketch(s string) uint {
+// cheapHash is a hash that is cheap rather than good: a collision only costs a cache miss.
+func cheapHash(s string) uint {
 	if s == "" {
 		return 0
 	}
@@ -64,7 +64,7 @@ func (b *builder) key(s string) lua.Value {
 	if b.seen == nil || len(s) > largeString {
 		return b.t.State.CloneString(s)
 	}
-	k := &b.seen.keys[sketch(s)%uint(len(b.seen.keys))]
+	k := &b.seen.keys[cheapHash(s)%uint(len(b.seen.keys))]
 	if k.IsNil() || k.Str() != s {
 		*k = b.t.State.CloneString(s)
 	}
@@ -142,7 +142,7 @@ func (b *builder) object(d *draft) lua.Value {
 // record makes a table of entries, which are keys and values in turn.
 func (b *builder) record(entries []lua.Value) *lua.Table {
 	n := len(entries) / 2
-	s := &b.seen.shapes[(sketch(entries[0].Str())+uint(n))%uint(len(b.seen.shapes))]
+	s := &b.seen.shapes[(cheapHash(entries[0].Str())+uint(n))%uint(len(b.seen.shapes))]
 	same := len(s.keys) == n
 	for i := 0; same && i < n; i++ {
 		same = s.keys[i].IsString() && lua.RawEqual(s.keys[i], entries[2*i])

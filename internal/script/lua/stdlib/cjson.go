@@ -152,7 +152,7 @@ func (e *jsonEncoder) fail(v lua.Value, why string) {
 
 func (e *jsonEncoder) any(v lua.Value, depth int) {
 	e.t.State.Tick()
-	e.room(maxNumberText)
+	e.reserve(maxNumberText)
 	switch v.Kind() {
 	case lua.KindString:
 		e.str(v.Str())
@@ -203,13 +203,13 @@ var jsonEscapes = func() [256]string {
 }()
 
 func (e *jsonEncoder) str(s string) {
-	e.room(len(s) + 2)
+	e.reserve(len(s) + 2)
 	e.b = append(e.b, '"')
 	written := 0
 	for i := range len(s) {
 		if escape := jsonEscapes[s[i]]; escape != "" {
 			e.b = append(e.b, s[written:i]...)
-			e.room(len(s) - i + len(escape))
+			e.reserve(len(s) - i + len(escape))
 			e.b, written = append(e.b, escape...), i+1
 		}
 	}

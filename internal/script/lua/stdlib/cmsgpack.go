@@ -41,10 +41,10 @@ type packer struct{ buffer }
 
 func (p *packer) any(v lua.Value, depth int) {
 	p.t.State.Tick()
-	p.room(9)
+	p.reserve(9)
 	switch v.Kind() {
 	case lua.KindString:
-		p.room(5 + len(v.Str()))
+		p.reserve(5 + len(v.Str()))
 		p.b = append(packHead(p.b, len(v.Str()), 0xa0, 31, 0xd9, 0xda, 0xdb), v.Str()...)
 	case lua.KindBool:
 		tag := byte(0xc2)

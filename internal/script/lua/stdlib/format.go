@@ -37,7 +37,7 @@ func strFormat(t *lua.Thread, args []lua.Value) []lua.Value {
 			t.ArgError(n+1, "no value")
 		}
 		if spec == "" && verb == 'd' { // fast path for plain %d, without a temporary string
-			b.room(maxNumberText)
+			b.reserve(maxNumberText)
 			b.b = strconv.AppendInt(b.b, num.ToInt64(checkNumber(t, args, n)), 10)
 			continue
 		}

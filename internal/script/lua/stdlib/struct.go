@@ -89,7 +89,7 @@ func structPack(t *lua.Thread, args []lua.Value) []lua.Value {
 	n := 1
 	for l.pos < len(l.format) {
 		opt, size, padding := l.next(len(b.b))
-		b.room(size + padding)
+		b.reserve(size + padding)
 		b.b = append(b.b, make([]byte, padding)...)
 		if n == len(args) {
 			args = append(args, lua.Nil) // so that the error says "got nil", not "got no value"

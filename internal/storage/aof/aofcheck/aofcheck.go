@@ -265,7 +265,7 @@ func (o *Options) scan(in *source, f *file) (s *scanner, ok bool) {
 	if in.err != nil {
 		return nil, o.sayf("Cannot read file %s: %s, aborting...\n", f.path, vfs.Reason(in.err))
 	}
-	if s.timeless {
+	if s.badTimestamp {
 		return nil, o.sayf("Invalid timestamp annotation\n")
 	}
 	if s.format {

@@ -21,15 +21,15 @@ type scanner struct {
 	line  *int64 // lines of commands so far, counted from 1
 	until int64  // stop at a timestamp after this Unix time in seconds; 0 for no limit
 
-	item     int64  // where the line or string that is being read begins
-	good     int64  // where the last whole command, or transaction, ends
-	multi    bool   // inside a transaction
-	late     bool   // an annotation is later than until
-	timeless bool   // a #TS annotation has an invalid time
-	format   bool   // something is neither command nor annotation
-	problem  string // what is wrong at offset item, or ""
-	sums     aof.Sums
-	block    int64 // where the current checksum block begins
+	item         int64  // where the line or string that is being read begins
+	good         int64  // where the last whole command, or transaction, ends
+	multi        bool   // inside a transaction
+	late         bool   // an annotation is later than until
+	badTimestamp bool   // a #TS annotation has an invalid time
+	format       bool   // something is neither command nor annotation
+	problem      string // what is wrong at offset item, or ""
+	sums         aof.Sums
+	block        int64 // where the current checksum block begins
 }
 
 // maxLine is the most bytes of a line that begins a command or a string.
@@ -78,8 +78,8 @@ func (s *scanner) annotation() bool {
 	if time, ok := bytes.CutPrefix(text, []byte("#TS:")); ok && s.until != 0 {
 		time, _, _ = bytes.Cut(time, []byte("\r"))
 		at, bad := strconv.ParseInt(string(time), 10, 64)
-		s.timeless = bad != nil
-		if s.timeless {
+		s.badTimestamp = bad != nil
+		if s.badTimestamp {
 			return false
 		}
 		if at > s.until {

@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	nodesFile    = "nodes.conf"
-	asideFolder  = "before-restore" // replaced data is moved here
-	stagedSuffix = ".restoring"     // marks a new file until the old data has been moved
+	nodesFile     = "nodes.conf"
+	oldDataFolder = "before-restore" // replaced data is moved here
+	stagedSuffix  = ".restoring"     // marks a new file until the old data has been moved
 )
 
 // Directory restores into the data directory of a server that is not running. It writes an RDB file, which Sigrun loads
@@ -103,8 +103,8 @@ func (d Directory) split(from Source) (nodes []node) {
 func (d Directory) join(name string) string { return filepath.Join(d.Path, name) }
 
 // admit checks that the directory may be filled, and returns what it holds.
-func (d Directory) admit() (found survey, err error) {
-	found, err = d.survey()
+func (d Directory) admit() (found dirContents, err error) {
+	found, err = d.inspect()
 	switch {
 	case err != nil:
 	case found.inUse:
@@ -179,28 +179,28 @@ func (d Directory) install(staged []move) error {
 	if len(old.data) == 0 {
 		return d.moveAll(staged)
 	}
-	aside, err := vfs.FreeName(d.FS, d.join(asideFolder))
+	oldDataDir, err := vfs.FreeName(d.FS, d.join(oldDataFolder))
 	if err != nil {
 		return err
 	}
-	defer d.FS.Remove(aside) // succeeds only if the folder is still empty
-	if err := vfs.MkdirDurable(d.FS, aside, 0o750); err != nil {
+	defer d.FS.Remove(oldDataDir) // succeeds only if the folder is still empty
+	if err := vfs.MkdirDurable(d.FS, oldDataDir, 0o750); err != nil {
 		return err
 	}
 	var moves []move
 	for _, name := range old.data {
-		moves = append(moves, move{d.join(name), filepath.Join(aside, name)})
+		moves = append(moves, move{d.join(name), filepath.Join(oldDataDir, name)})
 	}
 	if err := d.moveAll(append(moves, staged...)); err != nil {
 		return err
 	}
-	d.Out.Say("Moved the old data to %s. Delete that directory when you no longer need it.", aside)
+	d.Out.Say("Moved the old data to %s. Delete that directory when you no longer need it.", oldDataDir)
 	d.warnOfPitfalls(old)
 	return nil
 }
 
 // warnOfPitfalls says why the server that has written the old data may not load the new.
-func (d Directory) warnOfPitfalls(old survey) {
+func (d Directory) warnOfPitfalls(old dirContents) {
 	if slices.Contains(old.data, "quorum") {
 		d.Out.Warn("this directory belonged to a quorum group member, which must be the first in quorum-members; " +
 			"on every other member, move the quorum directory and all RDB files out of the data directory, " +

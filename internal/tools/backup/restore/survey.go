@@ -21,14 +21,14 @@ var (
 // otherServers are the names of processes that take none of Sigrun's locks.
 var otherServers = []string{"valkey-server", "redis-server"}
 
-// survey describes the data files in a directory. It ignores config files, logs and the like.
-type survey struct {
+// dirContents describes the data files in a directory. It ignores config files, logs and the like.
+type dirContents struct {
 	data      []string // the entries that a server may load
 	snapshots []string // the RDB files in data
 	inUse     bool
 }
 
-func (d Directory) survey() (found survey, err error) {
+func (d Directory) inspect() (found dirContents, err error) {
 	entries, err := d.FS.List(d.Path)
 	if errors.Is(err, vfs.ErrNotExist) {
 		return found, nil
@@ -72,8 +72,8 @@ func (d Directory) isRenamedSnapshot(name string) bool {
 // nodesBelow returns the folders in the directory that belong to the nodes of a cluster or a group.
 func (d Directory) nodesBelow() []string {
 	return slices.DeleteFunc(d.matching(d.Path, []string{"*"}), func(folder string) bool {
-		wasMovedAside := strings.HasPrefix(filepath.Base(folder), asideFolder)
-		return wasMovedAside || len(d.matching(folder, nodeNames)) == 0
+		holdsOldData := strings.HasPrefix(filepath.Base(folder), oldDataFolder)
+		return holdsOldData || len(d.matching(folder, nodeNames)) == 0
 	})
 }
 

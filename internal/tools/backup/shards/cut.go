@@ -21,17 +21,17 @@ const (
 
 // Snapshot is the data of all shards at one instant, ready to be read.
 type Snapshot struct {
-	Shards Set
-	Cuts   []*remote.Cut // one for each shard
-	Paused time.Duration // how long writes were paused; 0 with a single shard
+	Shards  Set
+	Pending []*remote.PendingSnapshot // one for each shard
+	Paused  time.Duration             // how long writes were paused; 0 with a single shard
 }
 
 // Close hangs up on all servers.
 func (s *Snapshot) Close() {
 	s.Shards.Close()
-	for _, cut := range s.Cuts {
-		if cut != nil {
-			cut.Close()
+	for _, pending := range s.Pending {
+		if pending != nil {
+			pending.Close()
 		}
 	}
 }
@@ -66,12 +66,12 @@ func (s *Snapshot) begin(ctx context.Context, seed Seed, maxPause time.Duration,
 	if s.Shards, err = seed.Find(ctx); err != nil {
 		return err
 	}
-	s.Cuts = make([]*remote.Cut, len(s.Shards))
+	s.Pending = make([]*remote.PendingSnapshot, len(s.Shards))
 	if err := s.Shards.pauseMoves(ctx); err != nil {
 		return err
 	}
 	if len(s.Shards) > 1 {
-		return s.cutInPause(ctx, maxPause)
+		return s.startInPause(ctx, maxPause)
 	}
 
 	only := s.Shards[0]
@@ -81,7 +81,7 @@ func (s *Snapshot) begin(ctx context.Context, seed Seed, maxPause time.Duration,
 	if err := only.CheckSlots(ctx); err != nil {
 		return err
 	}
-	if s.Cuts[0], err = only.Conn.Cut(ctx, true); err != nil {
+	if s.Pending[0], err = only.Conn.StartSnapshot(ctx, true); err != nil {
 		return err
 	}
 	return only.CheckSlots(ctx)

@@ -22,10 +22,10 @@ import (
 type pausing struct {
 	*Shard
 	diskless bool
-	cut      *remote.Cut
+	pending  *remote.PendingSnapshot
 }
 
-func (s *Snapshot) cutInPause(ctx context.Context, limit time.Duration) error {
+func (s *Snapshot) startInPause(ctx context.Context, limit time.Duration) error {
 	all := make([]pausing, len(s.Shards))
 	for i, shard := range s.Shards {
 		all[i].Shard = shard
@@ -50,7 +50,7 @@ func (s *Snapshot) cutInPause(ctx context.Context, limit time.Duration) error {
 		_ = onAll(ctx, (*pausing).resume)
 		s.Paused = elapsed()
 		for i := range all {
-			s.Cuts[i] = all[i].cut
+			s.Pending[i] = all[i].pending
 		}
 	}()
 
@@ -58,7 +58,7 @@ func (s *Snapshot) cutInPause(ctx context.Context, limit time.Duration) error {
 		_, err := p.Conn.Do(ctx, "CLIENT", "PAUSE", strconv.FormatInt(limit.Milliseconds(), 10), "WRITE")
 		return err
 	}
-	for _, do := range []step{pause, (*pausing).takeCut, (*pausing).confirm} {
+	for _, do := range []step{pause, (*pausing).startSnapshot, (*pausing).confirm} {
 		err := onAll(ctx, do)
 		if elapsed() >= limit { // ctx's timer can fire late, and a dial timeout has a different error
 			return tooSlow
@@ -102,15 +102,15 @@ func (p *pausing) prepare(ctx context.Context) error {
 	return err
 }
 
-func (p *pausing) takeCut(ctx context.Context) error {
+func (p *pausing) startSnapshot(ctx context.Context) error {
 	paused, err := p.Conn.Info(ctx, "replication")
 	if err != nil {
 		return err
 	}
-	if p.cut, err = p.Conn.Cut(ctx, p.diskless); err != nil {
+	if p.pending, err = p.Conn.StartSnapshot(ctx, p.diskless); err != nil {
 		return err
 	}
-	if p.cut.Offset < paused.Offset() {
+	if p.pending.Offset < paused.Offset() {
 		return p.unsettled("reused a snapshot that it had started for a replica before the pause")
 	}
 	return nil

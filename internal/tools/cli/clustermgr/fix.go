@@ -69,7 +69,7 @@ func (r repair) requireReachable(what string) error {
 
 // slotBySlot calls the given function for each slot, with the nodes that have keys in it. what names the repair in
 // messages.
-func (r repair) slotBySlot(what string, slots []int, mend func(slot int, holders []*node) error) error {
+func (r repair) slotBySlot(what string, slots []int, fixSlot func(slot int, holders []*node) error) error {
 	if len(slots) == 0 {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (r repair) slotBySlot(what string, slots []int, mend func(slot int, holders
 		if err != nil {
 			return err
 		}
-		if err := mend(slot, holders[slot]); err != nil {
+		if err := fixSlot(slot, holders[slot]); err != nil {
 			return err
 		}
 	}

@@ -49,8 +49,8 @@ type Key struct {
 const (
 	// scanCount is how many keys one SCAN looks at. All other clients wait meanwhile.
 	scanCount = 200
-	// stint is how long one request works before it reports what it has.
-	stint = 300 * time.Millisecond
+	// timeSlice is how long one request works before it reports what it has.
+	timeSlice = 300 * time.Millisecond
 )
 
 // scanner iterates over the keys of one node with SCAN.
@@ -85,7 +85,7 @@ func (s *scanner) next(ctx context.Context, g *gateway.Gateway) ([]Key, error) {
 	}
 	s.cursor = r.At(0).Text
 	s.looked += scanCount
-	clock.Sleep(min(time.Duration(clock.Real.Mono()-began), stint))
+	clock.Sleep(min(time.Duration(clock.Real.Mono()-began), timeSlice))
 	return found, nil
 }
 
@@ -144,7 +144,7 @@ func List(ctx context.Context, g *gateway.Gateway, f Filter, prefix *gateway.Byt
 	}
 	primaries, _ := topology.Primaries(ctx, g, f.Node) // the tree says so if some are missing
 	page := &Page{Keys: []Key{}, Missing: []string{}}
-	until := clock.Real.Mono() + int64(stint)
+	until := clock.Real.Mono() + int64(timeSlice)
 	for at.Primary >= 0 && at.Primary < len(primaries) {
 		if len(page.Keys) >= pageSize || clock.Real.Mono() >= until && page.Looked > 0 {
 			page.Next = &at

@@ -150,7 +150,7 @@ func (p *part) advance(ctx context.Context, g *gateway.Gateway) error {
 			p.Result, p.fresh = parsePrefixes(r), false
 		}
 		if gateway.IsReply(err, "TRYAGAIN") { // the counts for earlier filters end within seconds
-			clock.Sleep(stint)
+			clock.Sleep(timeSlice)
 			return nil
 		}
 		if !gateway.Unavailable(err) {
@@ -163,7 +163,7 @@ func (p *part) advance(ctx context.Context, g *gateway.Gateway) error {
 
 // countByScan advances the count with SCAN for a short time, on a server without PREFIXES.
 func (p *part) countByScan(ctx context.Context, g *gateway.Gateway) error {
-	for until := clock.Real.Mono() + int64(stint); !p.done() && clock.Real.Mono() < until; {
+	for until := clock.Real.Mono() + int64(timeSlice); !p.done() && clock.Real.Mono() < until; {
 		found, err := p.next(ctx, g)
 		if err != nil {
 			return err
@@ -186,7 +186,7 @@ func (p *part) countByScan(ctx context.Context, g *gateway.Gateway) error {
 
 func (p *part) command() []string {
 	millis := func(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
-	wait := stint / 2
+	wait := timeSlice / 2
 	if p.Progress == 0 {
 		wait = firstWait
 	}

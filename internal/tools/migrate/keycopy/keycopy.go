@@ -74,7 +74,7 @@ func (c *Copier) copyBatch(ctx context.Context, keys []string) error {
 		c.Bytes += int64(len(payload.Text))
 	}
 
-	replies, err := c.sendPatiently(ctx, commands)
+	replies, err := c.sendRetryingOOM(ctx, commands)
 	for i, reply := range replies {
 		if remote.Refused(reply.Err, "payload version") {
 			const advice = "if the source is Sigrun, set its rdb-version to one that the target reads"
@@ -119,9 +119,9 @@ func (c *Copier) dropUnknownTypes(ctx context.Context, db int, keys []string) (k
 // compress much.
 const oomTimeout = 3 * time.Second
 
-// sendPatiently pipelines the commands to the target. It retries from the first OOM reply while the target frees
+// sendRetryingOOM pipelines the commands to the target. It retries from the first OOM reply while the target frees
 // memory, and gives up after oomTimeout without progress.
-func (c *Copier) sendPatiently(ctx context.Context, commands []remote.Command) ([]client.Reply, error) {
+func (c *Copier) sendRetryingOOM(ctx context.Context, commands []remote.Command) ([]client.Reply, error) {
 	replies := make([]client.Reply, len(commands))
 	sent, giveUpAt := 0, clock.Real.Mono()+int64(oomTimeout)
 	err := remote.Poll(ctx, func() (done bool, err error) {

@@ -60,12 +60,12 @@ func (f *Feed) request(ctx context.Context, id string, start func(file io.Reader
 	if f.Continued {
 		return nil
 	}
-	cut := Cut{link: f.link}
-	if err := cut.accept(line); err != nil {
+	pending := PendingSnapshot{link: f.link}
+	if err := pending.accept(line); err != nil {
 		return err
 	}
-	f.ID, f.offset = cut.ID, cut.Offset
-	return cut.Read(ctx, start)
+	f.ID, f.offset = pending.ID, pending.Offset
+	return pending.Read(ctx, start)
 }
 
 // Offset returns the offset of the next byte that Read returns.

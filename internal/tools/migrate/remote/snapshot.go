@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/net/client"
 )
 
-// Cut is a snapshot that a server has begun, on a connection of its own. The caller must close it.
-type Cut struct {
+// PendingSnapshot is a snapshot that a server has begun, on a connection of its own. The caller must close it.
+type PendingSnapshot struct {
 	ID     string // replication ID
 	Offset int64  // the snapshot's replication offset, in bytes
 	link   *Conn
@@ -21,27 +21,27 @@ type Cut struct {
 
 // Snapshot hands the server's data to read, as an RDB file.
 func (c *Conn) Snapshot(ctx context.Context, read func(file io.Reader) error) error {
-	cut, err := c.Cut(ctx, true)
+	pending, err := c.StartSnapshot(ctx, true)
 	if err != nil {
 		return err
 	}
-	defer cut.Close()
-	return cut.Read(ctx, read)
+	defer pending.Close()
+	return pending.Read(ctx, read)
 }
 
-// Cut poses as a replica, and returns once the server has started a snapshot. ctx limits only this call, not the
-// transfer. Unless diskless is set, the server saves the snapshot as its RDB file before it sends it.
-func (c *Conn) Cut(ctx context.Context, diskless bool) (*Cut, error) {
+// StartSnapshot poses as a replica, and returns once the server has started a snapshot. ctx limits only this call, not
+// the transfer. Unless diskless is set, the server saves the snapshot as its RDB file before it sends it.
+func (c *Conn) StartSnapshot(ctx context.Context, diskless bool) (*PendingSnapshot, error) {
 	link := &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout, Name: c.Name, Dialer: c.Dialer}
-	cut := &Cut{link: link}
-	if err := cut.request(ctx, diskless); err != nil {
-		cut.Close()
+	pending := &PendingSnapshot{link: link}
+	if err := pending.request(ctx, diskless); err != nil {
+		pending.Close()
 		return nil, err
 	}
-	return cut, nil
+	return pending, nil
 }
 
-func (c *Cut) request(ctx context.Context, diskless bool) error {
+func (c *PendingSnapshot) request(ctx context.Context, diskless bool) error {
 	options := []Command{ // the server may refuse each of these
 		{"REPLCONF", "rdb-only", "1"},           // no writes follow the file
 		{"REPLCONF", "version", version.Valkey}, // so that the file may hold all types
@@ -73,7 +73,7 @@ func (c *Conn) psync(ctx context.Context, id string, next int64) (line string, e
 }
 
 // accept takes an answer to PSYNC that announces a snapshot.
-func (c *Cut) accept(line string) error {
+func (c *PendingSnapshot) accept(line string) error {
 	if _, err := fmt.Sscanf(line, "+FULLRESYNC %s %d", &c.ID, &c.Offset); err != nil {
 		return &Refusal{c.link.Addr, "PSYNC", line[1:]}
 	}
@@ -81,7 +81,7 @@ func (c *Cut) accept(line string) error {
 }
 
 // Read hands the RDB file to read. Call it once.
-func (c *Cut) Read(ctx context.Context, read func(file io.Reader) error) error {
+func (c *PendingSnapshot) Read(ctx context.Context, read func(file io.Reader) error) error {
 	var failure error // anything but a failure of the connection
 	err := c.link.exchange(ctx, func(conn *client.Conn) error {
 		header, err := nextLine(conn)
@@ -99,7 +99,7 @@ func (c *Cut) Read(ctx context.Context, read func(file io.Reader) error) error {
 }
 
 // Close hangs up, which ends the transfer.
-func (c *Cut) Close() { c.link.Close() }
+func (c *PendingSnapshot) Close() { c.link.Close() }
 
 // nextLine skips the empty lines that keep the link alive.
 func nextLine(conn *client.Conn) (line string, err error) {

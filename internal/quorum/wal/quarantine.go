@@ -12,32 +12,32 @@ import (
 // damagedPrefix is prepended to the names of quarantined files if the disk is too full to create a directory.
 const damagedPrefix = damagedName + "-"
 
-// SetAside moves the log's files to the subdirectory "damaged", in place of an earlier copy. It leaves an empty Log
+// Quarantine moves the log's files to the subdirectory "damaged", in place of an earlier copy. It leaves an empty Log
 // for which Belonged is true. A crash leaves the log as it was, or else the next Open finishes the work.
 //
-// It needs no new blocks, so a full disk seldom stops it. After ErrNoSpace, only SetAside and Close may be called.
-func (l *Log) SetAside() error {
+// It needs no new blocks, so a full disk seldom stops it. After ErrNoSpace, only Quarantine and Close may be called.
+func (l *Log) Quarantine() error {
 	l.damaged = true
 	l.mu.Lock()
-	l.setAside = true
+	l.quarantined = true
 	l.mu.Unlock()
 	l.install(emptyContents(), Snapshot{})
 	// A crash may still leave the old log in place, so sync the mark file, or the damage could look like a torn write.
 	// Errors must not stop the quarantine.
 	_ = l.mark.sync()
 	_ = l.closeFiles()
-	if err := l.noteSpace(l.dir.setAside()); err != nil {
+	if err := l.noteSpace(l.dir.quarantine()); err != nil {
 		return err
 	}
 	l.damaged = false
 	return nil
 }
 
-// SetAsideAs quarantines files that may be the only copy of some writes. It moves the log to a subdirectory with the
+// QuarantineAs quarantines files that may be the only copy of some writes. It moves the log to a subdirectory with the
 // given name, which no later call replaces. After a crash, or if the disk is too full for a directory, the files stay
-// where Log.SetAside puts them.
-func (r Repair) SetAsideAs(name string) error {
-	if err := r.log.SetAside(); err != nil {
+// where Log.Quarantine puts them.
+func (r Repair) QuarantineAs(name string) error {
+	if err := r.log.Quarantine(); err != nil {
 		return err
 	}
 	err := r.log.dir.publish(damagedName, name)
@@ -47,20 +47,20 @@ func (r Repair) SetAsideAs(name string) error {
 	return ignoreNoSpace(err)
 }
 
-func (d directory) setAside() error {
+func (d directory) quarantine() error {
 	names, err := d.names()
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(names, settingAsideName) {
+	if !slices.Contains(names, quarantiningName) {
 		if err := d.removeEarlierCopy(names); err != nil {
 			return err
 		}
-		if err := d.beginSettingAside(names); err != nil {
+		if err := d.beginQuarantine(names); err != nil {
 			return err
 		}
 	}
-	return d.finishSettingAside()
+	return d.finishQuarantine()
 }
 
 func (d directory) removeEarlierCopy(names []string) error {
@@ -81,21 +81,21 @@ func (d directory) removeEarlierCopy(names []string) error {
 	return damaged.sync()
 }
 
-// beginSettingAside ends the log in one step: once the file "setting-aside" is there, Open ignores the others.
-func (d directory) beginSettingAside(names []string) error {
-	f, err := d.fs.OpenFile(d.path(settingAsideName), vfs.Write|vfs.MakeNew, fileMode)
+// beginQuarantine ends the log in one step: once the file "setting-aside" is there, Open ignores the others.
+func (d directory) beginQuarantine(names []string) error {
+	f, err := d.fs.OpenFile(d.path(quarantiningName), vfs.Write|vfs.MakeNew, fileMode)
 	if err == nil {
 		return errors.Join(f.Close(), d.sync())
 	}
 	// The disk is too full for a new file, so rename an existing one. The mark file sorts first, and is the smallest
 	// loss.
 	if n := slices.IndexFunc(names, isLogFile); n >= 0 && vfs.IsNoSpace(err) {
-		return d.publish(names[n], settingAsideName)
+		return d.publish(names[n], quarantiningName)
 	}
 	return retryable(err)
 }
 
-func (d directory) finishSettingAside() error {
+func (d directory) finishQuarantine() error {
 	names, err := d.names()
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (d directory) finishSettingAside() error {
 	if err := d.sync(); err != nil {
 		return err
 	}
-	return d.publish(settingAsideName, belongedName)
+	return d.publish(quarantiningName, belongedName)
 }
 
 func (d directory) moveToDamaged(names []string) error {

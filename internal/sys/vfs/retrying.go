@@ -10,18 +10,19 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// descriptorPoll is how often a Patient tries again. It is short, because listeners compete for each free descriptor.
+// descriptorPoll is how often a RetryingFS tries again. It is short, because listeners compete for each free
+// descriptor.
 const descriptorPoll = time.Millisecond
 
-// Patient is a file system that retries while the process or the machine is out of file descriptors. Clients can cause
-// that shortage, and a caller for which any error is fatal then sees only a slow disk.
-type Patient struct {
+// RetryingFS is a file system that retries while the process or the machine is out of file descriptors. Clients can
+// cause that shortage, and a caller for which any error is fatal then sees only a slow disk.
+type RetryingFS struct {
 	FS
 	Context context.Context // retries stop once this context ends
 }
 
 // OpenFile implements FS.
-func (p Patient) OpenFile(path string, flag Flag, perm fs.FileMode) (f File, err error) {
+func (p RetryingFS) OpenFile(path string, flag Flag, perm fs.FileMode) (f File, err error) {
 	for again := true; again; again = p.waits(err) {
 		f, err = p.FS.OpenFile(path, flag, perm)
 	}
@@ -29,7 +30,7 @@ func (p Patient) OpenFile(path string, flag Flag, perm fs.FileMode) (f File, err
 }
 
 // List implements FS.
-func (p Patient) List(dir string) (infos []FileInfo, err error) {
+func (p RetryingFS) List(dir string) (infos []FileInfo, err error) {
 	for again := true; again; again = p.waits(err) {
 		infos, err = p.FS.List(dir)
 	}
@@ -37,7 +38,7 @@ func (p Patient) List(dir string) (infos []FileInfo, err error) {
 }
 
 // SyncDir implements FS. Only opening the directory can lack a descriptor, so no failed sync is repeated.
-func (p Patient) SyncDir(dir string) (err error) {
+func (p RetryingFS) SyncDir(dir string) (err error) {
 	for again := true; again; again = p.waits(err) {
 		err = p.FS.SyncDir(dir)
 	}
@@ -45,7 +46,7 @@ func (p Patient) SyncDir(dir string) (err error) {
 }
 
 // waits pauses and returns true if an operation that has ended with err should be tried again.
-func (p Patient) waits(err error) bool {
+func (p RetryingFS) waits(err error) bool {
 	if !IsNoDescriptor(err) || p.Context.Err() != nil {
 		return false
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestPatientWaitsOnlyForDescriptors(t *testing.T) {
+func TestRetryingFSWaitsOnlyForDescriptors(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	for _, c := range []struct {
@@ -20,7 +20,7 @@ func TestPatientWaitsOnlyForDescriptors(t *testing.T) {
 		{ended, syscall.EMFILE, syscall.EMFILE},
 	} {
 		faults := 0
-		p := Patient{Context: c.ctx, FS: NewFaulty(NewMem(), func(Op) (f Fault) {
+		p := RetryingFS{Context: c.ctx, FS: NewFaulty(NewMem(), func(Op) (f Fault) {
 			faults--
 			if faults >= 0 {
 				f.Err = c.fault
