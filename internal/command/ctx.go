@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/budget"
+	"sigrun/internal/sys/logs"
 )
 
 // Handler runs a command inside an open transaction. It parses all of its
@@ -118,6 +119,7 @@ type Ctx struct {
 	Settings *Settings
 	Config   *config.Store // all settings, for those that Settings does not cache; nil without a server
 	Caller   Caller        // nil if the command runs without a server
+	Logf     logs.Func     // nil without a server
 	Origin   Origin
 	Batch    *Batch // shared by the nested commands of a worker; may be nil
 	Resumed  *Wait  // what the command waited for, if it is running again

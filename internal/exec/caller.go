@@ -132,24 +132,41 @@ func Authenticate(c *command.Ctx, name, password []byte) bool {
 		w.Access.logDenial(s, acl.DeniedAuth, s.ACLContext(), string(c.Argv[0]), string(name))
 		return false
 	}
-	LogIn(c, user)
+	logIn(c, user)
 	return true
 }
 
-// LogIn gives the session of a command another user. It closes the session after the reply if the session receives
+// logIn gives the session of a command another user. It closes the session after the reply if the session receives
 // messages that this user may not have.
-func LogIn(c *command.Ctx, user *acl.User) {
+func logIn(c *command.Ctx, user *acl.User) {
 	s := SessionOf(c)
 	s.LogIn(user)
 	workerOf(c).Access.checkStreams(s)
 }
 
-// Authorize returns a NOPERM error, and adds an entry to ACL LOG, unless the user of c may run another command line.
-func Authorize(c *command.Ctx, spec *command.Spec, argv [][]byte) error {
-	s := SessionOf(c)
-	if denial, ok := workerOf(c).Access.authorize(s, spec, argv, s.DB, acl.TopLevel); !ok {
-		return command.ErrNoPermission(denial.Message(s.User(), spec))
+// ErrUserOff is the reply to a request to act for a user who cannot log in.
+var ErrUserOff = command.ErrNoPermission("The user does not exist or is disabled")
+
+// Impersonate makes the session of a command act for the named user. It needs no password, so the present user must be
+// allowed to set one, with ACL SETUSER. Otherwise it returns a NOPERM error, and adds an entry to ACL LOG.
+func Impersonate(c *command.Ctx, name []byte) error {
+	s, w := SessionOf(c), workerOf(c)
+	user := w.engine.ACL.Get(string(name))
+	if user == s.User() {
+		return nil
 	}
+	setUser := w.engine.Table.Find([]byte("acl|setuser"))
+	if setUser == nil {
+		return command.ErrNoPermission("Acting for another user needs ACL SETUSER, which is renamed")
+	}
+	argv := [][]byte{[]byte("acl"), []byte("setuser"), name}
+	if denial, ok := w.Access.authorize(s, setUser, argv, s.DB, acl.TopLevel); !ok {
+		return command.ErrNoPermission(denial.Message(s.User(), setUser))
+	}
+	if user == nil || !user.On() {
+		return ErrUserOff
+	}
+	logIn(c, user)
 	return nil
 }
 

@@ -67,9 +67,10 @@ func (w *worker) joinLoop(l *loop) {
 }
 
 func (w *worker) initFrame(f *frame, out *resp.Writer, origin command.Origin) *frame {
-	f.ctx = command.Ctx{Tx: w.Tx, W: out, Settings: &w.settings, Config: w.engine.Config, Caller: &caller{w, f},
-		Origin: origin}
-	f.ctx.Batch = &w.batch
+	f.ctx = command.Ctx{
+		Tx: w.Tx, W: out, Caller: &caller{w, f}, Origin: origin, Batch: &w.batch,
+		Settings: &w.settings, Config: w.engine.Config, Logf: w.engine.Logf,
+	}
 	f.ctx.Outcome.Effects.Space = w.engine.Keyspace.Space()
 	return f
 }

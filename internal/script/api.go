@@ -301,7 +301,7 @@ func (rn *runner) log(t *lua.Thread, args []lua.Value) []lua.Value {
 	}
 	t.State.Alloc(total)
 	if rn.run.c != nil && !rn.run.silent {
-		exec.EngineOf(rn.run.c).Logf(logs.Level(level), "<lua> %s", strings.Join(words, " "))
+		rn.run.c.Logf(logs.Level(level), "<lua> %s", strings.Join(words, " "))
 	}
 	return nil
 }

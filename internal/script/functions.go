@@ -28,7 +28,7 @@ func (e *Engine) sync(c *command.Ctx) {
 			err = e.registry.fits(l)
 		}
 		if err != nil {
-			exec.EngineOf(c).Logf(logs.Warning, "A function library in the loaded data cannot be used: %v", err)
+			c.Logf(logs.Warning, "A function library in the loaded data cannot be used: %v", err)
 			continue
 		}
 		e.registry.add(l)

@@ -132,7 +132,7 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args 
 		return command.ErrPanicked
 	}
 	if killed != nil {
-		exec.EngineOf(c).Logf(logs.Notice, "%s", killed)
+		c.Logf(logs.Notice, "%s", killed)
 		return command.ReplyError("ERR " + killed.Error() + place(err))
 	}
 	return replyWith(c, sc, ret, err)

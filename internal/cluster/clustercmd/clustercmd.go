@@ -151,7 +151,7 @@ func logged(c *command.Ctx, what, sender string, event func(a *cluster.Admin) er
 	return func(a *cluster.Admin) error {
 		err := event(a)
 		if err == nil {
-			exec.EngineOf(c).Logf(logs.Notice, "%s (%s request from '%s').", what, sender, exec.SessionOf(c).Brief())
+			c.Logf(logs.Notice, "%s (%s request from '%s').", what, sender, exec.SessionOf(c).Brief())
 		}
 		return err
 	}

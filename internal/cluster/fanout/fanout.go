@@ -159,8 +159,6 @@ func (s *Service) hasAllKeys() bool {
 	return len(s.view.Migrating) == 0 && s.view.ShardSlots().Len() == hashslot.Slots
 }
 
-var errUserOff = command.ErrNoPermission("The user does not exist or is disabled")
-
 // valkeyLibrary is what a node announces for a client that wants the replies of Valkey's modules.
 const valkeyLibrary = "valkey"
 
@@ -172,36 +170,15 @@ func ActFor(c *command.Ctx) error {
 	case !c.Config.Bool(config.ClusterEnabled):
 		return command.ReplyError("ERR This instance has cluster support disabled")
 	case !from.User().On():
-		return errUserOff
+		return exec.ErrUserOff
 	}
-	if name := c.Arg(1); from.User() != exec.EngineOf(c).ACL.Get(string(name)) {
-		if err := switchUser(c, name); err != nil {
-			return err
-		}
+	if err := exec.Impersonate(c, c.Arg(1)); err != nil {
+		return err
 	}
 	if len(c.Argv) > 2 && command.Is(c.Arg(2), valkeyLibrary) {
 		from.Library.SetName(valkeyLibrary)
 	}
 	from.Set(session.Node, true)
 	c.W.OK()
-	return nil
-}
-
-// switchUser needs no password of the user. So it is only for those who could set one anyway.
-func switchUser(c *command.Ctx, name []byte) error {
-	e := exec.EngineOf(c)
-	setUser := e.Table.Find([]byte("acl|setuser"))
-	if setUser == nil {
-		return command.ErrNoPermission("Acting for another user needs ACL SETUSER, which is renamed")
-	}
-	argv := [][]byte{[]byte("acl"), []byte("setuser"), name}
-	if err := exec.Authorize(c, setUser, argv); err != nil {
-		return err
-	}
-	user := e.ACL.Get(string(name))
-	if user == nil || !user.On() {
-		return errUserOff
-	}
-	exec.LogIn(c, user)
 	return nil
 }

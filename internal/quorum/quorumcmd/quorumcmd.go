@@ -62,7 +62,7 @@ func (h handlers) recover(c *command.Ctx) error {
 }
 
 func logRequest(c *command.Ctx, argument string) {
-	exec.EngineOf(c).Logf(logs.Notice, "QUORUM %s %s requested by '%s'", c.Arg(1), argument, exec.SessionOf(c).Brief())
+	c.Logf(logs.Notice, "QUORUM %s %s requested by '%s'", c.Arg(1), argument, exec.SessionOf(c).Brief())
 }
 
 // QUORUM HELP

@@ -27,7 +27,7 @@ func WrapPublish(s Server, publish command.Handler) command.Handler {
 			}
 		default:
 			warned.Do(func() {
-				exec.EngineOf(c).Logf(logs.Warning, "Dropping messages to %s from users who may not run REPLICAOF. "+
+				c.Logf(logs.Warning, "Dropping messages to %s from users who may not run REPLICAOF. "+
 					"The first came from %q.", wire.HelloChannel, exec.SessionOf(c).User().Name())
 			})
 			c.W.Int(0)

@@ -82,7 +82,7 @@ func (h handlers) changeRole(c *command.Ctx, event func(*repl.Node) (bool, error
 		c.W.SimpleString(unchanged)
 		return nil
 	}
-	exec.EngineOf(c).Logf(logs.Notice, "%s enabled (user request from '%s')", name, exec.SessionOf(c).Brief())
+	c.Logf(logs.Notice, "%s enabled (user request from '%s')", name, exec.SessionOf(c).Brief())
 	c.W.OK()
 	return nil
 }

@@ -22,6 +22,11 @@ var nowhere []string
 
 var doors = []door{
 	{
+		imports: "sigrun/internal/exec", names: []string{"Engine", "EngineOf"},
+		folders: []string{"server", "admin", "script", "cluster/clustercmd", "repl/replcmd"},
+		why:     "a service gets an exec.Background, and whatever else it uses as options",
+	},
+	{
 		imports: "time",
 		names: []string{"Now", "Since", "Until", "After", "AfterFunc", "Sleep", "Tick", "NewTimer",
 			"NewTicker"},
