@@ -52,8 +52,8 @@ func (b *Background) Do(f func(tx *keyspace.Txn)) {
 }
 
 // StopTheWorld waits for the running commands to end, however slow they are, and calls f before any other starts. All
-// clients wait for f, so it must be short and do no I/O. To read many keys as they were at one instant, only start a
-// [keyspace.Snapshot] in f, and walk it afterwards.
+// clients wait for f, so it must be short and do no I/O. (A [keyspace.Snapshot] does not stop clients, but only one can
+// exist at a time, and package persist owns it.)
 //
 // The world can also be stopped while the server loads its data, or is a replica: check [state.State] in f.
 func (b *Background) StopTheWorld(f func(world *World)) {

@@ -1,53 +1,84 @@
-// Package exec takes a command from the bytes of a connection to the bytes of its
-// reply. It only sets the order of the stages. Each subject is a package below this
-// one, and none of them knows the Worker.
+// Package exec takes a command from the bytes of a connection to the bytes of its reply.
 //
-// To follow a command, read three files:
+// Each event loop has a worker, which runs the commands of the loop's clients. A worker holds its worker lock while it
+// runs, and each command locks the keyspace partitions of its keys. Taking all worker locks stops the world. Workers
+// are private to this package. The rest of the server has three ways in:
 //
-//	tick.go     parse the input of all ready connections, a window at a time
-//	request.go  admit one request, then notify and reply
+//   - A command handler gets a *command.Ctx. If keys are not enough, [SessionOf] gives it the client, [WorldOf] the
+//     stopped world, and [EngineOf] the server's shared state.
+//   - A service with goroutines of its own gets a [Background].
+//   - Commands that were accepted elsewhere go through an [Applier] (from a primary) or a [Replayer] (from an AOF).
+//
+// # Writing a background service
+//
+// Give the service an Options struct with a *[Background], and whatever else it uses: *config.Store, clock.Clock,
+// logs.Func, *state.State. Package server fills that in, in build.go, and stops the service in Server.closeParts. Wait
+// for events (package base/event) or on a ticker, and then choose by what the service has to see:
+//
+//   - Some keys, or all keys over time: many short calls of [Background.Do], with a keyspace.FullCursor.
+//   - All keys as of one instant, or sessions: [Background.StopTheWorld]. Clients wait meanwhile, as they do for KEYS.
+//
+// This counts the keys without an expiry in all databases, unless the server is loading them:
+//
+//	background.StopTheWorld(func(world *exec.World) {
+//		if serverState.Any(state.Loading | state.FirstLoad) {
+//			return
+//		}
+//		for _, db := range world.Tx.Keyspace().InUse() {
+//			world.Tx.Select(db)
+//			world.Tx.Database().Each(func(o value.Object) {
+//				if !o.Rec.HasExpiry() {
+//					permanent++
+//				}
+//			})
+//		}
+//	})
+//
+// # The path of a request
+//
+// Three files set the order of the stages:
+//
+//	tick.go     parse the input of all ready connections, up to 64 requests (a window) at a time
+//	request.go  admit one request, and afterwards notify and reply
 //	execute.go  lock its partitions, call its handler, commit its effects
 //
-// # Waiting
+// The stages are in window.go, package admission, call.go, effects.go, messages.go, output.go and package measure.
+// Transactions (multi.go), scripts (script.go) and blocked clients (blocking.go) call further handlers through call.go.
+// The commands of a primary or an AOF skip admission and replies: see applyworker.go.
+//
+// # Why a request waits
 //
 // A loop never sleeps on behalf of one client. A request that cannot go on gets a *command.Wait, which names a reason
-// and an event. Its session is held until the event fires, and the loop serves the others. A request can get a wait at
-// four points, in this order:
+// and an event. The request holds no lock until the event fires, and the loop serves the other clients. A request can
+// get a wait at five points, in this order:
 //
-//	admission         Pause, for a state of the server. SlowCommand, if a slow command stops the world or keeps a full
-//	                  cache from evicting.
-//	before the locks  Fairness, if the command may be slow and an older request has to come first.
-//	the locks         SlowCommand, if a slow command holds one of its partitions.
-//	its handler       Scratch, Memory or Eviction, if it needs much memory. Keys, Result, Remote, Replicas, Task or
-//	                  Shutdown, if waiting is a part of what the command does.
+//  1. Admission. Pause, during CLIENT PAUSE, a failover, a shutdown and the like. SlowCommand, if a slow command has
+//     stopped the world, or keeps a full cache from evicting for a write. Disk, for a write above maxmemory while the
+//     disk tier makes room.
+//  2. Before the locks. Fairness, if the command may be slow and an older request has to come first.
+//  3. At the locks. SlowCommand, if a slow command holds one of the partitions.
+//  4. With the locks. Disk, if the command needs a value that is in the disk tier.
+//  5. In the handler. Scratch, Memory or Eviction, if the command needs much memory. Keys, Result, Remote, Replicas,
+//     Task or Shutdown, if waiting is part of what the command does.
 //
-// So GET and SET can wait only for Pause and SlowCommand. Inside a transaction or a script no command waits: EXEC and
-// EVAL wait as a whole, at the first three points. docs/internals/architecture.md has the table of reasons, with their
-// commands and what wakes them. wait.go is the worker's side, and package waits the protocol.
+// So GET and SET can wait for Pause, SlowCommand and Disk. Inside a transaction or a script no command waits: EXEC and
+// EVAL wait as a whole, at the first four points. command/reasons.go says who waits for each reason, and what ends the
+// wait. Package waits has the protocol.
+//
+// After a command has run, its reply may still be held until the AOF or a quorum group has the changes that the reply
+// shows. That applies to reads too: see durability.go.
 //
 // # Slow commands
 //
-// A command that takes long leaves its loop to another worker: see handover.go, and the
-// packages preempt and longread.
+// A command that runs for a few milliseconds is detached: it keeps its partitions, and a spare worker takes over its
+// loop. See handover.go, which also lists who waits for a slow command.
 //
-// The commands of a primary take another way, without admission and replies:
-//
-//	applier.go   apply a batch of the stream, and relay it to the feed
-//	applyworker.go      run its commands, or those of an AOF (replay.go)
-//	applypool.go      divide quick writes among several CPUs
-//	slowgroup.go apply slow writes side by side
-//
-// To add something:
+// # Where to add things
 //
 //	a reason to refuse a command   admission/order.go
 //	a reason to wait               ../command/reasons.go
-//	a kind of message to clients   messages/messages.go
+//	a kind of message to clients   messages.go
 //	a measurement                  measure/recorder.go
-//	a limit on clients             limits
+//	a limit on clients             limits.go
 //	state of a connection          session/session.go
-//
-// A Worker executes for one loop and holds its worker lock of the keyspace during each turn.
-// Whoever has locked all partitions holds all worker locks, and may therefore read or change
-// any worker and any session. So may whoever observes (locking.Locks.Observe), except
-// for the data, and for what a section uses (package turn).
 package exec

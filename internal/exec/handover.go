@@ -26,6 +26,29 @@ import (
 //
 // A detached command needs only the worker lock to commit, and never its loop. If it had to visit the loop while it
 // holds partitions, a loop that waits for one of those partitions would never let it in.
+//
+// So a slow command delays only these others:
+//
+//   - If it has locked some partitions: commands on keys in those partitions, writes whose blocked clients need them,
+//     and commands that stop the world. In a full cache also writes, once memory is a sixteenth above maxmemory, or at
+//     once under a volatile-* policy.
+//   - If it has stopped the world, as KEYS does: all commands on data, and PUBLISH. Commands with the flag
+//     command.NoData, such as PING and INFO, go on. So do /metrics and the heartbeats between servers.
+//   - If it reads in slices, as a search does (longread.go): any command, for one slice of about 100 µs at most.
+//
+// A loop can still be held up for longer in these cases (the exceptions to invariant I7):
+//
+//   - Some work is never preempted: a command of constant time, even with a huge value; a blocked command that is being
+//     served; the indexing of changed documents; a transaction with an administrative command.
+//   - A snapshot copies one path of a path hash in one step, however many fields it has.
+//   - At maxmemory, a command may compress values for about 10 ms during its admission, and a write may defragment for
+//     as long. After maxmemory was lowered below data that does not compress, the first command may take 100 ms.
+//   - A cold value that no request has named is read with the partitions locked, and the command detaches only if it
+//     can. DEBUG DIGEST and DEBUG TIER COLD wait for the disk with the world stopped.
+//   - SAVE, DEBUG RELOAD and CONFIG SET appendonly no wait for the disk. So does any loop once 256 MB of the feed are
+//     unwritten, and any goroutine that writes a line to the log.
+//   - A heap that needs more memory asks the operating system while its partition is locked.
+//   - A loop that sends a message waits while another loop matches its own messages against all patterns.
 
 // SlowThreshold is how long a command runs before it counts as slow, and may be preempted.
 const SlowThreshold = preempt.Limit

@@ -2,6 +2,14 @@
 // a module. Each folder beneath this one is such a module, and its cmd package registers one [Module]. Package
 // builtin lists them.
 //
+// One import in builtin/all.go links a module in. Search and vector sets import module/json, and no other module
+// imports another. Besides the fields of [Module] and [Instance], a module can bring settings (config.Define) and data
+// types (a value.Class, and value.RegisterModuleLoader). server/modules.go hands each part to its consumer, so exec,
+// persist and cluster import no module.
+//
+// Where the modules of Redis and Valkey reply differently, [ForValkey] says which reply a client expects. Valkey's
+// replies are in the files that have "valkey" in their names.
+//
 // This is no interface for plug-ins. It gets a field only when one of the modules needs it.
 package module
 
