@@ -44,14 +44,14 @@ type Options struct {
 type Clock struct{ manual *clock.Manual }
 
 // NewClock returns a clock set to now.
-func NewClock(now time.Time) *Clock { return &Clock{clock.NewManual(now.UnixMicro())} }
+func NewClock(now time.Time) *Clock { return &Clock{clock.NewManual(clock.UnixMicro(now.UnixMicro()))} }
 
 // Advance moves the clock by d, for example to make keys expire. A negative d moves it
 // backwards, as can happen to a real clock.
 func (c *Clock) Advance(d time.Duration) { c.manual.Advance(d) }
 
 // Now returns the clock's current time.
-func (c *Clock) Now() time.Time { return time.UnixMicro(c.manual.Wall()) }
+func (c *Clock) Now() time.Time { return c.manual.Wall().Time() }
 
 // forServer turns the options into those of the server itself.
 func (o *Options) forServer() (so server.Options, err error) {

@@ -262,7 +262,7 @@ func (c *storeCommand) log(ctx context.Context) error {
 func setTime(t *time.Time) func(string) error {
 	return func(text string) (err error) {
 		if ago, err := time.ParseDuration(text); err == nil && ago >= 0 {
-			*t = time.UnixMicro(clock.Real.Wall()).Add(-ago)
+			*t = clock.Real.Wall().Time().Add(-ago)
 			return nil
 		}
 		*t, err = time.Parse(time.RFC3339, text)

@@ -34,7 +34,7 @@ func (w progressFS) OpenFile(path string, flag vfs.Flag, perm fs.FileMode) (vfs.
 	if err != nil {
 		return nil, err
 	}
-	due := clock.Real.Mono() + int64(firstProgress)
+	due := clock.Real.Mono().Add(firstProgress)
 	return &progressFile{File: f, w: w.out, name: filepath.Base(path), due: due}, nil
 }
 
@@ -42,8 +42,8 @@ type progressFile struct {
 	vfs.File
 	w    io.Writer
 	name string
-	read int64 // bytes
-	due  int64 // of the next report, in monotonic nanoseconds
+	read int64      // bytes
+	due  clock.Mono // of the next report
 }
 
 // Read implements io.Reader.
@@ -51,7 +51,7 @@ func (f *progressFile) Read(p []byte) (int, error) {
 	n, err := f.File.Read(p)
 	f.read += int64(n)
 	if now := clock.Real.Mono(); now >= f.due {
-		f.due = now + int64(nextProgress)
+		f.due = now.Add(nextProgress)
 		f.report()
 	}
 	return n, err

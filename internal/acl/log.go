@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/ring"
 	"sigrun/internal/command"
 )
@@ -35,8 +36,8 @@ type Entry struct {
 	Object  string // the command, key, channel or database
 	User    string
 	Client  string // the most recently denied client, in CLIENT LIST format
-	Created int64  // Unix milliseconds
-	Updated int64  // Unix milliseconds
+	Created clock.UnixMilli
+	Updated clock.UnixMilli
 }
 
 // Log is the ACL log of recent denials, newest first. It is safe for concurrent use.
@@ -96,7 +97,7 @@ func (l *Log) merge(e *Entry) bool {
 
 func (e *Entry) like(o *Entry) bool {
 	return e.Reason == o.Reason && e.Context == o.Context && e.Object == o.Object && e.User == o.User &&
-		max(e.Updated-o.Updated, o.Updated-e.Updated) <= groupMillis
+		max(e.Updated.MillisSince(o.Updated), o.Updated.MillisSince(e.Updated)) <= groupMillis
 }
 
 // Latest returns up to n entries, newest first.

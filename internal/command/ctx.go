@@ -1,6 +1,7 @@
 package command
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/config"
 	"sigrun/internal/net/resp"
@@ -141,8 +142,8 @@ func (c *Ctx) Replayed() bool { return c.Origin == FromReplay || c.Settings.Repl
 // only for Event.
 func (c *Ctx) Notifying() bool { return c.Settings.Events != nil }
 
-// Now is the frozen time of the command in Unix milliseconds.
-func (c *Ctx) Now() int64 { return c.Tx.Now() }
+// Now is the frozen time of the command.
+func (c *Ctx) Now() clock.UnixMilli { return c.Tx.Now() }
 
 // Arg is argument i, 0 being the command's name (of a subcommand: the container's).
 func (c *Ctx) Arg(i int) []byte { return c.Argv[i] }

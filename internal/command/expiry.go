@@ -3,6 +3,7 @@ package command
 import (
 	"math"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/storage/keyspace"
 )
@@ -85,16 +86,16 @@ func (e *Expiry) Keeps() bool { return e.unit == unitKeep }
 // Persistent reports whether e is PERSIST.
 func (e *Expiry) Persistent() bool { return e.unit == unitPersist }
 
-// At is the time that e names in Unix milliseconds, and otherwise
+// At is the time that e names, and otherwise
 // keyspace.KeepTTL or keyspace.NoExpiry. The error tells the client what is
 // wrong with the number.
-func (e *Expiry) At(c *Ctx) (ms int64, err error) { return e.at(c, 1) }
+func (e *Expiry) At(c *Ctx) (ms clock.UnixMilli, err error) { return e.at(c, 1) }
 
 // AtOrNow is At for commands that take a time of 0, which has passed, too.
-func (e *Expiry) AtOrNow(c *Ctx) (ms int64, err error) { return e.at(c, 0) }
+func (e *Expiry) AtOrNow(c *Ctx) (ms clock.UnixMilli, err error) { return e.at(c, 0) }
 
 // at is At for commands that take no number less than least.
-func (e *Expiry) at(c *Ctx, least int64) (ms int64, err error) {
+func (e *Expiry) at(c *Ctx, least int64) (ms clock.UnixMilli, err error) {
 	switch e.unit {
 	case unitNone, unitPersist:
 		return keyspace.NoExpiry, nil
@@ -114,7 +115,7 @@ func (e *Expiry) at(c *Ctx, least int64) (ms int64, err error) {
 // ExpireAt turns n, which may be negative, into Unix milliseconds: n is in
 // seconds or milliseconds, counted from now or from 1970. It fails if the
 // result doesn't fit 64 bits.
-func ExpireAt(c *Ctx, n int64, seconds, relative bool) (ms int64, err error) {
+func ExpireAt(c *Ctx, n int64, seconds, relative bool) (ms clock.UnixMilli, err error) {
 	if seconds {
 		if n > math.MaxInt64/1000 || n < math.MinInt64/1000 {
 			return 0, ErrBadExpire(c.Spec.Name)
@@ -122,12 +123,12 @@ func ExpireAt(c *Ctx, n int64, seconds, relative bool) (ms int64, err error) {
 		n *= 1000
 	}
 	if relative {
-		if n > math.MaxInt64-c.Now() {
+		if n > math.MaxInt64-int64(c.Now()) {
 			return 0, ErrBadExpire(c.Spec.Name)
 		}
-		n += c.Now()
+		return c.Now().AddMillis(n), nil
 	}
-	return n, nil
+	return clock.UnixMilli(n), nil
 }
 
 // ExpireWhen is a set of conditions under which something is given an expiry.
@@ -176,7 +177,7 @@ func (when ExpireWhen) Parse(a Args) (_ ExpireWhen, err error) {
 
 // Holds reports whether what expires at old, if has is set, may be given the expiry
 // at.
-func (when ExpireWhen) Holds(has bool, old, at int64) bool {
+func (when ExpireWhen) Holds(has bool, old, at clock.UnixMilli) bool {
 	if !has {
 		return when&(ExpireXX|ExpireGT) == 0
 	}

@@ -3,6 +3,7 @@ package command
 import (
 	"math"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/num"
 	"sigrun/internal/net/resp"
@@ -51,8 +52,8 @@ type KeyWait struct {
 	Class string
 	// Gone has the command run again also when a key has vanished.
 	Gone bool
-	// RetryAt, unless 0, is when the command runs again although no key has changed, in Unix milliseconds.
-	RetryAt int64
+	// RetryAt, unless 0, is when the command runs again although no key has changed.
+	RetryAt clock.UnixMilli
 }
 
 // Fetch is what a request with cold values waits for.
@@ -63,12 +64,12 @@ type Fetch struct {
 
 // Timeout is how a wait ends without its event.
 type Timeout struct {
-	At    int64                // in Unix milliseconds; 0 for never
+	At    clock.UnixMilli      // 0 for never
 	Reply func(w *resp.Writer) // also for CLIENT UNBLOCK
 }
 
 // TimeoutError returns a Timeout whose reply is an error.
-func TimeoutError(at int64, text string) Timeout {
+func TimeoutError(at clock.UnixMilli, text string) Timeout {
 	return Timeout{at, func(w *resp.Writer) { w.Error(text) }}
 }
 
@@ -90,8 +91,8 @@ func WaitOf(err error) *Wait {
 // WaitForStall returns the wait of a request that has met a partition which a slow command holds.
 func WaitForStall(stall event.Event) *Wait { return &Wait{Reason: ForSlowCommand, Until: stall} }
 
-// WaitForKeys returns a wait for keys that ends with a null array at a time in Unix milliseconds, or with 0 never.
-func WaitForKeys(keys KeyWait, until int64) *Wait {
+// WaitForKeys returns a wait for keys that ends with a null array at a time, or with 0 never.
+func WaitForKeys(keys KeyWait, until clock.UnixMilli) *Wait {
 	return &Wait{Reason: ForKeys, Keys: keys, Timeout: Timeout{until, (*resp.Writer).NullArray}}
 }
 
@@ -137,7 +138,7 @@ const (
 )
 
 // TimeoutSeconds is when a timeout b in seconds ends, for Timeout.At.
-func (c *Ctx) TimeoutSeconds(b []byte) (until int64, err error) {
+func (c *Ctx) TimeoutSeconds(b []byte) (until clock.UnixMilli, err error) {
 	x, ok := num.ParseLongDouble(b)
 	if !ok {
 		return 0, errTimeoutFloat
@@ -153,7 +154,7 @@ func (c *Ctx) TimeoutSeconds(b []byte) (until int64, err error) {
 }
 
 // TimeoutMillis is when a timeout b in milliseconds ends, for Timeout.At.
-func (c *Ctx) TimeoutMillis(b []byte) (until int64, err error) {
+func (c *Ctx) TimeoutMillis(b []byte) (until clock.UnixMilli, err error) {
 	n, ok := num.ParseInt(b)
 	if !ok {
 		return 0, errTimeoutInt
@@ -161,14 +162,14 @@ func (c *Ctx) TimeoutMillis(b []byte) (until int64, err error) {
 	return c.until(n)
 }
 
-func (c *Ctx) until(ms int64) (int64, error) {
+func (c *Ctx) until(ms int64) (clock.UnixMilli, error) {
 	switch {
 	case ms < 0:
 		return 0, errTimeoutNegative
 	case ms == 0:
 		return 0, nil
-	case ms > math.MaxInt64-c.Now():
+	case ms > math.MaxInt64-int64(c.Now()):
 		return 0, errTimeoutRange
 	}
-	return c.Now() + ms, nil
+	return c.Now().AddMillis(ms), nil
 }

@@ -125,7 +125,7 @@ func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error
 			clock.Sleep(heldPoll)
 		case err != nil:
 			return relayed, err
-		case e.Sessions.Waits.Parked.Load() > 0 && e.Clock.Mono()-began >= int64(preempt.Limit):
+		case e.Sessions.Waits.Parked.Load() > 0 && e.Clock.Mono().Sub(began) >= preempt.Limit:
 			thread.ShortSleep(clientsShare)
 		}
 	}

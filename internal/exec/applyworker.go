@@ -243,9 +243,9 @@ func (aw *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 		w.Stats.Called(s, c.Spec)
 	}
 	if began != 0 {
-		nanos := w.Stats.Since(began)
-		w.Stats.Finished(c, s, nanos)
-		aw.slow.record(cmd, nanos)
+		elapsed := w.Stats.Since(began)
+		w.Stats.Finished(c, s, elapsed)
+		aw.slow.record(cmd, elapsed)
 	}
 	if aw.announces {
 		w.Messages.monitor.ran(c, s)

@@ -558,7 +558,7 @@ func TestWaitingIsNotIdle(t *testing.T) {
 	}
 	look(c)
 
-	r.global(func() { r.world().Pause(clk.Wall()/1000+60_000, true) })
+	r.global(func() { r.world().Pause(clk.Wall().Milli()+60_000, true) })
 	c.Send("SET", "k", "v")
 	testkit.Eventually(t, "the client is held", func() (held bool) {
 		r.global(func() { held = r.Sessions.Waits.Blocked.Load() == 1 })

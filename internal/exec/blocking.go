@@ -2,9 +2,10 @@ package exec
 
 import (
 	"slices"
-	"sync/atomic"
+	"time"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/measure"
@@ -56,13 +57,13 @@ type blockedCommand struct {
 	proto3  bool
 	flags   session.Flags
 
-	memory     int        // bytes
-	firstNanos int64      // how long the command ran before it waited
-	result     waitResult // set by finish
+	memory   int           // bytes
+	firstRun time.Duration // how long the command ran before it waited
+	result   waitResult    // set by finish
 
 	// For a wait for keys, whose partitions guard these fields.
 	waiter    keyspace.Waiter
-	retryAt   atomic.Int64 // Unix milliseconds; 0 if no timer is set, or it has fired
+	retryAt   clock.Atomic[clock.UnixMilli] // 0 if no timer is set, or it has fired
 	stopRetry func()
 }
 
@@ -82,13 +83,13 @@ type waitResult struct {
 	last      bool       // the connection closes after the reply
 }
 
-// block makes the request in the frame wait. nanos is how long its handler took. For a wait for keys, the command's
+// block makes the request in the frame wait. elapsed is how long its handler took. For a wait for keys, the command's
 // partitions are still locked, so that no change can slip in.
-func (b *blockedClients) block(f *frame, wait *command.Wait, nanos int64) {
+func (b *blockedClients) block(f *frame, wait *command.Wait, elapsed time.Duration) {
 	s := f.session
 	r := &waits.Request{Wait: wait, Client: s}
 	if wait.Reason.Unblockable || !wait.StartsAgain() || wait.Job != nil {
-		r.Saved = b.save(f, r, nanos)
+		r.Saved = b.save(f, r, elapsed)
 	} else if s.Wait != nil {
 		r.Saved = s.Wait.Saved // a pause between two runs must not lose the job of the first
 	}
@@ -98,11 +99,11 @@ func (b *blockedClients) block(f *frame, wait *command.Wait, nanos int64) {
 	}
 }
 
-func (b *blockedClients) save(f *frame, r *waits.Request, nanos int64) *blockedCommand {
+func (b *blockedClients) save(f *frame, r *waits.Request, elapsed time.Duration) *blockedCommand {
 	c, s := &f.ctx, f.session
 	cmd := b.newCommand()
 	cmd.request, cmd.session, cmd.spec, cmd.secrets = r, s, c.Spec, c.Outcome.Secrets
-	cmd.proto3, cmd.flags, cmd.firstNanos, cmd.waiter.DB = s.Proto3, s.Flags(), nanos, s.DB
+	cmd.proto3, cmd.flags, cmd.firstRun, cmd.waiter.DB = s.Proto3, s.Flags(), elapsed, s.DB
 	if !r.Reason.Unblockable && r.StartsAgain() {
 		return cmd // only a tick can answer the request, and that has its arguments, which may be huge
 	}
@@ -243,8 +244,8 @@ func (b *blockedClients) answer(cmd *blockedCommand, r waitResult) {
 	}
 	if r.uncounted {
 		recorder.Called(s, cmd.spec)
-		recorder.Took(b.load(cmd), s, cmd.firstNanos)
-		cmd.chargeSlot(recorder, cmd.firstNanos, r.reply)
+		recorder.Took(b.load(cmd), s, cmd.firstRun)
+		cmd.chargeSlot(recorder, cmd.firstRun, r.reply)
 	}
 	if r.rejection != "" {
 		recorder.Rejected(cmd.spec, r.rejection)
@@ -288,9 +289,9 @@ func (b *blockedClients) load(cmd *blockedCommand) *command.Ctx {
 }
 
 // chargeSlot adds the end of the command to the use of its hash slot.
-func (cmd *blockedCommand) chargeSlot(r *measure.Recorder, nanos int64, reply []byte) {
+func (cmd *blockedCommand) chargeSlot(r *measure.Recorder, elapsed time.Duration, reply []byte) {
 	if len(cmd.keys) > 0 {
-		r.ChargeSlot(cmd.keys[0].Slot(), nanos, 0, len(reply))
+		r.ChargeSlot(cmd.keys[0].Slot(), elapsed, 0, len(reply))
 	}
 }
 

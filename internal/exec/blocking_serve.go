@@ -2,6 +2,7 @@ package exec
 
 import (
 	"sigrun/internal/acl"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
@@ -55,11 +56,11 @@ func (b *blockedClients) serveKey(k keyspace.ReadyKey) {
 	})
 }
 
-// setRetry has the command of w run again at a time in Unix milliseconds, or with 0 at none. Its partitions are locked.
+// setRetry has the command of w run again at a time, or with 0 at none. Its partitions are locked.
 //
 // The timer serves all who wait for the first key, so that the oldest comes first. That sets their timers anew, and
 // many clients that wait for the same moment cost one pass.
-func (b *blockedClients) setRetry(cmd *blockedCommand, at int64) {
+func (b *blockedClients) setRetry(cmd *blockedCommand, at clock.UnixMilli) {
 	before := cmd.retryAt.Swap(at)
 	if before == at {
 		return
@@ -123,9 +124,9 @@ func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) 
 	withheld := b.w.Messages.tracker.takeWithheld()
 	switch next := c.Outcome.Wait; {
 	case next == nil:
-		nanos := b.w.Turn.clock.Mono() - began
-		b.w.Stats.Took(c, s, nanos)
-		cmd.chargeSlot(&b.w.Stats, nanos, c.W.Buf)
+		elapsed := b.w.Turn.clock.Mono().Sub(began)
+		b.w.Stats.Took(c, s, elapsed)
+		cmd.chargeSlot(&b.w.Stats, elapsed, c.W.Buf)
 		b.w.effects.commit(c, s)
 		b.spareReply = nil // the result owns the buffer now
 		b.finish(cmd,

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"sigrun/internal/acl"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/admission"
@@ -111,8 +112,8 @@ func ViewOf(c *command.Ctx) session.View { return workerOf(c).Turn.view() }
 // RecorderOf returns the statistics of the worker that runs a command.
 func RecorderOf(c *command.Ctx) *measure.Recorder { return &workerOf(c).Stats }
 
-// Time returns the reply of TIME, in Unix microseconds. Within a transaction or script it stands still.
-func Time(c *command.Ctx) int64 { return workerOf(c).Turn.wallTime(c) }
+// Time returns the reply of TIME. Within a transaction or script it stands still.
+func Time(c *command.Ctx) clock.UnixMicro { return workerOf(c).Turn.wallTime(c) }
 
 // BeforeFlush lets the cluster, if there is one, refuse a command that deletes keys without naming them. The command
 // has stopped the world.

@@ -19,7 +19,7 @@ func (e *Engine) Cron(l *netio.Loop) {
 	w.limits.cron()
 	w.Blocking.serveExpiredOrEvicted()
 	w.Messages.tracker.broadcast()
-	w.Stats.CronRan(e.Clock.Mono() - w.Turn.began)
+	w.Stats.CronRan(e.Clock.Mono().Sub(w.Turn.began))
 	w.idle.crons++
 	w.publish()
 	rest := w.mayRest()

@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"time"
+
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
@@ -58,11 +60,11 @@ func (w *worker) execute() error {
 		w.Tx.Unlock()
 	}
 	if began != 0 {
-		nanos := w.Stats.Since(began)
-		w.account(c, s, nanos, takesTurns)
-		w.Turn.refreshTime(began + nanos) // later commands must not count from before this one
+		elapsed := w.Stats.Since(began)
+		w.account(c, s, elapsed, takesTurns)
+		w.Turn.refreshTime(began.Add(elapsed)) // later commands must not count from before this one
 	} else if w.Tx.Decoded > 0 {
-		w.charge(s, w.Tx.Decoded*nanosPerDecodedByte)
+		w.charge(s, time.Duration(w.Tx.Decoded*nanosPerDecodedByte))
 	}
 	w.Tx.Decoded = 0
 	if w.Turn.handedOver {
@@ -78,22 +80,22 @@ const nanosPerDecodedByte = 2
 
 // account records the time of a command that was timed on its own. takesTurns says that only one such command runs at a
 // time, so that more loops would not help.
-func (w *worker) account(c *command.Ctx, s *session.Session, nanos int64, takesTurns bool) {
+func (w *worker) account(c *command.Ctx, s *session.Session, elapsed time.Duration, takesTurns bool) {
 	if takesTurns {
-		w.Turn.loop.Exclusive.Add(nanos)
+		w.Turn.loop.Exclusive.Add(int64(elapsed))
 	}
-	w.Stats.ChargeSlot(w.Admission.Slot, nanos, 0, 0)
-	w.Stats.Finished(c, s, nanos)
+	w.Stats.ChargeSlot(w.Admission.Slot, elapsed, 0, 0)
+	w.Stats.Finished(c, s, elapsed)
 	if !c.Spec.UsesData() {
 		return
 	}
 	s.Set(session.WasSlow, w.Turn.handedOver)
-	w.charge(s, nanos)
+	w.charge(s, elapsed)
 }
 
-// charge adds nanoseconds to the time that s has had in this tick, and ends its part once that is enough.
-func (w *worker) charge(s *session.Session, nanos int64) {
-	if w.tick.charge(s, nanos) {
+// charge adds elapsed to the time that s has had in this tick, and ends its part once that is enough.
+func (w *worker) charge(s *session.Session, elapsed time.Duration) {
+	if w.tick.charge(s, elapsed) {
 		s.Set(session.Yielded, true)
 		w.engine.Slow.Yields.Add(1)
 	}

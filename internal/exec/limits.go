@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/sys/logs"
@@ -18,8 +19,8 @@ import (
 type clientLimits struct {
 	w *worker
 
-	cronIndex int   // index in the roster of the session that cron checked last
-	lastCron  int64 // Unix milliseconds
+	cronIndex int // index in the roster of the session that cron checked last
+	lastCron  clock.UnixMilli
 }
 
 // Reasons why the server closes a connection.
@@ -35,7 +36,7 @@ var (
 func (cl *clientLimits) cron() {
 	loopSessions := &cl.w.engine.Sessions.ByLoop[cl.w.Turn.loopIndex]
 	n := len(loopSessions.All)
-	elapsed := min(max(cl.w.Turn.now-cl.lastCron, 0), 1000)
+	elapsed := min(max(cl.w.Turn.now.MillisSince(cl.lastCron), 0), 1000)
 	cl.lastCron = cl.w.Turn.now
 	for range min(n, max(n*int(elapsed)/1000, 10)) {
 		cl.cronIndex = (cl.cronIndex + 1) % len(loopSessions.All)
@@ -64,7 +65,7 @@ func (cl *clientLimits) inspect(s *session.Session) {
 		s.Active = cl.w.Turn.now // a large request or reply is making progress
 	}
 	timeout := cl.w.engine.Config.Int(config.Timeout) * 1000
-	if timeout > 0 && cl.w.Turn.now-s.Active > timeout && !s.Is(neverIdle) {
+	if timeout > 0 && cl.w.Turn.now.MillisSince(s.Active) > timeout && !s.Is(neverIdle) {
 		cl.w.engine.ClientLog.Logf(logs.Verbose, "Closing idle client")
 		s.Abort(errIdle)
 	}

@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"time"
+
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
@@ -38,15 +40,15 @@ func (cl *clientLimits) refusal(s *session.Session, clients int64) string {
 	return ""
 }
 
-// httpWarningEvery is the least time between two warnings about HTTP, in microseconds.
-const httpWarningEvery = 60e6
+// httpWarningEvery is the least time between two warnings about HTTP.
+const httpWarningEvery = time.Minute
 
 // refuseHTTP closes a session that sent an HTTP request, without a reply. A web page
 // could otherwise make a browser on a trusted machine send commands.
 func (cl *clientLimits) refuseHTTP(s *session.Session) {
 	warned := &cl.w.engine.Sessions.LastHTTPWarning
 	now, last := cl.w.Turn.clock.Wall(), warned.Load()
-	if (now-last > httpWarningEvery || now < last) && warned.CompareAndSwap(last, now) {
+	if (now > last.Add(httpWarningEvery) || now < last) && warned.CompareAndSwap(last, now) {
 		cl.w.engine.ClientLog.Logf(logs.Warning,
 			"Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands to Valkey. "+
 				"This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your Valkey instance. "+

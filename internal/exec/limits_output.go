@@ -64,7 +64,7 @@ func (cl *clientLimits) checkBacklog(s *session.Session) {
 		*since = cl.w.Turn.now
 	}
 	tooMuch := limit.Hard > 0 && pending >= limit.Hard
-	tooLong := *since != 0 && cl.w.Turn.now-*since > int64(limit.SoftSeconds)*1000
+	tooLong := *since != 0 && cl.w.Turn.now.MillisSince(*since) > int64(limit.SoftSeconds)*1000
 	if tooMuch || tooLong {
 		cl.closeForOutput(s)
 	}

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
 )
@@ -15,7 +16,7 @@ type LocalChanges struct {
 	changed atomic.Bool
 
 	mu       sync.Mutex
-	expiring map[localKey]int64 // keyspace.Due after the last local write
+	expiring map[localKey]clock.UnixMilli // keyspace.Due after the last local write
 }
 
 type localKey struct {
@@ -52,7 +53,7 @@ func (l *LocalChanges) remember(t *keyspace.Txn, k keyspace.Key) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.expiring == nil {
-		l.expiring = map[localKey]int64{}
+		l.expiring = map[localKey]clock.UnixMilli{}
 	}
 	l.expiring[localKey{t.DB(), string(k.B)}] = due
 }
@@ -93,10 +94,10 @@ func (l *LocalChanges) Expire(t *keyspace.Txn, sweeper *keyspace.Sweeper) (done 
 }
 
 // takeDue removes and returns the keys of a random sample that were due before now.
-func (l *LocalChanges) takeDue(now int64) map[localKey]int64 {
+func (l *LocalChanges) takeDue(now clock.UnixMilli) map[localKey]clock.UnixMilli {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	taken, seen := map[localKey]int64{}, 0
+	taken, seen := map[localKey]clock.UnixMilli{}, 0
 	for key, due := range l.expiring {
 		if due < now {
 			taken[key] = due

@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace/locking"
@@ -30,7 +31,7 @@ type longRead struct {
 	w *worker
 
 	acquired bool
-	since    int64 // when it got the place, in monotonic nanoseconds
+	since    clock.Mono // when it got the place
 }
 
 // endSlice does the work of command.Ctx.endSlice for the running request, which is one of s.
@@ -50,7 +51,7 @@ func (r *longRead) endSlice(s *session.Session) error {
 func (r *longRead) leaveLoop() bool {
 	t := &r.w.Turn
 	t.endSection()
-	isLong := t.mayPreempt() && t.clock.Mono()-t.since >= int64(longReadAfter)
+	isLong := t.mayPreempt() && t.clock.Mono().Sub(t.since) >= longReadAfter
 	if t.handedOver || isLong && r.w.mayHandOver(false) {
 		t.detach(locking.InSlices)
 		return true
@@ -65,7 +66,7 @@ func (r *longRead) pause(globalWaits bool) {
 		thread.ShortSleep(stopTheWorldPause)
 	}
 	clock := r.w.Turn.clock
-	if r.acquired && clock.Mono()-r.since < int64(longReadSlice) {
+	if r.acquired && clock.Mono().Sub(r.since) < longReadSlice {
 		return
 	}
 	r.end()

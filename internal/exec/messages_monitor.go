@@ -45,9 +45,9 @@ func (m *monitorFeed) show(c *command.Ctx, s *session.Session) {
 		source = s.Conn.Socket().RemoteAddr()
 	}
 	now := m.clock.Wall()
-	b := strconv.AppendInt(append(m.line[:0], '+'), now/1e6, 10)
+	b := strconv.AppendInt(append(m.line[:0], '+'), now.Unix(), 10)
 	point := len(b)
-	b = strconv.AppendInt(b, 1e6+now%1e6, 10) // six digits after a 1
+	b = strconv.AppendInt(b, 1e6+int64(now)%1e6, 10) // six digits after a 1
 	b[point] = '.'
 	b = strconv.AppendInt(append(b, " ["...), int64(db), 10)
 	b = append(append(append(b, ' '), source...), ']')

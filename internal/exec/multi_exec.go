@@ -142,7 +142,7 @@ func (x *multiExecutor) runAll(s *session.Session, commands []session.Queued) {
 			continue
 		}
 		now := source.Mono()
-		x.w.Stats.Finished(c, s, now-began)
+		x.w.Stats.Finished(c, s, now.Sub(began))
 		x.w.Stats.Replied(c, s, x.w.output.size()) // as in Valkey: EXEC's reply so far
 		x.w.Stats.Trace(c, s, x.w.output.size()-earlierReplies)
 		// No reply leaves before the end, so the client's limit has to be checked on the way.

@@ -189,7 +189,7 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 	if recorder.MayBeSlow(spec, len(argv)) {
 		began := h.w.Turn.clock.Mono()
 		h.w.runCommand(h.frame)
-		recorder.Took(c, s, h.w.Turn.clock.Mono()-began)
+		recorder.Took(c, s, h.w.Turn.clock.Mono().Sub(began))
 	} else {
 		h.w.runCommand(h.frame)
 	}

@@ -1,6 +1,9 @@
 package exec
 
-import "sigrun/internal/storage/keyspace/locking"
+import (
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/keyspace/locking"
+)
 
 // A script's own code runs in a section (see package turn), so a slow script leaves its loop like any
 // slow command, and the requests that need its partitions are parked. After busy-reply-threshold the state is Busy.
@@ -21,8 +24,8 @@ func (sc *Script) resume(inSection bool) {
 	}
 }
 
-// giveWay is turn.turn.giveWay for the script's own code. now is in monotonic nanoseconds.
-func (sc *Script) GiveWay(now int64) {
+// giveWay is turn.turn.giveWay for the script's own code.
+func (sc *Script) GiveWay(now clock.Mono) {
 	t := &sc.host.w.Turn
 	if t.tx.Locks.Detached() {
 		return

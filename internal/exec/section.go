@@ -3,6 +3,7 @@ package exec
 import (
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/keyspace/locking"
@@ -20,9 +21,9 @@ type preemption struct {
 	monitor *preempt.Monitor
 	// workerLock is the worker's worker lock, which the monitor watches.
 	workerLock *keyspace.WorkerLock
-	// since is when the command began, or last got its worker lock back, in monotonic nanoseconds. It is 0
+	// since is when the command began, or last got its worker lock back. It is 0
 	// for a command that is too quick to be timed, and such a one is never preempted.
-	since int64
+	since clock.Mono
 	// handedOver says that the command has left its loop, which another worker serves. Until it is
 	// back, it must not use the loop or any connection.
 	handedOver bool
@@ -83,13 +84,13 @@ const (
 
 // giveWay lets others have a turn if the command has held its worker lock for long. A command that consists
 // of many short ones calls it between them, outside of a section, because the monitor would rarely
-// find it in one. now is in monotonic nanoseconds.
-func (t *turn) giveWay(now int64) {
+// find it in one.
+func (t *turn) giveWay(now clock.Mono) {
 	share := preempt.Limit
 	if t.handedOver {
 		share = detachedShare
 	}
-	if !t.mayPreempt() || now-t.since < int64(share) {
+	if !t.mayPreempt() || now.Sub(t.since) < share {
 		return
 	}
 	if t.handedOver && !t.tx.Locks.Wanted() {

@@ -3,6 +3,7 @@ package exec
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
@@ -50,11 +51,11 @@ type slowCommands map[*command.Spec]int
 // forgetAfter is that number after a slow call. A wrong prediction costs a few microseconds for waking an apply worker.
 const forgetAfter = 16
 
-// record notes how many nanoseconds a command has taken. A nil map records nothing.
-func (s slowCommands) record(cmd *batch.Command, nanos int64) {
+// record notes how long a command has taken. A nil map records nothing.
+func (s slowCommands) record(cmd *batch.Command, elapsed time.Duration) {
 	switch {
 	case s == nil || !mayBeSlow(cmd):
-	case nanos >= int64(preempt.Limit):
+	case elapsed >= preempt.Limit:
 		s[cmd.Spec] = forgetAfter
 	case s[cmd.Spec] > 1:
 		s[cmd.Spec]--

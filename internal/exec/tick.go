@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"time"
+
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/exec/session"
@@ -14,19 +16,19 @@ type tick struct {
 	detached *netio.Detached // while the running request has left its loop
 
 	session *session.Session // whose commands were timed last,
-	nanos   int64            // and how long they took together
+	elapsed time.Duration    // and how long they took together
 }
 
-// sessionShare is how long the commands of one session run before the others get their turn, in nanoseconds.
-const sessionShare = int64(preempt.Limit)
+// sessionShare is how long the commands of one session run before the others get their turn.
+const sessionShare = preempt.Limit
 
 // charge notes the time of a command, and reports whether s has had its share of the tick.
-func (t *tick) charge(s *session.Session, nanos int64) (usedUp bool) {
+func (t *tick) charge(s *session.Session, elapsed time.Duration) (usedUp bool) {
 	if s != t.session {
-		t.session, t.nanos = s, 0
+		t.session, t.elapsed = s, 0
 	}
-	t.nanos += nanos
-	return t.nanos >= sessionShare
+	t.elapsed += elapsed
+	return t.elapsed >= sessionShare
 }
 
 // Tick implements netio.Handler. It runs the requests of all ready connections.
@@ -130,5 +132,5 @@ func (w *worker) makeDurable(requests int) {
 		w.output.awaitTick()
 		done = w.engine.Clock.Mono()
 	}
-	w.Stats.Ticked(requests, done-w.Turn.began, done-executed)
+	w.Stats.Ticked(requests, done.Sub(w.Turn.began), done.Sub(executed))
 }

@@ -22,18 +22,18 @@ type turn struct {
 	loopIndex int              // its index, or session.NoWorker
 	loop      *netio.Loop      // nil for a worker without a loop
 	tx        *keyspace.Txn    // the worker's way to the keys
-	now       int64            // the time of the running command, or else of the turn, in Unix milliseconds
+	now       clock.UnixMilli  // the time of the running command, or else of the turn
 	ticking   bool             // the turn is a tick
 	session   *session.Session // whose requests the tick is running; nil between sessions
 	command   *command.Ctx     // the running request, or the running command of its transaction
 	clock     clock.Clock
-	began     int64 // when the turn began, in monotonic nanoseconds
+	began     clock.Mono // when the turn began
 	// Next is the changes of the server's state that follow the beginning of the turn. Taking them so early means that
 	// they precede every test of that state, at no cost to a command that does not wait.
 	next state.Events
 	preemption
 
-	micros   int64 // the result of wallTime in a transaction or script, or 0 if the clock has to be read
+	micros   clock.UnixMicro // the result of wallTime in a transaction or script, or 0 if the clock has to be read
 	deferred []func()
 }
 
@@ -52,8 +52,8 @@ func (t *turn) takeSharedTime() {
 	t.now = t.tx.Now()
 }
 
-// refreshTime is takeSharedTime after work that may have taken long. mono is the monotonic clock, in nanoseconds.
-func (t *turn) refreshTime(mono int64) {
+// refreshTime is takeSharedTime after work that may have taken long.
+func (t *turn) refreshTime(mono clock.Mono) {
 	t.tx.Keyspace().Time.Millis(mono)
 	t.takeSharedTime()
 }
@@ -62,14 +62,14 @@ func (t *turn) refreshTime(mono int64) {
 // command that has waited for all partitions.
 func (t *turn) readClock() {
 	t.micros = t.tx.Keyspace().Time.Read()
-	if now := t.micros / 1000; now != t.tx.Now() {
+	if now := t.micros.Milli(); now != t.tx.Now() {
 		t.tx.SetNow(now)
 	}
 	t.now = t.tx.Now()
 }
 
-// wallTime returns the reply of TIME, in Unix microseconds. Within a transaction or script it stands still.
-func (t *turn) wallTime(c *command.Ctx) int64 {
+// wallTime returns the reply of TIME. Within a transaction or script it stands still.
+func (t *turn) wallTime(c *command.Ctx) clock.UnixMicro {
 	if !c.Nested() || t.micros == 0 {
 		t.micros = t.tx.Keyspace().Time.Read()
 	}

@@ -16,7 +16,7 @@ func TestTimeStandsStill(t *testing.T) {
 	first := r.w.Turn.wallTime(nested)
 	r.Clock.Advance(time.Second)
 	exectest.Equal(t, "in a script", r.w.Turn.wallTime(nested), first)
-	exectest.Equal(t, "in a request", r.w.Turn.wallTime(&command.Ctx{}), first+1e6)
+	exectest.Equal(t, "in a request", r.w.Turn.wallTime(&command.Ctx{}), first.Add(time.Second))
 	exectest.Equal(t, "for keys", r.Tx.Now(), exectest.Start)
 	r.w.Turn.begin(r.w.Turn.loop)
 	exectest.Equal(t, "for keys in the next turn", r.Tx.Now(), exectest.Start+1000)

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
@@ -13,7 +14,7 @@ import (
 // handlerWaits acts on the wait that a handler has returned, while the command's partitions are still locked. A command
 // that has begun waits from now on. The wait of a request that starts again is returned for awaitRestart, because the
 // worker may have to take its loop back first.
-func (w *worker) handlerWaits(wait *command.Wait, began int64) error {
+func (w *worker) handlerWaits(wait *command.Wait, began clock.Mono) error {
 	c := &w.frame.ctx
 	invariant.Assert(c.Budget().Closed(), "W2: a waiting request holds a budget")
 	if wait.StartsAgain() {

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
@@ -112,8 +113,8 @@ func (world *World) ConfigChanged() { world.worker.Configure() }
 // Admission returns the admission checks of the services, so that the caller can install or remove its own.
 func (world *World) Admission() *admission.Services { return &world.worker.engine.admission }
 
-// Pause holds back writes, or all commands, until a time in Unix milliseconds, as CLIENT PAUSE does.
-func (world *World) Pause(until int64, all bool) {
+// Pause holds back writes, or all commands, until a time, as CLIENT PAUSE does.
+func (world *World) Pause(until clock.UnixMilli, all bool) {
 	e := world.worker.engine
 	e.State.Pause(until, all)
 	e.postToAll((*worker).endPauseWhenDue)

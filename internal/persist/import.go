@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"sync/atomic"
+	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
@@ -45,8 +46,8 @@ const (
 	smallSnapshot = 1 << 20
 	// memoryReserve is how many bytes a load beside the old data leaves free.
 	memoryReserve = 32 << 20
-	// roomInterval is how often that load asks for the free memory, in nanoseconds.
-	roomInterval = 10e6
+	// roomInterval is how often that load asks for the free memory.
+	roomInterval = 10 * time.Millisecond
 )
 
 var (
@@ -163,7 +164,7 @@ func (im *importer) watchRoom() func() error {
 	next := im.opt.Clock.Mono()
 	return func() error {
 		if now := im.opt.Clock.Mono(); now >= next {
-			next, im.cramped = now+roomInterval, im.room() < 0
+			next, im.cramped = now.Add(roomInterval), im.room() < 0
 		}
 		if im.cramped {
 			return errNoRoom

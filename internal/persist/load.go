@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"sigrun/internal/config"
 	"sigrun/internal/persist/snapshot"
@@ -130,7 +129,7 @@ func (l *loader) loadFile(f vfs.File, merge bool) (Position, error) {
 		l.Logf(logs.Warning, "Fatal error loading the DB, check server logs. Exiting. %s: %v", path, err)
 		return Position{}, &snapshot.LoadError{Path: path, Err: err}
 	}
-	l.Logf(logs.Notice, "DB loaded from disk: %.3f seconds", time.Duration(l.Clock.Mono()-began).Seconds())
+	l.Logf(logs.Notice, "DB loaded from disk: %.3f seconds", l.Clock.Mono().Sub(began).Seconds())
 	if stats.ModuleKeys > 0 { // they were left out
 		return Position{}, nil
 	}

@@ -3,7 +3,6 @@ package persist
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"sigrun/internal/config"
 	"sigrun/internal/persist/rdbstat"
@@ -102,7 +101,7 @@ func (m *Manager) loadForAOF(found *survey, policy olderAOF) (aof.LoadResult, er
 	if err != nil || !loaded.Found {
 		return loaded, err
 	}
-	m.Logf(logs.Notice, "DB loaded from append only file: %.3f seconds", time.Duration(m.Clock.Mono()-began).Seconds())
+	m.Logf(logs.Notice, "DB loaded from append only file: %.3f seconds", m.Clock.Mono().Sub(began).Seconds())
 	m.history.restore(loaded.Position, m.Keyspace.Databases())
 	return loaded, found.checkSnapshot(policy)
 }

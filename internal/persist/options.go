@@ -3,6 +3,7 @@ package persist
 import (
 	"path/filepath"
 	"sync/atomic"
+	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
@@ -50,8 +51,8 @@ type Options struct {
 	// Trouble is called, on any goroutine, when the append-only file can't be written.
 	// Replies to mere reads, held up to upTo, need not wait for it.
 	Trouble func(upTo uint64)
-	// Took receives the duration of AOF disk operations in nanoseconds, on any goroutine.
-	Took func(event string, nanos int64)
+	// Took receives the duration of AOF disk operations, on any goroutine.
+	Took func(event string, elapsed time.Duration)
 	// Alive reports whether a process is running. It is nil if that cannot be known.
 	Alive func(pid int) bool
 	// FreeMemory returns how many more bytes the process can use. It is nil if that cannot be known.
@@ -61,7 +62,7 @@ type Options struct {
 }
 
 // now is the time in Unix seconds.
-func (o *Options) now() int64 { return o.Clock.Wall() / 1e6 }
+func (o *Options) now() int64 { return o.Clock.Wall().Unix() }
 
 // rdbPath is the file that snapshots are saved to.
 func (o *Options) rdbPath() string {

@@ -62,7 +62,7 @@ func (r *rig) follow(p Position) {
 func (r *rig) position() Position { return r.history.at(r.Feed.SnapshotPos(nil)) }
 
 // put stores a string without an effect.
-func (r *rig) put(db int, key, text string, expiry int64) {
+func (r *rig) put(db int, key, text string, expiry clock.UnixMilli) {
 	r.do(func() {
 		r.tx.Select(db)
 		r.tx.Strings().Set(keyspace.KeyOf([]byte(key)), []byte(text), expiry)

@@ -9,7 +9,6 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"sigrun/internal/config"
 	"sigrun/internal/persist/snapshot"
@@ -189,7 +188,7 @@ func (m *Manager) resume(manifest *aof.Manifest) (position Position, ok bool) {
 		return Position{}, false
 	}
 	m.Logf(logs.Notice, "DB loaded beside %d values that have stayed in the tier: %.3f seconds",
-		m.Keyspace.Tier.Store.Stats.Values.Load(), time.Duration(m.Clock.Mono()-began).Seconds())
+		m.Keyspace.Tier.Store.Stats.Values.Load(), m.Clock.Mono().Sub(began).Seconds())
 	return position, true
 }
 

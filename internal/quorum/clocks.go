@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"sigrun/internal/base/clock"
 )
 
 // Keys expire by the leader's wall clock, so a leader whose clock is ahead deletes them early. The group's time is
@@ -33,15 +35,15 @@ type ownClock struct {
 	n      *Node
 	record ClockRecord
 	// These are in Unix milliseconds.
-	origin   int64 // the wall clock minus Node.now, as of the last step
-	jumpedTo int64 // the time after the last jump, or 0
+	origin   int64           // the wall clock minus Node.now, as of the last step
+	jumpedTo clock.UnixMilli // the time after the last jump, or 0
 }
 
 // watch runs at the start of each step. If the wall clock has jumped, it marks the clock as untested.
 func (c *ownClock) watch() {
 	n := c.n
 	wall, before := n.cfg.Facts().Wall, c.origin
-	c.origin = wall - n.now.Milliseconds()
+	c.origin = int64(wall) - n.now.Milliseconds()
 	if before == 0 || clocksAgree(before, c.origin) {
 		return
 	}
@@ -52,15 +54,15 @@ func (c *ownClock) watch() {
 }
 
 // isSinceJump reports whether the timestamp wall lies between this clock's last jump and now.
-func (c *ownClock) isSinceJump(wall int64) bool {
+func (c *ownClock) isSinceJump(wall clock.UnixMilli) bool {
 	return c.jumpedTo <= wall && wall <= c.n.cfg.Facts().Wall
 }
 
-// compare records whether this clock agrees with groupTime, which is in Unix milliseconds, or 0 if unknown.
-func (c *ownClock) compare(groupTime int64) {
+// compare records whether this clock agrees with groupTime, which is 0 if unknown.
+func (c *ownClock) compare(groupTime clock.UnixMilli) {
 	switch {
 	case groupTime == 0:
-	case clocksAgree(groupTime, c.n.cfg.Facts().Wall):
+	case clocksAgree(int64(groupTime), int64(c.n.cfg.Facts().Wall)):
 		c.record = ClockWasRight
 	default:
 		c.record = ClockWasWrong
@@ -70,8 +72,8 @@ func (c *ownClock) compare(groupTime int64) {
 // skewOf returns how far a follower's clock is ahead of the leader's, in milliseconds. The follower read its clock at
 // some point between r.Clock.Echo and now, both on the leader's clock. skewOf picks the possible skew closest to zero,
 // so that a slow response does not look like a wrong clock.
-func skewOf(r *Report, now int64) int64 {
-	least, most := r.Wall-max(now, r.Clock.Echo), r.Wall-min(now, r.Clock.Echo)
+func skewOf(r *Report, now clock.UnixMilli) int64 {
+	least, most := r.Wall.MillisSince(max(now, r.Clock.Echo)), r.Wall.MillisSince(min(now, r.Clock.Echo))
 	return min(max(least, 0), most)
 }
 
@@ -154,12 +156,12 @@ func (c *clocks) judgeJump() {
 	}
 }
 
-// groupTime returns the time on which a majority of the clocks agree, in Unix milliseconds, or 0 if there is none.
-func (c *clocks) groupTime() int64 {
+// groupTime returns the time on which a majority of the clocks agree, or 0 if there is none.
+func (c *clocks) groupTime() clock.UnixMilli {
 	if !c.agreed {
 		return 0
 	}
-	return c.t.n.cfg.Facts().Wall + c.reference
+	return c.t.n.cfg.Facts().Wall.AddMillis(c.reference)
 }
 
 // errorOf returns how far a member's clock is ahead of the group's time, or 0 if the two agree or the skew is unknown.

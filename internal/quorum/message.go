@@ -3,6 +3,7 @@ package quorum
 import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/quorum/recovery"
 )
 
@@ -28,11 +29,11 @@ func (m Message) Bulk() bool { return m.Raft.GetType() == pb.MsgApp || m.Sample 
 // Facts is the information about its server process that a member includes in each Report.
 type Facts struct {
 	Version     string
-	Wall        int64 // the wall clock, in Unix milliseconds
-	LocalPort   int   `json:",omitempty"`
-	Ports       Ports `json:",omitzero"`
-	HasReplicas bool  `json:",omitempty"` // the member has ordinary replicas
-	Sharded     bool  `json:",omitempty"` // the setting quorum-sharded
+	Wall        clock.UnixMilli // the wall clock
+	LocalPort   int             `json:",omitempty"`
+	Ports       Ports           `json:",omitzero"`
+	HasReplicas bool            `json:",omitempty"` // the member has ordinary replicas
+	Sharded     bool            `json:",omitempty"` // the setting quorum-sharded
 	// Priority is the setting quorum-priority, 0 or more. A release that lacks the setting reports the default, 0.
 	Priority int `json:",omitempty"`
 	// Stopping says that the member is shutting down. It votes and stores entries during its last save, but runs no
@@ -84,13 +85,13 @@ type Report struct {
 	History *History `json:",omitempty"`
 }
 
-// ClockReport is what members need beside Facts.Wall to compare their clocks. Times are in Unix milliseconds.
+// ClockReport is what members need beside Facts.Wall to compare their clocks.
 type ClockReport struct {
 	Record ClockRecord `json:",omitempty"`
 	// Echo, in a follower's report, repeats Facts.Wall from the leader's report that is being answered.
-	Echo int64 `json:",omitempty"`
+	Echo clock.UnixMilli `json:",omitempty"`
 	// GroupTime, which the leader sets, is the time of a majority of the clocks, or 0 if they do not agree.
-	GroupTime int64 `json:",omitempty"`
+	GroupTime clock.UnixMilli `json:",omitempty"`
 }
 
 // canServe reports whether the sender could lead soon: its data are loaded, and it is not shutting down.

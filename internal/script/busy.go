@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
@@ -24,7 +25,7 @@ const (
 type busyScript struct {
 	function string // or "" for EVAL
 	argv     [][]byte
-	began    int64        // monotonic nanoseconds
+	began    clock.Mono
 	script   *exec.Script // valid while it is in the busyList
 }
 

@@ -231,7 +231,7 @@ func (e *Engine) functionStats(c *command.Ctx) error {
 			c.W.Bulk(a)
 		}
 		c.W.BulkString("duration_ms")
-		c.W.Int((exec.EngineOf(c).Clock.Mono() - r.began) / 1e6)
+		c.W.Int(exec.EngineOf(c).Clock.Mono().Sub(r.began).Milliseconds())
 	}
 	c.W.BulkString("engines")
 	c.W.Map(1)

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -85,9 +86,9 @@ func parseLibrary(code string) (name, source string, err error) {
 	return name, code[len(line):], nil
 }
 
-// load runs a library's code, in which it registers its functions. That may take so many nanoseconds. It refuses a
+// load runs a library's code, in which it registers its functions. That may take up to timeout. It refuses a
 // library whose name is among taken.
-func (e *Engine) load(c *command.Ctx, code []byte, taken map[string]*library, timeout int64) (*library, error) {
+func (e *Engine) load(c *command.Ctx, code []byte, taken map[string]*library, timeout time.Duration) (*library, error) {
 	text, _, _ := strings.Cut(string(code), "\x00") // Valkey reads no further, but keeps it all
 	name, source, err := parseLibrary(text)
 	if err != nil {
@@ -131,8 +132,8 @@ func (in *interpreter) instantiate(c *command.Ctx, st *lua.State, l *library) er
 	return nil
 }
 
-// runLibrary runs the code of r.loading, for at most timeout nanoseconds.
-func (rn *runner) runLibrary(r run, st *lua.State, timeout int64) error {
+// runLibrary runs the code of r.loading, for at most timeout.
+func (rn *runner) runLibrary(r run, st *lua.State, timeout time.Duration) error {
 	defer rn.narrow(st.Globals())()
 	defer func(before run) { rn.run = before }(rn.run)
 	engine, l := exec.EngineOf(r.c), r.loading
@@ -142,7 +143,7 @@ func (rn *runner) runLibrary(r run, st *lua.State, timeout int64) error {
 		switch {
 		case engine.State.ScriptsMustEnd():
 			return errServerEnds
-		case engine.Clock.Mono()-began > timeout:
+		case engine.Clock.Mono().Sub(began) > timeout:
 			return command.ReplyError("FUNCTION LOAD timeout")
 		}
 		return nil
@@ -199,11 +200,11 @@ func (rn *runner) narrow(g *lua.Table) (widen func()) {
 	}
 }
 
-// How long a library's code may take, in nanoseconds: when a client sends it, and when
+// How long a library's code may take: when a client sends it, and when
 // it comes with the data. Then it was accepted before, and must not be lost because the
 // machine is slower today.
 const (
-	loadTimeout = 500e6
+	loadTimeout = 500 * time.Millisecond
 	noTimeout   = math.MaxInt64
 )
 

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -32,10 +34,10 @@ type runner struct {
 type run struct {
 	c       *command.Ctx
 	script  *exec.Script
-	loading *library    // nil unless one is
-	name    string      // of the function, "" for EVAL
-	began   int64       // monotonic nanoseconds
-	yielded int64       // the same, when it let others be served; 0 if it never did
+	loading *library // nil unless one is
+	name    string   // of the function, "" for EVAL
+	began   clock.Mono
+	yielded clock.Mono  // the same, when it let others be served; 0 if it never did
 	calls   int         // of commands
 	busy    *busyScript // nil unless it is in the busyList
 
@@ -50,9 +52,9 @@ const callsPerLook = 16
 // stepsPerCall has the same effect under the debugger, where only Lua's ticks look at the clock.
 const stepsPerCall = 64
 
-// yieldEvery is how long, in nanoseconds, a script that takes long goes on before others
+// yieldEvery is how long a script that takes long goes on before others
 // on its loop are served.
-const yieldEvery = 1e6
+const yieldEvery = time.Millisecond
 
 // Errors that end a script from outside.
 var (
@@ -201,7 +203,7 @@ func (rn *runner) interrupt() error {
 		return nil
 	}
 	limit := engine.Config.Int(config.BusyReplyThreshold)
-	if limit <= 0 || now-r.began < limit*1e6 || now-r.yielded < yieldEvery {
+	if limit <= 0 || now.Sub(r.began) < time.Duration(limit)*time.Millisecond || now.Sub(r.yielded) < yieldEvery {
 		r.script.GiveWay(now)
 		return nil
 	}
@@ -250,7 +252,7 @@ func (rn *runner) becomeBusy() {
 	rn.busy.add(exec.EngineOf(r.c).State, r.busy)
 }
 
-func (r *run) logTooLong(engine *exec.Engine, now int64) {
+func (r *run) logTooLong(engine *exec.Engine, now clock.Mono) {
 	word, name := "FUNCTION", r.name
 	if name == "" {
 		word, name = "SCRIPT", string(r.c.Arg(1))
@@ -260,7 +262,7 @@ func (r *run) logTooLong(engine *exec.Engine, now int64) {
 	}
 	engine.Logf(logs.Warning,
 		"Slow script detected: still in execution after %d milliseconds. You can try killing the script using the %s KILL command. Script name is: %s.",
-		(now-r.began)/1e6, word, name)
+		now.Sub(r.began).Milliseconds(), word, name)
 }
 
 // killed returns the error that ends the script, if it has been killed.

@@ -3,7 +3,9 @@ package script
 import (
 	"cmp"
 	"errors"
+	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -27,8 +29,8 @@ const (
 	finished                 // the goroutine has ended
 )
 
-// sliceTime is how long a script in a sandbox may keep other clients waiting, in nanoseconds.
-const sliceTime = 20e6
+// sliceTime is how long a script in a sandbox may keep other clients waiting.
+const sliceTime = 20 * time.Millisecond
 
 var (
 	errClientGone = errors.New("the debugging client has gone")
@@ -51,8 +53,8 @@ type stepper struct {
 	request  []string
 	lastStep *exec.StepState // nil before the first step
 
-	stepBegan, sliceBegan int64 // monotonic nanoseconds
-	overdueSince          int64 // the same; 0 while the step is in time
+	stepBegan, sliceBegan clock.Mono
+	overdueSince          clock.Mono // the same; 0 while the step is in time
 
 	results []lua.Value
 	failure *lua.Error
@@ -100,12 +102,12 @@ func (p *stepper) watchTime() error {
 	switch {
 	case engine.State.ScriptsMustEnd():
 		return errServerEnds
-	case p.overdueSince == 0 && (now-p.stepBegan)/1e6 >= patience:
+	case p.overdueSince == 0 && now.Sub(p.stepBegan).Milliseconds() >= patience:
 		p.overdueSince = now
 		p.debugger.TimeOut()
-	case p.overdueSince != 0 && (now-p.overdueSince)/1e6 >= patience:
+	case p.overdueSince != 0 && now.Sub(p.overdueSince).Milliseconds() >= patience:
 		return errNoLine
-	case p.sandbox != nil && p.request != nil && now-p.sliceBegan >= sliceTime:
+	case p.sandbox != nil && p.request != nil && now.Sub(p.sliceBegan) >= sliceTime:
 		return p.park(paused)
 	}
 	return nil

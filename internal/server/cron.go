@@ -36,16 +36,16 @@ type housekeeper struct {
 	reclaimer    *defrag.Reclaimer
 	sweeper      keyspace.Sweeper
 	upkeep       upkeep
-	sampled      int64 // monotonic nanoseconds
+	sampled      clock.Mono
 	pacer        thread.Pacer
 	gc           *collector
 	calls        uint64 // commands executed before the last round
 	idle         int    // rounds since the last one in which there was something to do
 	needsCleanup bool   // tidy has left memory to take back
 
-	lookAt    int64  // when the next search for large keys may begin, in monotonic nanoseconds
-	looked    uint64 // commands executed when the last search for large keys ended
-	unchanged bool   // no command ran between the ends of the last two searches
+	lookAt    clock.Mono // when the next search for large keys may begin
+	looked    uint64     // commands executed when the last search for large keys ended
+	unchanged bool       // no command ran between the ends of the last two searches
 }
 
 // samplePeriod is how often memory and rates are measured, at most.
@@ -156,7 +156,7 @@ func (k *housekeeper) round() {
 		return
 	}
 	began := clock.Real.Mono()
-	defer func() { s.host.Cycle.RoundMicros.Add((clock.Real.Mono() - began) / 1000) }()
+	defer func() { s.host.Cycle.RoundMicros.Add(clock.Real.Mono().Sub(began).Microseconds()) }()
 	k.chores()
 	s.persist.Cron()
 	s.engine.State.Refresh(state.DiskError, func() bool { return s.DiskError() != nil })
@@ -170,7 +170,7 @@ func (k *housekeeper) round() {
 	}
 	k.lookForLarge()
 	now := clock.Real.Mono()
-	if now-k.sampled >= int64(samplePeriod)*9/10 {
+	if now.Sub(k.sampled) >= samplePeriod*9/10 {
 		k.sampled = now
 		k.background.Do(func(tx *keyspace.Txn) { s.host.KeyCounts.Update(tx) })
 		s.ks.ReleaseUnused()
@@ -180,7 +180,7 @@ func (k *housekeeper) round() {
 }
 
 // sample measures memory and rates.
-func (k *housekeeper) sample(now int64) {
+func (k *housekeeper) sample(now clock.Mono) {
 	h := k.s.host
 	h.Meter.Sample()
 	var in, out, turns uint64
@@ -219,9 +219,10 @@ func (k *housekeeper) sample(now int64) {
 // take: 25 % and two more for each step of active-expire-effort above the first.
 func expirePercent(effort int64) int64 { return 25 + 2*(effort-1) }
 
-// expireBudget is that share of one round, in nanoseconds.
-func (k *housekeeper) expireBudget() int64 {
-	return int64(time.Second) / k.hz() * expirePercent(k.s.opt.Config.Int(config.ActiveExpireEffort)) / 100
+// expireBudget is that share of one round.
+func (k *housekeeper) expireBudget() time.Duration {
+	percent := expirePercent(k.s.opt.Config.Int(config.ActiveExpireEffort))
+	return time.Second / time.Duration(k.hz()) * time.Duration(percent) / 100
 }
 
 // expire deletes expired keys, in slices, until there are no more or its share
@@ -234,19 +235,19 @@ func (k *housekeeper) expire() {
 	began := clock.Real.Mono()
 	budget := k.expireBudget()
 	done, now, expiredOrEvicted := false, began, false
-	worked := int64(0) // without the time in which others held the partitions
-	for !done && now-began < budget {
+	worked := time.Duration(0) // without the time in which others held the partitions
+	for !done && now.Sub(began) < budget {
 		expiredOrEvicted = k.do(func(tx *keyspace.Txn) {
 			entered := clock.Real.Mono()
-			done = k.sweep(tx, entered+sliceNanos)
-			worked += clock.Real.Mono() - entered
+			done = k.sweep(tx, entered.Add(sliceTime))
+			worked += clock.Real.Mono().Sub(entered)
 		}) || expiredOrEvicted
 		now = clock.Real.Mono()
 	}
 	if expiredOrEvicted { // keys, or fields of hashes
 		k.s.engine.Durability.Flush()
 	}
-	s.host.Cycle.ExpireMicros.Add(worked / 1000)
+	s.host.Cycle.ExpireMicros.Add(worked.Microseconds())
 	s.engine.Stats.Delayed("expire-cycle", worked)
 	if !done {
 		s.host.Cycle.ExpireCapped.Add(1)
@@ -254,7 +255,7 @@ func (k *housekeeper) expire() {
 }
 
 // sweep deletes expired keys until a monotonic time, and reports whether it found them all.
-func (k *housekeeper) sweep(tx *keyspace.Txn, until int64) (done bool) {
+func (k *housekeeper) sweep(tx *keyspace.Txn, until clock.Mono) (done bool) {
 	e := k.s.engine
 	if e.State.Any(state.Replica) {
 		return e.Local.Expire(tx, &k.sweeper)
@@ -265,7 +266,7 @@ func (k *housekeeper) sweep(tx *keyspace.Txn, until int64) (done bool) {
 // upkeep is how far the periodic work on single values has come, such as forgetting the producers of streams.
 type upkeep struct {
 	keyspace.Maintainer
-	due int64 // monotonic nanoseconds; it has passed while a round is under way
+	due clock.Mono // it has passed while a round is under way
 }
 
 // upkeepPause is the time between two rounds of that work. It is below restPeriod, so that a resting server skips none.
@@ -278,25 +279,25 @@ func (k *housekeeper) maintain() {
 		return
 	}
 	for done := false; !done; {
-		if clock.Real.Mono()-began >= k.expireBudget() {
+		if clock.Real.Mono().Sub(began) >= k.expireBudget() {
 			return
 		}
 		k.background.Do(func(tx *keyspace.Txn) {
-			for until := clock.Real.Mono() + sliceNanos; !done && clock.Real.Mono() < until; {
+			for until := clock.Real.Mono().Add(sliceTime); !done && clock.Real.Mono() < until; {
 				done = k.upkeep.Step(tx)
 			}
 		})
 	}
-	k.upkeep.due = clock.Real.Mono() + int64(upkeepPause)
+	k.upkeep.due = clock.Real.Mono().Add(upkeepPause)
 }
 
-// The search for large keys takes about lookNanos of each round. Each step covers lookBuckets
+// The search for large keys takes about lookTime of each round. Each step covers lookBuckets
 // buckets, of about ten keys each. lookPause lies between two passes, so that a small keyspace is
 // not searched in every round. It is below restPeriod, like upkeepPause.
 const (
-	lookNanos   = int64(250 * time.Microsecond)
+	lookTime    = 250 * time.Microsecond
 	lookBuckets = 8
-	lookPause   = int64(restPeriod / 2)
+	lookPause   = restPeriod / 2
 )
 
 // lookForLarge continues the search for large keys. It stops after a whole pass during which no command ran.
@@ -306,7 +307,7 @@ func (k *housekeeper) lookForLarge() {
 	if began < k.lookAt || s.engine.State.Any(state.Loading) {
 		return
 	}
-	for clock.Real.Mono()-began < lookNanos {
+	for clock.Real.Mono().Sub(began) < lookTime {
 		before, _ := k.largest.Rounds()
 		calls := s.engine.Stats.RecentCalls()
 		if before > 0 && k.looked == calls && k.unchanged {
@@ -315,7 +316,7 @@ func (k *housekeeper) lookForLarge() {
 		k.background.Do(func(tx *keyspace.Txn) { k.largest.Step(tx, lookBuckets) })
 		if after, _ := k.largest.Rounds(); after != before {
 			k.unchanged = k.looked == calls
-			k.looked, k.lookAt = calls, began+lookPause
+			k.looked, k.lookAt = calls, began.Add(lookPause)
 			return
 		}
 	}

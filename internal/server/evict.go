@@ -127,7 +127,7 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool,
 		v.within()
 		return true, nil
 	}
-	p := pressure{tx: tx, sampler: sampler, limit: limit, nanos: v.tenacity()}
+	p := pressure{tx: tx, sampler: sampler, limit: limit, maxTime: v.tenacity()}
 	p.over[ledger.Data] = over
 	if c.Spec.UsesData() && !c.Spec.Is(command.ReadOnly) {
 		p.defragTime = maxDefragTime // slowing readers down would not slow the growth
@@ -216,7 +216,7 @@ func (v *evictor) slice(tx *keyspace.Txn, sampler *keyspace.Evictor) outcome {
 	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() {
 		return freedNothing
 	}
-	p := pressure{tx: tx, sampler: sampler, limit: limit, nanos: sliceNanos, defragTime: maxDefragTime,
+	p := pressure{tx: tx, sampler: sampler, limit: limit, maxTime: sliceTime, defragTime: maxDefragTime,
 		forReservation: v.reservations.pending()}
 	p.over[ledger.Data] = v.s.host.Meter.Limited() > v.reservations.goal(limit).bytes
 	return v.reclaim(p)
@@ -237,17 +237,17 @@ const (
 // keysPerClockRead is how many keys are evicted between two reads of the clock.
 const keysPerClockRead = 16
 
-// free evicts keys until no more than limit is in use, less what is claimed, for about nanos.
-func (v *evictor) free(tx *keyspace.Txn, sampler *keyspace.Evictor, limit, nanos int64) outcome {
+// free evicts keys until no more than limit is in use, less what is claimed, for about maxTime.
+func (v *evictor) free(tx *keyspace.Txn, sampler *keyspace.Evictor, limit int64, maxTime time.Duration) outcome {
 	if v.s.ks.Policy() == eviction.NoEviction || v.s.engine.State.Any(state.Importing) {
 		return freedNothing
 	}
 	// Most calls evict a key or two, and reading the clock would add a few percent. So unless the latency monitor
 	// wants the whole time, the first keysPerClockRead keys are not timed.
-	var began int64
+	var began clock.Mono
 	if v.s.opt.Config.Int(config.LatencyMonitorThreshold) > 0 {
 		began = clock.Real.Mono()
-		defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono()-began) }()
+		defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono().Sub(began)) }()
 	}
 	used := v.charged(tx) // before the goal: a write whose claim has ended must not count twice
 	target := v.reservations.goal(limit)
@@ -271,7 +271,7 @@ func (v *evictor) free(tx *keyspace.Txn, sampler *keyspace.Evictor, limit, nanos
 			over = used - target.bytes
 			now := clock.Real.Mono()
 			began = cmp.Or(began, now)
-			if over > 0 && now-began >= nanos {
+			if over > 0 && now.Sub(began) >= maxTime {
 				return outOfTime
 			}
 		}
@@ -279,15 +279,15 @@ func (v *evictor) free(tx *keyspace.Txn, sampler *keyspace.Evictor, limit, nanos
 	return freedEnough
 }
 
-// tenacity is how many nanoseconds a command may spend on evictions: up to 500
+// tenacity is how long a command may spend on evictions: up to 500
 // microseconds as maxmemory-eviction-tenacity goes to 10, then 15 % more with
 // each step, and no end at 100.
-func (v *evictor) tenacity() int64 {
+func (v *evictor) tenacity() time.Duration {
 	switch t := v.s.opt.Config.Int(config.MaxMemoryEvictionTenacity); {
 	case t <= 10:
-		return 50_000 * t
+		return time.Duration(t) * 50 * time.Microsecond
 	case t < 100:
-		return int64(500_000 * math.Pow(1.15, float64(t-10)))
+		return time.Duration(500_000 * math.Pow(1.15, float64(t-10)))
 	}
 	return math.MaxInt64
 }
@@ -303,7 +303,7 @@ func (v *evictor) beyond() {
 func (v *evictor) within() {
 	since := &v.s.host.Cycle.EvictionSince
 	if from := since.Load(); from != 0 && since.CompareAndSwap(from, 0) {
-		v.s.host.Cycle.EvictionNanos.Add(max(v.s.opt.Clock.Mono()-from, 0))
+		v.s.host.Cycle.EvictionNanos.Add(int64(max(v.s.opt.Clock.Mono().Sub(from), 0)))
 	}
 }
 
@@ -318,6 +318,6 @@ func (v *evictor) watch() {
 	}
 }
 
-// sliceNanos is how long the housekeeper works before it lets a command that needs
+// sliceTime is how long the housekeeper works before it lets a command that needs
 // all partitions pass.
-const sliceNanos = int64(500 * time.Microsecond)
+const sliceTime = 500 * time.Microsecond

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/ledger"
 	"sigrun/internal/telemetry/stats"
@@ -22,14 +23,14 @@ type collector struct {
 	ks *keyspace.Keyspace
 
 	// These belong to the housekeeper.
-	percent   int64  // as pace has last set it
-	limit     int64  // the same, in bytes
-	userLimit int64  // from GOMEMLIMIT
-	calls     uint64 // commands executed at the last check
-	cycles    uint64 // collections at the last check
-	cycledAt  int64  // when the latest collection was noticed, in monotonic nanoseconds
-	live      int64  // bytes that it found in use
-	pause     int64  // nanoseconds from cycledAt to the next release
+	percent   int64         // as pace has last set it
+	limit     int64         // the same, in bytes
+	userLimit int64         // from GOMEMLIMIT
+	calls     uint64        // commands executed at the last check
+	cycles    uint64        // collections at the last check
+	cycledAt  clock.Mono    // when the latest collection was noticed
+	live      int64         // bytes that it found in use
+	pause     time.Duration // from cycledAt to the next release
 
 	// These belong to makeRoom.
 	mu       sync.Mutex
@@ -66,9 +67,9 @@ func (c *collector) pace(m stats.Memory, machine *stats.Machine) {
 // Pools and loops let go of their buffers late, so one release after a burst is not enough. But what survives many is
 // probably needed. So the pause doubles after each release, and starts again when the live heap grows.
 const (
-	firstPause = int64(200 * time.Millisecond)
-	busyPause  = int64(5 * time.Second) // the least, while the server is busy
-	lastPause  = int64(30 * time.Second)
+	firstPause = 200 * time.Millisecond
+	busyPause  = 5 * time.Second // the least, while the server is busy
+	lastPause  = 30 * time.Second
 
 	busyCalls   = 100       // between two checks
 	liveGrowth  = 512 << 10 // bytes
@@ -76,7 +77,7 @@ const (
 )
 
 // releaseIsDue should be called about ten times a second, with the commands executed so far and the monotonic time.
-func (c *collector) releaseIsDue(m stats.Memory, calls uint64, now int64) bool {
+func (c *collector) releaseIsDue(m stats.Memory, calls uint64, now clock.Mono) bool {
 	busy := calls-c.calls > busyCalls
 	c.calls = calls
 	if m.Live > c.live+liveGrowth {
@@ -87,11 +88,11 @@ func (c *collector) releaseIsDue(m stats.Memory, calls uint64, now int64) bool {
 	}
 	// Other shows in used_memory, where the buffers of a huge request should not linger.
 	worthwhile := m.Runtime >= largeGoSize || m.Other > 0 && !busy
-	tooSoon := now-c.cycledAt < c.pause || busy && now-c.cycledAt < busyPause
+	tooSoon := now.Sub(c.cycledAt) < c.pause || busy && now.Sub(c.cycledAt) < busyPause
 	if !worthwhile || tooSoon {
 		return false
 	}
-	c.pause = min(2*(now-c.cycledAt), lastPause)
+	c.pause = min(2*(now.Sub(c.cycledAt)), lastPause)
 	return true
 }
 

@@ -57,7 +57,7 @@ func TestCollectorReturnsIdlePagesThatDoNotFit(t *testing.T) {
 }
 
 func TestReleasesBackOff(t *testing.T) {
-	gc, now, calls := newCollector(nil), int64(0), uint64(0)
+	gc, now, calls := newCollector(nil), clock.Mono(0), uint64(0)
 	var cycles uint64
 	for _, c := range []struct {
 		name  string
@@ -74,7 +74,7 @@ func TestReleasesBackOff(t *testing.T) {
 		releases := 0
 		cycles++
 		for range 600 {
-			now += int64(samplePeriod)
+			now = now.Add(samplePeriod)
 			calls += c.calls
 			c.m.GCCycles = cycles
 			if gc.releaseIsDue(c.m, calls, now) {

@@ -15,7 +15,7 @@ type sampler struct {
 
 	activity history.Activity
 	// At the last sample:
-	sampled         int64                    // the time in monotonic nanoseconds
+	sampled         clock.Mono               // the time
 	totals          [history.Metrics]float64 // the counts that no worker keeps
 	busy            []int64                  // the CPU time of each loop in nanoseconds
 	saves, rewrites int64                    // how many had begun
@@ -28,7 +28,7 @@ func (m *sampler) run() {
 	m.totals = m.readTotals()
 	m.busy = make([]int64, len(m.s.net.Loops()))
 	for {
-		next := clock.NewTimer(time.Second - time.Duration(clock.Real.Mono()-m.sampled))
+		next := clock.NewTimer(time.Second - clock.Real.Mono().Sub(m.sampled))
 		select {
 		case <-next.C:
 			m.sample()
@@ -50,7 +50,7 @@ func (m *sampler) sample() {
 	a.Reset()
 	m.s.engine.DrainActivity(a)
 	now := clock.Real.Mono()
-	lasted := time.Duration(now - m.sampled)
+	lasted := now.Sub(m.sampled)
 	m.sampled = now
 	m.s.ks.Forecast.Count(a.Values[history.Hits], a.Values[history.Misses], lasted)
 
@@ -67,7 +67,7 @@ func (m *sampler) sample() {
 	}
 	m.readGauges(&a.Values)
 	m.noteSaves()
-	m.s.engine.Stats.History.Record(m.s.opt.Clock.Wall()/1e6, lasted, a)
+	m.s.engine.Stats.History.Record(m.s.opt.Clock.Wall().Unix(), lasted, a)
 }
 
 func (m *sampler) readTotals() (v [history.Metrics]float64) {

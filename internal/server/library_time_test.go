@@ -16,7 +16,7 @@ type steppingClock struct {
 	step atomic.Int64 // nanoseconds
 }
 
-func (c *steppingClock) Mono() int64 {
+func (c *steppingClock) Mono() clock.Mono {
 	c.Advance(time.Duration(c.step.Load()))
 	return c.Manual.Mono()
 }

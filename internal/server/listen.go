@@ -112,7 +112,7 @@ func (l *listeners) clearSocketPath(path string) {
 		// A file that does not exist may be a dangling link.
 		_ = l.FS.Remove(path)
 	case err == nil && info.Mode().IsRegular():
-		kept := path + ".replaced-" + strconv.FormatInt(clock.Millis(l.Clock), 10)
+		kept := path + ".replaced-" + strconv.FormatInt(int64(clock.Millis(l.Clock)), 10)
 		if l.FS.Rename(path, kept) == nil {
 			l.Logf(logs.Warning, "A regular file was in the place of the Unix socket. It is now %s.", kept)
 		}

@@ -107,7 +107,7 @@ func TestReplayIsLeftAlone(t *testing.T) {
 		started <- s
 	}()
 	early := dialSoon(t, port)
-	for began := clock.Real.Mono(); clock.Real.Mono()-began < 250e6; {
+	for began := clock.Real.Mono(); clock.Real.Mono().Sub(began) < 250e6; {
 		early.Do("PING")
 		early.MustDo("CLIENT", "UNPAUSE")
 	}

@@ -32,12 +32,12 @@ type pressure struct {
 	// For Fragmentation.
 	defragTime         time.Duration // the most that the caller spends on them
 	fragmentationLimit int64         // bytes
-	deadline           int64         // monotonic nanoseconds
+	deadline           clock.Mono
 
 	// For Data.
 	sampler        *keyspace.Evictor // picks the keys to evict
 	limit          int64             // maxmemory
-	nanos          int64             // how long each step may take
+	maxTime        time.Duration     // how long each step may take
 	forReservation bool              // the housekeeper is making room for a write that waits
 }
 
@@ -55,7 +55,7 @@ const (
 // reclaim runs the steps. The caller has filled in p, except for the limit and the deadline of Fragmentation.
 func (v *evictor) reclaim(p pressure) outcome {
 	if p.defragTime > 0 && v.hasGrown() {
-		p.deadline = clock.Real.Mono() + v.payForGrowth(p.defragTime)*defragNanosPerByte
+		p.deadline = clock.Real.Mono().Add(time.Duration(v.payForGrowth(p.defragTime) * defragNanosPerByte))
 		p.fragmentationLimit = v.fragmentationLimit()
 		p.over[ledger.Fragmentation] = v.s.ks.Slack()+v.s.ks.Idle() > p.fragmentationLimit
 	}
@@ -110,16 +110,16 @@ func (v *evictor) offload(p pressure) outcome {
 
 func (v *evictor) compress(p pressure) outcome {
 	switch {
-	case p.forReservation && v.compressor.Shrink(p.tx, v.reservations.goal(p.limit).bytes, p.nanos):
+	case p.forReservation && v.compressor.Shrink(p.tx, v.reservations.goal(p.limit).bytes, p.maxTime):
 		return outOfTime
-	case !p.forReservation && v.compressor.Reclaim(p.tx, p.nanos):
+	case !p.forReservation && v.compressor.Reclaim(p.tx, p.maxTime):
 		return compressing
 	}
 	return freedNothing
 }
 
 func (v *evictor) evictKeys(p pressure) outcome {
-	result := v.free(p.tx, p.sampler, p.limit, p.nanos)
+	result := v.free(p.tx, p.sampler, p.limit, p.maxTime)
 	if result != freedNothing || !p.forReservation {
 		return result
 	}
@@ -127,7 +127,7 @@ func (v *evictor) evictKeys(p pressure) outcome {
 	if !p.sampler.AwaitCommands(p.tx) {
 		return stalled
 	}
-	return v.free(p.tx, p.sampler, p.limit, p.nanos)
+	return v.free(p.tx, p.sampler, p.limit, p.maxTime)
 }
 
 // reclaimReplay implements keyspace.Keyspace.Reclaim. Loaders and the stream from a primary may neither evict nor

@@ -165,7 +165,7 @@ func TestDetachedScriptHasItsWorkerLockOnlyDuringItsCommands(t *testing.T) {
 	r := startSlow(t, netio.DriverAuto, 1)
 	// The time changes when a worker takes its worker lock back.
 	r.wrap("time", func(c *command.Ctx, _ command.Handler) error {
-		var since int64
+		var since clock.Mono
 		for since == 0 { // 0 after a preemption
 			exec.Preemptible(c, func() { since, _ = c.Tx.Locks.EndPreemption() })
 		}

@@ -264,7 +264,7 @@ func TestLongScriptsAndTransactionsLeaveTheirLoop(t *testing.T) {
 
 		var calls atomic.Int64
 		r.wrap("incr", func(c *command.Ctx, run command.Handler) error {
-			for began := r.opt.Clock.Mono(); r.opt.Clock.Mono()-began < 100_000; {
+			for began := r.opt.Clock.Mono(); r.opt.Clock.Mono().Sub(began) < 100_000; {
 				continue
 			}
 			calls.Add(1)

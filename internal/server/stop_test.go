@@ -308,8 +308,8 @@ func TestTimeGoesOn(t *testing.T) {
 	c := client(t, startOn(t, vfs.NewMem(), clock.Real))
 	began := clock.Millis(clock.Real)
 	c.Pipeline([]string{"DEBUG", "SLEEP", "0.3"}, []string{"SET", "k", "v", "PX", "1000000"})
-	if set := c.MustDo("PEXPIRETIME", "k").Int() - 1_000_000; set < began+280 {
-		t.Errorf("the key's time counts from %d ms into a sleep of 300", set-began)
+	if set := clock.UnixMilli(c.MustDo("PEXPIRETIME", "k").Int() - 1_000_000); set < began+280 {
+		t.Errorf("the key's time counts from %d ms into a sleep of 300", set.MillisSince(began))
 	}
 }
 

@@ -51,7 +51,7 @@ func (d *diskTier) open() (err error) {
 		FS: d.fs, Dir: dir,
 		TableGrew: func(bytes int64) { d.s.host.Meter.AddOwn(bytes) },
 		ReadsGrew: func(bytes int64) { d.s.host.Clients.Add(bytes) },
-		ReadTook:  func(nanos int64) { d.s.host.Tier.ReadTook(nanos) },
+		ReadTook:  func(elapsed time.Duration) { d.s.host.Tier.ReadTook(elapsed) },
 	})
 	switch {
 	case errors.Is(err, vfs.ErrLocked):

@@ -143,7 +143,7 @@ func TestLeaseOfAScriptCountsFromTheEndOfItsWait(t *testing.T) {
 		testkit.Eventually(t, "the clock to move", func() bool { return clock.Millis(clock.Real) >= waitEnds })
 		p.letGo()
 		receive(t, holder, "")
-		if began := int64(r.do("PEXPIRETIME lock").Int()) - 1000000; began < waitEnds {
+		if began := clock.UnixMilli(int64(r.do("PEXPIRETIME lock").Int()) - 1000000); began < waitEnds {
 			t.Errorf("the lease counts from %d, want %d or later", began, waitEnds)
 		}
 	})

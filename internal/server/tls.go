@@ -25,7 +25,7 @@ type credentials struct {
 	now    tlsconfig.Options
 	before *tlsconfig.Set // in force before the last change,
 	was    tlsconfig.Options
-	looked int64 // when files were last read, by clock.Real.Mono
+	looked clock.Mono // when files were last read, by clock.Real.Mono
 }
 
 // tlsSettings are the settings that affect tlsconfig.Load.
@@ -185,7 +185,7 @@ func (c *credentials) reloadIfDue() {
 		c.checking.Store(false) // the settings are just being changed
 		return
 	}
-	due := clock.Real.Mono()-c.looked >= period*int64(time.Second)
+	due := clock.Real.Mono().Sub(c.looked) >= time.Duration(period)*time.Second
 	c.mu.Unlock()
 	if !due {
 		c.checking.Store(false)

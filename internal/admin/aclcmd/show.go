@@ -163,15 +163,15 @@ func writeEntry(c *command.Ctx, e *acl.Entry) {
 		w.BulkString(pair[1])
 	}
 	w.BulkString("age-seconds")
-	w.Double(float64(c.Now()-e.Updated) / 1000)
+	w.Double(float64(c.Now().MillisSince(e.Updated)) / 1000)
 	w.BulkString("client-info")
 	w.BulkString(e.Client)
 	w.BulkString("entry-id")
 	w.Int(int64(e.ID))
 	w.BulkString("timestamp-created")
-	w.Int(e.Created)
+	w.Int(int64(e.Created))
 	w.BulkString("timestamp-last-updated")
-	w.Int(e.Updated)
+	w.Int(int64(e.Updated))
 }
 
 // ACL DRYRUN username command [arg ...]

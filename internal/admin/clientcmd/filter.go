@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -92,8 +93,8 @@ var options = []option{
 	{"flags", true, byFlags},
 	{"capa", true, byCapa},
 	{"db", true, byDB},
-	{"maxage", false, byAge("maxage", func(s *session.Session) int64 { return s.Created })},
-	{"idle", false, byAge("idle", func(s *session.Session) int64 { return s.Active })},
+	{"maxage", false, byAge("maxage", func(s *session.Session) clock.UnixMilli { return s.Created })},
+	{"idle", false, byAge("idle", func(s *session.Session) clock.UnixMilli { return s.Active })},
 }
 
 // parseFilter reads the options that follow the subcommand.
@@ -290,7 +291,9 @@ func byDB(c *command.Ctx, value []byte, l label) (test, error) {
 
 // byAge wants at least value seconds to have passed since a time in Unix
 // milliseconds.
-func byAge(word string, since func(s *session.Session) int64) func(*command.Ctx, []byte, label) (test, error) {
+func byAge(
+	word string, since func(s *session.Session) clock.UnixMilli,
+) func(*command.Ctx, []byte, label) (test, error) {
 	return func(c *command.Ctx, value []byte, _ label) (test, error) {
 		least, ok := num.ParseInt(value)
 		switch {
@@ -300,6 +303,6 @@ func byAge(word string, since func(s *session.Session) int64) func(*command.Ctx,
 			return nil, command.ReplyError("ERR " + word + " should be greater than 0")
 		}
 		now := c.Now()
-		return func(s *session.Session) bool { return max(now-since(s), 0)/1000 >= least }, nil
+		return func(s *session.Session) bool { return max(now.MillisSince(since(s)), 0)/1000 >= least }, nil
 	}
 }

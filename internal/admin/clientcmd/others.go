@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
@@ -82,19 +83,18 @@ func pause(c *command.Ctx) error {
 	return nil
 }
 
-// parseTimeout reads a duration in milliseconds from now on and returns its end
-// in Unix milliseconds.
-func parseTimeout(c *command.Ctx, arg []byte) (until int64, err error) {
+// parseTimeout reads a duration in milliseconds from now on and returns its end.
+func parseTimeout(c *command.Ctx, arg []byte) (until clock.UnixMilli, err error) {
 	n, ok := num.ParseInt(arg)
 	switch {
 	case !ok:
 		return 0, command.ReplyError("ERR timeout is not an integer or out of range")
 	case n < 0:
 		return 0, command.ReplyError("ERR timeout is negative")
-	case n > math.MaxInt64-c.Now():
+	case n > math.MaxInt64-int64(c.Now()):
 		return 0, command.ReplyError("ERR timeout is out of range")
 	}
-	return n + c.Now(), nil
+	return c.Now().AddMillis(n), nil
 }
 
 // CLIENT UNPAUSE

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"sync"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/config"
@@ -55,7 +56,7 @@ type report struct {
 	certs          certInfos
 	migrateSockets int
 	traffic        traffic
-	wall           int64 // Unix microseconds
+	wall           clock.UnixMicro
 
 	b       []byte    // the text so far
 	scratch [128]byte // for the value of one field
@@ -186,7 +187,7 @@ func (t *traffic) addLoops(loops []*netio.Loop) {
 // know. ioredis then holds its commands and subscriptions back, and asks again after a second. Otherwise it would send
 // them, lose its connection, and with some options forget them.
 func (r *report) pretendToLoad() {
-	r.load = loadInfo{LoadInfo: persist.LoadInfo{Began: r.wall / 1e6}, blocks: true}
+	r.load = loadInfo{LoadInfo: persist.LoadInfo{Began: r.wall.Unix()}, blocks: true}
 }
 
 // hub returns the server's subscriptions.
@@ -238,7 +239,7 @@ func appendLine(b []byte, name string, value []byte) []byte {
 }
 
 // uptime is how many seconds the server has been running.
-func (r *report) uptime() int64 { return (r.wall/1000 - r.host.Started) / 1000 }
+func (r *report) uptime() int64 { return (r.wall.Milli().MillisSince(r.host.Started)) / 1000 }
 
 // value is the value of a field.
 type value interface {
@@ -360,10 +361,10 @@ type pause struct {
 // currentPause returns the strictest pause, and among equally strict ones the longest. The caller holds all worker
 // locks.
 func (r *report) currentPause() pause {
-	now := r.wall / 1000
+	now := r.wall.Milli()
 	until, all := r.engine.State.PausedUntil()
 	if all && until > now {
-		return pause{"client_pause", "all", until - now}
+		return pause{"client_pause", "all", until.MillisSince(now)}
 	}
 
 	longest := pause{"none", "none", 0}
@@ -373,8 +374,8 @@ func (r *report) currentPause() pause {
 			longest = pause{reason, "write", millis}
 		}
 	}
-	endless := math.MaxInt64 - now // Valkey's figure for a pause without a deadline
-	consider("client_pause", until > now, until-now)
+	endless := math.MaxInt64 - int64(now) // Valkey's figure for a pause without a deadline
+	consider("client_pause", until > now, until.MillisSince(now))
 	consider("shutdown_in_progress", r.repl.Draining, endless)
 	consider("failover_in_progress", r.repl.Failover != repl.NoFailover, endless)
 	if r.cluster != nil {

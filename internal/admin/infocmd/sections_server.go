@@ -35,13 +35,13 @@ var serverRows = []row{
 		}
 		return r.cfg.Int(config.TLSPort)
 	})},
-	{"server_time_usec", num(func(r *report) int64 { return r.wall })},
+	{"server_time_usec", num(func(r *report) int64 { return int64(r.wall) })},
 	{"uptime_in_seconds", num(func(r *report) int64 { return r.uptime() })},
 	{"uptime_in_days", num(func(r *report) int64 { return r.uptime() / (24 * 3600) })},
 	{"hz", setting(config.Hz)},
 	{"configured_hz", setting(config.Hz)},
 	{"clients_hz", setting(config.Hz)},
-	{"lru_clock", num(func(r *report) int64 { return r.wall / 1e6 & (1<<24 - 1) })},
+	{"lru_clock", num(func(r *report) int64 { return r.wall.Unix() & (1<<24 - 1) })},
 	{"executable", text(func(r *report) string { return r.host.Executable })},
 	{"config_file", text(func(r *report) string { return r.cfg.File() })},
 	{"io_threads_active", flag(func(r *report) bool { return r.net.Active() > 1 })},
@@ -97,7 +97,7 @@ func serial(of func(r *report) tlsconfig.Info) formatted {
 func expires(of func(r *report) tlsconfig.Info) num {
 	return num(func(r *report) int64 {
 		if c := of(r); c.Serial != "" {
-			return c.Expires - r.wall/1e6
+			return c.Expires - r.wall.Unix()
 		}
 		return 0
 	})

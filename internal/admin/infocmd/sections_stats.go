@@ -57,7 +57,7 @@ var persistenceRows = []row{
 	{"loading_loaded_perc", when(anyLoading, fixed(func(r *report) float64 {
 		return 100 * ratio(r.load.Loaded, r.load.Expected())
 	}))},
-	{"loading_eta_seconds", when(anyLoading, num(func(r *report) int64 { return r.load.Remaining(r.wall / 1e6) }))},
+	{"loading_eta_seconds", when(anyLoading, num(func(r *report) int64 { return r.load.Remaining(r.wall.Unix()) }))},
 }
 
 func loading(r *report) bool    { return r.load.blocks }
@@ -111,10 +111,10 @@ var statsRows = []row{
 	{"active_defrag_key_hits", num(func(r *report) int64 { return r.host.Cycle.Reclaim.KeyHits.Load() })},
 	{"active_defrag_key_misses", num(func(r *report) int64 { return r.host.Cycle.Reclaim.KeyMisses.Load() })},
 	{"total_active_defrag_time", num(func(r *report) int64 {
-		return r.host.Cycle.Reclaim.Total(clock.Real.Mono()) / 1e6
+		return r.host.Cycle.Reclaim.Total(clock.Real.Mono()).Milliseconds()
 	})},
 	{"current_active_defrag_time", num(func(r *report) int64 {
-		return r.host.Cycle.Reclaim.Current(clock.Real.Mono()) / 1e6
+		return r.host.Cycle.Reclaim.Current(clock.Real.Mono()).Milliseconds()
 	})},
 	{"tracking_total_keys", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Keys() })},
 	{"tracking_total_items", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Items() })},
@@ -165,7 +165,7 @@ func exceeded(r *report) int64 {
 	if since == 0 {
 		return 0
 	}
-	return max(r.engine.Clock.Mono()-since, 0) / 1e6
+	return max(r.engine.Clock.Mono().Sub(since), 0).Milliseconds()
 }
 
 // loopMicros is how long all event loops together were at work. What they wait for within

@@ -27,7 +27,7 @@ func Handlers() map[string]command.Handler {
 func now(c *command.Ctx) error {
 	wall := exec.Time(c)
 	c.W.Array(2)
-	c.W.BulkInt(wall / 1e6)
-	c.W.BulkInt(wall % 1e6)
+	c.W.BulkInt(wall.Unix())
+	c.W.BulkInt(int64(wall) % 1e6)
 	return nil
 }

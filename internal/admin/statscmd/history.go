@@ -29,7 +29,7 @@ const (
 
 // parseWindow reads [LAST seconds] [UNTIL unix-time], and stops at any other word.
 func parseWindow(c *command.Ctx, a *command.Args, length int64) history.Window {
-	end := exec.EngineOf(c).Clock.Wall() / 1e6
+	end := exec.EngineOf(c).Clock.Wall().Unix()
 	for {
 		switch {
 		case a.Option("last"):

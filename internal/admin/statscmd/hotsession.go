@@ -214,8 +214,8 @@ func (r *sessionReport) addTotals(s *hotkeys.Session, m hotkeys.Metric, t hotkey
 
 func (r *sessionReport) addPeriod(s *hotkeys.Session) {
 	from, to := s.Began, s.Until()
-	r.number("collection-start-time-unix-ms", from.Millis)
-	r.number("collection-duration-ms", to.Millis-from.Millis)
+	r.number("collection-start-time-unix-ms", int64(from.Millis))
+	r.number("collection-duration-ms", to.Millis.MillisSince(from.Millis))
 	if s.Tracks[hotkeys.CPU] {
 		r.number("total-cpu-time-user-ms", (to.Used.User-from.Used.User)/1000)
 		r.number("total-cpu-time-sys-ms", (to.Used.System-from.Used.System)/1000)

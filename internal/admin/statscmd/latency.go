@@ -145,7 +145,7 @@ func graph(c *command.Ctx) error {
 	if !ok {
 		return command.ReplyError("ERR No samples available for event '" + event + "'")
 	}
-	now := exec.EngineOf(c).Clock.Wall() / 1e6
+	now := exec.EngineOf(c).Clock.Wall().Unix()
 	least := slices.MinFunc(d.Recent, byLength).Millis
 	most := slices.MaxFunc(d.Recent, byLength).Millis
 	b := fmt.Appendf(nil, "%s - high %d ms, low %d ms (all time high %d ms)\n", event, most, least, d.Max)

@@ -87,7 +87,7 @@ func nextPattern(a *command.Args) []byte {
 // prefixWait is what PREFIXES waits for.
 type prefixWait struct {
 	walk     *prefixes.Walk
-	deadline int64 // in monotonic nanoseconds of the real clock
+	deadline clock.Mono // on the real clock
 }
 
 // satisfied also tells the walk that it is still wanted.
@@ -105,7 +105,7 @@ func countPrefixes(c *command.Ctx, walker *prefixes.Walker) error {
 	if c.Resumed != nil {
 		wait = c.Resumed.Job.(*prefixWait)
 	} else if o.timeout > 0 {
-		wait.deadline = clock.Real.Mono() + int64(o.timeout)
+		wait.deadline = clock.Real.Mono().Add(o.timeout)
 	}
 	published := walker.Published.Next()
 	// The user's rights may have changed during the wait.
@@ -121,7 +121,7 @@ func countPrefixes(c *command.Ctx, walker *prefixes.Walker) error {
 		return nil
 	}
 	// The command also runs again at its deadline, and often enough to keep a slow walk from being dropped.
-	timeLeft := time.Duration(wait.deadline - clock.Real.Mono())
+	timeLeft := wait.deadline.Sub(clock.Real.Mono())
 	stopTimer := clock.AfterFunc(clock.Real, min(timeLeft, prefixes.AskEvery), walker.Published.Fire)
 	return &command.Wait{
 		Reason: command.ForResult, Until: published, Job: wait, Ended: stopTimer,

@@ -44,7 +44,7 @@ func startTrace(c *command.Ctx) error {
 		case a.Option("user"):
 			t.User = nextPattern(&a)
 		case a.Option("slower"):
-			t.MinNanos = 1000 * a.IntIn(0, math.MaxInt32, "ERR SLOWER is out of range")
+			t.MinDuration = time.Duration(a.IntIn(0, math.MaxInt32, "ERR SLOWER is out of range")) * time.Microsecond
 		case a.Option("sample"):
 			t.Sample = uint64(a.IntIn(1, math.MaxInt32, "ERR SAMPLE is out of range"))
 		case a.Option("count"):
@@ -59,7 +59,7 @@ func startTrace(c *command.Ctx) error {
 		return err
 	}
 	e := exec.EngineOf(c)
-	t.Deadline = e.Clock.Mono() + seconds*int64(time.Second)
+	t.Deadline = e.Clock.Mono().Add(time.Duration(seconds) * time.Second)
 	id, ok := e.Stats.Traces.Start(t)
 	if !ok {
 		return errManyTraces
@@ -109,8 +109,8 @@ func readTrace(c *command.Ctx) error {
 
 func replyTraced(w *resp.Writer, e *trace.Entry) {
 	w.Map(9)
-	intField(w, "time-usec", e.Time)
-	intField(w, "usec", e.Nanos/1000)
+	intField(w, "time-usec", int64(e.Time))
+	intField(w, "usec", e.Duration.Microseconds())
 	intField(w, "reply-bytes", int64(e.ReplyBytes))
 	intField(w, "db", int64(e.DB))
 	textField(w, "addr", e.Addr)

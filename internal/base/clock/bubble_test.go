@@ -14,7 +14,7 @@ func TestBubble(t *testing.T) {
 		const century = 100 * 365 * 24 * time.Hour
 		before := Real.Mono()
 		time.Sleep(century)
-		if after := Real.Mono(); before <= 0 || after-before != int64(century) {
+		if after := Real.Mono(); before <= 0 || after.Sub(before) != century {
 			t.Errorf("Mono went from %d to %d, want a positive start and a century more", before, after)
 		}
 	})

@@ -9,10 +9,10 @@ import (
 
 // Clock tells the time. Implementations are safe for concurrent use.
 type Clock interface {
-	// Wall is the wall clock in microseconds since the Unix epoch. It may jump.
-	Wall() int64
-	// Mono is a monotonic clock in nanoseconds since some fixed instant.
-	Mono() int64
+	// Wall is the wall clock. It may jump.
+	Wall() UnixMicro
+	// Mono is the monotonic clock.
+	Mono() Mono
 }
 
 // Real is the machine's clock.
@@ -22,35 +22,35 @@ type realClock struct{}
 
 var start = time.Now()
 
-func (realClock) Wall() int64 { return time.Now().UnixMicro() }
+func (realClock) Wall() UnixMicro { return UnixMicro(time.Now().UnixMicro()) }
 
-func (realClock) Mono() int64 {
+func (realClock) Mono() Mono {
 	if InBubble() {
-		return int64(time.Since(bubbleStart))
+		return Mono(time.Since(bubbleStart))
 	}
-	return int64(time.Since(start))
+	return Mono(time.Since(start))
 }
 
 // Manual is a clock that moves only when told to. Both its clocks move together.
 type Manual struct {
 	mu     sync.Mutex
-	wall   int64
-	mono   int64
+	wall   UnixMicro
+	mono   Mono
 	alarms alarms
 }
 
-// NewManual returns a clock set to wall microseconds since the epoch.
-func NewManual(wall int64) *Manual { return &Manual{wall: wall, mono: 1} }
+// NewManual returns a clock set to wall.
+func NewManual(wall UnixMicro) *Manual { return &Manual{wall: wall, mono: 1} }
 
 // Wall implements Clock.
-func (m *Manual) Wall() int64 {
+func (m *Manual) Wall() UnixMicro {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.wall
 }
 
 // Mono implements Clock.
-func (m *Manual) Mono() int64 {
+func (m *Manual) Mono() Mono {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.mono
@@ -61,12 +61,12 @@ func (m *Manual) Advance(d time.Duration) {
 	m.alarms.ring(m.move(d))
 }
 
-func (m *Manual) move(d time.Duration) (mono int64) {
+func (m *Manual) move(d time.Duration) (mono Mono) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.wall += d.Microseconds()
+	m.wall = m.wall.Add(d)
 	if d > 0 {
-		m.mono += int64(d)
+		m.mono = m.mono.Add(d)
 	}
 	return m.mono
 }
@@ -74,5 +74,5 @@ func (m *Manual) move(d time.Duration) (mono int64) {
 // Deadline returns the real time d from now, for use as a connection's deadline.
 func Deadline(d time.Duration) time.Time { return time.Now().Add(d) }
 
-// Millis is c's wall clock in milliseconds since the Unix epoch.
-func Millis(c Clock) int64 { return c.Wall() / 1000 }
+// Millis is c's wall clock, truncated to milliseconds.
+func Millis(c Clock) UnixMilli { return c.Wall().Milli() }

@@ -25,7 +25,7 @@ func TestManual(t *testing.T) {
 		{time.Second, 4_001_000, 4001, 1_001_000_000},
 	} {
 		m.Advance(step.advance)
-		got := [3]int64{m.Wall(), Millis(m), m.Mono() - began}
+		got := [3]int64{int64(m.Wall()), int64(Millis(m)), int64(m.Mono().Sub(began))}
 		if want := [3]int64{step.wall, step.millis, step.mono}; got != want {
 			t.Errorf("after %v: Wall, Millis and Mono are %d, want %d", step.advance, got, want)
 		}
@@ -39,10 +39,10 @@ func TestReal(t *testing.T) {
 		deadline := Deadline(time.Minute)
 		Sleep(time.Minute)
 
-		if got := Real.Mono() - began; got != 60e9 {
+		if got := Real.Mono().Sub(began); got != 60e9 {
 			t.Errorf("Mono advanced by %d ns, want 60e9", got)
 		}
-		if got, want := Real.Wall(), time.Now().UnixNano()/1000; got != want {
+		if got, want := Real.Wall(), UnixMicro(time.Now().UnixNano()/1000); got != want {
 			t.Errorf("Wall = %d, want %d", got, want)
 		}
 		if left := time.Until(deadline); left != 0 {

@@ -24,12 +24,12 @@ type alarms struct {
 }
 
 type alarm struct {
-	at int64 // due time in nanoseconds of Clock.Mono
+	at Mono // due time
 	f  func()
 }
 
 func (m *Manual) afterFunc(d time.Duration, f func()) (stop func()) {
-	a := &alarm{m.Mono() + int64(d), f}
+	a := &alarm{m.Mono().Add(d), f}
 	m.alarms.mu.Lock()
 	defer m.alarms.mu.Unlock()
 	m.alarms.list = append(m.alarms.list, a)
@@ -41,7 +41,7 @@ func (m *Manual) afterFunc(d time.Duration, f func()) (stop func()) {
 }
 
 // ring starts and removes the alarms that are due at the monotonic time now.
-func (s *alarms) ring(now int64) {
+func (s *alarms) ring(now Mono) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.list = slices.DeleteFunc(s.list, func(a *alarm) bool {

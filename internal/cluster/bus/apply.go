@@ -30,7 +30,7 @@ const SetSlotSince = 8
 type applier struct {
 	d *driver
 
-	waitingSince atomic.Int64 // for the locks of all shards, in monotonic nanoseconds; 0 if it has them
+	waitingSince clock.Atomic[clock.Mono] // for the locks of all shards; 0 if it has them
 
 	// These change only while all partitions are locked.
 	view     *topology.View
@@ -55,7 +55,7 @@ func (a *applier) engineHangs() bool {
 		return false
 	}
 	since := a.waitingSince.Load()
-	return since != 0 && time.Duration(clock.Real.Mono()-since) >= hangLimit
+	return since != 0 && clock.Real.Mono().Sub(since) >= hangLimit
 }
 
 // awaitEngine waits while the server hangs. A node that answers pings but no clients would never

@@ -67,7 +67,7 @@ func (d *driver) nextUpdate(forceView bool) cluster.Update {
 // publishLease tells the loops until when they may acknowledge writes. REQUIRES: d.mu.
 func (d *driver) publishLease() {
 	lease := d.stepper.Lease()
-	var until int64 // on the clock of the engine
+	var until clock.Mono // on the clock of the engine
 	switch lease.Until {
 	case cluster.Expired:
 		until = 0
@@ -75,7 +75,7 @@ func (d *driver) publishLease() {
 		until = netio.NoLease
 	default:
 		now := d.Clock.Mono() // first, so that a freeze in between shortens the lease
-		until = now + int64(lease.Until) - clock.Real.Mono()
+		until = now.Add(clock.Mono(lease.Until).Sub(clock.Real.Mono()))
 	}
 	if d.Net.SetLease(lease.Term, until) {
 		d.State.Changed()

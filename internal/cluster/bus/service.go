@@ -247,7 +247,7 @@ func (s *Service) FailOverOnShutdown() {
 	s.d.Durability.Flush()
 
 	timeout := settingsOf(s.d.Config, s.port).ManualTimeout
-	deadline := clock.Real.Mono() + int64(timeout)
+	deadline := clock.Real.Mono().Add(timeout)
 	for waiting && clock.Real.Mono() < deadline {
 		clock.Sleep(takeoverPoll)
 		s.applier.stopTheWorld(func(*exec.World) { waiting = !s.applier.view.Myself.Replica })

@@ -168,7 +168,7 @@ func listMigrations(s *slots.Service, c *command.Ctx) error {
 func writeJob(c *command.Ctx, j *migration.Job, now time.Duration) {
 	unixSeconds := func(at time.Duration) int64 {
 		age := now - at
-		return time.UnixMilli(c.Now() - age.Milliseconds()).Unix()
+		return time.UnixMilli(int64(c.Now().AddMillis(-age.Milliseconds()))).Unix()
 	}
 	operation := "IMPORT"
 	if j.Export {

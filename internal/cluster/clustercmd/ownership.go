@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/migration"
@@ -106,8 +107,8 @@ var slotActions = []string{
 	cluster.Assign:    "node",
 }
 
-// parseSetSlot also returns until when to wait for replicas, in Unix milliseconds; 0 for ever.
-func parseSetSlot(c *command.Ctx) (s cluster.SlotChange, until int64, err error) {
+// parseSetSlot also returns until when to wait for replicas; 0 for ever.
+func parseSetSlot(c *command.Ctx) (s cluster.SlotChange, until clock.UnixMilli, err error) {
 	args := c.Args(2)
 	s.Slot = args.Slot()
 	if args.Err() != nil {
@@ -126,7 +127,7 @@ func parseSetSlot(c *command.Ctx) (s cluster.SlotChange, until int64, err error)
 		s.Node = command.Text(args.Next())
 	}
 
-	until = c.Now() + defaultSetSlotTimeout
+	until = c.Now().AddMillis(defaultSetSlotTimeout)
 	for args.More() && err == nil {
 		switch {
 		case !args.Flag("timeout"):
@@ -172,7 +173,7 @@ func (h handlers) setSlot(c *command.Ctx) error {
 
 // awaitReplicas has the command run again once the replicas have acknowledged it, or fail at the time until in Unix
 // milliseconds. The wait has no event at first, so Then takes the first look.
-func awaitReplicas(c *command.Ctx, acknowledged func() bool, until int64) *command.Wait {
+func awaitReplicas(c *command.Ctx, acknowledged func() bool, until clock.UnixMilli) *command.Wait {
 	progress := &exec.EngineOf(c).Durability.Progress
 	wait := &command.Wait{
 		Reason: command.ForRemote, AllPartitions: true,

@@ -91,7 +91,7 @@ func writeRanges(w *resp.Writer, slots *hashslot.SlotSet) {
 type query struct {
 	*Service
 	rule     gather.Rule
-	deadline int64           // on the monotonic clock
+	deadline clock.Mono
 	extra    gather.Again    // follows the client's arguments
 	targets  map[string]bool // they may have keys without having slots
 	pause    time.Duration   // before the last retry
@@ -104,9 +104,9 @@ func (s *Service) newQuery(rule gather.Rule) *query {
 	return q
 }
 
-func (q *query) renewDeadline() { q.deadline = clock.Real.Mono() + int64(q.timeout()) }
+func (q *query) renewDeadline() { q.deadline = clock.Real.Mono().Add(q.timeout()) }
 
-func (q *query) timeLeft() time.Duration { return time.Duration(q.deadline - clock.Real.Mono()) }
+func (q *query) timeLeft() time.Duration { return q.deadline.Sub(clock.Real.Mono()) }
 
 // ask starts a round. This node computes its own part while the others compute theirs.
 func (q *query) ask(c *command.Ctx) error {

@@ -20,6 +20,7 @@ import (
 	"math"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
@@ -234,8 +235,8 @@ func (j *job) sendInBackground(c *command.Ctx, confirmed func(cancelled func() b
 	return &j.wait
 }
 
-// send sends the pending values, and notes which the target has stored. now is in Unix milliseconds.
-func (j *job) send(now int64, confirmed func(cancelled func() bool) bool) {
+// send sends the pending values, and notes which the target has stored.
+func (j *job) send(now clock.UnixMilli, confirmed func(cancelled func() bool) bool) {
 	defer j.payloads.freeNow()
 	if !confirmed(func() bool { return j.ctx.Err() != nil }) {
 		j.err = cmp.Or[error](j.err, errTimeout) // the client left, or is being dropped on loss of leadership
@@ -250,7 +251,7 @@ func (j *job) send(now int64, confirmed func(cancelled func() bool) bool) {
 		if v.expiry >= 0 {
 			// The target adds the TTL to its own, later time, and that sum must not overflow.
 			const lastExpiry = math.MaxInt64 - 1<<40
-			ttl = max(min(v.expiry, lastExpiry)-now, 1)
+			ttl = max(min(v.expiry, lastExpiry).MillisSince(now), 1)
 		}
 		r.items = append(r.items, item{key: v.key, ttl: ttl, payload: v.payload})
 		r.large = r.large || mayExceedLimits(v.payload)

@@ -3,6 +3,7 @@ package migratecmd
 import (
 	"crypto/sha256"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
@@ -16,7 +17,7 @@ import (
 // dumped is a key as it was when it was last serialized.
 type dumped struct {
 	key     []byte
-	expiry  int64             // in Unix milliseconds, or keyspace.NoExpiry
+	expiry  clock.UnixMilli   // or keyspace.NoExpiry
 	payload []byte            // a view into payloads, valid until the round ends
 	digest  [sha256.Size]byte // hash of payload; set after the round if the key is to be deleted
 	stored  bool              // the target has stored the value

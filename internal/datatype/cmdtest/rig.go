@@ -37,7 +37,7 @@ type Rig struct {
 	keyspace         *keyspace.Keyspace
 	workerLock       *keyspace.WorkerLock
 	writer           resp.Writer
-	now              int64
+	now              clock.UnixMilli
 	db               int
 	argv             [][]byte
 	pos              []command.KeyPos
@@ -144,14 +144,14 @@ func (r *Rig) FieldsExpired(_ *keyspace.Txn, key []byte, parts [][]byte, gone bo
 // Keyspace is what the commands work on.
 func (r *Rig) Keyspace() *keyspace.Keyspace { return r.keyspace }
 
-// Now is the time of the Rig's clock in Unix milliseconds.
-func (r *Rig) Now() int64 { return r.now }
+// Now is the time of the Rig's clock.
+func (r *Rig) Now() clock.UnixMilli { return r.now }
 
 // Advance moves the clock forward.
-func (r *Rig) Advance(ms int64) { r.SetNow(r.now + ms) }
+func (r *Rig) Advance(ms int64) { r.SetNow(r.now.AddMillis(ms)) }
 
-// SetNow sets the clock to ms Unix milliseconds.
-func (r *Rig) SetNow(ms int64) { r.now = ms }
+// SetNow sets the clock.
+func (r *Rig) SetNow(ms clock.UnixMilli) { r.now = ms }
 
 // Select changes the database.
 func (r *Rig) Select(db int) { r.db = db }

@@ -47,5 +47,6 @@ func (r *Rig) play(t *testing.T, step *scripttest.Step) scripttest.Outcome {
 	}
 
 	reply := r.Ask(t, step.Args...)
-	return scripttest.Outcome{Reply: reply, Effects: step.EffectLines(r.logged(), r.events, r.now), Now: r.now}
+	return scripttest.Outcome{Reply: reply, Effects: step.EffectLines(r.logged(), r.events, int64(r.now)),
+		Now: int64(r.now)}
 }

@@ -1,6 +1,7 @@
 package hash
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
@@ -38,9 +39,9 @@ func (h *Hash) Prepare(l *value.Limits, pairs [][]byte) {
 	}
 }
 
-// Set gives a field a value and an expiry: a time in Unix milliseconds, NoExpiry or
+// Set gives a field a value and an expiry: a time, NoExpiry or
 // KeepExpiry. Neither field nor b may be a view of this very hash.
-func (h *Hash) Set(l *value.Limits, field, b []byte, expiry int64) Outcome {
+func (h *Hash) Set(l *value.Limits, field, b []byte, expiry clock.UnixMilli) Outcome {
 	if h.packed() {
 		lp := h.pack()
 		isShort := len(field) <= l.HashValue && len(b) <= l.HashValue

@@ -126,7 +126,7 @@ func appendElement(dst []byte, h *offheap.Heap, r offheap.Ref, typ byte, p *rdb.
 	dst = rdb.AppendString(dst, rec.Key(), p)
 	dst = rdb.AppendString(dst, valueOf(h, rec).Bytes, p)
 	if typ != rdb.TypeHash {
-		dst = rdb.AppendMillis(dst, expiryOf(rec))
+		dst = rdb.AppendMillis(dst, int64(expiryOf(rec)))
 	}
 	return dst
 }
@@ -168,7 +168,7 @@ func appendCommands(dst, key []byte, o value.Object) []byte {
 // appendTimed appends a command for a field with an expiry.
 func appendTimed(dst, key []byte, h *offheap.Heap, rec dict.Rec) []byte {
 	var at textRoom
-	return resp.AppendCommand(dst, hsetex, key, pxat, num.AppendInt(at[:0], rec.Expiry()),
+	return resp.AppendCommand(dst, hsetex, key, pxat, num.AppendInt(at[:0], int64(rec.Expiry())),
 		fields, one, rec.Key(), valueOf(h, rec).Bytes)
 }
 

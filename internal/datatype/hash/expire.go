@@ -1,14 +1,15 @@
 package hash
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
 
-// Expiry is when a field expires, in Unix milliseconds, or NoExpiry; ok is false
+// Expiry is when a field expires, or NoExpiry; ok is false
 // if it isn't there.
-func (h *Hash) Expiry(field []byte) (ms int64, ok bool) {
+func (h *Hash) Expiry(field []byte) (ms clock.UnixMilli, ok bool) {
 	if h.packed() {
 		return NoExpiry, h.Has(field)
 	}
@@ -25,9 +26,9 @@ func (h *Hash) IsDead(field []byte) bool {
 	return h.Timed() && h.table().Dict().Find(h.Heap, dict.Hash(field), field, &p) && h.dead(dict.At(h.Heap, p.Ref()))
 }
 
-// SetExpiry makes a field, which must exist, expire at ms (Unix milliseconds), or never
+// SetExpiry makes a field, which must exist, expire at ms, or never
 // if ms is NoExpiry.
-func (h *Hash) SetExpiry(field []byte, ms int64) {
+func (h *Hash) SetExpiry(field []byte, ms clock.UnixMilli) {
 	if h.packed() {
 		if ms < 0 {
 			return
@@ -41,22 +42,22 @@ func (h *Hash) SetExpiry(field []byte, ms int64) {
 	}
 }
 
-// Due is a time in Unix milliseconds before which no field expires.
-func (h *Hash) Due() int64 {
+// Due is a time before which no field expires.
+func (h *Hash) Due() clock.UnixMilli {
 	if h.packed() {
 		return never
 	}
 	return h.table().due()
 }
 
-// due returns a time, in Unix milliseconds, before which no field of o expires.
-func due(o value.Object) int64 {
+// due returns a time before which no field of o expires.
+func due(o value.Object) clock.UnixMilli {
 	h := whole(o)
 	return h.Due()
 }
 
 // expire removes up to n expired fields of o and calls gone for each. It returns the hash's new kind and length.
-func expire(o value.Object, now int64, n int, gone func(field []byte)) (kind dict.Kind, left int) {
+func expire(o value.Object, now clock.UnixMilli, n int, gone func(field []byte)) (kind dict.Kind, left int) {
 	h := whole(o)
 	t := h.table()
 	t.setDue(t.expire(now, n, gone))
@@ -66,7 +67,7 @@ func expire(o value.Object, now int64, n int, gone func(field []byte)) (kind dic
 
 // expire takes out the fields that expire before now, at most n, and returns a time
 // before which none of the others does.
-func (t table) expire(now int64, n int, gone func(field []byte)) (due int64) {
+func (t table) expire(now clock.UnixMilli, n int, gone func(field []byte)) (due clock.UnixMilli) {
 	var room [512]offheap.Ref
 	d := t.Dict()
 	for pos, end := uint64(0), false; !end; {

@@ -25,16 +25,17 @@
 package hash
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
 
-// Expiries other than a time in Unix milliseconds.
+// Expiries other than a time.
 const (
-	NoExpiry   int64 = -1
-	KeepExpiry int64 = -2 // keep the field's current expiry
+	NoExpiry   clock.UnixMilli = -1
+	KeepExpiry clock.UnixMilli = -2 // keep the field's current expiry
 )
 
 // Hash is a handle to a hash value. Any method that modifies fields may change Kind and Word, and the caller must then
@@ -43,7 +44,7 @@ type Hash struct {
 	Heap *offheap.Heap
 	Kind dict.Kind
 	Word uint64
-	now  int64 // Unix milliseconds; fields with an earlier expiry are hidden
+	now  clock.UnixMilli // fields with an earlier expiry are hidden
 }
 
 // Value is a field or its value: a text or, in a listpack, an integer that stands for
@@ -58,7 +59,7 @@ func Is(o value.Object) bool {
 
 // Of is the hash that o holds, which must be one, as it is at the time now (Unix
 // milliseconds).
-func Of(o value.Object, now int64) Hash {
+func Of(o value.Object, now clock.UnixMilli) Hash {
 	return Hash{Heap: o.Heap, Kind: o.Rec.Kind(), Word: o.Rec.Word(), now: now}
 }
 

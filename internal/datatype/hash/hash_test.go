@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
@@ -32,7 +33,7 @@ func withObject(h *Hash, f func(o value.Object)) {
 // field is a field of a model.
 type field struct {
 	value  string
-	expiry int64 // NoExpiry, or a time
+	expiry clock.UnixMilli // NoExpiry, or a time
 }
 
 // model drives a hash and a map with the same operations.
@@ -42,7 +43,7 @@ type model struct {
 	limits *value.Limits
 	want   map[string]field // includes expired fields
 	packed bool             // the hash must be a listpack
-	now    int64
+	now    clock.UnixMilli
 }
 
 func newModel(t rapid.TB, heap *offheap.Heap, l *value.Limits) *model {
@@ -61,7 +62,7 @@ func (m *model) alive(name string) bool {
 	return ok && !m.dead(name)
 }
 
-func (m *model) set(name, text string, expiry int64) {
+func (m *model) set(name, text string, expiry clock.UnixMilli) {
 	want, old := Added, m.want[name]
 	switch {
 	case m.dead(name):
@@ -104,7 +105,7 @@ func (m *model) discard(name string) {
 	delete(m.want, name)
 }
 
-func (m *model) setExpiry(name string, ms int64) {
+func (m *model) setExpiry(name string, ms clock.UnixMilli) {
 	f, there := m.want[name]
 	if !m.alive(name) || !there {
 		return
@@ -118,7 +119,7 @@ func (m *model) setExpiry(name string, ms int64) {
 
 // pass lets time pass.
 func (m *model) pass(ms int64) {
-	m.now += ms
+	m.now = m.now.AddMillis(ms)
 	m.h.now = m.now
 }
 
@@ -159,7 +160,7 @@ func (m *model) check() {
 		got[string(listpack.AppendText(nil, name))] = string(listpack.AppendText(nil, v))
 		return true
 	})
-	due, timed := int64(never), false
+	due, timed := clock.UnixMilli(never), false
 	for name, f := range m.want {
 		if f.expiry >= 0 {
 			due, timed = min(due, f.expiry), true
@@ -233,7 +234,8 @@ func TestModel(t *testing.T) {
 		m := newModel(t, heap, l)
 		defer func() { m.h.Free() }()
 		name := func(t *rapid.T) string { return nameGenerator().Draw(t, "name") }
-		times := rapid.Map(rapid.Int64Range(-20, 200), func(ms int64) int64 { return max(m.now+ms, 0) })
+		times := rapid.Map(rapid.Int64Range(-20, 200),
+			func(ms int64) clock.UnixMilli { return max(m.now.AddMillis(ms), 0) })
 		t.Repeat(map[string]func(*rapid.T){
 			"set":      func(t *rapid.T) { m.set(name(t), textGenerator().Draw(t, "text"), NoExpiry) },
 			"set more": func(t *rapid.T) { m.set(name(t), "short", NoExpiry) },
@@ -267,7 +269,7 @@ func TestLarge(t *testing.T) {
 	for i := range 20_000 {
 		expiry := NoExpiry
 		if i%3 == 0 {
-			expiry = m.now + int64(r.Uint64n(1000))
+			expiry = m.now.AddMillis(int64(r.Uint64n(1000)))
 		}
 		m.set(fmt.Sprintf("field:%d", r.Uint64n(15_000)),
 			strings.Repeat("v", int(r.Uint64n(40))*int(1+r.Uint64n(2)*150)), expiry)
@@ -359,7 +361,7 @@ func TestSampleIsDistinct(t *testing.T) {
 	heap := heaptest.New(t)
 	h := New(heap)
 	for i := range 2000 {
-		h.Set(usual, []byte(strconv.Itoa(i)), []byte("v"), []int64{NoExpiry, 10}[i%2])
+		h.Set(usual, []byte(strconv.Itoa(i)), []byte("v"), []clock.UnixMilli{NoExpiry, 10}[i%2])
 	}
 	h.now = 11
 	src := rng.New(1)

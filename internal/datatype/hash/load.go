@@ -1,6 +1,7 @@
 package hash
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/ds/ziplist"
@@ -76,7 +77,7 @@ type loadedField struct {
 	least  int64
 	name   []byte
 	value  []byte
-	expiry int64
+	expiry clock.UnixMilli
 }
 
 // pair reads a field and its value.
@@ -93,7 +94,9 @@ func (f *loadedField) triple(r *rdb.Reader) (err error) {
 	if err = f.pair(r); err != nil {
 		return err
 	}
-	if f.expiry, err = r.Millis(); err == nil && f.expiry < NoExpiry {
+	ms, err := r.Millis()
+	f.expiry = clock.UnixMilli(ms)
+	if err == nil && f.expiry < NoExpiry {
 		err = r.Corruptf("Invalid expiry of a hash field")
 	}
 	return err

@@ -1,6 +1,7 @@
 package hash
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
@@ -41,7 +42,7 @@ func (f *loadedField) redis(r *rdb.Reader) error {
 	if err := f.pair(r); err != nil || after == 0 {
 		return err
 	}
-	f.expiry = f.least + int64(after) - 1
+	f.expiry = clock.UnixMilli(f.least + int64(after) - 1)
 	return nil
 }
 
@@ -80,7 +81,7 @@ func setTriples(r *rdb.Reader, b value.Builder, h *Hash, lp []byte) error {
 		}
 		f.name, f.value, f.expiry = text(field, &rooms[0]), text(v, &rooms[1]), NoExpiry
 		if expiry.Int > 0 {
-			f.expiry = expiry.Int
+			f.expiry = clock.UnixMilli(expiry.Int)
 		}
 		if err := f.set(r, b, h); err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/testkit/heaptest"
 )
@@ -24,7 +25,7 @@ func TestRedis(t *testing.T) {
 		name     string
 		typ      byte
 		body     string
-		deadline int64
+		deadline clock.UnixMilli
 		want     string
 		err      error
 	}{

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/rdb"
@@ -19,7 +20,7 @@ import (
 // builder is a value.Builder that keeps what it is given.
 type builder struct {
 	heap     *offheap.Heap
-	deadline int64
+	deadline clock.UnixMilli
 	got      Hash
 }
 
@@ -28,13 +29,13 @@ func (b *builder) Int(int64)     { panic("BUG: an integer") }
 func (b *builder) Value(kind dict.Kind, word uint64) {
 	b.got = Hash{Heap: b.heap, Kind: kind, Word: word}
 }
-func (b *builder) Heap() *offheap.Heap   { return b.heap }
-func (b *builder) Limits() *value.Limits { return usual }
-func (b *builder) Deadline() int64       { return b.deadline }
+func (b *builder) Heap() *offheap.Heap       { return b.heap }
+func (b *builder) Limits() *value.Limits     { return usual }
+func (b *builder) Deadline() clock.UnixMilli { return b.deadline }
 
 // loaded loads a payload of RDB type typ, and returns the hash's fields as text, and its encoding.
 func loaded(
-	t testing.TB, h *offheap.Heap, typ byte, payload []byte, deadline int64,
+	t testing.TB, h *offheap.Heap, typ byte, payload []byte, deadline clock.UnixMilli,
 ) (text string, kind dict.Kind, err error) {
 	b := &builder{heap: h, deadline: deadline}
 	ok, err := value.Load(typ, rdb.NewBytesReader(payload), b)
@@ -156,7 +157,7 @@ func numbers(n int) (all []string) {
 // compression, and as copies.
 func TestSaveAndLoad(t *testing.T) {
 	for _, n := range []int{1, 30, 512, 513, 3000} {
-		for _, expiry := range []int64{NoExpiry, 5_000_000} {
+		for _, expiry := range []clock.UnixMilli{NoExpiry, 5_000_000} {
 			heap := heaptest.New(t)
 			m := newModel(t, heap, usual)
 			for i := range n {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -28,16 +29,16 @@ func tableAt(h *offheap.Heap, word uint64) table {
 
 func (t table) dueWord() []byte { return t.Heap.Space().Bytes(t.Ref, dict.RootSize+8)[dict.RootSize:] }
 
-func (t table) due() int64 { return int64(binary.LittleEndian.Uint64(t.dueWord())) }
+func (t table) due() clock.UnixMilli { return clock.UnixMilli(binary.LittleEndian.Uint64(t.dueWord())) }
 
-func (t table) setDue(ms int64) { binary.LittleEndian.PutUint64(t.dueWord(), uint64(ms)) }
+func (t table) setDue(ms clock.UnixMilli) { binary.LittleEndian.PutUint64(t.dueWord(), uint64(ms)) }
 
 // valueOf is the value in a record of a table.
 func valueOf(h *offheap.Heap, rec dict.Rec) Value {
 	return Value{Bytes: value.Object{Heap: h, Rec: rec}.Bytes()}
 }
 
-func expiryOf(rec dict.Rec) int64 {
+func expiryOf(rec dict.Rec) clock.UnixMilli {
 	if rec.HasExpiry() {
 		return rec.Expiry()
 	}
@@ -45,7 +46,7 @@ func expiryOf(rec dict.Rec) int64 {
 }
 
 // shape returns the record layout for a value of n bytes.
-func shape(n int, expiry int64) dict.Shape {
+func shape(n int, expiry clock.UnixMilli) dict.Shape {
 	if n > value.MaxInline {
 		return dict.Shape{Kind: dict.KindBlob, Expiry: expiry}
 	}
@@ -73,7 +74,7 @@ func (t table) drop(rec dict.Rec) {
 }
 
 // record makes a record that is not in the table yet, and counts its bytes.
-func (t table) record(field, b []byte, expiry int64) offheap.Ref {
+func (t table) record(field, b []byte, expiry clock.UnixMilli) offheap.Ref {
 	r, v := dict.NewRecord(t.Heap, offheap.Values, shape(len(b), expiry), field)
 	t.fill(v, b)
 	t.AddBytes(offheap.RoundUp(dict.At(t.Heap, r).Size()))
@@ -81,13 +82,13 @@ func (t table) record(field, b []byte, expiry int64) offheap.Ref {
 }
 
 // insert adds a field that is not there. hash is its dict.Hash.
-func (t table) insert(hash uint64, field, b []byte, expiry int64) {
+func (t table) insert(hash uint64, field, b []byte, expiry clock.UnixMilli) {
 	t.Dict().Insert(t.Heap, hash, t.record(field, b, expiry))
 	t.lowerDue(expiry)
 }
 
 // lowerDue lowers the table's due time if a field's new expiry is earlier.
-func (t table) lowerDue(expiry int64) {
+func (t table) lowerDue(expiry clock.UnixMilli) {
 	if expiry >= 0 && expiry < t.due() {
 		t.setDue(expiry)
 	}
@@ -95,7 +96,7 @@ func (t table) lowerDue(expiry int64) {
 
 // put changes value and expiry of the field at p. Neither field nor b may lie in
 // its record.
-func (t table) put(p *dict.Pos, field, b []byte, expiry int64) {
+func (t table) put(p *dict.Pos, field, b []byte, expiry clock.UnixMilli) {
 	old := p.Ref()
 	t.Dict().BeforeChange(t.Heap, old)
 	rec := dict.At(t.Heap, old)
@@ -123,7 +124,7 @@ func (t table) put(p *dict.Pos, field, b []byte, expiry int64) {
 
 // recordExpiry sets the expiry of the record at p, which must already have the right layout, and updates the table's
 // expiry bookkeeping. had says whether the field had an expiry before.
-func (t table) recordExpiry(p *dict.Pos, had bool, expiry int64) {
+func (t table) recordExpiry(p *dict.Pos, had bool, expiry clock.UnixMilli) {
 	if !had && expiry < 0 {
 		return
 	}
@@ -135,7 +136,7 @@ func (t table) recordExpiry(p *dict.Pos, had bool, expiry int64) {
 }
 
 // setExpiry changes the expiry of the field at p.
-func (t table) setExpiry(p *dict.Pos, expiry int64) {
+func (t table) setExpiry(p *dict.Pos, expiry clock.UnixMilli) {
 	old := p.Ref()
 	t.Dict().BeforeChange(t.Heap, old)
 	rec := dict.At(t.Heap, old)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
@@ -138,13 +139,13 @@ func (p *restoreArgs) noteAccess(c *command.Ctx, k keyspace.Key) {
 }
 
 // propagate records the command line with an absolute time.
-func (p *restoreArgs) propagate(c *command.Ctx, at int64) {
+func (p *restoreArgs) propagate(c *command.Ctx, at clock.UnixMilli) {
 	if at < 0 || p.absolute || !c.Propagating() {
 		return
 	}
 	var buf [num.MaxIntLen]byte
 	argv := append(append([][]byte(nil), c.Argv...), wordAbsTTL)
-	argv[2] = num.AppendInt(buf[:0], at)
+	argv[2] = num.AppendInt(buf[:0], int64(at))
 	c.Effect(argv...)
 }
 
@@ -177,7 +178,7 @@ func (r *restored) Heap() *offheap.Heap { return r.c.Tx.Heap(r.key) }
 func (r *restored) Limits() *value.Limits { return r.c.Settings.Limits }
 
 // Deadline implements value.Builder.
-func (r *restored) Deadline() int64 { return 0 }
+func (r *restored) Deadline() clock.UnixMilli { return 0 }
 
 // Spare implements value.Rationed. The setting is unlimited for the AOF and the primary.
 func (r *restored) Spare() int64 {
@@ -221,7 +222,7 @@ func (r *restored) discard() {
 }
 
 // store puts the value into k.
-func (r *restored) store(c *command.Ctx, k keyspace.Key, at int64) {
+func (r *restored) store(c *command.Ctx, k keyspace.Key, at clock.UnixMilli) {
 	var overwrite command.Overwrite
 	overwrite.Begin(c, k)
 	switch {

@@ -1,6 +1,7 @@
 package keycmd
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
@@ -49,7 +50,7 @@ func expire(c *command.Ctx, seconds, relative bool) error {
 }
 
 // holds reports whether o may be given the expiry at.
-func holds(when command.ExpireWhen, o value.Object, at int64) bool {
+func holds(when command.ExpireWhen, o value.Object, at clock.UnixMilli) bool {
 	if !o.Rec.HasExpiry() {
 		return when.Holds(false, 0, at)
 	}
@@ -57,14 +58,14 @@ func holds(when command.ExpireWhen, o value.Object, at int64) bool {
 }
 
 // propagateExpire records the command line as PEXPIREAT, with its conditions.
-func propagateExpire(c *command.Ctx, at int64) {
+func propagateExpire(c *command.Ctx, at clock.UnixMilli) {
 	if len(c.Argv) > 3 {
-		line := append([][]byte{wordPExpireAt, c.Arg(1), num.AppendInt(nil, at)}, c.Argv[3:]...)
+		line := append([][]byte{wordPExpireAt, c.Arg(1), num.AppendInt(nil, int64(at))}, c.Argv[3:]...)
 		c.Effect(line...)
 		return
 	}
 	var buf [num.MaxIntLen]byte
-	c.Effect(wordPExpireAt, c.Arg(1), num.AppendInt(buf[:0], at))
+	c.Effect(wordPExpireAt, c.Arg(1), num.AppendInt(buf[:0], int64(at)))
 }
 
 func runTTL(c *command.Ctx) error         { return ttl(c, true, true) }
@@ -85,9 +86,10 @@ func ttl(c *command.Ctx, seconds, relative bool) error {
 		c.W.Int(-1)
 		return nil
 	}
-	ms := o.Rec.Expiry()
+	at := o.Rec.Expiry()
+	ms := int64(at)
 	if relative {
-		ms = max(ms-c.Now(), 0)
+		ms = max(at.MillisSince(c.Now()), 0)
 	}
 	if seconds {
 		ms = int64((uint64(ms) + 500) / 1000) // the largest expiry overflows otherwise

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/rdb"
@@ -33,11 +34,11 @@ type builder struct {
 	list *List
 }
 
-func (b *builder) String([]byte)         {}
-func (b *builder) Int(int64)             {}
-func (b *builder) Heap() *offheap.Heap   { return b.h }
-func (b *builder) Limits() *value.Limits { return b.lim }
-func (b *builder) Deadline() int64       { return 0 }
+func (b *builder) String([]byte)             {}
+func (b *builder) Int(int64)                 {}
+func (b *builder) Heap() *offheap.Heap       { return b.h }
+func (b *builder) Limits() *value.Limits     { return b.lim }
+func (b *builder) Deadline() clock.UnixMilli { return 0 }
 func (b *builder) Value(kind dict.Kind, word uint64) {
 	b.list = &List{b.h, kind, word}
 }

@@ -167,7 +167,7 @@ func rdbConsumer(s *saving) step {
 		return rdbGroup
 	}
 	c := &g.Consumers[s.c]
-	s.out.dst = appendConsumerHead(s.out.dst, c.Name, c.Seen, c.Active, c.Pending, nil)
+	s.out.dst = appendConsumerHead(s.out.dst, c.Name, int64(c.Seen), int64(c.Active), c.Pending, nil)
 	return rdbOf
 }
 

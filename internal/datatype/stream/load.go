@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/datatype/stream/streamlog"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
@@ -158,7 +159,7 @@ func (l *loading) group() {
 	g := streamlog.AppendGroup(l.s, name, last, read)
 	for n := l.len(); n > 0 && l.err == nil; n-- {
 		id, ms, count := l.rawID(), l.millis(), l.len()
-		if l.err == nil && !g.AddLoose(id, ms, count) {
+		if l.err == nil && !g.AddLoose(id, clock.UnixMilli(ms), count) {
 			l.fail("Duplicated global PEL entry loading stream consumer group")
 		}
 	}
@@ -199,8 +200,8 @@ func (l *loading) consumer(g streamlog.Group) {
 		l.released(g)
 		return
 	}
-	c := streamlog.AppendConsumer(g, name, seen)
-	c.SetActive(active)
+	c := streamlog.AppendConsumer(g, name, clock.UnixMilli(seen))
+	c.SetActive(clock.UnixMilli(active))
 	for n := l.len(); n > 0 && l.err == nil; n-- {
 		id := l.rawID()
 		if l.err == nil && !g.Take(id, c) {

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/datatype/stream/streamlog"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
@@ -121,7 +122,7 @@ func changeRecent(t *rapid.T, s streamlog.Stream) {
 	case 2:
 		if nack, ok := g.FindPending(id); ok {
 			g.Give(id, nack, g.Consumer(0))
-			nack.Set(int64(n), 1)
+			nack.Set(clock.UnixMilli(n), 1)
 		}
 	case 3:
 		for range g.Idle().All() {
@@ -185,7 +186,7 @@ func TestProducersExpire(t *testing.T) {
 			{1099, 100, 300}, {1100, 100, 299}, {1349, 50, 50}, {1399, 0, 0},
 		} {
 			calls := 1
-			for ; !expireProducers(o, int64(c.now), 10); calls++ {
+			for ; !expireProducers(o, clock.UnixMilli(c.now), 10); calls++ {
 			}
 			if sum := Of(o).Producers().Summary(); sum.Producers != c.producers || sum.Tracked != c.records {
 				t.Errorf("at %d: Summary = %+v, want %d producers, %d records", c.now, sum, c.producers, c.records)

@@ -82,7 +82,7 @@ func appendConsumersHead(dst []byte, consumers int, released uint64, taken func(
 func appendGroup(dst []byte, g streamlog.Group, pack *rdb.Compressor) []byte {
 	dst = appendGroupHead(dst, g.Name(), g.LastID(), g.EntriesRead(), g.Pending(), pack)
 	for p := g.PendingFrom(streamlog.ID{}); p.Ok(); p.Next() {
-		dst = appendNack(dst, p.ID(), p.Nack().Time(), p.Nack().Count())
+		dst = appendNack(dst, p.ID(), int64(p.Nack().Time()), p.Nack().Count())
 	}
 	dst = appendConsumersHead(dst, g.Consumers(), g.Released().Len(), func(name []byte) bool {
 		_, ok := g.FindConsumer(name)
@@ -93,7 +93,7 @@ func appendGroup(dst []byte, g streamlog.Group, pack *rdb.Compressor) []byte {
 	}
 	for i := range g.Consumers() {
 		o := g.Consumer(i)
-		dst = appendConsumerHead(dst, o.Name(), o.Seen(), o.Active(), o.Pending(), pack)
+		dst = appendConsumerHead(dst, o.Name(), int64(o.Seen()), int64(o.Active()), o.Pending(), pack)
 		for p := g.PendingOf(o, streamlog.ID{}); p.Ok(); p.Next() {
 			dst = appendRawID(dst, p.ID())
 		}
@@ -204,7 +204,7 @@ func (l *line) group(key []byte, g streamlog.Group) {
 		c := g.Consumer(i)
 		l.createConsumer(key, g.Name(), c.Name())
 		for p := g.PendingOf(c, streamlog.ID{}); p.Ok(); p.Next() {
-			l.claim(key, g.Name(), c.Name(), p.ID(), p.Nack().Time(), p.Nack().Count())
+			l.claim(key, g.Name(), c.Name(), p.ID(), int64(p.Nack().Time()), p.Nack().Count())
 		}
 	}
 	for n := range g.Released().All() {

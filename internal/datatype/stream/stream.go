@@ -4,6 +4,7 @@
 package stream
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/datatype/stream/streamlog"
 	"sigrun/internal/ds/dict"
@@ -57,8 +58,8 @@ func NeedsRedis88(o value.Object) bool {
 	return sum.Producers > 0 || hasOwnRetention || HasReleased(Of(o))
 }
 
-func expireProducers(o value.Object, now int64, n int) (done bool) {
-	return Of(o).Producers().Expire(now, n)
+func expireProducers(o value.Object, now clock.UnixMilli, n int) (done bool) {
+	return Of(o).Producers().Expire(int64(now), n)
 }
 
 // HasReleased reports whether a group of s has released entries.

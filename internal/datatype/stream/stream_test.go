@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/datatype/stream/streamlog"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/net/resp"
@@ -27,7 +28,7 @@ func (b *built) Int(int64)                      {}
 func (b *built) Value(_ dict.Kind, word uint64) { b.ref = offheap.Ref(word) }
 func (b *built) Heap() *offheap.Heap            { return b.h }
 func (b *built) Limits() *value.Limits          { return &value.Limits{} }
-func (b *built) Deadline() int64                { return 0 }
+func (b *built) Deadline() clock.UnixMilli      { return 0 }
 func (b *built) load(typ byte, body []byte) error {
 	_, err := value.Load(typ, rdb.NewBytesReader(body), b)
 	return err

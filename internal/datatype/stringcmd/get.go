@@ -73,7 +73,7 @@ func runGetEx(c *command.Ctx) error {
 	case e.Timed():
 		c.Tx.Expiry().Set(k, at)
 		var buf [num.MaxIntLen]byte
-		c.Effect(wordPExpireAt, k.B, num.AppendInt(buf[:0], at))
+		c.Effect(wordPExpireAt, k.B, num.AppendInt(buf[:0], int64(at)))
 		c.Event(command.EventGeneric, "expire", k.B)
 	case e.Persistent() && o.Rec.HasExpiry():
 		c.Tx.Expiry().Set(k, keyspace.NoExpiry)

@@ -3,6 +3,7 @@ package stringcmd
 import (
 	"math"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/net/resp"
@@ -145,7 +146,7 @@ func replyFloats(w *resp.Writer, sum []byte, applied num.LongDouble) {
 }
 
 // store makes the key hold sum. at is the time of the expiry option, if that has one.
-func (p *incrExArgs) store(c *command.Ctx, sum []byte, at int64, hadExpiry bool) {
+func (p *incrExArgs) store(c *command.Ctx, sum []byte, at clock.UnixMilli, hadExpiry bool) {
 	k := c.Keys[0]
 	expires := p.expiry.Timed() && !(p.enx && hadExpiry)
 	if expires && c.Tx.Expiry().Past(at) {

@@ -112,7 +112,7 @@ func runMSetEx(c *command.Ctx) error {
 		}
 	case c.Propagating() && m.expiry.Timed() && !m.expiry.Millis():
 		var buf [num.MaxIntLen]byte
-		c.Effect(m.absolute(c.Argv, num.AppendInt(buf[:0], at))...)
+		c.Effect(m.absolute(c.Argv, num.AppendInt(buf[:0], int64(at)))...)
 	}
 	c.W.Int(1)
 	return nil

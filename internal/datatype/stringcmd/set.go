@@ -1,6 +1,7 @@
 package stringcmd
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/storage/keyspace"
@@ -125,7 +126,7 @@ func (s *setArgs) old(c *command.Ctx) (o value.Object, found bool, err error) {
 
 // propagate records the effect: a SET with an absolute time and without GET. A command line
 // that already has this form is used unchanged.
-func (s *setArgs) propagate(c *command.Ctx, at int64) {
+func (s *setArgs) propagate(c *command.Ctx, at clock.UnixMilli) {
 	switch {
 	case !c.Propagating():
 	case s.when.compares() && (s.when != ifEqual || c.Replicated()): // Valkey 9.1 can load IFEQ from an AOF
@@ -137,14 +138,14 @@ func (s *setArgs) propagate(c *command.Ctx, at int64) {
 			name = c.Arg(0)
 		}
 		var buf [num.MaxIntLen]byte
-		c.Effect(name, s.key.B, s.value, wordPXAt, num.AppendInt(buf[:0], at))
+		c.Effect(name, s.key.B, s.value, wordPXAt, num.AppendInt(buf[:0], int64(at)))
 	case s.get && len(c.Argv) > 3:
 		c.Effect(withoutGet(c.Argv)...)
 	}
 }
 
 // logPlainSet adds the effect of store as a SET without conditions.
-func logPlainSet(c *command.Ctx, key, value []byte, at int64) {
+func logPlainSet(c *command.Ctx, key, value []byte, at clock.UnixMilli) {
 	switch at {
 	case keyspace.NoExpiry:
 		c.Effect(wordSet, key, value)
@@ -152,7 +153,7 @@ func logPlainSet(c *command.Ctx, key, value []byte, at int64) {
 		c.Effect(wordSet, key, value, wordKeepTTL)
 	default:
 		var buf [num.MaxIntLen]byte
-		c.Effect(wordSet, key, value, wordPXAt, num.AppendInt(buf[:0], at))
+		c.Effect(wordSet, key, value, wordPXAt, num.AppendInt(buf[:0], int64(at)))
 	}
 }
 
@@ -207,7 +208,7 @@ func setFor(c *command.Ctx, name, value, ttl []byte, seconds bool) error {
 	store(c, k, value, at)
 	if c.Propagating() {
 		var buf [num.MaxIntLen]byte
-		c.Effect(name, k.B, value, wordPXAt, num.AppendInt(buf[:0], at))
+		c.Effect(name, k.B, value, wordPXAt, num.AppendInt(buf[:0], int64(at)))
 	}
 	c.W.OK()
 	return nil

@@ -6,6 +6,7 @@
 package stringcmd
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/net/resp"
@@ -101,7 +102,7 @@ func text(o value.Object, buf []byte) []byte {
 }
 
 // store sets k to b and sends the keyspace events.
-func store(c *command.Ctx, k keyspace.Key, b []byte, expiry int64) {
+func store(c *command.Ctx, k keyspace.Key, b []byte, expiry clock.UnixMilli) {
 	if !c.Notifying() {
 		c.Tx.Strings().Set(k, b, expiry)
 		return

@@ -12,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
@@ -346,7 +347,7 @@ func (b *builder) Int(int64)                         { panic("an integer") }
 func (b *builder) Value(kind dict.Kind, word uint64) { b.s = &Set{b.h, kind, word} }
 func (b *builder) Heap() *offheap.Heap               { return b.h }
 func (b *builder) Limits() *value.Limits             { return &limits }
-func (b *builder) Deadline() int64                   { return 0 }
+func (b *builder) Deadline() clock.UnixMilli         { return 0 }
 
 // load reads a set of an RDB type and wants nothing to be left if that fails.
 func load(t testing.TB, h *offheap.Heap, typ byte, body []byte) (*Set, error) {

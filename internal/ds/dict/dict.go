@@ -41,6 +41,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -359,7 +360,7 @@ func (d *Dict) forget(r Rec) {
 
 // SetExpiry tells the table that the record at p got, changed or lost (ms < 0)
 // its expiry; had says whether it had one.
-func (d *Dict) SetExpiry(h *offheap.Heap, p *Pos, had bool, ms int64) {
+func (d *Dict) SetExpiry(h *offheap.Heap, p *Pos, had bool, ms clock.UnixMilli) {
 	if had {
 		d.expires--
 	}

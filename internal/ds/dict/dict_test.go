@@ -5,12 +5,13 @@ import (
 	"math"
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/testkit/heaptest"
 )
 
-func newRecord(h *offheap.Heap, key, value string, expiry int64) offheap.Ref {
+func newRecord(h *offheap.Heap, key, value string, expiry clock.UnixMilli) offheap.Ref {
 	s := Shape{Kind: KindRaw, Len: len(value), Expiry: expiry}
 	r := h.Alloc(s.Size(len(key)), offheap.Records)
 	copy(s.Write(h.Ptr(r), []byte(key)), value)
@@ -19,7 +20,7 @@ func newRecord(h *offheap.Heap, key, value string, expiry int64) offheap.Ref {
 
 type want struct {
 	value  string
-	expiry int64
+	expiry clock.UnixMilli
 }
 
 // model drives a Dict and a map with the same operations.
@@ -30,7 +31,7 @@ type model struct {
 	want map[string]want
 }
 
-func (m *model) put(key, value string, expiry int64) {
+func (m *model) put(key, value string, expiry clock.UnixMilli) {
 	hash := Hash([]byte(key))
 	var p Pos
 	if m.d.Find(m.h, hash, []byte(key), &p) {
@@ -80,7 +81,7 @@ func (m *model) check() {
 	}
 }
 
-func (m *model) expire(now int64) {
+func (m *model) expire(now clock.UnixMilli) {
 	for pos := uint64(0); ; {
 		refs, next := m.d.Expired(m.h, pos, now, nil, nil)
 		for _, r := range refs {
@@ -117,9 +118,9 @@ func TestModel(t *testing.T) {
 			k := fmt.Sprintf("key:%d", r.Uint64n(room))
 			// All keys of the model belong to one partition of 16.
 			if r.Uint64n(100) < grow {
-				expiry := int64(-1)
+				expiry := clock.UnixMilli(-1)
 				if r.Uint64n(3) == 0 {
-					expiry = int64(r.Uint64n(1_000_000))
+					expiry = clock.UnixMilli(r.Uint64n(1_000_000))
 				}
 				m.put(k, fmt.Sprint(r.Uint64n(1<<(r.Uint64n(60)+1))), expiry)
 			} else {
@@ -127,7 +128,7 @@ func TestModel(t *testing.T) {
 			}
 		}
 		m.check()
-		m.expire(int64(r.Uint64n(500_000)))
+		m.expire(clock.UnixMilli(r.Uint64n(500_000)))
 		m.check()
 	}
 	for k := range m.want {
@@ -140,17 +141,19 @@ func TestModel(t *testing.T) {
 
 // step is a fuzz operation on n consecutive keys, starting at number from. The expiry comes from the input byte that
 // selects the operation.
-type step func(m *model, from, n int, expiry int64)
+type step func(m *model, from, n int, expiry clock.UnixMilli)
 
 // steps are what FuzzModel can do.
 var steps = []step{
-	func(m *model, from, n int, _ int64) { m.each(from, n, func(key string) { m.put(key, key, -1) }) },
-	func(m *model, from, n int, expiry int64) {
+	func(m *model, from, n int, _ clock.UnixMilli) {
+		m.each(from, n, func(key string) { m.put(key, key, -1) })
+	},
+	func(m *model, from, n int, expiry clock.UnixMilli) {
 		m.each(from, n, func(key string) { m.put(key, "", expiry) })
 	},
-	func(m *model, from, n int, _ int64) { m.each(from, n, m.del) },
-	func(m *model, _, _ int, now int64) { m.expire(now) },
-	func(m *model, _, _ int, _ int64) { m.check() },
+	func(m *model, from, n int, _ clock.UnixMilli) { m.each(from, n, m.del) },
+	func(m *model, _, _ int, now clock.UnixMilli) { m.expire(now) },
+	func(m *model, _, _ int, _ clock.UnixMilli) { m.check() },
 }
 
 func (m *model) each(from, n int, do func(key string)) {
@@ -169,7 +172,7 @@ func FuzzModel(f *testing.F) {
 		m := &model{t: t, h: heaptest.New(t), d: New(4), want: map[string]want{}}
 		for in = in[:min(len(in), 400)]; len(in) >= 4; in = in[4:] {
 			kind := int(in[0])
-			steps[kind%len(steps)](m, int(in[2])<<8|int(in[3]), 4*int(in[1]), int64(kind/len(steps)))
+			steps[kind%len(steps)](m, int(in[2])<<8|int(in[3]), 4*int(in[1]), clock.UnixMilli(kind/len(steps)))
 		}
 		m.check()
 		for key := range m.want {
@@ -242,7 +245,7 @@ func TestRecord(t *testing.T) {
 	h := heaptest.NewLoose(t)
 	for _, klen := range []int{0, 1, 127, 128, 20000} {
 		for _, vlen := range []int{0, 5, 127, 128, 16384} {
-			for _, expiry := range []int64{-1, 0, 1, math.MaxInt64} {
+			for _, expiry := range []clock.UnixMilli{-1, 0, 1, math.MaxInt64} {
 				key, value := string(make([]byte, klen)), string(make([]byte, vlen))
 				r := newRecord(h, key, value, expiry)
 				rec := At(h, r)

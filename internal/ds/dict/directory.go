@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -19,13 +20,13 @@ type entry struct {
 	info uint64 // count | earliest expiry<<16
 }
 
-func (e *entry) ref() offheap.Ref { return offheap.Ref(e.seg & refMask) }
-func (e *entry) depth() uint      { return uint(e.seg>>40) & 0xff }
-func (e *entry) buckets() int     { return int(e.seg >> 48) }
-func (e *entry) count() int       { return int(e.info & 0xffff) }
-func (e *entry) earliest() int64  { return int64(e.info >> 16) }
+func (e *entry) ref() offheap.Ref          { return offheap.Ref(e.seg & refMask) }
+func (e *entry) depth() uint               { return uint(e.seg>>40) & 0xff }
+func (e *entry) buckets() int              { return int(e.seg >> 48) }
+func (e *entry) count() int                { return int(e.info & 0xffff) }
+func (e *entry) earliest() clock.UnixMilli { return clock.UnixMilli(e.info >> 16) }
 
-func (e *entry) setEarliest(ms int64) { e.info = e.info&0xffff | uint64(ms)<<16 }
+func (e *entry) setEarliest(ms clock.UnixMilli) { e.info = e.info&0xffff | uint64(ms)<<16 }
 
 func makeEntry(seg offheap.Ref, depth uint, buckets, count int, earliest int64) entry {
 	return entry{
@@ -34,7 +35,7 @@ func makeEntry(seg offheap.Ref, depth uint, buckets, count int, earliest int64) 
 	}
 }
 
-func (e *entry) noteExpiry(ms int64) {
+func (e *entry) noteExpiry(ms clock.UnixMilli) {
 	ms = min(max(ms, 0), never-1)
 	if ms < e.earliest() {
 		e.setEarliest(ms)
@@ -74,7 +75,7 @@ func (d *directory) create(h *offheap.Heap) {
 
 // rebuild replaces the segment of canonical entry i.
 func (d *directory) rebuild(
-	h *offheap.Heap, i uint64, depth uint, buckets int, floor int64, refs []offheap.Ref, hashes []uint64,
+	h *offheap.Heap, i uint64, depth uint, buckets int, floor clock.UnixMilli, refs []offheap.Ref, hashes []uint64,
 ) {
 	freeSegment(h, d.entryAt(h, i))
 	d.build(h, i, depth, buckets, floor, refs, hashes)
@@ -84,7 +85,7 @@ func (d *directory) rebuild(
 // from i on. A segment whose records can't be divided has at most maxBuckets
 // buckets and long chains. Nothing in records of KindTimed expires before floor.
 func (d *directory) build(
-	h *offheap.Heap, i uint64, depth uint, buckets int, floor int64, refs []offheap.Ref, hashes []uint64,
+	h *offheap.Heap, i uint64, depth uint, buckets int, floor clock.UnixMilli, refs []offheap.Ref, hashes []uint64,
 ) {
 	buckets = roundBuckets(buckets)
 	seg := newSegment(h, buckets)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"unsafe"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/sys/offheap"
 )
@@ -137,14 +138,14 @@ func (r Rec) SetResidency(p Residency) {
 // HasExpiry reports whether r expires.
 func (r Rec) HasExpiry() bool { return *r.flags()&flagExpiry != 0 }
 
-// Expiry is when r expires, in Unix milliseconds; r must have an expiry.
-func (r Rec) Expiry() int64 {
-	return *(*int64)(unsafe.Add(r.p, headerSize))
+// Expiry is when r expires; r must have an expiry.
+func (r Rec) Expiry() clock.UnixMilli {
+	return *(*clock.UnixMilli)(unsafe.Add(r.p, headerSize))
 }
 
 // SetExpiry changes the expiry of a record that has one.
-func (r Rec) SetExpiry(ms int64) {
-	*(*int64)(unsafe.Add(r.p, headerSize)) = ms
+func (r Rec) SetExpiry(ms clock.UnixMilli) {
+	*(*clock.UnixMilli)(unsafe.Add(r.p, headerSize)) = ms
 }
 
 // Epoch returns r's epoch bit, 0 or 1, from which a snapshot tells whether it still has to save r.
@@ -311,8 +312,8 @@ func PutWord(v []byte, word uint64) {
 type Shape struct {
 	Kind      Kind
 	Residency Residency
-	Len       int   // bytes of a raw value
-	Expiry    int64 // Unix milliseconds; negative: none
+	Len       int             // bytes of a raw value
+	Expiry    clock.UnixMilli // negative: none
 }
 
 // Shape is the shape of r. Its Expiry is -1 if r has none.

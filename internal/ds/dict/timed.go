@@ -1,6 +1,9 @@
 package dict
 
-import "sigrun/internal/sys/offheap"
+import (
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/offheap"
+)
 
 // This file handles the expiry of records, and of the elements inside KindTimed records (hash fields). Only the caller
 // knows when an element expires. A segment's earliest expiry covers the elements too, so one comparison tells whether
@@ -21,12 +24,14 @@ func (d *Dict) SetTimed(h *offheap.Heap, p *Pos, timed bool) {
 }
 
 // NoteDue tells the table that something in the record at p expires at ms.
-func (d *Dict) NoteDue(h *offheap.Heap, p *Pos, ms int64) { d.dir.entryAt(h, p.index).noteExpiry(ms) }
+func (d *Dict) NoteDue(h *offheap.Heap, p *Pos, ms clock.UnixMilli) {
+	d.dir.entryAt(h, p.index).noteExpiry(ms)
+}
 
-// Earliest returns a time, in Unix milliseconds, before which nothing in the table expires. It reads the directory
+// Earliest returns a time before which nothing in the table expires. It reads the directory
 // entry of every segment.
-func (d *Dict) Earliest(h *offheap.Heap) int64 {
-	earliest := int64(never)
+func (d *Dict) Earliest(h *offheap.Heap) clock.UnixMilli {
+	earliest := clock.UnixMilli(never)
 	if d.dir.root == 0 || d.expires == 0 && d.timed == 0 {
 		return earliest
 	}
@@ -47,7 +52,7 @@ const expirySegments = 4
 // expired, and returns early after scanning a few others without a result. due returns the earliest expiry among the
 // elements of a KindTimed record; it may be nil if there are no such records.
 func (d *Dict) Expired(
-	h *offheap.Heap, pos uint64, now int64, due func(Rec) int64, dst []offheap.Ref,
+	h *offheap.Heap, pos uint64, now clock.UnixMilli, due func(Rec) clock.UnixMilli, dst []offheap.Ref,
 ) ([]offheap.Ref, uint64) {
 	if d.dir.root == 0 || d.expires == 0 && d.timed == 0 {
 		return dst, 0
@@ -71,17 +76,19 @@ func (d *Dict) Expired(
 
 // expiredIn appends the expired records of e's segment and makes its earliest
 // expiry exact for the others.
-func expiredIn(h *offheap.Heap, e *entry, now int64, due func(Rec) int64, dst []offheap.Ref) []offheap.Ref {
+func expiredIn(
+	h *offheap.Heap, e *entry, now clock.UnixMilli, due func(Rec) clock.UnixMilli, dst []offheap.Ref,
+) []offheap.Ref {
 	var room [maxBuckets*slots + 64]offheap.Ref
 	all := room[:0]
 	base := h.Ptr(e.ref())
 	for b := range e.buckets() {
 		all = appendRefs(h, addBucket(base, b), all)
 	}
-	earliest := int64(never)
+	earliest := clock.UnixMilli(never)
 	for _, r := range all {
 		rec := At(h, r)
-		ms := int64(never)
+		ms := clock.UnixMilli(never)
 		if rec.HasExpiry() {
 			ms = rec.Expiry()
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/testkit/heaptest"
@@ -15,12 +16,12 @@ type timedModel struct {
 	t    *testing.T
 	h    *offheap.Heap
 	d    Dict
-	want map[string]int64
+	want map[string]clock.UnixMilli
 }
 
-func dueOf(r Rec) int64 { return int64(r.Word()) }
+func dueOf(r Rec) clock.UnixMilli { return clock.UnixMilli(r.Word()) }
 
-func (m *timedModel) put(key string, due int64) {
+func (m *timedModel) put(key string, due clock.UnixMilli) {
 	var p Pos
 	kind := KindOther
 	if due > 0 {
@@ -56,7 +57,7 @@ func (m *timedModel) del(key string) {
 
 // sweep wants every record that is due to be found, and no other; what is found
 // ceases to be timed.
-func (m *timedModel) sweep(now int64) {
+func (m *timedModel) sweep(now clock.UnixMilli) {
 	m.t.Helper()
 	for pos, end := uint64(0), false; !end; {
 		refs, next := m.d.Expired(m.h, pos, now, dueOf, nil)
@@ -86,8 +87,8 @@ func TestTimed(t *testing.T) {
 	const seed = 11
 	t.Logf("seed %d", seed)
 	r := rng.New(seed)
-	m := &timedModel{t: t, h: heaptest.NewLoose(t), want: map[string]int64{}}
-	now := int64(0)
+	m := &timedModel{t: t, h: heaptest.NewLoose(t), want: map[string]clock.UnixMilli{}}
+	now := clock.UnixMilli(0)
 	for round := range 60 {
 		keys := []uint64{3, 300, 20000}[round%3]
 		for range 2000 {
@@ -98,7 +99,7 @@ func TestTimed(t *testing.T) {
 			case 1:
 				m.put(key, 0)
 			default:
-				m.put(key, now+1+int64(r.Uint64n(3000)))
+				m.put(key, now.AddMillis(1+int64(r.Uint64n(3000))))
 			}
 		}
 		if err := m.d.Check(m.h); err != nil {
@@ -113,7 +114,7 @@ func TestTimed(t *testing.T) {
 		if m.d.Timed() != timed {
 			t.Fatalf("%d records are timed, not %d", m.d.Timed(), timed)
 		}
-		now += int64(r.Uint64n(2000))
+		now = now.AddMillis(int64(r.Uint64n(2000)))
 		m.sweep(now)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"unsafe"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/sys/offheap"
@@ -74,7 +75,7 @@ func (t *Table) Delete(d *dict.Dict, h *offheap.Heap, p *dict.Pos) {
 
 // SetExpiry tells subtable d that the record at p now expires at ms, or never if ms < 0. had says whether it had an
 // expiry before.
-func (t *Table) SetExpiry(d *dict.Dict, h *offheap.Heap, p *dict.Pos, had bool, ms int64) {
+func (t *Table) SetExpiry(d *dict.Dict, h *offheap.Heap, p *dict.Pos, had bool, ms clock.UnixMilli) {
 	t.sum.add(d, -1)
 	d.SetExpiry(h, p, had, ms)
 	t.sum.add(d, 1)
@@ -153,7 +154,7 @@ func (t *Table) Drain(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap
 
 // Expired appends the expired records of one segment, so they are all of one subtable.
 func (t *Table) Expired(
-	h *offheap.Heap, pos uint64, now int64, due func(dict.Rec) int64, dst []offheap.Ref,
+	h *offheap.Heap, pos uint64, now clock.UnixMilli, due func(dict.Rec) clock.UnixMilli, dst []offheap.Ref,
 ) ([]offheap.Ref, uint64) {
 	if t.Expires()+t.Timed() == 0 {
 		return dst, 0

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/sys/offheap"
@@ -24,7 +25,7 @@ var usedSlots = []int{0, 1, 2047, 5, 2048, 9000, slots - 1}
 
 // entry is what the model knows about a key. A key is a number, and its record has that in decimal.
 type entry struct {
-	expiry int64
+	expiry clock.UnixMilli
 	timed  bool
 }
 
@@ -77,7 +78,7 @@ func (m *model) change(src *rng.Source) {
 	key := int(src.Uint64n(1500))
 	next := entry{expiry: noExpiry, timed: src.Uint64n(8) == 0}
 	if src.Uint64n(2) == 0 {
-		next.expiry = int64(1 + src.Uint64n(100))
+		next.expiry = clock.UnixMilli(1 + src.Uint64n(100))
 	}
 	shape := dict.Shape{Kind: dict.KindOther, Expiry: next.expiry}
 	if next.timed {
@@ -208,9 +209,9 @@ func TestScanFinishesThePartitionThatItHasBegun(t *testing.T) {
 }
 
 func TestExpired(t *testing.T) {
-	due := func(dict.Rec) int64 { return timedDue }
+	due := func(dict.Rec) clock.UnixMilli { return timedDue }
 	eachLayout(t, func(_ *testing.T, m *model) {
-		for _, now := range []int64{0, 1, timedDue - 1, timedDue, 100} {
+		for _, now := range []clock.UnixMilli{0, 1, timedDue - 1, timedDue, 100} {
 			expired := m.walk(func(pos uint64) ([]offheap.Ref, uint64) {
 				return m.table.Expired(m.heap, pos, now, due, nil)
 			})

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"sigrun/internal/acl"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -58,7 +59,7 @@ type Checker struct {
 	services *Services
 	state    *state.State
 	config   *config.Store
-	began    int64        // start of the worker's turn, in monotonic nanoseconds
+	began    clock.Mono   // start of the worker's turn
 	next     state.Events // the first changes of the state after that start
 
 	request     Request
@@ -78,7 +79,7 @@ func NewChecker(w Worker, ctx *command.Ctx, services *Services, st *state.State,
 
 // BeginTurn is called each time that the worker has taken its lock. Requests that have to wait for the server's state
 // wait for the events in next, which the worker has obtained before any check has tested that state.
-func (c *Checker) BeginTurn(now int64, next state.Events) { c.began, c.next = now, next }
+func (c *Checker) BeginTurn(now clock.Mono, next state.Events) { c.began, c.next = now, next }
 
 // BeginTick makes the next command check the memory, even if it is a read. Other loops and the buffers of clients may
 // have taken memory since the last tick.

@@ -76,5 +76,5 @@ func classOf(spec *command.Spec) history.Metric {
 
 // Event adds an event to the history. Any goroutine may call it.
 func (m *Server) Event(kind history.Kind, detail string) {
-	m.History.Events.Add(m.Clock.Wall()/1e6, kind, detail)
+	m.History.Events.Add(m.Clock.Wall().Unix(), kind, detail)
 }

@@ -36,7 +36,7 @@ func (r *Recorder) log(l *commandLog, c *command.Ctx, s *session.Session, amount
 		return
 	}
 	e := stats.Entry{
-		Time: r.tx.Now() / 1000, Value: amount, Args: c.Outcome.Secrets.Redact(c.Argv), Client: s.Addr(), Name: s.Name,
+		Time: r.tx.Now().Unix(), Value: amount, Args: c.Outcome.Secrets.Redact(c.Argv), Client: s.Addr(), Name: s.Name,
 	}
 	r.server.CommandLog.Add(l.kind, e, stats.LogLimits{
 		Entries: int(r.config.Int(l.maxLen)),

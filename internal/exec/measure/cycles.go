@@ -1,6 +1,9 @@
 package measure
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Cycles describes the turns of all loops since the statistics were reset. Times are in
 // nanoseconds.
@@ -23,23 +26,23 @@ func (c *cycles) reset() {
 	}
 }
 
-// Ticked records a tick. nanos is its whole time, and includes durableNanos.
-func (r *Recorder) Ticked(requests int, nanos, durableNanos int64) {
+// Ticked records a tick. elapsed is its whole time, and includes durableNanos.
+func (r *Recorder) Ticked(requests int, elapsed, durableTime time.Duration) {
 	c := &r.cycles
 	if n := int64(requests); n > c.requests.Load() {
 		c.requests.Store(n)
 	}
-	if durableNanos != 0 {
-		c.durable.Add(durableNanos)
+	if durableTime != 0 {
+		c.durable.Add(int64(durableTime))
 	}
-	c.ticks.Add(nanos)
-	if nanos > c.longest.Load() {
-		c.longest.Store(nanos)
+	c.ticks.Add(int64(elapsed))
+	if elapsed > time.Duration(c.longest.Load()) {
+		c.longest.Store(int64(elapsed))
 	}
 }
 
-// CronRan records a cron that took nanos.
-func (r *Recorder) CronRan(nanos int64) { r.cycles.crons.Add(nanos) }
+// CronRan records how long a cron took.
+func (r *Recorder) CronRan(elapsed time.Duration) { r.cycles.crons.Add(int64(elapsed)) }
 
 // PublishCalls makes the calls so far count in Server.RecentCalls.
 func (r *Recorder) PublishCalls() { r.publishedCalls.Store(r.Calls) }

@@ -1,6 +1,8 @@
 package measure
 
 import (
+	"time"
+
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
@@ -58,13 +60,13 @@ func (r *Recorder) sampleKey(w Window) {
 const maxChargedKeys = 128
 
 // chargeKeys divides the time of a long command among its keys.
-func (r *Recorder) chargeKeys(c *command.Ctx, s *session.Session, nanos int64) {
+func (r *Recorder) chargeKeys(c *command.Ctx, s *session.Session, elapsed time.Duration) {
 	if IsConsole(s) {
 		return
 	}
 	for _, k := range c.Keys[:min(len(c.Keys), maxChargedKeys)] {
 		u := hotkeys.Sample{
-			DB: s.DB, Hash: k.Hash, Key: k.B, Weight: uint64(nanos) / uint64(len(c.Keys)),
+			DB: s.DB, Hash: k.Hash, Key: k.B, Weight: uint64(elapsed) / uint64(len(c.Keys)),
 			Write: c.Spec.Is(command.Write),
 		}
 		r.hotKeys.byTime.Add(&u, r.tx.Now())
@@ -82,7 +84,7 @@ func (m *Server) HotKeys(byTime bool) (tops []hotkeys.Top, millis int64) {
 			all = append(all, &r.hotKeys.byCalls)
 		}
 	}
-	return hotkeys.Merge(m.Clock.Wall()/1000, all...)
+	return hotkeys.Merge(m.Clock.Wall().Milli(), all...)
 }
 
 // ForgetHotKeys drops all samples. The caller has locked all partitions.

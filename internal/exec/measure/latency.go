@@ -1,6 +1,8 @@
 package measure
 
 import (
+	"time"
+
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/telemetry/stats"
@@ -83,12 +85,12 @@ func (m *Server) ConfigureLatency() {
 	}
 }
 
-// Delayed gives the latency monitor an event that took nanos, if that reaches
+// Delayed gives the latency monitor the duration of an event, if that reaches
 // latency-monitor-threshold. Any goroutine may call it.
-func (m *Server) Delayed(event string, nanos int64) {
+func (m *Server) Delayed(event string, elapsed time.Duration) {
 	limit := m.Config.Int(config.LatencyMonitorThreshold)
-	if millis := nanos / 1e6; limit > 0 && millis >= limit {
-		m.Delays.Note(event, m.Clock.Wall()/1e6, millis)
+	if millis := elapsed.Milliseconds(); limit > 0 && millis >= limit {
+		m.Delays.Note(event, m.Clock.Wall().Unix(), millis)
 	}
 }
 

@@ -3,6 +3,7 @@ package measure_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -102,7 +103,7 @@ func TestCommandLogsStartAtTheirThresholds(t *testing.T) {
 	c := r.Load(s, "set k secret")
 	c.Hide(2)
 	for n := range 11 {
-		r.Stats.Took(c, s, int64(n)*1000)
+		r.Stats.Took(c, s, time.Duration(n)*time.Microsecond)
 		r.Stats.Received(c, s, n)
 		r.Stats.Replied(c, s, n)
 	}

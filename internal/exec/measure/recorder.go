@@ -13,6 +13,7 @@ package measure
 import (
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
@@ -76,19 +77,19 @@ func (r *Recorder) Rejected(spec *command.Spec, text string) {
 	r.Errors.Count(text)
 }
 
-// Took records how many nanoseconds a command of s took. Most quick commands are not
+// Took records how long a command of s took. Most quick commands are not
 // timed one by one and never get here; see timer.
-func (r *Recorder) Took(c *command.Ctx, s *session.Session, nanos int64) {
+func (r *Recorder) Took(c *command.Ctx, s *session.Session, elapsed time.Duration) {
 	if c.Origin != command.FromScript && c.Origin != command.FromTransaction { // EVAL and EXEC include this time
-		r.timer.timedNanos += nanos
+		r.timer.timedTotal += elapsed
 	}
-	r.Commands[c.Spec.ID()].Nanos += uint64(nanos)
-	r.nanos += uint64(nanos)
-	r.latencies.record(c.Spec.ID(), uint64(nanos))
-	r.activity.of(c.Spec.ID()).durations.Record(uint64(nanos), 1)
-	r.tracing.nanos = nanos
-	r.server.Delayed(delayEvent(c.Spec), nanos)
-	r.logIfOver(&slowLog, c, s, nanos/1000)
+	r.Commands[c.Spec.ID()].Nanos += uint64(elapsed)
+	r.nanos += uint64(elapsed)
+	r.latencies.record(c.Spec.ID(), uint64(elapsed))
+	r.activity.of(c.Spec.ID()).durations.Record(uint64(elapsed), 1)
+	r.tracing.elapsed = elapsed
+	r.server.Delayed(delayEvent(c.Spec), elapsed)
+	r.logIfOver(&slowLog, c, s, elapsed.Microseconds())
 }
 
 // Received records the size in bytes of a request that has run.

@@ -2,6 +2,7 @@ package measure
 
 import (
 	"sync/atomic"
+	"time"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
@@ -34,9 +35,9 @@ func (m *Server) ResetSlots(slots *hashslot.SlotSet) {
 }
 
 // ChargeSlot adds to the use of a slot, unless that is negative. in and out are bytes.
-func (r *Recorder) ChargeSlot(slot int, nanos int64, in, out int) {
+func (r *Recorder) ChargeSlot(slot int, elapsed time.Duration, in, out int) {
 	if r.slots != nil && slot >= 0 {
-		r.slots[slot].add(nanos, in, out)
+		r.slots[slot].add(elapsed, in, out)
 	}
 }
 
@@ -56,8 +57,8 @@ func (r *Recorder) chargeRequest(c *command.Ctx, slot, in, out int) {
 	r.ChargeSlot(slot, 0, in, out)
 }
 
-func (u *SlotUse) add(nanos int64, in, out int) {
-	u.Nanos.Add(nanos)
+func (u *SlotUse) add(elapsed time.Duration, in, out int) {
+	u.Nanos.Add(int64(elapsed))
 	u.BytesIn.Add(int64(in))
 	u.BytesOut.Add(int64(out))
 }

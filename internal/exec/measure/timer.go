@@ -1,6 +1,9 @@
 package measure
 
 import (
+	"time"
+
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
@@ -14,10 +17,10 @@ import (
 // and its quick commands share that time.
 type Timer struct {
 	windows    uint32
-	began      int64 // monotonic nanoseconds; 0 unless this window is timed
-	timedNanos int64 // taken by the commands that were timed one by one
-	quick      []int // the Spec.ID of each other command, if this window is timed
-	timeAll    bool  // the slow log, the slots' statistics, HOTKEYS or TRACE need the time of each command
+	began      clock.Mono    // 0 unless this window is timed
+	timedTotal time.Duration // taken by the commands that were timed one by one
+	quick      []int         // the Spec.ID of each other command, if this window is timed
+	timeAll    bool          // the slow log, the slots' statistics, HOTKEYS or TRACE need the time of each command
 }
 
 // sampledWindows is how many windows one timed window stands for.
@@ -40,7 +43,7 @@ func (r *Recorder) BeginWindow(w Window) {
 	limit := r.config.Int(config.CommandLogExecutionSlowerThan)
 	logsQuick := limit >= 0 && limit < quickMicros
 	r.hotKeys.session = r.server.hotKeySession.Load()
-	t.timedNanos = 0
+	t.timedTotal = 0
 	t.timeAll = logsQuick || r.slots != nil || r.hotKeys.session.Running()
 	r.WatchTraces()
 }
@@ -49,7 +52,7 @@ func (r *Recorder) BeginWindow(w Window) {
 func (r *Recorder) EndWindow() {
 	t := &r.timer
 	if n := len(t.quick); n > 0 {
-		each := uint64(max(r.server.Clock.Mono()-t.began-t.timedNanos, 0)) / uint64(n)
+		each := uint64(max(r.server.Clock.Mono().Sub(t.began)-t.timedTotal, 0)) / uint64(n)
 		for _, id := range t.quick {
 			r.Commands[id].Nanos += sampledWindows * each
 			r.nanos += sampledWindows * each
@@ -65,9 +68,9 @@ func (r *Recorder) MayBeSlow(spec *command.Spec, argc int) bool {
 	return !spec.Brief(argc) || r.timer.timeAll
 }
 
-// Start is called before a request runs. It returns the monotonic time in nanoseconds
+// Start is called before a request runs. It returns the monotonic time
 // if the request is timed on its own, or else 0.
-func (r *Recorder) Start(spec *command.Spec, argc int) (began int64) {
+func (r *Recorder) Start(spec *command.Spec, argc int) (began clock.Mono) {
 	if r.MayBeSlow(spec, argc) || r.latencies.needsFirst[spec.ID()] {
 		return r.server.Clock.Mono()
 	}
@@ -77,22 +80,22 @@ func (r *Recorder) Start(spec *command.Spec, argc int) (began int64) {
 	return 0
 }
 
-// longCall is the time in nanoseconds from which a command counts as long.
-const longCall = 100_000
+// longCall is the time from which a command counts as long.
+const longCall = 100 * time.Microsecond
 
-// Since returns the nanoseconds since began, a result of Start. It returns 0 for 0.
-func (r *Recorder) Since(began int64) int64 {
+// Since returns the time since began, a result of Start. It returns 0 for 0.
+func (r *Recorder) Since(began clock.Mono) time.Duration {
 	if began == 0 {
 		return 0
 	}
-	return r.server.Clock.Mono() - began
+	return r.server.Clock.Mono().Sub(began)
 }
 
 // Finished is Took for a command that a client sent.
-func (r *Recorder) Finished(c *command.Ctx, s *session.Session, nanos int64) {
-	r.Took(c, s, nanos)
-	r.chargeSession(c, hotkeys.CPU, nanos)
-	if nanos >= longCall {
-		r.chargeKeys(c, s, nanos)
+func (r *Recorder) Finished(c *command.Ctx, s *session.Session, elapsed time.Duration) {
+	r.Took(c, s, elapsed)
+	r.chargeSession(c, hotkeys.CPU, int64(elapsed))
+	if elapsed >= longCall {
+		r.chargeKeys(c, s, elapsed)
 	}
 }

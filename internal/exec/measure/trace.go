@@ -2,6 +2,7 @@ package measure
 
 import (
 	"strings"
+	"time"
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
@@ -11,8 +12,8 @@ import (
 
 // tracing feeds the traces of TRACE START. While one runs, every command is timed on its own.
 type tracing struct {
-	traces []*trace.Trace // those that ran when the window began
-	nanos  int64          // of the command that was timed last
+	traces  []*trace.Trace // those that ran when the window began
+	elapsed time.Duration  // of the command that was timed last
 }
 
 // traceLimits says how much of a command line a trace keeps.
@@ -37,21 +38,21 @@ func (r *Recorder) trace(c *command.Ctx, s *session.Session, replyBytes int) {
 	if c.Spec.Is(command.Admin) { // as for MONITOR: its arguments may be secrets that no handler has marked
 		return
 	}
-	nanos := r.tracing.nanos
+	elapsed := r.tracing.elapsed
 	if c.Outcome.Unfinished() { // it is timed when its wait ends
-		nanos = 0
+		elapsed = 0
 	}
 	user := s.User().Name()
 	describe := func() trace.Entry {
 		return trace.Entry{
-			Time: r.server.Clock.Wall(), Nanos: nanos, ReplyBytes: replyBytes, DB: s.DB,
+			Time: r.server.Clock.Wall(), Duration: elapsed, ReplyBytes: replyBytes, DB: s.DB,
 			Addr: s.Addr(), Name: strings.Clone(s.Name[:min(len(s.Name), traceLimits.Bytes)]), User: user,
 			Within: originNames[c.Origin], Args: traceLimits.Cut(c.Outcome.Secrets.Redact(c.Argv)),
 		}
 	}
 	for _, t := range r.tracing.traces {
 		sampled := t.Running() && r.tx.Rand().Uint64n(t.Sample) == 0
-		if sampled && t.SelectsCommand(c.Spec.Name, c.Keys, nanos) && t.SelectsClient(user, s.Name, s.Addr) {
+		if sampled && t.SelectsCommand(c.Spec.Name, c.Keys, elapsed) && t.SelectsClient(user, s.Name, s.Addr) {
 			t.Add(describe)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
@@ -129,7 +130,7 @@ func (b *Sandbox) copyKey(c *command.Ctx, k keyspace.Key) error {
 type builder struct {
 	tx     *keyspace.Txn
 	key    keyspace.Key
-	expiry int64
+	expiry clock.UnixMilli
 	limits *value.Limits
 }
 
@@ -149,4 +150,4 @@ func (b builder) Heap() *offheap.Heap { return b.tx.Heap(b.key) }
 func (b builder) Limits() *value.Limits { return b.limits }
 
 // Deadline implements value.Builder.
-func (b builder) Deadline() int64 { return 0 }
+func (b builder) Deadline() clock.UnixMilli { return 0 }

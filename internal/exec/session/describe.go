@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"strconv"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/notify/tracking"
@@ -13,7 +14,7 @@ import (
 // another worker, it must hold that worker's worker lock.
 type View struct {
 	Worker  int
-	Now     int64    // Unix milliseconds
+	Now     clock.UnixMilli
 	Running *Session // whose command the worker runs, or nil
 	Argv    [][]byte // that command
 }
@@ -50,7 +51,7 @@ func (v View) Describe(s *Session) Description {
 		id: s.ID, calls: s.Calls, localAddr: s.localAddr, fd: s.fd(), usage: v.Usage(s),
 		name: s.Name, user: userName(s), libName: s.Library.Name, libVer: s.Library.Version,
 		flags: string(s.AppendFlags(make([]byte, 0, len(sessionFlags)))), capa: s.Capa(), command: lastCommand(s),
-		age: max(v.Now-s.Created, 0) / 1000, idle: max(v.Now-s.Active, 0) / 1000,
+		age: max(v.Now.MillisSince(s.Created), 0) / 1000, idle: max(v.Now.MillisSince(s.Active), 0) / 1000,
 		redirect: s.Push.RedirectsTo(), argBytes: v.argBytes(s), db: s.DB, proto: s.Proto(), watched: s.Multi.Watched(),
 	}
 	if s.Conn != nil {

@@ -3,6 +3,7 @@ package session
 import (
 	"math"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/waits"
@@ -80,7 +81,7 @@ func (s *Session) pauseInput() {
 }
 
 // Release implements waits.Client.
-func (s *Session) Release(now int64) (continues bool) {
+func (s *Session) Release(now clock.UnixMilli) (continues bool) {
 	invariant.Assert(s.Is(Held) && !s.Wait.Waiting(), "W1: a session is released twice, or during its wait")
 	s.Set(Held, false)
 	s.Active = now // a client that has had to wait was not idle

@@ -1,5 +1,9 @@
 package session
 
+import (
+	"sigrun/internal/base/clock"
+)
+
 // Peer is a replica's connection to its primary. No loop serves it.
 type Peer struct {
 	Addr, LocalAddr string // ip:port
@@ -7,8 +11,8 @@ type Peer struct {
 }
 
 // OpenPrimary returns the session that applies the stream from p, in place of an earlier one.
-// now is in Unix milliseconds. The caller has locked all partitions.
-func (r *Registry) OpenPrimary(p Peer, now int64) *Session {
+// The caller has locked all partitions.
+func (r *Registry) OpenPrimary(p Peer, now clock.UnixMilli) *Session {
 	s := r.NewInternal()
 	s.Set(Primary, true)
 	s.Created, s.Active, s.localAddr = now, now, p.LocalAddr

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/waits"
@@ -25,8 +26,8 @@ type Registry struct {
 	Counts   Counts
 	Waits    waits.Registry
 	NewID    func() uint64 // returns an ID that no connection has; may be nil
-	// LastHTTPWarning is when any worker last logged an HTTP request, in Unix microseconds.
-	LastHTTPWarning atomic.Int64
+	// LastHTTPWarning is when any worker last logged an HTTP request.
+	LastHTTPWarning clock.Atomic[clock.UnixMicro]
 
 	// mu guards byID. A change of LoopSessions.All needs mu and the roster's worker lock, so a reader needs only one of
 	// them.
@@ -54,8 +55,8 @@ func (c *Counts) Reset() {
 	}
 }
 
-// Open creates the session of a new connection on a worker. now is in Unix milliseconds.
-func (r *Registry) Open(c *netio.Conn, worker int, now int64) *Session {
+// Open creates the session of a new connection on a worker.
+func (r *Registry) Open(c *netio.Conn, worker int, now clock.UnixMilli) *Session {
 	s := &Session{Conn: c, ID: c.ID, Worker: worker, Created: now, Active: now, registry: r}
 	s.localAddr = c.Socket().LocalAddr()
 	c.User = s

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/waits"
@@ -72,8 +73,8 @@ type Session struct {
 	flags  atomic.Uint64 // Flags; a preemptible handler reads them without the worker lock
 	Input  Input
 
-	Active int64         // time of its last command, in Unix milliseconds
-	Last   *command.Spec // its last command; nil if that was unknown
+	Active clock.UnixMilli // time of its last command
+	Last   *command.Spec   // its last command; nil if that was unknown
 	Calls  uint64
 	Wrote  uint64 // offset of the feed after its last change
 
@@ -85,7 +86,7 @@ type Session struct {
 	Backlog Backlog
 
 	ID      uint64
-	Created int64 // Unix milliseconds
+	Created clock.UnixMilli
 	Name    string
 	Library Library
 

@@ -1,5 +1,9 @@
 package session
 
+import (
+	"sigrun/internal/base/clock"
+)
+
 // Usage is what a connection holds and has transferred, in bytes.
 type Usage struct {
 	Unread int // input that waits to be parsed
@@ -13,7 +17,7 @@ type Usage struct {
 // Backlog describes output that the client has not taken yet.
 type Backlog struct {
 	Present       bool
-	OverSoftSince int64 // Unix milliseconds; 0 while the output is below the soft limit
+	OverSoftSince clock.UnixMilli // 0 while the output is below the soft limit
 }
 
 // sessionBytes is about what a session takes without its connection.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
@@ -45,7 +46,7 @@ type State struct {
 
 	changed, unpaused, becameBusy event.Signal
 
-	pausedUntil atomic.Int64 // Unix milliseconds
+	pausedUntil clock.Atomic[clock.UnixMilli]
 	pausedReads atomic.Bool
 
 	busyReply  atomic.Pointer[command.ReplyError]
@@ -132,9 +133,9 @@ func (s *State) Resume() {
 	}
 }
 
-// Pause holds back writes, or all commands, until a time in Unix milliseconds. It
+// Pause holds back writes, or all commands, until a time. It
 // never shortens or relaxes a pause that is in effect.
-func (s *State) Pause(until int64, all bool) {
+func (s *State) Pause(until clock.UnixMilli, all bool) {
 	before, allBefore := s.PausedUntil()
 	s.pausedUntil.Store(max(until, before))
 	s.pausedReads.Store(all || allBefore)
@@ -148,9 +149,9 @@ func (s *State) EndPause() {
 	s.unpaused.Fire()
 }
 
-// PausedUntil returns the end of the pause in Unix milliseconds, or 0 without one.
+// PausedUntil returns the end of the pause, or 0 without one.
 // all is false if the pause holds back writes only.
-func (s *State) PausedUntil() (until int64, all bool) {
+func (s *State) PausedUntil() (until clock.UnixMilli, all bool) {
 	if !s.Any(Paused) {
 		return 0, false
 	}

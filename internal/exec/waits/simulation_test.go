@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
@@ -58,7 +59,7 @@ type world struct {
 	aging    thread.Aging
 	busy     event.Signal
 
-	now        int64
+	now        clock.UnixMilli
 	timers     []*timer
 	inboxes    [loops][]*client // the clients that have mail or input
 	clients    []*client
@@ -68,7 +69,7 @@ type world struct {
 }
 
 type timer struct {
-	at   int64
+	at   clock.UnixMilli
 	ring func()
 }
 
@@ -170,7 +171,7 @@ func (w *world) set(cond *condition, holds bool) {
 }
 
 func (w *world) afterFunc(d time.Duration, f func()) (stop func()) {
-	t := &timer{w.now + d.Milliseconds(), f}
+	t := &timer{w.now.AddMillis(d.Milliseconds()), f}
 	w.timers = append(w.timers, t)
 	return func() { w.timers = slices.DeleteFunc(w.timers, func(other *timer) bool { return other == t }) }
 }
@@ -219,7 +220,7 @@ func (c *client) Hold(r *waits.Request) {
 	c.held, c.wait = true, r
 }
 
-func (c *client) Release(int64) bool {
+func (c *client) Release(clock.UnixMilli) bool {
 	require(c.held && !c.waiting(), "W1: released twice, or during the wait")
 	c.held = false
 	c.notify()
@@ -298,7 +299,7 @@ func (c *client) test(n need) *command.Wait {
 		wait.Then = command.StatusOrError("OK", nil)
 	}
 	if n.reason.Unblockable {
-		wait.Timeout = command.TimeoutError([]int64{0, c.now + 1, c.now + 3}[c.pick(3)], "timeout")
+		wait.Timeout = command.TimeoutError([]clock.UnixMilli{0, c.now + 1, c.now + 3}[c.pick(3)], "timeout")
 	}
 	endings := new(int)
 	c.endings = append(c.endings, endings)

@@ -66,9 +66,9 @@ func TimersOf(c clock.Clock) func(time.Duration, func()) func() {
 type Client interface {
 	// Hold stops running the client's input, because r waits.
 	Hold(r *Request)
-	// Release lets the input run again, at the time now in Unix milliseconds. It returns false if the client is
+	// Release lets the input run again, at the time now. It returns false if the client is
 	// closing, and so will run nothing more.
-	Release(now int64) (continues bool)
+	Release(now clock.UnixMilli) (continues bool)
 	// Post has the client's loop call Wakeup.Deliver, unless the connection closes first. Any goroutine may call it.
 	Post(w Wakeup)
 }
@@ -97,9 +97,9 @@ type Saved interface {
 	Memory() int
 }
 
-// Begin makes r wait, at the time now in Unix milliseconds. previous, unless nil, is the wait after which the same
+// Begin makes r wait, at the time now. previous, unless nil, is the wait after which the same
 // request has just had another try; Begin ends it. busy wakes a parked request early.
-func (g *Registry) Begin(r, previous *Request, now int64, busy event.Event) {
+func (g *Registry) Begin(r, previous *Request, now clock.UnixMilli, busy event.Event) {
 	invariant.Assert(r.Timeout.Reply != nil || !r.Reason.Unblockable, "a wait has no reply for CLIENT UNBLOCK")
 	invariant.Assert(r.Timeout.At == 0 || r.Reason.Unblockable, "a wait that cannot be unblocked has a timeout")
 	r.registry = g
@@ -138,13 +138,13 @@ func (r *Request) succeed(previous *Request) {
 	previous.End()
 }
 
-// CallAt calls f on any goroutine at a time in Unix milliseconds, unless stop is called before. stop is nil if that
+// CallAt calls f on any goroutine at a time, unless stop is called before. stop is nil if that
 // time is centuries away.
-func (g *Registry) CallAt(at, now int64, f func()) (stop func()) {
-	if at-now > math.MaxInt64/int64(time.Millisecond) {
+func (g *Registry) CallAt(at, now clock.UnixMilli, f func()) (stop func()) {
+	if at.MillisSince(now) > math.MaxInt64/int64(time.Millisecond) {
 		return nil
 	}
-	return g.AfterFunc(time.Duration(at-now)*time.Millisecond, f)
+	return g.AfterFunc(time.Duration(at.MillisSince(now))*time.Millisecond, f)
 }
 
 func (r *Request) count(n int64) {
@@ -191,8 +191,8 @@ type Executor interface {
 	Expire(r *Request)
 }
 
-// Deliver acts on w. It runs on the client's loop, at the time now in Unix milliseconds.
-func (w Wakeup) Deliver(x Executor, now int64) {
+// Deliver acts on w. It runs on the client's loop, at the time now.
+func (w Wakeup) Deliver(x Executor, now clock.UnixMilli) {
 	switch r := w.request; {
 	case !r.Waiting(): // something else came first
 	case w.timedOut:

@@ -152,7 +152,7 @@ func (b *backfill) put(t *keyspace.Txn, sc *scan, o value.Object) (fits bool) {
 		return false
 	}
 	grown, fits := ix.lockAndTryPut(o, t.Now(), limit, memory)
-	ix.Usage.Nanos.Add(s.Clock.Mono() - began)
+	ix.Usage.Nanos.Add(int64(s.Clock.Mono().Sub(began)))
 	sc.grown.Add(grown)
 	if !fits {
 		sc.halt.Store(newShortage(o.Rec.Key(), limit))

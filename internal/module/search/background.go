@@ -108,9 +108,9 @@ func (b *background) freeSlice() (more bool) {
 
 // maintain does a slice of work on ix and reports whether more is waiting.
 func (b *background) maintain(t *keyspace.Txn, ix *Index) (more bool) {
-	t.SetNow(t.Keyspace().Time.Read() / 1000)
+	t.SetNow(t.Keyspace().Time.Read().Milli())
 	t.Select(ix.db)
-	deadline := clock.Real.Mono() + int64(maxWorkerLockTime)
+	deadline := clock.Real.Mono().Add(maxWorkerLockTime)
 	for ix.deferred.indexOne(t) || ix.backfill.step(t) {
 		if clock.Real.Mono() > deadline {
 			return true

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/module/search/index"
@@ -98,14 +99,14 @@ func (c *Catalog) All() []*Index { return c.indexes }
 
 // Overdue returns the temporary indexes that have been idle for too long. It resets the idle time instead if counting
 // is false (a replica does not see its primary's queries) or if the index is disabled.
-func (c *Catalog) Overdue(now int64, counting bool) (overdue []*Index) {
+func (c *Catalog) Overdue(now clock.UnixMilli, counting bool) (overdue []*Index) {
 	for _, ix := range c.indexes {
 		def := ix.Schema()
 		switch {
 		case !def.Has(schema.Temporary):
 		case !counting || ix.Health.Disabled():
 			ix.Usage.UsedElsewhere(now)
-		case now-max(ix.Usage.Last(), ix.Usage.elsewhere.Load()) > def.Idle:
+		case now.MillisSince(max(ix.Usage.Last(), ix.Usage.elsewhere.Load())) > def.Idle:
 			overdue = append(overdue, ix)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"sync"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
 	"sigrun/internal/module/search/index"
@@ -30,8 +31,8 @@ type Cursor struct {
 	MaxIdle     int64              // milliseconds
 
 	id       int64
-	parked   int64 // when the cursor last became idle, in Unix milliseconds
-	admitted int64 // largest size that Park has accepted, in resident bytes
+	parked   clock.UnixMilli // when the cursor last became idle
+	admitted int64           // largest size that Park has accepted, in resident bytes
 }
 
 // Close ends a cursor that is not parked.
@@ -41,9 +42,9 @@ func (k *Cursor) Close() {
 	}
 }
 
-func (k *Cursor) expired(now int64) bool {
+func (k *Cursor) expired(now clock.UnixMilli) bool {
 	lostPosition := k.ResumePoint != nil && k.ResumePoint.Closed()
-	return now-k.parked > k.MaxIdle || k.Index.Dropped() || lostPosition
+	return now.MillisSince(k.parked) > k.MaxIdle || k.Index.Dropped() || lostPosition
 }
 
 // Cursors are the idle cursors of a server. They are safe for concurrent use. All times are in Unix
@@ -58,7 +59,7 @@ type Cursors struct {
 
 // Park stores k as an idle cursor and returns its id, which never changes. It returns a reply error if k is new and the
 // index already has limit cursors, or if k has grown and memory is short.
-func (t *Cursors) Park(k *Cursor, now, limit int64) (id int64, err error) {
+func (t *Cursors) Park(k *Cursor, now clock.UnixMilli, limit int64) (id int64, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.idle == nil {
@@ -108,7 +109,7 @@ func (t *Cursors) remove(k *Cursor) {
 }
 
 // Take removes a cursor of ix and returns it, or nil. The caller parks or closes it.
-func (t *Cursors) Take(ix *Index, id, now int64) *Cursor {
+func (t *Cursors) Take(ix *Index, id int64, now clock.UnixMilli) *Cursor {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	k := t.idle[id]
@@ -121,7 +122,7 @@ func (t *Cursors) Take(ix *Index, id, now int64) *Cursor {
 
 // Expire closes the cursors that were idle for too long or have lost their index, and
 // counts them.
-func (t *Cursors) Expire(now int64) (n int) {
+func (t *Cursors) Expire(now clock.UnixMilli) (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, k := range t.idle {

@@ -126,7 +126,9 @@ func (ix *Index) Unindexed(t *keyspace.Txn) (keys [][]byte) {
 // tryPut indexes o and returns by how many bytes the index has grown. The caller has locked the index. If o exceeds
 // limit, tryPut changes nothing and returns done == false, unless o also exceeds m.ordinaryLimit. Such a large document
 // counts as an indexing failure.
-func (ix *Index) tryPut(o value.Object, now int64, limit index.MemoryLimit, m Memory) (grown int64, done bool) {
+func (ix *Index) tryPut(
+	o value.Object, now clock.UnixMilli, limit index.MemoryLimit, m Memory,
+) (grown int64, done bool) {
 	before := ix.Size()
 	if o.Cold() { // cold values are never indexed; see cold.go
 		ix.Delete(o.Rec.Key())
@@ -140,7 +142,9 @@ func (ix *Index) tryPut(o value.Object, now int64, limit index.MemoryLimit, m Me
 }
 
 // lockAndTryPut locks the index and calls tryPut.
-func (ix *Index) lockAndTryPut(o value.Object, now int64, limit index.MemoryLimit, m Memory) (grown int64, done bool) {
+func (ix *Index) lockAndTryPut(
+	o value.Object, now clock.UnixMilli, limit index.MemoryLimit, m Memory,
+) (grown int64, done bool) {
 	ix.Lock()
 	defer ix.Unlock()
 	return ix.tryPut(o, now, limit, m)
@@ -154,16 +158,17 @@ func (ix *Index) freeSlice() (done bool) {
 	return ix.Free()
 }
 
-// indexLog warns of the documents that an index lacks, without flooding the log. Times are in Unix milliseconds.
+// indexLog warns of the documents that an index lacks, without flooding the log.
 type indexLog struct {
-	index                *Index
-	failures, failuresAt int64 // failures logged so far, and when they were last logged
-	haltedAt             int64 // when the current halt was last logged, or 0
+	index      *Index
+	failures   int64
+	failuresAt clock.UnixMilli // failures logged so far, and when they were last logged
+	haltedAt   clock.UnixMilli // when the current halt was last logged, or 0
 }
 
 // noteFailures reports the documents that could not be indexed, once a minute at most.
-func (l *indexLog) noteFailures(f index.Failures, now int64) {
-	if f.Count <= l.failures || now-l.failuresAt < time.Minute.Milliseconds() {
+func (l *indexLog) noteFailures(f index.Failures, now clock.UnixMilli) {
+	if f.Count <= l.failures || now.MillisSince(l.failuresAt) < time.Minute.Milliseconds() {
 		return
 	}
 	const line = "Search index %q skipped %d documents that do not match its schema or are too large for the " +
@@ -179,12 +184,12 @@ func (l *indexLog) noteFailures(f index.Failures, now int64) {
 }
 
 // noteBackfill reports when indexing has halted for lack of memory, again every ten minutes, and when it is complete.
-func (l *indexLog) noteBackfill(now int64) {
+func (l *indexLog) noteBackfill(now clock.UnixMilli) {
 	const repeatAfter = 10 * time.Minute
 	ix := l.index
 	_, halted := ix.Halted()
 	switch {
-	case halted && (l.haltedAt == 0 || now-l.haltedAt > repeatAfter.Milliseconds()):
+	case halted && (l.haltedAt == 0 || now.MillisSince(l.haltedAt) > repeatAfter.Milliseconds()):
 		ix.service.Logf(logs.Warning, "Search index %q is incomplete because maxmemory was reached. "+
 			"Indexing resumes when you free memory or raise maxmemory. See FT.INFO.", ix.Schema().Name)
 		l.haltedAt = now

@@ -27,8 +27,8 @@ type Limits struct {
 	deadline func() bool // the timer's deadline check
 	ceiling  int64       // search-max-timeout in milliseconds; 0 for none
 
-	// arrived and began are the start times of the command and of its current attempt, in monotonic nanoseconds.
-	arrived, began int64
+	// arrived and began are the start times of the command and of its current attempt.
+	arrived, began clock.Mono
 
 	cannotPause bool // a cursor that stopped now would have to do the same work again
 	searchEnded bool
@@ -75,17 +75,17 @@ func (l *Limits) start() {
 }
 
 // hasPassed reports whether limit milliseconds have elapsed since a monotonic time. A limit of 0 never passes.
-func hasPassed(c clock.Clock, since, limit int64) bool {
-	return limit > 0 && time.Duration(c.Mono()-since).Milliseconds() >= limit
+func hasPassed(c clock.Clock, since clock.Mono, limit int64) bool {
+	return limit > 0 && c.Mono().Sub(since).Milliseconds() >= limit
 }
 
-func (l *Limits) over(since, limit int64) bool { return hasPassed(l.clock, since, limit) }
+func (l *Limits) over(since clock.Mono, limit int64) bool { return hasPassed(l.clock, since, limit) }
 
 // expired is the timer's deadline check. A spent budget and search-max-timeout stop a query at any stage. The query's
 // own timeout stops only the search, not the writing of the reply, and excludes the waits between time slices.
 func (l *Limits) expired() bool {
 	l.reader.poll()
-	began, timeout := l.began+l.reader.waited, l.request.Timeout
+	began, timeout := l.began.Add(l.reader.waited), l.request.Timeout
 	switch {
 	case l.Budget().Spent(), l.over(l.arrived, l.ceiling):
 		return true

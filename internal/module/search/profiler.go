@@ -1,6 +1,8 @@
 package search
 
 import (
+	"time"
+
 	"sigrun/internal/base/clock"
 	"sigrun/internal/module/search/searcher"
 )
@@ -14,7 +16,7 @@ type Profiler struct {
 	Parsing, Planning float64 // milliseconds; vector searches are part of planning
 
 	clock    clock.Clock
-	lapStart int64
+	lapStart clock.Mono
 }
 
 // Stage is a step from matches to the reply.
@@ -28,7 +30,7 @@ type Stage struct {
 func (p *Profiler) lap() float64 {
 	began := p.lapStart
 	p.lapStart = p.clock.Mono()
-	return Millis(p.lapStart - began)
+	return Millis(p.lapStart.Sub(began))
 }
 
 func (p *Profiler) endStage(name string, count int) {
@@ -36,9 +38,9 @@ func (p *Profiler) endStage(name string, count int) {
 }
 
 // AddStep records a step of an aggregation that has measured itself. Its time does not count for the running stage.
-func (p *Profiler) AddStep(name string, count int, nanos int64) {
-	p.Steps = append(p.Steps, Stage{name, Millis(nanos), count})
-	p.lapStart += nanos
+func (p *Profiler) AddStep(name string, count int, elapsed time.Duration) {
+	p.Steps = append(p.Steps, Stage{name, Millis(elapsed), count})
+	p.lapStart = p.lapStart.Add(elapsed)
 }
 
 // EndStage tells the profiler, if there is one, that a step has ended with that many results.

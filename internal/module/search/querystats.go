@@ -32,7 +32,7 @@ func (s *QueryStats) add(v *View, err error) {
 	}
 	if err == nil {
 		s.Commands.Add(1)
-		s.Nanos.Add(v.clock.Mono() - v.arrived)
+		s.Nanos.Add(int64(v.clock.Mono().Sub(v.arrived)))
 	}
 	if err == nil && !r.Resumed {
 		s.Queries.Add(1)

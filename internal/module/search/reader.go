@@ -64,12 +64,12 @@ type reader struct {
 	keysRead        int
 	prepared        int // the length up to which the reply may grow with locks held
 
-	sliceEnd    int64  // in monotonic nanoseconds
-	slices      int    // pauses since the attempt began
-	writes      uint64 // the index's write counter when the time slice began
-	waited      int64  // total nanoseconds spent between time slices
-	yielded     bool   // the query has called Ctx.EndSlice
-	overdue     bool   // the last pause skipped Ctx.EndSlice, because a key was in use
+	sliceEnd    clock.Mono
+	slices      int           // pauses since the attempt began
+	writes      uint64        // the index's write counter when the time slice began
+	waited      time.Duration // total time spent between time slices
+	yielded     bool          // the query has called Ctx.EndSlice
+	overdue     bool          // the last pause skipped Ctx.EndSlice, because a key was in use
 	interrupted error
 }
 
@@ -193,9 +193,9 @@ func (r *reader) end() {
 	}
 }
 
-// beginSlice starts a slice at a time in monotonic nanoseconds.
-func (r *reader) beginSlice(now int64) {
-	r.sliceEnd = now + int64(r.service.Slice.Time)
+// beginSlice starts a slice at a time.
+func (r *reader) beginSlice(now clock.Mono) {
+	r.sliceEnd = now.Add(r.service.Slice.Time)
 	r.writes, _ = r.content.Snapshots.Writes()
 }
 
@@ -243,10 +243,10 @@ func (r *reader) endSlice() {
 	r.endWait(began)
 }
 
-// endWait begins a slice after a wait that began at a time in monotonic nanoseconds.
-func (r *reader) endWait(began int64) {
+// endWait begins a slice after a wait that began at a time.
+func (r *reader) endWait(began clock.Mono) {
 	now := r.service.Clock.Mono()
-	r.waited += now - began
+	r.waited += now.Sub(began)
 	r.beginSlice(now)
 }
 
@@ -265,7 +265,7 @@ func (r *reader) followIndex() {
 // yieldToWriters stays away from the index while writers keep coming, for up to a slice. Otherwise each write of a
 // pipeline would wait for a slice of its own.
 func (r *reader) yieldToWriters() {
-	const quiet = int64(10 * time.Microsecond)
+	const quiet = 10 * time.Microsecond
 	seen, busy := r.content.Snapshots.Writes()
 	if !busy && seen == r.writes {
 		return
@@ -274,8 +274,8 @@ func (r *reader) yieldToWriters() {
 		return
 	}
 	now := clock.Real.Mono()
-	end, lastSeen := now+int64(r.service.Slice.Time), now
-	for ; now < end && now-lastSeen < quiet; now = clock.Real.Mono() {
+	end, lastSeen := now.Add(r.service.Slice.Time), now
+	for ; now < end && now.Sub(lastSeen) < quiet; now = clock.Real.Mono() {
 		runtime.Gosched()
 		if writes, busy := r.content.Snapshots.Writes(); busy || writes != seen {
 			seen, lastSeen = writes, now

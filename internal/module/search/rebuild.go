@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/keyspace"
@@ -48,7 +47,7 @@ func (s *Service) rebuild(indexes []*Index, selectDB func(t *keyspace.Txn, db in
 		ix.Unlock()
 	}
 	s.Logf(logs.Notice, "Search indexes are ready: %d documents, %d of them indexed again, %.3f seconds",
-		documents, indexed, time.Duration(s.Clock.Mono()-began).Seconds())
+		documents, indexed, s.Clock.Mono().Sub(began).Seconds())
 }
 
 // rebuilder is the state of one rebuild.
@@ -100,7 +99,7 @@ func (r *rebuilder) putAll(db int) {
 
 // put indexes a document. As long as memory is short, it gives up on the index that has grown most, so that one
 // oversized index does not starve the others.
-func (r *rebuilder) put(ix *Index, o value.Object, now int64) {
+func (r *rebuilder) put(ix *Index, o value.Object, now clock.UnixMilli) {
 	for r.isBuilding(ix) {
 		m := r.service.Memory()
 		if _, done := ix.lockAndTryPut(o, now, m.loadLimit(), m); done {

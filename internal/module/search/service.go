@@ -102,5 +102,5 @@ func (s *Service) Close() {
 	}
 }
 
-// Millis converts nanoseconds to milliseconds.
-func Millis(nanos int64) float64 { return float64(nanos) / float64(time.Millisecond) }
+// Millis returns a duration in fractional milliseconds.
+func Millis(elapsed time.Duration) float64 { return float64(elapsed) / float64(time.Millisecond) }

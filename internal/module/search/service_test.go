@@ -61,7 +61,7 @@ func TestPrefixTable(t *testing.T) {
 
 func TestIdleTimeCountsUseElsewhere(t *testing.T) {
 	s := newService(t, nil, "TEMPORARY 1", "")
-	overdue := func(now int64, counting bool) int { return len(s.Catalog.Overdue(now, counting)) }
+	overdue := func(now clock.UnixMilli, counting bool) int { return len(s.Catalog.Overdue(now, counting)) }
 	got := []int{
 		overdue(1000, true), overdue(1001, true),
 		overdue(5000, false), // as a replica

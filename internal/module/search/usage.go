@@ -1,6 +1,10 @@
 package search
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"sigrun/internal/base/clock"
+)
 
 // Usage says how an index has been used, for FT.INFO and for the expiry of a temporary index.
 type Usage struct {
@@ -10,9 +14,9 @@ type Usage struct {
 	Dialects   atomic.Uint32 // bit n is set once dialect n was used
 	Nanos      atomic.Int64  // time spent on indexing
 
-	last      atomic.Int64 // last use on this server, in Unix milliseconds
-	elsewhere atomic.Int64 // last possible use on another server, in Unix milliseconds
-	expiry    atomic.Int32 // an Expiry
+	last      clock.Atomic[clock.UnixMilli] // last use on this server
+	elsewhere clock.Atomic[clock.UnixMilli] // last possible use on another server
+	expiry    atomic.Int32                  // an Expiry
 }
 
 // Expiry is how far the nodes of a cluster have come with dropping a temporary index.
@@ -25,18 +29,18 @@ const (
 	Disputed               // the index has been used since it was marked
 )
 
-// use records a use at now, in Unix milliseconds. The time is stored first, so a caller that calls Mark and then Last
+// use records a use at now. The time is stored first, so a caller that calls Mark and then Last
 // cannot miss a use.
-func (u *Usage) use(now int64) {
+func (u *Usage) use(now clock.UnixMilli) {
 	u.last.Store(now)
 	u.expiry.CompareAndSwap(int32(Marked), int32(Disputed))
 }
 
-// Last returns when this server has last used the index, in Unix milliseconds.
-func (u *Usage) Last() int64 { return u.last.Load() }
+// Last returns when this server has last used the index.
+func (u *Usage) Last() clock.UnixMilli { return u.last.Load() }
 
-// UsedElsewhere records that another server may have used the index at a time, in Unix milliseconds.
-func (u *Usage) UsedElsewhere(at int64) { u.elsewhere.Store(max(at, u.elsewhere.Load())) }
+// UsedElsewhere records that another server may have used the index at a time.
+func (u *Usage) UsedElsewhere(at clock.UnixMilli) { u.elsewhere.Store(max(at, u.elsewhere.Load())) }
 
 // Expiry returns the stage of the index's expiry.
 func (u *Usage) Expiry() Expiry { return Expiry(u.expiry.Load()) }

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -40,11 +41,11 @@ func (w *writer) apply(ix *Index, changes keyspace.Changes) {
 		ix.ForceReclaim()
 	}
 	ix.Usage.use(changes.Now())
-	ix.Usage.Nanos.Add(w.service.Clock.Mono() - began)
+	ix.Usage.Nanos.Add(int64(w.service.Clock.Mono().Sub(began)))
 }
 
 // put indexes o in a locked index, or defers that if the server is out of memory.
-func (w *writer) put(ix *Index, o value.Object, now int64) {
+func (w *writer) put(ix *Index, o value.Object, now clock.UnixMilli) {
 	key := o.Rec.Key()
 	grown, done := ix.tryPut(o, now, w.limit, w.memory)
 	if !done {

@@ -5,20 +5,22 @@ package netio
 import (
 	"bytes"
 	"fmt"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/net/netio/balance"
 )
 
-// sampleNs is the period of load samples in nanoseconds.
-const sampleNs = 100_000_000
+// samplePeriod is the period of load samples.
+const samplePeriod = 100 * time.Millisecond
 
 // balancer samples the load of the epoll loops and applies the decisions of a balance.Policy. It runs on loop 0.
 type balancer struct {
 	s       *Server
 	policy  balance.Policy
-	at      int64 // when the last samples were taken
+	at      clock.Mono // when the last samples were taken
 	last    []reading
 	samples []balance.Sample
 	idle    int64   // idle time of all CPUs in ticks, at the last sample; -1 unknown
@@ -39,9 +41,9 @@ func newBalancer(s *Server) *balancer {
 }
 
 // tick takes samples if it is time and acts on them. It runs on loop 0.
-func (b *balancer) tick(now int64) {
-	span := now - b.at
-	if span < sampleNs {
+func (b *balancer) tick(now clock.Mono) {
+	span := now.Sub(b.at)
+	if span < samplePeriod {
 		return
 	}
 	b.at = now
@@ -68,7 +70,7 @@ func (b *balancer) tick(now int64) {
 		})
 	}
 	idle := b.idleCPUs(span)
-	if span < 30*sampleNs { // after a longer gap the averages mean nothing
+	if span < 30*samplePeriod { // after a longer gap the averages mean nothing
 		b.act(b.policy.Next(b.samples, int(b.s.maximum.Load()), idle))
 	}
 }
@@ -132,7 +134,7 @@ func number(b []byte) (n int64, rest []byte) {
 
 // idleCPUs is how many CPUs were idle lately, or -1. The kernel counts in ticks, and a period has
 // only a few, so the result is a moving average.
-func (b *balancer) idleCPUs(span int64) float64 {
+func (b *balancer) idleCPUs(span time.Duration) float64 {
 	if b.stat < 0 {
 		return -1
 	}

@@ -93,7 +93,7 @@ func (s *Server) ReleaseReads(n uint64) {
 //
 // SetLease reports whether it has renewed a lease that had run out. One goroutine at a time may
 // call it.
-func (s *Server) SetLease(term uint32, until int64) (resumed bool) {
+func (s *Server) SetLease(term uint32, until clock.Mono) (resumed bool) {
 	lease := &s.barriers.lease
 	lease.term.Store(term) // store the term first, so that old acknowledgements cannot use the new expiry
 	before := lease.until.Swap(until)
@@ -157,12 +157,12 @@ const NoLease = math.MaxInt64
 
 // Lease is the period during which a server may acknowledge writes; see Server.SetLease. Any goroutine may read it.
 type Lease struct {
-	until atomic.Int64 // expiry time in monotonic nanoseconds
+	until clock.Atomic[clock.Mono] // expiry time
 	term  atomic.Uint32
 }
 
-// Holds reports whether the lease is valid at now, in monotonic nanoseconds.
-func (l *Lease) Holds(now int64) bool { return now < l.until.Load() }
+// Holds reports whether the lease is valid at now.
+func (l *Lease) Holds(now clock.Mono) bool { return now < l.until.Load() }
 
 // Term returns the present term.
 func (l *Lease) Term() uint32 { return l.term.Load() }

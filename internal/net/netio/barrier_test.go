@@ -249,7 +249,7 @@ func TestLease(t *testing.T) {
 		o.Clock = now
 		s, _, addr := start(t, o)
 		writer, reader := dial(t, addr), dial(t, addr)
-		renew := func(term uint32) bool { return s.SetLease(term, now.Mono()+int64(time.Minute)) }
+		renew := func(term uint32) bool { return s.SetLease(term, now.Mono().Add(time.Minute)) }
 		promiseLate := func() {
 			now.Advance(time.Minute)
 			writer.send("promise 0\n")

@@ -3,6 +3,7 @@ package netio
 import (
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/bigbuf"
 )
 
@@ -26,14 +27,14 @@ func (l *Loop) cron() {
 	l.advanceReadLimiter()
 	// Output that was queued earlier in this turn stays in Out until the turn ends.
 	if now >= l.trimAt && len(l.segs) == 0 && len(l.Out) == 0 {
-		l.trimAt = now + int64(trimEvery)
+		l.trimAt = now.Add(trimEvery)
 		l.Out = l.arena.Shrink(l.Out)
 		if l.Index == 0 {
 			bigbuf.Trim()
 		}
 	}
 	if now >= l.staleAt {
-		l.staleAt = now + int64(closeTimeout)
+		l.staleAt = now.Add(closeTimeout)
 		l.endStalledCloses()
 	}
 }
@@ -41,13 +42,13 @@ func (l *Loop) cron() {
 // endUnkeptPromises closes connections that are blocked by a write acknowledgement that ReleaseReads skipped at least
 // promiseTime ago, or that belongs to an earlier lease term. Neither that reply nor an error would be true, and later
 // replies cannot overtake it. Closing tells the client that the outcome is unknown.
-func (l *Loop) endUnkeptPromises(now int64) {
+func (l *Loop) endUnkeptPromises(now clock.Mono) {
 	p := l.srv.barriers.passed()
 	for _, c := range l.holds.conns {
 		switch {
 		case c.revoked():
 			c.Close(ErrRevoked)
-		case c.out != nil && c.out.Overdue(p, now, int64(promiseTime)):
+		case c.out != nil && c.out.Overdue(p, now, promiseTime):
 			c.Close(ErrUnkept)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/sockets"
 	"sigrun/internal/sys/thread"
 )
@@ -51,9 +52,9 @@ type epollLoop struct {
 	moderator moderator
 	lowWaters lowWaters
 	lingering lingering
-	cronAt    int64     // when Cron is next due, in monotonic nanoseconds
-	sleepTo   int64     // when an idle loop must wake up, in monotonic nanoseconds
-	bal       *balancer // set on loop 0 only
+	cronAt    clock.Mono // when Cron is next due
+	sleepTo   clock.Mono // when an idle loop must wake up
+	bal       *balancer  // set on loop 0 only
 	relay     relay
 	moves     []func()    // connection moves to run after this turn, when none is in use
 	accepts   acceptor    // set on loop 0 only
@@ -136,7 +137,7 @@ func (e *epollLoop) wait() int {
 			return n
 		}
 	}
-	now, until := l.srv.opts.Clock.Mono(), int64(never)
+	now, until := l.srv.opts.Clock.Mono(), clock.Mono(never)
 	if e.needsCron() {
 		until = e.sleepTo
 	}
@@ -167,7 +168,7 @@ func (e *epollLoop) betweenTurns() {
 	if now < e.cronAt {
 		return
 	}
-	e.cronAt = now + e.l.srv.cronNs.Load()
+	e.cronAt = now.Add(time.Duration(e.l.srv.cronNs.Load()))
 	e.l.epoch++
 	e.moderator.epoch()
 	retried := e.retryAccepts()
@@ -185,7 +186,7 @@ func (e *epollLoop) betweenTurns() {
 	}
 	e.sleepTo = e.cronAt
 	if !retried && !leaving && len(e.lingering.sockets) == 0 {
-		e.sleepTo = max(e.cronAt, now+e.l.rest)
+		e.sleepTo = max(e.cronAt, now.Add(e.l.rest))
 	}
 	e.l.turn()
 }

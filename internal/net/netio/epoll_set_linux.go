@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/thread"
 )
 
@@ -39,7 +41,7 @@ type epollSet struct {
 	epfd     int
 	wakefd   int
 	timerfd  int
-	deadline int64                      // timer expiry in monotonic nanoseconds; never if not armed
+	deadline clock.Mono                 // timer expiry; never if not armed
 	events   [eventsMax]unix.EpollEvent // results of the last wait
 }
 
@@ -88,10 +90,10 @@ func (s *epollSet) wake() {
 }
 
 // wakeBy makes sure that a wait ends by the deadline, which lies after now. It leaves an earlier deadline alone.
-func (s *epollSet) wakeBy(deadline, now int64) {
+func (s *epollSet) wakeBy(deadline, now clock.Mono) {
 	if deadline < s.deadline {
 		s.deadline = deadline
-		spec := unix.ItimerSpec{Value: unix.NsecToTimespec(deadline - now)}
+		spec := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(deadline.Sub(now)))}
 		_ = unix.TimerfdSettime(s.timerfd, 0, &spec, nil) // fails only for invalid arguments
 	}
 }
@@ -143,18 +145,18 @@ func (s *epollSet) dropExpiry(n int) int {
 // whole process has slept, Go's monitor thread wakes up some fifty times within a few milliseconds. At a
 // hundred requests a second, that cost four times as much as the requests.
 type sleeper struct {
-	hadEvents bool  // the last sleep ended with events
-	keepUntil int64 // keep the Go processor until this time, in monotonic nanoseconds
+	hadEvents bool       // the last sleep ended with events
+	keepUntil clock.Mono // keep the Go processor until this time
 }
 
-// keepFor is how long after an event a loop keeps its processor, in nanoseconds. Go interrupts it
+// keepFor is how long after an event a loop keeps its processor. Go interrupts it
 // every 10 to 20 ms meanwhile, so beyond that an ordinary sleep costs less.
-const keepFor = 100e6
+const keepFor = 100 * time.Millisecond
 
 // sleep waits for events until the deadline until, which must be after now and may be never. It may return early.
-func (s *sleeper) sleep(set *epollSet, now, until int64) (events int) {
+func (s *sleeper) sleep(set *epollSet, now, until clock.Mono) (events int) {
 	if s.hadEvents && thread.Spare.Load() {
-		s.keepUntil = now + keepFor
+		s.keepUntil = now.Add(keepFor)
 	}
 	if now < s.keepUntil {
 		set.wakeBy(min(until, s.keepUntil), now) // don't rely on Go's preemption signals, which may be disabled

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/thread"
 	"sigrun/internal/testkit"
 )
@@ -42,20 +43,20 @@ func TestSleeperKeepsItsProcessorAfterEvents(t *testing.T) {
 	}
 
 	endsByItself(t, "a sleep soon after an event", func() int { return s.sleep(set, 1, never) })
-	if s.keepUntil != 1+keepFor {
+	if s.keepUntil != clock.Mono(1).Add(keepFor) {
 		t.Errorf("keepUntil = %d, want %d", s.keepUntil, int64(1+keepFor))
 	}
 	if set.deadline != never && set.deadline != s.keepUntil {
 		t.Errorf("timer deadline = %d, want %d or never", set.deadline, s.keepUntil)
 	}
 	s.sleep(set, 2, 3)
-	if s.keepUntil != 1+keepFor {
+	if s.keepUntil != clock.Mono(1).Add(keepFor) {
 		t.Error("a sleep without events changed keepUntil")
 	}
 }
 
 func TestTimerEndsSleepsByTheEarliestDeadline(t *testing.T) {
-	const soon, late = int64(time.Millisecond), int64(time.Hour)
+	const soon, late = clock.Mono(time.Millisecond), clock.Mono(time.Hour)
 	set := openSet(t)
 	sleepUntilExpiry := func() (events int) {
 		for set.deadline != never { // signals end a sleep early
@@ -64,7 +65,7 @@ func TestTimerEndsSleepsByTheEarliestDeadline(t *testing.T) {
 		return events
 	}
 	// The same deadlines each time, as with a manual clock that stands still.
-	for _, deadlines := range [][]int64{{soon}, {soon}, {late, soon}, {soon, late, never}} {
+	for _, deadlines := range [][]clock.Mono{{soon}, {soon}, {late, soon}, {soon, late, never}} {
 		for _, deadline := range deadlines {
 			set.wakeBy(deadline, 0)
 		}

@@ -23,8 +23,8 @@ type lingering struct {
 }
 
 type lingerState struct {
-	began, heard int64 // start of lingering and time of the last input, in monotonic nanoseconds
-	awaitsReset  bool  // the end of the input does not close the socket; see Origin.Resets
+	began, heard clock.Mono // start of lingering and time of the last input
+	awaitsReset  bool       // the end of the input does not close the socket; see Origin.Resets
 }
 
 // add takes over a socket of e's epoll set. Unless it awaits a reset, it closes its sending side.
@@ -75,10 +75,10 @@ func (g *lingering) input(e *epollLoop, fd int32) {
 }
 
 // expire closes the sockets whose peer has its output and is silent, or has taken too long.
-func (g *lingering) expire(now int64) {
+func (g *lingering) expire(now clock.Mono) {
 	for fd, state := range g.sockets {
-		finished := now-state.heard >= int64(lingerTime) && sockets.Delivered(int(fd))
-		if finished || now-state.began >= int64(closeTimeout) {
+		finished := now.Sub(state.heard) >= lingerTime && sockets.Delivered(int(fd))
+		if finished || now.Sub(state.began) >= closeTimeout {
 			g.close(fd)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/net/netio/readlimit"
 	"sigrun/internal/sys/bigbuf"
 )
@@ -34,10 +35,10 @@ type Loop struct {
 
 	readLimiter readlimit.Queue[*Conn]
 	bufs        bufPool
-	epoch       uint32 // incremented at each Cron
-	trimAt      int64  // when idle memory is next freed, in monotonic nanoseconds
-	staleAt     int64  // when endStalledCloses next runs, in monotonic nanoseconds
-	rest        int64  // how much later than usual the next Cron may be, in nanoseconds
+	epoch       uint32        // incremented at each Cron
+	trimAt      clock.Mono    // when idle memory is next freed
+	staleAt     clock.Mono    // when endStalledCloses next runs
+	rest        time.Duration // how much later than usual the next Cron may be
 	stopped     bool
 	counts      counters
 }
@@ -169,7 +170,7 @@ func (l *Loop) Conns(f func(c *Conn) bool) {
 
 // Rest delays the next Cron until d after this one, unless input or a message arrives first. Cron
 // calls it when all pending work would wake the loop anyway. A driver may ignore it.
-func (l *Loop) Rest(d time.Duration) { l.rest = int64(d) }
+func (l *Loop) Rest(d time.Duration) { l.rest = d }
 
 // turn passes the gathered input to the handler, sends the output, and ends the closing
 // connections.

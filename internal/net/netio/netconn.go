@@ -32,7 +32,7 @@ type netLoop struct {
 	mu   sync.Mutex    // held while the loop runs
 	bell chan struct{} // wakes run; capacity 1
 	ran  atomic.Int64  // nanoseconds between enter and leave
-	in   int64         // time of the last enter, in monotonic nanoseconds
+	in   clock.Mono    // time of the last enter
 	// runner is the generation of the goroutine that executes run; handOver increments it when it starts a replacement.
 	// inRun is set while that goroutine holds mu.
 	runner int
@@ -69,7 +69,7 @@ func (n *netLoop) leave() {
 }
 
 func (n *netLoop) unlock() {
-	n.ran.Add(n.l.srv.opts.Clock.Mono() - n.in)
+	n.ran.Add(int64(n.l.srv.opts.Clock.Mono().Sub(n.in)))
 	n.inRun = false
 	n.mu.Unlock()
 }
@@ -235,7 +235,7 @@ func (k *netLink) discard(buf []byte) {
 	s := k.n.l.srv
 	clk := s.opts.Clock
 	began := clk.Mono()
-	for heard := began; clk.Mono()-heard < int64(lingerTime) && clk.Mono()-began < int64(closeTimeout); {
+	for heard := began; clk.Mono().Sub(heard) < lingerTime && clk.Mono().Sub(began) < closeTimeout; {
 		closing := s.isClosing()
 		if !closing {
 			_ = k.nc.SetReadDeadline(clock.Deadline(lingerTime)) // the read reports a broken connection

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/net/netio/handshake"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/sockets"
@@ -31,7 +32,7 @@ type Server struct {
 	maximum  atomic.Int32 // upper limit of active
 	fixed    atomic.Bool  // active follows maximum, not the load
 	cronNs   atomic.Int64
-	wakeAt   atomic.Int64 // when KeepAwake next wakes a loop, in monotonic nanoseconds
+	wakeAt   clock.Atomic[clock.Mono] // when KeepAwake next wakes a loop
 	shakes   *handshake.Limiter
 
 	mu        sync.Mutex // guards what follows
@@ -96,15 +97,15 @@ func (s *Server) SetCronEvery(d time.Duration) {
 	s.cronNs.Store(int64(max(d, time.Millisecond)))
 }
 
-// keepAwakeEvery is how often KeepAwake wakes a loop, in nanoseconds. A loop keeps its processor for twice as long.
-const keepAwakeEvery = 50e6
+// keepAwakeEvery is how often KeepAwake wakes a loop. A loop keeps its processor for twice as long.
+const keepAwakeEvery = 50 * time.Millisecond
 
 // KeepAwake is for steady work outside of the loops that often waits. It has a loop keep its Go processor as if
 // requests were arriving, so that Go's monitor thread does not start polling anew after each wait; see sleeper. Any
 // goroutine may call it, however often.
 func (s *Server) KeepAwake() {
 	if now := s.opts.Clock.Mono(); now >= s.wakeAt.Load() {
-		s.wakeAt.Store(now + keepAwakeEvery)
+		s.wakeAt.Store(now.Add(keepAwakeEvery))
 		s.loops[0].postCall(func(*Loop) {})
 	}
 }

@@ -22,7 +22,7 @@ type Client struct {
 // Load reads the files that c names. The configuration checks who signed the server's certificate. The name depends on
 // the connection, so [ExpectServer] adds that check.
 func (c Client) Load(fs vfs.FS, clk clock.Clock) (*tls.Config, error) {
-	now := func() time.Time { return time.UnixMicro(clk.Wall()) }
+	now := func() time.Time { return clk.Wall().Time() }
 	l := &loader{fs: fs, now: now(), set: &Set{}}
 	o := Options{CACertFile: c.CAFile, CACertDir: c.CADir, Ciphers: c.Ciphers, Ciphersuites: c.Ciphersuites}
 	suites, err := l.suites(o)

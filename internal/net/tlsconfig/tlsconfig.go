@@ -99,7 +99,7 @@ func Load(fs vfs.FS, clk clock.Clock, o Options) (*Set, error) {
 	case o.NeedCA && o.CACertFile == "" && o.CACertDir == "":
 		return nil, errNoCA
 	}
-	l := &loader{fs: fs, now: time.UnixMicro(clk.Wall()), set: &Set{}}
+	l := &loader{fs: fs, now: clk.Wall().Time(), set: &Set{}}
 	versions, err := parseProtocols(o.Protocols)
 	if err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func Load(fs vfs.FS, clk clock.Clock, o Options) (*Set, error) {
 			ClientCAs:    pool,
 			ClientAuth:   clientAuth[a],
 			CipherSuites: suites.upTo12,
-			Time:         func() time.Time { return time.UnixMicro(clk.Wall()) },
+			Time:         func() time.Time { return clk.Wall().Time() },
 			// Clients wait for whole replies: small records would only cost more.
 			DynamicRecordSizingDisabled: true,
 		}
@@ -272,7 +272,7 @@ func resume(c *tls.Config, clk clock.Clock, on bool, seconds int64) {
 		return
 	}
 	c.WrapSession = func(state tls.ConnectionState, s *tls.SessionState) ([]byte, error) {
-		s.Extra = [][]byte{binary.BigEndian.AppendUint64(nil, uint64(clk.Wall()/1e6))}
+		s.Extra = [][]byte{binary.BigEndian.AppendUint64(nil, uint64(clk.Wall().Unix()))}
 		return c.EncryptTicket(state, s)
 	}
 	c.UnwrapSession = func(ticket []byte, state tls.ConnectionState) (*tls.SessionState, error) {
@@ -280,7 +280,7 @@ func resume(c *tls.Config, clk clock.Clock, on bool, seconds int64) {
 		if s == nil || err != nil || len(s.Extra) != 1 || len(s.Extra[0]) != 8 {
 			return nil, err
 		}
-		if made := int64(binary.BigEndian.Uint64(s.Extra[0])); clk.Wall()/1e6-made > seconds {
+		if made := int64(binary.BigEndian.Uint64(s.Extra[0])); clk.Wall().Unix()-made > seconds {
 			return nil, nil // a full handshake follows
 		}
 		return s, nil

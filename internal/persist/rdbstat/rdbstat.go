@@ -84,11 +84,11 @@ func (v *Values) Value(db uint64, key []byte, m rdb.Meta, typ byte, r *rdb.Reade
 		if err := rdb.Skip(r, typ); err != nil {
 			return err
 		}
-		v.count(entry{db, v.key, m.ExpireMs, "module", r.Offset() - began}, nil)
+		v.count(entry{db, v.key, clock.UnixMilli(m.ExpireMs), "module", r.Offset() - began}, nil)
 		return nil
 	}
 	return v.load(v.key, rdb.NoMeta, typ, r, func(o value.Object) {
-		v.count(entry{db, v.key, m.ExpireMs, o.CoreTypeName(), r.Offset() - began}, &o)
+		v.count(entry{db, v.key, clock.UnixMilli(m.ExpireMs), o.CoreTypeName(), r.Offset() - began}, &o)
 	})
 }
 

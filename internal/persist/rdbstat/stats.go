@@ -7,6 +7,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/rdb"
 )
 
@@ -52,15 +53,15 @@ type Big struct {
 
 // Stats holds the figures of a file, by database and type.
 type Stats struct {
-	now  int64
+	now  clock.UnixMilli
 	keep int
 	dbs  map[uint64]*[len(types)]Group
 	big  []Big // at most keep, the biggest first
 }
 
 // NewStats returns Stats that keep the given number of biggest keys. Keys that expire
-// before now, in Unix milliseconds, count as expired.
-func NewStats(now int64, biggest int) *Stats {
+// before now count as expired.
+func NewStats(now clock.UnixMilli, biggest int) *Stats {
 	return &Stats{now: now, keep: biggest, dbs: map[uint64]*[len(types)]Group{}}
 }
 
@@ -82,7 +83,7 @@ func (s *Stats) Biggest() []Big { return s.big }
 type entry struct {
 	db       uint64
 	key      []byte
-	expireMs int64 // or rdb.None
+	expireMs clock.UnixMilli // or rdb.None
 	typ      string
 	bytes    int64 // in the file
 }

@@ -31,7 +31,7 @@ func appendExpiry(dst []byte, o value.Object) []byte {
 		return dst
 	}
 	var text [num.MaxIntLen]byte
-	return resp.AppendCommand(dst, pexpireat, o.Rec.Key(), num.AppendInt(text[:0], o.Rec.Expiry()))
+	return resp.AppendCommand(dst, pexpireat, o.Rec.Key(), num.AppendInt(text[:0], int64(o.Rec.Expiry())))
 }
 
 // Contiguous implements keyspace.Saver: each command is self-contained.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
@@ -19,7 +20,7 @@ type Loader struct {
 	merge      bool // with keys that are there already
 	added      bool // the key that was stored last is new
 	key        keyspace.Key
-	expiry     int64
+	expiry     clock.UnixMilli
 	limits     *value.Limits
 
 	db      int
@@ -173,7 +174,7 @@ func (l *Loader) TryKey(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 
 // dead reports whether a key with m has expired and is to be dropped.
 func (l *Loader) dead(m rdb.Meta) bool {
-	return m.ExpireMs != rdb.None && m.ExpireMs < l.tx.Now() && !l.keep
+	return m.ExpireMs != rdb.None && clock.UnixMilli(m.ExpireMs) < l.tx.Now() && !l.keep
 }
 
 func skipDead(typ byte, r *rdb.Reader) error {
@@ -189,7 +190,7 @@ func (l *Loader) setKey(key []byte, m rdb.Meta) {
 	l.key = keyspace.KeyOf(append(l.key.B[:0], key...))
 	l.expiry = keyspace.NoExpiry
 	if m.ExpireMs != rdb.None {
-		l.expiry = max(m.ExpireMs, 0) // before 1970 is as good as then
+		l.expiry = clock.UnixMilli(max(m.ExpireMs, 0)) // before 1970 is as good as then
 	}
 }
 
@@ -248,7 +249,7 @@ func (l *Loader) Heap() *offheap.Heap { return l.tx.Heap(l.key) }
 func (l *Loader) Limits() *value.Limits { return l.limits }
 
 // Deadline implements value.Builder.
-func (l *Loader) Deadline() int64 {
+func (l *Loader) Deadline() clock.UnixMilli {
 	if l.keep {
 		return 0
 	}

@@ -121,7 +121,7 @@ func (e *Encoder) Finish(p []byte) []byte {
 func (e *Encoder) key(dst []byte, o value.Object) (_ []byte, typ byte) {
 	m := rdb.NoMeta
 	if o.Rec.HasExpiry() {
-		m.ExpireMs = o.Rec.Expiry()
+		m.ExpireMs = int64(o.Rec.Expiry())
 	}
 	if p := e.access.Policy(); p.ByAge() || p.Adaptive() {
 		m.LRUIdle = int64(e.access.Idle(o.Rec))

@@ -19,7 +19,7 @@ import (
 
 const (
 	databases = 4
-	now       = int64(1_700_000_000_000) // Unix milliseconds
+	now       = clock.UnixMilli(1_700_000_000_000)
 )
 
 // rig is a keyspace whose clock stands still.
@@ -32,7 +32,7 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
-	ks, err := keyspace.New(keyspace.Options{Databases: databases, Partitions: 8, Clock: clock.NewManual(now * 1000)})
+	ks, err := keyspace.New(keyspace.Options{Databases: databases, Partitions: 8, Clock: clock.NewManual(now.Micro())})
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
 	r := &rig{t: t, ks: ks, workerLock: ks.NewWorkerLock()}
@@ -59,9 +59,9 @@ func (r *rig) fill(random *rng.Source, n int) {
 			expiry := keyspace.NoExpiry
 			switch random.Uint64n(3) {
 			case 0:
-				expiry = now + int64(random.Uint64n(1e9)) + 1
+				expiry = now.AddMillis(int64(random.Uint64n(1e9))) + 1
 			case 1:
-				expiry = 1 + int64(random.Uint64n(uint64(now)-1)) // over
+				expiry = clock.UnixMilli(1 + int64(random.Uint64n(uint64(now)-1))) // over
 			}
 			switch random.Uint64n(3) {
 			case 0:
@@ -90,7 +90,7 @@ func (r *rig) content(dead bool) map[string]string {
 				if o.Rec.HasExpiry() && o.Rec.Expiry() <= now && !dead {
 					continue
 				}
-				expiry := int64(-1)
+				expiry := clock.UnixMilli(-1)
 				if o.Rec.HasExpiry() {
 					expiry = o.Rec.Expiry()
 				}
@@ -120,7 +120,8 @@ func (r *rig) write(compress, checksum bool) []byte {
 func (r *rig) load(file []byte, keepExpired bool) (rdb.LoadStats, error) {
 	l := snapshot.NewLoader(r.ks, config.New(config.Options{}).Limits(), keepExpired)
 	defer l.Close()
-	return rdb.Load(bytes.NewReader(file), rdb.LoadOptions{Databases: databases, Clock: clock.NewManual(now * 1000)}, l)
+	return rdb.Load(bytes.NewReader(file), rdb.LoadOptions{Databases: databases, Clock: clock.NewManual(now.Micro())},
+		l)
 }
 
 // TestRoundTrip writes and loads, with and without what has expired.

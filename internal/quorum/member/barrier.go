@@ -172,7 +172,7 @@ func (b *barrier) endProposal() uint64 {
 	return b.feed.AppendControlFunc(b.timestamp)
 }
 
-func (b *barrier) timestamp() []byte { return []byte(repl.Timestamp(clock.Millis(b.clock))) }
+func (b *barrier) timestamp() []byte { return []byte(repl.Timestamp(int64(clock.Millis(b.clock)))) }
 
 // maxInline is how many bytes of effects a loop proposes itself. That saves waking a goroutine.
 const maxInline = 32 << 10

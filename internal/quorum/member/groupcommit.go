@@ -3,6 +3,8 @@ package member
 import (
 	"sync/atomic"
 	"time"
+
+	"sigrun/internal/base/clock"
 )
 
 const (
@@ -26,8 +28,8 @@ const (
 //
 // Sizes are in bytes, and times by the clock's Mono. Any goroutine may call holds; driver.mu guards the other methods.
 type groupCommit struct {
-	until  atomic.Int64  // 0 if effects wait for nothing
-	enough atomic.Uint64 // effects of at least this size are proposed at once
+	until  clock.Atomic[clock.Mono] // 0 if effects wait for nothing
+	enough atomic.Uint64            // effects of at least this size are proposed at once
 
 	delaying bool // the present wait is a commit delay
 	delayed  bool // the proposals that are on their way followed a commit delay
@@ -35,13 +37,13 @@ type groupCommit struct {
 }
 
 // holds reports whether effects of that size should wait. It calls now only if it has to.
-func (g *groupCommit) holds(size uint64, now func() int64) bool {
+func (g *groupCommit) holds(size uint64, now func() clock.Mono) bool {
 	until := g.until.Load()
 	return until != 0 && size < g.enough.Load() && now() < until
 }
 
 // proposed follows a proposal. size is that of all effects that were waiting.
-func (g *groupCommit) proposed(size uint64, now int64) {
+func (g *groupCommit) proposed(size uint64, now clock.Mono) {
 	if fewCameBack := g.delaying && size < g.enough.Load()*3/4; fewCameBack {
 		g.pause = gatherPause
 	}
@@ -51,7 +53,7 @@ func (g *groupCommit) proposed(size uint64, now int64) {
 
 // committed follows the commit of the last proposal, which releases some effects while others are waiting. It reports
 // whether a commit delay begins. The caller then has to make a step after gatherTime.
-func (g *groupCommit) committed(released, waiting uint64, now int64) bool {
+func (g *groupCommit) committed(released, waiting uint64, now clock.Mono) bool {
 	expected := min((released+waiting)*9/10, gatherSize) // a few stragglers must not hold up the rest
 	g.pause = max(g.pause-1, 0)
 	if manyMissedIt := g.delayed && waiting > released/3; manyMissedIt {
@@ -67,7 +69,7 @@ func (g *groupCommit) committed(released, waiting uint64, now int64) bool {
 	return g.delaying
 }
 
-func (g *groupCommit) wait(enough uint64, now int64) {
+func (g *groupCommit) wait(enough uint64, now clock.Mono) {
 	g.enough.Store(enough)
-	g.until.Store(now + int64(gatherTime))
+	g.until.Store(now.Add(gatherTime))
 }

@@ -30,7 +30,7 @@ func playWrites(first []time.Duration, next time.Duration) (meanLatency time.Dur
 	size := func(writes []time.Duration) uint64 { return uint64(len(writes) * writeSize) }
 	for now := time.Duration(0); now < time.Second; now += tick {
 		if len(proposed) > 0 && now >= commitAt {
-			g.committed(size(proposed), size(waiting), int64(now))
+			g.committed(size(proposed), size(waiting), clock.Mono(now))
 			for _, arrived := range proposed {
 				latencies += now - arrived
 				arrivals[now+next]++
@@ -40,9 +40,9 @@ func playWrites(first []time.Duration, next time.Duration) (meanLatency time.Dur
 		for range arrivals[now] {
 			waiting = append(waiting, now)
 		}
-		isDue := len(waiting) > 0 && !g.holds(size(waiting), func() int64 { return int64(now) })
+		isDue := len(waiting) > 0 && !g.holds(size(waiting), func() clock.Mono { return clock.Mono(now) })
 		if isDue && len(proposed) == 0 {
-			g.proposed(size(waiting), int64(now))
+			g.proposed(size(waiting), clock.Mono(now))
 			proposed, waiting, commitAt = waiting, nil, now+commitTime
 		}
 	}
@@ -75,7 +75,7 @@ func TestGroupCommitKeepsWritesQuick(t *testing.T) {
 }
 
 func TestGroupCommitEndsByTimeOrSize(t *testing.T) {
-	at := func(d time.Duration) func() int64 { return func() int64 { return int64(d) } }
+	at := func(d time.Duration) func() clock.Mono { return func() clock.Mono { return clock.Mono(d) } }
 	for name, begin := range map[string]func(g *groupCommit){
 		"a proposal":     func(g *groupCommit) { g.proposed(1, 0) },
 		"a commit delay": func(g *groupCommit) { g.committed(2*gatherSize, 1, 0) },

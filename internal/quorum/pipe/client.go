@@ -39,8 +39,8 @@ type client struct {
 	r        *Router
 	listener *netio.Listener
 	socket   net.Conn
-	conn     net.Conn // socket, or TLS over it
-	deadline int64    // when to stop waiting for a leader, in monotonic nanoseconds
+	conn     net.Conn   // socket, or TLS over it
+	deadline clock.Mono // when to stop waiting for a leader
 
 	// These fields are set if the outcome is relayed.
 	leader     *tls.Conn
@@ -147,7 +147,7 @@ func (c *client) secure() error {
 	conn := tls.Server(netio.Forwardable(c.socket), config)
 	err := conn.HandshakeContext(ctx)
 	c.conn = conn
-	c.deadline += clock.Real.Mono() - began
+	c.deadline = c.deadline.Add(clock.Real.Mono().Sub(began))
 	return err
 }
 
@@ -213,4 +213,4 @@ func (c *client) logFailure(err error) {
 }
 
 // timeUntil is how far ahead a time on the monotonic clock lies.
-func timeUntil(mono int64) time.Duration { return time.Duration(mono - clock.Real.Mono()) }
+func timeUntil(mono clock.Mono) time.Duration { return mono.Sub(clock.Real.Mono()) }

@@ -8,8 +8,8 @@ import (
 
 // outage is a period in which no pipe to the leader could be opened. It is immutable.
 type outage struct {
-	since int64 // when the first attempt began, on the monotonic clock
-	cause error // the error of the first failed attempt
+	since clock.Mono // when the first attempt began
+	cause error      // the error of the first failed attempt
 }
 
 // Failure returns why no client can be relayed to the leader, once that has lasted for a timeout. Otherwise it returns
@@ -24,7 +24,7 @@ func (r *Router) Failure() error {
 
 // noteAttempt records the outcome of an attempt to open a pipe to v's leader. The first failure starts background
 // retries. The caller must be counted in r.tasks.
-func (r *Router) noteAttempt(v *view, began int64, err error) {
+func (r *Router) noteAttempt(v *view, began clock.Mono, err error) {
 	if err == nil {
 		v.leadership.outage.Store(nil)
 		return

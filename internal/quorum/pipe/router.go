@@ -100,9 +100,9 @@ type Router struct {
 type view struct {
 	Route
 	closed bool
-	// giveUpAt is when clients stop waiting for a leader, on the monotonic clock. It equals the constant never while a
+	// giveUpAt is when clients stop waiting for a leader. It equals the constant never while a
 	// member serves.
-	giveUpAt   int64
+	giveUpAt   clock.Mono
 	leadership *leadership
 	outdated   chan struct{} // closed when another view has replaced this one
 }
@@ -190,8 +190,8 @@ func (r *Router) replace(old, next *view) {
 	close(old.outdated)
 }
 
-// waitEnd returns the deadline of a wait for a leader that starts now, on the monotonic clock.
-func (r *Router) waitEnd() int64 { return clock.Real.Mono() + int64(waitTimeouts*r.opts.Timeout) }
+// waitEnd returns the deadline of a wait for a leader that starts now.
+func (r *Router) waitEnd() clock.Mono { return clock.Real.Mono().Add(waitTimeouts * r.opts.Timeout) }
 
 // Divert returns the function that takes over new client connections, or nil while this member serves them itself. It
 // implements netio.ListenOptions.Divert.

@@ -105,7 +105,7 @@ func listShards(s *sharding.Service, c *command.Ctx) error {
 	field(w, "version").Int(int64(m.Version))
 	field(w, "this-shard").Int(int64(info.Record.Shard))
 	field(w, "slots-to-move").Int(int64(m.Pending()))
-	field(w, "paused-ms").Int(max(m.PausedUntil-c.Now(), 0))
+	field(w, "paused-ms").Int(max(m.PausedUntil.MillisSince(c.Now()), 0))
 	writeMove(field(w, "move"), &m.Move)
 	field(w, "last-error").BulkString(m.LastError)
 	field(w, "shards").Array(len(info.Shards))

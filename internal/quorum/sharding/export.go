@@ -131,8 +131,8 @@ func (x *exporter) checkRoom() error {
 }
 
 // checkClock compares the target's time with ours before the request and after the reply. All are in milliseconds.
-func checkClock(before, target, after int64) error {
-	if limit := maxClockError.Milliseconds(); target < before-limit || target > after+limit {
+func checkClock(before, target, after clock.UnixMilli) error {
+	if limit := maxClockError.Milliseconds(); target < before.AddMillis(-limit) || target > after.AddMillis(limit) {
 		return errors.New("the clocks of the two leaders differ by more than a second. Synchronize them")
 	}
 	return nil
@@ -169,7 +169,7 @@ func (x *exporter) mark(words ...string) (client.Reply, error) {
 	defer timer.Stop()
 	select {
 	case reply := <-x.replies:
-		return reply, checkClock(before, reply.At(0).Int(), clock.Millis(x.t.s.Clock))
+		return reply, checkClock(before, clock.UnixMilli(reply.At(0).Int()), clock.Millis(x.t.s.Clock))
 	case <-timer.C:
 		return client.Reply{}, errors.New("the target does not answer")
 	case <-x.ctx.Done():

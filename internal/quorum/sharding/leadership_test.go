@@ -3,6 +3,7 @@ package sharding
 import (
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/quorum/shards"
 )
@@ -20,7 +21,7 @@ func TestLateStatusDoesNotDisplaceANewerOne(t *testing.T) {
 }
 
 func TestClocksMayDifferByASecond(t *testing.T) {
-	for target, agrees := range map[int64]bool{3999: false, 4000: true, 6200: true, 6201: false} {
+	for target, agrees := range map[clock.UnixMilli]bool{3999: false, 4000: true, 6200: true, 6201: false} {
 		if err := checkClock(5000, target, 5200); (err == nil) != agrees {
 			t.Errorf("a target at %d: %v", target, err)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/sys/logs"
 )
@@ -23,7 +24,7 @@ type Config struct {
 // Conditions are what a driver measures for each step.
 type Conditions struct {
 	Now  time.Duration // on a monotonic clock
-	Wall int64         // in Unix milliseconds
+	Wall clock.UnixMilli
 	Self Self
 	// Stored says that all members of this group have the record on their disks, as it was before this step.
 	Stored bool

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/quorum"
 )
 
@@ -24,11 +25,11 @@ type Map struct {
 	Shards  []Shard // in the order of their IDs, so the coordinator is the first
 	LastID  ID
 
-	Move        Move   `json:",omitzero"`  // the move in progress, or zero
-	Completed   uint64 `json:",omitempty"` // the number of the last move that has succeeded
-	Failures    int    `json:",omitempty"` // number of failed moves since the last success
-	LastError   string `json:",omitempty"` // why the latest move failed
-	PausedUntil int64  `json:",omitempty"` // no move opens before this Unix time in milliseconds
+	Move        Move            `json:",omitzero"`  // the move in progress, or zero
+	Completed   uint64          `json:",omitempty"` // the number of the last move that has succeeded
+	Failures    int             `json:",omitempty"` // number of failed moves since the last success
+	LastError   string          `json:",omitempty"` // why the latest move failed
+	PausedUntil clock.UnixMilli `json:",omitempty"` // no move opens before this Unix time in milliseconds
 
 	// ByHand says that an operator has assigned the slots. The coordinator then changes Shard.Goal only to finish a
 	// drain.

@@ -212,7 +212,7 @@ func (m *Machine) Pause(d time.Duration) error {
 		return err
 	}
 	m.changeMap(func(next *Map) {
-		next.PausedUntil = max(next.PausedUntil, m.at.Wall+d.Milliseconds())
+		next.PausedUntil = max(next.PausedUntil, m.at.Wall.AddMillis(d.Milliseconds()))
 		if d == 0 {
 			next.PausedUntil = 0
 		}

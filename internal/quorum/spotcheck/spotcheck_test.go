@@ -35,7 +35,7 @@ func filled(t *testing.T, partitions int) *keyspace.Txn {
 	return tx
 }
 
-func set(tx *keyspace.Txn, key, value string, expiry int64) {
+func set(tx *keyspace.Txn, key, value string, expiry clock.UnixMilli) {
 	tx.Strings().Set(keyspace.KeyOf([]byte(key)), []byte(value), expiry)
 }
 

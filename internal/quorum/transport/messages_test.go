@@ -157,8 +157,8 @@ func TestFailedDialsDropMessagesAndArePaced(t *testing.T) {
 		a.post(p.addr, heartbeat(0))
 		clock.Sleep(time.Millisecond)
 	}
-	dials := p.accepted.Load()
-	if most := 1 + (clock.Real.Mono()-began)/int64(redialPause); dials > most {
+	dials := int64(p.accepted.Load())
+	if most := 1 + int64(clock.Real.Mono().Sub(began)/redialPause); dials > most {
 		t.Errorf("%d dials, at most %d allowed", dials, most)
 	}
 	testkit.Eventually(t, "the outbox ends", a.hasNoOutbox)
@@ -220,7 +220,7 @@ func TestBlackHoleIsReplaced(t *testing.T) {
 				cut(p)
 				began := clock.Real.Mono()
 				sendUntilArrival(2)
-				took := time.Duration(clock.Real.Mono() - began)
+				took := clock.Real.Mono().Sub(began)
 				a.awaitLoss(t)
 				return testkit.AtMost("replacing the connection", took, 2*short)
 			})

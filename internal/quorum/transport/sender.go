@@ -37,7 +37,7 @@ type sender struct {
 	socket  *bufferedConn
 	timeout time.Duration
 	encoder encoder
-	padAt   int64         // when the next padding frame is due, on the monotonic clock
+	padAt   clock.Mono    // when the next padding frame is due
 	ended   chan struct{} // closed when the socket is closed and its reader has returned
 
 	mu          sync.Mutex // guards the read deadline too
@@ -98,7 +98,7 @@ func (s *sender) padIfDue() error {
 	if now < s.padAt {
 		return nil
 	}
-	s.padAt = now + int64(s.timeout)
+	s.padAt = now.Add(s.timeout)
 	return s.encoder.pad()
 }
 

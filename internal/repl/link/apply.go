@@ -24,7 +24,7 @@ type earlyStream struct {
 	chunk  []byte // room for one of the spool
 	unread []byte // of chunk or rest
 
-	collected int64 // when the socket was last read, in monotonic nanoseconds
+	collected clock.Mono // when the socket was last read
 }
 
 // bufferPoll is how often buffer looks for its next job.
@@ -103,7 +103,7 @@ func (l *uplink) readStream(b []byte) (int, error) {
 		return l.in.Read(b)
 	}
 	// A primary drops a replica that stops reading, and a long buffer takes long to apply.
-	if e.rest != nil && clock.Real.Mono()-e.collected > int64(bufferPoll) {
+	if e.rest != nil && clock.Real.Mono().Sub(e.collected) > bufferPoll {
 		_, _ = l.collect(bufferPoll / 5) // a broken link shows again after the buffer
 		l.busy.Store(true)
 	}

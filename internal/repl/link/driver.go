@@ -90,7 +90,7 @@ func (d *driver) moment() repl.Moment {
 	f := d.Feed
 	return repl.Moment{
 		Now:         time.Duration(clock.Real.Mono()),
-		Wall:        clock.Millis(d.Clock),
+		Wall:        int64(clock.Millis(d.Clock)),
 		Start:       d.offset(f.Start()),
 		End:         d.offset(f.End()),
 		Durable:     d.durable(),

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"sigrun/internal/config"
 	"sigrun/internal/sys/logs"
@@ -46,7 +45,7 @@ func (d *driver) owner() string {
 // of the free disk space to the AOF and to snapshots.
 func (d *driver) saveFile(extension string, write func(w io.Writer) error) (path string, err error) {
 	dir := d.Config.String(config.Dir)
-	stamp := time.UnixMicro(d.Clock.Wall()).UTC().Format("20060102-150405.000")
+	stamp := d.Clock.Wall().Time().UTC().Format("20060102-150405.000")
 	path = filepath.Join(dir, unreplicatedPrefix+stamp+d.owner()+extension)
 	room := d.FS.Available(dir) / 2
 	err = vfs.ReplaceFile(d.FS, path, path+temporaryFile, 0o600, func(w io.Writer) error {

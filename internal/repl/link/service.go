@@ -66,7 +66,7 @@ type Options struct {
 type Service struct {
 	d         *driver
 	restored  atomic.Bool
-	drainEnds atomic.Int64 // monotonic nanoseconds; 0 outside of Drain
+	drainEnds clock.Atomic[clock.Mono] // 0 outside of Drain
 }
 
 // New returns the replication of a server that serves no clients yet.
@@ -326,7 +326,7 @@ func (s *Service) Drain(timeout time.Duration, giveUp func() bool) {
 		// full sync after the restart.
 		return
 	}
-	s.drainEnds.Store(clock.Real.Mono() + int64(timeout))
+	s.drainEnds.Store(clock.Real.Mono().Add(timeout))
 	defer s.drainEnds.Store(0)
 	s.d.lockAndStep((*repl.Node).BeginDrain)
 	s.d.Durability.Flush()
@@ -341,7 +341,7 @@ func (s *Service) Drain(timeout time.Duration, giveUp func() bool) {
 
 // drainLeft returns how much longer Drain may wait, or 0 if it is not running.
 func (s *Service) drainLeft() time.Duration {
-	return time.Duration(max(s.drainEnds.Load()-clock.Real.Mono(), 0))
+	return max(s.drainEnds.Load().Sub(clock.Real.Mono()), 0)
 }
 
 // EndDrain follows Drain if the server does not stop. The caller holds no worker lock.

@@ -1,6 +1,7 @@
 package replcmd
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -101,7 +102,7 @@ func (h handlers) waitAOF(c *command.Ctx) error {
 
 // await blocks the client until try has written the reply and returned true. try must do so when last is set: at the
 // timeout, or if the client may not block.
-func (h handlers) await(c *command.Ctx, until int64, try func(w *resp.Writer, last bool) bool) error {
+func (h handlers) await(c *command.Ctx, until clock.UnixMilli, try func(w *resp.Writer, last bool) bool) error {
 	progress := &exec.EngineOf(c).Durability.Progress
 	next := progress.Next()
 	if try(c.W, !c.MayBlock()) {

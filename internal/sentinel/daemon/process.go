@@ -34,7 +34,7 @@ type process struct {
 }
 
 func (p *process) Now() sentinel.Moment {
-	return sentinel.Moment{Now: time.Duration(p.opt.Clock.Mono()), Wall: time.UnixMicro(p.opt.Clock.Wall())}
+	return sentinel.Moment{Now: time.Duration(p.opt.Clock.Mono()), Wall: p.opt.Clock.Wall().Time()}
 }
 
 func (p *process) After(d time.Duration, f func()) (stop func()) {

@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// worker is the background goroutine. Its times are monotonic nanoseconds.
+// worker is the background goroutine.
 type worker struct {
 	*Compressor
 
@@ -19,13 +19,13 @@ type worker struct {
 	tx         *keyspace.Txn
 	pacer      thread.Pacer
 	payoff     payoff
-	owed       int64 // the rest that the work so far demands
+	owed       time.Duration // the rest that the work so far demands
 
-	nextRound int64     // after a round in vain, the next waits until then
-	finished  situation // the one in which a whole round has left nothing to do
-	released  int64     // the number of compressions at the last release
-	gathered  int64     // when a batch has last found a value
-	collected int64     // when garbage was last collected
+	nextRound clock.Mono // after a round in vain, the next waits until then
+	finished  situation  // the one in which a whole round has left nothing to do
+	released  int64      // the number of compressions at the last release
+	gathered  clock.Mono // when a batch has last found a value
+	collected clock.Mono // when garbage was last collected
 }
 
 // situation changes with everything that could make another round worthwhile.
@@ -39,12 +39,12 @@ const (
 	searchPercent = 1   // of a core, while there is little to find
 	fullPercent   = 100 // while memory is far above the limit, as for eviction
 
-	roundPause = int64(500 * time.Millisecond)
-	leastRest  = int64(2 * time.Millisecond)
-	maxRest    = int64(time.Second) // even if the work before it seemed long, as on a stalled machine
+	roundPause = 500 * time.Millisecond
+	leastRest  = 2 * time.Millisecond
+	maxRest    = time.Second // even if the work before it seemed long, as on a stalled machine
 	// The encoders go when nothing is left to do, or else after releaseAfter without a value.
-	releaseAfter = int64(3 * time.Second)
-	collectEvery = int64(10 * time.Second)
+	releaseAfter = 3 * time.Second
+	collectEvery = 10 * time.Second
 )
 
 func (w *worker) run() {
@@ -100,7 +100,7 @@ func (w *worker) round() (again bool) {
 	if w.train(true) || found {
 		return true
 	}
-	w.nextRound = clock.Real.Mono() + roundPause
+	w.nextRound = clock.Real.Mono().Add(roundPause)
 	if !pending {
 		w.finished = start
 	}
@@ -130,7 +130,7 @@ func (w *worker) batch(t task) tally {
 func (w *worker) step(t task) tally {
 	w.workerLock.Lock()
 	defer w.workerLock.Unlock()
-	w.tx.SetNow(w.opt.Keyspace.Time.Read() / 1000)
+	w.tx.SetNow(w.opt.Keyspace.Time.Read().Milli())
 	if t != expandAll {
 		return w.compressBatch(w.tx, t, w.tx.Locks.WithoutWorkerLock)
 	}
@@ -153,17 +153,17 @@ func (w *worker) percent(t task) int64 {
 
 // rest books a time of work, and sleeps once enough has added up. Training cuts a sleep short, because each value that
 // is compressed without the dictionary has to be compressed again.
-func (w *worker) rest(worked, percent int64) {
-	w.opt.Host.Cycle.Compress.BackgroundNanos.Add(worked)
-	w.owed = min(w.owed+worked*(fullPercent-percent)/percent, maxRest)
+func (w *worker) rest(worked time.Duration, percent int64) {
+	w.opt.Host.Cycle.Compress.BackgroundNanos.Add(int64(worked))
+	w.owed = min(w.owed+worked*time.Duration(fullPercent-percent)/time.Duration(percent), maxRest)
 	if w.owed < leastRest {
 		w.pacer.Yield()
 		return
 	}
 	for w.owed > 0 && !w.closing() && !w.trainer.full() {
 		began := clock.Real.Mono()
-		clock.Sleep(time.Duration(min(w.owed, 5*leastRest)))
-		w.owed = max(w.owed-(clock.Real.Mono()-began), -leastRest)
+		clock.Sleep(min(w.owed, 5*leastRest))
+		w.owed = max(w.owed-(clock.Real.Mono().Sub(began)), -leastRest)
 	}
 }
 
@@ -190,7 +190,7 @@ func (w *worker) tidy() {
 	now, work := clock.Real.Mono(), &w.opt.Host.Cycle.Compress
 	situation := w.situation()
 	off := situation.task == nothing && w.mode() == config.CompressNothing
-	done := off || situation == w.finished || now-max(w.gathered, w.relief.gainedAt.Load()) > releaseAfter
+	done := off || situation == w.finished || now.Sub(max(w.gathered, w.relief.gainedAt.Load())) > releaseAfter
 	if done {
 		w.codec.ReleaseIdle()
 	} else {
@@ -202,7 +202,7 @@ func (w *worker) tidy() {
 		w.trainer.reset()
 	}
 	stored := work.Stored.Load()
-	if !done || stored == w.released || w.collected != 0 && now-w.collected < collectEvery {
+	if !done || stored == w.released || w.collected != 0 && now.Sub(w.collected) < collectEvery {
 		return
 	}
 	w.released, w.collected = stored, now

@@ -66,7 +66,7 @@ func (f *fixture) setText(k keyspace.Key, text string) {
 	f.locked(func() { f.Strings().Set(k, []byte(text), keyspace.NoExpiry) })
 }
 
-func (f *fixture) pass(d time.Duration) { f.SetNow(f.Now() + d.Milliseconds()) }
+func (f *fixture) pass(d time.Duration) { f.SetNow(f.Now().AddMillis(d.Milliseconds())) }
 
 // sweepOnce compresses for one round. between runs before each commit.
 func (f *fixture) sweepOnce(s selection, between func()) (sum tally) {
@@ -99,7 +99,7 @@ func (f *fixture) frames() int64 { return f.ks.Compression.Codec.Stats.Frames.Lo
 func TestCompressionKeepsTheRecord(t *testing.T) {
 	for _, slotted := range []bool{false, true} {
 		f := openFixture(t, slotted)
-		k, expiry := keyspace.KeyOf([]byte("key")), f.Now()+time.Hour.Milliseconds()
+		k, expiry := keyspace.KeyOf([]byte("key")), f.Now().AddMillis(time.Hour.Milliseconds())
 		f.locked(func() { f.Strings().Set(k, []byte(testkit.Document(1)), expiry) })
 		f.Dirty = 0
 		f.pass(2 * time.Second)

@@ -41,9 +41,9 @@ type Compressor struct {
 
 	maxMemory atomic.Int64 // 0 for none
 	calls     atomic.Uint64
-	renewAt   atomic.Int64 // when the protection of values ends, by the Mono of opt.Clock
-	reclaimAt atomic.Int64 // when a load next looks for gaps, in monotonic nanoseconds
-	counted   atomic.Int64 // bytes of dictionaries that the meter knows of
+	renewAt   clock.Atomic[clock.Mono] // when the protection of values ends, by the Mono of opt.Clock
+	reclaimAt clock.Atomic[clock.Mono] // when a load next looks for gaps
+	counted   atomic.Int64             // bytes of dictionaries that the meter knows of
 	batches   sync.Pool
 	trainer   trainer
 	relief    relief
@@ -102,16 +102,16 @@ func (c *Compressor) Check(calls uint64) {
 	}
 }
 
-// protectionTime is how long values that were expanded for their use stay plain when memory is short, in nanoseconds.
+// protectionTime is how long values that were expanded for their use stay plain when memory is short.
 // Those that are still hot then become plain again after a few reads.
-const protectionTime = int64(10 * time.Second)
+const protectionTime = 10 * time.Second
 
 // allowExpansion says how much memory reads may take until the next Check. Hot values get what is free. A cache also
 // evicts for them, but only up to the reserve.
 func (c *Compressor) allowExpansion(used, limit int64) {
 	policy := &c.state.Expansion
 	if now := c.opt.Clock.Mono(); now >= c.renewAt.Load() {
-		c.renewAt.Store(now + protectionTime)
+		c.renewAt.Store(now.Add(protectionTime))
 		policy.Renew(max(limit/fullPart, codec.MaxLength))
 	}
 	often := limit - limit/roomyPart - used

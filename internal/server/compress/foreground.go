@@ -10,13 +10,13 @@ import (
 	"sigrun/internal/sys/ledger"
 )
 
-// relief is what the writers at the limit know about each other's work. The times are monotonic nanoseconds.
+// relief is what the writers at the limit know about each other's work.
 type relief struct {
-	promise     payoff       // of the batches that take values in use too
-	pausedUntil atomic.Int64 // the promise has run out, and nobody tries again before then
-	gainedAt    atomic.Int64 // when a batch has last saved memory
-	paidUntil   atomic.Int64 // when the time that commands have spent will be within their share
-	lowest      atomic.Int64 // the fewest bytes in use since the limit was set
+	promise     payoff                   // of the batches that take values in use too
+	pausedUntil clock.Atomic[clock.Mono] // the promise has run out, and nobody tries again before then
+	gainedAt    clock.Atomic[clock.Mono] // when a batch has last saved memory
+	paidUntil   clock.Atomic[clock.Mono] // when the time that commands have spent will be within their share
+	lowest      atomic.Int64             // the fewest bytes in use since the limit was set
 }
 
 // reset forgets that compression has not paid.
@@ -37,7 +37,7 @@ func (r *relief) floor(used, limit int64) int64 {
 	return max(limit, r.lowest.Load())
 }
 
-func (r *relief) note(t tally, now int64) {
+func (r *relief) note(t tally, now clock.Mono) {
 	r.promise.note(t)
 	if t.saved > 0 {
 		r.gainedAt.Store(now)
@@ -46,19 +46,19 @@ func (r *relief) note(t tally, now int64) {
 
 // gaining reports whether compression is making room right now.
 func (r *relief) gaining() bool {
-	const lately = int64(10 * time.Millisecond)
-	return r.promise.good() && clock.Real.Mono()-r.gainedAt.Load() < lately
+	const lately = 10 * time.Millisecond
+	return r.promise.good() && clock.Real.Mono().Sub(r.gainedAt.Load()) < lately
 }
 
 // A search that does not pay is repeated with probeCredit, after a pause that keeps it to a hundredth of the time.
 const (
 	probeCredit = 4 << 10
 	pauseFactor = 100
-	maxPause    = int64(50 * time.Millisecond)
+	maxPause    = 50 * time.Millisecond
 )
 
 // mayTry reports whether it is time for a batch.
-func (r *relief) mayTry(now int64) bool {
+func (r *relief) mayTry(now clock.Mono) bool {
 	if !r.promise.good() && now >= r.pausedUntil.Load() {
 		r.promise.credit.Store(probeCredit)
 	}
@@ -70,24 +70,24 @@ func (r *relief) mayTry(now int64) bool {
 // on end. This is the generic cell rate algorithm.
 const (
 	commandShare = 4
-	maxDebt      = int64(time.Minute)
+	maxDebt      = time.Minute
 )
 
-func (r *relief) book(now, worked int64) {
-	r.paidUntil.Store(max(r.paidUntil.Load(), now) + commandShare*worked)
+func (r *relief) book(now clock.Mono, worked time.Duration) {
+	r.paidUntil.Store(max(r.paidUntil.Load(), now).Add(commandShare * worked))
 }
 
-func (r *relief) overworked(now int64) bool { return r.paidUntil.Load()-now > maxDebt }
+func (r *relief) overworked(now clock.Mono) bool { return r.paidUntil.Load().Sub(now) > maxDebt }
 
 // catchUp is how long a command compresses once half of ledger.Overshoot is used up. That slows a writer of large
 // values down.
-const catchUp = int64(10 * time.Millisecond)
+const catchUp = 10 * time.Millisecond
 
-// Reclaim is for a command that finds more than maxmemory in use. It compresses for about nanos, and reports whether
+// Reclaim is for a command that finds more than maxmemory in use. It compresses for about maxTime, and reports whether
 // that makes eviction or refusal needless. The owner of tx holds its worker lock and has no partition locked.
 //
 // Commands pay only for growth. What was there when maxmemory was lowered is left to the background.
-func (c *Compressor) Reclaim(tx *keyspace.Txn, nanos int64) bool {
+func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
 	r, limit, began := &c.relief, c.limit(), clock.Real.Mono()
 	if !r.mayTry(began) {
 		return false
@@ -95,7 +95,7 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, nanos int64) bool {
 	used := c.opt.Host.Meter.LimitedFor(tx)
 	if !c.enabled() || c.hopeless(used, limit) {
 		r.promise.credit.Store(0)
-		r.pausedUntil.Store(began + maxPause)
+		r.pausedUntil.Store(began.Add(maxPause))
 		return false
 	}
 	goal, wasGaining := r.floor(used, limit), r.gaining()
@@ -106,10 +106,10 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, nanos int64) bool {
 	if !wasGaining {
 		goal = max(limit, min(goal, used-1)) // one batch has to prove that the background can do it
 	}
-	gained := c.Shrink(tx, goal, nanos)
+	gained := c.Shrink(tx, goal, maxTime)
 	c.Shrink(tx, goal+ledger.Overshoot(limit)/2, catchUp)
 	if isCache {
-		r.book(began, clock.Real.Mono()-began)
+		r.book(began, clock.Real.Mono().Sub(began))
 	}
 	used = c.opt.Host.Meter.LimitedFor(tx)
 	compressionWorks := wasGaining || gained || used <= goal
@@ -128,7 +128,7 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, nanos int64) bool {
 // INFO.
 func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	r, limit := &c.relief, c.limit()
-	gained := c.shrink(tx, limit, int64(atMost), tx.Locks.WithoutWorkerLock)
+	gained := c.shrink(tx, limit, atMost, tx.Locks.WithoutWorkerLock)
 	if gained {
 		c.reportFragmentation()
 	}
@@ -138,19 +138,19 @@ func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 		return
 	}
 	if began := clock.Real.Mono(); !r.overworked(began) {
-		c.shrink(tx, goal, int64(keyspace.RoomForLoad), tx.Locks.WithoutWorkerLock)
-		r.book(began, clock.Real.Mono()-began)
+		c.shrink(tx, goal, keyspace.RoomForLoad, tx.Locks.WithoutWorkerLock)
+		r.book(began, clock.Real.Mono().Sub(began))
 	}
 }
 
-// reclaimPeriod is the least time between two reports of gaps, in nanoseconds.
-const reclaimPeriod = int64(100 * time.Millisecond)
+// reclaimPeriod is the least time between two reports of gaps.
+const reclaimPeriod = 100 * time.Millisecond
 
 // reportFragmentation stands in for the server's periodic work, which begins only after the data has been loaded.
 func (c *Compressor) reportFragmentation() {
 	now := clock.Real.Mono()
 	if now >= c.reclaimAt.Load() {
-		c.reclaimAt.Store(now + reclaimPeriod)
+		c.reclaimAt.Store(now.Add(reclaimPeriod))
 		c.reclaimer.Check()
 	}
 }
@@ -162,15 +162,15 @@ func (c *Compressor) hopeless(used, limit int64) bool {
 	return used-data+data/bestRatio > limit
 }
 
-// Shrink compresses until no more than goal bytes are in use, for about nanos at most. It gives up when that does not
+// Shrink compresses until no more than goal bytes are in use, for about maxTime at most. It gives up when that does not
 // pay. It reports whether it has saved anything. The owner of tx holds its worker lock and has no partition locked.
-func (c *Compressor) Shrink(tx *keyspace.Txn, goal, nanos int64) (gained bool) {
-	return c.shrink(tx, goal, nanos, func(encode func()) { encode() })
+func (c *Compressor) Shrink(tx *keyspace.Txn, goal int64, maxTime time.Duration) (gained bool) {
+	return c.shrink(tx, goal, maxTime, func(encode func()) { encode() })
 }
 
 // shrink does the work of Shrink. It passes the encoding of each batch to unlocked, which may leave the worker lock for
 // it.
-func (c *Compressor) shrink(tx *keyspace.Txn, goal, nanos int64, unlocked func(func())) (gained bool) {
+func (c *Compressor) shrink(tx *keyspace.Txn, goal int64, maxTime time.Duration, unlocked func(func())) (gained bool) {
 	if !c.enabled() || c.opt.Host.Meter.LimitedFor(tx) <= goal {
 		return false
 	}
@@ -184,12 +184,12 @@ func (c *Compressor) shrink(tx *keyspace.Txn, goal, nanos int64, unlocked func(f
 		now = clock.Real.Mono()
 		r.note(result, now)
 		gained = gained || result.saved > 0
-		hasTime := !gained || now-began < nanos // the credit bounds a search in vain, to some milliseconds
+		hasTime := !gained || now.Sub(began) < maxTime // the credit bounds a search in vain, to some milliseconds
 		more = hasTime && r.promise.good() && c.opt.Host.Meter.LimitedFor(tx) > goal
 	}
 	if !r.promise.good() {
-		r.pausedUntil.Store(now + min(pauseFactor*(now-began), maxPause))
+		r.pausedUntil.Store(now.Add(min(pauseFactor*(now.Sub(began)), maxPause)))
 	}
-	c.opt.Host.Cycle.Compress.ForegroundNanos.Add(now - began)
+	c.opt.Host.Cycle.Compress.ForegroundNanos.Add(int64(now.Sub(began)))
 	return gained
 }

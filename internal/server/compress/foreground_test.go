@@ -17,13 +17,13 @@ import (
 
 // TestWritersAreNotSlowedForGood has writers compress whenever they may, for ten minutes.
 func TestWritersAreNotSlowedForGood(t *testing.T) {
-	const step = int64(time.Millisecond)
+	const step = time.Millisecond
 	var r relief
 	var worked, firstRefusal time.Duration
-	for now := step; now <= int64(10*time.Minute); now += step {
+	for now := clock.Mono(step); now <= clock.Mono(10*time.Minute); now = now.Add(step) {
 		if !r.overworked(now) {
 			r.book(now, step)
-			worked += time.Duration(step)
+			worked += step
 		} else if firstRefusal == 0 {
 			firstRefusal = time.Duration(now)
 		}

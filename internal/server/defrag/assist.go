@@ -28,18 +28,18 @@ type assists struct {
 	stubborn int64 // bytes of slack that the last pass failed to remove
 }
 
-// ReturnPages returns idle pages to the system while the gaps exceed limit bytes. It stops at the deadline, in
-// monotonic nanoseconds. It needs no worker lock.
-func (r *Reclaimer) ReturnPages(limit, deadline int64) {
+// ReturnPages returns idle pages to the system while the gaps exceed limit bytes. It stops at the deadline.
+// It needs no worker lock.
+func (r *Reclaimer) ReturnPages(limit int64, deadline clock.Mono) {
 	excess := r.ks.Idle() - max(limit-r.ks.Slack(), limit/2)
 	r.stats.Scavenged.Add(r.ks.Scavenge(func(returned int64) bool {
 		return returned < excess && clock.Real.Mono() < deadline
 	}))
 }
 
-// Defragment turns slack into idle pages while the gaps exceed limit bytes. It stops at the deadline, in monotonic
-// nanoseconds. The owner of tx holds its worker lock and has no partition locked.
-func (r *Reclaimer) Defragment(tx *keyspace.Txn, limit, deadline int64) {
+// Defragment turns slack into idle pages while the gaps exceed limit bytes. It stops at the deadline.
+// The owner of tx holds its worker lock and has no partition locked.
+func (r *Reclaimer) Defragment(tx *keyspace.Txn, limit int64, deadline clock.Mono) {
 	for more := true; more && clock.Real.Mono() < deadline; {
 		more = r.assist(tx, limit)
 	}

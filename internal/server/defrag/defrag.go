@@ -42,10 +42,10 @@ type Reclaimer struct {
 	slack      slackPolicy
 	idle       idlePolicy
 	pacer      thread.Pacer
-	percent    int64 // of a core that the present work may take
-	purging    bool  // the present work is a purge, which ignores the settings
-	resumed    int64 // monotonic nanoseconds at the end of the last pause
-	worked     int64 // nanoseconds since the end of the last cycle
+	percent    int64         // of a core that the present work may take
+	purging    bool          // the present work is a purge, which ignores the settings
+	resumed    clock.Mono    // the end of the last pause
+	worked     time.Duration // since the end of the last cycle
 }
 
 // fullSpeed is the percentage of a core for work that cannot wait.
@@ -226,11 +226,11 @@ const maxRest = 100 * time.Millisecond
 // pause comes between two slices. After active-defrag-cycle-us of work it ends the cycle, and rests for as long as
 // the percentage demands.
 func (r *Reclaimer) pause() (cycleEnded bool) {
-	r.worked += clock.Real.Mono() - r.resumed
-	cycleEnded = r.worked >= r.cfg.Int(config.ActiveDefragCycleUS)*1000
+	r.worked += clock.Real.Mono().Sub(r.resumed)
+	cycleEnded = r.worked >= time.Duration(r.cfg.Int(config.ActiveDefragCycleUS))*time.Microsecond
 	mayRest := r.percent < fullSpeed && !r.interrupted()
 	if cycleEnded && mayRest {
-		clock.Sleep(min(time.Duration(r.worked*(fullSpeed-r.percent)/r.percent), maxRest))
+		clock.Sleep(min(r.worked*time.Duration(fullSpeed-r.percent)/time.Duration(r.percent), maxRest))
 	} else {
 		r.pacer.Yield()
 	}

@@ -3,6 +3,7 @@ package defrag
 import (
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 )
 
@@ -125,24 +126,24 @@ func (p *slackPolicy) passed(before usage, gained int64, skipped bool) {
 // idlePolicy decides when to scavenge. A page that is needed again costs a fault, so it
 // returns only as much as nobody has needed for a while.
 type idlePolicy struct {
-	defragmented bool  // a pass has just ended
-	since        int64 // monotonic nanoseconds at which the window began
-	least        int64 // the fewest idle bytes within it
+	defragmented bool       // a pass has just ended
+	since        clock.Mono // when the window began
+	least        int64      // the fewest idle bytes within it
 }
 
 const (
-	idleWindow = int64(900 * time.Millisecond) // just below the longest time between two checks
+	idleWindow = 900 * time.Millisecond // just below the longest time between two checks
 	// Up to this part of the data may stay idle: values of varying sizes always leave gaps.
 	keptPart = 8
 )
 
 // due is the number of bytes to return at monotonic time now.
-func (p *idlePolicy) due(u usage, now int64) (n int64) {
+func (p *idlePolicy) due(u usage, now clock.Mono) (n int64) {
 	p.least = min(p.least, u.idle)
 	switch {
 	case p.defragmented:
 		n = u.idle
-	case now-p.since < idleWindow:
+	case now.Sub(p.since) < idleWindow:
 		return 0
 	case p.least > u.used/keptPart+ignoreBytes:
 		n = p.least

@@ -2,7 +2,9 @@ package defrag
 
 import (
 	"testing"
+	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/sys/ledger"
 	"sigrun/internal/testkit"
@@ -106,7 +108,8 @@ func TestSkippedValuesWaitForTheSnapshot(t *testing.T) {
 func TestOnlyUnneededPagesAreReturned(t *testing.T) {
 	var p idlePolicy
 	for i, step := range []struct{ idle, want int64 }{{50, 0}, {0, 0}, {50, 0}, {30, 0}, {50, 30}, {5, 0}, {5, 0}} {
-		if got := p.due(usage{used: 100 * mb, idle: step.idle * mb}, int64(i+2)*idleWindow/2); got != step.want*mb {
+		if got := p.due(usage{used: 100 * mb, idle: step.idle * mb},
+			clock.Mono(time.Duration(i+2)*idleWindow/2)); got != step.want*mb {
 			t.Errorf("step %d: %d bytes are due, want %d MB", i, got, step.want)
 		}
 	}

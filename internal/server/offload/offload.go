@@ -15,6 +15,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
@@ -39,11 +40,11 @@ type Offloader struct {
 	tier *keyspace.Tier
 	hand *keyspace.Hand
 
-	commands    atomic.Uint64 // the server's command count at the last Check
-	writeState  atomic.Uint32 // the stats.TierState that resulted from the worker's last write
-	periodStart atomic.Int64  // when the current read period began, by opt.Clock.Mono
-	rotatedAt   int64         // when Check last rotated the read latency histogram, by opt.Clock.Mono
-	progress    event.Signal  // the worker fires progress after each step
+	commands    atomic.Uint64            // the server's command count at the last Check
+	writeState  atomic.Uint32            // the stats.TierState that resulted from the worker's last write
+	periodStart clock.Atomic[clock.Mono] // when the current read period began, by opt.Clock.Mono
+	rotatedAt   clock.Mono               // when Check last rotated the read latency histogram, by opt.Clock.Mono
+	progress    event.Signal             // the worker fires progress after each step
 
 	wake    chan struct{}
 	cancel  context.CancelFunc
@@ -160,10 +161,10 @@ func (o *Offloader) MakeRoom(tx *keyspace.Txn) (ok bool) {
 func (o *Offloader) Check(commands uint64) {
 	o.commands.Store(commands)
 	now := o.opt.Clock.Mono()
-	if now-o.periodStart.Load() >= maxReadPeriod {
+	if now.Sub(o.periodStart.Load()) >= maxReadPeriod {
 		o.nextReadPeriod()
 	}
-	if now-o.rotatedAt >= latencyWindow {
+	if now.Sub(o.rotatedAt) >= latencyWindow {
 		o.rotatedAt = now
 		o.opt.Host.Tier.Rotate()
 	}
@@ -171,11 +172,11 @@ func (o *Offloader) Check(commands uint64) {
 	o.Wake()
 }
 
-// latencyWindow is the least time for which a disk read counts in the latencies of INFO, in nanoseconds.
-const latencyWindow = 60e9
+// latencyWindow is the least time for which a disk read counts in the latencies of INFO.
+const latencyWindow = time.Minute
 
-// maxReadPeriod is the longest time between two calls of nextReadPeriod, in nanoseconds.
-const maxReadPeriod = 30e9
+// maxReadPeriod is the longest time between two calls of nextReadPeriod.
+const maxReadPeriod = 30 * time.Second
 
 // nextReadPeriod starts a read period. The keyspace recalls a cold value that is read twice within two periods. Each
 // lap of the CLOCK hand starts a period, since a value that is read less often would go cold before its next read.

@@ -27,17 +27,17 @@ type worker struct {
 	pacer      thread.Pacer
 	transfer   keyspace.Transfer // the batch being moved; empty between steps
 
-	retryAt   int64 // when the backoff after a failed write ends
-	fullSince int64 // when writes began to fail with tier.ErrFull; 0 after a successful write
+	retryAt   clock.Mono // when the backoff after a failed write ends
+	fullSince clock.Mono // when writes began to fail with tier.ErrFull; 0 after a successful write
 
-	nextScanAt   int64  // the earliest time for the next scan or recall
-	commandsSeen uint64 // the server's command count at the last scan or recall
+	nextScanAt   clock.Mono // the earliest time for the next scan or recall
+	commandsSeen uint64     // the server's command count at the last scan or recall
 	// lapsAtLastActivity is the CLOCK hand's position when the worker last noticed a command or recalled a value.
 	// Scanning stops two laps later, so an idle server does not scan.
 	lapsAtLastActivity float64
 
 	loggedState stats.TierState // the state that logState last reported
-	loggedAt    int64           // when logState last wrote to the log
+	loggedAt    clock.Mono      // when logState last wrote to the log
 }
 
 func (w *worker) run() {
@@ -117,7 +117,7 @@ func (w *worker) recall(batchSize, limit int64) (more bool) {
 // memory. An estimate that is too high would otherwise stop offloading for good.
 func (w *worker) scan() {
 	began := w.beginScan()
-	for end := w.hand.Laps() + 1; clock.Real.Mono()-began < int64(time.Millisecond) && w.hand.Laps() <= end; {
+	for end := w.hand.Laps() + 1; clock.Real.Mono().Sub(began) < time.Millisecond && w.hand.Laps() <= end; {
 		if stall := w.advance(w.hand.Gather, 0); stall.Exists() {
 			break
 		}
@@ -126,7 +126,7 @@ func (w *worker) scan() {
 }
 
 // beginScan records whether commands have run since the last scan, and returns the current time.
-func (w *worker) beginScan() int64 {
+func (w *worker) beginScan() clock.Mono {
 	if commands := w.commands.Load(); commands != w.commandsSeen {
 		w.commandsSeen, w.lapsAtLastActivity = commands, w.hand.Laps()
 	}
@@ -134,9 +134,9 @@ func (w *worker) beginScan() int64 {
 }
 
 // delayNextScan limits the scans that move no value to 1% of the time.
-func (w *worker) delayNextScan(began int64) {
+func (w *worker) delayNextScan(began clock.Mono) {
 	now := clock.Real.Mono()
-	w.nextScanAt = now + 100*(now-began)
+	w.nextScanAt = now.Add(100 * (now.Sub(began)))
 }
 
 // gatherFunc is keyspace.Hand.Gather or GatherCold.
@@ -204,14 +204,14 @@ func (w *worker) noteWrite(err error) (more bool) {
 		return false
 	case errors.Is(err, tier.ErrFull):
 		w.fullSince = cmp.Or(w.fullSince, now)
-		if now-w.fullSince < int64(w.tier.Store.Limits().Timeout) {
+		if now.Sub(w.fullSince) < w.tier.Store.Limits().Timeout {
 			return clock.SleepContext(w.ctx, fullBackoff)
 		}
 		state = stats.TierFull
 	}
 	before := stats.TierState(w.writeState.Swap(uint32(state)))
 	if err != nil {
-		w.retryAt = now + int64(errorBackoff)
+		w.retryAt = now.Add(errorBackoff)
 	}
 	switch {
 	case state == before:
@@ -235,7 +235,7 @@ var advice = map[stats.TierState]string{
 // so a message is repeated once an hour at most.
 func (w *worker) logState() {
 	m, now := w.measure(), clock.Real.Mono()
-	due := m.state() != w.loggedState || now-w.loggedAt > int64(time.Hour)
+	due := m.state() != w.loggedState || now.Sub(w.loggedAt) > time.Hour
 	if text := advice[m.state()]; text != "" && due && m.used > m.highWatermark() {
 		w.loggedState, w.loggedAt = m.state(), now
 		w.opt.Logf(logs.Notice, "%s", text)

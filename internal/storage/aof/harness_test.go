@@ -149,7 +149,7 @@ type rig struct {
 	// readable is the offset up to which replies to reads need not wait for a failing disk.
 	readable atomic.Uint64
 	timing   atomic.Bool // enables recording in took
-	took     sync.Map    // event name to its latest duration in nanoseconds
+	took     sync.Map    // event name to its latest duration
 }
 
 // newRig starts a writer on a recovered AOF, or on an empty directory if from is nil.
@@ -171,9 +171,9 @@ func newRig(t *testing.T, fsys vfs.FS, s Settings, from *recovered) *rig {
 		},
 		Fatal:   func(error) { r.fatal.Add(1) },
 		Trouble: func(upTo uint64) { r.readable.Store(upTo) },
-		Took: func(event string, nanos int64) {
+		Took: func(event string, elapsed time.Duration) {
 			if r.timing.Load() {
-				r.took.Store(event, nanos)
+				r.took.Store(event, elapsed)
 			}
 		},
 	}, m)

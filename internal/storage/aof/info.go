@@ -44,7 +44,7 @@ func (w *Writer) Info() Info {
 	info.RewriteRunning = s.startedAt >= 0
 	info.LastRewrite, info.CurrentRewrite = s.seconds, -1
 	if s.startedAt >= 0 {
-		info.CurrentRewrite = clock.Millis(w.Clock)/1000 - s.startedAt
+		info.CurrentRewrite = clock.Millis(w.Clock).Unix() - s.startedAt
 	}
 	info.LastRewriteOK, info.Rewrites, info.RewriteFails = !s.failed, s.count, s.failures
 	return info
@@ -79,7 +79,7 @@ func (w *Writer) RewriteLimited() bool {
 	s := &w.rewrites
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := clock.Millis(w.Clock) / 1000
+	now := clock.Millis(w.Clock).Unix()
 	urgent := w.NeedsRewrite() || w.State() == Waiting && w.Err() != nil
 	if urgent {
 		s.limit.until = min(s.limit.until, now+urgentPause)

@@ -100,7 +100,8 @@ func Load(m *Manifest, o *LoadOptions) (LoadResult, error) {
 		if f.Type == Base {
 			what = "base"
 		}
-		l.Logf(logs.Notice, "DB loaded from %s file %s: %.3f seconds", what, f.Name, float64(o.Clock.Mono()-start)/1e9)
+		l.Logf(logs.Notice, "DB loaded from %s file %s: %.3f seconds",
+			what, f.Name, float64(o.Clock.Mono().Sub(start))/1e9)
 	}
 	l.report(l.result.Total)
 	l.judge.summarize()

@@ -39,7 +39,7 @@ type output struct {
 	views   [][]byte
 	joined  []byte // buffer for merging small views into one write
 	repl    annotator
-	lastLog int64 // when an error was last logged, monotonic; 0 if never
+	lastLog clock.Mono // when an error was last logged; 0 if never
 }
 
 // blockState says where the end of the file is relative to its checksum blocks; see Sums.
@@ -185,7 +185,7 @@ func (w *Writer) makeHead(end uint64) {
 		o.sums = begins
 	}
 	if s.Timestamps {
-		if second := clock.Millis(w.Clock) / 1000; second > o.stamp {
+		if second := clock.Millis(w.Clock).Unix(); second > o.stamp {
 			o.stamp = second
 			o.head = AppendTimestamp(o.head, second)
 		}
@@ -264,8 +264,8 @@ func (s *segment) undo() error {
 	return err
 }
 
-// writeErrorPause is the time between two reports of write errors, in ns.
-const writeErrorPause = 30e9
+// writeErrorPause is the time between two reports of write errors.
+const writeErrorPause = 30 * time.Second
 
 // writeFailed undoes a write of head, the feed up to end, and tail, of which n bytes
 // reached the file, and enters the error state. REQUIRES: w.mu.
@@ -273,7 +273,7 @@ func (w *Writer) writeFailed(n int64, end uint64, err error) {
 	o := &w.out
 	want := len(o.head) + int(end-o.reader.Offset()) + len(o.tail)
 	now := w.Clock.Mono()
-	loud := o.lastLog == 0 || now-o.lastLog > writeErrorPause
+	loud := o.lastLog == 0 || now.Sub(o.lastLog) > writeErrorPause
 	if loud {
 		o.lastLog = now
 	}

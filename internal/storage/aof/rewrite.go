@@ -507,13 +507,13 @@ func (s *rewriteStats) begin(c clock.Clock) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.count++
-	s.startedAt = clock.Millis(c) / 1000
+	s.startedAt = clock.Millis(c).Unix()
 }
 
 func (s *rewriteStats) end(c clock.Clock, o outcome) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.seconds = clock.Millis(c)/1000 - s.startedAt
+	s.seconds = clock.Millis(c).Unix() - s.startedAt
 	s.startedAt = -1
 	switch o {
 	case outcomeDone:

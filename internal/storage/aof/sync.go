@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	syncPeriod = 1e9  // nanoseconds between two syncs under EverySecond
-	syncBrief  = 1e6  // under Always, a loop syncs inline only if the last sync took fewer nanoseconds
-	syncSmall  = 1e6  // the most bytes that a loop syncs inline
-	syncSlow   = 50e6 // nanoseconds of a running sync after which loops leave writes to the committer
-	syncStuck  = 2e9  // a sync that takes longer is reported, in ns
+	syncPeriod = time.Second           // between two syncs under EverySecond
+	syncBrief  = time.Millisecond      // under Always, a loop syncs inline only if the last sync took less
+	syncSmall  = 1e6                   // the most bytes that a loop syncs inline
+	syncSlow   = 50 * time.Millisecond // duration of a running sync after which loops leave writes to the committer
+	syncStuck  = 2 * time.Second       // a sync that takes longer is reported
 )
 
 // syncState is the syncing half of a Writer. Writer.syncMu guards what is not
@@ -28,24 +28,25 @@ type syncState struct {
 	curBroken    bool   // a sync of the current file has failed
 	brokenBefore uint64 // a sync of an earlier file has failed: bytes before here may be lost; 0 if none
 
-	took     atomic.Int64  // a copy of last.took that can be read without syncMu
-	started  atomic.Int64  // when the sync under way began, monotonic; 0 if there is none
-	asked    atomic.Int64  // when EverySecond last asked for a sync, monotonic
-	delayed  atomic.Uint64 // syncs that were due while another was still under way
-	anchored atomic.Bool   // a replication marker is unsynced, which upTo does not show
-	reported atomic.Bool   // the sync under way has been logged as too slow
+	took     atomic.Int64             // a copy of last.took that can be read without syncMu
+	started  clock.Atomic[clock.Mono] // when the sync under way began; 0 if there is none
+	asked    clock.Atomic[clock.Mono] // when EverySecond last asked for a sync
+	delayed  atomic.Uint64            // syncs that were due while another was still under way
+	anchored atomic.Bool              // a replication marker is unsynced, which upTo does not show
+	reported atomic.Bool              // the sync under way has been logged as too slow
 }
 
 // commit records the timing of one write and sync, for group commit.
 type commit struct {
-	ended, took int64 // monotonic; in nanoseconds
+	ended clock.Mono
+	took  time.Duration
 	// expect is where the feed will end once the clients that this commit answers have
 	// written as much again.
 	expect uint64
 }
 
-func (s *syncState) reset(upTo uint64, now int64) {
-	s.took.Store(syncBrief) // unknown so far; leave the first sync to the committer
+func (s *syncState) reset(upTo uint64, now clock.Mono) {
+	s.took.Store(int64(syncBrief)) // unknown so far; leave the first sync to the committer
 	s.upTo, s.curBroken, s.brokenBefore = upTo, false, 0
 	s.asked.Store(now)
 }
@@ -56,7 +57,7 @@ func (s *syncState) broken() bool { return s.curBroken || s.brokenBefore > 0 }
 // slow tells whether a sync is under way that takes long.
 func (s *syncState) slow(clk clock.Clock) bool {
 	started := s.started.Load()
-	return started != 0 && clk.Mono()-started > syncSlow
+	return started != 0 && clk.Mono().Sub(started) > syncSlow
 }
 
 // syncCurrent syncs the current file f, which holds the feed's bytes before offset
@@ -131,7 +132,7 @@ func (w *Writer) trySyncRound() bool {
 	if !w.syncsAlways() || w.State() != On || w.split.Load() != noSplit {
 		return false
 	}
-	brief := w.synced.took.Load() < syncBrief && w.Feed.End()-w.durable.Load() <= syncSmall
+	brief := time.Duration(w.synced.took.Load()) < syncBrief && w.Feed.End()-w.durable.Load() <= syncSmall
 	if !brief || !w.syncMu.TryLock() {
 		return false
 	}
@@ -153,8 +154,8 @@ func (w *Writer) commitLocked() {
 	}
 	if n := w.synced.upTo - before; n > 0 { // an empty round says nothing about the disk's speed
 		now := w.Clock.Mono()
-		w.synced.last = commit{ended: now, took: now - began, expect: w.Feed.End() + n}
-		w.synced.took.Store(now - began)
+		w.synced.last = commit{ended: now, took: now.Sub(began), expect: w.Feed.End() + n}
+		w.synced.took.Store(int64(now.Sub(began)))
 	}
 }
 
@@ -229,16 +230,16 @@ type groupCommit struct {
 	penalty int           // the backoff for skip; doubles each time that a delay times out
 }
 
-// Group commit delays a sync by at most half the duration of the last one, counting no more than longSync nanoseconds
+// Group commit delays a sync by at most half the duration of the last one, counting no more than longSync
 // of that duration. penaltyMost caps groupCommit.penalty.
 const (
-	longSync    = 10e6
+	longSync    = 10 * time.Millisecond
 	penaltyMost = 63
 )
 
 // await waits until the feed reaches the offset last.expect, or until it times out.
 func (c *groupCommit) await(w *Writer, last commit) {
-	left := last.ended + min(last.took, longSync)/2 - w.Clock.Mono()
+	left := last.ended.Add(min(last.took, longSync) / 2).Sub(w.Clock.Mono())
 	switch {
 	case left <= 0, last.took < syncBrief:
 		return // clients have had time to write again, or waiting would cost more than a sync
@@ -247,7 +248,7 @@ func (c *groupCommit) await(w *Writer, last commit) {
 		return
 	}
 	c.expect.Store(last.expect)
-	late := clock.NewTimer(time.Duration(left))
+	late := clock.NewTimer(left)
 	c.penalty = min(2*c.penalty+1, penaltyMost)
 	for waiting := true; w.Feed.End() < last.expect && waiting; {
 		select {
@@ -305,12 +306,12 @@ func (w *Writer) RequestSync(upTo uint64) bool {
 func (w *Writer) syncEverySecond() {
 	s, now := &w.synced, w.Clock.Mono()
 	started := s.started.Load()
-	if started != 0 && now-started > syncStuck && s.reported.CompareAndSwap(false, true) {
+	if started != 0 && now.Sub(started) > syncStuck && s.reported.CompareAndSwap(false, true) {
 		w.Logf(logs.Notice, "Asynchronous AOF fsync is taking too long (disk is busy?). Writing the AOF buffer "+
 			"without waiting for fsync to complete, this may slow down the server.")
 	}
 	asked := s.asked.Load()
-	if now-asked < syncPeriod || !s.asked.CompareAndSwap(asked, now) {
+	if now.Sub(asked) < syncPeriod || !s.asked.CompareAndSwap(asked, now) {
 		return
 	}
 	if started != 0 {

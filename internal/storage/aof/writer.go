@@ -97,16 +97,16 @@ type Options struct {
 	// stay parked. Read-only replies parked up to upTo may leave, since they could
 	// otherwise wait for hours. It must not use the writer.
 	Trouble func(upTo uint64)
-	// Took, unless nil, receives the duration in nanoseconds of each write, and of each
+	// Took, unless nil, receives the duration of each write, and of each
 	// sync that commands waited for. event is the name that LATENCY uses. It must not use
 	// the writer.
-	Took func(event string, nanos int64)
+	Took func(event string, elapsed time.Duration)
 }
 
-// took reports the time since began, a monotonic timestamp, to o.Took.
-func (o *Options) took(event string, began int64) {
+// took reports the time since began to o.Took.
+func (o *Options) took(event string, began clock.Mono) {
 	if o.Took != nil {
-		o.Took(event, o.Clock.Mono()-began)
+		o.Took(event, o.Clock.Mono().Sub(began))
 	}
 }
 

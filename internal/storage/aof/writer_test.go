@@ -582,7 +582,7 @@ func TestGroupCommit(t *testing.T) {
 	defer reader.Close()
 	size := uint64(len(command("PUSH", "0")))
 	last := func(took time.Duration) commit {
-		return commit{ended: w.Clock.Mono(), took: int64(took), expect: w.Feed.End() + 2*size}
+		return commit{ended: w.Clock.Mono(), took: took, expect: w.Feed.End() + 2*size}
 	}
 
 	all := last(longSync)

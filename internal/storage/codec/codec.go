@@ -125,7 +125,7 @@ const timedDecodes = 16
 func (c *Codec) Decode(dst []byte, f Frame) []byte {
 	if c.Stats.Decodes.Add(1)%timedDecodes == 0 {
 		began := clock.Real.Mono()
-		defer func() { c.Stats.DecodeNanos.Add(timedDecodes * (clock.Real.Mono() - began)) }()
+		defer func() { c.Stats.DecodeNanos.Add(int64(timedDecodes * clock.Real.Mono().Sub(began))) }()
 	}
 	dst, err := c.slots[f.Dictionary].Load().decode(dst, f)
 	if err != nil {

@@ -1,6 +1,7 @@
 package eviction
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction/adaptive"
 )
@@ -31,12 +32,12 @@ type Clock struct {
 	random   uint64
 }
 
-// Set takes the time in Unix milliseconds, and the present settings.
-func (c *Clock) Set(ms int64, s *Settings) {
+// Set takes the time, and the present settings.
+func (c *Clock) Set(ms clock.UnixMilli, s *Settings) {
 	c.settings, c.policy = s, s.Policy()
 	c.lfu, c.lrm = c.policy.LFU(), c.policy.LRM()
-	c.lru = uint32(ms/1000) & accessMask
-	c.minutes = uint32(ms/60000) & 0xffff
+	c.lru = uint32(ms.Unix()) & accessMask
+	c.minutes = uint32(int64(ms)/60000) & 0xffff
 	c.factor, c.decay = uint32(s.logFactor.Load()), uint32(s.decay.Load())
 	if c.random == 0 {
 		c.random = dict.Hash([]byte("access")) | 1
@@ -172,16 +173,16 @@ func (c *Clock) RarelyUsed(r dict.Rec) bool { return c.lfu && c.Frequency(r) <= 
 
 // Score ranks r for eviction under p: the higher, the sooner.
 func (c *Clock) Score(p Policy, r dict.Rec) uint64 {
-	var expiry int64
+	var expiry clock.UnixMilli
 	if p == VolatileTTL {
 		expiry = r.Expiry()
 	}
 	return c.ScoreOf(p, r.Access(), expiry)
 }
 
-// ScoreOf ranks a key for eviction under p by its access bits and its expiry in Unix milliseconds. Higher scores are
+// ScoreOf ranks a key for eviction under p by its access bits and its expiry. Higher scores are
 // evicted first.
-func (c *Clock) ScoreOf(p Policy, bits uint32, expiry int64) uint64 {
+func (c *Clock) ScoreOf(p Policy, bits uint32, expiry clock.UnixMilli) uint64 {
 	switch {
 	case p.LFU():
 		return uint64(255 - c.decayed(bits))

@@ -5,6 +5,7 @@ package expansion
 import (
 	"sync/atomic"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 )
@@ -56,12 +57,12 @@ func (p *Policy) Renew(reserve int64) {
 // Reserve returns how many bytes are left of the budget that Renew set for protecting expanded values.
 func (p *Policy) Reserve() int64 { return p.reserve.Load() }
 
-// NoteRead counts a read of the compressed value o at a time in Unix milliseconds, and expands it if it deserves the
+// NoteRead counts a read of the compressed value o at a time, and expands it if it deserves the
 // memory. That cannot be left to the background: a script may read a value a million times before anybody else gets its
 // partition.
-func (p *Policy) NoteRead(hash uint64, o value.Object, now int64) {
+func (p *Policy) NoteRead(hash uint64, o value.Object, now clock.UnixMilli) {
 	weight := min(1+o.Frame().Length/bytesPerRead, HotReads/2)
-	reads := o.CountReads(weight, now/1000)
+	reads := o.CountReads(weight, now.Unix())
 	if reads == weight {
 		return // a single read may just be a backup tool that reads all keys
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/storage/eviction"
@@ -119,7 +120,9 @@ func TestAdaptiveBookkeeping(t *testing.T) {
 		c, r := newCache(t, slotted, policies[0], 0), rng.New(5)
 		n := func(limit int) int { return int(r.Uint64n(uint64(limit))) }
 		key := func() Key { return KeyOf(fmt.Append(nil, n(600))) }
-		expiry := func() int64 { return []int64{NoExpiry, c.Now() + 1000, c.Now() + 1e12}[n(3)] }
+		expiry := func() clock.UnixMilli {
+			return []clock.UnixMilli{NoExpiry, c.Now() + 1000, c.Now() + 1e12}[n(3)]
+		}
 		set := func() { c.Strings().Set(key(), []byte(strings.Repeat("v", n(99))), expiry()) }
 		usual := []func(){
 			set, set, set, set,

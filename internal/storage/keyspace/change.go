@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/keyspace/waitlist"
 	"sigrun/internal/storage/keyspace/watch"
@@ -86,7 +87,7 @@ func (t *Txn) State(db int, k Key) watch.State {
 	return part.state(tb, k, t.now)
 }
 
-func (part *partition) state(tb *table, k Key, now int64) watch.State {
+func (part *partition) state(tb *table, k Key, now clock.UnixMilli) watch.State {
 	switch o, ok := part.lookup(tb, k); {
 	case !ok:
 		return watch.Absent

@@ -225,8 +225,8 @@ type partitionSizes struct {
 
 // pick returns a random partition. One measurement serves as many picks as there are partitions, within one second.
 func (s *partitionSizes) pick(t *Txn, random *rng.Source) int {
-	if s.picks == 0 || s.second != t.now/1000 {
-		s.ends, s.picks, s.second = s.ends[:0], len(t.ks.partitions), t.now/1000
+	if s.picks == 0 || s.second != t.now.Unix() {
+		s.ends, s.picks, s.second = s.ends[:0], len(t.ks.partitions), t.now.Unix()
 		sum := uint64(0)
 		for _, part := range t.ks.partitions {
 			sum += uint64(max(part.heap.UsedFor(offheap.Records), 1))

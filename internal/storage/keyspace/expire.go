@@ -3,6 +3,7 @@ package keyspace
 import (
 	"math"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -26,9 +27,9 @@ type Expiry struct{ t *Txn }
 // Expiry returns t's view of the expiry times of keys.
 func (t *Txn) Expiry() Expiry { return Expiry{t} }
 
-// Set makes k expire at ms (Unix milliseconds), or never if ms is NoExpiry, and
+// Set makes k expire at ms, or never if ms is NoExpiry, and
 // reports whether k exists.
-func (e Expiry) Set(k Key, ms int64) bool {
+func (e Expiry) Set(k Key, ms clock.UnixMilli) bool {
 	t := e.t
 	var l location
 	if !t.find(k, &l) {
@@ -55,9 +56,9 @@ func (e Expiry) Hides(o value.Object) bool {
 	return o.Rec.HasExpiry() && o.Rec.Expiry() < t.now && !(t.SeeExpired && t.ks.keepDead.Load())
 }
 
-// Due returns when k or the first part of its value expires, in Unix milliseconds. ok is false
+// Due returns when k or the first part of its value expires. ok is false
 // if nothing does. t has locked the partition of k.
-func (e Expiry) Due(k Key) (ms int64, ok bool) {
+func (e Expiry) Due(k Key) (ms clock.UnixMilli, ok bool) {
 	t := e.t
 	ms = math.MaxInt64
 	o, found := t.LookupRaw(k)
@@ -71,14 +72,14 @@ func (e Expiry) Due(k Key) (ms int64, ok bool) {
 }
 
 // Past reports whether setting this expiry should delete the key at once: the time has come, and
-// this server deletes expired keys. ms is in Unix milliseconds, and may be negative.
-func (e Expiry) Past(ms int64) bool {
+// this server deletes expired keys. ms may be negative.
+func (e Expiry) Past(ms clock.UnixMilli) bool {
 	t := e.t
 	return ms <= t.now && !t.IgnoreTTL && !t.ks.keepDead.Load()
 }
 
-// Horizon returns a time in Unix milliseconds. t treats the parts of values that expire before it as absent.
-func (e Expiry) Horizon() int64 {
+// Horizon returns a time. t treats the parts of values that expire before it as absent.
+func (e Expiry) Horizon() clock.UnixMilli {
 	t := e.t
 	if t.IgnoreTTL || t.SeeExpired && t.ks.keepDead.Load() {
 		return math.MinInt64
@@ -164,7 +165,7 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 	t.forgetIfEmpty(part, expiringKeys)
 	d := &part.tables[s.db].d
 	s.volatile = s.volatile || d.Expires()+d.Timed() > 0
-	due := func(rec dict.Rec) int64 {
+	due := func(rec dict.Rec) clock.UnixMilli {
 		o := value.Object{Heap: part.heap, Rec: rec}
 		return o.Class().Due(o)
 	}

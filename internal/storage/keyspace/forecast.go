@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction/forecast"
 	"sigrun/internal/storage/value"
@@ -27,7 +28,7 @@ type sampledKey struct {
 // sampledValue implements forecast.Value.
 type sampledValue struct{ o value.Object }
 
-func (v *sampledValue) Expiry() int64 { return expiryOf(v.o.Rec) }
+func (v *sampledValue) Expiry() clock.UnixMilli { return expiryOf(v.o.Rec) }
 
 func (v *sampledValue) Size() int {
 	record := offheap.RoundUp(v.o.Rec.Size())

@@ -42,7 +42,7 @@ func (l forecastLoad) run(t *testing.T, limit int64) *forecast.Forecast {
 		} else if r.Float64() < l.deletes {
 			c.Delete(k)
 		} else if _, ok := c.LookupRead(k); !ok {
-			c.Strings().Set(k, text[:int(1000*rarity)], c.Now()+l.ttl.Milliseconds())
+			c.Strings().Set(k, text[:int(1000*rarity)], c.Now().AddMillis(l.ttl.Milliseconds()))
 		}
 		c.Unlock()
 		for ks.Used() > limit {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/storage/eviction"
@@ -19,7 +20,7 @@ func TestSlotSnapshots(t *testing.T) {
 	snapshotsUnder(t, openFixture(t, true), mutateLarge)
 }
 
-func (f *fixture) setMany(format string, n int, expiry int64) {
+func (f *fixture) setMany(format string, n int, expiry clock.UnixMilli) {
 	f.LockAll()
 	defer f.Unlock()
 	for i := range n {

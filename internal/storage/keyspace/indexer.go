@@ -1,6 +1,9 @@
 package keyspace
 
-import "sigrun/internal/storage/value"
+import (
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/value"
+)
 
 // A search index has to change together with its keys, although no command knows of it. Telling the Indexer of each
 // change at once would not work: a change is noted before it is made, and one command may change a key many times. So a
@@ -38,8 +41,8 @@ func (ks *Keyspace) HasIndexer() bool { return ks.indexer != nil }
 // Changes are the indexed keys that a Txn has changed. A key may occur several times.
 type Changes struct{ t *Txn }
 
-// Now is the Txn's time in Unix milliseconds.
-func (c Changes) Now() int64 { return c.t.now }
+// Now is the Txn's time.
+func (c Changes) Now() clock.UnixMilli { return c.t.now }
 
 // Keys yields the keys with their databases.
 func (c Changes) Keys(yield func(db int, k Key) bool) {

@@ -158,7 +158,7 @@ func (part *partition) sampleTTLs(t *Txn, tb *table, d *DBCounts) {
 	}
 	for _, r := range refs {
 		if rec := dict.At(part.heap, r); rec.HasExpiry() {
-			d.ttlSum += max(rec.Expiry()-t.now, 0)
+			d.ttlSum += max(rec.Expiry().MillisSince(t.now), 0)
 			d.ttlSamples++
 		}
 	}

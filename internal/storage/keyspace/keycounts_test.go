@@ -51,9 +51,9 @@ func TestKeyCountsSamplesEachPartitionInTurn(t *testing.T) {
 	var keyCounts KeyCounts
 	for _, ttl := range []int64{5000, 9000, 0} {
 		for i := range 2000 {
-			expiry := int64(NoExpiry)
+			expiry := NoExpiry
 			if ttl > 0 {
-				expiry = f.now + ttl
+				expiry = f.now.AddMillis(ttl)
 			}
 			f.Strings().Set(KeyOf(fmt.Append(nil, i)), []byte("v"), expiry)
 		}

@@ -79,12 +79,12 @@ func (f *fixture) get(k Key) (string, bool) {
 
 func (f *fixture) advance(d time.Duration) {
 	f.clock.Advance(d)
-	f.SetNow(f.clock.Wall() / 1000)
+	f.SetNow(f.clock.Wall().Milli())
 }
 
 type modelEntry struct {
 	value  string
-	expiry int64
+	expiry clock.UnixMilli
 }
 
 // TestModel compares random operations on strings with a map per database.
@@ -104,9 +104,9 @@ func testModel(t *testing.T, f *fixture) {
 			return string(bytes.Repeat([]byte{'a' + byte(r.Uint64n(26))}, int(r.Uint64n(200))))
 		}
 	}
-	expiry := func() int64 {
+	expiry := func() clock.UnixMilli {
 		if r.Uint64n(3) == 0 {
-			return f.Now() + int64(r.Uint64n(5000))
+			return f.Now().AddMillis(int64(r.Uint64n(5000)))
 		}
 		return NoExpiry
 	}
@@ -256,7 +256,7 @@ func TestSweep(t *testing.T) {
 		k := KeyOf(fmt.Appendf(nil, "%d", i))
 		f.Select(i % 3)
 		f.Locks.LockOne(k.Hash)
-		f.Strings().Set(k, []byte("v"), f.Now()+int64(i))
+		f.Strings().Set(k, []byte("v"), f.Now().AddMillis(int64(i)))
 		f.Unlock()
 	}
 	f.advance(10 * time.Second)
@@ -367,7 +367,7 @@ func TestEvict(t *testing.T) {
 			k := KeyOf(fmt.Appendf(nil, "%d", i))
 			x := NoExpiry
 			if i%2 == 0 {
-				x = f.Now() + 1_000_000_000 - int64(i)*1000
+				x = f.Now().AddMillis(1_000_000_000 - int64(i)*1000)
 			}
 			f.Locks.LockOne(k.Hash)
 			f.Strings().Set(k, []byte("v"), x)

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
@@ -66,7 +67,7 @@ func (m *Mutable) Set(kind dict.Kind, word uint64) {
 
 // NoteDue notes that a part of a value of dict.KindTimed expires at ms (Unix
 // milliseconds).
-func (m *Mutable) NoteDue(ms int64) { m.l.d.NoteDue(m.Heap, &m.l.pos, ms) }
+func (m *Mutable) NoteDue(ms clock.UnixMilli) { m.l.d.NoteDue(m.Heap, &m.l.pos, ms) }
 
 // Text returns the string of m for the caller to change in place. It may convert the record to an
 // editable kind, which does not count as a change. Earlier views of the string become invalid.

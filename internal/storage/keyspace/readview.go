@@ -5,6 +5,7 @@ import (
 	"math"
 	"sync"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/ds/tagindex"
 	"sigrun/internal/storage/value"
@@ -21,7 +22,7 @@ type ReadView struct {
 	t        *Txn
 	tables   []*table // by partition
 	hidden   *hashslot.SlotSet
-	horizon  func() int64 // see Expiry.Horizon; always returns the same time
+	horizon  func() clock.UnixMilli // see Expiry.Horizon; always returns the same time
 	listener Listener
 	atomic   bool       // t has locked all partitions, so nothing can change
 	locked   *partition // or nil
@@ -60,12 +61,12 @@ func (t *Txn) NewReadView(l Listener) *ReadView {
 
 // horizonAtFirstUse is TakeSharedTime for an ReadView. The time must be taken after the announcements have begun,
 // or a key could expire unannounced in between. A writer may need the time even before the query does.
-func (t *Txn) horizonAtFirstUse() func() int64 {
+func (t *Txn) horizonAtFirstUse() func() clock.UnixMilli {
 	own := t.Expiry().Horizon()
 	if t.Locks.All() || own == math.MinInt64 {
-		return func() int64 { return own }
+		return func() clock.UnixMilli { return own }
 	}
-	return sync.OnceValue(func() int64 { return max(own, t.ks.Time.millis.Load()) })
+	return sync.OnceValue(func() clock.UnixMilli { return max(own, t.ks.Time.millis.Load()) })
 }
 
 // End unlocks the partition and ends the announcements. It needs no worker lock.

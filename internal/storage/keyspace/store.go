@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
@@ -8,10 +9,10 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Expiries other than a time in Unix milliseconds.
+// Expiries other than a time.
 const (
-	NoExpiry int64 = -1 // the key lives until it is deleted
-	KeepTTL  int64 = -2 // the key keeps the expiry that it has
+	NoExpiry clock.UnixMilli = -1 // the key lives until it is deleted
+	KeepTTL  clock.UnixMilli = -2 // the key keeps the expiry that it has
 )
 
 // put makes the record of k one of shape s and returns its value for the caller
@@ -62,7 +63,7 @@ func (tb *table) forget(ks *Keyspace, o value.Object) {
 	}
 }
 
-func expiryOf(r dict.Rec) int64 {
+func expiryOf(r dict.Rec) clock.UnixMilli {
 	if r.HasExpiry() {
 		return r.Expiry()
 	}
@@ -224,7 +225,7 @@ func (t *Txn) Heap(k Key) *offheap.Heap {
 
 // Store makes k hold a value whose blocks come from Heap(k), with the given
 // expiry, and reports whether the key is new. What k held is freed.
-func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry int64) (added bool) {
+func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry clock.UnixMilli) (added bool) {
 	invariant.Assert(kind >= dict.KindOther, "a string is stored as a word")
 	var l location
 	found := t.find(k, &l)

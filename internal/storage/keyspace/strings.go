@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
@@ -12,7 +13,7 @@ import (
 // maxIntText is the longest text of an integer.
 const maxIntText = 20
 
-// Strings stores and edits the strings of a Txn's keys. An expiry is a time in Unix milliseconds, NoExpiry or KeepTTL.
+// Strings stores and edits the strings of a Txn's keys. An expiry is a time, NoExpiry or KeepTTL.
 type Strings struct{ t *Txn }
 
 // Strings returns t's view for storing and editing strings.
@@ -20,7 +21,7 @@ func (t *Txn) Strings() Strings { return Strings{t} }
 
 // Set stores the string b under k, as an integer if it is the text of one. It
 // reports whether the key is new.
-func (s Strings) Set(k Key, b []byte, expiry int64) (added bool) {
+func (s Strings) Set(k Key, b []byte, expiry clock.UnixMilli) (added bool) {
 	if len(b) <= maxIntText {
 		if n, ok := num.ParseInt(b); ok {
 			return s.SetInt(k, n, expiry)
@@ -30,13 +31,13 @@ func (s Strings) Set(k Key, b []byte, expiry int64) (added bool) {
 }
 
 // SetText is like Set, but never stores b as an integer.
-func (s Strings) SetText(k Key, b []byte, expiry int64) (added bool) {
+func (s Strings) SetText(k Key, b []byte, expiry clock.UnixMilli) (added bool) {
 	return s.setBytes(k, b, dict.KindRaw, expiry)
 }
 
 // SetInt stores the string that is the decimal text of n under k. It reports
 // whether the key is new.
-func (s Strings) SetInt(k Key, n int64, expiry int64) (added bool) {
+func (s Strings) SetInt(k Key, n int64, expiry clock.UnixMilli) (added bool) {
 	t := s.t
 	var l location
 	found := t.find(k, &l)
@@ -70,7 +71,7 @@ func (s Strings) AddInt(k Key, o value.Object, n int64) bool {
 }
 
 // setBytes stores b as it is.
-func (s Strings) setBytes(k Key, b []byte, kind dict.Kind, expiry int64) (added bool) {
+func (s Strings) setBytes(k Key, b []byte, kind dict.Kind, expiry clock.UnixMilli) (added bool) {
 	t := s.t
 	var l location
 	found := t.find(k, &l)
@@ -112,7 +113,7 @@ func (s Strings) Edit(k Key, n int) []byte {
 }
 
 // editable is the shape of a string of n bytes that can be changed in place.
-func editable(n int, expiry int64) dict.Shape {
+func editable(n int, expiry clock.UnixMilli) dict.Shape {
 	if n > value.MaxInline {
 		return dict.Shape{Kind: dict.KindBlob, Expiry: expiry}
 	}
@@ -156,7 +157,7 @@ func editBlob(l *location, o value.Object, n int) []byte {
 
 // SetBlock makes k hold the first n bytes of block r of Heap(k). The keyspace takes over the block.
 // SetBlock reports whether the key is new.
-func (s Strings) SetBlock(k Key, r offheap.Ref, n int, expiry int64) (added bool) {
+func (s Strings) SetBlock(k Key, r offheap.Ref, n int, expiry clock.UnixMilli) (added bool) {
 	t := s.t
 	var l location
 	found := t.find(k, &l)

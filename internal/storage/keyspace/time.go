@@ -1,7 +1,7 @@
 package keyspace
 
 import (
-	"sync/atomic"
+	"time"
 
 	"sigrun/internal/base/clock"
 )
@@ -19,38 +19,38 @@ import (
 // expiring, for as long as the clock had been ahead.
 type Time struct {
 	source   clock.Clock
-	millis   atomic.Int64 // Unix milliseconds
-	outdated atomic.Int64 // the monotonic time in nanoseconds at which the next millisecond may have begun
-	_        [32]byte     // every command reads this cache line, so no other data may share it
+	millis   clock.Atomic[clock.UnixMilli]
+	outdated clock.Atomic[clock.Mono] // when the next millisecond may have begun
+	_        [32]byte                 // every command reads this cache line, so no other data may share it
 }
 
-// Read reads the wall clock and publishes the reading. It returns Unix microseconds.
-func (tm *Time) Read() (micros int64) {
+// Read reads the wall clock and publishes the reading.
+func (tm *Time) Read() (micros clock.UnixMicro) {
 	for {
 		// Loading first ensures that a delayed goroutine never replaces a later reading with its own.
 		published := tm.millis.Load()
 		micros = tm.source.Wall()
-		if micros/1000 == published || tm.millis.CompareAndSwap(published, micros/1000) {
+		if micros.Milli() == published || tm.millis.CompareAndSwap(published, micros.Milli()) {
 			return micros
 		}
 	}
 }
 
-// Millis returns the present time in Unix milliseconds, and publishes it. mono is a fresh reading of the monotonic
-// clock in nanoseconds, which saves reading the wall clock more than about once in a millisecond.
-func (tm *Time) Millis(mono int64) int64 {
+// Millis returns the present time, and publishes it. mono is a fresh reading of the monotonic
+// clock, which saves reading the wall clock more than about once in a millisecond.
+func (tm *Time) Millis(mono clock.Mono) clock.UnixMilli {
 	if mono >= tm.outdated.Load() {
-		microsLeft := 999 - tm.Read()%1000
-		tm.outdated.Store(mono + microsLeft*1000)
+		microsLeft := 999 - int64(tm.Read())%1000
+		tm.outdated.Store(mono.Add(time.Duration(microsLeft) * time.Microsecond))
 	}
 	return tm.millis.Load()
 }
 
-// Now returns t's time in Unix milliseconds. Only SetNow and TakeSharedTime change it.
-func (t *Txn) Now() int64 { return t.now }
+// Now returns t's time. Only SetNow and TakeSharedTime change it.
+func (t *Txn) Now() clock.UnixMilli { return t.now }
 
-// SetNow sets t's time, in Unix milliseconds. If t may delete expired keys, ms has to come from the keyspace's Time.
-func (t *Txn) SetNow(ms int64) {
+// SetNow sets t's time. If t may delete expired keys, ms has to come from the keyspace's Time.
+func (t *Txn) SetNow(ms clock.UnixMilli) {
 	t.now = ms
 	t.access.Set(ms, &t.ks.policy)
 }

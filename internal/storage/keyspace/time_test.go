@@ -13,7 +13,7 @@ type delayedClock struct {
 	meanwhile func()
 }
 
-func (c *delayedClock) Wall() int64 {
+func (c *delayedClock) Wall() clock.UnixMicro {
 	reading := c.Manual.Wall()
 	if f := c.meanwhile; f != nil {
 		c.meanwhile = nil

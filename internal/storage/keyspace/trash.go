@@ -4,6 +4,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
@@ -84,8 +85,8 @@ type trash struct {
 }
 
 const (
-	trashSlice = 256   // records or blocks, while a partition is held
-	trashTurn  = 500e3 // nanoseconds while global transactions wait
+	trashSlice = 256                    // records or blocks, while a partition is held
+	trashTurn  = 500 * time.Microsecond // while global transactions wait
 )
 
 func (tr *trash) init(ks *Keyspace) {
@@ -122,7 +123,7 @@ func (tr *trash) run() {
 func (tr *trash) free(d discarded) {
 	for pos, done := uint64(0), false; !done && !tr.stop.Load(); {
 		tr.workerLock.Lock()
-		for began := clock.Real.Mono(); !done && clock.Real.Mono()-began < trashTurn; {
+		for began := clock.Real.Mono(); !done && clock.Real.Mono().Sub(began) < trashTurn; {
 			pos, done = tr.slice(&d, pos)
 		}
 		tr.workerLock.Unlock()
@@ -188,7 +189,7 @@ func (ks *Keyspace) CollectRemoteFrees() (more bool) {
 	began := clock.Real.Mono()
 	for _, part := range ks.partitions {
 		for part.heap.Strays() {
-			if clock.Real.Mono()-began > trashTurn {
+			if clock.Real.Mono().Sub(began) > trashTurn {
 				return true
 			}
 			if part.mu.LockUnlessStalled().Exists() {

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/rng"
@@ -90,10 +91,10 @@ type Txn struct {
 
 	ks                 *Keyspace
 	observer           Observer
-	db                 int      // slot of the selected database
-	staged             []*table // by partition, if that is stagedSlot
-	now                int64    // Unix milliseconds; see Time
-	expiresOrIsEvicted bool     // t is deleting an expired or evicted key
+	db                 int             // slot of the selected database
+	staged             []*table        // by partition, if that is stagedSlot
+	now                clock.UnixMilli // see Time
+	expiresOrIsEvicted bool            // t is deleting an expired or evicted key
 	access             eviction.Clock
 	waits              waitlist.View
 	buf                []byte // scratch
@@ -131,7 +132,7 @@ func (ks *Keyspace) NewTxn(workerLock *WorkerLock, observer Observer) *Txn {
 	t.Usage.ks, t.Usage.batch.Total = ks, &ks.used
 	t.cold.tier = ks.Tier
 	t.waits = ks.waiters.NewView(&t.Locks, t.className)
-	t.SetNow(ks.Time.Read() / 1000)
+	t.SetNow(ks.Time.Read().Milli())
 	return t
 }
 

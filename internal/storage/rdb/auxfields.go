@@ -71,7 +71,7 @@ func auxFlag(text string) func(*loader, []byte) error {
 }
 
 func (l *loader) auxCTime(value []byte) error {
-	age := clock.Millis(l.o.Clock)/1000 - leadingInt(value)
+	age := clock.Millis(l.o.Clock).Unix() - leadingInt(value)
 	l.o.Log(logs.Notice, "RDB age %d seconds", max(age, 0))
 	return nil
 }

@@ -220,7 +220,7 @@ func (s *Store) clean(victim int) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.segments[victim].notBefore = clock.Real.Mono() + int64(damagedPause) // it matters only if entries are left
+	s.segments[victim].notBefore = clock.Real.Mono().Add(damagedPause) // it matters only if entries are left
 	return nil
 }
 

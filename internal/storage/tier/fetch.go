@@ -52,8 +52,8 @@ type read struct {
 	at       resolved // of the entry that is being read
 	piece    int
 	failures int
-	began    int64 // monotonic nanoseconds
-	ended    int64
+	began    clock.Mono
+	ended    clock.Mono
 	buf      []byte // for freeBuffer
 	value    []byte // a view of buf
 	err      error
@@ -76,7 +76,7 @@ func (b *Batch) Add(t Handle) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := f.reads[t.ID]
-	if r == nil || r.over && r.err != nil && clock.Real.Mono()-r.ended > int64(failureLife) {
+	if r == nil || r.over && r.err != nil && clock.Real.Mono().Sub(r.ended) > failureLife {
 		s.Retain(t)
 		r = &read{store: s, handle: t}
 		f.reads[t.ID] = r
@@ -316,7 +316,7 @@ func (r *read) finish(err error) {
 	r.err, r.ended = err, clock.Real.Mono()
 	if err == nil {
 		s.Stats.Reads.Add(1)
-		s.opt.ReadTook(r.ended - r.began)
+		s.opt.ReadTook(r.ended.Sub(r.began))
 	} else {
 		r.value = nil
 		s.Stats.Errors.Add(1)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/sys/bigbuf"
 )
@@ -123,8 +124,8 @@ type segment struct {
 	generation uint32 // see entry.go
 	end        int32  // how far it has been written, in bytes
 	live       int32  // bytes of the entries that have references
-	// notBefore is when to try again to clean it, in monotonic nanoseconds. A part of it could not be read.
-	notBefore int64
+	// notBefore is when to try again to clean it. A part of it could not be read.
+	notBefore clock.Mono
 }
 
 // index is what a Store knows about its file.

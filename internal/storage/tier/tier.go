@@ -64,8 +64,8 @@ type Options struct {
 	// TableGrew and ReadsGrew report by how many bytes the memory for handles, or for values that were read, has grown
 	// or shrunk.
 	TableGrew, ReadsGrew func(bytes int64)
-	// ReadTook reports the time of a successful read of a Batch, in nanoseconds.
-	ReadTook func(nanos int64)
+	// ReadTook reports the time of a successful read of a Batch.
+	ReadTook func(elapsed time.Duration)
 }
 
 // Limits are the settings of a Store that can change.
@@ -122,10 +122,13 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	o.SegmentSize = cmp.Or(o.SegmentSize, SegmentSize)
-	for _, report := range []*func(int64){&o.TableGrew, &o.ReadsGrew, &o.ReadTook} {
+	for _, report := range []*func(int64){&o.TableGrew, &o.ReadsGrew} {
 		if *report == nil {
 			*report = func(int64) {}
 		}
+	}
+	if o.ReadTook == nil {
+		o.ReadTook = func(time.Duration) {}
 	}
 	s := &Store{opt: o, unlock: unlock}
 	s.limits.Store(&Limits{Timeout: time.Minute})

@@ -1,6 +1,7 @@
 package value
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/offheap"
@@ -19,9 +20,9 @@ type Builder interface {
 	Heap() *offheap.Heap
 	// Limits are the sizes at which values change their form.
 	Limits() *Limits
-	// Deadline is a time in Unix milliseconds. Elements that expire by then are skipped; 0
+	// Deadline is a time. Elements that expire by then are skipped; 0
 	// keeps them all.
-	Deadline() int64
+	Deadline() clock.UnixMilli
 }
 
 // Loader decodes a value of an RDB file and hands it to b. The input may be damaged or

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/offheap"
@@ -53,7 +54,7 @@ func (l *loaded) Int(n int64)                    { l.text = strconv.FormatInt(n,
 func (l *loaded) Value(_ dict.Kind, word uint64) { l.word = word }
 func (l *loaded) Heap() *offheap.Heap            { return l.heap }
 func (l *loaded) Limits() *Limits                { return &Limits{} }
-func (l *loaded) Deadline() int64                { return 0 }
+func (l *loaded) Deadline() clock.UnixMilli      { return 0 }
 
 // request encodes a command in RESP.
 func request(words ...string) string {

@@ -8,6 +8,7 @@
 package value
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/offheap"
@@ -87,13 +88,13 @@ type Class struct {
 	Freeze func(o Object) Saving
 
 	// Due and Expire are for values of dict.KindTimed, parts of which expire; nil if
-	// the type has none. Due is a time in Unix milliseconds before which no part
+	// the type has none. Due is a time before which no part
 	// does.
-	Due func(o Object) int64
+	Due func(o Object) clock.UnixMilli
 	// Expire removes about n parts that expire before now, and returns the value's new
 	// kind. It calls gone for each part, with a view that is valid only during the call.
 	// If no part is left, the value may only be freed.
-	Expire func(o Object, now int64, n int, gone func(part []byte)) (kind dict.Kind, left int)
+	Expire func(o Object, now clock.UnixMilli, n int, gone func(part []byte)) (kind dict.Kind, left int)
 
 	module bool // set by RegisterModule
 }
@@ -103,9 +104,9 @@ type Listing struct {
 	// Has reports whether o is one of them. Whoever changes a value so that this may become true calls
 	// keyspace.Mutable.List.
 	Has func(o Object) bool
-	// Maintain does about n steps of the periodic work on such a value, and reports whether that is done. now is
-	// in Unix milliseconds. Each server does this by itself: it counts as no change, and reaches no feed.
-	Maintain func(o Object, now int64, n int) (done bool)
+	// Maintain does about n steps of the periodic work on such a value, and reports whether that is done. now is.
+	// Each server does this by itself: it counts as no change, and reaches no feed.
+	Maintain func(o Object, now clock.UnixMilli, n int) (done bool)
 }
 
 // Elements describes how to save a large value incrementally: first the number of

@@ -226,14 +226,14 @@ func (l *Logger) appendLine(b []byte, level Level, message string) []byte {
 	return append(append(b, message...), '\n')
 }
 
-// appendTime appends a time in Unix microseconds.
-func appendTime(b []byte, wall int64, s Stamp) []byte {
-	t := time.UnixMicro(wall)
+// appendTime appends a time.
+func appendTime(b []byte, wall clock.UnixMicro, s Stamp) []byte {
+	t := wall.Time()
 	switch s {
 	case ISO8601:
 		return t.AppendFormat(b, "2006-01-02T15:04:05.000-07:00")
 	case Milliseconds:
-		return strconv.AppendInt(b, wall/1000, 10)
+		return strconv.AppendInt(b, int64(wall.Milli()), 10)
 	}
 	return t.AppendFormat(b, "02 Jan 2006 15:04:05.000")
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // noon is 23 November 2026, 12:00:00.007 UTC, in microseconds.
-var noon = time.Date(2026, 11, 23, 12, 0, 0, 7e6, time.UTC).UnixMicro()
+var noon = clock.UnixMicro(time.Date(2026, 11, 23, 12, 0, 0, 7e6, time.UTC).UnixMicro())
 
 func newLogger(t *testing.T) (*logs.Logger, *strings.Builder) {
 	t.Helper()

@@ -1,10 +1,13 @@
 package thread
 
-import "runtime"
+import (
+	"runtime"
+	"time"
+)
 
-// Cost calls f and returns the nanoseconds of CPU that it took. Only on Linux does that leave out the time in which f
+// Cost calls f and returns the CPU time that it took. Only on Linux does that leave out the time in which f
 // waited, for a lock or for a core.
-func Cost(f func()) int64 {
+func Cost(f func()) time.Duration {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	began := cpuTime()

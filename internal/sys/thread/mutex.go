@@ -153,7 +153,7 @@ func (m *Mutex) wait(giveUpOnStall bool) event.Event {
 	}
 	w := waiter{m: m}
 	if giveUpOnStall {
-		w.deadline = clock.Real.Mono() + int64(StallThreshold)
+		w.deadline = clock.Real.Mono().Add(StallThreshold)
 	}
 	for !w.take() {
 		if stall := w.giveUp(); stall.Exists() {
@@ -167,7 +167,7 @@ func (m *Mutex) wait(giveUpOnStall bool) event.Event {
 // waiter is one call of Mutex.wait.
 type waiter struct {
 	m        *Mutex
-	deadline int64 // in monotonic nanoseconds; 0 for none
+	deadline clock.Mono // 0 for none
 	sleeps   int
 	passed   bool // this waiter is counted in m.passed
 }
@@ -230,6 +230,6 @@ func (w *waiter) sleep() {
 	case w.deadline == 0:
 		m.state.wait(state, 0)
 	default:
-		m.state.wait(state, time.Duration(max(w.deadline-clock.Real.Mono(), 1)))
+		m.state.wait(state, max(w.deadline.Sub(clock.Real.Mono()), 1))
 	}
 }

@@ -19,11 +19,10 @@ type Pacer struct {
 	hurried atomic.Bool
 	low     bool // the work is on a thread of low priority
 
-	// Monotonic nanoseconds.
-	resumed int64 // when the last yield returned
-	debt    int64 // time lost to yields and not yet offset by work
-	until   int64 // the work does not yield before this time
-	spell   int64 // length of the last period without yielding
+	resumed clock.Mono    // when the last yield returned
+	debt    time.Duration // time lost to yields and not yet offset by work
+	until   clock.Mono    // the work does not yield before this time
+	spell   time.Duration // length of the last period without yielding
 }
 
 const (
@@ -31,12 +30,12 @@ const (
 	lostPerWorked = 3
 	// maxDebt is how much time the work may lose before it stops yielding. It exceeds one time slice, so a process that
 	// runs only briefly does not trigger that.
-	maxDebt = int64(8 * time.Millisecond)
+	maxDebt = 8 * time.Millisecond
 	// The first period without yielding is short, because the contention may end at once. Periods in close succession
 	// grow, because each attempt to yield loses a time slice.
-	firstSpell  = int64(20 * time.Millisecond)
+	firstSpell  = 20 * time.Millisecond
 	spellGrowth = 8
-	maxSpell    = int64(time.Second)
+	maxSpell    = time.Second
 )
 
 // UseShortTimeSlices stops all yielding for good. Call it when something waits for the work.
@@ -61,18 +60,18 @@ func (p *Pacer) Yield() {
 }
 
 // account books a yield that lasted from began to now.
-func (p *Pacer) account(began, now int64) {
-	worked := began - max(p.resumed, p.until)
-	p.debt = max(p.debt-lostPerWorked*worked, 0) + now - began
+func (p *Pacer) account(began, now clock.Mono) {
+	worked := began.Sub(max(p.resumed, p.until))
+	p.debt = now.Add(max(p.debt-lostPerWorked*worked, 0)).Sub(began)
 	p.resumed = now
 	if p.debt <= maxDebt {
 		return
 	}
-	if began-p.until > firstSpell {
+	if began.Sub(p.until) > firstSpell {
 		p.spell = 0
 	}
 	p.spell = min(max(p.spell*spellGrowth, firstSpell), maxSpell)
-	p.until, p.debt = now+p.spell, maxDebt*3/4
+	p.until, p.debt = now.Add(p.spell), maxDebt*3/4
 	noteCrowded(now)
 }
 
@@ -109,11 +108,11 @@ func elsewhere(f func()) {
 	<-done
 }
 
-// crowdedUntil is the monotonic time, in nanoseconds, until which RunAtLowPriority and RunAtLowestPriority use normal
+// crowdedUntil is the monotonic time until which RunAtLowPriority and RunAtLowestPriority use normal
 // priority, because a thread has starved. Unlike a Pacer, they cannot change priority halfway through.
-var crowdedUntil atomic.Int64
+var crowdedUntil clock.Atomic[clock.Mono]
 
-func noteCrowded(now int64) { crowdedUntil.Store(now + 2*maxSpell) }
+func noteCrowded(now clock.Mono) { crowdedUntil.Store(now.Add(2 * maxSpell)) }
 
 // RunAtLowPriority calls f at low priority, unless such threads have starved lately, and waits for it.
 func RunAtLowPriority(f func()) { runWithNice(niceLow, f) }
@@ -123,7 +122,7 @@ func RunAtLowPriority(f func()) { runWithNice(niceLow, f) }
 func RunAtLowestPriority(f func()) {
 	began := clock.Real.Mono()
 	runWithNice(niceLowest, f)
-	if now := clock.Real.Mono(); now-began > firstSpell {
+	if now := clock.Real.Mono(); now.Sub(began) > firstSpell {
 		noteCrowded(now)
 	}
 }

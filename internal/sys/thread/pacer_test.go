@@ -4,6 +4,8 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"sigrun/internal/base/clock"
 )
 
 // simulate does a second of work in slices of 20 µs, on a machine on which each yield loses
@@ -12,12 +14,13 @@ func simulate(lost time.Duration) (took time.Duration, yielding float64) {
 	defer crowdedUntil.Store(0)
 	const slices = 50_000
 	var p Pacer
-	var now, yields int64
+	var now clock.Mono
+	var yields int64
 	for range slices {
-		now += int64(time.Second / slices)
+		now = now.Add(time.Second / slices)
 		if now >= p.until {
-			p.account(now, now+int64(lost))
-			now += int64(lost)
+			p.account(now, now.Add(lost))
+			now = now.Add(lost)
 			yields++
 		}
 	}

@@ -74,8 +74,8 @@ func lowerPriority(niceness int) {
 }
 
 // cpuTime returns the nanoseconds for which the calling thread has run.
-func cpuTime() int64 {
+func cpuTime() time.Duration {
 	var used unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &used) // every Linux has this clock
-	return used.Nano()
+	return time.Duration(used.Nano())
 }

@@ -31,7 +31,7 @@ const (
 func lowerPriority(int) {}
 
 // cpuTime stands in for the thread's CPU time with the time that passes.
-func cpuTime() int64 { return clock.Real.Mono() }
+func cpuTime() time.Duration { return time.Duration(clock.Real.Mono()) }
 
 // NewTimer returns a stopped Timer.
 func NewTimer() Timer { return newGoTimer() }

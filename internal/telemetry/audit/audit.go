@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/logs"
@@ -21,7 +20,7 @@ import (
 
 // Event is one audit record.
 type Event struct {
-	Time   int64  // Unix microseconds
+	Time   clock.UnixMicro
 	Kind   string // one of auth, denied, admin, write, read
 	Result string // "ok", "pending", or the code of the error
 	User   string
@@ -179,10 +178,10 @@ func count(b []byte) (n int) {
 	return n
 }
 
-// appendTime begins a JSON object with a time, given in Unix microseconds.
-func appendTime(b []byte, micros int64) []byte {
+// appendTime begins a JSON object with a time.
+func appendTime(b []byte, micros clock.UnixMicro) []byte {
 	b = append(b, `{"time":"`...)
-	b = time.UnixMicro(micros).UTC().AppendFormat(b, "2006-01-02T15:04:05.000000Z")
+	b = micros.Time().UTC().AppendFormat(b, "2006-01-02T15:04:05.000000Z")
 	return append(b, '"')
 }
 

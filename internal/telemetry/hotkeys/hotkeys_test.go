@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -17,7 +18,7 @@ import (
 // TestSketch compares the sketch with exact counts. The heavy keys must be present, and their true weights must lie
 // within the reported bounds.
 func TestSketch(t *testing.T) {
-	const seed, keys, n, t0 = 11, 5000, 40_000, int64(1_700_000_000_000)
+	const seed, keys, n, t0 = 11, 5000, 40_000, clock.UnixMilli(1_700_000_000_000)
 	r := rng.New(seed)
 	var s hotkeys.Sketch
 	truth := map[string]uint64{}
@@ -30,7 +31,7 @@ func TestSketch(t *testing.T) {
 		u := hotkeys.Sample{
 			DB: int(id % 2), Hash: keyspace.KeyOf(key).Hash, Key: key, Weight: 1 + r.Uint64n(3), Write: id == 0,
 		}
-		s.Add(&u, t0+int64(i/1000))
+		s.Add(&u, t0.AddMillis(int64(i/1000)))
 		truth[string(key)] += u.Weight
 		clear(key) // the sketch must have copied the key
 	}
@@ -57,10 +58,10 @@ func TestSketch(t *testing.T) {
 
 func TestSketchForgets(t *testing.T) {
 	var s hotkeys.Sketch
-	add := func(key string, now int64) {
+	add := func(key string, now clock.UnixMilli) {
 		s.Add(&hotkeys.Sample{Hash: keyspace.KeyOf([]byte(key)).Hash, Key: []byte(key), Weight: 1}, now)
 	}
-	has := func(now int64) (all []string) {
+	has := func(now clock.UnixMilli) (all []string) {
 		tops, _ := hotkeys.Merge(now, &s)
 		for _, x := range tops {
 			all = append(all, string(x.Key))
@@ -68,7 +69,7 @@ func TestSketchForgets(t *testing.T) {
 		slices.Sort(all)
 		return all
 	}
-	const t0 = int64(1_700_000_000_000)
+	const t0 = clock.UnixMilli(1_700_000_000_000)
 	add("a", t0)
 	add("b", t0+61_000)
 	if got := has(t0 + 61_000); !slices.Equal(got, []string{"a", "b"}) {

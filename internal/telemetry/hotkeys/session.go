@@ -32,7 +32,7 @@ type SessionOptions struct {
 
 // Moment is a reading of the clock, and of the CPU time that the process has used.
 type Moment struct {
-	Millis int64 // Unix time
+	Millis clock.UnixMilli // Unix time
 	Used   stats.Usages
 }
 

@@ -28,7 +28,7 @@ type Server struct {
 	src       Source
 	gathering chan struct{} // full while a report is being gathered
 	report    []byte        // the last report, cached
-	gathered  int64         // when report was gathered, in monotonic nanoseconds
+	gathered  clock.Mono    // when report was gathered
 	profiling sync.Mutex    // one profile at a time
 
 	http     http.Server

@@ -65,7 +65,7 @@ func (s *Server) metrics() answer {
 		return say(503, "the server is shutting down")
 	}
 	defer func() { <-s.gathering }()
-	if s.report == nil || time.Duration(clock.Real.Mono()-s.gathered) >= reportCacheTime {
+	if s.report == nil || clock.Real.Mono().Sub(s.gathered) >= reportCacheTime {
 		s.report = Append(nil, s.src.Report())
 		s.gathered = clock.Real.Mono()
 	}

@@ -28,7 +28,7 @@ type Result struct {
 	Rows     []Row
 	Progress float64 // the share of the database that the walk has passed, from 0 to 1
 	Complete bool
-	Taken    int64 // in monotonic nanoseconds of the real clock
+	Taken    clock.Mono // on the real clock
 }
 
 // Walk is one count of a database. It is no snapshot: a key that comes or goes meanwhile may be counted or not.
@@ -37,10 +37,10 @@ type Walk struct {
 	user     string   // the ACL user who started the walk
 	readable []string // glob patterns, of which a key must match one
 	result   atomic.Pointer[Result]
-	ended    atomic.Bool  // the walk is complete, or the Walker has dropped it
-	asked    atomic.Int64 // when a client last showed interest, in monotonic nanoseconds
-	served   int64        // virtual runtime in nanoseconds, for fair scheduling; guarded by Walker.mu
-	scan     *scan        // only the Walker's goroutine uses it; nil once the walk is complete
+	ended    atomic.Bool              // the walk is complete, or the Walker has dropped it
+	asked    clock.Atomic[clock.Mono] // when a client last showed interest
+	served   time.Duration            // virtual runtime, for fair scheduling; guarded by Walker.mu
+	scan     *scan                    // only the Walker's goroutine uses it; nil once the walk is complete
 }
 
 // Result returns the latest result. A walk goes on only while clients call it.
@@ -69,8 +69,8 @@ type scan struct {
 	cursor   keyspace.DatabaseCursor
 	tree     *Tree
 	copied   []copiedKey
-	names    []byte // the names of the copied keys, concatenated
-	due      int64  // when the next result is due, in monotonic nanoseconds
+	names    []byte     // the names of the copied keys, concatenated
+	due      clock.Mono // when the next result is due
 }
 
 type copiedKey struct {
@@ -156,6 +156,6 @@ func (s *scan) count() *Result {
 	if now < s.due && !s.cursor.Done() {
 		return nil
 	}
-	s.due = now + int64(nextResult)
+	s.due = now.Add(nextResult)
 	return &Result{Rows: s.tree.Rows(), Progress: s.cursor.Progress(), Complete: s.cursor.Done(), Taken: now}
 }

@@ -51,7 +51,7 @@ func (k *Walker) Join(q Query, user string, readable []string, maxAge time.Durat
 	defer k.mu.Unlock()
 	now := clock.Real.Mono()
 	if i := slices.IndexFunc(k.walks, func(w *Walk) bool { return w.Answers(q, readable) }); i >= 0 {
-		if r := k.walks[i].Result(); !r.Complete || now-r.Taken < int64(maxAge) {
+		if r := k.walks[i].Result(); !r.Complete || now.Sub(r.Taken) < maxAge {
 			return k.walks[i]
 		}
 		k.walks = slices.Delete(k.walks, i, i+1)
@@ -60,7 +60,7 @@ func (k *Walker) Join(q Query, user string, readable []string, maxAge time.Durat
 		return nil
 	}
 	w := &Walk{query: q, user: user, readable: readable, scan: &scan{
-		Query: q, readable: readable, sizeOf: k.SizeOf, tree: NewTree(q.Separator), due: now + int64(firstResult),
+		Query: q, readable: readable, sizeOf: k.SizeOf, tree: NewTree(q.Separator), due: now.Add(firstResult),
 	}}
 	w.result.Store(&Result{Taken: now})
 	w.asked.Store(now)
@@ -97,11 +97,11 @@ func (k *Walker) makeRoom() bool {
 	return i >= 0
 }
 
-// Expire drops the walks that no client has asked for lately. Call it about once a second, with the time in monotonic
-// nanoseconds of the real clock.
-func (k *Walker) Expire(now int64) {
+// Expire drops the walks that no client has asked for lately. Call it about once a second, with the time of the real
+// clock.
+func (k *Walker) Expire(now clock.Mono) {
 	k.drop(func(w *Walk) bool {
-		idle := time.Duration(now - w.asked.Load())
+		idle := now.Sub(w.asked.Load())
 		return idle > keepComplete || idle > keepRunning && !w.Ended()
 	})
 }
@@ -140,12 +140,12 @@ func (k *Walker) run() {
 	})
 }
 
-// charge adds nanos to the runtime of w. Walks are scheduled by time instead of by steps, because a costly pattern
+// charge adds elapsed to the runtime of w. Walks are scheduled by time instead of by steps, because a costly pattern
 // makes a step thousands of times slower.
-func (k *Walker) charge(w *Walk, nanos int64) {
+func (k *Walker) charge(w *Walk, elapsed time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	w.served += nanos
+	w.served += elapsed
 }
 
 // next returns the walk whose turn it is. After nil, the goroutine must end.
@@ -173,14 +173,14 @@ func (k *Walker) leastServed() (least *Walk) {
 func (k *Walker) step(w *Walk, workerLock *keyspace.WorkerLock, t *keyspace.Txn) {
 	workerLock.Lock()
 	began := clock.Real.Mono() // after locking, so that the walk is not charged for the wait
-	defer func() { k.charge(w, clock.Real.Mono()-began) }()
+	defer func() { k.charge(w, clock.Real.Mono().Sub(began)) }()
 	if k.Loading() {
 		workerLock.Unlock()
 		k.drop(func(*Walk) bool { return true })
 		k.Published.Fire()
 		return
 	}
-	t.SetNow(k.Keyspace.Time.Read() / 1000)
+	t.SetNow(k.Keyspace.Time.Read().Milli())
 	stalled := w.scan.copyKeys(t)
 	workerLock.Unlock()
 

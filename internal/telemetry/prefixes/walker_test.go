@@ -58,11 +58,11 @@ func TestWalksEndEarly(t *testing.T) {
 	k, release := heldWalker(t, &loading)
 	before := clock.Real.Mono()
 	w := k.Join(Query{Separator: ":"}, "ada", allKeys, 0)
-	k.Expire(before + int64(keepRunning))
+	k.Expire(before.Add(keepRunning))
 	if w.Ended() {
 		t.Error("a wanted walk has ended")
 	}
-	k.Expire(clock.Real.Mono() + int64(keepRunning) + 1)
+	k.Expire(clock.Real.Mono().Add(keepRunning) + 1)
 	if !w.Dropped() {
 		t.Error("an unwanted walk goes on")
 	}
@@ -110,9 +110,9 @@ func TestSwapEndsOnlyTheWalksOfItsDatabases(t *testing.T) {
 func TestWalksShareTimeAndNotSteps(t *testing.T) {
 	k := &Walker{running: true} // start no goroutine; the test schedules the steps
 	costly := k.Join(Query{Separator: ":"}, "eve", allKeys, 0)
-	k.charge(costly, int64(time.Hour)) // time used while running alone must not count against a walk
+	k.charge(costly, time.Hour) // time used while running alone must not count against a walk
 	cheap := k.Join(Query{Separator: "/"}, "ada", allKeys, 0)
-	cost := map[*Walk]int64{costly: 1000, cheap: 1}
+	cost := map[*Walk]time.Duration{costly: 1000, cheap: 1}
 	steps := map[*Walk]int{}
 	for range 10 * 1001 {
 		w := k.next()

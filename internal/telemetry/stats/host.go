@@ -3,6 +3,7 @@ package stats
 import (
 	"sync/atomic"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -14,7 +15,7 @@ type Host struct {
 	Executable string // absolute path
 	PID        int
 	Supervisor string // process_supervised in INFO
-	Started    int64  // Unix milliseconds
+	Started    clock.UnixMilli
 	Machine    Machine
 	Meter      *Meter
 	KeyCounts  keyspace.KeyCounts
@@ -51,12 +52,12 @@ type Usages struct {
 
 // Cycle counts what the periodic work did. It is safe for concurrent use.
 type Cycle struct {
-	RoundMicros    atomic.Int64 // total time spent on periodic work
-	ExpireMicros   atomic.Int64 // time spent on active expiry
-	ExpireCapped   atomic.Int64 // active expiry cycles that hit their time limit
-	StalePerMille  atomic.Int64 // reported as expired_stale_perc, in tenths of a percent
-	EvictionNanos  atomic.Int64 // time spent over the memory limit, excluding the current period
-	EvictionSince  atomic.Int64 // monotonic nanoseconds since when memory is over its limit; 0 if it isn't
+	RoundMicros    atomic.Int64             // total time spent on periodic work
+	ExpireMicros   atomic.Int64             // time spent on active expiry
+	ExpireCapped   atomic.Int64             // active expiry cycles that hit their time limit
+	StalePerMille  atomic.Int64             // reported as expired_stale_perc, in tenths of a percent
+	EvictionNanos  atomic.Int64             // time spent over the memory limit, excluding the current period
+	EvictionSince  clock.Atomic[clock.Mono] // since when memory is over its limit; 0 if it isn't
 	EvictedClients atomic.Int64
 	LazyFreed      atomic.Int64 // objects freed in the background
 	Reclaim        Reclaim

@@ -1,6 +1,10 @@
 package stats
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"sigrun/internal/base/clock"
+)
 
 // rateSamples is over how many samples a rate is averaged.
 const rateSamples = 16
@@ -9,18 +13,18 @@ const rateSamples = 16
 // adds samples; any may ask.
 type Rate struct {
 	seen    bool
-	last    int64 // the count at the last sample
-	lastAt  int64 // time of the last sample, in monotonic nanoseconds
+	last    int64      // the count at the last sample
+	lastAt  clock.Mono // time of the last sample
 	samples [rateSamples]float64
 	next    int
 	mean    atomic.Int64 // thousandths per second
 }
 
 // Add records the count at time now on the monotonic clock.
-func (r *Rate) Add(count, now int64) {
+func (r *Rate) Add(count int64, now clock.Mono) {
 	if r.seen && now > r.lastAt {
 		grown := max(count-r.last, 0) // a count may have been reset
-		r.samples[r.next] = float64(grown) * 1e9 / float64(now-r.lastAt)
+		r.samples[r.next] = float64(grown) * 1e9 / float64(now.Sub(r.lastAt))
 		r.next = (r.next + 1) % rateSamples
 		sum := 0.0
 		for _, s := range r.samples {

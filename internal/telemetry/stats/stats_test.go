@@ -5,32 +5,32 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/telemetry/stats"
 )
 
-const second = int64(1e9)
-
 func TestRate(t *testing.T) {
 	var r stats.Rate
-	now, count := int64(5*second), int64(1000)
+	now, count := clock.Mono(5*time.Second), int64(1000)
 	r.Add(count, now) // the first sample only sets the baseline
 	if r.PerSecond() != 0 {
 		t.Errorf("rate after one sample = %v, want 0", r.PerSecond())
 	}
 	for range 16 {
-		now += second / 10
+		now = now.Add(time.Second / 10)
 		count += 50
 		r.Add(count, now)
 	}
 	if got := r.PerSecond(); got < 499 || got > 501 {
 		t.Errorf("50 in each tenth of a second are %v per second, want 500", got)
 	}
-	now += second / 10
+	now = now.Add(time.Second / 10)
 	r.Add(0, now) // a counter reset counts as no growth
 	for range 15 {
-		now += second / 10
+		now = now.Add(time.Second / 10)
 		r.Add(0, now)
 	}
 	if got := r.PerSecond(); got != 0 {

@@ -3,6 +3,7 @@ package stats
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // TierState says whether the tier on disk can take more values, or why not.
@@ -37,11 +38,11 @@ func (t *Tier) State() TierState { return TierState(t.state.Load()) }
 // SetState notes the present state.
 func (t *Tier) SetState(s TierState) { t.state.Store(uint32(s)) }
 
-// ReadTook notes the time of a read, in nanoseconds.
-func (t *Tier) ReadTook(nanos int64) {
+// ReadTook notes the time of a read.
+func (t *Tier) ReadTook(elapsed time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.recent.Record(uint64(nanos), 1)
+	t.recent.Record(uint64(elapsed), 1)
 }
 
 // Rotate starts a new period of read latencies, keeping only the period that just ended.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/glob"
 	"sigrun/internal/storage/keyspace"
 )
@@ -25,16 +26,16 @@ const (
 
 // Filter selects commands. Each pattern is a glob, and an empty one selects everything.
 type Filter struct {
-	Command  []byte // the full name, such as client|list, in any case
-	Key      []byte // must match at least one of the command's keys
-	Client   []byte // the client's name or address
-	User     []byte
-	MinNanos int64
+	Command     []byte // the full name, such as client|list, in any case
+	Key         []byte // must match at least one of the command's keys
+	Client      []byte // the client's name or address
+	User        []byte
+	MinDuration time.Duration
 }
 
 // SelectsCommand applies the part of the filter that concerns the command.
-func (f *Filter) SelectsCommand(name string, keys []keyspace.Key, nanos int64) bool {
-	if nanos < f.MinNanos || len(f.Command) > 0 && !glob.MatchFold(f.Command, []byte(name)) {
+func (f *Filter) SelectsCommand(name string, keys []keyspace.Key, elapsed time.Duration) bool {
+	if elapsed < f.MinDuration || len(f.Command) > 0 && !glob.MatchFold(f.Command, []byte(name)) {
 		return false
 	}
 	return len(f.Key) == 0 || slices.ContainsFunc(keys, func(k keyspace.Key) bool { return matches(f.Key, k.B) })
@@ -57,8 +58,8 @@ func (f *Filter) SelectsClient(user, name string, addr func() string) bool {
 
 // Entry is a command that has run.
 type Entry struct {
-	Time             int64 // Unix microseconds
-	Nanos            int64
+	Time             clock.UnixMicro
+	Duration         time.Duration
 	ReplyBytes       int
 	DB               int
 	Addr, Name, User string
@@ -69,10 +70,10 @@ type Entry struct {
 // Trace is one trace. Set the exported fields before Set.Start. It is safe for concurrent use.
 type Trace struct {
 	Filter
-	Owner    string // the user who may read the trace
-	Sample   uint64 // record one in Sample of the selected commands
-	Count    int    // number of entries after which the trace ends
-	Deadline int64  // when the trace ends, in monotonic nanoseconds
+	Owner    string     // the user who may read the trace
+	Sample   uint64     // record one in Sample of the selected commands
+	Count    int        // number of entries after which the trace ends
+	Deadline clock.Mono // when the trace ends
 
 	id      int64
 	ended   atomic.Bool
@@ -171,8 +172,8 @@ func (s *Set) Running() []*Trace {
 	return nil
 }
 
-// Expire ends the traces whose time is up, and forgets old ones. now is in monotonic nanoseconds.
-func (s *Set) Expire(now int64) {
+// Expire ends the traces whose time is up, and forgets old ones.
+func (s *Set) Expire(now clock.Mono) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.all {
@@ -180,7 +181,7 @@ func (s *Set) Expire(now int64) {
 			t.Stop()
 		}
 	}
-	s.all = slices.DeleteFunc(s.all, func(t *Trace) bool { return now >= t.Deadline+int64(keepEnded) })
+	s.all = slices.DeleteFunc(s.all, func(t *Trace) bool { return now >= t.Deadline.Add(keepEnded) })
 	s.publish()
 }
 

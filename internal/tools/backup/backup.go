@@ -65,7 +65,7 @@ func (j Job) take(
 	ctx context.Context, from shards.Seed, maxWait time.Duration, check func(*archive.Backup) error,
 ) (b *archive.Backup, summary string, err error) {
 	began := j.Out.Clock.Mono()
-	b, err = archive.Begin(ctx, j.Store, j.name(), time.UnixMicro(j.Out.Clock.Wall()))
+	b, err = archive.Begin(ctx, j.Store, j.name(), j.Out.Clock.Wall().Time())
 	if err != nil {
 		return nil, "", err
 	}
@@ -86,7 +86,7 @@ func (j Job) take(
 	if b.IsPartial() {
 		subject = fmt.Sprintf("shard %d of %s", b.Number(0), b.Name)
 	}
-	elapsed := time.Duration(j.Out.Clock.Mono() - began).Round(time.Millisecond)
+	elapsed := j.Out.Clock.Mono().Sub(began).Round(time.Millisecond)
 	return b, fmt.Sprintf("Backed up %s of %s to %s as %s (%s, %v): all databases and %s.", report.Keys(total.Keys),
 		subject, j.Store, b.ID, report.Bytes(total.Size), elapsed, shards.DescribeSlots(b.Slots())), nil
 }

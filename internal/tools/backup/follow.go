@@ -130,7 +130,7 @@ func (s *supervisor) startKnownShards() {
 	s.archiverOf(shards.Coordinator)
 	for _, b := range s.earlier.recent() {
 		if !b.IsPartial() && b.Problem == nil {
-			now := time.UnixMicro(s.Out.Clock.Wall())
+			now := s.Out.Clock.Wall().Time()
 			s.lastBackup = now.Add(-max(now.Sub(b.Time), 0)) // a wrong clock must not stop the schedule
 		}
 		if hasMoved := b.Source != s.Source.Addr; hasMoved {
@@ -214,7 +214,7 @@ func (s *supervisor) noteLayout(l shards.Layout, isFromSource bool) (isOurs bool
 func (s *supervisor) untilDue() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	age := time.UnixMicro(s.Out.Clock.Wall()).Sub(s.lastBackup)
+	age := s.Out.Clock.Wall().Time().Sub(s.lastBackup)
 	return s.interval - max(age, 0)
 }
 

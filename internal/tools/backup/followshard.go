@@ -121,7 +121,7 @@ func (a *shardArchiver) takeBase(ctx context.Context) {
 			reminder.Warn(a.Out, "backup failed, so new writes cannot be restored yet; trying again: %v", err)
 		}
 		// A server that keeps overrunning its backlog must not be made to take one snapshot after another.
-		elapsed := time.Duration(clock.Real.Mono() - began)
+		elapsed := clock.Real.Mono().Sub(began)
 		clock.SleepContext(ctx, min(max(elapsed, firstRetry), time.Minute))
 	}
 }

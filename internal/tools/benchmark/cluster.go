@@ -27,7 +27,7 @@ type cluster struct {
 	tags  *tagTable
 
 	mu          sync.Mutex
-	nextRefresh int64 // on the monotonic clock
+	nextRefresh clock.Mono
 	unserved    int64 // requests that were redirected, or met a cluster that was down
 }
 
@@ -163,7 +163,7 @@ func (c *cluster) checkErrorReply(from *node, reply string) error {
 			n.slots.Store(current[i].slots.Load())
 		}
 	}
-	c.nextRefresh = clock.Real.Mono() + int64(refreshInterval)
+	c.nextRefresh = clock.Real.Mono().Add(refreshInterval)
 	return nil
 }
 

@@ -37,7 +37,7 @@ func (o *fuzzOptions) setModes(list string) bool {
 // fuzzer sends random commands. Any valid reply is fine, also an error reply.
 type fuzzer struct {
 	opts     *options
-	deadline int64 // on the monotonic clock
+	deadline clock.Mono
 
 	succeeded, refused, broken atomic.Int64
 
@@ -55,7 +55,7 @@ func (p *program) fuzz(t *target) error {
 	load := &p.opts.load
 	each := math.MaxInt // commands for each client
 	if load.duration > 0 {
-		f.deadline = clock.Real.Mono() + int64(seconds(load.duration))
+		f.deadline = clock.Real.Mono().Add(seconds(load.duration))
 	} else if !p.opts.loop {
 		each = (load.requests-1)/load.clients + 1
 		fmt.Fprintf(p.stdout, "Running fuzzer with %d clients, %d commands per client (%d total commands)\n\n",
@@ -129,6 +129,6 @@ func (f *fuzzer) log(level, format string, args ...any) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	now := time.UnixMicro(clock.Real.Wall()).Format(time.TimeOnly)
+	now := clock.Real.Wall().Time().Format(time.TimeOnly)
 	fmt.Fprintf(f.out, "[%s] [%-5s] %s\n", now, strings.ToUpper(level), fmt.Sprintf(format, args...))
 }

@@ -162,9 +162,9 @@ func (g *grammar) value(kind, name string) string {
 	case kind == "pattern":
 		return "*"
 	case kind == "unix-time" && strings.Contains(name, "milli"):
-		return strconv.FormatInt(clock.Millis(clock.Real)+int64(g.below(10_000)), 10)
+		return strconv.FormatInt(int64(clock.Millis(clock.Real).AddMillis(int64(g.below(10_000)))), 10)
 	case kind == "unix-time":
-		return strconv.FormatInt(clock.Millis(clock.Real)/1000+int64(g.below(10)), 10)
+		return strconv.FormatInt(clock.Millis(clock.Real).Unix()+int64(g.below(10)), 10)
 	case kind == "double":
 		return strconv.FormatFloat(float64(g.below(160))/4, 'f', -1, 64)
 	case strings.HasPrefix(name, "num"): // numkeys and its like

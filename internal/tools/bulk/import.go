@@ -93,7 +93,7 @@ func (j *Job) admit(r *record) bool {
 	if !j.selectsName(k.name) || !j.selectsValue(k) {
 		return false
 	}
-	if k.expires && r.ExpiresAt <= clock.Millis(clock.Real) {
+	if k.expires && clock.UnixMilli(r.ExpiresAt) <= clock.Millis(clock.Real) {
 		j.Report.skip(Expired, k.name)
 		return false
 	}

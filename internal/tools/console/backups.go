@@ -67,7 +67,7 @@ func (c *Console) listBackups(r *request, _ struct{}) (any, error) {
 	rows := []backupRow{}
 	for _, b := range archive.Whole(all) {
 		row := backupRow{ID: b.ID, Name: b.Name, Time: b.Time.Unix(), Keys: b.Total().Keys, Size: b.Total().Size}
-		row.Age = max(c.Clock.Wall()/1e6-row.Time, 0)
+		row.Age = max(c.Clock.Wall().Unix()-row.Time, 0)
 		_, row.FailedVerification = c.badBackups.Load(b.ID)
 		if b.Problem != nil {
 			row.Problem = b.Problem.Error()

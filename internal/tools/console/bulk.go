@@ -76,7 +76,7 @@ func (r *request) runBulk() (any, error) {
 	lastBeat := r.console.Clock.Mono()
 	job.Progress = func() {
 		publish(bulkStatus{Report: job.Report.Clone()})
-		if now := r.console.Clock.Mono(); now-lastBeat >= int64(gateway.Recheck) {
+		if now := r.console.Clock.Mono(); now.Sub(lastBeat) >= gateway.Recheck {
 			lastBeat = now
 			r.heartbeat(in.Action, stop)
 		}

@@ -24,7 +24,7 @@ func (r *request) describeSession(struct{}) (any, error) {
 	c, s := r.console, r.session
 	return map[string]any{
 		"user": s.User, "seed": s.gateway.Seed(), "db": c.Server.DB, "production": c.Production, "readOnly": c.ReadOnly,
-		"unlockedSeconds": max(time.Duration(s.unlockedUntil.Load()-c.Clock.Mono()), 0).Seconds(),
+		"unlockedSeconds": max(s.unlockedUntil.Load().Sub(c.Clock.Mono()), 0).Seconds(),
 		"hasBackups":      c.Backups != nil,
 		"polls":           measure.Polls,
 	}, nil
@@ -137,7 +137,7 @@ func (r *request) bundle(in gateway.Target) (any, error) {
 		}
 		name := strings.ToLower(strings.TrimSuffix(strings.Join(command, "-"), "-*")) + ".txt"
 		file, err := archive.CreateHeader(&zip.FileHeader{
-			Name: name, Method: zip.Deflate, Modified: time.UnixMicro(r.console.Clock.Wall()),
+			Name: name, Method: zip.Deflate, Modified: r.console.Clock.Wall().Time(),
 		})
 		if err != nil {
 			return streamed{}, err

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"sync"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/tools/gateway"
 )
@@ -120,9 +121,9 @@ func (r *request) unlock(in struct{ Unlocked bool }) (any, error) {
 	if r.console.ReadOnly {
 		return nil, &failure{http.StatusForbidden, "refused", "This console is read-only."}
 	}
-	until := int64(0)
+	until := clock.Mono(0)
 	if in.Unlocked {
-		until = r.console.Clock.Mono() + int64(unlockedFor)
+		until = r.console.Clock.Mono().Add(unlockedFor)
 	}
 	r.session.unlockedUntil.Store(until)
 	return nil, nil

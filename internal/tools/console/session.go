@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/tools/console/keys"
 	"sigrun/internal/tools/gateway"
@@ -29,7 +30,7 @@ const (
 	tokenDigits = 64
 )
 
-// session is one login. Its times are in monotonic nanoseconds.
+// session is one login.
 type session struct {
 	Credentials
 	owner    bool   // signed in with the one-time link
@@ -38,9 +39,9 @@ type session struct {
 	ctx context.Context // ends with the session
 	end context.CancelFunc
 
-	began         int64
-	active        atomic.Int64
-	unlockedUntil atomic.Int64
+	began         clock.Mono
+	active        clock.Atomic[clock.Mono]
+	unlockedUntil clock.Atomic[clock.Mono]
 
 	running  chan struct{} // semaphore that limits concurrent requests
 	gateway  *gateway.Gateway
@@ -66,8 +67,8 @@ func (c *Console) newSession(login Credentials) *session {
 	return s
 }
 
-func (s *session) hasEnded(now int64) bool {
-	return s.ctx.Err() != nil || now-s.active.Load() >= int64(idleLimit) || now-s.began >= int64(absoluteLimit)
+func (s *session) hasEnded(now clock.Mono) bool {
+	return s.ctx.Err() != nil || now.Sub(s.active.Load()) >= idleLimit || now.Sub(s.began) >= absoluteLimit
 }
 
 // fallbackNodes is how many other nodes are asked for the topology while the seed is down.
@@ -130,7 +131,7 @@ func (all *sessions) add(s *session) (token string) {
 }
 
 // find returns the session of a token, or nil.
-func (all *sessions) find(token string, now int64) *session {
+func (all *sessions) find(token string, now clock.Mono) *session {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if s := all.byToken[digestOf(token)]; s != nil && !s.hasEnded(now) {

@@ -27,8 +27,8 @@ type supervisor struct {
 	out       io.Writer
 	nodes     []*node
 
-	down   map[*node]int64 // when each member starts again, on the monotonic clock
-	leader int             // the leader's PID, or 0
+	down   map[*node]clock.Mono // when each member starts again
+	leader int                  // the leader's PID, or 0
 	wasOK  bool
 }
 
@@ -84,7 +84,7 @@ func (q *quorumPlan) start(ctx context.Context, groups []*group, p *processes, o
 		if err != nil {
 			return nil, err
 		}
-		s := &supervisor{group: g, processes: p, out: out, nodes: nodes, down: map[*node]int64{}, wasOK: true}
+		s := &supervisor{group: g, processes: p, out: out, nodes: nodes, down: map[*node]clock.Mono{}, wasOK: true}
 		supervisors, all = append(supervisors, s), append(all, nodes...)
 	}
 	fmt.Fprintf(out, "Starting %d members in %s\n", len(all), q.dir)
@@ -185,7 +185,7 @@ func (s *supervisor) noteEnd(n *node) {
 		s.forgetLeader()
 	}
 	n.info = nil
-	s.down[n] = clock.Real.Mono() + int64(s.restart)
+	s.down[n] = clock.Real.Mono().Add(s.restart)
 	fmt.Fprintln(s.out, n.exitError())
 }
 

@@ -66,7 +66,7 @@ type pool struct {
 	inUse       chan struct{} // semaphore with poolSize slots
 	unconfirmed atomic.Bool
 	idle        []*Conn
-	checked     int64 // when the node last accepted the credentials, in monotonic nanoseconds
+	checked     clock.Mono // when the node last accepted the credentials
 }
 
 // New returns a Gateway with the credentials of seed. It does not connect yet.
@@ -246,7 +246,7 @@ func (g *Gateway) Verify(ctx context.Context, node string) error {
 func (g *Gateway) take(ctx context.Context, p *pool) (c *Conn, err error) {
 	g.mu.Lock()
 	now := g.clock.Mono()
-	isDue := now-p.checked >= int64(Recheck)
+	isDue := now.Sub(p.checked) >= Recheck
 	if last := len(p.idle) - 1; last >= 0 {
 		c, p.idle = p.idle[last], p.idle[:last]
 	}

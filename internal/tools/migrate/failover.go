@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
@@ -46,7 +45,7 @@ func (r roleSwap) run(ctx context.Context) error {
 			"or the source cannot log in to it at %s:%s (see the source's log)", r.options.MaxPause, host, port)
 		return cmp.Or(cause, late)
 	}
-	took := time.Duration(clock.Real.Mono() - began)
+	took := clock.Real.Mono().Sub(began)
 	r.say(CuttingOver, "The roles were swapped in %d ms.", took.Milliseconds())
 	return nil
 }

@@ -80,11 +80,11 @@ func (j *job) progressMeter(step Step) func(p Progress, done, total int64) {
 		if done <= 0 {
 			began = now
 		} else if done < total {
-			elapsed := time.Duration(now - began).Seconds()
+			elapsed := now.Sub(began).Seconds()
 			p.SecondsLeft = int64(math.Ceil(elapsed * float64(total-done) / float64(done)))
 		}
 
-		silence := time.Duration(now - lastShown)
+		silence := now.Sub(lastShown)
 		if silence >= repeatAfter || silence >= time.Second && p.text() != lastText {
 			lastShown = now
 			lastText = p.text()

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
@@ -177,7 +176,7 @@ func (r *replicator) awaitSync(ctx context.Context, srcBefore, dstBefore client.
 			return false, fmt.Errorf("%w: the sync keeps starting over; "+
 				"see both logs, and client-output-buffer-limit on the source", errNoSync)
 		}
-		if time.Duration(now-lastProgress) > r.options.Timeout {
+		if now.Sub(lastProgress) > r.options.Timeout {
 			reason := cmp.Or(downReason, "no progress; see its log, and --source-address")
 			return false, fmt.Errorf("%w: %s", errNoSync, reason)
 		}

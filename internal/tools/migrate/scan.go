@@ -143,7 +143,7 @@ func (s *scanner) copyAllKeys(ctx context.Context, step Step, gaps verify.Gaps) 
 
 	var seen int64
 	var copied, followed int
-	var eventsDue int64 // on the monotonic clock
+	var eventsDue clock.Mono
 	err = s.Walk(ctx, 0, func(db int, keys []string) error {
 		differing, err := s.worthCopying(ctx, db, keys, gaps)
 		if err != nil {
@@ -162,7 +162,7 @@ func (s *scanner) copyAllKeys(ctx context.Context, step Step, gaps verify.Gaps) 
 			}
 			followed += writes
 			now := clock.Real.Mono()
-			eventsDue = now + (now - began) // events get at most half of the time
+			eventsDue = now.Add(now.Sub(began)) // events get at most half of the time
 		}
 		show(Progress{Keys: seen, TotalKeys: max(seen, total), Bytes: s.copier.Bytes}, seen, total)
 		return nil

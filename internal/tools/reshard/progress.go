@@ -26,7 +26,7 @@ func (r *run) announce(line string) {
 
 func (r *run) showProgress(status string) {
 	now := clock.Real.Mono()
-	age := time.Duration(now - r.shownAt)
+	age := now.Sub(r.shownAt)
 	if age >= reminderInterval || age >= progressInterval && status != r.shown {
 		r.shown, r.shownAt = status, now
 		fmt.Fprintln(r.Out, "Waiting:", status)

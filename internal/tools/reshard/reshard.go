@@ -75,7 +75,7 @@ type run struct {
 	placed    []client.Shard // the listed shards that were to have slots in the last round
 	announced map[string]bool
 	shown     string // the last line of progress
-	shownAt   int64  // on the monotonic clock
+	shownAt   clock.Mono
 }
 
 // round asks for the changes that the map lacks. It returns nil if the job is done, and otherwise what is in the way.

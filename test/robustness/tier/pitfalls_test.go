@@ -319,7 +319,7 @@ func TestPitfallPipelineReadsOneValueAtATime(t *testing.T) {
 		began := clock.Real.Mono()
 		testkit.NoError(t, n.SendRaw(pipeline))
 		receive()
-		return testkit.AtMost("the pipeline", time.Duration(clock.Real.Mono()-began), 30*time.Millisecond)
+		return testkit.AtMost("the pipeline", clock.Real.Mono().Sub(began), 30*time.Millisecond)
 	})
 }
 

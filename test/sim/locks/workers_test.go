@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/test/sim"
@@ -22,8 +23,8 @@ type server struct {
 	*sim.World
 	manager         locking.Manager
 	loopWorkerLocks []*locking.WorkerLock
-	loopsResumed    bool  // what exec's admission knows
-	sections        int64 // how many have begun
+	loopsResumed    bool       // what exec's admission knows
+	sections        clock.Mono // how many have begun
 
 	partitionUsers  [partitions]*worker
 	workerLockUsers [loops + background]*worker

@@ -8,6 +8,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/wal"
 )
@@ -114,8 +115,9 @@ func (p *process) config() quorum.Config {
 		Random: g.w.Rand, EntrySize: g.set.entrySize, MaxBehind: g.set.maxBehind, Probation: g.set.probation,
 		Facts: func() quorum.Facts {
 			return quorum.Facts{
-				Version: "1.0.0", Wall: (epoch + g.w.Now() + m.wallOffset).Milliseconds(), LocalPort: 7000 + m.index,
-				Stopping: p.stopping, Downloaded: p.downloaded, Differs: m.differs, Priority: m.priority,
+				Version: "1.0.0", Wall: clock.UnixMilli((epoch + g.w.Now() + m.wallOffset).Milliseconds()),
+				LocalPort: 7000 + m.index,
+				Stopping:  p.stopping, Downloaded: p.downloaded, Differs: m.differs, Priority: m.priority,
 			}
 		},
 		SnapshotDue: func(growth, _ int64) bool { return growth >= g.set.snapshotEvery },

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/recovery"
 	"sigrun/internal/quorum/shards"
@@ -100,7 +101,7 @@ func (l *shardLeader) step(event func()) {
 	synced := p.node.Synced(nil)
 	lacksRecord := func(offset uint64) bool { return offset < l.recordEnd }
 	l.machine.At(shards.Conditions{
-		Now: p.now(), Wall: (epoch + p.g.w.Now()).Milliseconds(), Self: self, Committed: l.announced,
+		Now: p.now(), Wall: clock.UnixMilli((epoch + p.g.w.Now()).Milliseconds()), Self: self, Committed: l.announced,
 		Stored: len(synced) == len(self.Members)-1 && !slices.ContainsFunc(synced, lacksRecord),
 	})
 	event()

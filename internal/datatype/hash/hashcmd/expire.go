@@ -3,6 +3,7 @@ package hashcmd
 import (
 	"slices"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/hash"
@@ -24,7 +25,7 @@ func runHPExpireAt(c *command.Ctx) error { return expire(c, false, false) }
 
 // expireArgs holds the parsed arguments of HEXPIRE and its variants.
 type expireArgs struct {
-	at     int64 // Unix milliseconds
+	at     clock.UnixMilli
 	when   command.ExpireWhen
 	fields [][]byte
 
@@ -137,16 +138,16 @@ func (t *target) propagateFields(fields [][]byte, words ...[]byte) {
 }
 
 // propagateExpire records the command line as HPEXPIREAT, with its conditions.
-func (t *target) propagateExpire(at int64) {
+func (t *target) propagateExpire(at clock.UnixMilli) {
 	argv := t.c.Argv
 	switch {
 	case !t.c.Propagating():
 	case len(argv) == plainExpire:
 		var buf [num.MaxIntLen]byte
-		t.c.Effect(wordHPExpireAt, t.key.B, num.AppendInt(buf[:0], at), argv[3], argv[4], argv[5])
+		t.c.Effect(wordHPExpireAt, t.key.B, num.AppendInt(buf[:0], int64(at)), argv[3], argv[4], argv[5])
 	default:
 		line := append([][]byte(nil), argv...)
-		line[0], line[2] = wordHPExpireAt, num.AppendInt(nil, at)
+		line[0], line[2] = wordHPExpireAt, num.AppendInt(nil, int64(at))
 		t.c.Effect(line...)
 	}
 }

@@ -1,6 +1,7 @@
 package hashcmd
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/hash"
@@ -67,7 +68,7 @@ func runHGetEx(c *command.Ctx) error {
 // touchField gives a field, if it is there, the expiry at, or takes it away for
 // NoExpiry, or deletes it if that time has passed. It reports whether anything
 // changed.
-func (t *target) touchField(field []byte, at int64, past bool) bool {
+func (t *target) touchField(field []byte, at clock.UnixMilli, past bool) bool {
 	if at == hash.NoExpiry {
 		return t.persistField(field) == changed
 	}
@@ -76,7 +77,7 @@ func (t *target) touchField(field []byte, at int64, past bool) bool {
 
 // touched finishes a command that set the expiry of fields to at, or removed it: it stores the hash, records the effect
 // and sends the event.
-func (t *target) touched(fields [][]byte, at int64) {
+func (t *target) touched(fields [][]byte, at clock.UnixMilli) {
 	t.done(len(fields))
 	switch {
 	case at == hash.NoExpiry:
@@ -85,9 +86,9 @@ func (t *target) touched(fields [][]byte, at int64) {
 		return
 	case len(fields) == 1:
 		var buf [num.MaxIntLen]byte
-		t.c.Effect(wordHPExpireAt, t.key.B, num.AppendInt(buf[:0], at), wordFields, wordOne, fields[0])
+		t.c.Effect(wordHPExpireAt, t.key.B, num.AppendInt(buf[:0], int64(at)), wordFields, wordOne, fields[0])
 	default:
-		t.propagateFields(fields, wordHPExpireAt, t.key.B, num.AppendInt(nil, at), wordFields, count(fields))
+		t.propagateFields(fields, wordHPExpireAt, t.key.B, num.AppendInt(nil, int64(at)), wordFields, count(fields))
 	}
 	t.event("hexpire", fields)
 }

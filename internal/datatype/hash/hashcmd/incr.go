@@ -115,6 +115,6 @@ func (t *target) store(b []byte, event string, absolute bool) {
 		t.propagateEach([][]byte{field, bytes.Clone(b)}) // so that b can stay on the stack
 	default:
 		var at [num.MaxIntLen]byte
-		c.Effect(wordHSetEx, t.key.B, wordPXAt, num.AppendInt(at[:0], expiry), wordFields, wordOne, field, b)
+		c.Effect(wordHSetEx, t.key.B, wordPXAt, num.AppendInt(at[:0], int64(expiry)), wordFields, wordOne, field, b)
 	}
 }

@@ -1,6 +1,7 @@
 package hashcmd
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/hash"
@@ -109,7 +110,7 @@ func (p *setExArgs) holds(t *target, there bool) bool {
 }
 
 // set sets the fields.
-func (p *setExArgs) set(t *target, there bool, at int64) {
+func (p *setExArgs) set(t *target, there bool, at clock.UnixMilli) {
 	c := t.c
 	expiry := at
 	switch at {
@@ -139,7 +140,7 @@ func (p *setExArgs) set(t *target, there bool, at int64) {
 // propagate records the effect, without conditions and with an absolute time. The effect
 // first deletes the dead fields; otherwise a replay with KEEPTTL would keep their old
 // expiry.
-func (p *setExArgs) propagate(t *target, at int64, dead [][]byte) {
+func (p *setExArgs) propagate(t *target, at clock.UnixMilli, dead [][]byte) {
 	c := t.c
 	if at == keyspace.NoExpiry && c.Replicated() {
 		t.propagateFields(p.pairs, wordHSet, t.key.B)
@@ -157,13 +158,14 @@ func (p *setExArgs) propagate(t *target, at int64, dead [][]byte) {
 	}
 	if p.expiry.Timed() && len(p.pairs) == 2 {
 		var buf [num.MaxIntLen]byte
-		c.Effect(wordHSetEx, t.key.B, wordPXAt, num.AppendInt(buf[:0], at), wordFields, wordOne, p.pairs[0], p.pairs[1])
+		c.Effect(wordHSetEx, t.key.B, wordPXAt, num.AppendInt(buf[:0], int64(at)), wordFields, wordOne, p.pairs[0],
+			p.pairs[1])
 		return
 	}
 	line := [][]byte{wordHSetEx, t.key.B}
 	switch {
 	case p.expiry.Timed():
-		line = append(line, wordPXAt, num.AppendInt(nil, at))
+		line = append(line, wordPXAt, num.AppendInt(nil, int64(at)))
 	case p.expiry.Keeps():
 		line = append(line, wordKeepTTL)
 		if len(dead) > 0 {
@@ -182,7 +184,7 @@ func (t *target) propagateEach(pairs [][]byte) {
 	t.propagateFields(pairs, wordHSet, t.key.B)
 	for i := 0; i < len(pairs); i += 2 {
 		if at, _ := t.hash.Expiry(pairs[i]); at != hash.NoExpiry {
-			t.c.Effect(wordHPExpireAt, t.key.B, num.AppendInt(nil, at), wordFields, wordOne, pairs[i])
+			t.c.Effect(wordHPExpireAt, t.key.B, num.AppendInt(nil, int64(at)), wordFields, wordOne, pairs[i])
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package hashcmd
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/hash"
 )
@@ -27,26 +28,27 @@ func ttl(c *command.Ctx, seconds, relative bool) error {
 	}
 	c.W.Array(len(fields))
 	for _, f := range fields {
-		ms, there := int64(0), false
+		at, there := clock.UnixMilli(0), false
 		if ok {
-			ms, there = h.Expiry(f)
+			at, there = h.Expiry(f)
 		}
 		switch {
 		case !there:
 			c.W.Int(fieldAbsent)
-		case ms == hash.NoExpiry:
+		case at == hash.NoExpiry:
 			c.W.Int(fieldLasting)
 		default:
-			c.W.Int(remaining(c, ms, seconds, relative))
+			c.W.Int(remaining(c, at, seconds, relative))
 		}
 	}
 	return nil
 }
 
-// remaining is the time ms (Unix milliseconds) in the unit that is asked for.
-func remaining(c *command.Ctx, ms int64, seconds, relative bool) int64 {
+// remaining is the expiry at in the unit that is asked for.
+func remaining(c *command.Ctx, at clock.UnixMilli, seconds, relative bool) int64 {
+	ms := int64(at)
 	if relative {
-		ms = max(ms-c.Now(), 0)
+		ms = max(at.MillisSince(c.Now()), 0)
 	}
 	if seconds {
 		ms = ms/1000 + (ms%1000+500)/1000

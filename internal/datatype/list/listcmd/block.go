@@ -1,6 +1,7 @@
 package listcmd
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
@@ -58,7 +59,7 @@ func runBLMPop(c *command.Ctx) error {
 
 // wait blocks the client until a list arrives at one of the keys, or until a time. A client that may not block gets the
 // reply of a timeout at once.
-func wait(c *command.Ctx, until int64, keys []keyspace.Key) error {
+func wait(c *command.Ctx, until clock.UnixMilli, keys []keyspace.Key) error {
 	if !c.MayBlock() {
 		noElements(c.W)
 		return nil

@@ -95,7 +95,7 @@ func propagateClaim(c *command.Ctx, key []byte, g streamlog.Group, id streamlog.
 		text = l.idText(id)
 	}
 	l.word(text, wordTime)
-	l.int(n.Time())
+	l.int(int64(n.Time()))
 	l.word(wordRetryCount)
 	l.uint(n.Count())
 	l.word(wordForce, wordJustID, wordLastID)

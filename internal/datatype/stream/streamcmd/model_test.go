@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/cmdtest"
 	"sigrun/internal/testkit"
@@ -36,9 +37,10 @@ type (
 		pending map[int]modelNack
 	}
 	modelNack struct {
-		owner       string // "" if released
-		time, count int64
-		turn        int
+		owner string // "" if released
+		time  clock.UnixMilli
+		count int64
+		turn  int
 	}
 	modelRecord struct {
 		iid   string
@@ -230,8 +232,9 @@ func (m *model) read(t *rapid.T) {
 		return cmp.Or(cmp.Compare(g.pending[a].time, g.pending[b].time), g.pending[a].turn-g.pending[b].turn)
 	}
 	for _, n := range slices.SortedFunc(maps.Keys(g.pending), byIdleTime) {
-		if nack := g.pending[n]; len(got) < count && now-nack.time >= minIdle && slices.Contains(m.entries, n) {
-			deliver(n, now-nack.time, nack.count)
+		if nack := g.pending[n]; len(got) < count && now.MillisSince(nack.time) >= minIdle &&
+			slices.Contains(m.entries, n) {
+			deliver(n, now.MillisSince(nack.time), nack.count)
 		}
 	}
 	for _, n := range m.entries {
@@ -271,7 +274,7 @@ func (m *model) compare(t *rapid.T) {
 		for _, n := range slices.Sorted(maps.Keys(g.pending)) {
 			nack, idle := g.pending[n], int64(-1)
 			if nack.owner != "" {
-				idle = m.primary.Now() - nack.time
+				idle = m.primary.Now().MillisSince(nack.time)
 			}
 			rows = append(rows, fmt.Sprintf(`*["%s" "%s" :%d :%d]`, idOf(n), nack.owner, idle, nack.count))
 		}

@@ -1,6 +1,7 @@
 package streamcmd
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/stream/streamlog"
 )
@@ -67,7 +68,7 @@ func parseAdd(c *command.Ctx) (p addArgs, err error) {
 func isStar(b []byte) bool { return len(b) > 0 && b[0] == '*' && (len(b) == 1 || b[1] == 0) }
 
 // next returns the ID for the new entry, which must be greater than last.
-func (p *addArgs) next(last streamlog.ID, now int64) (id streamlog.ID, err error) {
+func (p *addArgs) next(last streamlog.ID, now clock.UnixMilli) (id streamlog.ID, err error) {
 	switch {
 	case last == streamlog.MaxID:
 		return id, errAddFull

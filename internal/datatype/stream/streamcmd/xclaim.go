@@ -1,6 +1,7 @@
 package streamcmd
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/stream/streamlog"
@@ -28,8 +29,8 @@ type claim struct {
 	to         streamlog.Consumer
 	created    bool // the consumer is new
 	idle       int64
-	at         int64 // the delivery time to record, in Unix milliseconds
-	retry      int64 // RETRYCOUNT; if negative, the delivery count is incremented
+	at         clock.UnixMilli // the delivery time to record
+	retry      int64           // RETRYCOUNT; if negative, the delivery count is incremented
 	force      bool
 	justID     bool
 	propagated bool
@@ -105,7 +106,7 @@ func (p *claim) take(it *streamlog.Iter, text []byte, n streamlog.Nack) {
 
 // idles reports whether n lies idle for long enough.
 func (p *claim) idles(n streamlog.Nack) bool {
-	return p.idle <= 0 || n.Released() || p.c.Now()-n.Time() >= p.idle
+	return p.idle <= 0 || n.Released() || p.c.Now().MillisSince(n.Time()) >= p.idle
 }
 
 // claimArgs holds the parsed arguments of XCLAIM.
@@ -140,9 +141,9 @@ func (p *claimArgs) parseOptions() error {
 		case a.Flag("justid"):
 			p.justID = true
 		case a.Option("idle"):
-			p.at = now - intOr(&a, errClaimIdleOpt)
+			p.at = now.AddMillis(-intOr(&a, errClaimIdleOpt))
 		case a.Option("time"):
-			p.at = intOr(&a, errClaimTime)
+			p.at = clock.UnixMilli(intOr(&a, errClaimTime))
 		case a.Option("retrycount"):
 			p.retry = intOr(&a, errClaimRetry)
 		case a.Option("lastid"):

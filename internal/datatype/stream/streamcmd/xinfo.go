@@ -160,8 +160,8 @@ func (p *infoArgs) group(w *resp.Writer, g streamlog.Group, withReleased bool) {
 		w.Map(5)
 		w.BulkString("name")
 		w.Bulk(o.Name())
-		infoInt(w, "seen-time", o.Seen())
-		infoInt(w, "active-time", o.Active())
+		infoInt(w, "seen-time", int64(o.Seen()))
+		infoInt(w, "active-time", int64(o.Active()))
 		infoInt(w, "pel-count", int64(o.Pending()))
 		w.BulkString("pending")
 		p.pending(w, g.PendingOf(o, streamlog.ID{}), false)
@@ -201,7 +201,7 @@ func (p *infoArgs) pending(w *resp.Writer, it streamlog.PendingIter, named bool)
 		if named {
 			w.Bulk(ownerOf(nack))
 		}
-		w.Int(nack.Time())
+		w.Int(int64(nack.Time()))
 		w.Int(int64(nack.Count()))
 	}
 	w.PatchArray(mark, n)
@@ -243,13 +243,13 @@ func runInfoConsumers(c *command.Ctx) error {
 		o := g.Consumer(i)
 		inactive := int64(streamlog.Never)
 		if o.Active() != streamlog.Never {
-			inactive = max(c.Now()-o.Active(), 0)
+			inactive = max(c.Now().MillisSince(o.Active()), 0)
 		}
 		w.Map(4)
 		w.BulkString("name")
 		w.Bulk(o.Name())
 		infoInt(w, "pending", int64(o.Pending()))
-		infoInt(w, "idle", max(c.Now()-o.Seen(), 0))
+		infoInt(w, "idle", max(c.Now().MillisSince(o.Seen()), 0))
 		infoInt(w, "inactive", inactive)
 	}
 	return nil

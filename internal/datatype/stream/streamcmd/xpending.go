@@ -124,7 +124,7 @@ func (p *pendingArgs) reply(c *command.Ctx, g streamlog.Group) {
 	mark, n := w.Mark(), int64(0)
 	for ; n < p.count && it.Ok() && !p.hi.Less(it.ID()); it.Next() {
 		nack := it.Nack()
-		idle := c.Now() - nack.Time()
+		idle := c.Now().MillisSince(nack.Time())
 		if p.idle != 0 && idle < p.idle && !nack.Released() {
 			continue
 		}

@@ -3,6 +3,7 @@ package streamcmd
 import (
 	"slices"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/stream"
 	"sigrun/internal/datatype/stream/streamlog"
@@ -38,9 +39,9 @@ type readArgs struct {
 	claim           bool
 	minIdle         int64 // CLAIM's min-idle-time, in milliseconds
 	block           bool
-	until           int64 // BLOCK deadline; see command.Timeout.At
-	keys            int   // index of the first key argument
-	n               int   // how many streams
+	until           clock.UnixMilli // BLOCK deadline; see command.Timeout.At
+	keys            int             // index of the first key argument
+	n               int             // how many streams
 }
 
 // id is the argument that is the ID of stream i.

@@ -3,6 +3,7 @@ package streamcmd
 import (
 	"math"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/stream/streamlog"
 	"sigrun/internal/storage/keyspace"
@@ -41,7 +42,7 @@ func runXReadGroup(c *command.Ctx) error {
 }
 
 // hasAny reports whether s has an entry not yet delivered to p's group, or one idle enough for CLAIM.
-func (p *readArgs) hasAny(s streamlog.Stream, now int64) bool {
+func (p *readArgs) hasAny(s streamlog.Stream, now clock.UnixMilli) bool {
 	g, _ := s.FindGroup(p.group)
 	return hasEntriesAfter(s, g.LastID()) || p.claim && p.firstClaim(g) <= now
 }
@@ -49,17 +50,17 @@ func (p *readArgs) hasAny(s streamlog.Stream, now int64) bool {
 // never is later than any time.
 const never = math.MaxInt64
 
-// claimsAt is when n has been idle for long enough, in Unix milliseconds.
-func (p *readArgs) claimsAt(n streamlog.Nack) int64 {
+// claimsAt is when n has been idle for long enough.
+func (p *readArgs) claimsAt(n streamlog.Nack) clock.UnixMilli {
 	if n.Released() {
 		return 0
 	}
 	since := max(n.Time(), 0)
-	return since + min(p.minIdle, never-since)
+	return since.AddMillis(min(p.minIdle, never-int64(since)))
 }
 
-// firstClaim returns when the longest-idle entry of g can be claimed, in Unix milliseconds, or never.
-func (p *readArgs) firstClaim(g streamlog.Group) int64 {
+// firstClaim returns when the longest-idle entry of g can be claimed, or never.
+func (p *readArgs) firstClaim(g streamlog.Group) clock.UnixMilli {
 	for n := range g.Idle().All() {
 		return p.claimsAt(n)
 	}
@@ -67,11 +68,11 @@ func (p *readArgs) firstClaim(g streamlog.Group) int64 {
 }
 
 // nextClaim is when a command that has found nothing can claim an entry, for command.KeyWait.RetryAt.
-func (p *readArgs) nextClaim(streams []source) int64 {
+func (p *readArgs) nextClaim(streams []source) clock.UnixMilli {
 	if !p.claim {
 		return 0
 	}
-	at := int64(never)
+	at := clock.UnixMilli(never)
 	for _, from := range streams {
 		g, _ := from.s.FindGroup(p.group)
 		at = min(at, p.firstClaim(g))
@@ -159,7 +160,7 @@ func (d *delivery) claimIdle() {
 		if !d.r.wants() || d.claimsAt(n) > now {
 			break
 		}
-		d.reply(&entry, now-max(n.Time(), 0), n.Count())
+		d.reply(&entry, now.MillisSince(max(n.Time(), 0)), n.Count())
 		if d.r.accept() {
 			ids = append(ids, n.ID())
 		}
@@ -228,7 +229,7 @@ func advance(s streamlog.Stream, g streamlog.Group, id streamlog.ID) {
 }
 
 // give makes the entry with this ID pending for o as if for the first time.
-func give(g streamlog.Group, id streamlog.ID, o streamlog.Consumer, now int64) streamlog.Nack {
+func give(g streamlog.Group, id streamlog.ID, o streamlog.Consumer, now clock.UnixMilli) streamlog.Nack {
 	n, pending := g.FindPending(id)
 	if !pending {
 		return g.AddPending(id, o, now, 1)

@@ -5,6 +5,7 @@ import (
 	"sort"
 	"unsafe"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/crc64"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/sys/offheap"
@@ -50,7 +51,7 @@ type FrozenGroup struct {
 // FrozenConsumer is a consumer as of the freeze.
 type FrozenConsumer struct {
 	Name         []byte
-	Seen, Active int64
+	Seen, Active clock.UnixMilli
 	Pending      uint64
 
 	ref     offheap.Ref // the live consumer's block; 0 once the consumer is removed

@@ -3,6 +3,7 @@ package streamlog
 import (
 	"unsafe"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -20,8 +21,8 @@ type group struct {
 // consumer is the block of a consumer.
 type consumer struct {
 	label
-	seen    int64
-	active  int64
+	seen    clock.UnixMilli
+	active  clock.UnixMilli
 	pending tree // a set of IDs, without values
 }
 
@@ -177,9 +178,9 @@ func (g Group) FindConsumer(name []byte) (c Consumer, ok bool) {
 	return g.Consumer(i), true
 }
 
-// AddConsumer creates a consumer that was seen at now, in Unix milliseconds, and has
+// AddConsumer creates a consumer that was seen at now and has
 // never been active. If it exists, AddConsumer returns it with ok false.
-func (g Group) AddConsumer(name []byte, now int64) (c Consumer, ok bool) {
+func (g Group) AddConsumer(name []byte, now clock.UnixMilli) (c Consumer, ok bool) {
 	i, there := g.p.consumers.find(g.s.arena(), name)
 	if there {
 		return g.Consumer(i), false
@@ -187,7 +188,7 @@ func (g Group) AddConsumer(name []byte, now int64) (c Consumer, ok bool) {
 	return insertConsumer(g, i, name, now), true
 }
 
-func insertConsumer(g Group, i int, name []byte, now int64) Consumer {
+func insertConsumer(g Group, i int, name []byte, now clock.UnixMilli) Consumer {
 	r := g.s.arena().newNamed(int(unsafe.Sizeof(consumer{})), name)
 	c := g.s.consumer(r)
 	*c.p = consumer{label: c.p.label, seen: now, active: Never}
@@ -230,17 +231,17 @@ func (c Consumer) Name() []byte { return c.s.arena().nameOf(c.ref) }
 // Same reports whether c and o are the same consumer.
 func (c Consumer) Same(o Consumer) bool { return c.ref == o.ref }
 
-// Seen is when c last tried to read, Unix milliseconds.
-func (c Consumer) Seen() int64 { return c.p.seen }
+// Seen is when c last tried to read.
+func (c Consumer) Seen() clock.UnixMilli { return c.p.seen }
 
-// SetSeen sets when c last tried to read, in Unix milliseconds.
-func (c Consumer) SetSeen(ms int64) { c.p.seen = ms }
+// SetSeen sets when c last tried to read.
+func (c Consumer) SetSeen(ms clock.UnixMilli) { c.p.seen = ms }
 
-// Active is when c last received an entry, in Unix milliseconds, or Never.
-func (c Consumer) Active() int64 { return c.p.active }
+// Active is when c last received an entry, or Never.
+func (c Consumer) Active() clock.UnixMilli { return c.p.active }
 
-// SetActive sets when c last received an entry, in Unix milliseconds.
-func (c Consumer) SetActive(ms int64) { c.p.active = ms }
+// SetActive sets when c last received an entry.
+func (c Consumer) SetActive(ms clock.UnixMilli) { c.p.active = ms }
 
 // Pending is the number of entries that c has got and not acknowledged.
 func (c Consumer) Pending() uint64 { return c.p.pending.count }

@@ -3,6 +3,7 @@ package streamlog
 import (
 	"errors"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/sys/offheap"
 )
@@ -127,9 +128,8 @@ func AppendGroup(s Stream, name []byte, last ID, read int64) Group {
 // SortGroups ends a series of AppendGroup.
 func SortGroups(s Stream) Order { return s.r.groups.sort(s.arena()) }
 
-// AppendConsumer adds a consumer after the others, whatever its name. Call SortConsumers before any lookup. seen is in
-// Unix milliseconds.
-func AppendConsumer(g Group, name []byte, seen int64) Consumer {
+// AppendConsumer adds a consumer after the others, whatever its name. Call SortConsumers before any lookup.
+func AppendConsumer(g Group, name []byte, seen clock.UnixMilli) Consumer {
 	return insertConsumer(g, g.Consumers(), name, seen)
 }
 
@@ -138,7 +138,7 @@ func SortConsumers(g Group) Order { return g.p.consumers.sort(g.s.arena()) }
 
 // AddLoose adds a pending entry without an owner during loading; Take assigns it later. ok is false if it already
 // exists.
-func (g Group) AddLoose(id ID, ms int64, count uint64) (ok bool) {
+func (g Group) AddLoose(id ID, ms clock.UnixMilli, count uint64) (ok bool) {
 	if _, there := g.FindPending(id); there {
 		return false
 	}

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/testkit/heaptest"
@@ -198,7 +199,7 @@ func (m *model) compareGroups(t *rapid.T) {
 			n := p.Nack()
 			w, there := want.pending[p.ID()]
 			if !there || p.ID().Less(last) || string(n.Consumer().Name()) != string(nameOf(w.consumer)) ||
-				n.Time() != int64(w.time) || n.Count() != uint64(w.count) {
+				n.Time() != clock.UnixMilli(w.time) || n.Count() != uint64(w.count) {
 				t.Fatalf("group %d: %v pending as %s %d %d, want %+v",
 					name, p.ID(), n.Consumer().Name(), n.Time(), n.Count(), w)
 			}
@@ -407,9 +408,9 @@ func (m *model) give(t *rapid.T) {
 			}
 			if n, ok := g.FindPending(id); ok {
 				g.Give(id, n, c)
-				n.Set(int64(at), uint64(i))
+				n.Set(clock.UnixMilli(at), uint64(i))
 			} else {
-				g.AddPending(id, c, int64(at), uint64(i))
+				g.AddPending(id, c, clock.UnixMilli(at), uint64(i))
 			}
 			want.pending[id] = modelNack{name, at, i}
 		}

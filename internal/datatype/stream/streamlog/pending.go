@@ -1,6 +1,7 @@
 package streamlog
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/sys/offheap"
 )
@@ -46,14 +47,14 @@ func (n Nack) owner() offheap.Ref { return offheap.Ref(n.w[nackOwner] & refMask)
 // setOwner changes the entry's consumer and keeps its delivery stamp.
 func (n Nack) setOwner(r offheap.Ref) { n.w[nackOwner] = n.w[nackOwner]&stampMask | uint64(r) }
 
-// Time returns the time of the entry's last delivery, in Unix milliseconds.
-func (n Nack) Time() int64 { return int64(n.w[nackTime]) }
+// Time returns the time of the entry's last delivery.
+func (n Nack) Time() clock.UnixMilli { return clock.UnixMilli(n.w[nackTime]) }
 
 // Count returns the entry's delivery count.
 func (n Nack) Count() uint64 { return n.w[nackCount] }
 
 // Set sets the entry's delivery time and count. The entry must not be released.
-func (n Nack) Set(ms int64, count uint64) {
+func (n Nack) Set(ms clock.UnixMilli, count uint64) {
 	n.g.shieldNack(n.id, n.w)
 	n.unindex()
 	n.set(n.owner(), ms, count)
@@ -61,7 +62,7 @@ func (n Nack) Set(ms int64, count uint64) {
 }
 
 // set writes all words, with a new stamp.
-func (n Nack) set(owner offheap.Ref, ms int64, count uint64) {
+func (n Nack) set(owner offheap.Ref, ms clock.UnixMilli, count uint64) {
 	n.g.p.stamp++
 	n.w[nackOwner] = n.g.p.stamp<<offheap.RefBits&stampMask | uint64(owner)
 	n.w[nackTime], n.w[nackCount] = uint64(ms), count
@@ -74,7 +75,7 @@ func (g Group) FindPending(id ID) (n Nack, ok bool) {
 }
 
 // AddPending gives the entry with this ID, which is not pending, to c.
-func (g Group) AddPending(id ID, c Consumer, ms int64, count uint64) Nack {
+func (g Group) AddPending(id ID, c Consumer, ms clock.UnixMilli, count uint64) Nack {
 	g.shieldNack(id, nil)
 	g.shieldOf(c, id, false)
 	n := Nack{g, id, g.p.pending.insert(g.s.arena(), nackWords, id)}

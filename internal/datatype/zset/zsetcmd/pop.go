@@ -1,6 +1,7 @@
 package zsetcmd
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/zset"
@@ -119,7 +120,7 @@ func blockingPop(c *command.Ctx, e *end) error {
 }
 
 // wait has the client wait for one of the keys to be a sorted set.
-func wait(c *command.Ctx, until int64, keys []keyspace.Key) error {
+func wait(c *command.Ctx, until clock.UnixMilli, keys []keyspace.Key) error {
 	if !c.MayBlock() {
 		c.W.NullArray()
 		return nil

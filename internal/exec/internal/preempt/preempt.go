@@ -59,7 +59,7 @@ type Monitor struct {
 	mu      thread.Mutex // for setting the timer and changing the fields below
 	timer   thread.Timer
 	watched atomic.Pointer[keyspace.WorkerLock] // for which the timer is set; nil if it is stopped
-	since   atomic.Int64                        // when the command began for which the timer was last set
+	since   clock.Atomic[clock.Mono]            // when the command began for which the timer was last set
 	streak  atomic.Int32                        // counts up to steadyTicks
 	closed  atomic.Bool
 }
@@ -85,15 +85,15 @@ func (m *Monitor) Close() {
 func (m *Monitor) Watch(g *keyspace.WorkerLock) { m.workerLocks.Add(g) }
 
 // Began must follow the beginning of each section of g. since is the argument of AllowPreemption.
-func (m *Monitor) Began(g *keyspace.WorkerLock, since int64) {
+func (m *Monitor) Began(g *keyspace.WorkerLock, since clock.Mono) {
 	watched := m.watched.Load()
-	covered := watched == everyWorkerLock || watched == g && since-m.since.Load() <= int64(latest-Limit)
+	covered := watched == everyWorkerLock || watched == g && since.Sub(m.since.Load()) <= latest-Limit
 	if !covered {
 		m.setTimer(g, since)
 	}
 }
 
-func (m *Monitor) setTimer(g *keyspace.WorkerLock, since int64) {
+func (m *Monitor) setTimer(g *keyspace.WorkerLock, since clock.Mono) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	previous := m.watched.Load()
@@ -108,12 +108,12 @@ func (m *Monitor) setTimer(g *keyspace.WorkerLock, since int64) {
 		m.timer.Set(0)
 		return
 	}
-	afterPause := previous == nil && since-m.since.Load() > int64(latest-Limit)
+	afterPause := previous == nil && since.Sub(m.since.Load()) > latest-Limit
 	if afterPause {
 		m.streak.Store(0)
 	}
 	m.since.Store(since)
-	m.timer.Set(latest - time.Duration(m.Clock.Mono()-since))
+	m.timer.Set(latest - m.Clock.Mono().Sub(since))
 }
 
 // Idle says that the owner of g has left its last section for now. Omitting the call only costs a wake-up.
@@ -204,7 +204,7 @@ func (m *Monitor) look() sight {
 		if since == 0 {
 			continue
 		}
-		age := time.Duration(now - since)
+		age := now.Sub(since)
 		seen.oldest = max(seen.oldest, age)
 		if age < Limit {
 			seen.next = min(seen.next, Limit-age)

@@ -15,11 +15,11 @@ import (
 type fakeTimer struct {
 	thread.Timer
 	clock    clock.Clock
-	deadline int64 // 0 if stopped
+	deadline clock.Mono // 0 if stopped
 	calls    int
 }
 
-func (f *fakeTimer) Set(d time.Duration) { f.deadline, f.calls = f.clock.Mono()+int64(d), f.calls+1 }
+func (f *fakeTimer) Set(d time.Duration) { f.deadline, f.calls = f.clock.Mono().Add(d), f.calls+1 }
 func (f *fakeTimer) Stop()               { f.deadline, f.calls = 0, f.calls+1 }
 
 // rig is a monitor that has not been started, and two workers that hold their worker locks.
@@ -64,7 +64,7 @@ func (r *rig) quickTicks(t *testing.T, w worker, n int, pause time.Duration) {
 	for range n {
 		r.manual.Advance(pause)
 		r.begin(w)
-		if left := time.Duration(r.fake.deadline - r.manual.Mono()); left < Limit || left > latest {
+		if left := r.fake.deadline.Sub(r.manual.Mono()); left < Limit || left > latest {
 			t.Fatalf("the timer expires %v after a command has begun", left)
 		}
 		w.Reattach()

@@ -12,6 +12,7 @@ package aggregate
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
@@ -378,9 +379,9 @@ func (p *Pipeline) addBlockingStage(add func(*row), finish func() int, result fu
 
 // Stage is what a stage of a pipeline has done, for FT.PROFILE.
 type Stage struct {
-	Name  string // as in Redis Search
-	Rows  int    // number of rows produced
-	Nanos int64
+	Name     string // as in Redis Search
+	Rows     int    // number of rows produced
+	Duration time.Duration
 }
 
 // measure makes the last stage count its rows and its time, if the plan has a clock. The time includes that of the
@@ -394,7 +395,7 @@ func (p *Pipeline) measure(name string) {
 	p.last = func() *row {
 		began := p.clock.Mono()
 		r := before()
-		s.Nanos += p.clock.Mono() - began
+		s.Duration += p.clock.Mono().Sub(began)
 		if r != nil {
 			s.Rows++
 		}
@@ -406,7 +407,7 @@ func (p *Pipeline) measure(name string) {
 func (p *Pipeline) Stages() (own []Stage) {
 	for i := 1; i < len(p.stages); i++ {
 		s := *p.stages[i]
-		s.Nanos -= p.stages[i-1].Nanos
+		s.Duration -= p.stages[i-1].Duration
 		own = append(own, s)
 	}
 	return own

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"strings"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/aggregate"
@@ -45,7 +46,7 @@ func (f Commands) openHybrid(c *command.Ctx, profiler *search.Profiler) (*search
 
 // replyHybrid writes the results. With WITHCURSOR it only prepares the cursors.
 func (f Commands) replyHybrid(
-	c *command.Ctx, v *search.View, h *hybrid, both rankings, source makeSource, began int64,
+	c *command.Ctx, v *search.View, h *hybrid, both rankings, source makeSource, began clock.Mono,
 ) error {
 	if h.request.Valkey {
 		return h.replyForValkey(c, v, h.fuse(v.Budget(), both), source)
@@ -57,7 +58,7 @@ func (f Commands) replyHybrid(
 	if err == nil {
 		err = rowWriter{c.W, v, h.format}.hybrid(p)
 		profile(h.request.Profiler, p)
-		c.W.Double(search.Millis(f.svc.Clock.Mono() - began))
+		c.W.Double(search.Millis(f.svc.Clock.Mono().Sub(began)))
 	}
 	return err
 }

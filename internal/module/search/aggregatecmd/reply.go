@@ -122,7 +122,7 @@ func profile(profiler *search.Profiler, p *aggregate.Pipeline) {
 		return
 	}
 	for _, s := range p.Stages() {
-		profiler.AddStep(s.Name, s.Rows, s.Nanos)
+		profiler.AddStep(s.Name, s.Rows, s.Duration)
 	}
 }
 

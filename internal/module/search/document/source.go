@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/datatype/hash"
 	"sigrun/internal/module/json"
 	"sigrun/internal/module/json/jsondoc"
@@ -40,8 +41,8 @@ func Is(o value.Object, wantJSON bool) bool {
 	return hash.Is(o)
 }
 
-// Open makes o the value that s reads, as of now in Unix milliseconds. It reports whether o has the wanted type.
-func (s *Source) Open(o value.Object, wantJSON bool, now int64) bool {
+// Open makes o the value that s reads, as of now. It reports whether o has the wanted type.
+func (s *Source) Open(o value.Object, wantJSON bool, now clock.UnixMilli) bool {
 	s.isJSON = wantJSON
 	s.allowance = jsonpath.Allowance{}
 	s.buf = s.buf[:0]
@@ -201,8 +202,8 @@ func (s *Source) Fields(visit func(name, text []byte)) {
 // Never is the expiry of what does not expire.
 const Never = math.MaxInt64
 
-// Expiry is when the hash field at p expires, in Unix milliseconds. p may be nil.
-func (s *Source) Expiry(p *Path) int64 {
+// Expiry is when the hash field at p expires. p may be nil.
+func (s *Source) Expiry(p *Path) clock.UnixMilli {
 	if p == nil || s.isJSON || !s.hash.Timed() {
 		return Never
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"sync"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/module/search/document"
@@ -125,7 +126,7 @@ func (t *DocTable) remove(d Doc, retire bool) {
 }
 
 // setExpiry changes the expiry of d in place.
-func (t *DocTable) setExpiry(d Doc, expiry int64, snapshots *Snapshots) {
+func (t *DocTable) setExpiry(d Doc, expiry clock.UnixMilli, snapshots *Snapshots) {
 	if d.metadata().Expiry == expiry {
 		return
 	}
@@ -149,10 +150,10 @@ func (t *DocTable) setExpiry(d Doc, expiry int64, snapshots *Snapshots) {
 // A packed word is valid for every snapshot that sees its id, and so is a Norm. An unpacked word holds only the
 // reference, plus retiredBit for a deleted document that a snapshot still needs.
 type Metadata struct {
-	Expiry  int64   // when the key expires in Unix milliseconds, or document.Never
-	Score   float64 // the document's own weight
-	Length  uint32  // the weighted number of words
-	MaxFreq uint32  // the weighted count of the most frequent term
+	Expiry  clock.UnixMilli // when the key expires, or document.Never
+	Score   float64         // the document's own weight
+	Length  uint32          // the weighted number of words
+	MaxFreq uint32          // the weighted count of the most frequent term
 }
 
 const (
@@ -164,7 +165,7 @@ const (
 
 func (d Doc) metadata() Metadata {
 	return Metadata{
-		Expiry:  int64(le.Uint64(d.b[atExpiry:])),
+		Expiry:  clock.UnixMilli(le.Uint64(d.b[atExpiry:])),
 		Score:   float64(math.Float32frombits(le.Uint32(d.b[atScore:]))),
 		Length:  le.Uint32(d.b[atLength:]),
 		MaxFreq: le.Uint32(d.b[atMaxFreq:]),

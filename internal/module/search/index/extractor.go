@@ -10,6 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/datatype/geo"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/module/search/analysis"
@@ -36,7 +37,7 @@ type extractor struct {
 	score       float64
 	language    analysis.Language
 	payload     document.Value
-	fieldExpiry int64 // earliest expiry of a hash field that the index uses
+	fieldExpiry clock.UnixMilli // earliest expiry of a hash field that the index uses
 
 	record  []byte // the value of the Doc
 	scratch []byte

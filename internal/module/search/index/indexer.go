@@ -5,6 +5,7 @@ import (
 	"math"
 	"sync"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/storage/value"
@@ -46,13 +47,13 @@ var (
 )
 
 // Accepts reports whether Put would make a document of o. It changes nothing.
-func (x *Index) Accepts(o value.Object, now int64, limit MemoryLimit) (accepted bool) {
+func (x *Index) Accepts(o value.Object, now clock.UnixMilli, limit MemoryLimit) (accepted bool) {
 	x.Health.try(func() { accepted = newIndexer(x, limit).dryRun(o, now) == nil })
 	return accepted
 }
 
 // Fits reports whether limit is enough to index o, or to find that it is no document. It changes nothing.
-func (x *Index) Fits(o value.Object, now int64, limit MemoryLimit) (fits bool) {
+func (x *Index) Fits(o value.Object, now clock.UnixMilli, limit MemoryLimit) (fits bool) {
 	x.Health.try(func() { fits = newIndexer(x, limit).dryRun(o, now) != errOverLimit })
 	return fits
 }
@@ -66,10 +67,10 @@ func (x *Index) Reject(key []byte, why error) {
 	x.Delete(key)
 }
 
-// Put makes the index agree with o, whose key it covers, as of now in Unix milliseconds. The document is left out if it
+// Put makes the index agree with o, whose key it covers, as of now. The document is left out if it
 // has another type, fails the filter, or has a value that does not suit its field. If it needs more memory than limit,
 // Put changes nothing and returns false.
-func (x *Index) Put(o value.Object, now int64, limit MemoryLimit) (fits bool) {
+func (x *Index) Put(o value.Object, now clock.UnixMilli, limit MemoryLimit) (fits bool) {
 	assertLocked(&x.RWMutex)
 	if x.Health.try(func() { fits = newIndexer(x, limit).put(o, now) }) {
 		return fits
@@ -87,13 +88,13 @@ func (f *Failures) add(reason error, key []byte) {
 }
 
 // open starts reading o, and reports whether it has the right type and passes the filter.
-func (w *indexer) open(o value.Object, now int64) bool {
+func (w *indexer) open(o value.Object, now clock.UnixMilli) bool {
 	s := w.index.schema
 	return w.extractor.source.Open(o, s.JSON, now) && w.extractor.admits(s, o.Rec.Key())
 }
 
 // dryRun returns what would keep o out of the index, or nil. It releases w.
-func (w *indexer) dryRun(o value.Object, now int64) error {
+func (w *indexer) dryRun(o value.Object, now clock.UnixMilli) error {
 	defer w.release()
 	if !w.open(o, now) {
 		return errNotAdmitted
@@ -109,7 +110,7 @@ func (w *indexer) dryRun(o value.Object, now int64) error {
 }
 
 // put implements Index.Put, which recovers its panics. It releases w.
-func (w *indexer) put(o value.Object, now int64) (fits bool) {
+func (w *indexer) put(o value.Object, now clock.UnixMilli) (fits bool) {
 	defer w.release()
 	x, key := w.index, o.Rec.Key()
 	if !w.open(o, now) {
@@ -130,7 +131,7 @@ func (w *indexer) put(o value.Object, now int64) (fits bool) {
 		return true
 	}
 
-	expiry := int64(document.Never)
+	expiry := clock.UnixMilli(document.Never)
 	if o.Rec.HasExpiry() {
 		expiry = o.Rec.Expiry()
 	}

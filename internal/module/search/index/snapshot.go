@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/btree"
 	"sigrun/internal/module/search/epoch"
@@ -158,8 +159,8 @@ func (s *Snapshot) Between(f *schema.Field, lo, hi float64) Span {
 	return span
 }
 
-// FirstStale returns a document of which an indexed field expired before now, in Unix milliseconds, or the zero Doc.
-func (s *Snapshot) FirstStale(now int64) Doc {
+// FirstStale returns a document of which an indexed field expired before now, or the zero Doc.
+func (s *Snapshot) FirstStale(now clock.UnixMilli) Doc {
 	invariant.Assert(s.locked && s.pauses == 0, "the tree of expiries has moved on")
 	tree := &s.index.byFieldExpiry
 	if tree.Len() == 0 {

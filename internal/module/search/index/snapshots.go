@@ -5,16 +5,17 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/module/search/epoch"
 	"sigrun/internal/sys/offheap"
 )
 
 // past holds the old state that writers have saved for one paused snapshot. The index's lock guards it.
 type past struct {
-	documents int               // number of documents in the snapshot
-	retired   map[string]uint64 // key to old id, for documents changed or deleted since
-	expiries  map[uint64]int64  // id to old expiry, for expiries changed since
-	bytes     int64             // approximate memory of the two maps
+	documents int                        // number of documents in the snapshot
+	retired   map[string]uint64          // key to old id, for documents changed or deleted since
+	expiries  map[uint64]clock.UnixMilli // id to old expiry, for expiries changed since
+	bytes     int64                      // approximate memory of the two maps
 }
 
 // pastEntryBytes is about how many resident bytes a map entry in a past takes, besides its key string.
@@ -112,7 +113,7 @@ func (all *Snapshots) keepExpiry(d Doc) (needed bool) {
 			return
 		}
 		if p.expiries == nil {
-			p.expiries = map[uint64]int64{}
+			p.expiries = map[uint64]clock.UnixMilli{}
 		}
 		p.expiries[d.ID()] = d.metadata().Expiry
 		p.bytes += pastEntryBytes

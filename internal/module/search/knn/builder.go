@@ -80,7 +80,7 @@ func (x *Index) run() {
 	var pacer thread.Pacer
 	turn := clock.Real.Mono()
 	for x.build(&s.scratch) {
-		if !pacer.MayYield() && clock.Real.Mono()-turn > int64(time.Millisecond) {
+		if !pacer.MayYield() && clock.Real.Mono().Sub(turn) > time.Millisecond {
 			thread.Yield()
 			turn = clock.Real.Mono()
 		}

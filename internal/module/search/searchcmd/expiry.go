@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/module"
@@ -19,7 +20,7 @@ type expirer struct {
 	svc *search.Service
 
 	expiring   atomic.Bool // the goroutine of expireAll is running or pausing
-	quietUntil int64       // monotonic time before which warn logs nothing
+	quietUntil clock.Mono  // monotonic time before which warn logs nothing
 	settling   sync.Map    // the set of indexes that settleAll is working on
 }
 

@@ -116,7 +116,7 @@ func (e *expirer) askForUse(
 	}
 	for _, a := range answers {
 		if idle := a.Reply.Int(); idle <= q.ix.Schema().Idle {
-			q.ix.Usage.UsedElsewhere(clock.Millis(e.env.Clock) - max(idle, 0))
+			q.ix.Usage.UsedElsewhere(clock.Millis(e.env.Clock).AddMillis(-max(idle, 0)))
 			return nil, true, true
 		}
 		holders = append(holders, a.Node)
@@ -187,6 +187,6 @@ func (e *expirer) warn(name string, err error) {
 	if now < e.quietUntil || e.env.Fanout().Closed() {
 		return
 	}
-	e.quietUntil = now + int64(time.Minute)
+	e.quietUntil = now.Add(time.Minute)
 	e.env.Logf(logs.Warning, "Keeping the temporary search index %q, because another node may use it: %v", name, err)
 }

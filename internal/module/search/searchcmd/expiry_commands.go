@@ -37,7 +37,7 @@ func (f indexCommands) idle(c *command.Ctx) error {
 	if mark && f.svc.Config.Bool(config.ClusterEnabled) { // a lone server would never get rid of the mark
 		ix.Usage.Mark()
 	}
-	idle := max(c.Now()-ix.Usage.Last(), 0)
+	idle := max(c.Now().MillisSince(ix.Usage.Last()), 0)
 	if ix.Usage.Expiry() == search.Disputed {
 		idle = 0 // the last expiry has to be settled before the next begins
 	}

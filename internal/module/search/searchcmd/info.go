@@ -3,6 +3,7 @@ package searchcmd
 import (
 	"cmp"
 	"strconv"
+	"time"
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -85,7 +86,7 @@ func (f indexCommands) describeForRedis(ix *search.Index, resp3 bool) pairs {
 	reply = append(reply, sizes(ix)...)
 	reply = append(reply,
 		"hash_indexing_failures", status.failures.Count,
-		"total_indexing_time", search.Millis(ix.Usage.Nanos.Load()),
+		"total_indexing_time", search.Millis(time.Duration(ix.Usage.Nanos.Load())),
 		"indexing", zeroOrOne(status.busy),
 		"percent_indexed", status.progress,
 		"number_of_uses", ix.Usage.Uses.Load(),

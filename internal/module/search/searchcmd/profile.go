@@ -107,7 +107,7 @@ func (f queryCommands) runProfiled(c *command.Ctx, q profiledQuery, run queryHan
 		return report{}, err
 	}
 	format := profileFormat{
-		total:   search.Millis(f.svc.Clock.Mono() - began),
+		total:   search.Millis(f.svc.Clock.Mono().Sub(began)),
 		limited: q.limited,
 		timed:   f.svc.Config.Bool(search.SettingPrintProfileClock),
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/module/search/collector"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
@@ -55,7 +56,7 @@ func (m *model) write(k int) {
 			d.score = pick(m, "0", "0.3", "7", "-2")
 		}
 	case 4, 5, 6:
-		d.expiry = pick[int64](m, now-1, now, now+1)
+		d.expiry = pick[clock.UnixMilli](m, now-1, now, now+1)
 	}
 	m.docs[k] = d
 	m.put(k)
@@ -71,7 +72,7 @@ func (m *model) churn(changes, keys int) {
 			m.remove(k)
 		case 1:
 			if exists {
-				d.expiry = pick[int64](m, 0, 0, 0, now-1)
+				d.expiry = pick[clock.UnixMilli](m, 0, 0, 0, now-1)
 				m.docs[k] = d
 				m.put(k)
 			}

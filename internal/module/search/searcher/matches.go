@@ -14,6 +14,7 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/module/search/collector"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/knn"
@@ -39,7 +40,7 @@ type Options struct {
 	Time     *budget.Budget // has the deadline, which also passes once Memory is spent
 	Memory   *budget.Budget
 	Batch    int                   // unless 0, about how many matches are going to be read
-	Now      int64                 // Unix milliseconds; documents that expired before are left out
+	Now      clock.UnixMilli       // documents that expired before are left out
 	Hidden   func(key []byte) bool // reports keys to exclude from the results; may be nil
 
 	Fields  schema.Mask // the text fields to search

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/datatype/hash"
 	"sigrun/internal/ds/dict"
@@ -31,8 +32,8 @@ type record struct {
 	tag  string // "" if missing
 	n    int
 
-	score  string // "" for the default
-	expiry int64  // 0 for none
+	score  string          // "" for the default
+	expiry clock.UnixMilli // 0 for none
 }
 
 type model struct {

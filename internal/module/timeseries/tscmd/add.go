@@ -261,7 +261,7 @@ func (in instance) runIncrBy(c *command.Ctx) error {
 
 // incrementTime is the time of the sample that TS.INCRBY or TS.DECRBY adds.
 func incrementTime(c *command.Ctx, options command.Args) (t int64, err error) {
-	t = c.Now()
+	t = int64(c.Now())
 	if options.Seek("timestamp") {
 		if t, err = timeOrNow(c, options.Peek()); err != nil {
 			return 0, err

@@ -16,7 +16,7 @@ const (
 func timeOrNow(c *command.Ctx, b []byte) (int64, error) {
 	switch t, ok := num.ParseInt(b); {
 	case string(b) == "*":
-		return c.Now(), nil
+		return int64(c.Now()), nil
 	case !ok:
 		return 0, errTime
 	case t < 0:

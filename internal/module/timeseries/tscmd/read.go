@@ -3,6 +3,7 @@ package tscmd
 import (
 	"math"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/module/timeseries"
 	"sigrun/internal/module/timeseries/series"
@@ -23,7 +24,7 @@ const (
 type reading struct {
 	after       int64           // samples up to this time are not wanted
 	least, most int64           // minimum and maximum sample count; least is 0 without BLOCK
-	deadline    int64           // in Unix milliseconds, or 0 for none
+	deadline    clock.UnixMilli // 0 for none
 	found       []series.Sample // samples collected at the key's last change; sent on a timeout
 }
 

@@ -119,7 +119,7 @@ func (w *world) changeKey() {
 		func() { w.do("%s %s %s", w.pick("RENAME", "SET"), key, other) },
 		func() { w.do("COPY %s %s REPLACE", key, other) },
 		func() { w.do("MOVE %s 1", key) },
-		func() { w.do("PEXPIREAT %s %d", key, w.writer.Now()+int64(w.IntN(9))) },
+		func() { w.do("PEXPIREAT %s %d", key, w.writer.Now().AddMillis(int64(w.IntN(9)))) },
 		func() { w.writer.Advance(3) },
 	)()
 }

@@ -186,7 +186,7 @@ func (c *Conn) enter() bool {
 	began := c.turns.clk.Mono()
 	c.hasTurn = c.turns.enter(c.quit)
 	if c.hasTurn {
-		c.deadline = c.deadline.Add(time.Duration(c.turns.clk.Mono() - began))
+		c.deadline = c.deadline.Add(c.turns.clk.Mono().Sub(began))
 		_ = c.SetDeadline(c.deadline) // every socket used here supports deadlines
 	}
 	return c.hasTurn

@@ -25,7 +25,7 @@ type lifoSemaphore struct {
 // ticket is a waiter's place in the queue.
 type ticket struct {
 	turn  chan struct{} // closed when the waiter acquires the semaphore
-	since int64         // start of the wait, in monotonic nanoseconds
+	since clock.Mono    // start of the wait
 }
 
 // enter waits to acquire the semaphore, or until quit is closed. It reports whether it acquired it.
@@ -65,7 +65,7 @@ func (t *lifoSemaphore) leave() {
 		return
 	}
 	next, last := t.queue[0], len(t.queue)-1
-	if t.clk.Mono()-next.since > int64(lateTurn) {
+	if t.clk.Mono().Sub(next.since) > lateTurn {
 		next, t.queue = t.queue[last], t.queue[:last]
 	} else {
 		t.queue = t.queue[1:]

@@ -5,7 +5,9 @@ package outq
 import (
 	"slices"
 	"sync"
+	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/sys/bigbuf"
 )
 
@@ -52,8 +54,8 @@ type chunk struct {
 // mark holds back all bytes at and after pos until barrier is released.
 type mark struct {
 	pos, barrier uint64
-	acks         bool  // the bytes acknowledge a write; see netio.Conn.Promise
-	deadline     int64 // monotonic nanoseconds, or 0; see Overdue
+	acks         bool       // the bytes acknowledge a write; see netio.Conn.Promise
+	deadline     clock.Mono // 0 for none; see Overdue
 }
 
 // Passed is how far barriers have been released: for all output, and for output that acknowledges no write.
@@ -204,14 +206,14 @@ func (q *Queue) Blocked(p Passed) bool {
 }
 
 // Overdue reports whether q is blocked by a write acknowledgement whose barrier p.Reads has reached, and has been for
-// the timeout since a call first saw this. Times are in nanoseconds.
-func (q *Queue) Overdue(p Passed, now, timeout int64) bool {
+// the timeout since a call first saw this.
+func (q *Queue) Overdue(p Passed, now clock.Mono, timeout time.Duration) bool {
 	if !q.Blocked(p) || q.marks[0].barrier > p.Reads {
 		return false
 	}
 	m := &q.marks[0]
 	if m.deadline == 0 {
-		m.deadline = now + timeout
+		m.deadline = now.Add(timeout)
 	}
 	return now >= m.deadline
 }

@@ -15,6 +15,8 @@ package readlimit
 import (
 	"slices"
 	"time"
+
+	"sigrun/internal/base/clock"
 )
 
 const (
@@ -29,7 +31,7 @@ const (
 )
 
 // Queue holds the permits of one loop, whose connections have type C. The zero value is empty. It is not safe for
-// concurrent use. Limits are in bytes, with 0 for none, and times are monotonic nanoseconds.
+// concurrent use. Limits are in bytes, with 0 for none.
 type Queue[C comparable] struct {
 	granted []permit[C] // oldest first
 	waiting []permit[C] // oldest first
@@ -39,12 +41,12 @@ type Queue[C comparable] struct {
 type permit[C comparable] struct {
 	conn  C
 	bytes int
-	since int64 // when the permit was granted, or began to wait
+	since clock.Mono // when the permit was granted, or began to wait
 }
 
 // Enter asks for a permit for a request of that many bytes, and reports whether c has got it. Otherwise c waits until
 // Next returns it. In both cases c must Leave before it enters again.
-func (q *Queue[C]) Enter(c C, bytes, limit int, now int64) bool {
+func (q *Queue[C]) Enter(c C, bytes, limit int, now clock.Mono) bool {
 	p := permit[C]{c, max(bytes, minBytes), now}
 	if q.HasWaiters() || !q.fits(p, limit) {
 		q.waiting = append(q.waiting, p)
@@ -71,15 +73,15 @@ func (q *Queue[C]) HasWaiters() bool { return len(q.waiting) > 0 }
 
 // Next grants a permit to the oldest waiter and returns its connection. ok is false if there is no waiter, or if it
 // must keep waiting.
-func (q *Queue[C]) Next(limit int, now int64) (c C, ok bool) {
+func (q *Queue[C]) Next(limit int, now clock.Mono) (c C, ok bool) {
 	if !q.HasWaiters() {
 		return c, false
 	}
-	for len(q.granted) > 0 && now-q.granted[0].since >= int64(permitTime) {
+	for len(q.granted) > 0 && now.Sub(q.granted[0].since) >= permitTime {
 		q.drop(0)
 	}
 	p := q.waiting[0]
-	if !q.fits(p, limit) && now-p.since < int64(maxWait) {
+	if !q.fits(p, limit) && now.Sub(p.since) < maxWait {
 		return c, false
 	}
 	q.waiting = slices.Delete(q.waiting, 0, 1)

@@ -3,13 +3,14 @@ package forecast
 import (
 	"testing"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/eviction"
 )
 
 type sized int
 
-func (s sized) Size() int   { return int(s) }
-func (sized) Expiry() int64 { return -1 }
+func (s sized) Size() int             { return int(s) }
+func (sized) Expiry() clock.UnixMilli { return -1 }
 
 // small holds 800 keys of 1,000 bytes, so all its keys are sampled.
 var small = Cache{Policy: eviction.AllKeysAdaptive, Limit: 800_000}

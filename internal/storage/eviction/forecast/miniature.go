@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/eviction/adaptive"
@@ -34,7 +35,7 @@ type miniature struct {
 // member is a key in a miniature.
 type member struct {
 	entry  *entry
-	expiry int64  // Unix milliseconds
+	expiry clock.UnixMilli
 	bits   uint32 // access bits; see eviction.Clock
 }
 
@@ -48,7 +49,7 @@ func newMiniature(scenario Scenario, p eviction.Policy, entries map[ID]*entry) *
 }
 
 // lookup returns the member for e, or nil. It removes a member that has expired.
-func (m *miniature) lookup(e *entry, now int64) *member {
+func (m *miniature) lookup(e *entry, now clock.UnixMilli) *member {
 	place := e.places[m.scenario]
 	if place == 0 {
 		return nil
@@ -139,7 +140,7 @@ func (m *miniature) victim(a *Access) *member {
 }
 
 // findExpired looks for an expired member among the next few.
-func (m *miniature) findExpired(now int64) *member {
+func (m *miniature) findExpired(now clock.UnixMilli) *member {
 	for range expiryChecks {
 		m.swept = m.after(m.swept)
 		if c := &m.members[m.swept]; c.expiry < now {

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"sync"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
 )
@@ -35,15 +36,15 @@ func (id ID) draw() uint64 { return uint64(id) >> dict.SpareBits % draws }
 type Value interface {
 	// Size is the bytes of the key and its value, without compression. It may be slow.
 	Size() int
-	// Expiry is in Unix milliseconds, or negative if there is none.
-	Expiry() int64
+	// Expiry is negative if there is none.
+	Expiry() clock.UnixMilli
 }
 
 // Access is one use of a key in the sample. Its fields are not kept beyond a call.
 type Access struct {
 	ID    ID
 	Value Value // nil if the real cache lacks the key
-	Now   int64 // Unix milliseconds
+	Now   clock.UnixMilli
 	Clock *eviction.Clock
 }
 
@@ -163,7 +164,7 @@ func (s *stripe) write(a *Access) {
 func (s *stripe) measure(e *entry, a *Access) {
 	e.ttl = math.MaxInt64
 	if expiry := a.Value.Expiry(); expiry >= 0 {
-		e.ttl = expiry - a.Now
+		e.ttl = expiry.MillisSince(a.Now)
 	}
 	// Measuring a large collection takes far longer than changing it, so the intervals between measurements double.
 	e.writes++
@@ -181,7 +182,9 @@ func (s *stripe) measure(e *entry, a *Access) {
 }
 
 // expiry is when the key expires if it is stored now.
-func (e *entry) expiry(now int64) int64 { return now + min(e.ttl, math.MaxInt64-now) }
+func (e *entry) expiry(now clock.UnixMilli) clock.UnixMilli {
+	return now.AddMillis(min(e.ttl, math.MaxInt64-int64(now)))
+}
 
 // Delete notes that a client has deleted a key, or has tried to: a miniature may hold a key that the real cache lacks.
 func (f *Forecast) Delete(id ID) {

@@ -3,6 +3,7 @@ package locking
 import (
 	"slices"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/sys/thread"
@@ -25,21 +26,21 @@ const (
 
 // AllowPreemption begins a section in which any goroutine may make the owner detach. since is
 // a positive time, which the worker lock only keeps for PreemptibleSince. The owner is attached.
-func (l *Locks) AllowPreemption(since int64) {
+func (l *Locks) AllowPreemption(since clock.Mono) {
 	g := l.workerLock
 	invariant.Assert(since > 0 && !l.Detached(), "a section begins without a time or without the worker lock")
 	g.holds = l.holding
-	g.state.Store(since)
+	g.state.Store(int64(since))
 }
 
 // PreemptibleSince returns the argument of AllowPreemption, or 0 outside of such a section. Any
 // goroutine may call it.
-func (g *WorkerLock) PreemptibleSince() int64 { return max(g.state.Load(), 0) }
+func (g *WorkerLock) PreemptibleSince() clock.Mono { return clock.Mono(max(g.state.Load(), 0)) }
 
 // Preempt makes the owner detach if it is still in the section that began at since. Any
 // goroutine may call it.
-func (g *WorkerLock) Preempt(since int64) {
-	if since > 0 && g.state.CompareAndSwap(since, detached) {
+func (g *WorkerLock) Preempt(since clock.Mono) {
+	if since > 0 && g.state.CompareAndSwap(int64(since), detached) {
 		g.leave(Working)
 	}
 }
@@ -93,9 +94,9 @@ func (l *Locks) Detached() bool { return l.workerLock.state.Load() == detached }
 
 // EndPreemption ends a preemptible section, and reports whether the owner is attached. Unlike Reattach
 // it never waits. since is what PreemptibleSince would have returned.
-func (l *Locks) EndPreemption() (since int64, isAttached bool) {
-	since = l.workerLock.state.Load()
-	if since == attached || since != detached && l.workerLock.state.CompareAndSwap(since, attached) {
+func (l *Locks) EndPreemption() (since clock.Mono, isAttached bool) {
+	since = clock.Mono(l.workerLock.state.Load())
+	if since == attached || since != detached && l.workerLock.state.CompareAndSwap(int64(since), attached) {
 		return since, true
 	}
 	return 0, false

@@ -74,7 +74,7 @@ func Check(r io.Reader, w io.Writer, o Options) Result {
 	}
 	c := &checker{
 		source: source, r: in, w: w, o: &o,
-		now: clock.Millis(o.Clock), meta: rdb.NoMeta, typ: noType, selected: map[uint64]bool{},
+		now: int64(clock.Millis(o.Clock)), meta: rdb.NoMeta, typ: noType, selected: map[uint64]bool{},
 	}
 	fmt.Fprintf(w, "[offset 0] Checking RDB file %s\n", o.Name)
 	if unreadable != nil {

@@ -66,8 +66,8 @@ type Archiver struct {
 	Position func(file io.Reader) (archive.Position, error)
 
 	cutter     cutter
-	restorable int64 // see Restorable
-	lastHeard  int64 // when the last connection ended, in monotonic nanoseconds
+	restorable int64      // see Restorable
+	lastHeard  clock.Mono // when the last connection ended
 }
 
 // Resume makes the archiver continue a period, if the server still has the stream from its end on.
@@ -85,7 +85,7 @@ func (a *Archiver) Resume(ctx context.Context, p archive.Period) error {
 }
 
 func (a *Archiver) beginStream(start archive.Position) {
-	a.cutter.begin(archive.NewStream(a.Store, a.Name, a.Shard, time.UnixMicro(a.Out.Clock.Wall())), start)
+	a.cutter.begin(archive.NewStream(a.Store, a.Name, a.Shard, a.Out.Clock.Wall().Time()), start)
 }
 
 // Restorable returns the time up to which the shard can be restored from the store, in milliseconds since the epoch,
@@ -116,7 +116,7 @@ func (a *Archiver) followOnce(ctx context.Context) (isDone bool) {
 	}
 	feed, err := a.connectToAny(ctx)
 	if err != nil {
-		mayHaveMore := a.cutter.stream != nil && clock.Real.Mono()-a.lastHeard < int64(removedLimit)
+		mayHaveMore := a.cutter.stream != nil && clock.Real.Mono().Sub(a.lastHeard) < removedLimit
 		if ctx.Err() != nil || a.Owner.IsRemoved() && !mayHaveMore {
 			return true
 		}
@@ -232,7 +232,8 @@ func (a *Archiver) read(ctx context.Context, feed *remote.Feed) error {
 	c := &a.cutter
 	began := clock.Real.Mono()
 	heard, stamped, lastCut := began, began, began
-	var stopped, stopTime int64 // when stopping began, by our clock and by the server's
+	var stopped clock.Mono
+	var stopTime int64 // when stopping began, by our clock and by the server's
 	for {
 		storedOffset := a.noteStored()
 		feed.SetStored(storedOffset, a.restorable)
@@ -248,11 +249,11 @@ func (a *Archiver) read(ctx context.Context, feed *remote.Feed) error {
 		if isEnding := ctx.Err() != nil || a.Owner.IsRemoved(); isEnding && stopped == 0 {
 			stopped, stopTime = now, feed.Now()
 		}
-		if now-stamped > int64(timestampLimit) {
+		if now.Sub(stamped) > timestampLimit {
 			stamped = now
 			a.Out.Warn("the stream has no timestamps; set repl-timestamps yes on the primary")
 		}
-		if c.size() >= archive.SegmentSize || now-lastCut >= int64(a.SegmentTime) {
+		if c.size() >= archive.SegmentSize || now.Sub(lastCut) >= a.SegmentTime {
 			lastCut = now
 			c.cut()
 		}
@@ -262,9 +263,9 @@ func (a *Archiver) read(ctx context.Context, feed *remote.Feed) error {
 			return err
 		case stopped != 0 && c.time > stopTime:
 			return nil
-		case stopped != 0 && ctx.Err() != nil && now-stopped > int64(stopLimit):
+		case stopped != 0 && ctx.Err() != nil && now.Sub(stopped) > stopLimit:
 			return nil
-		case now-heard > int64(silenceLimit):
+		case now.Sub(heard) > silenceLimit:
 			return fmt.Errorf("the server has sent nothing for %v", silenceLimit)
 		case c.queue.size() > queueLimit:
 			return errQueueFull

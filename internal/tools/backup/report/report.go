@@ -13,7 +13,7 @@ import (
 )
 
 // interval is how long a step runs before it shows its progress, and between later lines.
-const interval = int64(2 * time.Second)
+const interval = 2 * time.Second
 
 // Printer writes whole lines, which suit both a terminal and a log.
 type Printer struct {
@@ -33,13 +33,13 @@ func (p Printer) Warn(format string, args ...any) {
 // Reminder prints the warnings about a failure that lasts: the first one at once, and then one every half minute. The
 // zero value is ready for a new failure. It is not safe for concurrent use.
 type Reminder struct {
-	due int64 // time of the next warning, in monotonic ns; 0 before the first
+	due clock.Mono // time of the next warning; 0 before the first
 }
 
 // Warn prints a warning if one is due.
 func (r *Reminder) Warn(p Printer, format string, args ...any) {
 	if now := p.Clock.Mono(); now >= r.due {
-		r.due = now + int64(30*time.Second)
+		r.due = now.Add(30 * time.Second)
 		p.Warn(format, args...)
 	}
 }
@@ -69,12 +69,12 @@ type Meter struct {
 
 	mu   sync.Mutex
 	done int64
-	due  int64 // time of the next progress line, in monotonic ns
+	due  clock.Mono // time of the next progress line
 }
 
 // Meter begins a step. unit is Bytes or Keys. total may be an estimate, or 0 if it is unknown.
 func (p Printer) Meter(step string, unit func(int64) string, total int64) *Meter {
-	return &Meter{printer: p, step: step, unit: unit, total: total, due: p.Clock.Mono() + interval}
+	return &Meter{printer: p, step: step, unit: unit, total: total, due: p.Clock.Mono().Add(interval)}
 }
 
 // Add counts n more units as done.
@@ -86,7 +86,7 @@ func (m *Meter) Add(n int) {
 	if now < m.due {
 		return
 	}
-	m.due = now + interval
+	m.due = now.Add(interval)
 	line := m.step + ": " + m.unit(m.done)
 	if m.total > 0 {
 		line += fmt.Sprintf(" (%d%%)", min(m.done*100/m.total, 100))

@@ -39,7 +39,7 @@ func (s *Snapshot) Close() {
 // Snapshot begins a snapshot on each shard. The caller must close it. It waits up to maxWait for a cluster to settle,
 // and pauses its writes for at most maxPause at a time.
 func (seed Seed) Snapshot(ctx context.Context, maxWait, maxPause time.Duration, out report.Printer) (*Snapshot, error) {
-	deadline := clock.Real.Mono() + int64(maxWait)
+	deadline := clock.Real.Mono().Add(maxWait)
 	var pauses int
 	for attempt := 0; ; attempt++ {
 		s := new(Snapshot)

@@ -40,7 +40,7 @@ func (s *Snapshot) startInPause(ctx context.Context, limit time.Duration) error 
 
 	// Our timer starts before any server's pause, so it also expires first.
 	began := clock.Real.Mono()
-	elapsed := func() time.Duration { return time.Duration(clock.Real.Mono() - began) }
+	elapsed := func() time.Duration { return clock.Real.Mono().Sub(began) }
 	tooSlow := fmt.Errorf("not all shards began their snapshots within the pause of %v; see --max-pause", limit)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, tooSlow)
 	defer cancel()

@@ -61,7 +61,7 @@ func (p *Plain) Run(command []string, times int64) error {
 	}
 	start := clock.Real.Mono()
 	err := p.Session.Run(ctx, command, times)
-	NoteSlow(p.Session, time.Duration(clock.Real.Mono()-start))
+	NoteSlow(p.Session, clock.Real.Mono().Sub(start))
 	return err
 }
 

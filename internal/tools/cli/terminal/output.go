@@ -10,7 +10,6 @@ import (
 	"os/signal"
 	"runtime"
 	"strings"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
@@ -26,14 +25,14 @@ type output struct {
 	program func([]byte) // if not nil, receives the replies instead of the screen
 	paging  bool         // long replies are held for the pager until flush
 	long    string       // the reply held for the pager
-	sent    int64        // when the last command left, in monotonic nanoseconds
+	sent    clock.Mono   // when the last command left
 }
 
 func (o *output) startClock() { o.sent = clock.Real.Mono() }
 
 func (o *output) show(command []string, r client.Reply) {
 	s := o.session
-	took := time.Duration(clock.Real.Mono() - o.sent)
+	took := clock.Real.Mono().Sub(o.sent)
 	if o.program != nil && r.Err == nil {
 		f := s.Format
 		if f.Style == format.Standard {

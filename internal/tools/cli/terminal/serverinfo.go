@@ -34,7 +34,7 @@ type serverInfo struct {
 	hasDocs   bool         // docs came from a server, not from the built-in table
 	server    string       // mode, name and version of the server that sent docs
 	checked   *client.Conn // the session's connection when role was asked
-	checkedAt int64        // monotonic nanoseconds
+	checkedAt clock.Mono
 }
 
 func newServerInfo(s *session.Session) *serverInfo {
@@ -61,7 +61,7 @@ func (si *serverInfo) ask(command ...string) (r client.Reply) {
 // refresh updates the role and the docs, if they may have changed.
 func (si *serverInfo) refresh() {
 	newConn := si.checked != si.session.Conn
-	if !newConn && clock.Real.Mono()-si.checkedAt < int64(roleTTL) {
+	if !newConn && clock.Real.Mono().Sub(si.checkedAt) < roleTTL {
 		return
 	}
 

@@ -85,7 +85,7 @@ func (s *scanner) next(ctx context.Context, g *gateway.Gateway) ([]Key, error) {
 	}
 	s.cursor = r.At(0).Text
 	s.looked += scanCount
-	clock.Sleep(min(time.Duration(clock.Real.Mono()-began), timeSlice))
+	clock.Sleep(min(clock.Real.Mono().Sub(began), timeSlice))
 	return found, nil
 }
 
@@ -144,7 +144,7 @@ func List(ctx context.Context, g *gateway.Gateway, f Filter, prefix *gateway.Byt
 	}
 	primaries, _ := topology.Primaries(ctx, g, f.Node) // the tree says so if some are missing
 	page := &Page{Keys: []Key{}, Missing: []string{}}
-	until := clock.Real.Mono() + int64(timeSlice)
+	until := clock.Real.Mono().Add(timeSlice)
 	for at.Primary >= 0 && at.Primary < len(primaries) {
 		if len(page.Keys) >= pageSize || clock.Real.Mono() >= until && page.Looked > 0 {
 			page.Next = &at

@@ -58,7 +58,7 @@ type count struct {
 	mu      sync.Mutex
 	parts   []*part
 	missing error
-	worked  int64 // when it last made progress, in monotonic nanoseconds
+	worked  clock.Mono // when it last made progress
 }
 
 // part is one node's share of a tree.
@@ -122,7 +122,7 @@ func (c *count) worthKeeping() bool {
 		hasScannedMany := p.tree != nil && p.size >= manyKeys
 		return p.err == nil && (!p.Complete || hasScannedMany)
 	})
-	return hasCostMuch && clock.Real.Mono()-c.worked < int64(maxAge)
+	return hasCostMuch && clock.Real.Mono().Sub(c.worked) < maxAge
 }
 
 func (c *count) begin(ctx context.Context, g *gateway.Gateway, fresh bool) {
@@ -163,7 +163,7 @@ func (p *part) advance(ctx context.Context, g *gateway.Gateway) error {
 
 // countByScan advances the count with SCAN for a short time, on a server without PREFIXES.
 func (p *part) countByScan(ctx context.Context, g *gateway.Gateway) error {
-	for until := clock.Real.Mono() + int64(timeSlice); !p.done() && clock.Real.Mono() < until; {
+	for until := clock.Real.Mono().Add(timeSlice); !p.done() && clock.Real.Mono() < until; {
 		found, err := p.next(ctx, g)
 		if err != nil {
 			return err

@@ -123,13 +123,13 @@ const oomTimeout = 3 * time.Second
 // memory, and gives up after oomTimeout without progress.
 func (c *Copier) sendRetryingOOM(ctx context.Context, commands []remote.Command) ([]client.Reply, error) {
 	replies := make([]client.Reply, len(commands))
-	sent, giveUpAt := 0, clock.Real.Mono()+int64(oomTimeout)
+	sent, giveUpAt := 0, clock.Real.Mono().Add(oomTimeout)
 	err := remote.Poll(ctx, func() (done bool, err error) {
 		latest, err := c.Target.Pipeline(ctx, commands[sent:]...)
 		copy(replies[sent:], latest)
 		refused := slices.IndexFunc(latest, func(r client.Reply) bool { return remote.Refused(r.Err, "OOM") })
 		if refused > 0 {
-			sent, giveUpAt = sent+refused, clock.Real.Mono()+int64(oomTimeout)
+			sent, giveUpAt = sent+refused, clock.Real.Mono().Add(oomTimeout)
 		}
 		return refused < 0 || clock.Real.Mono() > giveUpAt, err
 	})

@@ -39,7 +39,7 @@ func (c *Conn) Close() {
 }
 
 // Now estimates the server's clock, in milliseconds since the epoch.
-func (c *Conn) Now() int64 { return clock.Millis(clock.Real) + c.clockOffset }
+func (c *Conn) Now() int64 { return int64(clock.Millis(clock.Real).AddMillis(c.clockOffset)) }
 
 // Do runs a command. An error reply comes back as a *Refusal.
 func (c *Conn) Do(ctx context.Context, command ...string) (client.Reply, error) {
@@ -186,7 +186,7 @@ func (c *Conn) connect(ctx context.Context) error {
 	}
 	if now := replies[3]; now.Err == nil {
 		seconds, micros := now.At(0).Int(), now.At(1).Int()
-		c.clockOffset = seconds*1000 + micros/1000 - clock.Millis(clock.Real)
+		c.clockOffset = clock.UnixMilli(seconds*1000 + micros/1000).MillisSince(clock.Millis(clock.Real))
 	}
 	return nil
 }

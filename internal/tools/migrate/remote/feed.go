@@ -26,8 +26,8 @@ type Feed struct {
 	Continued bool   // the stream goes on at the offset that was asked for
 
 	link   *Conn
-	offset int64 // after the last byte that was read
-	acked  int64 // time of the last ACK to the server, in monotonic ns
+	offset int64      // after the last byte that was read
+	acked  clock.Mono // time of the last ACK to the server
 	stored repl.Stored
 }
 
@@ -84,7 +84,7 @@ func (f *Feed) SetStored(offset, unixMilli int64) {
 // it often, because it also tells the server that the archiver is alive.
 func (f *Feed) Read(p []byte) (n int, err error) {
 	conn := f.link.conn
-	if now := clock.Real.Mono(); f.acked == 0 || now-f.acked >= int64(ackPeriod) {
+	if now := clock.Real.Mono(); f.acked == 0 || now.Sub(f.acked) >= ackPeriod {
 		f.acked = now
 		_, err = io.WriteString(conn.Socket, repl.ArchiverAck(f.offset, f.stored))
 	}

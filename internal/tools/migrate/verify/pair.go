@@ -84,7 +84,7 @@ func WaitForOffset(ctx context.Context, replica *remote.Conn, primary client.Inf
 		case following && info.Offset() > offset:
 			offset = info.Offset()
 			lastProgress = now
-		case now-lastProgress > int64(replica.Timeout):
+		case now.Sub(lastProgress) > replica.Timeout:
 			return false, fmt.Errorf("%s has stopped following its primary", replica.Addr)
 		}
 		return false, nil

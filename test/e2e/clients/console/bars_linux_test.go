@@ -75,9 +75,9 @@ func (p *page) awaitText(text string) {
 	})`, text)
 }
 
-func within(t *testing.T, what string, began int64, bar time.Duration) {
+func within(t *testing.T, what string, began clock.Mono, bar time.Duration) {
 	t.Helper()
-	took := time.Duration(clock.Real.Mono() - began).Round(time.Millisecond)
+	took := clock.Real.Mono().Sub(began).Round(time.Millisecond)
 	t.Logf("%s: %v", what, took)
 	if took > bar {
 		t.Errorf("%s took more than %v", what, bar)
