@@ -5,7 +5,7 @@ import "slices"
 // QuorumServerBugs is QuorumBugs and further bugs that only a real server can show.
 var QuorumServerBugs = slices.Concat(QuorumBugs, []Edit{
 	{File: "internal/quorum/member/bug.go", New: "package member" + quorumBugSource},
-	{File: "internal/exec/effects/bug.go", New: "package effects" + quorumBugSource},
+	{File: "internal/exec/bug.go", New: "package exec" + quorumBugSource},
 	{
 		File: "internal/quorum/member/barrier.go",
 		Old:  "\tb.Grown()\n\treturn b.feed.End()\n",
