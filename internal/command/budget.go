@@ -134,7 +134,7 @@ func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 		return earlier.joinLine(c, ForMemory)
 	}
 
-	mayReserve := m.budget.Need() > 0 && c.Settings.EvictFirst != nil && c.mayStartAgain() && c.Tx.Dirty == 0
+	mayReserve := m.budget.Need() > 0 && c.Settings.EvictFirst != nil && c.mayStartAgain() && c.Tx.Changes() == 0
 	reservedInVain := earlier.reservation != nil && earlier.reservation.Failed.Load()
 	if !mayReserve || reservedInVain {
 		return nil

@@ -4,12 +4,15 @@ import (
 	"slices"
 
 	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/offheap"
 )
 
 // Outcome is what a handler leaves for the executor besides its reply. Handlers fill it
 // through the methods of Ctx.
 type Outcome struct {
+	keyspace.Result // set by the executor when the handler has returned
+
 	Effects Effects
 	Wait    *Wait // the handler's error, if that is a wait
 	Secrets Secrets

@@ -230,7 +230,7 @@ func (aw *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 	if cmd.Kind == batch.Change {
 		w.Turn.since = began
 		w.Tx.Select(s.DB)
-		w.Tx.NoTouch, w.Tx.SeeExpired = false, true
+		w.Tx.Begin(keyspace.Replay)
 		if aw.inGroup && aw.slow.expects(cmd) {
 			// The other apply workers of the group need the worker lock, and should not have to wait until this one is
 			// preempted.

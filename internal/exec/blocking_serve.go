@@ -35,13 +35,12 @@ func (b *blockedClients) serve() {
 
 func (b *blockedClients) serveReady() {
 	tx := b.w.Tx
-	db, dirty := tx.DB(), tx.Dirty
+	db := tx.DB()
 	b.w.Turn.refreshTime(b.w.Turn.clock.Mono()) // the command that made them ready may have been slow
 	for k, ok := tx.Waits().NextReady(); ok; k, ok = tx.Waits().NextReady() {
 		b.serveKey(k)
 	}
 	tx.Select(db)
-	tx.Dirty = dirty
 }
 
 // serveKey runs the commands that wait for k. The partitions of all their keys are locked.
@@ -114,7 +113,11 @@ func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) 
 		return
 	}
 	tx.Select(cmd.waiter.DB)
-	tx.NoTouch, tx.SeeExpired = cmd.flags&session.NoTouch != 0, false
+	mode := keyspace.Client
+	if cmd.flags&session.NoTouch != 0 {
+		mode = keyspace.NoTouch
+	}
+	tx.Begin(mode)
 	c := b.load(cmd)
 	c.W.Buf = b.spareReply
 	began := b.w.Turn.clock.Mono()

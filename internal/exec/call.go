@@ -57,13 +57,12 @@ func (f *frame) trim() {
 
 // runCommand calls the handler of the frame's command, writes its error if it returns one, and
 // counts the call. A command that blocks counts when its wait ends. Afterwards
-// Ctx.Outcome and Tx.Dirty say what the command did, and the caller commits that.
+// Ctx.Outcome says what the command did, and the caller commits that.
 func (w *worker) runCommand(f *frame) { w.runHandler(f, f.ctx.Spec.Run) }
 
 // runHandler is runCommand with a given handler, such as command.Wait.Then.
 func (w *worker) runHandler(f *frame, handler command.Handler) {
 	c, s := &f.ctx, f.session
-	c.Tx.Dirty = 0
 	// Ask only now: the AOF may have been turned on while the command waited for its partitions.
 	c.Outcome.Effects.Wanted = w.effects.enabled()
 	observed := s.Push.Tracker != nil
@@ -84,10 +83,11 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 		err = w.invoke(f, handler)
 	}
 	f.endSection()
-	if w.reconcile != nil && c.Tx.Dirty == 0 && !keyspace.IsColdError(err) && w.reconcile(c, err) {
+	if w.reconcile != nil && c.Tx.Changes() == 0 && !keyspace.IsColdError(err) && w.reconcile(c, err) {
 		c.W.Buf = c.W.Buf[:0] // a replay keeps no earlier replies
 		err = w.invoke(f, handler)
 	}
+	c.Outcome.Result = c.Tx.TakeResult()
 	if tiered {
 		c.Tx.Cold().Want(wantedValues)
 	}

@@ -72,7 +72,7 @@ func (w *worker) admitValues(c *command.Ctx, s *session.Session) error {
 		return bytes
 	}
 	limit := w.engine.Keyspace.Tier.Settings().CommandMemory
-	replayed := w.Tx.SeeExpired
+	replayed := w.modeOf(s)&keyspace.Replay != 0
 	if !replayed && length(nil) > limit && length(map[uint32]bool{}) > limit { // a key may be named many times
 		return &keyspace.ColdError{}
 	}
@@ -171,7 +171,7 @@ func (aw *applyWorker) fetchCold(commands []batch.Command) (release func()) {
 		return func() {}
 	}
 	values, limit := tr.Store.NewBatch(), tr.Store.Limits().ReadMemory/requestPart
-	tx.SeeExpired = true
+	tx.Begin(keyspace.Replay)
 	for i := 0; i < len(commands) && values.Bytes() < limit; i++ {
 		c := &commands[i]
 		if c.Kind != batch.Change || !c.Spec.NeedsValues(c.Argv) {

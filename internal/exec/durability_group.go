@@ -86,7 +86,7 @@ const maxChangedKeys = 4096
 
 func (k *changedKeys) addCommand(c *command.Ctx) {
 	switch {
-	case c.Tx.Dirty == 0 && c.Spec.Is(command.PubSub): // a message changes no key
+	case c.Outcome.Changes == 0 && c.Spec.Is(command.PubSub): // a message changes no key
 	case !usesOnlyItsKeys(c):
 		k.all = true
 	default:

@@ -66,10 +66,10 @@ func (ew *effectWriter) noteLocal(c *command.Ctx, s *session.Session) {
 
 // commit records the changes of the command that has just run for s.
 func (ew *effectWriter) commit(c *command.Ctx, s *session.Session) {
-	if c.Tx.Dirty == 0 && !c.Outcome.Published {
+	if c.Outcome.Changes == 0 && !c.Outcome.Published {
 		return
 	}
-	ew.unpublished += int64(c.Tx.Dirty)
+	ew.unpublished += int64(c.Outcome.Changes)
 	if invariant.Enabled {
 		ew.checkPropagated(c)
 	}
@@ -83,7 +83,7 @@ func (ew *effectWriter) commit(c *command.Ctx, s *session.Session) {
 // checkPropagated asserts that a change in a group reaches the other members.
 func (ew *effectWriter) checkPropagated(c *command.Ctx) {
 	lost := !c.Propagating() || c.Outcome.Effects.None()
-	if lost && c.Tx.Dirty > 0 && ew.inGroup() {
+	if lost && c.Outcome.Changes > 0 && ew.inGroup() {
 		invariant.Failf("%s has changed data without an effect", c.Spec.Name)
 	}
 }
@@ -131,7 +131,7 @@ func (ew *effectWriter) append(c *command.Ctx, s *session.Session) {
 		s.Wrote = ew.w.engine.Feed.AppendUnit(ew.ownUnit())
 	}
 	ew.appended(s.Wrote)
-	if c.Tx.Dirty > 0 && !c.Spec.Is(command.ReadOnly) {
+	if c.Outcome.Changes > 0 && !c.Spec.Is(command.ReadOnly) {
 		ew.w.Turn.promise(s)
 	}
 }

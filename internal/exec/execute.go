@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/storage/keyspace"
 )
 
 // execute runs the admitted command in the frame: it locks the partitions, calls the handler, commits
@@ -29,6 +30,8 @@ func (w *worker) execute() error {
 		w.effects.publish()
 		w.Tx.Usage.Publish()
 	}
+	w.Tx.Begin(w.modeOf(s))
+	defer w.Tx.End()
 	if err := w.lockPartitions(c, s); err != nil {
 		return err
 	}
@@ -63,15 +66,29 @@ func (w *worker) execute() error {
 		elapsed := w.Stats.Since(began)
 		w.account(c, s, elapsed, takesTurns)
 		w.Turn.refreshTime(began.Add(elapsed)) // later commands must not count from before this one
-	} else if w.Tx.Decoded > 0 {
-		w.charge(s, time.Duration(w.Tx.Decoded*nanosPerDecodedByte))
+	} else if c.Outcome.Decoded > 0 {
+		w.charge(s, time.Duration(c.Outcome.Decoded*nanosPerDecodedByte))
 	}
-	w.Tx.Decoded = 0
 	if w.Turn.handedOver {
 		w.rejoin()
 	}
 	w.output.queueKept()
 	return restart
+}
+
+// modeOf returns the mode for the requests of s. The source of replayed or imported commands decides when a key has
+// expired, and not our clock.
+func (w *worker) modeOf(s *session.Session) (mode keyspace.Mode) {
+	if s.Is(session.Internal) || s.Is(session.ImportSource) && w.engine.State.Any(state.Importing) {
+		mode |= keyspace.Replay
+	}
+	if s.Is(session.SlotImport) {
+		mode |= keyspace.Import
+	}
+	if s.Is(session.NoTouch) {
+		mode |= keyspace.NoTouch
+	}
+	return mode
 }
 
 // nanosPerDecodedByte is about what the read of a compressed value takes. A command that is not timed can take long
@@ -106,9 +123,6 @@ func (w *worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 	tx := w.Tx
 	invariant.Assert(!tx.Locks.Held(), "a request begins with locked partitions")
 	tx.Select(s.DB)
-	tx.NoTouch = s.Is(session.NoTouch)
-	// The source of replayed or imported commands decides when a key has expired, and not our clock.
-	tx.SeeExpired = s.Is(session.Internal) || s.Is(session.ImportSource) && w.engine.State.Any(state.Importing)
 	var stall event.Event
 	everywhere := c.Spec.Everywhere(c.Argv)
 	runsMulti := s.Is(session.InMulti) && isExec(c.Spec)

@@ -28,6 +28,7 @@ type invalidator struct {
 	publisher *pubsub.Publisher
 	mailbox   *mailbox
 
+	attached    bool             // the worker's Txn reports its changes
 	withholding bool             // the actor was blocked, and its reply has yet to reach its loop
 	withheld    [][]byte         // the invalidations that follow that reply
 	changes     tracking.Changes // the keys to broadcast at the end of this turn
@@ -77,11 +78,11 @@ func (t *invalidator) followRights(s *session.Session) {
 
 // attach makes the worker's transactions report changes to t, but only while anybody tracks.
 func (t *invalidator) attach() {
-	switch tx := t.turn.tx; {
-	case t.table.Active():
-		tx.Tracker = t
-	case tx.Tracker != nil:
-		tx.Tracker = nil
+	t.attached = t.table.Active()
+	if t.attached {
+		t.turn.tx.Track(t)
+	} else {
+		t.turn.tx.Track(nil)
 	}
 }
 
@@ -128,7 +129,7 @@ const (
 
 // beforeRequest keeps the tracking table within its limit.
 func (t *invalidator) beforeRequest() {
-	if t.turn.tx.Tracker != nil {
+	if t.attached {
 		t.evict(commandEvictions)
 		t.mailbox.deliver()
 	}

@@ -125,7 +125,6 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 		c.W.NullArray()
 	}
 	x.leaveMulti(s)
-	c.Tx.Dirty = 0 // runAll has committed the changes
 	return nil
 }
 

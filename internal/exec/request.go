@@ -90,9 +90,9 @@ func (w *worker) processAsking(r *request) {
 // processImported is process for the source of a slot migration. Like a primary, the source has
 // judged the command already, and says when keys expire.
 func (w *worker) processImported(r *request) {
-	w.frame.ctx.Origin, w.Tx.IgnoreTTL = command.FromReplay, true
+	w.frame.ctx.Origin = command.FromReplay
 	w.process(r)
-	w.frame.ctx.Origin, w.Tx.IgnoreTTL = 0, false
+	w.frame.ctx.Origin = 0
 }
 
 // debuggerBreak is how long the other clients have the server between two slices of a script that is being debugged.

@@ -193,11 +193,11 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 	} else {
 		h.w.runCommand(h.frame)
 	}
-	sc.changes += c.Tx.Dirty
-	if c.Tx.Dirty > 0 {
+	sc.changes += c.Outcome.Changes
+	if c.Outcome.Changes > 0 {
 		h.w.effects.noteLocal(c, s)
 	}
-	if (c.Tx.Dirty > 0 || c.Outcome.Published) && !sc.noEffects {
+	if (c.Outcome.Changes > 0 || c.Outcome.Published) && !sc.noEffects {
 		sc.outer.Outcome.Published = sc.outer.Outcome.Published || c.Outcome.Published
 		h.w.effects.addToScript(c)
 	}
@@ -257,12 +257,13 @@ func (sc *Script) End() {
 	tx.Select(sc.outerDB)
 	h.w.effects.endScript(sc.outerDB)
 	sc.outer.NoEffect()
-	tx.Dirty = sc.changes
 	if h.w.engine.State.ScriptsMustEnd() {
 		if sc.changes > 0 {
 			h.w.effects.w.engine.Local.markChanged()
 		}
-		tx.Dirty, sc.outer.Outcome.Published = 0, false // half a script must not reach the AOF
+		sc.outer.Outcome.Published = false // half a script must not reach the AOF
+	} else {
+		tx.AddChanges(sc.changes)
 	}
 	if out := h.frame.ctx.W; cap(out.Buf) > maxKeptReply {
 		out.Buf = nil

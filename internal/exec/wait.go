@@ -18,7 +18,7 @@ func (w *worker) handlerWaits(wait *command.Wait, began clock.Mono) error {
 	c := &w.frame.ctx
 	invariant.Assert(c.Budget().Closed(), "W2: a waiting request holds a budget")
 	if wait.StartsAgain() {
-		invariant.Assert(w.Tx.Dirty == 0 && !c.Outcome.Published, "W3: a request starts again after a change")
+		invariant.Assert(c.Outcome.Changes == 0 && !c.Outcome.Published, "W3: a request starts again after a change")
 		return wait
 	}
 	w.Blocking.block(&w.frame, wait, w.Stats.Since(began))

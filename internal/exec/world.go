@@ -43,6 +43,7 @@ func (world *World) Run(db int, argv ...[]byte) {
 	s.DB = db
 	w.frame.begin(s, command.Select(w.engine.Table.LookupReplayed(argv[0]), argv), argv)
 	w.frame.findKeys()
+	w.Tx.Begin(keyspace.Client)
 	w.Tx.Select(db)
 	w.runCommand(&w.frame)
 	w.effects.commit(&w.frame.ctx, s)

@@ -101,7 +101,7 @@ func (e *Engine) functionLoad(c *command.Ctx) error {
 // changed notes that the libraries are as the registry has them.
 func (e *Engine) changed(c *command.Ctx) {
 	e.registry.version = e.libraries().Version()
-	c.Tx.Dirty++
+	c.Tx.AddChanges(1)
 	e.settle(c, e.common, &e.common.functions)
 	e.count(c)
 }

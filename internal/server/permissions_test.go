@@ -97,13 +97,22 @@ func newRightsRig(t *testing.T) *rightsRig {
 				continue
 			}
 			spec.Run = func(c *command.Ctx) error {
-				c.Tx.Used = r.note
+				c.Tx.Audit(r.note)
+				if usesDocuments(spec) {
+					c.Tx.Audit(nil)
+				}
 				return run(c)
 			}
 		}
 	})
 	r.admin, r.user = client(t, s), client(t, s)
 	return r
+}
+
+// usesDocuments reports whether a command queries or deletes the documents of an index. Its rights are checked against
+// the index's prefixes, and not for each key.
+func usesDocuments(spec *command.Spec) bool {
+	return spec.Is(command.IndexedKeys) && (spec.Is(command.ReadOnly) || strings.Contains(spec.Name, "drop"))
 }
 
 func (r *rightsRig) note(db int, key []byte, changed bool) {

@@ -54,10 +54,10 @@ func alone(c *command.Ctx, f func() error) error {
 	}
 	e.State.Stop()
 	c.Tx.Unlock()
-	err := f()
+	var err error
+	c.Tx.Uncounted(func() { err = f() })
 	c.Tx.LockAll()
 	e.State.Resume()
-	c.Tx.Dirty = 0
 	if err == nil {
 		c.W.OK()
 	}

@@ -216,7 +216,7 @@ func replicate(_ *debugger, c *command.Ctx) error {
 		return command.ReplyError("ERR DEBUG REPLICATE would write the command to the append-only file too")
 	}
 	c.Effect(c.Argv[2:]...)
-	c.Tx.Dirty++
+	c.Tx.AddChanges(1)
 	c.W.OK()
 	return nil
 }

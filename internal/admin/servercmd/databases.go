@@ -57,7 +57,7 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 	exec.NoteEvent(c, history.Flush, fmt.Sprintf("%s of %d keys", c.Spec.Name, removed))
 	switch {
 	case removed == 0:
-		c.Tx.Dirty++
+		c.Tx.AddChanges(1)
 	case async:
 		host.Cycle.LazyFreed.Add(int64(removed))
 	}

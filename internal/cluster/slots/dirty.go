@@ -60,9 +60,9 @@ func (s *Sweeper) deleteSome(tx *keyspace.Txn) bool {
 
 // deleteBatch deletes a few keys of a slot whose partition is locked, and reports whether there were any.
 func (s *Sweeper) deleteBatch(tx *keyspace.Txn, slot int) bool {
-	changes := tx.Dirty
-	db, keys := s.eraser.Erase(tx, slot)
-	tx.Dirty = changes // a command that is running must not take the deletions for its own
+	var db int
+	var keys [][]byte
+	tx.Uncounted(func() { db, keys = s.eraser.Erase(tx, slot) })
 	if len(keys) == 0 {
 		return false
 	}

@@ -31,6 +31,8 @@ const maxBulk = 512 << 20
 type Rig struct {
 	// Ctx is what handlers are given; tests may change its settings.
 	Ctx command.Ctx
+	// Mode is the mode in which commands run.
+	Mode keyspace.Mode
 
 	t                testing.TB
 	table            *command.Table
@@ -199,7 +201,7 @@ func (r *Rig) Run(argv [][]byte) {
 	c.Begin(spec, argv)
 	c.Tx.SetNow(r.now)
 	c.Tx.Select(r.db)
-	c.Tx.Dirty = 0
+	c.Tx.Begin(r.Mode)
 	r.findKeys(spec, argv)
 	r.workerLock.Lock()
 	defer r.workerLock.Unlock()
@@ -213,7 +215,7 @@ func (r *Rig) Run(argv [][]byte) {
 		r.writer.Error(err.Error())
 	}
 	r.effects = append(r.effects, r.expiredOrEvicted...)
-	if c.Tx.Dirty > 0 {
+	if c.Tx.Changes() > 0 {
 		c.Outcome.Effects.AddTo(&r.encoded, argv)
 		r.effects = r.encoded.AppendTo(r.effects)
 		r.encoded.Reset()

@@ -36,15 +36,14 @@ func runExists(c *command.Ctx) error {
 // runTouch answers TOUCH key [key …]: how many of the keys are there. It notes
 // the access even for a client that otherwise asked not to.
 func runTouch(c *command.Ctx) error {
-	quiet := c.Tx.NoTouch
-	c.Tx.NoTouch = false
 	n := 0
 	for _, k := range c.Keys {
-		if _, ok := read(c, k); ok {
+		if c.Tx.ForceTouch(k) {
 			n++
+		} else {
+			missed(c, k)
 		}
 	}
-	c.Tx.NoTouch = quiet
 	c.W.Int(int64(n))
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/datatype/stringcmd"
 	"sigrun/internal/datatype/zset/zsetcmd"
 	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
@@ -178,9 +179,11 @@ func TestNoTouch(t *testing.T) {
 	} {
 		r.Do("set", "k", "v")
 		r.Advance(100_000)
-		r.Ctx.Tx.NoTouch = c.noTouch
+		if c.noTouch {
+			r.Mode = keyspace.NoTouch
+		}
 		r.Line(c.line)
-		r.Ctx.Tx.NoTouch = false
+		r.Mode = keyspace.Client
 		if got := r.Line("object idletime k"); got != c.idle {
 			t.Errorf("idle time after %s (no touch: %v) = %q, want %q", c.line, c.noTouch, got, c.idle)
 		}

@@ -62,7 +62,7 @@ func (s *sorter) storeOutput() {
 			c.Event(command.EventNew, "new", dst.B)
 		}
 		overwrite.Notify(c, dst)
-		c.Tx.Dirty += n - 1
+		c.Tx.AddChanges(n - 1)
 		c.Event(command.EventList, "sortstore", dst.B)
 	case c.Tx.Delete(dst):
 		c.Event(command.EventGeneric, "del", dst.B)

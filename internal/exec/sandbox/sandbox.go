@@ -98,7 +98,8 @@ func (b *Sandbox) dispatch(c *command.Ctx) error {
 		if err := b.prepare(c); err != nil {
 			return err
 		}
-		c.Tx, b.tx.Dirty = b.tx, 0
+		b.tx.Begin(keyspace.Client)
+		c.Tx = b.tx
 	case c.Spec.Any(command.Write | command.MayReplicate | command.Admin):
 		return errEscapes
 	}

@@ -50,9 +50,6 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 		return err
 	}
 	mark := c.W.Mark()
-	used := c.Tx.Used
-	c.Tx.Used = nil // ACLs were checked against the index's prefixes, not per key
-	defer func() { c.Tx.Used = used }()
 
 	v := views.Get()
 	v.service, v.index, v.arena = s, ix, searcher.NewArena()

@@ -64,7 +64,7 @@ func New(clk clock.Clock, stats *Stats) (*Values, error) {
 	ks.KeepExpired(true)
 	v := &Values{Stats: stats, ks: ks, loader: snapshot.NewLoader(ks, &limits, true), workerLock: ks.NewWorkerLock()}
 	v.tx = ks.NewTxn(v.workerLock, nil)
-	v.tx.SeeExpired = true
+	v.tx.Begin(keyspace.Replay)
 	return v, nil
 }
 

@@ -22,7 +22,7 @@ func Same(src io.Reader, o rdb.LoadOptions, ks *keyspace.Keyspace) (same bool, e
 	workerLock := ks.NewWorkerLock()
 	defer ks.DropWorkerLock(workerLock)
 	t := ks.NewTxn(workerLock, nil)
-	t.SeeExpired = true
+	t.Begin(keyspace.Replay)
 	same = true
 	stats, err := try(src, o, func(db int, saved value.Object) {
 		workerLock.Lock()

@@ -175,7 +175,7 @@ func (l *coldLoader) storeChunk() error {
 	t := l.t
 	t.LockAll()
 	defer t.Unlock()
-	t.SeeExpired, t.IgnoreTTL = true, true // a key is there once, whatever its expiry
+	t.Begin(keyspace.Replay | keyspace.Import) // a key is there once, whatever its expiry
 	t.Select(l.number())
 	for l.chunk.Len() > 0 {
 		idle, frequency := l.number(), l.number()

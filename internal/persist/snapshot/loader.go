@@ -49,7 +49,7 @@ func (l *Loader) Expect(bytes int64) { l.believed = uint64(max(0, bytes)) / leas
 func NewLoader(ks *keyspace.Keyspace, limits *value.Limits, keepExpired bool) *Loader {
 	g := ks.NewWorkerLock()
 	l := &Loader{tx: ks.NewTxn(g, nil), workerLock: g, keep: keepExpired, limits: limits}
-	l.tx.SeeExpired = true // a key is there once, whatever its expiry
+	l.tx.Begin(keyspace.Replay) // a key is there once, whatever its expiry
 	l.tx.Usage.OpenBudget()
 	return l
 }

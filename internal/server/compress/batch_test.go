@@ -101,7 +101,7 @@ func TestCompressionKeepsTheRecord(t *testing.T) {
 		f := openFixture(t, slotted)
 		k, expiry := keyspace.KeyOf([]byte("key")), f.Now().AddMillis(time.Hour.Milliseconds())
 		f.locked(func() { f.Strings().Set(k, []byte(testkit.Document(1)), expiry) })
-		f.Dirty = 0
+		f.Begin(keyspace.Client)
 		f.pass(2 * time.Second)
 		f.expectStored("after two seconds", idleOnes, 0)
 		f.pass(time.Second)
@@ -109,8 +109,8 @@ func TestCompressionKeepsTheRecord(t *testing.T) {
 		f.locked(func() {
 			o, _ := f.LookupNoTouch(k)
 			idle := f.Access().Idle(o.Rec)
-			if !o.Compressed() || idle != 3 || o.Rec.Expiry() != expiry || f.Dirty != 0 {
-				t.Errorf("idle for %d s, expiry %d, %d changes", idle, o.Rec.Expiry(), f.Dirty)
+			if !o.Compressed() || idle != 3 || o.Rec.Expiry() != expiry || f.Changes() != 0 {
+				t.Errorf("idle for %d s, expiry %d, %d changes", idle, o.Rec.Expiry(), f.Changes())
 			}
 		})
 	}

@@ -110,7 +110,7 @@ func (a *adaptiveTable) convertBucket() {
 // admit tells the policy about record r, which has just been inserted or has gained an expiry.
 func (l *location) admit(t *Txn, r offheap.Ref, hash uint64) {
 	a, k := t.ks.adaptiveOf(l.part, l.tb), adaptive.Key(r)
-	replayed := t.SeeExpired
+	replayed := t.in(Replay)
 	switch {
 	case a.converting:
 		a.convertBucket()

@@ -223,10 +223,10 @@ func TestAdaptiveKeepsTheNewestKeys(t *testing.T) {
 			}
 		},
 		"after a failover": func(c *cacheFixture) {
-			c.SeeExpired = true
+			c.Begin(Replay)
 			c.use("{a}", 0, keys)
 			eachLock(c, c.acquire)
-			c.SeeExpired = false
+			c.End()
 		},
 	}
 	for name, prepare := range cases {

@@ -39,10 +39,10 @@ func (part *partition) changed(t *Txn, k Key) { part.noteChange(t, k, false) }
 
 // noteChange implements changed. gone says that k is about to be deleted.
 func (part *partition) noteChange(t *Txn, k Key, gone bool) {
-	t.Dirty++
+	t.result.Changes++
 	part.versions.of(k).Add(1)
-	if invariant.Enabled && t.Used != nil && !gone {
-		t.Used(t.DB(), k.B, true)
+	if invariant.Enabled && t.audit != nil && !gone {
+		t.audit(t.DB(), k.B, true)
 	}
 	if !t.access.SeesReads() && !gone {
 		t.renew(k)
@@ -56,8 +56,8 @@ func (part *partition) noteChange(t *Txn, k Key, gone bool) {
 	if t.ks.Forecast.Samples(k.Hash) {
 		t.sampleChange(k, gone)
 	}
-	if t.Tracker != nil {
-		t.Tracker.Changed(t, k, !t.expiresOrIsEvicted)
+	if t.tracker != nil {
+		t.tracker.Changed(t, k, !t.expiresOrIsEvicted)
 	}
 	if t.ks.indexer != nil {
 		t.journal.note(t, k)

@@ -271,7 +271,7 @@ func (t *Txn) copyOf(o value.Object) (value.Object, *ColdError) {
 	if c, ok := s.copies[handle.ID]; ok {
 		return c.object(), nil
 	}
-	replayed := t.SeeExpired
+	replayed := t.in(Replay)
 	if s.copiedBytes > s.tier.settings.Load().CommandMemory && !replayed {
 		return o, &ColdError{}
 	}

@@ -53,7 +53,7 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	p, samples := t.ks.Policy(), t.ks.policy.Samples()
 	defer t.selectSlot(t.db)
 	if e.Stall.Fired() {
-		e.Stall = t.ks.Manager.PartitionStall()
+		e.Stall = t.ks.PartitionStall()
 	}
 	for tries := 0; tries < 100 && !e.Stall.Exists(); tries++ {
 		if tries > 0 || p.Random() {

@@ -19,7 +19,7 @@ import (
 //
 // Either way the Observer hears of the deletion, and puts it into the feed. A replica must wait for that deletion,
 // because its clock differs and a command that extends the key's life may be on its way. With KeepExpired it hides
-// expired keys from its clients, but not from the commands of its primary (Txn.SeeExpired).
+// expired keys from its clients, but not from the commands of its primary (see Replay).
 
 // Expiry sets and reads when keys expire, as of a Txn's frozen time.
 type Expiry struct{ t *Txn }
@@ -53,7 +53,7 @@ func (e Expiry) Set(k Key, ms clock.UnixMilli) bool {
 // Hides reports whether o has expired, so that t treats it as absent.
 func (e Expiry) Hides(o value.Object) bool {
 	t := e.t
-	return o.Rec.HasExpiry() && o.Rec.Expiry() < t.now && !(t.SeeExpired && t.ks.keepDead.Load())
+	return o.Rec.HasExpiry() && o.Rec.Expiry() < t.now && !(t.in(Replay) && t.ks.keepDead.Load())
 }
 
 // Due returns when k or the first part of its value expires. ok is false
@@ -75,13 +75,13 @@ func (e Expiry) Due(k Key) (ms clock.UnixMilli, ok bool) {
 // this server deletes expired keys. ms may be negative.
 func (e Expiry) Past(ms clock.UnixMilli) bool {
 	t := e.t
-	return ms <= t.now && !t.IgnoreTTL && !t.ks.keepDead.Load()
+	return ms <= t.now && !t.in(Import) && !t.ks.keepDead.Load()
 }
 
 // Horizon returns a time. t treats the parts of values that expire before it as absent.
 func (e Expiry) Horizon() clock.UnixMilli {
 	t := e.t
-	if t.IgnoreTTL || t.SeeExpired && t.ks.keepDead.Load() {
+	if t.in(Import) || t.in(Replay) && t.ks.keepDead.Load() {
 		return math.MinInt64
 	}
 	return t.now
@@ -110,9 +110,9 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 	if t.ks.keepDead.Load() {
 		return true
 	}
-	here, noTouch := t.db, t.NoTouch
-	t.NoTouch = true // expiring a field is no use of its key
-	defer func() { t.db, t.NoTouch = here, noTouch }()
+	here, mode := t.db, t.mode
+	t.mode |= NoTouch // expiring a field is no use of its key
+	defer func() { t.db, t.mode = here, mode }()
 	s.volatile = false
 	for n := t.ks.dbs * len(t.ks.partitions); n > 0; {
 		next := min(t.ks.populated[expiringKeys].next(s.db, s.partition), len(t.ks.partitions))
@@ -231,14 +231,14 @@ func (p *parts) expire(t *Txn, k Key, n int) int {
 	if len(p.ends) == 0 {
 		return 0
 	}
-	dirty := t.Dirty
+	dirty := t.result.Changes
 	m.Set(kind, m.Word())
 	m.Changed(0)
 	t.Stats.Parts += uint64(len(p.ends))
 	if left == 0 {
 		m.Remove()
 	}
-	t.Dirty = dirty // no command has made this change
+	t.result.Changes = dirty // no command has made this change
 	if t.observer != nil {
 		t.observer.FieldsExpired(t, k.B, p.list(), left == 0)
 	}

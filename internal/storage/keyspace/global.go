@@ -46,9 +46,9 @@ func (g Global) Flush(db int, async bool) (removed int) {
 			part.heap.Trim()
 		}
 	}
-	g.t.Dirty += removed
-	if g.t.Tracker != nil {
-		g.t.Tracker.Flushed(g.t)
+	g.t.result.Changes += removed
+	if g.t.tracker != nil {
+		g.t.tracker.Flushed(g.t)
 	}
 	return removed
 }
@@ -72,7 +72,7 @@ func (g Global) Swap(a, b int) {
 		g.t.ks.noteMoved(part, a)
 		g.t.ks.noteMoved(part, b)
 	}
-	g.t.Dirty++
+	g.t.result.Changes++
 }
 
 // changedAll notes that the databases in slots a and b are about to be swapped, or emptied if a equals b.

@@ -59,8 +59,8 @@ func (hs HashSlots) Abandon(slots *hashslot.SlotSet) {
 	for _, part := range hs.t.ks.partitions {
 		part.watched.Lost(func(k Key) bool { return slots.Has(k.Slot()) })
 	}
-	if hs.t.Tracker != nil {
-		hs.t.Tracker.Flushed(hs.t)
+	if hs.t.tracker != nil {
+		hs.t.tracker.Flushed(hs.t)
 	}
 }
 
@@ -148,9 +148,10 @@ const eraseKeys = 64
 // which are valid until the next call. There are none if the slot is empty in all databases.
 // t has locked the slot's partition.
 func (e *Eraser) Erase(t *Txn, slot int) (db int, keys [][]byte) {
-	defer func(db int, ignoreTTL bool) { t.db, t.IgnoreTTL = db, ignoreTTL }(t.db, t.IgnoreTTL)
+	defer func(db int, mode Mode) { t.db, t.mode = db, mode }(t.db, t.mode)
+	t.mode |= Import
 	hs := t.HashSlots()
-	for t.db, t.IgnoreTTL = 0, true; hs.Len(slot) == 0; {
+	for t.db = 0; hs.Len(slot) == 0; {
 		t.db++
 		if t.db == int(t.ks.slots.count.Load()) {
 			return 0, nil

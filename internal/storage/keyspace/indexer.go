@@ -133,10 +133,10 @@ func (t *Txn) FlushJournal() {
 	if len(j.entries) == 0 {
 		return
 	}
-	used := t.Used // the Indexer's reads are not the command's
-	t.Used = nil
+	used := t.audit // the Indexer's reads are not the command's
+	t.audit = nil
 	t.ks.indexer.Changed(Changes{t})
-	t.Used, j.entries, j.names = used, j.entries[:0], j.names[:0]
+	t.audit, j.entries, j.names = used, j.entries[:0], j.names[:0]
 	j.set, j.setEntries, j.setNames = nil, 0, 0
 	after := j.after
 	j.after = nil

@@ -73,7 +73,7 @@ func (c *KeyCounts) Totals() (dbs []DBCounts, watched int) {
 // Sampling the times to live costs far more than counting. So each call does that in only one of the partitions that
 // have volatile keys, and they take turns.
 func (c *KeyCounts) Update(t *Txn) (skipped bool) {
-	if t.ks.Manager.AreLoopsResumed() && !t.Locks.All() {
+	if t.ks.AreLoopsResumed() && !t.Locks.All() {
 		return true // a slow global transaction is in the middle of its changes
 	}
 	c.mu.Lock()

@@ -75,6 +75,7 @@ type Options struct {
 
 // Keyspace is all databases. Its methods may be called from any goroutine.
 type Keyspace struct {
+	// Manager hands out worker locks, and knows which partitions slow commands hold.
 	locking.Manager
 
 	// Time is the source of the time for all transactions.

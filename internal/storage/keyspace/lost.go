@@ -64,7 +64,7 @@ func (c Cold) EvictLost() {
 func (l *location) evictLost(t *Txn, k Key) (evicted bool) {
 	policy := t.ks.Policy()
 	evictable := policy != eviction.NoEviction && (!policy.Volatile() || l.object().Rec.HasExpiry())
-	decides := !t.ks.keepDead.Load() && !t.SeeExpired && !t.Hidden(k.B) // no other server does
+	decides := !t.ks.keepDead.Load() && !t.in(Replay) && !t.Hidden(k.B) // no other server does
 	if !evictable || !decides {
 		return false
 	}

@@ -39,7 +39,7 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 		m.Object = m.l.object()
 		t.ks.Compression.Expansion.BeforeEdit(k.Hash, m.Object)
 	}
-	if !t.NoTouch {
+	if !t.in(NoTouch) {
 		t.access.Touch(m.Rec, eviction.Write)
 	}
 	return true
@@ -87,10 +87,10 @@ func (m *Mutable) Text() []byte {
 	return m.Bytes()
 }
 
-// Changed notes that the value has changed, in n places (see Txn.Dirty).
+// Changed notes that the value has changed, in n places (see Result.Changes).
 func (m *Mutable) Changed(n int) {
 	m.l.part.changed(m.t, m.k)
-	m.t.Dirty += n - 1
+	m.t.result.Changes += n - 1
 }
 
 // Retag notes that the tags of the value have changed.
@@ -99,7 +99,7 @@ func (m *Mutable) Retag() { m.l.tb.tag(m.t.ks, m.Object) }
 // Amended is Changed for a change that cannot help a client blocked on the key,
 // such as an acknowledgement in a stream. It wakes nobody.
 func (m *Mutable) Amended(n int) {
-	m.t.Dirty += n
+	m.t.result.Changes += n
 	m.l.tb.noteRecent(m.k)
 	m.invalidate()
 	m.l.part.watched.Changed(m.t.DB(), m.k.B, false)
@@ -107,26 +107,26 @@ func (m *Mutable) Amended(n int) {
 
 // MayRefresh reports whether a read may update a cache inside the value. A replica's clients may not, or its bytes
 // would differ from the primary's.
-func (m *Mutable) MayRefresh() bool { return m.t.SeeExpired || !m.t.ks.keepDead.Load() }
+func (m *Mutable) MayRefresh() bool { return m.t.in(Replay) || !m.t.ks.keepDead.Load() }
 
 // Refreshed notes that a read has updated a cache inside the value. The new bytes
 // reach the feed and invalidate the copies of clients. They mean the same as the
 // old ones, so they do not break a WATCH.
 func (m *Mutable) Refreshed() {
-	m.t.Dirty++
+	m.t.result.Changes++
 	m.invalidate()
 }
 
 func (m *Mutable) invalidate() {
-	if m.t.Tracker != nil {
-		m.t.Tracker.Changed(m.t, m.k, true)
+	if m.t.tracker != nil {
+		m.t.tracker.Changed(m.t, m.k, true)
 	}
 }
 
 // Remove deletes the key, whose value has become empty, and frees what is left of
 // the value. It does not count as a change of its own.
 func (m *Mutable) Remove() {
-	dirty := m.t.Dirty
+	dirty := m.t.result.Changes
 	m.l.remove(m.t, m.k)
-	m.t.Dirty = dirty
+	m.t.result.Changes = dirty
 }

@@ -68,7 +68,7 @@ func (f Prefetcher) Bucket(db int, hash uint64) Hint {
 // mayRead reports whether a worker lock is enough to read the tables of database db. A global Txn that has lent the
 // worker lock may be replacing them.
 func (f Prefetcher) mayRead(db int) bool {
-	return db < nearDatabases && !f.ks.Manager.AreLoopsResumed()
+	return db < nearDatabases && !f.ks.AreLoopsResumed()
 }
 
 // Prefetch is Prefetcher.Bucket for the database of s that t has selected.

@@ -104,8 +104,8 @@ func (g Global) Replace(s *Staging) {
 	for db := range nearDatabases {
 		ks.slots.generation(db).Add(1)
 	}
-	if g.t.Tracker != nil {
-		g.t.Tracker.Flushed(g.t)
+	if g.t.tracker != nil {
+		g.t.tracker.Flushed(g.t)
 	}
 }
 

@@ -18,7 +18,7 @@ func TestStagingShowsOnlyAtReplace(t *testing.T) {
 	f.Watch(&watcher, k)
 	f.Waits().Await(&Waiter{Keys: []Key{k}})
 	var flushes flushCounter
-	f.Tracker = &flushes
+	f.Track(&flushes)
 	check := func(replaced bool) {
 		t.Helper()
 		for what, got := range map[string]bool{

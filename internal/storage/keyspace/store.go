@@ -182,8 +182,8 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	if o := l.object(); o.Cold() && t.ks.indexNeeds(l.tb, slot, dst.B, o) {
 		l.recall(t, src)
 	}
-	defer func(dirty int) { t.Dirty = dirty + 1 }(t.Dirty) // one change in all
-	l.beforeChange(t, src)                                 // this may freeze the value, so it comes before rehome
+	defer func(dirty int) { t.result.Changes = dirty + 1 }(t.result.Changes) // one change in all
+	l.beforeChange(t, src)                                                   // this may freeze the value, so it comes before rehome
 	o := l.object()
 	s := o.PrepareRename()
 	t.buf = append(t.buf[:0], o.Rec.Value()...)

@@ -152,7 +152,7 @@ func TestWhenAValueIsRecalled(t *testing.T) {
 		"the next period": {func(f *tierFixture) { f.ks.Tier.NextPeriod() }, true},
 		"later":           {func(f *tierFixture) { f.ks.Tier.NextPeriod(); f.ks.Tier.NextPeriod() }, false},
 		"no room":         {func(f *tierFixture) { f.ks.Tier.Allow(3) }, false},
-		"no touch":        {func(f *tierFixture) { f.NoTouch = true }, false},
+		"no touch":        {func(f *tierFixture) { f.Begin(NoTouch) }, false},
 	} {
 		f := newTierFixture(t, false)
 		f.ks.Tier.Allow(1000)

@@ -47,8 +47,8 @@ type Stats struct {
 	Hits, Misses, Expired, Evicted, Parts uint64
 }
 
-// Txn is the only way to a key. Its owner, a loop or a background worker, reuses it: Lock, some
-// operations, Unlock. It is not safe for concurrent use.
+// Txn is the only way to a key. Its owner, a loop or a background worker, reuses it: Begin, Lock, some
+// operations, TakeResult, Unlock. It is not safe for concurrent use.
 //
 // Its own methods lock partitions, and look up, store, move and delete keys of any type. Each other subject is a view
 // of the Txn, which costs nothing to make:
@@ -64,37 +64,23 @@ type Stats struct {
 // Work that spans many transactions has its own types: Watcher, Evictor, Sweeper, Maintainer, Cursor, Compaction and
 // Instant.
 type Txn struct {
-	// Dirty counts the changes since the owner last set it to 0, except for keys that
-	// vanished.
-	Dirty int
-	// Decoded adds up the lengths in bytes of the compressed values that it has read, until the owner sets it to 0.
-	Decoded int64
-	// NoTouch keeps reads from changing access times (CLIENT NO-TOUCH).
-	NoTouch bool
-	// SeeExpired makes lookups find the expired keys that KeepExpired has kept. The commands of a
-	// primary need this, because only the primary decides when a key expires.
-	SeeExpired bool
-	// IgnoreTTL makes nothing count as expired. It is for the keys of hidden hash slots.
-	IgnoreTTL bool
-	// Tracker is notified of changes, unless it is nil.
-	Tracker Tracker
 	// Stats of this Txn's owner.
 	Stats Stats
-	// Used, unless nil, is called in invariant builds for each access to a key, with its
-	// database and whether its value changed.
-	Used func(db int, key []byte, changed bool)
-
 	// Locks says which partitions t has locked, and has the less usual ways to lock them.
 	Locks locking.Locks
 	// Usage counts the memory that t allocates and frees.
 	Usage Usage
 
 	ks                 *Keyspace
+	mode               Mode
+	result             Result
 	observer           Observer
-	db                 int             // slot of the selected database
-	staged             []*table        // by partition, if that is stagedSlot
-	now                clock.UnixMilli // see Time
-	expiresOrIsEvicted bool            // t is deleting an expired or evicted key
+	tracker            Tracker                                // nil while no client caches keys
+	audit              func(db int, key []byte, changed bool) // see Audit
+	db                 int                                    // slot of the selected database
+	staged             []*table                               // by partition, if that is stagedSlot
+	now                clock.UnixMilli                        // see Time
+	expiresOrIsEvicted bool                                   // t is deleting an expired or evicted key
 	access             eviction.Clock
 	waits              waitlist.View
 	buf                []byte // scratch
@@ -135,6 +121,12 @@ func (ks *Keyspace) NewTxn(workerLock *WorkerLock, observer Observer) *Txn {
 	t.SetNow(ks.Time.Read().Milli())
 	return t
 }
+
+// Track subscribes tracker to t's changes, in place of any earlier one. With nil, a change costs no call.
+func (t *Txn) Track(tracker Tracker) { t.tracker = tracker }
+
+// Audit is for tests. In invariant builds, t calls f for each access to a key from now on.
+func (t *Txn) Audit(f func(db int, key []byte, changed bool)) { t.audit = f }
 
 // Keyspace is what t works on.
 func (t *Txn) Keyspace() *Keyspace { return t.ks }
@@ -196,8 +188,8 @@ func (t *Txn) home(k Key) (*partition, *table) {
 	part := t.ks.partitionOf(k.Hash)
 	if invariant.Enabled {
 		t.Locks.AssertHolder(part.index)
-		if t.Used != nil {
-			t.Used(t.DB(), k.B, false)
+		if t.audit != nil {
+			t.audit(t.DB(), k.B, false)
 		}
 	}
 	if t.db < len(part.tables) {
@@ -226,8 +218,8 @@ func (t *Txn) find(k Key, l *location) bool {
 		return false
 	}
 	if rec := dict.At(part.heap, l.pos.Ref()); rec.HasExpiry() && rec.Expiry() < t.now {
-		if t.IgnoreTTL || t.ks.keepDead.Load() {
-			return t.IgnoreTTL || t.SeeExpired
+		if t.in(Import) || t.ks.keepDead.Load() {
+			return t.in(Import) || t.in(Replay)
 		}
 		t.vanish(l, k, Expired)
 		return false
@@ -237,18 +229,18 @@ func (t *Txn) find(k Key, l *location) bool {
 
 // bury deletes the expired record of k that find has kept but hidden, before a new record takes its place.
 func (t *Txn) bury(l *location, k Key) {
-	if t.ks.keepDead.Load() && !t.SeeExpired && l.d.Find(l.part.heap, k.Hash, k.B, &l.pos) {
+	if t.ks.keepDead.Load() && !t.in(Replay) && l.d.Find(l.part.heap, k.Hash, k.B, &l.pos) {
 		t.vanish(l, k, Expired)
 	}
 }
 
 // vanish deletes the record at l, which no command asked to delete.
 func (t *Txn) vanish(l *location, k Key, why Reason) {
-	dirty := t.Dirty
+	dirty := t.result.Changes
 	t.expiresOrIsEvicted = true
 	l.beforeChange(t, k)
 	l.remove(t, k)
-	t.Dirty = dirty // or a read that finds an expired key would count as a write
+	t.result.Changes = dirty // or a read that finds an expired key would count as a write
 	if why == Expired {
 		t.Stats.Expired++
 	} else {
@@ -260,15 +252,15 @@ func (t *Txn) vanish(l *location, k Key, why Reason) {
 	t.expiresOrIsEvicted = false
 }
 
-// Changing reports whether t has changed data since its owner last cleared Dirty, or is in the
+// Changing reports whether the running command has changed data, or t is in the
 // middle of deleting a key that has expired. If not, its command can still be abandoned.
-func (t *Txn) Changing() bool { return t.Dirty > 0 || t.expiresOrIsEvicted }
+func (t *Txn) Changing() bool { return t.result.Changes > 0 || t.expiresOrIsEvicted }
 
 // LookupRead looks k up as a reading command does: it counts a hit or a miss and
 // notes the access.
 func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
 	if t.ks.Forecast.Samples(k.Hash) {
-		t.sampleRead(k, !t.NoTouch)
+		t.sampleRead(k, !t.in(NoTouch))
 	}
 	var l location
 	if !t.find(k, &l) {
@@ -278,10 +270,10 @@ func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
 	t.Stats.Hits++
 	o = l.object()
 	if o.Compressed() {
-		t.Decoded += int64(o.Frame().Length)
+		t.result.Decoded += int64(o.Frame().Length)
 		t.ks.Compression.Expansion.NoteRead(k.Hash, o, t.now)
 	}
-	if t.NoTouch {
+	if t.in(NoTouch) {
 		return l.readable(t), true
 	}
 	t.access.Touch(o.Rec, eviction.Read)
@@ -289,6 +281,15 @@ func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
 		o = l.readTiered(t, k)
 	}
 	return o, true
+}
+
+// ForceTouch notes a read of k even in the mode NoTouch, counts a hit or a miss, and reports whether k exists.
+func (t *Txn) ForceTouch(k Key) (exists bool) {
+	mode := t.mode
+	t.mode &^= NoTouch
+	_, exists = t.LookupRead(k)
+	t.mode = mode
+	return exists
 }
 
 // LookupNoTouch looks k up without noting the access; it counts a hit or a miss.
@@ -326,7 +327,7 @@ func (t *Txn) LookupWrite(k Key) (o value.Object, ok bool) {
 		return o, false
 	}
 	o = l.object()
-	if !t.NoTouch {
+	if !t.in(NoTouch) {
 		t.access.Touch(o.Rec, eviction.Write)
 	}
 	if o.Cold() {
@@ -339,7 +340,7 @@ func (t *Txn) LookupWrite(k Key) (o value.Object, ok bool) {
 func (t *Txn) Touch(k Key) (exists bool) {
 	var l location
 	exists = t.find(k, &l)
-	if exists && !t.NoTouch {
+	if exists && !t.in(NoTouch) {
 		t.access.Touch(l.object().Rec, eviction.Write)
 	}
 	return exists

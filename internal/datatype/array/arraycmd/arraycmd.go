@@ -142,7 +142,7 @@ func (t *target) done(c *command.Ctx, n int) {
 		t.m.Changed(n)
 	} else {
 		c.Tx.Store(key, value.KindArray, t.array.Word(), keyspace.NoExpiry)
-		c.Tx.Dirty += n - 1
+		c.Tx.AddChanges(n - 1)
 		c.Event(command.EventNew, "new", key.B)
 	}
 	c.Event(command.EventArray, c.Spec.Name, key.B)

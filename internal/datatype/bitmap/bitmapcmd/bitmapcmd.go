@@ -83,7 +83,7 @@ func (e *editor) changed(c *command.Ctx, k keyspace.Key, n int) {
 	case n == 0:
 		return
 	case e.grown:
-		c.Tx.Dirty += n - 1
+		c.Tx.AddChanges(n - 1)
 	default:
 		e.m.Changed(n)
 	}

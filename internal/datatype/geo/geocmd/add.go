@@ -87,7 +87,7 @@ func runGeoAdd(c *command.Ctx) error {
 	switch {
 	case !found:
 		c.Tx.Store(k, s.Kind, s.Word, keyspace.NoExpiry)
-		c.Tx.Dirty += added + updated - 1
+		c.Tx.AddChanges(added + updated - 1)
 		c.Event(command.EventNew, "new", k.B)
 	case s.Kind != m.Kind() || s.Word != m.Word():
 		m.Set(s.Kind, s.Word)

@@ -253,6 +253,6 @@ func (p *searchArgs) storeResult(c *command.Ctx) {
 		c.Event(command.EventNew, "new", p.to.B)
 	}
 	overwrite.Notify(c, p.to)
-	c.Tx.Dirty += n - 1
+	c.Tx.AddChanges(n - 1)
 	c.Event(command.EventZSet, p.storeName, p.to.B)
 }

@@ -103,7 +103,7 @@ func (t *target) create(pairs [][]byte) {
 func (t *target) done(n int) {
 	if t.new {
 		t.c.Tx.Store(t.key, t.hash.Kind, t.hash.Word, keyspace.NoExpiry)
-		t.c.Tx.Dirty += n - 1
+		t.c.Tx.AddChanges(n - 1)
 		t.c.Event(command.EventNew, "new", t.key.B)
 		return
 	}

@@ -84,10 +84,10 @@ func store(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, found bool, b []
 		m.Changed(n)
 	case len(b) <= value.MaxInline:
 		copy(c.Tx.Strings().Edit(k, len(b)), b)
-		c.Tx.Dirty += n - 1
+		c.Tx.AddChanges(n - 1)
 	default:
 		put(c, k, b)
-		c.Tx.Dirty += n - 1
+		c.Tx.AddChanges(n - 1)
 	}
 	notifyChange(c, k, !found)
 }

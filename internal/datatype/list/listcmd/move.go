@@ -72,7 +72,7 @@ func move(c *command.Ctx, from, to bool) (done bool, err error) {
 	_, _ = s.open(c, src) // the push may have invalidated s
 	s.Drop(1, from)
 	s.shrunk(c, src, 1, wordsOf(from).pop)
-	c.Tx.Dirty-- // the pop and the push count as one change
+	c.Tx.AddChanges(-1) // the pop and the push count as one change
 	return true, nil
 }
 

@@ -50,7 +50,7 @@ func pushTo(c *command.Ctx, k keyspace.Key, e *edit, there, where bool, elements
 		e.save(len(elements))
 	} else {
 		c.Tx.Store(k, e.Kind, e.Word, keyspace.NoExpiry)
-		c.Tx.Dirty += len(elements) - 1
+		c.Tx.AddChanges(len(elements) - 1)
 		c.Event(command.EventNew, "new", k.B)
 	}
 	c.Event(command.EventList, wordsOf(where).push, k.B)

@@ -32,7 +32,7 @@ func (t *target) changed(c *command.Ctx, n int) {
 		t.m.Changed(n)
 	} else {
 		c.Tx.Store(key, value.KindPathHash, t.paths.Word(), keyspace.NoExpiry)
-		c.Tx.Dirty += n - 1
+		c.Tx.AddChanges(n - 1)
 		c.Event(command.EventNew, "new", key.B)
 	}
 	c.Event(command.EventPathHash, c.Spec.Name, key.B)

@@ -42,7 +42,7 @@ func create(c *command.Ctx, k keyspace.Key, members [][]byte) int {
 	s := set.New(c.Tx.Heap(k), set.Smallest(c.Settings.Limits, set.Text(members[0]), len(members)))
 	added := add(c, &s, members)
 	c.Tx.Store(k, s.Kind, s.Word, keyspace.NoExpiry)
-	c.Tx.Dirty += added - 1
+	c.Tx.AddChanges(added - 1)
 	c.Event(command.EventNew, "new", k.B)
 	c.Event(command.EventSet, "sadd", k.B)
 	return added

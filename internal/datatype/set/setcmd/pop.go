@@ -118,7 +118,7 @@ func popMost(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *set.Set, n 
 	log.flush()
 	writeBack(m, s)
 	c.Tx.Store(k, rest.Kind, rest.Word, keyspace.KeepTTL) // frees s, perhaps later
-	c.Tx.Dirty += n - 1
+	c.Tx.AddChanges(n - 1)
 }
 
 // batch is the most members that one effect removes.

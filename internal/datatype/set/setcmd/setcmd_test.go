@@ -67,8 +67,8 @@ func TestPopEffects(t *testing.T) {
 		all := members("m", 3000)
 		sadd(t, r, "s", all)
 		popped := texts(t, r, "spop", "s", strconv.Itoa(n))
-		if r.Ctx.Tx.Dirty != n {
-			t.Errorf("SPOP counts %d changes, want %d", r.Ctx.Tx.Dirty, n)
+		if r.Ctx.Tx.Changes() != n {
+			t.Errorf("SPOP counts %d changes, want %d", r.Ctx.Tx.Changes(), n)
 		}
 		var propagated []string
 		for _, line := range r.Effects() {

@@ -191,7 +191,7 @@ func runXClaim(c *command.Ctx) error {
 		p.g.SetLastID(p.last)
 	}
 	p.begin()
-	mark, n, effects := c.W.Mark(), 0, c.Tx.Dirty
+	mark, n, effects := c.W.Mark(), 0, c.Tx.Changes()
 	for _, text := range p.ids {
 		if p.one(text) {
 			n++
@@ -199,7 +199,7 @@ func runXClaim(c *command.Ctx) error {
 	}
 	c.W.PatchArray(mark, n)
 	p.end()
-	if moved && c.Tx.Dirty == effects {
+	if moved && c.Tx.Changes() == effects {
 		p.m.Amended(1)
 		propagateGroupID(c, c.Arg(1), p.g)
 	}

@@ -111,7 +111,7 @@ func (d *delivery) serve(k keyspace.Key, after streamlog.ID) {
 		if d.history(after) {
 			m.Amended(1)
 		} else if !c.Settings.InGroup {
-			c.Tx.Dirty++ // as Valkey counts it
+			c.Tx.AddChanges(1) // as Valkey counts it
 		}
 		d.r.endHistory()
 	case d.hasAny(s, c.Now()):

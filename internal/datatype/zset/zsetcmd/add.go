@@ -112,7 +112,7 @@ func add(c *command.Ctx, incr bool) error {
 		writeBack(&m, &s, added+updated)
 	} else {
 		c.Tx.Store(k, s.Kind, s.Word, keyspace.NoExpiry)
-		c.Tx.Dirty += added + updated - 1
+		c.Tx.AddChanges(added + updated - 1)
 		c.Event(command.EventNew, "new", k.B)
 	}
 	if count[zset.NaN] > 0 {

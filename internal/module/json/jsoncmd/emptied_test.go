@@ -21,7 +21,7 @@ func newReplica(t *testing.T, dropsEmpty bool) *cmdtest.Rig {
 		for name, run := range family {
 			family[name] = func(c *command.Ctx) error {
 				err := run(c)
-				if c.Tx.Dirty == 0 && reconcile(c, err) {
+				if c.Tx.Changes() == 0 && reconcile(c, err) {
 					c.W.Buf = c.W.Buf[:0]
 					return run(c)
 				}

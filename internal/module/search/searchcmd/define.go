@@ -27,7 +27,7 @@ const (
 // propagate replies OK and puts a command into the feed. It has a name that clients may use, so that
 // a tool can send an AOF to a server.
 func propagate(c *command.Ctx, name string, argv ...[]byte) error {
-	c.Tx.Dirty++
+	c.Tx.AddChanges(1)
 	c.Effect(append([][]byte{[]byte(name)}, argv...)...)
 	c.W.OK()
 	return nil
@@ -231,8 +231,6 @@ const keepDocuments = "_FORCEKEEPDOCS"
 // deleteDocuments deletes the keys that are in ix, and those that it has yet to scan.
 func deleteDocuments(c *command.Ctx, ix *search.Index, unindexed [][]byte) {
 	del := []byte("DEL")
-	used := c.Tx.Used
-	c.Tx.Used = nil // ACLs were checked against the index's prefixes, not per key
 	remove := func(key []byte) {
 		if !c.Tx.Hidden(key) && c.Tx.Delete(keyspace.KeyOf(key)) {
 			c.Event(command.EventGeneric, "del", key)
@@ -245,7 +243,6 @@ func deleteDocuments(c *command.Ctx, ix *search.Index, unindexed [][]byte) {
 	for _, key := range unindexed {
 		remove(key)
 	}
-	c.Tx.Used = used
 }
 
 // list is FT._LIST.

@@ -24,7 +24,7 @@ func (f indexCommands) dictAdd(c *command.Ctx) error {
 
 // counted replies with a number of changes. If there are any, the command goes into the feed.
 func counted(c *command.Ctx, changes int) error {
-	c.Tx.Dirty += changes
+	c.Tx.AddChanges(changes)
 	c.W.Int(int64(changes))
 	return nil
 }

@@ -64,7 +64,7 @@ func (f indexCommands) internalUpdate(c *command.Ctx) error {
 	if def != nil && !isRepeated {
 		f.svc.Catalog.Create(c.Tx, def)
 	}
-	c.Tx.Dirty++
+	c.Tx.AddChanges(1)
 	c.W.OK()
 	return nil
 }

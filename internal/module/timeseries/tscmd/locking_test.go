@@ -36,12 +36,12 @@ func TestRulesLockOnlyTheirOwnPartitions(t *testing.T) {
 	r := newRigWith(t, config.Pair{Name: "ts-compaction-policy", Value: "max:10m:0"})
 	bystander := keyInAnotherPartition(r.Keyspace(), "a", "b", "c", "d", "moved", "new", "new_MAX_10")
 	changed := map[string]bool{}
-	r.Ctx.Tx.Tracker = onChange(func(tx *keyspace.Txn, k keyspace.Key) {
+	r.Ctx.Tx.Track(onChange(func(tx *keyspace.Txn, k keyspace.Key) {
 		changed[string(k.B)] = true
 		if !tx.Locks.HoldsAll([]keyspace.Key{k}) || tx.Locks.HoldsAll([]keyspace.Key{bystander}) {
 			t.Errorf("%s changes %s with the wrong partitions locked", r.Ctx.Argv, k.B)
 		}
-	})
+	}))
 	prepare(t, r, `TS.CREATE a; TS.CREATE b; TS.CREATE c; TS.CREATE d; TS.CREATERULE a b AGGREGATION sum 1;
 		TS.CREATERULE b c AGGREGATION sum 1; TS.CREATERULE c d AGGREGATION sum 1; TS.MADD a 1 1 a 2 1 a 3 1`)
 	for _, line := range []string{
@@ -72,9 +72,9 @@ func TestFirstNumberOfABucketLocksTheDestination(t *testing.T) {
 		prepare(t, r, setUp[:cut])
 
 		locked := false
-		r.Ctx.Tx.Tracker = onChange(func(tx *keyspace.Txn, k keyspace.Key) {
+		r.Ctx.Tx.Track(onChange(func(tx *keyspace.Txn, k keyspace.Key) {
 			locked = locked || string(k.B) == string(destination.B) && tx.Locks.HoldsAll([]keyspace.Key{k})
-		})
+		}))
 		prepare(t, r, setUp[cut+1:])
 		if !locked {
 			t.Errorf("%s: the destination has not changed under its lock", script)
@@ -93,14 +93,14 @@ func TestRacingRulesReplay(t *testing.T) {
 	for seed := range uint64(clients) {
 		r, m := first.Beside(), newMaker(moduletest.NewRand(seed))
 		var effects *[]string
-		r.Ctx.Tx.Tracker = onChange(func(*keyspace.Txn, keyspace.Key) {
+		r.Ctx.Tx.Track(onChange(func(*keyspace.Txn, keyspace.Key) {
 			mu.Lock()
 			defer mu.Unlock()
 			if effects == nil {
 				effects = new([]string)
 				feed = append(feed, effects)
 			}
-		})
+		}))
 		all.Go(func() {
 			for range testkit.Cases(1500, 15_000) {
 				effects = nil

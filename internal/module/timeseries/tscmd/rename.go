@@ -18,7 +18,7 @@ func keepingRules(rename command.Handler) command.Handler {
 		if !linked {
 			return rename(c)
 		}
-		if err := rename(c); err != nil || c.Tx.Dirty == 0 {
+		if err := rename(c); err != nil || c.Tx.Changes() == 0 {
 			return err
 		}
 		oldKey, newKey := c.Keys[0], c.Keys[1]
