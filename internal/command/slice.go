@@ -28,14 +28,16 @@ func (c *Ctx) EndSlice() error {
 //
 // A client's request does not wait here for a slow command. It gets a Wait, which the handler returns without
 // touching a key. The request then starts again later.
+//
+// Unlocking drops the copies of cold values, so Relock reads those of c.Keys again, and may return the disk's error.
 func (c *Ctx) Relock(more []keyspace.Key) error {
 	if !c.mayStartAgain() {
 		c.Tx.Relock(more)
-		return nil
+	} else if stall := c.Tx.RelockUnlessStalled(more); stall.Exists() {
+		return WaitForStall(stall)
 	}
-	stall := c.Tx.RelockUnlessStalled(more)
-	if !stall.Exists() {
-		return nil
+	if c.Tx.Cold().Needed() {
+		return c.Tx.Cold().Prepare(c.Keys)
 	}
-	return WaitForStall(stall)
+	return nil
 }

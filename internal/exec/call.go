@@ -14,8 +14,7 @@ import (
 // worker. A transaction, a script and a blocked client that runs again come back
 // through the same door, each with its own frame.
 //
-// A panic in a read-only command fails that command alone (contain.go). So does a cold value that cannot be read
-// (cold.go).
+// A panic in a read-only command fails that command alone (call_contain.go).
 
 // frame is one running command and its session. A worker has a frame for each level at
 // which commands can nest, and reuses them.
@@ -80,12 +79,17 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 	if containable(c.Spec) {
 		err = w.invokeContained(f, handler)
 	} else {
-		err = w.invoke(f, handler)
+		err = f.invoke(handler)
 	}
 	f.endSection()
-	if w.reconcile != nil && c.Tx.Changes() == 0 && !keyspace.IsColdError(err) && w.reconcile(c, err) {
-		c.W.Buf = c.W.Buf[:0] // a replay keeps no earlier replies
-		err = w.invoke(f, handler)
+	if w.reconcile != nil && c.Tx.Changes() == 0 && !keyspace.IsColdError(err) {
+		switch again, failure := w.reconcile(c, err); {
+		case failure != nil:
+			c.W.Buf, err = c.W.Buf[:0], failure
+		case again:
+			c.W.Buf = c.W.Buf[:0] // a replay keeps no earlier replies
+			err = f.invoke(handler)
+		}
 	}
 	c.Outcome.Result = c.Tx.TakeResult()
 	if tiered {

@@ -25,7 +25,7 @@ func (w *worker) invokeContained(f *frame, handler command.Handler) (err error) 
 		}
 		err = w.abandonReply(f, mark, command.ErrPanicked)
 	}()
-	err = w.invoke(f, handler)
+	err = f.invoke(handler)
 	returned = true
 	return err
 }

@@ -130,6 +130,27 @@ func (e *Engine) submitReads() {
 	}
 }
 
+// invoke calls a handler. It first copies the cold values of the command's keys, so that a disk error comes before any
+// change. A script leaves that to the commands that it calls, and the rest of a command loads what it needs itself.
+func (f *frame) invoke(handler command.Handler) error {
+	c, inMemory := &f.ctx, f.inMemory
+	f.inMemory = false
+	if inMemory || !c.Tx.Cold().Needed() {
+		return handler(c)
+	}
+	continues := c.Resumed != nil && c.Resumed.Then != nil
+	if c.Tx.Locks.Held() && !continues && !c.Spec.RunsScript() {
+		if err := c.Tx.Cold().Prepare(c.Keys); err != nil {
+			return err
+		}
+	}
+	err := handler(c)
+	if wait := command.WaitOf(err); wait != nil && wait.Then != nil {
+		c.Tx.Cold().RecallCopied(c.Keys) // the rest of a command cannot leave its loop to wait for the disk
+	}
+	return err
+}
+
 // releaseFetched follows a tick.
 func (w *worker) releaseFetched() {
 	for _, values := range w.fetched {

@@ -92,8 +92,9 @@ type Hooks struct {
 	// Opened is called for each accepted session, before its first command.
 	Opened func(s *session.Session)
 	// Reconcile is called with a command from an AOF or a primary that has changed nothing, and with its error. It may
-	// adjust the keys to what the original server had, and then return true to have the command run again.
-	Reconcile func(c *command.Ctx, err error) (again bool)
+	// adjust the keys to what the original server had, and then return true to have the command run again. A
+	// failure becomes the error of the command.
+	Reconcile func(c *command.Ctx, err error) (again bool, failure error)
 }
 
 // Engine is what all workers share. It is the netio.Handler of the server.

@@ -40,7 +40,7 @@ type worker struct {
 	settings command.Settings
 	batch    command.Batch
 	// reconcile is Hooks.Reconcile in an apply worker, and nil in all others.
-	reconcile func(c *command.Ctx, err error) (again bool)
+	reconcile func(c *command.Ctx, err error) (again bool, failure error)
 
 	engine     *Engine
 	workerLock *keyspace.WorkerLock

@@ -117,7 +117,7 @@ type Instance struct {
 	State persist.ModuleState
 	// Reconcile is exec.Hooks.Reconcile: it may adjust keys on which a replayed command has found something else than
 	// its writer did. Only one module may have it.
-	Reconcile func(c *command.Ctx, err error) (again bool)
+	Reconcile func(c *command.Ctx, err error) (again bool, failure error)
 	Info      []infocmd.Section
 	// Cron is called hz times a second, and once a second in an idle server.
 	Cron func(b *exec.Background)

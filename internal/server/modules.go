@@ -27,7 +27,7 @@ type modules struct {
 	lastTexts     [][]byte // of the sections; all worker locks guard them
 	sections      []infocmd.Section
 	state         persist.ModuleState // may be nil, and so may reconcile
-	reconcile     func(c *command.Ctx, err error) (again bool)
+	reconcile     func(c *command.Ctx, err error) (again bool, failure error)
 }
 
 // startModules starts all built-in modules.

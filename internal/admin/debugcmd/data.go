@@ -149,7 +149,11 @@ const errNoTable = command.ReplyError(
 
 // keyTableStats is for values that have a hash table of their elements.
 func keyTableStats(_ *debugger, c *command.Ctx) error {
-	o, ok := c.Tx.LookupNoTouch(keyspace.KeyOf(c.Arg(2)))
+	k := keyspace.KeyOf(c.Arg(2))
+	if err := c.Tx.Cold().LoadKey(k); err != nil {
+		return err
+	}
+	o, ok := c.Tx.LookupNoTouch(k)
 	if !ok {
 		return command.ErrNoKey
 	}

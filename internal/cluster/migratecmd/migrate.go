@@ -274,7 +274,10 @@ func (j *job) send(now clock.UnixMilli, confirmed func(cancelled func() bool) bo
 // resume runs when a round has ended. It sends the values again that have changed meanwhile.
 func (j *job) resume(c *command.Ctx) error {
 	c.NoEffect()
-	j.findChanges(c)
+	if err := j.findChanges(c); err != nil {
+		j.payloads.free()
+		return err
+	}
 	if len(j.pending) == 0 {
 		j.payloads.free()
 		return j.finish(c)
@@ -292,14 +295,19 @@ func (j *job) resume(c *command.Ctx) error {
 }
 
 // findChanges sets j.pending to the values that are about to be deleted but have changed since the target stored them.
-func (j *job) findChanges(c *command.Ctx) {
+// It fails if one has gone cold meanwhile and cannot be read.
+func (j *job) findChanges(c *command.Ctx) error {
 	j.pending = j.pending[:0]
 	for i := range j.values {
 		v := &j.values[i]
 		if !v.stored || j.copy {
 			continue
 		}
-		current, exists := j.payloads.add(c, keyspace.KeyOf(v.key))
+		k := keyspace.KeyOf(v.key)
+		if err := c.Tx.Cold().LoadKey(k); err != nil {
+			return err
+		}
+		current, exists := j.payloads.add(c, k)
 		changed := current.expiry != v.expiry || sha256.Sum256(current.payload) != v.digest
 		if exists && changed {
 			v.expiry = current.expiry
@@ -307,6 +315,7 @@ func (j *job) findChanges(c *command.Ctx) {
 			j.pending = append(j.pending, i)
 		}
 	}
+	return nil
 }
 
 // finish deletes what the target has stored, and replies.

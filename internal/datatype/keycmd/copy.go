@@ -111,10 +111,12 @@ func runMove(c *command.Ctx) error {
 		c.W.Int(0)
 		return nil
 	}
+	if err := c.Tx.Move(k, db); err != nil {
+		return err
+	}
 	if replace {
 		propagateMove(c, there)
 	}
-	c.Tx.Move(k, db)
 	c.Tx.Select(db)
 	c.Event(command.EventNew, "new", k.B)
 	c.Tx.Select(here)
@@ -148,7 +150,9 @@ func runRename(c *command.Ctx) error {
 		return command.ErrNoKey
 	}
 	if string(from.B) != string(to.B) {
-		rename(c, from, to)
+		if err := rename(c, from, to); err != nil {
+			return err
+		}
 	}
 	c.W.OK()
 	return nil
@@ -164,17 +168,22 @@ func runRenameNX(c *command.Ctx) error {
 		c.W.Int(0)
 		return nil
 	}
-	rename(c, from, to)
+	if err := rename(c, from, to); err != nil {
+		return err
+	}
 	c.W.Int(1)
 	return nil
 }
 
-func rename(c *command.Ctx, from, to keyspace.Key) {
+func rename(c *command.Ctx, from, to keyspace.Key) error {
 	var overwrite command.Overwrite
 	overwrite.Begin(c, to)
-	c.Tx.Rename(from, to)
+	if err := c.Tx.Rename(from, to); err != nil {
+		return err
+	}
 	c.Event(command.EventNew, "new", to.B)
 	c.Event(command.EventGeneric, "rename_from", from.B)
 	c.Event(command.EventGeneric, "rename_to", to.B)
 	overwrite.Notify(c, to)
+	return nil
 }

@@ -145,15 +145,21 @@ func (s *sorter) bytesPerElement() int {
 func (s *sorter) answer(src source) error {
 	s.load(src)
 	if !s.asIs {
+		if err := s.loadWeights(); err != nil {
+			return err
+		}
 		s.computeRanks()
 		s.order()
 	}
-	switch {
-	case s.invalid:
+	if s.invalid {
 		return errScores
-	case s.store:
+	}
+	if err := s.loadOutputs(); err != nil {
+		return err
+	}
+	if s.store {
 		s.storeOutput()
-	default:
+	} else {
 		s.reply()
 	}
 	return nil

@@ -43,6 +43,42 @@ func untilNUL(b []byte) []byte {
 	return b
 }
 
+// keyFor returns the key that p, which has a "*", names for elem. It is valid until the next call.
+func (s *sorter) keyFor(p *pattern, elem listpack.Entry) keyspace.Key {
+	s.name = append(listpack.AppendText(append(s.name[:0], p.head...), elem), p.tail...)
+	return keyspace.KeyOf(s.name)
+}
+
+// loadWeights reads the cold values that BY names.
+func (s *sorter) loadWeights() error {
+	cold := s.c.Tx.Cold()
+	if s.by == nil || !cold.Needed() {
+		return nil
+	}
+	for _, h := range s.elems {
+		if err := cold.LoadKey(s.keyFor(s.by, s.entries.Get(h))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadOutputs reads the cold values that GET names, so that a disk error comes before any of the result.
+func (s *sorter) loadOutputs() error {
+	cold := s.c.Tx.Cold()
+	for _, p := range s.gets {
+		if !p.star || !cold.Needed() {
+			continue
+		}
+		for i := s.lo; i < s.hi; i++ {
+			if err := cold.LoadKey(s.keyFor(&p, s.element(i))); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // find looks up the value that p selects for elem. A text result is a view. ok is false if there is no such value.
 func (s *sorter) find(p *pattern, elem listpack.Entry) (e listpack.Entry, ok bool) {
 	switch {
@@ -51,8 +87,7 @@ func (s *sorter) find(p *pattern, elem listpack.Entry) (e listpack.Entry, ok boo
 	case !p.star:
 		return e, false
 	}
-	s.name = append(listpack.AppendText(append(s.name[:0], p.head...), elem), p.tail...)
-	k := keyspace.KeyOf(s.name)
+	k := s.keyFor(p, elem)
 	o, ok := s.c.Tx.LookupRead(k)
 	switch {
 	case !ok:

@@ -101,7 +101,7 @@ func (b *Sandbox) reserve(bytes int) error {
 
 // copyKey goes through the RDB format, because the two keyspaces share no memory.
 func (b *Sandbox) copyKey(c *command.Ctx, k keyspace.Key) error {
-	// No runner would catch the panic of a lookup that cannot read a cold value.
+	// Want frees the copy of a cold value, so that those of a whole database do not pile up.
 	cold := c.Tx.Cold()
 	defer cold.Want(cold.Want(false))
 	o, ok := c.Tx.LookupNoTouch(k)

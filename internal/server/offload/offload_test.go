@@ -173,6 +173,7 @@ func (f *fixture) expectValuesIntact() {
 	f.t.Helper()
 	f.locked(func() {
 		for i := range f.keys {
+			testkit.NoError(f.t, f.tx.Cold().LoadKey(keyAt(i)))
 			got := "(nil)"
 			if o, ok := f.tx.LookupRead(keyAt(i)); ok {
 				got = string(o.AppendString(nil))

@@ -15,11 +15,14 @@ import (
 // reading a cold value writes nothing and displaces nothing. If the command is about to change the key, or the value is
 // read often, the copy takes the place of the stub: the value is recalled.
 //
-// The bytes for a copy come from the tier. The executor has read them ahead for the keys that a request names, and
-// holds them in a tier.Batch. For any other key the Txn has to wait, with its partitions locked.
+// A lookup cannot fail, so the copy has to exist before it. Prepare and LoadKey make copies, and return the disk's
+// errors while the command has changed nothing yet. They wait for the disk with the partitions locked, unless a Fetch
+// holds the bytes already.
 
-// Cold gives a Txn the content of cold values.
-// Its methods need a keyspace with a tier, except for Load and Recall.
+// Cold gives a Txn the content of cold values. The executor prepares the keys that a command declares. A handler calls
+// LoadKey for any other key whose value it needs, before its first change and before it begins its reply.
+//
+// Needed, LoadKey, Load and Recall also work in a keyspace without a tier.
 type Cold struct{ t *Txn }
 
 // Cold returns t's view of the cold values.
@@ -30,10 +33,9 @@ func (t *Txn) Tiered() bool { return t.cold.tier != nil }
 
 // coldState is the part of a Txn that concerns cold values.
 type coldState struct {
-	tier    *Tier // nil without one
-	wanted  bool  // see Cold.Want
-	detach  func(wait func())
-	failure *ColdError // with which a lookup is unwinding its handler
+	tier   *Tier // nil without one
+	wanted bool  // see Cold.Want
+	detach func(wait func())
 
 	copies      map[uint32]coldCopy // by the id of the handle
 	copiedBytes int64
@@ -76,9 +78,7 @@ func (e *ColdError) Unwrap() error { return e.Err }
 func (c Cold) SetDetach(detach func(wait func())) { c.t.cold.detach = detach }
 
 // Want says whether lookups return copies of cold values from now on, and returns the former setting. It frees the
-// copies so far. LookupRaw never makes a copy, and Mutate always recalls the value.
-//
-// A lookup that cannot get its value panics with a *ColdError, before it has changed anything.
+// copies so far. Mutate needs a copy whatever this setting is.
 func (c Cold) Want(values bool) (before bool) {
 	s := &c.t.cold
 	s.freeCopies()
@@ -86,15 +86,9 @@ func (c Cold) Want(values bool) (before bool) {
 	return before
 }
 
-// Wanted returns the present setting of Want.
-func (c Cold) Wanted() bool { return c.t.cold.wanted }
-
-// TakeFailure returns the error with which a lookup has panicked since the last call, or nil. It lets a deferred
-// function recover from that panic alone.
-func (c Cold) TakeFailure() (err *ColdError) {
-	err, c.t.cold.failure = c.t.cold.failure, nil
-	return err
-}
+// Needed reports whether the running command wants values, and any value is cold. The answer false holds for the
+// partitions that are locked, until they are unlocked.
+func (c Cold) Needed() bool { return c.t.cold.wanted && c.t.cold.tier.InUse() }
 
 // endCold precedes the unlocking of t's partitions.
 func (t *Txn) endCold() {
@@ -124,7 +118,8 @@ func (s *coldState) freeCopies() {
 func (t *Txn) findCold(k Key, l *location) bool {
 	l.part, l.tb = t.home(k)
 	l.d = l.tb.d.For(k.Hash)
-	return l.d.Find(l.part.heap, k.Hash, k.B, &l.pos) && l.object().Cold() && !t.Expiry().Hides(l.object())
+	cold := l.d.Find(l.part.heap, k.Hash, k.B, &l.pos) && l.object().Cold()
+	return cold && (t.in(Import) || !t.Expiry().Hides(l.object()))
 }
 
 // Collect adds the cold values of the keys to b until it has limit bytes, and returns b. If b is nil, Collect makes a
@@ -208,6 +203,18 @@ func (c Cold) copyAll(keys []Key) error {
 		}
 	}
 	return nil
+}
+
+// LoadKey makes the copy for k if its value is cold, so that k may be looked up until the command ends or unlocks. It
+// evicts nothing, and so earlier lookups stay valid. The error is a *ColdError.
+func (c Cold) LoadKey(k Key) error {
+	var l location
+	if !c.t.Tiered() || !c.t.findCold(k, &l) {
+		return nil
+	}
+	c.t.useBudget(l.part)
+	_, err := c.Load(l.object())
+	return err
 }
 
 // RecallCopied recalls the values of those keys that have a copy. It reads nothing.
@@ -319,14 +326,16 @@ func (t *Txn) awaitValues(b *tier.Batch) {
 	}
 }
 
-// mustCopy is copyOf for a lookup.
-func (l *location) mustCopy(t *Txn) value.Object {
+// loaded returns the copy that Prepare or LoadKey has made of the cold value at l. A missing copy is a bug of the
+// command. Release builds make up for it by reading the value now. If that fails too, no answer would be true.
+func (l *location) loaded(t *Txn) value.Object {
+	if invariant.Enabled {
+		_, copied := t.cold.copies[l.object().Handle().ID]
+		invariant.Assert(copied, "a cold value is looked up without Cold.Prepare or Cold.LoadKey")
+	}
 	t.useBudget(l.part)
 	o, err := t.copyOf(l.object())
-	if err != nil {
-		t.cold.failure = err
-		panic(err)
-	}
+	invariant.Assert(err == nil, "a cold value that nobody has loaded cannot be read")
 	return o
 }
 
@@ -335,7 +344,7 @@ func (l *location) readable(t *Txn) value.Object {
 	if o := l.object(); !o.Cold() || !t.cold.wanted {
 		return o
 	}
-	return l.mustCopy(t)
+	return l.loaded(t)
 }
 
 // readTiered is readable for a read that counts as a use of the value.
@@ -348,7 +357,7 @@ func (l *location) readTiered(t *Txn, k Key) value.Object {
 	if !t.cold.wanted {
 		return stub
 	}
-	o, id := l.mustCopy(t), stub.Handle().ID
+	o, id := l.loaded(t), stub.Handle().ID
 	c := t.cold.copies[id]
 	if c.counted {
 		return o
@@ -362,10 +371,10 @@ func (l *location) readTiered(t *Txn, k Key) value.Object {
 	return o
 }
 
-// recall makes the value at l plain, if it is cold. It panics like a lookup.
+// recall makes the value at l plain, if it is cold. Its copy must exist.
 func (l *location) recall(t *Txn, k Key) {
 	if l.object().Cold() {
-		l.mustCopy(t)
+		l.loaded(t)
 		l.recallIfCopied(t, k)
 	}
 }

@@ -219,7 +219,7 @@ func (p *parts) list() [][]byte {
 // expire deletes about n of the parts of k's value that have expired, and returns
 // how many. The key goes with the last part.
 func (p *parts) expire(t *Txn, k Key, n int) int {
-	if o, ok := t.LookupRaw(k); !ok || o.Rec.Kind() != dict.KindTimed { // before Mutate, which would read a cold value
+	if o, ok := t.LookupRaw(k); !ok || o.Rec.Kind() != dict.KindTimed { // before Mutate, which takes no cold value
 		return 0
 	}
 	m, ok := t.Mutate(k)

@@ -70,6 +70,7 @@ func openFixtureWith(t testing.TB, o Options) *fixture {
 }
 
 func (f *fixture) get(k Key) (string, bool) {
+	testkit.NoError(f.t, f.Cold().LoadKey(k))
 	o, ok := f.LookupRead(k)
 	if !ok {
 		return "", false
@@ -152,6 +153,7 @@ func testModel(t *testing.T, f *fixture) {
 			if r.Uint64n(20) == 0 {
 				n = int(r.Uint64n(12000))
 			}
+			testkit.NoError(t, f.Cold().LoadKey(k))
 			v := f.Strings().Edit(k, n)
 			wantBytes := make([]byte, n)
 			copy(wantBytes, old.value)
@@ -176,6 +178,7 @@ func testModel(t *testing.T, f *fixture) {
 			if had {
 				to := int(r.Uint64n(4))
 				if to != db {
+					testkit.NoError(t, f.Cold().LoadKey(k))
 					f.CopyTo(k, to, other)
 					want[to][string(other.B)] = old
 				}

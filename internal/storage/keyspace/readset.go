@@ -23,13 +23,13 @@ func (v *versions) of(k Key) *atomic.Uint32 { return &v[k.Hash>>dict.SpareBits%u
 type ReadSet struct{ seen []uint32 }
 
 // Read calls read for each key, with only that key's partition locked. It stops at a partition that a slow command
-// holds, or when read returns false. It reports whether it has read all keys as they were at one instant. The owner of
-// t has no partition locked, and lets no global transaction run meanwhile.
+// holds, when read returns false, or once a value may be cold. It reports whether it has read all keys as they were at
+// one instant. The owner of t has no partition locked, and lets no global transaction run meanwhile.
 func (r *ReadSet) Read(t *Txn, keys []Key, read func(Key) bool) (atOneInstant bool) {
 	r.seen = r.seen[:0]
 	for _, k := range keys {
 		part := t.ks.partitionOf(k.Hash)
-		if t.enterPartition(part.index).Exists() || !read(k) {
+		if t.enterPartition(part.index).Exists() || t.Cold().Needed() || !read(k) {
 			t.Unlock()
 			return false
 		}

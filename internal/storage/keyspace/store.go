@@ -164,26 +164,29 @@ func (t *Txn) Delete(k Key) bool {
 }
 
 // Rename moves the value of src, which must exist, to dst, with its expiry. What dst
-// held is deleted.
-func (t *Txn) Rename(src, dst Key) {
-	t.move(src, t.db, dst)
-}
+// held is deleted. A cold value is recalled if an index covers dst. If that fails, nothing
+// changes and the error is a *ColdError.
+func (t *Txn) Rename(src, dst Key) error { return t.move(src, t.db, dst) }
 
-// Move moves the value of k to database db. What k held there is deleted.
-func (t *Txn) Move(k Key, db int) { t.move(k, t.ks.slot(db), k) }
+// Move moves the value of k to database db. What k held there is deleted. It fails like Rename.
+func (t *Txn) Move(k Key, db int) error { return t.move(k, t.ks.slot(db), k) }
 
 // move transfers the value from one record to another. Blocks outside the record stay where they
 // are, even in the heap of another partition: see offheap.Heap.Free.
-func (t *Txn) move(src Key, slot int, dst Key) {
+func (t *Txn) move(src Key, slot int, dst Key) error {
 	var l location
 	if !t.find(src, &l) {
-		return
+		return nil
 	}
 	if o := l.object(); o.Cold() && t.ks.indexNeeds(l.tb, slot, dst.B, o) {
+		if err := t.Cold().LoadKey(src); err != nil {
+			return err
+		}
 		l.recall(t, src)
 	}
 	defer func(dirty int) { t.result.Changes = dirty + 1 }(t.result.Changes) // one change in all
-	l.beforeChange(t, src)                                                   // this may freeze the value, so it comes before rehome
+	// This may freeze the value, so it comes before rehome.
+	l.beforeChange(t, src)
 	o := l.object()
 	s := o.PrepareRename()
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
@@ -191,6 +194,7 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	rehome(l.part, home, o)
 	l.detach(t, src)
 	t.putBuffer(slot, dst, s)
+	return nil
 }
 
 // putBuffer makes dst, in the database of a slot, a record of shape s whose value is t.buf.

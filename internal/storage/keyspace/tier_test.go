@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/storage/tier"
 	"sigrun/internal/storage/value"
@@ -141,6 +142,44 @@ func TestPitfallKeyGoesWhileItsValueIsWritten(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestLookupWithoutLoad(t *testing.T) {
+	f := newTierFixture(t, true)
+	f.set("k", "text")
+	f.locked(func() {
+		defer func() {
+			if got := recover(); (got != nil) != invariant.Enabled {
+				t.Errorf("got the panic %v, want one in invariant builds only", got)
+			}
+		}()
+		if o, _ := f.LookupRead(KeyOf([]byte("k"))); string(o.Bytes()) != "text" {
+			t.Errorf("got %q, want %q", o.Bytes(), "text")
+		}
+	})
+}
+
+// An import finds expired keys, so it has to load them too.
+func TestImportLoadsExpiredValues(t *testing.T) {
+	f, k := newTierFixture(t, true), KeyOf([]byte("k"))
+	f.Begin(Import)
+	f.locked(func() { f.Strings().SetText(k, []byte("text"), 1) })
+	f.readsFail.Store(true)
+	f.locked(func() {
+		if err := f.Cold().Prepare([]Key{k}); !IsColdError(err) {
+			t.Errorf("got the error %v, want a ColdError", err)
+		}
+	})
+}
+
+// The first value may go cold after MGET has decided to read without its partitions.
+func TestReadSetStopsAtColdValues(t *testing.T) {
+	f := newTierFixture(t, true)
+	f.set("k", "text")
+	new(ReadSet).Read(f.Txn, []Key{KeyOf([]byte("k"))}, func(k Key) bool {
+		t.Errorf("got a read of the cold key %s, want none", k.B)
+		return true
+	})
 }
 
 func TestWhenAValueIsRecalled(t *testing.T) {
@@ -274,7 +313,11 @@ func TestSnapshotOfColdValues(t *testing.T) {
 			case 0:
 				f.locked(func() { f.Delete(KeyOf([]byte(name))) })
 			case 1:
-				f.locked(func() { f.Strings().Edit(KeyOf([]byte(name)), 600) })
+				f.locked(func() {
+					k := KeyOf([]byte(name))
+					testkit.NoError(t, f.Cold().LoadKey(k))
+					f.Strings().Edit(k, 600)
+				})
 			case 2:
 				f.read(name)
 				f.read(name)

@@ -59,38 +59,42 @@ var emptyRootFor = map[string]string{
 // reconcile is called after a replayed command has changed nothing; err is its error, if any. Servers disagree on
 // whether an emptied JSON document keeps its key. If that explains the outcome, reconcile deletes or restores the key
 // to match the server that first ran the command. It reports whether the command should run again.
-func reconcile(c *command.Ctx, err error) (again bool) {
+func reconcile(c *command.Ctx, err error) (again bool, failure error) {
 	name := c.Spec.Name
 	switch {
 	case !c.Spec.Is(command.Write) || len(c.Keys) == 0:
-		return false
+		return false, nil
 	case c.Origin == command.FromScript: // a script propagated whole may contain calls that were no-ops originally too
-		return false
+		return false, nil
 	case c.Spec.Categories&command.CatJSON != 0:
 		return reconcileJSON(c, err)
+	case err != nil && c.Spec.IsSyntaxError(err.Error()):
+		return false, nil
 	case err != nil: // probably WRONGTYPE, which each module words differently
-		return !c.Spec.IsSyntaxError(err.Error()) && dropEmpty(c, c.Keys, c.Tx.DB())
+		return dropEmpty(c, c.Keys, c.Tx.DB())
 	case slices.Contains(conditionalCreators, name):
 		return dropEmpty(c, c.Keys, c.Tx.DB())
 	case slices.Contains(conditionalMovers, name):
 		return dropEmpty(c, c.Keys[len(c.Keys)-1:], destinationDB(c))
 	}
-	return false
+	return false, nil
 }
 
 // reconcileJSON is called after a replayed JSON command has changed nothing. It deletes an emptied document that the
 // originating server has dropped, or restores one that it has kept. It reports whether the command should run again.
-func reconcileJSON(c *command.Ctx, err error) (again bool) {
+func reconcileJSON(c *command.Ctx, err error) (again bool, failure error) {
 	// JSON.SET of the root does nothing only because of NX or XX.
 	unmetCondition := err == nil && c.Spec.Name == "json.set" && isRoot(c.Arg(2))
-	if unmetCondition && dropEmpty(c, c.Keys, c.Tx.DB()) {
-		return true
+	if unmetCondition {
+		if dropped, err := dropEmpty(c, c.Keys, c.Tx.DB()); dropped || err != nil {
+			return dropped, err
+		}
 	}
 
 	root, canFill := emptyRootFor[c.Spec.Name]
 	lacksKey := unmetCondition || errors.Is(err, errNotAtRoot) || errors.Is(err, errNoKey)
 	mayHaveDropped := originDropsEmpty(c)
-	return canFill && lacksKey && mayHaveDropped && restoreEmpty(c, root)
+	return canFill && lacksKey && mayHaveDropped && restoreEmpty(c, root), nil
 }
 
 // destinationDB is the database that RENAMENX, COPY or MOVE writes to. The command must be well-formed.
@@ -110,19 +114,32 @@ func destinationDB(c *command.Ctx) int {
 }
 
 // dropEmpty deletes those of the keys in database db that are empty documents. It reports whether there were any.
-func dropEmpty(c *command.Ctx, keys []keyspace.Key, db int) (dropped bool) {
+// If it cannot read a cold document, it deletes none.
+func dropEmpty(c *command.Ctx, keys []keyspace.Key, db int) (dropped bool, err error) {
 	selected := c.Tx.DB()
 	c.Tx.Select(db)
 	defer c.Tx.Select(selected)
 
+	var empty []keyspace.Key
 	for _, key := range keys {
-		o, found := c.Tx.LookupWrite(key)
-		if found && json.Is(o) && isEmptyContainer(json.Root(o)) {
-			c.Tx.Delete(key)
-			dropped = true
+		if !c.Tx.Touch(key) {
+			continue
+		}
+		o, _ := c.Tx.LookupRaw(key)
+		if !json.Is(o) {
+			continue
+		}
+		if o, err = c.Tx.Cold().Load(o); err != nil {
+			return false, err
+		}
+		if isEmptyContainer(json.Root(o)) {
+			empty = append(empty, key)
 		}
 	}
-	return dropped
+	for _, key := range empty {
+		c.Tx.Delete(key)
+	}
+	return len(empty) > 0, nil
 }
 
 // restoreEmpty stores the document root under each missing key of the command. It reports whether there were any.

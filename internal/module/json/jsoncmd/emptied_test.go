@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/datatype/cmdtest"
 	"sigrun/internal/datatype/keycmd"
 	"sigrun/internal/datatype/stringcmd"
+	"sigrun/internal/testkit"
 )
 
 // newReplica returns a rig that replays commands as the executor does: a write that changes nothing is reconciled, and
@@ -21,7 +22,12 @@ func newReplica(t *testing.T, dropsEmpty bool) *cmdtest.Rig {
 		for name, run := range family {
 			family[name] = func(c *command.Ctx) error {
 				err := run(c)
-				if c.Tx.Changes() == 0 && reconcile(c, err) {
+				if c.Tx.Changes() > 0 {
+					return err
+				}
+				again, failure := reconcile(c, err)
+				testkit.NoError(t, failure)
+				if again {
 					c.W.Buf = c.W.Buf[:0]
 					return run(c)
 				}

@@ -103,13 +103,13 @@ var writeCommands = map[string]func(*writer) error{
 func start(env *module.Env) *module.Instance {
 	return &module.Instance{
 		Handlers: handlers(env.Config.Int),
-		Reconcile: func(c *command.Ctx, err error) (again bool) {
-			again = reconcile(c, err)
+		Reconcile: func(c *command.Ctx, err error) (again bool, failure error) {
+			again, failure = reconcile(c, err)
 			if again { // a key has been changed on a guess, so the operator should know
 				env.ClientLogf(logs.Notice, "A replayed %s came from a server that handles emptied JSON "+
 					"documents differently. The key was adjusted to match that server.", c.Spec.Name)
 			}
-			return again
+			return again, failure
 		},
 	}
 }
