@@ -8,7 +8,6 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/tier"
 )
 
 // Wait is the error of an admission check or a handler that cannot go on yet. No client receives it, so whoever wraps a
@@ -58,8 +57,8 @@ type KeyWait struct {
 
 // Fetch is what a request with cold values waits for.
 type Fetch struct {
-	Values *tier.Batch // nil in any other wait
-	Count  int         // how many such waits the request has had in a row, including this one
+	Values keyspace.Fetch // empty in any other wait
+	Count  int            // how many such waits the request has had in a row, including this one
 }
 
 // Timeout is how a wait ends without its event.

@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/keyspace/locking"
-	"sigrun/internal/storage/tier"
 )
 
 // A request that needs a cold value must not hold up its loop, nor its partitions, while the disk works. So it unlocks
@@ -19,18 +18,14 @@ import (
 // A key that no request has named cannot be read ahead: the undeclared key of a script, a weight of SORT. Its command
 // detaches like a slow one, and keeps its partitions while it waits.
 
-const (
-	// maxFetches is how often a request waits for its values. Each time, others may have gone cold meanwhile.
-	maxFetches = 3
-	// Of the memory for all values that have been read, one request may take this part, and those after it that part.
-	requestPart, lookAheadPart = 2, 16
-)
+// maxFetches is how often a request waits for its values. Each time, others may have gone cold meanwhile.
+const maxFetches = 3
 
 // fetchCold makes sure that the cold values of the request in the frame are in memory. Its partitions are locked. If it
 // returns a wait or another error, it has unlocked them.
 func (w *worker) fetchCold(c *command.Ctx, s *session.Session) error {
-	fetches, tr := 0, w.engine.Keyspace.Tier
-	if s.Is(session.Retrying) && s.Wait.Fetch.Values != nil {
+	fetches := 0
+	if s.Is(session.Retrying) && s.Wait.Fetch.Count > 0 {
 		fetches = s.Wait.Fetch.Count
 		s.Wait.Fetch.Values.Retain() // for the requests after this one
 		w.fetched = append(w.fetched, s.Wait.Fetch.Values)
@@ -38,12 +33,11 @@ func (w *worker) fetchCold(c *command.Ctx, s *session.Session) error {
 	if !w.Tx.Locks.Held() || !c.Spec.NeedsValues(c.Argv) {
 		return nil
 	}
-	var values *tier.Batch
-	if tr.InUse() {
-		limit := tr.Store.Limits().ReadMemory / requestPart
-		w.visitValueKeys(c, s, func(keys []keyspace.Key) { values = w.Tx.Cold().Collect(values, keys, limit) })
+	values := w.Tx.Cold().NewFetch()
+	if w.engine.Keyspace.Tier.InUse() {
+		w.visitValueKeys(c, s, func(keys []keyspace.Key) { w.Tx.Cold().Collect(&values, keys) })
 	}
-	if values == nil {
+	if values.Empty() {
 		w.frame.inMemory = len(c.Keys) > 0
 		return nil
 	}
@@ -71,9 +65,8 @@ func (w *worker) admitValues(c *command.Ctx, s *session.Session) error {
 		w.visitValueKeys(c, s, func(keys []keyspace.Key) { bytes += w.Tx.Cold().Length(keys, seen) })
 		return bytes
 	}
-	limit := w.engine.Keyspace.Tier.Settings().CommandMemory
-	replayed := w.modeOf(s)&keyspace.Replay != 0
-	if !replayed && length(nil) > limit && length(map[uint32]bool{}) > limit { // a key may be named many times
+	cold := w.Tx.Cold()
+	if !cold.Fits(length(nil)) && !cold.Fits(length(map[uint32]bool{})) { // a key may be named many times
 		return &keyspace.ColdError{}
 	}
 	return w.Admission.AdmitRecall(s, c.Spec, c.Argv)
@@ -104,30 +97,18 @@ func (w *worker) visitValueKeys(c *command.Ctx, s *session.Session, visit func(k
 
 // waitForValues starts the reads of a request, and of the requests that follow it. No partition is locked.
 func (w *worker) waitForValues(s *session.Session, fetch command.Fetch) *command.Wait {
-	tr, values := w.engine.Keyspace.Tier, fetch.Values
-	limit := tr.Store.Limits().ReadMemory / lookAheadPart
+	values := fetch.Values.ForPipeline()
 	following := w.window.following()
-	for i := 0; i < len(following) && following[i].session == s && values.Bytes() < limit; i++ {
+	for i := 0; i < len(following) && following[i].session == s && !values.Full(); i++ {
 		r := &following[i]
 		keys := w.window.keysOf(r)
 		if len(keys) == 0 || !r.spec.NeedsValues(w.window.argvOf(r)) || w.Turn.lock(keys).Exists() {
 			continue
 		}
-		w.Tx.Cold().Collect(values, keys, limit)
+		w.Tx.Cold().Collect(&values, keys)
 		w.Tx.Unlock()
 	}
-	tr.Waiting.Add(1)
-	return &command.Wait{Reason: command.ForDisk, Until: values.Queue(), Fetch: fetch, Ended: func() {
-		tr.Waiting.Add(-1)
-		values.Release()
-	}}
-}
-
-// submitReads hands the disk the reads that the requests so far have asked for. Any goroutine may call it.
-func (e *Engine) submitReads() {
-	if tr := e.Keyspace.Tier; tr != nil {
-		tr.Store.Submit()
-	}
+	return &command.Wait{Reason: command.ForDisk, Until: values.Queue(), Fetch: fetch, Ended: values.Release}
 }
 
 // invoke calls a handler. It first copies the cold values of the command's keys, so that a disk error comes before any
@@ -187,22 +168,25 @@ func (w *worker) waitDetached(wait func()) {
 // fetchCold reads the cold values that commands need, without the worker lock. The result holds them until release is
 // called. The apply worker holds its worker lock, and has no partition locked.
 func (aw *applyWorker) fetchCold(commands []batch.Command) (release func()) {
-	tx, tr := aw.w.Tx, aw.w.engine.Keyspace.Tier
-	if !tr.InUse() {
+	tx := aw.w.Tx
+	if !tx.Keyspace().Tier.InUse() {
 		return func() {}
 	}
-	values, limit := tr.Store.NewBatch(), tr.Store.Limits().ReadMemory/requestPart
+	values := tx.Cold().NewFetch()
 	tx.Begin(keyspace.Replay)
-	for i := 0; i < len(commands) && values.Bytes() < limit; i++ {
+	for i := 0; i < len(commands) && !values.Full(); i++ {
 		c := &commands[i]
 		if c.Kind != batch.Change || !c.Spec.NeedsValues(c.Argv) {
 			continue
 		}
 		if keys := aw.findKeys(c); len(keys) > 0 && !tx.Locks.LockUnlessStalled(keys).Exists() {
 			tx.Select(c.DB)
-			tx.Cold().Collect(values, keys, limit)
+			tx.Cold().Collect(&values, keys)
 			tx.Unlock()
 		}
+	}
+	if values.Empty() {
+		return func() {}
 	}
 	if !values.Done() {
 		tx.Locks.WithoutWorkerLock(values.Wait)

@@ -122,7 +122,7 @@ func (w *worker) handOver(global bool) {
 	w.Messages.endTurn()
 	w.output.awaitTick()
 	w.publish()
-	w.engine.submitReads()
+	w.engine.Keyspace.Tier.SubmitReads()
 	w.Turn.handedOver = true
 
 	next := w.loop.takeSpare(w)

@@ -43,7 +43,7 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 		w.tick.unparsed = w.window.fill(w.tick.unparsed, int(w.settings.MaxBulk))
 		requests += len(w.window.requests)
 		w.runWindow()
-		e.submitReads()
+		e.Keyspace.Tier.SubmitReads()
 	}
 	l.Requests += requests
 	w.endTick()

@@ -10,7 +10,6 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/tier"
 )
 
 // worker executes commands for one loop, or runs one slow command beside it. It owns one of
@@ -48,7 +47,7 @@ type worker struct {
 	tick       tick
 	idle       idleness
 	longRead   longRead
-	fetched    []*tier.Batch // the cold values for this tick; see cold.go
+	fetched    []keyspace.Fetch // the cold values for this tick; see cold.go
 }
 
 // beginTurn takes the worker lock, and reads the clock and the settings. The caller unlocks the worker lock.

@@ -152,10 +152,7 @@ func (im *importer) room() int64 {
 
 // fits reports whether the snapshot is likely to fit beside the old data.
 func (t *transfer) fits() bool {
-	needed := max(t.head.usedMem, t.Size)
-	if tier := t.opt.Keyspace.Tier; tier != nil {
-		needed -= max(tier.Store.Room(), 0)
-	}
+	needed := max(t.head.usedMem, t.Size) - t.opt.Keyspace.Tier.Stats().FreeBytes
 	return !t.im.cramped && needed < t.im.room()
 }
 

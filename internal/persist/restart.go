@@ -15,7 +15,6 @@ import (
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
-	"sigrun/internal/storage/tier"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )
@@ -43,7 +42,7 @@ type restartNote struct {
 	Format        int
 	Tier, Data    string
 	Snapshot, AOF string // empty if that file does not have the data
-	Segments      []byte // see tier.Store.Keep
+	Segments      []byte // see keyspace.Tier.Keep
 }
 
 // Restart is the files for the next start, while they are being written.
@@ -55,7 +54,7 @@ type Restart struct {
 }
 
 func (o *Options) tierPath(name string) string {
-	return filepath.Join(o.Keyspace.Tier.Store.Dir(), name)
+	return filepath.Join(filepath.Dir(o.Keyspace.Tier.Path()), name)
 }
 
 // BeginRestart writes the data for the next start. saved says that the snapshot is up to date. The data and the tier
@@ -69,7 +68,7 @@ func (m *Manager) BeginRestart(saved bool) *Restart {
 		return nil
 	}
 	m.Logf(logs.Notice, "Saving the keys of the tier, so that the next start need not load their values.")
-	segments, err := m.Keyspace.Tier.Store.Keep()
+	segments, err := m.Keyspace.Tier.Keep()
 	if err == nil {
 		r.note = restartNote{Format: restartFormat, Segments: segments}
 		err = vfs.ReplaceFile(m.FS, m.tierPath(restartDataName), m.tierPath(restartDataName+".tmp"), 0o600, r.writeData)
@@ -107,7 +106,7 @@ func (r *Restart) Finish(closeErr error) {
 		return
 	}
 	m := r.m
-	r.note.Tier = m.fingerprint(m.tierPath(tier.FileName))
+	r.note.Tier = m.fingerprint(m.Keyspace.Tier.Path())
 	r.note.Data = m.fingerprint(m.tierPath(restartDataName))
 	if r.snapshot {
 		r.note.Snapshot = m.fingerprint(m.rdbPath())
@@ -128,7 +127,7 @@ func (r *Restart) Finish(closeErr error) {
 func (r *Restart) abandon(err error) {
 	r.m.Logf(logs.Warning, "Can't save the keys of the tier: %s. No data is lost, but the next start loads all of it.",
 		vfs.Reason(err))
-	r.m.Keyspace.Tier.Store.Discard()
+	r.m.Keyspace.Tier.Discard()
 	_ = r.m.FS.Remove(r.m.tierPath(restartDataName)) // it may not exist
 }
 
@@ -188,7 +187,7 @@ func (m *Manager) resume(manifest *aof.Manifest) (position Position, ok bool) {
 		return Position{}, false
 	}
 	m.Logf(logs.Notice, "DB loaded beside %d values that have stayed in the tier: %.3f seconds",
-		m.Keyspace.Tier.Store.Stats.Values.Load(), m.Clock.Mono().Sub(began).Seconds())
+		m.Keyspace.Tier.Stats().Values, m.Clock.Mono().Sub(began).Seconds())
 	return position, true
 }
 
@@ -198,7 +197,7 @@ func (m *Manager) takeRestartNote() (note restartNote, err error) {
 	if err != nil {
 		return note, err
 	}
-	err = errors.Join(m.FS.Remove(m.tierPath(restartName)), m.FS.SyncDir(m.Keyspace.Tier.Store.Dir()))
+	err = errors.Join(m.FS.Remove(m.tierPath(restartName)), m.FS.SyncDir(filepath.Dir(m.Keyspace.Tier.Path())))
 	return note, errors.Join(err, json.Unmarshal(text, &note))
 }
 
@@ -207,7 +206,7 @@ func (m *Manager) checkRestartNote(note restartNote, manifest *aof.Manifest) err
 	switch {
 	case note.Format != restartFormat:
 		return errors.New("another version of the server has written it")
-	case !unchanged(note.Tier, m.tierPath(tier.FileName)), !unchanged(note.Data, m.tierPath(restartDataName)):
+	case !unchanged(note.Tier, m.Keyspace.Tier.Path()), !unchanged(note.Data, m.tierPath(restartDataName)):
 		return errors.New("its files have changed since")
 	case manifest == nil && !unchanged(note.Snapshot, m.rdbPath()):
 		return errors.New("the snapshot is not the one that was saved with it")

@@ -80,7 +80,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 			Version:   int(s.Config.Int(config.RDBVersion)),
 			ValkeyVer: version.Valkey,
 			CTime:     s.now(),
-			UsedMem:   s.Keyspace.Used() + s.Keyspace.Tier.ColdBytes(),
+			UsedMem:   s.Keyspace.DataSize(),
 			AOFBase:   base,
 			Repl:      s.position(),
 			Imports:   s.history.imports.Unfinished(),

@@ -98,7 +98,7 @@ func (d *diskTier) start(goal func() int64) *offload.Offloader {
 			d.store.Dir(), d.store.Capacity()>>20, how)
 	}
 	return offload.Start(offload.Options{
-		Keyspace: s.ks, Clock: s.opt.Clock, Host: s.host, Goal: goal, Logf: s.opt.Logf,
+		Keyspace: s.ks, Store: d.store, Clock: s.opt.Clock, Host: s.host, Goal: goal, Logf: s.opt.Logf,
 	})
 }
 

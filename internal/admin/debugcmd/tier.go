@@ -32,7 +32,7 @@ func debugTier(_ *debugger, c *command.Ctx) error {
 		if !ok || ms < 0 || ms > longest {
 			return command.ErrNotPositive
 		}
-		c.Tx.Keyspace().Tier.Store.DelayReads(time.Duration(ms) * time.Millisecond)
+		c.Tx.Keyspace().Tier.DelayReads(time.Duration(ms) * time.Millisecond)
 		c.W.OK()
 		return nil
 	}

@@ -39,6 +39,7 @@ type report struct {
 	sentinel       *daemon.Daemon
 	data           dataInfo
 	mem            stats.Memory
+	tier           keyspace.TierStats
 	balances       [ledger.Accounts]int64
 	totals         measure.Totals
 	commands       []measure.CommandTotal // by Spec.ID; nil unless a chosen section needs them
@@ -138,6 +139,7 @@ func observe(e *exec.Engine, in exec.Inspection, s Server, chosen choice) *repor
 // complete reads the figures that take a system call, or a pass over the shards or the loops, if a chosen section shows
 // them. The other loops go on meanwhile. w has locked all partitions or none.
 func (r *report) complete(in exec.Inspection) {
+	r.tier = in.Tx.Keyspace().Tier.Stats()
 	if r.chosen.need(keyCounts) {
 		r.countKeys(in.Tx)
 	}

@@ -39,7 +39,7 @@ type prefixOptions struct {
 
 func parsePrefixes(c *command.Ctx) (prefixOptions, error) {
 	o := prefixOptions{Query: prefixes.Query{DB: c.Tx.DB(), Separator: ":"}, depth: 2, count: usual}
-	o.withCold = c.Tx.Keyspace().Tier != nil
+	o.withCold = c.Tx.Tiered()
 	o.Generation.Watch(c.Tx)
 	a := c.Args(1)
 	for a.More() {

@@ -94,7 +94,7 @@ func checkMemory(c *Checker, r *Request) error {
 	switch {
 	case enough:
 	case wait != nil && r.Any(command.DenyOOM|command.MayReplicate) && !r.Spec.Is(command.PubSub):
-		return c.counted(wait)
+		return wait
 	case r.Any(command.DenyOOM):
 		return command.ErrOOM
 	}
@@ -110,21 +110,11 @@ func (c *Checker) AdmitRecall(s *session.Session, spec *command.Spec, argv [][]b
 	switch {
 	case !c.OutOfMemory() || s.Is(session.Internal) || !r.Any(command.Write):
 	case c.roomWait != nil && c.roomWait.Reason == command.ForDisk:
-		return c.counted(c.roomWait)
+		return c.roomWait
 	case c.worker.TierFails():
 		return command.ErrOOM
 	}
 	return nil
-}
-
-// counted has a wait for the tier count in INFO.
-func (c *Checker) counted(wait *command.Wait) *command.Wait {
-	if wait.Reason == command.ForDisk {
-		waiting := &c.ctx.Tx.Keyspace().Tier.Waiting
-		waiting.Add(1)
-		wait.Ended = func() { waiting.Add(-1) }
-	}
-	return wait
 }
 
 // checkDisk refuses writes that could not become durable. It refuses PING too, so that

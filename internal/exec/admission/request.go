@@ -49,7 +49,7 @@ func (r *Request) hasConditions() bool { return len(r.Argv) > 1 && r.Queue() != 
 
 // hasFetched reports whether r starts again after a wait for its cold values.
 func (r *Request) hasFetched() bool {
-	return r.Session.Is(session.Retrying) && r.Session.Wait.Fetch.Values != nil
+	return r.Session.Is(session.Retrying) && r.Session.Wait.Fetch.Count > 0
 }
 
 // Any reports whether the command has one of the flags. For EXEC it looks at the

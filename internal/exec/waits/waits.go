@@ -54,6 +54,7 @@ type Registry struct {
 	Blocked  atomic.Int64 // waiting now, for a reason that counts as blocked
 	Timeouts atomic.Int64 // waiting now, with a timeout
 	Parked   atomic.Int64 // waiting now, for a reason that counts as parked
+	Disk     atomic.Int64 // waiting now, for the reason Disk
 	Parkings atomic.Int64 // how often a request has been parked
 }
 
@@ -131,7 +132,7 @@ func (g *Registry) Begin(r, previous *Request, now clock.UnixMilli, busy event.E
 // back. With any other wait it gives both up, because it could then be waiting for somebody behind it.
 func (r *Request) succeed(previous *Request) {
 	invariant.Assert(r.Waiter == nil || !previous.Waiter.Queued(), "W5: a request has joined a second line")
-	if r.Reason == command.ForSlowCommand || r.Reason == command.ForFairness || r.Fetch.Values != nil {
+	if r.Reason == command.ForSlowCommand || r.Reason == command.ForFairness || r.Fetch.Count > 0 {
 		r.age, previous.age = previous.age, 0
 		r.Waiter, previous.Waiter = previous.Waiter, nil
 	}
@@ -153,6 +154,9 @@ func (r *Request) count(n int64) {
 	}
 	if r.Reason.Parked {
 		r.registry.Parked.Add(n)
+	}
+	if r.Reason == command.ForDisk {
+		r.registry.Disk.Add(n)
 	}
 	if r.stopTimer != nil {
 		r.registry.Timeouts.Add(n)

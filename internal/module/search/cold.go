@@ -63,7 +63,7 @@ func (s *Service) CheckColdDocuments(t *keyspace.Txn, def *schema.Schema) error 
 		}
 		return o.ColdLength()
 	})
-	if bytes > 0 && tier.Fixed()+bytes > s.Memory().MaxMemory {
+	if bytes > 0 && tier.Stats().FixedBytes+bytes > s.Memory().MaxMemory {
 		return errColdDocuments
 	}
 	return nil

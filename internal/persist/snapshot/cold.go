@@ -12,7 +12,6 @@ import (
 
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/tier"
 	"sigrun/internal/storage/value"
 )
 
@@ -65,7 +64,7 @@ func WriteCold(w io.Writer, t *keyspace.Txn, keepsExpired bool) error {
 		chunk = binary.AppendUvarint(chunk[:0], uint64(db))
 		empty := len(chunk)
 		t.Database().EachCold(func(o value.Object) {
-			address = ks.Tier.Store.AppendAddress(address[:0], o.Handle())
+			address = ks.Tier.AppendAddress(address[:0], o)
 			chunk = binary.AppendUvarint(chunk, uint64(t.Access().Idle(o.Rec)))
 			chunk = binary.AppendUvarint(chunk, uint64(t.Access().Frequency(o.Rec)))
 			chunk = appendField(appendField(chunk, o.Rec.Bytes()), address)
@@ -93,7 +92,7 @@ type ColdStats struct {
 }
 
 // LoadCold reads what WriteCold has written into an empty keyspace, whose tier has the file of that time. segments is
-// for tier.Store.Resume. t holds its worker lock and no partition. After an error the keyspace may have some of the
+// for keyspace.Tier.Resume. t holds its worker lock and no partition. After an error the keyspace may have some of the
 // keys.
 func LoadCold(src io.Reader, t *keyspace.Txn, segments []byte) (ColdStats, error) {
 	l := coldLoader{src: src, t: t}
@@ -106,7 +105,7 @@ func LoadCold(src io.Reader, t *keyspace.Txn, segments []byte) (ColdStats, error
 		return l.stats, err
 	}
 	defer release()
-	l.adoption, err = ks.Tier.Store.Resume(segments)
+	l.adoption, err = ks.Tier.Resume(segments)
 	if err != nil {
 		return l.stats, err
 	}
@@ -125,7 +124,7 @@ type coldLoader struct {
 	src      io.Reader
 	t        *keyspace.Txn
 	header   coldHeader
-	adoption tier.Adoption
+	adoption keyspace.Adoption
 	chunk    bytes.Buffer
 	stats    ColdStats
 }
@@ -187,10 +186,10 @@ func (l *coldLoader) storeChunk() error {
 			l.stats.Expired++
 			continue
 		}
-		if err := l.adoption.Adopt(stub.Handle(), address); err != nil {
+		o, err := l.adoption.Adopt(t, stub, address)
+		if err != nil {
 			return err
 		}
-		o := t.Cold().Insert(stub)
 		if l.header.LFU {
 			t.Access().SetFrequency(o.Rec, uint8(frequency))
 		} else {

@@ -309,7 +309,7 @@ func membershipOf(group *quorum.Status) shards.Membership {
 }
 
 func (s *Service) dataBytes() int64 {
-	return s.Keyspace.Used() + s.Keyspace.Tier.ColdBytes()
+	return s.Keyspace.DataSize()
 }
 
 // notReadyReason is shards.Self.NotReadyReason. A member that cannot apply a record would stop.

@@ -20,6 +20,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/tier"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/telemetry/stats"
 )
@@ -27,6 +28,7 @@ import (
 // Options holds the dependencies of an Offloader. All are required.
 type Options struct {
 	Keyspace *keyspace.Keyspace // Keyspace must have a configured tier.
+	Store    *tier.Store        // Store is the file of that tier.
 	Clock    clock.Clock        // Clock times the periodic work of Check. Backoff and pacing use the real clock.
 	Host     *stats.Host        // Host measures the memory in use, and receives the tier's state for INFO.
 	// Goal returns maxmemory less the bytes that waiting writes have reserved, or 0 if there is no limit.
@@ -75,7 +77,7 @@ func (o *Offloader) Close() {
 		return
 	}
 	o.cancel()
-	o.tier.Store.Interrupt()
+	o.opt.Store.Interrupt()
 	o.running.Wait()
 }
 
@@ -87,7 +89,7 @@ func (o *Offloader) measure() measurements {
 		reserved:   maxMemory - cmp.Or(o.opt.Goal(), maxMemory),
 		used:       o.opt.Host.Meter.Limited(),
 		fixed:      o.tier.Fixed(),
-		diskFree:   o.tier.Store.Room(),
+		diskFree:   o.opt.Store.Room(),
 		writeState: stats.TierState(o.writeState.Load()),
 	}
 }

@@ -77,7 +77,7 @@ func withFixture(t *testing.T, test func(f *fixture)) {
 		f.host.Meter = stats.NewMeter(f.ks, f.host.Clients.Load, nil)
 
 		f.Offloader = Start(Options{
-			Keyspace: f.ks, Clock: clock.Real, Host: &f.host, Logf: f.logf,
+			Keyspace: f.ks, Store: f.store, Clock: clock.Real, Host: &f.host, Logf: f.logf,
 			Goal: func() int64 { return f.ks.Tier.Settings().MaxMemory - f.reserved.Load() },
 		})
 		defer f.Close()

@@ -76,7 +76,7 @@ func (w *worker) step() (more bool) {
 	case clearError:
 		return w.noteWrite(nil)
 	case compact, compactAndScan:
-		more, err := w.tier.Store.Compact()
+		more, err := w.opt.Store.Compact()
 		if err != nil {
 			return w.noteWrite(err)
 		}
@@ -100,12 +100,12 @@ func (w *worker) offload(batchSize int64) (more bool) {
 // recall moves about batchSize bytes of values, and at most limit, back to memory after tier-max-size was lowered.
 func (w *worker) recall(batchSize, limit int64) (more bool) {
 	invariant.Assert(batchSize <= limit, "offload: a recalled batch would be offloaded again")
-	began, recalled := w.beginScan(), w.tier.Recalled.Load()
+	began, recalled := w.beginScan(), w.tier.Stats().Recalled
 	w.fillBatch(w.hand.GatherCold, batchSize, limit)
 	if w.transfer.Bytes > 0 {
 		_ = w.moveBatch() // a value that cannot be read stays cold
 	}
-	if w.tier.Recalled.Load() == recalled {
+	if w.tier.Stats().Recalled == recalled {
 		w.delayNextScan(began)
 		return false
 	}
@@ -165,7 +165,7 @@ func (w *worker) advance(gather gatherFunc, limit int64) (stall event.Event) {
 
 // moveBatch does the transfer's disk I/O without a lock, and then updates the keys. It leaves the transfer empty.
 func (w *worker) moveBatch() error {
-	if err := w.transfer.Wait(w.tier.Store); err != nil {
+	if err := w.transfer.Wait(w.opt.Store); err != nil {
 		w.transfer.Reset()
 		return err
 	}
@@ -179,9 +179,9 @@ func (w *worker) moveBatch() error {
 
 // probe writes and deletes a dummy value, to learn whether the disk works again.
 func (w *worker) probe() error {
-	handles, err := w.tier.Store.Write(nil, [][]byte{[]byte("probe")})
+	handles, err := w.opt.Store.Write(nil, [][]byte{[]byte("probe")})
 	if err == nil {
-		w.tier.Store.Delete(handles[0])
+		w.opt.Store.Delete(handles[0])
 	}
 	return err
 }
@@ -204,7 +204,7 @@ func (w *worker) noteWrite(err error) (more bool) {
 		return false
 	case errors.Is(err, tier.ErrFull):
 		w.fullSince = cmp.Or(w.fullSince, now)
-		if now.Sub(w.fullSince) < w.tier.Store.Limits().Timeout {
+		if now.Sub(w.fullSince) < w.opt.Store.Limits().Timeout {
 			return clock.SleepContext(w.ctx, fullBackoff)
 		}
 		state = stats.TierFull
@@ -217,9 +217,9 @@ func (w *worker) noteWrite(err error) (more bool) {
 	case state == before:
 	case state == stats.TierFailing:
 		w.opt.Logf(logs.Warning, "Can't write to the tier in %s: %s. New values stay in memory, where "+
-			"maxmemory-policy applies. The server tries again each second.", w.tier.Store.Dir(), vfs.Reason(err))
+			"maxmemory-policy applies. The server tries again each second.", w.opt.Store.Dir(), vfs.Reason(err))
 	case before == stats.TierFailing:
-		w.opt.Logf(logs.Notice, "The tier in %s can be written again.", w.tier.Store.Dir())
+		w.opt.Logf(logs.Notice, "The tier in %s can be written again.", w.opt.Store.Dir())
 	}
 	return err == nil
 }

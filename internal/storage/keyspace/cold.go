@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"sigrun/internal/base/invariant"
-	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/tier"
 	"sigrun/internal/storage/value"
@@ -122,44 +121,6 @@ func (t *Txn) findCold(k Key, l *location) bool {
 	return cold && (t.in(Import) || !t.Expiry().Hides(l.object()))
 }
 
-// Collect adds the cold values of the keys to b until it has limit bytes, and returns b. If b is nil, Collect makes a
-// Batch as soon as it needs one. The partitions of the keys are locked.
-func (c Cold) Collect(b *tier.Batch, keys []Key, limit int64) *tier.Batch {
-	b, _ = c.collect(b, keys, limit)
-	return b
-}
-
-// collect is Collect, and also returns how many of the keys it has looked at.
-func (c Cold) collect(b *tier.Batch, keys []Key, limit int64) (_ *tier.Batch, n int) {
-	var l location
-	for ; n < len(keys) && (b == nil || b.Bytes() < limit); n++ {
-		if !c.t.findCold(keys[n], &l) {
-			continue
-		}
-		if b == nil {
-			b = c.t.cold.tier.Store.NewBatch()
-		}
-		b.Add(l.object().Handle())
-	}
-	return b, n
-}
-
-// Length returns the length of the cold values of the keys. With seen, it leaves out the handles that are in there, and
-// adds the others. The partitions of the keys are locked.
-func (c Cold) Length(keys []Key, seen map[uint32]bool) (bytes int64) {
-	var l location
-	for _, k := range keys {
-		if !c.t.findCold(k, &l) || seen[l.object().Handle().ID] {
-			continue
-		}
-		if seen != nil {
-			seen[l.object().Handle().ID] = true
-		}
-		bytes += int64(l.object().ColdLength())
-	}
-	return bytes
-}
-
 // Prepare makes the copies for those of the keys that are cold, so that their lookups cannot fail. A cache evicts a key
 // whose value is lost. The error is a *ColdError.
 func (c Cold) Prepare(keys []Key) error {
@@ -178,13 +139,13 @@ func (c Cold) Prepare(keys []Key) error {
 
 // prepareSome is Prepare for the first n keys, whose values it reads together.
 func (c Cold) prepareSome(keys []Key) (n int, err error) {
-	tr := c.t.cold.tier
-	values, n := c.collect(nil, keys, max(tr.Store.Limits().ReadMemory, 1))
-	if values == nil {
+	f := c.newFetch(1)
+	n = c.Collect(&f, keys)
+	if f.Empty() {
 		return n, nil
 	}
-	defer values.Release()
-	c.t.awaitValues(values)
+	defer f.Release()
+	c.t.awaitValues(f.batch)
 	return n, c.copyAll(keys[:n])
 }
 
@@ -258,31 +219,16 @@ func (c Cold) Recall(o value.Object) (value.Object, error) {
 	return l.object(), nil
 }
 
-// Insert adds a copy of a cold record of an earlier process, and returns it. The tier has adopted its handle. Its key
-// is absent from the selected database, and its partition is locked.
-func (c Cold) Insert(stub value.Object) value.Object {
-	t, k := c.t, KeyOf(stub.Rec.Key())
-	var l location
-	found := t.find(k, &l)
-	invariant.Assert(!found, "a cold record is inserted twice")
-	copy(l.insert(t, k, stub.Rec.Shape()), stub.Rec.Value())
-	o, _ := l.part.lookup(l.tb, k)
-	o.SetLastRead(0)
-	o.CountCold([dict.StubSize]byte(o.Rec.Value()))
-	return o
-}
-
 // copyOf returns the copy of the cold value o, and makes it if there is none yet.
 func (t *Txn) copyOf(o value.Object) (value.Object, *ColdError) {
 	s, handle := &t.cold, o.Handle()
 	if c, ok := s.copies[handle.ID]; ok {
 		return c.object(), nil
 	}
-	replayed := t.in(Replay)
-	if s.copiedBytes > s.tier.settings.Load().CommandMemory && !replayed {
+	if !t.Cold().Fits(s.copiedBytes) {
 		return o, &ColdError{}
 	}
-	b := s.tier.Store.NewBatch()
+	b := s.tier.store.NewBatch()
 	defer b.Release()
 	b.Add(handle)
 	t.awaitValues(b)
@@ -313,7 +259,7 @@ func (t *Txn) awaitValues(b *tier.Batch) {
 	if b.Done() {
 		return
 	}
-	t.cold.tier.SyncReads.Add(1)
+	t.cold.tier.syncReads.Add(1)
 	switch {
 	case t.cold.detach != nil:
 		t.cold.detach(b.Wait)
@@ -400,7 +346,7 @@ func (l *location) replaceStub(t *Txn, record offheap.Ref) {
 	plain.Rec.SetEpoch(stub.Rec.Epoch())
 	l.pos.SetRef(record)
 	value.FreeRecord(l.part.heap, old)
-	t.cold.tier.Recalled.Add(1)
+	t.cold.tier.recalled.Add(1)
 }
 
 // noteWrite notes that k has been written, in a keyspace with a tier.

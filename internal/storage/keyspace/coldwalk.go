@@ -33,14 +33,14 @@ type UnreadableError struct {
 }
 
 // pileLimit is how many bytes a pile should take.
-func (tr *Tier) pileLimit() int64 { return tr.Store.Limits().ReadMemory }
+func (tr *Tier) pileLimit() int64 { return tr.store.Limits().ReadMemory }
 
 // passes returns how often a snapshot should go over the keys. tr may be nil.
 func (tr *Tier) passes() int {
 	if tr == nil {
 		return 1
 	}
-	return int(min(1+tr.Store.Stats.Values.Load()*pileBytesPerValue/tr.pileLimit(), maxPasses))
+	return int(min(1+tr.store.Stats.Values.Load()*pileBytesPerValue/tr.pileLimit(), maxPasses))
 }
 
 // LeaveOutCold makes a snapshot that has just begun save only the values in memory. Nobody may change a cold value
@@ -52,7 +52,7 @@ func (c *Snapshot) leavesForLater(o value.Object) bool {
 	if c.pass == c.passes-1 || !o.Cold() || !c.needs(o.Rec) {
 		return false
 	}
-	return c.ks.Tier.Store.Part(o.Handle(), c.passes) > c.pass
+	return c.ks.Tier.store.Part(o.Handle(), c.passes) > c.pass
 }
 
 // pileIsFull reports whether the walker should not wait for the end of its pass. That takes a writer which deletes many
@@ -118,7 +118,7 @@ func (c *Snapshot) saveCold(put func([]byte)) {
 }
 
 func (c *Snapshot) scanPile(p *pile, records int, put func([]byte)) {
-	scan := c.ks.Tier.Store.NewScan(records)
+	scan := c.ks.Tier.store.NewScan(records)
 	defer scan.Close()
 	for tag, o := range p.all() {
 		scan.Add(o.Handle(), tag)
@@ -205,7 +205,7 @@ func (db Database) EachValue(visit func(o value.Object)) (err error) {
 }
 
 func (tr *Tier) visitCopies(stubs []value.Object, visit func(value.Object)) (failure error) {
-	scan := tr.Store.NewScan(len(stubs))
+	scan := tr.store.NewScan(len(stubs))
 	defer scan.Close()
 	for i, o := range stubs {
 		scan.Add(o.Handle(), uint64(i))

@@ -54,6 +54,7 @@ import (
 	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/keyspace/waitlist"
 	"sigrun/internal/storage/tier"
+	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/offheap"
 )
@@ -168,8 +169,8 @@ func New(o Options) (*Keyspace, error) {
 	space.Codec = &ks.Compression.Codec
 	ks.Compression.positions = make([]sweepPosition, len(ks.partitions))
 	if o.Tier != nil {
-		ks.Tier = new(Tier)
-		ks.Tier.Store, space.Cold = o.Tier, &ks.Tier.ColdValues
+		ks.Tier = &Tier{store: o.Tier, values: value.ColdValues{Store: o.Tier}}
+		space.Cold = &ks.Tier.values
 	}
 	ks.policy.SetDefaults()
 	ks.SetBudget(maxBudget)

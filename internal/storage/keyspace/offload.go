@@ -92,7 +92,7 @@ func (x *Transfer) Commit(t *Txn) {
 		case found && t.ks.mayOffload(l.tb, it.table, l.object()) && l.object().IsStoredAs(x.stored[i], &x.scratch):
 			l.offload(t, it.key, x.handles[i]) // it does not matter what has happened to the key in between
 		default:
-			t.ks.Tier.Store.Delete(x.handles[i])
+			t.ks.Tier.store.Delete(x.handles[i])
 		}
 	}
 }
@@ -133,7 +133,7 @@ func (l *location) offload(t *Txn, k Key, handle tier.Handle) {
 	o.Class().Free(o)
 	copy(l.reshape(t, k.B, shape), stub[:])
 	l.object().Rec.SetAccess(access) // reshape counts as a use
-	t.ks.Tier.Offloaded.Add(1)
+	t.ks.Tier.offloaded.Add(1)
 }
 
 func (x *Transfer) recall(t *Txn, l *location, i int) {
@@ -236,7 +236,7 @@ func (h *Hand) GatherCold(t *Txn, x *Transfer, want int64) (stall event.Event) {
 	return h.step(t, func(part *partition, table int, o value.Object) (movable, more bool) {
 		if o.Cold() && x.Bytes+int64(o.ColdLength()) <= want {
 			if x.read == nil {
-				x.read = h.ks.Tier.Store.NewBatch()
+				x.read = h.ks.Tier.store.NewBatch()
 			}
 			x.read.Add(o.Handle())
 			x.handles = append(x.handles, o.Handle())

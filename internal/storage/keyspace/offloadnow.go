@@ -28,7 +28,7 @@ func (b *Bypass) Flush(t *Txn) {
 		return
 	}
 	err := tier.ErrFull
-	if store := t.cold.tier.Store; store.Room() >= b.x.Bytes {
+	if store := t.cold.tier.store; store.Room() >= b.x.Bytes {
 		t.Locks.WithoutWorkerLock(func() { err = b.x.Wait(store) })
 	}
 	if err == nil {
@@ -94,8 +94,8 @@ func (x *Transfer) offloadNow(t *Txn) error {
 		return nil
 	}
 	err := tier.ErrFull
-	if t.ks.Tier.Store.Room() > 0 {
-		err = x.Wait(t.ks.Tier.Store)
+	if t.ks.Tier.store.Room() > 0 {
+		err = x.Wait(t.ks.Tier.store)
 	}
 	if err != nil {
 		x.Reset()

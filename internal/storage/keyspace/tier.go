@@ -3,8 +3,10 @@ package keyspace
 import (
 	"math/bits"
 	"sync/atomic"
+	"time"
 
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/tier"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/bigbuf"
 )
@@ -16,6 +18,8 @@ import (
 //	offload.go     finding idle values, and replacing them by their stubs
 //	offloadnow.go  offloading values that need not be found
 //	cold.go        giving a command the cold values that it needs, and recalling them
+//	fetch.go       reading cold values ahead of their commands
+//	tierrestart.go keeping cold values across a planned restart
 //	coldwalk.go    reading many cold values, for snapshots and digests
 //	lost.go        evicting the keys whose values the disk has lost
 //
@@ -23,18 +27,18 @@ import (
 // the record keeps its access and epoch bits.
 
 // Tier is what a keyspace knows about its cold values. It is safe for concurrent use.
+//
+// Only the code that opens the store, and the offloader, use package tier. Commands get values through [Cold], the
+// executor reads them ahead with a [Fetch], a restart uses [Tier.Keep] and [Tier.Resume], and reports read [TierStats].
 type Tier struct {
-	value.ColdValues
 	// Unreadable, unless nil, hears of each value that a Txn could not read. It must not block or keep the key. Set it
 	// before the keyspace is in use.
 	Unreadable func(key []byte, err error)
 
-	Offloaded atomic.Int64 // values that have gone cold
-	Recalled  atomic.Int64 // values that have returned to memory
-	// SyncReads counts how often a Txn has waited with its partitions locked, because nobody had read its values ahead.
-	SyncReads atomic.Int64
-	// Waiting is the number of requests that wait for the disk. Package exec counts them.
-	Waiting atomic.Int64
+	store  *tier.Store
+	values value.ColdValues
+
+	offloaded, recalled, syncReads atomic.Int64 // see TierStats
 
 	settings  atomic.Pointer[TierSettings]
 	allowance atomic.Int64  // see Allow
@@ -59,24 +63,56 @@ type TierSettings struct {
 func (tr *Tier) Settings() TierSettings { return *tr.settings.Load() }
 
 // InUse reports whether tr is not nil, and any value is cold.
-func (tr *Tier) InUse() bool { return tr != nil && tr.Store.Stats.Values.Load() > 0 }
+func (tr *Tier) InUse() bool { return tr != nil && tr.store.Stats.Values.Load() > 0 }
 
-// ColdBytes is the length of all cold values together, before any compression. It is 0 if tr is nil.
-func (tr *Tier) ColdBytes() int64 {
-	if tr == nil {
-		return 0
-	}
-	return tr.PlainBytes.Load()
+// TierStats are the figures of INFO tier, which docs/reference/metrics.md explains.
+type TierStats struct {
+	DirectIO bool  // reads and writes bypass the page cache
+	Values   int64 // number of cold values
+
+	PlainBytes, LiveBytes    int64 // length of the cold values before compression, and in the file
+	CapacityBytes, FreeBytes int64 // room for values in all, and what is left of it
+	FileBytes, MaxFileBytes  int64 // size of the file, and its limit
+	FixedBytes               int64 // memory that counts towards maxmemory and cannot go cold
+
+	// These count since ResetCounts.
+	Reads, Errors              int64 // values read from the disk, and failed operations
+	SyncReads                  int64 // waits for the disk with partitions locked
+	Offloaded, Recalled        int64 // values that have gone cold, and that have returned to memory
+	WrittenBytes, CleanedBytes int64 // bytes written to the file, and moved by compaction
 }
+
+// Stats returns the present figures. They are all zero if tr is nil.
+func (tr *Tier) Stats() TierStats {
+	if tr == nil {
+		return TierStats{}
+	}
+	s := &tr.store.Stats
+	return TierStats{
+		DirectIO: tr.store.Direct(), Values: s.Values.Load(), FixedBytes: tr.fixed.Load(),
+		PlainBytes: tr.values.PlainBytes.Load(), LiveBytes: s.LiveBytes.Load(),
+		CapacityBytes: tr.store.Capacity(), FreeBytes: max(tr.store.Room(), 0),
+		FileBytes: s.FileBytes.Load(), MaxFileBytes: tr.store.Limits().MaxSize,
+		Reads: s.Reads.Load(), Errors: s.Errors.Load(), SyncReads: tr.syncReads.Load(),
+		Offloaded: tr.offloaded.Load(), Recalled: tr.recalled.Load(),
+		WrittenBytes: s.WrittenBytes.Load(), CleanedBytes: s.CleanedBytes.Load(),
+	}
+}
+
+// DataSize returns about how many bytes the data would take if all of it were in memory.
+func (ks *Keyspace) DataSize() int64 { return ks.Used() + ks.Tier.Stats().PlainBytes }
+
+// DelayReads makes each read of the disk take longer by d, for DEBUG TIER DELAY.
+func (tr *Tier) DelayReads(d time.Duration) { tr.store.DelayReads(d) }
 
 // ResetCounts sets the figures that only grow to 0. tr may be nil.
 func (tr *Tier) ResetCounts() {
 	if tr == nil {
 		return
 	}
-	s := &tr.Store.Stats
+	s := &tr.store.Stats
 	for _, count := range []*atomic.Int64{
-		&tr.Offloaded, &tr.Recalled, &tr.SyncReads, &s.Reads, &s.WrittenBytes, &s.CleanedBytes, &s.Errors,
+		&tr.offloaded, &tr.recalled, &tr.syncReads, &s.Reads, &s.WrittenBytes, &s.CleanedBytes, &s.Errors,
 	} {
 		count.Store(0)
 	}

@@ -43,7 +43,7 @@ func newTierFixture(t testing.TB, always bool) *tierFixture {
 	testkit.NoError(t, err)
 	f.store.SetLimits(tier.Limits{MaxSize: 1 << 30, ReadMemory: 16 << 10, Timeout: time.Hour})
 	t.Cleanup(func() { // after that of the fixture, which deletes all keys
-		if n, bytes := f.store.Handles(), f.ks.Tier.PlainBytes.Load(); !t.Failed() && (n != 0 || bytes != 0) {
+		if n, bytes := f.store.Handles(), f.ks.Tier.values.PlainBytes.Load(); !t.Failed() && (n != 0 || bytes != 0) {
 			t.Errorf("%d handles and %d bytes are left", n, bytes)
 		}
 		testkit.NoError(t, f.store.Close())
@@ -103,7 +103,7 @@ func TestModelWithEverythingCold(t *testing.T) {
 	testkit.Slow(t)
 	f := newTierFixture(t, true)
 	testModel(t, f.fixture)
-	if f.ks.Tier.Recalled.Load() == 0 {
+	if f.ks.Tier.recalled.Load() == 0 {
 		t.Error("no value has been recalled")
 	}
 }

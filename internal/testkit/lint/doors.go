@@ -75,6 +75,10 @@ var doors = []door{
 		why: "system calls differ between systems: they stay in the packages that hide that",
 	},
 	{
+		imports: "sigrun/internal/storage/tier", folders: []string{"storage/value", "storage/keyspace", "server"},
+		why: "cold values are reached through keyspace.Cold, keyspace.Fetch and keyspace.Tier",
+	},
+	{
 		imports: "C", folders: nowhere, inTests: true,
 		why: "the server is one static binary without cgo",
 	},

@@ -1,0 +1,96 @@
+package keyspace
+
+import (
+	"sigrun/internal/base/event"
+	"sigrun/internal/storage/tier"
+)
+
+// Fetch reads cold values ahead, while no partition is locked, and holds their bytes until Release. Meanwhile
+// Cold.Prepare gets them without waiting. Fill it with Cold.Collect. Only Empty and Full may be called while it is
+// empty.
+type Fetch struct {
+	batch *tier.Batch // nil while the Fetch is empty
+	limit int64       // bytes at which Collect stops
+}
+
+// A request may fetch up to 1/2 of the tier's read memory. Reading ahead for the later requests of its pipeline stops
+// once the fetch has reached 1/16.
+const requestDivisor, pipelineDivisor = 2, 16
+
+// NewFetch returns an empty Fetch for one request, or for one batch of replayed commands.
+func (c Cold) NewFetch() Fetch { return c.newFetch(requestDivisor) }
+
+func (c Cold) newFetch(divisor int64) Fetch {
+	return Fetch{limit: max(c.t.cold.tier.store.Limits().ReadMemory/divisor, 1)}
+}
+
+// Collect adds the cold values of the keys to f until it is full, and returns how many keys it has looked at. Their
+// partitions are locked.
+func (c Cold) Collect(f *Fetch, keys []Key) (n int) {
+	var l location
+	for ; n < len(keys) && !f.Full(); n++ {
+		if !c.t.findCold(keys[n], &l) {
+			continue
+		}
+		if f.Empty() {
+			f.batch = c.t.cold.tier.store.NewBatch()
+		}
+		f.batch.Add(l.object().Handle())
+	}
+	return n
+}
+
+// Length returns the length in bytes of the cold values of the keys. With seen, it leaves out the values that are in
+// there, and adds the others. The partitions of the keys are locked.
+func (c Cold) Length(keys []Key, seen map[uint32]bool) (bytes int64) {
+	var l location
+	for _, k := range keys {
+		if !c.t.findCold(k, &l) || seen[l.object().Handle().ID] {
+			continue
+		}
+		if seen != nil {
+			seen[l.object().Handle().ID] = true
+		}
+		bytes += int64(l.object().ColdLength())
+	}
+	return bytes
+}
+
+// Fits reports whether one command may have so many bytes of cold values in memory. A replay has no limit.
+func (c Cold) Fits(bytes int64) bool {
+	return c.t.in(Replay) || bytes <= c.t.cold.tier.settings.Load().CommandMemory
+}
+
+// ForPipeline returns f with the lower limit for the requests that follow the first one.
+func (f Fetch) ForPipeline() Fetch { return Fetch{f.batch, f.limit * requestDivisor / pipelineDivisor} }
+
+// Empty reports whether f has no values.
+func (f Fetch) Empty() bool { return f.batch == nil }
+
+// Full reports whether f takes no more values.
+func (f Fetch) Full() bool { return !f.Empty() && f.batch.Bytes() >= f.limit }
+
+// Done reports whether all reads are over, with or without success.
+func (f Fetch) Done() bool { return f.batch.Done() }
+
+// Failed reports whether any read has failed, once f is done. Cold.Prepare returns the error.
+func (f Fetch) Failed() bool { return f.batch.Failed() }
+
+// Queue queues the reads, and returns the event that fires when f is done. Call Tier.SubmitReads soon.
+func (f Fetch) Queue() event.Event { return f.batch.Queue() }
+
+// Wait reads the values ahead of all queued ones, and returns when f is done.
+func (f Fetch) Wait() { f.batch.Wait() }
+
+// Retain postpones the effect of Release until it has been called once more.
+func (f Fetch) Retain() { f.batch.Retain() }
+
+// Release gives up the values, whether they have arrived or not.
+func (f Fetch) Release() { f.batch.Release() }
+
+// SubmitReads hands the queued reads to the disk, without waiting. tr may be nil.
+func (tr *Tier) SubmitReads() {
+	if tr != nil {
+		tr.store.Submit()
+	}
+}
