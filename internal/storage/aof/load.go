@@ -213,7 +213,7 @@ func (l *loader) file(name string, last bool) error {
 		l.Logf(logs.Warning, "Unrecoverable error reading the append only file %s: %s", name, vfs.Reason(err))
 		return err
 	}
-	s.sums, s.tracker = &Sums{}, &l.tracker
+	s.tracker = &l.tracker
 	good, err := l.run(s, name)
 	if err == nil {
 		l.done += s.size

@@ -131,11 +131,8 @@ func (m *Manifest) AppendTo(dst []byte) []byte {
 	if m.Base != nil {
 		dst = m.Base.appendLine(dst)
 	}
-	for i := range m.History {
-		dst = m.History[i].appendLine(dst)
-	}
-	for i := range m.Incrs {
-		dst = m.Incrs[i].appendLine(dst)
+	for _, f := range slices.Concat(m.History, m.Incrs) {
+		dst = f.appendLine(dst)
 	}
 	return dst
 }
@@ -148,33 +145,13 @@ func (f *File) appendLine(dst []byte) []byte {
 	return append(dst, " type "+string(rune(f.Type))+"\n"...)
 }
 
-// escapes maps characters to their escape sequences in a quoted name. Other unprintable bytes are written as \xNN.
-var escapes = map[byte]string{
-	'\\': `\\`, '"': `\"`, '\n': `\n`, '\r': `\r`, '\t': `\t`, '\a': `\a`, '\b': `\b`,
-}
-
 // appendName appends name, quoted if it would not survive otherwise.
 func appendName(dst []byte, name string) []byte {
-	plain := len(name) > 0
-	for i := range len(name) {
-		plain = plain && name[i] > ' ' && name[i] < 0x7f && escapes[name[i]] == ""
+	needsQuotes := func(c rune) bool { return c <= ' ' || c > '~' || c == '"' || c == '\\' }
+	if name == "" || strings.ContainsFunc(name, needsQuotes) {
+		return resp.AppendQuoted(dst, []byte(name))
 	}
-	if plain {
-		return append(dst, name...)
-	}
-	dst = append(dst, '"')
-	for i := range len(name) {
-		c := name[i]
-		switch {
-		case escapes[c] != "":
-			dst = append(dst, escapes[c]...)
-		case c < ' ' || c >= 0x7f:
-			dst = fmt.Appendf(dst, `\x%02x`, c)
-		default:
-			dst = append(dst, c)
-		}
-	}
-	return append(dst, '"')
+	return append(dst, name...)
 }
 
 // ManifestError describes an invalid or unreadable manifest.

@@ -40,12 +40,6 @@ const (
 	runPrefix     = "repl-run:"
 )
 
-// Earlier versions wrote the markers as annotations, and their anchors named no base.
-const (
-	oldAnchorPrefix = "#REPL:"
-	oldRunPrefix    = "#R:"
-)
-
 // Position is a state of the data in a replication history.
 type Position struct {
 	ID     string // 40 hexadecimal digits; empty if the position is unknown
@@ -113,9 +107,8 @@ func appendAnchor(dst []byte, p Position, b bases) []byte {
 
 // parseAnchor parses the text after anchorPrefix. It returns zero values if that is not a valid position.
 func parseAnchor(text []byte) (p Position, b bases) {
-	const positionFields = 3
-	n, _ := fmt.Sscanf(string(text), "%40s:%d:%d:%x:%x", &p.ID, &p.Offset, &p.DB, &b.current, &b.next)
-	if n < positionFields {
+	_, err := fmt.Sscanf(string(text), "%40s:%d:%d:%x:%x", &p.ID, &p.Offset, &p.DB, &b.current, &b.next)
+	if err != nil {
 		return Position{}, bases{}
 	}
 	return p, b
@@ -179,35 +172,21 @@ func (f *positionTracker) marker(args [][]byte) bool {
 		return false
 	}
 	if text, ok := bytes.CutPrefix(args[1], []byte(runPrefix)); ok {
-		f.beginRun(parseRun(text))
+		f.lost = f.lost || f.run.left > 0
+		f.run = parseRun(text)
 		return true
 	}
 	text, ok := bytes.CutPrefix(args[1], []byte(anchorPrefix))
 	if ok {
-		p, b := parseAnchor(text)
-		f.anchor(p, f.base != 0 && (f.base == b.current || f.base == b.next))
+		f.anchor(parseAnchor(text))
 	}
 	return ok
 }
 
-// annotation processes a comment line, which may be a replication marker in the old format.
-func (f *positionTracker) annotation(line []byte) {
-	if text, ok := bytes.CutPrefix(line, []byte(oldRunPrefix)); ok {
-		f.beginRun(parseRun(text))
-	} else if text, ok := bytes.CutPrefix(line, []byte(oldAnchorPrefix)); ok {
-		p, _ := parseAnchor(text)
-		f.anchor(p, true)
-	}
-}
-
-func (f *positionTracker) beginRun(r run) {
-	f.lost = f.lost || f.run.left > 0
-	f.run = r
-}
-
 // anchor resets the tracker to position p. If the replication ID is unchanged, p must match the tracked offset, or the
 // position is lost.
-func (f *positionTracker) anchor(p Position, namesBase bool) {
+func (f *positionTracker) anchor(p Position, b bases) {
+	namesBase := f.base != 0 && (f.base == b.current || f.base == b.next)
 	gap := p.ID == f.read.ID && (!f.intact() || f.applied.Offset != p.Offset)
 	*f = positionTracker{base: f.base, baseNamed: f.baseNamed || namesBase, read: p, applied: p, lost: gap}
 }

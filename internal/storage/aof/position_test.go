@@ -1,7 +1,6 @@
 package aof
 
 import (
-	"fmt"
 	"io"
 	"net"
 	"regexp"
@@ -170,20 +169,6 @@ func TestMarkersAreNoEffects(t *testing.T) {
 			t.Errorf("%q: want %t", text, want)
 		}
 	}
-}
-
-// Earlier versions kept the position in annotations.
-func TestPositionInAnnotations(t *testing.T) {
-	push := command("PUSH", "0")
-	old := fmt.Sprintf("#REPL:%s:100:0\r\n#R:%x:%x\r\n%s", idA, len(push), updateRunCRC(0, push), push)
-	mem := withIncr(t, vfs.NewMem(), old)
-	want := Position{ID: idA, Offset: 100 + int64(len(push))}
-	r := newRig(t, mem, Settings{}, wantPosition(t, mem, want))
-	r.w.SetPosition(want)
-	r.feed.Relay(0, command("PUSH", "1"))
-	must(t, r.w.WriteAll())
-	want.Offset += int64(len(push))
-	wantPosition(t, mem, want)
 }
 
 // TestMarkersArePlainCommands sends an increment to a server, as redis-cli --pipe does.

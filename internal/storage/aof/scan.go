@@ -25,7 +25,7 @@ type scanner struct {
 	start, end int
 	parser     resp.Parser
 	args       [][]byte
-	sums       *Sums            // verifies checksums; nil skips the verification
+	sums       Sums
 	tracker    *positionTracker // nil if the position is of no interest
 	// renew, unless nil, takes ownership of the current buffer and returns a new one. The new buffer has size bytes, or
 	// at least as many as the parser needs.
@@ -76,9 +76,10 @@ func (s *scanner) next() (args [][]byte, raw []byte, err error) {
 		case len(b) == 0:
 		case b[0] == '#':
 			if end := bytes.IndexByte(b, '\n'); end >= 0 {
-				if err := s.annotation(b[:end+1]); err != nil {
+				if _, err := s.sums.Line(b[:end+1]); err != nil {
 					return nil, nil, &formatError{s.off, err}
 				}
+				s.consume(end + 1)
 				continue
 			}
 			need = len(b) + 1
@@ -108,9 +109,7 @@ func (s *scanner) next() (args [][]byte, raw []byte, err error) {
 // replication marker, which must not be run.
 func (s *scanner) command(args [][]byte, raw []byte) (isMarker bool) {
 	s.consume(len(raw))
-	if s.sums != nil {
-		s.sums.Add(raw)
-	}
+	s.sums.Add(raw)
 	if s.tracker == nil {
 		return false
 	}
@@ -119,20 +118,6 @@ func (s *scanner) command(args [][]byte, raw []byte) (isMarker bool) {
 	}
 	s.tracker.command(args, raw)
 	return false
-}
-
-// annotation skips a line that is not a command.
-func (s *scanner) annotation(line []byte) error {
-	if s.sums != nil {
-		if _, err := s.sums.Line(line); err != nil {
-			return err
-		}
-	}
-	if s.tracker != nil {
-		s.tracker.annotation(line)
-	}
-	s.consume(len(line))
-	return nil
 }
 
 func (s *scanner) consume(n int) {
