@@ -66,12 +66,7 @@ const (
 // AppendSelect appends the command that selects database db.
 func AppendSelect(dst []byte, db int) []byte {
 	var digits [20]byte
-	d := strconv.AppendInt(digits[:0], int64(db), 10)
-	dst = append(dst, "*2\r\n$6\r\nSELECT\r\n$"...)
-	dst = strconv.AppendInt(dst, int64(len(d)), 10)
-	dst = append(dst, "\r\n"...)
-	dst = append(dst, d...)
-	return append(dst, "\r\n"...)
+	return resp.AppendCommand(dst, []byte("SELECT"), strconv.AppendInt(digits[:0], int64(db), 10))
 }
 
 // checkUnit panics unless p is one or more whole RESP commands.

@@ -12,9 +12,6 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// LogFunc logs one line, given without a newline.
-type LogFunc logs.Func
-
 // Sink receives a file's records in order. An error from it ends the load and is returned unchanged. Byte slices are
 // valid only during the call.
 type Sink interface {
@@ -99,7 +96,7 @@ type LoadOptions struct {
 	SkipModules  bool        // leave out what belongs to unknown modules instead of refusing the file
 	ShowUserData bool        // hide-user-data-from-log no
 	Clock        clock.Clock // for the file's age; nil: the real one
-	Log          LogFunc     // nil: no logging
+	Log          logs.Func   // nil: no logging
 
 	// Progress is called between records about every ProgressEvery bytes (0:
 	// 2 MB) with the number of bytes read. Its error ends the load. May be nil.

@@ -1,8 +1,6 @@
 package rdb
 
 import (
-	"encoding/binary"
-	"math"
 	"strings"
 
 	"sigrun/internal/ds/listpack"
@@ -67,11 +65,6 @@ func (w *ModuleWriter) Uint(n uint64) { w.Buf = AppendLen(append(w.Buf, moduleUi
 
 // Int appends a signed integer. Like all servers, it uses the code of unsigned ones.
 func (w *ModuleWriter) Int(n int64) { w.Uint(uint64(n)) }
-
-// Float appends a float of 32 bits.
-func (w *ModuleWriter) Float(f float32) {
-	w.Buf = binary.LittleEndian.AppendUint32(append(w.Buf, moduleFloat), math.Float32bits(f))
-}
 
 // Double appends a float of 64 bits.
 func (w *ModuleWriter) Double(f float64) { w.Buf = AppendBinaryDouble(append(w.Buf, moduleDouble), f) }
@@ -182,11 +175,6 @@ func (m *ModuleReader) Uint() uint64 { return readPart(m, moduleUint, (*Reader).
 
 // Int reads a signed integer.
 func (m *ModuleReader) Int() int64 { return int64(m.Uint()) }
-
-// Float reads a float of 32 bits.
-func (m *ModuleReader) Float() float32 {
-	return math.Float32frombits(readPart(m, moduleFloat, (*Reader).Uint32))
-}
 
 // Double reads a float of 64 bits.
 func (m *ModuleReader) Double() float64 { return readPart(m, moduleDouble, (*Reader).BinaryDouble) }

@@ -8,7 +8,7 @@ import (
 func allParts(w ModuleWriter) []byte {
 	w.Uint(1 << 40)
 	w.Int(-5)
-	w.Float(1.5)
+	w.Buf = append(w.Buf, moduleFloat, 1, 0, 0, 0) // only the modules of other servers write floats
 	w.Double(-2.25)
 	w.String([]byte("12"))
 	w.CString([]byte("name"))
@@ -16,8 +16,8 @@ func allParts(w ModuleWriter) []byte {
 }
 
 func readsAllParts(m *ModuleReader) bool {
-	return m.Uint() == 1<<40 && m.Int() == -5 && m.Float() == 1.5 && m.Double() == -2.25 &&
-		string(m.String()) == "12" && string(m.CString()) == "name" && m.End() == nil
+	return m.Uint() == 1<<40 && m.Int() == -5 && readPart(m, moduleFloat, (*Reader).Uint32) == 1 &&
+		m.Double() == -2.25 && string(m.String()) == "12" && string(m.CString()) == "name" && m.End() == nil
 }
 
 func TestModuleParts(t *testing.T) {

@@ -131,14 +131,6 @@ func refuseModulePreGA(r *Reader) error {
 	return r.Corruptf("Pre-release module format not supported")
 }
 
-// skipModule skips a module's value: its id, then tagged parts.
-func skipModule(r *Reader) error {
-	if _, err := r.Len(); err != nil {
-		return err
-	}
-	return SkipModuleParts(r)
-}
-
 // SkipModuleParts skips the tagged parts of a module's value or auxiliary data, including the end mark.
 func SkipModuleParts(r *Reader) error {
 	_, err := readModuleParts(r)

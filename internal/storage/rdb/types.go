@@ -115,7 +115,7 @@ var types = [...]typeInfo{
 	TypeHash:            {"hash-hashtable", repeated(skipString, skipString)},
 	TypeZset2:           {"zset-v2", repeated(skipString, fixed(8))},
 	TypeModulePreGA:     {"module-pre-release", refuseModulePreGA},
-	TypeModule2:         {"module-value", skipModule},
+	TypeModule2:         {"module-value", inTurn(skipLen, SkipModuleParts)},
 	TypeHashZipmap:      {"hash-zipmap", skipString},
 	TypeListZiplist:     {"list-ziplist", skipString},
 	TypeSetIntset:       {"set-intset", skipString},

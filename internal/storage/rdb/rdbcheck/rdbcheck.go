@@ -64,7 +64,7 @@ type Counts struct {
 // Check reads a whole RDB file from r, prints a report to w and returns what it found.
 // Write errors are ignored. It may read ahead of the file's end; Result.Size says where that is.
 func Check(r io.Reader, w io.Writer, o Options) Result {
-	source, unreadable := envelope.Open(r)
+	source, err := envelope.Open(r)
 	in := rdb.NewReader(source)
 	if o.Clock == nil {
 		o.Clock = clock.Real
@@ -73,17 +73,14 @@ func Check(r io.Reader, w io.Writer, o Options) Result {
 		o.Values = outerForm{}
 	}
 	c := &checker{
-		source: source, r: in, w: w, o: &o,
+		source: source, r: in, w: w, o: &o, doing: "start",
 		now: int64(clock.Millis(o.Clock)), meta: rdb.NoMeta, typ: noType, selected: map[uint64]bool{},
 	}
 	fmt.Fprintf(w, "[offset 0] Checking RDB file %s\n", o.Name)
-	if unreadable != nil {
-		c.doing = "start"
-		c.fail(c.finding(finding(unreadable.Error())))
-		return c.Result
-	}
 	in.StartChecksum()
-	err := c.run()
+	if err == nil {
+		err = c.run()
+	}
 	c.Version = c.file.Version
 	if err != nil {
 		c.fail(c.finding(err))
@@ -125,18 +122,10 @@ type checker struct {
 	end      bool
 }
 
-// finding is an error whose text appears in the report unchanged.
-type finding string
-
-func (f finding) Error() string { return string(f) }
-
-func findingf(format string, args ...any) error { return finding(fmt.Sprintf(format, args...)) }
-
 // errEnd is the message that valkey-check-rdb prints for any damage without a more specific one.
-const errEnd = finding("Unexpected EOF reading RDB file")
+var errEnd = errors.New("Unexpected EOF reading RDB file")
 
 func (c *checker) run() error {
-	c.doing = "start"
 	if err := c.header(); err != nil {
 		return err
 	}
@@ -148,10 +137,7 @@ func (c *checker) run() error {
 	if err := c.footer(); err != nil {
 		return err
 	}
-	if err := c.source.End(c.r); err != nil {
-		return finding(err.Error())
-	}
-	return nil
+	return c.source.End(c.r)
 }
 
 func (c *checker) header() (err error) {
@@ -159,11 +145,11 @@ func (c *checker) header() (err error) {
 	var bad *rdb.Error
 	switch {
 	case errors.As(err, &bad) && bad.Kind == rdb.Refused:
-		return finding("Wrong signature trying to load DB from file")
+		return errors.New("Wrong signature trying to load DB from file")
 	case err != nil:
 		return err
 	case c.file.Impossible():
-		return findingf("Can't handle RDB format version %d", c.file.Version)
+		return fmt.Errorf("Can't handle RDB format version %d", c.file.Version)
 	case c.file.Foreign():
 		c.info("Foreign RDB version %d detected", c.file.Version)
 	case c.file.Future():
@@ -186,7 +172,7 @@ func (c *checker) footer() error {
 	case got == 0:
 		c.info("RDB file was saved with checksum disabled: no check performed.")
 	case got != want:
-		return finding("RDB CRC error")
+		return errors.New("RDB CRC error")
 	default:
 		c.info("Checksum OK")
 	}

@@ -2,6 +2,7 @@ package rdbcheck
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"sigrun/internal/storage/rdb"
@@ -64,11 +65,11 @@ func (c *checker) typeOf(code byte) (typ byte, err error) {
 	switch {
 	case known:
 	case c.file.Foreign() && code >= rdb.FirstOwnType:
-		err = findingf("Unknown object type %d in RDB file with foreign version %d", code, c.file.Version)
+		err = fmt.Errorf("Unknown object type %d in RDB file with foreign version %d", code, c.file.Version)
 	case c.file.Future():
-		err = findingf("Unknown object type %d in RDB file with future version %d", code, c.file.Version)
+		err = fmt.Errorf("Unknown object type %d in RDB file with future version %d", code, c.file.Version)
 	default:
-		err = findingf("Invalid object type: %d", code)
+		err = fmt.Errorf("Invalid object type: %d", code)
 	}
 	return typ, err
 }
@@ -157,7 +158,7 @@ func (c *checker) aux() error {
 func (c *checker) slotInfo() error { return c.r.SkipLens(3) }
 
 func (c *checker) functionPreGA() error {
-	return findingf("Pre-release function format not supported %d", c.file.Version)
+	return fmt.Errorf("Pre-release function format not supported %d", c.file.Version)
 }
 
 func (c *checker) function() error {
@@ -198,7 +199,7 @@ func (c *checker) keyMeta() error {
 func plainly(err error) error {
 	var bad *rdb.Error
 	if errors.As(err, &bad) && bad.Kind == rdb.Corrupt {
-		return finding(bad.Msg)
+		return errors.New(bad.Msg)
 	}
 	return err
 }
