@@ -268,7 +268,6 @@ const (
 
 	AuditEvents        // audit-events
 	AuditFile          // audit-file
-	AuditQueueBytes    // audit-queue-bytes
 	CommandExtraMemory // command-extra-memory
 	CommandWorkLimit   // command-work-limit
 	LuaMemoryLimit     // lua-memory-limit

@@ -11,10 +11,6 @@ var guardRows = []row{
 		flags: Local | Hidden | Protected | MultiArg,
 	},
 	{id: AuditFile, name: "audit-file", kind: optional, flags: Local | Hidden | Protected | Volatile},
-	{
-		id: AuditQueueBytes, name: "audit-queue-bytes", kind: size(64<<10, math.MaxInt32), def: "4194304",
-		flags: Hidden | Immutable,
-	},
 	{id: CommandExtraMemory, name: "command-extra-memory", kind: size(0, math.MaxInt64), def: "0", flags: Hidden},
 	{id: CommandWorkLimit, name: "command-work-limit", kind: integer(0, math.MaxInt64), def: "50000000", flags: Hidden},
 	{id: LuaMemoryLimit, name: "lua-memory-limit", kind: size(0, math.MaxInt64), def: "256mb", flags: Hidden},

@@ -7,6 +7,9 @@ import (
 	"sigrun/internal/telemetry/audit"
 )
 
+// auditQueueBytes is how many bytes may wait for the audit file before events are dropped.
+const auditQueueBytes = 4 << 20
+
 // openAudit applies the settings of the audit file. It always reopens the file, so that a new one
 // follows a log rotation. After an error nothing has changed.
 func (s *Server) openAudit() error {
@@ -16,7 +19,7 @@ func (s *Server) openAudit() error {
 			path = filepath.Join(s.opt.Config.String(config.Dir), path)
 		}
 		var err error
-		if log, err = audit.Open(s.opt.FS, path, int(s.opt.Config.Int(config.AuditQueueBytes))); err != nil {
+		if log, err = audit.Open(s.opt.FS, path, auditQueueBytes); err != nil {
 			return err
 		}
 	}
