@@ -32,41 +32,10 @@ func (c *aclChecker) check(u *acl.User, spec *command.Spec, argv [][]byte, db in
 // maxKeptArgs is the longest command line whose room a aclChecker keeps.
 const maxKeptArgs = 16 << 10
 
-// readsAllKeys reports whether s may read every key with this command line.
-func (c *aclChecker) readsAllKeys(s *session.Session, spec *command.Spec, argv [][]byte) bool {
-	if !s.Is(session.Restricted) {
-		return true
-	}
-	c.request.Spec, c.request.Argv, c.request.DB = spec, argv, s.DB
-	return c.w.engine.ACL.ReadsAllKeys(s.User(), &c.request)
-}
-
-// mayUsePrefixes is readsAllKeys for the keys with these prefixes, and for writing too if asked.
-func (c *aclChecker) mayUsePrefixes(s *session.Session, cmd *command.Ctx, prefixes []string, write bool) bool {
-	if !s.Is(session.Restricted) {
-		return true
-	}
-	c.request.Spec, c.request.Argv, c.request.DB = cmd.Spec, cmd.Argv, cmd.Tx.DB()
-	return c.w.engine.ACL.MayUsePrefixes(s.User(), &c.request, prefixes, write)
-}
-
-// mayUseKey reports whether the running command of s may read, or with write change, a key that
-// it does not name.
-func (c *aclChecker) mayUseKey(s *session.Session, cmd *command.Ctx, key []byte, write bool) bool {
-	if !s.Is(session.Restricted) {
-		return true
-	}
-	c.request.Spec, c.request.Argv, c.request.DB = cmd.Spec, cmd.Argv, cmd.Tx.DB()
-	return c.w.engine.ACL.MayUseKey(s.User(), &c.request, key, write)
-}
-
-// readablePatterns returns glob patterns for all keys that mayUseKey lets the running command of s read.
-func (c *aclChecker) readablePatterns(s *session.Session, cmd *command.Ctx) []string {
-	if c.readsAllKeys(s, cmd.Spec, cmd.Argv) {
-		return []string{"*"}
-	}
-	c.request.Spec, c.request.Argv, c.request.DB = cmd.Spec, cmd.Argv, cmd.Tx.DB()
-	return c.w.engine.ACL.ReadablePatterns(s.User(), &c.request)
+// requestFor describes the running command in database db to package acl. The result is valid until the next check.
+func (c *aclChecker) requestFor(cmd *command.Ctx, db int) *acl.Request {
+	c.request.Spec, c.request.Argv, c.request.DB = cmd.Spec, cmd.Argv, db
+	return &c.request
 }
 
 // authorize checks a command line of s in database db and logs a denial. It runs on the

@@ -65,10 +65,13 @@ func MayRun(c *command.Ctx, line ...string) bool {
 	return spec != nil && w.Access.check(s.User(), spec, argv, s.DB).Reason == acl.Granted
 }
 
-// readablePatterns returns glob patterns for the keys that a command may read without naming them.
+// ReadablePatterns returns glob patterns for the keys that a command may read without naming them.
 func ReadablePatterns(c *command.Ctx) []string {
 	by := c.Caller.(*caller)
-	return by.worker.Access.readablePatterns(by.frame.session, c)
+	if by.ReadsAllKeys() {
+		return []string{"*"}
+	}
+	return EngineOf(c).ACL.ReadablePatterns(by.frame.session.User(), by.worker.Access.requestFor(c, c.Tx.DB()))
 }
 
 // NoteEvent tells the history what a command has done, and for which user. It passes over the replay of an AOF.
@@ -197,15 +200,20 @@ func (c *caller) Unsent() int {
 }
 
 func (c *caller) ReadsAllKeys() bool {
-	return c.worker.Access.readsAllKeys(c.frame.session, c.frame.ctx.Spec, c.frame.ctx.Argv)
+	w, s, cmd := c.worker, c.frame.session, &c.frame.ctx
+	return !s.Is(session.Restricted) || w.engine.ACL.ReadsAllKeys(s.User(), w.Access.requestFor(cmd, s.DB))
 }
 
 func (c *caller) MayUsePrefixes(prefixes []string, write bool) bool {
-	return c.worker.Access.mayUsePrefixes(c.frame.session, &c.frame.ctx, prefixes, write)
+	w, s, cmd := c.worker, c.frame.session, &c.frame.ctx
+	return !s.Is(session.Restricted) ||
+		w.engine.ACL.MayUsePrefixes(s.User(), w.Access.requestFor(cmd, cmd.Tx.DB()), prefixes, write)
 }
 
 func (c *caller) MayUseKey(key []byte, write bool) bool {
-	return c.worker.Access.mayUseKey(c.frame.session, &c.frame.ctx, key, write)
+	w, s, cmd := c.worker, c.frame.session, &c.frame.ctx
+	return !s.Is(session.Restricted) ||
+		w.engine.ACL.MayUseKey(s.User(), w.Access.requestFor(cmd, cmd.Tx.DB()), key, write)
 }
 
 func (c *caller) Replicated() bool { return c.worker.engine.Feed.HasBacklog() }

@@ -126,20 +126,14 @@ func (ew *effectWriter) append(c *command.Ctx, s *session.Session) {
 	case ew.collecting:
 		return
 	case unwrapped:
-		s.Wrote = ew.w.engine.Feed.AppendUnwrapped(ew.ownUnit())
+		s.Wrote = ew.w.engine.Feed.AppendUnwrapped(&ew.unit)
 	default:
-		s.Wrote = ew.w.engine.Feed.AppendUnit(ew.ownUnit())
+		s.Wrote = ew.w.engine.Feed.AppendUnit(&ew.unit)
 	}
 	ew.appended(s.Wrote)
 	if c.Outcome.Changes > 0 && !c.Spec.Is(command.ReadOnly) {
 		ew.w.Turn.promise(s)
 	}
-}
-
-// ownUnit returns the unit, ready to be appended.
-func (ew *effectWriter) ownUnit() *feed.Unit {
-	ew.unit.Loop = ew.w.Turn.loopIndex
-	return &ew.unit
 }
 
 // pending reports whether the running transaction or script has effects that are not in the feed yet.
@@ -158,7 +152,7 @@ func (ew *effectWriter) endTransaction(s *session.Session) {
 	if ew.unit.Count() == 0 {
 		return
 	}
-	s.Wrote = ew.w.engine.Feed.AppendUnit(ew.ownUnit())
+	s.Wrote = ew.w.engine.Feed.AppendUnit(&ew.unit)
 	ew.appended(s.Wrote)
 	ew.w.Turn.promise(s)
 }
@@ -219,7 +213,7 @@ func (ew *effectWriter) keyExpiredOrEvicted(db int, key []byte, why keyspace.Rea
 		ew.expiredOrEvicted(key, 0)
 	default:
 		ew.unit.Extend(db, 1).Add(nil, word, key)
-		ew.expiredOrEvicted(key, ew.w.engine.Feed.AppendUnit(ew.ownUnit()))
+		ew.expiredOrEvicted(key, ew.w.engine.Feed.AppendUnit(&ew.unit))
 	}
 }
 

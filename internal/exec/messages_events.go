@@ -60,7 +60,8 @@ func (e *keyspaceEvents) isImported(key []byte) bool { return e.inGroup && e.tur
 
 // publish sends a message to a channel such as __keyspace@0__:key.
 func (e *keyspaceEvents) publish(prefix string, db int, suffix, message []byte) {
-	e.channel = append(appendPrefix(e.channel[:0], prefix, db), suffix...)
+	e.channel = strconv.AppendInt(append(e.channel[:0], prefix...), int64(db), 10)
+	e.channel = append(append(e.channel, "__:"...), suffix...)
 	e.publisher.Notify(e.channel, message)
 	if cap(e.channel) > maxKeptMessage {
 		e.channel = nil
@@ -82,8 +83,4 @@ func settingBits(classes command.EventClass) (bits int64) {
 		}
 	}
 	return bits
-}
-
-func appendPrefix(dst []byte, prefix string, db int) []byte {
-	return append(strconv.AppendInt(append(dst, prefix...), int64(db), 10), "__:"...)
 }

@@ -3,7 +3,6 @@ package exec
 import (
 	"strings"
 
-	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
@@ -64,10 +63,8 @@ func enqueue(c *command.Ctx, s *session.Session, databases int) {
 	if q := s.Multi.Queue; !q.Aborted && !s.Multi.WatchChanged() { // or it will never run
 		q.Add(c.Tx.Keyspace().Space(), c.Spec, c.Argv)
 	}
-	if c.Spec.Name == "select" {
-		if db, ok := num.ParseInt(c.Arg(1)); ok && db >= 0 && db < int64(databases) {
-			s.Multi.DB = int(db)
-		}
+	if db, selects := selectedBy(session.Queued{Spec: c.Spec, Argv: c.Argv}, databases); selects {
+		s.Multi.DB = db
 	}
 	c.W.Raw("+QUEUED\r\n")
 }

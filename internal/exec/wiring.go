@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/logs"
@@ -15,7 +16,7 @@ import (
 // newWorker returns a worker for the loop with the given index, or a background worker for session.NoWorker.
 func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
 	w := &worker{engine: e, workerLock: workerLock, Evictor: keyspace.NewEvictor()}
-	w.Tx = e.Keyspace.NewTxn(workerLock, expiryNotifier{&w.effects, &w.Messages.events})
+	w.Tx = e.Keyspace.NewTxn(workerLock, w)
 	w.Tx.Cold().SetDetach(w.waitDetached)
 	w.world = World{Tx: w.Tx, worker: w}
 	w.Turn = turn{loopIndex: index, tx: w.Tx, command: &w.frame.ctx, clock: e.Clock}
@@ -36,7 +37,7 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
 	w.Admission = admission.NewChecker(w, &w.frame.ctx, &e.admission, e.State, e.Config)
 	w.Access = aclChecker{w: w}
 	w.limits = clientLimits{w: w}
-	w.effects = effectWriter{w: w}
+	w.effects = effectWriter{w: w, unit: feed.Unit{Loop: index}}
 	w.output = output{w: w, writer: resp.Writer{Large: w.output.sendLarge}}
 	w.Messages.init(w)
 	e.Stats.Init(&w.Stats, index, w.Tx, w.Turn.keyStats)
@@ -108,27 +109,22 @@ func (w *worker) logDamagedPayload(reason *rdb.Error) {
 	}
 }
 
-// expiryNotifier implements keyspace.Observer. It reports what expires or is evicted to the
-// feed and to subscribers.
-type expiryNotifier struct {
-	feed   *effectWriter
-	events *keyspaceEvents
-}
-
-func (v expiryNotifier) ExpiredOrEvicted(t *keyspace.Txn, key []byte, why keyspace.Reason) {
-	v.feed.keyExpiredOrEvicted(t.DB(), key, why)
+// ExpiredOrEvicted implements keyspace.Observer. It tells the feed and the subscribers.
+func (w *worker) ExpiredOrEvicted(t *keyspace.Txn, key []byte, why keyspace.Reason) {
+	w.effects.keyExpiredOrEvicted(t.DB(), key, why)
 	if why == keyspace.Expired {
-		v.events.KeyEvent(command.EventExpired, "expired", key, t.DB())
+		w.Messages.events.KeyEvent(command.EventExpired, "expired", key, t.DB())
 	} else {
-		v.events.KeyEvent(command.EventEvicted, "evicted", key, t.DB())
+		w.Messages.events.KeyEvent(command.EventEvicted, "evicted", key, t.DB())
 	}
 }
 
-func (v expiryNotifier) FieldsExpired(t *keyspace.Txn, key []byte, parts [][]byte, gone bool) {
-	v.feed.fieldsExpired(t.DB(), key, parts)
-	v.events.KeyEvent(command.EventExpired|command.EventHash, "hexpired", key, t.DB())
-	v.events.FieldEvent("hexpired", key, parts, t.DB())
+// FieldsExpired implements keyspace.Observer.
+func (w *worker) FieldsExpired(t *keyspace.Txn, key []byte, parts [][]byte, gone bool) {
+	w.effects.fieldsExpired(t.DB(), key, parts)
+	w.Messages.events.KeyEvent(command.EventExpired|command.EventHash, "hexpired", key, t.DB())
+	w.Messages.events.FieldEvent("hexpired", key, parts, t.DB())
 	if gone {
-		v.events.KeyEvent(command.EventGeneric, "del", key, t.DB())
+		w.Messages.events.KeyEvent(command.EventGeneric, "del", key, t.DB())
 	}
 }

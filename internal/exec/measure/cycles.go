@@ -49,7 +49,7 @@ func (r *Recorder) PublishCalls() { r.publishedCalls.Store(r.Calls) }
 
 // Cycles combines the turns of all loops. Any goroutine may call it.
 func (m *Server) Cycles() (c Cycles) {
-	for _, r := range m.recorders() {
+	for _, r := range m.recorders.Load() {
 		c.Longest = max(c.Longest, r.cycles.longest.Load())
 		c.Requests = max(c.Requests, r.cycles.requests.Load())
 		c.Ticks += r.cycles.ticks.Load()

@@ -77,7 +77,7 @@ func (r *Recorder) chargeKeys(c *command.Ctx, s *session.Session, elapsed time.D
 // and the milliseconds that the samples cover. The caller has locked all partitions.
 func (m *Server) HotKeys(byTime bool) (tops []hotkeys.Top, millis int64) {
 	var all []*hotkeys.Sketch
-	for _, r := range m.recorders() {
+	for _, r := range m.recorders.Load() {
 		if byTime {
 			all = append(all, &r.hotKeys.byTime)
 		} else {
@@ -89,7 +89,7 @@ func (m *Server) HotKeys(byTime bool) (tops []hotkeys.Top, millis int64) {
 
 // ForgetHotKeys drops all samples. The caller has locked all partitions.
 func (m *Server) ForgetHotKeys() {
-	for _, r := range m.recorders() {
+	for _, r := range m.recorders.Load() {
 		r.hotKeys.byCalls.Reset()
 		r.hotKeys.byTime.Reset()
 	}
@@ -104,7 +104,7 @@ func (m *Server) HotKeySession() *hotkeys.Session { return m.hotKeySession.Load(
 // has locked all partitions.
 func (m *Server) SetHotKeySession(s *hotkeys.Session) {
 	m.hotKeySession.Store(s)
-	for _, r := range m.recorders() {
+	for _, r := range m.recorders.Load() {
 		r.hotKeys.session = s
 		r.hotKeys.tallies = [hotkeys.Metrics]hotkeys.Tally{}
 		r.timer.timeAll = true // for the rest of this window
@@ -114,7 +114,7 @@ func (m *Server) SetHotKeySession(s *hotkeys.Session) {
 // SessionTally returns what the session has counted of a metric on all loops. The caller has locked all partitions.
 func (m *Server) SessionTally(metric hotkeys.Metric) (hotkeys.Totals, []hotkeys.Top) {
 	var all []*hotkeys.Tally
-	for _, r := range m.recorders() {
+	for _, r := range m.recorders.Load() {
 		all = append(all, &r.hotKeys.tallies[metric])
 	}
 	return hotkeys.Sum(all)

@@ -80,7 +80,7 @@ func (l *latencies) tracked(id int, calls uint64) uint64 {
 
 // ConfigureLatency applies latency-tracking. The caller has locked all partitions.
 func (m *Server) ConfigureLatency() {
-	for _, r := range m.recorders() {
+	for _, r := range m.recorders.Load() {
 		r.latencies.setTracking(m.Config.Bool(config.LatencyTracking), r.Commands)
 	}
 }

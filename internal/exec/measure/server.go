@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/ds/cowlist"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/hotkeys"
 	"sigrun/internal/telemetry/stats"
@@ -23,22 +24,12 @@ type Server struct {
 	History    history.History
 	Traces     trace.Set
 
-	included atomic.Pointer[[]*Recorder]
-	auditor  atomic.Pointer[auditor]
-	slots    atomic.Pointer[[hashslot.Slots]SlotUse] // nil until it is needed
+	recorders cowlist.List[*Recorder]
+	auditor   atomic.Pointer[auditor]
+	slots     atomic.Pointer[[hashslot.Slots]SlotUse] // nil until it is needed
 
 	hotKeySession atomic.Pointer[hotkeys.Session]
 }
 
-// Include makes r count toward all sums. Only one goroutine at a time may call it.
-func (m *Server) Include(r *Recorder) {
-	all := append(m.recorders(), r)
-	m.included.Store(&all)
-}
-
-func (m *Server) recorders() []*Recorder {
-	if all := m.included.Load(); all != nil {
-		return *all
-	}
-	return nil
-}
+// Include makes r count toward all sums.
+func (m *Server) Include(r *Recorder) { m.recorders.Add(r) }

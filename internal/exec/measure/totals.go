@@ -24,7 +24,7 @@ type ScriptRuns struct {
 // Totals adds up the counts. The caller holds all worker locks.
 func (m *Server) Totals() Totals {
 	t := Totals{Errors: map[string]uint64{}}
-	for _, r := range m.recorders() {
+	for _, r := range m.recorders.Load() {
 		keys := r.keyStats()
 		t.Keys.Hits += keys.Hits
 		t.Keys.Misses += keys.Misses
@@ -63,7 +63,7 @@ func (t *CommandTotal) add(r *Recorder, id int) {
 
 // Command returns the counts of the command with this Spec.ID. The caller holds all worker locks.
 func (m *Server) Command(id int) (t CommandTotal) {
-	for _, r := range m.recorders() {
+	for _, r := range m.recorders.Load() {
 		t.add(r, id)
 	}
 	return t
@@ -72,7 +72,7 @@ func (m *Server) Command(id int) (t CommandTotal) {
 // AddCommands adds the counts of one loop's workers to totals, which is indexed by Spec.ID. The caller holds that
 // loop's worker lock. session.NoWorker stands for the workers without a loop, and needs all worker locks.
 func (m *Server) AddCommands(totals []CommandTotal, loop int) {
-	for _, r := range m.recorders() {
+	for _, r := range m.recorders.Load() {
 		if r.loop != loop {
 			continue
 		}
@@ -85,7 +85,7 @@ func (m *Server) AddCommands(totals []CommandTotal, loop int) {
 // RecentCalls is the number of commands that had run at the last cron of each loop. Any
 // goroutine may call it.
 func (m *Server) RecentCalls() (n uint64) {
-	for _, r := range m.recorders() {
+	for _, r := range m.recorders.Load() {
 		n += r.publishedCalls.Load()
 	}
 	return n
@@ -96,7 +96,7 @@ func (m *Server) Reset() {
 	if all := m.slots.Load(); all != nil {
 		clear(all[:])
 	}
-	for _, r := range m.recorders() {
+	for _, r := range m.recorders.Load() {
 		clear(r.Commands)
 		r.latencies.reset()
 		r.cycles.reset()

@@ -37,7 +37,7 @@ var Panics = []Edit{
 	{File: "internal/module/search/knn/builder.go", Old: "x.graph.Link(", New: `
 		if b.linking == 40 { panic("injected") }
 		x.graph.Link(`},
-	{File: "internal/exec/wiring.go", Old: "	v.feed.keyExpiredOrEvicted(", New: `
+	{File: "internal/exec/wiring.go", Old: "	w.effects.keyExpiredOrEvicted(", New: `
 		if string(key) == "doomed" { panic("injected") }
-		v.feed.keyExpiredOrEvicted(`},
+		w.effects.keyExpiredOrEvicted(`},
 }
