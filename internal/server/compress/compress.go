@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/eviction"
@@ -98,7 +99,7 @@ func (c *Compressor) Check(calls uint64) {
 	}
 	c.allowExpansion(used, limit)
 	if c.task(used) != nothing || c.codec.Stats.DictionaryBytes.Load() > 0 {
-		c.signal()
+		event.Notify(c.wake)
 	}
 }
 
@@ -124,13 +125,6 @@ func (c *Compressor) allowExpansion(used, limit int64) {
 		hot = max(hot, policy.Reserve())
 	}
 	policy.Allow(often, hot)
-}
-
-func (c *Compressor) signal() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
 }
 
 // These parts of the limit mark how much room is left.
@@ -223,7 +217,7 @@ func (c *Compressor) compressBatch(tx *keyspace.Txn, t task, unlocked func(func(
 	c.opt.Host.Cycle.Compress.Stored.Add(int64(b.tally.stored))
 	c.opt.Host.Cycle.Compress.Rejected.Add(int64(b.tally.rejected))
 	if c.trainer.note(b) {
-		c.signal()
+		event.Notify(c.wake)
 	}
 	return b.tally
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/ledger"
@@ -116,7 +117,7 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
 	if !compressionWorks {
 		return false
 	}
-	c.signal()
+	event.Notify(c.wake)
 	return used <= goal+ledger.Overshoot(limit)
 }
 

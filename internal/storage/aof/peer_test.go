@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
@@ -209,7 +210,7 @@ func TestPeerReadsOurs(t *testing.T) {
 	safe := make(chan struct{}, 1)
 	w := NewWriter(Options{
 		Config: config(fsys, &j), Settings: Settings{Timestamps: true, Checksums: true}, Feed: f, Clock: clock.Real,
-		OnSafe: func() { request(safe) },
+		OnSafe: func() { event.Notify(safe) },
 	}, &Manifest{})
 	must(t, w.Start(LoadResult{}, false, func(io.Writer) error { return nil }))
 	add := func(times int) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
@@ -361,12 +362,5 @@ func (k *workers) stop() {
 	k.wait.Wait()
 }
 
-func (k *workers) commit() { request(k.toCommit) }
-func (k *workers) sync()   { request(k.toSync) }
-
-func request(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default: // a request is already pending
-	}
-}
+func (k *workers) commit() { event.Notify(k.toCommit) }
+func (k *workers) sync()   { event.Notify(k.toSync) }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/vfs"
@@ -451,7 +452,7 @@ func TestManyLoops(t *testing.T) {
 				Config: config(mem, &j), Settings: Settings{Policy: policy}, Feed: f, Clock: clock.NewManual(1e12),
 				OnSafe: func() {
 					for _, c := range wakeUp {
-						request(c)
+						event.Notify(c)
 					}
 				},
 			}, &Manifest{})
