@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -111,14 +112,11 @@ func (s *Server) resetCounts() {
 // renameCommands applies the rename-command directives. It ignores a command that is in the catalog
 // but has no handler in this server.
 func (s *Server) renameCommands() error {
-	known := map[string]bool{}
-	for _, row := range builtin.Commands() {
-		known[row.Name] = true
-	}
 	for _, r := range s.opt.Config.Directives().Renames {
 		from := strings.ToLower(r.From)
+		known := slices.ContainsFunc(builtin.Commands(), func(row *command.Spec) bool { return row.Name == from })
 		switch found, free := s.table.Rename(from, strings.ToLower(r.To)); {
-		case !found && !known[from]:
+		case !found && !known:
 			return fmt.Errorf("rename-command %s: No such command in rename-command", r.From)
 		case !free:
 			return fmt.Errorf("rename-command %s: Target command name already exists", r.From)

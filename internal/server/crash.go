@@ -65,12 +65,8 @@ func (o *Options) TraceBy(name string) {
 func (o *Options) logTrace() {
 	o.Logf(logs.Warning, "------ STACK TRACE ------")
 	trace := make([]byte, traceMost)
-	o.writeRaw(string(trace[:runtime.Stack(trace, true)]))
-	o.Logf(logs.Warning, "------ STACK TRACE DONE ------")
-}
-
-func (o *Options) writeRaw(text string) {
 	if o.Logger != nil {
-		o.Logger.Raw(text)
+		o.Logger.Raw(string(trace[:runtime.Stack(trace, true)]))
 	}
+	o.Logf(logs.Warning, "------ STACK TRACE DONE ------")
 }

@@ -11,10 +11,6 @@ const errMisconfRDB = command.ReplyError("MISCONF Valkey is configured to save R
 	"Commands that may modify the data set are disabled, because this instance is configured to report errors during writes " +
 	"if RDB snapshotting fails (stop-writes-on-bgsave-error option). Please check the Valkey logs for details about the RDB error.")
 
-func misconfAOF(err error) error {
-	return command.ReplyError("MISCONF Errors writing to the AOF file: " + vfs.Reason(err))
-}
-
 // diskFailed makes the server refuse writes. It also releases the replies to reads that wait for
 // the failed write.
 func (s *Server) diskFailed(upTo uint64) {
@@ -37,7 +33,7 @@ func (c *core) DiskError() error {
 		return err
 	}
 	if err := c.persist.AOF.Err(); err != nil {
-		return misconfAOF(err)
+		return command.ReplyError("MISCONF Errors writing to the AOF file: " + vfs.Reason(err))
 	}
 	if c.persist.Saver.Broken() && !c.group.Governs() { // a group's data do not depend on that file
 		return errMisconfRDB

@@ -21,6 +21,7 @@ func machine() stats.Machine {
 	m := stats.Machine{RSS: residentBytes, CPU: cpuUsages, Thread: threadUsage}
 	var u unix.Utsname
 	if unix.Uname(&u) == nil {
+		text := unix.ByteSliceToString
 		m.OS = text(u.Sysname[:]) + " " + text(u.Release[:]) + " " + text(u.Machine[:])
 	}
 	var i unix.Sysinfo_t
@@ -53,10 +54,11 @@ func availableBytes() int64 {
 // server has reserved a part of that.
 var addressRoom = offheap.DefaultReserve()
 
-// text is a C string.
-func text(b []byte) string {
-	s, _, _ := bytes.Cut(b, []byte{0})
-	return string(s)
+// statFields returns the fields that follow the name in a stat file of /proc. The name is in brackets, and may hold
+// anything.
+func statFields(path string) ([][]byte, error) {
+	b, err := vfs.ReadFile(vfs.OS(""), path)
+	return bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:]), err
 }
 
 // statm is a descriptor of the process's memory statistics. It stays open for the life of the process, because the
@@ -105,14 +107,9 @@ func threadUsage(id int) (system, user int64, ok bool) {
 		err := unix.Getrusage(unix.RUSAGE_THREAD, &u)
 		return micros(u.Stime) / tick * tick, micros(u.Utime) / tick * tick, err == nil
 	}
-	b, err := vfs.ReadFile(vfs.OS(""), "/proc/self/task/"+strconv.Itoa(id)+"/stat")
-	if err != nil {
-		return 0, 0, false
-	}
-	// The second field is the thread's name in brackets, which may hold anything.
-	fields := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
+	fields, err := statFields("/proc/self/task/" + strconv.Itoa(id) + "/stat")
 	const userAt, systemAt = 11, 12
-	if len(fields) <= systemAt {
+	if err != nil || len(fields) <= systemAt {
 		return 0, 0, false
 	}
 	user, _ = num.ParseInt(fields[userAt])

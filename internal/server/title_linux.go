@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"sync"
@@ -40,12 +39,10 @@ func setTitle(text string) error {
 // titleMemory is where arguments and environment lie.
 func titleMemory() (from, to int64, err error) {
 	const path = "/proc/self/stat"
-	b, err := vfs.ReadFile(vfs.OS(""), path)
+	fields, err := statFields(path)
 	if err != nil {
 		return 0, 0, err
 	}
-	// The second field is the thread's name in brackets, which may hold anything.
-	fields := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
 	const argStart, envEnd, most = 45, 48, 4 << 20
 	if len(fields) > envEnd {
 		from, _ = num.ParseInt(fields[argStart])

@@ -19,7 +19,6 @@ type credentials struct {
 	*Options
 	clientLog *logs.Limited
 	set       atomic.Pointer[tlsconfig.Set] // in force; nil before TLS was first asked for
-	checking  atomic.Bool                   // a background check of the files is running
 
 	mu     sync.Mutex // guards what follows, and is held while files are read
 	now    tlsconfig.Options
@@ -178,29 +177,21 @@ func (c *credentials) handshakeFailed(err error, remote, local string) {
 // background, so a hanging disk blocks nothing.
 func (c *credentials) reloadIfDue() {
 	period := c.Config.Int(config.TLSAutoReloadInterval)
-	if period == 0 || !c.wanted() || !c.checking.CompareAndSwap(false, true) {
+	if period == 0 || !c.wanted() || !c.mu.TryLock() { // whoever holds the lock is reading the files
 		return
 	}
-	if !c.mu.TryLock() {
-		c.checking.Store(false) // the settings are just being changed
-		return
-	}
-	due := clock.Real.Mono().Sub(c.looked) >= time.Duration(period)*time.Second
-	c.mu.Unlock()
-	if !due {
-		c.checking.Store(false)
+	if clock.Real.Mono().Sub(c.looked) < time.Duration(period)*time.Second {
+		c.mu.Unlock()
 		return
 	}
 	go func() {
-		defer c.checking.Store(false)
+		defer c.mu.Unlock()
 		c.check()
 	}()
 }
 
-// check starts to use the files if they have changed and are valid.
+// check starts to use the files if they have changed and are valid. The caller holds c.mu.
 func (c *credentials) check() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.looked = clock.Real.Mono()
 	set, err := tlsconfig.Load(c.FS, c.Clock, c.now)
 	switch {
