@@ -67,7 +67,7 @@ func (r *DryRun) apply(args [][]byte) error {
 	if err == nil && slices.Contains(unrehearsed, spec.Name) {
 		return nil
 	}
-	if r.m.Keyspace.Occupied() > r.limit {
+	if r.m.Keyspace.Space().InUse() > r.limit {
 		r.Partial = true
 		r.m.Keyspace.StopTheWorld(func(t *keyspace.Txn) { t.Global().Flush(-1, false) })
 	}

@@ -141,7 +141,7 @@ func (t *transfer) oldKeys() (n int64) {
 func (im *importer) room() int64 {
 	room := int64(math.MaxInt64)
 	if im.opt.FreeMemory != nil {
-		room = im.opt.FreeMemory() - memoryReserve + im.opt.Keyspace.Idle()
+		room = im.opt.FreeMemory() - memoryReserve + im.opt.Keyspace.Space().Idle()
 	}
 	limit := int64(im.opt.Config.Uint(config.MaxMemory))
 	if limit > 0 && !im.opt.Config.Bool(config.ReplicaIgnoreMaxMemory) {

@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/admin/statscmd"
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
@@ -77,12 +78,7 @@ func (k *housekeeper) endRest() {
 }
 
 // wake asks for a round now.
-func (k *housekeeper) wake() {
-	select {
-	case k.woken <- struct{}{}:
-	default: // one is due already
-	}
-}
+func (k *housekeeper) wake() { event.Notify(k.woken) }
 
 // run does the rounds until stop.
 func (k *housekeeper) run() {
@@ -173,7 +169,7 @@ func (k *housekeeper) round() {
 	if now.Sub(k.sampled) >= samplePeriod*9/10 {
 		k.sampled = now
 		k.background.Do(func(tx *keyspace.Txn) { s.host.KeyCounts.Update(tx) })
-		s.ks.ReleaseUnused()
+		s.ks.Space().ReleaseUnused()
 		k.reclaimer.Check()
 		k.sample(now)
 	}

@@ -25,7 +25,7 @@ import (
 type evictor struct {
 	s     *core
 	limit atomic.Int64 // maxmemory in bytes; 0 for none
-	paid  atomic.Int64 // the part of Keyspace.Grown that the steps have paid for
+	paid  atomic.Int64 // the part of offheap.Space.Grown that the steps have paid for
 	loops int64
 	kick  chan struct{} // wakes the housekeeper
 
@@ -85,12 +85,7 @@ var policies = [...]eviction.Policy{
 	config.EvictAllKeysAdaptive:  eviction.AllKeysAdaptive,
 }
 
-func (v *evictor) wake() {
-	select {
-	case v.kick <- struct{}{}:
-	default:
-	}
-}
+func (v *evictor) wake() { event.Notify(v.kick) }
 
 // keepsKeys are the states in which keys neither expire nor are evicted. During a load, for
 // example, later commands of the AOF may still need them.
@@ -123,16 +118,13 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool,
 	}
 	meter := v.s.host.Meter
 	over := meter.LimitedFor(tx) > v.reservations.goal(limit).bytes
-	if !over && !v.hasGrown() {
-		v.within()
-		return true, nil
+	if v.hasGrown() && c.Spec.UsesData() && !c.Spec.Is(command.ReadOnly) {
+		v.defragment(tx, maxDefragTime) // slowing readers down would not slow the growth
 	}
-	p := pressure{tx: tx, sampler: sampler, limit: limit, maxTime: v.tenacity()}
-	p.over[ledger.Data] = over
-	if c.Spec.UsesData() && !c.Spec.Is(command.ReadOnly) {
-		p.defragTime = maxDefragTime // slowing readers down would not slow the growth
+	result := freedEnough
+	if over {
+		result = v.reclaim(pressure{tx: tx, sampler: sampler, limit: limit, maxTime: v.tenacity()})
 	}
-	result := v.reclaim(p)
 	if result == freedEnough {
 		v.within()
 		return true, nil
@@ -216,9 +208,12 @@ func (v *evictor) slice(tx *keyspace.Txn, sampler *keyspace.Evictor) outcome {
 	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() {
 		return freedNothing
 	}
-	p := pressure{tx: tx, sampler: sampler, limit: limit, maxTime: sliceTime, defragTime: maxDefragTime,
-		forReservation: v.reservations.pending()}
-	p.over[ledger.Data] = v.s.host.Meter.Limited() > v.reservations.goal(limit).bytes
+	p := pressure{tx: tx, sampler: sampler, limit: limit, maxTime: sliceTime, forReservation: v.reservations.pending()}
+	over := v.s.host.Meter.Limited() > v.reservations.goal(limit).bytes
+	v.defragment(tx, maxDefragTime)
+	if !over {
+		return freedEnough
+	}
 	return v.reclaim(p)
 }
 

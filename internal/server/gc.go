@@ -111,5 +111,5 @@ func (c *collector) makeRoom(held, room int64) {
 		c.baseline = max(size-held/2, 0) // at most half of what is held is alive on the heap
 	}
 	left := room - max(size-c.baseline, held)
-	c.ks.Scavenge(func(int64) bool { return c.ks.Idle() > max(left, minGarbage) })
+	c.ks.Space().Scavenge(func(int64) bool { return c.ks.Space().Idle() > max(left, minGarbage) })
 }

@@ -47,11 +47,11 @@ func TestCollectorReturnsIdlePagesThatDoNotFit(t *testing.T) {
 	heap.Free(heap.Alloc(20<<20, offheap.Transient), offheap.Transient)
 	c := collector{ks: ks}
 	c.makeRoom(1<<20, 1<<40)
-	if idle := ks.Idle(); idle < 16<<20 {
+	if idle := ks.Space().Idle(); idle < 16<<20 {
 		t.Fatalf("with much room, only %d bytes stay idle", idle)
 	}
 	c.makeRoom(50<<20, 51<<20)
-	if idle := ks.Idle(); idle > minGarbage {
+	if idle := ks.Space().Idle(); idle > minGarbage {
 		t.Errorf("%d bytes stay idle", idle)
 	}
 }

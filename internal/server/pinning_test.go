@@ -101,17 +101,17 @@ func TestPinnedElementsChangeWhileTheyAreSent(t *testing.T) {
 func TestPinnedValueStaysWhereItWasReceived(t *testing.T) {
 	const size = 4 << 20
 	withLargeValues(t, func(t *testing.T, r *busyRig) {
-		c, before := r.dial(), r.ks.Occupied()
+		c, before := r.dial(), r.ks.Space().InUse()
 		request := testkit.AppendCommand(nil, "SET", "k", patterned(1, size), "EX", "1000")
 		testkit.NoError(t, c.SendRaw(request[:size/2]))
-		testkit.Eventually(t, "a block", func() bool { return r.ks.Occupied() > before+size })
+		testkit.Eventually(t, "a block", func() bool { return r.ks.Space().InUse() > before+size })
 		testkit.NoError(t, c.SendRaw(request[size/2:]))
 		expect(t, c, "OK")
-		if n := r.ks.Mapped() - before; n >= 2*size {
+		if n := r.ks.Space().Mapped() - before; n >= 2*size {
 			t.Errorf("a value of %d bytes took %d", size, n)
 		}
 		testkit.NoError(t, c.SendRaw(request[:size/2])) // and is never finished
-		testkit.Eventually(t, "another block", func() bool { return r.ks.Occupied() > before+2*size })
+		testkit.Eventually(t, "another block", func() bool { return r.ks.Space().InUse() > before+2*size })
 		c.Close()
 	})
 }

@@ -8,33 +8,12 @@ import (
 	"sigrun/internal/sys/ledger"
 )
 
-// steps are what the server does when an account of the ledger is over its limit, from the least harmful to the most.
+// This file has the steps that the server takes when its memory is over a limit, from the least harmful to the most.
 // Commands run them during admission, and the housekeeper continues where commands ran out of time.
-//
-// A step returns freedNothing to pass the problem on. If the data is still over its limit after the last step, the
-// server refuses writes. The steps for gaps free no data and always pass on, so gaps cause no evictions or errors.
-var steps = [...]struct {
-	account ledger.Account
-	run     func(*evictor, pressure) outcome
-}{
-	{ledger.Fragmentation, (*evictor).returnPages},
-	{ledger.Fragmentation, (*evictor).defragment},
-	{ledger.Data, (*evictor).offload},
-	{ledger.Data, (*evictor).compress},
-	{ledger.Data, (*evictor).evictKeys},
-}
 
-// pressure describes one run of the steps.
+// pressure describes one attempt to bring the data back within maxmemory.
 type pressure struct {
-	over [ledger.Accounts]bool // the accounts whose steps run
-	tx   *keyspace.Txn         // its owner holds its worker lock and has no partition locked
-
-	// For Fragmentation.
-	defragTime         time.Duration // the most that the caller spends on them
-	fragmentationLimit int64         // bytes
-	deadline           clock.Mono
-
-	// For Data.
+	tx             *keyspace.Txn     // its owner holds its worker lock and has no partition locked
 	sampler        *keyspace.Evictor // picks the keys to evict
 	limit          int64             // maxmemory
 	maxTime        time.Duration     // how long each step may take
@@ -52,33 +31,40 @@ const (
 	maxUnpaidGrowth = 16 << 20
 )
 
-// reclaim runs the steps. The caller has filled in p, except for the limit and the deadline of Fragmentation.
+// defragment works for up to atMost if fragmentation is over its limit. It frees no data, so fragmentation causes no
+// evictions or errors. The owner of tx holds its worker lock and has no partition locked.
+func (v *evictor) defragment(tx *keyspace.Txn, atMost time.Duration) {
+	if !v.hasGrown() {
+		return
+	}
+	deadline := clock.Real.Mono().Add(time.Duration(v.payForGrowth(atMost) * defragNanosPerByte))
+	if limit := v.fragmentationLimit(); v.s.ks.Slack()+v.s.ks.Space().Idle() > limit {
+		v.reclaimer.ReturnPages(limit, deadline)
+		v.reclaimer.Defragment(tx, limit, deadline)
+	}
+}
+
+// reclaim offloads, compresses or else evicts data that is over its limit. If it frees nothing, writes are refused.
 func (v *evictor) reclaim(p pressure) outcome {
-	if p.defragTime > 0 && v.hasGrown() {
-		p.deadline = clock.Real.Mono().Add(time.Duration(v.payForGrowth(p.defragTime) * defragNanosPerByte))
-		p.fragmentationLimit = v.fragmentationLimit()
-		p.over[ledger.Fragmentation] = v.s.ks.Slack()+v.s.ks.Idle() > p.fragmentationLimit
+	switch {
+	case v.offloader != nil && v.charged(p.tx) <= v.reservations.goal(p.limit).bytes:
+		return offloading
+	case p.forReservation && v.compressor.Shrink(p.tx, v.reservations.goal(p.limit).bytes, p.maxTime):
+		return outOfTime
+	case !p.forReservation && v.compressor.Reclaim(p.tx, p.maxTime):
+		return compressing
 	}
-	for _, step := range &steps {
-		if !p.over[step.account] {
-			continue
-		}
-		if result := step.run(v, p); result != freedNothing {
-			return result
-		}
-	}
-	if p.over[ledger.Data] {
-		return freedNothing
-	}
-	return freedEnough
+	return v.evictKeys(p)
 }
 
 // hasGrown reports whether a server with maxmemory has growth that no run of the steps has paid for.
-func (v *evictor) hasGrown() bool { return v.limit.Load() > 0 && v.s.ks.Grown() > v.paid.Load() }
+func (v *evictor) hasGrown() bool {
+	return v.limit.Load() > 0 && v.s.ks.Space().Grown() > v.paid.Load()
+}
 
 // payForGrowth returns the bytes of growth that a run pays for in that time. Concurrent runs may pay for the same.
 func (v *evictor) payForGrowth(atMost time.Duration) int64 {
-	grown := v.s.ks.Grown()
+	grown := v.s.ks.Space().Grown()
 	from := max(v.paid.Load(), grown-maxUnpaidGrowth)
 	to := min(from+int64(atMost)/defragNanosPerByte, grown)
 	v.paid.Store(to)
@@ -89,33 +75,6 @@ func (v *evictor) payForGrowth(atMost time.Duration) int64 {
 // to the keyspace, so their reservations are added.
 func (v *evictor) fragmentationLimit() int64 {
 	return ledger.FragmentationLimit(v.limit.Load(), v.s.host.Meter.Limited()) + v.s.engine.Memory.Held()
-}
-
-func (v *evictor) returnPages(p pressure) outcome {
-	v.reclaimer.ReturnPages(p.fragmentationLimit, p.deadline)
-	return freedNothing
-}
-
-func (v *evictor) defragment(p pressure) outcome {
-	v.reclaimer.Defragment(p.tx, p.fragmentationLimit, p.deadline)
-	return freedNothing
-}
-
-func (v *evictor) offload(p pressure) outcome {
-	if v.offloader == nil || v.charged(p.tx) > v.reservations.goal(p.limit).bytes {
-		return freedNothing
-	}
-	return offloading
-}
-
-func (v *evictor) compress(p pressure) outcome {
-	switch {
-	case p.forReservation && v.compressor.Shrink(p.tx, v.reservations.goal(p.limit).bytes, p.maxTime):
-		return outOfTime
-	case !p.forReservation && v.compressor.Reclaim(p.tx, p.maxTime):
-		return compressing
-	}
-	return freedNothing
 }
 
 func (v *evictor) evictKeys(p pressure) outcome {
@@ -131,9 +90,9 @@ func (v *evictor) evictKeys(p pressure) outcome {
 }
 
 // reclaimReplay implements keyspace.Keyspace.Reclaim. Loaders and the stream from a primary may neither evict nor
-// refuse, so they offload or compress in a way of their own instead of running the steps for Data.
+// refuse, so they offload or compress in a way of their own instead of calling reclaim.
 func (v *evictor) reclaimReplay(tx *keyspace.Txn, atMost time.Duration) {
-	v.reclaim(pressure{tx: tx, defragTime: min(atMost, maxDefragTime)})
+	v.defragment(tx, min(atMost, maxDefragTime))
 	if v.offloader == nil || !v.offloader.MakeRoom(tx) {
 		v.compressor.MakeRoom(tx, atMost)
 	}

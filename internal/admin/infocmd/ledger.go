@@ -26,7 +26,7 @@ func balances(r *report) [ledger.Accounts]int64 {
 	all := [ledger.Accounts]int64{
 		ledger.Data:          m.Data + m.Modules + m.Scripts + m.Own,
 		ledger.Clients:       m.Clients,
-		ledger.Fragmentation: e.Keyspace.Slack() + e.Keyspace.Idle(),
+		ledger.Fragmentation: e.Keyspace.Slack() + e.Keyspace.Space().Idle(),
 		ledger.Commands:      e.Memory.Held(),
 		// The figure of replication includes the feed, but is 0 if only the AOF reads it.
 		ledger.Replication: max(r.repl.Memory, int64(e.Feed.End()-feedStart)),

@@ -84,7 +84,7 @@ func mallocStats(c *command.Ctx) error {
 		b = append(append(b, name...), ": "...)
 		b = append(strconv.AppendInt(b, ks.UsedFor(offheap.Purpose(p)), 10), '\n')
 	}
-	b = strconv.AppendInt(append(b, "provided by the system: "...), ks.Mapped(), 10)
+	b = strconv.AppendInt(append(b, "provided by the system: "...), ks.Space().Mapped(), 10)
 	c.W.Verbatim("txt", append(b, '\n'))
 	return nil
 }

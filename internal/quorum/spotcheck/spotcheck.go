@@ -58,7 +58,7 @@ func (s *Sampler) Take(t *keyspace.Txn) quorum.Sample {
 		size += len(name) + min(outside, sampleBytes)
 	}
 	for len(sample.Keys) < sampleKeys && size < sampleBytes {
-		s.cursor = t.Database().Scan(s.cursor, 1, add)
+		s.cursor, _ = t.Scan(nil, s.cursor, 1, add)
 		if s.cursor == 0 {
 			s.db++
 			break

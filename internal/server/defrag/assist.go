@@ -31,8 +31,8 @@ type assists struct {
 // ReturnPages returns idle pages to the system while the gaps exceed limit bytes. It stops at the deadline.
 // It needs no worker lock.
 func (r *Reclaimer) ReturnPages(limit int64, deadline clock.Mono) {
-	excess := r.ks.Idle() - max(limit-r.ks.Slack(), limit/2)
-	r.stats.Scavenged.Add(r.ks.Scavenge(func(returned int64) bool {
+	excess := r.ks.Space().Idle() - max(limit-r.ks.Slack(), limit/2)
+	r.stats.Scavenged.Add(r.ks.Space().Scavenge(func(returned int64) bool {
 		return returned < excess && clock.Real.Mono() < deadline
 	}))
 }
@@ -53,7 +53,7 @@ func (r *Reclaimer) assist(tx *keyspace.Txn, limit int64) bool {
 	slack := r.ks.Slack()
 	a.stubborn = min(a.stubborn, slack)
 	// After a pass in vain, the next one waits for a good amount of new slack.
-	tolerated := max(limit-r.ks.Idle(), limit/2, a.stubborn+limit/4)
+	tolerated := max(limit-r.ks.Space().Idle(), limit/2, a.stubborn+limit/4)
 	if slack <= tolerated {
 		return false
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
@@ -78,7 +79,7 @@ func (r *Reclaimer) Close() {
 }
 
 // Check starts work if there is enough waste. Call it at least once a second.
-func (r *Reclaimer) Check() { signal(r.check) }
+func (r *Reclaimer) Check() { event.Notify(r.check) }
 
 // Settle says that the data has shrunk for good, so that the next Check returns all idle pages.
 func (r *Reclaimer) Settle() { r.settle.Store(true) }
@@ -89,14 +90,7 @@ func (r *Reclaimer) Purge(done func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.purges = append(r.purges, done)
-	signal(r.purge)
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	event.Notify(r.purge)
 }
 
 func (r *Reclaimer) run() {
@@ -113,7 +107,8 @@ func (r *Reclaimer) run() {
 }
 
 func (r *Reclaimer) usage() usage {
-	return usage{used: r.ks.Used(), slack: r.ks.Slack(), idle: r.ks.Idle(), limit: r.limit(), cutting: r.ks.Cutting()}
+	return usage{used: r.ks.Used(), slack: r.ks.Slack(), idle: r.ks.Space().Idle(), limit: r.limit(),
+		cutting: r.ks.Cutting()}
 }
 
 // reclaimDue does what the policies ask for.
@@ -146,7 +141,7 @@ func (r *Reclaimer) purgeNow() {
 	for pass := 0; pass < 2 && r.usage().slack > r.usage().used/purgePart; pass++ {
 		r.defragment()
 	}
-	r.scavenge(r.ks.Idle())
+	r.scavenge(r.ks.Space().Idle())
 	for _, done := range waiting {
 		done()
 	}
@@ -202,7 +197,7 @@ func (r *Reclaimer) count(before, pass *keyspace.Compaction) {
 // scavenge returns about n bytes of idle pages to the system.
 func (r *Reclaimer) scavenge(n int64) {
 	r.resumed = clock.Real.Mono()
-	r.stats.Scavenged.Add(r.ks.Scavenge(func(returned int64) bool {
+	r.stats.Scavenged.Add(r.ks.Space().Scavenge(func(returned int64) bool {
 		if returned > 0 {
 			r.pause()
 		}

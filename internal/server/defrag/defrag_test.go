@@ -74,7 +74,7 @@ func TestAssistsStopAtTheLimit(t *testing.T) {
 	limit := r.ks.Slack() / 2
 	r.Defragment(r.tx, limit, math.MaxInt64)
 	r.ReturnPages(limit, math.MaxInt64)
-	if fragmentation := r.ks.Slack() + r.ks.Idle(); fragmentation > limit || fragmentation < limit/4 {
+	if fragmentation := r.ks.Slack() + r.ks.Space().Idle(); fragmentation > limit || fragmentation < limit/4 {
 		t.Errorf("%d bytes of gaps are left under a limit of %d", fragmentation, limit)
 	}
 }

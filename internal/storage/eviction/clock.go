@@ -26,7 +26,7 @@ type Clock struct {
 	lru      uint32
 	minutes  uint32
 	policy   Policy
-	lfu, lrm bool // cached policy.LFU() and policy.LRM()
+	lrm      bool // cached policy.LRM()
 	factor   uint32
 	decay    uint32
 	random   uint64
@@ -35,7 +35,7 @@ type Clock struct {
 // Set takes the time, and the present settings.
 func (c *Clock) Set(ms clock.UnixMilli, s *Settings) {
 	c.settings, c.policy = s, s.Policy()
-	c.lfu, c.lrm = c.policy.LFU(), c.policy.LRM()
+	c.lrm = c.policy.LRM()
 	c.lru = uint32(ms.Unix()) & accessMask
 	c.minutes = uint32(int64(ms)/60000) & 0xffff
 	c.factor, c.decay = uint32(s.logFactor.Load()), uint32(s.decay.Load())
@@ -162,14 +162,14 @@ func (c *Clock) SetFrequency(r dict.Rec, counter uint8) {
 // Unused reports whether r has not been accessed for some seconds. LFU knows only the minute, so there that takes one
 // or two minutes.
 func (c *Clock) Unused(r dict.Rec, seconds uint32) bool {
-	if c.lfu {
+	if c.policy.LFU() {
 		return (c.minutes-r.Access()>>8)&0xffff > 1+seconds/60
 	}
 	return c.Idle(r) >= seconds
 }
 
 // RarelyUsed reports whether an LFU policy has counted hardly more than one access to r.
-func (c *Clock) RarelyUsed(r dict.Rec) bool { return c.lfu && c.Frequency(r) <= lfuInitial+1 }
+func (c *Clock) RarelyUsed(r dict.Rec) bool { return c.policy.LFU() && c.Frequency(r) <= lfuInitial+1 }
 
 // Score ranks r for eviction under p: the higher, the sooner.
 func (c *Clock) Score(p Policy, r dict.Rec) uint64 {

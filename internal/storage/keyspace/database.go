@@ -19,12 +19,6 @@ func (t *Txn) Database() Database {
 	return Database{t}
 }
 
-// Scan is Txn.Scan for all keys.
-func (db Database) Scan(cursor uint64, count int, visit func(o value.Object)) uint64 {
-	next, _ := db.t.Scan(nil, cursor, count, visit)
-	return next
-}
-
 // EachFor is Each for a caller that wants only the keys which match a glob pattern, or all if that is nil. It skips the
 // hash slots that cannot have any.
 func (db Database) EachFor(pattern []byte, visit func(o value.Object)) {

@@ -95,7 +95,7 @@ func (hs HashSlots) Total(slot int) (n int) {
 // bits, and it is exact for two billion keys.
 const slotCursorBits = 53 - hashslot.SlotBits
 
-// Scan is Database.Scan for one slot, even if it is hidden. Its partition is locked.
+// Scan is Txn.Scan for one slot, even if it is hidden. Its partition is locked.
 func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.Object)) (next uint64) {
 	part, d := hs.subtable(slot)
 	var room [64]offheap.Ref

@@ -194,7 +194,7 @@ func (ks *Keyspace) Close() error {
 // Databases is the number of databases.
 func (ks *Keyspace) Databases() int { return ks.databases }
 
-// Space is the memory that all values lie in, for pinning and borrowing large blocks.
+// Space is the memory that all values lie in.
 func (ks *Keyspace) Space() *offheap.Space { return ks.space }
 
 // Partitions is the number of partitions.
@@ -226,29 +226,11 @@ func (ks *Keyspace) UsedFor(p offheap.Purpose) (n int64) {
 	return n
 }
 
-// Mapped is the number of bytes that the system provides for data.
-func (ks *Keyspace) Mapped() int64 { return ks.space.Mapped() }
-
-// Occupied is the number of bytes in the pages that hold data.
-func (ks *Keyspace) Occupied() int64 { return ks.space.InUse() }
-
-// Grown is the total number of bytes that Mapped has grown by: see offheap.Space.Grown.
-func (ks *Keyspace) Grown() int64 { return ks.space.Grown() }
-
 // LazyFreed is how many values were freed in the background since the start.
 func (ks *Keyspace) LazyFreed() int64 { return ks.trash.values.Load() }
-
-// ReleaseUnused should be called about ten times a second: see offheap.Space.ReleaseUnused.
-func (ks *Keyspace) ReleaseUnused() { ks.space.ReleaseUnused() }
 
 // Slack is the number of free bytes in slabs that are in use.
 func (ks *Keyspace) Slack() int64 {
 	offHeap := ks.Used() - ks.PolicyBytes()
-	return max(ks.Occupied()-ks.space.Ownerless()-offHeap, 0)
+	return max(ks.space.InUse()-ks.space.Ownerless()-offHeap, 0)
 }
-
-// Idle is the number of bytes in free pages that may still be resident.
-func (ks *Keyspace) Idle() int64 { return ks.space.Idle() }
-
-// Scavenge returns some of them to the system: see offheap.Space.Scavenge.
-func (ks *Keyspace) Scavenge(more func(returned int64) bool) int64 { return ks.space.Scavenge(more) }

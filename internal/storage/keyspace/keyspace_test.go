@@ -246,7 +246,7 @@ func TestScanVisitsAll(t *testing.T) {
 		if c >= 1<<53 {
 			t.Fatalf("cursor %d does not fit a double", c)
 		}
-		c = f.Database().Scan(c, 10, func(o value.Object) { seen[string(o.Rec.Key())]++ })
+		c, _ = f.Scan(nil, c, 10, func(o value.Object) { seen[string(o.Rec.Key())]++ })
 	}
 	if len(seen) != 5000 || calls > 600 {
 		t.Fatalf("visited %d keys in %d calls", len(seen), calls)

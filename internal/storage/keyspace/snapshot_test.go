@@ -166,7 +166,7 @@ func (f *fixture) snapshot(slots *hashslot.SlotSet, walker, writer Saver) (conte
 // eachRaw visits all records of the database, expired or not.
 func (f *fixture) eachRaw(visit func(o value.Object)) {
 	for c, first := uint64(0), true; first || c != 0; first = false {
-		c = f.Database().Scan(c, 1, visit)
+		c, _ = f.Scan(nil, c, 1, visit)
 	}
 }
 

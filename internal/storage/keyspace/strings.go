@@ -27,12 +27,7 @@ func (s Strings) Set(k Key, b []byte, expiry clock.UnixMilli) (added bool) {
 			return s.SetInt(k, n, expiry)
 		}
 	}
-	return s.setBytes(k, b, dict.KindRaw, expiry)
-}
-
-// SetText is like Set, but never stores b as an integer.
-func (s Strings) SetText(k Key, b []byte, expiry clock.UnixMilli) (added bool) {
-	return s.setBytes(k, b, dict.KindRaw, expiry)
+	return s.SetText(k, b, expiry)
 }
 
 // SetInt stores the string that is the decimal text of n under k. It reports
@@ -70,8 +65,8 @@ func (s Strings) AddInt(k Key, o value.Object, n int64) bool {
 	return true
 }
 
-// setBytes stores b as it is.
-func (s Strings) setBytes(k Key, b []byte, kind dict.Kind, expiry clock.UnixMilli) (added bool) {
+// SetText is like Set, but never stores b as an integer.
+func (s Strings) SetText(k Key, b []byte, expiry clock.UnixMilli) (added bool) {
 	t := s.t
 	var l location
 	found := t.find(k, &l)
@@ -80,7 +75,7 @@ func (s Strings) setBytes(k Key, b []byte, kind dict.Kind, expiry clock.UnixMill
 		value.PutBlob(l.put(t, k, found, dict.Shape{Kind: dict.KindBlob, Expiry: expiry}), r, len(b))
 		return !found
 	}
-	copy(l.put(t, k, found, dict.Shape{Kind: kind, Len: len(b), Expiry: expiry}), b)
+	copy(l.put(t, k, found, dict.Shape{Kind: dict.KindRaw, Len: len(b), Expiry: expiry}), b)
 	return !found
 }
 

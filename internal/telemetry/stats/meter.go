@@ -162,7 +162,7 @@ func (m *Meter) Read() Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	r := m.last
-	r.Data, r.Mapped = m.ks.Used(), m.ks.Mapped()
+	r.Data, r.Mapped = m.ks.Used(), m.ks.Space().Mapped()
 	r.Clients, r.Own, r.Other = m.clients(), m.own.Load(), m.other.Load()
 	r.Scripts, r.Modules = m.scripts.Load(), m.modules.Load()
 	r.Snapshot = m.ks.SnapshotBytes()
