@@ -31,7 +31,7 @@ func TestTook(t *testing.T) {
 		x.set(nil)
 		got := map[string]time.Duration{}
 		r.took.Range(func(event, nanos any) bool {
-			got[event.(string)] = time.Duration(nanos.(int64)) / time.Millisecond
+			got[event.(string)] = nanos.(time.Duration) / time.Millisecond
 			return true
 		})
 		for event, took := range want {
