@@ -20,6 +20,7 @@ package event
 
 import (
 	"container/list"
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -96,6 +97,34 @@ func (e Event) Await() {
 	fired := make(chan struct{})
 	e.Subscribe(func() { close(fired) })
 	<-fired
+}
+
+// Wait blocks the calling goroutine until one of the events has fired or ctx ends. It returns false if ctx has ended.
+func Wait(ctx context.Context, events ...Event) bool {
+	fired := make(chan struct{}, len(events))
+	for _, e := range events {
+		sub := e.Subscribe(func() { fired <- struct{}{} })
+		defer sub.Cancel()
+	}
+	select {
+	case <-fired:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// WaitFor blocks until condition returns true or ctx ends, and returns the last result of condition. Everything that
+// can make the condition true has to fire s. A condition that fires s itself would turn the wait into a busy loop.
+func (s *Signal) WaitFor(ctx context.Context, condition func() bool) bool {
+	for {
+		changed := s.Next()
+		if condition() {
+			return true
+		}
+		if !Wait(ctx, changed) {
+			return false
+		}
+	}
 }
 
 // Subscribe arranges for one call of notify: by the goroutine that fires e, or at once if e has fired already.

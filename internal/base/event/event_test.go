@@ -1,10 +1,13 @@
 package event
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestSubscribersAreNotifiedOnceAndInOrder(t *testing.T) {
@@ -75,4 +78,38 @@ func TestLine(t *testing.T) {
 	if !queue.Empty() || !queue.Join(mayGo).Ready().Fired() {
 		t.Error("the queue is not empty, or a new waiter is not ready at once")
 	}
+}
+
+func TestWaitEndsWithAnyEventOrItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var silent, firing Signal
+		time.AfterFunc(time.Second, firing.Fire)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for _, want := range []bool{true, false} {
+			if got := Wait(ctx, silent.Next(), firing.Next()); got != want {
+				t.Errorf("Wait = %v, want %v", got, want)
+			}
+		}
+		if got := silent.subscribers.Load().all.Len(); got != 0 {
+			t.Errorf("%d subscriptions are left, want 0", got)
+		}
+	})
+}
+
+func TestWaitForSeesAChangeDuringItsTest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var signal Signal
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		tests := 0
+		holds := signal.WaitFor(ctx, func() bool {
+			tests++
+			signal.Fire()
+			return tests == 2
+		})
+		if !holds {
+			t.Errorf("WaitFor = false after %d tests, want true after 2", tests)
+		}
+	})
 }
