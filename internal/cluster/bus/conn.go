@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/config"
@@ -30,8 +29,6 @@ const (
 	untrustedTimeout = time.Minute
 	// readChunk is how many bytes a packet may take before they have arrived.
 	readChunk = 64 << 10
-	// acceptPause follows a failed accept, which usually means that files have run out.
-	acceptPause = 100 * time.Millisecond
 )
 
 // conn is the socket of a link. One goroutine reads it, and one writes.
@@ -132,17 +129,12 @@ func (s sockets) Transmit(out cluster.Outgoing) {
 // accept serves ln until it is closed.
 func (s sockets) accept(ln net.Listener) {
 	for {
-		nc, err := ln.Accept()
-		switch {
-		case err == nil:
-			admit := s.d.strangers.Add(nc)
-			s.d.running.Go(func() { s.serveInbound(nc, admit) })
-		case errors.Is(err, net.ErrClosed):
+		nc, err := peer.Accept(ln, func(err error) { s.d.Logf(logs.Verbose, "Error accepting cluster node: %v", err) })
+		if err != nil {
 			return
-		default:
-			s.d.Logf(logs.Verbose, "Error accepting cluster node: %v", err)
-			clock.Sleep(acceptPause)
 		}
+		admit := s.d.strangers.Add(nc)
+		s.d.running.Go(func() { s.serveInbound(nc, admit) })
 	}
 }
 

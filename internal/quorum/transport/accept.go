@@ -5,14 +5,11 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
-	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/sys/logs"
 )
-
-// acceptPause is the delay after a failed accept, whose usual cause is a lack of file descriptors.
-const acceptPause = 50 * time.Millisecond
 
 // Serve accepts connections from ln in the background. It owns ln.
 func (t *Transport) Serve(ln net.Listener) {
@@ -28,17 +25,14 @@ func (t *Transport) Serve(ln net.Listener) {
 
 func (t *Transport) acceptAll(ln net.Listener) {
 	for t.ctx.Err() == nil {
-		nc, err := ln.Accept()
-		switch {
-		case err == nil:
-			admit := t.unauthenticated.Add(nc)
-			t.others.Go(func() { t.serve(nc, admit) })
-		case errors.Is(err, net.ErrClosed):
-			return
-		default:
+		nc, err := peer.Accept(ln, func(err error) {
 			t.opts.Logf(logs.Warning, "Error accepting a connection on the quorum port: %v", err)
-			clock.Sleep(acceptPause)
+		})
+		if err != nil {
+			return
 		}
+		admit := t.unauthenticated.Add(nc)
+		t.others.Go(func() { t.serve(nc, admit) })
 	}
 }
 

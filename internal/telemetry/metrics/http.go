@@ -2,7 +2,6 @@ package metrics
 
 import (
 	"cmp"
-	"errors"
 	"net"
 	"net/http"
 	"runtime/debug"
@@ -13,6 +12,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/net/peer"
 )
 
 // The port needs no login, so everything that a client can take is limited.
@@ -63,13 +63,7 @@ func (s *Server) Serve(ln net.Listener) {
 type retryingListener struct{ net.Listener }
 
 func (ln retryingListener) Accept() (net.Conn, error) {
-	for {
-		c, err := ln.Listener.Accept()
-		if err == nil || errors.Is(err, net.ErrClosed) {
-			return c, err
-		}
-		clock.Sleep(100 * time.Millisecond)
-	}
+	return peer.Accept(ln.Listener, func(error) {})
 }
 
 // Close ends all listeners and connections, and waits until no request uses the Source.
