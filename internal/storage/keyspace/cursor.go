@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"sigrun/internal/base/event"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -83,17 +84,18 @@ type DatabaseCursor struct {
 	partitions int
 }
 
-// Next visits the keys of at most the given number of buckets in the database that t has selected. It reports whether
-// a slow command has kept it from doing so. The rules of Cursor.Next apply. Do not call it after Done.
-func (c *DatabaseCursor) Next(t *Txn, buckets int, visit func(o value.Object)) (stalled bool) {
+// Next visits the keys of at most the given number of buckets in the database that t has selected. If a slow command
+// prevents that, it returns an event that fires when the stall ends. The rules of Cursor.Next apply. Do not call it
+// after Done.
+func (c *DatabaseCursor) Next(t *Txn, buckets int, visit func(o value.Object)) (stall event.Event) {
 	c.partitions = len(t.ks.partitions)
 	part := t.ks.partitions[c.partition]
-	if t.Locks.LockPartitionUnlessStalled(part.index).Exists() {
-		return true
+	if stall := t.Locks.LockPartitionUnlessStalled(part.index); stall.Exists() {
+		return stall
 	}
 	defer t.Unlock()
 	c.scan(part, part.selected(t), part.subtablesOf(t.ks, t.ks.hidden, false), buckets, visit)
-	return false
+	return event.Event{}
 }
 
 // Done reports whether the pass is complete.

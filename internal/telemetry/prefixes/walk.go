@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/glob"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -40,6 +41,7 @@ type Walk struct {
 	ended    atomic.Bool              // the walk is complete, or the Walker has dropped it
 	asked    clock.Atomic[clock.Mono] // when a client last showed interest
 	served   time.Duration            // virtual runtime, for fair scheduling; guarded by Walker.mu
+	stall    event.Event              // the walk gets no turn until this has fired; guarded by Walker.mu
 	scan     *scan                    // only the Walker's goroutine uses it; nil once the walk is complete
 }
 
@@ -92,7 +94,7 @@ const (
 )
 
 // copyKeys copies the next keys. The owner of t holds its worker lock.
-func (s *scan) copyKeys(t *keyspace.Txn) (stalled bool) {
+func (s *scan) copyKeys(t *keyspace.Txn) (stall event.Event) {
 	s.copied, s.names = s.copied[:0], s.names[:0]
 	t.Select(s.DB)
 	return s.cursor.Next(t, stepBuckets, func(o value.Object) {

@@ -26,7 +26,7 @@ const (
 )
 
 // Walker runs the walks of a server on one goroutine, which gives way to the event loops. So they take at most one
-// core, in equal shares. That goroutine exists only while a walk is under way.
+// core, in equal shares. That goroutine exists only while a walk can make progress.
 //
 // Set the exported fields before the first use. A Walker is safe for concurrent use.
 type Walker struct {
@@ -68,11 +68,28 @@ func (k *Walker) Join(q Query, user string, readable []string, maxAge time.Durat
 		w.served = least.served
 	}
 	k.walks = append(k.walks, w)
-	if !k.running {
+	k.start()
+	return w
+}
+
+// start makes sure that the goroutine runs. REQUIRES: k.mu.
+func (k *Walker) start() {
+	if !k.running && !k.closed {
 		k.running = true
 		k.stopped.Go(k.run)
 	}
-	return w
+}
+
+// suspend passes over w until the slow command that holds its next partition has ended.
+func (k *Walker) suspend(w *Walk, stall event.Event) {
+	k.mu.Lock()
+	w.stall = stall
+	k.mu.Unlock()
+	stall.Subscribe(func() {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.start()
+	})
 }
 
 func (k *Walker) underWay(user string) (walks int) {
@@ -160,10 +177,10 @@ func (k *Walker) next() *Walk {
 	return w
 }
 
-// leastServed returns the walk under way that has had the least time, or nil.
+// leastServed returns the walk under way that has had the least time and is not suspended, or nil.
 func (k *Walker) leastServed() (least *Walk) {
 	for _, w := range k.walks {
-		if !w.Ended() && (least == nil || w.served < least.served) {
+		if !w.Ended() && w.stall.Fired() && (least == nil || w.served < least.served) {
 			least = w
 		}
 	}
@@ -181,7 +198,7 @@ func (k *Walker) step(w *Walk, workerLock *keyspace.WorkerLock, t *keyspace.Txn)
 		return
 	}
 	t.SetNow(k.Keyspace.Time.Read().Milli())
-	stalled := w.scan.copyKeys(t)
+	stall := w.scan.copyKeys(t)
 	workerLock.Unlock()
 
 	if w.query.Generation.Ended() {
@@ -189,8 +206,9 @@ func (k *Walker) step(w *Walk, workerLock *keyspace.WorkerLock, t *keyspace.Txn)
 		k.Published.Fire()
 		return
 	}
-	if stalled {
-		clock.Sleep(thread.StallThreshold)
+	if stall.Exists() {
+		w.scan.due = 0 // clients that time out meanwhile get all that has been counted
+		k.suspend(w, stall)
 	}
 	r := w.scan.count()
 	if r == nil {

@@ -123,3 +123,25 @@ func TestWalksShareTimeAndNotSteps(t *testing.T) {
 		t.Errorf("the costly walk got %d steps, want 10 (the cheap one got %d)", steps[costly], steps[cheap])
 	}
 }
+
+func TestWalkSleepsWhileItsPartitionIsHeld(t *testing.T) {
+	k, release := heldWalker(t, new(atomic.Bool))
+	workerLock := k.Keyspace.NewWorkerLock()
+	tx := k.Keyspace.NewTxn(workerLock, nil)
+	workerLock.Lock()
+	tx.Locks.LockPartition(2)
+	unlock := sync.OnceFunc(func() {
+		tx.Unlock()
+		workerLock.Unlock()
+	})
+	defer unlock()
+	release()
+	w := k.Join(Query{Separator: ":"}, "ada", allKeys, 0)
+	testkit.Eventually(t, "the walker to stop halfway", func() bool {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		return !k.running && w.Result().Progress == 0.5
+	})
+	unlock()
+	testkit.Eventually(t, "the end of the walk", w.Ended)
+}
