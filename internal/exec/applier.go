@@ -51,9 +51,6 @@ var ErrStopped = errors.New("the replication stream was stopped")
 // errHeld means that no data may change right now.
 var errHeld = errors.New("the replication stream has to wait")
 
-// heldPoll is how often a stream that has to wait tries again.
-const heldPoll = 2 * time.Millisecond
-
 // clientsShare is how long a stream pauses after a slow turn that has kept clients waiting. The next turn would
 // otherwise lock their partitions again before the loops have woken up.
 const clientsShare = 500 * time.Microsecond
@@ -74,6 +71,7 @@ func (a *Applier) Attach(p session.Peer, db int) *Stream {
 	link := e.Sessions.OpenPrimary(p, clock.Millis(e.Clock))
 	link.DB, a.pool.lead.s = db, link
 	a.current = &Stream{a, batch.Decoder{Table: e.Table, Databases: e.Keyspace.Databases(), DB: db}}
+	e.State.Changed() // the earlier stream may be waiting
 	return a.current
 }
 
@@ -83,6 +81,7 @@ func (s *Stream) Stop() {
 	if a := s.applier; a.current == s {
 		a.current = nil
 		a.engine.Sessions.ClosePrimary()
+		a.engine.State.Changed()
 	}
 }
 
@@ -115,6 +114,7 @@ func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error
 	e := s.applier.engine
 	for len(b.Commands) > 0 {
 		began := e.Clock.Mono()
+		changed := e.State.Next().Change
 		done, err := s.turn(b, input, relayed)
 		if done > 0 {
 			relayed, b.Commands = b.Commands[done-1].End, b.Commands[done:]
@@ -122,7 +122,7 @@ func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error
 		switch {
 		case err == errHeld:
 			e.Durability.Flush()
-			clock.Sleep(heldPoll)
+			changed.Await()
 		case err != nil:
 			return relayed, err
 		case e.Sessions.Waits.Parked.Load() > 0 && e.Clock.Mono().Sub(began) >= preempt.Limit:
@@ -192,7 +192,8 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	return done, err
 }
 
-// admit returns nil, ErrStopped or errHeld. The caller holds the worker lock.
+// admit returns nil, ErrStopped or errHeld. The caller holds the worker lock. Whatever ends a reason for errHeld has to
+// call State.Changed.
 func (s *Stream) admit() error {
 	e := s.applier.engine
 	until, _ := e.State.PausedUntil()

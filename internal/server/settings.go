@@ -28,6 +28,7 @@ func (s *Server) hookSettings() {
 		config.IOThreadsAlwaysActive)
 	s.onChange(s.engine.EvictClients, config.MaxMemoryClients)
 	s.opt.Config.OnApply(s.openAudit, config.AuditFile, config.AuditEvents)
+	s.onChange(s.engine.State.Changed, config.ReplicaIgnoreDiskWriteErrors)
 	s.followImportMode()
 	s.onChange(s.followImportMode, config.ImportMode)
 	s.onChange(s.configureLog, config.LogLevel, config.LogFormat, config.LogTimestampFormat)

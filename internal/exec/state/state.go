@@ -4,6 +4,7 @@
 package state
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 
@@ -101,6 +102,12 @@ func (s *State) Next() Events {
 // admission check may now decide otherwise. It never blocks.
 func (s *State) Changed() { s.changed.Fire() }
 
+// WaitFor blocks until condition returns true, and tests it again after each Changed. It returns false if ctx ends
+// first. The caller holds no worker lock.
+func (s *State) WaitFor(ctx context.Context, condition func() bool) bool {
+	return s.changed.WaitFor(ctx, condition)
+}
+
 // Refresh makes a condition agree with what holds reports. Others may set the condition at any
 // time, once they have made holds true. If that happens just as Refresh clears an old condition, the
 // bit is clear for a moment, but set again before Refresh returns.
@@ -110,6 +117,7 @@ func (s *State) Refresh(bit Bits, holds func() bool) {
 	}
 	if holds() { // also if it became true just now
 		s.Set(bit, true)
+		s.Changed() // the cause may be another one now, which holds back less
 	}
 }
 
