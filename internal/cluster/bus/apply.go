@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/config"
@@ -20,7 +21,6 @@ const (
 	catchUpPoll = 200 * time.Microsecond
 	// hangLimit is how long the engine may hang before the bus falls silent too.
 	hangLimit = 300 * time.Millisecond
-	hangPoll  = 10 * time.Millisecond
 )
 
 // SetSlotSince is the major version of Valkey from which replicas take CLUSTER SETSLOT.
@@ -31,6 +31,8 @@ type applier struct {
 	d *driver
 
 	waitingSince clock.Atomic[clock.Mono] // for the locks of all shards; 0 if it has them
+	stoppedWorld event.Signal             // fires when waitingSince has become 0
+	viewChanged  event.Signal
 
 	// These change only while all partitions are locked.
 	view     *topology.View
@@ -44,6 +46,7 @@ func (a *applier) stopTheWorld(f func(w *exec.World)) {
 	a.waitingSince.CompareAndSwap(0, clock.Real.Mono())
 	a.d.Background.StopTheWorld(func(w *exec.World) {
 		a.waitingSince.Store(0)
+		a.stoppedWorld.Fire()
 		f(w)
 	})
 }
@@ -61,8 +64,11 @@ func (a *applier) engineHangs() bool {
 // awaitEngine waits while the server hangs. A node that answers pings but no clients would never
 // be replaced.
 func (a *applier) awaitEngine() {
-	for a.d.ctx.Err() == nil && a.engineHangs() {
-		clock.Sleep(hangPoll)
+	for {
+		stopped, changed, slow := a.stoppedWorld.Next(), a.d.State.Next().Change, a.d.Keyspace.Manager.NextSlow()
+		if !a.engineHangs() || !event.Wait(a.d.ctx, stopped, changed, slow) {
+			return
+		}
 	}
 }
 
@@ -102,6 +108,7 @@ func (s lockedServer) SetView(v *topology.View) {
 	s.view = v
 	s.down.Store(v.Down)
 	s.d.Keys.SetView(s.w, v)
+	s.viewChanged.Fire()
 }
 
 func (s lockedServer) SetRole(old, role cluster.Role, v *topology.View) {

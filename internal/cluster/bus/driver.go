@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/config"
@@ -25,6 +26,7 @@ type driver struct {
 	running   sync.WaitGroup // all goroutines
 	mustSave  peer.Signal
 	mustApply peer.Signal
+	stepped   event.Signal // fires after each call of step
 	strangers peer.Pending // accepted connections over which no member has spoken yet
 
 	saveMu     sync.Mutex // guards what follows, and is held during a save
@@ -39,6 +41,12 @@ type driver struct {
 
 // step runs an event and its actions. It never blocks.
 func (d *driver) step(event func(m *cluster.Machine)) {
+	d.quietStep(event)
+	d.stepped.Fire()
+}
+
+// quietStep makes a step without firing stepped, so that a waiter does not wake itself by testing its condition.
+func (d *driver) quietStep(event func(m *cluster.Machine)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Duration(clock.Real.Mono())

@@ -1,6 +1,7 @@
 package bus
 
 import (
+	"sigrun/internal/base/event"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/exec"
@@ -16,7 +17,7 @@ func (s *Service) Reserve(source string, slots *topology.SlotSet) {
 
 // Reserving is cluster.Machine.Reserving.
 func (s *Service) Reserving(slots *topology.SlotSet) (reserving bool) {
-	s.Step(func(m *cluster.Machine) { reserving = m.Reserving(slots) })
+	s.d.quietStep(func(m *cluster.Machine) { reserving = m.Reserving(slots) })
 	return reserving
 }
 
@@ -34,3 +35,6 @@ func (s *Service) Claim(w *exec.World, slots *topology.SlotSet) {
 func (s *Service) EndMigration(slots *topology.SlotSet) {
 	s.Step(func(m *cluster.Machine) { m.Admin.EndMigration(slots) })
 }
+
+// NextChange returns an event that fires when Reserving or Reachable may have another result.
+func (s *Service) NextChange() event.Event { return s.d.stepped.Next() }

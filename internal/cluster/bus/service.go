@@ -17,7 +17,6 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
@@ -224,7 +223,7 @@ func (s *Service) Publish(k pubsub.Kind, channel, message []byte) {
 
 // Reachable reports whether a node is known, and neither PFAIL nor FAIL.
 func (s *Service) Reachable(id string) (reachable bool) {
-	s.d.step(func(m *cluster.Machine) { reachable = m.Reachable(id) })
+	s.d.quietStep(func(m *cluster.Machine) { reachable = m.Reachable(id) })
 	return reachable
 }
 
@@ -234,9 +233,6 @@ func (s *Service) Myself() (me cluster.Member) {
 	return me
 }
 
-// takeoverPoll is how often a shutdown looks whether a replica has taken over.
-const takeoverPoll = 2 * time.Millisecond
-
 // FailOverOnShutdown is the FAILOVER of SHUTDOWN. It waits for a replica to take over, so that this
 // node can vote for it and redirect the waiting clients. The caller holds no worker lock.
 func (s *Service) FailOverOnShutdown() {
@@ -245,13 +241,16 @@ func (s *Service) FailOverOnShutdown() {
 		s.d.Replication.Step(w, func(n *repl.Node) { waiting = n.FailOverOnShutdown() })
 	})
 	s.d.Durability.Flush()
-
-	timeout := settingsOf(s.d.Config, s.port).ManualTimeout
-	deadline := clock.Real.Mono().Add(timeout)
-	for waiting && clock.Real.Mono() < deadline {
-		clock.Sleep(takeoverPoll)
-		s.applier.stopTheWorld(func(*exec.World) { waiting = !s.applier.view.Myself.Replica })
+	if !waiting {
+		return
 	}
+
+	ctx, cancel := context.WithTimeout(s.d.ctx, settingsOf(s.d.Config, s.port).ManualTimeout)
+	defer cancel()
+	s.applier.viewChanged.WaitFor(ctx, func() (replaced bool) {
+		s.applier.stopTheWorld(func(*exec.World) { replaced = s.applier.view.Myself.Replica })
+		return replaced
+	})
 }
 
 // InheritOpenSlots takes over the open slots that the snapshot of a Valkey primary lists.

@@ -2,10 +2,9 @@ package slots
 
 import (
 	"bytes"
-	"sync/atomic"
-	"time"
+	"context"
 
-	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/cluster/migration"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
@@ -31,12 +30,14 @@ type importer struct {
 	failure string
 	hungUp  bool
 
-	ended atomic.Bool
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
 }
 
 // Import makes a session the connection over which the node source sends slots, and replies.
 func (s *Service) Import(w *exec.World, from *session.Session, name, source string, ranges migration.Ranges) {
 	im := &importer{s: s, session: from}
+	im.ctx, im.cancel = context.WithCancel(s.ctx)
 	s.Step(w, func(*migration.Machine) {
 		im.job = s.stepper.Import(host{s, w}, name, source, ranges, im)
 		from.Link = im
@@ -119,16 +120,13 @@ func (im *importer) write(b []byte) {
 
 // Close implements migration.Link.
 func (im *importer) Close() {
-	im.ended.Store(true)
+	im.cancel()
 	if !im.session.Is(session.Closing) {
 		im.session.Kill(nil)
 	}
 }
 
-// ackPoll is how often the handover looks whether the replicas have caught up.
-const ackPoll = time.Millisecond
-
-// awaitReplicas polls until the wait is over. It has the AOF synced even under everysec: the claim goes
+// awaitReplicas reports the end of the wait. It has the AOF synced even under everysec: the claim goes
 // to disk at once, so a power cut could otherwise leave this node with the slots but without their keys.
 func (im *importer) awaitReplicas(w *exec.World, wait migration.ReplicaWait) {
 	s := im.s
@@ -150,14 +148,15 @@ func (im *importer) awaitReplicas(w *exec.World, wait migration.ReplicaWait) {
 	}
 
 	s.running.Go(func() {
-		for !im.ended.Load() && s.ctx.Err() == nil {
+		for im.ctx.Err() == nil {
+			progress, written, changed := s.Durability.Progress.Next(), aof.NextWrite(), s.bus.NextChange()
 			acked, _ := s.Replication.Acked(end)
 			synced := aof.RequestSync(end)
 			if wait.Over(migration.Progress{Online: online, Acked: acked, Synced: synced}) {
 				s.event(func(m *migration.Machine) { m.Replicated(im.job) })
 				return
 			}
-			clock.Sleep(ackPoll)
+			event.Wait(im.ctx, progress, written, changed)
 		}
 	})
 }

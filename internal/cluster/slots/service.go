@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/migration"
 	"sigrun/internal/cluster/route"
@@ -43,6 +44,8 @@ type Bus interface {
 	// EndMigration undoes Reserve or Grant, unless the slots were claimed.
 	EndMigration(slots *hashslot.SlotSet)
 	Reachable(id string) bool
+	// NextChange returns an event that fires when Reserving or Reachable may have another result.
+	NextChange() event.Event
 }
 
 // Options are what a Service needs.

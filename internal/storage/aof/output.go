@@ -141,6 +141,7 @@ func (w *Writer) writePiece(end uint64) error {
 	o.torn = false
 	w.written.Store(end)
 	w.writeWorked()
+	w.wrote.Fire()
 	return nil
 }
 

@@ -287,6 +287,10 @@ func (w *Writer) Cron() {
 	}
 }
 
+// NextWrite returns an event that fires after the next write or SetSaving. While the settings disable syncing, these
+// can change the result of RequestSync without a call of OnDurable.
+func (w *Writer) NextWrite() event.Event { return w.wrote.Next() }
+
 // RequestSync requests an early sync, unless the bytes before offset upTo are durable. It reports whether they are as
 // safe as the settings will ever make them. It never blocks.
 func (w *Writer) RequestSync(upTo uint64) bool {

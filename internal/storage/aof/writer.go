@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
@@ -130,6 +131,7 @@ type Writer struct {
 	state    atomic.Uint32
 	active   atomic.Bool   // there is a current file
 	written  atomic.Uint64 // feed offset written to the file; changed under mu
+	wrote    event.Signal  // see NextWrite
 	durable  atomic.Uint64 // feed offset synced to disk; changed under syncMu
 	split    atomic.Uint64 // from this offset on bytes belong to the next file; noSplit if there is none
 	parked   atomic.Uint64 // the highest offset that a reply is waiting for, or 0
@@ -177,6 +179,7 @@ func (w *Writer) Configure(s Settings) {
 // SetSaving records whether a snapshot is being written, for NoSyncOnRewrite.
 func (w *Writer) SetSaving(on bool) {
 	w.saving.Store(on)
+	w.wrote.Fire()
 	w.kick.commit()
 }
 

@@ -176,7 +176,11 @@ func (g *WorkerLock) takeDetachedLock() {
 	g.detachedLock = new(thread.Mutex)
 	g.detachedLock.Lock()
 	g.manager.detachedLocks.Add(g.detachedLock)
+	g.manager.slowed.Fire()
 }
+
+// NextSlow returns an event that fires when Slow may have become true.
+func (mgr *Manager) NextSlow() event.Event { return mgr.slowed.Next() }
 
 // Slow reports whether a slow command may be keeping global transactions waiting. Any goroutine may call it.
 func (mgr *Manager) Slow() bool { return len(mgr.detachedLocks.Load()) > 0 || mgr.loopsResumed.Load() }
@@ -216,6 +220,7 @@ func (mgr *Manager) setLoopsResumed(on bool) {
 		return
 	}
 	mgr.loopsResumed.Store(on)
+	mgr.slowed.Fire()
 	if mgr.LoopsResumed != nil {
 		mgr.LoopsResumed(on)
 	}

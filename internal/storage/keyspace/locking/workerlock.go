@@ -29,6 +29,7 @@ type Manager struct {
 	shift     uint // where the number of the partition is in a hash
 	lockedAll func()
 	holders   []atomic.Pointer[Locks] // by partition; kept only in builds with invariants
+	slowed    event.Signal            // see NextSlow
 
 	// These belong to the holder of global.
 	loopsResumed atomic.Bool     // it has lent the worker locks of the loops at least once
