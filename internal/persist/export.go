@@ -1,6 +1,7 @@
 package persist
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"sync"
@@ -79,10 +80,10 @@ func (o ExportOptions) version(c contents) (int, error) {
 type Export struct {
 	saver *Saver
 	img   image // without a cut if it has no keys
+	ctx   context.Context
 
-	mu        sync.Mutex
-	ended     bool // the running job is no longer this one
-	cancelled bool // final once ended
+	mu    sync.Mutex
+	ended bool // the running job is no longer this one
 }
 
 func newExport(s *Saver, t *keyspace.Txn, o ExportOptions) (*Export, error) {
@@ -106,6 +107,7 @@ func newExport(s *Saver, t *keyspace.Txn, o ExportOptions) (*Export, error) {
 	if err != nil {
 		return nil, err
 	}
+	x.ctx = s.jobs.context()
 	x.img.options.Header.Version = version
 	if o.NoFunctions {
 		x.img.options.Functions = nil
@@ -181,20 +183,19 @@ func (x *Export) Cancel() {
 	}
 }
 
-// Cancelled reports whether Cancel, the shutdown, FLUSHALL, BGSAVE CANCEL or an import has
-// cancelled the export. A writer that blocks Stream has to poll it.
-func (x *Export) Cancelled() bool {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.cancelled || !x.ended && x.saver.jobs.cancelled()
-}
+// Context ends when Cancel, the shutdown, FLUSHALL, BGSAVE CANCEL or an import cancels the export. A writer that blocks
+// Stream has to give up then.
+func (x *Export) Context() context.Context { return x.ctx }
+
+// Cancelled reports whether Context has ended.
+func (x *Export) Cancelled() bool { return x.ctx.Err() != nil }
 
 // end precedes the end of the job.
 func (x *Export) end() (cancelled bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.ended, x.cancelled = true, x.saver.jobs.cancelled()
-	return x.cancelled
+	x.ended = true
+	return x.Cancelled()
 }
 
 // untilCancelled refuses writes once the running job is cancelled. An aborted cut leaves

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
@@ -29,8 +28,8 @@ type Scripts struct {
 }
 
 // Committed is called at the cut of a save. The save calls wait before its file gets its name. That returns false if
-// the data at the cut may never be committed.
-type Committed func() (wait func(cancelled func() bool) bool)
+// the data at the cut may never be committed, or if its context ends first.
+type Committed func() (wait func(context.Context) bool)
 
 // NewGroup makes all saves of m wait for committed. No client is served yet.
 func NewGroup(m *Manager, committed Committed, scripts Scripts) Group {
@@ -157,9 +156,7 @@ func (g Group) Load(
 	m.jobs.beginLoad()
 	defer m.jobs.end()
 	exclusively(func(t *keyspace.Txn) { g.install(t, m.Keyspace.NewStaging(), m.Modules.BeginLoad(), &Libraries{}) })
-	for m.Keyspace.PendingFrees() > 0 {
-		clock.Sleep(pollInterval)
-	}
+	m.Keyspace.AwaitFrees()
 
 	keys, modules, libraries := m.Keyspace.NewStaging(), m.Modules.BeginLoad(), &Libraries{}
 	defer keys.Discard()

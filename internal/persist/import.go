@@ -2,6 +2,7 @@ package persist
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
@@ -232,9 +232,8 @@ func (t *transfer) inPlace() (err error) {
 	if err != nil {
 		return err
 	}
-	for t.im.jobs.state().running != loading || t.opt.Keyspace.PendingFrees() > 0 {
-		clock.Sleep(pollInterval)
-	}
+	t.im.jobs.changed.WaitFor(context.Background(), func() bool { return t.im.jobs.state().running == loading })
+	t.opt.Keyspace.AwaitFrees()
 	err = t.load(nil)
 	t.Worker(func(tx *keyspace.Txn) {
 		t.im.jobs.end()

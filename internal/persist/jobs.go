@@ -1,8 +1,9 @@
 package persist
 
 import (
+	"context"
+	"errors"
 	"sync"
-	"time"
 
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
@@ -38,15 +39,13 @@ const (
 // saves reports whether j writes a snapshot.
 func (j job) saves() bool { return j == saving || j == backgroundSaving }
 
-// pollInterval is how often a goroutine that waits for a job looks at it.
-const pollInterval = 10 * time.Millisecond
-
 // jobState says which job runs and which ones wait.
 type jobState struct {
 	running   job
 	snap      *keyspace.Snapshot // of the running job; nil until it has made one
 	cancelled bool               // the running job has to end without a result
 	loadWaits bool               // a load takes over when the running job ends
+	urgent    int                // how many loads and foreground saves want to run next
 	stopped   bool               // the server shuts down
 	scheduled [loading]bool      // by job: it starts at the next possible moment
 }
@@ -54,10 +53,14 @@ type jobState struct {
 // jobs lets one job run at a time. It knows nothing of what the jobs do. It is ready
 // for use when zero, and safe for concurrent use.
 type jobs struct {
-	mu      sync.Mutex
-	now     jobState
-	changed event.Signal   // fires when the running job makes its cut, or ends
-	pending sync.WaitGroup // what the shutdown waits for
+	mu        sync.Mutex
+	now       jobState
+	ctx       context.Context // ends if the latest save or rewrite is cancelled
+	cancelCtx context.CancelFunc
+
+	changed event.Signal    // fires after each change that a job or a caller in the queue may be waiting for
+	queue   event.WaitQueue // the callers of RetryWhileBusy
+	pending sync.WaitGroup  // what the shutdown waits for
 }
 
 // state returns a copy of the present state.
@@ -83,6 +86,7 @@ func (j *jobs) begin(next job, final bool) error {
 		return ErrBusy
 	}
 	j.now.running = next
+	j.ctx, j.cancelCtx = context.WithCancel(context.Background())
 	if next.saves() {
 		next = backgroundSaving // any save makes the scheduled one needless
 	}
@@ -94,6 +98,7 @@ func (j *jobs) begin(next job, final bool) error {
 // beginLoad waits for the running job, whose cut needs the present data, and then keeps
 // others from saving half of the new data. The caller has to call end.
 func (j *jobs) beginLoad() {
+	defer j.overtakeQueue()()
 	for !j.tryBeginLoad() {
 		j.awaitIdle()
 	}
@@ -148,27 +153,65 @@ func (j *jobs) end() {
 
 // awaitIdle hurries the running job and returns when none runs. The next one may begin at once.
 func (j *jobs) awaitIdle() {
-	for {
-		changed := j.changed.Next()
+	j.changed.WaitFor(context.Background(), func() bool {
 		now := j.state()
-		if now.running == idle {
-			return
-		}
 		if now.snap != nil {
 			now.snap.Pacer.UseShortTimeSlices()
 		}
-		changed.Await()
+		return now.running == idle
+	})
+}
+
+// overtakeQueue holds the queue back until done is called. Otherwise a load could cancel a snapshot, only to wait for
+// the next one.
+func (j *jobs) overtakeQueue() (done func()) {
+	add := func(n int) {
+		defer j.changed.Fire()
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.now.urgent += n
 	}
+	add(1)
+	return func() { add(-1) }
+}
+
+// IsBusy reports whether err says that another save or rewrite is in the way.
+func IsBusy(err error) bool { return errors.Is(err, ErrSaving) || errors.Is(err, ErrBusy) }
+
+// RetryWhileBusy calls try, which starts a snapshot. Only one snapshot can run at a time, so if the error IsBusy, the
+// caller joins a first-come, first-served queue, and tries again once the other job has ended. RetryWhileBusy returns
+// the last error of try, or the cause of ctx. The caller holds no worker lock.
+func (m *Manager) RetryWhileBusy(ctx context.Context, try func() error) error {
+	err := try()
+	if !IsBusy(err) {
+		return err
+	}
+	j := &m.jobs
+	waiter := j.queue.Join(func() bool { return true })
+	defer waiter.Leave()
+	retry := func() (done bool) {
+		if now := j.state(); now.running.saves() || now.running == rewriting || now.urgent > 0 {
+			return false
+		}
+		err = try()
+		return !IsBusy(err)
+	}
+	if !event.Wait(ctx, waiter.Ready()) || !j.changed.WaitFor(ctx, retry) {
+		return context.Cause(ctx)
+	}
+	return err
 }
 
 // cancel reports whether a job of that kind runs, and makes it end soon without a result.
 func (j *jobs) cancel(kind job) bool {
+	defer j.changed.Fire()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.now.running != kind {
 		return false
 	}
 	j.now.cancelled = true
+	j.cancelCtx()
 	if j.now.snap != nil { // otherwise attach aborts it
 		j.now.snap.Abort()
 	}
@@ -177,6 +220,13 @@ func (j *jobs) cancel(kind job) bool {
 
 // cancelled reports whether the running job has been cancelled.
 func (j *jobs) cancelled() bool { return j.state().cancelled }
+
+// context returns a context that ends if the running job, a save or a rewrite, is cancelled.
+func (j *jobs) context() context.Context {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.ctx
+}
 
 // schedule notes that a background save or a rewrite is wanted.
 func (j *jobs) schedule(kind job) {
@@ -187,6 +237,7 @@ func (j *jobs) schedule(kind job) {
 
 // unschedule takes schedule back, and reports whether the job was scheduled.
 func (j *jobs) unschedule(kind job) (was bool) {
+	defer j.changed.Fire()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	was, j.now.scheduled[kind] = j.now.scheduled[kind], false
@@ -209,6 +260,7 @@ func (j *jobs) hold(f func() error) error {
 
 // stop forgets the scheduled jobs and refuses new ones until resume.
 func (j *jobs) stop() {
+	defer j.changed.Fire()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.now.stopped = true
@@ -219,6 +271,7 @@ func (j *jobs) stop() {
 func (j *jobs) wait() { j.pending.Wait() }
 
 func (j *jobs) resume() {
+	defer j.changed.Fire()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.now.stopped = false

@@ -28,19 +28,22 @@ type aofLock struct {
 	unlock func()
 }
 
+// lockRetry is the pause between attempts to take a lock that another process holds.
+const lockRetry = 10 * time.Millisecond
+
 // acquire creates the directory of the AOF and locks it until release is called. It waits
 // for another server for up to patience. It logs its error.
 func (l *aofLocks) acquire(cfg aof.Config, patience time.Duration) (release func(), err error) {
 	if err := cfg.MakeDir(); err != nil {
 		return nil, err
 	}
-	for ; !l.join(cfg); patience -= pollInterval {
+	for ; !l.join(cfg); patience -= lockRetry {
 		if patience <= 0 {
 			cfg.Logf(logs.Warning, "Another server is using the AOF %s in %s and holds its lock. "+
 				"Stop that server, or give this one its own dir, appenddirname or appendfilename.", cfg.Name, cfg.Dir)
 			return nil, fmt.Errorf("%s: %w", cfg.Dir, vfs.ErrLocked)
 		}
-		clock.Sleep(pollInterval)
+		clock.Sleep(lockRetry)
 	}
 	return func() { l.leave(cfg.Dir) }, nil
 }

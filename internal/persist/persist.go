@@ -20,6 +20,7 @@
 package persist
 
 import (
+	"sigrun/internal/config"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
@@ -59,6 +60,10 @@ func New(o Options) *Manager {
 	m.Replication.importer = &importer{
 		opt: &m.Options, loader: m.loader, rewriter: m.Rewriter, jobs: &m.jobs, setHistory: m.Replication.SetHistory,
 	}
+	m.Config.OnApply(func() error {
+		m.jobs.changed.Fire()
+		return nil
+	}, config.RDBKeySaveDelay)
 	return m
 }
 
@@ -80,6 +85,9 @@ func (m *Manager) Cron() {
 		m.Keyspace.StopTheWorld(func(t *keyspace.Txn) { _ = m.Saver.Start(t) }) // fails only if another job was quicker
 	case m.Rewriter.due():
 		m.Rewriter.startAutomatic()
+	}
+	if m.jobs.state().scheduled[rewriting] {
+		m.jobs.changed.Fire() // if failures have postponed the rewrite, an export need not give way to it any longer
 	}
 }
 

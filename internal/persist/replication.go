@@ -74,7 +74,7 @@ func (r *Replication) ExportSlots(t *keyspace.Txn, slots *hashslot.SlotSet) (*Ex
 	commands := snapshot.Commands{Keyspace: s.Keyspace}
 	snap := t.HashSlots().StartSnapshot(*slots, commands, commands)
 	s.jobs.attach(snap)
-	return &Export{saver: s, img: image{snap: snap}}, nil
+	return &Export{saver: s, img: image{snap: snap}, ctx: s.jobs.context()}, nil
 }
 
 // SetSlotImports makes files record the imports of a cluster node. Call it before Open.

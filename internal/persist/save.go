@@ -81,6 +81,7 @@ func (s *Saver) saveUnlocked(kind saveKind) error {
 
 // save saves in the foreground. It waits for a running rewrite.
 func (s *Saver) save(t *keyspace.Txn, kind saveKind) error {
+	defer s.jobs.overtakeQueue()()
 	for {
 		t.LockAll()
 		img, err := s.begin(t, kind)
@@ -139,7 +140,7 @@ func (s *Saver) write(img image) error {
 			if s.jobs.cancelled() { // an aborted cut may end inside of a value, which is no failure
 				return errCancelled
 			}
-			if err == nil && img.awaitCommit != nil && !img.awaitCommit(s.jobs.cancelled) {
+			if err == nil && img.awaitCommit != nil && !img.awaitCommit(s.jobs.context()) {
 				s.Logf(logs.Notice, "Discarding the snapshot, because it contains writes that the quorum group "+
 					"has not committed")
 				return errCancelled

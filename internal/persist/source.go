@@ -1,12 +1,14 @@
 package persist
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
 	"sigrun/internal/persist/snapshot"
@@ -50,7 +52,7 @@ type image struct {
 	snap    *keyspace.Snapshot
 	options snapshot.Options
 	// awaitCommit is the result of source.committed, or nil.
-	awaitCommit func(cancelled func() bool) bool
+	awaitCommit func(context.Context) bool
 }
 
 // capture makes the cut of the running job. t has locked all partitions.
@@ -143,11 +145,17 @@ func (img image) discard() {
 // delay waits when so many keys have been saved (rdb-key-save-delay), unless the job
 // is cancelled or the setting is lowered meanwhile.
 func (s *source) delay(keys int64) {
-	for waited := time.Duration(0); ; waited += pollInterval {
-		left := time.Duration(s.Config.Int(config.RDBKeySaveDelay)*keys)*time.Microsecond - waited
-		if left <= 0 || s.jobs.cancelled() {
-			return
-		}
-		clock.Sleep(min(left, pollInterval))
+	duration := func() time.Duration {
+		return time.Duration(s.Config.Int(config.RDBKeySaveDelay)*keys) * time.Microsecond
+	}
+	if duration() <= 0 {
+		return
+	}
+	began := clock.Deadline(0)
+	for interrupted := true; interrupted; {
+		changed := s.jobs.changed.Next()
+		ctx, cancel := context.WithDeadline(context.Background(), began.Add(duration()))
+		interrupted = !s.jobs.cancelled() && event.Wait(ctx, changed)
+		cancel()
 	}
 }

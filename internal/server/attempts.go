@@ -1,9 +1,11 @@
 package server
 
 import (
+	"context"
 	"sync"
 
 	"sigrun/internal/admin/servercmd"
+	"sigrun/internal/base/event"
 )
 
 // attempts serializes the attempts to stop a server. An attempt that a signal requests begins with
@@ -16,6 +18,11 @@ type attempts struct {
 	draining bool                       // the attempt has not finished waiting for replicas, and can be cancelled
 	hurried  *servercmd.ShutdownOptions // a SHUTDOWN NOW that came meanwhile
 	closing  bool                       // Close was called, so nobody waits for replicas any more
+
+	// drain ends when the running attempt has to stop waiting for replicas. That attempt may read it without mu.
+	drain     context.Context
+	interrupt context.CancelFunc // ends drain
+	ended     event.Signal       // fires at the end of each attempt
 }
 
 // ask records a signal's request to shut down.
@@ -37,6 +44,7 @@ func (a *attempts) takeBack() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	asked := a.asked != nil || a.draining
+	a.interruptDrain()
 	a.asked, a.draining = nil, false
 	return asked
 }
@@ -48,8 +56,17 @@ func (a *attempts) begin(drains bool) bool {
 	if a.running {
 		return false
 	}
-	a.running, a.draining = true, drains
+	a.start(drains)
 	return true
+}
+
+// start begins an attempt. REQUIRES: a.mu.
+func (a *attempts) start(drains bool) {
+	a.running, a.draining = true, drains
+	a.drain, a.interrupt = context.WithCancel(context.Background())
+	if a.closing {
+		a.interrupt()
+	}
 }
 
 // beginAsked begins the attempt that a signal asked for; nil if there is none to
@@ -61,7 +78,8 @@ func (a *attempts) beginAsked() *servercmd.ShutdownOptions {
 		return nil
 	}
 	o := a.asked
-	a.running, a.draining, a.signal, a.asked = true, true, true, nil
+	a.signal, a.asked = true, nil
+	a.start(true)
 	return o
 }
 
@@ -70,6 +88,7 @@ func (a *attempts) end() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.running, a.draining, a.signal, a.hurried = false, false, false, nil
+	a.ended.Fire()
 }
 
 // hurry makes a draining attempt go on at once, with the options o.
@@ -78,6 +97,7 @@ func (a *attempts) hurry(o servercmd.ShutdownOptions) {
 	defer a.mu.Unlock()
 	if a.draining {
 		a.hurried = &o
+		a.interrupt()
 	}
 }
 
@@ -86,13 +106,14 @@ func (a *attempts) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.closing = true
+	a.interruptDrain()
 }
 
-// drainInterrupted reports whether takeBack, hurry or close was called.
-func (a *attempts) drainInterrupted() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return !a.draining || a.hurried != nil || a.closing
+// interruptDrain ends any wait for replicas. REQUIRES: a.mu.
+func (a *attempts) interruptDrain() {
+	if a.draining {
+		a.interrupt()
+	}
 }
 
 // endDrain applies the options of hurry to o, and reports whether the attempt goes on.

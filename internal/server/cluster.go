@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -94,7 +95,7 @@ func (s *Server) migrateOptions(outgoing *migratecmd.Outgoing) migratecmd.Option
 	o := migratecmd.Options{
 		Pool: &s.migrations, Outgoing: outgoing, Logf: s.opt.Logf,
 	}
-	o.Confirm = func(c *command.Ctx) (func(func() bool) bool, error) { return s.group.Confirm(c) }
+	o.Confirm = func(c *command.Ctx) (func(context.Context) bool, error) { return s.group.Confirm(c) }
 	switch {
 	case s.opt.inCluster():
 		o.HoldWrites = func(slot int) func() { return s.slots.Router.HoldWrites(slot) }

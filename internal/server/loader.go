@@ -1,17 +1,13 @@
 package server
 
 import (
-	"time"
+	"context"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 )
-
-// reloadPoll is how often a shutdown checks whether a reload has finished.
-const reloadPoll = 5 * time.Millisecond
 
 // replaying calls f, in which r runs the commands of an append-only file.
 func (s *Server) replaying(r *exec.Replayer, f func() error) error {
@@ -76,7 +72,7 @@ func (s *Server) whileServing(load func() error) error {
 
 // awaitReload waits for the end of DEBUG RELOAD: only complete data may be saved.
 func (s *Server) awaitReload() {
-	for s.loaded.Load() && s.engine.State.Any(state.Loading) && !s.repl.LoadingInPlace() && !s.group.Governs() {
-		clock.Sleep(reloadPoll)
-	}
+	s.engine.State.WaitFor(context.Background(), func() bool {
+		return !s.loaded.Load() || !s.engine.State.Any(state.Loading) || s.repl.LoadingInPlace() || s.group.Governs()
+	})
 }

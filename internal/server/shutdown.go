@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"os"
 	"strconv"
@@ -8,7 +9,6 @@ import (
 	"time"
 
 	"sigrun/internal/admin/servercmd"
-	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/aof"
@@ -162,7 +162,7 @@ func (s *Server) handOverAndEnd(o servercmd.ShutdownOptions) error {
 // cancels the shutdown.
 func (s *Server) keepLastCopy(o *servercmd.ShutdownOptions) (err error) {
 	if !o.NoSave {
-		err = s.group.Rescue(s.attempts.drainInterrupted)
+		err = s.group.Rescue(s.attempts.drain)
 	}
 	if !s.attempts.endDrain(o) {
 		return errAborted
@@ -201,7 +201,7 @@ func (s *Server) drain(o *servercmd.ShutdownOptions) bool {
 	if o.Now {
 		timeout = 0
 	}
-	s.repl.Drain(timeout, s.attempts.drainInterrupted)
+	s.repl.Drain(s.attempts.drain, timeout)
 	return s.attempts.endDrain(o)
 }
 
@@ -222,9 +222,10 @@ func (s *Server) joinShutdown(o servercmd.ShutdownOptions) (finish func() error)
 }
 
 func (s *Server) awaitAttempt() error {
-	for running := true; running; running, _ = s.attempts.isRunning() {
-		clock.Sleep(reloadPoll)
-	}
+	s.attempts.ended.WaitFor(context.Background(), func() bool {
+		running, _ := s.attempts.isRunning()
+		return !running
+	})
 	if !s.hasStopped() {
 		return errAborted
 	}
@@ -335,29 +336,22 @@ func (s *Server) close(save bool) error {
 // watchingScripts runs shutDown, which may be waiting for a script that never ends. It calls onBusy once if a script is
 // or becomes busy meanwhile.
 func (s *Server) watchingScripts(shutDown func() error, onBusy func()) error {
+	ctx, cancel := context.WithCancel(context.Background())
 	closed := make(chan error, 1)
-	go func() { closed <- shutDown() }()
-	poll := clock.NewTicker(reloadPoll)
-	defer poll.Stop()
-	for {
-		select {
-		case err := <-closed:
-			return err
-		case <-poll.C:
-			if s.engine.State.Any(state.Busy) {
-				onBusy()
-				return <-closed
-			}
-		}
+	go func() {
+		defer cancel()
+		closed <- shutDown()
+	}()
+	if s.engine.State.WaitFor(ctx, func() bool { return s.engine.State.Any(state.Busy) }) {
+		onBusy()
 	}
+	return <-closed
 }
 
 // closeInTurn waits for any shutdown under way, which may be saving the data.
 func (s *Server) closeInTurn(save bool) (err error) {
 	s.attempts.close()
-	for !s.attempts.begin(false) {
-		clock.Sleep(reloadPoll)
-	}
+	s.attempts.ended.WaitFor(context.Background(), func() bool { return s.attempts.begin(false) })
 	defer s.attempts.end()
 	if !s.hasStopped() {
 		s.group.HandOver()

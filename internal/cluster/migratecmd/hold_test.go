@@ -1,6 +1,7 @@
 package migratecmd_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -34,8 +35,8 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 			r, pool := exectest.New(t), new(migratecmd.Pool)
 			defer pool.Close()
 			r.Handlers["migrate"] = migratecmd.Handlers(migratecmd.Options{
-				Confirm: func(*command.Ctx) (func(func() bool) bool, error) {
-					return func(func() bool) bool { return true }, nil
+				Confirm: func(*command.Ctx) (func(context.Context) bool, error) {
+					return func(context.Context) bool { return true }, nil
 				},
 				Pool:     pool,
 				Outgoing: new(migratecmd.Outgoing),

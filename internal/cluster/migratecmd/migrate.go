@@ -63,7 +63,7 @@ type Options struct {
 	Logf     logs.Func
 	// Confirm is called once the values are serialized. It prevents sending values that a quorum group could still roll
 	// back or has since overwritten. They are sent only if wait returns true. An error becomes the command's reply.
-	Confirm func(c *command.Ctx) (wait func(cancelled func() bool) bool, err error)
+	Confirm func(c *command.Ctx) (wait func(context.Context) bool, err error)
 	// HoldWrites pauses writes to a slot until release is called (see route.Router.HoldWrites). It is nil outside
 	// cluster mode.
 	HoldWrites func(slot int) (release func())
@@ -222,7 +222,7 @@ func hideNext(c *command.Ctx, a *command.Args, n int) {
 }
 
 // sendInBackground sends the pending values, and blocks the client meanwhile.
-func (j *job) sendInBackground(c *command.Ctx, confirmed func(cancelled func() bool) bool) error {
+func (j *job) sendInBackground(c *command.Ctx, confirmed func(context.Context) bool) error {
 	j.wait = command.Wait{
 		Reason: command.ForRemote, Until: j.sent.Next(), Then: j.resume, Ended: j.close,
 		Timeout: command.TimeoutError(0, errTimeout.Error()),
@@ -236,9 +236,9 @@ func (j *job) sendInBackground(c *command.Ctx, confirmed func(cancelled func() b
 }
 
 // send sends the pending values, and notes which the target has stored.
-func (j *job) send(now clock.UnixMilli, confirmed func(cancelled func() bool) bool) {
+func (j *job) send(now clock.UnixMilli, confirmed func(context.Context) bool) {
 	defer j.payloads.freeNow()
-	if !confirmed(func() bool { return j.ctx.Err() != nil }) {
+	if !confirmed(j.ctx) {
 		j.err = cmp.Or[error](j.err, errTimeout) // the client left, or is being dropped on loss of leadership
 		return
 	}

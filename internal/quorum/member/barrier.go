@@ -1,12 +1,14 @@
 package member
 
 import (
+	"context"
 	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -69,12 +71,15 @@ type barrier struct {
 	hidden   atomic.Bool   // the data may hold what is not committed, although the mode is following
 	doubts   atomic.Uint64 // grows when fenced or hidden is set; see awaitCommit
 	stopping atomic.Bool   // the server is shutting down
+
+	changed event.Signal // fires when the released offset, mode, doubts or stopping has changed
 }
 
 // install puts b in charge of all output. The caller has locked all partitions.
 func (b *barrier) install() {
 	b.net.SetGuard(b.guard)
 	b.durability.SetGroup(b)
+	b.state.Changed() // a shutdown and a paused stream wait only while there is no group
 }
 
 // guard returns the barrier for output that may show anything.
@@ -188,12 +193,13 @@ func (b *barrier) proposeNow() {
 func (b *barrier) fence() {
 	b.fenced.Store(true)
 	b.doubts.Add(1)
+	b.changed.Fire()
 	b.state.FenceScripts(true)
 }
 
 // lead makes output wait for commits. The caller has locked all partitions.
 func (b *barrier) lead() {
-	b.net.Release(b.feed.End())
+	b.release(b.feed.End())
 	b.setMode(leading)
 }
 
@@ -215,15 +221,27 @@ func (b *barrier) depose() {
 	invariant.Assert(b.fenced.Load(), "member: a deposed leader's output was not fenced")
 	b.setMode(following)
 	b.net.Revoke()
-	b.net.Release(b.feed.End()) // or reads of the last keys written would wait for a commit for ever
+	b.release(b.feed.End()) // or reads of the last keys written would wait for a commit for ever
 	b.fenced.Store(false)
 	b.state.FenceScripts(false)
+}
+
+// release lets go of all that waits for the commit of the feed up to offset.
+func (b *barrier) release(offset uint64) {
+	b.net.Release(offset)
+	b.changed.Fire()
+}
+
+func (b *barrier) setStopping() {
+	b.stopping.Store(true)
+	b.changed.Fire()
 }
 
 func (b *barrier) setMode(mode int32) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mode.Store(mode)
+	b.changed.Fire()
 }
 
 // setHidden says whether the data may hold what is not committed.
@@ -231,6 +249,7 @@ func (b *barrier) setHidden(hidden bool) {
 	b.hidden.Store(hidden)
 	if hidden {
 		b.doubts.Add(1)
+		b.changed.Fire()
 	}
 }
 
@@ -240,36 +259,25 @@ func (b *barrier) end() uint64 { return b.feed.End() + b.shift.Load() }
 // setEnd says what the group's offset of the end of the feed is. Nothing may be appended meanwhile.
 func (b *barrier) setEnd(offset uint64) { b.shift.Store(offset - b.feed.End()) }
 
-const (
-	// commitPoll is how often a save or MIGRATE looks whether its data are committed.
-	commitPoll = 500 * time.Microsecond
-	// lastCommitWait is the age at which a shutdown ends such a wait. A leader whose followers have hung disks
-	// commits nothing, and yet stays the leader for many timeouts.
-	lastCommitWait = 5 * time.Second
-)
+// lastCommitWait is the age at which a shutdown ends the wait of a save or MIGRATE for its commit. A leader whose
+// followers have hung disks commits nothing, and yet stays the leader for many timeouts.
+const lastCommitWait = 5 * time.Second
 
 // awaitCommit returns a function that waits until the data as they are now are committed. That returns false if they
-// may never be.
-func (b *barrier) awaitCommit() (wait func(cancelled func() bool) bool) {
+// may never be, or if its context ends first.
+func (b *barrier) awaitCommit() (wait func(context.Context) bool) {
 	doubts, end := b.doubts.Load(), b.feed.End()
 	sound := !b.fenced.Load() && !b.hidden.Load() && !b.local.Changed()
-	return func(cancelled func() bool) bool {
+	return func(ctx context.Context) bool {
 		b.Grown()
-		began := proc.Uptime()
-		for sound {
-			delaysShutdown := b.stopping.Load() && proc.Uptime()-began > lastCommitWait
-			// This is read before doubts, because a deposed leader reports its whole feed as committed.
-			committed := b.Committed() >= end
-			switch {
-			case b.doubts.Load() != doubts:
-				return false
-			case committed:
-				return true
-			case cancelled(), delaysShutdown:
-				return false
-			}
-			clock.Sleep(commitPoll)
+		if !sound {
+			return false
 		}
-		return false
+		decided := func() bool { return b.Committed() >= end || b.doubts.Load() != doubts }
+		duringShutdown, cancel := context.WithTimeout(ctx, lastCommitWait)
+		defer cancel()
+		b.changed.WaitFor(ctx, func() bool { return decided() || b.stopping.Load() })
+		// doubts is read last, because a deposed leader reports its whole feed as committed.
+		return b.changed.WaitFor(duringShutdown, decided) && b.doubts.Load() == doubts
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/quorum"
@@ -27,6 +28,7 @@ type driver struct {
 	log       *wal.Log
 	freeSpace atomic.Int64 // on the log's disk, in bytes; up to a second old
 	tasks     tasks
+	changed   event.Signal // fires when closed or seen.conditions has changed
 
 	links     *transport.Transport
 	router    *pipe.Router

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"encoding/hex"
 	"errors"
 	"strings"
@@ -18,7 +19,6 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/quorum"
-	"sigrun/internal/sys/proc"
 )
 
 // A replica of a cluster accepts a few commands that only the leader of a group can run, such as CONFIG SET and
@@ -201,9 +201,6 @@ func (sh *sharing) forwardChange(c *command.Ctx, secrets []config.Pair) error {
 	})
 }
 
-// catchUpPoll is how often a follower looks whether it has applied a change that it has forwarded.
-const catchUpPoll = 2 * time.Millisecond
-
 // catchUp waits until the leader's settings and users are in effect here, for a timeout at most.
 func (sh *sharing) catchUp() {
 	d := sh.d
@@ -211,8 +208,7 @@ func (sh *sharing) catchUp() {
 	if err != nil || leader.Shared == nil {
 		return
 	}
-	deadline := proc.Uptime() + d.tasks.timeout
-	for sh.current().Index < leader.Shared.Index && proc.Uptime() < deadline && d.tasks.ctx.Err() == nil {
-		clock.Sleep(catchUpPoll)
-	}
+	ctx, cancel := context.WithTimeout(d.tasks.ctx, d.tasks.timeout)
+	defer cancel()
+	sh.changed.WaitFor(ctx, func() bool { return sh.current().Index >= leader.Shared.Index })
 }

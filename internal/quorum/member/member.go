@@ -26,6 +26,7 @@ package member
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -226,11 +227,11 @@ func (m *Member) Divert() func(net.Conn, *netio.Listener) {
 }
 
 // Committed is a persist.Committed. The caller holds a worker lock, or has locked the keys that matter.
-func (m *Member) Committed() (wait func(cancelled func() bool) bool) {
+func (m *Member) Committed() (wait func(context.Context) bool) {
 	if d := m.governing(); d != nil {
 		return d.barrier.awaitCommit()
 	}
-	return func(func() bool) bool { return true }
+	return func(context.Context) bool { return true }
 }
 
 const errAfterWrite = command.ReplyError("ERR In a quorum group, MIGRATE cannot follow a write in the same " +
@@ -238,7 +239,7 @@ const errAfterWrite = command.ReplyError("ERR In a quorum group, MIGRATE cannot 
 
 // Confirm is Committed for a command that sends data to another server. The wait also proves that this member was still
 // the leader, as that of a reply does.
-func (m *Member) Confirm(c *command.Ctx) (wait func(cancelled func() bool) bool, err error) {
+func (m *Member) Confirm(c *command.Ctx) (wait func(context.Context) bool, err error) {
 	if d := m.governing(); d != nil {
 		if exec.FollowsWrite(c) {
 			return nil, errAfterWrite

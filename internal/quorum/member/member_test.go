@@ -1,6 +1,7 @@
 package member_test
 
 import (
+	"context"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,8 +13,6 @@ import (
 	"sigrun/internal/testkit"
 )
 
-func atOnce() bool { return true }
-
 func TestWriteWaitsForASecondDisk(t *testing.T) {
 	leader, second, third := startGroup(t)
 	resume := second.hangDisk()
@@ -23,6 +22,8 @@ func TestWriteWaitsForASecondDisk(t *testing.T) {
 	c := leader.sendUncommitted("SET", "k", value)
 	committed := leader.Group().Committed()
 	testkit.Eventually(t, "the leader's own sync", func() bool { return leader.status().LogSize > logSize })
+	atOnce, cancel := context.WithCancel(t.Context())
+	cancel()
 	if committed(atOnce) {
 		t.Error("the write counts as committed on one disk")
 	}
@@ -53,7 +54,7 @@ func TestHaltDropsHeldReplies(t *testing.T) {
 	if reply, err := c.Receive(); !testkit.IsClosed(err) {
 		t.Errorf("got %v, %v instead of the end of the connection", reply, err)
 	}
-	if committed(func() bool { return false }) {
+	if committed(t.Context()) {
 		t.Error("the write counts as committed")
 	}
 }

@@ -25,6 +25,7 @@ func (d *driver) observe() {
 		return
 	}
 	d.seen.conditions = now
+	d.changed.Fire()
 	d.clients.loaded.Store(now.Loaded)
 	d.sharing.confirmed.Store(now.Confirmed)
 	d.clients.replaying.Store(now.Replaying)

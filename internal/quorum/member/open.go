@@ -242,6 +242,7 @@ func (d *driver) endSteps() {
 	if !d.closed {
 		d.closed = true
 		close(d.tasks.halted)
+		d.changed.Fire()
 	}
 }
 

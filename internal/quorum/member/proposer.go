@@ -86,7 +86,7 @@ func (p *proposer) released(offset uint64) {
 	if len(p.waiting) == 0 {
 		p.allCommitted(inFeed)
 	}
-	p.barrier.net.Release(inFeed)
+	p.barrier.release(inFeed)
 }
 
 // allCommitted precedes the release of the feed up to end, beyond which nothing is proposed.

@@ -1,9 +1,9 @@
 package member
 
 import (
+	"context"
 	"errors"
 	"strings"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
@@ -97,7 +97,7 @@ func (m *Member) HandOver() {
 		}
 	}
 	d.step(func(n *quorum.Node) {
-		d.barrier.stopping.Store(true) // no earlier, or the node could hand over without telling us
+		d.barrier.setStopping() // no earlier, or the node could hand over without telling us
 		n.HandOver(quorum.Addr{}, refused, ended)
 	})
 	timer := clock.NewTimer(quorum.SuccessorWait + timeouts*d.tasks.timeout)
@@ -110,23 +110,19 @@ func (m *Member) HandOver() {
 	}
 }
 
-// successorPoll is how often a member that has handed over looks whether its successor serves.
-const successorPoll = time.Millisecond
-
 // handedOver stays until the successor serves, because that may need this member's vote and its disk.
 func (d *driver) handedOver(err error) {
 	if errors.Is(err, quorum.ErrNoSuccessor) {
 		d.Logf(logs.Warning, "The leader is stopping without a successor: %v.", err)
 	}
-	for waited := time.Duration(0); err == nil && waited < d.tasks.timeout; waited += successorPoll {
-		if d.conditions().Leader.ID != 0 {
-			return
-		}
-		select {
-		case <-d.tasks.halted:
-			return
-		default:
-			clock.Sleep(successorPoll)
-		}
+	if err != nil {
+		return
 	}
+	ctx, cancel := context.WithTimeout(d.tasks.ctx, d.tasks.timeout)
+	defer cancel()
+	d.changed.WaitFor(ctx, func() bool {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		return d.closed || d.seen.conditions.Leader.ID != 0
+	})
 }

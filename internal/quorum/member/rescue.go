@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"errors"
 	"path/filepath"
 	"time"
@@ -8,18 +9,13 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/persist"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/wal"
 	"sigrun/internal/sys/logs"
 )
 
-const (
-	// folderTimeout is the least time that a shutdown waits to hear whether the folder is there. Its disk may hang.
-	folderTimeout = time.Second
-	// rescuePoll is how often a shutdown that waits for the rescue looks for a reason to stop waiting.
-	rescuePoll = 50 * time.Millisecond
-)
+// folderTimeout is the least time that a shutdown waits to hear whether the folder is there. Its disk may hang.
+const folderTimeout = time.Second
 
 var (
 	errScriptIsBusy = errors.New("a script is busy")
@@ -28,13 +24,13 @@ var (
 
 // Rescue precedes a shutdown. A member whose folder is gone saves its data to quorum.RescueFile. Rescue returns an
 // error only if that fails, and the member may have the last copy. It waits for another save, but not for a busy
-// script, and only until interrupted returns true. The caller holds no worker lock.
-func (m *Member) Rescue(interrupted func() bool) error {
+// script, and only until ctx ends. The caller holds no worker lock.
+func (m *Member) Rescue(ctx context.Context) error {
 	d := m.governing()
 	if d == nil || !folderIsGone(d.log, max(folderTimeout, d.tasks.timeout)) {
 		return nil
 	}
-	err := rescuer{d, interrupted}.save()
+	err := d.rescue(ctx)
 	if err == nil {
 		return nil
 	}
@@ -62,39 +58,29 @@ func folderIsGone(log *wal.Log, patience time.Duration) bool {
 	return log.FilesRemoved()
 }
 
-// rescuer waits for the node's rescue on behalf of a shutdown.
-type rescuer struct {
-	d           *driver
-	interrupted func() bool
-}
-
-// save tries until no other save is in the way.
-func (r rescuer) save() error {
-	err := r.try()
-	for errors.Is(err, persist.ErrSaving) || errors.Is(err, persist.ErrBusy) {
-		clock.Sleep(busyRetry)
-		err = r.try()
-	}
-	return err
-}
-
-func (r rescuer) try() error {
-	d := r.d
-	outcome := make(chan error, 1)
-	poll := clock.NewTicker(rescuePoll)
-	defer poll.Stop()
-	d.step(func(n *quorum.Node) { n.Rescue(func(err error) { outcome <- err }) })
-	for !r.interrupted() && d.tasks.ctx.Err() == nil {
+// rescue has the node save its data, once no other save is in the way.
+func (d *driver) rescue(shutdown context.Context) error {
+	ctx, cancel := context.WithCancelCause(d.tasks.ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(shutdown, func() { cancel(errInterrupted) })()
+	go func() {
+		if d.State.WaitFor(ctx, func() bool { return d.State.Any(state.Busy) }) {
+			cancel(errScriptIsBusy)
+		}
+	}()
+	return d.Persist.RetryWhileBusy(ctx, func() error {
+		outcome := make(chan error, 1)
+		d.step(func(n *quorum.Node) { n.Rescue(func(err error) { outcome <- err }) })
+		if len(outcome) > 0 { // there is nothing to save, so a busy script does not matter
+			return <-outcome
+		}
 		select {
 		case err := <-outcome:
 			return err
-		case <-poll.C:
+		case <-ctx.Done():
+			return context.Cause(ctx)
 		}
-		if d.State.Any(state.Busy) {
-			return errScriptIsBusy
-		}
-	}
-	return errInterrupted
+	})
 }
 
 // majorityHasTheData reports whether a leader vouches for the disks of most voters. A removed folder counts as full.

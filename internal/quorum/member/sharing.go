@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -33,6 +34,7 @@ type sharing struct {
 	applied  atomic.Pointer[quorum.Shared] // nil at first; changes with all partitions locked
 	users    atomic.Pointer[string]        // see noteUsers
 	complete atomic.Pointer[quorum.Shared] // the same
+	changed  event.Signal                  // fires when a new value of applied is in effect
 
 	fileUsers   *quorum.Shared // all users before any shared ones apply; nil in a server that has become a member later
 	provisional provisional    // changes with all partitions locked
@@ -319,6 +321,7 @@ func (sh *sharing) apply(w *exec.World, base, shared *quorum.Shared) {
 	sh.conflicts.update(shared, !sh.confirmed.Load() || sh.d.shards.MayLagCoordinator())
 	sh.d.Configured(w)
 	sh.d.shards.SharedChanged()
+	sh.changed.Fire()
 }
 
 // assignSecrets sets what CONFIG GET and CONFIG REWRITE show of the secrets. The member that has taken a request knows

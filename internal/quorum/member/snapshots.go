@@ -3,18 +3,12 @@ package member
 import (
 	"errors"
 	"io"
-	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/exec"
-	"sigrun/internal/persist"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/wal"
 	"sigrun/internal/sys/logs"
 )
-
-// busyRetry is how long a snapshot waits for another one, such as that of BGSAVE, before it tries again.
-const busyRetry = 100 * time.Millisecond
 
 var (
 	errUnsound  = errors.New("the data hold changes that the log lacks")
@@ -28,11 +22,11 @@ func (d *driver) snapshots() snapshots { return snapshots{d} }
 
 func (s snapshots) take(a quorum.TakeSnapshot) {
 	d := s.d
-	staged, err := s.write(a)
-	for (err == persist.ErrSaving || err == persist.ErrBusy) && d.tasks.ctx.Err() == nil {
-		clock.Sleep(busyRetry)
+	var staged *wal.Staged
+	err := d.Persist.RetryWhileBusy(d.tasks.ctx, func() (err error) {
 		staged, err = s.write(a)
-	}
+		return err
+	})
 	if err == nil {
 		d.Logf(logs.Notice, "Wrote the group's snapshot: %d bytes, at offset %d.", staged.Size, staged.Offset)
 		d.Persist.Modules.SaveCache(func() bool { return d.tasks.ctx.Err() != nil })

@@ -119,7 +119,7 @@ func TestRescueDoesNotWaitForASyncOfTheMark(t *testing.T) {
 	leader.dial().MustDo("SET", "k", "v")
 	testkit.Eventually(t, "a sync of the mark", markSync.begun.Load)
 	testkit.NoError(t, os.Rename(filepath.Join(second.dir, member.DirName), filepath.Join(second.dir, "elsewhere")))
-	testkit.NoError(t, second.Group().Rescue(func() bool { return false }))
+	testkit.NoError(t, second.Group().Rescue(t.Context()))
 	_, err := os.Stat(filepath.Join(second.dir, quorum.RescueFile))
 	testkit.NoError(t, err)
 }

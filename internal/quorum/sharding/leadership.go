@@ -136,6 +136,7 @@ func (t *leadership) advance(w *exec.World, event func(m *shards.Machine)) {
 	t.links.follow(m.Contacts())
 	t.settings.follow(self.Settings)
 	t.report.Store(newReport(m, s.Current(), &self))
+	t.settings.changed.Fire()
 	if t.report.Load().wantsSizes {
 		t.sizesWanted.Raise()
 	}
@@ -233,8 +234,11 @@ func (t *leadership) committedRecord() *shards.Record {
 
 // awaitCommit returns nil once the feed is committed up to its present end, within this leadership.
 func (t *leadership) awaitCommit(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(t.ctx, cancel)()
 	wait := t.s.Member.Committed()
-	committed := wait(func() bool { return ctx.Err() != nil || t.ctx.Err() != nil })
+	committed := wait(ctx)
 	if !committed || t.ctx.Err() != nil { // after the leadership, the feed may be another leader's
 		return errDeposed
 	}

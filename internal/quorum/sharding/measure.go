@@ -128,11 +128,6 @@ func (t *leadership) replan() {
 			m.Measured(statuses)
 			m.Replan()
 		})
-		rest := clock.NewTimer(restPerMeasuring * (proc.Uptime() - began))
-		select {
-		case <-rest.C:
-		case <-t.ctx.Done():
-			rest.Stop()
-		}
+		clock.SleepContext(t.ctx, restPerMeasuring*(proc.Uptime()-began))
 	}
 }

@@ -1,19 +1,19 @@
 package sharding
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
 
-	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/shards"
-	"sigrun/internal/sys/proc"
 )
 
 // The coordinator's shared settings and all its users are those of the whole cluster. So no group can bring a weaker
@@ -25,6 +25,7 @@ type settings struct {
 	t        *leadership
 	last     atomic.Pointer[namedSettings] // saves computing the digest for each status
 	adopting atomic.Bool
+	changed  event.Signal // fires when the result of laggards may have changed
 	// inSync says that this leader has had the coordinator's settings, and has not lost contact since. The coordinator
 	// then waits for this shard before it answers a change. Only steps write the field.
 	inSync bool
@@ -112,6 +113,7 @@ func (s *Service) followsCoordinator() bool {
 func (s *Service) SharedChanged() {
 	if t := s.leadership.Load(); t != nil {
 		t.links.announce()
+		t.settings.changed.Fire()
 	}
 }
 
@@ -132,24 +134,21 @@ func (s *Service) AwaitShared() func() error {
 	return t.settings.awaitOthers
 }
 
-// sharedPoll is how often the coordinator looks whether the other shards have its settings.
-const sharedPoll = busyPeriod / 50
-
 func (st *settings) awaitOthers() error {
-	t := st.t
-	deadline := proc.Uptime() + replyTimeouts*t.s.timeout
-	for {
-		behind, anyIsUp := st.laggards()
-		if len(behind) == 0 {
-			return nil
-		}
-		if !anyIsUp || proc.Uptime() > deadline || t.ctx.Err() != nil {
-			return command.ReplyError("ERR The change is made, but these shards have yet to confirm it: " +
-				strings.Join(behind, ", ") + ". They will catch up by themselves, and may use the old settings " +
-				"and passwords until then")
-		}
-		clock.Sleep(sharedPoll)
+	ctx, cancel := context.WithTimeout(st.t.ctx, replyTimeouts*st.t.s.timeout)
+	defer cancel()
+	var behind []string
+	st.changed.WaitFor(ctx, func() bool {
+		var anyIsUp bool
+		behind, anyIsUp = st.laggards()
+		return !anyIsUp
+	})
+	if len(behind) == 0 {
+		return nil
 	}
+	return command.ReplyError("ERR The change is made, but these shards have yet to confirm it: " +
+		strings.Join(behind, ", ") + ". They will catch up by themselves, and may use the old settings " +
+		"and passwords until then")
 }
 
 // laggards names the shards that lack the coordinator's present settings, and says whether any of these still answers.

@@ -47,7 +47,7 @@ func (l *uplink) buffer() error {
 		}
 		if full {
 			l.busy.Store(false)
-			clock.Sleep(bufferPoll)
+			clock.Sleep(bufferPoll) // nobody reads the spool yet, so only the disk can make room
 		}
 	}
 	l.busy.Store(true)

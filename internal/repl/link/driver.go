@@ -125,9 +125,6 @@ func (d *driver) quietStep(event func(n *repl.Node)) {
 	d.stepper.ConcurrentStep(d.moment(), event)
 }
 
-// stopPoll is how often a goroutine looks whether the server is still stopped.
-const stopPoll = 10 * time.Millisecond
-
 // whenRunning is exclusively, but waits while the server makes its last save or reloads its
 // data. Neither may see the data change.
 func (d *driver) whenRunning(f func(w *exec.World)) {
@@ -142,7 +139,7 @@ func (d *driver) whenRunning(f func(w *exec.World)) {
 		if ran {
 			return
 		}
-		clock.Sleep(stopPoll)
+		d.State.WaitFor(d.ctx, func() bool { return !d.State.Any(state.Stopping) })
 	}
 }
 

@@ -14,6 +14,7 @@
 package link
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -309,12 +310,9 @@ func (s *Service) RequestAcks(wrote uint64) {
 // LoadingInPlace reports whether a full sync has dropped the old data and is loading the new.
 func (s *Service) LoadingInPlace() bool { return s.d.up.inPlace.Load() }
 
-// drainPoll is how often a shutdown looks at the replicas.
-const drainPoll = 2 * time.Millisecond
-
 // Drain holds writes back and waits until the replicas have caught up, for at most timeout or
-// until giveUp returns true. Writes continue after EndDrain. The caller holds no worker lock.
-func (s *Service) Drain(timeout time.Duration, giveUp func() bool) {
+// until ctx ends. Writes continue after EndDrain. The caller holds no worker lock.
+func (s *Service) Drain(ctx context.Context, timeout time.Duration) {
 	idle := false
 	s.d.concurrentStep(func(n *repl.Node) { idle = n.Idle() })
 	if idle {
@@ -328,15 +326,14 @@ func (s *Service) Drain(timeout time.Duration, giveUp func() bool) {
 	}
 	s.drainEnds.Store(clock.Real.Mono().Add(timeout))
 	defer s.drainEnds.Store(0)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	s.d.lockAndStep((*repl.Node).BeginDrain)
 	s.d.Durability.Flush()
-	drained := func() (done bool) {
-		s.d.concurrentStep(func(n *repl.Node) { done = n.Drained() })
-		return done
-	}
-	for !drained() && !giveUp() && s.drainLeft() > 0 {
-		clock.Sleep(drainPoll)
-	}
+	s.d.Durability.Progress.WaitFor(ctx, func() (drained bool) {
+		s.d.quietStep(func(n *repl.Node) { drained = n.Drained() })
+		return drained
+	})
 }
 
 // drainLeft returns how much longer Drain may wait, or 0 if it is not running.

@@ -7,9 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl"
@@ -141,17 +139,11 @@ func sendSpool(p *replicaConn, r *spool.Reader, mark string) error {
 	}
 }
 
-// roomPoll is how often a writer looks for room in a full spool.
-const roomPoll = 2 * time.Millisecond
-
 // Write takes the snapshot. Without room on disk it waits for the slowest replica.
 func (t *transfer) Write(b []byte) (int, error) {
 	for chunk := range slices.Chunk(b, spool.ChunkSize) {
-		for err := t.spool.Push(chunk); err != nil; err = t.spool.Push(chunk) {
-			if err == spool.ErrNoReaders || t.export.Cancelled() {
-				return 0, err
-			}
-			clock.Sleep(roomPoll)
+		if err := t.spool.PushWait(t.export.Context(), chunk); err != nil {
+			return 0, err
 		}
 	}
 	return len(b), nil

@@ -6,9 +6,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -23,9 +21,6 @@ import (
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )
-
-// busyPoll is how often a save looks whether another snapshot is still being written.
-const busyPoll = 100 * time.Millisecond
 
 // saveUnreplicated runs before a full sync. If Sentinels have replaced this server, it saves
 // the writes that the sync would erase: as commands if the backlog still has them, or else as
@@ -181,19 +176,18 @@ const writesNotListed = "This server may have accepted writes as a primary that 
 // saveSnapshot saves all data to a new file. The log names the file, and then says why.
 func (d *driver) saveSnapshot(why string) error {
 	path, err := d.saveFile(snapshotFile, func(w io.Writer) error {
-		for tries := 0; ; tries++ {
-			x, err := d.exportAll()
-			busy := errors.Is(err, persist.ErrBusy) || errors.Is(err, persist.ErrSaving)
-			switch {
-			case err == nil:
-				return x.Stream(w)
-			case !busy || d.ctx.Err() != nil:
+		x, err := d.exportAll()
+		if persist.IsBusy(err) {
+			d.Logf(logs.Notice, "Waiting for a running save or rewrite, to save all data before the sync")
+			err = d.Persist.RetryWhileBusy(d.ctx, func() (err error) {
+				x, err = d.exportAll()
 				return err
-			case tries == 0:
-				d.Logf(logs.Notice, "Waiting for a running save or rewrite, to save all data before the sync")
-			}
-			clock.Sleep(busyPoll)
+			})
 		}
+		if err != nil {
+			return err
+		}
+		return x.Stream(w)
 	})
 	if err == nil {
 		d.Logf(logs.Warning, "Saved all data to %s. %s", path, why)

@@ -9,12 +9,15 @@ package spool
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/sys/vfs"
 )
@@ -56,9 +59,10 @@ type Spool struct {
 	readers []*Reader
 	end     error // what readers get after the last chunk; nil while more may come
 
-	buffers int      // memory buffers allocated, whether in chunks or in spare
-	spare   [][]byte // allocated buffers that are unused
-	file    file
+	buffers  int      // memory buffers allocated, whether in chunks or in spare
+	spare    [][]byte // allocated buffers that are unused
+	file     file
+	released event.Signal // fires when a reader has advanced or closed
 }
 
 // chunk lies in data or, if that is nil, at offset in the file.
@@ -104,6 +108,24 @@ func (s *Spool) Push(b []byte) (err error) {
 	return nil
 }
 
+// diskRetry is how often PushWait tries the disk again while no reader advances. No event tells of free disk space.
+const diskRetry = time.Second
+
+// PushWait calls Push, and waits for the slowest reader while there is no room. It returns the error of Push if ctx
+// ends first, or if no reader is left.
+func (s *Spool) PushWait(ctx context.Context, b []byte) error {
+	for {
+		released := s.released.Next()
+		err := s.Push(b)
+		if err == nil || err == ErrNoReaders || ctx.Err() != nil {
+			return err
+		}
+		untilRetry, cancel := context.WithTimeout(ctx, diskRetry)
+		event.Wait(untilRetry, released)
+		cancel()
+	}
+}
+
 // End says that nothing more comes. Readers get io.EOF after the last chunk. If err is not
 // nil they get that instead, at once.
 func (s *Spool) End(err error) {
@@ -121,6 +143,7 @@ func (s *Spool) wakeReaders() {
 
 // release frees the chunks that all readers have passed.
 func (s *Spool) release() {
+	defer s.released.Fire()
 	needed := s.first + int64(len(s.chunks))
 	for _, r := range s.readers {
 		needed = min(needed, r.next)

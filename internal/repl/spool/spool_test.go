@@ -2,10 +2,13 @@ package spool
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/vfs"
@@ -224,4 +227,27 @@ func TestHalfOfTheDiskStaysFree(t *testing.T) {
 	expectError(t, s.Push(content(0)), ErrDiskShare)
 	readers[0].Close()
 	expectUnused(t, disk)
+}
+
+func TestPushWaitFollowsTheReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, _ := newDisk(0)
+		s, readers := New(disk, 1)
+		fill(t, s, memoryChunks)
+		ctx, cancel := context.WithCancel(t.Context())
+		began := time.Now()
+		pushAfter := func(ctx context.Context, change func()) error {
+			pushed := make(chan error, 1)
+			go func() { pushed <- s.PushWait(ctx, content(0)) }()
+			synctest.Wait()
+			change()
+			return <-pushed
+		}
+		expectError(t, pushAfter(ctx, func() { _, _ = readers[0].Next(make([]byte, ChunkSize)) }), nil)
+		expectError(t, pushAfter(ctx, cancel), ErrFull)
+		expectError(t, pushAfter(t.Context(), readers[0].Close), ErrNoReaders)
+		if waited := time.Since(began); waited != 0 {
+			t.Errorf("PushWait has waited for a timer of %v, want none", waited)
+		}
+	})
 }

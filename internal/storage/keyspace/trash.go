@@ -1,12 +1,14 @@
 package keyspace
 
 import (
+	"context"
 	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/keylist"
@@ -79,7 +81,8 @@ type trash struct {
 	worker     sync.WaitGroup
 	stop       atomic.Bool
 	mu         sync.Mutex
-	list       []discarded // the worker runs while there is any, and frees the first
+	list       []discarded  // the worker runs while there is any, and frees the first
+	emptied    event.Signal // fires when list has become empty
 
 	values atomic.Int64 // how many single values were left to it
 }
@@ -109,6 +112,7 @@ func (tr *trash) close() {
 }
 
 func (tr *trash) run() {
+	defer tr.emptied.Fire()
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	for len(tr.list) > 0 {
@@ -144,6 +148,11 @@ func (tr *trash) slice(d *discarded, pos uint64) (next uint64, done bool) {
 		d.part.heap.Trim()
 	}
 	return next, next == 0
+}
+
+// AwaitFrees blocks until PendingFrees is 0. The caller holds no worker lock.
+func (ks *Keyspace) AwaitFrees() {
+	ks.trash.emptied.WaitFor(context.Background(), func() bool { return ks.PendingFrees() == 0 })
 }
 
 // PendingFrees is the number of tables and values that wait to be freed.
