@@ -17,7 +17,6 @@ import (
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/persist"
-	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/logs"
 )
 
@@ -33,11 +32,10 @@ type exporter struct {
 	mu      sync.Mutex // guards what follows
 	queued  sync.Cond
 	queue   []queueItem
-	backlog int64        // bytes in the queue
-	reader  *feed.Reader // from the cut on
-	filter  Filter
-	failure string // why this side has ended the connection
-	ended   bool   // nobody takes from the queue any more
+	backlog int64   // bytes in the queue
+	stream  *Stream // nil before the snapshot and after Close
+	failure string  // why this side has ended the connection
+	ended   bool    // nobody takes from the queue any more
 }
 
 // queueItem is either commands or a snapshot.
@@ -194,20 +192,19 @@ func (x *exporter) snapshot(w *exec.World) {
 	if x.ended || x.job.State != migration.WaitingToSnapshot || x.s.State.Any(state.Loading) {
 		return
 	}
-	snapshot, err := x.s.Persist.Replication.ExportSlots(w.Tx, x.job.Slots)
+	stream, err := NewStream(w, StreamOptions{Persist: x.s.Persist, Table: x.s.Table, Slots: x.job.Slots})
 	if err != nil {
 		return // the next tick tries again
 	}
 
-	reader, at := x.s.Feed.Tail()
-	x.reader = reader
-	x.filter = NewFilter(x.s.Table, x.job.Slots, at.DB)
-	x.put(queueItem{snapshot: snapshot})
+	x.stream = stream
+	x.put(queueItem{snapshot: stream.Snapshot})
 	x.s.stepper.Machine.SnapshotBegan(x.job)
-	x.s.running.Go(func() { x.keepPumping(snapshot) })
+	x.s.running.Go(func() { x.keepPumping(stream.Snapshot) })
 }
 
-// pumpPeriod is how often an export looks at the feed. The handover does not wait for it.
+// pumpPeriod is how long effects gather before an export reads them as one batch. Waking the export for each write
+// would slow down all writers. The handover does not wait for the period.
 const pumpPeriod = 2 * time.Millisecond
 
 func (x *exporter) keepPumping(snapshot *persist.Export) {
@@ -225,24 +222,17 @@ func (x *exporter) keepPumping(snapshot *persist.Export) {
 
 // pump queues the writes that the feed has for the slots. REQUIRES: x.mu.
 func (x *exporter) pump() {
-	if x.reader == nil {
+	if x.stream == nil || x.failure != "" {
 		return
 	}
-	end := x.s.Feed.End()
-	for x.reader.Offset() < end && x.failure == "" {
-		view := x.reader.View(end)
-		commands, err := x.filter.Pass(view)
-		x.reader.Advance(len(view))
-		if len(commands) > 0 {
-			x.put(queueItem{commands: commands})
-		}
-		if err != nil {
-			x.s.Logf(logs.Warning, "Slot migration %s cannot send a write: %v", x.job, err)
-			x.fail(migration.CommandFailed)
-		}
-		if limit := int64(x.s.Config.OutputLimit(config.ReplicaClient).Hard); limit > 0 && x.backlog > limit {
-			x.fail("The writes for the target exceed the client-output-buffer-limit of replicas")
-		}
+	switch effects, err := x.stream.Effects(x.backlog); {
+	case err == ErrOutputLimit:
+		x.fail("The writes for the target exceed the client-output-buffer-limit of replicas")
+	case err != nil:
+		x.s.Logf(logs.Warning, "Slot migration %s cannot send a write: %v", x.job, err)
+		x.fail(migration.CommandFailed)
+	case len(effects) > 0:
+		x.put(queueItem{commands: effects})
 	}
 }
 
@@ -267,10 +257,8 @@ func (x *exporter) Close() {
 	x.cancel()
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.reader != nil {
-		x.reader.Close()
-	}
-	x.reader = nil
+	x.stream.Close()
+	x.stream = nil
 	x.ended = true
 	x.queued.Signal()
 }

@@ -12,12 +12,10 @@ import (
 	"sigrun/internal/storage/feed"
 )
 
-// Filter picks the commands for some slots out of the feed. It drops MULTI and EXEC, because the
+// filter picks the commands for some slots out of the feed. It drops MULTI and EXEC, because the
 // target shows all or nothing anyway.
-type Filter struct {
-	// Strict makes a write without keys an error, because it may concern the slots.
-	Strict bool
-
+type filter struct {
+	strict bool // see StreamOptions.Strict
 	table  *command.Table
 	slots  *hashslot.SlotSet
 	db     int // selected in the feed
@@ -31,13 +29,8 @@ type Filter struct {
 
 const unknownDB = -1
 
-// NewFilter returns a filter for the feed from a position on, at which database db is selected.
-func NewFilter(table *command.Table, slots *hashslot.SlotSet, db int) Filter {
-	return Filter{table: table, slots: slots, db: db, sentDB: unknownDB}
-}
-
-// Pass takes the next bytes of the feed, which may end anywhere. The result is the caller's.
-func (f *Filter) Pass(in []byte) (out []byte, err error) {
+// pass takes the next bytes of the feed, which may end anywhere, and appends the wanted commands to out.
+func (f *filter) pass(out, in []byte) (_ []byte, err error) {
 	inRest := len(f.rest) > 0 // then in is all of f.rest, which need not be copied again
 	if inRest {
 		f.rest = append(f.rest, in...)
@@ -63,7 +56,7 @@ func (f *Filter) Pass(in []byte) (out []byte, err error) {
 }
 
 // appendIfWanted looks at the command in f.argv, whose bytes are text.
-func (f *Filter) appendIfWanted(out, text []byte) ([]byte, error) {
+func (f *filter) appendIfWanted(out, text []byte) ([]byte, error) {
 	spec, err := command.Resolve(f.table.LookupReplayed(f.argv[0]), f.argv)
 	if err != nil {
 		return out, fmt.Errorf("the command %.64q is not valid", f.argv[0])
@@ -81,7 +74,7 @@ func (f *Filter) appendIfWanted(out, text []byte) ([]byte, error) {
 		}
 	}
 	switch {
-	case f.Strict && len(keys) == 0 && spec.Is(command.Write):
+	case f.strict && len(keys) == 0 && spec.Is(command.Write):
 		return out, fmt.Errorf("%s has run on the source", strings.ToUpper(strings.ReplaceAll(spec.Name, "|", " ")))
 	case wanted == 0:
 		return out, nil

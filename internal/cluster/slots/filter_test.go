@@ -36,10 +36,10 @@ func TestFilter(t *testing.T) {
 	in := encode("SET b 1; PING; MULTI; SELECT 1; SET a b; SELECT 2; DEL b {b}c; EXEC; SELECT 1; SELECT 2; SET b 2")
 	want := encode("SELECT 0; SET b 1; SELECT 2; DEL b {b}c; SET b 2")
 	for size := 1; size <= len(in); size++ {
-		f := Filter{table: table, slots: &slots, sentDB: unknownDB}
+		f := filter{table: table, slots: &slots, sentDB: unknownDB}
 		var got []byte
 		for chunk := range slices.Chunk(slices.Clone(in), size) {
-			out, err := f.Pass(chunk)
+			out, err := f.pass(nil, chunk)
 			testkit.NoError(t, err)
 			clear(chunk) // the feed reuses it
 			got = append(got, out...)
@@ -47,7 +47,7 @@ func TestFilter(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Fatalf("in chunks of %d bytes: got %q", size, got)
 		}
-		if _, err := f.Pass(encode("DEL a b")); err == nil {
+		if _, err := f.pass(nil, encode("DEL a b")); err == nil {
 			t.Fatal("a command that is only partly in the slots has passed")
 		}
 	}

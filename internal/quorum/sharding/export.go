@@ -11,13 +11,11 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster/slots"
-	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/shards"
-	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/proc"
 )
 
@@ -51,9 +49,8 @@ type exporter struct {
 
 	conn    *client.Conn
 	replies chan client.Reply
-	reader  *feed.Reader // from the cut on
-	filter  slots.Filter
-	pending []byte // effects on the slots that have yet to be sent
+	stream  *slots.Stream // nil before the snapshot
+	pending []byte        // effects on the slots that have yet to be sent
 
 	targetHasIndexes bool
 	targetRoom       int64  // in bytes, before the first key; 0 for no limit
@@ -77,14 +74,12 @@ func (t *leadership) followExport() {
 
 func (x *exporter) run() {
 	var err error
-	for _, stage := range []func() error{x.connect, x.checkRoom, x.sendSnapshotStart, x.catchUp, x.handOver} {
+	for _, stage := range []func() error{x.connect, x.checkRoom, x.sendSnapshot, x.catchUp, x.handOver} {
 		if err = stage(); err != nil {
 			break
 		}
 	}
-	if x.reader != nil {
-		x.reader.Close()
-	}
+	x.stream.Close()
 	if err != nil {
 		x.cancel(err) // unless the target has given the true reason first
 		reason := context.Cause(x.ctx).Error()
@@ -189,41 +184,40 @@ func (x *exporter) send(stream []byte) error {
 	return nil
 }
 
-// sendSnapshotStart sends the keys as they are at one instant. It waits for a running snapshot first.
-func (x *exporter) sendSnapshotStart() error {
-	var cut *persist.Export
+// sendSnapshot sends the keys as they are at one instant. It waits for a running snapshot first.
+func (x *exporter) sendSnapshot() error {
 	var definitions []byte
-	for {
-		err := x.t.whileLeading(func(w *exec.World) { cut, definitions = x.cut(w) })
-		if cut != nil {
-			break
+	err := x.t.s.Persist.RetryWhileBusy(x.ctx, func() error {
+		err := x.t.whileLeading(func(w *exec.World) { definitions = x.startStream(w) })
+		if err == nil && x.stream == nil {
+			return persist.ErrBusy
 		}
-		if err := errors.Join(err, x.ctx.Err()); err != nil {
-			return err
-		}
-		clock.Sleep(busyPeriod)
-	}
-	err := x.send(definitions)
+		return err
+	})
 	if err != nil {
-		cut.Cancel()
+		return err
 	}
-	return cmp.Or(err, cut.StreamSlots(x))
+	err = x.send(definitions)
+	if err != nil {
+		x.stream.Snapshot.Cancel()
+	}
+	return cmp.Or(err, x.stream.Snapshot.StreamSlots(x))
 }
 
-// cut returns nil while another snapshot runs. definitions are the functions and indexes for a target without slots.
-func (x *exporter) cut(w *exec.World) (cut *persist.Export, definitions []byte) {
+// startStream sets x.stream, unless no snapshot can start now. It returns the functions and indexes for a target
+// without slots.
+func (x *exporter) startStream(w *exec.World) (definitions []byte) {
 	s := x.t.s
-	cut, err := s.Persist.Replication.ExportSlots(w.Tx, &x.move.Slots)
+	options := slots.StreamOptions{Persist: s.Persist, Table: s.Table, Slots: &x.move.Slots, Strict: true}
+	stream, err := slots.NewStream(w, options)
 	if err != nil {
-		return nil, nil
+		return nil
 	}
-	reader, at := s.Feed.Tail()
-	x.reader, x.filter = reader, slots.NewFilter(s.Table, &x.move.Slots, at.DB)
-	x.filter.Strict = true
+	x.stream = stream
 	if target := s.Current().Map.Shard(x.move.Target); target == nil || !target.Slots.Empty() {
-		return cut, nil
+		return nil
 	}
-	return cut, x.definitions()
+	return x.definitions()
 }
 
 // definitions returns the commands that replace the target's functions and indexes by the source's. A shard without
@@ -250,20 +244,9 @@ func (x *exporter) Write(p []byte) (int, error) {
 
 // collect adds the feed's new effects on the slots to the pending ones.
 func (x *exporter) collect() error {
-	for end := x.t.s.Feed.End(); x.reader.Offset() < end; {
-		view := x.reader.View(end)
-		effects, err := x.filter.Pass(view)
-		if err != nil {
-			return err
-		}
-		x.reader.Advance(len(view))
-		x.pending = append(x.pending, effects...)
-	}
-	if limit := x.t.s.Config.OutputLimit(config.ReplicaClient).Hard; limit > 0 &&
-		uint64(len(x.pending)) > uint64(limit) {
-		return errors.New("the writes to the moving slots exceed the client-output-buffer-limit of replicas")
-	}
-	return nil
+	effects, err := x.stream.Effects(int64(len(x.pending)))
+	x.pending = append(x.pending, effects...)
+	return err
 }
 
 // catchUp sends effects until the target has committed nearly all, or gets no closer. That keeps the hold short.

@@ -92,7 +92,7 @@ var ShardServerBugs = slices.Concat(QuorumServerBugs, moveStops, []Edit{
 	},
 	{
 		File: "internal/quorum/sharding/export.go",
-		Old:  "\t\tx.pending = append(x.pending, effects...)\n",
+		Old:  "\tx.pending = append(x.pending, effects...)\n",
 		New: `if isOn("garble the effects on sorted sets") {
 				effects = []byte(strings.ReplaceAll(string(effects), "ZADD", "ZREM"))
 			}
