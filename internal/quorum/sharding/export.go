@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/exec"
 	"sigrun/internal/net/client"
@@ -65,6 +66,7 @@ func (t *leadership) followExport() {
 		t.exporter = nil
 	}
 	if move != nil && t.exporter == nil {
+		invariant.Assert(move.Slots.Without(t.s.Current().Served()).Empty(), "sharding: an export of foreign slots")
 		x := &exporter{t: t, move: *move, replies: make(chan client.Reply, 1)}
 		x.ctx, x.cancel = context.WithCancelCause(t.ctx)
 		t.exporter = x
@@ -207,6 +209,7 @@ func (x *exporter) sendSnapshot() error {
 // startStream sets x.stream, unless no snapshot can start now. It returns the functions and indexes for a target
 // without slots.
 func (x *exporter) startStream(w *exec.World) (definitions []byte) {
+	invariant.Assert(x.stream == nil, "sharding: a second snapshot for one move")
 	s := x.t.s
 	options := slots.StreamOptions{Persist: s.Persist, Table: s.Table, Slots: &x.move.Slots, Strict: true}
 	stream, err := slots.NewStream(w, options)

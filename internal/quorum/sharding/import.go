@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/cluster/route"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
@@ -113,6 +114,10 @@ func (im *importer) observe(m *shards.Machine) {
 func (t *leadership) followImport() {
 	if im := t.importer; im != nil && t.machine.Importing() != im.move.Number {
 		t.importer = nil
+	}
+	if im, r := t.importer, &t.s.routing; im != nil {
+		invariant.Assert(im.move.Slots.Without(&r.foreign).Empty(), "sharding: arriving keys are not hidden")
+		invariant.Assert(!im.move.Slots.Overlaps(&r.garbage), "sharding: arriving keys count as garbage")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/cluster/route"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/exec"
@@ -68,6 +69,7 @@ func (s *Service) route(w *exec.World) {
 	r.withKeys.Store(int64(r.foreign.Len()))
 	r.foreign = *r.foreign.Union(record.Incoming())
 	r.garbage = *r.foreign.Without(record.Kept())
+	invariant.Assert(!r.garbage.Overlaps(&record.Slots), "sharding: the shard's own keys are about to be deleted")
 	s.sweeper.Rewind()
 
 	t := s.leadership.Load()
