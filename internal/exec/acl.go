@@ -64,7 +64,7 @@ func (c *aclChecker) logDenial(s *session.Session, why acl.Reason, in acl.Contex
 		Reason: why, Context: in,
 		Object: strings.Clone(object[:min(len(object), maxLoggedName)]),
 		User:   strings.Clone(user[:min(len(user), maxLoggedName)]),
-		Client: string(c.w.Turn.view().AppendInfo(nil, s)), Updated: c.w.Turn.now,
+		Client: string(c.w.turn.view().AppendInfo(nil, s)), Updated: c.w.turn.now,
 	}, int(c.w.engine.Config.Int(config.ACLLogMaxLen)))
 }
 

@@ -16,12 +16,12 @@ func (c *aclChecker) checkStreams(s *session.Session) {
 	case s.Is(session.Restricted) && c.hasForbiddenStream(s):
 		c.close(s)
 	case getsBroadcasts(s):
-		c.w.Messages.tracker.followRights(s)
+		c.w.messages.tracker.followRights(s)
 	}
 }
 
 func (c *aclChecker) close(s *session.Session) {
-	if s == c.w.Turn.session {
+	if s == c.w.turn.session {
 		s.Quit() // it still gets its reply
 	} else {
 		s.Kill(nil)

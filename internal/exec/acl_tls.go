@@ -27,9 +27,9 @@ func (w *worker) logInByCertificate(s *session.Session) {
 	if field == config.TLSUserFromCN {
 		names = tlsconfig.CommonName(state)
 	}
-	name, ok := w.Access.logInByCertificate(s, names)
-	if w.Stats.Auditing() && len(names) > 0 {
-		w.Stats.AuditCertificate(s, names[0], ok)
+	name, ok := w.acl.logInByCertificate(s, names)
+	if w.stats.Auditing() && len(names) > 0 {
+		w.stats.AuditCertificate(s, names[0], ok)
 	}
 	switch {
 	case ok && w.engine.Config.Bool(config.HideUserDataFromLog):

@@ -158,7 +158,7 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 		return 0, err
 	}
 	run := a.pool.lead.runPreemptibly
-	tx := a.pool.lead.w.Tx
+	tx := a.pool.lead.w.tx
 	tx.MakeRoom(keyspace.RoomForStream)
 	defer a.pool.lead.fetchCold(b.Commands)()
 	commands := b.Commands[:a.pool.slow.quickPrefix(b.Commands)]
@@ -182,7 +182,7 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	if done > 0 {
 		last, link := &b.Commands[done-1], a.pool.lead.s
 		a.engine.Feed.RelayFrom(a.engine.Keyspace.Space(), last.DB, input[from:last.End])
-		link.DB, link.Active = last.DB, a.pool.lead.w.Turn.now
+		link.DB, link.Active = last.DB, a.pool.lead.w.turn.now
 		link.Usage.NetIn += uint64(last.End - from)
 	}
 	if err != nil {

@@ -61,7 +61,7 @@ func (p *applyPool) worker(i int) *applyWorker {
 func (p *applyPool) addWorker(e *Engine, workerLock *keyspace.WorkerLock) *applyWorker {
 	aw := newApplyWorker(e.addWorker(session.NoWorker, workerLock), stopAtFailure)
 	aw.s.Set(session.Primary, true)
-	aw.slow, aw.w.Turn.workerLock = p.slow, workerLock
+	aw.slow, aw.w.turn.workerLock = p.slow, workerLock
 	e.Slow.monitor.Watch(workerLock)
 	p.workers = append(p.workers, aw)
 	return aw
@@ -74,9 +74,9 @@ func stopAtFailure(cmd *batch.Command, reply string) error {
 // runPreemptibly is run for an apply worker that holds the worker lock by itself, and so can detach during a slow
 // command.
 func (aw *applyWorker) runPreemptibly(commands []batch.Command) (done int, err error) {
-	aw.w.Turn.monitor = &aw.w.engine.Slow.monitor
-	defer func() { aw.w.Turn.monitor = nil }()
-	defer aw.w.Turn.monitor.Idle(aw.w.workerLock)
+	aw.w.turn.monitor = &aw.w.engine.Slow.monitor
+	defer func() { aw.w.turn.monitor = nil }()
+	defer aw.w.turn.monitor.Idle(aw.w.workerLock)
 	return aw.run(commands)
 }
 
@@ -123,7 +123,7 @@ func fitsAnyWorker(cmd *batch.Command) bool {
 // orderVisible reports whether a client could observe the order of the commands.
 func (p *applyPool) orderVisible() bool {
 	e := p.lead.w.engine
-	return p.lead.w.Messages.monitor.active() || e.Keyspace.WaitedFor() > 0 ||
+	return p.lead.w.messages.monitor.active() || e.Keyspace.WaitedFor() > 0 ||
 		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.NoSubscribers()
 }
 
@@ -147,7 +147,7 @@ func (p *applyPool) countClients() {
 	var calls uint64
 	for _, w := range p.lead.w.engine.workers {
 		if w.loop != nil {
-			calls += w.Stats.Calls
+			calls += w.stats.Calls
 		}
 	}
 	p.cooldown = min(calls-p.clientCalls, maxCooldown/cooldownPerCall) * cooldownPerCall

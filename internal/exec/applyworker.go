@@ -111,9 +111,9 @@ func (aw *applyWorker) run(commands []batch.Command) (done int, err error) {
 	w := aw.w
 	w.prepareTurn(nil)
 	w.trustInput()
-	w.Tx.Usage.OpenBudget()
+	w.tx.Usage.OpenBudget()
 	if !aw.announces {
-		w.settings.Events = w.Messages.events.configure(0)
+		w.settings.Events = w.messages.events.configure(0)
 	}
 	for done < len(commands) && err == nil {
 		run := aw.runWindow
@@ -124,9 +124,9 @@ func (aw *applyWorker) run(commands []batch.Command) (done int, err error) {
 		n, err = run(commands[done:])
 		done += n
 	}
-	w.Messages.tracker.broadcast()
+	w.messages.tracker.broadcast()
 	w.effects.publish()
-	w.Tx.Usage.CloseBudget()
+	w.tx.Usage.CloseBudget()
 	aw.trim()
 	return done, err
 }
@@ -141,8 +141,8 @@ func (aw *applyWorker) runWindow(commands []batch.Command) (done int, err error)
 	aw.s.DB = commands[0].DB
 	w.window.prefetchBuckets()
 	if aw.s.Is(session.Primary) { // the commands of an AOF do not count as traffic
-		w.Stats.BeginWindow(&w.window)
-		defer w.Stats.EndWindow()
+		w.stats.BeginWindow(&w.window)
+		defer w.stats.EndWindow()
 	}
 	for i := range w.window.requests {
 		r, c := &w.window.requests[i], &commands[i]
@@ -152,7 +152,7 @@ func (aw *applyWorker) runWindow(commands []batch.Command) (done int, err error)
 			keys = aw.findKeys(c)
 		}
 		locked := aw.lock(keys)
-		w.Messages.beforeEffects()
+		w.messages.beforeEffects()
 		err := aw.call(c, keys)
 		aw.finish(locked)
 		if err != nil {
@@ -166,7 +166,7 @@ func (aw *applyWorker) runWindow(commands []batch.Command) (done int, err error)
 func (aw *applyWorker) runTransaction(commands []batch.Command) (done int, err error) {
 	unit := commands[:batch.UnitLen(commands)]
 	locked := aw.lock(aw.keysOf(unit))
-	aw.w.Messages.beforeEffects()
+	aw.w.messages.beforeEffects()
 	defer aw.finish(locked)
 	for i := range unit {
 		if err := aw.call(&unit[i], aw.findKeys(&unit[i])); err != nil {
@@ -199,21 +199,21 @@ func (aw *applyWorker) findKeys(c *batch.Command) []keyspace.Key {
 
 // lock locks the partitions of a unit. It returns false if the caller of run has locked them already.
 func (aw *applyWorker) lock(keys []keyspace.Key) (locked bool) {
-	if locks := &aw.w.Tx.Locks; locks.Held() {
+	if locks := &aw.w.tx.Locks; locks.Held() {
 		invariant.Assert(locks.HoldsAll(keys), "an apply worker has locked only some partitions of a command")
 		return false
 	}
-	aw.w.Turn.lockFor(command.Write, keys) // a worker without a loop waits as long as it takes
-	aw.w.Turn.takeSharedTime()
+	aw.w.turn.lockFor(command.Write, keys) // a worker without a loop waits as long as it takes
+	aw.w.turn.takeSharedTime()
 	return true
 }
 
 // finish sends a unit's messages, serves the clients blocked on its keys, and undoes lock, whose result it takes.
 func (aw *applyWorker) finish(locked bool) {
-	aw.w.Messages.afterEffects()
-	aw.w.Blocking.serve()
+	aw.w.messages.afterEffects()
+	aw.w.blocked.serve()
 	if locked {
-		aw.w.Tx.Unlock()
+		aw.w.tx.Unlock()
 	}
 }
 
@@ -226,29 +226,29 @@ func (aw *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 	s.DB, s.Last = cmd.DB, cmd.Spec
 	w.frame.begin(s, cmd.Spec, cmd.Argv)
 	c.Keys, c.W.Buf = keys, c.W.Buf[:0]
-	began := w.Stats.Start(c.Spec, len(c.Argv))
+	began := w.stats.Start(c.Spec, len(c.Argv))
 	if cmd.Kind == batch.Change {
-		w.Turn.since = began
-		w.Tx.Select(s.DB)
-		w.Tx.Begin(keyspace.Replay)
+		w.turn.since = began
+		w.tx.Select(s.DB)
+		w.tx.Begin(keyspace.Replay)
 		if aw.inGroup && aw.slow.expects(cmd) {
 			// The other apply workers of the group need the worker lock, and should not have to wait until this one is
 			// preempted.
-			w.Turn.forbidPreemption()
-			w.Turn.detach(locking.Working)
+			w.turn.forbidPreemption()
+			w.turn.detach(locking.Working)
 		}
 		w.runCommand(&w.frame)
 		w.effects.commit(c, s)
 	} else {
-		w.Stats.Called(s, c.Spec)
+		w.stats.Called(s, c.Spec)
 	}
 	if began != 0 {
-		elapsed := w.Stats.Since(began)
-		w.Stats.Finished(c, s, elapsed)
+		elapsed := w.stats.Since(began)
+		w.stats.Finished(c, s, elapsed)
 		aw.slow.record(cmd, elapsed)
 	}
 	if aw.announces {
-		w.Messages.monitor.ran(c, s)
+		w.messages.monitor.ran(c, s)
 	}
 	if reply := c.W.Buf; len(reply) > 0 && reply[0] == '-' {
 		return aw.failed(cmd, string(bytes.TrimSpace(reply[1:])))

@@ -46,9 +46,9 @@ func (b *Background) Do(f func(tx *keyspace.Txn)) {
 	w := b.worker
 	w.beginTurn(nil)
 	defer w.workerLock.Unlock()
-	f(w.Tx)
-	w.Blocking.serveExpiredOrEvicted()
-	w.Messages.tracker.broadcast()
+	f(w.tx)
+	w.blocked.serveExpiredOrEvicted()
+	w.messages.tracker.broadcast()
 }
 
 // StopTheWorld waits for the running commands to end, however slow they are, and calls f before any other starts. All

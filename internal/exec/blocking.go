@@ -93,7 +93,7 @@ func (b *blockedClients) block(f *frame, wait *command.Wait, elapsed time.Durati
 	} else if s.Wait != nil {
 		r.Saved = s.Wait.Saved // a pause between two runs must not lose the job of the first
 	}
-	b.w.engine.Sessions.Waits.Begin(r, s.Wait, b.w.Turn.now, b.w.Turn.next.Busy)
+	b.w.engine.Sessions.Waits.Begin(r, s.Wait, b.w.turn.now, b.w.turn.next.Busy)
 	if wait.OnKeys() {
 		b.awaitKeys(blockedCommandOf(r))
 	}
@@ -173,10 +173,10 @@ func (b *blockedClients) Expire(r *waits.Request) {
 // that needs their partitions. If a slow command holds one, unlessEnded only returns the stall.
 func (b *blockedClients) unlessEnded(r *waits.Request, end func()) event.Event {
 	if r.OnKeys() {
-		if stall := b.w.Turn.lock(blockedCommandOf(r).keys); stall.Exists() {
+		if stall := b.w.turn.lock(blockedCommandOf(r).keys); stall.Exists() {
 			return stall
 		}
-		defer b.w.Tx.Unlock()
+		defer b.w.tx.Unlock()
 	}
 	if !r.HasEnded() {
 		end()
@@ -206,7 +206,7 @@ func (b *blockedClients) end(r *waits.Request) {
 	if r.OnKeys() {
 		cmd := blockedCommandOf(r)
 		b.setRetry(cmd, 0)
-		b.w.Tx.Waits().Forget(&cmd.waiter)
+		b.w.tx.Waits().Forget(&cmd.waiter)
 	}
 }
 
@@ -224,8 +224,8 @@ func (b *blockedClients) finish(cmd *blockedCommand, r waitResult) {
 
 // onLoopOf calls f later, on the loop of s. Calls keep their order.
 func (b *blockedClients) onLoopOf(s *session.Session, f func(owner *blockedClients)) {
-	if b.w.Turn.ticking && b.w.Turn.owns(s) && !s.Is(session.Detached) { // mail waits until a command is back
-		b.w.Turn.atEndOfTick(func() { f(b) })
+	if b.w.turn.ticking && b.w.turn.owns(s) && !s.Is(session.Detached) { // mail waits until a command is back
+		b.w.turn.atEndOfTick(func() { f(b) })
 		return
 	}
 	s.Conn.Post(f)
@@ -233,11 +233,11 @@ func (b *blockedClients) onLoopOf(s *session.Session, f func(owner *blockedClien
 
 // answer sends the result of a wait to a session of this worker, and lets it continue.
 func (b *blockedClients) answer(cmd *blockedCommand, r waitResult) {
-	s, recorder := cmd.session, &b.w.Stats
+	s, recorder := cmd.session, &b.w.stats
 	if s.Wait != cmd.request { // the connection has closed meanwhile
 		return
 	}
-	s.Release(b.w.Turn.now)
+	s.Release(b.w.turn.now)
 	s.Wait, s.Push.Caching = nil, false
 	if r.served {
 		s.Calls++
@@ -251,7 +251,7 @@ func (b *blockedClients) answer(cmd *blockedCommand, r waitResult) {
 		recorder.Rejected(cmd.spec, r.rejection)
 	}
 	if d := r.denial; d.Reason != acl.Granted {
-		b.w.Access.logDenial(s, d.Reason, acl.TopLevel, d.Object(cmd.spec, cmd.argv), s.User().Name())
+		b.w.acl.logDenial(s, d.Reason, acl.TopLevel, d.Object(cmd.spec, cmd.argv), s.User().Name())
 	}
 	if recorder.Auditing() && len(r.reply) > 0 { // without a reply, the outcome is unknown
 		recorder.Audit(b.load(cmd), s, r.reply)

@@ -27,8 +27,8 @@ func (b *blockedClients) Continue(r *waits.Request) {
 		b.runAgain(cmd, r.Then)
 		b.serve()
 	}
-	if b.w.Tx.Locks.Held() {
-		b.w.Tx.Unlock()
+	if b.w.tx.Locks.Held() {
+		b.w.tx.Unlock()
 	}
 }
 
@@ -37,17 +37,17 @@ func (b *blockedClients) Continue(r *waits.Request) {
 func (b *blockedClients) lockToWrite(keys []keyspace.Key, all bool) (retry event.Event) {
 	switch {
 	case b.w.engine.State.Any(holdsWrites):
-		return b.w.Turn.next.Change
+		return b.w.turn.next.Change
 	case all:
-		retry = b.w.Turn.lockAll()
+		retry = b.w.turn.lockAll()
 		if !retry.Exists() && b.w.engine.State.Any(holdsWrites) { // the worker gave up its worker lock on the way
-			b.w.Tx.Unlock()
-			return b.w.Turn.next.Change
+			b.w.tx.Unlock()
+			return b.w.turn.next.Change
 		}
 	case len(keys) > 0:
-		retry = b.w.Turn.lockFor(command.Write, keys)
+		retry = b.w.turn.lockFor(command.Write, keys)
 	}
-	b.w.Turn.readClock()
+	b.w.turn.readClock()
 	return retry
 }
 

@@ -17,7 +17,7 @@ func (b *blockedClients) awaitKeys(cmd *blockedCommand) {
 	cmd.waiter.Keys, cmd.waiter.All = cmd.keys[:len(awaited.Any)], cmd.keys
 	cmd.waiter.Class, cmd.waiter.Gone, cmd.waiter.Owner = awaited.Class, awaited.Gone, cmd
 	awaited.Any = cmd.waiter.Keys // the handler's keys are views of the input
-	b.w.Tx.Waits().Await(&cmd.waiter)
+	b.w.tx.Waits().Await(&cmd.waiter)
 	b.setRetry(cmd, awaited.RetryAt)
 	if cmd.session.Is(session.Closing) { // it was killed while the handler ran beside its loop
 		cmd.request.Stop()
@@ -28,15 +28,15 @@ func (b *blockedClients) awaitKeys(cmd *blockedCommand) {
 // changed, oldest first. They may make further keys ready. A key whose waiters need partitions
 // that are not locked, as when a read has found it expired, is left to serveExpiredOrEvicted.
 func (b *blockedClients) serve() {
-	if b.w.Tx.Waits().HasReady() {
+	if b.w.tx.Waits().HasReady() {
 		b.serveReady()
 	}
 }
 
 func (b *blockedClients) serveReady() {
-	tx := b.w.Tx
+	tx := b.w.tx
 	db := tx.DB()
-	b.w.Turn.refreshTime(b.w.Turn.clock.Mono()) // the command that made them ready may have been slow
+	b.w.turn.refreshTime(b.w.turn.clock.Mono()) // the command that made them ready may have been slow
 	for k, ok := tx.Waits().NextReady(); ok; k, ok = tx.Waits().NextReady() {
 		b.serveKey(k)
 	}
@@ -45,7 +45,7 @@ func (b *blockedClients) serveReady() {
 
 // serveKey runs the commands that wait for k. The partitions of all their keys are locked.
 func (b *blockedClients) serveKey(k keyspace.ReadyKey) {
-	tx := b.w.Tx
+	tx := b.w.tx
 	tx.Select(k.DB)
 	tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {
 		cmd := waiter.Owner.(*blockedCommand)
@@ -70,7 +70,7 @@ func (b *blockedClients) setRetry(cmd *blockedCommand, at clock.UnixMilli) {
 	if at == 0 {
 		return
 	}
-	cmd.stopRetry = b.w.engine.Sessions.Waits.CallAt(at, b.w.Turn.now, func() {
+	cmd.stopRetry = b.w.engine.Sessions.Waits.CallAt(at, b.w.turn.now, func() {
 		cmd.session.Conn.Post(func(owner *blockedClients) {
 			stillDue := cmd.retryAt.CompareAndSwap(at, 0)
 			if stillDue {
@@ -83,10 +83,10 @@ func (b *blockedClients) setRetry(cmd *blockedCommand, at clock.UnixMilli) {
 // serveLater serves a key that a timer has made ready. No partition is locked.
 func (b *blockedClients) serveLater(k keyspace.ReadyKey) {
 	if retry := b.lockToWrite([]keyspace.Key{k.Key}, false); retry.Exists() {
-		b.w.Turn.postAfter(retry, func(b *blockedClients) { b.serveLater(k) })
+		b.w.turn.postAfter(retry, func(b *blockedClients) { b.serveLater(k) })
 		return
 	}
-	defer b.w.Tx.Unlock()
+	defer b.w.tx.Unlock()
 	b.serveKey(k)
 	b.serve()
 }
@@ -94,7 +94,7 @@ func (b *blockedClients) serveLater(k keyspace.ReadyKey) {
 // serveExpiredOrEvicted serves the clients that wait for keys which expired or were evicted
 // outside of a write to them. No partition is locked. During a slow command it leaves them to a later call.
 func (b *blockedClients) serveExpiredOrEvicted() {
-	if tx := b.w.Tx; tx.Waits().HasReady() && !tx.Locks.LockAllUnlessStalled().Exists() {
+	if tx := b.w.tx; tx.Waits().HasReady() && !tx.Locks.LockAllUnlessStalled().Exists() {
 		b.serveReady()
 		tx.Unlock()
 	}
@@ -104,8 +104,8 @@ func (b *blockedClients) serveExpiredOrEvicted() {
 // goes on. The session may belong to another loop, so this touches only the fields that
 // its own loop leaves alone while it is blocked.
 func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) {
-	s, tx := cmd.session, b.w.Tx
-	if !cmd.request.Waiting() || b.w.Turn.owns(s) && s.Conn.Closing() { // whatever it popped would be lost
+	s, tx := cmd.session, b.w.tx
+	if !cmd.request.Waiting() || b.w.turn.owns(s) && s.Conn.Closing() { // whatever it popped would be lost
 		b.end(cmd.request)
 		return
 	}
@@ -120,16 +120,16 @@ func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) 
 	tx.Begin(mode)
 	c := b.load(cmd)
 	c.W.Buf = b.spareReply
-	began := b.w.Turn.clock.Mono()
-	b.w.Messages.beforeEffects()
-	b.w.Messages.tracker.withhold()
+	began := b.w.turn.clock.Mono()
+	b.w.messages.beforeEffects()
+	b.w.messages.tracker.withhold()
 	b.w.runHandler(b.frame, handler)
-	withheld := b.w.Messages.tracker.takeWithheld()
+	withheld := b.w.messages.tracker.takeWithheld()
 	switch next := c.Outcome.Wait; {
 	case next == nil:
-		elapsed := b.w.Turn.clock.Mono().Sub(began)
-		b.w.Stats.Took(c, s, elapsed)
-		cmd.chargeSlot(&b.w.Stats, elapsed, c.W.Buf)
+		elapsed := b.w.turn.clock.Mono().Sub(began)
+		b.w.stats.Took(c, s, elapsed)
+		cmd.chargeSlot(&b.w.stats, elapsed, c.W.Buf)
 		b.w.effects.commit(c, s)
 		b.spareReply = nil // the result owns the buffer now
 		b.finish(cmd,
@@ -139,10 +139,10 @@ func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) 
 	default:
 		cmd.request.WaitAgain(next)
 	}
-	b.w.Messages.afterEffects()
+	b.w.messages.afterEffects()
 	c.W.Buf = nil
 	if len(withheld) > 0 {
-		b.onLoopOf(s, func(owner *blockedClients) { owner.w.Messages.tracker.sendWithheld(s, withheld) })
+		b.onLoopOf(s, func(owner *blockedClients) { owner.w.messages.tracker.sendWithheld(s, withheld) })
 	}
 }
 
@@ -152,7 +152,7 @@ func (b *blockedClients) stillPermitted(cmd *blockedCommand) bool {
 	if u.Unrestricted() {
 		return true
 	}
-	d := b.w.Access.check(u, cmd.spec, cmd.argv, cmd.waiter.DB)
+	d := b.w.acl.check(u, cmd.spec, cmd.argv, cmd.waiter.DB)
 	if d.Reason == acl.Granted {
 		return true
 	}

@@ -19,13 +19,13 @@ import (
 func (r *workerRig) start(line string) *session.Session {
 	s := r.Connect()
 	c := r.Load(s, line)
-	r.w.Turn.lockFor(c.Spec.Flags, c.Keys)
+	r.w.turn.lockFor(c.Spec.Flags, c.Keys)
 	r.w.runCommand(&r.w.frame)
 	r.w.effects.commit(c, s)
 	if c.Outcome.Wait != nil {
-		r.w.Blocking.block(&r.w.frame, c.Outcome.Wait, 0)
+		r.w.blocked.block(&r.w.frame, c.Outcome.Wait, 0)
 	}
-	r.w.Blocking.serve()
+	r.w.blocked.serve()
 	r.Tx.Unlock()
 	for _, arg := range c.Argv {
 		clear(arg)
@@ -36,9 +36,9 @@ func (r *workerRig) start(line string) *session.Session {
 func (r *workerRig) runPosted(posted []any) {
 	for _, f := range posted {
 		if wakeup, ok := f.(waits.Wakeup); ok {
-			wakeup.Deliver(&r.w.Blocking, r.w.Turn.now)
+			wakeup.Deliver(&r.w.blocked, r.w.turn.now)
 		} else {
-			f.(func(*blockedClients))(&r.w.Blocking)
+			f.(func(*blockedClients))(&r.w.blocked)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestEndedWaitTakesNoElement(t *testing.T) {
 		end    func(*workerRig, *session.Session)
 		answer string
 	}{
-		"closed":  {func(r *workerRig, s *session.Session) { r.w.Blocking.forget(s) }, ""},
+		"closed":  {func(r *workerRig, s *session.Session) { r.w.blocked.forget(s) }, ""},
 		"closing": {func(_ *workerRig, s *session.Session) { s.Abort(nil) }, ""},
 		"denied": {
 			func(r *workerRig, _ *session.Session) { r.User("default", "resetkeys") },

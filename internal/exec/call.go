@@ -66,7 +66,7 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 	c.Outcome.Effects.Wanted = w.effects.enabled()
 	observed := s.Push.Tracker != nil
 	if observed {
-		w.Messages.tracker.beforeHandler(c, s)
+		w.messages.tracker.beforeHandler(c, s)
 	}
 	if f.turn != nil && c.Spec.Preemptible(len(c.Argv)) {
 		f.turn.beginSection()
@@ -96,7 +96,7 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 		c.Tx.Cold().Want(wantedValues)
 	}
 	if observed {
-		w.Messages.tracker.afterHandler(c, s)
+		w.messages.tracker.afterHandler(c, s)
 	}
 	if wait := command.WaitOf(err); wait != nil && c.MayBlock() {
 		c.Outcome.Wait, err = wait, nil
@@ -104,11 +104,11 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 			return
 		}
 	}
-	w.Stats.Called(s, c.Spec)
+	w.stats.Called(s, c.Spec)
 	if err == nil {
 		return
 	}
-	w.Stats.Failed(c.Spec, err)
+	w.stats.Failed(c.Spec, err)
 	if !errors.Is(err, command.ErrNoReply) {
 		c.W.Error(err.Error())
 	}

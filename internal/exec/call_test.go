@@ -37,7 +37,7 @@ func TestRunRepliesAndCounts(t *testing.T) {
 			r.Run(s, "ping")
 			exectest.Equal(t, "reply", r.Received(s), c.answer)
 			exectest.Equal(t, "counts", r.Counts("ping"), c.counts)
-			exectest.Equal(t, "errors", r.w.Stats.Errors.Total, c.errors)
+			exectest.Equal(t, "errors", r.w.stats.Errors.Total, c.errors)
 		})
 	}
 }
@@ -46,7 +46,7 @@ func TestOnlyReadsOfTrackingSessionsAreRemembered(t *testing.T) {
 	r := newWorkerRig(t)
 	s := r.Connect()
 	r.Run(s, "get before")
-	r.w.Messages.tracker.enable(s, 0, nil, nil)
+	r.w.messages.tracker.enable(s, 0, nil, nil)
 	r.Run(s, "get after")
 	exectest.Equal(t, "tracked keys", r.Sessions.Tracking.Keys(), 1)
 }

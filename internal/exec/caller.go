@@ -24,14 +24,14 @@ type caller struct {
 // waits for the worker lock if the handler has been preempted.
 func SessionOf(c *command.Ctx) *session.Session {
 	by := c.Caller.(*caller)
-	by.worker.Turn.endSection()
+	by.worker.turn.endSection()
 	return by.frame.session
 }
 
 // workerOf returns the worker that runs a command. Like SessionOf, it ends the handler's section.
 func workerOf(c *command.Ctx) *worker {
 	w := c.Caller.(*caller).worker
-	w.Turn.endSection()
+	w.turn.endSection()
 	return w
 }
 
@@ -44,7 +44,7 @@ func FollowsWrite(c *command.Ctx) bool { return workerOf(c).effects.pending() }
 
 // Preemptible calls f in a section (see package turn), for a handler that is otherwise not in one.
 func Preemptible(c *command.Ctx, f func()) {
-	t := &workerOf(c).Turn
+	t := &workerOf(c).turn
 	t.beginSection()
 	f()
 	t.endSection()
@@ -62,7 +62,7 @@ func MayRun(c *command.Ctx, line ...string) bool {
 		argv[i] = []byte(word)
 	}
 	spec := command.Select(w.engine.Table.LookupReplayed(argv[0]), argv)
-	return spec != nil && w.Access.check(s.User(), spec, argv, s.DB).Reason == acl.Granted
+	return spec != nil && w.acl.check(s.User(), spec, argv, s.DB).Reason == acl.Granted
 }
 
 // ReadablePatterns returns glob patterns for the keys that a command may read without naming them.
@@ -71,7 +71,7 @@ func ReadablePatterns(c *command.Ctx) []string {
 	if by.ReadsAllKeys() {
 		return []string{"*"}
 	}
-	return EngineOf(c).ACL.ReadablePatterns(by.frame.session.User(), by.worker.Access.requestFor(c, c.Tx.DB()))
+	return EngineOf(c).ACL.ReadablePatterns(by.frame.session.User(), by.worker.acl.requestFor(c, c.Tx.DB()))
 }
 
 // NoteEvent tells the history what a command has done, and for which user. It passes over the replay of an AOF.
@@ -105,18 +105,18 @@ func ResetSession(c *command.Ctx) {
 // stopMessages ends the subscriptions, the monitoring and the tracking of s, which is on the worker's loop.
 func (w *worker) stopMessages(s *session.Session) {
 	s.StopListening()
-	w.Messages.mailbox.unsubscribed(s)
+	w.messages.mailbox.unsubscribed(s)
 	s.StopTracking()
 }
 
 // ViewOf returns the point of view from which a command describes sessions.
-func ViewOf(c *command.Ctx) session.View { return workerOf(c).Turn.view() }
+func ViewOf(c *command.Ctx) session.View { return workerOf(c).turn.view() }
 
 // RecorderOf returns the statistics of the worker that runs a command.
-func RecorderOf(c *command.Ctx) *measure.Recorder { return &workerOf(c).Stats }
+func RecorderOf(c *command.Ctx) *measure.Recorder { return &workerOf(c).stats }
 
 // Time returns the reply of TIME. Within a transaction or script it stands still.
-func Time(c *command.Ctx) clock.UnixMicro { return workerOf(c).Turn.wallTime(c) }
+func Time(c *command.Ctx) clock.UnixMicro { return workerOf(c).turn.wallTime(c) }
 
 // BeforeFlush lets the cluster, if there is one, refuse a command that deletes keys without naming them. The command
 // has stopped the world.
@@ -133,7 +133,7 @@ func Authenticate(c *command.Ctx, name, password []byte) bool {
 	s, w := SessionOf(c), workerOf(c)
 	user := w.engine.ACL.Authenticate(name, password)
 	if user == nil {
-		w.Access.logDenial(s, acl.DeniedAuth, s.ACLContext(), string(c.Argv[0]), string(name))
+		w.acl.logDenial(s, acl.DeniedAuth, s.ACLContext(), string(c.Argv[0]), string(name))
 		return false
 	}
 	logIn(c, user)
@@ -145,7 +145,7 @@ func Authenticate(c *command.Ctx, name, password []byte) bool {
 func logIn(c *command.Ctx, user *acl.User) {
 	s := SessionOf(c)
 	s.LogIn(user)
-	workerOf(c).Access.checkStreams(s)
+	workerOf(c).acl.checkStreams(s)
 }
 
 // ErrUserOff is the reply to a request to act for a user who cannot log in.
@@ -164,7 +164,7 @@ func Impersonate(c *command.Ctx, name []byte) error {
 		return command.ErrNoPermission("Acting for another user needs ACL SETUSER, which is renamed")
 	}
 	argv := [][]byte{[]byte("acl"), []byte("setuser"), name}
-	if denial, ok := w.Access.authorize(s, setUser, argv, s.DB, acl.TopLevel); !ok {
+	if denial, ok := w.acl.authorize(s, setUser, argv, s.DB, acl.TopLevel); !ok {
 		return command.ErrNoPermission(denial.Message(s.User(), setUser))
 	}
 	if user == nil || !user.On() {
@@ -191,7 +191,7 @@ func (c *caller) WantsValkeyReplies() bool {
 }
 
 func (c *caller) Unsent() int {
-	t := &c.worker.Turn
+	t := &c.worker.turn
 	defer t.resumeSection(t.endSection())
 	if s := c.frame.session; s != nil && s.Backlog.Present {
 		return s.Usage.Unsent
@@ -201,19 +201,19 @@ func (c *caller) Unsent() int {
 
 func (c *caller) ReadsAllKeys() bool {
 	w, s, cmd := c.worker, c.frame.session, &c.frame.ctx
-	return !s.Is(session.Restricted) || w.engine.ACL.ReadsAllKeys(s.User(), w.Access.requestFor(cmd, s.DB))
+	return !s.Is(session.Restricted) || w.engine.ACL.ReadsAllKeys(s.User(), w.acl.requestFor(cmd, s.DB))
 }
 
 func (c *caller) MayUsePrefixes(prefixes []string, write bool) bool {
 	w, s, cmd := c.worker, c.frame.session, &c.frame.ctx
 	return !s.Is(session.Restricted) ||
-		w.engine.ACL.MayUsePrefixes(s.User(), w.Access.requestFor(cmd, cmd.Tx.DB()), prefixes, write)
+		w.engine.ACL.MayUsePrefixes(s.User(), w.acl.requestFor(cmd, cmd.Tx.DB()), prefixes, write)
 }
 
 func (c *caller) MayUseKey(key []byte, write bool) bool {
 	w, s, cmd := c.worker, c.frame.session, &c.frame.ctx
 	return !s.Is(session.Restricted) ||
-		w.engine.ACL.MayUseKey(s.User(), w.Access.requestFor(cmd, cmd.Tx.DB()), key, write)
+		w.engine.ACL.MayUseKey(s.User(), w.acl.requestFor(cmd, cmd.Tx.DB()), key, write)
 }
 
 func (c *caller) Replicated() bool { return c.worker.engine.Feed.HasBacklog() }
@@ -225,7 +225,7 @@ func (c *caller) Hub() *pubsub.Hub { return c.worker.engine.Sessions.Hub }
 func (c *caller) Subscriptions(k pubsub.Kind) int { return c.frame.session.Push.Subscriptions(k) }
 
 // beforeSubscriptionChange lets the earlier messages of a transaction reach those who were listening at their time.
-func (c *caller) beforeSubscriptionChange() { c.worker.Messages.sendEarly() }
+func (c *caller) beforeSubscriptionChange() { c.worker.messages.sendEarly() }
 
 func (c *caller) Subscribe(k pubsub.Kind, name []byte) {
 	c.beforeSubscriptionChange()
@@ -235,7 +235,7 @@ func (c *caller) Subscribe(k pubsub.Kind, name []byte) {
 func (c *caller) Unsubscribe(k pubsub.Kind, name []byte) {
 	c.beforeSubscriptionChange()
 	if s := c.frame.session; s.Push.Listener != nil && s.Push.Listener.Unsubscribe(k, name) {
-		c.worker.Messages.mailbox.unsubscribed(s)
+		c.worker.messages.mailbox.unsubscribed(s)
 	}
 }
 
@@ -247,7 +247,7 @@ func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 	}
 	name = s.Push.Listener.UnsubscribeOldest(k)
 	if name != nil {
-		c.worker.Messages.mailbox.unsubscribed(s)
+		c.worker.messages.mailbox.unsubscribed(s)
 	}
 	return name
 }
@@ -257,12 +257,12 @@ func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
 	inGroup := e.Durability.Grouped()
 	isRepeated := inGroup && c.frame.session.Is(session.Internal|session.Shard) // a leader has forwarded it already
 	if e.cluster != nil && !isRepeated {
-		c.worker.Messages.publisher.Forward(e.cluster, k, channel, message)
+		c.worker.messages.publisher.Forward(e.cluster, k, channel, message)
 	}
 	if (e.cluster == nil || inGroup) && !admission.PassesPause(e.State, channel) {
 		c.frame.ctx.Outcome.Published = c.frame.ctx.Replicated()
 	}
-	return c.worker.Messages.publisher.Publish(k, channel, message)
+	return c.worker.messages.publisher.Publish(k, channel, message)
 }
 
 func (c *caller) Confirm(ctx *command.Ctx, write func(w *resp.Writer)) {
@@ -273,5 +273,5 @@ func (c *caller) Confirm(ctx *command.Ctx, write func(w *resp.Writer)) {
 	}
 	w := resp.Writer{Proto3: s.Proto3}
 	write(&w)
-	c.worker.Messages.publisher.Tell(s.Listener(), w.Buf, true)
+	c.worker.messages.publisher.Tell(s.Listener(), w.Buf, true)
 }

@@ -30,12 +30,12 @@ func (w *worker) fetchCold(c *command.Ctx, s *session.Session) error {
 		s.Wait.Fetch.Values.Retain() // for the requests after this one
 		w.fetched = append(w.fetched, s.Wait.Fetch.Values)
 	}
-	if !w.Tx.Locks.Held() || !c.Spec.NeedsValues(c.Argv) {
+	if !w.tx.Locks.Held() || !c.Spec.NeedsValues(c.Argv) {
 		return nil
 	}
-	values := w.Tx.Cold().NewFetch()
+	values := w.tx.Cold().NewFetch()
 	if w.engine.Keyspace.Tier.InUse() {
-		w.visitValueKeys(c, s, func(keys []keyspace.Key) { w.Tx.Cold().Collect(&values, keys) })
+		w.visitValueKeys(c, s, func(keys []keyspace.Key) { w.tx.Cold().Collect(&values, keys) })
 	}
 	if values.Empty() {
 		w.frame.inMemory = len(c.Keys) > 0
@@ -43,12 +43,12 @@ func (w *worker) fetchCold(c *command.Ctx, s *session.Session) error {
 	}
 	if err := w.admitValues(c, s); err != nil {
 		values.Release()
-		w.Tx.Unlock()
+		w.tx.Unlock()
 		return err
 	}
 	done := values.Done()
 	if !done && fetches < maxFetches {
-		w.Tx.Unlock()
+		w.tx.Unlock()
 		return w.waitForValues(s, command.Fetch{Values: values, Count: fetches + 1})
 	}
 	w.fetched = append(w.fetched, values)
@@ -62,14 +62,14 @@ func (w *worker) fetchCold(c *command.Ctx, s *session.Session) error {
 // find that out halfway.
 func (w *worker) admitValues(c *command.Ctx, s *session.Session) error {
 	length := func(seen map[uint32]bool) (bytes int64) {
-		w.visitValueKeys(c, s, func(keys []keyspace.Key) { bytes += w.Tx.Cold().Length(keys, seen) })
+		w.visitValueKeys(c, s, func(keys []keyspace.Key) { bytes += w.tx.Cold().Length(keys, seen) })
 		return bytes
 	}
-	cold := w.Tx.Cold()
+	cold := w.tx.Cold()
 	if !cold.Fits(length(nil)) && !cold.Fits(length(map[uint32]bool{})) { // a key may be named many times
 		return &keyspace.ColdError{}
 	}
-	return w.Admission.AdmitRecall(s, c.Spec, c.Argv)
+	return w.admission.AdmitRecall(s, c.Spec, c.Argv)
 }
 
 // checkValues makes a transaction or a script fail now, and not halfway, if one of its values cannot be read. It evicts
@@ -77,11 +77,11 @@ func (w *worker) admitValues(c *command.Ctx, s *session.Session) error {
 func (w *worker) checkValues(c *command.Ctx, s *session.Session) (err error) {
 	w.visitValueKeys(c, s, func(keys []keyspace.Key) {
 		if err == nil {
-			err = w.Tx.Cold().Prepare(keys)
+			err = w.tx.Cold().Prepare(keys)
 		}
 	})
 	if err != nil {
-		w.Tx.Unlock()
+		w.tx.Unlock()
 	}
 	return err
 }
@@ -102,11 +102,11 @@ func (w *worker) waitForValues(s *session.Session, fetch command.Fetch) *command
 	for i := 0; i < len(following) && following[i].session == s && !values.Full(); i++ {
 		r := &following[i]
 		keys := w.window.keysOf(r)
-		if len(keys) == 0 || !r.spec.NeedsValues(w.window.argvOf(r)) || w.Turn.lock(keys).Exists() {
+		if len(keys) == 0 || !r.spec.NeedsValues(w.window.argvOf(r)) || w.turn.lock(keys).Exists() {
 			continue
 		}
-		w.Tx.Cold().Collect(&values, keys)
-		w.Tx.Unlock()
+		w.tx.Cold().Collect(&values, keys)
+		w.tx.Unlock()
 	}
 	return &command.Wait{Reason: command.ForDisk, Until: values.Queue(), Fetch: fetch, Ended: values.Release}
 }
@@ -143,19 +143,19 @@ func (w *worker) releaseFetched() {
 
 // waitDetached implements keyspace.Cold.SetDetach.
 func (w *worker) waitDetached(wait func()) {
-	t := &w.Turn
+	t := &w.turn
 	inSection := t.endSection()
 	since := t.since
 	// An apply worker that shares its worker lock cannot give it up. And nobody may see half of an administrative
 	// command.
-	keepsWorkerLock := t.monitor == nil || w.Tx.Locks.All() && !t.mayPreempt()
+	keepsWorkerLock := t.monitor == nil || w.tx.Locks.All() && !t.mayPreempt()
 	if !keepsWorkerLock {
 		if t.ticking {
 			w.output.showEarlier()
 		}
 		t.detach(locking.Working)
 	}
-	invariant.Assert(w.Tx.Locks.Detached() || w.loop == nil || w.Tx.Locks.All(),
+	invariant.Assert(w.tx.Locks.Detached() || w.loop == nil || w.tx.Locks.All(),
 		"a loop waits for the tier with its worker lock")
 	wait()
 	t.endSection()
@@ -168,7 +168,7 @@ func (w *worker) waitDetached(wait func()) {
 // fetchCold reads the cold values that commands need, without the worker lock. The result holds them until release is
 // called. The apply worker holds its worker lock, and has no partition locked.
 func (aw *applyWorker) fetchCold(commands []batch.Command) (release func()) {
-	tx := aw.w.Tx
+	tx := aw.w.tx
 	if !tx.Keyspace().Tier.InUse() {
 		return func() {}
 	}

@@ -17,7 +17,7 @@ import (
 func (e *Engine) Open(c *netio.Conn) {
 	w := e.turnFor(c)
 	defer w.workerLock.Unlock()
-	s := e.Sessions.Open(c, w.Turn.loopIndex, w.Turn.now)
+	s := e.Sessions.Open(c, w.turn.loopIndex, w.turn.now)
 	switch {
 	case !w.verbose():
 	case c.Socket().Unix():
@@ -41,16 +41,16 @@ func (e *Engine) Open(c *netio.Conn) {
 // both workers or on neither, and no command publishes.
 func (e *Engine) Moved(conns []*netio.Conn, from *netio.Loop) {
 	w := e.turnFor(conns[0])
-	w.Tx.Locks.Observe()
+	w.tx.Locks.Observe()
 	old := e.loops[from.Index].worker
 	for _, c := range conns {
 		s := session.Of(c)
 		invariant.Assert(s.Worker == from.Index && !s.Is(session.Detached), "a session leaves a loop that it is not on")
-		e.Sessions.Move(s, w.Turn.loopIndex)
-		w.Messages.mailbox.adopt(s)
+		e.Sessions.Move(s, w.turn.loopIndex)
+		w.messages.mailbox.adopt(s)
 	}
 	old.publish() // a loop without connections has no cron
-	w.Tx.Unlock()
+	w.tx.Unlock()
 	w.workerLock.Unlock()
 	w.output.endTurn()
 }
@@ -64,7 +64,7 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	switch {
 	case err == nil || s.Is(session.Closing) || !w.verbose():
 	case err == io.EOF:
-		e.Logf(logs.Verbose, "Client closed connection %s", w.Turn.view().ForLog(s))
+		e.Logf(logs.Verbose, "Client closed connection %s", w.turn.view().ForLog(s))
 	default:
 		e.Logf(logs.Verbose, "Reading from client: %v", err)
 	}
@@ -81,8 +81,8 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 // forget drops all that belongs to a session whose connection is gone.
 func (w *worker) forget(s *session.Session) {
 	// This comes first, because another loop may be running the command that s is blocked in.
-	if stall := w.Blocking.forget(s); stall.Exists() {
-		w.Turn.postAfter(stall, func(w *worker) { w.forget(s) })
+	if stall := w.blocked.forget(s); stall.Exists() {
+		w.turn.postAfter(stall, func(w *worker) { w.forget(s) })
 		return
 	}
 	w.multi.reset(s)
@@ -119,24 +119,24 @@ func (e *Engine) Drained(c *netio.Conn) {
 func (e *Engine) Message(l *netio.Loop, m any) {
 	w := e.loops[l.Index].worker
 	w.beginTurn(l)
-	w.Messages.beginTurn()
+	w.messages.beginTurn()
 	switch f := m.(type) {
 	case waits.Wakeup:
-		f.Deliver(&w.Blocking, w.Turn.now)
+		f.Deliver(&w.blocked, w.turn.now)
 	case func():
 		f()
 	case func(*worker):
 		f(w)
 	case func(*blockedClients):
-		f(&w.Blocking)
+		f(&w.blocked)
 	case func(*turn):
-		f(&w.Turn)
+		f(&w.turn)
 	default:
 		panic(fmt.Sprintf("BUG: a %T was posted to a loop", m))
 	}
-	invariant.Assert(!w.Tx.Locks.Held(), "a message ends with locked partitions")
-	w.Messages.flush()
-	w.Messages.endTurn()
+	invariant.Assert(!w.tx.Locks.Held(), "a message ends with locked partitions")
+	w.messages.flush()
+	w.messages.endTurn()
 	w.workerLock.Unlock()
 	w.output.endTurn()
 }

@@ -15,11 +15,11 @@ func (e *Engine) Cron(l *netio.Loop) {
 	if invariant.Enabled {
 		w.checkWakeups()
 	}
-	w.Messages.tracker.cron()
+	w.messages.tracker.cron()
 	w.limits.cron()
-	w.Blocking.serveExpiredOrEvicted()
-	w.Messages.tracker.broadcast()
-	w.Stats.CronRan(e.Clock.Mono().Sub(w.Turn.began))
+	w.blocked.serveExpiredOrEvicted()
+	w.messages.tracker.broadcast()
+	w.stats.CronRan(e.Clock.Mono().Sub(w.turn.began))
 	w.idle.crons++
 	w.publish()
 	rest := w.mayRest()
@@ -47,11 +47,11 @@ type idleness struct {
 // publish shows the worker's latest commands to the save points and the periodic work.
 func (w *worker) publish() {
 	w.effects.publish()
-	if w.Stats.Calls == w.idle.calls {
+	if w.stats.Calls == w.idle.calls {
 		return
 	}
-	w.idle = idleness{calls: w.Stats.Calls}
-	w.Stats.PublishCalls()
+	w.idle = idleness{calls: w.stats.Calls}
+	w.stats.PublishCalls()
 	if active := w.engine.Hooks.Active; active != nil {
 		active()
 	}
@@ -65,7 +65,7 @@ func (w *worker) mayRest() bool {
 // checkWakeups looks for requests that still wait although their events fired before the last cron.
 func (w *worker) checkWakeups() {
 	for _, s := range w.loopSessions().All {
-		getsMail := w.Turn.owns(s) && !s.Is(session.Detached) && !s.Conn.Closed()
+		getsMail := w.turn.owns(s) && !s.Is(session.Detached) && !s.Conn.Closed()
 		if s.Wait != nil && getsMail {
 			s.Wait.CheckWoken()
 		}

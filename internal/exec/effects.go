@@ -132,7 +132,7 @@ func (ew *effectWriter) append(c *command.Ctx, s *session.Session) {
 	}
 	ew.appended(s.Wrote)
 	if c.Outcome.Changes > 0 && !c.Spec.Is(command.ReadOnly) {
-		ew.w.Turn.promise(s)
+		ew.w.turn.promise(s)
 	}
 }
 
@@ -154,7 +154,7 @@ func (ew *effectWriter) endTransaction(s *session.Session) {
 	}
 	s.Wrote = ew.w.engine.Feed.AppendUnit(&ew.unit)
 	ew.appended(s.Wrote)
-	ew.w.Turn.promise(s)
+	ew.w.turn.promise(s)
 }
 
 // beginScript makes the commands of a script the effects of c, the command that runs it.

@@ -169,7 +169,7 @@ func (e *Engine) addWorker(index int, workerLock *keyspace.WorkerLock) *worker {
 	e.Slow.mu.Lock()
 	defer e.Slow.mu.Unlock()
 	e.workers = append(e.workers, w)
-	e.Stats.Include(&w.Stats)
+	e.Stats.Include(&w.stats)
 	return w
 }
 
@@ -184,7 +184,7 @@ func (e *Engine) DrainActivity(sum *history.Activity) {
 		if !workerLock.LockUnlessWithheld() {
 			continue // its counts come with a later call
 		}
-		w.Stats.Drain(sum)
+		w.stats.Drain(sum)
 		workerLock.Unlock()
 	}
 }
@@ -206,12 +206,12 @@ func (w *worker) endPauseWhenDue() {
 		l.stopPauseTimer()
 	}
 	until, _ := e.State.PausedUntil()
-	if w.Turn.now >= until {
+	if w.turn.now >= until {
 		e.State.EndPause()
 		return
 	}
 	// The timer looks again, because the pause may have been extended, or the wall clock set back.
-	l.stopPauseTimer = e.Sessions.Waits.CallAt(until, w.Turn.now, func() { l.post((*worker).endPauseWhenDue) })
+	l.stopPauseTimer = e.Sessions.Waits.CallAt(until, w.turn.now, func() { l.post((*worker).endPauseWhenDue) })
 }
 
 // evictClients makes the loops apply maxmemory-clients soon. Any goroutine may call it.

@@ -17,9 +17,9 @@ import (
 func (w *worker) execute() error {
 	c, s := &w.frame.ctx, w.frame.session
 	// This is 0 for most commands of constant time, for which reading the clock would be a large part of the cost.
-	began := w.Stats.Start(c.Spec, len(c.Argv))
-	w.Turn.since = began
-	if w.Turn.mayPreempt() {
+	began := w.stats.Start(c.Spec, len(c.Argv))
+	w.turn.since = began
+	if w.turn.mayPreempt() {
 		if wait := w.holdBack(c, s); wait != nil {
 			return wait
 		}
@@ -28,14 +28,14 @@ func (w *worker) execute() error {
 	if began != 0 {
 		// This command may take long. The save points and maxmemory have to count the earlier ones meanwhile.
 		w.effects.publish()
-		w.Tx.Usage.Publish()
+		w.tx.Usage.Publish()
 	}
-	w.Tx.Begin(w.modeOf(s))
-	defer w.Tx.End()
+	w.tx.Begin(w.modeOf(s))
+	defer w.tx.End()
 	if err := w.lockPartitions(c, s); err != nil {
 		return err
 	}
-	if w.Tx.Tiered() {
+	if w.tx.Tiered() {
 		if err := w.fetchCold(c, s); err != nil {
 			return err
 		}
@@ -43,13 +43,13 @@ func (w *worker) execute() error {
 	if s.Is(session.Retrying) {
 		prepareRetry(c, s.Wait)
 	}
-	takesTurns := w.Tx.Locks.All()
-	w.Messages.beforeEffects()
+	takesTurns := w.tx.Locks.All()
+	w.messages.beforeEffects()
 	w.runCommand(&w.frame)
 	c.Resumed = nil
 	// Committing before the partitions are unlocked keeps the feed in the order in which the commands ran (I1).
 	w.effects.commit(c, s)
-	w.Messages.afterEffects()
+	w.messages.afterEffects()
 	var restart error
 	if wait := c.Outcome.Wait; wait != nil {
 		restart = w.handlerWaits(wait, began)
@@ -57,19 +57,19 @@ func (w *worker) execute() error {
 			began = 0 // its time counts when the wait ends
 		}
 	}
-	if w.Tx.Locks.Held() {
+	if w.tx.Locks.Held() {
 		// Once the partitions are unlocked, another loop could take what a blocked client has been waiting for.
-		w.Blocking.serve()
-		w.Tx.Unlock()
+		w.blocked.serve()
+		w.tx.Unlock()
 	}
 	if began != 0 {
-		elapsed := w.Stats.Since(began)
+		elapsed := w.stats.Since(began)
 		w.account(c, s, elapsed, takesTurns)
-		w.Turn.refreshTime(began.Add(elapsed)) // later commands must not count from before this one
+		w.turn.refreshTime(began.Add(elapsed)) // later commands must not count from before this one
 	} else if c.Outcome.Decoded > 0 {
 		w.charge(s, time.Duration(c.Outcome.Decoded*nanosPerDecodedByte))
 	}
-	if w.Turn.handedOver {
+	if w.turn.handedOver {
 		w.rejoin()
 	}
 	w.output.queueKept()
@@ -99,14 +99,14 @@ const nanosPerDecodedByte = 2
 // time, so that more loops would not help.
 func (w *worker) account(c *command.Ctx, s *session.Session, elapsed time.Duration, takesTurns bool) {
 	if takesTurns {
-		w.Turn.loop.Exclusive.Add(int64(elapsed))
+		w.turn.loop.Exclusive.Add(int64(elapsed))
 	}
-	w.Stats.ChargeSlot(w.Admission.Slot, elapsed, 0, 0)
-	w.Stats.Finished(c, s, elapsed)
+	w.stats.ChargeSlot(w.admission.Slot, elapsed, 0, 0)
+	w.stats.Finished(c, s, elapsed)
 	if !c.Spec.UsesData() {
 		return
 	}
-	s.Set(session.WasSlow, w.Turn.handedOver)
+	s.Set(session.WasSlow, w.turn.handedOver)
 	w.charge(s, elapsed)
 }
 
@@ -120,7 +120,7 @@ func (w *worker) charge(s *session.Session, elapsed time.Duration) {
 
 // lockPartitions locks the partitions that the command needs, if any, and then fixes the command's instant.
 func (w *worker) lockPartitions(c *command.Ctx, s *session.Session) error {
-	tx := w.Tx
+	tx := w.tx
 	invariant.Assert(!tx.Locks.Held(), "a request begins with locked partitions")
 	tx.Select(s.DB)
 	var stall event.Event
@@ -130,36 +130,36 @@ func (w *worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 	case everywhere && c.Spec.Is(command.NoData):
 		// INFO and the like have to answer during a slow command, so they do without its partitions.
 		tx.Locks.Observe()
-		w.Admission.Recheck = true
+		w.admission.Recheck = true
 	case everywhere && c.Spec.Is(command.AllowBusy) && w.engine.State.Any(state.Busy):
 		// SCRIPT KILL and the like ask for all partitions only to wait until the running scripts end or become busy.
 	case everywhere && w.isClosedScript(c):
-		stall = w.Turn.lockFor(command.Write, c.Keys)
+		stall = w.turn.lockFor(command.Write, c.Keys)
 	case everywhere:
-		stall = w.Turn.lockAll()
+		stall = w.turn.lockAll()
 	case runsMulti:
 		stall = w.multi.lock(c, s)
 	case len(c.Keys) > 1 && w.readsOptimistically(c, s): // the handler locks
 	case len(c.Keys) > 0:
-		stall = w.Turn.lockFor(c.Spec.Flags, c.Keys)
+		stall = w.turn.lockFor(c.Spec.Flags, c.Keys)
 	}
 	// On its way to all partitions the worker gives up its worker lock, so the server may have changed its role or been
 	// paused.
-	recheck := w.Admission.Recheck || tx.Locks.All()
-	w.Admission.Recheck = false
+	recheck := w.admission.Recheck || tx.Locks.All()
+	w.admission.Recheck = false
 	if stall.Exists() {
 		return command.WaitForStall(stall)
 	}
 	if everywhere || runsMulti {
-		w.Turn.readClock()
+		w.turn.readClock()
 	} else {
-		w.Turn.takeSharedTime()
+		w.turn.takeSharedTime()
 	}
-	w.Messages.locked(s)
+	w.messages.locked(s)
 	if !recheck {
 		return nil
 	}
-	err := w.Admission.AdmitAfterWait(s, c.Spec, c.Argv)
+	err := w.admission.AdmitAfterWait(s, c.Spec, c.Argv)
 	if err != nil {
 		tx.Unlock()
 	}
@@ -170,7 +170,7 @@ func (w *worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 // more, which pays only beside other loops. And the order of a client's messages depends on the partitions being
 // locked.
 func (w *worker) readsOptimistically(c *command.Ctx, s *session.Session) bool {
-	return c.ReadsOptimistically() && s.Push.Listener == nil && w.Turn.ticking && !w.Turn.loop.Alone()
+	return c.ReadsOptimistically() && s.Push.Listener == nil && w.turn.ticking && !w.turn.loop.Alone()
 }
 
 // isClosedScript reports whether c runs a script that needs only its declared keys.

@@ -87,12 +87,12 @@ const (
 // mayHandOver reports whether the running request can leave its loop. A global transaction always can, because there is
 // only one. So can a script, which must not keep SCRIPT KILL out: a loop runs at most two.
 func (w *worker) mayHandOver(global bool) bool {
-	if !w.Turn.ticking {
+	if !w.turn.ticking {
 		return false
 	}
 	limit := w.engine.SlowLimits.Threads
 	hasThread := limit < 0 || w.engine.Slow.Running.Load() < int64(limit)
-	return global || w.Scripts.running() || hasThread && w.loop.detached < maxDetached
+	return global || w.scripts.running() || hasThread && w.loop.detached < maxDetached
 }
 
 // handOver implements locking.WorkerLock.Preempted: it hands the loop over, if it may. It can run on the
@@ -101,7 +101,7 @@ func (w *worker) handOver(global bool) {
 	if !w.mayHandOver(global) {
 		return
 	}
-	net, running := w.Turn.loop, w.Turn.session
+	net, running := w.turn.loop, w.turn.session
 	invariant.Assert(w.loop.worker == w && !running.Is(session.Detached),
 		"a worker hands over a loop that it does not serve")
 	// The requests that were parsed but have not run go back into their inputs, where the spare worker finds them.
@@ -117,13 +117,13 @@ func (w *worker) handOver(global bool) {
 	running.Set(session.Detached, true)
 
 	// End the tick for the commands before this one, so that their replies can leave.
-	w.Turn.endTick()
-	w.Messages.flushForHandOver()
-	w.Messages.endTurn()
+	w.turn.endTick()
+	w.messages.flushForHandOver()
+	w.messages.endTurn()
 	w.output.awaitTick()
 	w.publish()
 	w.engine.Keyspace.Tier.SubmitReads()
-	w.Turn.handedOver = true
+	w.turn.handedOver = true
 
 	next := w.loop.takeSpare(w)
 	w.loop.worker = next
@@ -135,28 +135,28 @@ func (w *worker) handOver(global bool) {
 
 // rejoin takes the loop back for the rest of the request, which ends the tick. No partition is locked.
 func (w *worker) rejoin() {
-	s := w.Turn.session
-	invariant.Assert(!w.Tx.Locks.Held(), "a command waits for its loop while it holds partitions")
+	s := w.turn.session
+	invariant.Assert(!w.tx.Locks.Held(), "a command waits for its loop while it holds partitions")
 	invariant.Assert(s.Is(session.Detached) && w.loop.detached > 0, "a command rejoins a loop that it has not left")
 	w.longRead.end()
 	w.loop.detached--
 	w.loop.rejoined.Fire() // now, so that a parked read comes before this client's next one
 	w.workerLock.Unlock()  // the other worker needs it to finish its turn
-	ready := w.Turn.loop.Rejoin(w.tick.detached)
+	ready := w.turn.loop.Rejoin(w.tick.detached)
 	w.workerLock.Lock()
 	w.tick = tick{ready: ready}
 
 	other := w.loop.worker
 	other.publish()
-	w.Tx.Waits().Adopt(other.Tx.Waits())
+	w.tx.Waits().Adopt(other.tx.Waits())
 	w.loop.worker, w.loop.spares = w, append(w.loop.spares, other)
 	w.engine.Slow.Running.Add(-1)
 
-	w.prepareTurn(w.Turn.loop)
-	w.Turn.rejoin()
+	w.prepareTurn(w.turn.loop)
+	w.turn.rejoin()
 	w.output.rejoin()
 	s.Attach()
-	s.Active = w.Turn.now
+	s.Active = w.turn.now
 	s.Set(session.Yielded, true) // its further requests come after those of the other clients
 }
 

@@ -34,10 +34,10 @@ var (
 // cron measures some of the worker's sessions and closes those that are idle or stay
 // over their soft limit. Called from every cron, it reaches each session once a second.
 func (cl *clientLimits) cron() {
-	loopSessions := &cl.w.engine.Sessions.ByLoop[cl.w.Turn.loopIndex]
+	loopSessions := &cl.w.engine.Sessions.ByLoop[cl.w.turn.loopIndex]
 	n := len(loopSessions.All)
-	elapsed := min(max(cl.w.Turn.now.MillisSince(cl.lastCron), 0), 1000)
-	cl.lastCron = cl.w.Turn.now
+	elapsed := min(max(cl.w.turn.now.MillisSince(cl.lastCron), 0), 1000)
+	cl.lastCron = cl.w.turn.now
 	for range min(n, max(n*int(elapsed)/1000, 10)) {
 		cl.cronIndex = (cl.cronIndex + 1) % len(loopSessions.All)
 		if cl.cronIndex == 0 {
@@ -53,7 +53,7 @@ const neverIdle = session.Shard | session.Held | session.Detached | session.Clos
 	session.Monitoring | session.Replica
 
 func (cl *clientLimits) inspect(s *session.Session) {
-	if s.Is(session.Closing) || !cl.w.Turn.owns(s) {
+	if s.Is(session.Closing) || !cl.w.turn.owns(s) {
 		return
 	}
 	if s.Backlog.Present {
@@ -62,10 +62,10 @@ func (cl *clientLimits) inspect(s *session.Session) {
 	before := s.Usage
 	s.Measure()
 	if s.Usage.Unread != before.Unread || s.Usage.Unsent != before.Unsent {
-		s.Active = cl.w.Turn.now // a large request or reply is making progress
+		s.Active = cl.w.turn.now // a large request or reply is making progress
 	}
 	timeout := cl.w.engine.Config.Int(config.Timeout) * 1000
-	if timeout > 0 && cl.w.Turn.now.MillisSince(s.Active) > timeout && !s.Is(neverIdle) {
+	if timeout > 0 && cl.w.turn.now.MillisSince(s.Active) > timeout && !s.Is(neverIdle) {
 		cl.w.engine.ClientLog.Logf(logs.Verbose, "Closing idle client")
 		s.Abort(errIdle)
 	}
@@ -93,8 +93,8 @@ func (cl *clientLimits) evictClients() {
 	if limit == 0 || host.Clients.Load() <= limit {
 		return
 	}
-	cl.w.Tx.Locks.Observe()
-	defer cl.w.Tx.Unlock()
+	cl.w.tx.Locks.Observe()
+	defer cl.w.tx.Unlock()
 	all := cl.w.engine.Sessions.Snapshot() // including those that close once their output is sent
 	slices.SortFunc(all, func(a, b *session.Session) int { return b.Usage.Memory - a.Usage.Memory })
 	for _, s := range all {
@@ -103,7 +103,7 @@ func (cl *clientLimits) evictClients() {
 		}
 		if !s.Is(session.NoEvict|session.Replica) && s.Usage.Memory > 0 {
 			host.Cycle.EvictedClients.Add(1)
-			cl.w.engine.ClientLog.Logf(logs.Notice, "Evicting client: %s", cl.w.Turn.view().ForLog(s))
+			cl.w.engine.ClientLog.Logf(logs.Notice, "Evicting client: %s", cl.w.turn.view().ForLog(s))
 			s.Kill(errEvicted)
 		}
 	}

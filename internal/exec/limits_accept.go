@@ -47,7 +47,7 @@ const httpWarningEvery = time.Minute
 // could otherwise make a browser on a trusted machine send commands.
 func (cl *clientLimits) refuseHTTP(s *session.Session) {
 	warned := &cl.w.engine.Sessions.LastHTTPWarning
-	now, last := cl.w.Turn.clock.Wall(), warned.Load()
+	now, last := cl.w.turn.clock.Wall(), warned.Load()
 	if (now > last.Add(httpWarningEvery) || now < last) && warned.CompareAndSwap(last, now) {
 		cl.w.engine.ClientLog.Logf(logs.Warning,
 			"Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands to Valkey. "+

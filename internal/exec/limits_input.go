@@ -35,7 +35,7 @@ func (cl *clientLimits) awaitInput(s *session.Session) {
 func (cl *clientLimits) closeForInput(s *session.Session) {
 	cl.w.engine.Sessions.Counts.InLimit.Add(1)
 	cl.w.engine.ClientLog.Logf(logs.Warning, "Closing client that reached max query buffer length: %s",
-		cl.w.Turn.view().ForLog(s))
+		cl.w.turn.view().ForLog(s))
 	s.Abort(errQueryLimit)
 }
 

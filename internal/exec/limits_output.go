@@ -61,10 +61,10 @@ func (cl *clientLimits) checkBacklog(s *session.Session) {
 	if limit.Soft == 0 || pending < limit.Soft {
 		*since = 0
 	} else if *since == 0 {
-		*since = cl.w.Turn.now
+		*since = cl.w.turn.now
 	}
 	tooMuch := limit.Hard > 0 && pending >= limit.Hard
-	tooLong := *since != 0 && cl.w.Turn.now.MillisSince(*since) > int64(limit.SoftSeconds)*1000
+	tooLong := *since != 0 && cl.w.turn.now.MillisSince(*since) > int64(limit.SoftSeconds)*1000
 	if tooMuch || tooLong {
 		cl.closeForOutput(s)
 	}
@@ -77,6 +77,6 @@ func (cl *clientLimits) closeForOutput(s *session.Session) {
 	}
 	cl.w.engine.Sessions.Counts.OutLimit.Add(1)
 	cl.w.engine.ClientLog.Logf(logs.Warning, "Client %s closed for overcoming of output buffer limits.",
-		cl.w.Turn.view().ForLog(s))
+		cl.w.turn.view().ForLog(s))
 	s.Abort(errOutputLimit)
 }

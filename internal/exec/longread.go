@@ -36,7 +36,7 @@ type longRead struct {
 
 // endSlice does the work of command.Ctx.endSlice for the running request, which is one of s.
 func (r *longRead) endSlice(s *session.Session) error {
-	locks := &r.w.Tx.Locks
+	locks := &r.w.tx.Locks
 	if locks.Held() || !locks.InSlices() && !r.leaveLoop() {
 		return nil
 	}
@@ -49,7 +49,7 @@ func (r *longRead) endSlice(s *session.Session) error {
 
 // leaveLoop detaches unless the read is still short, and reports whether it did.
 func (r *longRead) leaveLoop() bool {
-	t := &r.w.Turn
+	t := &r.w.turn
 	t.endSection()
 	isLong := t.mayPreempt() && t.clock.Mono().Sub(t.since) >= longReadAfter
 	if t.handedOver || isLong && r.w.mayHandOver(false) {
@@ -65,7 +65,7 @@ func (r *longRead) pause(globalWaits bool) {
 	if globalWaits {
 		thread.ShortSleep(stopTheWorldPause)
 	}
-	clock := r.w.Turn.clock
+	clock := r.w.turn.clock
 	if r.acquired && clock.Mono().Sub(r.since) < longReadSlice {
 		return
 	}

@@ -30,7 +30,7 @@ type messages struct {
 
 // init connects the parts to the output of their worker.
 func (p *messages) init(w *worker) {
-	t, out, all := &w.Turn, &w.output, &w.engine.Sessions
+	t, out, all := &w.turn, &w.output, &w.engine.Sessions
 	p.w = w
 	p.publisher = all.Hub.NewPublisher(t.loopIndex)
 	p.mailbox = mailbox{turn: t, out: out}
@@ -65,7 +65,7 @@ func (p *messages) locked(s *session.Session) {
 // In a quorum group all messages are kept. Output waits for the feed as it is when a loop sends it, so a message must
 // not reach another loop or partition before its command's effects are in the feed.
 func (p *messages) beforeEffects() {
-	if locks := &p.w.Tx.Locks; locks.Held() || p.w.effects.inGroup() {
+	if locks := &p.w.tx.Locks; locks.Held() || p.w.effects.inGroup() {
 		p.publisher.Postpone(locks.All())
 	}
 }
@@ -90,7 +90,7 @@ func (p *messages) sendPostponed() {
 		p.publisher.ForgetPostponed()
 		return
 	}
-	p.w.Tx.FlushJournal() // a receiver may search for what a message announces
+	p.w.tx.FlushJournal() // a receiver may search for what a message announces
 	p.publisher.SendPostponed()
 }
 

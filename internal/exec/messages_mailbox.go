@@ -137,7 +137,7 @@ func (m *mailbox) adopt(s *session.Session) {
 // UnsubscribeSlots has the loop of s end its subscriptions to the shard channels of some slots, and tell the client.
 // s must have subscribed to something. Any goroutine may call it.
 func UnsubscribeSlots(s *session.Session, slots *hashslot.SlotSet) {
-	s.Conn.Post(func(w *worker) { w.Messages.mailbox.unsubscribeSlots(s, slots) })
+	s.Conn.Post(func(w *worker) { w.messages.mailbox.unsubscribeSlots(s, slots) })
 }
 
 func (m *mailbox) unsubscribeSlots(s *session.Session, slots *hashslot.SlotSet) {

@@ -17,19 +17,19 @@ import (
 )
 
 func publish(r *workerRig, text string) {
-	r.w.Messages.publisher.Publish(pubsub.Channel, []byte("c"), []byte(text))
+	r.w.messages.publisher.Publish(pubsub.Channel, []byte("c"), []byte(text))
 }
 
 func track(r *workerRig, s *session.Session, mode tracking.Mode, target *session.Session) {
 	s.Proto3 = true
-	r.w.Messages.tracker.enable(s, mode, nil, target)
-	r.w.Messages.tracker.attach()
+	r.w.messages.tracker.enable(s, mode, nil, target)
+	r.w.messages.tracker.attach()
 }
 
 func runWithMessages(r *workerRig, s *session.Session, lines ...string) {
 	for _, line := range lines {
 		r.Run(s, line)
-		r.w.Messages.afterRequest(s, r.w.frame.ctx.Spec)
+		r.w.messages.afterRequest(s, r.w.frame.ctx.Spec)
 	}
 }
 
@@ -56,8 +56,8 @@ func TestNoMessageFollowsTheEndOfASubscription(t *testing.T) {
 	publish(r, "m")
 	r.Load(s, "reset").W.OK()
 	s.StopListening()
-	r.w.Messages.mailbox.unsubscribed(s)
-	r.w.Messages.flush()
+	r.w.messages.mailbox.unsubscribed(s)
+	r.w.messages.flush()
 	exectest.Equal(t, "output", r.Received(s), "*3 $7 message $1 c $1 m +OK")
 }
 
@@ -65,11 +65,11 @@ func TestEventsObeyTheirClasses(t *testing.T) {
 	r := newWorkerRig(t)
 	s := r.Connect()
 	s.Subscribe(pubsub.Pattern, []byte("*"))
-	exectest.Equal(t, "without K or E", r.w.Messages.events.configure(config.NotifyList), nil)
-	events := r.w.Messages.events.configure(config.NotifyKeyspace | config.NotifyList)
+	exectest.Equal(t, "without K or E", r.w.messages.events.configure(config.NotifyList), nil)
+	events := r.w.messages.events.configure(config.NotifyKeyspace | config.NotifyList)
 	events.KeyEvent(command.EventString, "set", []byte("k"), 1)
 	events.KeyEvent(command.EventList, "lpop", []byte("k"), 1)
-	r.w.Messages.flush()
+	r.w.messages.flush()
 	exectest.Equal(t, "events", r.Received(s), "*4 $8 pmessage $1 * $16 __keyspace@1__:k $4 lpop")
 }
 
@@ -78,11 +78,11 @@ func TestLongKeyIsNotRepeatedWithoutBound(t *testing.T) {
 	s := r.Connect()
 	key := bytes.Repeat([]byte("k"), 1<<20)
 	s.Subscribe(pubsub.Channel, slices.Concat([]byte("__subkeyspaceitem@0__:"), key, []byte("\nwatched")))
-	events := r.w.Messages.events.configure(config.NotifySubkeyspaceItem | config.NotifyHash)
+	events := r.w.messages.events.configure(config.NotifySubkeyspaceItem | config.NotifyHash)
 	for others, want := range map[int]bool{1: true, 100: false} {
 		fields := append(slices.Repeat([][]byte{[]byte("f")}, others), []byte("watched"))
 		events.FieldEvent("hset", key, fields, 0)
-		r.w.Messages.flush()
+		r.w.messages.flush()
 		exectest.Equal(t, fmt.Sprint("an event beside ", others), r.Received(s) != "", want)
 	}
 }
@@ -92,11 +92,11 @@ func TestMonitorHidesSecretsAndAdministration(t *testing.T) {
 	s := r.Connect()
 	s.Monitor()
 	r.Clock.Advance(42 * time.Microsecond)
-	r.w.Messages.monitor.ran(r.Load(s, "config get dir"), s)
+	r.w.messages.monitor.ran(r.Load(s, "config get dir"), s)
 	c := r.Load(s, "auth secret")
 	c.Hide(1)
-	r.w.Messages.monitor.ran(c, s)
-	r.w.Messages.flush()
+	r.w.messages.monitor.ran(c, s)
+	r.w.messages.flush()
 	exectest.Equal(t, "lines", r.Received(s), `+1700000000.000042 [0 127.0.0.1:1] "auth" "(redacted)"`)
 }
 

@@ -133,7 +133,7 @@ func (x *multiExecutor) unwatch(c *command.Ctx, s *session.Session) error {
 func (x *multiExecutor) forgetWatched(s *session.Session) {
 	if w := s.Multi.Watch; w != nil && w.Len() > 0 {
 		w.Uncount() // now, because unwatch may have to wait for a slow command
-		unwatch(&x.w.Turn, w)
+		unwatch(&x.w.turn, w)
 	}
 	s.Multi.Watch = nil
 }

@@ -12,20 +12,20 @@ import (
 // lock locks the partitions that c, the EXEC of s, needs, or returns the stall that keeps it from that. It
 // locks nothing if the transaction is sure to be aborted.
 func (x *multiExecutor) lock(c *command.Ctx, s *session.Session) event.Event {
-	tx, q := x.w.Tx, s.Multi.Queue
+	tx, q := x.w.tx, s.Multi.Queue
 	if q.Aborted || hasMalformedConditions(c) {
 		return event.Event{}
 	}
 	if !q.AllPartitions {
 		var few [8]keyspace.Key
-		stall := x.w.Turn.lockFor(q.Flags, append(x.appendKeys(few[:0], &s.Multi), c.Keys...))
+		stall := x.w.turn.lockFor(q.Flags, append(x.appendKeys(few[:0], &s.Multi), c.Keys...))
 		if stall.Exists() || !q.LinkedKeys || !x.mayMeetLinks(q) {
 			return stall
 		}
 		// Only the values tell whether further keys are involved, so that could not be known before locking.
 		tx.Unlock()
 	}
-	return x.w.Turn.lockAll()
+	return x.w.turn.lockAll()
 }
 
 // mayMeetLinks reports whether a transaction may use a value that links to other keys. If not, its RENAME needs
@@ -38,7 +38,7 @@ func (x *multiExecutor) mayMeetLinks(q *session.Queue) bool {
 			return true
 		}
 		for _, k := range x.keys.Find(c.Spec, c.Argv) {
-			if o, ok := x.w.Tx.LookupRaw(k); ok && o.Class().LinksKeys {
+			if o, ok := x.w.tx.LookupRaw(k); ok && o.Class().LinksKeys {
 				return true
 			}
 		}
@@ -117,7 +117,7 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 	}
 	if q.Flags&command.Admin != 0 {
 		// Others must not see half of a change to the server, such as a new role before Sentinel's CLIENT KILL.
-		x.w.Turn.forbidPreemption()
+		x.w.turn.forbidPreemption()
 	}
 	if runs {
 		x.runAll(s, q.Commands)
@@ -129,9 +129,9 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 }
 
 func (x *multiExecutor) runAll(s *session.Session, commands []session.Queued) {
-	outer, c, source := x.w.Turn.command, &x.frame.ctx, x.w.Turn.clock
+	outer, c, source := x.w.turn.command, &x.frame.ctx, x.w.turn.clock
 	c.Batch.Begin()
-	x.w.Turn.command = c
+	x.w.turn.command = c
 	x.w.effects.beginTransaction()
 	c.W.Array(len(commands))
 	began := source.Mono()
@@ -141,17 +141,17 @@ func (x *multiExecutor) runAll(s *session.Session, commands []session.Queued) {
 			continue
 		}
 		now := source.Mono()
-		x.w.Stats.Finished(c, s, now.Sub(began))
-		x.w.Stats.Replied(c, s, x.w.output.size()) // as in Valkey: EXEC's reply so far
-		x.w.Stats.Trace(c, s, x.w.output.size()-earlierReplies)
+		x.w.stats.Finished(c, s, now.Sub(began))
+		x.w.stats.Replied(c, s, x.w.output.size()) // as in Valkey: EXEC's reply so far
+		x.w.stats.Trace(c, s, x.w.output.size()-earlierReplies)
 		// No reply leaves before the end, so the client's limit has to be checked on the way.
 		x.w.output.checkLimit()
-		x.w.Turn.giveWay(now)
+		x.w.turn.giveWay(now)
 		// The time during which others had the worker lock does not count for the next command.
-		began = max(now, x.w.Turn.since)
+		began = max(now, x.w.turn.since)
 	}
 	x.w.effects.endTransaction(s)
-	x.w.Turn.command = outer
+	x.w.turn.command = outer
 	x.frame.trim()
 }
 
@@ -160,10 +160,10 @@ func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
 	c := &x.frame.ctx
 	x.frame.begin(s, q.Spec, q.Argv)
 	// The rules may have changed since the command was queued.
-	if d, ok := x.w.Access.authorize(s, q.Spec, q.Argv, s.DB, acl.InTransaction); !ok {
+	if d, ok := x.w.acl.authorize(s, q.Spec, q.Argv, s.DB, acl.InTransaction); !ok {
 		text := command.ErrNoPermission(d.Changed()).Error()
-		x.w.Stats.Errors.Count(text)
-		x.w.Stats.AuditRefusal(c, s, text)
+		x.w.stats.Errors.Count(text)
+		x.w.stats.AuditRefusal(c, s, text)
 		c.W.Error(text)
 		return false
 	}
@@ -171,14 +171,14 @@ func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
 	c.Tx.Select(s.DB)
 	closing, start := s.Is(session.Closing), len(c.W.Buf)
 	x.w.runCommand(x.frame)
-	if x.w.Stats.Auditing() {
-		x.w.Stats.Audit(c, s, c.W.Buf[start:])
+	if x.w.stats.Auditing() {
+		x.w.stats.Audit(c, s, c.W.Buf[start:])
 	}
 	if closing { // an earlier command closed the session, so nobody reads this reply
 		c.W.Buf = c.W.Buf[:start]
 	}
 	x.w.effects.commit(c, s)
-	x.w.Messages.monitor.ran(c, s)
+	x.w.messages.monitor.ran(c, s)
 	return true
 }
 

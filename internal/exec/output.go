@@ -46,7 +46,7 @@ type groupWait struct {
 
 // beginTick borrows the loop's buffer.
 func (o *output) beginTick() {
-	o.writer.Buf = o.w.Turn.loop.Out
+	o.writer.Buf = o.w.turn.loop.Out
 	o.readyFirst = false
 	o.group = groupWait{on: o.w.engine.Durability.Grouped(), since: math.MaxUint64}
 	if o.group.on {
@@ -61,13 +61,13 @@ func (o *output) startBudget() { o.budgetEnd = len(o.writer.Buf) + tickBudget }
 func (o *output) full() bool { return len(o.writer.Buf) >= o.budgetEnd }
 
 // endTick returns the buffer to the loop.
-func (o *output) endTick() { o.w.Turn.loop.Out, o.writer.Buf = o.writer.Buf, nil }
+func (o *output) endTick() { o.w.turn.loop.Out, o.writer.Buf = o.writer.Buf, nil }
 
 // switchTo queues the replies of the current session and directs further ones to s,
 // which may be nil.
 func (o *output) switchTo(s *session.Session) {
 	o.queue(len(o.writer.Buf))
-	o.w.Turn.session, o.unqueued = s, len(o.writer.Buf)
+	o.w.turn.session, o.unqueued = s, len(o.writer.Buf)
 	o.group.keyed, o.group.barrier, o.group.exempt = 0, 0, 0
 	if s != nil {
 		o.writer.Proto3 = s.Proto3
@@ -87,7 +87,7 @@ func (o *output) written() []byte { return o.writer.Buf[min(o.replyStart, len(o.
 // handed to the connection already, as large strings are.
 func (o *output) takeBack(mark int) bool {
 	o.detached.dropFrom(mark)
-	sent := o.w.Turn.session != nil && o.unqueued > mark
+	sent := o.w.turn.session != nil && o.unqueued > mark
 	if sent {
 		mark = o.unqueued
 	}
@@ -139,18 +139,18 @@ func (o *output) mute(s *session.Session) {
 // checkLimit closes the current session if its unqueued replies reach its output limit.
 func (o *output) checkLimit() {
 	if n := len(o.writer.Buf) - o.unqueued + o.detached.bytes; n > smallReply {
-		o.w.limits.checkReply(o.w.Turn.session, n)
+		o.w.limits.checkReply(o.w.turn.session, n)
 	}
 }
 
 // showEarlier lets the loop see the replies so far. It precedes a command that may be preempted.
-func (o *output) showEarlier() { o.w.Turn.loop.Out = o.writer.Buf }
+func (o *output) showEarlier() { o.w.turn.loop.Out = o.writer.Buf }
 
 // handOver is queueEarlier for another goroutine than the preempted handler's, which may be using writer.
 func (o *output) handOver() {
-	if s, n := o.w.Turn.session, o.replyStart-o.unqueued; n > 0 {
+	if s, n := o.w.turn.session, o.replyStart-o.unqueued; n > 0 {
 		s.Usage.NetOut += uint64(n)
-		o.w.Turn.loop.Queue(s.Conn, o.unqueued, o.replyStart)
+		o.w.turn.loop.Queue(s.Conn, o.unqueued, o.replyStart)
 		o.unqueued = o.replyStart
 	}
 }
@@ -161,12 +161,12 @@ func (o *output) rejoin() { o.group.keyed, o.group.exempt = 0, 0 }
 // queueEarlier hands the replies before that of the running command to the loop.
 func (o *output) queueEarlier() {
 	o.queue(o.replyStart)
-	o.w.Turn.loop.Out = o.writer.Buf
+	o.w.turn.loop.Out = o.writer.Buf
 }
 
 // queue hands the current session's output up to offset end to the loop.
 func (o *output) queue(end int) {
-	s, n := o.w.Turn.session, end-o.unqueued
+	s, n := o.w.turn.session, end-o.unqueued
 	if s == nil || n <= 0 {
 		return
 	}
@@ -174,14 +174,14 @@ func (o *output) queue(end int) {
 		o.w.limits.checkReply(s, n)
 	}
 	s.Usage.NetOut += uint64(n)
-	o.w.Turn.loop.Out = o.writer.Buf
+	o.w.turn.loop.Out = o.writer.Buf
 	switch {
 	case end <= o.group.exempt:
-		o.w.Turn.loop.QueueExempt(s.Conn, o.unqueued, end)
+		o.w.turn.loop.QueueExempt(s.Conn, o.unqueued, end)
 	case end <= o.group.keyed:
-		o.w.Turn.loop.QueueAfter(s.Conn, o.unqueued, end, o.group.barrier)
+		o.w.turn.loop.QueueAfter(s.Conn, o.unqueued, end, o.group.barrier)
 	default:
-		o.w.Turn.loop.Queue(s.Conn, o.unqueued, end)
+		o.w.turn.loop.Queue(s.Conn, o.unqueued, end)
 	}
 	o.unqueued = end
 }
@@ -190,21 +190,21 @@ func (o *output) queue(end int) {
 // for any session to loop.Out. They follow all replies so far.
 func (o *output) beginMessages() {
 	o.pushed = true
-	if !o.w.Turn.ticking {
+	if !o.w.turn.ticking {
 		return
 	}
 	if !o.readyFirst {
 		o.readyFirst = true
-		o.w.Turn.loop.ReadyFirst()
+		o.w.turn.loop.ReadyFirst()
 	}
 	o.queue(len(o.writer.Buf))
-	o.w.Turn.loop.Out = o.writer.Buf
+	o.w.turn.loop.Out = o.writer.Buf
 }
 
 // endMessages borrows the buffer again. The next reply follows the messages.
 func (o *output) endMessages() {
-	if o.w.Turn.ticking {
-		o.writer.Buf = o.w.Turn.loop.Out
+	if o.w.turn.ticking {
+		o.writer.Buf = o.w.turn.loop.Out
 		o.unqueued, o.replyStart = len(o.writer.Buf), len(o.writer.Buf)
 	}
 }
@@ -221,14 +221,14 @@ func (o *output) push(s *session.Session, b []byte) {
 // covers what its commands wrote, and what they read of other clients' writes.
 func (o *output) awaitDurability() {
 	if end, done := o.w.engine.Durability.Flush(); !done {
-		o.w.Turn.loop.SetBarrier(end)
+		o.w.turn.loop.SetBarrier(end)
 	}
 }
 
 // awaitTick is awaitDurability for the replies to requests. In a group they also wait for the proof that the server was
 // still the leader.
 func (o *output) awaitTick() {
-	o.w.Turn.loop.SetBarrier(o.w.engine.Durability.confirm(o.group.since))
+	o.w.turn.loop.SetBarrier(o.w.engine.Durability.confirm(o.group.since))
 	o.awaitDurability()
 }
 

@@ -20,7 +20,7 @@ type keptString struct {
 
 // keepLarge is sendLarge for a worker that is detached or detached.
 func (o *output) keepLarge(b []byte, end string) (kept int) {
-	s, a := o.w.Turn.session, &o.detached
+	s, a := o.w.turn.session, &o.detached
 	if s.Is(session.Closing) || o.w.limits.reachesLimit(s, o.size()) {
 		a.tooLong = true
 		return len(b) + len(end)
@@ -28,7 +28,7 @@ func (o *output) keepLarge(b []byte, end string) (kept int) {
 	if !o.mayLeaveEarly(b) {
 		return 0
 	}
-	shared := shareString(o.w.Turn.command, b, len(b))
+	shared := shareString(o.w.turn.command, b, len(b))
 	if shared == nil {
 		return 0
 	}
@@ -47,7 +47,7 @@ func (o *output) queueKept() {
 }
 
 func (o *output) queueKeptSlow() {
-	s := o.w.Turn.session
+	s := o.w.turn.session
 	if o.detached.tooLong {
 		o.w.limits.closeForOutput(s)
 	}
@@ -57,7 +57,7 @@ func (o *output) queueKeptSlow() {
 		o.queue(kept.at)
 		s.Usage.NetOut += uint64(size)
 		o.budgetEnd -= size
-		o.w.Turn.loop.QueueShared(s.Conn, kept.shared, 0)
+		o.w.turn.loop.QueueShared(s.Conn, kept.shared, 0)
 	}
 	o.detached = detachedReply{}
 }

@@ -15,7 +15,7 @@ const minSharedOutput = 256 << 10
 // pins the string and sends the rest later. Further strings of the same reply are only pinned, so
 // that they leave together, in full packets.
 func (o *output) sendLarge(b []byte, end string) (sent int) {
-	t := &o.w.Turn
+	t := &o.w.turn
 	if t.session == nil {
 		return 0
 	}
@@ -36,13 +36,13 @@ func (o *output) sendLarge(b []byte, end string) (sent int) {
 // mayLeaveEarly reports whether a string of the running reply may go to the connection before the rest. It
 // must not if the reply can still be taken back.
 func (o *output) mayLeaveEarly(b []byte) bool {
-	s, c := o.w.Turn.session, o.w.Turn.command
+	s, c := o.w.turn.session, o.w.turn.command
 	return len(b) >= resp.LargeMin && (!c.Nested() || plainTransaction(s)) &&
 		!s.Is(session.Closing|session.Muted|session.ReplySkip)
 }
 
 func (o *output) sendFromLoop(b []byte, end string) (sent int) {
-	s, c, l := o.w.Turn.session, o.w.Turn.command, o.w.Turn.loop
+	s, c, l := o.w.turn.session, o.w.turn.command, o.w.turn.loop
 	to := len(o.writer.Buf)
 	o.w.limits.checkReply(s, to-o.unqueued+s.Conn.Pending())
 	if s.Conn.Closed() {

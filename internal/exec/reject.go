@@ -16,14 +16,14 @@ func (w *worker) reject(s *session.Session, err error) {
 		return
 	}
 	c := &w.frame.ctx
-	w.Stats.AuditRefusal(c, s, err.Error())
+	w.stats.AuditRefusal(c, s, err.Error())
 	if s.Is(session.Replica) {
 		w.rejectReplica(s, c.Spec, err)
 		return
 	}
 	w.writeRejection(c.Spec, w.multi.refused(s, c.Spec, err))
 	if isExec(c.Spec) && s.LoggedIn() { // monitors have seen its MULTI
-		w.Messages.monitor.ran(c, s)
+		w.messages.monitor.ran(c, s)
 	}
 	w.output.endReply(s)
 }
@@ -38,7 +38,7 @@ func (w *worker) rejectReplica(s *session.Session, spec *command.Spec, err error
 			err, name)
 	}
 	w.engine.Logf(logs.Warning, "Replica generated a reply to command '%s', disconnecting it: %s",
-		name, w.Turn.view().ForLog(s))
+		name, w.turn.view().ForLog(s))
 	s.Abort(err)
 }
 
@@ -47,7 +47,7 @@ func (w *worker) rejectProtocol(s *session.Session, err error) {
 	w.frame.begin(s, nil, nil)
 	if w.verbose() {
 		w.engine.Logf(logs.Verbose, "Protocol error (%s) from client: %s.",
-			strings.TrimPrefix(err.Error(), "ERR Protocol error: "), w.Turn.view().ForLog(s))
+			strings.TrimPrefix(err.Error(), "ERR Protocol error: "), w.turn.view().ForLog(s))
 	}
 	w.output.beginReply()
 	w.writeRejection(nil, err)
@@ -60,7 +60,7 @@ func (w *worker) rejectProtocol(s *session.Session, err error) {
 // writeRejection counts and writes an error reply. spec may be nil.
 func (w *worker) writeRejection(spec *command.Spec, err error) {
 	text := err.Error()
-	w.Stats.Rejected(spec, text)
+	w.stats.Rejected(spec, text)
 	if w.engine.Config.Bool(config.ExtendedRedisCompatibility) {
 		text = command.AsRedis(text)
 	}

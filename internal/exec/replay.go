@@ -117,11 +117,11 @@ func (aw *applyWorker) replay(commands []batch.Command) (done int, err error) {
 	w := aw.w
 	w.workerLock.Lock()
 	defer w.workerLock.Unlock()
-	defer w.Tx.MakeRoom(keyspace.RoomForLoad)
+	defer w.tx.MakeRoom(keyspace.RoomForLoad)
 	defer aw.fetchCold(commands)()
 	if first := &commands[0]; first.Spec.Everywhere(first.Argv) {
-		w.Tx.LockAll()
-		defer w.Tx.Unlock()
+		w.tx.LockAll()
+		defer w.tx.Unlock()
 	}
 	return aw.run(commands)
 }

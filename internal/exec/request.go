@@ -12,10 +12,10 @@ import (
 // process takes one request through admission, and then the request is queued, is done, waits or is refused.
 func (w *worker) process(r *request) {
 	s, argv := r.session, w.window.argvOf(r)
-	w.Messages.tracker.beforeRequest()
+	w.messages.tracker.beforeRequest()
 	w.output.beginReply()
 	spec, err := command.Resolve(r.spec, argv)
-	s.Active, s.Last = w.Turn.now, spec
+	s.Active, s.Last = w.turn.now, spec
 	w.frame.begin(s, spec, argv)
 
 	w.frame.ctx.Keys = w.window.keysOf(r)
@@ -23,7 +23,7 @@ func (w *worker) process(r *request) {
 	if !r.hashed && err == nil {
 		w.frame.findKeys()
 	}
-	err = w.Admission.Admit(s, spec, argv, err)
+	err = w.admission.Admit(s, spec, argv, err)
 	// A command inside MULTI passes admission too, because a refusal has to abort its transaction.
 	queued := err == nil && s.Queues(spec)
 	if err == nil && !queued {
@@ -32,7 +32,7 @@ func (w *worker) process(r *request) {
 	switch {
 	case queued:
 		enqueue(&w.frame.ctx, s, w.engine.Keyspace.Databases())
-		w.Stats.ChargeRequest(&w.frame.ctx, w.Admission.Slot, r.end-r.start, w.output.size())
+		w.stats.ChargeRequest(&w.frame.ctx, w.admission.Slot, r.end-r.start, w.output.size())
 		w.output.endReply(s)
 	case err == nil:
 		w.complete(s, r.end-r.start)
@@ -40,7 +40,7 @@ func (w *worker) process(r *request) {
 		w.waitOrRefuse(r, err)
 		return
 	}
-	w.Messages.afterRequest(s, spec)
+	w.messages.afterRequest(s, spec)
 }
 
 // waitOrRefuse ends a try in which the request has not run.
@@ -50,7 +50,7 @@ func (w *worker) waitOrRefuse(r *request, err error) {
 		return
 	}
 	w.reject(r.session, err)
-	w.Messages.afterRequest(r.session, w.frame.ctx.Spec)
+	w.messages.afterRequest(r.session, w.frame.ctx.Spec)
 }
 
 // processUnusual is process for a session in a state that needs more.
@@ -68,7 +68,7 @@ func (w *worker) processUnusual(r *request) {
 	case s.Is(session.Asking):
 		w.processAsking(r)
 	case measure.IsConsole(s):
-		measure.WithoutHits(w.Tx, func() { w.process(r) })
+		measure.WithoutHits(w.tx, func() { w.process(r) })
 	default:
 		w.process(r)
 	}
@@ -103,12 +103,12 @@ const debuggerBreak = 80 * time.Millisecond
 func (w *worker) debug(r *request) {
 	s, d := r.session, r.session.Input.Debugger
 	spec, argv := d.Take(w.window.argvOf(r))
-	w.Messages.tracker.beforeRequest()
+	w.messages.tracker.beforeRequest()
 	w.output.beginReply()
-	s.Active = w.Turn.now
+	s.Active = w.turn.now
 	w.frame.begin(s, spec, argv)
 	w.frame.findKeys()
-	err := w.Admission.Admit(s, spec, argv, nil)
+	err := w.admission.Admit(s, spec, argv, nil)
 	if err == nil {
 		err = w.execute()
 	}
@@ -120,20 +120,20 @@ func (w *worker) debug(r *request) {
 		return
 	}
 	w.output.endReply(s)
-	w.Messages.afterRequest(s, spec)
+	w.messages.afterRequest(s, spec)
 }
 
 // complete reports a request of size bytes that has run, and ends its reply.
 func (w *worker) complete(s *session.Session, size int) {
 	c := &w.frame.ctx
-	w.Messages.monitor.ran(c, s)
-	if w.Stats.Auditing() {
-		w.Stats.Audit(c, s, w.output.written())
+	w.messages.monitor.ran(c, s)
+	if w.stats.Auditing() {
+		w.stats.Audit(c, s, w.output.written())
 	}
 	w.output.endReply(s)
 	w.output.waitForKeys(c)
-	w.Stats.Received(c, s, size)
-	w.Stats.Replied(c, s, w.output.size())
-	w.Stats.Trace(c, s, w.output.size())
-	w.Stats.ChargeRequest(c, w.Admission.Slot, size, w.output.size())
+	w.stats.Received(c, s, size)
+	w.stats.Replied(c, s, w.output.size())
+	w.stats.Trace(c, s, w.output.size())
+	w.stats.ChargeRequest(c, w.admission.Slot, size, w.output.size())
 }

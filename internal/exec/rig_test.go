@@ -34,16 +34,16 @@ func newWorkerRig(t testing.TB, moreRows ...*command.Spec) *workerRig {
 	r.feed, _ = e.Feed.Tail()
 	t.Cleanup(r.feed.Close)
 	r.w = e.addWorker(0, r.WorkerLock)
-	r.w.Turn.monitor, r.WorkerLock.Preempted = nil, nil // the test keeps the loop, even during a slow command
-	r.Tx, r.State, r.Sessions = r.w.Tx, e.State, &e.Sessions
+	r.w.turn.monitor, r.WorkerLock.Preempted = nil, nil // the test keeps the loop, even during a slow command
+	r.Tx, r.State, r.Sessions = r.w.tx, e.State, &e.Sessions
 	r.OnTicks(r.beginTick, r.endTick)
 	return r
 }
 
 func (r *workerRig) beginTick(l *netio.Loop) {
-	r.w.Turn.loop = l // set early, so that the engine does not learn of the loop and posts nothing to it
+	r.w.turn.loop = l // set early, so that the engine does not learn of the loop and posts nothing to it
 	r.w.prepareTurn(l)
-	r.w.Turn.ticking = true
+	r.w.turn.ticking = true
 	r.w.output.beginTick()
 	r.w.output.startBudget()
 }
@@ -51,7 +51,7 @@ func (r *workerRig) beginTick(l *netio.Loop) {
 func (r *workerRig) endTick() {
 	r.w.output.switchTo(nil)
 	r.w.output.endTick()
-	r.w.Turn.endTick()
+	r.w.turn.endTick()
 }
 
 // Fed returns the commands that entered the feed since the last call, with commas between them.
@@ -93,5 +93,5 @@ func (r *workerRig) Run(s *session.Session, line string) {
 
 // Counts returns the statistics of a command.
 func (r *workerRig) Counts(name string) stats.Command {
-	return r.w.Stats.Commands[r.Table.Lookup([]byte(name)).ID()]
+	return r.w.stats.Commands[r.Table.Lookup([]byte(name)).ID()]
 }

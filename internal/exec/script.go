@@ -62,19 +62,19 @@ const (
 )
 
 // ScriptHostOf returns the ScriptHost of the worker that runs a command.
-func ScriptHostOf(c *command.Ctx) *ScriptHost { return &workerOf(c).Scripts }
+func ScriptHostOf(c *command.Ctx) *ScriptHost { return &workerOf(c).scripts }
 
 // Loop returns the index of the worker's event loop, or session.NoWorker.
-func (h *ScriptHost) Loop() int { return h.w.Turn.loopIndex }
+func (h *ScriptHost) Loop() int { return h.w.turn.loopIndex }
 
 // Admission returns the checker that has admitted the command which runs the script.
-func (h *ScriptHost) Admission() *admission.Checker { return &h.w.Admission }
+func (h *ScriptHost) Admission() *admission.Checker { return &h.w.admission }
 
 // Announce shows c, a command that is about to run a script, to MONITOR. It thus appears
 // before the commands of its script.
 func (h *ScriptHost) Announce(c *command.Ctx, s *session.Session) {
-	if h.w.Messages.monitor.active() {
-		h.w.Messages.monitor.show(c, s)
+	if h.w.messages.monitor.active() {
+		h.w.messages.monitor.show(c, s)
 	}
 }
 
@@ -107,9 +107,9 @@ func (sc *Script) Proto3() bool { return sc.host.frame.ctx.W.Proto3 }
 // itself is in the reply.
 func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	h := sc.host
-	defer sc.resume(h.w.Turn.endSection())
+	defer sc.resume(h.w.turn.endSection())
 	if sc.busy {
-		h.w.Turn.unfreezeMicros() // a slow script may be waiting for the clock
+		h.w.turn.unfreezeMicros() // a slow script may be waiting for the clock
 	}
 	if sc.Killed() || h.w.engine.State.ScriptsMustEnd() {
 		return nil, errScriptKilled
@@ -119,9 +119,9 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 		text := err.Error()
 		if _, denied := err.(admission.ScriptDenial); denied {
 			text = "NOPERM " + text
-			h.w.Stats.AuditRefusal(&h.frame.ctx, sc.session, text)
+			h.w.stats.AuditRefusal(&h.frame.ctx, sc.session, text)
 		}
-		h.w.Stats.Rejected(spec, text)
+		h.w.stats.Rejected(spec, text)
 		return nil, err
 	}
 	if spec.Is(command.Write) && !sc.decide(scriptWrote) {
@@ -153,7 +153,7 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 		return spec, errArityInScript
 	case spec.Is(command.NoScript) && !h.allowedByDebug(spec, argv):
 		return spec, errNoScript
-	case spec.Is(command.DenyOOM) && h.w.Admission.OutOfMemory() && !sc.Wrote() && !sc.OOMAllowed:
+	case spec.Is(command.DenyOOM) && h.w.admission.OutOfMemory() && !sc.Wrote() && !sc.OOMAllowed:
 		err = command.ErrOOM
 	case spec.Any(command.Write|command.MayReplicate) && sc.ReadOnly:
 		err = errReadOnlyScript
@@ -161,11 +161,11 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 	// In a cluster, admission may look at the keys.
 	h.frame.begin(sc.session, spec, argv)
 	h.frame.findKeys()
-	h.w.Tx.Select(sc.session.DB)
+	h.w.tx.Select(sc.session.DB)
 	if err := checkLocked(&h.frame.ctx); err != nil {
 		return spec, err
 	}
-	return spec, h.w.Admission.AdmitInScript(sc.session, spec, argv, sc.Wrote(), err)
+	return spec, h.w.admission.AdmitInScript(sc.session, spec, argv, sc.Wrote(), err)
 }
 
 // allowedByDebug reports whether DEBUG SET-DISABLE-DENY-SCRIPTS opens this command to
@@ -181,15 +181,15 @@ func (h *ScriptHost) allowedByDebug(spec *command.Spec, argv [][]byte) bool {
 
 func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 	h, s := sc.host, sc.session
-	c, recorder := &h.frame.ctx, &h.w.Stats
+	c, recorder := &h.frame.ctx, &h.w.stats
 	if sc.Sandbox != nil {
 		sc.Sandbox.Run(c)
 		return
 	}
 	if recorder.MayBeSlow(spec, len(argv)) {
-		began := h.w.Turn.clock.Mono()
+		began := h.w.turn.clock.Mono()
 		h.w.runCommand(h.frame)
-		recorder.Took(c, s, h.w.Turn.clock.Mono().Sub(began))
+		recorder.Took(c, s, h.w.turn.clock.Mono().Sub(began))
 	} else {
 		h.w.runCommand(h.frame)
 	}
@@ -201,7 +201,7 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 		sc.outer.Outcome.Published = sc.outer.Outcome.Published || c.Outcome.Published
 		h.w.effects.addToScript(c)
 	}
-	h.w.Messages.monitor.ran(c, s)
+	h.w.messages.monitor.ran(c, s)
 	if recorder.Auditing() {
 		recorder.Audit(c, s, c.W.Buf)
 	}
@@ -242,7 +242,7 @@ func (sc *Script) Allowed(argv [][]byte) (allowed, known bool) {
 	if spec == nil || s.Is(session.Restricted) && !spec.ArityOK(len(argv)) {
 		return false, false
 	}
-	return sc.host.w.Access.check(s.User(), spec, argv, s.DB).Reason == acl.Granted, true
+	return sc.host.w.acl.check(s.User(), spec, argv, s.DB).Reason == acl.Granted, true
 }
 
 // maxKeptReply is the largest reply buffer that is kept between scripts, in bytes.
@@ -250,8 +250,8 @@ const maxKeptReply = 1 << 20
 
 // End ends the script. Its changes become those of the command that ran it.
 func (sc *Script) End() {
-	h, tx := sc.host, sc.host.w.Tx
-	h.w.Turn.endSection()
+	h, tx := sc.host, sc.host.w.tx
+	h.w.turn.endSection()
 	h.countRun()
 	sc.session.DB = sc.outerDB
 	tx.Select(sc.outerDB)

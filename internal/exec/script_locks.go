@@ -24,15 +24,15 @@ const maxPostponed = 32 << 20
 
 // limitMessages keeps an endless script from filling the memory with messages.
 func (sc *Script) limitMessages() {
-	if h := sc.host; h.w.Messages.publisher.Postponed() >= maxPostponed {
-		h.w.Messages.sendEarly()
+	if h := sc.host; h.w.messages.publisher.Postponed() >= maxPostponed {
+		h.w.messages.sendEarly()
 	}
 }
 
 func (h *ScriptHost) countRun() {
-	if h.w.Tx.Locks.All() {
-		h.w.Stats.Scripts.Open++
+	if h.w.tx.Locks.All() {
+		h.w.stats.Scripts.Open++
 	} else {
-		h.w.Stats.Scripts.Closed++
+		h.w.stats.Scripts.Closed++
 	}
 }

@@ -9,7 +9,7 @@ type StepState struct {
 // EndStep is End for a script that will go on in a later command, perhaps on another loop.
 func (sc *Script) EndStep() *StepState {
 	defer sc.End()
-	return &StepState{sc.session.DB, sc.host.w.Admission.Slot, sc.Wrote(), sc.noEffects, sc.Proto3()}
+	return &StepState{sc.session.DB, sc.host.w.admission.Slot, sc.Wrote(), sc.noEffects, sc.Proto3()}
 }
 
 // Resume makes a script that has just begun continue where EndStep left off.
@@ -18,6 +18,6 @@ func (sc *Script) Resume(from *StepState) {
 	if from.wrote {
 		sc.decide(scriptWrote)
 	}
-	sc.host.w.Admission.Slot = from.slot
+	sc.host.w.admission.Slot = from.slot
 	sc.SetProto3(from.proto3)
 }

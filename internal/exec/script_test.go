@@ -16,7 +16,7 @@ import (
 // eval runs body as the script of an EVAL.
 func (r *workerRig) eval(s *session.Session, body func(sc *Script)) {
 	r.Handlers["eval"] = func(c *command.Ctx) error {
-		sc := r.w.Scripts.Begin(c, s)
+		sc := r.w.scripts.Begin(c, s)
 		defer sc.End()
 		body(sc)
 		return nil
@@ -70,7 +70,7 @@ func TestMemoryStopsOnlyTheFirstWrite(t *testing.T) {
 	r.State.Set(state.MemoryLimit, true)
 	r.w.engine.Evictor = fullMemory{}
 	spec, argv := r.Parse("eval body 0")
-	testkit.NoError(t, r.w.Admission.Admit(s, spec, argv, nil))
+	testkit.NoError(t, r.w.admission.Admit(s, spec, argv, nil))
 	r.eval(s, func(sc *Script) {
 		exectest.Contains(t, "first write", callInScript(sc, "incr a"), "OOM")
 		callInScript(sc, "lpop l")

@@ -10,13 +10,13 @@ import (
 // Almost all requests then get an error, as in Valkey, so that a script which never ends does not go unnoticed.
 
 // Interpret says that the script's own code runs from now on, until End.
-func (sc *Script) Interpret() { sc.host.w.Turn.beginSection() }
+func (sc *Script) Interpret() { sc.host.w.turn.beginSection() }
 
 // resume undoes turn.turn.endSection, whose result it takes. A script that has left its loop detaches again at once,
 // because that loop needs the worker lock for each turn. Not so with all partitions: lending all worker locks for each
 // command would cost much, and the loops could run no data command anyway.
 func (sc *Script) resume(inSection bool) {
-	t := &sc.host.w.Turn
+	t := &sc.host.w.turn
 	if inSection && t.handedOver && !t.tx.Locks.All() {
 		t.detach(locking.Working)
 	} else {
@@ -26,7 +26,7 @@ func (sc *Script) resume(inSection bool) {
 
 // giveWay is turn.turn.giveWay for the script's own code.
 func (sc *Script) GiveWay(now clock.Mono) {
-	t := &sc.host.w.Turn
+	t := &sc.host.w.turn
 	if t.tx.Locks.Detached() {
 		return
 	}
@@ -37,7 +37,7 @@ func (sc *Script) GiveWay(now clock.Mono) {
 // DetachIdle is giveWay for a script that is past busy-reply-threshold. The first time, it calls becomeBusy, unless
 // the script is replayed. A script with all partitions lets the other clients lock them to wait, watch and leave.
 func (sc *Script) DetachIdle(becomeBusy func()) {
-	t := &sc.host.w.Turn
+	t := &sc.host.w.turn
 	inSection := t.endSection()
 	if servesClient := t.ticking || t.handedOver; !servesClient {
 		t.resumeSection(inSection)

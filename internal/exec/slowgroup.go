@@ -184,9 +184,9 @@ func (p *applyPool) runGroup(group applyWorkers) (ran bool, err error) {
 	if len(group) == 0 {
 		return false, nil
 	}
-	invariant.Assert(!p.lead.w.Tx.Locks.Held(), "the lead holds partitions that a group may need")
-	p.lead.w.Turn.detach(locking.Working)
-	defer p.lead.w.Turn.endSection()
+	invariant.Assert(!p.lead.w.tx.Locks.Held(), "the lead holds partitions that a group may need")
+	p.lead.w.turn.detach(locking.Working)
+	defer p.lead.w.turn.endSection()
 	group.lockShares()
 	// Ask mayGroup again, because a client may have blocked on a key before its partition was locked.
 	ran = !slices.ContainsFunc(group, (*applyWorker).lacksPartitions) && p.mayGroup()
@@ -200,12 +200,12 @@ func (p *applyPool) runGroup(group applyWorkers) (ran bool, err error) {
 // runInGroup is run for an apply worker that has locked its partitions and detached. It leaves the apply worker in that
 // state.
 func (aw *applyWorker) runInGroup(share []batch.Command) (done int, err error) {
-	aw.w.Turn.endSection()
+	aw.w.turn.endSection()
 	aw.inGroup = true
 	done, err = aw.runPreemptibly(share)
 	aw.inGroup = false
 	invariant.Assert(!aw.lacksPartitions(), "an apply worker has unlocked its partitions before the end of its group")
-	aw.w.Turn.detach(locking.Working)
+	aw.w.turn.detach(locking.Working)
 	return done, err
 }
 
@@ -213,18 +213,18 @@ func (aw *applyWorker) runInGroup(share []batch.Command) (done int, err error) {
 func (all applyWorkers) lockShares() {
 	for _, aw := range all {
 		aw.w.workerLock.Lock()
-		aw.w.Tx.Locks.LockUnlessStalled(aw.keysOf(aw.share))
-		aw.w.Turn.detach(locking.Working)
+		aw.w.tx.Locks.LockUnlessStalled(aw.keysOf(aw.share))
+		aw.w.turn.detach(locking.Working)
 	}
 }
 
-func (aw *applyWorker) lacksPartitions() bool { return !aw.w.Tx.Locks.Held() }
+func (aw *applyWorker) lacksPartitions() bool { return !aw.w.tx.Locks.Held() }
 
 // unlockShares undoes lockShares, and drops the shares that have not run.
 func (all applyWorkers) unlockShares() {
 	for _, aw := range all {
-		aw.w.Turn.endSection()
-		aw.w.Tx.Unlock()
+		aw.w.turn.endSection()
+		aw.w.tx.Unlock()
 		aw.w.workerLock.Unlock()
 		aw.dropShare()
 	}

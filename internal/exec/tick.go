@@ -38,7 +38,7 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	w.beginTick(l, ready)
 	for len(w.tick.unparsed) > 0 && !w.output.full() {
 		if requests > 0 {
-			w.Turn.refreshTime(e.Clock.Mono()) // many quick commands take long too
+			w.turn.refreshTime(e.Clock.Mono()) // many quick commands take long too
 		}
 		w.tick.unparsed = w.window.fill(w.tick.unparsed, int(w.settings.MaxBulk))
 		requests += len(w.window.requests)
@@ -56,21 +56,21 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 
 func (w *worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 	w.beginTurn(l)
-	invariant.Assert(!w.Turn.ticking && !w.Turn.handedOver, "a tick begins within another")
-	w.Turn.ticking = true
+	invariant.Assert(!w.turn.ticking && !w.turn.handedOver, "a tick begins within another")
+	w.turn.ticking = true
 	w.tick = tick{ready: ready, unparsed: ready}
 	w.output.beginTick()
-	w.Messages.beginTurn()
+	w.messages.beginTurn()
 	w.output.startBudget()
-	w.Tx.Usage.OpenBudget()
-	w.Admission.BeginTick()
+	w.tx.Usage.OpenBudget()
+	w.admission.BeginTick()
 }
 
 // unusual are the states in which a request needs processUnusual.
 const unusual = session.Asking | session.SlotImport | session.Retrying | session.NoTouch
 
 func (w *worker) runWindow() {
-	w.Stats.BeginWindow(&w.window)
+	w.stats.BeginWindow(&w.window)
 	for i := 0; i < len(w.window.requests); i++ { // a hand-over shortens the window
 		r := &w.window.requests[i]
 		s := r.session
@@ -79,7 +79,7 @@ func (w *worker) runWindow() {
 			s.Rewind(r.start) // it is parsed again when s continues
 			continue
 		}
-		if s != w.Turn.session {
+		if s != w.turn.session {
 			w.output.switchTo(s)
 		}
 		if r.err != nil {
@@ -94,17 +94,17 @@ func (w *worker) runWindow() {
 			w.processUnusual(r)
 		}
 	}
-	w.Stats.EndWindow()
+	w.stats.EndWindow()
 }
 
 // endTick hands the output to the loop, drops the input that ran, and unlocks the worker lock.
 func (w *worker) endTick() {
-	invariant.Assert(!w.Tx.Locks.Held(), "a tick ends with locked partitions")
-	invariant.Assert(w.loop.worker == w && !w.Turn.handedOver, "a tick ends away from its loop")
-	w.Tx.Usage.CloseBudget()
+	invariant.Assert(!w.tx.Locks.Held(), "a tick ends with locked partitions")
+	invariant.Assert(w.loop.worker == w && !w.turn.handedOver, "a tick ends away from its loop")
+	w.tx.Usage.CloseBudget()
 	cutShort := w.output.full()
 	w.output.switchTo(nil)
-	w.Messages.flush()
+	w.messages.flush()
 	for _, c := range w.tick.ready {
 		s := session.Of(c)
 		// The socket will not report input again that has been read already, so the connection has to ask for a tick.
@@ -116,8 +116,8 @@ func (w *worker) endTick() {
 		s.DiscardParsed()
 	}
 	w.output.endTick()
-	w.Turn.endTick()
-	w.Messages.endTurn()
+	w.turn.endTick()
+	w.messages.endTurn()
 	w.window.trim()
 	w.frame.trim()
 	w.workerLock.Unlock()
@@ -132,5 +132,5 @@ func (w *worker) makeDurable(requests int) {
 		w.output.awaitTick()
 		done = w.engine.Clock.Mono()
 	}
-	w.Stats.Ticked(requests, done.Sub(w.Turn.began), done.Sub(executed))
+	w.stats.Ticked(requests, done.Sub(w.turn.began), done.Sub(executed))
 }

@@ -34,7 +34,7 @@ func TestWaitingTakesMemory(t *testing.T) {
 			if s.Blocked() {
 				least = 2 * size // for the command and for the waiter
 			}
-			measured <- w.Turn.view().Usage(s).Memory - least
+			measured <- w.turn.view().Usage(s).Memory - least
 		})
 		if beyond := <-measured; beyond < 0 {
 			t.Errorf("%d bytes less than are in use", -beyond)

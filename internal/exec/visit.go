@@ -19,16 +19,16 @@ import (
 
 // withoutWorkerLock calls f, which may call visit. w has locked all partitions, or none.
 func (w *worker) withoutWorkerLock(f func()) {
-	if w.Tx.Locks.All() {
+	if w.tx.Locks.All() {
 		f()
 		return
 	}
-	w.Tx.Locks.WithoutWorkerLock(f)
+	w.tx.Locks.WithoutWorkerLock(f)
 }
 
 // visit calls f under the worker lock of a loop.
 func (w *worker) visit(loop int, f func()) {
-	if !w.Tx.Locks.All() {
+	if !w.tx.Locks.All() {
 		workerLock := w.engine.loops[loop].workerLock
 		workerLock.Lock()
 		defer workerLock.Unlock()
@@ -85,11 +85,11 @@ func VisitSessions(
 	c *command.Ctx, sessions []*session.Session, read func(session.View, *session.Session), process func(last bool),
 ) {
 	w := workerOf(c)
-	if len(sessions) > sessionsPerVisit && w.Turn.mayPreempt() && !c.Nested() {
-		w.Turn.detach(locking.InSlices)
+	if len(sessions) > sessionsPerVisit && w.turn.mayPreempt() && !c.Nested() {
+		w.turn.detach(locking.InSlices)
 	}
 	w.withoutWorkerLock(func() {
-		loop, view := w.Turn.loopIndex, w.Turn.view()
+		loop, view := w.turn.loopIndex, w.turn.view()
 		readOne := func(s *session.Session) { read(view, s) }
 		for last := false; !last; {
 			w.visit(loop, func() { sessions, loop = readSome(sessions, loop, readOne) })

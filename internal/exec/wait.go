@@ -21,18 +21,18 @@ func (w *worker) handlerWaits(wait *command.Wait, began clock.Mono) error {
 		invariant.Assert(c.Outcome.Changes == 0 && !c.Outcome.Published, "W3: a request starts again after a change")
 		return wait
 	}
-	w.Blocking.block(&w.frame, wait, w.Stats.Since(began))
+	w.blocked.block(&w.frame, wait, w.stats.Since(began))
 	return nil
 }
 
 // awaitRestart puts the running request back into its client's input, until the wait is over.
 func (w *worker) awaitRestart(r *request, wait *command.Wait) {
-	invariant.Assert(!w.Tx.Locks.Held() && !w.Tx.Locks.Detached(),
+	invariant.Assert(!w.tx.Locks.Held() && !w.tx.Locks.Detached(),
 		"W2: a waiting request holds a partition or a detached lock")
 	invariant.Assert(w.output.size() == 0, "W3: a request starts again after a reply")
 	r.session.Rewind(r.start)
-	w.Blocking.block(&w.frame, wait, 0)
-	w.Messages.mailbox.catchUp(r.session)
+	w.blocked.block(&w.frame, wait, 0)
+	w.messages.mailbox.catchUp(r.session)
 }
 
 // prepareRetry precedes the handler of a request that has waited, and now has its partitions.
@@ -46,7 +46,7 @@ func prepareRetry(c *command.Ctx, r *waits.Request) {
 // endRetry follows the last try of a request that has waited.
 func (w *worker) endRetry(s *session.Session) {
 	s.Set(session.Retrying, false)
-	w.Blocking.forget(s)
+	w.blocked.forget(s)
 }
 
 // holdBack returns a wait if the request might be one slow command too many, and otherwise nil.

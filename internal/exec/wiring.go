@@ -15,11 +15,11 @@ import (
 
 // newWorker returns a worker for the loop with the given index, or a background worker for session.NoWorker.
 func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
-	w := &worker{engine: e, workerLock: workerLock, Evictor: keyspace.NewEvictor()}
-	w.Tx = e.Keyspace.NewTxn(workerLock, w)
-	w.Tx.Cold().SetDetach(w.waitDetached)
-	w.world = World{Tx: w.Tx, worker: w}
-	w.Turn = turn{loopIndex: index, tx: w.Tx, command: &w.frame.ctx, clock: e.Clock}
+	w := &worker{engine: e, workerLock: workerLock, sampler: keyspace.NewEvictor()}
+	w.tx = e.Keyspace.NewTxn(workerLock, w)
+	w.tx.Cold().SetDetach(w.waitDetached)
+	w.world = World{Tx: w.tx, worker: w}
+	w.turn = turn{loopIndex: index, tx: w.tx, command: &w.frame.ctx, clock: e.Clock}
 	if index != session.NoWorker {
 		w.joinLoop(e.loops[index])
 	}
@@ -34,27 +34,27 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
 	w.window = window{
 		keyspace: e.Keyspace, slotPrefetcher: keyspace.NewSlotPrefetcher(e.Keyspace), table: e.Table, limits: &w.limits,
 	}
-	w.Admission = admission.NewChecker(w, &w.frame.ctx, &e.admission, e.State, e.Config)
-	w.Access = aclChecker{w: w}
+	w.admission = admission.NewChecker(w, &w.frame.ctx, &e.admission, e.State, e.Config)
+	w.acl = aclChecker{w: w}
 	w.limits = clientLimits{w: w}
 	w.effects = effectWriter{w: w, unit: feed.Unit{Loop: index}}
 	w.output = output{w: w, writer: resp.Writer{Large: w.output.sendLarge}}
-	w.Messages.init(w)
-	e.Stats.Init(&w.Stats, index, w.Tx, w.Turn.keyStats)
+	w.messages.init(w)
+	e.Stats.Init(&w.stats, index, w.tx, w.turn.keyStats)
 
 	w.initFrame(&w.frame, &w.output.writer, 0)
 	w.multi = multiExecutor{w: w, frame: w.initFrame(new(frame), &w.output.writer, command.FromTransaction)}
-	w.Scripts = ScriptHost{w: w, frame: w.initFrame(new(frame), new(resp.Writer), command.FromScript)}
-	w.Blocking = blockedClients{w: w, frame: w.initFrame(new(frame), new(resp.Writer), 0)}
+	w.scripts = ScriptHost{w: w, frame: w.initFrame(new(frame), new(resp.Writer), command.FromScript)}
+	w.blocked = blockedClients{w: w, frame: w.initFrame(new(frame), new(resp.Writer), 0)}
 	// A blocked command is served within another client's command, and so is never preempted.
-	w.frame.turn, w.multi.frame.turn, w.Scripts.frame.turn = &w.Turn, &w.Turn, &w.Turn
+	w.frame.turn, w.multi.frame.turn, w.scripts.frame.turn = &w.turn, &w.turn, &w.turn
 	return w
 }
 
 // joinLoop makes w a worker that can serve l, and leave it during a slow command.
 func (w *worker) joinLoop(l *loop) {
 	slow := &w.engine.Slow
-	w.loop, w.Turn.monitor, w.Turn.workerLock = l, &slow.monitor, w.workerLock
+	w.loop, w.turn.monitor, w.turn.workerLock = l, &slow.monitor, w.workerLock
 	w.workerLock.Preempted = w.handOver
 	w.workerLock.Waiting = w.longRead.end
 	slow.monitor.Watch(w.workerLock)
@@ -69,7 +69,7 @@ func (w *worker) joinLoop(l *loop) {
 
 func (w *worker) initFrame(f *frame, out *resp.Writer, origin command.Origin) *frame {
 	f.ctx = command.Ctx{
-		Tx: w.Tx, W: out, Caller: &caller{w, f}, Origin: origin, Batch: &w.batch,
+		Tx: w.tx, W: out, Caller: &caller{w, f}, Origin: origin, Batch: &w.batch,
 		Settings: &w.settings, Config: w.engine.Config, Logf: w.engine.Logf,
 	}
 	f.ctx.Outcome.Effects.Space = w.engine.Keyspace.Space()
@@ -78,14 +78,14 @@ func (w *worker) initFrame(f *frame, out *resp.Writer, origin command.Origin) *f
 
 // MakeRoom implements admission.worker. Clients hear of evicted keys before the reply.
 func (w *worker) MakeRoom() (enough bool, wait *command.Wait) {
-	enough, wait = w.engine.Evictor.Evict(&w.frame.ctx, w.Evictor)
-	w.Messages.mailbox.deliver()
+	enough, wait = w.engine.Evictor.Evict(&w.frame.ctx, w.sampler)
+	w.messages.mailbox.deliver()
 	return enough, wait
 }
 
 // Authorize implements admission.worker.
 func (w *worker) Authorize(r *admission.Request, db int, in acl.Context) (acl.Denial, bool) {
-	return w.Access.authorize(r.Session, r.Spec, r.Argv, db, in)
+	return w.acl.authorize(r.Session, r.Spec, r.Argv, db, in)
 }
 
 // TierFails implements admission.worker.
@@ -113,18 +113,18 @@ func (w *worker) logDamagedPayload(reason *rdb.Error) {
 func (w *worker) ExpiredOrEvicted(t *keyspace.Txn, key []byte, why keyspace.Reason) {
 	w.effects.keyExpiredOrEvicted(t.DB(), key, why)
 	if why == keyspace.Expired {
-		w.Messages.events.KeyEvent(command.EventExpired, "expired", key, t.DB())
+		w.messages.events.KeyEvent(command.EventExpired, "expired", key, t.DB())
 	} else {
-		w.Messages.events.KeyEvent(command.EventEvicted, "evicted", key, t.DB())
+		w.messages.events.KeyEvent(command.EventEvicted, "evicted", key, t.DB())
 	}
 }
 
 // FieldsExpired implements keyspace.Observer.
 func (w *worker) FieldsExpired(t *keyspace.Txn, key []byte, parts [][]byte, gone bool) {
 	w.effects.fieldsExpired(t.DB(), key, parts)
-	w.Messages.events.KeyEvent(command.EventExpired|command.EventHash, "hexpired", key, t.DB())
-	w.Messages.events.FieldEvent("hexpired", key, parts, t.DB())
+	w.messages.events.KeyEvent(command.EventExpired|command.EventHash, "hexpired", key, t.DB())
+	w.messages.events.FieldEvent("hexpired", key, parts, t.DB())
 	if gone {
-		w.Messages.events.KeyEvent(command.EventGeneric, "del", key, t.DB())
+		w.messages.events.KeyEvent(command.EventGeneric, "del", key, t.DB())
 	}
 }

@@ -15,26 +15,26 @@ import (
 // worker executes commands for one loop, or runs one slow command beside it. It owns one of
 // each part, and connects them.
 type worker struct {
-	Tx    *keyspace.Txn
-	Turn  turn
+	tx    *keyspace.Txn
+	turn  turn
 	world World
 
 	// The stages of a request, in order.
 	window    window
-	Admission admission.Checker
+	admission admission.Checker
 	frame     frame
 	effects   effectWriter
-	Messages  messages
+	messages  messages
 	output    output
-	Stats     measure.Recorder
+	stats     measure.Recorder
 
 	// The parts that run further commands.
-	multi    multiExecutor
-	Scripts  ScriptHost
-	Blocking blockedClients
+	multi   multiExecutor
+	scripts ScriptHost
+	blocked blockedClients
 
-	Access   aclChecker
-	Evictor  *keyspace.Evictor
+	acl      aclChecker
+	sampler  *keyspace.Evictor
 	limits   clientLimits
 	settings command.Settings
 	batch    command.Batch
@@ -58,19 +58,19 @@ func (w *worker) beginTurn(l *netio.Loop) {
 
 // prepareTurn is beginTurn for a worker whose worker lock is held already.
 func (w *worker) prepareTurn(l *netio.Loop) {
-	if w.Turn.loop != l {
+	if w.turn.loop != l {
 		w.loop.net.Store(l)
 	}
-	w.Turn.next = w.engine.State.Next()
-	w.Turn.begin(l)
-	w.Admission.BeginTurn(w.Turn.began, w.Turn.next)
-	w.Configure()
-	w.Messages.tracker.attach()
+	w.turn.next = w.engine.State.Next()
+	w.turn.begin(l)
+	w.admission.BeginTurn(w.turn.began, w.turn.next)
+	w.configure()
+	w.messages.tracker.attach()
 }
 
-// Configure reads the settings that commands obey. Each turn begins with it, and a command
+// configure reads the settings that commands obey. Each turn begins with it, and a command
 // that changes settings calls it again.
-func (w *worker) Configure() {
+func (w *worker) configure() {
 	e, s := w.engine, &w.settings
 	s.MaxBulk = e.Config.Int(config.ProtoMaxBulkLen)
 	s.Limits, s.Cluster = e.valueLimits.Load(), e.cluster
@@ -81,8 +81,8 @@ func (w *worker) Configure() {
 	s.Dump.SkipChecksum = e.Host.Knobs.NoChecksum.Load()
 	s.Dump.Version = int(e.Config.Int(config.RDBVersion))
 	s.Dump.Plain = !e.Config.Bool(config.RDBCompression)
-	s.Events = w.Messages.events.configure(e.Config.Int(config.NotifyKeyspaceEvents))
-	w.Stats.Configure()
+	s.Events = w.messages.events.configure(e.Config.Int(config.NotifyKeyspaceEvents))
+	w.stats.Configure()
 }
 
 // trustInput lifts the limits on input for this turn. What was accepted once is not judged again.
@@ -90,7 +90,7 @@ func (w *worker) trustInput() { w.settings.MaxBulk, w.settings.Dump.Relaxed = ma
 
 // loopSessions returns the sessions of the worker's loop.
 func (w *worker) loopSessions() *session.LoopSessions {
-	return &w.engine.Sessions.ByLoop[w.Turn.loopIndex]
+	return &w.engine.Sessions.ByLoop[w.turn.loopIndex]
 }
 
 // verbose reports whether the server's log takes verbose lines.

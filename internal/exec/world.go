@@ -19,7 +19,7 @@ import (
 // [WorldOf]. It is valid only on that goroutine, and until the callback or the handler returns.
 type World struct {
 	// Tx has all partitions locked; do not lock or unlock it. Select a database before using keys. To change data, use
-	// Run: a change through Tx reaches neither the AOF nor the replicas.
+	// Run: a change through tx reaches neither the AOF nor the replicas.
 	Tx *keyspace.Txn
 
 	worker     *worker
@@ -30,7 +30,7 @@ type World struct {
 // command.NoData as well, use [InspectionOf] instead.
 func WorldOf(c *command.Ctx) *World {
 	w := workerOf(c)
-	invariant.Assert(w.Tx.Locks.All(), "a handler uses the world without having stopped it")
+	invariant.Assert(w.tx.Locks.All(), "a handler uses the world without having stopped it")
 	return &w.world
 }
 
@@ -43,11 +43,11 @@ func (world *World) Run(db int, argv ...[]byte) {
 	s.DB = db
 	w.frame.begin(s, command.Select(w.engine.Table.LookupReplayed(argv[0]), argv), argv)
 	w.frame.findKeys()
-	w.Tx.Begin(keyspace.Client)
-	w.Tx.Select(db)
+	w.tx.Begin(keyspace.Client)
+	w.tx.Select(db)
 	w.runCommand(&w.frame)
 	w.effects.commit(&w.frame.ctx, s)
-	w.Blocking.serve()
+	w.blocked.serve()
 	w.output.writer.Buf = w.output.writer.Buf[:0]
 	world.needsFlush = true
 }
@@ -75,12 +75,12 @@ func (world *World) Unblock(s *session.Session, err error) bool {
 	}
 	cmd := blockedCommandOf(s.Wait)
 	if err == nil {
-		world.worker.Blocking.finish(cmd, cmd.timeout())
+		world.worker.blocked.finish(cmd, cmd.timeout())
 		return true
 	}
 	result := rejection(err)
 	result.uncounted = true
-	world.worker.Blocking.finish(cmd, result)
+	world.worker.blocked.finish(cmd, result)
 	return true
 }
 
@@ -92,7 +92,7 @@ func (world *World) UnblockAndClose(s *session.Session, err error) {
 		result = rejection(err)
 	}
 	result.uncounted, result.last = true, true
-	world.worker.Blocking.finish(blockedCommandOf(s.Wait), result)
+	world.worker.blocked.finish(blockedCommandOf(s.Wait), result)
 }
 
 // ACLChanged applies changed ACL rules to all sessions. It closes the links from other cluster nodes, which are pooled
@@ -101,15 +101,15 @@ func (world *World) ACLChanged() {
 	world.EachSession(func(s *session.Session) {
 		s.SetUser(s.User())
 		if s.Is(session.Node) {
-			world.worker.Access.close(s)
+			world.worker.acl.close(s)
 		} else {
-			world.worker.Access.checkStreams(s)
+			world.worker.acl.checkStreams(s)
 		}
 	})
 }
 
 // ConfigChanged makes the rest of the running tick obey changed settings. Other workers read them at their next turn.
-func (world *World) ConfigChanged() { world.worker.Configure() }
+func (world *World) ConfigChanged() { world.worker.configure() }
 
 // Admission returns the admission checks of the services, so that the caller can install or remove its own.
 func (world *World) Admission() *admission.Services { return &world.worker.engine.admission }
@@ -123,9 +123,9 @@ func (world *World) Pause(until clock.UnixMilli, all bool) {
 
 // Track turns CLIENT TRACKING on for s, or changes its mode. Invalidations go to target, or to s if target is nil.
 func (world *World) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
-	world.worker.Messages.tracker.enable(s, mode, prefixes, target)
+	world.worker.messages.tracker.enable(s, mode, prefixes, target)
 	for _, w := range world.worker.engine.workers {
-		w.Messages.tracker.attach()
+		w.messages.tracker.attach()
 	}
 }
 
@@ -142,7 +142,7 @@ func (world *World) ResetStats() {
 	e := world.worker.engine
 	e.Stats.Reset()
 	for _, w := range e.workers {
-		w.Turn.resetKeyStats()
+		w.turn.resetKeyStats()
 	}
 	e.Keyspace.Forecast.ResetCounts()
 	e.Keyspace.Tier.ResetCounts()
