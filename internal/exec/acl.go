@@ -9,14 +9,14 @@ import (
 	"sigrun/internal/exec/session"
 )
 
-// This file applies ACL rules to sessions. Package acl judges a command line;
-// this package turns a denial into the reply and into an entry of ACL LOG.
+// This file applies ACL rules to sessions. Package acl decides whether a command is allowed, and this file records
+// denials in ACL LOG.
 
 // aclChecker checks permissions for one worker.
 type aclChecker struct {
 	w *worker
 
-	request acl.Request // reused, because it holds room for keys
+	request acl.Request // reused between checks, to keep its key buffer
 }
 
 // check reports whether u may run a command line in database db. It logs nothing.
@@ -29,7 +29,7 @@ func (c *aclChecker) check(u *acl.User, spec *command.Spec, argv [][]byte, db in
 	return d
 }
 
-// maxKeptArgs is the longest command line whose room a aclChecker keeps.
+// maxKeptArgs is the argument count above which an aclChecker frees its buffers after a check instead of reusing them.
 const maxKeptArgs = 16 << 10
 
 // requestFor describes the running command in database db to package acl. The result is valid until the next check.

@@ -6,11 +6,12 @@ import (
 	"sigrun/internal/notify/tracking"
 )
 
-// Some commands start a stream that goes on without further requests, so admission never sees it again. This file
-// checks those streams whenever a session's rights change.
+// Commands such as SUBSCRIBE, MONITOR and PSYNC start a stream of output that continues without further requests, and
+// so without further admission checks. This file rechecks those streams whenever a session's permissions change.
 
-// checkStreams closes s if it receives a stream that its user may not have, and narrows its broadcasts otherwise. The
-// caller runs a command of s, or has locked all partitions.
+// checkStreams closes s if its user is no longer allowed its subscriptions, MONITOR, replication or broadcast tracking.
+// Otherwise it limits broadcast invalidations to the keys that the user may read. The caller runs a command of s, or
+// has locked all partitions.
 func (c *aclChecker) checkStreams(s *session.Session) {
 	switch {
 	case s.Is(session.Restricted) && c.hasForbiddenStream(s):
@@ -22,7 +23,7 @@ func (c *aclChecker) checkStreams(s *session.Session) {
 
 func (c *aclChecker) close(s *session.Session) {
 	if s == c.w.turn.session {
-		s.Quit() // it still gets its reply
+		s.Quit() // the running command still gets its reply
 	} else {
 		s.Kill(nil)
 	}

@@ -39,15 +39,15 @@ func (w *worker) logInByCertificate(s *session.Session) {
 	}
 }
 
-// clientTLS returns the TLS state of a client, or nil. For one that another member of a group relays, it has only the
-// certificate that this member has verified.
+// clientTLS returns the TLS state of a client, or nil. If another member of a quorum group relays the connection, the
+// state holds only the client certificate that the relaying member verified.
 func clientTLS(c *netio.Conn) *tls.ConnectionState {
 	origin := c.Socket().Origin()
 	if origin == nil {
 		return c.TLS()
 	}
 	leaf, err := x509.ParseCertificate(origin.Certificate)
-	if err != nil { // it has none
+	if err != nil { // the client presented no certificate
 		return nil
 	}
 	chain := []*x509.Certificate{leaf}

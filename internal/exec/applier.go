@@ -17,9 +17,9 @@ import (
 
 // Applier runs the replication stream of a primary on a replica.
 //
-// It works in turns. From the first command of a turn until the turn's bytes are in the feed, it holds its worker lock,
-// or a detached lock while it has detached. Whoever locks all partitions therefore finds that the data and the feed
-// agree.
+// The Applier works in turns. From the first command of a turn until the turn's bytes are in the feed, it holds its
+// worker lock, or a detached lock during a slow command. A caller that locks all partitions therefore always sees data
+// that agrees with the feed.
 type Applier struct {
 	// Failed is called when a command has failed and the data may be ahead of the feed, before
 	// anybody can take a snapshot of it. Set it before the first Attach.
@@ -27,13 +27,13 @@ type Applier struct {
 
 	engine     *Engine
 	workerLock *keyspace.WorkerLock
-	// owner is held by the stream that uses the worker lock and the pool, also while it has left the worker lock for a
-	// moment. The goroutine of a stopped stream may still be on its way out when the next one begins. It comes before
-	// the worker lock.
+	// owner gives one Stream at a time the use of workerLock and pool, even while that Stream has briefly released
+	// workerLock. It is needed because the goroutine of a stopped Stream may still be running when the next Stream
+	// starts. Lock owner before workerLock.
 	owner   sync.Mutex
 	cpus    int
 	pool    *applyPool // nil until the first Attach
-	current *Stream    // nil without a link; guarded by worker lock
+	current *Stream    // nil without a link to a primary; guarded by workerLock
 }
 
 // Stream is the commands that arrive over one link to the primary.
@@ -55,8 +55,8 @@ var errHeld = errors.New("the replication stream has to wait")
 // otherwise lock their partitions again before the loops have woken up.
 const clientsShare = 500 * time.Microsecond
 
-// NewApplier returns the engine's Applier for a machine with so many CPUs. No client is
-// served yet.
+// NewApplier returns the engine's Applier for a machine with the given number of CPUs. Call it before the server
+// accepts clients.
 func (e *Engine) NewApplier(cpus int) *Applier {
 	return &Applier{Failed: func() {}, engine: e, workerLock: e.Keyspace.NewWorkerLock(), cpus: cpus}
 }
@@ -132,7 +132,8 @@ func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error
 	return relayed, nil
 }
 
-// Arriving is batch.Decoder.Arriving for the input that Apply has left over.
+// Arriving returns the offsets at which the partly received value of the next command will lie, within the input that
+// Apply has not consumed. It returns 0, 0 in a transaction, or if no value is arriving.
 func (s *Stream) Arriving() (from, to int) { return s.decoder.Arriving() }
 
 // unlessStopped returns err, or ErrStopped after Stop.
@@ -174,7 +175,8 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 		defer a.engine.Keyspace.Readmit(a.workerLock)
 		run = a.pool.run
 	}
-	if err := s.admit(); err != nil { // others ran while it made room, or waited for their worker locks
+	// Check again: other workers may have run while we freed memory or waited for their locks.
+	if err := s.admit(); err != nil {
 		return 0, err
 	}
 	done, err = run(commands)
@@ -192,12 +194,13 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	return done, err
 }
 
-// admit returns nil, ErrStopped or errHeld. The caller holds the worker lock. Whatever ends a reason for errHeld has to
-// call State.Changed.
+// admit returns nil if the stream may change data now, and otherwise ErrStopped or errHeld. The caller holds the worker
+// lock. Code that clears a cause of errHeld must call State.Changed to wake the stream.
 func (s *Stream) admit() error {
 	e := s.applier.engine
 	until, _ := e.State.PausedUntil()
-	// A member of a quorum group may be elected at any time, and could not serve while it is behind.
+	// A member of a quorum group ignores CLIENT PAUSE here. It may be elected leader at any time, and could not serve
+	// clients until it had caught up.
 	paused := until != 0 && clock.Millis(e.Clock) < until && !e.Durability.Grouped()
 	switch {
 	case s.applier.current != s:

@@ -17,20 +17,21 @@ import (
 // commands postpones the next division. Slow writes need another way: see slowgroup.go.
 type applyPool struct {
 	lead    *applyWorker
-	workers applyWorkers // the lead is the first; their worker locks are siblings
-	quick   applyWorkers // those among which quick writes are divided; it never changes
+	workers applyWorkers // all apply workers, lead first; they share one worker lock
+	quick   applyWorkers // the fixed subset of workers that runs quick writes
 	cpus    int
 	slow    slowCommands
 
-	clientCalls uint64 // commands of all loops at the last divided batch
+	clientCalls uint64 // total client commands when a batch was last split
 	cooldown    uint64 // commands that the lead runs alone before the next split
 }
 
-// Sizes in commands.
+// Batch sizes and cooldowns, in commands.
 const (
-	soloBatch        = 256  // stays in the first-level cache
-	parallelBatch    = 2048 // stops the loops for a fraction of a millisecond
-	minParallelBatch = 1024 // repays waking the other threads
+	soloBatch = 256 // batch size for a single worker; fits in the L1 cache
+	// parallelBatch is the batch size for several workers. It stops the loops for a fraction of a millisecond.
+	parallelBatch    = 2048
+	minParallelBatch = 1024 // smallest batch that is worth waking other threads for
 	cooldownPerCall  = 64   // added to the cooldown for each command of a client
 	maxCooldown      = 64 * parallelBatch
 )
@@ -50,7 +51,7 @@ func newApplyPool(e *Engine, workerLock *keyspace.WorkerLock, cpus int) *applyPo
 	return p
 }
 
-// worker returns apply worker i, and creates it if it is the next. The caller holds the worker lock.
+// worker returns apply worker i, and creates it if i == len(p.workers). The caller holds the worker lock.
 func (p *applyPool) worker(i int) *applyWorker {
 	if i == len(p.workers) {
 		return p.addWorker(p.lead.w.engine, p.lead.w.workerLock.Sibling())
@@ -71,8 +72,8 @@ func stopAtFailure(cmd *batch.Command, reply string) error {
 	return cmd.Failed(fmt.Errorf("the command '%s' failed: %s", cmd.Spec.Name, reply))
 }
 
-// runPreemptibly is run for an apply worker that holds the worker lock by itself, and so can detach during a slow
-// command.
+// runPreemptibly is like run, but lets the monitor detach a slow command. No other apply worker may be running under
+// the same hold of the worker lock.
 func (aw *applyWorker) runPreemptibly(commands []batch.Command) (done int, err error) {
 	aw.w.turn.monitor = &aw.w.engine.Slow.monitor
 	defer func() { aw.w.turn.monitor = nil }()
@@ -127,7 +128,8 @@ func (p *applyPool) orderVisible() bool {
 		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.NoSubscribers()
 }
 
-// run is lane.run for a batch that is worth splitting. The caller holds all worker locks.
+// run splits a batch of quick writes among the apply workers and runs the parts in parallel. If clients could observe
+// the order, the lead runs the batch alone. The caller holds all worker locks.
 func (p *applyPool) run(commands []batch.Command) (done int, err error) {
 	p.countClients()
 	if p.orderVisible() {

@@ -25,19 +25,19 @@ import (
 type applyWorker struct {
 	w     *worker
 	s     *session.Session
-	share []batch.Command // its part of the commands that are being divided
+	share []batch.Command // this worker's part of a split batch
 
-	// failed gets the error reply of a command. The apply worker stops unless the result is nil.
+	// failed is called with each command that replies with an error. A non-nil result stops the apply worker.
 	failed func(cmd *batch.Command, reply string) error
-	// announces says that subscribers to keyspace events and monitors hear of the apply worker's commands.
+	// announces is true if the worker's commands publish keyspace events and appear in MONITOR.
 	announces bool
-	// slow is shared by the apply workers of a replica, and nil for an AOF.
+	// slow predicts which commands will be slow. The apply workers of a replica share it. It is nil during an AOF load.
 	slow slowCommands
 	// inGroup says that the apply worker is running its share of a group of slow writes.
 	inGroup bool
 
 	finder command.KeyFinder
-	keys   []keyspace.Key // see keysOf
+	keys   []keyspace.Key // reused buffer for the result of keysOf
 }
 
 func newApplyWorker(w *worker, failed func(*batch.Command, string) error) *applyWorker {
@@ -90,7 +90,8 @@ func (aw *applyWorker) dropShare() {
 	aw.share = aw.share[:0]
 }
 
-// onlyKey returns the index of the key in a write that looks at nothing else, or 0.
+// onlyKey returns the index in argv of the key of a write that accesses exactly one key. It returns 0 for any other
+// command.
 func onlyKey(spec *command.Spec, argv [][]byte) int {
 	first, last, step, ok := spec.Simple(len(argv))
 	hasSecondKey := first+step <= min(last, len(argv)-1)
@@ -105,8 +106,8 @@ func writesOnlyItsKeys(spec *command.Spec, argv [][]byte) bool {
 	return spec.Is(command.Write) && !spec.Everywhere(argv) && !spec.Any(command.UndeclaredKeys|command.LinkedKeys)
 }
 
-// run runs whole units in one turn of the apply worker's worker, whose worker lock is held. It returns the number of
-// commands before the unit at which it has stopped.
+// run applies commands in one turn. They must consist of whole units: single commands or complete transactions. After
+// an error, done is the number of commands before the unit that failed. The caller holds the worker lock.
 func (aw *applyWorker) run(commands []batch.Command) (done int, err error) {
 	w := aw.w
 	w.prepareTurn(nil)
@@ -197,7 +198,7 @@ func (aw *applyWorker) findKeys(c *batch.Command) []keyspace.Key {
 	return aw.finder.Find(c.Spec, c.Argv)
 }
 
-// lock locks the partitions of a unit. It returns false if the caller of run has locked them already.
+// lock locks the partitions of keys. It returns false if the caller of run has locked them already.
 func (aw *applyWorker) lock(keys []keyspace.Key) (locked bool) {
 	if locks := &aw.w.tx.Locks; locks.Held() {
 		invariant.Assert(locks.HoldsAll(keys), "an apply worker has locked only some partitions of a command")
@@ -208,7 +209,8 @@ func (aw *applyWorker) lock(keys []keyspace.Key) (locked bool) {
 	return true
 }
 
-// finish sends a unit's messages, serves the clients blocked on its keys, and undoes lock, whose result it takes.
+// finish ends a command or transaction: it sends the resulting messages and serves the clients blocked on the changed
+// keys. It then unlocks the partitions if locked, the result of aw.lock, is true.
 func (aw *applyWorker) finish(locked bool) {
 	aw.w.messages.afterEffects()
 	aw.w.blocked.serve()
@@ -256,7 +258,7 @@ func (aw *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 	return nil
 }
 
-// trim frees the room that a huge unit needed.
+// trim frees the buffers that a huge command or transaction has grown.
 func (aw *applyWorker) trim() {
 	const maxKept = 16 << 10
 	if out := &aw.w.output.writer; cap(out.Buf) > maxKept || cap(aw.keys) > maxKept {

@@ -10,7 +10,9 @@ import (
 // Background is how a service reaches keys and sessions from goroutines of its own. It is safe for concurrent use, and
 // runs one callback at a time. Its methods block, so do not call them from a handler or from within a callback.
 type Background struct {
-	mu     sync.Mutex // a worker releases its worker lock on the way to stopping the world, so that lock is not enough
+	// mu serializes the callbacks. The worker lock is not enough, because a worker briefly releases it to stop the
+	// world.
+	mu     sync.Mutex
 	worker *worker
 	closed bool
 }
@@ -26,8 +28,8 @@ func (e *Engine) NewInspector() *Background {
 	return &Background{worker: e.addWorker(session.NoWorker, e.Keyspace.NewLoopLock())}
 }
 
-// Close waits for the running callback. Afterwards all methods return without calling theirs. Before the keyspace is
-// closed, a service has to call Close or wait for its goroutines.
+// Close waits for the running callback. Afterwards all methods return without running their callbacks. Before the
+// keyspace is closed, a service has to call Close or wait for its goroutines.
 func (b *Background) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

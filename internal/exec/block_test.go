@@ -17,25 +17,27 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// blocked waits until n clients wait.
+// blocked waits until n clients are blocked.
 func (r *rig) blocked(n int64) {
 	r.t.Helper()
 	testkit.Eventually(r.t, fmt.Sprintf("%d clients that wait, not %d", n, r.Sessions.Waits.Blocked.Load()),
 		func() bool { return r.Sessions.Waits.Blocked.Load() == n })
 }
 
-// waiter is a new client that waits in a command.
+// waiter returns a new client that is blocked in the given command.
 func (r *rig) waiter(args ...string) *testkit.Client {
 	r.t.Helper()
 	n := r.Sessions.Waits.Blocked.Load()
 	c := r.dial()
 	c.Send(args...)
 	r.blocked(n + 1)
-	r.global(func() {}) // it counts before it has unlocked its partitions, and a locked one could put its wake-up off
+	// Wait for the command to unlock its partitions. The client counts as blocked before that, and a locked partition
+	// could delay its wake-up.
+	r.global(func() {})
 	return c
 }
 
-// answer is the reply that c has been waiting for.
+// answer reads and formats the reply to the blocked command of c.
 func answer(t *testing.T, c *testkit.Client) string {
 	t.Helper()
 	reply, err := c.Receive()
@@ -43,7 +45,7 @@ func answer(t *testing.T, c *testkit.Client) string {
 	return show(reply)
 }
 
-// show is a reply on one line, arrays in brackets.
+// show formats a reply on one line, with arrays in brackets.
 func show(r testkit.Reply) string {
 	switch {
 	case r.Nil:
@@ -65,17 +67,18 @@ func equal(t *testing.T, got, want string) {
 	}
 }
 
-// empty looks that nobody waits any more, nor is expected to.
+// empty checks that no blocked clients, awaited keys or timeout timers are left.
 func (r *rig) empty() {
 	r.t.Helper()
 	r.blocked(0)
-	// A client that leaves stops counting at once. Its keys are forgotten later if another loop is slow to unlock them.
+	// A disconnected client stops counting as blocked immediately, but stays in its keys' wait queues until their
+	// partitions can be locked.
 	testkit.Eventually(r.t, "no key to be waited for", func() (none bool) {
 		r.global(func() { none = r.Keyspace.WaitedFor() == 0 })
 		return none
 	})
 	if n := r.Sessions.Waits.Timeouts.Load(); n != 0 {
-		r.t.Errorf("%d timers are left", n)
+		r.t.Errorf("%d timers are left, want 0", n)
 	}
 }
 
@@ -102,8 +105,8 @@ func TestWaitersInOrder(t *testing.T) {
 	}
 }
 
-// TestWaiterTakesKeysInOrder has a client that waits for two keys, both of which
-// become ready at once, take what it named first.
+// TestWaiterTakesKeysInOrder checks that when two keys become ready at once, a blocked client pops from the key that it
+// named first.
 func TestWaiterTakesKeysInOrder(t *testing.T) {
 	r := newRig(t, 2, clock.Real)
 	w := r.waiter("BLPOP", "a", "b", "a", "0")
@@ -114,8 +117,8 @@ func TestWaiterTakesKeysInOrder(t *testing.T) {
 	r.empty()
 }
 
-// TestTransactionWakesAtItsEnd has a transaction see what it has pushed, and only
-// what is left of it wake somebody.
+// TestTransactionWakesAtItsEnd checks that a transaction sees its own pushes, and that blocked clients get only the
+// elements left when it ends.
 func TestTransactionWakesAtItsEnd(t *testing.T) {
 	r := newRig(t, 2, clock.Real)
 	w := r.waiter("BLPOP", "k", "0")
@@ -131,8 +134,8 @@ func TestTransactionWakesAtItsEnd(t *testing.T) {
 	r.empty()
 }
 
-// TestNoWaitingInTransactions has commands that could wait answer as if their time
-// were over.
+// TestNoWaitingInTransactions checks that blocking commands in a transaction reply immediately, as if they had timed
+// out.
 func TestNoWaitingInTransactions(t *testing.T) {
 	c := newRig(t, 1, clock.Real).dial()
 	replies := c.Pipeline([]string{"MULTI"}, []string{"BLPOP", "k", "0"},
@@ -141,8 +144,7 @@ func TestNoWaitingInTransactions(t *testing.T) {
 	equal(t, show(replies[4]), "[nil nil nil]")
 }
 
-// TestRequestsWaitToo has what a client sends behind a command that waits be
-// answered after it.
+// TestRequestsWaitToo checks that requests pipelined after a blocking command are answered after it.
 func TestRequestsWaitToo(t *testing.T) {
 	r := newRig(t, 2, clock.Real)
 	w := r.waiter("BLPOP", "k", "0")
@@ -161,14 +163,14 @@ func TestRequestsWaitToo(t *testing.T) {
 	r.empty()
 }
 
-// dialDo is a new client that has sent a command.
+// dialDo returns a new client that has sent a command, without reading the reply.
 func (r *rig) dialDo(args ...string) *testkit.Client {
 	c := r.dial()
 	c.Send(args...)
 	return c
 }
 
-// TestTimeouts ends waiting by the clock, and not before.
+// TestTimeouts checks that a blocked command times out at its deadline, and not before.
 func TestTimeouts(t *testing.T) {
 	clk := clock.NewManual(1_700_000_000_000_000)
 	r := newRig(t, 2, clk)
@@ -190,7 +192,7 @@ func TestTimeouts(t *testing.T) {
 	r.empty()
 }
 
-// TestUnblock ends waiting by the word of somebody else, once.
+// TestUnblock checks that World.Unblock ends a wait exactly once, with the timeout reply or an error.
 func TestUnblock(t *testing.T) {
 	r := newRig(t, 2, clock.Real)
 	w := r.waiter("BLPOP", "k", "l", "100")
@@ -205,13 +207,13 @@ func TestUnblock(t *testing.T) {
 		return n
 	}
 	if unblock(nil) != 1 || unblock(nil) != 0 {
-		t.Error("not unblocked just once")
+		t.Error("want the first Unblock to release one client, and the second none")
 	}
 	equal(t, answer(t, w), "nil")
 	w.Send("BLPOP", "k", "0")
 	r.blocked(1)
 	if unblock(command.ReplyError("ENOUGH of this")) != 1 {
-		t.Error("not unblocked")
+		t.Error("Unblock with an error did not release exactly one client")
 	}
 	equal(t, answer(t, w), "ENOUGH of this")
 	equal(t, show(r.dial().Do("RPUSH", "k", "x")), "1")
@@ -220,13 +222,14 @@ func TestUnblock(t *testing.T) {
 		sums := r.Stats.Totals()
 		n := r.Stats.Command(r.Table.Find([]byte("blpop")).ID())
 		if n.Calls != 3 || n.Rejected != 1 || sums.Errors["ENOUGH"] != 1 {
-			t.Errorf("counted %+v, errors %v", n, sums.Errors)
+			t.Errorf("BLPOP stats = %+v, errors = %v; want 3 calls, 1 rejected, 1 ENOUGH", n, sums.Errors)
 		}
 	})
 	r.empty()
 }
 
-// TestKeysOfOtherTypes has clients not be disturbed by what they don't wait for.
+// TestKeysOfOtherTypes checks that a value of the wrong type does not wake a blocked client, but gives it WRONGTYPE
+// once another key does.
 func TestKeysOfOtherTypes(t *testing.T) {
 	r := newRig(t, 2, clock.Real)
 	w := r.waiter("BLPOP", "k", "l", "0")
@@ -235,7 +238,7 @@ func TestKeysOfOtherTypes(t *testing.T) {
 	c.Do("DEL", "k")
 	c.Do("SET", "k", "text")
 	r.blocked(1)
-	c.Do("RPUSH", "l", "x") // it looks at k first
+	c.Do("RPUSH", "l", "x") // the woken BLPOP checks k first
 	equal(t, answer(t, w), string(command.ErrWrongType))
 	equal(t, show(c.Do("LLEN", "l")), "1")
 
@@ -247,7 +250,7 @@ func TestKeysOfOtherTypes(t *testing.T) {
 	r.empty()
 }
 
-// TestOtherWaysToBecomeAList has keys become lists in all ways that are no push.
+// TestOtherWaysToBecomeAList checks that blocked clients wake when a command other than a push creates their list.
 func TestOtherWaysToBecomeAList(t *testing.T) {
 	r := newRig(t, 2, clock.Real)
 	c := r.dial()
@@ -262,14 +265,14 @@ func TestOtherWaysToBecomeAList(t *testing.T) {
 			command[3] = c.Do("DUMP", "src").Text
 		}
 		if reply := c.Do(command...); reply.IsError() {
-			t.Fatal(command, reply)
+			t.Fatalf("%v = %v, want success", command, reply)
 		}
 		equal(t, answer(t, w), popped("k", "x"))
 	}
 	r.empty()
 }
 
-// TestManyPartitions waits for keys in all partitions, and moves between partitions.
+// TestManyPartitions blocks on keys in all partitions, and moves elements between partitions.
 func TestManyPartitions(t *testing.T) {
 	r := newRig(t, 4, clock.Real)
 	c := r.dial()
@@ -344,10 +347,9 @@ func TestDisconnected(t *testing.T) {
 	r.empty()
 }
 
-// TestManyWaiters has ten thousand clients wait for one key, and as many elements
-// find them.
+// TestManyWaiters blocks thousands of clients on one key, and checks that each gets a different element.
 func TestManyWaiters(t *testing.T) {
-	n := 9000 // of both ends of each connection, in one process
+	n := 9000 // this process holds both ends of each connection
 	if !testkit.All() {
 		n = 1000
 	}
@@ -370,27 +372,28 @@ func TestManyWaiters(t *testing.T) {
 		seen[answer(t, w)] = true
 	}
 	if len(seen) != n {
-		t.Errorf("%d different elements came to %d clients", len(seen), n)
+		t.Errorf("the clients got %d distinct elements, want %d", len(seen), n)
 	}
 	r.empty()
 }
 
-// hunt is a test in which elements wander over four loops, each to be seen once.
+// hunt is the state of a stress test in which clients on four loops push, move and pop elements. Each element must be
+// popped exactly once.
 type hunt struct {
 	r    *rig
 	keys []string
 
 	mu     sync.Mutex
-	seen   map[string]int // how often each was taken
+	seen   map[string]int // how often each element was popped
 	pushed int
 }
 
-// key is one of the keys by chance.
+// key returns a random one of h.keys.
 func (h *hunt) key(chance *rng.Source) string {
 	return h.keys[chance.Uint64n(uint64(len(h.keys)))]
 }
 
-// request is one of the commands that wait.
+// request returns a random blocking command.
 func (h *hunt) request(chance *rng.Source) []string {
 	a, b := h.key(chance), h.key(chance)
 	switch chance.Uint64n(6) {
@@ -406,13 +409,13 @@ func (h *hunt) request(chance *rng.Source) []string {
 	return append(append([]string{"BLPOP"}, h.keys...), "0")
 }
 
-// consume takes elements until it is told to stop by one named so.
+// consume runs random blocking commands and counts the popped elements, until the connection closes.
 func (h *hunt) consume(c *testkit.Client, seed uint64) {
 	for chance := rng.New(seed); ; {
 		request := h.request(chance)
 		reply, err := c.TryDo(request...)
 		if err != nil {
-			return // the test's end
+			return // the test has ended
 		}
 		if request[0] == "BLMOVE" || reply.Nil {
 			continue
@@ -429,7 +432,7 @@ func (h *hunt) consume(c *testkit.Client, seed uint64) {
 	}
 }
 
-// overlooked reports whether somebody waits for a key that has elements.
+// overlooked reports whether a client is still blocked on a key that has elements.
 func (h *hunt) overlooked() (yes bool) {
 	h.r.within(func(tx *keyspace.Txn) {
 		for _, key := range h.keys {
@@ -442,12 +445,12 @@ func (h *hunt) overlooked() (yes bool) {
 	return yes
 }
 
-// drain takes what others leave.
+// drain pops from all keys, to collect the elements that the consumers leave behind.
 func (h *hunt) drain(c *testkit.Client) {
 	for request := append(append([]string{"BLPOP"}, h.keys...), "0"); ; {
 		reply, err := c.TryDo(request...)
 		if err != nil {
-			return // the test's end
+			return // the test has ended
 		}
 		h.mu.Lock()
 		h.seen[reply.Elems[1].Text]++
@@ -496,8 +499,7 @@ func TestNoWakeUpIsLost(t *testing.T) {
 			producers.Go(func() { h.produce(c, fmt.Sprint("element:", round, ":", i, ":"), each, uint64(100*round+i)) })
 		}
 		producers.Wait()
-		// Some may wait for keys that nothing comes to. But nobody may wait for what
-		// is there.
+		// Clients may stay blocked on empty keys, but not on a key that has elements.
 		testkit.Eventually(t, "everybody served", func() bool { return !h.overlooked() })
 	}
 	for range 2 {
@@ -518,14 +520,14 @@ func TestNoWakeUpIsLost(t *testing.T) {
 	r.empty()
 }
 
-// check looks that what was taken was taken once.
+// check verifies that each pushed element was popped exactly once.
 func (h *hunt) check(t *testing.T) {
 	if len(h.seen) != h.pushed {
-		t.Errorf("%d elements were taken, %d pushed", len(h.seen), h.pushed)
+		t.Errorf("%d elements were popped, want all %d that were pushed", len(h.seen), h.pushed)
 	}
 	for e, times := range h.seen {
 		if times != 1 {
-			t.Errorf("%s was taken %d times", e, times)
+			t.Errorf("%s was popped %d times, want once", e, times)
 		}
 	}
 }
@@ -545,7 +547,7 @@ func TestWaitingIsNotIdle(t *testing.T) {
 		})
 		<-done
 		if _, err := c.TryDo("EXISTS", "k"); err != nil {
-			t.Errorf("closed: %v", err)
+			t.Errorf("EXISTS after the idle check: %v, want the connection to stay open", err)
 		}
 	}
 	c := r.dial()
@@ -554,7 +556,7 @@ func TestWaitingIsNotIdle(t *testing.T) {
 	clk.Advance(time.Minute)
 	r.dial().MustDo("RPUSH", "q", "x")
 	if got, err := c.Receive(); err != nil || len(got.Texts()) != 2 {
-		t.Fatalf("%v, %v", got, err)
+		t.Fatalf("BLPOP = %v, %v; want a key and an element", got, err)
 	}
 	look(c)
 
@@ -566,7 +568,7 @@ func TestWaitingIsNotIdle(t *testing.T) {
 	})
 	clk.Advance(2 * time.Minute)
 	if got, err := c.Receive(); err != nil || got.Text != "OK" {
-		t.Fatalf("%v, %v", got, err)
+		t.Fatalf("SET after the pause = %v, %v; want OK", got, err)
 	}
 	look(c)
 }

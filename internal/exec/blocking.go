@@ -23,16 +23,18 @@ import (
 //	continue.go  run the rest of a command whose event has fired
 //	serve.go     serve the clients that wait for keys
 //
-// A request that starts again needs little of this, because it runs in an ordinary tick.
+// A request that restarts from the beginning after its wait needs little of this code, because it runs in an ordinary
+// tick.
 
-// blockedClients blocks and serves clients on behalf of one worker. It implements waits.Executor. A func(*Clients) that
-// is posted to a loop must be called with the blockedClients of that loop's worker.
+// blockedClients blocks and serves clients on behalf of one worker. It implements waits.Executor. A
+// func(*blockedClients) that is posted to a loop must be called with the blockedClients of that loop's worker.
 type blockedClients struct {
 	w     *worker
-	frame *frame // for commands that run again; it has its own reply buffer
+	frame *frame // runs resumed commands, with its own reply buffer
 
 	finder command.KeyFinder
-	// The worker of a job queue blocks again as soon as it is served, so the next wait reuses the memory of the last.
+	// spare and spareReply keep the memory of the last wait for reuse, because a job queue's consumer blocks again as
+	// soon as it is served.
 	spare      *blockedCommand // may be nil
 	spareReply []byte          // empty; may be nil
 }
@@ -57,11 +59,11 @@ type blockedCommand struct {
 	proto3  bool
 	flags   session.Flags
 
-	memory   int           // bytes
+	memory   int           // estimated size of this copy, in bytes
 	firstRun time.Duration // how long the command ran before it waited
 	result   waitResult    // set by finish
 
-	// For a wait for keys, whose partitions guard these fields.
+	// These fields are used only when the command blocks on keys. The partition locks of those keys guard them.
 	waiter    keyspace.Waiter
 	retryAt   clock.Atomic[clock.UnixMilli] // 0 if no timer is set, or it has fired
 	stopRetry func()
@@ -75,11 +77,11 @@ func blockedCommandOf(r *waits.Request) *blockedCommand { return r.Saved.(*block
 type waitResult struct {
 	reply     []byte
 	uncounted bool       // the handler did not finish, so the call has yet to be counted
-	served    bool       // the handler finished during the wait, so only session.Calls lacks the call
+	served    bool       // the handler finished; only Session.Calls is not updated yet
 	rejection string     // the error reply, if the command counts as rejected
-	denial    acl.Denial // for ACL LOG
+	denial    acl.Denial // the ACL denial to record in ACL LOG, if any
 	wrote     bool       // the reply acknowledges a write
-	term      uint32     // of the server's lease at the time of that write
+	term      uint32     // the server's lease term when the command wrote
 	last      bool       // the connection closes after the reply
 }
 
@@ -91,7 +93,7 @@ func (b *blockedClients) block(f *frame, wait *command.Wait, elapsed time.Durati
 	if wait.Reason.Unblockable || !wait.StartsAgain() || wait.Job != nil {
 		r.Saved = b.save(f, r, elapsed)
 	} else if s.Wait != nil {
-		r.Saved = s.Wait.Saved // a pause between two runs must not lose the job of the first
+		r.Saved = s.Wait.Saved // keep the background job that an earlier attempt started
 	}
 	b.w.engine.Sessions.Waits.Begin(r, s.Wait, b.w.turn.now, b.w.turn.next.Busy)
 	if wait.OnKeys() {
@@ -105,7 +107,8 @@ func (b *blockedClients) save(f *frame, r *waits.Request, elapsed time.Duration)
 	cmd.request, cmd.session, cmd.spec, cmd.secrets = r, s, c.Spec, c.Outcome.Secrets
 	cmd.proto3, cmd.flags, cmd.firstRun, cmd.waiter.DB = s.Proto3, s.Flags(), elapsed, s.DB
 	if !r.Reason.Unblockable && r.StartsAgain() {
-		return cmd // only a tick can answer the request, and that has its arguments, which may be huge
+		// Do not copy the arguments, which may be huge. The request will be parsed again before it is answered.
+		return cmd
 	}
 	size := 0
 	for _, a := range c.Argv {
@@ -117,13 +120,13 @@ func (b *blockedClients) save(f *frame, r *waits.Request, elapsed time.Duration)
 		cmd.text = append(cmd.text, a...)
 		cmd.argv = append(cmd.argv, slices.Clip(cmd.text[from:]))
 	}
-	cmd.memory = 2 * (size + len(c.Argv)*session.ArgOverhead) // the queues of the keys have copies too
+	cmd.memory = 2 * (size + len(c.Argv)*session.ArgOverhead) // doubled, as the wait queues copy the keys too
 	cmd.keys = b.finder.Append(cmd.keys, cmd.spec, cmd.argv)
 	b.finder.Trim()
 	return cmd
 }
 
-// newCommand returns an empty saved, whose slices may have capacity.
+// newCommand returns an empty blockedCommand, reusing the spare one and its buffers if possible.
 func (b *blockedClients) newCommand() *blockedCommand {
 	cmd := b.spare
 	if cmd == nil {
@@ -133,13 +136,14 @@ func (b *blockedClients) newCommand() *blockedCommand {
 	return cmd
 }
 
-// recycle keeps the memory of an answered wait. A late timeout is harmless, because it stops at the waits.Request,
-// which is never reused.
+// recycle keeps the memory of an answered command for the next wait. A timeout that fires late is harmless, because it
+// refers to the waits.Request, which is never reused.
 func (b *blockedClients) recycle(cmd *blockedCommand) {
 	if reply := cmd.result.reply; cap(reply) <= maxSpareReply {
 		b.spareReply = reply[:0]
 	}
-	mayBeInUse := !cmd.request.OnKeys() || cmd.stopRetry != nil // by a job, or by the timer of setRetry
+	// A background job or the retry timer may still refer to cmd.
+	mayBeInUse := !cmd.request.OnKeys() || cmd.stopRetry != nil
 	if mayBeInUse || cmd.memory > maxSpare {
 		return
 	}
@@ -148,7 +152,8 @@ func (b *blockedClients) recycle(cmd *blockedCommand) {
 	b.spare = cmd
 }
 
-// restoreCommand gives the handler of a request that starts again after r what its earlier run has left.
+// restoreCommand prepares c for a request that restarts after the wait r. It restores the wait and the arguments that
+// the previous attempt saved, if any.
 func restoreCommand(c *command.Ctx, r *waits.Request) {
 	if r.Saved == nil {
 		return
@@ -156,7 +161,8 @@ func restoreCommand(c *command.Ctx, r *waits.Request) {
 	cmd := blockedCommandOf(r)
 	c.Resume(cmd.request.Wait)
 	if len(cmd.argv) > 0 {
-		c.Argv = cmd.argv // unlike the input, these stay valid for a job that keeps views of them
+		// Use the saved arguments. Unlike the input buffer, they stay valid for a background job that refers to them.
+		c.Argv = cmd.argv
 	}
 }
 
@@ -169,8 +175,9 @@ func (b *blockedClients) Expire(r *waits.Request) {
 	}
 }
 
-// unlessEnded calls end on the client's loop, unless r has ended. A writer on any loop may end a wait for keys, so
-// that needs their partitions. If a slow command holds one, unlessEnded only returns the stall.
+// unlessEnded calls end unless the wait r has already ended. It runs on the client's loop. A writer on any loop may end
+// a wait for keys, so unlessEnded first locks their partitions. If a slow command holds one, it does not call end, and
+// returns an event that fires when the caller should retry.
 func (b *blockedClients) unlessEnded(r *waits.Request, end func()) event.Event {
 	if r.OnKeys() {
 		if stall := b.w.turn.lock(blockedCommandOf(r).keys); stall.Exists() {
@@ -184,9 +191,9 @@ func (b *blockedClients) unlessEnded(r *waits.Request, end func()) event.Event {
 	return event.Event{}
 }
 
-// forget ends the wait of a session of this worker, if it has one, without a reply: the connection is gone, or the
-// request has had its last try. If forget returns a stall, which only a wait for keys can, the caller has to call it
-// again afterwards.
+// forget ends the wait of s, if any, without a reply: the connection is gone, or the request has made its final
+// attempt. s belongs to this worker. If s waits for keys whose partition a slow command holds, forget returns an event,
+// and the caller must call it again after that event fires.
 func (b *blockedClients) forget(s *session.Session) event.Event {
 	r := s.Wait
 	if r == nil {
@@ -200,7 +207,7 @@ func (b *blockedClients) forget(s *session.Session) event.Event {
 	return stall
 }
 
-// end ends a wait. If that is for keys, their partitions are locked.
+// end ends the wait r. If r waits for keys, the caller has locked their partitions.
 func (b *blockedClients) end(r *waits.Request) {
 	r.End()
 	if r.OnKeys() {
@@ -216,7 +223,7 @@ func (b *blockedClients) finish(cmd *blockedCommand, r waitResult) {
 	cmd.result = r
 	b.onLoopOf(cmd.session, func(owner *blockedClients) {
 		owner.answer(cmd, cmd.result)
-		if owner == b { // a writer on another loop could still be using w
+		if owner == b { // a writer on another loop could still be using cmd
 			b.recycle(cmd)
 		}
 	})
@@ -224,7 +231,8 @@ func (b *blockedClients) finish(cmd *blockedCommand, r waitResult) {
 
 // onLoopOf calls f later, on the loop of s. Calls keep their order.
 func (b *blockedClients) onLoopOf(s *session.Session, f func(owner *blockedClients)) {
-	if b.w.turn.ticking && b.w.turn.owns(s) && !s.Is(session.Detached) { // mail waits until a command is back
+	// A detached session needs Post, which delays f until the session's command has rejoined the loop.
+	if b.w.turn.ticking && b.w.turn.owns(s) && !s.Is(session.Detached) {
 		b.w.turn.atEndOfTick(func() { f(b) })
 		return
 	}
@@ -259,7 +267,8 @@ func (b *blockedClients) answer(cmd *blockedCommand, r waitResult) {
 	switch {
 	case cmd.flags&session.Muted != 0:
 	case cmd.request.Reason.Accepted:
-		// Push would wait for the feed. But SAVE and QUORUM RECOVER must answer while nothing can be committed.
+		// Write directly: output.push would hold the reply until the feed is durable, but SAVE and QUORUM RECOVER must
+		// answer even when nothing can be committed.
 		s.Conn.Write(r.reply)
 	case s.Is(session.Closing):
 	case !r.wrote:
@@ -279,7 +288,7 @@ func (b *blockedClients) answer(cmd *blockedCommand, r waitResult) {
 // CLIENT UNBLOCK or a demotion ends the wait of a request that is still in the input.
 func isAnswered(s *session.Session) bool { return s.Is(session.Retrying) && s.Wait == nil }
 
-// load puts the command of w into the frame.
+// load puts cmd into b.frame and returns the frame's context.
 func (b *blockedClients) load(cmd *blockedCommand) *command.Ctx {
 	b.frame.begin(cmd.session, cmd.spec, cmd.argv)
 	c := &b.frame.ctx
@@ -288,7 +297,7 @@ func (b *blockedClients) load(cmd *blockedCommand) *command.Ctx {
 	return c
 }
 
-// chargeSlot adds the end of the command to the use of its hash slot.
+// chargeSlot adds elapsed and the size of reply to the statistics of the command's hash slot.
 func (cmd *blockedCommand) chargeSlot(r *measure.Recorder, elapsed time.Duration, reply []byte) {
 	if len(cmd.keys) > 0 {
 		r.ChargeSlot(cmd.keys[0].Slot(), elapsed, 0, len(reply))

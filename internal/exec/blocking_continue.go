@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// holdsWrites are the states in which data must not change. A command that has begun does not pass admission again, so
-// this package has to look.
+// holdsWrites are the server states in which data must not change. A command that continues after a wait skips
+// admission, so lockToWrite checks these states itself.
 const holdsWrites = state.Busy | state.Exclusive | state.Stopping | state.Paused | state.WritesHeld
 
 // Continue implements waits.Executor. No partition is locked.
@@ -40,7 +40,7 @@ func (b *blockedClients) lockToWrite(keys []keyspace.Key, all bool) (retry event
 		return b.w.turn.next.Change
 	case all:
 		retry = b.w.turn.lockAll()
-		if !retry.Exists() && b.w.engine.State.Any(holdsWrites) { // the worker gave up its worker lock on the way
+		if !retry.Exists() && b.w.engine.State.Any(holdsWrites) { // lockAll briefly released the worker lock
 			b.w.tx.Unlock()
 			return b.w.turn.next.Change
 		}
@@ -51,7 +51,8 @@ func (b *blockedClients) lockToWrite(keys []keyspace.Key, all bool) (retry event
 	return retry
 }
 
-// reply runs a Then that uses no data.
+// reply runs the continuation (Wait.Then) of a command that needs no keys to finish, and sends its reply unless it
+// waits again.
 func (b *blockedClients) reply(cmd *blockedCommand) {
 	r, c := cmd.request, b.load(cmd)
 	err := r.Then(c)
@@ -62,7 +63,8 @@ func (b *blockedClients) reply(cmd *blockedCommand) {
 	if err != nil {
 		c.W.Error(err.Error())
 	}
-	// Answer within this message. Whoever fired the event may have posted more behind it, such as a Quit.
+	// Answer now instead of posting the reply. The goroutine that fired the event may already have posted more to this
+	// connection, such as a Quit.
 	r.End()
 	b.answer(cmd, waitResult{reply: c.W.Buf, uncounted: !r.Reason.Accepted})
 }

@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// newClaimRig has a stream whose entry 1-0 has just been delivered.
+// newClaimRig returns a rig with a stream whose entry 1-0 has just been delivered.
 func newClaimRig(t *testing.T) *workerRig {
 	r := newWorkerRig(t)
 	maps.Copy(r.Handlers, streamcmd.Handlers())

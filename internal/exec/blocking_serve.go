@@ -19,7 +19,7 @@ func (b *blockedClients) awaitKeys(cmd *blockedCommand) {
 	awaited.Any = cmd.waiter.Keys // the handler's keys are views of the input
 	b.w.tx.Waits().Await(&cmd.waiter)
 	b.setRetry(cmd, awaited.RetryAt)
-	if cmd.session.Is(session.Closing) { // it was killed while the handler ran beside its loop
+	if cmd.session.Is(session.Closing) { // the client was killed while its handler was detached
 		cmd.request.Stop()
 	}
 }
@@ -36,7 +36,7 @@ func (b *blockedClients) serve() {
 func (b *blockedClients) serveReady() {
 	tx := b.w.tx
 	db := tx.DB()
-	b.w.turn.refreshTime(b.w.turn.clock.Mono()) // the command that made them ready may have been slow
+	b.w.turn.refreshTime(b.w.turn.clock.Mono()) // the write that made the keys ready may have been slow
 	for k, ok := tx.Waits().NextReady(); ok; k, ok = tx.Waits().NextReady() {
 		b.serveKey(k)
 	}
@@ -55,10 +55,11 @@ func (b *blockedClients) serveKey(k keyspace.ReadyKey) {
 	})
 }
 
-// setRetry has the command of w run again at a time, or with 0 at none. Its partitions are locked.
+// setRetry schedules cmd to run again at the given time, or cancels the retry if at is 0. The caller has locked the
+// command's partitions.
 //
-// The timer serves all who wait for the first key, so that the oldest comes first. That sets their timers anew, and
-// many clients that wait for the same moment cost one pass.
+// When the timer fires, it serves all clients blocked on the command's first key, oldest first. This resets their
+// timers, so many clients with the same retry time cost only one scan of the wait queue.
 func (b *blockedClients) setRetry(cmd *blockedCommand, at clock.UnixMilli) {
 	before := cmd.retryAt.Swap(at)
 	if before == at {
@@ -105,7 +106,7 @@ func (b *blockedClients) serveExpiredOrEvicted() {
 // its own loop leaves alone while it is blocked.
 func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) {
 	s, tx := cmd.session, b.w.tx
-	if !cmd.request.Waiting() || b.w.turn.owns(s) && s.Conn.Closing() { // whatever it popped would be lost
+	if !cmd.request.Waiting() || b.w.turn.owns(s) && s.Conn.Closing() { // a popped element would be lost
 		b.end(cmd.request)
 		return
 	}

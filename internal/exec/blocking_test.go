@@ -119,7 +119,7 @@ func TestWaitOwnsItsKeys(t *testing.T) {
 		c.W.Bulk(c.Resumed.Keys.Any[0].B)
 		return nil
 	}
-	r.w.frame.finder = command.KeyFinder{} // or the next request would put the same key in that place
+	r.w.frame.finder = command.KeyFinder{} // or the next request would refill the buffer with the same key
 	r.start("rpush l a")
 	exectest.Equal(t, "awaited key", r.Received(s), "$1 l")
 }
@@ -143,7 +143,8 @@ func TestContinuedWaitCountsAsACall(t *testing.T) {
 	exectest.Equal(t, "calls", r.Counts("wait").Calls, 1)
 }
 
-// The loop keeps the mail of a connection until its command is back. The end of a tick does not wait for that.
+// A detached session must get its reply through Conn.Post, which waits until the command has rejoined the loop. A
+// function deferred to the end of the tick would run too early.
 func TestDetachedSessionIsAnsweredByMail(t *testing.T) {
 	r := newWorkerRig(t)
 	s := r.start("blpop l 0")
@@ -173,7 +174,8 @@ func (r *workerRig) holdSlowly(key string) (end func()) {
 	}
 }
 
-// A claim is a write. If a slow command has put it off, a pause that began meanwhile puts it off further.
+// Claiming a stream entry is a write. If a pause begins while the claim waits for a slow command, the claim must wait
+// for the pause too.
 func TestClaimWaitsForASlowCommandAndAPause(t *testing.T) {
 	r := newClaimRig(t)
 	s := r.claim("c")
@@ -199,7 +201,7 @@ func TestClaimWaitsForASlowCommandAndAPause(t *testing.T) {
 func TestWaitsReuseMemoryWithoutSharingIt(t *testing.T) {
 	r := newWorkerRig(t)
 	served := r.start("BLPOP a b 0").Wait.Saved
-	staying := r.start("BLPOP b 0") // in a queue that the first wait has created
+	staying := r.start("BLPOP b 0") // joins the wait queue that the first wait created
 	r.start("RPUSH a 1")
 	r.NextTick(0)
 

@@ -10,9 +10,8 @@ import (
 
 // This file runs the handler of one command whose partitions are locked.
 //
-// Runner.runCommand is the only place that calls a handler. A request gets there from the
-// worker. A transaction, a script and a blocked client that runs again come back
-// through the same door, each with its own frame.
+// All handlers are called through worker.runHandler. Ordinary requests, transactions, scripts and resumed blocked
+// commands each use a frame of their own.
 //
 // A panic in a read-only command fails that command alone (call_contain.go).
 
@@ -21,10 +20,12 @@ import (
 type frame struct {
 	ctx     command.Ctx
 	session *session.Session
-	// turn, unless nil, is where the handlers of data commands that may take long run in a section.
+	// turn is used to run potentially slow handlers in a preemptible section. It is nil if the frame's commands are
+	// never preempted.
 	turn *turn
 
-	// inMemory tells the next runCommand that none of the command's keys is cold, which saves it a look.
+	// inMemory tells the next runCommand that none of the command's values is in the disk tier, so it can skip that
+	// check.
 	inMemory bool
 
 	finder command.KeyFinder
@@ -40,14 +41,15 @@ func (f *frame) begin(s *session.Session, spec *command.Spec, argv [][]byte) {
 // findKeys finds and hashes the keys of the command line.
 func (f *frame) findKeys() { f.ctx.Keys = f.finder.Find(f.ctx.Spec, f.ctx.Argv) }
 
-// endSection follows a handler. Even one that is not preemptible may have begun a section.
+// endSection ends the preemptible section, if any. It is called after every handler, because even a handler that is not
+// preemptible may have begun a section itself.
 func (f *frame) endSection() {
 	if f.turn != nil {
 		f.turn.endSection()
 	}
 }
 
-// trim lets go of the last command, and frees the room that a huge one needed.
+// trim drops the references to the last command, and frees oversized buffers.
 func (f *frame) trim() {
 	f.ctx.Argv, f.ctx.Keys = nil, nil
 	f.ctx.Outcome.Effects.Reset()
@@ -59,10 +61,10 @@ func (f *frame) trim() {
 // Ctx.Outcome says what the command did, and the caller commits that.
 func (w *worker) runCommand(f *frame) { w.runHandler(f, f.ctx.Spec.Run) }
 
-// runHandler is runCommand with a given handler, such as command.Wait.Then.
+// runHandler is like runCommand, but calls the given handler, such as the continuation in command.Wait.Then.
 func (w *worker) runHandler(f *frame, handler command.Handler) {
 	c, s := &f.ctx, f.session
-	// Ask only now: the AOF may have been turned on while the command waited for its partitions.
+	// Check this as late as possible: the AOF may have been turned on while the command waited for its partitions.
 	c.Outcome.Effects.Wanted = w.effects.enabled()
 	observed := s.Push.Tracker != nil
 	if observed {

@@ -4,13 +4,13 @@ import (
 	"sigrun/internal/command"
 )
 
-// containable reports whether a panic in the command's handler can leave nothing half changed.
-// The commands that run scripts decide that for themselves, since they run other handlers.
+// containable reports whether it is safe to recover from a panic in the command's handler, because the handler changes
+// no data. Script commands are excluded: they run other handlers, and decide about recovery themselves.
 func containable(spec *command.Spec) bool {
 	return spec.Is(command.ReadOnly) && spec.Categories&command.CatScripting == 0
 }
 
-// invokeContained calls a handler that is containable. If it panics, only its command fails.
+// invokeContained calls a read-only handler, and turns a panic into an error for that command alone.
 func (w *worker) invokeContained(f *frame, handler command.Handler) (err error) {
 	c := &f.ctx
 	mark, locked, returned := c.W.Mark(), c.Tx.Locks.Held(), false
@@ -30,7 +30,8 @@ func (w *worker) invokeContained(f *frame, handler command.Handler) (err error) 
 	return err
 }
 
-// abandonReply takes back the reply that began at mark, and returns the command's error, which is usually err.
+// abandonReply discards the partial reply that began at offset mark, and returns err. If part of the reply has already
+// gone to the connection, it closes the session and returns command.ErrNoReply instead.
 func (w *worker) abandonReply(f *frame, mark int, err error) error {
 	c := &f.ctx
 	if c.W != &w.output.writer {

@@ -20,15 +20,15 @@ type caller struct {
 	frame  *frame
 }
 
-// SessionOf returns the session for which a command runs. It ends the handler's section for good, and so
-// waits for the worker lock if the handler has been preempted.
+// SessionOf returns the session for which a command runs. The handler is no longer preemptible afterwards. If it has
+// already been preempted, SessionOf waits for the worker lock.
 func SessionOf(c *command.Ctx) *session.Session {
 	by := c.Caller.(*caller)
 	by.worker.turn.endSection()
 	return by.frame.session
 }
 
-// workerOf returns the worker that runs a command. Like SessionOf, it ends the handler's section.
+// workerOf returns the worker that runs a command. Like SessionOf, it ends the handler's preemptible section.
 func workerOf(c *command.Ctx) *worker {
 	w := c.Caller.(*caller).worker
 	w.turn.endSection()
@@ -42,7 +42,8 @@ func EngineOf(c *command.Ctx) *Engine { return c.Caller.(*caller).worker.engine 
 // FollowsWrite reports whether the transaction or script around a command has effects that are not in the feed yet.
 func FollowsWrite(c *command.Ctx) bool { return workerOf(c).effects.pending() }
 
-// Preemptible calls f in a section (see package turn), for a handler that is otherwise not in one.
+// Preemptible calls f in a preemptible section (see section.go), so that the command is detached if f is slow. It is
+// for handlers that are not otherwise preemptible.
 func Preemptible(c *command.Ctx, f func()) {
 	t := &workerOf(c).turn
 	t.beginSection()
@@ -74,7 +75,8 @@ func ReadablePatterns(c *command.Ctx) []string {
 	return EngineOf(c).ACL.ReadablePatterns(by.frame.session.User(), by.worker.acl.requestFor(c, c.Tx.DB()))
 }
 
-// NoteEvent tells the history what a command has done, and for which user. It passes over the replay of an AOF.
+// NoteEvent adds an event to the server's history, saying what the command did and for which user. It skips commands
+// replayed from an AOF.
 func NoteEvent(c *command.Ctx, kind history.Kind, what string) {
 	switch s := SessionOf(c); {
 	case s.Is(session.Primary):
@@ -109,7 +111,7 @@ func (w *worker) stopMessages(s *session.Session) {
 	s.StopTracking()
 }
 
-// ViewOf returns the point of view from which a command describes sessions.
+// ViewOf returns the session.View that a handler needs to describe sessions, as in CLIENT LIST.
 func ViewOf(c *command.Ctx) session.View { return workerOf(c).turn.view() }
 
 // RecorderOf returns the statistics of the worker that runs a command.
@@ -184,7 +186,8 @@ func (c *caller) WantsValkeyReplies() bool {
 	switch {
 	case s.Is(session.Internal | session.SlotImport): // nobody reads the replies
 		return false
-	case setting == config.RepliesByLibrary || s.Is(session.Node): // that node's setting counts, and not ours
+	// For a request from another node, that node's setting applies instead of ours.
+	case setting == config.RepliesByLibrary || s.Is(session.Node):
 		return s.Library.OfValkey
 	}
 	return setting == config.RepliesOfValkey
@@ -224,7 +227,8 @@ func (c *caller) Hub() *pubsub.Hub { return c.worker.engine.Sessions.Hub }
 
 func (c *caller) Subscriptions(k pubsub.Kind) int { return c.frame.session.Push.Subscriptions(k) }
 
-// beforeSubscriptionChange lets the earlier messages of a transaction reach those who were listening at their time.
+// beforeSubscriptionChange sends the messages that the running transaction has published so far, so that they reach the
+// clients that were subscribed at the time.
 func (c *caller) beforeSubscriptionChange() { c.worker.messages.sendEarly() }
 
 func (c *caller) Subscribe(k pubsub.Kind, name []byte) {
@@ -255,7 +259,8 @@ func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
 	e := c.worker.engine
 	inGroup := e.Durability.Grouped()
-	isRepeated := inGroup && c.frame.session.Is(session.Internal|session.Shard) // a leader has forwarded it already
+	// In a quorum group, a leader has already forwarded a message that is replayed or comes from another shard.
+	isRepeated := inGroup && c.frame.session.Is(session.Internal|session.Shard)
 	if e.cluster != nil && !isRepeated {
 		c.worker.messages.publisher.Forward(e.cluster, k, channel, message)
 	}

@@ -9,16 +9,18 @@ import (
 	"sigrun/internal/storage/keyspace/locking"
 )
 
-// A request that needs a cold value must not hold up its loop, nor its partitions, while the disk works. So it unlocks
-// them, waits for the reason Disk, and starts again when the bytes are in memory. The worker holds those bytes until
-// the end of that tick, where the lookups of the handler find them (keyspace/cold.go).
+// A request that needs a cold value must not block its loop or hold its partitions during the disk read. So it unlocks
+// them, waits with command.ForDisk, and restarts when the bytes are in memory. The worker keeps those bytes until the
+// end of that tick, so that the handler's lookups find them (keyspace/cold.go).
 //
-// The client's further requests in the window are read along with it, so that a pipeline waits only once.
+// The values for the client's later requests in the window are read at the same time, so that a pipeline waits only
+// once.
 //
 // A key that no request has named cannot be read ahead: the undeclared key of a script, a weight of SORT. Its command
 // detaches like a slow one, and keeps its partitions while it waits.
 
-// maxFetches is how often a request waits for its values. Each time, others may have gone cold meanwhile.
+// maxFetches is the most times that one request waits for cold values and restarts. During each wait, more of its
+// values may move to the disk tier.
 const maxFetches = 3
 
 // fetchCold makes sure that the cold values of the request in the frame are in memory. Its partitions are locked. If it
@@ -27,7 +29,7 @@ func (w *worker) fetchCold(c *command.Ctx, s *session.Session) error {
 	fetches := 0
 	if s.Is(session.Retrying) && s.Wait.Fetch.Count > 0 {
 		fetches = s.Wait.Fetch.Count
-		s.Wait.Fetch.Values.Retain() // for the requests after this one
+		s.Wait.Fetch.Values.Retain() // later requests of the pipeline need these values too
 		w.fetched = append(w.fetched, s.Wait.Fetch.Values)
 	}
 	if !w.tx.Locks.Held() || !c.Spec.NeedsValues(c.Argv) {
@@ -66,14 +68,15 @@ func (w *worker) admitValues(c *command.Ctx, s *session.Session) error {
 		return bytes
 	}
 	cold := w.tx.Cold()
-	if !cold.Fits(length(nil)) && !cold.Fits(length(map[uint32]bool{})) { // a key may be named many times
+	// The second sum counts each value only once, because a key may be named many times.
+	if !cold.Fits(length(nil)) && !cold.Fits(length(map[uint32]bool{})) {
 		return &keyspace.ColdError{}
 	}
 	return w.admission.AdmitRecall(s, c.Spec, c.Argv)
 }
 
-// checkValues makes a transaction or a script fail now, and not halfway, if one of its values cannot be read. It evicts
-// the key instead if it may. After an error it has unlocked the partitions.
+// checkValues makes a transaction or script fail up front, instead of halfway, if one of its cold values is unreadable.
+// Where eviction is allowed, the key is evicted instead. On error, checkValues unlocks the partitions.
 func (w *worker) checkValues(c *command.Ctx, s *session.Session) (err error) {
 	w.visitValueKeys(c, s, func(keys []keyspace.Key) {
 		if err == nil {
@@ -86,7 +89,8 @@ func (w *worker) checkValues(c *command.Ctx, s *session.Session) (err error) {
 	return err
 }
 
-// visitValueKeys shows visit the keys whose values the request in the frame needs, with their database selected.
+// visitValueKeys calls visit with the keys whose values the request c needs. Their database is selected during the
+// call.
 func (w *worker) visitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
 	if s.Is(session.InMulti) && isExec(c.Spec) {
 		w.multi.visitValueKeys(c, s, visit)
@@ -95,7 +99,8 @@ func (w *worker) visitValueKeys(c *command.Ctx, s *session.Session, visit func(k
 	}
 }
 
-// waitForValues starts the reads of a request, and of the requests that follow it. No partition is locked.
+// waitForValues queues the disk reads for the running request and for the later requests of s in the window, and
+// returns a wait for those reads. No partition is locked.
 func (w *worker) waitForValues(s *session.Session, fetch command.Fetch) *command.Wait {
 	values := fetch.Values.ForPipeline()
 	following := w.window.following()
@@ -112,7 +117,8 @@ func (w *worker) waitForValues(s *session.Session, fetch command.Fetch) *command
 }
 
 // invoke calls a handler. It first copies the cold values of the command's keys, so that a disk error comes before any
-// change. A script leaves that to the commands that it calls, and the rest of a command loads what it needs itself.
+// change. It skips this for a script, whose commands are invoked one by one, and for a continuation (Wait.Then), which
+// loads its own values.
 func (f *frame) invoke(handler command.Handler) error {
 	c, inMemory := &f.ctx, f.inMemory
 	f.inMemory = false
@@ -127,12 +133,12 @@ func (f *frame) invoke(handler command.Handler) error {
 	}
 	err := handler(c)
 	if wait := command.WaitOf(err); wait != nil && wait.Then != nil {
-		c.Tx.Cold().RecallCopied(c.Keys) // the rest of a command cannot leave its loop to wait for the disk
+		c.Tx.Cold().RecallCopied(c.Keys) // wait.Then cannot detach to wait for the disk
 	}
 	return err
 }
 
-// releaseFetched follows a tick.
+// releaseFetched releases the cold values that were read for a tick. It is called after the tick ends.
 func (w *worker) releaseFetched() {
 	for _, values := range w.fetched {
 		values.Release()
@@ -141,7 +147,8 @@ func (w *worker) releaseFetched() {
 	w.fetched = w.fetched[:0]
 }
 
-// waitDetached implements keyspace.Cold.SetDetach.
+// waitDetached calls wait, which blocks on a disk read. If possible, it detaches the command first so that other
+// commands can run. It is the callback for keyspace.Cold.SetDetach.
 func (w *worker) waitDetached(wait func()) {
 	t := &w.turn
 	inSection := t.endSection()
@@ -160,13 +167,13 @@ func (w *worker) waitDetached(wait func()) {
 	wait()
 	t.endSection()
 	if since == 0 {
-		t.forbidPreemption() // as before
+		t.forbidPreemption() // endSection may have made the command preemptible
 	}
 	t.resumeSection(inSection)
 }
 
-// fetchCold reads the cold values that commands need, without the worker lock. The result holds them until release is
-// called. The apply worker holds its worker lock, and has no partition locked.
+// fetchCold reads the cold values that commands need, and keeps them in memory until release is called. The caller
+// holds the worker lock and no partition. The lock is released during the disk reads.
 func (aw *applyWorker) fetchCold(commands []batch.Command) (release func()) {
 	tx := aw.w.tx
 	if !tx.Keyspace().Tier.InUse() {

@@ -29,9 +29,9 @@ func (e *Engine) Cron(l *netio.Loop) {
 	}
 }
 
-// An idle loop has a cron only once per restPeriod. It starts to rest after restAfter idle
-// crons, when all averaged rates have reached zero. With more than restSessions, one cron
-// would have too many sessions to check.
+// An idle loop "rests": it runs its cron only once per restPeriod. It starts to rest after restAfter idle crons, when
+// all averaged rates have reached zero. A loop with more than restSessions sessions never rests, because each cron
+// would have too many to check.
 const (
 	restPeriod   = time.Second
 	restAfter    = 20
@@ -41,10 +41,11 @@ const (
 // idleness counts the crons since a worker last ran a command.
 type idleness struct {
 	crons int
-	calls uint64 // the worker's count at the last publish
+	calls uint64 // the worker's command count at the last publish
 }
 
-// publish shows the worker's latest commands to the save points and the periodic work.
+// publish adds the worker's recent changes and calls to the server-wide counters, which the save points and periodic
+// tasks read.
 func (w *worker) publish() {
 	w.effects.publish()
 	if w.stats.Calls == w.idle.calls {
@@ -57,12 +58,12 @@ func (w *worker) publish() {
 	}
 }
 
-// mayRest reports whether everything that can happen on this loop would also wake it.
+// mayRest reports whether the loop has been idle long enough, and has few enough sessions, to run its cron less often.
 func (w *worker) mayRest() bool {
 	return w.idle.crons >= restAfter && len(w.loopSessions().All) <= restSessions
 }
 
-// checkWakeups looks for requests that still wait although their events fired before the last cron.
+// checkWakeups detects lost wake-ups. It panics if a request still waits although its event fired before the last cron.
 func (w *worker) checkWakeups() {
 	for _, s := range w.loopSessions().All {
 		getsMail := w.turn.owns(s) && !s.Is(session.Detached) && !s.Conn.Closed()

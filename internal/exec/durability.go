@@ -21,7 +21,7 @@ import (
 // durable, so a GET may have seen another loop's SET. That SET entered the feed before it unlocked the key, and so lies
 // before the end.
 //
-// In a quorum group, a majority of the members takes the place of the DurableStore; see group.go.
+// In a quorum group, a majority of the members takes the place of the DurableStore; see durability_group.go.
 
 // DurableStore makes the feed durable. *aof.Writer is one.
 type DurableStore interface {
@@ -48,7 +48,8 @@ type grouped struct {
 	offsets keyOffsets
 }
 
-// SetGroup makes the replies wait for g from now on. The caller has locked all partitions.
+// SetGroup makes replies wait from now on until the quorum group g has committed the changes that they show. The caller
+// has locked all partitions.
 func (d *Durability) SetGroup(g QuorumGroup) {
 	with := &grouped{QuorumGroup: g}
 	with.offsets.noteAll(d.feed.End())
@@ -58,7 +59,8 @@ func (d *Durability) SetGroup(g QuorumGroup) {
 // Grouped reports whether there is a QuorumGroup.
 func (d *Durability) Grouped() bool { return d.group.Load() != nil }
 
-// confirm is QuorumGroup.confirm, or 0 without a group.
+// confirm returns the barrier that a tick's replies must wait for to prove that this server is still the leader; see
+// QuorumGroup.Confirm. It returns 0 outside a quorum group.
 func (d *Durability) confirm(since uint64) (barrier uint64) {
 	if g := d.group.Load(); g != nil {
 		return g.Confirm(since)
@@ -66,8 +68,8 @@ func (d *Durability) confirm(since uint64) (barrier uint64) {
 	return 0
 }
 
-// barrierOf returns what the reply to a command that has just run has to wait for in a group. It returns false if
-// that is the whole feed.
+// barrierOf returns the feed offset that the quorum group must commit before the reply to c is sent. ok is false if the
+// reply has to wait for the whole feed.
 func (d *Durability) barrierOf(c *command.Ctx) (barrier uint64, ok bool) {
 	if !usesOnlyItsKeys(c) {
 		return 0, false
@@ -75,16 +77,16 @@ func (d *Durability) barrierOf(c *command.Ctx) (barrier uint64, ok bool) {
 	return d.group.Load().offsets.of(c.Keys), true
 }
 
-// isExempt reports whether the reply to a command waits for nothing in a group, because it only looks at this member.
-// An operator needs such replies most when nothing commits. There has to be a group.
+// isExempt reports whether the reply to c can be sent without waiting for a commit, because the command only inspects
+// this member. An operator needs such replies most when commits are stuck. The server must be in a quorum group.
 func (d *Durability) isExempt(c *command.Ctx) bool {
 	return c.Spec.Is(command.NoData) && !c.Nested() && d.group.Load().IsLocal(c)
 }
 
-// committed is QuorumGroup.committed. There has to be a group.
+// committed returns the offset up to which the feed is committed. The server must be in a quorum group.
 func (d *Durability) committed() uint64 { return d.group.Load().Committed() }
 
-// SetStore makes s responsible for the feed from now on.
+// SetStore sets the store that makes the feed durable from now on.
 func (d *Durability) SetStore(s DurableStore) { d.store.Store(&s) }
 
 // enabled reports whether there is a store.

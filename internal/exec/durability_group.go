@@ -15,8 +15,8 @@ import (
 // table of fixed size, indexed by the key's hash. A write that may change keys it does not name raises the offset of
 // all keys, and a command that may read such keys waits for the whole feed.
 
-// QuorumGroup is a quorum group, which decides in place of the Store when output may leave. By default, all output
-// waits for the end of the feed; see netio.Server.SetGuard. Its methods must not block.
+// QuorumGroup is the Raft group that decides, in place of the DurableStore, when output may be sent. By default, all
+// output waits for the end of the feed; see netio.Server.SetGuard. Its methods must not block.
 type QuorumGroup interface {
 	// Grown says that the feed may have grown.
 	Grown()
@@ -24,11 +24,12 @@ type QuorumGroup interface {
 	// the leader after their requests arrived. since is the end of the feed when the tick began. The barrier is 0 if
 	// a lease proves it already.
 	Confirm(since uint64) (barrier uint64)
-	// Leased reports whether Confirm would return 0.
+	// Leased reports whether a lease proves that this server is the leader, so that Confirm would return 0.
 	Leased() bool
 	// Committed is the offset before which the feed is committed.
 	Committed() uint64
-	// IsLocal reports whether the client of a command means this very member, and not whichever leads the group.
+	// IsLocal reports whether the command is addressed to this particular member, rather than to the group's current
+	// leader.
 	IsLocal(c *command.Ctx) bool
 }
 
@@ -40,7 +41,7 @@ const keySlots = 1 << 16
 //
 // A writer notes its keys before it unlocks their partitions. It is safe for concurrent use.
 type keyOffsets struct {
-	floor atomic.Uint64 // for all keys
+	floor atomic.Uint64 // minimum offset for all keys; raised by noteAll
 	slots [keySlots]atomic.Uint64
 }
 
@@ -53,7 +54,7 @@ func (o *keyOffsets) of(keys []keyspace.Key) uint64 {
 	return offset
 }
 
-// note records a change of the key with a hash.
+// note records that the key with the given hash was changed by an effect that ends at feed offset end.
 func (o *keyOffsets) note(hash, end uint64) { raise(&o.slots[hash%keySlots], end) }
 
 // noteAll records a change that may concern any key.
@@ -81,7 +82,8 @@ type changedKeys struct {
 	all    bool
 }
 
-// maxChangedKeys is how many keys of one unit are worth noting one by one.
+// maxChangedKeys is the most keys that are recorded individually for one command or transaction. Beyond that, all keys
+// count as changed.
 const maxChangedKeys = 4096
 
 func (k *changedKeys) addCommand(c *command.Ctx) {
@@ -103,7 +105,7 @@ func (k *changedKeys) add(hash uint64) {
 	}
 }
 
-// appended records the keys, whose effects end at an offset, and forgets them.
+// appended records in offsets that the effects on these keys end at feed offset end, and then empties k.
 func (k *changedKeys) appended(offsets *keyOffsets, end uint64) {
 	for _, hash := range k.hashes {
 		offsets.note(hash, end)

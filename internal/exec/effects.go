@@ -20,9 +20,9 @@ import (
 // commands ran on several loops at once. It would be cheapest for each loop to append its effects once, at the end of
 // its tick. But two loops could then change a key in one order, and append in the other.
 //
-// So a worker appends an effect while the command's partitions are still locked. Effects on one key then stand in the
-// feed in the order in which they happened, and whoever sees a change knows that the feed has it; durability.go relies
-// on that. The effects of a transaction or a script are collected, and go in as one unit when it ends.
+// So a worker appends an effect while the command's partitions are still locked. Effects on one key then appear in the
+// feed in the order in which they happened, and any visible change is already in the feed; durability.go relies on
+// that. The effects of a transaction or a script are collected, and appended as one unit when it ends.
 //
 // The worker does this, not the handler. A command's effect is its own command line, unless the handler supplies
 // another one (command.Ctx.Effect), as it must if the result depends on the time or on chance. Handlers therefore know
@@ -33,12 +33,12 @@ type effectWriter struct {
 	w     *worker
 	muted bool // the worker replays commands, so it appends nothing
 
-	unpublished int64 // changes that Dirty does not include yet
+	unpublished int64 // changes not yet added to Engine.Dirty
 	unit        feed.Unit
-	changed     changedKeys      // of unit; only in a group
+	changed     changedKeys      // the keys that unit changes; only in a quorum group
 	collecting  bool             // a transaction is running
-	asPrimary   bool             // it began on a primary
-	script      *command.Effects // of the running script, or nil
+	asPrimary   bool             // the server was a primary when the transaction began
+	script      *command.Effects // the running script's effects, or nil
 	scriptDB    int              // the database of the script's last effect
 }
 
@@ -50,15 +50,15 @@ func (ew *effectWriter) enabled() bool {
 // inGroup reports whether the effects go to a quorum group.
 func (ew *effectWriter) inGroup() bool { return ew.w.engine.Durability.Grouped() && !ew.muted }
 
-// onReplica reports whether the feed belongs to a primary's stream. A transaction that demotes
-// the server keeps the feed until it ends, so that its effects stay together.
+// onReplica reports whether the feed only relays a primary's stream, so that local effects must stay out of it. A
+// transaction that demotes the server still appends until it ends, so that its effects stay together.
 func (ew *effectWriter) onReplica() bool {
 	return ew.w.engine.State.Any(state.Replica) && !ew.asPrimary && ew.unit.Count() == 0
 }
 
 // noteLocal remembers the command that has just run for s, if it is a client's write to a replica.
 func (ew *effectWriter) noteLocal(c *command.Ctx, s *session.Session) {
-	// s may be blocked on another loop, which is free to change its flags.
+	// Test s.Conn instead of the session's flags: s may be blocked on another loop, which is free to change them.
 	if ew.onReplica() && s.Conn != nil && c.Spec.Is(command.Write) {
 		ew.w.engine.Local.wrote(c)
 	}
@@ -88,7 +88,8 @@ func (ew *effectWriter) checkPropagated(c *command.Ctx) {
 	}
 }
 
-// appended notes the keys of the unit that has just entered the feed. Their partitions are still locked.
+// appended records, in a quorum group, that the changes just appended to the feed end at offset end. The partitions of
+// the changed keys are still locked.
 func (ew *effectWriter) appended(end uint64) {
 	if g := ew.w.engine.Durability.group.Load(); g != nil {
 		ew.changed.appended(&g.offsets, end)
@@ -171,7 +172,8 @@ func (ew *effectWriter) addToScript(c *command.Ctx) {
 	}
 }
 
-// endScript ends the script's effects in database db, where they began.
+// endScript stops collecting a script's effects. If needed, it appends a SELECT to return to db, the database in which
+// the script began.
 func (ew *effectWriter) endScript(db int) {
 	ew.selectInScript(db)
 	ew.script = nil

@@ -33,9 +33,9 @@ type Options struct {
 	Config     *config.Store
 	Feed       *feed.Feed
 	Clock      clock.Clock
-	ACL        *acl.Users   // nil for the default user alone
+	ACL        *acl.Users   // if nil, only the default user exists
 	Host       *stats.Host  // may be nil
-	Memory     *budget.Pool // for the budgets of commands; nil for no limit
+	Memory     *budget.Pool // the pool for commands' memory budgets; nil for no limit
 	Loops      int
 	SlowLimits SlowLimits
 	Logf       logs.Func       // writes to the server's log; may be nil
@@ -49,8 +49,8 @@ type Options struct {
 
 // Evictor keeps the server within maxmemory.
 type Evictor interface {
-	// Evict makes room before the command c and reports whether there is enough. If not, it may return a wait after
-	// which there can be more. No partition is locked. sampler holds the worker's candidates for eviction.
+	// Evict frees memory before the command c runs, and reports whether there is enough. If not, it may return a wait
+	// after which more memory may be free. No partition is locked. sampler holds the worker's eviction candidates.
 	Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool, wait *command.Wait)
 	// EvictFirst starts to make room for a large write; see command.Settings.EvictFirst.
 	EvictFirst(*command.Reservation) event.Event
@@ -87,7 +87,8 @@ type Cluster interface {
 
 // Hooks are optional calls from the engine into the rest of the server. Each may be nil.
 type Hooks struct {
-	// Active is called within a cron period of any command. It must not block.
+	// Active signals that the server is not idle. It is called at most one cron period after any command, and must not
+	// block.
 	Active func()
 	// Opened is called for each accepted session, before its first command.
 	Opened func(s *session.Session)
@@ -105,14 +106,14 @@ type Engine struct {
 	Stats      measure.Server
 	Durability Durability
 	Local      LocalChanges
-	ClientLog  *logs.Limited // for the lines that any client can cause at will
+	ClientLog  *logs.Limited // rate-limited log for lines that any client can trigger
 	Dirty      atomic.Int64  // changes since the last save; see PublishChanges
 	Slow       Slow
 
 	admission   admission.Services
 	cluster     Cluster // nil without cluster-enabled
 	loops       []*loop
-	workers     []*worker // all of them, also those without a loop; Slow.mu guards additions
+	workers     []*worker // all workers, with or without a loop; Slow.mu guards appends
 	valueLimits atomic.Pointer[value.Limits]
 }
 
@@ -160,7 +161,8 @@ func (e *Engine) SetCluster(c Cluster) { e.cluster = c }
 // Close ends the monitor of slow commands. Call it once, after the last command.
 func (e *Engine) Close() { e.Slow.monitor.Close() }
 
-// deliverMessages has nothing to do, because every turn delivers messages first.
+// deliverMessages is posted to wake a loop that has pending pub/sub messages. It is empty because Engine.Message
+// delivers those messages before it calls a posted function.
 var deliverMessages = func() {}
 
 // addWorker returns a new worker. The caller holds a worker lock, or no client is served yet.
@@ -182,7 +184,7 @@ func (e *Engine) DrainActivity(sum *history.Activity) {
 	for _, w := range workers {
 		workerLock := w.workerLock.Sibling()
 		if !workerLock.LockUnlessWithheld() {
-			continue // its counts come with a later call
+			continue // a later call collects this worker's counts
 		}
 		w.stats.Drain(sum)
 		workerLock.Unlock()
@@ -199,7 +201,8 @@ func (e *Engine) PublishChanges() {
 	}
 }
 
-// endPauseWhenDue needs a worker lock, so that no new pause begins while it ends the old one.
+// endPauseWhenDue ends CLIENT PAUSE if its time is up, and otherwise sets a timer to check again. The caller holds a
+// worker lock, so that no new pause can begin meanwhile.
 func (w *worker) endPauseWhenDue() {
 	e, l := w.engine, w.loop
 	if l.stopPauseTimer != nil {
@@ -210,9 +213,9 @@ func (w *worker) endPauseWhenDue() {
 		e.State.EndPause()
 		return
 	}
-	// The timer looks again, because the pause may have been extended, or the wall clock set back.
+	// Check again when the timer fires, because the pause may have been extended, or the wall clock set back.
 	l.stopPauseTimer = e.Sessions.Waits.CallAt(until, w.turn.now, func() { l.post((*worker).endPauseWhenDue) })
 }
 
-// evictClients makes the loops apply maxmemory-clients soon. Any goroutine may call it.
+// EvictClients makes the loops apply maxmemory-clients soon. Any goroutine may call it.
 func (e *Engine) EvictClients() { e.postToAll(func(w *worker) { w.limits.evictClients() }) }

@@ -35,10 +35,10 @@ type rig struct {
 	net  *netio.Server
 	addr string
 
-	opened *sync.Map // every session there ever was
+	opened *sync.Map // all sessions opened so far, including closed ones
 }
 
-// gathered is how many bytes of replies all sessions have had, including closed ones.
+// gathered returns the total reply bytes produced for all sessions, including closed ones.
 func (r *rig) gathered() (n uint64) {
 	r.global(func() {
 		for s := range r.opened.Range {
@@ -48,7 +48,7 @@ func (r *rig) gathered() (n uint64) {
 	return n
 }
 
-// newRig serves with so many loops, over all of which connections are spread.
+// newRig starts an engine that spreads its connections over the given number of loops.
 func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 	t.Helper()
 	all := map[string]command.Handler{}
@@ -81,7 +81,7 @@ func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 
 func (r *rig) dial() *testkit.Client { return testkit.Dial(r.t, r.addr) }
 
-// world is valid within global.
+// world returns the stopped world. Use it only inside a callback of r.global.
 func (r *rig) world() *World { return &r.loops[0].worker.world }
 
 // global calls f with all partitions locked.
@@ -99,8 +99,8 @@ func (r *rig) within(f func(tx *keyspace.Txn)) {
 	g.Unlock()
 }
 
-// TestNoAllocations sends windows of the commands that matter most, through
-// sockets and loop, in the steady state.
+// TestNoAllocations checks that pipelines of the most important commands allocate nothing in the steady state,
+// including in the network layer.
 func TestNoAllocations(t *testing.T) {
 	r := newRig(t, 1, clock.Real)
 	conn, err := net.Dial("tcp", r.addr)
@@ -132,8 +132,8 @@ func TestNoAllocations(t *testing.T) {
 	testkit.Allocs(t, 0, once)
 }
 
-// TestTransactionsAcrossLoops moves amounts between accounts, from clients on
-// four loops. Whoever looks finds that nothing was made or lost.
+// TestTransactionsAcrossLoops transfers amounts between accounts from clients on four loops, and checks that a reader
+// always sees the same total.
 func TestTransactionsAcrossLoops(t *testing.T) {
 	r := newRig(t, 4, clock.Real)
 	var all, look sync.WaitGroup
@@ -158,11 +158,11 @@ func TestTransactionsAcrossLoops(t *testing.T) {
 			for !done.Load() {
 				sum := 0
 				for _, text := range c.Do(accounts...).Texts() {
-					n, _ := strconv.Atoi(text) // nil is 0
+					n, _ := strconv.Atoi(text) // a missing key counts as 0
 					sum += n
 				}
 				if sum != 0 {
-					t.Errorf("the accounts add up to %d", sum)
+					t.Errorf("the accounts add up to %d, want 0", sum)
 					return
 				}
 			}
@@ -173,8 +173,8 @@ func TestTransactionsAcrossLoops(t *testing.T) {
 	look.Wait()
 }
 
-// TestWatchAcrossLoops adds one to a number by WATCH, GET and SET from clients on
-// four loops: as often as EXEC succeeds.
+// TestWatchAcrossLoops increments a counter with WATCH, GET and SET from clients on four loops. The result must equal
+// the number of successful EXECs.
 func TestWatchAcrossLoops(t *testing.T) {
 	r := newRig(t, 4, clock.Real)
 	var all sync.WaitGroup
@@ -193,11 +193,11 @@ func TestWatchAcrossLoops(t *testing.T) {
 	}
 	all.Wait()
 	if got := r.dial().Do("GET", "n").Text; got != strconv.FormatInt(succeeded.Load(), 10) {
-		t.Errorf("the number is %s after %d transactions", got, succeeded.Load())
+		t.Errorf("counter = %s, want %d, the number of successful EXECs", got, succeeded.Load())
 	}
 }
 
-// held is how many sessions wait for the end of a pause.
+// heldSessions returns how many sessions wait for the end of a pause.
 func (r *rig) heldSessions() int { return int(r.Sessions.Waits.Blocked.Load()) }
 
 func TestPause(t *testing.T) {
@@ -210,12 +210,12 @@ func TestPause(t *testing.T) {
 	}
 	for name, end := range ends {
 		r.world().Pause(clock.Millis(clk)+10_000, false)
-		// What comes before the write is answered, what comes after it waits too.
+		// The GET before the write is answered, but the GET after it has to wait too.
 		writer.Send("GET", "k")
 		writer.Send("SET", "k", name)
 		writer.Send("GET", "k")
 		if got, err := writer.Receive(); err != nil || got.IsError() {
-			t.Fatalf("%s: %v, %v", name, got, err)
+			t.Fatalf("%s: GET before the paused write = %v, %v; want success", name, got, err)
 		}
 		testkit.Eventually(t, "a session that waits", func() bool { return r.heldSessions() == 1 })
 		if got := reader.Do("GET", "k").Text; got == name {
@@ -230,8 +230,8 @@ func TestPause(t *testing.T) {
 	}
 }
 
-// TestWindows has clients of one loop send commands in pieces that end anywhere,
-// far more of them than a window holds. Each gets its own replies, in order.
+// TestWindows sends many windows' worth of commands from clients of one loop, split at random bytes. Each client must
+// get its own replies, in order.
 func TestWindows(t *testing.T) {
 	const seed = 5
 	r := newRig(t, 1, clock.Real)
@@ -255,14 +255,14 @@ func TestWindows(t *testing.T) {
 		all.Go(func() {
 			got := make([]byte, len(want))
 			if _, err := io.ReadFull(conn, got); err != nil || string(got) != want {
-				t.Errorf("seed %d, client %d: wrong replies, or %v", seed, i, err)
+				t.Errorf("seed %d, client %d: replies differ from the expected ones (read error: %v)", seed, i, err)
 			}
 		})
 	}
 	all.Wait()
 }
 
-// conversation is what a client sends and what it should be answered.
+// conversation returns random requests for one client, and the expected replies.
 func conversation(chance *rng.Source, client int) (requests []byte, replies string) {
 	var want strings.Builder
 	data, n := map[string]string{}, 0

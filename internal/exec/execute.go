@@ -11,12 +11,12 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// execute runs the admitted command in the frame: it locks the partitions, calls the handler, commits
-// the effects, serves the clients that were blocked on the changed keys, and unlocks. An error
-// means that nothing has happened: admission changed its mind, or the request waits and then starts again.
+// execute runs the admitted command in the frame: it locks the partitions, calls the handler, commits the effects,
+// serves the clients that were blocked on the changed keys, and unlocks. An error means that the command has had no
+// effect: a later check refused it, or it has to wait and restart.
 func (w *worker) execute() error {
 	c, s := &w.frame.ctx, w.frame.session
-	// This is 0 for most commands of constant time, for which reading the clock would be a large part of the cost.
+	// began is 0 for most constant-time commands, for which reading the clock would be a large part of the cost.
 	began := w.stats.Start(c.Spec, len(c.Argv))
 	w.turn.since = began
 	if w.turn.mayPreempt() {
@@ -47,14 +47,15 @@ func (w *worker) execute() error {
 	w.messages.beforeEffects()
 	w.runCommand(&w.frame)
 	c.Resumed = nil
-	// Committing before the partitions are unlocked keeps the feed in the order in which the commands ran (I1).
+	// Committing before the partitions are unlocked keeps the feed in the order in which the commands ran (invariant I1
+	// in docs/internals/architecture.md).
 	w.effects.commit(c, s)
 	w.messages.afterEffects()
 	var restart error
 	if wait := c.Outcome.Wait; wait != nil {
 		restart = w.handlerWaits(wait, began)
 		if c.Outcome.Unfinished() {
-			began = 0 // its time counts when the wait ends
+			began = 0 // the command's time is recorded when its wait ends
 		}
 	}
 	if w.tx.Locks.Held() {
@@ -65,7 +66,7 @@ func (w *worker) execute() error {
 	if began != 0 {
 		elapsed := w.stats.Since(began)
 		w.account(c, s, elapsed, takesTurns)
-		w.turn.refreshTime(began.Add(elapsed)) // later commands must not count from before this one
+		w.turn.refreshTime(began.Add(elapsed)) // later commands must not see a stale time
 	} else if c.Outcome.Decoded > 0 {
 		w.charge(s, time.Duration(c.Outcome.Decoded*nanosPerDecodedByte))
 	}
@@ -91,12 +92,12 @@ func (w *worker) modeOf(s *session.Session) (mode keyspace.Mode) {
 	return mode
 }
 
-// nanosPerDecodedByte is about what the read of a compressed value takes. A command that is not timed can take long
-// in no other way.
+// nanosPerDecodedByte is the approximate cost of reading a compressed value. It is used to estimate the duration of
+// untimed commands, which only decompression can make slow.
 const nanosPerDecodedByte = 2
 
-// account records the time of a command that was timed on its own. takesTurns says that only one such command runs at a
-// time, so that more loops would not help.
+// account records the duration of an individually timed command. If the command locked all partitions, the time also
+// counts as work that more loops could not speed up.
 func (w *worker) account(c *command.Ctx, s *session.Session, elapsed time.Duration, takesTurns bool) {
 	if takesTurns {
 		w.turn.loop.Exclusive.Add(int64(elapsed))
@@ -110,7 +111,8 @@ func (w *worker) account(c *command.Ctx, s *session.Session, elapsed time.Durati
 	w.charge(s, elapsed)
 }
 
-// charge adds elapsed to the time that s has had in this tick, and ends its part once that is enough.
+// charge adds elapsed to the time that s has used in this tick. Once s has used its share, its remaining requests wait
+// for the next tick.
 func (w *worker) charge(s *session.Session, elapsed time.Duration) {
 	if w.tick.charge(s, elapsed) {
 		s.Set(session.Yielded, true)
@@ -118,7 +120,8 @@ func (w *worker) charge(s *session.Session, elapsed time.Duration) {
 	}
 }
 
-// lockPartitions locks the partitions that the command needs, if any, and then fixes the command's instant.
+// lockPartitions locks the partitions that the command needs, if any, and then sets the time that the command sees as
+// now.
 func (w *worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 	tx := w.tx
 	invariant.Assert(!tx.Locks.Held(), "a request begins with locked partitions")
@@ -139,12 +142,12 @@ func (w *worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 		stall = w.turn.lockAll()
 	case runsMulti:
 		stall = w.multi.lock(c, s)
-	case len(c.Keys) > 1 && w.readsOptimistically(c, s): // the handler locks
+	case len(c.Keys) > 1 && w.readsOptimistically(c, s): // the handler locks each key itself
 	case len(c.Keys) > 0:
 		stall = w.turn.lockFor(c.Spec.Flags, c.Keys)
 	}
-	// On its way to all partitions the worker gives up its worker lock, so the server may have changed its role or been
-	// paused.
+	// To lock all partitions, the worker briefly releases its worker lock. Meanwhile the server may have changed its
+	// role or been paused, so admission is checked again.
 	recheck := w.admission.Recheck || tx.Locks.All()
 	w.admission.Recheck = false
 	if stall.Exists() {
@@ -166,9 +169,9 @@ func (w *worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 	return err
 }
 
-// readsOptimistically reports whether c starts without its partitions. Locking once for each key costs up to a tenth
-// more, which pays only beside other loops. And the order of a client's messages depends on the partitions being
-// locked.
+// readsOptimistically reports whether the multi-key read c locks one key at a time, instead of all its partitions up
+// front. That costs up to 10% more, so it pays only when other loops are running. Clients that receive push messages
+// are excluded, because message order relies on the partitions being locked.
 func (w *worker) readsOptimistically(c *command.Ctx, s *session.Session) bool {
 	return c.ReadsOptimistically() && s.Push.Listener == nil && w.turn.ticking && !w.turn.loop.Alone()
 }

@@ -16,16 +16,17 @@ import (
 // The obvious remedy is to send slow commands to a pool of threads. But the time of a command depends on its data, so
 // nobody knows beforehand which ones are slow. And sending all that might be costs more than most of them take.
 //
-// So every command starts on its loop, and it is the loop that leaves. When package preempt finds a command that has
-// run for too long, the command is detached: its worker and its goroutine stay with it, and a spare worker on a new
-// goroutine serves the loop's other connections. When the command has committed and unlocked its partitions, its worker
-// takes the loop back and replies as usual. Go's scheduler treats a thread in a system call in the same way.
+// So every command starts on its loop, and if it turns out to be slow, the loop moves to another goroutine. When
+// package preempt finds a command that has run for too long, the command is detached: its worker and its goroutine stay
+// with it, and a spare worker on a new goroutine serves the loop's other connections. When the command has committed
+// and unlocked its partitions, its worker takes the loop back and replies as usual. Go's scheduler treats a thread in a
+// system call in the same way.
 //
 // Moving the connections to another loop instead would take two system calls for each. Handing the whole loop over
 // takes the same time for any number of them. And being preemptive, it needs no help from hundreds of handlers.
 //
-// A detached command needs only the worker lock to commit, and never its loop. If it had to visit the loop while it
-// holds partitions, a loop that waits for one of those partitions would never let it in.
+// A detached command needs only the worker lock to commit, and never its loop. Waiting for the loop while holding
+// partitions could deadlock, because the loop may be waiting for one of them.
 //
 // So a slow command delays only these others:
 //
@@ -53,7 +54,7 @@ import (
 // SlowThreshold is how long a command runs before it counts as slow, and may be preempted.
 const SlowThreshold = preempt.Limit
 
-// SlowLimits bound what runs beside the loops.
+// SlowLimits limits how many slow commands run detached from the event loops.
 type SlowLimits struct {
 	CPUs    int // how many long reads run at once; 0 means 1
 	Threads int // how many commands may be detached in all; negative for no limit
@@ -61,13 +62,13 @@ type SlowLimits struct {
 
 // Slow is what the workers share about slow commands. The counts are for INFO.
 type Slow struct {
-	Running   atomic.Int64 // detached now
-	HandOvers atomic.Int64 // how many have been detached
+	Running   atomic.Int64 // commands that are detached now
+	HandOvers atomic.Int64 // total commands that have been detached
 	Yields    atomic.Int64 // how often a client has used up its share of a tick
 
 	monitor   preempt.Monitor
 	longReads chan struct{}
-	mu        sync.Mutex // for adding a worker, which any loop may do
+	mu        sync.Mutex // guards Engine.workers, to which any loop may append
 }
 
 func (s *Slow) init(e *Engine) {
@@ -77,15 +78,15 @@ func (s *Slow) init(e *Engine) {
 }
 
 const (
-	// maxDetached is the most commands that one loop leaves running beside it. Each has a worker, and
-	// may have a thread.
+	// maxDetached is the most detached commands per loop. Each has a worker, and may have a thread.
 	maxDetached = 128
-	// maxLongReads is how many of them make the loop park further reads that might be long.
+	// maxLongReads is the number of detached commands at which a loop makes further potentially long reads wait.
 	maxLongReads = maxDetached / 2
 )
 
-// mayHandOver reports whether the running request can leave its loop. A global transaction always can, because there is
-// only one. So can a script, which must not keep SCRIPT KILL out: a loop runs at most two.
+// mayHandOver reports whether the running request may hand its loop to a spare worker. The limits do not apply to a
+// command that has locked all partitions (global), because only one runs at a time. Nor do they apply to a script,
+// which must not block SCRIPT KILL; a loop runs at most two scripts.
 func (w *worker) mayHandOver(global bool) bool {
 	if !w.turn.ticking {
 		return false
@@ -95,8 +96,9 @@ func (w *worker) mayHandOver(global bool) bool {
 	return global || w.scripts.running() || hasThread && w.loop.detached < maxDetached
 }
 
-// handOver implements locking.WorkerLock.Preempted: it hands the loop over, if it may. It can run on the
-// monitor's goroutine while the handler goes on, and so leaves the frames, the Txn and the reply buffer alone.
+// handOver gives the loop to a spare worker, if mayHandOver allows it. It is the locking.WorkerLock.Preempted callback.
+// It can run on the monitor's goroutine while the handler continues, so it must not touch the frames, the Txn or the
+// reply buffer.
 func (w *worker) handOver(global bool) {
 	if !w.mayHandOver(global) {
 		return
@@ -133,15 +135,16 @@ func (w *worker) handOver(global bool) {
 	net.HandOver(w.tick.detached)
 }
 
-// rejoin takes the loop back for the rest of the request, which ends the tick. No partition is locked.
+// rejoin takes the loop back from the spare worker after a detached command, in order to send the reply. No further
+// request runs in this tick. No partition is locked.
 func (w *worker) rejoin() {
 	s := w.turn.session
 	invariant.Assert(!w.tx.Locks.Held(), "a command waits for its loop while it holds partitions")
 	invariant.Assert(s.Is(session.Detached) && w.loop.detached > 0, "a command rejoins a loop that it has not left")
 	w.longRead.end()
 	w.loop.detached--
-	w.loop.rejoined.Fire() // now, so that a parked read comes before this client's next one
-	w.workerLock.Unlock()  // the other worker needs it to finish its turn
+	w.loop.rejoined.Fire() // fire early, so a waiting read runs before this client's next one
+	w.workerLock.Unlock()  // the other worker needs the lock to finish its turn
 	ready := w.turn.loop.Rejoin(w.tick.detached)
 	w.workerLock.Lock()
 	w.tick = tick{ready: ready}
@@ -157,8 +160,9 @@ func (w *worker) rejoin() {
 	w.output.rejoin()
 	s.Attach()
 	s.Active = w.turn.now
-	s.Set(session.Yielded, true) // its further requests come after those of the other clients
+	s.Set(session.Yielded, true) // serve the other clients before this one's next request
 }
 
-// loopsResumed implements locking.Manager.Lent.
+// loopsResumed is the locking.Manager.LoopsResumed callback. It sets state.Exclusive for as long as the loops run
+// alongside a slow command that holds all partitions.
 func (e *Engine) loopsResumed(on bool) { e.State.Set(state.Exclusive, on) }

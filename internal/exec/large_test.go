@@ -18,8 +18,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestSlowReaders has many clients ask for a large string that changes meanwhile, and
-// read only afterwards. Each gets what it was; nothing is copied.
+// TestSlowReaders has many clients request a large string, and read the reply only after the key has changed. Each must
+// get the value as of its request, which the server pins instead of copying.
 func TestSlowReaders(t *testing.T) {
 	const size, clients, versions = 16 << 20, 4, 3
 	r := newRig(t, 1, clock.Real)
@@ -38,7 +38,7 @@ func TestSlowReaders(t *testing.T) {
 		testkit.Eventually(t, "all replies that wait", func() bool { return r.unsent() >= len(conns) })
 	}
 	if n := r.Keyspace.Space().Pins(); n != len(conns) {
-		t.Errorf("%d pins for %d readers", n, len(conns))
+		t.Errorf("Pins = %d, want %d, one per reader", n, len(conns))
 	}
 	head := "$16777216\r\n"
 	reply := make([]byte, len(head)+size+len("\r\n:1\r\n"))
@@ -47,13 +47,13 @@ func TestSlowReaders(t *testing.T) {
 		testkit.NoError(t, err)
 		version := []byte{byte('a' + i/clients)}
 		if want := head + string(bytes.Repeat(version, size)) + "\r\n:1\r\n"; string(reply) != want {
-			t.Fatalf("client %d got %.30q…%.30q", i, reply, reply[len(reply)-30:])
+			t.Fatalf("client %d got %.30q…%.30q, want all %q, then :1", i, reply, reply[len(reply)-30:], version)
 		}
 	}
 	testkit.Eventually(t, "the release of all pins", func() bool { return r.Keyspace.Space().Pins() == 0 })
 }
 
-// unsent is how many clients have output that waits for them.
+// unsent returns how many clients have unsent output.
 func (r *rig) unsent() (n int) {
 	r.within(func(*keyspace.Txn) {
 		r.Sessions.Each(func(s *session.Session) {
@@ -65,8 +65,8 @@ func (r *rig) unsent() (n int) {
 	return n
 }
 
-// TestLimitStopsPipeline has a client ask at once for a hundred times what it may
-// leave unread: it is stopped before that is gathered.
+// TestLimitStopsPipeline pipelines requests for far more than the output limit. The server must close the client before
+// it has buffered all the replies.
 func TestLimitStopsPipeline(t *testing.T) {
 	r := newRig(t, 1, clock.Real)
 	testkit.NoError(t, r.Config.Assign(config.ClientOutputBufferLimit, "normal", "4mb", "0", "0"))
@@ -81,21 +81,21 @@ func TestLimitStopsPipeline(t *testing.T) {
 	testkit.Eventually(t, "the end of the client", func() bool { return r.Sessions.Counts.OutLimit.Load() == 1 })
 	out := r.gathered()
 	if out > 64<<20 {
-		t.Errorf("%d MB of replies were gathered", out>>20)
+		t.Errorf("produced %d MB of replies, want at most 64", out>>20)
 	}
 	if got := c.MustDo("STRLEN", "k").Int(); got != 60_000 {
-		t.Errorf("another client gets %d", got)
+		t.Errorf("STRLEN from another client = %d, want 60000", got)
 	}
 }
 
-// TestLimitStopsLargeReplies has clients ask in every way for many times what they may
-// leave unread, and read nothing: they are stopped before that is gathered.
+// TestLimitStopsLargeReplies requests far more than the output limit with a pipeline, a transaction and MGET, and reads
+// nothing. The server must close the client before it has buffered all the replies.
 func TestLimitStopsLargeReplies(t *testing.T) {
 	repeat := func(n int, words ...string) []byte { return bytes.Repeat(testkit.AppendCommand(nil, words...), n) }
 	mget := func(key string, n int) []byte {
 		return testkit.AppendCommand(nil, append([]string{"MGET"}, slices.Repeat([]string{key}, n)...)...)
 	}
-	var turns []byte // more strings than are remembered
+	var turns []byte // a pipeline of GETs that cycles through six large strings
 	for i := range 4000 {
 		turns = testkit.AppendCommand(turns, "GET", fmt.Sprint("m", i%6))
 	}
@@ -119,15 +119,15 @@ func TestLimitStopsLargeReplies(t *testing.T) {
 			_ = conn.(*net.TCPConn).SetReadBuffer(4096)
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			go func() { _, _ = conn.Write(ask) }() // which may be cut off
+			go func() { _, _ = conn.Write(ask) }() // the server may close the connection mid-write
 			testkit.Eventually(t, "the end of the client", func() bool {
 				return r.Sessions.Counts.OutLimit.Load() == 1
 			})
-			c.MustDo("EXISTS", "m0") // when all has been dealt with
+			c.MustDo("EXISTS", "m0") // wait until the loop has finished with the closed client
 			runtime.ReadMemStats(&after)
 			out := r.gathered()
 			if taken := after.TotalAlloc - before.TotalAlloc; taken > 400<<20 || out > 64<<20 {
-				t.Errorf("%d MB were taken to gather %d MB of replies", taken>>20, out>>20)
+				t.Errorf("allocated %d MB for %d MB of replies, want at most 400 and 64", taken>>20, out>>20)
 			}
 		})
 	}
@@ -148,15 +148,16 @@ func TestAllBeforeTheEnd(t *testing.T) {
 	testkit.Eventually(t, "the last reply", func() bool {
 		n := 0
 		r.within(func(*keyspace.Txn) { r.Sessions.Each(func(*session.Session) { n++ }) })
-		return n == 1 // it counts no more
+		return n == 1 // Each skips the session once it is closing
 	})
 	for range 10 {
-		r.dial().MustDo("EXISTS", "k") // meanwhile the loop hears of the end
+		r.dial().MustDo("EXISTS", "k") // give the loop time to notice the EOF
 	}
 	got, err := io.ReadAll(conn)
 	const last = "v\r\n-ERR Protocol error: invalid multibulk length\r\n"
 	if err != nil || len(got) < size || !bytes.HasSuffix(got, []byte(last)) {
-		t.Errorf("%d bytes, %v, ending with %q", len(got), err, got[max(0, len(got)-len(last)):])
+		t.Errorf("read %d bytes (error %v) ending in %q, want at least %d ending in %q",
+			len(got), err, got[max(0, len(got)-len(last)):], size, last)
 	}
 }
 

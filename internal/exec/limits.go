@@ -19,7 +19,7 @@ import (
 type clientLimits struct {
 	w *worker
 
-	cronIndex int // index in the roster of the session that cron checked last
+	cronIndex int // index in LoopSessions.All of the last session checked
 	lastCron  clock.UnixMilli
 }
 
@@ -48,7 +48,7 @@ func (cl *clientLimits) cron() {
 	cl.evictClients()
 }
 
-// neverIdle are the states in which the setting timeout does not apply.
+// neverIdle are the session states that are exempt from the idle timeout.
 const neverIdle = session.Shard | session.Held | session.Detached | session.Closing | session.Subscribed |
 	session.Monitoring | session.Replica
 
@@ -95,7 +95,7 @@ func (cl *clientLimits) evictClients() {
 	}
 	cl.w.tx.Locks.Observe()
 	defer cl.w.tx.Unlock()
-	all := cl.w.engine.Sessions.Snapshot() // including those that close once their output is sent
+	all := cl.w.engine.Sessions.Snapshot() // includes closing sessions with unsent output
 	slices.SortFunc(all, func(a, b *session.Session) int { return b.Usage.Memory - a.Usage.Memory })
 	for _, s := range all {
 		if host.Clients.Load() <= limit {

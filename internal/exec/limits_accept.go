@@ -26,7 +26,8 @@ func (cl *clientLimits) accept(s *session.Session) bool {
 	return false
 }
 
-// refusal is the reply that turns s away, or "". clients includes s.
+// refusal returns the error reply that rejects the new session s, or "" if s is accepted. clients is the number of
+// connected clients, including s.
 func (cl *clientLimits) refusal(s *session.Session, clients int64) string {
 	if s.Is(session.Shard) { // clients must not be able to cut the shards off from each other
 		return ""

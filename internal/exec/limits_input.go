@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// largeInput is the amount of input, in bytes, that is measured at once instead of
-// at the next cron.
+// largeInput is the input size, in bytes, above which a session's memory is measured immediately instead of at the next
+// cron.
 const largeInput = 64 << 10
 
 // awaitInput handles a session whose next request is incomplete. It closes s if the
@@ -55,7 +55,8 @@ func (cl *clientLimits) nextCheck(s *session.Session, unread int) int {
 	return want
 }
 
-// checkRequest may close s, or other clients, before a request of n bytes runs.
+// checkRequest enforces the query buffer limit and maxmemory-clients before a request of n bytes runs. It may close s
+// or other clients.
 func (cl *clientLimits) checkRequest(s *session.Session, argv [][]byte, n int) {
 	if n > largeInput {
 		cl.checkLargeRequest(s, argv)
@@ -65,7 +66,7 @@ func (cl *clientLimits) checkRequest(s *session.Session, argv [][]byte, n int) {
 func (cl *clientLimits) checkLargeRequest(s *session.Session, argv [][]byte) {
 	limit := s.InputLimit()
 	if slices.ContainsFunc(argv, func(arg []byte) bool { return len(arg) > limit }) {
-		cl.closeForInput(s) // one read brought both the excess and the end of the request
+		cl.closeForInput(s) // awaitInput misses a request that exceeds the limit in its last read
 		return
 	}
 	if MaxClientMemory(cl.w.engine.Config) > 0 {

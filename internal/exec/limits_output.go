@@ -10,12 +10,12 @@ import (
 // in bytes.
 const unauthenticatedOutput = 64 << 10
 
-// smallReply is the size in bytes up to which replies need no checkReply.
+// smallReply is the size in bytes up to which replies are not checked against the output limit.
 const smallReply = 16 << 10
 
 func (cl *clientLimits) outputLimit(s *session.Session) config.OutputLimit {
 	if s.Is(session.Replica) {
-		return config.OutputLimit{} // its output waits in the feed, and replication limits that
+		return config.OutputLimit{} // a replica's output waits in the feed, which replication limits
 	}
 	limit := cl.w.engine.Config.OutputLimit(s.Class())
 	if !s.LoggedIn() && (limit.Hard == 0 || limit.Hard > unauthenticatedOutput) {
@@ -32,7 +32,7 @@ func (cl *clientLimits) checkReply(s *session.Session, n int) {
 	}
 }
 
-// reachesLimit reports whether checkReply would close s. A preemptible handler may call it.
+// reachesLimit reports whether n bytes of replies reach the hard output limit of s. A preemptible handler may call it.
 func (cl *clientLimits) reachesLimit(s *session.Session, n int) bool {
 	limit := cl.outputLimit(s)
 	return limit.Hard > 0 && uint64(n) >= limit.Hard

@@ -13,14 +13,14 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestListenersMove has listeners and publishers move between loops all the time:
-// nothing is lost, doubled or out of order.
+// TestListenersMove keeps moving subscribers and publishers between loops, and checks that no message is lost,
+// duplicated or reordered.
 func TestListenersMove(t *testing.T) {
 	r := newRig(t, 3, clock.Real)
 	checkOneOrder(t, r, r.transferAll)
 }
 
-// transferAll moves connections between the three loops of r until it is over.
+// transferAll keeps moving connections between the three loops of r until over is set.
 func (r *rig) transferAll(over *atomic.Bool) {
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
@@ -30,8 +30,8 @@ func (r *rig) transferAll(over *atomic.Bool) {
 	}
 }
 
-// TestTrackersMove has clients that track, and one that monitors, move between loops
-// all the time: what they are told is whole.
+// TestTrackersMove keeps moving tracking clients and a MONITOR client between loops, and checks that their messages
+// arrive intact.
 func TestTrackersMove(t *testing.T) {
 	keys := testkit.Cases(300, 3000)
 	r := newRig(t, 3, clock.Real)
@@ -62,7 +62,7 @@ func TestTrackersMove(t *testing.T) {
 			whole := name == "monitors" && reply.Kind == '+' ||
 				len(reply.Elems) == 2 && reply.Elems[0].Text == "invalidate"
 			if !whole {
-				t.Fatalf("who %s is told of key %d: %s", name, i, reply)
+				t.Fatalf("client %q, key %d: got %s, want an invalidation or a MONITOR line", name, i, reply)
 			}
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// subscriber is a connection that listens to a channel.
+// subscriber returns a new client that is subscribed to channel.
 func (r *rig) subscriber(proto int, channel string) *testkit.Client {
 	c := r.dial()
 	if proto == 3 {
@@ -27,15 +27,15 @@ func (r *rig) subscriber(proto int, channel string) *testkit.Client {
 	return c
 }
 
-// speak3 has a connection speak RESP3: there is no HELLO in a rig.
+// speak3 switches c to RESP3 directly, because the rig has no HELLO command.
 func (r *rig) speak3(c *testkit.Client) {
 	s := r.session(c)
 	r.global(func() { s.Proto3 = true })
 }
 
-// session is what the server knows of a connection.
+// session returns the server's session for the client c.
 func (r *rig) session(c *testkit.Client) (found *session.Session) {
-	c.MustDo("GET", "none") // it has come in
+	c.MustDo("GET", "none") // make sure that the server has accepted the connection
 	name := c.Conn().LocalAddr().String()
 	r.global(func() {
 		r.Sessions.Each(func(s *session.Session) {
@@ -54,9 +54,8 @@ func confirmed(t *testing.T, c *testkit.Client) {
 	}
 }
 
-// TestUnsubscribeAmongMessages has clients leave a channel that another loop floods,
-// also within transactions: what was published before comes before the confirmation,
-// nothing comes after it.
+// TestUnsubscribeAmongMessages unsubscribes clients from a channel that another loop floods, and checks that no message
+// arrives after the confirmation.
 func TestUnsubscribeAmongMessages(t *testing.T) {
 	r := newRig(t, 4, clock.Real)
 	var over atomic.Bool
@@ -88,11 +87,11 @@ func TestUnsubscribeAmongMessages(t *testing.T) {
 	over.Store(true)
 	flood.Wait()
 	if n := r.Sessions.Hub.Clients(); n != 0 {
-		t.Errorf("%d clients listen", n)
+		t.Errorf("%d clients are still subscribed, want 0", n)
 	}
 }
 
-// checkLeaving subscribes, hears something, and leaves.
+// checkLeaving subscribes c, receives a few messages and unsubscribes. No message may follow the confirmation.
 func checkLeaving(t *testing.T, c *testkit.Client, exec bool) {
 	c.Send("SUBSCRIBE", "flood", "other")
 	next := func() testkit.Reply {
@@ -107,7 +106,7 @@ func checkLeaving(t *testing.T, c *testkit.Client, exec bool) {
 			heard++
 		}
 	}
-	if exec { // no RESP2 client could do so
+	if exec { // put an unrelated confirmation among the messages
 		c.Send("PUNSUBSCRIBE", "none")
 	}
 	c.Send("UNSUBSCRIBE", "flood")
@@ -119,21 +118,22 @@ func checkLeaving(t *testing.T, c *testkit.Client, exec bool) {
 	c.Send("UNSUBSCRIBE")
 	c.Send("ECHOES") // an unknown command
 	if r := next(); len(r.Elems) != 3 || r.Elems[1].Text != "other" {
-		t.Errorf("after the confirmation came %s", r)
+		t.Errorf("after unsubscribing from flood: got %s, want the confirmation for other", r)
 	}
 	if r := next(); !r.IsError() {
-		t.Errorf("after the last confirmation came %s", r)
+		t.Errorf("after the last confirmation: got %s, want an unknown command error", r)
 	}
 }
 
-// TestOneOrder has all loops publish, and listeners on all of them: they hear the
-// same.
+// TestOneOrder publishes from all loops, and checks that subscribers on all loops receive the messages in the same
+// order.
 func TestOneOrder(t *testing.T) {
 	r := newRig(t, 4, clock.Real)
 	checkOneOrder(t, r, func(*atomic.Bool) {})
 }
 
-// checkOneOrder runs beside until the publishers are done.
+// checkOneOrder checks that all subscribers receive concurrently published messages in the same order. It runs the
+// function beside in parallel until the publishers are done.
 func checkOneOrder(t *testing.T, r *rig, beside func(over *atomic.Bool)) {
 	const publishers, listeners, bursts = 4, 8, 60
 	var over atomic.Bool
@@ -153,7 +153,7 @@ func checkOneOrder(t *testing.T, r *rig, beside func(over *atomic.Bool)) {
 				text := reply.Elems[2].Text
 				who, k, _ := strings.Cut(text, " ")
 				if k != strconv.Itoa(next[i][who]) {
-					t.Errorf("listener %d: %q after %d messages", i, text, next[i][who])
+					t.Errorf("listener %d: got %q, want sequence number %d", i, text, next[i][who])
 					return
 				}
 				next[i][who]++
@@ -172,7 +172,7 @@ func checkOneOrder(t *testing.T, r *rig, beside func(over *atomic.Bool)) {
 				}
 				for _, reply := range c.Pipeline(burst...) {
 					if reply.Int() != listeners {
-						t.Errorf("PUBLISH: %s", reply)
+						t.Errorf("PUBLISH = %s, want %d", reply, listeners)
 						return
 					}
 				}
@@ -185,7 +185,7 @@ func checkOneOrder(t *testing.T, r *rig, beside func(over *atomic.Bool)) {
 	all.Wait()
 	for i := range listeners {
 		if heard[i].String() != heard[0].String() {
-			t.Errorf("listener %d heard something else than the first one", i)
+			t.Errorf("listener %d and listener 0 got different sequences of messages, want the same", i)
 		}
 	}
 }
@@ -199,7 +199,8 @@ func (instantGroup) Leased() bool              { return true }
 func (instantGroup) Committed() uint64         { return math.MaxUint64 }
 func (instantGroup) IsLocal(*command.Ctx) bool { return false }
 
-// Whoever passes a message on waits for the commit of the feed's end, so that end has to include the message.
+// A message is forwarded to other shards once the current end of the feed is committed, so it has to be in the feed
+// before the cluster gets it.
 func TestGroupForwardsAMessageOnceItIsInTheFeed(t *testing.T) {
 	r := newRig(t, 1, clock.Real)
 	r.net.Release(math.MaxUint64)
@@ -211,7 +212,7 @@ func TestGroupForwardsAMessageOnceItIsInTheFeed(t *testing.T) {
 	})
 	r.dial().MustDo("PUBLISH", "news", "hello")
 	if seen, end := <-ends, r.Feed.End(); seen != end || end == 0 {
-		t.Errorf("the message left at offset %d, but ends at %d", seen, end)
+		t.Errorf("feed end when the message was forwarded = %d, want %d and nonzero", seen, end)
 	}
 }
 

@@ -16,7 +16,7 @@ type LocalChanges struct {
 	changed atomic.Bool
 
 	mu       sync.Mutex
-	expiring map[localKey]clock.UnixMilli // keyspace.Due after the last local write
+	expiring map[localKey]clock.UnixMilli // each key's next expiry, as of its last local write
 }
 
 type localKey struct {
@@ -31,10 +31,10 @@ func (l *LocalChanges) markChanged() {
 	}
 }
 
-// Changed reports whether there was such a change since the last call of TakeChanged.
+// Changed reports whether the data has had a change that is missing from the feed, since the last call of TakeChanged.
 func (l *LocalChanges) Changed() bool { return l.changed.Load() }
 
-// TakeChanged reports whether there was such a change since the last call.
+// TakeChanged reports whether the data has had a change that is missing from the feed, and clears that flag.
 func (l *LocalChanges) TakeChanged() bool { return l.changed.Swap(false) }
 
 // wrote notes a client's write. Its partitions are still locked.
@@ -58,25 +58,25 @@ func (l *LocalChanges) remember(t *keyspace.Txn, k keyspace.Key) {
 	l.expiring[localKey{t.DB(), string(k.B)}] = due
 }
 
-// Expiring is the number of remembered keys.
+// Expiring returns the number of locally written keys that are tracked for expiry.
 func (l *LocalChanges) Expiring() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.expiring)
 }
 
-// ForgetExpiring forgets all remembered keys.
+// ForgetExpiring stops tracking the expiry of all locally written keys.
 func (l *LocalChanges) ForgetExpiring() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.expiring = nil
 }
 
-// sampleSize is how many remembered keys one call of Expire looks at.
+// sampleSize is how many keys one call of LocalChanges.Expire checks.
 const sampleSize = 512
 
-// Expire deletes what has expired in a sample of the remembered keys. It reports whether so
-// little was due that the next call can wait. The owner of t holds its worker lock.
+// Expire deletes what has expired in a sample of the locally written keys. It reports whether so few were due that the
+// next call can wait. The owner of t holds its worker lock.
 func (l *LocalChanges) Expire(t *keyspace.Txn, sweeper *keyspace.Sweeper) (done bool) {
 	defer t.Select(t.DB())
 	sample := l.takeDue(t.Now())
@@ -84,7 +84,7 @@ func (l *LocalChanges) Expire(t *keyspace.Txn, sweeper *keyspace.Sweeper) (done 
 		k := keyspace.KeyOf([]byte(key.name))
 		t.Select(key.db)
 		t.Locks.LockOne(k.Hash)
-		if due, _ := t.Expiry().Due(k); due == remembered { // otherwise it was written again since
+		if due, _ := t.Expiry().Due(k); due == remembered { // otherwise the key has been rewritten
 			sweeper.Expire(t, k)
 			l.remember(t, k)
 		}

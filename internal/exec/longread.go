@@ -11,18 +11,19 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// This file runs the reads that mark the ends of their slices (command.Ctx.endSlice).
+// This file schedules long reads, such as searches, which split their work into slices by calling command.Ctx.EndSlice.
 //
-// Once such a read is not short, it leaves its loop. It then needs one of a few places to run, so that the
-// loops keep their processors however many long reads there are. The reads take turns.
+// A read that has run for longReadAfter detaches from its loop. It then needs a permit from the semaphore
+// Slow.longReads, so that the loops keep their CPUs however many long reads there are. The reads take turns holding the
+// permits.
 
 const (
-	// longReadAfter is how long a read stays on its loop.
+	// longReadAfter is how long a read runs on its loop before it detaches.
 	longReadAfter = time.Millisecond
-	// longReadSlice is how long a long read keeps its place while others wait for one.
+	// longReadSlice is how long a long read keeps its semaphore permit before it lets a waiting read have it.
 	longReadSlice = 2 * time.Millisecond
-	// stopTheWorldPause is how long a long read pauses for global transactions, if one waits. More of them
-	// tend to follow, and each would have to wait for a slice otherwise.
+	// stopTheWorldPause is how long a long read sleeps when another worker is waiting to lock all partitions. Such
+	// requests tend to come in bursts, and each would otherwise wait for a whole slice of the read.
 	stopTheWorldPause = 100 * time.Microsecond
 )
 
@@ -31,10 +32,11 @@ type longRead struct {
 	w *worker
 
 	acquired bool
-	since    clock.Mono // when it got the place
+	since    clock.Mono // when the permit from Slow.longReads was acquired
 }
 
-// endSlice does the work of command.Ctx.endSlice for the running request, which is one of s.
+// endSlice implements command.Ctx.EndSlice for the running request of s. It detaches a read that has become long, and
+// lets other commands run. It returns command.ErrAbandoned if the client is gone.
 func (r *longRead) endSlice(s *session.Session) error {
 	locks := &r.w.tx.Locks
 	if locks.Held() || !locks.InSlices() && !r.leaveLoop() {
@@ -60,7 +62,8 @@ func (r *longRead) leaveLoop() bool {
 	return false
 }
 
-// pause runs between two slices, with no lock held.
+// pause runs between two slices of a long read, with no lock held. It yields to other work if that is due, and returns
+// with a permit from Slow.longReads.
 func (r *longRead) pause(globalWaits bool) {
 	if globalWaits {
 		thread.ShortSleep(stopTheWorldPause)
@@ -75,8 +78,8 @@ func (r *longRead) pause(globalWaits bool) {
 	r.acquired, r.since = true, clock.Mono()
 }
 
-// end gives up the worker's place, if it has one. It follows each command that has left its loop, and
-// precedes a long wait.
+// end releases the worker's permit from Slow.longReads, if it has one. It is called after each detached command, and
+// before a long wait.
 func (r *longRead) end() {
 	if r.acquired {
 		r.acquired = false

@@ -10,17 +10,20 @@ import (
 
 // loop is what the workers of one event loop share. Their common worker lock guards it.
 type loop struct {
-	workerLock *keyspace.WorkerLock // a sibling of the workers' worker locks, for visitors
-	// serves the loop now; the goroutine that runs the loop may read it without the worker lock
+	// workerLock shares its mutex with the locks of the loop's workers. worker.visit takes it to read the loop's
+	// sessions and counters.
+	workerLock *keyspace.WorkerLock
+	// worker is the worker that currently serves the loop. The loop's goroutine may read this field without the worker
+	// lock.
 	worker *worker
-	spares []*worker // idle, for the next hand-over
+	spares []*worker // idle workers, kept for the next hand-over
 
-	detached int          // workers that run a slow command beside the loop
-	rejoined event.Signal // fires when detached falls
+	detached int          // number of workers running a detached command
+	rejoined event.Signal // fires when a detached command ends
 
-	stopPauseTimer func() // see endPauseWhenDue; may be nil
+	stopPauseTimer func() // cancels the timer that ends CLIENT PAUSE; may be nil
 
-	net atomic.Pointer[netio.Loop] // nil before the first turn; for other goroutines
+	net atomic.Pointer[netio.Loop] // lets other goroutines post; nil before the first turn
 }
 
 // post sends m to Engine.Message on the loop. A loop that never ran has no sessions, and gets nothing.

@@ -6,13 +6,11 @@ import (
 	"sigrun/internal/notify/pubsub"
 )
 
-// This file sends clients what they did not just ask for.
+// This file sends push messages to clients: pub/sub messages, keyspace events, MONITOR lines and invalidations.
 //
-// Each kind of message has a sender in its own file: Events for keyspace events,
-// Monitor for MONITOR, invalidator for invalidations. PUBLISH needs none. A sender
-// encodes its message and gives it to the worker's pubsub.publisher, which puts it
-// into the box of every loop that has a receiver. That loop's mailbox delivers it
-// between two replies.
+// Each kind of message has a sender in its own file: keyspaceEvents, monitorFeed and invalidator. PUBLISH needs none. A
+// sender encodes its message and gives it to the worker's pubsub.Publisher, which puts it into the pubsub.Box of every
+// loop that has a receiver. That loop's mailbox delivers it between two replies.
 //
 // To add a kind of message, write a sender like monitorFeed, add it to messages, and call
 // it where the event happens. Publisher.Publish reaches the subscribers of a channel.
@@ -28,7 +26,7 @@ type messages struct {
 	tracker   invalidator
 }
 
-// init connects the parts to the output of their worker.
+// init sets up the mailbox and the senders for worker w.
 func (p *messages) init(w *worker) {
 	t, out, all := &w.turn, &w.output, &w.engine.Sessions
 	p.w = w
@@ -58,12 +56,12 @@ func (p *messages) locked(s *session.Session) {
 	}
 }
 
-// beforeEffects precedes a command, transaction or script, and keeps its messages until afterEffects. They then leave
-// together. A command that starts without partitions sends each message at once, while it holds the partition in
-// question.
+// beforeEffects is called before a command, transaction or script. It buffers their messages until afterEffects sends
+// them together. A command that starts with no partition locked instead sends each message immediately, while it holds
+// the partition of the key concerned.
 //
-// In a quorum group all messages are kept. Output waits for the feed as it is when a loop sends it, so a message must
-// not reach another loop or partition before its command's effects are in the feed.
+// In a quorum group, messages are always buffered. A loop's output waits only for what is in the feed when the loop
+// sends it, so a message must not reach another loop or shard before its command's effects are in the feed.
 func (p *messages) beforeEffects() {
 	if locks := &p.w.tx.Locks; locks.Held() || p.w.effects.inGroup() {
 		p.publisher.Postpone(locks.All())
@@ -77,8 +75,8 @@ func (p *messages) sendEarly() {
 	}
 }
 
-// afterEffects follows the commit of a command, while its partitions are still locked. In a quorum group it drops the
-// messages if there are changes which will never be in the feed.
+// afterEffects sends the messages buffered since beforeEffects. It is called after a command commits, with its
+// partitions still locked. In a quorum group it drops the messages if there are changes that will never be in the feed.
 func (p *messages) afterEffects() {
 	if p.publisher.EndPostponing() {
 		p.sendPostponed()
@@ -90,7 +88,7 @@ func (p *messages) sendPostponed() {
 		p.publisher.ForgetPostponed()
 		return
 	}
-	p.w.tx.FlushJournal() // a receiver may search for what a message announces
+	p.w.tx.FlushJournal() // update the indexes first: a receiver may search for the change
 	p.publisher.SendPostponed()
 }
 
@@ -103,17 +101,18 @@ func (p *messages) afterRequest(s *session.Session, spec *command.Spec) {
 	}
 }
 
-// flush sends the turn's broadcast invalidations and delivers all that waits.
+// flush sends the turn's broadcast invalidations and delivers all pending messages.
 func (p *messages) flush() {
 	p.tracker.broadcast()
 	p.mailbox.deliver()
 }
 
-// flushForHandOver is flush in the middle of a slow command, for which the invalidations of earlier commands must not
-// wait. Its own may leave too: a client that reads one of its keys again waits for the partition.
+// flushForHandOver flushes in the middle of a slow command, so that the invalidations of earlier commands do not wait
+// for it. Sending the slow command's own invalidations early is safe: a client that rereads one of the keys waits for
+// its partition.
 func (p *messages) flushForHandOver() { p.publisher.WithoutPostponing(p.flush) }
 
-// endTurn ends what beginTurn began.
+// endTurn is called at the end of a turn. From then on, messages to the worker's own sessions wake its loop again.
 func (p *messages) endTurn() { p.publisher.Own = false }
 
 // maxKeptMessage is the largest buffer that a sender keeps, in bytes.

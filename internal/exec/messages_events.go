@@ -35,12 +35,12 @@ func (e *keyspaceEvents) configure(setting int64) command.Events {
 	return e
 }
 
-// Wants implements command.keyspaceEvents.
+// Wants implements command.Events.
 func (e *keyspaceEvents) Wants(classes command.EventClass) bool {
 	return e.setting&keyChannels != 0 && e.setting&settingBits(classes) != 0 && !e.hub.NoSubscribers()
 }
 
-// KeyEvent implements command.keyspaceEvents.
+// KeyEvent implements command.Events.
 func (e *keyspaceEvents) KeyEvent(class command.EventClass, event string, key []byte, db int) {
 	if !e.Wants(class) || e.isImported(key) {
 		return
@@ -54,8 +54,9 @@ func (e *keyspaceEvents) KeyEvent(class command.EventClass, event string, key []
 	}
 }
 
-// isImported reports whether key is a copy that a quorum group does not serve yet. Its events would repeat those of the
-// source, or tell of writes that the source never commits. A node with a cluster bus sends them, as Valkey does.
+// isImported reports whether key is being imported into this quorum group, which does not serve it yet. Its events are
+// suppressed: they would duplicate those of the source, or report writes that the source never commits. A node with a
+// cluster bus does send them, as Valkey does.
 func (e *keyspaceEvents) isImported(key []byte) bool { return e.inGroup && e.turn.tx.Hidden(key) }
 
 // publish sends a message to a channel such as __keyspace@0__:key.

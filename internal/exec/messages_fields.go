@@ -7,12 +7,12 @@ import (
 	"sigrun/internal/config"
 )
 
-// WantsFields implements command.keyspaceEvents.
+// WantsFields implements command.Events.
 func (e *keyspaceEvents) WantsFields() bool {
 	return e.setting&fieldChannels != 0 && e.setting&config.NotifyHash != 0 && !e.hub.NoSubscribers()
 }
 
-// FieldEvent implements command.keyspaceEvents. The channels and messages are those of Redis 8.8:
+// FieldEvent implements command.Events. The channels and messages are those of Redis 8.8:
 //
 //	S  __subkeyspace@0__:key             hset|2:f1,6:field2
 //	T  __subkeyevent@0__:hset            3:key|2:f1,6:field2
@@ -40,13 +40,13 @@ func (e *keyspaceEvents) FieldEvent(event string, key []byte, fields [][]byte, d
 	}
 }
 
-// An event for each field repeats the key each time. A request of two megabytes could so publish a hundred gigabytes.
+// Limits on per-field events, each of which repeats the key. Without them, a 2 MB request could publish 100 GB.
 const (
 	longKey         = 1 << 10
 	maxRepeatedKeys = 64 << 20 // bytes; twice what a subscriber may fall behind by default
 )
 
-// hasItemEvents reports whether that many fields of a key get an event each.
+// hasItemEvents reports whether a change to the given number of fields of key publishes one event per field.
 func hasItemEvents(key []byte, fields int) bool {
 	isAmbiguous := bytes.ContainsRune(key, '\n') // a line feed also ends the key in the channel's name
 	isTooMuch := len(key) > longKey && fields > max(1, maxRepeatedKeys/len(key))

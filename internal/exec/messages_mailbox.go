@@ -16,7 +16,7 @@ import (
 //
 // So the sender puts one item into the box of each loop that has receivers, and that loop copies it out between two
 // replies. A session that cannot take output right now, because it is moving or its command is detached, collects its
-// messages in push.Undelivered.
+// messages in Session.Push.Undelivered.
 
 // mailbox delivers messages to the sessions of one loop.
 type mailbox struct {
@@ -37,7 +37,7 @@ func (m *mailbox) deliverAll() {
 	m.box.Take(&m.batch)
 	m.out.beginMessages()
 	l := m.turn.loop
-	l.Out = slices.Grow(l.Out, m.batch.Copied()) // once, because it may be a lot
+	l.Out = slices.Grow(l.Out, m.batch.Copied()) // grow only once, as the batch may be large
 	for i := range m.batch.Items {
 		m.deliverItem(&m.batch.Items[i])
 	}
@@ -45,14 +45,15 @@ func (m *mailbox) deliverAll() {
 	m.out.endMessages()
 }
 
-// deliverItem appends an item to the loop's output once per protocol, and queues that place
-// for each receiver. A large item is not copied: the receivers share it.
+// deliverItem appends an item to the loop's output once per protocol, and queues that byte range for each receiver. A
+// large item is not copied: the receivers share it.
 func (m *mailbox) deliverItem(item *pubsub.Item) {
 	l := m.turn.loop
-	offsets := [2]int{-1, -1} // for RESP2 and RESP3
+	offsets := [2]int{-1, -1} // where the RESP2 and RESP3 encodings start in l.Out
 	for _, to := range item.To {
 		s := to.Client.Owner.(*session.Session)
-		// The list of receivers dates from the sending. A session that has moved since took its messages along.
+		// item.To was built when the message was sent. A session that has since moved to another loop gets the message
+		// there.
 		if s.Worker != m.turn.loopIndex || s.Is(session.Closing) || !item.For(to.Client) {
 			continue
 		}
@@ -86,8 +87,8 @@ func (m *mailbox) deliverItem(item *pubsub.Item) {
 	}
 }
 
-// unsubscribed follows the end of a subscription of s. It delivers the messages that
-// wait for s before the reply of its running command, so none follows the confirmation.
+// unsubscribed is called after a subscription of s ends. It delivers the pending messages of s ahead of the running
+// command's reply, so that no message arrives after the unsubscribe confirmation.
 func (m *mailbox) unsubscribed(s *session.Session) {
 	if s.Push.Listener == nil {
 		return

@@ -21,15 +21,15 @@ type monitorFeed struct {
 // active reports whether any client monitors.
 func (m *monitorFeed) active() bool { return m.hub.Topics(pubsub.Monitor) > 0 }
 
-// ran shows a command of s that has run, unless monitors never see it. Only then has
-// its handler marked the secret arguments.
+// ran sends a command of s to the MONITOR clients, unless its flags hide it from them. Call it after the handler, which
+// marks the secret arguments.
 func (m *monitorFeed) ran(c *command.Ctx, s *session.Session) {
 	if m.active() && !c.Spec.Any(command.SkipMonitor|command.Admin) {
 		m.show(c, s)
 	}
 }
 
-// show shows a command of s, whatever its flags are.
+// show sends a command of s to the MONITOR clients, regardless of the command's flags.
 func (m *monitorFeed) show(c *command.Ctx, s *session.Session) {
 	db, source := s.DB, "lua"
 	switch {
@@ -47,7 +47,7 @@ func (m *monitorFeed) show(c *command.Ctx, s *session.Session) {
 	now := m.clock.Wall()
 	b := strconv.AppendInt(append(m.line[:0], '+'), now.Unix(), 10)
 	point := len(b)
-	b = strconv.AppendInt(b, 1e6+int64(now)%1e6, 10) // six digits after a 1
+	b = strconv.AppendInt(b, 1e6+int64(now)%1e6, 10) // zero-pads the microseconds; '.' replaces the leading 1
 	b[point] = '.'
 	b = strconv.AppendInt(append(b, " ["...), int64(db), 10)
 	b = append(append(append(b, ' '), source...), ']')

@@ -29,8 +29,8 @@ type invalidator struct {
 	mailbox   *mailbox
 
 	attached    bool             // the worker's Txn reports its changes
-	withholding bool             // the actor was blocked, and its reply has yet to reach its loop
-	withheld    [][]byte         // the invalidations that follow that reply
+	withholding bool             // a blocked client is being served; hold its invalidations
+	withheld    [][]byte         // invalidations to send after the blocked client's reply
 	changes     tracking.Changes // the keys to broadcast at the end of this turn
 	ids         []uint64
 	message     resp.Writer
@@ -66,8 +66,8 @@ func (t *invalidator) enable(s *session.Session, mode tracking.Mode, prefixes []
 	s.Push.Tracker = c
 }
 
-// followRights limits the broadcasts for s, which tracks, to the keys that its user may read now. A client that loses
-// keys must empty its cache, because it will not hear when they change.
+// followRights limits the broadcast invalidations of the tracking client s to the keys that its user may now read. If s
+// has lost access to some keys, it is told to empty its cache, because it will no longer learn of their changes.
 func (t *invalidator) followRights(s *session.Session) {
 	c, now := s.Push.Tracker, s.User().Readable()
 	before := c.Readable.Swap(now)
@@ -76,7 +76,8 @@ func (t *invalidator) followRights(s *session.Session) {
 	}
 }
 
-// attach makes the worker's transactions report changes to t, but only while anybody tracks.
+// attach makes the worker's Txn report changed keys to t if any client has tracking on, and stops the reports
+// otherwise.
 func (t *invalidator) attach() {
 	t.attached = t.table.Active()
 	if t.attached {
@@ -86,12 +87,12 @@ func (t *invalidator) attach() {
 	}
 }
 
-// beforeHandler implements call.Observer.
+// beforeHandler records that the tracking client s is about to run the command c.
 func (t *invalidator) beforeHandler(c *command.Ctx, s *session.Session) {
 	t.actor = trackingActor{s.Push.Tracker, c.Origin == command.FromScript}
 }
 
-// afterHandler implements call.Observer. It remembers the keys that s has read.
+// afterHandler adds the keys that s has just read to the tracking table, if its tracking mode asks for that.
 func (t *invalidator) afterHandler(c *command.Ctx, s *session.Session) {
 	who := t.actor.client
 	t.actor = trackingActor{}
@@ -121,7 +122,7 @@ func endCaching(s *session.Session, spec *command.Spec) {
 	}
 }
 
-// The most entries beyond tracking-table-max-keys that a command and a cron evict.
+// The most entries that one command and one cron evict from a tracking table that exceeds tracking-table-max-keys.
 const (
 	commandEvictions = 100
 	cronEvictions    = 10_000
@@ -135,7 +136,7 @@ func (t *invalidator) beforeRequest() {
 	}
 }
 
-// cron does the same with more effort.
+// cron evicts up to cronEvictions entries if the tracking table is over its limit.
 func (t *invalidator) cron() { t.evict(cronEvictions) }
 
 // evict removes up to n entries and invalidates their keys.
@@ -151,7 +152,7 @@ func (t *invalidator) evict(n int) {
 	}
 }
 
-// Changed implements keyspace.invalidator.
+// Changed implements keyspace.Tracker.
 func (t *invalidator) Changed(tx *keyspace.Txn, k keyspace.Key, byCommand bool) {
 	defer t.turn.resumeSection(t.turn.endSection())
 	by := uint64(0)
@@ -165,7 +166,8 @@ func (t *invalidator) Changed(tx *keyspace.Txn, k keyspace.Key, byCommand bool) 
 	}
 }
 
-// invalidate tells the clients in t.ids to forget key. by changed it, and may be nil.
+// invalidate sends an invalidation for key to the clients in t.ids. by is the tracking client that changed the key, or
+// nil.
 func (t *invalidator) invalidate(key []byte, by *tracking.Client) {
 	m := &t.message
 	m.Buf = m.Buf[:0]
@@ -184,7 +186,7 @@ func (t *invalidator) invalidate(key []byte, by *tracking.Client) {
 	}
 }
 
-// Flushed implements keyspace.invalidator. It invalidates everything, in all databases.
+// Flushed implements keyspace.Tracker. It invalidates everything, in all databases.
 func (t *invalidator) Flushed(*keyspace.Txn) {
 	defer t.turn.resumeSection(t.turn.endSection())
 	t.table.Flush()
@@ -235,7 +237,8 @@ func (t *invalidator) takeWithheld() [][]byte {
 	return withheld
 }
 
-// sendWithheld sends them to s. It runs on the loop of s, after the reply.
+// sendWithheld sends s the invalidations that takeWithheld returned. It runs on the loop of s, after the reply to the
+// blocked command.
 func (t *invalidator) sendWithheld(s *session.Session, withheld [][]byte) {
 	if c := s.Push.Tracker; c != nil {
 		for _, keys := range withheld {

@@ -22,11 +22,11 @@ import (
 // multiExecutor runs the transactions of one worker's sessions.
 type multiExecutor struct {
 	w     *worker
-	frame *frame // for the queued commands; it writes to output
+	frame *frame // runs the queued commands; replies go to worker.output
 
 	keys      command.KeyFinder
 	valueKeys []keyspace.Key
-	spare     *session.Queue // from the last transaction, for the next one; may be nil
+	spare     *session.Queue // the last transaction's queue, for reuse; may be nil
 }
 
 // Handlers returns the handlers of MULTI, EXEC, DISCARD, WATCH and UNWATCH.
@@ -60,7 +60,7 @@ func (x *multiExecutor) multi(c *command.Ctx, s *session.Session) error {
 // enqueue adds the command to the transaction of s, and replies. databases is how many
 // the server has.
 func enqueue(c *command.Ctx, s *session.Session, databases int) {
-	if q := s.Multi.Queue; !q.Aborted && !s.Multi.WatchChanged() { // or it will never run
+	if q := s.Multi.Queue; !q.Aborted && !s.Multi.WatchChanged() { // a doomed transaction needs no copy
 		q.Add(c.Tx.Keyspace().Space(), c.Spec, c.Argv)
 	}
 	if db, selects := selectedBy(session.Queued{Spec: c.Spec, Argv: c.Argv}, databases); selects {
@@ -132,7 +132,7 @@ func (x *multiExecutor) unwatch(c *command.Ctx, s *session.Session) error {
 
 func (x *multiExecutor) forgetWatched(s *session.Session) {
 	if w := s.Multi.Watch; w != nil && w.Len() > 0 {
-		w.Uncount() // now, because unwatch may have to wait for a slow command
+		w.Uncount() // update the count now; unwatch may wait for a slow command
 		unwatch(&x.w.turn, w)
 	}
 	s.Multi.Watch = nil

@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// lock locks the partitions that c, the EXEC of s, needs, or returns the stall that keeps it from that. It
-// locks nothing if the transaction is sure to be aborted.
+// lock locks the partitions needed by c, the EXEC of s. If a slow command holds one, it returns an event that fires
+// when the caller should retry. It locks nothing if the transaction is sure to be aborted.
 func (x *multiExecutor) lock(c *command.Ctx, s *session.Session) event.Event {
 	tx, q := x.w.tx, s.Multi.Queue
 	if q.Aborted || hasMalformedConditions(c) {
@@ -28,12 +28,12 @@ func (x *multiExecutor) lock(c *command.Ctx, s *session.Session) event.Event {
 	return x.w.turn.lockAll()
 }
 
-// mayMeetLinks reports whether a transaction may use a value that links to other keys. If not, its RENAME needs
-// only the partitions of the queued keys, which are locked.
+// mayMeetLinks reports whether a transaction may use a value that links to other keys, as a time series can. If not,
+// commands such as RENAME need only the partitions of the queued keys, which the caller has locked.
 func (x *multiExecutor) mayMeetLinks(q *session.Queue) bool {
 	defer x.keys.Trim()
 	for _, c := range q.Commands {
-		// The payload may be such a value, and is not decoded yet.
+		// The payload of RESTORE is not decoded yet, and may hold a value that links to other keys.
 		if c.Spec.Restores() {
 			return true
 		}
@@ -43,7 +43,7 @@ func (x *multiExecutor) mayMeetLinks(q *session.Queue) bool {
 			}
 		}
 	}
-	return q.Control // SELECT leads to other keys
+	return q.Control // after a SELECT, the same names refer to unchecked keys
 }
 
 // appendKeys appends the queued and the watched keys.
@@ -58,8 +58,8 @@ func (x *multiExecutor) appendKeys(keys []keyspace.Key, t *session.Transaction) 
 	return keys
 }
 
-// visitValueKeys shows visit the keys whose values c, the EXEC of s, needs. It calls visit for each database that the
-// transaction uses, with that database selected.
+// visitValueKeys calls visit with the keys whose values are needed by c, the EXEC of s. There is a call for each
+// database that the transaction uses, with that database selected.
 func (x *multiExecutor) visitValueKeys(c *command.Ctx, s *session.Session, visit func(keys []keyspace.Key)) {
 	defer c.Tx.Select(s.DB)
 	defer x.keys.Trim()
@@ -89,7 +89,7 @@ func selectedBy(q session.Queued, databases int) (db int, selects bool) {
 	return int(n), ok && 0 <= n && n < int64(databases)
 }
 
-// exec runs after lock.
+// exec is the handler of EXEC. multiExecutor.lock has already locked the partitions.
 func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 	if hasMalformedConditions(c) {
 		return x.refused(s, c.Spec, command.ErrArity(c.Spec)) // as in Valkey 9.1
@@ -112,7 +112,7 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 	if runs && len(c.Keys) > 0 {
 		var err error
 		if runs, err = conditionsHold(c); err != nil {
-			return x.refused(s, c.Spec, err) // it has no watched keys left to lock
+			return x.refused(s, c.Spec, err) // safe with partitions locked: no watches are left to end
 		}
 	}
 	if q.Flags&command.Admin != 0 {
@@ -182,8 +182,8 @@ func (x *multiExecutor) run(s *session.Session, q session.Queued) bool {
 	return true
 }
 
-// hasMalformedConditions reports whether EXEC has arguments that are no conditions. Each condition has a key, and a
-// malformed command line has none at all.
+// hasMalformedConditions reports whether EXEC has arguments that are not valid conditions. Each condition has a key,
+// whereas no keys are extracted from a malformed command line.
 func hasMalformedConditions(c *command.Ctx) bool { return len(c.Argv) > 1 && len(c.Keys) == 0 }
 
 // conditionsHold checks EXEC [IFEQ key value | IFNE key value | NX key | XX key]..., from left to right, in the

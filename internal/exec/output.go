@@ -10,10 +10,9 @@ import (
 
 // This file carries replies from handlers to connections.
 //
-// All handlers of a tick append to one buffer, which belongs to the loop. This
-// package knows which part of it goes to which session, drops the replies that a
-// client does not want, and holds output back until the changes that it reports
-// are durable.
+// All handlers of a tick append to one buffer, which belongs to the loop. The output type tracks which part of it goes
+// to which session, drops the replies that a client does not want, and holds output back until the changes that it
+// reports are durable.
 
 // tickBudget is how much output ends a tick, in bytes. The loop then sends it and checks
 // the clients' limits before there is more.
@@ -24,24 +23,28 @@ type output struct {
 	writer resp.Writer // handlers write here
 	w      *worker
 
-	unqueued   int  // offset in writer.Buf of the first byte that the loop does not know of
+	unqueued   int  // offset in writer.Buf of the first byte not yet queued
 	replyStart int  // offset in writer.Buf of the running command's reply
-	bypassed   int  // bytes of that reply that did not go through writer.Buf
+	bypassed   int  // bytes of the current reply that bypassed writer.Buf
 	budgetEnd  int  // length of writer.Buf at which the tick ends
-	readyFirst bool // the loop knows that replies leave before messages in this tick
-	pushed     bool // there is output that no tick may make durable
+	readyFirst bool // Loop.ReadyFirst has been called in this tick
+	pushed     bool // output was pushed, so endTurn must call awaitDurability
 	detached   detachedReply
 	group      groupWait
 }
 
 // groupWait is what the output of a tick waits for in a quorum group.
 type groupWait struct {
-	on        bool   // the server is a member
+	on        bool   // the server is in a quorum group
 	since     uint64 // the end of the feed when the tick began
-	committed uint64 // and how much of it was committed
-	keyed     int    // the unqueued output up to this offset in writer.Buf is about known keys only,
-	barrier   uint64 // whose changes end here in the feed
-	exempt    int    // the unqueued output up to this offset waits for nothing; at most keyed
+	committed uint64 // the committed feed offset when the tick began
+	// keyed is an offset in writer.Buf. The unqueued output before it depends only on known keys, so it waits for
+	// barrier instead of the whole feed.
+	keyed int
+	// barrier is the feed offset after the last change to any key that the output before keyed depends on.
+	barrier uint64
+	// exempt is an offset in writer.Buf, at most keyed. The unqueued output before it waits for no commit.
+	exempt int
 }
 
 // beginTick borrows the loop's buffer.
@@ -54,10 +57,10 @@ func (o *output) beginTick() {
 	}
 }
 
-// startBudget starts counting the output that ends the tick.
+// startBudget allows the tick tickBudget more bytes of output.
 func (o *output) startBudget() { o.budgetEnd = len(o.writer.Buf) + tickBudget }
 
-// full reports whether the tick has produced enough output.
+// full reports whether the tick has used up its output budget and has to end.
 func (o *output) full() bool { return len(o.writer.Buf) >= o.budgetEnd }
 
 // endTick returns the buffer to the loop.
@@ -80,7 +83,7 @@ func (o *output) beginReply() { o.replyStart, o.bypassed = len(o.writer.Buf), 0 
 // size is the length of the running command's reply so far, in bytes.
 func (o *output) size() int { return len(o.writer.Buf) - o.replyStart + o.bypassed }
 
-// written returns the buffered part of that reply. It is valid until the next write.
+// written returns the buffered part of the running command's reply. It is valid until the next write.
 func (o *output) written() []byte { return o.writer.Buf[min(o.replyStart, len(o.writer.Buf)):] }
 
 // takeBack drops the output from offset mark on. It returns false if some of that has been
@@ -102,8 +105,8 @@ func (o *output) endReply(s *session.Session) {
 	}
 }
 
-// waitForKeys lets the reply that c has just ended wait only for the changes of its own keys. It matters in a group,
-// where other output waits for the whole feed.
+// waitForKeys lets the reply to c wait only until the changes to its own keys are committed, instead of the whole feed.
+// It does nothing outside a quorum group.
 func (o *output) waitForKeys(c *command.Ctx) {
 	if o.group.on {
 		o.narrowBarrier(c)
@@ -143,10 +146,12 @@ func (o *output) checkLimit() {
 	}
 }
 
-// showEarlier lets the loop see the replies so far. It precedes a command that may be preempted.
+// showEarlier updates the loop's view of the reply buffer, so that a hand-over can send the replies written so far.
+// Call it before a command that may be preempted.
 func (o *output) showEarlier() { o.w.turn.loop.Out = o.writer.Buf }
 
-// handOver is queueEarlier for another goroutine than the preempted handler's, which may be using writer.
+// handOver queues the replies that precede that of the preempted command. Unlike queueEarlier, it does not touch
+// o.writer, which the handler may still be using on another goroutine.
 func (o *output) handOver() {
 	if s, n := o.w.turn.session, o.replyStart-o.unqueued; n > 0 {
 		s.Usage.NetOut += uint64(n)
@@ -155,7 +160,8 @@ func (o *output) handOver() {
 	}
 }
 
-// rejoin follows handOver when the command is back on its loop. The reply buffer has changed meanwhile.
+// rejoin is called when a detached command is back on its loop. It resets the offsets in o.group, because the reply
+// buffer has changed meanwhile.
 func (o *output) rejoin() { o.group.keyed, o.group.exempt = 0, 0 }
 
 // queueEarlier hands the replies before that of the running command to the loop.
@@ -225,14 +231,14 @@ func (o *output) awaitDurability() {
 	}
 }
 
-// awaitTick is awaitDurability for the replies to requests. In a group they also wait for the proof that the server was
-// still the leader.
+// awaitTick holds the tick's replies back until the feed is durable. In a quorum group they also wait for confirmation
+// that the server was still the leader.
 func (o *output) awaitTick() {
 	o.w.turn.loop.SetBarrier(o.w.engine.Durability.confirm(o.group.since))
 	o.awaitDurability()
 }
 
-// endTurn is awaitDurability for a turn that is no tick, if it had output.
+// endTurn holds any pushed output back until the feed is durable. It is called at the end of turns other than ticks.
 func (o *output) endTurn() {
 	if o.pushed {
 		o.pushed = false

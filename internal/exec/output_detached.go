@@ -5,20 +5,22 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// detachedReply is the large strings that a handler has replied with while it could not use its loop.
+// detachedReply holds the large strings in the reply of a detached command, until the command rejoins its loop and can
+// queue them.
 type detachedReply struct {
 	strings []keptString
-	bytes   int  // of those
+	bytes   int  // total length of strings
 	tooLong bool // strings were dropped, because the connection has to close
 }
 
-// keptString belongs at an offset of the reply buffer.
+// keptString is a large string that is sent as if it were inserted in the reply buffer at offset at.
 type keptString struct {
 	at     int
 	shared *bigbuf.Shared
 }
 
-// keepLarge is sendLarge for a worker that is detached or detached.
+// keepLarge saves a large reply string for queueKept, while the worker is detached or has handed over its loop. It
+// returns the number of bytes that the caller need not copy to the reply buffer.
 func (o *output) keepLarge(b []byte, end string) (kept int) {
 	s, a := o.w.turn.session, &o.detached
 	if s.Is(session.Closing) || o.w.limits.reachesLimit(s, o.size()) {
@@ -38,8 +40,8 @@ func (o *output) keepLarge(b []byte, end string) (kept int) {
 	return len(b)
 }
 
-// queueKept hands the loop the strings that sendLarge had to keep, and the reply up to the last of them.
-// It follows a command that may have been preempted, when its worker has the loop again.
+// queueKept queues the large strings that keepLarge saved, and the reply up to the last of them. Call it after a
+// command that may have been preempted, once its worker has the loop again.
 func (o *output) queueKept() {
 	if o.detached.bytes > 0 || o.detached.tooLong {
 		o.queueKeptSlow()
@@ -62,7 +64,7 @@ func (o *output) queueKeptSlow() {
 	o.detached = detachedReply{}
 }
 
-// dropFrom forgets the strings behind offset mark.
+// dropFrom releases the strings that come after offset mark of the reply buffer.
 func (a *detachedReply) dropFrom(mark int) {
 	for last := len(a.strings) - 1; last >= 0 && a.strings[last].at > mark; last-- {
 		a.bytes -= len(a.strings[last].shared.Bytes())

@@ -10,10 +10,9 @@ import (
 // minSharedOutput is the size in bytes from which connections share their output instead of copying it.
 const minSharedOutput = 256 << 10
 
-// sendLarge implements resp.Writer.Large. It writes a string from its value straight to
-// the socket, while its partition is locked. If the socket leaves much of it, the connection
-// pins the string and sends the rest later. Further strings of the same reply are only pinned, so
-// that they leave together, in full packets.
+// sendLarge implements resp.Writer.Large. It writes a stored string straight to the socket, while its partition is
+// locked. If much of it remains unsent, the connection pins the string and sends the rest later. Further strings of the
+// same reply are only pinned, so that they are sent together, in full packets.
 func (o *output) sendLarge(b []byte, end string) (sent int) {
 	t := &o.w.turn
 	if t.session == nil {
@@ -46,7 +45,7 @@ func (o *output) sendFromLoop(b []byte, end string) (sent int) {
 	to := len(o.writer.Buf)
 	o.w.limits.checkReply(s, to-o.unqueued+s.Conn.Pending())
 	if s.Conn.Closed() {
-		return len(b) + len(end) // nobody receives it
+		return len(b) + len(end) // discard the string
 	}
 	if !o.mayLeaveEarly(b) {
 		return 0
@@ -60,7 +59,7 @@ func (o *output) sendFromLoop(b []byte, end string) (sent int) {
 	}
 	if shared := shareString(c, b, len(b)-sent); shared != nil {
 		l.QueueShared(s.Conn, shared, sent)
-		o.budgetEnd -= len(b) - sent // that is output too
+		o.budgetEnd -= len(b) - sent // shared bytes count toward the tick's output budget
 		sent = len(b)
 	}
 	s.Usage.NetOut += uint64(to - o.unqueued + sent)
@@ -69,8 +68,8 @@ func (o *output) sendFromLoop(b []byte, end string) (sent int) {
 	return sent
 }
 
-// shareString keeps b for a connection that has yet to send its last unsent bytes. It returns nil if
-// copying those to the reply is cheaper.
+// shareString returns a reference that keeps the bytes of b available until a connection has sent them. unsent is the
+// number of bytes still to send. It returns nil if copying those to the reply buffer is cheaper.
 func shareString(c *command.Ctx, b []byte, unsent int) *bigbuf.Shared {
 	space := c.Tx.Keyspace().Space()
 	switch {
@@ -82,8 +81,8 @@ func shareString(c *command.Ctx, b []byte, unsent int) *bigbuf.Shared {
 	return nil
 }
 
-// plainTransaction reports whether s runs a transaction that only reads and writes its keys.
-// Others may mute the reply, put messages before it, or yield in a script.
+// plainTransaction reports whether s runs a transaction that only reads and writes its keys. Any other transaction may
+// mute the reply, put messages before it, or yield in a script.
 func plainTransaction(s *session.Session) bool {
 	q := s.Multi.Queue
 	return q != nil && !q.Control && !q.AllPartitions && !q.LinkedKeys

@@ -69,7 +69,7 @@ func TestReplyOverTheLimitIsNeverSent(t *testing.T) {
 	exectest.Equal(t, "closed", s.Conn.Closed(), true)
 }
 
-// flushes is a store that counts how often it is asked.
+// flushes is a DurableStore that counts the calls of Flush.
 type flushes int
 
 func (f *flushes) Flush(uint64) bool { *f++; return true }

@@ -22,7 +22,7 @@ func (w *worker) reject(s *session.Session, err error) {
 		return
 	}
 	w.writeRejection(c.Spec, w.multi.refused(s, c.Spec, err))
-	if isExec(c.Spec) && s.LoggedIn() { // monitors have seen its MULTI
+	if isExec(c.Spec) && s.LoggedIn() { // MONITOR showed the MULTI, so show the EXEC too
 		w.messages.monitor.ran(c, s)
 	}
 	w.output.endReply(s)

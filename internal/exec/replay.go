@@ -22,9 +22,9 @@ type Replayer struct {
 	engine  *Engine
 	workers applyWorkers // each has a worker lock of its own
 	db      int          // the selected database
-	queued  bool         // an apply worker has a share
+	queued  bool         // commands are waiting for Flush
 
-	mu       sync.Mutex // for adding a failure, which any apply worker may do
+	mu       sync.Mutex // guards failures, to which any apply worker may append
 	failures []aof.Failure
 }
 
@@ -42,7 +42,7 @@ func (e *Engine) NewReplayer(n int) *Replayer {
 	return r
 }
 
-// Close ends the use of r.
+// Close unregisters the worker locks of r, which must not be used afterwards.
 func (r *Replayer) Close() {
 	for _, aw := range r.workers {
 		r.engine.Keyspace.DropWorkerLock(aw.w.workerLock)
@@ -79,9 +79,9 @@ func (r *Replayer) Flush() (failures []aof.Failure) {
 	return failures
 }
 
-// Apply runs a command while none is queued. Its error is as aof.LoadOptions.Apply describes it.
-// A database that does not exist ends the loading, because what follows belongs there. The
-// arguments may be used again afterwards.
+// Apply runs one command immediately; the queue must be empty. aof.LoadOptions.Apply describes its errors. A SELECT of
+// a database that does not exist ends the load, because the following commands belong to that database. The caller may
+// reuse argv afterwards.
 func (r *Replayer) Apply(argv [][]byte) error {
 	named := r.engine.Table.LookupReplayed(argv[0])
 	if named == nil {
@@ -92,7 +92,7 @@ func (r *Replayer) Apply(argv [][]byte) error {
 		return aof.SyntaxError(err.Error())
 	}
 	if !spec.Replayed() && !structuralCommands[spec.Name] || spec.Is(command.PubSub) {
-		return nil // it changes no data, and may want a connection
+		return nil // skip the command: it changes no data, and may need a connection
 	}
 	invariant.Assert(!r.queued, "a command of the AOF overtakes queued ones")
 	aw := r.workers[0]
@@ -112,7 +112,8 @@ func (r *Replayer) Apply(argv [][]byte) error {
 	return failures[0].Err
 }
 
-// replay is run for an apply worker of a Replayer. A command that needs all partitions comes alone.
+// replay takes the worker lock and runs commands from an AOF. A command that needs all partitions must be the only one
+// in commands.
 func (aw *applyWorker) replay(commands []batch.Command) (done int, err error) {
 	w := aw.w
 	w.workerLock.Lock()
@@ -132,7 +133,8 @@ func (r *Replayer) noteFailure(cmd *batch.Command, reply string) error {
 	switch {
 	case cmd.Spec.IsSyntaxError(reply):
 		err = aof.SyntaxError(reply)
-	case strings.Contains(reply, keyspace.UnreadableReply): // the file is sound, so the command must not be passed over
+	// The disk tier has failed and the AOF is intact, so the loader must not skip the command.
+	case strings.Contains(reply, keyspace.UnreadableReply):
 		err = errors.New(reply)
 	}
 	r.mu.Lock()

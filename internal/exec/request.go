@@ -9,7 +9,8 @@ import (
 	"sigrun/internal/exec/session"
 )
 
-// process takes one request through admission, and then the request is queued, is done, waits or is refused.
+// process checks the admission of one request. It then runs the request, queues it in a transaction, makes it wait, or
+// refuses it.
 func (w *worker) process(r *request) {
 	s, argv := r.session, w.window.argvOf(r)
 	w.messages.tracker.beforeRequest()
@@ -43,7 +44,8 @@ func (w *worker) process(r *request) {
 	w.messages.afterRequest(s, spec)
 }
 
-// waitOrRefuse ends a try in which the request has not run.
+// waitOrRefuse handles a request that did not run. If err is a wait, the request restarts after it. Otherwise err
+// becomes the reply.
 func (w *worker) waitOrRefuse(r *request, err error) {
 	if wait := command.WaitOf(err); wait != nil {
 		w.awaitRestart(r, wait)
@@ -53,7 +55,8 @@ func (w *worker) waitOrRefuse(r *request, err error) {
 	w.messages.afterRequest(r.session, w.frame.ctx.Spec)
 }
 
-// processUnusual is process for a session in a state that needs more.
+// processUnusual handles a request whose session needs special treatment: it is retrying, debugging a script, importing
+// slots, or has sent ASKING or CLIENT NO-TOUCH.
 func (w *worker) processUnusual(r *request) {
 	s := r.session
 	switch {
@@ -77,7 +80,7 @@ func (w *worker) processUnusual(r *request) {
 	}
 }
 
-// processAsking is process after ASKING, which holds for one command or one transaction.
+// processAsking processes a request that follows ASKING. It clears the flag after one command or one transaction.
 func (w *worker) processAsking(r *request) {
 	s := r.session
 	w.process(r)
@@ -87,19 +90,19 @@ func (w *worker) processAsking(r *request) {
 	}
 }
 
-// processImported is process for the source of a slot migration. Like a primary, the source has
-// judged the command already, and says when keys expire.
+// processImported processes a request from the source of a slot migration as a replayed command. Like a primary, the
+// source has already accepted the command, and decides when keys expire.
 func (w *worker) processImported(r *request) {
 	w.frame.ctx.Origin = command.FromReplay
 	w.process(r)
 	w.frame.ctx.Origin = 0
 }
 
-// debuggerBreak is how long the other clients have the server between two slices of a script that is being debugged.
+// debuggerBreak is how long a script under the debugger pauses between time slices, so that other clients can run.
 const debuggerBreak = 80 * time.Millisecond
 
-// debug is process for a request to the Lua debugger. Each one runs as the script's EVAL, and
-// has to pass the same checks.
+// debug processes a request to the Lua debugger. Each such request runs as the script's EVAL, and has to pass the same
+// admission checks.
 func (w *worker) debug(r *request) {
 	s, d := r.session, r.session.Input.Debugger
 	spec, argv := d.Take(w.window.argvOf(r))
@@ -123,7 +126,8 @@ func (w *worker) debug(r *request) {
 	w.messages.afterRequest(s, spec)
 }
 
-// complete reports a request of size bytes that has run, and ends its reply.
+// complete ends the reply of a request that has run, and records the request for MONITOR, the audit file and the
+// statistics. size is the request's length in bytes.
 func (w *worker) complete(s *session.Session, size int) {
 	c := &w.frame.ctx
 	w.messages.monitor.ran(c, s)

@@ -62,7 +62,7 @@ func (r *workerRig) Fed() string {
 	for parser := new(resp.Parser); len(in) > 0; {
 		argv, n, err := parser.Next(in, nil, resp.Limits{MaxBulk: len(in)})
 		if err != nil || n == 0 {
-			r.t.Fatalf("the feed ends with %q: %v", in, err)
+			r.t.Fatalf("the feed ends with %q (error %v), want a complete command", in, err)
 		}
 		lines, in = append(lines, string(bytes.Join(argv, []byte(" ")))), in[n:]
 	}

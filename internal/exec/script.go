@@ -14,22 +14,22 @@ import (
 // This file runs the commands that a script calls. It knows nothing of Lua: package script passes in command lines and
 // gets RESP back.
 //
-// The commands are parts of the command that runs the script, such as EVAL. Their effects become its effects, and it
-// has locked their partitions before the script starts.
+// A script's commands are nested in an outer command such as EVAL. The outer command locks their partitions before the
+// script starts, and propagates their effects as its own.
 
-// ScriptHost is what the scripts of one worker run on.
+// ScriptHost runs the commands that scripts call on one worker.
 type ScriptHost struct {
 	w     *worker
-	frame *frame // for the script's commands; it has its own reply buffer
+	frame *frame // runs the script's commands, with its own reply buffer
 
-	script Script // reused
+	script Script // the current run; each Begin overwrites it
 }
 
-// Script is one run of a script, from ScriptHost.begin to End.
+// Script is one run of a script, from ScriptHost.Begin to End.
 type Script struct {
-	ReadOnly   bool // it may not write
-	OOMAllowed bool // it may use memory beyond maxmemory
-	// Sandbox runs its commands instead of the server, unless it is nil.
+	ReadOnly   bool // the script may not write
+	OOMAllowed bool // the script may use memory beyond maxmemory
+	// Sandbox, if not nil, runs the script's commands on a copy of the data.
 	Sandbox *sandbox.Sandbox
 
 	host         *ScriptHost
@@ -43,7 +43,8 @@ type Script struct {
 	killState    atomic.Int32
 }
 
-// The fates of a script. Its first write races with SCRIPT KILL on another loop, and only one of them may succeed.
+// The values of Script.killState. A script's first write races with SCRIPT KILL on another loop, and only one of them
+// may succeed.
 const (
 	scriptKillable = iota
 	scriptWrote
@@ -78,7 +79,7 @@ func (h *ScriptHost) Announce(c *command.Ctx, s *session.Session) {
 	}
 }
 
-// Begin starts a script for the command c of s. The result is valid until the next begin.
+// Begin starts a script for the command c of s. The result is valid until the next Begin.
 func (h *ScriptHost) Begin(c *command.Ctx, s *session.Session) *Script {
 	if !c.Nested() {
 		h.frame.ctx.Batch.Begin()
@@ -93,7 +94,7 @@ func (h *ScriptHost) Begin(c *command.Ctx, s *session.Session) *Script {
 	return &h.script
 }
 
-// running reports whether the worker is between begin and End.
+// running reports whether a script is running on the worker.
 func (h *ScriptHost) running() bool { return h.script.outer != nil }
 
 // SetProto3 chooses RESP3 or RESP2 for the replies of Call.
@@ -209,12 +210,12 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 	recorder.Trace(c, s, len(c.W.Buf))
 }
 
-// Propagate says who needs the script's changes from now on. The AOF and the replicas read
-// the same feed, so both get a change if one of them is in use and needs it.
+// Propagate implements redis.set_repl: it sets where the script's further changes go. The AOF and the replicas read the
+// same feed, so both get a change if either is in use and selected.
 func (sc *Script) Propagate(toAOF, toReplicas bool) {
 	h := sc.host
 	switch effects := h.w.effects; {
-	case effects.inGroup(): // a change that only the leader has would be taken back
+	case effects.inGroup(): // always propagate: a leader-only change would be rolled back
 	case effects.w.engine.Feed.HasBacklog():
 		sc.noEffects = !toReplicas && (!toAOF || !h.w.engine.Config.Bool(config.AppendOnly))
 	default:
@@ -222,7 +223,8 @@ func (sc *Script) Propagate(toAOF, toReplicas bool) {
 	}
 }
 
-// limitReply implements resp.Writer.Large. It drops what a script could not hold anyway.
+// limitReply implements resp.Writer.Large. It discards large strings once a reply exceeds lua-memory-limit, because the
+// script could not hold them anyway.
 func (sc *Script) limitReply(b []byte, end string) int {
 	limit := sc.host.w.engine.Config.Int(config.LuaMemoryLimit)
 	if limit > 0 && int64(len(sc.host.frame.ctx.W.Buf)+len(b)) > limit {

@@ -7,8 +7,8 @@ import (
 
 const errNotClosed = command.ReplyError("ERR Internal error: the script needs a key that it has not locked")
 
-// checkLocked returns an error unless the script has locked the partitions for the command c. Only a bug in package
-// closed can cause the error.
+// checkLocked returns an error unless the script has locked the partitions for the command c. The error means a bug in
+// package script/closed, which decides that a script needs only its declared keys.
 func checkLocked(c *command.Ctx) error {
 	locks := &c.Tx.Locks
 	if locks.All() || !c.Spec.NeedsAllWhenNested(c.Argv) && locks.HoldsAll(c.Keys) {
@@ -18,8 +18,8 @@ func checkLocked(c *command.Ctx) error {
 	return errNotClosed
 }
 
-// maxPostponed is how many bytes of messages wait for the end of a script. It is the default output limit of a
-// subscriber, which could not take more in one piece.
+// maxPostponed is the most bytes of messages that are buffered until a script ends. It equals the default output limit
+// of a subscriber, which could not take more at once.
 const maxPostponed = 32 << 20
 
 // limitMessages keeps an endless script from filling the memory with messages.

@@ -1,12 +1,13 @@
 package exec
 
-// StepState is what a script that a debugger has stopped must remember.
+// StepState is the state of a script that is saved between two debugger steps.
 type StepState struct {
 	db, slot                 int
 	wrote, noEffects, proto3 bool
 }
 
-// EndStep is End for a script that will go on in a later command, perhaps on another loop.
+// EndStep calls End for a script that the debugger has stopped. It returns the state with which Resume continues the
+// script in a later command, perhaps on another loop.
 func (sc *Script) EndStep() *StepState {
 	defer sc.End()
 	return &StepState{sc.session.DB, sc.host.w.admission.Slot, sc.Wrote(), sc.noEffects, sc.Proto3()}

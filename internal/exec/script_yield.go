@@ -5,16 +5,17 @@ import (
 	"sigrun/internal/storage/keyspace/locking"
 )
 
-// A script's own code runs in a section (see package turn), so a slow script leaves its loop like any
-// slow command, and the requests that need its partitions are parked. After busy-reply-threshold the state is Busy.
-// Almost all requests then get an error, as in Valkey, so that a script which never ends does not go unnoticed.
+// A script's own code runs in a preemptible section (see section.go), so a slow script detaches like any slow command,
+// and the requests that need its partitions wait. After busy-reply-threshold the server enters state.Busy. Almost all
+// requests then get an error, as in Valkey, so that a script which never ends does not go unnoticed.
 
-// Interpret says that the script's own code runs from now on, until End.
+// Interpret is called just before the script's own code starts. It makes that code preemptible until End.
 func (sc *Script) Interpret() { sc.host.w.turn.beginSection() }
 
-// resume undoes turn.turn.endSection, whose result it takes. A script that has left its loop detaches again at once,
-// because that loop needs the worker lock for each turn. Not so with all partitions: lending all worker locks for each
-// command would cost much, and the loops could run no data command anyway.
+// resume makes the script preemptible again after turn.endSection, which returned inSection. A script that has handed
+// over its loop detaches immediately, because the loop needs the worker lock for each turn. The exception is a script
+// that holds all partitions: resuming all loops after each command would be expensive, and they could run no data
+// command anyway.
 func (sc *Script) resume(inSection bool) {
 	t := &sc.host.w.turn
 	if inSection && t.handedOver && !t.tx.Locks.All() {
@@ -24,7 +25,8 @@ func (sc *Script) resume(inSection bool) {
 	}
 }
 
-// giveWay is turn.turn.giveWay for the script's own code.
+// GiveWay briefly releases the worker lock if the script has held it for long, so that the loop can serve other
+// clients.
 func (sc *Script) GiveWay(now clock.Mono) {
 	t := &sc.host.w.turn
 	if t.tx.Locks.Detached() {
@@ -34,8 +36,9 @@ func (sc *Script) GiveWay(now clock.Mono) {
 	t.giveWay(now)
 }
 
-// DetachIdle is giveWay for a script that is past busy-reply-threshold. The first time, it calls becomeBusy, unless
-// the script is replayed. A script with all partitions lets the other clients lock them to wait, watch and leave.
+// DetachIdle detaches a script that has exceeded busy-reply-threshold, and calls becomeBusy the first time. It does
+// nothing for a replayed script. If the script holds all partitions, other clients may lock them meanwhile in order to
+// block, watch keys or disconnect.
 func (sc *Script) DetachIdle(becomeBusy func()) {
 	t := &sc.host.w.turn
 	inSection := t.endSection()
@@ -60,7 +63,7 @@ func (sc *Script) Killed() bool { return sc.killState.Load() == scriptKilled }
 // Wrote reports whether the script has called a write command.
 func (sc *Script) Wrote() bool { return sc.killState.Load() == scriptWrote }
 
-// decide gives the script a fate, unless it has another one.
+// decide moves the script from scriptKillable to killState, and reports whether it is now in that state.
 func (sc *Script) decide(killState int32) bool {
 	return sc.killState.Load() == killState || sc.killState.CompareAndSwap(scriptKillable, killState)
 }

@@ -19,28 +19,29 @@ import (
 type preemption struct {
 	// monitor is nil while the worker runs nothing that may be preempted.
 	monitor *preempt.Monitor
-	// workerLock is the worker's worker lock, which the monitor watches.
+	// workerLock is this worker's lock, which the monitor watches.
 	workerLock *keyspace.WorkerLock
-	// since is when the command began, or last got its worker lock back. It is 0
-	// for a command that is too quick to be timed, and such a one is never preempted.
+	// since is when the command began, or last reacquired its worker lock. It is 0 for a command that is too quick to
+	// be timed, which is never preempted.
 	since clock.Mono
 	// handedOver says that the command has left its loop, which another worker serves. Until it is
 	// back, it must not use the loop or any connection.
 	handedOver bool
 
-	statsAtStart keyspace.Stats // Tx.Stats when the section began
-	promised     bool           // a detached command has made a promise,
-	term         uint32         // in this term of the lease
+	statsAtStart keyspace.Stats // copy of tx.Stats from when the section began
+	promised     bool           // the detached command's reply acknowledges a write
+	term         uint32         // the server's lease term when promised was set
 }
 
 // mayPreempt reports whether the running command may detach.
 func (t *turn) mayPreempt() bool { return t.monitor != nil && t.since != 0 }
 
-// forbidPreemption keeps the running command on its loop, unless it detaches by itself. Call it
-// outside of a section.
+// forbidPreemption keeps the running command on its loop, unless it detaches by itself. Call it outside of a
+// preemptible section.
 func (t *turn) forbidPreemption() { t.since = 0 }
 
-// beginSection begins a section, if the worker may be preempted.
+// beginSection starts a section of code during which the monitor may detach the command. It does nothing if the command
+// is not preemptible.
 func (t *turn) beginSection() {
 	if !t.mayPreempt() {
 		return
@@ -50,8 +51,8 @@ func (t *turn) beginSection() {
 	t.monitor.Began(t.workerLock, t.since)
 }
 
-// endSection ends the section, and reports whether there was one. If the worker has been preempted,
-// it waits for the worker lock. The caller must hold no lock but partitions.
+// endSection ends the preemptible section, and reports whether there was one. If the worker has been preempted, it
+// waits for the worker lock. The caller must hold no locks other than partition locks.
 func (t *turn) endSection() (inSection bool) {
 	since, attached := t.tx.Locks.EndPreemption()
 	if attached {
@@ -62,29 +63,31 @@ func (t *turn) endSection() (inSection bool) {
 	return true
 }
 
-// resumeSection undoes endSection, whose result it takes.
+// resumeSection reopens the preemptible section that endSection closed, if any. inSection is the result of that call.
 func (t *turn) resumeSection(inSection bool) {
 	if inSection {
 		t.beginSection()
 	}
 }
 
-// detach is a preemption that the worker chooses itself, outside of a section. It lasts until endSection.
+// detach voluntarily releases the worker lock until the next endSection, as a preemption would. Call it outside of a
+// preemptible section.
 func (t *turn) detach(how locking.DetachMode) {
 	t.statsAtStart = t.tx.Stats
 	t.tx.Locks.Detach(how)
 }
 
 const (
-	// detachedShare is how long a detached command keeps a worker lock from its loop.
+	// detachedShare is how long a command that has handed over its loop may hold the worker lock before it yields to
+	// the loop.
 	detachedShare = time.Millisecond
-	// othersShare is how long it then leaves the worker lock to a loop that wants it.
+	// othersShare is how long giveWay sleeps without the worker lock, so that the loop can take it.
 	othersShare = 100 * time.Microsecond
 )
 
-// giveWay lets others have a turn if the command has held its worker lock for long. A command that consists
-// of many short ones calls it between them, outside of a section, because the monitor would rarely
-// find it in one.
+// giveWay briefly releases the worker lock if the command has held it for long. Transactions and scripts call it
+// between their commands, outside of a preemptible section, because their sections are often too short for the monitor
+// to catch.
 func (t *turn) giveWay(now clock.Mono) {
 	share := preempt.Limit
 	if t.handedOver {
@@ -101,8 +104,8 @@ func (t *turn) giveWay(now clock.Mono) {
 	t.endSection()
 }
 
-// keyStats returns tx.Stats, or an earlier state of them if the worker is detached. The caller holds the
-// worker's worker lock.
+// keyStats returns tx.Stats, or an earlier copy if a detached command may be changing them. The caller holds this
+// worker's lock.
 func (t *turn) keyStats() keyspace.Stats {
 	if t.tx.Locks.Detached() {
 		return t.statsAtStart
@@ -110,5 +113,5 @@ func (t *turn) keyStats() keyspace.Stats {
 	return t.tx.Stats
 }
 
-// resetKeyStats clears them. The caller has locked all partitions.
+// resetKeyStats clears the worker's keyspace counters, such as hits and misses. The caller has locked all partitions.
 func (t *turn) resetKeyStats() { t.tx.Stats, t.statsAtStart = keyspace.Stats{}, keyspace.Stats{} }

@@ -44,11 +44,12 @@ import (
 // This raises what a replica can apply, but does not bound its lag. Each server has its own hash seed, so writes that
 // overlapped on the primary may share a partition here.
 
-// slowCommands predicts which writes will be slow, since the stream does not say. For each command that was slow
-// recently, it has the number of quick calls after which that is forgotten. The worker lock of the pool guards it.
+// slowCommands predicts which writes will be slow, since the stream does not say. It maps each recently slow command to
+// the number of quick calls left until its entry is removed. The worker lock of the pool guards it.
 type slowCommands map[*command.Spec]int
 
-// forgetAfter is that number after a slow call. A wrong prediction costs a few microseconds for waking an apply worker.
+// forgetAfter is how many consecutive quick calls it takes until a command is no longer predicted to be slow. A wrong
+// prediction costs a few microseconds for waking an apply worker.
 const forgetAfter = 16
 
 // record notes how long a command has taken. A nil map records nothing.
@@ -70,7 +71,7 @@ func mayBeSlow(cmd *batch.Command) bool {
 
 func (s slowCommands) expects(cmd *batch.Command) bool { return mayBeSlow(cmd) && s[cmd.Spec] > 0 }
 
-// quickPrefix returns the number of commands before the first unit that is expected to be slow.
+// quickPrefix returns the number of commands before the first command or transaction that is expected to be slow.
 func (s slowCommands) quickPrefix(commands []batch.Command) int {
 	if len(s) == 0 {
 		return len(commands)
@@ -135,7 +136,7 @@ func (p *applyPool) planGroup(commands []batch.Command) (group applyWorkers, n i
 			break
 		}
 		if isSlow {
-			set.worker = p.worker(1 + len(group)) // the lead has to keep its detached lock
+			set.worker = p.worker(1 + len(group)) // skip the lead, which has to keep its detached lock
 			group, n = append(group, set.worker), start+len(unit)
 		}
 	}
@@ -160,8 +161,9 @@ func (p *applyPool) reachesBeyondKeys(cmd batch.Command) bool {
 	return !writesOnlyItsKeys(cmd.Spec, cmd.Argv) || len(p.lead.findKeys(&cmd)) == 0
 }
 
-// runSlow is lane.run for commands whose first unit is expected to be slow. It runs only the group that they begin
-// with, or else that unit. If a command of a group fails, none counts as done.
+// runSlow applies the start of commands, whose first command or transaction is expected to be slow. It runs one group
+// of slow writes in parallel if it can, and otherwise only that command or transaction. If a command of a group fails,
+// none counts as done.
 func (p *applyPool) runSlow(commands []batch.Command) (done int, err error) {
 	if p.mayGroup() {
 		group, n := p.planGroup(commands)
@@ -179,7 +181,8 @@ func (p *applyPool) mayGroup() bool {
 	return !p.orderVisible() && !p.lead.w.engine.Keyspace.HasIndexer()
 }
 
-// runGroup is steps 2 to 5. If ran is false, nothing has changed.
+// runGroup locks the partitions of all workers in group, runs their commands in parallel, and then unlocks (steps 2 to
+// 5 at the top of this file). If ran is false, nothing has changed.
 func (p *applyPool) runGroup(group applyWorkers) (ran bool, err error) {
 	if len(group) == 0 {
 		return false, nil
@@ -197,8 +200,8 @@ func (p *applyPool) runGroup(group applyWorkers) (ran bool, err error) {
 	return ran, err
 }
 
-// runInGroup is run for an apply worker that has locked its partitions and detached. It leaves the apply worker in that
-// state.
+// runInGroup applies one worker's share of a group of slow writes. The worker is detached and holds its partitions,
+// both before and after the call.
 func (aw *applyWorker) runInGroup(share []batch.Command) (done int, err error) {
 	aw.w.turn.endSection()
 	aw.inGroup = true
@@ -209,7 +212,8 @@ func (aw *applyWorker) runInGroup(share []batch.Command) (done int, err error) {
 	return done, err
 }
 
-// lockShares has each apply worker lock the partitions of its share, unless one of them is stalled, and detach.
+// lockShares makes each apply worker lock the partitions for its commands and detach. A worker locks nothing if a slow
+// command holds one of its partitions.
 func (all applyWorkers) lockShares() {
 	for _, aw := range all {
 		aw.w.workerLock.Lock()

@@ -9,14 +9,14 @@ import (
 	"sigrun/internal/net/netio"
 )
 
-// tick is the connections of the running tick.
+// tick is the state of one iteration of an event loop.
 type tick struct {
 	ready    []*netio.Conn
-	unparsed []*netio.Conn   // the end of ready that may have more requests
-	detached *netio.Detached // while the running request has left its loop
+	unparsed []*netio.Conn   // the suffix of ready that may have more requests
+	detached *netio.Detached // non-nil while the running request is detached
 
-	session *session.Session // whose commands were timed last,
-	elapsed time.Duration    // and how long they took together
+	session *session.Session // the session of the most recently timed command
+	elapsed time.Duration    // total time of that session's consecutive commands
 }
 
 // sessionShare is how long the commands of one session run before the others get their turn.
@@ -76,7 +76,7 @@ func (w *worker) runWindow() {
 		s := r.session
 		// The window was parsed ahead. An earlier request of the same session may have begun to wait since, or quit.
 		if s.Is(session.Stopped) || w.output.full() {
-			s.Rewind(r.start) // it is parsed again when s continues
+			s.Rewind(r.start) // the request is parsed again when s continues
 			continue
 		}
 		if s != w.turn.session {

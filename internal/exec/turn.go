@@ -10,26 +10,26 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// This file says where and when a worker is: on which loop, at which frozen
-// time, and for which session. All parts of a worker share one turn.
+// This file tracks a worker's current context: its loop, its cached time and its session. All parts of a worker share
+// one turn.
 //
 // A turn is one call from the event loop into the worker: a tick, a cron or a
 // posted function. A tick is the turn that runs the requests of all ready
 // connections.
 
-// turn is the place and time of one worker. Only that worker uses it.
+// turn is the current context of one worker: its loop, time, session and command. Only that worker uses it.
 type turn struct {
-	loopIndex int              // its index, or session.NoWorker
+	loopIndex int              // index of the worker's loop, or session.NoWorker
 	loop      *netio.Loop      // nil for a worker without a loop
-	tx        *keyspace.Txn    // the worker's way to the keys
+	tx        *keyspace.Txn    // the worker's handle on the keyspace
 	now       clock.UnixMilli  // the time of the running command, or else of the turn
-	ticking   bool             // the turn is a tick
-	session   *session.Session // whose requests the tick is running; nil between sessions
+	ticking   bool             // the turn is a tick, which runs client requests
+	session   *session.Session // the session being served; nil between sessions
 	command   *command.Ctx     // the running request, or the running command of its transaction
 	clock     clock.Clock
 	began     clock.Mono // when the turn began
-	// Next is the changes of the server's state that follow the beginning of the turn. Taking them so early means that
-	// they precede every test of that state, at no cost to a command that does not wait.
+	// next holds events that fire at the first changes of the server's state after the turn began. They are obtained
+	// before any check of that state, so no wake-up is lost, and commands that do not wait pay nothing.
 	next state.Events
 	preemption
 
@@ -46,20 +46,22 @@ func (t *turn) begin(l *netio.Loop) {
 	t.tx.SetNow(t.now)
 }
 
-// takeSharedTime fixes the instant of a command that has locked its partitions; see keyspace.Time.
+// takeSharedTime sets the command's time to the latest clock reading of any worker; see keyspace.Time. Call it after
+// locking the command's partitions.
 func (t *turn) takeSharedTime() {
 	t.tx.TakeSharedTime()
 	t.now = t.tx.Now()
 }
 
-// refreshTime is takeSharedTime after work that may have taken long.
+// refreshTime brings the time that all workers share up to date, and adopts it. Call it after work that may have taken
+// long.
 func (t *turn) refreshTime(mono clock.Mono) {
 	t.tx.Keyspace().Time.Millis(mono)
 	t.takeSharedTime()
 }
 
-// readClock is takeSharedTime for a transaction or script, which may ask for its instant in microseconds, and for a
-// command that has waited for all partitions.
+// readClock sets the command's time from a fresh reading of the wall clock. It is used for a transaction or script,
+// which may ask for the time in microseconds, and for a command that has waited for all partitions.
 func (t *turn) readClock() {
 	t.micros = t.tx.Keyspace().Time.Read()
 	if now := t.micros.Milli(); now != t.tx.Now() {
@@ -76,7 +78,7 @@ func (t *turn) wallTime(c *command.Ctx) clock.UnixMicro {
 	return t.micros
 }
 
-// unfreezeMicros makes the next call of wallTime read the clock. The time of the keys stays as it is.
+// unfreezeMicros makes the next call of wallTime read the clock. The time used for key expiry does not change.
 func (t *turn) unfreezeMicros() { t.micros = 0 }
 
 // owns reports whether the worker may use the connection of s: it belongs to the worker's loop, is not
@@ -85,8 +87,8 @@ func (t *turn) owns(s *session.Session) bool {
 	return s.Worker == t.loopIndex && s.Conn != nil && s.Conn.Loop() == t.loop && !t.handedOver
 }
 
-// promise says that the reply to the running request of s acknowledges a write; see netio.Conn.promise.
-// It does nothing for a blocked client of another loop, which gets its promise there, with its reply.
+// promise marks the reply to the running request of s as acknowledging a write; see netio.Conn.Promise. It does nothing
+// for a blocked client of another loop, because that loop marks the reply when it sends it.
 func (t *turn) promise(s *session.Session) {
 	switch {
 	case t.owns(s):
@@ -132,7 +134,7 @@ func (t *turn) endTick() {
 	t.deferred = t.deferred[:0]
 }
 
-// view is this worker's point of view, from which it describes sessions.
+// view returns the session.View with which this worker describes sessions, as in CLIENT LIST.
 func (t *turn) view() session.View {
 	v := session.View{Worker: t.loopIndex, Now: t.now, Running: t.session, Argv: t.command.Argv}
 	if t.handedOver {

@@ -6,8 +6,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// lock locks the partitions of the keys. A worker with a loop does not wait for a slow command. It gets
-// the end of the stall instead, and has then locked nothing.
+// lock locks the partitions of the keys. If a slow command holds one, a background worker blocks. A loop's worker
+// instead locks nothing, and returns an event that fires when it should retry.
 func (t *turn) lock(keys []keyspace.Key) event.Event {
 	if t.loop == nil {
 		t.tx.Lock(keys)
@@ -16,8 +16,8 @@ func (t *turn) lock(keys []keyspace.Key) event.Event {
 	return t.tx.Locks.LockUnlessStalled(keys)
 }
 
-// lockFor is lock for commands with these flags. A write also locks the partitions that the clients need which are
-// blocked on its keys. It can then serve them before it unlocks, so no other command comes in between.
+// lockFor is like lock, but if flags include command.Write, it also locks the partitions needed by clients that are
+// blocked on the keys. The write can then serve those clients before it unlocks, so no other command comes in between.
 func (t *turn) lockFor(flags command.Flag, keys []keyspace.Key) event.Event {
 	stall := t.lock(keys)
 	for !stall.Exists() && flags&command.Write != 0 && t.tx.Keyspace().WaitedFor() > 0 {
@@ -30,7 +30,8 @@ func (t *turn) lockFor(flags command.Flag, keys []keyspace.Key) event.Event {
 	return stall
 }
 
-// relock is lock for further keys. Other commands may run in between.
+// relock adds the partitions of more keys to those already locked. It may unlock first, so other commands may run in
+// between. Like lock, it may return an event instead of waiting for a slow command.
 func (t *turn) relock(more []keyspace.Key) event.Event {
 	if t.loop == nil {
 		t.tx.Relock(more)
@@ -39,7 +40,7 @@ func (t *turn) relock(more []keyspace.Key) event.Event {
 	return t.tx.RelockUnlessStalled(more)
 }
 
-// lockAll is lock for all partitions.
+// lockAll locks all partitions. Like lock, it may return an event instead of waiting for a slow command.
 func (t *turn) lockAll() event.Event {
 	if t.loop == nil {
 		t.tx.LockAll()
@@ -48,7 +49,7 @@ func (t *turn) lockAll() event.Event {
 	return t.tx.Locks.LockAllUnlessStalled()
 }
 
-// postAfter posts m to the worker's loop when e has fired. It is how work without a client waits.
+// postAfter posts m to the worker's loop when e has fired. Work that belongs to no request uses it to retry later.
 func (t *turn) postAfter(e event.Event, m any) {
 	loop := t.loop
 	e.Subscribe(func() { loop.Post(m) })

@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// TestWaitingTakesMemory has the commands count that a client has waiting: those of a
-// transaction however short they are, and the one that waits for a key.
+// TestWaitingTakesMemory checks that a client's memory includes its queued MULTI commands, however short, and a command
+// that is blocked on a key.
 func TestWaitingTakesMemory(t *testing.T) {
 	const commands, size = 10_000, 400_000
 	r := newRig(t, 1, clock.Real)
@@ -37,7 +37,7 @@ func TestWaitingTakesMemory(t *testing.T) {
 			measured <- w.turn.view().Usage(s).Memory - least
 		})
 		if beyond := <-measured; beyond < 0 {
-			t.Errorf("%d bytes less than are in use", -beyond)
+			t.Errorf("Usage.Memory is %d bytes below the expected minimum", -beyond)
 		}
 	}
 }

@@ -17,7 +17,8 @@ import (
 // worker locks. The price is that the result does not show one instant. In a transaction the reader has all worker
 // locks, and just keeps them.
 
-// withoutWorkerLock calls f, which may call visit. w has locked all partitions, or none.
+// withoutWorkerLock releases the worker lock while it calls f, so that f can visit other loops. If w has locked all
+// partitions, it keeps its locks instead. w must hold either all partitions or none.
 func (w *worker) withoutWorkerLock(f func()) {
 	if w.tx.Locks.All() {
 		f()
@@ -36,8 +37,9 @@ func (w *worker) visit(loop int, f func()) {
 	f()
 }
 
-// Inspection is the server while all workers are paused, except for slow commands. It is for reports such as INFO,
-// which have to answer during a slow command. Until Resume, the holder may read sessions and counters, but no keys.
+// Inspection gives access to the server while all workers are paused, except for slow commands. It is for reports such
+// as INFO, which have to answer during a slow command. Until Resume, the holder may read sessions and counters, but no
+// keys.
 type Inspection struct {
 	Tx     *keyspace.Txn
 	worker *worker
@@ -77,10 +79,10 @@ func (in Inspection) VisitLoops(f func(loop int)) {
 // sessionsPerVisit is how many sessions are read under a worker lock in one go. That takes some tens of microseconds.
 const sessionsPerVisit = 128
 
-// VisitSessions lets a command with the flag VisitsLoops read sessions of any loop. It calls read for each one that is
-// not closing, in order and under the session's worker lock. After each few, it calls process without any worker lock,
-// and says whether that call is the last. process may write the reply. With many sessions the command leaves its loop,
-// like a slow command.
+// VisitSessions lets a command with the flag VisitsLoops read sessions of any loop. It calls read for each session that
+// is not closing, in order and under the session's worker lock. After each batch, it calls process without any worker
+// lock; last marks the final batch. process may write the reply. With many sessions the command detaches, like a slow
+// command.
 func VisitSessions(
 	c *command.Ctx, sessions []*session.Session, read func(session.View, *session.Session), process func(last bool),
 ) {
@@ -99,9 +101,9 @@ func VisitSessions(
 	})
 }
 
-// readSome reads the first sessions, as far as they are on the loop whose worker lock the caller holds. It returns the
-// rest, and the loop to visit next. A move takes all worker locks, so any one of them is enough to read
-// Session.loopIndex.
+// readSome calls read for up to sessionsPerVisit leading sessions that belong to loop, whose worker lock the caller
+// holds. It returns the rest, and the loop to visit next. Moving a session takes all worker locks, so any one of them
+// is enough to read Session.Worker.
 func readSome(sessions []*session.Session, loop int, read func(*session.Session)) (rest []*session.Session, next int) {
 	for i, s := range sessions {
 		if s.Worker != loop || i == sessionsPerVisit {

@@ -11,9 +11,9 @@ import (
 
 // This file is the worker's side of a wait. The package comment has the overview, and package waits the protocol.
 
-// handlerWaits acts on the wait that a handler has returned, while the command's partitions are still locked. A command
-// that has begun waits from now on. The wait of a request that starts again is returned for awaitRestart, because the
-// worker may have to take its loop back first.
+// handlerWaits acts on the wait that a handler has returned, while the command's partitions are still locked. Usually
+// it blocks the client immediately. If the request is to restart from the beginning, it instead returns the wait for
+// awaitRestart, because the worker may have to rejoin its loop first.
 func (w *worker) handlerWaits(wait *command.Wait, began clock.Mono) error {
 	c := &w.frame.ctx
 	invariant.Assert(c.Budget().Closed(), "W2: a waiting request holds a budget")
@@ -35,26 +35,28 @@ func (w *worker) awaitRestart(r *request, wait *command.Wait) {
 	w.messages.mailbox.catchUp(r.session)
 }
 
-// prepareRetry precedes the handler of a request that has waited, and now has its partitions.
+// prepareRetry restores the saved state of a request that restarts after a wait. It is called just before the handler,
+// with the partitions locked.
 func prepareRetry(c *command.Ctx, r *waits.Request) {
-	if !c.Spec.Brief(len(c.Argv)) { // it may run long, and nobody has to hold back for it meanwhile
+	if !c.Spec.Brief(len(c.Argv)) { // the command may run long, so stop making others wait for it
 		r.ResetAge()
 	}
 	restoreCommand(c, r)
 }
 
-// endRetry follows the last try of a request that has waited.
+// endRetry clears the wait state of s after a restarted request has made its final attempt.
 func (w *worker) endRetry(s *session.Session) {
 	s.Set(session.Retrying, false)
 	w.blocked.forget(s)
 }
 
-// holdBack returns a wait if the request might be one slow command too many, and otherwise nil.
+// holdBack returns a wait if a potentially slow request must let an older request go first, or is a long read on a loop
+// with too many detached commands. Otherwise it returns nil.
 //
-// A request that meets a stalled partition is parked, and not queued on the lock. In a queue it would keep its other
-// partitions, and spread the stall to their keys. The price is that slow commands which follow each other could
-// overtake it for ever. So after its second stall, the clients whose last command was slow have to wait for it. If that
-// does not help, every command that might be slow has to.
+// A request that finds a partition held by a slow command retries later instead of queueing on the lock. In a queue it
+// would keep its other partitions, and block their keys too. The price is that a series of slow commands could starve
+// it. So after its second failed attempt, the clients whose last command was slow have to wait for it. If that does not
+// help, every command that might be slow has to.
 func (w *worker) holdBack(c *command.Ctx, s *session.Session) *command.Wait {
 	if c.Spec.Brief(len(c.Argv)) || !c.Spec.UsesData() {
 		return nil

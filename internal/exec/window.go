@@ -24,13 +24,13 @@ const (
 	maxWindowKeys     = 128
 )
 
-// request is a parsed command line that waits for its turn.
+// request is a parsed command line in a window.
 type request struct {
 	session    *session.Session
-	spec       *command.Spec // the command or container that it names; nil if unknown
+	spec       *command.Spec // the top-level command named by argv[0]; nil if unknown
 	err        error         // a protocol error in place of a command
-	start, end int           // its offsets in the connection's input
-	hashed     bool          // Window.keysOf has all of its keys
+	start, end int           // the request's byte range in the connection's input
+	hashed     bool          // window.keysOf returns all of the request's keys
 
 	firstArg, argCount int32
 	firstKey, keyCount int32
@@ -74,9 +74,8 @@ func (win *window) Request(i int) (*session.Session, *command.Spec, int, []keysp
 	return r.session, r.spec, int(r.argCount), win.keysOf(r)
 }
 
-// fill replaces the window with the next requests of the ready connections, and starts
-// to prefetch their keys. maxBulk is the longest argument allowed, in bytes. Fill
-// returns the connections that may have more requests.
+// fill replaces the window with the next requests of the ready connections, and starts to prefetch their keys. maxBulk
+// is the longest argument allowed, in bytes. It returns the connections that may have more requests.
 func (win *window) fill(ready []*netio.Conn, maxBulk int) []*netio.Conn {
 	win.clear()
 	for len(ready) > 0 && win.parse(session.Of(ready[0]), maxBulk) {
@@ -92,13 +91,13 @@ func (win *window) clear() {
 	win.prefetch.reset()
 }
 
-// full reports whether the window has to end.
+// full reports whether the window has reached its limit of requests or keys.
 func (win *window) full() bool {
 	return len(win.requests) == maxWindowRequests || len(win.keys) >= maxWindowKeys
 }
 
-// addParsed appends a request that was parsed elsewhere. spec may be nil. Clear, addParsed and prefetchBuckets
-// together take the place of fill.
+// addParsed appends a request that was parsed elsewhere. spec may be nil. Apply workers call clear, addParsed and
+// prefetchBuckets in place of fill.
 func (win *window) addParsed(s *session.Session, spec *command.Spec, argv [][]byte) {
 	win.args = append(win.args, argv...)
 	win.add(s, spec, len(win.args)-len(argv), 0)
@@ -158,7 +157,7 @@ func (win *window) add(s *session.Session, spec *command.Spec, firstArg, start i
 	argv := win.args[firstArg:]
 	r := win.grow(s, start)
 	r.firstArg, r.argCount = int32(firstArg), int32(len(argv))
-	if spec == nil && s.Is(session.Shard) { // it does not know of rename-command
+	if spec == nil && s.Is(session.Shard) { // other shards use the names from before rename-command
 		spec = win.table.LookupReplayed(argv[0])
 	}
 	r.spec = spec
@@ -218,10 +217,10 @@ func (win *window) dropWaiting() {
 	win.requests = win.requests[:win.running+1]
 }
 
-// maxKeptWindowArgs is how many arguments and keys a window keeps room for between ticks.
+// maxKeptWindowArgs is the largest capacity, in elements, of the buffers that a window keeps between ticks.
 const maxKeptWindowArgs = 16 << 10
 
-// trim frees the room that a huge request needed.
+// trim frees the buffers that a huge request has grown.
 func (win *window) trim() {
 	win.finder.Trim()
 	if cap(win.args) > maxKeptWindowArgs {

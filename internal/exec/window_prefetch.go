@@ -24,9 +24,9 @@ const elementDistance = 10
 // prefetcher remembers how far each stage of prefetching has come.
 type prefetcher struct {
 	hints            []keyspace.Hint // parallel to window.keys
-	records, chained int             // indexes into places
+	records, chained int             // next index in hints for each of these stages
 
-	hasElements                    bool // some request looks into a value
+	hasElements                    bool // some request accesses the contents of a value
 	elementBuckets, elementRecords int  // indexes into window.requests
 }
 

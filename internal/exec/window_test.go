@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// fill returns how many of the sessions may have more requests.
+// fill fills win from the sessions' input, and returns how many of them may have more requests.
 func fill(win *window, sessions ...*session.Session) int {
 	var ready []*netio.Conn
 	for _, s := range sessions {

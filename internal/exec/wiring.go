@@ -46,7 +46,8 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
 	w.multi = multiExecutor{w: w, frame: w.initFrame(new(frame), &w.output.writer, command.FromTransaction)}
 	w.scripts = ScriptHost{w: w, frame: w.initFrame(new(frame), new(resp.Writer), command.FromScript)}
 	w.blocked = blockedClients{w: w, frame: w.initFrame(new(frame), new(resp.Writer), 0)}
-	// A blocked command is served within another client's command, and so is never preempted.
+	// w.blocked.frame gets no turn: a blocked command is served within another client's command, and so is never
+	// preempted.
 	w.frame.turn, w.multi.frame.turn, w.scripts.frame.turn = &w.turn, &w.turn, &w.turn
 	return w
 }
@@ -61,7 +62,7 @@ func (w *worker) joinLoop(l *loop) {
 	w.longRead = longRead{w: w}
 	w.settings.EndSlice = func(c *command.Ctx) error {
 		if c != &w.frame.ctx {
-			return nil // a blocked command that runs again is in no tick of its own
+			return nil // only a top-level request can detach, not a resumed blocked command
 		}
 		return w.longRead.endSlice(w.frame.session)
 	}
@@ -76,25 +77,25 @@ func (w *worker) initFrame(f *frame, out *resp.Writer, origin command.Origin) *f
 	return f
 }
 
-// MakeRoom implements admission.worker. Clients hear of evicted keys before the reply.
+// MakeRoom implements admission.Worker. Notifications about evicted keys are delivered before the reply.
 func (w *worker) MakeRoom() (enough bool, wait *command.Wait) {
 	enough, wait = w.engine.Evictor.Evict(&w.frame.ctx, w.sampler)
 	w.messages.mailbox.deliver()
 	return enough, wait
 }
 
-// Authorize implements admission.worker.
+// Authorize implements admission.Worker.
 func (w *worker) Authorize(r *admission.Request, db int, in acl.Context) (acl.Denial, bool) {
 	return w.acl.authorize(r.Session, r.Spec, r.Argv, db, in)
 }
 
-// TierFails implements admission.worker.
+// TierFails implements admission.Worker.
 func (w *worker) TierFails() bool { return w.engine.Host.Tier.State() == stats.TierFailing }
 
-// DiskError implements admission.worker.
+// DiskError implements admission.Worker.
 func (w *worker) DiskError() error { return w.engine.Persistence.DiskError() }
 
-// ScriptAccess implements admission.worker.
+// ScriptAccess implements admission.Worker.
 func (w *worker) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
 	if w.engine.Scripts == nil {
 		return 0

@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// worker executes commands for one loop, or runs one slow command beside it. It owns one of
-// each part, and connects them.
+// worker executes commands for an event loop, a background service or a replay. It holds its own state for each stage
+// of a request. During a slow command it hands its loop to a spare worker.
 type worker struct {
 	tx    *keyspace.Txn
 	turn  turn
@@ -28,7 +28,7 @@ type worker struct {
 	output    output
 	stats     measure.Recorder
 
-	// The parts that run further commands.
+	// The components that run nested commands, each in its own frame.
 	multi   multiExecutor
 	scripts ScriptHost
 	blocked blockedClients
@@ -56,7 +56,7 @@ func (w *worker) beginTurn(l *netio.Loop) {
 	w.prepareTurn(l)
 }
 
-// prepareTurn is beginTurn for a worker whose worker lock is held already.
+// prepareTurn starts a turn on l by reading the clock and the settings. The caller already holds the worker lock.
 func (w *worker) prepareTurn(l *netio.Loop) {
 	if w.turn.loop != l {
 		w.loop.net.Store(l)
@@ -85,7 +85,8 @@ func (w *worker) configure() {
 	w.stats.Configure()
 }
 
-// trustInput lifts the limits on input for this turn. What was accepted once is not judged again.
+// trustInput lifts the limits on input for this turn, because replayed commands were already accepted when they first
+// ran.
 func (w *worker) trustInput() { w.settings.MaxBulk, w.settings.Dump.Relaxed = math.MaxInt64, true }
 
 // loopSessions returns the sessions of the worker's loop.

@@ -19,7 +19,7 @@ import (
 // [WorldOf]. It is valid only on that goroutine, and until the callback or the handler returns.
 type World struct {
 	// Tx has all partitions locked; do not lock or unlock it. Select a database before using keys. To change data, use
-	// Run: a change through tx reaches neither the AOF nor the replicas.
+	// Run: a change through Tx reaches neither the AOF nor the replicas.
 	Tx *keyspace.Txn
 
 	worker     *worker

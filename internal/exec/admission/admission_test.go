@@ -102,7 +102,7 @@ func TestOrder(t *testing.T) {
 	exectest.Equal(t, "number of checks", len(reasons), int(admission.Pause)+1)
 	for i, reason := range reasons {
 		step := admission.Step(i)
-		// These two would turn Memory off.
+		// Busy and Exclusive disable the Memory check, so set them only for later steps.
 		r.State.Set(state.Busy, step > admission.Memory && step <= admission.Busy)
 		r.State.Set(state.Exclusive, step > admission.Memory && step <= admission.Exclusive)
 		exectest.Contains(t, fmt.Sprint("step ", i), r.Admission.Admit(s, spec, argv, nil), reason.refusal)
@@ -176,7 +176,7 @@ func TestAfterWaitEvictsNothing(t *testing.T) {
 	s := r.Connect()
 	spec, argv := r.Parse("flushall")
 	r.makeRoom = func() (bool, *command.Wait) {
-		t.Error("eviction with all partitions entered")
+		t.Error("MakeRoom was called with all partitions locked")
 		return true, nil
 	}
 	r.State.Set(state.MemoryLimit|state.WritesHeld, true)

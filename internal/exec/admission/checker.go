@@ -18,8 +18,8 @@ type Check func(r *Request) error
 type Services struct {
 	installed uint32 // bit i: checks[i] is not nil
 	checks    [steps]Check
-	changes   uint32            // calls of SetRouting
-	plain     *hashslot.SlotSet // see SetRouting
+	changes   uint32            // number of SetRouting calls so far
+	plain     *hashslot.SlotSet // slots whose single-key commands skip the Cluster check
 }
 
 // Set installs a check at its place in the order, or removes it if check is nil. The
@@ -39,8 +39,8 @@ func (s *Services) Set(step Step, check Check) {
 type Worker interface {
 	// Authorize applies the ACL rules to r in database db, and records a denial in ACL LOG.
 	Authorize(r *Request, db int, in acl.Context) (denial acl.Denial, ok bool)
-	// MakeRoom evicts keys if necessary and reports whether there is enough memory. If not, it may return a wait
-	// after which there can be more: for a slow command that has stopped the eviction, or for the tier.
+	// MakeRoom evicts keys if necessary and reports whether there is enough memory. If not, it may return a wait for
+	// whatever delays freeing memory: a slow command that blocks eviction, or the disk tier.
 	MakeRoom() (enough bool, wait *command.Wait)
 	// TierFails reports whether writes to the disk tier are failing.
 	TierFails() bool
@@ -60,14 +60,14 @@ type Checker struct {
 	state    *state.State
 	config   *config.Store
 	began    clock.Mono   // start of the worker's turn
-	next     state.Events // the first changes of the state after that start
+	next     state.Events // fire when the server's state changes after began
 
 	request     Request
 	script      command.Spec // stands for the script in AdmitScript
 	outOfMemory bool
-	roomWait    *command.Wait // from MakeRoom, for the running command
+	roomWait    *command.Wait // the wait that MakeRoom returned for the running command
 	onlyReads   bool          // this tick has checked the memory, and admitted nothing but reads since
-	// Conditions rarely change between commands, so the steps that they fire are cached.
+	// firing caches the checks that apply under conditions, which rarely change between commands.
 	conditions trigger
 	firing     []Step
 }
@@ -96,7 +96,7 @@ func addsNoData(spec *command.Spec) bool {
 // command.ErrHTTP or the reply error.
 func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, lineErr error) error {
 	if !s.LoggedIn() && lineErr != command.ErrHTTP && (spec == nil || !spec.Is(command.NoAuth)) {
-		return command.ErrNoAuth // a stranger does not learn which commands exist
+		return command.ErrNoAuth // do not reveal which commands exist before authentication
 	}
 	if lineErr != nil {
 		return lineErr
@@ -113,7 +113,7 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 			return err
 		}
 		if step == Memory && (changes != c.services.changes || c.outdated()) {
-			// Eviction may have let others lock all partitions.
+			// During eviction, another worker may have stopped the world and changed which checks apply. Start over.
 			return c.Admit(s, spec, argv, nil)
 		}
 	}
@@ -142,8 +142,7 @@ func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv []
 	return c.admitQueuedScripts(Request{Session: s, Spec: spec})
 }
 
-// admitQueuedScripts refuses an EXEC as a whole if it would be refused a write, and one of its
-// scripts declares writes.
+// admitQueuedScripts refuses a whole EXEC if one of its scripts declares writes while a service refuses writes.
 func (c *Checker) admitQueuedScripts(r Request) error {
 	if c.services.installed == 0 || r.Queue() == nil {
 		return nil
@@ -156,8 +155,8 @@ func (c *Checker) admitQueuedScripts(r Request) error {
 	return nil
 }
 
-// AdmitScript asks the services about a script that is about to start. It counts as a command
-// with the flags that it declares: Write, Stale, both or none.
+// AdmitScript runs the replication checks for a script that is about to start. The script counts as a command with the
+// flags that it declares: Write, Stale, both or none.
 func (c *Checker) AdmitScript(s *session.Session, declared command.Flag) error {
 	if c.services.installed == 0 || s.Is(session.Internal) {
 		return nil
@@ -241,32 +240,33 @@ func (c *Checker) run(step Step, r Request) error {
 // NoSlot is the hash slot of a request without keys.
 const NoSlot = -1
 
-// Routing is what the check Cluster remembers about a worker's running request.
+// Routing is what the Cluster admission check records about a worker's running request.
 type Routing struct {
-	Slot int // or NoSlot
-	// Recheck asks for AdmitAfterWait once the request has locked its partitions, however few.
+	Slot int // the request's hash slot, or NoSlot
+	// Recheck makes the worker call AdmitAfterWait after locking, even if the request locks only some partitions.
 	Recheck bool
 	// SingleSlotScript says that the running script has promised to use only one slot.
 	SingleSlotScript bool
-	Keys             command.KeyFinder // for the commands of a transaction or script
+	Keys             command.KeyFinder // finds the keys of commands in a transaction or script
 }
 
-// SetRouting is Set for the check Cluster. Admit does not call it for a client's command whose
-// only key is in one of the plain slots. Call it again whenever the verdicts may have changed.
+// SetRouting installs check as the Cluster step, like Set. As a fast path, Admit skips the check for a client's command
+// whose only key is in one of the slots in plain. Call SetRouting again whenever the check's results may have changed.
 func (s *Services) SetRouting(check Check, plain *hashslot.SlotSet) {
 	s.Set(Cluster, check)
 	s.plain = plain
 	s.changes++
 }
 
-// servesPlainly reports whether the running request needs no routing.
+// servesPlainly reports whether the running request can skip the Cluster check: its only key is in a fast-path slot
+// (see SetRouting), and the server holds its lease.
 func (c *Checker) servesPlainly(s *session.Session) bool {
 	plain := c.services.plain
 	if plain == nil || len(c.ctx.Keys) != 1 || s.Is(session.SlotImport|session.Relayed) {
 		return false
 	}
 	if s.Is(session.InMulti) && c.ctx.Spec.Name == "exec" {
-		return false // its queued commands have keys too
+		return false // the keys of the queued commands need routing too
 	}
 	c.Slot = c.ctx.Keys[0].Slot()
 	return plain.Has(c.Slot) && c.leased(s)

@@ -20,7 +20,7 @@ func checkStopping(_ *Checker, r *Request) error {
 	return r.Pause()
 }
 
-// checkProtected guards the commands that can do anything.
+// checkProtected enforces enable-debug-command and enable-module-command.
 func checkProtected(c *Checker, r *Request) error {
 	setting, name := config.EnableDebugCommand, "debug"
 	if strings.HasPrefix(r.Spec.Name, "module") {
@@ -46,7 +46,8 @@ func checkNoMulti(c *Checker, r *Request) error {
 	return nil
 }
 
-// changesShared reports whether a quorum group commits a command on its own, before any member runs it.
+// changesShared reports whether a command changes the settings or users that a quorum group shares. The group commits
+// such a command separately, before any member runs it.
 func changesShared(spec *command.Spec) bool {
 	switch spec.Name {
 	case "config|set", "acl|setuser", "acl|deluser", "acl|load":
@@ -79,13 +80,15 @@ func checkPermission(c *Checker, r *Request) error {
 	return nil
 }
 
-// checkMemory makes room, and refuses a command that needs memory if there is none.
+// checkMemory evicts keys if necessary. If the server is still over maxmemory, it delays or refuses a command that
+// needs memory.
 func checkMemory(c *Checker, r *Request) error {
 	if c.state.Any(state.Busy | state.Exclusive) {
 		return nil // a transaction with all partitions may be halfway done
 	}
 	enough, wait := c.worker.MakeRoom()
-	// A request that has waited for its values must not lose them to faster writers, again and again.
+	// Admit a request whose cold values have just been read. Another wait would drop them, and faster writers could
+	// starve the request that way.
 	if wait != nil && wait.Reason == command.ForDisk && r.hasFetched() {
 		enough = true
 	}
@@ -101,10 +104,11 @@ func checkMemory(c *Checker, r *Request) error {
 	return nil
 }
 
-// AdmitRecall follows the admission of a request that turns out to need cold values. A write such as LPOP may run above
-// maxmemory, but it brings its whole value into memory. So it waits for the tier like any other write.
+// AdmitRecall is an extra check for an admitted request that turns out to need cold values. A write such as LPOP may
+// run above maxmemory, but it brings its whole value into memory. So it waits for the disk tier like any other write.
 //
-// It is refused only if the disk fails writes. In a tier that is merely full, the value leaves room for another.
+// The request is refused only if disk writes are failing. If the tier is merely full, recalling the value frees disk
+// space for another one.
 func (c *Checker) AdmitRecall(s *session.Session, spec *command.Spec, argv [][]byte) error {
 	r := Request{Session: s, Spec: spec, Argv: argv}
 	switch {
@@ -156,11 +160,12 @@ func checkBusy(c *Checker, r *Request) error {
 	return c.state.BusyError()
 }
 
-// helloChannel is where Sentinels greet each other, on the connections that carry their pings too.
+// helloChannel is the channel on which Sentinels announce themselves. They publish to it over the same connection as
+// their PINGs.
 const helloChannel = "__sentinel__:hello"
 
-// checkExclusive parks whatever could see the half-done work of a slow command that has all partitions. Once
-// a script is Busy, that check has decided.
+// checkExclusive delays any command that could see the half-done work of a slow command that holds all partitions. In
+// state.Busy it leaves the decision to checkBusy.
 func checkExclusive(c *Checker, r *Request) error {
 	usesChannel := r.Spec.Name == "publish" || r.Spec.Name == "subscribe" && len(r.Argv) == 2
 	isHello := usesChannel && string(r.Argv[1]) == helloChannel
@@ -212,7 +217,7 @@ func PassesPause(s *state.State, channel []byte) bool {
 // As in Valkey, a pause of all commands includes CLIENT UNPAUSE.
 func checkPause(c *Checker, r *Request) error {
 	if r.Session.Is(session.Replica) {
-		return nil // a pause often waits for its acknowledgement
+		return nil // a paused primary often waits for a replica's acknowledgement
 	}
 	until, all := c.state.PausedUntil()
 	paused := c.ctx.Tx.Now() < until
@@ -232,8 +237,9 @@ func checkPause(c *Checker, r *Request) error {
 	return r.Pause()
 }
 
-// untilUnpaused returns a wait that only the end of CLIENT PAUSE wakes. Whoever paused the server may demote it first,
-// and then disconnect the writers so that they look for the new primary. An earlier try would give them an error.
+// untilUnpaused returns a wait that only the end of CLIENT PAUSE wakes. The client that paused the server may demote it
+// first, and then disconnect the writers so that they look for the new primary. Retrying earlier would give them an
+// error.
 func (c *Checker) untilUnpaused() *command.Wait {
 	return &command.Wait{Reason: command.ForPause, Until: c.next.Unpaused}
 }
@@ -248,7 +254,7 @@ func requestMayWrite(c *Checker, r *Request) bool {
 // mayWrite reports whether a command line may change data, as far as it declares.
 func mayWrite(c *Checker, spec *command.Spec, argv [][]byte) bool {
 	if spec.Name == "script|load" || spec.Name == "script|flush" {
-		return c.config.InGroup() // whose members share the loaded scripts
+		return c.config.InGroup() // a quorum group replicates its loaded scripts
 	}
 	if !spec.RunsScript() || spec.Is(command.ReadOnly) {
 		return spec.Any(command.Write | command.MayReplicate)

@@ -1,4 +1,4 @@
 package admission
 
-// StepsFor lets tests see how much work a command causes.
+// StepsFor lets tests see which checks run for a command.
 var StepsFor = (*Checker).stepsFor

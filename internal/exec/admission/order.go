@@ -16,14 +16,14 @@ import (
 	"sigrun/internal/exec/state"
 )
 
-// Step is the place of a check in the order.
+// Step identifies an admission check. Checks run in ascending order of Step.
 type Step uint8
 
 // The checks, in the order in which a command meets them. Authentication and the
 // errors of the command line itself come before all of them.
 const (
 	Stopping    Step = iota // the server is shutting down
-	Group                   // service: a member of a quorum group does not lead
+	Group                   // service: this quorum group member is not the leader
 	Protected               // enable-debug-command, enable-module-command
 	ReplayOnly              // the command is meant for replicas
 	NoMulti                 // the command is not allowed in MULTI
@@ -34,7 +34,7 @@ const (
 	Disk                    // a write to disk failed
 	MinReplicas             // service: min-replicas-to-write
 	ReadOnly                // service: replica-read-only
-	Subscribed              // a RESP2 subscriber may do little else
+	Subscribed              // a RESP2 subscriber may run only a few commands
 	Stale                   // service: replica-serve-stale-data
 	Loading                 // the data set is being loaded
 	Busy                    // a script is slow
@@ -52,9 +52,9 @@ const writesHeld = state.WritesHeld | state.Throttled
 // row says when a check runs.
 type row struct {
 	when      trigger
-	check     func(c *Checker, r *Request) error // nil if a service brings it
-	afterWait bool                               // also after the command waited for all partitions
-	inScript  bool                               // also for the commands that a script calls
+	check     func(c *Checker, r *Request) error // nil if a service installs the check
+	afterWait bool                               // AdmitAfterWait repeats the check
+	inScript  bool                               // the check also applies to commands called by scripts
 }
 
 var rows = [steps]row{
@@ -89,7 +89,7 @@ type trigger struct {
 	services uint32 // bit i: a service has installed a check at Step i
 }
 
-// anyTrigger is the conditions of all rows together.
+// anyTrigger is the union of the triggers of all checks.
 var anyTrigger = func() (all trigger) {
 	for _, r := range rows {
 		all.server |= r.when.server

@@ -8,12 +8,12 @@ import (
 	"sigrun/internal/exec/state"
 )
 
-// Request is a command line that wants to run. A check must not keep it.
+// Request is a command line that is being checked for admission. A check must not keep it.
 type Request struct {
 	Session  *session.Session
 	Spec     *command.Spec
 	Argv     [][]byte
-	InScript bool         // a script calls it
+	InScript bool         // the command was called by a script
 	Ctx      *command.Ctx // the client's request: for a command in a script, the EVAL or EXEC around it
 	Routing  *Routing
 
@@ -31,7 +31,7 @@ func (r *Request) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
 	return r.checker.worker.ScriptAccess(spec, argv)
 }
 
-// Pause returns the verdict that r has to wait for the next state.State.Changed.
+// Pause returns a wait that delays r until the server's state next changes; see state.State.Changed.
 func (r *Request) Pause() *command.Wait {
 	return &command.Wait{Reason: command.ForPause, Until: r.checker.next.Change}
 }

@@ -16,7 +16,7 @@ import (
 type loop struct {
 	t      testing.TB
 	server *netio.Server
-	bell   net.Conn      // a byte on it starts a tick
+	bell   net.Conn      // writing a byte to this connection starts a tick
 	baton  chan struct{} // passes control between the test and Tick
 	opened *netio.Conn   // the latest connection
 	posted []any
@@ -69,7 +69,8 @@ type remote struct {
 
 func (r remote) RemoteAddr() net.Addr { return r.addr }
 
-// endMark follows the output that a test waits for, so it can also tell that there is none.
+// endMark is sent after a client's output, so that a test knows when it has read everything, even if there was no
+// output.
 var endMark = []byte("\x00end\x00")
 
 // readToMark reads up to endMark or to the end of the connection.

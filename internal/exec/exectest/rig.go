@@ -1,7 +1,7 @@
 // Package exectest gives a test real sessions on an event loop that it controls, without an engine.
 //
-// The test always stands inside a tick of one loop, and holds that loop's worker lock. The clock and
-// the loop move only when it says so. Commands are written as words between spaces.
+// The test always runs inside a tick of one loop, and holds that loop's worker lock. The clock and the loop advance
+// only when the test asks. Commands are written as space-separated words.
 package exectest
 
 import (
@@ -36,7 +36,7 @@ import (
 // Start is the time at which every Rig begins, in Unix milliseconds.
 const Start = 1_700_000_000_000
 
-// Rig is the surroundings of one worker. It has two databases.
+// Rig is a test fixture with all that one worker needs: a loop, sessions, and a keyspace with two databases.
 type Rig struct {
 	Clock    *clock.Manual
 	Config   *config.Store
@@ -59,8 +59,8 @@ type Rig struct {
 	clients map[*session.Session]net.Conn
 }
 
-// New returns a Rig that ends with the test. Its second roster belongs to no loop. Its table has the
-// commands of the catalog, and those of moreRows.
+// New returns a Rig that is closed when the test ends. Sessions.ByLoop has a second entry that no loop serves. The
+// command table has the commands of the catalog, plus moreRows.
 func New(t testing.TB, moreRows ...*command.Spec) *Rig {
 	r := &Rig{
 		t: t, Clock: clock.NewManual(Start * 1000), Config: config.New(config.Options{}),
@@ -93,7 +93,7 @@ func (r *Rig) buildTable(rows []*command.Spec) {
 	maps.Copy(r.Handlers, listcmd.Handlers())
 	all := map[string]command.Handler{}
 	for _, row := range rows {
-		if row.Name == "sentinel" { // ACL rules do not know it
+		if row.Name == "sentinel" { // ACL rules do not cover SENTINEL
 			continue
 		}
 		for _, spec := range append([]*command.Spec{row}, row.Sub...) {
@@ -105,7 +105,7 @@ func (r *Rig) buildTable(rows []*command.Spec) {
 	testkit.NoError(r.t, err)
 }
 
-// caller lets handlers block, which they do only for a client.
+// caller is a stub command.Caller. Handlers block only if their context has a Caller.
 type caller struct{}
 
 func (caller) Unsent() int                 { return 0 }
@@ -132,7 +132,7 @@ func (r *Rig) beginTick() {
 func (r *Rig) endTick() {
 	r.beforeEnd()
 	for s := range r.clients {
-		s.Conn.In = nil // a test sets it in place of sending
+		s.Conn.In = nil // tests assign Conn.In directly instead of sending input
 	}
 }
 
@@ -149,7 +149,7 @@ func (r *Rig) NextTick(d time.Duration) (posted []any) {
 // Connect returns the session of a new client on this machine. It begins a new tick.
 func (r *Rig) Connect() *session.Session { return r.ConnectFrom("127.0.0.1") }
 
-// ConnectFrom is Connect for a client at an IPv4 address.
+// ConnectFrom returns the session of a new client at the given IPv4 address. It begins a new tick.
 func (r *Rig) ConnectFrom(ip string) *session.Session {
 	var conn *netio.Conn
 	var client net.Conn
@@ -187,7 +187,7 @@ func (r *Rig) User(name, rules string) *acl.User {
 	return r.Sessions.Users.Commit(edit)
 }
 
-// Parse returns the row and the arguments of a valid command line.
+// Parse returns the Spec and the arguments of a valid command line.
 func (r *Rig) Parse(line string) (*command.Spec, [][]byte) {
 	r.t.Helper()
 	argv := bytes.Fields([]byte(line))

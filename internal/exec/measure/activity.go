@@ -7,14 +7,14 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// activity tells what a worker has done since the history last asked.
+// activity holds what Recorder.Drain needs to report a worker's activity since the previous Drain.
 type activity struct {
-	commands []*commandActivity // by Spec.ID; nil until a command has run
-	keys     keyspace.Stats     // at that time
+	commands []*commandActivity // indexed by Spec.ID; nil for a command that has not run
+	keys     keyspace.Stats     // the keyspace counters at the last Drain
 }
 
 type commandActivity struct {
-	drained   stats.Command // the counts at that time
+	drained   stats.Command // the command's counters at the last Drain
 	durations history.Durations
 }
 
@@ -25,7 +25,7 @@ func (a *activity) of(id int) *commandActivity {
 	return a.commands[id]
 }
 
-// reset follows a reset of the counts.
+// reset clears the saved counters. Call it when the Recorder's own counters are reset.
 func (a *activity) reset() {
 	clear(a.commands)
 	a.keys = keyspace.Stats{}
@@ -61,7 +61,8 @@ func (r *Recorder) Drain(sum *history.Activity) {
 	r.activity.keys = now
 }
 
-// increase is 0 for a count that has fallen, as the hits do when those of the console are taken back.
+// increase returns now - before, or 0 if the counter has fallen. Hits can fall because WithoutHits subtracts those of
+// the console.
 func increase(before, now uint64) float64 { return float64(now - min(before, now)) }
 
 func classOf(spec *command.Spec) history.Metric {

@@ -36,7 +36,7 @@ func (m *Server) AuditCounts() (written, dropped int64) {
 	return 0, 0
 }
 
-// AuditSuppressed returns how many refusals were only counted.
+// AuditSuppressed returns how many refusals were counted but, because of rate limiting, not written to the audit file.
 func (m *Server) AuditSuppressed() int64 {
 	if a := m.auditor.Load(); a != nil {
 		return a.file.Suppressed()
@@ -83,8 +83,8 @@ func (r *Recorder) AuditCertificate(s *session.Session, name string, ok bool) {
 	}
 }
 
-// AuditUser records what a user may do from now on. The line of the command cannot tell that: rules add up, ACL LOAD
-// names none, and the followers of a group see no command at all.
+// AuditUser records a user's permissions after a change. The audit entry of the command cannot show them: rules are
+// cumulative, ACL LOAD has no rules as arguments, and the followers of a quorum group see no command at all.
 func (m *Server) AuditUser(change acl.Change) {
 	a := m.auditor.Load()
 	if a == nil || a.events&config.AuditAdmin == 0 {
@@ -94,7 +94,7 @@ func (m *Server) AuditUser(change acl.Change) {
 		Time: m.Clock.Wall(), Kind: "admin", Result: "ok", Cmd: "user changed",
 		Args: [][]byte{[]byte(change.Name)}, Rights: change.Rights,
 	}
-	if acl.IsPasswordRule(e.Args[0]) { // the operator has forgotten the name
+	if acl.IsPasswordRule(e.Args[0]) { // the name was omitted, so a password was taken for it
 		e.Args[0] = []byte("(redacted)")
 	}
 	switch {
@@ -150,7 +150,9 @@ func (r *Recorder) audit(c *command.Ctx, s *session.Session, result string, refu
 func secretsOf(c *command.Ctx, result string) command.Secrets {
 	var marked command.Secrets
 	switch c.Spec.Name {
-	case "acl|setuser", "acl|deluser": // they hide all arguments from the logs that clients can read
+	// These commands mark all arguments as secret, for the logs that clients can read. The audit file hides only the
+	// passwords.
+	case "acl|setuser", "acl|deluser":
 		if accepted := result == "ok" || result == "pending"; !accepted {
 			return c.Outcome.Secrets // an invalid name or rule may hold a misplaced password
 		}
@@ -169,11 +171,11 @@ func secretsOf(c *command.Ctx, result string) command.Secrets {
 	return marked
 }
 
-// allowRefusal reports whether a refusal gets a line, or is only counted. Anybody could fill the
-// disk otherwise.
+// allowRefusal reports whether a refusal is written to the audit file, or only counted. Without this rate limit, any
+// client could fill the disk.
 func (a *auditor) allowRefusal(s *session.Session, kind, result string) bool {
 	if result == "NOAUTH" {
-		if s.Is(session.AuditedNoAuth) { // a client that lacks a password must not use up the lines of its host
+		if s.Is(session.AuditedNoAuth) { // one client must not use up its host's quota of audit lines
 			a.file.CountRefusal(kind, s.Addr())
 			return false
 		}
@@ -192,7 +194,7 @@ func isDenial(spec *command.Spec, result string, refused bool) bool {
 // kind is the first wanted kind of event that fits the command, or "".
 func (a *auditor) kind(c *command.Ctx, denied bool) string {
 	spec := c.Spec
-	inScript := c.Origin == command.FromScript // the line of the script stands for its reads and writes
+	inScript := c.Origin == command.FromScript // the script's audit entry covers its reads and writes
 	for _, k := range []struct {
 		bit  int64
 		name string

@@ -38,7 +38,7 @@ func isPoll(c *command.Ctx, s *session.Session) bool {
 	return size <= maxPollSize
 }
 
-// WithoutHits calls run, and takes back the hits and misses that it has counted in t.
+// WithoutHits calls run, and then subtracts the keyspace hits and misses that run added to t.Stats.
 func WithoutHits(t *keyspace.Txn, run func()) {
 	before := t.Stats
 	run()

@@ -10,9 +10,9 @@ import (
 type Cycles struct {
 	Longest  int64 // the longest tick
 	Requests int64 // the most requests in one tick
-	Ticks    int64 // all ticks
+	Ticks    int64 // total time spent in ticks
 	Durable  int64 // the part of Ticks that went into writing the AOF
-	Crons    int64 // all crons
+	Crons    int64 // total time spent in crons
 }
 
 // cycles is one loop's part of Cycles. Only that loop adds to it.
@@ -26,7 +26,7 @@ func (c *cycles) reset() {
 	}
 }
 
-// Ticked records a tick. elapsed is its whole time, and includes durableNanos.
+// Ticked records a tick. elapsed is its whole duration, including durableTime, the time spent writing the AOF.
 func (r *Recorder) Ticked(requests int, elapsed, durableTime time.Duration) {
 	c := &r.cycles
 	if n := int64(requests); n > c.requests.Load() {

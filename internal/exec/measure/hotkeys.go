@@ -12,11 +12,11 @@ import (
 
 // hotKeys is the keys that stand out in samples of a worker's commands.
 type hotKeys struct {
-	untilSample int // windows
+	untilSample int // windows left until the next sample
 	byCalls     hotkeys.Sketch
-	byTime      hotkeys.Sketch // in nanoseconds
+	byTime      hotkeys.Sketch // keys weighted by execution time, in nanoseconds
 
-	session *hotkeys.Session // the server's, or nil
+	session *hotkeys.Session // the current HOTKEYS START session, or nil
 	tallies [hotkeys.Metrics]hotkeys.Tally
 }
 
@@ -56,7 +56,7 @@ func (r *Recorder) sampleKey(w Window) {
 	}
 }
 
-// maxChargedKeys bounds the work of chargeKeys.
+// maxChargedKeys is the most keys of one command that count toward the hot key statistics.
 const maxChargedKeys = 128
 
 // chargeKeys divides the time of a long command among its keys.
@@ -73,8 +73,8 @@ func (r *Recorder) chargeKeys(c *command.Ctx, s *session.Session, elapsed time.D
 	}
 }
 
-// HotKeys returns the keys that lead the samples of all loops, by calls or by nanoseconds,
-// and the milliseconds that the samples cover. The caller has locked all partitions.
+// HotKeys returns the hottest keys across all loops, ranked by calls or, if byTime is set, by nanoseconds. millis is
+// the period that the samples cover. The caller has locked all partitions.
 func (m *Server) HotKeys(byTime bool) (tops []hotkeys.Top, millis int64) {
 	var all []*hotkeys.Sketch
 	for _, r := range m.recorders.Load() {
@@ -95,13 +95,13 @@ func (m *Server) ForgetHotKeys() {
 	}
 }
 
-// This file feeds the session of HOTKEYS START. While one runs, every command is timed on its own.
+// The rest of this file collects data for a HOTKEYS START session. While one runs, every command is timed individually.
 
-// HotKeySession returns the session that runs or has ended, or nil.
+// HotKeySession returns the latest HOTKEYS START session, whether running or ended, or nil.
 func (m *Server) HotKeySession() *hotkeys.Session { return m.hotKeySession.Load() }
 
-// SetHotKeySession replaces the session by s, which may be nil, and forgets what the last one has counted. The caller
-// has locked all partitions.
+// SetHotKeySession replaces the HOTKEYS START session with s, which may be nil, and discards the previous counts. The
+// caller has locked all partitions.
 func (m *Server) SetHotKeySession(s *hotkeys.Session) {
 	m.hotKeySession.Store(s)
 	for _, r := range m.recorders.Load() {
@@ -111,7 +111,8 @@ func (m *Server) SetHotKeySession(s *hotkeys.Session) {
 	}
 }
 
-// SessionTally returns what the session has counted of a metric on all loops. The caller has locked all partitions.
+// SessionTally returns the HOTKEYS START session's totals and top keys for a metric, across all loops. The caller has
+// locked all partitions.
 func (m *Server) SessionTally(metric hotkeys.Metric) (hotkeys.Totals, []hotkeys.Top) {
 	var all []*hotkeys.Tally
 	for _, r := range m.recorders.Load() {
@@ -120,13 +121,13 @@ func (m *Server) SessionTally(metric hotkeys.Metric) (hotkeys.Totals, []hotkeys.
 	return hotkeys.Sum(all)
 }
 
-// chargeSession charges an amount to the keys of c, if a session runs.
+// chargeSession attributes an amount of metric to the keys of c, if a HOTKEYS START session is running.
 func (r *Recorder) chargeSession(c *command.Ctx, metric hotkeys.Metric, amount int64) {
 	s := r.hotKeys.session
 	if !s.Running() {
 		return
 	}
-	// The commands of a transaction have paid for their time already.
+	// The time of EXEC has already been counted for its queued commands.
 	if metric == hotkeys.CPU && c.Spec.Name == "exec" {
 		return
 	}

@@ -25,7 +25,7 @@ import (
 
 // Recorder holds the measurements of one worker.
 type Recorder struct {
-	Commands []stats.Command // by Spec.ID
+	Commands []stats.Command // indexed by Spec.ID
 	Errors   stats.Errors
 	Calls    uint64
 	Scripts  ScriptRuns
@@ -36,14 +36,14 @@ type Recorder struct {
 	loop           int
 	tx             *keyspace.Txn
 	keyStats       func() keyspace.Stats
-	nanos          uint64 // the sum over Commands
+	nanos          uint64 // the sum of Commands[i].Nanos
 	latencies      latencies
 	hotKeys        hotKeys
 	cycles         cycles
 	activity       activity
 	tracing        tracing
 	auditor        *auditor                 // nil without an audit file
-	slots          *[hashslot.Slots]SlotUse // nil unless they are counted
+	slots          *[hashslot.Slots]SlotUse // per-slot statistics; nil if disabled
 	auditKeys      command.KeyFinder
 	publishedCalls atomic.Uint64
 }
@@ -57,8 +57,8 @@ func (r *Recorder) Called(s *session.Session, spec *command.Spec) {
 	}
 }
 
-// NoteHeartbeat leaves the running command out of total_commands_processed. So a command that servers send each other
-// all the time does not keep an idle server from resting.
+// NoteHeartbeat leaves the running command out of total_commands_processed, so that heartbeats between servers do not
+// keep a server from counting as idle.
 func (r *Recorder) NoteHeartbeat() { r.Calls-- }
 
 // Failed counts the error that a handler returned.
@@ -77,8 +77,8 @@ func (r *Recorder) Rejected(spec *command.Spec, text string) {
 	r.Errors.Count(text)
 }
 
-// Took records how long a command of s took. Most quick commands are not
-// timed one by one and never get here; see timer.
+// Took records how long a command of s took. Most quick commands are not timed individually and never get here; see
+// Timer.
 func (r *Recorder) Took(c *command.Ctx, s *session.Session, elapsed time.Duration) {
 	if c.Origin != command.FromScript && c.Origin != command.FromTransaction { // EVAL and EXEC include this time
 		r.timer.timedTotal += elapsed

@@ -14,7 +14,8 @@ import (
 // SlotUse is what the requests for one hash slot have cost. All workers add to it.
 type SlotUse struct{ Nanos, BytesIn, BytesOut atomic.Int64 }
 
-// Slots returns the use of all slots, or nil without cluster-slot-stats-enabled.
+// Slots returns the statistics of all hash slots, or nil unless both cluster-enabled and cluster-slot-stats-enabled are
+// set.
 func (m *Server) Slots() *[hashslot.Slots]SlotUse {
 	if !m.Config.Bool(config.ClusterSlotStatsEnabled) || !m.Config.Bool(config.ClusterEnabled) {
 		return nil
@@ -25,7 +26,7 @@ func (m *Server) Slots() *[hashslot.Slots]SlotUse {
 	return m.slots.Load()
 }
 
-// ResetSlots clears the use of some slots. The caller has locked all partitions.
+// ResetSlots clears the statistics of the given slots. The caller has locked all partitions.
 func (m *Server) ResetSlots(slots *hashslot.SlotSet) {
 	if all := m.slots.Load(); all != nil {
 		for slot := range slots.All() {
@@ -34,15 +35,16 @@ func (m *Server) ResetSlots(slots *hashslot.SlotSet) {
 	}
 }
 
-// ChargeSlot adds to the use of a slot, unless that is negative. in and out are bytes.
+// ChargeSlot adds time and traffic to the statistics of a hash slot. in and out are bytes. It does nothing if slot is
+// negative.
 func (r *Recorder) ChargeSlot(slot int, elapsed time.Duration, in, out int) {
 	if r.slots != nil && slot >= 0 {
 		r.slots[slot].add(elapsed, in, out)
 	}
 }
 
-// ChargeRequest is ChargeSlot for the bytes of a request and its reply, which a session of HOTKEYS counts too. EXEC
-// also pays for its MULTI, which had no slot.
+// ChargeRequest adds the bytes of a request and its reply to the statistics of slot, and to a running HOTKEYS session.
+// For EXEC, the slot is also charged the bytes of MULTI, which had no slot.
 func (r *Recorder) ChargeRequest(c *command.Ctx, slot, in, out int) {
 	if r.slots != nil || r.hotKeys.session != nil {
 		r.chargeRequest(c, slot, in, out)

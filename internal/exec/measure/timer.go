@@ -18,15 +18,16 @@ import (
 type Timer struct {
 	windows    uint32
 	began      clock.Mono    // 0 unless this window is timed
-	timedTotal time.Duration // taken by the commands that were timed one by one
-	quick      []int         // the Spec.ID of each other command, if this window is timed
+	timedTotal time.Duration // total time of the window's individually timed commands
+	quick      []int         // Spec.IDs of the untimed commands in a sampled window
 	timeAll    bool          // the slow log, the slots' statistics, HOTKEYS or TRACE need the time of each command
 }
 
-// sampledWindows is how many windows one timed window stands for.
+// sampledWindows is the sampling interval: one window in this many is timed.
 const sampledWindows = 16
 
-// quickMicros is a time that no quick command reaches.
+// quickMicros is an upper bound on the duration of a quick command, in microseconds. A slow log threshold below it
+// requires timing every command.
 const quickMicros = 1000
 
 // BeginWindow is called before the requests of a window run.
@@ -48,7 +49,8 @@ func (r *Recorder) BeginWindow(w Window) {
 	r.WatchTraces()
 }
 
-// EndWindow is called when they have run.
+// EndWindow is called after the requests of a window have run. If the window was sampled, it divides the time evenly
+// among the commands that were not timed individually.
 func (r *Recorder) EndWindow() {
 	t := &r.timer
 	if n := len(t.quick); n > 0 {
@@ -80,7 +82,7 @@ func (r *Recorder) Start(spec *command.Spec, argc int) (began clock.Mono) {
 	return 0
 }
 
-// longCall is the time from which a command counts as long.
+// longCall is the duration from which a command's time is always attributed to its keys in the hot key statistics.
 const longCall = 100 * time.Microsecond
 
 // Since returns the time since began, a result of Start. It returns 0 for 0.
@@ -91,7 +93,7 @@ func (r *Recorder) Since(began clock.Mono) time.Duration {
 	return r.server.Clock.Mono().Sub(began)
 }
 
-// Finished is Took for a command that a client sent.
+// Finished records the duration of a client's command like Took, and also updates the hot key statistics.
 func (r *Recorder) Finished(c *command.Ctx, s *session.Session, elapsed time.Duration) {
 	r.Took(c, s, elapsed)
 	r.chargeSession(c, hotkeys.CPU, int64(elapsed))

@@ -17,8 +17,8 @@ type Totals struct {
 
 // ScriptRuns counts the runs of scripts and functions by what they have locked.
 type ScriptRuns struct {
-	Closed uint64 // only the partitions of their declared keys
-	Open   uint64 // all partitions
+	Closed uint64 // runs that locked only the partitions of their declared keys
+	Open   uint64 // runs that locked all partitions
 }
 
 // Totals adds up the counts. The caller holds all worker locks.
@@ -44,8 +44,8 @@ func (m *Server) Totals() Totals {
 // CommandTotal is the counts of one command, over several workers.
 type CommandTotal struct {
 	stats.Command
-	Latency *stats.Histogram // of the timed calls; nil if there are none
-	Tracked uint64           // how many calls those stand for
+	Latency *stats.Histogram // durations of the timed calls; nil if there are none
+	Tracked uint64           // number of calls that the samples in Latency represent
 }
 
 func (t *CommandTotal) add(r *Recorder, id int) {

@@ -12,8 +12,8 @@ import (
 
 // tracing feeds the traces of TRACE START. While one runs, every command is timed on its own.
 type tracing struct {
-	traces  []*trace.Trace // those that ran when the window began
-	elapsed time.Duration  // of the command that was timed last
+	traces  []*trace.Trace // the traces that were running when the window began
+	elapsed time.Duration  // duration of the most recently timed command
 }
 
 // traceLimits says how much of a command line a trace keeps.
@@ -27,7 +27,7 @@ func (r *Recorder) WatchTraces() {
 	r.timer.timeAll = r.timer.timeAll || r.tracing.traces != nil
 }
 
-// Trace shows the traces a command of s that has run, and has a reply of so many bytes. It follows Took.
+// Trace offers a finished command of s to the running traces. Call it after Took, which supplies the duration.
 func (r *Recorder) Trace(c *command.Ctx, s *session.Session, replyBytes int) {
 	if r.tracing.traces != nil {
 		r.trace(c, s, replyBytes)
@@ -39,7 +39,7 @@ func (r *Recorder) trace(c *command.Ctx, s *session.Session, replyBytes int) {
 		return
 	}
 	elapsed := r.tracing.elapsed
-	if c.Outcome.Unfinished() { // it is timed when its wait ends
+	if c.Outcome.Unfinished() { // a blocked command is timed when its wait ends
 		elapsed = 0
 	}
 	user := s.User().Name()

@@ -99,7 +99,8 @@ func (b *Sandbox) reserve(bytes int) error {
 	return nil
 }
 
-// copyKey goes through the RDB format, because the two keyspaces share no memory.
+// copyKey copies k from the real data into the sandbox. It serializes the value in RDB format, because the two
+// keyspaces share no memory.
 func (b *Sandbox) copyKey(c *command.Ctx, k keyspace.Key) error {
 	// Want frees the copy of a cold value, so that those of a whole database do not pile up.
 	cold := c.Tx.Cold()

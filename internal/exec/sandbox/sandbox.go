@@ -19,12 +19,12 @@ const (
 		"ERR The debugger would have to copy too much data for this command. Use SCRIPT DEBUG SYNC to run it.")
 )
 
-// Sandbox is not safe for concurrent use.
+// Sandbox runs the commands of a debugged script on private copies of the keys. It is not safe for concurrent use.
 type Sandbox struct {
 	workerLock *keyspace.WorkerLock
 	tx         *keyspace.Txn
-	limit      int64 // of its memory, in bytes; 0 for none
-	names      int64 // bytes in the views' sets of names
+	limit      int64 // memory limit in bytes; 0 for none
+	names      int64 // bytes used by the key names in all view.copied maps
 	views      map[int]*view
 	flushed    bool // the script has run FLUSHALL, which hides all real keys
 }
@@ -32,8 +32,8 @@ type Sandbox struct {
 // view says how a database of the sandbox relates to the real data.
 type view struct {
 	origin   int             // the real database; SWAPDB changes it
-	copied   map[string]bool // the keys that no longer come from there, absent ones included
-	complete bool            // no key comes from there any more
+	copied   map[string]bool // keys already copied from origin, or found absent there
+	complete bool            // nothing is left to copy: origin was fully copied or flushed
 	changed  bool            // the script may have written to this database
 }
 

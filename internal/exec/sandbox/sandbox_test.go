@@ -23,7 +23,7 @@ const (
 	startTime = 1_700_000_000_000 // in Unix milliseconds
 )
 
-// server is the least that runs commands: a keyspace and a table. A line for it begins with the number of a database,
+// server is a minimal command runner: a keyspace and a command table. Its command lines begin with a database number,
 // as in "0 GET k".
 type server struct {
 	t          *testing.T
@@ -129,7 +129,7 @@ func (s *server) do(box *Sandbox, line string) string {
 	}
 	c := &command.Ctx{Tx: s.tx, W: &resp.Writer{}, Settings: s.settings}
 	c.Begin(spec, argv)
-	positions, _ := spec.AppendKeys(argv, nil) // it fails for commands without keys
+	positions, _ := spec.AppendKeys(argv, nil) // AppendKeys fails for commands without keys
 	for _, pos := range positions {
 		c.Keys = append(c.Keys, keyspace.KeyOf(argv[pos.Index]))
 	}

@@ -24,8 +24,9 @@ func (s *Session) Abort(why error) {
 
 var errAborted = errors.New("closed by the server")
 
-// Attach ends the state Detached. Until then Quit, Abort and Hold only take note, because their caller may
-// not own the loop. It runs on the loop of s.
+// Attach clears the Detached flag, and carries out any Quit, Abort or Hold that was called meanwhile. On a detached
+// session those calls leave the connection alone, because their caller may not own the loop. Attach runs on the loop of
+// s.
 func (s *Session) Attach() {
 	s.Set(Detached, false)
 	switch {
@@ -38,7 +39,8 @@ func (s *Session) Attach() {
 	}
 }
 
-// Kill is Abort for any loop that holds all worker locks. why may be nil.
+// Kill closes s and drops its output. Unlike Abort, it may be called from any loop, but the caller must hold all worker
+// locks. why may be nil.
 func (s *Session) Kill(why error) {
 	if s.Is(Primary) {
 		s.Set(Closing, true)
@@ -46,7 +48,7 @@ func (s *Session) Kill(why error) {
 		return
 	}
 	if s.Wait != nil {
-		s.Wait.Stop() // or it could pop an element that nobody receives
+		s.Wait.Stop() // or the blocked command could pop an element that nobody receives
 	}
 	s.Drop()
 	if s.Is(Detached) {

@@ -10,17 +10,16 @@ import (
 	"sigrun/internal/notify/tracking"
 )
 
-// View is the point from which a worker looks at sessions. To look at a session of
-// another worker, it must hold that worker's worker lock.
+// View is the context that a worker needs to describe sessions, as in CLIENT LIST. To describe a session of another
+// worker, it must hold that worker's lock.
 type View struct {
 	Worker  int
 	Now     clock.UnixMilli
-	Running *Session // whose command the worker runs, or nil
-	Argv    [][]byte // that command
+	Running *Session // the session whose command is running, or nil
+	Argv    [][]byte // the arguments of the running command
 }
 
-// Usage returns what s uses. For a session of another worker, the figures are up to a
-// second old.
+// Usage returns the memory and traffic figures of s. For a session of another worker, they are up to a second old.
 func (v View) Usage(s *Session) Usage {
 	if s.Worker == v.Worker && s.Conn != nil {
 		s.Measure()
@@ -35,13 +34,13 @@ func (v View) Usage(s *Session) Usage {
 type Description struct {
 	id, calls                         uint64
 	remote                            netip.AddrPort
-	addr, localAddr                   string // addr only if remote is not valid
+	addr, localAddr                   string // addr is set only if remote is not valid
 	name, user, libName, libVer       string
 	flags, capa, command              string
 	usage                             Usage
 	fd, age, idle, redirect, argBytes int64
 	db, proto                         int
-	subscriptions                     [3]int // to channels, patterns and shard channels
+	subscriptions                     [3]int // counts of channels, patterns and shard channels
 	queued, queuedBytes, watched      int
 }
 
@@ -63,7 +62,7 @@ func (v View) Describe(s *Session) Description {
 	for i, kind := range [...]pubsub.Kind{pubsub.Channel, pubsub.Pattern, pubsub.Shard} {
 		d.subscriptions[i] = s.Push.Subscriptions(kind)
 	}
-	if !s.Multi.WatchChanged() { // or EXEC will run nothing
+	if !s.Multi.WatchChanged() { // once a watched key has changed, EXEC will run nothing
 		d.queued, d.queuedBytes = s.Multi.Queued()
 	}
 	return d
@@ -106,7 +105,7 @@ func (d *Description) append(dst []byte, hide bool) []byte {
 	l.int(" qbuf-free=", 0)
 	l.int(" argv-mem=", d.argBytes)
 	l.int(" multi-mem=", int64(d.queuedBytes))
-	l.text(" rbs=", "0 rbp=0 obl=0") // replies have no buffer before their queue
+	l.text(" rbs=", "0 rbp=0 obl=0") // Sigrun has no fixed per-client reply buffer
 	l.int(" oll=", blocks(use.Unsent))
 	l.int(" omem=", int64(use.Unsent))
 	l.int(" tot-mem=", int64(use.Memory))
@@ -138,7 +137,7 @@ func (s *Session) Brief() string {
 	return string(l.b)
 }
 
-// ForLog is AppendInfo for the server's log. It obeys hide-user-data-from-log.
+// ForLog returns the CLIENT LIST line of s for the server's log. It obeys hide-user-data-from-log.
 func (v View) ForLog(s *Session) string {
 	d := v.Describe(s)
 	return string(d.append(nil, s.registry.Config.Bool(config.HideUserDataFromLog)))
@@ -170,7 +169,7 @@ func (v View) argBytes(s *Session) (n int64) {
 	return n
 }
 
-// blocks is how many blocks of a connection's queue so much output takes.
+// blocks returns how many 16 KiB blocks of a connection's output queue are needed for unsent bytes.
 func blocks(unsent int) int64 {
 	const block = 16 << 10
 	return int64((unsent + block - 1) / block)
@@ -197,8 +196,7 @@ func lastCommand(s *Session) string {
 	return s.Last.Name
 }
 
-// sessionFlags are the letters of the field flags, in its order, and the state
-// that each stands for.
+// sessionFlags lists the letters of the flags field in CLIENT LIST, in output order, each with its condition.
 var sessionFlags = []struct {
 	letter byte
 	is     func(s *Session) bool
@@ -226,7 +224,7 @@ func is(flags Flags) func(s *Session) bool {
 	return func(s *Session) bool { return s.Is(flags) }
 }
 
-// noFlag is the letter of a session that has no other.
+// noFlag is what CLIENT LIST shows for a session without flags.
 const noFlag = 'N'
 
 // AppendFlags appends the letters of the field flags of CLIENT LIST.

@@ -15,16 +15,17 @@ type Input struct {
 	Parser resp.Parser
 	Parsed int // bytes at the front of Conn.In that became requests in this tick
 
-	Debugger Debugger // takes all requests, unless it is nil
+	Debugger Debugger // if not nil, receives all of the session's requests
 }
 
 // unauthenticatedInput is the input limit of a client that has not logged in, in bytes.
 const unauthenticatedInput = 1 << 20
 
-// noLimit is a number of bytes that no input reaches, and to which lengths can still be added.
+// noLimit is an input limit, in bytes, that is never reached. It is small enough that adding lengths to it cannot
+// overflow.
 const noLimit = math.MaxInt / 4
 
-// Limit returns what a configured limit on the size of requests, in bytes, means for s.
+// Limit returns the configured request size limit, in bytes, or noLimit if s is exempt from such limits.
 func (s *Session) Limit(configured int) int {
 	if s.Is(Unlimited) {
 		return noLimit
@@ -60,7 +61,7 @@ func (s *Session) DiscardParsed() {
 	s.Input.Parsed = 0
 }
 
-// Hold implements waits.Client.
+// Hold implements waits.Client. It stops running the session's input while r waits.
 func (s *Session) Hold(r *waits.Request) {
 	invariant.Assert(!s.Is(Held), "W1: a session waits twice")
 	invariant.Assert(s.Wait == nil || s.Wait.HasEnded(), "W4: a wait is replaced before it has ended")

@@ -20,9 +20,11 @@ const searchedBytes = 256
 
 // Library is what a client has announced with CLIENT SETINFO.
 type Library struct {
-	Name, Version string // the latest ones
-	Recognized    string // the first name with a known word, or ""
-	OfValkey      bool   // the earliest such word in Recognized is Valkey's, unlike in redis-py(valkey-store)
+	Name, Version string // the most recently announced values
+	Recognized    string // the first name that matched a known library, or ""
+	// OfValkey is true if the first known word in Recognized is one of valkeyWords. It is false for
+	// "redis-py(valkey-store)".
+	OfValkey bool
 }
 
 // SetName records a name that the client has announced.

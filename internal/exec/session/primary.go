@@ -25,7 +25,7 @@ func (r *Registry) OpenPrimary(p Peer, now clock.UnixMilli) *Session {
 	return s
 }
 
-// ClosePrimary forgets that session. The caller has locked all partitions.
+// ClosePrimary removes the session that OpenPrimary created, if any. The caller has locked all partitions.
 func (r *Registry) ClosePrimary() {
 	if r.primary != nil {
 		r.Counts.Clients.Add(-1)
@@ -33,8 +33,8 @@ func (r *Registry) ClosePrimary() {
 	r.primary, r.peer = nil, Peer{}
 }
 
-// Primary returns that session, or nil if there is none or it is closing. The caller holds a worker lock, and
-// needs all worker locks to use the session.
+// Primary returns the session that applies the primary's stream, or nil if there is none or it is closing. The caller
+// holds a worker lock, and needs all worker locks to use the session.
 func (r *Registry) Primary() *Session {
 	if r.primary == nil || r.primary.Is(Closing) {
 		return nil

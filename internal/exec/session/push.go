@@ -5,11 +5,11 @@ import (
 	"sigrun/internal/notify/tracking"
 )
 
-// Push is how a session receives what it did not just ask for: pub/sub messages,
-// invalidations and the lines of MONITOR. Package messages delivers them.
+// Push is a session's state for push messages: pub/sub messages, invalidations and the lines of MONITOR. Package exec
+// delivers them.
 type Push struct {
 	Listener    *pubsub.Client   // nil until something may be sent to the session
-	Undelivered []byte           // messages that arrived while it moved between loops, or was detached
+	Undelivered []byte           // messages held while the session moves or is detached
 	Tracker     *tracking.Client // nil unless CLIENT TRACKING is on
 	Target      *tracking.Target // nil unless another client redirects invalidations here
 	Caching     bool             // CLIENT CACHING applies to the next command
@@ -35,7 +35,7 @@ func (p *Push) RedirectsTo() int64 {
 	return int64(p.Tracker.Target.ID)
 }
 
-// memory is what p takes, in bytes.
+// memory returns the bytes used by the subscriptions and the tracking state.
 func (p *Push) memory() (n int) {
 	if p.Listener != nil {
 		n += p.Listener.Memory()
@@ -46,7 +46,7 @@ func (p *Push) memory() (n int) {
 	return n
 }
 
-// Listener returns the address under which messages reach s, and creates it if needed.
+// Listener returns the pubsub.Client through which s receives messages, and creates it if needed.
 func (s *Session) Listener() *pubsub.Client {
 	if s.Push.Listener == nil {
 		s.Push.Listener = s.registry.Hub.NewClient(s.Worker, s)

@@ -22,30 +22,30 @@ type Registry struct {
 	Host     *stats.Host
 	Hub      *pubsub.Hub
 	Tracking *tracking.Table
-	ByLoop   []LoopSessions // by worker
+	ByLoop   []LoopSessions // indexed by Session.Worker
 	Counts   Counts
 	Waits    waits.Registry
 	NewID    func() uint64 // returns an ID that no connection has; may be nil
 	// LastHTTPWarning is when any worker last logged an HTTP request.
 	LastHTTPWarning clock.Atomic[clock.UnixMicro]
 
-	// mu guards byID. A change of LoopSessions.All needs mu and the roster's worker lock, so a reader needs only one of
-	// them.
+	// mu guards byID. Changing LoopSessions.All needs both mu and that loop's worker lock, so a reader needs only one
+	// of them.
 	mu   sync.Mutex
 	byID map[uint64]*Session
 
-	primary *Session // see OpenPrimary
+	primary *Session // the session that applies the primary's stream, or nil
 	peer    Peer
 }
 
 // Counts are the numbers that INFO reports about clients.
 type Counts struct {
 	Accepted atomic.Int64 // connections since the start
-	Clients  atomic.Int64 // open now
-	Replicas atomic.Int64 // those of them with the flag Replica
-	Rejected atomic.Int64 // turned away by maxclients or protected mode
-	OutLimit atomic.Int64 // closed because of their output buffers
-	InLimit  atomic.Int64 // closed because of their query buffers
+	Clients  atomic.Int64 // connections that are open now
+	Replicas atomic.Int64 // open connections from replicas
+	Rejected atomic.Int64 // connections refused by maxclients or protected mode
+	OutLimit atomic.Int64 // clients closed for reaching the output buffer limit
+	InLimit  atomic.Int64 // clients closed for reaching the query buffer limit
 }
 
 // Reset clears the counts that CONFIG RESETSTAT clears.
@@ -79,8 +79,7 @@ func (r *Registry) Open(c *netio.Conn, worker int, now clock.UnixMilli) *Session
 	return s
 }
 
-// NewInternal returns a session without a connection that may do everything. It is
-// on no roster.
+// NewInternal returns a session that has all permissions and no connection. It is not listed in ByLoop.
 func (r *Registry) NewInternal() *Session {
 	s := &Session{Worker: NoWorker, user: r.Users.Default(), registry: r}
 	s.Set(Authenticated|Internal, true)
@@ -118,8 +117,7 @@ func (r *Registry) Find(id uint64) *Session {
 	return nil
 }
 
-// Snapshot returns the sessions of all rosters, one roster after the other. Any goroutine may call it, and owns the
-// slice.
+// Snapshot returns all sessions, grouped by loop. Any goroutine may call it, and owns the slice.
 func (r *Registry) Snapshot() []*Session {
 	// Allocating may mean helping the garbage collector, so it comes before the lock.
 	all := make([]*Session, 0, r.Counts.Clients.Load())
@@ -142,13 +140,15 @@ func (r *Registry) Each(f func(s *Session)) {
 	}
 }
 
-// LoopSessions is the sessions of one worker.
+// LoopSessions is the sessions of one event loop.
 type LoopSessions struct {
 	All []*Session // in no particular order
 
-	// The roster's parts of Sums.
+	// This loop's contributions to Registry.Sums.
 	thisRound, lastRound Peaks
-	watching             atomic.Int64 // a session that moves stays in the count of the roster on which it called WATCH
+	// watching counts the clients that watch keys. A session that moves stays counted on the loop where it called
+	// WATCH.
+	watching atomic.Int64
 }
 
 func (s *Session) loopSessions() *LoopSessions { return &s.registry.ByLoop[s.Worker] }
@@ -165,7 +165,7 @@ func (r *LoopSessions) remove(s *Session) {
 	r.All[s.slot], moved.slot = moved, s.slot
 	r.All[last] = nil
 	r.All = r.All[:last]
-	if last == 0 { // an empty roster has no further rounds
+	if last == 0 { // a loop without sessions has no cron to age out its peaks
 		r.thisRound, r.lastRound = Peaks{}, Peaks{}
 	}
 }

@@ -23,11 +23,11 @@ type Flags uint64
 
 // The states of a session.
 const (
-	Closing        Flags = 1 << iota // no more of its input runs
-	Held                             // its input does not run, because a request waits
+	Closing        Flags = 1 << iota // the session runs no more requests
+	Held                             // a request is waiting, so later requests do not run
 	InMulti                          // between MULTI and EXEC
-	Authenticated                    // it gave a password, or needed none when it connected
-	Restricted                       // its user may not do everything
+	Authenticated                    // the client logged in, or needed no password on connecting
+	Restricted                       // the user has ACL restrictions
 	ReplyOff                         // CLIENT REPLY OFF
 	ReplySkip                        // CLIENT REPLY SKIP: drop the next reply
 	ReplySkipping                    // drop the current reply
@@ -35,27 +35,27 @@ const (
 	NoTouch                          // CLIENT NO-TOUCH
 	ImportSource                     // CLIENT IMPORT-SOURCE
 	Redirects                        // CLIENT CAPA redirect
-	Subscribed                       // to a channel, a pattern or a shard channel
+	Subscribed                       // subscribed to a channel, a pattern or a shard channel
 	Monitoring                       // MONITOR
 	DebugSandboxed                   // SCRIPT DEBUG YES
 	DebugSync                        // SCRIPT DEBUG SYNC
-	Replica                          // it receives the replication stream
-	Primary                          // it applies the replication stream, and is Internal too
-	ReadOnly                         // READONLY: a replica serves its reads instead of redirecting them
-	Internal                         // it replays commands and has no connection
+	Replica                          // the client is a replica that receives our stream
+	Primary                          // the session applies the primary's stream; implies Internal
+	ReadOnly                         // READONLY: a replica serves reads instead of redirecting
+	Internal                         // the session replays commands and has no connection
 	Rejected                         // turned away when it connected, so never counted as a client
-	AuditedNoAuth                    // the audit file already shows one NOAUTH for it
-	Asking                           // ASKING: its next command may use a slot that is being imported
-	SlotImport                       // it is the source of a slot migration, has ReplyOff, and its Link is an Import
-	Node                             // another node of the cluster asks for this one's part of each command
-	Shard                            // another shard of a cluster of groups has connected, and may do everything
+	AuditedNoAuth                    // the audit file already has a NOAUTH for this client
+	Asking                           // ASKING: the next command may use a slot being imported
+	SlotImport                       // the source of a slot migration; has ReplyOff, and Link is an Import
+	Node                             // the client is a cluster node that wants only our local results
+	Shard                            // the client is another shard's quorum group, with all permissions
 	Relayed                          // a follower of a quorum group relays the connection
-	Unlimited                        // LIFTLIMITS, or a SlotImport: no setting limits the size of its requests
-	Retrying                         // its next request has had to wait, and has stayed in the input to start again
-	Yielded                          // it has had its share of this tick
-	Detached                         // its request runs beside the loop; see Attach
-	Aborted                          // it was aborted while it was detached
-	WasSlow                          // its last timed command was detached
+	Unlimited                        // LIFTLIMITS or SlotImport: request size limits do not apply
+	Retrying                         // the next request in the input had to wait, and will restart
+	Yielded                          // the session has used up its time in this tick
+	Detached                         // a slow request is running off the loop; see Attach
+	Aborted                          // Abort was called while the session was detached
+	WasSlow                          // the last timed command was slow enough to be detached
 
 	// Stopped are the states in which no further request runs in this tick.
 	Stopped = Closing | Held | Yielded
@@ -67,21 +67,21 @@ const (
 // Session is the state of one connection.
 type Session struct {
 	Conn   *netio.Conn // nil if the session is Internal
-	Worker int         // index of the worker that owns it
+	Worker int         // index of the session's loop, or NoWorker
 	DB     int
-	Proto3 bool          // it speaks RESP3
+	Proto3 bool          // the client speaks RESP3
 	flags  atomic.Uint64 // Flags; a preemptible handler reads them without the worker lock
 	Input  Input
 
-	Active clock.UnixMilli // time of its last command
-	Last   *command.Spec   // its last command; nil if that was unknown
+	Active clock.UnixMilli // time of the last activity
+	Last   *command.Spec   // the last command; nil if its name was unknown
 	Calls  uint64
-	Wrote  uint64 // offset of the feed after its last change
+	Wrote  uint64 // feed offset after the session's last write
 
 	Push    Push
 	Multi   Transaction
 	Wait    *waits.Request // nil unless a request waits, is trying again, or has its reply on the way
-	Link    Link           // nil unless it has sent REPLCONF, PSYNC or SYNC
+	Link    Link           // nil unless the client has sent REPLCONF, PSYNC or SYNC
 	Usage   Usage
 	Backlog Backlog
 
@@ -92,7 +92,7 @@ type Session struct {
 
 	user      *acl.User
 	localAddr string
-	slot      int // index in its Roster
+	slot      int // index in LoopSessions.All
 	registry  *Registry
 }
 
@@ -107,7 +107,7 @@ type Link interface {
 	Unsent() int
 }
 
-// Import is the Link of a connection over which slots arrive.
+// Import is the Link of a connection from the source of a slot migration.
 type Import interface {
 	Link
 	// Failed is called with an error reply, which the source does not get.
@@ -118,7 +118,7 @@ type Import interface {
 type Debugger interface {
 	// Take copies a request to the debugger, and returns the command that acts on it.
 	Take(request [][]byte) (spec *command.Spec, argv [][]byte)
-	// Unfinished reports whether that command has not replied yet, and must run again.
+	// Unfinished reports whether the command that Take returned has yet to reply, and must run again.
 	Unfinished() bool
 	// Close ends the script of s wherever it stands.
 	Close(s *Session)

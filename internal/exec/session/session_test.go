@@ -92,6 +92,6 @@ func TestOnlyTheStartOfALibrarysNameIsSearched(t *testing.T) {
 	var l session.Library
 	l.SetName(strings.Repeat("x", 1<<20) + "valkey")
 	if l.Recognized != "" {
-		t.Error("it has searched the whole name")
+		t.Error("SetName recognized a library 1 MB into the name, want only the start searched")
 	}
 }

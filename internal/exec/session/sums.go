@@ -1,9 +1,9 @@
 package session
 
-// Sums are figures about all clients together. They are kept up to date as sessions change, so reading them visits no
-// session. Memory and Peaks follow Session.Measure, which each loop calls for all its sessions in rounds of a second.
+// Sums are totals over all clients. They are maintained incrementally, so reading them visits no session.
+// Session.Measure updates Memory and Peaks; each loop calls it for all its sessions in rounds of one second.
 type Sums struct {
-	Peaks          // of the present round and the one before
+	Peaks          // maxima over the current and the previous round
 	Memory   int64 // the sum of Usage.Memory
 	Watching int64 // clients that watch keys, none of which has changed
 }

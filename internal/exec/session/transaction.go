@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Transaction is what MULTI and WATCH have gathered. Package multi runs it.
+// Transaction is the MULTI and WATCH state of a session. Package exec runs the transaction.
 type Transaction struct {
 	Queue *Queue            // nil outside of MULTI
 	Watch *keyspace.Watcher // nil without WATCH
@@ -62,7 +62,7 @@ func (t *Transaction) Queued() (n, bytes int) {
 	return -1, 0
 }
 
-// memory is what t takes, in bytes.
+// memory returns the bytes used by the queued commands and the watched keys.
 func (t *Transaction) memory() (n int) {
 	if q := t.Queue; q != nil {
 		n += q.bytes + q.args*ArgOverhead + cap(q.Commands)*queuedOverhead
@@ -76,7 +76,7 @@ func (t *Transaction) memory() (n int) {
 const (
 	// ArgOverhead is what a copied argument takes besides its content, in bytes.
 	ArgOverhead = 24
-	// queuedOverhead is the same for a queued command besides its arguments.
+	// queuedOverhead is the memory that a queued command takes besides its arguments, in bytes.
 	queuedOverhead = 32
 )
 
@@ -85,14 +85,14 @@ type Queue struct {
 	Commands      []Queued
 	Flags         command.Flag // the flags that at least one of the commands has
 	AllPartitions bool         // one of the commands needs all partitions
-	LinkedKeys    bool         // one of them needs all partitions if it meets a value that links to other keys
-	Control       bool         // one of the commands does something else than read or write keys
+	LinkedKeys    bool         // a command needs all partitions if its value links to other keys
+	Control       bool         // a command is neither a read nor a write, like SELECT
 	Aborted       bool         // a command was refused, so EXEC will fail
 
 	bytes, args int
-	held        []*bigbuf.Shared // large arguments
-	text        arena[byte]      // the other arguments
-	words       arena[[]byte]    // each Queued.Argv
+	held        []*bigbuf.Shared // references that keep the large arguments alive
+	text        arena[byte]      // storage for the bytes of the small arguments
+	words       arena[[]byte]    // storage for the Queued.Argv slices
 }
 
 // arena hands out the parts of one buffer. When that is used up, it allocates each slice separately.
@@ -110,7 +110,7 @@ func (a *arena[t]) take(n int) []t {
 	return a.buf[from:a.taken:a.taken]
 }
 
-// reset returns an empty arena with room for all that was taken from a. It may reuse a's buffer.
+// reset returns an empty arena with enough capacity for all that was taken from a. It may reuse a's buffer.
 func (a *arena[t]) reset() arena[t] {
 	if a.taken > len(a.buf) {
 		return arena[t]{buf: make([]t, a.taken)}
@@ -156,7 +156,8 @@ func (q *Queue) Add(space *offheap.Space, spec *command.Spec, argv [][]byte) {
 	q.LinkedKeys = q.LinkedKeys || spec.Is(command.LinkedKeys)
 }
 
-// Abort drops the commands and makes EXEC fail. Every queue ends with it, or with Recycle.
+// Abort drops the commands and makes EXEC fail. Call Abort or Recycle before discarding a Queue, to release its large
+// arguments.
 func (q *Queue) Abort() {
 	for _, s := range q.held {
 		s.Release()

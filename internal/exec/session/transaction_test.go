@@ -25,7 +25,7 @@ func TestRecycledQueueAllocatesNothing(t *testing.T) {
 		slices.Reverse(lines)
 	})
 	if allocations != 0 {
-		t.Errorf("%v allocations for each transaction", allocations)
+		t.Errorf("%v allocations per transaction, want 0", allocations)
 	}
 
 	q.Add(nil, spec, [][]byte{make([]byte, recycledBytes+1)})

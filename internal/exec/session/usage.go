@@ -20,7 +20,7 @@ type Backlog struct {
 	OverSoftSince clock.UnixMilli // 0 while the output is below the soft limit
 }
 
-// sessionBytes is about what a session takes without its connection.
+// sessionBytes is the approximate memory of a session, excluding its connection.
 const sessionBytes = 512
 
 // Measure brings s.Usage up to date. It runs on the loop of s.
@@ -33,17 +33,18 @@ func (s *Session) Measure() {
 	s.Usage.Unread = max(s.Usage.Unread-s.Input.Parser.Scanned(), 0)
 	s.Usage.Unsent = c.Pending()
 	if s.Is(Closing) {
-		return // its memory is about to be free
+		return // the session's memory is about to be freed
 	}
 	s.loopSessions().thisRound.raise(Peaks{s.Usage.Unread, s.unsent()})
 	own, shared := c.Memory()
 	if s.Is(Replica) {
-		// Its output is a part of the feed. To evict keys for that would only add to it.
+		// A replica's output is part of the feed, and does not count toward maxmemory. Evicting keys would only add
+		// deletions to that output.
 		own, shared = 0, own+shared
 	}
 	n := sessionBytes + own + shared + len(s.Name)
 	n += len(s.Library.Name) + len(s.Library.Version) + len(s.Library.Recognized)
-	n += max(len(c.In)-c.InputBytes(), 0) // the connection keeps this when the turn ends
+	n += max(len(c.In)-c.InputBytes(), 0) // input that the connection will keep after this turn
 	n += s.Multi.memory() + s.Push.memory()
 	if s.Wait != nil && s.Wait.Saved != nil {
 		n += s.Wait.Saved.Memory()
@@ -59,7 +60,7 @@ func (s *Session) unsent() int {
 	return s.Usage.Unsent + s.Link.Unsent()
 }
 
-// setMemory updates what s takes, and the sum over all clients.
+// setMemory records the memory use of s, in bytes, and updates the totals over all clients.
 func (s *Session) setMemory(memory, shared int) {
 	h := s.registry.Host
 	h.Clients.Add(int64(memory - s.Usage.Memory))

@@ -26,13 +26,14 @@ const (
 	Importing                    // import-mode: nothing expires, nothing is evicted
 	Stopping                     // the server is shutting down; see State.Stop
 	Busy                         // a script is slow; see State.SetBusy
-	Replaying                    // an AOF is being loaded: keys expire only when it says so
-	Replica                      // the server follows a primary: keys expire only when that says so
-	WritesHeld                   // replication keeps the feed still; unlike Paused, clients cannot end it
+	Replaying                    // an AOF is loading; only its commands delete expired keys
+	Replica                      // the server is a replica; its primary deletes expired keys
+	WritesHeld                   // replication has paused writes; clients cannot unpause them
 	Debugging                    // SCRIPT DEBUG SYNC has stopped a script halfway
-	// FirstLoad is a replica without keys that loads a snapshot. Unlike in Loading, it can be reconfigured meanwhile.
+	// FirstLoad means that an empty replica is loading a snapshot. Unlike during Loading, the server can be
+	// reconfigured meanwhile.
 	FirstLoad
-	Exclusive // a slow command has all partitions, and the loops go on without them
+	Exclusive // a slow command holds all partitions while the loops run
 	Throttled // a quorum group has to catch up; writes wait, but keys still expire
 )
 
@@ -43,7 +44,7 @@ const keepsExpired = Paused | Importing | Replaying | Replica | WritesHeld
 type State struct {
 	bits        atomic.Uint32
 	keepExpired func(keep bool)
-	keepMu      sync.Mutex // or an outdated call of keepExpired could come last
+	keepMu      sync.Mutex // orders the calls of keepExpired, so a stale one cannot win
 
 	changed, unpaused, becameBusy event.Signal
 
@@ -88,12 +89,13 @@ func (s *State) Set(bits Bits, on bool) {
 
 // Events are the changes of a State for which requests wait.
 type Events struct {
-	Change   event.Event // see State.Changed
+	Change   event.Event // any condition may have changed; see State.Changed
 	Unpaused event.Event // CLIENT PAUSE has ended
 	Busy     event.Event // a script has become slow enough for the BUSY error
 }
 
-// Next returns the next changes. Call it before testing any condition.
+// Next returns events that fire at the next changes of the state. Call it before testing a condition, so that no change
+// is missed.
 func (s *State) Next() Events {
 	return Events{s.changed.Next(), s.unpaused.Next(), s.becameBusy.Next()}
 }
@@ -108,16 +110,16 @@ func (s *State) WaitFor(ctx context.Context, condition func() bool) bool {
 	return s.changed.WaitFor(ctx, condition)
 }
 
-// Refresh makes a condition agree with what holds reports. Others may set the condition at any
-// time, once they have made holds true. If that happens just as Refresh clears an old condition, the
-// bit is clear for a moment, but set again before Refresh returns.
+// Refresh sets or clears bit to match the result of holds. Other goroutines may set the bit at any time, after making
+// holds return true. If that races with Refresh clearing the bit, the bit is clear for a moment, but set again before
+// Refresh returns.
 func (s *State) Refresh(bit Bits, holds func() bool) {
 	if s.Any(bit) && !holds() {
 		s.Set(bit, false)
 	}
-	if holds() { // also if it became true just now
+	if holds() { // check again: the condition may just have become true
 		s.Set(bit, true)
-		s.Changed() // the cause may be another one now, which holds back less
+		s.Changed() // the cause may have changed to one that blocks fewer commands
 	}
 }
 
@@ -185,8 +187,8 @@ func (s *State) BusyError() error {
 // changes out of the feed. The server calls it just before it exits.
 func (s *State) EndScripts() { s.endScripts.Store(true) }
 
-// FenceScripts is EndScripts for a while: from the moment that a quorum group deposes its leader, until that is a
-// follower.
+// FenceScripts is like EndScripts, but can be turned off again. It is on from the moment that a quorum group deposes
+// this server as leader until the server has become a follower.
 func (s *State) FenceScripts(on bool) { s.fenced.Store(on) }
 
 // ScriptsMustEnd reports whether EndScripts was called, or FenceScripts is on.

@@ -20,7 +20,7 @@ func TestPauseOnlyGrows(t *testing.T) {
 	exectest.Equal(t, "the next pause", fmt.Sprint(s.PausedUntil()), "100 false")
 }
 
-// TestRefreshKeepsANewFailure lets the disk fail right after Refresh has found it well.
+// TestRefreshKeepsANewFailure lets the disk fail right after Refresh has found it healthy.
 func TestRefreshKeepsANewFailure(t *testing.T) {
 	for _, failedBefore := range []bool{false, true} {
 		s := state.New(nil)
@@ -65,7 +65,7 @@ func TestBusyError(t *testing.T) {
 }
 
 func TestExpiredKeysStayUntilTheLastReasonEnds(t *testing.T) {
-	keep := false // the race detector checks that the calls take turns
+	keep := false // the race detector checks that the callbacks are serialized
 	s := state.New(func(k bool) { keep = k })
 	s.Set(state.Replica, true)
 	var all sync.WaitGroup

@@ -45,7 +45,7 @@ func TestSimulationFindsPlantedBugs(t *testing.T) {
 			found = strings.Contains(play(seed, planted), "waits for ever")
 		}
 		if !found {
-			t.Errorf("not found: %s", planted)
+			t.Errorf("the simulation missed the planted bug %q", planted)
 		}
 	}
 }
@@ -65,7 +65,7 @@ type world struct {
 	clients    []*client
 	conditions [conditions]condition
 	endings    []*int // for each wait, the calls of its Ended
-	settling   bool   // all conditions hold for good
+	settling   bool   // all conditions stay true from now on
 }
 
 type timer struct {
@@ -77,7 +77,7 @@ type condition struct {
 	holds   bool
 	changed event.Signal
 	line    event.WaitQueue
-	joined  []*event.Waiter // all that have joined the line, in their order
+	joined  []*event.Waiter // every waiter that has joined the queue, in order
 }
 
 // need is one thing that a request has to wait for.
@@ -91,7 +91,7 @@ type client struct {
 	*world
 	loop          int
 	mail          []func()
-	needs         []need // of its request; empty without one
+	needs         []need // what the current request waits for; empty without a request
 	wait          *waits.Request
 	held          bool
 	closing, gone bool
@@ -265,7 +265,8 @@ func (c *client) begin(wait *command.Wait) {
 	c.registry.Begin(&waits.Request{Wait: wait, Client: c}, c.wait, c.now, c.busy.Next())
 }
 
-// leaveLine meets the request's first need if its turn has come. A busy script may have woken it earlier.
+// leaveLine leaves the wait queue. The request's first need is met only if the waiter's turn has come, because a busy
+// script may have woken it early.
 func (c *client) leaveLine(place *event.Waiter) {
 	if place.Ready().Fired() {
 		joined := c.needs[0].joined
@@ -283,7 +284,7 @@ func (c *client) test(n need) *command.Wait {
 	if n.holds {
 		return nil
 	}
-	if !wait.OnKeys() { // those are locked
+	if !wait.OnKeys() { // awaited keys are locked, so they cannot change
 		c.meanwhile()
 	}
 	if c.bug == nextAfterTest {
@@ -321,7 +322,7 @@ func (c *client) Expire(r *waits.Request) {
 	c.finish()
 }
 
-// finish ends the wait from any loop, and sends the reply to the client's.
+// finish ends the wait from any loop, and posts the reply to the client's loop.
 func (c *client) finish() {
 	c.wait.End()
 	c.post(func() {
@@ -370,7 +371,7 @@ func (w *world) checkCounts() {
 func (w *world) settle() {
 	w.settling = true
 	for _, c := range w.clients {
-		if c.closing && !c.held { // only the end of its connection ends the request that it will not run
+		if c.closing && !c.held { // a closing client never retries, so only a disconnect ends its request
 			c.leave()
 		}
 	}
@@ -401,7 +402,7 @@ func TestLostWakeupIsNoticed(t *testing.T) {
 	r.CheckWoken() // the mail may still be on its way
 	defer func() {
 		if recover() == nil {
-			t.Error("the second check after the firing has passed")
+			t.Error("the second CheckWoken after the event fired did not panic")
 		}
 	}()
 	r.CheckWoken()

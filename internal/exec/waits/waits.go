@@ -5,8 +5,8 @@
 // unblocks the client from a third loop, and the client hangs up. Meanwhile the connection may be moving to another
 // loop, or may belong to a slow command that has left its loop.
 //
-// The obvious design is a list of waits for each loop, which the loop searches whenever anything fires. But then one
-// firing costs a detached lock over all waits, and each move and hand-over has to carry list entries along.
+// The obvious design is a list of waits for each loop, which the loop searches whenever anything fires. But then each
+// firing costs a scan of all waits, and each move and hand-over has to carry list entries along.
 //
 // A connection already has a mailbox that solves those problems: mail follows a move, keeps its order, and is held
 // back during a hand-over. So a wait subscribes to its event, and the notification does nothing but post a Wakeup to
@@ -17,9 +17,9 @@
 //	          counted, subscribed,    nothing will           the place in a line is given up,
 //	          timer running           wake it any more       and Wait.Ended is called
 //
-// Stop and End are separate for two reasons. A request that starts again is stopped when it is woken, but keeps its
-// place and its age until it has had its next try. And a wait for keys can end only under the locks of its partitions,
-// whereas a client that leaves must stop counting at once.
+// Stop and End are separate for two reasons. A request that restarts is stopped when it is woken, but keeps its
+// position in a wait queue and its age until after its next attempt. And a wait for keys can end only under the locks
+// of its partitions, whereas a client that disconnects must stop counting as blocked immediately.
 //
 // Every build asserts these invariants:
 //
@@ -47,15 +47,15 @@ import (
 
 // Registry is what all waits of a server share. It is safe for concurrent use.
 type Registry struct {
-	AfterFunc func(d time.Duration, f func()) (stop func()) // see TimersOf
+	AfterFunc func(d time.Duration, f func()) (stop func()) // starts a timer; see TimersOf
 	Aging     *thread.Aging
 
 	// The numbers for INFO.
-	Blocked  atomic.Int64 // waiting now, for a reason that counts as blocked
-	Timeouts atomic.Int64 // waiting now, with a timeout
-	Parked   atomic.Int64 // waiting now, for a reason that counts as parked
-	Disk     atomic.Int64 // waiting now, for the reason Disk
-	Parkings atomic.Int64 // how often a request has been parked
+	Blocked  atomic.Int64 // requests now waiting with Reason.Blocked
+	Timeouts atomic.Int64 // requests now waiting with a timeout
+	Parked   atomic.Int64 // requests now waiting with Reason.Parked
+	Disk     atomic.Int64 // requests now waiting for the disk tier
+	Parkings atomic.Int64 // total waits begun with Reason.Parked
 }
 
 // TimersOf returns the Registry.AfterFunc of a clock. A simulation has its own, which starts no goroutines.
@@ -89,17 +89,18 @@ type Request struct {
 	stopTimer    func() // nil without a timeout
 	stopped      atomic.Bool
 	ended        bool
-	overdue      *event.Subscription // see CheckWoken
+	overdue      *event.Subscription // the subscription that CheckWoken last found notified
 }
 
 // Saved is what the executor keeps of a command while it waits.
 type Saved interface {
-	// Memory returns its size in bytes.
+	// Memory returns the size of the saved command in bytes.
 	Memory() int
 }
 
-// Begin makes r wait, at the time now. previous, unless nil, is the wait after which the same
-// request has just had another try; Begin ends it. busy wakes a parked request early.
+// Begin starts the wait r and holds its client. If the request has waited before and was just retried, previous is the
+// earlier wait, which Begin ends; otherwise it is nil. busy fires when a script exceeds busy-reply-threshold, and wakes
+// r early if Reason.Parked is set.
 func (g *Registry) Begin(r, previous *Request, now clock.UnixMilli, busy event.Event) {
 	invariant.Assert(r.Timeout.Reply != nil || !r.Reason.Unblockable, "a wait has no reply for CLIENT UNBLOCK")
 	invariant.Assert(r.Timeout.At == 0 || r.Reason.Unblockable, "a wait that cannot be unblocked has a timeout")
@@ -115,7 +116,8 @@ func (g *Registry) Begin(r, previous *Request, now clock.UnixMilli, busy event.E
 		r.stopTimer = g.CallAt(r.Timeout.At, now, r.PostTimeout)
 	}
 	r.count(1)
-	// An event that has fired already notifies at once. That only posts mail, which is delivered after this turn.
+	// Subscribing to an event that has already fired calls r.wake immediately. That only posts a Wakeup, which is
+	// delivered after this turn.
 	if r.Reason.Parked {
 		g.Parkings.Add(1)
 		r.onBusy = busy.Subscribe(r.wake)
@@ -127,9 +129,9 @@ func (g *Registry) Begin(r, previous *Request, now clock.UnixMilli, busy event.E
 
 // succeed ends the previous wait of the same request.
 //
-// Others wait for a request that is old, or has a place in a line. The request keeps both while only slow commands
-// and reads from the tier delay it: those end without anybody's help, and it could starve if each one sent it to the
-// back. With any other wait it gives both up, because it could then be waiting for somebody behind it.
+// A request's age and its position in a wait queue give it priority over other requests. It keeps both while only slow
+// commands and disk reads delay it: those end on their own, and it could starve if each one sent it to the back. For
+// any other wait it gives both up, because it could otherwise deadlock with a request behind it.
 func (r *Request) succeed(previous *Request) {
 	invariant.Assert(r.Waiter == nil || !previous.Waiter.Queued(), "W5: a request has joined a second line")
 	if r.Reason == command.ForSlowCommand || r.Reason == command.ForFairness || r.Fetch.Count > 0 {
@@ -198,13 +200,13 @@ type Executor interface {
 // Deliver acts on w. It runs on the client's loop, at the time now.
 func (w Wakeup) Deliver(x Executor, now clock.UnixMilli) {
 	switch r := w.request; {
-	case !r.Waiting(): // something else came first
+	case !r.Waiting(): // the wait is already over
 	case w.timedOut:
 		x.Expire(r)
 	case r.StartsAgain():
 		r.Stop()
 		continues := r.Client.Release(now)
-		if !continues { // its last output may take for ever, and others may be waiting behind it
+		if !continues { // end now: closing may take long, and requests may be queued behind r
 			r.End()
 		}
 	default:
@@ -230,7 +232,7 @@ func (r *Request) Stop() {
 	}
 }
 
-// End stops r, and gives up all that it has. It does not release the client.
+// End stops r, removes it from its wait queue, resets its age and calls Wait.Ended. It does not release the client.
 func (r *Request) End() {
 	invariant.Assert(!r.ended, "W4: a wait ends twice")
 	r.ended = true
@@ -249,7 +251,8 @@ func (r *Request) endWait() {
 // HasEnded reports whether End was called.
 func (r *Request) HasEnded() bool { return r.ended }
 
-// Urgency says how much slow commands have overtaken the request. A nil r has never waited.
+// Urgency returns the request's priority, which rises as slow commands overtake it. r is nil for a request that has
+// never waited.
 func (r *Request) Urgency() thread.Urgency {
 	if r == nil {
 		return thread.NotUrgent
@@ -257,7 +260,7 @@ func (r *Request) Urgency() thread.Urgency {
 	return r.age.Urgency()
 }
 
-// ResetAge says that nobody has to hold back for the request any longer.
+// ResetAge drops the priority that the request gained by waiting, so that slow commands are no longer delayed for it.
 func (r *Request) ResetAge() { r.registry.Aging.Served(&r.age) }
 
 // CheckWoken panics if r still waits although its Wakeup was posted before the previous call. The caller makes sure

@@ -22,8 +22,8 @@ type Kind uint8
 
 // The kinds of commands.
 const (
-	Change Kind = iota // its handler has to run
-	Inert              // it changes no data, like PING and SELECT
+	Change Kind = iota // the replica runs the command's handler
+	Inert              // the command changes no data, like PING and SELECT
 	GetAck             // REPLCONF GETACK
 	Multi
 	Exec
@@ -33,14 +33,14 @@ const (
 type Command struct {
 	Spec *command.Spec // nil for REPLCONF
 	Argv [][]byte      // views of the input
-	End  int           // the offset in the input after it
-	DB   int           // the database that is selected after it
+	End  int           // the input offset just past this command
+	DB   int           // the selected database after this command
 	Kind Kind
 
-	Offset int64 // where it begins in its file, if it comes from an AOF instead
+	Offset int64 // the command's file offset, if it comes from an AOF
 }
 
-// Batch is a run of whole units.
+// Batch is a sequence of whole units, that is, single commands and complete transactions.
 type Batch struct {
 	Commands      []Command
 	AllPartitions bool // the units need all partitions
@@ -69,12 +69,12 @@ func Units(commands []Command) iter.Seq2[int, []Command] {
 	}
 }
 
-// Decoder cuts one stream into batches. Its work is linear in the length of the stream,
-// however that arrives.
+// Decoder splits one replication stream into batches. Its work is linear in the length of the stream, even if the bytes
+// arrive in small pieces.
 type Decoder struct {
 	Table     *command.Table
-	Databases int // how many the server has
-	DB        int // selected at the start of the next input
+	Databases int // number of databases on this server
+	DB        int // the selected database at the start of the next input
 
 	commands []Command
 	args     [][]byte
@@ -128,7 +128,7 @@ func (d *Decoder) Arriving() (from, to int) {
 	return d.parser.Value()
 }
 
-// maxKept is how many arguments a decoder keeps room for between batches.
+// maxKept is the largest capacity of the argument slice that a Decoder keeps between batches.
 const maxKept = 32 << 10
 
 // reset forgets the last batch. Its views must not keep a large input alive.
@@ -159,7 +159,7 @@ func (d *Decoder) scanToExec(input []byte) bool {
 	}
 }
 
-// unit appends the commands of the unit at input[pos:], as far as they are whole.
+// unit decodes the command or transaction at input[pos:], and appends its fully received commands to d.commands.
 func (d *Decoder) unit(input []byte, pos int) (allPartitions, ack bool, err error) {
 	for db, inMulti := d.DB, false; ; {
 		n := len(d.commands)
@@ -189,7 +189,7 @@ func (d *Decoder) unit(input []byte, pos int) (allPartitions, ack bool, err erro
 	}
 }
 
-// decode fills in c, whose End and DB are those of the command before it.
+// decode parses the next command of input into c. On entry, c.End and c.DB hold the values of the previous command.
 func (d *Decoder) decode(input []byte, c *Command) error {
 	for c.End < len(input) && input[c.End] != '*' {
 		if b := input[c.End]; b != '\n' && b != '\r' { // a primary may send empty lines
@@ -216,7 +216,7 @@ func (d *Decoder) decode(input []byte, c *Command) error {
 
 // CommandError is the failure of one command of the stream.
 type CommandError struct {
-	Name string // as the primary wrote it, in lower case and cut to 64 bytes
+	Name string // the command name as sent, lowercased; at most 64 bytes
 	err  error
 }
 
@@ -232,7 +232,7 @@ func (c *Command) Failed(err error) error {
 	return &CommandError{Name: strings.ToLower(string(name[:min(len(name), 64)])), err: err}
 }
 
-// classify finds the row and the kind of c, and follows SELECT.
+// classify sets c.Spec and c.Kind, and updates c.DB if c is a SELECT.
 func (d *Decoder) classify(c *Command) (err error) {
 	name := c.Argv[0]
 	if command.Is(name, "replconf") {
@@ -244,7 +244,7 @@ func (d *Decoder) classify(c *Command) (err error) {
 	}
 	named := d.Table.LookupReplayed(name)
 	if named == nil {
-		return fmt.Errorf("unknown command %.64q", name) // its arguments are user data
+		return fmt.Errorf("unknown command %.64q", name) // omit the arguments, which are user data
 	}
 	if c.Spec, err = command.Resolve(named, c.Argv); err != nil || c.Spec.Replayed() {
 		return err
@@ -254,7 +254,7 @@ func (d *Decoder) classify(c *Command) (err error) {
 	case "multi":
 		c.Kind = Multi
 	case "exec":
-		if len(c.Argv) > 1 { // a primary has checked them, and does not pass them on
+		if len(c.Argv) > 1 { // a primary evaluates the conditions of EXEC and never propagates them
 			return command.ErrArity(c.Spec)
 		}
 		c.Kind = Exec

@@ -55,7 +55,7 @@ func TestUnitsHoweverTheyArrive(t *testing.T) {
 	for step := 1; step <= len(stream); step++ {
 		for _, limit := range []int{1, 2, 100} {
 			if got, err := units(d, stream, step, limit); got != want || err != nil {
-				t.Fatalf("steps of %d, limit %d: %s, %v", step, limit, got, err)
+				t.Fatalf("steps of %d, limit %d: got %s, %v; want %s", step, limit, got, err, want)
 			}
 		}
 	}
@@ -72,13 +72,13 @@ func TestErrorFollowsTheGoodUnits(t *testing.T) {
 	for _, b := range bad {
 		for _, step := range []int{1, 1000} {
 			if got, err := units(d, append(encode("ping"), b...), step, 100); got != "ping*1 db0 false;" || err == nil {
-				t.Errorf("%q in steps of %d: %s, %v", b, step, got, err)
+				t.Errorf("%q in steps of %d: got %s, %v; want the PING and then an error", b, step, got, err)
 			}
 		}
 	}
 }
 
-// The test wipes what the decoder has seen, so a second look would be an error.
+// The test overwrites the bytes that the decoder has scanned, so scanning them again would fail.
 func TestOpenTransactionIsScannedOnce(t *testing.T) {
 	d, input := newDecoder(t), encode("multi")
 	for range 5 {

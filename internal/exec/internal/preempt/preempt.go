@@ -31,11 +31,11 @@ import (
 const Limit = 2 * time.Millisecond
 
 const (
-	// latest is the age of a command at which the timer expires, at most.
+	// latest is the longest that a command can run before the watchdog timer expires.
 	latest = 3 * time.Millisecond
-	// calmPeriod is the time between two looks while the monitor has seen only quick commands.
+	// calmPeriod is the polling interval while the monitor has seen only quick commands.
 	calmPeriod = 2 * Limit
-	// calmLooks is how many looks in a row must find no slow command before the monitor stops polling.
+	// calmLooks is how many scans in a row must find no slow command before the monitor stops polling.
 	calmLooks = 50
 	// steadyTicks is how many ticks must set the timer in quick succession before it is left running between ticks.
 	// Stopping it that often costs about as much as one needless expiry.
@@ -47,7 +47,7 @@ var everyWorkerLock = new(keyspace.WorkerLock)
 
 // Monitor watches the preemptible sections of some worker locks. It is safe for concurrent use.
 type Monitor struct {
-	// Clock is the one by whose Mono the sections begin.
+	// Clock must be the clock from which the workers take the start times of their sections.
 	Clock clock.Clock
 	// MayBlock, unless nil, reports whether detaching may wait for a disk. The monitor then leaves
 	// that to another goroutine, and goes on watching.
@@ -56,11 +56,11 @@ type Monitor struct {
 	workerLocks cowlist.List[*keyspace.WorkerLock]
 	running     sync.WaitGroup
 
-	mu      thread.Mutex // for setting the timer and changing the fields below
+	mu      thread.Mutex // serializes setting the timer and writing the fields below
 	timer   thread.Timer
-	watched atomic.Pointer[keyspace.WorkerLock] // for which the timer is set; nil if it is stopped
-	since   clock.Atomic[clock.Mono]            // when the command began for which the timer was last set
-	streak  atomic.Int32                        // counts up to steadyTicks
+	watched atomic.Pointer[keyspace.WorkerLock] // the lock that the timer watches; nil if stopped
+	since   clock.Atomic[clock.Mono]            // start of the command that last set the timer
+	streak  atomic.Int32                        // ticks that set the timer in quick succession, up to steadyTicks
 	closed  atomic.Bool
 }
 
@@ -81,10 +81,11 @@ func (m *Monitor) Close() {
 	m.timer.Close()
 }
 
-// Watch adds a worker lock.
+// Watch adds g to the worker locks that the monitor checks for slow commands.
 func (m *Monitor) Watch(g *keyspace.WorkerLock) { m.workerLocks.Add(g) }
 
-// Began must follow the beginning of each section of g. since is the argument of AllowPreemption.
+// Began makes sure that the monitor will check g in time. Call it after each AllowPreemption by the owner of g, with
+// the same since.
 func (m *Monitor) Began(g *keyspace.WorkerLock, since clock.Mono) {
 	watched := m.watched.Load()
 	covered := watched == everyWorkerLock || watched == g && since.Sub(m.since.Load()) <= latest-Limit
@@ -100,7 +101,8 @@ func (m *Monitor) setTimer(g *keyspace.WorkerLock, since clock.Mono) {
 	if previous == everyWorkerLock {
 		return
 	}
-	// The store precedes the test, so the previous worker either shows its section here or sees the change in Began.
+	// Store before checking the previous worker. Then either we see its open section here, or it sees the new value in
+	// Began.
 	m.watched.Store(g)
 	overlaps := previous != nil && previous != g && previous.PreemptibleSince() != 0
 	if overlaps {
@@ -116,7 +118,8 @@ func (m *Monitor) setTimer(g *keyspace.WorkerLock, since clock.Mono) {
 	m.timer.Set(latest - m.Clock.Mono().Sub(since))
 }
 
-// Idle says that the owner of g has left its last section for now. Omitting the call only costs a wake-up.
+// Idle tells the monitor that the owner of g has no more preemptible work for now, so the timer can be stopped.
+// Omitting the call only costs a wake-up.
 func (m *Monitor) Idle(g *keyspace.WorkerLock) {
 	if m.watched.Load() == g && m.streak.Load() < steadyTicks {
 		m.stopTimer(g)
@@ -153,8 +156,8 @@ func (m *Monitor) run() {
 	}
 }
 
-// prepareToWait leaves it to the next section to set the timer. It fails if a section is open, and the monitor then
-// has to poll.
+// prepareToWait stops the timer, so that the next preemptible section sets it again. It returns false if a section is
+// open, in which case the monitor has to poll.
 func (m *Monitor) prepareToWait() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -162,7 +165,7 @@ func (m *Monitor) prepareToWait() bool {
 		return true
 	}
 	m.timer.Stop()
-	m.watched.Store(nil) // before the test, as in setTimer
+	m.watched.Store(nil) // store before checking, so that no new section is missed
 	for _, g := range m.workerLocks.Load() {
 		if g.PreemptibleSince() != 0 {
 			m.watched.Store(everyWorkerLock)
@@ -172,8 +175,8 @@ func (m *Monitor) prepareToWait() bool {
 	return true
 }
 
-// poll looks at the worker locks until they have had only quick commands for a while. Each look can cost a loop a
-// switch of threads, so the looks are as rare as possible until one finds a command that is at least nearly slow.
+// poll scans the worker locks until it has seen only quick commands for a while. Each scan can cost a loop a context
+// switch, so scans stay infrequent until one finds a command that has run for more than half of Limit.
 func (m *Monitor) poll(sleep func(time.Duration)) {
 	sawSlow := false
 	for calm := 0; calm < calmLooks && !m.closed.Load(); calm++ {
@@ -189,13 +192,13 @@ func (m *Monitor) poll(sleep func(time.Duration)) {
 	}
 }
 
-// sight is what one look has found.
+// sight is the result of one scan of the worker locks.
 type sight struct {
 	oldest time.Duration // the age of the oldest section
-	next   time.Duration // how soon the next one can be overdue
+	next   time.Duration // the time until another section can reach Limit
 }
 
-// look preempts the sections that are overdue.
+// look checks all worker locks once, and preempts the commands that have reached Limit.
 func (m *Monitor) look() sight {
 	seen := sight{next: Limit}
 	now := m.Clock.Mono()

@@ -65,7 +65,7 @@ func (r *rig) quickTicks(t *testing.T, w worker, n int, pause time.Duration) {
 		r.manual.Advance(pause)
 		r.begin(w)
 		if left := r.fake.deadline.Sub(r.manual.Mono()); left < Limit || left > latest {
-			t.Fatalf("the timer expires %v after a command has begun", left)
+			t.Fatalf("the timer expires %v after a command begins, want %v to %v", left, Limit, latest)
 		}
 		w.Reattach()
 		r.Idle(w.workerLock)
@@ -81,7 +81,7 @@ func TestOnlyOverdueSectionsArePreempted(t *testing.T) {
 		r.manual.Advance(Limit - time.Microsecond)
 		want := sight{oldest: Limit - time.Microsecond, next: time.Microsecond}
 		if seen := r.look(); seen != want || r.a.Detached() {
-			t.Errorf("just before the limit: it sees %+v, aside %v", seen, r.a.Detached())
+			t.Errorf("just before the limit: scan = %+v, detached = %v; want %+v, false", seen, r.a.Detached(), want)
 		}
 		r.manual.Advance(time.Microsecond)
 		testkit.Eventually(t, "the preemption", r.a.Detached)
@@ -100,7 +100,7 @@ func TestTimerRunsBetweenTicksOnlyUnderSteadyLoad(t *testing.T) {
 	r.fake.calls = 0
 	r.quickTicks(t, r.a, 1000, Limit/100)
 	if r.fake.calls > 20 {
-		t.Errorf("%d calls of the timer in 20 ms", r.fake.calls)
+		t.Errorf("%d timer calls in 20 ms, want at most 20", r.fake.calls)
 	}
 	r.quickTicks(t, r.b, 1, Limit) // another worker takes the running timer over
 }
@@ -114,7 +114,7 @@ func TestQuickCommandsDoNotHideAnotherWorkersSlowOne(t *testing.T) {
 	r.b.Reattach()
 	r.Idle(r.b.workerLock)
 	if r.fake.deadline == 0 || r.fake.deadline > due {
-		t.Errorf("the deadline has moved from %d to %d", due, r.fake.deadline)
+		t.Errorf("deadline = %d, want nonzero and at most %d", r.fake.deadline, due)
 	}
 	if r.prepareToWait() {
 		t.Error("the monitor stops polling during a section")
@@ -133,6 +133,6 @@ func TestMonitorPollsRarelyUntilACommandIsNearlySlow(t *testing.T) {
 		}
 	})
 	if len(pauses) != 1+calmLooks || [3]time.Duration(pauses) != [...]time.Duration{calmPeriod, Limit / 4, Limit} {
-		t.Errorf("the pauses are %v", pauses)
+		t.Errorf("pauses = %v, want %d starting with %v, %v, %v", pauses, 1+calmLooks, calmPeriod, Limit/4, Limit)
 	}
 }
