@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// aofSteps are commands about the append-only file. "settle" waits until no job runs
-// or is scheduled, "fields" asks for what INFO tells of it.
+// aofSteps are commands that exercise the AOF. "settle" waits until no job is running or scheduled, and "fields" reads
+// the AOF fields of INFO.
 const aofSteps = `
 SET a 1
 BGREWRITEAOF
@@ -48,7 +48,7 @@ WAITAOF 1 0 0
 DEBUG LOADAOF
 DBSIZE`
 
-// passingFields are those that depend on sizes, times and forks.
+// passingFields match the INFO fields that cannot be compared, because they depend on sizes, times and forks.
 var passingFields = []string{"size", "time_sec", "cow", "delayed", "pending_bio"}
 
 // aofFields are the fields of INFO about the append-only file that must agree.
@@ -69,7 +69,7 @@ next:
 	return b.String()
 }
 
-// TestAppendOnlyAsThePeer has both servers go through the same steps.
+// TestAppendOnlyAsThePeer runs aofSteps on Sigrun and Valkey, and compares the results.
 func TestAppendOnlyAsThePeer(t *testing.T) {
 	ours, peer := testkit.StartSigrun(t).Dial(t), testkit.StartPeer(t).Dial(t)
 	do := func(c *testkit.Client, step string) string {

@@ -16,12 +16,12 @@ type attempts struct {
 	signal   bool                       // a signal requested the running attempt
 	running  bool
 	draining bool                       // the attempt has not finished waiting for replicas, and can be cancelled
-	hurried  *servercmd.ShutdownOptions // a SHUTDOWN NOW that came meanwhile
+	hurried  *servercmd.ShutdownOptions // options of a SHUTDOWN NOW that arrived while draining
 	closing  bool                       // Close was called, so nobody waits for replicas any more
 
-	// drain ends when the running attempt has to stop waiting for replicas. That attempt may read it without mu.
+	// drain is cancelled when the running attempt must stop waiting for replicas. That attempt may read it without mu.
 	drain     context.Context
-	interrupt context.CancelFunc // ends drain
+	interrupt context.CancelFunc // cancels drain
 	ended     event.Signal       // fires at the end of each attempt
 }
 
@@ -32,14 +32,14 @@ func (a *attempts) ask(o *servercmd.ShutdownOptions) {
 	a.asked = o
 }
 
-// isAsked reports whether a signal has asked and its attempt is not over.
+// isAsked reports whether a shutdown requested by a signal is pending or running.
 func (a *attempts) isAsked() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.asked != nil || a.signal
 }
 
-// takeBack cancels an attempt that has not begun or still drains, and reports whether it did.
+// takeBack cancels a shutdown that has not begun or is still waiting for replicas, and reports whether there was one.
 func (a *attempts) takeBack() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -69,8 +69,8 @@ func (a *attempts) start(drains bool) {
 	}
 }
 
-// beginAsked begins the attempt that a signal asked for; nil if there is none to
-// begin.
+// beginAsked begins the shutdown that a signal requested, and returns its options. It returns nil if there is no
+// request or another attempt is running.
 func (a *attempts) beginAsked() *servercmd.ShutdownOptions {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -91,7 +91,7 @@ func (a *attempts) end() {
 	a.ended.Fire()
 }
 
-// hurry makes a draining attempt go on at once, with the options o.
+// hurry makes a shutdown that is waiting for replicas stop waiting, and continue with the options o.
 func (a *attempts) hurry(o servercmd.ShutdownOptions) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -116,7 +116,8 @@ func (a *attempts) interruptDrain() {
 	}
 }
 
-// endDrain applies the options of hurry to o, and reports whether the attempt goes on.
+// endDrain ends the phase in which the shutdown can be cancelled, and returns false if it was. If hurry was called, its
+// options replace *o.
 func (a *attempts) endDrain(o *servercmd.ShutdownOptions) (goOn bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 // auditQueueBytes is how many bytes may wait for the audit file before events are dropped.
 const auditQueueBytes = 4 << 20
 
-// openAudit applies the settings of the audit file. It always reopens the file, so that a new one
-// follows a log rotation. After an error nothing has changed.
+// openAudit applies the settings of the audit file. It always reopens the file, to support log rotation. If opening
+// fails, the old file stays in use.
 func (s *Server) openAudit() error {
 	var log *audit.Log
 	if path := s.opt.Config.String(config.AuditFile); path != "" {
@@ -27,7 +27,7 @@ func (s *Server) openAudit() error {
 	s.engine.ACL.Changed = s.engine.Stats.AuditUser
 	old := s.audit
 	s.audit = log
-	if old != nil { // its last line explains why the events change or stop here
+	if old != nil { // end the old log with a line that explains why its events change or stop
 		old.Add(&audit.Event{Time: s.opt.Clock.Wall(), Kind: "admin", Result: "ok", Cmd: "audit settings changed"})
 		return old.Close()
 	}

@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestAudit: who did what and what was refused stands in the file, secrets do not.
+// TestAudit checks that the audit file records actions and refusals with their users, but no secrets.
 func TestAudit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
 	s := testkit.StartSigrun(t, "--audit-file", path, "--requirepass", "open-sesame", "--enable-protected-configs",
@@ -37,7 +37,7 @@ func TestAudit(t *testing.T) {
 	text := read()
 	for _, secret := range []string{"wrong-guess", "open-sesame", "other-secret", "private-value", "k3"} {
 		if strings.Contains(text, secret) {
-			t.Errorf("the file tells %q", secret)
+			t.Errorf("the audit file reveals %q", secret)
 		}
 	}
 	var got []string
@@ -47,7 +47,7 @@ func TestAudit(t *testing.T) {
 			Keys, Args               []string
 		}
 		testkit.NoError(t, json.Unmarshal([]byte(line), &m))
-		if m.Cmd == "ping" { // the rig's, which waits for the server
+		if m.Cmd == "ping" { // sent by the test harness while it waits for the server
 			continue
 		}
 		got = append(got,
@@ -77,7 +77,7 @@ func TestRefusalsAreLimited(t *testing.T) {
 	admin := s.Dial(t)
 	admin.MustDo("AUTH", "secret")
 	if admin.Info("sigrun_audit_suppressed") == "0" {
-		t.Error("INFO counts nothing")
+		t.Error("sigrun_audit_suppressed = 0, want more")
 	}
 	s.Stop()
 	text, err := os.ReadFile(path)
@@ -98,7 +98,8 @@ func TestRefusalsAreLimited(t *testing.T) {
 	}
 	allCounted := events["auth"] == attempts && events["denied"] >= 3*attempts
 	if !allCounted || lines > 2*attempts || !strings.Contains(string(text), `"event":"auth","result":"ok"`) {
-		t.Errorf("%d lines tell of %v", lines, events)
+		t.Errorf("got %d lines for %v, want at most %d with all events and the successful AUTH",
+			lines, events, 2*attempts)
 	}
 }
 
@@ -112,6 +113,6 @@ func TestClientsCannotFloodTheLog(t *testing.T) {
 	suppressed := c.Info("sigrun_log_suppressed")
 	s.Stop()
 	if log := s.Log(); strings.Count(log, "wrong offset") >= attempts || !strings.Contains(log, "Suppressed ") {
-		t.Errorf("%s lines were suppressed, and the log ends with %s", suppressed, s.LogTail())
+		t.Errorf("%s lines suppressed, want repeats dropped and summarized; log: %s", suppressed, s.LogTail())
 	}
 }

@@ -13,15 +13,14 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// Commands that need all partitions, scripts above all, wait for them outside of any
-// transaction. What these tests let happen in the meantime must hold for them too.
+// Commands that need all partitions, mainly scripts, wait for them outside of any transaction. These tests check that
+// such commands obey changes of the server's state that happen during the wait.
 
-// counters are clients that count up by script, each under a key of its own, as long as
-// they are answered.
+// counters are clients that each increment their own key with a script, until the server stops answering.
 type counters struct {
 	busy  sync.WaitGroup
 	stop  atomic.Bool
-	known [3]atomic.Int64 // what each was told last
+	known [3]atomic.Int64 // the last value acknowledged to each client
 }
 
 func startCounters(t *testing.T, s *Server) *counters {
@@ -41,14 +40,14 @@ func startCounters(t *testing.T, s *Server) *counters {
 	return count
 }
 
-// await waits until all count.
+// await waits until all clients are incrementing their keys.
 func (count *counters) await(t *testing.T) {
 	testkit.Eventually(t, "scripts", func() bool {
 		return count.known[0].Load() > 0 && count.known[1].Load() > 0 && count.known[2].Load() > 0
 	})
 }
 
-// check fails the test if c finds less than was told.
+// check fails the test if c reads a counter below its last acknowledged value.
 func (count *counters) check(t *testing.T, c *testkit.Client) {
 	t.Helper()
 	count.stop.Store(true)
@@ -60,8 +59,7 @@ func (count *counters) check(t *testing.T, c *testkit.Client) {
 	}
 }
 
-// TestScriptsWhileAOFStarts: a script that waited when the append-only file was switched
-// on is in it.
+// TestScriptsWhileAOFStarts checks that the AOF includes a script that was waiting when appendonly was turned on.
 func TestScriptsWhileAOFStarts(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes")
 	c := client(t, s)
@@ -78,8 +76,8 @@ func TestScriptsWhileAOFStarts(t *testing.T) {
 	}
 }
 
-// TestScriptsWhileStopping: a script that waited when the server made its last snapshot
-// is answered only if it is in it.
+// TestScriptsWhileStopping checks that a script that waits during the final save is acknowledged only if the snapshot
+// includes its writes.
 func TestScriptsWhileStopping(t *testing.T) {
 	testkit.Slow(t)
 	for range 10 {
@@ -105,7 +103,7 @@ func TestScriptsWhilePausing(t *testing.T) {
 		before := c.MustDo("MGET", "n0", "n1", "n2").String()
 		for range 5 {
 			if after := c.MustDo("MGET", "n0", "n1", "n2").String(); after != before {
-				t.Fatalf("%s became %s", before, after)
+				t.Fatalf("counters during the pause = %s, want %s", after, before)
 			}
 		}
 		c.MustDo("CLIENT", "UNPAUSE")

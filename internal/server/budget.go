@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// newMemoryPool returns the memory that the budgets of commands share.
+// newMemoryPool returns the pool from which commands reserve their working memory.
 func newMemoryPool(s *core, v *evictor, gc *collector) *budget.Pool {
 	host := s.host
 	pool := &budget.Pool{Reserved: v.reservations.pending, Usage: func() budget.Usage {

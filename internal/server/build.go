@@ -31,7 +31,7 @@ import (
 // partition locked half of the time, and a command that needs that partition has to wait.
 const leastPartitions = 32
 
-// build fills in the core of s, each layer after those that it uses. Nothing listens or runs yet.
+// build creates the layers of s in dependency order. Nothing listens or runs yet.
 func (s *Server) build() error {
 	s.panics = s.opt.newPanics()
 	s.cpus, s.loops = planThreads(s.opt)
@@ -54,7 +54,7 @@ func (s *Server) build() error {
 	return nil
 }
 
-// buildStorage makes the keyspace, and what measures and limits its memory.
+// buildStorage creates the keyspace, and the components that measure and limit its memory.
 func (s *Server) buildStorage() (err error) {
 	if err := s.tier.open(); err != nil {
 		return err
@@ -187,7 +187,8 @@ func (s *Server) netOptions() netio.Options {
 	}
 }
 
-// buildServices makes persistence, replication, the member of a group, the work that frees memory, and the ticker.
+// buildServices creates persistence, replication, the quorum group member, the background workers that free memory, and
+// the housekeeper's ticker.
 func (s *Server) buildServices() {
 	s.persist = persist.New(s.persistOptions())
 	s.repl = link.New(link.Options{

@@ -16,8 +16,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// busyRig is a server with clients of different loops: those of a TCP listener, and,
-// unless the driver is net, those in memory on a loop of their own.
+// busyRig is a server with clients on different loops. It has TCP clients and, unless the driver is net, in-memory
+// clients on a separate loop.
 type busyRig struct {
 	*Server
 	t    *testing.T
@@ -63,14 +63,14 @@ func (r *busyRig) dial() *testkit.Client {
 	return c
 }
 
-// transfer has clients move to another loop, where that can be asked for.
+// transfer moves clients from one loop to another, if the network layer supports that.
 func (r *busyRig) transfer(from, to int) {
 	if m, ok := any(r.net).(interface{ Transfer(from, to int) }); ok {
 		m.Transfer(from, to)
 	}
 }
 
-// untilBusy waits until c is told that a script takes long.
+// untilBusy waits until c gets a BUSY error.
 func untilBusy(t *testing.T, c *testkit.Client) {
 	t.Helper()
 	testkit.Eventually(t, "the server is busy", func() bool { return strings.HasPrefix(c.Do("PING").Text, "BUSY ") })
@@ -83,7 +83,7 @@ func wantText(t *testing.T, got testkit.Reply, want string) {
 	}
 }
 
-// busyDrivers are how the loops of a test are driven, and how many there are.
+// busyDrivers lists the network drivers and loop counts to test.
 var busyDrivers = []struct {
 	name    string
 	driver  netio.Driver
@@ -96,7 +96,7 @@ var busyDrivers = []struct {
 const busyLibrary = "#!lua name=lib\n" +
 	"server.register_function('stay', function() while true do end end)"
 
-// TestBusy has clients of all loops meet a script that does not end, and stop it.
+// TestBusy checks what clients on all loops see during an endless script, and that they can kill it.
 func TestBusy(t *testing.T) {
 	scripts := []struct{ name, kill, function, text string }{
 		{"loop", "SCRIPT", "", "while true do end"},
@@ -176,11 +176,11 @@ func (r *busyRig) meet(cmd []string, kill string) {
 	wantText(t, killer.Do(kill, "KILL"), "NOTBUSY ")
 	far.MustDo("RPUSH", "list", "x")
 	if reply, err = waiting.Receive(); err != nil || len(reply.Texts()) != 2 {
-		t.Errorf("who waited got %s, %v", reply, err)
+		t.Errorf("the blocked client got %s, %v; want a key and an element", reply, err)
 	}
 }
 
-// refused asks for what a client may do while the server is busy, and what not.
+// refused checks which commands are allowed and which are refused while a script is busy.
 func (r *busyRig) refused(c *testkit.Client, kill string) {
 	r.t.Helper()
 	busy := "BUSY Valkey is busy running a script. You can only call " + kill + " KILL or SHUTDOWN NOSAVE."
@@ -205,12 +205,12 @@ func (r *busyRig) refused(c *testkit.Client, kill string) {
 		wantText(r.t, c.Do("FUNCTION", "KILL"), busy)
 	} else if got, ok := c.Do("FUNCTION", "STATS").Get("running_script"); !ok ||
 		!strings.Contains(got.String(), "stay") {
-		r.t.Errorf("FUNCTION STATS knows of %s", got)
+		r.t.Errorf("running_script = %s, want the function stay", got)
 	}
 }
 
-// TestBusyOff is the control of TestBusy: with busy-reply-threshold 0, nobody who asks for the script's key
-// hears anything.
+// TestBusyOff checks that with busy-reply-threshold 0, a client that needs the script's key gets no reply, not even
+// BUSY.
 func TestBusyOff(t *testing.T) {
 	r := startBusy(t, netio.DriverAuto, 2, "busy-reply-threshold", "0")
 	runner, near, far := r.dial(), r.dial(), client(t, r.Server)
@@ -229,8 +229,8 @@ func answers(c *testkit.Client) bool {
 	return err == nil
 }
 
-// TestBusyUnkillable: a script that has written may not be stopped, but the server can
-// be shut down, and nothing of the script is left.
+// TestBusyUnkillable checks that a script that has written cannot be killed, and that SHUTDOWN NOSAVE discards its
+// writes.
 func TestBusyUnkillable(t *testing.T) {
 	for _, d := range busyDrivers {
 		t.Run(d.name, func(t *testing.T) {
@@ -248,13 +248,13 @@ func TestBusyUnkillable(t *testing.T) {
 			}
 			other.Send("SHUTDOWN", "NOSAVE")
 			if code := <-r.exit; code != 0 {
-				t.Errorf("exit code %d", code)
+				t.Errorf("exit code = %d, want 0", code)
 			}
 			testkit.NoError(t, r.Close())
 			again := client(t, startOn(t, r.fs, clock.Real, "appendonly", "yes"))
 			wantText(t, again.Do("GET", "a"), "1")
 			if n := again.Do("EXISTS", "l").Int(); n != 0 {
-				t.Error("something of the script is left")
+				t.Error("a write of the aborted script survived the restart")
 			}
 		})
 	}
@@ -272,13 +272,12 @@ func TestBusyInTransaction(t *testing.T) {
 	reply, err := runner.Receive()
 	testkit.NoError(t, err)
 	if len(reply.Elems) != 3 || !reply.Elems[1].IsError() || reply.Elems[2].Int() != 2 {
-		t.Errorf("EXEC returned %s", reply)
+		t.Errorf("EXEC = %s, want 3 replies, ending with an error and 2", reply)
 	}
 }
 
-// TestBusySameTick: what was answered before a script in the same tick is sent at once,
-// what the same client has asked for after it comes when it has ended, and others whose
-// requests came in with it are told to wait.
+// TestBusySameTick covers requests that are read in the same tick as a slow script. Earlier replies are sent at once,
+// later requests of the script's client run after the script, and other clients get BUSY.
 func TestBusySameTick(t *testing.T) {
 	r := startBusy(t, netio.DriverAuto, 1)
 	runner, other := r.dial(), r.dial()
@@ -286,7 +285,7 @@ func TestBusySameTick(t *testing.T) {
 	for range 8 {
 		same = append(same, r.dial())
 	}
-	// The loop is kept from reading until all have sent.
+	// Block the loop until all clients have sent their requests.
 	other.Send("DEBUG", "SLEEP", "0.05")
 	for _, c := range same[:4] {
 		testkit.NoError(t, c.SendRaw([]byte("ECHO x\r\n")))
@@ -300,7 +299,7 @@ func TestBusySameTick(t *testing.T) {
 		testkit.NoError(t, err)
 		known := map[string]bool{"x": true, "1": true, "": true}
 		if !known[reply.Text] && !strings.HasPrefix(reply.Text, "BUSY ") {
-			t.Errorf("client %d got %s", i, reply)
+			t.Errorf("client %d got %s, want x, 1, an empty reply or BUSY", i, reply)
 		}
 	}
 	if _, err := other.Receive(); err != nil {
@@ -323,12 +322,12 @@ func TestBusySameTick(t *testing.T) {
 	reply, err = runner.Receive()
 	testkit.NoError(t, err)
 	if reply.Int() != 2 {
-		t.Errorf("INCR returned %s", reply)
+		t.Errorf("INCR = %s, want 2", reply)
 	}
 }
 
-// slowPair changes two keys by one each, and is busy in between on any machine: its clock
-// moves only once it counts as slow.
+// slowPair is a script that changes two keys by one each. It becomes busy in between on any machine, because it waits
+// for its clock, which advances only once the script counts as slow.
 const slowPair = `
 	local function now() local t = redis.call('TIME') return t[1] * 1000000 + t[2] end
 	local function linger() local from = now() while now() < from + 2000 do for i = 1, 1000 do end end end
@@ -336,8 +335,8 @@ const slowPair = `
 	redis.call('LPUSH', 'q', 'x') redis.call('PUBLISH', 'news', 'x') linger()
 	return redis.call('INCR', 'r')`
 
-// TestBusyAtomic has scripts that take long run again and again, beside clients on
-// all loops, that come and go: nobody sees half of what a script does.
+// TestBusyAtomic runs slow scripts repeatedly while clients on all loops connect, read and disconnect. No client may
+// see a script's changes half applied.
 func TestBusyAtomic(t *testing.T) {
 	testkit.Slow(t)
 	for _, d := range busyDrivers {
@@ -362,7 +361,7 @@ func TestBusyAtomic(t *testing.T) {
 				case reply.Kind == testkit.Integer:
 					done++
 				case !strings.HasPrefix(reply.Text, "BUSY "):
-					t.Fatalf("the script returned %s", reply)
+					t.Fatalf("the script returned %s, want an integer or BUSY", reply)
 				}
 				if d.driver == netio.DriverAuto && d.threads == 2 {
 					r.transfer(done%2, 1-done%2)
@@ -379,13 +378,13 @@ func TestBusyAtomic(t *testing.T) {
 				}
 			}
 			if refused.Load() == 0 {
-				t.Error("nobody was refused")
+				t.Error("no client got BUSY, want at least one")
 			}
 		})
 	}
 }
 
-// look looks at what the scripts change, in one of several ways.
+// look reads the scripts' keys in one of several ways until stop is set, and checks that they are consistent.
 func (r *busyRig) look(c *testkit.Client, i int, stop *atomic.Bool, refused *atomic.Int64) {
 	for n := 0; !stop.Load(); n++ {
 		replies := c.Pipeline([]string{"MGET", "p", "r"}, []string{"DBSIZE"}, []string{"WATCH", "p", "r"},
@@ -411,7 +410,7 @@ func (r *busyRig) look(c *testkit.Client, i int, stop *atomic.Bool, refused *ato
 	}
 }
 
-// comeAndGo opens connections and closes them in the midst of something.
+// comeAndGo keeps opening connections and closing them with work unfinished, until stop is set.
 func (r *busyRig) comeAndGo(stop *atomic.Bool) {
 	for i := 0; !stop.Load(); i++ {
 		conn, err := net.Dial("tcp", r.addr)
@@ -421,7 +420,7 @@ func (r *busyRig) comeAndGo(stop *atomic.Bool) {
 		}
 		c := testkit.NewClient(r.t, conn)
 		if reply := c.Do("WATCH", "p", "r"); !reply.IsOK() {
-			r.t.Errorf("WATCH: %s", reply)
+			r.t.Errorf("WATCH = %s, want OK", reply)
 		}
 		if i%2 == 0 {
 			c.Send("BLPOP", "nothing", "0")
@@ -430,7 +429,7 @@ func (r *busyRig) comeAndGo(stop *atomic.Bool) {
 	}
 }
 
-// TestBusyTime has a script wait for a time to come: once it is slow the clock goes on.
+// TestBusyTime checks that a script's clock advances once the script counts as slow, so that it can wait for a time.
 func TestBusyTime(t *testing.T) {
 	c := startBusy(t, netio.DriverAuto, 1, "busy-reply-threshold", "600000").dial()
 	wantText(t,

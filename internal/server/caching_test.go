@@ -11,15 +11,15 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// cachingReader is a client that keeps what it has read until it is told to forget it.
+// cachingReader is a client that caches what it has read until it gets an invalidation message.
 type cachingReader struct {
 	c      *testkit.Client
 	cache  map[string]int64
 	chance *rng.Source
-	lossy  bool // forgets to forget, now and then
+	lossy  bool // ignore 1% of the invalidations
 }
 
-// get asks for a key, and hears on the way what it is to forget.
+// get reads a key, and applies the invalidations that arrive before the reply.
 func (r *cachingReader) get(key string) (int64, error) {
 	r.c.Send("GET", key)
 	for {
@@ -36,11 +36,9 @@ func (r *cachingReader) get(key string) (int64, error) {
 	}
 }
 
-// TestCachesAreNeverBehind: once a client has the reply to a command that came after
-// the acknowledged write of another, its copy of what was written is void. Writers
-// write a number to a key and, when that is done, to the key's flag; who reads the
-// flag must not hold less of the key. Readers that lose one message in a hundred must
-// be found out, or the test would prove nothing.
+// TestCachesAreNeverBehind checks that the invalidation for an acknowledged write arrives before the reply to any later
+// command. Writers store a number in a key, and then in the key's flag. A reader's cached key must never be lower than
+// the flag that it has just read. As a control, readers that drop 1% of the invalidations must be caught.
 func TestCachesAreNeverBehind(t *testing.T) {
 	const loops, keys, readers = 4, 4, 6
 	rounds := testkit.Cases(200, 1500)
@@ -74,7 +72,7 @@ func TestCachesAreNeverBehind(t *testing.T) {
 				for round := 0; round < rounds || uncaught(); round++ {
 					k := strconv.FormatUint(r.chance.Uint64n(keys), 10)
 					if _, cached := r.cache["key"+k]; !cached {
-						// What tells to forget it can only come after it.
+						// The invalidation for this value can arrive only after the reply.
 						v, err := r.get("key" + k)
 						if err != nil {
 							t.Error(err)
@@ -97,7 +95,7 @@ func TestCachesAreNeverBehind(t *testing.T) {
 		stop.Store(true)
 		writers.Wait()
 		if n := behind.Load(); (n > 0) != lossy {
-			t.Errorf("lossy %v: a copy was behind %d times", lossy, n)
+			t.Errorf("lossy=%v: %d stale reads, want some if and only if lossy", lossy, n)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// recount visits all sessions, and replies with the figures that INFO keeps without doing so.
+// recount visits all sessions, and replies with the totals that INFO maintains incrementally.
 func recount(c *command.Ctx, _ command.Handler) error {
 	var memory, watching int
 	for _, s := range exec.EngineOf(c).Sessions.Snapshot() {
@@ -105,7 +105,7 @@ func TestLongClientList(t *testing.T) {
 			expect("while clients move", r.look.MustDo("CLIENT", "LIST"), ids...)
 		}
 		if n := r.look.InfoInt("sigrun_hand_overs"); n < rounds {
-			t.Errorf("%d of %d lists have left their loop", n, rounds)
+			t.Errorf("sigrun_hand_overs = %d, want at least %d, one per CLIENT LIST", n, rounds)
 		}
 		expect("by ID", r.look.MustDo("CLIENT", "LIST", "ID", ids[9], ids[2], ids[9], "99999"), ids[2], ids[9])
 		expect("filtered", r.look.MustDo("CLIENT", "LIST", "NOT-ID", ids[1], "SKIPME", "yes"), ids[2:]...)
@@ -127,7 +127,7 @@ func TestServedCommandCountsOnceForItsClient(t *testing.T) {
 		r.look.MustDo("RPUSH", "from", "x")
 		receive(t, c, "x")
 		if line := c.MustDo("CLIENT", "INFO").Text; !strings.HasSuffix(line, " tot-cmds=2\n") {
-			t.Errorf("after CLIENT ID and BLMOVE: %s", line)
+			t.Errorf("CLIENT INFO after CLIENT ID and BLMOVE = %q, want tot-cmds=2", line)
 		}
 	})
 }

@@ -83,10 +83,10 @@ func (s *Server) CheckNodeID(id string) error {
 	return nil
 }
 
-// Cluster returns the server's membership in a cluster, or nil without cluster-enabled.
+// Cluster returns the cluster bus service. It is nil without cluster-enabled, and in a quorum group.
 func (s *Server) Cluster() *bus.Service { return s.cluster }
 
-// Slots returns what the server does with its slots, or nil without cluster-enabled.
+// Slots returns the service that routes and migrates hash slots, or nil if the server has no cluster bus.
 func (s *Server) Slots() *slots.Service { return s.slots.Service }
 
 // migrateOptions prepares the command MIGRATE. As in Valkey, it obeys tls-cluster even outside of a cluster.
@@ -118,7 +118,7 @@ func (s *Server) closeLinks() {
 	s.repl.Close()
 }
 
-// configureLinks applies changed settings to them.
+// configureLinks applies changed settings to the replication and cluster services.
 func (s *Server) configureLinks(w *exec.World) {
 	s.repl.Configure(w)
 	if s.cluster != nil {

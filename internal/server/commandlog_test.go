@@ -11,13 +11,13 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestSlowLogOfQuickCommands: what is quick for one element may take long for many. Then it
-// is logged, though most quick commands are not timed one by one.
+// TestSlowLogOfQuickCommands checks that a normally fast command reaches the slow log when it handles many elements,
+// although most fast commands are not timed individually.
 func TestSlowLogOfQuickCommands(t *testing.T) {
 	testkit.Slow(t)
 	clk := &steppingClock{Manual: clock.NewManual(1_700_000_000_000_000)}
 	c := client(t, startOn(t, vfs.NewMem(), clk, "slowlog-log-slower-than", "1000"))
-	clk.step.Store(int64(2 * time.Millisecond)) // whatever is timed is slow
+	clk.step.Store(int64(2 * time.Millisecond)) // every timed command appears slow
 	members := make([]string, 100_000)
 	for i := range members {
 		members[i] = fmt.Sprint("member:", i)
@@ -32,6 +32,6 @@ func TestSlowLogOfQuickCommands(t *testing.T) {
 		names = append(names, entry.Elems[3].Elems[0].Text)
 	}
 	if got := strings.Join(names, " "); got != "LPOP SPOP LPUSH SADD" {
-		t.Errorf("the slow log has %s", got)
+		t.Errorf("the slow log has %s, want LPOP SPOP LPUSH SADD", got)
 	}
 }

@@ -19,7 +19,7 @@ func TestStartsFromACompressedFile(t *testing.T) {
 		s.Stop()
 		s.Restart()
 		if got := s.Do("STRLEN", "long").Int(); got != 180_001 {
-			t.Errorf("from %s, the value has %d bytes", name, got)
+			t.Errorf("from %s: STRLEN = %d, want 180001", name, got)
 		}
 	}
 }

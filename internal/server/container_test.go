@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// A process takes settings from its environment, between the config file and the
-// command line, and logs lines of JSON if it is told to.
+// Settings from the environment override the config file, and the command line overrides both. The test also checks the
+// JSON log format.
 func TestEnvironment(t *testing.T) {
 	for name, value := range map[string]string{
 		"SIGRUN_LOG_FORMAT": "json", "SIGRUN_LOG_TIMESTAMP_FORMAT": "milliseconds", "SIGRUN_MAXMEMORY": "10%",
@@ -29,7 +29,7 @@ func TestEnvironment(t *testing.T) {
 	info := s.Dial(t).ReadInfo("memory")
 	total, limit := info["total_system_memory"], info["maxmemory"]
 	if len(limit) < len(total)-1 || limit == "0" {
-		t.Errorf("maxmemory is %s of %s", limit, total)
+		t.Errorf("maxmemory = %s, want a large share of the total %s", limit, total)
 	}
 	s.Do("CONFIG", "SET", "maxmemory", "1")
 	s.Stop()
@@ -45,26 +45,26 @@ func TestEnvironment(t *testing.T) {
 		d.DisallowUnknownFields()
 		err := d.Decode(&entry)
 		if err != nil || entry.PID != s.Pid || entry.Role == "" || entry.Level == "" || len(entry.Timestamp) != 13 {
-			t.Errorf("%s: %v", line, err)
+			t.Errorf("log line %s (error %v), want JSON with pid, role, level and timestamp", line, err)
 		}
 		told = told || strings.Contains(entry.Message, "SIGRUN_TYPO")
 	}
 	if !told {
-		t.Errorf("nothing is told about a variable that is no setting:\n%s", s.Log())
+		t.Errorf("the log has no warning about SIGRUN_TYPO:\n%s", s.Log())
 	}
 }
 
-// One loop, which is what Valkey's default says, is one only if somebody asks for it.
+// Valkey's default, io-threads 1, means one loop only if it is set explicitly. Otherwise there is a loop per CPU.
 func TestLoops(t *testing.T) {
 	loops := func(args ...string) int { return testkit.StartSigrun(t, args...).Dial(t).InfoInt("sigrun_loops") }
 	one := loops("--io-threads", "1")
 	if five, all := loops("--io-threads", "5"), loops(); five != one+4 || all != one+usableCPUs()-1 {
-		t.Errorf("%d loops with io-threads 1, %d with 5, %d by default", one, five, all)
+		t.Errorf("%d loops with io-threads 5, %d by default; want %d and %d", five, all, one+4, one+usableCPUs()-1)
 	}
 }
 
-// TestThreadsAtRunTime: io-threads is taken at any time, and who wants more loops than there
-// are is told when they come.
+// TestThreadsAtRunTime checks that CONFIG SET accepts io-threads, and logs a warning if it asks for more loops than are
+// running.
 func TestThreadsAtRunTime(t *testing.T) {
 	s := testkit.StartSigrun(t, "--io-threads", "2")
 	c := s.Dial(t)
@@ -72,7 +72,7 @@ func TestThreadsAtRunTime(t *testing.T) {
 		before := strings.Count(s.Log(), "event loops are running than io-threads")
 		c.MustDo("CONFIG", "SET", "io-threads", n)
 		if got := strings.Count(s.Log(), "event loops are running than io-threads") > before; got != told {
-			t.Errorf("io-threads %s: told %v", n, got)
+			t.Errorf("io-threads %s: warning logged = %v, want %v", n, got, told)
 		}
 	}
 }

@@ -27,7 +27,7 @@ import (
 type Options struct {
 	Config *config.Store
 	Clock  clock.Clock // nil means clock.Real
-	FS     vfs.FS      // nil means the machine's files
+	FS     vfs.FS      // nil means the OS file system
 	// Logf writes a line of the server's log; nil drops it.
 	Logf logs.Func
 	// Logger receives the log settings; may be nil.
@@ -35,9 +35,9 @@ type Options struct {
 	// OwnProcess means that the server has the process to itself, so it may tune the
 	// garbage collector.
 	OwnProcess bool
-	// Title, unless empty, is the program's name in the process title. The title overwrites the
-	// memory of the arguments and the environment, so the caller must have copied those of package
-	// os.
+	// Title, unless empty, is the program's name in the process title. Setting the title overwrites the memory of the
+	// arguments and the environment, so the caller must first replace the strings in os.Args and os.Environ with
+	// copies.
 	Title string
 	// Driver is how sockets are served.
 	Driver netio.Driver
@@ -51,8 +51,9 @@ type Options struct {
 	MaxLoops int
 	// Loading, unless nil, is called with the server when it begins to load its data.
 	Loading func(s *Server)
-	// Replay, unless nil, may run further effects once the files are loaded, as if the AOF went on with them. No key
-	// expires before it returns. Its error ends the start. A member of a quorum group does not call it.
+	// Replay, unless nil, is called once the files are loaded. It may run further commands as if they were at the end
+	// of the AOF. No key expires before it returns. An error makes Start fail. A member of a quorum group does not call
+	// it.
 	Replay func(r *exec.Replayer) error
 }
 
@@ -79,25 +80,26 @@ func (o *Options) setDefaults() {
 // and it never changes afterwards. Parts refer to the core, not to the Server, so their other
 // fields show what they need from each other.
 type core struct {
-	opt      *Options
-	ks       *keyspace.Keyspace
-	feed     *feed.Feed
-	modules  *modules
-	table    *command.Table
-	engine   *exec.Engine
-	net      *netio.Server
-	persist  *persist.Manager
-	repl     *link.Service
-	group    *member.Member
-	cluster  *bus.Service      // nil without cluster-enabled, and in a quorum group
-	slots    slotServices      // empty without cluster-enabled; in a quorum group it has only its fanout
-	sharding *sharding.Service // nil unless it is in a quorum group, with cluster-enabled
+	opt     *Options
+	ks      *keyspace.Keyspace
+	feed    *feed.Feed
+	modules *modules
+	table   *command.Table
+	engine  *exec.Engine
+	net     *netio.Server
+	persist *persist.Manager
+	repl    *link.Service
+	group   *member.Member
+	cluster *bus.Service // nil without cluster-enabled, and in a quorum group
+	// slots is empty without cluster-enabled. In a quorum group, only slots.fanout is set.
+	slots    slotServices
+	sharding *sharding.Service // set only in a quorum group with cluster-enabled
 	host     *stats.Host
 
 	replBackground *exec.Background // shared by repl and group
 }
 
-// slotServices is the services that follow the owners of the slots.
+// slotServices groups the services that must be told when hash slots change owners.
 type slotServices struct {
 	*slots.Service
 	fanout *fanout.Service

@@ -19,8 +19,8 @@ func (o *Options) CrashBy(sig syscall.Signal) {
 	o.crash(sig, fmt.Sprintf("crashed by signal: %d", int(sig)))
 }
 
-// newPanics returns what contains panics. A build with invariants is there to find bugs, so
-// every panic ends it.
+// newPanics returns the handler that recovers from panics and logs them. It returns nil in a build with invariants,
+// which is meant to find bugs and so crashes on every panic.
 func (o *Options) newPanics() *contain.Panics {
 	if invariant.Enabled {
 		return nil
@@ -28,7 +28,7 @@ func (o *Options) newPanics() *contain.Panics {
 	return contain.New(o.Logf)
 }
 
-// traceMost is the most of the goroutines' stacks that is logged, in bytes.
+// traceMost limits the size of a logged goroutine dump, in bytes.
 const traceMost = 1 << 20
 
 // crash logs a report on what the server is doing and ends the process.

@@ -14,7 +14,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestTraceBySignal asks a server what it is doing; it goes on.
+// TestTraceBySignal checks that SIGALRM logs a stack trace and leaves the server running.
 func TestTraceBySignal(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	testkit.NoError(t, syscall.Kill(s.Pid, syscall.SIGALRM))
@@ -26,13 +26,12 @@ func TestTraceBySignal(t *testing.T) {
 	}
 	s.Do("PING")
 	if status := s.Stop(); status != 0 {
-		t.Errorf("status %d", status)
+		t.Errorf("exit status = %d, want 0", status)
 	}
 }
 
-// TestCrashBySignal sends what stands for failures, and finds the report in the log
-// file, whose place is the server's folder. What the runtime says when the process
-// fails by itself, here since it is asked to by SIGQUIT, is there too.
+// TestCrashBySignal sends fatal signals, and expects the crash report in the log file in the server's directory. The Go
+// runtime's own crash output, triggered here by SIGQUIT, must go there too.
 func TestCrashBySignal(t *testing.T) {
 	for _, sig := range []syscall.Signal{
 		syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGFPE, syscall.SIGABRT, syscall.SIGQUIT,
@@ -42,7 +41,7 @@ func TestCrashBySignal(t *testing.T) {
 			path := filepath.Join(s.Dir, "server.log")
 			testkit.NoError(t, syscall.Kill(s.Pid, sig))
 			if s.WaitExit(20*time.Second) == 0 {
-				t.Error("the exit status is 0")
+				t.Error("exit status = 0, want a failure")
 			}
 			log, err := os.ReadFile(path)
 			testkit.NoError(t, err)

@@ -17,18 +17,18 @@ import (
 	"sigrun/internal/telemetry/hotkeys"
 )
 
-// housekeeper does the server's periodic work on a goroutine of its own. It deletes expired keys,
-// finishes the evictions that commands left, samples memory and rates, returns memory to the
-// system, and runs the cron of persist. It paces itself by the real clock; only the expiry of keys
-// follows the server's clock.
+// housekeeper does the server's periodic work on its own goroutine. It deletes expired keys, finishes the evictions
+// that commands had no time for, samples memory and rates, returns memory to the OS, and calls persist.Manager.Cron. It
+// paces itself by the real clock; only key expiry uses the server's clock.
 type housekeeper struct {
 	s       *core
 	evictor *evictor
 	largest *hotkeys.Largest
 	chores  func() // the periodic work of other parts
 
-	ticker     *ticker       // calls wake; it runs before the first round and after the last
-	resting    atomic.Bool   // rounds come once per restPeriod
+	// ticker calls wake periodically. It is started before run, and stopped after run has returned.
+	ticker     *ticker
+	resting    atomic.Bool   // the server is idle: one round per restPeriod
 	woken      chan struct{} // asks for a round now
 	quit, done chan struct{}
 
@@ -41,8 +41,8 @@ type housekeeper struct {
 	pacer        thread.Pacer
 	gc           *collector
 	calls        uint64 // commands executed before the last round
-	idle         int    // rounds since the last one in which there was something to do
-	needsCleanup bool   // tidy has left memory to take back
+	idle         int    // consecutive rounds with nothing to do
+	needsCleanup bool   // the last cleanUp did not finish
 
 	lookAt    clock.Mono // when the next search for large keys may begin
 	looked    uint64     // commands executed when the last search for large keys ended
@@ -70,7 +70,7 @@ func (k *housekeeper) stop() {
 	<-k.done
 }
 
-// endRest implements exec.Hooks.Active: it ends the housekeeper's rest.
+// endRest returns the housekeeper from its idle rate to hz rounds a second. It implements exec.Hooks.Active.
 func (k *housekeeper) endRest() {
 	if k.resting.CompareAndSwap(true, false) {
 		k.wake()
@@ -117,7 +117,8 @@ func (k *housekeeper) period() time.Duration {
 	return time.Second / time.Duration(k.hz())
 }
 
-// rests reports whether the next round may come later than usual. Call it once after each round.
+// rests reports whether the server has been idle long enough to run only one round per restPeriod. Call it once after
+// each round.
 func (k *housekeeper) rests() bool {
 	s := k.s
 	calls := s.engine.Stats.RecentCalls()
@@ -133,7 +134,7 @@ func (k *housekeeper) rests() bool {
 	return k.idle > restAfter
 }
 
-// cleanupTurns is the most calls of Keyspace.FreeFlushed in one round.
+// cleanupTurns limits the calls of Keyspace.CollectRemoteFrees in one housekeeper round.
 const cleanupTurns = 20
 
 // cleanUp returns to each partition's heap the blocks that other partitions have freed.
@@ -215,14 +216,13 @@ func (k *housekeeper) sample(now clock.Mono) {
 // take: 25 % and two more for each step of active-expire-effort above the first.
 func expirePercent(effort int64) int64 { return 25 + 2*(effort-1) }
 
-// expireBudget is that share of one round.
+// expireBudget returns how long active expiry may run in one round.
 func (k *housekeeper) expireBudget() time.Duration {
 	percent := expirePercent(k.s.opt.Config.Int(config.ActiveExpireEffort))
 	return time.Second / time.Duration(k.hz()) * time.Duration(percent) / 100
 }
 
-// expire deletes expired keys, in slices, until there are no more or its share
-// of the round's time is up.
+// expire deletes expired keys in short time slices, until none is left or expireBudget is used up.
 func (k *housekeeper) expire() {
 	s := k.s
 	if s.host.Knobs.NoActiveExpire.Load() || s.engine.State.Any(keepsKeys) {
@@ -231,7 +231,7 @@ func (k *housekeeper) expire() {
 	began := clock.Real.Mono()
 	budget := k.expireBudget()
 	done, now, expiredOrEvicted := false, began, false
-	worked := time.Duration(0) // without the time in which others held the partitions
+	worked := time.Duration(0) // excludes the waits for the worker lock
 	for !done && now.Sub(began) < budget {
 		expiredOrEvicted = k.do(func(tx *keyspace.Txn) {
 			entered := clock.Real.Mono()
@@ -240,7 +240,7 @@ func (k *housekeeper) expire() {
 		}) || expiredOrEvicted
 		now = clock.Real.Mono()
 	}
-	if expiredOrEvicted { // keys, or fields of hashes
+	if expiredOrEvicted { // also true if only hash fields have expired
 		k.s.engine.Durability.Flush()
 	}
 	s.host.Cycle.ExpireMicros.Add(worked.Microseconds())
@@ -250,7 +250,7 @@ func (k *housekeeper) expire() {
 	}
 }
 
-// sweep deletes expired keys until a monotonic time, and reports whether it found them all.
+// sweep deletes expired keys up to the deadline until, and reports whether it found them all.
 func (k *housekeeper) sweep(tx *keyspace.Txn, until clock.Mono) (done bool) {
 	e := k.s.engine
 	if e.State.Any(state.Replica) {
@@ -259,16 +259,17 @@ func (k *housekeeper) sweep(tx *keyspace.Txn, until clock.Mono) (done bool) {
 	return k.sweeper.Sweep(tx, func() bool { return clock.Real.Mono() < until })
 }
 
-// upkeep is how far the periodic work on single values has come, such as forgetting the producers of streams.
+// upkeep tracks the periodic maintenance of individual values, such as dropping the old producers of streams.
 type upkeep struct {
 	keyspace.Maintainer
-	due clock.Mono // it has passed while a round is under way
+	due clock.Mono // start of the next pass; in the past while a pass is unfinished
 }
 
-// upkeepPause is the time between two rounds of that work. It is below restPeriod, so that a resting server skips none.
+// upkeepPause is the time between two passes of housekeeper.maintain. It is below restPeriod, so that an idle server
+// does a pass in every round.
 const upkeepPause = restPeriod / 2
 
-// maintain goes on with that work for as long as expire may take. It runs on replicas too.
+// maintain continues the periodic maintenance of individual values, for up to expireBudget. It runs on replicas too.
 func (k *housekeeper) maintain() {
 	began := clock.Real.Mono()
 	if began < k.upkeep.due || k.s.engine.State.Any(state.Loading) {
@@ -318,8 +319,9 @@ func (k *housekeeper) lookForLarge() {
 	}
 }
 
-// evict finishes the evictions that commands had no time for, and makes room for the writes that wait. Only for
-// such a write does it wait for a slow command or the tier. Otherwise the next command or round goes on with the work.
+// evict finishes the evictions that commands had no time for, and frees the memory that a waiting write has reserved.
+// It waits for a slow command or the disk tier only if there is such a reservation. Otherwise it leaves the rest to the
+// next command or round.
 func (k *housekeeper) evict() {
 	reserved := k.evictor.reservations.take()
 	expiredOrEvicted := false
@@ -344,12 +346,12 @@ func (k *housekeeper) evict() {
 	}
 	if reserved {
 		failed := k.evictor.reservationFailed(last)
-		// The evicted keys leave gaps that are still resident, and too small for a large value.
+		// Eviction leaves free blocks that are still resident, but too small for a large value.
 		k.reclaimer.Purge(func() { k.evictor.reservations.end(failed) })
 	}
 }
 
-// evictLost lets a cache save again after the tier has lost some of its values.
+// evictLost evicts the keys whose values the disk tier has lost, so that snapshots can succeed again.
 func (k *housekeeper) evictLost() {
 	if !k.s.ks.Tier.InUse() {
 		return
@@ -364,8 +366,8 @@ func (k *housekeeper) evictLost() {
 	}
 }
 
-// do runs f in a turn of the worker, and reports whether keys expired or were evicted. It compares
-// the counters inside the turn, because CONFIG RESETSTAT may reset them between turns.
+// do runs f under the housekeeper's worker lock, and reports whether keys expired or were evicted. It compares the
+// counters under that lock, because CONFIG RESETSTAT may reset them at any other time.
 func (k *housekeeper) do(f func(tx *keyspace.Txn)) (expiredOrEvicted bool) {
 	k.background.Do(func(tx *keyspace.Txn) {
 		before := tx.Stats

@@ -20,7 +20,8 @@ func (s *Server) diskFailed(upTo uint64) {
 	}
 }
 
-// aofSafe releases the replies that wait for the AOF. In a group, only a commit may release any.
+// aofSafe releases the replies that wait for the AOF to reach the feed offset upTo. It does nothing in a quorum group,
+// where replies wait for the commit instead.
 func (s *Server) aofSafe(upTo uint64) {
 	if !s.engine.Durability.Grouped() {
 		s.net.Release(upTo)
@@ -35,7 +36,7 @@ func (c *core) DiskError() error {
 	if err := c.persist.AOF.Err(); err != nil {
 		return command.ReplyError("MISCONF Errors writing to the AOF file: " + vfs.Reason(err))
 	}
-	if c.persist.Saver.Broken() && !c.group.Governs() { // a group's data do not depend on that file
+	if c.persist.Saver.Broken() && !c.group.Governs() { // a quorum group does not rely on the RDB file
 		return errMisconfRDB
 	}
 	return nil

@@ -21,7 +21,7 @@ const dryRunMemory = 1 << 30
 // dryRunDatabases is more databases than a server usually has. An AOF does not say how many it needs.
 const dryRunDatabases = 65536
 
-// buildScratch returns a server that has neither files nor sockets, and does nothing by itself. The caller releases it.
+// buildScratch returns a server without real files, sockets or periodic work. The caller must call release.
 func buildScratch(databases, maxLoops int) (*Server, error) {
 	files := vfs.NewMem()
 	cfg := config.New(config.Options{FS: config.Files(files), WorkDir: "/", Version: version.Valkey, Memory: Memory})
@@ -31,7 +31,7 @@ func buildScratch(databases, maxLoops int) (*Server, error) {
 	return s, errors.Join(cfg.Assign(config.Databases, strconv.Itoa(databases)), s.build())
 }
 
-// Scratch is the parts of a server that has neither files nor sockets, and does nothing by itself.
+// Scratch exposes the components of a temporary server without real files, sockets or periodic work.
 type Scratch struct {
 	Background  *exec.Background
 	Feed        *feed.Feed
@@ -39,7 +39,7 @@ type Scratch struct {
 	Replication *link.Service
 }
 
-// WithScratch calls f with a scratch server that has so many databases, and frees it afterwards.
+// WithScratch calls f with a temporary server that has the given number of databases, and frees it afterwards.
 func WithScratch(databases int, f func(Scratch) error) error {
 	s, err := buildScratch(databases, 0)
 	if err != nil {
@@ -49,7 +49,7 @@ func WithScratch(databases int, f func(Scratch) error) error {
 	return f(Scratch{s.replBackground, s.feed, s.persist, s.repl})
 }
 
-// DryRun calls f with a dry run on a scratch server.
+// DryRun calls f with a persist.DryRun, which checks data files by loading them into a temporary server.
 func DryRun(f func(r *persist.DryRun)) error {
 	s, err := buildScratch(dryRunDatabases, 1)
 	if err != nil {

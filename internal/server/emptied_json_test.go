@@ -50,7 +50,7 @@ func TestReplayOfEmptiedJSON(t *testing.T) {
 		{eight, "JSON.SET k $ 2", "2"},
 		{eight, `JSON.MERGE k $ {"b":null}`, `{"b":null}`},
 		{eight, `JSON.SET k $ {"b":2} NX`, `{"b":2}`},
-		// The commands show that the key was gone.
+		// These commands imply that the AOF's writer had deleted the emptied key.
 		{unknown, `JSON.SET k $ {"b":2} NX`, `{"b":2}`},
 		{old, "MULTI; JSON.SET k . 2 NX; EXEC", "2"},
 		{old, "SET k v NX", "string"},
@@ -63,10 +63,10 @@ func TestReplayOfEmptiedJSON(t *testing.T) {
 		{old, "SADD j a; COPY j k", "set"},
 		{old, "SELECT 1; SADD k a; MOVE k 0", "set"},
 		{old, "SELECT 1; SADD j a; COPY j k DB 0", "set"},
-		// The commands show that it was kept.
+		// These commands imply that the AOF's writer had kept the emptied key.
 		{eight, "JSON.SET k $.b 2", `{"b":2}`},
 		{eight, "JSON.SET k $ 2 XX", "2"},
-		// Other conditions hold as ever.
+		// Other conditional writes behave as usual.
 		{old, "JSON.SET k $.b 2; JSON.SET k $ 3 NX; SETNX k v", `{"b":2} expires`},
 		{old, "EVAL redis.call('set','k','v','nx') 0", "{} expires"},
 		{old, "JSON.CLEAR k $; SET j v; RENAMENX k j", "{} expires"},
@@ -94,11 +94,11 @@ func TestInferenceAboutEmptiedJSONIsLogged(t *testing.T) {
 	testkit.NoError(t, err)
 	testkit.NoError(t, s.Close())
 	if !strings.Contains(log.text(), "A replayed rpush came from") {
-		t.Errorf("the log is silent:\n%s", log.text())
+		t.Errorf("the log does not mention the replayed RPUSH:\n%s", log.text())
 	}
 }
 
-// Our own commands may follow a base of Redis 7, or go to such a replica.
+// Sigrun's own commands may be appended to an AOF base written by Redis 7, or sent to a Redis 7 replica.
 func TestOwnEmptiedJSONIsDeleted(t *testing.T) {
 	fsys := vfs.NewMem()
 	writeAOF(t, fsys, snapshotOf("7.4.1"))
@@ -112,7 +112,7 @@ func TestOwnEmptiedJSONIsDeleted(t *testing.T) {
 	testkit.NoError(t, err)
 	got := describeKey(client(t, startOn(t, fsys, clock.Real, "appendonly", "yes")))
 	if got != "none" || bytes.Contains(text, []byte("JSON.DEL")) {
-		t.Errorf("got %s from %q", got, text)
+		t.Errorf("got %s from the AOF %q, want none and no JSON.DEL", got, text)
 	}
 }
 

@@ -21,11 +21,13 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// evictor keeps the data and its gaps within their limits, with the steps of pressure.go.
+// evictor enforces maxmemory and the fragmentation limit. It defragments, offloads, compresses and evicts; see
+// pressure.go.
 type evictor struct {
 	s     *core
 	limit atomic.Int64 // maxmemory in bytes; 0 for none
-	paid  atomic.Int64 // the part of offheap.Space.Grown that the steps have paid for
+	// paid is how many bytes of heap growth (offheap.Space.Grown) defragment has already accounted for.
+	paid  atomic.Int64
 	loops int64
 	kick  chan struct{} // wakes the housekeeper
 
@@ -35,8 +37,8 @@ type evictor struct {
 	reclaimer    *defrag.Reclaimer
 }
 
-// budgetPart limits the budgets of all loops together to maxmemory/budgetPart. That is how far a loop's view of the
-// memory in use can be off while other loops are writing: see keyspace/usage.go.
+// budgetPart limits the memory that all loops together may allocate without publishing it to maxmemory/budgetPart. That
+// is how far one loop's view of the memory in use can be off while others are writing; see keyspace/usage.go.
 const budgetPart = 1000
 
 func newEvictor(s *core, loops int) *evictor {
@@ -112,7 +114,7 @@ func (v *evictor) roleChanged() {
 // Evict implements exec.Evictor.
 func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool, wait *command.Wait) {
 	tx, limit := c.Tx, v.limit.Load()
-	// An eviction is a write. It would move the feed during a pause, or take a key that the rest of an AOF needs.
+	// An eviction is a write. It would advance the feed during a pause, or delete a key that the rest of an AOF needs.
 	if limit == 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld|state.Loading) || v.ignored() {
 		return true, nil
 	}
@@ -144,7 +146,8 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool,
 	return true, nil
 }
 
-// awaitOffloader is the result of evict while the tier is making room.
+// awaitOffloader returns Evict's result while values are being offloaded to the disk tier. A write has to wait only if
+// memory use exceeds limit by more than one batch.
 func (v *evictor) awaitOffloader(tx *keyspace.Txn, limit int64) (enough bool, wait *command.Wait) {
 	progress := v.offloader.Progress()
 	defer v.offloader.Wake()
@@ -154,8 +157,9 @@ func (v *evictor) awaitOffloader(tx *keyspace.Txn, limit int64) (enough bool, wa
 	return false, &command.Wait{Reason: command.ForDisk, Until: progress}
 }
 
-// tierCredit is Offloader.Available, or 0 without a tier. The offloader leaves its last batch unused. Other writes
-// may exceed the limit by that much, but a reservation needs all its room.
+// tierCredit returns how many more bytes can be offloaded to the disk tier, or 0 without a tier. The offloader never
+// fills the last batch of disk space. Ordinary writes may exceed maxmemory by that much, but a reservation needs its
+// full amount, so one batch is subtracted while a reservation is pending.
 func (v *evictor) tierCredit() int64 {
 	switch {
 	case v.offloader == nil:
@@ -166,14 +170,14 @@ func (v *evictor) tierCredit() int64 {
 	return v.offloader.Available()
 }
 
-// charged is the memory in use, less what the tier is going to take. So evicting a cold key counts with the room that
-// it frees on the disk.
+// charged returns the bytes in use, minus what can still be offloaded to the disk tier. So evicting a cold key lowers
+// the result by the disk space that it frees.
 func (v *evictor) charged(tx *keyspace.Txn) int64 {
 	return v.s.host.Meter.LimitedFor(tx) - v.tierCredit()
 }
 
-// overshoot is by how many bytes memory may exceed limit while a slow command stops the eviction. Beyond that, writes
-// wait for the command's end. A volatile policy gets nothing, because it may have no keys to evict afterwards.
+// overshoot returns by how many bytes memory use may exceed limit while a slow command blocks eviction. Beyond that,
+// writes wait for the command to end. It is 0 under a volatile-* policy, which may have no keys to evict afterwards.
 func (v *evictor) overshoot(limit int64) int64 {
 	if v.s.ks.Policy().Volatile() {
 		return 0
@@ -193,16 +197,18 @@ func (v *evictor) EvictFirst(c *command.Reservation) event.Event {
 	return ended
 }
 
-// reservationFailed reports whether the active claim will get no room, now that its evictions have ended as last says.
+// reservationFailed reports whether the active reservation cannot be satisfied. last is the outcome of the last attempt
+// to free memory for it.
 func (v *evictor) reservationFailed(last outcome) bool {
-	// Another write may have taken the room since, but that can be evicted too.
+	// Another write may have used the freed memory since, but its data can be evicted too.
 	hadRoom := last == freedEnough
 	mayGetRoom := v.s.ks.PendingFrees() > 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld)
 	hasRoom := v.reservations.active.Load().Bytes <= v.s.engine.Memory.Usage().Spare()
 	return !hadRoom && !mayGetRoom && !hasRoom
 }
 
-// slice runs the steps for as long as a command would. After outOfTime there is more to do.
+// slice defragments and frees memory for one of the housekeeper's time slices. It returns outOfTime if there is more to
+// do.
 func (v *evictor) slice(tx *keyspace.Txn, sampler *keyspace.Evictor) outcome {
 	limit := v.limit.Load()
 	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() {
@@ -226,13 +232,13 @@ const (
 	outOfTime
 	offloading  // memory is still above the limit, but the tier is catching up
 	compressing // memory may still be above the limit, but compression is catching up
-	stalled     // by the slow command of the worker's Evictor.Stall
+	stalled     // a slow command blocks eviction; see keyspace.Evictor.Stall
 )
 
 // keysPerClockRead is how many keys are evicted between two reads of the clock.
 const keysPerClockRead = 16
 
-// free evicts keys until no more than limit is in use, less what is claimed, for about maxTime.
+// free evicts keys for up to about maxTime, until memory use is within limit minus the active reservation.
 func (v *evictor) free(tx *keyspace.Txn, sampler *keyspace.Evictor, limit int64, maxTime time.Duration) outcome {
 	if v.s.ks.Policy() == eviction.NoEviction || v.s.engine.State.Any(state.Importing) {
 		return freedNothing
@@ -244,14 +250,15 @@ func (v *evictor) free(tx *keyspace.Txn, sampler *keyspace.Evictor, limit int64,
 		began = clock.Real.Mono()
 		defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono().Sub(began)) }()
 	}
-	used := v.charged(tx) // before the goal: a write whose claim has ended must not count twice
+	// Read the usage before the goal, so that a write does not count both as reserved and as stored.
+	used := v.charged(tx)
 	target := v.reservations.goal(limit)
 	over := used - target.bytes
 	for n := 1; over > 0; n++ {
 		credit := v.tierCredit()
 		freed := sampler.Evict(tx, target.except)
 		if freed == 0 {
-			if v.charged(tx) <= target.bytes { // others have taken the last keys
+			if v.charged(tx) <= target.bytes { // other workers have evicted the last keys
 				return freedEnough
 			}
 			if sampler.Stall.Exists() {
@@ -261,7 +268,7 @@ func (v *evictor) free(tx *keyspace.Txn, sampler *keyspace.Evictor, limit int64,
 		}
 		over -= freed + max(v.tierCredit()-credit, 0)
 		if n%keysPerClockRead == 0 {
-			used = v.charged(tx) // others may be evicting too
+			used = v.charged(tx) // other workers may be evicting too
 			target = v.reservations.goal(limit)
 			over = used - target.bytes
 			now := clock.Real.Mono()
@@ -313,6 +320,6 @@ func (v *evictor) watch() {
 	}
 }
 
-// sliceTime is how long the housekeeper works before it lets a command that needs
-// all partitions pass.
+// sliceTime is how long the housekeeper holds its worker lock at a time. In between, a command that needs all
+// partitions can run.
 const sliceTime = 500 * time.Microsecond

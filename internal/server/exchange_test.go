@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// kinds of files that servers hand over to each other: the settings with which
-// they are written and read, and the command that writes them anew.
+// kinds lists the file formats that the servers exchange, each with the settings to write and read it, and the command
+// that rewrites it.
 var kinds = []struct {
 	name, command string
 	args          []string
@@ -24,8 +24,7 @@ var kinds = []struct {
 	{"aof of commands", "BGREWRITEAOF", []string{"--appendonly", "yes", "--aof-use-rdb-preamble", "no"}},
 }
 
-// TestInteropFilesGoBothWays has the real server load what this one has written, and
-// this one what the real server has: the data must be the same.
+// TestInteropFilesGoBothWays checks that Valkey and Sigrun load the same data from each other's files.
 func TestInteropFilesGoBothWays(t *testing.T) {
 	testkit.SkipUnderRace(t, "it is a long test of file formats")
 	testkit.Long(t, "it needs a real Valkey")
@@ -44,7 +43,7 @@ func TestInteropFilesGoBothWays(t *testing.T) {
 					return info(t, c, "aof_rewrite_in_progress")+info(t, c, "aof_rewrite_scheduled") == 0
 				})
 				if kind.name[:3] == "aof" {
-					store(c, rng.New(100+uint64(i)), 300) // follows the base
+					store(c, rng.New(100+uint64(i)), 300) // changes after the AOF base was written
 					storeTypes(c, rng.New(100+uint64(i)), 1000)
 				}
 				want, size := c.MustDo("DEBUG", "DIGEST").Text, c.MustDo("DBSIZE").Int()
@@ -60,8 +59,7 @@ func TestInteropFilesGoBothWays(t *testing.T) {
 	}
 }
 
-// store makes so many changes: strings of all encodings, in two databases, some
-// of which expire in years.
+// store makes n random changes to strings of all encodings, in two databases. Some keys expire years from now.
 func store(c *testkit.Client, r *rng.Source, n int) {
 	binary := make([]byte, 300)
 	for i := range binary {

@@ -8,12 +8,10 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// changer makes one random change of a value of its type under key; other is
-// another key of that type, a an element and b some of them.
+// changer returns a command that changes key. other is another key of the same type, a is one element, and b several.
 type changer func(key, other, a string, b []string) []string
 
-// changers are the changes of each type whose effects differ from their command
-// lines, or that change the form of a value.
+// changers lists, by type, the commands that are propagated in rewritten form or that change a value's encoding.
 var changers = map[string][]changer{
 	"set": {
 		func(key, _, _ string, b []string) []string { return append([]string{"SADD", key}, b...) },
@@ -76,7 +74,7 @@ var changers = map[string][]changer{
 	},
 }
 
-// scored is a ZADD of members with scores that follow from them.
+// scored returns a ZADD command whose scores are derived from the members.
 func scored(key string, members []string) []string {
 	args := []string{"ZADD", key}
 	for i, m := range members {
@@ -85,7 +83,7 @@ func scored(key string, members []string) []string {
 	return args
 }
 
-// storeTypes makes so many changes of values of all types.
+// storeTypes makes n random changes to values of all types.
 func storeTypes(c *testkit.Client, r *rng.Source, n int) {
 	types := []string{"set", "list", "hash", "zset", "stream"}
 	element := func() string {

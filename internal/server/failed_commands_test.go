@@ -40,7 +40,7 @@ func checkAOF(t *testing.T, fsys vfs.FS) (report string, valid bool) {
 	return out.String(), valid
 }
 
-// misunderstood are commands that a newer server may write, after those that they need.
+// misunderstood lists commands that a newer server may write but this one cannot parse, each with its setup commands.
 var misunderstood = []struct{ before, line string }{
 	{"", "NEWCOMMAND k"},
 	{"", "SET k v NEWOPTION"},
@@ -88,13 +88,13 @@ func TestMisunderstoodCommandStopsTheStart(t *testing.T) {
 		report, valid := checkAOF(t, fsys)
 		isNamed := strings.Contains(report, name) && strings.Contains(report, fmt.Sprintf("first_offset=%d)", offset))
 		if valid || !isNamed || strings.Contains(report, "is valid") {
-			t.Errorf("%s: check-aof says %s", c.line, report)
+			t.Errorf("%s: check-aof says %s; want invalid, with %s at offset %d", c.line, report, name, offset)
 		}
 
 		s := startOn(t, fsys, clock.Real, "appendonly", "yes", "aof-skip-unknown-commands", "yes")
 		skipping := client(t, s)
 		if skipping.MustDo("EXISTS", "first", "last").Int() != 2 || skipping.Info("unexpected_error_replies") != "1" {
-			t.Errorf("%s: not exactly this command was skipped", c.line)
+			t.Errorf("%s: want this command skipped and counted once, and the others applied", c.line)
 		}
 		testkit.NoError(t, s.Close())
 	}
@@ -104,15 +104,15 @@ func TestExecWithConditionsStopsTheStart(t *testing.T) {
 	fsys := diskWith(t, "MULTI; SET inside 1; EXEC NX k; SET last 1")
 	_, err := tryStart(t, fsys, clock.Real, "appendonly", "yes")
 	if err == nil || !strings.Contains(err.Error(), "command 'EXEC'") {
-		t.Fatalf("the start ends with %v", err)
+		t.Fatalf("Start returned %v, want an error about EXEC", err)
 	}
 	c := client(t, startOn(t, fsys, clock.Real, "appendonly", "yes", "aof-skip-unknown-commands", "yes"))
 	if c.MustDo("EXISTS", "inside").Int() != 0 || c.MustDo("EXISTS", "last").Int() != 1 {
-		t.Error("not exactly the transaction was skipped")
+		t.Error("want the transaction skipped, and the command after it applied")
 	}
 }
 
-// Redis propagates numbers as they were spelled. A client of Valkey cannot spell them so.
+// Redis propagates numbers as the client wrote them, including in formats that Valkey rejects from clients.
 func TestReplayTakesTheNumbersOfRedis(t *testing.T) {
 	const before = "RPUSH list 17 0x10 2; ZADD z 1 a 2 b 20 c; GEOADD places 1 2 near 16 2 far;"
 	settings := []string{"appendonly", "yes", "enable-debug-command", "yes"}
@@ -133,24 +133,24 @@ func TestReplayTakesTheNumbersOfRedis(t *testing.T) {
 			t.Errorf("%s is not replayed as %s", c.line, c.decimal)
 		}
 		if !exact.Do(strings.Fields(c.line)...).IsError() {
-			t.Errorf("a client may send %s", c.line)
+			t.Errorf("%s from a client succeeded, want an error", c.line)
 		}
 	}
 }
 
-// A node of Redis that imports slots writes such payloads to its AOF.
+// A Redis node that imports slots writes RESTORE payloads without a checksum to its AOF.
 func TestReplayTakesAPayloadWithoutChecksum(t *testing.T) {
 	const payload = "\x00\x01v" + "\x0e\x00" + "\x00\x00\x00\x00\x00\x00\x00\x00"
 	c := client(t, startOn(t, diskWith(t, "RESTORE k 0 "+payload+" ABSTTL"), clock.Real, "appendonly", "yes"))
 	if got := c.MustDo("GET", "k").Text; got != "v" {
-		t.Errorf("the key holds %q", got)
+		t.Errorf("GET k = %q, want v", got)
 	}
 	if !c.Do("RESTORE", "other", "0", payload).IsError() {
-		t.Error("a client may leave out the checksum")
+		t.Error("RESTORE accepted a payload without a checksum from a client")
 	}
 }
 
-// The lanes finish in any order, but the report is about the first failure in the file.
+// The apply workers finish in any order, but the report is about the first failure in the file.
 func TestFirstFailureOfAllLanesIsReported(t *testing.T) {
 	var lines strings.Builder
 	for i := range 200 {
@@ -164,7 +164,7 @@ func TestFirstFailureOfAllLanesIsReported(t *testing.T) {
 		t.Errorf("the start ends with %v, want %s", err, want)
 	}
 	if report, _ := checkAOF(t, fsys); !strings.Contains(report, "count=200") {
-		t.Errorf("check-aof says %s", report)
+		t.Errorf("check-aof says %s; want count=200", report)
 	}
 }
 
@@ -183,7 +183,7 @@ func TestOtherFailuresAreCounted(t *testing.T) {
 	}
 	fsys := diskWith(t, before+strings.Join(failing, ";")+"; MULTI; LPUSH text a; EXEC")
 	if report, valid := checkAOF(t, fsys); !valid || !strings.Contains(report, "fail when they run") {
-		t.Errorf("check-aof says %s", report)
+		t.Errorf("check-aof says %s; want valid, with a note about failing commands", report)
 	}
 	if _, err := tryStart(t, fsys, clock.Real, "appendonly", "yes", "propagation-error-behavior", "panic"); err == nil {
 		t.Fatal("the server starts although it should panic")
@@ -194,18 +194,18 @@ func TestOtherFailuresAreCounted(t *testing.T) {
 	}
 	c.MustDo("CONFIG", "RESETSTAT")
 	if got := c.Info("unexpected_error_replies"); got != "0" {
-		t.Errorf("%s failures after a reset", got)
+		t.Errorf("unexpected_error_replies after a reset = %s, want 0", got)
 	}
 }
 
 func TestCheckWarnsOfAnIndexThatIsLeftOut(t *testing.T) {
 	report, valid := checkAOF(t, diskWith(t, "FT.CREATE i SCHEMA a NEWTYPE; SET k v"))
 	if !valid || !strings.Contains(report, "WARNING: 1 commands") {
-		t.Errorf("check-aof says %s", report)
+		t.Errorf("check-aof says %s; want valid, with a warning about 1 command", report)
 	}
 }
 
-// XCLAIM looks at its options only if the group exists, and here that is in the base.
+// XCLAIM parses its options only if the group exists, and here the group is in the AOF's base file.
 func TestCheckLoadsTheBase(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := startOn(t, fsys, clock.Real, "appendonly", "yes")
@@ -215,12 +215,12 @@ func TestCheckLoadsTheBase(t *testing.T) {
 	testkit.Eventually(t, "the rewrite ends", idle(s))
 	testkit.NoError(t, s.Close())
 	if report, valid := checkAOF(t, fsys); !valid {
-		t.Errorf("check-aof says %s", report)
+		t.Errorf("check-aof says %s; want valid", report)
 	}
 	incr := commandsOf("XCLAIM k g c 0 1-1 NEWOPTION")
 	testkit.NoError(t, vfs.WriteFileAtomic(fsys, "/appendonlydir/appendonly.aof.2.incr.aof", incr, 0o600))
 	if report, valid := checkAOF(t, fsys); valid || !strings.Contains(report, "XCLAIM") {
-		t.Errorf("check-aof says %s", report)
+		t.Errorf("check-aof says %s; want invalid because of XCLAIM", report)
 	}
 }
 
@@ -229,6 +229,6 @@ func TestCheckRefusesWhatTheServerRefuses(t *testing.T) {
 	writeAOF(t, fsys, []byte("*0\r\n"))
 	_, err := tryStart(t, fsys, clock.Real, "appendonly", "yes")
 	if report, valid := checkAOF(t, fsys); valid || err == nil {
-		t.Errorf("the start ends with %v, and check-aof says %s", err, report)
+		t.Errorf("Start returned %v, and check-aof says %s; want both to fail", err, report)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestFailedReloadKeepsData: whatever is wrong with a file, and wherever, the data stay.
+// TestFailedReloadKeepsData checks that reloading a damaged file leaves the data unchanged, wherever the damage is.
 func TestFailedReloadKeepsData(t *testing.T) {
 	fsys := vfs.NewMem()
 	c := client(t, startOn(t, fsys, clock.Real))
@@ -19,7 +19,8 @@ func TestFailedReloadKeepsData(t *testing.T) {
 	fails := func(name string, command ...string) {
 		t.Helper()
 		if reply := c.Do(command...); !reply.IsError() || digest(c) != before || c.Do("FCALL", "f", "0").IsError() {
-			t.Fatalf("%s: %v answers %v, and the data are %s", name, command, reply, digest(c))
+			t.Fatalf("%s: %v = %v, digest %s; want an error, digest %s and f callable",
+				name, command, reply, digest(c), before)
 		}
 	}
 	fails("no file", "DEBUG", "RELOAD", "NOSAVE")

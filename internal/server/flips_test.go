@@ -47,12 +47,12 @@ func (v *vault) all(f func()) {
 	f()
 }
 
-// vaultSink takes libraries too.
+// vaultSink is a snapshot.Loader that accepts and ignores function libraries.
 type vaultSink struct{ *snapshot.Loader }
 
 func (vaultSink) Function([]byte) error { return nil }
 
-// load loads file with so many helpers.
+// load loads file with the given number of helper goroutines.
 func (v *vault) load(file []byte, checksum bool, helpers int) error {
 	newSink := func() vaultSink { return vaultSink{snapshot.NewLoader(v.ks, v.limits, false)} }
 	first := newSink()
@@ -71,7 +71,7 @@ func (v *vault) load(file []byte, checksum bool, helpers int) error {
 	return err
 }
 
-// use reads all that was loaded, in each way in which a snapshot does.
+// use serializes all loaded data, both as RDB and as commands.
 func (v *vault) use() {
 	for _, commands := range []bool{false, true} {
 		o := snapshot.Options{
@@ -97,10 +97,9 @@ func (v *vault) use() {
 
 func (v *vault) empty() { v.all(func() { v.tx.Global().Flush(-1, false) }) }
 
-// TestFlips flips single bits in files that hold all types, of the newest version
-// of both families. With the checksum every flip is refused. Without it the file
-// is refused or loads, what was loaded can be saved, and it takes memory for no
-// more than there is.
+// TestFlips flips single bits in RDB files that hold all types, in the newest formats of Redis and Valkey. With the
+// checksum, every flip must be refused. Without it, a file may load, but its data must then be saveable and take memory
+// in proportion to the file's size.
 func TestFlips(t *testing.T) {
 	testkit.SkipUnderRace(t, "it is a long test of file formats")
 	flips := testkit.Cases(300, 2000)
@@ -132,9 +131,10 @@ func TestFlips(t *testing.T) {
 					var damage *rdb.Error
 					switch {
 					case err != nil && !errors.As(err, &damage), err == nil && checksum:
-						t.Fatalf("seed %d, bit %d: %v", seed, bit, err)
+						t.Fatalf("seed %d, bit %d: load returned %v, want an *rdb.Error", seed, bit, err)
 					case used > limit:
-						t.Fatalf("seed %d, bit %d: %d bytes take %d bytes of memory", seed, bit, len(file), used)
+						t.Fatalf("seed %d, bit %d: a file of %d bytes takes %d, want at most %d",
+							seed, bit, len(file), used, limit)
 					case err == nil:
 						loaded++
 						v.use()
@@ -147,7 +147,7 @@ func TestFlips(t *testing.T) {
 	}
 }
 
-// FuzzFile loads files whose checksum isn't asked for.
+// FuzzFile loads RDB files with checksum validation off.
 func FuzzFile(f *testing.F) {
 	for _, version := range []int{1, 9, 11, 15} {
 		file, _ := fileOf(redis, version)

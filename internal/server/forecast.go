@@ -6,9 +6,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// updateForecast tells the forecast of hit ratios how much fits into the cache. A server that evicts nothing has no
-// forecast. That includes most replicas, to which the evictions of their primary look like deletions. Nor has a
-// server with cold values, whose size maxmemory does not decide.
+// updateForecast passes the cache's size and policy to the hit ratio forecast. It disables the forecast if the server
+// evicts nothing. That includes most replicas, which see their primary's evictions as deletions. It also disables it if
+// there are cold values, because maxmemory then does not determine the size of the cache.
 func (v *evictor) updateForecast() {
 	ks := v.s.ks
 	c := forecast.Cache{Policy: ks.Policy(), Limit: v.limit.Load()}
@@ -25,7 +25,7 @@ func (v *evictor) updateForecast() {
 	stored := ks.UsedFor(offheap.Records) + ks.UsedFor(offheap.Values)
 	c.Keys, c.Used, c.Sizes = keys, ks.Used(), stored+ks.Compression.Codec.Stats.Saved()
 	if c.Policy.Volatile() && volatile < keys {
-		// Memory is not counted by expiry, but the forecast's sample shows how large the keys with an expiry are.
+		// Keys with an expiry have no memory counter of their own, so estimate their size from the forecast's sample.
 		shareOfKeys := float64(volatile) / float64(keys)
 		shareOfData := shareOfKeys
 		if mean, ok := ks.Forecast.MeanSize(); ok {

@@ -65,7 +65,7 @@ func TestAdaptivePolicyKeepsIdleTimes(t *testing.T) {
 	c.MustDo("RESTORE", "idle", "0", c.MustDo("DUMP", "k").Text, "IDLETIME", "5000")
 	for range 2 {
 		if idle := c.MustDo("OBJECT", "IDLETIME", "idle").Int(); idle < 5000 || idle > 6000 {
-			t.Errorf("the key has been idle for %d seconds", idle)
+			t.Errorf("OBJECT IDLETIME = %d, want 5000 to 6000", idle)
 		}
 		c.MustDo("DEBUG", "RELOAD")
 	}

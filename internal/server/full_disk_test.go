@@ -13,8 +13,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// fullDisk is a file system whose increments of the append-only file take no
-// more bytes while full is set: of a write the first three.
+// fullDisk returns a file system on which, while full is set, a write to an incremental AOF file fails after three
+// bytes.
 func fullDisk(mem vfs.FS, full *atomic.Bool) vfs.FS {
 	return vfs.NewFaulty(mem, func(op vfs.Op) (f vfs.Fault) {
 		if full.Load() && op.Kind == vfs.OpWrite && strings.Contains(op.Path, ".incr.") {
@@ -24,7 +24,7 @@ func fullDisk(mem vfs.FS, full *atomic.Bool) vfs.FS {
 	})
 }
 
-// expect takes the next reply of c, which must be text.
+// expect checks that the next reply of c equals text.
 func expect(t *testing.T, c *testkit.Client, text string) {
 	t.Helper()
 	r, err := c.Receive()
@@ -34,9 +34,9 @@ func expect(t *testing.T, c *testkit.Client, text string) {
 	}
 }
 
-// TestFullDisk is promise P5 with everysec: what could not be written is not
-// acknowledged before it is, writes are refused meanwhile, reads are served, and
-// all of it ends when there is room.
+// TestFullDisk checks a full disk with appendfsync everysec (P5 in docs/internals/testing.md). A write is not
+// acknowledged until it is in the file. Meanwhile new writes are refused and reads are served. The server recovers when
+// there is space again.
 func TestFullDisk(t *testing.T) {
 	var full atomic.Bool
 	mem := vfs.NewMem()
@@ -70,27 +70,27 @@ func TestFullDisk(t *testing.T) {
 			}
 		}
 		if r := c.Do("SET", "k", "after"); r.Text != "MISCONF Errors writing to the AOF file: No space left on device" {
-			t.Fatalf("a write was answered with %v", r)
+			t.Fatalf("SET = %v, want a MISCONF error", r)
 		}
 		if r := c.Do("GET", "k"); r.Text != "before" {
-			t.Fatalf("a read was answered with %v", r)
+			t.Fatalf("GET k = %v, want %q", r, "before")
 		}
 		if s.net.Released() >= s.feed.End() {
-			t.Fatalf("round %d: what is not in the file was acknowledged", round)
+			t.Fatalf("round %d: a write was acknowledged before it was in the AOF", round)
 		}
 		writer.Timeout = 20 * time.Millisecond
 		if r, err := writer.Receive(); err == nil {
-			t.Fatalf("round %d: what is not in the file was answered with %v", round, r)
+			t.Fatalf("round %d: a write that is not in the AOF got %v, want no reply", round, r)
 		}
 		writer.Timeout = c.Timeout
 		back := startOn(t, mem.Clone(), clock.Real, "appendonly", "yes")
 		if r := client(t, back).MustDo("DBSIZE"); r.Int() != 1 {
-			t.Fatalf("a restart finds %d keys", r.Int())
+			t.Fatalf("DBSIZE after a restart = %d, want 1", r.Int())
 		}
 		full.Store(false)
 		expect(t, writer, "1")
 		if r, err := popper.Receive(); err != nil || len(r.Elems) != 2 {
-			t.Fatalf("BLPOP answers %v, %v", r, err)
+			t.Fatalf("BLPOP = %v, %v; want a key and an element", r, err)
 		}
 		testkit.Eventually(t, "writes to be taken", func() bool { return !c.Do("SET", "k", "before").IsError() })
 	}
@@ -116,12 +116,12 @@ func TestFullDiskClosesWhoWaits(t *testing.T) {
 		return s.net.NumConns() == 1
 	})
 	if r, err := writer.Receive(); err == nil {
-		t.Errorf("what is not in the file was answered with %v", r)
+		t.Errorf("a write that is not in the AOF got %v, want no reply", r)
 	}
 }
 
-// stuckSyncs is a file system on which syncs of the AOF wait for goOn while stuck, and
-// take so long before that no loop makes them itself.
+// stuckSyncs returns a file system on which AOF syncs wait for goOn while stuck is set. At other times they are slow
+// enough that no event loop syncs inline.
 func stuckSyncs(stuck *atomic.Bool, goOn <-chan struct{}) vfs.FS {
 	return vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) (f vfs.Fault) {
 		switch {
@@ -135,8 +135,8 @@ func stuckSyncs(stuck *atomic.Bool, goOn <-chan struct{}) vfs.FS {
 	})
 }
 
-// TestSkippedReplyHoldsThePromise: the reply to a write that its client does not want
-// still stands for what the next ones promise, and only that one is left out.
+// TestSkippedReplyHoldsThePromise checks that after a write under CLIENT REPLY SKIP, later replies still wait until
+// that write is durable, and that only the skipped replies are dropped.
 func TestSkippedReplyHoldsThePromise(t *testing.T) {
 	var stuck atomic.Bool
 	goOn := make(chan struct{})
@@ -163,8 +163,8 @@ func TestSkippedReplyHoldsThePromise(t *testing.T) {
 	expect(t, c, "wanted")
 }
 
-// TestReadsWaitForTheDisk is the contract of appendfsync always: nobody is told of
-// a value that a power cut could take back, not even who only reads it.
+// TestReadsWaitForTheDisk checks that with appendfsync always, not even a reader sees a value that a power cut could
+// lose.
 func TestReadsWaitForTheDisk(t *testing.T) {
 	var stuck atomic.Bool
 	goOn := make(chan struct{})
@@ -176,7 +176,7 @@ func TestReadsWaitForTheDisk(t *testing.T) {
 	writer.Send("SET", "k", "2")
 	testkit.Eventually(t, "the write to be in the feed", func() bool { return s.feed.End() > durable })
 	var readers []*testkit.Client
-	for range 4 { // on all loops
+	for range 4 { // put readers on all loops
 		c := client(t, s)
 		readers = append(readers, c)
 		c.Send("GET", "k")

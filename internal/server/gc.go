@@ -17,25 +17,26 @@ import (
 // doubled, and returns free pages slowly. So it cannot know when the container is nearly full, and it keeps the garbage
 // of a burst for minutes, because GET and SET allocate nothing that would start the next collection.
 //
-// The collector does two things about that. pace tells Go how far its heap may grow. A release forces a collection and
-// returns the free pages, either because Go has stopped collecting or because a command needs the room now.
+// The collector does two things about that. pace tells Go how far its heap may grow. A release (debug.FreeOSMemory)
+// forces a collection and returns the free pages, either because Go has stopped collecting or because a command needs
+// the memory now.
 type collector struct {
 	ks *keyspace.Keyspace
 
-	// These belong to the housekeeper.
-	percent   int64         // as pace has last set it
-	limit     int64         // the same, in bytes
-	userLimit int64         // from GOMEMLIMIT
+	// Only the housekeeper's goroutine uses these fields.
+	percent   int64         // the GOGC value that pace last set
+	limit     int64         // the Go memory limit that pace last set, in bytes
+	userLimit int64         // GOMEMLIMIT, in bytes
 	calls     uint64        // commands executed at the last check
 	cycles    uint64        // collections at the last check
 	cycledAt  clock.Mono    // when the latest collection was noticed
-	live      int64         // bytes that it found in use
-	pause     time.Duration // from cycledAt to the next release
+	live      int64         // live heap bytes after the latest collection
+	pause     time.Duration // delay from cycledAt to the next forced collection
 
-	// These belong to makeRoom.
+	// mu guards the fields below, which only makeRoom uses.
 	mu       sync.Mutex
-	baseline int64 // bytes that Go needed at the last release, apart from the commands
-	least    int64 // the fewest bytes that Go has held since
+	baseline int64 // Go's memory after the last forced collection, in bytes, excluding commands
+	least    int64 // the low point of Go's memory since the last forced collection, in bytes
 }
 
 func newCollector(ks *keyspace.Keyspace) *collector {
@@ -64,19 +65,21 @@ func (c *collector) pace(m stats.Memory, machine *stats.Machine) {
 	}
 }
 
-// Pools and loops let go of their buffers late, so one release after a burst is not enough. But what survives many is
-// probably needed. So the pause doubles after each release, and starts again when the live heap grows.
+// Pools and loops drop their buffers late, so one forced collection after a burst is not enough. But memory that
+// survives many collections is probably needed. So the pause between them doubles each time, and is reset when the live
+// heap grows.
 const (
 	firstPause = 200 * time.Millisecond
-	busyPause  = 5 * time.Second // the least, while the server is busy
+	busyPause  = 5 * time.Second // the minimum pause while the server is busy
 	lastPause  = 30 * time.Second
 
-	busyCalls   = 100       // between two checks
-	liveGrowth  = 512 << 10 // bytes
-	largeGoSize = 32 << 20  // bytes
+	busyCalls   = 100       // more commands than this between two checks mean busy
+	liveGrowth  = 512 << 10 // live heap growth, in bytes, that resets the pause
+	largeGoSize = 32 << 20  // Go memory, in bytes, that justifies a forced collection
 )
 
-// releaseIsDue should be called about ten times a second, with the commands executed so far and the monotonic time.
+// releaseIsDue reports whether it is time to force a collection and return Go's free pages to the OS. Call it about ten
+// times a second, with the number of commands executed so far.
 func (c *collector) releaseIsDue(m stats.Memory, calls uint64, now clock.Mono) bool {
 	busy := calls-c.calls > busyCalls
 	c.calls = calls
@@ -86,7 +89,7 @@ func (c *collector) releaseIsDue(m stats.Memory, calls uint64, now clock.Mono) b
 	if m.GCCycles != c.cycles {
 		c.cycles, c.cycledAt, c.live = m.GCCycles, now, m.Live
 	}
-	// Other shows in used_memory, where the buffers of a huge request should not linger.
+	// m.Other counts towards used_memory, where the buffers of a huge request should not linger.
 	worthwhile := m.Runtime >= largeGoSize || m.Other > 0 && !busy
 	tooSoon := now.Sub(c.cycledAt) < c.pause || busy && now.Sub(c.cycledAt) < busyPause
 	if !worthwhile || tooSoon {
@@ -96,19 +99,19 @@ func (c *collector) releaseIsDue(m stats.Memory, calls uint64, now clock.Mono) b
 	return true
 }
 
-// makeRoom implements budget.Pool.Granted. The room that commands do not hold may be taken by Go's garbage first, and
-// then by the keyspace's idle pages.
+// makeRoom implements budget.Pool.Granted. Commands have reserved held bytes out of a limit of room. Go's garbage may
+// occupy the difference, and the keyspace's idle pages what is then left. makeRoom returns any excess to the OS.
 func (c *collector) makeRoom(held, room int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	size := stats.RuntimeBytes()
 	c.least = min(c.least, size)
-	// What is held may lie outside the Go heap, or be about to be copied to a larger slice.
+	// Add held in full: reserved memory may lie outside the Go heap, or be about to be copied to a larger slice.
 	if size-c.baseline+held > room && size >= c.least+minGarbage {
 		debug.FreeOSMemory()
 		size = stats.RuntimeBytes()
 		c.least = size
-		c.baseline = max(size-held/2, 0) // at most half of what is held is alive on the heap
+		c.baseline = max(size-held/2, 0) // at most half of the reserved bytes are live on the Go heap
 	}
 	left := room - max(size-c.baseline, held)
 	c.ks.Space().Scavenge(func(int64) bool { return c.ks.Space().Idle() > max(left, minGarbage) })

@@ -26,7 +26,7 @@ func TestGoHeapFitsBesideTheData(t *testing.T) {
 	} {
 		gc.pace(stats.Memory{Mapped: c.data << 30, Snapshot: c.snapshot << 30, Live: c.live << 30}, container)
 		if got := debug.SetMemoryLimit(-1) >> 30; got < c.least || got > c.most {
-			t.Errorf("%+v: the limit is %d GiB", c, got)
+			t.Errorf("%+v: the limit is %d GiB, want %d to %d", c, got, c.least, c.most)
 		}
 	}
 }
@@ -48,11 +48,11 @@ func TestCollectorReturnsIdlePagesThatDoNotFit(t *testing.T) {
 	c := collector{ks: ks}
 	c.makeRoom(1<<20, 1<<40)
 	if idle := ks.Space().Idle(); idle < 16<<20 {
-		t.Fatalf("with much room, only %d bytes stay idle", idle)
+		t.Fatalf("with plenty of memory, %d bytes stay idle, want at least 16 MiB", idle)
 	}
 	c.makeRoom(50<<20, 51<<20)
 	if idle := ks.Space().Idle(); idle > minGarbage {
-		t.Errorf("%d bytes stay idle", idle)
+		t.Errorf("%d bytes stay idle, want at most %d", idle, minGarbage)
 	}
 }
 
@@ -62,7 +62,7 @@ func TestReleasesBackOff(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		m     stats.Memory
-		calls uint64 // between two checks
+		calls uint64 // commands between two checks
 		want  int    // releases in a minute
 	}{
 		{"a small heap", stats.Memory{Live: 2 << 20, Runtime: 10 << 20}, 0, 0},

@@ -25,11 +25,11 @@ func TestGoneWhileWaiting(t *testing.T) {
 			})
 	}
 	if reply := s.Do("EXISTS", "k"); reply.Int() != 0 {
-		t.Error("what stood behind the waiting command was run")
+		t.Error("a command pipelined after the blocked one ran, although its client had left")
 	}
 }
 
-// What was sent while a command waited is run, all of it and in order, once it goes on.
+// Commands pipelined after a blocked command all run, in order, once it is unblocked.
 func TestMuchBehindWaiting(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	c := s.Dial(t)
@@ -45,11 +45,11 @@ func TestMuchBehindWaiting(t *testing.T) {
 	})
 	s.Do("RPUSH", "list", "x")
 	if reply, err := c.Receive(); err != nil || len(reply.Elems) != 2 {
-		t.Fatalf("%s, %v", reply, err)
+		t.Fatalf("the blocked client got %s, %v; want a key and an element", reply, err)
 	}
 	for i := range many {
 		if reply, err := c.Receive(); err != nil || reply.Int() != int64(i+1) {
-			t.Fatalf("reply %d is %s, %v", i, reply, err)
+			t.Fatalf("reply %d = %s, %v; want %d", i, reply, err, i+1)
 		}
 	}
 }

@@ -23,10 +23,11 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// Group returns the server's part in a quorum group. It does nothing without quorum-members.
+// Group returns the server's quorum group member, which is inactive without quorum-members.
 func (s *Server) Group() *member.Member { return s.group }
 
-// Sharding returns the server's part in a cluster of groups, or nil unless it is a member with cluster-enabled.
+// Sharding returns the service that joins quorum groups into a cluster. It is nil unless the server is in a quorum
+// group and has cluster-enabled.
 func (s *Server) Sharding() *sharding.Service { return s.sharding }
 
 func (s *Server) openSharding() {
@@ -42,7 +43,8 @@ func (s *Server) openSharding() {
 	s.slots.fanout = s.sharding.Fanout
 }
 
-// dataLimit is sharding.Options.Limit. A tier makes room by itself.
+// dataLimit returns about how much data fits into the server. There is no limit without maxmemory, or with a disk tier,
+// which frees memory by offloading. It implements sharding.Options.Limit.
 func (s *Server) dataLimit() shards.Limit {
 	usage, policy := s.pool.Usage(), s.ks.Policy()
 	if usage.MaxMemory == 0 || s.tier.store != nil {
@@ -81,8 +83,8 @@ func (s *Server) loadedScripts() persist.Scripts {
 	}
 }
 
-// commandRows returns the rows of the command table. That never changes, so only a server that starts as a member
-// answers SENTINEL.
+// commandRows returns the specs for the command table. The table is fixed at startup, so a data server answers SENTINEL
+// only if it starts in a quorum group.
 func (s *Server) commandRows() []*command.Spec {
 	if cfg := s.opt.Config; cfg.InGroup() && !cfg.Sentinel() {
 		return quorumcmd.WithSentinelRows(builtin.Commands())
@@ -90,7 +92,7 @@ func (s *Server) commandRows() []*command.Spec {
 	return builtin.Commands()
 }
 
-// addGroupHandlers changes the handlers of a server that is no Sentinel.
+// addGroupHandlers adds and wraps the handlers that quorum groups need. It is not called for a Sentinel.
 func (s *Server) addGroupHandlers(all map[string]command.Handler) {
 	member.Wrap(all, s.Group, s.acls.ReadFile)
 	if s.opt.Config.InGroup() {
@@ -101,8 +103,8 @@ func (s *Server) addGroupHandlers(all map[string]command.Handler) {
 	}
 }
 
-// forMembers returns how the members of a group know each other. A secret comes first, because the certificates of
-// clients have the same authority as those of members.
+// forMembers returns the credentials with which the members of a quorum group authenticate each other. quorum-secret
+// takes precedence over certificates, because the same CA signs those of clients and of members.
 func (c *credentials) forMembers() transport.Credentials {
 	if secrets := c.Config.Words(config.QuorumSecret); len(secrets) > 0 {
 		return transport.Credentials{Secrets: secrets}
@@ -128,7 +130,7 @@ func (o *Options) listenForMembers(port int) ([]net.Listener, error) {
 	return sockets, nil
 }
 
-// openGroup takes the place of loadFiles in a member. The group loads the data later.
+// openGroup opens the quorum group at startup. A member calls it instead of loadFiles, and loads its data later.
 func (s *Server) openGroup() error {
 	if s.opt.Config.Bool(config.AppendOnly) {
 		s.opt.Logf(logs.Notice, "The settings of the AOF are ignored, because a quorum group keeps its own log.")
@@ -155,7 +157,7 @@ func (o *Options) looksLikeCluster() bool {
 var errGroupDir = errors.New("A quorum group member can't change dir while it is running. " +
 	"Stop the server and move its files first.")
 
-// keepGroupDir returns the hook that refuses another dir in a group.
+// keepGroupDir returns the config hook that rejects a change of dir in a quorum group.
 func (o *Options) keepGroupDir() func() error {
 	dir := o.Config.String(config.Dir)
 	return func() error {

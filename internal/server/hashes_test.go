@@ -10,13 +10,13 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestReplaySeesTheDead wants what was kept alive just before its time to be there
-// after a restart beyond that time: the AOF is replayed as if it hadn't passed.
+// TestReplaySeesTheDead checks that nothing expires during AOF replay. Keys and fields whose expiry was lifted just in
+// time must survive a restart after the original expiry.
 func TestReplaySeesTheDead(t *testing.T) {
 	args := []string{"--appendonly", "yes", "--aof-use-rdb-preamble", "no"}
 	s := testkit.StartSigrun(t, args...)
 	c := s.Dial(t)
-	c.MustDo("MULTI") // no time passes within it
+	c.MustDo("MULTI") // no time passes within a transaction
 	c.MustDo("SET", "key", "v", "PX", "300")
 	c.MustDo("PERSIST", "key")
 	c.MustDo("HSET", "hash", "field", "v", "other", "v", "gone", "v")
@@ -30,17 +30,17 @@ func TestReplaySeesTheDead(t *testing.T) {
 	s.Restart(args...)
 	c = s.Dial(t)
 	if got := c.MustDo("GET", "key").Text; got != "v" {
-		t.Errorf("the key holds %q", got)
+		t.Errorf("GET key = %q, want v", got)
 	}
 	for _, key := range []string{"hash", "copy"} {
 		if got := c.MustDo("HKEYS", key).Texts(); len(got) != 2 || slices.Contains(got, "gone") {
-			t.Errorf("%s holds %q", key, got)
+			t.Errorf("HKEYS %s = %q, want 2 fields without %q", key, got, "gone")
 		}
 	}
 }
 
-// TestFieldsGoByThemselves wants fields deleted that nobody asks for, in the AOF
-// too, and the key with the last of them.
+// TestFieldsGoByThemselves checks that active expiry deletes hash fields, records that in the AOF, and deletes a key
+// with its last field.
 func TestFieldsGoByThemselves(t *testing.T) {
 	args := []string{"--appendonly", "yes"}
 	s := testkit.StartSigrun(t, args...)
@@ -64,7 +64,7 @@ func TestFieldsGoByThemselves(t *testing.T) {
 		t.Errorf("with active expiry off %d fields are left of %d", n, fields+2)
 	}
 	if got := c.MustDo("INFO", "keyspace").Text; !strings.Contains(got, "keys_with_volatile_items=2") {
-		t.Errorf("keyspace: %s", got)
+		t.Errorf("INFO keyspace = %q, want keys_with_volatile_items=2", got)
 	}
 	c.MustDo("DEBUG", "SET-ACTIVE-EXPIRE", "1")
 	testkit.Eventually(t, "expired fields deleted", func() bool {
@@ -75,7 +75,7 @@ func TestFieldsGoByThemselves(t *testing.T) {
 		t.Errorf("expired_fields is %d, want %d", n, 2*fields+1)
 	}
 	if got := c.MustDo("INFO", "keyspace").Text; !strings.Contains(got, "keys_with_volatile_items=1") {
-		t.Errorf("keyspace: %s", got)
+		t.Errorf("INFO keyspace = %q, want keys_with_volatile_items=1", got)
 	}
 	want := c.MustDo("DEBUG", "DIGEST").Text
 	s.Kill9()
@@ -124,7 +124,7 @@ func storeHashes(c *testkit.Client, r *rng.Source, n int) {
 	c.Pipeline(batch...)
 }
 
-// hashDigest is what a server's hashes are: their digest and expiries.
+// hashDigest returns the digest and the field expiries of a server's hashes.
 func hashDigest(c *testkit.Client) string {
 	var b strings.Builder
 	b.WriteString(c.MustDo("DEBUG", "DIGEST").Text)
@@ -139,8 +139,7 @@ func hashDigest(c *testkit.Client) string {
 	return b.String()
 }
 
-// TestHashesGoBothWays has the real server load the hashes that this one has
-// written, and this one those of the real server.
+// TestHashesGoBothWays checks that Valkey and Sigrun load the same hashes from each other's files.
 func TestHashesGoBothWays(t *testing.T) {
 	testkit.SkipUnderRace(t, "it is a long test of file formats")
 	testkit.Long(t, "it needs a real Valkey")

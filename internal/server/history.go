@@ -14,11 +14,11 @@ type sampler struct {
 	quit, done chan struct{}
 
 	activity history.Activity
-	// At the last sample:
-	sampled         clock.Mono               // the time
-	totals          [history.Metrics]float64 // the counts that no worker keeps
+	// These fields describe the previous sample.
+	sampled         clock.Mono               // when the sample was taken
+	totals          [history.Metrics]float64 // the server-wide counters from readTotals
 	busy            []int64                  // the CPU time of each loop in nanoseconds
-	saves, rewrites int64                    // how many had begun
+	saves, rewrites int64                    // the number of saves and AOF rewrites started
 }
 
 // run takes samples until stop.
@@ -56,7 +56,7 @@ func (m *sampler) sample() {
 
 	totals := m.readTotals()
 	for metric, total := range totals {
-		a.Values[metric] += max(total-m.totals[metric], 0) // CONFIG RESETSTAT lowers them
+		a.Values[metric] += max(total-m.totals[metric], 0) // CONFIG RESETSTAT lowers the totals
 	}
 	m.totals = totals
 	for i, l := range m.s.net.Loops() {
@@ -91,7 +91,7 @@ func (m *sampler) readGauges(v *[history.Metrics]float64) {
 	v[history.MemoryData] = float64(memory.Data + memory.Modules)
 	v[history.MemoryClients] = float64(memory.Clients)
 	v[history.MemoryResident] = float64(memory.Resident)
-	start := m.s.feed.Start() // first, because both ends advance
+	start := m.s.feed.Start() // read Start before End, because both advance
 	v[history.MemoryFeed] = float64(m.s.feed.End() - start)
 	databases, _ := m.s.host.KeyCounts.Totals()
 	for _, db := range databases {

@@ -15,7 +15,7 @@ import (
 
 // newHost gathers the facts that the server reports about itself. The keyspace is still empty.
 func (s *Server) newHost() *stats.Host {
-	executable, _ := os.Executable() // or "", where it can't be known
+	executable, _ := os.Executable() // "" if the path is unknown
 	m := machine()
 	h := &stats.Host{
 		RunID:      rng.Hex(40),
@@ -56,5 +56,5 @@ func (s *Server) Certificates() (server, client, ca tlsconfig.Info) {
 	return s.creds.inUse()
 }
 
-// Persist is what keeps the data on disk.
+// Persist returns the manager of the server's snapshots and AOF.
 func (s *Server) Persist() *persist.Manager { return s.persist }

@@ -10,13 +10,13 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// info is a number of INFO.
+// info returns a numeric field of INFO.
 func info(t *testing.T, c *testkit.Client, name string) int64 {
 	t.Helper()
 	return int64(c.InfoInt(name))
 }
 
-// limit leaves room for so many more bytes under a policy.
+// limit sets the eviction policy, and a maxmemory of room bytes above the current use. It returns that maxmemory.
 func limit(t *testing.T, c *testkit.Client, policy string, room int64) (most int64) {
 	t.Helper()
 	most = info(t, c, "used_memory") + room
@@ -30,7 +30,7 @@ const slack = 4 << 20
 // fill stores n keys of 1000 bytes, a thousand at a time, and returns the
 // number of errors.
 func fill(c *testkit.Client, prefix string, n int, options ...string) (refused int) {
-	value := testkit.Noise(0, 1000) // so that compression makes no room
+	value := testkit.Noise(0, 1000) // incompressible, so that compression frees nothing
 	for from := 0; from < n; from += 1000 {
 		var batch [][]string
 		for i := from; i < min(from+1000, n); i++ {
@@ -59,10 +59,11 @@ func TestEvictionKeepsTheLimit(t *testing.T) {
 			c.MustDo("CONFIG", "RESETSTAT")
 			most := limit(t, c, policy, 16<<20)
 			if n := fill(c, "k", 40_000, "EX", "1000"); n > 0 {
-				t.Errorf("%d of 40000 writes were refused", n)
+				t.Errorf("%d of 40000 writes were refused, want 0", n)
 			}
 			used, left := info(t, c, "used_memory"), int64(0)
-			testkit.Eventually(t, "each key to be there or evicted", func() bool { // some may go between two commands
+			// Retry, because keys may be evicted between DBSIZE and INFO.
+			testkit.Eventually(t, "each key to be there or evicted", func() bool {
 				left = c.MustDo("DBSIZE").Int()
 				return left+info(t, c, "evicted_keys") == 40_000
 			})
@@ -70,7 +71,7 @@ func TestEvictionKeepsTheLimit(t *testing.T) {
 				t.Errorf("%d bytes are used, the limit is %d", used, most)
 			}
 			if left < 8000 {
-				t.Errorf("%d keys are left of 40000 that fill the memory two and a half times", left)
+				t.Errorf("%d of 40000 keys are left, want at least 8000", left)
 			}
 		})
 	}
@@ -101,10 +102,10 @@ func TestEvictionTakesTheRightKeys(t *testing.T) {
 		t.Errorf("volatile-ttl evicted %d keys that don't expire", 2000-n)
 	}
 	if n := count("late", 2000); n < 1900 {
-		t.Errorf("volatile-ttl left %d of 2000 keys that expire last", n)
+		t.Errorf("volatile-ttl left %d of 2000 keys that expire last, want at least 1900", n)
 	}
 	if n := count("soon", 20_000); n > 14_000 {
-		t.Errorf("volatile-ttl left %d of 20000 keys that expire first", n)
+		t.Errorf("volatile-ttl left %d of 20000 keys that expire first, want at most 14000", n)
 	}
 }
 
@@ -113,10 +114,10 @@ func TestNoEvictionRefuses(t *testing.T) {
 	fill(c, "k", 5000)
 	limit(t, c, "noeviction", -1<<20)
 	if r := c.Do("SET", "more", "x"); r.Text != "OOM command not allowed when used memory > 'maxmemory'." {
-		t.Errorf("a write with no memory left answers %v", r)
+		t.Errorf("SET above maxmemory = %v, want an OOM error", r)
 	}
 	if r := c.Do("GET", "k1"); r.IsError() {
-		t.Errorf("a read with no memory left answers %v", r)
+		t.Errorf("GET above maxmemory = %v, want no error", r)
 	}
 	c.MustDo("DEL", "k1")
 	c.MustDo("CONFIG", "SET", "maxmemory", "0")
@@ -125,11 +126,11 @@ func TestNoEvictionRefuses(t *testing.T) {
 	c.MustDo("CONFIG", "SET", "maxmemory", "1")
 	c.MustDo("SET", "more", "y")
 	if r := c.Do("EXEC"); r.IsError() {
-		t.Errorf("a transaction that began with memory left answers %v", r)
+		t.Errorf("EXEC of a transaction begun below maxmemory = %v, want no error", r)
 	}
 }
 
-// TestScriptsEvictNothing: what a script holds on the Go heap is not the keys' fault.
+// TestScriptsEvictNothing checks that a script's memory on the Go heap causes no evictions.
 func TestScriptsEvictNothing(t *testing.T) {
 	s := testkit.StartSigrun(t, "--enable-debug-command", "yes")
 	c := s.Dial(t)
@@ -146,11 +147,11 @@ func TestScriptsEvictNothing(t *testing.T) {
 	})
 	testkit.Eventually(t, "and that it has gone", func() bool { return info(t, c, "mem_not_counted_for_evict") == 0 })
 	if n := c.MustDo("DBSIZE").Int(); n != 30_000 {
-		t.Errorf("%d of 30000 keys are left", n)
+		t.Errorf("DBSIZE = %d, want 30000", n)
 	}
 }
 
-// TestLimitHoldsForLargeValues sends many of them at once: the first fills the memory.
+// TestLimitHoldsForLargeValues pipelines many large values, the first of which already exceeds maxmemory.
 func TestLimitHoldsForLargeValues(t *testing.T) {
 	testkit.Slow(t)
 	s := testkit.StartSigrun(t)
@@ -163,7 +164,7 @@ func TestLimitHoldsForLargeValues(t *testing.T) {
 	}
 	c.Pipeline(batch...)
 	if n := c.MustDo("DBSIZE").Int(); n > 1 {
-		t.Errorf("%d values are stored where there is no room for one", n)
+		t.Errorf("%d values were stored, want at most 1", n)
 	}
 }
 
@@ -175,12 +176,12 @@ func TestEvictionWithoutCommands(t *testing.T) {
 	most := limit(t, c, "allkeys-lru", -15<<20)
 	testkit.Eventually(t, "memory within its limit", func() bool { return info(t, c, "used_memory") <= most })
 	if n := info(t, c, "evicted_keys"); n < 10_000 {
-		t.Errorf("%d keys were evicted to give back 15 MB in blocks of 1000 bytes", n)
+		t.Errorf("%d keys were evicted to free 15 MB, want at least 10000", n)
 	}
 }
 
-// TestVanishedKeysArePropagated wants a server that loads its AOF to have the same
-// data as before: what expired or was evicted has to be in there.
+// TestVanishedKeysArePropagated checks that expiries and evictions reach the AOF, so that loading it gives the same
+// data.
 func TestVanishedKeysArePropagated(t *testing.T) {
 	args := []string{"--appendonly", "yes", "--appendfsync", "everysec"}
 	s := testkit.StartSigrun(t, args...)
@@ -226,7 +227,7 @@ func TestCrashReport(t *testing.T) {
 		s := testkit.StartSigrun(t)
 		c := s.Dial(t)
 		if r, err := c.TryDo("DEBUG", word); err == nil {
-			t.Errorf("DEBUG %s answers %v", word, r)
+			t.Errorf("DEBUG %s = %v, want a crash", word, r)
 		}
 		testkit.Eventually(t, "the report", func() bool {
 			log := s.Log()
@@ -242,12 +243,12 @@ func TestMovesToAnotherPort(t *testing.T) {
 	r := c.Do("CONFIG", "SET", "port", strconv.Itoa(taken.Port))
 	const failed = "ERR CONFIG SET failed (possibly related to argument "
 	if r.Text != failed+"'port') - Unable to listen on this port. Check server logs." {
-		t.Errorf("a port that is taken is answered with %v", r)
+		t.Errorf("CONFIG SET to a port in use = %v, want 'Unable to listen'", r)
 	}
-	s.Dial(t).MustDo("PING") // still at the old one
+	s.Dial(t).MustDo("PING") // the server still listens on the old port
 	r = c.Do("CONFIG", "SET", "bind", "192.0.2.1")
 	if r.Text != failed+"'bind') - Failed to bind to specified addresses." {
-		t.Errorf("an address of others is answered with %v", r)
+		t.Errorf("CONFIG SET to a foreign address = %v, want 'Failed to bind'", r)
 	}
 	port := testkit.FreePort(t)
 	c.MustDo("CONFIG", "SET", "port", strconv.Itoa(port))

@@ -7,9 +7,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestSavesOfLargeValuesGivenUp cancels saves and flushes what is being saved, while
-// clients change it. What is saved then has to be the data, and nothing may be left
-// when all is deleted.
+// TestSavesOfLargeValuesGivenUp cancels saves, and flushes the data during saves, while clients change large values. A
+// later save must be correct, and no memory may leak.
 func TestSavesOfLargeValuesGivenUp(t *testing.T) {
 	testkit.Slow(t)
 	fsys := vfs.NewMem()
@@ -24,7 +23,7 @@ func TestSavesOfLargeValuesGivenUp(t *testing.T) {
 		if len(flush) > 0 {
 			c.MustDo(flush...)
 		}
-		c.Do("BGSAVE", "CANCEL") // it may have ended
+		c.Do("BGSAVE", "CANCEL") // the save may have ended already
 		testkit.Eventually(t, "the end of the save", idle(s))
 		c.MustDo("CONFIG", "SET", "rdb-key-save-delay", "0")
 		c.MustDo("DEBUG", "RELOAD")
@@ -41,6 +40,6 @@ func TestSavesOfLargeValuesGivenUp(t *testing.T) {
 	c.MustDo("FLUSHALL")
 	testkit.Eventually(t, "all to be freed", func() bool { return s.ks.PendingFrees() == 0 })
 	if n := s.ks.Used(); n != 0 {
-		t.Errorf("%d bytes are left", n)
+		t.Errorf("%d bytes in use after FLUSHALL, want 0", n)
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestLargeReplies reads strings that are sent from where they lie, in pipelines
-// among small ones, by a client that is too slow for the socket's buffer.
+// TestLargeReplies pipelines reads of small strings and of large ones, which are sent without copying. The client reads
+// so slowly that the socket buffer fills up.
 func TestLargeReplies(t *testing.T) {
 	fsys := vfs.FS(vfs.NewMem())
 	cfg := config.New(config.Options{FS: config.Files(fsys), WorkDir: "/", Version: "9.1.2"})
@@ -36,7 +36,7 @@ func TestLargeReplies(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	_ = conn.(*net.TCPConn).SetReadBuffer(32 << 10) // or what the system gives
+	_ = conn.(*net.TCPConn).SetReadBuffer(32 << 10) // best effort
 	sizes := []int{10, 64<<10 - 1, 64 << 10, 300_001, 5, 2 << 20, 65536 + 7}
 	values := make([][]byte, len(sizes))
 	for i, n := range sizes {
@@ -78,8 +78,8 @@ func TestLargeReplies(t *testing.T) {
 	}
 }
 
-// TestLargeMessages has listeners of both protocols hear messages of all sizes in order, as
-// they were published in one transaction, on one loop and on two.
+// TestLargeMessages checks that RESP2 and RESP3 subscribers get messages of all sizes in the order in which a
+// transaction published them, with one loop and with two.
 func TestLargeMessages(t *testing.T) {
 	for _, threads := range []int{1, 2} {
 		r := startBusy(t, netio.DriverAuto, threads)

@@ -15,9 +15,8 @@ import (
 // largeMembers is how many elements the large values of this test have.
 const largeMembers = 1500
 
-// largeKinds are the types whose values a snapshot saves a little at a time, with
-// commands that make, change and shrink them. Every change would show if it got
-// into a snapshot that was cut before it, or were lost.
+// largeKinds lists the types that a snapshot saves incrementally, with commands that create, change and shrink them.
+// Every change is detectable if it is lost, or leaks into a snapshot that started before it.
 var largeKinds = []struct {
 	name string
 	fill func(key string, i int) []string
@@ -109,7 +108,7 @@ func setPath(key string, i int, field string) []string {
 // entries counts the entries of streams.
 var entries atomic.Int64
 
-// entryID is the ID of the next entry, or of one that was made before.
+// entryID returns a new stream entry ID if n > 0, and otherwise the ID -n entries before the latest.
 func entryID(n int) string {
 	if n > 0 {
 		return fmt.Sprintf("%d-1", entries.Add(1))
@@ -141,7 +140,7 @@ func stateOf(c *testkit.Client, key string) string {
 
 func item(i int) string { return fmt.Sprintf("member:%08d", i) }
 
-// long is a member of a size of its own.
+// long returns member i, padded to a length that depends on i.
 func long(i int) string { return item(i) + strings.Repeat("x", i*37%300) }
 
 // fillLarge makes three large values of each type.
@@ -195,7 +194,7 @@ func changeAll(t *testing.T, s *Server) (stop func()) {
 	return func() { done.Store(true); all.Wait() }
 }
 
-// states are those of all large values, and "" that of all data.
+// states returns the state of each large value by key, and the digest of all data under "".
 func states(c *testkit.Client) map[string]string {
 	all := map[string]string{"": digest(c)}
 	for _, kind := range largeKinds {
@@ -207,8 +206,8 @@ func states(c *testkit.Client) map[string]string {
 	return all
 }
 
-// ackDeleted acknowledges the pending entries that are deleted. There is no command
-// that would make one, so a base of commands is without them, Valkey's as ours.
+// ackDeleted acknowledges the pending stream entries that have been deleted. No command can recreate them, so an AOF
+// base in command form omits them, as in Valkey.
 func ackDeleted(c *testkit.Client) {
 	for k := range 5 {
 		key := fmt.Sprint("stream", k)
@@ -220,7 +219,7 @@ func ackDeleted(c *testkit.Client) {
 	}
 }
 
-// TestRewritesOfLargeValues is TestRewritesUnderLoad for them.
+// TestRewritesOfLargeValues rewrites the AOF while clients change large values, and checks that it reproduces the data.
 func TestRewritesOfLargeValues(t *testing.T) {
 	testkit.Slow(t)
 	for _, preamble := range []string{"yes", "no"} {
@@ -254,8 +253,8 @@ func TestRewritesOfLargeValues(t *testing.T) {
 	}
 }
 
-// TestSnapshotOfLargeValues is TestSnapshotIsThePrefixOfTheAOF for values that are
-// saved a little at a time.
+// TestSnapshotOfLargeValues checks that a snapshot of incrementally saved values equals the AOF replayed up to the
+// start of the snapshot.
 func TestSnapshotOfLargeValues(t *testing.T) {
 	testkit.Slow(t)
 	fsys := vfs.NewMem()
@@ -265,7 +264,7 @@ func TestSnapshotOfLargeValues(t *testing.T) {
 	defer changeAll(t, s)()
 	for round := range testkit.Cases(1, 3) {
 		if round > 0 {
-			fillLarge(control) // what was shrunk and deleted is large again
+			fillLarge(control) // restore the values that were shrunk or deleted
 		}
 		incr := aofAtCut(t, s)
 		testkit.Eventually(t, "the snapshot", idle(s))
@@ -277,7 +276,7 @@ func TestSnapshotOfLargeValues(t *testing.T) {
 		got := client(t, startOn(t, ofRDB, nil))
 		want := client(t, startOn(t, ofAOF, nil, "appendonly", "yes", "aof-load-truncated", "no"))
 		if n := want.MustDo("DBSIZE").Int(); n < int64(2*len(largeKinds)) {
-			t.Fatalf("only %d keys", n)
+			t.Fatalf("DBSIZE = %d, want at least %d", n, 2*len(largeKinds))
 		}
 		for _, kind := range largeKinds {
 			for k := range 5 {

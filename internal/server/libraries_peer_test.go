@@ -14,8 +14,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestLibrariesAreKept loads a file with functions, which run nowhere here, and
-// wants the real server to have them again from every file that is written then.
+// TestLibrariesAreKept loads a Valkey file with function libraries, and checks that Valkey finds them in every kind of
+// file that Sigrun then writes.
 func TestLibrariesAreKept(t *testing.T) {
 	maker := testkit.StartPeer(t)
 	c := maker.Dial(t)
@@ -57,7 +57,7 @@ func TestLibrariesAreKept(t *testing.T) {
 				})
 			}
 			s.Stop()
-			for range 2 { // again with what has been loaded from there
+			for range 2 { // the second time starts from Sigrun's own files
 				s.Restart(append([]string{"--dir", dir}, kind.args...)...)
 				if len(kind.args) == 0 {
 					s.Do("SAVE")
@@ -83,10 +83,9 @@ func libraries(c *testkit.Client) string {
 	return strings.Join(codes, "\n")
 }
 
-// TestModulesAreSkipped starts with a file that holds a module's value, which it
-// does only if it is told to leave that out.
+// TestModulesAreSkipped checks that a file with an unknown module's value loads only with rdb-skip-modules.
 func TestModulesAreSkipped(t *testing.T) {
-	const id = "\x81\x01\x02\x03\x04\x05\x06\x07\x08" // of no module that is built in
+	const id = "\x81\x01\x02\x03\x04\x05\x06\x07\x08" // the ID of an unknown module
 	file := []byte("REDIS0012\xf7" + id + "\x02\x01\x02\x01\x00\xfe\x00\x07\x04data" + id +
 		"\x05\x02{}\x00\x00\x01k\x01v\xff")
 	file = binary.LittleEndian.AppendUint64(file, crc64.Checksum(file))
@@ -97,13 +96,13 @@ func TestModulesAreSkipped(t *testing.T) {
 		dir).CombinedOutput()
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(string(log), refusal) {
-		t.Errorf("%v, log %s", err, log)
+		t.Errorf("got %v, want exit code 1 and %q in the log:\n%s", err, refusal, log)
 	}
 	s := testkit.StartSigrun(t, "--dir", dir, "--rdb-skip-modules", "yes")
 	if got := s.Do("GET", "k").Text + s.Do("DBSIZE").String(); got != "v(integer) 1" {
-		t.Errorf("loaded %q", got)
+		t.Errorf("GET k and DBSIZE = %q, want v and 1", got)
 	}
 	if !strings.Contains(s.Log(), "Skipped module data: 1 keys and 1 other records.") {
-		t.Errorf("log %s", s.Log())
+		t.Errorf("the log does not report the skipped module data:\n%s", s.Log())
 	}
 }

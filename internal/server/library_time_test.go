@@ -21,8 +21,8 @@ func (c *steppingClock) Mono() clock.Mono {
 	return c.Manual.Mono()
 }
 
-// TestSlowLibrary: a client may not load a library whose code takes long. One that is
-// among the data was accepted once, and is there however slow the machine is now.
+// TestSlowLibrary checks that the time limit for loading a function library applies only to clients. A saved library
+// was accepted once, and must load however slow the machine is now.
 func TestSlowLibrary(t *testing.T) {
 	const code = "#!lua name=slow\nfor i = 1, 100000 do end\nserver.register_function('f', function() return 'ran' end)"
 	clk := &steppingClock{Manual: clock.NewManual(1_700_000_000_000_000)}

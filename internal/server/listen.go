@@ -20,15 +20,16 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// listeners are the sockets that the settings ask for. Only the hooks of settings change them.
+// listeners holds the configured listening sockets. After startup, only config hooks change them.
 type listeners struct {
 	*Options
 	net         *netio.Server
 	credentials *credentials
 	tcp, tls    []*netio.Listener
-	unix        *netio.Listener                        // nil without unixsocket
-	divert      func() func(net.Conn, *netio.Listener) // for the public ports
-	extraPort   atomic.Int64                           // of the last Server.ListenAt
+	unix        *netio.Listener // nil without unixsocket
+	// divert lets a quorum group take over new connections on port and tls-port; see netio.ListenOptions.Divert.
+	divert    func() func(net.Conn, *netio.Listener)
+	extraPort atomic.Int64 // the port that Server.ListenAt last opened
 }
 
 // open opens all listeners that the settings ask for.
@@ -90,7 +91,7 @@ func (l *listeners) listenUnix(path string) error {
 	return nil
 }
 
-// A start waits this long for a Unix socket that is in use. Its owner may just have been killed.
+// At startup the server retries a Unix socket that is in use for socketTimeout. Its owner may just have been killed.
 const (
 	socketTimeout = time.Second
 	socketPoll    = 50 * time.Millisecond
@@ -100,12 +101,12 @@ const (
 func (l *listeners) removeSocketFile() {
 	if l.unix != nil {
 		l.Logf(logs.Notice, "Removing the unix socket file.")
-		l.unix.RemoveFile() // closing it has, unless the server ends in a hurry
+		l.unix.RemoveFile() // needed only if the server exits without closing the listener
 	}
 }
 
-// clearSocketPath makes room for the Unix socket. It keeps a file with content under another
-// name, in case the path is a mistake. If it fails, bind reports that.
+// clearSocketPath moves a regular file or dangling link out of the way of the Unix socket. A file with content is
+// renamed instead of deleted, in case the path is a mistake. Errors are left for bind to report.
 func (l *listeners) clearSocketPath(path string) {
 	switch info, err := l.FS.Stat(path); {
 	case errors.Is(err, vfs.ErrNotExist), err == nil && info.Mode().IsRegular() && info.Size() == 0:
@@ -149,7 +150,8 @@ func (l *listeners) listenOptions() netio.ListenOptions {
 	}}
 }
 
-// publicOptions are for the ports that lead to the leader, if the server is in a group.
+// publicOptions returns the options for port and tls-port. In a quorum group, connections to these ports are forwarded
+// to the leader.
 func (l *listeners) publicOptions() netio.ListenOptions {
 	o := l.listenOptions()
 	o.Tag, o.Divert = member.PublicTag, l.divert
@@ -218,7 +220,7 @@ func isMissing(err error, optional bool) bool {
 	return unsupported || optional && errors.Is(err, syscall.EADDRNOTAVAIL)
 }
 
-// networkOf is what an address of the setting bind means to netio.
+// networkOf converts an address from the bind setting to the network and host to listen on.
 func networkOf(name string) (network, host string) {
 	switch {
 	case name == "*":
@@ -260,7 +262,7 @@ func (l *listeners) movePort() error {
 	return nil
 }
 
-// moveTLSPort follows a change of the setting tls-port.
+// moveTLSPort applies a change of the setting tls-port.
 func (l *listeners) moveTLSPort() error {
 	if l.tls == nil && l.Config.Int(config.TLSPort) != 0 {
 		if err := l.credentials.load(); err != nil {
@@ -274,7 +276,7 @@ func (l *listeners) moveTLSPort() error {
 	return nil
 }
 
-// rebind follows a change of the setting bind.
+// rebind reopens the TCP and TLS listeners after a change of the setting bind.
 func (l *listeners) rebind() error {
 	unlisten(l.tcp)
 	unlisten(l.tls)

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// replaying calls f, in which r runs the commands of an append-only file.
+// replaying calls f with the server in the Replaying state, and with r set to execute the AOF's commands.
 func (s *Server) replaying(r *exec.Replayer, f func() error) error {
 	defer s.engine.State.Set(state.Replaying, false)
 	s.engine.State.Set(state.Replaying, true)
@@ -63,7 +63,8 @@ func (s *Server) loadFiles() error {
 	return nil
 }
 
-// whileServing is replaying for the founder of a group, whose loops are running. The caller holds no worker lock.
+// whileServing calls load, which may replay an AOF, while the event loops are already running. The server that founds a
+// quorum group loads its files this way. The caller holds no worker lock.
 func (s *Server) whileServing(load func() error) error {
 	r := s.engine.NewReplayer(s.persist.CPUs)
 	defer r.Close()

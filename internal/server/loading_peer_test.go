@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// whileLoading are commands, and how much of the reply is compared.
+// whileLoading lists the commands to send during a load, and which part of each reply to compare.
 var whileLoading = []struct {
 	command string
 	same    func(reply string) string
@@ -30,14 +30,14 @@ var whileLoading = []struct {
 
 func whole(reply string) string { return reply }
 
-// kind is the first word of a reply as text: what it is, or that it is an error.
+// kind returns the first character of a reply, which indicates its type.
 func kind(reply string) string {
 	word, _, _ := strings.Cut(reply, " ")
 	return word[:1]
 }
 
-// fieldsOfLoading are the fields of INFO about loading, and what is certain of them. It does not use
-// testkit.ParseInfo, whose map would lose the order of the fields, which must be the peer's too.
+// fieldsOfLoading returns the loading fields of INFO, with timing-dependent values reduced to booleans. It does not use
+// testkit.ParseInfo, whose map would lose the order of the fields, which must match Valkey's too.
 func fieldsOfLoading(reply string) string {
 	var b strings.Builder
 	for line := range strings.SplitSeq(reply, "\r\n") {
@@ -52,8 +52,8 @@ func fieldsOfLoading(reply string) string {
 	return b.String()
 }
 
-// TestLoadingAsThePeer wants both servers to say the same while they load the
-// same file slowly, and to be there afterwards.
+// TestLoadingAsThePeer checks that Sigrun and Valkey give the same replies while they slowly load the same file, and
+// serve clients afterwards.
 func TestLoadingAsThePeer(t *testing.T) {
 	maker := testkit.StartPeer(t)
 	c := maker.Dial(t)

@@ -56,12 +56,12 @@ func TestNothingIsSavedWhileLoading(t *testing.T) {
 	early := dialSoon(t, port)
 	for _, line := range []string{"SAVE", "BGSAVE", "BGSAVE SCHEDULE", "BGREWRITEAOF", "SET k v"} {
 		if got := early.Do(strings.Fields(line)...).Text; got != "LOADING Valkey is loading the dataset in memory" {
-			t.Errorf("%s is answered with %q", line, got)
+			t.Errorf("%s = %q, want a LOADING error", line, got)
 		}
 	}
 	early.MustDo("MULTI")
 	if got := early.Do("EXEC", "NX", "k").Text; !strings.Contains(got, "LOADING") {
-		t.Errorf("a condition on half-loaded data is answered with %q", got)
+		t.Errorf("EXEC NX during the load = %q, want a LOADING error", got)
 	}
 	early.Send("SHUTDOWN", "SAVE")
 	testkit.Eventually(t, "an exit without a save", func() bool { return exit.Load() == 0 })
@@ -76,9 +76,8 @@ func TestNothingIsSavedWhileLoading(t *testing.T) {
 	}
 }
 
-// TestReplayIsLeftAlone: while an AOF is being loaded no key may go by itself, for the AOF
-// goes on about it, whatever clients do and whatever maxmemory says. Settings that change
-// meanwhile count.
+// TestReplayIsLeftAlone checks that no key expires or is evicted while an AOF loads, whatever clients do and whatever
+// maxmemory says, because later commands may need it. Settings changed during the load must take effect.
 func TestReplayIsLeftAlone(t *testing.T) {
 	fsys := vfs.NewMem()
 	incr := testkit.AppendCommand(nil, "SET", "s", "v", "PXAT", "1000")
@@ -116,16 +115,16 @@ func TestReplayIsLeftAlone(t *testing.T) {
 	defer s.Close()
 	c := client(t, s)
 	if fields, keys := c.MustDo("HLEN", "h").Int(), c.MustDo("DBSIZE").Int(); fields != 2 || keys != 10_002 {
-		t.Errorf("%d fields of 2, %d keys of 10002", fields, keys)
+		t.Errorf("got %d fields and %d keys, want 2 and 10002", fields, keys)
 	}
 }
 
-// TestReplayTogether: an AOF is replayed on several goroutines, and comes to the same as
-// its commands one after the other, although they depend on each other.
+// TestReplayTogether checks that parallel replay of an AOF with interdependent commands gives the same data as running
+// them in order.
 func TestReplayTogether(t *testing.T) {
 	first := client(t, startOn(t, vfs.NewMem(), clock.Real))
 	src, incr := rng.New(1), []byte(nil)
-	long := strings.Repeat("x", 100) // for the AOF to be read in more than one go
+	long := strings.Repeat("x", 100) // so that the AOF takes more than one read
 	lines := []string{
 		"INCR {}", "APPEND {} " + long, "SET {} " + long, "RPUSH {} 1 2", "LPOP {}", "SADD {} a b", "HSET {} f " + long,
 		"PEXPIREAT {} 7000000000000", "PERSIST {}", "DEL {}", "RENAME {} {}", "COPY {} {} REPLACE", "MSET {} 1 {} 2",
@@ -199,8 +198,7 @@ func TestNothingToLoad(t *testing.T) {
 	wantText(t, reply, "OK")
 }
 
-// TestLostManifest: without its manifest the append-only file is not taken for a new one,
-// which would be written in its place.
+// TestLostManifest checks that a server that finds AOF data without a manifest does not overwrite it with a new AOF.
 func TestLostManifest(t *testing.T) {
 	const manifest = "/appendonlydir/appendonly.aof.manifest"
 	for _, settings := range [][]string{
@@ -210,7 +208,8 @@ func TestLostManifest(t *testing.T) {
 		fsys := vfs.NewMem()
 		settings = append(settings, "appendonly", "yes")
 		testkit.NoError(t, startOn(t, fsys, clock.Real, settings...).Close())
-		testkit.NoError(t, fsys.Remove(manifest)) // as if the first start had died before it wrote it
+		// Simulate a first start that crashed before writing the manifest.
+		testkit.NoError(t, fsys.Remove(manifest))
 		testkit.NoError(t, startOn(t, fsys, clock.Real, settings...).Close())
 	}
 	fsys := vfs.NewMem()
@@ -222,16 +221,16 @@ func TestLostManifest(t *testing.T) {
 
 	testkit.NoError(t, fsys.Remove(manifest))
 	if _, err := tryStart(t, fsys, clock.Real, "appendonly", "yes"); err == nil {
-		t.Error("the server starts with nothing")
+		t.Error("Start accepted AOF data without a manifest")
 	}
 	testkit.NoError(t, vfs.WriteFileAtomic(fsys, manifest, text, 0o600))
 	if n := client(t, startOn(t, fsys, clock.Real, "appendonly", "yes")).MustDo("DBSIZE").Int(); n != 1 {
-		t.Errorf("%d keys with the manifest again", n)
+		t.Errorf("DBSIZE with the manifest restored = %d, want 1", n)
 	}
 }
 
-// TestAOFOfMoreDatabases: what belongs to a database that there is not any more is not put
-// into another one.
+// TestAOFOfMoreDatabases checks that an AOF that selects a nonexistent database is refused, and not loaded into another
+// database.
 func TestAOFOfMoreDatabases(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := startOn(t, fsys, clock.Real, "appendonly", "yes", "databases", "32")
@@ -242,10 +241,10 @@ func TestAOFOfMoreDatabases(t *testing.T) {
 	c.MustDo("SET", "k", "other")
 	testkit.NoError(t, s.Close())
 	if _, err := tryStart(t, fsys, clock.Real, "appendonly", "yes"); err == nil {
-		t.Error("the server starts with 16 databases")
+		t.Error("Start with 16 databases accepted an AOF that needs more")
 	}
 	got := client(t, startOn(t, fsys, clock.Real, "appendonly", "yes", "databases", "32")).MustDo("GET", "k").Text
 	if got != "v" {
-		t.Errorf("k is %q", got)
+		t.Errorf("GET k = %q, want v", got)
 	}
 }

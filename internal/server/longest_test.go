@@ -27,18 +27,17 @@ func TestLongestStrings(t *testing.T) {
 			{"SET LONGEST x", "OK"}, {"GET LONGEST", "x"}, {"DEL LONGEST", "1"},
 		} {
 			if got := long(t, c, longest, strings.Fields(step.line)); got.Text != step.want {
-				t.Errorf("%s: %s", step.line, got)
+				t.Errorf("%s = %s, want %s", step.line, got, step.want)
 			}
 		}
 		testkit.NoError(t, c.SendRaw(fmt.Appendf(nil, "*2\r\n$3\r\nGET\r\n$%d\r\n", longest+1)))
 		if got := string(c.ReadAll()); got != "-ERR Protocol error: invalid bulk length\r\n" {
-			t.Errorf("a byte more: %q", got)
+			t.Errorf("one byte over the limit: got %q, want 'invalid bulk length'", got)
 		}
 	}
 }
 
-// long sends a command, in which so many bytes stand for the word LONGEST, and returns the
-// reply.
+// long sends a command with the word LONGEST replaced by a string of longest bytes, and returns the reply.
 func long(t *testing.T, c *testkit.Client, longest int, words []string) testkit.Reply {
 	t.Helper()
 	piece := bytes.Repeat([]byte("0123456789abcdef"), 1<<16)

@@ -30,8 +30,8 @@ func TestAlwaysActiveUsesEveryLoop(t *testing.T) {
 	}
 }
 
-// activeLoops asks, and then leaves the server idle for most of the time. With the race detector, constant asking is so
-// much load that the server rightly keeps a second loop.
+// activeLoops queries the number of active loops, with a pause that keeps the server mostly idle. With the race
+// detector, constant polling is so much load that the server rightly keeps a second loop.
 func activeLoops(c *testkit.Client) string {
 	const idlePerBusy = 4
 	began := time.Now()
@@ -40,14 +40,14 @@ func activeLoops(c *testkit.Client) string {
 	return active
 }
 
-// Backup scripts skip a save if this figure is 0.
+// Backup scripts skip a save if rdb_changes_since_last_save is 0.
 func TestUnsavedChangesCountAllLoops(t *testing.T) {
 	s := testkit.StartSigrun(t, "--io-threads", "2")
 	writer, observer := s.Dial(t), s.Dial(t)
 	for writes := 1; writes <= 20; writes++ {
 		writer.MustDo("INCR", "n")
 		if got := observer.Info("rdb_changes_since_last_save"); got != strconv.Itoa(writes) {
-			t.Fatalf("%s changes after %d writes", got, writes)
+			t.Fatalf("rdb_changes_since_last_save = %s, want %d", got, writes)
 		}
 	}
 }
@@ -57,7 +57,8 @@ func TestClientsMoveDuringASlowCommand(t *testing.T) {
 	for _, name := range []string{"smembers", "keys"} {
 		t.Run(name, func(t *testing.T) {
 			r := startSlow(t, netio.DriverAuto, 2)
-			const channel = "__sentinel__:hello" // which even a command with all partitions does not hold up
+			// This channel works even while a command holds all partitions.
+			const channel = "__sentinel__:hello"
 			var subscribers, blocked []*testkit.Client
 			for range 8 {
 				subscribers, blocked = append(subscribers, r.dial()), append(blocked, r.dial())

@@ -41,7 +41,7 @@ func machine() stats.Machine {
 // availableBytes is how much memory the machine can still provide without swapping, or
 // math.MaxInt64 if it does not say.
 func availableBytes() int64 {
-	b, _ := vfs.ReadFile(vfs.OS(""), "/proc/meminfo") // without it there is no such line
+	b, _ := vfs.ReadFile(vfs.OS(""), "/proc/meminfo") // after an error, parsing fails below
 	_, b, _ = bytes.Cut(b, []byte("MemAvailable:"))
 	b, _, _ = bytes.Cut(b, []byte("kB"))
 	if kb, ok := num.ParseInt(bytes.TrimSpace(b)); ok {
@@ -69,7 +69,8 @@ var statm struct {
 	isOpen bool
 }
 
-// openStatm tries again after a failure, which may have been a passing lack of descriptors.
+// openStatm returns the cached descriptor of /proc/self/statm, opening it if needed. A failure is not cached, because
+// the process may only be out of descriptors for a moment.
 func openStatm() (fd int, err error) {
 	statm.Lock()
 	defer statm.Unlock()

@@ -19,6 +19,6 @@ func TestResidentSizeAfterALackOfDescriptors(t *testing.T) {
 	during := residentBytes()
 	testkit.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &limit))
 	if after := residentBytes(); during != 0 || after == 0 {
-		t.Errorf("%d bytes without descriptors, and %d afterwards", during, after)
+		t.Errorf("RSS = %d without descriptors and %d afterwards, want 0 and more", during, after)
 	}
 }

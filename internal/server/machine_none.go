@@ -4,8 +4,8 @@ package server
 
 import "sigrun/internal/telemetry/stats"
 
-// cpuUsages is unknown here.
+// cpuUsages returns zeros, because CPU times are not available on this platform.
 func cpuUsages() stats.Usages { return stats.Usages{} }
 
-// alive is unknown here.
+// alive is nil, because there is no check for whether a process exists on this platform.
 var alive func(pid int) bool

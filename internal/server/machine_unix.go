@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// cpuUsages is how long the process has been running.
+// cpuUsages returns the CPU time used by the process and its children, in microseconds.
 func cpuUsages() stats.Usages {
 	var self, children unix.Rusage
 	_ = unix.Getrusage(unix.RUSAGE_SELF, &self) // fails only for a bad argument

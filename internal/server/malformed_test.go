@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// TestAuditTakesCommandsWithoutArguments refuses every command that needs arguments, and has
-// none, while an audit file records the refusals.
+// TestAuditTakesCommandsWithoutArguments sends every command without its required arguments, while an audit file
+// records the refusals.
 func TestAuditTakesCommandsWithoutArguments(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "audit-file", "/audit.log", "audit-events", "write")
 	c := client(t, s)
@@ -26,6 +26,6 @@ func TestMalformedConfigSetHidesValues(t *testing.T) {
 	c.Do("CONFIG", "SET", "requirepass", "open", "sesame")
 	got := string(c.MustDo("SLOWLOG", "GET").Raw)
 	if !strings.Contains(got, "requirepass") || strings.Contains(got, "sesame") {
-		t.Errorf("the slow log has %q", got)
+		t.Errorf("the slow log has %q, want requirepass without its value", got)
 	}
 }

@@ -13,10 +13,10 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// manifestCase is a manifest and what else is in the folder of a server at its start.
+// manifestCase is an AOF manifest and the other files in a server's directory at startup.
 type manifestCase struct {
 	name, manifest string
-	files          map[string]string // by path from the folder
+	files          map[string]string // contents by relative path
 	off            bool              // appendonly no
 }
 
@@ -28,7 +28,7 @@ const (
 	incrOne = "file i seq 1 type i\n"
 )
 
-// manifestCases break each rule of the manifest once, and show what is no breach.
+// manifestCases returns a case that breaks each rule of the AOF manifest, and some valid cases.
 func manifestCases() []manifestCase {
 	ab := map[string]string{"appendonlydir/b": setA, "appendonlydir/i": setB}
 	old := func(text string) map[string]string { return map[string]string{"appendonly.aof": text} }
@@ -88,7 +88,7 @@ func manifestCases() []manifestCase {
 	}
 }
 
-// startup is what a start came to.
+// startup is the outcome of starting a server.
 type startup struct {
 	up    bool
 	code  int
@@ -97,7 +97,7 @@ type startup struct {
 	keys  int64
 }
 
-// kinder are the cases in which our server leaves more than the real one, and why.
+// kinder lists the cases in which Sigrun preserves more of the files than Valkey, with the reason.
 var kinder = map[string]string{
 	"cut base": "the real server cuts the base off, and then finds that it must not",
 }
@@ -171,8 +171,7 @@ func startOnManifest(t *testing.T, argv []string, c manifestCase) (o startup) {
 	return o
 }
 
-// served waits until a server answers or has exited. It counts the keys of one that
-// answers, and has it stop.
+// served waits until a server answers or has exited. If it answers, served counts its keys and stops it.
 func served(t *testing.T, port int, exited <-chan struct{}, keys *int64) (up bool) {
 	t.Helper()
 	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
@@ -189,7 +188,7 @@ func served(t *testing.T, port int, exited <-chan struct{}, keys *int64) (up boo
 		c := testkit.NewClient(t, conn)
 		defer c.Close()
 		r, err := c.TryDo("DBSIZE")
-		if err != nil || r.IsError() { // it is loading
+		if err != nil || r.IsError() { // the server is still loading
 			return false
 		}
 		*keys, up = r.Int(), true
@@ -199,15 +198,14 @@ func served(t *testing.T, port int, exited <-chan struct{}, keys *int64) (up boo
 	return up
 }
 
-// tellingWords are in the lines of a log that are about the append-only file.
+// tellingWords identify the log lines about the AOF.
 var tellingWords = []string{
 	"AOF", "append only file", "append log file", "manifest", ">>> '", "duplicate base", "non-monotonic",
 	"File can't be a path",
 	"truncated file is not the last", "history file",
 }
 
-// complaints are the lines of a log about the append-only file, without what stands
-// before their text, and without times.
+// complaints returns the log lines about the AOF, without their prefixes and times.
 func complaints(log string) (lines []string) {
 	for line := range strings.Lines(log) {
 		line = strings.TrimSpace(line)

@@ -34,7 +34,7 @@ func (s *Server) fitClients() error {
 	return s.opt.Config.Assign(config.MaxClients, strconv.FormatUint(got-s.ownFiles(), 10))
 }
 
-// applyMaxClients follows a change of maxclients.
+// applyMaxClients raises the limit on open files after a change of maxclients.
 func (s *Server) applyMaxClients() error {
 	if !s.opt.OwnProcess {
 		return nil
@@ -53,14 +53,14 @@ func (s *Server) raiseFileLimit() (got uint64, err error) {
 	need := clients + s.ownFiles()
 	had, err := proc.RaiseFileLimit(0)
 	if err != nil || had == 0 || had >= need {
-		return had, nil // an unknown limit counts as none
+		return had, nil // an unknown limit counts as unlimited
 	}
 	if got, err = proc.RaiseFileLimit(need); err == nil {
 		s.opt.Logf(logs.Notice, "Increased maximum number of open files to %d (it was originally set to %d).", got, had)
 		return got, nil
 	}
 	if got <= s.ownFiles() {
-		return got, err // not even worth a try with fewer clients
+		return got, err // too few files for even one client
 	}
 	s.opt.Logf(logs.Warning, "You requested maxclients of %d requiring at least %d max file descriptors.",
 		clients, need)

@@ -22,7 +22,7 @@ func thin(c *testkit.Client) {
 	c.MustDo(del...)
 }
 
-// compact reports whether the system provides little more than the 2 MB that thin leaves.
+// compact reports whether the allocator holds little more than the 2 MB of data that thin leaves.
 func compact(t *testing.T, c *testkit.Client) bool {
 	words := strings.Fields(c.MustDo("MEMORY", "MALLOC-STATS").Text)
 	provided, err := strconv.Atoi(words[len(words)-1])
@@ -38,7 +38,7 @@ func TestMemoryReturnsByDefault(t *testing.T) {
 	})
 	for _, field := range []string{"hits", "misses", "key_hits", "key_misses"} {
 		if info(t, c, "active_defrag_"+field) == 0 {
-			t.Errorf("active_defrag_%s is 0", field)
+			t.Errorf("active_defrag_%s = 0, want more", field)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func TestPurgeWhenDefragIsOff(t *testing.T) {
 		}
 		got := c.Pipeline([]string{"MULTI"}, []string{"MEMORY", "PURGE"}, []string{"EXEC"})[2].String()
 		if !strings.Contains(got, "OK") {
-			t.Errorf("MEMORY PURGE in a transaction: %s", got)
+			t.Errorf("MEMORY PURGE in a transaction = %s, want OK", got)
 		}
 	}
 }
@@ -70,7 +70,7 @@ func TestImportModeKeepsTheLimit(t *testing.T) {
 	limit(t, c, "allkeys-lru", 1<<20)
 	refused := fill(c, "k", 10_000)
 	if kept := c.MustDo("DBSIZE").Int(); refused == 0 || int(kept)+refused != 10_000 {
-		t.Errorf("of 10000 keys %d were refused and %d kept", refused, kept)
+		t.Errorf("%d keys refused and %d kept, want some refused and 10000 in all", refused, kept)
 	}
 	c.MustDo("CONFIG", "SET", "import-mode", "no")
 	if refused := fill(c, "more", 10); refused > 0 {
@@ -84,13 +84,13 @@ func TestMemoryUsageIsNoAccess(t *testing.T) {
 	c.MustDo("MEMORY", "USAGE", "k")
 	c.MustDo("MEMORY", "USAGE", "absent")
 	if n := info(t, c, "keyspace_hits") + info(t, c, "keyspace_misses"); n != 0 {
-		t.Errorf("%d hits and misses", n)
+		t.Errorf("hits plus misses = %d, want 0", n)
 	}
 }
 
 func TestHashSeedLetsCursorsTravel(t *testing.T) {
 	var servers [2]*testkit.Client
-	for i, loops := range []string{"1", "16"} { // and so different numbers of partitions
+	for i, loops := range []string{"1", "16"} { // the partition counts differ too
 		servers[i] = testkit.StartSigrun(t, "--hash-seed", "shared", "--io-threads", loops).Dial(t)
 		fill(servers[i], "k", 999)
 		servers[i].MustDo("EVAL", "for i = 1, 1000 do redis.call('SADD', KEYS[1], 'm' .. i) end", "1", "set")
@@ -133,7 +133,8 @@ func TestExpiredFieldsNotifyBothClasses(t *testing.T) {
 // The writes of one tick have to count against the limit before their loop has published them.
 func TestPipelineIsRefusedAtTheLimit(t *testing.T) {
 	c := testkit.StartSigrun(t, "--io-threads", "1", "--value-compression", "no").Dial(t)
-	c.MustDo("SETRANGE", "large", "40000000", "x") // for a budget that is larger than all writes below
+	// Raise maxmemory so far that a loop can leave all the writes below unpublished.
+	c.MustDo("SETRANGE", "large", "40000000", "x")
 	const room, size = 8000, 1000
 	limit := info(t, c, "used_memory") - info(t, c, "mem_not_counted_for_evict") + room
 	c.MustDo("CONFIG", "SET", "maxmemory", fmt.Sprint(limit))
@@ -143,6 +144,6 @@ func TestPipelineIsRefusedAtTheLimit(t *testing.T) {
 	}
 	c.Pipeline(writes...)
 	if stored := c.MustDo("DBSIZE").Int() - 1; stored < 1 || stored > room/size+1 {
-		t.Errorf("%d values of %d bytes were stored in %d bytes", stored, size, room)
+		t.Errorf("%d values were stored, want 1 to %d", stored, room/size+1)
 	}
 }

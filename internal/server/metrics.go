@@ -76,7 +76,7 @@ func (m *metricsSource) Report() *metrics.Report {
 		t := status.CommitTimes
 		r.Commits = metrics.Commits{Bounds: member.CommitBounds[:], Buckets: t.Buckets[:], Count: t.Count, Sum: t.Sum}
 	}
-	// This is not a field of INFO, because a network file system could block the event loop that asks.
+	// Free disk space is not a field of INFO, because a network file system could block the event loop that asks.
 	if available := m.s.opt.FS.Available(m.s.opt.Config.String(config.Dir)); available != vfs.Unlimited {
 		r.DiskAvailable = &available
 	}
@@ -96,7 +96,7 @@ func (m *metricsSource) Report() *metrics.Report {
 	return r
 }
 
-// logNames are the metrics of how many entries each command log has.
+// logNames holds the metric name for the length of each command log.
 var logNames = [stats.LogKinds]string{
 	stats.Slow: "commandlog_slow_length", stats.LargeRequest: "commandlog_large_request_length",
 	stats.LargeReply: "commandlog_large_reply_length",
@@ -109,7 +109,7 @@ func (m *metricsSource) setting(name string) string {
 	return ""
 }
 
-// latencies are those of all commands that were called. totals is indexed by Spec.ID.
+// latencies returns the latency histograms of all commands that were called. totals is indexed by Spec.ID.
 func (m *metricsSource) latencies(totals []measure.CommandTotal) (all []metrics.Latency) {
 	add := func(spec *command.Spec) {
 		h, calls := totals[spec.ID()].Latency, totals[spec.ID()].Tracked

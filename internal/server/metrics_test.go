@@ -40,7 +40,7 @@ func names(text string) map[string]bool {
 	return all
 }
 
-// TestMetrics: all metrics that the fields of a real server's INFO make are there.
+// TestMetrics checks that /metrics has every metric that can be derived from Valkey's INFO.
 func TestMetrics(t *testing.T) {
 	port := testkit.FreePort(t)
 	peer := testkit.StartPeer(t, "--appendonly", "yes").Dial(t)
@@ -59,7 +59,7 @@ func TestMetrics(t *testing.T) {
 		t.Errorf("an expiry without TLS, or a metric without help:\n%s", text)
 	}
 	for name := range names(string(metrics.Append(nil, &report))) {
-		// Which thread runs a loop is known only of the driver that has threads of its own.
+		// Per-thread CPU time is available only if the driver gives each loop its own thread.
 		if !got[name] && !(testkit.Portable && strings.HasSuffix(name, "main_thread_seconds_total")) {
 			t.Errorf("the metric %s is missing", name)
 		}
@@ -74,11 +74,11 @@ func TestMetrics(t *testing.T) {
 		}
 	}
 	if status, body := scrape(t, port, "/debug/pprof/"); status != 403 {
-		t.Errorf("profiles are open: %d %s", status, body)
+		t.Errorf("/debug/pprof/ by default = %d %s, want 403", status, body)
 	}
 	ours.MustDo("CONFIG", "SET", "metrics-pprof", "yes")
 	if status, body := scrape(t, port, "/debug/pprof/"); status != 200 {
-		t.Errorf("profiles are closed: %d %s", status, body)
+		t.Errorf("/debug/pprof/ with metrics-pprof = %d %s, want 200", status, body)
 	}
 }
 
@@ -88,21 +88,21 @@ func TestReadiness(t *testing.T) {
 	s := testkit.StartSigrun(t, "--metrics-port", strconv.Itoa(port), "--key-load-delay", "0")
 	c := s.Dial(t)
 	if status, body := scrape(t, port, "/readyz"); status != 200 {
-		t.Errorf("not ready: %d %s", status, body)
+		t.Errorf("/readyz = %d %s, want 200", status, body)
 	}
 	c.MustDo("DEBUG", "POPULATE", "2000")
 	c.MustDo("DEBUG", "RELOAD")
 	if status, body := scrape(t, port, "/readyz"); status != 200 {
-		t.Errorf("not ready after loading: %d %s", status, body)
+		t.Errorf("/readyz after loading = %d %s, want 200", status, body)
 	}
-	c.MustDo("CONFIG", "SET", "key-load-delay", "100000") // it loads for the rest of the test
+	c.MustDo("CONFIG", "SET", "key-load-delay", "100000") // the load lasts for the rest of the test
 	c.Send("DEBUG", "RELOAD")
 	testkit.Eventually(t, "to be told that it loads", func() bool {
 		status, body := scrape(t, port, "/readyz")
 		return status == 503 && strings.Contains(body, "loading")
 	})
 	if status, _ := scrape(t, port, "/healthz"); status != 200 {
-		t.Errorf("who loads is dead: %d", status)
+		t.Errorf("/healthz while loading = %d, want 200", status)
 	}
 }
 
@@ -203,6 +203,6 @@ func TestNotReadyWhileReadsArePaused(t *testing.T) {
 	})
 	c.MustDo("CLIENT", "PAUSE", "600000", "ALL")
 	if status, body := scrape(t, port, "/readyz"); status != 503 || !strings.Contains(body, "paused") {
-		t.Errorf("%d %s", status, body)
+		t.Errorf("/readyz = %d %s, want 503 because clients are paused", status, body)
 	}
 }

@@ -32,7 +32,7 @@ func TestReadOfManyKeysSeesOneInstant(t *testing.T) {
 	close(changed)
 	receive(t, reader, "5 5")
 	if hits, misses := r.look.InfoInt("keyspace_hits"), r.look.InfoInt("keyspace_misses"); hits != 2 || misses != 1 {
-		t.Errorf("%d hits and %d misses", hits, misses)
+		t.Errorf("got %d hits and %d misses, want 2 and 1", hits, misses)
 	}
 }
 

@@ -24,10 +24,11 @@ type modules struct {
 	instances     []*module.Instance
 	gather        map[string]gather.Rule
 	actForCommand string
-	lastTexts     [][]byte // of the sections; all worker locks guard them
-	sections      []infocmd.Section
-	state         persist.ModuleState // may be nil, and so may reconcile
-	reconcile     func(c *command.Ctx, err error) (again bool, failure error)
+	// lastTexts caches the latest INFO text of each section. Access requires all worker locks.
+	lastTexts [][]byte
+	sections  []infocmd.Section
+	state     persist.ModuleState // state and reconcile may be nil
+	reconcile func(c *command.Ctx, err error) (again bool, failure error)
 }
 
 // startModules starts all built-in modules.
@@ -104,8 +105,8 @@ func (s *Server) moduleEnv() *module.Env {
 	}
 }
 
-// ModuleSections implements infocmd.Server. A slow command that has all partitions may be changing anything of a
-// module. Meanwhile each section has the text that it had last.
+// ModuleSections implements infocmd.Server. A slow command that holds all partitions may be changing any module's
+// state, so while one runs, each section repeats its last text.
 func (s *Server) ModuleSections() []infocmd.Section {
 	all := slices.Clone(s.modules.sections)
 	for i, live := range s.modules.sections {

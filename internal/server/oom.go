@@ -16,22 +16,23 @@ import (
 type oomScore struct {
 	*Options
 	replica bool
-	ours    bool // our setting is in effect
-	base    int  // the score before that
+	ours    bool // the server has overridden the process's score
+	base    int  // the original score, before the override
 }
 
 const oomScoreFile = "/proc/self/oom_score_adj"
 
-// mostOOMScore is the range of the kernel's adjustment, either way.
+// mostOOMScore is the largest absolute value that the kernel accepts for oom_score_adj.
 const mostOOMScore = 1000
 
 var errOOMScore = errors.New("Failed to set current oom_score_adj. Check server logs.")
 
-// roleChanged is called with all partitions locked, like apply after CONFIG SET.
+// roleChanged applies the OOM score for the new replication role. The caller has locked all partitions, as CONFIG SET
+// does when it calls apply.
 func (o *oomScore) roleChanged(replica bool) {
 	o.replica = replica
 	if o.OwnProcess {
-		_ = o.apply() // it logs the reason, and the role changes anyway
+		_ = o.apply() // apply logs its error, and the role changes anyway
 	}
 }
 

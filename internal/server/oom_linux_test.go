@@ -9,8 +9,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestOOMScore: the system goes by the setting, and by what was there before it when it
-// is off.
+// TestOOMScore checks that oom-score-adj sets the kernel's score, and that turning it off restores the original score.
 func TestOOMScore(t *testing.T) {
 	s := testkit.StartSigrun(t, "--oom-score-adj", "relative", "--oom-score-adj-values", "7 8 9")
 	c := s.Dial(t)
@@ -26,7 +25,7 @@ func TestOOMScore(t *testing.T) {
 	c.MustDo("CONFIG", "SET", "oom-score-adj", "no")
 	base := score()
 	if with != base+7 {
-		t.Errorf("%d with 7 more than %d", with, base)
+		t.Errorf("relative score = %d, want %d", with, base+7)
 	}
 	c.MustDo("CONFIG", "SET", "oom-score-adj", "absolute", "oom-score-adj-values", "500 600 0")
 	if got := score(); got != 500 {

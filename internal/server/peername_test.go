@@ -44,7 +44,7 @@ func TestLinksExpectAPeerName(t *testing.T) {
 		config := ca.Client(&testkit.Cert{Name: "web.example"})
 		config.ServerName = "db.example"
 		conn, err := tls.Dial("tcp", net.JoinHostPort(n.Host, n.BusPort), config)
-		testkit.NoError(t, err) // in TLS 1.3, the server checks last
+		testkit.NoError(t, err) // in TLS 1.3, the client's handshake ends before the server's check
 		defer conn.Close()
 		n.Process.WaitLog(refusal)
 	})

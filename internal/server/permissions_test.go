@@ -25,11 +25,9 @@ var limitedRules = []string{"on", "nopass", "+@all", "~k*", "%R~r*", "%W~w*", "&
 // secret is part of every value that the user may not read.
 const secret = "SECRET"
 
-// TestKeysAreThoseChecked runs random lines of every command on data as a user with
-// few rights. What is used must be what was checked: no key but those that the
-// rules allow, none in another database, none changed that may only be read; and no
-// reply may tell what may not be read. Builds with invariants tell which keys are
-// used.
+// TestKeysAreThoseChecked runs random calls of every data command as a user with few permissions. A command may access
+// only keys and databases that the ACL check has allowed, may not change read-only keys, and may not reveal unreadable
+// values. Builds with invariants report which keys are accessed.
 func TestKeysAreThoseChecked(t *testing.T) {
 	if !invariant.Enabled {
 		t.Skip("only builds with invariants tell which keys are used: go test -tags invariants")
@@ -49,29 +47,31 @@ func TestKeysAreThoseChecked(t *testing.T) {
 	}
 	for _, spec := range commands {
 		if hasKey(spec) && !r.touched[spec.Name] && !rarely[spec.Name] {
-			t.Errorf("%s never came to a key: the test says nothing about it", spec.Name)
+			t.Errorf("%s never accessed a key, so the test does not cover it", spec.Name)
 		}
 	}
 }
 
-// rarely are commands for which chance makes no line that comes to a key.
+// rarely lists the commands whose random calls are unlikely to get as far as accessing a key.
 var rarely = map[string]bool{
-	"pfdebug": true, "restore-asking": true, // need what only DUMP makes
+	"pfdebug": true, "restore-asking": true, // random arguments are no valid payloads
 }
 
-// anyKey are commands that come upon keys that nobody named, and tell the names:
-// the user has the right to run them, or not.
+// anyKey lists the commands that reveal the names of arbitrary keys. Only the permission to run the command applies,
+// not key patterns.
 var anyKey = map[string]bool{"randomkey": true, "scan": true, "keys": true, "hotkeys": true, "bigkeys": true}
 
-// rightsRig is a server, somebody with all rights and somebody with few, and what
-// keys the latter's commands use.
+// rightsRig is a server with an admin and a restricted user. It records which keys the restricted user's commands
+// access.
 type rightsRig struct {
 	t           *testing.T
 	s           *Server
 	admin, user *testkit.Client
 	chance      *rng.Source
 	touched     map[string]bool // commands that have used a key
-	ruled       bool            // the user has made a compaction rule since seed, and commands may follow it
+	// ruled is set if the user has created a time series compaction rule since seed. Commands may then access the
+	// linked key.
+	ruled bool
 
 	mu   sync.Mutex
 	on   bool
@@ -123,7 +123,7 @@ func (r *rightsRig) note(db int, key []byte, changed bool) {
 	}
 }
 
-// seed makes the data anew: for each letter a value of each type.
+// seed recreates the data: a value of each type for each key prefix.
 func (r *rightsRig) seed() {
 	r.admin.MustDo("FLUSHALL")
 	r.ruled = false
@@ -148,8 +148,8 @@ func (r *rightsRig) seed() {
 	r.admin.MustDo("SELECT", "0")
 }
 
-// dataCommands are the commands that can come to keys, of those that leave the
-// server and the connection as they are.
+// dataCommands returns the commands that can access keys, except those that change the state of the server or the
+// connection.
 func (r *rightsRig) dataCommands() (found []*command.Spec) {
 	for id := range r.s.table.Len() {
 		spec := r.s.table.ByID(id)
@@ -169,8 +169,8 @@ func hasKey(spec *command.Spec) bool {
 	})
 }
 
-// try runs one line of a command, within a transaction or a script now and then, and
-// always within a transaction if it could have to wait.
+// try runs one random call of a command, sometimes in a transaction or a script. A command that could block always runs
+// in a transaction.
 func (r *rightsRig) try(spec *command.Spec) {
 	line := r.line(spec)
 	words := line
@@ -197,11 +197,11 @@ func (r *rightsRig) try(spec *command.Spec) {
 	r.judge(spec, line)
 	if strings.Contains(reply.String(), secret) &&
 		!slices.ContainsFunc(line, func(w string) bool { return strings.Contains(w, secret) }) {
-		r.t.Errorf("%q tells what may not be read: %s", line, reply)
+		r.t.Errorf("%q reveals an unreadable value: %s", line, reply)
 	}
 }
 
-// judge looks at the keys that a line has used.
+// judge checks that a command line has accessed only permitted keys.
 func (r *rightsRig) judge(spec *command.Spec, line []string) {
 	argv := make([][]byte, len(line))
 	for i, w := range line {
@@ -226,16 +226,16 @@ func (r *rightsRig) judge(spec *command.Spec, line []string) {
 		case !checked[u.key] && !(r.ruled && spec.Any(command.UndeclaredKeys|command.LinkedKeys)):
 			r.t.Errorf("%q uses the key %q, which nobody checks", line, u.key)
 		case u.db > 1:
-			r.t.Errorf("%q uses database %d", line, u.db)
+			r.t.Errorf("%q uses database %d, want only 0 or 1", line, u.db)
 		case u.key == "" || !strings.Contains("krw", u.key[:1]):
-			r.t.Errorf("%q uses the key %q", line, u.key)
-		case u.changed && u.key[0] == 'r' && spec.Name != "pfcount": // which keeps the count that it made
-			r.t.Errorf("%q changes the key %q", line, u.key)
+			r.t.Errorf("%q uses the forbidden key %q", line, u.key)
+		case u.changed && u.key[0] == 'r' && spec.Name != "pfcount": // PFCOUNT caches its result in the value
+			r.t.Errorf("%q changes the read-only key %q", line, u.key)
 		}
 	}
 }
 
-// line makes a line of a command as its documentation says, or not quite.
+// line returns a random call of a command that follows its documented syntax, with occasional mistakes.
 func (r *rightsRig) line(spec *command.Spec) []string {
 	line := strings.Split(spec.Name, "|")
 	line = append(line, r.args(spec.Arguments())...)

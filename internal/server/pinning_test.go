@@ -38,7 +38,7 @@ func withLargeValues(t *testing.T, f func(t *testing.T, r *busyRig), settings ..
 // TestPinnedValueChangesWhileItIsSent: a slow reader gets the value as it was when it asked.
 func TestPinnedValueChangesWhileItIsSent(t *testing.T) {
 	testkit.Slow(t)
-	const size, copies = 1 << 20, 12 // more than the sockets take
+	const size, copies = 1 << 20, 12 // more than the socket buffers hold
 	withLargeValues(t, func(t *testing.T, r *busyRig) {
 		c := r.dial()
 		for i, changes := range []string{
@@ -53,7 +53,7 @@ func TestPinnedValueChangesWhileItIsSent(t *testing.T) {
 			for change := range strings.SplitSeq(changes, ";") {
 				c.MustDo(strings.Fields(change)...)
 			}
-			c.MustDo("SET", "next", patterned(99, size)) // would take a block that was freed
+			c.MustDo("SET", "next", patterned(99, size)) // would reuse the block if it had been freed
 			reply, err := slow.Receive()
 			testkit.NoError(t, err)
 			if reply.Elems[copies-1].Text != want {
@@ -63,10 +63,10 @@ func TestPinnedValueChangesWhileItIsSent(t *testing.T) {
 	})
 }
 
-// TestPinnedElementsChangeWhileTheyAreSent is the same for the elements of a list.
+// TestPinnedElementsChangeWhileTheyAreSent checks that a slow reader gets list elements as they were when it asked.
 func TestPinnedElementsChangeWhileTheyAreSent(t *testing.T) {
 	testkit.Slow(t)
-	const size, elements = 100_000, 120 // more than the sockets take
+	const size, elements = 100_000, 120 // more than the socket buffers hold
 	withLargeValues(t, func(t *testing.T, r *busyRig) {
 		c, slow := r.dial(), r.dial()
 		var want []string
@@ -81,7 +81,7 @@ func TestPinnedElementsChangeWhileTheyAreSent(t *testing.T) {
 		c.MustDo("LTRIM", "k", "0", "-4")
 		c.MustDo("LMOVE", "k", "other", "RIGHT", "LEFT")
 		c.MustDo("DEL", "k")
-		for range elements { // would take the blocks that were freed
+		for range elements { // would reuse the blocks if they had been freed
 			c.MustDo("RPUSH", "next", patterned(-2, size))
 		}
 		reply, err := slow.Receive()
@@ -108,9 +108,9 @@ func TestPinnedValueStaysWhereItWasReceived(t *testing.T) {
 		testkit.NoError(t, c.SendRaw(request[size/2:]))
 		expect(t, c, "OK")
 		if n := r.ks.Space().Mapped() - before; n >= 2*size {
-			t.Errorf("a value of %d bytes took %d", size, n)
+			t.Errorf("a value of %d bytes took %d, want less than twice its size", size, n)
 		}
-		testkit.NoError(t, c.SendRaw(request[:size/2])) // and is never finished
+		testkit.NoError(t, c.SendRaw(request[:size/2])) // this request is never completed
 		testkit.Eventually(t, "another block", func() bool { return r.ks.Space().InUse() > before+2*size })
 		c.Close()
 	})
@@ -196,7 +196,7 @@ func TestQueryLimitCountsOneArgument(t *testing.T) {
 		r.dial().MustDo("RPUSH", "list", v, v, v, v, v, v, v, v)
 		for _, size := range []int{1<<20 + 1, 3 << 20} {
 			if reply, err := r.dial().TryDo("RPUSH", "list", v, patterned(2, size)); err == nil {
-				t.Errorf("an argument of %d bytes was answered with %v", size, reply)
+				t.Errorf("an argument of %d bytes got %v, want a closed connection", size, reply)
 			}
 		}
 	}, "client-query-buffer-limit", "1mb")

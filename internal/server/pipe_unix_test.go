@@ -15,8 +15,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestPipes: a pipe among the files of the data is refused. Nobody might ever write
-// to it.
+// TestPipes checks that a named pipe is refused as a data file, because reading it could block forever.
 func TestPipes(t *testing.T) {
 	const manifest = "appendonlydir/appendonly.aof.manifest"
 	for pipe, says := range map[string]string{
@@ -44,7 +43,7 @@ func TestPipes(t *testing.T) {
 			out, _ := server.CombinedOutput()
 			if code := server.ProcessState.ExitCode(); code != 1 ||
 				!strings.Contains(string(out), says) || !strings.Contains(string(out), "ot a regular file") {
-				t.Errorf("exit code %d\n%s", code, out)
+				t.Errorf("exit code %d, want 1 with %q and 'not a regular file' in:\n%s", code, says, out)
 			}
 		})
 	}

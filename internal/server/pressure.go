@@ -13,21 +13,21 @@ import (
 
 // pressure describes one attempt to bring the data back within maxmemory.
 type pressure struct {
-	tx             *keyspace.Txn     // its owner holds its worker lock and has no partition locked
+	tx             *keyspace.Txn     // the caller holds tx's worker lock, but no partition
 	sampler        *keyspace.Evictor // picks the keys to evict
 	limit          int64             // maxmemory
-	maxTime        time.Duration     // how long each step may take
-	forReservation bool              // the housekeeper is making room for a write that waits
+	maxTime        time.Duration     // the time limit for compressing, and again for evicting
+	forReservation bool              // the housekeeper is freeing memory for a waiting write
 }
 
-// The time for gaps is in proportion to the memory that the keyspace has taken from the system. So commands spend none
-// in a server that does not grow, however many gaps it has. A server whose gaps cannot be closed can still grow by
-// 25 MB per second.
+// Commands defragment for a time proportional to the new memory that the keyspace has taken from the OS. So they spend
+// no time on it in a server that does not grow, however fragmented it is. If defragmenting does not help, the server
+// can still grow by 25 MB per second.
 const (
 	defragNanosPerByte = 40
-	maxDefragTime      = 10 * time.Millisecond // of one run
-	// The gaps of a large write appear only with the evictions that follow it. So this many bytes of growth carry over
-	// to later runs.
+	maxDefragTime      = 10 * time.Millisecond // the time limit for one call of defragment
+	// maxUnpaidGrowth is how many bytes of growth can carry over to later calls of defragment. A large write causes
+	// fragmentation only later, through the evictions that follow it.
 	maxUnpaidGrowth = 16 << 20
 )
 
@@ -57,12 +57,13 @@ func (v *evictor) reclaim(p pressure) outcome {
 	return v.evictKeys(p)
 }
 
-// hasGrown reports whether a server with maxmemory has growth that no run of the steps has paid for.
+// hasGrown reports whether maxmemory is set, and there is heap growth that defragment has not accounted for yet.
 func (v *evictor) hasGrown() bool {
 	return v.limit.Load() > 0 && v.s.ks.Space().Grown() > v.paid.Load()
 }
 
-// payForGrowth returns the bytes of growth that a run pays for in that time. Concurrent runs may pay for the same.
+// payForGrowth marks heap growth as accounted for, and returns the amount in bytes. It takes no more than corresponds
+// to atMost of defragmentation time. Concurrent calls may count the same bytes.
 func (v *evictor) payForGrowth(atMost time.Duration) int64 {
 	grown := v.s.ks.Space().Grown()
 	from := max(v.paid.Load(), grown-maxUnpaidGrowth)
@@ -71,8 +72,8 @@ func (v *evictor) payForGrowth(atMost time.Duration) int64 {
 	return to - from
 }
 
-// fragmentationLimit is how many bytes of gaps the server tolerates now. The scratch heaps of commands look like gaps
-// to the keyspace, so their reservations are added.
+// fragmentationLimit returns how many bytes of fragmentation the server tolerates now. The keyspace counts the scratch
+// heaps of commands as fragmentation, so their reservations are added.
 func (v *evictor) fragmentationLimit() int64 {
 	return ledger.FragmentationLimit(v.limit.Load(), v.s.host.Meter.Limited()) + v.s.engine.Memory.Held()
 }
@@ -82,15 +83,16 @@ func (v *evictor) evictKeys(p pressure) outcome {
 	if result != freedNothing || !p.forReservation {
 		return result
 	}
-	// The memory may belong to a running write that has yet to store its key. The reservation keeps further ones out.
+	// The memory may belong to a running write that has yet to store its key, so wait and retry. The reservation keeps
+	// further large writes from starting.
 	if !p.sampler.AwaitCommands(p.tx) {
 		return stalled
 	}
 	return v.free(p.tx, p.sampler, p.limit, p.maxTime)
 }
 
-// reclaimReplay implements keyspace.Keyspace.Reclaim. Loaders and the stream from a primary may neither evict nor
-// refuse, so they offload or compress in a way of their own instead of calling reclaim.
+// reclaimReplay frees memory during a load, or while applying a primary's stream. These may neither evict keys nor
+// refuse writes, so it only defragments, offloads and compresses. It implements keyspace.Keyspace.Reclaim.
 func (v *evictor) reclaimReplay(tx *keyspace.Txn, atMost time.Duration) {
 	v.defragment(tx, min(atMost, maxDefragTime))
 	if v.offloader == nil || !v.offloader.MakeRoom(tx) {

@@ -12,8 +12,8 @@ import (
 
 const smallCache = 32 << 20
 
-// startFullCache returns a client of a cache that is full of small values. Eviction scatters the gaps, and nothing but
-// commands closes them.
+// startFullCache returns a client of a cache that is full of small values. Eviction fragments its memory, and only
+// commands defragment it.
 func startFullCache(t *testing.T) *testkit.Client {
 	c := testkit.StartSigrun(t, "--maxmemory", fmt.Sprint(smallCache), "--maxmemory-policy", "allkeys-random",
 		"--maxmemory-eviction-tenacity", "100", "--value-compression", "no", "--enable-debug-command", "yes").Dial(t)
@@ -34,20 +34,20 @@ func TestWritersCloseGapsWhenValuesGrow(t *testing.T) {
 	testkit.Slow(t)
 	c := startFullCache(t)
 	growValues(c)
-	// Real time bounds the work, so how many gaps are left depends on the machine. The cell limit-grow of the
-	// benchmarks measures that.
+	// Real time bounds the work, so the remaining fragmentation depends on the machine. The benchmark limit-grow
+	// measures it.
 	for _, field := range []string{"active_defrag_hits", "sigrun_scavenged_bytes"} {
 		if info(t, c, field) == 0 {
-			t.Errorf("%s is 0", field)
+			t.Errorf("%s = 0, want more", field)
 		}
 	}
 	if data := info(t, c, "sigrun_data_bytes"); data < smallCache-5<<20 {
-		t.Errorf("only %d MB of data are left", data>>20)
+		t.Errorf("%d bytes of data are left, want at least %d", data, smallCache-5<<20)
 	}
 }
 
-// Runtime is whatever the other accounts leave of the resident memory. So a use that they miss, or count twice, takes
-// it out of its range.
+// The Runtime account is the resident memory minus all other accounts. So if those miss some memory or count it twice,
+// Runtime leaves its expected range.
 func TestAccountsExplainTheResidentMemory(t *testing.T) {
 	testkit.Slow(t)
 	if runtime.GOOS != "linux" || testkit.Race || invariant.Enabled || testkit.Covering() {
@@ -67,12 +67,12 @@ func TestAccountsExplainTheResidentMemory(t *testing.T) {
 func TestReadsDoNotCloseGaps(t *testing.T) {
 	testkit.Slow(t)
 	c := startFullCache(t)
-	// The first read evicts for this value, which leaves far more gaps than their limit.
+	// The first read evicts keys for this value, which pushes fragmentation far over its limit.
 	c.MustDo("SET", "large", testkit.Noise(0, smallCache/2))
 	for range 10 {
 		c.MustDo("GET", "small0")
 	}
 	if visited := info(t, c, "active_defrag_hits") + info(t, c, "active_defrag_misses"); visited > 0 {
-		t.Errorf("reads have visited %d blocks", visited)
+		t.Errorf("defragmentation visited %d blocks during reads, want 0", visited)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// killTime is within which a script has ended that SCRIPT KILL is to stop.
+// killTime is how long SCRIPT KILL may take to end a script.
 const killTime = 100 * time.Millisecond
 
 // TestKillTime: SCRIPT KILL is answered, and the script has ended, within killTime. A
@@ -41,7 +41,7 @@ func TestKillTime(t *testing.T) {
 			wantText(t, reply, "ERR Script killed by user")
 		}
 		if best > killTime {
-			t.Errorf("%s: it takes %v at least", script, best)
+			t.Errorf("%s: the fastest kill took %v, want at most %v", script, best, killTime)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestKillCannotBeCaught(t *testing.T) {
 		reply, err := runner.Receive()
 		testkit.NoError(t, err)
 		if !strings.HasPrefix(reply.Text, "ERR Script killed by user") || strings.HasSuffix(reply.Text, ":2.") {
-			t.Errorf("%s: got %s", loop, reply)
+			t.Errorf("%s: got %s, want the script killed before line 2", loop, reply)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func TestManySubscribers(t *testing.T) {
 	publisher := r.dial()
 	for i := range messages {
 		if n := publisher.MustDo("PUBLISH", "news", strconv.Itoa(i)).Int(); n != int64(many) {
-			t.Errorf("message %d goes to %d subscribers", i, n)
+			t.Errorf("message %d reached %d subscribers, want %d", i, n, many)
 		}
 	}
 	for who, c := range all {

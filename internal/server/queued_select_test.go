@@ -25,7 +25,7 @@ func TestPermissionsFollowQueuedSelect(t *testing.T) {
 		for exchange := range strings.SplitSeq(conversation, ", ") {
 			line, want, _ := strings.Cut(exchange, ":")
 			if got := string(c.Do(strings.Fields(line)...).Raw); !strings.HasPrefix(got, want) {
-				t.Errorf("%s: %s got %q", conversation, line, got)
+				t.Errorf("%s: %s = %q, want the prefix %q", conversation, line, got, want)
 			}
 		}
 	}

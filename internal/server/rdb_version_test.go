@@ -69,7 +69,8 @@ func TestRDBVersions(t *testing.T) {
 		for _, key := range keys {
 			p := c.MustDo("DUMP", key).Text
 			if p[0] > lastType || p[len(p)-10] != version {
-				t.Errorf("version %d: %s has type %d and version %d", version, key, p[0], p[len(p)-10])
+				t.Errorf("%s has type %d, version %d; want at most %d, version %d",
+					key, p[0], p[len(p)-10], lastType, version)
 			}
 			peer.MustDo("RESTORE", key, fmt.Sprint(max(0, c.MustDo("PTTL", key).Int())), p, "REPLACE")
 		}
@@ -113,7 +114,8 @@ func TestVersion81DiffersOnlyInPathHashes(t *testing.T) {
 	}
 }
 
-// TestRDBVersionTooOld: what a version can't hold is an error, and the next one holds it.
+// TestRDBVersionTooOld checks that saving a value fails with an rdb-version too old to hold it, and works with the next
+// version.
 func TestRDBVersionTooOld(t *testing.T) {
 	for _, x := range []struct {
 		old, enough        string
@@ -129,13 +131,13 @@ func TestRDBVersionTooOld(t *testing.T) {
 	} {
 		fsys := vfs.NewMem()
 		c := client(t, startOn(t, fsys, clock.Real, "rdb-version", x.old))
-		c.MustDo("DEBUG", "POPULATE", "10000") // so that the walk has to be stopped
+		c.MustDo("DEBUG", "POPULATE", "10000") // so that the save has to be aborted midway
 		c.MustDo("HSET", "h", "a", "1", "b", "2")
 		c.MustDo(x.create...)
 		want := c.MustDo(x.show...).String()
 		if !c.Do("SAVE").IsError() || vfs.Exists(fsys, "/dump.rdb") ||
 			!strings.Contains(c.Do(x.dump...).Text, "can't hold") {
-			t.Errorf("version %s takes %v", x.old, x.create)
+			t.Errorf("version %s saved or dumped %v, want an error and no file", x.old, x.create)
 		}
 		c.MustDo("CONFIG", "SET", "rdb-version", x.enough)
 		c.MustDo(x.dump...)
@@ -173,16 +175,17 @@ func TestHarmlessFlawsAreRepaired(t *testing.T) {
 		} {
 			c.MustDo(load...)
 			if got := c.MustDo(strings.Fields(x.ask)...); value == sound || fmt.Sprint(got.Int()) != x.want {
-				t.Errorf("%s after %s: %v", x.ask, load[0], got)
+				t.Errorf("%s after %s = %v, want %s from a flawed value", x.ask, load[0], got, x.want)
 			}
 		}
 	}
 	if !c.Do("RESTORE", "twice", "0", payload(strings.Replace(sound, "\x02g1", "\x02g2", 1))).IsError() {
-		t.Error("two groups have one name")
+		t.Error("RESTORE accepted two consumer groups with the same name")
 	}
 }
 
-// TestPayloadVersionOfTool: a type that only Redis has is known under another version too.
+// TestPayloadVersionOfTool checks that RESTORE accepts a Redis-only type even if a tool has labelled the payload with
+// another RDB version.
 func TestPayloadVersionOfTool(t *testing.T) {
 	c := client(t, startOn(t, vfs.NewMem(), clock.Real, "rdb-version", "12"))
 	c.MustDo("HSETEX", "h", "EX", "100000", "FIELDS", "1", "f", "v")

@@ -59,7 +59,7 @@ func pausesReads(s *core) bool {
 	return all && until > clock.Millis(s.opt.Clock)
 }
 
-// answerTime is how long a working loop may take to run a posted function.
+// answerTime is how long an event loop may take to run a posted function before it counts as stuck.
 const answerTime = time.Second
 
 func hasStuckLoop(s *core) bool {

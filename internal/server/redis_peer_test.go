@@ -33,7 +33,7 @@ func TestAsRedis(t *testing.T) {
 	}
 }
 
-// TestBusyAsRedis does the same for the error that clients know best.
+// TestBusyAsRedis compares the BUSY errors of Sigrun and Valkey under extended-redis-compatibility.
 func TestBusyAsRedis(t *testing.T) {
 	var texts []string
 	for _, s := range []*testkit.Server{testkit.StartSigrun(t), testkit.StartPeer(t)} {

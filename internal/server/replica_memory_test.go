@@ -80,7 +80,7 @@ func TestLaggingReplicaEvictsNothing(t *testing.T) {
 		if got := stat("replication.backlog"); got != backlog {
 			t.Errorf("replication.backlog is %d, want %d", got, backlog)
 		}
-		replica.MustDo("CLIENT", "UNPAUSE") // the connection's queue fills up while it catches up
+		replica.MustDo("CLIENT", "UNPAUSE") // the link's queue fills up while the replica catches up
 		for range 10 {
 			write()
 		}

@@ -12,13 +12,13 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// heldCache is a cache of 40 MB. A slow command holds its one key, which nearly fills it. A write of 30 MB has asked
-// for room.
+// heldCache is a cache of 40 MB. A slow command holds its only key, which nearly fills it. A write of 30 MB is waiting
+// for memory.
 type heldCache struct {
 	*slowRig
 	slow           *trap
 	holder, writer *testkit.Client
-	tries          atomic.Int64 // of the write
+	tries          atomic.Int64 // how often the write has been attempted
 }
 
 func startHeldCache(t *testing.T, policy string) *heldCache {
@@ -45,14 +45,14 @@ func (c *heldCache) endSlowCommand() {
 	receive(c.t, c.holder, "4")
 }
 
-// Clients that each write a large value meet this case: one of them still holds the key that has to go for the next.
+// This happens when several clients write large values: one still holds the key that must be evicted for the next.
 func TestLargeWriteWaitsForAHeldKeyThatCanBeEvicted(t *testing.T) {
 	c := startHeldCache(t, "allkeys-lru")
-	for range 100 { // time for a wrong try
+	for range 100 { // allow time for a premature retry
 		c.look.MustDo("PING")
 	}
 	if tries := c.tries.Load(); tries != 1 {
-		t.Errorf("the write has tried %d times before the slow command ended", tries)
+		t.Errorf("the write ran %d times before the slow command ended, want 1", tries)
 	}
 	c.endSlowCommand()
 	receive(t, c.writer, "OK")
@@ -72,7 +72,7 @@ func TestLargeWriteWaitsForAKeyThatIsBeingCreated(t *testing.T) {
 	tx.Lock([]keyspace.Key{first})
 	block := tx.Heap(first).Alloc(35_000_000, offheap.Values)
 	send(t, r.look, "CMS.INITBYDIM "+second+" 7500000 1")
-	time.Sleep(50 * time.Millisecond) // time for a wrong refusal
+	time.Sleep(50 * time.Millisecond) // allow time for a premature refusal
 	tx.Heap(first).Free(block, offheap.Values)
 	tx.Unlock()
 	workerLock.Unlock()

@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestRest: the housekeeper of a server that nobody uses has less to do, until somebody
-// sends a command; and while there are keys that expire it does not rest.
+// TestRest checks that the housekeeper slows down on an idle server until a command arrives, but not while any key has
+// an expiry.
 func TestRest(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes")
 	c := client(t, s)
@@ -33,8 +33,7 @@ func expired(s *Server) (n uint64) {
 	return s.engine.Stats.Totals().Keys.Expired
 }
 
-// TestResetWhileKeysExpire sets the counts to zero while the housekeeper counts: the race
-// detector looks on.
+// TestResetWhileKeysExpire resets the statistics while the housekeeper updates them. It relies on the race detector.
 func TestResetWhileKeysExpire(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "hz", "500")
 	c := client(t, s)
@@ -61,7 +60,7 @@ func TestTicksWhileTheHousekeeperWaits(t *testing.T) {
 	}
 }
 
-// TestTicksDuringTheLoad is the same for the time before the housekeeper runs.
+// TestTicksDuringTheLoad checks that the ticker already runs during the load, before the housekeeper starts.
 func TestTicksDuringTheLoad(t *testing.T) {
 	fsys := vfs.NewMem()
 	cfg := config.New(config.Options{FS: config.Files(fsys), WorkDir: "/"})
@@ -78,7 +77,7 @@ func TestTicksDuringTheLoad(t *testing.T) {
 	}
 }
 
-// Otherwise the ticker would wait for the housekeeper instead of for its timer.
+// If wake blocked, the ticker would wait for the housekeeper instead of for its timer.
 func TestWakingTheHousekeeperNeverBlocks(t *testing.T) {
 	k := newHousekeeper(nil, nil)
 	var done atomic.Bool

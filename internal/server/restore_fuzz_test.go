@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// traffic are commands that go through a value of each type, change it and save
-// it. Those of other types are errors.
+// traffic lists commands that read, change and save a value of each type. The commands for other types than the key's
+// just fail.
 var traffic = commandLines(`
 	TYPE k; OBJECT ENCODING k; OBJECT FREQ k; MEMORY USAGE k; DEBUG DIGEST-VALUE k; DUMP k; COPY k other REPLACE; EXPIRE k 1000; PERSIST k
 	GET k; STRLEN k; APPEND k x; GETRANGE k 0 -1; BITCOUNT k; PFCOUNT k; SETRANGE k 5 abc; INCR k
@@ -33,19 +33,18 @@ func commandLines(text string) (commands [][]string) {
 	return commands
 }
 
-// startUnchecked starts a server that asks for no checksums of payloads.
+// startUnchecked starts a server that does not validate the checksums of RESTORE payloads.
 func startUnchecked(t testing.TB) *testkit.Server {
 	s := testkit.StartSigrun(t)
 	s.Dial(t).MustDo("DEBUG", "SET-SKIP-CHECKSUM-VALIDATION", "1")
 	return s
 }
 
-// memoryAsked is where traffic asks what the key takes.
+// memoryAsked is the index of the MEMORY command in traffic.
 var memoryAsked = slices.IndexFunc(traffic, func(words []string) bool { return words[0] == "MEMORY" })
 
-// restore restores each payload and sends the traffic. It returns how many were
-// taken. Each payload must be an error or a key that works and is not larger than its
-// payload allows.
+// restore restores each payload, runs traffic on it, and returns how many were accepted. Each payload must be refused,
+// or give a working key whose size is in proportion to the payload.
 func restore(t testing.TB, c *testkit.Client, payloads ...[]byte) (taken int) {
 	var commands [][]string
 	for _, p := range payloads {
@@ -59,18 +58,18 @@ func restore(t testing.TB, c *testkit.Client, payloads ...[]byte) (taken int) {
 		case reply.IsOK():
 			taken++
 			if used := replies[i*(1+len(traffic))+1+memoryAsked].Int(); used > int64(4*len(p)+1<<20) {
-				t.Fatalf("payload %q of %d bytes takes %d bytes", p, len(p), used)
+				t.Fatalf("payload %q takes %d bytes, want at most %d", p, used, 4*len(p)+1<<20)
 			}
 		case !strings.HasPrefix(reply.Text, "ERR Bad data format") &&
 			!strings.HasPrefix(reply.Text, "ERR Unsupported foreign") &&
 			!strings.HasPrefix(reply.Text, "ERR DUMP payload version"):
-			t.Fatalf("payload %q: %s", p, reply)
+			t.Fatalf("RESTORE %q = %s, want OK or a format error", p, reply)
 		}
 	}
 	return taken
 }
 
-// payloadOf is a value as DUMP gives it, with a checksum that is none.
+// payloadOf returns f as a DUMP payload with a dummy checksum.
 func payloadOf(f form) []byte {
 	version := map[string]uint16{redis: 15, valkey: 80}[f.family]
 	if version == 0 {
@@ -112,7 +111,7 @@ func TestRestoreFlips(t *testing.T) {
 	}
 }
 
-// FuzzRestore gives RESTORE payloads whose checksum isn't asked for.
+// FuzzRestore fuzzes RESTORE with checksum validation off.
 func FuzzRestore(f *testing.F) {
 	for _, form := range forms() {
 		f.Add(payloadOf(form))

@@ -127,7 +127,7 @@ func writers(t *testing.T, s *Server, n int) (stop func()) {
 	return func() { done.Store(true); all.Wait() }
 }
 
-// content is all data as SELECT-ed databases of keys and values.
+// content returns the keys and values of all databases.
 func content(s *Server) map[string]string {
 	all := map[string]string{}
 	g := s.ks.NewWorkerLock()
@@ -146,9 +146,8 @@ func content(s *Server) map[string]string {
 	return all
 }
 
-// TestSnapshotIsThePrefixOfTheAOF saves snapshots while clients write on all
-// loops. Each has to hold what replaying the AOF up to the offset of its cut
-// gives: no effect less, none more, none twice.
+// TestSnapshotIsThePrefixOfTheAOF saves snapshots while clients write on all loops. Each must equal the AOF replayed up
+// to the start of the snapshot, with no write missing, extra or applied twice.
 func TestSnapshotIsThePrefixOfTheAOF(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := startOn(t, fsys, nil, "appendonly", "yes", "appendfsync", "no", "auto-aof-rewrite-percentage", "0",
@@ -173,7 +172,7 @@ func TestSnapshotIsThePrefixOfTheAOF(t *testing.T) {
 	}
 }
 
-// aofAtCut starts a snapshot and returns the AOF up to its cut.
+// aofAtCut starts a snapshot, and returns the AOF's contents up to that moment.
 func aofAtCut(t *testing.T, s *Server) []byte {
 	t.Helper()
 	g := s.ks.NewWorkerLock()
@@ -192,7 +191,7 @@ func aofAtCut(t *testing.T, s *Server) []byte {
 	return all[:end]
 }
 
-// aofSize is how long the first increment is.
+// aofSize returns the size in bytes of the first incremental AOF file.
 func aofSize(s *Server) int64 {
 	i, err := s.opt.FS.Stat("/appendonlydir/appendonly.aof.1.incr.aof")
 	if err != nil {
@@ -201,8 +200,8 @@ func aofSize(s *Server) int64 {
 	return i.Size()
 }
 
-// TestRewritesUnderLoad rewrites the AOF while clients write on all loops. What
-// the files then hold, base and increment, has to be the data.
+// TestRewritesUnderLoad rewrites the AOF while clients write on all loops. The base and incremental files together must
+// reproduce the data.
 func TestRewritesUnderLoad(t *testing.T) {
 	for _, preamble := range []string{"yes", "no"} {
 		t.Run("preamble "+preamble, func(t *testing.T) {
@@ -228,8 +227,7 @@ func TestRewritesUnderLoad(t *testing.T) {
 	}
 }
 
-// TestCloseDuringRewrite ends a server in the middle of a rewrite, which must
-// not make the half that is written the base.
+// TestCloseDuringRewrite closes a server during an AOF rewrite. The partial file must not become the base.
 func TestCloseDuringRewrite(t *testing.T) {
 	fsys := vfs.NewMem()
 	settings := []string{"appendonly", "yes"}
@@ -259,7 +257,7 @@ func TestCancelSave(t *testing.T) {
 	c.MustDo("BGSAVE")
 	testkit.Eventually(t, "a save under way", func() bool { return s.persist.Info().KeysSaved > 0 })
 	if r := c.Do("BGSAVE"); r.Text != "ERR Background save already in progress" {
-		t.Errorf("a second save is answered with %v", r)
+		t.Errorf("second BGSAVE = %v, want 'already in progress'", r)
 	}
 	c.MustDo("BGSAVE", "CANCEL")
 	testkit.Eventually(t, "the end of the save", idle(s))
@@ -302,14 +300,14 @@ func TestSaveOnBadDisk(t *testing.T) {
 		bad.Store(int32(kind))
 		c.MustDo("SET", "k", kind.String())
 		if r := c.Do("SAVE"); !r.IsError() {
-			t.Errorf("SAVE with a failing %s: %v", kind, r)
+			t.Errorf("SAVE with a failing %s = %v, want an error", kind, r)
 		}
 		after, err := vfs.ReadFile(mem, "/dump.rdb")
 		testkit.NoError(t, err)
 		if string(before) != string(after) {
 			t.Errorf("a failing %s changed the file", kind)
 		}
-		c.MustDo("SET", "x", "1") // who saves in the foreground knows
+		c.MustDo("SET", "x", "1") // a failed SAVE tells its client, so writes stay allowed
 		c.MustDo("BGSAVE")
 		testkit.Eventually(t, "writes to be refused", func() bool {
 			return strings.HasPrefix(c.Do("SET", "x", "1").Text, "MISCONF")
@@ -333,7 +331,7 @@ func TestSavePointOfOneChange(t *testing.T) {
 	testkit.Eventually(t, "the save", func() bool { return s.persist.Info().Saves == 1 && s.persist.Info().Dirty == 0 })
 }
 
-// TestSavePoints goes by a clock that stands still unless it is moved.
+// TestSavePoints checks with a manual clock when save points trigger a save.
 func TestSavePoints(t *testing.T) {
 	var broken atomic.Bool
 	fsys := vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) (f vfs.Fault) {
@@ -349,12 +347,12 @@ func TestSavePoints(t *testing.T) {
 	saves := func() int64 { return s.persist.Info().Saves }
 	dirty := func(n int64) {
 		t.Helper()
-		c.MustDo("INFO") // commands that are not brief have earlier changes counted
+		c.MustDo("INFO") // INFO makes the loop publish its count of earlier changes
 		if got := s.persist.Info().Dirty; got != n {
 			t.Errorf("%d changes are counted, want %d", got, n)
 		}
 	}
-	rounds := func() { // whatever is due now has begun and ended afterwards
+	rounds := func() { // runs any save that is due to completion
 		s.persist.Cron()
 		testkit.Eventually(t, "the save", idle(s))
 	}
@@ -389,13 +387,12 @@ func TestSavePoints(t *testing.T) {
 	clk.Advance(time.Second)
 	rounds()
 	if saves() != 3 || !s.persist.Info().LastOK || s.persist.Info().Dirty != 0 {
-		t.Errorf("a save that failed is not made up for: %+v", s.persist.Info())
+		t.Errorf("after the retry: %+v, want 3 saves, LastOK and Dirty 0", s.persist.Info())
 	}
 }
 
-// TestFlushAllReplacesSnapshot: if there are save points, what FLUSHALL has said to be
-// deleted does not come back, whatever happens to the process. So it is during a save
-// of the data.
+// TestFlushAllReplacesSnapshot checks that with save points, keys do not come back after an acknowledged FLUSHALL and a
+// crash, even if a save was running.
 func TestFlushAllReplacesSnapshot(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := startOn(t, fsys, clock.Real, "save", "3600 1000000")
@@ -418,8 +415,8 @@ func TestFlushAllReplacesSnapshot(t *testing.T) {
 	}
 }
 
-// TestSaveDuringRewrite: SAVE and DEBUG RELOAD succeed although a rewrite has the cut.
-// For SAVE only its client waits.
+// TestSaveDuringRewrite checks that SAVE and DEBUG RELOAD succeed although an AOF rewrite is taking a snapshot. SAVE
+// blocks only its own client.
 func TestSaveDuringRewrite(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real)
 	c, other := client(t, s), client(t, s)

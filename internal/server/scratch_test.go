@@ -61,7 +61,8 @@ func TestCoreCommandsAreNeverRefusedScratchMemory(t *testing.T) {
 	c.MustDo("LCS", "text", "text")
 }
 
-// A command that went to the end of the line after each stall, and met a stall at each turn, would never run.
+// A command must keep its position in the wait queue for memory when a slow command blocks it. Otherwise it could
+// starve.
 func TestStallDoesNotCostThePlaceInTheLine(t *testing.T) {
 	r, crowd := startCrowded(t)
 	release := crowd()
@@ -76,7 +77,7 @@ func TestStallDoesNotCostThePlaceInTheLine(t *testing.T) {
 	release()
 	testkit.Eventually(t, "the stall", func() bool { return r.look.InfoInt("sigrun_parkings") > parkings })
 	if second.First() {
-		t.Error("SORT has lost its place")
+		t.Error("SORT has lost its position in the wait queue")
 	}
 	p.letGo()
 	receive(t, first, "member1")
@@ -92,7 +93,7 @@ func TestLookupsBeforeAWaitCountOnce(t *testing.T) {
 	release()
 	receive(t, c, "25002")
 	if hits, misses := r.look.InfoInt("keyspace_hits"), r.look.InfoInt("keyspace_misses"); hits != 2 || misses != 1 {
-		t.Errorf("%d hits and %d misses", hits, misses)
+		t.Errorf("got %d hits and %d misses, want 2 and 1", hits, misses)
 	}
 	r.look.MustDo("GET", "last")
 	receive(t, subscriber, "message __keyevent@0__:keymiss missing", "message __keyevent@0__:keymiss last")
@@ -106,7 +107,7 @@ func TestMigrateCountsItsPayloadsUntilItEnds(t *testing.T) {
 	send(t, c, line)
 	r.await("blocked_clients", 1)
 	if held := r.engine.Memory.Held(); held < 1_000_000 {
-		t.Fatalf("%d bytes are counted", held)
+		t.Fatalf("%d bytes are reserved, want at least 1000000", held)
 	}
 	c.Close()
 	testkit.Eventually(t, "the memory is released", func() bool { return r.engine.Memory.Held() == 0 })

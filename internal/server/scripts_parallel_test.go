@@ -192,8 +192,8 @@ func TestSlowCommandHoldsBackNoEarlierBroadcastInvalidation(t *testing.T) {
 	}
 }
 
-// On its way to all partitions a command gives up its worker lock, and an operator's command on another loop can get
-// ahead of it.
+// A command releases its worker lock before it locks all partitions, so an operator's command on another loop can run
+// first.
 func TestAdmittedScriptDoesNotRunAfterItsClientIsLockedOut(t *testing.T) {
 	for _, lockOut := range []string{"CLIENT KILL USER app", "ACL DELUSER app", "ACL SETUSER app -eval"} {
 		r := startSlow(t, netio.DriverAuto, 1)

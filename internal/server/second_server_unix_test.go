@@ -60,6 +60,6 @@ func TestServerRemovesOnlyItsOwnFiles(t *testing.T) {
 	wantOwner(t, second, socket, pidFile)
 	second.Stop()
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("%v are left: %v", left, err)
+		t.Errorf("ReadDir = %v, %v; want an empty directory", left, err)
 	}
 }

@@ -17,7 +17,7 @@ import (
 // Sentinel returns the Sentinel that this server is, or nil.
 func (s *Server) Sentinel() *daemon.Daemon { return s.sentinel.Load() }
 
-// sentinelHandlers returns those of all that a Sentinel has, and its own.
+// sentinelHandlers returns the subset of all that is allowed in Sentinel mode, plus the Sentinel's own handlers.
 func (s *Server) sentinelHandlers(all map[string]command.Handler) map[string]command.Handler {
 	kept := map[string]command.Handler{}
 	for _, top := range builtin.Commands() {
@@ -31,8 +31,8 @@ func (s *Server) sentinelHandlers(all map[string]command.Handler) map[string]com
 	return kept
 }
 
-// startSentinel takes the place of loading the data. A Sentinel has none, and never opens a
-// snapshot or an AOF, so it can share a folder with a server.
+// startSentinel starts the Sentinel daemon, and is called instead of loading data. A Sentinel never opens a snapshot or
+// an AOF, so it can share a directory with a server.
 func (s *Server) startSentinel(port int) error {
 	background := s.engine.NewBackground()
 	d, err := daemon.Start(daemon.Options{

@@ -47,7 +47,7 @@ import (
 type Server struct {
 	*core
 	cpus       int
-	loops      int // that serve sockets
+	loops      int // the number of event loops that serve sockets
 	pool       *budget.Pool
 	panics     *contain.Panics
 	acls       *aclcmd.Store
@@ -61,16 +61,16 @@ type Server struct {
 	tier        *diskTier
 	supervisor  *supervisor
 	oom         *oomScore
-	sentinel    atomic.Pointer[daemon.Daemon] // nil in a server with data
+	sentinel    atomic.Pointer[daemon.Daemon] // nil unless in Sentinel mode
 
-	// These only watch the server.
-	audit   *audit.Log     // nil without audit-file; only the hooks of settings replace it
+	// These fields are for auditing and monitoring only.
+	audit   *audit.Log     // nil without audit-file; replaced only by config hooks
 	metrics *metricsSource // nil without metrics-port
 	sampler *sampler
 	walker  *prefixes.Walker
 
 	loaded   atomic.Bool // the load at the start has finished
-	attempts attempts    // to shut down
+	attempts attempts    // shutdown attempts
 	stopping sync.Once
 	stopped  chan struct{}
 	err      atomic.Pointer[error] // see Err
@@ -110,7 +110,7 @@ func Start(o Options) (*Server, error) {
 		s.release()
 		return nil, err
 	}
-	if !s.group.Governs() { // a member loads its data later
+	if !s.group.Governs() { // a quorum group member loads its data later
 		s.engine.State.Set(state.Loading, false)
 	}
 	if s.cluster != nil {
@@ -153,7 +153,7 @@ func (s *Server) open() error {
 	return s.load()
 }
 
-// load loads the data, and from then on lets settings change how it is stored.
+// load loads the data, and then registers the config hooks for persistence.
 func (s *Server) load() error {
 	if s.opt.Config.Sentinel() {
 		return s.startSentinel(s.replicationPort())
@@ -195,7 +195,7 @@ func (s *Server) fail(cause error) {
 	s.opt.Exit(1)
 }
 
-// release ends what build made, for a server that did not start.
+// release closes everything that build created, for a server that did not start.
 func (s *Server) release() {
 	defer s.housekeeper.ticker.stop()
 	_ = s.group.Close()
@@ -227,13 +227,13 @@ func (s *Server) closeParts() error {
 	s.migrations.Close()
 	s.evictor.compressor.Close()
 	s.housekeeper.reclaimer.Close()
-	s.persist.StopJobs() // a loop may be waiting for one (DEBUG RELOAD)
+	s.persist.StopJobs() // a loop may be waiting for a job, as in DEBUG RELOAD
 	s.sampler.stop()
 	s.walker.Close()
 	err := s.group.Close()
 	s.closeLinks()
 	restart := s.beginRestart()
-	s.evictor.offloader.Close() // only now, or a replica would fail to apply its last commands
+	s.evictor.offloader.Close() // after closeLinks, or a replica would fail to apply its last commands
 	err = errors.Join(err, s.metrics.close(), s.net.Close(), s.closeAudit(), s.persist.Close())
 	restart.Finish(err)
 	s.engine.ClientLog.Flush()

@@ -33,7 +33,7 @@ func (s *Server) hookSettings() {
 	s.onChange(s.followImportMode, config.ImportMode)
 	s.onChange(s.configureLog, config.LogLevel, config.LogFormat, config.LogTimestampFormat)
 	if s.opt.OwnProcess {
-		_ = s.oom.apply() // it logs the reason, and the server can do without
+		_ = s.oom.apply() // apply logs its error, which is not fatal
 		s.opt.Config.OnApply(s.oom.apply, config.OOMScoreAdj, config.OOMScoreAdjValues)
 	}
 	watchdog := &watchdog{core: s.core, quit: s.housekeeper.quit}
@@ -74,7 +74,7 @@ func (s *Server) followImportMode() {
 	s.engine.State.Set(state.Importing, s.opt.Config.Bool(config.ImportMode))
 }
 
-// configureLog makes the log follow its settings.
+// configureLog applies the log level and format settings to the logger.
 func (s *Server) configureLog() {
 	if s.opt.Logger == nil {
 		return
@@ -88,7 +88,7 @@ func (s *Server) configureLog() {
 // during the load.
 func (s *Server) hookPersistence() error {
 	configureAOF := func() error {
-		if s.group.Governs() { // its log has taken the place of the AOF
+		if s.group.Governs() { // the quorum group's log replaces the AOF
 			return nil
 		}
 		defer s.engine.Durability.Progress.Fire() // WAITAOF fails once the AOF is off

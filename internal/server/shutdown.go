@@ -47,7 +47,7 @@ func (s *Server) shutDownIfAsked() {
 	if o := s.attempts.beginAsked(); o != nil {
 		go func() {
 			defer s.attempts.end()
-			_ = s.attemptShutdown(*o) // it logs its error
+			_ = s.attemptShutdown(*o) // attemptShutdown logs its error
 		}()
 	}
 }
@@ -70,8 +70,8 @@ var (
 	errFirstWrite = errors.New("the append-only file has not been written yet")
 )
 
-// BeginShutdown never blocks, and the caller must call finish. That saves what o and the
-// settings ask for and stops the server. If saving fails the server goes on, unless o.Force.
+// BeginShutdown starts a shutdown without blocking. The caller must then call finish, which saves the data as o and the
+// settings require, and stops the server. If saving fails the server keeps running, unless o.Force is set.
 func (s *Server) BeginShutdown(o servercmd.ShutdownOptions) (finish func() error) {
 	if !s.attempts.begin(true) {
 		return s.joinShutdown(o)
@@ -82,7 +82,7 @@ func (s *Server) BeginShutdown(o servercmd.ShutdownOptions) (finish func() error
 	}
 }
 
-// attemptShutdown is a shutdown whose turn has come.
+// attemptShutdown carries out a shutdown. The caller has begun an attempt in s.attempts, so no other is running.
 func (s *Server) attemptShutdown(o servercmd.ShutdownOptions) error {
 	if s.hasStopped() {
 		return errStopping
@@ -134,13 +134,13 @@ func (s *Server) drainAndEnd(o servercmd.ShutdownOptions) error {
 	return s.end(s.announceExit)
 }
 
-// leaveGroup is the shutdown of a member. Its log has everything, so no failed save keeps it from stopping, unless that
-// log is gone.
+// leaveGroup shuts down a quorum group member. The group's log has all the data, so a failed save cancels the shutdown
+// only if that log is gone.
 func (s *Server) leaveGroup(o servercmd.ShutdownOptions) error {
 	if err := s.keepLastCopy(&o); err != nil {
 		return err
 	}
-	if s.engine.State.Any(state.Busy) { // a handover would wait for the script
+	if s.engine.State.Any(state.Busy) { // a leadership transfer would wait for the busy script
 		return s.end(s.announceExit)
 	}
 	return s.watchingScripts(func() error { return s.handOverAndEnd(o) }, s.endScripts)
@@ -154,12 +154,12 @@ func (s *Server) handOverAndEnd(o servercmd.ShutdownOptions) error {
 			"uncommitted writes.")
 		o.Save = false
 	}
-	_ = s.persistBeforeExit(o) // with Force it only logs
+	_ = s.persistBeforeExit(o) // with Force, errors are only logged
 	return s.end(s.announceExit)
 }
 
-// keepLastCopy saves the data of a member that has lost its folder. Like drain, it can be aborted or hurried. An error
-// cancels the shutdown.
+// keepLastCopy saves the data of a member that has lost its quorum directory. SHUTDOWN ABORT and SHUTDOWN NOW interrupt
+// it. An error cancels the shutdown.
 func (s *Server) keepLastCopy(o *servercmd.ShutdownOptions) (err error) {
 	if !o.NoSave {
 		err = s.group.Rescue(s.attempts.drain)
@@ -205,8 +205,8 @@ func (s *Server) drain(o *servercmd.ShutdownOptions) bool {
 	return s.attempts.endDrain(o)
 }
 
-// joinShutdown shares the result of a shutdown under way. NOW ends that shutdown's wait for replicas, and NOSAVE its
-// wait for a busy script.
+// joinShutdown handles a SHUTDOWN that arrives while another is in progress. NOW ends the running shutdown's wait for
+// replicas, and NOSAVE its wait for a busy script.
 func (s *Server) joinShutdown(o servercmd.ShutdownOptions) (finish func() error) {
 	_, draining := s.attempts.isRunning()
 	if draining && o.Now {
@@ -259,7 +259,8 @@ func (s *Server) endAtOnce() {
 func (s *Server) persistBeforeExit(o servercmd.ShutdownOptions) error {
 	o.NoSave = o.NoSave || s.persist.Replication.Emptied()
 	save := o.Save || !o.NoSave && len(s.opt.Config.SavePoints()) > 0
-	unsaved := !save && !o.NoSave && s.persist.AOF.State() == aof.Waiting // for its first rewrite to begin
+	// An AOF in the Waiting state has not begun its first rewrite, so it holds no data yet.
+	unsaved := !save && !o.NoSave && s.persist.AOF.State() == aof.Waiting
 	if s.persist.Rewriter.First() || unsaved {
 		if !o.Force {
 			s.opt.Logf(logs.Warning, "Writing initial AOF, can't exit.")
@@ -293,7 +294,7 @@ func (s *Server) announceExit() {
 	s.opt.Logf(logs.Warning, "%s is now ready to exit, bye bye...", s.opt.Logger.Product())
 }
 
-// removePIDFile keeps a file that names another process, because a successor may have started already.
+// removePIDFile removes the pid file, unless it names another process: a successor may have started already.
 func (s *Server) removePIDFile() {
 	path := s.opt.Config.String(config.PIDFile)
 	if path == "" || !s.opt.OwnProcess {
@@ -306,11 +307,12 @@ func (s *Server) removePIDFile() {
 	}
 }
 
-// saveLast keeps all clients waiting from now on, ends the jobs under way, syncs the
-// AOF and, if wanted, saves.
+// saveLast blocks all further commands, stops running saves and rewrites, and syncs the AOF. If save is true, it then
+// writes the final snapshot.
 func (s *Server) saveLast(save bool) (err error) {
 	s.ks.StopTheWorld(func(*keyspace.Txn) { s.engine.State.Stop() })
-	defer s.supervisor.working("Saving the data before exiting")() // only now: an endless script earns no extra time
+	// Extend systemd's timeout only after stopping the world, or an endless script would extend it forever.
+	defer s.supervisor.working("Saving the data before exiting")()
 	s.persist.StopJobs()
 	if s.persist.AOF.State() != aof.Off {
 		s.opt.Logf(logs.Notice, "Calling fsync() on the AOF file.")
@@ -348,7 +350,7 @@ func (s *Server) watchingScripts(shutDown func() error, onBusy func()) error {
 	return <-closed
 }
 
-// closeInTurn waits for any shutdown under way, which may be saving the data.
+// closeInTurn stops the server, after waiting for any shutdown in progress, which may be saving the data.
 func (s *Server) closeInTurn(save bool) (err error) {
 	s.attempts.close()
 	s.attempts.ended.WaitFor(context.Background(), func() bool { return s.attempts.begin(false) })
@@ -381,7 +383,8 @@ func (s *Server) end(last func()) (err error) {
 	return err
 }
 
-// endScripts leaves the data with half of a script's changes, so a group must see nothing that follows.
+// endScripts aborts all running scripts. That can leave their changes half applied, so it first halts the quorum group
+// member, which must not replicate anything afterwards.
 func (s *Server) endScripts() {
 	s.group.Halt()
 	s.engine.State.EndScripts()

@@ -16,7 +16,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestAbortShutdown takes back what a signal asked for before the housekeeper got to it.
+// TestAbortShutdown aborts a shutdown that a signal requested, before the housekeeper has begun it.
 func TestAbortShutdown(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real)
 	c := client(t, s)
@@ -43,7 +43,7 @@ func TestAbortOvertakesShutdown(t *testing.T) {
 	first, second := s.BeginShutdown(servercmd.ShutdownOptions{}), s.BeginShutdown(servercmd.ShutdownOptions{})
 	found := s.AbortShutdown()
 	if err1, err2 := first(), second(); !found || err1 != errAborted || err2 != errAborted {
-		t.Fatalf("found: %v, results: %v and %v", found, err1, err2)
+		t.Fatalf("AbortShutdown = %v, results %v and %v; want true and errAborted twice", found, err1, err2)
 	}
 	client(t, s).MustDo("SET", "k", "v")
 }
@@ -53,11 +53,11 @@ func TestAbortOvertakesShutdown(t *testing.T) {
 func TestFailedShutdown(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := startOn(t, fsys, clock.Real, "save", "3600 1000000")
-	testkit.NoError(t, fsys.MkdirAll("/dump.rdb", 0o700)) // nothing can be renamed to it
+	testkit.NoError(t, fsys.MkdirAll("/dump.rdb", 0o700)) // a directory here makes the save's rename fail
 	c := client(t, s)
 	for range 2 {
 		if got := c.Do("SHUTDOWN").Text; got != "ERR Errors trying to SHUTDOWN. Check logs." {
-			t.Errorf("got %q", got)
+			t.Errorf("SHUTDOWN = %q, want 'Errors trying to SHUTDOWN'", got)
 		}
 		c.MustDo("SET", "k", "v")
 	}
@@ -68,8 +68,8 @@ func TestFailedShutdown(t *testing.T) {
 	s.Wait()
 }
 
-// TestSignalsDuringShutdown: a signal that comes while an attempt is under way has
-// one made of its own if that fails; a second SIGINT ends the process at once.
+// TestSignalsDuringShutdown checks that a signal during a shutdown starts a new attempt if that shutdown fails, and
+// that a second SIGINT ends the process at once.
 func TestSignalsDuringShutdown(t *testing.T) {
 	waits, goOn := make(chan struct{}), make(chan struct{})
 	mem := vfs.NewMem()
@@ -101,9 +101,9 @@ func TestSignalsDuringShutdown(t *testing.T) {
 	}
 	<-waits // the attempt that the signal asked for
 	if err := s.BeginShutdown(servercmd.ShutdownOptions{})(); err != errStopping {
-		t.Errorf("an attempt beside another: %v", err)
+		t.Errorf("a concurrent shutdown returned %v, want errStopping", err)
 	}
-	s.ShutdownBySignal("SIGTERM", servercmd.ShutdownOptions{}) // no reason to hurry
+	s.ShutdownBySignal("SIGTERM", servercmd.ShutdownOptions{}) // unlike SIGINT, does not force an exit
 	select {
 	case <-exits:
 		t.Fatal("a second SIGTERM ended the process")
@@ -111,10 +111,10 @@ func TestSignalsDuringShutdown(t *testing.T) {
 	}
 	s.ShutdownBySignal("SIGINT", servercmd.ShutdownOptions{})
 	if code := <-exits; code != 1 || !strings.Contains(log.text(), "You insist... exiting now.") {
-		t.Errorf("status %d, logged\n%s", code, log.text())
+		t.Errorf("exit status %d, want 1 and 'You insist' in the log:\n%s", code, log.text())
 	}
 	goOn <- struct{}{}
-	<-waits // that of the second SIGTERM
+	<-waits // the attempt that the second SIGTERM asked for
 	goOn <- struct{}{}
 	testkit.Eventually(t, "all attempts are over", func() bool { return !s.attempts.isAsked() })
 	if n := strings.Count(log.text(), "Errors trying to shut down the server."); n != 3 {
@@ -123,8 +123,8 @@ func TestSignalsDuringShutdown(t *testing.T) {
 	testkit.NoError(t, cfg.Assign(config.Save, ""))
 }
 
-// TestFirstRewriteStopsShutdown: while the append-only file is being written for
-// the first time there is nothing on disk to come back to.
+// TestFirstRewriteStopsShutdown checks that SHUTDOWN fails while the initial AOF is being written, because the data is
+// not on disk yet.
 func TestFirstRewriteStopsShutdown(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real)
 	c := client(t, s)
@@ -132,15 +132,14 @@ func TestFirstRewriteStopsShutdown(t *testing.T) {
 	c.MustDo("CONFIG", "SET", "rdb-key-save-delay", "1000000000", "appendonly", "yes")
 	testkit.Eventually(t, "the rewrite runs", s.persist.Rewriter.First)
 	if got := c.Do("SHUTDOWN").Text; !strings.HasPrefix(got, "ERR Errors trying to SHUTDOWN") {
-		t.Errorf("got %q", got)
+		t.Errorf("SHUTDOWN = %q, want 'Errors trying to SHUTDOWN'", got)
 	}
 	c.MustDo("PING")
 	c.Send("SHUTDOWN", "FORCE")
 	s.Wait()
 }
 
-// TestSignalWhileLoading ends a server that loads, without waiting for its data and
-// without touching them.
+// TestSignalWhileLoading checks that a signal ends a loading server at once, and leaves its file unchanged.
 func TestSignalWhileLoading(t *testing.T) {
 	mem := vfs.NewMem()
 	first := startOn(t, mem, clock.Real)
@@ -175,11 +174,11 @@ func TestSignalWhileLoading(t *testing.T) {
 		testkit.NoError(t, s.Close())
 	}()
 	if code := <-exits; code != 0 {
-		t.Errorf("status %d", code)
+		t.Errorf("exit status = %d, want 0", code)
 	}
 	if text := log.text(); !strings.Contains(text, "Received shutdown signal during loading, scheduling shutdown.\n") ||
 		!strings.Contains(text, "ready to exit, bye bye") || strings.Contains(text, "Saving") {
-		t.Errorf("logged\n%s", text)
+		t.Errorf("want the signal and the exit in the log, but no save; got:\n%s", text)
 	}
 	if now, err := vfs.ReadFile(mem, "/dump.rdb"); err != nil || string(now) != string(file) {
 		t.Errorf("the file is not what it was (%v)", err)

@@ -48,7 +48,7 @@ func TestEvictionWaitsForASlowCommand(t *testing.T) {
 	for _, c := range []struct {
 		policy string
 		keys   int
-		format string // of the command lines
+		format string // the format string for the command lines
 	}{
 		{"allkeys-lru", 60, "%s"}, {"allkeys-lfu", 60, "MULTI,%s,EXEC"}, {"allkeys-random", 1, "%s"},
 		{"volatile-ttl", 1, "MULTI,%s,EXEC"},

@@ -23,7 +23,7 @@ import (
 // slowRig is a server whose commands take as long as a test says.
 type slowRig struct {
 	*busyRig
-	look *testkit.Client // never waits
+	look *testkit.Client // a client for commands that never have to wait
 }
 
 // withSlowCommands runs f with each driver. Afterwards nothing may be left of the slow commands.
@@ -152,7 +152,7 @@ func (r *slowRig) park(lines ...string) *testkit.Client {
 	return c
 }
 
-// keyApart returns a key that begins with prefix, in another partition than all of these.
+// keyApart returns a key that begins with prefix, and shares no partition with the keys in others.
 func (r *slowRig) keyApart(prefix string, others ...string) string {
 	partitionOf := func(key string) int { return r.ks.WorkerFor(keyspace.KeyOf([]byte(key)), r.ks.Partitions()) }
 	taken := map[int]bool{}
@@ -192,7 +192,7 @@ func TestSlowCommandDelaysOnlyThoseWhoNeedItsKeys(t *testing.T) {
 		for i := range 4 {
 			send(t, r.dial(), "PING")
 			if got := r.dial().MustDo("INCR", other).Int(); got != int64(i+1) {
-				t.Errorf("INCR: %d", got)
+				t.Errorf("INCR = %d, want %d", got, i+1)
 			}
 		}
 		waiting := []*testkit.Client{
@@ -200,7 +200,7 @@ func TestSlowCommandDelaysOnlyThoseWhoNeedItsKeys(t *testing.T) {
 			r.park("MULTI", "TYPE set", "EXEC"), r.park("DBSIZE"), r.park("EVAL return(7) 1 set"),
 		}
 		receive(t, waiting[0], "first")
-		r.dial().MustDo("INCR", other) // the parked ones hold nothing
+		r.dial().MustDo("INCR", other) // parked requests hold no locks
 
 		p.letGo()
 		receive(t, slow, "1", "1")
@@ -212,7 +212,7 @@ func TestSlowCommandDelaysOnlyThoseWhoNeedItsKeys(t *testing.T) {
 	})
 }
 
-// A command with all partitions parks whatever could see its work half done.
+// While a command holds all partitions, any request that could see its work half done must wait.
 func TestLookingGoesOnDuringAnExclusiveCommand(t *testing.T) {
 	const script = "redis.call('set','k','half')redis.call('dbsize')" +
 		"redis.call('smembers','set')redis.call('set','k','whole')"
@@ -227,7 +227,7 @@ func TestLookingGoesOnDuringAnExclusiveCommand(t *testing.T) {
 			r.start(p, lines...)
 			r.lookAround()
 			if got := r.look.Info("db0"); !strings.HasPrefix(got, "keys=1,") {
-				t.Errorf("db0: %q", got)
+				t.Errorf("db0 = %q, want keys=1", got)
 			}
 			reader, publisher := r.park("GET k"), r.park("PUBLISH news x")
 			p.letGo()
@@ -275,7 +275,8 @@ func TestLongScriptsAndTransactionsLeaveTheirLoop(t *testing.T) {
 		send(t, slow, lines...)
 		testkit.Eventually(t, "the transaction", func() bool { return calls.Load() > 0 })
 		if got := r.dial().MustDo("GET", "n").Text; got != "50" || r.look.InfoInt("sigrun_hand_overs") == before {
-			t.Errorf("n is %s, after %d hand-overs", got, r.look.InfoInt("sigrun_hand_overs")-before)
+			t.Errorf("n = %s after %d hand-overs, want 50 after at least 1",
+				got, r.look.InfoInt("sigrun_hand_overs")-before)
 		}
 	})
 }
@@ -287,7 +288,7 @@ func TestAdministrativeTransactionKeepsItsLoop(t *testing.T) {
 		r.look.Pipeline([]string{"MULTI"}, []string{"DEBUG", "SLEEP", "0.01"}, []string{"SMEMBERS", "set"})
 		r.look.MustDo("EXEC")
 		if got := r.look.InfoInt("sigrun_hand_overs"); got != before {
-			t.Errorf("%d hand-overs", got-before)
+			t.Errorf("got %d hand-overs, want 0", got-before)
 		}
 	})
 }
@@ -324,7 +325,7 @@ func TestClientOfASlowCommandIsNotIdle(t *testing.T) {
 	slow := r.start(p, "CONFIG SET timeout 1", "SMEMBERS set")
 	for range 2 { // the second outlasts a whole round of the idle check
 		if _, err := r.dial().Receive(); !errors.Is(err, io.EOF) {
-			t.Fatalf("an idle client got %v", err)
+			t.Fatalf("an idle client got %v, want EOF", err)
 		}
 	}
 	p.letGo()
@@ -337,7 +338,7 @@ func TestCountersDoNotFallDuringAHandOver(t *testing.T) {
 		slow := r.start(p, "GET none", "GET none", "SMEMBERS set")
 		r.await("sigrun_slow_commands", 1)
 		if got := r.look.InfoInt("keyspace_misses"); got != 2 {
-			t.Errorf("%d misses", got)
+			t.Errorf("keyspace_misses = %d, want 2", got)
 		}
 		wantText(t, testkit.Reply{Text: r.look.Info("cmdstat_get")}, "calls=2,")
 		p.letGo()
@@ -382,17 +383,17 @@ func TestKilledClientsRunNothingFurther(t *testing.T) {
 		slow := r.start(p, "SUNIONSTORE set set", "SADD set after")
 		parked := r.park("SADD set parked")
 		if n := r.look.MustDo("CLIENT", "KILL", "TYPE", "normal").Int(); n != 2 {
-			t.Errorf("%d clients were killed", n)
+			t.Errorf("CLIENT KILL = %d, want 2", n)
 		}
 		if rest := parked.ReadAll(); len(rest) > 0 {
-			t.Errorf("the parked client got %q", rest)
+			t.Errorf("the parked client got %q, want nothing", rest)
 		}
 		p.letGo()
 		if rest := slow.ReadAll(); len(rest) > 0 {
-			t.Errorf("the slow client got %q", rest)
+			t.Errorf("the slow client got %q, want nothing", rest)
 		}
 		if n := r.look.MustDo("SCARD", "set").Int(); n != 0 {
-			t.Errorf("%d members were added", n)
+			t.Errorf("SCARD = %d, want 0", n)
 		}
 	})
 }
@@ -440,7 +441,7 @@ func TestBlockedClientsBesideASlowCommand(t *testing.T) {
 		r.await("total_blocking_keys", 0)
 		r.await("total_watched_keys", 0)
 		if left := flat(r.look.MustDo("LPOP", free)); left != "3" {
-			t.Errorf("%q is left", left)
+			t.Errorf("LPOP = %q, want 3", left)
 		}
 	})
 }
@@ -458,7 +459,7 @@ func TestDetachedCommandBlocksAndServes(t *testing.T) {
 		slow := r.start(moves, "LMOVE from to LEFT LEFT")
 		r.await("sigrun_slow_commands", 1)
 		moves.letGo()
-		pops.letGo() // it runs again
+		pops.letGo() // the blocked command runs a second time
 		receive(t, slow, "x")
 		receive(t, blocked, "to x", "after")
 	})
@@ -480,7 +481,7 @@ func TestDetachedCommandRepliesWithLargeStrings(t *testing.T) {
 
 		r.look.MustDo("CONFIG", "SET", "client-output-buffer-limit", "normal 200000 0 0")
 		if rest := run().ReadAll(); len(rest) > 0 {
-			t.Errorf("%d bytes beyond the limit", len(rest))
+			t.Errorf("got %d bytes of a reply over the output limit, want 0", len(rest))
 		}
 		r.await("client_output_buffer_limit_disconnections", 1)
 	})

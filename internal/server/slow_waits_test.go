@@ -96,7 +96,8 @@ func TestReadThatWaitsMayNeverRun(t *testing.T) {
 	})
 }
 
-// A new reason takes one row and one signal. This one makes GET wait until a disk has delivered its value.
+// A new kind of wait should need only a reason and a signal. This test adds one that makes GET wait for a simulated
+// disk.
 func TestNewReasonToWait(t *testing.T) {
 	withSlowCommands(t, func(t *testing.T, r *slowRig) {
 		forDisk := &command.Reason{Name: "Disk", Parked: true}
@@ -110,7 +111,7 @@ func TestNewReasonToWait(t *testing.T) {
 			return run(c)
 		})
 		reader := r.park("GET k", "ECHO after")
-		r.look.MustDo("SET", "k", "v") // the waiting request holds nothing
+		r.look.MustDo("SET", "k", "v") // the waiting request holds no locks
 		inMemory.Store(true)
 		delivered.Fire()
 		receive(t, reader, "v", "after")
@@ -168,7 +169,7 @@ func TestSampleForAHeldDestinationIsParked(t *testing.T) {
 		r.await("sigrun_slow_commands", 1)
 		writer := r.park("TS.ADD "+source+" 11 7", "TS.GET sums")
 		r.lookAround()
-		r.look.MustDo("TS.ADD", source, "2", "1") // the parked one holds nothing
+		r.look.MustDo("TS.ADD", source, "2", "1") // the parked request holds no locks
 		p.letGo()
 		receive(t, writer, "11", "0 6")
 		wantText(t, testkit.Reply{Text: r.look.Info("cmdstat_ts.add")}, "calls=3,")

@@ -18,8 +18,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestReload reloads snapshot and AOF again and again while clients write and
-// others want all partitions. A client that has an answer finds its write.
+// TestReload repeatedly reloads the snapshot and the AOF while some clients write and others lock all partitions. No
+// acknowledged write may be lost.
 func TestReload(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes", "appendfsync", "always")
 	var stop atomic.Bool
@@ -58,8 +58,8 @@ func TestReload(t *testing.T) {
 	}
 }
 
-// TestReloadDropsWhatHasExpired: a snapshot that is loaded again leaves out what has
-// expired, the AOF that is loaded again has it until it is asked for, as in Valkey.
+// TestReloadDropsWhatHasExpired checks that reloading a snapshot drops expired keys, while reloading the AOF keeps them
+// until they are accessed, as in Valkey.
 func TestReloadDropsWhatHasExpired(t *testing.T) {
 	clk := clock.NewManual(1_700_000_000_000_000)
 	c := client(t, startOn(t, vfs.NewMem(), clk, "appendonly", "yes"))
@@ -88,15 +88,15 @@ func TestReloadDropsWhatHasExpired(t *testing.T) {
 	want(1, 2)
 }
 
-// TestReloadWithoutFile: what is not there is not loaded, and nothing is lost.
+// TestReloadWithoutFile checks that DEBUG RELOAD NOSAVE fails without an RDB file, and keeps the data.
 func TestReloadWithoutFile(t *testing.T) {
 	c := client(t, startOn(t, vfs.NewMem(), clock.Real))
 	c.MustDo("SET", "k", "v")
 	if r := c.Do("DEBUG", "RELOAD", "NOSAVE"); !r.IsError() {
-		t.Errorf("RELOAD NOSAVE without a file answers %v", r)
+		t.Errorf("DEBUG RELOAD NOSAVE without a file = %v, want an error", r)
 	}
 	if got := c.MustDo("GET", "k").Text; got != "v" {
-		t.Errorf("k is %q", got)
+		t.Errorf("GET k = %q, want v", got)
 	}
 }
 
@@ -117,16 +117,15 @@ func TestShutdownTwice(t *testing.T) {
 	}
 	both.Wait()
 	if n := ended.Load(); n != 1 {
-		t.Fatalf("%d shutdowns succeeded", n)
+		t.Fatalf("%d shutdowns succeeded, want 1", n)
 	}
 	s.Wait()
 	if n := client(t, startOn(t, fsys, clock.Real)).MustDo("DBSIZE").Int(); n != 20_000 {
-		t.Errorf("%d keys were saved", n)
+		t.Errorf("%d keys were saved, want 20000", n)
 	}
 }
 
-// TestShutdownDuringSave: a save in the foreground is not cut short, one in the
-// background is replaced by the last one.
+// TestShutdownDuringSave checks that a shutdown lets a SAVE finish, and replaces a BGSAVE with the final save.
 func TestShutdownDuringSave(t *testing.T) {
 	for _, command := range []string{"SAVE", "BGSAVE"} {
 		fsys := vfs.NewMem()
@@ -139,7 +138,7 @@ func TestShutdownDuringSave(t *testing.T) {
 		c.MustDo("SET", "last", "one")
 		testkit.NoError(t, s.BeginShutdown(servercmd.ShutdownOptions{})())
 		if n := client(t, startOn(t, fsys, clock.Real)).MustDo("DBSIZE").Int(); n != 20_001 {
-			t.Errorf("%s: %d keys were saved", command, n)
+			t.Errorf("%s: %d keys were saved, want 20001", command, n)
 		}
 	}
 }
@@ -170,7 +169,7 @@ func TestBarrierAfterAppendOnlyWasOff(t *testing.T) {
 	}
 }
 
-// TestOddAOFLoads: what an AOF holds beside changes does no harm.
+// TestOddAOFLoads checks that an AOF loads although it contains commands that are not writes.
 func TestOddAOFLoads(t *testing.T) {
 	fsys := vfs.NewMem()
 	incr := ""
@@ -183,12 +182,11 @@ func TestOddAOFLoads(t *testing.T) {
 	writeAOF(t, fsys, []byte(incr))
 	c := client(t, startOn(t, fsys, clock.Real, "appendonly", "yes"))
 	if n := c.MustDo("DBSIZE").Int(); n != 2 {
-		t.Errorf("%d keys", n)
+		t.Errorf("DBSIZE = %d, want 2", n)
 	}
 }
 
-// TestReloadBesideRewrite: neither a reload of the AOF nor a rewrite, which wants
-// all partitions, waits for the other for good.
+// TestReloadBesideRewrite checks that DEBUG LOADAOF does not deadlock with an AOF rewrite, which needs all partitions.
 func TestReloadBesideRewrite(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes")
 	var stop atomic.Bool
@@ -196,23 +194,23 @@ func TestReloadBesideRewrite(t *testing.T) {
 	other := client(t, s)
 	rewriter.Go(func() {
 		for !stop.Load() {
-			other.Do("BGREWRITEAOF") // refused while one is under way
+			other.Do("BGREWRITEAOF") // refused while another rewrite is running
 		}
 	})
 	c := client(t, s)
 	for range testkit.Cases(300, 3000) {
-		c.MustDo("DEBUG", "LOADAOF") // after a rewrite that is under way
+		c.MustDo("DEBUG", "LOADAOF") // waits for any running rewrite
 	}
 	stop.Store(true)
 	rewriter.Wait()
 	c.MustDo("SET", "k", "v")
 	if got := c.MustDo("GET", "k").Text; got != "v" {
-		t.Errorf("k is %q", got)
+		t.Errorf("GET k = %q, want v", got)
 	}
 }
 
-// TestAOFRepeats: an AOF that is loaded makes the data that there were, whatever of
-// a transaction changes nothing and whatever had expired but was there still.
+// TestAOFRepeats checks that loading the AOF reproduces the data, even after transactions with commands that change
+// nothing, and after commands on data that had expired but was not deleted yet.
 func TestAOFRepeats(t *testing.T) {
 	for name, calls := range map[string][]string{
 		"a command that logs nothing opens a transaction": {
@@ -279,13 +277,13 @@ func TestAOFRepeats(t *testing.T) {
 		before := digest(c) + shown()
 		c.MustDo("DEBUG", "LOADAOF")
 		if after := digest(c) + shown(); after != before {
-			t.Errorf("%s:\n%s\nwas\n%s", name, after, before)
+			t.Errorf("%s: after DEBUG LOADAOF got\n%s\nwant\n%s", name, after, before)
 		}
 	}
 }
 
-// TestEditOfExpired: a key that expired while data are imported is still there, and
-// makes room for the string that a command begins in its place.
+// TestEditOfExpired checks that in import mode, where expired keys are not deleted, a string command replaces an
+// expired key with a new one.
 func TestEditOfExpired(t *testing.T) {
 	now := clock.NewManual(1_700_000_000_000_000)
 	c := client(t, startOn(t, vfs.NewMem(), now))
@@ -297,23 +295,22 @@ func TestEditOfExpired(t *testing.T) {
 		now.Advance(time.Second)
 		c.MustDo(strings.Fields(call)...)
 		if n, there := c.MustDo("DBSIZE").Int(), c.MustDo("DEL", "k").Int(); n != 1 || there != 1 {
-			t.Errorf("%s: %d keys, %d deleted", call, n, there)
+			t.Errorf("%s: DBSIZE = %d, DEL = %d; want 1 and 1", call, n, there)
 		}
 	}
 }
 
-// TestTimeGoesOn: what follows a slow command in the same batch does not count from
-// before it.
+// TestTimeGoesOn checks that a TTL pipelined after a slow command counts from the end of that command.
 func TestTimeGoesOn(t *testing.T) {
 	c := client(t, startOn(t, vfs.NewMem(), clock.Real))
 	began := clock.Millis(clock.Real)
 	c.Pipeline([]string{"DEBUG", "SLEEP", "0.3"}, []string{"SET", "k", "v", "PX", "1000000"})
 	if set := clock.UnixMilli(c.MustDo("PEXPIRETIME", "k").Int() - 1_000_000); set < began+280 {
-		t.Errorf("the key's time counts from %d ms into a sleep of 300", set.MillisSince(began))
+		t.Errorf("the TTL counts from %d ms into a sleep of 300, want at least 280", set.MillisSince(began))
 	}
 }
 
-// TestFarDatabases: keys of any database expire by themselves.
+// TestFarDatabases checks that active expiry reaches databases with high numbers.
 func TestFarDatabases(t *testing.T) {
 	c := client(t, startOn(t, vfs.NewMem(), clock.Real, "databases", "200"))
 	c.MustDo("SELECT", "150")
@@ -323,7 +320,7 @@ func TestFarDatabases(t *testing.T) {
 	testkit.Eventually(t, "an empty database", func() bool { return c.MustDo("DBSIZE").Int() == 0 })
 }
 
-// TestRenamed: a command that needs all partitions enters them whatever it is called.
+// TestRenamed checks that a command that needs all partitions still locks them after rename-command.
 func TestRenamed(t *testing.T) {
 	fsys := vfs.NewMem()
 	cfg, err := config.Load([]string{
@@ -343,7 +340,7 @@ func TestRenamed(t *testing.T) {
 	}
 	for _, name := range []string{"KEYS", "FLUSHALL"} {
 		if r := c.Do(name, "*"); !strings.HasPrefix(r.Text, "ERR unknown command") {
-			t.Errorf("%s: %v", name, r)
+			t.Errorf("%s = %v, want 'unknown command'", name, r)
 		}
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// The Go runtime crashes when the system refuses it a thread, so the server leaves a
-// margin. A loop keeps one thread, and its processor may run on another meanwhile. The
-// fixed threads serve the runtime, signals, background work and blocking system calls.
+// The Go runtime crashes when the OS refuses it a thread, so the server leaves a margin. Each loop occupies one thread,
+// and its scheduler P may run on another meanwhile. The fixed threads serve the runtime, signals, background work and
+// blocking system calls.
 const (
 	threadsPerLoop = 2
 	fixedThreads   = 14
@@ -33,27 +33,27 @@ func LoopsFor(threads int64) (int, error) {
 
 // planThreads decides how many CPUs and event loops the server uses, and sets up the runtime.
 func planThreads(o *Options) (cpus, loops int) {
-	cpus, loops = runtime.GOMAXPROCS(0), wantedLoops(o) // the former minds the cgroup's CPU limit
+	cpus, loops = runtime.GOMAXPROCS(0), wantedLoops(o) // GOMAXPROCS respects the cgroup's CPU limit
 	if o.MaxLoops > 0 && max(cpus, loops) > o.MaxLoops {
 		cpus, loops = min(cpus, o.MaxLoops), min(loops, o.MaxLoops)
 		o.Logf(logs.Warning, "The thread limit of this process reduces the number of event loops to %d. "+
 			"To use more cores, raise 'ulimit -u', TasksMax or the container's process limit.", loops)
 	}
 	if o.OwnProcess {
-		// Loops keep their processors, and a snapshot uses one fully. The goroutines that write and
-		// sync the AOF need another, because the loops wait for them. The monitor of slow commands keeps one.
+		// Each loop occupies one of the Go scheduler's Ps, and so do a snapshot and the monitor of slow commands. The
+		// goroutines that write and sync the AOF need another, because the loops wait for them.
 		runtime.GOMAXPROCS(max(cpus, loops+background))
 		thread.Spare.Store(true)
 	}
 	return cpus, loops
 }
 
-// background is how many goroutines can run at once besides the loops. More would also
-// collect garbage at once, and take the processors from the loops.
+// background is how far GOMAXPROCS must exceed the number of loops. A larger value would let more GC workers run in
+// parallel and take CPUs away from the loops.
 const background = 3
 
-// spareThreads is exec.SlowLimits.Threads. The threads of the loops that the server could have had are
-// free, except for one that the monitor of slow commands takes.
+// spareThreads returns how many threads detached commands may use, or -1 for no limit. They get the threads of the
+// loops that MaxLoops allows but the server does not run, minus one for the monitor of slow commands.
 func spareThreads(o *Options, loops int) int {
 	if o.MaxLoops == 0 {
 		return -1
@@ -69,7 +69,7 @@ func wantedLoops(o *Options) int {
 	return usableCPUs()
 }
 
-// usableCPUs is how many CPUs there are for the process, a started one included.
+// usableCPUs returns how many CPUs the process can use. A fractional cgroup limit is rounded up.
 func usableCPUs() int {
 	n := runtime.GOMAXPROCS(0) // this respects the cgroup's limit, but is never below 2
 	if limit := cgroup.CPULimit(vfs.OS("")); limit > 0 {

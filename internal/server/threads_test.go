@@ -12,7 +12,7 @@ import (
 
 func TestFewThreads(t *testing.T) {
 	if _, err := LoopsFor(8); err == nil || !strings.Contains(err.Error(), "ulimit -u") {
-		t.Errorf("with 8 threads: %v", err)
+		t.Errorf("LoopsFor(8) returned %v, want an error that mentions ulimit -u", err)
 	}
 	loops, err := LoopsFor(20)
 	testkit.NoError(t, err)
@@ -23,6 +23,6 @@ func TestFewThreads(t *testing.T) {
 	testkit.NoError(t, err)
 	defer s.Close()
 	if n := len(s.net.Loops()); n > loops+1 || !log.has("event loops to 3.") { // one more serves net.Conns
-		t.Errorf("%d loops", n)
+		t.Errorf("got %d loops, want at most %d and a warning in the log", n, loops+1)
 	}
 }

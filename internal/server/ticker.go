@@ -16,7 +16,7 @@ import (
 // sleeps until the next timer is due. Without a timer the server froze for up to two minutes.
 type ticker struct {
 	ticks *time.Ticker
-	stop  func() // ends the ticks, though one may still be under way; it may be called again
+	stop  func() // idempotent; does not wait for a tick in progress
 }
 
 // startTicker calls tick once in each period of real time, until stop. tick must not block.

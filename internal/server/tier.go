@@ -23,11 +23,11 @@ type diskTier struct {
 	s     *core
 	fs    vfs.FS
 	store *tier.Store // nil without a tier
-	marks int64       // bytes of the keyspace's marks that the meter knows of
-	size  int64       // the value of tier-max-size from which the store's MaxSize stems
+	marks int64       // bytes of the tier's recency table reported to the memory meter
+	size  int64       // the tier-max-size setting from which MaxSize was computed
 
 	// The shutdown sets these once no client can change the data any more.
-	planned bool // the next start should find the tier
+	planned bool // keep the tier's contents for the next start
 	saved   bool // the snapshot is up to date
 }
 
@@ -77,7 +77,7 @@ func (d *diskTier) check() error {
 	return nil
 }
 
-// start follows open, once the keyspace exists. It returns nil without a tier.
+// start starts the offloader, or returns nil without a tier. Call it after open, once the keyspace exists.
 func (d *diskTier) start(goal func() int64) *offload.Offloader {
 	if d.store == nil {
 		return nil
@@ -89,7 +89,7 @@ func (d *diskTier) start(goal func() int64) *offload.Offloader {
 		how = "through the page cache, because its file system has no direct I/O"
 	}
 	switch {
-	case d.fs != s.opt.FS: // only a test's
+	case d.fs != s.opt.FS: // an in-memory tier for tests needs no log line
 	case d.store.Capacity() == 0 && d.size < 0:
 		s.opt.Logf(logs.Warning, "The disk of tier-dir %s is too full to hold any values. Free some space there, "+
 			"and then set tier-max-size.", d.store.Dir())
@@ -123,7 +123,7 @@ func (d *diskTier) configure() error {
 	}
 	cfg := d.s.opt.Config
 	limit := int64(min(cfg.Uint(config.MaxMemory), math.MaxInt64))
-	// An absurd maxmemory must not make the marks larger than the machine.
+	// The tier's recency table is sized by this value, so cap an absurd maxmemory at the machine's memory.
 	memory := min(cmp.Or(limit, unlimitedTierMemory), cmp.Or(d.s.host.Machine.TotalMemory, math.MaxInt64))
 	settings := keyspace.TierSettings{
 		MaxMemory: limit, Memory: memory,
@@ -146,8 +146,8 @@ func (d *diskTier) configure() error {
 // unlimitedTierMemory takes the place of maxmemory in a test without one.
 const unlimitedTierMemory = 256 << 20
 
-// maxSize returns tier-max-size in bytes. A percentage is of the space that is free when the setting is given, together
-// with what the file has already.
+// maxSize returns tier-max-size in bytes. A percentage refers to the free disk space plus the tier's own file, measured
+// when the setting changes.
 func (d *diskTier) maxSize() int64 {
 	size, unchanged := d.s.opt.Config.Int(config.TierMaxSize), d.size
 	d.size = size
@@ -165,7 +165,7 @@ func (d *diskTier) maxSize() int64 {
 	return (space + d.store.DiskUsage()) / 100 * -size
 }
 
-// beginRestart leaves the tier to the next start, if the shutdown was a clean one. The result may be nil.
+// beginRestart saves what the next start needs to reuse the disk tier, if the shutdown is clean. The result may be nil.
 func (s *Server) beginRestart() *persist.Restart {
 	if s.tier.store == nil || !s.tier.planned {
 		return nil
@@ -175,13 +175,14 @@ func (s *Server) beginRestart() *persist.Restart {
 	return s.persist.BeginRestart(s.tier.saved)
 }
 
-// planRestart follows a successful saveLast.
+// planRestart records whether the next start may reuse the disk tier. It is called after saveLast has succeeded. saved
+// says that a snapshot was written.
 func (s *Server) planRestart(saved bool) {
 	halfOfAScript := s.engine.State.ScriptsMustEnd()
 	s.tier.planned, s.tier.saved = !s.group.Governs() && !halfOfAScript, saved
 }
 
-// close follows the Close of the keyspace.
+// close closes the tier's store. Call it after closing the keyspace.
 func (d *diskTier) close() error {
 	if d.store == nil {
 		return nil

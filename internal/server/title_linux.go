@@ -31,12 +31,12 @@ func setTitle(text string) error {
 		return err
 	}
 	memory := make([]byte, to-from)
-	copy(memory[:len(memory)-1], text) // a zero ends it
+	copy(memory[:len(memory)-1], text) // leave a terminating NUL
 	_, err = f.Write(memory)
 	return err
 }
 
-// titleMemory is where arguments and environment lie.
+// titleMemory returns the address range of the process's arguments and environment.
 func titleMemory() (from, to int64, err error) {
 	const path = "/proc/self/stat"
 	fields, err := statFields(path)

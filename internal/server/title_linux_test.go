@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestTitle: the command line shows the title, also one that is longer than the
-// arguments were, and nothing that was read from them has changed for that.
+// TestTitle checks that the process title can be set, even to a text longer than the original arguments, without
+// corrupting the settings that were read from them.
 func TestTitle(t *testing.T) {
 	s := testkit.StartSigrun(t, "--set-proc-title", "yes")
 	c := s.Dial(t)
@@ -23,7 +23,7 @@ func TestTitle(t *testing.T) {
 		return strings.TrimRight(string(b), "\x00")
 	}
 	if got := shown(); !strings.Contains(got, ":"+port) || strings.ContainsRune(got, 0) {
-		t.Errorf("the title is %q", got)
+		t.Errorf("the title is %q, want the port %s and no NUL", got, port)
 	}
 	long := strings.Repeat("x", 1000)
 	for _, template := range []string{"T {port} {tls-port} {server-mode}", "T " + long, "short"} {

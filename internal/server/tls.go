@@ -14,15 +14,15 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// credentials are the certificates and keys of TLS. They follow the settings and the files.
+// credentials holds the TLS certificates and keys, and reloads them when the settings or the files change.
 type credentials struct {
 	*Options
 	clientLog *logs.Limited
-	set       atomic.Pointer[tlsconfig.Set] // in force; nil before TLS was first asked for
+	set       atomic.Pointer[tlsconfig.Set] // the certificates in use; nil until TLS is first enabled
 
 	mu     sync.Mutex // guards what follows, and is held while files are read
 	now    tlsconfig.Options
-	before *tlsconfig.Set // in force before the last change,
+	before *tlsconfig.Set // the previous certificates, kept for a config rollback
 	was    tlsconfig.Options
 	looked clock.Mono // when files were last read, by clock.Real.Mono
 }
@@ -177,7 +177,7 @@ func (c *credentials) handshakeFailed(err error, remote, local string) {
 // background, so a hanging disk blocks nothing.
 func (c *credentials) reloadIfDue() {
 	period := c.Config.Int(config.TLSAutoReloadInterval)
-	if period == 0 || !c.wanted() || !c.mu.TryLock() { // whoever holds the lock is reading the files
+	if period == 0 || !c.wanted() || !c.mu.TryLock() { // if mu is held, the files are being read already
 		return
 	}
 	if clock.Real.Mono().Sub(c.looked) < time.Duration(period)*time.Second {
@@ -190,7 +190,7 @@ func (c *credentials) reloadIfDue() {
 	}()
 }
 
-// check starts to use the files if they have changed and are valid. The caller holds c.mu.
+// check reloads the certificate files, and uses them if they have changed and are valid. The caller holds c.mu.
 func (c *credentials) check() {
 	c.looked = clock.Real.Mono()
 	set, err := tlsconfig.Load(c.FS, c.Clock, c.now)

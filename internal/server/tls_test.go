@@ -26,14 +26,13 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// secured is a server with TLS whose files are in memory: server.crt and server.key
-// are its own, ca.crt is who signed them.
+// secured is a TLS server with in-memory files: server.crt, server.key, and the signing CA's ca.crt.
 type secured struct {
 	*Server
 	t           *testing.T
 	files       *vfs.Mem
 	ca          *testkit.Authority
-	addr, plain string // with TLS and without
+	addr, plain string // the TLS and the plaintext address
 	log         *logLines
 }
 
@@ -91,7 +90,7 @@ func (s *secured) pair(name string, c testkit.Cert) {
 	s.write(name+".key", key)
 }
 
-// usual is what most clients of a test go by.
+// usual returns the default client configuration, with a valid certificate.
 func (s *secured) usual() *tls.Config { return s.ca.Client(&testkit.Cert{Name: "somebody"}) }
 
 // dial connects by TLS.
@@ -104,22 +103,22 @@ func (s *secured) dial(cfg *tls.Config) *testkit.Client {
 	return c
 }
 
-// reaches reports whether a client that goes by cfg gets an answer.
+// reaches reports whether a client with cfg gets a reply to PING.
 func (s *secured) reaches(cfg *tls.Config) bool {
 	nc, err := tls.Dial("tcp", s.addr, cfg)
 	if err != nil {
 		return false
 	}
 	defer nc.Close()
-	_, _ = io.WriteString(nc, "PING\r\n") // the answer counts
+	_, _ = io.WriteString(nc, "PING\r\n") // a failure shows in the read below
 	_, err = io.ReadFull(nc, make([]byte, len("+PONG\r\n")))
 	return err == nil
 }
 
 const cannotUpdate = "Unable to update TLS configuration. Check server logs."
 
-// TestTLSSettings: settings change as a whole or not at all, and what can't be used
-// leaves in force what is.
+// TestTLSSettings checks that TLS settings change atomically, and that invalid ones leave the current configuration in
+// use.
 func TestTLSSettings(t *testing.T) {
 	s := secure(t)
 	c := testkit.Dial(t, s.plain)
@@ -137,21 +136,21 @@ func TestTLSSettings(t *testing.T) {
 			args = []string{"CONFIG", "SET", "tls-key-file", ""}
 		}
 		if r := c.Do(args...); !strings.HasSuffix(r.Text, cannotUpdate) {
-			t.Errorf("%s: %s", line, r)
+			t.Errorf("%s = %s, want %q", line, r, cannotUpdate)
 		}
 		if !s.reaches(usual) || c.Info("tls_server_cert_serial") != first {
-			t.Fatalf("after %s something else is in force", line)
+			t.Fatalf("the rejected %s changed the TLS configuration", line)
 		}
 	}
 	if got := c.MustDo("CONFIG", "GET", "tls-cert-file").Texts(); got[1] != "/server.crt" {
-		t.Errorf("tls-cert-file is %q", got)
+		t.Errorf("CONFIG GET tls-cert-file = %q, want /server.crt", got)
 	}
 	c.MustDo("CONFIG", "SET", "tls-cert-file", "/other.crt", "tls-key-file", "/other.key")
 	if c.Info("tls_server_cert_serial") == first || !s.reaches(usual) {
 		t.Error("the other certificate is not in force")
 	}
 	if s.reaches(bare) {
-		t.Error("a client without certificate comes in")
+		t.Error("a client without a certificate was accepted")
 	}
 	for auth, want := range map[string]bool{"no": true, "optional": true, "yes": false} {
 		c.MustDo("CONFIG", "SET", "tls-auth-clients", auth)
@@ -160,15 +159,15 @@ func TestTLSSettings(t *testing.T) {
 		}
 	}
 	if left, _ := strconv.Atoi(c.Info("tls_server_cert_expires_in_seconds")); left < 80_000 || left > 24*3600 {
-		t.Errorf("%d seconds are left", left)
+		t.Errorf("the certificate expires in %d seconds, want 80000 to 86400", left)
 	}
 	_, port, _ := net.SplitHostPort(s.addr)
 	if got := c.Info("listener1"); got != "name=tls,bind=127.0.0.1,port="+port {
-		t.Error(got)
+		t.Errorf("listener1 = %s, want name=tls,bind=127.0.0.1,port=%s", got, port)
 	}
 }
 
-// TestTLSPorts: with TLS and without change places while the server runs.
+// TestTLSPorts switches a port between TLS and plaintext while the server runs.
 func TestTLSPorts(t *testing.T) {
 	s := secure(t)
 	c := testkit.Dial(t, s.plain)
@@ -176,27 +175,27 @@ func TestTLSPorts(t *testing.T) {
 	c.MustDo("CONFIG", "SET", "tls-port", "0")
 	if s.reaches(s.usual()) || c.Info("tls_server_cert_serial") != "none" ||
 		c.Info("tls_ca_cert_expires_in_seconds") != "0" {
-		t.Error("there still is TLS")
+		t.Error("TLS is still active with tls-port 0")
 	}
 	c.MustDo("CONFIG", "SET", "port", port)
 	testkit.Dial(t, s.addr).MustDo("PING")
 	const taken = "Unable to listen on this port. Check server logs."
 	if r := c.Do("CONFIG", "SET", "tls-port", port); !strings.HasSuffix(r.Text, taken) {
-		t.Errorf("a port that is taken: %s", r)
+		t.Errorf("setting tls-port to a port in use = %s, want %q", r, taken)
 	}
 	testkit.Dial(t, s.addr).MustDo("PING")
 	c.MustDo("CONFIG", "SET", "port", "0")
 	s.files.Remove("/ca.crt")
 	if r := c.Do("CONFIG", "SET", "tls-port", port); !strings.HasSuffix(r.Text, cannotUpdate) {
-		t.Errorf("without files: %s", r)
+		t.Errorf("setting tls-port without the CA file = %s, want %q", r, cannotUpdate)
 	}
 	s.write("ca.crt", s.ca.PEM)
 	c.MustDo("CONFIG", "SET", "tls-port", port)
 	if !s.reaches(s.usual()) {
-		t.Error("there is no TLS")
+		t.Error("a TLS client cannot connect after tls-port was set")
 	}
 	if got := c.Info("tcp_port"); got != port {
-		t.Errorf("tcp_port is %s", got)
+		t.Errorf("tcp_port = %s, want %s", got, port)
 	}
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has a second loopback address by default")
@@ -208,7 +207,7 @@ func TestTLSPorts(t *testing.T) {
 	}
 }
 
-// TestTLSStart: a server that can't do what is asked of it does not start.
+// TestTLSStart checks that a server does not start if it cannot load its certificate.
 func TestTLSStart(t *testing.T) {
 	files, log := vfs.NewMem(), &logLines{}
 	cfg := config.New(config.Options{FS: config.Files(files), WorkDir: "/", Version: "9.1.2"})
@@ -224,12 +223,12 @@ func TestTLSStart(t *testing.T) {
 	}
 	if err == nil || !log.has("Failed to load certificate: /nix: No such file or directory") ||
 		!log.has("Failed to configure TLS.") {
-		t.Errorf("started with %v and says %s", err, log.all.String())
+		t.Errorf("Start returned %v, want a certificate error, also in the log:\n%s", err, log.all.String())
 	}
 }
 
-// TestTLSReload: files that change are put in force while clients work and come and
-// go; nobody loses a connection, and files that are no good change nothing.
+// TestTLSReload checks that changed certificate files are reloaded under load without dropping a connection, and that
+// invalid files are ignored.
 func TestTLSReload(t *testing.T) {
 	testkit.Slow(t)
 	s := secure(t, "tls-auto-reload-interval", "1")
@@ -251,7 +250,7 @@ func TestTLSReload(t *testing.T) {
 	busy.Go(func() {
 		for !stop.Load() {
 			if !s.reaches(usual) {
-				t.Error("a client does not come in")
+				t.Error("a client could not connect during the reloads")
 			}
 		}
 	})
@@ -291,11 +290,11 @@ func TestTLSUsers(t *testing.T) {
 	check(whoami(both), "alice")
 	check(whoami(testkit.Cert{Name: "bob"}), "NOAUTH")
 	if n := c.Info("acl_access_denied_tls_cert"); n != "1" {
-		t.Errorf("%s were denied", n)
+		t.Errorf("acl_access_denied_tls_cert = %s, want 1", n)
 	}
 	entry := c.MustDo("ACL", "LOG").String()
 	if !strings.Contains(entry, "tls-cert") || !strings.Contains(entry, "bob") {
-		t.Error(entry)
+		t.Errorf("ACL LOG = %s, want a tls-cert entry for bob", entry)
 	}
 	c.MustDo("CONFIG", "SET", "tls-auth-clients-user", "URI")
 	check(whoami(both), "urn:user:one")
@@ -306,10 +305,10 @@ func TestTLSUsers(t *testing.T) {
 	c.MustDo("CONFIG", "SET", "tls-auth-clients-user", "off")
 	check(whoami(both), "NOAUTH")
 	c.MustDo("CONFIG", "SET", "tls-auth-clients-user", "CN", "tls-auth-clients", "no")
-	check(whoami(both), "NOAUTH") // nobody has looked at the certificate
+	check(whoami(both), "NOAUTH") // the server does not check client certificates now
 }
 
-// TestTLSLimits: what holds over TCP holds over TLS.
+// TestTLSLimits checks that client limits work over TLS as they do over TCP.
 func TestTLSLimits(t *testing.T) {
 	s := secure(t)
 	c := testkit.Dial(t, s.plain)
@@ -318,7 +317,7 @@ func TestTLSLimits(t *testing.T) {
 		t.Helper()
 		_ = x.Conn().SetReadDeadline(time.Now().Add(20 * time.Second))
 		if _, err := io.Copy(io.Discard, x.Conn()); errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("%s: it is still there", what)
+			t.Errorf("%s: the connection is still open, want it closed", what)
 		}
 	}
 	big := strings.Repeat("0123456789abcdef", 512<<10) // 8 MB
@@ -333,13 +332,13 @@ func TestTLSLimits(t *testing.T) {
 	}
 	for i, r := range x.Pipeline(many...) {
 		if i%2 == 1 && r.Text != strconv.Itoa(i/2) {
-			t.Fatalf("reply %d is %s", i, r)
+			t.Fatalf("reply %d = %s, want %d", i, r, i/2)
 		}
 	}
 	x.Send("ECHO", "the last")
 	testkit.NoError(t, x.Conn().(*tls.Conn).CloseWrite())
 	if got := string(x.ReadAll()); !strings.Contains(got, "the last") {
-		t.Errorf("after the half of it was closed: %q", got)
+		t.Errorf("after CloseWrite got %q, want the reply to ECHO", got)
 	}
 
 	x = s.dial(usual)
@@ -367,13 +366,14 @@ func TestTLSLimits(t *testing.T) {
 	}
 	evicted("1")
 	x = s.dial(usual)
-	// may be cut off in between
+	// The server may close the connection during this write.
 	_, _ = io.WriteString(x.Conn(), "*2\r\n$4\r\nECHO\r\n$30000000\r\n"+strings.Repeat(big, 3))
 	evicted("2")
 
 	c.MustDo("CONFIG", "SET", "client-query-buffer-limit", "1mb", "maxmemory-clients", "0")
 	x = s.dial(usual)
-	_, _ = io.WriteString(x.Conn(), "*2\r\n$4\r\nECHO\r\n$3000000\r\n"+big[:2_900_000]) // may be cut off in between
+	// The server may close the connection during this write.
+	_, _ = io.WriteString(x.Conn(), "*2\r\n$4\r\nECHO\r\n$3000000\r\n"+big[:2_900_000])
 	ends("client-query-buffer-limit", x)
 
 	x = s.dial(usual)
@@ -395,20 +395,19 @@ func TestTLSWithValkeyCLI(t *testing.T) {
 	run := exec.Command(cli, "--tls", "-p", port, "--cacert", "ca", "--cert", "cert", "--key", "key", "GET", "n")
 	run.Dir = dir
 	if out, err := run.CombinedOutput(); err != nil || strings.TrimSpace(string(out)) != "3200" {
-		t.Errorf("valkey-cli: %q, %v", out, err)
+		t.Errorf("valkey-cli GET n = %q, %v; want 3200", out, err)
 	}
 }
 
-// TestTLSStorm: two thousand clients connect at the same time. All come in, and one
-// that is there already is served meanwhile; how quickly is measured beside a server
-// with the machine to itself, not here, where clients and server are one process.
+// TestTLSStorm connects two thousand clients at once. All must succeed, and an existing client must be served
+// meanwhile. It is no latency benchmark, because the clients and the server share one process.
 func TestTLSStorm(t *testing.T) {
 	testkit.Long(t, "it makes thousands of handshakes")
 	storm := int64(2000)
 	switch {
 	case testkit.Race:
 		storm = 200
-	case testkit.Portable: // nobody keeps the number of handshakes at a time down
+	case testkit.Portable: // the portable driver does not limit concurrent handshakes
 		storm = 500
 	}
 	if _, err := proc.RaiseFileLimit(3 * uint64(storm)); err != nil {

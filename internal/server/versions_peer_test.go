@@ -16,13 +16,13 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// form is one type byte: since which version of which family files have it, the
-// bytes of a value, and the commands that make the same value under key k.
+// form describes one RDB type byte: which Redis or Valkey file versions have it, an encoded value, and the commands
+// that create the same value under the key k.
 type form struct {
 	typ    byte
-	family string // "" for both
+	family string // "" for both Redis and Valkey
 	since  int
-	until  int // 0: still
+	until  int // 0 if current versions still have the type
 	body   []byte
 	make   string // commands, separated by semicolons
 }
@@ -35,7 +35,7 @@ const (
 // far is when fields expire, in milliseconds.
 const far = 4102444800123
 
-// forms are all types that are loaded. Each stands in every file that may have it.
+// forms returns all RDB types that can be loaded. Each goes into every test file whose version allows it.
 func forms() []form {
 	pairs := words("a", "1", "b", strings.Repeat("x", 50))
 	var c rdb.Compressor
@@ -99,8 +99,8 @@ func forms() []form {
 const (
 	streamCommands = "XADD k 1-0 f v; XADD k 1-1 f 22"
 	timedCommands  = "HSET k a 1 b 2; HPEXPIREAT k 4102444800123 FIELDS 1 b"
-	// producers is the end of a stream of Redis 8.6: 100 s, 10 each; p has sent i,
-	// which became 1-0.
+	// producers is the idempotency trailer of a Redis 8.6 stream. IDs are kept for 100 s, 10 per producer. Producer p
+	// has sent the ID i, which became entry 1-0.
 	producers = "\x40\x64\x0a\x01\x01p\x01\x01i\x01\x00\x01\x00"
 )
 
@@ -120,7 +120,7 @@ func length(n uint64) []byte { return rdb.AppendLen(nil, n) }
 
 func str(s string) []byte { return append(length(uint64(len(s))), s...) }
 
-// words are strings, each behind its length.
+// words encodes texts as length-prefixed strings.
 func words(texts ...string) (b []byte) {
 	for _, s := range texts {
 		b = append(b, str(s)...)
@@ -145,7 +145,7 @@ func timedPack() []byte {
 	return listpack.AppendInt(lp, 0)
 }
 
-// ziplist is one of texts, numbers among them as such.
+// ziplist encodes texts as a ziplist, with numbers in integer encoding.
 func ziplist(texts ...string) []byte {
 	var body []byte
 	prev, last := 0, 0
@@ -190,8 +190,8 @@ func parseInt(s string) (n int64, err error) {
 	return n, err
 }
 
-// stream is one of two entries with a group, whose consumer has the first one.
-// Version 5 has the second one of nobody.
+// stream encodes a stream with two entries and a group, whose consumer has the first entry pending. In version 5 the
+// second entry is pending without a consumer.
 func stream(version int) []byte {
 	lp := listpackOf("2", "0", "1", "f", "0", "2", "0", "0", "v", "4", "2", "0", "1", "22", "4")
 	id := func(seq byte) string {
@@ -267,7 +267,7 @@ func fileOf(family string, version int) (file []byte, commands [][]string) {
 	return file, commands
 }
 
-// attributesOf is what stands in front of key i, and when it expires.
+// attributesOf returns the RDB opcodes that precede key i, and the key's expiry.
 func attributesOf(family string, version, i int) (attributes []byte, expiry string) {
 	switch {
 	case i%4 == 1:
@@ -281,14 +281,14 @@ func attributesOf(family string, version, i int) (attributes []byte, expiry stri
 	case i%8 == 4 && version >= 12 && family == redis:
 		return []byte("\xf4\x01\x02\x03"), ""
 	case i%8 == 0 && version >= 13 && family == redis:
-		return []byte("\xf3\x01\x29\xf5\xc4\x28\x05\x01v\x00"), "" // a module lets others ignore it
+		return []byte("\xf3\x01\x29\xf5\xc4\x28\x05\x01v\x00"), "" // ignorable module metadata
 	}
 	return nil, ""
 }
 
-// TestEveryVersion loads a file of each version of both families, and wants the
-// data that commands make. Files that the real server loads it loads, too; and
-// what this server saves then is, there, the same in the same encodings.
+// TestEveryVersion loads an RDB file of each Redis and Valkey version, and compares the data with that created by
+// commands. Valkey must get the same data and encodings from the files that it supports, and from what Sigrun then
+// saves.
 func TestEveryVersion(t *testing.T) {
 	made := testkit.StartSigrun(t).Dial(t)
 	peer := testkit.StartPeer(t, "--enable-protected-configs", "yes")
@@ -300,7 +300,7 @@ func TestEveryVersion(t *testing.T) {
 				made.MustDo("FLUSHALL")
 				for _, reply := range made.Pipeline(commands...) {
 					if reply.IsError() {
-						t.Fatal(reply)
+						t.Fatalf("a command that creates the expected data failed: %s", reply)
 					}
 				}
 				want := made.MustDo("DEBUG", "DIGEST").Text
@@ -322,14 +322,13 @@ func TestEveryVersion(t *testing.T) {
 	}
 }
 
-// samePeer has the real server load what is in dir, and wants it to have the data
-// that c's has, in the same encodings.
+// samePeer makes Valkey load the snapshot in dir, and checks that its data and encodings match those of c's server.
 func samePeer(t *testing.T, peer *testkit.Server, c *testkit.Client, dir string) {
 	t.Helper()
 	p := peer.Dial(t)
 	p.MustDo("CONFIG", "SET", "dir", dir)
 	if r := p.Do("DEBUG", "RELOAD", "NOSAVE"); r.IsError() {
-		t.Errorf("%s: %s", r, peer.LogTail())
+		t.Errorf("DEBUG RELOAD on Valkey = %s, want OK; log: %s", r, peer.LogTail())
 		return
 	}
 	if got, want := p.MustDo("DEBUG", "DIGEST").Text, c.MustDo("DEBUG", "DIGEST").Text; got != want {

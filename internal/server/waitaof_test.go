@@ -12,7 +12,7 @@ import (
 // TestWaitAOFHearsOfSync checks that WAITAOF is answered when the sync ends, on any loop, and not
 // at the next cron.
 func TestWaitAOFHearsOfSync(t *testing.T) {
-	// no second passes: nothing is synced
+	// The clock stands still, so appendfsync everysec never syncs by itself.
 	s := startOn(t, vfs.NewMem(), clock.NewManual(1_700_000_000_000_000), "appendonly", "yes")
 	s.net.SetCronEvery(time.Hour)
 	var waiters []*testkit.Client
@@ -28,7 +28,7 @@ func TestWaitAOFHearsOfSync(t *testing.T) {
 		r, err := c.Receive()
 		testkit.NoError(t, err)
 		if len(r.Elems) != 2 || r.Elems[0].Int() != 1 || r.Elems[1].Int() != 0 {
-			t.Errorf("WAITAOF answers %v", r)
+			t.Errorf("WAITAOF = %v, want [1 0]", r)
 		}
 	}
 	if n := s.engine.Sessions.Waits.Blocked.Load(); n != 0 {

@@ -93,7 +93,7 @@ func (r *waitRig) later(line string) func() {
 	return func() { r.look.Do(strings.Fields(line)...) }
 }
 
-// returns makes a test of whether a command has that reply.
+// returns makes a predicate that runs line and reports whether the reply is want.
 func (r *waitRig) returns(line, want string) func() bool {
 	return func() bool { return r.look.Do(strings.Fields(line)...).Text == want }
 }
@@ -245,7 +245,7 @@ func waitForAging(r *waitRig) arrangedWait {
 
 func waitForLongReads(r *waitRig) arrangedWait {
 	testkit.Slow(r.t)
-	const limit = 64 // of one loop
+	const limit = 64 // the limit per loop
 	// A real search whose client has left fails if it happens to need a second slice.
 	r.wrap("ft.search", func(c *command.Ctx, _ command.Handler) error {
 		c.W.OK()
@@ -302,7 +302,7 @@ func waitForValue(r *waitRig) arrangedWait {
 	r.look.MustDo("SETRANGE", "k", "999", "x")
 	r.look.MustDo("DEBUG", "TIER", "COLD")
 	millis, _ := strconv.Atoi(r.millis)
-	r.look.MustDo("CONFIG", "SET", "tier-timeout", strconv.Itoa(max(millis, 100))) // the least that it takes
+	r.look.MustDo("CONFIG", "SET", "tier-timeout", strconv.Itoa(max(millis, 100))) // 100 is the minimum
 	return arrangedWait{"APPEND k y", r.holdDisk(), r.returns("STRLEN k", "1001")}
 }
 

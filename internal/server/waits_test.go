@@ -103,7 +103,7 @@ type waitRig struct {
 	diskHold sync.RWMutex               // while it is locked, no snapshot file opens, and the tier hangs
 	pinged   atomic.Pointer[netio.Conn] // the server's end of the connection that sent the last PING
 
-	client  *testkit.Client // the one that waits
+	client  *testkit.Client // the waiting client
 	id      string
 	conn    *netio.Conn
 	replies func() string // what client has received

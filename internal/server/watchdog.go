@@ -16,7 +16,7 @@ type watchdog struct {
 	end  chan struct{}   // ends the current watch; nil if there is none
 }
 
-// apply follows watchdog-period.
+// apply starts, restarts or stops the watchdog according to watchdog-period.
 func (d *watchdog) apply() {
 	if d.end != nil {
 		close(d.end)
@@ -39,7 +39,7 @@ func (d *watchdog) watch(period time.Duration, end <-chan struct{}) {
 		stuck := false
 		for i, l := range loops {
 			if silent[i].Swap(true) {
-				stuck = true // it has yet to answer the last ping
+				stuck = true // the loop has not answered the last ping
 				continue
 			}
 			l.Post(func() { silent[i].Store(false) })

@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestWatchdog: a loop that does not go on for longer than watchdog-period is in the log,
-// with what it does; one that does, or of which nobody wants to know, is not.
+// TestWatchdog checks that a stack trace is logged only if the watchdog is on and a loop is stuck for longer than
+// watchdog-period.
 func TestWatchdog(t *testing.T) {
 	const expired = "WATCHDOG TIMER EXPIRED"
 	s := testkit.StartSigrun(t, "--enable-debug-command", "yes")
@@ -17,7 +17,7 @@ func TestWatchdog(t *testing.T) {
 	c.MustDo("CONFIG", "SET", "watchdog-period", "60000")
 	c.MustDo("DEBUG", "SLEEP", "0.2")
 	if log := s.Log(); strings.Contains(log, expired) {
-		t.Errorf("expired without a reason: %s", log)
+		t.Errorf("the watchdog fired although no loop was stuck for its period: %s", log)
 	}
 	c.MustDo("CONFIG", "SET", "watchdog-period", "200")
 	testkit.Eventually(t, "the log to show what the loop was doing", func() bool {

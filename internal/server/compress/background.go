@@ -15,20 +15,22 @@ import (
 type worker struct {
 	*Compressor
 
-	workerLock *keyspace.WorkerLock // nil until the first batch, because every global transaction has to take it
+	// workerLock is created only for the first batch, because stopping the world has to take every worker lock.
+	workerLock *keyspace.WorkerLock
 	tx         *keyspace.Txn
 	pacer      thread.Pacer
 	payoff     payoff
-	owed       time.Duration // the rest that the work so far demands
+	owed       time.Duration // sleep time needed to stay within the CPU share
 
-	nextRound clock.Mono // after a round in vain, the next waits until then
-	finished  situation  // the one in which a whole round has left nothing to do
-	released  int64      // the number of compressions at the last release
+	nextRound clock.Mono // the earliest next round, after one that compressed nothing
+	finished  situation  // the situation in which a round last found nothing to do
+	released  int64      // the compression count when memory was last released
 	gathered  clock.Mono // when a batch has last found a value
 	collected clock.Mono // when garbage was last collected
 }
 
-// situation changes with everything that could make another round worthwhile.
+// situation holds the inputs that decide whether another compression round is worthwhile. If they are unchanged since a
+// round that found nothing to do, it is not.
 type situation struct {
 	task  task
 	calls uint64
@@ -36,13 +38,15 @@ type situation struct {
 }
 
 const (
-	searchPercent = 1   // of a core, while there is little to find
-	fullPercent   = 100 // while memory is far above the limit, as for eviction
+	searchPercent = 1   // percent of a core while there is little to compress
+	fullPercent   = 100 // percent of a core while memory is far above the limit
 
 	roundPause = 500 * time.Millisecond
 	leastRest  = 2 * time.Millisecond
-	maxRest    = time.Second // even if the work before it seemed long, as on a stalled machine
-	// The encoders go when nothing is left to do, or else after releaseAfter without a value.
+	// maxRest caps a sleep, because the work before it can seem very long on a stalled machine.
+	maxRest = time.Second
+	// releaseAfter is how long the encoders are kept without finding a value to compress. They are freed sooner if
+	// nothing is left to do.
 	releaseAfter = 3 * time.Second
 	collectEvery = 10 * time.Second
 )
@@ -75,7 +79,7 @@ func (w *worker) situation() situation {
 	return situation{w.task(w.used()), w.calls.Load(), w.opt.Keyspace.Used()}
 }
 
-// round works until the sweep has come round, if that is due. It reports whether the next round should follow at once.
+// round sweeps the whole keyspace once, if a sweep is due. It reports whether the next round should follow at once.
 func (w *worker) round() (again bool) {
 	start := w.situation()
 	waits := start == w.finished || start.task != compressAll && clock.Real.Mono() < w.nextRound
@@ -87,7 +91,7 @@ func (w *worker) round() (again bool) {
 	}
 	w.finished = situation{task: start.task}
 	found, pending := false, false
-	for end := w.state.Rounds() + 1; w.state.Rounds() <= end; { // it may begin in the middle of a partition
+	for end := w.state.Rounds() + 1; w.state.Rounds() <= end; { // the sweep may start in mid-partition
 		t := w.task(w.used())
 		if t == nothing || w.closing() {
 			return false
@@ -107,7 +111,7 @@ func (w *worker) round() (again bool) {
 	return false
 }
 
-// batch does one batch of a task, and then gives way for as long as its share of a core demands.
+// batch processes one batch of task t, and then pauses long enough to stay within the task's CPU share.
 func (w *worker) batch(t task) tally {
 	if w.workerLock == nil {
 		w.workerLock = w.opt.Keyspace.NewWorkerLock()
@@ -136,11 +140,11 @@ func (w *worker) step(t task) tally {
 	}
 	var b batch
 	b.expand(w.tx)
-	b.tally.saved = int64(b.tally.gathered) // for the payoff: this search pays by what it expands
+	b.tally.saved = int64(b.tally.gathered) // payoff counts expanded bytes as this task's gain
 	return b.tally
 }
 
-// percent is the share of a core for a task.
+// percent returns the percentage of a core that task t may use.
 func (w *worker) percent(t task) int64 {
 	switch limit := w.limit(); {
 	case t == compressAll && w.used()-ledger.Overshoot(limit) > limit:
@@ -151,8 +155,8 @@ func (w *worker) percent(t task) int64 {
 	return searchPercent
 }
 
-// rest books a time of work, and sleeps once enough has added up. Training cuts a sleep short, because each value that
-// is compressed without the dictionary has to be compressed again.
+// rest records the time worked, and sleeps as needed to use only percent of a core. It wakes early when a dictionary
+// can be trained, because each value compressed without the dictionary has to be compressed again.
 func (w *worker) rest(worked time.Duration, percent int64) {
 	w.opt.Host.Cycle.Compress.BackgroundNanos.Add(int64(worked))
 	w.owed = min(w.owed+worked*time.Duration(fullPercent-percent)/time.Duration(percent), maxRest)
@@ -185,7 +189,8 @@ func (w *worker) train(endOfRound bool) (adopted bool) {
 	return adopted
 }
 
-// tidy frees old dictionaries. Once the work has come to an end, it gives back the memory that the work has needed.
+// tidy frees old dictionaries. Once there is nothing left to compress, it also frees the encoders and returns unused
+// memory to the OS.
 func (w *worker) tidy() {
 	now, work := clock.Real.Mono(), &w.opt.Host.Cycle.Compress
 	situation := w.situation()

@@ -10,46 +10,48 @@ import (
 )
 
 // batch compresses a few values in three steps. gather copies them out of one partition. encode compresses the copies
-// and needs no lock. commit stores the frames of the values that have not changed meanwhile.
+// and needs no lock. commit stores the compressed forms (frames) of the values that have not changed meanwhile.
 //
 // The zero value is ready. For the methods that take a Txn, its owner holds its worker lock and has no partition
 // locked.
 type batch struct {
-	tally tally // of the steps since the last gather or expand began
+	tally tally // counters since the last gather or expand began
 
-	sweep   keyspace.Sweep
-	items   []item
-	buf     []byte // holds the keys, flat forms and frames; what it has outgrown stays valid
+	sweep keyspace.Sweep
+	items []item
+	// buf holds the items' keys, serialized values and frames. Slices of it stay valid when it is reallocated.
+	buf     []byte
 	scratch []byte
 }
 
 // tally says what a batch has found and done.
 type tally struct {
-	visited  int   // records and buckets
-	gathered int   // bytes of flat forms
-	encoded  int   // the same after encode
-	saved    int64 // bytes of memory
+	visited  int   // the number of records and buckets visited
+	gathered int   // bytes of the selected values, uncompressed
+	encoded  int   // bytes of the selected values after encode
+	saved    int64 // bytes of memory freed
 	stored   int   // values that were compressed, or that expand expanded
 	rejected int   // values that did not shrink
-	pending  bool  // something has to wait for a later round
+	pending  bool  // some values were left for a later round
 }
 
 type item struct {
 	table int // for Sweep.Find
 	key   keyspace.Key
 	flat  []byte
-	frame codec.Frame // without a body if the value does not shrink
+	frame codec.Frame // frame.Body is nil if the value does not shrink
 }
 
-// selection says which plain values a batch takes. It also takes the frames that the codec calls outdated.
+// selection says which uncompressed values a batch takes. A batch always recompresses the values for which
+// Codec.Outdated is true.
 type selection struct {
-	plain       bool   // without this it takes none
+	plain       bool   // false excludes all uncompressed values
 	idleSeconds uint32 // for how long a value has to be unused
-	urgent      bool   // those in use are taken too, unless they are protected
-	retry       bool   // those that did not shrink before are taken too
+	urgent      bool   // include recently used values, unless protected as hot
+	retry       bool   // include values that failed to shrink before
 }
 
-// batchBytes take about 100 µs to compress. A command may have to wait for that.
+// batchBytes is the uncompressed size of a batch. It takes about 100 µs to compress, which may delay a command.
 const batchBytes = 8 << 10
 
 // advance begins a new tally, and visits the next records until the batch is full.
@@ -63,7 +65,7 @@ func (b *batch) advance(t *keyspace.Txn, visit func(table int, o value.Object)) 
 	b.tally.pending = b.tally.pending || b.sweep.Skipped
 }
 
-// expand makes the next compressed values plain, as far as there is room.
+// expand decompresses the next batch of compressed values, as far as free memory allows.
 func (b *batch) expand(t *keyspace.Txn) {
 	b.advance(t, func(_ int, o value.Object) {
 		if !o.Compressed() {
@@ -154,7 +156,8 @@ func (b *batch) commit(t *keyspace.Txn) {
 	}
 }
 
-// holds reports whether o has that flat form. It then does not matter what has happened to its key in between.
+// holds reports whether o still serializes to flat. If so, the compressed copy is valid, whatever has happened to the
+// key since gather.
 func (b *batch) holds(o value.Object, flat []byte) bool {
 	if !o.Compressed() && !o.Compressible() {
 		return false
@@ -164,14 +167,14 @@ func (b *batch) holds(o value.Object, flat []byte) bool {
 	return ok && bytes.Equal(b.scratch, flat)
 }
 
-// store applies the outcome of an item to its value o.
+// store replaces o with the item's compressed form, or marks o as incompressible if it did not shrink.
 func (b *batch) store(t *keyspace.Txn, it *item, o value.Object) {
 	before := o.Heap.Used()
 	if it.frame.Body != nil {
 		b.sweep.Replace(t, it.key, it.frame)
 		b.tally.stored++
 	} else {
-		if o.Compressed() { // so that its old dictionary can go
+		if o.Compressed() { // decompress o, so that its old dictionary can be freed
 			t.Keyspace().Compression.Expansion.Expand(o)
 		}
 		o.Rec.SetResidency(dict.Incompressible)

@@ -110,7 +110,8 @@ func TestCompressionKeepsTheRecord(t *testing.T) {
 			o, _ := f.LookupNoTouch(k)
 			idle := f.Access().Idle(o.Rec)
 			if !o.Compressed() || idle != 3 || o.Rec.Expiry() != expiry || f.Changes() != 0 {
-				t.Errorf("idle for %d s, expiry %d, %d changes", idle, o.Rec.Expiry(), f.Changes())
+				t.Errorf("idle %d s, expiry %d, %d changes; want a compressed value with 3, %d, 0",
+					idle, o.Rec.Expiry(), f.Changes(), expiry)
 			}
 		})
 	}
@@ -136,7 +137,7 @@ func TestCommitSparesWhatHasChanged(t *testing.T) {
 		stored := f.sweepOnce(allOnes, func() { f.locked(func() { c.change(f) }) }).stored
 		f.locked(func() {
 			if got := f.get(document); got != c.want {
-				t.Errorf("%s: %d values were compressed, and the key holds %q", name, stored, got)
+				t.Errorf("%s: after %d compressions the key holds %q, want %q", name, stored, got, c.want)
 			}
 		})
 	}
@@ -154,7 +155,7 @@ func TestWhatDoesNotShrinkIsTriedOnce(t *testing.T) {
 		rejected int
 	}{{allOnes, 1}, {allOnes, 0}, {retry, 1}} {
 		if got := f.sweepOnce(c.s, func() {}); got.rejected != c.rejected || got.stored != 0 {
-			t.Errorf("round %d: %+v", i, got)
+			t.Errorf("round %d: got %+v, want %d rejected and 0 stored", i, got, c.rejected)
 		}
 	}
 	f.locked(func() { clear(f.Strings().Edit(document, 5000)) })
@@ -223,7 +224,7 @@ func TestIdleUnderLFU(t *testing.T) {
 	f.expectStored("after two minutes", idleOnes, 1)
 	f.locked(func() {
 		if o, _ := f.LookupNoTouch(document); f.Access().Frequency(o.Rec) != 98 {
-			t.Errorf("the frequency is %d", f.Access().Frequency(o.Rec))
+			t.Errorf("Frequency = %d, want 98", f.Access().Frequency(o.Rec))
 		}
 	})
 }
@@ -267,7 +268,7 @@ func TestStagedKeysAreCompressed(t *testing.T) {
 		staging.Select(f.Txn, 2)
 		f.setText(document, testkit.Document(1))
 		f.Select(2)
-		f.Locks.WithoutWorkerLock(func() { // the sweep passes over a partition in which tables are being freed
+		f.Locks.WithoutWorkerLock(func() { // the sweep skips a partition in which tables are being freed
 			testkit.Eventually(t, "the end of the earlier staging", func() bool { return f.ks.PendingFrees() == 0 })
 		})
 		if replace {
@@ -279,12 +280,12 @@ func TestStagedKeysAreCompressed(t *testing.T) {
 	}
 	f.locked(func() {
 		if got := f.get(document); got != testkit.Document(1) {
-			t.Errorf("the key holds %q", got)
+			t.Errorf("the key holds %q, want %q", got, testkit.Document(1))
 		}
 	})
 }
 
-// fillCompressed stores so many compressed pages, and returns their keys.
+// fillCompressed stores n compressed pages, and returns their keys.
 func (f *fixture) fillCompressed(n int) (keys []keyspace.Key) {
 	for i := range n {
 		keys = append(keys, keyspace.KeyOf([]byte(strconv.Itoa(i))))
@@ -295,7 +296,7 @@ func (f *fixture) fillCompressed(n int) (keys []keyspace.Key) {
 }
 
 func TestEditsProtectOnlyTheReserve(t *testing.T) {
-	const values, reserve = 100, 20_000 // room for a few of them
+	const values, reserve = 100, 20_000 // the reserve fits only a few values
 	f := newFixture(t)
 	keys := f.fillCompressed(values)
 	f.ks.Compression.Expansion.Renew(reserve)
@@ -305,6 +306,6 @@ func TestEditsProtectOnlyTheReserve(t *testing.T) {
 		}
 	})
 	if plain := values - f.sweepOnce(allOnes, func() {}).stored; plain < 1 || plain > 10 {
-		t.Errorf("%d of %d values stay plain although memory is short", plain, values)
+		t.Errorf("%d of %d values stay uncompressed, want 1 to 10", plain, values)
 	}
 }

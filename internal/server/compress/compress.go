@@ -27,10 +27,10 @@ import (
 type Options struct {
 	Keyspace   *keyspace.Keyspace
 	Config     *config.Store
-	Clock      clock.Clock // times the protection of values
+	Clock      clock.Clock // times how long hot values stay uncompressed
 	Host       *stats.Host
 	Panics     *contain.Panics
-	OwnProcess bool // it may force a garbage collection
+	OwnProcess bool // allows the Compressor to force a garbage collection
 }
 
 // Compressor compresses the values of a keyspace as the setting value-compression says. It is safe for concurrent use.
@@ -42,9 +42,10 @@ type Compressor struct {
 
 	maxMemory atomic.Int64 // 0 for none
 	calls     atomic.Uint64
-	renewAt   clock.Atomic[clock.Mono] // when the protection of values ends, by the Mono of opt.Clock
-	reclaimAt clock.Atomic[clock.Mono] // when a load next looks for gaps
-	counted   atomic.Int64             // bytes of dictionaries that the meter knows of
+	// renewAt is when hot values lose their protection from compression, by opt.Clock.Mono.
+	renewAt   clock.Atomic[clock.Mono]
+	reclaimAt clock.Atomic[clock.Mono] // the earliest time for the next fragmentation check
+	counted   atomic.Int64             // dictionary bytes reported to the memory meter
 	batches   sync.Pool
 	trainer   trainer
 	relief    relief
@@ -70,10 +71,10 @@ func (c *Compressor) Configure(maxMemory int64) {
 	c.relief.lowest.Store(math.MaxInt64)
 }
 
-// Reclaimer closes the gaps that compression leaves. Its methods must not block.
+// Reclaimer removes the fragmentation that compression leaves. Its methods must not block.
 type Reclaimer interface {
-	Check()  // there may be new gaps
-	Settle() // compression has freed memory, and has come to an end
+	Check()  // Check signals that fragmentation may have grown.
+	Settle() // Settle signals that compression has freed memory and is finished.
 }
 
 // Start begins the background work. Call it before any data is loaded.
@@ -103,12 +104,12 @@ func (c *Compressor) Check(calls uint64) {
 	}
 }
 
-// protectionTime is how long values that were expanded for their use stay plain when memory is short.
-// Those that are still hot then become plain again after a few reads.
+// protectionTime is how long a value that was decompressed on access is exempt from compression when memory is short.
+// If it is still hot afterwards, a few reads decompress it again.
 const protectionTime = 10 * time.Second
 
-// allowExpansion says how much memory reads may take until the next Check. Hot values get what is free. A cache also
-// evicts for them, but only up to the reserve.
+// allowExpansion sets how much memory reads may use to keep values decompressed until the next Check. Hot values may
+// use the free memory. A cache also evicts keys for them, but only up to the expansion policy's reserve.
 func (c *Compressor) allowExpansion(used, limit int64) {
 	policy := &c.state.Expansion
 	if now := c.opt.Clock.Mono(); now >= c.renewAt.Load() {
@@ -127,15 +128,15 @@ func (c *Compressor) allowExpansion(used, limit int64) {
 	policy.Allow(often, hot)
 }
 
-// These parts of the limit mark how much room is left.
+// These are thresholds for the free memory, as divisors of the memory limit.
 const (
-	roomyPart = 4  // with more, values that are read often become plain again
-	nearPart  = 5  // with less, auto compresses idle values
-	fullPart  = 32 // with less, values in use are compressed too
+	roomyPart = 4  // over 1/4 free: frequently read values are decompressed
+	nearPart  = 5  // under 1/5 free: auto mode compresses idle values
+	fullPart  = 32 // under 1/32 free: values in use are compressed too
 )
 
-// leastData is the size of the keyspace in bytes below which auto does nothing. The compressor would take more than it
-// saves.
+// leastData is the keyspace size, in bytes, below which auto mode compresses nothing. The compressor would use more
+// memory than it saves.
 const leastData = 4 << 20
 
 func (c *Compressor) mode() int64 { return c.opt.Config.Int(config.ValueCompression) }
@@ -166,13 +167,13 @@ type task uint8
 
 const (
 	nothing     task = iota
-	expandAll        // compression has been turned off
-	compressOld      // only the frames that keep an old dictionary alive
+	expandAll        // decompress everything, because compression was turned off
+	compressOld      // recompress only values that keep an old dictionary alive
 	compressIdle
-	compressAll // whatever is not hot
+	compressAll // compress every value that is not hot
 )
 
-// task says what the background should do while that many bytes are in use.
+// task returns what the background worker should do when memory use is used bytes.
 func (c *Compressor) task(used int64) task {
 	limit, enabled, frames := c.limit(), c.enabled(), c.codec.Stats.Frames.Load()
 	switch {
@@ -197,8 +198,8 @@ func (c *Compressor) selectionFor(t task) selection {
 	}
 }
 
-// compressBatch does the three steps of one batch. unlocked runs the middle one, for which the worker lock is not
-// needed.
+// compressBatch gathers, encodes and commits one batch. It runs the encoding through unlocked, which may release the
+// worker lock meanwhile.
 func (c *Compressor) compressBatch(tx *keyspace.Txn, t task, unlocked func(func())) tally {
 	b := c.batches.Get().(*batch)
 	defer c.batches.Put(b)
@@ -222,14 +223,14 @@ func (c *Compressor) compressBatch(tx *keyspace.Txn, t task, unlocked func(func(
 	return b.tally
 }
 
-// payoff tells whether a search for values pays, as a credit in bytes: what the latest batches have saved, less what
-// their time was worth. It is safe for concurrent use, but may then lose an update.
+// payoff tracks whether searching for values to compress is worth its time. It keeps a credit in bytes: what recent
+// batches have saved, minus a charge for their work. It is safe for concurrent use, but may then lose an update.
 type payoff struct{ credit atomic.Int64 }
 
 // A record is worth looking at if that saves visitCost bytes on average. That is a few percent of the smallest keys.
 const (
 	visitCost = 4
-	triedPart = 16 // and compressing is worth a try if it saves this part
+	triedPart = 16 // compressing must save 1/triedPart of the input to be worthwhile
 	maxCredit = 256 << 10
 )
 

@@ -68,10 +68,10 @@ func TestCompressesBeforeItRefuses(t *testing.T) {
 	for mode, fit := range map[string]bool{"auto": true, "no": false} {
 		c := start(t, append(limited, "--value-compression", mode, "--value-compression-cpu-percent", "1")...).Dial(t)
 		if refused := load(c, 0, pages, page); (refused == 0) != fit {
-			t.Errorf("%s: %d of %d writes were refused", mode, refused, pages)
+			t.Errorf("%s: %d of %d writes were refused, want all to fit: %v", mode, refused, pages, fit)
 		}
 		if data := c.InfoInt("sigrun_data_bytes"); data > dataPeak {
-			t.Errorf("%s: the data takes %d bytes", mode, data)
+			t.Errorf("%s: the data takes %d bytes, want at most %d", mode, data, dataPeak)
 		}
 	}
 }
@@ -85,13 +85,13 @@ func TestCompressesBeforeItEvicts(t *testing.T) {
 	c.MustDo("CONFIG", "SET", "maxmemory", strconv.Itoa(limit))
 	testkit.Eventually(t, "the limit", func() bool { return c.InfoInt("sigrun_data_bytes") < limit })
 	if evicted := c.InfoInt("evicted_keys"); evicted > pages/10 {
-		t.Errorf("%d of %d keys were evicted", evicted, pages)
+		t.Errorf("%d of %d keys were evicted, want at most a tenth", evicted, pages)
 	}
 
 	noise := testkit.Noise(1, 5000)
 	refused := load(c, pages, 2*pages, func(int) string { return noise })
 	if data := c.InfoInt("sigrun_data_bytes"); refused > 0 || data > dataPeak {
-		t.Errorf("noise: %d writes were refused, and the data takes %d bytes", refused, data)
+		t.Errorf("noise: %d writes refused, %d bytes of data; want 0 and at most %d", refused, data, dataPeak)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestGapsAreClosed(t *testing.T) {
 	testkit.Eventually(t, "defragmentation", func() bool { return c.InfoInt("active_defrag_hits") > 0 })
 }
 
-// TestCompressesForALargeWrite has a module's command claim more than the margin above maxmemory.
+// TestCompressesForALargeWrite has a module's command reserve more than the margin above maxmemory.
 func TestCompressesForALargeWrite(t *testing.T) {
 	testkit.NeedModule(t, "bloom")
 	testkit.Long(t, "it fills a cache")
@@ -123,7 +123,7 @@ func TestCompressesForALargeWrite(t *testing.T) {
 	load(c, 0, 7000, page)
 	c.MustDo("CMS.INITBYDIM", "sketch", "7500000", "1")
 	if evicted := c.InfoInt("evicted_keys"); evicted > 700 {
-		t.Errorf("%d of 7000 keys were evicted", evicted)
+		t.Errorf("%d of 7000 keys were evicted, want at most 700", evicted)
 	}
 }
 
@@ -141,7 +141,7 @@ func TestLoadsFit(t *testing.T) {
 	expect := func(what string, c *testkit.Client) {
 		// The pages that the allocator has taken show the peak, because it returns them only after a second.
 		if mapped := c.InfoInt("sigrun_data_mapped_bytes"); mapped > limit*7/4 {
-			t.Errorf("%s takes %d bytes", what, mapped)
+			t.Errorf("%s takes %d bytes, want at most %d", what, mapped, limit*7/4)
 		}
 		if got := c.MustDo("DEBUG", "DIGEST").Text; got != digest {
 			t.Errorf("%s has the digest %s, want %s", what, got, digest)
@@ -197,18 +197,19 @@ func TestReadsOfHotValuesTakeLittleMemory(t *testing.T) {
 		before := c.MustDo("DBSIZE").Int()
 		for n := range keys {
 			c.Pipeline(repeated(reads, "GETBIT", "key:"+strconv.Itoa(n), "7")...)
-			if data := c.InfoInt("sigrun_data_bytes"); data > dataPeak+codec.MaxLength { // the reserve
-				t.Fatalf("%s: the data takes %d bytes", policy, data)
+			// codec.MaxLength is the reserve for keeping hot values decompressed.
+			if data := c.InfoInt("sigrun_data_bytes"); data > dataPeak+codec.MaxLength {
+				t.Fatalf("%s: the data takes %d bytes, want at most %d", policy, data, dataPeak+codec.MaxLength)
 			}
 			c.MustDo("SET", "key:999", "written")
 		}
 		if lost := before - c.MustDo("DBSIZE").Int(); lost > before/10 {
-			t.Errorf("%s: reads have evicted %d of %d keys", policy, lost, before)
+			t.Errorf("%s: reads have evicted %d of %d keys, want at most a tenth", policy, lost, before)
 		}
 	}
 }
 
-// One script can read all values between two looks at the free memory.
+// One script can read all values between two checks of the free memory.
 func TestReadsSpendTheFreeMemoryOnce(t *testing.T) {
 	const keys = 20
 	const script = "for i = 0, 19 do for _ = 1, 4 do redis.call('getbit', 'key:' .. i, 7) end end " +
@@ -222,7 +223,7 @@ func TestReadsSpendTheFreeMemoryOnce(t *testing.T) {
 		return c.InfoInt("sigrun_compressed_values") < keys
 	})
 	if data := c.MustDo("EVAL", script, "0").Int(); data > 16<<20 {
-		t.Errorf("the data takes %d bytes", data)
+		t.Errorf("the data takes %d bytes, want at most 16 MiB", data)
 	}
 }
 
@@ -235,6 +236,6 @@ func TestReadsOfLargeValuesGiveWay(t *testing.T) {
 	before := c.InfoInt("sigrun_yields")
 	c.Pipeline(repeated(expansion.OftenReads-1, "GETBIT", "bits", "7")...)
 	if c.InfoInt("sigrun_yields") == before {
-		t.Error("the reads have not ended their client's turn")
+		t.Error("sigrun_yields is unchanged, want the reads to yield to other clients")
 	}
 }

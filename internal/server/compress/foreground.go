@@ -11,16 +11,17 @@ import (
 	"sigrun/internal/sys/ledger"
 )
 
-// relief is what the writers at the limit know about each other's work.
+// relief is the shared state that decides whether, and for how long, writers compress values at maxmemory.
 type relief struct {
-	promise     payoff                   // of the batches that take values in use too
-	pausedUntil clock.Atomic[clock.Mono] // the promise has run out, and nobody tries again before then
+	promise     payoff                   // whether recent compressAll batches were worthwhile
+	pausedUntil clock.Atomic[clock.Mono] // the earliest retry after the credit has run out
 	gainedAt    clock.Atomic[clock.Mono] // when a batch has last saved memory
-	paidUntil   clock.Atomic[clock.Mono] // when the time that commands have spent will be within their share
-	lowest      atomic.Int64             // the fewest bytes in use since the limit was set
+	// paidUntil is when the time that commands have spent compressing will be back within 1/commandShare.
+	paidUntil clock.Atomic[clock.Mono]
+	lowest    atomic.Int64 // the fewest bytes in use since the limit was set
 }
 
-// reset forgets that compression has not paid.
+// reset restores the full credit and ends any pause, so that writers try compressing again.
 func (r *relief) reset() {
 	r.promise.credit.Store(maxCredit)
 	r.pausedUntil.Store(0)
@@ -32,7 +33,8 @@ func (r *relief) observe(used int64) {
 	}
 }
 
-// floor is the number of bytes from which memory counts as growth.
+// floor returns the memory use, in bytes, that writers must compress down to: limit, or the lowest use since the limit
+// was set if that is higher.
 func (r *relief) floor(used, limit int64) int64 {
 	r.observe(used)
 	return max(limit, r.lowest.Load())
@@ -45,13 +47,14 @@ func (r *relief) note(t tally, now clock.Mono) {
 	}
 }
 
-// gaining reports whether compression is making room right now.
+// gaining reports whether compression is freeing memory right now.
 func (r *relief) gaining() bool {
 	const lately = 10 * time.Millisecond
 	return r.promise.good() && clock.Real.Mono().Sub(r.gainedAt.Load()) < lately
 }
 
-// A search that does not pay is repeated with probeCredit, after a pause that keeps it to a hundredth of the time.
+// When compression stops being worthwhile, it pauses for pauseFactor times as long as it ran, up to maxPause. Then it
+// tries again with a credit of probeCredit bytes.
 const (
 	probeCredit = 4 << 10
 	pauseFactor = 100
@@ -66,9 +69,9 @@ func (r *relief) mayTry(now clock.Mono) bool {
 	return r.promise.good()
 }
 
-// A cache may evict instead of compressing, and should if its writers are too many for the cores. So its commands
-// compress for one part in commandShare of the time, after a burst that may run ahead of this by maxDebt: 20 seconds
-// on end. This is the generic cell rate algorithm.
+// A cache can evict instead of compressing, and should if its writers are too many for the cores. So its commands
+// compress for only 1/commandShare of the time, as enforced by the generic cell rate algorithm. maxDebt is the burst
+// tolerance, which allows 20 seconds of continuous compression.
 const (
 	commandShare = 4
 	maxDebt      = time.Minute
@@ -87,7 +90,7 @@ const catchUp = 10 * time.Millisecond
 // Reclaim is for a command that finds more than maxmemory in use. It compresses for about maxTime, and reports whether
 // that makes eviction or refusal needless. The owner of tx holds its worker lock and has no partition locked.
 //
-// Commands pay only for growth. What was there when maxmemory was lowered is left to the background.
+// Commands compress only to make up for growth. The excess from lowering maxmemory is left to the background worker.
 func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
 	r, limit, began := &c.relief, c.limit(), clock.Real.Mono()
 	if !r.mayTry(began) {
@@ -105,7 +108,7 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
 		return used <= goal && wasGaining
 	}
 	if !wasGaining {
-		goal = max(limit, min(goal, used-1)) // one batch has to prove that the background can do it
+		goal = max(limit, min(goal, used-1)) // force one batch, to test whether compression helps
 	}
 	gained := c.Shrink(tx, goal, maxTime)
 	c.Shrink(tx, goal+ledger.Overshoot(limit)/2, catchUp)
@@ -121,12 +124,12 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
 	return used <= goal+ledger.Overshoot(limit)
 }
 
-// MakeRoom is Reclaim for loaders and replicas. Once half of ledger.Overshoot is used up, the writer compresses
-// until it has made up for all that it added. But a replica must not fall behind for good, so this work has the same
-// share of the time as in the commands of a cache.
+// MakeRoom compresses values when a loader or a replica exceeds the memory limit. It normally works for about atMost.
+// Once half of ledger.Overshoot is used up, it continues until it has made up for all that the caller added. A replica
+// must not fall behind for good, so this extra work is limited to 1/commandShare of the time.
 //
-// It may take long, so it leaves the worker lock while it encodes. Otherwise INFO would wait for it, and all loops for
-// INFO.
+// It may take long, so it releases the worker lock while it encodes. Otherwise INFO would wait for that lock, and all
+// loops would wait for INFO.
 func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	r, limit := &c.relief, c.limit()
 	gained := c.shrink(tx, limit, atMost, tx.Locks.WithoutWorkerLock)
@@ -144,10 +147,11 @@ func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	}
 }
 
-// reclaimPeriod is the least time between two reports of gaps.
+// reclaimPeriod is the minimum time between the checks that reportFragmentation requests.
 const reclaimPeriod = 100 * time.Millisecond
 
-// reportFragmentation stands in for the server's periodic work, which begins only after the data has been loaded.
+// reportFragmentation asks the Reclaimer to check for fragmentation, at most once per reclaimPeriod. The server's
+// periodic work does that too, but begins only after the data has been loaded.
 func (c *Compressor) reportFragmentation() {
 	now := clock.Real.Mono()
 	if now >= c.reclaimAt.Load() {
@@ -169,8 +173,8 @@ func (c *Compressor) Shrink(tx *keyspace.Txn, goal int64, maxTime time.Duration)
 	return c.shrink(tx, goal, maxTime, func(encode func()) { encode() })
 }
 
-// shrink does the work of Shrink. It passes the encoding of each batch to unlocked, which may leave the worker lock for
-// it.
+// shrink compresses until at most goal bytes are in use; see Shrink. It runs the encoding of each batch through
+// unlocked, which may release the worker lock meanwhile.
 func (c *Compressor) shrink(tx *keyspace.Txn, goal int64, maxTime time.Duration, unlocked func(func())) (gained bool) {
 	if !c.enabled() || c.opt.Host.Meter.LimitedFor(tx) <= goal {
 		return false
@@ -185,7 +189,8 @@ func (c *Compressor) shrink(tx *keyspace.Txn, goal int64, maxTime time.Duration,
 		now = clock.Real.Mono()
 		r.note(result, now)
 		gained = gained || result.saved > 0
-		hasTime := !gained || now.Sub(began) < maxTime // the credit bounds a search in vain, to some milliseconds
+		// maxTime applies only once something was saved. A fruitless search runs out of credit within milliseconds.
+		hasTime := !gained || now.Sub(began) < maxTime
 		more = hasTime && r.promise.good() && c.opt.Host.Meter.LimitedFor(tx) > goal
 	}
 	if !r.promise.good() {

@@ -30,7 +30,7 @@ func TestWritersAreNotSlowedForGood(t *testing.T) {
 	}
 	burst, rest := firstRefusal.Round(time.Second), (worked - firstRefusal).Round(time.Second)
 	if burst != 20*time.Second || rest != (10*time.Minute-burst)/4 {
-		t.Errorf("they worked for %v, at first for %v on end", worked, firstRefusal)
+		t.Errorf("compressed for %v with a burst of %v, want a 20s burst, then 1/4 of the time", worked, firstRefusal)
 	}
 }
 
@@ -42,7 +42,7 @@ func TestSearchInVainPauses(t *testing.T) {
 		r.note(tally{visited: 256, gathered: 200, saved: 100}, 0)
 	}
 	if batches > 300 {
-		t.Errorf("one small value in 256 keys keeps the search going for %d batches", batches)
+		t.Errorf("a search with little gain ran for %d batches, want at most 300", batches)
 	}
 	r.pausedUntil.Store(10)
 	if r.mayTry(9) || !r.mayTry(10) {
@@ -84,11 +84,11 @@ func TestLoadsReportTheirGaps(t *testing.T) {
 	f.overfill()
 	f.Txn.MakeRoom(keyspace.RoomForLoad)
 	if f.frames() == 0 || reclaimer.checks != 1 {
-		t.Errorf("%d values were compressed, and the reclaimer has checked %d times", f.frames(), reclaimer.checks)
+		t.Errorf("%d values compressed, %d reclaimer checks; want some and 1", f.frames(), reclaimer.checks)
 	}
 }
 
-// The test never leaves its worker lock by itself, and the look of INFO needs that worker lock.
+// INFO needs every worker lock. The test never releases its own, so MakeRoom has to.
 func TestMakingRoomLetsOthersLook(t *testing.T) {
 	f := newFixture(t)
 	newLoadCompressor(f, new(countingReclaimer))

@@ -120,10 +120,10 @@ func TestObserversNoticeNothing(t *testing.T) {
 	c.MustDo("PUBLISH", "channel", "first")
 	message, err := observer.ReceiveAny()
 	if err != nil || !slices.Contains(message.Texts(), "first") {
-		t.Errorf("the first message is %v (%v)", message, err)
+		t.Errorf("the first message is %v (%v), want %q", message, err, "first")
 	}
 	if got := observer.Pipeline([]string{"MULTI"}, []string{"PING"}, []string{"EXEC"})[2]; len(got.Texts()) != 1 {
-		t.Errorf("EXEC after WATCH: %v", got)
+		t.Errorf("EXEC after WATCH = %v, want one reply", got)
 	}
 }
 

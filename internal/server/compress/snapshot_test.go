@@ -85,6 +85,6 @@ func TestAbortedSnapshotReleasesItsFrames(t *testing.T) {
 		snapshot.Abort()
 	})
 	if len(saved) > 0 || f.frames() > 0 {
-		t.Errorf("%d records were saved, and %d frames are left", len(saved), f.frames())
+		t.Errorf("%d records saved and %d frames left, want 0 and 0", len(saved), f.frames())
 	}
 }

@@ -14,7 +14,8 @@ import (
 //
 // It is safe for concurrent use.
 type trainer struct {
-	// retryUntil is the round of the sweep until which values get another try, because there is a new dictionary.
+	// retryUntil is the sweep round until which incompressible values are tried again, because there is a new
+	// dictionary.
 	retryUntil atomic.Uint64
 
 	mu sync.Mutex
@@ -25,16 +26,17 @@ type trainer struct {
 type schedule struct {
 	samples  [][]byte
 	sampled  int
-	wait     int // until it collects samples again
-	interval int // the last such wait
+	wait     int // bytes to compress before sampling starts again
+	interval int // the value from which wait counts down
 
-	seen, saved int64   // in the present window
-	usual       float64 // the part that the first window after the training saved; valid if windows > 0
-	windows     int
+	seen, saved int64 // bytes compressed and saved in the current window
+	// usual is the fraction of bytes saved in the first window after training. It is valid if windows > 0.
+	usual   float64
+	windows int
 }
 
 const (
-	maxSample = 32 << 10 // of one value; a dictionary helps little further on
+	maxSample = 32 << 10 // bytes sampled per value; a dictionary helps little beyond that
 
 	// A training costs as much as compressing 2 MB.
 	firstInterval  = 8 << 20
@@ -42,10 +44,11 @@ const (
 	maxInterval    = 512 << 20
 
 	window = 4 << 20
-	drift  = 0.1 // the change in the part saved that means other data
+	drift  = 0.1 // a larger change in the fraction saved triggers retraining
 )
 
-// note sees a batch after its commit, and reports whether the samples are complete.
+// note records a committed batch, taking samples from it if they are needed. It reports whether the samples are
+// complete.
 func (t *trainer) note(b *batch) (complete bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -88,8 +91,8 @@ func (t *trainer) full() bool {
 	return t.wait <= 0 && t.sampled >= codec.MostSamples
 }
 
-// take returns the samples if they are complete, or nil. With settle it makes do with fewer. The caller then calls
-// trained.
+// take returns the samples if they are complete, or nil. If settle is true, codec.LeastSamples bytes are enough. A
+// caller that gets samples must call trained afterwards.
 func (t *trainer) take(settle bool) [][]byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -101,7 +104,8 @@ func (t *trainer) take(settle bool) [][]byte {
 	return samples
 }
 
-// trained begins the wait for the next training. round is that of the sweep.
+// trained schedules the next training. adopted says whether the codec uses the new dictionary, and round is the current
+// sweep round.
 func (t *trainer) trained(adopted bool, round uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

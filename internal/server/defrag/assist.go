@@ -11,25 +11,25 @@ import (
 // stays at maxmemory, while the process grows to twice that. Compression has the same effect, because it moves values
 // to smaller size classes.
 //
-// Counting gaps against maxmemory would not help, since evicting scattered keys only turns data into more gaps. Nor can
-// the Reclaimer's goroutine keep up, even at full speed: it moves several bytes to free one, and all loops write.
+// Counting fragmentation against maxmemory would not help, since evicting scattered keys only creates more of it. Nor
+// can the Reclaimer's goroutine keep up, even at full speed: it moves several bytes to free one, and all loops write.
 //
-// So once the gaps exceed their limit, the writers assist, as goroutines assist Go's garbage collector. They do so
-// whatever the settings of defragmentation say. Idle pages and slack may each keep half of the limit: pages that are
-// about to be reused would cost a fault each, and nearly full slabs are expensive to empty.
+// So once fragmentation exceeds its limit, the writers assist, as goroutines assist Go's garbage collector. They do so
+// whatever the defragmentation settings say. Idle pages and slack may each keep half of the limit: pages that are about
+// to be reused would cost a fault each, and nearly full slabs are expensive to empty.
 
 // assists is the pass of defragmentation that the writers share. It is separate from the goroutine's pass, which may
 // wait for a slow command.
 type assists struct {
-	// mu comes after a worker lock and before a partition. Its holder never waits for a worker lock or for a stalled
-	// partition.
+	// mu is locked after a worker lock and before any partition. Its holder never waits for a worker lock, or for a
+	// partition that a slow command holds.
 	mu       sync.Mutex
 	pass     keyspace.Compaction
 	stubborn int64 // bytes of slack that the last pass failed to remove
 }
 
-// ReturnPages returns idle pages to the system while the gaps exceed limit bytes. It stops at the deadline.
-// It needs no worker lock.
+// ReturnPages returns idle pages to the OS while fragmentation exceeds limit bytes. It stops at the deadline. It needs
+// no worker lock.
 func (r *Reclaimer) ReturnPages(limit int64, deadline clock.Mono) {
 	excess := r.ks.Space().Idle() - max(limit-r.ks.Slack(), limit/2)
 	r.stats.Scavenged.Add(r.ks.Space().Scavenge(func(returned int64) bool {
@@ -37,8 +37,8 @@ func (r *Reclaimer) ReturnPages(limit int64, deadline clock.Mono) {
 	}))
 }
 
-// Defragment turns slack into idle pages while the gaps exceed limit bytes. It stops at the deadline.
-// The owner of tx holds its worker lock and has no partition locked.
+// Defragment compacts partly used slabs while fragmentation exceeds limit bytes. It stops at the deadline. The owner of
+// tx holds its worker lock and has no partition locked.
 func (r *Reclaimer) Defragment(tx *keyspace.Txn, limit int64, deadline clock.Mono) {
 	for more := true; more && clock.Real.Mono() < deadline; {
 		more = r.assist(tx, limit)
@@ -52,7 +52,7 @@ func (r *Reclaimer) assist(tx *keyspace.Txn, limit int64) bool {
 	defer a.mu.Unlock()
 	slack := r.ks.Slack()
 	a.stubborn = min(a.stubborn, slack)
-	// After a pass in vain, the next one waits for a good amount of new slack.
+	// After a pass that gained little, the next one waits for limit/4 bytes of new slack.
 	tolerated := max(limit-r.ks.Space().Idle(), limit/2, a.stubborn+limit/4)
 	if slack <= tolerated {
 		return false

@@ -1,9 +1,9 @@
 // Package defrag returns memory to the system after data has been deleted. It decides when
 // to work and how hard; packages keyspace and offheap do the work.
 //
-// Deleted data leaves two kinds of gaps. Slack is the free blocks in slabs that are still in
-// use. Defragmentation turns it into idle pages, which hold no block but are still resident.
-// Scavenging returns those to the system.
+// Deleted data leaves two kinds of fragmentation. Slack is the free blocks in slabs that are still in use.
+// Defragmentation turns it into idle pages, which hold no block but are still resident. Scavenging returns those to the
+// system.
 package defrag
 
 import (
@@ -36,27 +36,27 @@ type Reclaimer struct {
 
 	assists assists
 
-	// The rest belongs to the goroutine.
+	// Only the Reclaimer's goroutine uses the fields below.
 	workerLock *keyspace.WorkerLock
 	tx         *keyspace.Txn
 	churn      churn
 	slack      slackPolicy
 	idle       idlePolicy
 	pacer      thread.Pacer
-	percent    int64         // of a core that the present work may take
+	percent    int64         // the percentage of a core that the current work may use
 	purging    bool          // the present work is a purge, which ignores the settings
 	resumed    clock.Mono    // the end of the last pause
-	worked     time.Duration // since the end of the last cycle
+	worked     time.Duration // time worked since the end of the last cycle
 }
 
 // fullSpeed is the percentage of a core for work that cannot wait.
 const fullSpeed = 100
 
-// sliceBlocks is the budget of a slice: some ten microseconds.
+// sliceBlocks is how many blocks one defragmentation step may visit. That takes on the order of ten microseconds.
 const sliceBlocks = 96
 
-// Start returns a Reclaimer that follows the settings in cfg and counts its work in counts.
-// limit returns how many bytes of gaps the server tolerates at the moment. The caller holds no worker lock.
+// Start starts a Reclaimer that uses the settings in cfg and counts its work in counts. limit returns how many bytes of
+// fragmentation the server tolerates at the moment. The caller holds no worker lock.
 func Start(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim, limit func() int64) *Reclaimer {
 	r := newReclaimer(ks, cfg, counts, limit)
 	r.running.Go(r.run)
@@ -111,7 +111,7 @@ func (r *Reclaimer) usage() usage {
 		cutting: r.ks.Cutting()}
 }
 
-// reclaimDue does what the policies ask for.
+// reclaimDue defragments and returns idle pages to the OS, as far as slackPolicy and idlePolicy call for it.
 func (r *Reclaimer) reclaimDue() {
 	u := r.usage()
 	set := settingsOf(r.cfg).adjustedFor(u)
@@ -147,7 +147,7 @@ func (r *Reclaimer) purgeNow() {
 	}
 }
 
-// purgePart is the part of the data that slack must exceed for a purge to defragment.
+// purgePart sets when a purge defragments: only if slack exceeds 1/purgePart of the bytes in use.
 const purgePart = 32
 
 // defragment makes one pass over the keyspace, unless it is interrupted.
@@ -215,11 +215,11 @@ func (r *Reclaimer) interrupted() bool {
 	}
 }
 
-// maxRest keeps a rest short even if the work before it seemed long, as on a stalled machine.
+// maxRest caps the sleep between two cycles, because the work before it can seem very long on a stalled machine.
 const maxRest = 100 * time.Millisecond
 
-// pause comes between two slices. After active-defrag-cycle-us of work it ends the cycle, and rests for as long as
-// the percentage demands.
+// pause is called between two steps. After active-defrag-cycle-us of work it ends the cycle, and sleeps long enough to
+// use only r.percent of a core.
 func (r *Reclaimer) pause() (cycleEnded bool) {
 	r.worked += clock.Real.Mono().Sub(r.resumed)
 	cycleEnded = r.worked >= time.Duration(r.cfg.Int(config.ActiveDefragCycleUS))*time.Microsecond

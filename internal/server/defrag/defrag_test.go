@@ -45,10 +45,10 @@ func (r *Reclaimer) keysVisited() int64 { return r.stats.KeyHits.Load() + r.stat
 
 func TestUrgentPassEndsWithItsReason(t *testing.T) {
 	r := newFragmented(t)
-	r.percent = fullSpeed // as if there had been a maxmemory when it began
+	r.percent = fullSpeed // as if maxmemory had been set when the pass began
 	r.defragment()
 	if n := r.keysVisited(); n > keysLeft/10 {
-		t.Errorf("it has gone on for %d keys", n)
+		t.Errorf("the pass visited %d keys, want at most %d", n, keysLeft/10)
 	}
 }
 
@@ -58,12 +58,13 @@ func TestUrgentPassMakesWayForAPurge(t *testing.T) {
 	r.Purge(func() {})
 	r.defragment()
 	if n := r.keysVisited(); n > 0 {
-		t.Errorf("the purge has waited for %d keys", n)
+		t.Errorf("the pass visited %d keys while a purge waited, want 0", n)
 	}
 
-	r.purgeNow() // the settings do not stop it, nor does the next purge, whose signal is still there
+	// Neither the settings nor the still pending purge signal may interrupt the purge.
+	r.purgeNow()
 	if n := r.keysVisited(); n < keysLeft {
-		t.Errorf("the purge has visited only %d keys", n)
+		t.Errorf("the purge visited %d keys, want at least %d", n, keysLeft)
 	}
 }
 
@@ -75,7 +76,7 @@ func TestAssistsStopAtTheLimit(t *testing.T) {
 	r.Defragment(r.tx, limit, math.MaxInt64)
 	r.ReturnPages(limit, math.MaxInt64)
 	if fragmentation := r.ks.Slack() + r.ks.Space().Idle(); fragmentation > limit || fragmentation < limit/4 {
-		t.Errorf("%d bytes of gaps are left under a limit of %d", fragmentation, limit)
+		t.Errorf("fragmentation = %d bytes, want %d to %d", fragmentation, limit/4, limit)
 	}
 }
 
@@ -87,6 +88,6 @@ func TestAssistsGiveUpOnSlackThatStays(t *testing.T) {
 	before := r.keysVisited()
 	r.Defragment(r.tx, 1, math.MaxInt64)
 	if n := r.keysVisited() - before; n > 0 {
-		t.Errorf("%d keys were visited after a pass in vain", n)
+		t.Errorf("%d keys were visited after a pass without gain, want 0", n)
 	}
 }

@@ -129,7 +129,7 @@ var dataTypes = []dataType{
 func (r *rig) run(template, key string, n int) (replies string) {
 	size := n % 7 * 9
 	if n%97 == 96 {
-		size = 5000 // lies outside its record
+		size = 5000 // too large to be stored inline
 	}
 	number := strconv.Itoa(n)
 	template = strings.ReplaceAll(strings.ReplaceAll(template, "$k", key), "$n", number)
@@ -140,8 +140,8 @@ func (r *rig) run(template, key string, n int) (replies string) {
 }
 
 const (
-	modelKeys     = 12  // of each type; the first is large
-	modelElements = 700 // of a large value
+	modelKeys     = 12  // keys per type; the first is large
+	modelElements = 700 // elements in a large value
 )
 
 // contents is all that the keys of the model hold.
@@ -172,7 +172,7 @@ func (w *twins) run(template, key string, n int) {
 	if got, want := w.moving.run(template, key, n), w.model.run(template, key, n); got != want {
 		w.model.t.Fatalf("%s with %s and %d: got %q, want %q", template, key, n, got, want)
 	}
-	// Blocks between those of the value, so that its slabs become sparse later.
+	// Allocate filler blocks between the value's blocks, so that its slabs become sparse when they are freed.
 	h := w.moving.heapOf(key)
 	for range 8 {
 		r := h.Alloc(1+w.intn(32<<w.intn(8)), offheap.Transient)
@@ -180,12 +180,12 @@ func (w *twins) run(template, key string, n int) {
 	}
 }
 
-// turn is a random command, then a short slice.
+// turn runs a random command, and then a short defragmentation step.
 func (w *twins) turn() {
 	typ := dataTypes[w.intn(len(dataTypes))]
 	key, template := fmt.Sprint(typ.name, w.intn(modelKeys)*w.intn(2)), typ.add
 	switch dice := w.intn(100); {
-	case dice == 0: // what the value gets meanwhile comes from another heap
+	case dice == 0: // elements added under the other name come from another heap
 		template = "RENAME $k t$n;" + strings.ReplaceAll(typ.add, "$k", "t$n") + ";RENAME t$n $k"
 	case dice == 1 && !strings.HasSuffix(key, "0"):
 		template = "DEL $k"
@@ -201,7 +201,7 @@ func (w *twins) turn() {
 	w.moving.step(&w.pass, 1+w.intn(60))
 }
 
-// saveAndLoad takes a snapshot, with turns between its slices, and loads it.
+// saveAndLoad takes a snapshot, calling turn between its steps, and loads it.
 func (w *twins) saveAndLoad() *rig {
 	r := w.moving
 	o := snapshot.Options{Keyspace: r.Keyspace(), Header: rdb.Header{Version: rdb.Version}}
@@ -237,14 +237,14 @@ func TestDefragAgainstModel(t *testing.T) {
 		}
 		w.moving.check()
 		if want := w.model.contents(); !slices.Equal(w.saveAndLoad().contents(), want) {
-			t.Fatal("the snapshot differs from the data at its snapshot")
+			t.Fatal("the snapshot differs from the data at its start")
 		}
 		if !slices.Equal(w.moving.contents(), w.model.contents()) {
 			t.Fatal("the data differ from the model")
 		}
 	}
 	if moved := w.pass.Mover.Moved; moved < modelElements || !w.pass.Skipped {
-		t.Errorf("the test proves little: %d blocks moved, frozen values met: %v", moved, w.pass.Skipped)
+		t.Errorf("Moved = %d, Skipped = %v; want at least %d and true", moved, w.pass.Skipped, modelElements)
 	}
 }
 
@@ -296,14 +296,14 @@ func (r *rig) mustCompact() {
 		}
 		moved = pass.Mover.Moved - moved
 		if moved > 10*budget {
-			r.t.Fatalf("one slice moved %d blocks", moved)
+			r.t.Fatalf("one step moved %d blocks, want at most %d", moved, 10*budget)
 		}
 	}
 	r.withAll(func() { r.tx.Heap(keyspace.KeyOf([]byte(r.neighbours(1)[0]))).Trim() })
 	r.check()
 	// Each size class in use keeps a part of a page.
 	if after := ks.Slack(); after > before/8+64<<10 {
-		r.t.Errorf("%d of %d bytes of slack are left", after, before)
+		r.t.Errorf("%d of %d bytes of slack are left, want at most %d", after, before, before/8+64<<10)
 	}
 }
 
@@ -358,7 +358,7 @@ func TestDefragReachesStagedKeys(t *testing.T) {
 	r.withAll(func() { r.tx.Global().Replace(staging) })
 	for i := 0; i < len(keys); i += 4 {
 		if got := r.Do("GET", keys[i]); !strings.Contains(got, text(i)) {
-			t.Fatalf("key %s holds %q", keys[i], got)
+			t.Fatalf("key %s holds %q, want %q", keys[i], got, text(i))
 		}
 	}
 }

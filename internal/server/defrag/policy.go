@@ -10,24 +10,24 @@ import (
 // usage is the memory of the keyspace at one moment, in bytes.
 type usage struct {
 	used, slack, idle int64
-	limit             int64 // of slack and idle together
+	limit             int64 // the limit for slack plus idle
 	cutting           bool  // a snapshot runs
 }
 
-// settings are activedefrag and its relatives.
+// settings holds the activedefrag and active-defrag-* settings.
 type settings struct {
 	enabled                bool
 	ignoreBytes            int64
 	ignoreWhileChanging    int64 // takes the place of ignoreBytes while the data changes
-	lower, upper           int64 // slack, in percent of the bytes in use
-	minPercent, maxPercent int64 // of a core, at those two thresholds
+	lower, upper           int64 // slack thresholds, in percent of the bytes in use
+	minPercent, maxPercent int64 // percent of a core at the lower and upper threshold
 }
 
-// ignoreBytes is the waste that is not worth any work.
+// ignoreBytes is the default amount of slack below which defragmentation does not start.
 const ignoreBytes = 1 << 20
 
-// Data that keeps changing, such as a queue, fills its gaps and leaves new ones faster than a pass can close them.
-// So meanwhile more waste is ignored: so many bytes, but at most this part of maxmemory.
+// Data that keeps changing, such as a queue, reuses free blocks and frees others faster than a pass can compact them.
+// So while data changes, up to ignoreWhileChanging bytes of slack are ignored, but at most maxmemory/ignoredPart.
 const ignoreWhileChanging, ignoredPart = 32 << 20, 32
 
 // settingsOf reads the settings. Two of Valkey's defaults, "off" and "ignore 100 MB", count only if
@@ -52,7 +52,7 @@ func settingsOf(cfg *config.Store) settings {
 	return s
 }
 
-// adjustedFor returns the settings that apply at u. Slack beyond the limit is closed at full speed, whatever the
+// adjustedFor returns the settings that apply at u. Slack beyond u.limit is defragmented at full speed, whatever the
 // settings say, because the container was sized by that limit.
 func (s settings) adjustedFor(u usage) settings {
 	if u.slack < u.limit {
@@ -67,13 +67,13 @@ func (s settings) adjustedFor(u usage) settings {
 // churn tells from the size of the data whether it is changing.
 type churn struct {
 	used   int64
-	steady int // checks in a row that found this size
+	steady int // consecutive checks at which used was unchanged
 }
 
 // steadyChecks is how many checks must find the same size for the data to be at rest: half a second.
 const steadyChecks = 5
 
-// changing notes the bytes in use at a check.
+// changing records the bytes in use, and reports whether they have changed within the last steadyChecks calls.
 func (c *churn) changing(used int64) bool {
 	if used != c.used {
 		*c = churn{used: used}
@@ -86,12 +86,12 @@ func (c *churn) changing(used int64) bool {
 // pass whether another one can help.
 type slackPolicy struct {
 	stubborn int64 // bytes of slack that the last pass failed to remove
-	skipped  bool  // that pass skipped values, because a snapshot was saving them
-	followUp int64 // the effort of that pass, if it was fruitful
-	last     int64 // the highest effort since that pass
+	skipped  bool  // the last pass skipped values that a snapshot was saving
+	followUp int64 // the last pass's CPU percentage if it gained enough, else 0
+	last     int64 // the highest CPU percentage computed since the last pass
 }
 
-// fruitfulPart is the part of the slack that a pass must gain for another one to follow.
+// fruitfulPart sets when another pass follows: if the last one freed more than 1/fruitfulPart of the slack.
 const fruitfulPart = 8
 
 // effort is the percentage of a core that defragmentation should take now; 0 for none.
@@ -114,7 +114,7 @@ func (p *slackPolicy) effort(u usage, s settings) int64 {
 	return min(max(effort, p.followUp, s.minPercent), s.maxPercent)
 }
 
-// passed notes a complete pass that began at before and freed gained bytes of slabs.
+// passed records a complete pass that freed gained bytes of slabs. before is the usage at its start.
 func (p *slackPolicy) passed(before usage, gained int64, skipped bool) {
 	if gained > before.slack/fruitfulPart {
 		*p = slackPolicy{followUp: max(p.last, 1)}
@@ -123,21 +123,21 @@ func (p *slackPolicy) passed(before usage, gained int64, skipped bool) {
 	}
 }
 
-// idlePolicy decides when to scavenge. A page that is needed again costs a fault, so it
-// returns only as much as nobody has needed for a while.
+// idlePolicy decides when to return idle pages to the OS. Reusing a returned page costs a page fault, so it returns
+// only as many bytes as have stayed idle for a whole idleWindow.
 type idlePolicy struct {
 	defragmented bool       // a pass has just ended
-	since        clock.Mono // when the window began
-	least        int64      // the fewest idle bytes within it
+	since        clock.Mono // when the current idleWindow began
+	least        int64      // the fewest idle bytes in the current idleWindow
 }
 
 const (
 	idleWindow = 900 * time.Millisecond // just below the longest time between two checks
-	// Up to this part of the data may stay idle: values of varying sizes always leave gaps.
+	// Idle pages of up to 1/keptPart of the data size are kept: values of varying sizes always leave some.
 	keptPart = 8
 )
 
-// due is the number of bytes to return at monotonic time now.
+// due returns how many bytes of idle pages should go back to the OS now.
 func (p *idlePolicy) due(u usage, now clock.Mono) (n int64) {
 	p.least = min(p.least, u.idle)
 	switch {

@@ -33,7 +33,7 @@ func TestDataComesToRest(t *testing.T) {
 	for _, used := range []int64{mb, 2 * mb, mb} {
 		for check := 1; check <= 2*steadyChecks; check++ {
 			if got := c.changing(used); got != (check < steadyChecks) {
-				t.Errorf("check %d at %d bytes: changing is %v", check, used, got)
+				t.Errorf("check %d at %d bytes: changing = %v, want %v", check, used, got, !got)
 			}
 		}
 	}
@@ -73,7 +73,7 @@ func TestGapsBeyondTheLimitAreUrgent(t *testing.T) {
 		}
 		p.passed(c.u, 0, false)
 		if got := p.effort(c.u, off.adjustedFor(c.u)); got != 0 {
-			t.Errorf("%s: the effort after a pass in vain is %d", c.name, got)
+			t.Errorf("%s: effort after a pass without gain = %d, want 0", c.name, got)
 		}
 	}
 }

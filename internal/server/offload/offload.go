@@ -81,7 +81,8 @@ func (o *Offloader) Close() {
 	o.running.Wait()
 }
 
-// measure returns the current measurements, with the fixed memory as publish last estimated it. It takes no lock.
+// measure returns the current measurements. For the memory that cannot be offloaded, it uses the last estimate of
+// publish. It takes no lock.
 func (o *Offloader) measure() measurements {
 	maxMemory := cmp.Or(o.tier.Settings().MaxMemory, math.MaxInt64/2)
 	return measurements{
@@ -94,7 +95,8 @@ func (o *Offloader) measure() measurements {
 	}
 }
 
-// publish estimates the fixed memory anew, and passes the policy's decisions to the keyspace and to INFO.
+// publish re-estimates the memory that cannot be offloaded, and passes the policy's decisions to the keyspace and to
+// INFO.
 func (o *Offloader) publish() {
 	m := o.measure()
 	m.fixed = max(m.used-o.hand.Movable(), 0)

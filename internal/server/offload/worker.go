@@ -92,7 +92,9 @@ func (w *worker) step() (more bool) {
 func (w *worker) offload(batchSize int64) (more bool) {
 	w.fillBatch(w.hand.Gather, batchSize, batchSize)
 	if w.transfer.Bytes == 0 {
-		return true // each lap spares fewer values and corrects the estimate of the fixed memory, so retries end
+		// Try again. This terminates, because each lap of the CLOCK hand skips fewer values, and corrects the estimate
+		// of the memory that cannot be offloaded.
+		return true
 	}
 	return w.noteWrite(w.moveBatch())
 }
@@ -151,7 +153,8 @@ func (w *worker) fillBatch(gather gatherFunc, batchSize, limit int64) {
 	}
 }
 
-// advance moves the CLOCK hand over a few records. It returns a stall if slow commands hold all partitions.
+// advance moves the CLOCK hand over a few records. If slow commands hold all partitions, it returns an event to wait
+// for.
 func (w *worker) advance(gather gatherFunc, limit int64) (stall event.Event) {
 	lap := int(w.hand.Laps())
 	w.workerLock.Lock()
