@@ -29,15 +29,17 @@ type adaptiveTable struct {
 	volatile bool // only keys with an expiry may be evicted
 	size     int  // the bytes that count in Keyspace.Used
 
-	hand   uint64 // the scan position of the hand's bucket
-	unseen int    // how many of its records the hand has yet to pass; wholeBucket at first
+	hand uint64 // scan position of the bucket that the CLOCK hand is in
+	// unseen is the number of records in the hand's bucket that are still to be visited, or wholeBucket if the hand has
+	// just arrived there.
+	unseen int
 
 	converting bool
-	converted  uint64 // a scan position
+	converted  uint64 // scan position at which convertBucket continues
 
-	// These belong to the rotation.
-	steps  float64 // how many the table is due
-	hidden int     // the keys that were in hidden hash slots at its last turn
+	// Evictors update these fields as they go round the tables: see rotation.go.
+	steps  float64 // policy steps granted to the table and not yet taken
+	hidden int     // number of keys in hidden hash slots at the table's last turn
 }
 
 const wholeBucket = math.MaxInt
@@ -80,7 +82,8 @@ func (a *adaptiveTable) setSize(size int) {
 // PolicyBytes is the part of Used that an adaptive policy takes. It lies on the Go heap.
 func (ks *Keyspace) PolicyBytes() int64 { return ks.policyUsed.Load() }
 
-// restartAdaptive follows a change of the policy. All partitions are locked.
+// restartAdaptive resets the adaptive state of all tables after the eviction policy has changed. All partitions must be
+// locked.
 func (ks *Keyspace) restartAdaptive() {
 	for _, part := range ks.partitions {
 		for i := 0; ; i++ {
@@ -96,8 +99,8 @@ func (ks *Keyspace) restartAdaptive() {
 	}
 }
 
-// convertBucket makes the keys of the next bucket old. They get one hit, so that the keys in use have a lap of the hand
-// in which to be hit again.
+// convertBucket overwrites the previous policy's access bits in the next bucket with the state adaptive.Old. Each key
+// gets one hit, so that keys in use have one lap of the CLOCK hand in which to be hit again.
 func (a *adaptiveTable) convertBucket() {
 	var room [16]offheap.Ref
 	refs, next := a.tb.d.Scan(a.part.heap, a.converted, room[:0])
@@ -251,9 +254,9 @@ func (a *adaptiveTable) FindNew(hash uint64) (adaptive.Key, bool) {
 	return 0, false
 }
 
-// Next reads the hand's bucket anew each time, because the table changes between steps. It goes through the bucket
-// backwards, so that deleting a victim usually leaves the unseen records in their places. Now and then a key is passed
-// twice in a lap or not at all, which does no harm.
+// Next advances the CLOCK hand and returns the key under it, if any. It rereads the hand's bucket each time, because
+// the table changes between steps. It goes through the bucket backwards, so that deleting a victim usually does not
+// move the unseen records. Now and then a key is visited twice in a lap or not at all, which does no harm.
 func (a *adaptiveTable) Next() (k adaptive.Key, ok bool) {
 	var room [32]offheap.Ref
 	refs, next := a.tb.d.ScanSome(a.part.heap, a.hand, a.part.subtablesOf(a.ks, a.ks.hidden, false), room[:0])

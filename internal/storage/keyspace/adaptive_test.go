@@ -25,7 +25,8 @@ func newCache(t testing.TB, slotted bool, p eviction.Policy, keys int) *cacheFix
 	return c
 }
 
-// use reads the keys prefix+from to prefix+(to-1). It stores each missing one in two commands, and counts them.
+// use reads the keys prefix+from to prefix+(to-1), and returns the number of misses. It stores each missing key, gives
+// it an expiry in a second step, and evicts if the cache is full.
 func (c *cacheFixture) use(prefix string, from, to int) (misses int) {
 	for i := from; i < to; i++ {
 		k := KeyOf(fmt.Append(nil, prefix, i))
@@ -53,7 +54,7 @@ func TestAdaptiveResistsScans(t *testing.T) {
 		c.use("hot", 0, 1000)
 		c.use("scan", 0, 20_000)
 		if lost := c.use("hot", 0, 1000); lost > 10 {
-			t.Errorf("policy %d: a scan has evicted %d hot keys", p, lost)
+			t.Errorf("policy %d: a scan evicted %d hot keys, want at most 10", p, lost)
 		}
 	}
 }
@@ -71,7 +72,7 @@ func TestAdaptiveMovesMemoryBetweenTables(t *testing.T) {
 		c.use("scan", 500*round, 500*(round+1))
 	}
 	if misses > 25 {
-		t.Errorf("%d of the keys in use are missing", misses)
+		t.Errorf("%d of the keys in use are missing, want at most 25", misses)
 	}
 }
 
@@ -86,7 +87,7 @@ func TestAdaptiveEvictionIsBounded(t *testing.T) {
 		examined -= part.tables[0].adaptive.policy.NewKeys()
 	}
 	if examined > patience+1 {
-		t.Errorf("one eviction has examined %d keys", examined)
+		t.Errorf("one eviction examined %d keys, want at most %d", examined, patience+1)
 	}
 }
 
@@ -105,7 +106,7 @@ func TestAdaptiveSparesHiddenAndPersistentKeys(t *testing.T) {
 	for c.evictor.Evict(c.Txn, nil) > 0 {
 	}
 	if lost := c.use("{hidden}", 0, 1000) + c.use("{visible}", 0, 200); lost > 0 || c.Stats.Evicted != 300 {
-		t.Errorf("%d keys were evicted, %d of them wrongly", c.Stats.Evicted, lost)
+		t.Errorf("%d keys were evicted, %d of them wrongly; want 300 and 0", c.Stats.Evicted, lost)
 	}
 }
 
@@ -134,7 +135,8 @@ func TestAdaptiveBookkeeping(t *testing.T) {
 			func() { c.SetFrequency(key(), 9) },
 			func() { c.Select(n(2)) },
 		}
-		switchPolicy := func() { c.ks.SetPolicy(policies[n(len(policies))], 5, 10, 1) } // the Txn's clock lags behind
+		// switchPolicy leaves the Txn's eviction.Clock on the old policy.
+		switchPolicy := func() { c.ks.SetPolicy(policies[n(len(policies))], 5, 10, 1) }
 		rare := []func(){
 			switchPolicy, switchPolicy,
 			func() { c.advance(time.Duration(n(2000)) * time.Hour) },
@@ -195,7 +197,7 @@ func TestAdaptiveKeepsFreshKeysWithReusedNames(t *testing.T) {
 	}
 }
 
-// Each case takes 50 locks in a full cache. They must outlast the next 400 new keys.
+// Each case stores 50 keys that clients use as locks in a full cache. They must outlast the next 400 new keys.
 func TestAdaptiveKeepsTheNewestKeys(t *testing.T) {
 	const keys = 2000
 	eachLock := func(c *cacheFixture, use func(Key)) {
@@ -265,7 +267,7 @@ func TestAdaptiveSparesAVictimThatWasStoredAgain(t *testing.T) {
 	c.withKey("lock", c.wantHeld)
 }
 
-// Each case holds 40 locks, again and again, while 8 % of the cache turns over after each write to them.
+// Each case repeatedly renews 40 keys that clients use as locks, while 8 % of the cache turns over after each renewal.
 func TestAdaptiveKeepsTheLastWrittenTenth(t *testing.T) {
 	const keys, locks, turnover = 4000, 40, 320
 	extend := func(c *cacheFixture, k Key) { c.Expiry().Set(k, c.Now()+90_000) }
@@ -276,7 +278,7 @@ func TestAdaptiveKeepsTheLastWrittenTenth(t *testing.T) {
 	}
 	cases := map[string]struct {
 		db         int
-		prefix     string // of the other keys
+		prefix     string // prefix of the keys that are not locks
 		renew      func(*cacheFixture, Key)
 		shortLived int // keys that come and go meanwhile
 		converting bool

@@ -7,16 +7,17 @@ import (
 	"sigrun/internal/storage/keyspace/watch"
 )
 
-// Many parts of the server follow the keys. If each handler had to tell them, one of hundreds would forget. So the
-// operations of a Txn do it, in two steps, both with the key's partition locked.
+// Many parts of the server must be notified when a key changes. If each command handler had to do that, one of hundreds
+// would forget. So the operations of a Txn notify them, in two steps, both with the key's partition locked.
 //
-// beforeChange is for the readers that work on an earlier state of the data: a snapshot, an Instant, a paused search.
-// It shows them the old value while that still exists. It runs even if the command then changes nothing. Only a
-// snapshot can need a string, so edits of strings in place call shard.preserve directly.
+// beforeChange serves the readers of an earlier state of the data: a snapshot, a ReadView or a paused search. It shows
+// them the old value while it still exists, even if the command then changes nothing. Only a snapshot can need a
+// string, so in-place edits of strings call partition.preserve directly.
 //
-// changed is for those who only need to know the key: the Tracker, the Indexer, watchers and blocked clients. It may
-// run before the new value is in place, so the ones that read the value are only noted here, and act before the Txn
-// unlocks. It must follow beforeChange, because the Indexer is not offered a key that is already in the journal.
+// changed notifies the subscribers that only need the key: the Tracker, the Indexer, watchers and blocked clients. It
+// may run before the new value is in place, so subscribers that read the value are only queued here, and run before the
+// Txn unlocks. It must be called after beforeChange, which does not offer the Indexer a key that is already in the
+// journal.
 
 // beforeChange shows the record at l, which is about to change, to the readers that need its present value.
 func (l *location) beforeChange(t *Txn, k Key) {
@@ -109,7 +110,7 @@ func (t *Txn) Waits() *waitlist.View { return &t.waits }
 // WaitedFor returns the number of keys that have waiters. Any goroutine may call it.
 func (ks *Keyspace) WaitedFor() int64 { return ks.waiters.Keys() }
 
-// WaitedForEnd is WaitedFor for the waiters that also wake when their key is deleted.
+// WaitedForEnd returns the number of keys with a waiter that also wakes when the key is deleted.
 func (ks *Keyspace) WaitedForEnd() int64 { return ks.waiters.KeysWithGone() }
 
 func (t *Txn) className(k Key) (name string, exists bool) {

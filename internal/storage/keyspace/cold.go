@@ -32,24 +32,24 @@ func (t *Txn) Tiered() bool { return t.cold.tier != nil }
 
 // coldState is the part of a Txn that concerns cold values.
 type coldState struct {
-	tier   *Tier // nil without one
+	tier   *Tier // nil if there is no disk tier
 	wanted bool  // see Cold.Want
 	detach func(wait func())
 
-	copies      map[uint32]coldCopy // by the id of the handle
+	copies      map[uint32]coldCopy // in-memory copies of cold values, by tier.Handle.ID
 	copiedBytes int64
-	touched     []touchedKey // see TierSettings.Always
+	touched     []touchedKey // keys to offload at Unlock; see TierSettings.Always
 }
 
 type coldCopy struct {
 	heap    *offheap.Heap
 	record  offheap.Ref
-	counted bool // as a read
+	counted bool // a read of this copy has been reported to Tier.noteRead
 }
 
 // ColdError is the reply to a command that cannot get its cold values.
 type ColdError struct {
-	Err error // of the tier; nil if the values are too large together
+	Err error // the tier's read error; nil if the values together exceed the memory limit
 }
 
 // UnreadableReply begins the text of a ColdError that has an Err.
@@ -72,12 +72,12 @@ func IsColdError(err error) bool {
 // Unwrap returns Err.
 func (e *ColdError) Unwrap() error { return e.Err }
 
-// SetDetach says how the owner of the Txn lets others go on while it calls wait. By default it detaches, unless it
-// has locked all partitions.
+// SetDetach sets the function through which the Txn waits for the disk. detach must call wait, and can let other work
+// run meanwhile. By default the Txn releases its worker lock during the wait, unless it has locked all partitions.
 func (c Cold) SetDetach(detach func(wait func())) { c.t.cold.detach = detach }
 
-// Want says whether lookups return copies of cold values from now on, and returns the former setting. It frees the
-// copies so far. Mutate needs a copy whatever this setting is.
+// Want sets whether lookups return in-memory copies of cold values rather than their stubs, and returns the previous
+// setting. It frees the copies made so far. Mutate needs a copy regardless of this setting.
 func (c Cold) Want(values bool) (before bool) {
 	s := &c.t.cold
 	s.freeCopies()
@@ -85,11 +85,12 @@ func (c Cold) Want(values bool) (before bool) {
 	return before
 }
 
-// Needed reports whether the running command wants values, and any value is cold. The answer false holds for the
-// partitions that are locked, until they are unlocked.
+// Needed reports whether the running command wants values (see Want) and any value in the keyspace is cold. If it
+// returns false, no key in the locked partitions needs loading until they are unlocked.
 func (c Cold) Needed() bool { return c.t.cold.wanted && c.t.cold.tier.InUse() }
 
-// endCold precedes the unlocking of t's partitions.
+// endCold frees t's copies of cold values and applies TierSettings.Always. It runs just before t unlocks its
+// partitions.
 func (t *Txn) endCold() {
 	t.cold.freeCopies()
 	if len(t.cold.touched) > 0 {
@@ -113,7 +114,8 @@ func (s *coldState) freeCopies() {
 	s.copiedBytes = 0
 }
 
-// findCold is find for a key whose value is cold. It does not delete a key that has expired.
+// findCold looks k up, fills in l, and reports whether k exists and has a cold value. Unlike find, it never deletes an
+// expired key.
 func (t *Txn) findCold(k Key, l *location) bool {
 	l.part, l.tb = t.home(k)
 	l.d = l.tb.d.For(k.Hash)
@@ -121,8 +123,8 @@ func (t *Txn) findCold(k Key, l *location) bool {
 	return cold && (t.in(Import) || !t.Expiry().Hides(l.object()))
 }
 
-// Prepare makes the copies for those of the keys that are cold, so that their lookups cannot fail. A cache evicts a key
-// whose value is lost. The error is a *ColdError.
+// Prepare loads in-memory copies of the cold values of keys, so that looking them up cannot fail. If the disk has lost
+// a value, its key is evicted where the eviction policy allows it. The error is a *ColdError.
 func (c Cold) Prepare(keys []Key) error {
 	if len(keys) == 1 {
 		return c.copyAll(keys)
@@ -137,7 +139,8 @@ func (c Cold) Prepare(keys []Key) error {
 	return nil
 }
 
-// prepareSome is Prepare for the first n keys, whose values it reads together.
+// prepareSome loads the cold values of as many leading keys as fit into one batch of reads, and returns the number of
+// keys handled.
 func (c Cold) prepareSome(keys []Key) (n int, err error) {
 	f := c.newFetch(1)
 	n = c.Collect(&f, keys)
@@ -166,8 +169,8 @@ func (c Cold) copyAll(keys []Key) error {
 	return nil
 }
 
-// LoadKey makes the copy for k if its value is cold, so that k may be looked up until the command ends or unlocks. It
-// evicts nothing, and so earlier lookups stay valid. The error is a *ColdError.
+// LoadKey loads an in-memory copy of k's value if it is cold, so that k can be looked up until the command ends or
+// unlocks. It evicts nothing, so earlier lookups stay valid. The error is a *ColdError.
 func (c Cold) LoadKey(k Key) error {
 	var l location
 	if !c.t.Tiered() || !c.t.findCold(k, &l) {
@@ -178,7 +181,8 @@ func (c Cold) LoadKey(k Key) error {
 	return err
 }
 
-// RecallCopied recalls the values of those keys that have a copy. It reads nothing.
+// RecallCopied moves the cold values of keys back into memory if the Txn has already loaded copies of them. It does not
+// read the disk.
 func (c Cold) RecallCopied(keys []Key) {
 	var l location
 	for _, k := range keys {
@@ -188,8 +192,8 @@ func (c Cold) RecallCopied(keys []Key) {
 	}
 }
 
-// Load returns o, or a copy if o is cold. That is valid until Want, until the Txn unlocks, or until the key changes.
-// The error is a *ColdError.
+// Load returns o, or an in-memory copy if o is cold. The copy is valid until Want is called, the Txn unlocks, or the
+// key changes. The error is a *ColdError.
 func (c Cold) Load(o value.Object) (value.Object, error) {
 	if !o.Cold() {
 		return o, nil
@@ -201,8 +205,8 @@ func (c Cold) Load(o value.Object) (value.Object, error) {
 	return copied, nil
 }
 
-// Recall makes o plain if it is cold, and returns the result in its place. o is a value of the selected database. The
-// error is a *ColdError.
+// Recall moves o back into memory if it is cold, and returns the object to use instead of o. o must belong to the
+// selected database. The error is a *ColdError.
 func (c Cold) Recall(o value.Object) (value.Object, error) {
 	if !o.Cold() {
 		return o, nil
@@ -272,8 +276,9 @@ func (t *Txn) awaitValues(b *tier.Batch) {
 	}
 }
 
-// loaded returns the copy that Prepare or LoadKey has made of the cold value at l. A missing copy is a bug of the
-// command. Release builds make up for it by reading the value now. If that fails too, no answer would be true.
+// loaded returns the copy that Prepare or LoadKey has made of the cold value at l. A missing copy is a bug in the
+// command, from which release builds recover by reading the value now. If that read fails, loaded panics, because no
+// reply would be correct.
 func (l *location) loaded(t *Txn) value.Object {
 	if invariant.Enabled {
 		_, copied := t.cold.copies[l.object().Handle().ID]
@@ -285,7 +290,8 @@ func (l *location) loaded(t *Txn) value.Object {
 	return o
 }
 
-// readable returns the value at l as a lookup shows it.
+// readable returns the value at l. For a cold value it returns the loaded copy, or the stub if the command needs no
+// values.
 func (l *location) readable(t *Txn) value.Object {
 	if o := l.object(); !o.Cold() || !t.cold.wanted {
 		return o
@@ -293,7 +299,8 @@ func (l *location) readable(t *Txn) value.Object {
 	return l.loaded(t)
 }
 
-// readTiered is readable for a read that counts as a use of the value.
+// readTiered returns the value at l, as readable does, and records the read for the disk tier. A cold value that is
+// read repeatedly is moved back into memory.
 func (l *location) readTiered(t *Txn, k Key) value.Object {
 	stub := l.object()
 	if !stub.Cold() {
@@ -317,7 +324,7 @@ func (l *location) readTiered(t *Txn, k Key) value.Object {
 	return o
 }
 
-// recall makes the value at l plain, if it is cold. Its copy must exist.
+// recall moves the value at l back into memory if it is cold. Prepare or LoadKey must have loaded its copy.
 func (l *location) recall(t *Txn, k Key) {
 	if l.object().Cold() {
 		l.loaded(t)
@@ -325,8 +332,8 @@ func (l *location) recall(t *Txn, k Key) {
 	}
 }
 
-// recallIfCopied puts the copy of the value at l in the place of its stub, if there is such a copy. Objects of the copy
-// stay valid. It precedes each change of a key, so that no copy is ever out of date.
+// recallIfCopied replaces the stub at l with t's in-memory copy of the value, if there is one. Objects that refer to
+// the copy stay valid. It is called before each change of a key, so that no copy is ever out of date.
 func (l *location) recallIfCopied(t *Txn, k Key) {
 	if !l.object().Cold() {
 		return

@@ -11,28 +11,28 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A snapshot never reads a cold value with its partition locked. The walker and the writers put a copy of the record on
-// a pile, and retain its handle. The walker later reads all values of the pile in the order of the file, and recalls
-// none.
+// A snapshot never reads a cold value with its partition locked. The walker and the writers add a copy of the stub to a
+// backlog, and retain its handle. The walker later reads all values in the backlog in file order, and leaves them cold.
 //
-// A pile of all records would take as much memory as the keys. But the values of a random few lie far apart, and each
-// needs a read of its own. So the walker goes over the keys several times, and each pass takes the cold values in one
-// part of the file. The first pass saves the values in memory too. The last takes whatever is left, such as the values
-// that cleaning has moved.
+// A backlog of all stubs would take as much memory as the keys. But the values of a small random subset lie far apart
+// in the file, and each needs a separate read. So the walker makes several passes over the keys, and each pass saves
+// the cold values in one region of the file. The first pass also saves the values in memory. The last saves whatever is
+// left, such as values that the tier's compaction has moved.
 
 const (
 	maxPasses = 16
-	// pileBytesPerValue is about what a record with a short key takes while it is on the pile and being read.
+	// pileBytesPerValue is the approximate memory that a cold record with a short key takes while it is queued and
+	// read.
 	pileBytesPerValue = 40 + tier.ScanMemory
 )
 
 // UnreadableError says which key has kept a snapshot or a digest from being complete.
 type UnreadableError struct {
-	Key []byte // it is user data, and so not part of the text
+	Key []byte // left out of the error message, because it is user data
 	ColdError
 }
 
-// pileLimit is how many bytes a pile should take.
+// pileLimit returns the target size in bytes of a backlog of cold records that are waiting to be read.
 func (tr *Tier) pileLimit() int64 { return tr.store.Limits().ReadMemory }
 
 // passes returns how often a snapshot should go over the keys. tr may be nil.
@@ -47,7 +47,7 @@ func (tr *Tier) passes() int {
 // until its end.
 func (c *Snapshot) LeaveOutCold() { c.passes, c.withoutCold = 1, true }
 
-// leavesForLater reports whether a later pass takes o.
+// leavesForLater reports whether o is an unsaved cold value in a region of the tier's file that a later pass reads.
 func (c *Snapshot) leavesForLater(o value.Object) bool {
 	if c.pass == c.passes-1 || !o.Cold() || !c.needs(o.Rec) {
 		return false
@@ -55,15 +55,16 @@ func (c *Snapshot) leavesForLater(o value.Object) bool {
 	return c.ks.Tier.store.Part(o.Handle(), c.passes) > c.pass
 }
 
-// pileIsFull reports whether the walker should not wait for the end of its pass. That takes a writer which deletes many
-// keys, or a part of the file with many small values.
+// pileIsFull reports whether the backlog of cold records is so large that the walker should save it before the end of
+// the pass. This happens when a writer deletes many keys, or a region of the file holds many small values.
 func (c *Snapshot) pileIsFull() bool {
 	return c.ks.Tier != nil && c.piled.Load()*pileBytesPerValue > 2*c.ks.Tier.pileLimit()
 }
 
-// pile is blocks of Snapshot.cold. A record is known by a tag: the number of its block, and below that its offset.
+// pile holds the cold records that the walker has taken from Snapshot.cold. Each is identified by a tag, which has the
+// block's index in the high bits and the record's offset in the low bits.
 type pile struct {
-	heap   *offheap.Heap // for the plain copies
+	heap   *offheap.Heap // holds the temporary in-memory copies of the values
 	blocks []handoffBlock
 }
 
@@ -92,7 +93,7 @@ func (p *pile) all() iter.Seq2[uint64, value.Object] {
 	}
 }
 
-// saveCold reads and emits the values on the pile. It releases their handles even after Abort.
+// saveCold reads and emits the values of the records queued in c.cold. It releases their handles even after Abort.
 func (c *Snapshot) saveCold(put func([]byte)) {
 	p := pile{blocks: c.cold.take()}
 	if len(p.blocks) == 0 {
@@ -160,7 +161,7 @@ func (tr *Tier) unreadable(o value.Object, err error) *UnreadableError {
 	return &UnreadableError{bytes.Clone(o.Rec.Key()), ColdError{err}}
 }
 
-// withCopy calls use with a plain copy of the cold value o, whose handle has these bytes.
+// withCopy calls use with a temporary in-memory copy of the cold value o, built from the bytes read from the tier.
 func withCopy(o value.Object, stored []byte, use func(value.Object)) {
 	record := o.Load(stored)
 	defer value.FreeRecord(o.Heap, record)
@@ -181,8 +182,8 @@ func (db Database) EachCold(visit func(o value.Object)) {
 	}
 }
 
-// EachValue is Each for a caller that needs the content of the values. It gets a copy of each cold one, for the time of
-// the call. It waits for the disk, and stops at the first *UnreadableError.
+// EachValue is like Each, but reads cold values from the disk and passes visit a copy, which is valid only during the
+// call. It waits for the disk, and stops at the first *UnreadableError.
 func (db Database) EachValue(visit func(o value.Object)) (err error) {
 	tr := db.t.ks.Tier
 	var stubs []value.Object

@@ -12,32 +12,32 @@ import (
 // offheap.Mover, a slice at a time, while commands and snapshots go on. The zero value is a pass
 // that has not begun.
 //
-// A block may move whenever its partition is locked, because nobody keeps a Ref after unlocking a
-// partition. That includes this pass, which remembers only positions and keys, and the walker of a snapshot,
-// whose epoch bits move with the records. The exception is a frozen value. The snapshot knows it by its
-// blocks, so the pass skips it.
+// A block may move whenever its partition is locked, because nobody keeps a Ref after unlocking a partition. The
+// compaction itself remembers only positions and keys, and a snapshot's epoch bits move with the records. The exception
+// is a frozen value: the snapshot identifies it by its address, so the compaction skips it.
 //
-// The pass covers the tables of Stagings too, because compression leaves gaps in them.
+// The pass covers the tables of Stagings too, because compression fragments their memory.
 type Compaction struct {
 	Mover offheap.Mover
-	// KeysMoved and KeysStayed count keys by whether a block moved in their first slice.
+	// KeysMoved and KeysStayed count the keys for which a block was moved, and for which none was. Only the first slice
+	// of work on a large value counts.
 	KeysMoved, KeysStayed int64
 	// Skipped reports whether the pass met a frozen value.
 	Skipped bool
 
-	partitions []partitionCompaction // those that are not finished
+	partitions []partitionCompaction // progress in each unfinished partition
 	turn       int
 }
 
 // partitionCompaction is how far a pass has come in one partition.
 type partitionCompaction struct {
 	part  *partition
-	table int // for Keyspace.tableAt
+	table int // index of the current table, as passed to Keyspace.tableAt
 	pos   uint64
-	large []largeValue // to be finished before the table goes on
+	large []largeValue // values to finish before the table scan continues
 }
 
-// largeValue is a value that takes more than one slice.
+// largeValue is a value that takes more than one Step to defragment.
 type largeValue struct {
 	table  int
 	key    Key
@@ -55,8 +55,8 @@ func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 	return c.slice(t, budget)
 }
 
-// TryStep is Step for a caller that must not wait for a slow command, or for other worker locks. If the partition whose
-// turn it is is stalled, TryStep only passes the turn on.
+// TryStep is like Step, but never waits for a slow command or for other worker locks. If a slow command holds the next
+// partition, TryStep skips it for this round and reports stalled.
 func (c *Compaction) TryStep(t *Txn, budget int) (done, stalled bool) {
 	if t.Locks.LockPartitionUnlessStalled(c.nextPartition(t.ks).index).Exists() {
 		return false, true
@@ -64,7 +64,7 @@ func (c *Compaction) TryStep(t *Txn, budget int) (done, stalled bool) {
 	return c.slice(t, budget), false
 }
 
-// nextPartition passes the turn on, and returns the partition that has it now.
+// nextPartition advances to the next unfinished partition, round-robin, and returns it.
 func (c *Compaction) nextPartition(ks *Keyspace) *partition {
 	if len(c.partitions) == 0 {
 		for _, part := range ks.partitions {
@@ -75,7 +75,8 @@ func (c *Compaction) nextPartition(ks *Keyspace) *partition {
 	return c.partitions[c.turn].part
 }
 
-// slice works in the partition that has the turn, which t has locked, and unlocks it.
+// slice defragments about budget blocks of the current partition, which t has locked, and then unlocks it. It reports
+// whether the whole pass is complete.
 func (c *Compaction) slice(t *Txn, budget int) (done bool) {
 	s := &c.partitions[c.turn]
 	defer t.Unlock()
@@ -131,7 +132,8 @@ func (c *Compaction) resumeValue(ks *Keyspace, s *partitionCompaction) {
 	s.large = s.large[:last]
 }
 
-// value is o.Defrag unless o is frozen.
+// value defragments o from cursor on, and returns the next cursor, or nil when done. It skips a value that a snapshot
+// has frozen.
 func (c *Compaction) value(part *partition, o value.Object, cursor any) (next any) {
 	if part.frozenAt(o) != nil {
 		c.Skipped = true

@@ -13,47 +13,47 @@ import (
 // Compression is what a keyspace knows about its compressed values. Package server/compress decides when to compress,
 // and does it through a Sweep. Lookups expand the values that are changed in place or read often.
 //
-// Neither step changes what a key holds. So no snapshot, watcher, index or feed hears of them, and they keep
-// the record's access and epoch bits.
+// Compressing and expanding do not change a key's content. So no snapshot, watcher, index or feed is notified, and the
+// record keeps its access and epoch bits.
 //
 // It is safe for concurrent use.
 type Compression struct {
 	Codec     codec.Codec
 	Expansion expansion.Policy
 
-	turn      atomic.Uint64   // how many partitions the sweep has left behind
-	positions []sweepPosition // by partition, and guarded by its lock
+	turn      atomic.Uint64   // number of partitions that the sweep has finished or skipped, over all rounds
+	positions []sweepPosition // sweep position in each partition, guarded by that partition's lock
 }
 
 // Rounds is how often the sweep has passed all partitions. It grows by a fraction with each partition.
 func (c *Compression) Rounds() float64 { return float64(c.turn.Load()) / float64(len(c.positions)) }
 
-// Sweep takes part in the search for values to compress, which goes round and round. All Sweeps of a keyspace share one
-// position. They finish a partition before they start the next, so that the slabs of its plain values become free as a
-// whole. They never wait for a partition.
+// Sweep is one worker's handle on the continuous scan for values to compress. All Sweeps of a keyspace share one
+// position. They finish a partition before they start the next, so that whole slabs of uncompressed values become free.
+// They never wait for a partition.
 //
 // The zero value is ready. For Next and TryLock, the owner of t holds its worker lock and has no partition locked.
 type Sweep struct {
 	// Visited is the number of records and buckets that the last call of Next has looked at.
 	Visited int
-	// Skipped says that a busy partition or a frozen value has been passed over since that call began.
+	// Skipped reports whether a busy partition or a frozen value has been skipped since the last call of Next began.
 	Skipped bool
 
-	at   location // Next sets its partition, and Find the rest
+	at   location // current record; Next sets the partition, and Find the other fields
 	refs []offheap.Ref
 }
 
 type sweepPosition struct {
 	table  int
 	pos    uint64
-	record int // within the bucket, which may hold a dozen large values
+	record int // index of the next record in the bucket, which may hold a dozen large values
 }
 
-// sweepRecords is the most that one call of Next visits. That takes some ten microseconds.
+// sweepRecords limits the records and buckets that one call of Next visits, to about ten microseconds of work.
 const sweepRecords = 256
 
-// Next visits the next records of one partition, until visit returns false or there have been enough. table is for
-// Find.
+// Next visits the next records of one partition, until visit returns false or about sweepRecords have been visited.
+// visit gets the table's index, with which Find can look the key up again.
 func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) {
 	c := &t.ks.Compression
 	turn := c.turn.Load()
@@ -68,8 +68,8 @@ func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) 
 	}
 }
 
-// advance does the work of Next in a locked partition, from position p on. It reports whether it has come to the end of
-// the partition, and p is at the beginning again.
+// advance visits the next records of a locked partition, from position p on. It reports whether it has reached the end
+// of the partition, in which case it resets p.
 func (s *Sweep) advance(t *Txn, part *partition, p *sweepPosition, visit func(int, value.Object) bool) (ended bool) {
 	s.at.part, s.Visited = part, 0
 	for more := true; more && s.Visited < sweepRecords; {
@@ -94,7 +94,7 @@ func (s *Sweep) bucket(tb *table, p *sweepPosition, visit func(int, value.Object
 		o := part.object(s.refs[p.record])
 		p.record++
 		s.Visited++
-		if part.frozenAt(o) != nil { // the snapshot knows it by its blocks
+		if part.frozenAt(o) != nil { // a snapshot identifies a frozen value by its address
 			s.Skipped = true
 		} else if !visit(p.table, o) {
 			return false
@@ -108,10 +108,12 @@ func (s *Sweep) bucket(tb *table, p *sweepPosition, visit func(int, value.Object
 	return true
 }
 
-// lockTries is how often TryLock tries, which takes longer than a usual command holds a partition.
+// lockTries is the number of attempts that TryLock makes. Together they last longer than a typical command holds a
+// partition.
 const lockTries = 200
 
-// TryLock locks the partition that Next has visited, unless somebody holds it for longer. The caller unlocks t.
+// TryLock spins briefly to lock the partition that Next has visited, and reports whether it succeeded. If so, the
+// caller must unlock t.
 func (s *Sweep) TryLock(t *Txn) bool {
 	for range lockTries {
 		if t.Locks.TryLockOne(t.Locks.PartitionHash(s.at.part.index)) {
@@ -122,8 +124,8 @@ func (s *Sweep) TryLock(t *Txn) bool {
 	return false
 }
 
-// Find looks a key up again after TryLock. The key, and even the table, may be another one by now. ok is false if it is
-// absent or frozen.
+// Find looks a key up again after TryLock. Its value, and even the table, may have been replaced since Next. ok is
+// false if the key is absent or its value is frozen.
 func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
 	l := &s.at
 	l.tb = t.ks.tableAt(l.part, table)
@@ -137,11 +139,11 @@ func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
 	return l.object(), l.part.frozenAt(l.object()) == nil
 }
 
-// Replace stores f, a frame of its flat form, in the place of the value of k that Find has just returned.
+// Replace replaces the value of k, which Find has just returned, with f, its compressed form.
 func (s *Sweep) Replace(t *Txn, k Key, f codec.Frame) {
 	o := s.at.object()
 	invariant.Assert(s.at.part.frozenAt(o) == nil, "compressing a frozen value")
-	access := o.Rec.Access() // reshape counts as a use
+	access := o.Rec.Access() // restored below, because reshape updates the access bits
 	shape, stub := o.Compress(f)
 	o.Class().Free(o)
 	copy(s.at.reshape(t, k.B, shape), stub[:])

@@ -14,8 +14,8 @@ type position struct {
 	refs      []offheap.Ref
 }
 
-// scan visits the next buckets of tb, the table in the present partition, which is locked. After the last bucket it
-// moves to the next partition. want is for slottable.Table.ScanSome.
+// scan visits the next buckets of tb, a table of the locked partition part. After the last bucket it moves p to the
+// next partition. want selects the subtables to scan; nil means all.
 func (p *position) scan(part *partition, tb *table, want func(int) bool, buckets int, visit func(value.Object)) {
 	p.refs = p.refs[:0]
 	for range buckets {
@@ -61,7 +61,7 @@ func (c *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (
 			return true
 		}
 		if t.Locks.LockPartitionUnlessStalled(c.partition).Exists() {
-			return false // a later call goes on here
+			return false // the next call retries this partition
 		}
 		part := ks.partitions[c.partition]
 		hasKeys := part.tables[c.db].d.Len() > 0

@@ -38,7 +38,7 @@ func TestDatabaseCursorWhileTheTablesGrow(t *testing.T) {
 		}
 		t.Logf("slotted %v: %d visits were repeated while the keys grew to %d", slotted, repeated, written)
 		if repeated > stable/100 || written < stable*3/2 {
-			t.Error("too many repeats, or too little growth")
+			t.Errorf("%d repeats and %d keys, want <= %d and >= %d", repeated, written, stable/100, stable*3/2)
 		}
 	}
 }

@@ -19,8 +19,8 @@ func (t *Txn) Database() Database {
 	return Database{t}
 }
 
-// EachFor is Each for a caller that wants only the keys which match a glob pattern, or all if that is nil. It skips the
-// hash slots that cannot have any.
+// EachFor is like Each, but skips the hash slots in which no key can match the glob pattern, which may be nil. The
+// caller still has to match each key against the pattern.
 func (db Database) EachFor(pattern []byte, visit func(o value.Object)) {
 	if slot, ok := db.t.ks.slotOf(pattern); ok {
 		HashSlots(db).ScanRange(slot, slot, 0, math.MaxInt, visit)
@@ -35,7 +35,7 @@ func (db Database) Each(visit func(o value.Object)) {
 	var room [2][2 * eachBatch]offheap.Ref
 	for _, part := range db.t.ks.partitions {
 		d, visible := &part.tables[db.t.db].d, part.subtablesOf(db.t.ks, db.t.ks.hidden, false)
-		// The records of one batch are on their way from memory while the batch before is visited.
+		// Prefetch the records of one batch while visiting the previous batch.
 		arrived, coming := room[0][:0], room[1][:0]
 		for pos, more := uint64(0), true; more || len(arrived) > 0; arrived, coming = coming, arrived[:0] {
 			for more && len(coming) < eachBatch {
@@ -72,7 +72,7 @@ func (db Database) Len() (n int) {
 
 // Random returns a copy of a random key that has not expired; ok is false if there is none.
 func (db Database) Random(r *rng.Source) (key []byte, ok bool) {
-	for tries := 100; tries > 0; { // after that, settle for an expired key: all may have expired
+	for tries := 100; tries > 0; { // all keys may have expired, so eventually settle for an expired one
 		n := db.Len()
 		if n == 0 {
 			return nil, false
@@ -82,7 +82,7 @@ func (db Database) Random(r *rng.Source) (key []byte, ok bool) {
 		if db.t.Exists(KeyOf(key)) {
 			return key, true
 		}
-		if db.t.ks.keepDead.Load() { // otherwise Exists has just deleted it
+		if db.t.ks.keepDead.Load() { // otherwise Exists has just deleted the expired key
 			tries--
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// billions of databases are allowed, and cost what is used of them.
+// newBillions returns a keyspace with billions of databases, and a Txn. Only the databases in use cost memory.
 func newBillions(t *testing.T) (*Keyspace, *Txn) {
 	t.Helper()
 	ks, err := New(Options{Databases: 1<<31 - 1, Partitions: 8, Clock: clock.NewManual(1e15)})
@@ -34,7 +34,7 @@ func TestManyDatabases(t *testing.T) {
 	for _, db := range dbs {
 		tx.Select(db)
 		if tx.DB() != db {
-			t.Fatalf("database %d selected, not %d", tx.DB(), db)
+			t.Fatalf("DB = %d, want %d", tx.DB(), db)
 		}
 		tx.Locks.LockOne(k.Hash)
 		tx.Strings().Set(k, fmt.Appendf(nil, "%d", db), NoExpiry)
@@ -52,7 +52,7 @@ func TestManyDatabases(t *testing.T) {
 	}
 	for _, db := range dbs {
 		if got := value(db); got != fmt.Sprint(db) {
-			t.Errorf("database %d has %q", db, got)
+			t.Errorf("database %d has %q, want its own number", db, got)
 		}
 	}
 	tx.LockAll()
@@ -67,12 +67,12 @@ func TestManyDatabases(t *testing.T) {
 		}
 	}
 	if with != len(dbs) || !slices.IsSorted(ks.InUse()) {
-		t.Errorf("%d databases have keys, not %d", with, len(dbs))
+		t.Errorf("%d databases have keys, want %d; InUse = %v, want it sorted", with, len(dbs), ks.InUse())
 	}
-	tx.Global().Swap(1_000_000, 2_000_000) // the latter is new
+	tx.Global().Swap(1_000_000, 2_000_000) // the second database has not been used before
 	tx.Global().Flush(1<<31-2, false)
-	tx.Global().Flush(3_000_000, false) // was never used
-	tx.Select(4_000_000)                // is new while all partitions are locked
+	tx.Global().Flush(3_000_000, false) // a database that was never used
+	tx.Select(4_000_000)                // first use of a database while all partitions are locked
 	if n := tx.Database().Len(); n != 0 {
 		t.Errorf("a new database has %d keys", n)
 	}
@@ -87,7 +87,7 @@ func TestManyDatabases(t *testing.T) {
 	tx.LockAll()
 	tx.Global().Flush(-1, false)
 	if n := ks.Used(); n != 0 {
-		t.Errorf("%d bytes are left", n)
+		t.Errorf("Used after a flush = %d, want 0", n)
 	}
 	tx.Unlock()
 }
@@ -115,15 +115,15 @@ func TestFarWatch(t *testing.T) {
 		tx.Watch(&w, k)
 		s.do()
 		if got := w.Changed(tx); got != s.want {
-			t.Errorf("%s: changed is %v", s.name, got)
+			t.Errorf("%s: Changed = %v, want %v", s.name, got, s.want)
 		}
 		w.Unwatch()
 	}
 	tx.Global().Flush(-1, false)
 }
 
-// TestNewDatabases has several select new databases, touch near ones and enter
-// all partitions at the same time: the race detector looks on.
+// TestNewDatabases has several goroutines select new databases, use preallocated ones and lock all partitions at the
+// same time, for the race detector to check.
 func TestNewDatabases(t *testing.T) {
 	ks, tx := newBillions(t)
 	const each = 200

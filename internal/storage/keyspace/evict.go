@@ -27,7 +27,8 @@ import (
 
 // Evictor chooses and deletes the keys to evict. It is not safe for concurrent use.
 type Evictor struct {
-	// Stall is the slow command that has stopped the last call of Evict or AwaitCommands, if any.
+	// Stall exists if a slow command stopped the last call of Evict or AwaitCommands. It fires when that command
+	// releases the partition.
 	Stall event.Event
 
 	pool     eviction.Pool
@@ -35,20 +36,21 @@ type Evictor struct {
 	refs     []offheap.Ref
 	nextDB   int    // under a random policy, the databases take turns
 	nextHash uint64 // selects the bucket of the next sample
-	sampled  int    // keys of each database that were sampled, less maxmemory-samples for each eviction
+	// sampled is the number of keys per database sampled in advance. Each eviction uses up maxmemory-samples of them.
+	sampled  int
 	sizes    partitionSizes
 	rotation rotation
 }
 
-// NewEvictor returns an evictor for one owner.
+// NewEvictor returns an Evictor for use by one goroutine at a time.
 func NewEvictor() *Evictor { return &Evictor{random: rng.NewRandom()} }
 
 // Hashes is a set of keys by their Key.Hash, in all databases.
 type Hashes map[uint64]bool
 
-// Evict deletes one key as the policy says. It returns the bytes freed, including those in indexes,
-// or 0 if no key may be evicted or Stall exists. It spares the keys in except, which may be nil. The
-// owner of t holds its worker lock and has no partition locked.
+// Evict deletes one key, chosen by the eviction policy. It returns the bytes freed, including those in indexes, or 0 if
+// no key can be evicted or a slow command is in the way (see Stall). It spares the keys in except, which may be nil.
+// The caller holds its worker lock and has no partition locked.
 func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	p, samples := t.ks.Policy(), t.ks.policy.Samples()
 	defer t.selectSlot(t.db)
@@ -82,8 +84,8 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	return 0
 }
 
-// AwaitCommands lets the commands finish that have partitions locked now, and reports whether they have. Otherwise one
-// of them is slow, and Stall exists. The owner of t holds its worker lock and has no partition locked.
+// AwaitCommands waits for in-flight commands by locking each partition in turn. If a slow command holds one, it returns
+// false, and e.Stall fires when that command ends. The caller holds its worker lock and has no partition locked.
 func (e *Evictor) AwaitCommands(t *Txn) bool {
 	e.Stall = event.Event{}
 	for _, part := range t.ks.partitions {
@@ -95,7 +97,7 @@ func (e *Evictor) AwaitCommands(t *Txn) bool {
 	return true
 }
 
-// lock locks sh and reports true, unless this or an earlier partition was stalled.
+// lock locks part and returns true, unless a slow command holds it or e.Stall is already set.
 func (e *Evictor) lock(t *Txn, part *partition) bool {
 	if !e.Stall.Exists() {
 		e.Stall = t.Locks.LockPartitionUnlessStalled(part.index)
@@ -120,7 +122,8 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 		return 0
 	}
 	before := l.part.heap.Used()
-	later := int64(0) // what the trash will free counts now, or the caller would evict further keys for it
+	// Count the bytes that will be freed in the background, or the caller would evict more keys to make up for them.
+	later := int64(0)
 	if o := l.object(); lazily(o) {
 		later = int64(o.Class().Outside(o))
 	}
@@ -128,8 +131,8 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	return before - l.part.heap.Used() + later
 }
 
-// sample offers some keys of each database to the pool, or just one key under a random policy. It reports whether there
-// were any, and fails at a stall.
+// sample offers some keys of each database to the pool, or just one key under a random policy. It returns false if it
+// finds no key, or meets a partition that a slow command holds.
 func (e *Evictor) sample(t *Txn, p eviction.Policy) bool {
 	if p.Adaptive() {
 		return e.rotate(t, p)
@@ -218,7 +221,7 @@ func (e *Evictor) samplePartition(t *Txn, p eviction.Policy, part *partition, po
 // partitionSizes picks partitions in proportion to the size of their records. In a cluster, hash tags can fill the
 // partitions unevenly, and the keys of a small partition must not be sampled more often than others.
 type partitionSizes struct {
-	ends   []uint64 // the bytes of all partitions up to and including each one
+	ends   []uint64 // running total of the record bytes, indexed by partition
 	picks  int      // how many more picks may use ends
 	second int64    // the Unix time at which ends was measured
 }
@@ -262,7 +265,8 @@ func (ks *Keyspace) Policy() eviction.Policy { return ks.policy.Policy() }
 // Access interprets the access bits of records, as of t's frozen time.
 func (t *Txn) Access() *eviction.Clock { return &t.access }
 
-// renew notes a change of k, under an LRM policy. A key that is being created is new anyway.
+// renew resets the idle time of k when it is modified under an LRM policy. A key that is still being created needs no
+// reset.
 func (t *Txn) renew(k Key) {
 	if o, exists := t.LookupRaw(k); exists {
 		t.access.SetIdle(o.Rec, 0)

@@ -19,7 +19,7 @@ func TestPartitionsFrom(t *testing.T) {
 		split, _ := slices.BinarySearch(partitions, first)
 		got := slices.Collect(set.dbs.Load()[0].partitionsFrom(first))
 		if !slices.Equal(got, slices.Concat(partitions[split:], partitions[:split])) {
-			t.Fatalf("from partition %d: %v", first, got)
+			t.Fatalf("partitionsFrom(%d) = %v, want %v and then %v", first, got, partitions[split:], partitions[:split])
 		}
 	}
 }
@@ -50,7 +50,7 @@ func TestEvictorLocksOnlyPartitionsWithEvictableKeys(t *testing.T) {
 	f.stallOthers(k)
 	first, second := e.Evict(f.Txn, nil), e.Evict(f.Txn, nil)
 	if first == 0 || second != 0 || e.Stall.Exists() {
-		t.Errorf("evicted %d and %d bytes; locked another partition: %v", first, second, e.Stall.Exists())
+		t.Errorf("evicted %d and %d bytes, stalled = %v; want > 0, 0 and false", first, second, e.Stall.Exists())
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A key is gone for clients from the moment it expires, but deleting it takes its partition. A timer or a heap entry
-// for each key would cost memory, and time on every write. So a key is deleted when it is found to have expired:
+// A key is gone for clients from the moment it expires, but deleting it needs its partition's lock. A timer or a heap
+// entry for each key would cost memory, and time on every write. So a key is deleted when it is found to have expired:
 //
 //   - Every lookup compares the expiry with the Txn's time (Txn.find). That time is frozen, so no key expires in the
 //     middle of a command.
@@ -56,8 +56,8 @@ func (e Expiry) Hides(o value.Object) bool {
 	return o.Rec.HasExpiry() && o.Rec.Expiry() < t.now && !(t.in(Replay) && t.ks.keepDead.Load())
 }
 
-// Due returns when k or the first part of its value expires. ok is false
-// if nothing does. t has locked the partition of k.
+// Due returns the earliest expiry time of k and of the parts of its value, such as hash fields. ok is false if nothing
+// expires. t has locked the partition of k.
 func (e Expiry) Due(k Key) (ms clock.UnixMilli, ok bool) {
 	t := e.t
 	ms = math.MaxInt64
@@ -78,7 +78,8 @@ func (e Expiry) Past(ms clock.UnixMilli) bool {
 	return ms <= t.now && !t.in(Import) && !t.ks.keepDead.Load()
 }
 
-// Horizon returns a time. t treats the parts of values that expire before it as absent.
+// Horizon returns the cutoff time for parts of values, such as hash fields: t treats those that expire before it as
+// absent.
 func (e Expiry) Horizon() clock.UnixMilli {
 	t := e.t
 	if t.in(Import) || t.in(Replay) && t.ks.keepDead.Load() {
@@ -111,7 +112,7 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 		return true
 	}
 	here, mode := t.db, t.mode
-	t.mode |= NoTouch // expiring a field is no use of its key
+	t.mode |= NoTouch // expiring a field does not count as an access to its key
 	defer func() { t.db, t.mode = here, mode }()
 	s.volatile = false
 	for n := t.ks.dbs * len(t.ks.partitions); n > 0; {
@@ -158,7 +159,7 @@ func (s *Sweeper) advance(ks *Keyspace, n int) {
 func (s *Sweeper) segment(t *Txn) (last bool) {
 	part := t.ks.partitions[s.partition]
 	if t.Locks.LockPartitionUnlessStalled(part.index).Exists() {
-		s.volatile = true // the next round looks again
+		s.volatile = true // the partition may have keys with an expiry, so ask for another round
 		return true
 	}
 	defer t.Unlock()
@@ -173,12 +174,12 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 	s.refs, next = d.Expired(part.heap, s.pos, t.now-1, due, s.refs[:0])
 	left := sweepParts
 	for _, r := range s.refs {
-		s.key = append(s.key[:0], dict.At(part.heap, r).Key()...) // the Observer needs it after the record is freed
+		s.key = append(s.key[:0], dict.At(part.heap, r).Key()...) // copy the key: the Observer runs after the free
 		if t.Hidden(s.key) {
 			break // a segment belongs to one hash slot, so its other keys are hidden too
 		}
 		k := KeyOf(s.key)
-		if !t.Exists(k) { // the lookup has deleted it; otherwise only parts of its value are due
+		if !t.Exists(k) { // the lookup deletes an expired key; if k survives, only some of its fields are due
 			continue
 		}
 		left -= s.parts.expire(t, k, left)
@@ -190,10 +191,11 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 	return next == 0
 }
 
-// sweepParts is how many parts of values are deleted while a partition is held.
+// sweepParts is about how many expired parts of values, such as hash fields, are deleted per hold of a partition's
+// lock.
 const sweepParts = 512
 
-// parts holds copies of the deleted parts of a value.
+// parts is a list of byte strings copied into one buffer, such as the names of deleted hash fields or keys.
 type parts struct {
 	bytes []byte
 	ends  []int
@@ -216,10 +218,11 @@ func (p *parts) list() [][]byte {
 	return p.views
 }
 
-// expire deletes about n of the parts of k's value that have expired, and returns
-// how many. The key goes with the last part.
+// expire deletes about n expired parts of k's value, such as hash fields, and returns how many. It deletes the key if
+// no part is left.
 func (p *parts) expire(t *Txn, k Key, n int) int {
-	if o, ok := t.LookupRaw(k); !ok || o.Rec.Kind() != dict.KindTimed { // before Mutate, which takes no cold value
+	// Check the kind first, because Mutate must not meet a cold value that has not been loaded.
+	if o, ok := t.LookupRaw(k); !ok || o.Rec.Kind() != dict.KindTimed {
 		return 0
 	}
 	m, ok := t.Mutate(k)

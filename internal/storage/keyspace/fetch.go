@@ -40,8 +40,8 @@ func (c Cold) Collect(f *Fetch, keys []Key) (n int) {
 	return n
 }
 
-// Length returns the length in bytes of the cold values of the keys. With seen, it leaves out the values that are in
-// there, and adds the others. The partitions of the keys are locked.
+// Length returns the total length in bytes of the cold values of keys, whose partitions must be locked. If seen is not
+// nil, Length skips the values whose handle IDs are in it, and adds the IDs of the others.
 func (c Cold) Length(keys []Key, seen map[uint32]bool) (bytes int64) {
 	var l location
 	for _, k := range keys {
@@ -61,7 +61,7 @@ func (c Cold) Fits(bytes int64) bool {
 	return c.t.in(Replay) || bytes <= c.t.cold.tier.settings.Load().CommandMemory
 }
 
-// ForPipeline returns f with the lower limit for the requests that follow the first one.
+// ForPipeline returns f with the lower size limit that applies to read-ahead for the later requests of a pipeline.
 func (f Fetch) ForPipeline() Fetch { return Fetch{f.batch, f.limit * requestDivisor / pipelineDivisor} }
 
 // Empty reports whether f has no values.
@@ -82,7 +82,7 @@ func (f Fetch) Queue() event.Event { return f.batch.Queue() }
 // Wait reads the values ahead of all queued ones, and returns when f is done.
 func (f Fetch) Wait() { f.batch.Wait() }
 
-// Retain postpones the effect of Release until it has been called once more.
+// Retain adds a reference to f's values, so that freeing them takes one more call of Release.
 func (f Fetch) Retain() { f.batch.Retain() }
 
 // Release gives up the values, whether they have arrived or not.

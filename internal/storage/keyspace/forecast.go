@@ -8,14 +8,14 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A Txn shows Keyspace.Forecast what clients do to the keys in its sample. Evictions and expiries are left out, because
-// each miniature has its own. A change is announced before the new value is in place (change.go), so the Txn only lists
-// the key then, and reports the value just before it unlocks.
+// A Txn reports to Keyspace.Forecast what clients do to the sampled keys. Evictions and expiries are left out, because
+// each of the forecast's simulated caches makes its own. A change is announced before the new value is in place
+// (change.go), so the Txn only records the key then, and reports the value just before it unlocks.
 
 // sampling is a Txn's state for the Forecast.
 type sampling struct {
 	written []sampledKey
-	// The arguments of the current call lie here, so that they need no allocation.
+	// These fields hold the arguments of the current call to the Forecast, to avoid allocations.
 	access forecast.Access
 	value  sampledValue
 }
@@ -56,11 +56,11 @@ func (t *Txn) sampleChange(k Key, gone bool) {
 	}
 }
 
-// maxWritten bounds the list of changed keys during a long script or transaction. The miniatures learn of further keys
-// when those are read.
+// maxWritten bounds the list of changed keys during a long script or transaction. The Forecast learns of further keys
+// when they are read.
 const maxWritten = 1024
 
-// sampleWrites reports the listed keys. Their partitions are still locked.
+// sampleWrites reports the sampled keys that t has written to the Forecast. Their partitions are still locked.
 func (t *Txn) sampleWrites() {
 	for _, k := range t.sampling.written {
 		if a := t.sampledAccess(k); a != nil && a.Value != nil {
@@ -91,5 +91,6 @@ func (t *Txn) sampledAccess(k sampledKey) *forecast.Access {
 	return &s.access
 }
 
-// hasHash ignores the spare bits, which change when a Slotted keyspace is opened in the same process: see KeyOf.
+// hasHash reports whether the key of rec has the given hash. It ignores the spare bits, which change when a Slotted
+// keyspace is opened in the same process: see KeyOf.
 func hasHash(rec dict.Rec, hash uint64) bool { return (dict.Hash(rec.Key())^hash)>>dict.SpareBits == 0 }

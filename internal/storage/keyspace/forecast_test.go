@@ -17,8 +17,8 @@ import (
 // forecastLoad is a cache's traffic. Rarer keys have larger values, and a tenth of the reads are of one absent key.
 type forecastLoad struct {
 	policy  eviction.Policy
-	ttl     time.Duration // there are 100 requests in a second
-	deletes float64       // the share of the requests
+	ttl     time.Duration // time to live of the keys; the load makes 100 requests per second
+	deletes float64       // share of the requests that delete a key
 }
 
 // run returns the forecast of a cache of limit bytes after the load.
@@ -98,6 +98,6 @@ func TestForecastForgetsReplacedKeys(t *testing.T) {
 	c.Global().Replace(s)
 	s.Discard()
 	if _, hasKeys := c.ks.Forecast.MeanSize(); hasKeys {
-		t.Error("the miniatures still have the old keys")
+		t.Error("the forecast still has the old keys after Replace")
 	}
 }

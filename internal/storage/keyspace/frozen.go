@@ -18,18 +18,17 @@ import (
 // A table marks the elements that are still unsaved (see dict.Freeze). A writer saves such an
 // element into buf before changing it. The walker saves the others and emits both, in any order.
 //
-// A row, such as a list, preserves its own old content, in order, while it changes (see
-// value.Saving). Only the walker saves it.
+// An ordered value, such as a list, preserves its own old content, in order, while it changes (see value.Saving). Only
+// the walker saves it.
 //
 // A long string is pinned (see offheap.Pin), and the walker saves it without locking its partition.
 //
-// If a table or row is deleted meanwhile, the walker takes it over and frees it once it is saved.
+// If a table or an ordered value is deleted while frozen, the walker takes it over and frees it once it is saved.
 //
-// In an RDB file the bytes of a value must be contiguous. So while one value is being saved, the
-// records that writers hand over stay in memory. So do the elements of a table that change before
-// its turn. This takes at most what the changed records and elements took at the snapshot; a tighter
-// bound would make writers wait for the disk. A value that is saved as commands need not be
-// contiguous.
+// In an RDB file the bytes of a value must be contiguous. So while one value is being saved, the records that writers
+// hand over stay in memory. So do the changed elements of frozen tables that are still queued. This takes at most the
+// memory that the changed records and elements took at the start of the snapshot; a tighter bound would make writers
+// wait for the disk. A value that is saved as commands need not be contiguous.
 
 // freezeFrom is the number of elements from which a table is saved in slices instead of at once.
 // For values with ordered parts the threshold is value.FreezeFrom.
@@ -42,22 +41,22 @@ type frozen struct {
 	kind       dict.Kind
 	word       uint64
 	structure  unsafe.Pointer
-	home       atomic.Pointer[partition] // the partition that holds it; a rename changes this
+	home       atomic.Pointer[partition] // the partition that holds the value; RENAME may change it
 	key        []byte
 	head, tail []byte // the bytes before and after the elements or parts
-	typ        byte   // for Saver.Elements
-	orphaned   bool   // no record holds it any more; guarded by the lock of home
+	typ        byte   // RDB type, passed to Saver.Elements
+	orphaned   bool   // no record refers to the value any more; guarded by the lock of home
 
-	row   value.Saving // nil for a table
-	table *dict.Dict   // nil for a row
-	buf   []byte       // elements that writers saved; guarded like orphaned
+	row   value.Saving // set only for an ordered value, such as a list
+	table *dict.Dict   // set only for a hash table
+	buf   []byte       // elements that writers have saved; guarded by the lock of home
 
-	text []byte // nil unless it is a string
+	text []byte // set only for a string
 	pin  offheap.Pin
 }
 
-// freeze queues o to be saved in slices if it is large enough, and reports whether it did. The
-// caller has locked sh and set o's epoch bit.
+// freeze queues o to be saved in slices if it is large enough, and reports whether it did. The caller has locked part
+// and set o's epoch bit.
 func (c *Snapshot) freeze(part *partition, db int, o value.Object) bool {
 	if o.Rec.Kind() == dict.KindBlob && !o.Rec.HasStub() {
 		return c.freezeText(db, o)
@@ -78,7 +77,7 @@ func (c *Snapshot) freeze(part *partition, db int, o value.Object) bool {
 // pinFrom is the length in bytes from which a string is pinned rather than copied.
 const pinFrom = 256 << 10
 
-// freezeText is freeze for a string.
+// freezeText pins the string o and queues it to be saved in slices, if it is long enough. It reports whether it did.
 func (c *Snapshot) freezeText(db int, o value.Object) bool {
 	text := o.Bytes()
 	if len(text) < pinFrom {
@@ -99,8 +98,8 @@ func (c *Snapshot) enqueue(f *frozen) {
 	c.frozen = append(c.frozen, f)
 }
 
-// begin starts saving o in slices. It returns the row or the table, and the number of elements.
-// That is negative for a row, and 0 if o is better saved at once.
+// begin prepares o to be saved in slices. For a hash table it returns the table and its number of elements. For an
+// ordered value it returns a value.Saving and n = -1. n is 0 if o is better saved at once.
 func begin(o value.Object) (row value.Saving, table *dict.Dict, n int) {
 	if class := o.Class(); class.Freeze != nil {
 		row = class.Freeze(o)
@@ -129,7 +128,7 @@ func structureOf(o value.Object) unsafe.Pointer {
 	return unsafe.Pointer(o.Table())
 }
 
-// take makes sh the home of f.
+// take registers f as a frozen value of this partition.
 func (part *partition) take(f *frozen) {
 	if part.frozen == nil {
 		part.frozen = map[unsafe.Pointer]*frozen{}
@@ -159,7 +158,7 @@ func (c *Snapshot) guard(part *partition) func(structure unsafe.Pointer, r offhe
 	}
 }
 
-// frozenAt is the frozen value that o is, or nil. The caller has locked sh.
+// frozenAt returns the snapshot's state for o if o is frozen, or else nil. The caller has locked part.
 func (part *partition) frozenAt(o value.Object) *frozen {
 	if len(part.frozen) == 0 {
 		return nil
@@ -167,7 +166,7 @@ func (part *partition) frozenAt(o value.Object) *frozen {
 	return part.frozen[structureOf(o)]
 }
 
-// rehome follows a value that moves from one partition to another; both are locked.
+// rehome moves the registration of o, if it is frozen, from one partition to another. Both must be locked.
 func rehome(from, to *partition, o value.Object) {
 	if f := from.frozenAt(o); f != nil && from != to {
 		delete(from.frozen, f.structure)
@@ -175,8 +174,8 @@ func rehome(from, to *partition, o value.Object) {
 	}
 }
 
-// discard frees the value of a record that is about to vanish. If the walker is still saving the
-// value, the walker frees it later. The caller has locked sh.
+// discard frees the value of a record that is being deleted or overwritten. If a snapshot's walker is still saving the
+// value, the walker frees it later. The caller has locked part.
 func (part *partition) discard(o value.Object) {
 	if f := part.frozenAt(o); f != nil {
 		f.orphaned = true

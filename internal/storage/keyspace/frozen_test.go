@@ -16,8 +16,8 @@ import (
 
 var testLimits = value.Limits{ListSize: -1, SetInts: 64, SetEntries: 64, SetValue: 64}
 
-// TestSnapshotOfLargeValues is TestCut for sets and lists that are saved a little at a
-// time while they change, move from partition to partition and vanish.
+// TestSnapshotOfLargeValues checks snapshots of sets and lists that are saved in slices while they change, move between
+// partitions and are deleted.
 func TestSnapshotOfLargeValues(t *testing.T) {
 	testkit.Slow(t)
 	f := newFixture(t)
@@ -109,9 +109,8 @@ func changeLarge(tx *Txn, r *rng.Source, k Key, n int) {
 	m.Changed(1)
 }
 
-// TestHandOversAmongLargeValues: what writers hand over while large values are saved
-// one after the other waits for one of them at most, and if these may be interrupted
-// for one slice.
+// TestHandOversAmongLargeValues checks how long the records that writers hand over stay queued while several large
+// values are saved: for at most one value, or for one slice if values need not be contiguous.
 func TestHandOversAmongLargeValues(t *testing.T) {
 	const values, strings, size = 4, 4000, 1000
 	for _, apart := range []bool{false, true} {
@@ -132,7 +131,7 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 		saver := &rawSaver{apart: apart}
 		c := f.Global().StartSnapshot(saver, saver)
 		for i := range values {
-			f.Mutate(KeyOf(fmt.Appendf(nil, "large:%d", i))) // is to be saved first now
+			f.Mutate(KeyOf(fmt.Appendf(nil, "large:%d", i))) // freezes the value, so that it is saved first
 		}
 		f.Unlock()
 		f.workerLock.Unlock()
@@ -191,7 +190,7 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	f.Store(k, s.Kind, s.Word, NoExpiry)
 	saver := &rawSaver{}
 	c := f.Global().StartSnapshot(saver, saver)
-	f.Mutate(k) // is to be saved first now
+	f.Mutate(k) // freezes the value, so that it is saved first
 	f.Unlock()
 	f.workerLock.Unlock()
 

@@ -37,7 +37,7 @@ func (g Global) Flush(db int, async bool) (removed int) {
 				continue
 			}
 			removed += n
-			part.tables[i] = g.t.ks.newTable() // a snapshot or an Instant keeps the old one
+			part.tables[i] = g.t.ks.newTable() // a snapshot or a ReadView may still use the old table
 			if async {
 				g.t.ks.trash.add(discarded{part: part, tb: tb})
 				continue
@@ -59,13 +59,13 @@ func (g Global) Swap(a, b int) {
 		return
 	}
 	if f := g.t.ks.indexer; f != nil {
-		g.t.FlushJournal() // while its keys are still in the databases that it names
+		g.t.FlushJournal() // before the swap invalidates the journal's database numbers
 		f.Swapped(g, a, b)
 	}
 	a, b = g.t.ks.slot(a), g.t.ks.slot(b)
 	g.t.ks.settle()
 	g.changedAll(a, b)
-	g.t.ks.Forecast.Flush(a) // the miniatures learn the keys again when they are used
+	g.t.ks.Forecast.Flush(a) // the Forecast learns the keys again when they are used
 	g.t.ks.Forecast.Flush(b)
 	for _, part := range g.t.ks.partitions {
 		part.tables[a], part.tables[b] = part.tables[b], part.tables[a]

@@ -11,21 +11,21 @@ import (
 )
 
 // Writers hand the old records that a snapshot still needs to its walker. They must not wait for the disk, so the
-// records pile up whenever the walker falls behind. Three things keep that pile small:
+// records queue up whenever the walker falls behind. Three things keep that queue small:
 //
-//   - It lies outside the Go heap, where the garbage collector would let it take twice its size.
+//   - The queue lies outside the Go heap, where the garbage collector would let it take twice its size.
 //   - A compressed value stays compressed until the walker saves it, and a cold one stays on the disk.
-//   - The walker empties the pile before it saves another slice of its own.
+//   - The walker empties the queue before it scans more records itself.
 
 // handoff is a queue of records from any number of writers to the walker.
 type handoff struct {
 	mu     sync.Mutex
 	blocks []handoffBlock
-	db     int    // of the last record
+	db     int    // database of the last record pushed
 	spare  []byte // an empty block, so that a walker that keeps up needs no new ones
 }
 
-// handoffBlock is whole records in a buffer of bigbuf.
+// handoffBlock holds whole records in a buffer from package bigbuf.
 type handoffBlock struct {
 	bytes   []byte
 	records int64
@@ -108,8 +108,8 @@ func (c *Snapshot) handOff(db int, o value.Object) {
 	c.ks.handedOff.Add(int64(size))
 }
 
-// saveHandedOff emits the records that writers have handed off so far, and reports whether there were any. No value may
-// be half saved, unless the walker's bytes need not be contiguous.
+// saveHandedOff emits the records that writers have handed off so far, and reports whether there were any. If the
+// walker's Saver is Contiguous, it must not be called in the middle of a value.
 func (c *Snapshot) saveHandedOff(put func([]byte)) (found bool) {
 	drain := func(q *handoff, save func([]byte)) {
 		for _, block := range q.take() {

@@ -8,15 +8,15 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// HashSlots is the way to the keys of a cluster's hash slots, in the selected database of a
-// Txn. Its keyspace is Slotted. Each method costs what the slots hold, or less.
+// HashSlots gives access by cluster hash slot to the keys in a Txn's selected database. The keyspace must be Slotted.
+// The cost of a method is at most proportional to the content of the slots it touches.
 //
 // A hash slot takes the place of the low bits of its keys' hashes. The lowest of these choose
 // the partition, and the others a subtable of the partition's table. So there is no second index.
 //
-// The keys of a hidden slot are not this server's to serve: they are arriving from another node,
-// or wait to be deleted. Snapshots hold them, and a Txn finds them by name. But Database leaves
-// them out, and neither the Sweeper nor an Evictor deletes them.
+// This server does not serve the keys of a hidden slot: they are arriving from another node, or waiting to be deleted.
+// Snapshots include them, and a Txn finds them by name. But Database leaves them out, and neither the Sweeper nor an
+// Evictor deletes them.
 type HashSlots struct{ t *Txn }
 
 // HashSlots returns t's view of the selected database by hash slot. It follows Select.
@@ -82,7 +82,7 @@ func (hs HashSlots) Len(slot int) int {
 	return d.Len()
 }
 
-// Total is Len for all databases together. The Txn has locked all partitions.
+// Total returns the number of keys in a hash slot, summed over all databases. The Txn has locked all partitions.
 func (hs HashSlots) Total(slot int) (n int) {
 	part := hs.t.ks.partitionOf(uint64(slot))
 	for _, tb := range part.tables {
@@ -95,7 +95,8 @@ func (hs HashSlots) Total(slot int) (n int) {
 // bits, and it is exact for two billion keys.
 const slotCursorBits = 53 - hashslot.SlotBits
 
-// Scan is Txn.Scan for one slot, even if it is hidden. Its partition is locked.
+// Scan visits about count keys of one hash slot, even a hidden one, from cursor on. It returns the next cursor, or 0 at
+// the end. The slot's partition must be locked.
 func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.Object)) (next uint64) {
 	part, d := hs.subtable(slot)
 	var room [64]offheap.Ref
@@ -112,8 +113,8 @@ func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.
 	}
 }
 
-// subtablesOf returns a filter for the subtables of the tables of sh. It accepts the slots
-// that are in set, or with in false all others. It is nil if set is nil.
+// subtablesOf returns a filter for the per-hash-slot subtables of part. If in is true, the filter accepts the hash
+// slots in set, and otherwise those not in set. It returns nil, meaning no filter, if set is nil.
 func (part *partition) subtablesOf(ks *Keyspace, set *hashslot.SlotSet, in bool) func(piece int) bool {
 	if set == nil {
 		return nil
@@ -121,9 +122,9 @@ func (part *partition) subtablesOf(ks *Keyspace, set *hashslot.SlotSet, in bool)
 	return func(piece int) bool { return set.Has(piece<<ks.partitionBits|part.index) == in }
 }
 
-// StartSnapshot is Global.StartSnapshot for some slots, in all databases. It flips the epoch bit of
-// these slots only, so writers elsewhere hand nothing over. The Snapshot's Total and Len still
-// count all slots.
+// StartSnapshot starts a snapshot of the given hash slots in all databases; see Global.StartSnapshot. It flips the
+// epoch bit of these slots only, so writes to other slots copy nothing. The Snapshot's Total and Len still count all
+// slots.
 func (hs HashSlots) StartSnapshot(slots hashslot.SlotSet, walker, writers Saver) *Snapshot {
 	ks, inverted := hs.t.ks, slots
 	if ks.inverted != nil {

@@ -14,7 +14,8 @@ import (
 
 func TestSlottedModel(t *testing.T) { testModel(t, openFixture(t, true)) }
 
-// TestSlotSnapshots mixes cuts of some slots with cuts of all. A wrong epoch bit shows in a later one.
+// TestSlotSnapshots mixes snapshots of some hash slots with full snapshots. A wrong epoch bit shows in a later
+// snapshot.
 func TestSlotSnapshots(t *testing.T) {
 	snapshotsUnder(t, openFixture(t, true), mutate)
 	snapshotsUnder(t, openFixture(t, true), mutateLarge)
@@ -46,7 +47,7 @@ func TestOneHugeSlot(t *testing.T) {
 	plain.setMany("{t}%013d", n, NoExpiry)
 	f.setMany("{t}%013d", n, NoExpiry)
 	if ratio := float64(f.ks.Used()) / float64(plain.ks.Used()); ratio > 1.1 {
-		t.Errorf("one slot takes %.2f times the memory", ratio)
+		t.Errorf("one slot takes %.2f times the memory of an unslotted keyspace, want at most 1.1", ratio)
 	}
 	f.LockAll()
 	defer f.Unlock()
@@ -57,11 +58,12 @@ func TestOneHugeSlot(t *testing.T) {
 		erased += len(keys)
 	}
 	if left := f.Txn.HashSlots().Total(slot); scanned != n || erased != n || left != 0 {
-		t.Errorf("scanned %d and erased %d of %d keys, %d are left", scanned, erased, n, left)
+		t.Errorf("scanned %d and erased %d keys, want %d each; %d are left, want 0", scanned, erased, n, left)
 	}
 }
 
-// TestEvictionIsFairToSmallSlots: 1 % of the keys must not get a share by partitions or by slots.
+// TestEvictionIsFairToSmallSlots checks that the 1 % of the keys in small hash slots are evicted in proportion to their
+// number, not to the partitions or slots they occupy.
 func TestEvictionIsFairToSmallSlots(t *testing.T) {
 	f := openFixture(t, true)
 	f.setMany("{t}%d", 20_000, NoExpiry)
@@ -74,7 +76,7 @@ func TestEvictionIsFairToSmallSlots(t *testing.T) {
 	f.LockAll()
 	defer f.Unlock()
 	if others := f.Database().Len() - f.Txn.HashSlots().Len(hashslot.Slot([]byte("t"))); others < 140 {
-		t.Errorf("only %d of the 200 keys in small slots are left", others)
+		t.Errorf("%d of the 200 keys in small slots are left, want at least 140", others)
 	}
 }
 
@@ -94,7 +96,7 @@ func TestHiddenSlots(t *testing.T) {
 		}
 		if !hide.Empty() {
 			if key, ok := db.Random(f.Rand()); ok != (visible > 0) || f.Txn.Hidden(key) {
-				t.Fatalf("the random key is %q, %v", key, ok)
+				t.Fatalf("Random = %q, %v; want ok = %v and no hidden key", key, ok, visible > 0)
 			}
 		}
 	}

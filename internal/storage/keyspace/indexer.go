@@ -19,7 +19,8 @@ type Indexer interface {
 	// Preserves reports whether somebody needs the present value of a key that is about to change. It is called
 	// concurrently.
 	Preserves(db int, key []byte) bool
-	// Preserve gets that value, unless the Txn has changed the key since the last Changed. o is valid during the call.
+	// Preserve receives the old value of a key for which Preserves returned true, unless the Txn has already changed
+	// the key since the last call of Changed. o is valid only during the call.
 	Preserve(db int, key []byte, o value.Object)
 	// Changed is called once for all changes of a Txn, before it unlocks its partitions.
 	Changed(Changes)
@@ -29,13 +30,15 @@ type Indexer interface {
 	Swapped(g Global, a, b int)
 }
 
-// SetIndexer sets the Indexer, or none. It hears of the changes from now on, except for Replace.
+// SetIndexer sets the Indexer, or removes it if f is nil. f is notified of all later changes, except for
+// Global.Replace.
 func (g Global) SetIndexer(f Indexer) {
 	g.t.FlushJournal()
 	g.t.ks.indexer = f
 }
 
-// HasIndexer reports whether an Indexer is set. The caller holds a worker lock that is not lent, or a pass.
+// HasIndexer reports whether an Indexer is set. The caller holds either a detached lock, or a worker lock while
+// AreLoopsResumed is false.
 func (ks *Keyspace) HasIndexer() bool { return ks.indexer != nil }
 
 // Changes are the indexed keys that a Txn has changed. A key may occur several times.
@@ -55,7 +58,7 @@ func (c Changes) Keys(yield func(db int, k Key) bool) {
 	}
 }
 
-// LookupRaw is Txn.LookupRaw for one of the keys.
+// LookupRaw returns the current value of a changed key in database db, without side effects; see Txn.LookupRaw.
 func (c Changes) LookupRaw(db int, k Key) (value.Object, bool) {
 	defer c.t.selectSlot(c.t.db)
 	c.t.Select(db)
@@ -68,16 +71,16 @@ type journal struct {
 	names   []byte
 	after   []func() // see Txn.AfterIndexing
 
-	// The first entries as a set. It is built only when somebody asks for a key.
+	// set indexes the first setEntries entries. It is built lazily, by the method has.
 	set                  map[journalKey]struct{}
-	setEntries, setNames int // how much of the lists it covers
+	setEntries, setNames int // lengths of the prefixes of entries and names that set covers
 }
 
-// journalEntry is small, because a script may change any number of keys. Its key's name follows
-// that of the entry before it in journal.names.
+// journalEntry identifies a changed key. It is kept small, because a script may change any number of keys. The key
+// names are stored back to back in journal.names, in the order of the entries.
 type journalEntry struct {
 	hash uint64
-	size int // of the name, in bytes
+	size int // length of the key name in bytes
 	slot int
 }
 
@@ -133,7 +136,7 @@ func (t *Txn) FlushJournal() {
 	if len(j.entries) == 0 {
 		return
 	}
-	used := t.audit // the Indexer's reads are not the command's
+	used := t.audit // suspend the audit: the Indexer's reads are not part of the command
 	t.audit = nil
 	t.ks.indexer.Changed(Changes{t})
 	t.audit, j.entries, j.names = used, j.entries[:0], j.names[:0]

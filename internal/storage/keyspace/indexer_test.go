@@ -9,11 +9,11 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// recorder follows the keys that start with "doc", and lists what it hears as "database name".
+// recorder is an Indexer for the keys that start with "doc". It records each change as "database name".
 type recorder struct {
 	t       *testing.T
 	heard   []string
-	offered []string // as "name=value"
+	offered []string // the calls of Preserve, as "name=value"
 }
 
 func (*recorder) Covers(_ int, key []byte) bool { return bytes.HasPrefix(key, []byte("doc")) }
@@ -59,7 +59,7 @@ func TestJournalKeepsNamesApart(t *testing.T) {
 	f.write(1, "doc")
 	f.write(1, "other")
 	f.write(1, "doc:doc:1")
-	f.write(1, "doc:1") // the end of the name before it
+	f.write(1, "doc:1") // a suffix of the previous name
 	f.write(1, "doc")
 	f.Unlock()
 
@@ -92,7 +92,7 @@ func TestJournalReleasesLargeArrays(t *testing.T) {
 		t.Errorf("the Indexer heard of %d keys, want %d", len(r.heard), keys)
 	}
 	if kept := cap(f.journal.entries) + cap(f.journal.names); kept > 0 {
-		t.Errorf("the journal keeps arrays of %d elements", kept)
+		t.Errorf("the journal keeps arrays of %d elements, want 0", kept)
 	}
 }
 

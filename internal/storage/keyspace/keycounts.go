@@ -17,13 +17,13 @@ type KeyCounts struct {
 	mu         sync.Mutex
 	partitions []partitionCounts
 	next       int   // the partition whose times to live are sampled next
-	slots      []int // of the databases that may have keys, ascending
+	slots      []int // slots of the databases that may have keys, in ascending order
 }
 
 // partitionCounts is what a partition had when it was last counted.
 type partitionCounts struct {
 	dbs     []DBCounts // the databases that have keys, by ascending slot
-	spare   []DBCounts // memory for the next count
+	spare   []DBCounts // buffer to reuse for the next count
 	watched int
 }
 
@@ -88,7 +88,7 @@ func (c *KeyCounts) Update(t *Txn) (skipped bool) {
 	slices.Sort(c.slots)
 	first, sample := c.next, true
 	for n := range c.partitions {
-		i := (first + n) & (len(c.partitions) - 1) // a power of two
+		i := (first + n) & (len(c.partitions) - 1) // the number of partitions is a power of two
 		part, counts := t.ks.partitions[i], &c.partitions[i]
 		if t.Locks.All() {
 			part.count(t, c.slots, counts, sample)
@@ -105,7 +105,7 @@ func (c *KeyCounts) Update(t *Txn) (skipped bool) {
 	return skipped
 }
 
-// count replaces s, the last count of the partition. Without sample, it keeps the last samples of the times to live.
+// count recounts the keys of the partition into s. Unless sample is set, it keeps the previous TTL samples.
 func (part *partition) count(t *Txn, slots []int, s *partitionCounts, sample bool) {
 	last, dbs := s.dbs, s.spare[:0]
 	for _, slot := range slots {
@@ -149,7 +149,7 @@ func (part *partition) subtractHidden(ks *Keyspace, tb *table, d *DBCounts) {
 // ttlBuckets is how many buckets of a table an estimate looks at.
 const ttlBuckets = 8
 
-// sampleTTLs estimates the times to live in tb, which d counts.
+// sampleTTLs adds the times to live of a random sample of tb's keys to d.
 func (part *partition) sampleTTLs(t *Txn, tb *table, d *DBCounts) {
 	var room [128]offheap.Ref
 	refs, pos := room[:0], t.random.Uint64()
@@ -167,12 +167,12 @@ func (part *partition) sampleTTLs(t *Txn, tb *table, d *DBCounts) {
 // Inventory counts keys, expired ones included, and among them those that only some versions of RDB can hold.
 type Inventory struct {
 	Keys       int64
-	Timed      int64 // have parts that expire
+	Timed      int64 // keys whose values have expiring parts, such as hash fields
 	Arrays     int64
 	PathHashes int64
 }
 
-// Inventory covers all visible databases.
+// Inventory counts the keys of all databases, except those of a Staging.
 func (g Global) Inventory() (c Inventory) {
 	for _, part := range g.t.ks.partitions {
 		for _, tb := range part.tables {

@@ -29,7 +29,7 @@
 //	hashslots.go    the hash slots of a cluster
 //	staging.go      loading beside the visible data
 //
-// All of them rely on these invariants:
+// All code in this package relies on these invariants:
 //
 //  1. A record is read or changed only with its partition locked.
 //  2. Nobody keeps a reference to a block after unlocking its partition, unless the value is pinned or frozen.
@@ -87,22 +87,24 @@ type Keyspace struct {
 	partitionBits uint
 	databases     int
 	slots         slots
-	dbs           int // slots for which all partitions have tables; changes with all partitions locked
-	policy        eviction.Settings
-	populated     [scopes]tableSet
-	cutting       atomic.Bool
-	epoch         atomic.Uint32 // its lowest bit is the epoch bit of new records; see snapshot.go
-	trash         trash
-	readViews     cowlist.List[*ReadView] // those that have not ended
-	staged        cowlist.List[*column]   // of all Stagings
-	indexer       Indexer                 // changes with all partitions locked
-	keepDead      atomic.Bool             // expired keys are hidden, not deleted (a replica, or writes are paused)
+	// dbs is the number of database slots for which every partition has a table. It changes only with all partitions
+	// locked.
+	dbs       int
+	policy    eviction.Settings
+	populated [scopes]tableSet
+	cutting   atomic.Bool
+	epoch     atomic.Uint32 // the lowest bit is the epoch bit of new records; see snapshot.go
+	trash     trash
+	readViews cowlist.List[*ReadView] // the open read views
+	staged    cowlist.List[*column]   // the databases of all Stagings
+	indexer   Indexer                 // changes with all partitions locked
+	keepDead  atomic.Bool             // expired keys are hidden, not deleted (a replica, or writes are paused)
 
 	generations *adaptive.Generations
 
 	slotted bool
 	// These sets are nil at first. They are replaced, never changed, with all partitions locked.
-	hidden   *hashslot.SlotSet // see HashSlots
+	hidden   *hashslot.SlotSet // hash slots that this server does not serve; see HashSlots
 	inverted *hashslot.SlotSet // hash slots whose epoch bit is the opposite of the keyspace's
 	hidings  uint64            // how often hidden has changed
 
@@ -112,15 +114,15 @@ type Keyspace struct {
 	policyUsed atomic.Int64  // see PolicyBytes
 	handedOff  atomic.Int64  // see SnapshotBytes
 	budget     atomic.Int64  // see SetBudget
-	used       offheap.Total // of the partitions' heaps
+	used       offheap.Total // bytes in use in the partitions' heaps
 
 	// Compression has the dictionaries of the compressed values.
 	Compression Compression
 	// Tier is nil without Options.Tier.
 	Tier *Tier
-	// Reclaim, unless nil, does the work of MakeRoom. Set it before the keyspace is in use.
+	// Reclaim, unless nil, is called by Txn.MakeRoom to free memory. Set it before the keyspace is in use.
 	Reclaim func(t *Txn, limit time.Duration)
-	// Forecast predicts the hit ratio with other limits.
+	// Forecast predicts the hit ratio under other memory limits.
 	Forecast forecast.Forecast
 }
 
@@ -215,10 +217,11 @@ func (ks *Keyspace) NewHeap() *offheap.Heap {
 	return offheap.NewHeap(ks.space, uint16(MaxPartitions+ks.otherHeaps))
 }
 
-// AddUsed adds n bytes of such heaps to Used. n may be negative.
+// AddUsed adds n bytes that lie outside the partitions' heaps, such as in a heap from NewHeap, to Used. n may be
+// negative.
 func (ks *Keyspace) AddUsed(n int64) { ks.otherUsed.Add(n) }
 
-// UsedFor is the part of Used that serves p. It visits all partitions.
+// UsedFor returns the bytes allocated for purpose p, summed over the heaps of all partitions.
 func (ks *Keyspace) UsedFor(p offheap.Purpose) (n int64) {
 	for _, part := range ks.partitions {
 		n += part.heap.UsedFor(p)

@@ -44,7 +44,7 @@ func openFixtureWith(t testing.TB, o Options) *fixture {
 	g.Lock()
 	t.Cleanup(func() {
 		if t.Failed() {
-			return // maybe with partitions locked
+			return // the failed test may have left partitions locked
 		}
 		f.LockAll()
 		if err := f.Global().Check(); err != nil {
@@ -59,7 +59,7 @@ func openFixtureWith(t testing.TB, o Options) *fixture {
 		g.Lock()
 		f.LockAll()
 		if n := ks.Used(); n != 0 {
-			t.Errorf("%d bytes are left", n)
+			t.Errorf("Used after a flush = %d, want 0", n)
 		}
 		f.Unlock()
 		if err := ks.Close(); err != nil {
@@ -137,13 +137,13 @@ func testModel(t *testing.T, f *fixture) {
 			m[name] = modelEntry{v, old.expiry}
 		case 5:
 			if f.Delete(k) != had {
-				t.Fatalf("step %d: delete of %s", step, name)
+				t.Fatalf("step %d: Delete(%s) = %v, want %v", step, name, !had, had)
 			}
 			delete(m, name)
 		case 6:
 			x := expiry()
 			if f.Expiry().Set(k, x) != had {
-				t.Fatalf("step %d: expiry of %s", step, name)
+				t.Fatalf("step %d: Expiry.Set(%s) = %v, want %v", step, name, !had, had)
 			}
 			if had {
 				m[name] = modelEntry{old.value, x}
@@ -158,7 +158,7 @@ func testModel(t *testing.T, f *fixture) {
 			wantBytes := make([]byte, n)
 			copy(wantBytes, old.value)
 			if !bytes.Equal(v, wantBytes) {
-				t.Fatalf("step %d: edit of %s to %d", step, name, n)
+				t.Fatalf("step %d: Edit(%s, %d) = %q, want %q", step, name, n, v, wantBytes)
 			}
 			for i := range v {
 				v[i] ^= 0x55
@@ -209,11 +209,11 @@ func testModel(t *testing.T, f *fixture) {
 		n := 0
 		err := f.Database().EachValue(func(o value.Object) {
 			if f.Expiry().Hides(o) {
-				return // expired, but nobody has looked since
+				return // the key has expired, but no lookup has deleted it yet
 			}
 			e := want[db][string(o.Rec.Key())]
 			if e.value != string(o.AppendString(nil)) || e.expiry != expiryOf(o.Rec) {
-				t.Fatalf("database %d, key %s differs", db, o.Rec.Key())
+				t.Fatalf("database %d, key %s: value or expiry differs from the model, want %+v", db, o.Rec.Key(), e)
 			}
 			n++
 		})
@@ -249,7 +249,7 @@ func TestScanVisitsAll(t *testing.T) {
 		c, _ = f.Scan(nil, c, 10, func(o value.Object) { seen[string(o.Rec.Key())]++ })
 	}
 	if len(seen) != 5000 || calls > 600 {
-		t.Fatalf("visited %d keys in %d calls", len(seen), calls)
+		t.Fatalf("visited %d keys in %d calls, want 5000 in at most 600", len(seen), calls)
 	}
 }
 
@@ -264,7 +264,7 @@ func TestSweep(t *testing.T) {
 	}
 	f.advance(10 * time.Second)
 	var s Sweeper
-	for range 2 { // a segment whose keys went may have been passed already
+	for range 2 { // the first round may already be past a segment with expired keys
 		for !s.Sweep(f.Txn, func() bool { return true }) {
 		}
 	}
@@ -276,7 +276,7 @@ func TestSweep(t *testing.T) {
 		left += f.Database().Len()
 	}
 	if left != 10000 || f.Stats.Expired != 10000 {
-		t.Fatalf("%d keys are left, %d expired", left, f.Stats.Expired)
+		t.Fatalf("%d keys are left and %d expired, want 10000 each", left, f.Stats.Expired)
 	}
 }
 
@@ -294,7 +294,7 @@ func TestSweepVisitsOnlyTablesWithExpiries(t *testing.T) {
 			return true
 		})
 		if visits != want || f.Stats.Expired != 1 {
-			t.Errorf("round %d: %d visits, %d keys expired", round, visits, f.Stats.Expired)
+			t.Errorf("round %d: %d visits and %d expired keys, want %d and 1", round, visits, f.Stats.Expired, want)
 		}
 	}
 }
@@ -322,7 +322,7 @@ func TestWatch(t *testing.T) {
 		f.Watch(&w, a)
 		s.do()
 		if got := w.Changed(f.Txn); got != s.want {
-			t.Errorf("%s: changed is %v", s.name, got)
+			t.Errorf("%s: Changed = %v, want %v", s.name, got, s.want)
 		}
 		w.Unwatch()
 	}
@@ -333,8 +333,8 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// A holder that has not detached shows only when the evictor meets its partition. Further calls must not try their
-// luck with the other partitions.
+// The evictor notices a slow command that has not detached only when it tries to lock that command's partition. Later
+// calls must not evict from the other partitions until the stall ends.
 func TestEvictorStaysStoppedUntilTheStallEnds(t *testing.T) {
 	f := newFixture(t)
 	f.ks.SetPolicy(eviction.AllKeysLRU, 5, 10, 1)
@@ -396,22 +396,22 @@ func TestEvict(t *testing.T) {
 			}
 		})
 		if f.Database().Len() != 1500 || p.Volatile() && volatile != 500 {
-			t.Errorf("policy %d: %d keys are left, %d volatile", p, f.Database().Len(), volatile)
+			t.Errorf("policy %d: %d keys left, %d volatile; want 1500, and 500 under a volatile policy",
+				p, f.Database().Len(), volatile)
 		}
 		oldestFirst := p == eviction.AllKeysLRU || p == eviction.AllKeysLRM
 		if (oldestFirst && old > 150) || (p == eviction.VolatileTTL && old < 240) {
-			t.Errorf("policy %d: %d of the 500 oldest are left", p, old)
+			t.Errorf("policy %d: %d of the 500 oldest are left, want <= 150 (LRU, LRM) or >= 240 (TTL)", p, old)
 		}
 		f.Unlock()
 	}
 }
 
-// TestWatchOverSwap: to a watcher a key past its expiry is none, whichever database
-// it comes from.
+// TestWatchOverSwap checks that a watcher treats an expired key as absent, in either of two swapped databases.
 func TestWatchOverSwap(t *testing.T) {
 	const none, alive, dead = 0, 1, 2
 	for _, c := range []struct {
-		before, after int // what the key is in the watched database and in the other
+		before, after int // state of the key in the watched database, and in the one swapped in
 		changed       bool
 	}{
 		{none, none, false}, {none, dead, false}, {dead, none, false}, {dead, dead, false},

@@ -2,11 +2,11 @@ package keyspace
 
 import "sigrun/internal/storage/value"
 
-// Each table lists those of its keys whose values ask for it (value.Listing). Like the index of tags, the list goes
-// with its table through flushes, swaps and full syncs. Deleting or changing a value does not touch it, so it may have
-// further keys until the Maintainer meets them.
+// Each table keeps a list of the keys whose values need periodic maintenance (value.Listing). Like the tag index, the
+// list stays with its table through flushes, swaps and full syncs. Deleting or changing a value does not update the
+// list, so it may have stale keys until the Maintainer removes them.
 
-// List notes that the value may have become a listed one.
+// List adds the key to its table's maintenance list. Call it when a change may have made value.Listing.Has true.
 func (m *Mutable) List() { m.l.tb.list(m.t.ks, m.k.B) }
 
 func (tb *table) list(ks *Keyspace, key []byte) {
@@ -15,13 +15,14 @@ func (tb *table) list(ks *Keyspace, key []byte) {
 	}
 }
 
-// listedValue returns the value of a key of tb, if it is a listed one. The key may have expired.
+// listedValue returns the value of key in tb, if the value needs periodic maintenance. The key may have expired.
 func (part *partition) listedValue(tb *table, key string) (o value.Object, ok bool) {
 	o, ok = part.lookup(tb, KeyOf([]byte(key)))
 	return o, ok && o.Listed()
 }
 
-// AnyListed reports whether any database has a listed value. It looks only at keys in the lists.
+// AnyListed reports whether any database has a value that needs periodic maintenance (see value.Listing). It checks
+// only the keys in the maintenance lists.
 func (g Global) AnyListed() bool {
 	for _, part := range g.t.ks.partitions {
 		for _, tb := range part.tables {
@@ -35,14 +36,14 @@ func (g Global) AnyListed() bool {
 	return false
 }
 
-// Maintainer does the periodic work on listed values, in rounds over all tables.
+// Maintainer does the periodic maintenance that some values need (see value.Listing), in rounds over all tables.
 type Maintainer struct{ partition, db, next int }
 
 // maintainSteps is the work that a Maintainer does on one value while it holds the partition.
 const maintainSteps = 512
 
-// Step works on the next listed value, and reports whether the round is complete. It passes over a stalled partition.
-// The owner of t holds its worker lock.
+// Step works on the next value that needs maintenance, and reports whether the round is complete. It skips a partition
+// that a slow command holds. The caller holds its worker lock.
 func (m *Maintainer) Step(t *Txn) (done bool) {
 	t.settleSlots()
 	for m.partition < len(t.ks.partitions) && !m.stepIn(t, t.ks.partitions[m.partition]) {
@@ -53,7 +54,8 @@ func (m *Maintainer) Step(t *Txn) (done bool) {
 	return done
 }
 
-// stepIn is Step for one partition. It reports whether the partition had another key.
+// stepIn works on the next key in the maintenance lists of part. It returns false if there is none, or if a slow
+// command holds the partition.
 func (m *Maintainer) stepIn(t *Txn, part *partition) (found bool) {
 	if t.Locks.LockPartitionUnlessStalled(part.index).Exists() {
 		return false

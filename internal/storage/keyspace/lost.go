@@ -12,7 +12,7 @@ import (
 // A cold value that the disk has lost makes every snapshot fail. So a cache evicts its key: at once if a command meets
 // it, and in the background if a snapshot does.
 
-// lostKeys are those that cuts have found.
+// lostKeys collects the keys whose cold values a snapshot has found to be lost, for EvictLost.
 type lostKeys struct {
 	mu   sync.Mutex
 	keys []lostKey
@@ -24,10 +24,11 @@ type lostKey struct {
 	handle tier.Handle
 }
 
-// maxLostKeys limits how long a snapshot searches a dead disk. The next one finds more.
+// maxLostKeys is the number of lost values at which a failed snapshot stops searching for more, so that it does not
+// read all of a dead disk. The next snapshot finds further ones.
 const maxLostKeys = 1000
 
-// add reports whether there is room for more.
+// add records the key of a lost value, and reports whether the list is still below maxLostKeys.
 func (lk *lostKeys) add(db int, stub value.Object) (more bool) {
 	lk.mu.Lock()
 	defer lk.mu.Unlock()
@@ -64,7 +65,8 @@ func (c Cold) EvictLost() {
 func (l *location) evictLost(t *Txn, k Key) (evicted bool) {
 	policy := t.ks.Policy()
 	evictable := policy != eviction.NoEviction && (!policy.Volatile() || l.object().Rec.HasExpiry())
-	decides := !t.ks.keepDead.Load() && !t.in(Replay) && !t.Hidden(k.B) // no other server does
+	// this server, not another, decides on evictions
+	decides := !t.ks.keepDead.Load() && !t.in(Replay) && !t.Hidden(k.B)
 	if !evictable || !decides {
 		return false
 	}

@@ -10,7 +10,7 @@ const (
 	// Replay is for data from a primary or a file, which decides when a key expires or is evicted. Lookups find the
 	// expired keys that KeepExpired has kept.
 	Replay Mode = 1 << iota
-	// Import is for the keys of hidden hash slots. Nothing counts as expired.
+	// Import is the mode for hash slots that are being imported or erased, and so are hidden. No key counts as expired.
 	Import
 	// NoTouch keeps lookups from changing access times (CLIENT NO-TOUCH).
 	NoTouch

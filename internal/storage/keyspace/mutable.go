@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Mutable is the value of a key that lies outside its record, for a command that is
-// about to change it. Any other operation on its Txn invalidates it.
+// Mutable is a handle through which a command changes a value in place, typically one that is stored outside its
+// record. Any other operation on the Txn invalidates it.
 type Mutable struct {
 	value.Object
 	t *Txn
@@ -24,7 +24,7 @@ func (t *Txn) Mutate(k Key) (m Mutable, ok bool) {
 	return m, ok
 }
 
-// Open is Txn.Mutate into m. Hot paths use it because a Mutable is costly to copy.
+// Open is like Txn.Mutate, but fills in m. Hot paths use it because a Mutable is costly to copy.
 func (m *Mutable) Open(t *Txn, k Key) bool {
 	m.t, m.k = t, k
 	if !t.find(k, &m.l) {
@@ -48,11 +48,11 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 // Kind is the kind of the record.
 func (m *Mutable) Kind() dict.Kind { return m.Rec.Kind() }
 
-// Word is the word of the record, which must not be a string's.
+// Word returns the 64-bit word through which the record refers to its value. The value must not be a string.
 func (m *Mutable) Word() uint64 { return m.Rec.Word() }
 
-// Set stores another word, perhaps of another kind, in the record. The caller owns whatever the old
-// word referred to.
+// Set replaces the record's kind and the word that refers to its value. The caller owns whatever the old word referred
+// to.
 func (m *Mutable) Set(kind dict.Kind, word uint64) {
 	was := m.Rec.Kind()
 	if kind == was && word == m.Word() {
@@ -96,8 +96,8 @@ func (m *Mutable) Changed(n int) {
 // Retag notes that the tags of the value have changed.
 func (m *Mutable) Retag() { m.l.tb.tag(m.t.ks, m.Object) }
 
-// Amended is Changed for a change that cannot help a client blocked on the key,
-// such as an acknowledgement in a stream. It wakes nobody.
+// Amended is like Changed, but wakes no blocked client. Use it for a change that cannot unblock one, such as an
+// acknowledgement in a stream.
 func (m *Mutable) Amended(n int) {
 	m.t.result.Changes += n
 	m.l.tb.noteRecent(m.k)
@@ -109,9 +109,8 @@ func (m *Mutable) Amended(n int) {
 // would differ from the primary's.
 func (m *Mutable) MayRefresh() bool { return m.t.in(Replay) || !m.t.ks.keepDead.Load() }
 
-// Refreshed notes that a read has updated a cache inside the value. The new bytes
-// reach the feed and invalidate the copies of clients. They mean the same as the
-// old ones, so they do not break a WATCH.
+// Refreshed notes that a read has updated a cache inside the value. The change is propagated, and invalidates
+// client-side caches. The value still means the same, so a WATCH does not fail.
 func (m *Mutable) Refreshed() {
 	m.t.result.Changes++
 	m.invalidate()

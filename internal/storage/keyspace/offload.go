@@ -14,23 +14,23 @@ import (
 // partition is locked. Then those values that still have the same bytes are replaced by stubs. So no record is ever
 // "being written", and a write that fails loses nothing.
 
-// Transfer is some values on their way to the tier, or back. The zero value is empty.
+// Transfer is a batch of values that are being moved to the disk tier, or back into memory. The zero value is empty.
 type Transfer struct {
 	// Bytes is the length of the values together.
 	Bytes int64
 
 	items   []transferItem
-	stored  [][]byte // for each item, on the way to the tier
+	stored  [][]byte // bytes to write for each item, when offloading
 	handles []tier.Handle
-	buf     []byte // holds the keys and the copies; what it has outgrown stays valid
+	buf     []byte // holds copies of keys and values; earlier slices stay valid when it grows
 	scratch []byte
 	pins    []offheap.Pin
-	read    *tier.Batch // on the way back
+	read    *tier.Batch // the disk reads when recalling; nil when offloading
 }
 
 type transferItem struct {
 	part  *partition
-	table int // for Keyspace.tableAt
+	table int // index of the table, as passed to Keyspace.tableAt
 	key   Key
 }
 
@@ -44,7 +44,7 @@ func (x *Transfer) addItem(part *partition, table int, k Key, bytes int) {
 	x.Bytes += int64(bytes)
 }
 
-// addPlain adds a value that may go cold, and reports whether its type has accepted it.
+// addPlain adds the in-memory value o for offloading. It returns false if o's type declines to encode it for the tier.
 func (x *Transfer) addPlain(part *partition, table int, k Key, o value.Object) bool {
 	stored := o.StoredView()
 	if pin, pinned := part.heap.Space().Pin(stored); pinned { // copying a long string would hold its partition too long
@@ -72,8 +72,9 @@ func (x *Transfer) Wait(store *tier.Store) (err error) {
 	return err
 }
 
-// Commit follows Wait. It replaces the values that have not changed, unless a slow command holds their partitions, and
-// empties x. The owner of t holds its worker lock, and has locked no partition or all that x needs.
+// Commit completes the transfer after Wait, and empties x. It replaces offloaded values with stubs, or stubs with
+// recalled values. It skips values that have changed or whose partitions a slow command holds. The caller holds its
+// worker lock, and has locked either no partition or all that x needs.
 func (x *Transfer) Commit(t *Txn) {
 	defer x.Reset()
 	if !t.Locks.Held() {
@@ -90,14 +91,14 @@ func (x *Transfer) Commit(t *Txn) {
 				x.recall(t, &l, i)
 			}
 		case found && t.ks.mayOffload(l.tb, it.table, l.object()) && l.object().IsStoredAs(x.stored[i], &x.scratch):
-			l.offload(t, it.key, x.handles[i]) // it does not matter what has happened to the key in between
+			l.offload(t, it.key, x.handles[i]) // the bytes match, so any writes in between do not matter
 		default:
 			t.ks.Tier.store.Delete(x.handles[i])
 		}
 	}
 }
 
-// lookAhead is by how many items the cache misses of Commit are started early.
+// lookAhead is how many items ahead Commit prefetches.
 const lookAhead = 8
 
 // prefetch loads the buckets and the records of items after i.
@@ -114,7 +115,8 @@ func (x *Transfer) prefetch(t *Txn, i int, hints *[lookAhead]Hint) {
 	}
 }
 
-// find looks the key up again. The key, and even the table, may be another one by now.
+// find looks the item's key up again, and reports whether it exists and is not frozen. The value, and even the table,
+// may have been replaced since the item was added.
 func (it transferItem) find(ks *Keyspace, l *location) bool {
 	l.part, l.tb = it.part, ks.tableAt(it.part, it.table)
 	if l.tb == nil {
@@ -128,11 +130,11 @@ func (it transferItem) find(ks *Keyspace, l *location) bool {
 func (l *location) offload(t *Txn, k Key, handle tier.Handle) {
 	o := l.object()
 	access, shape, stub := o.Rec.Access(), o.ColdShape(), o.ColdStub(handle)
-	o.CountCold(stub) // before the frame is freed, which may be the last of its dictionary
+	o.CountCold(stub) // before Free, which may drop the last reference to a compression dictionary
 	t.useBudget(l.part)
 	o.Class().Free(o)
 	copy(l.reshape(t, k.B, shape), stub[:])
-	l.object().Rec.SetAccess(access) // reshape counts as a use
+	l.object().Rec.SetAccess(access) // undo reshape's update of the access bits
 	t.ks.Tier.offloaded.Add(1)
 }
 
@@ -160,17 +162,17 @@ func (x *Transfer) Reset() {
 	}
 }
 
-// Hand goes round the keys of all partitions, and finds the values that should go cold: see recency. Only one goroutine
-// may use it, except for Movable.
+// Hand is the CLOCK hand that cycles through the keys of all partitions, and finds idle values to move to the disk
+// tier: see recency. Only one goroutine may use it, except for Movable.
 //
-// It passes through all partitions at the same pace. So each heap keeps getting free blocks for its new values, and no
-// partition's values grow older than another's.
+// The hand moves through all partitions at the same pace. So each heap keeps getting free blocks for its new values,
+// and no partition's values grow older than another's.
 type Hand struct {
 	ks         *Keyspace
 	partitions []handPartition
 	sweep      Sweep
 	laps       float64
-	found      float64 // the laps when it has last taken a value, or has not been asked to
+	found      float64 // value of laps when the hand last picked a value to offload, or none was wanted
 }
 
 // handPartition is where the hand is in one partition.
@@ -179,9 +181,9 @@ type handPartition struct {
 	laps  float64
 	stall event.Event
 
-	// The hand measures what cannot go cold as the difference between the partition's bytes and the movable ones.
-	// Adding up the records that stay would miss whatever belongs to no record, and writers would then wait for ever.
-	// That sum is only a lower bound, for the laps in which new values make the difference too small.
+	// These fields measure fixed, the bytes that cannot be offloaded, as bytesAtStart minus movableThisLap. Summing the
+	// records that stay in memory would miss memory that belongs to no record, and writers would then wait forever. So
+	// stayingThisLap is only a lower bound, for laps in which new values make the difference too small.
 	begun          bool
 	bytesAtStart   int64
 	movableThisLap int64
@@ -197,8 +199,8 @@ func NewHand(ks *Keyspace) *Hand {
 // Laps is how often the hand has gone round.
 func (h *Hand) Laps() float64 { return h.laps }
 
-// Movable estimates how many bytes of memory would be freed if all values went cold that may. The estimate is too high
-// until the hand has gone round. Any goroutine may call it.
+// Movable estimates how many bytes of memory offloading all eligible values would free. The estimate is too high until
+// the hand has completed a lap. Any goroutine may call it.
 func (h *Hand) Movable() (bytes int64) {
 	for i, part := range h.ks.partitions {
 		used := part.heap.Used()
@@ -207,14 +209,14 @@ func (h *Hand) Movable() (bytes int64) {
 	return bytes
 }
 
-// Gather visits the next records of one partition, for some ten microseconds. It adds idle values to x while that has
-// less than want bytes. If slow commands hold all partitions, it returns the stall of one. The owner of t holds its
-// worker lock and has no partition locked.
+// Gather visits the next records of one partition, for about ten microseconds, and adds idle values to x until it holds
+// want bytes. If slow commands hold all partitions, it returns an event that fires when a particular one is released.
+// The caller holds its worker lock and has no partition locked.
 func (h *Hand) Gather(t *Txn, x *Transfer, want int64) (stall event.Event) {
 	if want == 0 {
 		h.found = h.laps
 	}
-	// Values that are read all the time are spared for ever. If there are no others, they have to go all the same.
+	// Values that are read constantly never become idle. If several laps have found nothing else, offload them anyway.
 	desperate := h.laps-h.found > lapsAfterRead+1
 	return h.step(t, func(part *partition, table int, o value.Object) (movable, more bool) {
 		if !h.ks.mayOffload(h.ks.tableAt(part, table), table, o) {
@@ -230,7 +232,8 @@ func (h *Hand) Gather(t *Txn, x *Transfer, want int64) (stall event.Event) {
 	})
 }
 
-// GatherCold is Gather for the cold values, to recall them. It takes only those that fit into want bytes.
+// GatherCold is like Gather, but adds cold values to x, to bring them back into memory. It never lets x exceed want
+// bytes.
 func (h *Hand) GatherCold(t *Txn, x *Transfer, want int64) (stall event.Event) {
 	h.found = h.laps
 	return h.step(t, func(part *partition, table int, o value.Object) (movable, more bool) {
@@ -246,8 +249,8 @@ func (h *Hand) GatherCold(t *Txn, x *Transfer, want int64) (stall event.Event) {
 	})
 }
 
-// AwaitPartition follows a stall of Gather or GatherCold. It waits until a slow command releases any partition, or ctx
-// ends. The caller holds no lock.
+// AwaitPartition waits until a slow command releases any partition, or ctx ends. Call it, with no lock held, after
+// Gather or GatherCold has returned a stall.
 func (h *Hand) AwaitPartition(ctx context.Context) {
 	ctx, wake := context.WithCancel(ctx)
 	defer wake()
@@ -314,14 +317,14 @@ func (h *Hand) next(t *Txn) (*partition, *handPartition) {
 		at := &h.partitions[best]
 		at.stall = t.Locks.LockPartitionUnlessStalled(best)
 		if !at.stall.Exists() {
-			at.laps = max(at.laps, h.laps) // it need not make up for the laps of a stall
+			at.laps = max(at.laps, h.laps) // a partition does not catch up on laps missed while stalled
 			h.laps = at.laps
 			return h.ks.partitions[best], at
 		}
 	}
 }
 
-// lapShare is the part of a lap that so many records of sh stand for.
+// lapShare returns the fraction of a lap over part that the given number of records represents.
 func (h *Hand) lapShare(part *partition, records int) float64 {
 	keys := 0
 	for i := 0; h.ks.tableAt(part, i) != nil; i++ {

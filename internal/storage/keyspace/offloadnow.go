@@ -14,15 +14,16 @@ type Bypass struct{ x Transfer }
 // bypassSize is how many bytes a Bypass writes at a time.
 const bypassSize = 256 << 10
 
-// Add follows the storing of k, whose partition is still locked.
+// Add queues the value of k for offloading if memory is nearly full. Call it after storing k, while the partition is
+// still locked.
 func (b *Bypass) Add(t *Txn, k Key) {
 	if t.Tiered() && t.cold.tier.crowded.Load() {
 		b.x.addKey(t, k)
 	}
 }
 
-// Flush offloads the values so far, if they are enough for a write. It waits for the disk, and after a failure the
-// values stay in memory. The owner of t holds its worker lock, which Flush may leave, and has no partition locked.
+// Flush offloads the queued values if they amount to bypassSize. It waits for the disk, and after a failure the values
+// stay in memory. The caller holds its worker lock, which Flush releases during the write, and has no partition locked.
 func (b *Bypass) Flush(t *Txn) {
 	if b.x.Bytes < bypassSize {
 		return
@@ -37,13 +38,13 @@ func (b *Bypass) Flush(t *Txn) {
 	b.x.Reset()
 }
 
-// Close leaves the last values in memory.
+// Close empties the queue. Values that have not been flushed stay in memory.
 func (b *Bypass) Close() { b.x.Reset() }
 
 // transferSize is how many bytes OffloadAll writes at a time.
 const transferSize = 1 << 20
 
-// OffloadAll makes all values cold that may be, however recently they were used. It waits for the disk.
+// OffloadAll moves all eligible values to the disk tier, however recently they were used. It waits for the disk.
 func (g Global) OffloadAll() error {
 	var x Transfer
 	var sweep Sweep
@@ -65,7 +66,8 @@ func (g Global) OffloadAll() error {
 	return nil
 }
 
-// Offload makes the value of k cold, if it may be. It waits for the disk. The partition of k is locked.
+// Offload moves the value of k to the disk tier, if it is eligible. It waits for the disk. The partition of k must be
+// locked.
 func (c Cold) Offload(k Key) error {
 	var x Transfer
 	x.addKey(c.t, k)
@@ -88,7 +90,7 @@ func (x *Transfer) addIfMovable(ks *Keyspace, part *partition, table int, o valu
 	}
 }
 
-// offloadNow does the last two steps while t keeps the partitions.
+// offloadNow writes the values of x to the tier and replaces them with stubs, while t keeps their partitions locked.
 func (x *Transfer) offloadNow(t *Txn) error {
 	if len(x.items) == 0 {
 		return nil

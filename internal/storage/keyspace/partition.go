@@ -19,33 +19,33 @@ import (
 // MaxPartitions is the largest number of partitions.
 const MaxPartitions = locking.MaxPartitions
 
-// partition is a part of the keyspace. Its fields belong to whoever has locked it.
+// partition is one lock stripe of the keyspace. Its lock guards its fields.
 type partition struct {
 	mu      *thread.Mutex // see locking.Manager.PartitionMutex
 	heap    *offheap.Heap
-	tables  []*table // by slot, see slots.go
-	fresh   []*table // by slot, after those in tables
+	tables  []*table // indexed by database slot; see slots.go
+	fresh   []*table // continues tables, for slots assigned since the last settle
 	watched watch.Table
-	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
-	index   int                        // its place among the partitions; never changes
+	frozen  map[unsafe.Pointer]*frozen // values that a snapshot saves in slices, keyed by structureOf
+	index   int                        // position in Keyspace.partitions; never changes
 
 	recency  recency
-	versions *versions // allocated apart, because it changes often
+	versions *versions // change counters; allocated separately, because they are written often
 }
 
 // table is one database's part in a partition.
 type table struct {
 	d        slottable.Table
 	noted    [scopes]bool // the table is known to be in Keyspace.populated
-	snapshot *Snapshot    // the current one, if the table is part of it
-	home     int          // its database at the time of that cut
+	snapshot *Snapshot    // the running snapshot, if it includes this table
+	home     int          // the table's database slot at the start of the snapshot
 
 	adaptive *adaptiveTable // nil unless an adaptive policy needs it
 
 	tags   *tagindex.Index // nil until a value has tags
-	listed keylist.List    // see listed.go
-	counts typeCounts      // see inventory.go
-	staged bool            // it belongs to a Staging
+	listed keylist.List    // keys that need periodic maintenance; see listed.go
+	counts typeCounts      // number of values of certain types, for Global.Inventory
+	staged bool            // the table belongs to a Staging
 
 	stagedIndex atomic.Pointer[func(key []byte, o value.Object) bool] // see Staging.KeepInMemory
 }
@@ -78,16 +78,15 @@ func (ks *Keyspace) newTable() *table {
 
 func (ks *Keyspace) partitionOf(hash uint64) *partition { return ks.partitions[ks.PartitionOf(hash)] }
 
-// WorkerFor assigns k to one of n goroutines. Keys in different apply workers are in different
-// partitions.
+// WorkerFor assigns k to one of n workers, so that no two workers share a partition.
 func (ks *Keyspace) WorkerFor(k Key, n int) int { return ks.PartitionOf(k.Hash) % n }
 
-// object is the value of record r in sh.
+// object returns the value of record r, which belongs to this partition.
 func (part *partition) object(r offheap.Ref) value.Object {
 	return value.Object{Heap: part.heap, Rec: dict.At(part.heap, r)}
 }
 
-// lookup finds k in a table of sh, even if it has expired.
+// lookup finds k in tb, a table of this partition, even if k has expired.
 func (part *partition) lookup(tb *table, k Key) (o value.Object, ok bool) {
 	var pos dict.Pos
 	if !tb.d.For(k.Hash).Find(part.heap, k.Hash, k.B, &pos) {

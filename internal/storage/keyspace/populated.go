@@ -15,17 +15,18 @@ import (
 // thousands of tables to find a key, or to find that there is none. So for each kind of key that they look for, the
 // keyspace keeps the set of tables that have such keys.
 //
-// A table enters a set with its first such key. It does not leave with its last one, or a queue that keeps running
-// empty would update the shared set with every job. Instead, the Evictor or the Sweeper removes a table in which it
-// finds nothing. Both happen with the table's partition locked, so a set never lacks a table that belongs in it.
+// A table enters a set when it gets its first key of the set's kind. It does not leave with its last one, or a job
+// queue that keeps running empty would update the shared set with every job. Instead, the Evictor or the Sweeper
+// removes a table in which it finds nothing. Both happen with the table's partition locked, so a set never lacks a
+// table that belongs in it.
 
-// scope says which keys count for a set of tables.
+// scope is the kind of key that a table must hold to belong in a tableSet.
 type scope int
 
 const (
 	allKeys      scope = iota
-	volatileKeys       // have an expiry
-	expiringKeys       // have an expiry, or parts with one
+	volatileKeys       // keys with an expiry
+	expiringKeys       // keys with an expiry or with expiring parts, such as hash fields
 	scopes
 )
 
@@ -48,7 +49,7 @@ func (tb *table) has(s scope) bool {
 
 // tableSet is a set of tables, by database and partition. Reading dbs takes no lock. The zero value is empty.
 type tableSet struct {
-	dbs cowlist.List[*populatedDB] // those with a table in the set
+	dbs cowlist.List[*populatedDB] // the databases that have a table in the set
 
 	mu     sync.Mutex // guards bySlot, and is held for each change
 	bySlot map[int]*populatedDB
@@ -57,7 +58,7 @@ type tableSet struct {
 // populatedDB is one database's part of a tableSet.
 type populatedDB struct {
 	slot       int
-	partitions [MaxPartitions / 64]atomic.Uint64 // a bit for each
+	partitions [MaxPartitions / 64]atomic.Uint64 // bitmap of the partitions whose table is in the set
 }
 
 // partitionsFrom yields the partitions from first on in ascending order, and then those before first.
@@ -68,7 +69,7 @@ func (db *populatedDB) partitionsFrom(first int) iter.Seq[int] {
 			if rest&1 != 0 && !yield(i%MaxPartitions) {
 				return
 			}
-			i += min(bits.TrailingZeros64(rest&^1), 64-i%64) // to the next bit, or the next word
+			i += min(bits.TrailingZeros64(rest&^1), 64-i%64) // skip to the next set bit, or to the next word
 		}
 	}
 }
@@ -106,7 +107,7 @@ func (s *tableSet) remove(slot, partition int) {
 	defer s.mu.Unlock()
 	db := s.bySlot[slot]
 	if db == nil {
-		return // another evictor was first
+		return // another evictor has already removed the table
 	}
 	db.partitions[partition/64].And(^(1 << (partition % 64)))
 	for i := range db.partitions {
@@ -118,8 +119,8 @@ func (s *tableSet) remove(slot, partition int) {
 	s.dbs.Remove(db)
 }
 
-// notePopulated adds tb, the table of sh for a slot, to the sets in which it belongs. Call it after tb has gained a key
-// or an expiry.
+// notePopulated adds tb, the table of part for a database slot, to the sets in ks.populated in which it belongs. Call
+// it after tb has gained a key or an expiry.
 func (ks *Keyspace) notePopulated(part *partition, tb *table, slot int) {
 	for s := range scopes {
 		if !tb.noted[s] && tb.has(s) && !tb.staged {
@@ -129,14 +130,15 @@ func (ks *Keyspace) notePopulated(part *partition, tb *table, slot int) {
 	}
 }
 
-// noteMoved is notePopulated for a table that has just been moved into a slot.
+// noteMoved updates ks.populated for a table that has just been moved into a database slot.
 func (ks *Keyspace) noteMoved(part *partition, slot int) {
 	tb := part.tables[slot]
 	clear(tb.noted[:])
 	ks.notePopulated(part, tb, slot)
 }
 
-// forgetIfEmpty removes the selected table of sh from a set, unless it belongs there. t has locked sh.
+// forgetIfEmpty removes the selected database's table in part from Keyspace.populated[s], if it has no keys of that
+// scope. t has locked part.
 func (t *Txn) forgetIfEmpty(part *partition, s scope) {
 	if tb := part.selected(t); !tb.has(s) {
 		tb.noted[s] = false

@@ -46,13 +46,13 @@ func (part *partition) prefetchValue(db int, k Key) *dict.Dict {
 
 // Hint is where a key's record may be, found by Prefetcher.Bucket.
 type Hint struct {
-	at  unsafe.Pointer // a bucket, then its child; nil if there is nothing to load
+	at  unsafe.Pointer // a bucket, later its overflow bucket; nil if there is nothing to load
 	tag uint8
 }
 
-// Bucket starts loading the bucket of a key in database db. Some time later, Record loads the record. Child follows
+// Bucket starts loading the bucket of a key in database db. Pass the result to Record a little later, and to Child
 // later still, for the few records that lie in an overflow bucket. The caller holds its worker lock but has not locked
-// the partition, so the result may be stale and serves for nothing else.
+// the partition, so the result may be stale and is only good for prefetching.
 func (f Prefetcher) Bucket(db int, hash uint64) Hint {
 	if !f.mayRead(db) {
 		return Hint{}
@@ -65,13 +65,13 @@ func (f Prefetcher) Bucket(db int, hash uint64) Hint {
 	return Hint{at: b, tag: tag}
 }
 
-// mayRead reports whether a worker lock is enough to read the tables of database db. A global Txn that has lent the
-// worker lock may be replacing them.
+// mayRead reports whether a worker lock is enough to read the tables of database db. A slow global transaction that has
+// resumed the loops may be replacing them.
 func (f Prefetcher) mayRead(db int) bool {
 	return db < nearDatabases && !f.ks.AreLoopsResumed()
 }
 
-// Prefetch is Prefetcher.Bucket for the database of s that t has selected.
+// Prefetch starts loading the bucket for hash into the CPU cache, in the database of s that t has selected.
 func (s *Staging) Prefetch(t *Txn, hash uint64) {
 	part := s.ks.partitionOf(hash)
 	t.staged[part.index].d.For(hash).Prefetch(part.heap, hash)
@@ -84,19 +84,19 @@ func (f Prefetcher) Record(p *Hint) {
 	}
 }
 
-// Child starts loading the record at a hint that Record has seen.
+// Child starts loading the record if it lies in an overflow bucket. Call it after Record, with the same hint.
 func (f Prefetcher) Child(p *Hint) {
 	if p.at != nil {
 		dict.PrefetchChild(f.ks.space, p.at, p.tag)
 	}
 }
 
-// SlotPrefetcher does what a Slotted keyspace needs before Prefetcher.Bucket. Its subtables are too many to stay in
-// the cache, so a key's header and directory are misses too. The zero value does nothing.
+// SlotPrefetcher prefetches the header and directory of a key's subtable, ahead of Prefetcher.Bucket. A Slotted
+// keyspace has too many subtables for these to stay in the CPU cache. The zero value does nothing.
 type SlotPrefetcher struct {
 	ks     *Keyspace
 	next   uint
-	recent [4]struct { // their headers are on the way
+	recent [4]struct { // ring of the latest subtables, whose headers are being prefetched
 		d    *dict.Dict
 		hash uint64
 	}
@@ -124,16 +124,16 @@ func (a *SlotPrefetcher) add(db int, keys []Key) {
 		r := &a.recent[a.next%uint(len(a.recent))]
 		a.next++
 		if r.d != nil {
-			r.d.PrefetchDirectory(part.heap, r.hash) // all heaps have the same addresses
+			r.d.PrefetchDirectory(part.heap, r.hash) // any heap will do, because all share one address space
 		}
 		r.d, r.hash = part.tables[db].d.For(keys[i].Hash), keys[i].Hash
 		offheap.Prefetch(unsafe.Pointer(r.d))
 	}
 }
 
-// Values starts loading the values of a few keys, and in those that are tables about size
-// bytes of one part. It takes each step for all keys before the next. It skips the partitions
-// that are locked, and holds the others for a microsecond or two.
+// Values prefetches the values of a few keys. For a value that is a hash table, it also prefetches about size bytes of
+// the element named piece. It takes each step for all keys before the next. It skips the partitions that are locked,
+// and holds the others for a microsecond or two.
 func (f Prefetcher) Values(db int, keys []Key, piece []byte, size int) {
 	hints := make([]Hint, 0, 16)
 	for _, k := range keys {
@@ -166,7 +166,8 @@ func (f Prefetcher) Values(db int, keys []Key, piece []byte, size int) {
 	}
 }
 
-// prefetchParts only reads, so any heap of the space will do.
+// prefetchParts prefetches about size bytes of the element named piece in each table. It only reads, so h may be any
+// heap of the space.
 func prefetchParts(h *offheap.Heap, tables []*dict.Dict, piece []byte, size int) {
 	hash, hints := dict.Hash(piece), make([]Hint, 0, 16)
 	for _, d := range tables {

@@ -6,15 +6,16 @@ import (
 	"sigrun/internal/ds/dict"
 )
 
-// A read of ten keys that holds all their partitions at once meets almost any other such read, so that many loops do
-// little more than one. Shared locks would not help as they are, because a read writes too: it notes the access, and
-// deletes a key that has expired.
+// A read of ten keys that locks all their partitions at once conflicts with almost any other such read, so many event
+// loops would be barely faster than one. Plain read-write locks would not help, because a read also writes: it records
+// the access, and deletes a key that has expired.
 //
 // So the read locks one partition at a time, and checks in the end that none of its keys has changed since it was read.
 // All values were then current when the last one was read. This is optimistic concurrency control (Kung and Robinson,
 // 1981). A record has no room for a version, and a missing key has no record, so keys share versions by their hashes.
 
-// versions counts the changes of a partition's keys. Changing one needs the partition's lock, and reading one does not.
+// versions holds the change counters of a partition, which keys share by hash. Incrementing a counter needs the
+// partition's lock; reading one does not.
 type versions [128]atomic.Uint32
 
 func (v *versions) of(k Key) *atomic.Uint32 { return &v[k.Hash>>dict.SpareBits%uint64(len(v))] }

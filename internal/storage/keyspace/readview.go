@@ -11,36 +11,35 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// ReadView lets a query read the values with tags of one database as they were at one instant,
-// although it locks only one partition at a time, and may pause. This is snapshot isolation by
-// before-images: a writer announces each value before it changes it, and the query keeps what it
-// needs of it. A key that was never announced is still as it was.
+// ReadView lets a query read the tagged values of one database (see value.Class.Tags) as they were at one instant,
+// although it locks only one partition at a time, and may pause. This is snapshot isolation by before-images: a writer
+// announces each value before changing it, and the query copies what it needs. A key that was never announced is
+// unchanged.
 //
-// An ReadView has the tables that the database had at that time. So it does not notice a swap. After
-// a flush it reads the discarded tables, whose values are announced as they are freed.
+// A ReadView keeps the tables that the database had when the view was opened, so SWAPDB does not affect it. After a
+// flush it reads the discarded tables, whose values are announced as they are freed.
 type ReadView struct {
 	t        *Txn
-	tables   []*table // by partition
+	tables   []*table // the database's table in each partition
 	hidden   *hashslot.SlotSet
 	horizon  func() clock.UnixMilli // see Expiry.Horizon; always returns the same time
 	listener Listener
 	atomic   bool       // t has locked all partitions, so nothing can change
-	locked   *partition // or nil
+	locked   *partition // the partition that the view has locked, or nil
 }
 
-// Listener keeps the before-images for an ReadView.
+// Listener keeps the before-images for a ReadView.
 type Listener interface {
-	// Changing announces that a key is about to change. Only the first call for a key tells how it
-	// was at the instant: it had the value o, or none with tags if ok is false.
+	// Changing announces that a key is about to change. Only the first call for a key describes it as of the opening of
+	// the view: it had the value o, or no tagged value if ok is false.
 	//
 	// Writers call it concurrently, with the key's partition locked, and even shortly after ReadView.End.
 	// The arguments are valid only during the call.
 	Changing(key []byte, o value.Object, ok bool)
 }
 
-// NewReadView returns the present instant of t's database, which the caller must end. The owner of t
-// holds its worker lock, and has locked all partitions or none. Until End, it locks partitions only through the
-// ReadView.
+// NewReadView opens a view of t's database as it is now. The caller holds its worker lock, and has locked all
+// partitions or none. It must call End, and until then lock partitions only through the ReadView.
 func (t *Txn) NewReadView(l Listener) *ReadView {
 	in := &ReadView{t: t, hidden: t.ks.hidden, listener: l, atomic: t.Locks.All()}
 	in.horizon = t.horizonAtFirstUse()
@@ -59,8 +58,9 @@ func (t *Txn) NewReadView(l Listener) *ReadView {
 	return in
 }
 
-// horizonAtFirstUse is TakeSharedTime for an ReadView. The time must be taken after the announcements have begun,
-// or a key could expire unannounced in between. A writer may need the time even before the query does.
+// horizonAtFirstUse returns a function that gives a ReadView's expiry cutoff, which is fixed at the first call. The
+// time must be taken after the view is registered, or a key could expire unannounced in between. A writer may need the
+// time even before the query does.
 func (t *Txn) horizonAtFirstUse() func() clock.UnixMilli {
 	own := t.Expiry().Horizon()
 	if t.Locks.All() || own == math.MinInt64 {
@@ -69,7 +69,8 @@ func (t *Txn) horizonAtFirstUse() func() clock.UnixMilli {
 	return sync.OnceValue(func() clock.UnixMilli { return max(own, t.ks.Time.millis.Load()) })
 }
 
-// End unlocks the partition and ends the announcements. It needs no worker lock.
+// End closes the view: it unlocks any partition that the view has locked, and unregisters the Listener. It needs no
+// worker lock.
 func (in *ReadView) End() {
 	in.Unlock()
 	in.t.ks.readViews.Remove(in)
@@ -83,7 +84,7 @@ func (in *ReadView) lock(part *partition) {
 	}
 }
 
-// Unlock unlocks the partition that Lookup or Candidates has locked, if there is one. The views of its values end.
+// Unlock unlocks the partition that Lookup or Candidates has locked, if any. Values returned by Lookup become invalid.
 func (in *ReadView) Unlock() {
 	if in.locked != nil {
 		in.locked = nil
@@ -91,9 +92,9 @@ func (in *ReadView) Unlock() {
 	}
 }
 
-// Lookup locks the partition of a key in place of any other, and returns the key's present value. ok is
-// false unless that has tags, and the instant neither hides it nor counts it as expired. If the key
-// has been announced, the result says nothing about the instant.
+// Lookup locks the partition of key in place of any other, and returns the key's current value. ok is true if the value
+// has tags, and was neither hidden nor expired when the view was opened. If the key has been announced to the Listener,
+// use its before-image instead of this result.
 func (in *ReadView) Lookup(key string) (o value.Object, ok bool) {
 	t := in.t
 	t.buf = append(t.buf[:0], key...)
@@ -131,10 +132,10 @@ func (in *ReadView) Candidates(clauses [][]uint64) iter.Seq[string] {
 	}
 }
 
-// earlierReadViews returns the instants that must not see the changes of t.
+// earlierReadViews returns the read views that must not see the changes of t.
 //
-// The list is read once while t holds its partitions, so that an instant sees all of t's changes or none.
-// One that begins later has to wait for those partitions, and then finds all changes made.
+// The list is read once while t holds its partitions, so that a view sees all of t's changes or none. A view that opens
+// later has to wait for those partitions, and then finds all changes made.
 func (t *Txn) earlierReadViews() []*ReadView {
 	if !t.knowsReadViews {
 		t.readViews, t.knowsReadViews = t.ks.readViews.Load(), true
@@ -142,7 +143,7 @@ func (t *Txn) earlierReadViews() []*ReadView {
 	return t.readViews
 }
 
-// announce tells those instants that have table tb that o is about to change.
+// announce tells the read views that cover table tb that o is about to change.
 func announce(to []*ReadView, part *partition, tb *table, o value.Object) {
 	for _, in := range to {
 		if in.tables[part.index] == tb && o.HasTags() {
@@ -151,7 +152,7 @@ func announce(to []*ReadView, part *partition, tb *table, o value.Object) {
 	}
 }
 
-// announceNew tells the instants that a key is getting a new value with tags.
+// announceNew tells the read views that cover l's table that key is getting a new value with tags.
 func (l *location) announceNew(t *Txn, key []byte) {
 	for _, in := range t.earlierReadViews() {
 		if in.tables[l.part.index] == l.tb {
@@ -163,7 +164,7 @@ func (l *location) announceNew(t *Txn, key []byte) {
 // Each table indexes its own keys by their tags (value.Class.Tags). The index therefore needs no
 // lock of its own, and goes with its table through flushes, swaps and full syncs.
 
-// tag brings the index up to date with o, which is in tb.
+// tag updates tb's tag index for o, a value in tb.
 func (tb *table) tag(ks *Keyspace, o value.Object) {
 	if tb.tags == nil {
 		tb.tags = tagindex.New()

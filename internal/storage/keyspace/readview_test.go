@@ -24,7 +24,8 @@ func (a *announced) Changing(key []byte, _ value.Object, _ bool) {
 	}
 }
 
-// If it were told of the second change, the instant would show the first one without it.
+// A read view that opens between two changes of a transaction must see both. If it got a before-image for the second
+// change, it would show only the first.
 func TestInstantInTheMiddleOfATransactionSeesAllOfIt(t *testing.T) {
 	f := newFixture(t)
 	a, b := KeyOf([]byte("a")), KeyOf([]byte("b"))
@@ -35,7 +36,7 @@ func TestInstantInTheMiddleOfATransactionSeesAllOfIt(t *testing.T) {
 	f.Store(b, kindTagged, 1, NoExpiry)
 	f.Unlock()
 	if got := slices.Sorted(in.Candidates([][]uint64{{1}})); len(heard) > 0 || len(got) != 2 {
-		t.Errorf("the instant has heard of %q, and finds %q", heard, got)
+		t.Errorf("the view was told of %q and finds %q, want no announcements and 2 keys", heard, got)
 	}
 
 	f.Lock([]Key{a, b})
@@ -76,6 +77,6 @@ func TestInstantReadsATableThatIsHalfFreed(t *testing.T) {
 		}
 	}
 	if len(heard) == 0 || left == 0 || len(heard)+left != keys {
-		t.Errorf("%d keys were announced and %d are left, of %d", len(heard), left, keys)
+		t.Errorf("%d keys were announced and %d are left, want both > 0 and %d in all", len(heard), left, keys)
 	}
 }

@@ -12,36 +12,39 @@ import (
 // and hash tags make partitions differ. Evicting from each table in proportion to its size would take keys from a table
 // in which all are hot.
 //
-// So what is shared out in proportion to size is not the evictions but the steps, each of which examines one key. All
-// keys are then examined equally often, as by one CLOCK hand over the whole keyspace. A table whose keys have been hit
-// passes its turn without a loss. Each Evictor makes its own rounds over the populated tables, so loops share nothing
-// but the tables themselves.
+// So tables get policy steps, rather than evictions, in proportion to their size. Each step examines one key, so all
+// keys are examined equally often, as if by one CLOCK hand over the whole keyspace. A table whose keys have all been
+// hit loses none in its turn. Each Evictor makes its own rounds over the populated tables, so loops share nothing but
+// the tables themselves.
 
 const (
 	// stepsPerTurn is how many steps a table of average size takes in each round.
 	stepsPerTurn = 4
-	// maxStepsPerKey limits that for very small tables, whose keys need time to be hit between two examinations.
+	// maxStepsPerKey limits the steps per key in each round. The keys of very small tables need time to be hit between
+	// two examinations.
 	maxStepsPerKey = 0.25
-	// patience is after how many steps without a victim an eviction settles for a key that has been hit.
+	// patience is the number of steps without a victim after which an eviction settles for a key that has been hit.
 	patience = 1024
-	// maxRecentShare is the share of recent keys at which their generation ends early, so that victims stay easy to
-	// find. Only a cache that has lost most of its keys gets there.
+	// maxRecentShare limits the share of keys that are protected from eviction as recently written. Above it, their
+	// generation ends early, so that victims stay easy to find. Only a cache that has lost most of its keys reaches the
+	// limit.
 	maxRecentShare = 0.75
 )
 
 // rotation is an Evictor's place in its round over the tables. The zero value is at the end of a round.
 type rotation struct {
-	dbs           []*populatedDB // of this round
-	db, partition int            // whose turn it is; db is an index into dbs
+	dbs           []*populatedDB // the databases that this round visits
+	db, partition int            // the current table; db is an index into dbs
 	begun         bool           // the table has been given its steps for this turn
-	keys          int            // evictable ones, in this round so far
-	lastKeys      int            // in the whole round before
+	keys          int            // evictable keys counted so far in this round
+	lastKeys      int            // evictable keys counted in the previous round
 
-	generation *adaptive.Generation // at the start of this round
-	recent     int                  // how many of keys are recent, at most
+	generation *adaptive.Generation // the generation that was current at the start of this round
+	recent     int                  // upper bound on the recently written keys among those counted
 }
 
-// rotate puts the next victim of an adaptive policy into the pool. It fails if no key may be evicted, and at a stall.
+// rotate puts the next victim of an adaptive policy into the pool. It returns false if no key can be evicted, or if it
+// meets a partition that a slow command holds.
 func (e *Evictor) rotate(t *Txn, p eviction.Policy) bool {
 	r := &e.rotation
 	e.pool.Clear()
@@ -81,7 +84,7 @@ func (r *rotation) seek() bool {
 	for ; r.db < len(r.dbs); r.db, r.partition = r.db+1, 0 {
 		for next := range r.dbs[r.db].partitionsFrom(r.partition) {
 			if next < r.partition {
-				break // it has wrapped around
+				break // partitionsFrom has wrapped around
 			}
 			r.partition = next
 			return true
@@ -90,8 +93,8 @@ func (r *rotation) seek() bool {
 	return false
 }
 
-// turn begins or continues the turn of the selected table of sh, until it finds a victim. It counts its steps in
-// *steps.
+// turn runs the policy of the selected database's table in part, until it finds a victim or has used up the table's
+// steps for this round. It adds the steps taken to *steps.
 func (e *Evictor) turn(t *Txn, part *partition, p eviction.Policy, steps *int) (found bool) {
 	tb := part.selected(t)
 	if !tb.has(scopeOf(p)) {

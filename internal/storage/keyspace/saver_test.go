@@ -111,8 +111,8 @@ func (r *rawReader) text() string {
 	return b
 }
 
-// read reads a piece. The first of a large value, or of what may be interrupted,
-// begins with a Select.
+// read parses one piece of a snapshot's output. A piece begins with a Select if it starts a large value, or a section
+// that other records may interrupt.
 func (r *rawReader) read(p []byte) {
 	r.t.Helper()
 	r.p = p
@@ -135,7 +135,7 @@ func (r *rawReader) read(p []byte) {
 			r.open, r.table, r.parts = key, tag == 'T', nil
 		case 'P', 'E':
 			if key != r.open {
-				r.t.Fatalf("a part of %q within %q", key, r.open)
+				r.t.Fatalf("got a part of %q, want a part of the open value %q", key, r.open)
 			}
 			if tag == 'P' {
 				r.parts = append(r.parts, r.text())
@@ -147,7 +147,7 @@ func (r *rawReader) read(p []byte) {
 	}
 }
 
-// whole is the canonical value of the one that has just ended.
+// whole returns the canonical form of the large value that has just ended.
 func (r *rawReader) whole() string {
 	if r.table {
 		return joined(r.parts)

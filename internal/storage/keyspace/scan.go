@@ -17,8 +17,9 @@ const cursorShift = 64 - dict.CursorBits - 8
 // last are visited; some may be visited twice. It skips hidden hash slots, and those in which no key can match the glob
 // pattern, which may be nil. visit must not change anything, or keep its argument; expired keys are visited too.
 //
-// That promise needs no single instant. So unless t has locked all partitions, Scan locks one at a time. If a slow
-// command holds one, Scan returns that stall and the cursor 0, and the caller has to discard what was visited.
+// SCAN's guarantees do not need an atomic view. So unless t has locked all partitions, Scan locks one at a time. If a
+// slow command holds one, Scan returns cursor 0 and an event that fires when the stall ends, and the caller must
+// discard what was visited.
 func (t *Txn) Scan(
 	pattern []byte, cursor uint64, count int, visit func(o value.Object),
 ) (next uint64, stall event.Event) {
@@ -89,7 +90,7 @@ func (ks *Keyspace) slotOf(pattern []byte) (slot int, ok bool) {
 	return hashslot.PatternSlot(pattern)
 }
 
-// scanSlots is Scan in a slotted keyspace. As in Valkey, the slot is in the low bits of the cursor.
+// scanSlots implements Scan for a Slotted keyspace. As in Valkey, the hash slot is in the low bits of the cursor.
 func (t *Txn) scanSlots(pattern []byte, cursor uint64, count int, visit func(o value.Object)) (uint64, event.Event) {
 	first, last := 0, hashslot.Slots-1
 	if slot, ok := t.ks.slotOf(pattern); ok {
@@ -105,8 +106,8 @@ func (t *Txn) scanSlots(pattern []byte, cursor uint64, count int, visit func(o v
 	return next*hashslot.Slots + uint64(slot), stall
 }
 
-// ScanRange is Scan for the visible slots from slot to last. It returns where to go on, which is last+1 in the end. It
-// locks partitions as Txn.Scan does.
+// ScanRange visits about count keys of the hash slots from slot to last, skipping hidden slots. It returns the slot and
+// cursor at which to continue; nextSlot is last+1 at the end. It locks partitions as Txn.Scan does.
 func (hs HashSlots) ScanRange(
 	slot, last int, cursor uint64, count int, visit func(o value.Object),
 ) (nextSlot int, next uint64, stall event.Event) {

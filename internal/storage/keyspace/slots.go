@@ -9,13 +9,12 @@ import (
 
 // nearDatabases is how many databases have tables from the start.
 //
-// There may be billions of databases, most of them never used. So a table is found by its
-// database's slot, which has nothing to do with hash slots. For the first nearDatabases it is their number. Any other
-// database takes the next free slot when it is first selected.
+// There may be billions of databases, most of them never used. So tables are indexed by database slot, which has
+// nothing to do with hash slots. Below nearDatabases, a database's slot equals its number. Any other database takes the
+// next free slot when it is first selected.
 //
-// A partition makes its table for a new slot on first use, and keeps it in shard.fresh, because others
-// read shard.tables without locking the partition. The next global transaction gives all partitions their
-// tables for all slots.
+// A partition creates its table for a new slot on first use, and keeps it in partition.fresh, because partition.tables
+// is read without the partition's lock. The next global transaction gives all partitions their tables for all slots.
 const nearDatabases = 64
 
 // stagedSlot is the slot of a Txn that works on a Staging.
@@ -25,9 +24,9 @@ const stagedSlot = math.MaxInt
 // It also notes when a slot gets new tables.
 type slots struct {
 	mu      sync.RWMutex
-	of      map[int]int  // by number
-	numbers []int        // by slot, without the near ones
-	count   atomic.Int32 // of slots, with the near ones
+	of      map[int]int  // maps a database number to its slot
+	numbers []int        // database numbers, indexed by slot - nearDatabases
+	count   atomic.Int32 // number of slots, including the preallocated ones
 
 	generations [nearDatabases]atomic.Uint64 // see Generation
 }
@@ -84,7 +83,7 @@ func (ks *Keyspace) InUse() []int {
 	return dbs
 }
 
-// freshTable is the partition's table for a slot for which not all partitions have one yet.
+// freshTable returns the table for a database slot beyond part.tables, and creates it if necessary.
 func (part *partition) freshTable(ks *Keyspace, slot int) *table {
 	i := slot - len(part.tables)
 	for len(part.fresh) <= i {
@@ -130,17 +129,18 @@ func (t *Txn) selectFar(db int) {
 	}
 }
 
-// settleSlots is settle for work that visits databases one partition at a time. During a slow command
-// it leaves that to a later call. The owner of t holds its worker lock and has no partition locked.
+// settleSlots briefly locks all partitions, if needed, so that each gets a table for every database slot. Jobs that
+// visit one partition at a time call it first. If a slow command is in the way, it leaves the work to a later call. The
+// caller holds its worker lock and has no partition locked.
 func (t *Txn) settleSlots() {
 	if int(t.ks.slots.count.Load()) != t.ks.dbs {
-		t.Locks.LockAllUnlessStalled() // calls settle
+		t.Locks.LockAllUnlessStalled() // locking all partitions runs Keyspace.settle
 		t.Unlock()
 	}
 }
 
-// Generation is the life of a database until it is flushed, swapped or replaced as a whole. It tells work that spans
-// many transactions that its keys are gone. Databases with high numbers share their generations with others.
+// Generation lets work that spans many transactions detect that its database has been flushed, swapped or replaced,
+// which ends the generation. Databases whose numbers are equal modulo nearDatabases share their generations.
 //
 // Generations are comparable, and need no lock. The zero value never ends.
 type Generation struct {
@@ -154,7 +154,8 @@ func (g *Generation) Watch(t *Txn) {
 	g.number = g.current.Load()
 }
 
-// Ended reports whether the database has gone on to another generation.
+// Ended reports whether the database, or one that shares its generations, has been flushed, swapped or replaced since
+// Watch.
 func (g *Generation) Ended() bool { return g.current != nil && g.current.Load() != g.number }
 
 // generation returns the counter of a database's generations.

@@ -31,10 +31,10 @@ import (
 //  4. Copying a large value would hold its partition too long. Whoever reaches such a value first freezes it instead,
 //     and the walker saves it in slices (frozen.go).
 //
-// The bit costs no memory and travels with its record, so tables may grow, shrink, be swapped or be discarded
+// The epoch bit costs no memory and travels with its record, so tables may grow, shrink, be swapped or be discarded
 // meanwhile. A version for each bucket would have to follow every split, and a writer would save whole buckets. The
 // price is that all bits agree again only when the walk ends. So there is one snapshot at a time, and even an aborted
-// cut has to finish its walk.
+// snapshot has to finish its walk.
 
 // Saver turns records into bytes. Except for Parts, Text and Finish, its methods run with a partition
 // locked and must be quick. They may be called concurrently for different partitions.
@@ -50,8 +50,8 @@ type Saver interface {
 	// slices, and the RDB type to pass to Elements. n is the number of elements; it is negative for
 	// a value.Saving or a string.
 	Ends(o value.Object, n int) (head, tail []byte, typ byte)
-	// Elements appends elements refs, in h, of the value of key, of class e and type
-	// typ.
+	// Elements appends some elements of the value of key. refs are their records in heap h, e describes how to encode
+	// them, and typ is the RDB type that Ends returned.
 	Elements(dst, key []byte, e *value.Elements, h *offheap.Heap, refs []offheap.Ref, typ byte) []byte
 	// Take copies about n bytes of the parts of s, the value of key, and reports whether those were
 	// the last. Parts then appends them, and needs no lock.
@@ -73,38 +73,40 @@ type Snapshot struct {
 
 	ks         *Keyspace
 	bit        uint8
-	inverted   *hashslot.SlotSet // the hash slots that have the other bit; may be nil
+	inverted   *hashslot.SlotSet // hash slots whose epoch bit is the opposite of bit; may be nil
 	only       *hashslot.SlotSet // the hash slots to save; nil for all
 	walker     Saver
 	writers    Saver
-	tables     [][]*table    // by database, then partition, as they were at the snapshot
-	refs       []offheap.Ref // the walker's: the records that it visits next
-	ends       []bucketEnd   // the walker's: of their buckets
-	chosen     []offheap.Ref // the walker's: elements that it is about to save
+	tables     [][]*table    // the tables at the start of the snapshot, by database slot, then partition
+	refs       []offheap.Ref // records to visit next; used only by the walker
+	ends       []bucketEnd   // bucket boundaries in refs; used only by the walker
+	chosen     []offheap.Ref // elements of a frozen value to save next; used only by the walker
 	broken     atomic.Bool
 	saved      atomic.Int64 // records saved so far
-	sizes      [][2]int     // by database: records, and those with an expiry
+	sizes      [][2]int     // for each database slot: number of keys, and of keys with an expiry
 	total      int64
-	workerLock *WorkerLock   // the walker's
-	locks      locking.Locks // the walker's
+	workerLock *WorkerLock   // the walker's worker lock
+	locks      locking.Locks // the partitions that the walker has locked
 
-	encoded    handoff      // records as the writers' Saver has appended them; each block begins with a Select
-	compressed handoff      // for each record, its database as a uvarint and then value.Object.AppendCompressed
-	cold       handoff      // the same with the bytes of a retained record; see coldwalk.go
-	piled      atomic.Int64 // the records in cold
+	encoded    handoff // records as the writers' Saver has appended them; each block begins with a Select
+	compressed handoff // for each record, its database as a uvarint and then value.Object.AppendCompressed
+	// cold queues the stubs of cold values, each after its database as a uvarint. Their handles are retained. See
+	// coldwalk.go.
+	cold  handoff
+	piled atomic.Int64 // number of records queued in cold
 
-	pass, passes int   // the walker's; see coldwalk.go
+	pass, passes int   // the walker's current pass over the keys, and the total; see coldwalk.go
 	withoutCold  bool  // see LeaveOutCold
-	err          error // the walker's: why it has aborted the snapshot
+	err          error // why the walker aborted the snapshot; used only by the walker
 
 	mu     sync.Mutex
 	frozen []*frozen // values to be saved a little at a time
 }
 
-// Cutting reports whether there is a snapshot.
+// Cutting reports whether a snapshot is in progress.
 func (ks *Keyspace) Cutting() bool { return ks.cutting.Load() }
 
-// Total is the number of records at the snapshot.
+// Total returns the number of records at the start of the snapshot.
 func (c *Snapshot) Total() int64 { return c.total }
 
 // Saved is the number of records saved so far.
@@ -113,14 +115,13 @@ func (c *Snapshot) Saved() int64 { return c.saved.Load() }
 // Databases is the number of databases.
 func (c *Snapshot) Databases() int { return len(c.sizes) }
 
-// Len is the number of records of database db at the snapshot and how many of them
-// had an expiry.
+// Len returns the number of records in database db at the start of the snapshot, and how many of them had an expiry.
 func (c *Snapshot) Len(db int) (n, expires int) { return c.sizes[db][0], c.sizes[db][1] }
 
 // Abort makes the rest of the walk save nothing.
 func (c *Snapshot) Abort() {
 	c.broken.Store(true)
-	c.Pacer.UseShortTimeSlices() // the next snapshot, or the exit, waits
+	c.Pacer.UseShortTimeSlices() // the next snapshot or a shutdown is waiting for the walk to end
 }
 
 // needs reports whether r is unsaved. The caller has locked its partition.

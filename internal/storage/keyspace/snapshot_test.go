@@ -15,8 +15,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestSnapshotIsForgotten: what a snapshot held is not kept until the next one, though its
-// owner may still ask for its counts.
+// TestSnapshotIsForgotten checks that a finished snapshot releases its tables and buffers, while its counts stay
+// available.
 func TestSnapshotIsForgotten(t *testing.T) {
 	f := newFixture(t)
 	k := KeyOf([]byte("k"))
@@ -29,10 +29,10 @@ func TestSnapshotIsForgotten(t *testing.T) {
 	err := c.Walk(func([]byte) error { return nil })
 	f.workerLock.Lock()
 	if err != nil || c.Saved() != 1 || c.Total() != 1 {
-		t.Fatalf("saved %d of %d: %v", c.Saved(), c.Total(), err)
+		t.Fatalf("saved %d of %d records with error %v, want 1 of 1 and no error", c.Saved(), c.Total(), err)
 	}
 	if c.tables != nil || c.frozen != nil || c.encoded.blocks != nil || c.encoded.spare != nil {
-		t.Error("the snapshot keeps what it held")
+		t.Error("the finished snapshot still holds tables or buffers")
 	}
 	for _, part := range f.ks.partitions {
 		if part.heap.Guard != nil || part.heap.Saving != nil {
@@ -48,12 +48,12 @@ func TestSnapshotIsForgotten(t *testing.T) {
 
 var errFull = errors.New("full")
 
-// TestSnapshot takes cuts while writers set, edit, delete, rename, flush and swap on
-// several goroutines, and compares what was saved with a copy made at the snapshot.
+// TestSnapshot takes snapshots while writers set, edit, delete, rename, flush and swap on several goroutines, and
+// compares what was saved with a copy made at the start of each snapshot.
 func TestSnapshot(t *testing.T) { snapshotsUnder(t, newFixture(t), mutate) }
 
-// snapshotsUnder takes cuts of f while writers mutate, and returns how many elements of
-// large values the walker and the writers saved. Some cuts are given up halfway.
+// snapshotsUnder takes snapshots of f while writers mutate, and returns how many elements of large values the walker
+// and the writers saved. Some snapshots are aborted halfway.
 func snapshotsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n int)) (walked, handed int64) {
 	const writers = 3
 	rounds := testkit.Cases(4, 12)
@@ -100,12 +100,13 @@ func snapshotsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source
 		handed += writer.elements.Load()
 		if pieces > most {
 			if !errors.Is(err, errFull) {
-				t.Fatalf("round %d: given up with %v", round, err)
+				t.Fatalf("round %d: Walk = %v, want %v", round, err, errFull)
 			}
 			continue
 		}
 		if err != nil || c.only == nil && c.Saved() != c.Total() || got.open != "" {
-			t.Fatalf("round %d: saved %d of %d, %q is not complete: %v", round, c.Saved(), c.Total(), got.open, err)
+			t.Fatalf("round %d: saved %d of %d, unfinished value %q, error %v; want a complete snapshot",
+				round, c.Saved(), c.Total(), got.open, err)
 		}
 		for db := range want {
 			if !maps.Equal(want[db], got.values[db]) {
@@ -131,7 +132,7 @@ type content []map[string]string
 
 func newContent() content { return content{{}, {}, {}, {}} }
 
-// slotsToSnapshot returns some random hash slots in two of three rounds, if f has such.
+// slotsToSnapshot returns random hash slots in two of three rounds if the keyspace is slotted, and otherwise nil.
 func (f *fixture) slotsToSnapshot(round int) *hashslot.SlotSet {
 	if !f.ks.slotted || round%3 == 2 {
 		return nil
@@ -143,7 +144,8 @@ func (f *fixture) slotsToSnapshot(round int) *hashslot.SlotSet {
 	return slots
 }
 
-// snapshot makes a snapshot of some hash slots, or of all if slots is nil, and returns what there is at it.
+// snapshot starts a snapshot of some hash slots, or of all if slots is nil, and also returns the content that it should
+// save.
 func (f *fixture) snapshot(slots *hashslot.SlotSet, walker, writer Saver) (content, *Snapshot) {
 	f.workerLock.Lock()
 	defer f.workerLock.Unlock()
@@ -170,7 +172,7 @@ func (f *fixture) eachRaw(visit func(o value.Object)) {
 	}
 }
 
-// flushOrSwap does one of them, once in odds, and reports whether it did.
+// flushOrSwap flushes or swaps databases with probability 1/odds, and reports whether it did.
 func flushOrSwap(tx *Txn, r *rng.Source, odds uint64) bool {
 	if r.Uint64n(odds) != 0 {
 		return false
@@ -204,7 +206,7 @@ func mutate(tx *Txn, r *rng.Source, n int) {
 	case 2:
 		size := 100
 		if r.Uint64n(8) == 0 {
-			size = 3 * value.MaxInline // outside its record: renames make it a stray
+			size = 3 * value.MaxInline // stored outside the record, so after a rename another partition frees it
 		}
 		v := tx.Strings().Edit(k, int(r.Uint64n(uint64(size))))
 		for i := range v {

@@ -8,14 +8,13 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Staging is a second set of databases that is filled out of sight and then replaces the
-// visible one in a single step. It shares the partitions' locks and heaps, so its memory
-// counts as Used and nothing is copied in the end. Clients, cuts, expiry and eviction never
-// see its tables. Several Txns may fill it at once.
+// Staging is a second set of databases that is filled out of sight and then replaces the visible one in a single step.
+// It shares the partitions' locks and heaps, so its memory counts as Used and nothing is copied in the end. Clients,
+// snapshots, expiry and eviction never see its tables. Several Txns may fill it at once.
 type Staging struct {
 	ks  *Keyspace
 	mu  sync.Mutex
-	dbs map[int]*column // by database number
+	dbs map[int]*column // the staged tables, keyed by database number
 }
 
 // column is the tables of one database, by partition.
@@ -42,8 +41,8 @@ func (s *Staging) Select(t *Txn, db int) {
 	t.db, t.staged = stagedSlot, *s.dbs[db]
 }
 
-// KeepInMemory keeps those values of s from going cold for which needs returns true, as Indexer.Needs does for the
-// visible ones. It covers the databases that have been selected so far.
+// KeepInMemory prevents a value of s from being offloaded if needs returns true for it, as Indexer.Needs does for
+// visible values. It covers the databases that have been selected so far.
 func (s *Staging) KeepInMemory(needs func(db int, key []byte, o value.Object) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -77,7 +76,7 @@ func (g Global) Replace(s *Staging) {
 	ks.Forecast.FlushAll()
 	for _, part := range ks.partitions {
 		for slot, tb := range part.tables {
-			if !tb.d.Unused(part.heap) { // even without keys it may own memory
+			if !tb.d.Unused(part.heap) { // even a table without keys may own memory
 				ks.trash.add(discarded{part: part, tb: tb})
 			}
 			part.tables[slot] = ks.newTable()

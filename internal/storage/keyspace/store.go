@@ -9,14 +9,14 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Expiries other than a time.
+// Special values for an expiry argument.
 const (
 	NoExpiry clock.UnixMilli = -1 // the key lives until it is deleted
 	KeepTTL  clock.UnixMilli = -2 // the key keeps the expiry that it has
 )
 
-// put makes the record of k one of shape s and returns its value for the caller
-// to fill. What the old value held outside the record is freed.
+// put creates or overwrites the record of k with shape s, and returns its value bytes for the caller to fill. found is
+// the result of Txn.find. Any blocks of the old value are freed.
 func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 	if !found {
 		l.part.changed(t, k)
@@ -39,7 +39,8 @@ func (l *location) put(t *Txn, k Key, found bool, s dict.Shape) []byte {
 	return l.reshape(t, k.B, s)
 }
 
-// filled enters the new value of k in its table's counts, tags and list. It follows put for all types but strings.
+// filled adds the new value of k to its table's type counts, tag index and maintenance list. Call it after put for all
+// types but strings.
 func (l *location) filled(t *Txn, k Key, kind dict.Kind) {
 	l.tb.counts.add(kind, 1)
 	class := value.ClassOf(kind)
@@ -97,9 +98,8 @@ func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
 	return v
 }
 
-// reshape gives the record at l another shape, in place if its block suits, and
-// returns its value, whose bytes are undefined. The key may be a view of the
-// record itself.
+// reshape rewrites the record at l with shape s, in place if the block size stays the same. It returns the value bytes,
+// whose content is undefined. key may point into the record itself.
 func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 	h := l.part.heap
 	old := l.pos.Ref()
@@ -184,7 +184,7 @@ func (t *Txn) move(src Key, slot int, dst Key) error {
 		}
 		l.recall(t, src)
 	}
-	defer func(dirty int) { t.result.Changes = dirty + 1 }(t.result.Changes) // one change in all
+	defer func(dirty int) { t.result.Changes = dirty + 1 }(t.result.Changes) // a move counts as one change
 	// This may freeze the value, so it comes before rehome.
 	l.beforeChange(t, src)
 	o := l.object()
@@ -245,7 +245,7 @@ func (l *location) remove(t *Txn, k Key) {
 	l.detach(t, k)
 }
 
-// detach is remove without freeing the value.
+// detach deletes the record at l, but does not free the value's blocks outside the record.
 func (l *location) detach(t *Txn, k Key) {
 	l.part.noteChange(t, k, true)
 	l.tb.forget(t.ks, l.object())

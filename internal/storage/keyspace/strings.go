@@ -41,7 +41,7 @@ func (s Strings) SetInt(k Key, n int64, expiry clock.UnixMilli) (added bool) {
 	return !found
 }
 
-// NewInt is SetInt for a key that a look-up has just not found.
+// NewInt stores the integer n under k, without an expiry. The caller must have just looked k up and found it absent.
 func (s Strings) NewInt(k Key, n int64) {
 	t := s.t
 	var l location
@@ -50,9 +50,8 @@ func (s Strings) NewInt(k Key, n int64) {
 	dict.PutInt(l.put(t, k, false, dict.Shape{Kind: dict.IntKind(n), Expiry: NoExpiry}), n)
 }
 
-// AddInt changes the integer of k in place if it is one and the result fits
-// where it is stored; it reports whether it did. The caller has checked for
-// overflow.
+// AddInt overwrites o, the value of k, with n, if o is an integer of the same storage kind. It reports whether it did.
+// n is the new value, not an increment.
 func (s Strings) AddInt(k Key, o value.Object, n int64) bool {
 	t := s.t
 	if !o.Rec.IsInt() || dict.IntKind(n) != o.Rec.Kind() {
@@ -103,7 +102,7 @@ func (s Strings) Edit(k Key, n int) []byte {
 		return o.Rec.Value()
 	}
 	t.buf = o.AppendString(t.buf[:0])
-	// A string that is being appended to goes on growing, so it gets room for that.
+	// A string that is appended to usually keeps growing, so give it spare capacity.
 	return l.fillEditable(l.reshape(t, k.B, editable(n, expiryOf(o.Rec))), t.buf, n, grownSize(n))
 }
 
@@ -115,8 +114,8 @@ func editable(n int, expiry clock.UnixMilli) dict.Shape {
 	return dict.Shape{Kind: dict.KindLoose, Len: n, Expiry: expiry}
 }
 
-// fillEditable completes v, the value of such a record, and returns its string: old, followed by zeros. A blob gets the
-// given capacity.
+// fillEditable initializes v, the value bytes of a record whose shape came from editable. It returns the string of n
+// bytes: old, followed by zeros. A string stored outside the record gets the given capacity.
 func (l *location) fillEditable(v, old []byte, n, capacity int) []byte {
 	if n > value.MaxInline {
 		r := l.part.heap.AllocString(capacity)

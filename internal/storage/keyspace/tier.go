@@ -31,8 +31,8 @@ import (
 // Only the code that opens the store, and the offloader, use package tier. Commands get values through [Cold], the
 // executor reads them ahead with a [Fetch], a restart uses [Tier.Keep] and [Tier.Resume], and reports read [TierStats].
 type Tier struct {
-	// Unreadable, unless nil, hears of each value that a Txn could not read. It must not block or keep the key. Set it
-	// before the keyspace is in use.
+	// Unreadable, unless nil, is called for each cold value that could not be read. It must not block or keep the key.
+	// Set it before the keyspace is in use.
 	Unreadable func(key []byte, err error)
 
 	store  *tier.Store
@@ -46,14 +46,14 @@ type Tier struct {
 	fixed     atomic.Int64  // see Fixed
 	crowded   atomic.Bool   // see SetCrowded
 	lost      lostKeys
-	marks     []uint8 // of all partitions; see recency
+	marks     []uint8 // backing array of recency.marks for all partitions
 }
 
 // TierSettings say which values may go cold. The sizes are in bytes.
 type TierSettings struct {
-	MaxMemory            int64 // 0 for none
-	Memory               int64 // what the server really has of that
-	MinLength, MaxLength int   // of a value's flat form
+	MaxMemory            int64 // the maxmemory setting; 0 means no limit
+	Memory               int64 // MaxMemory, or a default, capped at the machine's memory
+	MinLength, MaxLength int   // bounds on value.Object.FlatLength for a value to be offloaded
 	CommandMemory        int64 // the most that the cold values of one command may take
 	// Always is for tests. Each Txn offloads the values that it has changed or recalled, before it unlocks them.
 	Always bool
@@ -71,7 +71,7 @@ type TierStats struct {
 	Values   int64 // number of cold values
 
 	PlainBytes, LiveBytes    int64 // length of the cold values before compression, and in the file
-	CapacityBytes, FreeBytes int64 // room for values in all, and what is left of it
+	CapacityBytes, FreeBytes int64 // total and remaining capacity for values
 	FileBytes, MaxFileBytes  int64 // size of the file, and its limit
 	FixedBytes               int64 // memory that counts towards maxmemory and cannot go cold
 
@@ -118,25 +118,27 @@ func (tr *Tier) ResetCounts() {
 	}
 }
 
-// Allow says by how many bytes reads may make the data grow until the next call.
+// Allow sets how many bytes of cold values reads may bring back into memory until the next call.
 func (tr *Tier) Allow(bytes int64) { tr.allowance.Store(bytes) }
 
-// Fixed is the last argument of SetFixed.
+// Fixed returns how many of the bytes that count towards maxmemory cannot be offloaded, as set by SetFixed.
 func (tr *Tier) Fixed() int64 { return tr.fixed.Load() }
 
 // SetFixed says how many of the bytes that count towards maxmemory cannot go cold.
 func (tr *Tier) SetFixed(bytes int64) { tr.fixed.Store(bytes) }
 
-// SetCrowded says whether memory is so full that a loader should bypass it.
+// SetCrowded sets whether memory is so full that loaders should send values straight to the tier: see Bypass.
 func (tr *Tier) SetCrowded(crowded bool) { tr.crowded.Store(crowded) }
 
-// A cold value returns to memory when it is read twice in short succession: in one period, or in two that follow each
-// other. A single read says nothing, as of a backup tool that reads all keys.
+// A cold value returns to memory when it is read twice in short succession: in the same period or in consecutive ones.
+// A single read is not enough, because it may come from a backup tool that reads all keys.
 
-// periods is how many periods a stub can tell apart. Its 0 means that the value has not been read.
+// periods is the number of distinct periods that a stub can record as the time of its last read. 0 is reserved for
+// "never read".
 const periods = 1<<value.LastReadBits - 1
 
-// NextPeriod begins a new period.
+// NextPeriod advances the coarse clock that decides whether two reads of a cold value are close enough to bring it back
+// into memory.
 func (tr *Tier) NextPeriod() { tr.period.Add(1) }
 
 // noteRead notes a read of the cold value o, and reports whether o should return to memory.
@@ -150,28 +152,29 @@ func (tr *Tier) noteRead(o value.Object) (recall bool) {
 	return true
 }
 
-// Which plain values go cold is decided by a generalized CLOCK (Smith, "Sequentiality and Prefetching in Database
-// Systems", 1978). A hand goes round the keys of each partition. A value that has been written is passed over for the
-// rest of the lap, and one that has been read for several laps. So a bulk load displaces itself, and not what is being
-// read.
+// A generalized CLOCK decides which values go cold (Smith, "Sequentiality and Prefetching in Database Systems", 1978).
+// A hand cycles through the keys of each partition. It skips a written value for the rest of the lap, and a read value
+// for several laps. So a bulk load displaces its own values, and not those that are being read.
 //
 // The access bits of the records would not do. They count seconds or minutes, and a fast writer replaces all values in
 // memory within a second. Under an LRM policy they do not see reads at all. A record has no further bits to spare, so
 // each partition has an array of marks, which keys share by their hashes.
 
-// recency is the marks of one partition. A mark is the first lap in which the hand may take the value.
+// recency is the CLOCK state of one partition. Keys share its marks by hash. A mark is the first lap in which the hand
+// may offload a key's value.
 type recency struct {
 	marks []uint8 // nil without a tier; the length is a power of two
 	lap   uint8
 }
 
-// For how many laps a value stays, including the present one.
+// The number of laps of the CLOCK hand, including the current one, for which a value stays in memory after an access.
 const (
 	lapsAfterWrite = 1
 	lapsAfterRead  = 4
 )
 
-// bytesPerMark is the memory for which there is one mark: that of the smallest value that usually goes cold.
+// bytesPerMark sizes recency.marks: there is one mark per this many bytes of memory. It is the size of the smallest
+// value that is usually offloaded.
 const bytesPerMark = 256
 
 func (r *recency) mark(hash uint64) *uint8 {
@@ -186,13 +189,13 @@ func (r *recency) noteWrite(hash uint64) {
 	}
 }
 
-// spares reports whether the hand has to pass over a key.
+// spares reports whether the key with this hash was used too recently to be offloaded.
 func (r *recency) spares(hash uint64) bool { return *r.mark(hash)-r.lap-1 < lapsAfterRead }
 
 // ConfigureTier applies the settings to a keyspace with a tier. It returns the bytes of memory that the tier needs for
 // them. All partitions are locked, or not in use yet.
 func (ks *Keyspace) ConfigureTier(s TierSettings) (memory int64) {
-	const minMarks, maxMarks = 64, 1 << 26 // of a partition
+	const minMarks, maxMarks = 64, 1 << 26 // per partition
 	ks.Tier.settings.Store(&s)
 	wanted := min(max(s.Memory/bytesPerMark/int64(len(ks.partitions)), minMarks), maxMarks)
 	n := 1 << (bits.Len64(uint64(wanted)) - 1)
@@ -207,7 +210,8 @@ func (ks *Keyspace) ConfigureTier(s TierSettings) (memory int64) {
 	return int64(len(ks.Tier.marks))
 }
 
-// mayOffload reports whether o may go cold. It lies in tb, which is the table of a slot or is staged.
+// mayOffload reports whether o is eligible for the disk tier. tb is o's table, and slot its database slot, which is
+// ignored if tb is staged.
 func (ks *Keyspace) mayOffload(tb *table, slot int, o value.Object) bool {
 	if o.Cold() {
 		return false

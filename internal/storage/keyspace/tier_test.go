@@ -42,9 +42,9 @@ func newTierFixture(t testing.TB, always bool) *tierFixture {
 	f.store, err = tier.Open(tier.Options{FS: disk, Dir: "/", SegmentSize: 64 << 10})
 	testkit.NoError(t, err)
 	f.store.SetLimits(tier.Limits{MaxSize: 1 << 30, ReadMemory: 16 << 10, Timeout: time.Hour})
-	t.Cleanup(func() { // after that of the fixture, which deletes all keys
+	t.Cleanup(func() { // runs after the fixture's cleanup, which deletes all keys
 		if n, bytes := f.store.Handles(), f.ks.Tier.values.PlainBytes.Load(); !t.Failed() && (n != 0 || bytes != 0) {
-			t.Errorf("%d handles and %d bytes are left", n, bytes)
+			t.Errorf("%d handles and %d bytes are left, want none", n, bytes)
 		}
 		testkit.NoError(t, f.store.Close())
 	})
@@ -134,10 +134,10 @@ func TestPitfallKeyGoesWhileItsValueIsWritten(t *testing.T) {
 				testkit.NoError(t, x.Wait(f.store))
 				x.Commit(f.Txn)
 				if got := f.read("k"); got != c.want {
-					t.Fatalf("the key has the wrong value %.10q", got)
+					t.Fatalf("value = %.10q, want %.10q", got, c.want)
 				}
 				if cold, want := f.store.Handles() > 0, c.want == old; cold != want || f.isCold("k") != want {
-					t.Errorf("%d handles", f.store.Handles())
+					t.Errorf("the tier has %d handles; want both a handle and a cold key: %v", f.store.Handles(), want)
 				}
 			})
 		}
@@ -203,7 +203,7 @@ func TestWhenAValueIsRecalled(t *testing.T) {
 		}
 		c.between(f)
 		if f.read("k") != "text" || f.isCold("k") == c.recalled {
-			t.Errorf("%s: cold is %v", name, f.isCold("k"))
+			t.Errorf("%s: cold = %v, want %v and an unchanged value", name, f.isCold("k"), !c.recalled)
 		}
 	}
 }
@@ -226,7 +226,7 @@ func TestHandSparesValuesThatAreRead(t *testing.T) {
 		}
 	}
 	if fixed := f.ks.Used() - f.hand.Movable(); fixed > 10*resident*64 {
-		t.Errorf("%d bytes count as fixed", fixed)
+		t.Errorf("%d bytes count as fixed, want at most %d", fixed, 10*resident*64)
 	}
 }
 
@@ -241,7 +241,7 @@ func TestHandCountsTheKeysDuringAFill(t *testing.T) {
 	}
 	// The estimate is from the last lap, so it lacks the newest keys.
 	if fixed := f.ks.Used() - f.hand.Movable(); fixed < keys/2*leastPerKey {
-		t.Errorf("%d keys count as %d bytes", keys, fixed)
+		t.Errorf("%d keys count as %d fixed bytes, want at least %d", keys, fixed, keys/2*leastPerKey)
 	}
 }
 
@@ -255,7 +255,7 @@ func TestHandTakesHotValuesIfThereAreNoOthers(t *testing.T) {
 		f.hand.Gather(f.Txn, &x, 1)
 	}
 	if x.Bytes == 0 || f.hand.Laps() < lapsAfterRead {
-		t.Errorf("%d bytes after %v laps", x.Bytes, f.hand.Laps())
+		t.Errorf("gathered %d bytes after %v laps, want some after at least %d", x.Bytes, f.hand.Laps(), lapsAfterRead)
 	}
 }
 
@@ -304,7 +304,7 @@ func TestSnapshotOfColdValues(t *testing.T) {
 	}
 	f.offload(keys * 400)
 	if f.ks.Tier.passes() < 4 {
-		t.Fatalf("%d passes", f.ks.Tier.passes())
+		t.Fatalf("passes = %d, want at least 4", f.ks.Tier.passes())
 	}
 	saved, err := f.walk(func() {
 		for range 5 {
@@ -327,7 +327,7 @@ func TestSnapshotOfColdValues(t *testing.T) {
 		f.offload(2000)
 	})
 	if err != nil || !maps.Equal(saved, want) {
-		t.Errorf("the snapshot differs: %d values, %v", len(saved), err)
+		t.Errorf("saved %d values with error %v, want exactly the %d original values", len(saved), err, len(want))
 	}
 }
 
@@ -340,11 +340,11 @@ func TestSnapshotNamesAnUnreadableValue(t *testing.T) {
 	f.readsFail.Store(true)
 	var unreadable *UnreadableError
 	if _, err := f.walk(func() {}); !errors.As(err, &unreadable) || !f.isCold(string(unreadable.Key)) {
-		t.Fatalf("got %v", err)
+		t.Fatalf("walk = %v, want an *UnreadableError that names a cold key", err)
 	}
 	f.readsFail.Store(false)
 	if saved, err := f.walk(func() {}); err != nil || len(saved) != 1000 { // all epoch bits agree again
-		t.Errorf("the next snapshot has %d values: %v", len(saved), err)
+		t.Errorf("the next snapshot has %d values and error %v, want 1000 and no error", len(saved), err)
 	}
 }
 

@@ -19,7 +19,7 @@ func (tr *Tier) Path() string { return filepath.Join(tr.store.Dir(), tier.FileNa
 // lost a value.
 func (tr *Tier) Keep() (layout []byte, err error) { return tr.store.Keep() }
 
-// Discard takes Keep back.
+// Discard undoes Keep, so that the file is removed when the store is closed.
 func (tr *Tier) Discard() { tr.store.Discard() }
 
 // AppendAddress appends where the value of a stub lies in the file.
@@ -30,7 +30,8 @@ func (tr *Tier) AppendAddress(dst []byte, stub value.Object) []byte {
 // Adoption takes over the cold values of an earlier process. One goroutine uses it, and must call End.
 type Adoption struct{ file tier.Adoption }
 
-// Resume claims the content of the file, for a tier that has not written yet.
+// Resume starts taking over the file that an earlier process left with Keep, which returned layout. The tier must not
+// have written anything yet.
 func (tr *Tier) Resume(layout []byte) (Adoption, error) {
 	file, err := tr.store.Resume(layout)
 	return Adoption{file}, err

@@ -20,7 +20,7 @@ import (
 type Time struct {
 	source   clock.Clock
 	millis   clock.Atomic[clock.UnixMilli]
-	outdated clock.Atomic[clock.Mono] // when the next millisecond may have begun
+	outdated clock.Atomic[clock.Mono] // earliest monotonic time at which millis may be out of date
 	_        [32]byte                 // every command reads this cache line, so no other data may share it
 }
 

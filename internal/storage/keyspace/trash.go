@@ -21,13 +21,13 @@ import (
 // Freeing a large value or a flushed database takes time in proportion to its size, and a command should not hold its
 // partition for that long. So the command only unlinks it, and leaves it to the trash.
 //
-// The trash's goroutine cannot simply free without a lock, although no command can reach its garbage. The blocks belong
-// to a partition's heap, and a snapshot or an Instant that began before a flush still reads the discarded tables. So it
-// locks the partition like any other owner, for one short slice at a time, and shows each record to those readers
-// before freeing it. The memory counts as Used until then.
+// The trash's goroutine needs a lock, although no command can reach its garbage. The blocks belong to a partition's
+// heap, and a snapshot or a ReadView that began before a flush still reads the discarded tables. So the goroutine locks
+// the partition like any other worker, for one short slice at a time, and shows each record to those readers before
+// freeing it. The memory counts as Used until then.
 
 // drain frees about n records of a discarded table, from position pos on, or all for math.MaxInt. It returns the next
-// position, or 0 once the table is empty. The caller has locked sh.
+// position, or 0 once the table is empty. The caller has locked part.
 func (ks *Keyspace) drain(part *partition, tb *table, pos uint64, n int) uint64 {
 	var room [64]offheap.Ref
 	inSlices := n != math.MaxInt
@@ -50,7 +50,7 @@ func (ks *Keyspace) drain(part *partition, tb *table, pos uint64, n int) uint64 
 		if pos == 0 {
 			invariant.Assert(tb.d.Len() == 0, "a discarded table has gained a record")
 			tb.d.Clear(part.heap)
-			tb.dropTags(ks) // not earlier: an Instant may still look for the keys that are left
+			tb.dropTags(ks) // only now, because a ReadView may search the index while keys are left
 			ks.otherUsed.Add(-int64(tb.listed.Size()))
 			tb.listed = keylist.List{}
 			tb.dropAdaptive()
@@ -81,15 +81,15 @@ type trash struct {
 	worker     sync.WaitGroup
 	stop       atomic.Bool
 	mu         sync.Mutex
-	list       []discarded  // the worker runs while there is any, and frees the first
+	list       []discarded  // queue of things to free; the worker runs while it is not empty
 	emptied    event.Signal // fires when list has become empty
 
-	values atomic.Int64 // how many single values were left to it
+	values atomic.Int64 // number of individual values queued so far; see LazyFreed
 }
 
 const (
-	trashSlice = 256                    // records or blocks, while a partition is held
-	trashTurn  = 500 * time.Microsecond // while global transactions wait
+	trashSlice = 256                    // records or blocks freed per hold of a partition's lock
+	trashTurn  = 500 * time.Microsecond // time per hold of the worker lock, which blocks global transactions
 )
 
 func (tr *trash) init(ks *Keyspace) {
@@ -116,7 +116,7 @@ func (tr *trash) run() {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	for len(tr.list) > 0 {
-		d := tr.list[0] // it stays listed until it is freed, for add and PendingFrees
+		d := tr.list[0] // d stays in the list until it is freed, so that add and PendingFrees count it
 		tr.mu.Unlock()
 		tr.free(d)
 		tr.mu.Lock()
@@ -162,7 +162,8 @@ func (ks *Keyspace) PendingFrees() int {
 	return len(ks.trash.list)
 }
 
-// lazyEffort is the most blocks of a value that is freed at once. Larger values go to the trash.
+// lazyEffort is the largest number of blocks for which a value is freed at once. Larger values are freed in the
+// background.
 const lazyEffort = 64
 
 // lazily reports whether o is better freed a little at a time.
@@ -187,7 +188,7 @@ func (ks *Keyspace) free(part *partition, o value.Object) {
 	ks.trash.add(discarded{part: part, kind: o.Rec.Kind(), word: o.Rec.Word()})
 }
 
-// heldUpAt reports whether the trash has work, and a slow command keeps it out of sh.
+// heldUpAt reports whether frees are pending while a slow command holds part.
 func (tr *trash) heldUpAt(part *partition) bool {
 	return part.mu.Stall().Exists() && tr.ks.PendingFrees() > 0
 }

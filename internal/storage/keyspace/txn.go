@@ -12,18 +12,17 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Reason says why a key vanished without a command that deleted it.
+// Reason says why a key was deleted without a command asking for it.
 type Reason uint8
 
-// Reasons.
+// The values of Reason.
 const (
 	Expired Reason = iota
 	Evicted
 )
 
-// Observer is notified of keys that vanish while a Txn is open, so that each deletion
-// enters the feed as its own effect, before the command's. The key is valid only during
-// the call.
+// Observer is notified of keys that expire or are evicted in a Txn, so that each deletion enters the feed as its own
+// effect, before the command's. The key is valid only during the call.
 type Observer interface {
 	ExpiredOrEvicted(t *Txn, key []byte, why Reason)
 	// FieldsExpired reports that parts of the value of key, such as hash fields, have expired. gone
@@ -34,24 +33,22 @@ type Observer interface {
 // Tracker is notified of every change to a key in the partitions that a Txn has locked.
 // The key is valid only during the call.
 type Tracker interface {
-	// Changed reports that a key was changed or deleted. asked is false if the key
-	// vanished without a command asking for it.
+	// Changed reports that a key was changed or deleted. asked is false if the key expired or was evicted.
 	Changed(t *Txn, k Key, asked bool)
 	// Flushed reports that a database, or all, was emptied.
 	Flushed(t *Txn)
 }
 
-// Stats are counts that a Txn keeps; they belong to its owner. Parts counts fields
-// of hashes that expired.
+// Stats holds the counters of a Txn. Only the Txn's owner may use them. Parts counts expired hash fields.
 type Stats struct {
 	Hits, Misses, Expired, Evicted, Parts uint64
 }
 
-// Txn is the only way to a key. Its owner, a loop or a background worker, reuses it: Begin, Lock, some
-// operations, TakeResult, Unlock. It is not safe for concurrent use.
+// Txn is a transaction, through which all access to keys goes. Its owner, an event loop or a background worker, reuses
+// it: Begin, Lock, some operations, TakeResult, Unlock, End. It is not safe for concurrent use.
 //
-// Its own methods lock partitions, and look up, store, move and delete keys of any type. Each other subject is a view
-// of the Txn, which costs nothing to make:
+// The methods of Txn lock partitions, and look up, store, move and delete keys of any type. The other operations are
+// grouped into views of the Txn, which cost nothing to make:
 //
 //	Strings    storing and editing strings
 //	Expiry     times to live, and what counts as expired
@@ -62,25 +59,26 @@ type Stats struct {
 //	Global     all databases
 //
 // Work that spans many transactions has its own types: Watcher, Evictor, Sweeper, Maintainer, Cursor, Compaction and
-// Instant.
+// ReadView.
 type Txn struct {
-	// Stats of this Txn's owner.
+	// Stats accumulates over all uses of this Txn.
 	Stats Stats
 	// Locks says which partitions t has locked, and has the less usual ways to lock them.
 	Locks locking.Locks
 	// Usage counts the memory that t allocates and frees.
 	Usage Usage
 
-	ks                 *Keyspace
-	mode               Mode
-	result             Result
-	observer           Observer
-	tracker            Tracker                                // nil while no client caches keys
-	audit              func(db int, key []byte, changed bool) // see Audit
-	db                 int                                    // slot of the selected database
-	staged             []*table                               // by partition, if that is stagedSlot
-	now                clock.UnixMilli                        // see Time
-	expiresOrIsEvicted bool                                   // t is deleting an expired or evicted key
+	ks       *Keyspace
+	mode     Mode
+	result   Result
+	observer Observer
+	tracker  Tracker                                // nil while no client caches keys
+	audit    func(db int, key []byte, changed bool) // see Audit
+	db       int                                    // slot of the selected database
+	// the selected Staging table of each partition, if db is stagedSlot
+	staged             []*table
+	now                clock.UnixMilli // see Time
+	expiresOrIsEvicted bool            // t is deleting an expired or evicted key
 	access             eviction.Clock
 	waits              waitlist.View
 	buf                []byte // scratch
@@ -112,7 +110,7 @@ func (ks *Keyspace) StopTheWorld(f func(t *Txn)) {
 	})
 }
 
-// NewTxn returns a Txn for the owner of worker lock. The observer may be nil.
+// NewTxn returns a Txn for the owner of workerLock. The observer may be nil.
 func (ks *Keyspace) NewTxn(workerLock *WorkerLock, observer Observer) *Txn {
 	t := &Txn{ks: ks, Locks: workerLock.NewLocks(), observer: observer, random: rng.NewRandom()}
 	t.Usage.ks, t.Usage.batch.Total = ks, &ks.used
@@ -122,7 +120,7 @@ func (ks *Keyspace) NewTxn(workerLock *WorkerLock, observer Observer) *Txn {
 	return t
 }
 
-// Track subscribes tracker to t's changes, in place of any earlier one. With nil, a change costs no call.
+// Track subscribes tracker to t's changes, in place of any earlier one. nil turns tracking off.
 func (t *Txn) Track(tracker Tracker) { t.tracker = tracker }
 
 // Audit is for tests. In invariant builds, t calls f for each access to a key from now on.
@@ -148,7 +146,8 @@ func (t *Txn) Relock(more []Key) {
 	t.TakeSharedTime()
 }
 
-// RelockUnlessStalled is Relock without a wait for a slow command. If it returns a stall, t holds no partition.
+// RelockUnlessStalled is like Relock, but does not wait for a slow command. It then returns an event that fires when
+// the stall ends, and t holds no partition.
 func (t *Txn) RelockUnlessStalled(more []Key) event.Event {
 	stall := t.Locks.Relock(t.Unlock, more, false)
 	t.TakeSharedTime()
@@ -177,7 +176,7 @@ func (t *Txn) Unlock() {
 type location struct {
 	part *partition
 	tb   *table
-	d    *dict.Dict // the subtable of tb
+	d    *dict.Dict // the subtable of tb that the key belongs in
 	pos  dict.Pos
 }
 
@@ -227,14 +226,15 @@ func (t *Txn) find(k Key, l *location) bool {
 	return true
 }
 
-// bury deletes the expired record of k that find has kept but hidden, before a new record takes its place.
+// bury deletes the expired record of k, if KeepExpired has kept one. Call it after find has reported k absent, for
+// example before inserting a new record.
 func (t *Txn) bury(l *location, k Key) {
 	if t.ks.keepDead.Load() && !t.in(Replay) && l.d.Find(l.part.heap, k.Hash, k.B, &l.pos) {
 		t.vanish(l, k, Expired)
 	}
 }
 
-// vanish deletes the record at l, which no command asked to delete.
+// vanish deletes the record at l because it has expired or is being evicted, and notifies the Observer.
 func (t *Txn) vanish(l *location, k Key, why Reason) {
 	dirty := t.result.Changes
 	t.expiresOrIsEvicted = true
@@ -336,7 +336,8 @@ func (t *Txn) LookupWrite(k Key) (o value.Object, ok bool) {
 	return o, true
 }
 
-// Touch is LookupWrite for a command that only has to know whether k exists.
+// Touch records a write access to k, and reports whether k exists. Unlike LookupWrite, it does not need a cold value to
+// be loaded.
 func (t *Txn) Touch(k Key) (exists bool) {
 	var l location
 	exists = t.find(k, &l)

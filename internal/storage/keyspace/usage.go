@@ -21,14 +21,15 @@ import (
 // maxBudget is the largest budget in bytes, and the default.
 const maxBudget = 64 << 10
 
-// SetBudget sets the size in bytes of the budgets that are opened from now on.
+// SetBudget sets by how many bytes Used may lag behind each Txn, up to maxBudget. It applies to later calls of
+// Usage.OpenBudget.
 func (ks *Keyspace) SetBudget(bytes int64) { ks.budget.Store(min(bytes, maxBudget)) }
 
 // Usage is the part of a Txn that counts the memory which it allocates and frees.
 type Usage struct {
 	ks    *Keyspace
 	batch offheap.Batch
-	heaps []*offheap.Heap // those that report to batch until the Txn unlocks their partitions
+	heaps []*offheap.Heap // the heaps that report to batch until the Txn unlocks their partitions
 }
 
 // OpenBudget lets Keyspace.Used lag behind the Txn's changes until CloseBudget.
@@ -46,9 +47,9 @@ func (u *Usage) Publish() { u.batch.Flush() }
 // Unpublished returns the bytes allocated minus the bytes freed that Keyspace.Used does not include yet.
 func (u *Usage) Unpublished() int64 { return u.batch.Pending() }
 
-// useBudget makes the heap of sh, which t has locked, draw on t's budget until t unlocks. This is only an optimization:
-// without it, the heap updates the total directly. A Txn that holds all partitions has nobody to contend with, and may
-// report the total to a client, so it does without the budget.
+// useBudget makes the heap of part, which t has locked, count its allocations in t.Usage until t unlocks. This is only
+// an optimization: without it, the heap updates the shared total directly. A Txn that holds all partitions has nobody
+// to contend with, and may report the total to a client, so it does without the budget.
 func (t *Txn) useBudget(part *partition) {
 	u := &t.Usage
 	if part.heap.Batch == nil && !t.Locks.All() {
@@ -66,16 +67,16 @@ func (u *Usage) releaseHeaps() {
 	u.heaps = u.heaps[:0]
 }
 
-// The limits for MakeRoom. A load has to stay within the memory, whatever that takes. A replica must not fall far
-// behind its primary either.
+// Time limits for MakeRoom. A load must stay within the memory limit, even if that slows it down. The replication
+// stream gets less time, because a replica must not fall far behind its primary.
 const (
 	RoomForLoad   = 100 * time.Millisecond
 	RoomForStream = 2 * time.Millisecond
 )
 
-// MakeRoom is for the writers that pass no admission, such as loaders. While memory is above its limit, it closes gaps
-// and compresses, each for up to about the given time, or compresses for RoomForLoad if memory is far above it. With a
-// tier that works, it waits for the disk instead of compressing.
+// MakeRoom frees memory for writers that skip the admission check, such as loaders. While memory is above its limit, it
+// defragments and compresses, each for up to about the given time, or compresses for RoomForLoad if memory is far above
+// the limit. With a working disk tier, it waits for offloading instead of compressing.
 //
 // The owner of t holds its worker lock and has no partition locked. Global transactions may run meanwhile, as in
 // Locks.WithoutWorkerLock.

@@ -31,13 +31,13 @@ func TestUsedLagsByAtMostTheBudget(t *testing.T) {
 		f.ks.CollectRemoteFrees()
 		n := lag()
 		if n != f.Usage.Unpublished() || max(n, -n) > budget {
-			t.Fatalf("Used lags by %d bytes, and %d are unpublished", n, f.Usage.Unpublished())
+			t.Fatalf("Used lags by %d bytes, want Unpublished = %d and at most %d", n, f.Usage.Unpublished(), budget)
 		}
 		lagged = lagged || n != 0
 	}
 	f.Usage.CloseBudget()
 	f.setMany("new%d", 1, NoExpiry)
 	if !lagged || lag() != 0 {
-		t.Errorf("the budget was used: %v; without it, Used lags by %d bytes", lagged, lag())
+		t.Errorf("lagged with a budget: %v, want true; lag without one = %d bytes, want 0", lagged, lag())
 	}
 }

@@ -34,8 +34,8 @@ const together = 16
 type walkPosition struct {
 	db   int
 	left []tablePosition // the tables of db that are not done
-	turn int             // in left
-	own  []byte          // reused for each slice
+	turn int             // index into left of the table to scan next
+	own  []byte          // output buffer, reused for each slice
 }
 
 type tablePosition struct {
@@ -107,7 +107,8 @@ func (c *Snapshot) step(at *walkPosition, put func(p []byte)) (more bool) {
 	return at.db < len(c.tables)
 }
 
-// slice saves some records of a table from pos on into own.
+// slice locks partition i, and appends some unsaved records of tb to own, from pos on. It returns the buffer and the
+// next position, which is 0 at the end.
 func (c *Snapshot) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, next uint64) {
 	part := c.ks.partitions[i]
 	c.lock(part)
@@ -123,9 +124,9 @@ func (c *Snapshot) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte
 	return own, next
 }
 
-// buckets calls save for the records of each bucket from position pos on. It stops when the walker
-// has held sh long enough, or another thread wants the lock. It returns the next position, or 0
-// after the last bucket. save returns the total size of its output so far, in bytes.
+// buckets calls save for the records of each bucket from position pos on. It stops when the walker has held part long
+// enough, or another thread wants the lock. It returns the next position, or 0 after the last bucket. save returns the
+// total size of its output so far, in bytes.
 func (c *Snapshot) buckets(
 	part *partition, scan scanner, pos uint64, save func(refs []offheap.Ref) (size int),
 ) (next uint64) {
@@ -143,7 +144,7 @@ func (c *Snapshot) buckets(
 	}
 }
 
-// save appends those of the records that the snapshot still needs to own.
+// save appends the unsaved records among refs to the buffer own. Large and cold values are queued instead.
 func (c *Snapshot) save(db int, part *partition, refs []offheap.Ref, own []byte) []byte {
 	for _, r := range refs {
 		o := part.object(r)
@@ -182,9 +183,9 @@ func (c *Snapshot) gather(h *offheap.Heap, scan scanner, pos uint64) {
 	}
 }
 
-// finish ends the snapshot, for which it briefly takes all worker locks, and emits what writers have handed
-// over. By then no value is old enough to freeze. Afterwards the keyspace and the snapshot no longer
-// refer to each other's data, so the snapshot may be kept for its counts.
+// finish ends the snapshot, for which it briefly takes all worker locks, and emits what writers have handed over. By
+// then all records have the new epoch bit, so no more values can be frozen. Afterwards the keyspace and the snapshot no
+// longer refer to each other's data, so the snapshot may be kept for its counts.
 func (c *Snapshot) finish(put func([]byte)) {
 	c.saveFrozen(put)
 	c.workerLock.Lock()
@@ -271,8 +272,8 @@ func (c *Snapshot) saveElements(f *frozen, put func(p []byte)) {
 	})
 }
 
-// saveParts saves the parts of f, which is a row. It copies them with the partition locked, and encodes
-// them after unlocking. Encoding under the lock would starve the commands that use the value.
+// saveParts saves the parts of f, an ordered value such as a list. It copies them with the partition locked, and
+// encodes them after unlocking. Encoding under the lock would starve the commands that use the value.
 func (c *Snapshot) saveParts(f *frozen, put func(p []byte)) {
 	var own []byte
 	var done bool
@@ -327,14 +328,15 @@ func (c *Snapshot) lockHome(f *frozen) *partition {
 	for {
 		part := f.home.Load()
 		c.lock(part)
-		if f.home.Load() == part { // RENAME may have moved it during the wait
+		if f.home.Load() == part { // RENAME may have moved the value during the wait
 			return part
 		}
 		c.unlock()
 	}
 }
 
-// lock takes the walker's worker lock only together with a partition, so that no global transaction waits for the disk.
+// lock takes the walker's worker lock and locks part. The walker does not hold the worker lock while it writes, so no
+// global transaction waits for the disk.
 func (c *Snapshot) lock(part *partition) {
 	c.workerLock.Lock()
 	c.locks.LockPartition(part.index)

@@ -19,7 +19,7 @@ func TestWatchers(t *testing.T) {
 		keys[i] = KeyOf(fmt.Appendf(nil, "key %d", i))
 	}
 	watchers := make([]Watcher, 12)
-	model := make([]map[int]bool, len(watchers)) // what each watches
+	model := make([]map[int]bool, len(watchers)) // the keys that each watcher watches
 	touched := make([]bool, len(watchers))
 	for i := range model {
 		model[i] = map[int]bool{}
@@ -43,23 +43,22 @@ func TestWatchers(t *testing.T) {
 		watched := map[int]bool{}
 		for i := range model {
 			if got := watchers[i].Changed(f.Txn); got != touched[i] {
-				t.Fatalf("step %d: watcher %d: changed is %v", step, i, got)
+				t.Fatalf("step %d: watcher %d: Changed = %v, want %v", step, i, got, touched[i])
 			}
 			if watchers[i].Len() != len(model[i]) {
-				t.Fatalf("step %d: watcher %d watches %d keys, not %d", step, i, watchers[i].Len(), len(model[i]))
+				t.Fatalf("step %d: watcher %d watches %d keys, want %d", step, i, watchers[i].Len(), len(model[i]))
 			}
 			for k := range model[i] {
 				watched[k] = true
 			}
 		}
 		if watchedKeys(f.Txn) != len(watched) {
-			t.Fatalf("step %d: %d keys are watched, not %d", step, watchedKeys(f.Txn), len(watched))
+			t.Fatalf("step %d: %d keys are watched, want %d", step, watchedKeys(f.Txn), len(watched))
 		}
 	}
 }
 
-// TestWatchMany has one client watch more keys, and one key watched by more
-// clients, than what is quadratic would be done with within a test's time.
+// TestWatchMany has one client watch many keys, and many clients watch one key. A quadratic algorithm would time out.
 func TestWatchMany(t *testing.T) {
 	testkit.Slow(t)
 	const many = 300_000
@@ -83,8 +82,8 @@ func TestWatchMany(t *testing.T) {
 	}
 }
 
-// TestWatchElsewhere lets a watched key change while its watcher is busy in
-// another partition: the race detector looks on.
+// TestWatchElsewhere changes a watched key while its watcher is busy in another partition, for the race detector to
+// check.
 func TestWatchElsewhere(t *testing.T) {
 	f := newFixture(t)
 	gone, other := KeyOf([]byte("gone")), KeyOf([]byte("other"))
@@ -120,7 +119,7 @@ func TestWatchElsewhere(t *testing.T) {
 	<-done
 	f.Lock([]Key{gone, other})
 	if w.Changed(f.Txn) {
-		t.Error("a key that was dead before has changed")
+		t.Error("deleting a key that had expired before WATCH counts as a change")
 	}
 	w.Unwatch()
 	f.Unlock()

@@ -18,7 +18,7 @@ import (
 //
 // An owner that is not attached touches only its own state and what its partitions protect.
 
-// States of a WorkerLock's owner. A positive state is a preemptible section.
+// Values of WorkerLock.state. A positive value is the start time of a preemptible section.
 const (
 	attached = 0
 	detached = -1
@@ -59,7 +59,8 @@ const (
 	Idle
 )
 
-// Detach is Preempt by the owner itself, which is attached.
+// Detach releases the caller's worker lock until Reattach, but keeps its partitions. It is the voluntary form of
+// Preempt. The caller must be attached.
 func (l *Locks) Detach(how DetachMode) {
 	g := l.workerLock
 	invariant.Assert(g.state.Load() == attached, "detaching twice, or beside a preemption")
@@ -92,7 +93,7 @@ func (g *WorkerLock) leave(how DetachMode) {
 // Detached reports whether the owner has detached.
 func (l *Locks) Detached() bool { return l.workerLock.state.Load() == detached }
 
-// EndPreemption ends a preemptible section, and reports whether the owner is attached. Unlike Reattach
+// EndPreemption ends a preemptible section, and reports whether the owner still holds its worker lock. Unlike Reattach
 // it never waits. since is what PreemptibleSince would have returned.
 func (l *Locks) EndPreemption() (since clock.Mono, isAttached bool) {
 	since = clock.Mono(l.workerLock.state.Load())
@@ -102,8 +103,8 @@ func (l *Locks) EndPreemption() (since clock.Mono, isAttached bool) {
 	return 0, false
 }
 
-// Reattach makes the owner attached. If it has detached, it waits for its worker lock. It must hold no
-// lock then that another owner may wait for, other than partitions.
+// Reattach ends a preemptible section, and takes the worker lock back if the owner has detached. In that case the owner
+// must hold no lock that another owner may wait for, other than partitions.
 func (l *Locks) Reattach() {
 	g := l.workerLock
 	if _, isAttached := l.EndPreemption(); isAttached {
@@ -129,7 +130,7 @@ func (l *Locks) Wanted() bool {
 	return l.workerLock.mu.Wanted()
 }
 
-// InSlices reports whether the owner has detached in that manner.
+// InSlices reports whether the owner is detached with the mode InSlices.
 func (l *Locks) InSlices() bool { return l.workerLock.inSlices }
 
 // BetweenSlices calls pause while global transactions may run, and tells it whether one is waiting. The
@@ -150,7 +151,7 @@ func (g *WorkerLock) lockPartition(partition *thread.Mutex) {
 	if !partition.LockUnlessStalled().Exists() {
 		return
 	}
-	g.Preempt(g.PreemptibleSince()) // if the owner is in a section, its loop need not wait for the monitor
+	g.Preempt(g.PreemptibleSince()) // detach now if preemptible, rather than wait for the monitor to do it
 	if g.inSlices && g.Waiting != nil {
 		g.Waiting()
 	}
@@ -185,7 +186,8 @@ func (mgr *Manager) NextSlow() event.Event { return mgr.slowed.Next() }
 // Slow reports whether a slow command may be keeping global transactions waiting. Any goroutine may call it.
 func (mgr *Manager) Slow() bool { return len(mgr.detachedLocks.Load()) > 0 || mgr.loopsResumed.Load() }
 
-// PartitionStall returns the stall of a partition whose holder has detached, if there is one.
+// PartitionStall returns an event that fires when a partition held by a detached command is released, or the zero Event
+// if there is no such partition.
 func (mgr *Manager) PartitionStall() event.Event {
 	if !mgr.Slow() {
 		return event.Event{}
@@ -198,13 +200,16 @@ func (mgr *Manager) PartitionStall() event.Event {
 	return event.Event{}
 }
 
-// GlobalStall returns the stall of a global transaction that has lent the worker locks of the loops.
+// GlobalStall returns an event that fires when the current slow global transaction ends, or the zero Event if there is
+// none.
 func (mgr *Manager) GlobalStall() event.Event { return mgr.global.Stall() }
 
-// AreLoopsResumed reports whether an unfinished global transaction has lent the worker locks of the loops.
+// AreLoopsResumed reports whether an unfinished global transaction has released the event loops' worker locks, so that
+// the loops can run.
 func (mgr *Manager) AreLoopsResumed() bool { return mgr.loopsResumed.Load() }
 
-// resumeLoops unlocks the worker locks of the loops for the global transaction.
+// resumeLoops detaches a global transaction: it releases the event loops' worker locks. Unless how is Idle, it first
+// locks the mutex of each partition.
 func (mgr *Manager) resumeLoops(how DetachMode) {
 	mgr.global.MarkStalled()
 	mgr.setLoopsResumed(true)
@@ -226,7 +231,8 @@ func (mgr *Manager) setLoopsResumed(on bool) {
 	}
 }
 
-// setFenced locks or unlocks each partition. All worker locks are taken, so nobody else holds one.
+// setFenced locks the mutex of each partition and marks it as stalled, or unlocks them all. The caller holds all worker
+// locks, so nobody else holds a partition.
 func (mgr *Manager) setFenced(on bool) {
 	if mgr.fenced == on {
 		return

@@ -103,7 +103,7 @@ func TestGlobalTxnLendsOnlyTheWorkerLocks(t *testing.T) {
 	l.finish()
 	l.expectLocks(t, true, true, true)
 	if !slices.Equal(loopsResumed, []bool{true, false}) {
-		t.Fatalf("Lent was called with %v", loopsResumed)
+		t.Fatalf("LoopsResumed was called with %v, want [true false]", loopsResumed)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestLatePreemptionDoesNothing(t *testing.T) {
 	locks.AllowPreemption(2)
 	locks.workerLock.Preempt(1)
 	if since, isAttached := locks.EndPreemption(); since != 2 || !isAttached {
-		t.Fatalf("EndPreemption = %d, %t", since, isAttached)
+		t.Fatalf("EndPreemption = %d, %t; want 2, true", since, isAttached)
 	}
 }
 
@@ -141,7 +141,7 @@ func TestGlobalTxnRunsBetweenSlices(t *testing.T) {
 	l.slow.Reattach()
 }
 
-// A long read that waits for a slow command must not detached lock that wait on to others.
+// A long read that waits for a slow command must not make others wait as well.
 func TestLongReadIsStalledWhileItWaitsForAPartition(t *testing.T) {
 	l := newOneLoop()
 	workerLock := l.slow.workerLock
@@ -151,7 +151,7 @@ func TestLongReadIsStalledWhileItWaitsForAPartition(t *testing.T) {
 
 	workerLock.Unlock()
 	reader.workerLock.Lock()
-	reader.Detach(InSlices) // its detached lock is the first that a global transaction meets
+	reader.Detach(InSlices) // a global transaction tries the reader's detached lock first
 	detachedLock := reader.workerLock.detachedLock
 	workerLock.Lock()
 	l.slow.Lock(l.busy)

@@ -14,9 +14,9 @@
 // that this owner holds while it works, for a whole batch of commands. A global transaction takes all worker locks and
 // no partition's mutex. It then knows that every owner is between two commands.
 //
-// That fails with the first slow command. The command holds its loop's worker lock, so the loop's other clients wait.
-// Then a script arrives, takes the worker locks of other loops and waits for this one, and the whole server stands
-// still.
+// Worker locks alone fail with the first slow command. The command holds its loop's worker lock, so the loop's other
+// clients wait. Then a script arrives, takes the worker locks of other loops and waits for this one, and the whole
+// server stands still.
 //
 // # Detaching
 //
@@ -28,15 +28,15 @@
 // them before it takes any worker lock. A command that needs no data, such as INFO, takes the worker locks without the
 // detached locks (Locks.Observe).
 //
-// A slow global transaction detaches by lending the loops their worker locks. It first fences the partitions: it locks
-// their mutexes and marks them as stalled. It keeps the worker locks of the background workers.
+// A slow global transaction detaches by resuming the loops: it releases their worker locks. It first fences the
+// partitions: it locks their mutexes and marks them as stalled. It keeps the worker locks of the background workers.
 //
 // # The order of the locks
 //
 //	Manager.global, detached locks, the loops' worker locks, other worker locks, partitions in ascending order
 //
-// Taking one's own detached lock under a worker lock does not count, because a detached lock is new and nobody else can
-// hold it yet.
+// Taking one's own detached lock under a worker lock does not violate the order, because the detached lock is newly
+// created and nobody else can hold it yet.
 //
 // # The one exception
 //
@@ -48,9 +48,9 @@
 //     unlocks the worker lock.
 //   - A global transaction that finds a new detached lock after taking the worker locks unlocks them all and starts
 //     again.
-//   - The fence and the transactions under Gates.Exclude do wait for partitions with all worker locks taken, but they
-//     have all detached locks as well. To keep that true, a loop whose worker lock is only lent must give up at a
-//     stalled partition.
+//   - The fence and the transactions under Manager.Exclude do wait for partitions with all worker locks taken, but they
+//     have all detached locks as well. To keep that true, a loop that a global transaction has resumed must give up at
+//     a stalled partition.
 //
 // # An example
 //
@@ -61,7 +61,7 @@
 //  3. SORT waits for worker lock 1, commits, and unlocks partition 3, the detached lock and the worker lock. That ends
 //     the stall.
 //  4. EVAL starts again, and takes global, worker lock 1 and worker lock 2. After 2 ms it is preempted too, fences the
-//     partitions and lends both worker locks. The loops answer PING, but a GET has to wait.
+//     partitions and releases both worker locks. The loops answer PING, but a GET has to wait.
 //  5. EVAL takes both worker locks back, commits, and unlocks the fence, the worker locks and global. The GET runs.
 //
 // test/sim/locks checks mutual exclusion and the absence of deadlocks, by running this code under a seeded scheduler.

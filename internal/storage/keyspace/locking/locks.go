@@ -55,20 +55,21 @@ func (s Set) All(yield func(int) bool) {
 // Locks is what one transaction has locked. It is not safe for concurrent use. Each method that locks needs an owner
 // that holds its worker lock or has detached, and that has no partition locked yet.
 //
-// The methods that end in UnlessStalled return a stall instead of waiting for a slow command, and have then locked
-// nothing. They are for loops: a request that queued for the partition would keep its other partitions and a goroutine,
-// and so spread the stall to their keys. The other methods wait as long as it takes.
+// The methods that end in UnlessStalled do not wait for a slow command. Instead they lock nothing and return a stall:
+// an event that fires when the command releases the lock. They are for event loops: a request that queued for the
+// partition would keep its other partitions and a goroutine, and so spread the stall to their keys. The other methods
+// wait as long as it takes.
 type Locks struct {
 	holding
 	manager    *Manager
-	workerLock *WorkerLock     // the owner's
+	workerLock *WorkerLock     // the worker lock under which the transaction runs
 	observed   []*thread.Mutex // the worker locks that Observe has taken besides those of the loops
 }
 
 type holding struct {
 	mode mode
-	one  int // in the mode onePartition, which spares most commands the set
-	set  Set // empty except in the mode somePartitions
+	one  int // the locked partition in the mode onePartition, the fast path of most commands
+	set  Set // the locked partitions in the mode somePartitions; otherwise empty
 }
 
 type mode uint8
@@ -103,7 +104,7 @@ func (l *Locks) PartitionHash(i int) uint64 { return uint64(i) << (l.manager.shi
 // LockOne locks the partition of the key with the given hash.
 func (l *Locks) LockOne(hash uint64) { l.LockPartition(l.manager.PartitionOf(hash)) }
 
-// TryLockOne is LockOne, but returns false if the partition is locked.
+// TryLockOne locks the partition that hash selects if it is free, and reports whether it did.
 func (l *Locks) TryLockOne(hash uint64) bool {
 	i := l.manager.PartitionOf(hash)
 	locked := l.manager.partitions[i].TryLock()
@@ -119,7 +120,8 @@ func (l *Locks) LockPartition(i int) {
 	l.lockedOne(i)
 }
 
-// LockPartitionUnlessStalled locks partition i.
+// LockPartitionUnlessStalled locks partition i. If a slow command holds it, it instead returns an event that fires when
+// the stall ends.
 func (l *Locks) LockPartitionUnlessStalled(i int) event.Event {
 	stall := l.manager.partitions[i].LockUnlessStalled()
 	if !stall.Exists() {
@@ -143,10 +145,11 @@ func (l *Locks) Lock(keys []Key) {
 	}
 }
 
-// LockUnlessStalled locks the partitions of keys.
+// LockUnlessStalled locks the partitions of keys. If a slow command holds one, it locks nothing and returns an event
+// that fires when the stall ends.
 func (l *Locks) LockUnlessStalled(keys []Key) event.Event {
 	if len(keys) == 1 {
-		// GET and SET make no further call
+		// Fast path for commands such as GET and SET: one key whose partition is free.
 		if i := l.manager.PartitionOf(keys[0].Hash); l.manager.partitions[i].TryLock() {
 			l.lockedOne(i)
 			return event.Event{}
@@ -155,8 +158,8 @@ func (l *Locks) LockUnlessStalled(keys []Key) event.Event {
 	return l.lockSet(Set{}, keys, false)
 }
 
-// Relock adds the partitions of more keys to those that l has. To keep the order, it starts over after calling unlock,
-// which must call Release. Unless it is patient, it gives up as LockUnlessStalled does.
+// Relock adds the partitions of more keys to those that l holds. To keep the lock order, it starts over after calling
+// unlock, which must call Release. Unless wait is set, it gives up at a slow command, as LockUnlessStalled does.
 func (l *Locks) Relock(unlock func(), more []Key, wait bool) event.Event {
 	held := l.partitions()
 	unlock()
@@ -188,7 +191,8 @@ func (l *Locks) LockAll() {
 	l.lockedAll()
 }
 
-// LockAllUnlessStalled locks every partition. Other transactions may run before it returns, also with a stall.
+// LockAllUnlessStalled locks every partition. If a slow command prevents that, it instead returns an event that fires
+// when the stall ends. In either case, other transactions may run before it returns.
 func (l *Locks) LockAllUnlessStalled() event.Event {
 	l.releaseWorkerLock()
 	stall := l.manager.tryStopWorld()
@@ -214,9 +218,9 @@ func (l *Locks) lockedAll() {
 	l.manager.lockedAll()
 }
 
-// Observe is LockAll for a caller that needs no data and must not wait for slow commands. If there are any, it takes
-// only the worker locks, and All is false. No owner is attached then, so the caller may use whatever worker locks
-// protect.
+// Observe is like LockAll, for a caller such as INFO that needs no keys and must not wait for slow commands. If any are
+// running, it takes only the worker locks, and All returns false. The caller may still use whatever worker locks
+// protect, because no owner is attached.
 func (l *Locks) Observe() {
 	mgr := l.manager
 	if !mgr.Slow() && !l.LockAllUnlessStalled().Exists() {
@@ -225,7 +229,9 @@ func (l *Locks) Observe() {
 	l.releaseWorkerLock()
 	lockAll(mgr.loops)
 	l.mode, l.observed = onlyWorkerLocks, nil
-	if !mgr.AreLoopsResumed() { // otherwise the lender has the other worker locks, and cannot end without the loops'
+	// If the loops are resumed, the global transaction holds the other worker locks, and cannot end while we hold those
+	// of the loops.
+	if !mgr.AreLoopsResumed() {
 		l.observed = mgr.others.Load()
 		lockAll(l.observed)
 	}

@@ -13,29 +13,30 @@ import (
 // Manager is the locks of one keyspace. It is safe for concurrent use after Init.
 type Manager struct {
 	// LoopsResumed, unless nil, is called with all worker locks taken: with true before a global transaction first
-	// lends the worker locks of the loops, and with false when it ends. Set it before the first transaction.
+	// releases the event loops' worker locks, and with false when that transaction ends. Set it before the first
+	// transaction.
 	LoopsResumed func(bool)
 	// Aging keeps slow commands from starving the transactions that wait for them.
 	Aging thread.Aging
 
-	// held by the one global transaction, and while a worker lock is added or dropped
+	// global is held by the running global transaction, and while a worker lock is added or dropped.
 	global        paddedMutex
-	detachedLocks cowlist.List[*thread.Mutex] // one is added only under a worker lock
-	// the worker locks that can be lent; complete before the first transaction
+	detachedLocks cowlist.List[*thread.Mutex] // adding to this list needs a worker lock
+	// loops holds the worker locks of the event loops. It is complete before the first transaction.
 	loops      []*thread.Mutex
 	others     cowlist.List[*thread.Mutex]
 	partitions []paddedMutex
 
-	shift     uint // where the number of the partition is in a hash
+	shift     uint // bit position of the partition number in a hash
 	lockedAll func()
-	holders   []atomic.Pointer[Locks] // by partition; kept only in builds with invariants
+	holders   []atomic.Pointer[Locks] // the holder of each partition; tracked only in builds with invariants
 	slowed    event.Signal            // see NextSlow
 
-	// These belong to the holder of global.
-	loopsResumed atomic.Bool     // it has lent the worker locks of the loops at least once
-	fenced       bool            // it has locked the mutex of each partition
-	excluded     bool            // it is between Exclude and Readmit
-	taken        []*thread.Mutex // the detached locks that it holds
+	// These fields describe the running global transaction. Only the holder of global changes them.
+	loopsResumed atomic.Bool     // the loops' worker locks have been released at least once
+	fenced       bool            // setFenced has locked the mutex of each partition
+	excluded     bool            // set between Exclude and Readmit
+	taken        []*thread.Mutex // the detached locks that the global transaction holds
 }
 
 // paddedMutex shares no cache line with what follows it.
@@ -58,8 +59,8 @@ func (mgr *Manager) PartitionOf(hash uint64) int {
 	return int(hash>>(mgr.shift&63)) & (len(mgr.partitions) - 1)
 }
 
-// PartitionMutex returns the mutex of partition i, for brief work outside of a transaction, such as prefetching.
-// Whoever locks it holds a worker lock, and must not use Mutex.Lock, which could wait for a slow command.
+// PartitionMutex returns the mutex of partition i, for brief work outside of a transaction, such as prefetching. To
+// lock it, the caller must hold a worker lock, and must not use Mutex.Lock, which could wait for a slow command.
 func (mgr *Manager) PartitionMutex(i int) *thread.Mutex { return &mgr.partitions[i].Mutex }
 
 // WorkerLock is the lock that an event loop or a background worker, its owner, holds while it executes.
@@ -70,21 +71,21 @@ type WorkerLock struct {
 	// Waiting, unless nil, is called by an owner that is InSlices before it waits for a stalled partition.
 	Waiting func()
 
-	mu           *thread.Mutex // the workers of one loop share it
+	mu           *thread.Mutex // shared by all workers of one event loop
 	manager      *Manager
 	state        atomic.Int64  // attached, detached, or the time at which a preemptible section began
 	detachedLock *thread.Mutex // held from detaching until Unlock; otherwise nil
-	holds        holding       // a copy for the goroutine that preempts, made when the section began
+	holds        holding       // copy of what the owner had locked when the section began, for Preempt
 
-	inSlices bool // only the owner uses it
+	inSlices bool // the owner is detached with the mode InSlices; only the owner uses this field
 }
 
 func (mgr *Manager) newWorkerLock() *WorkerLock {
 	return &WorkerLock{mu: &new(paddedMutex).Mutex, manager: mgr}
 }
 
-// NewLoopLock is NewWorkerLock for an owner that must go on while a global transaction is slow. Call it before the
-// first transaction.
+// NewLoopLock returns a worker lock for an event loop. Unlike other worker locks, it is released while a slow global
+// transaction is detached. Call it before the first transaction.
 func (mgr *Manager) NewLoopLock() *WorkerLock {
 	g := mgr.newWorkerLock()
 	mgr.loops = append(mgr.loops, g.mu)
@@ -101,8 +102,8 @@ func (mgr *Manager) NewWorkerLock() *WorkerLock {
 	return g
 }
 
-// NewWorkerLock is Manager.NewWorkerLock for a global transaction. The worker lock is taken like all others, until
-// Release.
+// NewWorkerLock registers a new worker lock from within a global transaction. The transaction holds it, like all other
+// worker locks, until Release.
 func (l *Locks) NewWorkerLock() *WorkerLock {
 	invariant.Assert(l.All(), "adding a worker lock needs all partitions")
 	g := l.manager.newWorkerLock()
@@ -136,8 +137,8 @@ func (g *WorkerLock) Unlock() {
 	g.mu.Unlock()
 }
 
-// LockUnlessWithheld is Lock for a visitor that holds nothing. It returns false instead of waiting for the end of a
-// slow global transaction, which lends only the worker locks of the loops.
+// LockUnlessWithheld takes the worker lock, for a caller that holds no lock. If g belongs to a background worker, a
+// slow global transaction keeps it to the end, and LockUnlessWithheld returns false instead of waiting.
 func (g *WorkerLock) LockUnlessWithheld() bool {
 	mgr := g.manager
 	if !slices.Contains(mgr.loops, g.mu) {
@@ -177,7 +178,8 @@ func (mgr *Manager) stopWorld() {
 	mgr.Aging.Served(&age)
 }
 
-// tryStopWorld is stopWorld, but returns the stall of a slow command instead of waiting for it.
+// tryStopWorld takes global, the detached locks and the worker locks. If a slow command is in the way, it takes none,
+// and returns an event that fires when the stall ends.
 func (mgr *Manager) tryStopWorld() event.Event {
 	if stall := mgr.global.LockUnlessStalled(); stall.Exists() {
 		return stall

@@ -12,8 +12,8 @@
 //  3. A change of a key with waiters makes the key ready in the writer's View (View.Changed).
 //  4. After its commit, the writer goes through the ready keys and their waiters (View.NextReady, View.EachWaiter).
 //
-// The package has no lock of its own. A queue is guarded by its key's partition, and removing a waiter takes the
-// partitions of all its keys. So of a writer, a timeout and CLIENT UNBLOCK, exactly one ends the wait.
+// The package has no lock of its own. A queue is guarded by its key's partition, and removing a waiter needs the
+// partitions of all its keys. So when a writer, a timeout and CLIENT UNBLOCK race, exactly one of them ends the wait.
 package waitlist
 
 import (
@@ -28,14 +28,14 @@ import (
 
 // Waiter is a client that is blocked on some keys. Its fields must not change while it waits.
 type Waiter struct {
-	Keys  []locking.Key // the waiter's own
-	All   []locking.Key // of its command: first Keys, then those that it writes to
+	Keys  []locking.Key // the keys to wait for; the waiter owns this memory
+	All   []locking.Key // all keys of the blocked command: first Keys, then its destinations
 	DB    int
-	Class string // name of the class of value that it waits for
-	Gone  bool   // it also wakes when a key is deleted
+	Class string // name of the value type that the client waits for
+	Gone  bool   // also wake the client when one of Keys is deleted
 	Owner any    // the caller's state for this wait
 
-	spots []spot // in the queues of Keys; none when it does not wait
+	spots []spot // the waiter's node in each key's queue; empty when not waiting
 }
 
 // Waiting reports whether b is queued for any key.
@@ -44,7 +44,7 @@ func (b *Waiter) Waiting() bool { return len(b.spots) > 0 }
 // destinations returns the keys that serving b may make ready in turn.
 func (b *Waiter) destinations() []locking.Key { return b.All[min(len(b.Keys), len(b.All)):] }
 
-// spot is a place in a queue.
+// spot is a waiter's node in the doubly linked queue of one key.
 type spot struct {
 	waiter     *Waiter
 	queue      *queue
@@ -55,9 +55,9 @@ type spot struct {
 type queue struct {
 	key         ReadyKey
 	first, last *spot
-	gone        int         // waiters with Gone
-	moves       int         // how many destinations the waiters have
-	needs       locking.Set // the partitions of all keys of the waiters, also of those who have left
+	gone        int         // number of waiters that have Gone set
+	moves       int         // total number of the waiters' destination keys, as in BLMOVE
+	needs       locking.Set // the partitions of all keys of current and former waiters
 	ready       *View       // the last View that added the key to its ready keys
 }
 
@@ -114,11 +114,11 @@ func (q *queue) drop(s *spot) {
 // Lists is the queues of one keyspace.
 type Lists struct {
 	manager                  *locking.Manager
-	partitions               []map[uint64][]*queue // by queueHash, of all databases
+	partitions               []map[uint64][]*queue // each partition's queues for all databases, keyed by queueHash
 	waitingKeys, waitingGone atomic.Int64
 }
 
-// New returns empty queues for the n partitions of worker locks.
+// New returns empty queues for the n partitions of manager.
 func New(manager *locking.Manager, n int) *Lists {
 	l := &Lists{manager: manager}
 	for range n {
@@ -130,7 +130,7 @@ func New(manager *locking.Manager, n int) *Lists {
 // Keys returns the number of keys that have waiters. Any goroutine may call it.
 func (l *Lists) Keys() int64 { return l.waitingKeys.Load() }
 
-// KeysWithGone is Keys for the waiters with Gone.
+// KeysWithGone returns the number of keys with a waiter that also wakes when the key is deleted.
 func (l *Lists) KeysWithGone() int64 { return l.waitingGone.Load() }
 
 // View is one transaction's access to the queues, with the keys that it has made ready.
@@ -139,8 +139,8 @@ type View struct {
 	locks   *locking.Locks
 	classOf func(locking.Key) (class string, exists bool)
 	ready   []ReadyKey
-	lacking []locking.Key // the last result of lacks
-	served  int           // how many of them NextReady has taken
+	lacking []locking.Key // buffer for the result of lacks
+	served  int           // number of keys at the front of ready that NextReady has returned
 }
 
 // NewView returns the View of the transaction that has locks. classOf looks a key up in its selected database.
@@ -157,7 +157,7 @@ func (w *View) partitionOf(hash uint64) map[uint64][]*queue {
 func (w *View) Await(b *Waiter) {
 	invariant.Assert(!b.Waiting(), "a waiter waits twice")
 	invariant.Assert(w.locks.HoldsAll(b.Keys), "a waiter is queued without its partitions")
-	b.spots = slices.Grow(b.spots, len(b.Keys)) // the queues point into it, so it must not move later
+	b.spots = slices.Grow(b.spots, len(b.Keys)) // the queues point into this slice, so it must not be reallocated
 	var needs locking.Set
 	needs.AddKeys(w.lists.manager, b.All)
 	for _, k := range b.Keys {
@@ -170,7 +170,7 @@ func (w *View) Await(b *Waiter) {
 			partition[queueHash(k.Hash)] = append(partition[queueHash(k.Hash)], q)
 			w.lists.waitingKeys.Add(1)
 		case q.last.waiter == b:
-			continue // the same key twice
+			continue // the command names this key twice
 		}
 		q.needs.AddSet(needs)
 		b.spots = append(b.spots, spot{waiter: b, queue: q})
@@ -243,8 +243,8 @@ func (w *View) queuesInView(k locking.Key) []*queue {
 	return w.partitionOf(k.Hash)[queueHash(k.Hash)]
 }
 
-// addNeeds adds the partitions that the waiters of keys need, and follows their destinations. Those may form a cycle,
-// so followed has the queues that it has been through.
+// addNeeds adds to needs the partitions that the waiters of keys need, and recurses into their destination keys. These
+// may form a cycle, so followed records the queues already visited.
 func (w *View) addNeeds(needs *locking.Set, keys []locking.Key, followed map[*queue]bool) {
 	for _, k := range keys {
 		for _, q := range w.queuesInView(k) {
@@ -305,7 +305,7 @@ func (w *View) NextReady() (k ReadyKey, ok bool) {
 	}
 	i += w.served
 	k = w.ready[i]
-	// The keys that were passed over keep their order.
+	// The skipped keys keep their order.
 	copy(w.ready[w.served+1:i+1], w.ready[w.served:i])
 	w.ready[w.served] = ReadyKey{}
 	w.served++
@@ -336,7 +336,7 @@ func (w *View) EachWaiter(k ReadyKey, f func(b *Waiter) bool) {
 	}
 	for s := q.first; s != nil; {
 		b, next := s.waiter, s.next
-		class, exists := w.classOf(k.Key) // the last waiter may have taken the last element
+		class, exists := w.classOf(k.Key) // the previous waiter may have popped the last element
 		if q.gone == 0 && !exists {
 			return
 		}

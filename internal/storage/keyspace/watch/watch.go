@@ -24,20 +24,21 @@ type State uint8
 const (
 	Absent State = iota
 	Live
-	Expired // but not deleted yet
+	Expired // past its expiry time, but not deleted yet
 )
 
 // Watcher is the state of one session's WATCH. Writers set its flags, and the rest belongs to the session. The zero
 // value watches nothing.
 type Watcher struct {
 	changed atomic.Bool
-	byKey   atomic.Bool // not only because a database was emptied or replaced
+	byKey   atomic.Bool // a watched key itself has changed, not just its database as a whole
 	keys    []*entry
-	bytes   int                          // of their names
+	bytes   int                          // total length of the names of the watched keys
 	count   atomic.Pointer[atomic.Int64] // see CountIn
 }
 
-// CountIn adds one to n, until a watched key changes or Unwatch or Uncount is called. w watches nothing yet.
+// CountIn increments n. The increment is undone when a watched key changes, or by Unwatch or Uncount. w must not be
+// watching any key yet.
 func (w *Watcher) CountIn(n *atomic.Int64) {
 	n.Add(1)
 	w.count.Store(n)
@@ -64,7 +65,7 @@ type entry struct {
 	hash    uint64
 	watcher *Watcher
 	table   *Table
-	at      int  // its index in the table's list for the key
+	at      int  // index of this entry in the table's list for the key
 	expired bool // the key is Expired, and the watcher has only known it as absent
 }
 
@@ -127,7 +128,8 @@ func (t *Table) Replaced(affected func(db int) bool, states func(db int, k locki
 	}
 }
 
-// Lost tells the watchers of some keys that others may change those from now on, without this table hearing of it.
+// Lost marks the watched keys for which isLost returns true as changed. It is for keys that another server may change
+// from now on.
 func (t *Table) Lost(isLost func(k locking.Key) bool) {
 	for _, list := range t.entries {
 		if !isLost(list[0].hashed()) {
@@ -150,7 +152,8 @@ func (w *Watcher) Keys(dst []locking.Key) []locking.Key {
 // Len is the number of keys that w watches.
 func (w *Watcher) Len() int { return len(w.keys) }
 
-// entryBytes is about what a watched key takes beside its name: an entry, and its places in a map and two lists.
+// entryBytes is the approximate memory of a watched key besides its name: an entry, and the references to it in a map
+// and two lists.
 const entryBytes = 192
 
 // Memory is about how many bytes the watches of w take.
@@ -190,5 +193,5 @@ func (w *Watcher) Unwatch() {
 		e.table.entries[e.name] = list[:last]
 	}
 	w.Uncount()
-	*w = Watcher{} // no writer can reach it any more
+	*w = Watcher{} // no writer can reach w any more
 }

@@ -28,7 +28,8 @@ func TestReplacedDatabase(t *testing.T) {
 		states := func(int, locking.Key) (State, State) { return c.before, c.after }
 		table.Replaced(func(int) bool { return true }, states)
 		if w.Changed(always(c.after)) != c.changed || w.KeyHasChanged() {
-			t.Errorf("%+v does not hold", c)
+			t.Errorf("%+v: Changed = %v, KeyHasChanged = %v; want %v, false",
+				c, w.Changed(always(c.after)), w.KeyHasChanged(), c.changed)
 		}
 	}
 }
