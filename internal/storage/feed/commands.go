@@ -6,12 +6,12 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Commands is RESP commands on their way into the feed. Large parts lie off the Go heap and are
-// passed on without a copy, so a large value reaches the AOF from the block that its key holds.
-// The zero value is empty. Its owner must Reset it in the end.
+// Commands is a buffer of RESP commands to append to the feed. Large arguments are kept off the Go heap and shared by
+// reference, so a large value reaches the AOF without being copied out of the keyspace. The zero value is empty. The
+// owner must call Reset when done.
 type Commands struct {
 	text  []byte
-	parts []part // in order
+	parts []part // large byte ranges, in stream order
 }
 
 // part is a large run of bytes that is kept outside of Commands.text. In the stream it comes just before text[at].
@@ -23,8 +23,8 @@ type part struct {
 // partMin is the size in bytes from which an argument, or a run of text, becomes a part.
 const partMin = chunkSize
 
-// Add adds a command. It pins large arguments that lie in space, which may be nil, and copies
-// all others.
+// Add appends a command. Large arguments that are allocated in space are pinned; all others are copied. space may be
+// nil.
 func (c *Commands) Add(space *offheap.Space, args ...[]byte) {
 	c.text = resp.AppendHead(c.text, resp.Array, len(args))
 	for _, arg := range args {

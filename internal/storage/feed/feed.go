@@ -16,10 +16,10 @@
 //
 // Whether a write is on disk, or has reached a replica, is then a comparison of two offsets.
 //
-// An appender adds a unit: the effects of one command, transaction or script. It reserves room behind End and copies
-// the unit there, beside other appenders (window.go). A reader uses the bytes before End in place. It takes the feed's
-// lock only to get from one chunk to the next, so a slow disk or socket never holds up an appender.
-// Large values are not copied: the block that holds such a value becomes a chunk itself (see [Commands]).
+// An appender adds a unit: the effects of one command, transaction or script. It reserves space after End and copies
+// the unit there, concurrently with other appenders (window.go). A reader uses the bytes before End in place. It takes
+// the feed's lock only to get from one chunk to the next, so a slow disk or socket never holds up an appender. Large
+// values are not copied: the block that holds such a value becomes a chunk itself (see [Commands]).
 //
 // A chunk is freed when all readers have passed it and the backlog, which serves replicas that reconnect, no longer
 // reaches it. The feed sets no limit of its own. The owner of a reader that lags has to close it or slow the writers.
@@ -43,34 +43,34 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// chunkSize is the size of a chunk in bytes, unless it is a part of some Commands.
+// chunkSize is the size of a regular chunk in bytes. A chunk that wraps a large shared buffer can have any size.
 const chunkSize = 256 << 10
 
 // spareChunks is how many chunks are kept for reuse.
 const spareChunks = 8
 
-// noDB is the selected database when none is: the next effect must select.
+// noDB means that no database is selected, so the next effect must be preceded by a SELECT.
 const noDB = -1
 
 // Pos is a position in the feed between two units.
 type Pos struct {
-	Offset uint64 // bytes before it
-	DB     int    // database selected there, -1 if the bytes that follow select one
+	Offset uint64 // in bytes
+	DB     int    // database selected at Offset; -1 if a SELECT follows
 }
 
 // Feed is the ordered stream of all effects. It is safe for concurrent use.
 type Feed struct {
-	window  atomic.Pointer[window] // nil while it is closed; written under mu
+	window  atomic.Pointer[window] // nil while no window is open; written under mu
 	enabled atomic.Bool            // there are readers or a backlog; written under mu
 	keeps   atomic.Bool            // backlog > 0; written under mu
 	copies  copyLocks
 
 	mu      sync.Mutex
 	end     atomic.Uint64 // offset after the last byte, not counting an open window
-	head    *chunk        // oldest, nil while nobody reads
-	tail    *chunk        // newest
-	db      int           // selected at that offset, or noDB
-	backlog uint64        // bytes before end to keep though nobody reads them
+	head    *chunk        // oldest chunk; nil while the feed is not enabled
+	tail    *chunk        // newest chunk
+	db      int           // database selected at the offset end, or noDB
+	backlog uint64        // how many of the latest bytes to keep even without readers
 	readers map[*Reader]struct{}
 	spare   []*chunk
 }
@@ -92,9 +92,8 @@ func New(start uint64) *Feed {
 	return f
 }
 
-// Enabled reports whether the feed has a reader or a backlog. If not, effects need not
-// even be encoded. NewReader, Tail and SetBacklog enable the feed. Call them inside a
-// cut of the keyspace, so that no command is halfway done.
+// Enabled reports whether the feed has a reader or a backlog. If not, effects need not even be encoded. NewReader, Tail
+// and SetBacklog enable the feed. Call them with all partitions locked, so that no command is halfway done.
 func (f *Feed) Enabled() bool { return f.enabled.Load() }
 
 // End is the offset after the last byte.
@@ -162,11 +161,12 @@ func (f *Feed) appendToWindow(u *Unit, multi bool) (end uint64, ok bool) {
 	return end, ok
 }
 
-// publish shows readers the bytes before offset at. REQUIRES: f.mu, and the window is closed.
+// publish makes the bytes before offset at visible to readers. REQUIRES: f.mu, and the window is closed.
 func (f *Feed) publish(at uint64) {
 	invariant.Assert(f.end.Load() <= at && at <= f.tail.end(), "feed: the end moves back, or beyond the last chunk")
 	f.end.Store(at)
-	// The backlog has moved with the end, and may have left the oldest chunk. There may be no reader to notice that.
+	// The backlog may no longer reach into the oldest chunk. Free that chunk here, since there may be no reader to do
+	// it.
 	if f.head != f.tail {
 		f.settle()
 	}
@@ -177,7 +177,8 @@ func (f *Feed) publish(at uint64) {
 // offsets here are those of the primary.
 func (f *Feed) Relay(db int, p []byte) (end uint64) { return f.RelayFrom(nil, db, p) }
 
-// RelayFrom is Relay, but pins a large p that lies in space instead of copying it.
+// RelayFrom appends bytes of the primary's stream like Relay. If p is large and allocated in space, it is pinned
+// instead of copied.
 func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte) (end uint64) {
 	var large *bigbuf.Shared
 	if len(p) > partMin {
@@ -205,9 +206,9 @@ func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte) (end uint64) {
 	return at
 }
 
-// SnapshotPos returns the current end of the feed. Inside a cut of the keyspace, this is the
-// snapshot's position. If mark is not nil, it is called with that position before
-// anything more can be appended. It must not use the feed.
+// SnapshotPos returns the current end of the feed. With all partitions locked, this is the position of a snapshot
+// started now. If mark is not nil, it is called with that position before anything more can be appended. mark must not
+// use the feed.
 func (f *Feed) SnapshotPos(mark func(Pos)) Pos {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -228,11 +229,11 @@ func (f *Feed) Reselect() {
 	f.db = noDB
 }
 
-// AppendControl is Append for commands that work in any database, such as PING.
+// AppendControl appends commands that need no SELECT, such as PING.
 func (f *Feed) AppendControl(p []byte) { f.AppendControlFunc(func() []byte { return p }) }
 
-// AppendControlFunc is AppendControl for commands that describe all earlier ones. Nothing else is appended between the
-// call of encode and its result, so encode must not use the feed. end is the offset after those commands.
+// AppendControlFunc appends the commands that encode returns, without a SELECT, and returns the offset after them.
+// encode runs with appends blocked, so its result can describe everything before it. It must not use the feed.
 func (f *Feed) AppendControlFunc(encode func() []byte) (end uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -263,11 +264,11 @@ func (f *Feed) HasBacklog() bool { return f.keeps.Load() }
 func (f *Feed) Start() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.settle() // appends to a window do not
+	f.settle() // appends through a window do not free old chunks
 	return f.start()
 }
 
-// start is Start. REQUIRES: f.mu.
+// start returns the offset of the oldest retained byte. REQUIRES: f.mu.
 func (f *Feed) start() uint64 {
 	if f.head == nil {
 		return f.end.Load()
@@ -289,8 +290,8 @@ func (f *Feed) put(at uint64, p []byte) uint64 {
 	}
 }
 
-// putShared is put for bytes that need no copy: what the last chunk has no room for becomes a
-// chunk itself. REQUIRES: f.mu.
+// putShared appends s at offset at, and returns the offset after it. It copies only what fits into the last chunk; the
+// rest becomes a new chunk that refers to s. REQUIRES: f.mu.
 func (f *Feed) putShared(at uint64, s *bigbuf.Shared) uint64 {
 	p := s.Bytes()
 	// The last chunk is filled first. Readers use its length without the lock, so it cannot be shortened.
@@ -343,7 +344,7 @@ func (f *Feed) settle() {
 
 // dropHead frees the oldest chunk. REQUIRES: f.mu.
 func (f *Feed) dropHead() {
-	f.copies.await() // a thread may have stood still while the whole backlog passed
+	f.copies.await() // a descheduled appender may still be copying into this chunk
 	c := f.head
 	f.head = c.next
 	switch {
@@ -380,9 +381,8 @@ func (f *Feed) needed(c *chunk) bool {
 	return false
 }
 
-// NewReader returns a reader whose first byte is the one at offset from, which
-// must be between Start and End. Called inside a cut of the keyspace with
-// End(), it misses nothing and reads nothing twice.
+// NewReader returns a reader that starts at offset from, which must be between Start and End. If it is called with
+// End() while all partitions are locked, the reader sees exactly the writes after that moment.
 func (f *Feed) NewReader(from uint64) (*Reader, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

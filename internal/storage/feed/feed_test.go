@@ -22,7 +22,7 @@ func command(words ...string) []byte {
 	return b.Bytes()
 }
 
-// drain takes all that r can see, in bites of at most bite bytes.
+// drain reads all available bytes from r, at most bite bytes at a time.
 func drain(r *Reader, bite int) []byte {
 	var out []byte
 	for {
@@ -59,7 +59,7 @@ func TestNobodyReads(t *testing.T) {
 	}
 	r.Close()
 	if f.Enabled() || f.head != nil {
-		t.Fatal("the last reader left something behind")
+		t.Fatal("the feed is still enabled or holds chunks after its last reader closed")
 	}
 }
 
@@ -71,7 +71,7 @@ func TestSelect(t *testing.T) {
 	f.Append(0, del)
 	f.Append(12, set)
 	if pos := f.SnapshotPos(nil); pos.DB != 12 || pos.Offset != f.End() {
-		t.Fatalf("Cut = %+v", pos)
+		t.Fatalf("SnapshotPos = %+v, want offset %d and DB 12", pos, f.End())
 	}
 	f.Reselect()
 	f.Append(12, del)
@@ -113,17 +113,17 @@ func TestViewLimit(t *testing.T) {
 	cut := f.Append(0, command("DEL", "a"))
 	f.Append(0, command("DEL", "b"))
 	if v := r.View(cut); uint64(len(v)) != cut-100 || r.Lag() != f.End()-100 {
-		t.Fatalf("a view up to %d holds %d bytes", cut, len(v))
+		t.Fatalf("View has %d bytes and Lag = %d, want %d and %d", len(v), r.Lag(), cut-100, f.End()-100)
 	}
 	r.Advance(int(cut - 100))
 	if v := r.View(cut); v != nil {
-		t.Fatalf("a view up to where the reader is holds %q", v)
+		t.Fatalf("View up to the reader's own offset = %q, want nil", v)
 	}
 	if _, err := f.NewReader(99); err == nil {
-		t.Fatal("a reader began before the feed")
+		t.Fatal("NewReader accepted an offset before the start of the feed")
 	}
 	if _, err := f.NewReader(f.End() + 1); err == nil {
-		t.Fatal("a reader began after the feed")
+		t.Fatal("NewReader accepted an offset after the end of the feed")
 	}
 }
 
@@ -143,21 +143,21 @@ func TestMemoryFollowsSlowestReader(t *testing.T) {
 	}
 	want = append(command("SELECT", "0"), want...)
 	if got := chunks(f); got < 10 {
-		t.Fatalf("only %d chunks are kept for the slow reader", got)
+		t.Fatalf("%d chunks are kept for the slow reader, want at least 10", got)
 	}
 	all := slow.Views(nil, f.End())
 	if !bytes.Equal(bytes.Join(all, nil), want) || len(all) != chunks(f) {
-		t.Fatalf("the slow reader sees something else in its %d views", len(all))
+		t.Fatalf("got %d views, want %d that together hold the appended bytes", len(all), chunks(f))
 	}
 	slow.Advance(len(want) / 2) // over several chunks
 	if !bytes.Equal(drain(slow, 1<<30), want[len(want)/2:]) {
-		t.Fatal("the slow reader saw something else")
+		t.Fatal("the slow reader's remaining bytes differ from those appended")
 	}
 	f.Append(0, unit)
 	drain(slow, 1<<30)
 	drain(fast, 1<<30)
 	if got := chunks(f); got > 2 {
-		t.Fatalf("%d chunks are kept though all has been read", got)
+		t.Fatalf("%d chunks are kept after everything was read, want at most 2", got)
 	}
 }
 
@@ -177,7 +177,7 @@ func TestBacklog(t *testing.T) {
 	}
 	kept := f.End() - f.Start()
 	if kept < 2*chunkSize || kept > 4*chunkSize {
-		t.Fatalf("the backlog keeps %d bytes", kept)
+		t.Fatalf("the backlog keeps %d bytes, want %d to %d", kept, 2*chunkSize, 4*chunkSize)
 	}
 	r := reader(t, f, f.Start())
 	if n := len(drain(r, 1<<20)); uint64(n) != kept {
@@ -187,7 +187,7 @@ func TestBacklog(t *testing.T) {
 	f.Append(1, unit)
 	f.SetBacklog(0)
 	if f.Enabled() || f.head != nil {
-		t.Fatal("without a backlog something is left")
+		t.Fatal("the feed is still enabled or holds chunks after SetBacklog(0)")
 	}
 }
 
@@ -212,7 +212,7 @@ func TestManyWriters(t *testing.T) {
 				commands.Add(nil, []byte("B"), []byte(text))
 				end := f.AppendUnwrapped(&unit)
 				if end <= last || f.End() < end {
-					t.Errorf("offset %d came after %d", end, last)
+					t.Errorf("append returned offset %d, want more than %d and at most End", end, last)
 				}
 				last = end
 			}
@@ -223,7 +223,7 @@ func TestManyWriters(t *testing.T) {
 	for i := range got {
 		wg.Go(func() {
 			r := first
-			if i > 0 { // joins late, at some boundary, pinned by the first reader
+			if i > 0 { // all readers but the first join late, at some unit boundary
 				r = joinAtEnd(f)
 				defer r.Close()
 			}
@@ -246,8 +246,8 @@ func TestManyWriters(t *testing.T) {
 	}
 }
 
-// joinAtEnd begins to read at the end of a feed in use. The end may have gone out of
-// reach before the reader is there.
+// joinAtEnd opens a reader at the end of a busy feed. It retries, because that offset may be freed before the reader is
+// registered.
 func joinAtEnd(f *Feed) *Reader {
 	for {
 		if r, err := f.NewReader(f.End()); err == nil {
@@ -285,7 +285,7 @@ func checkHistory(t *testing.T, feed []byte, writers, units int) {
 	}
 	for w, n := range next {
 		if n != units {
-			t.Errorf("writer %d has %d units in the feed", w, n)
+			t.Errorf("writer %d has %d units in the feed, want %d", w, n, units)
 		}
 	}
 }
@@ -304,7 +304,7 @@ func TestNoAllocation(t *testing.T) {
 		r.Advance(len(r.View(f.End())))
 	})
 	if allocs != 0 {
-		t.Fatalf("%v allocations per effect", allocs)
+		t.Fatalf("%v allocations per effect, want 0", allocs)
 	}
 }
 

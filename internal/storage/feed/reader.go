@@ -11,7 +11,7 @@ import "sigrun/internal/base/invariant"
 type Reader struct {
 	feed   *Feed
 	off    uint64
-	copied uint64 // the bytes before this offset are known to be in place
+	copied uint64 // appenders have finished copying all bytes before this offset
 	at     *chunk // the chunk that holds off; written under feed.mu
 }
 

@@ -11,13 +11,13 @@ import (
 // Unit collects the effects of a command or a transaction, which enter the feed together. The
 // zero value is empty.
 type Unit struct {
-	// Loop is the number of its owner's event loop. Units with different numbers can be appended at the same time.
+	// Loop is the index of the event loop that owns the unit. Units of different loops can be appended concurrently.
 	Loop int
 
 	commands Commands
-	count    int // of commands
-	db       int // of the first one
-	current  int // of the last one
+	count    int // number of commands
+	db       int // database of the first command
+	current  int // database of the last command
 }
 
 // Count is the number of commands so far.
@@ -36,11 +36,11 @@ func (u *Unit) Extend(db, n int) *Commands {
 	return &u.commands
 }
 
-// AppendUnit is Append for the commands of u, which must not be empty. It wraps two or more commands in MULTI and
-// EXEC, so that a replica or a restart applies all of them or none. It empties u.
+// AppendUnit appends the commands of u, which must not be empty, under the same rules as Append. It wraps two or more
+// commands in MULTI and EXEC, so that a replica or a restart applies all of them or none. It empties u.
 func (f *Feed) AppendUnit(u *Unit) (end uint64) { return f.appendUnit(u, u.count > 1) }
 
-// AppendUnwrapped is AppendUnit without MULTI and EXEC.
+// AppendUnwrapped appends the commands of u like AppendUnit, but never wraps them in MULTI and EXEC.
 func (f *Feed) AppendUnwrapped(u *Unit) (end uint64) { return f.appendUnit(u, false) }
 
 func (f *Feed) appendUnit(u *Unit, multi bool) (end uint64) {
@@ -57,7 +57,7 @@ func (f *Feed) appendUnit(u *Unit, multi bool) (end uint64) {
 	return end
 }
 
-// Multi and Exec stand around a unit of several commands.
+// Multi and Exec are the encoded commands that enclose a unit of several commands.
 const (
 	Multi = "*1\r\n$5\r\nMULTI\r\n"
 	Exec  = "*1\r\n$4\r\nEXEC\r\n"
@@ -85,8 +85,7 @@ func checkUnit(p []byte) {
 	}
 }
 
-// poison spoils the bytes of a freed chunk in a build that checks invariants,
-// so that a view that outlived its Advance is noticed.
+// poison overwrites a freed chunk in builds that check invariants, to expose any view that is used after Advance.
 func poison(b []byte) {
 	if !invariant.Enabled {
 		return

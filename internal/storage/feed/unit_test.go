@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// TestUnitsOfAllSizes: a reader gets the bytes of plain RESP, however they were held on the way,
-// and no buffer is left.
+// TestUnitsOfAllSizes checks that a reader gets the same RESP bytes whether arguments were copied or shared, and that
+// no buffer leaks.
 func TestUnitsOfAllSizes(t *testing.T) {
 	sizes := []int{0, 5, 100e3, partMin - 1, partMin, 600e3}
 	f, src, before := New(0), rng.New(1), bigbuf.InUse()
@@ -39,10 +39,10 @@ func TestUnitsOfAllSizes(t *testing.T) {
 		r.Advance(len(want))
 	}
 	u.Extend(0, 1).Add(nil, make([]byte, 3*partMin))
-	f.AppendUnit(&u) // and is never read
+	f.AppendUnit(&u) // this unit is never read
 	r.Close()
 	if bigbuf.InUse() != before {
-		t.Errorf("%d buffers are left", bigbuf.InUse()-before)
+		t.Errorf("%d buffers leaked, want 0", bigbuf.InUse()-before)
 	}
 }
 

@@ -8,20 +8,21 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// Every write appends while it holds its partition. With one lock around the copy, all loops would take turns here, and
-// a thread that loses its core during the copy would stop them all.
+// Every write appends to the feed while it holds its partition. One lock around the copy would serialize all event
+// loops, and a thread that is preempted during the copy would stall them all.
 //
 // So a unit that fits into the last chunk only reserves its bytes there, with one compare-and-swap, and is copied
 // afterwards. (An atomic addition would not do: whether a unit needs a SELECT depends on the unit before it.) Feed.mu
-// is left for what happens about once in a chunk. Its holder closes the window first, and then has the end to itself.
+// is needed only about once per chunk. Its holder closes the window first, and then has exclusive access to the end of
+// the feed.
 //
-// End includes the reservations whose copies are under way. That is right for a barrier, which has to cover every
-// change that a client may have seen. But whoever wants to read those bytes, or to free their chunk, has to wait for
-// the copies. For that, an appender holds a lock of its own loop from before its reservation until after its copy.
+// End includes reservations that are still being copied. That is right for a barrier, which has to cover every change
+// that a client may have seen. But reading those bytes, or freeing their chunk, must wait for the copies. So an
+// appender holds its loop's copy lock from before the reservation until after the copy.
 
 // window is the free part of the last chunk. It is never reused, so a late appender can only find it closed.
 type window struct {
-	start uint64 // the offset of buf
+	start uint64 // feed offset of buf[0]
 	buf   []byte
 	_     [cacheLine]byte
 	state atomic.Uint64 // a windowState
@@ -40,7 +41,8 @@ func stateOf(used, db int) uint64 { return uint64(db)<<32 | uint64(used) }
 func (s windowState) used() int { return int(s % closed) }
 func (s windowState) db() int   { return int(s >> 32) }
 
-// tryAppend is Feed.append for a text without parts. It fails if w is closed or too full.
+// tryAppend reserves space in w and copies text there, preceded by MULTI and SELECT as needed. text starts in database
+// db and ends in lastDB. It fails if w is closed or too full.
 func (w *window) tryAppend(db, lastDB int, multi bool, text []byte) (end uint64, ok bool) {
 	var room [maxHead]byte
 	for {
@@ -62,7 +64,7 @@ func (w *window) tryAppend(db, lastDB int, multi bool, text []byte) (end uint64,
 // maxHead is the most bytes that appendHead appends.
 const maxHead = 64
 
-// appendHead appends what precedes a unit for database db, when the unit before it has left selected.
+// appendHead appends the prefix of a unit: MULTI if multi is set, and SELECT if db is not the selected database.
 func appendHead(dst []byte, multi bool, selected, db int) []byte {
 	if multi {
 		dst = append(dst, Multi...)
@@ -91,10 +93,11 @@ func (f *Feed) closeWindow() {
 	state := windowState(w.state.Or(closed))
 	f.end.Store(w.start + uint64(state.used()))
 	f.db = state.db()
-	f.window.Store(nil) // last, or End would move back
+	f.window.Store(nil) // must come last, or End could move backwards
 }
 
-// copyLocks tells who may be copying into a reservation. Loops share a lock only if there are more than 64.
+// copyLocks has one lock per event loop, which an appender holds while it copies into its reservation. Loops share a
+// lock only if there are more than 64.
 type copyLocks struct {
 	used  atomic.Uint64 // bit i: locks[i] has been used
 	locks [64]struct {
@@ -112,7 +115,7 @@ func (c *copyLocks) of(loop int) *thread.Mutex {
 	return &c.locks[i].Mutex
 }
 
-// await returns once all bytes are in place that were reserved before the call.
+// await waits until all bytes that were reserved before the call have been copied.
 func (c *copyLocks) await() {
 	for used := c.used.Load(); used != 0; used &= used - 1 {
 		c.locks[bits.TrailingZeros64(used)].AwaitHolder()

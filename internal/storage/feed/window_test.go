@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// stopInCopy reserves room for text, as an appender of loop 1 that then loses its core. It calls user on another
-// goroutine, and finishes the copy only when user waits for it.
+// stopInCopy simulates an appender of loop 1 that is preempted after reserving space for text. It calls user on another
+// goroutine, and finishes the copy only once user is waiting for it.
 func stopInCopy(t *testing.T, f *Feed, text []byte, user func()) {
 	w, copying := f.window.Load(), f.copies.of(1)
 	copying.Lock()
@@ -23,7 +23,7 @@ func stopInCopy(t *testing.T, f *Feed, text []byte, user func()) {
 	wg.Go(func() { user(); returned.Store(true) })
 	for !copying.Wanted() {
 		if returned.Load() {
-			t.Fatal("nobody has waited for the copy")
+			t.Fatal("the call returned without waiting for the unfinished copy")
 		}
 		runtime.Gosched()
 	}
@@ -39,7 +39,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 	drain(r, 100)
 	stopInCopy(t, f, text, func() {
 		if got := drain(r, 100); !bytes.Equal(got, bytes.Repeat(text, 2)) {
-			t.Errorf("read %q", got)
+			t.Errorf("read %q, want %q twice", got, text)
 		}
 	})
 }

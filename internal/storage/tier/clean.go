@@ -10,22 +10,23 @@ import (
 )
 
 // The file grows until it has twice the size of its live entries, or reaches its maximum. From then on, the writer
-// cleans segments to get free ones. When entries die and nobody writes, Compact shrinks the file to the same size.
+// cleans segments to get free ones. When entries are deleted and nothing is written, Compact shrinks the file back to
+// twice the live size.
 //
 // At twice the size, the emptiest segment is at most half full, so cleaning writes less than the clients do. At the
 // maximum it may be three quarters full, and cleaning writes up to three times as much.
 
-// segmentStats is the state of the segments, as the writer sees it. Only the writer makes segments fuller, so a survey
-// stays true enough while it acts on it.
+// segmentStats summarizes the segments for the writer. Only the writer adds entries, so the summary stays safe to act
+// on after mu is released.
 type segmentStats struct {
-	free                int // how many segments are
+	free                int // number of free segments
 	firstFree, lastFree int
-	victim              int // the best one to clean, or -1 if none is worth it
-	surplus             int // see Store.surplus
+	victim              int // best segment to clean, or -1 if none is worth it
+	surplus             int // segments above the file's target size; may be negative
 }
 
-// worthCleaning is the most sixteenths of a segment that may be live. Its survivors must take less than a segment,
-// although up to an eighth of one is lost where the next entry does not fit.
+// worthCleaning is the largest live share of a segment, in sixteenths, at which cleaning still frees space. The moved
+// entries must take less than a segment, and up to an eighth of a segment is wasted where the next entry does not fit.
 const worthCleaning = 13
 
 func (s *Store) segmentStats() segmentStats {
@@ -103,8 +104,8 @@ func (s *Store) setAllocated(i int, allocated bool) {
 	s.Stats.FileBytes.Store(int64(s.allocated) * int64(s.opt.SegmentSize))
 }
 
-// Compact does one step towards a smaller file, and reports whether another may follow. It waits for the disk. It does
-// nothing while the file has the right size, however long that lasts.
+// Compact takes one step to shrink the file, and reports whether there may be more to do. It blocks on disk I/O. It
+// does nothing if the file is not oversized.
 func (s *Store) Compact() (more bool, err error) {
 	if !s.needsCompaction() {
 		return false, nil
@@ -114,7 +115,7 @@ func (s *Store) Compact() (more bool, err error) {
 		case s.Handles() == 0:
 			return s.dropFile()
 		case v.surplus <= 0:
-		case v.free > 1: // the last one is for cleaning
+		case v.free > 1: // keep one free segment for cleaning
 			more = true
 			return s.deallocate(v.lastFree)
 		case v.victim >= 0:
@@ -139,7 +140,8 @@ func (s *Store) surplus() int {
 	return s.allocated - min(int(2*s.live/int64(s.opt.SegmentSize))+spareSegments, s.maxSegments())
 }
 
-// Handles is the number of entries that have references. After all values are deleted, it shows forgotten ones.
+// Handles returns the number of entries that have references. A nonzero result after all values are deleted indicates a
+// leak.
 func (s *Store) Handles() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -168,12 +170,12 @@ func (s *Store) forgetSegments() {
 	s.Stats.FileBytes.Store(0)
 }
 
-// cleaning is the work on one segment.
+// cleaning is the state of moving the live entries out of one segment, the victim.
 type cleaning struct {
 	*Store
 	victim     int
 	generation uint32
-	moves      []move // of the entries in the writer's buffer
+	moves      []move // pending relocations of the entries in the writer's buffer
 }
 
 type move struct {
@@ -193,7 +195,8 @@ func (s *Store) clean(victim int) error {
 	seg := s.segments[victim]
 	s.mu.Unlock()
 	c := cleaning{Store: s, victim: victim, generation: seg.generation}
-	window := bigbuf.Alloc(s.maxEntry() + vfs.BlockSize) // an entry fits, wherever it begins in the first block
+	// The extra block lets the largest entry fit wherever it begins in the first block.
+	window := bigbuf.Alloc(s.maxEntry() + vfs.BlockSize)
 	defer s.freeAfterUse(window)
 
 	for next := 0; next+headerSize <= int(seg.end); {
@@ -220,14 +223,15 @@ func (s *Store) clean(victim int) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.segments[victim].notBefore = clock.Real.Mono().Add(damagedPause) // it matters only if entries are left
+	// The delay matters only if unreadable entries remain in the segment.
+	s.segments[victim].notBefore = clock.Real.Mono().Add(damagedPause)
 	return nil
 }
 
-// copyLive goes through the entries from the offset next on, as far as they lie in a window that begins at the offset
-// from. It returns where the next window has to go on. end is that of the segment.
+// copyLive copies the live entries in window, starting at next, and returns the offset at which to continue. from is
+// where window begins, and end is where the segment's data ends. All offsets are relative to the segment.
 //
-// Whatever is not a sound entry is passed in small steps. That covers the zeros after a write, and damage.
+// Bytes that are not a valid entry, such as zero padding or damage, are skipped in steps of entryAlignment.
 func (c *cleaning) copyLive(window []byte, from, next, end int) (int, error) {
 	for next+headerSize <= from+len(window) {
 		rest := window[next-from:]
@@ -286,7 +290,7 @@ func (c *cleaning) commit() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range c.moves {
-		if c.liesAt(m.piece.ID, m.from) { // it may have died meanwhile
+		if c.liesAt(m.piece.ID, m.from) { // the entry may have been deleted meanwhile
 			c.table.move(m.piece.ID, m.to)
 			c.addLive(m.from, m.piece, -1)
 			c.addLive(m.to, m.piece, 1)

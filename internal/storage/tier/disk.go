@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// disk is the file with a timeout on each operation. A system call on a disk that hangs cannot be cancelled. So it is
-// abandoned instead, together with its buffer.
+// disk wraps the tier's file with a timeout on each operation. A system call on a hung disk cannot be cancelled, so it
+// is abandoned instead, together with its buffer.
 //
 // Timeouts are counted in ticks, and not read from a clock. Otherwise a process that was stopped for a while would
 // blame the disk.
@@ -26,13 +26,15 @@ type disk struct {
 	submitting sync.RWMutex // held for reading by the callers of queue.Submit
 	stopped    bool         // guarded by submitting
 
-	abandoned <-chan struct{} // the end of the last call of do, if that has timed out; the writer's lock guards it
+	// abandoned is set if the last call of do timed out, and is closed when that operation ends. The writer's lock
+	// guards it.
+	abandoned <-chan struct{}
 
 	mu        sync.Mutex
-	unsent    []*request  // oldest first
+	unsent    []*request  // reads not yet submitted, oldest first
 	hasUnsent atomic.Bool // lets submit return without the lock
 	sent      [vfs.QueueDepth]*request
-	freeSlots []int // of sent
+	freeSlots []int // unused indexes of sent
 	ticks     int64
 	watching  bool // the goroutine that counts the ticks is running
 }
@@ -46,7 +48,7 @@ type request struct {
 	owner requester
 	began int64 // in ticks
 	slot  int
-	ended bool // its owner has been told
+	ended bool // the owner has been given a result or a timeout
 }
 
 // requester gets the result of a request, once. It must not block. Without an error it owns buf, and must pass it to
@@ -85,7 +87,7 @@ func (d *disk) read(off int64, size int, owner requester) {
 	}
 }
 
-// submit starts as many of the queued reads as the disk may have. It does not wait for the disk.
+// submit starts as many queued reads as the queue depth allows. It does not wait for the disk.
 func (d *disk) submit() {
 	if !d.hasUnsent.Load() {
 		return
@@ -115,7 +117,7 @@ func (d *disk) sendLater(delay time.Duration, reads []*vfs.AsyncRead) {
 func (d *disk) send(reads []*vfs.AsyncRead) {
 	d.submitting.RLock()
 	defer d.submitting.RUnlock()
-	if !d.stopped { // otherwise watch fails them
+	if !d.stopped { // once stopped, watch fails the reads
 		d.queue.Submit(reads)
 	}
 }
@@ -131,7 +133,7 @@ func (d *disk) dropUnsent(n int) {
 	d.hasUnsent.Store(len(d.unsent) > 0)
 }
 
-// readsEnded is the callback of the queue.
+// readsEnded is the completion callback of the read queue. It passes each result to its owner, and submits more reads.
 func (d *disk) readsEnded(reads []*vfs.AsyncRead) {
 	for _, read := range reads {
 		r := read.Owner.(*request)
@@ -170,7 +172,8 @@ func (d *disk) watch() {
 	}
 }
 
-// takeLate counts a tick, and ends the requests whose time is up, or all. It reports whether others are left.
+// takeLate counts a tick, and takes the requests that have timed out, or every request if all is set. more reports
+// whether any are still pending.
 func (d *disk) takeLate(all bool) (late []*request, more bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -198,8 +201,8 @@ func (d *disk) takeLate(all bool) (late []*request, more bool) {
 	return late, more
 }
 
-// do runs one operation of the writer. After ErrTimeout that operation may still be using its buffer, so the writer
-// has to ask ready before it goes on.
+// do runs one of the writer's disk operations with a timeout. After ErrTimeout the operation may still be using its
+// buffer, so the writer must check ready before it continues.
 func (d *disk) do(operation func() error) error {
 	result := within(d.timeout(), d.interrupted, operation)
 	d.abandoned = result.abandoned
@@ -225,10 +228,10 @@ func (d *disk) ready() error {
 	}
 }
 
-// outcome is the result of within.
+// outcome is the result of an operation that was run with a timeout.
 type outcome struct {
 	err       error
-	abandoned <-chan struct{} // nil if the operation has ended; otherwise it is closed then
+	abandoned <-chan struct{} // nil if the operation has ended; otherwise closed when it ends
 }
 
 // within runs an operation on a goroutine of its own, and waits for it until the timeout or the interrupt.
@@ -262,13 +265,13 @@ func (d *disk) interrupt() {
 	}
 }
 
-// close follows interrupt, and waits for the disk.
+// close waits for outstanding reads and closes the file. Call interrupt first.
 func (d *disk) close() error {
 	d.queue.Close()
 	return d.file.Close()
 }
 
-// smallBuffers has buffers of less than bigbuf.Min bytes, by the binary logarithm of their size.
+// smallBuffers pools the buffers smaller than bigbuf.Min, indexed by log2 of their size.
 var smallBuffers [16]sync.Pool
 
 // allocBuffer returns size bytes that are aligned for a read.
@@ -283,7 +286,7 @@ func allocBuffer(size int) []byte {
 	return vfs.AlignedBuffer(1 << class)[:size]
 }
 
-// freeBuffer takes back a result of allocBuffer, or nil.
+// freeBuffer frees a buffer from allocBuffer. b may be nil.
 func freeBuffer(b []byte) {
 	switch {
 	case cap(b) >= bigbuf.Min:

@@ -23,10 +23,10 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func roundUp(n, multiple int) int { return (n + multiple - 1) &^ (multiple - 1) }
 
-// entrySize is the size of the entry for so many bytes, with its padding.
+// entrySize returns the size of an entry with length bytes of data, including its header and padding.
 func entrySize(length int) int { return roundUp(headerSize+length, entryAlignment) }
 
-// appendEntry appends an entry. dst has room for it.
+// appendEntry appends an entry to dst, which must have enough capacity.
 func appendEntry(dst []byte, generation, id uint32, data []byte) []byte {
 	entry := dst[len(dst):][:entrySize(len(data))]
 	binary.LittleEndian.PutUint32(entry[4:], id)
@@ -37,13 +37,13 @@ func appendEntry(dst []byte, generation, id uint32, data []byte) []byte {
 	return dst[:len(dst)+len(entry)]
 }
 
-// headerOf returns what the entry at the beginning of b claims to be. b has at least headerSize bytes.
+// headerOf returns the unverified ID and length of the entry at the start of b. b has at least headerSize bytes.
 func headerOf(b []byte) Handle {
 	return Handle{ID: binary.LittleEndian.Uint32(b[4:]), Length: binary.LittleEndian.Uint32(b[8:])}
 }
 
-// verifyEntry returns a view of the bytes of the entry at the beginning of b, if that is sound and the wanted one. b
-// has room for the wanted entry.
+// verifyEntry returns the data of the entry at the start of b. ok reports whether its header matches want and its
+// checksum is valid. b must be long enough for the wanted entry.
 func verifyEntry(b []byte, generation uint32, want Handle) (data []byte, ok bool) {
 	end := headerSize + int(want.Length)
 	ok = headerOf(b) == want && binary.LittleEndian.Uint32(b) == crc32.Update(generation, castagnoli, b[4:end])

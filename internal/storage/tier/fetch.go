@@ -12,20 +12,20 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// Batch is some values that a caller wants in memory. They stay there until Release, and all Batches that want a value
-// meanwhile share one read. So whoever holds a finished Batch has made any other Batch of those values instant.
+// Batch is a set of values to read into memory. They stay there until Release, and all Batches that want a value
+// meanwhile share one read. So while a finished Batch is held, any other Batch of the same values completes at once.
 //
 // Only one goroutine at a time may use a Batch.
 type Batch struct {
 	store *Store
 	reads []*read
 	bytes int64
-	few   [1]*read // most have just one
+	few   [1]*read // initial storage for reads, since most Batches have only one
 
-	// These belong to the fetcher's lock.
+	// The fields below are guarded by fetcher.mu.
 	holders int
-	pending int   // reads that are not over
-	started int64 // bytes of the reads that it has started itself
+	pending int   // number of unfinished reads
+	started int64 // total bytes of the reads that this Batch started
 	inLine  bool
 	done    event.Signal
 }
@@ -33,9 +33,9 @@ type Batch struct {
 // fetcher is the state of all Batches.
 type fetcher struct {
 	mu      sync.Mutex
-	reads   map[uint32]*read // by the id of the handle
+	reads   map[uint32]*read // keyed by Handle.ID
 	started int64            // the sum of Batch.started
-	line    []*Batch         // those that wait until that sum is below its limit
+	line    []*Batch         // Batches waiting for started to drop below Limits.ReadMemory
 }
 
 // read brings one value into memory.
@@ -43,24 +43,24 @@ type read struct {
 	store  *Store
 	handle Handle
 
-	// These belong to the fetcher's lock.
-	holders       int // Batches, and the disk while it works
+	// The fields in this group are guarded by fetcher.mu.
+	holders       int // reference count: the Batches, plus one while I/O is in flight
 	started, over bool
 	waiting       []*Batch
 
-	// These belong to the disk until the read is over.
-	at       resolved // of the entry that is being read
+	// Only the I/O path may use the fields below until the read is over.
+	at       resolved // the entry being read
 	piece    int
 	failures int
 	began    clock.Mono
 	ended    clock.Mono
-	buf      []byte // for freeBuffer
+	buf      []byte // must be freed with freeBuffer
 	value    []byte // a view of buf
 	err      error
 }
 
-// failureLife is for how long a failed read also answers those who ask for its value anew. Those who have waited for it
-// must get to see its error, however many others keep asking.
+// failureLife is how long the error of a failed read is also returned to new requests for its value. This ensures that
+// callers who waited for the read see its error, however many others keep asking for the value.
 const failureLife = 100 * time.Millisecond
 
 // NewBatch returns an empty Batch, which the caller must release.
@@ -90,10 +90,10 @@ func (b *Batch) Add(t Handle) {
 	b.bytes += int64(t.Length)
 }
 
-// Len is the number of calls of Add.
+// Len returns the number of values added.
 func (b *Batch) Len() int { return len(b.reads) }
 
-// Bytes is the length of the values together.
+// Bytes returns the total length of the values.
 func (b *Batch) Bytes() int64 { return b.bytes }
 
 // Done reports whether all reads are over, with or without success.
@@ -103,7 +103,7 @@ func (b *Batch) Done() bool {
 	return b.pending == 0
 }
 
-// Value returns the value of call i of Add, once Done. The view is valid until Release.
+// Value returns the ith value added. b must be Done. The bytes are valid until Release.
 func (b *Batch) Value(i int) ([]byte, error) { return b.reads[i].value, b.reads[i].err }
 
 // Failed reports whether any read has failed, once Done.
@@ -129,8 +129,8 @@ func (b *Batch) Queue() event.Event {
 // Submit hands the queued reads to the disk, without waiting. One call for many reads costs less than one for each.
 func (s *Store) Submit() { s.disk.submit() }
 
-// Wait reads the values, and returns when b is Done. It passes the line, because its caller may hold what others in
-// the line are waiting for.
+// Wait reads the values, and returns when b is Done. It bypasses the wait queue, because its caller may hold resources
+// that queued Batches are waiting for.
 func (b *Batch) Wait() {
 	f := &b.store.fetcher
 	f.mu.Lock()
@@ -143,7 +143,7 @@ func (b *Batch) Wait() {
 	}
 }
 
-// advanceLine starts Batches while there is memory for their values. The caller holds the fetcher's lock.
+// advanceLine starts queued Batches while there is memory for their values. The caller holds the fetcher's lock.
 func (s *Store) advanceLine() {
 	f := &s.fetcher
 	n := 0
@@ -176,21 +176,21 @@ func (s *Store) addStarted(bytes int64) {
 	}
 }
 
-// Retain postpones the effect of Release until it has been called once more.
+// Retain adds a reference to b, which takes one more call of Release to drop.
 func (b *Batch) Retain() {
 	b.store.fetcher.mu.Lock()
 	defer b.store.fetcher.mu.Unlock()
 	b.holders++
 }
 
-// Release gives up the values, whether they have arrived or not.
+// Release drops a reference to b. The last call releases the values, whether or not they have been read.
 func (b *Batch) Release() {
 	if b.release() {
 		b.store.Submit()
 	}
 }
 
-// release reports whether it may have started other Batches.
+// release drops a reference to b, and reports whether that may have started queued Batches.
 func (b *Batch) release() (advanced bool) {
 	s, f := b.store, &b.store.fetcher
 	f.mu.Lock()
@@ -213,7 +213,7 @@ func (b *Batch) release() (advanced bool) {
 	return advanced
 }
 
-// release drops a holder. The caller holds the fetcher's lock.
+// release drops a reference to r, and frees its buffer with the last one. The caller holds the fetcher's lock.
 func (r *read) release() {
 	r.holders--
 	if r.holders > 0 {
@@ -255,7 +255,7 @@ func (r *read) readEnded(buf []byte, err error) {
 	}
 }
 
-// addPiece takes the next piece of a long value, and goes on.
+// addPiece appends a piece of a long value, and then reads the next piece or finishes the read.
 func (r *read) addPiece(data []byte) {
 	if r.buf == nil {
 		r.buf = allocBuffer(int(r.handle.Length))
@@ -270,7 +270,8 @@ func (r *read) addPiece(data []byte) {
 	}
 }
 
-// retry follows a failed read of an entry. It reads once more, and as often as cleaning has moved the entry meanwhile.
+// retry handles a failed read of an entry. It retries once, unless the error is final. Failures of an entry that
+// cleaning has moved meanwhile do not count against that limit.
 func (r *read) retry(err error) {
 	now := r.store.locate(r.handle, r.piece)
 	if now == r.at {
@@ -286,7 +287,7 @@ func (r *read) retry(err error) {
 	}
 }
 
-// failLine fails the Batches in the line. Each would otherwise wait for the timeouts of all those before it.
+// failLine fails all queued Batches. Each would otherwise wait for the timeouts of all the Batches ahead of it.
 func (s *Store) failLine(err error) {
 	f := &s.fetcher
 	var failed []*read
@@ -308,7 +309,7 @@ func (s *Store) failLine(err error) {
 	}
 }
 
-// isFinal reports whether reading again would only double the wait.
+// isFinal reports whether a failed read is not worth retrying, because it timed out or the file is closed.
 func isFinal(err error) bool { return errors.Is(err, ErrTimeout) || errors.Is(err, vfs.ErrClosed) }
 
 func (r *read) finish(err error) {

@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// randomLength is mostly small, and sometimes needs several entries.
+// randomLength returns a value length that is usually small, but sometimes needs several entries.
 func (r *rig) randomLength() int {
 	switch r.random.Uint64n(16) {
 	case 0:
@@ -48,15 +48,15 @@ func (r *rig) churn(steps int) (errors int) {
 func TestModel(t *testing.T) {
 	r := newRig(t, 12)
 	if errors := r.churn(testkit.Cases(3000, 50_000)); errors > 0 || r.Stats.CleanedBytes.Load() == 0 {
-		t.Errorf("%d errors, %d bytes cleaned", errors, r.Stats.CleanedBytes.Load())
+		t.Errorf("%d errors, %d bytes cleaned; want no errors and some cleaning", errors, r.Stats.CleanedBytes.Load())
 	}
 	if size := r.Stats.FileBytes.Load(); size > r.Limits().MaxSize {
-		t.Errorf("the file has %d bytes", size)
+		t.Errorf("the file has %d bytes, want at most %d", size, r.Limits().MaxSize)
 	}
 }
 
-// TestEachOperationFails makes one operation after the other fail, lie, or take long. No read may return wrong bytes,
-// and only a lost write may cost a value.
+// TestEachOperationFails makes each disk operation in turn fail, falsely report success, or stall. No read may return
+// wrong bytes, and only a dropped write may lose a value.
 func TestEachOperationFails(t *testing.T) {
 	const steps = 70
 	faults := map[string]func() vfs.Fault{
@@ -82,7 +82,7 @@ func TestEachOperationFails(t *testing.T) {
 				reached = count.Load() >= victim
 				r.heal()
 				if lost := r.scanAll(); !lostWrite.Load() && (lost > 0 || errors > 1) {
-					t.Errorf("one fault has caused %d errors and cost %d values", errors, lost)
+					t.Errorf("one fault caused %d errors and lost %d values, want at most 1 and 0", errors, lost)
 				}
 			})
 			reached = reached && !t.Failed()
@@ -104,7 +104,7 @@ func TestLostWriteShowsNoEarlierValue(t *testing.T) {
 	r.failAll(vfs.OpWrite, vfs.Fault{Lie: true})
 	r.fill(testSegment / 2)
 	if failed := r.scanAll(); failed != len(r.handles) {
-		t.Errorf("%d of %d lost values cannot be read", failed, len(r.handles))
+		t.Errorf("reading failed for %d lost values, want all %d", failed, len(r.handles))
 	}
 }
 
@@ -114,7 +114,7 @@ func TestGarbledReadsAreNoticed(t *testing.T) {
 	r.failAll(vfs.OpRead, vfs.Fault{Lie: true})
 	for _, handle := range r.handles {
 		if err := r.read(handle); err != ErrDamaged {
-			t.Fatalf("got %v", err)
+			t.Fatalf("garbled read = %v, want ErrDamaged", err)
 		}
 	}
 }
@@ -141,7 +141,7 @@ func TestReadersBesideTheWriter(t *testing.T) {
 					r.Submit()
 					done.Await()
 					if got, err := b.Value(0); string(got) != want {
-						t.Errorf("handle %v: %v", handle, err)
+						t.Errorf("handle %v: got %.20q, %v; want %.20q", handle, got, err, want)
 					}
 					b.Release()
 				}
@@ -176,7 +176,7 @@ func FuzzCleaning(f *testing.F) {
 		testkit.NoError(t, r.asWriter(func() error { return r.clean(0) }))
 		left := int(r.segments[0].live) / entrySize(1000)
 		if failed := r.scanAll(); failed != harmed || left != harmed {
-			t.Errorf("%d values were harmed; %d are left in the segment, and %d cannot be read", harmed, left, failed)
+			t.Errorf("%d values are left in the segment and %d are unreadable, want %d each", left, failed, harmed)
 		}
 	})
 }

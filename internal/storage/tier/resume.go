@@ -8,12 +8,13 @@ import (
 	"sigrun/internal/base/invariant"
 )
 
-// A process can leave its file to the next one. It calls Keep, and writes the result and the address of each of its
-// values to a file of its own. The next process calls Resume with the former, and Adopt with each of the latter.
+// A process can leave the tier's file to the next process. It calls Keep, and saves the returned description and the
+// address of each value in a separate file. The next process calls Resume with the description, and Adopt with each
+// address.
 //
-// Both ends must be quiet: nobody may call Write or Tidy from Keep on, or between Resume and the end of the adoption.
+// Write and Compact must not be called after Keep, or between Resume and Adoption.End.
 
-// errAddress is the error of Resume and Adopt.
+// errAddress is returned by Resume and Adopt for malformed input.
 var errAddress = errors.New("the description of the tier's file is malformed")
 
 var errLost = errors.New("some of its values could not be read")
@@ -24,8 +25,8 @@ type segmentRecord struct {
 	End        int32
 }
 
-// Keep syncs the file, has Close leave it on the disk, and describes its segments. Discard takes that back. It refuses
-// a file that has ever lost a value, so that the next process loads that value from elsewhere.
+// Keep syncs the file, makes Close leave it on disk, and returns a description of its segments. Discard undoes Keep.
+// Keep fails if the file has ever lost a value, so that the next process loads that value from elsewhere.
 func (s *Store) Keep() (description []byte, err error) {
 	if s.lost.Load() {
 		return nil, errLost
@@ -36,7 +37,8 @@ func (s *Store) Keep() (description []byte, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.kept = true
-	records := []segmentRecord{{s.generation, int32(s.opt.SegmentSize)}} // the first is about the file as a whole
+	// The first record describes the whole file: the latest generation and the segment size.
+	records := []segmentRecord{{s.generation, int32(s.opt.SegmentSize)}}
 	for _, seg := range s.segments {
 		if !seg.allocated {
 			seg.end = -1
@@ -46,7 +48,7 @@ func (s *Store) Keep() (description []byte, err error) {
 	return binary.Append(nil, binary.LittleEndian, records)
 }
 
-// Discard has Close remove the file after all.
+// Discard undoes Keep, so that Close removes the file.
 func (s *Store) Discard() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -67,7 +69,8 @@ func (s *Store) AppendAddress(dst []byte, t Handle) []byte {
 // Adoption makes the values of an earlier process valid again. One goroutine uses it, and must call End.
 type Adoption struct{ s *Store }
 
-// Resume claims the content of the file for a Store that has not written yet.
+// Resume takes over the content that an earlier process left in the file. description comes from Keep. s must not have
+// written anything yet.
 func (s *Store) Resume(description []byte) (Adoption, error) {
 	records := make([]segmentRecord, len(description)/binary.Size(segmentRecord{}))
 	_, err := binary.Decode(description, binary.LittleEndian, records)
@@ -77,7 +80,7 @@ func (s *Store) Resume(description []byte) (Adoption, error) {
 		return Adoption{}, errAddress
 	}
 
-	s.writer.mu.Lock() // until End
+	s.writer.mu.Lock() // unlocked by Adoption.End
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	invariant.Assert(s.writer.stale.Load() && len(s.segments) == 0, "tier: resuming a file that has been written")

@@ -65,7 +65,7 @@ func (r *rig) close() {
 	}
 	r.mu.Unlock()
 	if left != [len(left)]int64{} {
-		r.t.Errorf("an empty store counts %v", left)
+		r.t.Errorf("counters of an empty store = %v, want all 0", left)
 	}
 	testkit.NoError(r.t, r.Close())
 }
@@ -150,7 +150,7 @@ func (r *rig) read(t Handle) error {
 	return r.check(t, got, err)
 }
 
-// scanAll is read for all values. It returns how many could not be read.
+// scanAll reads and verifies all values with a Scan. It returns how many could not be read.
 func (r *rig) scanAll() (failed int) {
 	scan := r.NewScan(len(r.handles))
 	defer scan.Close()

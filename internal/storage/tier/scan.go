@@ -7,16 +7,16 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// Scan reads many values in the order of the file. Neighbours share one large read, which costs a small part of reading
-// each by itself. A Scan keeps few reads in flight, so clients hardly wait behind it.
+// Scan reads many values in file order. Neighbouring values share one large read, which is much cheaper than reading
+// each separately. A Scan keeps few reads in flight, so it barely delays clients' reads.
 //
 // Only one goroutine at a time may use it.
 type Scan struct {
 	store  *Store
 	all    []scanEntry
-	unread []scanEntry // the end of all, for which there is no span yet
-	spans  []*span     // in flight, in order
-	bytes  int         // their size
+	unread []scanEntry // entries whose read has not started; a suffix of the all field
+	spans  []*span     // reads in flight, in file order
+	bytes  int         // total size of spans
 }
 
 type scanEntry struct {
@@ -32,7 +32,7 @@ const ScanMemory = 24
 type span struct {
 	entries    []scanEntry
 	generation uint32
-	from, size int // in the segment
+	from, size int // byte range within the segment
 	ended      chan struct{}
 	buf        []byte
 	err        error
@@ -40,10 +40,10 @@ type span struct {
 
 const (
 	maxSpanSize = 256 << 10
-	maxSpanGap  = 8 << 10 // an SSD reads so many needless bytes in the time of another request
+	maxSpanGap  = 8 << 10 // an SSD reads this many unneeded bytes in the time of one more request
 
 	maxSpans     = 32
-	maxSpanBytes = 2 << 20 // of all in flight
+	maxSpanBytes = 2 << 20 // limit on the total size of the spans in flight
 )
 
 // NewScan returns a Scan for up to n values, which the caller must close.
@@ -155,7 +155,7 @@ func (sc *Scan) deliver(sp *span, yield func(tag uint64, value []byte, err error
 		case isFinal(sp.err):
 			sc.store.Stats.Errors.Add(1)
 			more = yield(e.tag, nil, sp.err)
-		default: // it has further pieces, has been moved, or is damaged
+		default: // the value has more pieces, has been moved, or is damaged
 			more = sc.deliverAlone(e, yield)
 		}
 		if !more {

@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/sys/bigbuf"
 )
 
-// location is where an entry begins: the number of its segment, and below that its offset in units of entryAlignment.
-// Places are ordered like the file.
+// location is where an entry begins. The high bits are its segment number, and the low bits its offset in units of
+// entryAlignment. Locations sort in file order.
 type location uint64
 
 const (
@@ -26,13 +26,14 @@ func locationOf(segment, offset int) location {
 func (p location) segment() int { return int(p >> offsetBits) }
 func (p location) offset() int  { return int(p&(1<<offsetBits-1)) * entryAlignment }
 
-// table has a word for each id: its location, and above that its number of references. An id without references is
-// free, and its word holds the next free id instead of a location. The id 0 is never used.
+// table has a 64-bit word for each entry id, with the location in the low bits and the reference count in the high
+// bits. An id without references is free, and its word holds the next free id instead of a location. The id 0 is never
+// used.
 //
 // The table is as large as the keys themselves, so it lies outside the Go heap and grows without being copied.
 type table struct {
 	chunks   [][]byte
-	lastID   uint32 // the highest so far
+	lastID   uint32 // highest id allocated so far
 	nextFree uint32
 	used     int
 	grew     func(bytes int64)
@@ -70,7 +71,7 @@ func (t *table) add(p location) (id uint32) {
 	return id
 }
 
-// put gives one reference to an id that is neither in use nor on the list of free ones.
+// put sets the location of id and gives it one reference. id must be neither in use nor on the free list.
 func (t *table) put(id uint32, p location) {
 	for int(id/idsPerChunk) >= len(t.chunks) {
 		chunk := bigbuf.Alloc(chunkSize)[:chunkSize]
@@ -119,24 +120,25 @@ func (t *table) free() {
 
 // segment is a part of the file. It is free if it is allocated, not open, and has no live bytes.
 type segment struct {
-	allocated  bool   // it takes room on the disk
-	open       bool   // an appender is using it
-	generation uint32 // see entry.go
-	end        int32  // how far it has been written, in bytes
+	allocated  bool   // disk space is allocated for the segment
+	open       bool   // an appender is writing to the segment
+	generation uint32 // checksum seed, new each time the segment is opened
+	end        int32  // bytes written so far
 	live       int32  // bytes of the entries that have references
-	// notBefore is when to try again to clean it. A part of it could not be read.
+	// notBefore is the earliest time to clean the segment again after part of it could not be read.
 	notBefore clock.Mono
 }
 
-// index is what a Store knows about its file.
+// index is the in-memory map of the file: where each entry is, and how full each segment is.
 type index struct {
-	table      table
-	pieces     map[uint32][]uint32 // for a value in several entries: the ids of all but the first, by the first
-	maxPiece   int                 // the most bytes of a value in one entry; it never changes
+	table table
+	// pieces maps the id of a long value's first entry to the ids of its remaining entries.
+	pieces     map[uint32][]uint32
+	maxPiece   int // maximum data bytes per entry; never changes
 	segments   []segment
-	allocated  int    // how many of them are
-	live       int64  // the sum of their live bytes
-	generation uint32 // the latest
+	allocated  int    // number of allocated segments
+	live       int64  // live bytes in all segments
+	generation uint32 // generation of the most recently opened segment
 	closed     bool
 }
 
@@ -166,19 +168,19 @@ func (x *index) addPiece(t Handle, id uint32) {
 	x.pieces[t.ID] = append(x.pieces[t.ID], id)
 }
 
-// addLive counts an entry that arrives at a location with n = 1, and one that leaves it with n = -1.
+// addLive updates the live byte counts when an entry is added at p (n = 1) or removed from p (n = -1).
 func (x *index) addLive(p location, piece Handle, n int) {
 	size := n * entrySize(int(piece.Length))
 	x.segments[p.segment()].live += int32(size)
 	x.live += int64(size)
 }
 
-// release drops a reference to a value, and with the last one its entries.
+// release drops a reference to a value, and frees its entries if that was the last reference.
 func (x *index) release(t Handle) {
 	if x.closed || !x.releasePiece(x.piece(t, 0)) || int(t.Length) <= x.maxPiece {
 		return
 	}
-	for i := range x.pieces[t.ID] { // a write that has failed may have left fewer than the length says
+	for i := range x.pieces[t.ID] { // a failed write may have left fewer pieces than the length implies
 		x.releasePiece(x.piece(t, 1+i))
 	}
 	delete(x.pieces, t.ID)

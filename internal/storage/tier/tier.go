@@ -1,10 +1,19 @@
-// Package tier stores byte strings in a file on a local SSD. It knows no key: Write returns a Handle for each value,
-// and the caller is the index.
+// Package tier stores byte strings in a file on a local SSD. It knows nothing about keys: Write returns a Handle for
+// each value, and the caller keeps track of the handles.
 //
 // The file is a log (Rosenblum and Ousterhout, "The Design and Implementation of a Log-Structured File System", 1992).
 // It is divided into segments. Writes append entries to an open segment, and a table in memory maps each handle to the
-// location of its entry. Cleaning moves the live entries out of the emptiest segment, and changes only that table. So
-// the holders of handles never notice it.
+// location of its entry. Cleaning moves the live entries out of the emptiest segment and updates only that table, so
+// handles stay valid.
+//
+//	table.go   handles, locations and segments
+//	entry.go   the on-disk format of an entry
+//	write.go   appending entries
+//	clean.go   cleaning segments, and growing and shrinking the file
+//	fetch.go   reading single values, for callers that must not wait
+//	scan.go    reading many values in file order
+//	disk.go    timeouts, so that a hung disk blocks nobody forever
+//	resume.go  keeping the file across a planned restart
 //
 //	table.go     handles, places and segments
 //	entry.go     the bytes of an entry
@@ -32,14 +41,14 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// Handle names a stored value. Its bytes never change. The handle is valid until Delete, and beyond that for those who
-// have retained it. The zero value names nothing.
+// Handle identifies a stored value, which is immutable. A handle is valid until Delete, or longer if it has been
+// retained. The zero Handle refers to no value.
 type Handle struct {
 	ID     uint32
-	Length uint32 // of the value, in bytes
+	Length uint32 // value length in bytes
 }
 
-// The errors that are not the operating system's.
+// Errors that a Store returns, besides those from the operating system.
 var (
 	ErrFull    = errors.New("the file has reached its maximum size")
 	ErrDamaged = errors.New("the disk has returned wrong bytes")
@@ -59,27 +68,27 @@ const SegmentSize = 8 << 20
 type Options struct {
 	FS  vfs.FS
 	Dir string
-	// SegmentSize is for tests: a power of two from 64 KB to the constant of that name, which is the default.
+	// SegmentSize lets tests use smaller segments. It is a power of two from 64 KB up to the default, 8 MB.
 	SegmentSize int
 	// TableGrew and ReadsGrew report by how many bytes the memory for handles, or for values that were read, has grown
 	// or shrunk.
 	TableGrew, ReadsGrew func(bytes int64)
-	// ReadTook reports the time of a successful read of a Batch.
+	// ReadTook receives the duration of each successful read for a Batch.
 	ReadTook func(elapsed time.Duration)
 }
 
 // Limits are the settings of a Store that can change.
 type Limits struct {
-	MaxSize    int64         // of the file, in bytes
-	ReadMemory int64         // Batches wait in line while those before them have read so many bytes
-	Timeout    time.Duration // of one operation on the disk
+	MaxSize    int64         // maximum file size in bytes
+	ReadMemory int64         // new Batches queue while started ones hold this many bytes
+	Timeout    time.Duration // time limit for one disk operation
 }
 
-// Stats may be read at any time.
+// Stats holds the counters of a Store. They may be read at any time.
 type Stats struct {
-	Values    atomic.Int64 // that are stored, and not deleted
-	LiveBytes atomic.Int64 // what they take in the file
-	FileBytes atomic.Int64 // of the allocated segments
+	Values    atomic.Int64 // values stored and not deleted
+	LiveBytes atomic.Int64 // file space used by the stored values
+	FileBytes atomic.Int64 // total size of the allocated segments
 
 	Reads        atomic.Int64 // values that Batches have read
 	WrittenBytes atomic.Int64
@@ -95,7 +104,7 @@ type Store struct {
 	limits atomic.Pointer[Limits]
 	unlock func()
 	disk   disk
-	kept   bool        // see Keep
+	kept   bool        // Close must leave the file on disk; see Keep
 	lost   atomic.Bool // a value could not be read
 
 	mu sync.Mutex // guards index, and is never held during I/O
@@ -105,9 +114,9 @@ type Store struct {
 	fetcher fetcher
 }
 
-// Open locks a folder, which it creates if necessary, and opens the file in it. The error is vfs.ErrLocked if another
-// Store has the folder. The new Store is empty, and has no room until SetLimits. The first Write or Tidy drops
-// what the file holds, unless Resume has claimed it.
+// Open creates the folder if necessary, locks it, and opens the file in it. The error is vfs.ErrLocked if another Store
+// is using the folder. The new Store is empty, and has no capacity until SetLimits. The first Write or Compact discards
+// the file's old content, unless Resume was called.
 func Open(o Options) (*Store, error) {
 	if err := o.FS.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, err
@@ -155,7 +164,7 @@ func lock(fs vfs.FS, path string) (unlock func(), err error) {
 // SetLimits changes the limits. A file that is too large shrinks as values are deleted.
 func (s *Store) SetLimits(l Limits) { s.limits.Store(&l) }
 
-// Limits returns the last argument of SetLimits.
+// Limits returns the current limits.
 func (s *Store) Limits() Limits { return *s.limits.Load() }
 
 // Dir is the folder of the file.
@@ -178,13 +187,13 @@ func (s *Store) DiskUsage() int64 {
 // it.
 func IsLoss(err error) bool { return err != nil && !isFinal(err) }
 
-// DelayReads makes each read take so much longer, so that tests and benchmarks can play a slow disk.
+// DelayReads adds d to each read, so that tests and benchmarks can simulate a slow disk.
 func (s *Store) DelayReads(d time.Duration) { s.disk.delay.Store(int64(d)) }
 
 // Direct reports whether the file bypasses the page cache.
 func (s *Store) Direct() bool { return s.disk.file.Alignment() > 1 }
 
-// Cleaning needs dead space to gain anything, and free segments to write into. So values may fill only this share of
+// Cleaning needs dead space to gain anything, and free segments to write into. So values may fill only fillPercent of
 // the file, not counting spareSegments.
 const (
 	fillPercent = 75
@@ -192,7 +201,7 @@ const (
 	spareSegments = 4
 )
 
-// MinSize is the least Limits.MaxSize that is of use, in bytes.
+// MinSize is the smallest useful Limits.MaxSize, in bytes.
 const MinSize = 2 * spareSegments * SegmentSize
 
 func (s *Store) maxSegments() int {
@@ -204,7 +213,7 @@ func (s *Store) Capacity() int64 {
 	return int64(max(s.maxSegments()-spareSegments, 0)) * int64(s.opt.SegmentSize) * fillPercent / 100
 }
 
-// Room is how many bytes are left of the Capacity. It is negative after that has been lowered.
+// Room returns the unused Capacity in bytes. It can be negative, for example after MaxSize has been lowered.
 func (s *Store) Room() int64 { return s.Capacity() - s.Stats.LiveBytes.Load() }
 
 // Retain keeps a valid handle valid until Release, even if its value is deleted.
@@ -221,7 +230,7 @@ func (s *Store) Release(t Handle) {
 	s.release(t)
 }
 
-// Delete ends the life of a value. Call it once for each handle of Write. It does no I/O.
+// Delete deletes a value. Call it once for each handle that Write has returned. It does no I/O.
 func (s *Store) Delete(t Handle) {
 	s.count(t, -1)
 	s.Release(t)

@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// The reader must find the value at its new location, however often that happens.
+// A read must find a value at its new location, however often cleaning moves it.
 func TestPitfallCleaningRacesWithARead(t *testing.T) {
 	r := newRig(t, 8)
 	r.fill(testSegment)
@@ -36,7 +36,7 @@ func TestPitfallCleaningRacesWithARead(t *testing.T) {
 		return vfs.Fault{}
 	})
 	if err := r.read(handle); err != nil || moves != 3 {
-		t.Errorf("after %d moves: %v", moves, err)
+		t.Errorf("read = %v after %d moves, want nil after 3", err, moves)
 	}
 }
 
@@ -55,14 +55,14 @@ func TestWriteAmplification(t *testing.T) {
 	}
 	replace()
 	if factor := replace(); factor > 2.7 {
-		t.Errorf("a full file writes %.2f bytes for each one that is replaced", factor)
+		t.Errorf("write amplification of a full file = %.2f, want at most 2.7", factor)
 	}
 
 	r.setLimits(func(l *Limits) { l.MaxSize *= 100 })
 	replace()
 	factor, size := replace(), float64(r.Stats.FileBytes.Load())/float64(r.Stats.LiveBytes.Load())
 	if factor > 1.5 || size > 2.1 {
-		t.Errorf("with room to grow, the file writes %.2f bytes for each, and has %.2f times its values", factor, size)
+		t.Errorf("write and space amplification = %.2f and %.2f, want at most 1.5 and 2.1", factor, size)
 	}
 }
 
@@ -74,14 +74,14 @@ func TestFileFollowsItsValues(t *testing.T) {
 	}
 	r.compact()
 	if segments := r.Stats.FileBytes.Load() / testSegment; segments > 6+spareSegments || r.scanAll() > 0 {
-		t.Errorf("%d segments are left", segments)
+		t.Errorf("%d segments are left, want at most %d and all values readable", segments, 6+spareSegments)
 	}
 	for len(r.handles) > 0 {
 		r.deleteAny()
 	}
 	r.compact()
 	if info, err := r.mem.Stat("/tier/" + FileName); err != nil || info.Size() != 0 || r.Stats.FileBytes.Load() != 0 {
-		t.Errorf("the file of an empty store has %d bytes: %v", info.Size(), err)
+		t.Errorf("the file of an empty store has %d bytes (error %v), want 0", info.Size(), err)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestFullDiskReusesDeadSpace(t *testing.T) {
 		err = r.write(1000, 1000, 1000, 1000)
 	}
 	if !errors.Is(err, syscall.ENOSPC) {
-		t.Fatalf("got %v", err)
+		t.Fatalf("write to a full disk = %v, want ENOSPC", err)
 	}
 	for range len(r.handles) / 2 { // this frees no segment as a whole
 		r.deleteAny()
@@ -112,20 +112,20 @@ func TestHungDisk(t *testing.T) {
 
 	_, release := r.hold(vfs.OpRead, 1000)
 	if err := r.read(r.handles[0]); err != ErrTimeout {
-		t.Errorf("a read: %v", err)
+		t.Errorf("read from a hung disk = %v, want ErrTimeout", err)
 	}
 	if failed := r.scanAll(); failed != len(r.handles) {
-		t.Errorf("a scan has %d errors", failed)
+		t.Errorf("scan of a hung disk had %d errors, want %d", failed, len(r.handles))
 	}
 	release()
 
 	held, release := r.hold(vfs.OpWrite, 1000)
 	if err := r.write(1000); err != ErrTimeout {
-		t.Errorf("a write: %v", err)
+		t.Errorf("write to a hung disk = %v, want ErrTimeout", err)
 	}
 	<-held
 	if err := r.write(1000); err != ErrTimeout || len(held) > 0 {
-		t.Errorf("a write beside the one that hangs: %v", err)
+		t.Errorf("second write = %v with %d disk writes, want ErrTimeout with 0", err, len(held))
 	}
 	r.setLimits(func(l *Limits) { l.Timeout = time.Hour })
 	release()
@@ -144,14 +144,14 @@ func TestBatchesShareReads(t *testing.T) {
 	second.Add(r.handles[1])
 	first.Wait()
 	if second.Done() {
-		t.Error("a value has arrived that nobody has asked for")
+		t.Error("the second batch is Done before it was started")
 	}
 	second.Wait()
 	first.Release()
 	third := r.NewBatch()
 	third.Add(r.handles[0])
 	if !third.Done() || r.Stats.Reads.Load() != 2 {
-		t.Errorf("%d reads", r.Stats.Reads.Load())
+		t.Errorf("third batch: Done = %t after %d reads, want true after 2", third.Done(), r.Stats.Reads.Load())
 	}
 	second.Release()
 	third.Release()
@@ -169,12 +169,12 @@ func TestBatchesWaitForMemory(t *testing.T) {
 		batches = append(batches, b)
 	}
 	r.Submit()
-	batches[2].Release() // its client has left
+	batches[2].Release() // as if the client had disconnected
 	testkit.NoError(t, r.read(r.handles[9]))
 	for _, b := range slices.Delete(batches, 2, 3) {
 		testkit.Eventually(t, "the next batch", b.Done)
 		if held := r.readBytes.Load(); held > 2000 {
-			t.Errorf("%d bytes are held", held)
+			t.Errorf("reads hold %d bytes, want at most 2000", held)
 		}
 		b.Release()
 	}
@@ -184,7 +184,7 @@ func TestFolderInUse(t *testing.T) {
 	testkit.Slow(t)
 	r := newRig(t, 8)
 	if _, err := Open(Options{FS: r.mem, Dir: "/tier"}); !errors.Is(err, vfs.ErrLocked) {
-		t.Errorf("got %v", err)
+		t.Errorf("Open of a folder in use = %v, want ErrLocked", err)
 	}
 }
 
@@ -202,13 +202,13 @@ func TestResume(t *testing.T) {
 
 	r.open(12)
 	if _, err := r.Resume(description[:3]); err == nil {
-		t.Error("a torn description is accepted")
+		t.Error("Resume accepted a truncated description")
 	}
 	adoption, err := r.Resume(description)
 	testkit.NoError(t, err)
 	for i, handle := range r.handles {
 		if adoption.Adopt(handle, addresses[i][:len(addresses[i])-1]) == nil {
-			t.Fatal("a torn address is accepted")
+			t.Fatal("Adopt accepted a truncated address")
 		}
 		testkit.NoError(t, adoption.Adopt(handle, addresses[i]))
 		if adoption.Adopt(handle, addresses[i]) == nil {
@@ -217,7 +217,7 @@ func TestResume(t *testing.T) {
 	}
 	adoption.End()
 	if got := r.Stats.LiveBytes.Load(); got != live || r.scanAll() > 0 || r.churn(300) > 0 {
-		t.Errorf("%d of %d bytes are back, with %d errors", got, live, r.Stats.Errors.Load())
+		t.Errorf("resumed %d live bytes with %d errors, want %d with 0", got, r.Stats.Errors.Load(), live)
 	}
 }
 
@@ -237,16 +237,16 @@ func TestHungDiskFailsTheWholeLine(t *testing.T) {
 	for _, b := range batches {
 		testkit.Eventually(t, "the next batch", b.Done)
 		if _, err := b.Value(0); err != ErrTimeout {
-			t.Errorf("got %v", err)
+			t.Errorf("error of a queued batch = %v, want ErrTimeout", err)
 		}
 		b.Release()
 	}
 	if len(held) > 1 {
-		t.Errorf("%d reads have waited for a timeout of their own", len(held))
+		t.Errorf("%d reads reached the hung disk, want at most 1", len(held))
 	}
 }
 
-// A failed write ends its segment early. If that is the one that cleaning had in reserve, no free one is left.
+// A failed write closes its segment early. If that was the segment reserved for cleaning, no free segment is left.
 func TestCleaningRecoversFromFailedWrites(t *testing.T) {
 	r := newRig(t, 16)
 	r.fill(r.Capacity())
@@ -275,6 +275,6 @@ func TestCleaningRecoversFromFailedWrites(t *testing.T) {
 	}
 	r.compact()
 	if size := r.Stats.FileBytes.Load(); size > r.Limits().MaxSize || r.scanAll() > 0 {
-		t.Errorf("the file has %d bytes, or values are lost", size)
+		t.Errorf("the file has %d bytes, want at most %d and all values readable", size, r.Limits().MaxSize)
 	}
 }

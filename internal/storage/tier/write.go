@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// writer is the state of Write and Tidy, which take turns.
+// writer is the state shared by Write and Compact. mu serializes them.
 type writer struct {
 	mu sync.Mutex
 	// New entries and those that have survived a cleaning go to different segments. Survivors tend to live long, and
@@ -23,7 +23,7 @@ type appender struct {
 	open       bool
 	segment    int
 	generation uint32
-	offset     int // where writer.buf goes; a multiple of vfs.BlockSize
+	offset     int // segment offset at which writer.buf will be written; a multiple of vfs.BlockSize
 }
 
 // Write stores values, and appends a handle for each to dst. It waits for the disk, and cleans segments if it needs
@@ -134,7 +134,7 @@ func (s *Store) nextLocation(a *appender) location {
 	return locationOf(a.segment, a.offset+len(s.writer.buf))
 }
 
-// fits reports whether an entry with so many bytes can follow those in the buffer.
+// fits reports whether an entry with length bytes of data fits into both the write buffer and a's segment.
 func (s *Store) fits(a *appender, length int) bool {
 	buffered := len(s.writer.buf) + entrySize(length)
 	return a.open && buffered <= s.maxEntry() && a.offset+buffered <= s.opt.SegmentSize
@@ -150,7 +150,7 @@ func (s *Store) makeRoom(a *appender, length int) error {
 	}
 	s.closeSegment(a)
 	if a == &s.writer.fresh {
-		// It must leave one for cleaning. Without that one, a full disk could never reuse its dead space.
+		// Leave one segment free for cleaning. Otherwise a full disk could never reuse its dead space.
 		if err := s.makeFree(2); err != nil {
 			return err
 		}
@@ -172,7 +172,8 @@ func (s *Store) flush(a *appender) error {
 		return err
 	})
 	if err != nil {
-		// Some of the entries may have reached the disk. Their ids will be reused, so the generation has to end.
+		// Some entries may have reached the disk, and their ids will be reused. Close the segment, so that nothing else
+		// is written with its generation.
 		s.closeSegment(a)
 		return err
 	}
@@ -196,8 +197,9 @@ func (s *Store) closeSegment(a *appender) {
 	*a = appender{}
 }
 
-// openSegment gives a the first free segment. There is none if a failed write or an unreadable entry has left a
-// cleaning unfinished. The file then grows even beyond its maximum, because no later cleaning could begin otherwise.
+// openSegment assigns the first free segment to the appender. There may be none if a failed write or an unreadable
+// entry has left a cleaning unfinished. The file then grows even beyond its maximum, because cleaning could never
+// resume otherwise.
 func (s *Store) openSegment(a *appender) error {
 	if s.segmentStats().free == 0 {
 		if err := s.grow(spareSegments); err != nil {

@@ -12,17 +12,17 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A cold value is stored in the tier on disk: as its frame if it was compressed, and otherwise in its flat form. Its
-// record has the place dict.Cold and keeps its kind, its expiry and its access bits.
+// A cold value is stored in the disk tier: as its compressed frame if it was compressed, and otherwise in its flat form
+// (see FlatForm). Its record has the residency dict.Cold and keeps its kind, its expiry and its access bits.
 //
-// The class of a cold value knows its type, its encoding and its length, and can free it. It cannot show the content,
-// because that takes a read, which may wait or fail. Whoever needs the content reads the bytes of the Handle, and makes
-// a plain copy of the record with Load. For handlers, the keyspace does that.
+// The class of a cold value knows its type, its encoding and its length, and can free it. It cannot access the content,
+// because that takes a disk read, which may block or fail. A caller that needs the content reads the bytes of the
+// Handle, and makes a plain copy of the record with Load. The keyspace does this for command handlers.
 
 // ColdValues is what the cold values of one offheap.Space share.
 type ColdValues struct {
 	Store *tier.Store
-	// PlainBytes is the length of their flat forms together.
+	// PlainBytes is the total uncompressed length of the cold values.
 	PlainBytes atomic.Int64
 }
 
@@ -32,19 +32,19 @@ func coldValuesOf(h *offheap.Heap) *ColdValues { return h.Space().Cold.(*ColdVal
 //
 //	id:4 length:4 fields:7
 //
-// id is that of the handle, and length that of the flat form.
+// id is the tier.Handle's ID, and length is the length of the flat form. Field widths are in bytes.
 type cold []byte
 
 const atColdFields = 8
 
-// coldField is some bits of the fields.
+// coldField is a bit field within the last 7 bytes of a cold stub.
 type coldField struct{ shift, bits uint }
 
 var (
-	coldBody       = coldField{0, 20}  // the length of the frame's body; 0 without a frame
-	coldDictionary = coldField{20, 6}  // of the frame
-	coldElements   = coldField{26, 18} // what Class.Len answers
-	coldWasRaw     = coldElements      // for a string instead: 1 if its kind was dict.KindRaw
+	coldBody       = coldField{0, 20}  // compressed length; 0 if the value is not compressed
+	coldDictionary = coldField{20, 6}  // compression dictionary
+	coldElements   = coldField{26, 18} // element count, for Class.Len
+	coldWasRaw     = coldElements      // reused for strings: 1 if the kind was dict.KindRaw
 	coldLastRead   = coldField{44, LastReadBits}
 )
 
@@ -85,7 +85,7 @@ func registerCold(kind dict.Kind) {
 // Cold reports whether o is stored in the tier.
 func (o Object) Cold() bool { return o.Rec.Residency() == dict.Cold }
 
-// Handle names the bytes of the cold value o.
+// Handle returns the tier handle under which the cold value o is stored.
 func (o Object) Handle() tier.Handle {
 	c := o.cold()
 	t := tier.Handle{ID: binary.LittleEndian.Uint32(c), Length: uint32(c.get(coldBody))}
@@ -103,10 +103,10 @@ func (o Object) ColdLength() int {
 	return o.cold().length()
 }
 
-// LastRead is what SetLastRead has noted in the cold value o, or 0.
+// LastRead returns the timestamp that SetLastRead stored in the cold value o, or 0.
 func (o Object) LastRead() int { return o.cold().get(coldLastRead) }
 
-// SetLastRead notes a number of up to LastReadBits bits.
+// SetLastRead records when the cold value o was last read, as a timestamp of up to LastReadBits bits.
 func (o Object) SetLastRead(n int) { o.cold().set(coldLastRead, n) }
 
 // FlatLength estimates the length in bytes of the flat form of a value that is not cold. It is 0 if the value cannot
@@ -125,7 +125,8 @@ func (o Object) FlatLength() int {
 	return 0
 }
 
-// StoredView returns what the tier would store of o, if o holds that in one piece. Otherwise it returns nil.
+// StoredView returns the bytes that the tier would store for o, if they are already contiguous in memory. Otherwise it
+// returns nil.
 func (o Object) StoredView() []byte {
 	switch {
 	case o.Compressed():
@@ -136,7 +137,8 @@ func (o Object) StoredView() []byte {
 	return nil
 }
 
-// AppendStored appends what the tier would store of a value that has a FlatLength. It may refuse the value.
+// AppendStored appends the bytes that the tier would store for o, whose FlatLength must not be 0. ok is false if the
+// value cannot be flattened.
 func (o Object) AppendStored(dst []byte) (_ []byte, ok bool) {
 	if view := o.StoredView(); view != nil {
 		return append(dst, view...), true
@@ -151,7 +153,7 @@ func (o Object) AppendStored(dst []byte) (_ []byte, ok bool) {
 // IsStoredAs reports whether AppendStored would append these bytes. It may use and grow scratch.
 func (o Object) IsStoredAs(stored []byte, scratch *[]byte) bool {
 	if view := o.StoredView(); view != nil {
-		return bytes.Equal(view, stored) // this is instant for a view of the same block
+		return bytes.Equal(view, stored) // O(1) if both slices point to the same memory
 	}
 	var ok bool
 	*scratch, ok = o.AppendStored((*scratch)[:0])
@@ -165,8 +167,8 @@ func (o Object) ColdShape() dict.Shape {
 	return shape
 }
 
-// ColdStub returns the stub for a record of ColdShape. The tier holds the result of AppendStored under the handle t.
-// o stays as it is. The caller calls CountCold, and stores the stub.
+// ColdStub returns the stub that replaces o's value in a record of ColdShape. t is the handle under which the tier
+// holds the result of AppendStored. o is unchanged: the caller must call CountCold and store the stub.
 func (o Object) ColdStub(t tier.Handle) (stub [dict.StubSize]byte) {
 	c, length := cold(stub[:]), t.Length
 	if o.Compressed() {
@@ -184,7 +186,8 @@ func (o Object) ColdStub(t tier.Handle) (stub [dict.StubSize]byte) {
 	return stub
 }
 
-// CountCold notes that a record in o's heap is getting the stub. The class undoes that when it frees the cold value.
+// CountCold accounts for a new cold value in o's heap: it adds to PlainBytes and retains any compression dictionary.
+// Freeing the cold value undoes both.
 func (o Object) CountCold(stub [dict.StubSize]byte) { cold(stub[:]).count(o.Heap, 1) }
 
 func (c cold) count(h *offheap.Heap, n int64) {
@@ -214,8 +217,8 @@ func (o Object) ReleaseCold() {
 	coldValuesOf(o.Heap).Store.Release(o.Handle())
 }
 
-// Load makes a plain copy of the record of the cold value o, in o's heap. stored is the bytes of its handle. The copy
-// is in no table. The caller puts it into one, or frees it with FreeRecord.
+// Load makes a plain copy of the record of the cold value o, in o's heap. stored is the data read from the tier. The
+// caller must insert the copy into a table, or free it with FreeRecord.
 func (o Object) Load(stored []byte) (record offheap.Ref) {
 	invariant.Assert(o.Cold() && len(stored) == int(o.Handle().Length), "loading a value from the wrong bytes")
 	dictionary, isFrame := o.cold().dictionary()
@@ -246,7 +249,7 @@ func (o Object) restore(flat []byte) (record offheap.Ref) {
 	return record
 }
 
-// inlineKind is the kind of the cold string o when it is plain, unless it is too long for its record.
+// inlineKind returns the kind that the cold string o gets when it is loaded, if it is short enough to be stored inline.
 func (o Object) inlineKind() dict.Kind {
 	if o.cold().get(coldWasRaw) == 1 {
 		return dict.KindRaw
@@ -262,8 +265,8 @@ func FreeRecord(h *offheap.Heap, record offheap.Ref) {
 }
 
 // PrepareRename returns the shape of a record that holds o's value under another key. As in Valkey, a string with the
-// encoding "raw" keeps it, even if it would fit "embstr" under a shorter key. A stub notes that in itself, so the
-// caller copies the record's value afterwards.
+// encoding "raw" keeps it, even if it would fit "embstr" under a shorter key. For a cold string this modifies the stub,
+// so copy the record's value only afterwards.
 func (o Object) PrepareRename() dict.Shape {
 	s := o.Rec.Shape()
 	switch {

@@ -11,12 +11,12 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A compressed value is a codec.Frame of its flat form. Its record has the place dict.Compressed, and a kind of its
-// type as before, so a test of the type needs no second case.
+// A compressed value is a codec.Frame of its flat form. Its record has the residency dict.Compressed and still has a
+// kind of the same data type, so type checks need no special case.
 //
-// Handlers need not know of it. Whatever reads the content gets a decoded copy: Object.Bytes for a string, and
-// Object.Flat for the accessors of other types. Whatever changes a value in place gets it from the keyspace, which
-// expands it first. The rest goes through the Class, of which each place has its own.
+// Compression is transparent to command handlers. Readers get a decoded copy: Object.Bytes for a string, and
+// Object.Flat for the accessors of other types. Writers get the value from the keyspace, which decompresses it first.
+// Everything else goes through the Class, and each residency has its own.
 
 // RegisterCompression lets the values of a kind with a flat form be compressed. The operations of its class that read
 // the content must accept compressed values too. It is for init functions of types.
@@ -35,8 +35,8 @@ func RegisterCompression(kind dict.Kind) {
 //
 //	block:5 dictionary:1 reads:1 second:1 fields:7
 //
-// The block holds the frame's body. reads counts the reads in one second, whose lowest byte follows. The fields have 21
-// bits each, which leaves 14 for the last.
+// block holds the frame's body. reads counts the reads in one Unix second, and second is the low byte of that time.
+// fields packs three numbers of 21, 21 and 14 bits.
 type compressed []byte
 
 const (
@@ -46,11 +46,11 @@ const (
 	atFields     = 8
 )
 
-// The fields, from the lowest bits on.
+// The bit fields of a compressed stub, lowest bits first.
 const (
-	lengthField   = iota // of the flat form, in bytes
-	bodyField            // the same for the frame's body
-	elementsField        // what Class.Len answers
+	lengthField   = iota // uncompressed length in bytes
+	bodyField            // compressed length in bytes
+	elementsField        // element count, for Class.Len
 	fieldBits     = 21
 	maxElements   = 1<<14 - 1
 )
@@ -80,12 +80,12 @@ func (o Object) Frame() codec.Frame {
 	return codec.Frame{Body: body, Length: c.field(lengthField), Dictionary: c[atDictionary]}
 }
 
-// Flat returns the flat form of the compressed value o, in memory of its own.
+// Flat decompresses o, and returns its flat form in a new slice.
 func (o Object) Flat() []byte { return codecOf(o.Heap).Decode(nil, o.Frame()) }
 
 var flatBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// WithFlat is Flat without the garbage: the bytes are valid only until use returns.
+// WithFlat decompresses o into a pooled buffer and calls use with it. The bytes are valid only until use returns.
 func (o Object) WithFlat(use func(flat []byte)) {
 	buf := flatBuffers.Get().(*[]byte)
 	*buf = codecOf(o.Heap).Decode((*buf)[:0], o.Frame())
@@ -146,8 +146,8 @@ func freeCompressed(o Object) {
 	o.Heap.Free(o.compressed().block(), offheap.Values)
 }
 
-// AppendCompressed appends a copy of the compressed value o with its record, and decodes nothing. The copy keeps the
-// value's dictionary alive until its one call of ConsumeCompressed.
+// AppendCompressed appends a copy of the compressed value o and its record, without decompressing. The copy retains the
+// value's dictionary, so it must be passed to ConsumeCompressed exactly once.
 func (o Object) AppendCompressed(dst []byte) []byte {
 	f, record := o.Frame(), o.Rec.Bytes()
 	codecOf(o.Heap).Retain(f)
@@ -155,8 +155,8 @@ func (o Object) AppendCompressed(dst []byte) []byte {
 	return append(append(dst, record...), f.Body...)
 }
 
-// ConsumeCompressed calls use with the record whose copy begins src, rebuilt in h for the time of the call. It returns
-// the rest of src. h belongs to the space from which the record was copied.
+// ConsumeCompressed rebuilds in h the record that AppendCompressed wrote at the start of src, calls use with it, and
+// frees it. It returns the rest of src. h must belong to the offheap.Space that the record was copied from.
 func ConsumeCompressed(h *offheap.Heap, src []byte, use func(o Object)) (rest []byte) {
 	size, head := binary.Uvarint(src)
 	record := h.Alloc(int(size), offheap.Values)

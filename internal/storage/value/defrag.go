@@ -5,9 +5,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Defrag offers the blocks of o that lie outside its record to m, until m is spent. The
-// cursor is nil at first, then what the last call returned; the result is nil at the end.
-// The value may change or be replaced between two calls, but must not be frozen.
+// Defrag lets m relocate the blocks of o that are outside its record, until m's budget is used up. Pass a nil cursor at
+// first, and then the previous result; a nil result means done. The value may change or be replaced between two calls,
+// but must not be frozen.
 func (o Object) Defrag(m *offheap.Mover, cursor any) (next any) {
 	switch kind := o.Rec.Kind(); {
 	case o.Cold():
@@ -28,7 +28,7 @@ func moveBlob(m *offheap.Mover, o Object) {
 	PutBlob(o.Rec.Value(), m.Move(r, offheap.Values), n)
 }
 
-// DefragTable is Class.Defrag for types in which only the table refers to the elements.
+// DefragTable implements Class.Defrag for types whose elements are referenced only by their hash table.
 func DefragTable(m *offheap.Mover, o Object, cursor any) (next any) {
 	table := o.Table()
 	if table == nil {
@@ -42,7 +42,7 @@ func DefragTable(m *offheap.Mover, o Object, cursor any) (next any) {
 	return pos
 }
 
-// DefragRecords offers a table and its records to m, from position pos on. It returns the next position, or 0 at the
+// DefragRecords lets m relocate a table and its records, starting at pos. It returns the next position, or 0 at the
 // end.
 func DefragRecords(m *offheap.Mover, table *dict.Dict, pos uint64) (next uint64) {
 	return table.Defrag(m, pos, func(r offheap.Ref) offheap.Ref {

@@ -15,8 +15,8 @@ type FlatForm struct {
 	Length func(o Object) int
 	// MaxLength is the Length above which a value stays plain, because Append or Restore would take too long.
 	MaxLength int
-	// Append appends the flat form of a plain value. It may refuse the value. While a value does not change, it always
-	// gets the same bytes.
+	// Append appends the flat form of a plain value, or returns false if the value cannot be flattened. An unchanged
+	// value always produces the same bytes.
 	Append func(dst []byte, o Object) (_ []byte, ok bool)
 	// Restore builds a plain value in h, and writes the record's payload. flat is a result of Append, possibly from an
 	// earlier process, and may have any alignment.
@@ -48,10 +48,10 @@ func RegisterFlatForm(kind dict.Kind, form *FlatForm) {
 	registerCold(kind)
 }
 
-// FlatFormOf returns the flat form of a kind, or nil. All strings have that of dict.KindBlob.
+// FlatFormOf returns the flat form of a kind, or nil. All string kinds share the form of dict.KindBlob.
 func FlatFormOf(kind dict.Kind) *FlatForm { return flatForms[max(kind, dict.KindBlob)] }
 
-// elements is Class.Len, or 0 if the class has none.
+// elements returns the number of elements of o, or 0 if its class has no Len.
 func (o Object) elements() int {
 	if length := o.Class().Len; length != nil {
 		return length(o)
@@ -59,7 +59,8 @@ func (o Object) elements() int {
 	return 0
 }
 
-// withoutBlocks returns the class for the values of a kind that are stored in their flat form.
+// withoutBlocks returns a copy of the kind's class without the operations that walk a value's blocks. It is the basis
+// for the classes of compressed and cold values.
 func withoutBlocks(kind dict.Kind) *Class {
 	c := *ClassOf(kind)
 	c.Effort, c.FreeSome, c.Defrag, c.Freeze, c.Elements = nil, nil, nil, nil, nil

@@ -13,15 +13,14 @@ type Builder interface {
 	String(b []byte)
 	// Int takes a string that is the decimal text of n.
 	Int(n int64)
-	// Value takes a value of another type: the kind and the word of its record. Its
-	// blocks come from Heap. A loader that fails has freed them.
+	// Value takes a non-string value, as the kind and the payload word of its record. Its blocks must come from Heap. A
+	// loader that fails must free them itself.
 	Value(kind dict.Kind, word uint64)
 	// Heap is where blocks of the value come from.
 	Heap() *offheap.Heap
-	// Limits are the sizes at which values change their form.
+	// Limits returns the sizes at which values change their encoding.
 	Limits() *Limits
-	// Deadline is a time. Elements that expire by then are skipped; 0
-	// keeps them all.
+	// Deadline returns the expiry cutoff: elements that expire by then are skipped. 0 keeps all elements.
 	Deadline() clock.UnixMilli
 }
 
@@ -36,8 +35,8 @@ var loaders [256]Loader
 // functions of types.
 func RegisterLoader(typ byte, load Loader) { loaders[typ] = load }
 
-// Load reads a value of type typ from r and hands it to b. ok is false, and
-// nothing was read, if this server has no such values.
+// Load reads a value of type typ from r and hands it to b. If the type is not supported, ok is false and nothing is
+// read.
 func Load(typ byte, r *rdb.Reader, b Builder) (ok bool, err error) {
 	load := loaders[typ]
 	if load == nil {

@@ -11,8 +11,8 @@ import (
 // Module types are those that other servers get from modules, such as JSON. They are built
 // in here, but keep their names and their encodings in RDB files.
 
-// RegisterModule is Register for a module type. It fills in Encoding and RDBType, and
-// AppendCommands if that is nil.
+// RegisterModule registers c as the class of a module type. It fills in Encoding and RDBType, and AppendCommands if
+// that is nil.
 func RegisterModule(c *Class, kind dict.Kind) {
 	c.module = true
 	c.Encoding = func(Object) string { return "raw" }
@@ -63,13 +63,14 @@ func TypeNames() []string { return typeNames }
 // to b if r.End returns nil. Otherwise it frees what it has built, and r holds the error.
 type ModuleLoader func(r *rdb.ModuleReader, b Builder)
 
-// Rationed is a Builder for a client's payload.
+// Rationed is implemented by a Builder that limits memory use, because its input comes from a client (RESTORE).
 type Rationed interface {
-	// Spare is how many bytes a value may take beyond what the size of its encoding explains.
+	// Spare returns how many bytes a value may allocate beyond what the size of its encoding justifies.
 	Spare() int64
 }
 
-// Spare is b's Spare. Other builders have no limit, because what was saved must load again.
+// Spare returns how many bytes a value loaded into b may allocate beyond what its encoded size justifies. Only a
+// Rationed has a limit, because saved data must always load again.
 func Spare(b Builder) int64 {
 	if r, ok := b.(Rationed); ok {
 		return r.Spare()
@@ -103,8 +104,8 @@ func loadModule(r *rdb.Reader, b Builder) error {
 	return m.Err()
 }
 
-// RegisterWrapped is Register for a core type that is saved as a module value; see [rdb.WrappedType]. It fills in
-// RDBType. load decodes the module value, and also the type's own encoding.
+// RegisterWrapped registers c as the class of a core type that is saved as a module value; see [rdb.WrappedType]. It
+// fills in RDBType. load decodes both the module value and the type's native encoding.
 func RegisterWrapped(c *Class, kind dict.Kind, t rdb.WrappedType, load ModuleLoader) {
 	c.RDBType = func(Object) byte { return rdb.TypeModule2 }
 	Register(c, kind)

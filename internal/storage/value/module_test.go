@@ -86,22 +86,23 @@ func TestModuleClass(t *testing.T) {
 	class := o.Class()
 	names := []string{o.TypeName(), o.CoreTypeName(), class.Encoding(o)}
 	if !slices.Equal(names, []string{noteName, "module", "raw"}) || !slices.Contains(TypeNames(), noteName) {
-		t.Errorf("the names are %q, and those of all types %q", names, TypeNames())
+		t.Errorf("names = %q, TypeNames = %q; want [%s module raw], with the first listed",
+			names, TypeNames(), noteName)
 	}
 	if o.IsString() || o.Table() != nil || o.HasTags() || class.RDBType(o) != rdb.TypeModule2 {
-		t.Error("the value passes for one of another type")
+		t.Error("the module value reports being a string, a table, tags or a non-module RDB type")
 	}
 	if got, want := int64(class.Outside(o)), o.Heap.UsedFor(offheap.Values); got != want {
 		t.Errorf("Outside = %d, want %d", got, want)
 	}
 	if got := class.AppendCommands(nil, []byte("k"), o); string(got) != restoreOf(encodeNote(noteID, noteText)) {
-		t.Errorf("the commands are %q", got)
+		t.Errorf("AppendCommands = %q, want %q", got, restoreOf(encodeNote(noteID, noteText)))
 	}
 
 	other := newObject(t, heaptest.New(t), "copy", dict.Shape{Kind: noteKind, Expiry: noExpiry})
 	class.Copy(other.Heap, other.Rec.Value(), o)
 	if got := (note{other.Heap, other.Root()}).text(); string(got) != noteText {
-		t.Errorf("the copy holds %q", got)
+		t.Errorf("the copy holds %q, want %q", got, noteText)
 	}
 }
 
@@ -120,7 +121,7 @@ func TestDefragResumesOnlyFromItsOwnCursor(t *testing.T) {
 	}
 }
 
-// The heap reports what a failed load leaves behind.
+// The test heap reports any blocks that a failed load leaks.
 func TestLoadModule(t *testing.T) {
 	whole := encodeNote(noteID, noteText)
 	for name, c := range map[string]struct {
@@ -139,13 +140,13 @@ func TestLoadModule(t *testing.T) {
 			b := &loaded{heap: heaptest.New(t)}
 			_, err := Load(rdb.TypeModule2, rdb.NewBytesReader(c.encoded), b)
 			if (err == nil) != c.loads || (b.word != 0) != c.loads {
-				t.Fatalf("Load gives the word %#x and the error %v", b.word, err)
+				t.Fatalf("Load gave word %#x and error %v, want success: %t", b.word, err, c.loads)
 			}
 			if !c.loads {
 				return
 			}
 			if got := (note{b.heap, offheap.Ref(b.word)}).text(); string(got) != noteText {
-				t.Errorf("the note holds %q", got)
+				t.Errorf("the note holds %q, want %q", got, noteText)
 			}
 			Discard(b.heap, noteKind, b.word)
 		})

@@ -37,9 +37,8 @@ func newPack(h *offheap.Heap, b []byte) uint64 {
 	return uint64(r)
 }
 
-// GrowPack gives the block of a small value, of which used bytes are in use, room
-// for size bytes, for a change in place. It returns the value's word and the used
-// bytes; their capacity is that of the block.
+// GrowPack makes the block of a small value at least size bytes long, and keeps its first used bytes. It returns the
+// value's possibly new word, and the used bytes as a slice with the block's capacity, for editing in place.
 func GrowPack(h *offheap.Heap, word uint64, used, size int) (uint64, []byte) {
 	b := Pack(h, word)
 	if size > len(b) {

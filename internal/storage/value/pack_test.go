@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/testkit/heaptest"
 )
 
-// The model of a small value is a plain slice.
+// TestPack applies random edits to a small value, and compares it with a plain slice.
 func TestPack(t *testing.T) {
 	h, src := heaptest.New(t), rng.New(1)
 	randomBytes := func(limit uint64) []byte {
@@ -25,10 +25,10 @@ func TestPack(t *testing.T) {
 	for step := range 2000 {
 		oldWord, oldRoom := word, len(Pack(h, word))
 		switch src.Uint64n(3) {
-		case 0: // replace it
+		case 0: // replace the value
 			model = randomBytes(300)
 			word = PutPack(h, word, model)
-		case 1: // drop its start, through a view of its own block
+		case 1: // drop a prefix, passing a view of the value's own block
 			cut := int(src.Uint64n(uint64(len(model))))
 			word = PutPack(h, word, Pack(h, word)[cut:len(model)])
 			model = model[cut:]
@@ -45,9 +45,10 @@ func TestPack(t *testing.T) {
 		case !bytes.HasPrefix(block, model):
 			t.Fatalf("step %d: the block holds %x, want %x", step, block, model)
 		case len(block) != offheap.RoundUp(len(model)) || h.UsedFor(offheap.Values) != int64(len(block)):
-			t.Fatalf("step %d: %d bytes take a block of %d, and %d in all", step, len(model), len(block), h.Used())
+			t.Fatalf("step %d: block size = %d, heap usage = %d; want %d for both",
+				step, len(block), h.UsedFor(offheap.Values), offheap.RoundUp(len(model)))
 		case len(block) == oldRoom && word != oldWord:
-			t.Fatalf("step %d: the value left a block that fits", step)
+			t.Fatalf("step %d: the value moved although its old block had the right size", step)
 		}
 	}
 	FreePack(h, word)

@@ -8,16 +8,16 @@ import (
 // This file saves large values of module types incrementally. A type only has to write
 // its RDB form a little at a time.
 
-// PartSource is a value as it was when it was frozen.
+// PartSource produces the RDB form of a value incrementally, as the value was when a snapshot froze it.
 type PartSource interface {
 	// Take writes about the next n bytes of the value, which is in heap h now. With the
 	// last ones it thaws the value and returns true.
 	Take(w *rdb.ModuleWriter, h *offheap.Heap, n int) (done bool)
 }
 
-// SaveInParts saves src as a value of type id. The heap's Saving answers src.
+// SaveInParts returns a Saving that saves src as a module value of type id. Its State is src.
 //
-// As commands, the value is one RESTORE. Its payload is gathered in memory.
+// In command form, the value is a single RESTORE, whose payload is buffered in memory.
 func SaveInParts(id rdb.ModuleID, src PartSource) Saving {
 	return &partsSaving{src: src, w: rdb.BeginModule(nil, id, nil)}
 }
@@ -25,7 +25,7 @@ func SaveInParts(id rdb.ModuleID, src PartSource) Saving {
 type partsSaving struct {
 	src     PartSource
 	w       rdb.ModuleWriter
-	payload []byte // of the RESTORE, so far
+	payload []byte // RESTORE payload collected so far
 	done    bool
 }
 

@@ -9,8 +9,8 @@ import (
 )
 
 // This file saves a large value that is a sorted map of parts, while commands go on changing it. The saver visits the
-// keys in order. A writer that is about to change a part ahead of the saver first leaves it a copy. So the extra
-// memory is at most what the changed parts took at the freeze, and a key for each new part.
+// keys in order. Before a writer changes a part that has not been saved yet, it copies the part for the saver. So the
+// extra memory is at most the original size of the changed parts, plus a key for each new part.
 
 // Sorted is a view of a value whose parts have keys of type K.
 type Sorted[K cmp.Ordered] interface {
@@ -18,22 +18,22 @@ type Sorted[K cmp.Ordered] interface {
 	After(k K) (next K, ok bool)
 	// CopyPart copies the part at k to the Go heap. It returns nil if there is none.
 	CopyPart(k K) Part
-	// Thaw ends the value's calls of Preserve.
+	// Thaw unfreezes the value, so that it no longer calls Preserve before changes.
 	Thaw()
 }
 
 // Part is a piece of a [Sorted] value.
 type Part interface {
-	// Size estimates its bytes.
+	// Size estimates the size of the part in bytes.
 	Size() int
-	// WriteRDB writes its share of the module value.
+	// WriteRDB writes the part to the module value in w.
 	WriteRDB(w *rdb.ModuleWriter)
-	// AppendCommands appends the commands that add it to the value of key.
+	// AppendCommands appends the commands that add the part to the value of key.
 	AppendCommands(dst, key []byte) []byte
 }
 
-// FrozenSorted is the [Saving] of a [Sorted] value. The value sets the exported fields when it freezes. The heap's
-// Saving answers the FrozenSorted itself.
+// FrozenSorted implements [Saving] for a [Sorted] value. The value sets the exported fields when it is frozen. Writers
+// get the FrozenSorted from offheap.Heap.Saving.
 type FrozenSorted[K cmp.Ordered] struct {
 	// Open returns the view of the value in the heap that holds it now.
 	Open func(h *offheap.Heap) Sorted[K]
@@ -44,8 +44,8 @@ type FrozenSorted[K cmp.Ordered] struct {
 	// AppendTail, unless nil, appends the commands that follow those of the parts.
 	AppendTail func(dst, key []byte) []byte
 
-	old     map[K]Part // what the changed keys held at the freeze; nil if that was nothing
-	oldKeys minHeap[K] // of the parts in old
+	old     map[K]Part // original parts at the changed keys; nil for a key added since the freeze
+	oldKeys minHeap[K] // keys of the non-nil parts in old
 	taken   []Part
 	done    bool
 }
@@ -70,7 +70,7 @@ func (f *FrozenSorted[K]) State() any { return f }
 // Gone implements Saving.
 func (f *FrozenSorted[K]) Gone() bool { return false }
 
-// keyCost is what visiting a key counts, in bytes. It bounds a slice of new or tiny parts.
+// keyCost is how many bytes TakeRDB charges for visiting a key. It bounds the work per call when parts are new or tiny.
 const keyCost = 128
 
 // TakeRDB implements Saving.
@@ -143,7 +143,7 @@ func (f *FrozenSorted[K]) AppendCommands(dst, key []byte) []byte {
 	return dst
 }
 
-// Skip implements Saving. Nothing in the value is marked, so it can end at once.
+// Skip implements Saving. The value holds no snapshot marks to clear, so Skip finishes at once.
 func (f *FrozenSorted[K]) Skip(h *offheap.Heap, _ int) (done bool) {
 	f.Open(h).Thaw()
 	return true

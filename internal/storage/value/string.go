@@ -15,7 +15,8 @@ import (
 // ones have a block of their own, so that changing one doesn't move its key.
 const MaxInline = 4 << 10
 
-// maxFlatString is the default of proto-max-bulk-len.
+// maxFlatString is the length of the longest string that can move to the disk tier. It equals the default
+// proto-max-bulk-len.
 const maxFlatString = 512 << 20
 
 func init() {
@@ -88,7 +89,7 @@ func (o Object) Blob() (r offheap.Ref, n int) {
 	return offheap.Ref(binary.LittleEndian.Uint64(v)), int(binary.LittleEndian.Uint64(v[8:]))
 }
 
-// PutBlob writes what Blob reads.
+// PutBlob stores the block r and the length n of an out-of-line string in the record payload v.
 func PutBlob(v []byte, r offheap.Ref, n int) {
 	binary.LittleEndian.PutUint64(v, uint64(r))
 	binary.LittleEndian.PutUint64(v[8:], uint64(n))
@@ -135,12 +136,12 @@ func (o Object) StringLen() int {
 	return len(o.Bytes())
 }
 
-// embedLimit is the size up to which Valkey keeps a string in the block of its
-// key, which OBJECT ENCODING shows; the sizes are those of its structures.
+// embedLimit is the largest allocation, in bytes, in which Valkey embeds a string with its header and key. OBJECT
+// ENCODING reports such strings as "embstr".
 const embedLimit = 128
 
-// stringEncoding tells how Valkey would hold o: by the sizes that its object
-// header, expiry, key and value would have in one block.
+// stringEncoding returns the OBJECT ENCODING that Valkey would report for o. That depends on the combined size of
+// Valkey's object header, expiry, key and value.
 func stringEncoding(o Object) string {
 	kind := o.Rec.Kind()
 	if o.Cold() {

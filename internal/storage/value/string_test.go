@@ -125,10 +125,10 @@ func TestEmbeddedLimit(t *testing.T) {
 func TestLoadRefuses(t *testing.T) {
 	const unknownType = 200
 	if known, err := Load(unknownType, rdb.NewBytesReader(nil), &loaded{}); known || err != nil {
-		t.Errorf("an unknown type gives %t, %v", known, err)
+		t.Errorf("Load of an unknown type = %t, %v; want false, nil", known, err)
 	}
 	if known, err := Load(rdb.TypeString, rdb.NewBytesReader([]byte("\x05abc")), &loaded{}); !known || err == nil {
-		t.Errorf("a truncated string gives %t, %v", known, err)
+		t.Errorf("Load of a truncated string = %t, %v; want true and an error", known, err)
 	}
 }
 
@@ -154,13 +154,13 @@ func TestDefragMovesBlobs(t *testing.T) {
 	for i, o := range objects {
 		before, _ := o.Blob()
 		if o.Defrag(m, nil) != nil || string(o.Bytes()) != textOf(i) {
-			t.Fatalf("string %d is unfinished or damaged: %q", i, o.Bytes())
+			t.Fatalf("string %d after Defrag = %q, want %q and a nil cursor", i, o.Bytes(), textOf(i))
 		}
 		if after, _ := o.Blob(); after != before {
 			moved++
 		}
 	}
 	if moved == 0 || moved != m.Moved {
-		t.Errorf("%d blocks moved, and %d records followed", m.Moved, moved)
+		t.Errorf("%d blocks moved and %d records changed, want equal nonzero counts", m.Moved, moved)
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Structure is a view of a value that consists of blocks in a heap, and the word of its record
-// names the first one, the root. Cursor is the type of the positions at which Defrag pauses.
+// Structure is a view of a value that consists of blocks in a heap. The value's record points to the first block, the
+// root. Cursor is the type of the positions at which Defrag pauses.
 type Structure[Cursor any] interface {
 	// Size is the number of bytes in all blocks.
 	Size() int
@@ -19,8 +19,8 @@ type Structure[Cursor any] interface {
 	FreeSome(n int) (done bool)
 	// Copy makes a deep copy in h and returns its root.
 	Copy(h *offheap.Heap) offheap.Ref
-	// Defrag offers all blocks but the root to m, until m is spent. The zero Cursor is the start. A cursor must
-	// hold no Ref, and may stem from another value of the type.
+	// Defrag lets m relocate all blocks but the root, until m's budget is used up. The zero Cursor is the start. A
+	// cursor must hold no Ref, and may come from another value of the type.
 	Defrag(m *offheap.Mover, from Cursor) (next Cursor, done bool)
 }
 
@@ -30,8 +30,8 @@ func (o Object) Root() offheap.Ref {
 	return offheap.Ref(o.Rec.Word())
 }
 
-// RegisterStructure is [RegisterModule] for a type whose values are a [Structure], of which at returns a view. It calls
-// [ManageStructure] first.
+// RegisterStructure registers a module type whose values are a [Structure], by calling [ManageStructure] and
+// [RegisterModule]. The function at returns the view of the value with a given root.
 func RegisterStructure[S Structure[Cursor], Cursor any](
 	c *Class, kind dict.Kind, at func(h *offheap.Heap, root offheap.Ref) S,
 ) {
@@ -60,8 +60,8 @@ func ManageStructure[S Structure[Cursor], Cursor any](c *Class, at func(h *offhe
 	}
 }
 
-// cursorOf marks a cursor with the type S that returned it. The key may hold a value of another type when the
-// defragmentation goes on, and that one then starts from the beginning.
+// cursorOf tags a cursor with the type S that returned it. If the key holds another type when defragmentation resumes,
+// the cursor does not match, and the new value is processed from the beginning.
 type cursorOf[S, Cursor any] struct{ position Cursor }
 
 // FinishLoad ends a [ModuleLoader]. If r has read the whole value without an error, it hands the structure at root to

@@ -1,6 +1,6 @@
-// Package value is the common interface of all data types. Each type has a Class that names, frees,
-// copies, saves, loads and digests its values. The keyspace knows no type: it holds records and
-// calls the class of each record's kind and place.
+// Package value is the common interface of all data types. Each type has a Class that names, frees, copies, saves,
+// loads and digests its values. The keyspace knows no type: it holds records and calls the class for each record's kind
+// and residency (plain, compressed or cold).
 //
 // A short string is stored inside its record (dict.Rec). Longer strings and all other types are
 // stored in blocks that the record refers to. A new type gets a folder under datatype or module,
@@ -14,8 +14,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Object is a view of a record as the holder of a value. It is valid until the record
-// changes.
+// Object gives access to the value in a record. It is valid until the record changes.
 type Object struct {
 	Heap *offheap.Heap
 	Rec  dict.Rec
@@ -24,9 +23,9 @@ type Object struct {
 // ObjectAt returns the view of a record in h.
 func ObjectAt(h *offheap.Heap, record offheap.Ref) Object { return Object{h, dict.At(h, record)} }
 
-// Digester takes the parts of a value as DEBUG DIGEST orders them.
+// Digester computes a digest from the parts of a value, for DEBUG DIGEST.
 type Digester interface {
-	// Part mixes a part whose place among the others matters.
+	// Part mixes b into the digest. The order of calls matters.
 	Part(b []byte)
 	// Unordered mixes the digest of the joined parts in a way that does not
 	// depend on the order of calls.
@@ -35,7 +34,7 @@ type Digester interface {
 
 // Class holds the operations of one data type.
 type Class struct {
-	Name string // as TYPE answers
+	Name string // the reply of TYPE
 	// NameOf replaces Name if several types share the class.
 	NameOf func(o Object) string
 	// Len is the number of elements of a value, in constant time. It may be nil.
@@ -43,26 +42,25 @@ type Class struct {
 
 	// Encoding is the name that OBJECT ENCODING answers.
 	Encoding func(o Object) string
-	// Free frees the memory outside the record. It is nil if FreeSome does that too.
+	// Free frees the memory outside the record. If it is nil, Register supplies a default that uses FreeSome.
 	Free func(o Object)
 	// Effort estimates how many blocks Free frees. It and FreeSome are nil for strings.
 	Effort func(o Object) int
-	// FreeSome frees about n blocks of a value that no record holds any more, and returns
-	// the word of what is left of it.
+	// FreeSome frees about n blocks of a value that no record holds any more. Unless done, pass rest as word to the
+	// next call.
 	FreeSome func(h *offheap.Heap, kind dict.Kind, word uint64, n int) (rest uint64, done bool)
 	// Outside is the number of bytes outside the record.
 	Outside func(o Object) int
 	// Copy makes a deep copy of o in heap h and writes it to dst, the value part of a new
 	// record of the same kind and shape.
 	Copy func(h *offheap.Heap, dst []byte, o Object)
-	// Defrag does the work of Object.Defrag for all blocks but the one that the record's
-	// word names. A cursor must hold no Ref, and may stem from another value of any type.
-	// It is nil for strings.
+	// Defrag relocates the blocks of a value for Object.Defrag, except for the root block that the record points to. A
+	// cursor must hold no Ref, and may come from another value of any type. Defrag is nil for strings.
 	Defrag func(m *offheap.Mover, o Object, cursor any) (next any)
 	// RDBType is the type byte of the value in an RDB file or DUMP.
 	RDBType func(o Object) byte
-	// AppendRDB appends the value as such a file holds it after its key. Strings
-	// in it are compressed unless p is nil.
+	// AppendRDB appends the RDB encoding of the value, without its type and key. Strings in it are compressed unless p
+	// is nil.
 	AppendRDB func(dst []byte, o Object, p *rdb.Compressor) []byte
 	// AppendDump, unless nil, replaces AppendRDB in DUMP. It leaves out references to other keys.
 	AppendDump func(dst []byte, o Object, p *rdb.Compressor) []byte
@@ -77,19 +75,17 @@ type Class struct {
 	Tags func(o Object) []uint64
 	// Listing is nil unless the keyspace has to find some values of the type without a scan.
 	Listing *Listing
-	// LinksKeys says that a value may name other keys, which have to follow when it is renamed.
+	// LinksKeys says that a value may refer to other keys, which must be updated when its key is renamed.
 	LinksKeys bool
 	// Elements is set for types whose large values are saved incrementally, in any order.
 	Elements *Elements
-	// Freeze is set for types whose values are saved incrementally and in order. The word
-	// of such a value is its first block. Freeze starts saving o, or returns nil if o is
-	// better saved in one go. From then on, the heap's Saving must map that block's
-	// address to the result's State.
+	// Freeze is set for types whose values are saved incrementally and in order. The record of such a value points to
+	// its first block. Freeze starts saving o, or returns nil if o is better saved in one go. From then on,
+	// offheap.Heap.Saving must map that block's address to the result's State.
 	Freeze func(o Object) Saving
 
-	// Due and Expire are for values of dict.KindTimed, parts of which expire; nil if
-	// the type has none. Due is a time before which no part
-	// does.
+	// Due returns a time before which no part of o expires. Due and Expire are set only for dict.KindTimed, whose parts
+	// (hash fields) can expire.
 	Due func(o Object) clock.UnixMilli
 	// Expire removes about n parts that expire before now, and returns the value's new
 	// kind. It calls gone for each part, with a view that is valid only during the call.
@@ -99,21 +95,20 @@ type Class struct {
 	module bool // set by RegisterModule
 }
 
-// Listing picks the few values of a type whose keys the keyspace keeps in a list.
+// Listing selects the few values of a type that need periodic maintenance. The keyspace keeps a list of their keys.
 type Listing struct {
-	// Has reports whether o is one of them. Whoever changes a value so that this may become true calls
+	// Has reports whether o belongs in the list. Code that changes a value so that this may become true must call
 	// keyspace.Mutable.List.
 	Has func(o Object) bool
-	// Maintain does about n steps of the periodic work on such a value, and reports whether that is done. now is.
-	// Each server does this by itself: it counts as no change, and reaches no feed.
+	// Maintain does about n steps of the periodic work on a listed value, and reports whether the work is done. Each
+	// server does this independently: it does not count as a change, and is not propagated.
 	Maintain func(o Object, now clock.UnixMilli, n int) (done bool)
 }
 
-// Elements describes how to save a large value incrementally: first the number of
-// elements, then the elements in any order. A type that uses it must change its tables
-// only through dict's methods, or call Shield first.
+// Elements describes how to save a large value incrementally: first the number of elements, then the elements in any
+// order. A type that uses it must change its tables only through dict's methods, or call Dict.BeforeChange first.
 type Elements struct {
-	// Table is the table of the elements of a value; nil if its form has none.
+	// Table returns the hash table of a value's elements, or nil if its encoding has none.
 	Table func(h *offheap.Heap, kind dict.Kind, word uint64) *dict.Dict
 	// AppendRDB appends an element of a value of RDB type typ.
 	AppendRDB func(dst []byte, h *offheap.Heap, r offheap.Ref, typ byte, p *rdb.Compressor) []byte
@@ -124,22 +119,21 @@ type Elements struct {
 // Saving is a large value as it was when frozen. It is saved incrementally while the
 // value keeps changing. Its methods take the heap of the value's current owner.
 type Saving interface {
-	// State is what the heap's Saving answers.
+	// State returns the snapshot state that writers get from offheap.Heap.Saving, in which they preserve old contents.
 	State() any
 	// TakeRDB copies about the next n bytes of the value's RDB form, and reports whether
 	// it reached the end.
 	TakeRDB(h *offheap.Heap, n int) (done bool)
-	// AppendRDB appends what TakeRDB has copied, as the file has it. The value need
-	// not be held for it.
+	// AppendRDB appends what TakeRDB has copied, in RDB format. The value need not be locked.
 	AppendRDB(dst []byte, p *rdb.Compressor) []byte
-	// TakeCommands and AppendCommands are the same for the commands that make key
-	// hold the value. The key is kept until AppendCommands returns.
+	// TakeCommands and AppendCommands are like TakeRDB and AppendRDB, but produce the commands that recreate the value
+	// at key. key must stay valid until AppendCommands returns.
 	TakeCommands(key []byte, h *offheap.Heap, n int) (done bool)
 	AppendCommands(dst, key []byte) []byte
 	// Skip advances by about n parts without saving them.
 	Skip(h *offheap.Heap, n int) (done bool)
-	// Gone reports whether the value has abandoned its structure. Only the frozen state
-	// then remains to be saved, and the saver frees it.
+	// Gone reports whether the live value no longer uses the frozen structure, as when a list has been converted to a
+	// listpack. Only the frozen state then remains to be saved, and the saver frees it.
 	Gone() bool
 }
 
@@ -159,11 +153,11 @@ func (o Object) Table() *dict.Dict {
 	return e.Table(o.Heap, o.Rec.Kind(), o.Rec.Word())
 }
 
-// classes has the operations for each place and kind.
+// classes holds the Class for each residency and kind.
 var classes [dict.Residencies][256]*Class
 
-// Kinds of the types whose values lie outside of their records. Which structure a
-// kind stands for is its type's business. This list only keeps the numbers apart, of which there are 241.
+// Kinds of the types whose values are stored outside their records. Each type decides which structure a kind stands
+// for. This list only keeps the numbers distinct; 241 are available.
 const (
 	KindListPack dict.Kind = dict.KindOther + iota
 	KindList
@@ -178,7 +172,7 @@ const (
 
 	KindJSON
 	KindSeries
-	KindSketch // all probabilistic types; their blocks say which
+	KindSketch // all probabilistic types; the value's block identifies the type
 	KindVectorSet
 	KindSuggestions
 
@@ -194,7 +188,7 @@ func (o Object) HasTags() bool { return o.Class().Tags != nil }
 // Listed reports whether o belongs in the keyspace's list; see Listing.
 func (o Object) Listed() bool { return o.Class().Listing != nil && o.Class().Listing.Has(o) }
 
-// Register names the class of kinds; it is for init functions of types.
+// Register makes c the class of the given kinds. Data types call it from their init functions.
 func Register(c *Class, kinds ...dict.Kind) {
 	if c.Free == nil {
 		c.Free = func(o Object) { Discard(o.Heap, o.Rec.Kind(), o.Rec.Word()) }
