@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// downloadForm is the name of the file that a process copies its primary's snapshot to.
+// downloadForm is the name format of the temporary file that receives the primary's snapshot. %d is the PID.
 const downloadForm = "temp-sync-%d.rdb"
 
 // download is a copy of a primary's snapshot on disk. It remembers its first error instead
@@ -17,10 +17,10 @@ const downloadForm = "temp-sync-%d.rdb"
 type download struct {
 	*Options
 	path      string
-	file      vfs.File // nil if it has failed or is closed
+	file      vfs.File // nil after a failure or close
 	err       error
 	installed bool
-	replaced  vfs.File // the earlier dbfilename, or nil
+	replaced  vfs.File // the old RDB file, held open across the rename; may be nil
 }
 
 // newDownload creates the file. The caller calls close.
@@ -33,7 +33,7 @@ func newDownload(o *Options) *download {
 	return d
 }
 
-// check reports whether err is nil. Otherwise it notes and logs it.
+// check reports whether err is nil. If not, it records and logs the error.
 func (d *download) check(err error) bool {
 	if err != nil {
 		d.err = err
@@ -63,25 +63,25 @@ func (d *download) prepare() {
 	}
 }
 
-// install makes the prepared file dbfilename, and reports whether that worked.
+// install renames the prepared file to dbfilename, and reports whether that worked.
 func (d *download) install() bool {
 	d.installed = d.err == nil && d.check(d.FS.Rename(d.path, d.rdbPath()))
 	return d.installed
 }
 
-// close makes the installation durable, or else removes the file.
+// close syncs the directory if the file was installed, and removes the file otherwise.
 func (d *download) close() {
 	if d.file == nil {
 		return
 	}
-	_ = d.file.Close() // it is synced or unwanted
+	_ = d.file.Close() // the file is already synced, or about to be removed
 	d.file = nil
 	if d.installed {
 		d.check(d.FS.SyncDir(filepath.Dir(d.rdbPath())))
 	} else {
-		_ = d.FS.Remove(d.path) // otherwise the next start removes it
+		_ = d.FS.Remove(d.path) // if this fails, the next start removes the file
 	}
 	if d.replaced != nil {
-		_ = d.replaced.Close() // it was not even read
+		_ = d.replaced.Close() // the file is read-only
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// DryRun loads the files of an AOF into a server that nobody uses, to learn what a start would
-// say to them. It needs the data, because many commands parse their options only if their key exists.
+// DryRun loads the files of an AOF into a scratch server, to find the errors that a real startup would hit. It has to
+// execute the commands, because many parse their options only if their key exists.
 type DryRun struct {
 	// Partial says that the data outgrew the limit, so that some commands ran without their keys.
 	Partial bool
@@ -23,13 +23,12 @@ type DryRun struct {
 // NewDryRun returns a dry run that keeps about limit bytes of data at most. m has not been
 // opened, and is of no other use afterwards.
 func NewDryRun(m *Manager, limit int64) *DryRun {
-	m.Modules.IgnoreChanges() // for good: no command needs the content of an index
+	m.Modules.IgnoreChanges() // never resumed: no command needs the content of an index
 	return &DryRun{m: m, limit: limit}
 }
 
-// Load runs the file called name in the directory of cfg, after those of earlier calls. Its first
-// preamble bytes are a sound RDB. Definitions of indexes that are left out count as failures.
-// It changes no file.
+// Load replays the named file in cfg's directory on top of the files from earlier calls. The first preamble bytes of
+// the file must be a valid RDB. Skipped index definitions count as failures. Load changes no file.
 func (r *DryRun) Load(cfg aof.Config, name string, preamble int64) (aof.Failures, error) {
 	o := r.m.loader.aofOptions(cfg, aof.Tolerance{SkipUnknown: true})
 	o.Apply, o.Queue, o.Flush = r.apply, nil, nil
@@ -43,10 +42,10 @@ func (r *DryRun) Load(cfg aof.Config, name string, preamble int64) (aof.Failures
 	return loaded.Failures, err
 }
 
-// rdbGrowth is how many times its size an RDB is expected to take in memory, if it does not say.
+// rdbGrowth is the estimated ratio of an RDB's size in memory to its size on disk.
 const rdbGrowth = 4
 
-// loadRDB loads the first size bytes of f, if they fit.
+// loadRDB loads the RDB in the first size bytes of f. If that would exceed the memory limit, it sets Partial instead.
 func (r *DryRun) loadRDB(f vfs.File, size int64) {
 	need := max(rdbGrowth*size, parseHead(io.NewSectionReader(f, 0, size), r.m.rdbRules()).usedMem)
 	if need > r.limit {
@@ -54,12 +53,12 @@ func (r *DryRun) loadRDB(f vfs.File, size int64) {
 		return
 	}
 	_, err := r.m.loader.read(f, fileSize(f), true, false)
-	if err != nil { // it needs other settings, such as a cluster
+	if err != nil { // the RDB needs other settings, such as cluster mode
 		r.Partial = true
 	}
 }
 
-// unrehearsed are the commands that may never end, or reach other servers.
+// unrehearsed lists the commands that a dry run skips, because they may run forever or contact other servers.
 var unrehearsed = []string{"eval", "evalsha", "fcall", "migrate"}
 
 func (r *DryRun) apply(args [][]byte) error {

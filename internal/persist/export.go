@@ -15,11 +15,11 @@ import (
 
 // ExportOptions describe a snapshot for replicas.
 type ExportOptions struct {
-	Version     int // of the RDB format: 9 to 14, 80 or 81
-	Upgrade     int // a version to take instead if it suits the data better; 0 for none
+	Version     int // RDB format version: 9 to 14, 80 or 81
+	Upgrade     int // newer version to use if Version does not suit the data; 0 for none
 	NoKeys      bool
 	NoFunctions bool
-	ToDisk      bool // for Save instead of Stream; it excludes NoKeys and NoFunctions
+	ToDisk      bool // the caller will use Save, not Stream; excludes NoKeys and NoFunctions
 }
 
 // VersionError says why the data can't be written in the requested RDB version.
@@ -31,11 +31,11 @@ func (e VersionError) Error() string { return string(e) }
 // contents is what decides which versions of RDB can hold a snapshot.
 type contents struct {
 	keyspace.Inventory
-	newerStreams bool // some have producers or released entries
+	newerStreams bool // some streams have producers or released entries
 	libraries    int
 }
 
-// unsupported names what a version cannot hold, or is "".
+// unsupported names a kind of data in c that the RDB version cannot hold, or returns "".
 func (c contents) unsupported(version int) string {
 	holds := func(t rdb.WrappedType) bool { return version >= rdb.Version || t.FitsIn(version) }
 	switch {
@@ -51,7 +51,7 @@ func (c contents) unsupported(version int) string {
 	return ""
 }
 
-// suits reports whether a version loses nothing, and has Valkey's own form for any path hashes.
+// suits reports whether the RDB version can hold c without loss, with any path hashes in Valkey's native encoding.
 func (c contents) suits(version int) bool {
 	losesStreamState := c.newerStreams && version < rdb.VersionRedis88
 	wrapsPathHashes := c.PathHashes > 0 && !rdb.PathHash.FitsIn(version)
@@ -76,14 +76,14 @@ func (o ExportOptions) version(c contents) (int, error) {
 	return version, nil
 }
 
-// Export is one snapshot for replicas, from its cut until it is written.
+// Export is one snapshot for replicas, from its start until it has been written.
 type Export struct {
 	saver *Saver
-	img   image // without a cut if it has no keys
+	img   image // img.snap is nil if the export omits the keys
 	ctx   context.Context
 
 	mu    sync.Mutex
-	ended bool // the running job is no longer this one
+	ended bool // the export is over, so Cancel must not touch the running job
 }
 
 func newExport(s *Saver, t *keyspace.Txn, o ExportOptions) (*Export, error) {
@@ -96,7 +96,7 @@ func newExport(s *Saver, t *keyspace.Txn, o ExportOptions) (*Export, error) {
 		return nil, err
 	}
 	if s.jobs.state().scheduled[rewriting] && !s.writer.RewriteLimited() {
-		return nil, ErrBusy // replicas that keep coming must not starve the AOF
+		return nil, ErrBusy // a series of full syncs must not starve the AOF rewrite
 	}
 	x := &Export{saver: s}
 	if o.ToDisk {
@@ -115,8 +115,8 @@ func newExport(s *Saver, t *keyspace.Txn, o ExportOptions) (*Export, error) {
 	return x, nil
 }
 
-// Stream writes the RDB to w and ends the export. The caller holds no worker lock. After an error
-// w has not got the end of the file, so nobody can take a part for the whole.
+// Stream writes the RDB to w and ends the export. The caller holds no worker lock. After an error the RDB trailer has
+// not been written, so a reader cannot mistake the output for a complete file.
 func (x *Export) Stream(w io.Writer) (err error) {
 	s := x.saver
 	s.Logf(logs.Notice, "Background RDB transfer started by pid %d to replica sockets", s.PID)
@@ -147,8 +147,8 @@ func (x *Export) StreamSlots(w io.Writer) error {
 	return snapshot.WriteCommands(x.img.snap, untilCancelled{w, s.jobs}, nil, nil, s.source.delay)
 }
 
-// Save saves the RDB as dbfilename and ends the export. The caller holds no worker lock, and closes
-// f, which has size bytes whatever later saves do.
+// Save saves the RDB as dbfilename, ends the export, and returns the open file. Later saves do not affect f or its
+// size. The caller holds no worker lock, and must close f.
 func (x *Export) Save() (f vfs.File, size int64, err error) {
 	s := x.saver
 	s.Logf(logs.Notice, "Background saving started by pid %d", s.PID)
@@ -165,7 +165,7 @@ func (x *Export) Save() (f vfs.File, size int64, err error) {
 		return nil, 0, err
 	}
 	if size, err = f.Size(); err != nil {
-		_ = f.Close() // nothing was written to it
+		_ = f.Close() // the file is read-only
 		return nil, 0, err
 	}
 	if s.deletesSyncFiles() && s.FS.Remove(path) == nil {
@@ -190,7 +190,7 @@ func (x *Export) Context() context.Context { return x.ctx }
 // Cancelled reports whether Context has ended.
 func (x *Export) Cancelled() bool { return x.ctx.Err() != nil }
 
-// end precedes the end of the job.
+// end turns Cancel into a no-op, and reports whether the export was cancelled. Call it before ending the job.
 func (x *Export) end() (cancelled bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -198,8 +198,8 @@ func (x *Export) end() (cancelled bool) {
 	return x.Cancelled()
 }
 
-// untilCancelled refuses writes once the running job is cancelled. An aborted cut leaves
-// keys out, and the file would still end with a valid checksum.
+// untilCancelled refuses writes once the running job is cancelled. An aborted snapshot omits keys, and the file would
+// otherwise still end with a valid checksum.
 type untilCancelled struct {
 	to   io.Writer
 	jobs *jobs
@@ -213,8 +213,8 @@ func (w untilCancelled) Write(p []byte) (int, error) {
 	return w.to.Write(p)
 }
 
-// beginStream is begin for a snapshot that does not go to the disk. Such a one does not
-// count as a save, so it neither satisfies a scheduled one nor changes its status.
+// beginStream starts a background job for a snapshot that is streamed instead of saved to dbfilename. This does not
+// count as a save: a scheduled save stays scheduled, and the status of the last save is unchanged.
 func (s *Saver) beginStream(t *keyspace.Txn, withKeys bool) (image, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -232,7 +232,7 @@ func (s *Saver) beginStream(t *keyspace.Txn, withKeys bool) (image, error) {
 	return s.source.capture(t, snapshotFile), nil
 }
 
-// endStream ends what beginStream has begun.
+// endStream ends the job that beginStream started, and records its duration.
 func (s *Saver) endStream() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

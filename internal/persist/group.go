@@ -27,18 +27,19 @@ type Scripts struct {
 	Replace func(bodies []string)
 }
 
-// Committed is called at the cut of a save. The save calls wait before its file gets its name. That returns false if
-// the data at the cut may never be committed, or if its context ends first.
+// Committed is called when a save takes its snapshot. The save calls wait before it renames its file into place. wait
+// blocks until the quorum group has committed the snapshot's data. It returns false if that may never happen, or if the
+// context ends first.
 type Committed func() (wait func(context.Context) bool)
 
-// NewGroup makes all saves of m wait for committed. No client is served yet.
+// NewGroup returns the Group for m, and makes all saves of m wait for committed. Call it before serving clients.
 func NewGroup(m *Manager, committed Committed, scripts Scripts) Group {
 	m.Saver.source.committed = committed
 	return Group{m, scripts}
 }
 
-// SetShardRecord makes all snapshots hold rdb.Header.ShardRecord. record is called with all partitions locked. No
-// client is served yet.
+// SetShardRecord makes every snapshot store the result of record in rdb.Header.ShardRecord. record is called with all
+// partitions locked. Call SetShardRecord before serving clients.
 func (m *Manager) SetShardRecord(record func() []byte) { m.Saver.source.record = record }
 
 // LoadedShardRecord returns the rdb.Header.ShardRecord of the RDB file that Group.LoadFiles has read, or nil.
@@ -58,8 +59,9 @@ func (g Group) Open() (hasFiles bool, err error) {
 	return len(found.aofFiles) > 0 || found.snapshot.hasData, nil
 }
 
-// LoadFiles loads the AOF or the RDB file, as Manager.Open would, but starts no AOF. It takes an AOF that the settings
-// pass over if there is nothing else, and refuses one that is older than the RDB file. Options.Replay is set.
+// LoadFiles loads the AOF or the RDB file like Manager.Open, but does not start the AOF writer. It loads the AOF even
+// with appendonly no if the RDB file has no data, and refuses an AOF that is older than the RDB file. Options.Replay
+// must be set.
 func (g Group) LoadFiles() error {
 	m := g.m
 	m.jobs.beginLoad()
@@ -86,8 +88,8 @@ func (g Group) LoadsAOF() bool {
 	return err == nil && len(found.aofFiles) > 0 && (g.m.Config.Bool(config.AppendOnly) || !found.snapshot.hasData)
 }
 
-// PositionOfFile returns the position that an RDB file claims, or false if there is no such file to read. The ID is
-// empty if it claims none.
+// PositionOfFile returns the replication position stored in an RDB file, or false if the file cannot be read. The ID is
+// empty if the file stores no position.
 func PositionOfFile(fsys vfs.FS, path string) (Position, bool) {
 	h := readHead(fsys, path)
 	return h.position, h.err == nil
@@ -96,7 +98,7 @@ func PositionOfFile(fsys vfs.FS, path string) (Position, bool) {
 // StopAOF switches the AOF off, whatever the settings say. The caller has locked all partitions.
 func (g Group) StopAOF() { _ = g.m.Rewriter.setAppendOnly(false) } // only switching on can fail
 
-// SetHidden says whether the data may be other than the group's. Meanwhile no save starts by itself.
+// SetHidden sets whether the local data may differ from the group's. While hidden is true, no automatic save starts.
 func (g Group) SetHidden(hidden bool) { g.m.Replication.importer.emptied.Store(hidden) }
 
 // StartSnapshot begins a snapshot for the group. t has locked all partitions. The caller must call write once, without
@@ -108,7 +110,7 @@ func (g Group) StartSnapshot(t *keyspace.Txn) (write func(w io.Writer) error, er
 	if err != nil {
 		return nil, err
 	}
-	img.options.Header.Version = rdb.Version // whatever rdb-version says, it has to hold everything
+	img.options.Header.Version = rdb.Version // ignore rdb-version: every data type must fit
 	img.options.Header.Scripts = g.scripts.Loaded()
 	return func(w io.Writer) error {
 		defer s.endStream()
@@ -120,8 +122,8 @@ func (g Group) StartSnapshot(t *keyspace.Txn) (write func(w io.Writer) error, er
 	}, nil
 }
 
-// Export writes the data to an RDB file of that name in dir, committed or not. exclusively is as for Load. It returns
-// the file's path. An error may be that of StartSnapshot.
+// Export writes the data, committed or not, to the named RDB file in dir, and returns the file's path. exclusively must
+// run its argument with all partitions locked. Errors of StartSnapshot are passed on.
 func (g Group) Export(name string, exclusively func(func(t *keyspace.Txn))) (path string, err error) {
 	m := g.m
 	path = filepath.Join(m.Config.String(config.Dir), name)
@@ -138,7 +140,7 @@ func (g Group) Export(name string, exclusively func(func(t *keyspace.Txn))) (pat
 
 // GroupState is what a group's snapshot holds besides the data.
 type GroupState struct {
-	DB          int    // the database that the stream has selected there
+	DB          int    // database selected by the replication stream at the snapshot
 	ShardRecord []byte // see rdb.Header
 	scripts     []string
 }

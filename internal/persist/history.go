@@ -21,13 +21,13 @@ const idLen = 40
 // history knows which replication position the data have. It is ready for use when zero,
 // and safe for concurrent use.
 type history struct {
-	imports SlotImports // those that the stream has begun and not finished
-	// dropsEmptyJSON is rdb.Header.DropsEmptyJSON, by the last snapshot that was loaded. Sigrun's own
-	// effects mean the same either way, so it may stay set after a promotion.
+	imports SlotImports // slot imports that are in progress
+	// dropsEmptyJSON is the rdb.Header.DropsEmptyJSON flag of the last snapshot loaded. The commands that Sigrun
+	// propagates do not depend on the flag, so it may stay set after a promotion.
 	dropsEmptyJSON atomic.Bool
 
 	mu       sync.Mutex
-	id       string // empty if there is no history
+	id       string // replication ID; empty if there is no history
 	shift    int64  // replication offset minus feed offset
 	restored Position
 }
@@ -41,7 +41,7 @@ func (h *history) set(id string, shift int64) {
 // firstDroppingRedis is the first major version of Redis that deletes emptied JSON documents.
 const firstDroppingRedis = 8
 
-// noteWriter takes an AUX record of a snapshot, which may tell who wrote it.
+// noteWriter updates dropsEmptyJSON from an AUX field that identifies the server that wrote the snapshot.
 func (h *history) noteWriter(name, value string) {
 	switch name {
 	case "redis-ver":
@@ -55,25 +55,26 @@ func (h *history) noteWriter(name, value string) {
 	}
 }
 
-// active reports whether other servers may rely on the data being those of a position.
+// active reports whether there is a replication ID. If so, other servers may rely on the data matching the replication
+// offset.
 func (h *history) active() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.id != ""
 }
 
-// at translates a place in the feed. The ID is empty if there is no history.
+// at converts a feed position to a replication position. The ID is empty if there is no history.
 func (h *history) at(pos feed.Pos) Position {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if pos.DB < 0 { // the stream is about to select one, or has not moved since the start
+	if pos.DB < 0 { // a SELECT comes next, or the feed has not advanced since startup
 		pos.DB = h.restored.DB
 	}
 	return Position{ID: h.id, Offset: int64(pos.Offset) + h.shift, DB: pos.DB}
 }
 
-// restore notes the position that a file claims for the data loaded at the start, unless it
-// is impossible for a server with that many databases.
+// restore records the replication position found in the file loaded at startup. It ignores a position that is malformed
+// or whose database is out of range.
 func (h *history) restore(p Position, databases int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -83,7 +84,7 @@ func (h *history) restore(p Position, databases int) {
 	}
 }
 
-// atStart returns what restore has accepted.
+// atStart returns the replication position loaded at startup, and whether there was a valid one.
 func (h *history) atStart() (Position, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

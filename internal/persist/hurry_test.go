@@ -15,7 +15,7 @@ func TestAwaitedJobStopsGivingWay(t *testing.T) {
 		testkit.NoError(t, j.begin(rewriting, false))
 		j.attach(&snap)
 		if !snap.Pacer.MayYield() {
-			t.Fatal("the job hurries although nobody waits")
+			t.Fatal("MayYield = false, want true while nobody waits for the job")
 		}
 		var waiter sync.WaitGroup
 		waiter.Go(func() { await(&j) })

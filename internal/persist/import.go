@@ -20,21 +20,23 @@ import (
 // ImportOptions connect an import to the replica. Discard, Commit and Loading are called
 // inside of Worker.
 type ImportOptions struct {
-	// Size is that of the snapshot in bytes, or -1 if it is unknown.
+	// Size is the size of the snapshot in bytes, or -1 if unknown.
 	Size int64
-	// CountKeys lets Discard learn newKeys even if that takes a copy on disk, as long as the disk works.
+	// CountKeys asks that newKeys be known when Discard is called, even if the snapshot must be copied to disk to count
+	// them. It is ignored after such a copy has failed.
 	CountKeys bool
 	// Worker runs f with all partitions locked, on a Txn that tracking and blocked clients observe.
 	Worker func(f func(t *keyspace.Txn))
-	// Discard is called just before the old data go. Its error ends the import, and nothing
-	// is lost. newKeys is -1 if it is unknown, which it never is for a snapshot below 1 MB.
+	// Discard is called just before the old data is dropped. An error aborts the import and keeps the old data. newKeys
+	// is -1 if unknown; it is always known for a snapshot below 1 MB.
 	Discard func(oldKeys, newKeys int64) error
 	// Commit is called when the new data are in place. It has to call SetHistory. Unless
 	// Loading is called, Discard and Commit share one call of Worker.
 	Commit func(streamDB int)
-	// Loading brackets the time in which the old data are gone and the new ones incomplete.
+	// Loading is called with true when the old data is dropped ahead of the load, and with false when the load ends.
 	Loading func(on bool)
-	// FirstLoad brackets a load beside old data that has no keys. It may be called more than once with false.
+	// FirstLoad is called with true before a load into a server that has no keys, and with false afterwards, possibly
+	// more than once.
 	FirstLoad func(on bool)
 	// OpenSlots, unless nil, gets the AUX field in which a cluster node of Valkey lists the slots
 	// that it migrates or imports. It must not block.
@@ -46,7 +48,7 @@ const (
 	smallSnapshot = 1 << 20
 	// memoryReserve is how many bytes a load beside the old data leaves free.
 	memoryReserve = 32 << 20
-	// roomInterval is how often that load asks for the free memory.
+	// roomInterval is how often a load beside the old data checks the free memory.
 	roomInterval = 10 * time.Millisecond
 )
 
@@ -56,13 +58,17 @@ var (
 	errTrailing = errors.New("unexpected data after the end of the snapshot")
 )
 
-// importer loads the snapshots of a primary. The keys always go to a keyspace.Staging,
-// which replaces the visible data only when the whole snapshot has proved sound. What
-// varies is when the old data go:
+// importer loads the snapshots of a primary. The keys always go to a keyspace.Staging, which replaces the visible data
+// only after the whole snapshot has proved valid. There are two modes:
 //
-//	beside     with the swap. Reads go on, and a failure costs nothing
-//	in place   before the load, if both do not fit in memory. The snapshot is first stored
-//	           and checked, unless repl-diskless-load is flush-before-load
+//   - beside drops the old data at the swap. Reads continue, and a failure loses nothing.
+//
+//   - inPlace drops the old data before the load, if both do not fit in memory. The snapshot is first stored on disk
+//     and verified, unless repl-diskless-load is flush-before-load.
+//
+//     beside     with the swap. Reads go on, and a failure costs nothing
+//     in place   before the load, if both do not fit in memory. The snapshot is first stored
+//     and checked, unless repl-diskless-load is flush-before-load
 type importer struct {
 	opt        *Options
 	loader     *loader
@@ -73,7 +79,7 @@ type importer struct {
 	async   atomic.Bool // a load beside the old data is under way
 	emptied atomic.Bool // see Replication.Emptied
 	cramped bool        // the last load ran out of memory, although it seemed to fit
-	noDisk  bool        // the last copy on disk has failed
+	noDisk  bool        // the last attempt to store a snapshot on disk failed
 }
 
 // transfer is the state of one import.
@@ -83,12 +89,12 @@ type transfer struct {
 	im        *importer
 	src       io.Reader
 	head      head
-	copy      *download // nil if there is none
+	copy      *download // on-disk copy of the snapshot, or nil
 	staging   *keyspace.Staging
 	libraries Libraries
 	imports   []rdb.SlotImport
 	modules   ModuleLoad
-	keys      int64 // in the snapshot; -1 while unknown
+	keys      int64 // number of keys in the snapshot; -1 while unknown
 }
 
 func (im *importer) run(src io.Reader, o ImportOptions) error {
@@ -124,7 +130,7 @@ func (im *importer) run(src io.Reader, o ImportOptions) error {
 	return t.inPlace()
 }
 
-// checkHead refuses what can be refused before any work is done.
+// checkHead returns an error if the snapshot's header is unreadable or selects a database that does not exist.
 func (t *transfer) checkHead() error {
 	if db, have := t.head.position.DB, t.opt.Keyspace.Databases(); db >= have {
 		return fmt.Errorf("the primary uses database %d, but this server has only %d databases", db, have)
@@ -156,7 +162,7 @@ func (t *transfer) fits() bool {
 	return !t.im.cramped && needed < t.im.room()
 }
 
-// watchRoom returns a function that fails when memory runs out after all.
+// watchRoom returns a function to call during a load. That function returns errNoRoom once memory runs out.
 func (im *importer) watchRoom() func() error {
 	next := im.opt.Clock.Mono()
 	return func() error {
@@ -170,8 +176,8 @@ func (im *importer) watchRoom() func() error {
 	}
 }
 
-// keepsCopy reports whether the snapshot is to become dbfilename. With the AOF it is not: a
-// start would warn of a snapshot that is newer than the AOF, and keep a copy of it.
+// keepsCopy reports whether the primary's snapshot should be kept as dbfilename. It is not kept while the AOF is on,
+// because the next startup would warn of a snapshot newer than the AOF and make a backup of it.
 func (im *importer) keepsCopy() bool {
 	return im.opt.Config.Int(config.ReplDisklessLoad) == config.DisklessLoadDisabled &&
 		im.rewriter.writer.State() == aof.Off && !im.opt.deletesSyncFiles()
@@ -223,7 +229,7 @@ func (t *transfer) inPlace() (err error) {
 			t.Loading(true)
 			t.im.emptied.Store(true)
 			t.im.jobs.loadNext()
-			t.im.jobs.cancel(rewriting) // one that has begun since retire would save an empty server
+			t.im.jobs.cancel(rewriting) // a rewrite started since retire would save an empty keyspace
 			tx.Global().Replace(t.opt.Keyspace.NewStaging())
 			t.opt.Modules.BeginLoad().Install(tx.Global(), true)
 			t.im.loader.libraries.FlushLibraries()
@@ -291,8 +297,9 @@ func (t *transfer) load(watch func() error) error {
 	return nil
 }
 
-// retire asks whether the old data may go, and ends all that depends on them. The AOF on
-// disk keeps the old state until a rewrite has replaced it as a whole.
+// retire asks the Discard callback whether the old data can be dropped. If so, it cancels any background save or
+// rewrite, restarts the AOF writer and clears the replication history. The AOF on disk keeps the old state until a
+// rewrite replaces it.
 func (t *transfer) retire(tx *keyspace.Txn) error {
 	if t.im.jobs.state().stopped {
 		return errStopped
@@ -317,7 +324,7 @@ func (t *transfer) commit(tx *keyspace.Txn) {
 	for _, code := range t.libraries.Sources() {
 		t.im.loader.libraries.KeepLibrary(code)
 	}
-	saving := t.im.jobs.state().running.saves() // it may still put the old data on disk
+	saving := t.im.jobs.state().running.saves() // a running save may still write the old data to disk
 	if saved := t.copy != nil && t.im.keepsCopy() && t.copy.install(); !saved || saving {
 		t.opt.Dirty.Add(max(t.keys, 1))
 	}
@@ -332,7 +339,7 @@ func (t *transfer) commit(tx *keyspace.Txn) {
 	}
 }
 
-// counter counts the bytes that are read, and repeats the first error.
+// counter is a reader that counts the bytes read. Its first error is sticky.
 type counter struct {
 	io.Reader
 	n   int64

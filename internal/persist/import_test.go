@@ -22,8 +22,8 @@ import (
 // notSmall is the size of a value that makes a snapshot subject to the memory limit.
 const notSmall = 3 * smallSnapshot
 
-// receive imports src as the state at primaryPosition. It returns the calls that it got, with
-// brackets around each critical section.
+// receive imports src as the state at primaryPosition. It returns a trace of the import's callbacks, with brackets
+// around each critical section.
 func (r *rig) receive(src io.Reader, veto error) (calls string, err error) {
 	err = r.Replication.Import(src, ImportOptions{
 		Size: -1,
@@ -46,7 +46,7 @@ func (r *rig) receive(src io.Reader, veto error) (calls string, err error) {
 	return calls, err
 }
 
-// newReplica has one key of an older history.
+// newReplica returns a rig with one key and an older replication history.
 func newReplica(t *testing.T, fsys vfs.FS, roomy bool, settings ...string) *rig {
 	r := node(t, fsys, settings...)
 	if !roomy {
@@ -65,7 +65,7 @@ func (p pause) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// halfway returns b as a source that calls f in its middle.
+// halfway returns a reader of b that calls f after the first half.
 func halfway(b []byte, f func()) io.Reader {
 	return io.MultiReader(bytes.NewReader(b[:len(b)/2]), pause(f), bytes.NewReader(b[len(b)/2:]))
 }
@@ -151,8 +151,8 @@ func TestFailedImportInPlaceLeavesNothing(t *testing.T) {
 	same(t, "also after a promotion", r.jobs.state().scheduled[backgroundSaving], false)
 }
 
-// TestImportHoldsUpNobody stalls the link in the middle of a value. The saves meanwhile flip
-// the epoch, and an export is still running at the swap.
+// TestImportHoldsUpNobody stalls the replication link in the middle of a value. Meanwhile saves flip the keyspace's
+// snapshot epoch, and an export is still running when the new data is swapped in.
 func TestImportHoldsUpNobody(t *testing.T) {
 	primary := newPrimary(t, vfs.NewMem(), notSmall)
 	for saves := range 4 {
@@ -301,12 +301,12 @@ func TestCrashDuringFullSync(t *testing.T) {
 			t.Errorf("%v: wrong data at %v", settings, wrong)
 		}
 	}
-	control := func(r *rig) { // it replaces the data and lets the AOF go on
+	control := func(r *rig) { // negative control: replaces the data without restarting the AOF
 		r.do(func() { r.tx.Global().Replace(r.Keyspace.NewStaging()) })
 		r.follow(primaryPosition)
 	}
 	if len(wrongAfterCrashes(t, control, "appendonly", "yes")) == 0 {
-		t.Error("the control's mix of two states was not noticed")
+		t.Error("the negative control mixed two data sets, but the check found no wrong data")
 	}
 }
 

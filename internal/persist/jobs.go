@@ -25,12 +25,13 @@ const (
 // errStopped refuses a save while the server stops.
 const errStopped = command.ReplyError("ERR The server is shutting down")
 
-// job is work that needs the keyspace's only cut, or that must keep others from making it.
+// job is a kind of persistence work. Jobs exclude each other, because the keyspace supports only one snapshot at a
+// time, and none may be taken during a load.
 type job uint8
 
 const (
 	idle   job = iota
-	saving     // a client or the shutdown waits for it, so it can't be cancelled
+	saving     // foreground save for a client or the shutdown; can't be cancelled
 	backgroundSaving
 	rewriting
 	loading
@@ -42,12 +43,12 @@ func (j job) saves() bool { return j == saving || j == backgroundSaving }
 // jobState says which job runs and which ones wait.
 type jobState struct {
 	running   job
-	snap      *keyspace.Snapshot // of the running job; nil until it has made one
+	snap      *keyspace.Snapshot // the running job's snapshot; nil until it is taken
 	cancelled bool               // the running job has to end without a result
 	loadWaits bool               // a load takes over when the running job ends
 	urgent    int                // how many loads and foreground saves want to run next
 	stopped   bool               // the server shuts down
-	scheduled [loading]bool      // by job: it starts at the next possible moment
+	scheduled [loading]bool      // jobs to start as soon as possible, indexed by job
 }
 
 // jobs lets one job run at a time. It knows nothing of what the jobs do. It is ready
@@ -60,7 +61,7 @@ type jobs struct {
 
 	changed event.Signal    // fires after each change that a job or a caller in the queue may be waiting for
 	queue   event.WaitQueue // the callers of RetryWhileBusy
-	pending sync.WaitGroup  // what the shutdown waits for
+	pending sync.WaitGroup  // saves and rewrites that the shutdown waits for
 }
 
 // state returns a copy of the present state.
@@ -88,15 +89,15 @@ func (j *jobs) begin(next job, final bool) error {
 	j.now.running = next
 	j.ctx, j.cancelCtx = context.WithCancel(context.Background())
 	if next.saves() {
-		next = backgroundSaving // any save makes the scheduled one needless
+		next = backgroundSaving // any save satisfies a scheduled BGSAVE
 	}
 	j.now.scheduled[next] = false
 	j.pending.Add(1)
 	return nil
 }
 
-// beginLoad waits for the running job, whose cut needs the present data, and then keeps
-// others from saving half of the new data. The caller has to call end.
+// beginLoad waits for the running job, whose snapshot needs the current data, and then makes a load the running job, so
+// that half-loaded data cannot be saved. The caller must call end.
 func (j *jobs) beginLoad() {
 	defer j.overtakeQueue()()
 	for !j.tryBeginLoad() {
@@ -114,8 +115,8 @@ func (j *jobs) tryBeginLoad() bool {
 	return true
 }
 
-// loadNext is beginLoad for a caller that can't wait: the load begins as soon as the running
-// job ends, and no other job gets in between. That job must not be a load.
+// loadNext is like beginLoad, but does not block. The load becomes the running job as soon as the current job ends,
+// with no other job in between. The current job must not be a load.
 func (j *jobs) loadNext() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -126,7 +127,7 @@ func (j *jobs) loadNext() {
 	}
 }
 
-// attach notes the cut of the running job, so that cancel can abort it.
+// attach records the snapshot of the running job, so that cancel can abort it.
 func (j *jobs) attach(c *keyspace.Snapshot) {
 	defer j.changed.Fire()
 	j.mu.Lock()
@@ -151,7 +152,7 @@ func (j *jobs) end() {
 	}
 }
 
-// awaitIdle hurries the running job and returns when none runs. The next one may begin at once.
+// awaitIdle speeds up the running job's snapshot and waits until no job runs. Another job may begin right away.
 func (j *jobs) awaitIdle() {
 	j.changed.WaitFor(context.Background(), func() bool {
 		now := j.state()
@@ -162,8 +163,8 @@ func (j *jobs) awaitIdle() {
 	})
 }
 
-// overtakeQueue holds the queue back until done is called. Otherwise a load could cancel a snapshot, only to wait for
-// the next one.
+// overtakeQueue keeps the callers queued in RetryWhileBusy waiting until done is called. Otherwise a load could cancel
+// one snapshot, only to wait for the next.
 func (j *jobs) overtakeQueue() (done func()) {
 	add := func(n int) {
 		defer j.changed.Fire()
@@ -212,7 +213,7 @@ func (j *jobs) cancel(kind job) bool {
 	}
 	j.now.cancelled = true
 	j.cancelCtx()
-	if j.now.snap != nil { // otherwise attach aborts it
+	if j.now.snap != nil { // if nil, attach will abort the snapshot
 		j.now.snap.Abort()
 	}
 	return true
@@ -235,7 +236,7 @@ func (j *jobs) schedule(kind job) {
 	j.now.scheduled[kind] = true
 }
 
-// unschedule takes schedule back, and reports whether the job was scheduled.
+// unschedule cancels a scheduled job, and reports whether it was scheduled.
 func (j *jobs) unschedule(kind job) (was bool) {
 	defer j.changed.Fire()
 	j.mu.Lock()
@@ -244,8 +245,8 @@ func (j *jobs) unschedule(kind job) (was bool) {
 	return was
 }
 
-// hold runs f, which may wait for its turn, and makes wait wait for it. After stop it
-// returns errStopped instead.
+// hold runs f and counts it as pending work, so that the shutdown waits for f even before its job has begun. After stop
+// it returns errStopped without calling f.
 func (j *jobs) hold(f func() error) error {
 	j.mu.Lock()
 	if j.now.stopped {

@@ -23,7 +23,7 @@ type Libraries struct {
 }
 
 type library struct {
-	version uint64 // at which it came
+	version uint64 // Libraries.version when the library was added
 	code    []byte
 }
 
@@ -82,8 +82,8 @@ func libraryName(code []byte) string {
 	return ""
 }
 
-// replay does what a command of an append-only file does to libraries, and reports whether it
-// is such a command. It leaves a form that it does not know to the command's handler.
+// replay applies a FUNCTION LOAD, DELETE or FLUSH command from the AOF. For any other command or syntax it returns
+// false, and leaves the command to its normal handler.
 func (l *Libraries) replay(args [][]byte) bool {
 	if len(args) < 2 || !command.Is(args[0], "function") {
 		return false

@@ -18,8 +18,7 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// loader reads snapshots and the AOF into the keyspace. The figures of a load may be
-// read while it runs.
+// loader reads snapshots and the AOF into the keyspace. Its statistics may be read during a load.
 type loader struct {
 	*Options
 	libraries *Libraries
@@ -30,13 +29,12 @@ type loader struct {
 	replacing sync.Mutex
 
 	progress    progress
-	loadedKeys  atomic.Int64 // of the last RDB file
+	loadedKeys  atomic.Int64 // keys loaded from the last RDB file
 	expiredKeys atomic.Int64
 	shardRecord atomic.Value // see Manager.LoadedShardRecord
 }
 
-// loadAOF loads the append-only file; mend lets it cut off a command that is
-// not complete at its end.
+// loadAOF loads the append-only file. If mend is set, it may truncate an incomplete command at the end of the file.
 func (l *loader) loadAOF(manifest *aof.Manifest, cfg aof.Config, mend bool, t aof.Tolerance) (aof.LoadResult, error) {
 	defer l.Modules.IgnoreChanges()()
 	l.progress.begin(l.now(), 0)
@@ -82,8 +80,7 @@ func (l *loader) replay(args [][]byte) error {
 	return l.Replay.Apply(args)
 }
 
-// queue leaves a command to be replayed together with others, unless each is to be
-// delayed.
+// queue tries to add a command to the replay batch, and reports whether it did. key-load-delay disables batching.
 func (l *loader) queue(args [][]byte, offset int64) bool {
 	return l.Config.Int(config.KeyLoadDelay) == 0 && l.Replay.Queue(args, offset)
 }
@@ -101,7 +98,7 @@ func (l *loader) loadRDB() error {
 	}
 	defer f.Close()
 	if size, err := f.Size(); err == nil && size == 0 && !isDir(l.FS, path) {
-		// It was probably made with touch, to mount it into a container.
+		// The file was probably created with touch, to mount it into a container.
 		l.Logf(logs.Warning, "The RDB file %s is empty. Starting without data.", path)
 		return nil
 	}
@@ -115,9 +112,8 @@ func isDir(fsys vfs.FS, path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// loadFile loads the open snapshot f. With merge its keys may replace others. It returns the
-// position that the file claims. Expired keys stay if there are replicas or a primary that
-// may still have them.
+// loadFile loads the snapshot f and returns the replication position stored in it. With merge, its keys may overwrite
+// existing keys. Expired keys are kept if a replica or primary may still have them.
 func (l *loader) loadFile(f vfs.File, merge bool) (Position, error) {
 	path := l.rdbPath()
 	defer l.Modules.IgnoreChanges()()
@@ -130,7 +126,7 @@ func (l *loader) loadFile(f vfs.File, merge bool) (Position, error) {
 		return Position{}, &snapshot.LoadError{Path: path, Err: err}
 	}
 	l.Logf(logs.Notice, "DB loaded from disk: %.3f seconds", l.Clock.Mono().Sub(began).Seconds())
-	if stats.ModuleKeys > 0 { // they were left out
+	if stats.ModuleKeys > 0 { // keys were skipped, so the position no longer matches the data
 		return Position{}, nil
 	}
 	return position, nil
@@ -145,7 +141,7 @@ func fileSize(f vfs.File) int64 {
 	return size
 }
 
-// read loads an RDB of so many bytes into the keyspace. With a size of 0 it does not prepare the tables.
+// read loads an RDB into the keyspace. size is its length in bytes, used to presize the hash tables; 0 disables that.
 func (l *loader) read(src io.Reader, size int64, keepExpired, merge bool) (rdb.LoadStats, error) {
 	var imports []rdb.SlotImport
 	defer func() { l.history.imports.Loaded(imports) }()
@@ -162,7 +158,7 @@ func (l *loader) read(src io.Reader, size int64, keepExpired, merge bool) (rdb.L
 
 // target says where the content of an RDB goes.
 type target struct {
-	size        int64 // of the RDB in bytes, or an estimate
+	size        int64 // RDB size in bytes; may be an estimate
 	keepExpired bool
 	merge       bool
 	staging     *keyspace.Staging // nil for the visible databases
@@ -171,7 +167,7 @@ type target struct {
 	modules     ModuleLoad
 	openSlots   func(list string) // may be nil
 	group       *GroupState       // may be nil
-	watch       func() error      // unless nil, it is called from time to time and may end the load
+	watch       func() error      // optional; called periodically, and an error aborts the load
 }
 
 // readInto loads an RDB, on as many cores as there are.

@@ -15,12 +15,12 @@ import (
 // have closed its sockets and still be syncing.
 const lockTimeout = time.Second
 
-// aofLocks holds the lock of an AOF for as long as anything in this server may change its
-// files: the writer, a rewrite, or both. There can be two, because dir may change during a
-// rewrite. It is ready for use when zero, and safe for concurrent use.
+// aofLocks holds reference-counted file locks on AOF directories. A lock is held while the writer or a rewrite may
+// change the files. Two directories can be locked at once, because dir may change during a rewrite. The zero value is
+// ready for use, and safe for concurrent use.
 type aofLocks struct {
 	mu   sync.Mutex
-	held map[string]*aofLock // by directory
+	held map[string]*aofLock // keyed by directory
 }
 
 type aofLock struct {
@@ -31,8 +31,8 @@ type aofLock struct {
 // lockRetry is the pause between attempts to take a lock that another process holds.
 const lockRetry = 10 * time.Millisecond
 
-// acquire creates the directory of the AOF and locks it until release is called. It waits
-// for another server for up to patience. It logs its error.
+// acquire creates the AOF directory and locks it until release is called. If another server holds the lock, it retries
+// until the timeout. It logs any error.
 func (l *aofLocks) acquire(cfg aof.Config, patience time.Duration) (release func(), err error) {
 	if err := cfg.MakeDir(); err != nil {
 		return nil, err

@@ -15,23 +15,24 @@ type ModuleState interface {
 	// its own failures. The caller holds no worker lock.
 	SaveCache(cancelled func() bool)
 
-	// IgnoreChanges stops following the keys during a load, and resume catches up. Neither's caller holds a worker
-	// lock.
+	// IgnoreChanges stops tracking key changes during a load, and resume catches up. Call both without a worker lock.
 	IgnoreChanges() (resume func())
 	// BeginLoad returns an empty state, into which the records of one RDB file are read.
 	BeginLoad() ModuleLoad
-	// LeftOut counts the definitions that a file or a primary had, and that the module could not take.
+	// LeftOut returns the number of definitions from a file or a primary that the module had to skip.
 	LeftOut() int64
 }
 
-// ModuleLoad is the state of a module in one RDB file, on its way into the server.
+// ModuleLoad is module state that is being read from one RDB file and has not been installed yet.
 type ModuleLoad interface {
-	// Read reads an auxiliary record, which stands where db is selected. It fails only if the file is damaged.
+	// Read reads an auxiliary record. db is the database selected at that point in the file. Read fails only if the
+	// file is damaged.
 	Read(r *rdb.ModuleReader, when rdb.ModuleWhen, db int) error
-	// Stage prepares for keys that are not visible yet. Install or Discard follows. The caller holds no worker lock.
+	// Stage builds the module's state for staged keys, which are not visible yet. The caller holds no worker lock, and
+	// must call Install or Discard afterwards.
 	Stage(keys *keyspace.Staging)
-	// Install adds what has been read to the module's state, or replaces that. Either IgnoreChanges applies, or the
-	// load has been staged, or it is empty.
+	// Install merges the loaded state into the module's live state or, with replace, substitutes it. Unless the load is
+	// empty, IgnoreChanges must be in effect or Stage must have been called.
 	Install(g keyspace.Global, replace bool)
 	// Discard frees what Stage has built, unless it is installed.
 	Discard()

@@ -33,7 +33,7 @@ func (m *Manager) Open() (err error) {
 	return err
 }
 
-// openSnapshot is Open with appendonly no.
+// openSnapshot loads the data at startup when appendonly is no.
 func (m *Manager) openSnapshot() error {
 	found, err := m.prepare()
 	if err != nil {
@@ -57,7 +57,7 @@ func (m *Manager) openSnapshot() error {
 	return nil
 }
 
-// openAOF is Open with appendonly yes.
+// openAOF loads the data and starts the AOF writer at startup when appendonly is yes.
 func (m *Manager) openAOF() error {
 	if err := m.Rewriter.lockForWriter(lockTimeout); err != nil {
 		return err
@@ -73,7 +73,7 @@ func (m *Manager) openAOF() error {
 	if err != nil {
 		return err
 	}
-	m.AOF.Configure(m.aofSettings()) // a client may have changed them meanwhile
+	m.AOF.Configure(m.aofSettings()) // a client may have changed the settings during the load
 	m.AOF.Adopt(found.cfg, found.manifest)
 	if err := m.AOF.Start(loaded, m.Config.Bool(config.AOFUseRDBPreamble), m.Rewriter.writeFirstBase); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (m *Manager) loadForAOF(found *survey, policy olderAOF) (aof.LoadResult, er
 	return loaded, found.checkSnapshot(policy)
 }
 
-// prepare cleans up after the last process and looks at what is on disk then.
+// prepare cleans up after the previous process, and then inspects the RDB and AOF files on disk.
 func (m *Manager) prepare() (*survey, error) {
 	m.Saver.sweepTemp(tempForm)
 	m.Saver.sweepTemp(downloadForm)
@@ -116,8 +116,8 @@ func (m *Manager) prepare() (*survey, error) {
 	return newSurvey(&m.Options)
 }
 
-// finishStaged repairs a mounted snapshot that the last process was overwriting when it died. A
-// valid one stays, because an operator may have put it there since.
+// finishStaged restores a bind-mounted RDB file from its staged copy if the previous process died while overwriting it.
+// A valid RDB file is left alone, because an operator may have put it there since.
 func (m *Manager) finishStaged() error {
 	path := m.rdbPath()
 	if !vfs.Exists(m.FS, vfs.StagedName(path)) {
@@ -126,9 +126,9 @@ func (m *Manager) finishStaged() error {
 	f, err := vfs.OpenData(m.FS, path)
 	if err == nil {
 		_, err = rdbstat.Try(f, m.rdbRules())
-		_ = f.Close() // it was only read
+		_ = f.Close() // the file is read-only
 	}
-	// Without a checksum, a mixture of two files may look sound.
+	// Without a checksum, a half-overwritten file may look valid.
 	if err == nil && !m.Config.Bool(config.RDBChecksum) {
 		err = fmt.Errorf(
 			"an interrupted save may have damaged %s, and rdbchecksum is off: replace it with the staged copy %s, "+

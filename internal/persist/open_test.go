@@ -16,7 +16,7 @@ import (
 
 var withAOF = []string{"appendonly", "yes"}
 
-// opened is a rig that has started and found so many keys.
+// opened returns an open rig, and checks that it has loaded the given number of keys.
 func opened(t *testing.T, fsys vfs.FS, keys int, settings ...string) *rig {
 	t.Helper()
 	r := newRig(t, fsys, settings...)
@@ -26,7 +26,7 @@ func opened(t *testing.T, fsys vfs.FS, keys int, settings ...string) *rig {
 	return r
 }
 
-// leave has r save n keys and end.
+// leave stores n keys, saves them and closes r.
 func (r *rig) leave(n int) {
 	r.fill(n)
 	testkit.NoError(r.t, errors.Join(r.save(), r.Close()))
@@ -40,11 +40,12 @@ func onlyAOF(t *testing.T) *vfs.Mem {
 	return mem
 }
 
-// TestSnapshotBecomesBase also cuts the power before each operation of that start.
+// TestSnapshotBecomesBase creates the AOF from a snapshot at startup, and simulates a power cut before each disk
+// operation.
 func TestSnapshotBecomesBase(t *testing.T) {
 	mem := vfs.NewMem()
 	opened(t, mem, 0).leave(10)
-	testkit.NoError(t, vfs.WriteFileAtomic(mem, "/appendonly.aof", nil, 0o600)) // which counts as none
+	testkit.NoError(t, vfs.WriteFileAtomic(mem, "/appendonly.aof", nil, 0o600)) // an empty AOF is ignored
 	var crashed []*vfs.Mem
 	r := opened(t, vfs.NewFaulty(mem, func(op vfs.Op) (f vfs.Fault) {
 		if op.Mutates() {
@@ -53,7 +54,7 @@ func TestSnapshotBecomesBase(t *testing.T) {
 		return f
 	}), 10, withAOF...)
 	if r.AOF.Info().BaseSize == 0 {
-		t.Error("the base does not count")
+		t.Error("AOF BaseSize = 0, want more")
 	}
 	testkit.NoError(t, errors.Join(r.Close(), mem.Remove("/dump.rdb")))
 	for i, left := range append(crashed, mem) {
@@ -83,12 +84,12 @@ func (d dated) Stat(path string) (vfs.FileInfo, error) {
 }
 
 func TestSnapshotBesideAOF(t *testing.T) {
-	const created = 1_700_000_000 // of each snapshot, by the clock of a rig
+	const created = 1_700_000_000 // creation time of each snapshot, by the rig's clock
 	for _, c := range []struct {
 		name              string
-		keys              int // in the snapshot; the AOF has ten
+		keys              int // key count of the snapshot; the AOF has ten
 		otherValue, aofOn bool
-		snapshot, aof     int64 // when the files were written, from created on
+		snapshot, aof     int64 // modification times of the files, relative to created
 		compared, kept    bool
 		newer             bool
 	}{
@@ -114,10 +115,11 @@ func TestSnapshotBesideAOF(t *testing.T) {
 			err := r.Open()
 			kept, _ := vfs.Glob(disk, "/dump.rdb.kept-*")
 			if r.logged("is newer than the AOF") != c.newer {
-				t.Errorf("wrong warnings: %q", r.log)
+				t.Errorf("log = %q, want a warning about a newer snapshot: %t", r.log, c.newer)
 			}
 			if err != nil || r.len() != 10 || r.logged("Comparing") != c.compared || (len(kept) == 1) != c.kept {
-				t.Errorf("%v, %d keys, kept %v\n%s", err, r.len(), kept, strings.Join(r.log, "\n"))
+				t.Errorf("Open = %v, %d keys, copies %v; want nil, 10 keys, kept=%t, compared=%t\n%s",
+					err, r.len(), kept, c.kept, c.compared, strings.Join(r.log, "\n"))
 			}
 		})
 	}
@@ -139,7 +141,7 @@ func TestSnapshotIsKeptOnAFullDisk(t *testing.T) {
 		return f
 	}), 10, withAOF...)
 	if kept, _ := vfs.Glob(disk, "/dump.rdb.kept-*"); len(kept) != 1 {
-		t.Errorf("kept %v", kept)
+		t.Errorf("kept snapshots = %v, want exactly one", kept)
 	}
 }
 
@@ -151,17 +153,17 @@ func TestSameSnapshotIsKeptOnce(t *testing.T) {
 		testkit.NoError(t, opened(t, disk, 10, withAOF...).Close())
 	}
 	if kept, _ := vfs.Glob(disk, "/dump.rdb.kept-*"); len(kept) != 1 {
-		t.Errorf("kept %v", kept)
+		t.Errorf("kept snapshots = %v, want exactly one", kept)
 	}
 }
 
 func TestAOFUnderAnotherName(t *testing.T) {
 	mem, renamed := onlyAOF(t), []string{"appendonly", "yes", "appendfilename", "new.aof"}
 	if r := opened(t, mem, 0, renamed...); !r.logged("set appendfilename to appendonly.aof") {
-		t.Errorf("another appendfilename: %q", r.log)
+		t.Errorf("log = %q, want a warning about the old appendfilename", r.log)
 	}
 	if r := opened(t, mem, 0, "appendonly", "yes", "appenddirname", "new"); !r.logged("appendonlydir holds an AOF") {
-		t.Errorf("another appenddirname: %q", r.log)
+		t.Errorf("log = %q, want a warning about the old appenddirname", r.log)
 	}
 	opened(t, mem, 10, withAOF...)
 }
@@ -176,7 +178,7 @@ func TestIgnoredAOFSurvives(t *testing.T) {
 		}
 		r := opened(t, mem, 0)
 		if manifest && !r.logged("not loaded because appendonly is no") {
-			t.Errorf("no warning: %q", r.log)
+			t.Errorf("log = %q, want a warning that the AOF is not loaded", r.log)
 		}
 		testkit.NoError(t, r.Rewriter.setAppendOnly(true))
 		testkit.Eventually(t, "the rewrite", r.idle)
@@ -189,10 +191,10 @@ func TestAOFIsLocked(t *testing.T) {
 	mem := onlyAOF(t)
 	first, second := opened(t, mem, 10, withAOF...), opened(t, mem, 0)
 	if err := newRig(t, mem, withAOF...).Open(); !errors.Is(err, vfs.ErrLocked) {
-		t.Errorf("a second start: %v", err)
+		t.Errorf("Open of a locked AOF = %v, want ErrLocked", err)
 	}
 	if _, err := second.Rewriter.Start(); err != ErrNoRewrite || second.Rewriter.setAppendOnly(true) != errNotOn {
-		t.Error("a second server may write the files")
+		t.Error("a second server was allowed to rewrite or enable the locked AOF")
 	}
 	testkit.NoError(t, first.Rewriter.setAppendOnly(false))
 	_, err := second.Rewriter.Start()
@@ -210,13 +212,13 @@ func TestUnwritableDir(t *testing.T) {
 	})
 	for save, warns := range map[string]bool{"1 1": true, "": false} {
 		if r := opened(t, readOnly, 0, "save", save); r.logged("Can't write to dir") != warns {
-			t.Errorf("save %q: %q", save, r.log)
+			t.Errorf("save %q: log = %q, want a warning about dir: %t", save, r.log, warns)
 		}
 	}
 }
 
-// TestMountedSnapshot starts with an empty file that no rename can replace, and dies
-// before each operation of a save.
+// TestMountedSnapshot starts with an empty RDB file that rename cannot replace, and simulates a crash before each disk
+// operation of a save.
 func TestMountedSnapshot(t *testing.T) {
 	mem := vfs.NewMem()
 	testkit.NoError(t, vfs.WriteFileAtomic(mem, "/dump.rdb", nil, 0o600))
@@ -230,7 +232,7 @@ func TestMountedSnapshot(t *testing.T) {
 		}
 		return f
 	})
-	opened(t, disk, 0).leave(4000) // more than one write
+	opened(t, disk, 0).leave(4000) // enough keys to need several writes
 	r := opened(t, disk, 4000)
 	died = nil
 	r.leave(5000)
@@ -239,13 +241,13 @@ func TestMountedSnapshot(t *testing.T) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			r := newRig(t, left)
 			if err := r.Open(); err != nil || r.len() != 4000 && r.len() != 5000 {
-				t.Errorf("%d keys: %v", r.len(), err)
+				t.Errorf("Open = %v with %d keys, want nil with 4000 or 5000", err, r.len())
 			}
 			restored = restored || r.logged("Restoring it")
 		})
 	}
 	opened(t, mem, 5000)
 	if !restored {
-		t.Error("no death has torn the file")
+		t.Error("no simulated crash left a torn file to restore, want at least one")
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// Replayer runs the commands of an append-only file: those that Queue takes when Flush is
-// called, others at once. Select changes the database of those that follow. See aof.LoadOptions.
+// Replayer executes the commands of an append-only file. Apply runs a command at once, while commands accepted by Queue
+// run at the next Flush. Select sets the database for later commands. See aof.LoadOptions.
 type Replayer interface {
 	Queue(args [][]byte, offset int64) bool
 	Flush() []aof.Failure
@@ -40,16 +40,17 @@ type Options struct {
 	Modules ModuleState
 	// Replay runs the commands of the append-only file being loaded.
 	Replay Replayer
-	// Commands are those that Replay knows; nil: it takes any.
+	// Commands is the table of commands that Replay supports. If it is nil, every command is accepted.
 	Commands *command.Table
-	// Safe is called, on any goroutine, when more of the feed has become safe.
+	// Safe is called, on any goroutine, when the AOF satisfies the appendfsync policy up to the feed offset upTo, so
+	// that the replies held for those writes can be sent.
 	Safe func(upTo uint64)
 	// Durable is called, on any goroutine, when more of the feed is on disk.
 	Durable func()
-	// Fatal ends the server: what was promised can't be kept.
+	// Fatal terminates the server when the AOF cannot meet its durability guarantee.
 	Fatal func(cause error)
-	// Trouble is called, on any goroutine, when the append-only file can't be written.
-	// Replies to mere reads, held up to upTo, need not wait for it.
+	// Trouble is called, on any goroutine, when the append-only file can't be written. Replies to read-only commands
+	// that are held for feed offsets up to upTo can then be sent.
 	Trouble func(upTo uint64)
 	// Took receives the duration of AOF disk operations, on any goroutine.
 	Took func(event string, elapsed time.Duration)
@@ -57,7 +58,7 @@ type Options struct {
 	Alive func(pid int) bool
 	// FreeMemory returns how many more bytes the process can use. It is nil if that cannot be known.
 	FreeMemory func() int64
-	// CPUs is how many there are to load a file, besides the one that reads it.
+	// CPUs is the number of goroutines that load an RDB in parallel, in addition to the one that reads the file.
 	CPUs int
 }
 
@@ -120,7 +121,7 @@ func (o *Options) rdbRules() rdb.LoadOptions {
 	}
 }
 
-// logWarnings keeps a first pass from reporting that it has loaded anything.
+// logWarnings logs only warnings. Validation runs use it, so that they do not report having loaded anything.
 func (o *Options) logWarnings(level logs.Level, format string, args ...any) {
 	if level >= logs.Warning {
 		o.Logf(level, format, args...)

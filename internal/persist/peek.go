@@ -15,18 +15,18 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// head is what the beginning of an RDB file says. It is the rdb.Sink that reads it.
+// head holds the metadata at the beginning of an RDB file. It implements rdb.Sink to collect that metadata.
 type head struct {
 	rdb.Discard
 	hasData  bool      // a key or a function library follows, or the file can't be read
 	created  time.Time // rounded down to seconds; zero if the file does not say
 	aofID    string
-	usedMem  int64    // bytes
-	position Position // what the file leaves out is empty or -1
-	err      error    // why it can't be read
+	usedMem  int64    // bytes in use when the file was written
+	position Position // replication position; missing fields are empty or -1
+	err      error    // why the file can't be read
 }
 
-// errFoundData ends the reading of a head.
+// errFoundData stops parseHead at the first key or other data.
 var errFoundData = errors.New("found data")
 
 // readHead reads the RDB file at path up to its first key.
@@ -42,7 +42,7 @@ func readHead(fsys vfs.FS, path string) head {
 // parseHead reads an RDB up to its first key, and maybe a little further.
 func parseHead(src io.Reader, o rdb.LoadOptions) head {
 	h := head{position: Position{Offset: -1, DB: -1}}
-	o.Progress = func(int64) error { return errFoundData } // of modules, which no sink sees
+	o.Progress = func(int64) error { return errFoundData } // stops within module data, which no sink sees
 	_, err := rdb.Load(src, o, &h)
 	h.hasData = err != nil
 	if err != errFoundData {
@@ -89,7 +89,7 @@ func (*head) ModuleAux(r *rdb.ModuleReader, _ rdb.ModuleWhen) error {
 	return errFoundData
 }
 
-// emptyPartSize is more bytes than a file of the AOF has without data.
+// emptyPartSize is an upper bound in bytes on the size of an AOF file that holds no data.
 const emptyPartSize = 4096
 
 // holdsData reports whether f, a file of an AOF in dir, has effects or is an RDB with
@@ -119,11 +119,11 @@ func partsWithData(fsys vfs.FS, dir string) (names []string, err error) {
 	return names, err
 }
 
-// unknownAOF is the ID of an AOF that can't vouch for a snapshot.
+// unknownAOF is the AOF ID used when the AOF is failing or its manifest is unreadable. It never counts as a match
+// between a snapshot and an AOF.
 const unknownAOF = "unknown"
 
-// identify returns an ID that stays the same while the AOF only grows: the time of its
-// manifest.
+// identify returns an ID for the AOF that appends do not change: the modification time of its manifest.
 func identify(cfg aof.Config) string {
 	info, err := cfg.FS.Stat(cfg.ManifestPath())
 	if err != nil {
@@ -132,7 +132,7 @@ func identify(cfg aof.Config) string {
 	return strconv.FormatInt(info.ModTime().UnixNano(), 10)
 }
 
-// peekHead is parseHead for a stream. whole yields all of src, from its first byte.
+// peekHead parses the RDB header of a stream that cannot seek. whole yields all of src again, from its first byte.
 func peekHead(src io.Reader, rules rdb.LoadOptions) (h head, whole io.Reader) {
 	var seen bytes.Buffer
 	h = parseHead(io.TeeReader(src, &seen), rules)

@@ -1,6 +1,21 @@
-// Package persist keeps the data on disk. It loads them when the server starts, saves
-// snapshots on demand, at save points and at the end, and rewrites the append-only file
-// (AOF). Each part uses only those above it:
+// Package persist keeps the data on disk. It loads the data at startup, saves snapshots on demand, at save points and
+// at shutdown, and rewrites the append-only file (AOF). Each part uses only those above it:
+//
+//	Libraries  the sources of the function libraries, which are saved with the keys
+//	jobs       runs one save, rewrite or load at a time, as there can be only one snapshot
+//	history    the replication position of the data
+//	source     turns a snapshot of the keyspace into the content of a file
+//	loader     reads files into the keyspace
+//	diskState  checks at startup that no file with newer data is ignored
+//	aofLocks   keeps other servers away from the AOF
+//	Saver      snapshots: SAVE, BGSAVE, save points
+//	Rewriter   rewrites the AOF, and switches it on and off
+//	Export     a snapshot for replicas
+//	importer   loads the snapshot of a primary; Replication exposes exports and imports
+//	Group      the snapshots of a quorum group
+//	DryRun     loads an AOF for check-aof
+//	Restart    keeps the disk tier across a planned restart
+//	Manager    coordinates the other parts for startup, reload, cron and shutdown
 //
 //	Libraries  the sources of the function libraries, which are saved with the keys
 //	jobs       lets one save, rewrite or load run at a time, as there is only one cut
@@ -26,7 +41,7 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// Manager joins the parts. It is safe for concurrent use.
+// Manager owns a server's persistence: loading, snapshots and the AOF. It is safe for concurrent use.
 type Manager struct {
 	Options
 	AOF         *aof.Writer
@@ -67,8 +82,8 @@ func New(o Options) *Manager {
 	return m
 }
 
-// onSafe lets replies go. What is said to be safe must not lie beyond the end of
-// the feed, even while nothing is promised: later promises begin there.
+// onSafe releases the replies that were waiting for the AOF. It caps the safe offset at the end of the feed even while
+// replies need not wait, because future writes may have to wait again.
 func (m *Manager) onSafe() {
 	end := m.Feed.End()
 	m.Safe(min(m.AOF.Safe(), end))
@@ -87,7 +102,8 @@ func (m *Manager) Cron() {
 		m.Rewriter.startAutomatic()
 	}
 	if m.jobs.state().scheduled[rewriting] {
-		m.jobs.changed.Fire() // if failures have postponed the rewrite, an export need not give way to it any longer
+		// Wake queued exports. They need not yield to a rewrite that is backing off after failures.
+		m.jobs.changed.Fire()
 	}
 }
 
@@ -98,7 +114,7 @@ func (m *Manager) Quiet() bool {
 	return j.running == idle && !j.scheduled[backgroundSaving] && !j.scheduled[rewriting] && m.AOF.Quiet()
 }
 
-// Info returns the present figures.
+// Info returns the current persistence statistics.
 func (m *Manager) Info() Info {
 	i := m.Saver.info()
 	i.LoadedKeys, i.ExpiredAtLoad = m.loader.loadedKeys.Load(), m.loader.expiredKeys.Load()
@@ -106,7 +122,7 @@ func (m *Manager) Info() Info {
 	return i
 }
 
-// ResetCounts is CONFIG RESETSTAT.
+// ResetCounts resets the statistics for CONFIG RESETSTAT.
 func (m *Manager) ResetCounts() {
 	m.AOF.ResetCounts()
 	m.loader.progress.failedCommands.Store(0)
@@ -132,7 +148,7 @@ func (m *Manager) StopJobs() {
 	m.jobs.wait()
 }
 
-// AllowJobs takes back StopJobs: the server goes on.
+// AllowJobs undoes StopJobs when a shutdown is aborted.
 func (m *Manager) AllowJobs() { m.jobs.resume() }
 
 // Close ends all jobs and the append-only file.

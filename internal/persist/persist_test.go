@@ -32,8 +32,7 @@ type rig struct {
 	log []string
 }
 
-// newRig returns a rig whose files are in fsys. Settings are names and values in
-// turn.
+// newRig returns a rig whose files are in fsys. settings are name-value pairs.
 func newRig(t *testing.T, fsys vfs.FS, settings ...string) *rig {
 	t.Helper()
 	clk := clock.NewManual(1_700_000_000_000_000)
@@ -114,11 +113,10 @@ func (r *rig) save() error {
 
 func (r *rig) idle() bool { return r.jobs.state().running == idle }
 
-// stuck is a file system on which operations of a kind with a path that holds part
-// wait until they are let go on.
+// stuck is a file system that blocks operations of one kind on matching paths until the test releases them.
 type stuck struct {
 	vfs.FS
-	waits chan struct{} // has one when an operation waits
+	waits chan struct{} // signalled when an operation blocks
 	goOn  chan struct{}
 }
 
@@ -137,12 +135,12 @@ func newStuck(mem vfs.FS, kind vfs.OpKind, part string) *stuck {
 	return s
 }
 
-// TestOneJobAtATime has each job under way while all others are asked for. A foreground save is
-// refused or, by a rewrite, made to wait.
+// TestOneJobAtATime requests every kind of job while each kind is running. A foreground save waits for a rewrite, and
+// is refused during other jobs.
 func TestOneJobAtATime(t *testing.T) {
 	for _, c := range []struct {
 		name       string
-		part       string // of the path of the file whose write waits
+		part       string // writes block if their path contains this
 		start      func(r *rig) error
 		foreground error
 		background error
@@ -161,22 +159,23 @@ func TestOneJobAtATime(t *testing.T) {
 				<-disk.waits
 			}
 			if err := r.startSave(); err != c.background {
-				t.Errorf("a save in the background during a %s: %v", c.name, err)
+				t.Errorf("background save during a %s = %v, want %v", c.name, err, c.background)
 			}
 			if r.jobs.tryBeginLoad() {
-				t.Errorf("data may be loaded during a %s", c.name)
+				t.Errorf("tryBeginLoad during a %s = true, want false", c.name)
 			}
 			saved := make(chan error, 1)
 			go func() { saved <- r.Saver.SaveUnlocked() }()
 			if c.foreground != nil {
 				if err := <-saved; err != c.foreground {
-					t.Errorf("a save in the foreground during a %s: %v", c.name, err)
+					t.Errorf("foreground save during a %s = %v, want %v", c.name, err, c.foreground)
 				}
 				saved <- nil
 			}
 			scheduled, err := r.Rewriter.Start()
 			if c.name == "rewrite" && err != ErrRewriting || c.name != "rewrite" && !scheduled {
-				t.Errorf("a rewrite during a %s: %v, %v", c.name, scheduled, err)
+				t.Errorf("Start during a %s = %v, %v; want ErrRewriting during a rewrite, else true",
+					c.name, scheduled, err)
 			}
 			r.Saver.Schedule()
 			saves := r.Info().Saves
@@ -197,7 +196,7 @@ func TestOneJobAtATime(t *testing.T) {
 				return r.Quiet() && r.Info().Saves > saves && r.idle()
 			})
 			if r.Info().Dirty != 0 || !r.Info().LastOK {
-				t.Errorf("after all jobs: %+v", r.Info())
+				t.Errorf("Info after all jobs = %+v, want Dirty 0 and LastOK", r.Info())
 			}
 		})
 	}
@@ -229,7 +228,7 @@ func TestDamagedSnapshot(t *testing.T) {
 		err := bad.Open()
 		var load *snapshot.LoadError
 		if !errors.As(err, &load) || load.Path != "/dump.rdb" {
-			t.Errorf("%s: %v", c.name, err)
+			t.Errorf("%s: Open = %v, want a LoadError for /dump.rdb", c.name, err)
 			continue
 		}
 		if !strings.Contains(err.Error(), "at offset ") || !bad.logged("/dump.rdb") || !bad.logged("at offset ") {
@@ -239,11 +238,11 @@ func TestDamagedSnapshot(t *testing.T) {
 	again := newRig(t, mem)
 	testkit.NoError(t, again.Open())
 	if n := again.len(); n != 1000 {
-		t.Errorf("%d keys of a sound file", n)
+		t.Errorf("loaded %d keys from the undamaged file, want 1000", n)
 	}
 }
 
-// TestUnreadableSnapshot: an error of the disk is told with its reason.
+// TestUnreadableSnapshot checks that a disk error is reported with its cause and the file name.
 func TestUnreadableSnapshot(t *testing.T) {
 	for _, kind := range []vfs.OpKind{vfs.OpOpen, vfs.OpRead} {
 		mem := vfs.NewMem()
@@ -256,13 +255,12 @@ func TestUnreadableSnapshot(t *testing.T) {
 		}))
 		err := r.Open()
 		if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "/dump.rdb") || !r.logged("/dump.rdb") {
-			t.Errorf("%s fails: %v, log %q", kind, err, r.log)
+			t.Errorf("failing %s: Open = %v, log %q; want EIO, and the path in both", kind, err, r.log)
 		}
 	}
 }
 
-// TestReload: the data are forgotten and come back; with noSave they are those of
-// the file.
+// TestReload checks that a reload preserves the data, and that with noSave it restores the data of the existing file.
 func TestReload(t *testing.T) {
 	r := newRig(t, vfs.NewMem(), "appendonly", "yes")
 	testkit.NoError(t, r.Open())
@@ -274,19 +272,19 @@ func TestReload(t *testing.T) {
 	r.fill(10)
 	testkit.NoError(t, reload(false, false))
 	if n := r.len(); n != 10 {
-		t.Errorf("%d keys after a reload", n)
+		t.Errorf("%d keys after a reload, want 10", n)
 	}
 	r.fill(20)
 	testkit.NoError(t, reload(true, false))
 	if n := r.len(); n != 10 {
-		t.Errorf("%d keys of the file", n)
+		t.Errorf("%d keys after a reload without a save, want the file's 10", n)
 	}
 	testkit.NoError(t, r.FS.Remove("/dump.rdb"))
 	if err := reload(true, false); err == nil || !strings.Contains(err.Error(), "/dump.rdb") || r.len() != 10 {
-		t.Errorf("a reload without a file: %v, %d keys", err, r.len())
+		t.Errorf("reload without a file = %v, %d keys; want an error with the path, 10 keys", err, r.len())
 	}
 	if r.AOF.State() != aof.On || !r.idle() {
-		t.Error("the manager is not what it was")
+		t.Errorf("AOF state = %v, idle = %t; want On and idle", r.AOF.State(), r.idle())
 	}
 }
 
@@ -309,7 +307,7 @@ func TestStopJobs(t *testing.T) {
 	close(disk.goOn)
 	<-stopped
 	if i := r.Info(); i.Saving || i.RewriteWaits || i.Dirty != 100 || !i.LastOK {
-		t.Errorf("after all: %+v", i)
+		t.Errorf("Info after StopJobs = %+v, want no jobs, Dirty 100 and LastOK", i)
 	}
 	if _, err := mem.Stat("/dump.rdb"); err == nil {
 		t.Error("a save that was cancelled has left a file")
@@ -343,7 +341,7 @@ func TestStopJobsBesideCron(t *testing.T) {
 		r.StopJobs()
 		for range 10 {
 			if !r.idle() {
-				t.Fatal("a job runs though all are stopped")
+				t.Fatal("a job is running after StopJobs")
 			}
 		}
 		r.AllowJobs()
@@ -357,10 +355,10 @@ func TestStopJobsBesideCron(t *testing.T) {
 	})
 }
 
-// TestSweepTemp: the files of processes that have been killed go, others stay.
+// TestSweepTemp checks that only the temporary files of dead processes are deleted.
 func TestSweepTemp(t *testing.T) {
 	fsys := vfs.NewMem()
-	names := map[string]bool{ // and whether they stay
+	names := map[string]bool{ // true if the file must be kept
 		"temp-7.rdb": false, "temp-8.rdb": false, "temp-9.rdb": true,
 		"temp-x.rdb": true, "temp-08.rdb": true, "temp-8.rdb.old": true, "dump.rdb.8": true,
 	}
@@ -372,13 +370,13 @@ func TestSweepTemp(t *testing.T) {
 	r.Saver.sweepTemp(tempForm)
 	for name, stays := range names {
 		if _, err := fsys.Stat("/" + name); (err == nil) != stays {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("Stat(%s) = %v, want the file to exist: %t", name, err, stays)
 		}
 	}
 }
 
-// TestFailuresAreTold wants the lines that tools look for, and that a failed save
-// in the foreground, of which its client is told, refuses no writes.
+// TestFailuresAreTold checks that a failed save logs the lines that tools look for. A failed foreground save reports to
+// its client, and must not cause writes to be refused.
 func TestFailuresAreTold(t *testing.T) {
 	for op, want := range map[vfs.OpKind]string{
 		vfs.OpOpen: "Failed opening the temp RDB file temp-7.rdb (in server root dir /) for saving: " +
@@ -399,16 +397,17 @@ func TestFailuresAreTold(t *testing.T) {
 		r.workerLock.Unlock()
 		r.mu.Lock()
 		if err == nil || !strings.Contains(strings.Join(r.log, "\n"), want) {
-			t.Errorf("%v: %v\n%s", op, err, strings.Join(r.log, "\n"))
+			t.Errorf("failing %v: save = %v, want an error and %q in the log:\n%s",
+				op, err, want, strings.Join(r.log, "\n"))
 		}
 		r.mu.Unlock()
 		if r.Saver.Broken() {
-			t.Errorf("%v: writes are refused", op)
+			t.Errorf("failing %v: Broken = true after a foreground save, want false", op)
 		}
 	}
 }
 
-// TestIncrementalSync: a file is synced as it grows, if that is wanted.
+// TestIncrementalSync checks that rdb-save-incremental-fsync syncs the file as it grows.
 func TestIncrementalSync(t *testing.T) {
 	for setting, want := range map[string]bool{"yes": true, "no": false} {
 		var syncs atomic.Int32
@@ -426,14 +425,14 @@ func TestIncrementalSync(t *testing.T) {
 		r.tx.Unlock()
 		testkit.NoError(t, r.Saver.Save(r.tx))
 		r.workerLock.Unlock()
-		// How many there are depends on which values are written together.
+		// The exact number of syncs depends on which values are written together.
 		if n := syncs.Load(); want != (n > 1) || n == 0 {
-			t.Errorf("%s: %d syncs", setting, n)
+			t.Errorf("setting %s: %d syncs, want several for yes and one for no", setting, n)
 		}
 	}
 }
 
-// noReplay takes every command for granted.
+// noReplay is a Replayer that accepts and ignores every command.
 type noReplay struct{}
 
 func (noReplay) Queue([][]byte, int64) bool { return true }

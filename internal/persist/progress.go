@@ -7,16 +7,16 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// progress is how far loading is. Safe for concurrent use.
+// progress tracks the progress of a load. It is safe for concurrent use.
 type progress struct {
 	began   atomic.Int64 // Unix seconds
 	total   atomic.Int64 // bytes of all files
 	before  atomic.Int64 // bytes of the files before the present one
 	loaded  atomic.Int64 // bytes
 	usedMem atomic.Int64 // bytes in use when the file was written
-	skipped atomic.Int64 // keys that have not been waited for
+	skipped atomic.Int64 // calls of waitABit with a negative delay
 
-	failedCommands atomic.Int64 // of all AOFs, since ResetCounts
+	failedCommands atomic.Int64 // AOF commands that failed on replay, since ResetCounts
 }
 
 // begin starts counting anew; total is in bytes, now in Unix seconds.
@@ -34,8 +34,8 @@ func (p *progress) at(offset int64) error {
 	return nil
 }
 
-// waitABit waits for so many microseconds, or, if n is negative, one microsecond
-// at every -n-th call.
+// waitABit implements key-load-delay. It sleeps for n microseconds or, if n is negative, for one microsecond once every
+// -n calls.
 func (p *progress) waitABit(n int64) {
 	switch {
 	case n == 0:
@@ -58,8 +58,7 @@ type LoadInfo struct {
 	UsedMem int64 // bytes in use when the file was written
 }
 
-// Expected is how many bytes are to be read; if that is not known, how many were
-// in use when the file was written.
+// Expected returns the total bytes to load. If that is unknown, it returns the memory usage recorded in the file.
 func (i LoadInfo) Expected() int64 {
 	if i.Total == 0 {
 		return i.UsedMem
@@ -67,8 +66,7 @@ func (i LoadInfo) Expected() int64 {
 	return i.Total
 }
 
-// Remaining is how many seconds loading will take still, going by what was done
-// up to now, in Unix seconds.
+// Remaining estimates the seconds until loading ends, from the rate so far. now is in Unix seconds.
 func (i LoadInfo) Remaining(now int64) int64 {
 	if now <= i.Began {
 		return 1
@@ -76,7 +74,7 @@ func (i LoadInfo) Remaining(now int64) int64 {
 	return (now - i.Began) * max(i.Expected()-i.Loaded, 0) / (i.Loaded + 1)
 }
 
-// info returns the present figures.
+// info returns the current progress.
 func (p *progress) info() LoadInfo {
 	return LoadInfo{Began: p.began.Load(), Total: p.total.Load(), Loaded: p.loaded.Load(), UsedMem: p.usedMem.Load()}
 }

@@ -18,7 +18,7 @@ import (
 // A reload reads its files twice. The first pass decodes everything and keeps nothing, so
 // a file that can't be loaded costs no data, and no memory for a second data set.
 
-// errDiverges refuses a reload that would change the data without the feed knowing.
+// errDiverges refuses a reload that would change the data without replicating the change.
 var errDiverges = errors.New("the file's data may differ from the data on this server's replicas or primary")
 
 // Reload saves a snapshot, empties the keyspace and loads the snapshot again (DEBUG
@@ -43,7 +43,7 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 		readHead(m.FS, m.rdbPath()).position != now {
 		return errDiverges
 	}
-	if noSave { // a file that was written a moment ago needs no trial
+	if noSave { // a file that we have just saved needs no validation
 		t.Locks.WithoutWorkerLock(func() { _, err = m.tryRDB(f) })
 		if err == nil {
 			_, err = f.Seek(0, io.SeekStart)
@@ -83,14 +83,14 @@ func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
 		return err
 	}
 	m.dropData(t)
-	// The writer knows how long the file is: nothing may be cut off. The data are gone, so
-	// an unknown option, which the first pass can't see, must not end this one.
+	// Never truncate the AOF here: the open writer relies on its length. Skip commands with unknown options. The dry
+	// run cannot detect them, and failing after dropData would leave the keyspace half loaded.
 	t.Locks.WithoutWorkerLock(func() {
 		_,
 			err = m.loader.loadAOF(manifest, cfg, false, aof.Tolerance{SkipUnknown: true})
 	})
 	if err == nil {
-		// Numbers that no file has any more are given again, as after a restart.
+		// Sequence numbers that no file uses any more are reused, as after a restart.
 		m.AOF.Adopt(cfg, manifest)
 	}
 	return err
@@ -103,7 +103,7 @@ func (m *Manager) dropData(t *keyspace.Txn) {
 	m.Libraries.FlushLibraries()
 }
 
-// tryRDB is the first pass over an RDB file. It returns its size in bytes.
+// tryRDB validates an RDB file without changing the keyspace. It returns the size of the RDB in bytes.
 func (m *Manager) tryRDB(f vfs.File) (int64, error) {
 	o := m.rdbRules()
 	o.Log = m.logWarnings
@@ -111,7 +111,7 @@ func (m *Manager) tryRDB(f vfs.File) (int64, error) {
 	return stats.Bytes, err
 }
 
-// tryAOF is the first pass over the AOF.
+// tryAOF validates the AOF without executing its commands.
 func (m *Manager) tryAOF(manifest *aof.Manifest, cfg aof.Config) error {
 	cfg.Logf = m.logWarnings
 	loaded, err := aof.Load(manifest, &aof.LoadOptions{

@@ -17,17 +17,16 @@ type Replication struct {
 	importer *importer
 }
 
-// SetHistory says that the feed belongs to the history id from its present end on, and that
-// replication offset = feed offset + shift. An empty id means that there is no history which
-// anybody could continue. Call it with all partitions locked, once after Open and whenever
-// either changes. It does not wait for the disk.
+// SetHistory sets the replication ID for everything appended to the feed from now on, with replication offset = feed
+// offset + shift. An empty id means that no partial resync is possible. Call it with all partitions locked, once after
+// Open and whenever id or shift changes. It does not wait for the disk.
 func (r *Replication) SetHistory(id string, shift int64) {
 	r.history.set(id, shift)
 	r.saver.writer.SetPosition(r.history.at(r.saver.Feed.SnapshotPos(nil)))
 }
 
-// ForgetPosition keeps the position out of snapshots until the next SetHistory. Unlike that,
-// it needs no partitions.
+// ForgetPosition keeps the replication position out of snapshots until the next SetHistory. The caller need not lock
+// any partitions.
 func (r *Replication) ForgetPosition() { r.history.set("", 0) }
 
 // Restored returns the position of the data that Open has loaded, or false if there is any
@@ -39,9 +38,9 @@ func (r *Replication) Restored() (Position, bool) { return r.history.atStart() }
 // its root is emptied, as far as its snapshot tells.
 func (r *Replication) DropsEmptyJSON() bool { return r.history.dropsEmptyJSON.Load() }
 
-// Export makes the cut for a replica's snapshot at the end of the feed. t has locked all
-// partitions. The caller must call Stream or Save once, even after Cancel; until then the export
-// counts as a background save. Any error but a VersionError means: busy, try again later.
+// Export starts a snapshot for replicas at the current end of the feed. t has locked all partitions. The caller must
+// call Stream or Save once, even after Cancel; until then the export counts as a background save. Any error but a
+// VersionError means: busy, try again later.
 func (r *Replication) Export(t *keyspace.Txn, o ExportOptions) (*Export, error) {
 	invariant.Assert(!o.ToDisk || !o.NoKeys && !o.NoFunctions, "a filtered snapshot must not replace dbfilename")
 	return newExport(r.saver, t, o)
@@ -62,10 +61,11 @@ func (r *Replication) AsyncLoading() bool { return r.importer.async.Load() }
 // files may then hold the last copy, so only an explicit command overwrites them.
 func (r *Replication) Emptied() bool { return r.importer.emptied.Load() }
 
-// AcceptEmptiness ends that state. A promoted server has to save what it has.
+// AcceptEmptiness clears the Emptied flag, so that automatic saves resume. A promoted server must save whatever data it
+// has.
 func (r *Replication) AcceptEmptiness() { r.importer.emptied.Store(false) }
 
-// ExportSlots is Export for the keys of some hash slots. The caller must call StreamSlots once.
+// ExportSlots starts a snapshot of the keys in the given hash slots. The caller must call StreamSlots once.
 func (r *Replication) ExportSlots(t *keyspace.Txn, slots *hashslot.SlotSet) (*Export, error) {
 	s := r.saver
 	if _, err := s.beginStream(t, false); err != nil {

@@ -61,7 +61,7 @@ func (r *rig) follow(p Position) {
 
 func (r *rig) position() Position { return r.history.at(r.Feed.SnapshotPos(nil)) }
 
-// put stores a string without an effect.
+// put stores a string without appending to the feed.
 func (r *rig) put(db int, key, text string, expiry clock.UnixMilli) {
 	r.do(func() {
 		r.tx.Select(db)
@@ -110,7 +110,7 @@ var (
 	primaryPosition = Position{ID: idB, Offset: 5000, DB: 1}
 )
 
-// newPrimary has 100 small keys, an expired one, one of so many bytes, and a library.
+// newPrimary returns a rig with 100 small keys, an expired key, a library, and a value whose size in bytes is large.
 func newPrimary(t *testing.T, fsys vfs.FS, large int, settings ...string) *rig {
 	r := node(t, fsys, append(settings, "rdbcompression", "no")...)
 	r.fill(100)
@@ -212,7 +212,7 @@ func TestExportVersionChoice(t *testing.T) {
 	} {
 		got, err := c.o.version(c.data)
 		if got != c.want || errors.As(err, new(VersionError)) != (c.want == 0) {
-			t.Errorf("%+v: got %d, %v", c, got, err)
+			t.Errorf("%+v: version = %d, %v; want %d (0 means a VersionError)", c, got, err, c.want)
 		}
 	}
 }
@@ -256,7 +256,8 @@ func TestCancelledExportIsIncomplete(t *testing.T) {
 		}))
 		_, loadErr := rdb.Load(&b, rdb.LoadOptions{}, rdb.Discard{})
 		if err == nil || loadErr == nil || !x.Cancelled() {
-			t.Errorf("%s: Stream returned %v, and loading %v", name, err, loadErr)
+			t.Errorf("%s: Stream = %v, Load = %v, Cancelled = %t; want two errors and true",
+				name, err, loadErr, x.Cancelled())
 		}
 		next, err := r.export(newest)
 		testkit.NoError(t, err)

@@ -25,31 +25,33 @@ import (
 //	sigrun.restart.data   the records of the cold values (snapshot/cold.go), followed by an RDB of everything else
 //	sigrun.restart        which snapshot, AOF and tier file hold the same data; it is written last
 //
-// They are only a shortcut. The next start deletes sigrun.restart before it does anything else, and uses the data only
-// if the files that it would load are still exactly those. After any doubt or damage it loads those files as usual.
+// The restart files are only an optimization. The next startup first deletes sigrun.restart, and uses the data only if
+// the snapshot or AOF that it would load is unchanged. After any mismatch or damage it loads the snapshot or AOF as
+// usual.
 
 const (
 	restartName     = "sigrun.restart"
 	restartDataName = restartName + ".data"
 )
 
-// restartFormat has to change with the layout of these files, of the tier's entries, of a record and its stub, of any
-// flat form, and with the numbers of the kinds. TestRestartFormat notices most of that.
+// restartFormat is the version of the restart files. Increment it after changing the layout of these files, of tier
+// entries, of records and their stubs or of any flat form, or after renumbering the value kinds. TestRestartFormat
+// detects most such changes.
 const restartFormat = 1
 
 // restartNote is the content of sigrun.restart. The strings are results of fingerprint.
 type restartNote struct {
 	Format        int
 	Tier, Data    string
-	Snapshot, AOF string // empty if that file does not have the data
+	Snapshot, AOF string // each is empty if its file was not up to date
 	Segments      []byte // see keyspace.Tier.Keep
 }
 
-// Restart is the files for the next start, while they are being written.
+// Restart writes the files that let the next startup reuse the disk tier.
 type Restart struct {
 	m    *Manager
 	note restartNote
-	// Whether the snapshot and the AOF have the same data.
+	// snapshot and aof say whether the RDB file and the AOF, respectively, are up to date.
 	snapshot, aof bool
 }
 
@@ -60,7 +62,7 @@ func (o *Options) tierPath(name string) string {
 // BeginRestart writes the data for the next start. saved says that the snapshot is up to date. The data and the tier
 // must not change from now on. The caller holds no worker lock, and calls Finish after Close.
 //
-// The result is nil if that would not pay, or has failed. The next start then loads as usual.
+// The result is nil if there is nothing to gain or writing failed. The next startup then loads as usual.
 func (m *Manager) BeginRestart(saved bool) *Restart {
 	r := &Restart{m: m, snapshot: saved, aof: m.AOF.State() == aof.On && m.AOF.Err() == nil}
 	onDisk := m.Config.String(config.TierDir) != "" // a test may have its tier in memory
@@ -100,7 +102,8 @@ func (r *Restart) writeData(w io.Writer) (err error) {
 	return err
 }
 
-// Finish makes the files valid, unless closing the AOF has failed. r may be nil.
+// Finish writes sigrun.restart, which makes the restart data valid. If closeErr says that closing the AOF failed, the
+// data cannot stand in for the AOF. r may be nil.
 func (r *Restart) Finish(closeErr error) {
 	if r == nil {
 		return
@@ -128,7 +131,7 @@ func (r *Restart) abandon(err error) {
 	r.m.Logf(logs.Warning, "Can't save the keys of the tier: %s. No data is lost, but the next start loads all of it.",
 		vfs.Reason(err))
 	r.m.Keyspace.Tier.Discard()
-	_ = r.m.FS.Remove(r.m.tierPath(restartDataName)) // it may not exist
+	_ = r.m.FS.Remove(r.m.tierPath(restartDataName)) // the file may not exist
 }
 
 func aofPaths(cfg aof.Config, manifest *aof.Manifest) []string {
@@ -164,13 +167,14 @@ func (o *Options) fingerprint(paths ...string) string {
 	return text.String()
 }
 
-// resume loads the data that the last shutdown has left beside the tier, if it is that of the files which the server
-// would load otherwise. These are the AOF, or the snapshot if manifest is nil. If ok is false, the keyspace is empty.
+// resume loads the restart data that the last shutdown left next to the tier's file, provided that it matches the AOF,
+// or the snapshot if manifest is nil. If ok is false, the keyspace is empty.
 func (m *Manager) resume(manifest *aof.Manifest) (position Position, ok bool) {
-	if m.Config.String(config.TierDir) == "" || m.Config.InGroup() { // a member's offloader is running already
+	// In a quorum group, the offloader is already running at this point.
+	if m.Config.String(config.TierDir) == "" || m.Config.InGroup() {
 		return position, false
 	}
-	defer func() { _ = m.FS.Remove(m.tierPath(restartDataName)) }() // it may not exist
+	defer func() { _ = m.FS.Remove(m.tierPath(restartDataName)) }() // the file may not exist
 	began := m.Clock.Mono()
 	note, err := m.takeRestartNote()
 	if errors.Is(err, vfs.ErrNotExist) {
@@ -191,7 +195,8 @@ func (m *Manager) resume(manifest *aof.Manifest) (position Position, ok bool) {
 	return position, true
 }
 
-// takeRestartNote reads the note and deletes it for good. The tier is about to change, so it must not be used twice.
+// takeRestartNote reads sigrun.restart and durably deletes it. The tier is about to change, so the file must not be
+// used twice.
 func (m *Manager) takeRestartNote() (note restartNote, err error) {
 	text, err := vfs.ReadFile(m.FS, m.tierPath(restartName))
 	if err != nil {
@@ -244,7 +249,8 @@ func (m *Manager) loadRestartData(note restartNote) (Position, error) {
 	return position, nil
 }
 
-// resumeAOF is resume with the result that loading the AOF would have.
+// resumeAOF tries to load the restart data instead of the AOF, and returns the result that loading the AOF would have
+// had.
 func (m *Manager) resumeAOF(found *survey) (loaded aof.LoadResult, ok bool) {
 	loaded.Position, loaded.Found = m.resume(found.manifest)
 	if !loaded.Found {

@@ -21,13 +21,13 @@ type Rewriter struct {
 	writer *aof.Writer
 
 	locks      aofLocks
-	writerLock atomic.Pointer[func()] // releases the writer's share of the lock; nil while it is off
-	unloaded   []string               // files of an AOF that the start has passed over; see aof.Manifest
+	writerLock atomic.Pointer[func()] // releases the writer's hold on the AOF lock; nil while the AOF is off
+	unloaded   []string               // AOF files that were not loaded at startup; see aof.Manifest
 }
 
-// Start starts a rewrite on request, so earlier failures do not delay it. If another job
-// runs it schedules the rewrite instead. It opens the new files before it returns, which
-// may take long: no loop may wait for it. The errors are ErrRewriting and ErrNoRewrite.
+// Start starts a requested rewrite, ignoring the backoff after earlier failures. If another job is running, it
+// schedules the rewrite instead. It opens the new files before it returns, which can be slow, so it must not block an
+// event loop. The errors are ErrRewriting and ErrNoRewrite.
 func (r *Rewriter) Start() (scheduled bool, err error) {
 	switch err := r.jobs.begin(rewriting, false); {
 	case err == nil:
@@ -41,7 +41,7 @@ func (r *Rewriter) Start() (scheduled bool, err error) {
 
 // Schedule starts a rewrite at the next possible moment.
 func (r *Rewriter) Schedule() {
-	r.writer.ForgetFailures() // asked for by hand, it need not wait
+	r.writer.ForgetFailures() // an explicit request skips the backoff
 	r.jobs.schedule(rewriting)
 	r.Logf(logs.Notice, "Background append only file rewriting scheduled.")
 }
@@ -50,7 +50,7 @@ func (r *Rewriter) Schedule() {
 // for the files.
 func (r *Rewriter) startAutomatic() {
 	if r.jobs.begin(rewriting, false) == nil {
-		go func() { _ = r.open() }() // it logs its error
+		go func() { _ = r.open() }() // open logs any error
 	}
 }
 
@@ -120,14 +120,14 @@ func (r *Rewriter) writeFirstBase(w io.Writer) error {
 	return r.source.write(img, w)
 }
 
-// First reports whether the rewrite runs that completes an AOF which has just been
-// switched on. Until it ends, nothing on disk holds the data.
+// First reports whether the initial rewrite after enabling the AOF is running. Until it ends, the AOF does not hold the
+// data.
 func (r *Rewriter) First() bool {
 	return r.jobs.state().running == rewriting && r.writer.State() == aof.Waiting
 }
 
-// due reports whether the append-only file has grown enough, or needs a
-// rewrite to be complete. Failures before make it pause.
+// due reports whether an automatic rewrite should start, because the AOF has grown enough or is incomplete. It returns
+// false during the backoff after failed rewrites.
 func (r *Rewriter) due() bool {
 	state := r.writer.State()
 	if state == aof.Waiting || state == aof.On && r.writer.NeedsRewrite() {
@@ -147,8 +147,8 @@ func (r *Rewriter) due() bool {
 	return true
 }
 
-// findFiles looks for the files of the append-only file where dir is now, while it is
-// off. Of an error the reason has been logged.
+// findFiles reads the manifest from the currently configured directory and gives it to the writer. It does nothing
+// unless the AOF is off. Any error has been logged.
 func (r *Rewriter) findFiles() error {
 	if r.writer.State() != aof.Off {
 		return nil
@@ -162,7 +162,7 @@ func (r *Rewriter) findFiles() error {
 	return err
 }
 
-// errStays is why dir can't be changed.
+// errStays rejects a change of dir while the AOF is on.
 var errStays = errors.New("the append-only file can't move while it is enabled: set appendonly to no first")
 
 // CheckDir refuses a changed dir while the append-only file is on: its files stay where
@@ -174,7 +174,7 @@ func (r *Rewriter) CheckDir() error {
 	return nil
 }
 
-// Configure takes over changed settings.
+// Configure applies changed settings.
 func (r *Rewriter) Configure() error {
 	r.writer.Configure(r.aofSettings())
 	return r.setAppendOnly(r.Config.Bool(config.AppendOnly))
@@ -183,9 +183,8 @@ func (r *Rewriter) Configure() error {
 // errNotOn is why CONFIG SET cannot switch the append-only file on.
 var errNotOn = errors.New("Unable to turn on AOF. Check server logs.")
 
-// setAppendOnly switches the append-only file on or off while the server runs. On
-// it is complete only after a rewrite, which is started, or scheduled if another
-// job runs. Of an error the reason has been logged.
+// setAppendOnly switches the AOF on or off at run time. Switching on starts the rewrite that makes the AOF complete, or
+// schedules it if another job is running. The cause of any error has been logged.
 func (r *Rewriter) setAppendOnly(on bool) error {
 	switch {
 	case on == (r.writer.State() != aof.Off):
@@ -212,8 +211,8 @@ func (r *Rewriter) setAppendOnly(on bool) error {
 	return nil
 }
 
-// beginFirst makes the rewrite that completes the AOF the running job, or schedules it
-// and returns false. A rewrite under way is of no use any more.
+// beginFirst makes the initial rewrite of a newly enabled AOF the running job, or schedules it and returns false. It
+// cancels any rewrite that began before the AOF was enabled.
 func (r *Rewriter) beginFirst() bool {
 	switch {
 	case r.jobs.begin(rewriting, false) == nil:
@@ -251,7 +250,7 @@ func (r *Rewriter) lockForWriter(patience time.Duration) error {
 	return err
 }
 
-// unlockForWriter takes back lockForWriter, if that has succeeded.
+// unlockForWriter releases the lock taken by lockForWriter, if it is held.
 func (r *Rewriter) unlockForWriter() {
 	if release := r.writerLock.Swap(nil); release != nil {
 		(*release)()

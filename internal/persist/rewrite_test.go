@@ -13,8 +13,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// badDisk is a file system on which operations of a kind fail whose path holds
-// part, while it is bad.
+// badDisk returns a file system that, while bad is set, fails operations of the given kind on paths that contain part.
 func badDisk(bad *atomic.Bool, kind vfs.OpKind, part string) vfs.FS {
 	return vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) (f vfs.Fault) {
 		if bad.Load() && op.Kind == kind && strings.Contains(op.Path, part) {
@@ -35,10 +34,10 @@ func TestEnableFails(t *testing.T) {
 		var err error
 		r.do(func() { err = r.Rewriter.setAppendOnly(true) })
 		if err != errNotOn || r.AOF.State() != aof.Off || !r.idle() {
-			t.Errorf("%s: %v, state %v", part, err, r.AOF.State())
+			t.Errorf("%s: setAppendOnly = %v, state %v; want errNotOn, Off and no job", part, err, r.AOF.State())
 		}
 		if _, err := r.Rewriter.Start(); (err == ErrNoRewrite) != (part == "rewriteaof") {
-			t.Errorf("%s: BGREWRITEAOF: %v", part, err)
+			t.Errorf("%s: BGREWRITEAOF = %v, want ErrNoRewrite: %t", part, err, part == "rewriteaof")
 		}
 		testkit.Eventually(r.t, "the end of the rewrite", r.idle)
 		bad.Store(false)
@@ -47,9 +46,8 @@ func TestEnableFails(t *testing.T) {
 	}
 }
 
-// TestFirstRewriteIsRepeated: while the first rewrite fails the append-only file
-// stays switched on, and rewrites are repeated, with short pauses after three: nothing
-// can be written until one succeeds.
+// TestFirstRewriteIsRepeated checks that the AOF stays enabled and its initial rewrite is retried while that fails. The
+// backoff after three failures is short, because the AOF is unusable until a rewrite succeeds.
 func TestFirstRewriteIsRepeated(t *testing.T) {
 	var bad atomic.Bool
 	bad.Store(true)
@@ -65,15 +63,15 @@ func TestFirstRewriteIsRepeated(t *testing.T) {
 	}
 	rounds(func() bool { return r.logged("will retry in 5 seconds") })
 	if i := r.AOF.Info(); i.RewriteFails != 3 || i.Rewrites != 3 || i.LastRewriteOK || r.AOF.State() != aof.Waiting {
-		t.Fatalf("after the limit: %+v, state %v", i, r.AOF.State())
+		t.Fatalf("Info = %+v, state %v; want 3 rewrites, all failed, and Waiting", i, r.AOF.State())
 	}
 	r.Clock.(*clock.Manual).Advance(6 * time.Second)
 	rounds(func() bool { return r.AOF.Info().RewriteFails == 4 })
 	bad.Store(false)
-	r.Rewriter.Schedule() // by hand it need not wait
+	r.Rewriter.Schedule() // an explicit request skips the backoff
 	rounds(func() bool { return r.AOF.State() == aof.On })
 	if i := r.AOF.Info(); i.RewriteFails != 0 || !i.LastRewriteOK {
-		t.Errorf("at the end: %+v", i)
+		t.Errorf("final Info = %+v, want RewriteFails 0 and LastRewriteOK", i)
 	}
 }
 
@@ -101,19 +99,19 @@ func TestEnableDuringJobs(t *testing.T) {
 				t.Errorf("no rewrite is scheduled: %+v", r.Info())
 			}
 			if _, err := r.Rewriter.Start(); err != nil {
-				t.Errorf("a rewrite besides: %v", err)
+				t.Errorf("Rewriter.Start while a rewrite is scheduled = %v, want nil", err)
 			}
 			close(disk.goOn)
 			testkit.Eventually(r.t, "the switch", func() bool { r.Cron(); return r.AOF.State() == aof.On && r.idle() })
 			r.do(func() { testkit.NoError(t, r.Rewriter.setAppendOnly(false)) })
 			if r.AOF.State() != aof.Off {
-				t.Errorf("state %v", r.AOF.State())
+				t.Errorf("AOF state = %v, want Off", r.AOF.State())
 			}
 		})
 	}
 }
 
-// TestDisableDuringRewrite: a rewrite under way, or scheduled, is given up.
+// TestDisableDuringRewrite checks that disabling the AOF cancels a running or scheduled rewrite.
 func TestDisableDuringRewrite(t *testing.T) {
 	mem := vfs.NewMem()
 	first := newRig(t, mem, "appendonly", "yes")
@@ -131,12 +129,12 @@ func TestDisableDuringRewrite(t *testing.T) {
 	r.do(func() { testkit.NoError(t, r.Rewriter.setAppendOnly(true)) })
 	r.do(func() { testkit.NoError(t, r.Rewriter.setAppendOnly(false)) })
 	if r.Info().RewriteWaits || !r.logged("there is a scheduled AOF background, cancel it") {
-		t.Error("the scheduled rewrite is not forgotten")
+		t.Error("disabling the AOF did not cancel the scheduled rewrite and log that")
 	}
 	close(disk.goOn)
 	testkit.Eventually(r.t, "the end", r.idle)
 	if i := r.AOF.Info(); !i.LastRewriteOK || i.RewriteFails != 0 || !r.logged("Background AOF rewrite was cancelled") {
-		t.Errorf("given up by wish, it counts as failed: %+v", i)
+		t.Errorf("Info = %+v, want the rewrite logged as cancelled and not counted as failed", i)
 	}
 }
 

@@ -21,8 +21,7 @@ type Saver struct {
 	source *source
 	writer *aof.Writer
 
-	// mu is held while a save begins and ends, so that the history agrees with the
-	// state of the jobs. It is taken before their lock.
+	// mu is held while a save begins and ends, so that history agrees with the job state. Lock it before jobs.mu.
 	mu      sync.Mutex
 	history saveHistory
 }
@@ -37,10 +36,10 @@ type saveHistory struct {
 	dirtyAtSave int64 // changes that the running save covers
 }
 
-// saveKind tells saves apart.
+// saveKind holds the options of a save.
 type saveKind struct {
 	background bool // nobody waits for it, and it may be cancelled
-	counted    bool // in INFO
+	counted    bool // counts towards rdb_saves in INFO
 	patient    bool // waits for the end of another save
 	final      bool // runs although jobs are stopped
 }
@@ -99,7 +98,7 @@ func (s *Saver) save(t *keyspace.Txn, kind saveKind) error {
 	}
 }
 
-// begin makes a save the running job, and makes its cut.
+// begin makes a save the running job, and starts its snapshot.
 func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,7 +124,7 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 	return img, nil
 }
 
-// write replaces the snapshot on disk by img, and ends its cut.
+// write replaces the RDB file with img, and releases img's snapshot.
 func (s *Saver) write(img image) error {
 	img.options.Header.AOFID = s.aofID()
 	walked := false
@@ -137,7 +136,7 @@ func (s *Saver) write(img image) error {
 				w = &vfs.WritebackFile{File: f}
 			}
 			err := s.source.write(img, w)
-			if s.jobs.cancelled() { // an aborted cut may end inside of a value, which is no failure
+			if s.jobs.cancelled() { // an aborted snapshot may stop in mid-value, which is not a failure
 				return errCancelled
 			}
 			if err == nil && img.awaitCommit != nil && !img.awaitCommit(s.jobs.context()) {
@@ -156,8 +155,8 @@ func (s *Saver) write(img image) error {
 	return err
 }
 
-// aofID is what a snapshot says about the AOF, so that the next start need not compare
-// the two. It is empty if the AOF does not record the data.
+// aofID returns the AOF ID to store in a snapshot, which spares the next startup from comparing the snapshot with the
+// AOF. It is empty unless the AOF is on.
 func (s *Saver) aofID() string {
 	switch {
 	case s.writer.State() != aof.On:
@@ -179,7 +178,7 @@ func (s *Saver) CheckDir() error {
 	f, err := vfs.Create(s.FS, probe, 0o600)
 	switch {
 	case err == nil:
-		_, _ = f.Close(), s.FS.Remove(probe) // an empty file
+		_, _ = f.Close(), s.FS.Remove(probe) // errors don't matter for an empty probe file
 	case vfs.IsMountPoint(s.FS, s.rdbPath()):
 		s.Logf(logs.Warning, "WARNING: Can't write to dir %s: %s. Snapshots will overwrite %s without a second copy, "+
 			"so a crash during a save can destroy it. Mount the directory instead of the file.", dir, vfs.Reason(err),
@@ -236,11 +235,10 @@ func (s *Saver) logFailure(err error) {
 	}
 }
 
-// Emptying precedes FLUSHALL, with all partitions locked. It cancels a background save. With
-// save points the snapshot has to be replaced, or a restart would bring the data back.
-// If replace is not nil, the client calls it after the command, outside of any
-// transaction. Otherwise a save is scheduled: if the client can't wait, if the AOF records
-// the command anyway, or if a rewrite runs, which may take long.
+// Emptying is called before FLUSHALL, with all partitions locked. It cancels a background save. If there are save
+// points, the RDB file must be replaced too, or a restart would bring the data back. Emptying then returns replace,
+// which the client calls after the command, outside any transaction. It schedules a save and returns nil instead if the
+// client can't wait, the AOF records the command anyway, or a possibly long rewrite is running.
 func (s *Saver) Emptying(waits bool) (replace func()) {
 	if s.jobs.cancel(backgroundSaving) {
 		s.Logf(logs.Notice, "Cancelling the background save because all data is being deleted")
@@ -268,7 +266,7 @@ func (s *Saver) Running() bool { return s.jobs.state().running.saves() }
 // Cancel stops the running background save or forgets the scheduled one, and reports
 // which. Without either it returns ErrNoSave.
 func (s *Saver) Cancel() (scheduled bool, err error) {
-	s.mu.Lock() // a scheduled save must not begin between the two questions
+	s.mu.Lock() // a scheduled save must not begin between the two checks
 	defer s.mu.Unlock()
 	switch {
 	case s.jobs.cancel(backgroundSaving):
@@ -286,8 +284,8 @@ func (s *Saver) LastSave() int64 {
 	return s.history.lastSave
 }
 
-// Broken reports whether the last save failed though there are save points,
-// and writes are to be refused for that.
+// Broken reports whether writes must be refused because the last background save failed (stop-writes-on-bgsave-error).
+// It is false without save points.
 func (s *Saver) Broken() bool {
 	if !s.Config.Bool(config.StopWritesOnBGSaveError) || len(s.Config.SavePoints()) == 0 {
 		return false
@@ -300,8 +298,8 @@ func (s *Saver) Broken() bool {
 // retryDelay is how long, in seconds, a save point waits after a failed save.
 const retryDelay = 5
 
-// coldSavePause is for how many times the duration of the last save a save point waits while values are cold. It would
-// otherwise keep reading and writing a data set that is many times the memory.
+// coldSavePause is the minimum pause between automatic saves while the disk tier is in use, as a multiple of the last
+// save's duration. Without it the server would constantly read and write a data set many times the size of memory.
 const coldSavePause = 10
 
 // due reports whether a save point asks for a save.
@@ -324,31 +322,30 @@ func (s *Saver) due() bool {
 	return false
 }
 
-// tempForm is the name of the file that a process saves to.
+// tempForm is the name format of the temporary file that a save writes. %d is the PID.
 const tempForm = "temp-%d.rdb"
 
 func (s *Saver) tempPath() string {
 	return filepath.Join(s.Config.String(config.Dir), fmt.Sprintf(tempForm, s.PID))
 }
 
-// RemoveTemp removes what a save has written so far, for a process that ends at
-// once.
+// RemoveTemp deletes the temporary file of a running save. It is for a process that is about to exit.
 func (s *Saver) RemoveTemp() { _ = s.FS.Remove(s.tempPath()) }
 
-// sweepTemp removes what processes that have been killed left under names of that form. One
-// that runs may still be writing.
+// sweepTemp deletes the temporary files that dead processes have left behind. form is the name format, with %d for the
+// PID. Files of other running processes are kept.
 func (s *Saver) sweepTemp(form string) {
 	dir := s.Config.String(config.Dir)
 	files, err := s.FS.List(dir)
 	if err != nil {
-		return // the load will report it
+		return // the load will report the error
 	}
 	for _, f := range files {
 		pid := 0
 		if n, _ := fmt.Sscanf(f.Name(), form, &pid); n == 0 || pid <= 0 || fmt.Sprintf(form, pid) != f.Name() {
 			continue
 		}
-		if f.Name() == s.Config.String(config.DBFilename) { // an operator is recovering data from it
+		if f.Name() == s.Config.String(config.DBFilename) { // an operator is recovering data from this file
 			continue
 		}
 		if pid != s.PID && (s.Alive == nil || s.Alive(pid)) {
@@ -367,20 +364,20 @@ type Info struct {
 	Dirty           int64
 	LastSave        int64 // Unix seconds
 	LastOK          bool
-	LastSeconds     int64 // of the last save in the background; -1 if there was none
-	CurrentSeconds  int64 // -1 if none runs
+	LastSeconds     int64 // duration of the last background save; -1 if there was none
+	CurrentSeconds  int64 // age of the running background save; -1 if there is none
 	Saves           int64
-	KeysSaved       int64 // by the running save
+	KeysSaved       int64 // keys written so far by the running snapshot
 	KeysTotal       int64
 	LoadedKeys      int64
 	ExpiredAtLoad   int64
-	FailedCommands  int64 // of the AOF, while it was loaded
+	FailedCommands  int64 // AOF commands that failed on replay
 	RewriteWaits    bool
 	RewriteRunning  bool
 	SnapshotRunning bool
 }
 
-// info returns the figures of saves and jobs.
+// info returns the statistics of saves and jobs.
 func (s *Saver) info() Info {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,7 +11,7 @@ type SlotImports interface {
 	Unfinished() []rdb.SlotImport
 	// AppendCommands appends the commands that stand for imports in an AOF. It is safe for concurrent use.
 	AppendCommands(dst []byte, imports []rdb.SlotImport) []byte
-	// Loaded tells those of a data set that has replaced the old one. It does not block.
+	// Loaded receives the unfinished imports recorded in a newly loaded data set. It does not block.
 	Loaded(imports []rdb.SlotImport)
 }
 

@@ -38,7 +38,7 @@ const (
 	commandBase
 )
 
-// baseForm is the form of a base by aof-use-rdb-preamble.
+// baseForm returns the format of an AOF base file. asRDB is the aof-use-rdb-preamble setting.
 func baseForm(asRDB bool) form {
 	if asRDB {
 		return rdbBase
@@ -51,11 +51,11 @@ type image struct {
 	form    form
 	snap    *keyspace.Snapshot
 	options snapshot.Options
-	// awaitCommit is the result of source.committed, or nil.
+	// awaitCommit waits until the quorum group has committed the image's data (see Committed). It may be nil.
 	awaitCommit func(context.Context) bool
 }
 
-// capture makes the cut of the running job. t has locked all partitions.
+// capture starts the snapshot of the running job. t has locked all partitions.
 func (s *source) capture(t *keyspace.Txn, f form) image {
 	img := image{form: f, options: s.snapshotOptions(t, f != snapshotFile)}
 	if f == commandBase {
@@ -70,7 +70,7 @@ func (s *source) capture(t *keyspace.Txn, f form) image {
 	return img
 }
 
-// snapshotOptions are those of a file made now.
+// snapshotOptions returns the options for a snapshot taken now. base is true for an AOF base file.
 func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 	var record []byte
 	if s.record != nil {
@@ -98,7 +98,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 	}
 }
 
-// position is that of the data now, or nil. The caller has locked all partitions.
+// position returns the current replication position, or nil if there is none. The caller has locked all partitions.
 func (s *source) position() *rdb.ReplPosition {
 	p := s.history.at(s.Feed.SnapshotPos(nil))
 	if p.ID == "" {
@@ -107,7 +107,7 @@ func (s *source) position() *rdb.ReplPosition {
 	return &rdb.ReplPosition{ID: p.ID, Offset: p.Offset, DB: p.DB}
 }
 
-// write writes img to w. It ends the cut in any case.
+// write writes img to w. It releases the snapshot even on failure.
 func (s *source) write(img image, w io.Writer) error {
 	if img.form != commandBase {
 		_, err := snapshot.Write(img.snap, w, img.options, s.delay)
@@ -127,7 +127,7 @@ func (s *source) write(img image, w io.Writer) error {
 	return snapshot.WriteCommands(img.snap, w, [][]byte{head, img.options.Definitions}, img.options.Functions, s.delay)
 }
 
-// logUnsupported says what stands in the way of rdb-version, and what to do about it.
+// logUnsupported logs which data the configured rdb-version cannot hold, and what to do about it.
 func (s *source) logUnsupported(e *rdb.UnsupportedError) {
 	where := ""
 	if e.Key != nil && !s.Config.Bool(config.HideUserDataFromLog) {
@@ -136,14 +136,14 @@ func (s *source) logUnsupported(e *rdb.UnsupportedError) {
 	s.Logf(logs.Warning, "Can't save: %v%s. Delete the affected keys, or raise rdb-version.", e, where)
 }
 
-// discard ends the cut without writing anything.
+// discard releases the snapshot without writing anything.
 func (img image) discard() {
 	img.snap.Abort()
-	_ = img.snap.Walk(func([]byte) error { return nil }) // its only errors are those of this function
+	_ = img.snap.Walk(func([]byte) error { return nil }) // Walk fails only if its callback does
 }
 
-// delay waits when so many keys have been saved (rdb-key-save-delay), unless the job
-// is cancelled or the setting is lowered meanwhile.
+// delay sleeps for rdb-key-save-delay times the number of keys. It returns early if the job is cancelled or the setting
+// is lowered.
 func (s *source) delay(keys int64) {
 	duration := func() time.Duration {
 		return time.Duration(s.Config.Int(config.RDBKeySaveDelay)*keys) * time.Microsecond

@@ -18,25 +18,25 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// errOrphans refuses a start that would begin a new AOF in the place of the only copy of the data.
+// errOrphans aborts a startup that finds AOF files without a manifest. A new AOF could overwrite the only copy of the
+// data.
 var errOrphans = errors.New("the append-only file has lost its manifest")
 
-// survey is what a start finds on disk. The settings choose the files to load; the survey
-// sees to it that no other file with data is passed over in silence. Its methods log
-// their errors.
+// survey describes the RDB and AOF files found at startup. The settings choose which to load; the methods here make
+// sure that no other file with data is silently ignored. They log their errors.
 type survey struct {
 	*Options
 	cfg      aof.Config
 	manifest *aof.Manifest
 
-	aofFiles   []string  // names of those that hold data
-	aofWritten time.Time // the latest change to any of its files
+	aofFiles   []string  // names of the AOF files that hold data
+	aofWritten time.Time // latest modification time of any AOF file
 
-	snapshot        head // zero if there is none
+	snapshot        head // header of the RDB file; zero if there is no file
 	snapshotWritten time.Time
 }
 
-// newSurvey looks at the files, before loading can change them.
+// newSurvey inspects the RDB and AOF files. Call it before loading, which can change them.
 func newSurvey(o *Options) (s *survey, err error) {
 	s = &survey{Options: o, cfg: o.aofConfig()}
 	if s.manifest, err = aof.ReadManifest(&s.cfg); err != nil {
@@ -74,8 +74,8 @@ func (s *survey) noteAOF(path string) {
 // hasAOF reports whether there is an AOF to load.
 func (s *survey) hasAOF() bool { return !s.manifest.Empty() || len(s.aofFiles) > 0 }
 
-// checkUnlisted precedes the creation of a manifest. It looks for the files of an AOF that
-// has lost its own, or whose name or directory has changed in the settings.
+// checkUnlisted is called before a new manifest is created. It looks for AOF files whose manifest is lost, or whose
+// configured name or directory has changed.
 func (s *survey) checkUnlisted() error {
 	parts, err := partsWithData(s.FS, s.cfg.Dir)
 	if err != nil {
@@ -100,8 +100,8 @@ func (s *survey) checkUnlisted() error {
 	return nil
 }
 
-// warnOfOtherNames precedes a new AOF beside these files of other names. Servers may share the
-// directory, and their files stay as they are, so the start goes on.
+// warnOfOtherNames warns about files in the AOF directory that belong to another appendfilename. Startup continues,
+// because servers may share the directory and those files are not touched.
 func (s *survey) warnOfOtherNames(files []string) {
 	warned := map[string]bool{}
 	for _, file := range files {
@@ -114,14 +114,14 @@ func (s *survey) warnOfOtherNames(files []string) {
 	}
 }
 
-// warnOfNeighbours names what looks like an AOF in dir and the directories in it. It may well
-// be a backup or another server's, so the start goes on.
+// warnOfNeighbours warns about anything that looks like an AOF in dir or its immediate subdirectories. Startup
+// continues, because the files may be a backup or belong to another server.
 func (s *survey) warnOfNeighbours() {
 	isAOF := func(f vfs.FileInfo) bool {
 		return !f.IsDir() && f.Size() > 0 && (aof.IsPart(f.Name()) || strings.HasSuffix(f.Name(), ".aof"))
 	}
 	dir := s.Config.String(config.Dir)
-	entries, _ := s.FS.List(dir) // what can't be listed is not named
+	entries, _ := s.FS.List(dir) // an unreadable directory just yields no warnings
 	for _, e := range entries {
 		path, files := filepath.Join(dir, e.Name()), []vfs.FileInfo{e}
 		if e.IsDir() {
@@ -147,18 +147,18 @@ func (s *survey) ignoredAOF() []string {
 	return s.aofFiles
 }
 
-// olderAOF says what becomes of an AOF beside a newer snapshot with other data.
+// olderAOF is the policy for an AOF that is older than the snapshot and holds different data.
 type olderAOF int
 
 const (
-	keepOlderAOF olderAOF = iota // as Valkey does
-	// refuseOlderAOF is for the founder of a quorum group. Members write no AOF, so it may date
-	// from before an earlier group, while the snapshot is the backup to restore.
+	keepOlderAOF olderAOF = iota // use the AOF anyway, as Valkey does
+	// refuseOlderAOF fails the load. It is used when creating a quorum group: members write no AOF, so the AOF may
+	// predate an earlier group, while the snapshot is the backup to restore.
 	refuseOlderAOF
 )
 
-// checkSnapshot follows the loading of the AOF. If the snapshot has other data and may be
-// the better source, it warns and keeps the snapshot, because the next save overwrites it.
+// checkSnapshot is called after the AOF is loaded. If the snapshot has different data and may be the better source, it
+// warns and makes a backup of the snapshot, which the next save would overwrite.
 func (s *survey) checkSnapshot(policy olderAOF) error {
 	if !s.snapshotInDoubt() {
 		return nil
@@ -199,8 +199,8 @@ func (s *survey) snapshotInDoubt() bool {
 	return !fromThisAOF || s.aofWritten.Unix() > s.snapshot.created.Unix()
 }
 
-// snapshotIsNewer reports whether the snapshot was begun after the last write to the AOF,
-// which was off then as far as anybody can tell, or was put beside an empty AOF.
+// snapshotIsNewer reports whether the snapshot appears to supersede the AOF. It must have no AOF ID and a later file
+// time. In addition it must have been started after the last AOF write, or the AOF must be empty.
 func (s *survey) snapshotIsNewer() bool {
 	return s.snapshot.aofID == "" && s.snapshotWritten.After(s.aofWritten) &&
 		(s.snapshot.created.After(s.aofWritten) || len(s.aofFiles) == 0)
@@ -220,11 +220,11 @@ func (s *survey) snapshotIsLoaded() (same bool, err error) {
 	return same, err
 }
 
-// keepSnapshot gives the snapshot a second name, unless an earlier start has done so. Where a copy
-// would fill the disk, or fails, it moves the file instead.
+// keepSnapshot copies the RDB file to a ".kept" backup, unless an identical backup exists. If the copy would fill the
+// disk, or fails, it renames the file instead.
 func (s *survey) keepSnapshot() {
 	path := s.rdbPath()
-	earlier, _ := vfs.Glob(s.FS, path+".kept-*") // what can't be listed is copied again
+	earlier, _ := vfs.Glob(s.FS, path+".kept-*") // after an error we just make another copy
 	for _, kept := range earlier {
 		if sameContent(s.FS, path, kept) {
 			s.Logf(logs.Warning, "A copy of the snapshot is kept in %s", kept)
@@ -246,7 +246,7 @@ func (s *survey) keepSnapshot() {
 	s.Logf(logs.Warning, "The snapshot could not be copied, so it has been moved to %s", kept)
 }
 
-// hasRoomForCopy reports whether the disk takes a copy of the snapshot, and then still the next save.
+// hasRoomForCopy reports whether the disk has space for both a copy of the snapshot and the next save.
 func (s *survey) hasRoomForCopy() bool {
 	info, err := s.FS.Stat(s.rdbPath())
 	return err == nil && s.FS.Available(filepath.Dir(s.rdbPath())) >= 2*info.Size()

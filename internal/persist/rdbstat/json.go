@@ -63,7 +63,7 @@ func (g *Group) figures() groupFigures {
 	}
 }
 
-// PrintJSON writes the result of a check and the figures as one document. It leaves out the types without keys.
+// PrintJSON writes the result of a check and the statistics as one document. It omits types that have no keys.
 func (s *Stats) PrintJSON(w io.Writer, name string, r rdbcheck.Result) error {
 	d := document{
 		File:      name,

@@ -28,7 +28,7 @@ func sizePercentile(p float64) func(g *Group) float32 {
 	return func(g *Group) float32 { return float32(g.sizes.percentile(p)) }
 }
 
-// mean has the precision that valkey-check-rdb computes with.
+// mean returns sum/n as a float32, to match the precision of valkey-check-rdb.
 func mean(sum, n int64) float32 {
 	if n == 0 {
 		return 0
@@ -56,24 +56,25 @@ var fields = [...]field{
 	{"elements.size.p50", decimal(sizePercentile(50))},
 }
 
-// Format is how figures are printed.
+// Format is an output format for the statistics.
 type Format uint8
 
 // The formats.
 const (
-	Table Format = iota // a line for each figure, with a column for each type
-	CSV                 // the same with commas
-	Info                // a line for each figure of each type
+	Table Format = iota // one row per statistic, one column per type
+	CSV                 // like Table, but comma-separated
+	Info                // one line per statistic and type
 	JSON                // one document, with the result of the check too
 )
 
 // Formats maps the values of --format to the formats.
 var Formats = map[string]Format{"table": Table, "csv": CSV, "info": Info, "json": JSON}
 
-// maxEmptyDatabase limits the tables of databases without keys, because a damaged file may name any number.
+// maxEmptyDatabase limits how many empty databases get a table, because a damaged file may contain a huge database
+// number.
 const maxEmptyDatabase = 1024
 
-// Print writes the figures in a format other than JSON, the biggest keys last. It ignores errors of w.
+// Print writes the statistics, then the biggest keys, in any format but JSON. It ignores write errors.
 func (s *Stats) Print(w io.Writer, f Format) {
 	empty := new([len(types)]Group)
 	next := uint64(0)

@@ -43,16 +43,16 @@ var limits = value.Limits{
 
 // Values loads the values of a file one at a time, and deletes each again. It implements rdbcheck.Values.
 type Values struct {
-	// Stats receives the figures. If it is nil, nothing is counted.
+	// Stats receives the statistics. If it is nil, nothing is counted.
 	Stats *Stats
 
 	ks         *keyspace.Keyspace
 	loader     *snapshot.Loader
 	workerLock *keyspace.WorkerLock
 	tx         *keyspace.Txn
-	key        []byte   // of the present value
-	text       []byte   // the commands that would rebuild it
-	args       [][]byte // scratch space for parsing them
+	key        []byte   // key of the current value
+	text       []byte   // commands that would rebuild the current value
+	args       [][]byte // scratch space for parsing text
 }
 
 // New returns a Values; stats may be nil.
@@ -92,7 +92,7 @@ func (v *Values) Value(db uint64, key []byte, m rdb.Meta, typ byte, r *rdb.Reade
 	})
 }
 
-// Payload loads the value in a payload of DUMP and shows it to visit, which must not keep it.
+// Payload loads the value in a DUMP payload and passes it to visit, which must not keep it.
 func (v *Values) Payload(payload []byte, visit func(o value.Object)) error {
 	typ, body, err := rdb.ParseDump(payload, rdb.DumpOptions{Relaxed: true})
 	if err != nil {
@@ -101,7 +101,7 @@ func (v *Values) Payload(payload []byte, visit func(o value.Object)) error {
 	return v.load([]byte("payload"), rdb.NoMeta, typ, rdb.NewBytesReader(body), visit)
 }
 
-// load loads a value, shows it to visit and deletes it again.
+// load loads a value, passes it to visit and deletes it again.
 func (v *Values) load(key []byte, m rdb.Meta, typ byte, r *rdb.Reader, visit func(o value.Object)) error {
 	v.key = append(v.key[:0], key...)
 	if err := v.loader.Key(v.key, m, typ, r); err != nil {
@@ -121,7 +121,7 @@ func (v *Values) load(key []byte, m rdb.Meta, typ byte, r *rdb.Reader, visit fun
 	return nil
 }
 
-// count adds a value to the figures; o is nil if its elements are unknown.
+// count adds a value to the statistics; o is nil if its elements are unknown.
 func (v *Values) count(e entry, o *value.Object) {
 	if v.Stats == nil {
 		return
@@ -135,12 +135,12 @@ func (v *Values) count(e entry, o *value.Object) {
 	v.Stats.add(g, e, n)
 }
 
-// elementLayout says where the elements stand in a command.
+// elementLayout says which arguments of a command are elements of the value.
 type elementLayout struct {
 	first   int  // the index of the first element's first word
 	words   int  // how many words an element has
-	single  bool // those are only the fields of a single element, as in a stream's entry
-	indexed bool // the first of them is an index, which does not count
+	single  bool // the command adds one element with many fields, like a stream entry
+	indexed bool // each element's first word is an index, which is not counted in its size
 }
 
 // elementLayouts describes the commands that rebuild values. Other commands add no elements.

@@ -18,7 +18,7 @@ import (
 
 const now = 5_000 // Unix milliseconds
 
-// key appends a key with its value in a form without packing.
+// key appends a key and its value in a plain RDB encoding, without listpacks.
 func key(dst []byte, name string, expireMs int64, typ byte, value ...string) []byte {
 	m := rdb.NoMeta
 	m.ExpireMs = expireMs
@@ -73,17 +73,18 @@ func checkFile(t *testing.T, file []byte, biggest int) (*Stats, rdbcheck.Result,
 func TestFigures(t *testing.T) {
 	s, found, report := checkFile(t, sample(), 2)
 	if !found.OK || found.Keys != 7 || found.Expires != 2 || found.Expired != 1 {
-		t.Errorf("found %+v\n%s", found, report)
+		t.Errorf("result = %+v, want OK with 7 keys, 2 expires, 1 expired\n%s", found, report)
 	}
 	if got := s.Databases(); !slices.Equal(got, []uint64{0, 2}) {
-		t.Errorf("databases %d", got)
+		t.Errorf("Databases = %d, want [0 2]", got)
 	}
 	for _, c := range []struct {
 		db   uint64
 		typ  string
 		want groupFigures
 	}{
-		// keys, with expiry, expired; bytes of keys, values, file; elements, most in a key, largest
+		// Columns: keys, keys with an expiry, expired keys, key bytes, value bytes, file bytes, elements, most elements
+		// in a key, largest element.
 		{0, "string", groupFigures{2, 1, 1, 10, 5005, 5005, 2, 1, 5000}},
 		{0, "list", groupFigures{1, 1, 0, 4, 6, 10, 3, 3, 3}},
 		{0, "set", groupFigures{1, 0, 0, 3, 4, 7, 3, 3, 2}},
@@ -95,12 +96,12 @@ func TestFigures(t *testing.T) {
 	} {
 		g := s.Group(c.db, c.typ)
 		if got := g.figures(); got != c.want {
-			t.Errorf("%d %s: %+v", c.db, c.typ, got)
+			t.Errorf("Group(%d, %s) = %+v, want %+v", c.db, c.typ, got, c.want)
 		}
 	}
 	want := []Big{{0, "text", "string", 5002, 1}, {0, "hash", "hash", 17, 2}}
 	if got := s.Biggest(); !slices.Equal(got, want) {
-		t.Errorf("biggest %+v", got)
+		t.Errorf("Biggest = %+v, want %+v", got, want)
 	}
 }
 
@@ -134,7 +135,7 @@ func TestPrint(t *testing.T) {
 	sound := doc.OK && doc.Error == nil && doc.Size == int64(len(sample()))
 	counted := doc.Databases[1].Types["string"].Keys == 1 && len(doc.Databases[0].Types) == 5
 	if !sound || !counted || len(doc.Biggest) != 1 {
-		t.Errorf("%+v", doc)
+		t.Errorf("report = %+v, want OK, full size, 5 types in DB 0, 1 string in DB 2, 1 big key", doc)
 	}
 }
 
@@ -144,19 +145,19 @@ func TestDamage(t *testing.T) {
 	s, found, report := checkFile(t, b, 0)
 	f := found.Finding
 	if found.OK || f == nil {
-		t.Fatalf("the file passes\n%s", report)
+		t.Fatalf("the check accepted a hash with duplicate fields\n%s", report)
 	}
 	if string(f.Key) != "k" || !strings.Contains(f.Text, "Duplicate hash fields detected") || f.Offset == 0 {
-		t.Errorf("%+v\n%s", found.Finding, report)
+		t.Errorf("finding = %+v, want duplicate fields in key k, with an offset\n%s", found.Finding, report)
 	}
 	var out bytes.Buffer
 	if err := s.PrintJSON(&out, "x", found); err != nil || !strings.Contains(out.String(), `"key": "k"`) {
-		t.Errorf("%v\n%s", err, out.String())
+		t.Errorf("PrintJSON = %v, want nil and key k in the output:\n%s", err, out.String())
 	}
 	file := sample()
 	for n := range file {
 		if _, found, _ := checkFile(t, file[:n], 0); found.OK {
-			t.Fatalf("%d of %d bytes are sound", n, len(file))
+			t.Fatalf("the check accepted a file truncated to %d of %d bytes", n, len(file))
 		}
 	}
 }
@@ -199,7 +200,7 @@ func FuzzValues(f *testing.F) {
 		var out bytes.Buffer
 		s.Print(&out, Table)
 		if found.OK != (found.Finding == nil) {
-			t.Fatalf("%+v", found)
+			t.Fatalf("result = %+v, want either OK or a Finding", found)
 		}
 	})
 }

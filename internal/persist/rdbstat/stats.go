@@ -14,23 +14,24 @@ import (
 // types are the names of the types, in the order of the tables.
 var types = [...]string{"string", "list", "set", "zset", "hash", "module", "stream", "array", "pathhash"}
 
-// usualTypes is how many of them Valkey 9.1 has. The tables show the others only for a database that has such keys.
+// usualTypes is the number of leading entries in types that Valkey 9.1 has. The tables show the other types only for a
+// database that has such keys.
 const usualTypes = 7
 
-// The percentiles leave out keys with more elements, and elements with more bytes.
+// Percentiles ignore keys with more than mostElements elements, and elements larger than mostBytes.
 const (
 	mostElements = 200 << 10
 	mostBytes    = 1 << 20
 )
 
-// Group holds the figures of the keys of one type in one database. Sizes are in bytes. The size of an element is that
-// of its text: a field and its value, or a member and its score.
+// Group holds the statistics for the keys of one type in one database. Sizes are in bytes. An element's size is the
+// length of its text: a field and its value, or a member and its score.
 type Group struct {
 	Keys, Expires, Expired int64
 	KeyBytes, ValueBytes   int64
-	FileBytes              int64 // of the values as the file has them
+	FileBytes              int64 // serialized size of the values
 	Elements               int64
-	MostElements           int64 // in a key
+	MostElements           int64 // highest element count of any key
 	LargestElement         int64
 	counts, sizes          histogram
 }
@@ -47,16 +48,16 @@ type Big struct {
 	DB       uint64 `json:"db"`
 	Key      string `json:"key"`
 	Type     string `json:"type"`
-	Bytes    int64  `json:"bytes"` // in the file
+	Bytes    int64  `json:"bytes"` // serialized size
 	Elements int64  `json:"elements"`
 }
 
-// Stats holds the figures of a file, by database and type.
+// Stats holds the statistics of a file, by database and type.
 type Stats struct {
 	now  clock.UnixMilli
 	keep int
 	dbs  map[uint64]*[len(types)]Group
-	big  []Big // at most keep, the biggest first
+	big  []Big // at most keep entries, biggest first
 }
 
 // NewStats returns Stats that keep the given number of biggest keys. Keys that expire
@@ -68,7 +69,7 @@ func NewStats(now clock.UnixMilli, biggest int) *Stats {
 // Databases returns the databases that have keys, in order.
 func (s *Stats) Databases() []uint64 { return slices.Sorted(maps.Keys(s.dbs)) }
 
-// Group returns the figures of a type in a database.
+// Group returns the statistics of a type in a database.
 func (s *Stats) Group(db uint64, typ string) Group {
 	if groups := s.dbs[db]; groups != nil {
 		return groups[slices.Index(types[:], typ)]
@@ -85,10 +86,10 @@ type entry struct {
 	key      []byte
 	expireMs clock.UnixMilli // or rdb.None
 	typ      string
-	bytes    int64 // in the file
+	bytes    int64 // serialized size of the value
 }
 
-// group returns the figures of a type in a database, for adding to them.
+// group returns the mutable statistics of a type in a database, creating them if needed.
 func (s *Stats) group(db uint64, typ string) *Group {
 	groups := s.dbs[db]
 	if groups == nil {
@@ -130,7 +131,7 @@ func (s *Stats) rank(e entry, n int64) {
 		}
 		s.big = s.big[:s.keep-1]
 	}
-	// Of equal values, the earlier one stays first.
+	// Values of equal size stay in file order.
 	at := sort.Search(len(s.big), func(i int) bool { return s.big[i].Bytes < e.bytes })
 	s.big = slices.Insert(s.big, at, Big{DB: e.db, Key: string(e.key), Type: e.typ, Bytes: e.bytes, Elements: n})
 }
@@ -152,7 +153,7 @@ func (h *histogram) add(n int64) {
 	if h.values == nil || n > h.values.HighestTrackableValue() {
 		h.grow(2 * max(n, 1))
 	}
-	_ = h.values.RecordValue(n) // it is within the range
+	_ = h.values.RecordValue(n) // cannot fail: n is in range
 }
 
 func (h *histogram) grow(highest int64) {
@@ -163,8 +164,8 @@ func (h *histogram) grow(highest int64) {
 	h.values = larger
 }
 
-// percentile returns the value that p percent of all do not exceed, or 0 if there are none. From 2,048 on, that is the
-// upper end of a bucket.
+// percentile returns the pth percentile, or 0 if the histogram is empty. Results of 2,048 and above are rounded up to
+// the end of their bucket.
 func (h *histogram) percentile(p float64) int64 {
 	if h.values == nil {
 		return 0

@@ -66,7 +66,7 @@ func try(src io.Reader, o rdb.LoadOptions, visit func(db int, o value.Object)) (
 	return stats, errors.Join(err, values.Close())
 }
 
-// trial is an rdb.Sink that shows each value to visit and forgets it.
+// trial is an rdb.Sink that passes each value to visit and then discards it.
 type trial struct {
 	rdb.Discard
 	values *Values

@@ -32,10 +32,10 @@ func TestTryFindsDuplicateKeys(t *testing.T) {
 	k := lasting("k", rdb.TypeString, "v")
 	stats, err := Try(fileOf(k, rdb.AppendSelectDB(nil, 1), k), loadOptions())
 	if err != nil || stats.Loaded != 2 {
-		t.Errorf("one name in two databases: %+v, %v", stats, err)
+		t.Errorf("Try with the same key in two databases = %+v, %v; want 2 keys loaded", stats, err)
 	}
 	if _, err := Try(fileOf(k, k), loadOptions()); err == nil || !strings.Contains(err.Error(), "duplicated key") {
-		t.Errorf("one name twice: %v", err)
+		t.Errorf("Try with the same key twice = %v, want a duplicated key error", err)
 	}
 }
 
@@ -60,7 +60,7 @@ func TestSame(t *testing.T) {
 		{"a key more", fileOf(list, set, lasting("k", rdb.TypeString, "v")), false},
 	} {
 		if got, err := Same(c.file, loadOptions(), live.ks); err != nil || got != c.want {
-			t.Errorf("%s: %v, %v", c.name, got, err)
+			t.Errorf("%s: Same = %v, %v; want %v, nil", c.name, got, err, c.want)
 		}
 	}
 }

@@ -15,20 +15,25 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// The records of cold values are kept across a planned restart in chunks:
+// coldHeader is the first chunk of the file that keeps the records of cold values across a planned restart:
+//
+//	chunk:   length:4  CRC-32:4  bytes
+//	first:   coldHeader as JSON
+//	others:  database, and then for each value: idle seconds, frequency, record, address
+//	last:    no bytes
 //
 //	chunk:   length:4 CRC-32:4 bytes
 //	first:   coldHeader as JSON
 //	others:  database, and then for each value: idle seconds, frequency, record, address
 //	last:    no bytes
 //
-// The numbers in a chunk are uvarints. The record is a dict.Rec and the address that of the tier, each after its
-// length.
+// The numbers in a chunk are uvarints. The record is a dict.Rec, and the address locates the value in the tier. Both
+// are prefixed with their length.
 
 type coldHeader struct {
 	KeepsExpired bool
-	LFU          bool             // the frequencies count, and not the idle times
-	Keys         map[int]int      // by database, including those in memory
+	LFU          bool             // restore the frequencies rather than the idle times
+	Keys         map[int]int      // key count per database, including keys that are not cold
 	Dictionaries map[uint8][]byte // see codec.Codec.Export
 }
 
@@ -87,13 +92,13 @@ func appendField(dst, b []byte) []byte {
 
 // ColdStats is what LoadCold has found.
 type ColdStats struct {
-	Loaded, Expired int64 // keys
-	KeepsExpired    bool  // the argument of WriteCold
+	Loaded, Expired int64 // numbers of keys
+	KeepsExpired    bool  // as passed to WriteCold
 }
 
-// LoadCold reads what WriteCold has written into an empty keyspace, whose tier has the file of that time. segments is
-// for keyspace.Tier.Resume. t holds its worker lock and no partition. After an error the keyspace may have some of the
-// keys.
+// LoadCold loads the output of WriteCold into an empty keyspace. The tier's file must be unchanged since WriteCold.
+// segments is passed to keyspace.Tier.Resume. t holds its worker lock and no partition. After an error the keyspace may
+// have some of the keys.
 func LoadCold(src io.Reader, t *keyspace.Txn, segments []byte) (ColdStats, error) {
 	l := coldLoader{src: src, t: t}
 	if err := l.readHeader(); err != nil {
@@ -129,7 +134,7 @@ type coldLoader struct {
 	stats    ColdStats
 }
 
-// readChunk reads the next chunk. It leaves the worker lock meanwhile, so that INFO can report the load.
+// readChunk reads the next chunk. It releases the worker lock during the read, so that INFO can report the progress.
 func (l *coldLoader) readChunk() (err error) {
 	var head [chunkHead]byte
 	l.chunk.Reset()
@@ -162,7 +167,7 @@ func (l *coldLoader) readHeader() error {
 	return nil
 }
 
-// number and field trust the chunk, whose checksum was right.
+// number reads a uvarint from the chunk. It ignores errors, because the chunk's checksum has been verified.
 func (l *coldLoader) number() int {
 	n, _ := binary.ReadUvarint(&l.chunk)
 	return int(n)
@@ -174,7 +179,7 @@ func (l *coldLoader) storeChunk() error {
 	t := l.t
 	t.LockAll()
 	defer t.Unlock()
-	t.Begin(keyspace.Replay | keyspace.Import) // a key is there once, whatever its expiry
+	t.Begin(keyspace.Replay | keyspace.Import) // treat expired keys as present
 	t.Select(l.number())
 	for l.chunk.Len() > 0 {
 		idle, frequency := l.number(), l.number()

@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Commands is a Saver that appends the commands which make the keys, for an
-// append-only file without an RDB base. It is safe for concurrent use.
+// Commands is a keyspace.Saver that encodes keys as the commands that recreate them, for an append-only file without an
+// RDB base. It is safe for concurrent use.
 type Commands struct{ Keyspace *keyspace.Keyspace }
 
 // Select implements keyspace.Saver.
@@ -84,16 +84,16 @@ var (
 	functionLoad = [][]byte{[]byte("FUNCTION"), []byte("LOAD")}
 )
 
-// WriteCommands walks a cut that was made with Commands into w, behind head and
-// commands that load the libraries. It ends the cut in any case. delay is called
-// with a number of keys when these have been saved (rdb-key-save-delay).
+// WriteCommands writes head, FUNCTION LOAD commands for the libraries, and then the snapshot c to w. c must have been
+// started with Commands, and is released even on failure. delay is called with the number of keys saved since its last
+// call (rdb-key-save-delay).
 func WriteCommands(c *keyspace.Snapshot, w io.Writer, head, libraries [][]byte, delay func(keys int64)) error {
 	buf := make([]byte, 0, bufferSize)
 	for _, code := range libraries {
 		buf = resp.AppendCommand(buf, append(functionLoad[:2:2], code)...)
 	}
 	flush := func() error {
-		for ; len(head) > 0; head = head[1:] { // it can be too large to copy
+		for ; len(head) > 0; head = head[1:] { // head can be too large to copy into buf
 			if _, err := w.Write(head[0]); err != nil {
 				return err
 			}

@@ -16,8 +16,8 @@ import (
 type Loader struct {
 	tx         *keyspace.Txn
 	workerLock *keyspace.WorkerLock
-	keep       bool // keys that have expired, as a replica does
-	merge      bool // with keys that are there already
+	keep       bool // keep expired keys, as a replica does
+	merge      bool // loaded keys may overwrite existing keys
 	added      bool // the key that was stored last is new
 	key        keyspace.Key
 	expiry     clock.UnixMilli
@@ -25,15 +25,15 @@ type Loader struct {
 
 	db      int
 	staging *keyspace.Staging // nil: keys go to the visible databases
-	inside  bool              // Key holds the worker lock and a partition
+	inside  bool              // the Key method is holding the worker lock and a partition
 
 	bypass   keyspace.Bypass
-	stored   uint   // keys so far
-	believed uint64 // keys for which room is still made if the file promises them
+	stored   uint   // number of keys stored so far
+	believed uint64 // how many more keys ResizeDB may preallocate for
 }
 
-// leastKey is how many bytes of a file a key takes at least: a type, two lengths
-// and, for nearly all, a byte of text.
+// leastKey is the minimum number of bytes that a key takes in an RDB file: a type, two lengths and, almost always, a
+// byte of text.
 const leastKey = 4
 
 // Merge lets loaded keys replace existing ones. Without it, a duplicate key counts as
@@ -49,7 +49,7 @@ func (l *Loader) Expect(bytes int64) { l.believed = uint64(max(0, bytes)) / leas
 func NewLoader(ks *keyspace.Keyspace, limits *value.Limits, keepExpired bool) *Loader {
 	g := ks.NewWorkerLock()
 	l := &Loader{tx: ks.NewTxn(g, nil), workerLock: g, keep: keepExpired, limits: limits}
-	l.tx.Begin(keyspace.Replay) // a key is there once, whatever its expiry
+	l.tx.Begin(keyspace.Replay) // treat expired keys as present
 	l.tx.Usage.OpenBudget()
 	return l
 }
@@ -60,9 +60,9 @@ func (l *Loader) Stage(s *keyspace.Staging) {
 	s.Select(l.tx, l.db)
 }
 
-// Unlocked returns src for the rdb.Load whose first sink is l. Values are decoded inside
-// their partition; the returned reader leaves it while it waits for src, so that a slow
-// source holds up nobody. The half-built value is safe, as no table leads to it yet.
+// Unlocked wraps src for an rdb.Load whose main sink is l. Values are decoded with their partition locked. The returned
+// reader releases l's locks while it reads from src, so that a slow source blocks nobody. The half-built value is safe,
+// because no table refers to it yet.
 func (l *Loader) Unlocked(src io.Reader) io.Reader { return unlocked{src, l} }
 
 type unlocked struct {
@@ -92,7 +92,7 @@ func (l *Loader) leave() {
 	l.workerLock.Unlock()
 }
 
-// Close ends the use of the loader.
+// Close releases the loader's resources.
 func (l *Loader) Close() {
 	l.bypass.Close()
 	l.tx.Usage.CloseBudget()
@@ -139,11 +139,11 @@ func (l *Loader) Key(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	return err
 }
 
-// roomEvery is how many keys are stored between two looks at the memory in use.
+// roomEvery is how many keys are stored between two checks of the memory usage.
 const roomEvery = 16
 
-// makeRoom compresses or offloads values if memory is short. The data may have fitted only that way when it was saved.
-// With a tier it looks after each key, because a few long strings may then be all of maxmemory.
+// makeRoom compresses or offloads values if memory is short, since the saved data may only fit that way. With a disk
+// tier it checks after every key, because a few long strings can then fill maxmemory.
 func (l *Loader) makeRoom() {
 	l.stored++
 	if l.stored%roomEvery != 0 && !l.tx.Tiered() {
@@ -172,7 +172,7 @@ func (l *Loader) TryKey(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	return err
 }
 
-// dead reports whether a key with m has expired and is to be dropped.
+// dead reports whether a key with the metadata m has expired and should be dropped.
 func (l *Loader) dead(m rdb.Meta) bool {
 	return m.ExpireMs != rdb.None && clock.UnixMilli(m.ExpireMs) < l.tx.Now() && !l.keep
 }
@@ -184,13 +184,13 @@ func skipDead(typ byte, r *rdb.Reader) error {
 	return rdb.ErrExpiredKey
 }
 
-// setKey notes whose value comes. The key is copied, as it is a view that the
-// value's reader may overwrite.
+// setKey sets the key and expiry of the value that is read next. It copies the key, because reading the value may
+// overwrite the buffer.
 func (l *Loader) setKey(key []byte, m rdb.Meta) {
 	l.key = keyspace.KeyOf(append(l.key.B[:0], key...))
 	l.expiry = keyspace.NoExpiry
 	if m.ExpireMs != rdb.None {
-		l.expiry = clock.UnixMilli(max(m.ExpireMs, 0)) // before 1970 is as good as then
+		l.expiry = clock.UnixMilli(max(m.ExpireMs, 0)) // clamp times before 1970
 	}
 }
 
@@ -219,7 +219,7 @@ func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 	case !l.added && !l.merge:
 		return r.Corruptf("RDB has duplicated key in DB %d", l.db)
 	case l.expiry != keyspace.NoExpiry && l.expiry < l.tx.Now():
-		return nil // looking it up again could delete it
+		return nil // the lookups below could delete the expired key
 	}
 	if m.LRUIdle != rdb.None {
 		l.tx.SetIdle(l.key, m.LRUIdle)
@@ -265,5 +265,5 @@ type LoadError struct {
 // Error implements error.
 func (e *LoadError) Error() string { return fmt.Sprintf("load %s: %v", e.Path, e.Err) }
 
-// Unwrap is the cause.
+// Unwrap returns the underlying error.
 func (e *LoadError) Unwrap() error { return e.Err }

@@ -1,9 +1,8 @@
-// Package snapshot writes a cut of the keyspace as an RDB file, and loads such a file
-// back into the keyspace.
+// Package snapshot writes a snapshot of the keyspace as an RDB file, and loads such a file back into the keyspace.
 //
-// One mechanism serves SAVE, BGSAVE, AOF rewrites, full syncs and
-// slot migrations. The caller starts a cut with an Encoder's two Savers, and walks
-// it into an rdb.Writer. storage/keyspace/snapshot.go explains how a cut shows one instant.
+// One mechanism serves SAVE, BGSAVE, AOF rewrites, full syncs and slot migrations. The caller starts a
+// keyspace.Snapshot with the two encoders from NewEncoders, and passes it to Write. storage/keyspace/snapshot.go
+// explains how a snapshot provides a point-in-time view.
 package snapshot
 
 import (
@@ -17,32 +16,32 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Options say what a file looks like.
+// Options describe the format and content of an RDB file.
 type Options struct {
 	Header   rdb.Header
 	Compress bool // rdbcompression
 	Checksum bool // rdbchecksum
-	// Access tells what a record's access bits mean at the cut.
+	// Access interprets the LRU or LFU bits of records as of the start of the snapshot.
 	Access eviction.Clock
 	// Keyspace is what is saved.
 	Keyspace *keyspace.Keyspace
-	// Functions are the sources of the libraries that are saved with it.
+	// Functions are the sources of the function libraries to save.
 	Functions [][]byte
-	// Definitions precede the keys. They are encoded already.
+	// Definitions is module state, such as index definitions. It is already encoded, and is written before the keys.
 	Definitions []byte
 }
 
-// Encoder is a Saver that appends records as an RDB file holds them. With a
-// Packer it belongs to one goroutine, without one it is safe for several.
+// Encoder is a keyspace.Saver that encodes records in RDB format. It is safe for concurrent use only if it does not
+// compress.
 type Encoder struct {
 	pack     *rdb.Compressor
-	spare    []byte // for Finish
+	spare    []byte // output buffer that Finish reuses
 	access   eviction.Clock
 	keyspace *keyspace.Keyspace
 }
 
-// NewEncoders returns one encoder for a cut's walker and one for the writers. The
-// second doesn't compress, because a client is waiting.
+// NewEncoders returns one encoder for the goroutine that walks a snapshot, and one for write commands that must save a
+// key before changing it. The second doesn't compress, because a client is waiting.
 func NewEncoders(o Options) (walker, writers *Encoder) {
 	walker = &Encoder{access: o.Access, keyspace: o.Keyspace}
 	w := *walker
@@ -85,7 +84,7 @@ func (e *Encoder) Elements(dst, _ []byte, el *value.Elements, h *offheap.Heap, r
 	return dst
 }
 
-// Parts implements keyspace.Saver. Nobody waits meanwhile.
+// Parts implements keyspace.Saver. It runs without locks, so it compresses at once instead of leaving that to Finish.
 func (e *Encoder) Parts(dst []byte, s value.Saving, _ []byte) []byte {
 	if e.pack != nil {
 		e.pack.Later(false)
@@ -117,7 +116,7 @@ func (e *Encoder) Finish(p []byte) []byte {
 	return out
 }
 
-// key appends all of a record that comes before its value.
+// key appends the part of an RDB entry that precedes the value: metadata, type and key.
 func (e *Encoder) key(dst []byte, o value.Object) (_ []byte, typ byte) {
 	m := rdb.NoMeta
 	if o.Rec.HasExpiry() {
@@ -135,20 +134,20 @@ func (e *Encoder) key(dst []byte, o value.Object) (_ []byte, typ byte) {
 
 // WriteFunctions writes a whole file that has o.Functions and no keys.
 func WriteFunctions(w io.Writer, o Options) error {
-	out, _ := rdb.NewWriter(w, o.Header, o.Checksum) // Finish repeats any error
+	out, _ := rdb.NewWriter(w, o.Header, o.Checksum) // errors are sticky, so Finish returns them
 	for _, code := range o.Functions {
 		_ = out.WriteChunk(rdb.AppendFunction(nil, code, nil))
 	}
 	return out.Finish()
 }
 
-// bufferSize is how much is gathered before it is written, in bytes. Some kernels let
-// nobody else have the core before a write has ended.
+// bufferSize is the size of the write buffer in bytes. It is small because some kernels do not preempt a thread during
+// a write.
 const bufferSize = 64 << 10
 
-// Write walks the cut into w as a whole file. It ends the cut in any case.
-// delay, unless nil, is called with a number of keys when these have been saved
-// (rdb-key-save-delay). Data that o.Header.Version cannot hold is an *rdb.UnsupportedError.
+// Write writes the snapshot c to w as a complete RDB file, and releases c even on failure. delay, unless nil, is called
+// with the number of keys saved since its last call (rdb-key-save-delay). Data that o.Header.Version cannot hold causes
+// an *rdb.UnsupportedError.
 func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
 	if o.Header.Version != rdb.Version {
 		return writeOlder(c, w, o, delay)
@@ -161,7 +160,8 @@ func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64))
 	for _, code := range o.Functions {
 		buf = rdb.AppendFunction(buf, code, nil)
 	}
-	if len(o.Definitions) > 0 { // they can be too large to copy; out keeps an error for its next call
+	// The definitions can be too large to copy into buf. Errors of out are sticky, so a later call reports them.
+	if len(o.Definitions) > 0 {
 		_ = out.WriteChunk(buf)
 		_ = out.WriteChunk(o.Definitions)
 		buf = buf[:0]
@@ -173,7 +173,7 @@ func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64))
 	}
 	saved := int64(0)
 	werr := c.Walk(func(p []byte) error {
-		for len(p) > bufferSize { // a large element is not to be copied as a whole once more
+		for len(p) > bufferSize { // avoid another full copy of a large element
 			buf, p = append(buf, p[:bufferSize]...), p[bufferSize:]
 			if err := out.WriteChunk(buf); err != nil {
 				return err
@@ -204,8 +204,8 @@ func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64))
 	return out.Size(), out.Finish()
 }
 
-// writeOlder is Write for any other version: a second goroutine converts the usual bytes
-// while they are made.
+// writeOlder writes the snapshot in an RDB version other than rdb.Version. It pipes the native format through a second
+// goroutine, which converts it.
 func writeOlder(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
 	var pack *rdb.Compressor
 	if o.Compress {
@@ -219,7 +219,7 @@ func writeOlder(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys in
 			err = rdb.Downgrade(out, from, o.Header.Version, pack)
 		}
 		size = out.Size()
-		from.CloseWithError(err) // which ends the walk
+		from.CloseWithError(err) // makes the Write below stop
 	})
 	usual := o
 	usual.Header.Version, usual.Header.Imports, usual.Checksum = rdb.Version, nil, false

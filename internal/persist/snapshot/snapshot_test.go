@@ -61,7 +61,7 @@ func (r *rig) fill(random *rng.Source, n int) {
 			case 0:
 				expiry = now.AddMillis(int64(random.Uint64n(1e9))) + 1
 			case 1:
-				expiry = clock.UnixMilli(1 + int64(random.Uint64n(uint64(now)-1))) // over
+				expiry = clock.UnixMilli(1 + int64(random.Uint64n(uint64(now)-1))) // already expired
 			}
 			switch random.Uint64n(3) {
 			case 0:
@@ -75,7 +75,7 @@ func (r *rig) fill(random *rng.Source, n int) {
 	})
 }
 
-// content is all that lives, by database and key.
+// content returns the data by database and key. dead includes the expired keys.
 func (r *rig) content(dead bool) map[string]string {
 	m := map[string]string{}
 	r.do(func() {
@@ -112,7 +112,7 @@ func (r *rig) write(compress, checksum bool) []byte {
 	size, err := snapshot.Write(c, &file, o, nil)
 	testkit.NoError(r.t, err)
 	if size > int64(file.Len()) {
-		r.t.Errorf("%d bytes written, the file has %d", size, file.Len())
+		r.t.Errorf("Write returned size %d, want at most the file's %d bytes", size, file.Len())
 	}
 	return file.Bytes()
 }
@@ -124,7 +124,7 @@ func (r *rig) load(file []byte, keepExpired bool) (rdb.LoadStats, error) {
 		l)
 }
 
-// TestRoundTrip writes and loads, with and without what has expired.
+// TestRoundTrip writes and loads a snapshot, both keeping and dropping expired keys.
 func TestRoundTrip(t *testing.T) {
 	for seed := range uint64(4) {
 		compress, checksum := seed&1 != 0, seed&2 != 0
@@ -148,7 +148,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// TestDamage cuts a file off everywhere: that is always an error that says where.
+// TestDamage checks that truncating a file anywhere causes an error that gives the offset.
 func TestDamage(t *testing.T) {
 	from := newRig(t)
 	from.fill(rng.New(1), 20)
@@ -158,19 +158,19 @@ func TestDamage(t *testing.T) {
 		var damage *rdb.Error
 		_, err := to.load(file[:n], false)
 		if !errors.As(err, &damage) || damage.Offset > int64(n) || !strings.Contains(err.Error(), "at offset") {
-			t.Fatalf("of %d bytes %d were loaded: %v", len(file), n, err)
+			t.Fatalf("load of %d of %d bytes = %v, want an rdb.Error with an offset in range", n, len(file), err)
 		}
 	}
 	for n := range file {
 		bad := bytes.Clone(file)
 		bad[n] ^= 1
 		if _, err := to.load(bad, false); err == nil {
-			t.Errorf("byte %d of %d may be anything", n, len(file))
+			t.Errorf("load accepted a flipped bit in byte %d of %d", n, len(file))
 		}
 	}
 }
 
-// brokenDisk takes some bytes, then no more.
+// brokenDisk is a writer that fails after a number of bytes.
 type brokenDisk struct{ left int }
 
 var errBroken = errors.New("broken")
@@ -183,8 +183,7 @@ func (b *brokenDisk) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// TestBrokenDisk: a walk that can't be written ends the cut, so that the next one
-// finds everything.
+// TestBrokenDisk checks that a write error releases the snapshot, so that the next snapshot is complete.
 func TestBrokenDisk(t *testing.T) {
 	r := newRig(t)
 	r.fill(rng.New(2), 3000)
@@ -194,10 +193,10 @@ func TestBrokenDisk(t *testing.T) {
 		var c *keyspace.Snapshot
 		r.do(func() { c = r.tx.Global().StartSnapshot(snapshot.NewEncoders(o)) })
 		if _, err := snapshot.Write(c, &brokenDisk{left}, o, nil); !errors.Is(err, errBroken) {
-			t.Errorf("after %d bytes: %v", left, err)
+			t.Errorf("Write to a disk that fails after %d bytes = %v, want errBroken", left, err)
 		}
 		if r.ks.Cutting() {
-			t.Fatal("the cut has not ended")
+			t.Fatal("the snapshot is still active after Write failed")
 		}
 	}
 	to := newRig(t)
