@@ -20,7 +20,7 @@ func TestScriptsWithFile(t *testing.T) {
 	scripttest.Suite{Args: []string{"--aclfile", file}}.Run(t, "testdata/file/*.txt")
 }
 
-// A digit holds four bits, and a password has at least as many as were asked for.
+// Each hex digit holds four bits, and ACL GENPASS rounds the requested bits up to whole digits.
 func TestGenPassLength(t *testing.T) {
 	for bits, digits := range map[string]int{"": 64, "1": 1, "4": 1, "5": 2, "4096": 1024} {
 		c := &command.Ctx{W: &resp.Writer{}}

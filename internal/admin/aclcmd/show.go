@@ -84,7 +84,7 @@ func getUser(c *command.Ctx) error {
 	return nil
 }
 
-// writePart writes the four pairs about a selector.
+// writePart writes a selector's commands, keys, channels and databases as four map entries.
 func writePart(c *command.Ctx, p acl.Part) {
 	for _, pair := range [...][2]string{
 		{"commands", p.Commands}, {"keys", p.Keys}, {"channels", p.Channels}, {"databases", p.Databases},

@@ -25,7 +25,7 @@ type Store struct {
 	config *config.Store
 	fs     vfs.FS
 	logf   logs.Func
-	copied []string // see CopyForRewrite
+	copied []string // the users' rules as of CopyForRewrite; nil before
 }
 
 // NewStore returns a Store that holds only the default user. That user's password
@@ -87,7 +87,7 @@ func (st *Store) Start() error {
 	undo := func() {}
 	st.config.OnApply(func() error {
 		if st.config.RollingBack() {
-			undo() // the password may not have been that of requirepass
+			undo() // the user's old password may differ from the old requirepass
 			return nil
 		}
 		undo = st.followPassword()
@@ -101,8 +101,7 @@ func (st *Store) Start() error {
 // rewrites may then run while clients change users. The caller has locked all partitions.
 func (st *Store) CopyForRewrite() { st.copied = st.Users.Lines() }
 
-// configLines are the users as lines of the config file: none if they have a file
-// of their own.
+// configLines returns the "user" lines for CONFIG REWRITE, or none if users are kept in an ACL file.
 func (st *Store) configLines() (lines []config.RewriteLine) {
 	if st.file() != "" {
 		return nil

@@ -60,7 +60,7 @@ func TestStartRefuses(t *testing.T) {
 	} {
 		err := newStore(t, newDisk(t, c.settings, c.users)).Start()
 		if err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%+v: got %v", c, err)
+			t.Errorf("Start with %q and users %q = %v, want error %q", c.settings, c.users, err, c.want)
 		}
 	}
 }
@@ -81,7 +81,7 @@ func TestRewrite(t *testing.T) {
 	}
 }
 
-// A server with users in both files would not start again.
+// A server with users in both the config file and the ACL file would refuse to restart.
 func TestRewriteLeavesOutTheUsersOfTheFile(t *testing.T) {
 	fsys := newDisk(t, withFile, "user ann on\n")
 	testkit.NoError(t, startStore(t, fsys).config.Rewrite())
@@ -109,13 +109,13 @@ func TestSave(t *testing.T) {
 	testkit.NoError(t, st.writeFile())
 	expectUsers(t, startStore(t, disk), "ann", "bea", "default")
 	if perm := vfs.Perm(disk, usersPath); perm != 0o640 {
-		t.Errorf("SAVE changed the file's mode to %o", perm)
+		t.Errorf("file mode after SAVE = %o, want 640", perm)
 	}
 
 	testkit.NoError(t, disk.Remove(usersPath))
 	testkit.NoError(t, st.writeFile())
 	if perm := vfs.Perm(disk, usersPath); perm != 0o600 {
-		t.Errorf("a new file has the mode %o", perm)
+		t.Errorf("mode of a new file = %o, want 600", perm)
 	}
 }
 

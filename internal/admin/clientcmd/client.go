@@ -12,8 +12,8 @@ const (
 	errNotImporting = command.ReplyError("ERR Server is not in import mode")
 )
 
-// printable reports whether text may be a client's name or library: it stands
-// between spaces in CLIENT LIST.
+// printable reports whether text is printable ASCII without spaces. Client and library names must be, because CLIENT
+// LIST separates its fields with spaces.
 func printable(text []byte) bool {
 	for _, b := range text {
 		if b < '!' || b > '~' {
@@ -34,7 +34,7 @@ func parseSwitch(c *command.Ctx) (on bool, err error) {
 	return false, command.ErrSyntax
 }
 
-// setFlag is a command that turns a flag of its session on or off.
+// setFlag implements the CLIENT subcommands that turn a session flag ON or OFF.
 func setFlag(c *command.Ctx, flag session.Flags) error {
 	on, err := parseSwitch(c)
 	if err != nil {
@@ -97,8 +97,7 @@ func setInfo(c *command.Ctx) error {
 
 // CLIENT CAPA capability [capability ...]
 
-// capa notes what the client can do; what the server doesn't know is for later
-// servers.
+// capa records the client's capabilities. It ignores unknown ones, which may be meant for newer servers.
 func capa(c *command.Ctx) error {
 	for _, word := range c.Argv[2:] {
 		if command.Is(word, "redirect") {

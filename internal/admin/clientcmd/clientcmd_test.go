@@ -15,20 +15,20 @@ const fieldNames = "id addr laddr fd name age idle flags capa db sub psub ssub m
 	"argv-mem multi-mem " +
 	"rbs rbp obl oll omem tot-mem events cmd user redir resp lib-name lib-ver tot-net-in tot-net-out tot-cmds"
 
-// fields is a line of CLIENT LIST by name.
+// fields maps the field names in one line of CLIENT LIST to their values.
 type fields map[string]string
 
-// number is a field that is a number.
+// number returns the named field as an integer.
 func (f fields) number(t *testing.T, name string) int {
 	t.Helper()
 	n, err := strconv.Atoi(f[name])
 	if err != nil {
-		t.Fatalf("%s=%s", name, f[name])
+		t.Fatalf("%s = %q, want an integer", name, f[name])
 	}
 	return n
 }
 
-// list is what CLIENT LIST with filters answers, by the clients' names.
+// list runs CLIENT LIST with filters, and returns the lines keyed by client name.
 func list(t *testing.T, c *testkit.Client, filters ...string) map[string]fields {
 	t.Helper()
 	reply := c.MustDo(append([]string{"CLIENT", "LIST"}, filters...)...)
@@ -41,7 +41,7 @@ func list(t *testing.T, c *testkit.Client, filters ...string) map[string]fields 
 			names = append(names, name)
 		}
 		if strings.Join(names, " ") != fieldNames {
-			t.Fatalf("fields %q", names)
+			t.Fatalf("field names = %q, want %q", names, fieldNames)
 		}
 		all[f["name"]] = f
 	}
@@ -75,7 +75,7 @@ func TestListTellsTheTruth(t *testing.T) {
 	var f fields
 	testkit.Eventually(t, "input of the other client", func() bool {
 		f = list(t, me)["other"]
-		return f["qbuf"] == "2" // its loop has read the input and parsed what it can
+		return f["qbuf"] == "2" // the server has parsed all but the incomplete argument
 	})
 	for name, value := range map[string]string{
 		"db": "5", "multi": "1", "watch": "2", "flags": "x", "cmd": "set", "resp": "2", "events": "r",
@@ -93,18 +93,18 @@ func TestListTellsTheTruth(t *testing.T) {
 		"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$3\r\nxyz\r\n" +
 		"*2\r\n$3\r\nGET\r\n$5\r\nab"
 	if in := f.number(t, "tot-net-in") - first.number(t, "tot-net-in"); in != len(sent) {
-		t.Errorf("received %d bytes", in)
+		t.Errorf("tot-net-in grew by %d, want %d", in, len(sent))
 	}
 	out := f.number(t, "tot-net-out") - first.number(t, "tot-net-out")
 	if out != len("+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n") {
-		t.Errorf("sent %d bytes", out)
+		t.Errorf("tot-net-out grew by %d, want the size of three OKs and one QUEUED", out)
 	}
 	if f.number(t, "id") <= list(t, me)["me"].number(t, "id") {
-		t.Errorf("id=%s", f["id"])
+		t.Errorf("id = %s, want more than the ID of the earlier client", f["id"])
 	}
 }
 
-// TestListShowsUnsentOutput has a client that doesn't read.
+// TestListShowsUnsentOutput checks the output buffer fields of a client that does not read its replies.
 func TestListShowsUnsentOutput(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	me, lazy := named(t, s, "me"), named(t, s, "lazy")
@@ -118,7 +118,7 @@ func TestListShowsUnsentOutput(t *testing.T) {
 			"omem") && f["oll"] != "0"
 	})
 	if n, err := strconv.Atoi(me.Info("used_memory")); err != nil || n > 10<<20 {
-		t.Errorf("%d bytes are in use for a value of a megabyte and 20 replies that share a copy (%v)", n, err)
+		t.Errorf("used_memory = %d, %v; want at most 10 MiB for 20 replies that share 1 MiB", n, err)
 	}
 	for range 20 {
 		if _, err := lazy.Receive(); err != nil {
@@ -172,14 +172,14 @@ func TestKill(t *testing.T) {
 	want(t, me, "(integer) 0", "CLIENT", "KILL", "NAME", "me")
 	want(t, me, "(integer) 1", "CLIENT", "KILL", "NAME", "a")
 	if rest := a.ReadAll(); len(rest) > 0 {
-		t.Errorf("the killed client was told %q", rest)
+		t.Errorf("the killed client received %q, want nothing", rest)
 	}
 	want(t, me, "OK", "CLIENT", "KILL", b.Conn().LocalAddr().String())
 	b.ReadAll()
-	// The killer's own reply still comes, and nothing after it.
+	// A client that kills itself still gets that reply, but no later one.
 	testkit.NoError(t, me.SendRaw([]byte("CLIENT KILL SKIPME NO TYPE normal\r\nSET k v\r\n")))
 	if got := string(me.ReadAll()); got != ":1\r\n" {
-		t.Errorf("%q", got)
+		t.Errorf("received %q, want only the reply :1", got)
 	}
 	want(t, s.Dial(t), "(nil)", "GET", "k")
 }
@@ -210,7 +210,7 @@ func TestKillStorm(t *testing.T) {
 		}
 	}
 	if got := list(t, me); len(got) != 1 {
-		t.Errorf("left are %v", got)
+		t.Errorf("remaining clients = %v, want only one", got)
 	}
 }
 
@@ -238,12 +238,12 @@ func TestReplyModes(t *testing.T) {
 		c := s.Dial(t)
 		testkit.NoError(t, c.SendRaw([]byte("CLIENT REPLY OFF\r\n"+last)))
 		if rest := c.ReadAll(); len(rest) > 0 {
-			t.Errorf("%q after %q", rest, last)
+			t.Errorf("received %q after %q, want nothing", rest, last)
 		}
 	}
 }
 
-// TestPauseKeepsOrder holds writes of several forms in one burst.
+// TestPauseKeepsOrder checks that a paused pipeline of inline and RESP requests runs in order.
 func TestPauseKeepsOrder(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	me, c := named(t, s, "me"), named(t, s, "c")
@@ -252,7 +252,7 @@ func TestPauseKeepsOrder(t *testing.T) {
 		c.SendRaw([]byte("PING\r\n"+`SET k "\x41 b"`+
 			"\r\n\r\nGET k\r\n*3\r\n$6\r\nAPPEND\r\n$1\r\nk\r\n$2\r\n c\r\nGET k\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3\r\nx")))
 	if r, err := c.Receive(); err != nil || r.Text != "PONG" {
-		t.Fatal(r, err)
+		t.Fatalf("PING = %v, %v; want PONG", r, err)
 	}
 	testkit.Eventually(t, "the write is held", func() bool { return list(t, me)["c"]["flags"] == "b" })
 	want(t, me, "(integer) 0", "CLIENT", "UNBLOCK", list(t, me)["c"]["id"])
@@ -281,11 +281,11 @@ func TestPauseTransactions(t *testing.T) {
 	testkit.Eventually(t, "EXEC is held", func() bool { return list(t, me)["writes"]["flags"] == "xb" })
 	want(t, me, "OK", "CLIENT", "UNPAUSE")
 	if r, err := writes.Receive(); err != nil || r.String() != "1) OK" {
-		t.Error(r, err)
+		t.Errorf("EXEC = %v, %v; want [OK]", r, err)
 	}
 }
 
-// TestPauseEnds is about the pause that ends by itself, of all commands.
+// TestPauseEnds checks that a pause of all commands ends at its timeout.
 func TestPauseEnds(t *testing.T) {
 	s := testkit.StartSigrun(t, "--io-threads", "4")
 	me := named(t, s, "me")
@@ -304,7 +304,7 @@ func TestPauseEnds(t *testing.T) {
 		sum += int(r.Int())
 	}
 	if took := time.Since(began); took < 290*time.Millisecond || sum != 20*21/2 {
-		t.Errorf("after %v, sum %d", took, sum)
+		t.Errorf("replies took %v and sum to %d, want at least 290ms and 210", took, sum)
 	}
 	want(t, me, "(nil)", "GET", "k")
 }

@@ -14,7 +14,7 @@ import (
 
 func ping(c *command.Ctx) error {
 	if s := exec.SessionOf(c); len(c.Argv) <= 2 && s.Is(session.Subscribed) && s.Proto() == 2 {
-		c.W.Array(2) // in the form of a message
+		c.W.Array(2) // a RESP2 subscriber expects the format of a pub/sub message
 		c.W.BulkString("pong")
 		c.W.Bulk(bytes.Join(c.Argv[1:], nil))
 		return nil

@@ -15,15 +15,14 @@ import (
 	"sigrun/internal/exec/session"
 )
 
-// test reports whether a connection fits one condition of a filter.
+// test reports whether a connection meets one condition of a filter.
 type test func(s *session.Session) bool
 
-// filter is the conditions of CLIENT LIST or CLIENT KILL. A connection has to fit
-// all of them.
+// filter holds the conditions of CLIENT LIST or CLIENT KILL. A connection must meet all of them.
 type filter struct {
-	tests map[string]test  // by option, so that the last one of a name counts
-	ids   []uint64         // of the option ID, ascending and distinct
-	skip  *session.Session // the caller's own with SKIPME yes, or nil
+	tests map[string]test  // keyed by option name; a repeated option overrides
+	ids   []uint64         // arguments of the ID option, ascending and distinct
+	skip  *session.Session // the caller's session with SKIPME yes, otherwise nil
 }
 
 // candidates returns the sessions that may match, apart from the link to a primary. The caller owns the slice.
@@ -51,20 +50,20 @@ func (f *filter) matches(s *session.Session) bool {
 	return true
 }
 
-// option is one kind of condition. Its words are in lower case.
+// option describes a filter option, such as ADDR. word is its keyword in lower case.
 type option struct {
 	word string
-	// not tells that NOT- before the word turns the condition round.
+	// not is set if the option can be negated with the prefix NOT-.
 	not bool
 	// parse makes the condition from the option's value. label names the option
 	// in errors.
 	parse func(c *command.Ctx, value []byte, label label) (test, error)
 }
 
-// label is how errors call an option, by whether it is negated.
+// label names a filter option in error messages, with the prefix NOT- if it is negated.
 type label struct{ not bool }
 
-// of is the option's name in errors about its value.
+// of returns the option's name for errors about its value.
 func (l label) of(word string) string {
 	if l.not {
 		return "NOT-" + word
@@ -72,7 +71,7 @@ func (l label) of(word string) string {
 	return word
 }
 
-// filterName is how errors call a filter that is a set of letters.
+// filterName returns the phrase by which error messages refer to the FLAGS or CAPA filter.
 func (l label) filterName(word string) string {
 	if l.not {
 		return "the NOT-" + word + " filter"
@@ -80,7 +79,7 @@ func (l label) filterName(word string) string {
 	return "the provided filter"
 }
 
-// options are all but ID, which takes several values, and SKIPME.
+// options lists the filter options, except ID (which takes several values) and SKIPME.
 var options = []option{
 	{"type", true, byType},
 	{"user", true, byUser},
@@ -100,7 +99,7 @@ var options = []option{
 // parseFilter reads the options that follow the subcommand.
 func parseFilter(c *command.Ctx, skipMe bool) (*filter, error) {
 	f := &filter{tests: map[string]test{}}
-	ids := map[bool][]uint64{} // by whether they are those after NOT-ID
+	ids := map[bool][]uint64{} // arguments of ID (false) and NOT-ID (true)
 	argv := c.Argv[2:]
 	for len(argv) > 0 {
 		word, not := cutNot(argv[0])
@@ -157,7 +156,7 @@ func (f *filter) parseOption(c *command.Ctx, word []byte, not bool, value []byte
 	return command.ErrSyntax
 }
 
-// optionKey names an option among the tests.
+// optionKey returns an option's key in filter.tests.
 func optionKey(word string, not bool) string {
 	if not {
 		return "not-" + word
@@ -165,8 +164,8 @@ func optionKey(word string, not bool) string {
 	return word
 }
 
-// parseIDs reads the numbers at the beginning of argv; there need not be one. It
-// returns how many words were read, the option's name included.
+// parseIDs appends the zero or more client IDs at the start of argv to ids. It also returns the number of arguments
+// consumed, including the option's name.
 func parseIDs(ids []uint64, argv [][]byte) ([]uint64, int, error) {
 	n := 0
 	for ; n < len(argv); n++ {
@@ -192,8 +191,8 @@ func parseYesNo(word []byte) (bool, error) {
 	return false, command.ErrSyntax
 }
 
-// clientTypes are the types of connections: those of the classes that these have
-// for their output. The link to a primary has no class.
+// clientTypes maps the values of the TYPE filter to client-output-buffer-limit classes. The link to a primary has no
+// class.
 var clientTypes = map[string][]config.ClientClass{
 	"normal": {config.NormalClient}, "pubsub": {config.PubSubClient},
 	"replica": {config.ReplicaClient}, "slave": {config.ReplicaClient}, "primary": nil, "master": nil,
@@ -220,7 +219,7 @@ func byUser(c *command.Ctx, value []byte, _ label) (test, error) {
 	return func(s *session.Session) bool { return s.User() == u && !s.Is(session.Primary) }, nil
 }
 
-// byText wants a text to be just value.
+// byText returns the parser of a filter that matches if get returns exactly the option's value.
 func byText(get func(s *session.Session) string) func(*command.Ctx, []byte, label) (test, error) {
 	return func(_ *command.Ctx, value []byte, _ label) (test, error) {
 		want := string(value)
@@ -228,8 +227,8 @@ func byText(get func(s *session.Session) string) func(*command.Ctx, []byte, labe
 	}
 }
 
-// byWord is byText for what a client may not have: then it has none that could be
-// asked for, not even the empty one.
+// byWord returns the parser of an exact-match filter on an optional attribute, such as the client's name. A client
+// without the attribute never matches, not even the empty string.
 func byWord(get func(s *session.Session) string) func(*command.Ctx, []byte, label) (test, error) {
 	return func(_ *command.Ctx, value []byte, _ label) (test, error) {
 		want := string(value)
@@ -237,7 +236,7 @@ func byWord(get func(s *session.Session) string) func(*command.Ctx, []byte, labe
 	}
 }
 
-// ipOf is the address of the client without its port, if it has one.
+// ipOf returns the client's IP address, or "" if it has none, as on a Unix socket.
 func ipOf(s *session.Session) string {
 	if a, err := netip.ParseAddrPort(s.Addr()); err == nil {
 		return a.Addr().String()
@@ -245,11 +244,10 @@ func ipOf(s *session.Session) string {
 	return ""
 }
 
-// knownFlags are the letters that may stand in the field flags: also those of
-// states that no connection has yet.
+// knownFlags are the letters that the FLAGS filter accepts, including some that Sigrun never sets.
 const knownFlags = "ABEIMNOPRSTUbcdeirtux"
 
-// byFlags wants all of the letters.
+// byFlags parses the FLAGS filter, which matches clients that have all of the given flags.
 func byFlags(_ *command.Ctx, value []byte, l label) (test, error) {
 	if !containsAll([]byte(knownFlags), value) {
 		return nil, command.ReplyError("ERR Unknown flags found in " + l.filterName("FLAGS") + ": " + string(value))
@@ -267,7 +265,8 @@ func containsAll(have, want []byte) bool {
 	return true
 }
 
-// byCapa wants the letters of capabilities; there is but one.
+// byCapa parses the CAPA filter, which matches clients that have the given capabilities. The only capability is
+// "redirect".
 func byCapa(_ *command.Ctx, value []byte, l label) (test, error) {
 	if !containsAll([]byte{session.CapaRedirect}, value) {
 		return nil, command.ReplyError("ERR Unknown capa found in " + l.filterName("CAPA") + ": " + string(value))
@@ -289,8 +288,8 @@ func byDB(c *command.Ctx, value []byte, l label) (test, error) {
 	return func(s *session.Session) bool { return int64(s.DB) == db }, nil
 }
 
-// byAge wants at least value seconds to have passed since a time in Unix
-// milliseconds.
+// byAge returns the parser of the MAXAGE or IDLE filter. It matches if the time that since returns is at least the
+// given number of seconds ago.
 func byAge(
 	word string, since func(s *session.Session) clock.UnixMilli,
 ) func(*command.Ctx, []byte, label) (test, error) {

@@ -54,9 +54,9 @@ func login(c *command.Ctx, user, password []byte) error {
 
 // HELLO [protover [AUTH username password] [SETNAME clientname]]
 
-// helloArgs is HELLO parsed. Its slices are views into the command line.
+// helloArgs holds the parsed arguments of HELLO. Its slices point into the request.
 type helloArgs struct {
-	proto          int // 0 to leave it
+	proto          int // RESP version; 0 keeps the current version
 	user, password []byte
 	name           []byte
 	auth, setName  bool
@@ -66,7 +66,7 @@ func parseHello(c *command.Ctx) (h helloArgs, err error) {
 	if len(c.Argv) == 1 {
 		return h, nil
 	}
-	for i, word := range c.Argv { // before anything else can be wrong
+	for i, word := range c.Argv { // hide credentials first, in case parsing fails
 		if command.Is(word, "auth") {
 			c.Hide(i + 1)
 			c.Hide(i + 2)
@@ -98,7 +98,7 @@ func parseHello(c *command.Ctx) (h helloArgs, err error) {
 	return h, nil
 }
 
-// hello answers with what the server is, in the protocol that was asked for.
+// hello applies the options of HELLO, and describes the server in the requested protocol version.
 func hello(c *command.Ctx) error {
 	h, err := parseHello(c)
 	if err != nil {

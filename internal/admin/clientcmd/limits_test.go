@@ -9,11 +9,11 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// bigGet begins a GET of a key with size bytes.
+// bigGet returns the header of a GET whose key is size bytes long.
 func bigGet(size int) []byte { return fmt.Appendf(nil, "*2\r\n$3\r\nGET\r\n$%d\r\n", size) }
 
-// pour sends chunks until the server closes the connection, and returns how many
-// bytes were sent; at most most.
+// pour sends chunk repeatedly until the server closes the connection or the byte limit most is reached. It returns the
+// bytes sent.
 func pour(c *testkit.Client, chunk []byte, most int) (sent int) {
 	for sent < most {
 		if c.SendRaw(chunk) != nil {
@@ -31,7 +31,7 @@ func TestQueryBufferLimit(t *testing.T) {
 		c := s.Dial(t)
 		testkit.NoError(t, c.SendRaw(bigGet(100<<20)))
 		if sent := pour(c, make([]byte, 64<<10), 50<<20); sent >= 50<<20 {
-			t.Error("too much was taken")
+			t.Errorf("the server accepted %d bytes, want a disconnect before 50 MiB", sent)
 		}
 		c.ReadAll()
 	})
@@ -40,7 +40,7 @@ func TestQueryBufferLimit(t *testing.T) {
 		want(t, c, "OK", "MULTI")
 		set := testkit.AppendCommand(nil, "SET", "k", strings.Repeat("x", 64<<10))
 		if sent := pour(c, set, 50<<20); sent >= 50<<20 {
-			t.Error("too much was taken")
+			t.Errorf("the server accepted %d bytes, want a disconnect before 50 MiB", sent)
 		}
 		c.ReadAll()
 	})
@@ -52,7 +52,7 @@ func TestQueryBufferLimit(t *testing.T) {
 		}
 		for _, r := range c.Pipeline(all...) {
 			if !r.IsOK() {
-				t.Fatal(r)
+				t.Fatalf("reply = %v, want OK", r)
 			}
 		}
 	})
@@ -60,7 +60,7 @@ func TestQueryBufferLimit(t *testing.T) {
 		return me.Info("client_query_buffer_limit_disconnections") == "2"
 	})
 	if n := strings.Count(s.Log(), "Closing client that reached max query buffer length: id="); n != 2 {
-		t.Errorf("%d lines in the log", n)
+		t.Errorf("the log has %d lines about the query buffer limit, want 2", n)
 	}
 }
 
@@ -73,24 +73,24 @@ func TestOutputLimit(t *testing.T) {
 	pour(hard, get, 100*len(get))
 	began := time.Now()
 	soft := s.Dial(t)
-	pour(soft, get, 25*len(get)) // of which the kernel takes up to ten
+	pour(soft, get, 25*len(get)) // the kernel buffers up to ten of the 25 replies
 	// Neither client reads before both are closed: one that reads in time stays within the soft limit.
 	testkit.Eventually(t, "both are closed", func() bool {
 		return me.Info("client_output_buffer_limit_disconnections") == "2"
 	})
 	for name, c := range map[string]*testkit.Client{"hard": hard, "soft": soft} {
 		if n := len(c.ReadAll()); n > 30<<20 {
-			t.Errorf("%s: %d bytes came", name, n)
+			t.Errorf("%s: received %d bytes, want at most 30 MiB", name, n)
 		}
 	}
 	t.Logf("both are closed after %v", time.Since(began))
 	if n := me.InfoInt("client_output_buffer_limit_disconnections"); n == 0 {
-		t.Error("nobody was counted")
+		t.Error("client_output_buffer_limit_disconnections = 0, want more")
 	}
 	s.WaitLog("closed for overcoming of output buffer limits.")
 }
 
-// TestBeforeAuthentication is about what strangers may take.
+// TestBeforeAuthentication checks the input and output limits of unauthenticated clients.
 func TestBeforeAuthentication(t *testing.T) {
 	s := testkit.StartSigrun(t, "--requirepass", "secret")
 	me := s.Dial(t)
@@ -102,19 +102,19 @@ func TestBeforeAuthentication(t *testing.T) {
 	}
 	testkit.Eventually(t, "all are gone", func() bool { return me.Info("connected_clients") == "1" })
 	if n := me.InfoInt("client_output_buffer_limit_disconnections"); n == 0 {
-		t.Error("strangers may leave as much unread as they like")
+		t.Error("no unauthenticated client was disconnected for exceeding the output limit")
 	}
 	for _, in := range []string{"*11\r\n", "*2\r\n$4\r\nAUTH\r\n$16385\r\n"} {
 		c := s.Dial(t)
 		testkit.NoError(t, c.SendRaw([]byte(in)))
 		if got := string(c.ReadAll()); !strings.HasPrefix(got, "-ERR Protocol error: unauthenticated ") {
-			t.Errorf("%q: %q", in, got)
+			t.Errorf("reply to %q = %q, want the protocol error for unauthenticated clients", in, got)
 		}
 	}
 }
 
 func TestTimeout(t *testing.T) {
-	testkit.Retry(t, 5, func() error { // if the test itself stands still, it is idle too
+	testkit.Retry(t, 5, func() error { // if the test stalls, its own client times out too
 		s := testkit.StartSigrun(t)
 		me, held, idle := named(t, s, "me"), named(t, s, "held"), named(t, s, "idle")
 		want(t, me, "OK", "CLIENT", "PAUSE", "100000", "WRITE")
@@ -136,17 +136,17 @@ func TestTimeout(t *testing.T) {
 
 func TestMaxClients(t *testing.T) {
 	s := testkit.StartSigrun(t, "--maxclients", "3")
-	// The rig's own connection ends a moment after the server has answered it.
+	// The test harness's own connection closes shortly after the server has answered it.
 	me := s.Dial(t)
 	testkit.Eventually(t, "alone", func() bool { return me.Info("connected_clients") == "1" })
 	a, b := named(t, s, "a"), named(t, s, "b")
 	for range 5 {
 		if got := string(s.Dial(t).ReadAll()); got != "-ERR max number of clients reached\r\n" {
-			t.Errorf("%q", got)
+			t.Errorf("received %q, want the maxclients error", got)
 		}
 	}
 	if n := me.Info("rejected_connections"); n != "5" {
-		t.Errorf("%s were rejected", n)
+		t.Errorf("rejected_connections = %s, want 5", n)
 	}
 	a.Close()
 	testkit.Eventually(t, "a place", func() bool { return me.Info("connected_clients") == "2" })
@@ -170,37 +170,37 @@ func TestEviction(t *testing.T) {
 	fat := named(t, s, "fat")
 	testkit.NoError(t, fat.SendRaw(bigGet(100<<20)))
 	if sent := pour(fat, make([]byte, 64<<10), 50<<20); sent >= 50<<20 {
-		t.Error("too much was taken")
+		t.Errorf("the server accepted %d bytes, want a disconnect before 50 MiB", sent)
 	}
 	fat.ReadAll()
 	if left := list(t, me); left["spared"] == nil || left["small"] == nil || left["fat"] != nil {
-		t.Errorf("left are %v", left)
+		t.Errorf("remaining clients = %v, want spared and small, but not fat", left)
 	}
 	if n := me.Info("evicted_clients"); n != "1" {
-		t.Errorf("%s were evicted", n)
+		t.Errorf("evicted_clients = %s, want 1", n)
 	}
 	s.WaitLog("Evicting client: id=")
 	// The spared client alone exceeds the next limit, so each cron evicts all others, even one that has just connected.
 	want(t, me, "OK", "CLIENT", "NO-EVICT", "ON")
-	// Lowering the limit counts at once, for the biggest first.
+	// A lower limit takes effect at once, and evicts the largest clients first.
 	want(t, me, "OK", "CONFIG", "SET", "maxmemory-clients", "200kb")
 	small.ReadAll()
 	if left := list(t, me); left["spared"] == nil {
-		t.Errorf("left are %v", left)
+		t.Errorf("remaining clients = %v, want spared among them", left)
 	}
 }
 
-// TestEvictionSparesOthers: nobody has to go for the memory of a client that is on its way
-// out already, be it cut off or only waited for.
+// TestEvictionSparesOthers checks that no client is evicted for the memory of another that is already closing, whether
+// it exceeded its output limit or sent QUIT.
 func TestEvictionSparesOthers(t *testing.T) {
 	s := testkit.StartSigrun(t, "--client-output-buffer-limit", "normal 6mb 0 0", "--maxmemory-clients", "4mb")
 	me := named(t, s, "me")
 	me.MustDo("SETRANGE", "big", "5000000", "x")
 	greedy := named(t, s, "greedy")
-	// a second write could find the connection closed
+	// Send all requests in one write: a second write could find the connection closed.
 	testkit.NoError(t, greedy.SendRaw([]byte(strings.Repeat("GET big\r\n", 10))))
 	testkit.Eventually(t, "the end of the greedy", func() bool { return list(t, me)["greedy"] == nil })
-	greedy.ReadAll() // not earlier: a client that keeps up is not cut off
+	greedy.ReadAll() // reading earlier would keep the client below its limit
 
 	want(t, me, "OK", "CONFIG", "SET", "maxmemory-clients", "0", "client-output-buffer-limit", "normal 0 0 0")
 	leaving := named(t, s, "leaving")
@@ -228,7 +228,7 @@ func TestCrossProtocol(t *testing.T) {
 	}
 	want(t, s.Dial(t), "(nil)", "GET", "k")
 	if n := strings.Count(s.Log(), "Possible SECURITY ATTACK detected"); n != 1 {
-		t.Errorf("%d warnings", n)
+		t.Errorf("the log has %d security warnings, want 1", n)
 	}
 }
 
@@ -247,7 +247,7 @@ func TestSecretsAreNotLogged(t *testing.T) {
 	}
 	log := me.MustDo("SLOWLOG", "GET", "-1").String()
 	if strings.Contains(log, "hush") {
-		t.Error(log)
+		t.Errorf("the slow log contains a password:\n%s", log)
 	}
 	for _, shown := range []string{"(redacted)", `"SETNAME"`, `"me"`, `"hz"`, `"k"`} {
 		if !strings.Contains(log, shown) {

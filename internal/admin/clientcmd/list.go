@@ -15,14 +15,14 @@ import (
 // list shows each matching client once, if it stays connected while the command runs. Other commands go on meanwhile.
 func list(c *command.Ctx) error {
 	if len(c.Argv) == 3 {
-		return command.ErrSyntax // also for ID, which may stand without a number elsewhere
+		return command.ErrSyntax // an option needs a value, even ID when it stands alone
 	}
 	f, err := parseFilter(c, false)
 	if err != nil {
 		return err
 	}
 	if exec.SessionOf(c).Is(session.Internal) {
-		return nil // a replay has no loop to start from, and nobody reads its replies
+		return nil // a replay runs on no event loop, and its replies are discarded
 	}
 	all := &exec.EngineOf(c).Sessions
 	l := listing{filter: f}
@@ -38,8 +38,8 @@ func list(c *command.Ctx) error {
 	return nil
 }
 
-// listing builds the reply of CLIENT LIST. Formatting takes much longer than describing, so it is done without a worker
-// lock.
+// listing builds the reply of CLIENT LIST. It copies the clients' fields under a worker lock, but formats them, which
+// is much slower, without the lock.
 type listing struct {
 	filter *filter
 
@@ -58,7 +58,8 @@ func (l *listing) describe(view session.View, s *session.Session) {
 	}
 }
 
-// describePrimary takes all worker locks for a moment, because the link to a primary belongs to no loop.
+// describePrimary adds the link to the primary to the listing. It briefly takes all worker locks, because that link
+// belongs to no event loop.
 func (l *listing) describePrimary(c *command.Ctx) {
 	if !c.Nested() {
 		c.Tx.Locks.Observe()

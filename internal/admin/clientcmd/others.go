@@ -40,7 +40,7 @@ func kill(c *command.Ctx) error {
 	return nil
 }
 
-// killByAddr is the older form, which also takes the asking connection.
+// killByAddr implements the old form CLIENT KILL addr, which may also kill the caller's own connection.
 func killByAddr(c *command.Ctx) error {
 	fits, _ := byText((*session.Session).Addr)(c, c.Argv[2], label{})
 	f := filter{tests: map[string]test{"addr": fits}}
@@ -53,7 +53,7 @@ func killByAddr(c *command.Ctx) error {
 	return nil
 }
 
-// end closes connections: the asking one once it has its reply.
+// end closes the given connections. The caller's own connection gets its reply first.
 func end(c *command.Ctx, found []*session.Session) {
 	for _, s := range found {
 		if s == exec.SessionOf(c) {
@@ -83,7 +83,7 @@ func pause(c *command.Ctx) error {
 	return nil
 }
 
-// parseTimeout reads a duration in milliseconds from now on and returns its end.
+// parseTimeout parses a timeout in milliseconds and returns the deadline.
 func parseTimeout(c *command.Ctx, arg []byte) (until clock.UnixMilli, err error) {
 	n, ok := num.ParseInt(arg)
 	switch {
@@ -107,9 +107,8 @@ func unpause(c *command.Ctx) error {
 
 // CLIENT UNBLOCK client-id [TIMEOUT | ERROR]
 
-// unblock ends the waiting of a client, as if its time were over or with an
-// error. A paused client is not blocked by a command of its own, and stays as it
-// is.
+// unblock interrupts a client's blocking command, with its timeout reply or with an error. It does not affect a client
+// that waits because of CLIENT PAUSE.
 func unblock(c *command.Ctx) error {
 	var why error
 	if len(c.Argv) == 4 {

@@ -33,7 +33,7 @@ type trackArgs struct {
 	to       *session.Session
 }
 
-// trackModes are the options that stand for themselves.
+// trackModes are the options of CLIENT TRACKING that take no value.
 var trackModes = []struct {
 	word string
 	mode tracking.Mode
@@ -79,7 +79,7 @@ func trackMode(word []byte) tracking.Mode {
 	return 0
 }
 
-// findTarget is the connection with an id.
+// findTarget returns the session whose ID is arg, the value of REDIRECT.
 func findTarget(c *command.Ctx, arg []byte) (found *session.Session, err error) {
 	id, ok := num.ParseInt(arg)
 	if !ok {
@@ -92,8 +92,8 @@ func findTarget(c *command.Ctx, arg []byte) (found *session.Session, err error) 
 	return found, nil
 }
 
-// check reports why a client that tracks as old says, or not at all, may not track
-// like this.
+// check returns an error if the options conflict with each other or with old, the client's current tracking state. old
+// is nil if tracking is off.
 func (a *trackArgs) check(old *tracking.Client) error {
 	bcast := a.mode&tracking.Broadcast != 0
 	in, out := a.mode&tracking.OptIn != 0, a.mode&tracking.OptOut != 0
@@ -128,7 +128,7 @@ func (a *trackArgs) check(old *tracking.Client) error {
 		"'. Prefixes for a single client must not overlap.")
 }
 
-// cText is s up to its first NUL, on one line: errors are texts.
+// cText makes s safe for an error reply: it truncates s at the first NUL, and replaces line breaks with spaces.
 func cText(s string) string {
 	s, _, _ = strings.Cut(s, "\x00")
 	return strings.NewReplacer("\r", " ", "\n", " ").Replace(s)
@@ -225,7 +225,7 @@ func trackingInfo(c *command.Ctx) error {
 	return nil
 }
 
-// trackingFlags are the words that say how s tracks.
+// trackingFlags returns the flags that CLIENT TRACKINGINFO reports for s.
 func trackingFlags(s *session.Session, how *tracking.Client) []string {
 	if how == nil {
 		return []string{"off"}

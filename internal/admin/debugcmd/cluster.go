@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/command"
 )
 
-// clusterSwitch returns a subcommand that sets a switch of the cluster bus from a number.
+// clusterSwitch returns a subcommand that sets a debug option of the cluster bus from its integer argument.
 func clusterSwitch(set func(s *cluster.Debug, n int64)) func(*debugger, *command.Ctx) error {
 	return func(d *debugger, c *command.Ctx) error {
 		n, ok := num.ParseInt(c.Arg(2))
@@ -22,7 +22,7 @@ func clusterSwitch(set func(s *cluster.Debug, n int64)) func(*debugger, *command
 	}
 }
 
-// dropPackets takes a type of packet, -2 for all types, or -1 for none.
+// dropPackets makes the cluster bus drop packets of type kind. -2 means all types, and -1 none.
 func dropPackets(s *cluster.Debug, kind int64) {
 	s.Drop = 0
 	for t := range int64(wire.Types) {

@@ -57,7 +57,7 @@ func object(_ *debugger, c *command.Ctx) error {
 			return b
 		})
 	}
-	// Where it lies is nobody's business; some number has to be there.
+	// The format requires an address. Show a part of the key's hash, so as not to leak the real one.
 	c.W.SimpleString(fmt.Sprintf("Value at:%#x refcount:1 encoding:%s%s lru:%d lru_seconds_idle:%d%s",
 		k.Hash>>16, o.Class().Encoding(o), length, o.Rec.Access(), c.Tx.Access().Idle(o.Rec), nodesOf(o, fast)))
 	return nil
@@ -65,7 +65,7 @@ func object(_ *debugger, c *command.Ctx) error {
 
 // DEBUG POPULATE count [prefix [size]]
 
-// populate creates what is not there yet. Nothing of it is logged.
+// populate creates string keys, and skips any that exist. Nothing is propagated to the AOF or to replicas.
 func populate(_ *debugger, c *command.Ctx) error {
 	prefix, size := []byte("key"), int64(0)
 	count, ok := num.ParseInt(c.Arg(2))
@@ -102,7 +102,7 @@ func populate(_ *debugger, c *command.Ctx) error {
 	return nil
 }
 
-// maxText is the longest text of a value that POPULATE makes.
+// maxText is the maximum length in bytes of the text "value:<n>" that DEBUG POPULATE stores.
 const maxText = len("value:") + 20
 
 // DEBUG HTSTATS dbid [full]
@@ -122,13 +122,13 @@ func tableStats(_ *debugger, c *command.Ctx) error {
 	if n := c.Tx.Database().Len(); n > 0 {
 		b = appendTableStats(b, c.Tx.Database().TableStats(), n, full)
 	}
-	b = append(b, "[Expires HT]\n"...) // an expiry stands in the record of its key
+	b = append(b, "[Expires HT]\n"...) // always empty: expiry times are stored with their keys
 	c.Tx.Select(here)
 	c.W.Verbatim("txt", b)
 	return nil
 }
 
-// bucketSlots is how many keys a bucket holds by itself.
+// bucketSlots is the number of keys that a hash table bucket holds without overflow buckets.
 const bucketSlots = 10
 
 func appendTableStats(b []byte, s dict.Stats, entries int, full bool) []byte {
@@ -147,7 +147,7 @@ func appendTableStats(b []byte, s dict.Stats, entries int, full bool) []byte {
 const errNoTable = command.ReplyError(
 	"ERR The value stored at the specified key is not represented using an hash table")
 
-// keyTableStats is for values that have a hash table of their elements.
+// keyTableStats replies with statistics on the hash table that holds a value's elements.
 func keyTableStats(_ *debugger, c *command.Ctx) error {
 	k := keyspace.KeyOf(c.Arg(2))
 	if err := c.Tx.Cold().LoadKey(k); err != nil {

@@ -23,14 +23,14 @@ type Options struct {
 	Reload func(t *keyspace.Txn, noSave, noFlush bool) error
 	// LoadAOF discards all data and loads the append-only file.
 	LoadAOF func(t *keyspace.Txn) error
-	// Replication reports an event to the replication of the server.
+	// Replication calls event with the server's replication state machine.
 	Replication func(c *command.Ctx, event func(n *repl.Node))
-	// Cluster returns the server's membership in a cluster, or nil.
+	// Cluster returns the cluster bus, or nil if the server has none.
 	Cluster func() *bus.Service
 	// FlushSleep delays each write to the AOF by d.
 	FlushSleep func(d time.Duration)
-	// Crash ends the process with a report, whose headline it is given.
-	// The signal is SIGSEGV for a segfault, else SIGABRT.
+	// Crash ends the process with a crash report that has the given headline. The signal is SIGSEGV if segfault is set,
+	// and otherwise SIGABRT.
 	Crash func(headline string, segfault bool)
 }
 
@@ -42,14 +42,14 @@ func Handlers(o Options) map[string]command.Handler {
 
 type debugger struct{ Options }
 
-// word is a subcommand of DEBUG, which has no rows for them in the catalog.
+// word describes one form of DEBUG. The command catalog does not list them.
 type word struct {
 	name     string
-	min, max int // arguments that follow; a negative maximum means any number
+	min, max int // number of arguments; a negative max means no limit
 	run      func(d *debugger, c *command.Ctx) error
 }
 
-// words are all of them. A function fills them in, for HELP is one of them.
+// words returns the dispatch table of DEBUG.
 func words() []word {
 	return []word{
 		{"aof-flush-sleep", 1, 1, flushSleep},
@@ -97,8 +97,7 @@ func words() []word {
 		{"stringmatch-test", 0, 0, matchTest},
 		{"tier", 1, 2, debugTier},
 
-		// What these switch in Valkey is not there in Sigrun, so that either
-		// position is the present state.
+		// These control Valkey features that Sigrun lacks, so they are accepted and do nothing.
 		{"client-enforce-reply-list", 1, 1, nothing},
 		{"dict-resizing", 1, 1, nothing},
 		{"hashtable-can-abort-shrink", 1, 1, nothing},
@@ -107,7 +106,7 @@ func words() []word {
 	}
 }
 
-// DEBUG word [argument ...]
+// DEBUG subcommand [argument ...]
 
 func (d *debugger) run(c *command.Ctx) error {
 	name := strings.ToLower(string(c.Arg(1)))
@@ -126,7 +125,7 @@ func nothing(_ *debugger, c *command.Ctx) error {
 	return nil
 }
 
-// help replies with how DEBUG is used. It names what a tester may want.
+// help implements DEBUG HELP. It lists only the subcommands that are useful to a tester.
 func help(_ *debugger, c *command.Ctx) error {
 	c.Help(
 		"AOF-FLUSH-SLEEP <microseconds>",

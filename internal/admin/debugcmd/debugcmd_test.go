@@ -6,5 +6,5 @@ import (
 	"sigrun/internal/testkit/scripttest"
 )
 
-// TestScripts plays conversations whose replies a real server gave.
+// TestScripts runs the commands in testdata, and expects the replies recorded from a reference server.
 func TestScripts(t *testing.T) { scripttest.Run(t, "testdata/*.txt") }

@@ -10,9 +10,8 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// digest is the signature of data that DEBUG DIGEST answers, the same bytes as
-// Valkey's for the same data. It is put together in two ways: add is
-// commutative, for parts in any order, mix is not.
+// digest is the checksum that DEBUG DIGEST returns. It equals Valkey's for the same data. Use add for parts whose order
+// does not matter, and mix for ordered parts.
 type digest [sha1.Size]byte
 
 // add mixes in b so that the order of calls doesn't matter.
@@ -29,7 +28,7 @@ func (d *digest) mix(b []byte) {
 	*d = sha1.Sum(d[:])
 }
 
-// mixInt mixes in n as four bytes, the highest first.
+// mixInt mixes in n as four big-endian bytes.
 func (d *digest) mixInt(n uint32) { d.mix(binary.BigEndian.AppendUint32(nil, n)) }
 
 func (d *digest) String() string { return hex.EncodeToString(d[:]) }
@@ -50,12 +49,12 @@ func (d *digest) Unordered(parts ...[]byte) {
 	d.add(element[:])
 }
 
-// typeNumbers are Valkey's numbers of the types, by the names that TYPE answers. That of an array is Redis's.
+// typeNumbers maps the names that TYPE returns to Valkey's type numbers. The number for "array" comes from Redis.
 var typeNumbers = map[string]uint32{
 	"string": 0, "list": 1, "set": 2, "zset": 3, "hash": 4, "module": 5, "stream": 6, "array": 7, "pathhash": 7,
 }
 
-// expiryMark is mixed into the digest of a key that has an expiry, whichever.
+// expiryMark is added to the digest of a key that has a TTL. The expiry time itself is not.
 var expiryMark = []byte("!!expire!!")
 
 // mixObject mixes in the value of a key.
@@ -91,7 +90,7 @@ func digestAll(t *keyspace.Txn) (*digest, error) {
 	return &all, nil
 }
 
-// digestValue is the digest of the value of a key alone; zeros if there is none.
+// digestValue returns the digest of a key's value, without the key's name. It is all zeros if the key does not exist.
 func digestValue(c *command.Ctx, key []byte) (*digest, error) {
 	var d digest
 	switch o, err := lookupValue(c, key); err {

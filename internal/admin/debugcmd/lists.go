@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// nodesOf is what DEBUG OBJECT says of a list's nodes, empty for other values. That
-// some may be kept compressed is a setting, whether we do or not.
+// nodesOf returns the ql_* fields of DEBUG OBJECT for a quicklist, or "" for other values. ql_compressed reflects the
+// setting, not whether any node is actually compressed.
 func nodesOf(o value.Object, fast bool) string {
 	if !list.Is(o) {
 		return ""
@@ -75,11 +75,10 @@ func quickList(d *debugger, c *command.Ctx) error {
 
 // DEBUG QUICKLIST-PACKED-THRESHOLD size
 
-// maxThreshold is more than what the threshold may be.
+// maxThreshold is the exclusive upper bound of DEBUG QUICKLIST-PACKED-THRESHOLD, in bytes.
 const maxThreshold = 4 << 30
 
-// packedThreshold sets from which size on an element of a list gets a node of its own,
-// 0 for the usual one.
+// packedThreshold sets the size in bytes from which a list element gets a node of its own. 0 restores the default.
 func packedThreshold(_ *debugger, c *command.Ctx) error {
 	n, ok := config.ParseSize(string(c.Arg(2)))
 	if !ok || n >= maxThreshold {

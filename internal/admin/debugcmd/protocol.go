@@ -60,8 +60,7 @@ func writeMap(w *resp.Writer) {
 	}
 }
 
-// writeAttribute writes an attribute and what it belongs to, or that alone where
-// there are no attributes.
+// writeAttribute writes a sample RESP3 attribute followed by a reply. In RESP2 it writes only the reply.
 func writeAttribute(w *resp.Writer) {
 	if w.Proto3 {
 		w.Attribute(1)

@@ -17,7 +17,7 @@ func reload(d *debugger, c *command.Ctx) error {
 			noSave = true
 		case a.Flag("noflush"):
 			noFlush = true
-		case a.Flag("merge"): // what is in the file wins, as always here
+		case a.Flag("merge"): // no-op: keys in the file always replace existing keys
 		default:
 			return command.ReplyError("ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.")
 		}
@@ -45,8 +45,8 @@ func loadAOF(d *debugger, c *command.Ctx) error {
 	})
 }
 
-// alone runs f, which loads data, with all other clients waiting but without the
-// partitions that c has locked.
+// alone runs f, which loads data, while all other clients are paused, and replies OK if f succeeds. It releases the
+// command's partition locks for the duration of f.
 func alone(c *command.Ctx, f func() error) error {
 	e := exec.EngineOf(c)
 	if e.State.Any(state.Loading) {

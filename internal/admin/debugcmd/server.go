@@ -19,7 +19,7 @@ import (
 
 const segfault = "crashed by signal: 11, si_code: 1"
 
-// crash is a word that ends the process.
+// crash returns a subcommand that ends the process with a crash report.
 func crash(headline string) func(*debugger, *command.Ctx) error {
 	return func(d *debugger, _ *command.Ctx) error {
 		d.Crash(headline, headline == segfault)
@@ -52,8 +52,8 @@ func rewriteAll(_ *debugger, c *command.Ctx) error {
 
 // DEBUG ERROR text
 
-// replyWith answers with the text, in which every line end, also around it, is a
-// space. It counts as no error.
+// replyWith sends its argument as an error reply, with each CR and LF replaced by a space. The command does not count
+// as failed.
 func replyWith(_ *debugger, c *command.Ctx) error {
 	text := slices.Clone(c.Arg(2))
 	for i, b := range text {
@@ -80,7 +80,7 @@ func writeLog(d *debugger, c *command.Ctx) error {
 	return nil
 }
 
-// isOn reads a switch: whatever is no number is off.
+// isOn reports whether b begins with a nonzero integer.
 func isOn(b []byte) bool { return leadingInt(b) != 0 }
 
 // leadingInt is the number that b begins with, as C's atoi reads it; 0 if there is
@@ -152,7 +152,7 @@ func holdSlotMigration(_ *debugger, c *command.Ctx) error {
 
 // DEBUG SLEEP seconds
 
-// sleep makes everybody wait: it has locked all partitions.
+// sleep blocks the whole server, because DEBUG runs with all partitions locked.
 func sleep(_ *debugger, c *command.Ctx) error {
 	seconds, ok := num.ParseFloat(c.Arg(2))
 	if ok && seconds > 0 {
@@ -164,8 +164,7 @@ func sleep(_ *debugger, c *command.Ctx) error {
 
 // DEBUG REPLYBUFFER PEAK-RESET-TIME time | RESIZING 0 | 1
 
-// replyBuffer accepts what would change buffers that connections here don't
-// have.
+// replyBuffer only validates its arguments. Sigrun's connections lack the buffers that it tunes in Valkey.
 func replyBuffer(_ *debugger, c *command.Ctx) error {
 	a := c.Args(2)
 	switch {
@@ -184,7 +183,7 @@ func replyBuffer(_ *debugger, c *command.Ctx) error {
 	return nil
 }
 
-// The size of DEBUG STRINGMATCH-TEST.
+// The number of matches that DEBUG STRINGMATCH-TEST tries, and the length limit of their inputs in bytes.
 const (
 	matchRounds = 100_000
 	matchLength = 32

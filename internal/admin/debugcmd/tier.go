@@ -52,8 +52,8 @@ func offload(c *command.Ctx) (err error) {
 	return nil
 }
 
-// lookupValue is LookupRaw for a subcommand that needs the content of a value. It returns command.ErrNoKey if there is
-// none.
+// lookupValue returns a key's value without updating access statistics, and reads it from the disk tier if needed. It
+// returns command.ErrNoKey if the key does not exist.
 func lookupValue(c *command.Ctx, key []byte) (value.Object, error) {
 	o, ok := c.Tx.LookupRaw(keyspace.KeyOf(key))
 	if !ok {

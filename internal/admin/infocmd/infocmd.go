@@ -24,15 +24,15 @@ import (
 	"sigrun/internal/sentinel/daemon"
 )
 
-// Server is what INFO asks the server for.
+// Server gives INFO access to the server's services.
 type Server interface {
 	Persist() *persist.Manager
 	Replication() *link.Service
 	Cluster() *bus.Service    // nil without cluster-enabled
-	Sentinel() *daemon.Daemon // nil in a server with data
-	Slots() *slots.Service    // likewise
+	Sentinel() *daemon.Daemon // nil unless the server is a Sentinel
+	Slots() *slots.Service    // nil without cluster-enabled
 	Group() *member.Member
-	Sharding() *sharding.Service // nil unless it is a member with cluster-enabled
+	Sharding() *sharding.Service // nil except in a quorum group with cluster-enabled
 	HasTier() bool
 	Network() *netio.Server
 	MigrateSockets() int // connections that MIGRATE keeps open
@@ -45,7 +45,7 @@ type Section struct {
 	Name  string // in lower case
 	Title string
 	// Append appends the lines that follow the title, each as "name:value\r\n". All worker locks are held, but slow
-	// commands may be using their shards. It must not wait for those.
+	// commands may still hold partitions. Append must not wait for those partitions.
 	Append func(dst []byte) []byte
 }
 
@@ -75,20 +75,19 @@ func info(c *command.Ctx, s Server) error {
 type scope uint8
 
 const (
-	byDefault    scope = iota // with all of the words below
-	inAll                     // "all" and "everything"
-	inEverything              // "everything"
-	whenNamed                 // none
+	byDefault    scope = iota // selected by "default", "all" and "everything"
+	inAll                     // selected by "all" and "everything"
+	inEverything              // selected by "everything"
+	whenNamed                 // selected only by the section's name
 )
 
-// words are the words that stand for several sections: each for those of a
-// scope up to its own.
+// words maps the INFO arguments that select several sections to the highest scope that they include.
 var words = map[string]scope{"default": byDefault, "all": inAll, "everything": inEverything}
 
 // Everything returns the reply to INFO everything, and the counts of all commands by Spec.ID.
 func Everything(e *exec.Engine, in exec.Inspection, s Server) (text string, commands []measure.CommandTotal) {
 	chosen := newChoice(s, [][]byte{[]byte("everything")})
-	chosen.needs |= commandCounts // a Sentinel has no section for them
+	chosen.needs |= commandCounts // needed even on a Sentinel, which has no commandstats
 	r := observe(e, in, s, chosen)
 	defer r.release()
 	in.Resume()
@@ -96,7 +95,7 @@ func Everything(e *exec.Engine, in exec.Inspection, s Server) (text string, comm
 	return string(r.format()), r.commands
 }
 
-// choice is the sections of one report.
+// choice holds the sections selected for one report, and the statistics that they need.
 type choice struct {
 	sections []*section
 	needs    figures
@@ -109,7 +108,7 @@ func (c *choice) add(s *section) {
 
 func (c *choice) need(f figures) bool { return c.needs&f != 0 }
 
-// figures is a set of the parts of a report that are read only if a section needs them.
+// figures is a bit set of the costly statistics, which are collected only if a selected section needs them.
 type figures uint16
 
 const (
@@ -123,7 +122,7 @@ const (
 	loopCounts                        // report.traffic
 )
 
-// newChoice finds the sections of server that the arguments of INFO name. It has the modules write theirs at once.
+// newChoice selects the sections that the arguments of INFO ask for. The sections of modules are rendered immediately.
 func newChoice(server Server, args [][]byte) choice {
 	asked, chosen := parseRequest(args), choice{sections: make([]*section, 0, len(sections))}
 	for i := range sections {
@@ -178,8 +177,8 @@ func sentinelLines(r *report) {
 
 // request is the sections that the arguments of INFO ask for.
 type request struct {
-	below scope    // all sections of a lower scope,
-	names []string // and those with these names
+	below scope    // sections with a lower scope are selected
+	names []string // sections requested by name
 }
 
 func parseRequest(args [][]byte) (r request) {
@@ -203,16 +202,16 @@ func (r request) includes(s *section) bool {
 
 // section is a part of the report.
 type section struct {
-	name, alias string // as clients ask for it
+	name, alias string // arguments of INFO that select the section
 	title       string
 	scope       scope
-	ofSentinel  bool // no other server has it
+	ofSentinel  bool // only a Sentinel has the section
 	needs       figures
 	rows        []row
-	lines       func(r *report) // what stands behind the rows, if not nil
+	lines       func(r *report) // if not nil, appends more lines after the rows
 }
 
-// row is a field.
+// row is one "name:value" field of INFO.
 type row struct {
 	name  string
 	value value

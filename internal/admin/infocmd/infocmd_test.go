@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// line is a line of a report: a section's title, a field, or nothing.
+// line is one line of INFO: a section title, a field, or a blank line.
 type line struct{ name, value string }
 
 func report(c *testkit.Client, sections ...string) (lines []line) {
@@ -22,8 +22,7 @@ func report(c *testkit.Client, sections ...string) (lines []line) {
 	return lines
 }
 
-// absent are the fields of the real server that are not told here, by how they
-// begin, and why.
+// absent maps the prefixes of Valkey's INFO fields that Sigrun omits to the reasons.
 var absent = map[string]string{
 	"used_active_time_io_thread_": "there are as many as there are loops",
 	"latency_percentiles_usec_":   "TestLatencyStats looks at them, in whatever order",
@@ -44,7 +43,7 @@ func names(lines []line) (list []string) {
 	return list
 }
 
-// withoutSearch cuts off the sections of that module, with the empty line before them.
+// withoutSearch removes the search module's sections, and the blank line before them.
 func withoutSearch(names []string) []string {
 	if i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, "# search") }); i > 0 {
 		return names[:i-1]
@@ -52,12 +51,11 @@ func withoutSearch(names []string) []string {
 	return names
 }
 
-// TestFields compares the names of all fields, their order and the sections
-// that stand for one word with the real server.
+// TestFields compares INFO with Valkey's: the field names, their order, and the sections that each argument selects.
 func TestFields(t *testing.T) {
 	peer, ours := testkit.StartPeer(t).Dial(t), testkit.StartSigrun(t).Dial(t)
 	for _, c := range []*testkit.Client{peer, ours} {
-		c.MustDo("CONFIG", "RESETSTAT") // who asked whether the server is up may have met one that was loading
+		c.MustDo("CONFIG", "RESETSTAT") // the startup probe may have caused LOADING errors
 		c.MustDo("SET", "k", "v", "EX", "100")
 		c.Do("NOTHING")
 	}
@@ -67,7 +65,7 @@ func TestFields(t *testing.T) {
 		{"commandstats"}, {"errorstats", "nothing"}, {"nothing"}, {""}, {"default", "commandstats"},
 	} {
 		want, got := names(report(peer, words...)), names(report(ours, words...))
-		if slices.Contains(words, "modules") { // the peer has none, and so lacks their sections
+		if slices.Contains(words, "modules") { // the reference server has no modules loaded
 			got = withoutSearch(got)
 		}
 		i := 0
@@ -81,7 +79,7 @@ func TestFields(t *testing.T) {
 	}
 }
 
-// TestOwnSection wants our own section where it was asked for and nowhere else.
+// TestOwnSection checks that the Sigrun section appears only when requested.
 func TestOwnSection(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	for word, want := range map[string]bool{"default": false, "all": false, "everything": true, "sigrun": true} {
@@ -100,8 +98,7 @@ func values(c *testkit.Client, sections ...string) map[string]string {
 	return m
 }
 
-// TestCounts compares the counts that a fixed conversation leaves with those of
-// the real server.
+// TestCounts compares the INFO counters with Valkey's after a fixed sequence of commands.
 func TestCounts(t *testing.T) {
 	counted := []string{
 		"total_commands_processed", "total_error_replies", "keyspace_hits", "keyspace_misses", "expired_keys",
@@ -146,8 +143,7 @@ func TestCounts(t *testing.T) {
 	}
 }
 
-// TestMemoryIsTrue fills the server and looks whether what it says it uses grows
-// as the process does.
+// TestMemoryIsTrue fills the server and checks that the reported memory usage grows accordingly.
 func TestMemoryIsTrue(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	const n, size = 200_000, 100
@@ -162,24 +158,23 @@ func TestMemoryIsTrue(t *testing.T) {
 	c.MustDo("MEMORY", "PURGE")
 	grown := number("sigrun_data_bytes") - data
 	if least := int64(n * (size + 10)); grown < least || grown > least*3/2 {
-		t.Errorf("%d keys of %d bytes take %d bytes", n, size, grown)
+		t.Errorf("%d keys of %d bytes take %d bytes, want %d to %d", n, size, grown, least, least*3/2)
 	}
 	if extra := number("used_memory") - used - grown; extra > 4<<20 || extra < -4<<20 {
-		t.Errorf("used_memory grew by %d bytes more than the data", extra)
+		t.Errorf("used_memory grew by %d bytes more than the data, want within 4 MiB", extra)
 	}
 	usage := c.MustDo("MEMORY", "USAGE", "key:150000").Int()
 	if mean := grown / n; usage < mean*95/100 || usage > mean*105/100 {
-		t.Errorf("MEMORY USAGE says %d bytes, a key takes %d", usage, mean)
+		t.Errorf("MEMORY USAGE = %d, want within 5%% of the mean %d", usage, mean)
 	}
 	info := c.ReadInfo("memory") // one report, because clients' memory changes from call to call
 	parts := info.Int(t, "used_memory_overhead") + info.Int(t, "used_memory_dataset")
 	if parts != info.Int(t, "used_memory") {
-		t.Errorf("overhead and data set are %d together, used %d", parts, info.Int(t, "used_memory"))
+		t.Errorf("overhead + dataset = %d, want used_memory = %d", parts, info.Int(t, "used_memory"))
 	}
 }
 
-// TestGarbageIsNotUsed: what one huge request held is soon no memory in use any more,
-// though nothing else happens.
+// TestGarbageIsNotUsed checks that the garbage of a huge request soon leaves used_memory, even on an idle server.
 func TestGarbageIsNotUsed(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	used := func() int64 {
@@ -194,14 +189,14 @@ func TestGarbageIsNotUsed(t *testing.T) {
 	}
 	c.MustDo(line...)
 	if n := used(); n < before+1_000_000 {
-		t.Errorf("100000 members take %d bytes", n-before)
+		t.Errorf("100000 members take %d bytes, want at least 1000000", n-before)
 	}
-	// Without a collection there are 6 MB in use; some buffers are kept.
+	// Without a garbage collection, 6 MB would stay in use. Allow for some retained buffers.
 	c.MustDo("UNLINK", "s")
 	testkit.Eventually(t, "used memory to be what it was", func() bool { return used() < before+2<<20 })
 }
 
-// TestLatencyStats wants percentiles of just the commands that ran.
+// TestLatencyStats checks that INFO shows percentiles only for the commands that ran.
 func TestLatencyStats(t *testing.T) {
 	read := func(s *testkit.Server) (list []string) {
 		c := s.Dial(t)
@@ -224,7 +219,7 @@ func TestLatencyStats(t *testing.T) {
 	}
 }
 
-// TestCycles: what INFO tells of ticks was measured.
+// TestCycles checks that the eventloop_* fields of INFO hold real measurements.
 func TestCycles(t *testing.T) {
 	began := time.Now()
 	c := testkit.StartSigrun(t, "--appendonly", "yes").Dial(t)
@@ -246,13 +241,13 @@ func TestCycles(t *testing.T) {
 	c.Pipeline(slices.Repeat([][]string{{"SET", "k", "v"}}, batch)...)
 	after := read()
 	if got := after["eventloop_duration_max"]; got < least || got > time.Since(began).Microseconds() {
-		t.Errorf("the longest tick took %d microseconds, one slept for %d", got, least)
+		t.Errorf("eventloop_duration_max = %d, want between %d and the test's duration", got, least)
 	}
 	if got := after["eventloop_cmd_per_cycle_max"]; got < 2 || got > batch {
-		t.Errorf("at most %d commands ran in a tick, %d came at once", got, batch)
+		t.Errorf("eventloop_cmd_per_cycle_max = %d, want 2 to %d", got, batch)
 	}
 	if after["eventloop_duration_aof_sum"] == 0 {
-		t.Error("no time went into the AOF")
+		t.Error("eventloop_duration_aof_sum = 0, want more")
 	}
 	testkit.Eventually(t, "crons to take time", func() bool { return read()["eventloop_duration_cron_sum"] > 0 })
 	testkit.Eventually(t, "a reset to forget the longest tick", func() bool {
@@ -261,7 +256,8 @@ func TestCycles(t *testing.T) {
 	})
 }
 
-// A section reads only the figures that it declares, so one that forgets some would show zeros when it is alone.
+// INFO collects only the statistics that a section declares in needs. A section that omits some would show zeros when
+// requested alone.
 func TestSectionAloneHasAllItsFigures(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	c.MustDo("SET", "k", "v")

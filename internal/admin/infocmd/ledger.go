@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/sys/ledger"
 )
 
-// ledgerRows returns two fields for each account of memory: what it holds, and its limit.
+// ledgerRows returns two INFO fields for each memory account in ledger.Table: its usage and its limit.
 func ledgerRows() (rows []row) {
 	for i, account := range ledger.Table {
 		name := "sigrun_memory_" + account.Name
@@ -19,16 +19,16 @@ func ledgerRows() (rows []row) {
 	return rows
 }
 
-// balances measures the accounts, in bytes. r.mem and r.repl must be filled in.
+// balances returns the usage of each memory account, in bytes. r.mem and r.repl must be filled in.
 func balances(r *report) [ledger.Accounts]int64 {
 	m, e := &r.mem, r.engine
-	feedStart := e.Feed.Start() // before End, which may advance meanwhile
+	feedStart := e.Feed.Start() // read Start first, so that it cannot exceed End
 	all := [ledger.Accounts]int64{
 		ledger.Data:          m.Data + m.Modules + m.Scripts + m.Own,
 		ledger.Clients:       m.Clients,
 		ledger.Fragmentation: e.Keyspace.Slack() + e.Keyspace.Space().Idle(),
 		ledger.Commands:      e.Memory.Held(),
-		// The figure of replication includes the feed, but is 0 if only the AOF reads it.
+		// r.repl.Memory includes the feed, but is 0 if only the AOF reads the feed.
 		ledger.Replication: max(r.repl.Memory, int64(e.Feed.End()-feedStart)),
 		ledger.Scripts:     vmBytes(r),
 		ledger.Snapshots:   m.Snapshot,

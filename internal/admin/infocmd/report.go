@@ -29,7 +29,7 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// report is what is known when the command runs, and the text that tells it.
+// report holds the statistics collected for one INFO call, and the text built from them.
 type report struct {
 	chosen         choice
 	engine         *exec.Engine
@@ -66,44 +66,44 @@ type report struct {
 // reports keeps reports for reuse. With its text, one takes several kilobytes.
 var reports = sync.Pool{New: func() any { return new(report) }}
 
-// release ends the use of r and its text.
+// release returns r to the pool. The caller must not use r or its text afterwards.
 func (r *report) release() {
 	*r = report{b: r.b[:0]}
 	reports.Put(r)
 }
 
-// loadInfo is what is known about a load.
+// loadInfo describes the progress of loading the dataset.
 type loadInfo struct {
 	persist.LoadInfo
-	blocks bool // the client cannot use the data meanwhile
+	blocks bool // the client cannot use the data during the load
 }
 
-// dataInfo is what is known about the data.
+// dataInfo holds statistics on the dataset.
 type dataInfo struct {
 	databases []keyspace.DBCounts
-	leftOut   int64 // definitions that a module could not take
+	leftOut   int64 // index definitions that a module could not load
 }
 
-// traffic is how many bytes have passed, and how much work that was for the loops.
+// traffic holds the network and event loop counters of INFO.
 type traffic struct {
-	in, out              uint64  // over the network
-	replIn, replOut      uint64  // from the primary, and to replicas
-	turns, reads, writes uint64  // see netio.Loop.Work
+	in, out              uint64  // bytes received and sent
+	replIn, replOut      uint64  // bytes received from the primary, and sent to replicas
+	turns, reads, writes uint64  // event loop iterations, socket reads and socket writes
 	busy                 []int64 // CPU time by loop, in microseconds
 }
 
 // certInfos are the certificates in use.
 type certInfos struct{ server, client, ca tlsconfig.Info }
 
-// clientSums are sums over all clients, maxima, and the pause that holds clients back.
+// clientSums holds totals and maxima over all clients, and the current client pause.
 type clientSums struct {
 	session.Sums
 	watchedKeys int
 	pause       pause
 }
 
-// observe begins a report on the sections that the words name. The worker w observes, or has locked all partitions. All
-// loops wait meanwhile, so anything slow belongs in complete instead. The caller releases the report.
+// observe starts a report on the chosen sections. Call it before in.Resume. All event loops wait while it runs, so
+// anything slow belongs in complete instead. The caller must release the report.
 func observe(e *exec.Engine, in exec.Inspection, s Server, chosen choice) *report {
 	e.PublishChanges() // or the latest writes on other loops would seem to be saved
 	r := reports.Get().(*report)
@@ -136,8 +136,9 @@ func observe(e *exec.Engine, in exec.Inspection, s Server, chosen choice) *repor
 	return r
 }
 
-// complete reads the figures that take a system call, or a pass over the shards or the loops, if a chosen section shows
-// them. The other loops go on meanwhile. w has locked all partitions or none.
+// complete collects the statistics that need a system call or a scan of all partitions or event loops, if a chosen
+// section shows them. Call it after in.Resume, so that the other loops keep running. in.Tx has locked all partitions or
+// none.
 func (r *report) complete(in exec.Inspection) {
 	r.tier = in.Tx.Keyspace().Tier.Stats()
 	if r.chosen.need(keyCounts) {
@@ -164,8 +165,8 @@ func (r *report) countKeys(tx *keyspace.Txn) {
 	keyCounts := &r.host.KeyCounts
 	skipped := keyCounts.Update(tx)
 	if skipped {
-		// The holder of that shard may only have lost its CPU, and the client expects to see its own writes. Under all
-		// worker locks, only slow commands hold shards.
+		// A locked partition was skipped. Its holder may merely have been descheduled, and the client expects to see
+		// its own writes. Retry under all worker locks, when only slow commands hold partitions.
 		tx.Locks.Observe()
 		keyCounts.Update(tx)
 		tx.Unlock()
@@ -174,7 +175,7 @@ func (r *report) countKeys(tx *keyspace.Txn) {
 }
 
 func (t *traffic) addLoops(loops []*netio.Loop) {
-	t.in = t.replIn // no loop counts these
+	t.in = t.replIn // no event loop counts the bytes from the primary
 	t.busy = make([]int64, len(loops))
 	for i, l := range loops {
 		in, out := l.Traffic()
@@ -185,9 +186,9 @@ func (t *traffic) addLoops(loops []*netio.Loop) {
 	}
 }
 
-// pretendToLoad tells a client of a group without a leader that the server is not ready, in the only way that libraries
-// know. ioredis then holds its commands and subscriptions back, and asks again after a second. Otherwise it would send
-// them, lose its connection, and with some options forget them.
+// pretendToLoad reports loading:1 to a client of a quorum group that has no leader. That is the only "not ready" signal
+// that client libraries know. ioredis then holds back its commands and subscriptions, and asks again after a second.
+// Otherwise it would send them, lose its connection, and with some options forget them.
 func (r *report) pretendToLoad() {
 	r.load = loadInfo{LoadInfo: persist.LoadInfo{Began: r.wall.Unix()}, blocks: true}
 }
@@ -195,7 +196,7 @@ func (r *report) pretendToLoad() {
 // hub returns the server's subscriptions.
 func (r *report) hub() *pubsub.Hub { return r.engine.Sessions.Hub }
 
-// collecting is the share of the process's CPU time that Go's collector took, in percent.
+// collecting returns the percentage of the process's CPU time spent in garbage collection.
 func (r *report) collecting() float64 {
 	return 100 * float64(r.mem.GCMicros) / float64(max(r.cpu.User+r.cpu.System, 1))
 }
@@ -215,7 +216,7 @@ func (r *report) section(s *section) {
 func (r *report) rows(rows []row) {
 	b := r.b
 	for _, row := range rows {
-		if get, isNumber := row.value.(num); isNumber { // most are, and need no copy
+		if get, isNumber := row.value.(num); isNumber { // fast path: skip the scratch buffer
 			b = append(append(b, row.name...), ':')
 			b = append(appendInt(b, get(r)), crlf...)
 		} else if v := row.value.bytes(r); v != nil {
@@ -243,13 +244,13 @@ func appendLine(b []byte, name string, value []byte) []byte {
 // uptime is how many seconds the server has been running.
 func (r *report) uptime() int64 { return (r.wall.Milli().MillisSince(r.host.Started)) / 1000 }
 
-// value is the value of a field.
+// value computes the text of an INFO field.
 type value interface {
 	// bytes returns the text, or nil if there is no such field now. It may use r.scratch for the result.
 	bytes(r *report) []byte
 }
 
-// The kinds of values.
+// The implementations of value: fixed text, an integer, and computed text.
 type (
 	constant  string
 	num       func(r *report) int64
@@ -273,7 +274,7 @@ func flag(f func(r *report) bool) num {
 	})
 }
 
-// status is "ok" or another word.
+// status returns a field that shows "ok" if f returns true, and otherwise bad.
 func status(f func(r *report) bool, bad string) formatted {
 	return text(func(r *report) string {
 		if f(r) {
@@ -283,7 +284,7 @@ func status(f func(r *report) bool, bad string) formatted {
 	})
 }
 
-// fixed is a number with two digits behind the point.
+// fixed returns a field that shows f with two decimal places.
 func fixed(f func(r *report) float64) formatted {
 	return func(r *report) []byte { return strconv.AppendFloat(r.scratch[:0], f(r), 'f', 2, 64) }
 }
@@ -292,25 +293,25 @@ func percent(f func(r *report) float64) formatted {
 	return func(r *report) []byte { return append(fixed(f)(r), '%') }
 }
 
-// human is a number of bytes in the unit that suits it.
+// human returns a field that shows a size in bytes in a readable unit, such as 1.30M.
 func human(f func(r *report) int64) formatted {
 	return func(r *report) []byte { return AppendHuman(r.scratch[:0], f(r)) }
 }
 
-// micros is a time in seconds with six digits behind the point.
+// micros returns a field that shows microseconds as seconds with six decimal places.
 func micros(f func(r *report) int64) formatted {
 	return func(r *report) []byte { return appendMicros(r.scratch[:0], f(r)) }
 }
 
-// zero is a field about what Sigrun doesn't have, or which is always nothing.
+// zero is the value of fields that are always 0, mostly because Sigrun lacks the feature.
 const zero = constant("0")
 
-// setting is the text of a setting.
+// setting returns a field that shows the current value of a config setting.
 func setting(id config.ID) formatted {
 	return text(func(r *report) string { return r.cfg.Text(id) })
 }
 
-// when is a field that is there only while cond holds.
+// when returns a field that shows v if cond holds, and is omitted otherwise.
 func when(cond func(r *report) bool, v value) formatted {
 	return func(r *report) []byte {
 		if !cond(r) {
@@ -336,7 +337,7 @@ func AppendHuman(b []byte, n int64) []byte {
 
 const units = "KMGTP"
 
-// appendMicros appends n, which is not negative, as seconds with six decimals.
+// appendMicros appends n microseconds as seconds with six decimal places. n must not be negative.
 func appendMicros(b []byte, n int64) []byte {
 	b = appendInt(b, n/1e6)
 	point := len(b)
@@ -345,7 +346,7 @@ func appendMicros(b []byte, n int64) []byte {
 	return b
 }
 
-// ratio is a part of b, 0 if there is no b.
+// ratio returns a/b, or 0 if b is 0.
 func ratio(a, b int64) float64 {
 	if b == 0 {
 		return 0
@@ -353,11 +354,11 @@ func ratio(a, b int64) float64 {
 	return float64(a) / float64(b)
 }
 
-// pause is why clients wait, as INFO clients shows it.
+// pause holds the paused_* fields of INFO clients.
 type pause struct {
 	reason  string
 	actions string // the commands that wait: none, write or all
-	millis  int64  // until the pause ends by itself
+	millis  int64  // time left until the pause expires
 }
 
 // currentPause returns the strictest pause, and among equally strict ones the longest. The caller holds all worker

@@ -75,14 +75,14 @@ func resident(r *report) int64 { return r.mem.Resident }
 func peak(r *report) int64     { return max(r.mem.Peak, used(r)) }
 func provided(r *report) int64 { return r.mem.Provided() }
 
-// overhead is what is used for anything but keys and values.
+// overhead returns the bytes used for anything but keys and values.
 func overhead(r *report) int64 {
 	return min(r.mem.Startup+r.mem.Scripts+r.mem.Tables+r.clients.Memory, used(r))
 }
 
 func dataset(r *report) int64 { return used(r) - overhead(r) }
 
-// vmBytes are the bytes of both Lua states.
+// vmBytes returns the bytes that Lua uses for EVAL scripts and for functions together.
 func vmBytes(r *report) int64 {
 	return r.host.Scripts.EvalBytes.Load() + r.host.Scripts.FunctionBytes.Load()
 }

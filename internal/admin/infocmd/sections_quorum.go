@@ -28,7 +28,7 @@ var quorumRows = []row{
 	)},
 }
 
-// memberLines follow quorumRows.
+// memberLines appends one line for each member of the quorum group.
 func memberLines(r *report) {
 	for i, m := range r.group.Members {
 		lastSeen := either(m.LastSeen < 0, -1, int64(m.LastSeen/time.Millisecond))
@@ -59,7 +59,7 @@ var shardRows = []row{
 	)},
 }
 
-// shardLines follow shardRows.
+// shardLines appends one line for each shard of the cluster.
 func shardLines(r *report) {
 	for _, s := range r.shards.Shards {
 		r.line("shard"+strconv.Itoa(int(s.ID)), fmt.Appendf(nil, "state=%s,leader=%s,slots=%d,goal=%d",

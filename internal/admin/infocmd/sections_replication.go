@@ -67,15 +67,15 @@ var replicationRows = []row{
 	{"min_slaves_good_slaves", when(needsReplicas, num(func(r *report) int64 { return int64(r.repl.GoodPeers) }))},
 }
 
-// replicaOffset is what Sentinel compares to choose a replica. Data that belongs to no
-// history must not win.
+// replicaOffset returns slave_repl_offset, by which Sentinel chooses the replica to promote. It is 0 if the data is not
+// part of a shared replication history, so that this replica is not preferred.
 func replicaOffset(r *report) int64 { return either(r.repl.History.Shared, r.repl.Offset, 0) }
 
 func linkDownReason(r *report) string { return plainValue(r.repl.Link.LastError) }
 
 func failedCommand(r *report) string { return plainValue(r.repl.Link.FailedCommand) }
 
-// plainValue avoids the characters at which client libraries split a value.
+// plainValue replaces or removes the characters "," and "=", at which client libraries split an INFO value.
 func plainValue(text string) string {
 	return strings.TrimSpace(strings.NewReplacer(",", ";", "=", "").Replace(text))
 }
@@ -84,7 +84,7 @@ func needsReplicas(r *report) bool {
 	return r.cfg.Int(config.MinReplicasToWrite) > 0 && r.cfg.Int(config.MinReplicasMaxLag) > 0
 }
 
-// replicaLines follow replicationRows: one line per replica, and then historyRows.
+// replicaLines appends one line for each replica, and then the fields in historyRows.
 func replicaLines(r *report) {
 	for i, p := range r.repl.Peers {
 		r.line("slave"+strconv.Itoa(i), fmt.Appendf(nil, "ip=%s,port=%d,state=%s,offset=%d,lag=%d,type=%s",

@@ -51,12 +51,12 @@ var serverRows = []row{
 	}))},
 }
 
-// multiplexing is how sockets are waited for.
+// multiplexing names the API that the server uses to poll sockets.
 var multiplexing = map[bool]string{true: "epoll", false: "net"}[runtime.GOOS == "linux"]
 
 var mode = text(func(r *report) string { return r.cfg.Mode() })
 
-// listeners are the lines about where clients may connect.
+// listeners appends one line for each kind of listener: TCP, Unix socket and TLS.
 func listeners(r *report) {
 	n := 0
 	add := func(name, rest string) {
@@ -93,7 +93,8 @@ func serial(of func(r *report) tlsconfig.Info) formatted {
 	})
 }
 
-// expires is the time that is left, below zero afterwards, and 0 without certificate.
+// expires returns a field that shows the seconds until a certificate expires. The value is negative after expiry, and 0
+// if there is no certificate.
 func expires(of func(r *report) tlsconfig.Info) num {
 	return num(func(r *report) int64 {
 		if c := of(r); c.Serial != "" {
@@ -132,8 +133,7 @@ var cpuRows = []row{
 	{"used_cpu_user_children", micros(func(r *report) int64 { return r.cpu.ChildrenUser })},
 }
 
-// loopTimes are the lines about how long the event loops have been busy. The first
-// one is the main thread.
+// loopTimes appends the busy time of each event loop. The first loop is reported as the main thread.
 func loopTimes(r *report) {
 	if thread := r.host.Machine.Thread; thread != nil {
 		if system, user, ok := thread(r.net.Loops()[0].Thread()); ok {

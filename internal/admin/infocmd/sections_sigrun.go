@@ -74,7 +74,8 @@ var sigrunRows = []row{
 	{"sigrun_log_end", num(func(r *report) int64 { return int64(r.engine.Feed.End()) })},
 }
 
-// hitRatio is the value of a field that exists only while there is a forecast.
+// hitRatio returns a field that shows the estimated cache hit ratio for a scenario. It is omitted while there is no
+// estimate.
 func hitRatio(s forecast.Scenario) formatted {
 	return func(r *report) []byte {
 		ratio, ok := r.engine.Keyspace.Forecast.HitRatio(s)
@@ -90,12 +91,12 @@ func ifArchived(get func(r *report) int64) formatted {
 	return when(func(r *report) bool { return r.repl.Archive.Expected }, num(get))
 }
 
-// ofCodec is the getter of a field that the codec of compressed values counts.
+// ofCodec returns a function that reads one counter of the value compression codec.
 func ofCodec(get func(s *codec.Stats) int64) func(r *report) int64 {
 	return func(r *report) int64 { return get(&r.engine.Keyspace.Compression.Codec.Stats) }
 }
 
-// purposes are the lines about what the data takes, by purpose.
+// purposes appends one line for each offheap.Purpose, with the bytes allocated for it.
 func purposes(r *report) {
 	for p, name := range offheap.PurposeNames {
 		r.line("sigrun_data_"+name+"_bytes", strconv.AppendInt(nil, r.engine.Keyspace.UsedFor(offheap.Purpose(p)), 10))

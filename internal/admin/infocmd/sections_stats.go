@@ -154,7 +154,7 @@ var statsRows = []row{
 	{"acl_access_denied_db", denied(acl.DeniedDB)},
 }
 
-// denied is a field about what users were denied for a reason.
+// denied returns a field that counts the ACL denials with the given reason.
 func denied(why acl.Reason) num {
 	return num(func(r *report) int64 { return r.engine.ACL.Log.Denied(why) })
 }
@@ -168,8 +168,8 @@ func exceeded(r *report) int64 {
 	return max(r.engine.Clock.Mono().Sub(since), 0).Milliseconds()
 }
 
-// loopMicros is how long all event loops together were at work. What they wait for within
-// a command is no time on the CPU, and what they read and send is not within a command.
+// loopMicros returns the total working time of all event loops, in microseconds. It takes the larger of two partial
+// measures: CPU time, which omits waits inside commands, and the duration of ticks, which omits network I/O.
 func loopMicros(r *report) int64 { return max(busyMicros(r), r.engine.Stats.Cycles().Ticks/1000) }
 
 // busyMicros is how long all event loops together have been running on a CPU.
@@ -180,7 +180,7 @@ func busyMicros(r *report) (n int64) {
 	return n
 }
 
-// turnMicros is how long a turn of an event loop takes at present.
+// turnMicros returns the recent average busy time per event loop iteration, in microseconds.
 func turnMicros(r *report) int64 {
 	turns := r.host.Rates.Turns.PerSecond()
 	if turns == 0 {
@@ -189,7 +189,7 @@ func turnMicros(r *report) int64 {
 	return int64(r.host.Rates.Busy.PerSecond() / turns / 1000)
 }
 
-// commandStats are the lines about commands that were called or refused.
+// commandStats appends a cmdstat_ line for each command that was called or rejected.
 func commandStats(r *report) {
 	for id, n := range r.commands {
 		if n.Calls == 0 && n.Rejected == 0 && n.Failed == 0 {
@@ -202,7 +202,7 @@ func commandStats(r *report) {
 	}
 }
 
-// latencyStats are the lines about how long commands took.
+// latencyStats appends a line of latency percentiles for each command that was timed.
 func latencyStats(r *report) {
 	if !r.cfg.Bool(config.LatencyTracking) {
 		return
@@ -223,10 +223,10 @@ func latencyStats(r *report) {
 	}
 }
 
-// safeCode makes a code fit for the name of a field: scripts make up codes.
+// safeCode makes an error code safe for use in an INFO field name. Scripts can return arbitrary codes.
 var safeCode = strings.NewReplacer("#", "_", ":", "_", "\r", "_", "\n", "_")
 
-// errorStats are the lines about error replies, by their code.
+// errorStats appends one line for each error code, with its number of replies.
 func errorStats(r *report) {
 	codes := make([]string, 0, len(r.totals.Errors))
 	for code := range r.totals.Errors {
@@ -238,7 +238,7 @@ func errorStats(r *report) {
 	}
 }
 
-// databases are the lines about databases that are not empty.
+// databases appends one line for each database that is not empty.
 func databases(r *report) {
 	for _, d := range r.data.databases {
 		r.line("db"+strconv.Itoa(d.DB), fmt.Appendf(nil, "keys=%d,expires=%d,avg_ttl=%d,keys_with_volatile_items=%d",

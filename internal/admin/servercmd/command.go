@@ -12,8 +12,8 @@ import (
 // Commands are listed alphabetically, whereas Valkey lists them in hash table order.
 // Summaries, complexities and histories are in Sigrun's own words.
 
-// about answers questions about a table, which there is not yet when the
-// handlers are made.
+// about implements the subcommands of COMMAND. It gets the command table from a function, because the table is built
+// after the handlers.
 type about struct{ table func() *command.Table }
 
 // CommandHandlers returns COMMAND and its subcommands by full name. Each call of a handler
@@ -32,7 +32,7 @@ func CommandHandlers(table func() *command.Table) map[string]command.Handler {
 	}
 }
 
-// all replies with the rows of all commands.
+// all implements COMMAND without arguments, which describes every command.
 func (a about) all(c *command.Ctx) error {
 	list := a.table().Commands()
 	c.W.Array(len(list))
@@ -51,8 +51,7 @@ func (a about) count(c *command.Ctx) error {
 
 // COMMAND INFO [name ...]
 
-// info replies with the rows of the given commands: null for one that isn't
-// there.
+// info describes the named commands, or all if none is named. An unknown name gets a null.
 func (a about) info(c *command.Ctx) error {
 	if len(c.Argv) == 2 {
 		return a.all(c)
@@ -71,8 +70,7 @@ func (a about) info(c *command.Ctx) error {
 
 // COMMAND DOCS [name ...]
 
-// docs replies with the descriptions of the given commands, leaving out those
-// that aren't there, or of all.
+// docs replies with the documentation of the named commands, or of all if none is named. It skips unknown names.
 func (a about) docs(c *command.Ctx) error {
 	table := a.table()
 	if len(c.Argv) == 2 {

@@ -7,8 +7,7 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// writeDocs appends name and description of s, a pair of a map, as COMMAND
-// DOCS tells them. What s lacks is left out.
+// writeDocs writes the COMMAND DOCS map entry for s: its name and its documentation. Empty fields are omitted.
 func writeDocs(w *resp.Writer, s *command.Spec) {
 	w.BulkString(s.Name)
 	m := fields{w: w, mark: w.Mark()}
@@ -87,8 +86,8 @@ func writeArg(w *resp.Writer, a *command.Arg) {
 	m.end()
 }
 
-// displayText is what stands for a in a synopsis; an argument that consists of
-// others has none of its own.
+// displayText returns the text that represents the argument in a synopsis. It defaults to the name, except for a block
+// or a choice.
 func displayText(a *command.Arg) string {
 	if a.Display == "" && len(a.Sub) == 0 {
 		return a.Name
@@ -105,7 +104,7 @@ func writeArgFlags(w *resp.Writer, flags command.ArgFlag) {
 	}
 }
 
-// fields is a map under construction from which absent fields are left out.
+// fields writes a RESP map whose length is not known in advance. Empty text fields are omitted.
 type fields struct {
 	w    *resp.Writer
 	mark int

@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// writeInfo appends the row of s as COMMAND INFO tells it.
+// writeInfo writes the COMMAND INFO entry for s.
 func writeInfo(w *resp.Writer, s *command.Spec) {
 	w.Array(10)
 	w.BulkString(s.Name)
@@ -92,7 +92,7 @@ func writeKeySpec(w *resp.Writer, k *command.KeySpec) {
 	}
 }
 
-// rule is one number of a key spec.
+// rule is a named integer parameter of a key spec, such as "lastkey".
 type rule struct {
 	name  string
 	value int
@@ -122,10 +122,8 @@ func writeRuleHead(w *resp.Writer, kind string, n int) {
 	w.Map(n)
 }
 
-// keyRange is what clients of old ask for: first and last argument that is a
-// key, and how far keys stand apart. It's zero if there is no key that such a
-// range could cover; with several key specs it joins those that follow on each
-// other without a gap.
+// keyRange returns the legacy first key, last key and step of COMMAND INFO, or zeros if no key fits such a range.
+// Adjacent key specs are merged into one range.
 func keyRange(specs []command.KeySpec) (first, last, step int) {
 	if len(specs) == 1 && isRange(&specs[0]) {
 		return specs[0].Pos, lastKey(&specs[0]), specs[0].Step
@@ -139,7 +137,7 @@ func keyRange(specs []command.KeySpec) (first, last, step int) {
 			continue
 		}
 		first = min(first, k.Pos)
-		if l := lastKey(k); l < 0 || last >= 0 && l > last { // counted from the end is further than any other
+		if l := lastKey(k); l < 0 || last >= 0 && l > last { // a negative index counts from the end, and so wins
 			last = l
 		}
 	}
@@ -153,7 +151,7 @@ func isRange(k *command.KeySpec) bool {
 	return k.Search == command.SearchIndex && k.Find == command.FindRange
 }
 
-// lastKey is the last key of a range: an argument, or negative from the end.
+// lastKey returns the argument index of the last key of a range. A negative index counts from the end.
 func lastKey(k *command.KeySpec) int {
 	if k.Last < 0 {
 		return k.Last

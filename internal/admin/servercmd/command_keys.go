@@ -10,7 +10,7 @@ import (
 // COMMAND GETKEYS command [arg ...]
 // COMMAND GETKEYSANDFLAGS command [arg ...]
 
-// What is wrong with the command line in question.
+// Errors about the command that was passed to COMMAND GETKEYS.
 const (
 	errNoSuchCommand = command.ReplyError("ERR Invalid command specified")
 	errKeyless       = command.ReplyError("ERR The command has no key arguments")
@@ -51,8 +51,7 @@ func (a about) getKeysAndFlags(c *command.Ctx) error {
 	return nil
 }
 
-// find finds the keys of a command line as its sender meant them: a command
-// that needs keys must have some.
+// find returns the key positions in argv for COMMAND GETKEYS. It fails if a required key is missing.
 func (a about) find(argv [][]byte) ([]command.KeyPos, error) {
 	s := command.Select(a.table().Lookup(argv[0]), argv)
 	switch {
@@ -75,7 +74,7 @@ func (a about) find(argv [][]byte) ([]command.KeyPos, error) {
 	return nil, errNoKeysFound
 }
 
-// hasKeys reports whether s ever has a key.
+// hasKeys reports whether the command s can have key arguments.
 func hasKeys(s *command.Spec) bool {
 	if s.GetKeys != nil {
 		return true
@@ -88,8 +87,8 @@ func hasKeys(s *command.Spec) bool {
 	return false
 }
 
-// lacking reports whether one of s's key specs stands for no key in argv though
-// it isn't bound to an option.
+// lacking reports whether argv has no key for one of the required key specs of s. Key specs that begin at a keyword are
+// optional.
 func lacking(s *command.Spec, argv [][]byte) bool {
 	for i := range s.Keys {
 		k := &s.Keys[i]

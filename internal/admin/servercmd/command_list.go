@@ -12,7 +12,7 @@ import (
 // filter reports whether a command is listed.
 type filter func(s *command.Spec) bool
 
-// filters make a filter from what the user asks for.
+// filters lists the keywords of FILTERBY, each with the constructor of its filter.
 var filters = []struct {
 	word string
 	make func(arg []byte) filter
@@ -59,7 +59,7 @@ func byModule(name []byte) filter {
 	return func(s *command.Spec) bool { return s.Module != nil && strings.EqualFold(s.Module.Name, string(name)) }
 }
 
-// byCategory keeps the commands of an ACL category, none if there is no such.
+// byCategory keeps the commands of an ACL category. An unknown category matches nothing.
 func byCategory(name []byte) filter {
 	var want command.Category
 	for _, c := range command.CategoryNames {
@@ -70,7 +70,7 @@ func byCategory(name []byte) filter {
 	return func(s *command.Spec) bool { return s.Categories&want != 0 }
 }
 
-// byPattern keeps the commands whose names fit a pattern, in any case.
+// byPattern keeps the commands whose names match a glob pattern, ignoring case.
 func byPattern(pattern []byte) filter {
 	return func(s *command.Spec) bool { return glob.MatchFold(pattern, []byte(s.Name)) }
 }

@@ -2,8 +2,8 @@ package servercmd
 
 import "slices"
 
-// questions are lines whose replies have no part of our own wording and no
-// order of chance.
+// questions returns the COMMAND requests whose replies must equal Valkey's exactly, because they contain no prose and
+// have a fixed order.
 func questions() []string {
 	list := slices.Clone(plainQuestions)
 	for _, line := range keyLines {
@@ -38,7 +38,7 @@ var plainQuestions = []string{
 	`command list filterby pattern ""`,
 }
 
-// keyLines are command lines whose keys are asked for.
+// keyLines are the command lines to pass to COMMAND GETKEYS.
 var keyLines = []string{
 	`"" a`,
 	`"get " a`,

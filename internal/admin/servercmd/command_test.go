@@ -14,8 +14,7 @@ import (
 	"sigrun/internal/testkit/newer"
 )
 
-// newTable is a table in which every command of a server that is no Sentinel
-// has a handler; those of COMMAND are the real ones.
+// newTable returns a table of all commands except Sentinel's. Only COMMAND has its real handlers.
 func newTable(t *testing.T) *command.Table {
 	t.Helper()
 	var table *command.Table
@@ -39,8 +38,8 @@ func newTable(t *testing.T) *command.Table {
 	return table
 }
 
-// run is the reply to a command line, with the errors that a server's executor
-// finds itself.
+// run executes a command line and returns the reply, including the errors that the executor would report before calling
+// the handler.
 func run(table *command.Table, proto3 bool, line string) []byte {
 	words, err := testkit.SplitArgs(line)
 	if err != nil {
@@ -85,8 +84,7 @@ func protocols(t *testing.T, f func(t *testing.T, proto3 bool, peer *testkit.Cli
 	}
 }
 
-// TestRows: COMMAND tells of every command what the real server does, and of no
-// other.
+// TestRows checks that COMMAND lists the same commands as Valkey, with the same details.
 func TestRows(t *testing.T) {
 	table := newTable(t)
 	protocols(t, func(t *testing.T, proto3 bool, peer *testkit.Client) {
@@ -105,8 +103,7 @@ func collectRows(m map[string]string, list testkit.Reply) {
 	}
 }
 
-// TestDocs: COMMAND DOCS tells what the real server does but for the words that
-// each project finds for itself.
+// TestDocs checks that COMMAND DOCS matches Valkey's, except for prose such as summaries.
 func TestDocs(t *testing.T) {
 	table := newTable(t)
 	protocols(t, func(t *testing.T, proto3 bool, peer *testkit.Client) {
@@ -117,8 +114,7 @@ func TestDocs(t *testing.T) {
 	})
 }
 
-// collectDocs puts the descriptions in docs, and those of subcommands, into m
-// by name: their fields in order.
+// collectDocs stores the fields of each command and subcommand in docs in m, keyed by name.
 func collectDocs(m map[string]string, docs testkit.Reply) {
 	for pair := range slices.Chunk(docs.Elems, 2) {
 		var text strings.Builder
@@ -140,7 +136,7 @@ func collectDocs(m map[string]string, docs testkit.Reply) {
 	}
 }
 
-// notation is replies with their kinds on one line.
+// notation formats replies on one line, with their RESP types.
 func notation(replies ...testkit.Reply) string {
 	var text strings.Builder
 	for _, r := range replies {
@@ -163,13 +159,12 @@ func compareMaps(t *testing.T, got, want map[string]string) {
 	}
 	for name := range got {
 		if _, ok := want[name]; !ok {
-			t.Errorf("%s isn't there", name)
+			t.Errorf("got an entry for %s, want none", name)
 		}
 	}
 }
 
-// TestReplies: the replies to single questions are the real server's, byte for
-// byte.
+// TestReplies checks that the replies to individual COMMAND requests equal Valkey's, byte for byte.
 func TestReplies(t *testing.T) {
 	table := newTable(t)
 	protocols(t, func(t *testing.T, proto3 bool, peer *testkit.Client) {
@@ -221,7 +216,7 @@ func TestHelp(t *testing.T) {
 			return line == word ||
 				strings.HasPrefix(line, word+" ")
 		}) {
-			t.Errorf("%s isn't told", word)
+			t.Errorf("COMMAND HELP does not mention %s", word)
 		}
 	}
 }

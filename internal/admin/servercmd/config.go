@@ -16,9 +16,8 @@ import (
 // This file implements CONFIG. It reads and changes a running server's
 // settings, writes them back to the config file, and resets the counters of INFO.
 
-// ConfigHandlers are the subcommands of CONFIG by full name. reset is called by CONFIG
-// RESETSTAT, for counts that the engine doesn't know. changed is called after CONFIG SET,
-// with a worker that has locked all partitions.
+// ConfigHandlers returns the subcommands of CONFIG by full name. CONFIG RESETSTAT calls reset to clear the counters
+// outside the engine. CONFIG SET calls changed after it succeeds, with all partitions locked.
 func ConfigHandlers(reset func(), changed func(w *exec.World)) map[string]command.Handler {
 	return map[string]command.Handler{
 		"config|get":  get,
@@ -63,7 +62,7 @@ func info(c *command.Ctx) error {
 			found = append(found, d)
 		}
 	}
-	// An exact name was sorted as the client spelled it.
+	// Sort again by canonical name: matching sorts an exact name in the client's spelling.
 	slices.SortFunc(found, func(a, b config.Description) int { return strings.Compare(a.Name, b.Name) })
 	c.W.Array(len(found))
 	for i := range found {
@@ -108,7 +107,7 @@ func set(c *command.Ctx, changed func(w *exec.World)) error {
 	words := c.Argv[2:]
 	if len(words)%2 != 0 {
 		for i := 3; i < len(c.Argv); i++ {
-			c.Hide(i) // any of them may be a part of a password
+			c.Hide(i) // any argument may be part of a password
 		}
 		return command.ErrSyntax
 	}
@@ -128,7 +127,7 @@ func set(c *command.Ctx, changed func(w *exec.World)) error {
 	case err != nil:
 		return command.ReplyError("ERR " + err.Error())
 	}
-	exec.WorldOf(c).ConfigChanged() // the next command of this very batch obeys already
+	exec.WorldOf(c).ConfigChanged() // applies even to the next command of this pipeline
 	changed(exec.WorldOf(c))
 	for _, pair := range pairs {
 		exec.NoteEvent(c, history.ConfigSet, strings.ToLower(pair.Name))
@@ -144,7 +143,7 @@ func resetStat(c *command.Ctx) error {
 	exec.WorldOf(c).ResetStats()
 	e.Host.Cycle.Reset()
 	e.Host.Scripts.Evicted.Store(0)
-	e.Host.Cycle.LazyFreed.Store(-e.Keyspace.LazyFreed()) // INFO reports the sum of both
+	e.Host.Cycle.LazyFreed.Store(-e.Keyspace.LazyFreed()) // INFO adds the two counters, so it now shows 0
 	c.W.OK()
 	return nil
 }

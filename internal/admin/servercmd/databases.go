@@ -13,9 +13,9 @@ import (
 // This file implements the commands on whole databases: DBSIZE, FLUSHDB, FLUSHALL
 // and SWAPDB.
 
-// DatabaseHandlers returns the commands of this package. emptying is called before each
-// FLUSHALL, with waits set if the client can block. If it returns a function, the
-// client gets its reply after that function returns.
+// DatabaseHandlers returns the handlers of DBSIZE, FLUSHDB, FLUSHALL and SWAPDB. emptying is called before each
+// FLUSHALL, with waits set if the client can block. If it returns a function, the client gets its reply after that
+// function returns.
 func DatabaseHandlers(emptying func(waits bool) func()) map[string]command.Handler {
 	return map[string]command.Handler{
 		"dbsize":   size,
@@ -88,7 +88,8 @@ func parseFlush(c *command.Ctx) (async bool, err error) {
 // SWAPDB index1 index2
 
 func swap(c *command.Ctx) error {
-	// The leader of a group may lack cluster-enabled while its members are restarted with that.
+	// Accept a replayed SWAPDB: during a rolling restart that turns cluster-enabled on, the leader of a quorum group
+	// may still run without it.
 	if c.Config.Bool(config.ClusterEnabled) && c.Origin != command.FromReplay {
 		return command.ReplyError("ERR SWAPDB is not allowed in cluster mode")
 	}

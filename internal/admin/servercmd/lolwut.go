@@ -11,13 +11,13 @@ import (
 	"sigrun/internal/config"
 )
 
-// The sizes of a picture.
+// The maximum and default sizes of the LOLWUT picture, in characters.
 const (
 	maxColumns, maxRows     = 160, 80
 	usualColumns, usualRows = 80, 24
 )
 
-// Versions that had a picture of their own, and the present one.
+// The values of LOLWUT VERSION that have a picture. thisArt is the default.
 const (
 	firstArt  = 5
 	secondArt = 6
@@ -28,9 +28,9 @@ const errUse = command.ReplyError("ERR Syntax error. Use: LOLWUT [columns rows] 
 
 // LOLWUT [VERSION version] [columns rows [x y]]
 
-// lolwut draws the ripples of two stones in a pond: one lies in the middle, the
-// other at x and y, from -1 to 1, or anywhere. Versions of the past have a
-// picture of their usual size; between them and the present there were none.
+// lolwut draws the ripples of two stones in a pond. One stone is at the center. The other is at (x, y), each from -1 to
+// 1, or at a random position. Versions 5 and 6 always use the default size. Versions without a picture print only the
+// server's version.
 func lolwut(c *command.Ctx) error {
 	v, args := int64(thisArt), c.Argv[1:]
 	if len(args) > 0 && command.Is(args[0], "version") {
@@ -75,10 +75,10 @@ func signature(c *command.Ctx, between string) string {
 // pond is a picture to be drawn.
 type pond struct {
 	columns, rows int
-	x, y          float64 // of the second stone
+	x, y          float64 // position of the second stone, from -1 to 1
 }
 
-// throw throws the second stone.
+// throw picks a random position for the second stone.
 func (p *pond) throw() {
 	random := rng.NewRandom()
 	p.x, p.y = 2*random.Float64()-1, 2*random.Float64()-1
@@ -114,7 +114,7 @@ func (p *pond) parse(args [][]byte) error {
 	return nil
 }
 
-// draw is the picture with a line about it.
+// draw returns the picture, followed by a caption.
 func (p *pond) draw() []byte {
 	b := make([]byte, 0, (p.columns+1)*p.rows+128)
 	for row := range p.rows {
@@ -128,17 +128,17 @@ func (p *pond) draw() []byte {
 	return fmt.Appendf(b, "Two stones in a pond, the second one at %.2f, %.2f.\n", p.x, p.y)
 }
 
-// height is how high the water stands at a place, from -1 to 1.
+// height returns the water level at (x, y), from -1 to 1.
 func (p *pond) height(x, y float64) float64 {
 	const ripples = 5
 	wave := func(d float64) float64 { return math.Cos(d*math.Pi*ripples) / (1 + d) }
 	return (wave(math.Hypot(x, y)) + wave(math.Hypot(x-p.x, y-p.y))) / 2
 }
 
-// ramp are the letters for heights; what lies low is dark.
+// ramp holds the characters that draw water levels, from lowest to highest.
 const ramp = " .:-=+*#%@"
 
-// shade is the letter for a height.
+// shade returns the character that draws the water level h.
 func shade(h float64) byte {
 	if math.IsNaN(h) || h < 0 {
 		return ramp[0]

@@ -7,7 +7,8 @@ import (
 	"sigrun/internal/exec"
 )
 
-// The usual modules are built in. Loading any other fails as it does for a file that is no module.
+// This file implements MODULE. The common modules are built in. MODULE LOAD always fails, with the error for a file
+// that is not a module.
 
 // MODULE LIST
 

@@ -7,9 +7,8 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// This file implements the commands that save data and stop the server: SAVE,
-// BGSAVE, BGREWRITEAOF, LASTSAVE and SHUTDOWN. It also implements WAIT and WAITAOF,
-// which block until writes are safe.
+// This file implements the commands that save data and stop the server: SAVE, BGSAVE, BGREWRITEAOF, LASTSAVE and
+// SHUTDOWN.
 
 // Server is what the commands need from the server.
 type Server interface {
@@ -17,8 +16,8 @@ type Server interface {
 	// BeginShutdown registers a shutdown at once, so that a later ABORT finds it. finish stops
 	// the server, unless it returns an error. It may take long.
 	BeginShutdown(o ShutdownOptions) (finish func() error)
-	// AbortShutdown cancels a signal's shutdown that has not begun yet, and reports
-	// whether there was one.
+	// AbortShutdown cancels a shutdown that has not begun or is still waiting for replicas, and reports whether there
+	// was one.
 	AbortShutdown() bool
 }
 
@@ -29,7 +28,7 @@ type ShutdownOptions struct {
 	By string
 }
 
-// SaveHandlers are the commands of this package.
+// SaveHandlers returns the handlers of SAVE, BGSAVE, BGREWRITEAOF, LASTSAVE and SHUTDOWN.
 func SaveHandlers(s Server) map[string]command.Handler {
 	h := handlers{s}
 	return map[string]command.Handler{
@@ -43,7 +42,7 @@ func SaveHandlers(s Server) map[string]command.Handler {
 
 type handlers struct{ Server }
 
-// save has its client wait, and nobody else.
+// save implements SAVE. It blocks only the calling client.
 func (h handlers) save(c *command.Ctx) error {
 	if h.Persist().Saver.Running() {
 		return persist.ErrSaving
@@ -76,7 +75,7 @@ func (h handlers) bgsave(c *command.Ctx) error {
 		err = h.Persist().Saver.Start(c.Tx)
 	case h.Persist().Saver.Running():
 		err = persist.ErrSaving
-	default: // within EXEC, which is not over: half of it must not be saved
+	default: // inside EXEC: do not save half of a transaction
 		err, schedule, why = persist.ErrBusy, true, "to run after transaction execution"
 	}
 	switch {
@@ -123,7 +122,7 @@ func (h handlers) rewrite(c *command.Ctx) error {
 		c.W.SimpleString(rewriteScheduled)
 		return nil
 	}
-	// To open the files may take long on a slow disk: only this client waits.
+	// Opening the files can take long on a slow disk, so block only this client.
 	wait, done := command.WaitForTask()
 	go func() {
 		status := rewriteStarted
@@ -174,7 +173,8 @@ func (h handlers) shutdown(c *command.Ctx) error {
 		c.W.OK()
 		return nil
 	}
-	// The reply comes when it failed; until then the client waits.
+	// During a busy script, only NOSAVE is allowed. Once the shutdown begins, the client waits, and gets a reply only
+	// on failure.
 	if err := exec.EngineOf(c).State.BusyError(); err != nil && !o.NoSave {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 // This file implements small commands that fit nowhere else: TIME, LOLWUT and
 // MODULE.
 
-// Handlers are the commands of this package.
+// Handlers returns the handlers of TIME, LOLWUT and MODULE.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"time":   now,

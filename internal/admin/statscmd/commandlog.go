@@ -24,7 +24,7 @@ func CommandLogHandlers() map[string]command.Handler {
 	}
 }
 
-// kinds are the words for the logs, by stats.LogKind.
+// kinds holds the name by which COMMANDLOG refers to each log.
 var kinds = [stats.LogKinds]string{
 	stats.Slow: "slow", stats.LargeRequest: "large-request", stats.LargeReply: "large-reply",
 }
@@ -46,7 +46,7 @@ func withKind(c *command.Ctx, i int, f func(c *command.Ctx, kind stats.LogKind) 
 
 func logOf(c *command.Ctx) *stats.CommandLog { return &exec.EngineOf(c).Stats.CommandLog }
 
-// slowCount is how many entries SLOWLOG GET tells by itself.
+// slowCount is the default number of entries that SLOWLOG GET returns.
 const slowCount = 10
 
 // SLOWLOG GET [count]

@@ -20,7 +20,7 @@ func HistoryHandlers() map[string]command.Handler {
 	}
 }
 
-// The default lengths of windows, in seconds.
+// The default time windows of the HISTORY subcommands, in seconds.
 const (
 	metricsWindow  = 10
 	commandsWindow = 10 * 60
@@ -42,7 +42,8 @@ func parseWindow(c *command.Ctx, a *command.Args, length int64) history.Window {
 	}
 }
 
-// parseOnlyWindow is parseWindow for a subcommand without further options.
+// parseOnlyWindow reads [LAST seconds] [UNTIL unix-time], and rejects any other argument. length is the default for
+// LAST.
 func parseOnlyWindow(c *command.Ctx, length int64) (history.Window, error) {
 	a := c.Args(2)
 	window := parseWindow(c, &a, length)
@@ -52,7 +53,7 @@ func parseOnlyWindow(c *command.Ctx, length int64) (history.Window, error) {
 	return window, a.Err()
 }
 
-// parseFields reads [FIELDS name ...] to the end. Without it, all metrics are meant.
+// parseFields reads the remaining arguments as [FIELDS name ...]. The default is all metrics.
 func parseFields(a *command.Args) (metrics []history.Metric) {
 	if !a.More() {
 		for m := range history.Metrics {

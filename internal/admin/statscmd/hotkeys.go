@@ -17,7 +17,8 @@ import (
 // This file implements BIGKEYS, and HOTKEYS in Sigrun's and Valkey's forms. They report what package hotkeys has
 // already found, and do no searching themselves.
 
-// KeyHandlers are BIGKEYS and all forms of HOTKEYS, by full name. largest knows the large keys.
+// KeyHandlers returns the handlers of BIGKEYS and HOTKEYS by full name. largest returns the result of the background
+// scan for large keys.
 func KeyHandlers(s Server, largest func() *hotkeys.Largest) map[string]command.Handler {
 	h := keyHandlers{s}
 	return map[string]command.Handler{
@@ -31,20 +32,20 @@ func KeyHandlers(s Server, largest func() *hotkeys.Largest) map[string]command.H
 	}
 }
 
-// keyHandlers has the commands that ask about the cluster.
+// keyHandlers implements the HOTKEYS subcommands that need to know this node's hash slots.
 type keyHandlers struct{ Server }
 
 // usual is the default number of keys in a reply.
 const usual = 10
 
-// options are what both commands may be given.
+// options holds the parsed options of HOTKEYS or BIGKEYS.
 type options struct {
 	count  int
-	second bool   // by the second of two measures
+	second bool   // BY TIME (HOTKEYS) or BY ELEMENTS (BIGKEYS)
 	kind   string // the type of values; "" for any
 }
 
-// parse reads COUNT n and BY first|second, and what else either may have.
+// parse reads [COUNT n] [BY first|second], and also [TYPE type] if typed is set.
 func parse(c *command.Ctx, first, second string, typed bool) (o options, err error) {
 	o.count = usual
 	a := c.Args(1)
@@ -107,7 +108,8 @@ func hotKeys(c *command.Ctx) error {
 	return nil
 }
 
-// sampled returns the first count keys of the standing samples that the user may see, and the time that those cover.
+// sampled returns up to count of the hottest keys that the user may read, according to the always-on sampling. seconds
+// is the period that the samples cover.
 func sampled(c *command.Ctx, byTime bool, count int) (tops []hotkeys.Top, seconds float64) {
 	tops, millis := exec.EngineOf(c).Stats.HotKeys(byTime)
 	return visible(c, tops, count), max(float64(millis)/1000, 1)
@@ -119,8 +121,8 @@ func visible(c *command.Ctx, tops []hotkeys.Top, count int) []hotkeys.Top {
 	return tops[:min(len(tops), count)]
 }
 
-// getHotKeys is HOTKEYS GET. It answers as Redis does if there is a session, or if the server claims to be a Redis with
-// that command. Otherwise it answers as Valkey does.
+// getHotKeys implements HOTKEYS GET. It replies in Redis's format if HOTKEYS START has created a session, or if
+// redis-version is at least 8.6. Otherwise it replies in Valkey's format.
 func (h keyHandlers) getHotKeys(c *command.Ctx) error {
 	e := exec.EngineOf(c)
 	if s := e.Stats.HotKeySession(); s != nil {
@@ -174,8 +176,8 @@ func hotKeysHelp(c *command.Ctx) error {
 	return nil
 }
 
-// maySee reports whether the user may read a key, of which only the beginning is known if it is cut.
-// Both commands need the right to all databases.
+// maySee reports whether the user may read key. If the name is truncated, the user must be allowed to read every key
+// with that prefix. The database is not checked, because HOTKEYS and BIGKEYS require access to all databases.
 func maySee(c *command.Ctx, key []byte, cut bool) bool {
 	if cut {
 		return c.MayUsePrefixes([]string{string(key)}, false)
@@ -183,7 +185,7 @@ func maySee(c *command.Ctx, key []byte, cut bool) bool {
 	return c.MayUseKey(key, false)
 }
 
-// name replies with which key it is.
+// name writes the map entries "key" and "db".
 func name(c *command.Ctx, db int, key []byte) {
 	c.W.BulkString("key")
 	c.W.Bulk(key)
@@ -191,7 +193,7 @@ func name(c *command.Ctx, db int, key []byte) {
 	c.W.Int(int64(db))
 }
 
-// round leaves two digits behind the point.
+// round rounds f to two decimal places.
 func round(f float64) float64 { return math.Round(f*100) / 100 }
 
 // BIGKEYS [COUNT n] [BY MEMORY|ELEMENTS] [TYPE type]
@@ -219,7 +221,7 @@ func bigKeys(c *command.Ctx, l *hotkeys.Largest) error {
 			f.Type, f.Size, f.Len = v.TypeName(), SizeOf(v), hotkeys.Len(v)
 		}
 		wanted := o.kind == "" || strings.EqualFold(o.kind, f.Type)
-		countsBytes := o.second && o.kind == "" && f.Type == "string" // bytes are no elements
+		countsBytes := o.second && o.kind == "" && f.Type == "string" // a string's Len is bytes, not elements
 		if wanted && !countsBytes {
 			all = append(all, f)
 		}

@@ -47,22 +47,22 @@ func TestHotKeys(t *testing.T) {
 	}
 	all := c.MustDo("HOTKEYS", "COUNT", "3").Elems
 	if len(all) != 3 {
-		t.Fatalf("there are %d hot keys", len(all))
+		t.Fatalf("got %d hot keys, want 3", len(all))
 	}
 	first := all[0]
 	if text(first, "key") != "hot" || number(t, first, "db") != 2 || text(first, "type") != "string" ||
 		number(t, first, "memory") < 1000 {
-		t.Errorf("the hottest key is %v", first)
+		t.Errorf("hottest key = %v, want the string hot in db 2, of at least 1000 bytes", first)
 	}
 	if w := number(t, first, "writes-percent"); w > 5 {
-		t.Errorf("%v %% of the uses of a key that is read are writes", w)
+		t.Errorf("writes-percent = %v, want at most 5", w)
 	}
 	if n := number(t, first, "calls-per-second"); n < 100 {
-		t.Errorf("%v calls per second", n)
+		t.Errorf("calls-per-second = %v, want at least 100", n)
 	}
 	byTime := c.MustDo("HOTKEYS", "BY", "TIME").Elems
 	if len(byTime) == 0 || number(t, byTime[0], "usec-per-second") <= 0 {
-		t.Errorf("by time: %v", byTime)
+		t.Errorf("HOTKEYS BY TIME = %v, want a key with usec-per-second > 0", byTime)
 	}
 	if !c.MustDo("HOTKEYS", "RESET").IsOK() || len(c.MustDo("HOTKEYS").Elems) > 0 {
 		t.Error("hot keys outlive RESET")
@@ -72,7 +72,7 @@ func TestHotKeys(t *testing.T) {
 		"BIGKEYS RESET", "BIGKEYS BY CALLS", "BIGKEYS TYPE",
 	} {
 		if r := c.Do(strings.Fields(bad)...); !r.IsError() {
-			t.Errorf("%s: %v", bad, r)
+			t.Errorf("%s = %v, want an error", bad, r)
 		}
 	}
 }
@@ -110,11 +110,11 @@ func TestBigKeys(t *testing.T) {
 	}
 	c.MustDo("DEL", "many")
 	if all := c.MustDo("BIGKEYS", "TYPE", "set").Elems; len(all) != 0 {
-		t.Errorf("a key that is gone: %v", all)
+		t.Errorf("BIGKEYS TYPE set after DEL = %v, want no keys", all)
 	}
 }
 
-// TestBigKeysLongNames: long keys are told by their beginning.
+// TestBigKeysLongNames checks that BIGKEYS truncates long key names.
 func TestBigKeysLongNames(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	c.Hello(3)
@@ -132,7 +132,7 @@ func TestUsersSeeOnlyTheirKeys(t *testing.T) {
 	admin, limited := s.Dial(t), s.Dial(t)
 	admin.MustDo("ACL", "SETUSER", "limited", "on", "nopass", "+@all", "%R~my:*", "%W~blind:*")
 	limited.MustDo("AUTH", "limited", "x")
-	long := strings.Repeat("x", 2000) // such names are kept only in part
+	long := strings.Repeat("x", 2000) // names this long are stored truncated
 	var uses [][]string
 	for _, key := range []string{"my:", "my:" + long, "blind:", "their:", "their:" + long} {
 		uses = append(uses, []string{"SET", key, "v"})
@@ -145,7 +145,7 @@ func TestUsersSeeOnlyTheirKeys(t *testing.T) {
 		seen := limited.MustDo(name, "COUNT", "2").Elems
 		for _, entry := range seen {
 			if key := text(entry, "key"); !strings.HasPrefix(key, "my:") {
-				t.Errorf("%s shows %.20s", name, key)
+				t.Errorf("%s shows %.20s, want only keys with the prefix my:", name, key)
 			}
 		}
 		if len(seen) != 2 {
@@ -153,6 +153,6 @@ func TestUsersSeeOnlyTheirKeys(t *testing.T) {
 		}
 	}
 	if reply := limited.Do("HOTKEYS", "RESET"); !reply.IsError() {
-		t.Errorf("a user of some keys resets the figures of all: %s", reply)
+		t.Errorf("HOTKEYS RESET by a restricted user = %s, want an error", reply)
 	}
 }

@@ -144,7 +144,7 @@ func (r *sessionReport) number(name string, n int64) { r.add(name, func(w *resp.
 
 // reportedMetrics says how HOTKEYS GET names and scales each metric.
 var reportedMetrics = [hotkeys.Metrics]struct {
-	prefix, suffix string // of the names of its totals
+	prefix, suffix string // added to the field names of the metric's totals
 	keys           string
 	unit           uint64
 }{
@@ -152,7 +152,7 @@ var reportedMetrics = [hotkeys.Metrics]struct {
 	hotkeys.Net: {prefix: "net-bytes-", keys: "by-net-bytes", unit: 1},
 }
 
-// reportSession is HOTKEYS GET from HOTKEYS START to HOTKEYS RESET.
+// reportSession writes the HOTKEYS GET reply for a running or stopped session.
 func (h keyHandlers) reportSession(c *command.Ctx, s *hotkeys.Session) {
 	var totals [hotkeys.Metrics]hotkeys.Totals
 	var tops [hotkeys.Metrics][]hotkeys.Top

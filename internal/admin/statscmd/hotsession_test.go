@@ -21,8 +21,8 @@ func TestSessionAddsUpAllLoops(t *testing.T) {
 	for range 8 {
 		c := n.Dial()
 		c.MustDo("GET", "a")                            // 20 bytes in, 5 out
-		c.MustDo("MGET", "a", "b")                      // 28 and 14
-		c.MustDo("SET", "c", strings.Repeat("v", 1000)) // 1,029 and 5
+		c.MustDo("MGET", "a", "b")                      // 28 bytes in, 14 out
+		c.MustDo("SET", "c", strings.Repeat("v", 1000)) // 1,029 bytes in, 5 out
 	}
 	n.Run("HOTKEYS STOP")
 	n.Run("GET a")
@@ -32,7 +32,7 @@ func TestSessionAddsUpAllLoops(t *testing.T) {
 		t.Errorf("by bytes: %s, want %s", got, want)
 	}
 	if byTime, _ := r.Get("by-cpu-time-us"); len(byTime.Elems) != 4 || number(t, r, "all-commands-all-slots-us") <= 0 {
-		t.Errorf("by time: %s", r)
+		t.Errorf("report = %s, want two keys in by-cpu-time-us and a positive total time", r)
 	}
 }
 
@@ -45,7 +45,7 @@ func TestSessionEndsByItself(t *testing.T) {
 	n.Run("GET a")
 	later := report(n)
 	if testkit.Show(later) != testkit.Show(ended) || number(t, ended, "collection-duration-ms") < 900 {
-		t.Errorf("the session ended as %s, and then was %s", ended, later)
+		t.Errorf("reports after the end: %s, then %s; want equal, covering >= 900 ms", ended, later)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestHotKeysAsInValkey(t *testing.T) {
 		return known == 3
 	})
 	if len(top) != 2 || len(top[0].Elems) != 6 || field(top[0], "db") != ":3" || number(t, top[0], "qps") < 1 {
-		t.Errorf("HOTKEYS GET gives %v", top)
+		t.Errorf("HOTKEYS GET = %v, want 2 keys, the first with 3 fields, db 3 and qps >= 1", top)
 	}
 }
 

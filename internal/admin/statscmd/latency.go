@@ -30,8 +30,8 @@ func monitor(c *command.Ctx) *stats.LatencyMonitor { return &exec.EngineOf(c).Ho
 
 // LATENCY HISTOGRAM [command ...]
 
-// histogram replies with the times of the named commands, or of all; a container
-// stands for its subcommands.
+// histogram replies with the latency distributions of the named commands, or of all. A command such as CONFIG includes
+// its subcommands.
 func histogram(c *command.Ctx) error {
 	e := exec.EngineOf(c)
 	var wanted []*command.Spec
@@ -63,8 +63,8 @@ func histogram(c *command.Ctx) error {
 	return nil
 }
 
-// appendHistogram replies with the number of calls, and with how many of them took
-// up to so many microseconds: in proportion, if not all were timed.
+// appendHistogram writes the number of calls and their cumulative latency distribution, in microseconds. If only some
+// calls were timed, the counts are scaled up.
 func appendHistogram(c *command.Ctx, h *stats.Histogram, calls uint64) {
 	c.W.Map(2)
 	c.W.BulkString("calls")
@@ -81,7 +81,7 @@ func appendHistogram(c *command.Ctx, h *stats.Histogram, calls uint64) {
 
 // LATENCY LATEST
 
-// latest replies with the last delay of each event, and what is known of all.
+// latest replies with each event's latest latency spike, and the maximum, sum and count of its spikes.
 func latest(c *command.Ctx) error {
 	m := monitor(c)
 	mark, n := c.W.Mark(), 0

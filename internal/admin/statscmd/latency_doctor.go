@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// advice is what may help against delays of some events.
+// advice lists the tips of LATENCY DOCTOR, each with the latency events that trigger it.
 var advice = []struct {
 	text   string
 	events []string
@@ -26,7 +26,7 @@ var advice = []struct {
 
 // LATENCY DOCTOR
 
-// latencyDoctor tells in words what was slow.
+// latencyDoctor replies with a readable analysis of the latency spikes.
 func latencyDoctor(c *command.Ctx) error {
 	m := monitor(c)
 	limit := c.Config.Int(config.LatencyMonitorThreshold)
@@ -65,7 +65,7 @@ func latencyDoctor(c *command.Ctx) error {
 	return nil
 }
 
-// describe sums up the delays of an event.
+// describe summarizes the latency spikes of an event in one line.
 func describe(name string, d *stats.Delays) string {
 	n := int64(len(d.Recent))
 	sum, deviation := int64(0), int64(0)

@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// The graph has a column for each delay, of graphRows characters. The topmost mark of
-// a column has one of three heights; below it stands a bar.
+// LATENCY GRAPH draws each spike as a column up to graphRows characters high. The top character is one of marks, which
+// stand for three heights, and bar fills the rest.
 const (
 	graphColumns = 80
 	graphRows    = 4
@@ -16,8 +16,8 @@ const (
 	bar          = '|'
 )
 
-// appendGraph draws delays that lie between least and most, with their ages at now
-// below them, read from top to bottom. After so many columns another graph begins.
+// appendGraph draws latency spikes on a scale from least to most milliseconds. Each spike's age is written vertically
+// below its column; now is in Unix seconds. The graph wraps after graphColumns spikes.
 func appendGraph(b []byte, delays []stats.Delay, least, most, now int64) []byte {
 	b = append(append(b, strings.Repeat("-", graphColumns)...), '\n')
 	for len(delays) > 0 {
@@ -63,7 +63,7 @@ func appendColumns(b []byte, delays []stats.Delay, least, span, now int64) []byt
 	return b
 }
 
-// age is a time in its largest unit.
+// age formats a duration in the largest unit that fits, such as "3h".
 func age(seconds int64) string {
 	for _, u := range []struct {
 		seconds int64

@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// TestGraph has what a real server drew.
+// TestGraph compares LATENCY GRAPH with output recorded from a reference server.
 func TestGraph(t *testing.T) {
 	line := strings.Repeat("-", 80) + "\n"
 	for _, c := range []struct {

@@ -9,11 +9,11 @@ import (
 	"sigrun/internal/testkit/scripttest"
 )
 
-// TestScripts plays conversations whose replies a real server gave.
+// TestScripts runs the commands in testdata, and expects the replies recorded from a reference server.
 func TestScripts(t *testing.T) { scripttest.Run(t, "testdata/*.txt") }
 
-// histograms are the replies of LATENCY HISTOGRAM by command: calls, and the count of
-// the last step.
+// histograms runs LATENCY HISTOGRAM, and returns each command's number of calls and the cumulative count of its last
+// bucket.
 func histograms(t *testing.T, c *testkit.Client, commands ...string) map[string][2]int64 {
 	t.Helper()
 	r := c.MustDo(append([]string{"LATENCY", "HISTOGRAM"}, commands...)...)
@@ -25,7 +25,7 @@ func histograms(t *testing.T, c *testkit.Client, commands ...string) map[string]
 		for j := 1; j < len(steps); j += 2 {
 			n := steps[j].Int()
 			if n < before {
-				t.Errorf("%s: %d after %d", r.Elems[i].Text, n, before)
+				t.Errorf("%s: cumulative count = %d, want at least %d", r.Elems[i].Text, n, before)
 			}
 			before = n
 		}
@@ -34,8 +34,7 @@ func histograms(t *testing.T, c *testkit.Client, commands ...string) map[string]
 	return m
 }
 
-// TestHistogramsCount: a histogram tells of as many calls as there were, however they
-// were timed.
+// TestHistogramsCount checks that a histogram counts every call, even if not all were timed individually.
 func TestHistogramsCount(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	c.MustDo("CONFIG", "RESETSTAT")
@@ -77,13 +76,13 @@ func TestHistogramsCount(t *testing.T) {
 	same(histograms(t, c, "get", "hget"))
 }
 
-// TestDelays has a slow command noted, drawn and explained.
+// TestDelays checks that LATENCY records, graphs and explains a slow command.
 func TestDelays(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	if text := c.MustDo("LATENCY", "DOCTOR").Text; !strings.Contains(text, "latency-monitor-threshold") {
-		t.Errorf("the doctor doesn't say how to begin: %q", text)
+		t.Errorf("LATENCY DOCTOR = %q, want a mention of latency-monitor-threshold", text)
 	}
-	testkit.Retry(t, 20, func() error { // any other step may take as long
+	testkit.Retry(t, 20, func() error { // other commands may also exceed the threshold
 		c.MustDo("LATENCY", "RESET")
 		c.MustDo("CONFIG", "SET", "latency-monitor-threshold", "20")
 		c.MustDo("DEBUG", "SLEEP", "0.03")
@@ -97,7 +96,7 @@ func TestDelays(t *testing.T) {
 		return nil
 	})
 	if n := len(c.MustDo("LATENCY", "HISTORY", "command").Elems); n < 1 || n > 2 {
-		t.Errorf("%d seconds with delays", n)
+		t.Errorf("LATENCY HISTORY has %d entries, want 1 or 2", n)
 	}
 	for _, word := range []string{"GRAPH", "DOCTOR"} {
 		args := []string{"LATENCY", word}
@@ -105,10 +104,10 @@ func TestDelays(t *testing.T) {
 			args = append(args, "command")
 		}
 		if text := c.MustDo(args...).Text; !strings.Contains(text, "command") {
-			t.Errorf("%s tells %q", word, text)
+			t.Errorf("LATENCY %s = %q, want a mention of the event \"command\"", word, text)
 		}
 	}
 	if n := c.MustDo("LATENCY", "RESET", "none", "command").Int(); n != 1 {
-		t.Errorf("%d events forgotten", n)
+		t.Errorf("LATENCY RESET = %d, want 1", n)
 	}
 }

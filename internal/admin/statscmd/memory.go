@@ -23,8 +23,8 @@ import (
 type Server interface {
 	Replication() *link.Service
 	Cluster() *bus.Service       // nil without cluster-enabled
-	Slots() *slots.Service       // the same
-	Sharding() *sharding.Service // nil unless it is a group's member with cluster-enabled
+	Slots() *slots.Service       // nil without cluster-enabled
+	Sharding() *sharding.Service // nil except in a quorum group with cluster-enabled
 }
 
 // MemoryHandlers are the subcommands of MEMORY by full name. reclaim starts returning the unused
@@ -42,7 +42,8 @@ func MemoryHandlers(reclaim func(done func()), s Server) map[string]command.Hand
 
 // MEMORY USAGE key [SAMPLES count]
 
-// usage accepts SAMPLES but ignores it, because it estimates nothing. Like used_memory, it leaves out the tier.
+// usage replies with the bytes of memory that a key uses. It estimates nothing, so it ignores SAMPLES. Like
+// used_memory, it excludes values in the disk tier.
 func usage(c *command.Ctx) error {
 	a := c.Args(3)
 	for a.More() {
@@ -65,12 +66,12 @@ func usage(c *command.Ctx) error {
 	return nil
 }
 
-// tableShare is what a key takes of the table: a tenth of a bucket that is
-// about nine tenths full, and its part of the directory.
+// tableShare is the average hash table overhead per key, in bytes: one of the ten slots of a bucket at about 90% load,
+// plus a share of the directory.
 const tableShare = 8
 
-// SizeOf returns the bytes that a key uses, including its value and its slot in the
-// table. A cold value counts with its length, so that a large key does not seem to vanish when it goes cold.
+// SizeOf returns the bytes that a key uses, including its value and its hash table slot. A value in the disk tier
+// counts with its length, so that a large key still looks large after it moves there.
 func SizeOf(o value.Object) int {
 	return offheap.RoundUp(o.Rec.Size()) + o.Class().Outside(o) + o.ColdLength() + tableShare
 }
@@ -91,8 +92,8 @@ func mallocStats(c *command.Ctx) error {
 
 // MEMORY PURGE
 
-// purge makes its client wait, and nobody else. A transaction or script cannot wait, so there
-// it only starts the work.
+// purge returns free memory to the operating system, and blocks only the calling client. In a transaction or script,
+// which cannot block, it only starts the work.
 func purge(c *command.Ctx, reclaim func(done func())) error {
 	meter := exec.EngineOf(c).Host.Meter
 	wait, done := command.WaitForTask()
@@ -124,13 +125,13 @@ func memoryHelp(c *command.Ctx) error {
 	return nil
 }
 
-// Where the doctor begins to worry.
+// The thresholds of MEMORY DOCTOR.
 const (
-	tooEmpty      = 5 << 20 // bytes in use
-	highPeak      = 1.5     // of the present use
-	highFragments = 1.4     // of what is used, provided by the system
+	tooEmpty      = 5 << 20 // bytes in use below which there is no diagnosis
+	highPeak      = 1.5     // ratio of peak to current usage
+	highFragments = 1.4     // ratio of memory obtained from the OS to memory used
 	muchFragments = 10 << 20
-	bigClients    = 200 << 10 // bytes for each on average
+	bigClients    = 200 << 10 // average bytes per client
 )
 
 // MEMORY DOCTOR
@@ -177,17 +178,17 @@ type keysIn struct {
 	keys int64
 }
 
-// figures are what MEMORY STATS tells.
+// figures holds the statistics that MEMORY STATS reports.
 type figures struct {
 	stats.Memory
 	repl      link.Info
 	slots     slots.Info
 	busLinks  int64
 	clients   int64
-	evals     int64 // cached scripts
+	evals     int64 // bytes of cached EVAL scripts
 	functions int64
 	keys      int64
-	keysIn    []keysIn // of the databases in use
+	keysIn    []keysIn // key count of each database in use
 	overhead  int64
 }
 

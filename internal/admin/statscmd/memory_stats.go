@@ -17,7 +17,7 @@ type stat struct {
 
 func none(*figures) int64 { return 0 }
 
-// before and after are the pairs around those about databases.
+// before lists the fields of MEMORY STATS that precede the db.N entries.
 var before = []stat{
 	{name: "peak.allocated", count: func(f *figures) int64 { return f.Peak }},
 	{name: "total.allocated", count: func(f *figures) int64 { return f.Used() }},
@@ -92,7 +92,7 @@ func showStats(c *command.Ctx, s Server) error {
 		c.W.BulkString("overhead.hashtable.main")
 		c.W.Int(int64(float64(f.Tables) * ratio(x.keys, f.keys)))
 		c.W.BulkString("overhead.hashtable.expires")
-		c.W.Int(0) // an expiry stands in the record of its key
+		c.W.Int(0) // no such table: expiry times are stored with their keys
 	}
 	writeStats(c.W, after, &f)
 	return nil

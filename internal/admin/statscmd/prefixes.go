@@ -27,13 +27,13 @@ const (
 	errManyWalks = command.ReplyError("TRYAGAIN too many different PREFIXES are running")
 )
 
-// prefixOptions is PREFIXES, parsed.
+// prefixOptions holds the parsed options of PREFIXES.
 type prefixOptions struct {
 	prefixes.Query
 	depth           int
-	count           int // rows beneath each row
+	count           int // maximum number of children shown per prefix
 	withKeys        bool
-	withCold        bool // the server has a tier
+	withCold        bool // report cold values; set if the server has a disk tier
 	maxAge, timeout time.Duration
 }
 
@@ -84,18 +84,20 @@ func nextPattern(a *command.Args) []byte {
 	return slices.Clone(pattern)
 }
 
-// prefixWait is what PREFIXES waits for.
+// prefixWait is the state of a PREFIXES command that waits for its background scan.
 type prefixWait struct {
 	walk     *prefixes.Walk
 	deadline clock.Mono // on the real clock
 }
 
-// satisfied also tells the walk that it is still wanted.
+// satisfied reports whether the scan is complete or the deadline has passed. Asking for the result also keeps the scan
+// from being dropped as unused.
 func (w *prefixWait) satisfied() bool {
 	return w.walk.Result().Complete || clock.Real.Mono() >= w.deadline
 }
 
-// countPrefixes is PREFIXES. Its client waits for the walk, and the command then runs again to reply.
+// countPrefixes implements PREFIXES. The client blocks during a background scan, and the command then runs again to
+// reply.
 func countPrefixes(c *command.Ctx, walker *prefixes.Walker) error {
 	o, err := parsePrefixes(c)
 	if err != nil {
@@ -145,8 +147,8 @@ func (o *prefixOptions) reply(w *resp.Writer, r *prefixes.Result) {
 
 	w.BulkString("prefixes")
 	mark, n := w.Mark(), 0
-	var siblings [prefixes.MaxDepth + 2]int // seen so far, by depth
-	deepest := o.depth                      // lower while the rows belong to one that was left out
+	var siblings [prefixes.MaxDepth + 2]int // rows seen under the current parent, by depth
+	deepest := o.depth                      // lowered to skip the children of an omitted row
 	for i := range r.Rows {
 		row := &r.Rows[i]
 		if row.Depth > deepest {

@@ -63,7 +63,7 @@ func TestPrefixesCountColdValuesApart(t *testing.T) {
 		t.Errorf("MINMEMORY and WITHKEYS do not agree with MEMORY USAGE: %v", large)
 	}
 	if reads := n.Number("tier_reads") + n.Number("tier_sync_reads"); reads != 0 {
-		t.Errorf("it has read %d values", reads)
+		t.Errorf("PREFIXES read %d values from the disk tier, want 0", reads)
 	}
 }
 
@@ -111,9 +111,9 @@ func TestPrefixesBesideWrites(t *testing.T) {
 		n.Client().Pipeline(writes...)
 		r, err := reader.Receive()
 		testkit.NoError(t, err)
-		// A bucket that is divided anew just where the walk stands may be counted twice.
+		// A bucket that is rehashed at the scan's current position may be counted twice.
 		if keys := part(r, "keys").Int(); keys < stable || keys > stable*11/10 {
-			t.Errorf("it has counted %d keys", keys)
+			t.Errorf("PREFIXES counted %d keys, want %d to %d", keys, stable, stable*11/10)
 		}
 	}
 	reader.Send("PREFIXES")
@@ -121,13 +121,13 @@ func TestPrefixesBesideWrites(t *testing.T) {
 	n.Shutdown("NOSAVE")
 }
 
-// Patterns see only the beginning of a huge name, and must not take that for the whole.
+// Patterns see only a prefix of a huge key name, and must not treat the prefix as the whole name.
 func TestPrefixesOfHugeNames(t *testing.T) {
 	n := harness.Sigrun.Start(t)
 	n.Do("SET", "app:"+strings.Repeat("a", 1<<20)+"z", "v")
 	for pattern, want := range map[string]int64{"*": 1, "app:*": 1, "*a": 0, "*[a*": 0, "*z*": 0} {
 		if got := part(n.Do("PREFIXES", "MATCH", pattern), "keys").Int(); got != want {
-			t.Errorf("%s matches %d keys", pattern, got)
+			t.Errorf("%s matches %d keys, want %d", pattern, got, want)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func TestManyPrefixesHideNoLargeOne(t *testing.T) {
 	r := n.Run("PREFIXES DEPTH 3 COUNT 2")
 	got := strings.Join(column(part(r, "prefixes"), "prefix"), " ")
 	if !strings.HasPrefix(got, "video: video:{n} user: user:{n}: user:{n}:photo") {
-		t.Errorf("the prefixes are %s", got)
+		t.Errorf("prefixes = %s, want video: video:{n} user: user:{n}: user:{n}:photo ...", got)
 	}
 }
 
@@ -182,7 +182,7 @@ func TestCountsDoNotOutliveTheirDatabase(t *testing.T) {
 		n.Run("%s", line)
 		n.AwaitReply("DBSIZE", ":0")
 		if after := count(); before != 1 || after != 0 {
-			t.Errorf("%d keys before %s, and %d after it", before, line, after)
+			t.Errorf("%d keys before %s and %d after it, want 1 and 0", before, line, after)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func startTrace(c *command.Ctx) error {
 	if !ok {
 		return errManyTraces
 	}
-	exec.RecorderOf(c).WatchTraces() // for the rest of a pipeline
+	exec.RecorderOf(c).WatchTraces() // trace the rest of this pipeline too
 	c.W.Int(id)
 	return nil
 }

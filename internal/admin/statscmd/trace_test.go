@@ -56,10 +56,10 @@ func TestTraceIsBounded(t *testing.T) {
 	all := n.Run("TRACE READ 1")
 	kept := part(all, "commands").Elems
 	if len(kept) != 1000 || text(all, "dropped") != "2000" || len(part(kept[0], "command").Elems[1].Text) > 200 {
-		t.Errorf("it has kept %d and dropped %s", len(kept), text(all, "dropped"))
+		t.Errorf("kept %d and dropped %s, want 1000 (truncated) and 2000", len(kept), text(all, "dropped"))
 	}
 	if sampled := len(part(n.Run("TRACE READ 2"), "commands").Elems); sampled < 150 || sampled > 450 { // nine sigma
-		t.Errorf("it has sampled %d of 3000", sampled)
+		t.Errorf("sampled %d of 3000 commands, want 150 to 450", sampled)
 	}
 	n.Run("PING")
 	n.AwaitReply("TRACE READ 1", "PING")
@@ -75,7 +75,7 @@ func TestTraceMatchesOnlyTheBeginningOfAHugeName(t *testing.T) {
 		id := n.Run("TRACE START DURATION 600 KEY %s", pattern).Text
 		n.Do("GET", strings.Repeat("a", 100_000)+"z")
 		if got := len(part(n.Run("TRACE READ %s", id), "commands").Elems); got != want {
-			t.Errorf("%s matches %d commands", pattern, got)
+			t.Errorf("%s matches %d commands, want %d", pattern, got, want)
 		}
 	}
 }
