@@ -15,8 +15,8 @@ import (
 // Keywords match in any case, however the caller spells them. The slices that it returns belong to the request.
 type Args struct {
 	argv  [][]byte
-	first int // where the reader began
-	i     int // the next argument
+	first int // index of the first argument to read
+	i     int // index of the next argument
 	err   error
 }
 
@@ -36,7 +36,7 @@ func (a *Args) Fail(err error) {
 	}
 }
 
-// Failf is Fail with the result of [Errorf].
+// Failf records a formatted [ReplyError], unless something failed before.
 func (a *Args) Failf(format string, values ...any) { a.Fail(Errorf(format, values...)) }
 
 // Errorf formats a [ReplyError].
@@ -135,8 +135,8 @@ func (a *Args) Index(keywords ...string) int {
 // Has reports whether any argument is the keyword.
 func (a *Args) Has(keyword string) bool { return a.Index(keyword) >= 0 }
 
-// Seek moves the reader behind the first argument that is the keyword. It reports false, and stays where it is, if
-// there is none or if something has failed.
+// Seek moves the reader just past the first occurrence of keyword. It returns false, and does not move, if the keyword
+// is absent or an error has occurred.
 func (a *Args) Seek(keyword string) bool {
 	at := a.Index(keyword)
 	if at < 0 || a.err != nil {
@@ -193,7 +193,8 @@ func Parse[T any](a *Args, parse func([]byte) (T, bool), invalid ReplyError) T {
 // IntOr takes an integer. It fails with invalid if the argument is missing or is something else.
 func (a *Args) IntOr(invalid ReplyError) int64 { return a.IntIn(math.MinInt64, math.MaxInt64, invalid) }
 
-// IntIn is IntOr for an integer in the range [low, high].
+// IntIn takes an integer in the range [low, high]. It fails with invalid if the argument is missing, malformed or out
+// of range.
 func (a *Args) IntIn(low, high int64, invalid ReplyError) int64 {
 	n, ok := num.ParseInt(a.Peek())
 	if !ok || n < low || n > high {
@@ -207,7 +208,8 @@ func (a *Args) IntIn(low, high int64, invalid ReplyError) int64 {
 // FloatOr takes a number for a module's command. The number may be hexadecimal or infinite, but not NaN. FloatOr fails
 // with invalid if the argument is missing or is something else.
 func (a *Args) FloatOr(invalid ReplyError) float64 {
-	// Not Parse: a call of that, once inlined into another package, moves the caller's Args to the heap.
+	// Do not use the generic Parse here. Once inlined into another package, that call makes the caller's Args escape to
+	// the heap.
 	a.Need(invalid)
 	f, ok := num.ParseFloatOrHex(a.Next())
 	if !ok {
@@ -217,7 +219,8 @@ func (a *Args) FloatOr(invalid ReplyError) float64 {
 	return f
 }
 
-// ParseFloat is num.ParseFloat for a command that may be replayed. Redis accepts more spellings, and propagates them.
+// ParseFloat parses a float argument. In a replayed command it also accepts the looser spellings that Redis allows and
+// propagates.
 func (c *Ctx) ParseFloat(b []byte) (f float64, ok bool) {
 	f, ok = num.ParseFloat(b)
 	if !ok && c.Replayed() {
@@ -242,7 +245,7 @@ func (a *Args) Cursor() uint64 {
 
 func parseCursor(b []byte) (n uint64, ok bool) { return num.ParseLooseUint(untilNUL(b)) }
 
-// Text is an argument as an error quotes it: a NUL byte ends it.
+// Text returns an argument up to its first NUL byte, for quoting in an error message.
 func Text(b []byte) string { return string(untilNUL(b)) }
 
 func untilNUL(b []byte) []byte {

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestCursor holds cursors to what strtoull makes of them, but for negative
-// numbers in their plain spelling.
+// TestCursor checks that cursors are parsed as by strtoull, except that canonical negative numbers such as "-1" are
+// rejected.
 func TestCursor(t *testing.T) {
 	for _, c := range []struct {
 		text string
@@ -49,26 +49,26 @@ func TestArgs(t *testing.T) {
 	c := Ctx{Argv: [][]byte{[]byte("cmd"), []byte("KEY"), []byte("Count"), []byte("12"), []byte("flag"), []byte("x")}}
 	a := c.Args(1)
 	if got := string(a.Next()); got != "KEY" {
-		t.Errorf("next: %q", got)
+		t.Errorf("Next = %q, want KEY", got)
 	}
 	if a.Flag("flag") || !a.Option("count") || a.Int() != 12 || !a.Flag("flag") {
-		t.Error("words are not recognized")
+		t.Error("Flag, Option and Int did not parse \"Count 12 flag\"")
 	}
 	if a.Option("x") {
-		t.Error("an option without a value")
+		t.Error("Option accepted a keyword without a value")
 	}
 	a.Int()
 	if a.Err() != ErrNotInteger {
-		t.Errorf("an integer of x: %v", a.Err())
+		t.Errorf("Err after Int on x = %v, want ErrNotInteger", a.Err())
 	}
 	a.Next()
 	if a.Err() != ErrNotInteger || a.More() {
-		t.Errorf("the first error is gone: %v", a.Err())
+		t.Errorf("after a second failure: Err = %v, More = %t; want ErrNotInteger, false", a.Err(), a.More())
 	}
 	b := c.Args(6)
 	b.Next()
 	if b.Err() != ErrSyntax {
-		t.Errorf("beyond the end: %v", b.Err())
+		t.Errorf("Err after reading past the end = %v, want ErrSyntax", b.Err())
 	}
 }
 
@@ -79,7 +79,7 @@ func TestKeywordsIgnoreOnlyTheCaseOfLetters(t *testing.T) {
 		for y := range 128 {
 			want := x == y || x < 128 && strings.EqualFold(string(rune(x)), string(rune(y)))
 			if got := isKeyword([]byte{byte(x)}, string(rune(y))); got != want {
-				t.Errorf("%q and %q: got %v", rune(x), rune(y), got)
+				t.Errorf("isKeyword(%q, %q) = %v, want %v", rune(x), rune(y), got, want)
 			}
 		}
 	}
@@ -125,10 +125,10 @@ func TestSeek(t *testing.T) {
 	c := Ctx{Argv: bytes.Fields([]byte("cmd size COUNT 1 Size 2 count 3"))}
 	a := c.Args(2)
 	if !a.Seek("size") || a.Int() != 2 {
-		t.Error("it does not skip what lies before the reader")
+		t.Error("Seek did not skip the arguments before the reader's first one")
 	}
 	if !a.Seek("count") || a.Int() != 1 {
-		t.Error("it does not go back to the first keyword")
+		t.Error("Seek did not go back to the first occurrence of the keyword")
 	}
 	if a.Seek("cmd") || a.Pos() != 2 || a.Index("2", "size") != 2 {
 		t.Error("positions do not count from the reader's first argument")
@@ -138,6 +138,6 @@ func TestSeek(t *testing.T) {
 	}
 	a.Failf("bad %d", 1)
 	if a.Seek("size") || a.Peek() != nil || a.Err() != ReplyError("bad 1") {
-		t.Error("it goes on after an error")
+		t.Error("Args kept reading after an error, or lost the error")
 	}
 }

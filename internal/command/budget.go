@@ -9,23 +9,23 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// meter charges one command to its budget. Its methods take the Ctx that it is a part of.
+// meter charges one command's memory use to its budget. Its methods take the Ctx that contains it.
 type meter struct {
 	budget     budget.Budget
-	replyStart int // offset in W.Buf
-	charged    int // bytes of W.Buf that ChargeReply has taken
+	replyStart int // offset of this command's reply in W.Buf
+	charged    int // bytes of W.Buf already charged by ChargeReply
 
 	backlogged  bool  // the command is a read for a client that has many replies unread
-	backlogRoom int64 // the most bytes that W.Buf may then have
+	backlogRoom int64 // maximum bytes in W.Buf if backlogged is set
 }
 
-// Batch is what the commands of the running transaction or script have got without asking the
-// pool.
+// Batch adds up the data and reply bytes that the commands of the running transaction or script have used without a
+// reservation from the memory pool.
 type Batch struct {
 	data, replies budget.Tally
 }
 
-// Begin starts a transaction, or a script that is not part of one. It does nothing if b is nil.
+// Begin resets b at the start of a transaction, or of a script outside a transaction. It does nothing if b is nil.
 func (b *Batch) Begin() {
 	if b != nil {
 		*b = Batch{}
@@ -35,17 +35,18 @@ func (b *Batch) Begin() {
 const (
 	// tinyReply is the size in bytes up to which a reply is never refused: an error saves too little.
 	tinyReply = 256
-	// smallReply is the size in bytes up to which a reply is refused only as one of very many.
+	// smallReply is the size in bytes up to which a reply is not charged, unless many replies have piled up in a
+	// transaction or for a slow client.
 	smallReply = 16 << 10
-	// largeBacklog is how many bytes a client must leave unread before all its replies count.
+	// largeBacklog is the size in bytes of a client's unread output above which its small replies are charged too.
 	largeBacklog = 1 << 20
-	// stepsPerArgument is the work that each argument brings along, so that no command is refused
-	// only because it has many items.
+	// stepsPerArgument is how much each argument raises a command's work limit, so that no command is refused only
+	// because it has many arguments.
 	stepsPerArgument = 256
 )
 
-// budgeted gives a handler its budget. If the handler returns the budget's error, that
-// replaces what it has written so far.
+// budgeted wraps a handler so that it runs with a memory and work budget. If the handler returns the budget's error,
+// its partial reply is discarded.
 func budgeted(handler Handler) Handler {
 	return func(c *Ctx) error {
 		m := &c.meter
@@ -56,7 +57,8 @@ func budgeted(handler Handler) Handler {
 		earlier := takeMemoryWait(c)
 		if earlier.waiter.First() {
 			m.budget.SetStanding(budget.HasWaited)
-			defer earlier.waiter.Leave() // the next in line need not wait until this command is back on its loop
+			// Wake the next waiter when the handler returns, not only once this command is back on its event loop.
+			defer earlier.waiter.Leave()
 		}
 		defer m.budget.Close()
 		if !m.chargeScriptArguments(c) {
@@ -70,7 +72,7 @@ func budgeted(handler Handler) Handler {
 		if err != nil && err == m.budget.Err() {
 			m.cutReply(c, m.replyStart)
 		} else {
-			m.cutReply(c, len(c.W.Buf)) // the handler may have taken back a part itself
+			m.cutReply(c, len(c.W.Buf)) // the handler may have truncated its own reply
 		}
 		m.tallyReply(c)
 		return err
@@ -107,15 +109,15 @@ func (m *meter) chargeScriptArguments(c *Ctx) bool {
 	return m.budget.Keep(size)
 }
 
-// memoryWait is the job of a request that waits for memory. Its handler never sees it.
+// memoryWait is the Wait.Job of a request that waits for memory. The handler never sees it.
 type memoryWait struct {
-	waiter      *event.Waiter // of a read
-	reservation *Reservation  // of a write
-	resumed     *Wait         // Ctx.Resumed of the refused run
+	waiter      *event.Waiter // a read's entry in the memory pool's wait queue
+	reservation *Reservation  // a write's request for eviction
+	resumed     *Wait         // Ctx.Resumed of the attempt that was denied memory
 }
 
-// takeMemoryWait returns the job of a request that has waited for memory, or the zero value. The handler gets the
-// Ctx.Resumed that it had in the refused run.
+// takeMemoryWait returns the wait state of a request that has waited for memory, or the zero value. It restores
+// c.Resumed to its value before that wait.
 func takeMemoryWait(c *Ctx) memoryWait {
 	if c.Resumed == nil {
 		return memoryWait{}
@@ -147,9 +149,9 @@ func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 	return &Wait{Reason: ForEviction, Until: evicted, Job: memoryWait{reservation: reservation, resumed: c.Resumed}}
 }
 
-// joinLine returns a wait at the end of the pool's line.
+// joinLine puts the request at the end of the memory pool's wait queue, and returns its Wait.
 func (earlier memoryWait) joinLine(c *Ctx, reason *Reason) *Wait {
-	earlier.waiter.Leave() // a busy script wakes a parked request before its turn
+	earlier.waiter.Leave() // may still be queued: a busy script wakes requests early
 	waiter := c.Settings.Memory.Enqueue()
 	return &Wait{
 		Reason: reason, Until: waiter.Ready(), Waiter: waiter, Job: memoryWait{waiter: waiter, resumed: c.Resumed},
@@ -157,12 +159,12 @@ func (earlier memoryWait) joinLine(c *Ctx, reason *Reason) *Wait {
 	}
 }
 
-// Reservation is the room that a write asks a cache to make.
+// Reservation is a write's request to evict keys until its new data fits below maxmemory.
 type Reservation struct {
-	Bytes int64           // of new data
-	Keys  keyspace.Hashes // of the command; they must not be evicted for it
-	Own   int64           // about how many bytes their values take
-	// Failed says that there is too little room, and no key left that may go. The write then makes no further claim.
+	Bytes int64           // size of the new data
+	Keys  keyspace.Hashes // the command's keys, which must not be evicted for it
+	Own   int64           // approximate bytes used by the values of Keys
+	// Failed is set if memory is still short and no evictable key is left. The write then makes no further reservation.
 	Failed atomic.Bool
 }
 
@@ -177,8 +179,8 @@ func newReservation(c *Ctx, size int64) *Reservation {
 	return reservation
 }
 
-// ForbidRestart is for a read that is about to do what it cannot repeat, such as advancing a cursor. If other
-// commands hold the memory that it needs, it then fails instead of waiting.
+// ForbidRestart makes a read fail, instead of waiting and restarting, if other commands hold the memory that it needs.
+// Call it before a step that cannot be repeated, such as advancing a cursor.
 func (c *Ctx) ForbidRestart() { c.meter.budget.SetStanding(budget.CannotWait) }
 
 // readsForClient reports whether the command changes nothing, and its reply goes to a connection.
@@ -186,13 +188,14 @@ func (c *Ctx) readsForClient() bool {
 	return c.Caller != nil && c.Origin != FromScript && !c.Spec.Is(Write)
 }
 
-// talliesReplies reports whether the command is a read of a transaction, whose replies all stay
-// in memory until its end.
+// talliesReplies reports whether the command is a read inside a transaction. Such replies are added up, because they
+// all stay in memory until EXEC ends.
 func (m *meter) talliesReplies(c *Ctx) bool {
 	return c.Origin == FromTransaction && c.Batch != nil && c.readsForClient()
 }
 
-// tallyReply counts the finished reply, or starts again if all replies so far have been charged.
+// tallyReply adds the finished reply to the transaction's total of uncharged bytes. It resets the total if all replies
+// so far have been charged.
 func (m *meter) tallyReply(c *Ctx) {
 	switch {
 	case !m.talliesReplies(c) || m.budget.Spent():
@@ -211,9 +214,10 @@ func (m *meter) freeReply(c *Ctx) int {
 	return smallReply
 }
 
-// cutReply shortens the output to n bytes. If it was much longer, cutReply frees the memory behind them, because the
-// loop knows only of what is left. That is more than was charged: the refused element is there too, and the rest of
-// a huge page. So a budgeted handler must not hand a part of its reply to the loop, as Writer.View does.
+// cutReply truncates the output to n bytes. If the output was much longer, it releases the rest of the buffer's
+// capacity, because the event loop knows only the remaining length. This covers more than was charged: also the refused
+// element, and the rest of a huge page. So a budgeted handler must not hand a part of its reply to the loop, as
+// Writer.View does.
 func (m *meter) cutReply(c *Ctx, n int) {
 	buf := c.W.Buf
 	c.W.Buf = buf[:n]

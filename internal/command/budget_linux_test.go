@@ -22,10 +22,10 @@ func TestRefusedReplyGivesBackAllItsPages(t *testing.T) {
 			return c.Budget().Err()
 		})(c)
 		if err != budget.ErrMemory || string(c.W.Buf) != earlierReply {
-			t.Errorf("%s: got %v after %.20q", name, err, c.W.Buf)
+			t.Errorf("%s: got %v with output %.20q, want ErrMemory with %q", name, err, c.W.Buf, earlierReply)
 		}
 		if left := bytes.Count(pages, []byte("x")); left > 2*os.Getpagesize() {
-			t.Errorf("%s: %d bytes stay resident", name, left)
+			t.Errorf("%s: %d bytes stay resident, want at most two pages", name, left)
 		}
 	}
 }

@@ -40,13 +40,13 @@ const (
 	EventPathHash
 )
 
-// Events hears of keyspace events.
+// Events receives keyspace notifications.
 type Events interface {
 	KeyEvent(class EventClass, event string, key []byte, db int)
-	// FieldEvent follows the KeyEvent of a hash, and names the fields that the event has affected.
+	// FieldEvent is called after KeyEvent for a hash, with the fields that the event affected.
 	FieldEvent(event string, key []byte, fields [][]byte, db int)
 
-	// Wants reports whether anybody hears of one of the classes, and WantsFields the same for FieldEvent.
+	// Wants reports whether events of any of the classes have a consumer. WantsFields reports whether field events do.
 	Wants(classes EventClass) bool
 	WantsFields() bool
 }
@@ -64,16 +64,18 @@ type Settings struct {
 	Events         Events // nil while notify-keyspace-events is off
 	RedisVersion   string // the release of Redis that the server claims to be (redis-version)
 
-	Memory   *budget.Pool // what budgets draw on; nil for no limit
-	MaxSteps int64        // the work of one command (command-work-limit); 0 for no limit
-	// EvictFirst, unless nil, starts to make room for a write, and returns when the write should try again. It returns
-	// the zero Event if eviction would not help. It is safe for concurrent use.
+	Memory   *budget.Pool // shared by all command budgets; nil for no limit
+	MaxSteps int64        // command-work-limit; 0 for no limit
+	// EvictFirst, unless nil, starts evicting keys for a write. The returned event fires when the write should retry.
+	// It is the zero Event if eviction would not help. EvictFirst is safe for concurrent use.
 	EvictFirst func(*Reservation) event.Event
-	// EndSlice, unless nil, does the work of Ctx.EndSlice for a client's own request.
+	// EndSlice, unless nil, lets a long read yield to other commands. Ctx.EndSlice calls it, except in a transaction, a
+	// script or a replay.
 	EndSlice func(c *Ctx) error
 
 	Replaying bool // all commands come from an AOF or a primary
-	InGroup   bool // a quorum group needs an effect even for a change that Valkey keeps from its replicas
+	// InGroup is set in a quorum group, where even the changes that Valkey does not replicate must be propagated.
+	InGroup bool
 }
 
 // Origin says what a command is a part of. It is 0 for a plain request of a client.
@@ -83,7 +85,7 @@ type Origin uint8
 const (
 	FromTransaction Origin = iota + 1
 	FromScript
-	FromReplay // it was accepted before, and must be applied as it stands
+	FromReplay // from an AOF or a primary; must be applied unchanged
 )
 
 // Caller is the client for which a command runs. Commands about connections or the
@@ -91,17 +93,18 @@ const (
 type Caller interface {
 	// ReadsAllKeys reports whether ACL rules let the running command read every key.
 	ReadsAllKeys() bool
-	// MayUsePrefixes is the same for all keys with these prefixes, and for writing too if asked.
+	// MayUsePrefixes reports whether ACL rules let the running command read all keys with these prefixes, and also
+	// write them if write is set.
 	MayUsePrefixes(prefixes []string, write bool) bool
-	// MayUseKey is the same for one key.
+	// MayUseKey reports whether ACL rules let the running command read key, or write it if write is set.
 	MayUseKey(key []byte, write bool) bool
 	// Replicated reports whether replicas may read the feed.
 	Replicated() bool
 	// Unlimited reports whether proto-max-bulk-len is lifted for the client's requests.
 	Unlimited() bool
-	// Unsent is how many bytes of earlier replies the client had not taken when last measured.
+	// Unsent returns the bytes of earlier replies that were still unsent when last measured.
 	Unsent() int
-	// Library is the first name of a known client library that CLIENT SETINFO has announced, or "".
+	// Library returns the first recognized library name that the client announced with CLIENT SETINFO, or "".
 	Library() string
 	// WantsValkeyReplies reports whether the client expects Valkey's modules rather than those of Redis.
 	WantsValkeyReplies() bool
@@ -118,7 +121,7 @@ type Ctx struct {
 	Tx       *keyspace.Txn
 	W        *resp.Writer
 	Settings *Settings
-	Config   *config.Store // all settings, for those that Settings does not cache; nil without a server
+	Config   *config.Store // the full configuration; nil without a server
 	Caller   Caller        // nil if the command runs without a server
 	Logf     logs.Func     // nil without a server
 	Origin   Origin
@@ -138,17 +141,16 @@ func (c *Ctx) Nested() bool { return c.Origin != 0 }
 // before a restart. Sigrun's own limits do not apply then.
 func (c *Ctx) Replayed() bool { return c.Origin == FromReplay || c.Settings.Replaying }
 
-// Notifying reports whether keyspace events are on. A handler asks before it does work
-// only for Event.
+// Notifying reports whether keyspace notifications are on. Handlers use it to skip work that only Event needs.
 func (c *Ctx) Notifying() bool { return c.Settings.Events != nil }
 
-// Now is the frozen time of the command.
+// Now returns the command's timestamp, which does not advance while the command runs.
 func (c *Ctx) Now() clock.UnixMilli { return c.Tx.Now() }
 
-// Arg is argument i, 0 being the command's name (of a subcommand: the container's).
+// Arg returns argument i. Argument 0 is the command's name, such as CONFIG in CONFIG GET.
 func (c *Ctx) Arg(i int) []byte { return c.Argv[i] }
 
-// Event tells whoever listens that something happened to key.
+// Event sends a keyspace notification about key, if notifications are on.
 func (c *Ctx) Event(class EventClass, event string, key []byte) {
 	reported := class == EventKeyMiss && c.repeatsLookups()
 	if c.Notifying() && !reported {
@@ -156,8 +158,8 @@ func (c *Ctx) Event(class EventClass, event string, key []byte) {
 	}
 }
 
-// Read looks k up for a command that only reads values of the type that is knows: ok is
-// false if the key is absent, and if it holds something else, which is the error.
+// Read looks up k for reading, and checks its type with the function is. ok is false if the key is missing, which
+// raises a keymiss event, or has another type, which returns ErrWrongType.
 func (c *Ctx) Read(k keyspace.Key, is func(value.Object) bool) (o value.Object, ok bool, err error) {
 	if o, ok = c.Tx.LookupRead(k); !ok {
 		c.Event(EventKeyMiss, "keymiss", k.B)
@@ -178,7 +180,7 @@ func (c *Ctx) Mutate(m *keyspace.Mutable, k keyspace.Key, is func(value.Object) 
 	return ok, nil
 }
 
-// OrZero answers 0 for a key that Read or Mutate has not found, unless that is an error.
+// OrZero replies 0 if err is nil, and returns err. Handlers call it when Read or Mutate returns false.
 func (c *Ctx) OrZero(err error) error {
 	if err == nil {
 		c.W.Int(0)
@@ -186,23 +188,23 @@ func (c *Ctx) OrZero(err error) error {
 	return err
 }
 
-// Effect puts a command into the feed in place of the running one, to state its change in
-// absolute terms. Several calls add several commands. A handler that changes nothing adds
-// nothing to the feed. One that calls neither Effect nor NoEffect adds its command line.
+// Effect propagates args to the AOF and replicas instead of the running command, to state its change deterministically.
+// Each call adds one command. Nothing is propagated if the handler changes nothing. If it calls neither Effect nor
+// NoEffect, its own command line is propagated.
 func (c *Ctx) Effect(args ...[]byte) { c.Outcome.Effects.Add(args...) }
 
-// NoEffect keeps the command line out of the feed.
+// NoEffect keeps the command line from being propagated to the AOF and replicas.
 func (c *Ctx) NoEffect() { c.Outcome.Effects.replaced = true }
 
-// Propagating reports whether anybody reads the feed. A handler asks before it does work only
-// for Effect.
+// Propagating reports whether effects have a reader, such as the AOF or a replica. Handlers use it to skip work that
+// only Effect needs.
 func (c *Ctx) Propagating() bool { return c.Outcome.Effects.Wanted }
 
 // Replicated reports whether replicas may read the effects. They can be older servers, so a
 // recent command then states its change in commands that all versions know.
 func (c *Ctx) Replicated() bool { return c.Propagating() && c.Caller != nil && c.Caller.Replicated() }
 
-// Hide marks argument i as a secret. Argument 0 is the command's name.
+// Hide marks argument i as a secret, which logs and MONITOR redact. Argument 0 is the command's name.
 func (c *Ctx) Hide(i int) { c.Outcome.Secrets = c.Outcome.Secrets.With(i) }
 
 // HideFrom marks argument first and all that follow as secrets.
@@ -221,8 +223,8 @@ func (c *Ctx) MayUsePrefixes(prefixes []string, write bool) bool {
 	return c.Caller == nil || c.Caller.MayUsePrefixes(prefixes, write)
 }
 
-// MayUseKey reports whether the command may read, or with write change, a key of the selected
-// database that its arguments do not name as one.
+// MayUseKey reports whether ACL rules let the command read key, or change it if write is set. It is for keys in the
+// selected database that are not among the command's key arguments.
 func (c *Ctx) MayUseKey(key []byte, write bool) bool {
 	return c.Caller == nil || c.Caller.MayUseKey(key, write)
 }

@@ -5,9 +5,9 @@ import "sigrun/internal/storage/rdb"
 // DumpRules are the settings about DUMP payloads.
 type DumpRules struct {
 	rdb.DumpOptions
-	Plain   bool // strings in them are not compressed (rdbcompression no)
-	Version int  // of the format that they are written in (rdb-version); 0: rdb.Version
-	// Damaged hears why a payload can't be decoded. May be nil.
+	Plain   bool // do not compress strings (rdbcompression no)
+	Version int  // RDB format to write (rdb-version); 0 means rdb.Version
+	// Damaged, unless nil, is called with the reason when a payload cannot be decoded.
 	Damaged func(reason *rdb.Error)
 }
 

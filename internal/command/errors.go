@@ -42,13 +42,13 @@ const (
 // that the command counts as failed. The reply stays as it is.
 var ErrNoReply = errors.New("reply already written")
 
-// ErrBadExpire is the answer to an expiry that name can't take.
+// ErrBadExpire returns the error for an invalid expiry time in the named command.
 func ErrBadExpire(name string) error {
 	return ReplyError("ERR invalid expire time in '" + name + "' command")
 }
 
-// AsRedis is the text of an error with the setting extended-redis-compatibility: where the
-// server speaks of itself there, it is Redis.
+// AsRedis replaces "Valkey" with "Redis" in LOADING, BUSY and MISCONF errors, for the setting
+// extended-redis-compatibility.
 func AsRedis(text string) string {
 	for _, code := range []string{"LOADING ", "BUSY ", "MISCONF "} {
 		if strings.HasPrefix(text, code) {
@@ -58,8 +58,8 @@ func AsRedis(text string) string {
 	return text
 }
 
-// RouteError is the reply to a command that this server is the wrong one for, such as REDIRECT.
-// Clients act on its code, so EXEC does not wrap it in EXECABORT.
+// RouteError is the reply to a command that was sent to the wrong server, such as REDIRECT. Clients act on its code, so
+// EXEC does not wrap it in EXECABORT.
 type RouteError string
 
 // Error returns the reply.
@@ -79,8 +79,7 @@ func (c *Ctx) Help(lines ...string) {
 	c.W.SimpleString("    Print this help.")
 }
 
-// ErrUsage is the answer to a subcommand that is not there, or has arguments that it
-// doesn't take.
+// ErrUsage returns the error for an unknown subcommand, or a subcommand with the wrong number of arguments.
 func (c *Ctx) ErrUsage() error {
 	name, _, _ := strings.Cut(c.Spec.Name, "|")
 	word := Text(c.Arg(1))

@@ -8,11 +8,11 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Expiry is what the options of a command say about when its keys expire. The
-// zero Expiry says nothing.
+// Expiry is a command's expiry option: EX, PX, EXAT, PXAT, KEEPTTL or PERSIST. The zero value means that none was
+// given.
 type Expiry struct {
 	unit expiryUnit
-	text []byte // the number; a view
+	text []byte // the unparsed number; points into the request
 }
 
 type expiryUnit uint8
@@ -74,10 +74,10 @@ func (a *Args) Persist(e *Expiry) bool {
 
 func (e *Expiry) allows(u expiryUnit) bool { return e.unit == unitNone || e.unit == u }
 
-// Timed reports whether e names a time.
+// Timed reports whether e is EX, PX, EXAT or PXAT.
 func (e *Expiry) Timed() bool { return e.unit >= unitEX }
 
-// Millis reports whether e is already in the form that the feed needs: PXAT.
+// Millis reports whether e is PXAT, and so can be propagated unchanged.
 func (e *Expiry) Millis() bool { return e.unit == unitPXAT }
 
 // Keeps reports whether e is KEEPTTL.
@@ -86,15 +86,14 @@ func (e *Expiry) Keeps() bool { return e.unit == unitKeep }
 // Persistent reports whether e is PERSIST.
 func (e *Expiry) Persistent() bool { return e.unit == unitPersist }
 
-// At is the time that e names, and otherwise
-// keyspace.KeepTTL or keyspace.NoExpiry. The error tells the client what is
-// wrong with the number.
+// At returns the absolute expiry time. It returns keyspace.KeepTTL for KEEPTTL, and keyspace.NoExpiry for PERSIST or no
+// option. The number must be positive; the error is a reply for the client.
 func (e *Expiry) At(c *Ctx) (ms clock.UnixMilli, err error) { return e.at(c, 1) }
 
-// AtOrNow is At for commands that take a time of 0, which has passed, too.
+// AtOrNow returns the absolute expiry time like At, but also accepts the number 0, which expires immediately.
 func (e *Expiry) AtOrNow(c *Ctx) (ms clock.UnixMilli, err error) { return e.at(c, 0) }
 
-// at is At for commands that take no number less than least.
+// at returns the absolute expiry time, and rejects a number below least.
 func (e *Expiry) at(c *Ctx, least int64) (ms clock.UnixMilli, err error) {
 	switch e.unit {
 	case unitNone, unitPersist:
@@ -131,18 +130,18 @@ func ExpireAt(c *Ctx, n int64, seconds, relative bool) (ms clock.UnixMilli, err 
 	return clock.UnixMilli(n), nil
 }
 
-// ExpireWhen is a set of conditions under which something is given an expiry.
+// ExpireWhen is a set of the conditions NX, XX, GT and LT, under which a key or field gets a new expiry time.
 type ExpireWhen uint8
 
-// The conditions.
+// The conditions of EXPIRE and related commands.
 const (
-	ExpireNX ExpireWhen = 1 << iota // it has none
-	ExpireXX                        // it has one
-	ExpireGT                        // it has an earlier one
-	ExpireLT                        // it has none or a later one
+	ExpireNX ExpireWhen = 1 << iota // only if there is no expiry yet
+	ExpireXX                        // only if there is an expiry already
+	ExpireGT                        // only if there is an expiry, and the new one is later
+	ExpireLT                        // only if there is no expiry, or the new one is earlier
 )
 
-// Both errors of [NX|XX|GT|LT …].
+// The errors for conflicting NX, XX, GT and LT options.
 const (
 	errExpireNX   = ReplyError("ERR NX and XX, GT or LT options at the same time are not compatible")
 	errExpireGTLT = ReplyError("ERR GT and LT options at the same time are not compatible")
@@ -175,8 +174,8 @@ func (when ExpireWhen) Parse(a Args) (_ ExpireWhen, err error) {
 	return when, err
 }
 
-// Holds reports whether what expires at old, if has is set, may be given the expiry
-// at.
+// Holds reports whether the conditions allow the new expiry time at. has says whether there is a current expiry time,
+// and old is its value.
 func (when ExpireWhen) Holds(has bool, old, at clock.UnixMilli) bool {
 	if !has {
 		return when&(ExpireXX|ExpireGT) == 0
@@ -186,8 +185,8 @@ func (when ExpireWhen) Holds(has bool, old, at clock.UnixMilli) bool {
 
 var wordUnlink = []byte("UNLINK")
 
-// ExpireNow deletes k because the command gave it an expiry in the past. The effect and
-// the event are those of the deletion alone. It reports whether k existed.
+// ExpireNow deletes k because the command gave it an expiry in the past. It propagates UNLINK instead of the command,
+// and raises the event "expired". It reports whether k existed.
 func (c *Ctx) ExpireNow(k keyspace.Key) bool {
 	if !c.Tx.Delete(k) {
 		return false

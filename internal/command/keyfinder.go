@@ -32,7 +32,7 @@ func (f *KeyFinder) Append(dst []keyspace.Key, spec *Spec, argv [][]byte) []keys
 	return dst
 }
 
-// Trim frees the room that a huge command line needed.
+// Trim releases the buffers if a huge command has made them large.
 func (f *KeyFinder) Trim() {
 	const maxKept = 16 << 10
 	if cap(f.keys) > maxKept || cap(f.positions) > maxKept {

@@ -21,8 +21,8 @@ var (
 	ErrInvalidKeys = errors.New("cannot find the keys in these arguments")
 )
 
-// simpleKeys is what first, last and step of COMMAND INFO say: enough for most
-// commands and quick.
+// simpleKeys describes key positions by first, last and step, as COMMAND INFO does. This fast path is enough for most
+// commands.
 type simpleKeys struct {
 	first, last, step int // last counts from the end if negative
 	exact             bool
@@ -44,9 +44,9 @@ func simpleOf(specs []KeySpec) (k simpleKeys) {
 	return k
 }
 
-// Simple is where the keys of s are if that depends on the number of arguments
-// alone: from first to last (inclusive), every step. first is 0 if there are
-// none; ok is false if AppendKeys must look.
+// Simple returns the key positions for a call with argc arguments: first to last inclusive, in increments of step.
+// first is 0 if there are no keys. If ok is false, the positions do not follow from argc alone, and the caller must use
+// AppendKeys.
 func (s *Spec) Simple(argc int) (first, last, step int, ok bool) {
 	k := &s.simple
 	last = k.last
@@ -56,8 +56,8 @@ func (s *Spec) Simple(argc int) (first, last, step int, ok bool) {
 	return k.first, last, k.step, k.exact
 }
 
-// AppendKeys appends where the keys of the command line argv are. The arity has
-// been checked. It fails with ErrNoKeys or ErrInvalidKeys.
+// AppendKeys appends the positions of the keys in argv to dst. The caller must have checked the arity. The error is
+// ErrNoKeys or ErrInvalidKeys.
 func (s *Spec) AppendKeys(argv [][]byte, dst []KeyPos) ([]KeyPos, error) {
 	if s.GetKeys != nil {
 		return s.GetKeys(argv, dst)
@@ -118,7 +118,7 @@ func (k *KeySpec) appendTo(argv [][]byte, dst []KeyPos) ([]KeyPos, error) {
 	return dst, nil
 }
 
-// begin is the argument where the keys of k begin.
+// begin returns the index in argv at which the key spec starts, or false if argv has no such argument.
 func (k *KeySpec) begin(argv [][]byte) (int, bool) {
 	switch k.Search {
 	case SearchIndex:
@@ -141,7 +141,7 @@ func (k *KeySpec) begin(argv [][]byte) (int, bool) {
 	return 0, false
 }
 
-// equalFold compares a word with a keyword in upper case.
+// equalFold reports whether b equals keyword, ignoring case. keyword must be in upper case.
 func equalFold(b []byte, keyword string) bool {
 	if len(b) != len(keyword) {
 		return false

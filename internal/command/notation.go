@@ -29,10 +29,10 @@ import (
 //
 // A note in braces tells COMMAND DOCS more about the argument before it, as in "[GET {since 6.2.0}]". See syntaxNotes.
 
-// bracketSpacer makes each bracket end a word, or be one.
+// bracketSpacer adds a space on the inside of each bracket, so that strings.Fields can tokenize a syntax string.
 var bracketSpacer = strings.NewReplacer("[", "[ ", "]", " ]", "(", "( ", ")", " )", "{", "{ ", "}", " }")
 
-// syntaxTypes has what may follow the colon after a name.
+// syntaxTypes maps the type suffixes of the notation, such as int in "count:int", to argument types.
 var syntaxTypes = map[string]Arg{
 	"":        {Type: ArgString},
 	"int":     {Type: ArgInteger},
@@ -44,19 +44,20 @@ var syntaxTypes = map[string]Arg{
 	"time":    {Type: ArgUnixTime},
 }
 
-// syntaxNotes has the words that may begin a note. The function gets the rest of the note.
+// syntaxNotes maps the first word of a note, such as {since 6.2.0}, to a function that applies the rest to an argument.
 var syntaxNotes = map[string]func(a *Arg, text string){
 	"since":        func(a *Arg, version string) { a.Since = version },
 	"deprecated":   func(a *Arg, version string) { a.Deprecated = version },
 	"summary":      func(a *Arg, sentence string) { a.Summary = sentence },
-	"shown":        func(a *Arg, text string) { a.Display = text }, // in a synopsis, instead of its name
+	"shown":        func(a *Arg, text string) { a.Display = text }, // replaces the name in a synopsis
 	"repeat-token": func(a *Arg, _ string) { a.Flags |= MultipleToken },
-	"keyspec":      func(a *Arg, number string) { a.KeySpec, _ = strconv.Atoi(number) }, // from 1, for what is no key
+	// This note links an argument that is not a key to a key spec, counted from 1.
+	"keyspec": func(a *Arg, number string) { a.KeySpec, _ = strconv.Atoi(number) },
 }
 
-// Arguments returns the arguments of s, which the caller must not change. It parses s.Syntax at each call, because
-// keeping the arguments of all commands would take half a megabyte. That suits the start, COMMAND DOCS and the cli,
-// but not the path of a command.
+// Arguments returns the arguments of s, which the caller must not change. It parses s.Syntax on each call, because
+// keeping the result for all commands would take half a megabyte. That is fine at startup, in COMMAND DOCS and in the
+// CLI, but too slow for the request path.
 func (s *Spec) Arguments() []Arg {
 	if s.Reported != nil {
 		return s.Reported
@@ -71,8 +72,8 @@ func parseSyntax(syntax string) []Arg {
 	return args
 }
 
-// minWords is the least number of words that a takes. Of several choices it measures the first, so a row has to list
-// the shortest one first, or give its arity.
+// minWords returns the minimum number of words in the argument a. For a choice it counts only the first alternative, so
+// a Spec must list the shortest one first, or set Arity.
 func minWords(a Arg) int {
 	if a.Flags&Optional != 0 {
 		return 0
@@ -98,10 +99,11 @@ func minWords(a Arg) int {
 
 // syntaxParser parses the notation by recursive descent. Its input is a part of the program, so it checks very little.
 type syntaxParser struct {
-	words []string // that are not read yet
+	words []string // the remaining tokens
 }
 
-// sequence reads arguments up to a bar or a closing bracket, and returns that too. At the end of the input, end is "".
+// sequence reads arguments up to a "|" or a closing bracket, and returns that token as end. At the end of the input,
+// end is "".
 func (p *syntaxParser) sequence() (args []Arg, end string) {
 	for len(p.words) > 0 {
 		word := p.words[0]
@@ -150,7 +152,7 @@ func (p *syntaxParser) group() Arg {
 	}
 }
 
-// combine makes a block or a choice of args. A single argument stands for itself.
+// combine wraps args in a block or a choice. A single argument is returned unwrapped.
 func combine(t ArgType, args []Arg) Arg {
 	if len(args) == 1 {
 		return args[0]

@@ -54,7 +54,7 @@ func TestSyntaxDescribesArguments(t *testing.T) {
 func TestUnknownArgumentTypeIsABug(t *testing.T) {
 	defer func() {
 		if recover() == nil {
-			t.Error("the type was accepted")
+			t.Error("an unknown argument type was accepted, want a panic")
 		}
 	}()
 	parseSyntax("count:integer")

@@ -16,22 +16,22 @@ type Outcome struct {
 	Effects Effects
 	Wait    *Wait // the handler's error, if that is a wait
 	Secrets Secrets
-	// Published says that replicas need the effects even if no data has changed. Without effects, it
-	// makes the client's WAIT cover all that is in the feed.
+	// Published is set if the effects must be replicated even though no data has changed. If there are no effects, it
+	// makes the client's WAIT cover everything propagated so far.
 	Published bool
 }
 
-// Unfinished reports whether the command waits, and is counted and timed only when it ends.
+// Unfinished reports whether the command is waiting and must not be counted in the command statistics until the wait
+// ends.
 func (o *Outcome) Unfinished() bool { return o.Wait != nil && !o.Wait.Reason.Accepted }
 
-// Effects is what a command puts into the feed: its own command line, unless the handler
-// replaces that.
+// Effects holds the commands that a command propagates to the AOF and replicas. The default is its own command line.
 type Effects struct {
-	Wanted bool           // somebody reads the feed; otherwise nothing is encoded
-	Space  *offheap.Space // if set, large arguments that lie there are pinned instead of copied
+	Wanted bool           // the effects have a reader; if not, nothing is encoded
+	Space  *offheap.Space // if set, large arguments in it are pinned, not copied
 
-	// Unwrapped keeps MULTI and EXEC away from the effects of a client's own request. They still enter the feed
-	// together, but a replica may get only the first ones.
+	// Unwrapped omits the MULTI and EXEC around the effects of a top-level request. The effects still enter the feed
+	// together, but a replica may receive only some leading part of them.
 	Unwrapped bool
 
 	replaced bool
@@ -60,7 +60,7 @@ func (e *Effects) Merge(part *Effects, argv [][]byte) {
 // Count is the number of commands that replace the command line.
 func (e *Effects) Count() int { return e.count }
 
-// None reports whether the handler has replaced the command line by nothing.
+// None reports whether the handler has suppressed its command line and left nothing else to propagate.
 func (e *Effects) None() bool { return e.replaced && e.encoded.Empty() }
 
 // AddTo adds the effects of the command line argv to dst.

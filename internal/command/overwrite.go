@@ -5,7 +5,7 @@ import "sigrun/internal/storage/keyspace"
 // Overwrite raises the events "overwritten" and "type_changed" for a command that replaces the whole value of a key.
 // The zero value is ready.
 type Overwrite struct {
-	oldType string // empty if the key was absent, or if nobody hears of these events
+	oldType string // empty if the key was absent or the events are off
 }
 
 // Begin notes what k holds in the selected database. The command calls it before it stores the new value.
@@ -17,7 +17,7 @@ func (o *Overwrite) Begin(c *Ctx, k keyspace.Key) {
 	}
 }
 
-// Notify raises the events, now that k has its new value.
+// Notify raises "overwritten", and "type_changed" if the type differs. Call it after storing the new value of k.
 func (o *Overwrite) Notify(c *Ctx, k keyspace.Key) {
 	if o.oldType == "" {
 		return

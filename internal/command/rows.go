@@ -2,7 +2,7 @@ package command
 
 import "strings"
 
-// Complete fills in what rows, and the rows of their subcommands, may leave out:
+// Complete fills in the fields that command specs, including those of subcommands, may omit:
 //
 //   - the group;
 //   - the ACL categories that follow from the flags;

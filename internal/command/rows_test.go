@@ -52,10 +52,10 @@ func TestSubcommandsAreCompletedAndNamed(t *testing.T) {
 	Complete("module", rows)
 
 	if sub.Group != "module" || sub.Categories != CatWrite|CatSlow || sub.Arity != 3 {
-		t.Errorf("the subcommand is %+v", sub)
+		t.Errorf("subcommand = %+v, want group module, @write @slow and arity 3", sub)
 	}
 	if got := Names(rows); !slices.Equal(got, []string{"a", "a|sub", "b"}) {
-		t.Errorf("the names are %q", got)
+		t.Errorf("Names = %q, want [a a|sub b]", got)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestOnFirstKey(t *testing.T) {
 	for i, flags := range []KeyFlag{KeyRO | KeyAccess, KeyRW | KeyUpdate} {
 		want := []KeySpec{{Flags: flags, Search: SearchIndex, Pos: 1, Find: FindRange, Last: 0, Step: 1}}
 		if !reflect.DeepEqual(rows[i].Keys, want) {
-			t.Errorf("row %d has the keys %+v", i, rows[i].Keys)
+			t.Errorf("keys of row %d = %+v, want %+v", i, rows[i].Keys, want)
 		}
 	}
 }

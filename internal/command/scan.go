@@ -15,17 +15,18 @@ const (
 	errNoScores = ReplyError("ERR NOSCORES option can only be used in ZSCAN")
 )
 
-// maxScanCount bounds COUNT where more makes no difference.
+// maxScanCount caps the COUNT option of scans. A larger value would make no difference.
 const maxScanCount = 1 << 40
 
 // Scan holds the options that the scan commands share.
 type Scan struct {
 	Cursor  uint64
 	Count   int
-	Pattern []byte // nil: everything
+	Pattern []byte // the MATCH pattern; nil matches everything
 }
 
-// Scan reads the cursor. The options follow; SSCAN, HSCAN and ZSCAN look at the key first.
+// Scan reads the cursor, and returns it with the default options. The caller parses the options separately, because
+// SSCAN, HSCAN and ZSCAN look up the key first.
 func (a *Args) Scan() Scan { return Scan{Cursor: a.Cursor(), Count: 10} }
 
 // ScanOption reads an option that all scans have: MATCH pattern or COUNT n.
@@ -64,7 +65,7 @@ func (a *Args) ScanOptions(s *Scan, ownFlag string) (flagged bool) {
 // Matches reports whether the scan asks for a key or element of that name.
 func (s *Scan) Matches(name []byte) bool { return s.Pattern == nil || Matches(s.Pattern, name) }
 
-// Matches reports whether name matches pattern; "*" matches the empty one, too.
+// Matches reports whether name matches a glob pattern. "*" also matches the empty name.
 func Matches(pattern, name []byte) bool {
 	return string(pattern) == "*" || glob.Match(pattern, name)
 }
@@ -73,11 +74,12 @@ func Matches(pattern, name []byte) bool {
 // or 0 at the end, and the number of replies that it has written.
 type ScanStep func(position uint64, count int) (next uint64, written int)
 
-// ReplyScan writes the whole reply of a scan. spare is the bits of a cursor that most of the positions leave at 0.
+// ReplyScan calls step and writes the whole reply of a scan. spare is a mask of the cursor bits that are 0 in most scan
+// positions.
 //
-// A position only has a meaning for one seed of the hash, and the members of a quorum group have different seeds. Their
-// clients cannot tell that another member has taken over. So in a group the spare bits hold a tag of the seed, and a
-// cursor with another tag starts over. A scan may return an element twice, but must not miss one.
+// A position is valid only for one hash seed. The members of a quorum group have different seeds, and their clients do
+// not notice a failover. So in a group the spare bits hold a tag derived from the seed, and a cursor with another tag
+// restarts the scan. This is safe: a scan may return an element twice, but must not miss one.
 func (c *Ctx) ReplyScan(s *Scan, spare uint64, step ScanStep) {
 	if !c.Settings.InGroup {
 		spare = 0
@@ -90,7 +92,7 @@ func (c *Ctx) ReplyScan(s *Scan, spare uint64, step ScanStep) {
 
 	start := c.W.Mark()
 	position, total := step(position, s.Count)
-	for position&spare != 0 { // in a very large table, not every position leaves room for the tag
+	for position&spare != 0 { // in a huge table, advance until the tag's bits are free
 		var written int
 		position, written = step(position, 1)
 		total += written
@@ -102,7 +104,7 @@ func (c *Ctx) ReplyScan(s *Scan, spare uint64, step ScanStep) {
 	insertScanHead(position, c.W, start)
 }
 
-// insertScanHead puts the head of a scan's reply in front of its elements, which begin at start.
+// insertScanHead inserts the outer array header and the cursor before a scan's elements, which begin at offset start.
 func insertScanHead(cursor uint64, w *resp.Writer, start int) {
 	end := len(w.Buf)
 	w.Array(2)

@@ -8,17 +8,18 @@ import (
 // Some core commands, such as SORT and ZUNION, need scratch memory in proportion to their values. Valkey runs one
 // command at a time, so it needs that memory once. Here slow commands run beside each other, and their memory adds up.
 //
-// The commands of modules charge a budget as they go, and fail when it is spent. A core command must not fail where
-// Valkey succeeds, but it can tell what it needs before it starts. So it takes that amount from the same pool in one
-// step. Such commands run side by side while they fit below maxmemory, and take turns in a full cache. One that has
-// waited gets its memory in any case. So does any part of a transaction, a script or a replay.
+// Module commands charge a budget as they go, and fail when it is spent. A core command must not fail where Valkey
+// succeeds, but it knows in advance how much memory it needs. So it reserves that amount from the same pool in one
+// step. Such commands run concurrently while they fit below maxmemory, and one at a time in a full cache. A command
+// that has waited always gets its memory, as does a command in a transaction, a script or a replay.
 
 // smallScratch is the size in bytes up to which scratch memory is not counted.
 const smallScratch = 512 << 10
 
-// WithScratch counts size bytes of scratch memory while it calls work, and returns the error of work. If the command
-// has to wait for the memory, work is not called and the error is a Wait to start again. So the handler must have
-// changed and written nothing, and must return the result at once. Its row must not have the flag Budgeted.
+// WithScratch reserves size bytes of scratch memory while it calls work, and returns the error of work. If the command
+// has to wait for the memory, work is not called, and the error is a Wait that restarts the request. So the handler
+// must have changed and written nothing, and must return the result at once. The command must not have the flag
+// Budgeted.
 //
 // The memory should not be on the Go heap, where it would outlast the command as garbage. See bigbuf.Array.
 func (c *Ctx) WithScratch(size int, work func() error) error {
@@ -28,8 +29,9 @@ func (c *Ctx) WithScratch(size int, work func() error) error {
 	return c.withCounted(size, work)
 }
 
-// WithScratchHeap is WithScratch for a temporary value of about size bytes that may grow to maxSize. work builds the
-// value in the heap that it gets, calls CountScratch if the value can exceed size, and frees the value.
+// WithScratchHeap calls work with a heap for a temporary value of about size bytes, which may grow to maxSize. It
+// reserves the memory, and may return a Wait, like WithScratch. work must call CountScratch if the value can exceed
+// size, and must free the value.
 func (c *Ctx) WithScratchHeap(size, maxSize int, work func(h *offheap.Heap)) error {
 	partition := c.Tx.Heap(c.Keys[0])
 	if maxSize <= smallScratch {
@@ -45,19 +47,19 @@ func (c *Ctx) WithScratchHeap(size, maxSize int, work func(h *offheap.Heap)) err
 	})
 }
 
-// KeepScratch hands the memory that WithScratch has counted to work that outlasts the handler. The caller must close
-// the result. That work must end without the help of any other request, because requests may be waiting for it.
+// KeepScratch transfers the reservation of WithScratch to the caller, for work that outlives the handler. The caller
+// must close the result. The work must not depend on any other request, because requests may be waiting for its memory.
 func (c *Ctx) KeepScratch() budget.Budget {
 	kept := c.meter.budget
 	c.meter.budget = budget.Budget{}
 	return kept
 }
 
-// CountScratch raises the counted memory to what the heap of WithScratchHeap holds now.
+// CountScratch raises the reservation of WithScratchHeap to the current usage of h.
 func (c *Ctx) CountScratch(h *offheap.Heap) { c.meter.budget.Require(int(h.Used())) }
 
-// repeatsLookups reports whether the handler is on its way back to the point at which it had to wait for scratch
-// memory. Its first run has counted and reported the hits and misses up to there.
+// repeatsLookups reports whether the handler was restarted after a wait for scratch memory, and is repeating its key
+// lookups. The first attempt has already counted and reported those hits and misses.
 func (c *Ctx) repeatsLookups() bool { return c.Resumed != nil && c.Resumed.Reason == ForScratch }
 
 func (c *Ctx) withCounted(size int, work func() error) error {

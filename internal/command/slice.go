@@ -5,12 +5,11 @@ import "sigrun/internal/storage/keyspace"
 // ErrAbandoned ends a long read whose client has left or has been killed. No client receives it.
 var ErrAbandoned = Errorf("the client has gone")
 
-// EndSlice marks a point at which a long read may pause. A read that can take longer than a
-// millisecond calls it about every 100 microseconds. It has no partition locked then, and holds no lock
-// that another command may need.
+// EndSlice marks a point at which a long read may yield. A read that can take longer than a millisecond calls it about
+// every 100 microseconds. The caller must hold no partition, and no other lock that another command may need.
 //
-// A command that has run for long leaves its loop here, and goes on beside it. Commands on other partitions
-// may run at any time. During this call any command may run, even one that locks all partitions, such as
+// A command that has run for long detaches from its event loop here, and continues concurrently. Commands on other
+// partitions may run at any time. During this call any command may run, even one that locks all partitions, such as
 // FLUSHALL, SWAPDB or a script.
 //
 // It returns ErrAbandoned once nobody waits for the reply, and the handler then returns that error.
@@ -22,12 +21,12 @@ func (c *Ctx) EndSlice() error {
 	return c.Settings.EndSlice(c)
 }
 
-// Relock is for a command that finds it needs the partitions of more keys. To keep the order of locking, it unlocks its
-// partitions and locks them again with the new ones. So the command must have changed and written nothing, and must
-// look at its keys and the time again.
+// Relock locks the partitions of additional keys. To respect the lock order, it first releases the command's
+// partitions, and then locks old and new ones together. So the command must have changed and written nothing, and must
+// look up its keys and the time again.
 //
-// A client's request does not wait here for a slow command. It gets a Wait, which the handler returns without
-// touching a key. The request then starts again later.
+// If a slow command holds one of the partitions, a top-level request does not block here. Relock returns a Wait, which
+// the handler must return without touching a key. The request restarts later.
 //
 // Unlocking drops the copies of cold values, so Relock reads those of c.Keys again, and may return the disk's error.
 func (c *Ctx) Relock(more []keyspace.Key) error {

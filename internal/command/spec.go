@@ -39,29 +39,32 @@ const (
 	AllDBs
 	MovableKeys
 
-	// What follows is for this server alone.
+	// The remaining flags exist only in Sigrun.
 
-	AllPartitions  // runs in a transaction over every partition; a client's script locks less (scripting.Scope)
+	AllPartitions  // locks all partitions; a client's script may lock fewer
 	AtOnce         // runs inside MULTI instead of being queued
-	WhileListening // may be used by who listens to channels and speaks RESP2
-	OfElement      // argument 2 is a field or member of the value at argument 1
-	OfValue        // reads the whole value of its key
+	WhileListening // is allowed for a RESP2 client in subscriber mode
+	OfElement      // prefetch hint: argument 2 is a field or member of the key
+	OfValue        // prefetch hint: reads the whole value of its key
 	ReplayOnly     // is accepted only from a primary or an AOF
 	ConstantTime   // is as quick as a Fast command, although COMMAND INFO does not say so
-	NoData         // needs no key, and goes on during any slow command; with AllPartitions it only observes
-	NoValues       // uses its keys but not the content of their values, and so never reads the tier
-	Budgeted       // gets a budget, as the commands of modules do; see Ctx.Budget
-	Optimistic     // reads its keys with Ctx.ReadEach, and so need not hold all their partitions at once
-	SideEffects    // changes something besides keys, so a script that is being debugged cannot undo it
-	// takes the worker locks one at a time; a transaction cannot give up its own, and so needs all partitions
+	// NoData marks a command that needs no key, and so runs even during a slow command. Together with AllPartitions, it
+	// takes all worker locks but does not wait for the partitions of slow commands.
+	NoData
+	NoValues    // uses keys but not their values, so never reads the disk tier
+	Budgeted    // gets a budget, as the commands of modules do; see Ctx.Budget
+	Optimistic  // reads its keys with Ctx.ReadEach, and so need not hold all their partitions at once
+	SideEffects // changes something besides keys, so a script that is being debugged cannot undo it
+	// VisitsLoops marks a command that takes the worker locks one at a time. A transaction cannot release its own
+	// worker lock, so it must lock all partitions to run such a command.
 	VisitsLoops
 
 	// These commands may use keys that are not among their arguments. On its own, such a command locks the partitions
 	// of those keys itself. A transaction has to lock them beforehand, and so needs all partitions.
 
 	UndeclaredKeys // finds other keys in the keyspace: by a cursor, by their tags or by the links in a value
-	IndexedKeys    // reads the keys that an index leads it to
-	LinkedKeys     // uses other keys only if it meets a value whose class has LinksKeys
+	IndexedKeys    // reads keys that it finds through an index
+	LinkedKeys     // uses other keys only for a type with value.Class.LinksKeys
 )
 
 // Category is a set of ACL categories. Here and in Flag, a constant beyond the 64th bit does not compile.
@@ -93,7 +96,7 @@ const (
 	CatTransaction
 	CatScripting
 
-	// What follows is not in Valkey without modules.
+	// The remaining categories exist in Valkey only with modules.
 
 	CatJSON
 	CatSearch
@@ -108,7 +111,7 @@ const (
 // KeyFlag says what a command does with a key.
 type KeyFlag uint16
 
-// Key flags: one of the first four, then details.
+// Key flags. A key has exactly one of KeyRO, KeyRW, KeyOW and KeyRM. The other flags add detail.
 const (
 	KeyRO KeyFlag = 1 << iota
 	KeyRW
@@ -130,17 +133,23 @@ type Search uint8
 const (
 	SearchUnknown Search = iota
 	SearchIndex          // at argument Pos
-	SearchKeyword        // after the argument Keyword, searched from From on (negative: from the end)
+	// SearchKeyword starts after the argument Keyword. The search for it begins at index From, or runs backwards from
+	// the end if From is negative.
+	SearchKeyword
 )
 
 // Find says which arguments are keys, starting from the first key.
 type Find uint8
 
-// The ways to find the keys that follow.
+// The ways to find the keys, once their start is known.
 const (
 	FindUnknown Find = iota
-	FindRange        // up to Last (relative; negative: from the end), every Step, of Limit's part
-	FindKeyNum       // argument NumIdx holds how many; the first is FirstKey; every Step
+	// FindRange takes every Step-th argument up to Last, which is relative to the start. A negative Last counts from
+	// the end; a Limit above 1 then restricts the range to the first 1/Limit of the remaining arguments.
+	FindRange
+	// FindKeyNum reads the number of keys from argument NumIdx. The keys begin at FirstKey, and are Step arguments
+	// apart.
+	FindKeyNum
 )
 
 // KeySpec describes a run of keys among a command's arguments.
@@ -149,13 +158,13 @@ type KeySpec struct {
 	Flags    KeyFlag
 	Search   Search
 	Find     Find
-	Pos      int // SearchIndex
+	Pos      int // argument index of the start, for SearchIndex
 	Keyword  string
 	From     int
-	Last     int // FindRange
+	Last     int // last key for FindRange, relative to the start or the end
 	Step     int
 	Limit    int
-	NumIdx   int // FindKeyNum, relative to the beginning
+	NumIdx   int // index of numkeys for FindKeyNum, relative to the start
 	FirstKey int
 }
 
@@ -163,9 +172,9 @@ type KeySpec struct {
 type Arg struct {
 	Name    string
 	Type    ArgType
-	Display string // display_text; empty: as Name, except for oneof and block
+	Display string // display_text; defaults to Name, except for oneof and block
 	Token   string
-	KeySpec int // index of its KeySpec plus 1; 0: none
+	KeySpec int // 1-based index into Spec.Keys, or 0 for none
 	Summary string
 	Since   string
 	Flags   ArgFlag
@@ -194,7 +203,7 @@ const (
 	ArgBlock
 )
 
-// ArgFlag marks an argument.
+// ArgFlag says whether an argument is optional or repeatable.
 type ArgFlag uint8
 
 // Argument flags.
@@ -207,19 +216,20 @@ const (
 // Group is the group of COMMAND DOCS, such as "string".
 type Group string
 
-// Synonym says that a command has the effect of another one, so that an ACL rule which denies the other denies it too.
-// Valkey's own pairs, such as REPLICAOF and SLAVEOF, have none: a user must keep the rights that Valkey gives it.
+// Synonym says that a command has the same effect as another, so that an ACL rule that denies the other command denies
+// this one too. Valkey's own aliases, such as REPLICAOF and SLAVEOF, are not marked as synonyms, because a user must
+// keep the rights that Valkey grants.
 type Synonym struct {
 	Of   string // the other command's full name
-	Arg  int    // if not 0, the command has that effect only if this argument is Word
+	Arg  int    // if not 0, the synonym applies only if argv[Arg] is Word
 	Word string
 }
 
-// Spec is the row of one command or subcommand. Rows never change after the
-// table was built.
+// Spec describes one command or subcommand: it is a row of the command table. It never changes after the table is
+// built.
 type Spec struct {
-	Name       string // lower case; of a subcommand "config|get"
-	Arity      int    // as COMMAND INFO: with the name; negative: at least
+	Name       string // in lower case; "config|get" for a subcommand
+	Arity      int    // argument count including the name; -n means at least n
 	Flags      Flag
 	Categories Category
 	Keys       []KeySpec
@@ -233,24 +243,25 @@ type Spec struct {
 	Deprecated string   // deprecated_since
 	ReplacedBy string
 	History    [][2]string
-	Syntax     string // its arguments; see notation.go
-	Reported   []Arg  // instead of Syntax, in a row that the cli has made from the COMMAND DOCS of a server
-	Sub        []*Spec
-	Synonyms   []Synonym
+	Syntax     string // the arguments, in the notation of notation.go
+	// Reported replaces Syntax in a Spec that the CLI has built from a server's COMMAND DOCS.
+	Reported []Arg
+	Sub      []*Spec
+	Synonyms []Synonym
 
-	Run Handler // nil for a container
+	Run Handler // nil for a command that only groups subcommands
 
 	GetKeys KeysFunc // for keys that no KeySpec can find
 
-	// Wide reports whether a command line reads keys that are not among its
-	// arguments, so that it needs every partition; nil if none does.
+	// Wide, unless nil, reports whether this call reads keys that are not among its arguments, and so must lock all
+	// partitions.
 	Wide func(argv [][]byte) bool
 
-	// ReadsValues reports whether a command line needs values in spite of the flag NoValues; nil if none does.
+	// ReadsValues, unless nil, reports whether this call reads values despite the flag NoValues, as SET with GET does.
 	ReadsValues func(argv [][]byte) bool
 
 	id     int
-	brief  int // see Brief
+	brief  int // largest argument count for which Brief is true
 	simple simpleKeys
 	parent *Spec
 }
@@ -258,8 +269,7 @@ type Spec struct {
 // ID is the dense index of s in its table, for counters.
 func (s *Spec) ID() int { return s.id }
 
-// Everywhere reports whether the command line argv runs in a transaction over
-// every partition.
+// Everywhere reports whether the command line argv needs all partitions locked.
 func (s *Spec) Everywhere(argv [][]byte) bool {
 	return s.Is(AllPartitions) || s.Wide != nil && s.Wide(argv)
 }
@@ -269,8 +279,9 @@ func (s *Spec) NeedsValues(argv [][]byte) bool {
 	return !s.Any(NoValues|PubSub) || s.ReadsValues != nil && s.ReadsValues(argv)
 }
 
-// NeedsAllWhenNested reports whether a transaction or a script has to lock all partitions for the command line argv.
-// No partition protects the subscriptions, which must not change between the count of PUBLISH and the delivery.
+// NeedsAllWhenNested reports whether a transaction or a script must lock all partitions to run argv. This includes
+// pub/sub commands: no single partition protects the subscriptions, which must not change between PUBLISH counting its
+// receivers and the delivery.
 func (s *Spec) NeedsAllWhenNested(argv [][]byte) bool {
 	return s.Everywhere(argv) || s.Any(UndeclaredKeys|IndexedKeys|VisitsLoops|PubSub)
 }
@@ -278,11 +289,12 @@ func (s *Spec) NeedsAllWhenNested(argv [][]byte) bool {
 // RunsScript reports whether s is EVAL, FCALL or one of their variants.
 func (s *Spec) RunsScript() bool { return s.Categories&CatScripting != 0 && len(s.Keys) > 0 }
 
-// Restores reports whether s makes a value of any type out of a payload.
+// Restores reports whether s is RESTORE or RESTORE-ASKING, which can create a value of any type.
 func (s *Spec) Restores() bool { return s.Name == "restore" || s.Name == "restore-asking" }
 
-// Replayed reports whether s has to run when it comes from a primary. Redis before 7.0 also
-// replicates its script cache, and a cluster node that shuts down may name its successor.
+// Replayed reports whether a replica must run s when its primary sends it. Besides writes, this includes SCRIPT LOAD
+// and SCRIPT FLUSH, which Redis before 7.0 replicates, and CLUSTER FAILOVER, which a primary may send when it shuts
+// down.
 func (s *Spec) Replayed() bool {
 	if s.Any(Write | MayReplicate) {
 		return true
@@ -298,8 +310,8 @@ func (s *Spec) Replayed() bool {
 // individually.
 func (s *Spec) Brief(n int) bool { return n <= s.brief }
 
-// Preemptible reports whether a command line of n words works on data and may take long, so that its loop
-// may go on without it. For a script, that is decided for each command that it calls.
+// Preemptible reports whether a command line of n words works on data and may take long, so that it may be detached
+// from its event loop. For a script, this is decided for each command that the script calls.
 func (s *Spec) Preemptible(n int) bool {
 	return !s.Brief(n) && s.Any(ReadOnly|Write) && s.Categories&CatScripting == 0
 }
@@ -307,10 +319,11 @@ func (s *Spec) Preemptible(n int) bool {
 // UsesData reports whether s reads or writes keys, or runs commands that may.
 func (s *Spec) UsesData() bool { return s.Any(ReadOnly|Write|MayReplicate) || s.Name == "exec" }
 
-// MayReadInSlices reports whether s is a read that finds its keys itself; see Ctx.EndSlice.
+// MayReadInSlices reports whether s is a read that finds its own keys, such as SCAN or a search, and so may yield with
+// Ctx.EndSlice.
 func (s *Spec) MayReadInSlices() bool { return s.Is(ReadOnly) && s.Any(UndeclaredKeys|IndexedKeys) }
 
-// Parent is the container of a subcommand, nil for a command.
+// Parent returns the command that the subcommand s belongs to, or nil for a top-level command.
 func (s *Spec) Parent() *Spec { return s.parent }
 
 // Is reports whether s has all of f.

@@ -10,20 +10,21 @@ import (
 // tells which, and the texts are those of Valkey and the modules. A parser that meets an unknown
 // option often takes it for the next ID or number, and complains about that.
 
-// ErrorPhrases are parts of error replies, in lower case, by which [Spec.IsSyntaxError] tells the two reasons apart.
+// ErrorPhrases holds lower-case substrings of error replies. [Spec.IsSyntaxError] uses them to tell syntax errors from
+// errors caused by data or limits.
 type ErrorPhrases struct {
-	Syntax []string // occur in the replies to arguments that a command can't parse
-	Data   []string // occur in replies that have a phrase of Syntax, but are about something else
+	Syntax []string // phrases that indicate a syntax error
+	Data   []string // phrases that rule out a syntax error, overriding Syntax
 }
 
-// errorPhrases are those of the core, followed by those that the modules have added.
+// errorPhrases holds the phrases of the core commands, followed by those that modules add.
 var errorPhrases = ErrorPhrases{
 	Syntax: []string{
-		// Any command.
+		// Phrases that any command may use.
 		"syntax error", "wrong number of", "unknown", "unrecognized", "unsupported", "invalid", "bad arg",
 		"couldn't parse", "cannot parse", "error parsing", "not compatible", "only support", "must be",
 		"should be", "is not an integer", "is not a valid float", "is not a float", "expected",
-		// The core.
+		// Phrases of specific core commands.
 		"not valid string range", "need numeric", "exactly one of", "must be called", "wrong restore policy",
 		"option supports", "unbalanced", "payload version", "bad data format",
 	},
@@ -40,17 +41,17 @@ func AddErrorPhrases(p ErrorPhrases) {
 	errorPhrases.Data = append(errorPhrases.Data, p.Data...)
 }
 
-// counters answer a stored value that is no number as they answer such an argument.
+// counters lists the commands that return the same error for a non-numeric stored value as for a non-numeric argument.
 var counters = []string{"incr", "incrby", "incrbyfloat", "decr", "decrby"}
 
-// IsSyntaxError reports whether reply, an error of s, means that the server does not understand
-// the command line. It never does for a script, whose errors can have any text.
+// IsSyntaxError reports whether reply, an error from s, means that the server could not parse the command line. It is
+// false for commands without the flag Write, including scripts, whose errors can have any text.
 func (s *Spec) IsSyntaxError(reply string) bool {
 	isNumberError := reply == string(ErrNotInteger) || reply == string(ErrNotFloat)
 	if !s.Is(Write) || isNumberError && slices.Contains(counters, s.Name) {
 		return false
 	}
-	text, _, _ := strings.Cut(strings.ToLower(reply), " '") // what is quoted comes from the client
+	text, _, _ := strings.Cut(strings.ToLower(reply), " '") // ignore quoted client input
 	occurs := func(phrase string) bool { return strings.Contains(text, phrase) }
 	return slices.ContainsFunc(errorPhrases.Syntax, occurs) && !slices.ContainsFunc(errorPhrases.Data, occurs)
 }

@@ -11,24 +11,24 @@ import (
 
 // Table finds commands by name. It never changes after it was built.
 type Table struct {
-	slots   []slot // open addressing, a power of two of them
+	slots   []slot // open-addressing hash table; the length is a power of two
 	names   map[string]*Spec
-	renamed []*Spec // commands that no longer answer to their own names
-	all     []*Spec // by id: commands and subcommands
-	top     []*Spec // commands, by name
+	renamed []*Spec // commands that Rename has renamed or disabled
+	all     []*Spec // commands and subcommands, indexed by Spec.ID
+	top     []*Spec // top-level commands, sorted by name
 	modules []*ModuleInfo
 }
 
 type slot struct {
-	head uint64 // first eight bytes, lower case
-	rest string // the others
+	head uint64 // first eight bytes of the name, in lower case
+	rest string // remaining bytes of the name
 	size int
 	spec *Spec
 }
 
-// NewTable returns a table of the rows whose handlers are given by name
-// ("get", "config|set"), leaving out the others; a container stays if one of
-// its subcommands does. It fails when a handler has no row. Rows are copied.
+// NewTable builds a table from copies of the rows that have a handler. handlers is keyed by full name, such as "get" or
+// "config|set". A command without a handler is kept if one of its subcommands has one. NewTable fails if a handler has
+// no row.
 func NewTable(rows []*Spec, handlers map[string]Handler) (*Table, error) {
 	t := &Table{names: map[string]*Spec{}}
 	used := map[string]bool{}
@@ -55,7 +55,7 @@ func NewTable(rows []*Spec, handlers map[string]Handler) (*Table, error) {
 	return t, nil
 }
 
-// adopt copies a row and those of its subcommands that are served.
+// adopt copies row and its subcommands, and attaches their handlers. It returns nil if none of them has a handler.
 func (t *Table) adopt(row, parent *Spec, handlers map[string]Handler, used map[string]bool) *Spec {
 	s := *row
 	s.parent = parent
@@ -80,12 +80,12 @@ func (t *Table) adopt(row, parent *Spec, handlers map[string]Handler, used map[s
 	return &s
 }
 
-// briefWords is how many words a command line has at most for Spec.Brief: a quick
-// command may be given a million elements.
+// briefWords is the largest argument count for which Spec.Brief can be true. Even a fast command is slow with a million
+// arguments.
 const briefWords = 16
 
-// briefOf is up to how many words a command line of s is brief. What names a number of
-// elements to take is so without it only.
+// briefOf returns the largest argument count for which a call of s counts as fast, or 0 if none does. A command with a
+// count argument, such as LPOP, is fast only in its shortest form.
 func briefOf(s *Spec) int {
 	switch {
 	case !s.Any(Fast | ConstantTime):
@@ -124,9 +124,8 @@ func (t *Table) index() {
 	}
 }
 
-// Rename makes the command old answer to name, or to nothing if name is empty.
-// It is for the time before the server starts. It reports whether old was there
-// and name was free.
+// Rename renames the command old to name, or disables it if name is empty. Call it only before the server starts. It
+// reports whether old existed and whether name was unused.
 func (t *Table) Rename(old, name string) (found, free bool) {
 	s := t.names[old]
 	if s == nil {
@@ -150,20 +149,19 @@ func (t *Table) start(head uint64) int {
 	return int(head * 0x9e3779b97f4a7c15 >> 40 & uint64(len(t.slots)-1))
 }
 
-// split is the first eight bytes of a name in lower case, zero padded, and the
-// others as they are.
+// split returns the first eight bytes of name, in lower case and padded with zeros, and the remaining bytes unchanged.
 func split(name []byte) (head uint64, rest []byte) {
 	if len(name) >= 8 {
 		return lower(binary.LittleEndian.Uint64(name)), name[8:]
 	}
-	for i, c := range name { // a word that is read back from single bytes would stall the processor
+	for i, c := range name { // copying to an array and loading a uint64 would stall the CPU
 		head |= uint64(c) << (8 * i % 64)
 	}
 	return lower(head), nil
 }
 
-// lower turns eight bytes to lower case at once: the high bit of each byte of
-// the two sums tells whether it is at least 'A' and beyond 'Z'.
+// lower converts eight ASCII bytes to lower case at once. The first sum sets a byte's high bit if the byte is >= 'A',
+// and the second if it is > 'Z'.
 func lower(w uint64) uint64 {
 	const ones, highs = 0x0101010101010101, 0x8080808080808080
 	low := w &^ highs
@@ -171,7 +169,7 @@ func lower(w uint64) uint64 {
 	return w | upper>>2
 }
 
-// Lookup is the command of that name, in any case; nil if there is none.
+// Lookup returns the command with the given name, ignoring case, or nil.
 func (t *Table) Lookup(name []byte) *Spec {
 	head, rest := split(name)
 	for i := t.start(head); ; i = (i + 1) & (len(t.slots) - 1) {
@@ -185,8 +183,8 @@ func (t *Table) Lookup(name []byte) *Spec {
 	}
 }
 
-// LookupReplayed is Lookup for a command from a primary or an AOF. It also knows the original
-// names of renamed and disabled commands.
+// LookupReplayed finds a command that comes from a primary or an AOF. Unlike Lookup, it also accepts the original names
+// of renamed and disabled commands.
 func (t *Table) LookupReplayed(name []byte) *Spec {
 	if s := t.Lookup(name); s != nil {
 		return s
@@ -215,11 +213,10 @@ func foldsTo(b []byte, s string) bool {
 	return true
 }
 
-// Is reports whether word is w, which is lower case, in any case.
+// Is reports whether word equals w, ignoring case. w must be in lower case.
 func Is(word []byte, w string) bool { return foldsTo(word, w) }
 
-// LookupSub is the subcommand of s of that name, in any case; nil if there is
-// none.
+// LookupSub returns the subcommand of s with the given name, ignoring case, or nil.
 func (s *Spec) LookupSub(name []byte) *Spec {
 	for _, sub := range s.Sub {
 		if foldsTo(name, sub.SubName()) {
@@ -229,8 +226,7 @@ func (s *Spec) LookupSub(name []byte) *Spec {
 	return nil
 }
 
-// Find is the command or subcommand of a full name such as "config|get", in
-// any case; nil if there is none.
+// Find returns the command or subcommand with a full name such as "config|get", ignoring case, or nil.
 func (t *Table) Find(name []byte) *Spec {
 	for i, c := range name {
 		if c == '|' {
@@ -243,8 +239,7 @@ func (t *Table) Find(name []byte) *Spec {
 	return t.Lookup(name)
 }
 
-// Commands are all commands by name, without subcommands. The slice belongs to
-// the table.
+// Commands returns the top-level commands, sorted by name. The caller must not change the slice.
 func (t *Table) Commands() []*Spec { return t.top }
 
 // Len is the number of commands and subcommands; ids are below it.
@@ -260,7 +255,7 @@ type ModuleInfo struct {
 	Version int // major*10000 + minor*100 + patch
 }
 
-// Modules are those of which t has a command. The slice belongs to the table.
+// Modules returns the modules that have a command in t. The caller must not change the slice.
 func (t *Table) Modules() []*ModuleInfo { return t.modules }
 
 // WriteModules writes the reply of MODULE LIST, which is also a part of HELLO's.

@@ -10,8 +10,9 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Wait is the error of an admission check or a handler that cannot go on yet. No client receives it, so whoever wraps a
-// handler must pass it on as it is. A handler may return it only if Ctx.MayBlock, and must have written no reply.
+// Wait is the error by which an admission check or a handler suspends a request. It is never sent to a client, so code
+// that wraps a handler must return it unchanged. A handler may return it only if Ctx.MayBlock is true, and must have
+// written no reply.
 //
 // A wait has one of three forms:
 //
@@ -24,47 +25,49 @@ import (
 //     If the handler waits again, only its RetryAt counts.
 type Wait struct {
 	Reason *Reason
-	// Until is what to wait for. Get it from its signal before testing the condition.
+	// Until is the event to wait for. Get it from its signal before testing the condition, or a wakeup can be lost.
 	Until event.Event
-	// Waiter, unless nil, is the request's place in a line, and Until is its turn. The end of the wait gives it up.
+	// Waiter, unless nil, is the request's entry in a wait queue. Until then fires when the request may proceed. The
+	// entry is removed when the wait ends.
 	Waiter *event.Waiter
 
 	Then Handler
-	// AllPartitions has Then run with all partitions locked, not only with those of the command's keys.
+	// AllPartitions makes Then run with all partitions locked, instead of only the partitions of the command's keys.
 	AllPartitions bool
 
 	Keys  KeyWait
 	Fetch Fetch
 
-	// Job is for the next run of the command, which finds this wait in Ctx.Resumed.
+	// Job carries state to the command's next run, which finds it in Ctx.Resumed.Job.
 	Job     any
 	Timeout Timeout
-	// Ended, unless nil, is called exactly once, however the wait ends. It must not block. A wait that was woken ends
-	// after the run that follows, unless Then returns this very Wait with a new Until.
+	// Ended, unless nil, is called exactly once, however the wait ends. It must not block. After a wakeup it is called
+	// once the command has run again, unless Then prolongs the wait by returning the same Wait with a new Until.
 	Ended func()
 }
 
 // KeyWait is what a command such as BLPOP waits for.
 type KeyWait struct {
-	// Any is the first elements of Ctx.Keys, or all. The command runs again when one holds a value of the class.
+	// Any lists the keys to wait for, and must be a prefix of Ctx.Keys. The command runs again when one of them holds a
+	// value of the type named by Class.
 	Any   []keyspace.Key
 	Class string
-	// Gone has the command run again also when a key has vanished.
+	// Gone also wakes the command when one of the keys is deleted.
 	Gone bool
 	// RetryAt, unless 0, is when the command runs again although no key has changed.
 	RetryAt clock.UnixMilli
 }
 
-// Fetch is what a request with cold values waits for.
+// Fetch describes the reads from the disk tier that a request waits for.
 type Fetch struct {
-	Values keyspace.Fetch // empty in any other wait
-	Count  int            // how many such waits the request has had in a row, including this one
+	Values keyspace.Fetch // empty unless the request waits for cold values
+	Count  int            // consecutive fetches by this request, including this one
 }
 
-// Timeout is how a wait ends without its event.
+// Timeout holds the deadline of a wait, and the reply to send when it passes.
 type Timeout struct {
 	At    clock.UnixMilli      // 0 for never
-	Reply func(w *resp.Writer) // also for CLIENT UNBLOCK
+	Reply func(w *resp.Writer) // writes the timeout reply; CLIENT UNBLOCK uses it too
 }
 
 // TimeoutError returns a Timeout whose reply is an error.
@@ -78,7 +81,8 @@ func (w *Wait) Error() string { return "ERR the command has to wait: " + w.Reaso
 // OnKeys reports whether the wait is for keys.
 func (w *Wait) OnKeys() bool { return w.Reason == ForKeys }
 
-// StartsAgain reports whether the request stays in its client's input.
+// StartsAgain reports whether the request stays in the client's input buffer, and restarts from the beginning after the
+// wait.
 func (w *Wait) StartsAgain() bool { return w.Then == nil && !w.OnKeys() }
 
 // WaitOf returns err if it is a wait, and otherwise nil.
@@ -87,10 +91,11 @@ func WaitOf(err error) *Wait {
 	return wait
 }
 
-// WaitForStall returns the wait of a request that has met a partition which a slow command holds.
+// WaitForStall returns the Wait for a request that needs a partition held by a slow command. stall fires when that
+// command ends.
 func WaitForStall(stall event.Event) *Wait { return &Wait{Reason: ForSlowCommand, Until: stall} }
 
-// WaitForKeys returns a wait for keys that ends with a null array at a time, or with 0 never.
+// WaitForKeys returns a Wait for keys that times out with a null array at until. If until is 0, it never times out.
 func WaitForKeys(keys KeyWait, until clock.UnixMilli) *Wait {
 	return &Wait{Reason: ForKeys, Keys: keys, Timeout: Timeout{until, (*resp.Writer).NullArray}}
 }
@@ -117,14 +122,15 @@ func StatusOrError(status string, err error) Handler {
 	}
 }
 
-// Resume tells a request that starts again what its handler has waited for.
+// Resume records in c.Resumed the wait after which the request is restarting.
 func (c *Ctx) Resume(wait *Wait) { c.Resumed, c.resumedAt = wait, c.Tx.Stats }
 
-// MayBlock reports whether the command may wait. Only a client's own request may, and no part of a transaction, a
-// script or a replay.
+// MayBlock reports whether the command may wait. Only a client's top-level request may, not a command in a transaction,
+// a script or a replay.
 func (c *Ctx) MayBlock() bool { return c.Caller != nil && !c.Nested() }
 
-// mayStartAgain reports whether the command may wait, and its request is still in the client's input.
+// mayStartAgain reports whether the command may wait and then restart, which requires that its request is still in the
+// client's input buffer.
 func (c *Ctx) mayStartAgain() bool {
 	return c.MayBlock() && (c.Resumed == nil || c.Resumed.StartsAgain())
 }
@@ -136,7 +142,8 @@ const (
 	errTimeoutRange    = ReplyError("ERR timeout is out of range")
 )
 
-// TimeoutSeconds is when a timeout b in seconds ends, for Timeout.At.
+// TimeoutSeconds parses a timeout in seconds, and returns the deadline for Timeout.At. A timeout of 0 returns 0, which
+// means never.
 func (c *Ctx) TimeoutSeconds(b []byte) (until clock.UnixMilli, err error) {
 	x, ok := num.ParseLongDouble(b)
 	if !ok {
@@ -152,7 +159,8 @@ func (c *Ctx) TimeoutSeconds(b []byte) (until clock.UnixMilli, err error) {
 	return c.until(ms)
 }
 
-// TimeoutMillis is when a timeout b in milliseconds ends, for Timeout.At.
+// TimeoutMillis parses a timeout in milliseconds, and returns the deadline for Timeout.At. A timeout of 0 returns 0,
+// which means never.
 func (c *Ctx) TimeoutMillis(b []byte) (until clock.UnixMilli, err error) {
 	n, ok := num.ParseInt(b)
 	if !ok {

@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/command"
 )
 
-// rows is a list of commands or of the subcommands of one.
+// rows is a list of command or subcommand specs.
 type rows []*command.Spec
 
 // groups are all rows, by the group that COMMAND DOCS names.
@@ -51,7 +51,7 @@ var groups = []struct {
 	{"sorted-set", newerSortedSetRows},
 }
 
-// specs are all rows, completed.
+// specs returns the specs of all commands. The first call fills in their derived fields.
 var specs = sync.OnceValue(func() []*command.Spec {
 	var all []*command.Spec
 	for _, g := range groups {
@@ -61,9 +61,8 @@ var specs = sync.OnceValue(func() []*command.Spec {
 	return all
 })
 
-// Specs returns the row of every command, each with its subcommands. They are
-// everybody's and must not be changed: a command.Table copies those that it
-// serves.
+// Specs returns the spec of every command, each with its subcommands. The specs are shared and must not be changed; a
+// command.Table makes its own copies.
 func Specs() []*command.Spec { return specs() }
 
 // Own returns the names of the commands and subcommands here that Valkey 9.1 does not have.

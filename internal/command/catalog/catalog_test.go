@@ -22,26 +22,26 @@ func eachRow(t *testing.T, f func(t *testing.T, s *command.Spec)) {
 	walk(builtin.Commands())
 }
 
-// TestNames: names are lower case and unique, a subcommand's begins with its
-// container's, and a list stands in the order of the alphabet.
+// TestNames checks that names are unique and in lower case, and that subcommands are sorted and begin with their
+// parent's name.
 func TestNames(t *testing.T) {
 	seen := map[string]bool{}
 	name := regexp.MustCompile(`^[a-z._-]+(\|[a-z-]+)?$`)
 	eachRow(t, func(t *testing.T, s *command.Spec) {
 		if seen[s.Name] {
-			t.Error("stands twice")
+			t.Error("the command is listed twice")
 		}
 		seen[s.Name] = true
 		if !name.MatchString(s.Name) {
-			t.Error("is no name")
+			t.Errorf("name = %q, want a match for %s", s.Name, name)
 		}
 		last := ""
 		for _, sub := range s.Sub {
 			if !strings.HasPrefix(sub.Name, s.Name+"|") {
-				t.Errorf("has the subcommand %s", sub.Name)
+				t.Errorf("subcommand = %s, want the prefix %s|", sub.Name, s.Name)
 			}
 			if sub.Name < last {
-				t.Errorf("has %s behind %s", sub.Name, last)
+				t.Errorf("%s is listed after %s, want alphabetical order", sub.Name, last)
 			}
 			last = sub.Name
 		}
@@ -53,21 +53,22 @@ func TestProse(t *testing.T) {
 	version := regexp.MustCompile(`^\d+\.\d+\.\d+$`)
 	eachRow(t, func(t *testing.T, s *command.Spec) {
 		if n := len(s.Summary); n == 0 || n > 120 || s.Summary[n-1] != '.' {
-			t.Errorf("summary %q", s.Summary)
+			t.Errorf("Summary = %q, want 1 to 120 bytes, ending in a period", s.Summary)
 		}
 		if !version.MatchString(s.Since) {
-			t.Errorf("since %q", s.Since)
+			t.Errorf("Since = %q, want a version x.y.z", s.Since)
 		}
 		if s.Group == "" {
-			t.Error("no group")
+			t.Error("the command has no group")
 		}
 		for _, h := range s.History {
 			if !version.MatchString(h[0]) || h[1] == "" {
-				t.Errorf("history %q", h)
+				t.Errorf("History entry = %q, want a version x.y.z and a description", h)
 			}
 		}
 		if (s.Deprecated != "") != (s.ReplacedBy != "") || s.Deprecated != "" && s.DocFlags[0] != "deprecated" {
-			t.Errorf("deprecated since %q, replaced by %q, %v", s.Deprecated, s.ReplacedBy, s.DocFlags)
+			t.Errorf("Deprecated %q, ReplacedBy %q, DocFlags %v; want all or none",
+				s.Deprecated, s.ReplacedBy, s.DocFlags)
 		}
 	})
 }

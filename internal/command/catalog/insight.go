@@ -1,6 +1,6 @@
 package catalog
 
-// windowSyntax is how the subcommands of HISTORY choose a time.
+// windowSyntax describes the time window options that the HISTORY subcommands share.
 const windowSyntax = "[LAST=seconds:int] [UNTIL=unix-time:int]"
 
 // insightRows are Sigrun's commands that show what a server holds and does. The console is built on them.

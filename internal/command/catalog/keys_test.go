@@ -21,12 +21,12 @@ func TestKeySpecs(t *testing.T) {
 			switch kind := k.Flags & kinds; {
 			case k.Flags&command.KeyNotKey != 0:
 				if kind != 0 {
-					t.Errorf("key spec %d: no key, yet read or written", i)
+					t.Errorf("key spec %d: not_key is combined with RO, RW, OW or RM", i)
 				}
 			case bits.OnesCount16(uint16(kind)) != 1:
-				t.Errorf("key spec %d: flags %b", i, k.Flags)
+				t.Errorf("key spec %d: flags = %b, want exactly one of RO, RW, OW and RM", i, k.Flags)
 			case kind == command.KeyRO && k.Flags&changes != 0:
-				t.Errorf("key spec %d: changes what it only reads", i)
+				t.Errorf("key spec %d: RO is combined with a flag that changes the key", i)
 			case s.Is(command.ReadOnly) && kind != command.KeyRO && s.Name != "pfcount":
 				t.Errorf("key spec %d: written by a command that only reads", i)
 			}
@@ -37,16 +37,15 @@ func TestKeySpecs(t *testing.T) {
 			movable = movable || k.Search != command.SearchIndex || k.Find != command.FindRange
 		}
 		if movable != s.Is(command.MovableKeys) {
-			t.Errorf("movable keys: flag %v, key specs %v", s.Is(command.MovableKeys), movable)
+			t.Errorf("MovableKeys = %v, want %v as the key specs imply", s.Is(command.MovableKeys), movable)
 		}
 	})
 }
 
-// optionalKeys are the commands that do without the keys of their last spec.
+// optionalKeys lists the commands whose last key spec is optional.
 var optionalKeys = map[string]bool{"pfmerge": true, "sunsubscribe": true}
 
-// TestKeysInArity: the shortest possible line holds what key specs point at,
-// unless the key is optional.
+// TestKeysInArity checks that the shortest valid call includes every key position, except for optional keys.
 func TestKeysInArity(t *testing.T) {
 	eachRow(t, func(t *testing.T, s *command.Spec) {
 		for i := range s.Keys {
@@ -63,7 +62,7 @@ func TestKeysInArity(t *testing.T) {
 			}
 			optional := optionalKeys[s.Name] && i == len(s.Keys)-1
 			if (last >= shortest(s)) != optional {
-				t.Errorf("key spec %d reaches argument %d of %d", i, last, shortest(s))
+				t.Errorf("key spec %d reaches argument %d of %d, want out of range: %t", i, last, shortest(s), optional)
 			}
 			if k.Find == command.FindRange && s.Arity > 0 && k.Last < 0 {
 				t.Errorf("key spec %d runs to the end of a line of fixed length", i)
@@ -96,21 +95,21 @@ func checkArg(t *testing.T, s *command.Spec, a *command.Arg) {
 	t.Helper()
 	nested := a.Type == command.ArgOneOf || a.Type == command.ArgBlock
 	if nested != (len(a.Sub) > 0) {
-		t.Errorf("%s: %s with %d parts", a.Name, a.Type, len(a.Sub))
+		t.Errorf("%s: %s with %d parts, want parts exactly for oneof and block", a.Name, a.Type, len(a.Sub))
 	}
 	if a.Type == command.ArgKey && a.KeySpec == 0 || a.KeySpec > len(s.Keys) {
-		t.Errorf("%s: key spec %d of %d", a.Name, a.KeySpec, len(s.Keys))
+		t.Errorf("%s: KeySpec = %d, want 1 to %d", a.Name, a.KeySpec, len(s.Keys))
 	}
 	if a.Flags&command.MultipleToken != 0 && (a.Flags&command.Multiple == 0 || a.Token == "") {
-		t.Errorf("%s: repeats a token that isn't there", a.Name)
+		t.Errorf("%s: MultipleToken is set without Multiple or without a token", a.Name)
 	}
 	if a.Name == "" || strings.ToLower(a.Name) != a.Name {
-		t.Errorf("%s: is no name", a.Name)
+		t.Errorf("argument name = %q, want a non-empty name in lower case", a.Name)
 	}
 }
 
-// oddArity are the commands whose arity and arguments don't tell the same, as
-// in the server whose facts these are, and why.
+// oddArity maps the commands whose arity disagrees with their documented arguments, as it does upstream, to the
+// reasons.
 var oddArity = map[string]string{
 	"client|kill":               "each filter is optional, but one there must be",
 	"cluster|migrateslots":      "the handler counts",
@@ -135,7 +134,7 @@ func TestArity(t *testing.T) {
 	eachRow(t, func(t *testing.T, s *command.Spec) {
 		if len(s.Sub) > 0 {
 			if s.Arity != -2 && s.Name != "command" && s.Name != "hotkeys" {
-				t.Errorf("arity %d of a container", s.Arity)
+				t.Errorf("arity = %d, want -2 for a command with subcommands", s.Arity)
 			}
 			return
 		}
@@ -143,12 +142,12 @@ func TestArity(t *testing.T) {
 		least += 1 + strings.Count(s.Name, "|")
 		same := least == shortest(s) && open == (s.Arity < 0)
 		if _, odd := oddArity[s.Name]; odd == same {
-			t.Errorf("arity %d, arguments: %d words, more possible: %v", s.Arity, least, open)
+			t.Errorf("arity %d, syntax of %d words (variadic: %v); want agreement: %t", s.Arity, least, open, !odd)
 		}
 	})
 }
 
-// words is how many words args are at least, and whether they can be more.
+// words returns the minimum number of words in args, and whether more are allowed.
 func words(args []command.Arg) (least int, open bool) {
 	for i := range args {
 		a := &args[i]

@@ -5,9 +5,10 @@ import (
 	"strings"
 )
 
-// Gap is some commands of other servers that Sigrun does not have.
+// Gap describes commands that Redis or Valkey has and Sigrun lacks.
 type Gap struct {
-	Commands string // in lower case, between spaces; a container stands for all its subcommands
+	// Commands holds lower-case names, separated by spaces. A command's name also covers its subcommands.
+	Commands string
 	Advice   string // what to use instead, in Markdown; may be empty
 }
 

@@ -1,6 +1,6 @@
 package catalog
 
-// dataRows are the rows of the group server about all data at once: saving, emptying, copying.
+// dataRows describes the server commands that act on the whole dataset: persistence, flushing and replication.
 var dataRows = rows{
 	{
 		Name: "bgrewriteaof", Arity: 1, Since: "1.0.0",

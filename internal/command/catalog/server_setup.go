@@ -1,6 +1,6 @@
 package catalog
 
-// setupRows are the rows of the group server about users, commands and settings.
+// setupRows describes the server commands ACL, COMMAND, COMMANDLOG and CONFIG.
 var setupRows = rows{
 	{
 		Name: "acl", Arity: -2, Since: "6.0.0",

@@ -1,6 +1,6 @@
 package catalog
 
-// watchRows are the rows of the group server that tell how it fares.
+// watchRows describes the server commands for monitoring and diagnostics, such as INFO and SLOWLOG.
 var watchRows = rows{
 	{
 		Name: "dbsize", Arity: 1, Since: "1.0.0",

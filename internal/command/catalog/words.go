@@ -2,9 +2,9 @@ package catalog
 
 import "sigrun/internal/command"
 
-// This file is the vocabulary in which rows are written.
+// This file has the short names and helpers that the command specs are written with.
 
-// Short names, so that a row's facts fit on its lines.
+// Short aliases that keep the command specs compact.
 const (
 	write                = command.Write
 	readOnly             = command.ReadOnly
@@ -86,19 +86,20 @@ type history = [][2]string
 // tips are hints to clients and proxies.
 func tips(words ...string) []string { return words }
 
-// keys are a row's key specs. An argument refers to one by its place here.
+// keys lists a command's key specs. Arguments in Syntax refer to them by position: key, key2, key3.
 func keys(specs ...command.KeySpec) []command.KeySpec { return specs }
 
 // at is the single key at argument pos.
 func at(pos int, f command.KeyFlag) command.KeySpec { return span(pos, 0, f) }
 
-// span are the keys from argument pos to last: 0 is pos itself, negative
-// counts from the end of the line.
+// span describes consecutive keys that start at argument pos. last is the last key's offset from pos, or counts from
+// the end of the command if negative.
 func span(pos, last int, f command.KeyFlag) command.KeySpec {
 	return spanEvery(pos, last, 1, f)
 }
 
-// spanEvery is a span in which a key stands every step arguments.
+// spanEvery describes keys that start at argument pos and are step arguments apart, as in MSET. last is an offset from
+// pos, or from the end if negative.
 func spanEvery(pos, last, step int, f command.KeyFlag) command.KeySpec {
 	return command.KeySpec{
 		Flags: f, Search: command.SearchIndex, Pos: pos,
@@ -106,10 +107,10 @@ func spanEvery(pos, last, step int, f command.KeyFlag) command.KeySpec {
 	}
 }
 
-// counted are the keys behind argument pos, which holds their number.
+// counted describes the keys that follow a numkeys argument at index pos.
 func counted(pos int, f command.KeyFlag) command.KeySpec { return countedEvery(pos, 1, f) }
 
-// countedEvery is counted with a key every step arguments.
+// countedEvery describes keys that follow a numkeys argument at index pos, and are step arguments apart.
 func countedEvery(pos, step int, f command.KeyFlag) command.KeySpec {
 	return command.KeySpec{
 		Flags: f, Search: command.SearchIndex, Pos: pos,
@@ -117,8 +118,8 @@ func countedEvery(pos, step int, f command.KeyFlag) command.KeySpec {
 	}
 }
 
-// behind are the keys that follow keyword, which is searched from argument
-// from on, up to last as in span.
+// behind describes the keys that follow keyword. The search for keyword starts at index from. last is the last key's
+// offset from the first key, or from the end if negative.
 func behind(keyword string, from, last int, f command.KeyFlag) command.KeySpec {
 	return command.KeySpec{
 		Flags: f, Search: command.SearchKeyword, Keyword: keyword, From: from,
@@ -126,15 +127,14 @@ func behind(keyword string, from, last int, f command.KeyFlag) command.KeySpec {
 	}
 }
 
-// halfBehind is behind up to the middle of what follows: the other half
-// belongs to the keys one by one.
+// halfBehind describes keys that make up the first half of the arguments after keyword, as after STREAMS in XREAD.
 func halfBehind(keyword string, from int, f command.KeyFlag) command.KeySpec {
 	k := behind(keyword, from, -1, f)
 	k.Limit = 2
 	return k
 }
 
-// hidden stands for keys that no rule finds.
+// hidden describes keys whose positions a key spec cannot express. COMMAND INFO reports them as "unknown".
 func hidden(f command.KeyFlag) command.KeySpec { return command.KeySpec{Flags: f} }
 
 // noted is k with a note that COMMAND INFO prints.

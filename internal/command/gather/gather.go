@@ -1,5 +1,5 @@
-// Package gather lets a cmd package say how a command without keys works across the shards of a
-// cluster. Package fanout carries that out.
+// Package gather defines scatter-gather rules, by which a command without keys runs on all shards of a cluster. Package
+// fanout executes the rules.
 package gather
 
 import (
@@ -12,21 +12,21 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// Rule describes a query, which has Merge, or a change that every primary makes. The command's
-// ordinary handler still runs in transactions, in scripts, and where one shard has all slots.
+// Rule describes how a command runs across shards. With Merge it is a query; without, it is a change that every primary
+// applies. The command's ordinary handler still runs in transactions, in scripts, and when one shard has all slots.
 type Rule struct {
-	// Part writes one shard's share of a query as one reply, and leaves out hidden keys. It has the
-	// client's arguments, database, protocol, user and kind of replies. nil stands for the ordinary handler.
-	// It may run several times, and locks the shards of the keyspace by itself.
+	// Part writes one shard's partial result as a single reply, and skips keys in hidden hash slots. It runs with the
+	// client's arguments, database, protocol, user and reply format. If Part is nil, the ordinary handler is used. It
+	// may run several times, and must lock partitions itself.
 	Part command.Handler
-	// Merge writes the reply. Each key is in exactly one of the parts, and all nodes get the parts
-	// in the same order. There is at least one. No shard of the keyspace is locked.
+	// Merge combines the shards' partial results into the reply. There is at least one part, each key is in exactly
+	// one, and all nodes get them in the same order. No partition is locked.
 	Merge MergeFunc
 	// Local, unless nil, reports whether the arguments of a query ask for the ordinary handler.
 	Local func(c *command.Ctx) bool
 
-	// Already is the beginning of the error by which a node says that it has made a change before.
-	// The client gets it only if all nodes say so. Repeating a change therefore completes it.
+	// Already is the prefix of the error that a node returns if it has already applied the change. The client gets this
+	// error only if all nodes return it, so retrying a partly applied change completes it.
 	Already string
 }
 
@@ -38,8 +38,8 @@ func (r Rule) Repeated(reply client.Reply) bool {
 	return reply.Err != nil && r.Already != "" && strings.HasPrefix(reply.Err.Error(), r.Already)
 }
 
-// Again is what Merge may return, once, instead of writing a reply. The parts are then computed
-// anew, with these words after the client's arguments.
+// Again is an error that Merge may return, at most once, instead of writing a reply. The query then runs on all shards
+// again, with these arguments appended.
 type Again [][]byte
 
 // Error implements error.

@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// wire turns RESP with a | for each line end into the real thing.
+// wire replaces each "|" in text with CRLF, to produce RESP.
 func wire(text string) string { return strings.ReplaceAll(text, "|", "\r\n") }
 
 func parse(t *testing.T, text string) client.Reply {
@@ -85,7 +85,7 @@ func TestRepeated(t *testing.T) {
 	} {
 		rule := Rule{Already: c.already}
 		if got := rule.Repeated(parse(t, c.reply)); got != c.want {
-			t.Errorf("%+v: got %t", c, got)
+			t.Errorf("Repeated(%q) with Already %q = %t, want %t", c.reply, c.already, got, c.want)
 		}
 	}
 }

@@ -1,5 +1,5 @@
-// Package getkeys finds the keys that a command.KeySpec cannot describe: those behind an option that may stand
-// anywhere, and those whose flags depend on the options.
+// Package getkeys finds the keys that a command.KeySpec cannot describe: keys that follow an option without a fixed
+// position, and keys whose flags depend on the options.
 //
 // Each function is a command.KeysFunc unless it says otherwise. The caller has checked the arity.
 package getkeys
@@ -33,8 +33,8 @@ func Set(argv [][]byte, dst []command.KeyPos) ([]command.KeyPos, error) {
 	return append(dst, command.KeyPos{Index: 1, Flags: flags}), nil
 }
 
-// newerComparisons are the conditions of SET and DELEX that look at the value, except IFEQ. With that one, Valkey
-// still reports SET as a plain overwrite.
+// newerComparisons are the conditions of SET and DELEX that read the value. IFEQ is left out, because Valkey still
+// reports SET IFEQ as a plain overwrite.
 var newerComparisons = []option{{"ifne", 1}, {"ifdeq", 1}, {"ifdne", 1}}
 
 // DelEx finds the key of DELEX. With a condition, the command looks at the value too.
@@ -102,7 +102,8 @@ func Sort(argv [][]byte, dst []command.KeyPos) ([]command.KeyPos, error) {
 	return appendStore(dst, store), nil
 }
 
-// SortReadsByPattern reports whether SORT or SORT_RO has a pattern after BY or GET. It is the Wide of their rows.
+// SortReadsByPattern reports whether SORT or SORT_RO has a pattern after BY or GET, and so may read any key. It
+// implements command.Spec.Wide.
 func SortReadsByPattern(argv [][]byte) bool {
 	for i := 2; i+1 < len(argv); i++ {
 		takesPattern := command.Is(argv[i], "by") || command.Is(argv[i], "get")
@@ -176,7 +177,7 @@ func ReadGroup(argv [][]byte, dst []command.KeyPos) ([]command.KeyPos, error) {
 	return dst, nil
 }
 
-// option is a word that has arguments.
+// option is a keyword and the number of arguments that follow it.
 type option struct {
 	word string
 	args int

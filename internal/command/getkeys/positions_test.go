@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/module/builtin"
 )
 
-// Whatever the arguments are, each key is one of them, and is not the name of the command.
+// For any arguments, each key position must lie within argv, and after the command's name.
 func TestKeyPositions(t *testing.T) {
 	var served []*command.Spec
 	var collect func(list []*command.Spec)
@@ -45,7 +45,7 @@ func TestKeyPositions(t *testing.T) {
 		}
 		for _, k := range keys {
 			if k.Index < 1 || k.Index >= argc || k.Flags&command.KeyNotKey != 0 {
-				t.Fatalf("%s %q: key at %d with flags %b", s.Name, argv, k.Index, k.Flags)
+				t.Fatalf("%s %q: key at %d, flags %b; want a valid index, no KeyNotKey", s.Name, argv, k.Index, k.Flags)
 			}
 		}
 	})
