@@ -17,28 +17,31 @@ import (
 )
 
 const (
-	// catchUpPoll is how often a replica looks at its offset during a manual failover.
+	// catchUpPoll is the pause between back-to-back updates. It sets how often a replica checks its replication offset
+	// during a manual failover.
 	catchUpPoll = 200 * time.Microsecond
-	// hangLimit is how long the engine may hang before the bus falls silent too.
+	// hangLimit is how long command execution may hang before this node stops answering on the bus too.
 	hangLimit = 300 * time.Millisecond
 )
 
-// SetSlotSince is the major version of Valkey from which replicas take CLUSTER SETSLOT.
+// SetSlotSince is the first major version of Valkey whose replicas accept CLUSTER SETSLOT from their primary.
 const SetSlotSince = 8
 
-// applier makes routing and replication follow the machine, and reports back.
+// applier applies the state of the cluster.Machine to routing and replication, and reports the state of replication
+// back to the machine.
 type applier struct {
 	d *driver
 
-	waitingSince clock.Atomic[clock.Mono] // for the locks of all shards; 0 if it has them
-	stoppedWorld event.Signal             // fires when waitingSince has become 0
+	// waitingSince is when the applier began waiting to stop the world, or 0 if it is not waiting.
+	waitingSince clock.Atomic[clock.Mono]
+	stoppedWorld event.Signal // fires when waitingSince has become 0
 	viewChanged  event.Signal
 
-	// These change only while all partitions are locked.
+	// The fields below change only while the world is stopped.
 	view     *topology.View
 	down     atomic.Bool   // view.Down, for readers that hold no worker lock
 	started  bool          // the data is loaded, and replication has its first role
-	informed []repl.PeerID // the replicas that know the open slots
+	informed []repl.PeerID // replicas that were told of the migrating and importing slots
 }
 
 // stopTheWorld records how long the bus has been waiting for the engine, and calls f with the world stopped.
@@ -83,18 +86,18 @@ func (a *applier) run() {
 		})
 		d.Durability.Flush()
 		if len(d.mustApply) > 0 {
-			clock.Sleep(catchUpPoll) // let others have the shards
+			clock.Sleep(catchUpPoll) // let clients run between updates
 		}
 	}
 }
 
-// apply brings the server up to date.
+// apply applies the machine's latest view and role to routing and replication.
 func (a *applier) apply(w *exec.World) {
 	update := a.d.nextUpdate(a.view == nil)
 	update.Apply(lockedServer{a, w})
 }
 
-// lockedServer implements cluster.Server with a worker that has locked all partitions.
+// lockedServer implements cluster.Server while the world is stopped.
 type lockedServer struct {
 	*applier
 	w *exec.World
@@ -120,7 +123,7 @@ func (s lockedServer) SetRole(old, role cluster.Role, v *topology.View) {
 	s.d.Replication.Step(s.w, func(n *repl.Node) {
 		n.Restrain(repl.Restraints{HoldWrites: role.HoldWrites, RefuseSync: role.RefuseSync})
 		n.Replica.NodeID = v.Myself.ID
-		// These fail only during the command FAILOVER, which a cluster refuses.
+		// Promote and Follow fail only during a FAILOVER command, which is not allowed in cluster mode.
 		switch {
 		case role.Primary == "":
 			_, _ = n.Promote()
@@ -152,7 +155,8 @@ func (a *applier) primaryAddr(v *topology.View) repl.Addr {
 	return repl.Addr{Host: primary.IP, Port: primary.NodePort(tls)}
 }
 
-// shareOpenSlots repeats CLUSTER SETSLOT when a replica has come online, which may have missed it.
+// shareOpenSlots sends the replicas a CLUSTER SETSLOT for each migrating or importing slot if a replica has just come
+// online, because that replica may have missed the original commands.
 func (a *applier) shareOpenSlots(n *repl.Node, peers []repl.PeerView, v *topology.View) {
 	var online []repl.PeerID
 	anyNew := false

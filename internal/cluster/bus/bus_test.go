@@ -25,7 +25,8 @@ func dialBus(t *testing.T, n *harness.Node) net.Conn {
 	conn, err := net.Dial("tcp", net.JoinHostPort(n.Host, n.BusPort))
 	testkit.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	testkit.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute/2))) // before the server would give up on silence
+	// shorter than the server's timeout for unknown nodes
+	testkit.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute/2)))
 	return conn
 }
 
@@ -50,7 +51,7 @@ func TestUnknownNode(t *testing.T) {
 	_, err = io.ReadFull(conn, answer)
 	testkit.NoError(t, err)
 	if p, err := wire.Parse(answer); err != nil || p.Type != wire.Pong || p.Sender != n.ID {
-		t.Errorf("after a packet that is dropped, a PING gets %+v and %v", p, err)
+		t.Errorf("PING after a dropped packet = %+v, %v; want a PONG from %s", p, err, n.ID)
 	}
 	for _, line := range []string{"cluster_known_nodes:1\r", "cluster_stats_messages_ping_received:1\r"} {
 		if !n.Shows("CLUSTER INFO", line) {
@@ -74,10 +75,11 @@ func TestStrangersAreBounded(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 2, harness.Sigrun, harness.Sigrun)
 	n, member := c.Nodes[0], c.Nodes[1]
-	member.Kill() // so that the test can speak for it
+	member.Kill() // so that the test can impersonate this member
 	exchange := func(conn net.Conn, sender string) error {
 		header := wire.Header{Sender: sender, Slots: new(topology.SlotSet)}
-		_, _ = conn.Write(wire.Append(nil, &wire.Packet{Type: wire.Ping, Header: header})) // the read fails too
+		// If the write fails, so does the read below.
+		_, _ = conn.Write(wire.Append(nil, &wire.Packet{Type: wire.Ping, Header: header}))
 		var prefix [wire.PrefixLength]byte
 		if _, err := io.ReadFull(conn, prefix[:]); err != nil {
 			return err
@@ -145,6 +147,6 @@ func TestStartTakesUnassignedSlotsWithKeys(t *testing.T) {
 	file, err := os.ReadFile(filepath.Join(dir, "nodes.conf"))
 	testkit.NoError(t, err)
 	if !strings.Contains(string(file), " connected 3300\n") {
-		t.Errorf("nodes.conf is\n%s", file)
+		t.Errorf("nodes.conf is\n%s\nwant this node to own slot 3300", file)
 	}
 }

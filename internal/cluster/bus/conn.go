@@ -22,29 +22,29 @@ import (
 )
 
 const (
-	// untrustedLimit bounds a packet from an unknown node, and the answers that wait for one, in bytes. A heartbeat
-	// with gossip about 2,000 nodes fits.
+	// untrustedLimit is the maximum size in bytes of a packet from an unknown node, and of the send queue for such a
+	// node. A heartbeat with gossip about 2,000 nodes fits.
 	untrustedLimit = 256 << 10
 	// untrustedTimeout is how long an unknown node may stay connected. A node that is joining just dials again.
 	untrustedTimeout = time.Minute
-	// readChunk is how many bytes a packet may take before they have arrived.
+	// readChunk is the most bytes allocated for a packet up front. Longer packets are read in chunks of this size.
 	readChunk = 64 << 10
 )
 
 // conn is the socket of a link. One goroutine reads it, and one writes.
 type conn struct {
 	link  *cluster.Link
-	addr  string // of the other end
+	addr  string // remote host:port
 	ctx   context.Context
 	close context.CancelFunc
 
 	queue  net.Buffers // guarded by driver.mu
 	ready  peer.Signal
-	unsent atomic.Int64 // bytes
+	unsent atomic.Int64 // bytes encoded but not yet written
 
 	trusted   bool              // the reader's copy of link.Trusted
 	admit     func() bool       // takes an inbound connection out of driver.strangers; nil for an outbound one
-	publisher *pubsub.Publisher // the reader's; nil until the first message
+	publisher *pubsub.Publisher // used only by the reader; nil until the first message
 }
 
 func connOf(l *cluster.Link) *conn { return l.Conn.(*conn) }
@@ -58,7 +58,7 @@ type sockets struct {
 	awaitEngine func()
 }
 
-// attach gives l its conn. REQUIRES: d.mu.
+// attach creates a conn and stores it in l.Conn. REQUIRES: d.mu.
 func (s sockets) attach(l *cluster.Link, addr string) *conn {
 	c := &conn{link: l, addr: addr, ready: peer.NewSignal()}
 	c.ctx, c.close = context.WithCancel(s.d.ctx)
@@ -181,7 +181,7 @@ func (s sockets) end(c *conn, err error) {
 	s.d.step(func(m *cluster.Machine) { m.Lost(c.link) })
 }
 
-// serve returns why the connection has ended.
+// serve starts the writer of c, and reads and delivers packets until the connection ends. It returns the read error.
 func (s sockets) serve(c *conn, nc net.Conn) error {
 	s.d.running.Go(func() { s.write(c, nc) })
 	in := bufio.NewReader(nc)
@@ -202,7 +202,7 @@ func (s sockets) serve(c *conn, nc net.Conn) error {
 
 var errTooLong = errors.New("an unknown node has sent a long packet")
 
-// read returns the next packet in memory of its own.
+// read returns the next packet in a newly allocated slice.
 func (s sockets) read(c *conn, in *bufio.Reader) ([]byte, error) {
 	prefix, err := in.Peek(wire.PrefixLength)
 	if err != nil {
@@ -222,8 +222,8 @@ func (s sockets) read(c *conn, in *bufio.Reader) ([]byte, error) {
 	return s.readLong(c, in, length)
 }
 
-// readLong takes memory only as the bytes arrive. Each part counts as a sign of life, because the
-// sender's heartbeats wait behind the packet.
+// readLong reads a long packet, allocating memory only as the bytes arrive. Each chunk counts as a sign of life,
+// because the sender's heartbeats are queued behind the packet.
 func (s sockets) readLong(c *conn, in *bufio.Reader, length int64) (_ []byte, err error) {
 	var long bytes.Buffer
 	for ; length > 0 && err == nil; length -= readChunk {

@@ -17,17 +17,17 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// driver lets any goroutine use the stepper. It gives it the real clock, and saves nodes.conf.
+// driver makes the cluster.Stepper safe for concurrent use, supplies it with the real time, and saves nodes.conf.
 type driver struct {
 	Options
 
-	ctx       context.Context // ends with Close
+	ctx       context.Context // cancelled by Close
 	cancel    context.CancelFunc
 	running   sync.WaitGroup // all goroutines
 	mustSave  peer.Signal
 	mustApply peer.Signal
 	stepped   event.Signal // fires after each call of step
-	strangers peer.Pending // accepted connections over which no member has spoken yet
+	strangers peer.Pending // inbound connections not yet identified as cluster members
 
 	saveMu     sync.Mutex // guards what follows, and is held during a save
 	file       configFile
@@ -39,7 +39,7 @@ type driver struct {
 	stats       stats
 }
 
-// step runs an event and its actions. It never blocks.
+// step calls event on the state machine, carries out the resulting actions, and fires stepped. It never waits for I/O.
 func (d *driver) step(event func(m *cluster.Machine)) {
 	d.quietStep(event)
 	d.stepped.Fire()
@@ -52,7 +52,7 @@ func (d *driver) quietStep(event func(m *cluster.Machine)) {
 	now := time.Duration(clock.Real.Mono())
 	wall := time.Duration(clock.Real.Wall()) * time.Microsecond
 	pending := d.stepper.Step(now, wall, event)
-	d.lastEncoded = encodedPacket{} // it may be large
+	d.lastEncoded = encodedPacket{} // do not retain a possibly large packet
 
 	if pending.Save {
 		d.mustSave.Raise()
@@ -63,7 +63,8 @@ func (d *driver) quietStep(event func(m *cluster.Machine)) {
 	}
 }
 
-// nextUpdate is cluster.Stepper.NextUpdate. The caller has locked all partitions.
+// nextUpdate returns the state to apply to routing and replication, and publishes the write lease. With forceView, the
+// update includes the view even if it is unchanged. The caller has stopped the world.
 func (d *driver) nextUpdate(forceView bool) cluster.Update {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -75,14 +76,14 @@ func (d *driver) nextUpdate(forceView bool) cluster.Update {
 // publishLease tells the loops until when they may acknowledge writes. REQUIRES: d.mu.
 func (d *driver) publishLease() {
 	lease := d.stepper.Lease()
-	var until clock.Mono // on the clock of the engine
+	var until clock.Mono // end of the lease, measured on d.Clock
 	switch lease.Until {
 	case cluster.Expired:
 		until = 0
 	case cluster.Forever:
 		until = netio.NoLease
 	default:
-		now := d.Clock.Mono() // first, so that a freeze in between shortens the lease
+		now := d.Clock.Mono() // read first, so that a stall between the two clock reads can only shorten the lease
 		until = now.Add(clock.Mono(lease.Until).Sub(clock.Real.Mono()))
 	}
 	if d.Net.SetLease(lease.Term, until) {
@@ -90,7 +91,7 @@ func (d *driver) publishLease() {
 	}
 }
 
-// saveChanges writes nodes.conf if it has changed. It returns an error only if that ends the server.
+// saveChanges writes nodes.conf if it has changed. It returns an error only if the failure is fatal to the server.
 func (d *driver) saveChanges() error { return d.save(false) }
 
 // save writes nodes.conf. If forced, it does so even without a change, and returns any error.
@@ -114,7 +115,8 @@ func (d *driver) save(forced bool) error {
 	return nil
 }
 
-// contentToSave returns nodes.conf and its revision. Unless forced, the content is nil if the disk has it.
+// contentToSave returns the content for nodes.conf and its revision. Unless forced is set, the content is nil if this
+// revision is already saved.
 func (d *driver) contentToSave(forced bool) (*nodesconf.File, uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -130,7 +132,7 @@ func (d *driver) needsNoSave(content *nodesconf.File) bool {
 	return d.Config.Text(config.ClusterConfigSaveBehavior) == "best-effort" || d.file.holds(content)
 }
 
-// mayStartUnsaved is needsNoSave for the present state.
+// mayStartUnsaved reports whether the server may start although it could not write its current state to nodes.conf.
 func (d *driver) mayStartUnsaved() bool {
 	d.saveMu.Lock()
 	defer d.saveMu.Unlock()
@@ -138,8 +140,7 @@ func (d *driver) mayStartUnsaved() bool {
 	return d.needsNoSave(content)
 }
 
-// tolerate reports whether the server goes on after a failed save, and otherwise ends it.
-// REQUIRES: d.saveMu.
+// tolerate reports whether the server can continue after a failed save. If not, it calls Fatal. REQUIRES: d.saveMu.
 func (d *driver) tolerate(content *nodesconf.File, err error) bool {
 	if !d.saveFailed {
 		d.Logf(logs.Warning, "Could not save the cluster config file %s: %s", d.file.path, vfs.Reason(err))

@@ -14,12 +14,12 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// configFile is nodes.conf. Every save replaces it, so the lock is on a file beside it.
+// configFile loads and saves nodes.conf. Every save replaces the file, so a separate ".lock" file is locked instead.
 type configFile struct {
 	fs     vfs.FS
 	path   string
 	unlock func()
-	onDisk *nodesconf.File // nil if there is none
+	onDisk *nodesconf.File // content last loaded or saved, or nil
 }
 
 func lockConfigFile(o Options) (f configFile, err error) {
@@ -45,7 +45,7 @@ func lockConfigFile(o Options) (f configFile, err error) {
 	return f, nil
 }
 
-// load returns nil if the file is missing or empty.
+// load reads and parses nodes.conf. It returns nil if the file is missing or empty.
 func (f *configFile) load(tls bool) (*nodesconf.File, error) {
 	if vfs.Exists(f.fs, vfs.StagedName(f.path)) {
 		if err := vfs.FinishStaged(f.fs, f.path); err != nil {
@@ -75,12 +75,13 @@ func (f *configFile) save(content *nodesconf.File) error {
 	return err
 }
 
-// holds reports whether the file on disk says all that a restart would need of content.
+// holds reports whether the file on disk already matches content in everything that matters after a restart.
 func (f *configFile) holds(content *nodesconf.File) bool {
 	return f.onDisk != nil && canonicalForm(f.onDisk) == canonicalForm(content)
 }
 
-// canonicalForm formats a file without the order of its lines, and without what only tells of the links.
+// canonicalForm formats content for comparison. It sorts the nodes, and clears ping times, link state and failure
+// flags.
 func canonicalForm(content *nodesconf.File) string {
 	plain := *content
 	plain.Nodes = slices.Clone(content.Nodes)

@@ -11,10 +11,10 @@ import (
 // stats counts the traffic since the last CONFIG RESETSTAT.
 type stats struct {
 	sent, received traffic
-	overflows      int64 // links closed because too much waited to be sent
+	overflows      int64 // links closed for exceeding the send buffer limit
 }
 
-// traffic counts by the type of packet.
+// traffic counts packets and bytes per packet type.
 type traffic struct{ packets, bytes [wire.Types]int64 }
 
 func (t *traffic) count(kind wire.Type, bytes int) {
@@ -29,7 +29,7 @@ func sum(counts [wire.Types]int64) (total int64) {
 	return total
 }
 
-// ResetStats clears what CONFIG RESETSTAT clears.
+// ResetStats zeroes the traffic counters, for CONFIG RESETSTAT.
 func (s *Service) ResetStats() { s.d.step(func(*cluster.Machine) { s.d.stats = stats{} }) }
 
 // Usage returns how many links there are, and how many bytes wait to be sent over them. A nil
@@ -47,7 +47,7 @@ func (s *Service) Usage() (links, bytes int64) {
 	return links, bytes
 }
 
-// FailoverPause is cluster.Machine.FailoverPause.
+// FailoverPause reports whether this primary has paused writes for a manual failover, and for how much longer at most.
 func (s *Service) FailoverPause() (left time.Duration, paused bool) {
 	s.d.step(func(m *cluster.Machine) { left, paused = m.FailoverPause() })
 	return left, paused
@@ -65,7 +65,7 @@ func (s *Service) AppendInfo(b []byte) []byte {
 		t = s.d.stats
 	})
 	state := "ok"
-	if s.Down() { // what clients get, which the machine may be a moment ahead of
+	if s.Down() { // report the state that clients see; the machine may be slightly ahead
 		state = "fail"
 	}
 

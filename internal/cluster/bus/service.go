@@ -2,11 +2,11 @@
 // commands and ticks into steps. It has the sockets, the file and the goroutines, and leaves the
 // decisions to the machine and its cluster.Stepper.
 //
-// Any goroutine can make a step, and a step never blocks (driver.go). What takes time has its own
-// goroutines: two for each connection (conn.go), one that saves nodes.conf, and one that locks all partitions to update
-// routing and replication (apply.go).
+// Any goroutine can run a step, and a step never blocks (driver.go). Slow work has its own goroutines: two for each
+// connection (conn.go), one that saves nodes.conf, and one that stops the world to update routing and replication
+// (apply.go).
 //
-// Locks are taken in this order: applier.workerMu, the keyspace's worker locks, driver.saveMu, driver.mu.
+// Locks are taken in this order: the mutex in Options.Background, the worker locks, driver.saveMu, driver.mu.
 package bus
 
 import (
@@ -40,7 +40,7 @@ import (
 // Keys is the part of a cluster node that routes commands and holds the slots' keys. Its methods
 // run while all partitions are locked, and may call the Service.
 type Keys interface {
-	// SetView installs a view. The first comes before the data is loaded, and the next right after.
+	// SetView installs a view of the cluster. It is first called before the data is loaded, and again right afterwards.
 	SetView(w *exec.World, v *topology.View)
 	// CountKeys counts the keys of a slot in all databases.
 	CountKeys(w *exec.World, slot int) int64
@@ -52,13 +52,13 @@ type Options struct {
 	Config     *config.Store
 	Clock      clock.Clock
 	Logf       logs.Func
-	ClientLog  *logs.Limited // for lines that other machines can cause at will
+	ClientLog  *logs.Limited // rate-limited, for lines that remote hosts can trigger
 	State      *state.State
 	Durability *exec.Durability
 	Keyspace   *keyspace.Keyspace
 	Hub        *pubsub.Hub
 
-	Net         *netio.Server // it has the clock of the Engine
+	Net         *netio.Server // must use the same Clock
 	Replication *link.Service
 	Keys        Keys
 	FS          vfs.FS
@@ -69,8 +69,7 @@ type Options struct {
 	Fatal func(cause error)
 }
 
-// Service is the cluster membership of one server. It is safe for concurrent use. A method that
-// takes a worker needs that worker to have locked all partitions.
+// Service is the cluster membership of one server. It is safe for concurrent use.
 type Service struct {
 	d         *driver
 	applier   *applier
@@ -101,7 +100,7 @@ func Open(o Options) (*Service, error) {
 	newID := func() string { return rng.Hex(wire.IDLength) }
 	machine := cluster.New(saved, settingsOf(cfg, s.port), newID, rng.NewRandom())
 	d.stepper = cluster.NewStepper(machine, s.sockets)
-	d.step(func(*cluster.Machine) {}) // it logs what the machine has found in the file
+	d.step(func(*cluster.Machine) {}) // an empty step emits the log lines from loading the file
 	return s, nil
 }
 
@@ -129,10 +128,10 @@ func (s *Service) Start() {
 		dataLost := foundNothing && cfg.Bool(config.ReplicaRefuseEmptyPrimary)
 		unassigned := s.unassignedWithKeys(w)
 
-		s.applier.view = nil // Keys gets it again, now with the data
+		s.applier.view = nil // forces another Keys.SetView, now that the data is loaded
 		s.applier.started = true
 		s.Change(w, func(m *cluster.Machine) {
-			_ = m.Admin.AddSlots(unassigned) // a replica has none
+			_ = m.Admin.AddSlots(unassigned) // unassigned is empty on a replica
 			m.Start(dataLost)
 		})
 	})
@@ -145,8 +144,8 @@ func (s *Service) Start() {
 	d.running.Go(s.keepTicking)
 }
 
-// unassignedWithKeys returns the slots without an owner in which this primary has loaded keys. As in
-// Valkey, it takes them.
+// unassignedWithKeys returns the ownerless slots in which this primary has loaded keys. As in Valkey, the primary takes
+// these slots over at startup.
 func (s *Service) unassignedWithKeys(w *exec.World) *topology.SlotSet {
 	var slots topology.SlotSet
 	v := s.applier.view
@@ -186,16 +185,17 @@ func (s *Service) Close() {
 	}
 	s.d.running.Wait()
 	if s.applier.started {
-		_ = s.d.saveChanges() // it logs a failure
+		_ = s.d.saveChanges() // saveChanges logs any failure
 	}
 	s.d.file.unlock()
 }
 
-// Step reports an event to the machine, or reads from it. Routing, replication and nodes.conf
-// follow a moment later. event must not block.
+// Step calls event, which may read or change the state machine and must not block. Routing, replication and nodes.conf
+// are updated asynchronously.
 func (s *Service) Step(event func(m *cluster.Machine)) { s.d.step(event) }
 
-// Change is Step, but routing, replication and nodes.conf have followed when it returns.
+// Change calls event on the state machine. Unlike Step, it updates nodes.conf, routing and replication before it
+// returns.
 func (s *Service) Change(w *exec.World, event func(m *cluster.Machine)) {
 	s.d.step(event)
 	if err := s.d.saveChanges(); err == nil {
@@ -209,7 +209,7 @@ func (s *Service) Configure(w *exec.World) {
 	s.Change(w, func(m *cluster.Machine) { m.Configure(settings) })
 }
 
-// Save is CLUSTER SAVECONFIG.
+// Save writes nodes.conf even if nothing has changed, as CLUSTER SAVECONFIG requires.
 func (s *Service) Save() error { return s.d.save(true) }
 
 // Publish sends a message to the subscribers on other nodes. It copies channel and message.
@@ -233,8 +233,8 @@ func (s *Service) Myself() (me cluster.Member) {
 	return me
 }
 
-// FailOverOnShutdown is the FAILOVER of SHUTDOWN. It waits for a replica to take over, so that this
-// node can vote for it and redirect the waiting clients. The caller holds no worker lock.
+// FailOverOnShutdown implements SHUTDOWN FAILOVER. It waits for a replica to take over, so that this node can vote for
+// the replica and redirect the waiting clients. The caller holds no worker lock.
 func (s *Service) FailOverOnShutdown() {
 	waiting := false
 	s.applier.stopTheWorld(func(w *exec.World) {
@@ -253,7 +253,7 @@ func (s *Service) FailOverOnShutdown() {
 	})
 }
 
-// InheritOpenSlots takes over the open slots that the snapshot of a Valkey primary lists.
+// InheritOpenSlots marks slots as migrating or importing, according to the list in a Valkey primary's snapshot.
 func (s *Service) InheritOpenSlots(list string) {
 	for _, change := range parseOpenSlots(list) {
 		s.ApplyFromPrimary(func(a *cluster.Admin) error { return a.SetSlot(change) })
@@ -276,12 +276,12 @@ func parseOpenSlots(list string) (changes []cluster.SlotChange) {
 	return changes
 }
 
-// ApplyFromPrimary is Step for an event that this replica's primary has sent. A refusal is only
-// logged: it says nothing about the data, so it must not end replication.
+// ApplyFromPrimary runs a cluster command that this replica's primary has sent. An error from event is only logged: it
+// says nothing about the data, so it must not end replication.
 func (s *Service) ApplyFromPrimary(event func(a *cluster.Admin) error) {
 	s.d.step(func(m *cluster.Machine) {
 		if m.Role().Primary == "" {
-			return // it has just been elected
+			return // this node has just been promoted
 		}
 		if err := event(&m.Admin); err != nil {
 			s.d.Logf(logs.Warning, "Ignoring a cluster command of the primary: %v", err)

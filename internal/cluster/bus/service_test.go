@@ -14,6 +14,6 @@ func TestParseOpenSlots(t *testing.T) {
 		{Slot: 16383, Action: cluster.Importing, Node: "source"},
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("got %+v", got)
+		t.Errorf("parseOpenSlots = %+v, want %+v", got, want)
 	}
 }

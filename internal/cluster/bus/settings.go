@@ -20,7 +20,7 @@ func Port(cfg *config.Store) int {
 	return int(cmp.Or(cfg.Int(config.ClusterPort), cfg.Int(base)+nodesconf.BusPortOffset))
 }
 
-// maxDuration is the longest duration that the machine takes.
+// maxDuration caps the durations in cluster.Settings.
 const maxDuration = 365 * 24 * time.Hour
 
 // settingsOf translates the configuration. busPort is where the bus listens.

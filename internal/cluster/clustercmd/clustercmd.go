@@ -24,10 +24,10 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// Server is what the commands need. They call it only once the server runs.
+// Server provides the services that the commands need. Its methods are not called until the server is running.
 type Server interface {
 	Cluster() *bus.Service // nil without cluster-enabled
-	Slots() *slots.Service // the same
+	Slots() *slots.Service // nil without cluster-enabled
 	Replication() *link.Service
 }
 
@@ -36,7 +36,7 @@ const errDisabled = command.ReplyError("ERR This instance has cluster support di
 // Handlers returns the commands of this package by their names.
 func Handlers(s Server) map[string]command.Handler {
 	h := handlers{s}
-	all := map[string]command.Handler{ // these can run without a cluster
+	all := map[string]command.Handler{ // commands that can run without cluster mode
 		"cluster|keyslot": keySlot,
 		"trimslots":       h.trimSlots,
 	}
@@ -45,7 +45,7 @@ func Handlers(s Server) map[string]command.Handler {
 			switch {
 			case s.Cluster() != nil:
 				return run(c)
-			case c.Origin == command.FromReplay: // a standalone server may follow a cluster node
+			case c.Origin == command.FromReplay: // a standalone server may replicate a cluster node
 				return nil
 			}
 			return errDisabled
@@ -132,7 +132,7 @@ func errorf(format string, args ...any) error {
 	return command.ReplyError("ERR " + fmt.Sprintf(format, args...))
 }
 
-// change runs an event of a command that has locked all partitions, and replies OK unless it fails.
+// change applies event to the cluster state, and replies OK if it succeeds. The command must have stopped the world.
 func (h handlers) change(c *command.Ctx, event func(a *cluster.Admin) error) (err error) {
 	h.Cluster().Change(exec.WorldOf(c), func(m *cluster.Machine) { err = event(&m.Admin) })
 	if err == nil {
@@ -141,12 +141,12 @@ func (h handlers) change(c *command.Ctx, event func(a *cluster.Admin) error) (er
 	return err
 }
 
-// loggedChange is change, and logs who has asked for what.
+// loggedChange applies event to the cluster state. On success it replies OK, and logs what along with the client.
 func (h handlers) loggedChange(c *command.Ctx, what string, event func(a *cluster.Admin) error) error {
 	return h.change(c, logged(c, what, "user", event))
 }
 
-// logged returns an event that also logs its success. sender is "user" or "primary".
+// logged wraps event so that its success is logged. sender is "user" or "primary".
 func logged(c *command.Ctx, what, sender string, event func(a *cluster.Admin) error) func(a *cluster.Admin) error {
 	return func(a *cluster.Admin) error {
 		err := event(a)
@@ -157,8 +157,8 @@ func logged(c *command.Ctx, what, sender string, event func(a *cluster.Admin) er
 	}
 }
 
-// hasKeys reports whether the node has keys, apart from those of lost slots. Valkey has deleted those
-// by the time that a tool sees the slots move, so tools go on at once to reset the node.
+// hasKeys reports whether the node has keys, ignoring keys in slots that it has lost. Valkey has deleted such keys by
+// the time an admin tool sees the slots move, so tools expect to be able to reset the node at once.
 func (h handlers) hasKeys(c *command.Ctx) bool {
 	for slot := range hashslot.Slots {
 		if h.Slots().CountKeys(exec.WorldOf(c), slot) > 0 {

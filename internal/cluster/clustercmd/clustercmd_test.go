@@ -40,7 +40,7 @@ func TestReadOnlyIsAFlagOfTheClient(t *testing.T) {
 	for _, step := range [][2]string{{"READONLY", "r"}, {"READWRITE", "N"}, {"READONLY", "r"}, {"RESET", "N"}} {
 		n.Do(step[0])
 		if info := n.Do("CLIENT", "INFO").Text; !strings.Contains(info, " flags="+step[1]+" ") {
-			t.Errorf("after %s: %s", step[0], info)
+			t.Errorf("CLIENT INFO after %s = %s, want flags=%s", step[0], info, step[1])
 		}
 	}
 }
@@ -52,7 +52,7 @@ func TestKeysInSlots(t *testing.T) {
 		t.Run(kind.Name, func(t *testing.T) {
 			n := harness.StartCluster(t, 1, kind).Nodes[0]
 			if mode, _ := n.Do("HELLO").Get("mode"); mode.Text != "cluster" {
-				t.Errorf("HELLO has the mode %s", mode)
+				t.Errorf("HELLO mode = %s, want cluster", mode)
 			}
 			for i := range 50 {
 				n.Run("SET key:%d v", i)

@@ -165,7 +165,8 @@ func healthOf(n *cluster.Member) string {
 	return "online"
 }
 
-// writeEndpoint writes host, port and ID of a node, and a map of the addresses that the host leaves out.
+// writeEndpoint writes a node's entry in CLUSTER SLOTS: host, port, ID, and a map with its other addresses and its
+// zone.
 func writeEndpoint(w *resp.Writer, n *cluster.Member, client topology.Client) {
 	a := &n.Address
 	w.Array(4)
@@ -208,7 +209,7 @@ func (table nodeTable) shards(c *command.Ctx) error {
 	return nil
 }
 
-// byClusterShard orders nodes by their shard. Within one, the primary with the newest epoch comes first.
+// byClusterShard orders nodes by shard. Within a shard, the primary with the newest epoch comes first.
 func byClusterShard(a, b cluster.Member) int {
 	return cmp.Or(
 		cmp.Compare(a.ShardID, b.ShardID),

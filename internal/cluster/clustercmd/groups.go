@@ -7,9 +7,9 @@ import (
 	"sigrun/internal/exec"
 )
 
-// Groups is a cluster without a bus, whose shards are quorum groups. It may have only one.
+// Groups provides the CLUSTER commands for a cluster that consists of one or more quorum groups and has no bus.
 type Groups struct {
-	// Members describes the nodes, starting with this one. Their addresses are those for the client of c.
+	// Members describes all nodes, starting with this node, with the addresses that the client of c should use.
 	Members func(c *command.Ctx) []cluster.Member
 	// Info is CLUSTER INFO.
 	Info command.Handler
@@ -17,27 +17,27 @@ type Groups struct {
 	Migrate func(c *command.Ctx, wanted []SlotsToNode) error
 	// Refuse returns the error for a command that needs a bus, or would change the topology in another way.
 	Refuse command.Handler
-	// Slots is called only once clients are served.
+	// Slots returns the slots of this node's group. It is not called until the server accepts clients.
 	Slots func() GroupSlots
 }
 
-// GroupSlots is the slots of this node's group.
+// GroupSlots tells which slots this node's quorum group owns, and which slots have keys awaiting deletion.
 type GroupSlots interface {
 	slotKeeper
 }
 
-// SlotsToNode is slots, and the ID of a node whose group is to have them.
+// SlotsToNode is a request to move Slots to the quorum group of the node with the ID Node.
 type SlotsToNode struct {
 	Slots *hashslot.SlotSet
 	Node  string
 }
 
-// Install replaces the handlers of this package in all.
+// Install replaces this package's handlers in the map all with the versions for quorum groups.
 func (o Groups) Install(all map[string]command.Handler) {
 	for name := range Handlers(nil) {
 		plain := all[name]
 		all[name] = func(c *command.Ctx) error {
-			if c.Origin == command.FromReplay { // the AOF may be that of a real cluster's node
+			if c.Origin == command.FromReplay { // the AOF may come from a node of a cluster with a bus
 				return plain(c)
 			}
 			return o.Refuse(c)
@@ -87,7 +87,7 @@ func (o Groups) flushSlot(c *command.Ctx) error {
 	return flush(c, func(*hashslot.SlotSet) error { return exec.BeforeFlush(c) })
 }
 
-// migrateSlots takes slots of any shard, because the cluster's coordinator carries the moves out.
+// migrateSlots is CLUSTER MIGRATESLOTS. It accepts slots of any shard, because the cluster's coordinator moves them.
 func (o Groups) migrateSlots(c *command.Ctx) error {
 	var wanted []SlotsToNode
 	a := c.Args(2)

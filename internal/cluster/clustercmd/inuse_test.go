@@ -18,6 +18,6 @@ func TestSlotsOnTheirWayAreInUse(t *testing.T) {
 	v.Importing[importing] = other
 
 	if got := slices.Collect(slotsInUse(v).All()); !slices.Equal(got, []int{own, unsettled, importing}) {
-		t.Errorf("TRIMSLOTS spares the slots %v", got)
+		t.Errorf("slotsInUse = %v, want %v", got, []int{own, unsettled, importing})
 	}
 }

@@ -76,7 +76,8 @@ func flushSlot(s *slots.Service, c *command.Ctx) error {
 	})
 }
 
-// flush calls before when the arguments are known to be right. Its error refuses the command.
+// flush implements CLUSTER FLUSHSLOT. It validates the arguments and then calls before, which can reject the command by
+// returning an error.
 func flush(c *command.Ctx, before func(flushed *hashslot.SlotSet) error) error {
 	if len(c.Argv) > 4 {
 		return c.ErrUsage()
@@ -100,7 +101,8 @@ func flush(c *command.Ctx, before func(flushed *hashslot.SlotSet) error) error {
 	return nil
 }
 
-// eraseSlot deletes the keys of a slot in all databases, each with its event. erased sees each batch of them.
+// eraseSlot deletes the keys of a slot in all databases, and sends a "del" notification for each. It calls erased with
+// each batch of deleted keys.
 func eraseSlot(c *command.Ctx, slot int, erased func(db int, keys [][]byte)) {
 	var eraser keyspace.Eraser
 	for {

@@ -90,7 +90,7 @@ const allDBs = -1
 // leaving is an event that may turn a replica into a primary without slots.
 type leaving func(a *cluster.Admin) (wasReplica bool, err error)
 
-// leaveClusterShard runs such an event, and then deletes the data of a former replica.
+// leaveClusterShard runs event, and deletes all data if that has turned this replica into a primary without slots.
 func (h handlers) leaveClusterShard(c *command.Ctx, what string, event leaving) error {
 	wasReplica := false
 	err := h.loggedChange(c, what, func(a *cluster.Admin) (err error) {
@@ -104,7 +104,7 @@ func (h handlers) leaveClusterShard(c *command.Ctx, what string, event leaving) 
 	return err
 }
 
-// failoverRequests are the lines of the log.
+// failoverRequests holds the log message for each failover mode.
 var failoverRequests = [...]string{
 	cluster.Graceful: "Manual failover user request accepted",
 	cluster.Force:    "Forced failover user request accepted",

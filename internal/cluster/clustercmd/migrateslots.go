@@ -15,11 +15,11 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// asReply adds the code ERR to a refusal of package migration.
+// asReply turns an error from package migration into an ERR reply.
 func asReply(err error) error { return errorf("%v", err) }
 
-// parseRanges reads pairs of slots up to the next word. Unless v is nil, they must all have the
-// same owner in it.
+// parseRanges reads "first last" slot pairs up to the next non-numeric argument. Unless v is nil, all the slots must
+// have the same owner in v.
 func parseRanges(c *command.Ctx, a *command.Args, v *topology.View) (ranges migration.Ranges, owner *topology.Node) {
 	for a.More() && nextIsNumber(c, a) {
 		r := parseRange(a)
@@ -56,7 +56,8 @@ func parseRange(a *command.Args) (r hashslot.SlotRange) {
 	return r
 }
 
-// commonOwner returns the node that has all slots of r. It must be owner, unless that is nil.
+// commonOwner returns the node that owns all slots of r. It records an error in a if there is no such node, or if the
+// node differs from a non-nil owner.
 func commonOwner(a *command.Args, v *topology.View, r hashslot.SlotRange, owner *topology.Node) *topology.Node {
 	for slot := r.First; slot <= r.Last && a.Err() == nil; slot++ {
 		switch n := v.Owner(slot); {
@@ -100,7 +101,7 @@ func parseExports(s *slots.Service, c *command.Ctx) (exports []export, err error
 	named := new(hashslot.SlotSet)
 	a := c.Args(2)
 	for a.More() {
-		// valkey-cli 9.1.0 sends the end of its C string too.
+		// valkey-cli 9.1.0 includes the terminating NUL byte in the keyword.
 		if !a.Flag("slotsrange") && !a.Flag("slotsrange\x00") {
 			return nil, command.ErrSyntax
 		}
@@ -164,7 +165,7 @@ func listMigrations(s *slots.Service, c *command.Ctx) error {
 	return nil
 }
 
-// writeJob describes j. now is the present time on its clock.
+// writeJob writes the entry for j in CLUSTER GETSLOTMIGRATIONS. now is the current time on the clock of j's timestamps.
 func writeJob(c *command.Ctx, j *migration.Job, now time.Duration) {
 	unixSeconds := func(at time.Duration) int64 {
 		age := now - at
@@ -188,7 +189,7 @@ func writeJob(c *command.Ctx, j *migration.Job, now time.Duration) {
 	f.key("last_ack_time").Int(unixSeconds(j.Acked))
 	f.key("state").BulkString(string(j.State))
 	f.key("message").BulkString(j.Message)
-	f.key("cow_size").Int(0) // nothing forks
+	f.key("cow_size").Int(0) // Sigrun never forks
 	f.key("remaining_repl_size").Int(j.Backlog)
 	f.end()
 }

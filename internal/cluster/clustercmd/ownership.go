@@ -14,14 +14,14 @@ import (
 	"sigrun/internal/repl"
 )
 
-// slotList says which of four commands has a list of slots.
+// slotList selects one of CLUSTER ADDSLOTS, ADDSLOTSRANGE, DELSLOTS and DELSLOTSRANGE.
 type slotList struct {
 	add    bool // ADDSLOTS, or else DELSLOTS
 	ranges bool // the variant with RANGE, whose arguments are pairs
 }
 
-// changeSlots returns CLUSTER ADDSLOTS slot [slot ...], CLUSTER ADDSLOTSRANGE first last [first last ...],
-// or the same with DEL. These change all the slots, or none.
+// changeSlots returns the handler of CLUSTER ADDSLOTS slot [slot ...], CLUSTER ADDSLOTSRANGE first last [first last
+// ...], or their DELSLOTS counterparts. The handler changes either all the slots or none.
 func (h handlers) changeSlots(list slotList) command.Handler {
 	return func(c *command.Ctx) error {
 		if err := list.checkSyntax(c); err != nil {
@@ -56,7 +56,8 @@ func (l slotList) checkSyntax(c *command.Ctx) error {
 	return args.Err()
 }
 
-// parse returns the slots of the command. To be added they must all be free, and otherwise all be assigned.
+// parse returns the slots that the command names. Slots to add must be unassigned, and slots to delete must be
+// assigned.
 func (l slotList) parse(c *command.Ctx, assigned *topology.SlotSet) (*topology.SlotSet, error) {
 	named := new(topology.SlotSet)
 	args := c.Args(2)
@@ -107,7 +108,7 @@ var slotActions = []string{
 	cluster.Assign:    "node",
 }
 
-// parseSetSlot also returns until when to wait for replicas; 0 for ever.
+// parseSetSlot parses CLUSTER SETSLOT. until is the deadline for the replicas to acknowledge it, or 0 for no deadline.
 func parseSetSlot(c *command.Ctx) (s cluster.SlotChange, until clock.UnixMilli, err error) {
 	args := c.Args(2)
 	s.Slot = args.Slot()
@@ -143,8 +144,8 @@ func parseSetSlot(c *command.Ctx) (s cluster.SlotChange, until clock.UnixMilli, 
 
 // setSlot is CLUSTER SETSLOT slot (IMPORTING id | MIGRATING id | NODE id | STABLE) [TIMEOUT milliseconds].
 //
-// As in Valkey 8, it changes the slot on the replicas first. Otherwise a failover could promote one
-// that knows nothing of a migration. The client waits for them, and the command then runs again.
+// As in Valkey 8, the slot is changed on the replicas first. Otherwise a failover could promote a replica that knows
+// nothing of the migration. The client blocks until the replicas acknowledge, and the command then runs again.
 func (h handlers) setSlot(c *command.Ctx) error {
 	s, until, parseErr := parseSetSlot(c)
 	event := func(a *cluster.Admin) error { return a.SetSlot(s) }
@@ -171,8 +172,8 @@ func (h handlers) setSlot(c *command.Ctx) error {
 	return h.change(c, event)
 }
 
-// awaitReplicas has the command run again once the replicas have acknowledged it, or fail at the time until in Unix
-// milliseconds. The wait has no event at first, so Then takes the first look.
+// awaitReplicas returns a Wait that reruns the command once the replicas have acknowledged it, or fails it at the
+// deadline until. The Wait starts without an Until event, so its Then function makes the first check.
 func awaitReplicas(c *command.Ctx, acknowledged func() bool, until clock.UnixMilli) *command.Wait {
 	progress := &exec.EngineOf(c).Durability.Progress
 	wait := &command.Wait{
@@ -202,14 +203,15 @@ func (h handlers) maySetSlot() error {
 	return nil
 }
 
-// tellReplicas passes the command on. It returns nil if there is nothing to wait for.
+// tellReplicas forwards the command to the replicas. It returns a function that reports whether all have acknowledged
+// it, or nil if there is nothing to wait for.
 func (h handlers) tellReplicas(c *command.Ctx) (acknowledged func() bool) {
 	replication := h.Replication()
 	if replication.Listeners(bus.SetSlotSince) == 0 {
 		return nil
 	}
 	if !c.MayBlock() {
-		c.Outcome.Published = true // it goes out with its transaction
+		c.Outcome.Published = true // propagate the command as part of its transaction
 		return nil
 	}
 
@@ -222,7 +224,7 @@ func (h handlers) tellReplicas(c *command.Ctx) (acknowledged func() bool) {
 
 	end := exec.EngineOf(c).Feed.End()
 	replication.RequestAcks(end)
-	return func() bool { // a replica leaves at once if the shard gives away its last slot
+	return func() bool { // recount the replicas: they leave at once if the shard gives away its last slot
 		applied, _ := replication.Acked(end)
 		return applied >= replication.Listeners(bus.SetSlotSince)
 	}

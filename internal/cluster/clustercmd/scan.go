@@ -16,9 +16,9 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// A cursor of CLUSTERSCAN is "fingerprint-{tag}-position". The tag hashes to the slot, so clients
-// route the cursor like a key. The position counts only on a server with that fingerprint. Any
-// other starts the slot again.
+// A cursor of CLUSTERSCAN is "fingerprint-{tag}-position". The tag hashes to the slot, so clients route the cursor like
+// a key. The position is valid only on a server with the same fingerprint. Any other server rescans the slot from its
+// start.
 //
 // While a slot moves key by key, its keys are on two nodes. They move in one direction, so a scan finds them all if it
 // covers the source first and then the target. A letter after the fingerprint says which of the two it has reached.
@@ -63,7 +63,7 @@ func shortestTags() []string {
 	return tags
 }
 
-// fingerprint stands for the order of keys in this process, which depends on hash-seed.
+// fingerprint returns a short string that identifies this process's scan order, which depends on hash-seed.
 func fingerprint() string {
 	const bitsPerChar = 6
 	var text [6]byte
@@ -89,11 +89,11 @@ func formatCursor(slot int, side string, position uint64) string {
 // scanRequest is the arguments of CLUSTERSCAN.
 type scanRequest struct {
 	command.Scan
-	typeName    string // "" for any
-	cursorSlot  int    // anySlot for "0"
-	origin      string // the cursor's fingerprint and side
-	optionSlot  int    // of SLOT
-	patternSlot int    // of MATCH
+	typeName    string // the TYPE option; "" for any type
+	cursorSlot  int    // the cursor's slot; anySlot for the cursor "0"
+	origin      string // the cursor's fingerprint, plus atSource or atTarget during a migration
+	optionSlot  int    // the SLOT option, or anySlot
+	patternSlot int    // the only slot that the MATCH pattern can match, or anySlot
 }
 
 func parseScan(c *command.Ctx) (r scanRequest, err error) {
@@ -161,7 +161,7 @@ func clusterScan(s slotKeeper, c *command.Ctx) error {
 	return nil
 }
 
-// run returns the next keys and the next cursor. Its error may be a wait for a slow command.
+// run returns the next keys and the next cursor. The error is a *command.Wait if a slow command blocks the scan.
 func (r *scanRequest) run(c *command.Ctx, v *topology.View) (keys [][]byte, cursor string, err error) {
 	only := max(r.optionSlot, r.patternSlot) // the one slot to scan, or anySlot
 	contradicts := r.optionSlot != anySlot && r.patternSlot != anySlot && r.optionSlot != r.patternSlot
@@ -204,7 +204,7 @@ func (r *scanRequest) run(c *command.Ctx, v *topology.View) (keys [][]byte, curs
 	return keys, formatCursor(next, atOwner, 0), nil
 }
 
-// sideOf returns this node's part in moving a slot key by key.
+// sideOf returns this node's role in a key-by-key migration of slot, or atOwner if the slot is here and not migrating.
 func sideOf(v *topology.View, slot int) string {
 	switch {
 	case !v.ShardSlots().Has(slot):
@@ -215,8 +215,8 @@ func sideOf(v *topology.View, slot int) string {
 	return atOwner
 }
 
-// endOfRange returns the last slot up to which this node shows all keys from first on. The cursor of the next slot goes
-// through routing, which holds or redirects the client.
+// endOfRange returns the end of the run of slots from first that this shard owns and that are neither migrating nor
+// hidden. The cursor for the slot after the run goes through routing, which delays or redirects the client.
 func endOfRange(v *topology.View, slots keyspace.HashSlots, first int) int {
 	last := first
 	for last+1 < hashslot.Slots && sideOf(v, last+1) == atOwner && !slots.Hidden(last+1) {

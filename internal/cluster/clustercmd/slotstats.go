@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/exec"
 )
 
-// metric is a figure about a slot.
+// metric is a per-slot statistic of CLUSTER SLOT-STATS.
 type metric struct {
 	name string
 	of   func(slot int) int64
@@ -62,7 +62,7 @@ func slotStats(s slotKeeper, c *command.Ctx) error {
 	return nil
 }
 
-// inRange reads first and last, and returns the own slots between them.
+// inRange reads the arguments of SLOTSRANGE, and returns the slots of own that lie in this range.
 func inRange(a *command.Args, own *hashslot.SlotSet) (chosen []int) {
 	first := a.Slot()
 	last := a.Slot()
@@ -77,7 +77,7 @@ func inRange(a *command.Args, own *hashslot.SlotSet) (chosen []int) {
 	return chosen
 }
 
-// inOrder reads the arguments of ORDERBY, and returns the own slots that they select.
+// inOrder reads the arguments of ORDERBY, and returns the slots of own, sorted and limited accordingly.
 func inOrder(a *command.Args, own *hashslot.SlotSet, metrics []metric) []int {
 	by := slices.IndexFunc(metrics, func(m metric) bool { return a.Flag(m.name) })
 	if by < 0 {
@@ -98,7 +98,7 @@ func inOrder(a *command.Args, own *hashslot.SlotSet, metrics []metric) []int {
 		if !ascending {
 			order = -order
 		}
-		return cmp.Or(order, x-y) // equal slots are in ascending order either way
+		return cmp.Or(order, x-y) // ties are always broken by ascending slot number
 	})
 	return chosen[:min(limit, len(chosen))]
 }

@@ -23,9 +23,9 @@ func syncSlots(s *slots.Service, c *command.Ctx) error {
 		return establish(s, c)
 	case word == "FINISH":
 		return finish(s, c)
-	case from.Is(session.Internal): // Valkey passes all that a source sends on to its replicas
+	case from.Is(session.Internal): // ignore: a Valkey target forwards all of the source's messages to its replicas
 	case word == "CAPA":
-		if c.Nested() { // it has no reply, but a transaction needs one
+		if c.Nested() { // CAPA normally has no reply, but EXEC needs one for each command
 			c.W.OK()
 		}
 	case migration.IsMessage(word):
@@ -51,7 +51,7 @@ type importRequest struct {
 	ranges       migration.Ranges
 }
 
-// parseEstablish checks the source and the slots against v, unless that is nil.
+// parseEstablish parses CLUSTER SYNCSLOTS ESTABLISH. Unless v is nil, it checks the source and the slots against v.
 func parseEstablish(c *command.Ctx, v *topology.View) (req importRequest, err error) {
 	a := c.Args(3)
 	for a.More() {
@@ -87,7 +87,7 @@ func checkSource(v *topology.View, id string) error {
 	return nil
 }
 
-// establish is ESTABLISH from a source. Its connection belongs to the import from then on.
+// establish handles CLUSTER SYNCSLOTS ESTABLISH from a migration's source, and dedicates the connection to the import.
 func establish(s *slots.Service, c *command.Ctx) error {
 	if err := migration.CheckReady(s.View()); err != nil {
 		return asReply(err)
@@ -107,7 +107,8 @@ func establish(s *slots.Service, c *command.Ctx) error {
 	return nil
 }
 
-// track is ESTABLISH from the primary or the AOF. The owners may have changed since then.
+// track handles CLUSTER SYNCSLOTS ESTABLISH from the primary or the AOF. It does not check who owns the slots, because
+// that may have changed since the command first ran.
 func track(s *slots.Service, c *command.Ctx) error {
 	req, err := parseEstablish(c, nil)
 	if err == nil {
@@ -116,7 +117,8 @@ func track(s *slots.Service, c *command.Ctx) error {
 	return err
 }
 
-// finish is FINISH STATE success|failed NAME name [MESSAGE text]. Only the primary and the AOF may say it.
+// finish is CLUSTER SYNCSLOTS FINISH STATE success|failed NAME name [MESSAGE text]. It is accepted only from the
+// primary or the AOF.
 func finish(s *slots.Service, c *command.Ctx) error {
 	var result migration.State
 	var name, why string

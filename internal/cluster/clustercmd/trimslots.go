@@ -27,7 +27,7 @@ func (h handlers) trimSlots(c *command.Ctx) error {
 		return err
 	}
 
-	if service == nil { // a standalone server may follow a cluster node
+	if service == nil { // a standalone server may replicate a cluster node
 		eraseByScan(c, trimmed)
 		c.W.OK()
 		return nil
@@ -46,7 +46,8 @@ func (h handlers) trimSlots(c *command.Ctx) error {
 	return nil
 }
 
-// slotsInUse are those of this cluster shard, and those on their way whose keys may exist nowhere else.
+// slotsInUse returns the slots that this shard owns, plus the importing and unsettled slots, whose keys may exist
+// nowhere else.
 func slotsInUse(v *topology.View) *hashslot.SlotSet {
 	inUse := v.ShardSlots().Union(&v.Unsettled)
 	for slot := range v.Importing {
@@ -99,11 +100,11 @@ func eraseByScan(c *command.Ctx, slots *hashslot.SlotSet) {
 	}
 }
 
-// unlinks makes deletions the effects of a command. Only Redis knows TRIMSLOTS and only Valkey knows CLUSTER
+// unlinks propagates a command's deletions as UNLINK commands. Only Redis knows TRIMSLOTS and only Valkey knows CLUSTER
 // FLUSHSLOT, but every replica knows UNLINK.
 type unlinks struct {
 	c  *command.Ctx
-	db int // that the effects have selected
+	db int // the database selected by the commands propagated so far
 }
 
 func (u *unlinks) add(db int, keys [][]byte) {

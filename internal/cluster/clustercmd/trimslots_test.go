@@ -67,6 +67,6 @@ func TestTrimSlotsInAnAOF(t *testing.T) {
 	testkit.NoError(t, os.WriteFile(filepath.Join(dir, "appendonly.aof"), aof, 0o600))
 	s := testkit.StartSigrun(t, "--dir", dir, "--appendonly", "yes")
 	if left := s.Do("KEYS", "*").Texts(); !slices.Equal(left, []string{"a"}) {
-		t.Errorf("the keys %q are left", left)
+		t.Errorf("keys after loading the AOF = %q, want only a", left)
 	}
 }

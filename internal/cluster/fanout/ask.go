@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// This file lets background work, which has no client, put questions to other nodes.
+// This file lets background work, which has no client, send commands to other nodes.
 
 // Answer is what one node has replied.
 type Answer struct {

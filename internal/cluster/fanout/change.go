@@ -17,8 +17,8 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// change makes a change here and, unless it is wrong, on the other primaries. It goes on even
-// if the client leaves.
+// change runs a write command locally and, unless it is rejected here, on the other primaries. It continues even if the
+// client disconnects.
 func (s *Service) change(c *command.Ctx, rule gather.Rule) error {
 	others := s.primaries(func(n *topology.Node) bool { return n != s.view.Myself && s.mustAnswer(n) })
 	switch {
@@ -37,16 +37,16 @@ func (s *Service) change(c *command.Ctx, rule gather.Rule) error {
 	return r.await(c, nil, func(c *command.Ctx) error { return concludeChange(c, rule, own, others) })
 }
 
-// refuses reports whether a node has neither made a change now, nor had made it before.
+// refuses reports whether the node failed to apply a change. An error that means "already applied" does not count.
 func (a *answer) refuses(rule gather.Rule) bool { return a.failure() != nil && !rule.Repeated(a.reply) }
 
-// concludeChange gives the client the reply of the first node that has made the change now. If all had
-// made it before, the client gets the error that says so.
+// concludeChange replies to the client once all primaries have answered a write command. It uses the first successful
+// reply. If every node had already applied the change, the client gets the error that says so.
 func concludeChange(c *command.Ctx, rule gather.Rule, own *answer, others []*answer) error {
 	const advice = ". Other nodes have made the change; repeat the command to complete it"
 	chosen := own
 	for _, a := range others {
-		if a.refuses(rule) && !a.node.Slots.Empty() { // one without slots catches up when it gets some
+		if a.refuses(rule) && !a.node.Slots.Empty() { // a node without slots catches up when it gets its first slot
 			return command.ReplyError(a.failure().Error() + advice)
 		}
 		if chosen.failure() != nil && a.failure() == nil {
@@ -62,8 +62,8 @@ func concludeChange(c *command.Ctx, rule gather.Rule, own *answer, others []*ans
 
 // SetView puts a new view of the cluster into effect. The caller has locked all partitions.
 //
-// A primary gets the definitions when it joins, so that they are there before its keys. It gets
-// them again with its first slot, in case it has missed a change.
+// A primary is sent the index definitions when it joins, so that they arrive before its keys. They are sent again when
+// it gets its first slot, in case it has missed a change.
 func (s *Service) SetView(v *topology.View) {
 	before := s.view
 	s.view = v
@@ -89,13 +89,14 @@ func needsDefinitions(old, n *topology.Node) bool {
 	return !old.Replica && old.Slots.Empty() && !n.Slots.Empty()
 }
 
-// The pause between attempts to send the definitions doubles from the first to the longest.
+// The delay between attempts to send the index definitions doubles from firstRetry up to longestRetry.
 const (
 	firstRetry   = time.Second
 	longestRetry = time.Minute
 )
 
-// sendDefinitions sends the definitions to a node. It tries again for as long as that is a primary.
+// sendDefinitions sends the index definitions to the node id. On failure it retries after pause, with backoff, for as
+// long as the node is a primary.
 func (s *Service) sendDefinitions(id string, pause time.Duration) {
 	var to destination
 	var definitions []byte
@@ -116,7 +117,7 @@ func (s *Service) sendDefinitions(id string, pause time.Duration) {
 	}
 }
 
-// splitCommands returns the words of commands that are given in RESP.
+// splitCommands decodes a sequence of RESP commands into their arguments.
 func splitCommands(encoded []byte) (commands [][]string) {
 	in := bufio.NewReader(bytes.NewReader(encoded))
 	for {
@@ -128,8 +129,8 @@ func splitCommands(encoded []byte) (commands [][]string) {
 	}
 }
 
-// transact runs commands as one transaction, and returns the first error. A change that the node has made
-// before is no error.
+// transact runs commands on another node as one transaction, and returns the first error. It ignores errors that mean
+// "already applied".
 func (s *Service) transact(to destination, commands [][]string) error {
 	ctx, cancel := context.WithTimeout(s.ctx, s.timeout())
 	defer cancel()

@@ -23,7 +23,7 @@ func primary(hasSlots bool) *topology.Node {
 func TestConcludeChange(t *testing.T) {
 	const incomplete = ". Other nodes have made the change; repeat the command to complete it"
 	rule := gather.Rule{Already: "ERR exists"}
-	// Each key has the replies of this node, of one with slots, and of one without.
+	// Each map key lists three replies: from this node, from a node with slots, and from a node without slots.
 	for replies, want := range map[string]string{
 		"OK,OK,OK":                         "+OK\r\n",
 		"ERR exists,OK,ERR exists":         "+OK\r\n",

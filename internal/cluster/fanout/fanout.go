@@ -11,10 +11,10 @@
 //	change.go  changes for all primaries, also for those that join later
 //	ask.go     questions of background work
 //
-// A node is an ordinary client of the others. It connects as a replica would, and then sends
-// Options.ActForCommand with the name of its own client's user. From then on the connection has that
-// user's rights, and its commands concern only the node that gets them. A node closes such connections
-// whenever its users change, so each of them stands for a login that would still succeed.
+// A node is an ordinary client of the other nodes. It logs in as a replica would, and then sends Options.ActForCommand
+// with the name of its own client's user. From then on the connection has that user's permissions, and its commands are
+// not fanned out again. A node closes such connections whenever its ACL users change, so no connection outlives the
+// credentials that it logged in with.
 package fanout
 
 import (
@@ -55,8 +55,8 @@ type Options struct {
 	Groups Groups
 }
 
-// Groups is a cluster whose primaries are the leaders of quorum groups. Their links need no login, and a new shard gets
-// the definitions with its first keys.
+// Groups is a cluster whose primaries are the leaders of quorum groups. Connections between them need no login, and a
+// new shard receives the index definitions with its first keys.
 type Groups interface {
 	// Dial connects to the leader of the shard that has a member at host:port. The socket closes with ctx.
 	Dial(ctx context.Context, addr string) (net.Conn, error)
@@ -64,14 +64,14 @@ type Groups interface {
 	AwaitCommit(ctx context.Context) error
 }
 
-// Service asks the other nodes for one server.
+// Service fans one server's commands out to the other nodes, and merges their replies.
 type Service struct {
 	Options
 	view     *topology.View // changes with all partitions locked
 	links    links
 	password string // requirepass; changes with all partitions locked
 
-	ctx    context.Context // ends with Close
+	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
 }
 
@@ -93,7 +93,8 @@ func New(o Options) *Service {
 	return s
 }
 
-// awaitCommit keeps a change of this node from reaching the others while it can still be lost.
+// awaitCommit waits until this node's quorum group, if any, has committed the commands begun so far. This keeps a
+// change from reaching other nodes while it can still be lost.
 func (s *Service) awaitCommit(ctx context.Context) error {
 	if s.Groups == nil {
 		return nil
@@ -115,12 +116,12 @@ func (s *Service) Configure(w *exec.World) {
 	}
 }
 
-// timeout bounds the wait of a client.
+// timeout returns how long to wait for other nodes, which is cluster-node-timeout.
 func (s *Service) timeout() time.Duration {
 	return time.Duration(s.Config.Int(config.ClusterNodeTimeout)) * time.Millisecond
 }
 
-// Run runs a command by its rule. local is its ordinary handler.
+// Run runs a command across the cluster as rule prescribes. local is the command's single-server handler.
 func (s *Service) Run(c *command.Ctx, rule gather.Rule, local command.Handler) error {
 	if rule.Part == nil {
 		rule.Part = local
@@ -150,8 +151,8 @@ func (s *Service) Run(c *command.Ctx, rule gather.Rule, local command.Handler) e
 	return s.newQuery(rule).ask(c)
 }
 
-// lacksDefinitions reports whether this is a group without slots. It gets the present definitions only with its first
-// keys, so it can neither tell which indexes exist nor merge their results.
+// lacksDefinitions reports whether this node is in a quorum group without slots. Such a group receives the current
+// index definitions only with its first keys, so it can neither tell which indexes exist nor merge their results.
 func (s *Service) lacksDefinitions() bool { return s.Groups != nil && s.view.ShardSlots().Empty() }
 
 // hasAllKeys reports whether this node's shard of the cluster is the only one with keys.
@@ -159,7 +160,8 @@ func (s *Service) hasAllKeys() bool {
 	return len(s.view.Migrating) == 0 && s.view.ShardSlots().Len() == hashslot.Slots
 }
 
-// valkeyLibrary is what a node announces for a client that wants the replies of Valkey's modules.
+// valkeyLibrary is the client library name that a node passes to ActFor if its client wants the reply formats of
+// Valkey's modules.
 const valkeyLibrary = "valkey"
 
 // ActFor is the handler of a command whose arguments are a user and perhaps valkeyLibrary. It marks

@@ -21,7 +21,7 @@ func TestQueriesReachAllPrimaries(t *testing.T) {
 		t.Helper()
 		got := here.Run("FT.TAGVALS index tag").Texts()
 		if !slices.Equal(got, []string{"a", "b", "c"}) {
-			t.Errorf("%s, the tags are %q", when, got)
+			t.Errorf("%s: tags = %q, want a, b and c", when, got)
 		}
 	}
 
@@ -31,7 +31,7 @@ func TestQueriesReachAllPrimaries(t *testing.T) {
 	there.Run("HSET a tag a")
 	expectTags("at first")
 
-	there.Run("ACL SETUSER somebody") // it closes the links of other nodes
+	there.Run("ACL SETUSER somebody") // an ACL change closes the connections from other nodes
 	expectTags("after a change of the users")
 
 	added := harness.StartClusterNode(t, harness.Sigrun)
@@ -48,7 +48,7 @@ func TestQueriesReachAllPrimaries(t *testing.T) {
 	there.Kill()
 	here.Expect("-CLUSTERDOWN Node "+there.ID+" did not answer", "FT.TAGVALS", "index", "tag")
 	if got := here.Ask("FT.CREATE second SCHEMA tag TAG").Text; !strings.HasSuffix(got, "to complete it") {
-		t.Errorf("a change that misses a node gets %q", got)
+		t.Errorf("FT.CREATE with a node down = %q, want advice to repeat the command", got)
 	}
 }
 
@@ -71,12 +71,13 @@ func TestActingForAnotherUser(t *testing.T) {
 		reply := conn.Do("FT._FANOUT", c.actFor)
 		user := conn.MustDo("ACL", "WHOAMI").Text
 		if user != c.want || reply.IsOK() != (c.want == c.actFor) {
-			t.Errorf("%s acts for %s: got %v, and is now %s", c.login, c.actFor, reply, user)
+			t.Errorf("%s acting for %s: got %v and user %s, want user %s (OK: %t)",
+				c.login, c.actFor, reply, user, c.want, c.want == c.actFor)
 		}
 	}
 }
 
-// Both the node's own part and the merge lack memory while the other queries run.
+// Concurrent queries have to wait for memory both when computing the local result and when merging.
 func TestQueriesWaitForEachOthersMemory(t *testing.T) {
 	t.Parallel()
 	testkit.NeedModule(t, "search")
@@ -100,7 +101,7 @@ func TestQueriesWaitForEachOthersMemory(t *testing.T) {
 	for _, c := range all {
 		reply, err := c.Receive()
 		if err != nil || len(reply.Elems) != 2 || reply.Elems[1].Elems[1].Int() != documents {
-			t.Fatalf("got %v, %v", reply, err)
+			t.Fatalf("got %v, %v; want one row with the count %v", reply, err, documents)
 		}
 	}
 }

@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	maxConns = 16          // for one destination; further requests wait for their turn
-	maxIdle  = time.Minute // after so long without a request, a connection closes
-	// maxAttempts is how often a request is sent. A node closes its links whenever a user changes,
-	// and tools change several users in a row.
+	maxConns = 16          // connections per destination; further requests wait
+	maxIdle  = time.Minute // idle time after which a connection is closed
+	// maxAttempts is the most times a request is sent if the other node keeps closing the connection. A node does so
+	// whenever an ACL user changes, and tools change several users in a row.
 	maxAttempts = 8
 )
 
@@ -31,16 +31,16 @@ type destination struct {
 	user      string
 	db        int
 	resp3     bool
-	valkey    bool // see command.Caller.WantsValkeyReplies
+	valkey    bool // ask for the reply formats of Valkey's modules
 }
 
-// links keeps connections for reuse. Each carries one request at a time.
+// links pools the connections to other nodes. Each connection carries one request at a time.
 type links struct {
 	ctx           context.Context
 	dial          func(context.Context, string) (net.Conn, error) // the socket closes with its context
 	config        *config.Store
 	actForCommand string
-	trusted       bool // its connections may do everything from the start
+	trusted       bool // connections need no login
 
 	mu    sync.Mutex // guards the pools
 	pools map[destination]*pool
@@ -48,18 +48,19 @@ type links struct {
 
 // pool is the connections to one destination.
 type pool struct {
-	turns chan struct{} // a semaphore with maxConns places
-	idle  []*conn       // the one that was used last is at the end
-	users int           // requests and idle connections; the pool goes with the last
+	turns chan struct{} // limits concurrent requests to maxConns
+	idle  []*conn       // most recently used last
+	users int           // count of requests and idle connections; the pool is deleted at 0
 }
 
 type conn struct {
 	*client.Conn
 	hangUp    context.CancelFunc
-	stopTimer func() // of an idle connection
+	stopTimer func() // cancels the idle timeout
 }
 
-// do sends one command, maybe several times, and returns its reply. That may be an error reply.
+// do sends one command and returns its reply, which may be an error reply. It resends the command if the connection
+// breaks.
 func (l *links) do(ctx context.Context, to destination, request []byte) (client.Reply, error) {
 	p := l.acquire(to)
 	defer l.update(to, p, func() { p.users-- })
@@ -78,7 +79,7 @@ func (l *links) do(ctx context.Context, to destination, request []byte) (client.
 	return reply, err
 }
 
-// try sends a command over c, or over a new connection if that is nil.
+// try sends a command over c, or over a new connection if c is nil.
 func (l *links) try(ctx context.Context, to destination, p *pool, c *conn, request []byte) (client.Reply, error) {
 	var err error
 	if c == nil {
@@ -94,7 +95,7 @@ func (l *links) try(ctx context.Context, to destination, p *pool, c *conn, reque
 	return reply, err
 }
 
-// hungUp reports whether err is the end of a connection that was open.
+// hungUp reports whether err means that an established connection has broken.
 func hungUp(err error) bool {
 	var failed *net.OpError
 	if errors.As(err, &failed) {
@@ -114,7 +115,7 @@ func (l *links) acquire(to destination) *pool {
 	return l.pools[to]
 }
 
-// update changes p under the lock, and forgets it if that leaves it without users.
+// update calls change with l.mu held, and then deletes the pool p if it has no users left.
 func (l *links) update(to destination, p *pool, change func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -124,7 +125,7 @@ func (l *links) update(to destination, p *pool, change func()) {
 	}
 }
 
-// take returns the connection that was used last, or nil.
+// take removes the most recently used idle connection from p and returns it, or nil if there is none.
 func (l *links) take(to destination, p *pool) (c *conn) {
 	l.update(to, p, func() {
 		if last := len(p.idle) - 1; last >= 0 {
@@ -137,7 +138,7 @@ func (l *links) take(to destination, p *pool) (c *conn) {
 	return c
 }
 
-// keep makes c an idle connection.
+// keep returns c to the pool, where it is closed after maxIdle without use.
 func (l *links) keep(to destination, p *pool, c *conn) {
 	expire := func() {
 		if i := slices.Index(p.idle, c); i >= 0 {
@@ -153,7 +154,7 @@ func (l *links) keep(to destination, p *pool, c *conn) {
 	})
 }
 
-// connect opens a connection and logs in. ctx only limits these steps.
+// connect opens a connection and logs in. Cancelling ctx has no effect once connect has returned.
 func (l *links) connect(ctx context.Context, to destination) (*conn, error) {
 	life, hangUp := context.WithCancel(l.ctx)
 	stopWatching := context.AfterFunc(ctx, hangUp)

@@ -21,11 +21,11 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// The elements of a node's reply to a query.
+// Indexes into the array with which a node replies to a query.
 const (
-	atSlots   = iota // the first and last slot of each range that it serves
-	atTargets        // the nodes to which SETSLOT has opened slots
-	atMoves          // route.Router.PauseMoves
+	atSlots   = iota // the first and last slot of each range that the node serves
+	atTargets        // IDs of the targets of the node's migrating slots
+	atMoves          // the result of route.Router.PauseMoves; null if no slot is migrating or importing
 	atPart
 	elements
 )
@@ -36,7 +36,8 @@ const (
 	errMoving  = command.ReplyError("TRYAGAIN Slots or keys kept moving during the query")
 )
 
-// writePart writes this node's part, and says which keys that covers.
+// writePart writes this node's partial result of a query, preceded by the slots that it covers and their migration
+// state.
 func (s *Service) writePart(c *command.Ctx, part command.Handler) error {
 	v, w := s.view, c.W
 	switch {
@@ -48,7 +49,7 @@ func (s *Service) writePart(c *command.Ctx, part command.Handler) error {
 	start := w.Mark()
 	w.Array(elements)
 
-	// A node that has become a replica is asked by mistake, and may be far behind.
+	// If this node has become a replica, the sender's view is stale. Claim no slots: the data may be far behind.
 	if askedByMistake := v.Myself.Replica && exec.SessionOf(c).Is(session.Node); askedByMistake {
 		w.Array(0)
 	} else {
@@ -86,15 +87,15 @@ func writeRanges(w *resp.Writer, slots *hashslot.SlotSet) {
 // query is a running query. The nodes answer at different instants. If a slot changes hands in
 // between, two of them claim it or none does, and they are asked again.
 //
-// MIGRATE moves keys while their slot stays. If a slot is open for that, a round counts only
-// when the rounds before and after it show that no key has moved.
+// MIGRATE moves keys without changing the owner of their slot. So while a slot is migrating, the answers of a round are
+// valid only if the rounds before and after it show that no key has moved.
 type query struct {
 	*Service
 	rule     gather.Rule
 	deadline clock.Mono
-	extra    gather.Again    // follows the client's arguments
-	targets  map[string]bool // they may have keys without having slots
-	pause    time.Duration   // before the last retry
+	extra    gather.Again    // arguments that the rule appends to the client's
+	targets  map[string]bool // IDs of migration targets, which may have keys but no slots
+	pause    time.Duration   // delay before the most recent retry
 	tracker  moveTracker
 }
 
@@ -137,7 +138,7 @@ func (q *query) ask(c *command.Ctx) error {
 	}
 	return r.await(c, r.cancel, func(c *command.Ctx) error {
 		if own >= 0 && answers[own].failure() != nil {
-			return answers[own].failure() // in the words of a single server
+			return answers[own].failure() // the same error text as on a standalone server
 		}
 		return q.conclude(c, answers)
 	})
@@ -157,7 +158,7 @@ func (q *query) startRound(c *command.Ctx, answers []*answer, own int) *round {
 
 const maxPause = 100 * time.Millisecond
 
-// retry asks again after a pause, or returns why when the time is over.
+// retry starts another round after a backoff. If the deadline is too close, it returns the error why instead.
 func (q *query) retry(c *command.Ctx, why error) error {
 	q.pause = min(2*q.pause+time.Millisecond, maxPause)
 	if q.timeLeft() < 2*q.pause {
@@ -168,14 +169,14 @@ func (q *query) retry(c *command.Ctx, why error) error {
 	return pause.await(c, nil, q.ask)
 }
 
-// conclude ends a round. It replies to the client if the answers count, and otherwise asks again.
+// conclude ends a round. It replies to the client if the answers cover each key exactly once, and otherwise asks again.
 func (q *query) conclude(c *command.Ctx, answers []*answer) error {
-	if q.lacksDefinitions() { // its last slots have left during the round
+	if q.lacksDefinitions() { // this group lost its last slots during the round
 		return errNoSlots
 	}
 	knownTargets := len(q.targets)
 	for _, a := range answers {
-		if a.hasNoSlots() { // a newer view will say where they have gone
+		if a.hasNoSlots() { // a newer view will say where that node's slots have gone
 			return q.retry(c, a.failure())
 		}
 		if err := a.failure(); err != nil {
@@ -205,7 +206,8 @@ func (q *query) conclude(c *command.Ctx, answers []*answer) error {
 	return q.merge(c, answers)
 }
 
-// merge replies to the client, unless the rule wants the parts again with further arguments.
+// merge merges the partial results and replies to the client. If the rule asks for the query to be repeated with extra
+// arguments, merge starts another round instead.
 func (q *query) merge(c *command.Ctx, answers []*answer) error {
 	parts := make([]client.Reply, len(answers))
 	for i, a := range answers {
@@ -222,12 +224,12 @@ func (q *query) merge(c *command.Ctx, answers []*answer) error {
 	return err
 }
 
-// restartWith ends a run that lacks the memory which other reads hold. When it is the query's turn, that goes on with
-// step, or from its start if this was its first run.
+// restartWith returns budget.ErrMemory, so that the query waits for other reads to release memory. The query then
+// resumes with step, or starts over if it had not blocked before.
 func (q *query) restartWith(c *command.Ctx, step command.Handler) error {
 	if c.Resumed != nil {
 		c.Resumed.Job = &round{resume: func(c *command.Ctx) error {
-			q.renewDeadline() // the wait was no fault of the other nodes
+			q.renewDeadline() // time spent waiting for memory does not count toward the timeout
 			return step(c)
 		}}
 	}
@@ -255,10 +257,10 @@ func covers(answers []*answer, v *topology.View) bool {
 // slotRange is a range of slots as another node reports it, so it may be invalid.
 type slotRange struct{ first, last int64 }
 
-// partitions reports whether the ranges do not overlap, and leave out only slots that have no owner in v.
-// It sorts them.
+// partitions reports whether every slot with an owner in v is in one of the ranges, and no ranges overlap. It sorts
+// ranges.
 func partitions(ranges []slotRange, v *topology.View) bool {
-	next := int64(0) // all slots below it are accounted for
+	next := int64(0) // the first slot not yet accounted for
 	skipUnowned := func(end int64) {
 		for next < end && v.Owner(int(next)) == nil {
 			next++
@@ -280,14 +282,15 @@ func partitions(ranges []slotRange, v *topology.View) bool {
 	return next == hashslot.Slots
 }
 
-// moveTracker follows the rounds since keys last moved.
+// moveTracker compares consecutive rounds of a query, to find a round during which MIGRATE moved no keys.
 type moveTracker struct {
-	moves     map[string]int64 // of the nodes with open slots
-	candidate []*answer        // they count if the next round shows no move either
+	moves     map[string]int64 // MIGRATE count by node ID, for nodes with migrating or importing slots
+	candidate []*answer        // the last round's answers; valid if the next round shows no move either
 	disturbed bool             // keys moved before or during the last round
 }
 
-// confirm takes the answers of a round. It returns those that count, or nil.
+// confirm records the answers of a round. It returns answers during which no key can have moved, from this round or the
+// previous one, or nil if another round is needed.
 func (t *moveTracker) confirm(answers []*answer) []*answer {
 	moves, moving := movesOf(answers)
 	firstRound := t.moves == nil
@@ -296,19 +299,21 @@ func (t *moveTracker) confirm(answers []*answer) []*answer {
 	case len(moves) == 0:
 		return answers
 	case moving, moved:
-		*t = moveTracker{disturbed: true} // a pause follows, and what moves in that must not cause another
+		// Forget the counts. The query now backs off, and moves during the backoff must not cause another backoff.
+		*t = moveTracker{disturbed: true}
 		return nil
 	case firstRound:
 		*t = moveTracker{moves: moves}
 		return nil
 	}
-	confirmed := t.candidate // no key has moved from the round before it to this one
+	confirmed := t.candidate // the rounds before and after the candidate show no move
 	t.candidate = answers
 	t.disturbed = false
 	return confirmed
 }
 
-// movesOf returns the count of moves of each node with open slots, and whether keys are on their way.
+// movesOf returns the MIGRATE count of each node that has migrating or importing slots, and whether any keys are in
+// transit.
 func movesOf(answers []*answer) (moves map[string]int64, moving bool) {
 	moves = map[string]int64{}
 	for _, a := range answers {

@@ -47,20 +47,20 @@ func TestCovers(t *testing.T) {
 	} {
 		answers := []*answer{answerOf(0, c.first, c.targets, ""), answerOf(1, c.second, "", "")}
 		if covers(answers, topology.NewView(owner, owner)) != c.want {
-			t.Errorf("%+v", c)
+			t.Errorf("covers(%q, %q) with targets %q = %t, want %t", c.first, c.second, c.targets, !c.want, c.want)
 		}
 	}
 }
 
 func TestOnlyARoundBetweenCalmOnesCounts(t *testing.T) {
-	// Each key has the count of moves that a node reports in each round.
+	// Each map key lists the MIGRATE count that a node reports in each round. "closed" means that no slot is migrating.
 	roundThatCounts := map[string]int{"closed": 0, "5 5 5": 1, "5 5 6 6 6 6": 4, "-1 -1 -1 7 7 7": 4, "5 5 closed": 2}
 	for moves, want := range roundThatCounts {
 		var c moveTracker
 		var rounds, got []*answer
 		for n := range strings.FieldsSeq(moves) {
 			if got != nil {
-				t.Errorf("%s: settled after %d rounds", moves, len(rounds))
+				t.Errorf("%s: confirm returned answers after only %d rounds, want nil", moves, len(rounds))
 			}
 			rounds = append(rounds, answerOf(0, "", "", n))
 			got = c.confirm(rounds[len(rounds)-1:])
@@ -71,13 +71,13 @@ func TestOnlyARoundBetweenCalmOnesCounts(t *testing.T) {
 	}
 }
 
-// Otherwise a steady trickle of moves would keep a query pausing for ever.
+// Moves during a backoff must not cause another backoff, or a steady trickle of moves would delay a query forever.
 func TestMovesDuringAPauseCauseNoOther(t *testing.T) {
 	var c moveTracker
 	for i, pauses := range []bool{false, true, false, true} {
 		c.confirm([]*answer{answerOf(0, "", "", strconv.Itoa(i))})
 		if c.disturbed != pauses {
-			t.Errorf("after round %d, disturbed is %t", i, c.disturbed)
+			t.Errorf("disturbed after round %d = %t, want %t", i, c.disturbed, pauses)
 		}
 	}
 }
@@ -92,9 +92,9 @@ func TestWaitForMemoryDoesNotCountAgainstTheNodes(t *testing.T) {
 		left = q.timeLeft()
 		return nil
 	})
-	q.deadline = clock.Real.Mono() // the wait has taken all its time
+	q.deadline = clock.Real.Mono() // pretend that the wait for memory used up the timeout
 	testkit.NoError(t, c.Resumed.Job.(*round).resume(c))
 	if left <= 0 {
-		t.Errorf("the nodes have %v to answer", left)
+		t.Errorf("time left after waiting for memory = %v, want > 0", left)
 	}
 }

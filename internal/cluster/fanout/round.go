@@ -20,10 +20,10 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// answer is what a node has said, or why it has not.
+// answer is one node's reply, or the error that prevented a reply.
 type answer struct {
 	node  *topology.Node
-	own   bool // this server gives it
+	own   bool // the answer is computed locally
 	reply client.Reply
 	err   error
 }
@@ -47,7 +47,7 @@ func (a *answer) hasNoSlots() bool {
 	return a.reply.Err != nil && a.reply.Err.Error() == errNoSlots.Error()
 }
 
-// record runs a handler here. Its reply goes into a, and not to the client.
+// record runs a handler locally, and stores its reply in a instead of sending it to the client.
 func (a *answer) record(c *command.Ctx, run command.Handler) {
 	out := c.W
 	scratch := resp.Writer{Proto3: out.Proto3}
@@ -63,19 +63,19 @@ func (a *answer) record(c *command.Ctx, run command.Handler) {
 	a.reply, a.err = client.ReadReply(in)
 }
 
-// round is what a blocked client waits for.
+// round is one request to each node, or the backoff between two such attempts. The client blocks until it is over.
 type round struct {
 	pending atomic.Int32    // answers that have yet to arrive
-	cancel  func()          // gives them up
-	last    event.Signal    // fires when the last one has arrived
-	over    event.Event     // that firing, or the end of a pause between two rounds
+	cancel  func()          // cancels the outstanding requests
+	last    event.Signal    // fires when the last answer has arrived
+	over    event.Event     // fires with last, or at the end of the backoff
 	resume  command.Handler // runs on the client's loop when nothing is pending
 }
 
-// mustAnswer reports whether n has to answer. A node without slots may be gone for good.
+// mustAnswer reports whether n owns slots or is reachable. An unreachable node without slots may be gone for good.
 func (s *Service) mustAnswer(n *topology.Node) bool { return !n.Slots.Empty() || s.Reachable(n.ID) }
 
-// primaries is like nodes, but leaves out all replicas.
+// primaries returns an empty answer for each primary that is wanted, in the order of their IDs.
 func (s *Service) primaries(wanted func(*topology.Node) bool) []*answer {
 	return s.nodes(func(n *topology.Node) bool { return !n.Replica && wanted(n) })
 }

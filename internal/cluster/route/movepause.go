@@ -7,24 +7,26 @@ import (
 	"sigrun/internal/base/clock"
 )
 
-// A query across the cluster can count its answers only if no key has moved meanwhile (see package
-// fanout). So queries and MIGRATE take turns, and neither can starve the other.
+// The answers to a cluster-wide query are valid only if no key has moved meanwhile (see package fanout). So queries and
+// MIGRATE alternate, and neither can starve the other.
 const (
-	pauseTime = 250 * time.Millisecond // the turn of the queries
-	moveTime  = 100 * time.Millisecond // the turn of MIGRATE
+	pauseTime = 250 * time.Millisecond // how long a query pauses MIGRATE
+	moveTime  = 100 * time.Millisecond // minimum time between pauses, in which MIGRATE can run
 )
 
 // KeysMoving is what PauseMoves returns while MIGRATE is sending keys.
 const KeysMoving = -1
 
 type movePause struct {
-	moves  atomic.Int64 // how often MIGRATE has begun
-	active atomic.Bool  // it has to wait
-	used   atomic.Bool  // no new pause may begin
+	moves  atomic.Int64 // number of MIGRATE commands started
+	active atomic.Bool  // new MIGRATE commands must wait
+	// used is set from the start of a pause until moveTime after its end. No new pause can begin meanwhile, so
+	// back-to-back queries cannot starve MIGRATE.
+	used atomic.Bool
 }
 
-// PauseMoves holds MIGRATE back for a moment, unless it has just waited. It returns KeysMoving while
-// keys are on their way, and otherwise a number that stays the same until further keys move.
+// PauseMoves blocks new MIGRATE commands for pauseTime, unless a pause is under way or has just ended. It returns
+// KeysMoving while keys are in transit, and otherwise a counter that changes only when more keys move.
 func (r *Router) PauseMoves() int64 {
 	p := &r.movePause
 	if wasUsed := p.used.Swap(true); !wasUsed {
@@ -32,7 +34,7 @@ func (r *Router) PauseMoves() int64 {
 		clock.AfterFunc(clock.Real, pauseTime, r.resumeMoves)
 	}
 
-	moves := p.moves.Load() // first, or a move that begins in between would pass for finished
+	moves := p.moves.Load() // load before sendingAny, or a move that begins in between would appear finished
 	if r.sendingAny.Load() != 0 {
 		return KeysMoving
 	}

@@ -37,14 +37,14 @@ func (q request) keys(spec *command.Spec, argv [][]byte) []keyspace.Key {
 	return q.Routing.Keys.Find(spec, argv)
 }
 
-// queues reports whether the command only joins a transaction now.
+// queues reports whether the command will be queued by MULTI instead of running now.
 func (q request) queues() bool { return !q.InScript && q.Session.Queues(q.Spec) }
 
 // slot returns the slot of the first key or admission.NoSlot, and whether all keys are in it.
 func (q request) slot() (first int, single bool) {
 	first = admission.NoSlot
 	single = true
-	if q.Queue() != nil && q.Session.Multi.WatchChanged() { // it will run nothing
+	if q.Queue() != nil && q.Session.Multi.WatchChanged() { // a watched key has changed, so EXEC will run nothing
 		return first, single
 	}
 	note := func(slot int) {
@@ -86,7 +86,7 @@ func (q request) writes() bool {
 	return false
 }
 
-// suitsReplica reports whether a replica serves the request for its primary.
+// suitsReplica reports whether a replica may serve the request instead of redirecting it to its primary.
 func (q request) suitsReplica() bool {
 	return (q.Session.Is(session.ReadOnly) || q.Any(command.PubSub)) && !q.writes()
 }
@@ -108,7 +108,7 @@ func (q request) listsKeys() bool {
 	return q.runsAny("scan", "keys", "cluster|countkeysinslot", "cluster|getkeysinslot")
 }
 
-// runsAny reports whether a command has one of these names.
+// runsAny reports whether any command of the request has one of the given names.
 func (q request) runsAny(names ...string) bool {
 	for spec := range q.commands {
 		if slices.Contains(names, spec.Name) {
@@ -118,7 +118,8 @@ func (q request) runsAny(names ...string) bool {
 	return false
 }
 
-// mayUse reports whether a request in slot may read or change keys in some slots.
+// mayUse reports whether the request may read or change keys in the set slots. slot is the slot of the request's own
+// keys, or admission.NoSlot.
 func (q request) mayUse(slots *hashslot.SlotSet, slot int) bool {
 	for spec := range q.commands {
 		findsKeys := spec.Any(command.ReadOnly|command.Write) && len(spec.Keys) == 0
@@ -129,13 +130,15 @@ func (q request) mayUse(slots *hashslot.SlotSet, slot int) bool {
 	return slot != admission.NoSlot && slots.Has(slot)
 }
 
-// keyFacts is what matters about the keys of a request while their slot moves key by key.
+// keyFacts is what routing needs to know about a request's keys while their slot is migrating or importing.
 type keyFacts struct {
-	present, missing bool // at least one is
-	several          bool // they are not all the same
-	changesDB        bool // the other database may have its key on either node
+	present, missing bool // at least one key exists here; at least one does not
+	several          bool // the request names more than one distinct key
+	// changesDB is set for MOVE, and for COPY to another database. The destination key may be on either node.
+	changesDB bool
 
-	stall event.Event // kept it from looking for some keys
+	// stall is set if a slow command prevented a lookup. It fires when the lookup can be retried.
+	stall event.Event
 }
 
 // findKeys looks for the keys of all commands, each in the database that it will run in.
@@ -146,7 +149,8 @@ func (q request) findKeys() (f keyFacts) {
 	if q.queues() {
 		db = q.Session.Multi.DB
 	}
-	// EXEC looks for the keys of a queued command. A busy script may have left the data half changed.
+	// The keys of a queued command are not looked up until EXEC. Nor are keys looked up while another client's script
+	// is busy, because it may have left the data half changed.
 	mayLookUp := q.InScript || !q.queues() && !q.ServerBusy()
 
 	var first []byte
@@ -206,7 +210,7 @@ func copiesElsewhere(argv [][]byte, db int) bool {
 	return false
 }
 
-// readsReplica reports whether a replica may go on with the command that s is blocked in.
+// readsReplica reports whether s is in READONLY mode and blocked in a read, so that it may keep waiting on a replica.
 func readsReplica(s *session.Session) bool {
 	return s.Is(session.ReadOnly) && !s.Last.Is(command.Write)
 }

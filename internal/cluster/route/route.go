@@ -40,34 +40,34 @@ const ErrSlotMoving = command.RouteError("TRYAGAIN A slot is moving to this shar
 // State is what routing depends on.
 type State struct {
 	View     *topology.View
-	Exported hashslot.SlotSet // they are being migrated atomically
-	Paused   hashslot.SlotSet // their writers wait for the end of that
+	Exported hashslot.SlotSet // slots that an atomic migration is moving away
+	Paused   hashslot.SlotSet // slots whose writes wait until their migration ends
 
-	// These are for a cluster of quorum groups.
-	Held    hashslot.SlotSet // they are about to leave, and all commands that may use them wait
-	Awaited hashslot.SlotSet // they are about to arrive, and their commands wait instead of going back to the source
-	Overdue bool             // those commands get TRYAGAIN
-	Removed bool             // the group has left its cluster, so messages neither arrive nor leave
-	Follows bool             // this member of the group does not serve
+	// The fields below are used only in a cluster of quorum groups.
+	Held    hashslot.SlotSet // slots about to leave; all commands that may use them wait
+	Awaited hashslot.SlotSet // slots about to arrive; their commands wait instead of going back to the source
+	Overdue bool             // commands for Awaited slots get TRYAGAIN instead of waiting
+	Removed bool             // the group has left its cluster, so pub/sub messages neither arrive nor leave
+	Follows bool             // this node is not the serving leader of its group
 }
 
 // Router routes the requests of one server. Its state changes only while all partitions are locked,
 // so a request that was admitted runs under the same state.
 type Router struct {
-	// Group is needed in a quorum group, before the first Set. It has the last word on a request that belongs in this
-	// shard, but has come to a follower or through one. slot may be admission.NoSlot.
+	// Group makes the final routing decision for a request that belongs to this shard, but was sent to a follower or
+	// relayed by one. slot may be admission.NoSlot. In a quorum group, assign Group before the first call of Set.
 	Group func(a *admission.Request, slot int, suitsReplica bool) error
 
 	config *config.Store
 	server *state.State
 	now    State
-	plain  hashslot.SlotSet // served here without any further condition
+	plain  hashslot.SlotSet // slots that are served here without further checks
 	alone  bool             // this shard of the cluster has all slots, and none is moving
 	paused bool             // now.Paused is not empty
 	holds  bool             // now.Held is not empty
 	awaits bool             // now.Awaited is not empty
 
-	sending    [hashslot.Slots]atomic.Int32 // see HoldWrites
+	sending    [hashslot.Slots]atomic.Int32 // running MIGRATE commands per slot; see HoldWrites
 	sendingAny atomic.Int32                 // how many MIGRATE commands are under way
 	movePause  movePause
 }
@@ -75,7 +75,7 @@ type Router struct {
 // New returns the router of a server. It takes effect with the first Set.
 func New(cfg *config.Store, server *state.State) *Router { return &Router{config: cfg, server: server} }
 
-// Set puts a state into effect, also for the clients that are waiting.
+// Set installs a new routing state, and redirects or wakes the waiting clients that it affects.
 func (r *Router) Set(w *exec.World, now State) {
 	if now == r.now {
 		return
@@ -103,11 +103,11 @@ func (r *Router) Set(w *exec.World, now State) {
 	r.server.Changed()
 }
 
-// HoldWrites keeps writers out of a slot while MIGRATE sends some of its keys. Otherwise a key
-// that is deleted meanwhile would live on at the target. It matters only if SETSLOT has opened the
-// slot. For PauseMoves, the keys are on their way until release.
+// HoldWrites blocks writes to a slot while MIGRATE sends some of its keys. Otherwise a key that is deleted meanwhile
+// would live on at the target. This matters only if the slot is migrating or importing. PauseMoves reports the keys as
+// in transit until release is called.
 //
-// The caller has locked the slot's shard of the keyspace, and any goroutine calls release once.
+// The caller has locked the slot's partition. release must be called once, from any goroutine.
 func (r *Router) HoldWrites(slot int) (release func()) {
 	r.sendingAny.Add(1)
 	r.movePause.moves.Add(1)
@@ -119,7 +119,7 @@ func (r *Router) HoldWrites(slot int) (release func()) {
 	}
 }
 
-// IsSending reports whether a MIGRATE has yet to delete the keys that it sends from one of some slots.
+// IsSending reports whether a MIGRATE is sending keys from any of slots and has yet to delete them here.
 func (r *Router) IsSending(slots *hashslot.SlotSet) bool {
 	for slot := range slots.All() {
 		if r.sending[slot].Load() > 0 {
@@ -138,7 +138,8 @@ type Import interface {
 	Admit(r *admission.Request, slot int) error
 }
 
-// check is the admission check.
+// check is the admission check for cluster routing. It returns nil if the request can run here now, and otherwise a
+// redirection, an error or a wait.
 func (r *Router) check(a *admission.Request) error {
 	q := request{a}
 	slot, single := q.slot()
@@ -174,7 +175,7 @@ func (r *Router) check(a *admission.Request) error {
 	return err
 }
 
-// locate returns nil if the request is served here.
+// locate returns nil if this node serves the request for slot, and otherwise a redirection, an error or a wait.
 func (r *Router) locate(q request, slot int) error {
 	v, s := r.now.View, q.Session
 	me, owner := v.Myself, v.Owner(slot)
@@ -231,8 +232,8 @@ func (r *Router) whileDown(q request) error {
 	return nil
 }
 
-// inOpenSlot applies the rules for a slot that is migrating to target, or importing if that is nil.
-// Unless they decide, the request is routed as for any other slot.
+// inOpenSlot routes a request for a slot that is migrating to target, or importing if target is nil. If decided is
+// false, the request is routed as for any other slot.
 func (r *Router) inOpenSlot(q request, slot int, target *topology.Node) (decided bool, err error) {
 	q.Routing.Recheck = true // until the partition is locked, another loop may move the keys
 	if q.Spec.Name == "migrate" && !r.now.View.Myself.Replica {
@@ -257,8 +258,9 @@ func (r *Router) inOpenSlot(q request, slot int, target *topology.Node) (decided
 	return true, nil
 }
 
-// mustWait reports whether the request might change a slot that takes no writes right now. A
-// script or a write without keys might change any. Without the lease, no slot takes writes.
+// mustWait reports whether the request has to wait, usually because it might write to a slot whose writes are paused. A
+// script or a write without keys might write to any slot. Once the node's write lease has expired, all slots are
+// paused.
 func (r *Router) mustWait(q request, slot int) bool {
 	if r.holds && !q.queues() && q.mayUse(&r.now.Held, slot) {
 		return true
@@ -286,8 +288,8 @@ func (r *Router) mustWait(q request, slot int) bool {
 	return slot != admission.NoSlot && (leaseOver || r.now.Paused.Has(slot) || r.sending[slot].Load() > 0)
 }
 
-// inScript turns the verdict on a command of a script into the script's error. A script that has to
-// stay in one slot is bound to the slot of its first key.
+// inScript converts verdict, the routing result for a command that a script calls, into the error that the script sees.
+// A script that has to stay in one slot is bound to the slot of its first key.
 func (r *Router) inScript(q request, slot int, verdict error) error {
 	c := q.Routing
 	switch {
@@ -316,7 +318,7 @@ func Redirection(word string, slot int, to *topology.Address, client topology.Cl
 	return command.RouteError(fmt.Sprintf("%s %d %s:%d", word, slot, to.HostFor(client), to.PortFor(client)))
 }
 
-// ClientOf says which of a node's addresses a session is told.
+// ClientOf returns the properties of s that determine which of a node's addresses the client is given.
 func ClientOf(s *session.Session, cfg *config.Store) topology.Client {
 	c := topology.Client{Prefers: topology.EndpointType(cfg.Int(config.ClusterPreferredEndpointType))}
 	if s.Conn != nil {

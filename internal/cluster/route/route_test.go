@@ -10,8 +10,8 @@ import (
 	"sigrun/test/harness"
 )
 
-// These tests give one server a table whose other nodes do not exist. It does not notice that before
-// its node timeout. With SIGRUN_TESTS=all, Valkey has to give the same replies.
+// These tests give one server a nodes.conf whose other nodes do not exist. The server does not notice until its node
+// timeout expires. With SIGRUN_TESTS=all, Valkey has to give the same replies.
 //
 // The slots of the keys are: b 3300, c 7365, d 11298, and a 15495. e, in slot 15363, has no owner.
 const table = `<a> 127.0.0.1:1@1,,tls-port=0,shard-id=<a> master - 0 0 1 connected 0-8191
@@ -27,7 +27,7 @@ var withIDs = strings.NewReplacer(
 	"<r>", strings.Repeat("c", 40),
 ).Replace
 
-// onNode runs a test on a server that has the table in text.
+// onNode runs test on a server whose nodes.conf is built from text.
 func onNode(t *testing.T, text string, test func(t *testing.T, n *harness.Node)) {
 	t.Parallel()
 	for _, kind := range []harness.Kind{harness.Sigrun, harness.Valkey} {
@@ -119,7 +119,7 @@ const importingSlot = `
 	ASKING; MULTI; GET d; DEL d; EXEC => *["1" :1]
 	CLUSTER SETSLOT 11298 STABLE; ASKING; GET d => -MOVED 11298`
 
-// checkWaitingClients gives the slot of c away while clients wait for it.
+// checkWaitingClients gives away the slot of the key "c" while clients are blocked or subscribed in that slot.
 func checkWaitingClients(t *testing.T, n *harness.Node) {
 	blocked, subscriber := n.Dial(), n.Dial()
 	subscriber.MustDo("SSUBSCRIBE", "c")

@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// redirectWaiting sends away the clients that wait for keys or shard messages which will no
-// longer come here.
+// redirectWaiting unblocks the clients that wait for keys which this node no longer serves, and ends subscriptions to
+// shard channels in lost slots.
 func (r *Router) redirectWaiting(w *exec.World, before *topology.View) {
 	v := r.now.View
 	lost := before.ShardSlots()
@@ -33,7 +33,7 @@ func (r *Router) redirectWaiting(w *exec.World, before *topology.View) {
 	})
 }
 
-// closeSubscribers makes the subscribers of channels and patterns connect elsewhere.
+// closeSubscribers disconnects the subscribers of channels and patterns, so that they reconnect to another node.
 func closeSubscribers(w *exec.World) {
 	w.EachSession(func(s *session.Session) {
 		if s.Push.Subscriptions(pubsub.Channel)+s.Push.Subscriptions(pubsub.Pattern) > 0 {

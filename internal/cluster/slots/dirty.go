@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// Sweeper deletes the keys of slots that a server has lost, a batch at a time. One background worker uses it, and so
-// does any worker that has locked all partitions.
+// Sweeper deletes the keys of slots that a server has lost, a batch at a time. It may be used by one background
+// goroutine, and by any goroutine that has stopped the world.
 type Sweeper struct {
 	Background *exec.Background
 	State      *state.State
@@ -22,13 +22,13 @@ type Sweeper struct {
 	// Next returns the first slot at or after from whose keys are to be deleted. Its caller holds a worker lock.
 	Next func(from int) (slot int, ok bool)
 
-	next   int // no slot below it has had keys to delete since Rewind
+	next   int // the slot at which sweeping resumes; lower slots are done
 	eraser keyspace.Eraser
 	buf    []byte
 	pacer  thread.Pacer
 }
 
-// Rewind follows a change of the slots that Next returns. The caller has locked all partitions.
+// Rewind restarts the sweep at slot 0. Call it, with the world stopped, when the slots that Next returns have changed.
 func (s *Sweeper) Rewind() { s.next = 0 }
 
 // mayDelete reports whether deletions may enter the replication stream now.
@@ -37,7 +37,7 @@ func (s *Sweeper) mayDelete() bool {
 	return !s.State.Any(state.Loading | state.Stopping | state.Replica | writesWait)
 }
 
-// deleteSome deletes a batch of dirty keys, and reports whether there was one. tx has locked no shard.
+// deleteSome deletes a batch of keys from a lost slot, and reports whether it deleted any. tx must hold no partition.
 func (s *Sweeper) deleteSome(tx *keyspace.Txn) bool {
 	if !s.mayDelete() {
 		return false

@@ -35,7 +35,7 @@ type exporter struct {
 	backlog int64   // bytes in the queue
 	stream  *Stream // nil before the snapshot and after Close
 	failure string  // why this side has ended the connection
-	ended   bool    // nobody takes from the queue any more
+	ended   bool    // Close has been called
 }
 
 // queueItem is either commands or a snapshot.
@@ -118,11 +118,12 @@ func readLine(in *bufio.Reader) (string, error) {
 	return strings.TrimRight(string(b), "\r\n"), err
 }
 
-// write sends the queue. It goes on after an error, because a queued cut must be walked.
+// write sends the queued items. It keeps draining the queue after an error, because a queued snapshot ends only when
+// StreamSlots is called.
 func (x *exporter) write(conn net.Conn) {
 	for item, ok := x.take(); ok; item, ok = x.take() {
 		if err := x.writeItem(conn, item); err != nil {
-			_ = conn.Close() // at once, so that nothing follows the gap
+			_ = conn.Close() // close now, so that no later item is sent after the failed one
 		}
 	}
 }
@@ -179,13 +180,13 @@ func (x *exporter) put(item queueItem) {
 func (x *exporter) Send(command []string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.pump() // the writes so far come first
+	x.pump() // queue earlier writes ahead of the command
 	if x.failure == "" && !x.ended {
 		x.put(queueItem{commands: resp.AppendCommand(nil, command...)})
 	}
 }
 
-// snapshot makes the cut, unless the server is busy with another.
+// snapshot starts and queues the snapshot of the job's slots, unless another snapshot is in progress.
 func (x *exporter) snapshot(w *exec.World) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -203,8 +204,8 @@ func (x *exporter) snapshot(w *exec.World) {
 	x.s.running.Go(func() { x.keepPumping(stream.Snapshot) })
 }
 
-// pumpPeriod is how long effects gather before an export reads them as one batch. Waking the export for each write
-// would slow down all writers. The handover does not wait for the period.
+// pumpPeriod is how long writes accumulate in the feed before an export reads them as one batch. Waking the export for
+// each write would slow down all writers. The final handover of the slots is not delayed by this period.
 const pumpPeriod = 2 * time.Millisecond
 
 func (x *exporter) keepPumping(snapshot *persist.Export) {
@@ -220,7 +221,7 @@ func (x *exporter) keepPumping(snapshot *persist.Export) {
 	}
 }
 
-// pump queues the writes that the feed has for the slots. REQUIRES: x.mu.
+// pump copies new writes to the exported slots from the feed to the send queue. REQUIRES: x.mu.
 func (x *exporter) pump() {
 	if x.stream == nil || x.failure != "" {
 		return
@@ -236,7 +237,7 @@ func (x *exporter) pump() {
 	}
 }
 
-// fail ends the connection for a reason of this side. REQUIRES: x.mu.
+// fail records a local failure and closes the connection. REQUIRES: x.mu.
 func (x *exporter) fail(why string) {
 	x.failure = why
 	x.cancel()
@@ -252,7 +253,7 @@ func (x *exporter) Observe(m *migration.Machine) {
 	}
 }
 
-// Close lets go of the connection and the feed. It may be called again.
+// Close closes the connection and releases the feed. It is idempotent.
 func (x *exporter) Close() {
 	x.cancel()
 	x.mu.Lock()

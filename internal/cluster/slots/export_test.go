@@ -10,15 +10,15 @@ func TestReadMessage(t *testing.T) {
 	_, words, _ := strings.Cut(string(encode("CLUSTER SYNCSLOTS CAPA more words")), "\r\n")
 	in := bufio.NewReader(strings.NewReader(words + "+next\r\n"))
 	if word, err := readMessage(in, 5); word != "CAPA" || err != nil {
-		t.Errorf("got %q and %v", word, err)
+		t.Errorf("readMessage = %q, %v; want CAPA, nil", word, err)
 	}
 	if line, _ := readLine(in); line != "+next" {
-		t.Errorf("the message is followed by %q", line)
+		t.Errorf("line after the message = %q, want +next", line)
 	}
 
 	for end := range len(words) {
 		if _, err := readMessage(bufio.NewReader(strings.NewReader(words[:end])), 5); err == nil {
-			t.Errorf("%q passes for a whole message", words[:end])
+			t.Errorf("readMessage accepted the truncated message %q", words[:end])
 		}
 	}
 }

@@ -12,26 +12,26 @@ import (
 	"sigrun/internal/storage/feed"
 )
 
-// filter picks the commands for some slots out of the feed. It drops MULTI and EXEC, because the
-// target shows all or nothing anyway.
+// filter extracts the commands for a set of slots from the feed. It drops MULTI and EXEC, because the target hides the
+// imported keys until the migration is complete.
 type filter struct {
-	strict bool // see StreamOptions.Strict
+	strict bool // a write without keys is an error
 	table  *command.Table
 	slots  *hashslot.SlotSet
-	db     int // selected in the feed
-	sentDB int // selected at the target, or unknownDB
+	db     int // database selected in the feed
+	sentDB int // database selected at the target, or unknownDB
 
 	parser resp.Parser
-	rest   []byte // the beginning of a command
+	rest   []byte // incomplete command left over from the previous input
 	argv   [][]byte
 	keys   command.KeyFinder
 }
 
 const unknownDB = -1
 
-// pass takes the next bytes of the feed, which may end anywhere, and appends the wanted commands to out.
+// pass parses in, the next bytes of the feed, and appends the commands for f.slots to out. in may end in mid-command.
 func (f *filter) pass(out, in []byte) (_ []byte, err error) {
-	inRest := len(f.rest) > 0 // then in is all of f.rest, which need not be copied again
+	inRest := len(f.rest) > 0 // while true, in aliases all of f.rest and need not be copied again
 	if inRest {
 		f.rest = append(f.rest, in...)
 		in = f.rest
@@ -55,7 +55,7 @@ func (f *filter) pass(out, in []byte) (_ []byte, err error) {
 	return out, err
 }
 
-// appendIfWanted looks at the command in f.argv, whose bytes are text.
+// appendIfWanted appends text, the RESP encoding of f.argv, to out if the command's keys are in f.slots.
 func (f *filter) appendIfWanted(out, text []byte) ([]byte, error) {
 	spec, err := command.Resolve(f.table.LookupReplayed(f.argv[0]), f.argv)
 	if err != nil {

@@ -41,14 +41,14 @@ func TestFilter(t *testing.T) {
 		for chunk := range slices.Chunk(slices.Clone(in), size) {
 			out, err := f.pass(nil, chunk)
 			testkit.NoError(t, err)
-			clear(chunk) // the feed reuses it
+			clear(chunk) // the feed reuses its buffers
 			got = append(got, out...)
 		}
 		if !slices.Equal(got, want) {
-			t.Fatalf("in chunks of %d bytes: got %q", size, got)
+			t.Fatalf("in chunks of %d bytes: got %q, want %q", size, got, want)
 		}
 		if _, err := f.pass(nil, encode("DEL a b")); err == nil {
-			t.Fatal("a command that is only partly in the slots has passed")
+			t.Fatal("the filter accepted a command with keys both inside and outside its slots")
 		}
 	}
 }

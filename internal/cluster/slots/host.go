@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// host implements migration.Host with a worker that has locked all partitions.
+// host implements migration.Host while the world is stopped.
 type host struct {
 	s *Service
 	w *exec.World

@@ -24,17 +24,17 @@ type importer struct {
 	s        *Service
 	job      *migration.Job
 	session  *session.Session
-	received uint64 // bytes at the last look
+	received uint64 // bytes received as of the last Observe
 
-	// Its loop writes these while it holds its worker lock.
+	// The session's event loop writes failure and hungUp while it holds its worker lock.
 	failure string
 	hungUp  bool
 
-	ctx    context.Context // ends with Close
+	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
 }
 
-// Import makes a session the connection over which the node source sends slots, and replies.
+// Import starts a job that imports ranges from the node source over the session from, and replies OK.
 func (s *Service) Import(w *exec.World, from *session.Session, name, source string, ranges migration.Ranges) {
 	im := &importer{s: s, session: from}
 	im.ctx, im.cancel = context.WithCancel(s.ctx)
@@ -46,10 +46,11 @@ func (s *Service) Import(w *exec.World, from *session.Session, name, source stri
 	})
 }
 
-// Received passes on a message, in upper case, from a session that has the flag SlotImport.
+// Received passes word, an upper-case CLUSTER SYNCSLOTS subcommand, to the import job of from. The session must have
+// the flag SlotImport.
 func (s *Service) Received(w *exec.World, from *session.Session, word string) {
 	if word == migration.MsgSnapshotEOF {
-		from.DB = 0 // Valkey assumes that: findings/valkey-slot-migration-changes-database.sh
+		from.DB = 0 // Valkey assumes database 0 here: findings/valkey-slot-migration-changes-database.sh
 	}
 	s.Step(w, func(m *migration.Machine) { m.Received(from.Link.(*importer).job, word) })
 }
@@ -126,8 +127,9 @@ func (im *importer) Close() {
 	}
 }
 
-// awaitReplicas reports the end of the wait. It has the AOF synced even under everysec: the claim goes
-// to disk at once, so a power cut could otherwise leave this node with the slots but without their keys.
+// awaitReplicas arranges for Machine.Replicated to be called once wait is over. It has the AOF fsynced even under
+// everysec: the new slot ownership is saved at once, so a power failure could otherwise leave this node with the slots
+// but without their keys.
 func (im *importer) awaitReplicas(w *exec.World, wait migration.ReplicaWait) {
 	s := im.s
 	online := 0
@@ -189,7 +191,7 @@ func (s *Service) Loaded(imports []rdb.SlotImport) {
 	s.wakeup.Raise()
 }
 
-// trackLoaded replaces the jobs of the old data set by those of a new one.
+// trackLoaded replaces the migration jobs with the imports recorded in a newly loaded data set, if there is one.
 func (s *Service) trackLoaded() {
 	loaded := s.loaded.Swap(nil)
 	if loaded == nil {

@@ -1,10 +1,8 @@
-// Package slots makes the data of a cluster node follow the owners of the slots. It keeps routing
-// up to date, and drives package migration, whose Stepper makes the decisions. This package has the
-// connections to targets (export.go) and from sources (import.go), and deletes the keys of lost
-// slots (dirty.go).
+// Package slots keeps the data and routing of a cluster node in line with slot ownership. It drives package migration,
+// whose Stepper makes the decisions. This package has the connections to targets (export.go) and from sources
+// (import.go), and deletes the keys of lost slots (dirty.go).
 //
-// The state of a Service changes only while all partitions are locked, so whoever holds a worker lock may
-// read it. A method that takes a worker needs that worker to have locked all partitions.
+// The state of a Service changes only while the world is stopped, so holding any worker lock is enough to read it.
 package slots
 
 import (
@@ -33,12 +31,13 @@ import (
 	"sigrun/internal/telemetry/stats"
 )
 
-// Bus is the node's membership in the cluster.
+// Bus is the part of the cluster bus that transfers slot ownership at the end of a migration.
 type Bus interface {
-	// Reserve prepares Claim, which takes as long as Reserving says.
+	// Reserve announces the config epoch for a later Claim. The reservation is complete once Reserving returns false.
 	Reserve(source string, slots *hashslot.SlotSet)
 	Reserving(slots *hashslot.SlotSet) bool
-	// Claim takes slots over, and Grant offers them. Both save that and call SetView before they return.
+	// Claim takes ownership of slots, and Grant offers them to target. Both save nodes.conf and call SetView before
+	// they return.
 	Claim(w *exec.World, slots *hashslot.SlotSet)
 	Grant(w *exec.World, target string, slots *hashslot.SlotSet)
 	// EndMigration undoes Reserve or Grant, unless the slots were claimed.
@@ -65,7 +64,7 @@ type Options struct {
 	Dialer      peer.Dialer // connects to the target of a migration
 }
 
-// Service is the slots of one server.
+// Service manages routing, slot migrations and the cleanup of lost slots for one server.
 type Service struct {
 	Options
 	Router *route.Router
@@ -74,19 +73,20 @@ type Service struct {
 	view    *topology.View
 	stepper migration.Stepper
 	sweeper Sweeper
-	loaded  atomic.Pointer[[]rdb.SlotImport] // of a new data set, until the next step
+	// loaded holds the unfinished imports of a newly loaded data set, until the next step picks them up.
+	loaded atomic.Pointer[[]rdb.SlotImport]
 
-	imported, exported atomic.Int64 // bytes
+	imported, exported atomic.Int64 // bytes received and sent by migrations
 
-	ctx     context.Context // ends with Close
+	ctx     context.Context // cancelled by Close
 	cancel  context.CancelFunc
 	running sync.WaitGroup
-	wakeup  peer.Signal // for run
+	wakeup  peer.Signal // wakes the run goroutine
 
-	dirtyKeys int64 // at the last Info; all worker locks guard it
+	dirtyKeys int64 // keys in lost slots as of the last Info; guarded by all worker locks
 }
 
-// New returns the slots of a server that serves no clients yet. Its keyspace is slotted.
+// New returns the Service for a server that accepts no clients yet. The keyspace must be organized by hash slot.
 func New(o Options) *Service {
 	s := &Service{
 		Options: o,
@@ -102,7 +102,7 @@ func New(o Options) *Service {
 	return s
 }
 
-// Attach starts the service. It precedes the first SetView.
+// Attach starts the service. Call it before the first SetView.
 func (s *Service) Attach(bus Bus) {
 	s.bus = bus
 	s.stepper.Machine = migration.Machine{Logf: s.Logf, Reachable: bus.Reachable, Reserving: bus.Reserving}
@@ -134,8 +134,8 @@ func (s *Service) SetView(w *exec.World, v *topology.View) {
 	})
 }
 
-// abandoned returns the slots that clients could read here, and that another shard of the cluster may write from now
-// on. Deleting their keys is not enough, because clients also cache and watch absent keys.
+// abandoned returns the slots that clients could read here, and that another shard may write from now on. Deleting
+// their keys would not invalidate enough, because clients also cache and WATCH keys that do not exist.
 func abandoned(before, now *topology.View) *hashslot.SlotSet {
 	slots := readable(before).Without(readable(now))
 	for slot := range now.Migrating {
@@ -155,8 +155,8 @@ func readable(v *topology.View) *hashslot.SlotSet {
 	return &slots
 }
 
-// Configure follows a change of the settings, which an idle service would not notice. The caller has locked all
-// partitions.
+// Configure wakes the service after a change of settings, which it would not notice while idle. The caller has stopped
+// the world.
 func (s *Service) Configure() {
 	if s.view != nil {
 		s.wakeup.Raise()
@@ -171,22 +171,22 @@ func (s *Service) CountKeys(w *exec.World, slot int) int64 {
 	return 0
 }
 
-// Uncounted reports whether the keys of a slot are as good as deleted. The caller holds a worker lock.
+// Uncounted reports whether the keys of a slot are scheduled for deletion. The caller holds a worker lock.
 func (s *Service) Uncounted(slot int) bool { return s.stepper.Dirty.Condemned(slot) }
 
-// Info is what INFO shows.
+// Info holds the slot migration statistics for the INFO command.
 type Info struct {
-	DirtyKeys                  int64 // in slots that this node has lost
-	Imported, Exported         int64 // bytes
+	DirtyKeys                  int64 // keys left in slots that this node has lost
+	Imported, Exported         int64 // bytes received and sent by migrations
 	ImportMemory, ExportMemory int64 // bytes that the connections hold
 
 	HandingOver  bool          // writers wait because an export is about to end
-	HandoverLeft time.Duration // until the last of those exports times out
+	HandoverLeft time.Duration // time until the last export that pauses writes times out
 	Unsettled    bool          // writers wait until most primaries have confirmed who owns a slot
 }
 
-// Info returns the present figures. They are zero if s is nil. The caller has an exec.Inspection, and w is its
-// World. If w is nil, DirtyKeys is stale.
+// Info returns the current statistics, or zeros if s is nil. The caller holds an exec.Inspection, and passes its World
+// as w. If w is nil, DirtyKeys is stale.
 func (s *Service) Info(w *exec.World) (i Info) {
 	if s == nil {
 		return i
@@ -213,18 +213,18 @@ func (s *Service) Info(w *exec.World) (i Info) {
 	return i
 }
 
-// ResetStats clears what CONFIG RESETSTAT clears.
+// ResetStats zeroes the byte counters, for CONFIG RESETSTAT.
 func (s *Service) ResetStats() {
 	s.imported.Store(0)
 	s.exported.Store(0)
 }
 
-// Moving is migration.Machine.Slots. The caller holds a worker lock.
+// Moving returns the slots of the unfinished migration jobs for which match is true. The caller holds a worker lock.
 func (s *Service) Moving(match func(*migration.Job) bool) *hashslot.SlotSet {
 	return s.stepper.Machine.Slots(match)
 }
 
-// CheckImport is migration.Machine.CheckImport. The caller holds a worker lock.
+// CheckImport returns why this node cannot import slots from the node source, or nil. The caller holds a worker lock.
 func (s *Service) CheckImport(source string, slots *hashslot.SlotSet) error {
 	return s.stepper.Machine.CheckImport(source, slots)
 }
@@ -234,13 +234,13 @@ func (s *Service) Jobs() ([]*migration.Job, time.Duration) {
 	return s.stepper.Machine.Jobs(), monotonic()
 }
 
-// BeforeFlush precedes FLUSHALL and FLUSHDB.
+// BeforeFlush is called before FLUSHALL and FLUSHDB. It fails all running migrations.
 func (s *Service) BeforeFlush(w *exec.World, _ *session.Session) error {
 	s.Step(w, func(m *migration.Machine) { m.Flushed(nil) })
 	return nil
 }
 
-// Step reports an event to the machine, and carries out all that follows from it.
+// Step calls event on the migration state machine, carries out the resulting actions, and updates routing.
 func (s *Service) Step(w *exec.World, event func(m *migration.Machine)) {
 	s.step(w, event)
 	s.wakeup.Raise()
@@ -256,14 +256,14 @@ func (s *Service) step(w *exec.World, event func(m *migration.Machine)) {
 	s.Router.Set(w, route.State{View: s.view, Exported: *r.Exported, Paused: *r.Paused})
 }
 
-// event is Step for a goroutine that holds no worker lock.
+// event stops the world and calls Step. The caller holds no worker lock.
 func (s *Service) event(event func(m *migration.Machine)) {
 	s.Background.StopTheWorld(func(w *exec.World) { s.Step(w, event) })
 }
 
 const tickPeriod = 100 * time.Millisecond
 
-// run ticks the machine and deletes dirty keys. It sleeps while there is nothing to do.
+// run ticks the migration state machine and deletes the keys of lost slots. It sleeps while there is nothing to do.
 func (s *Service) run() {
 	timer := clock.NewTimer(tickPeriod)
 	timer.Stop() // the first step wakes us
