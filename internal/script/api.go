@@ -21,11 +21,11 @@ type argBuffer struct {
 	argv [][]byte
 }
 
-// maxKept is how much of a buffer stays for the next call, in bytes.
+// maxKept is the capacity in bytes of the largest argument buffer that is reused for the next call.
 const maxKept = 1 << 16
 
-// fill takes the arguments over and reports whether all can be. Long ones count for the
-// script.
+// fill copies args into b, and reports whether they are all strings or numbers. If they exceed maxKept bytes in total,
+// they count toward the script's memory limit.
 func (b *argBuffer) fill(t *lua.Thread, args []lua.Value) bool {
 	total := 0
 	for _, v := range args {
@@ -34,7 +34,7 @@ func (b *argBuffer) fill(t *lua.Thread, args []lua.Value) bool {
 	if total > maxKept {
 		t.State.Alloc(total)
 	}
-	// If numbers make text grow, the earlier arguments stay where they are.
+	// Formatting a number may reallocate text. Earlier arguments stay valid, since they point into the old array.
 	text, argv := slices.Grow(b.text[:0], total), b.argv[:0]
 	for _, v := range args {
 		from := len(text)
@@ -56,7 +56,7 @@ func appendArg(dst []byte, n float64) []byte {
 	switch {
 	case n == math.Trunc(n) && math.Abs(n) <= 1<<62:
 		return num.AppendInt(dst, int64(n))
-	case n != n && math.Signbit(n): // as C prints the 0/0 of x86
+	case n != n && math.Signbit(n): // C prints 0/0 as "-nan" on x86
 		return append(dst, "-nan"...)
 	}
 	return num.AppendShortest(dst, n)
@@ -104,13 +104,13 @@ func protect(tb, meta *lua.Table) {
 	tb.SetReadonly(true)
 }
 
-// pcall is Lua's, but errors of commands come as texts.
+// pcall is like Lua's pcall, but turns an error table {err = message}, as raised by redis.call, into its message.
 func pcall(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) == 0 {
-		args = []lua.Value{lua.Bool(true)} // Valkey's puts its result below the arguments before it calls the lowest
+		args = []lua.Value{lua.Bool(true)} // without arguments, Valkey's pcall ends up calling its own result, true
 	}
 	ret, err := t.PCall(args[0], args[1:]...)
-	if err == nil && len(ret) == 1 { // the commonest, without garbage
+	if err == nil && len(ret) == 1 { // the most common case; avoid allocating
 		return append(t.Results(2)[:0], lua.Bool(true), ret[0])
 	}
 	if err == nil {
@@ -125,7 +125,7 @@ func pcall(t *lua.Thread, args []lua.Value) []lua.Value {
 	return []lua.Value{lua.Bool(false), v}
 }
 
-// api makes the table redis.
+// api builds the Lua table "redis". eval adds the entries that EVAL scripts have and functions lack.
 func (rn *runner) api(eval bool) *lua.Table {
 	tb := lua.NewTable(0, 32)
 	fns := map[string]lua.Native{
@@ -168,20 +168,21 @@ func setVersion(api *lua.Table, name, text string) {
 	api.SetString(name+"_NUM", lua.Number(float64(number)))
 }
 
-// arrayMarksSince is 8.4.0, the first version of Redis whose cjson knows marked arrays.
+// arrayMarksSince is 8.4.0, the first version of Redis whose cjson lets a table be marked as a JSON array.
 const arrayMarksSince = 0x08_04_00
 
-// setRedisVersion gives the scripts of a state the value of the setting redis-version, and the cjson of that version.
+// setRedisVersion sets redis.REDIS_VERSION in st to text, and makes cjson behave as in that version.
 func setRedisVersion(st *lua.State, text string) {
 	setVersion(st.Globals().GetString("redis").Table(), "REDIS_VERSION", text)
 	number, _ := version.Number(text)
 	stdlib.SetArrayMarks(st, number >= arrayMarksSince)
 }
 
-// raise is an error of the API: a table, as those of commands are.
+// raise raises the Lua error {err = text}, which has the same form as an error from a command.
 func raise(t *lua.Thread, text string) { fail(t, text, true) }
 
-// fail raises an error or returns it, as call and pcall do.
+// fail builds the error table {err = text}. It raises the table if raising is set, like redis.call, and otherwise
+// returns it, like redis.pcall.
 func fail(t *lua.Thread, text string, raising bool) []lua.Value {
 	tb := t.NewTable(0, 1)
 	tb.SetString("err", t.NewString(text))
@@ -195,18 +196,18 @@ func pass(t *lua.Thread, tb *lua.Table, raising bool) []lua.Value {
 	return t.Return1(tb.Value())
 }
 
-// caller makes redis.call, which raises errors, or redis.pcall.
+// caller returns the Lua function redis.call if raising is set, and otherwise redis.pcall.
 func (rn *runner) caller(raising bool) lua.Value {
 	return lua.NewNativePair(
 		func(t *lua.Thread, args []lua.Value) []lua.Value { return rn.call(t, args, raising, true) },
 		func(t *lua.Thread, args []lua.Value) []lua.Value { return rn.call(t, args, raising, false) })
 }
 
-// maxSkipped is the longest reply that is not converted if the script drops it, in bytes. A longer one may
-// still take the script to its memory limit.
+// maxSkipped is the size in bytes up to which a reply that the script ignores is not converted to Lua. Longer replies
+// are always converted, because they may push the script over its memory limit.
 const maxSkipped = 256
 
-// call runs a command. wanted says whether the script looks at the result.
+// call implements redis.call (if raising is set) and redis.pcall. wanted says whether the script uses the result.
 func (rn *runner) call(t *lua.Thread, args []lua.Value, raising, wanted bool) []lua.Value {
 	switch {
 	case rn.run.script == nil:
@@ -239,7 +240,7 @@ func (rn *runner) call(t *lua.Thread, args []lua.Value, raising, wanted bool) []
 	return t.Return1(v)
 }
 
-// singleField makes the table of a status or error.
+// singleField implements redis.status_reply and redis.error_reply, which return the table {[field] = args[0]}.
 func singleField(t *lua.Thread, args []lua.Value, field string) []lua.Value {
 	if len(args) != 1 || !args[0].IsString() {
 		return fail(t, "ERR wrong number or type of arguments", false)
@@ -249,11 +250,11 @@ func singleField(t *lua.Thread, args []lua.Value, field string) []lua.Value {
 		text = withCode(lua.CString(text))
 	}
 	tb := t.NewTable(0, 1)
-	tb.SetString(field, t.NewString(strings.Clone(text))) // it may be a part of a long one
+	tb.SetString(field, t.NewString(strings.Clone(text))) // text may be a slice of a much longer string
 	return t.Return1(tb.Value())
 }
 
-// withCode puts ERR before a text of which the first word can be no code.
+// withCode strips a leading "-" from an error message, and prepends the code ERR if the message is a single word.
 func withCode(s string) string {
 	if len(s) > 0 && s[0] == '-' {
 		s = s[1:]

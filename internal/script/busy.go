@@ -23,10 +23,10 @@ const (
 
 // busyScript is a script that has run for longer than busy-reply-threshold.
 type busyScript struct {
-	function string // or "" for EVAL
+	function string // function name, or "" for EVAL
 	argv     [][]byte
 	began    clock.Mono
-	script   *exec.Script // valid while it is in the busyList
+	script   *exec.Script // valid only while this entry is in the busyList
 }
 
 func (b *busyScript) refusal() command.ReplyError {
@@ -36,8 +36,8 @@ func (b *busyScript) refusal() command.ReplyError {
 	return errBusyScript
 }
 
-// busyList keeps the server's state Busy while it has any script. Clients expect only one, so they deal with the
-// oldest. It is safe for concurrent use.
+// busyList holds the scripts that have exceeded busy-reply-threshold, and keeps state.Busy set while there are any.
+// Clients expect at most one busy script, so they are shown the oldest. It is safe for concurrent use.
 type busyList struct {
 	mu  sync.Mutex
 	all []*busyScript // the oldest first
@@ -62,7 +62,7 @@ func (l *busyList) remove(s *state.State, b *busyScript) {
 	}
 }
 
-// oldest returns nil if no script is busy.
+// oldest returns the busy script that has run longest, or nil.
 func (l *busyList) oldest() *busyScript {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -72,8 +72,8 @@ func (l *busyList) oldest() *busyScript {
 	return l.all[0]
 }
 
-// kill stops the oldest script of the given kind that it can, or returns the error for the client. It passes over those
-// that have written or were killed before.
+// kill stops the oldest busy function (if function is set) or EVAL script, or returns the error for the client. It
+// skips scripts that have written or were already killed.
 func (l *busyList) kill(function bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,7 +88,7 @@ func (l *busyList) kill(function bool) error {
 	case len(l.all) == 0:
 		return errNotBusy
 	case i < 0:
-		return nil // all are about to end
+		return nil // every script has already been killed
 	case l.all[i].script.Wrote():
 		return errUnkillable
 	default:

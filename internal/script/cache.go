@@ -20,13 +20,13 @@ import (
 type cache struct {
 	bySHA  sync.Map     // from digest to *script
 	byBody sync.Map     // from bodyHash to *script; it only spares EVAL the SHA1, and may lack a script
-	clock  atomic.Int64 // advances with each new script of EVAL
+	clock  atomic.Int64 // logical LRU clock; advances with each new script
 
-	mu       sync.Mutex // for changes
-	recent   []*script  // those that only EVAL brought
+	mu       sync.Mutex // held while changing the cache
+	recent   []*script  // evictable scripts: sent by EVAL, never by SCRIPT LOAD
 	count    int64
-	bytes    int64 // that they take, about, without their compiled code
-	compiled int64 // bytes of that code
+	bytes    int64 // approximate size of all scripts, without compiled code
+	compiled int64 // bytes of compiled code
 }
 
 type digest = [sha1.Size]byte
@@ -38,15 +38,15 @@ type script struct {
 	sha    digest
 	body   string
 	flags  flags
-	closed bool // it provably touches only its KEYS
+	closed bool // the script provably touches only its KEYS
 	chunk  *lua.Chunk
-	fns    []lua.Value // by interpreter, which makes its own when it first runs the script
+	fns    []lua.Value // closures by interpreter.index, created on first use
 
-	loaded  atomic.Bool  // SCRIPT LOAD has brought it, so it stays
-	lastUse atomic.Int64 // by cache.clock
+	loaded  atomic.Bool  // sent by SCRIPT LOAD, and so never evicted
+	lastUse atomic.Int64 // value of cache.clock at the last use
 }
 
-// size is about how many bytes s takes, without what it was compiled to.
+// size returns the approximate size of s in bytes, without its compiled code.
 func (s *script) size() int64 { return int64(len(s.body)) + 200 }
 
 func (s *script) bodyHash() uint64 { return maphash.String(bodySeed, s.body) }
@@ -54,7 +54,7 @@ func (s *script) bodyHash() uint64 { return maphash.String(bodySeed, s.body) }
 // maxRecent is how many scripts that came with EVAL stay compiled.
 const maxRecent = 500
 
-// maxRecentBytes bounds their code, however much memory one script may take.
+// maxRecentBytes caps the compiled code cached for EVAL scripts, however high lua-memory-limit is.
 const maxRecentBytes = 256 << 20
 
 func sha1Hex(b []byte) string {
@@ -62,7 +62,7 @@ func sha1Hex(b []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// lookup finds a script by its hexadecimal SHA1, in any case.
+// lookup finds a script by its hexadecimal SHA1, ignoring case.
 func (ca *cache) lookup(text []byte) *script {
 	var sha digest
 	if len(text) != hex.EncodedLen(len(sha)) {
@@ -85,15 +85,15 @@ func (ca *cache) lookupBody(body []byte) *script {
 	return nil
 }
 
-// touch notes a use of s. All uses between two new scripts count as simultaneous.
+// touch records a use of s for LRU eviction. All uses between two insertions into the cache count as simultaneous.
 func (ca *cache) touch(s *script) {
 	if now := ca.clock.Load(); s.lastUse.Load() != now {
 		s.lastUse.Store(now)
 	}
 }
 
-// add caches s, unless its text is there already, and returns the cached script. eval says that it may be dropped
-// again.
+// add caches s unless the same text is already cached, and returns the cached script. If eval is false, the script is
+// never evicted.
 func (ca *cache) add(s *script, eval bool) *script {
 	ca.mu.Lock()
 	defer ca.mu.Unlock()
@@ -112,15 +112,15 @@ func (ca *cache) add(s *script, eval bool) *script {
 	return s
 }
 
-// account counts s in, or with the sign -1 out. REQUIRES: ca.mu.
+// account adds s to the cache's totals if sign is 1, and subtracts it if sign is -1. REQUIRES: ca.mu.
 func (ca *cache) account(s *script, sign int64) {
 	ca.count += sign
 	ca.bytes += sign * s.size()
 	ca.compiled += sign * int64(s.chunk.Bytes())
 }
 
-// trim drops scripts that came with EVAL, the least recently used first, while there are too many or the others take
-// more than maxBytes. The newest stays.
+// trim evicts the least recently used EVAL script for as long as there are more than maxRecent, or the code of the
+// remaining EVAL scripts exceeds maxBytes. It never evicts the newest script.
 func (ca *cache) trim(maxBytes int) (dropped int64) {
 	ca.mu.Lock()
 	defer ca.mu.Unlock()
@@ -143,7 +143,8 @@ func (ca *cache) trim(maxBytes int) (dropped int64) {
 	return dropped
 }
 
-// find returns the compiled script of a text, and caches it if need be. eval says that it may be dropped again.
+// find returns the script for body, compiling and caching it if necessary. If eval is false, the script is never
+// evicted.
 func (e *Engine) find(c *command.Ctx, body []byte, eval bool) (s *script, err error) {
 	s = e.cache.lookupBody(body)
 	if s != nil && (eval || s.loaded.Load()) {

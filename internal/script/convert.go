@@ -13,34 +13,37 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// maxReplySlots is how many slots of C's stack the tables may take that a value of a reply is nested in: an array takes
-// 1, the value of a map 3, its key 4, and what is in a set 3. It is what limits how deep value calls itself.
+// maxReplySlots limits the nesting of a script's reply, and thus the recursion of replier.value. It is measured in
+// stack slots of C Lua. Each level costs 1 for an array element, 3 for a map value or set member, and 4 for a map key.
 const maxReplySlots = 7994
 
-// replier writes what a script returned.
+// replier converts a script's return value into a RESP reply.
 type replier struct {
-	w      *resp.Writer
-	bools  bool // the script chose version 3: else true is 1 and false is nil, for every client
+	w *resp.Writer
+	// bools is set if the script called redis.setresp(3). Otherwise true becomes 1 and false becomes null, whatever the
+	// client's protocol.
+	bools  bool
 	errors *stats.Errors
-	failed bool // an error was among it
-	start  int  // of the reply in w
-	limit  int  // bytes that it may have, 0 for any number
+	failed bool // the reply contains an error
+	start  int  // offset of the reply in w.Buf
+	limit  int  // maximum reply size in bytes; 0 for no limit
 }
 
-// counted is the field of an error's table which tells that it is in the statistics.
+// counted names the field that marks a Lua error table as already counted in the error statistics.
 const counted = "ignore_error_stats_update"
 
-// error writes the error of tb, or of a script that ended with tb.
+// error writes text as an error reply. It counts the error in the statistics, unless the Lua error table tb, which may
+// be nil, is marked as already counted.
 func (r *replier) error(tb *lua.Table, text string) {
 	r.w.Error(text)
 	r.failed = true
 	if tb == nil || !tb.GetString(counted).Truth() {
-		r.errors.CountCustom(strings.Clone(text)) // it keeps the code
+		r.errors.CountCustom(strings.Clone(text)) // clone, because CountCustom retains the error code
 	}
 }
 
-// full reports whether the reply has become too long: then it is dropped, and need not be
-// whole. Tables that hold others many times make one without end.
+// full reports whether the reply has exceeded its size limit. It will then be discarded, so writing can stop early.
+// Tables that refer to other tables many times could otherwise produce a practically endless reply.
 func (r *replier) full() bool { return r.limit > 0 && len(r.w.Buf)-r.start > r.limit }
 
 func (r *replier) value(v lua.Value, slots int) {
@@ -140,7 +143,7 @@ func (d *decoder) line() []byte {
 	return l
 }
 
-// integer reads the rest of a line that holds one.
+// integer reads a decimal integer and the CRLF after it.
 func (d *decoder) integer() (n int64) {
 	digits, sign := d.b, int64(1)
 	if digits[0] == '-' {
@@ -162,7 +165,7 @@ func (d *decoder) bulk(n int) []byte {
 	return b
 }
 
-// The fields of the tables that stand for replies.
+// Field names of the Lua tables that represent RESP types, as in {ok = "OK"}.
 var (
 	okField, errField     = lua.Constant("ok"), lua.Constant("err")
 	mapField, setField    = lua.Constant("map"), lua.Constant("set")
@@ -222,7 +225,7 @@ func (d *decoder) value() lua.Value {
 		}
 		d.t.Drop(at)
 		return d.record(setField, tb.Value())
-	case '|': // an attribute, of which scripts don't hear
+	case '|': // a RESP3 attribute, which scripts do not see
 		for range 2 * d.size() {
 			d.value()
 		}
@@ -249,5 +252,5 @@ func (d *decoder) value() lua.Value {
 
 var lineEnds = strings.NewReplacer("\r", " ", "\n", " ")
 
-// oneLine makes a text fit for a line of the protocol.
+// oneLine truncates s at its first NUL byte and replaces CR and LF with spaces, so that it is valid in a RESP line.
 func oneLine(s string) string { return lineEnds.Replace(lua.CString(s)) }

@@ -34,7 +34,7 @@ func TestLibraryKeepsCoroutine(t *testing.T) {
 	for i := range int64(40) {
 		c := clients[i%3]
 		if got := c.MustDo("FCALL", "count", "1", "k").Int(); got != i+1 {
-			t.Fatalf("call %d counts %d", i+1, got)
+			t.Fatalf("FCALL count = %d, want %d", got, i+1)
 		}
 		c.MustDo("FCALL", "litter", "0")
 		c.MustDo("FCALL", "other", "0")
@@ -45,7 +45,7 @@ func TestLibraryKeepsCoroutine(t *testing.T) {
 		clients[1].MustDo(drop...)
 		clients[1].MustDo("FUNCTION", "LOAD", "REPLACE", counterLibrary)
 		if got := clients[2].MustDo("FCALL", "count", "1", "k").Int(); got != 1 {
-			t.Errorf("after %s it counts %d", drop, got)
+			t.Errorf("FCALL count after %s = %d, want 1", drop, got)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func scriptDebug(c *command.Ctx) error {
 	return nil
 }
 
-// debuggable runs a script in the debugger instead of h, if the client has asked for that.
+// debuggable wraps h so that the script runs in the debugger instead if the client has enabled SCRIPT DEBUG.
 func (e *Engine) debuggable(h command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
 		s := exec.SessionOf(c)

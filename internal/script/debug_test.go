@@ -72,7 +72,8 @@ func randomScript(r *rng.Source, list string) string {
 	return script + "}"
 }
 
-// compareWithRealRuns expects the same replies in a sandbox, and no trace in the data.
+// compareWithRealRuns checks that random scripts reply the same in a debugging sandbox as in a normal run, and that the
+// sandboxed run leaves the data unchanged.
 func compareWithRealRuns(t *testing.T, s *testkit.Server, commands string, scripts int) {
 	c, r := s.Dial(t), rng.New(1)
 	c.MustDo("FLUSHALL")
@@ -126,11 +127,11 @@ func TestSandboxLeavesSearchAlone(t *testing.T) {
 	}
 	finish(t, c)
 	if got := s.Do("FT.SEARCH", "i", "word"); string(got.Raw) != "*1\r\n:0\r\n" {
-		t.Errorf("the index has %s", got)
+		t.Errorf("FT.SEARCH after a sandboxed script = %s, want no results", got)
 	}
 }
 
-// TestSandbox also expects no trace in the AOF or in events.
+// TestSandbox checks that a sandboxed script leaves no trace in the data, the AOF or keyspace notifications.
 func TestSandbox(t *testing.T) {
 	s := startForDebugging(t, "--appendonly", "yes", "--appendfsync", "no", "--notify-keyspace-events", "EA")
 	for _, commands := range []string{seriesCommands, moduleCommands, coreCommands} {
@@ -164,12 +165,12 @@ func TestSandboxLimits(t *testing.T) {
 		return strings.Contains(extra.Do("EVAL", "return 1", "0").String(), "Stopped")
 	}
 	if starts() {
-		t.Error("a ninth session has started")
+		t.Error("a ninth debugging session started, want at most 8")
 	}
 	c.Close()
 	testkit.Eventually(t, "a closed session makes room", starts)
 	if status := s.Stop(); status != 0 {
-		t.Errorf("with open sessions, the server exits with status %d", status)
+		t.Errorf("exit status with open debugging sessions = %d, want 0", status)
 	}
 }
 

@@ -30,7 +30,7 @@ func TestReplyDepthIsLimited(t *testing.T) {
 			r := replier{w: new(resp.Writer), errors: new(stats.Errors)}
 			r.value(v, maxReplySlots-10)
 			if refused := bytes.Contains(r.w.Buf, []byte("-ERR reached lua stack limit")); refused != want {
-				t.Errorf("%s, %d deep with 10 slots left: %q", name, depth, r.w.Buf)
+				t.Errorf("%s, %d deep with 10 slots left: got %q, want refused = %t", name, depth, r.w.Buf, want)
 			}
 		}
 	}

@@ -26,7 +26,7 @@ func (e *Engine) runEval(c *command.Ctx) error {
 
 func (e *Engine) runEvalSHA(c *command.Ctx) error {
 	if len(c.Arg(1)) != 2*sha1.Size {
-		return errNoScript // whatever else is wrong
+		return errNoScript // takes precedence over errors in other arguments
 	}
 	n, err := parseKeys(c, command.ErrNotInteger)
 	if err != nil {
@@ -52,11 +52,11 @@ func (e *Engine) runScript(c *command.Ctx, s *script, keys int) error {
 	}
 	fn := s.fns[in.index]
 	if in.eval.immutable {
-		st.BeginRecycling() // fn has no upvalues
+		st.BeginRecycling() // safe, because fn has no upvalues that could retain a value
 	}
 	setArguments(st, c, keys)
 	err := in.execute(c, st, entryPoint{flags: s.flags, fn: fn})
-	// Nothing that the script has made outlives it.
+	// Drop all references to the values of this run before their memory is reused.
 	st.Globals().Set(keysName, lua.Nil)
 	st.Globals().Set(argvName, lua.Nil)
 	fn.SetEnv(nil)

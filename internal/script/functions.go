@@ -12,7 +12,8 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// inSync reports whether the registry has the present libraries. Loading a file changes them behind the engine's back.
+// inSync reports whether the registry matches the stored library sources. Loading a data file changes the sources
+// without notifying the Engine.
 func (e *Engine) inSync() bool { return e.libraries().Version() == e.registry.version }
 
 // sync compiles the libraries anew unless the registry is inSync. The command has locked all partitions.
@@ -98,7 +99,8 @@ func (e *Engine) functionLoad(c *command.Ctx) error {
 	return nil
 }
 
-// changed notes that the libraries are as the registry has them.
+// changed is called after a command has changed both the registry and the stored libraries. It marks the two as in
+// sync, counts the write, and updates the memory statistics.
 func (e *Engine) changed(c *command.Ctx) {
 	e.registry.version = e.libraries().Version()
 	c.Tx.AddChanges(1)
@@ -305,7 +307,7 @@ func (e *Engine) functionRestore(c *command.Ctx) error {
 	return nil
 }
 
-// restored compiles the libraries of a payload, which must get along with each other.
+// restored loads the libraries of a FUNCTION RESTORE payload. It fails if they repeat a library or function name.
 func (e *Engine) restored(c *command.Ctx, codes [][]byte) (list []*library, err error) {
 	among := newRegistry(0)
 	for _, code := range codes {
@@ -322,7 +324,7 @@ func (e *Engine) restored(c *command.Ctx, codes [][]byte) (list []*library, err 
 	return list, nil
 }
 
-// parseDump takes the sources out of what FUNCTION DUMP gave.
+// parseDump extracts the library sources from a FUNCTION DUMP payload.
 func parseDump(c *command.Ctx, p []byte) (codes [][]byte, err error) {
 	body, err := rdb.ParseDumpFooter(p, c.Settings.Dump.DumpOptions)
 	if err != nil {
@@ -338,7 +340,7 @@ func parseDump(c *command.Ctx, p []byte) (codes [][]byte, err error) {
 		if err != nil {
 			return nil, command.ReplyError("ERR Failed loading library data")
 		}
-		codes = append(codes, bytes.Clone(code)) // the next one may take its place
+		codes = append(codes, bytes.Clone(code)) // the next read may overwrite code
 	}
 	return codes, nil
 }

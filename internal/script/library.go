@@ -16,14 +16,14 @@ import (
 // library is a source and the functions that it registered.
 type library struct {
 	name       string
-	code       []byte // shared with Libraries once it is kept there
+	code       []byte // source text; shared with Libraries after KeepLibrary
 	chunk      *lua.Chunk
 	functions  []*function
-	immutable  bool // its functions cannot keep a value from one call to the next
-	coroutines bool // its source names the library coroutine
+	immutable  bool // no function can keep a value from one call to the next
+	coroutines bool // the source contains the word "coroutine"
 }
 
-// entryBytes is about what the registry takes for a library or a function.
+// entryBytes is the approximate overhead of a library or function in the registry.
 const entryBytes = 160
 
 // size is about how many bytes l takes, without the values that its functions hold.
@@ -37,9 +37,9 @@ type function struct {
 	described   bool
 	flags       flags
 	flagNames   []string
-	closed      bool        // it provably touches only its keys, and its library is immutable
-	fn          lua.Value   // as it was registered
-	fns         []lua.Value // by interpreter; nil until that one has run the library's code
+	closed      bool        // the function provably touches only its keys, and its library is immutable
+	fn          lua.Value   // the callback passed to register_function
+	fns         []lua.Value // closures by interpreter.index; nil until the interpreter has run the library's code
 	library     *library
 }
 
@@ -54,7 +54,7 @@ func validName(s string) bool {
 
 const badName = " names can only contain letters, numbers, or underscores(_) and must be at least one character long"
 
-// parseLibrary reads "#!lua name=x". The source begins with the end of that line, so that lines keep their numbers.
+// parseLibrary parses the header line "#!lua name=x". source starts at that line's newline, to preserve line numbers.
 func parseLibrary(code string) (name, source string, err error) {
 	if !strings.HasPrefix(code, "#!") {
 		return "", "", command.ReplyError("ERR Missing library metadata")
@@ -89,7 +89,7 @@ func parseLibrary(code string) (name, source string, err error) {
 // load runs a library's code, in which it registers its functions. That may take up to timeout. It refuses a
 // library whose name is among taken.
 func (e *Engine) load(c *command.Ctx, code []byte, taken map[string]*library, timeout time.Duration) (*library, error) {
-	text, _, _ := strings.Cut(string(code), "\x00") // Valkey reads no further, but keeps it all
+	text, _, _ := strings.Cut(string(code), "\x00") // Valkey compiles up to the first NUL, but stores all the code
 	name, source, err := parseLibrary(text)
 	if err != nil {
 		return nil, err
@@ -116,8 +116,8 @@ func (e *Engine) load(c *command.Ctx, code []byte, taken map[string]*library, ti
 	return l, l.check()
 }
 
-// instantiate gives the functions of l closures for this interpreter, by running the library's code once more. One of
-// them is closed, so that code sees no setting that could have changed.
+// instantiate creates this interpreter's closures for the functions of l, by running the library's code again. That is
+// safe because l has a closed function (see package closed), so its code reads no setting that could have changed.
 func (in *interpreter) instantiate(c *command.Ctx, st *lua.State, l *library) error {
 	again := &library{chunk: l.chunk}
 	if err := in.runLibrary(run{c: c, loading: again, silent: true}, st, noTimeout); err != nil {
@@ -180,8 +180,8 @@ func (l *library) check() error {
 	return nil
 }
 
-// narrow leaves a library that is being loaded nothing but the API, as Valkey does: one that needed more could not be
-// loaded there, and neither could the file that it is in. The result gives everything back.
+// narrow hides all globals in g except the API for loading a library, and returns a function that restores them. Valkey
+// does the same, so it could not load a library that needed more, nor a data file that contained one.
 func (rn *runner) narrow(g *lua.Table) (widen func()) {
 	all := map[string]lua.Value{}
 	for k, v, _ := g.Next(lua.Nil); !k.IsNil(); k, v, _ = g.Next(k) {
@@ -200,15 +200,14 @@ func (rn *runner) narrow(g *lua.Table) (widen func()) {
 	}
 }
 
-// How long a library's code may take: when a client sends it, and when
-// it comes with the data. Then it was accepted before, and must not be lost because the
-// machine is slower today.
+// Time limits for running a library's top-level code. loadTimeout applies when a client sends the library. A library
+// loaded with the data has no limit: it was accepted before, and must not be lost because the machine is slower today.
 const (
 	loadTimeout = 500 * time.Millisecond
 	noTimeout   = math.MaxInt64
 )
 
-// loadingAPI is what libraries may call while they are loaded.
+// loadingAPI returns the reduced "redis" table that a library sees while it is being loaded.
 func (rn *runner) loadingAPI(g *lua.Table) *lua.Table {
 	tb := lua.NewTable(0, 32)
 	api := g.GetString("redis").Table()
@@ -225,10 +224,10 @@ func (rn *runner) loadingAPI(g *lua.Table) *lua.Table {
 	return tb
 }
 
-// register is redis.register_function(name, callback), or the same with a table of names.
+// register implements redis.register_function, which takes either (name, callback) or a table of named arguments.
 func (rn *runner) register(t *lua.Thread, args []lua.Value) []lua.Value {
 	l := rn.run.loading
-	f := &function{library: l, flags: flags{known: true}} // it can say what it is, so what it doesn't say is meant
+	f := &function{library: l, flags: flags{known: true}} // unlike in EVAL, omitted flags count as declared off
 	switch {
 	case l == nil:
 		raise(t, "ERR server.register_function can only be called on FUNCTION LOAD command")

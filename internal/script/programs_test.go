@@ -10,10 +10,10 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// grammar has what each capital letter of a program may become, the shortest first. What it
-// makes is free of what C's Lua leaves open: the order of pairs, the length of tables with
-// holes, the sign of NaN, numbers that don't fit where an integer is wanted; and of the sign of
-// zero, which constants lose there if the function has another zero.
+// grammar maps each nonterminal, a capital letter, to its productions, shortest first. The programs avoid behavior that
+// C Lua leaves unspecified: the order of pairs, the length of tables with holes, the sign of NaN, and out-of-range
+// conversions to integers. They also avoid the sign of zero, which a constant loses in C Lua if its function has
+// another zero.
 var grammar = map[byte][]string{
 	// a statement
 	'C': {
@@ -39,7 +39,7 @@ var grammar = map[byte][]string{
 		"local c = coroutine.wrap(function(a) local b = coroutine.yield(a) C return b end) x = c(V) y = c(V)",
 		"u = setmetatable({}, {__index = function(_, k) return V end, __add = function(a, b) return V end, __call = function(self, a) return a end}) x = u[S] y = u + N x = u(V)",
 	},
-	// what may fail
+	// an expression that may raise an error
 	'F': {
 		"x.k", "(x).k", "(t.k) + V", "x()", "y[V]", "x + V", "x .. V", "x < V", "#x", "-x", "t.k.k", "t.k()", "t:k()",
 		"nope", "string.nope()", "string.rep()", "string.sub(V, V)", "tonumber(V, I)", "ipairs(x)",
@@ -75,7 +75,7 @@ var grammar = map[byte][]string{
 	'R': {"S", "'%1%0'", "'%%'", "{a = 'x', abc = 1}", "string.upper", "function(a) return V end"},
 }
 
-// frame declares what programs use, and shows what became of it.
+// frame is the Lua code around each generated program. It declares the variables, and reports their final values.
 const frame = `local x, y, n, t, u = 1, 'b', 0, {}, {}
 local function show(v, depth)
   if v ~= v then return 'nan' end
@@ -88,7 +88,7 @@ end
 PROGRAM
 return {show(x, 0), show(y, 0), n, show(t, 0), show(u, 0)}`
 
-// expand appends text, with something drawn for each of its capital letters that stands alone.
+// expand appends text to b, replacing each standalone capital letter with a random production from grammar.
 func expand(t *rapid.T, b *strings.Builder, text string, depth int) {
 	quoted := false
 	for i := range len(text) {
@@ -108,15 +108,15 @@ func expand(t *rapid.T, b *strings.Builder, text string, depth int) {
 	}
 }
 
-// named is an operand that an error names. Which operands have names depends on how C's Lua
-// uses its registers.
+// named matches the name of an operand in a Lua error message. Which operands have names depends on how C Lua uses its
+// registers.
 var named = regexp.MustCompile(`(?:local|global|field|upvalue|method) '\w+' \((a \w+ value)\)`)
 
 func unnamed(r testkit.Reply) string { return named.ReplaceAllString(r.String(), "$1") }
 
 func isWord(c byte) bool { return c|32 >= 'a' && c|32 <= 'z' || c == '_' }
 
-// TestPrograms has a real server and ours run programs that nobody has thought of.
+// TestPrograms runs randomly generated Lua programs on a reference server and on Sigrun, and compares the results.
 func TestPrograms(t *testing.T) {
 	peer, ours := testkit.StartPeer(t).Dial(t), testkit.StartSigrun(t).Dial(t)
 	rapid.Check(t, func(t *rapid.T) {

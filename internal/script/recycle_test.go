@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestFunctionsKeepTheirValues has a function store an argument in each place that outlives a call. In between,
-// another library's function uses all that may be used again.
+// TestFunctionsKeepTheirValues has a function store an argument in each place that outlives a call. Between calls,
+// another library's function overwrites all memory that is recycled.
 func TestFunctionsKeepTheirValues(t *testing.T) {
 	c := testkit.StartSigrun(t, "--enable-protected-configs", "yes").Dial(t)
 	c.MustDo("FUNCTION", "LOAD", "#!lua name=other\nredis.register_function('other', function(keys, args) "+
@@ -30,18 +30,19 @@ func TestFunctionsKeepTheirValues(t *testing.T) {
 	check("local function get() return v end", "setfenv(get, {v = args[1]})", "get()")
 }
 
-// TestKeptTextsAreCloned covers all that keeps a script's string after its run. The next run overwrites the bytes.
+// TestKeptTextsAreCloned checks that code which retains a script's string copies it, since the next run overwrites the
+// bytes.
 func TestKeptTextsAreCloned(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	c.Do("EVAL", "collectgarbage(ARGV[1], 150) return {err = ARGV[2]}", "0", "setpause", "MINE went wrong")
 	pause := c.MustDo("EVAL", "return collectgarbage('setpause', 200)", "0", strings.Repeat("x", 100)).Int()
 	if pause != 150 {
-		t.Errorf("the pause was %d", pause)
+		t.Errorf("collectgarbage('setpause') = %d, want the previous value 150", pause)
 	}
 	wantReply(t, c.Do("INFO", "errorstats"), "errorstat_MINE:count=1")
 }
 
-// TestDroppedReplies: a call that is a statement skips the conversion of its reply, and nothing else.
+// TestDroppedReplies checks that a redis.call whose result is unused skips only the conversion of its reply.
 func TestDroppedReplies(t *testing.T) {
 	c := testkit.StartSigrun(t, "--lua-memory-limit", "1mb").Dial(t)
 	c.MustDo(append([]string{"RPUSH", "list"}, strings.Split(strings.Repeat("x", 20_000), "")...)...)

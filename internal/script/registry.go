@@ -7,19 +7,19 @@ import (
 	"sigrun/internal/command"
 )
 
-// registry is the functions that can be called, as of a version of the libraries.
+// registry indexes the loaded libraries and their functions. It reflects one Libraries.Version of the sources.
 type registry struct {
 	version   uint64
 	libraries map[string]*library
-	functions map[string]*function // by name, in lower case
-	bytes     int64                // of all libraries
+	functions map[string]*function // keyed by lower-case function name
+	bytes     int64                // approximate total size of the libraries
 }
 
 func newRegistry(version uint64) registry {
 	return registry{version: version, libraries: map[string]*library{}, functions: map[string]*function{}}
 }
 
-// fits reports which function of l another library has already.
+// fits returns an error if a function of l has the same name as a function of another library.
 func (r *registry) fits(l *library) error {
 	for _, f := range l.functions {
 		if o := r.functions[strings.ToLower(f.name)]; o != nil && o.library.name != l.name {
@@ -29,7 +29,7 @@ func (r *registry) fits(l *library) error {
 	return nil
 }
 
-// find finds a function by its name, in any case; to Valkey a zero byte ends the name.
+// find returns the function with the given name, ignoring case, or nil. As in Valkey, a NUL byte ends the name.
 func (r *registry) find(name []byte) *function {
 	if f := r.functions[string(name)]; f != nil {
 		return f
@@ -62,8 +62,8 @@ func (r *registry) clone() registry {
 	return registry{r.version, maps.Clone(r.libraries), maps.Clone(r.functions), r.bytes}
 }
 
-// join adds libraries, in place of those of the same names if replace is set. r is of no use
-// after an error.
+// join adds the libraries in list. If replace is set, they may replace libraries with the same names. After an error, r
+// is partly changed and must be discarded.
 func (r *registry) join(list []*library, replace bool) error {
 	for _, l := range list {
 		if r.libraries[l.name] != nil && !replace {

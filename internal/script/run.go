@@ -19,41 +19,41 @@ import (
 
 const errLongReply = command.ReplyError("ERR The reply of the script is longer than lua-memory-limit")
 
-// runner runs one script, function or library at a time, and is the server as they see it.
+// runner runs one script, function or library at a time, and implements the redis.* API that they call.
 type runner struct {
 	run         run
 	args        argBuffer
-	random      *num.Random  // of both states, and of those that come after a flush
-	interrupter func() error // rn.interrupt, which would be allocated for each run
+	random      *num.Random  // state of math.random; shared by EVAL and functions, and survives flushes
+	interrupter func() error // the method value rn.interrupt, cached to save an allocation per run
 	busy        *busyList
 
-	debugger *ldb.Debugger // nil, except in a stepper
+	debugger *ldb.Debugger // nil except under SCRIPT DEBUG
 }
 
 // run is the script that is running.
 type run struct {
 	c       *command.Ctx
 	script  *exec.Script
-	loading *library // nil unless one is
-	name    string   // of the function, "" for EVAL
+	loading *library // the library being loaded, or nil
+	name    string   // function name, or "" for EVAL
 	began   clock.Mono
-	yielded clock.Mono  // the same, when it let others be served; 0 if it never did
-	calls   int         // of commands
-	busy    *busyScript // nil unless it is in the busyList
+	yielded clock.Mono  // when the busy script last let other clients be served; 0 if never
+	calls   int         // number of commands called so far
+	busy    *busyScript // the script's entry in the busyList, or nil
 
-	silent   bool // its lines are in the log already
-	inServer bool // a command runs, or other clients are served
+	silent   bool // suppress redis.log, because the library's code has run before
+	inServer bool // control is outside Lua, running a command or serving other clients
 }
 
 // callsPerLook is how many commands a script calls between two reads of the clock. Commands may
 // take much longer than the script's own steps.
 const callsPerLook = 16
 
-// stepsPerCall has the same effect under the debugger, where only Lua's ticks look at the clock.
+// stepsPerCall is how many Lua steps each command is charged under the debugger. There the clock is checked only every
+// so many steps, and a command may take much longer than a step.
 const stepsPerCall = 64
 
-// yieldEvery is how long a script that takes long goes on before others
-// on its loop are served.
+// yieldEvery is how often a busy script pauses so that other clients of its event loop are served.
 const yieldEvery = time.Millisecond
 
 // Errors that end a script from outside.
@@ -63,7 +63,7 @@ var (
 	errServerEnds     = errors.New("Script stopped because the server is shutting down.")
 )
 
-// parseKeys checks the number of keys at argument 2.
+// parseKeys parses and validates numkeys, which is argument 2. It returns bad if numkeys is not an integer.
 func parseKeys(c *command.Ctx, bad error) (n int, err error) {
 	a := c.Args(2)
 	v := a.Int()
@@ -79,7 +79,7 @@ func parseKeys(c *command.Ctx, bad error) (n int, err error) {
 	return int(v), nil
 }
 
-// mayRun checks a script against its flags before it starts.
+// mayRun returns an error if a script with the flags f must not start now. readOnly is set for the _RO commands.
 func mayRun(c *command.Ctx, f flags, readOnly bool) error {
 	checker := exec.ScriptHostOf(c).Admission()
 	if err := checker.AdmitScript(exec.SessionOf(c), f.declared()); err != nil || !f.known {
@@ -107,10 +107,10 @@ func beginScript(c *command.Ctx, f flags, readOnly bool) *exec.Script {
 
 // entryPoint is the script or function that a command runs.
 type entryPoint struct {
-	name    string // of the function, "" for EVAL
+	name    string // function name, or "" for EVAL
 	flags   flags
 	fn      lua.Value
-	lasting bool // its coroutines may outlive the call, which makes the call slower
+	lasting bool // coroutines may outlive the call, which makes the call slower
 }
 
 // execute runs a Lua function as the command of c, and replies.
@@ -123,7 +123,7 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args 
 	rn.run = run{c: c, script: sc, name: entry.name}
 	st.Interrupt = rn.interrupter
 	ret, err, returned := rn.interpret(st, entry, args)
-	defer clear(ret) // or a large result would stay in memory until the next script
+	defer clear(ret) // otherwise a large result would stay in memory until the next script
 	sc.End()
 	if b := rn.run.busy; b != nil {
 		rn.busy.remove(exec.EngineOf(c).State, b)
@@ -140,8 +140,8 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args 
 	return replyWith(c, sc, ret, err)
 }
 
-// interpret runs the script's function. A panic in the interpreter fails only the script, unless
-// that has written.
+// interpret runs the script's function. A panic in the interpreter fails only the script, with returned set to false,
+// unless the script has already written data.
 func (rn *runner) interpret(
 	st *lua.State, entry entryPoint, args []lua.Value,
 ) (ret []lua.Value, err *lua.Error, returned bool) {
@@ -154,7 +154,8 @@ func (rn *runner) interpret(
 	}()
 	r.script.Interpret()
 	if entry.lasting {
-		ret, err = st.RunLasting(entry.fn, slices.Clone(args)...) // or args would be on the heap for all functions
+		// Clone args, or it would escape to the heap in the other branch too.
+		ret, err = st.RunLasting(entry.fn, slices.Clone(args)...)
 	} else {
 		ret, err = st.Run(entry.fn, args...)
 	}
@@ -184,7 +185,8 @@ func replyWith(c *command.Ctx, sc *exec.Script, ret []lua.Value, err *lua.Error)
 	return nil
 }
 
-// interrupt is asked every so often whether the script may go on.
+// interrupt is called periodically by the Lua VM. It lets other clients be served during a slow script, and returns an
+// error if the script must stop.
 func (rn *runner) interrupt() error {
 	r := &rn.run
 	if r.c == nil || r.script == nil {
@@ -217,7 +219,8 @@ func (rn *runner) interrupt() error {
 	return r.killed()
 }
 
-// called lets others be served, and ends a killed script, even if most of the script's time goes into commands.
+// called counts a command of the script, and periodically polls for interrupts. So even a script that spends most of
+// its time in commands yields to other clients and can be killed.
 func (rn *runner) called(st *lua.State) {
 	if r := &rn.run; r.calls%callsPerLook == 0 || r.yielded != 0 {
 		st.Poll()
@@ -242,7 +245,7 @@ func (rn *runner) send(t *lua.Thread) (reply []byte, err error) {
 	return reply, err
 }
 
-// becomeBusy tells the other clients of the script.
+// becomeBusy adds the running script to the busyList, so that other clients get BUSY errors and can kill it.
 func (rn *runner) becomeBusy() {
 	r := &rn.run
 	r.busy = &busyScript{function: r.name, began: r.began, script: r.script}
@@ -276,7 +279,7 @@ func (r *run) killed() error {
 	return errKilledScript
 }
 
-// place tells where a script failed, if that is known.
+// place returns the suffix for an error message that gives the source and line of err, or "" if they are unknown.
 func place(err *lua.Error) string {
 	if err == nil || err.Source == "" {
 		return ""
@@ -284,7 +287,7 @@ func place(err *lua.Error) string {
 	return " script: on " + err.Source + ":" + itoa(err.Line) + "."
 }
 
-// errorText is an error value as a reply, code first.
+// errorText converts a Lua error value into the text of an error reply, starting with the error code.
 func errorText(v lua.Value) string {
 	tb := v.Table()
 	if tb == nil {

@@ -34,7 +34,8 @@ func (e *Engine) isClosed(c *command.Ctx) bool {
 	return s != nil && s.closed && !e.common.eval.altered.Load()
 }
 
-// interpreterFor returns the interpreter that belongs to what the script of c has locked.
+// interpreterFor returns the common interpreter if c has locked all partitions, and otherwise an idle interpreter of
+// c's event loop.
 func (e *Engine) interpreterFor(c *command.Ctx) *interpreter {
 	if c.Tx.Locks.All() {
 		return e.common
@@ -42,8 +43,8 @@ func (e *Engine) interpreterFor(c *command.Ctx) *interpreter {
 	return e.idleInterpreter(c)
 }
 
-// interpretersPerLoop lets a loop go on with closed scripts while a slow script occupies one interpreter. Without a
-// limit, clients could start any number of endless scripts.
+// interpretersPerLoop is 2 so that an event loop can still run scripts on other keys while a slow script occupies one
+// interpreter. Without a limit, clients could start any number of endless scripts.
 const interpretersPerLoop = 2
 
 // idleInterpreter returns an interpreter of the loop of c, or nil if slow scripts occupy them all.

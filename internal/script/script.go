@@ -18,10 +18,10 @@
 //	convert.go    replies into values and values into replies
 //
 // A script is closed if package closed can prove that it touches only its KEYS. It then locks their partitions like any
-// command, and runs in its loop's own interpreter, beside the scripts of other loops. Any other script is open. An
-// open script locks all partitions before it starts: if it locked them as it went, it would reach keys that other
-// clients have already seen at a later time. Open scripts run in a common interpreter, which has all that a script can
-// leave behind for the next, such as the position of math.random.
+// command, and runs in an interpreter of its own event loop, in parallel with the scripts of other loops. Any other
+// script is open. An open script locks all partitions before it starts: if it locked them as it went, it would reach
+// keys that other clients have already seen at a later time. Open scripts run in one common interpreter, which holds
+// all state that carries over from one script to the next, such as the state of math.random.
 //
 // The interpreters share compiled code. The libraries change only while all partitions are locked.
 package script
@@ -36,8 +36,8 @@ import (
 	"sigrun/internal/script/lua"
 )
 
-// Libraries keeps the sources of function libraries with the data. Nobody may change a
-// source that it has returned.
+// Libraries stores the source code of function libraries as part of the data set. Callers must not modify the returned
+// slices.
 type Libraries interface {
 	// Sources returns all sources, oldest first.
 	Sources() [][]byte
@@ -52,8 +52,8 @@ type Libraries interface {
 // Engine holds a server's scripts and functions.
 type Engine struct {
 	common *interpreter
-	loops  [][]*interpreter // by loop
-	all    []*interpreter   // by interpreter.index
+	loops  [][]*interpreter // the interpreters of each event loop
+	all    []*interpreter   // every interpreter, at its interpreter.index
 
 	cache     cache
 	registry  registry
@@ -63,7 +63,7 @@ type Engine struct {
 	memory                   lua.SharedLimit
 	evalBytes, functionBytes atomic.Int64 // the sums of vm.bytes
 
-	sandboxes atomic.Int32 // of debugged scripts; any loop may close one
+	sandboxes atomic.Int32 // number of open debugging sandboxes; any loop may close one
 }
 
 // New returns an Engine for a server with that many loops. It does not call libraries until a command runs.
@@ -84,7 +84,7 @@ func New(loops int, libraries func() Libraries) *Engine {
 // Close ends the coroutines that functions have kept. No command may run any more.
 func (e *Engine) Close() { e.closeFunctions() }
 
-// Handlers are the commands by full name.
+// Handlers returns the command handlers, keyed by full command name.
 func (e *Engine) Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"eval":             e.debuggable(announced(e.runEval)),
@@ -112,7 +112,7 @@ func (e *Engine) Handlers() map[string]command.Handler {
 	}
 }
 
-// announced shows a command to MONITOR before it runs its script, so the script's commands follow it.
+// announced wraps h so that MONITOR shows the command before the commands that its script calls.
 func announced(h command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
 		exec.ScriptHostOf(c).Announce(c, exec.SessionOf(c))
@@ -120,8 +120,8 @@ func announced(h command.Handler) command.Handler {
 	}
 }
 
-// ScriptAccess returns what the script or function of a command line declares: ReadOnly, Write,
-// or 0 if it has no flags or there is none. The caller holds a worker lock.
+// ScriptAccess returns the access declared by the script or function that argv would run: ReadOnly or Write. It returns
+// 0 if the script has no flags or does not exist. The caller holds a worker lock.
 func (e *Engine) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
 	if len(argv) < 2 {
 		return 0

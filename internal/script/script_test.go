@@ -39,7 +39,7 @@ func TestSnippets(t *testing.T) {
 	}
 }
 
-// TestRandom draws numbers in scripts and functions: there is one sequence, which also goes on when they are flushed.
+// TestRandom checks that scripts and functions share one math.random sequence, which continues after a flush.
 func TestRandom(t *testing.T) {
 	const draw = "return math.random(1000000)"
 	peer, ours := testkit.StartPeer(t).Dial(t), testkit.StartSigrun(t).Dial(t)
@@ -59,8 +59,7 @@ func TestRandom(t *testing.T) {
 	}
 }
 
-// TestLogLevels has scripts log at each level: the lines bear the marks that they have in
-// a real server's log.
+// TestLogLevels checks that redis.log marks the lines of each level as the reference server does.
 func TestLogLevels(t *testing.T) {
 	args := []string{"--loglevel", "debug", "--logfile", "server.log"}
 	ours, peer := testkit.StartSigrun(t, args...), testkit.StartPeer(t, args...)
@@ -76,7 +75,7 @@ func TestLogLevels(t *testing.T) {
 	}
 }
 
-// TestNamedArguments registers functions with names in any case, and numbers for strings.
+// TestNamedArguments calls register_function with argument names in mixed case, and with numbers in place of strings.
 func TestNamedArguments(t *testing.T) {
 	peer, ours := testkit.StartPeer(t).Dial(t), testkit.StartSigrun(t).Dial(t)
 	for _, fields := range []string{

@@ -9,9 +9,9 @@ import (
 	"sigrun/internal/script/lua"
 )
 
-// flags are what a script says of itself in its first line.
+// flags are the flags that a script declares in its shebang line, or a function when it is registered.
 type flags struct {
-	known      bool // there was such a line
+	known      bool // false for an EVAL script without a shebang
 	noWrites   bool
 	allowOOM   bool
 	allowStale bool
@@ -19,7 +19,7 @@ type flags struct {
 	crossSlot  bool
 }
 
-// declared returns the flags of a command that does what the script declares.
+// declared translates the script's flags into the equivalent command flags.
 func (f flags) declared() (all command.Flag) {
 	if f.known && !f.noWrites {
 		all |= command.Write
@@ -30,7 +30,8 @@ func (f flags) declared() (all command.Flag) {
 	return all
 }
 
-// parseShebang reads "#!lua flags=a,b". The code begins with the end of that line, so that lines keep their numbers.
+// parseShebang parses the optional first line "#!lua flags=a,b". code starts at that line's newline, to preserve line
+// numbers.
 func parseShebang(body string) (f flags, code string, err error) {
 	if !strings.HasPrefix(body, "#!") {
 		return f, body, nil
@@ -67,7 +68,7 @@ func parseShebang(body string) (f flags, code string, err error) {
 // flagNames are all flags, in the order of FUNCTION LIST. The last three concern replicas and clusters.
 var flagNames = []string{"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"}
 
-// set sets a flag by its name and reports whether there is such a one.
+// set sets the flag with the given name, and reports whether the name is valid.
 func (f *flags) set(name string) bool {
 	f.noWrites = f.noWrites || name == "no-writes"
 	f.allowOOM = f.allowOOM || name == "allow-oom"
@@ -84,7 +85,7 @@ func limit(c *command.Ctx) int {
 	return int(c.Config.Int(config.LuaMemoryLimit))
 }
 
-// compile compiles code, unless that would take more than a script may.
+// compile compiles code, unless the result is estimated to exceed lua-memory-limit.
 func compile(c *command.Ctx, code, name string) (*lua.Chunk, error) {
 	if err := mayCompile(c, code); err != nil {
 		return nil, err

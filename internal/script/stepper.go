@@ -25,7 +25,7 @@ type progress uint8
 
 const (
 	stopped  progress = iota // the debugger needs a command
-	paused                   // other clients get a turn
+	paused                   // the time slice is over, so other clients can run
 	finished                 // the goroutine has ended
 )
 
@@ -40,7 +40,7 @@ var (
 // stepper is one run of a script under the debugger. It implements session.Debugger.
 type stepper struct {
 	runner
-	spec    *command.Spec // of the EVAL
+	spec    *command.Spec // the EVAL command being debugged
 	argv    [][]byte
 	flags   flags
 	state   *lua.State
@@ -54,7 +54,7 @@ type stepper struct {
 	lastStep *exec.StepState // nil before the first step
 
 	stepBegan, sliceBegan clock.Mono
-	overdueSince          clock.Mono // the same; 0 while the step is in time
+	overdueSince          clock.Mono // when the step exceeded its time limit; 0 if it has not
 
 	results []lua.Value
 	failure *lua.Error

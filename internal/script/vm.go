@@ -22,14 +22,14 @@ type interpreter struct {
 // vm is the Lua state of EVAL or that of functions.
 type vm struct {
 	state        *lua.State    // nil until it is needed
-	deprecated   bool          // it has the functions of lua-enable-insecure-api
-	redisVersion string        // that its scripts see
-	immutable    bool          // no script can leave a value in its globals, or in the environment of a function
-	bytes        int           // that its values took when they were last measured
+	deprecated   bool          // the functions of lua-enable-insecure-api are installed
+	redisVersion string        // the value of redis.REDIS_VERSION
+	immutable    bool          // no script can leave a value in the globals or in a function's environment
+	bytes        int           // size of the live Lua values when last measured
 	total        *atomic.Int64 // the bytes of this vm and of its counterparts in all interpreters
 
-	// altered says that a script may have changed how later ones behave here, as with a setting of cjson. Closed
-	// scripts then have to run in the common interpreter too.
+	// altered is set once a script may have changed how later scripts behave in this state, for example through a cjson
+	// setting. If that happens in the common interpreter, all later scripts have to run there, to see the change.
 	altered atomic.Bool
 }
 
@@ -65,13 +65,14 @@ func (e *Engine) state(c *command.Ctx, in *interpreter, v *vm) *lua.State {
 	}
 	if on := cfg.Bool(config.LuaEnableInsecureAPI); on != v.deprecated {
 		stdlib.SetDeprecated(v.state, on)
-		v.deprecated, v.immutable = on, false // what setfenv has set stays when setfenv is gone
+		v.deprecated, v.immutable = on, false // environments set by setfenv remain after it is disabled
 	}
 	return v.state
 }
 
-// settle follows a run. It measures v again if scripts have allocated enough to matter. What they have
-// allocated says little by itself, because most of it is garbage when they end.
+// settle is called after Lua code has run in v. It updates v.altered, and measures the live memory again if scripts
+// have allocated enough to matter. The allocated amount says little by itself, because most of it is garbage when a
+// script ends.
 func (e *Engine) settle(c *command.Ctx, in *interpreter, v *vm) {
 	if v.state == nil {
 		return
@@ -97,7 +98,7 @@ func (e *Engine) measure(c *command.Ctx, in *interpreter, v *vm) {
 	e.count(c)
 }
 
-// count publishes the figures of INFO, and the bytes that count toward maxmemory.
+// count publishes the scripting statistics for INFO, and the bytes that count toward maxmemory.
 func (e *Engine) count(c *command.Ctx) { e.publishCounts(exec.EngineOf(c).Host) }
 
 func (e *Engine) publishCounts(host *stats.Host) {
