@@ -1,6 +1,5 @@
-// Package module defines how the server takes in a set of commands, with their data types, that other servers load as
-// a module. Each folder beneath this one is such a module, and its cmd package registers one [Module]. Package
-// builtin lists them.
+// Package module defines how to build in the commands and data types that Redis and Valkey load as modules. Each folder
+// beneath this one is such a module, and its cmd package registers one [Module]. Package builtin lists them.
 //
 // One import in builtin/all.go links a module in. Search and vector sets import module/json, and no other module
 // imports another. Besides the fields of [Module] and [Instance], a module can bring settings (config.Define) and data
@@ -10,7 +9,7 @@
 // Where the modules of Redis and Valkey reply differently, [ForValkey] says which reply a client expects. Valkey's
 // replies are in the files that have "valkey" in their names.
 //
-// This is no interface for plug-ins. It gets a field only when one of the modules needs it.
+// This is not a plug-in API. Add a field only when a built-in module needs it.
 package module
 
 import (
@@ -34,24 +33,25 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// Module is what all servers of a process know about a module. Its data types and its settings belong to the process
-// too: the module's packages register them, with value.RegisterModule and config.Define.
+// Module is the process-wide description of a module, shared by all servers. Data types and settings are process-wide
+// too: the module's packages register them with value.RegisterModule and config.Define.
 type Module struct {
 	Info   command.ModuleInfo // for MODULE LIST and HELLO; the version is the one that the tests compare with
-	Config config.Module      // for loadmodule lines
+	Config config.Module      // identifies the module in loadmodule directives
 	Specs  []*command.Spec
-	// Errors tell whether a replayed command has failed for its syntax. They add to the phrases of package command.
+	// Errors lists the error phrases that show whether a replayed command failed because of its syntax. They are added
+	// to the phrases of package command.
 	Errors command.ErrorPhrases
-	// Start creates the module's part of one server, before that loads its data.
+	// Start creates the module's Instance for one server, before the server loads its data.
 	Start func(*Env) *Instance
-	// Reference is a folder with the text about its commands and settings, in the format of package reference.
+	// Reference holds the documentation of the module's commands and settings, in the format of package reference.
 	Reference embed.FS
 }
 
-var registered []*Module // by name
+var registered []*Module // sorted by name
 
-// Register makes m a part of every server, and completes its rows. It is for the initialization of the module's cmd
-// package, so that importing this package is all that it takes to build the module in.
+// Register adds m to every server, and fills in the derived fields of m.Specs. Call it while the module's cmd package
+// is initialized, so that importing that package is enough to build the module in.
 func Register(m Module) *Module {
 	command.Complete("module", m.Specs)
 	m.claim(m.Specs)
@@ -61,7 +61,8 @@ func Register(m Module) *Module {
 	return &m
 }
 
-// Registered returns the modules that are linked into the program, by name. The caller must not change the slice.
+// Registered returns the modules that are linked into the program, sorted by name. The caller must not change the
+// slice.
 func Registered() []*Module { return registered }
 
 func (m *Module) claim(rows []*command.Spec) {
@@ -81,18 +82,19 @@ type Env struct {
 	Logf     logs.Func
 	Panics   *contain.Panics // nil if every panic ends the process
 
-	// Memory measures the server, on any goroutine.
+	// Memory returns the server's current memory usage. It can be called on any goroutine.
 	Memory func() Memory
 	// Account adds to used_memory what the module holds on the Go heap. bytes is the change, and may be negative. It
 	// can be called on any goroutine.
 	Account func(bytes int64)
 
-	// The server builds these parts after its modules, so Start must not call the functions yet.
+	// Module.Start must not call the functions below, because the server sets up what they use after its modules.
 	State      func() state.Bits
 	ClientLogf logs.Func              // a rate-limited Logf, for lines that clients can cause at will
 	Fanout     func() *fanout.Service // nil outside of a cluster
-	// ShareSettings takes the place of Config.Set while Config.InGroup is true. It changes the settings on all members,
-	// and replies OK once that is committed. The command has locked all partitions, and returns the error.
+	// ShareSettings replaces Config.Set while Config.InGroup is true. It changes the settings on all members of the
+	// quorum group, and replies OK once the change is committed. The calling handler must have locked all partitions,
+	// and must return the result.
 	ShareSettings func(c *command.Ctx, pairs []config.Pair) error
 }
 
@@ -100,23 +102,23 @@ type Env struct {
 type Memory struct {
 	budget.Usage
 	Ignored bool // the server is a replica that does not enforce MaxMemory
-	Evicts  bool // its policy is to evict keys
+	Evicts  bool // maxmemory-policy allows eviction
 }
 
-// Instance is a module in one server. Any field but Handlers may be nil. The keys of the maps are the names of rows.
+// Instance is a module in one server. Any field but Handlers may be nil. The maps are keyed by command name.
 type Instance struct {
 	Handlers map[string]command.Handler
 	// Wrap replaces the handlers of commands that are not the module's, such as RENAME.
 	Wrap map[string]func(command.Handler) command.Handler
 	// Gather says how commands without keys work across a cluster.
 	Gather map[string]gather.Rule
-	// ActForCommand names the command whose handler is fanout.ActFor. A node sends it to the others before any command
-	// of any module's Gather. Exactly one module has it.
+	// ActForCommand names the command whose handler is fanout.ActFor. A node sends it on a connection to another node
+	// before any fanned-out command, of whichever module. Exactly one module sets this field.
 	ActForCommand string
 	// State is what the module saves and loads beside the keys. Only one module may have it.
 	State persist.ModuleState
-	// Reconcile is exec.Hooks.Reconcile: it may adjust keys on which a replayed command has found something else than
-	// its writer did. Only one module may have it.
+	// Reconcile is called when a replayed command has changed nothing. It may adjust the keys to match the original
+	// server, and have the command run again; see exec.Hooks.Reconcile. Only one module may set it.
 	Reconcile func(c *command.Ctx, err error) (again bool, failure error)
 	Info      []infocmd.Section
 	// Cron is called hz times a second, and once a second in an idle server.
@@ -125,13 +127,13 @@ type Instance struct {
 	Close func()
 }
 
-// ForValkey reports whether a command follows Valkey's module where that conflicts with the one of Redis. Replicas
-// do not learn of it. So a command that changes something else because of it must propagate that as other commands.
+// ForValkey reports whether the command should behave like Valkey's module where Valkey and Redis differ. This choice
+// is not replicated. So if it affects what a command writes, the command must propagate commands that do not depend on
+// it.
 func ForValkey(c *command.Ctx) bool { return c.Caller != nil && c.Caller.WantsValkeyReplies() }
 
-// InRESP2ForValkey returns run in the form that Valkey's modules would give it. Those do not use the maps and sets of
-// RESP3, so a client that wants their replies gets the shapes of RESP2 in either protocol. Only null keeps the spelling
-// of RESP3. run must not call Writer.View.
+// InRESP2ForValkey wraps run so that clients that want Valkey's replies get RESP2 types even over RESP3, because
+// Valkey's modules do not use maps and sets. Only null keeps its RESP3 encoding. run must not call Writer.View.
 func InRESP2ForValkey(run command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
 		w := c.W

@@ -16,7 +16,7 @@ func TestRegister(t *testing.T) {
 	moth := Register(Module{Info: command.ModuleInfo{Name: "moth"}})
 
 	if !slices.Equal(Registered(), []*Module{ant, moth, zebra}) {
-		t.Error("the modules are not listed by name")
+		t.Error("Registered is not sorted by name")
 	}
 	for _, row := range []*command.Spec{top, sub} {
 		// A command table tells modules apart by the address of their Info.
