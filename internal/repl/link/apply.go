@@ -21,17 +21,17 @@ type earlyStream struct {
 	queue  *spool.Spool
 	reader *spool.Reader
 	rest   []byte
-	chunk  []byte // room for one of the spool
-	unread []byte // of chunk or rest
+	chunk  []byte // buffer for one chunk read from the spool
+	unread []byte // the part of chunk or rest that read has yet to return
 
 	collected clock.Mono // when the socket was last read
 }
 
-// bufferPoll is how often buffer looks for its next job.
+// bufferPoll is how often uplink.buffer checks whether another job has arrived.
 const bufferPoll = 10 * time.Millisecond
 
-// buffer collects the stream until there is another job. Without room it stops reading, and
-// the primary keeps the rest.
+// buffer spools the replication stream until the next job arrives. While the spool is full it stops reading, and the
+// primary keeps the rest.
 func (l *uplink) buffer() error {
 	queue, readers := spool.New(&l.u.d.disk, 1)
 	l.early = &earlyStream{
@@ -47,14 +47,14 @@ func (l *uplink) buffer() error {
 		}
 		if full {
 			l.busy.Store(false)
-			clock.Sleep(bufferPoll) // nobody reads the spool yet, so only the disk can make room
+			clock.Sleep(bufferPoll) // the spool has no reader yet, so wait for disk space
 		}
 	}
 	l.busy.Store(true)
 	return nil
 }
 
-// collect adds to the early stream what arrives within d, unless that is full.
+// collect reads from the socket into l.early for up to d. It stops sooner if the spool is full.
 func (l *uplink) collect(d time.Duration) (full bool, err error) {
 	e := l.early
 	err = l.conn.SetReadDeadline(clock.Deadline(d))
@@ -79,7 +79,7 @@ func (l *uplink) collect(d time.Duration) (full bool, err error) {
 	return full, err
 }
 
-// read returns 0 and no error at the end.
+// read copies the next buffered bytes into b. It returns 0 and no error once all are consumed.
 func (e *earlyStream) read(b []byte) (int, error) {
 	if len(e.unread) == 0 {
 		n, err := e.reader.Next(e.chunk)
@@ -104,7 +104,7 @@ func (l *uplink) readStream(b []byte) (int, error) {
 	}
 	// A primary drops a replica that stops reading, and a long buffer takes long to apply.
 	if e.rest != nil && clock.Real.Mono().Sub(e.collected) > bufferPoll {
-		_, _ = l.collect(bufferPoll / 5) // a broken link shows again after the buffer
+		_, _ = l.collect(bufferPoll / 5) // a read error recurs once the buffer is drained
 		l.busy.Store(true)
 	}
 	n, err := e.read(b)

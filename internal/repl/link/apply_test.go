@@ -53,7 +53,8 @@ func TestLinkReadsWhileItAppliesItsBuffer(t *testing.T) {
 		read(spool.ChunkSize)
 	}
 	if !bytes.Equal(got, append(early, late...)) {
-		t.Errorf("got %d bytes that end with %q", len(got), got[len(got)-len(late):])
+		t.Errorf("got %d bytes ending in %q, want %d ending in %q",
+			len(got), got[max(len(got)-len(late), 0):], len(early)+len(late), late)
 	}
 }
 
@@ -66,6 +67,6 @@ func TestLinkThatWasHungUpDoesNotAcknowledge(t *testing.T) {
 		_ = l.conn.Close()
 	}()
 	if sent, _ := io.ReadAll(primary); len(sent) > 0 {
-		t.Errorf("the link has sent %q", sent)
+		t.Errorf("the closed link sent %q, want nothing", sent)
 	}
 }

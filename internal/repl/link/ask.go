@@ -20,6 +20,6 @@ func (d *driver) ask(ctx context.Context, addr repl.Addr, commands [][]string) [
 	}
 	conn := client.NewConn(socket)
 	conn.In.Reset(io.LimitReader(socket, maxAnswer))
-	replies, _ := conn.Pipeline(commands...) // every caller can do without them
+	replies, _ := conn.Pipeline(commands...) // the replies are optional for every caller
 	return replies
 }

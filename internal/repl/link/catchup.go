@@ -45,7 +45,7 @@ func (s *stream) catchUp() {
 		case err != nil:
 			s.peer.fail(err)
 			return
-		case n == 0: // it has caught up
+		case n == 0: // the replica has caught up
 			s.rearm()
 			return
 		}
@@ -53,8 +53,8 @@ func (s *stream) catchUp() {
 	}
 }
 
-// stillLoading waits a moment for the replica to acknowledge that it has caught up. Until then
-// it may stop reading for as long as its snapshot takes, however little it lags now.
+// stillLoading reports whether the replica has yet to acknowledge that it has caught up, after waiting up to
+// spillPeriod. Until then the replica may stop reading while it loads its snapshot, however little it lags now.
 func (b *unsentStream) stillLoading() bool {
 	select {
 	case <-b.stream.peer.loaded:
@@ -88,7 +88,7 @@ func (b *unsentStream) fill(keep int64) bool {
 	return len(b.overflow) > 0
 }
 
-// spillUntil waits for event, and returns false if the connection ends first.
+// spillUntil keeps spilling the feed to disk until event fires. It returns false if the connection ends first.
 func (b *unsentStream) spillUntil(event <-chan struct{}) bool {
 	for {
 		select {
@@ -102,7 +102,8 @@ func (b *unsentStream) spillUntil(event <-chan struct{}) bool {
 	}
 }
 
-// spill moves to the spool what the feed would not keep anyway.
+// spill moves unsent bytes from the feed to the spool. It leaves half of repl-backlog-size, which the feed keeps
+// anyway.
 func (b *unsentStream) spill() {
 	p := b.stream.peer
 	keep := p.d.Config.Int(config.ReplBacklogSize) / 2

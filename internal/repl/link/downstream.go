@@ -20,7 +20,7 @@ type downstream struct {
 	streams atomic.Pointer[[]*stream]
 
 	peers map[repl.PeerID]*replicaConn
-	taken *transfer // between TakeSnapshot and SendSnapshot
+	taken *transfer // the snapshot between TakeSnapshot and SendSnapshot
 }
 
 // peerOf returns the replication state of a session, and creates it if needed.
@@ -72,7 +72,8 @@ func (ds *downstream) perform(a repl.Action) bool {
 // a replica usually costs it no time.
 const identifyTimeout = 3 * time.Second
 
-// identify carries out repl.Identify. It runs on a goroutine of its own.
+// identify probes a replica's version by sending commands to its listening port, and reports the error replies to the
+// node. It runs on a goroutine of its own.
 func (ds *downstream) identify(p *replicaConn, a repl.Identify) {
 	var commands [][]string
 	for _, name := range a.Commands {
@@ -89,7 +90,8 @@ func (ds *downstream) identify(p *replicaConn, a repl.Identify) {
 	ds.d.lockAndStep(func(n *repl.Node) { n.Primary.Identified(a.Peer, refusals) })
 }
 
-// takeSnapshot gives no answer while another snapshot or a rewrite is running, and the node asks again.
+// takeSnapshot starts the snapshot for a full sync. While another snapshot or an AOF rewrite is running, it reports
+// nothing, and the node retries.
 func (ds *downstream) takeSnapshot(format repl.Format) {
 	d := ds.d
 	export, err := d.Persist.Replication.Export(d.stepWorld.Tx, persist.ExportOptions(format))
@@ -106,7 +108,7 @@ func (ds *downstream) takeSnapshot(format repl.Format) {
 
 func (ds *downstream) retain(p *replicaConn, a repl.Retain) {
 	reader, err := ds.d.Feed.NewReader(uint64(a.From - ds.d.shift.Load()))
-	if err != nil { // another replica has just moved past that part
+	if err != nil { // the feed has just freed that offset, as another replica advanced
 		ds.d.node.Primary.Failed(p.id, err.Error())
 		return
 	}
@@ -153,7 +155,7 @@ func (ds *downstream) notify(end uint64) {
 // observe tells the node about all peers. REQUIRES: all partitions, driver.mu.
 func (ds *downstream) observe(n *repl.Node) {
 	for id, p := range ds.peers {
-		if p.session.Is(session.Closing) { // CLIENT KILL counts at once
+		if p.session.Is(session.Closing) { // CLIENT KILL must take effect at once
 			n.Primary.Closed(id)
 			continue
 		}
@@ -171,7 +173,7 @@ func (ds *downstream) observe(n *repl.Node) {
 	}
 }
 
-// close lets go of the feed. REQUIRES: driver.mu.
+// close closes the feed readers of all replicas. REQUIRES: driver.mu.
 func (ds *downstream) close() {
 	for id := range ds.peers {
 		ds.release(id)

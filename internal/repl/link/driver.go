@@ -40,12 +40,12 @@ type driver struct {
 	ready   chan struct{}  // closed by Start
 	wakeup  peer.Signal    // asks for a tick
 
-	mu        sync.Mutex // guards what follows, and the maps of both sides
+	mu        sync.Mutex // guards the fields below, down.peers and up.links
 	node      *repl.Node
 	stepper   *drive.Stepper
-	stepWorld *exec.World // that of the present step; nil in a concurrent step
+	stepWorld *exec.World // the current step's World; nil in a concurrent step
 	term      primaryTerm
-	backlog   bool // the feed keeps one
+	backlog   bool // the feed keeps a replication backlog
 }
 
 func newDriver(o Options) *driver {
@@ -78,7 +78,7 @@ func newDriver(o Options) *driver {
 // offset turns an offset of the feed into a replication offset.
 func (d *driver) offset(inFeed uint64) int64 { return max(int64(inFeed)+d.shift.Load(), 0) }
 
-// durable is repl.Moment.Durable.
+// durable returns the replication offset up to which the AOF is synced, or -1 without a complete AOF.
 func (d *driver) durable() int64 {
 	if w := d.Persist.AOF; w.State() == aof.On {
 		return d.offset(min(w.Durable(), d.Feed.End()))
@@ -98,7 +98,7 @@ func (d *driver) moment() repl.Moment {
 	}
 }
 
-// step makes a step while w has locked all partitions, and applies the new conditions.
+// step reports an event to the node with all partitions locked, and puts the resulting repl.Conditions into effect.
 func (d *driver) step(w *exec.World, event func(n *repl.Node)) {
 	d.mu.Lock()
 	d.stepWorld = w
@@ -118,15 +118,16 @@ func (d *driver) concurrentStep(event func(n *repl.Node)) {
 	d.Durability.Progress.Fire() // a replica may have acknowledged, come online or left
 }
 
-// quietStep is concurrentStep for the questions of waiting clients, which would otherwise wake each other without end.
+// quietStep is like concurrentStep, but does not wake the clients that wait for replicas. Those clients use it for
+// their own checks, or they would wake each other forever.
 func (d *driver) quietStep(event func(n *repl.Node)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.stepper.ConcurrentStep(d.moment(), event)
 }
 
-// whenRunning is exclusively, but waits while the server makes its last save or reloads its
-// data. Neither may see the data change.
+// whenRunning calls f with the world stopped. It first waits while the server makes its final save or reloads its data,
+// because the data must not change during either.
 func (d *driver) whenRunning(f func(w *exec.World)) {
 	for {
 		ran := false
@@ -143,7 +144,8 @@ func (d *driver) whenRunning(f func(w *exec.World)) {
 	}
 }
 
-// lockAndStep is step for a goroutine that holds no worker lock. After Close it does nothing.
+// lockAndStep stops the world and reports an event to the node. The caller holds no worker lock. After Close it does
+// nothing.
 func (d *driver) lockAndStep(event func(n *repl.Node)) {
 	d.whenRunning(func(w *exec.World) {
 		if d.ctx.Err() == nil {
@@ -152,7 +154,7 @@ func (d *driver) lockAndStep(event func(n *repl.Node)) {
 	})
 }
 
-// apply makes clients and the setting replicaof follow the node.
+// apply updates the server's role and the replicaof setting to match the node's new conditions.
 func (d *driver) apply(w *exec.World, before, now repl.Conditions) {
 	if now.Replaced && !before.Replaced {
 		d.Logf(logs.Warning, "Sentinels have promoted a replica in place of this server. "+

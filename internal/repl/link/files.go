@@ -26,14 +26,14 @@ const (
 	temporaryFile = ".tmp"
 )
 
-// keptFiles is how many of the newest files of each kind stay. A server writes one file at a time,
-// and removes old ones afterwards. So a temporary one of its own was left by a crash.
+// keptFiles is how many of the newest files to keep, by extension. A server writes one file at a time and removes old
+// ones afterwards, so any of its temporary files found then was left by a crash.
 var keptFiles = map[string]int{commandsFile: 3, snapshotFile: 1, temporaryFile: 0}
 
 // owner returns the part of a file's name that tells this server from others that share its directory.
 // Servers that run at the same time differ in where they listen, and a restart keeps that.
 func (d *driver) owner() string {
-	host, _ := os.Hostname() // without it, the settings still tell the servers of one host apart
+	host, _ := os.Hostname() // on error, the settings still tell servers on one host apart
 	identity := []string{host}
 	for _, id := range []config.ID{config.Bind, config.Port, config.TLSPort, config.UnixSocket, config.DBFilename} {
 		identity = append(identity, d.Config.Text(id))
@@ -57,7 +57,8 @@ func (d *driver) saveFile(extension string, write func(w io.Writer) error) (path
 	return path, err
 }
 
-// reportOldFiles tells the history of the files that earlier runs have left, because nobody may have read them yet.
+// reportOldFiles adds a HISTORY event for each file of unreplicated writes from an earlier run, because the operator
+// may not have seen it yet.
 func (d *driver) reportOldFiles() {
 	for _, file := range d.ownFiles(d.Config.String(config.Dir)) {
 		if filepath.Ext(file.Name()) != temporaryFile {
@@ -93,8 +94,8 @@ func (d *driver) ownFiles(dir string) []fs.FileInfo {
 	return files
 }
 
-// removeOldFiles applies keptFiles to this server's files. What it cannot remove now goes with the
-// next file.
+// removeOldFiles deletes this server's files beyond the limits in keptFiles. A failed deletion is retried after the
+// next file is saved.
 //
 // A snapshot also stays while it is more than twice as large as every newer one, so all of them take
 // less than twice the space of the largest. If a primary loses its data twice in a row, the second

@@ -10,11 +10,11 @@ import (
 
 // Group is the quorum group of a server. Its followers count as replicas that have synced.
 type Group interface {
-	// Followers describes them. The caller owns the slice.
+	// Followers describes the group's followers. The caller owns the slice.
 	Followers() []repl.PeerView
-	// Synced counts those that have the stream up to an offset on disk.
+	// Synced counts the followers that have the stream up to offset on disk.
 	Synced(offset uint64) int
-	// Hurry says that a client waits for that count to grow.
+	// Hurry tells the group that a client is waiting for more followers to sync.
 	Hurry()
 	// OpenLog returns the committed stream of the history id from an offset on. Both it and the reader may wait for the
 	// disk. The reader fills its buffer if it can, and may have more after io.EOF.
@@ -35,10 +35,11 @@ func (m Membership) Step(w *exec.World, event func(repl.Membership)) {
 	m.d.step(w, func(n *repl.Node) { event(n.Group) })
 }
 
-// SetView is repl.Membership.SetView. It needs no worker lock.
+// SetView updates what replication knows about the group's leader and followers. It needs no worker lock.
 func (m Membership) SetView(v repl.GroupView) {
 	m.d.concurrentStep(func(n *repl.Node) { n.Group.SetView(v) })
 }
 
-// Attach is exec.Applier.Attach. A member follows no other primary, so the applier is free.
+// Attach starts a stream that applies the group's effects, with database db selected. A member follows no other
+// primary, so it can use replication's exec.Applier.
 func (m Membership) Attach(p session.Peer, db int) *exec.Stream { return m.d.up.applier.Attach(p, db) }

@@ -17,7 +17,8 @@ const (
 	logRetry = 10 * time.Millisecond
 )
 
-// sendLog carries out repl.SendLog. It runs on a goroutine of its own.
+// sendLog streams the quorum group's log from a.From on, until the backlog can take over. It runs on a goroutine of its
+// own.
 func (p *replicaConn) sendLog(a repl.SendLog) {
 	log, err := (*p.d.group.Load()).OpenLog(a.ID, uint64(a.From))
 	switch {
@@ -35,7 +36,7 @@ func (p *replicaConn) sendLog(a repl.SendLog) {
 func (p *replicaConn) copyLog(log io.Reader, offset int64) {
 	buf := make([]byte, logChunkSize)
 	for p.ctx.Err() == nil {
-		// A follower's log is ahead of its feed, which could not take over there.
+		// A follower's log is ahead of its feed. Stop at the end of the feed, or the backlog could not take over.
 		missing := max(p.d.offset(p.d.Feed.End())-offset, 0)
 		n, err := log.Read(buf[:min(missing, logChunkSize)])
 		if n > 0 && !p.await(p.send(buf[:n])) {

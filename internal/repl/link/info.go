@@ -11,13 +11,15 @@ import (
 // Info is what INFO and ROLE show. All sizes are in bytes.
 type Info struct {
 	repl.View
-	Unapplied              int64 // received from the primary
-	SyncSize, SyncReceived int64 // of the snapshot that is being loaded; the size is 0 if unknown
-	Buffered, BufferedPeak int64 // stream that waits for the end of a dual-channel sync
-	Spilled                int64 // in temporary files
-	Memory                 int64 // of the backlog and what replicas have yet to read
-	BacklogMemory          int64 // of that, what the feed would keep without replicas
-	ReplicaMemory          int64 // and the rest
+	Unapplied int64 // bytes received from the primary but not applied yet
+	// SyncSize and SyncReceived are the total and the received bytes of the snapshot being loaded. SyncSize is 0 if
+	// unknown.
+	SyncSize, SyncReceived int64
+	Buffered, BufferedPeak int64 // stream bytes buffered during a dual-channel sync
+	Spilled                int64 // bytes in temporary files
+	Memory                 int64 // memory for the backlog and what replicas have yet to read
+	BacklogMemory          int64 // the part of Memory that is needed even without replicas
+	ReplicaMemory          int64 // the part of Memory that is held only for replicas
 	Failures               int64 // commands of the stream that failed
 
 	DrainLeft time.Duration // how much longer a shutdown waits for the replicas; 0 if none does

@@ -5,8 +5,8 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// streamRead is the most that one read takes, in bytes, unless it reads a large value. The
-// buffer grows for a larger command or transaction, and keeps that room up to maxStreamBuffer.
+// streamRead is the maximum size of one read, in bytes, unless it reads a large value. The buffer grows for a larger
+// command or transaction, and keeps that capacity up to maxStreamBuffer.
 const (
 	streamRead      = 256 << 10
 	maxStreamBuffer = 8 << 20
@@ -16,9 +16,9 @@ const (
 // with a large value goes into a block of the keys' memory. The key and the feed then share
 // that block, and nobody copies the value.
 type input struct {
-	bytes []byte      // at the start of own or of the block
-	own   []byte      // set aside while there is a block
-	block offheap.Pin // zero without one
+	bytes []byte      // the unapplied bytes, in the regular buffer or in block
+	own   []byte      // the regular buffer, saved while block is in use
+	block offheap.Pin // keyspace memory borrowed for a large value, or zero
 }
 
 func newInput() *input { return &input{bytes: bigbuf.Alloc(streamRead)} }

@@ -46,7 +46,7 @@ func (l *uplink) load(a repl.Load) error {
 		OpenSlots: u.openSlots,
 		Discard:   func(oldKeys, newKeys int64) error { return l.discard(world, plan.LiveKeys(oldKeys), newKeys) },
 		Commit: func(db int) {
-			d.role.TakeLocalWrites() // the snapshot has replaced them
+			d.role.TakeLocalWrites() // the snapshot has replaced any local writes
 			d.step(world, func(n *repl.Node) { n.Replica.Loaded(l.id, db) })
 		},
 		Loading: func(on bool) {
@@ -65,7 +65,8 @@ func (l *uplink) load(a repl.Load) error {
 	return err
 }
 
-// discard is persist.ImportOptions.Discard. oldKeys leaves out keys that have expired.
+// discard asks the node whether a full sync may drop the old data, and returns errRefused if not. oldKeys leaves out
+// keys that have expired.
 func (l *uplink) discard(world *exec.World, oldKeys, newKeys int64) error {
 	d := l.u.d
 	allowed := false
@@ -83,7 +84,7 @@ func (l *uplink) discard(world *exec.World, oldKeys, newKeys int64) error {
 // markedReader reads up to a mark. It consumes the mark, and nothing after it.
 type markedReader struct {
 	in   *bufio.Reader
-	mark []byte // nil once it was found
+	mark []byte // nil once the mark has been read
 }
 
 func (m *markedReader) Read(b []byte) (int, error) {

@@ -21,7 +21,7 @@ func TestMarkedReaderStopsAtTheMark(t *testing.T) {
 			got, err := io.ReadAll(&markedReader{in: in, mark: []byte(mark)})
 			rest, _ := io.ReadAll(in)
 			if err != nil || string(got) != snapshot || string(rest) != stream {
-				t.Errorf("%q: read %q and left %q: %v", snapshot, got, rest, err)
+				t.Errorf("read %q and left %q, error %v; want %q and %q", got, rest, err, snapshot, stream)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// askTimeout is how long a sync may wait for the answer to a question on another connection.
+// askTimeout is how long a sync may wait for the primary to answer a query on a separate connection.
 const askTimeout = 15 * time.Second
 
 // ConcurrentStep implements drive.Link.

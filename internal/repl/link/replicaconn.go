@@ -18,13 +18,13 @@ type replicaConn struct {
 	d       *driver
 	id      repl.PeerID
 	session *session.Session
-	sent    *atomic.Uint64 // counts for the whole server
+	sent    *atomic.Uint64 // total bytes sent to all replicas
 
 	ctx    context.Context // ends when the connection takes no more output
 	cancel context.CancelFunc
 
 	loaded     chan struct{} // closed once the replica is known to be done with any snapshot
-	markLoaded func()        // may be called again
+	markLoaded func()        // closes loaded; idempotent
 
 	// These belong to the session's loop.
 	options   repl.Options
@@ -49,7 +49,7 @@ func (p *replicaConn) becomeReplica(w *exec.World) {
 	s := p.session
 	w.MakeReplica(s)
 	if p.d.Config.Bool(config.ReplDisableTCPNoDelay) {
-		_ = s.Conn.Socket().Coalesce() // it only saves bandwidth
+		_ = s.Conn.Socket().Coalesce() // a failure only costs bandwidth
 	}
 }
 
@@ -59,15 +59,15 @@ func (p *replicaConn) write(b []byte) {
 	p.session.Conn.Write(b)
 }
 
-// How many bytes offer lets wait in the connection's queue: if the socket has just filled
-// up, and if nothing can be sent directly, as with TLS.
+// These limit the bytes that offer queues on the connection. queuedWhenFull applies if the socket has just filled up,
+// and queuedAtMost if nothing can be sent directly, as with TLS.
 const (
 	queuedWhenFull = 4 << 10
 	queuedAtMost   = 2 << 20
 )
 
-// offer is write for a caller who can keep what is not taken. Where it can, it sends at once
-// and without a copy. If the socket fills up, it queues a little more, so that Drained follows.
+// offer sends or queues a prefix of b and returns its length; the caller keeps the rest. Where possible, it sends at
+// once and without a copy. If the socket fills up, it queues a little more, so that Drained will be called.
 func (p *replicaConn) offer(b []byte) (taken int) {
 	c := p.session.Conn
 	room := queuedAtMost

@@ -10,7 +10,7 @@
 // The offsets of the feed never go back, but a replica takes over those of its primary. A
 // replication offset is therefore a feed offset plus a shift, which each full sync sets.
 //
-// Locks are taken in this order: driver.workerMu, the keyspace's worker locks, driver.mu, stream.mu.
+// Locks are taken in this order: the mutex of exec.Background, the keyspace's worker locks, driver.mu, stream.mu.
 package link
 
 import (
@@ -62,12 +62,12 @@ type Options struct {
 	Fatal func(cause error)
 }
 
-// Service is the replication of one server. It is safe for concurrent use. A method that
-// takes a worker needs that worker to have locked all partitions.
+// Service is the replication of one server. It is safe for concurrent use. A method that takes an exec.World runs with
+// all partitions locked.
 type Service struct {
 	d         *driver
 	restored  atomic.Bool
-	drainEnds clock.Atomic[clock.Mono] // 0 outside of Drain
+	drainEnds clock.Atomic[clock.Mono] // the deadline of a running Drain, or 0
 }
 
 // New returns the replication of a server that serves no clients yet.
@@ -89,8 +89,8 @@ func (s *Service) Restore() {
 
 // ReplicaHealth says how far the data of a replica can be trusted. Both are false on a primary.
 type ReplicaHealth struct {
-	Unsynced bool // it has no copy of a primary's data
-	LinkDown bool // its copy may be stale
+	Unsynced bool // the replica has no copy of a primary's data
+	LinkDown bool // the replica is disconnected, so its data may be stale
 }
 
 // ReplicaHealth returns the present health. It needs no worker lock.
@@ -101,7 +101,8 @@ func (s *Service) ReplicaHealth() ReplicaHealth {
 	return ReplicaHealth{Unsynced: s.d.node.AwaitsFirstSync() || emptied, LinkDown: s.d.stepper.Conditions().LinkDown}
 }
 
-// OnOpenSlots sets persist.ImportOptions.OpenSlots for all full syncs. It must precede Restore.
+// OnOpenSlots registers f to receive the list of migrating and importing slots from the snapshot of each full sync; see
+// persist.ImportOptions.OpenSlots. It must be called before Restore.
 func (s *Service) OnOpenSlots(f func(list string)) { s.d.up.openSlots = f }
 
 // Start lets the node connect and tick. The server has finished loading.
@@ -149,8 +150,8 @@ func (s *Service) run() {
 	}
 }
 
-// keepLinksAlive sends the heartbeats of the ticks until the result is called. A tick needs all partitions, and so
-// waits for slow commands. It sends none if the engine hangs for another reason.
+// keepLinksAlive sends heartbeats in place of a delayed tick, until stop is called. A tick needs all partitions, and so
+// waits for slow commands. No heartbeats are sent if the engine hangs for another reason.
 func (s *Service) keepLinksAlive() (stop func()) {
 	stopped := make(chan struct{})
 	var beating sync.Mutex
@@ -229,7 +230,7 @@ func (s *Service) Sync(w *exec.World, from *session.Session, req repl.Request) (
 	})
 	if accepted {
 		p.becomeReplica(w)
-		if req.Legacy { // it will never acknowledge
+		if req.Legacy { // a replica that uses SYNC never acknowledges
 			p.markLoaded()
 		}
 	} else {
@@ -238,7 +239,7 @@ func (s *Service) Sync(w *exec.World, from *session.Session, req repl.Request) (
 	return err
 }
 
-// SetOption is repl.Primary.SetOption for a session. It runs on the session's loop.
+// SetOption applies a REPLCONF option, other than ACK and GETACK, to a session. It runs on the session's loop.
 func (s *Service) SetOption(from *session.Session, name, value string) (err error) {
 	options := &s.d.down.peerOf(from).options
 	s.d.concurrentStep(func(n *repl.Node) { err = n.Primary.SetOption(options, name, value) })
@@ -263,7 +264,7 @@ func (s *Service) Ack(from *session.Session, applied, durable int64) {
 	s.d.concurrentStep(func(n *repl.Node) { n.Primary.Ack(repl.PeerID(from.ID), applied, durable) })
 }
 
-// AckStored is repl.Primary.AckStored for a session.
+// AckStored records how much of the stream an archiver has stored.
 func (s *Service) AckStored(from *session.Session, stored repl.Stored) {
 	s.d.quietStep(func(n *repl.Node) { n.Primary.AckStored(repl.PeerID(from.ID), stored) })
 }
@@ -272,7 +273,7 @@ func (s *Service) AckStored(from *session.Session, stored repl.Stored) {
 func (s *Service) Acknowledge() {
 	s.d.concurrentStep(func(n *repl.Node) {
 		for _, l := range s.d.up.links {
-			if len(l.outbox) > 0 { // a burst of requests must not fill it, which would end the link
+			if len(l.outbox) > 0 { // a burst of requests must not fill the outbox and end the link
 				return
 			}
 		}
@@ -280,7 +281,8 @@ func (s *Service) Acknowledge() {
 	})
 }
 
-// Acked is repl.Primary.Acked for an offset of the feed.
+// Acked counts the replicas that have applied the feed up to the offset wrote, and those that have it on disk.
+// Followers in a quorum group count for both once they have synced it.
 func (s *Service) Acked(wrote uint64) (applied, durable int) {
 	s.d.quietStep(func(n *repl.Node) { applied, durable = n.Primary.Acked(s.d.offset(wrote)) })
 	if g := s.d.group.Load(); g != nil {
@@ -293,13 +295,15 @@ func (s *Service) Acked(wrote uint64) (applied, durable int) {
 // Copies counts how often the server has dropped its data for a primary's snapshot.
 func (s *Service) Copies() uint64 { return s.d.up.copies.Load() }
 
-// Listeners is repl.Node.Listeners.
+// Listeners counts the replicas that acknowledge the stream. It returns 0 if any replica is older than the given major
+// version of Valkey.
 func (s *Service) Listeners(version int) (count int) {
 	s.d.quietStep(func(n *repl.Node) { count = n.Listeners(version) })
 	return count
 }
 
-// RequestAcks is repl.Node.RequestAcks for an offset of the feed. The caller runs in a tick.
+// RequestAcks asks the replicas to acknowledge the feed up to the offset wrote. The caller runs in an event loop's
+// tick.
 func (s *Service) RequestAcks(wrote uint64) {
 	s.d.quietStep(func(n *repl.Node) { n.RequestAcks(s.d.offset(wrote)) })
 	if g := s.d.group.Load(); g != nil {
@@ -341,5 +345,5 @@ func (s *Service) drainLeft() time.Duration {
 	return max(s.drainEnds.Load().Sub(clock.Real.Mono()), 0)
 }
 
-// EndDrain follows Drain if the server does not stop. The caller holds no worker lock.
+// EndDrain resumes writes after Drain, if the server does not stop after all. The caller holds no worker lock.
 func (s *Service) EndDrain() { s.d.lockAndStep((*repl.Node).EndDrain) }

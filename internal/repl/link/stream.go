@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/storage/feed"
 )
 
-// stream is one replica's place in the feed.
+// stream sends the feed to one replica, and tracks the replica's position in it.
 //
 // At first a goroutine owns it (catchUp). While the replica is busy with its snapshot, or
 // reads slowly, that goroutine moves the feed to disk. Once the replica has acknowledged and
@@ -15,10 +15,10 @@ import (
 type stream struct {
 	peer     *replicaConn
 	start    chan struct{} // closed when sending may begin
-	offset   atomic.Uint64 // of reader
-	spilling atomic.Bool   // repl.Progress.Spilling
+	offset   atomic.Uint64 // the reader's feed offset, readable without mu
+	spilling atomic.Bool   // unsent bytes are being moved to disk
 	idle     atomic.Bool   // the loop has taken over, and waits for notify
-	pumpFunc func()        // pump, bound once
+	pumpFunc func()        // s.pump, stored to avoid an allocation per call
 
 	mu     sync.Mutex
 	reader *feed.Reader // nil after close
@@ -75,7 +75,8 @@ func (s *stream) notify(end uint64) {
 // than a turn's commands usually add, or the replica could never catch up.
 const pumpBytes = 8 << 20
 
-// pump runs on the replica's loop.
+// pump sends up to pumpBytes of the feed, unless the socket is full. It runs on the event loop of the replica's
+// connection.
 func (s *stream) pump() {
 	if s.peer.session.Backlog.Present {
 		s.peer.whenReady = s.rearm
@@ -85,7 +86,7 @@ func (s *stream) pump() {
 	s.rearm()
 }
 
-// rearm looks at the feed after it has set idle, so no notify is lost.
+// rearm lets notify schedule the next pump. It checks the feed after setting idle, so that no wakeup is lost.
 func (s *stream) rearm() {
 	if s.peer.ctx.Err() == nil {
 		s.idle.Store(true)

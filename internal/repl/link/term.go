@@ -9,21 +9,21 @@ import (
 	"sigrun/internal/storage/feed"
 )
 
-// marksPerBacklog bounds the number of a term's marks.
+// marksPerBacklog is about how many entries of primaryTerm.marks cover a full backlog.
 const marksPerBacklog = 64
 
-// primaryTerm is the server's time as the primary of its present history. It outlasts a demotion, until the next sync,
-// so that the server can save the writes of that time which its successor lacks.
+// primaryTerm describes the period in which the server was the primary of its current replication history. It is kept
+// after a demotion until the next sync, so that the server can save the writes that its successor lacks.
 type primaryTerm struct {
 	held    bool   // false if the history began while the server was a replica
 	watched bool   // a Sentinel has been heard since the server started
-	start   uint64 // in the feed
+	start   uint64 // the feed offset at which the term began
 	// marks are places in the backlog where a command starts and the database is known. The backlog itself may start
 	// in the middle of a command.
 	marks []feed.Pos
 }
 
-// newTerm follows each change of the history. REQUIRES: d.mu.
+// newTerm resets d.term after the replication history has changed. REQUIRES: d.mu.
 func (d *driver) newTerm() {
 	at := d.Feed.SnapshotPos(nil)
 	d.term = primaryTerm{held: !d.node.IsReplica(), watched: d.term.watched, start: at.Offset, marks: []feed.Pos{at}}

@@ -22,7 +22,7 @@ type transfer struct {
 	export *persist.Export
 	toDisk bool
 	peers  []*replicaConn
-	spool  *spool.Spool // unless toDisk
+	spool  *spool.Spool // buffers a diskless transfer; nil if toDisk
 }
 
 func (t *transfer) run() {
@@ -139,7 +139,7 @@ func sendSpool(p *replicaConn, r *spool.Reader, mark string) error {
 	}
 }
 
-// Write takes the snapshot. Without room on disk it waits for the slowest replica.
+// Write adds a piece of the snapshot to the spool. If the spool is full, it waits for the slowest replica.
 func (t *transfer) Write(b []byte) (int, error) {
 	for chunk := range slices.Chunk(b, spool.ChunkSize) {
 		if err := t.spool.PushWait(t.export.Context(), chunk); err != nil {

@@ -82,7 +82,7 @@ func (d *driver) saveFor(successor wire.Info, h repl.History, t primaryTerm) err
 	case successor.PreviousHistory == h.ID:
 		branchedInFeed := successor.BranchedAt - d.shift.Load()
 		from = uint64(max(branchedInFeed, int64(t.start)))
-	case !successor.Has(h.PreviousID, h.BranchedAt): // it lacks writes from before the term
+	case !successor.Has(h.PreviousID, h.BranchedAt): // the successor lacks writes from before the term
 		return d.saveSnapshot(writesNotListed)
 	}
 	if err := d.saveCommands(t.marks, from, caveat); !errors.Is(err, errNotInBacklog) {
@@ -96,7 +96,7 @@ var (
 	errNothingToSave = errors.New("there is nothing to save")
 )
 
-// saveCommands saves the writes from an offset of the feed on. caveat ends the line in the log.
+// saveCommands saves the writes from the feed offset from onwards to a new file. caveat is appended to the log message.
 func (d *driver) saveCommands(marks []feed.Pos, from uint64, caveat string) error {
 	marks = slices.DeleteFunc(marks, func(p feed.Pos) bool { return p.Offset > from })
 	if len(marks) == 0 {

@@ -45,6 +45,6 @@ func TestLimitedWriterRefusesTheFirstByteTooMany(t *testing.T) {
 	_, err := w.Write([]byte("1234"))
 	testkit.NoError(t, err)
 	if _, err := w.Write([]byte("5")); err != errDiskShare || file.String() != "1234" {
-		t.Errorf("the file has %q: %v", file.String(), err)
+		t.Errorf("file = %q, error %v; want 1234 and errDiskShare", file.String(), err)
 	}
 }

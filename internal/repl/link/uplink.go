@@ -25,9 +25,9 @@ type uplink struct {
 	outbox chan string
 	busy   atomic.Bool  // the goroutine works, instead of waiting for the primary
 	conn   net.Conn     // set before the node hears of the connection
-	stream *exec.Stream // set before the job apply
+	stream *exec.Stream // set before the apply job is queued
 
-	// These belong to the goroutine.
+	// Only the goroutine that executes run uses these fields.
 	in      *bufio.Reader
 	readErr error
 	early   *earlyStream // nil unless a part of the stream came during the load
@@ -99,13 +99,14 @@ func (l *uplink) readLine() error {
 	if err != nil {
 		return err
 	}
-	if text := strings.TrimRight(string(line), "\r\n"); text != "" { // Read has counted a keep-alive
+	if text := strings.TrimRight(string(line), "\r\n"); text != "" { // an empty line is only a keep-alive
 		l.u.d.lockAndStep(func(n *repl.Node) { n.Replica.Line(l.id, text) })
 	}
 	return l.ctx.Err()
 }
 
-// send never blocks. A primary that has not read for minutes loses the link.
+// send queues text for the primary without blocking. It closes the link if the queue is full, which means that the
+// primary has not read for minutes.
 func (l *uplink) send(text string) {
 	select {
 	case l.outbox <- text:

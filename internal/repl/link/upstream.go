@@ -13,14 +13,14 @@ import (
 type upstream struct {
 	d         *driver
 	applier   *exec.Applier
-	openSlots func(list string) // may be nil
+	openSlots func(list string) // set by Service.OnOpenSlots; may be nil
 	links     map[repl.LinkID]*uplink
 
-	loadMu  sync.Mutex // the load of a link that was hung up may still be ending
+	loadMu  sync.Mutex // serializes loads: a closed link's load may still be running
 	inPlace atomic.Bool
-	copies  atomic.Uint64 // see Service.Copies
+	copies  atomic.Uint64 // how often a full sync has dropped the data
 
-	// See Info.
+	// These statistics are reported by Service.Info and Service.Traffic.
 	received               atomic.Uint64
 	readEnd                atomic.Int64 // where the feed will end once all that was read is applied
 	failures               atomic.Int64

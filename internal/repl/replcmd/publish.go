@@ -12,9 +12,9 @@ import (
 
 // WrapPublish wraps the handler of PUBLISH, so that replication hears what Sentinels tell each other.
 //
-// A hello can make this server refuse writes. It can also make Sentinels of any make reconfigure
-// their servers, and log in at an address of the sender's choice. So it reaches nobody unless its
-// sender could have reconfigured the server itself.
+// A Sentinel hello message can make this server refuse writes. It can also make any Sentinel implementation reconfigure
+// its servers, and log in at an address of the sender's choice. So a hello is dropped unless its sender is allowed to
+// run REPLICAOF anyway.
 func WrapPublish(s Server, publish command.Handler) command.Handler {
 	var warned sync.Once
 	return func(c *command.Ctx) error {
@@ -37,8 +37,8 @@ func WrapPublish(s Server, publish command.Handler) command.Handler {
 	}
 }
 
-// hidesReplicaOf reports whether rename-command has taken both of its names away. The ACL then
-// does not tell who can run it.
+// hidesReplicaOf reports whether rename-command has removed both REPLICAOF and SLAVEOF. The ACL then does not tell who
+// can run the command.
 func hidesReplicaOf(c *command.Ctx) bool {
 	table := exec.EngineOf(c).Table
 	return table.Lookup([]byte("replicaof")) == nil && table.Lookup([]byte("slaveof")) == nil

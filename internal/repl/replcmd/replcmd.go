@@ -24,7 +24,7 @@ import (
 type Server interface {
 	Replication() *link.Service
 	Persist() *persist.Manager
-	// CheckNodeID returns the reply error for what cannot be the ID of a cluster node, or nil.
+	// CheckNodeID returns an error reply if id is not a valid cluster node ID, or else nil.
 	CheckNodeID(id string) error
 }
 
@@ -71,7 +71,7 @@ func (h handlers) replicaOf(c *command.Ctx) error {
 	return h.changeRole(c, follow, "REPLICAOF "+primary.String(), "OK Already connected to specified master")
 }
 
-// changeRole runs event, and logs the new role under that name. unchanged is the reply if the server had it already.
+// changeRole runs event, and logs the new role as name. unchanged is the reply if the server already had that role.
 func (h handlers) changeRole(c *command.Ctx, event func(*repl.Node) (bool, error), name, unchanged string) (err error) {
 	changed := false
 	h.Replication().Step(exec.WorldOf(c), func(n *repl.Node) { changed, err = event(n) })
@@ -161,8 +161,8 @@ func (h handlers) failover(c *command.Ctx) (err error) {
 	return err
 }
 
-// handOver is FAILOVER in a quorum group. That never loses a write and has its own timeout, so FORCE and TIMEOUT change
-// nothing.
+// handOver handles FAILOVER in a quorum group. A leadership transfer never loses a write and has its own timeout, so
+// FORCE and TIMEOUT are ignored.
 func (h handlers) handOver(c *command.Ctx) error {
 	if len(c.Argv) == 2 && command.Is(c.Arg(1), "abort") {
 		return command.ReplyError("ERR The handover of a quorum group cannot be aborted.")

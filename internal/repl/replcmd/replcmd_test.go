@@ -34,7 +34,7 @@ func TestParseFailover(t *testing.T) {
 			target = req.Target.String()
 		}
 		if err != nil || target != want.target || req.Timeout != want.timeout || req.Force != want.force {
-			t.Errorf("%q: got %+v, %v", args, req, err)
+			t.Errorf("parseFailover(%q) = %+v, %v; want %+v", args, req, err, want)
 		}
 	}
 }

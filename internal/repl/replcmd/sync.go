@@ -26,7 +26,7 @@ func (h handlers) psync(c *command.Ctx) error {
 
 func (h handlers) sync(c *command.Ctx) error { return h.serve(c, repl.Request{Legacy: true}) }
 
-// serve turns the connection into that of a replica. As in Valkey, one that is a replica already gets no reply.
+// serve turns the client into a replica. As in Valkey, a client that is already a replica gets no reply.
 func (h handlers) serve(c *command.Ctx, req repl.Request) error {
 	s := exec.SessionOf(c)
 	switch {
@@ -52,7 +52,7 @@ func (h handlers) replconf(c *command.Ctx) error {
 			h.ack(s, args)
 			h.ackStored(s, args[2:])
 			return noReply(c)
-		case command.Is(args[0], "getack"): // the answer goes to the primary, whoever asks
+		case command.Is(args[0], "getack"): // the ACK goes to the primary, not to this client
 			h.Replication().Acknowledge()
 			return noReply(c)
 		case command.Is(args[0], "set-cluster-node-id") && clustered(c):
@@ -68,7 +68,7 @@ func (h handlers) replconf(c *command.Ctx) error {
 	return nil
 }
 
-// noReply ends a command that has no reply. EXEC has promised one for each of its commands.
+// noReply ends a command that has no reply. A nested command replies null, because EXEC needs a reply for each command.
 func noReply(c *command.Ctx) error {
 	if c.Nested() {
 		c.W.Null()
@@ -100,7 +100,8 @@ func (h handlers) ackStored(s *session.Session, args [][]byte) {
 	}
 }
 
-// setNodeID takes any valid ID, because a new replica may connect before the bus has told of it.
+// setNodeID records a replica's cluster node ID. It accepts unknown IDs, because a new replica may connect before the
+// cluster bus has announced it.
 func (h handlers) setNodeID(s *session.Session, id string) error {
 	if err := h.CheckNodeID(id); err != nil {
 		return err

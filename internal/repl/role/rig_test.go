@@ -39,7 +39,7 @@ type rig struct {
 	addr       string
 	role       *Role
 	background *exec.Background
-	world      *exec.World // valid within global
+	world      *exec.World // valid only during a call of rig.global
 	applier    *exec.Applier
 	stream     *exec.Stream
 	killed     atomic.Bool

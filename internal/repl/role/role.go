@@ -23,7 +23,7 @@ type Conditions struct {
 
 func (c Conditions) replica() bool { return c.Primary != "" }
 
-// settledPrimary is Primary, once clients may be sent there.
+// settledPrimary returns the primary to redirect clients to, or "" while a FAILOVER may still be undone.
 func (c Conditions) settledPrimary() string {
 	if c.FailingOver && c.HoldWrites {
 		return ""
@@ -109,10 +109,10 @@ func (r *Role) unblock(w *exec.World, s *session.Session) {
 	w.UnblockAndClose(s, ErrUnblocked)
 }
 
-// mayKeepWaiting reports whether a replica can finish the command in which s is blocked, and may.
-// In a cluster, routing has already sent away the clients that belong elsewhere.
+// mayKeepWaiting reports whether s may stay blocked now that the server is a replica. In a cluster, routing has already
+// redirected the clients that belong elsewhere.
 func (r *Role) mayKeepWaiting(s *session.Session) bool {
-	if s.Last.Name == "cluster|setslot" { // it runs again, and gives an error that resharding tools expect
+	if s.Last.Name == "cluster|setslot" { // SETSLOT reruns, and fails as resharding tools expect
 		return true
 	}
 	acceptsReplica := s.Is(session.ReadOnly) || r.Config.Bool(config.ClusterEnabled)
@@ -144,7 +144,7 @@ func checkMinReplicas(q *admission.Request) error {
 func (r *Role) checkReadOnly(q *admission.Request) error {
 	switch {
 	case q.Any(command.Write) && r.now.Replaced:
-		return errReadOnly // which makes clients ask a Sentinel again
+		return errReadOnly // READONLY makes clients ask a Sentinel again
 	case !q.Any(command.Write):
 		return nil
 	case !r.Config.Bool(config.ReplicaReadOnly) && !r.Config.InGroup():

@@ -58,7 +58,7 @@ func TestDemotionEndsWaits(t *testing.T) {
 	r.waiting(3)
 	r.set(replica)
 	if rest := plain.do("", "-UNBLOCKED").ReadAll(); len(rest) > 0 {
-		t.Errorf("after UNBLOCKED: %q", rest)
+		t.Errorf("got %q after UNBLOCKED, want the connection closed", rest)
 	}
 	redirected.do("ping", "-REDIRECT primary:1", "PONG")
 	r.waiting(1)

@@ -22,7 +22,7 @@ func TestPromotedReplicaObeysItsEvictionPolicy(t *testing.T) {
 			}
 			c.do("dbsize; replicaof no one; set e 1", ":4", "OK", reply)
 			if left := c.MustDo("EXISTS", "a", "b", "c", "d").Int(); (left == 4) != (policy == "noeviction") {
-				t.Errorf("%d of the 4 keys are left", left)
+				t.Errorf("%s left %d of 4 keys, want all 4 with noeviction and fewer otherwise", policy, left)
 			}
 		})
 	}

@@ -78,7 +78,8 @@ func (r *slowReplica) start(commands string) <-chan error {
 	return result
 }
 
-// running waits until the handlers for these keys are all in the trap. Closing a channel lets that key's handler go on.
+// running waits until the handlers for all these keys have started and blocked. Closing a channel resumes that key's
+// handler.
 func (r *slowReplica) running(keys ...string) (goOn []chan struct{}) {
 	r.t.Helper()
 	testkit.Eventually(r.t, fmt.Sprint("handlers for ", keys), func() bool { return len(r.entered) == len(keys) })
@@ -172,7 +173,7 @@ func TestSlowWritesThatMustNotOverlap(t *testing.T) {
 			}
 			result := r.start("sunionstore $a $b;" + c.between + "; sunionstore $c $d " + c.source)
 			first := r.running("$a")
-			r.ask("exists $c", ":0") // a group would have locked it
+			r.ask("exists $c", ":0") // applying both writes in parallel would have locked $c
 			close(first[0])
 			close(r.running("$c")[0])
 			testkit.NoError(t, <-result)
@@ -203,12 +204,12 @@ func TestFailedGroupIsNotRelayed(t *testing.T) {
 		close(goOn)
 	}
 	if err := <-result; err == nil || reported != 1 || r.Feed.End() != offset {
-		t.Errorf("error %v, reported %d times, %d bytes relayed", err, reported, r.Feed.End()-offset)
+		t.Errorf("error %v, %d reports, %d bytes relayed; want an error, 1 and 0", err, reported, r.Feed.End()-offset)
 	}
 	r.ask("exists $b $d $e", ":2")
 }
 
-// The model is a replica with one CPU, which forms no groups.
+// The reference is a replica with one CPU, which applies all writes serially.
 func TestGroupsGiveTheSameDataAsOneLane(t *testing.T) {
 	const keys = 40
 	forms := []string{

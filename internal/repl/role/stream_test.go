@@ -25,12 +25,12 @@ func TestStreamIsRelayedUnchanged(t *testing.T) {
 		script load "return 1"; evalsha e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0; eval "redis.call('set','b',3)" 0;`
 	r.apply(stream)
 	if _, ack, err := r.stream.Apply(encode(t, "REPLCONF GETACK *; multi; select 3; del a")); !ack || err != nil {
-		t.Errorf("GETACK: %v, %v", ack, err)
+		t.Errorf("Apply with GETACK: ack = %v, error %v; want true, nil", ack, err)
 	}
 	c.do("get a; get dead; dbsize; publish x y; select 2; xlen s; get b", "12", "$-1", ":3", ":0", "OK", ":1", "3")
 	r.wantFeed(stream + "REPLCONF GETACK *")
 	if db := r.Feed.SnapshotPos(nil).DB; db != 2 || r.Dirty.Load() == 0 || r.role.TakeLocalWrites() {
-		t.Errorf("database %d, %d changes, or a local write", db, r.Dirty.Load())
+		t.Errorf("database %d, %d changes; want database 2, some changes and no local writes", db, r.Dirty.Load())
 	}
 }
 
@@ -38,7 +38,7 @@ func TestFailedUnitIsNotRelayed(t *testing.T) {
 	for _, bad := range []string{"lpush a 1", "multi; lpush a 1; exec", "select 16", "evalsha 0 0"} {
 		r := newReplica(t, 1)
 		if n, _, err := r.stream.Apply(encode(t, "set a 1;"+bad+"; set b 1")); err == nil || uint64(n) != r.Feed.End() {
-			t.Errorf("%s: %d bytes, %v", bad, n, err)
+			t.Errorf("%s: Apply = %d, %v; want %d and an error", bad, n, err, r.Feed.End())
 		}
 		r.wantFeed("set a 1")
 		r.dial().do("exists b", ":0")
@@ -123,7 +123,7 @@ func TestDataAndFeedAgreeInEveryCut(t *testing.T) {
 			r.global(func() {
 				n = int(r.Feed.End()) * units / len(input)
 				if has(n) || n > 0 && !has(n-1) {
-					t.Errorf("%s: the data is not that after %d units", unit, n)
+					t.Errorf("%s: the keys do not match the %d units in the feed", unit, n)
 				}
 			})
 		}
@@ -146,11 +146,11 @@ func TestDividedBatchKeepsTheOrderPerKey(t *testing.T) {
 			c.do(fmt.Sprintf("select %d; get %d", db, key), "OK", "\n"+value+"\r")
 		}
 	}
-	// Only a divided batch fails as a whole.
+	// A batch fails as a whole only if it was divided among the apply workers.
 	r = newReplica(t, 8)
 	n, _, err := r.stream.Apply(encode(t, "set a 1; lpush a 1;"+stream.String()))
 	if n != 0 || err == nil || !r.role.TakeLocalWrites() {
-		t.Errorf("a failure in a divided batch: %d bytes, %v", n, err)
+		t.Errorf("Apply of a failing divided batch = %d, %v; want 0, an error and local writes", n, err)
 	}
 }
 
@@ -175,12 +175,12 @@ func TestFailureIsReportedBeforeApplyReturns(t *testing.T) {
 	r.applier.Failed = func() { reported++ }
 	r.apply("set k v")
 	if _, _, err := r.stream.Apply(encode(t, "multi; set other v; lpush k v; exec")); err == nil || reported != 1 {
-		t.Errorf("error %v, reported %d times", err, reported)
+		t.Errorf("error %v, reported %d times; want an error, reported once", err, reported)
 	}
 }
 
-// All streams use one Txn. The goroutine of a stopped one may have left the worker lock to make room, and be about to
-// use it.
+// All streams share one Txn. A stopped stream's goroutine may have released its worker lock to reclaim memory, and be
+// about to use the Txn again.
 func TestStreamWaitsForItsPredecessor(t *testing.T) {
 	r := newReplica(t, 1)
 	outside, comeBack := make(chan struct{}, 2), make(chan struct{})
@@ -209,7 +209,7 @@ func TestStreamWaitsForItsPredecessor(t *testing.T) {
 	}
 	close(comeBack)
 	if err := <-old; !errors.Is(err, exec.ErrStopped) {
-		t.Errorf("the stopped stream ends with %v", err)
+		t.Errorf("Apply on the stopped stream = %v, want ErrStopped", err)
 	}
 	testkit.NoError(t, <-next)
 	r.wantFeed("SET k new")
