@@ -8,14 +8,17 @@ import (
 	"sigrun/internal/quorum"
 )
 
-// With repl-timestamps, each member keeps the end of its log for an archiver that is away, because any member may be
-// the leader when the archiver returns. The rule needs no news from the archiver, so it also holds after a restart.
+// With repl-timestamps, each member retains the tail of its log for a disconnected archiver, because any member may be
+// the leader when the archiver returns. Retention does not depend on the archiver's position, so it also works after a
+// restart.
 const (
-	minArchiveLog    = 256 << 20 // bytes
-	archiveLogFactor = 4         // times auto-aof-rewrite-min-size, as the log may grow for a follower that lags
+	minArchiveLog = 256 << 20 // bytes
+	// archiveLogFactor is the retained size as a multiple of auto-aof-rewrite-min-size. The log may grow that far for a
+	// lagging follower too.
+	archiveLogFactor = 4
 )
 
-// keptLog is quorum.Config.KeptLog. REQUIRES: d.mu.
+// keptLog returns how many bytes at the end of the log to retain after a snapshot. REQUIRES: d.mu.
 func (d *driver) keptLog() int64 {
 	cfg := d.Config
 	settingsKnown := d.seen.conditions.Loaded // until then, the log may have a CONFIG SET that is not in effect yet
@@ -25,14 +28,14 @@ func (d *driver) keptLog() int64 {
 	return archiveLogSize(cfg.Int(config.AutoAOFRewriteMinSize), d.freeSpace.Load(), d.log.Snapshot().Size)
 }
 
-// archiveLogSize returns how many bytes of log to keep for an archiver. They leave room for the next snapshot, and for
-// as many bytes again as they take.
+// archiveLogSize returns how many bytes of log to retain for an archiver. The result never exceeds the disk space that
+// would be free after the next snapshot.
 func archiveLogSize(rewriteMinSize, freeSpace, snapshotSize int64) int64 {
 	wanted := max(minArchiveLog, min(rewriteMinSize, math.MaxInt64/archiveLogFactor)*archiveLogFactor)
 	return max(min(wanted, freeSpace-snapshotSize), 0)
 }
 
-// measureFreeSpace may wait for the disk, so no step may call it.
+// measureFreeSpace refreshes d.freeSpace. It may block on the disk, so it must not run in a step of the node.
 func (d *driver) measureFreeSpace() { d.freeSpace.Store(d.FS.Available(d.logOptions().Dir)) }
 
 func (r asReplicas) OpenLog(id string, offset uint64) (io.Reader, error) {

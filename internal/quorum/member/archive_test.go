@@ -16,7 +16,7 @@ func TestArchiveLogSize(t *testing.T) {
 		{64 * mb, 100 * mb, 200 * mb, 0},
 	} {
 		if got := archiveLogSize(c.rewriteMinSize, c.freeSpace, c.snapshotSize); got != c.want {
-			t.Errorf("%+v: got %d", c, got)
+			t.Errorf("archiveLogSize(%+v) = %d, want %d", c, got, c.want)
 		}
 	}
 }

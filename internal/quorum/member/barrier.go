@@ -21,19 +21,19 @@ import (
 	"sigrun/internal/sys/proc"
 )
 
-// A leader's data are ahead of what is committed, and anything that it sends may reveal them: a reply, a published
-// message, an invalidation, the stream of an ordinary replica. A check in each of these places would be forgotten in
-// the next one. So netio asks guard for all output, and holds that output until the end of the feed is committed.
-// Output that may leave sooner has to say so; see effects.keyOffsets.
+// A leader's data are ahead of what is committed, and anything it sends may reveal them: a reply, a published message,
+// an invalidation, the stream to an ordinary replica. Separate checks in all these places would be easy to miss. So
+// netio calls guard for all output, and holds that output until the end of the feed is committed. Output that may be
+// sent sooner has to opt out; see exec.keyOffsets.
 //
 // A reply also needs proof that this member was still the leader when the request arrived. A lease is such a proof.
-// Without one, the reply waits for the commit of an effect that is younger than the request; see Confirm.
+// Without a lease, the reply waits for the commit of an effect appended after the request arrived; see Confirm.
 //
 // When a leader is deposed, the output that it holds must never leave. That takes two stages, because a step cannot
 // wait for the keyspace. In the step, fence gives all further output a barrier that is never released. Later, with all
 // partitions locked, depose drops the connections and lifts the fence.
 
-// never is a barrier that nothing releases.
+// never is a feed offset that is never committed, so output that waits for it is never sent.
 const never = math.MaxUint64
 
 // ping is an effect that changes nothing. Its commit proves that the server was the leader when it was appended.
@@ -43,11 +43,11 @@ var ping = []byte("*1\r\n$4\r\nPING\r\n")
 const (
 	following int32 = iota // the feed holds only what is committed
 	leading
-	resigned // the feed stands still, and its end is being committed
+	resigned // the feed no longer grows, and its tail is being committed
 )
 
-// barrier decides when output may leave. It implements effects.QuorumGroup, and is safe for concurrent use. Its offsets
-// are those of the feed.
+// barrier holds back output until the writes that it may reveal are committed. It implements exec.QuorumGroup, and is
+// safe for concurrent use. Its offsets are feed offsets.
 type barrier struct {
 	config     *config.Store
 	clock      clock.Clock
@@ -57,7 +57,7 @@ type barrier struct {
 	state      *state.State
 	net        *netio.Server
 	grown      peer.Signal // wakes the goroutine that proposes
-	tryStep    func()      // makes that step at once, if nobody else is making one
+	tryStep    func()      // proposes inline, unless a step of the node is running
 
 	groupCommit groupCommit
 
@@ -65,11 +65,11 @@ type barrier struct {
 	mode atomic.Int32 // changes with all partitions locked
 
 	shift    atomic.Uint64 // the group's offset minus the feed's, modulo 2^64
-	proposed atomic.Uint64 // the node has the feed up to here
-	lease    atomic.Int64  // its end, by proc.Uptime
-	fenced   atomic.Bool   // the leadership is over, and its connections are still there
+	proposed atomic.Uint64 // the feed offset up to which effects have been proposed
+	lease    atomic.Int64  // when the leader's lease expires, as a proc.Uptime
+	fenced   atomic.Bool   // leadership is lost, but the clients are still connected
 	hidden   atomic.Bool   // the data may hold what is not committed, although the mode is following
-	doubts   atomic.Uint64 // grows when fenced or hidden is set; see awaitCommit
+	doubts   atomic.Uint64 // counts how often fenced or hidden was set; see awaitCommit
 	stopping atomic.Bool   // the server is shutting down
 
 	changed event.Signal // fires when the released offset, mode, doubts or stopping has changed
@@ -82,7 +82,7 @@ func (b *barrier) install() {
 	b.state.Changed() // a shutdown and a paused stream wait only while there is no group
 }
 
-// guard returns the barrier for output that may show anything.
+// guard returns the feed offset that must be committed before output that may reveal any data is sent.
 func (b *barrier) guard() uint64 {
 	switch {
 	case b.fenced.Load():
@@ -94,7 +94,7 @@ func (b *barrier) guard() uint64 {
 	return b.feed.End()
 }
 
-// Grown implements effects.QuorumGroup.
+// Grown implements exec.QuorumGroup.
 func (b *barrier) Grown() {
 	if b.proposalDue() {
 		b.grown.Raise()
@@ -105,12 +105,12 @@ func (b *barrier) proposalDue() bool {
 	return b.mode.Load() != following && !b.gathers(b.feed.End()-b.proposed.Load())
 }
 
-// gathers reports whether so many bytes of effects should not be proposed yet.
+// gathers reports whether size bytes of pending effects should wait for more before they are proposed.
 func (b *barrier) gathers(size uint64) bool {
 	return size == 0 || b.groupCommit.holds(size, clock.Real.Mono)
 }
 
-// Committed implements effects.QuorumGroup.
+// Committed implements exec.QuorumGroup.
 func (b *barrier) Committed() uint64 {
 	if b.mode.Load() == following {
 		return b.feed.End()
@@ -118,7 +118,7 @@ func (b *barrier) Committed() uint64 {
 	return b.net.Released()
 }
 
-// IsLocal implements effects.QuorumGroup.
+// IsLocal implements exec.QuorumGroup.
 func (b *barrier) IsLocal(c *command.Ctx) bool { return !Public(exec.SessionOf(c)) }
 
 func (b *barrier) uncommitted() uint64 {
@@ -126,7 +126,7 @@ func (b *barrier) uncommitted() uint64 {
 	return b.feed.End() - committed
 }
 
-// Leased implements effects.QuorumGroup. A follower needs no lease, because its reads may be old.
+// Leased implements exec.QuorumGroup. A follower needs no lease, because its reads are allowed to be stale.
 func (b *barrier) Leased() bool {
 	switch {
 	case b.fenced.Load():
@@ -139,8 +139,8 @@ func (b *barrier) Leased() bool {
 
 func (b *barrier) dropLease() { b.lease.Store(0) }
 
-// Confirm implements effects.QuorumGroup. Any effect that is younger than the requests will do, and so does the ping
-// with which a leader resigns.
+// Confirm implements exec.QuorumGroup. Without a lease, leadership is proved by committing any effect after the offset
+// since, including the ping of a resigning leader. If there is no such effect, a leader appends a ping.
 func (b *barrier) Confirm(since uint64) uint64 {
 	defer b.proposeNow()
 	if b.Leased() {
@@ -160,8 +160,8 @@ func (b *barrier) Confirm(since uint64) uint64 {
 	return b.feed.End()
 }
 
-// endProposal returns the end of the next proposal. The feed does not record where units end, but its own end is always
-// such a place.
+// endProposal returns the feed offset at which the next proposal ends. A proposal must not end inside a command or
+// transaction, and the only such boundary that the feed knows is its current end.
 //
 // With repl-timestamps, each proposal ends with a timestamp. So no write commits without its time, and a restore to a
 // time during an outage has the last writes of the failed leader.
@@ -179,7 +179,7 @@ func (b *barrier) endProposal() uint64 {
 
 func (b *barrier) timestamp() []byte { return []byte(repl.Timestamp(int64(clock.Millis(b.clock)))) }
 
-// maxInline is how many bytes of effects a loop proposes itself. That saves waking a goroutine.
+// maxInline is the most bytes of effects that an event loop proposes itself, which saves waking a goroutine.
 const maxInline = 32 << 10
 
 func (b *barrier) proposeNow() {
@@ -188,8 +188,8 @@ func (b *barrier) proposeNow() {
 	}
 }
 
-// fence holds back all further output, and ends scripts. A tick asks for its barrier after it has left its worker lock,
-// so this lasts until the connections are revoked.
+// fence holds back all further output, and aborts scripts. An event loop calls guard after releasing its worker lock,
+// so the fence has to stay until depose has revoked the connections.
 func (b *barrier) fence() {
 	b.fenced.Store(true)
 	b.doubts.Add(1)
@@ -203,7 +203,8 @@ func (b *barrier) lead() {
 	b.setMode(leading)
 }
 
-// resign ends the feed of a leadership. The caller has locked all partitions.
+// resign appends this leader's final ping to the feed, and allows no further ones. The caller has locked all
+// partitions.
 func (b *barrier) resign() {
 	invariant.Assert(b.mode.Load() == leading, "member: a resignation without a leadership")
 	b.mu.Lock()
@@ -215,8 +216,8 @@ func (b *barrier) resign() {
 	b.mode.Store(resigned)
 }
 
-// depose drops all connections with their held output, and only then lets output go again. Barriers are plain offsets,
-// so a later release would send it. The caller has locked all partitions.
+// depose drops all connections with their held output, and only then lifts the fence. Held output waits for a plain
+// offset, so a later release would otherwise send it. The caller has locked all partitions.
 func (b *barrier) depose() {
 	invariant.Assert(b.fenced.Load(), "member: a deposed leader's output was not fenced")
 	b.setMode(following)
@@ -226,7 +227,7 @@ func (b *barrier) depose() {
 	b.state.FenceScripts(false)
 }
 
-// release lets go of all that waits for the commit of the feed up to offset.
+// release unblocks the output and the goroutines that wait for the feed to be committed up to offset.
 func (b *barrier) release(offset uint64) {
 	b.net.Release(offset)
 	b.changed.Fire()
@@ -244,7 +245,7 @@ func (b *barrier) setMode(mode int32) {
 	b.changed.Fire()
 }
 
-// setHidden says whether the data may hold what is not committed.
+// setHidden records whether the keyspace may contain uncommitted writes. Setting it fails the waits of awaitCommit.
 func (b *barrier) setHidden(hidden bool) {
 	b.hidden.Store(hidden)
 	if hidden {
@@ -253,18 +254,18 @@ func (b *barrier) setHidden(hidden bool) {
 	}
 }
 
-// end is the group's offset of the end of the feed.
+// end returns the end of the feed as an offset in the group's log.
 func (b *barrier) end() uint64 { return b.feed.End() + b.shift.Load() }
 
-// setEnd says what the group's offset of the end of the feed is. Nothing may be appended meanwhile.
+// setEnd maps the current end of the feed to offset in the group's log. Nothing may be appended meanwhile.
 func (b *barrier) setEnd(offset uint64) { b.shift.Store(offset - b.feed.End()) }
 
-// lastCommitWait is the age at which a shutdown ends the wait of a save or MIGRATE for its commit. A leader whose
-// followers have hung disks commits nothing, and yet stays the leader for many timeouts.
+// lastCommitWait limits the total time that a save or MIGRATE waits for its commit, if the server is shutting down. A
+// leader whose followers have hung disks commits nothing, and yet stays the leader for many election timeouts.
 const lastCommitWait = 5 * time.Second
 
-// awaitCommit returns a function that waits until the data as they are now are committed. That returns false if they
-// may never be, or if its context ends first.
+// awaitCommit returns a function that waits until the current data are committed. The function returns false if they
+// may never be committed, or if its context ends first.
 func (b *barrier) awaitCommit() (wait func(context.Context) bool) {
 	doubts, end := b.doubts.Load(), b.feed.End()
 	sound := !b.fenced.Load() && !b.hidden.Load() && !b.local.Changed()

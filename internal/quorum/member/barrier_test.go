@@ -26,6 +26,6 @@ func TestLastProposalOfALeaderEndsWithATimestamp(t *testing.T) {
 	b.resign()
 	proposal := string(stream.View(b.endProposal()))
 	if !strings.HasSuffix(proposal, repl.Timestamp(5000)) {
-		t.Errorf("the proposal is %q", proposal)
+		t.Errorf("proposal = %q, want the suffix %q", proposal, repl.Timestamp(5000))
 	}
 }

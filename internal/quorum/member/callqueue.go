@@ -7,9 +7,10 @@ import (
 	"sigrun/internal/net/peer"
 )
 
-// callQueue takes calls that may block out of a step, and makes them in their order. It is safe for concurrent use.
+// callQueue runs functions in order on a separate goroutine, so that they cannot block a step of the node. It is safe
+// for concurrent use.
 type callQueue struct {
-	limit int // of the calls that wait; further ones are dropped
+	limit int // maximum number of queued calls; further calls are dropped
 	added peer.Signal
 
 	mu      sync.Mutex
@@ -18,7 +19,7 @@ type callQueue struct {
 
 func newCallQueue(limit int) *callQueue { return &callQueue{limit: limit, added: peer.NewSignal()} }
 
-// add never blocks.
+// add queues call, or drops it if the queue is full. It never blocks.
 func (q *callQueue) add(call func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -28,7 +29,7 @@ func (q *callQueue) add(call func()) {
 	}
 }
 
-// run makes the calls until ctx ends, and then those that are left.
+// run executes the queued calls until ctx ends, and then drains the queue.
 func (q *callQueue) run(ctx context.Context) {
 	for open := true; open; {
 		open = q.added.Wait(ctx)

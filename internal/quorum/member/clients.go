@@ -37,32 +37,34 @@ var withoutLeader = map[string]bool{
 
 // clients decides which connections may run commands.
 //
-// A public connection, which came to port or tls-port or through a pipe, runs commands only on the leader. A member
-// that does not serve has such connections after package pipe has given up waiting for a leader, or because it keeps
-// those of cluster clients. The others, from the local port or the Unix socket, see a replica there.
+// A connection is public if it arrived on port or tls-port, or was relayed by another member. It runs commands only on
+// the leader. A non-leader has public connections only after package pipe has given up waiting for a leader, or because
+// it keeps cluster clients connected. To clients of the local port or the Unix socket, a non-leader looks like a
+// replica.
 //
 // A command that needs a leader and finds none closes its connection without a reply, as a server that is down would.
 // Client libraries recover from that. They take an error reply as final, or ignore it and go on as if all were well.
 // Cluster clients need other signals; see redirect.go.
 type clients struct {
-	d         *driver
-	refusing  bool // the member does not serve; changes with all partitions locked
+	d *driver
+	// refusing is set while this member is not the serving leader. It changes with all partitions locked.
+	refusing  bool
 	loaded    atomic.Bool
 	replaying atomic.Bool
 	disksFull atomic.Bool
-	wasUp     atomic.Bool // it has been ready once
+	wasUp     atomic.Bool // Member.Ready has succeeded at least once
 }
 
 func isPublic(c *netio.Conn) bool {
 	return c != nil && (isPiped(c) || c.Socket().Listener().Tag() == PublicTag)
 }
 
-// Public reports whether a session's connection shows no data but the leader's.
+// Public reports whether s arrived on port or tls-port, or was relayed. Such a session sees only the leader's data.
 func Public(s *session.Session) bool { return isPublic(s.Conn) }
 
 func isPiped(c *netio.Conn) bool { return c != nil && c.Socket().Origin() != nil }
 
-// setServing installs the admission check, or removes it.
+// setServing removes the admission check that refuses clients, or installs it if serving is false.
 func (cl *clients) setServing(w *exec.World, serving bool) {
 	var check admission.Check
 	if !serving {
@@ -80,8 +82,8 @@ func (cl *clients) check(r *admission.Request) error {
 	case isKept && revealsData(r.Spec, r.Argv): // Redirect lets no such command run
 	case !isKept && !cl.mayRun(r.Session, r.Spec):
 		cl.turnAway(r.Session)
-		return r.Pause() // the one verdict without a reply
-	case saves && cl.replaying.Load(): // an operator would take the file for all that the member has
+		return r.Pause() // only a pause rejects the command without a reply
+	case saves && cl.replaying.Load(): // an operator would mistake the partial file for a full copy
 		return command.ErrLoading
 	case cl.d.sharing.withholds(r.Spec, r.Argv):
 		return errUnconfirmed
@@ -108,8 +110,8 @@ func (cl *clients) turnAway(s *session.Session) {
 	s.Quit()
 }
 
-// logIn is AUTH and HELLO. A member that has not loaded the group's data may lack the group's users too, so it must not
-// tell an application that its password is wrong.
+// logIn wraps the handlers of AUTH and HELLO. A member that has not loaded the group's data may lack the group's users
+// too, so it closes a public connection instead of replying that the password is wrong.
 func (cl *clients) logIn(c *command.Ctx, plain command.Handler) error {
 	s := exec.SessionOf(c)
 	err := plain(c)
@@ -148,7 +150,7 @@ func (cl *clients) dismiss(w *exec.World) {
 	w.EachSession(func(s *session.Session) {
 		stays := cl.keeps(s) && !expectsOutput(s)
 		if isPublic(s.Conn) && !stays {
-			s.Conn.Post(s.Quit) // after any reply that is on its way to that loop
+			s.Conn.Post(s.Quit) // runs after any reply already posted to the session's loop
 		}
 	})
 }
@@ -167,7 +169,7 @@ func (cl *clients) closeStranded() {
 	})
 }
 
-// closePipes carries out quorum.ClosePipes. It never blocks.
+// closePipes closes the client connections that the member via relays to this one. It never blocks.
 func (cl *clients) closePipes(via quorum.ID) {
 	cl.onEachConn(func(c *netio.Conn) {
 		if isPiped(c) && c.Socket().Origin().Via == uint64(via) {

@@ -11,10 +11,10 @@ import (
 	"sigrun/internal/quorum"
 )
 
-// wrapper takes the place of a handler while the group is in charge. plain is that handler.
+// wrapper replaces a command's handler while the server is in a quorum group. plain is the original handler.
 type wrapper func(d *driver, c *command.Ctx, plain command.Handler) error
 
-// wrappers are the commands that act otherwise in a group. Wrap adds ACL LOAD.
+// wrappers lists the commands that behave differently in a quorum group. Wrap adds ACL LOAD.
 var wrappers = map[string]wrapper{
 	"acl|deluser":    (*driver).deleteUsers,
 	"acl|save":       (*driver).onThisMachine,
@@ -30,8 +30,8 @@ var wrappers = map[string]wrapper{
 
 const errReplicaOf = command.ReplyError("ERR REPLICAOF is not allowed in a quorum group, which elects its own leader")
 
-// Wrap replaces those of a server's handlers that act otherwise in a group. member is called only once clients are
-// served. readUsers parses the server's ACL file, and its error is a reply.
+// Wrap replaces the handlers of the commands that behave differently in a quorum group. member is called only once
+// clients are served. readUsers parses the server's ACL file; its error is sent to the client.
 func Wrap(handlers map[string]command.Handler, member func() *Member, readUsers func() (*acl.Replacement, error)) {
 	all := maps.Clone(wrappers)
 	all["acl|load"] = func(d *driver, c *command.Ctx, _ command.Handler) error { return d.loadUsers(c, readUsers) }
@@ -64,7 +64,8 @@ func Wrap(handlers map[string]command.Handler, member func() *Member, readUsers 
 	}
 }
 
-// onThisMachine refuses a command that came through a pipe. Its sender may well mean the machine at the other end.
+// onThisMachine runs a command that affects only one machine, but refuses it on a relayed connection. The client
+// probably means the member that it connected to, not the leader.
 func (d *driver) onThisMachine(c *command.Ctx, plain command.Handler) error {
 	if !isPiped(exec.SessionOf(c).Conn) {
 		return plain(c)
@@ -76,7 +77,8 @@ func (d *driver) onThisMachine(c *command.Ctx, plain command.Handler) error {
 		"or Unix socket.")
 }
 
-// unreplicated are the subcommands of DEBUG that change the data or their history without an effect.
+// unreplicated lists the subcommands of DEBUG that change the data or the replication history without propagating the
+// change.
 var unreplicated = []string{"change-repl-id", "loadaof", "populate", "reload", "replicate"}
 
 func (d *driver) debug(c *command.Ctx, plain command.Handler) error {
@@ -86,7 +88,7 @@ func (d *driver) debug(c *command.Ctx, plain command.Handler) error {
 	return d.onThisMachine(c, plain)
 }
 
-// rewrite takes BGREWRITEAOF for a request to shorten the log.
+// rewrite handles BGREWRITEAOF by requesting a snapshot, which compacts the group's log.
 func (d *driver) rewrite(c *command.Ctx, _ command.Handler) error {
 	d.step((*quorum.Node).Snapshot)
 	c.W.SimpleString("Background append only file rewriting scheduled")

@@ -24,14 +24,15 @@ type conflicts struct {
 	acl    *acl.Users
 	logf   logs.Func
 
-	// These are what the files and the command line gave. They are empty in a server that has become a member later.
+	// These fields hold the values from the config files and the command line. They are empty if the server became a
+	// member at runtime.
 	settings   map[config.ID]string
-	users      map[string]string // rules by name
+	users      map[string]string // ACL rules by user name
 	password   string            // requirepass
-	wantsLogin bool              // clients should have to log in
+	wantsLogin bool              // the files require clients to authenticate
 
-	ignored []string        // the names in quorum.Conflicts.Ignored
-	failed  map[string]bool // by name: this member could not apply the group's last value of the setting
+	ignored []string        // names of configured settings that the group overrides
+	failed  map[string]bool // names of settings whose shared value could not be applied
 	found   atomic.Pointer[quorum.Conflicts]
 }
 
@@ -60,7 +61,7 @@ func (c *conflicts) noteFiles() {
 	c.wantsLogin = c.password != "" || !users.Default().Open()
 }
 
-// current is quorum.Facts.Conflicts.
+// current returns the conflicts that the last update found.
 func (c *conflicts) current() quorum.Conflicts {
 	if found := c.found.Load(); found != nil {
 		return *found
@@ -68,7 +69,7 @@ func (c *conflicts) current() quorum.Conflicts {
 	return quorum.Conflicts{}
 }
 
-// update follows each change of what is shared.
+// update recomputes the conflicts after the shared settings or users have changed.
 func (c *conflicts) update(shared *quorum.Shared, catchingUp bool) {
 	ignored := c.overridden(shared)
 	isOpen := c.wantsLogin && c.acl.Default().Open()
@@ -102,8 +103,8 @@ func (c *conflicts) overridden(shared *quorum.Shared) (names []string) {
 	return names
 }
 
-// usersDiffer reports whether the files define users, and these are not the ones in effect. A further user counts too,
-// because the operator may have removed its line.
+// usersDiffer reports whether the files define users that differ from the users in effect. An extra user in effect
+// counts too, because the operator may have removed it from the file.
 func (c *conflicts) usersDiffer() bool {
 	if len(c.users) == 0 {
 		return false

@@ -22,11 +22,11 @@ import (
 	"sigrun/internal/sys/proc"
 )
 
-// driver makes the steps of the node, and carries out its actions.
+// driver feeds events to the quorum.Node state machine, and carries out the actions that it returns.
 type driver struct {
 	*Options
 	log       *wal.Log
-	freeSpace atomic.Int64 // on the log's disk, in bytes; up to a second old
+	freeSpace atomic.Int64 // free bytes on the log's disk; up to a second old
 	tasks     tasks
 	changed   event.Signal // fires when closed or seen.conditions has changed
 
@@ -45,25 +45,27 @@ type driver struct {
 	seen   observed
 }
 
-// tasks is the goroutines of a driver, and what they wait for.
+// tasks tracks a driver's goroutines, and holds the queues and signals that they wait on.
 type tasks struct {
 	ctx       context.Context // ends when the driver closes
 	cancel    context.CancelFunc
 	halted    chan struct{} // closed once the driver makes no more steps
 	running   sync.WaitGroup
 	writes    chan quorum.Write
-	lines     *callQueue    // for the server's log
-	news      *callQueue    // for replication and subscribers
-	wakeup    peer.Signal   // the timer has to be set again
-	upkeep    peer.Signal   // wal.Log.Upkeep has work
-	upkeepDue atomic.Bool   // that signal has been raised for the latest writes
-	keptWrite *func() error // takes the write of the present step, unless nil; guarded by driver.mu
+	lines     *callQueue  // writes to the server's log
+	news      *callQueue  // notifies replication and subscribers of group changes
+	wakeup    peer.Signal // tells keepTime that the node has an earlier deadline
+	upkeep    peer.Signal // wal.Log.Upkeep has work
+	upkeepDue atomic.Bool // upkeep has already been signaled for the latest writes
+	// keptWrite, if not nil, receives the current step's log write instead of the writes channel. It is guarded by
+	// driver.mu.
+	keptWrite *func() error
 
 	timeout  time.Duration  // quorum-timeout
-	deadline time.Duration  // for which the timer is set; guarded by driver.mu
-	sockets  []net.Listener // until start
+	deadline time.Duration  // when keepTime's timer fires; guarded by driver.mu
+	sockets  []net.Listener // listeners on the quorum port, until serveLinks takes them
 
-	downloaded atomic.Int64 // the progress of incoming snapshots; see quorum.Facts
+	downloaded atomic.Int64 // byte count that shows the progress of incoming snapshots
 }
 
 // step reports an event to the node, and carries out the actions. event may be nil. After close it does nothing.
@@ -73,7 +75,7 @@ func (d *driver) step(event func(n *quorum.Node)) {
 	d.stepLocked(event)
 }
 
-// tryStep is a step without an event, unless another one is under way.
+// tryStep steps the node without an event, which proposes pending effects. It does nothing if d.mu is held.
 func (d *driver) tryStep() {
 	if d.mu.TryLock() {
 		defer d.mu.Unlock()
@@ -81,8 +83,8 @@ func (d *driver) tryStep() {
 	}
 }
 
-// stepAndWrite is step for a goroutine that may wait for the disk. It makes the resulting writes itself, which saves
-// waking another.
+// stepAndWrite is like step, but performs the resulting log writes on the calling goroutine, which saves waking the
+// writer. It may block on the disk.
 func (d *driver) stepAndWrite(event func(n *quorum.Node)) {
 	for {
 		run := d.stepKeepingWrite(event)
@@ -95,7 +97,7 @@ func (d *driver) stepAndWrite(event func(n *quorum.Node)) {
 	}
 }
 
-// stepKeepingWrite is step, but returns a quorum.Write instead of passing it on.
+// stepKeepingWrite is like step, but returns the resulting log write, or nil, instead of queuing it for the writer.
 func (d *driver) stepKeepingWrite(event func(n *quorum.Node)) (run func() error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -105,7 +107,7 @@ func (d *driver) stepKeepingWrite(event func(n *quorum.Node)) (run func() error)
 	return run
 }
 
-// stepLocked is step. REQUIRES: d.mu.
+// stepLocked reports an event, which may be nil, to the node and carries out the actions. REQUIRES: d.mu.
 func (d *driver) stepLocked(event func(n *quorum.Node)) {
 	if d.closed {
 		return
@@ -115,7 +117,7 @@ func (d *driver) stepLocked(event func(n *quorum.Node)) {
 		event(d.node)
 	}
 	d.proposer.propose(d.node)
-	for more := true; more; more = d.proposer.propose(d.node) { // a commit may have made room
+	for more := true; more; more = d.proposer.propose(d.node) { // a commit may allow more proposals
 		for _, a := range d.node.Actions() {
 			d.perform(a)
 		}
@@ -229,7 +231,7 @@ func (d *driver) write() {
 	}
 }
 
-// requestUpkeep follows each write to the log.
+// requestUpkeep schedules the log's background maintenance. It is called after each write to the log.
 func (d *driver) requestUpkeep() {
 	if !d.tasks.upkeepDue.Swap(true) || d.log.NeedsSpare() {
 		d.tasks.upkeep.Raise()
@@ -237,13 +239,14 @@ func (d *driver) requestUpkeep() {
 }
 
 const (
-	// upkeepPeriod is how long the mark of the log may stay unsynced.
+	// upkeepPeriod is how long the log's mark file, which records how much of the log is durable, may stay unsynced.
 	upkeepPeriod = 500 * time.Millisecond
 	// idleUpkeepPeriod is how long an idle member may take to notice that its folder is gone.
 	idleUpkeepPeriod = time.Second
 )
 
-// keepLog does the log's upkeep: soon after a write, at once if the spare segment is used up, and rarely otherwise.
+// keepLog runs the log's maintenance: soon after a write, at once if the spare segment is used up, and rarely
+// otherwise.
 func (d *driver) keepLog() {
 	timer := clock.NewTimer(0)
 	defer timer.Stop()
@@ -288,7 +291,7 @@ func (t *tasks) everySecond(f func()) {
 	}
 }
 
-// startDeletion runs the work of wal.Options.Background.
+// startDeletion runs work, which deletes obsolete log files, on a new goroutine and logs any error.
 func (t *tasks) startDeletion(work func() error, logf func(logs.Level, string, ...any)) {
 	t.running.Go(func() {
 		if err := work(); err != nil {
@@ -317,7 +320,7 @@ func (h linkHandler) Receive(batch []quorum.Message) (misdirected bool) {
 			n.Receive(m)
 		}
 	})
-	h.d.Durability.Progress.Fire() // for WAIT
+	h.d.Durability.Progress.Fire() // wake clients that are blocked in WAIT
 	return misdirected
 }
 
@@ -344,13 +347,13 @@ func (h linkHandler) Pipe(nc net.Conn, config *tls.Config) { h.d.router.Accept(n
 // scrubRate is how many bytes of its files a member checks in a second. That is little for a disk, and 84 GB a day.
 const scrubRate = 1 << 20
 
-// scrubbing finds files that have gone bad, while the data in memory can still replace them.
+// scrubbing finds corrupt files while they can still be rewritten from the data in memory.
 type scrubbing struct {
 	d     *driver
 	files wal.Scrubber
 }
 
-// checkSome does the work of one second.
+// checkSome verifies the next scrubRate bytes, and reports damage to the node. It is called once a second.
 func (s *scrubbing) checkSome() {
 	if err := s.files.Scrub(scrubRate); err != nil {
 		s.d.step(func(n *quorum.Node) { n.FileDamaged(err) })

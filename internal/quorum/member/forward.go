@@ -29,7 +29,7 @@ import (
 const errNotForwarded = command.ReplyError("TRYAGAIN This follower cannot reach a leader that has the same rules " +
 	"for this user. The command has not run")
 
-// loginOf is netio.Origin.Login.
+// loginOf encodes a user's name and ACL rules for netio.Origin.Login, so that the leader can compare them with its own.
 func loginOf(user *acl.User) string { return userKey(user.Name()) + " " + userKey(user.Describe()) }
 
 // isForwarded reports whether a connection is a pipe for forwarded commands.
@@ -39,7 +39,7 @@ func isForwarded(c *netio.Conn) bool { return isPiped(c) && c.Socket().Origin().
 func acceptLogin(users *acl.Users, s *session.Session) {
 	login := s.Conn.Socket().Origin().Login
 	key, _, _ := strings.Cut(login, " ")
-	name, _ := hex.DecodeString(key) // the comparison fails after an error
+	name, _ := hex.DecodeString(key) // bad hex makes the comparison below fail
 	if user := users.Get(string(name)); user != nil && loginOf(user) == login {
 		s.LogIn(user)
 		return
@@ -62,7 +62,7 @@ const idlePipeTime = 500 * time.Millisecond
 // forwarder sends single commands to the leader. It is safe for concurrent use.
 type forwarder struct {
 	d    *driver
-	idle sync.Map // of pipeKey and *idlePipe
+	idle sync.Map // maps pipeKey to *idlePipe
 }
 
 type pipeKey struct {
@@ -70,12 +70,12 @@ type pipeKey struct {
 	login   string
 }
 
-// idlePipe belongs to whoever removes it from forwarder.idle.
+// idlePipe is an unused connection to the leader. The goroutine that removes it from forwarder.idle owns it.
 type idlePipe struct {
 	conn *client.Conn
 }
 
-// sender is exchange, or a function that wraps it.
+// sender sends one command to the leader and returns the reply. It is either exchange or a wrapper around it.
 type sender func(leader *client.Conn, words []string) (client.Reply, error)
 
 // exchange returns the leader's reply to a command. Its error is errNotForwarded, quorum.ErrUnknown, or a reply.
@@ -93,12 +93,13 @@ func exchange(leader *client.Conn, words []string) (client.Reply, error) {
 	return reply, nil
 }
 
-// forward returns the wait for the leader's reply to the command of c. If the outcome is unknown, the connection closes
-// without a reply.
+// forward sends the command of c to the leader in the background, and returns a command.Wait that blocks the client
+// until the reply arrives. If the outcome is unknown, the connection closes without a reply.
 func (f *forwarder) forward(c *command.Ctx, send sender) error {
 	s, words := exec.SessionOf(c), texts(c.Argv)
 	isMessage := publishes(c.Spec)
-	// A former leader passes on the messages that reach it late. Any other command concerns its first follower.
+	// A former leader forwards published messages that reach it late. Other commands are not forwarded twice, because
+	// they concern the follower that first received them.
 	if isForwarded(s.Conn) && !isMessage {
 		return errNotForwarded
 	}
@@ -155,18 +156,19 @@ func (f *forwarder) open(origin netio.Origin) (*client.Conn, error) {
 	}
 	conn := client.NewConn(socket)
 	defer f.closeIfSilent(conn)()
-	if _, err := conn.Do("HELLO"); err != nil { // every user may run that
+	if _, err := conn.Do("HELLO"); err != nil { // every user may run HELLO
 		conn.Close()
 		return nil, errNotForwarded
 	}
 	return conn, nil
 }
 
-// forwardTimeouts is for how many quorum-timeouts the leader may take to reply. It may have to wait for the
-// coordinator.
+// forwardTimeouts is how long the leader may take to reply, in multiples of quorum-timeout. The leader may have to wait
+// for the cluster's coordinator.
 const forwardTimeouts = 40
 
-// closeIfSilent ends a pipe whose packets are lost while the leader stays the same, unless stop is called first.
+// closeIfSilent closes conn after a timeout, unless stop is called first. This covers packet loss that causes no change
+// of leader.
 func (f *forwarder) closeIfSilent(conn *client.Conn) (stop func()) {
 	return clock.AfterFunc(clock.Real, forwardTimeouts*f.d.tasks.timeout, conn.Close)
 }
@@ -184,8 +186,8 @@ func (f *forwarder) keep(key pipeKey, conn *client.Conn) {
 	})
 }
 
-// forwardChange forwards a change of the shared settings or users. The reply waits until this member has applied the
-// change too, which spares the session that has asked for it.
+// forwardChange forwards a change of the shared settings or users to the leader. The reply waits until this member has
+// applied the change too, so that closeSessions can recognize the requesting session and leave it open.
 func (sh *sharing) forwardChange(c *command.Ctx, secrets []config.Pair) error {
 	r := &request{exec.SessionOf(c), secrets}
 	return sh.d.forwarder.forward(c, func(leader *client.Conn, words []string) (client.Reply, error) {
@@ -201,7 +203,7 @@ func (sh *sharing) forwardChange(c *command.Ctx, secrets []config.Pair) error {
 	})
 }
 
-// catchUp waits until the leader's settings and users are in effect here, for a timeout at most.
+// catchUp waits until the leader's settings and users are in effect on this member, for at most quorum-timeout.
 func (sh *sharing) catchUp() {
 	d := sh.d
 	leader, err := d.links.Probe(d.tasks.ctx, d.conditions().Leader.Addr)

@@ -8,27 +8,27 @@ import (
 )
 
 const (
-	// gatherTime is the longest that effects wait for others to join them.
+	// gatherTime is the longest time that effects wait to be batched with later ones.
 	gatherTime = time.Millisecond
-	// gatherSize is how many bytes of effects are always worth a proposal.
+	// gatherSize is the batch size, in bytes, at which effects are proposed without further waiting.
 	gatherSize = 256 << 10
-	// gatherPause is how many commits go without a commit delay after one that was in vain.
+	// gatherPause is how many commits skip the commit delay after a delay that failed to batch the writes.
 	gatherPause = 16
 )
 
 // groupCommit decides when effects are proposed. A proposal costs every member a message and a sync, whatever its size.
-// So effects gather in two cases:
+// So effects are batched in two cases:
 //
 //   - While a proposal is on its way, they wait for its commit.
 //   - After that commit, they wait for the next writes of the clients that it has answered. Without this commit delay,
 //     busy clients split into two halves that take turns, and each write waits for two commits.
 //
-// Like PostgreSQL's commit_delay, the second applies only if there are concurrent writes. It also pauses if it does not
-// bring the writes together, as with clients that do not wait for replies, or have other work between them.
+// Like PostgreSQL's commit_delay, the commit delay applies only if there are concurrent writes. It is suspended for a
+// while if it fails to batch them, as with clients that do not wait for replies, or do other work between requests.
 //
-// Sizes are in bytes, and times by the clock's Mono. Any goroutine may call holds; driver.mu guards the other methods.
+// Sizes are in bytes, and times are monotonic. Any goroutine may call holds; driver.mu guards the other methods.
 type groupCommit struct {
-	until  clock.Atomic[clock.Mono] // 0 if effects wait for nothing
+	until  clock.Atomic[clock.Mono] // when the batching wait ends; 0 if there is none
 	enough atomic.Uint64            // effects of at least this size are proposed at once
 
 	delaying bool // the present wait is a commit delay
@@ -36,13 +36,13 @@ type groupCommit struct {
 	pause    int  // how many more commits go without a commit delay
 }
 
-// holds reports whether effects of that size should wait. It calls now only if it has to.
+// holds reports whether size bytes of pending effects should wait for more. It calls now only if necessary.
 func (g *groupCommit) holds(size uint64, now func() clock.Mono) bool {
 	until := g.until.Load()
 	return until != 0 && size < g.enough.Load() && now() < until
 }
 
-// proposed follows a proposal. size is that of all effects that were waiting.
+// proposed is called for each proposal. size is the total bytes of effects that were pending.
 func (g *groupCommit) proposed(size uint64, now clock.Mono) {
 	if fewCameBack := g.delaying && size < g.enough.Load()*3/4; fewCameBack {
 		g.pause = gatherPause
@@ -51,8 +51,9 @@ func (g *groupCommit) proposed(size uint64, now clock.Mono) {
 	g.wait(gatherSize, now)
 }
 
-// committed follows the commit of the last proposal, which releases some effects while others are waiting. It reports
-// whether a commit delay begins. The caller then has to make a step after gatherTime.
+// committed is called when the last proposal in flight commits. released is the bytes just committed, and waiting is
+// the bytes not proposed yet. It reports whether a commit delay begins. If so, the caller must step the node after
+// gatherTime.
 func (g *groupCommit) committed(released, waiting uint64, now clock.Mono) bool {
 	expected := min((released+waiting)*9/10, gatherSize) // a few stragglers must not hold up the rest
 	g.pause = max(g.pause-1, 0)

@@ -16,8 +16,8 @@ const (
 	commitTime = 400 * time.Microsecond
 )
 
-// playWrites runs a second of a leader with one proposal under way at a time. The first writes arrive at the given
-// times. After each reply, its client takes the time next to write again.
+// playWrites simulates one second of a leader with one proposal in flight at a time. first holds the arrival time of
+// each client's first write, and next is a client's delay between a reply and its next write.
 func playWrites(first []time.Duration, next time.Duration) (meanLatency time.Duration) {
 	const tick = 10 * time.Microsecond
 	var g groupCommit
@@ -61,7 +61,7 @@ func TestGroupCommitKeepsWritesQuick(t *testing.T) {
 	for name, c := range map[string]struct {
 		first []time.Duration
 		next  time.Duration
-		limit time.Duration // of the mean latency
+		limit time.Duration // upper bound for the mean latency
 	}{
 		"a lone client never waits":     {every(0, 1), roundTrip, commitTime},
 		"busy clients share one commit": {every(20*time.Microsecond, 50), roundTrip, commitTime * 5 / 4},
@@ -83,15 +83,15 @@ func TestGroupCommitEndsByTimeOrSize(t *testing.T) {
 		var g groupCommit
 		begin(&g)
 		if !g.holds(gatherSize-1, at(gatherTime-1)) {
-			t.Errorf("after %s, effects do not gather", name)
+			t.Errorf("after %s, effects within the batch limits are not held", name)
 		}
 		if g.holds(gatherSize, at(0)) || g.holds(1, at(gatherTime)) {
-			t.Errorf("after %s, effects gather beyond the limits", name)
+			t.Errorf("after %s, effects are held beyond the size or time limit", name)
 		}
 	}
 }
 
-// If no further write comes, nothing else would make the step that proposes the waiting ones.
+// If no further write arrives, only the timer triggers the proposal of the waiting writes.
 func TestCommitDelaySetsItsTimer(t *testing.T) {
 	b := &barrier{net: new(netio.Server)}
 	b.feed = feed.New(0)
@@ -115,7 +115,7 @@ func TestCommitDelaySetsItsTimer(t *testing.T) {
 	})
 }
 
-// The other half of that: the driver waits for the timer.
+// The driver has to step the node when the timer of the commit delay fires.
 func TestDriverWakesAfterTheCommitDelay(t *testing.T) {
 	fired := make(chan time.Time, 1)
 	d := &driver{barrier: new(barrier), proposer: &proposer{delay: &time.Timer{C: fired}}, closed: true}

@@ -25,12 +25,14 @@ type jobs struct {
 	replication link.Membership
 	files       persist.Group
 	queue       chan quorum.Job
-	samples     *samples // are compared between two effects
-	buffer      []byte   // joins the effects of several entries
+	samples     *samples // spot checks of the data, which run between effects
+	buffer      []byte   // scratch space to concatenate the effects of log entries
 
 	// These change with all partitions locked.
 	stream *exec.Stream // applies committed effects; nil unless the member follows
-	tail   *feed.Reader // of the next leadership; a server that is serving gets it with its first snapshot
+	// tail is the feed reader from which this member will propose once it leads. A running standalone server opens it
+	// at the start of the group's first snapshot.
+	tail *feed.Reader
 }
 
 // start queues a job. REQUIRES: driver.mu.
@@ -98,10 +100,10 @@ func (j *jobs) begin() {
 	})
 }
 
-// interrupt ends an Apply that has to wait.
+// interrupt aborts an Apply job that is blocked.
 func (j *jobs) interrupt() { j.d.Background.StopTheWorld(func(*exec.World) { j.detach() }) }
 
-// setHidden keeps clients and saves away from the data, or lets them at it again.
+// setHidden blocks or unblocks access to the data by clients and saves.
 func (j *jobs) setHidden(hidden bool) {
 	j.d.barrier.setHidden(hidden)
 	j.files.SetHidden(hidden)
@@ -115,14 +117,15 @@ func (j *jobs) stopServing(w *exec.World) {
 	j.replication.Step(w, repl.Membership.HideStream)
 }
 
-// detach stops applying. The caller has locked all partitions.
+// detach stops applying committed effects. The caller has locked all partitions.
 func (j *jobs) detach() {
 	if j.stream != nil {
 		j.stream.Stop()
 	}
 }
 
-// loadFiles keeps the server a replica, so that no key expires outside of the feed.
+// loadFiles loads the server's RDB file or AOF. The server stays a replica meanwhile, so that no key expires without an
+// effect in the feed.
 func (j *jobs) loadFiles() error {
 	err := j.d.Replaying(j.files.LoadFiles)
 	j.d.Background.StopTheWorld(func(w *exec.World) { err = errors.Join(err, j.loaded(w, 0, persist.GroupState{})) })
@@ -142,7 +145,7 @@ func (j *jobs) load() (result quorum.Result) {
 	if closing := d.tasks.ctx.Err(); closing != nil {
 		return quorum.Result{Err: closing}
 	}
-	// The checksum comes last. It tells damage from a file that this release cannot load.
+	// Read up to the checksum at the end, to tell a corrupt file from one that this release cannot load.
 	if _, unread := io.Copy(io.Discard, payload); unread != nil {
 		err = unread
 	}
@@ -153,7 +156,7 @@ func (j *jobs) load() (result quorum.Result) {
 	return quorum.Result{Snapshot: file.Snapshot, Err: err}
 }
 
-// dropData gives up all that depends on the present data.
+// dropData stops applying effects, hides the keys and forgets the replication history. It does not delete the keys.
 func (j *jobs) dropData(w *exec.World) {
 	j.detach()
 	j.setHidden(true)
@@ -163,7 +166,7 @@ func (j *jobs) dropData(w *exec.World) {
 	})
 }
 
-// loaded says where new data stand in the group's history.
+// loaded records that the newly loaded data correspond to offset in the group's log.
 func (j *jobs) loaded(w *exec.World, offset uint64, state persist.GroupState) error {
 	j.d.Local.TakeChanged()
 	j.d.Feed.Relay(state.DB, nil)
@@ -171,14 +174,14 @@ func (j *jobs) loaded(w *exec.World, offset uint64, state persist.GroupState) er
 	return j.d.shards.Loaded(w, state.ShardRecord)
 }
 
-// position is that of the data in a group's history. Nothing may be appended meanwhile.
+// position returns the replication position of the data, with group as its ID. Nothing may be appended meanwhile.
 func (j *jobs) position(group string) repl.Position {
 	return repl.Position{ID: group, Offset: int64(j.d.barrier.end()), DB: max(j.d.Feed.SnapshotPos(nil).DB, 0)}
 }
 
 func (j *jobs) follow(w *exec.World, job quorum.Follow) {
 	d := j.d
-	if d.tasks.ctx.Err() != nil { // interrupt may have come already
+	if d.tasks.ctx.Err() != nil { // interrupt may have run already
 		return
 	}
 	d.barrier.setMode(following)
@@ -267,7 +270,8 @@ func (j *jobs) lead(w *exec.World, job quorum.Lead) {
 	d.shards.Lead(w, job.Group, job.Term)
 }
 
-// openTail starts to keep the feed for the next leadership. The caller has locked all partitions.
+// openTail opens j.tail at the end of the feed, which retains later effects until they are proposed. The caller has
+// locked all partitions.
 func (j *jobs) openTail() {
 	if j.tail != nil {
 		j.tail.Close()
@@ -278,7 +282,8 @@ func (j *jobs) openTail() {
 
 var errHalfScript = errors.New("a script was ended halfway")
 
-// ranUpTo is the result of Resign and Depose. The caller has locked all partitions.
+// ranUpTo returns the result of a Resign or Depose job: the log offset that the data have reached, and an error if they
+// have changes that the log lacks. The caller has locked all partitions.
 func (j *jobs) ranUpTo() quorum.Result {
 	result := quorum.Result{Offset: j.d.barrier.end()}
 	if j.d.Local.Changed() {

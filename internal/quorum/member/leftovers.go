@@ -14,8 +14,8 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// findLeftovers looks in dir for the data of an earlier group, which a new one must not pass over. A server that has
-// a log never takes part in a founding, so it does not look.
+// findLeftovers searches the data directory for the files of an earlier group, which a new group must not ignore. A
+// server that has a log never helps to create a group, so it skips the search.
 func (m *Member) findLeftovers() (found recovery.Files) {
 	o := &m.options
 	if wal.Exists(o.logOptions()) {
@@ -46,9 +46,9 @@ func foldersIn(fsys vfs.FS, dir string) (copies []recovery.Copy) {
 			origin := recovery.Origin(f.Identity().Group)
 			copies = append(copies, recovery.Copy{Path: path, Origin: origin, Offset: f.Last.Offset, OfGroup: true})
 			f.Close()
-		case errors.Is(err, wal.ErrNoLog): // its files have been set aside
+		case errors.Is(err, wal.ErrNoLog): // the log may have been moved into a subfolder
 			copies = append(copies, foldersIn(fsys, path)...)
-		case !errors.Is(err, vfs.ErrLocked): // it may have anything
+		case !errors.Is(err, vfs.ErrLocked): // unreadable, so assume that it has the newest data
 			copies = append(copies, recovery.Copy{Path: path, Offset: math.MaxUint64, OfGroup: true})
 		}
 	}

@@ -21,16 +21,20 @@ import (
 // no protected data until a leader has confirmed them. And because a follower learns of every change late, it closes
 // the sessions that may have logged in meanwhile.
 
-// provisional describes what a member has applied at its start, ahead of its committed log.
+// provisional describes the settings and users that a member applies at startup, ahead of its committed log.
 type provisional struct {
-	version quorum.SharedVersion // of the newest log in the group
-	undo    *quorum.Shared       // the values of the files; nil once the committed log has taken over
+	version quorum.SharedVersion // the newest version found in any member's log
+	// undo holds the values from the config files. It is nil once the committed log has taken over.
+	undo *quorum.Shared
 
-	sourceVersion quorum.SharedVersion // of the newest log in the group's quorum.Source
-	sourceUsers   *quorum.Shared       // override the group's users; nil unless the group's copy is older
+	// sourceVersion is the newest version found in the group from which this one copies its users; see quorum.Source.
+	sourceVersion quorum.SharedVersion
+	// sourceUsers holds the source group's users, which override this group's. It is nil unless this group's copy is
+	// older.
+	sourceUsers *quorum.Shared
 }
 
-// noteFiles remembers the settings and users before any shared ones apply. The worker has locked all partitions.
+// noteFiles remembers the settings and users before any shared ones apply. The caller has locked all partitions.
 func (sh *sharing) noteFiles(*exec.World) {
 	sh.conflicts.noteFiles()
 	sh.noteUsers()
@@ -82,16 +86,16 @@ func (sh *sharing) undoOf(shared *quorum.Shared) *quorum.Shared {
 	return sh.fileUsers.Merged(&quorum.Shared{Settings: settings})
 }
 
-// configure carries out quorum.Configure. While the log catches up, it passes through older passwords than applyNewest
-// has found, and these must not come back. Then the log takes over, which undoes any entry that the group has
-// discarded.
+// configure applies the shared settings and users from the committed log. While the log catches up, configure skips
+// versions older than the one that applyNewest found, so that revoked passwords do not come back. After that the log
+// takes over, which undoes any provisional change that the group has discarded.
 func (sh *sharing) configure(w *exec.World, job quorum.Configure) {
 	p, shared := &sh.provisional, cmp.Or(job.Shared, noneShared)
 	if !job.Confirmed && job.Version.Before(p.version) {
 		return
 	}
 	lagsSource := shared.Source != nil && shared.Source.Version.Before(p.sourceVersion)
-	if !lagsSource || sh.confirmed.Load() { // a change after the confirmation is news, whatever its version
+	if !lagsSource || sh.confirmed.Load() { // once confirmed, any change wins regardless of version
 		p.sourceUsers = nil
 	}
 	if p.undo != nil {
@@ -141,8 +145,9 @@ func speaksFor(server *quorum.Hello, group string) bool {
 const errUnconfirmed = command.ReplyError("LOADING This member serves no data until a leader has confirmed its " +
 	"users. See INFO quorum.")
 
-// withholds reports whether a command has to fail with errUnconfirmed. Data that everybody was allowed to read need no
-// such protection: a member applies a change of the users before any later write. The caller holds a worker lock.
+// withholds reports whether a command must fail with errUnconfirmed, because this member's ACL users may be outdated.
+// Data that everybody was allowed to read need no such protection: a member applies a change of the users before any
+// later write. The caller holds a worker lock.
 func (sh *sharing) withholds(spec *command.Spec, argv [][]byte) bool {
 	if sh.confirmed.Load() {
 		return false
@@ -169,13 +174,13 @@ func revealsData(spec *command.Spec, argv [][]byte) bool {
 	case "sync", "psync", "monitor", "function|dump", "function|list", "cluster|getkeysinslot":
 		return true
 	case "exec":
-		return len(argv) > 1 // a condition compares a value
+		return len(argv) > 1 // a conditional EXEC compares a stored value
 	}
 	return spec.Any(command.ReadOnly|command.Write) || spec.RunsScript()
 }
 
-// learnsLate reports whether a change may have been answered before this member applies it. Otherwise every session has
-// logged in before the change, and stays, as on a single server. The caller has locked all partitions.
+// learnsLate reports whether an ACL change may have been acknowledged before this member applies it. If not, every
+// session logged in before the change and stays open, as on a single server. The caller has locked all partitions.
 func (sh *sharing) learnsLate() bool { return sh.d.clients.refusing || sh.d.shards.MayLagCoordinator() }
 
 // closeSessions closes the sessions that are logged in as a user. The client that has asked for the change is spared,

@@ -18,8 +18,8 @@
 //	sharing   settings and users that all members have in common
 //	conflicts which of these differ from the member's files
 //
-// A group's offsets count its whole life, and those of the feed count the life of the process. The difference is the
-// shift, which each load sets.
+// Offsets in the group's log count bytes over the group's lifetime, and feed offsets count from the start of the
+// process. The difference is barrier.shift, which is set whenever data are loaded.
 //
 // Locks are taken in this order: the keyspace's worker locks, driver.mu, barrier.mu, the feed's lock.
 package member
@@ -65,7 +65,7 @@ type Options struct {
 	Config      *config.Store
 	Clock       clock.Clock
 	Logf        logs.Func
-	ClientLog   *logs.Limited // for lines that other machines can cause at will
+	ClientLog   *logs.Limited // rate-limits log lines that remote peers can trigger
 	Feed        *feed.Feed
 	State       *state.State
 	Durability  *exec.Durability
@@ -78,16 +78,16 @@ type Options struct {
 	Persist     *persist.Manager
 	Replication *link.Service
 	FS          vfs.FS
-	Dialer      peer.Dialer // for plain TCP
+	Dialer      peer.Dialer // opens plain TCP connections
 	Credentials func() transport.Credentials
 	// Listen opens the sockets for the other members. It logs its error.
 	Listen func(port int) ([]net.Listener, error)
 	// Replaying calls load, which may replay an AOF. The caller holds no worker lock.
 	Replaying func(load func() error) error
-	// Configured follows a change of the settings.
+	// Configured is called after the shared settings have been applied.
 	Configured func(w *exec.World)
-	// LeaderChanged follows each change of the serving leader to another. It holds no worker lock, and may block
-	// briefly.
+	// LeaderChanged is called when a different member starts to serve as the leader. It runs without a worker lock, and
+	// may block briefly.
 	LeaderChanged func(before, now quorum.Addr)
 	// Fatal ends the server.
 	Fatal func(cause error)
@@ -115,8 +115,8 @@ func (o *Options) logOptions() wal.Options {
 	return wal.Options{FS: o.FS, Dir: filepath.Join(o.Config.String(config.Dir), DirName)}
 }
 
-// CheckUnused returns an error if a server without quorum-members finds a member's files. Its RDB file or AOF would be
-// older than those.
+// CheckUnused returns an error if a server without quorum-members finds a group's log in its directory. Its RDB file or
+// AOF would be older than that log.
 func (m *Member) CheckUnused() error {
 	if o := m.options.logOptions(); wal.Exists(o) {
 		return fmt.Errorf("%s holds the data of a quorum group, but quorum-members is not set. To rejoin the group, "+
@@ -126,9 +126,9 @@ func (m *Member) CheckUnused() error {
 	return nil
 }
 
-// Open prepares a server that starts as a member. It takes the place of loading the data, and no client is served yet.
-// It may wait for up to a timeout for the other members, and another for a cluster's coordinator. Start or Close
-// follows.
+// Open prepares a server that starts as a member. It is called instead of loading the data, before any client is
+// served. It may wait up to one timeout for the other members, and another for a cluster's coordinator. The caller must
+// then call Start or Close.
 func (m *Member) Open() error {
 	hasFiles, err := m.files.Open()
 	if err != nil {
@@ -161,8 +161,8 @@ var (
 		"keep their data with sigrun quorum export before you move it away")
 )
 
-// Configure follows a change of quorum-members in a running server. One without a group then founds it, with the data
-// that it has. The caller has locked all partitions.
+// Configure is called after quorum-members has changed at runtime. A server without a group then creates one from its
+// current data. The caller has locked all partitions.
 func (m *Member) Configure() error {
 	cfg := m.options.Config
 	_, err := quorum.ParseMembers(cfg.Words(config.QuorumMembers))
@@ -196,15 +196,15 @@ func (m *Member) Configure() error {
 	return nil
 }
 
-// SecretChanged follows a change of quorum-secret.
+// SecretChanged reconnects to the other members after quorum-secret has changed.
 func (m *Member) SecretChanged() {
 	if d := m.driver.Load(); d != nil {
 		d.links.Reconnect()
 	}
 }
 
-// governing returns the driver if the group is in charge of the server, or else nil. It is not while a running server
-// is only about to found one.
+// governing returns the driver if the group controls the server's data and replies, or else nil. It also returns nil
+// while a running server is still preparing to create a group.
 func (m *Member) governing() *driver {
 	if m.options.Durability.Grouped() {
 		return m.driver.Load()
@@ -218,7 +218,8 @@ func (m *Member) Exists() bool { return m.driver.Load() != nil }
 // Governs reports whether the group is in charge of the server's data and replies.
 func (m *Member) Governs() bool { return m.governing() != nil }
 
-// Divert is netio.ListenOptions.Divert for the listeners with PublicTag.
+// Divert returns the function that takes over new public connections to relay them, or nil while this server serves
+// them itself. It implements netio.ListenOptions.Divert for the listeners with PublicTag.
 func (m *Member) Divert() func(net.Conn, *netio.Listener) {
 	if d := m.governing(); d != nil {
 		return d.router.Divert()
@@ -226,7 +227,8 @@ func (m *Member) Divert() func(net.Conn, *netio.Listener) {
 	return nil
 }
 
-// Committed is a persist.Committed. The caller holds a worker lock, or has locked the keys that matter.
+// Committed returns a function that waits until the current data are committed, and reports success; see
+// persist.Committed. The caller holds a worker lock, or has locked the keys that matter.
 func (m *Member) Committed() (wait func(context.Context) bool) {
 	if d := m.governing(); d != nil {
 		return d.barrier.awaitCommit()
@@ -237,8 +239,8 @@ func (m *Member) Committed() (wait func(context.Context) bool) {
 const errAfterWrite = command.ReplyError("ERR In a quorum group, MIGRATE cannot follow a write in the same " +
 	"transaction or script, because that write is not committed yet")
 
-// Confirm is Committed for a command that sends data to another server. The wait also proves that this member was still
-// the leader, as that of a reply does.
+// Confirm is like Committed, but a successful wait also proves that this member was still the leader. Commands call it
+// before they send data to another server.
 func (m *Member) Confirm(c *command.Ctx) (wait func(context.Context) bool, err error) {
 	if d := m.governing(); d != nil {
 		if exec.FollowsWrite(c) {
@@ -249,8 +251,8 @@ func (m *Member) Confirm(c *command.Ctx) (wait func(context.Context) bool, err e
 	return m.Committed(), nil
 }
 
-// Halt ends the member's part in the group as a crash would: nothing more is proposed, and no further reply leaves.
-// Close follows. It never waits for a worker lock.
+// Halt stops the member as a crash would: nothing more is proposed, and no further reply is sent. It never waits for a
+// worker lock. The caller must still call Close.
 func (m *Member) Halt() {
 	if d := m.governing(); d != nil {
 		d.halt()

@@ -17,7 +17,7 @@ func TestWriteWaitsForASecondDisk(t *testing.T) {
 	leader, second, third := startGroup(t)
 	resume := second.hangDisk()
 	third.hangDisk()
-	value := strings.Repeat("v", 1<<16) // larger than what the founding may have left to write
+	value := strings.Repeat("v", 1<<16) // larger than any writes still pending from the group's creation
 	logSize := leader.status().LogSize + int64(len(value))
 	c := leader.sendUncommitted("SET", "k", value)
 	committed := leader.Group().Committed()
@@ -30,7 +30,7 @@ func TestWriteWaitsForASecondDisk(t *testing.T) {
 
 	resume()
 	if reply, err := c.Receive(); err != nil || !reply.IsOK() {
-		t.Fatalf("got %v, %v", reply, err)
+		t.Fatalf("SET = %v, %v; want OK", reply, err)
 	}
 	if !committed(atOnce) || leader.status().CommitTimes.Count == 0 {
 		t.Errorf("the answered write does not count as committed: %+v", leader.status())
@@ -76,7 +76,7 @@ func TestLeaderThatCannotCommitStillStops(t *testing.T) {
 		t.Error("the shutdown has waited for the end of the leadership")
 	}
 	if leader.hasBackup() {
-		t.Error("it has saved a write that is not committed")
+		t.Error("the leader saved an uncommitted write")
 	}
 }
 
@@ -85,17 +85,17 @@ func TestShutdownHandsOverAndSaves(t *testing.T) {
 	leader.dial().MustDo("SET", "k", "v")
 	testkit.NoError(t, leader.SaveAndClose())
 	if !leader.hasBackup() {
-		t.Error("it has not saved")
+		t.Error("the leader did not save at shutdown")
 	}
 	if leader.timesLogged("Transferring leadership") != 1 {
-		t.Error("it has not handed over")
+		t.Error("the leader did not log exactly one leadership transfer")
 	}
 	testkit.Eventually(t, "a successor", func() bool {
 		s := second.status()
 		return s.Served && s.Leader.Client() != leader.addr
 	})
 	if got := second.dial().Do("GET", "k"); got.Text != "v" {
-		t.Errorf("the successor has %v", got)
+		t.Errorf("GET k on the successor = %v, want v", got)
 	}
 }
 
@@ -130,7 +130,7 @@ func TestRestartKeepsDataSettingsAndUsers(t *testing.T) {
 		m.awaitValue("k", large)
 		c := m.dialLocal()
 		if got := c.MustDo("CONFIG", "GET", "maxmemory-samples").Texts(); got[1] != "7" {
-			t.Errorf("%s has %q", m.addr, got)
+			t.Errorf("CONFIG GET on %s = %q, want the value 7", m.addr, got)
 		}
 		c.MustDo("AUTH", "shop", "secret")
 	}
@@ -145,7 +145,7 @@ func TestEmptyMemberBecomesReady(t *testing.T) {
 	third.start()
 	testkit.Eventually(t, "the new identity", func() bool { return leader.timesLogged("has a new identity") > 0 })
 	if third.Group().Ready() == nil {
-		t.Error("it is ready before it has joined")
+		t.Error("the empty member is ready before it has joined")
 	}
 	resume()
 	testkit.Eventually(t, "readiness", func() bool { return third.Group().Ready() == nil })

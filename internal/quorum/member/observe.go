@@ -12,11 +12,11 @@ type observed struct {
 	conditions quorum.Conditions
 	throttled  bool
 	electing   bool        // commands of cluster clients wait for a leader
-	leader     quorum.Addr // the last one that has served
+	leader     quorum.Addr // the most recent serving leader
 	view       repl.GroupView
 }
 
-// observe passes on what a step has changed. REQUIRES: d.mu.
+// observe publishes changes of the node's state to the rest of the server. REQUIRES: d.mu.
 func (d *driver) observe() {
 	now, before := d.node.Conditions(), d.seen.conditions
 	d.throttle(now.Serving && (now.FollowersBehind || d.barrier.uncommitted() >= quorum.DefaultMaxBehind))
@@ -30,7 +30,7 @@ func (d *driver) observe() {
 	d.sharing.confirmed.Store(now.Confirmed)
 	d.clients.replaying.Store(now.Replaying)
 	d.clients.disksFull.Store(now.DisksFull)
-	if now.DisksFull { // the housekeeper clears it
+	if now.DisksFull { // the housekeeper clears DiskError
 		d.State.Set(state.DiskError, true)
 	}
 	d.router.SetRoute(pipe.Route{
@@ -77,7 +77,7 @@ func (d *driver) observeMembers() {
 	status, c := d.node.Status(), d.seen.conditions
 	leader := c.Leader.Addr
 	if leader.IsZero() {
-		leader = status.Self.Addr // that leads to whoever is next
+		leader = status.Self.Addr // this member will relay to the next leader
 	}
 	view := repl.GroupView{Leader: repl.Addr{Host: leader.Host, Port: leader.Port}}
 	view.LinkUp = c.Loaded && c.Leader.ID != 0

@@ -45,7 +45,9 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 	d.tasks.ctx, d.tasks.cancel = context.WithCancel(context.Background())
 	logOptions := o.logOptions()
 	logOptions.FS = vfs.RetryingFS{FS: o.FS, Context: d.tasks.ctx}
-	logOptions.ReadFS = o.FS // steps read entries, and the loops that could free a descriptor may be waiting for a step
+	// Reads must not wait for a free descriptor: they run in steps of the node, and the event loops that could free one
+	// may be waiting for that step.
+	logOptions.ReadFS = o.FS
 	logOptions.Background = func(work func() error) { d.tasks.startDeletion(work, o.Logf) }
 	var damage error
 	d.log, damage = wal.Open(logOptions)
@@ -125,12 +127,12 @@ func (d *driver) connectParts(files persist.Group) {
 	})
 }
 
-// spareFiles is how many descriptors relayed clients leave for files, links, and connections that are being refused or
-// have yet to authenticate.
+// spareFiles is how many descriptors are kept from relayed clients, as a reserve for files, member links, and
+// connections that are being refused or have yet to authenticate.
 const spareFiles = 1500
 
-// maxRelayed is maxclients, or less if the limit on open files is too low. That limit is meant for one descriptor per
-// client, but a relayed one takes two.
+// maxRelayed returns how many clients this member may relay: maxclients, or fewer if the open file limit is too low.
+// That limit is sized for one descriptor per client, but a relayed client takes two.
 func (o *Options) maxRelayed() int {
 	most := o.Config.Int(config.MaxClients)
 	if files, err := proc.RaiseFileLimit(0); err == nil && files > 0 {
@@ -141,7 +143,7 @@ func (o *Options) maxRelayed() int {
 	return int(most)
 }
 
-// firstLevel is quorum.Config.FirstLevel.
+// firstLevel returns the format level of a group that this server creates.
 func firstLevel(cfg *config.Store) int {
 	if cfg.Bool(config.QuorumSharded) {
 		return shards.Level
@@ -149,7 +151,7 @@ func firstLevel(cfg *config.Store) int {
 	return 1
 }
 
-// layout is quorum.Config.Layout.
+// layout describes the settings that shape the keyspace, for comparison with the other members.
 func layout(cfg *config.Store) string {
 	if cfg.Bool(config.ClusterEnabled) {
 		return fmt.Sprintf("cluster-enabled yes, cluster-databases %d", cfg.DatabaseCount())
@@ -165,7 +167,7 @@ func ClientPort(cfg *config.Store) int {
 	return int(cfg.Int(config.TLSPort))
 }
 
-// bothPorts is quorum.Facts.Ports.
+// bothPorts returns port and tls-port if both are set, and otherwise the zero value.
 func bothPorts(cfg *config.Store) quorum.Ports {
 	ports := quorum.Ports{Plain: int(cfg.Int(config.Port)), TLS: int(cfg.Int(config.TLSPort))}
 	if ports.Plain == 0 || ports.TLS == 0 {
@@ -174,7 +176,8 @@ func bothPorts(cfg *config.Store) quorum.Ports {
 	return ports
 }
 
-// linkPort is the setting quorum-port. By default it is what the list says about this server's client port.
+// linkPort returns the port on which to listen for other members. That is quorum-port if set, and otherwise comes from
+// the entry in members that has this server's client port.
 func linkPort(cfg *config.Store, members []quorum.Addr) int {
 	if port := cfg.Int(config.QuorumPort); port != 0 {
 		return int(port)
@@ -189,8 +192,8 @@ func linkPort(cfg *config.Store, members []quorum.Addr) int {
 	return ClientPort(cfg) + quorum.LinkPortOffset
 }
 
-// snapshotDue applies the rule for rewrites of the AOF to the log. A percentage of 0 does not turn snapshots off,
-// because tools set that to hold an AOF still, and the log would fill the disk.
+// snapshotDue reports whether the log has grown enough for a snapshot, by the auto-aof-rewrite settings. A percentage
+// of 0 does not turn snapshots off: tools set it to suspend AOF rewrites, and the log would fill the disk.
 func snapshotDue(cfg *config.Store, growth, snapshotSize int64) bool {
 	const usualPercentage = 100
 	percentage := cfg.Int(config.AutoAOFRewritePercentage)
@@ -222,8 +225,8 @@ func (d *driver) start() {
 	}
 }
 
-// abandon ends a driver whose server is still on its own, and has not begun to found the group. It reports whether it
-// has. The caller may hold worker locks.
+// abandon closes the driver if the server is still standalone and has not begun to create the group. It reports whether
+// it closed the driver. The caller may hold worker locks.
 func (d *driver) abandon() bool {
 	d.mu.Lock()
 	unused := d.node.Status().Standalone
@@ -237,7 +240,7 @@ func (d *driver) abandon() bool {
 	return unused
 }
 
-// endSteps may be called again. REQUIRES: d.mu.
+// endSteps makes all further steps of the node no-ops. It is idempotent. REQUIRES: d.mu.
 func (d *driver) endSteps() {
 	if !d.closed {
 		d.closed = true
@@ -246,7 +249,7 @@ func (d *driver) endSteps() {
 	}
 }
 
-// halt makes no further steps.
+// halt stops stepping the node and proposing, and gives up the lease.
 func (d *driver) halt() {
 	d.mu.Lock()
 	d.endSteps()

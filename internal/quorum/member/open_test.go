@@ -35,7 +35,7 @@ func TestLinkPort(t *testing.T) {
 		members, err := quorum.ParseMembers(strings.Fields(c.members))
 		testkit.NoError(t, err)
 		if got := linkPort(c.settings.store(t), members); got != c.want {
-			t.Errorf("%+v: got %d", c, got)
+			t.Errorf("linkPort(%+v) = %d, want %d", c, got, c.want)
 		}
 	}
 }
@@ -55,7 +55,7 @@ func TestSnapshotDue(t *testing.T) {
 	} {
 		cfg := settings{config.AutoAOFRewriteMinSize: "1000", config.AutoAOFRewritePercentage: c.percentage}.store(t)
 		if got := snapshotDue(cfg, c.growth, c.snapshot); got != c.want {
-			t.Errorf("%+v: got %v", c, got)
+			t.Errorf("snapshotDue(%+v) = %v, want %v", c, got, c.want)
 		}
 	}
 }

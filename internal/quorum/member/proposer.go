@@ -10,25 +10,25 @@ import (
 	"sigrun/internal/sys/proc"
 )
 
-// proposer takes the feed of a leadership to the node, and times the commits. driver.mu guards it.
+// proposer proposes the leader's feed to the node, and measures commit latency. driver.mu guards it.
 type proposer struct {
 	barrier *barrier
-	reader  *feed.Reader // nil outside of a leadership
+	reader  *feed.Reader // nil unless this member is the leader
 	term    uint64
-	unitEnd uint64 // the next offset of the feed that is known to lie between two units
+	unitEnd uint64 // the next feed offset known to end a command or transaction
 	views   [][]byte
-	delay   *time.Timer // ends a commit delay; see gathering
+	delay   *time.Timer // ends a commit delay; see groupCommit
 
-	waiting []timedProposal // oldest first
+	waiting []timedProposal // uncommitted proposals, oldest first
 	times   CommitTimes
 }
 
 type timedProposal struct {
-	end uint64 // in the feed
+	end uint64 // the feed offset at which the proposal ends
 	at  time.Duration
 }
 
-// begin takes over a reader that stands where the leadership of a term begins.
+// begin starts proposing for term. It takes ownership of reader, which is positioned at the term's first effect.
 func (p *proposer) begin(reader *feed.Reader, term uint64) {
 	invariant.Assert(p.reader == nil, "member: the last leadership's reader is still open")
 	p.reader, p.term, p.unitEnd = reader, term, reader.Offset()
@@ -42,7 +42,7 @@ func (p *proposer) stop() {
 	p.reader, p.waiting = nil, nil
 }
 
-// propose passes on as much as the node takes, and reports whether that was anything.
+// propose hands the node as many due effects as it accepts, and reports whether it proposed any.
 func (p *proposer) propose(n *quorum.Node) (any bool) {
 	for p.reader != nil && p.due() {
 		room := uint64(n.Room(p.term))
@@ -58,7 +58,7 @@ func (p *proposer) propose(n *quorum.Node) (any bool) {
 		to := min(p.unitEnd, from+room)
 		p.views = p.reader.Views(p.views[:0], to)
 		n.Replicate(p.views, to == p.unitEnd)
-		clear(p.views) // they must not keep chunks alive that Advance frees
+		clear(p.views) // the views must not keep chunks alive that Advance frees
 		p.reader.Advance(int(to - from))
 		p.barrier.proposed.Store(to)
 		any = true
@@ -74,7 +74,7 @@ func (p *proposer) due() bool {
 	return withinUnit || !p.barrier.gathers(p.reader.Lag())
 }
 
-// released carries out quorum.Release.
+// released handles the commit of the log up to offset: it records the latencies and releases the held output.
 func (p *proposer) released(offset uint64) {
 	inFeed := offset - p.barrier.shift.Load()
 	invariant.Assert(inFeed <= p.barrier.proposed.Load(), "member: a release of effects that were never proposed")
@@ -89,7 +89,8 @@ func (p *proposer) released(offset uint64) {
 	p.barrier.release(inFeed)
 }
 
-// allCommitted precedes the release of the feed up to end, beyond which nothing is proposed.
+// allCommitted starts a commit delay if one is useful. It is called when all proposals are committed, up to the feed
+// offset end, and before their output is released.
 func (p *proposer) allCommitted(end uint64) {
 	b := p.barrier
 	released, waiting := end-b.net.Released(), b.feed.End()-end
@@ -107,8 +108,8 @@ var CommitBounds = [...]time.Duration{
 
 // CommitTimes is a histogram of the times from a proposal to its commit, since the server started.
 type CommitTimes struct {
-	Buckets [len(CommitBounds)]uint64 // how many took at most that bound, and longer than the one before
-	Count   uint64                    // also of those that took longer than the last bound
+	Buckets [len(CommitBounds)]uint64 // commits per bucket of CommitBounds; not cumulative
+	Count   uint64                    // all commits, even if slower than the last bound
 	Sum     time.Duration
 }
 

@@ -19,13 +19,14 @@ import (
 // the client would go on using a former leader until that member stops. So a command with keys gets MOVED at every
 // address of a follower, unless a replica of a cluster would serve the command.
 //
-// Such a client also needs the topology from a member without a leader, and fails the commands that are under way when
-// a connection closes. So a member keeps the public connections that it has accepted itself. On these it answers as on
-// the local port, except that it never shows its data, which may be old.
+// A cluster client also needs the topology from a member without a leader, and fails its in-flight commands when a
+// connection closes. So a member keeps open the public connections that it has accepted itself. On these it answers as
+// on the local port, except that it never shows its data, which may be stale.
 
 const errShardDown = command.RouteError(ErrNoLeader)
 
-// Redirect is route.Router.Group.
+// Redirect routes a request that belongs in this shard, but has arrived at or through a follower. It returns nil if the
+// request may run here, and otherwise redirects, pauses or refuses it. It implements route.Router.Group.
 func (m *Member) Redirect(r *admission.Request, slot int, suitsReplica bool) error {
 	d, s := m.governing(), r.Session
 	if d == nil {
@@ -55,7 +56,8 @@ func (cl *clients) canNameLeader(s *session.Session) bool {
 	return route.ClientOf(s, cl.d.Config).Prefers != topology.Unknown
 }
 
-// redirectKept is Redirect for a public connection of a member that does not serve.
+// redirectKept routes a request on a public connection of a non-leader. If the request needs the leader, the client
+// gets MOVED or is disconnected.
 func (cl *clients) redirectKept(r *admission.Request, slot int, suitsReplica bool) error {
 	if slot == admission.NoSlot && !cl.needsLeader(r) {
 		return nil
@@ -74,7 +76,7 @@ func (cl *clients) redirectKept(r *admission.Request, slot int, suitsReplica boo
 	return r.Pause()
 }
 
-// hasLocalPortFor reports whether the member has a local port of the kind that a client uses.
+// hasLocalPortFor reports whether the member has a quorum-local-port with the same transport as s: plain or TLS.
 func (cl *clients) hasLocalPortFor(s *session.Session) bool {
 	cfg := cl.d.Config
 	isPlain := cfg.Int(config.Port) != 0
@@ -101,7 +103,8 @@ func (cl *clients) needsLeader(r *admission.Request) bool {
 	return cl.isForLeader(r.Spec, r.Argv)
 }
 
-// forLeader are the commands and containers that show no data, and yet mean the leader on a public port.
+// forLeader lists the commands and container commands that show no data, but must still run on the leader when they
+// arrive on a public port.
 var forLeader = map[string]bool{
 	"client|pause": true, "client|unpause": true,
 	"cluster|countkeysinslot": true, "cluster|migrateslots": true, "cluster|slot-stats": true,
@@ -129,8 +132,8 @@ func expectsOutput(s *session.Session) bool {
 	return hasCache || s.Blocked() || s.Is(session.Subscribed|session.Monitoring|session.Replica)
 }
 
-// redirectBlocked precedes a resignation. The successor is not known yet, so the clients that wait for keys are sent
-// to this member, where their next attempt waits for the election.
+// redirectBlocked sends MOVED to the cluster clients that are blocked on keys, before the leader resigns. The successor
+// is not known yet, so MOVED names this member, where their retry waits for the election.
 func (cl *clients) redirectBlocked(w *exec.World) {
 	w.EachSession(func(s *session.Session) {
 		if keys := w.BlockedKeys(s); len(keys) > 0 && cl.keeps(s) {
@@ -139,7 +142,8 @@ func (cl *clients) redirectBlocked(w *exec.World) {
 	})
 }
 
-// closeKept precedes a shutdown, whose last save would hold the commands of these connections. It never blocks.
+// closeKept closes the connections of cluster clients that a non-leader has kept open. It is called before a shutdown,
+// whose final save would stall their commands. It never blocks.
 func (cl *clients) closeKept() {
 	cl.onEachConn(func(c *netio.Conn) {
 		if s := session.Of(c); cl.refusing && cl.keeps(s) {

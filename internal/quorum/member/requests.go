@@ -29,8 +29,8 @@ func (m *Member) Request(c *command.Ctx, request func(n *quorum.Node, done func(
 	return wait
 }
 
-// Failover is Request for a handover: to the member with that port or local port, or for nil to the best one. The
-// reply says that it has begun.
+// Failover transfers leadership to the member whose port or local port matches to, or to the best candidate if to is
+// nil. The client gets OK once the transfer has begun.
 func (m *Member) Failover(c *command.Ctx, to *repl.Addr) error {
 	if c.Nested() {
 		return command.ReplyError("ERR A quorum group cannot hand over inside a transaction")
@@ -52,8 +52,8 @@ func memberAt(n *quorum.Node, at *repl.Addr) quorum.Addr {
 	return quorum.Addr{Host: named.Host, Port: named.Port, LinkPort: named.Port + quorum.LinkPortOffset}
 }
 
-// awaitNode is command.WaitForTask for a request of s to the node. If err is nil, the client gets reply, which is in
-// RESP.
+// awaitNode returns a wait that blocks s during a request to the node, and the function that ends the wait. If answer
+// is called with a nil error, the client gets reply, which is encoded in RESP.
 func awaitNode(s *session.Session) (wait *command.Wait, answer func(reply string, err error)) {
 	wait, done := command.WaitForTask()
 	return wait, func(reply string, err error) {
@@ -77,9 +77,9 @@ func awaitNode(s *session.Session) (wait *command.Wait, answer func(reply string
 	}
 }
 
-// HandOver precedes a shutdown. A leader makes another member its successor, and waits for that for a few timeouts at
-// most. From then on, the member avoids the lead, takes no new clients, and lets no save wait long for a commit. The
-// caller holds no worker lock.
+// HandOver is called before a shutdown. A leader transfers leadership, and waits at most a few election timeouts for
+// the transfer. From then on, the member avoids becoming the leader, accepts no new clients, and limits how long a save
+// waits for a commit. The caller holds no worker lock.
 func (m *Member) HandOver() {
 	const timeouts = 3
 	d := m.governing()
@@ -110,7 +110,8 @@ func (m *Member) HandOver() {
 	}
 }
 
-// handedOver stays until the successor serves, because that may need this member's vote and its disk.
+// handedOver handles the outcome of a leadership transfer. On success it waits up to quorum-timeout for the successor
+// to serve, because the successor may need this member's vote and disk.
 func (d *driver) handedOver(err error) {
 	if errors.Is(err, quorum.ErrNoSuccessor) {
 		d.Logf(logs.Warning, "The leader is stopping without a successor: %v.", err)

@@ -14,7 +14,7 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// folderTimeout is the least time that a shutdown waits to hear whether the folder is there. Its disk may hang.
+// folderTimeout is the minimum timeout for checking at shutdown that the quorum folder exists. The disk may hang.
 const folderTimeout = time.Second
 
 var (
@@ -22,8 +22,8 @@ var (
 	errInterrupted  = errors.New("the save was interrupted")
 )
 
-// Rescue precedes a shutdown. A member whose folder is gone saves its data to quorum.RescueFile. Rescue returns an
-// error only if that fails, and the member may have the last copy. It waits for another save, but not for a busy
+// Rescue is called before a shutdown. A member whose folder is gone saves its data to quorum.RescueFile. Rescue returns
+// an error only if that fails and the member may have the last copy. It waits for another save, but not for a busy
 // script, and only until ctx ends. The caller holds no worker lock.
 func (m *Member) Rescue(ctx context.Context) error {
 	d := m.governing()
@@ -42,7 +42,8 @@ func (m *Member) Rescue(ctx context.Context) error {
 	return err
 }
 
-// folderIsGone looks now, because whoever has removed the folder may ask for the shutdown at once.
+// folderIsGone reports whether the log's folder has been removed. It does not rely on the periodic check, because an
+// operator may remove the folder and shut down right away.
 func folderIsGone(log *wal.Log, patience time.Duration) bool {
 	checked := make(chan struct{})
 	go func() {
@@ -83,7 +84,8 @@ func (d *driver) rescue(shutdown context.Context) error {
 	})
 }
 
-// majorityHasTheData reports whether a leader vouches for the disks of most voters. A removed folder counts as full.
+// majorityHasTheData reports whether the group has a leader, and a majority of the voters are up with working disks. A
+// member whose folder was removed reports DiskFull.
 func majorityHasTheData(s *quorum.Status) bool {
 	sound := 0
 	for _, m := range s.Members {

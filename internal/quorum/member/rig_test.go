@@ -24,19 +24,19 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// These tests run whole servers in their own process. So they can stop a single file operation, and the race detector
-// and the check for leaked goroutines see the driver.
+// These tests run whole servers inside the test process. So they can stall a single file operation, and the race
+// detector and the goroutine leak check cover the driver.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // machine is one member.
 type machine struct {
 	*server.Server
 	t        *testing.T
-	addr     string // of its public port
+	addr     string // the address of the public port
 	settings map[config.ID]string
 	dir      string
 
-	syncs   sync.RWMutex // each sync of a segment takes it, to read
+	syncs   sync.RWMutex // read-locked by each sync of a log segment
 	exited  atomic.Bool  // the server has asked to exit
 	syncErr atomic.Pointer[error]
 	stall   atomic.Pointer[stall]
@@ -140,7 +140,7 @@ func (m *machine) hangDisk() (resume func()) {
 type stall struct {
 	kind   vfs.OpKind
 	prefix string
-	begun  atomic.Bool // such an operation has come
+	begun  atomic.Bool // a matching operation has started
 	ended  chan struct{}
 	end    func()
 }
@@ -166,14 +166,14 @@ func (m *machine) status() member.Status {
 // dial connects to the public port.
 func (m *machine) dial() *testkit.Client { return testkit.Dial(m.t, m.addr) }
 
-// dialLocal connects to this very member.
+// dialLocal opens a connection that this member serves itself, without relaying it to the leader.
 func (m *machine) dialLocal() *testkit.Client {
 	ours, theirs := net.Pipe()
 	testkit.NoError(m.t, m.Attach(theirs))
 	return testkit.NewClient(m.t, ours)
 }
 
-// sendUncommitted returns once the leader has run a write. The caller keeps that from being committed.
+// sendUncommitted sends a write, and returns once the leader has run it. The caller must keep it from committing.
 func (m *machine) sendUncommitted(args ...string) *testkit.Client {
 	c := m.dial()
 	c.Send(args...)

@@ -16,9 +16,9 @@ import (
 // because it cannot tell which member is right.
 type samples struct {
 	d       *driver
-	sampler spotcheck.Sampler // belongs to the caller of send
+	sampler spotcheck.Sampler // used only by the goroutine that calls send
 
-	latest  atomic.Pointer[quorum.Sample] // from the leader; nil once it is dealt with
+	latest  atomic.Pointer[quorum.Sample] // the leader's newest sample; nil once handled
 	arrived peer.Signal
 	verdict spotcheck.Verdict
 }
@@ -32,7 +32,7 @@ func (s *samples) send() {
 	}
 	var sample *quorum.Sample
 	s.unlessStalled(func(t *keyspace.Txn) {
-		if !d.Local.Changed() && !t.HidesSlots() { // only the leader hides the slots that a move holds
+		if !d.Local.Changed() && !t.HidesSlots() { // only the leader hides slots during a handover
 			sample = new(s.sampler.Take(t))
 			sample.Term, sample.Offset = before.Term, d.barrier.end()
 		}
@@ -54,7 +54,7 @@ func (s *samples) unlessStalled(f func(t *keyspace.Txn)) {
 	})
 }
 
-// receive takes the place of a sample that is still waiting.
+// receive stores a sample from the leader, replacing any sample that has not been compared yet.
 func (s *samples) receive(sample *quorum.Sample) {
 	s.latest.Store(sample)
 	s.arrived.Raise()
@@ -69,8 +69,8 @@ func (s *samples) dueAfter(size int) int {
 	return int(min(sample.Offset-end, uint64(size)))
 }
 
-// compareIfDue compares the latest sample if the data are at its offset. Only the goroutine of the jobs calls it, so
-// the data stand still.
+// compareIfDue compares the latest sample with the local data, if they are at the sample's offset. It runs only on the
+// goroutine that applies effects, so the data cannot change meanwhile.
 func (s *samples) compareIfDue() {
 	d, sample := s.d, s.latest.Load()
 	if sample == nil || sample.Offset != d.barrier.end() {
@@ -78,7 +78,7 @@ func (s *samples) compareIfDue() {
 	}
 	s.latest.CompareAndSwap(sample, nil)
 	follows := d.barrier.mode.Load() == following && !d.barrier.hidden.Load()
-	// Under a later leader, the same offset may follow other effects.
+	// In a later term, different effects may have led to the same offset.
 	if follows && d.conditions().Term == sample.Term {
 		s.unlessStalled(func(t *keyspace.Txn) { s.note(spotcheck.Compare(t, sample), sample) })
 	}

@@ -12,16 +12,17 @@ import (
 	"sigrun/internal/quorum"
 )
 
-// Shards is a member's part in a cluster of groups, which package sharding implements. A method that takes a worker is
-// called with all shards of the keyspace locked.
+// Shards connects a member to a cluster of groups. Package sharding implements it. A method that takes an exec.World is
+// called with all partitions locked.
 type Shards interface {
-	// Record returns what snapshots have to hold, or nil. The caller has locked all partitions.
+	// Record returns the encoded shard record to store in snapshots, or nil. The caller has locked all partitions.
 	Record() []byte
-	// Loaded follows new data, with the record of their snapshot or nil. Its error ends the server.
+	// Loaded is called after data were loaded, with the shard record from their snapshot or nil. An error is fatal.
 	Loaded(w *exec.World, record []byte) error
-	// Founding precedes the first snapshot of a new group. It may change the record.
+	// Founding is called before the first snapshot of a new group. It may change the shard record.
 	Founding(w *exec.World, recovers bool)
-	// Lead and StepDown enclose the time in which this member runs commands. StepDown may come again.
+	// Lead and StepDown are called when this member starts and stops serving as the leader. StepDown must be
+	// idempotent.
 	Lead(w *exec.World, group string, term uint64)
 	StepDown(w *exec.World)
 
@@ -36,7 +37,7 @@ type Shards interface {
 	// MayLagCoordinator reports whether this leader may have missed a change of the coordinator's users. The caller
 	// holds a worker lock.
 	MayLagCoordinator() bool
-	// SharedChanged follows a change of Member.Shared. It must not block.
+	// SharedChanged is called after the shared settings or users have changed. It must not block.
 	SharedChanged()
 	// AwaitShared returns a function that waits until all other shards have Member.Shared, or nil if there are none.
 	// That function's error is a reply. AwaitShared does not block.
@@ -68,7 +69,7 @@ func (noShards) Loaded(_ *exec.World, record []byte) error {
 	return nil
 }
 
-// SetShards connects the member to its part in a cluster. It precedes Open.
+// SetShards connects the member to a cluster of groups. It must be called before Open.
 func (m *Member) SetShards(s Shards) {
 	m.options.shards = s
 	m.options.Persist.SetShardRecord(s.Record)
@@ -76,18 +77,19 @@ func (m *Member) SetShards(s Shards) {
 
 // The methods below are for Shards. They need a member that has been opened.
 
-// Probe is transport.Transport.Probe.
+// Probe asks the server at an address for its quorum.Hello. It takes at most quorum-timeout.
 func (m *Member) Probe(ctx context.Context, to quorum.Addr) (*quorum.Hello, error) {
 	return m.driver.Load().links.Probe(ctx, to)
 }
 
-// OpenLink is pipe.Router.OpenLink.
+// OpenLink connects to another shard's leader. It fails unless the member at to is serving, and the name of its group
+// begins with group. See pipe.Router.OpenLink.
 func (m *Member) OpenLink(ctx context.Context, to quorum.Addr, group string) (net.Conn, error) {
 	return m.driver.Load().router.OpenLink(ctx, to, group)
 }
 
-// StoredByAll reports whether so many followers have all synced the feed up to an offset. The caller holds a worker
-// lock.
+// StoredByAll reports whether there are exactly that many followers, and each has synced the feed up to offset. The
+// caller holds a worker lock.
 func (m *Member) StoredByAll(followers int, offset uint64) bool {
 	d := m.driver.Load()
 	d.mu.Lock()
@@ -100,7 +102,7 @@ func (m *Member) StoredByAll(followers int, offset uint64) bool {
 // Shared returns the group's shared settings and users that are in effect. They are committed, and read-only.
 func (m *Member) Shared() *quorum.Shared { return m.driver.Load().sharing.current() }
 
-// AsSource is quorum.Node.AsSource.
+// AsSource returns this group's name, members and settings version as of the last committed entry.
 func (m *Member) AsSource() quorum.Source {
 	d := m.driver.Load()
 	d.mu.Lock()

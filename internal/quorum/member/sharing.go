@@ -23,33 +23,36 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// sharing changes settings and users on all members. The leader works out what a command would make of them, commits
-// those whole values, and only then does any member put them into effect. So the members agree even if their files
-// do not.
+// sharing changes settings and users on all members. The leader computes the values that a command would produce and
+// commits them in full, and only then does any member apply them. So the members agree even if their config files do
+// not.
 type sharing struct {
 	d *driver
-	// turn is held from the preview of a change until it is in effect, because the next may build upon it.
+	// turn serializes changes. It is held from the preview of a change until the change is in effect, because the next
+	// change may build on it.
 	turn     sync.Mutex
-	request  atomic.Pointer[request]       // whose turn it is, or nil
+	request  atomic.Pointer[request]       // the change in progress, or nil
 	applied  atomic.Pointer[quorum.Shared] // nil at first; changes with all partitions locked
-	users    atomic.Pointer[string]        // see noteUsers
-	complete atomic.Pointer[quorum.Shared] // the same
+	users    atomic.Pointer[string]        // a digest of all ACL users
+	complete atomic.Pointer[quorum.Shared] // the shared settings, plus all ACL users
 	changed  event.Signal                  // fires when a new value of applied is in effect
 
-	fileUsers   *quorum.Shared // all users before any shared ones apply; nil in a server that has become a member later
-	provisional provisional    // changes with all partitions locked
-	confirmed   atomic.Bool    // see quorum.Conditions.Confirmed
+	// fileUsers holds all users as they were before any shared ones applied. It is nil if the server became a member at
+	// runtime.
+	fileUsers   *quorum.Shared
+	provisional provisional // changes with all partitions locked
+	confirmed   atomic.Bool // settings and users have caught up with a leader's
 	conflicts   conflicts
 }
 
 // noneShared is what a group shares until its first change.
 var noneShared = new(quorum.Shared)
 
-// current returns what is in effect.
+// current returns the shared settings and users that are in effect.
 func (sh *sharing) current() *quorum.Shared { return cmp.Or(sh.applied.Load(), noneShared) }
 
-// noteUsers renews quorum.Facts.Users and Member.SharedWithAllUsers, which are read without a worker lock. The caller
-// has locked all partitions.
+// noteUsers refreshes the digest and the copy of the ACL users, for readers without a worker lock. The caller has
+// locked all partitions.
 func (sh *sharing) noteUsers() {
 	users := sh.d.ACL
 	sum := sha256.Sum256([]byte(strings.Join(users.Lines(), "\n")))
@@ -76,10 +79,10 @@ type preview func() (change *quorum.Shared, reply string, err error)
 // request is a client's change on its way through the log.
 type request struct {
 	session *session.Session
-	secrets []config.Pair // the Sensitive settings, which only this member's memory gets
+	secrets []config.Pair // Sensitive settings, kept only in this member's memory
 }
 
-// share runs a command that changes what is shared.
+// share runs a command that changes the shared settings or users.
 func (sh *sharing) share(c *command.Ctx, preview preview, secrets ...config.Pair) error {
 	d, s := sh.d, exec.SessionOf(c)
 	if _, _, err := preview(); err != nil {
@@ -102,7 +105,7 @@ func (sh *sharing) share(c *command.Ctx, preview preview, secrets ...config.Pair
 	return wait
 }
 
-// commit returns when the change is in effect, or has failed.
+// commit replicates a change through the log. It returns when the change is in effect or has failed.
 func (sh *sharing) commit(r *request, preview preview, answer func(reply string, err error)) {
 	d, s := sh.d, r.session
 	sh.turn.Lock()
@@ -165,7 +168,7 @@ func (d *driver) setConfig(c *command.Ctx, plain command.Handler) error {
 	}
 	switch {
 	case len(c.Argv)%2 != 0:
-		return plain(c) // for its error
+		return plain(c) // let the ordinary handler report the error
 	case local == len(pairs):
 		return d.onThisMachine(c, plain)
 	case local > 0:
@@ -177,7 +180,8 @@ func (d *driver) setConfig(c *command.Ctx, plain command.Handler) error {
 
 const errNestedChange = command.ReplyError("ERR A quorum group cannot change a setting inside a transaction or script")
 
-// ShareSettings is module.Env.ShareSettings. A server that is only about to found a group changes its own settings.
+// ShareSettings changes settings on all members and replies to c. It implements module.Env.ShareSettings. A server that
+// is still preparing to create a group changes only its own settings.
 func (m *Member) ShareSettings(c *command.Ctx, pairs []config.Pair) error {
 	if d := m.governing(); d != nil && !c.Replayed() {
 		return d.sharing.shareSettings(c, pairs)
@@ -198,8 +202,9 @@ func (sh *sharing) shareSettings(c *command.Ctx, pairs []config.Pair) error {
 	return sh.share(c, func() (*quorum.Shared, string, error) { return sh.previewSettings(pairs, caller) }, secrets...)
 }
 
-// previewSettings keeps secrets out of the log. requirepass becomes a change of the default user, whose rules hold only
-// a hash. The other secrets that get here are the login of a replica, for which a member has no use.
+// previewSettings returns the change that CONFIG SET would make, without secrets, which must stay out of the log.
+// requirepass becomes a change of the default user, whose rules hold only a hash. The other secrets that get here are a
+// replica's credentials, which a member does not use.
 func (sh *sharing) previewSettings(pairs []config.Pair, caller config.Caller) (*quorum.Shared, string, error) {
 	results, err := sh.d.Config.Preview(pairs, caller)
 	if err != nil {
@@ -233,7 +238,7 @@ func passwordRules(password string) []string {
 
 func (d *driver) setUser(c *command.Ctx, plain command.Handler) error {
 	if !acl.ValidName(c.Argv[2]) {
-		return plain(c) // for its error
+		return plain(c) // let the ordinary handler report the error
 	}
 	c.HideFrom(2)
 	name, rules := string(c.Argv[2]), texts(c.Argv[3:])
@@ -253,7 +258,7 @@ func (sh *sharing) previewUser(name string, rules []string) (*quorum.Shared, str
 func (d *driver) deleteUsers(c *command.Ctx, plain command.Handler) error {
 	isDefault := func(name []byte) bool { return command.Text(name) == acl.DefaultName }
 	if slices.ContainsFunc(c.Argv[2:], isDefault) {
-		return plain(c) // for its error
+		return plain(c) // let the ordinary handler report the error
 	}
 	c.HideFrom(2)
 	names := texts(c.Argv[2:])

@@ -83,7 +83,7 @@ func (s snapshots) send(a quorum.SendSnapshot) {
 	if err == nil {
 		whole, size := file.Whole()
 		err = d.links.SendSnapshot(d.tasks.ctx, a.To, a.Transfer, whole, size)
-		_ = file.Close() // it was only read
+		_ = file.Close() // the file was only read
 	}
 	d.step(func(n *quorum.Node) { n.SnapshotSent(a.Transfer, err) })
 }
@@ -105,8 +105,8 @@ func (s snapshots) receive(t quorum.Transfer, size int64, open func() io.Reader)
 	return nil
 }
 
-// download reads a snapshot for as long as the node wants it. A new leader sends its own, which needs the link and the
-// room on the disk.
+// download reads an incoming snapshot, and fails once the node no longer wants it. A new leader sends its own snapshot,
+// which needs the bandwidth and the disk space.
 type download struct {
 	d        *driver
 	transfer quorum.Transfer
@@ -126,5 +126,5 @@ func (dl download) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// progress counts bytes for the leader, which waits only for a transfer that moves.
+// progress adds to the byte count that is reported to the leader, which does not wait for a stalled transfer.
 func (dl download) progress(bytes int) { dl.d.tasks.downloaded.Add(int64(bytes)) }

@@ -42,7 +42,7 @@ func TestSnapshotIsInProgressUntilTheLogHasIt(t *testing.T) {
 	testkit.Eventually(t, "the end of the snapshot", func() bool { return !second.status().Snapshotting })
 }
 
-// The next leader sends its own snapshot, which needs the link and the room.
+// The next leader sends its own snapshot, which needs the bandwidth and the disk space.
 func TestTransferEndsWithItsTerm(t *testing.T) {
 	leader, _, third := startGroup(t)
 	leader.dial().MustDo("SET", "k", testkit.Noise(1, 2*quorum.DefaultEntrySize))
@@ -80,14 +80,14 @@ func TestMemberInItsLastSaveTakesNoWork(t *testing.T) {
 
 	if c, err := net.Dial("tcp", second.addr); err == nil {
 		_ = c.Close()
-		t.Error("it has accepted a new client")
+		t.Error("the member accepted a new client during its final save")
 	}
 	testkit.Eventually(t, "the leader to hear of it", func() bool {
 		return slices.ContainsFunc(leader.status().Members, func(m quorum.MemberStatus) bool { return m.Stopping })
 	})
 	host, port, _ := strings.Cut(second.addr, ":")
 	if leader.dialLocal().Do("FAILOVER", "TO", host, port).IsOK() {
-		t.Error("the leader hands over to it")
+		t.Error("the leader accepted FAILOVER to a member that is shutting down")
 	}
 	save.end()
 	testkit.NoError(t, <-closed)

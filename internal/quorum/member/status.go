@@ -59,11 +59,11 @@ func (m *Member) Ready() error {
 			return errors.New("the member has not caught up with the leader")
 		}
 	}
-	d.clients.wasUp.Store(true) // under load it may lag again, but its pipes work all the same
+	d.clients.wasUp.Store(true) // the member may lag again under load, but can still relay
 	return nil
 }
 
-// relayError is quorum.Facts.RelayError.
+// relayError returns why this member cannot relay clients to the leader, or "".
 func relayError(router *pipe.Router) string {
 	if err := router.Failure(); err != nil {
 		return err.Error()

@@ -58,7 +58,7 @@ func refuseInGroup(c *command.Ctx) error {
 		"QUORUM ADD, QUORUM REMOVE or FAILOVER. To change the shards, use QUORUM SHARD.")
 }
 
-// clusterNodes is clustercmd.Groups.Members.
+// clusterNodes returns the members of all shards, with the addresses that the client of c should use.
 func (h handlers) clusterNodes(c *command.Ctx) []cluster.Member {
 	return h.nodesFor(route.ClientOf(exec.SessionOf(c), c.Config))
 }
@@ -92,8 +92,9 @@ func membershipOfPeer(p *shards.Peer) membership {
 	return newMembership(member.Status{Status: status})
 }
 
-// clusterNodes returns all members of a group with these slots. They begin with this server, or else with the leader.
-// Their epoch grows with each election and each arrival of slots, which tells a client to scan the shard again.
+// clusterNodes describes the members of a group that serves slots. The list begins with this server if it is a member,
+// or else with the leader. The epoch grows with each election and each import of slots, which tells a client to scan
+// the shard again.
 func (r membership) clusterNodes(client topology.Client, slots *hashslot.SlotSet, arrivals uint64) []cluster.Member {
 	primary := r.clusterNode(r.primary, clusterAddress(publicAddr(r.primary, client), client))
 	primary.Flags |= wire.Primary
@@ -108,7 +109,7 @@ func (r membership) clusterNodes(client topology.Client, slots *hashslot.SlotSet
 			n.Flags |= wire.Failed
 			n.Connected = false
 		case m.TakesClients():
-			n.Offset = max(int64(m.Offset), 1) // 0 would say that it is loading
+			n.Offset = max(int64(m.Offset), 1) // clients take offset 0 to mean that the replica is loading
 		}
 		all = append(all, n)
 	}
@@ -122,7 +123,7 @@ func (r membership) clusterNodes(client topology.Client, slots *hashslot.SlotSet
 	return all
 }
 
-// clusterNode returns what does not depend on a member's role.
+// clusterNode describes m as a cluster node, filling in only the fields that do not depend on its role.
 func (r membership) clusterNode(m quorum.MemberStatus, at topology.Address) (n cluster.Member) {
 	n.ID, n.ShardID = sharding.NodeID(m.Addr), sharding.Digest("group "+recovery.Origin(r.Group))
 	n.Address = at
@@ -139,7 +140,8 @@ func publicAddr(m quorum.MemberStatus, client topology.Client) repl.Addr {
 	return repl.Addr{Host: m.Addr.Host, Port: m.Ports.For(client.TLS, m.Addr.Port)}
 }
 
-// replicaAddr prefers the local port. On a member that has a plain port, that one is plain too.
+// replicaAddr returns where client should read from the follower m. It prefers the local port, unless that is plain TCP
+// and the client uses TLS. The local port is plain whenever the member has a plain port.
 func replicaAddr(m quorum.MemberStatus, client topology.Client) repl.Addr {
 	if m.LocalPort == 0 || client.TLS && m.Ports.Plain != 0 {
 		return publicAddr(m, client)
@@ -147,7 +149,7 @@ func replicaAddr(m quorum.MemberStatus, client topology.Client) repl.Addr {
 	return member.ReplicaAddr(m)
 }
 
-// clusterAddress takes a port of the kind that the client uses.
+// clusterAddress converts at to a topology.Address. The port is taken to be a TLS port if the client uses TLS.
 func clusterAddress(at repl.Addr, client topology.Client) topology.Address {
 	a := sharding.Address(at.Host, at.Port)
 	if client.TLS {
@@ -158,7 +160,7 @@ func clusterAddress(at repl.Addr, client topology.Client) topology.Address {
 
 // CLUSTER MIGRATESLOTS
 
-// migrateSlots is clustercmd.Groups.Migrate.
+// migrateSlots asks the coordinator to assign slots to the shards that contain the named nodes.
 func (h handlers) migrateSlots(c *command.Ctx, wanted []clustercmd.SlotsToNode) error {
 	owners := map[string]shards.ID{}
 	for _, shard := range h.Sharding().Info().Shards {
@@ -185,8 +187,8 @@ func (h handlers) clusterInfo(c *command.Ctx) error {
 
 // ClusterInfo returns the lines of CLUSTER INFO for a member with cluster-enabled. INFO and the metrics show them too.
 //
-// It calls the cluster ok while any shard serves. Some clients would otherwise give up all slots because one
-// shard is down.
+// The state is ok as long as any shard serves. Some clients would otherwise give up on all slots because one shard is
+// down.
 func ClusterInfo(s Server) []byte {
 	h := handlers{s}
 	r, nodes := h.membership(), h.nodesFor(topology.Client{})

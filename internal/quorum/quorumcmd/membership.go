@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/repl"
 )
 
-// membership is a group as Sentinel and cluster clients are told: one primary, and its replicas.
+// membership is a group as it is presented to Sentinel and cluster clients: one primary and its replicas.
 type membership struct {
 	member.Status
 	primary  quorum.MemberStatus

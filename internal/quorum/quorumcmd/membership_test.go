@@ -68,14 +68,15 @@ func TestMemberStandsInForAMissingLeader(t *testing.T) {
 	s := allRoles()
 	s.Leader = quorum.Addr{}
 	if r := newMembership(s); r.primary.Addr != s.Self.Addr || len(r.replicas) != len(s.Members)-1 {
-		t.Errorf("the primary is %v, with %d replicas", r.primary.Addr, len(r.replicas))
+		t.Errorf("primary = %v with %d replicas, want %v with %d",
+			r.primary.Addr, len(r.replicas), s.Self.Addr, len(s.Members)-1)
 	}
 }
 
 func TestClusterNodes(t *testing.T) {
 	nodes := newMembership(allRoles()).clusterNodes(topology.Client{TLS: true}, hashslot.All(), 0)
 	if first := nodes[0]; !first.Flags.Any(wire.Myself) || first.Address.Hostname != "follower" {
-		t.Errorf("the list begins with %+v", first)
+		t.Errorf("first node = %+v, want the follower, flagged as myself", first)
 	}
 	var got []string
 	for _, n := range nodes {

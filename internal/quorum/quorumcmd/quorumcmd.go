@@ -1,4 +1,4 @@
-// Package quorumcmd implements QUORUM, and what a quorum group makes of FAILOVER, SENTINEL and CLUSTER. The handlers
+// Package quorumcmd implements QUORUM, and a quorum group's variants of FAILOVER, SENTINEL and CLUSTER. The handlers
 // parse and reply; package quorum decides.
 package quorumcmd
 

@@ -28,7 +28,7 @@ func TestMistakesChangeNothing(t *testing.T) {
 		m.Expect(want, strings.Fields(line)...)
 	}
 	after := m.Info("quorum")
-	for _, field := range []string{"quorum_state", "quorum_term", "member1"} { // the last must stay absent
+	for _, field := range []string{"quorum_state", "quorum_term", "member1"} { // member1 must stay absent
 		if after[field] != before[field] {
 			t.Errorf("%s has changed from %q to %q", field, before[field], after[field])
 		}
@@ -39,7 +39,7 @@ func TestServerWithoutAGroupRefuses(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	for _, line := range []string{"QUORUM ADD host:1", "QUORUM REMOVE host:1", "QUORUM RECOVER ACCEPT-DATA-LOSS"} {
 		if got := s.Do(strings.Fields(line)...); got.Text != "ERR this server is not a member of a quorum group" {
-			t.Errorf("%s: %v", line, got)
+			t.Errorf("%s = %v, want the error that the server is not a member", line, got)
 		}
 	}
 }

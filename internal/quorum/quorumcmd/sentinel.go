@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/quorum/sharding"
 )
 
-// SentinelHandlers returns the subcommands of SENTINEL that a member answers. Their rows come from WithSentinelRows.
+// SentinelHandlers returns the subcommands of SENTINEL that a member answers. WithSentinelRows supplies their specs.
 func SentinelHandlers(s Server) map[string]command.Handler {
 	h := handlers{s}
 	return map[string]command.Handler{
@@ -35,10 +35,11 @@ func SentinelHandlers(s Server) map[string]command.Handler {
 	}
 }
 
-// WithSentinelRows returns the rows of all commands, with SENTINEL as a member has it. rows stays as it is.
+// WithSentinelRows returns a copy of the command specs in rows, in which SENTINEL has only the subcommands that a
+// member answers.
 //
-// Clients ask a member with the user that they have for the data. So the questions are in the category @connection,
-// and only FAILOVER remains in @admin.
+// Clients query a member as the same ACL user that they use for the data. So the queries are in the category
+// @connection, and only FAILOVER remains in @admin.
 func WithSentinelRows(rows []*command.Spec) []*command.Spec {
 	rows = slices.Clone(rows)
 	i := slices.IndexFunc(rows, func(row *command.Spec) bool { return row.Name == "sentinel" })
@@ -79,13 +80,13 @@ func namesGroup(c *command.Ctx) bool {
 	return string(c.Arg(2)) == c.Config.String(config.QuorumName)
 }
 
-// question is a subcommand that describes the group.
+// question writes the reply to a SENTINEL subcommand that describes the group.
 type question func(w *resp.Writer, g watched) error
 
 func (h handlers) watching(answer question) command.Handler {
 	return func(c *command.Ctx) error {
 		r, cfg := h.membership(), c.Config
-		if r.primary.Addr.IsZero() { // this server has not even found itself in the list
+		if r.primary.Addr.IsZero() { // this server has not found itself in quorum-members yet
 			return member.ErrNoLeader
 		}
 		return answer(c.W, watched{
@@ -95,7 +96,7 @@ func (h handlers) watching(answer question) command.Handler {
 	}
 }
 
-// named is watching for a subcommand whose first argument names the group.
+// named returns a handler that calls answer if the subcommand's first argument is the group's name.
 func (h handlers) named(answer question) command.Handler {
 	watching := h.watching(answer)
 	return func(c *command.Ctx) error {
@@ -175,7 +176,7 @@ func checkQuorum(w *resp.Writer, g watched) error {
 
 // SENTINEL FAILOVER name [COORDINATED | FORCE]
 
-// failover always hands over. A group has no way to replace its leader that would lose writes.
+// failover always transfers leadership gracefully, even with FORCE. A group has no failover that loses writes.
 func (h handlers) failover(c *command.Ctx) error {
 	a := c.Args(3)
 	switch {

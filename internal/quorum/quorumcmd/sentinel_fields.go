@@ -21,7 +21,7 @@ type watched struct {
 	public  bool   // the client has asked at a port that leads to the leader
 }
 
-// fields describe an instance: names and values in turn. Some clients insist on all that a Sentinel has.
+// fields describes an instance as alternating names and values. Some clients require every field that Sentinel sends.
 type fields []any
 
 func (f fields) write(w *resp.Writer) {
@@ -93,8 +93,9 @@ func (g watched) replicaFields(m quorum.MemberStatus) fields {
 	)
 }
 
-// sentinelFields names the kind of port at which the client has asked. A client with both kinds could hear
-// +switch-master at a local port while its question still waits at a public one. ioredis then gives up for good.
+// sentinelFields describes m as a Sentinel, with the kind of port (public or local) that the client has connected to. A
+// client with both kinds could get +switch-master on a local port while its query still waits on a public one. ioredis
+// then gives up for good.
 func (g watched) sentinelFields(m quorum.MemberStatus) fields {
 	flags := "sentinel"
 	if m.Role == quorum.RoleDown {

@@ -176,7 +176,7 @@ func exchangeStatus(s *sharding.Service, c *command.Ctx) error {
 
 // QUORUM RECORD record
 
-// record applies the effect. An ordinary replica has no use for it.
+// record applies a shard record from the replication stream. An ordinary replica ignores it.
 func (h handlers) record(c *command.Ctx) error {
 	switch {
 	case h.Sharding() != nil:

@@ -20,24 +20,26 @@ import (
 	"sigrun/internal/sys/proc"
 )
 
-// The stream of a move is ordinary commands between these stages of QUORUM IMPORT. The target replies only to the
+// A slot move is streamed as ordinary commands between these stages of QUORUM IMPORT. The target replies only to the
 // stages, each time after its commit, and to the first command that fails. The reply to a stage is the target's Unix
-// time in milliseconds, 1 if it has search indexes or else 0, and its room in bytes. A room of 0 is no limit, and older
-// versions send none.
+// time in milliseconds, 1 if it has search indexes or else 0, and its free capacity in bytes. A capacity of 0 means no
+// limit, and older versions omit it.
 const (
-	stageBegin = "BEGIN" // with the move
+	stageBegin = "BEGIN" // takes the encoded move as its argument
 	stageSync  = "SYNC"
 	stageEnd   = "END"
 )
 
 const (
-	// streamTimeouts is for how many quorum-timeouts a target may make no progress, outside of the hold.
+	// streamTimeouts is how long a target may make no progress, in multiples of quorum-timeout, except while the slots
+	// are paused for the handover.
 	streamTimeouts = 10
-	// maxClockError is how far the two clocks may differ. A key must not come back to life at the target.
+	// maxClockError is how far the clocks of source and target may differ. An expired key must not reappear at the
+	// target.
 	maxClockError = time.Second
-	// smallRest is how many bytes of effects the hold may have to send without another round before it.
+	// smallRest is the backlog of effects, in bytes, that is small enough to stop catching up and begin the handover.
 	smallRest = 64 << 10
-	// maxWrite is how many bytes have to leave within streamTimeouts.
+	// maxWrite is the largest socket write, in bytes. Each write has to finish within streamTimeouts.
 	maxWrite = 1 << 20
 )
 
@@ -54,11 +56,11 @@ type exporter struct {
 	pending []byte        // effects on the slots that have yet to be sent
 
 	targetHasIndexes bool
-	targetRoom       int64  // in bytes, before the first key; 0 for no limit
+	targetRoom       int64  // the target's free bytes before the move; 0 for no limit
 	largestSlot      string // describes the largest slot of the move, if checkRoom has measured it
 }
 
-// followExport starts and ends the exporter, as the machine says.
+// followExport starts or cancels the exporter to match the state machine's current move.
 func (t *leadership) followExport() {
 	move := t.machine.Exporting()
 	if x := t.exporter; x != nil && (move == nil || move.Number != x.move.Number) {
@@ -88,7 +90,8 @@ func (x *exporter) run() {
 		if strings.Contains(reason, "OOM ") {
 			reason = strings.TrimSuffix(reason, ".") + x.largestSlot
 		}
-		_ = x.t.event(func(m *shards.Machine) { m.ExportFailed(x.move.Number, reason) }) // or the successor cancels
+		// If the leadership is over, the next leader cancels the move.
+		_ = x.t.event(func(m *shards.Machine) { m.ExportFailed(x.move.Number, reason) })
 	}
 }
 
@@ -127,7 +130,8 @@ func (x *exporter) checkRoom() error {
 	return nil
 }
 
-// checkClock compares the target's time with ours before the request and after the reply. All are in milliseconds.
+// checkClock returns an error if the target's time is more than maxClockError outside the range from before to after,
+// which are our times of the request and the reply.
 func checkClock(before, target, after clock.UnixMilli) error {
 	if limit := maxClockError.Milliseconds(); target < before.AddMillis(-limit) || target > after.AddMillis(limit) {
 		return errors.New("the clocks of the two leaders differ by more than a second. Synchronize them")
@@ -154,7 +158,7 @@ func (x *exporter) readReplies() {
 	}
 }
 
-// mark sends the pending effects and a stage, and returns the target's reply.
+// mark sends the pending effects and then QUORUM IMPORT with words as arguments. It returns the target's reply.
 func (x *exporter) mark(words ...string) (client.Reply, error) {
 	stream := resp.AppendCommand(x.pending, append([]string{"QUORUM", "IMPORT"}, words...)...)
 	x.pending = nil
@@ -227,7 +231,7 @@ func (x *exporter) startStream(w *exec.World) (definitions []byte) {
 // slots misses changes, so those that it has kept from earlier may be outdated.
 func (x *exporter) definitions() (commands []byte) {
 	p := x.t.s.Persist
-	if x.targetHasIndexes { // only then, because a FLUSHALL in its log would alarm an operator
+	if x.targetHasIndexes { // a needless FLUSHALL in the target's log would alarm an operator
 		commands = resp.AppendCommand(commands, "FLUSHALL")
 	}
 	commands = resp.AppendCommand(commands, "FUNCTION", "FLUSH")
@@ -237,7 +241,7 @@ func (x *exporter) definitions() (commands []byte) {
 	return append(commands, p.Modules.Commands()...)
 }
 
-// Write implements io.Writer for the cut. It also reads the feed, which would otherwise keep all effects meanwhile.
+// Write sends a piece of the snapshot. It also drains the feed, which would otherwise retain all effects meanwhile.
 func (x *exporter) Write(p []byte) (int, error) {
 	if err := x.collect(); err != nil {
 		return 0, err
@@ -252,7 +256,8 @@ func (x *exporter) collect() error {
 	return err
 }
 
-// catchUp sends effects until the target has committed nearly all, or gets no closer. That keeps the hold short.
+// catchUp sends effects until the target has committed nearly all, or gets no closer. That shortens the pause of the
+// slots during the handover.
 func (x *exporter) catchUp() error {
 	for {
 		sent := len(x.pending)
@@ -270,7 +275,7 @@ func (x *exporter) catchUp() error {
 	}
 }
 
-// handOver holds the slots, sends the last effects, and lets the machine decide.
+// handOver pauses the slots, sends the last effects, and lets the state machine decide whether to release the slots.
 func (x *exporter) handOver() error {
 	t, number, began := x.t, x.move.Number, proc.Uptime()
 	if err := t.event(func(m *shards.Machine) { m.CaughtUp(number) }); err != nil {
@@ -284,7 +289,7 @@ func (x *exporter) handOver() error {
 	}
 	return t.event(func(m *shards.Machine) {
 		hasEffects := x.collect() != nil || len(x.pending) > 0
-		changed := hasEffects || t.s.routing.router.IsSending(&x.move.Slots) // that MIGRATE cannot be redirected
+		changed := hasEffects || t.s.routing.router.IsSending(&x.move.Slots) // a running MIGRATE cannot be redirected
 		m.TargetReady(number, changed)
 		t.s.counts.lastHold.Store(int64(proc.Uptime() - began))
 	})

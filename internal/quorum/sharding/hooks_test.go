@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/quorum/shards"
 )
 
-// Tests that need a server are in package sharding_test, because package server imports this one. These methods let
-// them in.
+// Tests that need a server are in package sharding_test, because package server imports this one. These methods expose
+// internals to those tests.
 
 // LeadWith starts a new leadership, as if the log had ended with record.
 func (s *Service) LeadWith(record *shards.Record) {

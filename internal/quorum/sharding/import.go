@@ -19,8 +19,8 @@ import (
 	"sigrun/internal/quorum/shards"
 )
 
-// importer is the connection from a source. It stays an ordinary session on its loop, so its writes go through the
-// group's log like any others. It implements session.Import and route.Import.
+// importer receives the slots of one move from the source shard. Its connection stays an ordinary session on its event
+// loop, so its writes go through the group's log like any others. It implements session.Import and route.Import.
 type importer struct {
 	t       *leadership
 	move    *shards.Move
@@ -53,10 +53,10 @@ func (t *leadership) beginImport(c *command.Ctx) error {
 	if err != nil {
 		return asReply(err)
 	}
-	changed := t.s.State.Next().Change // the step itself may bring the map
+	changed := t.s.State.Next().Change // subscribe first: the step itself may install the awaited map
 	t.step(exec.WorldOf(c), func(m *shards.Machine) { err = m.BeginImport(move) })
 	switch {
-	case errors.Is(err, shards.ErrNotYet): // a new map and the sweeper each change the state
+	case errors.Is(err, shards.ErrNotYet): // retry after a new map arrives or old keys are deleted
 		return &command.Wait{Reason: command.ForPause, Until: changed}
 	case err != nil:
 		return asReply(err)
@@ -78,18 +78,19 @@ func (im *importer) end(w *exec.World) (err error) {
 	return nil
 }
 
-// confirm replies to a stage.
+// confirm replies to a stage of QUORUM IMPORT with this server's time, whether it has indexes, and its free capacity.
 func (im *importer) confirm() {
 	s := im.t.s
 	hasIndexes := min(len(s.Persist.Modules.Commands()), 1)
 	im.reply(fmt.Sprintf("*3\r\n:%d\r\n:%d\r\n:%d\r\n", clock.Millis(s.Clock), hasIndexes, s.room()))
 }
 
-// room returns how many bytes a move may bring, or 0 for any number.
+// room returns how many bytes of data this shard can import, or 0 for no limit.
 func (s *Service) room() int64 {
 	limit := s.Limit()
 	mayEvict := limit.Evicts && !s.Current().Map.AvoidsEviction
-	// A server compresses only as much as it must, so only an attempt shows its room. That would cost a cache keys.
+	// A server compresses only as much as it must, so only an attempt shows how much fits. If eviction is on, such an
+	// attempt would lose keys.
 	mayCompress := !limit.Evicts && s.Keyspace.Compression.Codec.Stats.Saved() > 0
 	if limit.Capacity == 0 || mayEvict || mayCompress {
 		return limit.Capacity
@@ -103,7 +104,7 @@ func (im *importer) reply(text string) {
 	conn.Post(func() { conn.Write([]byte(text)) })
 }
 
-// observe tells the machine if the stream has failed. It accepts nil.
+// observe tells the state machine if the import has failed. im may be nil.
 func (im *importer) observe(m *shards.Machine) {
 	if im != nil && im.failed.Load() {
 		m.ImportFailed(im.move.Number)
@@ -168,7 +169,7 @@ func (s *Service) BeforeFlush(w *exec.World, from *session.Session) (err error) 
 	if t == nil || s.Current().Map == nil {
 		return nil
 	}
-	if from.Is(session.SlotImport) { // it drops old indexes, before its first key
+	if from.Is(session.SlotImport) { // an import flushes to drop old indexes, before its first key
 		return nil
 	}
 	t.step(w, func(m *shards.Machine) { err = m.Flushing() })

@@ -20,8 +20,9 @@ import (
 	"sigrun/internal/sys/proc"
 )
 
-// moveSize is shards.Config.MoveSize. The cut of a move keeps the group's snapshots waiting, and its target cannot
-// evict the arriving keys. The shards are taken to have the same maxmemory.
+// moveSize returns about how many bytes one slot move should transfer. Moves are kept small, because a move's snapshot
+// delays the group's snapshots, and the target cannot evict the arriving keys. All shards are assumed to have the same
+// maxmemory.
 func (s *Service) moveSize() int64 {
 	const largest = 64 << 20
 	if limit := s.MaxMemory(); limit > 0 {
@@ -30,21 +31,21 @@ func (s *Service) moveSize() int64 {
 	return largest
 }
 
-// leadership is the time in which this member runs commands.
+// leadership holds the state of one term in which this member is its shard's serving leader.
 type leadership struct {
 	s      *Service
-	group  string // the recovery.Origin of its name
+	group  string // the group's original name; see recovery.Origin
 	term   uint64
 	ctx    context.Context // ends with the leadership
 	cancel context.CancelFunc
 	wakeup peer.Signal // a step is due
 	grown  peer.Signal // the record has changed
 
-	sizesWanted peer.Signal // see shards.Machine.WantsSizes
+	sizesWanted peer.Signal // the machine wants the slot sizes measured
 
 	// These change only while the keyspace is locked.
 	machine   *shards.Machine
-	stepping  *exec.World // makes the present step
+	stepping  *exec.World // the World in which the current step runs
 	recordEnd uint64      // the feed's offset after the newest record
 	exporter  *exporter   // nil unless slots are leaving
 	importer  *importer   // nil unless slots are arriving
@@ -55,8 +56,8 @@ type leadership struct {
 
 	mu        sync.Mutex                   // guards what follows
 	committed *shards.Record               // the newest committed record
-	seq       uint64                       // of the last status
-	inbox     map[shards.ID]*shards.Status // for the next step
+	seq       uint64                       // sequence number of the last status sent
+	inbox     map[shards.ID]*shards.Status // received statuses that await the next step
 }
 
 // Lead implements member.Shards.
@@ -92,8 +93,8 @@ func (s *Service) StepDown(w *exec.World) {
 	}
 }
 
-// start runs a goroutine, which has to end soon after the leadership. The caller holds a worker lock, or is such a
-// goroutine.
+// start runs f on a new goroutine, unless the leadership is over. f must return soon after the leadership ends. The
+// caller holds a worker lock, or is itself a goroutine created by start.
 func (t *leadership) start(f func()) {
 	if t.ctx.Err() == nil {
 		t.s.running.Go(f)
@@ -108,7 +109,8 @@ func (t *leadership) step(w *exec.World, event func(m *shards.Machine)) {
 	}
 }
 
-// advance is step for run, which needs no wake-up. event may be nil.
+// advance reports an event, which may be nil, to the state machine and carries out the results. Unlike step, it does
+// not wake the run loop.
 func (t *leadership) advance(w *exec.World, event func(m *shards.Machine)) {
 	s, m := t.s, t.machine
 	t.stepping = w
@@ -142,7 +144,8 @@ func (t *leadership) advance(w *exec.World, event func(m *shards.Machine)) {
 	}
 }
 
-// event makes a step for a goroutine that holds no worker lock. It fails if the leadership is over.
+// event stops the world and steps the state machine. It fails if the leadership is over. The caller holds no worker
+// lock.
 func (t *leadership) event(event func(m *shards.Machine)) error {
 	return t.whileLeading(func(w *exec.World) { t.step(w, event) })
 }
@@ -169,11 +172,12 @@ func (t *leadership) describeMove(state *route.State) {
 }
 
 const (
-	busyPeriod = 100 * time.Millisecond // between two steps of a machine that is not idle
-	heartbeat  = time.Second            // between two statuses if nothing changes
+	busyPeriod = 100 * time.Millisecond // interval between steps while the machine is not idle
+	heartbeat  = time.Second            // interval between status messages if nothing changes
 )
 
-// run makes the steps that no command makes, and deletes garbage. While there is nothing to do, it takes no lock.
+// run steps the state machine in the background, and deletes leftover keys in slots that the shard does not own. While
+// there is nothing to do, it takes no lock.
 func (t *leadership) run() {
 	timer := clock.NewTimer(heartbeat)
 	defer timer.Stop()
@@ -195,7 +199,7 @@ func (t *leadership) run() {
 			busy = hasGarbage || !t.machine.Idle()
 		})
 		if hasGarbage && t.s.sweeper.Sweep() {
-			t.s.State.Changed() // an import may be waiting for that
+			t.s.State.Changed() // an import may be waiting for the old keys to be deleted
 			t.wakeup.Raise()
 		}
 		timer.Reset(heartbeat)
@@ -205,7 +209,8 @@ func (t *leadership) run() {
 	}
 }
 
-// isOutdated reports whether the last step has seen other members, or a problem that may have passed.
+// isOutdated reports whether an idle machine needs a step: the last step saw a problem that may be over, or this is the
+// coordinator and its members have changed.
 func (t *leadership) isOutdated() bool {
 	last := t.report.Load()
 	return last.problem != "" ||
@@ -215,7 +220,7 @@ func (t *leadership) isOutdated() bool {
 // announceCommits tells the other shards of each record as soon as that is committed.
 func (t *leadership) announceCommits() {
 	for t.grown.Wait(t.ctx) {
-		record := t.s.Current() // it is in the feed already
+		record := t.s.Current() // the record is already in the feed
 		if t.awaitCommit(t.ctx) != nil {
 			return
 		}
@@ -245,7 +250,8 @@ func (t *leadership) awaitCommit(ctx context.Context) error {
 	return nil
 }
 
-// status returns what to tell a shard whose own last status is known, or nil. It needs no worker lock.
+// status returns the status to send to another shard. receiver is that shard's last status, or nil if unknown. It needs
+// no worker lock.
 func (t *leadership) status(receiver *shards.Status) *shards.Status {
 	self := t.self()
 	t.mu.Lock()
@@ -297,7 +303,7 @@ func (t *leadership) self() shards.Self {
 		Bytes:          s.dataBytes(),
 	}
 	self.SetLimit(s.Limit())
-	self.Group, self.Term, self.Leader = t.group, t.term, group.Self.Addr // the group may have moved on already
+	self.Group, self.Term, self.Leader = t.group, t.term, group.Self.Addr // the group may be in a later term by now
 	self.Arrivals = t.committedRecord().Arrivals
 	return self
 }
@@ -316,7 +322,8 @@ func (s *Service) dataBytes() int64 {
 	return s.Keyspace.DataSize()
 }
 
-// notReadyReason is shards.Self.NotReadyReason. A member that cannot apply a record would stop.
+// notReadyReason returns why the group cannot join a cluster now, or "". It checks every member, because one that
+// cannot apply a shard record would exit.
 func notReadyReason(group *quorum.Status) string {
 	for _, m := range group.Members {
 		switch {

@@ -29,7 +29,7 @@ const (
 // links is a leader's links to the other shards. It is safe for concurrent use.
 type links struct {
 	t   *leadership
-	mu  sync.Mutex // guards all, and the fields of each link that say so
+	mu  sync.Mutex // guards the map, and the marked fields of each link
 	all map[shards.ID]*link
 }
 
@@ -38,18 +38,18 @@ type link struct {
 	*links
 	ctx    context.Context // ends when the shard leaves the map
 	cancel context.CancelFunc
-	due    peer.Signal // there is something to tell
+	due    peer.Signal // a status should be sent now
 	outbox outbox
 
 	// links.mu guards these.
 	contact    shards.Contact
 	leaderCtx  context.Context // ends when the shard is known to have another leader, or goes down
 	leaderLeft context.CancelFunc
-	last       *shards.Status // its last reply, or nil after a failure
-	failure    error          // nil unless it is down
+	last       *shards.Status // the shard's last reply, or nil after a failure
+	failure    error          // why the shard is down, or nil
 }
 
-// follow makes the links match the machine's contacts.
+// follow starts and stops links so that there is one for each contact.
 func (ls *links) follow(contacts []shards.Contact) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -93,8 +93,8 @@ func (ls *links) announce() {
 	}
 }
 
-// calledBy sees each request from another shard. If that has a new leader, the old one may be frozen, and its
-// connections would take long to fail.
+// calledBy is called for each status request from another shard. If that shard has a new leader, calledBy drops the
+// connections to the old one, which would take long to fail if it is frozen.
 func (ls *links) calledBy(caller *shards.Status) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -124,7 +124,7 @@ func (ls *links) state(id shards.ID) (last *shards.Status, failure error) {
 	return nil, nil
 }
 
-// destination returns whom to call, and a context that ends when that shard has another leader or goes down.
+// destination returns the shard's contact details, and a context that ends when the shard changes leader or goes down.
 func (l *link) destination() (shards.Contact, context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -146,14 +146,14 @@ func (l *link) run() {
 	}
 }
 
-// rest waits until there is something to tell, but no longer than d.
+// rest waits until a status is due, but no longer than d.
 func (l *link) rest(ctx context.Context, d time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	l.due.Wait(ctx)
 }
 
-// converse connects, and exchanges statuses until that fails. replied follows each good reply.
+// converse connects to the shard, and exchanges statuses until an error. It calls replied after each valid reply.
 func (l *link) converse(replied func()) error {
 	t := l.t
 	contact, ctx := l.destination()
@@ -218,7 +218,7 @@ func (l *link) markDown(why error) {
 	if isNew {
 		l.t.s.Logf(logs.Warning, "Shard %d does not answer: %v", id, why)
 	}
-	if isNew || l.t.report.Load().statuses[id] != nil { // it may have called since, and then died
+	if isNew || l.t.report.Load().statuses[id] != nil { // the shard may have sent a status since, then died
 		_ = l.t.event(func(m *shards.Machine) { m.Lost(id) }) // the link ends with the leadership
 	}
 }
@@ -229,7 +229,7 @@ func (s *Service) exchange(conn *client.Conn, request *shards.Status) (*shards.S
 	return askStatus(conn, request)
 }
 
-// askStatus is exchange without a deadline.
+// askStatus sends QUORUM STATUS and returns the other shard's status. It sets no deadline.
 func askStatus(conn *client.Conn, request *shards.Status) (*shards.Status, error) {
 	reply, err := conn.Do("QUORUM", "STATUS", string(request.Encode()))
 	if err != nil {
@@ -238,8 +238,8 @@ func askStatus(conn *client.Conn, request *shards.Status) (*shards.Status, error
 	return shards.DecodeStatus([]byte(reply.Text))
 }
 
-// Status carries out QUORUM STATUS, and returns the reply. It takes no lock, and so works during a slow command.
-// If the caller wants the sizes of the slots, the error is the wait for that reply.
+// Status carries out QUORUM STATUS, and returns the reply. It locks no partition, and so works during a slow command.
+// If the request asks for slot sizes, the error is a command.Wait that delivers the reply later.
 func (s *Service) Status(request []byte) ([]byte, error) {
 	t := s.leadership.Load()
 	if t == nil {
@@ -265,8 +265,8 @@ func (s *Service) Status(request []byte) ([]byte, error) {
 	return nil, wait
 }
 
-// dial connects to the one of some members that serves, if the name of its group begins with group. It asks all at
-// once, because the last known leader may be frozen. The connection closes with ctx.
+// dial connects to whichever of members is the leader, provided that the name of its group begins with group. It tries
+// all at once, because the last known leader may be frozen. The connection closes when ctx ends.
 func (s *Service) dial(ctx context.Context, members []quorum.Addr, group string) (*client.Conn, error) {
 	attempts, giveUp := context.WithTimeout(ctx, downTimeouts*s.timeout)
 	defer giveUp()
@@ -297,7 +297,8 @@ func (s *Service) dial(ctx context.Context, members []quorum.Addr, group string)
 	return nil, fmt.Errorf("found no leader among its members (%w)", last)
 }
 
-// discover returns some addresses, and those of all members that the servers there know. The leader may be a new one.
+// discover returns known, plus the members listed by the first of these servers that answers. The leader may be a
+// member that was added recently.
 func (s *Service) discover(ctx context.Context, known []quorum.Addr) []quorum.Addr {
 	for _, addr := range known {
 		if hello, err := s.Member.Probe(ctx, addr); err == nil {

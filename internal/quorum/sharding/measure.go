@@ -20,15 +20,16 @@ const (
 	measureKeys = 128
 	// measureTimeout is how long an operator's request waits for the sizes of slots. Tools wait 10 s for the reply.
 	measureTimeout = 8 * time.Second
-	// restPerMeasuring keeps a move that fails for hours from costing each leader more than a tenth of a core.
+	// restPerMeasuring is the pause after measuring slot sizes, as a multiple of the time it took. It keeps a move that
+	// fails for hours from costing each leader more than a tenth of a core.
 	restPerMeasuring = 9
 )
 
-// slotScan passes over the keys of one slot in all databases.
+// slotScan iterates over the keys of one slot in all databases.
 type slotScan struct {
 	slot      int
-	databases []int  // those that are left
-	cursor    uint64 // in the first of them
+	databases []int  // the databases that remain to be scanned
+	cursor    uint64 // the scan cursor in databases[0]
 }
 
 // next visits the next few keys. tx has locked nothing.
@@ -69,7 +70,8 @@ func (s *Service) measure(ctx context.Context, slots *shards.SlotSet) (*shards.S
 	return sizes, ctx.Err()
 }
 
-// measuredStatus is status with the sizes of all slots, unless ctx ends first. The caller holds no worker lock.
+// measuredStatus returns this shard's status, including the sizes of all slots unless ctx ends first. The caller holds
+// no worker lock.
 func (t *leadership) measuredStatus(ctx context.Context, receiver *shards.Status) *shards.Status {
 	before := t.s.dataBytes()
 	sizes, err := t.s.measure(ctx, hashslot.All())
@@ -82,8 +84,8 @@ func (t *leadership) measuredStatus(ctx context.Context, receiver *shards.Status
 	return status
 }
 
-// measureShards returns the argument of shards.Machine.Measured. It leaves out the shards that fail, or have not
-// answered when ctx ends.
+// measureShards returns the statuses of all shards, with their slot sizes. It leaves out the shards that fail, or have
+// not answered when ctx ends.
 func (t *leadership) measureShards(ctx context.Context) []*shards.Status {
 	links := t.links.list()
 	statuses := make([]*shards.Status, len(links))

@@ -16,7 +16,7 @@ func TestMeasureVisitsEachKeyOfItsSlotsOnce(t *testing.T) {
 	g.SizeOf = func(value.Object) int { return 1 }
 	g.fill("few unwanted")
 	many := []string{"MSET"}
-	for i := range 1000 { // more than one hold of the partition can measure
+	for i := range 1000 { // too many keys to measure without unlocking the partition
 		many = append(many, "{many}"+strconv.Itoa(i), "1")
 	}
 	g.client.MustDo(many...)

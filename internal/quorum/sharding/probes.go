@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/quorum/shards"
 )
 
-// News of the other shards reaches a member through its group's log, which stands still without a leader. Such a member
-// would send clients to leaders that are long gone. So it probes the other shards itself.
+// A member learns about the other shards through its group's log, which does not advance without a leader. A leaderless
+// member would send clients to leaders that are long gone, so it probes the other shards itself.
 
 // Directory returns the record by which clients are directed. That is Current, with the results of any probes in
 // Peers. The caller holds a worker lock.
@@ -41,7 +41,8 @@ func (s *Service) probeWithoutLeader() {
 	}
 }
 
-// replaceDirectory does nothing if the directory was made from an earlier record.
+// replaceDirectory installs directory, which was derived from the record from. It does nothing if from is no longer the
+// current record.
 func (s *Service) replaceDirectory(from, directory *shards.Record) {
 	s.update(func(w *exec.World) {
 		if s.Current() == from {

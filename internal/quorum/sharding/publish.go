@@ -12,20 +12,21 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// A message goes to each other leader once its own group has committed it, over one connection, and so in order. It is
-// never sent twice. If a shard has no leader, that shard has no subscribers either.
+// A published message goes to the leader of each other shard once the publishing group has committed it. One connection
+// per shard keeps the messages in order, and none is sent twice. A shard without a leader has no subscribers either.
 
 // maxOutbox is how many bytes of messages may wait for one shard. Further ones are dropped.
 const maxOutbox = 32 << 20
 
-// outbox is the messages for one shard, as commands.
+// outbox queues the messages for one shard, encoded as PUBLISH commands.
 type outbox struct {
 	filled peer.Signal
 	mu     sync.Mutex
 	queued []byte
 }
 
-// Publish is exec.Hooks.Published. In a group, that is called once the message is in the feed.
+// Publish queues a message for all other shards. It implements exec.Cluster. In a quorum group, it is called once the
+// message is in the feed.
 func (s *Service) Publish(kind pubsub.Kind, channel, message []byte) {
 	t := s.leadership.Load()
 	if t == nil || kind == pubsub.Shard || s.Current().Map == nil {
@@ -82,8 +83,8 @@ func (l *link) sendMessages() {
 	}
 }
 
-// connectForMessages returns nil if the shard has no leader. The channel closes with the connection, so that no message
-// goes to a leader that is long gone.
+// connectForMessages connects to the shard's leader, or returns nil if there is none. closed is closed when the
+// connection ends, so that no message goes to a leader that is long gone.
 func (l *link) connectForMessages() (conn *client.Conn, closed chan struct{}) {
 	contact, ctx := l.destination()
 	conn, err := l.t.s.dialShard(ctx, contact.Shard)

@@ -14,10 +14,10 @@ import (
 // report is what the machine knew after its last step, for readers without a worker lock. It never changes.
 type report struct {
 	members   []shards.Member
-	statuses  map[shards.ID]*shards.Status // of the other shards that have been heard
-	obstacles map[shards.ID]string         // see shards.Machine.BlockedReason
+	statuses  map[shards.ID]*shards.Status // the last status received from each other shard
+	obstacles map[shards.ID]string         // what each joining or recovering shard waits for
 	isClaimed bool
-	problem   string // one that only the machine knows
+	problem   string // a problem that only the state machine knows of, or ""
 
 	wantsSizes bool
 }
@@ -37,14 +37,14 @@ func newReport(m *shards.Machine, record *shards.Record, self *shards.Self) *rep
 	return r
 }
 
-// counts are the figures of this member's time as the leader, since the server started.
+// counts holds statistics of the slot moves that this member has handled as the leader, since the server started.
 type counts struct {
-	released, cancelled, owned atomic.Int64 // moves
+	released, cancelled, owned atomic.Int64 // numbers of moves, by outcome
 	sentBytes                  atomic.Int64
-	lastHold                   atomic.Int64 // nanoseconds
+	lastHold                   atomic.Int64 // how long the last handover paused its slots, in ns
 }
 
-// note counts the step that a new record has.
+// note counts a move if the record after shows that it has just been released, cancelled or taken over.
 func (c *counts) note(before, after *shards.Record) {
 	counters := map[shards.Phase]*atomic.Int64{
 		shards.Released: &c.released, shards.Cancelled: &c.cancelled, shards.Owned: &c.owned,
@@ -57,25 +57,25 @@ func (c *counts) note(before, after *shards.Record) {
 // Info is what this member knows about its cluster.
 type Info struct {
 	Record  *shards.Record
-	Map     *shards.Map // that of Record, or else an empty one
-	Shards  []ShardInfo // all in the map, in the order of their IDs
+	Map     *shards.Map // Record.Map, or an empty map if that is nil
+	Shards  []ShardInfo // all shards in the map, ordered by ID
 	Problem string      // what an operator has to repair, or ""
 	// HiddenSlots counts the slots that the shard does not serve, and that had keys at its last step or record.
 	HiddenSlots int64
 
-	// These count this member's time as the leader.
-	Released, Cancelled, Owned int64         // moves
-	SentBytes                  int64         // to their targets
-	LastHold                   time.Duration // for which the last move has held its slots here
+	// These statistics cover only the periods in which this member was the leader.
+	Released, Cancelled, Owned int64         // numbers of moves, by outcome
+	SentBytes                  int64         // bytes sent to the targets of moves
+	LastHold                   time.Duration // how long the last handover paused its slots here
 }
 
 // ShardInfo describes one shard.
 type ShardInfo struct {
 	*shards.Shard
 	Peer    shards.Peer     // for this member's own shard, its membership comes from the group
-	Served  *shards.SlotSet // the slots for which clients are sent there
-	Bytes   int64           // of its data; -1 if that is not known
-	Problem string          // why it is down or waits, or ""
+	Served  *shards.SlotSet // the slots for which clients are sent to this shard
+	Bytes   int64           // the size of the shard's data; -1 if unknown
+	Problem string          // why the shard is down or waiting, or ""
 }
 
 // Condition is one word for the shard: down, recovering, or else its state in the map.

@@ -18,7 +18,7 @@ import (
 
 var errNotLeader = asReply(quorum.ErrNotLeader)
 
-// asReply adds the code ERR to an error. It keeps nil.
+// asReply turns err into an error reply with the code ERR. It returns nil for nil.
 func asReply(err error) error {
 	if err == nil {
 		return nil
@@ -26,18 +26,18 @@ func asReply(err error) error {
 	return command.ReplyError("ERR " + err.Error())
 }
 
-// Request makes a request of shards.Machine for the client of c, at the coordinator. The reply is OK once the new goals
-// are committed, or an error.
+// Request runs request on the coordinator's state machine; other shards forward the command of c there. The client gets
+// OK once the change is committed, or an error.
 func (s *Service) Request(c *command.Ctx, request func(m *shards.Machine) error) error {
 	return s.atCoordinator(c, func(t *leadership) error { return t.request(request) })
 }
 
-// Plan is Request for a request that moves slots, and so needs their sizes.
+// Plan is like Request, but first measures the slot sizes, for a request that moves slots.
 func (s *Service) Plan(c *command.Ctx, request func(m *shards.Machine) error) error {
 	return s.atCoordinator(c, func(t *leadership) error { return t.plan(request) })
 }
 
-// Add is Plan for shards.Machine.Add, with the groups that have a member at these addresses.
+// Add has the coordinator add the groups that have a member at addrs as shards, and plan the slot moves.
 func (s *Service) Add(c *command.Ctx, addrs []quorum.Addr) error {
 	return s.atCoordinator(c, func(t *leadership) error {
 		var groups []*shards.Status
@@ -61,8 +61,8 @@ func (s *Service) Replace(c *command.Ctx) (claimed bool, err error) {
 	return true, t.runFor(func() error { return t.request((*shards.Machine).Replace) })
 }
 
-// atCoordinator runs work beside the loop if this is the coordinator, or is in no cluster. Otherwise it passes the
-// command on.
+// atCoordinator runs work in the background if this group is the coordinator, or is in no cluster. Otherwise it
+// forwards the command to the coordinator.
 func (s *Service) atCoordinator(c *command.Ctx, work func(t *leadership) error) error {
 	t, record := s.leadership.Load(), s.Current()
 	switch {
@@ -76,7 +76,7 @@ func (s *Service) atCoordinator(c *command.Ctx, work func(t *leadership) error) 
 	return t.runFor(func() error { return work(t) })
 }
 
-// runFor returns the wait of a client whose reply is OK, or the error of work.
+// runFor runs work in the background, and returns a command.Wait that replies OK or with the error of work.
 func (t *leadership) runFor(work func() error) error {
 	wait, done := command.WaitForTask()
 	t.start(func() { done(command.StatusOrError("OK", asReply(work()))) })
@@ -91,7 +91,8 @@ func (t *leadership) request(request func(m *shards.Machine) error) (refusal err
 func (t *leadership) plan(request func(m *shards.Machine) error) error {
 	ctx, cancel := context.WithTimeout(t.ctx, measureTimeout)
 	defer cancel()
-	// While a shard is down, most requests are refused, and tools repeat them. The others must not scan for each.
+	// While a shard is down, most requests are refused, and tools retry them. Skip measuring, or the other shards would
+	// scan all their keys for each retry.
 	isDown := func(p shards.Peer) bool { return p.Down }
 	if slices.ContainsFunc(t.s.Current().Peers, isDown) {
 		cancel()
@@ -128,12 +129,12 @@ func (t *leadership) inspect(addr quorum.Addr) (*shards.Status, error) {
 	return t.s.exchange(conn, t.status(nil))
 }
 
-// coordinatorTimeouts is for how many quorum-timeouts a command may take at the coordinator. It may have to ask all
-// shards.
+// coordinatorTimeouts is how long a command may take at the coordinator, in multiples of quorum-timeout. The
+// coordinator may have to ask all shards.
 const coordinatorTimeouts = 30
 
-// askCoordinator sends the command of c to the coordinator, and returns the wait for its reply. This shard has checked
-// the client's rights.
+// askCoordinator forwards the command of c to the coordinator, and returns a command.Wait that delivers the reply. This
+// shard has already checked the client's permissions.
 func (s *Service) askCoordinator(c *command.Ctx) error {
 	t := s.leadership.Load()
 	if t == nil {
@@ -164,7 +165,7 @@ func (s *Service) callCoordinator(ctx context.Context, words []string) (client.R
 			"Nothing has changed: " + err.Error())
 	}
 	defer conn.Close()
-	// the write reports a broken connection
+	// If the connection is broken, Do reports it.
 	_ = conn.Socket.SetDeadline(clock.Deadline(coordinatorTimeouts * s.timeout))
 	reply, err := conn.Do(words...)
 	if refusal, ok := errors.AsType[client.Error](err); ok {

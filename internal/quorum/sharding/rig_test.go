@@ -71,7 +71,7 @@ func startGroup(t *testing.T) *group {
 	return g
 }
 
-// slotsOf returns the slots of the keys in a list with spaces.
+// slotsOf returns the slots of the space-separated keys.
 func slotsOf(keys string) (slots shards.SlotSet) {
 	for key := range strings.FieldsSeq(keys) {
 		slots.Add(hashslot.Slot([]byte(key)))
@@ -113,7 +113,7 @@ func recordOf(id shards.ID, m *shards.Map) *shards.Record {
 	return &shards.Record{Shard: id, Slots: m.Shard(id).Slots, Map: m, CoordinatorGroup: m.Shards[0].Group}
 }
 
-// fill makes the group serve all slots, and stores the keys in a list with spaces.
+// fill makes the group serve all slots, and stores the space-separated keys.
 func (g *group) fill(keys string) {
 	g.LeadWith(shards.Standalone())
 	for key := range strings.FieldsSeq(keys) {

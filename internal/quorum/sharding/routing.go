@@ -16,26 +16,26 @@ import (
 	"sigrun/internal/quorum/shards"
 )
 
-// routing is what follows from the record. It changes only while the keyspace is locked.
+// routing is the routing state derived from the shard's record. It changes only while the keyspace is locked.
 type routing struct {
 	router    *route.Router
 	directory *shards.Record // see Service.Directory
-	view      *topology.View // of directory
+	view      *topology.View // the topology built from directory
 	// foreign is the slots that the shard does not serve, and that have keys or are about to get some. Hiding only
-	// these keeps the other slots' keys from paying for a look at their slot.
+	// these slots saves a slot check for the other keys.
 	foreign  hashslot.SlotSet
 	garbage  hashslot.SlotSet // the part of foreign whose keys are to be deleted
 	withKeys atomic.Int64     // how many of foreign have keys, for readers without a worker lock
 }
 
-// replaceRecord is setRecord and route for data that may have keys in any slot.
+// replaceRecord installs record and updates routing, for newly loaded data that may have keys in any slot.
 func (s *Service) replaceRecord(w *exec.World, record *shards.Record, encoded []byte) {
 	s.routing.foreign = *hashslot.All()
 	s.setRecord(w, record, encoded)
 	s.route(w)
 }
 
-// setRecord makes a record the present one. route has to follow.
+// setRecord makes record the current one. The caller must then call route.
 func (s *Service) setRecord(w *exec.World, record *shards.Record, encoded []byte) {
 	r := &s.routing
 	if before := s.Current(); before != nil {
@@ -50,7 +50,7 @@ func (s *Service) setRecord(w *exec.World, record *shards.Record, encoded []byte
 	s.setDirectory(record)
 }
 
-// setDirectory changes where clients are sent. route has to follow.
+// setDirectory changes where clients are sent. The caller must then call route.
 func (s *Service) setDirectory(directory *shards.Record) {
 	r := &s.routing
 	r.directory, r.view = directory, newView(directory)
@@ -84,7 +84,7 @@ func (s *Service) route(w *exec.World) {
 	r.router.Set(w, state)
 }
 
-// hasKeys is shards.Config.HasKeys.
+// hasKeys reports whether there are keys in any of the given slots, none of which the shard serves.
 func (r *routing) hasKeys(w *exec.World, in *hashslot.SlotSet) bool {
 	for slot := range r.foreign.Intersect(in).All() {
 		if w.Tx.HashSlots().Total(slot) > 0 {
@@ -94,7 +94,7 @@ func (r *routing) hasKeys(w *exec.World, in *hashslot.SlotSet) bool {
 	return false
 }
 
-// nextGarbage is slots.Sweeper.Next.
+// nextGarbage returns the first slot at or after from whose keys are to be deleted.
 func (r *routing) nextGarbage(from int) (slot int, ok bool) {
 	for first, last := range r.garbage.Ranges() {
 		if last >= from {
@@ -110,8 +110,8 @@ func (s *Service) View() *topology.View { return s.routing.view }
 // Uncounted reports whether the keys of a slot must not be counted. The caller holds a worker lock.
 func (s *Service) Uncounted(slot int) bool { return s.routing.foreign.Has(slot) }
 
-// newView has one node for each shard. This one counts as its shard's primary even if it is a follower, because package
-// member sends clients on from there.
+// newView returns a topology with one node per shard. This server counts as its shard's primary even if it is a
+// follower, because package member redirects clients from a follower to the leader.
 func newView(record *shards.Record) *topology.View {
 	myself := &topology.Node{ID: shardName(record.Shard), Slots: *record.Served()}
 	nodes := []*topology.Node{myself}
@@ -123,7 +123,8 @@ func newView(record *shards.Record) *topology.View {
 	return topology.NewView(myself, nodes...)
 }
 
-// leaderAddress returns where a group's clients are sent. Package fanout knows the leader by its listed port.
+// leaderAddress returns where a group's clients are sent. Package fanout identifies the leader by its port in the
+// member list.
 func leaderAddress(group *shards.Membership) topology.Address {
 	listed, ports := group.Leader.Port, group.PortsOf(group.Leader)
 	a := Address(group.Leader.Host, listed)
@@ -145,7 +146,7 @@ func (s *Service) Moved(client *session.Session, slot int) error {
 // HasClusterClients implements member.Shards.
 func (s *Service) HasClusterClients() bool { return !s.routing.router.CrossSlot() }
 
-// isReachable is fanout.Options.Reachable.
+// isReachable reports whether id is the shardName of another shard that is not known to be down.
 func (s *Service) isReachable(id string) bool {
 	record := s.Current()
 	for _, shard := range record.Others() {

@@ -17,8 +17,8 @@
 //	requests.go  an operator's commands
 //	report.go    what INFO and QUORUM SHARD LIST show
 //
-// The record and the machine change only while the whole keyspace is locked, so whoever holds a worker lock may read
-// them. A method that takes a worker needs that worker to have locked the keyspace.
+// The record and the machine change only while all partitions are locked, so any holder of a worker lock may read them.
+// A method that takes an exec.World runs with all partitions locked.
 package sharding
 
 import (
@@ -52,7 +52,7 @@ type Options struct {
 	Config     *config.Store
 	Clock      clock.Clock
 	Logf       logs.Func
-	ClientLog  *logs.Limited // for lines that other machines can cause at will
+	ClientLog  *logs.Limited // rate-limits log lines that remote peers can trigger
 	Feed       *feed.Feed
 	State      *state.State
 	Durability *exec.Durability
@@ -66,14 +66,14 @@ type Options struct {
 	Limit func() shards.Limit
 	// SizeOf returns the bytes of a key and its value, in memory and in the tier.
 	SizeOf func(value.Object) int
-	// MaxMemory returns that setting in bytes, or 0. It needs no worker lock.
+	// MaxMemory returns the maxmemory setting in bytes, or 0. It needs no worker lock.
 	MaxMemory func() int64
 	// FanoutOptions configure Service.Fanout. New sets their Router, Reachable and Groups.
 	FanoutOptions fanout.Options
 }
 
-// Service is the part of a member with cluster-enabled in a cluster of groups. A group that is in no such cluster looks
-// like one with a single shard. It implements member.Shards and fanout.Groups.
+// Service makes a member with cluster-enabled part of a cluster of groups. A group that has joined no cluster looks
+// like a cluster with a single shard. Service implements member.Shards and fanout.Groups.
 type Service struct {
 	Options
 	Fanout *fanout.Service
@@ -81,7 +81,7 @@ type Service struct {
 	timeout    time.Duration // quorum-timeout
 	record     atomic.Pointer[shards.Record]
 	encoded    []byte                     // the record as the log has it; nil if the log has none
-	leadership atomic.Pointer[leadership] // nil unless this member runs commands
+	leadership atomic.Pointer[leadership] // nil unless this member is the serving leader
 	routing    routing
 	sweeper    slots.Sweeper
 	counts     counts
@@ -127,7 +127,8 @@ func (s *Service) Close() {
 // Current returns the shard's record. It needs no worker lock. On the leader it may not be committed yet.
 func (s *Service) Current() *shards.Record { return s.record.Load() }
 
-// HoldWrites is route.Router.HoldWrites. A slot does not leave while it is held.
+// HoldWrites keeps writers out of a slot while MIGRATE sends some of its keys; see route.Router.HoldWrites. The slot
+// does not move to another shard until release is called.
 func (s *Service) HoldWrites(slot int) (release func()) { return s.routing.router.HoldWrites(slot) }
 
 // Record implements member.Shards.
@@ -172,7 +173,7 @@ func (s *Service) ApplyRecord(w *exec.World, encoded []byte) error {
 	return nil
 }
 
-// writeRecord makes a leader's new record an effect. route has to follow.
+// writeRecord appends the leader's new record to the feed and makes it current. The caller must then call route.
 func (s *Service) writeRecord(w *exec.World, record *shards.Record) {
 	encoded := record.Encode()
 	s.Feed.AppendControl(resp.AppendCommand(nil, []byte("QUORUM"), []byte("RECORD"), encoded))
@@ -193,6 +194,6 @@ func (s *Service) AwaitCommit(ctx context.Context) error {
 	if t == nil {
 		return errDeposed
 	}
-	s.update(func(*exec.World) {}) // the running commands have their effects in the feed now
+	s.update(func(*exec.World) {}) // wait until running commands have their effects in the feed
 	return t.awaitCommit(ctx)
 }

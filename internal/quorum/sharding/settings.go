@@ -16,9 +16,9 @@ import (
 	"sigrun/internal/quorum/shards"
 )
 
-// The coordinator's shared settings and all its users are those of the whole cluster. So no group can bring a weaker
-// password or a further user along. Any other shard passes changes to the coordinator, and commits what the coordinator
-// has committed. They travel in statuses, and not in the map, so that no password reaches the feed or a backup.
+// The coordinator's shared settings and all its users apply to the whole cluster, so a joining group cannot bring in a
+// weaker password or an extra user. Other shards forward changes to the coordinator, and commit what it has committed.
+// Settings travel in status messages, not in the cluster map, so that no password reaches the feed or a backup.
 
 // settings keeps one shard's settings and users in line with the coordinator's.
 type settings struct {
@@ -53,7 +53,7 @@ func (st *settings) ofCoordinator() *quorum.Shared {
 	return &next.Shared
 }
 
-// digest is shards.Self.Settings. It needs no worker lock.
+// digest returns the digest of the coordinator's settings that are in effect in this group. It needs no worker lock.
 func (st *settings) digest() string {
 	if st.t.s.Current().Shard == shards.Coordinator {
 		return st.ofCoordinator().From
