@@ -15,8 +15,8 @@ type meter struct {
 	replyStart int // offset of this command's reply in W.Buf
 	charged    int // bytes of W.Buf already charged by ChargeReply
 
-	backlogged  bool  // the command is a read for a client that has many replies unread
-	backlogRoom int64 // maximum bytes in W.Buf if backlogged is set
+	backlogged   bool  // the command is a read for a client that has many replies unread
+	backlogLimit int64 // maximum bytes in W.Buf if backlogged is set
 }
 
 // Batch adds up the data and reply bytes that the commands of the running transaction or script have used without a
@@ -66,13 +66,13 @@ func budgeted(handler Handler) Handler {
 		}
 		err := handler(c)
 		if wait := m.waitForMemory(c, earlier, err); wait != nil {
-			m.cutReply(c, m.replyStart)
+			m.truncateReply(c, m.replyStart)
 			return wait
 		}
 		if err != nil && err == m.budget.Err() {
-			m.cutReply(c, m.replyStart)
+			m.truncateReply(c, m.replyStart)
 		} else {
-			m.cutReply(c, len(c.W.Buf)) // the handler may have truncated its own reply
+			m.truncateReply(c, len(c.W.Buf)) // the handler may have truncated its own reply
 		}
 		m.tallyReply(c)
 		return err
@@ -92,7 +92,7 @@ func (m *meter) open(c *Ctx) {
 		m.budget.SetStanding(budget.MayWait)
 	}
 	if c.readsForClient() && c.Caller.Unsent() > largeBacklog {
-		m.backlogged, m.backlogRoom = true, c.Settings.Memory.BacklogRoom()
+		m.backlogged, m.backlogLimit = true, c.Settings.Memory.BacklogRoom()
 	}
 }
 
@@ -133,7 +133,7 @@ func takeMemoryWait(c *Ctx) memoryWait {
 // the memory that other commands hold, and a write for a cache to evict keys.
 func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 	if m.budget.ShouldWait() && err == budget.ErrMemory {
-		return earlier.joinLine(c, ForMemory)
+		return earlier.enqueue(c, ForMemory)
 	}
 
 	mayReserve := m.budget.Need() > 0 && c.Settings.EvictFirst != nil && c.mayStartAgain() && c.Tx.Changes() == 0
@@ -149,8 +149,8 @@ func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 	return &Wait{Reason: ForEviction, Until: evicted, Job: memoryWait{reservation: reservation, resumed: c.Resumed}}
 }
 
-// joinLine puts the request at the end of the memory pool's wait queue, and returns its Wait.
-func (earlier memoryWait) joinLine(c *Ctx, reason *Reason) *Wait {
+// enqueue puts the request at the end of the memory pool's wait queue, and returns its Wait.
+func (earlier memoryWait) enqueue(c *Ctx, reason *Reason) *Wait {
 	earlier.waiter.Leave() // may still be queued: a busy script wakes requests early
 	waiter := c.Settings.Memory.Enqueue()
 	return &Wait{
@@ -161,9 +161,9 @@ func (earlier memoryWait) joinLine(c *Ctx, reason *Reason) *Wait {
 
 // Reservation is a write's request to evict keys until its new data fits below maxmemory.
 type Reservation struct {
-	Bytes int64           // size of the new data
-	Keys  keyspace.Hashes // the command's keys, which must not be evicted for it
-	Own   int64           // approximate bytes used by the values of Keys
+	Bytes      int64           // size of the new data
+	Keys       keyspace.Hashes // the command's keys, which must not be evicted for it
+	ValueBytes int64           // approximate bytes used by the values of Keys
 	// Failed is set if memory is still short and no evictable key is left. The write then makes no further reservation.
 	Failed atomic.Bool
 }
@@ -172,7 +172,7 @@ func newReservation(c *Ctx, size int64) *Reservation {
 	reservation := &Reservation{Bytes: size, Keys: keyspace.Hashes{}}
 	for _, k := range c.Keys {
 		if o, ok := c.Tx.LookupNoTouch(k); ok && !reservation.Keys[k.Hash] {
-			reservation.Own += int64(o.Class().Outside(o))
+			reservation.ValueBytes += int64(o.Class().Outside(o))
 		}
 		reservation.Keys[k.Hash] = true
 	}
@@ -214,11 +214,11 @@ func (m *meter) freeReply(c *Ctx) int {
 	return smallReply
 }
 
-// cutReply truncates the output to n bytes. If the output was much longer, it releases the rest of the buffer's
+// truncateReply truncates the output to n bytes. If the output was much longer, it releases the rest of the buffer's
 // capacity, because the event loop knows only the remaining length. This covers more than was charged: also the refused
 // element, and the rest of a huge page. So a budgeted handler must not hand a part of its reply to the loop, as
 // Writer.View does.
-func (m *meter) cutReply(c *Ctx, n int) {
+func (m *meter) truncateReply(c *Ctx, n int) {
 	buf := c.W.Buf
 	c.W.Buf = buf[:n]
 	if longest := max(m.charged, len(buf)); longest-n > bigbuf.Min {
@@ -240,7 +240,7 @@ func (c *Ctx) ChargeReply(more int) bool {
 	if size <= m.charged || size-m.replyStart <= m.freeReply(c) {
 		return !m.budget.Spent()
 	}
-	if m.backlogged && int64(size) > m.backlogRoom {
+	if m.backlogged && int64(size) > m.backlogLimit {
 		m.budget.Deny()
 		return false
 	}

@@ -77,7 +77,7 @@ func (c *Ctx) withCounted(size int, work func() error) error {
 	}
 	defer m.budget.Close()
 	if granted := m.budget.Require(size); !granted {
-		return earlier.joinLine(c, ForScratch)
+		return earlier.enqueue(c, ForScratch)
 	}
 	c.ForbidRestart()
 	return work()

@@ -41,13 +41,13 @@ const (
 
 	// The remaining flags exist only in Sigrun.
 
-	AllPartitions  // locks all partitions; a client's script may lock fewer
-	AtOnce         // runs inside MULTI instead of being queued
-	WhileListening // is allowed for a RESP2 client in subscriber mode
-	OfElement      // prefetch hint: argument 2 is a field or member of the key
-	OfValue        // prefetch hint: reads the whole value of its key
-	ReplayOnly     // is accepted only from a primary or an AOF
-	ConstantTime   // is as quick as a Fast command, although COMMAND INFO does not say so
+	AllPartitions   // locks all partitions; a client's script may lock fewer
+	NotQueued       // runs inside MULTI instead of being queued
+	AllowSubscribed // is allowed for a RESP2 client in subscriber mode
+	OfElement       // prefetch hint: argument 2 is a field or member of the key
+	OfValue         // prefetch hint: reads the whole value of its key
+	ReplayOnly      // is accepted only from a primary or an AOF
+	ConstantTime    // is as quick as a Fast command, although COMMAND INFO does not say so
 	// NoData marks a command that needs no key, and so runs even during a slow command. Together with AllPartitions, it
 	// takes all worker locks but does not wait for the partitions of slow commands.
 	NoData
@@ -253,9 +253,9 @@ type Spec struct {
 
 	GetKeys KeysFunc // for keys that no KeySpec can find
 
-	// Wide, unless nil, reports whether this call reads keys that are not among its arguments, and so must lock all
-	// partitions.
-	Wide func(argv [][]byte) bool
+	// ReadsUndeclaredKeys, unless nil, reports whether this call reads keys that are not among its arguments, and so
+	// must lock all partitions.
+	ReadsUndeclaredKeys func(argv [][]byte) bool
 
 	// ReadsValues, unless nil, reports whether this call reads values despite the flag NoValues, as SET with GET does.
 	ReadsValues func(argv [][]byte) bool
@@ -269,9 +269,9 @@ type Spec struct {
 // ID is the dense index of s in its table, for counters.
 func (s *Spec) ID() int { return s.id }
 
-// Everywhere reports whether the command line argv needs all partitions locked.
-func (s *Spec) Everywhere(argv [][]byte) bool {
-	return s.Is(AllPartitions) || s.Wide != nil && s.Wide(argv)
+// NeedsAllPartitions reports whether the command line argv needs all partitions locked.
+func (s *Spec) NeedsAllPartitions(argv [][]byte) bool {
+	return s.Is(AllPartitions) || s.ReadsUndeclaredKeys != nil && s.ReadsUndeclaredKeys(argv)
 }
 
 // NeedsValues reports whether the command line argv may use the content of values. The keys of pub/sub are channels.
@@ -283,7 +283,7 @@ func (s *Spec) NeedsValues(argv [][]byte) bool {
 // pub/sub commands: no single partition protects the subscriptions, which must not change between PUBLISH counting its
 // receivers and the delivery.
 func (s *Spec) NeedsAllWhenNested(argv [][]byte) bool {
-	return s.Everywhere(argv) || s.Any(UndeclaredKeys|IndexedKeys|VisitsLoops|PubSub)
+	return s.NeedsAllPartitions(argv) || s.Any(UndeclaredKeys|IndexedKeys|VisitsLoops|PubSub)
 }
 
 // RunsScript reports whether s is EVAL, FCALL or one of their variants.

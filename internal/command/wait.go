@@ -52,8 +52,8 @@ type KeyWait struct {
 	// value of the type named by Class.
 	Any   []keyspace.Key
 	Class string
-	// Gone also wakes the command when one of the keys is deleted.
-	Gone bool
+	// WakeOnDelete also wakes the command when one of the keys is deleted.
+	WakeOnDelete bool
 	// RetryAt, unless 0, is when the command runs again although no key has changed.
 	RetryAt clock.UnixMilli
 }

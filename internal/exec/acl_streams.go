@@ -17,7 +17,7 @@ func (c *aclChecker) checkStreams(s *session.Session) {
 	case s.Is(session.Restricted) && c.hasForbiddenStream(s):
 		c.close(s)
 	case getsBroadcasts(s):
-		c.w.messages.tracker.followRights(s)
+		c.w.messages.tracker.applyACL(s)
 	}
 }
 

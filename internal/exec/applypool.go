@@ -124,7 +124,7 @@ func fitsAnyWorker(cmd *batch.Command) bool {
 // orderVisible reports whether a client could observe the order of the commands.
 func (p *applyPool) orderVisible() bool {
 	e := p.lead.w.engine
-	return p.lead.w.messages.monitor.active() || e.Keyspace.WaitedFor() > 0 ||
+	return p.lead.w.messages.monitor.active() || e.Keyspace.BlockingKeys() > 0 ||
 		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.NoSubscribers()
 }
 

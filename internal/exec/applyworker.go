@@ -103,7 +103,8 @@ func onlyKey(spec *command.Spec, argv [][]byte) int {
 
 // writesOnlyItsKeys reports whether a command line is a write that uses no keys but those that it names.
 func writesOnlyItsKeys(spec *command.Spec, argv [][]byte) bool {
-	return spec.Is(command.Write) && !spec.Everywhere(argv) && !spec.Any(command.UndeclaredKeys|command.LinkedKeys)
+	return spec.Is(command.Write) && !spec.NeedsAllPartitions(argv) &&
+		!spec.Any(command.UndeclaredKeys|command.LinkedKeys)
 }
 
 // run applies commands in one turn. They must consist of whole units: single commands or complete transactions. After

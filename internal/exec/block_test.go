@@ -74,7 +74,7 @@ func (r *rig) empty() {
 	// A disconnected client stops counting as blocked immediately, but stays in its keys' wait queues until their
 	// partitions can be locked.
 	testkit.Eventually(r.t, "no key to be waited for", func() (none bool) {
-		r.global(func() { none = r.Keyspace.WaitedFor() == 0 })
+		r.global(func() { none = r.Keyspace.BlockingKeys() == 0 })
 		return none
 	})
 	if n := r.Sessions.Waits.Timeouts.Load(); n != 0 {
@@ -377,9 +377,9 @@ func TestManyWaiters(t *testing.T) {
 	r.empty()
 }
 
-// hunt is the state of a stress test in which clients on four loops push, move and pop elements. Each element must be
-// popped exactly once.
-type hunt struct {
+// stressTest is the state of a stress test in which clients on four loops push, move and pop elements. Each element
+// must be popped exactly once.
+type stressTest struct {
 	r    *rig
 	keys []string
 
@@ -389,12 +389,12 @@ type hunt struct {
 }
 
 // key returns a random one of h.keys.
-func (h *hunt) key(chance *rng.Source) string {
+func (h *stressTest) key(chance *rng.Source) string {
 	return h.keys[chance.Uint64n(uint64(len(h.keys)))]
 }
 
 // request returns a random blocking command.
-func (h *hunt) request(chance *rng.Source) []string {
+func (h *stressTest) request(chance *rng.Source) []string {
 	a, b := h.key(chance), h.key(chance)
 	switch chance.Uint64n(6) {
 	case 0:
@@ -410,7 +410,7 @@ func (h *hunt) request(chance *rng.Source) []string {
 }
 
 // consume runs random blocking commands and counts the popped elements, until the connection closes.
-func (h *hunt) consume(c *testkit.Client, seed uint64) {
+func (h *stressTest) consume(c *testkit.Client, seed uint64) {
 	for chance := rng.New(seed); ; {
 		request := h.request(chance)
 		reply, err := c.TryDo(request...)
@@ -433,7 +433,7 @@ func (h *hunt) consume(c *testkit.Client, seed uint64) {
 }
 
 // overlooked reports whether a client is still blocked on a key that has elements.
-func (h *hunt) overlooked() (yes bool) {
+func (h *stressTest) overlooked() (yes bool) {
 	h.r.within(func(tx *keyspace.Txn) {
 		for _, key := range h.keys {
 			tx.Waits().EachWaiter(keyspace.ReadyKey{Key: keyspace.KeyOf([]byte(key))}, func(*keyspace.Waiter) bool {
@@ -446,7 +446,7 @@ func (h *hunt) overlooked() (yes bool) {
 }
 
 // drain pops from all keys, to collect the elements that the consumers leave behind.
-func (h *hunt) drain(c *testkit.Client) {
+func (h *stressTest) drain(c *testkit.Client) {
 	for request := append(append([]string{"BLPOP"}, h.keys...), "0"); ; {
 		reply, err := c.TryDo(request...)
 		if err != nil {
@@ -459,7 +459,7 @@ func (h *hunt) drain(c *testkit.Client) {
 }
 
 // produce pushes n elements, some in transactions.
-func (h *hunt) produce(c *testkit.Client, name string, n int, seed uint64) {
+func (h *stressTest) produce(c *testkit.Client, name string, n int, seed uint64) {
 	chance, extra := rng.New(seed), 0
 	for i := range n {
 		push := []string{"RPUSH", h.key(chance), fmt.Sprint(name, i)}
@@ -480,7 +480,7 @@ func (h *hunt) produce(c *testkit.Client, name string, n int, seed uint64) {
 // partitions. All that is pushed must be taken, and once only.
 func TestNoWakeUpIsLost(t *testing.T) {
 	r := newRig(t, 4, clock.Real)
-	h := &hunt{r: r, seen: map[string]int{}}
+	h := &stressTest{r: r, seen: map[string]int{}}
 	for i := range 12 {
 		h.keys = append(h.keys, fmt.Sprint("key", i))
 	}
@@ -521,7 +521,7 @@ func TestNoWakeUpIsLost(t *testing.T) {
 }
 
 // check verifies that each pushed element was popped exactly once.
-func (h *hunt) check(t *testing.T) {
+func (h *stressTest) check(t *testing.T) {
 	if len(h.seen) != h.pushed {
 		t.Errorf("%d elements were popped, want all %d that were pushed", len(h.seen), h.pushed)
 	}

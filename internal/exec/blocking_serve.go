@@ -15,7 +15,7 @@ import (
 func (b *blockedClients) awaitKeys(cmd *blockedCommand) {
 	awaited := &cmd.request.Keys
 	cmd.waiter.Keys, cmd.waiter.All = cmd.keys[:len(awaited.Any)], cmd.keys
-	cmd.waiter.Class, cmd.waiter.Gone, cmd.waiter.Owner = awaited.Class, awaited.Gone, cmd
+	cmd.waiter.Class, cmd.waiter.Gone, cmd.waiter.Owner = awaited.Class, awaited.WakeOnDelete, cmd
 	awaited.Any = cmd.waiter.Keys // the handler's keys are views of the input
 	b.w.tx.Waits().Await(&cmd.waiter)
 	b.setRetry(cmd, awaited.RetryAt)

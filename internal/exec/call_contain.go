@@ -38,7 +38,7 @@ func (w *worker) abandonReply(f *frame, mark int, err error) error {
 		c.W.Buf = c.W.Buf[:mark]
 		return err
 	}
-	if !w.output.takeBack(mark) {
+	if !w.output.truncate(mark) {
 		f.session.Quit() // the client would read anything further as a part of this reply
 		return command.ErrNoReply
 	}

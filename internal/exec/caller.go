@@ -264,7 +264,7 @@ func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
 	if e.cluster != nil && !isRepeated {
 		c.worker.messages.publisher.Forward(e.cluster, k, channel, message)
 	}
-	if (e.cluster == nil || inGroup) && !admission.PassesPause(e.State, channel) {
+	if (e.cluster == nil || inGroup) && !admission.ExemptFromPause(e.State, channel) {
 		c.frame.ctx.Outcome.Published = c.frame.ctx.Replicated()
 	}
 	return c.worker.messages.publisher.Publish(k, channel, message)

@@ -73,7 +73,7 @@ func usesOnlyItsKeys(c *command.Ctx) bool {
 	const usesOthers = command.UndeclaredKeys | command.IndexedKeys | command.LinkedKeys | command.SideEffects
 	spec := c.Spec
 	return len(c.Keys) > 0 && spec.Any(command.ReadOnly|command.Write) && !spec.Any(usesOthers) &&
-		!spec.Everywhere(c.Argv)
+		!spec.NeedsAllPartitions(c.Argv)
 }
 
 // changedKeys is the keys of the effects that have yet to enter the feed.

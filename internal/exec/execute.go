@@ -20,7 +20,7 @@ func (w *worker) execute() error {
 	began := w.stats.Start(c.Spec, len(c.Argv))
 	w.turn.since = began
 	if w.turn.mayPreempt() {
-		if wait := w.holdBack(c, s); wait != nil {
+		if wait := w.fairnessWait(c, s); wait != nil {
 			return wait
 		}
 		w.output.showEarlier() // a hand-over sends the earlier replies while this handler is using the buffer
@@ -43,7 +43,7 @@ func (w *worker) execute() error {
 	if s.Is(session.Retrying) {
 		prepareRetry(c, s.Wait)
 	}
-	takesTurns := w.tx.Locks.All()
+	lockedAll := w.tx.Locks.All()
 	w.messages.beforeEffects()
 	w.runCommand(&w.frame)
 	c.Resumed = nil
@@ -65,7 +65,7 @@ func (w *worker) execute() error {
 	}
 	if began != 0 {
 		elapsed := w.stats.Since(began)
-		w.account(c, s, elapsed, takesTurns)
+		w.account(c, s, elapsed, lockedAll)
 		w.turn.refreshTime(began.Add(elapsed)) // later commands must not see a stale time
 	} else if c.Outcome.Decoded > 0 {
 		w.charge(s, time.Duration(c.Outcome.Decoded*nanosPerDecodedByte))
@@ -98,8 +98,8 @@ const nanosPerDecodedByte = 2
 
 // account records the duration of an individually timed command. If the command locked all partitions, the time also
 // counts as work that more loops could not speed up.
-func (w *worker) account(c *command.Ctx, s *session.Session, elapsed time.Duration, takesTurns bool) {
-	if takesTurns {
+func (w *worker) account(c *command.Ctx, s *session.Session, elapsed time.Duration, lockedAll bool) {
+	if lockedAll {
 		w.turn.loop.Exclusive.Add(int64(elapsed))
 	}
 	w.stats.ChargeSlot(w.admission.Slot, elapsed, 0, 0)
@@ -127,7 +127,7 @@ func (w *worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 	invariant.Assert(!tx.Locks.Held(), "a request begins with locked partitions")
 	tx.Select(s.DB)
 	var stall event.Event
-	everywhere := c.Spec.Everywhere(c.Argv)
+	everywhere := c.Spec.NeedsAllPartitions(c.Argv)
 	runsMulti := s.Is(session.InMulti) && isExec(c.Spec)
 	switch {
 	case everywhere && c.Spec.Is(command.NoData):

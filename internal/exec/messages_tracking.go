@@ -66,9 +66,9 @@ func (t *invalidator) enable(s *session.Session, mode tracking.Mode, prefixes []
 	s.Push.Tracker = c
 }
 
-// followRights limits the broadcast invalidations of the tracking client s to the keys that its user may now read. If s
+// applyACL limits the broadcast invalidations of the tracking client s to the keys that its user may now read. If s
 // has lost access to some keys, it is told to empty its cache, because it will no longer learn of their changes.
-func (t *invalidator) followRights(s *session.Session) {
+func (t *invalidator) applyACL(s *session.Session) {
 	c, now := s.Push.Tracker, s.User().Readable()
 	before := c.Readable.Swap(now)
 	if !now.Includes(before) {

@@ -86,9 +86,9 @@ func (o *output) size() int { return len(o.writer.Buf) - o.replyStart + o.bypass
 // written returns the buffered part of the running command's reply. It is valid until the next write.
 func (o *output) written() []byte { return o.writer.Buf[min(o.replyStart, len(o.writer.Buf)):] }
 
-// takeBack drops the output from offset mark on. It returns false if some of that has been
+// truncate drops the output from offset mark on. It returns false if some of that has been
 // handed to the connection already, as large strings are.
-func (o *output) takeBack(mark int) bool {
+func (o *output) truncate(mark int) bool {
 	o.detached.dropFrom(mark)
 	sent := o.w.turn.session != nil && o.unqueued > mark
 	if sent {

@@ -120,7 +120,7 @@ func (aw *applyWorker) replay(commands []batch.Command) (done int, err error) {
 	defer w.workerLock.Unlock()
 	defer w.tx.MakeRoom(keyspace.RoomForLoad)
 	defer aw.fetchCold(commands)()
-	if first := &commands[0]; first.Spec.Everywhere(first.Argv) {
+	if first := &commands[0]; first.Spec.NeedsAllPartitions(first.Argv) {
 		w.tx.LockAll()
 		defer w.tx.Unlock()
 	}

@@ -125,7 +125,7 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 		h.w.stats.Rejected(spec, text)
 		return nil, err
 	}
-	if spec.Is(command.Write) && !sc.decide(scriptWrote) {
+	if spec.Is(command.Write) && !sc.trySetKillState(scriptWrote) {
 		return nil, errScriptKilled
 	}
 	out := h.frame.ctx.W

@@ -17,7 +17,7 @@ func (sc *Script) EndStep() *StepState {
 func (sc *Script) Resume(from *StepState) {
 	sc.session.DB, sc.noEffects = from.db, from.noEffects
 	if from.wrote {
-		sc.decide(scriptWrote)
+		sc.trySetKillState(scriptWrote)
 	}
 	sc.host.w.admission.Slot = from.slot
 	sc.SetProto3(from.proto3)

@@ -20,7 +20,7 @@ func (t *turn) lock(keys []keyspace.Key) event.Event {
 // blocked on the keys. The write can then serve those clients before it unlocks, so no other command comes in between.
 func (t *turn) lockFor(flags command.Flag, keys []keyspace.Key) event.Event {
 	stall := t.lock(keys)
-	for !stall.Exists() && flags&command.Write != 0 && t.tx.Keyspace().WaitedFor() > 0 {
+	for !stall.Exists() && flags&command.Write != 0 && t.tx.Keyspace().BlockingKeys() > 0 {
 		missing := t.tx.Waits().Missing(keys)
 		if len(missing) == 0 {
 			break

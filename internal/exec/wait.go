@@ -50,14 +50,14 @@ func (w *worker) endRetry(s *session.Session) {
 	w.blocked.forget(s)
 }
 
-// holdBack returns a wait if a potentially slow request must let an older request go first, or is a long read on a loop
-// with too many detached commands. Otherwise it returns nil.
+// fairnessWait returns a wait if a potentially slow request must let an older request go first, or is a long read on a
+// loop with too many detached commands. Otherwise it returns nil.
 //
 // A request that finds a partition held by a slow command retries later instead of queueing on the lock. In a queue it
 // would keep its other partitions, and block their keys too. The price is that a series of slow commands could starve
 // it. So after its second failed attempt, the clients whose last command was slow have to wait for it. If that does not
 // help, every command that might be slow has to.
-func (w *worker) holdBack(c *command.Ctx, s *session.Session) *command.Wait {
+func (w *worker) fairnessWait(c *command.Ctx, s *session.Session) *command.Wait {
 	if c.Spec.Brief(len(c.Argv)) || !c.Spec.UsesData() {
 		return nil
 	}

@@ -58,12 +58,12 @@ func (r *DryRun) loadRDB(f vfs.File, size int64) {
 	}
 }
 
-// unrehearsed lists the commands that a dry run skips, because they may run forever or contact other servers.
-var unrehearsed = []string{"eval", "evalsha", "fcall", "migrate"}
+// skippedInDryRun lists the commands that a dry run skips, because they may run forever or contact other servers.
+var skippedInDryRun = []string{"eval", "evalsha", "fcall", "migrate"}
 
 func (r *DryRun) apply(args [][]byte) error {
 	spec, err := command.Resolve(r.m.Commands.LookupReplayed(args[0]), args)
-	if err == nil && slices.Contains(unrehearsed, spec.Name) {
+	if err == nil && slices.Contains(skippedInDryRun, spec.Name) {
 		return nil
 	}
 	if r.m.Keyspace.Space().InUse() > r.limit {

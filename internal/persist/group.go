@@ -84,7 +84,7 @@ func (g Group) LoadFiles() error {
 
 // LoadsAOF reports whether LoadFiles would load an AOF with data.
 func (g Group) LoadsAOF() bool {
-	found, err := newSurvey(&g.m.Options)
+	found, err := newDiskState(&g.m.Options)
 	return err == nil && len(found.aofFiles) > 0 && (g.m.Config.Bool(config.AppendOnly) || !found.snapshot.hasData)
 }
 
@@ -124,13 +124,13 @@ func (g Group) StartSnapshot(t *keyspace.Txn) (write func(w io.Writer) error, er
 
 // Export writes the data, committed or not, to the named RDB file in dir, and returns the file's path. exclusively must
 // run its argument with all partitions locked. Errors of StartSnapshot are passed on.
-func (g Group) Export(name string, exclusively func(func(t *keyspace.Txn))) (path string, err error) {
+func (g Group) Export(name string, stopTheWorld func(func(t *keyspace.Txn))) (path string, err error) {
 	m := g.m
 	path = filepath.Join(m.Config.String(config.Dir), name)
 	return path, vfs.ReplaceFile(m.FS, path, path+".tmp", 0o644, func(w io.Writer) error {
 		var write func(io.Writer) error
 		var err error
-		exclusively(func(t *keyspace.Txn) { write, err = g.StartSnapshot(t) })
+		stopTheWorld(func(t *keyspace.Txn) { write, err = g.StartSnapshot(t) })
 		if err != nil {
 			return err
 		}
@@ -149,7 +149,7 @@ type GroupState struct {
 // runs its argument with all partitions locked. The caller holds no worker lock. After an error, which may be that of
 // ctx, the server is empty.
 func (g Group) Load(
-	ctx context.Context, src io.Reader, size int64, exclusively func(func(t *keyspace.Txn)),
+	ctx context.Context, src io.Reader, size int64, stopTheWorld func(func(t *keyspace.Txn)),
 ) (state GroupState, err error) {
 	m := g.m
 	m.loader.replacing.Lock()
@@ -157,7 +157,7 @@ func (g Group) Load(
 	m.jobs.cancel(backgroundSaving)
 	m.jobs.beginLoad()
 	defer m.jobs.end()
-	exclusively(func(t *keyspace.Txn) { g.install(t, m.Keyspace.NewStaging(), m.Modules.BeginLoad(), &Libraries{}) })
+	stopTheWorld(func(t *keyspace.Txn) { g.install(t, m.Keyspace.NewStaging(), m.Modules.BeginLoad(), &Libraries{}) })
 	m.Keyspace.AwaitFrees()
 
 	keys, modules, libraries := m.Keyspace.NewStaging(), m.Modules.BeginLoad(), &Libraries{}
@@ -173,7 +173,7 @@ func (g Group) Load(
 		return GroupState{}, err
 	}
 	modules.Stage(keys)
-	exclusively(func(t *keyspace.Txn) {
+	stopTheWorld(func(t *keyspace.Txn) {
 		g.install(t, keys, modules, libraries)
 		g.scripts.Replace(state.scripts)
 	})

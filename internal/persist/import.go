@@ -76,10 +76,10 @@ type importer struct {
 	jobs       *jobs
 	setHistory func(id string, shift int64)
 
-	async   atomic.Bool // a load beside the old data is under way
-	emptied atomic.Bool // see Replication.Emptied
-	cramped bool        // the last load ran out of memory, although it seemed to fit
-	noDisk  bool        // the last attempt to store a snapshot on disk failed
+	async       atomic.Bool // a load beside the old data is under way
+	emptied     atomic.Bool // see Replication.Emptied
+	outOfMemory bool        // the last load ran out of memory, although it seemed to fit
+	noDisk      bool        // the last attempt to store a snapshot on disk failed
 }
 
 // transfer is the state of one import.
@@ -159,7 +159,7 @@ func (im *importer) room() int64 {
 // fits reports whether the snapshot is likely to fit beside the old data.
 func (t *transfer) fits() bool {
 	needed := max(t.head.usedMem, t.Size) - t.opt.Keyspace.Tier.Stats().FreeBytes
-	return !t.im.cramped && needed < t.im.room()
+	return !t.im.outOfMemory && needed < t.im.room()
 }
 
 // watchRoom returns a function to call during a load. That function returns errNoRoom once memory runs out.
@@ -167,9 +167,9 @@ func (im *importer) watchRoom() func() error {
 	next := im.opt.Clock.Mono()
 	return func() error {
 		if now := im.opt.Clock.Mono(); now >= next {
-			next, im.cramped = now.Add(roomInterval), im.room() < 0
+			next, im.outOfMemory = now.Add(roomInterval), im.room() < 0
 		}
-		if im.cramped {
+		if im.outOfMemory {
 			return errNoRoom
 		}
 		return nil
@@ -328,7 +328,7 @@ func (t *transfer) commit(tx *keyspace.Txn) {
 	if saved := t.copy != nil && t.im.keepsCopy() && t.copy.install(); !saved || saving {
 		t.opt.Dirty.Add(max(t.keys, 1))
 	}
-	t.im.cramped, t.im.noDisk = false, false
+	t.im.outOfMemory, t.im.noDisk = false, false
 	t.im.emptied.Store(false)
 	t.im.async.Store(false)
 	t.FirstLoad(false)

@@ -146,7 +146,7 @@ func TestFailedImportInPlaceLeavesNothing(t *testing.T) {
 	r.jobs.schedule(backgroundSaving)
 	r.Cron()
 	same(t, "the files are left alone", r.jobs.state().scheduled[backgroundSaving], true)
-	r.Replication.AcceptEmptiness()
+	r.Replication.ClearEmptied()
 	r.Cron()
 	same(t, "also after a promotion", r.jobs.state().scheduled[backgroundSaving], false)
 }

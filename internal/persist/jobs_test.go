@@ -19,8 +19,8 @@ func TestQueueForTheSnapshot(t *testing.T) {
 			go func() { done <- fmt.Sprint(name, ": ", m.RetryWhileBusy(ctx, save)) }()
 			synctest.Wait()
 		}
-		impatient, giveUp := context.WithCancel(t.Context())
-		enqueue(impatient, "a")
+		cancellable, giveUp := context.WithCancel(t.Context())
+		enqueue(cancellable, "a")
 		for _, name := range []string{"b", "c", "d"} {
 			enqueue(t.Context(), name)
 		}

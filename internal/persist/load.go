@@ -35,11 +35,13 @@ type loader struct {
 }
 
 // loadAOF loads the append-only file. If mend is set, it may truncate an incomplete command at the end of the file.
-func (l *loader) loadAOF(manifest *aof.Manifest, cfg aof.Config, mend bool, t aof.Tolerance) (aof.LoadResult, error) {
+func (l *loader) loadAOF(
+	manifest *aof.Manifest, cfg aof.Config, truncate bool, t aof.Tolerance,
+) (aof.LoadResult, error) {
 	defer l.Modules.IgnoreChanges()()
 	l.progress.begin(l.now(), 0)
 	o := l.aofOptions(cfg, t)
-	o.Truncated = mend
+	o.Truncated = truncate
 	loaded, err := aof.Load(manifest, o)
 	l.progress.failedCommands.Add(loaded.Failures.Count)
 	return loaded, err
@@ -73,7 +75,7 @@ func (l *loader) aofOptions(cfg aof.Config, t aof.Tolerance) *aof.LoadOptions {
 
 // replay runs a command of the append-only file.
 func (l *loader) replay(args [][]byte) error {
-	l.progress.waitABit(l.Config.Int(config.KeyLoadDelay))
+	l.progress.keyLoadDelay(l.Config.Int(config.KeyLoadDelay))
 	if l.libraries.replay(args) {
 		return nil
 	}
@@ -223,7 +225,7 @@ type sink struct {
 // Key implements rdb.Sink. It waits after each key if key-load-delay says so.
 func (s sink) Key(key []byte, meta rdb.Meta, typ byte, r *rdb.Reader) error {
 	err := s.Loader.Key(key, meta, typ, r)
-	s.of.progress.waitABit(s.of.Config.Int(config.KeyLoadDelay))
+	s.of.progress.keyLoadDelay(s.of.Config.Int(config.KeyLoadDelay))
 	return err
 }
 

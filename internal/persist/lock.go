@@ -33,12 +33,12 @@ const lockRetry = 10 * time.Millisecond
 
 // acquire creates the AOF directory and locks it until release is called. If another server holds the lock, it retries
 // until the timeout. It logs any error.
-func (l *aofLocks) acquire(cfg aof.Config, patience time.Duration) (release func(), err error) {
+func (l *aofLocks) acquire(cfg aof.Config, timeout time.Duration) (release func(), err error) {
 	if err := cfg.MakeDir(); err != nil {
 		return nil, err
 	}
-	for ; !l.join(cfg); patience -= lockRetry {
-		if patience <= 0 {
+	for ; !l.join(cfg); timeout -= lockRetry {
+		if timeout <= 0 {
 			cfg.Logf(logs.Warning, "Another server is using the AOF %s in %s and holds its lock. "+
 				"Stop that server, or give this one its own dir, appenddirname or appendfilename.", cfg.Name, cfg.Dir)
 			return nil, fmt.Errorf("%s: %w", cfg.Dir, vfs.ErrLocked)

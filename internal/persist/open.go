@@ -83,7 +83,7 @@ func (m *Manager) openAOF() error {
 }
 
 // loadForAOF loads the AOF or, if there is none yet, the snapshot.
-func (m *Manager) loadForAOF(found *survey, policy olderAOF) (aof.LoadResult, error) {
+func (m *Manager) loadForAOF(found *diskState, policy olderAOF) (aof.LoadResult, error) {
 	if loaded, resumed := m.resumeAOF(found); resumed {
 		m.history.restore(loaded.Position, m.Keyspace.Databases())
 		return loaded, found.checkSnapshot(policy)
@@ -107,13 +107,13 @@ func (m *Manager) loadForAOF(found *survey, policy olderAOF) (aof.LoadResult, er
 }
 
 // prepare cleans up after the previous process, and then inspects the RDB and AOF files on disk.
-func (m *Manager) prepare() (*survey, error) {
+func (m *Manager) prepare() (*diskState, error) {
 	m.Saver.sweepTemp(tempForm)
 	m.Saver.sweepTemp(downloadForm)
 	if err := errors.Join(m.Saver.CheckDir(), m.finishStaged()); err != nil {
 		return nil, err
 	}
-	return newSurvey(&m.Options)
+	return newDiskState(&m.Options)
 }
 
 // finishStaged restores a bind-mounted RDB file from its staged copy if the previous process died while overwriting it.

@@ -9,12 +9,12 @@ import (
 
 // progress tracks the progress of a load. It is safe for concurrent use.
 type progress struct {
-	began   atomic.Int64 // Unix seconds
-	total   atomic.Int64 // bytes of all files
-	before  atomic.Int64 // bytes of the files before the present one
-	loaded  atomic.Int64 // bytes
-	usedMem atomic.Int64 // bytes in use when the file was written
-	skipped atomic.Int64 // calls of waitABit with a negative delay
+	began      atomic.Int64 // Unix seconds
+	total      atomic.Int64 // bytes of all files
+	before     atomic.Int64 // bytes of the files before the present one
+	loaded     atomic.Int64 // bytes
+	usedMem    atomic.Int64 // bytes in use when the file was written
+	delayCalls atomic.Int64 // calls of keyLoadDelay with a negative delay
 
 	failedCommands atomic.Int64 // AOF commands that failed on replay, since ResetCounts
 }
@@ -34,14 +34,14 @@ func (p *progress) at(offset int64) error {
 	return nil
 }
 
-// waitABit implements key-load-delay. It sleeps for n microseconds or, if n is negative, for one microsecond once every
-// -n calls.
-func (p *progress) waitABit(n int64) {
+// keyLoadDelay implements key-load-delay. It sleeps for n microseconds or, if n is negative, for one microsecond once
+// every -n calls.
+func (p *progress) keyLoadDelay(n int64) {
 	switch {
 	case n == 0:
 		return
 	case n > 0:
-	case p.skipped.Add(1)%-n == 0:
+	case p.delayCalls.Add(1)%-n == 0:
 		n = 1
 	default:
 		return

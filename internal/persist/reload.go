@@ -28,7 +28,7 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 	t.Locks.WithoutWorkerLock(m.loader.replacing.Lock)
 	defer m.loader.replacing.Unlock()
 	if !noSave {
-		if err := m.Saver.save(t, saveKind{patient: true}); err != nil {
+		if err := m.Saver.save(t, saveKind{waitsForSave: true}); err != nil {
 			return err
 		}
 	}

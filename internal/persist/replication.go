@@ -61,9 +61,9 @@ func (r *Replication) AsyncLoading() bool { return r.importer.async.Load() }
 // files may then hold the last copy, so only an explicit command overwrites them.
 func (r *Replication) Emptied() bool { return r.importer.emptied.Load() }
 
-// AcceptEmptiness clears the Emptied flag, so that automatic saves resume. A promoted server must save whatever data it
+// ClearEmptied clears the Emptied flag, so that automatic saves resume. A promoted server must save whatever data it
 // has.
-func (r *Replication) AcceptEmptiness() { r.importer.emptied.Store(false) }
+func (r *Replication) ClearEmptied() { r.importer.emptied.Store(false) }
 
 // ExportSlots starts a snapshot of the keys in the given hash slots. The caller must call StreamSlots once.
 func (r *Replication) ExportSlots(t *keyspace.Txn, slots *hashslot.SlotSet) (*Export, error) {

@@ -244,7 +244,7 @@ func TestCancelledExportIsIncomplete(t *testing.T) {
 	for name, cancel := range map[string]func(*Export){
 		"Cancel":        (*Export).Cancel,
 		"BGSAVE CANCEL": func(*Export) { _, _ = r.Saver.Cancel() },
-		"FLUSHALL":      func(*Export) { r.Saver.Emptying(false) },
+		"FLUSHALL":      func(*Export) { r.Saver.BeforeFlushAll(false) },
 	} {
 		x, err := r.export(newest)
 		testkit.NoError(t, err)

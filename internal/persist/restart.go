@@ -251,7 +251,7 @@ func (m *Manager) loadRestartData(note restartNote) (Position, error) {
 
 // resumeAOF tries to load the restart data instead of the AOF, and returns the result that loading the AOF would have
 // had.
-func (m *Manager) resumeAOF(found *survey) (loaded aof.LoadResult, ok bool) {
+func (m *Manager) resumeAOF(found *diskState) (loaded aof.LoadResult, ok bool) {
 	loaded.Position, loaded.Found = m.resume(found.manifest)
 	if !loaded.Found {
 		return loaded, false

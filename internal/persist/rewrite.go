@@ -162,14 +162,14 @@ func (r *Rewriter) findFiles() error {
 	return err
 }
 
-// errStays rejects a change of dir while the AOF is on.
-var errStays = errors.New("the append-only file can't move while it is enabled: set appendonly to no first")
+// errDirChanged rejects a change of dir while the AOF is on.
+var errDirChanged = errors.New("the append-only file can't move while it is enabled: set appendonly to no first")
 
 // CheckDir refuses a changed dir while the append-only file is on: its files stay where
 // they are, and the next start would not find them.
 func (r *Rewriter) CheckDir() error {
 	if r.writer.State() != aof.Off && r.writer.Dir != r.aofConfig().Dir {
-		return errStays
+		return errDirChanged
 	}
 	return nil
 }
@@ -242,8 +242,8 @@ func (r *Rewriter) disable() {
 }
 
 // lockForWriter locks the AOF before the writer is switched on. It logs its error.
-func (r *Rewriter) lockForWriter(patience time.Duration) error {
-	release, err := r.locks.acquire(r.aofConfig(), patience)
+func (r *Rewriter) lockForWriter(timeout time.Duration) error {
+	release, err := r.locks.acquire(r.aofConfig(), timeout)
 	if err == nil {
 		r.writerLock.Store(&release)
 	}

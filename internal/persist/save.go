@@ -38,10 +38,10 @@ type saveHistory struct {
 
 // saveKind holds the options of a save.
 type saveKind struct {
-	background bool // nobody waits for it, and it may be cancelled
-	counted    bool // counts towards rdb_saves in INFO
-	patient    bool // waits for the end of another save
-	final      bool // runs although jobs are stopped
+	background   bool // nobody waits for it, and it may be cancelled
+	counted      bool // counts towards rdb_saves in INFO
+	waitsForSave bool // waits for the end of another save
+	final        bool // runs although jobs are stopped
 }
 
 // errCancelled ends a save that was cancelled.
@@ -66,7 +66,9 @@ func (s *Saver) Start(t *keyspace.Txn) error {
 
 // Save saves in the foreground, also after StopJobs. Only the caller waits. t holds its
 // worker lock and no partition.
-func (s *Saver) Save(t *keyspace.Txn) error { return s.save(t, saveKind{patient: true, final: true}) }
+func (s *Saver) Save(t *keyspace.Txn) error {
+	return s.save(t, saveKind{waitsForSave: true, final: true})
+}
 
 // SaveUnlocked saves in the foreground for a caller that holds no worker lock, as SAVE needs it.
 func (s *Saver) SaveUnlocked() error { return s.saveUnlocked(saveKind{counted: true}) }
@@ -85,7 +87,7 @@ func (s *Saver) save(t *keyspace.Txn, kind saveKind) error {
 		t.LockAll()
 		img, err := s.begin(t, kind)
 		t.Unlock()
-		if err == ErrBusy || err == ErrSaving && kind.patient {
+		if err == ErrBusy || err == ErrSaving && kind.waitsForSave {
 			t.Locks.WithoutWorkerLock(s.jobs.awaitIdle)
 			continue
 		}
@@ -235,11 +237,11 @@ func (s *Saver) logFailure(err error) {
 	}
 }
 
-// Emptying is called before FLUSHALL, with all partitions locked. It cancels a background save. If there are save
+// BeforeFlushAll is called before FLUSHALL, with all partitions locked. It cancels a background save. If there are save
 // points, the RDB file must be replaced too, or a restart would bring the data back. Emptying then returns replace,
 // which the client calls after the command, outside any transaction. It schedules a save and returns nil instead if the
 // client can't wait, the AOF records the command anyway, or a possibly long rewrite is running.
-func (s *Saver) Emptying(waits bool) (replace func()) {
+func (s *Saver) BeforeFlushAll(waits bool) (replace func()) {
 	if s.jobs.cancel(backgroundSaving) {
 		s.Logf(logs.Notice, "Cancelling the background save because all data is being deleted")
 	}
@@ -251,7 +253,7 @@ func (s *Saver) Emptying(waits bool) (replace func()) {
 		return nil
 	}
 	return func() {
-		if s.saveUnlocked(saveKind{patient: true, final: true}) != nil { // the log says why
+		if s.saveUnlocked(saveKind{waitsForSave: true, final: true}) != nil { // the log says why
 			s.Schedule()
 		}
 	}

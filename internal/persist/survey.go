@@ -22,9 +22,9 @@ import (
 // data.
 var errOrphans = errors.New("the append-only file has lost its manifest")
 
-// survey describes the RDB and AOF files found at startup. The settings choose which to load; the methods here make
+// diskState describes the RDB and AOF files found at startup. The settings choose which to load; the methods here make
 // sure that no other file with data is silently ignored. They log their errors.
-type survey struct {
+type diskState struct {
 	*Options
 	cfg      aof.Config
 	manifest *aof.Manifest
@@ -36,9 +36,9 @@ type survey struct {
 	snapshotWritten time.Time
 }
 
-// newSurvey inspects the RDB and AOF files. Call it before loading, which can change them.
-func newSurvey(o *Options) (s *survey, err error) {
-	s = &survey{Options: o, cfg: o.aofConfig()}
+// newDiskState inspects the RDB and AOF files. Call it before loading, which can change them.
+func newDiskState(o *Options) (s *diskState, err error) {
+	s = &diskState{Options: o, cfg: o.aofConfig()}
 	if s.manifest, err = aof.ReadManifest(&s.cfg); err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func newSurvey(o *Options) (s *survey, err error) {
 }
 
 // noteAOF adds a file to what is known about the AOF.
-func (s *survey) noteAOF(path string) {
+func (s *diskState) noteAOF(path string) {
 	info, err := s.FS.Stat(path)
 	if errors.Is(err, vfs.ErrNotExist) {
 		return
@@ -72,11 +72,11 @@ func (s *survey) noteAOF(path string) {
 }
 
 // hasAOF reports whether there is an AOF to load.
-func (s *survey) hasAOF() bool { return !s.manifest.Empty() || len(s.aofFiles) > 0 }
+func (s *diskState) hasAOF() bool { return !s.manifest.Empty() || len(s.aofFiles) > 0 }
 
 // checkUnlisted is called before a new manifest is created. It looks for AOF files whose manifest is lost, or whose
 // configured name or directory has changed.
-func (s *survey) checkUnlisted() error {
+func (s *diskState) checkUnlisted() error {
 	parts, err := partsWithData(s.FS, s.cfg.Dir)
 	if err != nil {
 		s.Logf(logs.Warning, "Can't open or create append-only dir %s: %s", s.cfg.Dir, vfs.Reason(err))
@@ -102,7 +102,7 @@ func (s *survey) checkUnlisted() error {
 
 // warnOfOtherNames warns about files in the AOF directory that belong to another appendfilename. Startup continues,
 // because servers may share the directory and those files are not touched.
-func (s *survey) warnOfOtherNames(files []string) {
+func (s *diskState) warnOfOtherNames(files []string) {
 	warned := map[string]bool{}
 	for _, file := range files {
 		if name := aof.NameOf(file); !warned[name] {
@@ -116,7 +116,7 @@ func (s *survey) warnOfOtherNames(files []string) {
 
 // warnOfNeighbours warns about anything that looks like an AOF in dir or its immediate subdirectories. Startup
 // continues, because the files may be a backup or belong to another server.
-func (s *survey) warnOfNeighbours() {
+func (s *diskState) warnOfNeighbours() {
 	isAOF := func(f vfs.FileInfo) bool {
 		return !f.IsDir() && f.Size() > 0 && (aof.IsPart(f.Name()) || strings.HasSuffix(f.Name(), ".aof"))
 	}
@@ -136,7 +136,7 @@ func (s *survey) warnOfNeighbours() {
 
 // ignoredAOF is for a start with appendonly no. If the AOF may have newer data than the
 // snapshot, it warns and returns the names of its files.
-func (s *survey) ignoredAOF() []string {
+func (s *diskState) ignoredAOF() []string {
 	if len(s.aofFiles) == 0 || s.snapshot.hasData && !s.aofWritten.After(s.snapshotWritten) {
 		return nil
 	}
@@ -159,7 +159,7 @@ const (
 
 // checkSnapshot is called after the AOF is loaded. If the snapshot has different data and may be the better source, it
 // warns and makes a backup of the snapshot, which the next save would overwrite.
-func (s *survey) checkSnapshot(policy olderAOF) error {
+func (s *diskState) checkSnapshot(policy olderAOF) error {
 	if !s.snapshotInDoubt() {
 		return nil
 	}
@@ -189,7 +189,7 @@ func (s *survey) checkSnapshot(policy olderAOF) error {
 }
 
 // snapshotInDoubt reports whether the snapshot may hold anything that the AOF has not seen.
-func (s *survey) snapshotInDoubt() bool {
+func (s *diskState) snapshotInDoubt() bool {
 	if !s.snapshotWritten.After(s.aofWritten) {
 		return s.snapshot.hasData && len(s.aofFiles) == 0 && s.snapshot.aofID == ""
 	}
@@ -201,13 +201,13 @@ func (s *survey) snapshotInDoubt() bool {
 
 // snapshotIsNewer reports whether the snapshot appears to supersede the AOF. It must have no AOF ID and a later file
 // time. In addition it must have been started after the last AOF write, or the AOF must be empty.
-func (s *survey) snapshotIsNewer() bool {
+func (s *diskState) snapshotIsNewer() bool {
 	return s.snapshot.aofID == "" && s.snapshotWritten.After(s.aofWritten) &&
 		(s.snapshot.created.After(s.aofWritten) || len(s.aofFiles) == 0)
 }
 
 // snapshotIsLoaded reports whether the keyspace has the data of the snapshot.
-func (s *survey) snapshotIsLoaded() (same bool, err error) {
+func (s *diskState) snapshotIsLoaded() (same bool, err error) {
 	s.Logf(logs.Notice, "Comparing the data of the AOF with the snapshot %s", s.rdbPath())
 	f, err := vfs.OpenData(s.FS, s.rdbPath())
 	if err == nil {
@@ -222,7 +222,7 @@ func (s *survey) snapshotIsLoaded() (same bool, err error) {
 
 // keepSnapshot copies the RDB file to a ".kept" backup, unless an identical backup exists. If the copy would fill the
 // disk, or fails, it renames the file instead.
-func (s *survey) keepSnapshot() {
+func (s *diskState) keepSnapshot() {
 	path := s.rdbPath()
 	earlier, _ := vfs.Glob(s.FS, path+".kept-*") // after an error we just make another copy
 	for _, kept := range earlier {
@@ -247,7 +247,7 @@ func (s *survey) keepSnapshot() {
 }
 
 // hasRoomForCopy reports whether the disk has space for both a copy of the snapshot and the next save.
-func (s *survey) hasRoomForCopy() bool {
+func (s *diskState) hasRoomForCopy() bool {
 	info, err := s.FS.Stat(s.rdbPath())
 	return err == nil && s.FS.Available(filepath.Dir(s.rdbPath())) >= 2*info.Size()
 }

@@ -186,10 +186,10 @@ func raise(t *lua.Thread, text string) { fail(t, text, true) }
 func fail(t *lua.Thread, text string, raising bool) []lua.Value {
 	tb := t.NewTable(0, 1)
 	tb.SetString("err", t.NewString(text))
-	return pass(t, tb, raising)
+	return raiseOrReturn(t, tb, raising)
 }
 
-func pass(t *lua.Thread, tb *lua.Table, raising bool) []lua.Value {
+func raiseOrReturn(t *lua.Thread, tb *lua.Table, raising bool) []lua.Value {
 	if raising {
 		t.Raise(tb.Value())
 	}
@@ -225,7 +225,7 @@ func (rn *runner) call(t *lua.Thread, args []lua.Value, raising, wanted bool) []
 		tb := t.NewTable(0, 2)
 		tb.SetString("err", t.NewString(oneLine(err.Error())))
 		tb.SetString(counted, lua.Bool(true))
-		return pass(t, tb, raising)
+		return raiseOrReturn(t, tb, raising)
 	}
 	failed := b[0] == '-'
 	if !wanted && !failed && len(b) <= maxSkipped {
@@ -235,7 +235,7 @@ func (rn *runner) call(t *lua.Thread, args []lua.Value, raising, wanted bool) []
 	v := d.value()
 	if failed {
 		v.Table().SetString(counted, lua.Bool(true))
-		return pass(t, v.Table(), raising)
+		return raiseOrReturn(t, v.Table(), raising)
 	}
 	return t.Return1(v)
 }

@@ -26,7 +26,7 @@ func (e *Engine) sync(c *command.Ctx) {
 	for _, code := range e.libraries().Sources() {
 		l, err := e.load(c, code, nil, noTimeout)
 		if err == nil {
-			err = e.registry.fits(l)
+			err = e.registry.checkConflicts(l)
 		}
 		if err != nil {
 			c.Logf(logs.Warning, "A function library in the loaded data cannot be used: %v", err)
@@ -89,7 +89,7 @@ func (e *Engine) functionLoad(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	if err := e.registry.fits(l); err != nil {
+	if err := e.registry.checkConflicts(l); err != nil {
 		return err
 	}
 	e.registry.add(l)
@@ -286,7 +286,7 @@ func (e *Engine) functionRestore(c *command.Ctx) error {
 	if flush {
 		next = newRegistry(e.registry.version)
 	}
-	libraries, err := e.restored(c, codes)
+	libraries, err := e.loadAll(c, codes)
 	if err != nil {
 		return err
 	}
@@ -307,15 +307,15 @@ func (e *Engine) functionRestore(c *command.Ctx) error {
 	return nil
 }
 
-// restored loads the libraries of a FUNCTION RESTORE payload. It fails if they repeat a library or function name.
-func (e *Engine) restored(c *command.Ctx, codes [][]byte) (list []*library, err error) {
+// loadAll loads the libraries of a FUNCTION RESTORE payload. It fails if they repeat a library or function name.
+func (e *Engine) loadAll(c *command.Ctx, codes [][]byte) (list []*library, err error) {
 	among := newRegistry(0)
 	for _, code := range codes {
 		l, err := e.load(c, code, among.libraries, loadTimeout)
 		if err != nil {
 			return nil, err
 		}
-		if err := among.fits(l); err != nil {
+		if err := among.checkConflicts(l); err != nil {
 			return nil, err
 		}
 		among.add(l)

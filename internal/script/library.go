@@ -134,7 +134,7 @@ func (in *interpreter) instantiate(c *command.Ctx, st *lua.State, l *library) er
 
 // runLibrary runs the code of r.loading, for at most timeout.
 func (rn *runner) runLibrary(r run, st *lua.State, timeout time.Duration) error {
-	defer rn.narrow(st.Globals())()
+	defer rn.restrictGlobals(st.Globals())()
 	defer func(before run) { rn.run = before }(rn.run)
 	engine, l := exec.EngineOf(r.c), r.loading
 	began := engine.Clock.Mono()
@@ -180,9 +180,9 @@ func (l *library) check() error {
 	return nil
 }
 
-// narrow hides all globals in g except the API for loading a library, and returns a function that restores them. Valkey
-// does the same, so it could not load a library that needed more, nor a data file that contained one.
-func (rn *runner) narrow(g *lua.Table) (widen func()) {
+// restrictGlobals hides all globals in g except the API for loading a library, and returns a function that restores
+// them. Valkey does the same, so it could not load a library that needed more, nor a data file that contained one.
+func (rn *runner) restrictGlobals(g *lua.Table) (restore func()) {
 	all := map[string]lua.Value{}
 	for k, v, _ := g.Next(lua.Nil); !k.IsNil(); k, v, _ = g.Next(k) {
 		all[k.Str()] = v

@@ -19,8 +19,8 @@ func newRegistry(version uint64) registry {
 	return registry{version: version, libraries: map[string]*library{}, functions: map[string]*function{}}
 }
 
-// fits returns an error if a function of l has the same name as a function of another library.
-func (r *registry) fits(l *library) error {
+// checkConflicts returns an error if a function of l has the same name as a function of another library.
+func (r *registry) checkConflicts(l *library) error {
 	for _, f := range l.functions {
 		if o := r.functions[strings.ToLower(f.name)]; o != nil && o.library.name != l.name {
 			return command.ReplyError("ERR Function " + f.name + " already exists")
@@ -72,7 +72,7 @@ func (r *registry) join(list []*library, replace bool) error {
 		r.remove(l.name)
 	}
 	for _, l := range list {
-		if err := r.fits(l); err != nil {
+		if err := r.checkConflicts(l); err != nil {
 			return err
 		}
 		r.add(l)

@@ -45,9 +45,9 @@ type run struct {
 	inServer bool // control is outside Lua, running a command or serving other clients
 }
 
-// callsPerLook is how many commands a script calls between two reads of the clock. Commands may
+// callsPerPoll is how many commands a script calls between two reads of the clock. Commands may
 // take much longer than the script's own steps.
-const callsPerLook = 16
+const callsPerPoll = 16
 
 // stepsPerCall is how many Lua steps each command is charged under the debugger. There the clock is checked only every
 // so many steps, and a command may take much longer than a step.
@@ -135,7 +135,7 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args 
 	}
 	if killed != nil {
 		c.Logf(logs.Notice, "%s", killed)
-		return command.ReplyError("ERR " + killed.Error() + place(err))
+		return command.ReplyError("ERR " + killed.Error() + errorLocation(err))
 	}
 	return replyWith(c, sc, ret, err)
 }
@@ -169,7 +169,7 @@ func replyWith(c *command.Ctx, sc *exec.Script, ret []lua.Value, err *lua.Error)
 	}
 	switch {
 	case err != nil:
-		r.error(err.Value.Table(), errorText(err.Value)+place(err))
+		r.error(err.Value.Table(), errorText(err.Value)+errorLocation(err))
 	case len(ret) > 0:
 		r.value(ret[0], 0)
 	default:
@@ -219,10 +219,10 @@ func (rn *runner) interrupt() error {
 	return r.killed()
 }
 
-// called counts a command of the script, and periodically polls for interrupts. So even a script that spends most of
-// its time in commands yields to other clients and can be killed.
-func (rn *runner) called(st *lua.State) {
-	if r := &rn.run; r.calls%callsPerLook == 0 || r.yielded != 0 {
+// beforeCommand counts a command of the script, and periodically polls for interrupts. So even a script that spends
+// most of its time in commands yields to other clients and can be killed.
+func (rn *runner) beforeCommand(st *lua.State) {
+	if r := &rn.run; r.calls%callsPerPoll == 0 || r.yielded != 0 {
 		st.Poll()
 	}
 	rn.run.calls++
@@ -231,7 +231,7 @@ func (rn *runner) called(st *lua.State) {
 // send runs the command in rn.args.
 func (rn *runner) send(t *lua.Thread) (reply []byte, err error) {
 	if rn.debugger == nil {
-		rn.called(t.State)
+		rn.beforeCommand(t.State)
 	}
 	rn.run.inServer = true
 	reply, err = rn.run.script.Call(rn.args.argv)
@@ -279,8 +279,9 @@ func (r *run) killed() error {
 	return errKilledScript
 }
 
-// place returns the suffix for an error message that gives the source and line of err, or "" if they are unknown.
-func place(err *lua.Error) string {
+// errorLocation returns the suffix for an error message that gives the source and line of err, or "" if they are
+// unknown.
+func errorLocation(err *lua.Error) string {
 	if err == nil || err.Source == "" {
 		return ""
 	}

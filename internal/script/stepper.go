@@ -98,14 +98,14 @@ func (p *stepper) watchTime() error {
 		return errClientGone
 	}
 	engine := exec.EngineOf(p.run.c)
-	now, patience := engine.Clock.Mono(), cmp.Or(engine.Config.Int(config.BusyReplyThreshold), 5000)
+	now, timeoutMillis := engine.Clock.Mono(), cmp.Or(engine.Config.Int(config.BusyReplyThreshold), 5000)
 	switch {
 	case engine.State.ScriptsMustEnd():
 		return errServerEnds
-	case p.overdueSince == 0 && now.Sub(p.stepBegan).Milliseconds() >= patience:
+	case p.overdueSince == 0 && now.Sub(p.stepBegan).Milliseconds() >= timeoutMillis:
 		p.overdueSince = now
 		p.debugger.TimeOut()
-	case p.overdueSince != 0 && now.Sub(p.overdueSince).Milliseconds() >= patience:
+	case p.overdueSince != 0 && now.Sub(p.overdueSince).Milliseconds() >= timeoutMillis:
 		return errNoLine
 	case p.sandbox != nil && p.request != nil && now.Sub(p.sliceBegan) >= sliceTime:
 		return p.park(paused)

@@ -39,8 +39,9 @@ func (a *attempts) isAsked() bool {
 	return a.asked != nil || a.signal
 }
 
-// takeBack cancels a shutdown that has not begun or is still waiting for replicas, and reports whether there was one.
-func (a *attempts) takeBack() bool {
+// cancelPending cancels a shutdown that has not begun or is still waiting for replicas, and reports whether there was
+// one.
+func (a *attempts) cancelPending() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	asked := a.asked != nil || a.draining
@@ -49,7 +50,7 @@ func (a *attempts) takeBack() bool {
 	return asked
 }
 
-// begin starts an attempt, unless one is running. If drains is true, takeBack can cancel it.
+// begin starts an attempt, unless one is running. If drains is true, cancelPending can cancel it.
 func (a *attempts) begin(drains bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -27,9 +27,9 @@ import (
 	"sigrun/internal/telemetry/prefixes"
 )
 
-// leastPartitions is the minimum number of partitions, however few loops there are. A snapshot keeps one
+// minPartitions is the minimum number of partitions, however few loops there are. A snapshot keeps one
 // partition locked half of the time, and a command that needs that partition has to wait.
-const leastPartitions = 32
+const minPartitions = 32
 
 // build creates the layers of s in dependency order. Nothing listens or runs yet.
 func (s *Server) build() error {
@@ -63,7 +63,7 @@ func (s *Server) buildStorage() (err error) {
 		Databases:  s.opt.Config.DatabaseCount(),
 		Slotted:    s.opt.Config.Bool(config.ClusterEnabled),
 		HashSeed:   s.opt.Config.String(config.HashSeed),
-		Partitions: max(leastPartitions, 4*s.loops),
+		Partitions: max(minPartitions, 4*s.loops),
 		Clock:      s.opt.Clock,
 		Tier:       s.tier.store,
 	})

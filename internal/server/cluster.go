@@ -64,8 +64,8 @@ func (s *Server) openCluster() (err error) {
 	return s.cluster.Prepare(sockets)
 }
 
-// spread wraps the handlers of commands that span the cluster, so that they ask the other nodes too.
-func spread(s *core, handlers map[string]command.Handler) {
+// wrapFanout wraps the handlers of commands that span the cluster, so that they ask the other nodes too.
+func wrapFanout(s *core, handlers map[string]command.Handler) {
 	if !s.opt.Config.Bool(config.ClusterEnabled) {
 		return
 	}

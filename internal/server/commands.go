@@ -62,7 +62,7 @@ func (s *Server) handlers() map[string]command.Handler {
 		statscmd.CommandLogHandlers(),
 		servercmd.ConfigHandlers(s.resetCounts, s.configureLinks),
 		servercmd.DatabaseHandlers(func(waits bool) func() {
-			return s.persist.Saver.Emptying(waits && !s.group.Governs()) // a group restarts from its log
+			return s.persist.Saver.BeforeFlushAll(waits && !s.group.Governs()) // a group restarts from its log
 		}),
 		debugcmd.Handlers(debugcmd.Options{
 			Logf: s.opt.Logf, Crash: s.crashOnRequest, Reload: s.reload, LoadAOF: s.reloadAOF,
@@ -90,7 +90,7 @@ func (s *Server) handlers() map[string]command.Handler {
 	}
 	s.modules.addHandlers(all)
 	outgoing.Guard(all)
-	spread(s.core, all)
+	wrapFanout(s.core, all)
 	s.addGroupHandlers(all)
 	all["publish"] = replcmd.WrapPublish(s, all["publish"])
 	return all

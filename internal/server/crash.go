@@ -28,8 +28,8 @@ func (o *Options) newPanics() *contain.Panics {
 	return contain.New(o.Logf)
 }
 
-// traceMost limits the size of a logged goroutine dump, in bytes.
-const traceMost = 1 << 20
+// maxTraceBytes limits the size of a logged goroutine dump, in bytes.
+const maxTraceBytes = 1 << 20
 
 // crash logs a report on what the server is doing and ends the process.
 func (o *Options) crash(sig syscall.Signal, headline string) {
@@ -64,7 +64,7 @@ func (o *Options) TraceBy(name string) {
 // logTrace logs the stacks of all goroutines.
 func (o *Options) logTrace() {
 	o.Logf(logs.Warning, "------ STACK TRACE ------")
-	trace := make([]byte, traceMost)
+	trace := make([]byte, maxTraceBytes)
 	if o.Logger != nil {
 		o.Logger.Raw(string(trace[:runtime.Stack(trace, true)]))
 	}

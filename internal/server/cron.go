@@ -44,9 +44,9 @@ type housekeeper struct {
 	idle         int    // consecutive rounds with nothing to do
 	needsCleanup bool   // the last cleanUp did not finish
 
-	lookAt    clock.Mono // when the next search for large keys may begin
-	looked    uint64     // commands executed when the last search for large keys ended
-	unchanged bool       // no command ran between the ends of the last two searches
+	nextSearchAt  clock.Mono // when the next search for large keys may begin
+	callsAtSearch uint64     // commands executed when the last search for large keys ended
+	unchanged     bool       // no command ran between the ends of the last two searches
 }
 
 // samplePeriod is how often memory and rates are measured, at most.
@@ -165,7 +165,7 @@ func (k *housekeeper) round() {
 	for s.engine.Sessions.Tracking.FreeFlushed() {
 		k.pacer.Yield()
 	}
-	k.lookForLarge()
+	k.searchLargeKeys()
 	now := clock.Real.Mono()
 	if now.Sub(k.sampled) >= samplePeriod*9/10 {
 		k.sampled = now
@@ -288,32 +288,32 @@ func (k *housekeeper) maintain() {
 	k.upkeep.due = clock.Real.Mono().Add(upkeepPause)
 }
 
-// The search for large keys takes about lookTime of each round. Each step covers lookBuckets
-// buckets, of about ten keys each. lookPause lies between two passes, so that a small keyspace is
+// The search for large keys takes about searchTime of each round. Each step covers searchBuckets
+// buckets, of about ten keys each. searchPause lies between two passes, so that a small keyspace is
 // not searched in every round. It is below restPeriod, like upkeepPause.
 const (
-	lookTime    = 250 * time.Microsecond
-	lookBuckets = 8
-	lookPause   = restPeriod / 2
+	searchTime    = 250 * time.Microsecond
+	searchBuckets = 8
+	searchPause   = restPeriod / 2
 )
 
-// lookForLarge continues the search for large keys. It stops after a whole pass during which no command ran.
-func (k *housekeeper) lookForLarge() {
+// searchLargeKeys continues the search for large keys. It stops after a whole pass during which no command ran.
+func (k *housekeeper) searchLargeKeys() {
 	s := k.s
 	began := clock.Real.Mono()
-	if began < k.lookAt || s.engine.State.Any(state.Loading) {
+	if began < k.nextSearchAt || s.engine.State.Any(state.Loading) {
 		return
 	}
-	for clock.Real.Mono().Sub(began) < lookTime {
+	for clock.Real.Mono().Sub(began) < searchTime {
 		before, _ := k.largest.Rounds()
 		calls := s.engine.Stats.RecentCalls()
-		if before > 0 && k.looked == calls && k.unchanged {
+		if before > 0 && k.callsAtSearch == calls && k.unchanged {
 			return
 		}
-		k.background.Do(func(tx *keyspace.Txn) { k.largest.Step(tx, lookBuckets) })
+		k.background.Do(func(tx *keyspace.Txn) { k.largest.Step(tx, searchBuckets) })
 		if after, _ := k.largest.Rounds(); after != before {
-			k.unchanged = k.looked == calls
-			k.looked, k.lookAt = calls, began.Add(lookPause)
+			k.unchanged = k.callsAtSearch == calls
+			k.callsAtSearch, k.nextSearchAt = calls, began.Add(searchPause)
 			return
 		}
 	}

@@ -128,10 +128,10 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool,
 		result = v.reclaim(pressure{tx: tx, sampler: sampler, limit: limit, maxTime: v.tenacity()})
 	}
 	if result == freedEnough {
-		v.within()
+		v.markWithinLimit()
 		return true, nil
 	}
-	v.beyond()
+	v.markOverLimit()
 	switch result {
 	case freedNothing:
 		// Background freeing will make room soon. A reservation alone is no reason to refuse a write.
@@ -189,7 +189,7 @@ func (v *evictor) overshoot(limit int64) int64 {
 func (v *evictor) EvictFirst(c *command.Reservation) event.Event {
 	usage := v.s.engine.Memory.Usage()
 	besideKeys := usage.Used - v.s.ks.Used()
-	if !usage.FitsAfterEviction(c.Bytes, besideKeys+c.Own) {
+	if !usage.FitsAfterEviction(c.Bytes, besideKeys+c.ValueBytes) {
 		return event.Event{}
 	}
 	ended := v.reservations.add(c)
@@ -294,15 +294,15 @@ func (v *evictor) tenacity() time.Duration {
 	return math.MaxInt64
 }
 
-// beyond notes that a command could not bring memory back within the limit. INFO reports the time from then until the
-// next call of within. While eviction keeps up, neither function reads the clock or writes anything.
-func (v *evictor) beyond() {
+// markOverLimit notes that a command could not bring memory back within the limit. INFO reports the time from then
+// until the next call of within. While eviction keeps up, neither function reads the clock or writes anything.
+func (v *evictor) markOverLimit() {
 	if since := &v.s.host.Cycle.EvictionSince; since.Load() == 0 {
 		since.CompareAndSwap(0, v.s.opt.Clock.Mono())
 	}
 }
 
-func (v *evictor) within() {
+func (v *evictor) markWithinLimit() {
 	since := &v.s.host.Cycle.EvictionSince
 	if from := since.Load(); from != 0 && since.CompareAndSwap(from, 0) {
 		v.s.host.Cycle.EvictionNanos.Add(int64(max(v.s.opt.Clock.Mono().Sub(from), 0)))
@@ -314,7 +314,7 @@ func (v *evictor) within() {
 func (v *evictor) watch() {
 	switch limit := v.limit.Load(); {
 	case limit == 0 || v.s.host.Meter.Limited() <= limit:
-		v.within()
+		v.markWithinLimit()
 	case v.s.ks.Policy() != eviction.NoEviction:
 		v.wake()
 	}

@@ -151,7 +151,7 @@ func TestReplayTakesAPayloadWithoutChecksum(t *testing.T) {
 }
 
 // The apply workers finish in any order, but the report is about the first failure in the file.
-func TestFirstFailureOfAllLanesIsReported(t *testing.T) {
+func TestFirstFailureOfAllWorkersIsReported(t *testing.T) {
 	var lines strings.Builder
 	for i := range 200 {
 		fmt.Fprintf(&lines, "SET key%d v NEWOPTION;", i)

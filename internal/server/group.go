@@ -69,7 +69,7 @@ func (s *Server) groupOptions() member.Options {
 		Dialer:        peer.Dialer{Source: func() string { return s.opt.Config.String(config.BindSourceAddr) }},
 		Credentials:   s.creds.forMembers,
 		Listen:        s.opt.listenForMembers,
-		Replaying:     s.whileServing,
+		Replaying:     s.replayWhileServing,
 		Configured:    s.configureLinks,
 		LeaderChanged: quorumcmd.AnnounceLeader(s.engine.Sessions.Hub, s.opt.Config),
 		Fatal:         s.fail,

@@ -180,9 +180,9 @@ func TestEvictionWithoutCommands(t *testing.T) {
 	}
 }
 
-// TestVanishedKeysArePropagated checks that expiries and evictions reach the AOF, so that loading it gives the same
-// data.
-func TestVanishedKeysArePropagated(t *testing.T) {
+// TestExpiriesAndEvictionsArePropagated checks that expiries and evictions reach the AOF, so that loading it gives the
+// same data.
+func TestExpiriesAndEvictionsArePropagated(t *testing.T) {
 	args := []string{"--appendonly", "yes", "--appendfsync", "everysec"}
 	s := testkit.StartSigrun(t, args...)
 	c := s.Dial(t)

@@ -266,7 +266,7 @@ func TestSnapshotOfLargeValues(t *testing.T) {
 		if round > 0 {
 			fillLarge(control) // restore the values that were shrunk or deleted
 		}
-		incr := aofAtCut(t, s)
+		incr := aofAtSnapshot(t, s)
 		testkit.Eventually(t, "the snapshot", idle(s))
 		rdb, err := vfs.ReadFile(fsys, "/dump.rdb")
 		testkit.NoError(t, err)

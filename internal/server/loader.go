@@ -63,9 +63,9 @@ func (s *Server) loadFiles() error {
 	return nil
 }
 
-// whileServing calls load, which may replay an AOF, while the event loops are already running. The server that founds a
-// quorum group loads its files this way. The caller holds no worker lock.
-func (s *Server) whileServing(load func() error) error {
+// replayWhileServing calls load, which may replay an AOF, while the event loops are already running. The server that
+// founds a quorum group loads its files this way. The caller holds no worker lock.
+func (s *Server) replayWhileServing(load func() error) error {
 	r := s.engine.NewReplayer(s.persist.CPUs)
 	defer r.Close()
 	return s.replaying(r, load)

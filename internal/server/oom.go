@@ -22,8 +22,8 @@ type oomScore struct {
 
 const oomScoreFile = "/proc/self/oom_score_adj"
 
-// mostOOMScore is the largest absolute value that the kernel accepts for oom_score_adj.
-const mostOOMScore = 1000
+// maxOOMScore is the largest absolute value that the kernel accepts for oom_score_adj.
+const maxOOMScore = 1000
 
 var errOOMScore = errors.New("Failed to set current oom_score_adj. Check server logs.")
 
@@ -64,7 +64,7 @@ func (o *oomScore) apply() error {
 	case config.OOMScoreRelative:
 		score += o.base
 	}
-	if err := writeOOMScore(min(max(score, -mostOOMScore), mostOOMScore)); err != nil {
+	if err := writeOOMScore(min(max(score, -maxOOMScore), maxOOMScore)); err != nil {
 		o.Logf(logs.Warning, "Unable to write oom_score_adj: %s", vfs.Reason(err))
 		return errOOMScore
 	}

@@ -156,7 +156,7 @@ func TestSnapshotIsThePrefixOfTheAOF(t *testing.T) {
 	stop := writers(t, s, 6)
 	defer stop()
 	for range testkit.Cases(1, 5) {
-		incr := aofAtCut(t, s)
+		incr := aofAtSnapshot(t, s)
 		testkit.Eventually(t, "the snapshot", idle(s))
 		rdb, err := vfs.ReadFile(fsys, "/dump.rdb")
 		testkit.NoError(t, err)
@@ -172,8 +172,8 @@ func TestSnapshotIsThePrefixOfTheAOF(t *testing.T) {
 	}
 }
 
-// aofAtCut starts a snapshot, and returns the AOF's contents up to that moment.
-func aofAtCut(t *testing.T, s *Server) []byte {
+// aofAtSnapshot starts a snapshot, and returns the AOF's contents up to that moment.
+func aofAtSnapshot(t *testing.T, s *Server) []byte {
 	t.Helper()
 	g := s.ks.NewWorkerLock()
 	defer s.ks.DropWorkerLock(g)

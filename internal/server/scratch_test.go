@@ -63,7 +63,7 @@ func TestCoreCommandsAreNeverRefusedScratchMemory(t *testing.T) {
 
 // A command must keep its position in the wait queue for memory when a slow command blocks it. Otherwise it could
 // starve.
-func TestStallDoesNotCostThePlaceInTheLine(t *testing.T) {
+func TestStallKeepsTheQueuePosition(t *testing.T) {
 	r, crowd := startCrowded(t)
 	release := crowd()
 	first := r.park("SORT set ALPHA LIMIT 0 1")

@@ -55,7 +55,7 @@ func (s *Server) shutDownIfAsked() {
 // AbortShutdown cancels a shutdown that has not begun or still waits for replicas, and
 // reports whether there was one.
 func (s *Server) AbortShutdown() bool {
-	if !s.attempts.takeBack() {
+	if !s.attempts.cancelPending() {
 		return false
 	}
 	s.opt.Logf(logs.Notice, "Shutdown manually aborted.")
@@ -332,7 +332,7 @@ func (s *Server) saveLast(save bool) (err error) {
 var errScriptAborted = errors.New("no snapshot was saved: a script had to be aborted halfway")
 
 func (s *Server) close(save bool) error {
-	return s.watchingScripts(func() error { return s.closeInTurn(save) }, s.endScripts)
+	return s.watchingScripts(func() error { return s.waitAndClose(save) }, s.endScripts)
 }
 
 // watchingScripts runs shutDown, which may be waiting for a script that never ends. It calls onBusy once if a script is
@@ -350,8 +350,8 @@ func (s *Server) watchingScripts(shutDown func() error, onBusy func()) error {
 	return <-closed
 }
 
-// closeInTurn stops the server, after waiting for any shutdown in progress, which may be saving the data.
-func (s *Server) closeInTurn(save bool) (err error) {
+// waitAndClose stops the server, after waiting for any shutdown in progress, which may be saving the data.
+func (s *Server) waitAndClose(save bool) (err error) {
 	s.attempts.close()
 	s.attempts.ended.WaitFor(context.Background(), func() bool { return s.attempts.begin(false) })
 	defer s.attempts.end()

@@ -20,11 +20,11 @@ type credentials struct {
 	clientLog *logs.Limited
 	set       atomic.Pointer[tlsconfig.Set] // the certificates in use; nil until TLS is first enabled
 
-	mu     sync.Mutex // guards what follows, and is held while files are read
-	now    tlsconfig.Options
-	before *tlsconfig.Set // the previous certificates, kept for a config rollback
-	was    tlsconfig.Options
-	looked clock.Mono // when files were last read, by clock.Real.Mono
+	mu              sync.Mutex // guards what follows, and is held while files are read
+	currentOptions  tlsconfig.Options
+	previous        *tlsconfig.Set // the previous certificates, kept for a config rollback
+	previousOptions tlsconfig.Options
+	loadedAt        clock.Mono // when files were last read, by clock.Real.Mono
 }
 
 // tlsSettings are the settings that affect tlsconfig.Load.
@@ -100,16 +100,16 @@ func (c *credentials) load() error {
 	switch {
 	case err == nil:
 		c.logNotes(set)
-	case c.Config.RollingBack() && c.before != nil && c.was == o:
-		set = c.before
+	case c.Config.RollingBack() && c.previous != nil && c.previousOptions == o:
+		set = c.previous
 	default:
 		c.Logf(logs.Warning, "%v", err)
 		return errTLS
 	}
-	c.before, c.was = c.set.Load(), c.now
-	c.now = o
+	c.previous, c.previousOptions = c.set.Load(), c.currentOptions
+	c.currentOptions = o
 	c.set.Store(set)
-	c.looked = clock.Real.Mono()
+	c.loadedAt = clock.Real.Mono()
 	return nil
 }
 
@@ -180,7 +180,7 @@ func (c *credentials) reloadIfDue() {
 	if period == 0 || !c.wanted() || !c.mu.TryLock() { // if mu is held, the files are being read already
 		return
 	}
-	if clock.Real.Mono().Sub(c.looked) < time.Duration(period)*time.Second {
+	if clock.Real.Mono().Sub(c.loadedAt) < time.Duration(period)*time.Second {
 		c.mu.Unlock()
 		return
 	}
@@ -192,8 +192,8 @@ func (c *credentials) reloadIfDue() {
 
 // check reloads the certificate files, and uses them if they have changed and are valid. The caller holds c.mu.
 func (c *credentials) check() {
-	c.looked = clock.Real.Mono()
-	set, err := tlsconfig.Load(c.FS, c.Clock, c.now)
+	c.loadedAt = clock.Real.Mono()
+	set, err := tlsconfig.Load(c.FS, c.Clock, c.currentOptions)
 	switch {
 	case err != nil:
 		c.Logf(logs.Warning, "%v", err)

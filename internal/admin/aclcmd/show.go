@@ -98,12 +98,12 @@ func writePart(c *command.Ctx, p acl.Part) {
 
 // The default and the largest size of a password, in bits. Each hexadecimal digit holds four.
 const (
-	usualBits = 256
-	mostBits  = 4096
+	defaultBits = 256
+	maxBits     = 4096
 )
 
 func genPass(c *command.Ctx) error {
-	bits := int64(usualBits)
+	bits := int64(defaultBits)
 	switch len(c.Argv) {
 	case 2:
 	case 3:
@@ -114,9 +114,9 @@ func genPass(c *command.Ctx) error {
 	default:
 		return c.ErrUsage()
 	}
-	if bits <= 0 || bits > mostBits {
+	if bits <= 0 || bits > maxBits {
 		return command.ReplyError("ERR ACL GENPASS argument must be the number of bits for the output password, " +
-			"a positive number up to " + strconv.Itoa(mostBits))
+			"a positive number up to " + strconv.Itoa(maxBits))
 	}
 	c.W.BulkString(rng.Hex(int(bits+3) / 4))
 	return nil
@@ -124,12 +124,12 @@ func genPass(c *command.Ctx) error {
 
 // ACL LOG [count | RESET]
 
-// usualEntries is how many entries LOG shows without a count.
-const usualEntries = 10
+// defaultLogCount is how many entries LOG shows without a count.
+const defaultLogCount = 10
 
 func log(c *command.Ctx) error {
 	l := &usersOf(c).Log
-	count := int64(usualEntries)
+	count := int64(defaultLogCount)
 	switch {
 	case len(c.Argv) > 3:
 		return c.ErrUsage()

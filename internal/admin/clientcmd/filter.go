@@ -53,8 +53,8 @@ func (f *filter) matches(s *session.Session) bool {
 // option describes a filter option, such as ADDR. word is its keyword in lower case.
 type option struct {
 	word string
-	// not is set if the option can be negated with the prefix NOT-.
-	not bool
+	// negatable is set if the option can be negated with the prefix NOT-.
+	negatable bool
 	// parse makes the condition from the option's value. label names the option
 	// in errors.
 	parse func(c *command.Ctx, value []byte, label label) (test, error)
@@ -143,7 +143,7 @@ func cutNot(word []byte) (rest []byte, not bool) {
 
 func (f *filter) parseOption(c *command.Ctx, word []byte, not bool, value []byte) error {
 	for _, o := range options {
-		if !command.Is(word, o.word) || not && !o.not {
+		if !command.Is(word, o.word) || not && !o.negatable {
 			continue
 		}
 		fits, err := o.parse(c, value, label{not})

@@ -42,16 +42,16 @@ func Handlers(o Options) map[string]command.Handler {
 
 type debugger struct{ Options }
 
-// word describes one form of DEBUG. The command catalog does not list them.
-type word struct {
+// subcommand describes one form of DEBUG. The command catalog does not list them.
+type subcommand struct {
 	name     string
 	min, max int // number of arguments; a negative max means no limit
 	run      func(d *debugger, c *command.Ctx) error
 }
 
-// words returns the dispatch table of DEBUG.
-func words() []word {
-	return []word{
+// subcommands returns the dispatch table of DEBUG.
+func subcommands() []subcommand {
+	return []subcommand{
 		{"aof-flush-sleep", 1, 1, flushSleep},
 		{"assert", 0, 0, crash("ASSERTION FAILED")},
 		{"change-repl-id", 0, 0, changeReplID},
@@ -111,7 +111,7 @@ func words() []word {
 func (d *debugger) run(c *command.Ctx) error {
 	name := strings.ToLower(string(c.Arg(1)))
 	n := len(c.Argv) - 2
-	for _, w := range words() {
+	for _, w := range subcommands() {
 		if w.name == name && n >= w.min && (w.max < 0 || n <= w.max) {
 			c.NoEffect()
 			return w.run(d, c)

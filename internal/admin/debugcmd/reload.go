@@ -22,7 +22,7 @@ func reload(d *debugger, c *command.Ctx) error {
 			return command.ReplyError("ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.")
 		}
 	}
-	return alone(c, func() error {
+	return withClientsPaused(c, func() error {
 		if err := d.Reload(c.Tx, noSave, noFlush); err != nil {
 			d.Logf(logs.Warning, "DEBUG RELOAD: %v", err)
 			return command.ReplyError("ERR Error trying to load the RDB dump, check server logs")
@@ -35,7 +35,7 @@ func reload(d *debugger, c *command.Ctx) error {
 // DEBUG LOADAOF
 
 func loadAOF(d *debugger, c *command.Ctx) error {
-	return alone(c, func() error {
+	return withClientsPaused(c, func() error {
 		if err := d.LoadAOF(c.Tx); err != nil {
 			d.Logf(logs.Warning, "DEBUG LOADAOF: %v", err)
 			return command.ReplyError("ERR Error trying to load the AOF files, check server logs")
@@ -45,9 +45,9 @@ func loadAOF(d *debugger, c *command.Ctx) error {
 	})
 }
 
-// alone runs f, which loads data, while all other clients are paused, and replies OK if f succeeds. It releases the
-// command's partition locks for the duration of f.
-func alone(c *command.Ctx, f func() error) error {
+// withClientsPaused runs f, which loads data, while all other clients are paused, and replies OK if f succeeds. It
+// releases the command's partition locks for the duration of f.
+func withClientsPaused(c *command.Ctx, f func() error) error {
 	e := exec.EngineOf(c)
 	if e.State.Any(state.Loading) {
 		return command.ErrLoading

@@ -14,19 +14,19 @@ import (
 
 func debugTier(_ *debugger, c *command.Ctx) error {
 	hasArgument := len(c.Argv) == 4
-	switch word := c.Arg(2); {
+	switch subcommand := c.Arg(2); {
 	case !c.Tx.Tiered():
 		return command.ReplyError("ERR This server has no tier-dir")
-	case command.Is(word, "cold"):
+	case command.Is(subcommand, "cold"):
 		return offload(c)
-	case command.Is(word, "iscold") && hasArgument:
+	case command.Is(subcommand, "iscold") && hasArgument:
 		o, ok := c.Tx.LookupRaw(keyspace.KeyOf(c.Arg(3)))
 		if !ok {
 			return command.ErrNoKey
 		}
 		c.W.Bool(o.Cold())
 		return nil
-	case command.Is(word, "delay") && hasArgument:
+	case command.Is(subcommand, "delay") && hasArgument:
 		const longest = 3600_000
 		ms, ok := num.ParseInt(c.Arg(3))
 		if !ok || ms < 0 || ms > longest {

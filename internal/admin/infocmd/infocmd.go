@@ -164,9 +164,9 @@ func (s *section) existsIn(server Server) bool {
 		return server.HasTier()
 	}
 	if server.Sentinel() == nil {
-		return !s.ofSentinel
+		return !s.sentinelOnly
 	}
-	return s.ofSentinel || slices.Contains([]string{"server", "clients", "stats", "cpu"}, s.name)
+	return s.sentinelOnly || slices.Contains([]string{"server", "clients", "stats", "cpu"}, s.name)
 }
 
 func sentinelLines(r *report) {
@@ -202,13 +202,13 @@ func (r request) includes(s *section) bool {
 
 // section is a part of the report.
 type section struct {
-	name, alias string // arguments of INFO that select the section
-	title       string
-	scope       scope
-	ofSentinel  bool // only a Sentinel has the section
-	needs       figures
-	rows        []row
-	lines       func(r *report) // if not nil, appends more lines after the rows
+	name, alias  string // arguments of INFO that select the section
+	title        string
+	scope        scope
+	sentinelOnly bool // only a Sentinel has the section
+	needs        figures
+	rows         []row
+	lines        func(r *report) // if not nil, appends more lines after the rows
 }
 
 // row is one "name:value" field of INFO.
@@ -237,9 +237,9 @@ var sections = []section{
 	{name: "cluster_info", title: "Cluster Info", scope: inAll, needs: shardStatus, lines: clusterInfo},
 	{name: "scriptingengines", title: "Scripting Engines", scope: inAll, rows: engineRows},
 	{name: "keyspace", title: "Keyspace", needs: keyCounts, lines: databases},
-	{name: "sentinel", title: "Sentinel", ofSentinel: true, lines: sentinelLines},
+	{name: "sentinel", title: "Sentinel", sentinelOnly: true, lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
 	{name: "sigrun", title: "Sigrun", scope: inEverything, needs: memoryUse | accounts | cpuTimes,
 		rows: append(sigrunRows, ledgerRows()...), lines: purposes},
-	{name: "sigrun", title: "Sigrun", scope: whenNamed, ofSentinel: true, rows: []row{versionRow}},
+	{name: "sigrun", title: "Sigrun", scope: whenNamed, sentinelOnly: true, rows: []row{versionRow}},
 }

@@ -196,8 +196,8 @@ func (r *report) pretendToLoad() {
 // hub returns the server's subscriptions.
 func (r *report) hub() *pubsub.Hub { return r.engine.Sessions.Hub }
 
-// collecting returns the percentage of the process's CPU time spent in garbage collection.
-func (r *report) collecting() float64 {
+// gcCPUPercent returns the percentage of the process's CPU time spent in garbage collection.
+func (r *report) gcCPUPercent() float64 {
 	return 100 * float64(r.mem.GCMicros) / float64(max(r.cpu.User+r.cpu.System, 1))
 }
 

@@ -30,7 +30,7 @@ var sigrunRows = []row{
 	{"sigrun_go_heap_bytes", num(func(r *report) int64 { return r.mem.Heap })},
 	{"sigrun_go_live_bytes", num(func(r *report) int64 { return r.mem.Live })},
 	{"sigrun_go_mapped_bytes", num(func(r *report) int64 { return r.mem.Runtime })},
-	{"sigrun_gc_cpu_percent", fixed((*report).collecting)},
+	{"sigrun_gc_cpu_percent", fixed((*report).gcCPUPercent)},
 	{"sigrun_data_bytes", num(func(r *report) int64 { return r.mem.Data })},
 	{"sigrun_data_mapped_bytes", num(func(r *report) int64 { return r.mem.Mapped })},
 	{"sigrun_scavenged_bytes", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Scavenged.Load() })},

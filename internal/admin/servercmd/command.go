@@ -12,14 +12,14 @@ import (
 // Commands are listed alphabetically, whereas Valkey lists them in hash table order.
 // Summaries, complexities and histories are in Sigrun's own words.
 
-// about implements the subcommands of COMMAND. It gets the command table from a function, because the table is built
-// after the handlers.
-type about struct{ table func() *command.Table }
+// introspector implements the subcommands of COMMAND. It gets the command table from a function, because the table is
+// built after the handlers.
+type introspector struct{ table func() *command.Table }
 
 // CommandHandlers returns COMMAND and its subcommands by full name. Each call of a handler
 // describes the table that the given function returns at that time.
 func CommandHandlers(table func() *command.Table) map[string]command.Handler {
-	a := about{table}
+	a := introspector{table}
 	return map[string]command.Handler{
 		"command":                 a.all,
 		"command|count":           a.count,
@@ -33,7 +33,7 @@ func CommandHandlers(table func() *command.Table) map[string]command.Handler {
 }
 
 // all implements COMMAND without arguments, which describes every command.
-func (a about) all(c *command.Ctx) error {
+func (a introspector) all(c *command.Ctx) error {
 	list := a.table().Commands()
 	c.W.Array(len(list))
 	for _, s := range list {
@@ -44,7 +44,7 @@ func (a about) all(c *command.Ctx) error {
 
 // COMMAND COUNT
 
-func (a about) count(c *command.Ctx) error {
+func (a introspector) count(c *command.Ctx) error {
 	c.W.Int(int64(len(a.table().Commands())))
 	return nil
 }
@@ -52,7 +52,7 @@ func (a about) count(c *command.Ctx) error {
 // COMMAND INFO [name ...]
 
 // info describes the named commands, or all if none is named. An unknown name gets a null.
-func (a about) info(c *command.Ctx) error {
+func (a introspector) info(c *command.Ctx) error {
 	if len(c.Argv) == 2 {
 		return a.all(c)
 	}
@@ -71,7 +71,7 @@ func (a about) info(c *command.Ctx) error {
 // COMMAND DOCS [name ...]
 
 // docs replies with the documentation of the named commands, or of all if none is named. It skips unknown names.
-func (a about) docs(c *command.Ctx) error {
+func (a introspector) docs(c *command.Ctx) error {
 	table := a.table()
 	if len(c.Argv) == 2 {
 		writeDocsMap(c.W, table.Commands())

@@ -19,7 +19,7 @@ const (
 )
 
 // getKeys replies with the keys of a command line.
-func (a about) getKeys(c *command.Ctx) error {
+func (a introspector) getKeys(c *command.Ctx) error {
 	c.HideFrom(3) // the command does not run, so it cannot mark its own secrets
 	argv := c.Argv[2:]
 	keys, err := a.find(argv)
@@ -35,7 +35,7 @@ func (a about) getKeys(c *command.Ctx) error {
 
 // getKeysAndFlags replies with the keys of a command line and what the command
 // does with each.
-func (a about) getKeysAndFlags(c *command.Ctx) error {
+func (a introspector) getKeysAndFlags(c *command.Ctx) error {
 	c.HideFrom(3)
 	argv := c.Argv[2:]
 	keys, err := a.find(argv)
@@ -52,7 +52,7 @@ func (a about) getKeysAndFlags(c *command.Ctx) error {
 }
 
 // find returns the key positions in argv for COMMAND GETKEYS. It fails if a required key is missing.
-func (a about) find(argv [][]byte) ([]command.KeyPos, error) {
+func (a introspector) find(argv [][]byte) ([]command.KeyPos, error) {
 	s := command.Select(a.table().Lookup(argv[0]), argv)
 	switch {
 	case s == nil:
@@ -64,7 +64,7 @@ func (a about) find(argv [][]byte) ([]command.KeyPos, error) {
 	}
 	keys, err := s.AppendKeys(argv, nil)
 	switch {
-	case err == nil && len(keys) > 0 && !lacking(s, argv):
+	case err == nil && len(keys) > 0 && !missingRequiredKey(s, argv):
 		return keys, nil
 	case errors.Is(err, command.ErrNoKeys):
 		return nil, errKeyless
@@ -87,9 +87,9 @@ func hasKeys(s *command.Spec) bool {
 	return false
 }
 
-// lacking reports whether argv has no key for one of the required key specs of s. Key specs that begin at a keyword are
-// optional.
-func lacking(s *command.Spec, argv [][]byte) bool {
+// missingRequiredKey reports whether argv has no key for one of the required key specs of s. Key specs that begin at a
+// keyword are optional.
+func missingRequiredKey(s *command.Spec, argv [][]byte) bool {
 	for i := range s.Keys {
 		k := &s.Keys[i]
 		if k.Search != command.SearchIndex {

@@ -23,7 +23,7 @@ var filters = []struct {
 }
 
 // list replies with the names of commands and subcommands.
-func (a about) list(c *command.Ctx) error {
+func (a introspector) list(c *command.Ctx) error {
 	keep, err := parseFilter(c)
 	if err != nil {
 		return err

@@ -13,8 +13,8 @@ import (
 
 // The maximum and default sizes of the LOLWUT picture, in characters.
 const (
-	maxColumns, maxRows     = 160, 80
-	usualColumns, usualRows = 80, 24
+	maxColumns, maxRows         = 160, 80
+	defaultColumns, defaultRows = 80, 24
 )
 
 // The values of LOLWUT VERSION that have a picture. thisArt is the default.
@@ -43,7 +43,7 @@ func lolwut(c *command.Ctx) error {
 		}
 		v, args = n, args[2:]
 	}
-	p := pond{columns: usualColumns, rows: usualRows}
+	p := pond{columns: defaultColumns, rows: defaultRows}
 	p.throw()
 	switch {
 	case v == thisArt:

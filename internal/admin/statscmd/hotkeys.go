@@ -35,8 +35,8 @@ func KeyHandlers(s Server, largest func() *hotkeys.Largest) map[string]command.H
 // keyHandlers implements the HOTKEYS subcommands that need to know this node's hash slots.
 type keyHandlers struct{ Server }
 
-// usual is the default number of keys in a reply.
-const usual = 10
+// defaultCount is the default number of keys in a reply.
+const defaultCount = 10
 
 // options holds the parsed options of HOTKEYS or BIGKEYS.
 type options struct {
@@ -47,7 +47,7 @@ type options struct {
 
 // parse reads [COUNT n] [BY first|second], and also [TYPE type] if typed is set.
 func parse(c *command.Ctx, first, second string, typed bool) (o options, err error) {
-	o.count = usual
+	o.count = defaultCount
 	a := c.Args(1)
 	for a.More() {
 		switch {
@@ -134,7 +134,7 @@ func (h keyHandlers) getHotKeys(c *command.Ctx) error {
 		return nil
 	}
 
-	tops, seconds := sampled(c, false, cmp.Or(int(e.Config.Int(config.HotKeysTopK)), usual))
+	tops, seconds := sampled(c, false, cmp.Or(int(e.Config.Int(config.HotKeysTopK)), defaultCount))
 	c.W.Array(len(tops))
 	for _, t := range tops {
 		c.W.Map(3)
@@ -178,8 +178,8 @@ func hotKeysHelp(c *command.Ctx) error {
 
 // maySee reports whether the user may read key. If the name is truncated, the user must be allowed to read every key
 // with that prefix. The database is not checked, because HOTKEYS and BIGKEYS require access to all databases.
-func maySee(c *command.Ctx, key []byte, cut bool) bool {
-	if cut {
+func maySee(c *command.Ctx, key []byte, truncated bool) bool {
+	if truncated {
 		return c.MayUsePrefixes([]string{string(key)}, false)
 	}
 	return c.MayUseKey(key, false)

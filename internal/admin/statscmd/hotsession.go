@@ -40,7 +40,7 @@ func (h keyHandlers) startSession(c *command.Ctx) error {
 		return command.ReplyError("ERR hotkey tracking session already in progress")
 	}
 
-	o := hotkeys.SessionOptions{Count: usual, SampleRatio: 1}
+	o := hotkeys.SessionOptions{Count: defaultCount, SampleRatio: 1}
 	a := c.Args(2)
 	o.Tracks = parseMetrics(&a)
 	for a.More() {

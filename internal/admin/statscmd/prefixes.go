@@ -38,7 +38,7 @@ type prefixOptions struct {
 }
 
 func parsePrefixes(c *command.Ctx) (prefixOptions, error) {
-	o := prefixOptions{Query: prefixes.Query{DB: c.Tx.DB(), Separator: ":"}, depth: 2, count: usual}
+	o := prefixOptions{Query: prefixes.Query{DB: c.Tx.DB(), Separator: ":"}, depth: 2, count: defaultCount}
 	o.withCold = c.Tx.Tiered()
 	o.Generation.Watch(c.Tx)
 	a := c.Args(1)

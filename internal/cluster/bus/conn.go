@@ -43,7 +43,7 @@ type conn struct {
 	unsent atomic.Int64 // bytes encoded but not yet written
 
 	trusted   bool              // the reader's copy of link.Trusted
-	admit     func() bool       // takes an inbound connection out of driver.strangers; nil for an outbound one
+	admit     func() bool       // takes an inbound connection out of driver.unidentified; nil for an outbound one
 	publisher *pubsub.Publisher // used only by the reader; nil until the first message
 }
 
@@ -133,7 +133,7 @@ func (s sockets) accept(ln net.Listener) {
 		if err != nil {
 			return
 		}
-		admit := s.d.strangers.Add(nc)
+		admit := s.d.unidentified.Add(nc)
 		s.d.running.Go(func() { s.serveInbound(nc, admit) })
 	}
 }

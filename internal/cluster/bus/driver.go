@@ -21,13 +21,13 @@ import (
 type driver struct {
 	Options
 
-	ctx       context.Context // cancelled by Close
-	cancel    context.CancelFunc
-	running   sync.WaitGroup // all goroutines
-	mustSave  peer.Signal
-	mustApply peer.Signal
-	stepped   event.Signal // fires after each call of step
-	strangers peer.Pending // inbound connections not yet identified as cluster members
+	ctx          context.Context // cancelled by Close
+	cancel       context.CancelFunc
+	running      sync.WaitGroup // all goroutines
+	mustSave     peer.Signal
+	mustApply    peer.Signal
+	stepped      event.Signal // fires after each call of step
+	unidentified peer.Pending // inbound connections not yet identified as cluster members
 
 	saveMu     sync.Mutex // guards what follows, and is held during a save
 	file       configFile

@@ -92,7 +92,7 @@ func Open(o Options) (*Service, error) {
 	}
 
 	d := &driver{Options: o, file: file, mustSave: peer.NewSignal(), mustApply: peer.NewSignal()}
-	d.strangers = peer.Pending{Limit: peer.MaxUnidentified, Timeout: untrustedTimeout}
+	d.unidentified = peer.Pending{Limit: peer.MaxUnidentified, Timeout: untrustedTimeout}
 	s := &Service{d: d, applier: &applier{d: d}, port: Port(cfg)}
 	s.sockets = sockets{d, s.applier.awaitEngine}
 	d.ctx, d.cancel = context.WithCancel(context.Background())

@@ -48,9 +48,9 @@ type links struct {
 
 // pool is the connections to one destination.
 type pool struct {
-	turns chan struct{} // limits concurrent requests to maxConns
-	idle  []*conn       // most recently used last
-	users int           // count of requests and idle connections; the pool is deleted at 0
+	semaphore chan struct{} // limits concurrent requests to maxConns
+	idle      []*conn       // most recently used last
+	users     int           // count of requests and idle connections; the pool is deleted at 0
 }
 
 type conn struct {
@@ -65,8 +65,8 @@ func (l *links) do(ctx context.Context, to destination, request []byte) (client.
 	p := l.acquire(to)
 	defer l.update(to, p, func() { p.users-- })
 	select {
-	case p.turns <- struct{}{}:
-		defer func() { <-p.turns }()
+	case p.semaphore <- struct{}{}:
+		defer func() { <-p.semaphore }()
 	case <-ctx.Done():
 		return client.Reply{}, ctx.Err()
 	}
@@ -109,7 +109,7 @@ func (l *links) acquire(to destination) *pool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.pools[to] == nil {
-		l.pools[to] = &pool{turns: make(chan struct{}, maxConns)}
+		l.pools[to] = &pool{semaphore: make(chan struct{}, maxConns)}
 	}
 	l.pools[to].users++
 	return l.pools[to]

@@ -251,15 +251,15 @@ func covers(answers []*answer, v *topology.View) bool {
 			}
 		}
 	}
-	return partitions(ranges, v)
+	return coversOwnedSlots(ranges, v)
 }
 
 // slotRange is a range of slots as another node reports it, so it may be invalid.
 type slotRange struct{ first, last int64 }
 
-// partitions reports whether every slot with an owner in v is in one of the ranges, and no ranges overlap. It sorts
-// ranges.
-func partitions(ranges []slotRange, v *topology.View) bool {
+// coversOwnedSlots reports whether every slot with an owner in v is in one of the ranges, and no ranges overlap. It
+// sorts ranges.
+func coversOwnedSlots(ranges []slotRange, v *topology.View) bool {
 	next := int64(0) // the first slot not yet accounted for
 	skipUnowned := func(end int64) {
 		for next < end && v.Owner(int(next)) == nil {

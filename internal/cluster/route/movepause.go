@@ -22,14 +22,14 @@ type movePause struct {
 	active atomic.Bool  // new MIGRATE commands must wait
 	// used is set from the start of a pause until moveTime after its end. No new pause can begin meanwhile, so
 	// back-to-back queries cannot starve MIGRATE.
-	used atomic.Bool
+	cooldown atomic.Bool
 }
 
 // PauseMoves blocks new MIGRATE commands for pauseTime, unless a pause is under way or has just ended. It returns
 // KeysMoving while keys are in transit, and otherwise a counter that changes only when more keys move.
 func (r *Router) PauseMoves() int64 {
 	p := &r.movePause
-	if wasUsed := p.used.Swap(true); !wasUsed {
+	if wasUsed := p.cooldown.Swap(true); !wasUsed {
 		p.active.Store(true)
 		clock.AfterFunc(clock.Real, pauseTime, r.resumeMoves)
 	}
@@ -45,5 +45,5 @@ func (r *Router) resumeMoves() {
 	p := &r.movePause
 	p.active.Store(false)
 	r.server.Changed()
-	clock.AfterFunc(clock.Real, moveTime, func() { p.used.Store(false) })
+	clock.AfterFunc(clock.Real, moveTime, func() { p.cooldown.Store(false) })
 }

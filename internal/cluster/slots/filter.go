@@ -29,8 +29,9 @@ type filter struct {
 
 const unknownDB = -1
 
-// pass parses in, the next bytes of the feed, and appends the commands for f.slots to out. in may end in mid-command.
-func (f *filter) pass(out, in []byte) (_ []byte, err error) {
+// appendFiltered parses in, the next bytes of the feed, and appends the commands for f.slots to out. in may end in
+// mid-command.
+func (f *filter) appendFiltered(out, in []byte) (_ []byte, err error) {
 	inRest := len(f.rest) > 0 // while true, in aliases all of f.rest and need not be copied again
 	if inRest {
 		f.rest = append(f.rest, in...)

@@ -39,7 +39,7 @@ func TestFilter(t *testing.T) {
 		f := filter{table: table, slots: &slots, sentDB: unknownDB}
 		var got []byte
 		for chunk := range slices.Chunk(slices.Clone(in), size) {
-			out, err := f.pass(nil, chunk)
+			out, err := f.appendFiltered(nil, chunk)
 			testkit.NoError(t, err)
 			clear(chunk) // the feed reuses its buffers
 			got = append(got, out...)
@@ -47,7 +47,7 @@ func TestFilter(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Fatalf("in chunks of %d bytes: got %q, want %q", size, got, want)
 		}
-		if _, err := f.pass(nil, encode("DEL a b")); err == nil {
+		if _, err := f.appendFiltered(nil, encode("DEL a b")); err == nil {
 			t.Fatal("the filter accepted a command with keys both inside and outside its slots")
 		}
 	}

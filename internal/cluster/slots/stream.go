@@ -55,7 +55,7 @@ func (s *Stream) Effects(unsent int64) (effects []byte, err error) {
 	limit := int64(s.config.OutputLimit(config.ReplicaClient).Hard)
 	for end := s.reader.Offset() + s.reader.Lag(); s.reader.Offset() < end; {
 		view := s.reader.View(end)
-		effects, err = s.filter.pass(effects, view)
+		effects, err = s.filter.appendFiltered(effects, view)
 		if err != nil {
 			return nil, err
 		}

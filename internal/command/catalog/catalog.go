@@ -26,7 +26,7 @@ var groups = []struct {
 	{"transactions", transactionRows},
 	{"connection", connectionRows},
 	{"server", setupRows},
-	{"server", watchRows},
+	{"server", monitoringRows},
 	{"server", dataRows},
 	{"hash", hashRows},
 	{"list", listRows},

@@ -260,7 +260,7 @@ var connectionRows = rows{
 	},
 	{
 		Name: "ping", Arity: -1, Since: "1.0.0",
-		Flags: fast | sentinel | whileListening | noData, Categories: catConnection,
+		Flags: fast | sentinel | allowSubscribed | noData, Categories: catConnection,
 		Tips:       tips("request_policy:all_shards", "response_policy:all_succeeded"),
 		Summary:    "Replies to show that the server is alive.",
 		Complexity: "O(1)",
@@ -268,14 +268,14 @@ var connectionRows = rows{
 	},
 	{
 		Name: "quit", Arity: -1, Since: "1.0.0",
-		Flags:      noScript | loading | stale | fast | noAuth | allowBusy | atOnce | whileListening | noData,
+		Flags:      noScript | loading | stale | fast | noAuth | allowBusy | notQueued | allowSubscribed | noData,
 		Categories: catConnection,
 		Summary:    "Closes the connection.",
 		Complexity: "O(1)",
 	},
 	{
 		Name: "reset", Arity: 1, Since: "6.2.0",
-		Flags:      noScript | loading | stale | fast | noAuth | allowBusy | atOnce | whileListening,
+		Flags:      noScript | loading | stale | fast | noAuth | allowBusy | notQueued | allowSubscribed,
 		Categories: catConnection,
 		Summary:    "Returns the connection to its initial state.",
 		Complexity: "O(1)",

@@ -78,7 +78,7 @@ var genericRows = rows{
 		Name: "migrate", Arity: -6, Since: "2.6.0",
 		Flags: write | movableKeys | sideEffects, Categories: catKeyspace | catDangerous,
 		GetKeys:    getkeys.Migrate,
-		Keys:       keys(at(3, rw|access|remove), behind("KEYS", -2, -1, rw|access|remove|incomplete)),
+		Keys:       keys(at(3, rw|access|remove), afterKeyword("KEYS", -2, -1, rw|access|remove|incomplete)),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Moves keys to another server in one atomic step.",
 		Complexity: "O(N) in the size of the values: a DUMP and a DEL on the source, a RESTORE on the target",
@@ -235,7 +235,7 @@ var genericRows = rows{
 	{
 		Name: "sort", Arity: -2, Since: "1.0.0",
 		Flags: write | denyOOM | movableKeys, Categories: catSet | catSortedSet | catList | catDangerous,
-		GetKeys: getkeys.Sort, Wide: getkeys.SortReadsByPattern,
+		GetKeys: getkeys.Sort, ReadsUndeclaredKeys: getkeys.SortReadsByPattern,
 		Keys: keys(
 			at(1, ro|access),
 			noted(hidden(ro|access),
@@ -252,7 +252,7 @@ var genericRows = rows{
 	{
 		Name: "sort_ro", Arity: -2, Since: "7.0.0",
 		Flags: readOnly | movableKeys, Categories: catSet | catSortedSet | catList | catDangerous,
-		Wide: getkeys.SortReadsByPattern,
+		ReadsUndeclaredKeys: getkeys.SortReadsByPattern,
 		Keys: keys(
 			at(1, ro|access),
 			noted(hidden(ro|access),

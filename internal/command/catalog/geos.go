@@ -44,8 +44,8 @@ var geoRows = rows{
 		GetKeys: getkeys.GeoRadius,
 		Keys: keys(
 			at(1, ro|access),
-			behind("STORE", 6, 0, ow|update|variable),
-			behind("STOREDIST", 6, 0, ow|update|variable),
+			afterKeyword("STORE", 6, 0, ow|update|variable),
+			afterKeyword("STOREDIST", 6, 0, ow|update|variable),
 		),
 		Summary:    "Finds the locations around a point, and optionally stores them.",
 		Complexity: "O(N+log(M)) for N locations in the box around the circle and M inside the circle",
@@ -70,8 +70,8 @@ var geoRows = rows{
 		GetKeys: getkeys.GeoRadius,
 		Keys: keys(
 			at(1, ro|access),
-			behind("STORE", 5, 0, ow|update|variable),
-			behind("STOREDIST", 5, 0, ow|update|variable),
+			afterKeyword("STORE", 5, 0, ow|update|variable),
+			afterKeyword("STOREDIST", 5, 0, ow|update|variable),
 		),
 		Summary:    "Finds the locations around another location, and optionally stores them.",
 		Complexity: "O(N+log(M)) for N locations in the box around the circle and M inside the circle",

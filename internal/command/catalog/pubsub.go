@@ -4,7 +4,7 @@ package catalog
 var pubSubRows = rows{
 	{
 		Name: "psubscribe", Arity: -2, Since: "2.0.0",
-		Flags:      pubSub | noScript | loading | stale | sentinel | whileListening,
+		Flags:      pubSub | noScript | loading | stale | sentinel | allowSubscribed,
 		Summary:    "Subscribes to the channels whose names match a pattern.",
 		Complexity: "O(N) for N patterns",
 		Syntax:     "pattern:pattern ...",
@@ -65,7 +65,7 @@ var pubSubRows = rows{
 	},
 	{
 		Name: "punsubscribe", Arity: -1, Since: "2.0.0",
-		Flags:      pubSub | noScript | loading | stale | sentinel | whileListening,
+		Flags:      pubSub | noScript | loading | stale | sentinel | allowSubscribed,
 		Summary:    "Unsubscribes from patterns.",
 		Complexity: "O(N) for N patterns",
 		Syntax:     "[pattern:pattern ...]",
@@ -80,7 +80,7 @@ var pubSubRows = rows{
 	},
 	{
 		Name: "ssubscribe", Arity: -2, Since: "7.0.0",
-		Flags:      pubSub | noScript | loading | stale | whileListening,
+		Flags:      pubSub | noScript | loading | stale | allowSubscribed,
 		Keys:       keys(span(1, -1, notKey)),
 		Summary:    "Subscribes to shard channels.",
 		Complexity: "O(N) for N channels",
@@ -88,14 +88,14 @@ var pubSubRows = rows{
 	},
 	{
 		Name: "subscribe", Arity: -2, Since: "2.0.0",
-		Flags:      pubSub | noScript | loading | stale | sentinel | whileListening,
+		Flags:      pubSub | noScript | loading | stale | sentinel | allowSubscribed,
 		Summary:    "Subscribes to channels.",
 		Complexity: "O(N) for N channels",
 		Syntax:     "channel ...",
 	},
 	{
 		Name: "sunsubscribe", Arity: -1, Since: "7.0.0",
-		Flags:      pubSub | noScript | loading | stale | whileListening,
+		Flags:      pubSub | noScript | loading | stale | allowSubscribed,
 		Keys:       keys(span(1, -1, notKey)),
 		Summary:    "Unsubscribes from shard channels.",
 		Complexity: "O(N) for N channels",
@@ -103,7 +103,7 @@ var pubSubRows = rows{
 	},
 	{
 		Name: "unsubscribe", Arity: -1, Since: "2.0.0",
-		Flags:      pubSub | noScript | loading | stale | sentinel | whileListening,
+		Flags:      pubSub | noScript | loading | stale | sentinel | allowSubscribed,
 		Summary:    "Unsubscribes from channels.",
 		Complexity: "O(N) for N channels",
 		Syntax:     "[channel ...]",

@@ -1,7 +1,7 @@
 package catalog
 
-// watchRows describes the server commands for monitoring and diagnostics, such as INFO and SLOWLOG.
-var watchRows = rows{
+// monitoringRows describes the server commands for monitoring and diagnostics, such as INFO and SLOWLOG.
+var monitoringRows = rows{
 	{
 		Name: "dbsize", Arity: 1, Since: "1.0.0",
 		Flags: readOnly | fast | allPartitions, Categories: catKeyspace,

@@ -188,14 +188,14 @@ var streamRows = rows{
 	{
 		Name: "xread", Arity: -4, Since: "5.0.0",
 		Flags: readOnly | blocking | movableKeys, Categories: catStream,
-		Keys:    keys(halfBehind("STREAMS", 1, ro|access)),
+		Keys:    keys(halfAfterKeyword("STREAMS", 1, ro|access)),
 		Summary: "Reads the entries after given IDs from several streams, optionally blocking.",
 		Syntax:  "[COUNT=count:int] " + replyLimits + " [BLOCK=milliseconds:int] STREAMS=streams:(key:key ... id ...)",
 	},
 	{
 		Name: "xreadgroup", Arity: -7, Since: "5.0.0",
 		Flags: write | blocking | movableKeys, Categories: catStream,
-		Keys:       keys(halfBehind("STREAMS", 4, ro|access)),
+		Keys:       keys(halfAfterKeyword("STREAMS", 4, ro|access)),
 		GetKeys:    getkeys.ReadGroup,
 		Summary:    "Delivers new or pending entries from several streams to a consumer, optionally blocking.",
 		Complexity: "O(M) per stream for M entries returned",

@@ -6,13 +6,13 @@ import "sigrun/internal/command/getkeys"
 var transactionRows = rows{
 	{
 		Name: "discard", Arity: 1, Since: "2.0.0",
-		Flags: noScript | loading | stale | fast | allowBusy | atOnce, Categories: catTransaction,
+		Flags: noScript | loading | stale | fast | allowBusy | notQueued, Categories: catTransaction,
 		Summary:    "Abandons the transaction and drops its queued commands.",
 		Complexity: "O(N) for N queued commands",
 	},
 	{
 		Name: "exec", Arity: -1, Since: "1.2.0",
-		Flags: noScript | loading | stale | skipCommandLog | movableKeys | atOnce, Categories: catTransaction,
+		Flags: noScript | loading | stale | skipCommandLog | movableKeys | notQueued, Categories: catTransaction,
 		GetKeys:    getkeys.Exec,
 		Keys:       keys(noted(hidden(ro|access), "Each condition names a key")),
 		Summary:    "Runs the transaction's queued commands atomically, if all conditions hold.",
@@ -22,7 +22,7 @@ var transactionRows = rows{
 	},
 	{
 		Name: "multi", Arity: 1, Since: "1.2.0",
-		Flags: noScript | loading | stale | fast | noMulti | allowBusy | atOnce, Categories: catTransaction,
+		Flags: noScript | loading | stale | fast | noMulti | allowBusy | notQueued, Categories: catTransaction,
 		Summary:    "Opens a transaction, which queues the commands that follow.",
 		Complexity: "O(1)",
 	},
@@ -34,7 +34,8 @@ var transactionRows = rows{
 	},
 	{
 		Name: "watch", Arity: -2, Since: "2.2.0",
-		Flags: noScript | loading | stale | fast | noMulti | allowBusy | atOnce | noValues, Categories: catTransaction,
+		Flags:      noScript | loading | stale | fast | noMulti | allowBusy | notQueued | noValues,
+		Categories: catTransaction,
 		Keys:       keys(span(1, -1, ro)),
 		Summary:    "Makes the next EXEC fail if any of the keys changes first.",
 		Complexity: "O(N) for N keys",

@@ -33,8 +33,8 @@ const (
 	allDBs               = command.AllDBs
 	movableKeys          = command.MovableKeys
 	allPartitions        = command.AllPartitions
-	atOnce               = command.AtOnce
-	whileListening       = command.WhileListening
+	notQueued            = command.NotQueued
+	allowSubscribed      = command.AllowSubscribed
 	ofElement            = command.OfElement
 	ofValue              = command.OfValue
 	constantTime         = command.ConstantTime
@@ -118,18 +118,19 @@ func countedEvery(pos, step int, f command.KeyFlag) command.KeySpec {
 	}
 }
 
-// behind describes the keys that follow keyword. The search for keyword starts at index from. last is the last key's
-// offset from the first key, or from the end if negative.
-func behind(keyword string, from, last int, f command.KeyFlag) command.KeySpec {
+// afterKeyword describes the keys that follow keyword. The search for keyword starts at index from. last is the last
+// key's offset from the first key, or from the end if negative.
+func afterKeyword(keyword string, from, last int, f command.KeyFlag) command.KeySpec {
 	return command.KeySpec{
 		Flags: f, Search: command.SearchKeyword, Keyword: keyword, From: from,
 		Find: command.FindRange, Last: last, Step: 1,
 	}
 }
 
-// halfBehind describes keys that make up the first half of the arguments after keyword, as after STREAMS in XREAD.
-func halfBehind(keyword string, from int, f command.KeyFlag) command.KeySpec {
-	k := behind(keyword, from, -1, f)
+// halfAfterKeyword describes keys that make up the first half of the arguments after keyword, as after STREAMS in
+// XREAD.
+func halfAfterKeyword(keyword string, from int, f command.KeyFlag) command.KeySpec {
+	k := afterKeyword(keyword, from, -1, f)
 	k.Limit = 2
 	return k
 }

@@ -103,7 +103,7 @@ func Sort(argv [][]byte, dst []command.KeyPos) ([]command.KeyPos, error) {
 }
 
 // SortReadsByPattern reports whether SORT or SORT_RO has a pattern after BY or GET, and so may read any key. It
-// implements command.Spec.Wide.
+// implements command.Spec.ReadsUndeclaredKeys.
 func SortReadsByPattern(argv [][]byte) bool {
 	for i := 2; i+1 < len(argv); i++ {
 		takesPattern := command.Is(argv[i], "by") || command.Is(argv[i], "get")

@@ -205,7 +205,7 @@ func (r *Rig) Run(argv [][]byte) {
 	r.findKeys(spec, argv)
 	r.workerLock.Lock()
 	defer r.workerLock.Unlock()
-	if spec.Everywhere(argv) {
+	if spec.NeedsAllPartitions(argv) {
 		c.Tx.LockAll()
 	} else {
 		c.Tx.Lock(c.Keys)

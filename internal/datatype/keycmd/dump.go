@@ -180,7 +180,7 @@ func (r *restored) Limits() *value.Limits { return r.c.Settings.Limits }
 // Deadline implements value.Builder.
 func (r *restored) Deadline() clock.UnixMilli { return 0 }
 
-// Spare implements value.Rationed. The setting is unlimited for the AOF and the primary.
+// Spare implements value.LimitedBuilder. The setting is unlimited for the AOF and the primary.
 func (r *restored) Spare() int64 {
 	if r.c.Caller != nil && r.c.Caller.Unlimited() {
 		return math.MaxInt64

@@ -53,7 +53,7 @@ func increment(c *command.Ctx, by int64) error {
 	switch {
 	case !found:
 		c.Tx.Strings().NewInt(k, sum)
-	case !c.Tx.Strings().AddInt(k, o, sum):
+	case !c.Tx.Strings().OverwriteInt(k, o, sum):
 		c.Tx.Strings().SetInt(k, sum, keyspace.KeepTTL)
 	}
 	if c.Notifying() {

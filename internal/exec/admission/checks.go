@@ -134,7 +134,7 @@ func checkDisk(c *Checker, r *Request) error {
 
 // checkSubscribed restricts RESP2 subscribers, which cannot tell replies from messages.
 func checkSubscribed(_ *Checker, r *Request) error {
-	if r.Session.Proto3 || r.Spec.Is(command.WhileListening) {
+	if r.Session.Proto3 || r.Spec.Is(command.AllowSubscribed) {
 		return nil
 	}
 	return command.ReplyError("ERR Can't execute '" + r.Spec.Name +
@@ -206,10 +206,10 @@ func checkDebugging(_ *Checker, r *Request) error {
 	return r.Pause()
 }
 
-// PassesPause reports whether a message to a channel is delivered although writes wait. That holds for the hellos of
-// Sentinels: their pings would be stuck behind one, and they would replace a primary that is only paused. Such a
+// ExemptFromPause reports whether a message to a channel is delivered although writes wait. That holds for the hellos
+// of Sentinels: their pings would be stuck behind one, and they would replace a primary that is only paused. Such a
 // message must stay out of the feed. Replicas do not miss it, because Sentinels send their hellos to every server.
-func PassesPause(s *state.State, channel []byte) bool {
+func ExemptFromPause(s *state.State, channel []byte) bool {
 	return s.Any(state.Paused|writesHeld) && string(channel) == helloChannel
 }
 
@@ -225,7 +225,7 @@ func checkPause(c *Checker, r *Request) error {
 		return c.untilUnpaused()
 	}
 	writesWait := paused || c.state.Any(writesHeld)
-	if !writesWait || r.Spec.Name == "publish" && PassesPause(c.state, r.Argv[1]) {
+	if !writesWait || r.Spec.Name == "publish" && ExemptFromPause(c.state, r.Argv[1]) {
 		return nil
 	}
 	switch {

@@ -69,7 +69,7 @@ func (b *Sandbox) prepareDatabase(c *command.Ctx, db int) error {
 // needsDatabase reports whether a command may use keys that it does not name. Those that it
 // names have been copied.
 func (b *Sandbox) needsDatabase(c *command.Ctx) bool {
-	if c.Spec.Everywhere(c.Argv) || listsKeys(c.Spec) || c.Spec.Is(command.UndeclaredKeys) {
+	if c.Spec.NeedsAllPartitions(c.Argv) || listsKeys(c.Spec) || c.Spec.Is(command.UndeclaredKeys) {
 		return true
 	}
 	return c.Spec.Is(command.LinkedKeys) && slices.ContainsFunc(c.Keys, func(k keyspace.Key) bool {

@@ -29,7 +29,9 @@ func (s *Session) Watcher() *keyspace.Watcher {
 }
 
 // Queues reports whether s is between MULTI and EXEC, and queues the command instead of running it.
-func (s *Session) Queues(spec *command.Spec) bool { return s.Is(InMulti) && !spec.Is(command.AtOnce) }
+func (s *Session) Queues(spec *command.Spec) bool {
+	return s.Is(InMulti) && !spec.Is(command.NotQueued)
+}
 
 // ACLContext returns the context that ACL LOG shows for a request of s.
 func (s *Session) ACLContext() acl.Context {

@@ -34,12 +34,12 @@ type bug string
 const (
 	noBug         bug = ""
 	nextAfterTest bug = "Next after the test of the condition"
-	placeIsKept   bug = "a place is kept after its client has left"
+	waiterIsKept  bug = "a place is kept after its client has left"
 	lostInMove    bug = "a wake-up is lost in a move"
 )
 
 func TestSimulationFindsPlantedBugs(t *testing.T) {
-	for _, planted := range []bug{nextAfterTest, placeIsKept, lostInMove} {
+	for _, planted := range []bug{nextAfterTest, waiterIsKept, lostInMove} {
 		found := false
 		for seed := uint64(0); seed < 1000 && !found; seed++ {
 			found = strings.Contains(play(seed, planted), "waits for ever")
@@ -76,7 +76,7 @@ type timer struct {
 type condition struct {
 	holds   bool
 	changed event.Signal
-	line    event.WaitQueue
+	queue   event.WaitQueue
 	joined  []*event.Waiter // every waiter that has joined the queue, in order
 }
 
@@ -162,7 +162,7 @@ func (w *world) set(cond *condition, holds bool) {
 	}
 	cond.holds = holds
 	cond.changed.Fire()
-	cond.line.Advance()
+	cond.queue.Advance()
 	for _, c := range w.clients {
 		if holds && c.waiting() && c.wait.OnKeys() && c.needs[0].condition == cond {
 			c.finish()
@@ -247,7 +247,7 @@ func (c *client) try() {
 		return
 	}
 	if c.wait != nil && c.wait.Waiter.Queued() {
-		c.leaveLine(c.wait.Waiter)
+		c.leaveQueue(c.wait.Waiter)
 	}
 	for ; len(c.needs) > 0; c.needs = c.needs[1:] {
 		if wait := c.test(c.needs[0]); wait != nil {
@@ -265,16 +265,16 @@ func (c *client) begin(wait *command.Wait) {
 	c.registry.Begin(&waits.Request{Wait: wait, Client: c}, c.wait, c.now, c.busy.Next())
 }
 
-// leaveLine leaves the wait queue. The request's first need is met only if the waiter's turn has come, because a busy
+// leaveQueue leaves the wait queue. The request's first need is met only if the waiter's turn has come, because a busy
 // script may have woken it early.
-func (c *client) leaveLine(place *event.Waiter) {
-	if place.Ready().Fired() {
+func (c *client) leaveQueue(waiter *event.Waiter) {
+	if waiter.Ready().Fired() {
 		joined := c.needs[0].joined
 		oldest := joined[slices.IndexFunc(joined, (*event.Waiter).Queued)]
-		require(place == oldest, "a request has overtaken another in its line")
+		require(waiter == oldest, "a request has overtaken another in its line")
 		c.needs = c.needs[1:]
 	}
-	place.Leave()
+	waiter.Leave()
 }
 
 // test returns a wait unless the need is met.
@@ -293,7 +293,7 @@ func (c *client) test(n need) *command.Wait {
 
 	switch {
 	case n.reason == command.ForMemory || n.reason == command.ForScratch:
-		wait.Waiter = n.line.Join(func() bool { return n.holds })
+		wait.Waiter = n.queue.Join(func() bool { return n.holds })
 		wait.Until = wait.Waiter.Ready()
 		n.joined = append(n.joined, wait.Waiter)
 	case n.reason == command.ForRemote || n.reason.ReplyOnly:
@@ -342,7 +342,7 @@ func (c *client) leave() {
 	c.gone = true
 	switch {
 	case c.wait == nil || c.wait.HasEnded():
-	case c.bug == placeIsKept:
+	case c.bug == waiterIsKept:
 		c.wait.Stop()
 	default:
 		c.wait.End()

@@ -106,7 +106,7 @@ func (g *Registry) Begin(r, previous *Request, now clock.UnixMilli, busy event.E
 	invariant.Assert(r.Timeout.At == 0 || r.Reason.Unblockable, "a wait that cannot be unblocked has a timeout")
 	r.registry = g
 	if previous != nil {
-		r.succeed(previous)
+		r.replaceWait(previous)
 	}
 	if r.Reason.Ages {
 		g.Aging.Refused(&r.age)
@@ -127,12 +127,12 @@ func (g *Registry) Begin(r, previous *Request, now clock.UnixMilli, busy event.E
 	}
 }
 
-// succeed ends the previous wait of the same request.
+// replaceWait ends the previous wait of the same request.
 //
 // A request's age and its position in a wait queue give it priority over other requests. It keeps both while only slow
 // commands and disk reads delay it: those end on their own, and it could starve if each one sent it to the back. For
 // any other wait it gives both up, because it could otherwise deadlock with a request behind it.
-func (r *Request) succeed(previous *Request) {
+func (r *Request) replaceWait(previous *Request) {
 	invariant.Assert(r.Waiter == nil || !previous.Waiter.Queued(), "W5: a request has joined a second line")
 	if r.Reason == command.ForSlowCommand || r.Reason == command.ForFairness || r.Fetch.Count > 0 {
 		r.age, previous.age = previous.age, 0

@@ -62,12 +62,12 @@ func try(src io.Reader, o rdb.LoadOptions, visit func(db int, o value.Object)) (
 	if err != nil {
 		return rdb.LoadStats{}, err
 	}
-	stats, err := rdb.Load(src, o, &trial{values: values, visit: visit, seen: map[keyID]struct{}{}})
+	stats, err := rdb.Load(src, o, &dryRunSink{values: values, visit: visit, seen: map[keyID]struct{}{}})
 	return stats, errors.Join(err, values.Close())
 }
 
-// trial is an rdb.Sink that passes each value to visit and then discards it.
-type trial struct {
+// dryRunSink is an rdb.Sink that passes each value to visit and then discards it.
+type dryRunSink struct {
 	rdb.Discard
 	values *Values
 	visit  func(db int, o value.Object)
@@ -81,13 +81,13 @@ type keyID [2]uint64
 var seeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 
 // SelectDB implements rdb.Sink.
-func (t *trial) SelectDB(db int) error {
+func (t *dryRunSink) SelectDB(db int) error {
 	t.db = db
 	return nil
 }
 
 // Key implements rdb.Sink.
-func (t *trial) Key(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
+func (t *dryRunSink) Key(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	id := keyID{maphash.Bytes(seeds[0], key), maphash.Bytes(seeds[1], key) + uint64(t.db)}
 	if err := t.values.load(key, m, typ, r, func(o value.Object) { t.visit(t.db, o) }); err != nil {
 		return err

@@ -27,14 +27,14 @@ type Loader struct {
 	staging *keyspace.Staging // nil: keys go to the visible databases
 	inside  bool              // the Key method is holding the worker lock and a partition
 
-	bypass   keyspace.Bypass
-	stored   uint   // number of keys stored so far
-	believed uint64 // how many more keys ResizeDB may preallocate for
+	bypass    keyspace.Bypass
+	stored    uint   // number of keys stored so far
+	keyBudget uint64 // how many more keys ResizeDB may preallocate for
 }
 
-// leastKey is the minimum number of bytes that a key takes in an RDB file: a type, two lengths and, almost always, a
+// minKeySize is the minimum number of bytes that a key takes in an RDB file: a type, two lengths and, almost always, a
 // byte of text.
-const leastKey = 4
+const minKeySize = 4
 
 // Merge lets loaded keys replace existing ones. Without it, a duplicate key counts as
 // damage.
@@ -42,7 +42,7 @@ func (l *Loader) Merge() { l.merge = true }
 
 // Expect sets the file's size, which limits how many keys it can hold. Without it,
 // tables are not sized in advance.
-func (l *Loader) Expect(bytes int64) { l.believed = uint64(max(0, bytes)) / leastKey }
+func (l *Loader) Expect(bytes int64) { l.keyBudget = uint64(max(0, bytes)) / minKeySize }
 
 // NewLoader returns a sink that stores keys in ks. It drops keys and fields that
 // have expired unless keepExpired.
@@ -115,8 +115,8 @@ func (l *Loader) DB() int { return l.db }
 
 // ResizeDB implements rdb.Sink.
 func (l *Loader) ResizeDB(keys, _ uint64) error {
-	keys = min(keys, l.believed)
-	l.believed -= keys // together the databases hold no more than the file
+	keys = min(keys, l.keyBudget)
+	l.keyBudget -= keys // together the databases hold no more than the file
 	l.workerLock.Lock()
 	l.tx.Reserve(int(keys))
 	l.workerLock.Unlock()

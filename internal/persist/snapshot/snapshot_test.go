@@ -195,7 +195,7 @@ func TestBrokenDisk(t *testing.T) {
 		if _, err := snapshot.Write(c, &brokenDisk{left}, o, nil); !errors.Is(err, errBroken) {
 			t.Errorf("Write to a disk that fails after %d bytes = %v, want errBroken", left, err)
 		}
-		if r.ks.Cutting() {
+		if r.ks.Snapshotting() {
 			t.Fatal("the snapshot is still active after Write failed")
 		}
 	}

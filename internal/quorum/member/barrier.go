@@ -64,13 +64,13 @@ type barrier struct {
 	mu   sync.Mutex   // keeps a ping out of the feed once the mode is no longer leading
 	mode atomic.Int32 // changes with all partitions locked
 
-	shift    atomic.Uint64 // the group's offset minus the feed's, modulo 2^64
-	proposed atomic.Uint64 // the feed offset up to which effects have been proposed
-	lease    atomic.Int64  // when the leader's lease expires, as a proc.Uptime
-	fenced   atomic.Bool   // leadership is lost, but the clients are still connected
-	hidden   atomic.Bool   // the data may hold what is not committed, although the mode is following
-	doubts   atomic.Uint64 // counts how often fenced or hidden was set; see awaitCommit
-	stopping atomic.Bool   // the server is shutting down
+	shift         atomic.Uint64 // the group's offset minus the feed's, modulo 2^64
+	proposed      atomic.Uint64 // the feed offset up to which effects have been proposed
+	lease         atomic.Int64  // when the leader's lease expires, as a proc.Uptime
+	fenced        atomic.Bool   // leadership is lost, but the clients are still connected
+	hidden        atomic.Bool   // the data may hold what is not committed, although the mode is following
+	invalidations atomic.Uint64 // counts how often fenced or hidden was set; see awaitCommit
+	stopping      atomic.Bool   // the server is shutting down
 
 	changed event.Signal // fires when the released offset, mode, doubts or stopping has changed
 }
@@ -102,11 +102,11 @@ func (b *barrier) Grown() {
 }
 
 func (b *barrier) proposalDue() bool {
-	return b.mode.Load() != following && !b.gathers(b.feed.End()-b.proposed.Load())
+	return b.mode.Load() != following && !b.shouldWait(b.feed.End()-b.proposed.Load())
 }
 
-// gathers reports whether size bytes of pending effects should wait for more before they are proposed.
-func (b *barrier) gathers(size uint64) bool {
+// shouldWait reports whether size bytes of pending effects should wait for more before they are proposed.
+func (b *barrier) shouldWait(size uint64) bool {
 	return size == 0 || b.groupCommit.holds(size, clock.Real.Mono)
 }
 
@@ -192,7 +192,7 @@ func (b *barrier) proposeNow() {
 // so the fence has to stay until depose has revoked the connections.
 func (b *barrier) fence() {
 	b.fenced.Store(true)
-	b.doubts.Add(1)
+	b.invalidations.Add(1)
 	b.changed.Fire()
 	b.state.FenceScripts(true)
 }
@@ -249,7 +249,7 @@ func (b *barrier) setMode(mode int32) {
 func (b *barrier) setHidden(hidden bool) {
 	b.hidden.Store(hidden)
 	if hidden {
-		b.doubts.Add(1)
+		b.invalidations.Add(1)
 		b.changed.Fire()
 	}
 }
@@ -267,18 +267,18 @@ const lastCommitWait = 5 * time.Second
 // awaitCommit returns a function that waits until the current data are committed. The function returns false if they
 // may never be committed, or if its context ends first.
 func (b *barrier) awaitCommit() (wait func(context.Context) bool) {
-	doubts, end := b.doubts.Load(), b.feed.End()
+	doubts, end := b.invalidations.Load(), b.feed.End()
 	sound := !b.fenced.Load() && !b.hidden.Load() && !b.local.Changed()
 	return func(ctx context.Context) bool {
 		b.Grown()
 		if !sound {
 			return false
 		}
-		decided := func() bool { return b.Committed() >= end || b.doubts.Load() != doubts }
+		decided := func() bool { return b.Committed() >= end || b.invalidations.Load() != doubts }
 		duringShutdown, cancel := context.WithTimeout(ctx, lastCommitWait)
 		defer cancel()
 		b.changed.WaitFor(ctx, func() bool { return decided() || b.stopping.Load() })
 		// doubts is read last, because a deposed leader reports its whole feed as committed.
-		return b.changed.WaitFor(duringShutdown, decided) && b.doubts.Load() == doubts
+		return b.changed.WaitFor(duringShutdown, decided) && b.invalidations.Load() == doubts
 	}
 }

@@ -47,22 +47,22 @@ type driver struct {
 
 // tasks tracks a driver's goroutines, and holds the queues and signals that they wait on.
 type tasks struct {
-	ctx       context.Context // ends when the driver closes
-	cancel    context.CancelFunc
-	halted    chan struct{} // closed once the driver makes no more steps
-	running   sync.WaitGroup
-	writes    chan quorum.Write
-	lines     *callQueue  // writes to the server's log
-	news      *callQueue  // notifies replication and subscribers of group changes
-	wakeup    peer.Signal // tells keepTime that the node has an earlier deadline
-	upkeep    peer.Signal // wal.Log.Upkeep has work
-	upkeepDue atomic.Bool // upkeep has already been signaled for the latest writes
+	ctx           context.Context // ends when the driver closes
+	cancel        context.CancelFunc
+	halted        chan struct{} // closed once the driver makes no more steps
+	running       sync.WaitGroup
+	writes        chan quorum.Write
+	logLines      *callQueue  // writes to the server's log
+	notifications *callQueue  // notifies replication and subscribers of group changes
+	wakeup        peer.Signal // tells runTimer that the node has an earlier deadline
+	upkeep        peer.Signal // wal.Log.Upkeep has work
+	upkeepDue     atomic.Bool // upkeep has already been signaled for the latest writes
 	// keptWrite, if not nil, receives the current step's log write instead of the writes channel. It is guarded by
 	// driver.mu.
 	keptWrite *func() error
 
 	timeout  time.Duration  // quorum-timeout
-	deadline time.Duration  // when keepTime's timer fires; guarded by driver.mu
+	deadline time.Duration  // when runTimer's timer fires; guarded by driver.mu
 	sockets  []net.Listener // listeners on the quorum port, until serveLinks takes them
 
 	downloaded atomic.Int64 // byte count that shows the progress of incoming snapshots
@@ -160,7 +160,7 @@ func (d *driver) perform(action quorum.Action) {
 	case quorum.Discard:
 		d.tasks.running.Go(a.Staged.Discard)
 	case quorum.Log:
-		d.tasks.lines.add(func() { d.Logf(a.Level, "%s", a.Text) })
+		d.tasks.logLines.add(func() { d.Logf(a.Level, "%s", a.Text) })
 	case quorum.Fail:
 		go d.fail(a.Err)
 	default:
@@ -184,8 +184,8 @@ func (d *driver) fail(err error) {
 	d.Fatal(err)
 }
 
-// keepTime makes a step at each of the node's deadlines.
-func (d *driver) keepTime() {
+// runTimer makes a step at each of the node's deadlines.
+func (d *driver) runTimer() {
 	timer := clock.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -245,9 +245,9 @@ const (
 	idleUpkeepPeriod = time.Second
 )
 
-// keepLog runs the log's maintenance: soon after a write, at once if the spare segment is used up, and rarely
+// runUpkeep runs the log's maintenance: soon after a write, at once if the spare segment is used up, and rarely
 // otherwise.
-func (d *driver) keepLog() {
+func (d *driver) runUpkeep() {
 	timer := clock.NewTimer(0)
 	defer timer.Stop()
 	for soon := true; ; {

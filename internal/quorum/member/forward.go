@@ -191,8 +191,8 @@ func (f *forwarder) keep(key pipeKey, conn *client.Conn) {
 func (sh *sharing) forwardChange(c *command.Ctx, secrets []config.Pair) error {
 	r := &request{exec.SessionOf(c), secrets}
 	return sh.d.forwarder.forward(c, func(leader *client.Conn, words []string) (client.Reply, error) {
-		sh.turn.Lock()
-		defer sh.turn.Unlock()
+		sh.changeMu.Lock()
+		defer sh.changeMu.Unlock()
 		sh.request.Store(r)
 		defer sh.request.Store(nil)
 		reply, err := exchange(leader, words)

@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	// gatherTime is the longest time that effects wait to be batched with later ones.
-	gatherTime = time.Millisecond
-	// gatherSize is the batch size, in bytes, at which effects are proposed without further waiting.
-	gatherSize = 256 << 10
-	// gatherPause is how many commits skip the commit delay after a delay that failed to batch the writes.
-	gatherPause = 16
+	// maxBatchDelay is the longest time that effects wait to be batched with later ones.
+	maxBatchDelay = time.Millisecond
+	// fullBatchSize is the batch size, in bytes, at which effects are proposed without further waiting.
+	fullBatchSize = 256 << 10
+	// delayBackoff is how many commits skip the commit delay after a delay that failed to batch the writes.
+	delayBackoff = 16
 )
 
 // groupCommit decides when effects are proposed. A proposal costs every member a message and a sync, whatever its size.
@@ -45,20 +45,20 @@ func (g *groupCommit) holds(size uint64, now func() clock.Mono) bool {
 // proposed is called for each proposal. size is the total bytes of effects that were pending.
 func (g *groupCommit) proposed(size uint64, now clock.Mono) {
 	if fewCameBack := g.delaying && size < g.enough.Load()*3/4; fewCameBack {
-		g.pause = gatherPause
+		g.pause = delayBackoff
 	}
 	g.delayed, g.delaying = g.delayed || g.delaying, false
-	g.wait(gatherSize, now)
+	g.wait(fullBatchSize, now)
 }
 
 // committed is called when the last proposal in flight commits. released is the bytes just committed, and waiting is
 // the bytes not proposed yet. It reports whether a commit delay begins. If so, the caller must step the node after
-// gatherTime.
+// maxBatchDelay.
 func (g *groupCommit) committed(released, waiting uint64, now clock.Mono) bool {
-	expected := min((released+waiting)*9/10, gatherSize) // a few stragglers must not hold up the rest
+	expected := min((released+waiting)*9/10, fullBatchSize) // a few stragglers must not hold up the rest
 	g.pause = max(g.pause-1, 0)
 	if manyMissedIt := g.delayed && waiting > released/3; manyMissedIt {
-		g.pause = gatherPause
+		g.pause = delayBackoff
 	}
 	g.delayed = false
 	g.delaying = g.pause == 0 && 0 < waiting && waiting < expected
@@ -72,5 +72,5 @@ func (g *groupCommit) committed(released, waiting uint64, now clock.Mono) bool {
 
 func (g *groupCommit) wait(enough uint64, now clock.Mono) {
 	g.enough.Store(enough)
-	g.until.Store(now.Add(gatherTime))
+	g.until.Store(now.Add(maxBatchDelay))
 }

@@ -78,14 +78,14 @@ func TestGroupCommitEndsByTimeOrSize(t *testing.T) {
 	at := func(d time.Duration) func() clock.Mono { return func() clock.Mono { return clock.Mono(d) } }
 	for name, begin := range map[string]func(g *groupCommit){
 		"a proposal":     func(g *groupCommit) { g.proposed(1, 0) },
-		"a commit delay": func(g *groupCommit) { g.committed(2*gatherSize, 1, 0) },
+		"a commit delay": func(g *groupCommit) { g.committed(2*fullBatchSize, 1, 0) },
 	} {
 		var g groupCommit
 		begin(&g)
-		if !g.holds(gatherSize-1, at(gatherTime-1)) {
+		if !g.holds(fullBatchSize-1, at(maxBatchDelay-1)) {
 			t.Errorf("after %s, effects within the batch limits are not held", name)
 		}
-		if g.holds(gatherSize, at(0)) || g.holds(1, at(gatherTime)) {
+		if g.holds(fullBatchSize, at(0)) || g.holds(1, at(maxBatchDelay)) {
 			t.Errorf("after %s, effects are held beyond the size or time limit", name)
 		}
 	}

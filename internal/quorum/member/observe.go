@@ -59,7 +59,7 @@ func (d *driver) leaderFound(c quorum.Conditions) {
 	before, now := d.seen.leader, c.Leader.Addr
 	d.seen.leader = now
 	if before != now && !before.IsZero() {
-		d.tasks.news.add(func() { d.LeaderChanged(before, now) })
+		d.tasks.notifications.add(func() { d.LeaderChanged(before, now) })
 	}
 }
 
@@ -89,6 +89,6 @@ func (d *driver) observeMembers() {
 	}
 	if view != d.seen.view && d.Durability.Grouped() {
 		d.seen.view = view
-		d.tasks.news.add(func() { d.jobs.replication.SetView(view) })
+		d.tasks.notifications.add(func() { d.jobs.replication.SetView(view) })
 	}
 }

@@ -103,7 +103,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 func (d *driver) connectParts(files persist.Group) {
 	d.tasks.halted = make(chan struct{})
 	d.tasks.writes = make(chan quorum.Write, 1)
-	d.tasks.lines, d.tasks.news = newCallQueue(maxLogLines), newCallQueue(math.MaxInt)
+	d.tasks.logLines, d.tasks.notifications = newCallQueue(maxLogLines), newCallQueue(math.MaxInt)
 	d.tasks.wakeup, d.tasks.upkeep = peer.NewSignal(), peer.NewSignal()
 	d.barrier = &barrier{
 		config: d.Config, clock: d.Clock, feed: d.Feed, durability: d.Durability, local: d.Local, state: d.State,
@@ -213,14 +213,14 @@ func (d *driver) serveLinks() {
 
 // start runs the goroutines. The server's loops are running.
 func (d *driver) start() {
-	for _, loop := range []func(){d.keepTime, d.propose, d.write, d.keepLog, d.jobs.run} {
+	for _, loop := range []func(){d.runTimer, d.propose, d.write, d.runUpkeep, d.jobs.run} {
 		d.tasks.running.Go(loop)
 	}
 	scrub := &scrubbing{d: d, files: wal.Scrubber{Log: d.log}}
 	for _, check := range []func(){scrub.checkSome, d.jobs.samples.send, d.measureFreeSpace} {
 		d.tasks.running.Go(func() { d.tasks.everySecond(check) })
 	}
-	for _, queue := range []*callQueue{d.tasks.lines, d.tasks.news} {
+	for _, queue := range []*callQueue{d.tasks.logLines, d.tasks.notifications} {
 		d.tasks.running.Go(func() { queue.run(d.tasks.ctx) })
 	}
 }

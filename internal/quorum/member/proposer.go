@@ -71,7 +71,7 @@ func (p *proposer) propose(n *quorum.Node) (any bool) {
 
 func (p *proposer) due() bool {
 	withinUnit := p.reader.Offset() != p.unitEnd
-	return withinUnit || !p.barrier.gathers(p.reader.Lag())
+	return withinUnit || !p.barrier.shouldWait(p.reader.Lag())
 }
 
 // released handles the commit of the log up to offset: it records the latencies and releases the held output.
@@ -95,7 +95,7 @@ func (p *proposer) allCommitted(end uint64) {
 	b := p.barrier
 	released, waiting := end-b.net.Released(), b.feed.End()-end
 	if b.groupCommit.committed(released, waiting, clock.Real.Mono()) {
-		p.delay.Reset(gatherTime)
+		p.delay.Reset(maxBatchDelay)
 	}
 }
 

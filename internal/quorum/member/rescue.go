@@ -44,13 +44,13 @@ func (m *Member) Rescue(ctx context.Context) error {
 
 // folderIsGone reports whether the log's folder has been removed. It does not rely on the periodic check, because an
 // operator may remove the folder and shut down right away.
-func folderIsGone(log *wal.Log, patience time.Duration) bool {
+func folderIsGone(log *wal.Log, timeout time.Duration) bool {
 	checked := make(chan struct{})
 	go func() {
 		defer close(checked)
 		log.CheckFolder()
 	}()
-	timer := clock.NewTimer(patience)
+	timer := clock.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-checked:

@@ -90,7 +90,7 @@ func (s *samples) note(found *spotcheck.Difference, sample *quorum.Sample) {
 		if found.Key != nil && !s.d.Config.Bool(config.HideUserDataFromLog) {
 			where = fmt.Sprintf(" (%.200q)", found.Key)
 		}
-		s.d.tasks.lines.add(func() {
+		s.d.tasks.logLines.add(func() {
 			s.d.Logf(logs.Warning, "This member's data differ from the leader's: %s%s.", found.Text, where)
 		})
 	}

@@ -28,9 +28,9 @@ import (
 // not.
 type sharing struct {
 	d *driver
-	// turn serializes changes. It is held from the preview of a change until the change is in effect, because the next
-	// change may build on it.
-	turn     sync.Mutex
+	// changeMu serializes changes. It is held from the preview of a change until the change is in effect, because the
+	// next change may build on it.
+	changeMu sync.Mutex
 	request  atomic.Pointer[request]       // the change in progress, or nil
 	applied  atomic.Pointer[quorum.Shared] // nil at first; changes with all partitions locked
 	users    atomic.Pointer[string]        // a digest of all ACL users
@@ -108,8 +108,8 @@ func (sh *sharing) share(c *command.Ctx, preview preview, secrets ...config.Pair
 // commit replicates a change through the log. It returns when the change is in effect or has failed.
 func (sh *sharing) commit(r *request, preview preview, answer func(reply string, err error)) {
 	d, s := sh.d, r.session
-	sh.turn.Lock()
-	defer sh.turn.Unlock()
+	sh.changeMu.Lock()
+	defer sh.changeMu.Unlock()
 	sh.request.Store(r)
 	defer sh.request.Store(nil)
 	var change *quorum.Shared

@@ -45,7 +45,7 @@ func (s snapshots) write(a quorum.TakeSnapshot) (*wal.Staged, error) {
 		if a.Founds {
 			d.shards.Founding(w, a.Recovers)
 		}
-		write, snapshot.Offset, err = s.cut(w)
+		write, snapshot.Offset, err = s.begin(w)
 	})
 	if err == nil {
 		d.step(func(n *quorum.Node) { n.SnapshotStarted(snapshot.Offset) })
@@ -58,8 +58,8 @@ func (s snapshots) write(a quorum.TakeSnapshot) (*wal.Staged, error) {
 	return draft.Finish(snapshot)
 }
 
-// cut begins a snapshot, and returns its offset.
-func (s snapshots) cut(w *exec.World) (write func(io.Writer) error, offset uint64, err error) {
+// begin begins a snapshot, and returns its offset.
+func (s snapshots) begin(w *exec.World) (write func(io.Writer) error, offset uint64, err error) {
 	d := s.d
 	serving := !d.Durability.Grouped()
 	if !serving && d.Local.Changed() {

@@ -37,8 +37,9 @@ const (
 	// maxClockError is how far the clocks of source and target may differ. An expired key must not reappear at the
 	// target.
 	maxClockError = time.Second
-	// smallRest is the backlog of effects, in bytes, that is small enough to stop catching up and begin the handover.
-	smallRest = 64 << 10
+	// maxHandoverBacklog is the backlog of effects, in bytes, that is small enough to stop catching up and begin the
+	// handover.
+	maxHandoverBacklog = 64 << 10
 	// maxWrite is the largest socket write, in bytes. Each write has to finish within streamTimeouts.
 	maxWrite = 1 << 20
 )
@@ -102,7 +103,7 @@ func (x *exporter) connect() (err error) {
 		return fmt.Errorf("cannot reach the target: %w", err)
 	}
 	x.t.start(x.readReplies)
-	reply, err := x.mark(stageBegin, string(x.move.Encode()))
+	reply, err := x.sendStage(stageBegin, string(x.move.Encode()))
 	x.targetHasIndexes, x.targetRoom = reply.At(1).Int() == 1, reply.At(2).Int()
 	return err
 }
@@ -158,8 +159,8 @@ func (x *exporter) readReplies() {
 	}
 }
 
-// mark sends the pending effects and then QUORUM IMPORT with words as arguments. It returns the target's reply.
-func (x *exporter) mark(words ...string) (client.Reply, error) {
+// sendStage sends the pending effects and then QUORUM IMPORT with words as arguments. It returns the target's reply.
+func (x *exporter) sendStage(words ...string) (client.Reply, error) {
 	stream := resp.AppendCommand(x.pending, append([]string{"QUORUM", "IMPORT"}, words...)...)
 	x.pending = nil
 	before := clock.Millis(x.t.s.Clock)
@@ -261,7 +262,7 @@ func (x *exporter) collect() error {
 func (x *exporter) catchUp() error {
 	for {
 		sent := len(x.pending)
-		if _, err := x.mark(stageSync); err != nil {
+		if _, err := x.sendStage(stageSync); err != nil {
 			return err
 		}
 		if err := x.collect(); err != nil {
@@ -269,7 +270,7 @@ func (x *exporter) catchUp() error {
 		}
 		rest := len(x.pending)
 		getsNoCloser := sent > 0 && rest >= sent
-		if rest <= smallRest || getsNoCloser {
+		if rest <= maxHandoverBacklog || getsNoCloser {
 			return nil
 		}
 	}
@@ -284,7 +285,7 @@ func (x *exporter) handOver() error {
 	if err := x.collect(); err != nil {
 		return err
 	}
-	if _, err := x.mark(stageEnd); err != nil {
+	if _, err := x.sendStage(stageEnd); err != nil {
 		return err
 	}
 	return t.event(func(m *shards.Machine) {

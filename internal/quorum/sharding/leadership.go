@@ -270,12 +270,12 @@ func (t *leadership) deliver(status *shards.Status) {
 		t.inbox[status.Shard] = status
 	}
 	t.mu.Unlock()
-	if t.isNews(status) {
+	if t.hasChanged(status) {
 		t.wakeup.Raise()
 	}
 }
 
-func (t *leadership) isNews(status *shards.Status) bool {
+func (t *leadership) hasChanged(status *shards.Status) bool {
 	return status.Shard != 0 && !status.Repeats(t.report.Load().statuses[status.Shard])
 }
 

@@ -135,7 +135,7 @@ func (l *link) run() {
 	s := l.t.s
 	repliedAt := proc.Uptime()
 	for l.ctx.Err() == nil {
-		err := l.converse(func() { repliedAt = proc.Uptime() })
+		err := l.exchangeStatuses(func() { repliedAt = proc.Uptime() })
 		pause := busyPeriod
 		if isDown := proc.Uptime()-repliedAt > downTimeouts*s.timeout; isDown && l.ctx.Err() == nil {
 			l.markDown(err)
@@ -153,8 +153,9 @@ func (l *link) rest(ctx context.Context, d time.Duration) {
 	l.due.Wait(ctx)
 }
 
-// converse connects to the shard, and exchanges statuses until an error. It calls replied after each valid reply.
-func (l *link) converse(replied func()) error {
+// exchangeStatuses connects to the shard, and exchanges statuses until an error. It calls replied after each valid
+// reply.
+func (l *link) exchangeStatuses(replied func()) error {
 	t := l.t
 	contact, ctx := l.destination()
 	conn, err := t.s.dial(ctx, contact.Addrs, "") // the group may have been replaced
@@ -185,7 +186,7 @@ func (l *link) converse(replied func()) error {
 
 // report passes a reply on to the machine.
 func (l *link) report(asked shards.ID, reply *shards.Status) (refusal error) {
-	if reply.Shard == asked && !l.t.isNews(reply) {
+	if reply.Shard == asked && !l.t.hasChanged(reply) {
 		l.t.deliver(reply)
 		return nil
 	}

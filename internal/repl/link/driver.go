@@ -188,7 +188,7 @@ func (d *driver) apply(w *exec.World, before, now repl.Conditions) {
 }
 
 func (d *driver) onPromotion() {
-	d.Persist.Replication.AcceptEmptiness()
+	d.Persist.Replication.ClearEmptied()
 	// What clients wrote to a replica never went through the feed.
 	if d.role.TakeLocalWrites() && d.Persist.AOF.State() != aof.Off {
 		d.Persist.Rewriter.Schedule()

@@ -76,7 +76,7 @@ func (l *uplink) discard(world *exec.World, oldKeys, newKeys int64) error {
 	if !allowed {
 		return errRefused
 	}
-	l.u.copies.Add(1)
+	l.u.fullSyncs.Add(1)
 	l.u.d.Durability.Progress.Fire()
 	return nil
 }

@@ -50,11 +50,11 @@ func (l *uplink) CountExpired() (expired int64) {
 		}
 	}
 	for _, db := range ks.InUse() {
-		var pass keyspace.FullCursor
+		var cursor keyspace.FullCursor
 		for done := 0.0; done < 1; {
 			workerLock.Lock()
 			t.Select(db)
-			done = pass.Next(t, count)
+			done = cursor.Next(t, count)
 			workerLock.Unlock()
 		}
 	}

@@ -292,8 +292,8 @@ func (s *Service) Acked(wrote uint64) (applied, durable int) {
 	return applied, durable
 }
 
-// Copies counts how often the server has dropped its data for a primary's snapshot.
-func (s *Service) Copies() uint64 { return s.d.up.copies.Load() }
+// FullSyncs counts how often the server has dropped its data for a primary's snapshot.
+func (s *Service) FullSyncs() uint64 { return s.d.up.fullSyncs.Load() }
 
 // Listeners counts the replicas that acknowledge the stream. It returns 0 if any replica is older than the given major
 // version of Valkey.

@@ -16,9 +16,9 @@ type upstream struct {
 	openSlots func(list string) // set by Service.OnOpenSlots; may be nil
 	links     map[repl.LinkID]*uplink
 
-	loadMu  sync.Mutex // serializes loads: a closed link's load may still be running
-	inPlace atomic.Bool
-	copies  atomic.Uint64 // how often a full sync has dropped the data
+	loadMu    sync.Mutex // serializes loads: a closed link's load may still be running
+	inPlace   atomic.Bool
+	fullSyncs atomic.Uint64 // how often a full sync has dropped the data
 
 	// These statistics are reported by Service.Info and Service.Traffic.
 	received               atomic.Uint64

@@ -111,9 +111,9 @@ func (h handlers) await(c *command.Ctx, until clock.UnixMilli, try func(w *resp.
 	h.Replication().RequestAcks(exec.SessionOf(c).Wrote)
 	// Some clients keep waiting when the server is demoted. A full sync may then erase their writes,
 	// and later acknowledgements are about other data.
-	copies := h.Replication().Copies()
+	copies := h.Replication().FullSyncs()
 	answer := func(w *resp.Writer, last bool) bool {
-		if h.Replication().Copies() != copies {
+		if h.Replication().FullSyncs() != copies {
 			w.Error(role.ErrUnblocked.Error())
 			return true
 		}

@@ -210,7 +210,7 @@ func TestFailedGroupIsNotRelayed(t *testing.T) {
 }
 
 // The reference is a replica with one CPU, which applies all writes serially.
-func TestGroupsGiveTheSameDataAsOneLane(t *testing.T) {
+func TestGroupsGiveTheSameDataAsOneWorker(t *testing.T) {
 	const keys = 40
 	forms := []string{
 		"sunionstore %[1]d %[2]d;", "sadd %[1]d %[2]d;", "sadd %[1]d %[2]d;", "srem %[1]d %[2]d;",

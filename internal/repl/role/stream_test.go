@@ -100,7 +100,7 @@ func TestStreamWaits(t *testing.T) {
 }
 
 // Each unit adds one key and has the same length, so the feed's end gives the number of keys.
-func TestDataAndFeedAgreeInEveryCut(t *testing.T) {
+func TestDataAndFeedAgreeInEverySnapshot(t *testing.T) {
 	const units = 10000
 	for _, unit := range []string{
 		"set %05d 1",

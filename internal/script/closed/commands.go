@@ -17,7 +17,7 @@ var crossesDatabases = map[string]bool{"copy": true, "move": true}
 func needsOnlyItsKeys(spec *command.Spec) bool {
 	const needsMore = command.AllPartitions | command.AllDBs | command.TouchesArbitraryKeys | command.UndeclaredKeys |
 		command.IndexedKeys | command.LinkedKeys | command.SideEffects | command.NoScript | command.Admin
-	return len(spec.Keys) > 0 && !spec.Any(needsMore) && spec.Wide == nil && !crossesDatabases[spec.Name]
+	return len(spec.Keys) > 0 && !spec.Any(needsMore) && spec.ReadsUndeclaredKeys == nil && !crossesDatabases[spec.Name]
 }
 
 // command notes a call of redis.call with the command line argv.

@@ -115,7 +115,7 @@ func (r *recorder) call(t *lua.Thread, args []lua.Value) []lua.Value {
 	if err != nil {
 		return reply
 	}
-	r.strayed = r.strayed || spec.Everywhere(argv)
+	r.strayed = r.strayed || spec.NeedsAllPartitions(argv)
 	keys, _ := spec.AppendKeys(argv, nil)
 	for _, key := range keys {
 		name := string(argv[key.Index])

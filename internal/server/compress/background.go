@@ -59,10 +59,10 @@ func (w *worker) run() {
 		case <-w.wake:
 		}
 		for w.round() {
-			w.tidy()
+			w.releaseMemory()
 		}
 		w.train(false)
-		w.tidy()
+		w.releaseMemory()
 	}
 }
 
@@ -122,7 +122,7 @@ func (w *worker) batch(t task) tally {
 	now := clock.Real.Mono()
 	w.payoff.note(result)
 	if t == compressAll {
-		w.relief.note(result, now)
+		w.throttle.note(result, now)
 	}
 	if result.gathered > 0 {
 		w.gathered = now
@@ -189,13 +189,13 @@ func (w *worker) train(endOfRound bool) (adopted bool) {
 	return adopted
 }
 
-// tidy frees old dictionaries. Once there is nothing left to compress, it also frees the encoders and returns unused
-// memory to the OS.
-func (w *worker) tidy() {
+// releaseMemory frees old dictionaries. Once there is nothing left to compress, it also frees the encoders and returns
+// unused memory to the OS.
+func (w *worker) releaseMemory() {
 	now, work := clock.Real.Mono(), &w.opt.Host.Cycle.Compress
 	situation := w.situation()
 	off := situation.task == nothing && w.mode() == config.CompressNothing
-	done := off || situation == w.finished || now.Sub(max(w.gathered, w.relief.gainedAt.Load())) > releaseAfter
+	done := off || situation == w.finished || now.Sub(max(w.gathered, w.throttle.gainedAt.Load())) > releaseAfter
 	if done {
 		w.codec.ReleaseIdle()
 	} else {

@@ -48,7 +48,7 @@ type Compressor struct {
 	counted   atomic.Int64             // dictionary bytes reported to the memory meter
 	batches   sync.Pool
 	trainer   trainer
-	relief    relief
+	throttle  throttle
 
 	wake, quit chan struct{}
 	running    sync.WaitGroup
@@ -67,8 +67,8 @@ func New(o Options) *Compressor {
 func (c *Compressor) Configure(maxMemory int64) {
 	c.maxMemory.Store(maxMemory)
 	c.renewAt.Store(0)
-	c.relief.reset()
-	c.relief.lowest.Store(math.MaxInt64)
+	c.throttle.reset()
+	c.throttle.lowest.Store(math.MaxInt64)
 }
 
 // Reclaimer removes the fragmentation that compression leaves. Its methods must not block.
@@ -94,9 +94,9 @@ func (c *Compressor) Close() {
 func (c *Compressor) Check(calls uint64) {
 	c.calls.Store(calls)
 	used, limit := c.used(), c.limit()
-	c.relief.observe(used)
+	c.throttle.observe(used)
 	if used < limit-limit/nearPart {
-		c.relief.reset()
+		c.throttle.reset()
 	}
 	c.allowExpansion(used, limit)
 	if c.task(used) != nothing || c.codec.Stats.DictionaryBytes.Load() > 0 {
@@ -179,7 +179,7 @@ func (c *Compressor) task(used int64) task {
 	switch {
 	case c.mode() == config.CompressNothing && frames > 0 && used < limit-limit/roomyPart:
 		return expandAll
-	case enabled && used > limit-limit/fullPart && c.relief.promise.good():
+	case enabled && used > limit-limit/fullPart && c.throttle.benefit.good():
 		return compressAll
 	case enabled && (used > limit-limit/nearPart || c.mode() == config.CompressIdle):
 		return compressIdle

@@ -11,9 +11,9 @@ import (
 	"sigrun/internal/sys/ledger"
 )
 
-// relief is the shared state that decides whether, and for how long, writers compress values at maxmemory.
-type relief struct {
-	promise     payoff                   // whether recent compressAll batches were worthwhile
+// throttle is the shared state that decides whether, and for how long, writers compress values at maxmemory.
+type throttle struct {
+	benefit     payoff                   // whether recent compressAll batches were worthwhile
 	pausedUntil clock.Atomic[clock.Mono] // the earliest retry after the credit has run out
 	gainedAt    clock.Atomic[clock.Mono] // when a batch has last saved memory
 	// paidUntil is when the time that commands have spent compressing will be back within 1/commandShare.
@@ -22,12 +22,12 @@ type relief struct {
 }
 
 // reset restores the full credit and ends any pause, so that writers try compressing again.
-func (r *relief) reset() {
-	r.promise.credit.Store(maxCredit)
+func (r *throttle) reset() {
+	r.benefit.credit.Store(maxCredit)
 	r.pausedUntil.Store(0)
 }
 
-func (r *relief) observe(used int64) {
+func (r *throttle) observe(used int64) {
 	if used < r.lowest.Load() {
 		r.lowest.Store(used)
 	}
@@ -35,22 +35,22 @@ func (r *relief) observe(used int64) {
 
 // floor returns the memory use, in bytes, that writers must compress down to: limit, or the lowest use since the limit
 // was set if that is higher.
-func (r *relief) floor(used, limit int64) int64 {
+func (r *throttle) floor(used, limit int64) int64 {
 	r.observe(used)
 	return max(limit, r.lowest.Load())
 }
 
-func (r *relief) note(t tally, now clock.Mono) {
-	r.promise.note(t)
+func (r *throttle) note(t tally, now clock.Mono) {
+	r.benefit.note(t)
 	if t.saved > 0 {
 		r.gainedAt.Store(now)
 	}
 }
 
 // gaining reports whether compression is freeing memory right now.
-func (r *relief) gaining() bool {
+func (r *throttle) gaining() bool {
 	const lately = 10 * time.Millisecond
-	return r.promise.good() && clock.Real.Mono().Sub(r.gainedAt.Load()) < lately
+	return r.benefit.good() && clock.Real.Mono().Sub(r.gainedAt.Load()) < lately
 }
 
 // When compression stops being worthwhile, it pauses for pauseFactor times as long as it ran, up to maxPause. Then it
@@ -62,11 +62,11 @@ const (
 )
 
 // mayTry reports whether it is time for a batch.
-func (r *relief) mayTry(now clock.Mono) bool {
-	if !r.promise.good() && now >= r.pausedUntil.Load() {
-		r.promise.credit.Store(probeCredit)
+func (r *throttle) mayTry(now clock.Mono) bool {
+	if !r.benefit.good() && now >= r.pausedUntil.Load() {
+		r.benefit.credit.Store(probeCredit)
 	}
-	return r.promise.good()
+	return r.benefit.good()
 }
 
 // A cache can evict instead of compressing, and should if its writers are too many for the cores. So its commands
@@ -77,11 +77,11 @@ const (
 	maxDebt      = time.Minute
 )
 
-func (r *relief) book(now clock.Mono, worked time.Duration) {
+func (r *throttle) charge(now clock.Mono, worked time.Duration) {
 	r.paidUntil.Store(max(r.paidUntil.Load(), now).Add(commandShare * worked))
 }
 
-func (r *relief) overworked(now clock.Mono) bool { return r.paidUntil.Load().Sub(now) > maxDebt }
+func (r *throttle) overworked(now clock.Mono) bool { return r.paidUntil.Load().Sub(now) > maxDebt }
 
 // catchUp is how long a command compresses once half of ledger.Overshoot is used up. That slows a writer of large
 // values down.
@@ -92,13 +92,13 @@ const catchUp = 10 * time.Millisecond
 //
 // Commands compress only to make up for growth. The excess from lowering maxmemory is left to the background worker.
 func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
-	r, limit, began := &c.relief, c.limit(), clock.Real.Mono()
+	r, limit, began := &c.throttle, c.limit(), clock.Real.Mono()
 	if !r.mayTry(began) {
 		return false
 	}
 	used := c.opt.Host.Meter.LimitedFor(tx)
 	if !c.enabled() || c.hopeless(used, limit) {
-		r.promise.credit.Store(0)
+		r.benefit.credit.Store(0)
 		r.pausedUntil.Store(began.Add(maxPause))
 		return false
 	}
@@ -113,7 +113,7 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
 	gained := c.Shrink(tx, goal, maxTime)
 	c.Shrink(tx, goal+ledger.Overshoot(limit)/2, catchUp)
 	if isCache {
-		r.book(began, clock.Real.Mono().Sub(began))
+		r.charge(began, clock.Real.Mono().Sub(began))
 	}
 	used = c.opt.Host.Meter.LimitedFor(tx)
 	compressionWorks := wasGaining || gained || used <= goal
@@ -131,7 +131,7 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
 // It may take long, so it releases the worker lock while it encodes. Otherwise INFO would wait for that lock, and all
 // loops would wait for INFO.
 func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
-	r, limit := &c.relief, c.limit()
+	r, limit := &c.throttle, c.limit()
 	gained := c.shrink(tx, limit, atMost, tx.Locks.WithoutWorkerLock)
 	if gained {
 		c.reportFragmentation()
@@ -143,7 +143,7 @@ func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	}
 	if began := clock.Real.Mono(); !r.overworked(began) {
 		c.shrink(tx, goal, keyspace.RoomForLoad, tx.Locks.WithoutWorkerLock)
-		r.book(began, clock.Real.Mono().Sub(began))
+		r.charge(began, clock.Real.Mono().Sub(began))
 	}
 }
 
@@ -179,7 +179,7 @@ func (c *Compressor) shrink(tx *keyspace.Txn, goal int64, maxTime time.Duration,
 	if !c.enabled() || c.opt.Host.Meter.LimitedFor(tx) <= goal {
 		return false
 	}
-	r, began := &c.relief, clock.Real.Mono()
+	r, began := &c.throttle, clock.Real.Mono()
 	if !r.mayTry(began) {
 		return false
 	}
@@ -191,9 +191,9 @@ func (c *Compressor) shrink(tx *keyspace.Txn, goal int64, maxTime time.Duration,
 		gained = gained || result.saved > 0
 		// maxTime applies only once something was saved. A fruitless search runs out of credit within milliseconds.
 		hasTime := !gained || now.Sub(began) < maxTime
-		more = hasTime && r.promise.good() && c.opt.Host.Meter.LimitedFor(tx) > goal
+		more = hasTime && r.benefit.good() && c.opt.Host.Meter.LimitedFor(tx) > goal
 	}
-	if !r.promise.good() {
+	if !r.benefit.good() {
 		r.pausedUntil.Store(now.Add(min(pauseFactor*(now.Sub(began)), maxPause)))
 	}
 	c.opt.Host.Cycle.Compress.ForegroundNanos.Add(int64(now.Sub(began)))

@@ -18,11 +18,11 @@ import (
 // TestWritersAreNotSlowedForGood has writers compress whenever they may, for ten minutes.
 func TestWritersAreNotSlowedForGood(t *testing.T) {
 	const step = time.Millisecond
-	var r relief
+	var r throttle
 	var worked, firstRefusal time.Duration
 	for now := clock.Mono(step); now <= clock.Mono(10*time.Minute); now = now.Add(step) {
 		if !r.overworked(now) {
-			r.book(now, step)
+			r.charge(now, step)
 			worked += step
 		} else if firstRefusal == 0 {
 			firstRefusal = time.Duration(now)
@@ -35,10 +35,10 @@ func TestWritersAreNotSlowedForGood(t *testing.T) {
 }
 
 func TestSearchInVainPauses(t *testing.T) {
-	var r relief
+	var r throttle
 	r.reset()
 	batches := 0
-	for ; r.promise.good(); batches++ {
+	for ; r.benefit.good(); batches++ {
 		r.note(tally{visited: 256, gathered: 200, saved: 100}, 0)
 	}
 	if batches > 300 {

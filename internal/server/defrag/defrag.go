@@ -108,7 +108,7 @@ func (r *Reclaimer) run() {
 
 func (r *Reclaimer) usage() usage {
 	return usage{used: r.ks.Used(), slack: r.ks.Slack(), idle: r.ks.Space().Idle(), limit: r.limit(),
-		cutting: r.ks.Cutting()}
+		snapshotting: r.ks.Snapshotting()}
 }
 
 // reclaimDue defragments and returns idle pages to the OS, as far as slackPolicy and idlePolicy call for it.

@@ -11,7 +11,7 @@ import (
 type usage struct {
 	used, slack, idle int64
 	limit             int64 // the limit for slack plus idle
-	cutting           bool  // a snapshot runs
+	snapshotting      bool  // a snapshot runs
 }
 
 // settings holds the activedefrag and active-defrag-* settings.
@@ -96,7 +96,7 @@ const fruitfulPart = 8
 
 // effort is the percentage of a core that defragmentation should take now; 0 for none.
 func (p *slackPolicy) effort(u usage, s settings) int64 {
-	if p.skipped && !u.cutting {
+	if p.skipped && !u.snapshotting {
 		p.stubborn, p.skipped = 0, false
 	}
 	p.stubborn = min(p.stubborn, u.slack)

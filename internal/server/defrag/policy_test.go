@@ -98,10 +98,10 @@ func TestFruitfulPassIsFollowedUp(t *testing.T) {
 
 func TestSkippedValuesWaitForTheSnapshot(t *testing.T) {
 	var p slackPolicy
-	u := usage{used: 100 * mb, slack: 55 * mb, cutting: true}
+	u := usage{used: 100 * mb, slack: 55 * mb, snapshotting: true}
 	p.passed(u, 0, true)
 	wantEffort(t, &p, u, 0)
-	u.cutting = false
+	u.snapshotting = false
 	wantEffort(t, &p, u, 13)
 }
 

@@ -105,8 +105,8 @@ func (o *Offloader) publish() {
 		budget = 0
 	}
 	o.tier.SetFixed(m.fixed)
-	o.tier.SetCrowded(m.bypassMemory())
-	o.tier.Allow(budget)
+	o.tier.SetBypass(m.bypassMemory())
+	o.tier.SetRecallBudget(budget)
 	o.opt.Host.Tier.SetState(m.state())
 }
 

@@ -110,13 +110,13 @@ func TestSelectedDatabaseOutlastsReadersAndBacklog(t *testing.T) {
 func TestViewLimit(t *testing.T) {
 	f := New(100)
 	r := reader(t, f, 100)
-	cut := f.Append(0, command("DEL", "a"))
+	limit := f.Append(0, command("DEL", "a"))
 	f.Append(0, command("DEL", "b"))
-	if v := r.View(cut); uint64(len(v)) != cut-100 || r.Lag() != f.End()-100 {
-		t.Fatalf("View has %d bytes and Lag = %d, want %d and %d", len(v), r.Lag(), cut-100, f.End()-100)
+	if v := r.View(limit); uint64(len(v)) != limit-100 || r.Lag() != f.End()-100 {
+		t.Fatalf("View has %d bytes and Lag = %d, want %d and %d", len(v), r.Lag(), limit-100, f.End()-100)
 	}
-	r.Advance(int(cut - 100))
-	if v := r.View(cut); v != nil {
+	r.Advance(int(limit - 100))
+	if v := r.View(limit); v != nil {
 		t.Fatalf("View up to the reader's own offset = %q, want nil", v)
 	}
 	if _, err := f.NewReader(99); err == nil {

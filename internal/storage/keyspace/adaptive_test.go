@@ -77,7 +77,7 @@ func TestAdaptiveMovesMemoryBetweenTables(t *testing.T) {
 }
 
 func TestAdaptiveEvictionIsBounded(t *testing.T) {
-	const keys = 5 * patience
+	const keys = 5 * maxStepsWithoutVictim
 	c := newCache(t, false, eviction.AllKeysAdaptive, keys)
 	c.use("k", 0, keys)
 	c.use("k", 0, keys)
@@ -86,8 +86,8 @@ func TestAdaptiveEvictionIsBounded(t *testing.T) {
 	for _, part := range c.ks.partitions {
 		examined -= part.tables[0].adaptive.policy.NewKeys()
 	}
-	if examined > patience+1 {
-		t.Errorf("one eviction examined %d keys, want at most %d", examined, patience+1)
+	if examined > maxStepsWithoutVictim+1 {
+		t.Errorf("one eviction examined %d keys, want at most %d", examined, maxStepsWithoutVictim+1)
 	}
 }
 

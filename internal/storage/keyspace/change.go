@@ -66,7 +66,7 @@ func (part *partition) noteChange(t *Txn, k Key, gone bool) {
 	if part.watched.Len() > 0 {
 		part.watched.Changed(t.DB(), k.B, gone)
 	}
-	if t.ks.WaitedFor() > 0 { // a waiter for k was counted under this partition's lock, so none is missed
+	if t.ks.BlockingKeys() > 0 { // a waiter for k was counted under this partition's lock, so none is missed
 		t.waits.Changed(ReadyKey{Key: k, DB: t.DB()})
 	}
 }
@@ -107,11 +107,11 @@ type ReadyKey = waitlist.ReadyKey
 // Waits returns t's view of the blocked clients.
 func (t *Txn) Waits() *waitlist.View { return &t.waits }
 
-// WaitedFor returns the number of keys that have waiters. Any goroutine may call it.
-func (ks *Keyspace) WaitedFor() int64 { return ks.waiters.Keys() }
+// BlockingKeys returns the number of keys that have waiters. Any goroutine may call it.
+func (ks *Keyspace) BlockingKeys() int64 { return ks.waiters.Keys() }
 
-// WaitedForEnd returns the number of keys with a waiter that also wakes when the key is deleted.
-func (ks *Keyspace) WaitedForEnd() int64 { return ks.waiters.KeysWithGone() }
+// BlockingKeysOnNoKey returns the number of keys with a waiter that also wakes when the key is deleted.
+func (ks *Keyspace) BlockingKeysOnNoKey() int64 { return ks.waiters.KeysWithGone() }
 
 func (t *Txn) className(k Key) (name string, exists bool) {
 	var l location

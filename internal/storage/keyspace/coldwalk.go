@@ -21,9 +21,9 @@ import (
 
 const (
 	maxPasses = 16
-	// pileBytesPerValue is the approximate memory that a cold record with a short key takes while it is queued and
+	// backlogBytesPerValue is the approximate memory that a cold record with a short key takes while it is queued and
 	// read.
-	pileBytesPerValue = 40 + tier.ScanMemory
+	backlogBytesPerValue = 40 + tier.ScanMemory
 )
 
 // UnreadableError says which key has kept a snapshot or a digest from being complete.
@@ -32,15 +32,15 @@ type UnreadableError struct {
 	ColdError
 }
 
-// pileLimit returns the target size in bytes of a backlog of cold records that are waiting to be read.
-func (tr *Tier) pileLimit() int64 { return tr.store.Limits().ReadMemory }
+// backlogLimit returns the target size in bytes of a backlog of cold records that are waiting to be read.
+func (tr *Tier) backlogLimit() int64 { return tr.store.Limits().ReadMemory }
 
 // passes returns how often a snapshot should go over the keys. tr may be nil.
 func (tr *Tier) passes() int {
 	if tr == nil {
 		return 1
 	}
-	return int(min(1+tr.store.Stats.Values.Load()*pileBytesPerValue/tr.pileLimit(), maxPasses))
+	return int(min(1+tr.store.Stats.Values.Load()*backlogBytesPerValue/tr.backlogLimit(), maxPasses))
 }
 
 // LeaveOutCold makes a snapshot that has just begun save only the values in memory. Nobody may change a cold value
@@ -55,15 +55,15 @@ func (c *Snapshot) leavesForLater(o value.Object) bool {
 	return c.ks.Tier.store.Part(o.Handle(), c.passes) > c.pass
 }
 
-// pileIsFull reports whether the backlog of cold records is so large that the walker should save it before the end of
-// the pass. This happens when a writer deletes many keys, or a region of the file holds many small values.
-func (c *Snapshot) pileIsFull() bool {
-	return c.ks.Tier != nil && c.piled.Load()*pileBytesPerValue > 2*c.ks.Tier.pileLimit()
+// backlogIsFull reports whether the backlog of cold records is so large that the walker should save it before the end
+// of the pass. This happens when a writer deletes many keys, or a region of the file holds many small values.
+func (c *Snapshot) backlogIsFull() bool {
+	return c.ks.Tier != nil && c.coldQueued.Load()*backlogBytesPerValue > 2*c.ks.Tier.backlogLimit()
 }
 
-// pile holds the cold records that the walker has taken from Snapshot.cold. Each is identified by a tag, which has the
-// block's index in the high bits and the record's offset in the low bits.
-type pile struct {
+// coldBacklog holds the cold records that the walker has taken from Snapshot.cold. Each is identified by a tag, which
+// has the block's index in the high bits and the record's offset in the low bits.
+type coldBacklog struct {
 	heap   *offheap.Heap // holds the temporary in-memory copies of the values
 	blocks []handoffBlock
 }
@@ -71,14 +71,14 @@ type pile struct {
 const tagOffsetBits = 32
 
 // at returns a record with its database, and its size in the block.
-func (p *pile) at(tag uint64) (db int, o value.Object, size int) {
+func (p *coldBacklog) at(tag uint64) (db int, o value.Object, size int) {
 	b := p.blocks[tag>>tagOffsetBits].bytes[tag%(1<<tagOffsetBits):]
 	number, head := binary.Uvarint(b)
 	o = value.Object{Heap: p.heap, Rec: dict.In(b[head:])}
 	return int(number), o, head + o.Rec.Size()
 }
 
-func (p *pile) all() iter.Seq2[uint64, value.Object] {
+func (p *coldBacklog) all() iter.Seq2[uint64, value.Object] {
 	return func(yield func(uint64, value.Object) bool) {
 		for i, block := range p.blocks {
 			for offset := 0; offset < len(block.bytes); {
@@ -95,7 +95,7 @@ func (p *pile) all() iter.Seq2[uint64, value.Object] {
 
 // saveCold reads and emits the values of the records queued in c.cold. It releases their handles even after Abort.
 func (c *Snapshot) saveCold(put func([]byte)) {
-	p := pile{blocks: c.cold.take()}
+	p := coldBacklog{blocks: c.cold.take()}
 	if len(p.blocks) == 0 {
 		return
 	}
@@ -105,9 +105,9 @@ func (c *Snapshot) saveCold(put func([]byte)) {
 	for _, block := range p.blocks {
 		records += block.records
 	}
-	c.piled.Add(-records)
-	if !c.broken.Load() {
-		c.scanPile(&p, int(records), put)
+	c.coldQueued.Add(-records)
+	if !c.aborted.Load() {
+		c.scanBacklog(&p, int(records), put)
 	}
 	for _, o := range p.all() {
 		o.ReleaseCold()
@@ -118,7 +118,7 @@ func (c *Snapshot) saveCold(put func([]byte)) {
 	}
 }
 
-func (c *Snapshot) scanPile(p *pile, records int, put func([]byte)) {
+func (c *Snapshot) scanBacklog(p *coldBacklog, records int, put func([]byte)) {
 	scan := c.ks.Tier.store.NewScan(records)
 	defer scan.Close()
 	for tag, o := range p.all() {
@@ -152,7 +152,7 @@ func (c *Snapshot) scanPile(p *pile, records int, put func([]byte)) {
 		}
 		put(c.walker.Finish(own))
 		c.saveHandedOff(put)
-		return more && !c.broken.Load()
+		return more && !c.aborted.Load()
 	})
 }
 
@@ -192,7 +192,7 @@ func (db Database) EachValue(visit func(o value.Object)) (err error) {
 		case err != nil:
 		case !o.Cold():
 			visit(o)
-		case int64(len(stubs))*pileBytesPerValue < tr.pileLimit():
+		case int64(len(stubs))*backlogBytesPerValue < tr.backlogLimit():
 			stubs = append(stubs, o)
 		default:
 			err = tr.visitCopies(append(stubs, o), visit)

@@ -82,7 +82,7 @@ func (db Database) Random(r *rng.Source) (key []byte, ok bool) {
 		if db.t.Exists(KeyOf(key)) {
 			return key, true
 		}
-		if db.t.ks.keepDead.Load() { // otherwise Exists has just deleted the expired key
+		if db.t.ks.keepExpired.Load() { // otherwise Exists has just deleted the expired key
 			tries--
 		}
 	}

@@ -29,7 +29,7 @@ func newBillions(t *testing.T) (*Keyspace, *Txn) {
 
 func TestManyDatabases(t *testing.T) {
 	ks, tx := newBillions(t)
-	dbs := []int{0, nearDatabases - 1, 1<<31 - 2, nearDatabases, 1_000_000}
+	dbs := []int{0, preallocatedDBs - 1, 1<<31 - 2, preallocatedDBs, 1_000_000}
 	k := KeyOf([]byte("k"))
 	for _, db := range dbs {
 		tx.Select(db)
@@ -78,7 +78,7 @@ func TestManyDatabases(t *testing.T) {
 	}
 	tx.Unlock()
 	for db, want := range map[int]string{
-		1_000_000: "", 2_000_000: "1000000", 1<<31 - 2: "", nearDatabases: fmt.Sprint(nearDatabases),
+		1_000_000: "", 2_000_000: "1000000", 1<<31 - 2: "", preallocatedDBs: fmt.Sprint(preallocatedDBs),
 	} {
 		if got := value(db); got != want {
 			t.Errorf("database %d has %q, not %q", db, got, want)
@@ -104,7 +104,7 @@ func TestFarWatch(t *testing.T) {
 		{"set", func() { tx.Strings().Set(k, []byte("v"), NoExpiry) }, true},
 		{"set elsewhere", func() { tx.Select(600); tx.Strings().Set(k, []byte("v"), NoExpiry) }, false},
 		{"swapped", func() { tx.Global().Swap(500, 600) }, true},
-		{"others swapped", func() { tx.Global().Swap(nearDatabases, nearDatabases+1) }, false},
+		{"others swapped", func() { tx.Global().Swap(preallocatedDBs, preallocatedDBs+1) }, false},
 		{"flushed", func() { tx.Global().Flush(500, false) }, true},
 	}
 	tx.LockAll()

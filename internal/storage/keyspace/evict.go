@@ -127,7 +127,7 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	if o := l.object(); lazily(o) {
 		later = int64(o.Class().Outside(o))
 	}
-	t.vanish(&l, k, Evicted)
+	t.expireOrEvict(&l, k, Evicted)
 	return before - l.part.heap.Used() + later
 }
 

@@ -53,7 +53,7 @@ func (e Expiry) Set(k Key, ms clock.UnixMilli) bool {
 // Hides reports whether o has expired, so that t treats it as absent.
 func (e Expiry) Hides(o value.Object) bool {
 	t := e.t
-	return o.Rec.HasExpiry() && o.Rec.Expiry() < t.now && !(t.in(Replay) && t.ks.keepDead.Load())
+	return o.Rec.HasExpiry() && o.Rec.Expiry() < t.now && !(t.in(Replay) && t.ks.keepExpired.Load())
 }
 
 // Due returns the earliest expiry time of k and of the parts of its value, such as hash fields. ok is false if nothing
@@ -75,14 +75,14 @@ func (e Expiry) Due(k Key) (ms clock.UnixMilli, ok bool) {
 // this server deletes expired keys. ms may be negative.
 func (e Expiry) Past(ms clock.UnixMilli) bool {
 	t := e.t
-	return ms <= t.now && !t.in(Import) && !t.ks.keepDead.Load()
+	return ms <= t.now && !t.in(Import) && !t.ks.keepExpired.Load()
 }
 
 // Horizon returns the cutoff time for parts of values, such as hash fields: t treats those that expire before it as
 // absent.
 func (e Expiry) Horizon() clock.UnixMilli {
 	t := e.t
-	if t.in(Import) || t.in(Replay) && t.ks.keepDead.Load() {
+	if t.in(Import) || t.in(Replay) && t.ks.keepExpired.Load() {
 		return math.MinInt64
 	}
 	return t.now
@@ -108,7 +108,7 @@ func (s *Sweeper) Volatile() bool { return s.volatile }
 // sweepParts parts. The owner of t holds its worker lock.
 func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 	t.settleSlots()
-	if t.ks.keepDead.Load() {
+	if t.ks.keepExpired.Load() {
 		return true
 	}
 	here, mode := t.db, t.mode
@@ -141,7 +141,7 @@ func (s *Sweeper) Expire(t *Txn, k Key) {
 	if t.find(k, &l) {
 		s.parts.expire(t, k, sweepParts)
 	} else {
-		t.bury(&l, k)
+		t.deleteKeptExpired(&l, k)
 	}
 }
 

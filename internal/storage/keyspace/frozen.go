@@ -47,9 +47,9 @@ type frozen struct {
 	typ        byte   // RDB type, passed to Saver.Elements
 	orphaned   bool   // no record refers to the value any more; guarded by the lock of home
 
-	row   value.Saving // set only for an ordered value, such as a list
-	table *dict.Dict   // set only for a hash table
-	buf   []byte       // elements that writers have saved; guarded by the lock of home
+	ordered value.Saving // set only for an ordered value, such as a list
+	table   *dict.Dict   // set only for a hash table
+	buf     []byte       // elements that writers have saved; guarded by the lock of home
 
 	text []byte // set only for a string
 	pin  offheap.Pin
@@ -61,11 +61,11 @@ func (c *Snapshot) freeze(part *partition, db int, o value.Object) bool {
 	if o.Rec.Kind() == dict.KindBlob && !o.Rec.HasStub() {
 		return c.freezeText(db, o)
 	}
-	row, table, n := begin(o)
+	ordered, table, n := begin(o)
 	if n == 0 {
 		return false
 	}
-	f := &frozen{class: o.Class(), db: db, kind: o.Rec.Kind(), row: row, table: table}
+	f := &frozen{class: o.Class(), db: db, kind: o.Rec.Kind(), ordered: ordered, table: table}
 	f.key = bytes.Clone(o.Rec.Key())
 	f.head, f.tail, f.typ = c.writers.Ends(o, n)
 	f.word, f.structure = o.Rec.Word(), structureOf(o)
@@ -100,13 +100,13 @@ func (c *Snapshot) enqueue(f *frozen) {
 
 // begin prepares o to be saved in slices. For a hash table it returns the table and its number of elements. For an
 // ordered value it returns a value.Saving and n = -1. n is 0 if o is better saved at once.
-func begin(o value.Object) (row value.Saving, table *dict.Dict, n int) {
+func begin(o value.Object) (ordered value.Saving, table *dict.Dict, n int) {
 	if class := o.Class(); class.Freeze != nil {
-		row = class.Freeze(o)
-		if row != nil {
+		ordered = class.Freeze(o)
+		if ordered != nil {
 			n = -1
 		}
-		return row, nil, n
+		return ordered, nil, n
 	}
 	table = o.Table()
 	if table == nil || table.Len() < freezeFrom {
@@ -140,7 +140,7 @@ func (part *partition) take(f *frozen) {
 
 // saving implements offheap.Heap.Saving.
 func (part *partition) saving(structure unsafe.Pointer) any {
-	return part.frozen[structure].row.State()
+	return part.frozen[structure].ordered.State()
 }
 
 // guard implements offheap.Heap.Guard: it saves an element that is about to
@@ -149,7 +149,7 @@ func (c *Snapshot) guard(part *partition) func(structure unsafe.Pointer, r offhe
 	one := make([]offheap.Ref, 1)
 	return func(structure unsafe.Pointer, r offheap.Ref) {
 		f := part.frozen[structure]
-		if !c.broken.Load() {
+		if !c.aborted.Load() {
 			one[0] = r
 			before := len(f.buf)
 			f.buf = c.writers.Elements(f.buf, f.key, f.class.Elements, part.heap, one, f.typ)

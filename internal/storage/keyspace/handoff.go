@@ -96,7 +96,7 @@ func (c *Snapshot) handOff(db int, o value.Object) {
 		o.RetainCold()
 		*buf = append(binary.AppendUvarint((*buf)[:0], uint64(db)), o.Rec.Bytes()...)
 		size = c.cold.push(*buf, db, 0)
-		c.piled.Add(1)
+		c.coldQueued.Add(1)
 	case o.Compressed():
 		*buf = o.AppendCompressed(binary.AppendUvarint((*buf)[:0], uint64(db)))
 		size = c.compressed.push(*buf, db, 0)
@@ -133,7 +133,7 @@ func (c *Snapshot) saveCompressed(block []byte, put func([]byte)) {
 	own := recordBuffers.Get().(*[]byte)
 	defer recordBuffers.Put(own)
 	save := func(o value.Object) {
-		if !c.broken.Load() {
+		if !c.aborted.Load() {
 			*own = c.walker.Record(*own, o)
 		}
 	}

@@ -48,7 +48,7 @@ func (hs HashSlots) Hide(slots hashslot.SlotSet) {
 		ks.hidden = &slots
 	}
 	if before != ks.hidden {
-		ks.hidings++
+		ks.hiddenVersion++
 	}
 }
 
@@ -67,7 +67,7 @@ func (hs HashSlots) Abandon(slots *hashslot.SlotSet) {
 // HiddenSet returns the hidden slots, or nil, and a number that changes whenever they do. The set itself never
 // changes. The owner of the Txn holds its worker lock.
 func (hs HashSlots) HiddenSet() (slots *hashslot.SlotSet, version uint64) {
-	return hs.t.ks.hidden, hs.t.ks.hidings
+	return hs.t.ks.hidden, hs.t.ks.hiddenVersion
 }
 
 // subtable returns the table of a slot whose partition is locked.

@@ -89,24 +89,24 @@ type Keyspace struct {
 	slots         slots
 	// dbs is the number of database slots for which every partition has a table. It changes only with all partitions
 	// locked.
-	dbs       int
-	policy    eviction.Settings
-	populated [scopes]tableSet
-	cutting   atomic.Bool
-	epoch     atomic.Uint32 // the lowest bit is the epoch bit of new records; see snapshot.go
-	trash     trash
-	readViews cowlist.List[*ReadView] // the open read views
-	staged    cowlist.List[*column]   // the databases of all Stagings
-	indexer   Indexer                 // changes with all partitions locked
-	keepDead  atomic.Bool             // expired keys are hidden, not deleted (a replica, or writes are paused)
+	dbs          int
+	policy       eviction.Settings
+	populated    [scopes]tableSet
+	snapshotting atomic.Bool
+	epoch        atomic.Uint32 // the lowest bit is the epoch bit of new records; see snapshot.go
+	trash        trash
+	readViews    cowlist.List[*ReadView] // the open read views
+	staged       cowlist.List[*column]   // the databases of all Stagings
+	indexer      Indexer                 // changes with all partitions locked
+	keepExpired  atomic.Bool             // expired keys are hidden, not deleted (a replica, or writes are paused)
 
 	generations *adaptive.Generations
 
 	slotted bool
 	// These sets are nil at first. They are replaced, never changed, with all partitions locked.
-	hidden   *hashslot.SlotSet // hash slots that this server does not serve; see HashSlots
-	inverted *hashslot.SlotSet // hash slots whose epoch bit is the opposite of the keyspace's
-	hidings  uint64            // how often hidden has changed
+	hidden        *hashslot.SlotSet // hash slots that this server does not serve; see HashSlots
+	inverted      *hashslot.SlotSet // hash slots whose epoch bit is the opposite of the keyspace's
+	hiddenVersion uint64            // how often hidden has changed
 
 	waiters    *waitlist.Lists
 	otherHeaps int           // heaps made by NewHeap
@@ -144,7 +144,7 @@ func New(o Options) (*Keyspace, error) {
 	if err := dict.HoldSeed(o.HashSeed); err != nil {
 		return nil, errors.Join(err, space.Close())
 	}
-	ks := &Keyspace{space: space, databases: o.Databases, dbs: min(o.Databases, nearDatabases)}
+	ks := &Keyspace{space: space, databases: o.Databases, dbs: min(o.Databases, preallocatedDBs)}
 	ks.Time = &Time{source: o.Clock}
 	ks.generations = adaptive.NewGenerations()
 	ks.slots.count.Store(int32(ks.dbs))
@@ -204,7 +204,7 @@ func (ks *Keyspace) Partitions() int { return len(ks.partitions) }
 
 // KeepExpired makes Txns hide expired keys instead of deleting them, as a
 // replica does.
-func (ks *Keyspace) KeepExpired(on bool) { ks.keepDead.Store(on) }
+func (ks *Keyspace) KeepExpired(on bool) { ks.keepExpired.Store(on) }
 
 // Used is the number of bytes that data takes, overhead of tables and blocks
 // included. It lacks the changes that Txns have not published yet: see usage.go.

@@ -66,10 +66,10 @@ func (l *location) evictLost(t *Txn, k Key) (evicted bool) {
 	policy := t.ks.Policy()
 	evictable := policy != eviction.NoEviction && (!policy.Volatile() || l.object().Rec.HasExpiry())
 	// this server, not another, decides on evictions
-	decides := !t.ks.keepDead.Load() && !t.in(Replay) && !t.Hidden(k.B)
+	decides := !t.ks.keepExpired.Load() && !t.in(Replay) && !t.Hidden(k.B)
 	if !evictable || !decides {
 		return false
 	}
-	t.vanish(l, k, Evicted)
+	t.expireOrEvict(l, k, Evicted)
 	return true
 }

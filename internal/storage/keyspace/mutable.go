@@ -107,7 +107,7 @@ func (m *Mutable) Amended(n int) {
 
 // MayRefresh reports whether a read may update a cache inside the value. A replica's clients may not, or its bytes
 // would differ from the primary's.
-func (m *Mutable) MayRefresh() bool { return m.t.in(Replay) || !m.t.ks.keepDead.Load() }
+func (m *Mutable) MayRefresh() bool { return m.t.in(Replay) || !m.t.ks.keepExpired.Load() }
 
 // Refreshed notes that a read has updated a cache inside the value. The change is propagated, and invalidates
 // client-side caches. The value still means the same, so a WATCH does not fail.

@@ -17,7 +17,7 @@ const bypassSize = 256 << 10
 // Add queues the value of k for offloading if memory is nearly full. Call it after storing k, while the partition is
 // still locked.
 func (b *Bypass) Add(t *Txn, k Key) {
-	if t.Tiered() && t.cold.tier.crowded.Load() {
+	if t.Tiered() && t.cold.tier.bypass.Load() {
 		b.x.addKey(t, k)
 	}
 }

@@ -35,10 +35,10 @@ type partition struct {
 
 // table is one database's part in a partition.
 type table struct {
-	d        slottable.Table
-	noted    [scopes]bool // the table is known to be in Keyspace.populated
-	snapshot *Snapshot    // the running snapshot, if it includes this table
-	home     int          // the table's database slot at the start of the snapshot
+	d          slottable.Table
+	noted      [scopes]bool // the table is known to be in Keyspace.populated
+	snapshot   *Snapshot    // the running snapshot, if it includes this table
+	snapshotDB int          // the table's database slot at the start of the snapshot
 
 	adaptive *adaptiveTable // nil unless an adaptive policy needs it
 

@@ -33,7 +33,7 @@ func (f Prefetcher) Part(db int, k Key, piece []byte) (p Hint) {
 
 // prefetchValue starts loading the first block of k's value, and returns the value's table if it has one.
 func (part *partition) prefetchValue(db int, k Key) *dict.Dict {
-	if db >= nearDatabases {
+	if db >= preallocatedDBs {
 		return nil
 	}
 	o, ok := part.lookup(part.tables[db], k)
@@ -68,7 +68,7 @@ func (f Prefetcher) Bucket(db int, hash uint64) Hint {
 // mayRead reports whether a worker lock is enough to read the tables of database db. A slow global transaction that has
 // resumed the loops may be replacing them.
 func (f Prefetcher) mayRead(db int) bool {
-	return db < nearDatabases && !f.ks.AreLoopsResumed()
+	return db < preallocatedDBs && !f.ks.AreLoopsResumed()
 }
 
 // Prefetch starts loading the bucket for hash into the CPU cache, in the database of s that t has selected.

@@ -26,7 +26,7 @@ func (a *announced) Changing(key []byte, _ value.Object, _ bool) {
 
 // A read view that opens between two changes of a transaction must see both. If it got a before-image for the second
 // change, it would show only the first.
-func TestInstantInTheMiddleOfATransactionSeesAllOfIt(t *testing.T) {
+func TestReadViewInTheMiddleOfATransactionSeesAllOfIt(t *testing.T) {
 	f := newFixture(t)
 	a, b := KeyOf([]byte("a")), KeyOf([]byte("b"))
 	var heard announced
@@ -52,7 +52,7 @@ func TestInstantInTheMiddleOfATransactionSeesAllOfIt(t *testing.T) {
 }
 
 // A flushed table is freed in slices, between which a query may come to its partition.
-func TestInstantReadsATableThatIsHalfFreed(t *testing.T) {
+func TestReadViewReadsATableThatIsHalfFreed(t *testing.T) {
 	const keys = 400
 	f := newFixture(t)
 	f.LockAll()

@@ -23,8 +23,9 @@ const (
 	// maxStepsPerKey limits the steps per key in each round. The keys of very small tables need time to be hit between
 	// two examinations.
 	maxStepsPerKey = 0.25
-	// patience is the number of steps without a victim after which an eviction settles for a key that has been hit.
-	patience = 1024
+	// maxStepsWithoutVictim is the number of steps without a victim after which an eviction settles for a key that has
+	// been hit.
+	maxStepsWithoutVictim = 1024
 	// maxRecentShare limits the share of keys that are protected from eviction as recently written. Above it, their
 	// generation ends early, so that victims stay easy to find. Only a cache that has lost most of its keys reaches the
 	// limit.
@@ -108,7 +109,7 @@ func (e *Evictor) turn(t *Txn, part *partition, p eviction.Policy, steps *int) (
 	for a.steps >= 1 {
 		a.steps--
 		*steps++
-		k, ok := a.step(*steps > patience)
+		k, ok := a.step(*steps > maxStepsWithoutVictim)
 		if ok && !t.Hidden(a.record(k).Key()) {
 			e.offer(t, p, a.record(k))
 			return true

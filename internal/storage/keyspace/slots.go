@@ -7,33 +7,33 @@ import (
 	"sync/atomic"
 )
 
-// nearDatabases is how many databases have tables from the start.
+// preallocatedDBs is how many databases have tables from the start.
 //
 // There may be billions of databases, most of them never used. So tables are indexed by database slot, which has
-// nothing to do with hash slots. Below nearDatabases, a database's slot equals its number. Any other database takes the
-// next free slot when it is first selected.
+// nothing to do with hash slots. Below preallocatedDBs, a database's slot equals its number. Any other database takes
+// the next free slot when it is first selected.
 //
 // A partition creates its table for a new slot on first use, and keeps it in partition.fresh, because partition.tables
 // is read without the partition's lock. The next global transaction gives all partitions their tables for all slots.
-const nearDatabases = 64
+const preallocatedDBs = 64
 
 // stagedSlot is the slot of a Txn that works on a Staging.
 const stagedSlot = math.MaxInt
 
-// slots maps the databases from nearDatabases on to their slots, and back.
+// slots maps the databases from preallocatedDBs on to their slots, and back.
 // It also notes when a slot gets new tables.
 type slots struct {
 	mu      sync.RWMutex
 	of      map[int]int  // maps a database number to its slot
-	numbers []int        // database numbers, indexed by slot - nearDatabases
+	numbers []int        // database numbers, indexed by slot - preallocatedDBs
 	count   atomic.Int32 // number of slots, including the preallocated ones
 
-	generations [nearDatabases]atomic.Uint64 // see Generation
+	generations [preallocatedDBs]atomic.Uint64 // see Generation
 }
 
 // slot returns the slot of database db, and assigns one if it has none.
 func (ks *Keyspace) slot(db int) int {
-	if db < nearDatabases {
+	if db < preallocatedDBs {
 		return db
 	}
 	s := &ks.slots
@@ -51,7 +51,7 @@ func (ks *Keyspace) slot(db int) int {
 	if s.of == nil {
 		s.of = map[int]int{}
 	}
-	i = nearDatabases + len(s.numbers)
+	i = preallocatedDBs + len(s.numbers)
 	s.of[db] = i
 	s.numbers = append(s.numbers, db)
 	s.count.Add(1)
@@ -61,7 +61,7 @@ func (ks *Keyspace) slot(db int) int {
 // Number returns the number of the database in the given slot. Savers receive slots,
 // not numbers.
 func (ks *Keyspace) Number(slot int) int {
-	if slot < nearDatabases {
+	if slot < preallocatedDBs {
 		return slot
 	}
 	if slot == stagedSlot {
@@ -70,7 +70,7 @@ func (ks *Keyspace) Number(slot int) int {
 	s := &ks.slots
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.numbers[slot-nearDatabases]
+	return s.numbers[slot-preallocatedDBs]
 }
 
 // InUse returns the numbers of the databases that may hold keys, in ascending order.
@@ -113,7 +113,7 @@ func (t *Txn) DB() int { return t.ks.Number(t.db) }
 
 // Select makes t work on database db.
 func (t *Txn) Select(db int) {
-	if db >= nearDatabases {
+	if db >= preallocatedDBs {
 		t.selectFar(db)
 		return
 	}
@@ -140,7 +140,7 @@ func (t *Txn) settleSlots() {
 }
 
 // Generation lets work that spans many transactions detect that its database has been flushed, swapped or replaced,
-// which ends the generation. Databases whose numbers are equal modulo nearDatabases share their generations.
+// which ends the generation. Databases whose numbers are equal modulo preallocatedDBs share their generations.
 //
 // Generations are comparable, and need no lock. The zero value never ends.
 type Generation struct {
@@ -159,4 +159,4 @@ func (g *Generation) Watch(t *Txn) {
 func (g *Generation) Ended() bool { return g.current != nil && g.current.Load() != g.number }
 
 // generation returns the counter of a database's generations.
-func (s *slots) generation(db int) *atomic.Uint64 { return &s.generations[db%nearDatabases] }
+func (s *slots) generation(db int) *atomic.Uint64 { return &s.generations[db%preallocatedDBs] }

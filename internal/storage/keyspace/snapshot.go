@@ -81,7 +81,7 @@ type Snapshot struct {
 	refs       []offheap.Ref // records to visit next; used only by the walker
 	ends       []bucketEnd   // bucket boundaries in refs; used only by the walker
 	chosen     []offheap.Ref // elements of a frozen value to save next; used only by the walker
-	broken     atomic.Bool
+	aborted    atomic.Bool
 	saved      atomic.Int64 // records saved so far
 	sizes      [][2]int     // for each database slot: number of keys, and of keys with an expiry
 	total      int64
@@ -92,8 +92,8 @@ type Snapshot struct {
 	compressed handoff // for each record, its database as a uvarint and then value.Object.AppendCompressed
 	// cold queues the stubs of cold values, each after its database as a uvarint. Their handles are retained. See
 	// coldwalk.go.
-	cold  handoff
-	piled atomic.Int64 // number of records queued in cold
+	cold       handoff
+	coldQueued atomic.Int64 // number of records queued in cold
 
 	pass, passes int   // the walker's current pass over the keys, and the total; see coldwalk.go
 	withoutCold  bool  // see LeaveOutCold
@@ -103,8 +103,8 @@ type Snapshot struct {
 	frozen []*frozen // values to be saved a little at a time
 }
 
-// Cutting reports whether a snapshot is in progress.
-func (ks *Keyspace) Cutting() bool { return ks.cutting.Load() }
+// Snapshotting reports whether a snapshot is in progress.
+func (ks *Keyspace) Snapshotting() bool { return ks.snapshotting.Load() }
 
 // Total returns the number of records at the start of the snapshot.
 func (c *Snapshot) Total() int64 { return c.total }
@@ -120,7 +120,7 @@ func (c *Snapshot) Len(db int) (n, expires int) { return c.sizes[db][0], c.sizes
 
 // Abort makes the rest of the walk save nothing.
 func (c *Snapshot) Abort() {
-	c.broken.Store(true)
+	c.aborted.Store(true)
 	c.Pacer.UseShortTimeSlices() // the next snapshot or a shutdown is waiting for the walk to end
 }
 
@@ -151,11 +151,11 @@ func (c *Snapshot) fail(err error) {
 // take hands o to the walker, unless the snapshot has it already.
 func (c *Snapshot) take(part *partition, tb *table, o value.Object) {
 	unsaved := c.claim(o.Rec) // even after Abort, so that all bits agree in the end
-	if !unsaved || c.broken.Load() {
+	if !unsaved || c.aborted.Load() {
 		return
 	}
-	if frozen := c.freeze(part, tb.home, o); !frozen {
-		c.handOff(tb.home, o)
+	if frozen := c.freeze(part, tb.snapshotDB, o); !frozen {
+		c.handOff(tb.snapshotDB, o)
 	}
 }
 
@@ -169,7 +169,7 @@ func (g Global) StartSnapshot(walker, writers Saver) *Snapshot {
 
 // startSnapshot makes a snapshot of the hash slots whose epoch bit the caller has flipped; nil means all.
 func (g Global) startSnapshot(only *hashslot.SlotSet, walker, writers Saver) *Snapshot {
-	invariant.Assert(!g.t.ks.Cutting(), "one snapshot at a time")
+	invariant.Assert(!g.t.ks.Snapshotting(), "one snapshot at a time")
 	ks := g.t.ks
 	c := &Snapshot{ks: ks, walker: walker, writers: writers, passes: ks.Tier.passes()}
 	c.bit, c.inverted, c.only = uint8(ks.epoch.Load()&1), ks.inverted, only
@@ -179,7 +179,7 @@ func (g Global) startSnapshot(only *hashslot.SlotSet, walker, writers Saver) *Sn
 		for i, part := range ks.partitions {
 			column[i] = part.tables[db]
 			// The table remembers its database, because SWAPDB may move it before it is saved.
-			column[i].snapshot, column[i].home = c, db
+			column[i].snapshot, column[i].snapshotDB = c, db
 			size[0] += column[i].d.Len()
 			size[1] += column[i].d.Expires()
 		}
@@ -192,7 +192,7 @@ func (g Global) startSnapshot(only *hashslot.SlotSet, walker, writers Saver) *Sn
 	}
 	c.workerLock = g.t.Locks.NewWorkerLock()
 	c.locks = c.workerLock.NewLocks()
-	ks.cutting.Store(true)
+	ks.snapshotting.Store(true)
 	return c
 }
 

@@ -216,7 +216,7 @@ func mutate(tx *Txn, r *rng.Source, n int) {
 		tx.Expiry().Set(k, tx.Now()+100_000)
 	case 4:
 		if v, ok := tx.LookupWrite(k); ok {
-			tx.Strings().AddInt(k, v, int64(n))
+			tx.Strings().OverwriteInt(k, v, int64(n))
 		}
 	default:
 		tx.Strings().Set(k, fmt.Appendf(nil, "%d", n), NoExpiry)

@@ -100,7 +100,7 @@ func (g Global) Replace(s *Staging) {
 	// the bit.
 	ks.epoch.Store(0)
 	ks.inverted = nil
-	for db := range nearDatabases {
+	for db := range preallocatedDBs {
 		ks.slots.generation(db).Add(1)
 	}
 	if g.t.tracker != nil {

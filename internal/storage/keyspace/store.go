@@ -73,7 +73,7 @@ func expiryOf(r dict.Rec) clock.UnixMilli {
 
 // insert adds a new record for a key that find didn't find.
 func (l *location) insert(t *Txn, k Key, s dict.Shape) []byte {
-	t.bury(l, k)
+	t.deleteKeptExpired(l, k)
 	t.useBudget(l.part)
 	h := l.part.heap
 	r := h.Alloc(s.Size(len(k.B)), offheap.Records)
@@ -192,7 +192,7 @@ func (t *Txn) move(src Key, slot int, dst Key) error {
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
 	home := t.ks.partitionOf(dst.Hash)
 	rehome(l.part, home, o)
-	l.detach(t, src)
+	l.unlink(t, src)
 	t.putBuffer(slot, dst, s)
 	return nil
 }
@@ -242,11 +242,11 @@ func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry clock.UnixMilli) 
 func (l *location) remove(t *Txn, k Key) {
 	t.useBudget(l.part)
 	t.ks.free(l.part, l.object())
-	l.detach(t, k)
+	l.unlink(t, k)
 }
 
-// detach deletes the record at l, but does not free the value's blocks outside the record.
-func (l *location) detach(t *Txn, k Key) {
+// unlink deletes the record at l, but does not free the value's blocks outside the record.
+func (l *location) unlink(t *Txn, k Key) {
 	l.part.noteChange(t, k, true)
 	l.tb.forget(t.ks, l.object())
 	r := l.pos.Ref()

@@ -50,9 +50,9 @@ func (s Strings) NewInt(k Key, n int64) {
 	dict.PutInt(l.put(t, k, false, dict.Shape{Kind: dict.IntKind(n), Expiry: NoExpiry}), n)
 }
 
-// AddInt overwrites o, the value of k, with n, if o is an integer of the same storage kind. It reports whether it did.
-// n is the new value, not an increment.
-func (s Strings) AddInt(k Key, o value.Object, n int64) bool {
+// OverwriteInt overwrites o, the value of k, with n, if o is an integer of the same storage kind. It reports whether it
+// did. n is the new value, not an increment.
+func (s Strings) OverwriteInt(k Key, o value.Object, n int64) bool {
 	t := s.t
 	if !o.Rec.IsInt() || dict.IntKind(n) != o.Rec.Kind() {
 		return false

@@ -40,13 +40,13 @@ type Tier struct {
 
 	offloaded, recalled, syncReads atomic.Int64 // see TierStats
 
-	settings  atomic.Pointer[TierSettings]
-	allowance atomic.Int64  // see Allow
-	period    atomic.Uint32 // see NextPeriod
-	fixed     atomic.Int64  // see Fixed
-	crowded   atomic.Bool   // see SetCrowded
-	lost      lostKeys
-	marks     []uint8 // backing array of recency.marks for all partitions
+	settings     atomic.Pointer[TierSettings]
+	recallBudget atomic.Int64  // see SetRecallBudget
+	period       atomic.Uint32 // see NextPeriod
+	fixed        atomic.Int64  // see Fixed
+	bypass       atomic.Bool   // see SetBypass
+	lost         lostKeys
+	marks        []uint8 // backing array of recency.marks for all partitions
 }
 
 // TierSettings say which values may go cold. The sizes are in bytes.
@@ -118,8 +118,8 @@ func (tr *Tier) ResetCounts() {
 	}
 }
 
-// Allow sets how many bytes of cold values reads may bring back into memory until the next call.
-func (tr *Tier) Allow(bytes int64) { tr.allowance.Store(bytes) }
+// SetRecallBudget sets how many bytes of cold values reads may bring back into memory until the next call.
+func (tr *Tier) SetRecallBudget(bytes int64) { tr.recallBudget.Store(bytes) }
 
 // Fixed returns how many of the bytes that count towards maxmemory cannot be offloaded, as set by SetFixed.
 func (tr *Tier) Fixed() int64 { return tr.fixed.Load() }
@@ -127,8 +127,8 @@ func (tr *Tier) Fixed() int64 { return tr.fixed.Load() }
 // SetFixed says how many of the bytes that count towards maxmemory cannot go cold.
 func (tr *Tier) SetFixed(bytes int64) { tr.fixed.Store(bytes) }
 
-// SetCrowded sets whether memory is so full that loaders should send values straight to the tier: see Bypass.
-func (tr *Tier) SetCrowded(crowded bool) { tr.crowded.Store(crowded) }
+// SetBypass sets whether memory is so full that loaders should send values straight to the tier: see Bypass.
+func (tr *Tier) SetBypass(crowded bool) { tr.bypass.Store(crowded) }
 
 // A cold value returns to memory when it is read twice in short succession: in the same period or in consecutive ones.
 // A single read is not enough, because it may come from a backup tool that reads all keys.
@@ -145,10 +145,10 @@ func (tr *Tier) NextPeriod() { tr.period.Add(1) }
 func (tr *Tier) noteRead(o value.Object) (recall bool) {
 	now, last := int(tr.period.Load()%periods)+1, o.LastRead()
 	o.SetLastRead(now)
-	if last == 0 || (now-last+periods)%periods > 1 || tr.allowance.Load() < int64(o.ColdLength()) {
+	if last == 0 || (now-last+periods)%periods > 1 || tr.recallBudget.Load() < int64(o.ColdLength()) {
 		return false
 	}
-	tr.allowance.Add(-int64(o.ColdLength()))
+	tr.recallBudget.Add(-int64(o.ColdLength()))
 	return true
 }
 

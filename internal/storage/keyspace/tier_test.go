@@ -190,11 +190,11 @@ func TestWhenAValueIsRecalled(t *testing.T) {
 		"at once":         {func(*tierFixture) {}, true},
 		"the next period": {func(f *tierFixture) { f.ks.Tier.NextPeriod() }, true},
 		"later":           {func(f *tierFixture) { f.ks.Tier.NextPeriod(); f.ks.Tier.NextPeriod() }, false},
-		"no room":         {func(f *tierFixture) { f.ks.Tier.Allow(3) }, false},
+		"no room":         {func(f *tierFixture) { f.ks.Tier.SetRecallBudget(3) }, false},
 		"no touch":        {func(f *tierFixture) { f.Begin(NoTouch) }, false},
 	} {
 		f := newTierFixture(t, false)
-		f.ks.Tier.Allow(1000)
+		f.ks.Tier.SetRecallBudget(1000)
 		f.set("k", "text")
 		f.offloadAll()
 		f.locked(func() { f.get(KeyOf([]byte("k"))); f.get(KeyOf([]byte("k"))) })
@@ -296,7 +296,7 @@ func (f *tierFixture) walk(meanwhile func()) (saved map[string]string, err error
 func TestSnapshotOfColdValues(t *testing.T) {
 	const keys = 2000
 	f, random := newTierFixture(t, false), rng.New(3)
-	f.ks.Tier.Allow(math.MaxInt64)
+	f.ks.Tier.SetRecallBudget(math.MaxInt64)
 	want := map[string]string{}
 	for i := range keys {
 		want[strconv.Itoa(i)] = testkit.Noise(i, 500)

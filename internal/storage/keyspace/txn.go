@@ -217,25 +217,25 @@ func (t *Txn) find(k Key, l *location) bool {
 		return false
 	}
 	if rec := dict.At(part.heap, l.pos.Ref()); rec.HasExpiry() && rec.Expiry() < t.now {
-		if t.in(Import) || t.ks.keepDead.Load() {
+		if t.in(Import) || t.ks.keepExpired.Load() {
 			return t.in(Import) || t.in(Replay)
 		}
-		t.vanish(l, k, Expired)
+		t.expireOrEvict(l, k, Expired)
 		return false
 	}
 	return true
 }
 
-// bury deletes the expired record of k, if KeepExpired has kept one. Call it after find has reported k absent, for
-// example before inserting a new record.
-func (t *Txn) bury(l *location, k Key) {
-	if t.ks.keepDead.Load() && !t.in(Replay) && l.d.Find(l.part.heap, k.Hash, k.B, &l.pos) {
-		t.vanish(l, k, Expired)
+// deleteKeptExpired deletes the expired record of k, if KeepExpired has kept one. Call it after find has reported k
+// absent, for example before inserting a new record.
+func (t *Txn) deleteKeptExpired(l *location, k Key) {
+	if t.ks.keepExpired.Load() && !t.in(Replay) && l.d.Find(l.part.heap, k.Hash, k.B, &l.pos) {
+		t.expireOrEvict(l, k, Expired)
 	}
 }
 
-// vanish deletes the record at l because it has expired or is being evicted, and notifies the Observer.
-func (t *Txn) vanish(l *location, k Key, why Reason) {
+// expireOrEvict deletes the record at l because it has expired or is being evicted, and notifies the Observer.
+func (t *Txn) expireOrEvict(l *location, k Key, why Reason) {
 	dirty := t.result.Changes
 	t.expiresOrIsEvicted = true
 	l.beforeChange(t, k)

@@ -27,8 +27,8 @@ const (
 	walkBytes   = 32 << 10
 )
 
-// together is how many records gather prefetches at a time, and the most buckets that it scans.
-const together = 16
+// gatherBatch is how many records gather prefetches at a time, and the most buckets that it scans.
+const gatherBatch = 16
 
 // walkPosition is how far the walker has come.
 type walkPosition struct {
@@ -60,7 +60,7 @@ type bucketEnd struct {
 // It takes long, so run it on a goroutine of its own.
 func (c *Snapshot) Walk(emit func(p []byte) error) error {
 	put := func(p []byte) {
-		if len(p) == 0 || c.broken.Load() {
+		if len(p) == 0 || c.aborted.Load() {
 			return
 		}
 		if err := emit(p); err != nil {
@@ -68,7 +68,7 @@ func (c *Snapshot) Walk(emit func(p []byte) error) error {
 		}
 	}
 	for ; c.pass < c.passes; c.pass++ {
-		if c.broken.Load() {
+		if c.aborted.Load() {
 			c.pass = c.passes - 1
 		}
 		var at walkPosition
@@ -93,7 +93,7 @@ func (c *Snapshot) step(at *walkPosition, put func(p []byte)) (more bool) {
 	put(c.walker.Finish(at.own))
 	c.saveHandedOff(put)
 	c.saveFrozen(put)
-	if c.pileIsFull() {
+	if c.backlogIsFull() {
 		c.saveCold(put)
 	}
 	if t.pos == 0 {
@@ -148,7 +148,7 @@ func (c *Snapshot) buckets(
 func (c *Snapshot) save(db int, part *partition, refs []offheap.Ref, own []byte) []byte {
 	for _, r := range refs {
 		o := part.object(r)
-		if c.leavesForLater(o) || !c.claim(o.Rec) || c.broken.Load() || c.freeze(part, db, o) {
+		if c.leavesForLater(o) || !c.claim(o.Rec) || c.aborted.Load() || c.freeze(part, db, o) {
 			continue
 		}
 		switch {
@@ -170,7 +170,7 @@ func (c *Snapshot) save(db int, part *partition, refs []offheap.Ref, own []byte)
 // at a time, their cache misses would dominate the walk.
 func (c *Snapshot) gather(h *offheap.Heap, scan scanner, pos uint64) {
 	c.refs, c.ends = c.refs[:0], c.ends[:0]
-	for len(c.refs) < together && len(c.ends) < together {
+	for len(c.refs) < gatherBatch && len(c.ends) < gatherBatch {
 		from := len(c.refs)
 		c.refs, pos = scan(h, pos, c.refs)
 		for _, r := range c.refs[from:] {
@@ -190,7 +190,7 @@ func (c *Snapshot) finish(put func([]byte)) {
 	c.saveFrozen(put)
 	c.workerLock.Lock()
 	c.locks.LockAll()
-	c.ks.cutting.Store(false)
+	c.ks.snapshotting.Store(false)
 	for _, part := range c.ks.partitions {
 		part.heap.Guard, part.heap.Saving = nil, nil
 	}
@@ -204,7 +204,7 @@ func (c *Snapshot) finish(put func([]byte)) {
 	c.saveHandedOff(put)
 	c.saveCold(put)
 	// A release build must not panic here, when its memory may be the only complete copy of the data.
-	if invariant.Enabled && !c.broken.Load() && c.only == nil {
+	if invariant.Enabled && !c.aborted.Load() && c.only == nil {
 		invariant.Assert(c.Saved() == c.total, "a snapshot has lost or repeated a record")
 	}
 	c.encoded.recycle(nil)
@@ -228,7 +228,7 @@ func (c *Snapshot) saveFrozen(put func(p []byte)) {
 		switch {
 		case f.text != nil:
 			c.saveText(f, put)
-		case f.row != nil:
+		case f.ordered != nil:
 			c.saveParts(f, put)
 		default:
 			c.saveElements(f, put)
@@ -247,7 +247,7 @@ func (c *Snapshot) saveText(f *frozen, put func(p []byte)) {
 	c.Pacer.Run(func() bool {
 		p, more := next()
 		put(p)
-		return more && !c.broken.Load()
+		return more && !c.aborted.Load()
 	})
 }
 
@@ -279,19 +279,19 @@ func (c *Snapshot) saveParts(f *frozen, put func(p []byte)) {
 	var done bool
 	c.Pacer.Run(func() bool {
 		part := c.lockHome(f)
-		broken := c.broken.Load()
+		broken := c.aborted.Load()
 		if broken {
-			done = f.row.Skip(part.heap, walkRecords)
+			done = f.ordered.Skip(part.heap, walkRecords)
 		} else {
-			done = c.walker.Take(f.row, f.key, part.heap, walkBytes)
+			done = c.walker.Take(f.ordered, f.key, part.heap, walkBytes)
 		}
 		if done {
 			delete(part.frozen, f.structure)
-			f.orphaned = f.orphaned || f.row.Gone()
+			f.orphaned = f.orphaned || f.ordered.Gone()
 		}
 		c.unlock()
 		if !broken {
-			own = c.walker.Parts(own[:0], f.row, f.key)
+			own = c.walker.Parts(own[:0], f.ordered, f.key)
 			put(own)
 		}
 		c.pause(f, put)
@@ -360,7 +360,7 @@ func (c *Snapshot) elements(f *frozen, part *partition, pos uint64, own []byte) 
 		}
 		return size
 	})
-	if len(c.chosen) > 0 && !c.broken.Load() {
+	if len(c.chosen) > 0 && !c.aborted.Load() {
 		own = c.walker.Elements(own, f.key, f.class.Elements, part.heap, c.chosen, f.typ)
 	}
 	return own, next

@@ -26,16 +26,16 @@ type Batch struct {
 	holders int
 	pending int   // number of unfinished reads
 	started int64 // total bytes of the reads that this Batch started
-	inLine  bool
+	queued  bool
 	done    event.Signal
 }
 
 // fetcher is the state of all Batches.
 type fetcher struct {
-	mu      sync.Mutex
-	reads   map[uint32]*read // keyed by Handle.ID
-	started int64            // the sum of Batch.started
-	line    []*Batch         // Batches waiting for started to drop below Limits.ReadMemory
+	mu        sync.Mutex
+	reads     map[uint32]*read // keyed by Handle.ID
+	started   int64            // the sum of Batch.started
+	waitQueue []*Batch         // Batches waiting for started to drop below Limits.ReadMemory
 }
 
 // read brings one value into memory.
@@ -59,9 +59,9 @@ type read struct {
 	err      error
 }
 
-// failureLife is how long the error of a failed read is also returned to new requests for its value. This ensures that
+// errorTTL is how long the error of a failed read is also returned to new requests for its value. This ensures that
 // callers who waited for the read see its error, however many others keep asking for the value.
-const failureLife = 100 * time.Millisecond
+const errorTTL = 100 * time.Millisecond
 
 // NewBatch returns an empty Batch, which the caller must release.
 func (s *Store) NewBatch() *Batch {
@@ -76,7 +76,7 @@ func (b *Batch) Add(t Handle) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := f.reads[t.ID]
-	if r == nil || r.over && r.err != nil && clock.Real.Mono().Sub(r.ended) > failureLife {
+	if r == nil || r.over && r.err != nil && clock.Real.Mono().Sub(r.ended) > errorTTL {
 		s.Retain(t)
 		r = &read{store: s, handle: t}
 		f.reads[t.ID] = r
@@ -120,9 +120,9 @@ func (b *Batch) Queue() event.Event {
 	if b.pending == 0 {
 		return event.Event{}
 	}
-	b.inLine = true
-	f.line = append(f.line, b)
-	b.store.advanceLine()
+	b.queued = true
+	f.waitQueue = append(f.waitQueue, b)
+	b.store.advanceQueue()
 	return b.done.Next()
 }
 
@@ -143,15 +143,15 @@ func (b *Batch) Wait() {
 	}
 }
 
-// advanceLine starts queued Batches while there is memory for their values. The caller holds the fetcher's lock.
-func (s *Store) advanceLine() {
+// advanceQueue starts queued Batches while there is memory for their values. The caller holds the fetcher's lock.
+func (s *Store) advanceQueue() {
 	f := &s.fetcher
 	n := 0
-	for ; n < len(f.line) && (f.started == 0 || f.started < s.Limits().ReadMemory); n++ {
-		f.line[n].inLine = false
-		f.line[n].start()
+	for ; n < len(f.waitQueue) && (f.started == 0 || f.started < s.Limits().ReadMemory); n++ {
+		f.waitQueue[n].queued = false
+		f.waitQueue[n].start()
 	}
-	f.line = slices.Delete(f.line, 0, n)
+	f.waitQueue = slices.Delete(f.waitQueue, 0, n)
 }
 
 // start starts the reads that no other Batch has started. The caller holds the fetcher's lock.
@@ -204,12 +204,12 @@ func (b *Batch) release() (advanced bool) {
 		r.release()
 	}
 	b.reads = nil
-	if b.inLine {
-		f.line = slices.DeleteFunc(f.line, func(other *Batch) bool { return other == b })
+	if b.queued {
+		f.waitQueue = slices.DeleteFunc(f.waitQueue, func(other *Batch) bool { return other == b })
 	}
 	s.addStarted(-b.started)
-	advanced = len(f.line) > 0
-	s.advanceLine()
+	advanced = len(f.waitQueue) > 0
+	s.advanceQueue()
 	return advanced
 }
 
@@ -278,7 +278,7 @@ func (r *read) retry(err error) {
 		r.failures++
 	}
 	if errors.Is(err, ErrTimeout) {
-		r.store.failLine(err)
+		r.store.failQueue(err)
 	}
 	if r.failures > 1 || isFinal(err) {
 		r.finish(err)
@@ -287,13 +287,13 @@ func (r *read) retry(err error) {
 	}
 }
 
-// failLine fails all queued Batches. Each would otherwise wait for the timeouts of all the Batches ahead of it.
-func (s *Store) failLine(err error) {
+// failQueue fails all queued Batches. Each would otherwise wait for the timeouts of all the Batches ahead of it.
+func (s *Store) failQueue(err error) {
 	f := &s.fetcher
 	var failed []*read
 	f.mu.Lock()
-	for _, b := range f.line {
-		b.inLine = false
+	for _, b := range f.waitQueue {
+		b.queued = false
 		for _, r := range b.reads {
 			if !r.started {
 				r.started = true
@@ -302,7 +302,7 @@ func (s *Store) failLine(err error) {
 			}
 		}
 	}
-	f.line = nil
+	f.waitQueue = nil
 	f.mu.Unlock()
 	for _, r := range failed {
 		r.finish(err)

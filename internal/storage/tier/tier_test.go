@@ -221,7 +221,7 @@ func TestResume(t *testing.T) {
 	}
 }
 
-func TestHungDiskFailsTheWholeLine(t *testing.T) {
+func TestHungDiskFailsTheWholeQueue(t *testing.T) {
 	r := newRig(t, 8)
 	r.fill(testSegment)
 	r.setLimits(func(l *Limits) { l.ReadMemory, l.Timeout = 500, 2*tick })

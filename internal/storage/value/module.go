@@ -63,8 +63,8 @@ func TypeNames() []string { return typeNames }
 // to b if r.End returns nil. Otherwise it frees what it has built, and r holds the error.
 type ModuleLoader func(r *rdb.ModuleReader, b Builder)
 
-// Rationed is implemented by a Builder that limits memory use, because its input comes from a client (RESTORE).
-type Rationed interface {
+// LimitedBuilder is implemented by a Builder that limits memory use, because its input comes from a client (RESTORE).
+type LimitedBuilder interface {
 	// Spare returns how many bytes a value may allocate beyond what the size of its encoding justifies.
 	Spare() int64
 }
@@ -72,7 +72,7 @@ type Rationed interface {
 // Spare returns how many bytes a value loaded into b may allocate beyond what its encoded size justifies. Only a
 // Rationed has a limit, because saved data must always load again.
 func Spare(b Builder) int64 {
-	if r, ok := b.(Rationed); ok {
+	if r, ok := b.(LimitedBuilder); ok {
 		return r.Spare()
 	}
 	return math.MaxInt64

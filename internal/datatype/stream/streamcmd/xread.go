@@ -240,6 +240,6 @@ func (p *readArgs) wait(c *command.Ctx, streams []source) error {
 		wait.Keys.RetryAt = p.nextClaim(streams)
 		return wait
 	}
-	keys := command.KeyWait{Any: c.Keys, Class: stream.Name, Gone: p.grouped, RetryAt: p.nextClaim(streams)}
+	keys := command.KeyWait{Any: c.Keys, Class: stream.Name, WakeOnDelete: p.grouped, RetryAt: p.nextClaim(streams)}
 	return command.WaitForKeys(keys, p.until)
 }

@@ -173,7 +173,7 @@ func (d *Decoder) unit(input []byte, pos int) (allPartitions, ack bool, err erro
 		switch c.Kind {
 		case Change:
 			usesOtherKeys := c.Spec.Any(command.UndeclaredKeys | command.LinkedKeys)
-			allPartitions = allPartitions || c.Spec.Everywhere(c.Argv) || inMulti && usesOtherKeys
+			allPartitions = allPartitions || c.Spec.NeedsAllPartitions(c.Argv) || inMulti && usesOtherKeys
 		case GetAck:
 			ack = true
 		case Multi, Exec:

@@ -35,8 +35,8 @@ const (
 	latest = 3 * time.Millisecond
 	// calmPeriod is the polling interval while the monitor has seen only quick commands.
 	calmPeriod = 2 * Limit
-	// calmLooks is how many scans in a row must find no slow command before the monitor stops polling.
-	calmLooks = 50
+	// calmScans is how many scans in a row must find no slow command before the monitor stops polling.
+	calmScans = 50
 	// steadyTicks is how many ticks must set the timer in quick succession before it is left running between ticks.
 	// Stopping it that often costs about as much as one needless expiry.
 	steadyTicks = 256
@@ -179,8 +179,8 @@ func (m *Monitor) prepareToWait() bool {
 // switch, so scans stay infrequent until one finds a command that has run for more than half of Limit.
 func (m *Monitor) poll(sleep func(time.Duration)) {
 	sawSlow := false
-	for calm := 0; calm < calmLooks && !m.closed.Load(); calm++ {
-		seen := m.look()
+	for calm := 0; calm < calmScans && !m.closed.Load(); calm++ {
+		seen := m.scan()
 		if seen.oldest > Limit/2 {
 			calm, sawSlow = 0, true
 		}
@@ -192,15 +192,15 @@ func (m *Monitor) poll(sleep func(time.Duration)) {
 	}
 }
 
-// sight is the result of one scan of the worker locks.
-type sight struct {
+// scanResult is the result of one scan of the worker locks.
+type scanResult struct {
 	oldest time.Duration // the age of the oldest section
 	next   time.Duration // the time until another section can reach Limit
 }
 
-// look checks all worker locks once, and preempts the commands that have reached Limit.
-func (m *Monitor) look() sight {
-	seen := sight{next: Limit}
+// scan checks all worker locks once, and preempts the commands that have reached Limit.
+func (m *Monitor) scan() scanResult {
+	seen := scanResult{next: Limit}
 	now := m.Clock.Mono()
 	for _, g := range m.workerLocks.Load() {
 		since := g.PreemptibleSince()

@@ -79,8 +79,8 @@ func TestOnlyOverdueSectionsArePreempted(t *testing.T) {
 	for range 2 { // the second time after the monitor has gone back to its timer
 		r.begin(r.a)
 		r.manual.Advance(Limit - time.Microsecond)
-		want := sight{oldest: Limit - time.Microsecond, next: time.Microsecond}
-		if seen := r.look(); seen != want || r.a.Detached() {
+		want := scanResult{oldest: Limit - time.Microsecond, next: time.Microsecond}
+		if seen := r.scan(); seen != want || r.a.Detached() {
 			t.Errorf("just before the limit: scan = %+v, detached = %v; want %+v, false", seen, r.a.Detached(), want)
 		}
 		r.manual.Advance(time.Microsecond)
@@ -132,7 +132,7 @@ func TestMonitorPollsRarelyUntilACommandIsNearlySlow(t *testing.T) {
 			r.manual.Advance(Limit * 3 / 4)
 		}
 	})
-	if len(pauses) != 1+calmLooks || [3]time.Duration(pauses) != [...]time.Duration{calmPeriod, Limit / 4, Limit} {
-		t.Errorf("pauses = %v, want %d starting with %v, %v, %v", pauses, 1+calmLooks, calmPeriod, Limit/4, Limit)
+	if len(pauses) != 1+calmScans || [3]time.Duration(pauses) != [...]time.Duration{calmPeriod, Limit / 4, Limit} {
+		t.Errorf("pauses = %v, want %d starting with %v, %v, %v", pauses, 1+calmScans, calmPeriod, Limit/4, Limit)
 	}
 }

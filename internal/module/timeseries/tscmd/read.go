@@ -115,7 +115,7 @@ func runRead(c *command.Ctx) (err error) {
 		return errReadNested
 	}
 	return &command.Wait{
-		Reason: command.ForKeys, Keys: command.KeyWait{Any: c.Keys, Class: timeseries.Name, Gone: true},
+		Reason: command.ForKeys, Keys: command.KeyWait{Any: c.Keys, Class: timeseries.Name, WakeOnDelete: true},
 		Timeout: command.Timeout{At: r.deadline, Reply: r.replyToTimeout}, Job: r,
 	}
 }

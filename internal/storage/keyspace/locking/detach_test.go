@@ -86,7 +86,7 @@ func TestPreemptedOwnerKeepsItsPartitions(t *testing.T) {
 	l.expectLocks(t, true, true, true)
 }
 
-func TestGlobalTxnLendsOnlyTheWorkerLocks(t *testing.T) {
+func TestDetachedGlobalTxnKeepsItsPartitions(t *testing.T) {
 	l := newOneLoop()
 	var loopsResumed []bool
 	l.manager.LoopsResumed = func(on bool) { loopsResumed = append(loopsResumed, on) }

@@ -35,26 +35,26 @@ type Waiter struct {
 	Gone  bool   // also wake the client when one of Keys is deleted
 	Owner any    // the caller's state for this wait
 
-	spots []spot // the waiter's node in each key's queue; empty when not waiting
+	nodes []queueNode // the waiter's node in each key's queue; empty when not waiting
 }
 
 // Waiting reports whether b is queued for any key.
-func (b *Waiter) Waiting() bool { return len(b.spots) > 0 }
+func (b *Waiter) Waiting() bool { return len(b.nodes) > 0 }
 
 // destinations returns the keys that serving b may make ready in turn.
 func (b *Waiter) destinations() []locking.Key { return b.All[min(len(b.Keys), len(b.All)):] }
 
-// spot is a waiter's node in the doubly linked queue of one key.
-type spot struct {
+// queueNode is a waiter's node in the doubly linked queue of one key.
+type queueNode struct {
 	waiter     *Waiter
 	queue      *queue
-	prev, next *spot
+	prev, next *queueNode
 }
 
 // queue is the waiters of one key, oldest first.
 type queue struct {
 	key         ReadyKey
-	first, last *spot
+	first, last *queueNode
 	gone        int         // number of waiters that have Gone set
 	moves       int         // total number of the waiters' destination keys, as in BLMOVE
 	needs       locking.Set // the partitions of all keys of current and former waiters
@@ -80,7 +80,7 @@ type ReadyKey struct {
 	DB int
 }
 
-func (q *queue) push(s *spot) {
+func (q *queue) push(s *queueNode) {
 	s.prev = q.last
 	if q.last == nil {
 		q.first = s
@@ -94,7 +94,7 @@ func (q *queue) push(s *spot) {
 	}
 }
 
-func (q *queue) drop(s *spot) {
+func (q *queue) drop(s *queueNode) {
 	if s.prev == nil {
 		q.first = s.next
 	} else {
@@ -157,7 +157,7 @@ func (w *View) partitionOf(hash uint64) map[uint64][]*queue {
 func (w *View) Await(b *Waiter) {
 	invariant.Assert(!b.Waiting(), "a waiter waits twice")
 	invariant.Assert(w.locks.HoldsAll(b.Keys), "a waiter is queued without its partitions")
-	b.spots = slices.Grow(b.spots, len(b.Keys)) // the queues point into this slice, so it must not be reallocated
+	b.nodes = slices.Grow(b.nodes, len(b.Keys)) // the queues point into this slice, so it must not be reallocated
 	var needs locking.Set
 	needs.AddKeys(w.lists.manager, b.All)
 	for _, k := range b.Keys {
@@ -173,8 +173,8 @@ func (w *View) Await(b *Waiter) {
 			continue // the command names this key twice
 		}
 		q.needs.AddSet(needs)
-		b.spots = append(b.spots, spot{waiter: b, queue: q})
-		q.push(&b.spots[len(b.spots)-1])
+		b.nodes = append(b.nodes, queueNode{waiter: b, queue: q})
+		q.push(&b.nodes[len(b.nodes)-1])
 		if b.Gone && q.gone == 1 {
 			w.lists.waitingGone.Add(1)
 		}
@@ -183,8 +183,8 @@ func (w *View) Await(b *Waiter) {
 
 // Forget ends b's waiting; the transaction has locked the partitions of its keys.
 func (w *View) Forget(b *Waiter) {
-	for i := range b.spots {
-		s := &b.spots[i]
+	for i := range b.nodes {
+		s := &b.nodes[i]
 		q := s.queue
 		q.drop(s)
 		if b.Gone && q.gone == 0 {
@@ -194,8 +194,8 @@ func (w *View) Forget(b *Waiter) {
 			w.remove(q)
 		}
 	}
-	clear(b.spots)
-	b.spots = b.spots[:0]
+	clear(b.nodes)
+	b.nodes = b.nodes[:0]
 }
 
 // remove takes an empty queue out of its partition.
