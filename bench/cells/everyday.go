@@ -17,7 +17,7 @@ var everydayCells = []Cell{
 		"SET of new keys in a full cache of 64 MB, in pipelines of 16"),
 	everydayCell("full-get", 0.75, 0.5, fullCache(getCached, 20, 16), "GET in that cache"),
 	everydayCell("wide-set", 0.8, 0.6, fullCache(setCached, 1, 200),
-		"that SET from one client, with the shards and gates of 64 cores", "io-threads 64"),
+		"that SET from one client, with the partitions and locks of 64 cores", "io-threads 64"),
 	everydayCell("wide-get", 0.8, 0.6, fullCache(getCached, 1, 200), "the same for GET", "io-threads 64"),
 	everydayCell("sidekiq", 0.97, 0.85, sidekiq.prepare, "the commands of one job at a time, with 25 idle workers"),
 	everydayCell("celery", 0.97, 0.85, celery.prepare, "the same for Celery, whose caller waits for the result"),

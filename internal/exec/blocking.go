@@ -19,9 +19,9 @@ import (
 // This file runs and answers the commands of waiting clients, outside of those clients' ticks. Package waits
 // does the bookkeeping, and decides when.
 //
-//	blocking.go  begin a wait; end it by a timeout, CLIENT UNBLOCK or a closed connection; send the reply
-//	continue.go  run the rest of a command whose event has fired
-//	serve.go     serve the clients that wait for keys
+//	blocking.go           begin a wait; end it by a timeout, CLIENT UNBLOCK or a closed connection; send the reply
+//	blocking_continue.go  run the rest of a command whose event has fired
+//	blocking_serve.go     serve the clients that wait for keys
 //
 // A request that restarts from the beginning after its wait needs little of this code, because it runs in an ordinary
 // tick.

@@ -84,7 +84,7 @@ func TestSlowScriptYieldsAndCanBeKilled(t *testing.T) {
 	r.eval(s, func(sc *Script) {
 		announcements := 0
 		sc.DetachIdle(func() { announcements++ })
-		exectest.Equal(t, "has stepped aside", r.Tx.Locks.Detached(), true)
+		exectest.Equal(t, "detached", r.Tx.Locks.Detached(), true)
 		exectest.Equal(t, "its own command", callInScript(sc, "get a"), "$-1")
 		sc.DetachIdle(func() { announcements++ })
 		exectest.Equal(t, "announcements", announcements, 1)

@@ -49,7 +49,7 @@ func TestRoundTripWithPeer(t *testing.T) {
 	r.do(func() { testkit.NoError(t, r.tx.Global().Check()) })
 
 	_, err = r.export(ExportOptions{Version: rdb.VersionRedis72})
-	same(t, "expiring fields are refused before the cut", errors.As(err, new(VersionError)) && r.idle(), true)
+	same(t, "expiring fields are refused before the snapshot", errors.As(err, new(VersionError)) && r.idle(), true)
 	b = r.exported(ExportOptions{Version: rdb.VersionRedis72, Upgrade: rdb.Version})
 	testkit.NoError(t, vfs.WriteFileAtomic(vfs.OS(dir), "dump.rdb", b, 0o644))
 	peer.MustDo("DEBUG", "RELOAD", "NOSAVE")

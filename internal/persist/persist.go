@@ -16,22 +16,6 @@
 //	DryRun     loads an AOF for check-aof
 //	Restart    keeps the disk tier across a planned restart
 //	Manager    coordinates the other parts for startup, reload, cron and shutdown
-//
-//	Libraries  the sources of the function libraries, which are saved with the keys
-//	jobs       lets one save, rewrite or load run at a time, as there is only one cut
-//	history    the replication position of the data
-//	source     turns a cut of the keyspace into the content of a file
-//	loader     reads files into the keyspace
-//	survey     checks at the start that no file with newer data is passed over
-//	aofLocks   keeps other servers away from the AOF
-//	Saver      snapshots: SAVE, BGSAVE, save points
-//	Rewriter   rewrites of the AOF, and switching it on and off
-//	Export     a snapshot for replicas
-//	importer   loads the snapshot of a primary; Replication offers both
-//	Group      the snapshots of a quorum group
-//	Dry run  loads an AOF for check-aof
-//	Restart    keeps the tier across a planned restart
-//	Manager    has all of these; what needs several: start, reload, cron, stop
 package persist
 
 import (

@@ -272,7 +272,7 @@ func TestExportToDisk(t *testing.T) {
 		x, err := r.export(ExportOptions{Version: rdb.Version, ToDisk: true})
 		testkit.NoError(t, err)
 		want := r.content()
-		r.relay(1, "after the cut")
+		r.relay(1, "after the snapshot")
 		f, size, err := x.Save()
 		testkit.NoError(t, err)
 		same(t, "the file stays", vfs.Exists(r.FS, r.rdbPath()), del == "no")

@@ -20,7 +20,7 @@ const KeysMoving = -1
 type movePause struct {
 	moves  atomic.Int64 // number of MIGRATE commands started
 	active atomic.Bool  // new MIGRATE commands must wait
-	// used is set from the start of a pause until moveTime after its end. No new pause can begin meanwhile, so
+	// cooldown is set from the start of a pause until moveTime after its end. No new pause can begin meanwhile, so
 	// back-to-back queries cannot starve MIGRATE.
 	cooldown atomic.Bool
 }

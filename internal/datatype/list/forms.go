@@ -83,7 +83,6 @@ func (l *List) toListpackIfSmall(lim *value.Limits, part int) {
 }
 
 // effort returns about how many blocks must be freed to delete the list o.
-
 func effort(o value.Object) int {
 	if o.Rec.Kind() == value.KindListPack {
 		return 1

@@ -159,7 +159,7 @@ func (r *LoopSessions) add(s *Session) {
 }
 
 func (r *LoopSessions) remove(s *Session) {
-	invariant.Assert(r.All[s.slot] == s, "a session leaves a roster that it is not on")
+	invariant.Assert(r.All[s.slot] == s, "a session is missing from the list of its loop")
 	last := len(r.All) - 1
 	moved := r.All[last]
 	r.All[s.slot], moved.slot = moved, s.slot

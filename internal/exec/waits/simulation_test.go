@@ -34,7 +34,7 @@ type bug string
 const (
 	noBug         bug = ""
 	nextAfterTest bug = "Next after the test of the condition"
-	waiterIsKept  bug = "a place is kept after its client has left"
+	waiterIsKept  bug = "a waiter is kept after its client has left"
 	lostInMove    bug = "a wake-up is lost in a move"
 )
 
@@ -271,7 +271,7 @@ func (c *client) leaveQueue(waiter *event.Waiter) {
 	if waiter.Ready().Fired() {
 		joined := c.needs[0].joined
 		oldest := joined[slices.IndexFunc(joined, (*event.Waiter).Queued)]
-		require(waiter == oldest, "a request has overtaken another in its line")
+		require(waiter == oldest, "a request has overtaken another in its queue")
 		c.needs = c.needs[1:]
 	}
 	waiter.Leave()

@@ -14,7 +14,7 @@
 // Wakeup for a wait that is over is ignored:
 //
 //	Begin ──▶ waiting ──── Stop ────▶ stopped ──── End ────▶ ended
-//	          counted, subscribed,    nothing will           the place in a line is given up,
+//	          counted, subscribed,    nothing will           the request leaves its wait queue,
 //	          timer running           wake it any more       and Wait.Ended is called
 //
 // Stop and End are separate for two reasons. A request that restarts is stopped when it is woken, but keeps its
@@ -27,7 +27,7 @@
 //	W2  A waiting request holds no lock and no budget. Work that it has started may, as in MIGRATE.
 //	W3  A request that will start again has changed nothing, and has left no reply and no effect.
 //	W4  A wait ends once, and Ended is called once.
-//	W5  A request has a place in at most one line.
+//	W5  A request is in at most one wait queue.
 //
 // Nothing polls, so a lost wake-up would leave its client waiting for ever. The simulation in this package's tests
 // looks for that, and so does CheckWoken.
@@ -133,7 +133,7 @@ func (g *Registry) Begin(r, previous *Request, now clock.UnixMilli, busy event.E
 // commands and disk reads delay it: those end on their own, and it could starve if each one sent it to the back. For
 // any other wait it gives both up, because it could otherwise deadlock with a request behind it.
 func (r *Request) replaceWait(previous *Request) {
-	invariant.Assert(r.Waiter == nil || !previous.Waiter.Queued(), "W5: a request has joined a second line")
+	invariant.Assert(r.Waiter == nil || !previous.Waiter.Queued(), "W5: a request has joined a second queue")
 	if r.Reason == command.ForSlowCommand || r.Reason == command.ForFairness || r.Fetch.Count > 0 {
 		r.age, previous.age = previous.age, 0
 		r.Waiter, previous.Waiter = previous.Waiter, nil

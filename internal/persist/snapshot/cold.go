@@ -22,14 +22,8 @@ import (
 //	others:  database, and then for each value: idle seconds, frequency, record, address
 //	last:    no bytes
 //
-//	chunk:   length:4 CRC-32:4 bytes
-//	first:   coldHeader as JSON
-//	others:  database, and then for each value: idle seconds, frequency, record, address
-//	last:    no bytes
-//
 // The numbers in a chunk are uvarints. The record is a dict.Rec, and the address locates the value in the tier. Both
 // are prefixed with their length.
-
 type coldHeader struct {
 	KeepsExpired bool
 	LFU          bool             // restore the frequencies rather than the idle times

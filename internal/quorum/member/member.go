@@ -6,17 +6,17 @@
 // lags. What may take long has a goroutine of its own: writes to the log, the jobs of the keyspace, snapshots, probes,
 // and the server's log.
 //
-//	driver    steps, and the actions that need no keyspace
-//	barrier   when output may leave
-//	proposer  the reader that takes the feed to the node
-//	gathering how long effects wait for others before that
-//	jobs      what the keyspace does: load, apply, lead, step back
-//	clients   which connections may run commands
-//	redirect  what cluster clients are told in place of that
-//	forwarder the commands that a follower passes to the leader
-//	samples   the comparison of the members' data
-//	sharing   settings and users that all members have in common
-//	conflicts which of these differ from the member's files
+//	driver       steps, and the actions that need no keyspace
+//	barrier      when output may leave
+//	proposer     the reader that takes the feed to the node
+//	groupCommit  how long effects wait to be proposed together
+//	jobs         what the keyspace does: load, apply, lead, step down
+//	clients      which connections may run commands
+//	redirect     what cluster clients are told by a member that does not lead
+//	forwarder    the commands that a follower passes to the leader
+//	samples      the comparison of the members' data
+//	sharing      settings and users that all members have in common
+//	conflicts    which of these differ from the member's files
 //
 // Offsets in the group's log count bytes over the group's lifetime, and feed offsets count from the start of the
 // process. The difference is barrier.shift, which is set whenever data are loaded.

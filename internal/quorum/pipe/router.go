@@ -111,7 +111,7 @@ type view struct {
 type leadership struct {
 	over   atomic.Bool
 	outage atomic.Pointer[outage] // nil unless the last attempt to open a pipe has failed
-	// patience is how long the pipes wait for further replies after the leadership ends, in nanoseconds. 0 means
+	// drainTimeout is how long the pipes wait for further replies after the leadership ends, in nanoseconds. 0 means
 	// silenceTime.
 	drainTimeout atomic.Int64
 	ctx          context.Context // ends soon after over is set

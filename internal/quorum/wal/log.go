@@ -223,7 +223,7 @@ func (l *Log) FilesRemoved() bool { return l.mark.unlinked.Load() }
 
 // CheckFolder checks whether the log's files were removed or replaced, and updates Log.FilesRemoved. It may wait for
 // the disk.
-func (l *Log) CheckFolder() { _ = l.mark.checkLinked(l.dir) } // Vanished has the result
+func (l *Log) CheckFolder() { _ = l.mark.checkLinked(l.dir) } // FilesRemoved has the result
 
 // NeedsUpkeep reports whether Upkeep has work to do. It is cheap, and false in an idle log.
 func (l *Log) NeedsUpkeep() bool { return l.mark.dirty.Load() || l.spare.missing() || l.FilesRemoved() }

@@ -284,7 +284,7 @@ func TestAdaptiveKeepsTheLastWrittenTenth(t *testing.T) {
 		converting bool
 	}{
 		"in their own database":   {db: 1},
-		"in their own shard":      {prefix: "{b}"},
+		"in their own partition":  {prefix: "{b}"},
 		"beside short-lived keys": {db: 1, shortLived: keys / 2},
 		"extended":                {renew: extend},
 		"amended":                 {renew: amend},

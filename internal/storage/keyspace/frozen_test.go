@@ -214,7 +214,7 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 		part.mu.Lock()
 		defer part.mu.Unlock()
 	})
-	testkit.Eventually(t, "the shard is wanted", part.mu.Wanted)
+	testkit.Eventually(t, "the partition is wanted", part.mu.Wanted)
 	bucket, afterBucket := large.table.Scan(part.heap, pos, nil)
 	saver.elements.Store(0)
 	_, pos = c.elements(large, part, pos, nil)

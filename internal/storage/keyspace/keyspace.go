@@ -6,14 +6,14 @@
 //
 // Three subjects need no access to tables, and have packages of their own:
 //
-//	locking   the locks and their order: partitions, worker locks and passes
+//	locking     the locks and their order: partitions, worker locks and detached locks
 //	waitlist    the clients that are blocked on keys
 //	watch       the keys of WATCH
 //
 // The other protocols are explained in their files:
 //
 //	change.go       who hears of a change, and when
-//	snapshot.go          snapshots without fork; also walk.go, handoff.go and frozen.go
+//	snapshot.go     snapshots without fork; also walk.go, handoff.go and frozen.go
 //	expire.go       expiry
 //	usage.go        counting the memory in use
 //	evict.go        eviction
@@ -25,7 +25,7 @@
 //	compression.go  finding and replacing values to compress
 //	tier.go         values on disk; also offload.go, cold.go and coldwalk.go
 //	indexer.go      keeping search indexes in step
-//	readview.go      consistent queries by tags
+//	readview.go     consistent queries by tags
 //	hashslots.go    the hash slots of a cluster
 //	staging.go      loading beside the visible data
 //

@@ -349,7 +349,7 @@ func TestSnapshotNamesAnUnreadableValue(t *testing.T) {
 }
 
 func TestControlSnapshotWithoutRetain(t *testing.T) {
-	variants.BreakTest(t, "TestCutOfColdValues", "--- FAIL", variants.NoRetainForCuts...)
+	variants.BreakTest(t, "TestSnapshotOfColdValues", "--- FAIL", variants.NoRetainForSnapshots...)
 }
 
 func TestControlOffloadWithoutComparison(t *testing.T) {

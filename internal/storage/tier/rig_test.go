@@ -57,7 +57,7 @@ func (r *rig) close() {
 	for len(r.handles) > 0 {
 		r.deleteAt(0)
 	}
-	testkit.Eventually(r.t, "all tickets to be released", func() bool { return r.Handles() == 0 })
+	testkit.Eventually(r.t, "all handles to be released", func() bool { return r.Handles() == 0 })
 	r.mu.Lock()
 	left := [...]int64{
 		r.live, int64(len(r.pieces)), r.Stats.Values.Load(), r.Stats.LiveBytes.Load(), r.tableBytes.Load(),

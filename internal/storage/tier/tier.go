@@ -15,15 +15,6 @@
 //	disk.go    timeouts, so that a hung disk blocks nobody forever
 //	resume.go  keeping the file across a planned restart
 //
-//	table.go     handles, places and segments
-//	entry.go     the bytes of an entry
-//	write.go     appending entries
-//	clean.go     finding and making free segments, and giving them back
-//	fetch.go     reading single values, for callers that must not wait
-//	scan.go      reading many values in the order of the file
-//	disk.go      timeouts, so that a disk that hangs holds up nobody for ever
-//	resume.go    keeping the file across a planned restart
-//
 // The file is scratch space. It is never synced while it is in use, and nothing recovers it after a crash.
 package tier
 

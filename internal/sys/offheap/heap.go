@@ -292,7 +292,6 @@ func poison(b []byte) {
 
 // checkPoison verifies that a free block has not been written to. It skips the first two bytes, which link the free
 // list.
-
 func checkPoison(b []byte) {
 	for i := 2; i < len(b); i++ {
 		if b[i] != poisonByte {

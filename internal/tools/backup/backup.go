@@ -6,13 +6,6 @@
 //	follow   stores the replication stream of a shard, for a restore to any point in time
 //	restore  loads a backup into a directory, a running server or a scratch server
 //	report   results, warnings and progress
-//
-//	shards    finds the servers behind an address, and cuts their snapshots at one instant
-//	archive   the files of a backup, their checksums, and which backups may go
-//	store     a folder, or a bucket of an S3-compatible service
-//	follow    stores the replication stream of a shard, for a restore to any point in time
-//	restore   loads a backup into a directory, a running server or a scratch server
-//	report    results, warnings and progress
 package backup
 
 import (

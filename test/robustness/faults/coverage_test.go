@@ -16,8 +16,8 @@ import (
 const maxFaults = 2
 
 // unreached are calls that no life makes. The first three need the AOF to be switched off between the start of a
-// rewrite and its cut, which the tests of package aof do. The last needs a second SIGINT during a save, and its result
-// does not matter then.
+// rewrite and its snapshot, which the tests of package aof do. The last needs a second SIGINT during a save, and its
+// result does not matter then.
 var unreached = []string{
 	"_ = w.out.next.file.Close()", "_ = r.next.file.Close()", "err = errors.Join(err, o.next.file.Close())",
 	"func (s *Saver) RemoveTemp() { _ = s.FS.Remove(s.tempPath()) }",
@@ -29,7 +29,7 @@ var needSpecialFiles = anyOf(
 	`^internal/sys/vfs/inplace.go`,
 	`^internal/sys/vfs.FinishStaged`,
 	`^internal/storage/aof/directory.go.*kept`,
-	`^internal/persist/survey.go.*(kept|fsys|Available)`,
+	`^internal/persist/diskstate.go.*(kept|fsys|Available)`,
 	`^internal/persist.sumOfFile`,
 	`^internal/persist/open.go.*(OpenData|f.Close|FinishStaged)`,
 	`^internal/persist/load.go.*fsys.Stat`,

@@ -55,7 +55,7 @@ func TestPitfallSyncOverwritesLaterAppend(t *testing.T) {
 	primary.fillCold(0, keys)
 	primary.do("CONFIG SET rdb-key-save-delay 1000000000") // the snapshot stops after its first values
 	replica.do("REPLICAOF " + strings.Replace(primary.addr, ":", " ", 1))
-	testkit.Eventually(t, "the cut", func() bool { return primary.InfoInt("current_save_keys_total") > 0 })
+	testkit.Eventually(t, "the snapshot", func() bool { return primary.InfoInt("current_save_keys_total") > 0 })
 	mustEach(t, primary.Client, 0, keys, func(i int) []string {
 		return [][]string{{"APPEND", key(i), "x"}, {"DEL", key(i)}, {"RENAME", key(i), key(-i)}}[i%3]
 	})

@@ -1,7 +1,7 @@
 package variants
 
 const (
-	shardlock = "internal/storage/keyspace/locking/"
+	locking   = "internal/storage/keyspace/locking/"
 	simulated = ` "sigrun/test/sim/locks"`
 )
 
@@ -9,16 +9,16 @@ const (
 // locks.Bug switches on.
 var Locks = []Edit{
 	{"internal/ds/cowlist/cowlist.go", `"sync/atomic"`, "atomic" + simulated},
-	{shardlock + "workerlock.go", `"sync/atomic"`, "atomic" + simulated},
-	{shardlock + "workerlock.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
-	{shardlock + "detach.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
-	{shardlock + "locks.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
-	{shardlock + "workerlock.go", "stall.Await()", "thread.Await(stall.Fired)"},
+	{locking + "workerlock.go", `"sync/atomic"`, "atomic" + simulated},
+	{locking + "workerlock.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
+	{locking + "detach.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
+	{locking + "locks.go", `"sigrun/internal/sys/thread"`, "thread" + simulated},
+	{locking + "workerlock.go", "stall.Await()", "thread.Await(stall.Fired)"},
 
-	{shardlock + "detach.go", "g.detachedLock.Lock()",
-		`g.detachedLock.Lock(); if thread.Bug == "unlisted pass" { return }`},
-	{shardlock + "workerlock.go", "mgr.isNotTaken)", `mgr.isNotTaken) || thread.Bug == "late pass is missed"`},
-	{shardlock + "detach.go", "how != Idle", `how != Idle && thread.Bug != "no fence"`},
-	{shardlock + "detach.go", "g.manager.excluded", `g.manager.excluded || thread.Bug == "waits with its gate"`},
-	{shardlock + "locks.go", "!mgr.AreLoopsResumed()", `!mgr.Lending() || thread.Bug == "observes kept gates"`},
+	{locking + "detach.go", "g.detachedLock.Lock()",
+		`g.detachedLock.Lock(); if thread.Bug == "unlisted detached lock" { return }`},
+	{locking + "workerlock.go", "mgr.isNotTaken)", `mgr.isNotTaken) || thread.Bug == "late detached lock"`},
+	{locking + "detach.go", "how != Idle", `how != Idle && thread.Bug != "no fence"`},
+	{locking + "detach.go", "g.manager.excluded", `g.manager.excluded || thread.Bug == "waits attached"`},
+	{locking + "locks.go", "!mgr.AreLoopsResumed()", `!mgr.AreLoopsResumed() || thread.Bug == "observes held locks"`},
 }

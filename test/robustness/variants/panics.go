@@ -7,8 +7,8 @@ package variants
 //   - when it indexes the word "poison", stores the document "fatal", or links the 40th vector
 //   - in the middle of deleting the expired key "doomed"
 var Panics = []Edit{
-	{File: "internal/server/commands.go", Old: "	spread(s.core, all)\n", New: `
-		spread(s.core, all)
+	{File: "internal/server/commands.go", Old: "	wrapFanout(s.core, all)\n", New: `
+		wrapFanout(s.core, all)
 		for name, run := range all {
 			all[name] = func(c *command.Ctx) error {
 				err := run(c)

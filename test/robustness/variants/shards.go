@@ -133,9 +133,9 @@ var moveStops = []Edit{
 	},
 	{
 		File: "internal/quorum/sharding/export.go",
-		Old:  "\t\tif _, err := x.mark(stageSync); err != nil {\n\t\t\treturn err\n\t\t}\n",
+		Old:  "\t\tif _, err := x.sendStage(stageSync); err != nil {\n\t\t\treturn err\n\t\t}\n",
 		New: `stopAt("keys written")
-			if _, err := x.mark(stageSync); err != nil { return err }
+			if _, err := x.sendStage(stageSync); err != nil { return err }
 			stopAt("keys committed")
 		`,
 	},

@@ -6,8 +6,8 @@ var NoTierChecksum = []Edit{{
 	Old:  " && binary.LittleEndian.Uint32(b) == crc32.Update(generation, castagnoli, b[4:end])",
 }}
 
-// NoRetainForCuts lets a cold value die although a cut has yet to read it.
-var NoRetainForCuts = []Edit{
+// NoRetainForSnapshots lets a cold value die although a snapshot has yet to read it.
+var NoRetainForSnapshots = []Edit{
 	{File: "internal/storage/value/cold.go", Old: "coldValuesOf(o.Heap).Store.Retain(o.Handle())"},
 	{File: "internal/storage/value/cold.go", Old: "coldValuesOf(o.Heap).Store.Release(o.Handle())"},
 }

@@ -27,7 +27,7 @@ func TestEditsFit(t *testing.T) {
 		"SendBeforeSave":          SendBeforeSave,
 		"ShardServerBugs":         ShardServerBugs,
 		"NoTierChecksum":          NoTierChecksum,
-		"NoRetainForCuts":         NoRetainForCuts,
+		"NoRetainForSnapshots":    NoRetainForSnapshots,
 		"BlindOffload":            BlindOffload,
 	} {
 		if _, err := apply(testkit.Root(t), edits); err != nil {

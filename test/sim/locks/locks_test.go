@@ -34,12 +34,12 @@ func TestLocks(t *testing.T) {
 		}
 	})
 	for bug, broken := range map[string]sim.Invariant{
-		"unlisted pass":         locks.Exclusion,
-		"late pass is missed":   locks.Exclusion,
-		"no fence":              locks.Exclusion,
-		"waits with its gate":   locks.NoDeadlock,
-		"observes kept gates":   locks.NoDeadlock,
-		"waits under lent gate": locks.NoDeadlock,
+		"unlisted detached lock": locks.Exclusion,
+		"late detached lock":     locks.Exclusion,
+		"no fence":               locks.Exclusion,
+		"waits attached":         locks.NoDeadlock,
+		"observes held locks":    locks.NoDeadlock,
+		"waits under lent gate":  locks.NoDeadlock,
 	} {
 		t.Run(bug, func(t *testing.T) {
 			locks.Bug = bug

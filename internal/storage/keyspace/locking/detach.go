@@ -14,7 +14,7 @@ import (
 //	        AllowPreemption               Preempt, or a long wait for a partition
 //	attached ───────────────▶ preemptible ───────────────▶ detached
 //	   ▲ └───────────────────────┼────── Detach ───────▶ │
-//	   └──────── Resume ─────────┴──────────────────────────┘
+//	   └─────── Reattach ────────┴──────────────────────────┘
 //
 // An owner that is not attached touches only its own state and what its partitions protect.
 
@@ -147,7 +147,7 @@ func (l *Locks) BetweenSlices(pause func(wanted bool)) {
 // lockPartition locks the mutex of a partition. If that takes long, the owner does without its worker lock meanwhile.
 func (g *WorkerLock) lockPartition(partition *thread.Mutex) {
 	invariant.Assert(!invariant.Enabled || !g.manager.AreLoopsResumed(),
-		"waiting for a partition under a lent worker lock")
+		"waiting for a partition while a global transaction is detached")
 	if !partition.LockUnlessStalled().Exists() {
 		return
 	}

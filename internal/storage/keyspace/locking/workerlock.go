@@ -49,7 +49,7 @@ type paddedMutex struct {
 // whenever a transaction has locked all partitions.
 func (mgr *Manager) Init(n int, shift uint, lockedAll func()) {
 	invariant.Assert(n > 0 && n <= MaxPartitions && n&(n-1) == 0,
-		"the number of partitions is no power of two up to MaxShards")
+		"the number of partitions is no power of two up to MaxPartitions")
 	mgr.partitions, mgr.holders = make([]paddedMutex, n), make([]atomic.Pointer[Locks], n)
 	mgr.shift, mgr.lockedAll = shift, lockedAll
 }

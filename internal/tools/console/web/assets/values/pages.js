@@ -7,7 +7,7 @@ import { live, table } from '../lib/widgets.js';
 const pageSize = 100;
 
 /** How long a search goes on without a match before it asks the user, in milliseconds. */
-const patience = 3000;
+const timeout = 3000;
 
 /** Returns the options of a scan for the elements that contain some bytes. */
 export const scanOptions = (text, size) =>
@@ -17,7 +17,7 @@ export const scanOptions = (text, size) =>
 export const scanned = (cursor, rows) => ({ rows, next: cursor === '0' ? null : cursor });
 
 async function fetchPage(fetch, cursor, text) {
-  const until = Date.now() + patience;
+  const until = Date.now() + timeout;
   let page = { rows: [], next: cursor };
   do {
     const from = page.next;
