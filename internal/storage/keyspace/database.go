@@ -32,29 +32,14 @@ func (db Database) EachFor(pattern []byte, visit func(o value.Object)) {
 // Each visits every key of the database, also one that has expired and is not
 // deleted yet: see Hides. visit must not change anything.
 func (db Database) Each(visit func(o value.Object)) {
-	var room [2][2 * eachBatch]offheap.Ref
-	for _, part := range db.t.ks.partitions {
-		d, visible := &part.tables[db.t.db].d, part.subtablesOf(db.t.ks, db.t.ks.hidden, false)
-		// Prefetch the records of one batch while visiting the previous batch.
-		arrived, coming := room[0][:0], room[1][:0]
-		for pos, more := uint64(0), true; more || len(arrived) > 0; arrived, coming = coming, arrived[:0] {
-			for more && len(coming) < eachBatch {
-				from := len(coming)
-				coming, pos = d.ScanSome(part.heap, pos, visible, coming)
-				more = pos != 0
-				for _, r := range coming[from:] {
-					dict.PrefetchRef(part.heap, r)
-				}
-			}
-			for _, r := range arrived {
-				visit(part.object(r))
-			}
-		}
+	for p := (position{}); p.partition < len(db.t.ks.partitions); {
+		part := db.t.ks.partitions[p.partition]
+		p.scan(part, part.tables[db.t.db], part.subtablesOf(db.t.ks, db.t.ks.hidden, false), eachBuckets, visit)
 	}
 }
 
-// eachBatch is about how many records Each prefetches at a time.
-const eachBatch = 32
+// eachBuckets is the number of buckets whose records Each prefetches at a time.
+const eachBuckets = 4
 
 // Len is the number of keys of the database, expired ones that are not deleted
 // yet included.
