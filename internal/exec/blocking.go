@@ -26,8 +26,7 @@ import (
 // A request that restarts from the beginning after its wait needs little of this code, because it runs in an ordinary
 // tick.
 
-// blockedClients blocks and serves clients on behalf of one worker. It implements waits.Executor. A
-// func(*blockedClients) that is posted to a loop must be called with the blockedClients of that loop's worker.
+// blockedClients blocks and serves clients on behalf of one worker. It implements waits.Executor.
 type blockedClients struct {
 	w     *worker
 	frame *frame // runs resumed commands, with its own reply buffer
@@ -221,19 +220,19 @@ func (b *blockedClients) end(r *waits.Request) {
 func (b *blockedClients) finish(cmd *blockedCommand, r waitResult) {
 	b.end(cmd.request)
 	cmd.result = r
-	b.onLoopOf(cmd.session, func(owner *blockedClients) {
-		owner.answer(cmd, cmd.result)
-		if owner == b { // a writer on another loop could still be using cmd
+	b.onLoopOf(cmd.session, func(owner *worker) {
+		owner.blocked.answer(cmd, cmd.result)
+		if owner == b.w { // a writer on another loop could still be using cmd
 			b.recycle(cmd)
 		}
 	})
 }
 
 // onLoopOf calls f later, on the loop of s. Calls keep their order.
-func (b *blockedClients) onLoopOf(s *session.Session, f func(owner *blockedClients)) {
+func (b *blockedClients) onLoopOf(s *session.Session, f func(owner *worker)) {
 	// A detached session needs Post, which delays f until the session's command has rejoined the loop.
 	if b.w.turn.ticking && b.w.turn.owns(s) && !s.Is(session.Detached) {
-		b.w.turn.atEndOfTick(func() { f(b) })
+		b.w.turn.atEndOfTick(func() { f(b.w) })
 		return
 	}
 	s.Conn.Post(f)

@@ -72,10 +72,10 @@ func (b *blockedClients) setRetry(cmd *blockedCommand, at clock.UnixMilli) {
 		return
 	}
 	cmd.stopRetry = b.w.engine.Sessions.Waits.CallAt(at, b.w.turn.now, func() {
-		cmd.session.Conn.Post(func(owner *blockedClients) {
+		cmd.session.Conn.Post(func(owner *worker) {
 			stillDue := cmd.retryAt.CompareAndSwap(at, 0)
 			if stillDue {
-				owner.serveLater(keyspace.ReadyKey{Key: cmd.waiter.Keys[0], DB: cmd.waiter.DB})
+				owner.blocked.serveLater(keyspace.ReadyKey{Key: cmd.waiter.Keys[0], DB: cmd.waiter.DB})
 			}
 		})
 	})
@@ -84,7 +84,7 @@ func (b *blockedClients) setRetry(cmd *blockedCommand, at clock.UnixMilli) {
 // serveLater serves a key that a timer has made ready. No partition is locked.
 func (b *blockedClients) serveLater(k keyspace.ReadyKey) {
 	if retry := b.lockToWrite([]keyspace.Key{k.Key}, false); retry.Exists() {
-		b.w.turn.postAfter(retry, func(b *blockedClients) { b.serveLater(k) })
+		b.w.turn.postAfter(retry, func(w *worker) { w.blocked.serveLater(k) })
 		return
 	}
 	defer b.w.tx.Unlock()
@@ -143,7 +143,7 @@ func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) 
 	b.w.messages.afterEffects()
 	c.W.Buf = nil
 	if len(withheld) > 0 {
-		b.onLoopOf(s, func(owner *blockedClients) { owner.w.messages.tracker.sendWithheld(s, withheld) })
+		b.onLoopOf(s, func(owner *worker) { owner.messages.tracker.sendWithheld(s, withheld) })
 	}
 }
 

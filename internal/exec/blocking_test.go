@@ -38,7 +38,7 @@ func (r *workerRig) runPosted(posted []any) {
 		if wakeup, ok := f.(waits.Wakeup); ok {
 			wakeup.Deliver(&r.w.blocked, r.w.turn.now)
 		} else {
-			f.(func(*blockedClients))(&r.w.blocked)
+			f.(func(*worker))(r.w)
 		}
 	}
 }

@@ -127,10 +127,6 @@ func (e *Engine) Message(l *netio.Loop, m any) {
 		f()
 	case func(*worker):
 		f(w)
-	case func(*blockedClients):
-		f(&w.blocked)
-	case func(*turn):
-		f(&w.turn)
 	default:
 		panic(fmt.Sprintf("BUG: a %T was posted to a loop", m))
 	}

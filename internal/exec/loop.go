@@ -33,10 +33,10 @@ func (l *loop) post(m any) {
 	}
 }
 
-// postToAll posts m to each loop. Any goroutine may call it; it never blocks.
-func (e *Engine) postToAll(m any) {
+// postToAll posts f to each loop. Any goroutine may call it; it never blocks.
+func (e *Engine) postToAll(f func(*worker)) {
 	for _, l := range e.loops {
-		l.post(m)
+		l.post(f)
 	}
 }
 

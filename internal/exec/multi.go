@@ -141,7 +141,7 @@ func (x *multiExecutor) forgetWatched(s *session.Session) {
 // unwatch ends the watches of a Watcher that no session uses any more, now or after a slow command.
 func unwatch(t *turn, w *keyspace.Watcher) {
 	if stall := t.lock(w.Keys(nil)); stall.Exists() {
-		t.postAfter(stall, func(t *turn) { unwatch(t, w) })
+		t.postAfter(stall, func(next *worker) { unwatch(&next.turn, w) })
 		return
 	}
 	w.Unwatch()

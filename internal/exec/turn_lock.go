@@ -49,8 +49,8 @@ func (t *turn) lockAll() event.Event {
 	return t.tx.Locks.LockAllUnlessStalled()
 }
 
-// postAfter posts m to the worker's loop when e has fired. Work that belongs to no request uses it to retry later.
-func (t *turn) postAfter(e event.Event, m any) {
+// postAfter posts f to the worker's loop when e has fired. Work that belongs to no request uses it to retry later.
+func (t *turn) postAfter(e event.Event, f func(*worker)) {
 	loop := t.loop
-	e.Subscribe(func() { loop.Post(m) })
+	e.Subscribe(func() { loop.Post(f) })
 }
