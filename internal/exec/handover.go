@@ -93,7 +93,7 @@ func (w *worker) mayHandOver(global bool) bool {
 	}
 	limit := w.engine.SlowLimits.Threads
 	hasThread := limit < 0 || w.engine.Slow.Running.Load() < int64(limit)
-	return global || w.scripts.running() || hasThread && w.loop.detached < maxDetached
+	return global || w.script.running() || hasThread && w.loop.detached < maxDetached
 }
 
 // handOver gives the loop to a spare worker, if mayHandOver allows it. It is the locking.WorkerLock.Preempted callback.

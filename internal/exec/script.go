@@ -17,22 +17,15 @@ import (
 // A script's commands are nested in an outer command such as EVAL. The outer command locks their partitions before the
 // script starts, and propagates their effects as its own.
 
-// ScriptHost runs the commands that scripts call on one worker.
-type ScriptHost struct {
-	w     *worker
-	frame *frame // runs the script's commands, with its own reply buffer
-
-	script Script // the current run; each Begin overwrites it
-}
-
-// Script is one run of a script, from ScriptHost.Begin to End.
+// Script is one run of a script, from BeginScript to End. Each worker has one, and reuses it.
 type Script struct {
 	ReadOnly   bool // the script may not write
 	OOMAllowed bool // the script may use memory beyond maxmemory
 	// Sandbox, if not nil, runs the script's commands on a copy of the data.
 	Sandbox *sandbox.Sandbox
 
-	host         *ScriptHost
+	w            *worker
+	frame        *frame // runs the script's commands, with its own reply buffer
 	session      *session.Session
 	outer        *command.Ctx
 	outerDB      int
@@ -62,57 +55,50 @@ const (
 	replyTooLong = "-ERR A command called by the script returned a reply longer than lua-memory-limit\r\n"
 )
 
-// ScriptHostOf returns the ScriptHost of the worker that runs a command.
-func ScriptHostOf(c *command.Ctx) *ScriptHost { return &workerOf(c).scripts }
+// LoopOf returns the index of the event loop that runs a command, or session.NoWorker.
+func LoopOf(c *command.Ctx) int { return workerOf(c).turn.loopIndex }
 
-// Loop returns the index of the worker's event loop, or session.NoWorker.
-func (h *ScriptHost) Loop() int { return h.w.turn.loopIndex }
+// AdmissionOf returns the checker that has admitted a command.
+func AdmissionOf(c *command.Ctx) *admission.Checker { return &workerOf(c).admission }
 
-// Admission returns the checker that has admitted the command which runs the script.
-func (h *ScriptHost) Admission() *admission.Checker { return &h.w.admission }
-
-// Announce shows c, a command that is about to run a script, to MONITOR. It thus appears
+// AnnounceScript shows c, a command that is about to run a script, to MONITOR. It thus appears
 // before the commands of its script.
-func (h *ScriptHost) Announce(c *command.Ctx, s *session.Session) {
-	if h.w.messages.monitor.active() {
-		h.w.messages.monitor.show(c, s)
+func AnnounceScript(c *command.Ctx, s *session.Session) {
+	if monitor := &workerOf(c).messages.monitor; monitor.active() {
+		monitor.show(c, s)
 	}
 }
 
-// Begin starts a script for the command c of s. The result is valid until the next Begin.
-func (h *ScriptHost) Begin(c *command.Ctx, s *session.Session) *Script {
+// BeginScript starts a script for the command c of s. The result is valid until the worker begins another script.
+func BeginScript(c *command.Ctx, s *session.Session) *Script {
+	w := workerOf(c)
 	if !c.Nested() {
-		h.frame.ctx.Batch.Begin()
+		w.batch.Begin()
 	}
-	h.script = Script{host: h, session: s, outer: c, outerDB: s.DB}
-	out := h.frame.ctx.W
-	out.Proto3 = false
-	if out.Large == nil {
-		out.Large = h.script.limitReply
-	}
-	h.w.effects.beginScript(c)
-	return &h.script
+	w.script = Script{w: w, frame: w.script.frame, session: s, outer: c, outerDB: s.DB}
+	w.script.SetProto3(false)
+	w.effects.beginScript(c)
+	return &w.script
 }
 
-// running reports whether a script is running on the worker.
-func (h *ScriptHost) running() bool { return h.script.outer != nil }
+// running reports whether the script has begun and not yet ended.
+func (sc *Script) running() bool { return sc.outer != nil }
 
 // SetProto3 chooses RESP3 or RESP2 for the replies of Call.
-func (sc *Script) SetProto3(on bool) { sc.host.frame.ctx.W.Proto3 = on }
+func (sc *Script) SetProto3(on bool) { sc.frame.ctx.W.Proto3 = on }
 
 // Proto3 reports the last choice of SetProto3, also after End.
-func (sc *Script) Proto3() bool { return sc.host.frame.ctx.W.Proto3 }
+func (sc *Script) Proto3() bool { return sc.frame.ctx.W.Proto3 }
 
 // Call runs a command line and returns its reply, which is valid until the next Call. It
 // does not keep argv. err is set if the command was refused; an error of the command
 // itself is in the reply.
 func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
-	h := sc.host
-	defer sc.resume(h.w.turn.endSection())
+	defer sc.resume(sc.w.turn.endSection())
 	if sc.busy {
-		h.w.turn.unfreezeMicros() // a slow script may be waiting for the clock
+		sc.w.turn.unfreezeMicros() // a slow script may be waiting for the clock
 	}
-	if sc.Killed() || h.w.engine.State.ScriptsMustEnd() {
+	if sc.Killed() || sc.w.engine.State.ScriptsMustEnd() {
 		return nil, errScriptKilled
 	}
 	spec, err := sc.admit(argv)
@@ -120,18 +106,20 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 		text := err.Error()
 		if _, denied := err.(admission.ScriptDenial); denied {
 			text = "NOPERM " + text
-			h.w.stats.AuditRefusal(&h.frame.ctx, sc.session, text)
+			sc.w.stats.AuditRefusal(&sc.frame.ctx, sc.session, text)
 		}
-		h.w.stats.Rejected(spec, text)
+		sc.w.stats.Rejected(spec, text)
 		return nil, err
 	}
 	if spec.Is(command.Write) && !sc.trySetKillState(scriptWrote) {
 		return nil, errScriptKilled
 	}
-	out := h.frame.ctx.W
+	out := sc.frame.ctx.W
 	out.Buf = out.Buf[:0]
 	sc.run(spec, argv)
-	sc.limitMessages()
+	if sc.w.messages.publisher.Postponed() >= maxPostponed {
+		sc.w.messages.sendEarly() // an endless script must not fill the memory with messages
+	}
 	if sc.replyTooLong {
 		sc.replyTooLong, out.Buf = false, append(out.Buf[:0], replyTooLong...)
 	}
@@ -141,8 +129,7 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 // admit loads the command into the frame and decides whether the script may call it. It may return the command
 // together with an error.
 func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
-	h := sc.host
-	named := h.w.engine.Table.Lookup(argv[0])
+	named := sc.w.engine.Table.Lookup(argv[0])
 	if named == nil {
 		return nil, errUnknownInScript
 	}
@@ -152,28 +139,28 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 		return nil, err
 	case err != nil:
 		return spec, errArityInScript
-	case spec.Is(command.NoScript) && !h.allowedByDebug(spec, argv):
+	case spec.Is(command.NoScript) && !sc.allowedByDebug(spec, argv):
 		return spec, errNoScript
-	case spec.Is(command.DenyOOM) && h.w.admission.OutOfMemory() && !sc.Wrote() && !sc.OOMAllowed:
+	case spec.Is(command.DenyOOM) && sc.w.admission.OutOfMemory() && !sc.Wrote() && !sc.OOMAllowed:
 		err = command.ErrOOM
 	case spec.Any(command.Write|command.MayReplicate) && sc.ReadOnly:
 		err = errReadOnlyScript
 	}
 	// In a cluster, admission may look at the keys.
-	h.frame.begin(sc.session, spec, argv)
-	h.frame.findKeys()
-	h.w.tx.Select(sc.session.DB)
-	if err := checkLocked(&h.frame.ctx); err != nil {
+	sc.frame.begin(sc.session, spec, argv)
+	sc.frame.findKeys()
+	sc.w.tx.Select(sc.session.DB)
+	if err := checkLocked(&sc.frame.ctx); err != nil {
 		return spec, err
 	}
-	return spec, h.w.admission.AdmitInScript(sc.session, spec, argv, sc.Wrote(), err)
+	return spec, sc.w.admission.AdmitInScript(sc.session, spec, argv, sc.Wrote(), err)
 }
 
 // allowedByDebug reports whether DEBUG SET-DISABLE-DENY-SCRIPTS opens this command to
 // scripts. Valkey opens all commands. Sigrun opens those that test suites use, because
 // they need nothing that the script holds.
-func (h *ScriptHost) allowedByDebug(spec *command.Spec, argv [][]byte) bool {
-	if !h.w.engine.Host.Knobs.TrialScripts.Load() {
+func (sc *Script) allowedByDebug(spec *command.Spec, argv [][]byte) bool {
+	if !sc.w.engine.Host.Knobs.TrialScripts.Load() {
 		return false
 	}
 	return spec.Name == "debug" && (command.Is(argv[1], "protocol") || command.Is(argv[1], "sleep")) ||
@@ -181,28 +168,28 @@ func (h *ScriptHost) allowedByDebug(spec *command.Spec, argv [][]byte) bool {
 }
 
 func (sc *Script) run(spec *command.Spec, argv [][]byte) {
-	h, s := sc.host, sc.session
-	c, recorder := &h.frame.ctx, &h.w.stats
+	s := sc.session
+	c, recorder := &sc.frame.ctx, &sc.w.stats
 	if sc.Sandbox != nil {
 		sc.Sandbox.Run(c)
 		return
 	}
 	if recorder.MayBeSlow(spec, len(argv)) {
-		began := h.w.turn.clock.Mono()
-		h.w.runCommand(h.frame)
-		recorder.Took(c, s, h.w.turn.clock.Mono().Sub(began))
+		began := sc.w.turn.clock.Mono()
+		sc.w.runCommand(sc.frame)
+		recorder.Took(c, s, sc.w.turn.clock.Mono().Sub(began))
 	} else {
-		h.w.runCommand(h.frame)
+		sc.w.runCommand(sc.frame)
 	}
 	sc.changes += c.Outcome.Changes
 	if c.Outcome.Changes > 0 {
-		h.w.effects.noteLocal(c, s)
+		sc.w.effects.noteLocal(c, s)
 	}
 	if (c.Outcome.Changes > 0 || c.Outcome.Published) && !sc.noEffects {
 		sc.outer.Outcome.Published = sc.outer.Outcome.Published || c.Outcome.Published
-		h.w.effects.addToScript(c)
+		sc.w.effects.addToScript(c)
 	}
-	h.w.messages.monitor.ran(c, s)
+	sc.w.messages.monitor.ran(c, s)
 	if recorder.Auditing() {
 		recorder.Audit(c, s, c.W.Buf)
 	}
@@ -213,11 +200,10 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 // Propagate implements redis.set_repl: it sets where the script's further changes go. The AOF and the replicas read the
 // same feed, so both get a change if either is in use and selected.
 func (sc *Script) Propagate(toAOF, toReplicas bool) {
-	h := sc.host
-	switch effects := h.w.effects; {
-	case effects.inGroup(): // always propagate: a leader-only change would be rolled back
-	case effects.w.engine.Feed.HasBacklog():
-		sc.noEffects = !toReplicas && (!toAOF || !h.w.engine.Config.Bool(config.AppendOnly))
+	switch {
+	case sc.w.effects.inGroup(): // always propagate: a leader-only change would be rolled back
+	case sc.w.engine.Feed.HasBacklog():
+		sc.noEffects = !toReplicas && (!toAOF || !sc.w.engine.Config.Bool(config.AppendOnly))
 	default:
 		sc.noEffects = !toAOF
 	}
@@ -226,8 +212,8 @@ func (sc *Script) Propagate(toAOF, toReplicas bool) {
 // limitReply implements resp.Writer.Large. It discards large strings once a reply exceeds lua-memory-limit, because the
 // script could not hold them anyway.
 func (sc *Script) limitReply(b []byte, end string) int {
-	limit := sc.host.w.engine.Config.Int(config.LuaMemoryLimit)
-	if limit > 0 && int64(len(sc.host.frame.ctx.W.Buf)+len(b)) > limit {
+	limit := sc.w.engine.Config.Int(config.LuaMemoryLimit)
+	if limit > 0 && int64(len(sc.frame.ctx.W.Buf)+len(b)) > limit {
 		sc.replyTooLong = true
 	}
 	if sc.replyTooLong {
@@ -240,11 +226,11 @@ func (sc *Script) limitReply(b []byte, end string) int {
 // such command, or if it has too few arguments to tell.
 func (sc *Script) Allowed(argv [][]byte) (allowed, known bool) {
 	s := sc.session
-	spec, _ := command.Resolve(sc.host.w.engine.Table.Lookup(argv[0]), argv)
+	spec, _ := command.Resolve(sc.w.engine.Table.Lookup(argv[0]), argv)
 	if spec == nil || s.Is(session.Restricted) && !spec.ArityOK(len(argv)) {
 		return false, false
 	}
-	return sc.host.w.acl.check(s.User(), spec, argv, s.DB).Reason == acl.Granted, true
+	return sc.w.acl.check(s.User(), spec, argv, s.DB).Reason == acl.Granted, true
 }
 
 // maxKeptReply is the largest reply buffer that is kept between scripts, in bytes.
@@ -252,24 +238,24 @@ const maxKeptReply = 1 << 20
 
 // End ends the script. Its changes become those of the command that ran it.
 func (sc *Script) End() {
-	h, tx := sc.host, sc.host.w.tx
-	h.w.turn.endSection()
-	h.countRun()
+	tx := sc.w.tx
+	sc.w.turn.endSection()
+	sc.countRun()
 	sc.session.DB = sc.outerDB
 	tx.Select(sc.outerDB)
-	h.w.effects.endScript(sc.outerDB)
+	sc.w.effects.endScript(sc.outerDB)
 	sc.outer.NoEffect()
-	if h.w.engine.State.ScriptsMustEnd() {
+	if sc.w.engine.State.ScriptsMustEnd() {
 		if sc.changes > 0 {
-			h.w.effects.w.engine.Local.markChanged()
+			sc.w.engine.Local.markChanged()
 		}
 		sc.outer.Outcome.Published = false // half a script must not reach the AOF
 	} else {
 		tx.AddChanges(sc.changes)
 	}
-	if out := h.frame.ctx.W; cap(out.Buf) > maxKeptReply {
+	if out := sc.frame.ctx.W; cap(out.Buf) > maxKeptReply {
 		out.Buf = nil
 	}
-	h.frame.trim()
+	sc.frame.trim()
 	sc.outer, sc.session = nil, nil
 }

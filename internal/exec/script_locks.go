@@ -22,17 +22,10 @@ func checkLocked(c *command.Ctx) error {
 // of a subscriber, which could not take more at once.
 const maxPostponed = 32 << 20
 
-// limitMessages keeps an endless script from filling the memory with messages.
-func (sc *Script) limitMessages() {
-	if h := sc.host; h.w.messages.publisher.Postponed() >= maxPostponed {
-		h.w.messages.sendEarly()
-	}
-}
-
-func (h *ScriptHost) countRun() {
-	if h.w.tx.Locks.All() {
-		h.w.stats.Scripts.Open++
+func (sc *Script) countRun() {
+	if sc.w.tx.Locks.All() {
+		sc.w.stats.Scripts.Open++
 	} else {
-		h.w.stats.Scripts.Closed++
+		sc.w.stats.Scripts.Closed++
 	}
 }

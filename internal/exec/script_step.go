@@ -10,7 +10,7 @@ type StepState struct {
 // script in a later command, perhaps on another loop.
 func (sc *Script) EndStep() *StepState {
 	defer sc.End()
-	return &StepState{sc.session.DB, sc.host.w.admission.Slot, sc.Wrote(), sc.noEffects, sc.Proto3()}
+	return &StepState{sc.session.DB, sc.w.admission.Slot, sc.Wrote(), sc.noEffects, sc.Proto3()}
 }
 
 // Resume makes a script that has just begun continue where EndStep left off.
@@ -19,6 +19,6 @@ func (sc *Script) Resume(from *StepState) {
 	if from.wrote {
 		sc.trySetKillState(scriptWrote)
 	}
-	sc.host.w.admission.Slot = from.slot
+	sc.w.admission.Slot = from.slot
 	sc.SetProto3(from.proto3)
 }

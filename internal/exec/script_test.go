@@ -16,7 +16,7 @@ import (
 // eval runs body as the script of an EVAL.
 func (r *workerRig) eval(s *session.Session, body func(sc *Script)) {
 	r.Handlers["eval"] = func(c *command.Ctx) error {
-		sc := r.w.scripts.Begin(c, s)
+		sc := BeginScript(c, s)
 		defer sc.End()
 		body(sc)
 		return nil

@@ -44,11 +44,11 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
 
 	w.initFrame(&w.frame, &w.output.writer, 0)
 	w.multi = multiExecutor{w: w, frame: w.initFrame(new(frame), &w.output.writer, command.FromTransaction)}
-	w.scripts = ScriptHost{w: w, frame: w.initFrame(new(frame), new(resp.Writer), command.FromScript)}
+	w.script = Script{frame: w.initFrame(new(frame), &resp.Writer{Large: w.script.limitReply}, command.FromScript)}
 	w.blocked = blockedClients{w: w, frame: w.initFrame(new(frame), new(resp.Writer), 0)}
 	// w.blocked.frame gets no turn: a blocked command is served within another client's command, and so is never
 	// preempted.
-	w.frame.turn, w.multi.frame.turn, w.scripts.frame.turn = &w.turn, &w.turn, &w.turn
+	w.frame.turn, w.multi.frame.turn, w.script.frame.turn = &w.turn, &w.turn, &w.turn
 	return w
 }
 

@@ -30,7 +30,7 @@ type worker struct {
 
 	// The components that run nested commands, each in its own frame.
 	multi   multiExecutor
-	scripts ScriptHost
+	script  Script
 	blocked blockedClients
 
 	acl      aclChecker

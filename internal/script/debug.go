@@ -56,7 +56,7 @@ func (e *Engine) debuggable(h command.Handler) command.Handler {
 		case c.Nested():
 			return command.ReplyError("ERR A script cannot be debugged inside a transaction")
 		case s.Input.Debugger == nil:
-			exec.ScriptHostOf(c).Announce(c, s)
+			exec.AnnounceScript(c, s)
 			if err := e.startDebugging(c); err != nil {
 				endSession(c, nil)
 				return err

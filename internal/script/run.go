@@ -81,7 +81,7 @@ func parseKeys(c *command.Ctx, bad error) (n int, err error) {
 
 // mayRun returns an error if a script with the flags f must not start now. readOnly is set for the _RO commands.
 func mayRun(c *command.Ctx, f flags, readOnly bool) error {
-	checker := exec.ScriptHostOf(c).Admission()
+	checker := exec.AdmissionOf(c)
 	if err := checker.AdmitScript(exec.SessionOf(c), f.declared()); err != nil || !f.known {
 		return err
 	}
@@ -98,9 +98,9 @@ func mayRun(c *command.Ctx, f flags, readOnly bool) error {
 
 func beginScript(c *command.Ctx, f flags, readOnly bool) *exec.Script {
 	s := exec.SessionOf(c)
-	sc := exec.ScriptHostOf(c).Begin(c, s)
+	sc := exec.BeginScript(c, s)
 	sc.ReadOnly = readOnly || f.noWrites
-	exec.ScriptHostOf(c).Admission().SingleSlotScript = f.known && !f.crossSlot
+	exec.AdmissionOf(c).SingleSlotScript = f.known && !f.crossSlot
 	sc.OOMAllowed = f.allowOOM || f.known
 	return sc
 }

@@ -49,7 +49,7 @@ const interpretersPerLoop = 2
 
 // idleInterpreter returns an interpreter of the loop of c, or nil if slow scripts occupy them all.
 func (e *Engine) idleInterpreter(c *command.Ctx) *interpreter {
-	for _, in := range e.loops[exec.ScriptHostOf(c).Loop()] {
+	for _, in := range e.loops[exec.LoopOf(c)] {
 		if in.run.c == nil {
 			return in
 		}

@@ -115,7 +115,7 @@ func (e *Engine) Handlers() map[string]command.Handler {
 // announced wraps h so that MONITOR shows the command before the commands that its script calls.
 func announced(h command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
-		exec.ScriptHostOf(c).Announce(c, exec.SessionOf(c))
+		exec.AnnounceScript(c, exec.SessionOf(c))
 		return h(c)
 	}
 }
