@@ -29,9 +29,6 @@ func (c *aclChecker) check(u *acl.User, spec *command.Spec, argv [][]byte, db in
 	return d
 }
 
-// maxKeptArgs is the argument count above which an aclChecker frees its buffers after a check instead of reusing them.
-const maxKeptArgs = 16 << 10
-
 // requestFor describes the running command in database db to package acl. The result is valid until the next check.
 func (c *aclChecker) requestFor(cmd *command.Ctx, db int) *acl.Request {
 	c.request.Spec, c.request.Argv, c.request.DB = cmd.Spec, cmd.Argv, db

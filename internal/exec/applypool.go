@@ -54,7 +54,7 @@ func newApplyPool(e *Engine, workerLock *keyspace.WorkerLock, cpus int) *applyPo
 // worker returns apply worker i, and creates it if i == len(p.workers). The caller holds the worker lock.
 func (p *applyPool) worker(i int) *applyWorker {
 	if i == len(p.workers) {
-		return p.addWorker(p.lead.w.engine, p.lead.w.workerLock.Sibling())
+		return p.addWorker(p.lead.w.engine, p.lead.w.turn.workerLock.Sibling())
 	}
 	return p.workers[i]
 }
@@ -62,7 +62,7 @@ func (p *applyPool) worker(i int) *applyWorker {
 func (p *applyPool) addWorker(e *Engine, workerLock *keyspace.WorkerLock) *applyWorker {
 	aw := newApplyWorker(e.addWorker(session.NoWorker, workerLock), stopAtFailure)
 	aw.s.Set(session.Primary, true)
-	aw.slow, aw.w.turn.workerLock = p.slow, workerLock
+	aw.slow = p.slow
 	e.Slow.monitor.Watch(workerLock)
 	p.workers = append(p.workers, aw)
 	return aw
@@ -77,7 +77,7 @@ func stopAtFailure(cmd *batch.Command, reply string) error {
 func (aw *applyWorker) runPreemptibly(commands []batch.Command) (done int, err error) {
 	aw.w.turn.monitor = &aw.w.engine.Slow.monitor
 	defer func() { aw.w.turn.monitor = nil }()
-	defer aw.w.turn.monitor.Idle(aw.w.workerLock)
+	defer aw.w.turn.monitor.Idle(aw.w.turn.workerLock)
 	return aw.run(commands)
 }
 

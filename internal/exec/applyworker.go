@@ -261,8 +261,7 @@ func (aw *applyWorker) call(cmd *batch.Command, keys []keyspace.Key) error {
 
 // trim frees the buffers that a huge command or transaction has grown.
 func (aw *applyWorker) trim() {
-	const maxKept = 16 << 10
-	if out := &aw.w.output.writer; cap(out.Buf) > maxKept || cap(aw.keys) > maxKept {
+	if out := &aw.w.output.writer; cap(out.Buf) > maxKeptArgs || cap(aw.keys) > maxKeptArgs {
 		out.Buf, aw.keys = nil, nil
 	}
 	aw.finder.Trim()

@@ -47,7 +47,7 @@ func (b *Background) Do(f func(tx *keyspace.Txn)) {
 	}
 	w := b.worker
 	w.beginTurn(nil)
-	defer w.workerLock.Unlock()
+	defer w.turn.workerLock.Unlock()
 	f(w.tx)
 	w.blocked.serveExpiredOrEvicted()
 	w.messages.tracker.broadcast()

@@ -68,7 +68,7 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 	c.Outcome.Effects.Wanted = w.effects.enabled()
 	observed := s.Push.Tracker != nil
 	if observed {
-		w.messages.tracker.beforeHandler(c, s)
+		w.messages.tracker.actor = trackingActor{s.Push.Tracker, c.Origin == command.FromScript}
 	}
 	if f.turn != nil && c.Spec.Preemptible(len(c.Argv)) {
 		f.turn.beginSection()

@@ -15,8 +15,8 @@ import (
 
 // Open implements netio.Handler.
 func (e *Engine) Open(c *netio.Conn) {
-	w := e.turnFor(c)
-	defer w.workerLock.Unlock()
+	w := e.turnOn(c.Loop())
+	defer w.turn.workerLock.Unlock()
 	s := e.Sessions.Open(c, w.turn.loopIndex, w.turn.now)
 	switch {
 	case !w.verbose():
@@ -40,7 +40,7 @@ func (e *Engine) Open(c *netio.Conn) {
 // Moved implements netio.Handler. It takes all worker locks, so nobody sees a session on
 // both workers or on neither, and no command publishes.
 func (e *Engine) Moved(conns []*netio.Conn, from *netio.Loop) {
-	w := e.turnFor(conns[0])
+	w := e.turnOn(conns[0].Loop())
 	w.tx.Locks.Observe()
 	old := e.loops[from.Index].worker
 	for _, c := range conns {
@@ -51,7 +51,7 @@ func (e *Engine) Moved(conns []*netio.Conn, from *netio.Loop) {
 	}
 	old.publish() // a loop without connections has no cron
 	w.tx.Unlock()
-	w.workerLock.Unlock()
+	w.turn.workerLock.Unlock()
 	w.output.endTurn()
 }
 
@@ -60,7 +60,7 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	s := session.Of(c)
 	w := e.loops[s.Worker].worker
 	w.beginTurn(c.Loop())
-	defer w.workerLock.Unlock()
+	defer w.turn.workerLock.Unlock()
 	switch {
 	case err == nil || s.Is(session.Closing) || !w.verbose():
 	case err == io.EOF:
@@ -99,15 +99,15 @@ func (w *worker) forget(s *session.Session) {
 
 // Backlog implements netio.Handler.
 func (e *Engine) Backlog(c *netio.Conn) {
-	w := e.turnFor(c)
-	defer w.workerLock.Unlock()
+	w := e.turnOn(c.Loop())
+	defer w.turn.workerLock.Unlock()
 	w.limits.backlogged(session.Of(c))
 }
 
 // Drained implements netio.Handler.
 func (e *Engine) Drained(c *netio.Conn) {
-	w := e.turnFor(c)
-	defer w.workerLock.Unlock()
+	w := e.turnOn(c.Loop())
+	defer w.turn.workerLock.Unlock()
 	s := session.Of(c)
 	w.limits.drained(s)
 	if s.Link != nil {
@@ -117,8 +117,7 @@ func (e *Engine) Drained(c *netio.Conn) {
 
 // Message implements netio.Handler. m is a wake-up or a function, and runs in a turn of its own.
 func (e *Engine) Message(l *netio.Loop, m any) {
-	w := e.loops[l.Index].worker
-	w.beginTurn(l)
+	w := e.turnOn(l)
 	w.messages.beginTurn()
 	switch f := m.(type) {
 	case waits.Wakeup:
@@ -133,13 +132,13 @@ func (e *Engine) Message(l *netio.Loop, m any) {
 	invariant.Assert(!w.tx.Locks.Held(), "a message ends with locked partitions")
 	w.messages.flush()
 	w.messages.endTurn()
-	w.workerLock.Unlock()
+	w.turn.workerLock.Unlock()
 	w.output.endTurn()
 }
 
-// turnFor begins a turn of the worker on whose loop c lives. The caller unlocks its worker lock.
-func (e *Engine) turnFor(c *netio.Conn) *worker {
-	w := e.loops[c.Loop().Index].worker
-	w.beginTurn(c.Loop())
+// turnOn begins a turn of the worker that serves l. The caller unlocks its worker lock.
+func (e *Engine) turnOn(l *netio.Loop) *worker {
+	w := e.loops[l.Index].worker
+	w.beginTurn(l)
 	return w
 }

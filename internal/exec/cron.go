@@ -10,12 +10,11 @@ import (
 
 // Cron implements netio.Handler. It does a loop's periodic work, hz times a second.
 func (e *Engine) Cron(l *netio.Loop) {
-	w := e.loops[l.Index].worker
-	w.beginTurn(l)
+	w := e.turnOn(l)
 	if invariant.Enabled {
 		w.checkWakeups()
 	}
-	w.messages.tracker.cron()
+	w.messages.tracker.evict(cronEvictions)
 	w.limits.cron()
 	w.blocked.serveExpiredOrEvicted()
 	w.messages.tracker.broadcast()
@@ -23,7 +22,7 @@ func (e *Engine) Cron(l *netio.Loop) {
 	w.idle.crons++
 	w.publish()
 	rest := w.mayRest()
-	w.workerLock.Unlock()
+	w.turn.workerLock.Unlock()
 	if rest {
 		l.Rest(restPeriod)
 	}

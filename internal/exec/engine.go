@@ -182,7 +182,7 @@ func (e *Engine) DrainActivity(sum *history.Activity) {
 	workers := e.workers
 	e.Slow.mu.Unlock()
 	for _, w := range workers {
-		workerLock := w.workerLock.Sibling()
+		workerLock := w.turn.workerLock.Sibling()
 		if !workerLock.LockUnlessWithheld() {
 			continue // a later call collects this worker's counts
 		}

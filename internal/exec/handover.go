@@ -143,10 +143,10 @@ func (w *worker) rejoin() {
 	invariant.Assert(s.Is(session.Detached) && w.loop.detached > 0, "a command rejoins a loop that it has not left")
 	w.longRead.end()
 	w.loop.detached--
-	w.loop.rejoined.Fire() // fire early, so a waiting read runs before this client's next one
-	w.workerLock.Unlock()  // the other worker needs the lock to finish its turn
+	w.loop.rejoined.Fire()     // fire early, so a waiting read runs before this client's next one
+	w.turn.workerLock.Unlock() // the other worker needs the lock to finish its turn
 	ready := w.turn.loop.Rejoin(w.tick.detached)
-	w.workerLock.Lock()
+	w.turn.workerLock.Lock()
 	w.tick = tick{ready: ready}
 
 	other := w.loop.worker

@@ -34,7 +34,7 @@ var (
 // cron measures some of the worker's sessions and closes those that are idle or stay
 // over their soft limit. Called from every cron, it reaches each session once a second.
 func (cl *clientLimits) cron() {
-	loopSessions := &cl.w.engine.Sessions.ByLoop[cl.w.turn.loopIndex]
+	loopSessions := cl.w.loopSessions()
 	n := len(loopSessions.All)
 	elapsed := min(max(cl.w.turn.now.MillisSince(cl.lastCron), 0), 1000)
 	cl.lastCron = cl.w.turn.now

@@ -47,5 +47,5 @@ func (l *loop) takeSpare(w *worker) *worker {
 		l.spares = l.spares[:last]
 		return spare
 	}
-	return w.engine.addWorker(w.turn.loopIndex, w.workerLock.Sibling())
+	return w.engine.addWorker(w.turn.loopIndex, w.turn.workerLock.Sibling())
 }

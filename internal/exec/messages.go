@@ -35,10 +35,9 @@ func (p *messages) init(w *worker) {
 	if t.loopIndex != session.NoWorker {
 		p.mailbox.box = all.Hub.Box(t.loopIndex)
 	}
-	p.events = keyspaceEvents{turn: t, hub: all.Hub, publisher: p.publisher, inGroup: all.Config.InGroup()}
-	p.monitor = monitorFeed{hub: all.Hub, publisher: p.publisher, clock: t.clock}
-	p.tracker = invalidator{turn: t, table: all.Tracking, config: all.Config, publisher: p.publisher,
-		mailbox: &p.mailbox}
+	p.events = keyspaceEvents{w: w, hub: all.Hub, inGroup: all.Config.InGroup()}
+	p.monitor = monitorFeed{w: w, hub: all.Hub}
+	p.tracker = invalidator{w: w, table: all.Tracking}
 }
 
 // beginTurn delivers what other loops have sent. Until endTurn, messages to the worker's
@@ -84,7 +83,7 @@ func (p *messages) afterEffects() {
 }
 
 func (p *messages) sendPostponed() {
-	if p.w.effects.inGroup() && !p.w.effects.muted && p.w.engine.Local.Changed() {
+	if p.w.effects.inGroup() && p.w.engine.Local.Changed() {
 		p.publisher.ForgetPostponed()
 		return
 	}

@@ -10,12 +10,11 @@ import (
 
 // keyspaceEvents publishes keyspace events.
 type keyspaceEvents struct {
-	turn      *turn
-	hub       *pubsub.Hub
-	publisher *pubsub.Publisher
-	setting   int64 // notify-keyspace-events
-	inGroup   bool  // the server is a member of a quorum group
-	channel   []byte
+	w       *worker
+	hub     *pubsub.Hub
+	setting int64 // notify-keyspace-events
+	inGroup bool  // the server is a member of a quorum group
+	channel []byte
 }
 
 // The bits of notify-keyspace-events that choose channels.
@@ -45,7 +44,7 @@ func (e *keyspaceEvents) KeyEvent(class command.EventClass, event string, key []
 	if !e.Wants(class) || e.isImported(key) {
 		return
 	}
-	defer e.turn.resumeSection(e.turn.endSection())
+	defer e.w.turn.resumeSection(e.w.turn.endSection())
 	if e.setting&config.NotifyKeyspace != 0 {
 		e.publish("__keyspace@", db, key, []byte(event))
 	}
@@ -57,13 +56,13 @@ func (e *keyspaceEvents) KeyEvent(class command.EventClass, event string, key []
 // isImported reports whether key is being imported into this quorum group, which does not serve it yet. Its events are
 // suppressed: they would duplicate those of the source, or report writes that the source never commits. A node with a
 // cluster bus does send them, as Valkey does.
-func (e *keyspaceEvents) isImported(key []byte) bool { return e.inGroup && e.turn.tx.Hidden(key) }
+func (e *keyspaceEvents) isImported(key []byte) bool { return e.inGroup && e.w.tx.Hidden(key) }
 
 // publish sends a message to a channel such as __keyspace@0__:key.
 func (e *keyspaceEvents) publish(prefix string, db int, suffix, message []byte) {
 	e.channel = strconv.AppendInt(append(e.channel[:0], prefix...), int64(db), 10)
 	e.channel = append(append(e.channel, "__:"...), suffix...)
-	e.publisher.Notify(e.channel, message)
+	e.w.messages.publisher.Notify(e.channel, message)
 	if cap(e.channel) > maxKeptMessage {
 		e.channel = nil
 	}

@@ -22,7 +22,7 @@ func (e *keyspaceEvents) FieldEvent(event string, key []byte, fields [][]byte, d
 	if len(fields) == 0 || !e.WantsFields() || e.isImported(key) {
 		return
 	}
-	defer e.turn.resumeSection(e.turn.endSection())
+	defer e.w.turn.resumeSection(e.w.turn.endSection())
 	name, list := []byte(event), fieldList(fields)
 	if e.setting&config.NotifySubkeyspace != 0 {
 		e.publish("__subkeyspace@", db, key, withBar(name, list))

@@ -3,7 +3,6 @@ package exec
 import (
 	"strconv"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/resp"
@@ -12,10 +11,9 @@ import (
 
 // monitorFeed shows commands to the clients that called MONITOR.
 type monitorFeed struct {
-	hub       *pubsub.Hub
-	publisher *pubsub.Publisher
-	clock     clock.Clock
-	line      []byte
+	w    *worker
+	hub  *pubsub.Hub
+	line []byte
 }
 
 // active reports whether any client monitors.
@@ -44,7 +42,7 @@ func (m *monitorFeed) show(c *command.Ctx, s *session.Session) {
 	default:
 		source = s.Conn.Socket().RemoteAddr()
 	}
-	now := m.clock.Wall()
+	now := m.w.turn.clock.Wall()
 	b := strconv.AppendInt(append(m.line[:0], '+'), now.Unix(), 10)
 	point := len(b)
 	b = strconv.AppendInt(b, 1e6+int64(now)%1e6, 10) // zero-pads the microseconds; '.' replaces the leading 1
@@ -55,7 +53,7 @@ func (m *monitorFeed) show(c *command.Ctx, s *session.Session) {
 		b = resp.AppendQuoted(append(b, ' '), arg)
 	}
 	m.line = append(b, "\r\n"...)
-	m.publisher.Feed(m.line)
+	m.w.messages.publisher.Feed(m.line)
 	if cap(m.line) > maxKeptMessage {
 		m.line = nil
 	}

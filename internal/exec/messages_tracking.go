@@ -22,11 +22,8 @@ type invalidator struct {
 	// actor describes the running command.
 	actor trackingActor
 
-	turn      *turn
-	table     *tracking.Table
-	config    *config.Store
-	publisher *pubsub.Publisher
-	mailbox   *mailbox
+	w     *worker
+	table *tracking.Table
 
 	attached    bool             // the worker's Txn reports its changes
 	withholding bool             // a blocked client is being served; hold its invalidations
@@ -81,15 +78,10 @@ func (t *invalidator) applyACL(s *session.Session) {
 func (t *invalidator) attach() {
 	t.attached = t.table.Active()
 	if t.attached {
-		t.turn.tx.Track(t)
+		t.w.tx.Track(t)
 	} else {
-		t.turn.tx.Track(nil)
+		t.w.tx.Track(nil)
 	}
-}
-
-// beforeHandler records that the tracking client s is about to run the command c.
-func (t *invalidator) beforeHandler(c *command.Ctx, s *session.Session) {
-	t.actor = trackingActor{s.Push.Tracker, c.Origin == command.FromScript}
 }
 
 // afterHandler adds the keys that s has just read to the tracking table, if its tracking mode asks for that.
@@ -132,18 +124,15 @@ const (
 func (t *invalidator) beforeRequest() {
 	if t.attached {
 		t.evict(commandEvictions)
-		t.mailbox.deliver()
+		t.w.messages.mailbox.deliver()
 	}
 }
 
-// cron evicts up to cronEvictions entries if the tracking table is over its limit.
-func (t *invalidator) cron() { t.evict(cronEvictions) }
-
 // evict removes up to n entries and invalidates their keys.
 func (t *invalidator) evict(n int) {
-	limit := t.config.Int(config.TrackingTableMaxKeys)
+	limit := t.w.engine.Config.Int(config.TrackingTableMaxKeys)
 	for ; limit > 0 && n > 0 && t.table.Keys() > limit; n-- {
-		key, ids, ok := t.table.Evict(t.turn.tx.Rand(), t.evictedKey[:0], t.ids[:0])
+		key, ids, ok := t.table.Evict(t.w.tx.Rand(), t.evictedKey[:0], t.ids[:0])
 		t.evictedKey, t.ids = key, ids
 		if !ok {
 			return
@@ -154,7 +143,7 @@ func (t *invalidator) evict(n int) {
 
 // Changed implements keyspace.Tracker.
 func (t *invalidator) Changed(tx *keyspace.Txn, k keyspace.Key, byCommand bool) {
-	defer t.turn.resumeSection(t.turn.endSection())
+	defer t.w.turn.resumeSection(t.w.turn.endSection())
 	by := uint64(0)
 	if byCommand && t.actor.client != nil && !t.actor.inScript { // NOLOOP does not cover scripts
 		by = t.actor.client.ID
@@ -188,7 +177,7 @@ func (t *invalidator) invalidate(key []byte, by *tracking.Client) {
 
 // Flushed implements keyspace.Tracker. It invalidates everything, in all databases.
 func (t *invalidator) Flushed(*keyspace.Txn) {
-	defer t.turn.resumeSection(t.turn.endSection())
+	defer t.w.turn.resumeSection(t.w.turn.endSection())
 	t.table.Flush()
 	all := t.table.Clients.All()
 	slices.SortFunc(all, func(a, b *tracking.Client) int { return cmp.Compare(a.ID, b.ID) })
@@ -216,14 +205,14 @@ func (t *invalidator) send(c *tracking.Client, keys []byte) {
 	case t.withholding && c == t.actor.client:
 		t.withheld = append(t.withheld, slices.Clone(keys))
 	case to == nil:
-		t.publisher.Send(c.Owner.(*pubsub.Client), &invalidation, keys)
+		t.w.messages.publisher.Send(c.Owner.(*pubsub.Client), &invalidation, keys)
 	case to.Gone.Load():
 		c.Broken.Store(true)
 		id := resp.Writer{}
 		id.Int(int64(to.ID))
-		t.publisher.Send(c.Owner.(*pubsub.Client), &brokenRedirect, id.Buf)
+		t.w.messages.publisher.Send(c.Owner.(*pubsub.Client), &brokenRedirect, id.Buf)
 	default:
-		t.publisher.Send(to.Owner.(*pubsub.Client), &redirectedInvalidation, keys)
+		t.w.messages.publisher.Send(to.Owner.(*pubsub.Client), &redirectedInvalidation, keys)
 	}
 }
 
@@ -245,5 +234,5 @@ func (t *invalidator) sendWithheld(s *session.Session, withheld [][]byte) {
 			t.send(c, keys)
 		}
 	}
-	t.mailbox.deliver()
+	t.w.messages.mailbox.deliver()
 }

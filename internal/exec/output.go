@@ -53,7 +53,7 @@ func (o *output) beginTick() {
 	o.readyFirst = false
 	o.group = groupWait{on: o.w.engine.Durability.Grouped(), since: math.MaxUint64}
 	if o.group.on {
-		o.group.committed, o.group.since = o.w.engine.Durability.committed(), o.w.engine.Durability.feed.End()
+		o.group.committed, o.group.since = o.w.engine.Durability.committed(), o.w.engine.Feed.End()
 	}
 }
 
@@ -121,7 +121,7 @@ func (o *output) narrowBarrier(c *command.Ctx) {
 	}
 	if o.replyStart <= max(o.unqueued, g.exempt) && o.w.engine.Durability.isExempt(c) {
 		g.keyed, g.exempt = len(o.writer.Buf), len(o.writer.Buf)
-	} else if g.committed >= o.w.engine.Durability.feed.End() { // there is nothing uncommitted to see
+	} else if g.committed >= o.w.engine.Feed.End() { // there is nothing uncommitted to see
 		g.keyed = len(o.writer.Buf)
 	} else if barrier, ok := o.w.engine.Durability.barrierOf(c); ok {
 		g.keyed, g.barrier = len(o.writer.Buf), max(g.barrier, barrier)

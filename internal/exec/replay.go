@@ -45,7 +45,7 @@ func (e *Engine) NewReplayer(n int) *Replayer {
 // Close unregisters the worker locks of r, which must not be used afterwards.
 func (r *Replayer) Close() {
 	for _, aw := range r.workers {
-		r.engine.Keyspace.DropWorkerLock(aw.w.workerLock)
+		r.engine.Keyspace.DropWorkerLock(aw.w.turn.workerLock)
 	}
 }
 
@@ -116,8 +116,8 @@ func (r *Replayer) Apply(argv [][]byte) error {
 // in commands.
 func (aw *applyWorker) replay(commands []batch.Command) (done int, err error) {
 	w := aw.w
-	w.workerLock.Lock()
-	defer w.workerLock.Unlock()
+	w.turn.workerLock.Lock()
+	defer w.turn.workerLock.Unlock()
 	defer w.tx.MakeRoom(keyspace.RoomForLoad)
 	defer aw.fetchCold(commands)()
 	if first := &commands[0]; first.Spec.NeedsAllPartitions(first.Argv) {

@@ -19,8 +19,6 @@ import (
 type preemption struct {
 	// monitor is nil while the worker runs nothing that may be preempted.
 	monitor *preempt.Monitor
-	// workerLock is this worker's lock, which the monitor watches.
-	workerLock *keyspace.WorkerLock
 	// since is when the command began, or last reacquired its worker lock. It is 0 for a command that is too quick to
 	// be timed, which is never preempted.
 	since clock.Mono

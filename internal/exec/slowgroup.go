@@ -216,7 +216,7 @@ func (aw *applyWorker) runInGroup(share []batch.Command) (done int, err error) {
 // command holds one of its partitions.
 func (all applyWorkers) lockShares() {
 	for _, aw := range all {
-		aw.w.workerLock.Lock()
+		aw.w.turn.workerLock.Lock()
 		aw.w.tx.Locks.LockUnlessStalled(aw.keysOf(aw.share))
 		aw.w.turn.detach(locking.Working)
 	}
@@ -229,7 +229,7 @@ func (all applyWorkers) unlockShares() {
 	for _, aw := range all {
 		aw.w.turn.endSection()
 		aw.w.tx.Unlock()
-		aw.w.workerLock.Unlock()
+		aw.w.turn.workerLock.Unlock()
 		aw.dropShare()
 	}
 }

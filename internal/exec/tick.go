@@ -47,7 +47,7 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	}
 	l.Requests += requests
 	w.endTick()
-	e.Slow.monitor.Idle(w.workerLock)
+	e.Slow.monitor.Idle(w.turn.workerLock)
 	w.releaseFetched()
 	// This comes after the worker lock is unlocked, so that a command that needs all partitions does not wait for the
 	// disk.
@@ -120,7 +120,7 @@ func (w *worker) endTick() {
 	w.messages.endTurn()
 	w.window.trim()
 	w.frame.trim()
-	w.workerLock.Unlock()
+	w.turn.workerLock.Unlock()
 }
 
 // makeDurable writes the tick's effects to the AOF before its replies leave, and records

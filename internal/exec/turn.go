@@ -19,6 +19,8 @@ import (
 
 // turn is the current context of one worker: its loop, time, session and command. Only that worker uses it.
 type turn struct {
+	workerLock *keyspace.WorkerLock // held during a turn; the field never changes
+
 	loopIndex int              // index of the worker's loop, or session.NoWorker
 	loop      *netio.Loop      // nil for a worker without a loop
 	tx        *keyspace.Txn    // the worker's handle on the keyspace

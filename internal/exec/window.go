@@ -164,7 +164,7 @@ func (win *window) add(s *session.Session, spec *command.Spec, firstArg, start i
 	r.firstKey = int32(len(win.keys))
 	win.keys, r.hashed = r.spec.AppendSimpleKeys(win.keys, argv)
 	r.hashed = r.hashed && len(r.spec.Sub) == 0
-	if r.runsScript() && spec.ArityOK(len(argv)) {
+	if spec.RunsScript() && spec.ArityOK(len(argv)) { // a script mostly uses the keys that it declares
 		win.keys, r.hashed = win.finder.Append(win.keys, spec, argv), true
 	}
 	r.keyCount = int32(len(win.keys)) - r.firstKey
@@ -193,25 +193,25 @@ func (win *window) following() []request { return win.requests[win.running+1:] }
 
 // dropWaiting removes the requests that have not run yet. Their sessions will parse them again.
 func (win *window) dropWaiting() {
-	for _, r := range win.requests[win.running+1:] {
+	for _, r := range win.following() {
 		r.session.Rewind(r.start)
 	}
 	win.requests = win.requests[:win.running+1]
 }
 
-// maxKeptWindowArgs is the largest capacity, in elements, of the buffers that a window keeps between ticks.
-const maxKeptWindowArgs = 16 << 10
+// maxKeptArgs is the largest size, in elements, of the buffers that a worker keeps for its next requests.
+const maxKeptArgs = 16 << 10
 
 // trim frees the buffers that a huge request has grown.
 func (win *window) trim() {
 	win.finder.Trim()
-	if cap(win.args) > maxKeptWindowArgs {
+	if cap(win.args) > maxKeptArgs {
 		win.args = nil
 	}
-	if cap(win.keys) > maxKeptWindowArgs {
+	if cap(win.keys) > maxKeptArgs {
 		win.keys, win.prefetch.hints = nil, nil
 	}
-	if cap(win.inline) > maxKeptWindowArgs {
+	if cap(win.inline) > maxKeptArgs {
 		win.inline = nil
 	}
 }

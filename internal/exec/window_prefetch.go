@@ -36,11 +36,6 @@ func (r *request) looksIntoValue() bool {
 	return r.spec != nil && r.spec.Flags&(command.OfElement|command.OfValue) != 0 && r.keyCount == 1
 }
 
-// runsScript reports whether r is EVAL, FCALL or one of their kind. A script mostly uses the keys that it declares.
-func (r *request) runsScript() bool {
-	return r.spec.Categories&command.CatScripting != 0 && r.spec.Is(command.MovableKeys)
-}
-
 // prefetchBuckets starts loading the bucket of every key. The loop is short, so the
 // processor works on many directories at once.
 func (win *window) prefetchBuckets() {

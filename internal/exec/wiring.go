@@ -15,11 +15,11 @@ import (
 
 // newWorker returns a worker for the loop with the given index, or a background worker for session.NoWorker.
 func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
-	w := &worker{engine: e, workerLock: workerLock, sampler: keyspace.NewEvictor()}
+	w := &worker{engine: e, sampler: keyspace.NewEvictor()}
 	w.tx = e.Keyspace.NewTxn(workerLock, w)
 	w.tx.Cold().SetDetach(w.waitDetached)
 	w.world = World{Tx: w.tx, worker: w}
-	w.turn = turn{loopIndex: index, tx: w.tx, command: &w.frame.ctx, clock: e.Clock}
+	w.turn = turn{workerLock: workerLock, loopIndex: index, tx: w.tx, command: &w.frame.ctx, clock: e.Clock}
 	if index != session.NoWorker {
 		w.joinLoop(e.loops[index])
 	}
@@ -55,10 +55,10 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
 // joinLoop makes w a worker that can serve l, and leave it during a slow command.
 func (w *worker) joinLoop(l *loop) {
 	slow := &w.engine.Slow
-	w.loop, w.turn.monitor, w.turn.workerLock = l, &slow.monitor, w.workerLock
-	w.workerLock.Preempted = w.handOver
-	w.workerLock.Waiting = w.longRead.end
-	slow.monitor.Watch(w.workerLock)
+	w.loop, w.turn.monitor = l, &slow.monitor
+	w.turn.workerLock.Preempted = w.handOver
+	w.turn.workerLock.Waiting = w.longRead.end
+	slow.monitor.Watch(w.turn.workerLock)
 	w.longRead = longRead{w: w}
 	w.settings.EndSlice = func(c *command.Ctx) error {
 		if c != &w.frame.ctx {

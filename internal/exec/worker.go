@@ -41,18 +41,17 @@ type worker struct {
 	// reconcile is Hooks.Reconcile in an apply worker, and nil in all others.
 	reconcile func(c *command.Ctx, err error) (again bool, failure error)
 
-	engine     *Engine
-	workerLock *keyspace.WorkerLock
-	loop       *loop // nil for a background worker
-	tick       tick
-	idle       idleness
-	longRead   longRead
-	fetched    []keyspace.Fetch // the cold values for this tick; see cold.go
+	engine   *Engine
+	loop     *loop // nil for a background worker
+	tick     tick
+	idle     idleness
+	longRead longRead
+	fetched  []keyspace.Fetch // the cold values for this tick; see cold.go
 }
 
 // beginTurn takes the worker lock, and reads the clock and the settings. The caller unlocks the worker lock.
 func (w *worker) beginTurn(l *netio.Loop) {
-	w.workerLock.Lock()
+	w.turn.workerLock.Lock()
 	w.prepareTurn(l)
 }
 

@@ -29,7 +29,7 @@ type Recorder struct {
 	Errors   stats.Errors
 	Calls    uint64
 	Scripts  ScriptRuns
-	timer    Timer
+	timer    timer
 
 	server         *Server
 	config         *config.Store
@@ -78,7 +78,7 @@ func (r *Recorder) Rejected(spec *command.Spec, text string) {
 }
 
 // Took records how long a command of s took. Most quick commands are not timed individually and never get here; see
-// Timer.
+// timer.
 func (r *Recorder) Took(c *command.Ctx, s *session.Session, elapsed time.Duration) {
 	if c.Origin != command.FromScript && c.Origin != command.FromTransaction { // EVAL and EXEC include this time
 		r.timer.timedTotal += elapsed

@@ -10,12 +10,12 @@ import (
 	"sigrun/internal/telemetry/hotkeys"
 )
 
-// Timer times the commands of a window.
+// timer times the commands of a window.
 //
 // Reading the clock costs a tenth of a quick command. So only commands that may take long
 // are timed one by one. For the others, one window in sampledWindows is timed as a whole,
 // and its quick commands share that time.
-type Timer struct {
+type timer struct {
 	windows    uint32
 	began      clock.Mono    // 0 unless this window is timed
 	timedTotal time.Duration // total time of the window's individually timed commands
