@@ -3,6 +3,7 @@ package exec
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"slices"
 	"sync"
 
@@ -112,7 +113,8 @@ func writesOnlyItsKeys(spec *command.Spec, argv [][]byte) bool {
 func (aw *applyWorker) run(commands []batch.Command) (done int, err error) {
 	w := aw.w
 	w.prepareTurn(nil)
-	w.trustInput()
+	// Lift the limits on input, because the commands were accepted when they first ran.
+	w.settings.MaxBulk, w.settings.Dump.Relaxed = math.MaxInt64, true
 	w.tx.Usage.OpenBudget()
 	if !aw.announces {
 		w.settings.Events = w.messages.events.configure(0)

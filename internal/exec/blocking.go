@@ -102,7 +102,11 @@ func (b *blockedClients) block(f *frame, wait *command.Wait, elapsed time.Durati
 
 func (b *blockedClients) save(f *frame, r *waits.Request, elapsed time.Duration) *blockedCommand {
 	c, s := &f.ctx, f.session
-	cmd := b.newCommand()
+	cmd := b.spare
+	b.spare = nil
+	if cmd == nil {
+		cmd = new(blockedCommand)
+	}
 	cmd.request, cmd.session, cmd.spec, cmd.secrets = r, s, c.Spec, c.Outcome.Secrets
 	cmd.proto3, cmd.flags, cmd.firstRun, cmd.waiter.DB = s.Proto3, s.Flags(), elapsed, s.DB
 	if !r.Reason.Unblockable && r.StartsAgain() {
@@ -125,16 +129,6 @@ func (b *blockedClients) save(f *frame, r *waits.Request, elapsed time.Duration)
 	return cmd
 }
 
-// newCommand returns an empty blockedCommand, reusing the spare one and its buffers if possible.
-func (b *blockedClients) newCommand() *blockedCommand {
-	cmd := b.spare
-	if cmd == nil {
-		return new(blockedCommand)
-	}
-	b.spare = nil
-	return cmd
-}
-
 // recycle keeps the memory of an answered command for the next wait. A timeout that fires late is harmless, because it
 // refers to the waits.Request, which is never reused.
 func (b *blockedClients) recycle(cmd *blockedCommand) {
@@ -149,20 +143,6 @@ func (b *blockedClients) recycle(cmd *blockedCommand) {
 	cmd.request.Saved = nil
 	*cmd = blockedCommand{argv: cmd.argv[:0], text: cmd.text[:0], keys: cmd.keys[:0], waiter: cmd.waiter}
 	b.spare = cmd
-}
-
-// restoreCommand prepares c for a request that restarts after the wait r. It restores the wait and the arguments that
-// the previous attempt saved, if any.
-func restoreCommand(c *command.Ctx, r *waits.Request) {
-	if r.Saved == nil {
-		return
-	}
-	cmd := blockedCommandOf(r)
-	c.Resume(cmd.request.Wait)
-	if len(cmd.argv) > 0 {
-		// Use the saved arguments. Unlike the input buffer, they stay valid for a background job that refers to them.
-		c.Argv = cmd.argv
-	}
 }
 
 // Expire implements waits.Executor.

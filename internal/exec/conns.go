@@ -109,7 +109,8 @@ func (e *Engine) Drained(c *netio.Conn) {
 	w := e.turnOn(c.Loop())
 	defer w.turn.workerLock.Unlock()
 	s := session.Of(c)
-	w.limits.drained(s)
+	s.Backlog = session.Backlog{}
+	s.Measure()
 	if s.Link != nil {
 		s.Link.Drained()
 	}

@@ -21,7 +21,7 @@ func (e *Engine) Cron(l *netio.Loop) {
 	w.stats.CronRan(e.Clock.Mono().Sub(w.turn.began))
 	w.idle.crons++
 	w.publish()
-	rest := w.mayRest()
+	rest := w.idle.crons >= restAfter && len(w.loopSessions().All) <= restSessions
 	w.turn.workerLock.Unlock()
 	if rest {
 		l.Rest(restPeriod)
@@ -55,11 +55,6 @@ func (w *worker) publish() {
 	if active := w.engine.Hooks.Active; active != nil {
 		active()
 	}
-}
-
-// mayRest reports whether the loop has been idle long enough, and has few enough sessions, to run its cron less often.
-func (w *worker) mayRest() bool {
-	return w.idle.crons >= restAfter && len(w.loopSessions().All) <= restSessions
 }
 
 // checkWakeups detects lost wake-ups. It panics if a request still waits although its event fired before the last cron.

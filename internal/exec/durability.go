@@ -59,32 +59,11 @@ func (d *Durability) SetGroup(g QuorumGroup) {
 // Grouped reports whether there is a QuorumGroup.
 func (d *Durability) Grouped() bool { return d.group.Load() != nil }
 
-// confirm returns the barrier that a tick's replies must wait for to prove that this server is still the leader; see
-// QuorumGroup.Confirm. It returns 0 outside a quorum group.
-func (d *Durability) confirm(since uint64) (barrier uint64) {
-	if g := d.group.Load(); g != nil {
-		return g.Confirm(since)
-	}
-	return 0
-}
-
-// barrierOf returns the feed offset that the quorum group must commit before the reply to c is sent. ok is false if the
-// reply has to wait for the whole feed.
-func (d *Durability) barrierOf(c *command.Ctx) (barrier uint64, ok bool) {
-	if !usesOnlyItsKeys(c) {
-		return 0, false
-	}
-	return d.group.Load().offsets.of(c.Keys), true
-}
-
 // isExempt reports whether the reply to c can be sent without waiting for a commit, because the command only inspects
 // this member. An operator needs such replies most when commits are stuck. The server must be in a quorum group.
 func (d *Durability) isExempt(c *command.Ctx) bool {
 	return c.Spec.Is(command.NoData) && !c.Nested() && d.group.Load().IsLocal(c)
 }
-
-// committed returns the offset up to which the feed is committed. The server must be in a quorum group.
-func (d *Durability) committed() uint64 { return d.group.Load().Committed() }
 
 // SetStore sets the store that makes the feed durable from now on.
 func (d *Durability) SetStore(s DurableStore) { d.store.Store(&s) }

@@ -22,6 +22,7 @@ import (
 	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/thread"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/stats"
 )
@@ -145,9 +146,12 @@ func NewEngine(o Options) *Engine {
 		Waits:    waits.Registry{AfterFunc: waits.TimersOf(o.Clock), Aging: &o.Keyspace.Manager.Aging},
 	}
 	e.ConfigureValues()
-	e.Slow.init(e)
+	e.Slow.monitor.Clock, e.Slow.monitor.MayBlock = e.Clock, e.Durability.enabled
+	e.Slow.monitor.Start(thread.NewTimer())
+	e.Slow.longReads = make(chan struct{}, max(o.SlowLimits.CPUs, 1))
 	manager := &e.Keyspace.Manager
-	manager.LoopsResumed = e.loopsResumed
+	// state.Exclusive is set while the loops run alongside a slow command that holds all partitions.
+	manager.LoopsResumed = func(on bool) { e.State.Set(state.Exclusive, on) }
 	for i := range o.Loops {
 		e.loops = append(e.loops, &loop{workerLock: manager.NewLoopLock()})
 		e.loops[i].worker = e.addWorker(i, e.loops[i].workerLock.Sibling())

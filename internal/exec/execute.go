@@ -114,7 +114,11 @@ func (w *worker) account(c *command.Ctx, s *session.Session, elapsed time.Durati
 // charge adds elapsed to the time that s has used in this tick. Once s has used its share, its remaining requests wait
 // for the next tick.
 func (w *worker) charge(s *session.Session, elapsed time.Duration) {
-	if w.tick.charge(s, elapsed) {
+	if s != w.tick.session {
+		w.tick.session, w.tick.elapsed = s, 0
+	}
+	w.tick.elapsed += elapsed
+	if w.tick.elapsed >= sessionShare {
 		s.Set(session.Yielded, true)
 		w.engine.Slow.Yields.Add(1)
 	}
@@ -158,7 +162,10 @@ func (w *worker) lockPartitions(c *command.Ctx, s *session.Session) error {
 	} else {
 		w.turn.takeSharedTime()
 	}
-	w.messages.locked(s)
+	if s.Push.Listener != nil {
+		// Deliver what others sent before they unlocked these partitions, so s never reads a change before its message.
+		w.messages.mailbox.deliver()
+	}
 	if !recheck {
 		return nil
 	}

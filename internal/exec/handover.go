@@ -7,8 +7,6 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/exec/state"
-	"sigrun/internal/sys/thread"
 )
 
 // A loop runs its clients' commands one after the other, so one SMEMBERS of a huge set would delay them all.
@@ -71,12 +69,6 @@ type Slow struct {
 	mu        sync.Mutex // guards Engine.workers, to which any loop may append
 }
 
-func (s *Slow) init(e *Engine) {
-	s.monitor.Clock, s.monitor.MayBlock = e.Clock, e.Durability.enabled
-	s.monitor.Start(thread.NewTimer())
-	s.longReads = make(chan struct{}, max(e.SlowLimits.CPUs, 1))
-}
-
 const (
 	// maxDetached is the most detached commands per loop. Each has a worker, and may have a thread.
 	maxDetached = 128
@@ -127,8 +119,7 @@ func (w *worker) handOver(global bool) {
 	w.engine.Keyspace.Tier.SubmitReads()
 	w.turn.handedOver = true
 
-	next := w.loop.takeSpare(w)
-	w.loop.worker = next
+	w.loop.worker = w.loop.takeSpare(w)
 	w.loop.detached++
 	w.engine.Slow.Running.Add(1)
 	w.engine.Slow.HandOvers.Add(1)
@@ -162,7 +153,3 @@ func (w *worker) rejoin() {
 	s.Active = w.turn.now
 	s.Set(session.Yielded, true) // serve the other clients before this one's next request
 }
-
-// loopsResumed is the locking.Manager.LoopsResumed callback. It sets state.Exclusive for as long as the loops run
-// alongside a slow command that holds all partitions.
-func (e *Engine) loopsResumed(on bool) { e.State.Set(state.Exclusive, on) }

@@ -55,14 +55,8 @@ func (cl *clientLimits) nextCheck(s *session.Session, unread int) int {
 	return want
 }
 
-// checkRequest enforces the query buffer limit and maxmemory-clients before a request of n bytes runs. It may close s
-// or other clients.
-func (cl *clientLimits) checkRequest(s *session.Session, argv [][]byte, n int) {
-	if n > largeInput {
-		cl.checkLargeRequest(s, argv)
-	}
-}
-
+// checkLargeRequest enforces the query buffer limit and maxmemory-clients before a request runs. It may close s or
+// other clients.
 func (cl *clientLimits) checkLargeRequest(s *session.Session, argv [][]byte) {
 	limit := s.InputLimit()
 	if slices.ContainsFunc(argv, func(arg []byte) bool { return len(arg) > limit }) {

@@ -46,12 +46,6 @@ func (cl *clientLimits) backlogged(s *session.Session) {
 	cl.evictClients()
 }
 
-// drained notes that all output of s is sent.
-func (cl *clientLimits) drained(s *session.Session) {
-	s.Backlog = session.Backlog{}
-	s.Measure()
-}
-
 // checkBacklog closes s if it is over its hard limit, or over its soft limit for too long.
 func (cl *clientLimits) checkBacklog(s *session.Session) {
 	if s.Is(session.Closing) {

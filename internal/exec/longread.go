@@ -35,15 +35,18 @@ type longRead struct {
 	since    clock.Mono // when the permit from Slow.longReads was acquired
 }
 
-// endSlice implements command.Ctx.EndSlice for the running request of s. It detaches a read that has become long, and
+// endSlice implements command.Ctx.EndSlice for the running request. It detaches a read that has become long, and
 // lets other commands run. It returns command.ErrAbandoned if the client is gone.
-func (r *longRead) endSlice(s *session.Session) error {
+func (r *longRead) endSlice(c *command.Ctx) error {
+	if c != &r.w.frame.ctx {
+		return nil // only a top-level request can detach, not a resumed blocked command
+	}
 	locks := &r.w.tx.Locks
 	if locks.Held() || !locks.InSlices() && !r.leaveLoop() {
 		return nil
 	}
 	locks.BetweenSlices(r.pause)
-	if s.Is(session.Closing) || s.Conn.Gone() {
+	if s := r.w.frame.session; s.Is(session.Closing) || s.Conn.Gone() {
 		return command.ErrAbandoned
 	}
 	return nil

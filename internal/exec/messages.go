@@ -47,14 +47,6 @@ func (p *messages) beginTurn() {
 	p.mailbox.deliver()
 }
 
-// locked is called when a command of s has locked its partitions. It delivers what others sent before
-// they unlocked these partitions, so s never reads a change before its message.
-func (p *messages) locked(s *session.Session) {
-	if s.Push.Listener != nil {
-		p.mailbox.deliver()
-	}
-}
-
 // beforeEffects is called before a command, transaction or script. It buffers their messages until afterEffects sends
 // them together. A command that starts with no partition locked instead sends each message immediately, while it holds
 // the partition of the key concerned.

@@ -57,13 +57,12 @@ func (x *multiExecutor) multi(c *command.Ctx, s *session.Session) error {
 	return nil
 }
 
-// enqueue adds the command to the transaction of s, and replies. databases is how many
-// the server has.
-func enqueue(c *command.Ctx, s *session.Session, databases int) {
+// enqueue adds the command to the transaction of s, and replies.
+func enqueue(c *command.Ctx, s *session.Session) {
 	if q := s.Multi.Queue; !q.Aborted && !s.Multi.WatchChanged() { // a doomed transaction needs no copy
 		q.Add(c.Tx.Keyspace().Space(), c.Spec, c.Argv)
 	}
-	if db, selects := selectedBy(session.Queued{Spec: c.Spec, Argv: c.Argv}, databases); selects {
+	if db, selects := selectedBy(session.Queued{Spec: c.Spec, Argv: c.Argv}, c.Tx.Keyspace().Databases()); selects {
 		s.Multi.DB = db
 	}
 	c.W.Raw("+QUEUED\r\n")

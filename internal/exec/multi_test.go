@@ -16,7 +16,7 @@ func (r *workerRig) do(s *session.Session, lines ...string) string {
 	for _, line := range lines {
 		switch c := r.Load(s, line); {
 		case s.Queues(c.Spec):
-			enqueue(c, s, 2)
+			enqueue(c, s)
 		case len(c.Keys) > 0:
 			r.Run(s, line)
 		case isExec(c.Spec) && s.Is(session.InMulti) && !r.w.multi.lock(c, s).Exists() && r.Tx.Locks.Held():

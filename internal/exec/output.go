@@ -51,9 +51,9 @@ type groupWait struct {
 func (o *output) beginTick() {
 	o.writer.Buf = o.w.turn.loop.Out
 	o.readyFirst = false
-	o.group = groupWait{on: o.w.engine.Durability.Grouped(), since: math.MaxUint64}
-	if o.group.on {
-		o.group.committed, o.group.since = o.w.engine.Durability.committed(), o.w.engine.Feed.End()
+	o.group = groupWait{since: math.MaxUint64}
+	if g := o.w.engine.Durability.group.Load(); g != nil {
+		o.group = groupWait{on: true, committed: g.Committed(), since: o.w.engine.Feed.End()}
 	}
 }
 
@@ -105,14 +105,8 @@ func (o *output) endReply(s *session.Session) {
 	}
 }
 
-// waitForKeys lets the reply to c wait only until the changes to its own keys are committed, instead of the whole feed.
-// It does nothing outside a quorum group.
-func (o *output) waitForKeys(c *command.Ctx) {
-	if o.group.on {
-		o.narrowBarrier(c)
-	}
-}
-
+// narrowBarrier lets the reply to c wait only until the changes to its own keys are committed, instead of the whole
+// feed. The server must be in a quorum group.
 func (o *output) narrowBarrier(c *command.Ctx) {
 	g := &o.group
 	followsOtherOutput := o.replyStart > max(o.unqueued, g.keyed)
@@ -123,7 +117,8 @@ func (o *output) narrowBarrier(c *command.Ctx) {
 		g.keyed, g.exempt = len(o.writer.Buf), len(o.writer.Buf)
 	} else if g.committed >= o.w.engine.Feed.End() { // there is nothing uncommitted to see
 		g.keyed = len(o.writer.Buf)
-	} else if barrier, ok := o.w.engine.Durability.barrierOf(c); ok {
+	} else if usesOnlyItsKeys(c) {
+		barrier := o.w.engine.Durability.group.Load().offsets.of(c.Keys)
 		g.keyed, g.barrier = len(o.writer.Buf), max(g.barrier, barrier)
 	}
 }
@@ -234,7 +229,9 @@ func (o *output) awaitDurability() {
 // awaitTick holds the tick's replies back until the feed is durable. In a quorum group they also wait for confirmation
 // that the server was still the leader.
 func (o *output) awaitTick() {
-	o.w.turn.loop.SetBarrier(o.w.engine.Durability.confirm(o.group.since))
+	if g := o.w.engine.Durability.group.Load(); g != nil {
+		o.w.turn.loop.SetBarrier(g.Confirm(o.group.since))
+	}
 	o.awaitDurability()
 }
 

@@ -32,7 +32,7 @@ func (w *worker) process(r *request) {
 	}
 	switch {
 	case queued:
-		enqueue(&w.frame.ctx, s, w.engine.Keyspace.Databases())
+		enqueue(&w.frame.ctx, s)
 		w.stats.ChargeRequest(&w.frame.ctx, w.admission.Slot, r.end-r.start, w.output.size())
 		w.output.endReply(s)
 	case err == nil:
@@ -135,7 +135,9 @@ func (w *worker) complete(s *session.Session, size int) {
 		w.stats.Audit(c, s, w.output.written())
 	}
 	w.output.endReply(s)
-	w.output.waitForKeys(c)
+	if w.output.group.on {
+		w.output.narrowBarrier(c)
+	}
 	w.stats.Received(c, s, size)
 	w.stats.Replied(c, s, w.output.size())
 	w.stats.Trace(c, s, w.output.size())

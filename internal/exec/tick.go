@@ -22,15 +22,6 @@ type tick struct {
 // sessionShare is how long the commands of one session run before the others get their turn.
 const sessionShare = preempt.Limit
 
-// charge notes the time of a command, and reports whether s has had its share of the tick.
-func (t *tick) charge(s *session.Session, elapsed time.Duration) (usedUp bool) {
-	if s != t.session {
-		t.session, t.elapsed = s, 0
-	}
-	t.elapsed += elapsed
-	return t.elapsed >= sessionShare
-}
-
 // Tick implements netio.Handler. It runs the requests of all ready connections.
 func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	w := e.loops[l.Index].worker

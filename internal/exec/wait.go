@@ -41,7 +41,15 @@ func prepareRetry(c *command.Ctx, r *waits.Request) {
 	if !c.Spec.Brief(len(c.Argv)) { // the command may run long, so stop making others wait for it
 		r.ResetAge()
 	}
-	restoreCommand(c, r)
+	if r.Saved == nil {
+		return
+	}
+	cmd := blockedCommandOf(r)
+	c.Resume(cmd.request.Wait)
+	if len(cmd.argv) > 0 {
+		// Use the saved arguments. Unlike the input buffer, they stay valid for a background job that refers to them.
+		c.Argv = cmd.argv
+	}
 }
 
 // endRetry clears the wait state of s after a restarted request has made its final attempt.

@@ -121,7 +121,9 @@ func (win *window) parse(s *session.Session, maxBulk int) (done bool) {
 			win.limits.awaitInput(s)
 			break
 		}
-		win.limits.checkRequest(s, args[firstArg:], n)
+		if n > largeInput {
+			win.limits.checkLargeRequest(s, args[firstArg:])
+		}
 		if s.Is(session.Closing) {
 			break
 		}

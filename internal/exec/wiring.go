@@ -60,12 +60,7 @@ func (w *worker) joinLoop(l *loop) {
 	w.turn.workerLock.Waiting = w.longRead.end
 	slow.monitor.Watch(w.turn.workerLock)
 	w.longRead = longRead{w: w}
-	w.settings.EndSlice = func(c *command.Ctx) error {
-		if c != &w.frame.ctx {
-			return nil // only a top-level request can detach, not a resumed blocked command
-		}
-		return w.longRead.endSlice(w.frame.session)
-	}
+	w.settings.EndSlice = w.longRead.endSlice
 }
 
 func (w *worker) initFrame(f *frame, out *resp.Writer, origin command.Origin) *frame {

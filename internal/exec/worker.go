@@ -1,8 +1,6 @@
 package exec
 
 import (
-	"math"
-
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/admission"
@@ -83,10 +81,6 @@ func (w *worker) configure() {
 	s.Events = w.messages.events.configure(e.Config.Int(config.NotifyKeyspaceEvents))
 	w.stats.Configure()
 }
-
-// trustInput lifts the limits on input for this turn, because replayed commands were already accepted when they first
-// ran.
-func (w *worker) trustInput() { w.settings.MaxBulk, w.settings.Dump.Relaxed = math.MaxInt64, true }
 
 // loopSessions returns the sessions of the worker's loop.
 func (w *worker) loopSessions() *session.LoopSessions {

@@ -24,7 +24,7 @@ var NoFence = []Edit{
 		New:  "",
 	},
 	{
-		File: "internal/exec/handover.go",
+		File: "internal/exec/engine.go",
 		Old:  "e.State.Set(state.Exclusive, on)",
 		New:  "e.State.Set(state.Exclusive, false)",
 	},
