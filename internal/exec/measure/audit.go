@@ -28,20 +28,14 @@ func (m *Server) SetAudit(file *audit.Log) {
 	m.auditor.Store(&auditor{file, m.Config.Int(config.AuditEvents)})
 }
 
-// AuditCounts returns how many events were written and how many were dropped.
-func (m *Server) AuditCounts() (written, dropped int64) {
+// AuditCounts returns how many events were written and how many were dropped, and how many refusals were only counted
+// because of rate limiting.
+func (m *Server) AuditCounts() (written, dropped, suppressed int64) {
 	if a := m.auditor.Load(); a != nil {
-		return a.file.Counts()
+		written, dropped = a.file.Counts()
+		suppressed = a.file.Suppressed()
 	}
-	return 0, 0
-}
-
-// AuditSuppressed returns how many refusals were counted but, because of rate limiting, not written to the audit file.
-func (m *Server) AuditSuppressed() int64 {
-	if a := m.auditor.Load(); a != nil {
-		return a.file.Suppressed()
-	}
-	return 0
+	return written, dropped, suppressed
 }
 
 // Auditing reports whether there is an audit file.

@@ -138,6 +138,6 @@ func TestAuditShowsOneNoAuthPerConnection(t *testing.T) {
 		r.Stats.AuditRefusal(r.Load(s, "get k"), s, answer)
 	}
 	testkit.NoError(t, file.Close())
-	written, _ := r.Measured.AuditCounts()
+	written, _, _ := r.Measured.AuditCounts()
 	exectest.Equal(t, "events", written, 2)
 }
