@@ -147,7 +147,7 @@ func (p *applyPool) run(commands []batch.Command) (done int, err error) {
 // countClients sets the cooldown: the busier the clients were, the later the next split.
 func (p *applyPool) countClients() {
 	var calls uint64
-	for _, w := range p.lead.w.engine.workers {
+	for _, w := range p.lead.w.engine.workers.Load() {
 		if w.loop != nil {
 			calls += w.stats.Calls
 		}

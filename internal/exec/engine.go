@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/ds/cowlist"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/session"
@@ -114,7 +115,7 @@ type Engine struct {
 	admission   admission.Services
 	cluster     Cluster // nil without cluster-enabled
 	loops       []*loop
-	workers     []*worker // all workers, with or without a loop; Slow.mu guards appends
+	workers     cowlist.List[*worker] // all workers, with or without a loop
 	valueLimits atomic.Pointer[value.Limits]
 }
 
@@ -172,9 +173,7 @@ var deliverMessages = func() {}
 // addWorker returns a new worker. The caller holds a worker lock, or no client is served yet.
 func (e *Engine) addWorker(index int, workerLock *keyspace.WorkerLock) *worker {
 	w := newWorker(e, index, workerLock)
-	e.Slow.mu.Lock()
-	defer e.Slow.mu.Unlock()
-	e.workers = append(e.workers, w)
+	e.workers.Add(w)
 	e.Stats.Include(&w.stats)
 	return w
 }
@@ -182,10 +181,7 @@ func (e *Engine) addWorker(index int, workerLock *keyspace.WorkerLock) *worker {
 // DrainActivity adds what all workers have done since the last call to sum. It takes one worker lock at a time, so a
 // worker that is stuck delays only the caller. The caller holds no worker lock.
 func (e *Engine) DrainActivity(sum *history.Activity) {
-	e.Slow.mu.Lock()
-	workers := e.workers
-	e.Slow.mu.Unlock()
-	for _, w := range workers {
+	for _, w := range e.workers.Load() {
 		workerLock := w.turn.workerLock.Sibling()
 		if !workerLock.LockUnlessWithheld() {
 			continue // a later call collects this worker's counts
@@ -200,7 +196,7 @@ func (e *Engine) ConfigureValues() { e.valueLimits.Store(e.Config.Limits()) }
 
 // PublishChanges brings Dirty up to date. The caller holds all worker locks.
 func (e *Engine) PublishChanges() {
-	for _, w := range e.workers {
+	for _, w := range e.workers.Load() {
 		w.effects.publish()
 	}
 }

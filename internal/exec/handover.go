@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"sigrun/internal/base/invariant"
@@ -66,7 +65,6 @@ type Slow struct {
 
 	monitor   preempt.Monitor
 	longReads chan struct{}
-	mu        sync.Mutex // guards Engine.workers, to which any loop may append
 }
 
 const (

@@ -124,7 +124,7 @@ func (world *World) Pause(until clock.UnixMilli, all bool) {
 // Track turns CLIENT TRACKING on for s, or changes its mode. Invalidations go to target, or to s if target is nil.
 func (world *World) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
 	world.worker.messages.tracker.enable(s, mode, prefixes, target)
-	for _, w := range world.worker.engine.workers {
+	for _, w := range world.worker.engine.workers.Load() {
 		w.messages.tracker.attach()
 	}
 }
@@ -141,7 +141,7 @@ func (world *World) MakeReplica(s *session.Session) {
 func (world *World) ResetStats() {
 	e := world.worker.engine
 	e.Stats.Reset()
-	for _, w := range e.workers {
+	for _, w := range e.workers.Load() {
 		w.turn.resetKeyStats()
 	}
 	e.Keyspace.Forecast.ResetCounts()
