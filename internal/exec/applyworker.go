@@ -44,7 +44,6 @@ type applyWorker struct {
 func newApplyWorker(w *worker, failed func(*batch.Command, string) error) *applyWorker {
 	w.effects.muted, w.frame.ctx.Origin = true, command.FromReplay
 	w.settings.Replaying = true
-	w.reconcile = w.engine.Hooks.Reconcile
 	w.output.writer.Large = func(b []byte, end string) int { return len(b) + len(end) }
 	return &applyWorker{w: w, s: w.engine.Sessions.NewInternal(), failed: failed}
 }

@@ -84,8 +84,8 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 		err = f.invoke(handler)
 	}
 	f.endSection()
-	if w.reconcile != nil && c.Tx.Changes() == 0 && !keyspace.IsColdError(err) {
-		switch again, failure := w.reconcile(c, err); {
+	if w.settings.Replaying && w.engine.Hooks.Reconcile != nil && c.Tx.Changes() == 0 && !keyspace.IsColdError(err) {
+		switch again, failure := w.engine.Hooks.Reconcile(c, err); {
 		case failure != nil:
 			c.W.Buf, err = c.W.Buf[:0], failure
 		case again:

@@ -115,7 +115,8 @@ type Engine struct {
 	admission   admission.Services
 	cluster     Cluster // nil without cluster-enabled
 	loops       []*loop
-	workers     cowlist.List[*worker] // all workers, with or without a loop
+	workers     cowlist.List[*worker]         // all workers, with or without a loop
+	httpWarned  clock.Atomic[clock.UnixMicro] // when any worker last logged an HTTP request
 	valueLimits atomic.Pointer[value.Limits]
 }
 

@@ -47,7 +47,7 @@ const httpWarningEvery = time.Minute
 // refuseHTTP closes a session that sent an HTTP request, without a reply. A web page
 // could otherwise make a browser on a trusted machine send commands.
 func (cl *clientLimits) refuseHTTP(s *session.Session) {
-	warned := &cl.w.engine.Sessions.LastHTTPWarning
+	warned := &cl.w.engine.httpWarned
 	now, last := cl.w.turn.clock.Wall(), warned.Load()
 	if (now > last.Add(httpWarningEvery) || now < last) && warned.CompareAndSwap(last, now) {
 		cl.w.engine.ClientLog.Logf(logs.Warning,

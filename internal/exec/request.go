@@ -67,7 +67,10 @@ func (w *worker) processUnusual(r *request) {
 	case s.Input.Debugger != nil:
 		w.debug(r)
 	case s.Is(session.SlotImport):
-		w.processImported(r)
+		// Like a primary, the source of a slot migration has accepted the command, and decides when keys expire.
+		w.frame.ctx.Origin = command.FromReplay
+		w.process(r)
+		w.frame.ctx.Origin = 0
 	case s.Is(session.Asking):
 		w.processAsking(r)
 	case measure.IsConsole(s):
@@ -88,14 +91,6 @@ func (w *worker) processAsking(r *request) {
 	if !startsAgain && !s.Is(session.InMulti) && (s.Last == nil || s.Last.Name != "asking") {
 		s.Set(session.Asking, false)
 	}
-}
-
-// processImported processes a request from the source of a slot migration as a replayed command. Like a primary, the
-// source has already accepted the command, and decides when keys expire.
-func (w *worker) processImported(r *request) {
-	w.frame.ctx.Origin = command.FromReplay
-	w.process(r)
-	w.frame.ctx.Origin = 0
 }
 
 // debuggerBreak is how long a script under the debugger pauses between time slices, so that other clients can run.

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/admission"
@@ -240,7 +241,11 @@ const maxKeptReply = 1 << 20
 func (sc *Script) End() {
 	tx := sc.w.tx
 	sc.w.turn.endSection()
-	sc.countRun()
+	if tx.Locks.All() {
+		sc.w.stats.Scripts.Open++
+	} else {
+		sc.w.stats.Scripts.Closed++
+	}
 	sc.session.DB = sc.outerDB
 	tx.Select(sc.outerDB)
 	sc.w.effects.endScript(sc.outerDB)
@@ -259,3 +264,20 @@ func (sc *Script) End() {
 	sc.frame.trim()
 	sc.outer, sc.session = nil, nil
 }
+
+const errNotClosed = command.ReplyError("ERR Internal error: the script needs a key that it has not locked")
+
+// checkLocked returns an error unless the script has locked the partitions for the command c. The error means a bug in
+// package script/closed, which decides that a script needs only its declared keys.
+func checkLocked(c *command.Ctx) error {
+	locks := &c.Tx.Locks
+	if locks.All() || !c.Spec.NeedsAllWhenNested(c.Argv) && locks.HoldsAll(c.Keys) {
+		return nil
+	}
+	invariant.Assert(!invariant.Enabled, "a closed script reaches beyond its keys")
+	return errNotClosed
+}
+
+// maxPostponed is the most bytes of messages that are buffered until a script ends. It equals the default output limit
+// of a subscriber, which could not take more at once.
+const maxPostponed = 32 << 20

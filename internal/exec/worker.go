@@ -36,8 +36,6 @@ type worker struct {
 	limits   clientLimits
 	settings command.Settings
 	batch    command.Batch
-	// reconcile is Hooks.Reconcile in an apply worker, and nil in all others.
-	reconcile func(c *command.Ctx, err error) (again bool, failure error)
 
 	engine   *Engine
 	loop     *loop // nil for a background worker

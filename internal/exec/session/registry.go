@@ -26,8 +26,6 @@ type Registry struct {
 	Counts   Counts
 	Waits    waits.Registry
 	NewID    func() uint64 // returns an ID that no connection has; may be nil
-	// LastHTTPWarning is when any worker last logged an HTTP request.
-	LastHTTPWarning clock.Atomic[clock.UnixMicro]
 
 	// mu guards byID. Changing LoopSessions.All needs both mu and that loop's worker lock, so a reader needs only one
 	// of them.
