@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 
 	"sigrun/internal/config"
+	"sigrun/internal/sys/logs"
 	"sigrun/internal/telemetry/audit"
 )
 
@@ -29,7 +30,9 @@ func (s *Server) openAudit() error {
 	s.audit = log
 	if old != nil { // end the old log with a line that explains why its events change or stop
 		old.Add(&audit.Event{Time: s.opt.Clock.Wall(), Kind: "admin", Result: "ok", Cmd: "audit settings changed"})
-		return old.Close()
+		if err := old.Close(); err != nil { // the new settings are in effect, so they must not be rolled back
+			s.opt.Logf(logs.Warning, "Error closing the previous audit file: %v", err)
+		}
 	}
 	return nil
 }
