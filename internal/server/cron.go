@@ -1,7 +1,9 @@
 package server
 
 import (
+	"context"
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,10 +29,10 @@ type housekeeper struct {
 	chores  func() // the periodic work of other parts
 
 	// ticker calls wake periodically. It is started before run, and stopped after run has returned.
-	ticker     *ticker
-	resting    atomic.Bool   // the server is idle: one round per restPeriod
-	woken      chan struct{} // asks for a round now
-	quit, done chan struct{}
+	ticker  *ticker
+	resting atomic.Bool   // the server is idle: one round per restPeriod
+	woken   chan struct{} // asks for a round now
+	running sync.WaitGroup
 
 	background   *exec.Background
 	sampler      *keyspace.Evictor
@@ -61,13 +63,7 @@ const (
 
 func newHousekeeper(s *core, chores func()) *housekeeper {
 	return &housekeeper{s: s, chores: chores, largest: hotkeys.NewLargest(statscmd.SizeOf),
-		woken: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{})}
-}
-
-// stop ends run and waits for it.
-func (k *housekeeper) stop() {
-	close(k.quit)
-	<-k.done
+		woken: make(chan struct{}, 1)}
 }
 
 // endRest returns the housekeeper from its idle rate to hz rounds a second. It implements exec.Hooks.Active.
@@ -80,9 +76,8 @@ func (k *housekeeper) endRest() {
 // wake asks for a round now.
 func (k *housekeeper) wake() { event.Notify(k.woken) }
 
-// run does the rounds until stop.
-func (k *housekeeper) run() {
-	defer close(k.done)
+// run does the rounds until ctx ends.
+func (k *housekeeper) run(ctx context.Context) {
 	var hz int64
 	period := restPeriod
 	for {
@@ -95,7 +90,7 @@ func (k *housekeeper) run() {
 			k.ticker.reset(period)
 		}
 		select {
-		case <-k.quit:
+		case <-ctx.Done():
 			return
 		case <-k.evictor.kick:
 			k.evict()

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"context"
+	"sync"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -10,8 +12,8 @@ import (
 // sampler gives the history a sample each second. It has a goroutine of its own because it waits for each worker in
 // turn, and a loop that is stuck must not hold up the housekeeper.
 type sampler struct {
-	s          *core
-	quit, done chan struct{}
+	s       *core
+	running sync.WaitGroup
 
 	activity history.Activity
 	// These fields describe the previous sample.
@@ -21,28 +23,14 @@ type sampler struct {
 	saves, rewrites int64                    // the number of saves and AOF rewrites started
 }
 
-// run takes samples until stop.
-func (m *sampler) run() {
-	defer close(m.done)
+// run takes samples until ctx ends.
+func (m *sampler) run(ctx context.Context) {
 	m.sampled = clock.Real.Mono()
 	m.totals = m.readTotals()
 	m.busy = make([]int64, len(m.s.net.Loops()))
-	for {
-		next := clock.NewTimer(time.Second - clock.Real.Mono().Sub(m.sampled))
-		select {
-		case <-next.C:
-			m.sample()
-		case <-m.quit:
-			next.Stop()
-			return
-		}
+	for clock.SleepContext(ctx, time.Second-clock.Real.Mono().Sub(m.sampled)) {
+		m.sample()
 	}
-}
-
-// stop ends the goroutine and waits for it. The caller holds no worker lock.
-func (m *sampler) stop() {
-	close(m.quit)
-	<-m.done
 }
 
 func (m *sampler) sample() {

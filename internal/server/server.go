@@ -17,6 +17,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net"
 	"net/netip"
@@ -69,6 +70,9 @@ type Server struct {
 	sampler *sampler
 	walker  *prefixes.Walker
 
+	periodic    context.Context // the housekeeper, the sampler and the watchdog run until it ends
+	endPeriodic context.CancelFunc
+
 	loaded   atomic.Bool // the load at the start has finished
 	attempts attempts    // shutdown attempts
 	stopping sync.Once
@@ -80,13 +84,14 @@ type Server struct {
 func newServer(o *Options) *Server {
 	c := &core{opt: o, feed: feed.New(0)}
 	s := &Server{core: c, supervisor: newSupervisor(o), stopped: make(chan struct{})}
+	s.periodic, s.endPeriodic = context.WithCancel(context.Background())
 	s.housekeeper = newHousekeeper(c, func() {
 		s.shutDownIfAsked()
 		s.creds.reloadIfDue()
 		s.walker.Expire(clock.Real.Mono())
 		s.engine.Stats.Traces.Expire(s.opt.Clock.Mono())
 	})
-	s.sampler = &sampler{s: c, quit: make(chan struct{}), done: make(chan struct{})}
+	s.sampler = &sampler{s: c}
 	s.tier = &diskTier{s: c}
 	s.creds = &credentials{Options: o}
 	s.oom = &oomScore{Options: s.opt}
@@ -119,8 +124,8 @@ func Start(o Options) (*Server, error) {
 	s.net.Start()
 	s.repl.Start()
 	s.group.Start()
-	go s.housekeeper.run()
-	go s.sampler.run()
+	s.housekeeper.running.Go(func() { s.housekeeper.run(s.periodic) })
+	s.sampler.running.Go(func() { s.sampler.run(s.periodic) })
 	s.listeners.logReady()
 	s.supervisor.notify("READY=1\n" + statusReady)
 	return s, nil
@@ -222,13 +227,14 @@ func (s *Server) SaveAndClose() error { return s.close(len(s.opt.Config.SavePoin
 // closeParts stops the parts of a running server, each before those that it uses.
 func (s *Server) closeParts() error {
 	defer s.housekeeper.ticker.stop()
-	s.housekeeper.stop()
+	s.endPeriodic()
+	s.housekeeper.running.Wait()
 	s.Sentinel().Close()
 	s.migrations.Close()
 	s.evictor.compressor.Close()
 	s.housekeeper.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for a job, as in DEBUG RELOAD
-	s.sampler.stop()
+	s.sampler.running.Wait()
 	s.walker.Close()
 	err := s.group.Close()
 	s.closeLinks()

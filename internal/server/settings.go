@@ -36,7 +36,7 @@ func (s *Server) hookSettings() {
 		_ = s.oom.apply() // apply logs its error, which is not fatal
 		s.opt.Config.OnApply(s.oom.apply, config.OOMScoreAdj, config.OOMScoreAdjValues)
 	}
-	watchdog := &watchdog{core: s.core, quit: s.housekeeper.quit}
+	watchdog := &watchdog{core: s.core, ctx: s.periodic}
 	watchdog.apply()
 	s.onChange(watchdog.apply, config.WatchdogPeriod)
 	s.listeners.followSettings()

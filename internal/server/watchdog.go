@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -12,30 +13,28 @@ import (
 // watchdog logs stack traces when a loop is stuck.
 type watchdog struct {
 	*core
-	quit <-chan struct{} // closed when the server stops
-	end  chan struct{}   // ends the current watch; nil if there is none
+	ctx    context.Context    // ends when the server stops
+	cancel context.CancelFunc // ends the current watch; nil before the first
 }
 
 // apply starts, restarts or stops the watchdog according to watchdog-period.
 func (d *watchdog) apply() {
-	if d.end != nil {
-		close(d.end)
-		d.end = nil
+	if d.cancel != nil {
+		d.cancel()
 	}
 	if period := d.opt.Config.Int(config.WatchdogPeriod); period > 0 {
-		d.end = make(chan struct{})
+		ctx, cancel := context.WithCancel(d.ctx)
+		d.cancel = cancel
 		least := 2 * time.Second / time.Duration(max(d.opt.Config.Int(config.Hz), 1))
-		go d.watch(max(time.Duration(period)*time.Millisecond, least), d.end)
+		go d.watch(ctx, max(time.Duration(period)*time.Millisecond, least))
 	}
 }
 
 // watch pings all loops, and logs the stacks if one has not answered for a whole period.
-func (d *watchdog) watch(period time.Duration, end <-chan struct{}) {
-	ticker := clock.NewTicker(period)
-	defer ticker.Stop()
+func (d *watchdog) watch(ctx context.Context, period time.Duration) {
 	loops := d.net.Loops()
 	silent := make([]atomic.Bool, len(loops))
-	for {
+	for ctx.Err() == nil {
 		stuck := false
 		for i, l := range loops {
 			if silent[i].Swap(true) {
@@ -49,12 +48,6 @@ func (d *watchdog) watch(period time.Duration, end <-chan struct{}) {
 			d.opt.logTrace()
 			d.opt.Logf(logs.Warning, "--------")
 		}
-		select {
-		case <-end:
-			return
-		case <-d.quit:
-			return
-		case <-ticker.C:
-		}
+		clock.SleepContext(ctx, period)
 	}
 }

@@ -54,7 +54,7 @@ const (
 func (w *worker) run() {
 	for {
 		select {
-		case <-w.quit:
+		case <-w.ctx.Done():
 			return
 		case <-w.wake:
 		}
@@ -63,15 +63,6 @@ func (w *worker) run() {
 		}
 		w.train(false)
 		w.releaseMemory()
-	}
-}
-
-func (w *worker) closing() bool {
-	select {
-	case <-w.quit:
-		return true
-	default:
-		return false
 	}
 }
 
@@ -93,7 +84,7 @@ func (w *worker) round() (again bool) {
 	found, pending := false, false
 	for end := w.state.Rounds() + 1; w.state.Rounds() <= end; { // the sweep may start in mid-partition
 		t := w.task(w.used())
-		if t == nothing || w.closing() {
+		if t == nothing || w.ctx.Err() != nil {
 			return false
 		}
 		result := w.batch(t)
@@ -164,7 +155,7 @@ func (w *worker) rest(worked time.Duration, percent int64) {
 		w.pacer.Yield()
 		return
 	}
-	for w.owed > 0 && !w.closing() && !w.trainer.full() {
+	for w.owed > 0 && w.ctx.Err() == nil && !w.trainer.full() {
 		began := clock.Real.Mono()
 		clock.Sleep(min(w.owed, 5*leastRest))
 		w.owed = max(w.owed-(clock.Real.Mono().Sub(began)), -leastRest)

@@ -7,6 +7,7 @@
 package compress
 
 import (
+	"context"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -50,13 +51,16 @@ type Compressor struct {
 	trainer   trainer
 	throttle  throttle
 
-	wake, quit chan struct{}
-	running    sync.WaitGroup
+	wake    chan struct{}
+	ctx     context.Context // Close cancels ctx
+	cancel  context.CancelFunc
+	running sync.WaitGroup
 }
 
 // New returns a Compressor that does nothing until Configure and Start. The keyspace is not in use yet.
 func New(o Options) *Compressor {
-	c := &Compressor{opt: o, wake: make(chan struct{}, 1), quit: make(chan struct{})}
+	c := &Compressor{opt: o, wake: make(chan struct{}, 1)}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.state = &o.Keyspace.Compression
 	c.codec = &c.state.Codec
 	c.batches.New = func() any { return new(batch) }
@@ -85,7 +89,7 @@ func (c *Compressor) Start(reclaimer Reclaimer) {
 
 // Close ends the background work after the present batch. Call it once, before closing the keyspace.
 func (c *Compressor) Close() {
-	close(c.quit)
+	c.cancel()
 	c.running.Wait()
 }
 

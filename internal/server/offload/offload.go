@@ -123,12 +123,7 @@ func (o *Offloader) Available() int64 { return o.measure().available() }
 func (o *Offloader) Progress() event.Event { return o.progress.Next() }
 
 // Wake makes the worker check for work. It does not block.
-func (o *Offloader) Wake() {
-	select {
-	case o.wake <- struct{}{}:
-	default:
-	}
-}
+func (o *Offloader) Wake() { event.Notify(o.wake) }
 
 // Await wakes the worker and waits until it finishes a step.
 func (o *Offloader) Await() {
