@@ -21,7 +21,7 @@ const dryRunMemory = 1 << 30
 // dryRunDatabases is more databases than a server usually has. An AOF does not say how many it needs.
 const dryRunDatabases = 65536
 
-// buildScratch returns a server without real files, sockets or periodic work. The caller must call release.
+// buildScratch returns a server without real files, sockets or periodic work. The caller must call closeParts.
 func buildScratch(databases, maxLoops int) (*Server, error) {
 	files := vfs.NewMem()
 	cfg := config.New(config.Options{FS: config.Files(files), WorkDir: "/", Version: version.Valkey, Memory: Memory})
@@ -45,7 +45,7 @@ func WithScratch(databases int, f func(Scratch) error) error {
 	if err != nil {
 		return err
 	}
-	defer s.release()
+	defer func() { _ = s.closeParts() }()
 	return f(Scratch{s.replBackground, s.feed, s.persist, s.repl})
 }
 
@@ -55,7 +55,7 @@ func DryRun(f func(r *persist.DryRun)) error {
 	if err != nil {
 		return err
 	}
-	defer s.release()
+	defer func() { _ = s.closeParts() }()
 	r := s.engine.NewReplayer(1)
 	defer r.Close()
 	limit := int64(dryRunMemory)

@@ -112,7 +112,7 @@ func Start(o Options) (*Server, error) {
 		return nil, err
 	}
 	if err := s.open(); err != nil {
-		s.release()
+		_ = s.closeParts()
 		return nil, err
 	}
 	if !s.group.Governs() { // a quorum group member loads its data later
@@ -200,22 +200,6 @@ func (s *Server) fail(cause error) {
 	s.opt.Exit(1)
 }
 
-// release closes everything that build created, for a server that did not start.
-func (s *Server) release() {
-	defer s.housekeeper.ticker.stop()
-	_ = s.group.Close()
-	s.closeLinks()
-	s.migrations.Close()
-	s.evictor.offloader.Close()
-	s.evictor.compressor.Close()
-	s.housekeeper.reclaimer.Close()
-	_ = s.metrics.close()
-	_ = s.closeAudit()
-	_ = s.net.Close()
-	s.modules.close()
-	s.engine.Close()
-	_ = s.closeStorage()
-}
 
 // Close stops the server as SHUTDOWN NOSAVE does. It completes the append-only file, but saves no snapshot.
 func (s *Server) Close() error { return s.close(false) }
@@ -224,7 +208,7 @@ func (s *Server) Close() error { return s.close(false) }
 // stops even if that fails.
 func (s *Server) SaveAndClose() error { return s.close(len(s.opt.Config.SavePoints()) > 0) }
 
-// closeParts stops the parts of a running server, each before those that it uses.
+// closeParts stops the parts that build created, each before those that it uses. They need not have been started.
 func (s *Server) closeParts() error {
 	defer s.housekeeper.ticker.stop()
 	s.endPeriodic()
