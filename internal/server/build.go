@@ -74,7 +74,7 @@ func (s *Server) buildStorage() (err error) {
 	if err := s.tier.configure(); err != nil {
 		return errors.Join(err, s.closeStorage())
 	}
-	s.evictor = newEvictor(s.core, s.loops+netLoops)
+	s.evictor = &evictor{s: s.core, loops: int64(s.loops + netLoops), kick: make(chan struct{}, 1)}
 	s.evictor.compressor = compress.New(compress.Options{
 		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: s.panics,
 		OwnProcess: s.opt.OwnProcess,
@@ -133,7 +133,6 @@ func (s *Server) buildEngine() {
 	s.replBackground = s.engine.NewBackground()
 	s.housekeeper.background, s.housekeeper.sampler = s.engine.NewBackground(), keyspace.NewEvictor()
 	s.housekeeper.evictor = s.evictor
-	s.creds.clientLog = s.engine.ClientLog
 	s.evictor.configure()
 	if s.opt.Config.Int(config.MetricsPort) != 0 {
 		s.metrics = newMetricsSource(s.core, s)
@@ -160,31 +159,30 @@ const netLoops = 1
 
 // buildNetwork makes the event loops.
 func (s *Server) buildNetwork() (err error) {
-	s.net, err = netio.New(s.netOptions())
+	s.net, err = netio.New(netio.Options{
+		Handler:    s.engine,
+		Driver:     s.opt.Driver,
+		Loops:      s.loops,
+		NetLoops:   netLoops,
+		Clock:      s.opt.Clock,
+		Fixed:      s.opt.Config.Bool(config.IOThreadsAlwaysActive),
+		Space:      s.ks.Space(),
+		ReadLimit:  func() int { return int(ledger.ReadLimit(s.evictor.limit.Load())) },
+		Handshakes: max(1, s.cpus/2),
+		HandshakeFailed: func(err error, remote, local string) {
+			s.engine.ClientLog.Logf(logs.Warning, "Error accepting a client connection: %v (addr=%s laddr=%s)",
+				err, remote, local)
+		},
+		AcceptFailed: func(err error) {
+			s.engine.ClientLog.Logf(logs.Warning, "Accepting client connection: %v", err)
+		},
+	})
 	if err != nil {
 		return fmt.Errorf("network: %w", err)
 	}
 	s.engine.Sessions.NewID = s.net.NewID
 	s.listeners = &listeners{Options: s.opt, net: s.net, credentials: s.creds}
 	return nil
-}
-
-func (s *Server) netOptions() netio.Options {
-	return netio.Options{
-		Handler:         s.engine,
-		Driver:          s.opt.Driver,
-		Loops:           s.loops,
-		NetLoops:        netLoops,
-		Clock:           s.opt.Clock,
-		Fixed:           s.opt.Config.Bool(config.IOThreadsAlwaysActive),
-		Space:           s.ks.Space(),
-		ReadLimit:       func() int { return int(ledger.ReadLimit(s.evictor.limit.Load())) },
-		Handshakes:      max(1, s.cpus/2),
-		HandshakeFailed: s.creds.handshakeFailed,
-		AcceptFailed: func(err error) {
-			s.engine.ClientLog.Logf(logs.Warning, "Accepting client connection: %v", err)
-		},
-	}
 }
 
 // buildServices creates persistence, replication, the quorum group member, the background workers that free memory, and
@@ -203,10 +201,9 @@ func (s *Server) buildServices() {
 	})
 	s.group = member.New(s.groupOptions(), s.loadedScripts())
 	s.listeners.divert = s.group.Divert
-	s.housekeeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.fragmentationLimit)
-	s.evictor.reclaimer = s.housekeeper.reclaimer
+	s.evictor.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.fragmentationLimit)
 	s.ks.Reclaim = s.evictor.reclaimReplay
-	s.evictor.compressor.Start(s.housekeeper.reclaimer)
+	s.evictor.compressor.Start(s.evictor.reclaimer)
 	s.evictor.offloader = s.tier.start(func() int64 {
 		return s.evictor.reservations.goal(s.evictor.limit.Load()).bytes
 	})

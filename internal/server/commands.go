@@ -71,7 +71,7 @@ func (s *Server) handlers() map[string]command.Handler {
 		}),
 		infocmd.Handlers(s),
 		statscmd.LatencyHandlers(),
-		statscmd.MemoryHandlers(func(done func()) { s.housekeeper.reclaimer.Purge(done) }, s),
+		statscmd.MemoryHandlers(func(done func()) { s.evictor.reclaimer.Purge(done) }, s),
 		migratecmd.Handlers(s.migrateOptions(outgoing)),
 		servercmd.Handlers(),
 		quorumcmd.Handlers(s),

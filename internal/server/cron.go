@@ -13,7 +13,6 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/server/defrag"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
 	"sigrun/internal/telemetry/hotkeys"
@@ -36,7 +35,6 @@ type housekeeper struct {
 
 	background   *exec.Background
 	sampler      *keyspace.Evictor
-	reclaimer    *defrag.Reclaimer
 	sweeper      keyspace.Sweeper
 	upkeep       upkeep
 	sampled      clock.Mono
@@ -87,7 +85,7 @@ func (k *housekeeper) run(ctx context.Context) {
 		}
 		if now := k.period(); now != period {
 			period = now
-			k.ticker.reset(period)
+			k.ticker.ticks.Reset(period)
 		}
 		select {
 		case <-ctx.Done():
@@ -166,7 +164,7 @@ func (k *housekeeper) round() {
 		k.sampled = now
 		k.background.Do(func(tx *keyspace.Txn) { s.host.KeyCounts.Update(tx) })
 		s.ks.Space().ReleaseUnused()
-		k.reclaimer.Check()
+		k.evictor.reclaimer.Check()
 		k.sample(now)
 	}
 }
@@ -342,7 +340,7 @@ func (k *housekeeper) evict() {
 	if reserved {
 		failed := k.evictor.reservationFailed(last)
 		// Eviction leaves free blocks that are still resident, but too small for a large value.
-		k.reclaimer.Purge(func() { k.evictor.reservations.end(failed) })
+		k.evictor.reclaimer.Purge(func() { k.evictor.reservations.end(failed) })
 	}
 }
 

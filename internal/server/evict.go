@@ -41,10 +41,6 @@ type evictor struct {
 // is how far one loop's view of the memory in use can be off while others are writing; see keyspace/usage.go.
 const budgetPart = 1000
 
-func newEvictor(s *core, loops int) *evictor {
-	return &evictor{s: s, loops: int64(loops), kick: make(chan struct{}, 1)}
-}
-
 // configure applies the settings. The caller has locked all partitions, or no client is served yet.
 func (v *evictor) configure() {
 	cfg := v.s.opt.Config

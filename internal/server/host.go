@@ -51,9 +51,12 @@ func (s *Server) Network() *netio.Server { return s.net }
 // MigrateSockets implements infocmd.Server.
 func (s *Server) MigrateSockets() int { return s.migrations.Idle() }
 
-// Certificates implements infocmd.Server.
+// Certificates implements infocmd.Server. All results are empty without TLS.
 func (s *Server) Certificates() (server, client, ca tlsconfig.Info) {
-	return s.creds.inUse()
+	if set := s.creds.set.Load(); set != nil && s.creds.wanted() {
+		return set.Server, set.Client, set.CA
+	}
+	return server, client, ca
 }
 
 // Persist returns the manager of the server's snapshots and AOF.

@@ -34,7 +34,8 @@ type listeners struct {
 
 // open opens all listeners that the settings ask for.
 func (l *listeners) open() error {
-	if err := l.credentials.start(); err != nil {
+	if err := l.credentials.apply(); err != nil {
+		l.Logf(logs.Warning, "Failed to configure TLS. Check logs for more info.")
 		return err
 	}
 	for _, kind := range []struct {
@@ -76,10 +77,7 @@ func (l *listeners) listenUnix(path string) error {
 	}
 	l.clearSocketPath(path)
 	ln, err := l.net.Listen("unix", path, o)
-	for waited := time.Duration(0); waited < socketTimeout; waited += socketPoll {
-		if !errors.Is(err, syscall.EADDRINUSE) {
-			break
-		}
+	for waited := time.Duration(0); errors.Is(err, syscall.EADDRINUSE) && waited < socketTimeout; waited += socketPoll {
 		clock.Sleep(socketPoll)
 		ln, err = l.net.Listen("unix", path, o)
 	}
@@ -130,16 +128,14 @@ func groupID(name string) (int, error) {
 
 // logReady logs how clients can connect.
 func (l *listeners) logReady() {
-	for _, kind := range []struct {
-		name string
-		open bool
-	}{
-		{"tcp", l.Config.Int(config.Port) != 0}, {"unix", l.Config.String(config.UnixSocket) != ""},
-		{"tls", l.Config.Int(config.TLSPort) != 0},
-	} {
-		if kind.open {
-			l.Logf(logs.Notice, "Ready to accept connections %s", kind.name)
-		}
+	if l.Config.Int(config.Port) != 0 {
+		l.Logf(logs.Notice, "Ready to accept connections tcp")
+	}
+	if l.Config.String(config.UnixSocket) != "" {
+		l.Logf(logs.Notice, "Ready to accept connections unix")
+	}
+	if l.Config.Int(config.TLSPort) != 0 {
+		l.Logf(logs.Notice, "Ready to accept connections tls")
 	}
 }
 

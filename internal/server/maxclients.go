@@ -68,6 +68,6 @@ func (s *Server) raiseFileLimit() (got uint64, err error) {
 		need, vfs.Reason(err))
 	s.opt.Logf(logs.Warning,
 		"Current maximum open files is %d. maxclients has been reduced to %d to compensate for low ulimit. If you need higher maxclients increase 'ulimit -n'.",
-		got, got-min(got, s.ownFiles()))
+		got, got-s.ownFiles())
 	return got, err
 }

@@ -68,12 +68,12 @@ func hasStuckLoop(s *core) bool {
 	for _, l := range loops {
 		l.Post(func() { answers <- struct{}{} })
 	}
-	late := make(chan struct{})
-	defer clock.AfterFunc(clock.Real, answerTime, func() { close(late) })()
+	late := clock.NewTimer(answerTime)
+	defer late.Stop()
 	for range loops {
 		select {
 		case <-answers:
-		case <-late:
+		case <-late.C:
 			return true
 		}
 	}

@@ -200,7 +200,6 @@ func (s *Server) fail(cause error) {
 	s.opt.Exit(1)
 }
 
-
 // Close stops the server as SHUTDOWN NOSAVE does. It completes the append-only file, but saves no snapshot.
 func (s *Server) Close() error { return s.close(false) }
 
@@ -216,7 +215,7 @@ func (s *Server) closeParts() error {
 	s.Sentinel().Close()
 	s.migrations.Close()
 	s.evictor.compressor.Close()
-	s.housekeeper.reclaimer.Close()
+	s.evictor.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for a job, as in DEBUG RELOAD
 	s.sampler.running.Wait()
 	s.walker.Close()

@@ -35,6 +35,3 @@ func startTicker(period time.Duration, tick func()) *ticker {
 	}()
 	return &ticker{ticks: ticks, stop: sync.OnceFunc(func() { close(quit) })}
 }
-
-// reset changes the period. The next tick comes one period from now.
-func (t *ticker) reset(period time.Duration) { t.ticks.Reset(period) }

@@ -17,8 +17,7 @@ import (
 // credentials holds the TLS certificates and keys, and reloads them when the settings or the files change.
 type credentials struct {
 	*Options
-	clientLog *logs.Limited
-	set       atomic.Pointer[tlsconfig.Set] // the certificates in use; nil until TLS is first enabled
+	set atomic.Pointer[tlsconfig.Set] // the certificates in use; nil until TLS is first enabled
 
 	mu              sync.Mutex // guards what follows, and is held while files are read
 	currentOptions  tlsconfig.Options
@@ -66,15 +65,6 @@ func (c *credentials) settings() tlsconfig.Options {
 // wanted reports whether any setting asks for TLS.
 func (c *credentials) wanted() bool {
 	return c.Config.Int(config.TLSPort) != 0 || c.Config.Bool(config.TLSReplication) || c.Config.Bool(config.TLSCluster)
-}
-
-// start reads the files if TLS is asked for.
-func (c *credentials) start() error {
-	err := c.apply()
-	if err != nil {
-		c.Logf(logs.Warning, "Failed to configure TLS. Check logs for more info.")
-	}
-	return err
 }
 
 // apply applies a change of settings. Open connections keep what they have negotiated.
@@ -168,11 +158,6 @@ func (c *credentials) replicationDialer() peer.Dialer {
 	return d
 }
 
-// handshakeFailed implements netio.Options.HandshakeFailed.
-func (c *credentials) handshakeFailed(err error, remote, local string) {
-	c.clientLog.Logf(logs.Warning, "Error accepting a client connection: %v (addr=%s laddr=%s)", err, remote, local)
-}
-
 // reloadIfDue checks the files for changes once per tls-auto-reload-interval. It does so in the
 // background, so a hanging disk blocks nothing.
 func (c *credentials) reloadIfDue() {
@@ -206,12 +191,4 @@ func (c *credentials) check() {
 		c.set.Store(set)
 		c.Logf(logs.Notice, "TLS materials reloaded successfully")
 	}
-}
-
-// inUse describes the certificates in use; all are empty without TLS.
-func (c *credentials) inUse() (server, client, ca tlsconfig.Info) {
-	if set := c.set.Load(); set != nil && c.wanted() {
-		return set.Server, set.Client, set.CA
-	}
-	return server, client, ca
 }
