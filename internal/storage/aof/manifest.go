@@ -2,6 +2,7 @@ package aof
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -138,20 +139,16 @@ func (m *Manifest) AppendTo(dst []byte) []byte {
 }
 
 func (f *File) appendLine(dst []byte) []byte {
-	dst = append(dst, "file "...)
-	dst = appendName(dst, f.Name)
-	dst = append(dst, " seq "...)
-	dst = strconv.AppendInt(dst, f.Seq, 10)
-	return append(dst, " type "+string(rune(f.Type))+"\n"...)
+	return fmt.Appendf(dst, "file %s seq %d type %c\n", quoteName(f.Name), f.Seq, f.Type)
 }
 
-// appendName appends name, quoted if it would not survive otherwise.
-func appendName(dst []byte, name string) []byte {
+// quoteName returns name, quoted if it would not survive otherwise.
+func quoteName(name string) string {
 	needsQuotes := func(c rune) bool { return c <= ' ' || c > '~' || c == '"' || c == '\\' }
 	if name == "" || strings.ContainsFunc(name, needsQuotes) {
-		return resp.AppendQuoted(dst, []byte(name))
+		return string(resp.AppendQuoted(nil, []byte(name)))
 	}
-	return append(dst, name...)
+	return name
 }
 
 // ManifestError describes an invalid or unreadable manifest.
@@ -172,12 +169,7 @@ func (e *ManifestError) Error() string {
 }
 
 // Unwrap returns the underlying I/O error, or ErrDamaged if there is none.
-func (e *ManifestError) Unwrap() error {
-	if e.err != nil {
-		return e.err
-	}
-	return ErrDamaged
-}
+func (e *ManifestError) Unwrap() error { return cmp.Or(e.err, ErrDamaged) }
 
 // Log logs the error in the format that existing tools expect.
 func (e *ManifestError) Log(logf logs.Func) {

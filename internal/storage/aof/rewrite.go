@@ -41,10 +41,10 @@ type Rewrite struct {
 	split          uint64
 	snapshotMarked bool
 	gone           atomic.Bool
+	err            atomic.Pointer[error] // the I/O error that failed the rewrite, or nil
 
-	baseMu sync.Mutex // guards base and err, because an abort may race with Write
+	baseMu sync.Mutex // guards base, because an abort may race with Write
 	base   vfs.File   // nil when it is closed
-	err    error      // the I/O error that failed the rewrite, or nil
 }
 
 // BeginRewrite opens the files for a rewrite. rdb says whether the base is an RDB or RESP commands. It is slow, and
@@ -180,7 +180,7 @@ func (r *Rewrite) Write(p []byte) (int, error) {
 	case err != nil && r.gone.Load(): // an abort closed the file during the write
 		return n, ErrAborted
 	case err != nil:
-		r.failedWith(err)
+		r.err.Store(new(err))
 		r.w.Logf(logs.Warning, writeErrorText, vfs.Reason(err))
 	}
 	return n, err
@@ -211,7 +211,7 @@ func (r *Rewrite) Commit() error {
 	}
 	err := r.commit()
 	if err != nil {
-		r.failedWith(err)
+		r.err.Store(new(err))
 		r.abort(outcomeFailed)
 		return fmt.Errorf("append-only file rewriting: %w", err)
 	}
@@ -395,8 +395,8 @@ func (r *Rewrite) abort(o outcome) {
 	}
 	w.Logf(logs.Notice, "Removing the temp incr aof file %s in the background", r.incr)
 	_ = w.FS.Remove(w.path(r.incr))
-	if o == outcomeFailed {
-		r.refuseWrites(r.failure())
+	if err := r.err.Load(); err != nil && o == outcomeFailed {
+		r.refuseWrites(*err)
 	}
 }
 
@@ -404,25 +404,13 @@ func (r *Rewrite) abort(o outcome) {
 // rewrite succeeds, because no write reaches the disk before then. REQUIRES: w.admin.
 func (r *Rewrite) refuseWrites(err error) {
 	w := r.w
-	if err == nil || r.state != Waiting || w.State() != Waiting {
+	if r.state != Waiting || w.State() != Waiting {
 		return
 	}
 	w.mu.Lock()
 	w.writeErr.CompareAndSwap(nil, &err)
 	w.mu.Unlock()
 	w.trouble(w.parked.Load())
-}
-
-func (r *Rewrite) failedWith(err error) {
-	r.baseMu.Lock()
-	defer r.baseMu.Unlock()
-	r.err = err
-}
-
-func (r *Rewrite) failure() error {
-	r.baseMu.Lock()
-	defer r.baseMu.Unlock()
-	return r.err
 }
 
 // closeBase makes the new base durable and returns its size in bytes.
@@ -500,8 +488,6 @@ type rewriteStats struct {
 	startedAt int64 // start of the running rewrite in Unix seconds; -1 if there is none
 	limit     rewriteLimit
 }
-
-func (s *rewriteStats) init() { s.seconds, s.startedAt = -1, -1 }
 
 func (s *rewriteStats) begin(c clock.Clock) {
 	s.mu.Lock()

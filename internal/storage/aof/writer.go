@@ -159,8 +159,7 @@ const noSplit = math.MaxUint64
 
 // NewWriter returns a writer for the files of m, in the state Off. It takes ownership of m.
 func NewWriter(o Options, m *Manifest) *Writer {
-	w := &Writer{Options: o, manifest: m}
-	w.rewrites.init()
+	w := &Writer{Options: o, manifest: m, rewrites: rewriteStats{seconds: -1, startedAt: -1}}
 	w.settings.Store(&o.Settings)
 	w.split.Store(noSplit)
 	w.kick.init()
@@ -195,10 +194,8 @@ func (w *Writer) Err() error {
 	if w.State() == Off {
 		return nil // earlier errors no longer matter once the AOF is off
 	}
-	for _, p := range []*atomic.Pointer[error]{&w.writeErr, &w.syncErr} {
-		if err := p.Load(); err != nil {
-			return *err
-		}
+	if err := cmp.Or(w.writeErr.Load(), w.syncErr.Load()); err != nil {
+		return *err
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func Check(o *Options) bool {
 		return o.manifest()
 	}
 	o.sayf("Start checking Old-Style AOF\n")
-	return o.file(&file{path: o.Path, name: o.Path, kind: "AOF", last: true, line: new(int64)})
+	return o.file(&file{path: o.Path, name: o.Path, kind: "AOF", last: true, line: new(int64(1))})
 }
 
 // sayf writes to the report. It returns false, so that a caller can report a failure and return in one statement.
@@ -110,7 +110,7 @@ func (o *Options) manifest() bool {
 		}
 		return o.sayf("Cannot read file %s: %s, aborting...\n", o.Path, vfs.Reason(err))
 	}
-	dir, line := filepath.Dir(o.Path), new(int64)
+	dir, line := filepath.Dir(o.Path), new(int64(1))
 	files, valid := m.Files(), true
 	for i, part := range files {
 		f := &file{

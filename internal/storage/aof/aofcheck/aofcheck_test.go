@@ -193,12 +193,12 @@ func FuzzScan(f *testing.F) {
 		f.Add([]byte(text), int64(0))
 	}
 	f.Fuzz(func(t *testing.T, text []byte, until int64) {
-		s := newScanner(bytes.NewReader(text), "f", new(int64), until)
+		s := newScanner(bytes.NewReader(text), "f", new(int64(1)), until)
 		s.run()
 		if s.good < 0 || s.good > int64(len(text)) {
 			t.Fatalf("valid prefix = %d bytes, want 0 to %d", s.good, len(text))
 		}
-		again := newScanner(bytes.NewReader(text[:s.good]), "f", new(int64), until)
+		again := newScanner(bytes.NewReader(text[:s.good]), "f", new(int64(1)), until)
 		again.run()
 		if again.good != s.good || again.problem != "" || again.format {
 			t.Fatalf("rescan of the valid prefix = %d bytes, problem %q, want %d and none",

@@ -36,9 +36,6 @@ type scanner struct {
 const maxLine = 127
 
 func newScanner(r io.Reader, path string, line *int64, until int64) *scanner {
-	if *line == 0 {
-		*line = 1
-	}
 	return &scanner{r: bufio.NewReaderSize(r, 1<<16), path: path, line: line, until: until}
 }
 
@@ -224,17 +221,13 @@ func (s *scanner) discard(n int64) (done int64) {
 
 // transaction tracks MULTI and EXEC, and returns false if one is out of place. word is a command's name.
 func (s *scanner) transaction(word string) bool {
-	for _, w := range []struct {
-		name  string
-		multi bool // the value of s.multi after the command
-	}{{"MULTI", true}, {"EXEC", false}} {
-		if strings.EqualFold(word, w.name) {
-			if s.multi == w.multi {
-				s.problem = "Unexpected " + w.name + " in AOF " + s.path
-				return false
-			}
-			s.multi = w.multi
-		}
+	begins, ends := strings.EqualFold(word, "MULTI"), strings.EqualFold(word, "EXEC")
+	switch {
+	case begins && s.multi, ends && !s.multi:
+		s.problem = "Unexpected " + strings.ToUpper(word) + " in AOF " + s.path
+		return false
+	case begins, ends:
+		s.multi = !s.multi
 	}
 	return true
 }
