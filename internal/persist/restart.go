@@ -97,7 +97,7 @@ func (r *Restart) writeData(w io.Writer) (err error) {
 		}
 	})
 	if err == nil {
-		_, err = snapshot.Write(snap, w, options, nil)
+		err = snapshot.Write(snap, w, options, nil)
 	}
 	return err
 }

@@ -110,7 +110,7 @@ func (s *source) position() *rdb.ReplPosition {
 // write writes img to w. It releases the snapshot even on failure.
 func (s *source) write(img image, w io.Writer) error {
 	if img.form != commandBase {
-		_, err := snapshot.Write(img.snap, w, img.options, s.delay)
+		err := snapshot.Write(img.snap, w, img.options, s.delay)
 		if unsupported := (*rdb.UnsupportedError)(nil); errors.As(err, &unsupported) {
 			s.logUnsupported(unsupported)
 		}

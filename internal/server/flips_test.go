@@ -89,7 +89,7 @@ func (v *vault) use() {
 		if commands {
 			err = snapshot.WriteCommands(c, io.Discard, nil, nil, func(int64) {})
 		} else {
-			_, err = snapshot.Write(c, io.Discard, o, nil)
+			err = snapshot.Write(c, io.Discard, o, nil)
 		}
 		testkit.NoError(v.t, err)
 	}

@@ -6,6 +6,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"io"
 	"sync"
 
@@ -148,7 +149,7 @@ const bufferSize = 64 << 10
 // Write writes the snapshot c to w as a complete RDB file, and releases c even on failure. delay, unless nil, is called
 // with the number of keys saved since its last call (rdb-key-save-delay). Data that o.Header.Version cannot hold causes
 // an *rdb.UnsupportedError.
-func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
+func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64)) error {
 	if o.Header.Version != rdb.Version {
 		return writeOlder(c, w, o, delay)
 	}
@@ -192,21 +193,18 @@ func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64))
 		defer func() { buf = buf[:0] }()
 		return out.WriteChunk(buf)
 	})
-	switch {
-	case err != nil:
-		return 0, err
-	case werr != nil:
-		return out.Size(), werr
+	if err := cmp.Or(err, werr); err != nil {
+		return err
 	}
 	if err := out.WriteChunk(buf); err != nil {
-		return out.Size(), err
+		return err
 	}
-	return out.Size(), out.Finish()
+	return out.Finish()
 }
 
 // writeOlder writes the snapshot in an RDB version other than rdb.Version. It pipes the native format through a second
 // goroutine, which converts it.
-func writeOlder(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
+func writeOlder(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64)) (err error) {
 	var pack *rdb.Compressor
 	if o.Compress {
 		pack = new(rdb.Compressor)
@@ -218,13 +216,12 @@ func writeOlder(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys in
 		if out, err = rdb.NewWriter(w, o.Header, o.Checksum); err == nil {
 			err = rdb.Downgrade(out, from, o.Header.Version, pack)
 		}
-		size = out.Size()
 		from.CloseWithError(err) // makes the Write below stop
 	})
 	usual := o
 	usual.Header.Version, usual.Header.Imports, usual.Checksum = rdb.Version, nil, false
-	_, walkErr := Write(c, to, usual, delay)
+	walkErr := Write(c, to, usual, delay)
 	to.CloseWithError(walkErr)
 	converter.Wait()
-	return size, err
+	return err
 }

@@ -109,11 +109,7 @@ func (r *rig) write(compress, checksum bool) []byte {
 	var c *keyspace.Snapshot
 	r.do(func() { c = r.tx.Global().StartSnapshot(snapshot.NewEncoders(o)) })
 	var file bytes.Buffer
-	size, err := snapshot.Write(c, &file, o, nil)
-	testkit.NoError(r.t, err)
-	if size > int64(file.Len()) {
-		r.t.Errorf("Write returned size %d, want at most the file's %d bytes", size, file.Len())
-	}
+	testkit.NoError(r.t, snapshot.Write(c, &file, o, nil))
 	return file.Bytes()
 }
 
@@ -192,7 +188,7 @@ func TestBrokenDisk(t *testing.T) {
 		o := snapshot.Options{Header: rdb.Header{Version: rdb.Version}, Access: *r.tx.Access(), Keyspace: r.ks}
 		var c *keyspace.Snapshot
 		r.do(func() { c = r.tx.Global().StartSnapshot(snapshot.NewEncoders(o)) })
-		if _, err := snapshot.Write(c, &brokenDisk{left}, o, nil); !errors.Is(err, errBroken) {
+		if err := snapshot.Write(c, &brokenDisk{left}, o, nil); !errors.Is(err, errBroken) {
 			t.Errorf("Write to a disk that fails after %d bytes = %v, want errBroken", left, err)
 		}
 		if r.ks.Snapshotting() {

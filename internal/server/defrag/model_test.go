@@ -212,7 +212,7 @@ func (w *twins) saveAndLoad() *rig {
 		w.turn()
 	}
 	var file bytes.Buffer
-	_, err := snapshot.Write(snap, &file, o, func(int64) { w.turn() })
+	err := snapshot.Write(snap, &file, o, func(int64) { w.turn() })
 	testkit.NoError(r.t, err)
 	loaded := newRig(r.t)
 	loader := snapshot.NewLoader(loaded.Keyspace(), loaded.Ctx.Settings.Limits, true)
