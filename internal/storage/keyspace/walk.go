@@ -52,10 +52,10 @@ type bucketEnd struct {
 	pos  uint64
 }
 
-// Walk saves all records of the snapshot and ends it. emit gets the saved bytes in pieces, each of which
-// begins with a Select and is valid until emit returns. After Abort or an error of emit, the walk
-// continues without saving, because all epoch bits must agree in the end. Walk then returns that
-// error. A cold value that cannot be read has the same effect, with an *UnreadableError.
+// Walk saves all records of the snapshot and ends it. emit gets the saved bytes in pieces, each valid until emit
+// returns. A piece begins with a Select, unless it continues a frozen value. After Abort or an error of emit, the walk
+// continues without saving, because all epoch bits must agree in the end. Walk then returns that error. A cold value
+// that cannot be read has the same effect, with an *UnreadableError.
 //
 // It takes long, so run it on a goroutine of its own.
 func (c *Snapshot) Walk(emit func(p []byte) error) error {
