@@ -217,7 +217,7 @@ func (c Cold) Recall(o value.Object) (value.Object, error) {
 	}
 	var l location
 	l.part, l.tb = t.home(k)
-	found := l.tb.d.For(k.Hash).Find(l.part.heap, k.Hash, k.B, &l.pos)
+	found := l.seek(k)
 	invariant.Assert(found, "recalling a value of another database")
 	l.recallIfCopied(t, k)
 	return l.object(), nil

@@ -3,7 +3,6 @@ package keyspace
 import (
 	"bytes"
 
-	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
@@ -121,10 +120,9 @@ func (c *Compaction) resumeTable(s *partitionCompaction, tb *table) {
 func (c *Compaction) resumeValue(ks *Keyspace, s *partitionCompaction) {
 	last := len(s.large) - 1
 	v := &s.large[last]
-	var p dict.Pos
-	tb := ks.tableAt(s.part, v.table) // a Staging may have ended meanwhile
-	if tb != nil && tb.d.For(v.key.Hash).Find(s.part.heap, v.key.Hash, v.key.B, &p) {
-		v.cursor = c.value(s.part, s.part.object(p.Ref()), v.cursor)
+	l := location{part: s.part, tb: ks.tableAt(s.part, v.table)}
+	if l.tb != nil && l.seek(v.key) { // a Staging may have ended meanwhile
+		v.cursor = c.value(s.part, l.object(), v.cursor)
 		if v.cursor != nil {
 			return
 		}

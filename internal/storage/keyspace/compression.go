@@ -127,16 +127,10 @@ func (s *Sweep) TryLock(t *Txn) bool {
 // Find looks a key up again after TryLock. Its value, and even the table, may have been replaced since Next. ok is
 // false if the key is absent or its value is frozen.
 func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
-	l := &s.at
-	l.tb = t.ks.tableAt(l.part, table)
-	if l.tb == nil {
+	if !s.at.findAgain(t.ks, table, k) {
 		return o, false
 	}
-	l.d = l.tb.d.For(k.Hash)
-	if !l.d.Find(l.part.heap, k.Hash, k.B, &l.pos) {
-		return o, false
-	}
-	return l.object(), l.part.frozenAt(l.object()) == nil
+	return s.at.object(), true
 }
 
 // Replace replaces the value of k, which Find has just returned, with f, its compressed form.

@@ -83,8 +83,8 @@ func (x *Transfer) Commit(t *Txn) {
 	var hints [lookAhead]Hint
 	for i, it := range x.items {
 		x.prefetch(t, i, &hints)
-		var l location
-		found := !t.enterPartition(it.part.index).Exists() && it.find(t.ks, &l)
+		l := location{part: it.part}
+		found := !t.enterPartition(it.part.index).Exists() && l.findAgain(t.ks, it.table, it.key)
 		switch {
 		case x.read != nil:
 			if found {
@@ -115,15 +115,11 @@ func (x *Transfer) prefetch(t *Txn, i int, hints *[lookAhead]Hint) {
 	}
 }
 
-// find looks the item's key up again, and reports whether it exists and is not frozen. The value, and even the table,
-// may have been replaced since the item was added.
-func (it transferItem) find(ks *Keyspace, l *location) bool {
-	l.part, l.tb = it.part, ks.tableAt(it.part, it.table)
-	if l.tb == nil {
-		return false
-	}
-	l.d = l.tb.d.For(it.key.Hash)
-	return l.d.Find(l.part.heap, it.key.Hash, it.key.B, &l.pos) && l.part.frozenAt(l.object()) == nil
+// findAgain looks k up in a table of l.part, given by its index for Keyspace.tableAt, and reports whether k exists and
+// is not frozen. The value, and even the table, may have been replaced while the partition was unlocked.
+func (l *location) findAgain(ks *Keyspace, table int, k Key) bool {
+	l.tb = ks.tableAt(l.part, table)
+	return l.tb != nil && l.seek(k) && l.part.frozenAt(l.object()) == nil
 }
 
 // offload replaces the value at l by the stub for a handle.

@@ -182,6 +182,12 @@ type location struct {
 
 func (l *location) object() value.Object { return l.part.object(l.pos.Ref()) }
 
+// seek looks k up in l.tb, and reports whether it has a record, even an expired one.
+func (l *location) seek(k Key) bool {
+	l.d = l.tb.d.For(k.Hash)
+	return l.d.Find(l.part.heap, k.Hash, k.B, &l.pos)
+}
+
 // home is the partition and table of a key.
 func (t *Txn) home(k Key) (*partition, *table) {
 	part := t.ks.partitionOf(k.Hash)
