@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"errors"
+
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/tier"
@@ -99,8 +101,8 @@ func (t *Txn) endCold() {
 }
 
 func (s *coldState) freeCopies() {
+	s.copiedBytes = 0
 	if len(s.copies) == 0 {
-		s.copiedBytes = 0
 		return
 	}
 	for _, c := range s.copies {
@@ -111,7 +113,6 @@ func (s *coldState) freeCopies() {
 		s.copies = nil
 	}
 	clear(s.copies)
-	s.copiedBytes = 0
 }
 
 // findCold looks k up, fills in l, and reports whether k exists and has a cold value. Unlike find, it never deletes an
@@ -158,11 +159,11 @@ func (c Cold) copyAll(keys []Key) error {
 		if !c.t.findCold(k, &l) {
 			continue
 		}
-		_, err := c.t.copyOf(l.object())
+		_, err := c.Load(l.object())
 		if err == nil {
 			continue
 		}
-		if evicted := tier.IsLoss(err.Err) && l.evictLost(c.t, k); !evicted {
+		if evicted := tier.IsLoss(errors.Unwrap(err)) && l.evictLost(c.t, k); !evicted {
 			return err
 		}
 	}
@@ -198,11 +199,29 @@ func (c Cold) Load(o value.Object) (value.Object, error) {
 	if !o.Cold() {
 		return o, nil
 	}
-	copied, err := c.t.copyOf(o)
-	if err != nil {
-		return o, err
+	s, handle := &c.t.cold, o.Handle()
+	if copied, ok := s.copies[handle.ID]; ok {
+		return copied.object(), nil
 	}
-	return copied, nil
+	if !c.Fits(s.copiedBytes) {
+		return o, &ColdError{}
+	}
+	b := s.tier.store.NewBatch()
+	defer b.Release()
+	b.Add(handle)
+	c.t.awaitValues(b)
+	stored, err := b.Value(0)
+	if err != nil {
+		s.tier.noteUnreadable(o, err)
+		return o, &ColdError{err}
+	}
+	copied := coldCopy{heap: o.Heap, record: o.Load(stored)}
+	if s.copies == nil {
+		s.copies = map[uint32]coldCopy{}
+	}
+	s.copies[handle.ID] = copied
+	s.copiedBytes += int64(o.ColdLength())
+	return copied.object(), nil
 }
 
 // Recall moves o back into memory if it is cold, and returns the object to use instead of o. o must belong to the
@@ -212,7 +231,7 @@ func (c Cold) Recall(o value.Object) (value.Object, error) {
 		return o, nil
 	}
 	t, k := c.t, KeyOf(o.Rec.Key())
-	if _, err := t.copyOf(o); err != nil {
+	if _, err := c.Load(o); err != nil {
 		return o, err
 	}
 	var l location
@@ -221,33 +240,6 @@ func (c Cold) Recall(o value.Object) (value.Object, error) {
 	invariant.Assert(found, "recalling a value of another database")
 	l.recallIfCopied(t, k)
 	return l.object(), nil
-}
-
-// copyOf returns the copy of the cold value o, and makes it if there is none yet.
-func (t *Txn) copyOf(o value.Object) (value.Object, *ColdError) {
-	s, handle := &t.cold, o.Handle()
-	if c, ok := s.copies[handle.ID]; ok {
-		return c.object(), nil
-	}
-	if !t.Cold().Fits(s.copiedBytes) {
-		return o, &ColdError{}
-	}
-	b := s.tier.store.NewBatch()
-	defer b.Release()
-	b.Add(handle)
-	t.awaitValues(b)
-	stored, err := b.Value(0)
-	if err != nil {
-		s.tier.noteUnreadable(o, err)
-		return o, &ColdError{err}
-	}
-	c := coldCopy{heap: o.Heap, record: o.Load(stored)}
-	if s.copies == nil {
-		s.copies = map[uint32]coldCopy{}
-	}
-	s.copies[handle.ID] = c
-	s.copiedBytes += int64(o.ColdLength())
-	return c.object(), nil
 }
 
 func (c coldCopy) object() value.Object { return value.ObjectAt(c.heap, c.record) }
@@ -285,7 +277,7 @@ func (l *location) loaded(t *Txn) value.Object {
 		invariant.Assert(copied, "a cold value is looked up without Cold.Prepare or Cold.LoadKey")
 	}
 	t.useBudget(l.part)
-	o, err := t.copyOf(l.object())
+	o, err := t.Cold().Load(l.object())
 	invariant.Assert(err == nil, "a cold value that nobody has loaded cannot be read")
 	return o
 }

@@ -95,12 +95,11 @@ func (x *Transfer) offloadNow(t *Txn) error {
 	if len(x.items) == 0 {
 		return nil
 	}
-	err := tier.ErrFull
-	if t.ks.Tier.store.Room() > 0 {
-		err = x.Wait(t.ks.Tier.store)
+	defer x.Reset()
+	if t.ks.Tier.store.Room() <= 0 {
+		return tier.ErrFull
 	}
-	if err != nil {
-		x.Reset()
+	if err := x.Wait(t.ks.Tier.store); err != nil {
 		return err
 	}
 	x.Commit(t)
