@@ -170,11 +170,8 @@ func withCopy(o value.Object, stored []byte, use func(value.Object)) {
 
 // EachCold visits the cold values of the database, also those in hidden hash slots. visit must not change anything.
 func (db Database) EachCold(visit func(o value.Object)) {
-	const buckets = 4
-	var pass position
-	for pass.partition < len(db.t.ks.partitions) {
-		part := db.t.ks.partitions[pass.partition]
-		pass.scan(part, part.selected(db.t), nil, buckets, func(o value.Object) {
+	for _, part := range db.t.ks.partitions {
+		part.each(part.selected(db.t), nil, func(o value.Object) {
 			if o.Cold() {
 				visit(o)
 			}

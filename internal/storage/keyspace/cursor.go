@@ -38,6 +38,14 @@ func (part *partition) visitAll(refs []offheap.Ref, visit func(value.Object)) {
 	}
 }
 
+// each visits all records of tb, a table of this partition. want selects the subtables; nil means all.
+func (part *partition) each(tb *table, want func(int) bool, visit func(value.Object)) {
+	const buckets = 4 // how many to prefetch at a time
+	for p := (position{partition: part.index}); p.partition == part.index; {
+		p.scan(part, tb, want, buckets, visit)
+	}
+}
+
 // Cursor cycles through the keys of all databases, a few at a time, while they change. A
 // key that exists for a whole round is visited at least once in that round.
 type Cursor struct {

@@ -32,14 +32,10 @@ func (db Database) EachFor(pattern []byte, visit func(o value.Object)) {
 // Each visits every key of the database, also one that has expired and is not
 // deleted yet: see Hides. visit must not change anything.
 func (db Database) Each(visit func(o value.Object)) {
-	for p := (position{}); p.partition < len(db.t.ks.partitions); {
-		part := db.t.ks.partitions[p.partition]
-		p.scan(part, part.tables[db.t.db], part.subtablesOf(db.t.ks, db.t.ks.hidden, false), eachBuckets, visit)
+	for _, part := range db.t.ks.partitions {
+		part.each(part.tables[db.t.db], part.subtablesOf(db.t.ks, db.t.ks.hidden, false), visit)
 	}
 }
-
-// eachBuckets is the number of buckets whose records Each prefetches at a time.
-const eachBuckets = 4
 
 // Len is the number of keys of the database, expired ones that are not deleted
 // yet included.

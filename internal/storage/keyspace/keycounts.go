@@ -201,13 +201,7 @@ func (c *typeCounts) add(kind dict.Kind, n int64) {
 // checkCounts compares the counts of tb with its records.
 func (part *partition) checkCounts(tb *table) error {
 	var found typeCounts
-	var refs []offheap.Ref
-	for pos, more := uint64(0), true; more; more = pos != 0 {
-		refs, pos = tb.d.Scan(part.heap, pos, refs[:0])
-		for _, r := range refs {
-			found.add(part.object(r).Rec.Kind(), 1)
-		}
-	}
+	part.each(tb, nil, func(o value.Object) { found.add(o.Rec.Kind(), 1) })
 	if found != tb.counts {
 		return fmt.Errorf("it counts %+v, and holds %+v", tb.counts, found)
 	}

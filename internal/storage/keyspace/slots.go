@@ -99,10 +99,8 @@ func (ks *Keyspace) settle() {
 		return
 	}
 	for _, part := range ks.partitions {
+		part.freshTable(ks, n-1) // also creates the tables before it
 		part.tables = append(part.tables, part.fresh...)
-		for len(part.tables) < n {
-			part.tables = append(part.tables, ks.newTable())
-		}
 		part.fresh = nil
 	}
 	ks.dbs = n
