@@ -234,14 +234,12 @@ func (p *parts) expire(t *Txn, k Key, n int) int {
 	if len(p.ends) == 0 {
 		return 0
 	}
-	dirty := t.result.Changes
 	m.Set(kind, m.Word())
-	m.Changed(0)
+	m.Changed(0) // no command has made this change, so it does not count
 	t.Stats.Parts += uint64(len(p.ends))
 	if left == 0 {
 		m.Remove()
 	}
-	t.result.Changes = dirty // no command has made this change
 	if t.observer != nil {
 		t.observer.FieldsExpired(t, k.B, p.list(), left == 0)
 	}

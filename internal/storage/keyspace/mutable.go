@@ -125,7 +125,5 @@ func (m *Mutable) invalidate() {
 // Remove deletes the key, whose value has become empty, and frees what is left of
 // the value. It does not count as a change of its own.
 func (m *Mutable) Remove() {
-	dirty := m.t.result.Changes
-	m.l.remove(m.t, m.k)
-	m.t.result.Changes = dirty
+	m.t.Uncounted(func() { m.l.remove(m.t, m.k) })
 }

@@ -242,11 +242,9 @@ func (t *Txn) deleteKeptExpired(l *location, k Key) {
 
 // expireOrEvict deletes the record at l because it has expired or is being evicted, and notifies the Observer.
 func (t *Txn) expireOrEvict(l *location, k Key, why Reason) {
-	dirty := t.result.Changes
 	t.expiresOrIsEvicted = true
 	l.beforeChange(t, k)
-	l.remove(t, k)
-	t.result.Changes = dirty // or a read that finds an expired key would count as a write
+	t.Uncounted(func() { l.remove(t, k) }) // or a read that finds an expired key would count as a write
 	if why == Expired {
 		t.Stats.Expired++
 	} else {
