@@ -197,26 +197,16 @@ const sweepParts = 512
 
 // parts is a list of byte strings copied into one buffer, such as the names of deleted hash fields or keys.
 type parts struct {
-	bytes []byte
-	ends  []int
+	bytes []byte // earlier views stay valid when it grows
 	views [][]byte
 }
 
 func (p *parts) add(b []byte) {
 	p.bytes = append(p.bytes, b...)
-	p.ends = append(p.ends, len(p.bytes))
+	p.views = append(p.views, p.bytes[len(p.bytes)-len(b):])
 }
 
-// list returns all parts. The result is valid until the next change.
-func (p *parts) list() [][]byte {
-	p.views = p.views[:0]
-	start := 0
-	for _, end := range p.ends {
-		p.views = append(p.views, p.bytes[start:end])
-		start = end
-	}
-	return p.views
-}
+func (p *parts) reset() { p.bytes, p.views = p.bytes[:0], p.views[:0] }
 
 // expire deletes about n expired parts of k's value, such as hash fields, and returns how many. It deletes the key if
 // no part is left.
@@ -229,19 +219,19 @@ func (p *parts) expire(t *Txn, k Key, n int) int {
 	if !ok {
 		return 0
 	}
-	p.bytes, p.ends = p.bytes[:0], p.ends[:0]
+	p.reset()
 	kind, left := m.Class().Expire(m.Object, t.now, n, p.add)
-	if len(p.ends) == 0 {
+	if len(p.views) == 0 {
 		return 0
 	}
 	m.Set(kind, m.Word())
 	m.Changed(0) // no command has made this change, so it does not count
-	t.Stats.Parts += uint64(len(p.ends))
+	t.Stats.Parts += uint64(len(p.views))
 	if left == 0 {
 		m.Remove()
 	}
 	if t.observer != nil {
-		t.observer.FieldsExpired(t, k.B, p.list(), left == 0)
+		t.observer.FieldsExpired(t, k.B, p.views, left == 0)
 	}
-	return len(p.ends)
+	return len(p.views)
 }

@@ -158,12 +158,12 @@ func (e *Eraser) Erase(t *Txn, slot int) (db int, keys [][]byte) {
 			return 0, nil
 		}
 	}
-	for e.keys.bytes, e.keys.ends = e.keys.bytes[:0], e.keys.ends[:0]; len(e.keys.ends) == 0; {
+	e.keys.reset()
+	for len(e.keys.views) == 0 {
 		e.cursor = hs.Scan(slot, e.cursor, eraseKeys, func(o value.Object) { e.keys.add(o.Rec.Key()) })
 	}
-	keys = e.keys.list()
-	for _, key := range keys {
+	for _, key := range e.keys.views {
 		t.Delete(KeyOf(key))
 	}
-	return t.DB(), keys
+	return t.DB(), e.keys.views
 }
