@@ -61,11 +61,20 @@ func (c *Snapshot) freeze(part *partition, db int, o value.Object) bool {
 	if o.Rec.Kind() == dict.KindBlob && !o.Rec.HasStub() {
 		return c.freezeText(db, o)
 	}
-	ordered, table, n := begin(o)
-	if n == 0 {
+	var f *frozen
+	n := -1 // number of elements, which only a table has
+	if class := o.Class(); class.Freeze != nil {
+		if ordered := class.Freeze(o); ordered != nil {
+			f = &frozen{ordered: ordered}
+		}
+	} else if table := o.Table(); table != nil && table.Len() >= freezeFrom {
+		table.Freeze()
+		f, n = &frozen{table: table}, table.Len()
+	}
+	if f == nil {
 		return false
 	}
-	f := &frozen{class: o.Class(), db: db, kind: o.Rec.Kind(), ordered: ordered, table: table}
+	f.class, f.db, f.kind = o.Class(), db, o.Rec.Kind()
 	f.key = bytes.Clone(o.Rec.Key())
 	f.head, f.tail, f.typ = c.writers.Ends(o, n)
 	f.word, f.structure = o.Rec.Word(), structureOf(o)
@@ -96,24 +105,6 @@ func (c *Snapshot) enqueue(f *frozen) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.frozen = append(c.frozen, f)
-}
-
-// begin prepares o to be saved in slices. For a hash table it returns the table and its number of elements. For an
-// ordered value it returns a value.Saving and n = -1. n is 0 if o is better saved at once.
-func begin(o value.Object) (ordered value.Saving, table *dict.Dict, n int) {
-	if class := o.Class(); class.Freeze != nil {
-		ordered = class.Freeze(o)
-		if ordered != nil {
-			n = -1
-		}
-		return ordered, nil, n
-	}
-	table = o.Table()
-	if table == nil || table.Len() < freezeFrom {
-		return nil, nil, 0
-	}
-	table.Freeze()
-	return nil, table, table.Len()
 }
 
 // structureOf returns the address that identifies o while it is frozen: its table or its first

@@ -177,10 +177,3 @@ func (tb *table) setTags(ks *Keyspace, key []byte, tags []uint64) {
 	tb.tags.Set(key, tags)
 	ks.otherUsed.Add(int64(tb.tags.Size() - before))
 }
-
-func (tb *table) dropTags(ks *Keyspace) {
-	if tb.tags != nil {
-		ks.otherUsed.Add(-int64(tb.tags.Size()))
-		tb.tags = nil
-	}
-}

@@ -50,7 +50,10 @@ func (ks *Keyspace) drain(part *partition, tb *table, pos uint64, n int) uint64 
 		if pos == 0 {
 			invariant.Assert(tb.d.Len() == 0, "a discarded table has gained a record")
 			tb.d.Clear(part.heap)
-			tb.dropTags(ks) // only now, because a ReadView may search the index while keys are left
+			if tb.tags != nil { // only now, because a ReadView may search the index while keys are left
+				ks.otherUsed.Add(-int64(tb.tags.Size()))
+				tb.tags = nil
+			}
 			ks.otherUsed.Add(-int64(tb.listed.Size()))
 			tb.listed = keylist.List{}
 			tb.dropAdaptive()
