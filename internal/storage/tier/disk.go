@@ -104,14 +104,10 @@ func (d *disk) submit() {
 	d.dropUnsent(n)
 	d.mu.Unlock()
 	if delay := time.Duration(d.delay.Load()); delay > 0 {
-		d.sendLater(delay, reads)
+		clock.AfterFunc(clock.Real, delay, func() { d.send(reads) })
 	} else {
 		d.send(reads)
 	}
-}
-
-func (d *disk) sendLater(delay time.Duration, reads []*vfs.AsyncRead) {
-	clock.AfterFunc(clock.Real, delay, func() { d.send(reads) })
 }
 
 func (d *disk) send(reads []*vfs.AsyncRead) {
@@ -203,10 +199,9 @@ func (d *disk) takeLate(all bool) (late []*request, more bool) {
 
 // do runs one of the writer's disk operations with a timeout. After ErrTimeout the operation may still be using its
 // buffer, so the writer must check ready before it continues.
-func (d *disk) do(operation func() error) error {
-	result := within(d.timeout(), d.interrupted, operation)
-	d.abandoned = result.abandoned
-	return result.err
+func (d *disk) do(operation func() error) (err error) {
+	d.abandoned, err = within(d.timeout(), d.interrupted, operation)
+	return err
 }
 
 // ready fails while an abandoned operation is running. A write that arrived late could destroy newer entries.
@@ -228,14 +223,9 @@ func (d *disk) ready() error {
 	}
 }
 
-// outcome is the result of an operation that was run with a timeout.
-type outcome struct {
-	err       error
-	abandoned <-chan struct{} // nil if the operation has ended; otherwise closed when it ends
-}
-
-// within runs an operation on a goroutine of its own, and waits for it until the timeout or the interrupt.
-func within(timeout time.Duration, interrupt <-chan struct{}, operation func() error) outcome {
+// within runs an operation on a goroutine of its own, and waits for it until the timeout or the interrupt. If it
+// abandons the operation, it returns a channel that is closed when the operation ends.
+func within(timeout time.Duration, interrupt <-chan struct{}, operation func() error) (<-chan struct{}, error) {
 	var err error
 	ended := make(chan struct{})
 	go func() {
@@ -247,13 +237,13 @@ func within(timeout time.Duration, interrupt <-chan struct{}, operation func() e
 	for waited := time.Duration(0); waited < timeout; waited += tick {
 		select {
 		case <-ended:
-			return outcome{err: err}
+			return nil, err
 		case <-interrupt:
-			return outcome{vfs.ErrClosed, ended}
+			return ended, vfs.ErrClosed
 		case <-ticker.C:
 		}
 	}
-	return outcome{ErrTimeout, ended}
+	return ended, ErrTimeout
 }
 
 func (d *disk) interrupt() {

@@ -90,9 +90,6 @@ func (b *Batch) Add(t Handle) {
 	b.bytes += int64(t.Length)
 }
 
-// Len returns the number of values added.
-func (b *Batch) Len() int { return len(b.reads) }
-
 // Bytes returns the total length of the values.
 func (b *Batch) Bytes() int64 { return b.bytes }
 

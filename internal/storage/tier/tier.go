@@ -239,14 +239,14 @@ const closeTimeout = time.Second
 // other call may run or follow, except for Interrupt and the Release of a Batch.
 func (s *Store) Close() error {
 	s.Interrupt()
-	err := within(closeTimeout, nil, func() error {
+	_, err := within(closeTimeout, nil, func() error {
 		defer s.unlock()
 		err := s.disk.close()
 		if !s.kept {
 			err = errors.Join(err, s.opt.FS.Remove(filepath.Join(s.opt.Dir, FileName)))
 		}
 		return err
-	}).err
+	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.table.free()

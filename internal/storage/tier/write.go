@@ -30,10 +30,9 @@ type appender struct {
 // them. After an error it has stored nothing. A value has less than 4 GB.
 func (s *Store) Write(dst []Handle, values [][]byte) ([]Handle, error) {
 	first := len(dst)
-	err := s.asWriter(func() (err error) {
+	err := s.asWriter(func() error {
 		for _, value := range values {
-			var t Handle
-			t, err = s.appendValue(value)
+			t, err := s.appendValue(value)
 			if t.ID != 0 {
 				dst = append(dst, t)
 			}
