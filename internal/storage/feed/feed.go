@@ -62,7 +62,7 @@ type Pos struct {
 type Feed struct {
 	window  atomic.Pointer[window] // nil while no window is open; written under mu
 	enabled atomic.Bool            // there are readers or a backlog; written under mu
-	keeps   atomic.Bool            // backlog > 0; written under mu
+	backlog atomic.Uint64          // how many of the latest bytes to keep even without readers; written under mu
 	copies  copyLocks
 
 	mu      sync.Mutex
@@ -70,7 +70,6 @@ type Feed struct {
 	head    *chunk        // oldest chunk; nil while the feed is not enabled
 	tail    *chunk        // newest chunk
 	db      int           // database selected at the offset end, or noDB
-	backlog uint64        // how many of the latest bytes to keep even without readers
 	readers map[*Reader]struct{}
 	spare   []*chunk
 }
@@ -252,13 +251,12 @@ func (f *Feed) AppendControlFunc(encode func() []byte) (end uint64) {
 func (f *Feed) SetBacklog(n uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.backlog = n
-	f.keeps.Store(n > 0)
+	f.backlog.Store(n)
 	f.settle()
 }
 
 // HasBacklog reports whether the feed keeps a backlog, as it does for replicas.
-func (f *Feed) HasBacklog() bool { return f.keeps.Load() }
+func (f *Feed) HasBacklog() bool { return f.backlog.Load() > 0 }
 
 // Start is the offset of the oldest byte that a new reader can begin with.
 func (f *Feed) Start() uint64 {
@@ -328,7 +326,7 @@ func (f *Feed) link(c *chunk, start uint64) {
 // settle releases the chunks that are no longer needed, and enables or disables the
 // feed. REQUIRES: f.mu.
 func (f *Feed) settle() {
-	on := len(f.readers) > 0 || f.backlog > 0
+	on := len(f.readers) > 0 || f.backlog.Load() > 0
 	switch {
 	case !on:
 		f.dropAll()
@@ -369,7 +367,7 @@ func (f *Feed) dropAll() {
 // needed tells whether a reader is in c or the backlog reaches into it; c is
 // the oldest chunk. REQUIRES: f.mu.
 func (f *Feed) needed(c *chunk) bool {
-	if c.end()+f.backlog > f.End() {
+	if c.end()+f.backlog.Load() > f.End() {
 		return true
 	}
 	for r := range f.readers {
