@@ -49,8 +49,8 @@ func sampleFile(t testing.TB, version, long int, checksum bool) []byte {
 	if err := w.Finish(); err != nil {
 		t.Fatal(err)
 	}
-	if w.Size() != int64(out.Len()) || w.WriteChunk(nil) == nil {
-		t.Fatalf("Size = %d, want %d and an error from WriteChunk after Finish", w.Size(), out.Len())
+	if w.n != int64(out.Len()) || w.WriteChunk(nil) == nil {
+		t.Fatalf("offset = %d, want %d and an error from WriteChunk after Finish", w.n, out.Len())
 	}
 	return out.Bytes()
 }

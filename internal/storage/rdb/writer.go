@@ -156,6 +156,3 @@ func (w *Writer) Finish() error {
 	w.err = errFinished
 	return nil
 }
-
-// Size is the number of bytes written.
-func (w *Writer) Size() int64 { return w.n }
