@@ -147,6 +147,7 @@ func New(o Options) (*Keyspace, error) {
 	ks := &Keyspace{space: space, databases: o.Databases, dbs: min(o.Databases, preallocatedDBs)}
 	ks.Time = &Time{source: o.Clock}
 	ks.generations = adaptive.NewGenerations()
+	ks.slots.of = map[int]int{}
 	ks.slots.count.Store(int32(ks.dbs))
 	ks.partitionBits = uint(bits.Len(uint(min(o.Partitions, MaxPartitions) - 1)))
 	ks.slotted = o.Slotted

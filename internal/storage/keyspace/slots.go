@@ -48,9 +48,6 @@ func (ks *Keyspace) slot(db int) int {
 	if i, ok := s.of[db]; ok {
 		return i
 	}
-	if s.of == nil {
-		s.of = map[int]int{}
-	}
 	i = preallocatedDBs + len(s.numbers)
 	s.of[db] = i
 	s.numbers = append(s.numbers, db)

@@ -162,9 +162,6 @@ func (x *index) piece(t Handle, i int) Handle {
 
 // addPiece notes that id is the next entry of the value t.
 func (x *index) addPiece(t Handle, id uint32) {
-	if x.pieces == nil {
-		x.pieces = map[uint32][]uint32{}
-	}
 	x.pieces[t.ID] = append(x.pieces[t.ID], id)
 }
 

@@ -133,6 +133,7 @@ func Open(o Options) (*Store, error) {
 	s := &Store{opt: o, unlock: unlock}
 	s.limits.Store(&Limits{Timeout: time.Minute})
 	s.index = index{table: table{grew: o.TableGrew}, maxPiece: o.SegmentSize/entriesPerSegment - headerSize}
+	s.pieces = map[uint32][]uint32{}
 	s.generation = uint32(rng.NewRandom().Uint64())
 	s.writer.stale.Store(true)
 	s.fetcher.reads = map[uint32]*read{}
