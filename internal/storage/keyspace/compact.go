@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"slices"
 
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -88,7 +89,7 @@ func (c *Compaction) slice(t *Txn, budget int) (done bool) {
 		}
 		tb := t.ks.tableAt(s.part, s.table)
 		if tb == nil {
-			c.partitions = append(c.partitions[:c.turn], c.partitions[c.turn+1:]...)
+			c.partitions = slices.Delete(c.partitions, c.turn, c.turn+1)
 			return len(c.partitions) == 0
 		}
 		c.resumeTable(s, tb)

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -103,13 +104,10 @@ func (g Global) Check() error {
 		for db, tb := range part.tables {
 			err := tb.d.Check(part.heap)
 			if err == nil {
-				err = part.checkCounts(tb)
+				err = cmp.Or(part.checkCounts(tb), g.t.ks.checkPopulated(part, db))
 			}
 			if err == nil && tb.adaptive != nil {
 				err = tb.adaptive.check()
-			}
-			if err == nil {
-				err = g.t.ks.checkPopulated(part, db)
 			}
 			if err != nil {
 				return fmt.Errorf("partition %d, database %d: %w", i, g.t.ks.Number(db), err)
