@@ -78,8 +78,9 @@ func TestLongKeyIsNotRepeatedWithoutBound(t *testing.T) {
 	s := r.Connect()
 	key := bytes.Repeat([]byte("k"), 1<<20)
 	s.Subscribe(pubsub.Channel, slices.Concat([]byte("__subkeyspaceitem@0__:"), key, []byte("\nwatched")))
-	events := r.w.messages.events.configure(config.NotifySubkeyspaceItem | config.NotifyHash)
 	for others, want := range map[int]bool{1: true, 100: false} {
+		// Received begins a new tick, which reads the settings again.
+		events := r.w.messages.events.configure(config.NotifySubkeyspaceItem | config.NotifyHash)
 		fields := append(slices.Repeat([][]byte{[]byte("f")}, others), []byte("watched"))
 		events.FieldEvent("hset", key, fields, 0)
 		r.w.messages.flush()
