@@ -119,6 +119,7 @@ func (b *blockedClients) runAgain(cmd *blockedCommand, handler command.Handler) 
 		mode = keyspace.NoTouch
 	}
 	tx.Begin(mode)
+	defer tx.End()
 	c := b.load(cmd)
 	c.W.Buf = b.spareReply
 	began := b.w.turn.clock.Mono()

@@ -98,14 +98,7 @@ const (
 // sendDefinitions sends the index definitions to the node id. On failure it retries after pause, with backoff, for as
 // long as the node is a primary.
 func (s *Service) sendDefinitions(id string, pause time.Duration) {
-	var to destination
-	var definitions []byte
-	s.Background.Do(func(*keyspace.Txn) {
-		if n := s.view.Nodes[id]; n != nil && !n.Replica {
-			to.addr = s.addrOf(n)
-			definitions = s.Definitions()
-		}
-	})
+	to, definitions := s.definitionsFor(id)
 	if len(definitions) == 0 {
 		return
 	}
@@ -115,6 +108,23 @@ func (s *Service) sendDefinitions(id string, pause time.Duration) {
 			id, pause, err)
 		clock.AfterFunc(clock.Real, pause, func() { s.sendDefinitions(id, min(2*pause, longestRetry)) })
 	}
+}
+
+// definitionsFor returns where the node id is, and the commands that define the indexes. There are none if the node is
+// not a primary, or the service is closed.
+func (s *Service) definitionsFor(id string) (to destination, definitions []byte) {
+	s.closeMu.Lock()
+	defer s.closeMu.Unlock()
+	if s.Closed() {
+		return to, nil
+	}
+	s.Background.Do(func(*keyspace.Txn) {
+		if n := s.view.Nodes[id]; n != nil && !n.Replica {
+			to.addr = s.addrOf(n)
+			definitions = s.Definitions()
+		}
+	})
+	return to, definitions
 }
 
 // splitCommands decodes a sequence of RESP commands into their arguments.

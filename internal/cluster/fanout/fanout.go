@@ -20,6 +20,7 @@ package fanout
 import (
 	"context"
 	"net"
+	"sync"
 	"time"
 
 	"sigrun/internal/base/hashslot"
@@ -71,8 +72,9 @@ type Service struct {
 	links    links
 	password string // requirepass; changes with all partitions locked
 
-	ctx    context.Context // cancelled by Close
-	cancel context.CancelFunc
+	ctx     context.Context // cancelled by Close
+	cancel  context.CancelFunc
+	closeMu sync.Mutex // makes Close wait for a timer that is using Background
 }
 
 // New returns a service that needs SetView before its first command.
@@ -104,7 +106,8 @@ func (s *Service) awaitCommit(ctx context.Context) error {
 
 // Close ends all connections. The caller holds no worker lock.
 func (s *Service) Close() {
-	s.Background.Close()
+	s.closeMu.Lock()
+	defer s.closeMu.Unlock()
 	s.cancel()
 }
 
