@@ -3,6 +3,7 @@ package bus
 import (
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,7 @@ const SetSlotSince = 8
 type applier struct {
 	d *driver
 
+	stopMu sync.Mutex // lets one caller of stopTheWorld use waitingSince at a time
 	// waitingSince is when the applier began waiting to stop the world, or 0 if it is not waiting.
 	waitingSince clock.Atomic[clock.Mono]
 	stoppedWorld event.Signal // fires when waitingSince has become 0
@@ -46,7 +48,9 @@ type applier struct {
 
 // stopTheWorld records how long the bus has been waiting for the engine, and calls f with the world stopped.
 func (a *applier) stopTheWorld(f func(w *exec.World)) {
-	a.waitingSince.CompareAndSwap(0, clock.Real.Mono())
+	a.stopMu.Lock()
+	defer a.stopMu.Unlock()
+	a.waitingSince.Store(clock.Real.Mono())
 	a.d.Background.StopTheWorld(func(w *exec.World) {
 		a.waitingSince.Store(0)
 		a.stoppedWorld.Fire()

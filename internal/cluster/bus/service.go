@@ -6,7 +6,7 @@
 // connection (conn.go), one that saves nodes.conf, and one that stops the world to update routing and replication
 // (apply.go).
 //
-// Locks are taken in this order: the mutex in Options.Background, the worker locks, driver.saveMu, driver.mu.
+// Locks are taken in this order: applier.stopMu, the worker locks, driver.saveMu, driver.mu.
 package bus
 
 import (
