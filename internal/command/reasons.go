@@ -33,8 +33,8 @@ var (
 	// world, every command without the flag NoData waits.
 	ForSlowCommand = define(Reason{Name: "SlowCommand", Parked: true, Ages: true})
 	// ForFairness holds back a command that may be slow (see Spec.Brief) while slow commands keep overtaking an older
-	// request, until that request has run. It also holds back a search on a loop with 64 detached commands, until one
-	// of them ends.
+	// request, until that request has run. It also holds back a search or SCAN on a loop with 64 detached commands,
+	// until one of them ends.
 	ForFairness = define(Reason{Name: "Fairness", Parked: true})
 	// ForEviction waits for background eviction to free memory. It applies to a write with a memory budget, such as
 	// BF.RESERVE, that does not fit into a full cache.

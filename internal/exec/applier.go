@@ -122,7 +122,7 @@ func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error
 		switch {
 		case err == errHeld:
 			e.Durability.Flush()
-			changed.Await()
+			changed.Await() // while the disk fails, each round of the housekeeper fires this
 		case err != nil:
 			return relayed, err
 		case e.Sessions.Waits.Parked.Load() > 0 && e.Clock.Mono().Sub(began) >= preempt.Limit:

@@ -34,6 +34,9 @@
 //		}
 //	})
 //
+// To read values that may be in the disk tier, use EachValue in place of Each. To write, use [World.Run]. A test gets a
+// Background from server.WithScratch. A new package needs a line in internal/testkit/lint/deps.txt.
+//
 // # The path of a request
 //
 // Three files set the order of the stages:
@@ -48,22 +51,30 @@
 //
 // # Why a request waits
 //
-// A loop never sleeps on behalf of one client. A request that cannot go on gets a *command.Wait, which names a reason
+// A loop does not sleep for one client. A request that cannot go on gets a *command.Wait, which names a reason
 // and an event. The request holds no lock until the event fires, and the loop serves the other clients. A request can
 // get a wait at five points, in this order:
 //
 //  1. Admission. Pause, during CLIENT PAUSE, a failover, a shutdown and the like. SlowCommand, if a slow command has
 //     stopped the world, or keeps a full cache from evicting for a write. Disk, for a write above maxmemory while the
 //     disk tier makes room.
-//  2. Before the locks. Fairness, if the command may be slow and an older request has to come first.
+//  2. Before the locks. Fairness, if the command uses keys, may be slow, and an older request has to come first. Only
+//     a command with the flag Fast and few arguments is sure not to be slow.
 //  3. At the locks. SlowCommand, if a slow command holds one of the partitions.
 //  4. With the locks. Disk, if the command needs a value that is in the disk tier.
 //  5. In the handler. Scratch, Memory or Eviction, if the command needs much memory. Keys, Result, Remote, Replicas,
 //     Task or Shutdown, if waiting is part of what the command does.
 //
-// So GET and SET can wait for Pause, SlowCommand and Disk. Inside a transaction or a script no command waits: EXEC and
-// EVAL wait as a whole, at the first four points. command/reasons.go says who waits for each reason, and what ends the
-// wait. Package waits has the protocol.
+// So GET and SET can wait for Pause, SlowCommand and Disk. Commands with the flag NoData, such as PING and INFO, wait
+// only for Pause. command/reasons.go says who waits for each reason, and what ends the wait. Package waits has the
+// protocol.
+//
+// Inside a transaction or a script no command gets a wait: EXEC and EVAL wait as a whole, at the first four points. A
+// handler that still has to block keeps its partitions, and becomes a slow command. That happens for a cold value whose
+// key was not declared, as with SORT BY, and for MIGRATE in a transaction.
+//
+// Three delays are not waits. A client that has used its share of a tick continues in the next (tick.go). Long reads,
+// such as searches, take turns on the CPUs (longread.go). And package netio reads only a few large requests at a time.
 //
 // After a command has run, its reply may still be held until the AOF or a quorum group has the changes that the reply
 // shows. That applies to reads too: see durability.go.

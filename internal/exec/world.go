@@ -36,6 +36,10 @@ func WorldOf(c *command.Ctx) *World {
 
 // Run runs a command of the server's own in database db, without admission checks. Its effects reach the feed, and its
 // reply is dropped. argv must be a valid command line that does not block. Only a Background may call Run.
+//
+// So the caller decides whether a write is allowed. It is not in the states Replica (which includes the followers of a
+// quorum group), Loading, Paused, WritesHeld, Stopping and Debugging of package state, nor in a hash slot that another
+// node owns. Run ignores maxmemory and min-replicas-to-write, and does not report an error reply.
 func (world *World) Run(db int, argv ...[]byte) {
 	w := world.worker
 	invariant.Assert(w.loop == nil, "World.Run would overwrite the request of a client")

@@ -67,7 +67,9 @@ func (h *history) active() bool {
 func (h *history) at(pos feed.Pos) Position {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if pos.DB < 0 { // a SELECT comes next, or the feed has not advanced since startup
+	if pos.DB < 0 {
+		// If the feed has not advanced since startup, the stream is still in the database that the loaded file names.
+		// Otherwise a SELECT comes next, and any database will do.
 		pos.DB = h.restored.DB
 	}
 	return Position{ID: h.id, Offset: int64(pos.Offset) + h.shift, DB: pos.DB}

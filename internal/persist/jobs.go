@@ -180,8 +180,9 @@ func (j *jobs) overtakeQueue() (done func()) {
 func IsBusy(err error) bool { return errors.Is(err, ErrSaving) || errors.Is(err, ErrBusy) }
 
 // RetryWhileBusy calls try, which starts a snapshot. Only one snapshot can run at a time, so if the error IsBusy, the
-// caller joins a first-come, first-served queue, and tries again once the other job has ended. RetryWhileBusy returns
-// the last error of try, or the cause of ctx. The caller holds no worker lock.
+// caller joins a queue, and tries again once the other job has ended. Queued callers keep their order, but a job that
+// finds no snapshot running starts without queueing. RetryWhileBusy returns the last error of try, or the cause of ctx.
+// The caller holds no worker lock.
 func (m *Manager) RetryWhileBusy(ctx context.Context, try func() error) error {
 	err := try()
 	if !IsBusy(err) {

@@ -18,7 +18,7 @@ type founding struct {
 	n        *Node
 	done     func(error) // Node.Recover's callback; nil unless this is a recovery
 	prepared bool        // in a recovery: the whole log counts as committed
-	limit    uint64      // in a recovery: the effect at this offset has failed, so the new group ends before it
+	limit    uint64      // in a recovery: the log offset at which replay has failed; later writes are dropped
 	identity wal.Identity
 	writing  bool
 }

@@ -68,10 +68,10 @@ type Error string
 // Error implements error.
 func (e Error) Error() string { return string(e) }
 
-// CrashPoints says where a failover ends the process.
+// CrashPoints says at which steps of a failover the process exits, for SENTINEL SIMULATE-FAILURE.
 type CrashPoints int
 
-// The bits of CrashPoints.
+// The steps of a failover at which a crash can be simulated.
 const (
 	AfterElection  CrashPoints = 1 << iota // before a replica is selected
 	AfterPromotion                         // before any other Sentinel hears of the new primary

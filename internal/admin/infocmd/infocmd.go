@@ -112,14 +112,14 @@ func (c *choice) need(f figures) bool { return c.needs&f != 0 }
 type figures uint16
 
 const (
-	groupStatus   figures = 1 << iota // report.group
-	shardStatus                       // report.shards
-	commandCounts                     // report.commands
-	keyCounts                         // report.data.databases and report.clients.watchedKeys
-	memoryUse                         // report.mem
-	accounts                          // report.balances; needs memoryUse
-	cpuTimes                          // report.cpu
-	loopCounts                        // report.traffic
+	groupStatus   figures = 1 << iota // fills in report.group
+	shardStatus                       // fills in report.shards
+	commandCounts                     // fills in report.commands
+	keyCounts                         // fills in report.data.databases and report.clients.watchedKeys
+	memoryUse                         // fills in report.mem
+	accounts                          // fills in report.balances; needs memoryUse
+	cpuTimes                          // fills in report.cpu
+	loopCounts                        // fills in report.traffic
 )
 
 // newChoice selects the sections that the arguments of INFO ask for. The sections of modules are rendered immediately.

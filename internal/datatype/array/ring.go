@@ -86,8 +86,8 @@ func (a Array) FitRing(size uint64) {
 	value.Discard(a.heap, value.KindArray, kept.Word())
 }
 
-// newestRun follows consecutive elements back from the cursor, and returns the last one's index and their number.
-// That is at most limit.
+// newestRun follows up to limit consecutive elements back from the cursor. It returns the index of the oldest of these
+// elements, and their number.
 func (a Array) newestRun(limit uint64) (oldest, n uint64) {
 	want := a.cursor() % a.Length()
 	for index := range a.around(want, true) {

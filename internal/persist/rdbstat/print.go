@@ -59,7 +59,7 @@ var fields = [...]field{
 // Format is an output format for the statistics.
 type Format uint8
 
-// The formats.
+// The values of Format.
 const (
 	Table Format = iota // one row per statistic, one column per type
 	CSV                 // like Table, but comma-separated

@@ -10,7 +10,7 @@ import (
 // Role is an instance's role, spelled as in the protocol.
 type Role string
 
-// The roles.
+// The values of Role.
 const (
 	Primary  Role = "master"
 	Replica  Role = "slave"

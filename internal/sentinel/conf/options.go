@@ -21,10 +21,10 @@ type Option struct {
 	errorText string // for a bad value in a file
 }
 
-// Trait is something special about an option.
+// Trait is a set of flags that say how an option is shown, set and saved.
 type Trait uint8
 
-// The traits.
+// The flags that an option can have.
 const (
 	Secret    Trait = 1 << iota // logs and events do not show the value
 	Own                         // Sigrun only; not matched by glob patterns

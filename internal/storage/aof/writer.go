@@ -60,7 +60,7 @@ import (
 // Policy says when what was written is made durable (appendfsync).
 type Policy uint8
 
-// The policies.
+// The values of Policy.
 const (
 	EverySecond Policy = iota // once a second, in the background
 	Always                    // before any reply that depends on the write
@@ -114,7 +114,7 @@ func (o *Options) took(event string, began clock.Mono) {
 // State says whether the append-only file is on.
 type State uint32
 
-// The states.
+// The values of State.
 const (
 	Off     State = iota
 	Waiting       // switched on, but only the first rewrite will make it complete

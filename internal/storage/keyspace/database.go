@@ -29,8 +29,9 @@ func (db Database) EachFor(pattern []byte, visit func(o value.Object)) {
 	}
 }
 
-// Each visits every key of the database, also one that has expired and is not
-// deleted yet: see Hides. visit must not change anything.
+// Each visits every key of the database, including expired keys that are not deleted yet: see [Expiry.Hides]. For a
+// value in the disk tier it passes the stub (see [value.Object]); use EachValue to get the content. visit must not
+// change anything.
 func (db Database) Each(visit func(o value.Object)) {
 	for _, part := range db.t.ks.partitions {
 		part.each(part.tables[db.t.db], part.subtablesOf(db.t.ks, db.t.ks.hidden, false), visit)

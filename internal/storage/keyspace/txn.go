@@ -101,7 +101,8 @@ func (ks *Keyspace) WithTxn(f func(t *Txn)) {
 	f(ks.NewTxn(lock, nil))
 }
 
-// StopTheWorld is like WithTxn, but f runs with all partitions locked, and so while no command runs.
+// StopTheWorld is like WithTxn, but f runs with all partitions locked, and so while no command runs. It is for the
+// layers below package exec. A service that needs sessions or the feed uses exec.Background instead.
 func (ks *Keyspace) StopTheWorld(f func(t *Txn)) {
 	ks.WithTxn(func(t *Txn) {
 		t.LockAll()

@@ -15,6 +15,10 @@ import (
 )
 
 // Object gives access to the value in a record. It is valid until the record changes.
+//
+// If Cold is true, the value is in the disk tier, and the record holds only a stub. The key, expiry, type, encoding and
+// length are still available, but methods that read the content, such as Bytes, must not be called. Integers are never
+// cold.
 type Object struct {
 	Heap *offheap.Heap
 	Rec  dict.Rec

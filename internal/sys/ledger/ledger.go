@@ -17,7 +17,7 @@ import "cmp"
 // Account is one use of memory, and an index of Table.
 type Account int
 
-// The accounts.
+// The values of Account.
 const (
 	Data          Account = iota // keys, values, indexes, cached scripts and the server's own tables
 	Clients                      // requests, unsent replies and sessions; they share maxmemory with Data

@@ -14,7 +14,7 @@ import (
 // Metric is something that a Session charges to keys.
 type Metric int
 
-// The metrics.
+// The values of Metric.
 const (
 	CPU Metric = iota // nanoseconds in commands
 	Net               // bytes of requests and replies

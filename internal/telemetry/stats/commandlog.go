@@ -11,7 +11,7 @@ import (
 // LogKind is one of the three logs of COMMANDLOG.
 type LogKind uint8
 
-// The logs.
+// The values of LogKind.
 const (
 	Slow LogKind = iota
 	LargeRequest

@@ -52,7 +52,8 @@ func (b historyBreak) fullestBase() archive.Period {
 	return slices.MaxFunc(b.later, func(p, q archive.Period) int { return cmp.Compare(keys(p), keys(q)) })
 }
 
-// allBreaks returns the breaks of all shards, including those that have left their cluster.
+// allBreaks returns the points at which a shard started a new replication history, as after a restart without its data.
+// It includes the shards that have left their cluster.
 func (h history) allBreaks() (breaks []historyBreak) {
 	for _, shard := range h.shards() {
 		breaks = append(breaks, h.breaks(shard)...)

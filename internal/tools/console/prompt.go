@@ -39,7 +39,7 @@ type transaction struct {
 	watching bool
 	changes  bool     // a queued command needs an unlocked session
 	refused  []string // the last line, if the console has refused it
-	spoiled  bool     // a refused line is missing from the transaction
+	spoiled  bool     // the console has refused a line since MULTI, so EXEC must fail
 }
 
 // prompts is the idle prompts of a session. It is safe for concurrent use. The zero value is empty.

@@ -66,7 +66,7 @@ type Filter func(id ID) Verdict
 // Verdict is the answer of a Filter.
 type Verdict uint8
 
-// The verdicts.
+// The values of Verdict.
 const (
 	Remove   Verdict = iota
 	Keep             // keep this entry and continue

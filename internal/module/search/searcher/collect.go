@@ -65,8 +65,8 @@ func (m *Matches) collectHits(top *collector.TopN, w *window, hits []hit) (visib
 	}
 }
 
-// onlyCount returns the number of leading hits that only need counting, because their norms show that they are visible
-// and cannot enter top.
+// onlyCount returns the number of leading hits that only need counting, because they score too low to enter top. It
+// stops at a hit without a norm, whose document may be gone and has to be looked up.
 func (s *scoring) onlyCount(top *collector.TopN, hits []hit, norms []index.Norm) int {
 	if s.Hidden != nil || top != nil && !s.Scorer.isProportional() {
 		return 0

@@ -31,7 +31,7 @@ import (
 // A score is always finite. TFIDF gives 0 to a document without text.
 type Scorer uint8
 
-// The scorers.
+// The values of Scorer.
 const (
 	TFIDF Scorer = iota
 	TFIDFDocNorm

@@ -17,7 +17,7 @@ const (
 // Outcome is what Put did.
 type Outcome uint8
 
-// The outcomes.
+// The values of Outcome.
 const (
 	Appended  Outcome = iota // the sample is the newest
 	Amended                  // the sample was out of order, or replaced a value
@@ -217,7 +217,7 @@ func (s Series) remove(from, to int64) {
 // choice to the server.
 type Policy uint8
 
-// The policies.
+// The values of Policy.
 const (
 	Block Policy = iota + 1 // refuses the second sample
 	KeepLast

@@ -29,7 +29,7 @@ type Sample struct {
 // Move is what the policy wants done.
 type Move uint8
 
-// The moves.
+// The values of Move.
 const (
 	Stay   Move = iota
 	Resize      // use To loops instead of From, and spread the connections evenly over them

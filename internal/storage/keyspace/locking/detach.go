@@ -151,7 +151,8 @@ func (g *WorkerLock) lockPartition(partition *thread.Mutex) {
 	if !partition.LockUnlessStalled().Exists() {
 		return
 	}
-	g.Preempt(g.PreemptibleSince()) // detach now if preemptible, rather than wait for the monitor to do it
+	// The wait will be long. If the command is preemptible, free its event loop now instead of after the time limit.
+	g.Preempt(g.PreemptibleSince())
 	if g.inSlices && g.Waiting != nil {
 		g.Waiting()
 	}

@@ -14,7 +14,7 @@ import (
 // Style is one of the output formats.
 type Style uint8
 
-// The styles.
+// The values of Style.
 const (
 	Standard   Style = iota // typed and numbered; the default on a terminal
 	Raw                     // only the values; the default elsewhere

@@ -13,7 +13,7 @@ const maxReadings = 32
 // Role is what a word means in a command.
 type Role uint8
 
-// The roles.
+// The values of Role.
 const (
 	Value Role = iota
 	Name       // a command or subcommand name

@@ -22,7 +22,7 @@ import (
 // Level is how urgent a finding is.
 type Level int
 
-// The levels.
+// The values of Level.
 const (
 	Note     Level = iota // worth knowing
 	Warning               // will cause trouble

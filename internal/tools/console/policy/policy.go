@@ -19,7 +19,7 @@ import (
 // Code says what a user can do about a Refusal.
 type Code string
 
-// The codes.
+// The values of Code.
 const (
 	Never       Code = "refused"
 	Locked      Code = "locked"  // unlock the session
