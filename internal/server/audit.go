@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 
 	"sigrun/internal/config"
-	"sigrun/internal/sys/logs"
 	"sigrun/internal/telemetry/audit"
 )
 
@@ -30,16 +29,7 @@ func (s *Server) openAudit() error {
 	s.audit = log
 	if old != nil { // end the old log with a line that explains why its events change or stop
 		old.Add(&audit.Event{Time: s.opt.Clock.Wall(), Kind: "admin", Result: "ok", Cmd: "audit settings changed"})
-		if err := old.Close(); err != nil { // the new settings are in effect, so they must not be rolled back
-			s.opt.Logf(logs.Warning, "Error closing the previous audit file: %v", err)
-		}
+		old.Close()
 	}
 	return nil
-}
-
-func (s *Server) closeAudit() error {
-	if s.audit == nil {
-		return nil
-	}
-	return s.audit.Close()
 }

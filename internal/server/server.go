@@ -223,7 +223,10 @@ func (s *Server) closeParts() error {
 	s.closeLinks()
 	restart := s.beginRestart()
 	s.evictor.offloader.Close() // after closeLinks, or a replica would fail to apply its last commands
-	err = errors.Join(err, s.metrics.close(), s.net.Close(), s.closeAudit(), s.persist.Close())
+	err = errors.Join(err, s.metrics.close(), s.net.Close(), s.persist.Close())
+	if s.audit != nil {
+		s.audit.Close()
+	}
 	restart.Finish(err)
 	s.engine.ClientLog.Flush()
 	s.scripts.Close()

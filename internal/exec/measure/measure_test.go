@@ -137,7 +137,7 @@ func TestAuditShowsOneNoAuthPerConnection(t *testing.T) {
 	for _, answer := range []string{"NOAUTH no", "NOAUTH no", "NOPERM no", "LOADING wait"} {
 		r.Stats.AuditRefusal(r.Load(s, "get k"), s, answer)
 	}
-	testkit.NoError(t, file.Close())
+	file.Close()
 	written, _, _ := r.Measured.AuditCounts()
 	exectest.Equal(t, "events", written, 2)
 }

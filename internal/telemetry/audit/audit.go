@@ -99,7 +99,7 @@ func (l *Log) addLine(appendTo func([]byte) []byte, events int) {
 }
 
 // Close writes the queued events and closes the file.
-func (l *Log) Close() error {
+func (l *Log) Close() {
 	l.refusals.Flush()
 	l.mu.Lock()
 	closed := l.closed
@@ -109,7 +109,6 @@ func (l *Log) Close() error {
 		close(l.kick)
 	}
 	<-l.done
-	return nil
 }
 
 // write writes queued events until the audit file is closed.

@@ -43,8 +43,8 @@ func TestLines(t *testing.T) {
 		Time: 1_700_000_000_000_001, Kind: "denied", Result: "NOPERM", User: "a\"b\\\n\x00\xff\u00e9", As: "x",
 		Client: 7, Addr: "1.2.3.4:5", Name: "n", DB: 3, Cmd: "config|set", Keys: keys, Args: [][]byte{[]byte("v")},
 	})
-	testkit.NoError(t, l.Close())
-	testkit.NoError(t, l.Close())
+	l.Close()
+	l.Close()
 	l.Add(&audit.Event{}) // too late, and dropped
 	m := lines(t, fs)[0]
 	if m["time"] != "2023-11-14T22:13:20.000001Z" || m["user"] != "a\"b\\\n\x00\u00ff\u00e9" || m["client"] != 7.0 ||
@@ -86,7 +86,7 @@ func TestFullDisk(t *testing.T) {
 	full.Store(false)
 	l.Add(event)
 	settled(12)
-	testkit.NoError(t, l.Close())
+	l.Close()
 	b, err := vfs.ReadFile(mem, "/audit")
 	testkit.NoError(t, err)
 	if !strings.Contains(string(b), `{"event":"dropped","lines":10}`) ||
@@ -113,5 +113,5 @@ func TestBounded(t *testing.T) {
 		t.Errorf("%d of 100000 events were dropped, want at least 90000", d)
 	}
 	close(stand)
-	testkit.NoError(t, l.Close())
+	l.Close()
 }
