@@ -69,7 +69,7 @@ type Rename struct{ From, To string }
 // SentinelLine is a "sentinel ..." line.
 type SentinelLine struct {
 	Words []string // after "sentinel"
-	Line  int      // its number in the file, from 1
+	Line  int      // line number in the file, from 1
 	Text  string   // for error messages, without passwords
 }
 

@@ -18,7 +18,7 @@ const (
 
 // Format describes a snapshot. Peers that need the same format share one.
 type Format struct {
-	Version             int // of the RDB format
+	Version             int // RDB format version
 	Upgrade             int // a version to take instead if it suits the data better; 0 for none
 	NoKeys, NoFunctions bool
 	ToDisk              bool // save it as the RDB file first, and send it with its length

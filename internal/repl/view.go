@@ -8,7 +8,7 @@ type Conditions struct {
 	Replica        bool
 	Primary        Addr // set if Replica is true
 	LinkDown       bool // a replica's data may be stale
-	FailingOver    bool // it is not yet known whether Primary takes over
+	FailingOver    bool // Primary has yet to confirm that it takes over
 	TooFewReplicas bool // min-replicas-to-write refuses writes
 	HoldWrites     bool // nothing may enter the stream
 	Replaced       bool // Sentinels have promoted a replica in place of this primary

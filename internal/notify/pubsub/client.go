@@ -7,7 +7,7 @@ type Client struct {
 	Owner any
 
 	hub  *Hub
-	line int
+	loop int
 	// heard is the sequence number up to which the box's items have already been delivered to this client, ahead of the
 	// others.
 	heard uint64
@@ -15,9 +15,9 @@ type Client struct {
 	bytes int // approximate memory of the subscriptions
 }
 
-// NewClient returns a client without subscriptions. line is the index of its event loop.
-func (h *Hub) NewClient(line int, owner any) *Client {
-	return &Client{Owner: owner, hub: h, line: line}
+// NewClient returns a client without subscriptions. loop is the index of its event loop.
+func (h *Hub) NewClient(loop int, owner any) *Client {
+	return &Client{Owner: owner, hub: h, loop: loop}
 }
 
 // Count is how many topics of a kind c listens to.
@@ -92,23 +92,23 @@ func (c *Client) Leave() {
 	}
 }
 
-// Move moves c to the event loop with index line. It appends to dst the messages that were waiting for c on the old
+// Move moves c to the event loop with index loop. It appends to dst the messages that were waiting for c on the old
 // loop, in RESP3 if proto3 is set. The caller has stopped all event loops; other publishers block on the hub's lock.
-func (c *Client) Move(dst []byte, line int, proto3 bool) []byte {
+func (c *Client) Move(dst []byte, loop int, proto3 bool) []byte {
 	c.hub.mu.Lock()
 	defer c.hub.mu.Unlock()
-	from := c.line
+	from := c.loop
 	dst = c.hub.boxes[from].depart(dst, c, proto3)
 	for k := range c.subs {
 		for sub := c.subs[k].first; sub != nil; sub = sub.next {
 			t := sub.topic
 			t.leave(from, sub)
-			c.line = line
+			c.loop = loop
 			t.enter(Listener{c, sub})
 		}
 	}
-	c.line = line
-	c.heard = c.hub.boxes[line].last()
+	c.loop = loop
+	c.heard = c.hub.boxes[loop].last()
 	return dst
 }
 

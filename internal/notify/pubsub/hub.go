@@ -1,17 +1,16 @@
 // Package pubsub tracks subscriptions and carries messages to the subscribers. It knows
-// nothing of connections or commands. It calls each event loop a line, and each
-// listener (Client) lives on one line.
+// nothing of connections or commands. Each listener (Client) lives on one event loop.
 //
-//	Publisher ──finds the topic──▶ topic  "news"  line 0: c1 c7 c9 │ line 2: c4
-//	          ──one item per line──▶ Box 0 [… item │ item │ item]   Box 2 [… item]
-//	                                  │ the line takes all items at once
+//	Publisher ──finds the topic──▶ topic  "news"  loop 0: c1 c7 c9 │ loop 2: c4
+//	          ──one item per loop──▶ Box 0 [… item │ item │ item]   Box 2 [… item]
+//	                                  │ the loop takes all items at once
 //	                                  ▼
 //	                                 c1 c7 c9, as bytes that are encoded
 //
 // A topic is a channel, pattern or shard channel that has listeners. It keeps one list
-// of listeners per line. One lock, Hub.mu, guards all topics and orders all messages.
+// of listeners per loop. One lock, Hub.mu, guards all topics and orders all messages.
 //
-// A message is encoded once. A Box receives those bytes and borrows the line's list of
+// A message is encoded once. A Box receives those bytes and borrows the loop's list of
 // listeners without copying it. Subscribing appends to the list, beyond the part that
 // the item sees. Unsubscribing first copies the list if it is lent out.
 //
@@ -22,10 +21,10 @@
 //  2. Items are put into the boxes under that lock, so all listeners see all messages in
 //     the same order. The messages of one command, transaction or script are sent under
 //     one hold of the lock (postpone.go), so no other message comes between them.
-//  3. A line takes the items of its own command when that command ends. It takes other
-//     lines' items before it executes any request that was sent after the publisher got
+//  3. A loop takes the items of its own command when that command ends. It takes other
+//     loops' items before it executes any request that was sent after the publisher got
 //     its reply.
-//  4. Nothing is published while a Client moves to another line.
+//  4. Nothing is published while a Client moves to another loop.
 package pubsub
 
 import (
@@ -67,7 +66,7 @@ type topic struct {
 
 // list is a topic's listeners on one event loop.
 type list struct {
-	line   int
+	loop   int
 	shared bool // queued items may share the slice below, so copy it before removing
 	to     []Listener
 }
@@ -80,8 +79,8 @@ type Listener struct {
 
 // New returns an empty hub for the given number of event loops. wake is called when a loop that may be asleep should
 // check its box. It runs on any goroutine with locks held, so it must not block.
-func New(lines int, wake func(line int)) *Hub {
-	h := &Hub{boxes: make([]Box, lines)}
+func New(loops int, wake func(loop int)) *Hub {
+	h := &Hub{boxes: make([]Box, loops)}
 	for k := range h.topics {
 		h.topics[k] = map[string]*topic{}
 	}
@@ -91,8 +90,8 @@ func New(lines int, wake func(line int)) *Hub {
 	return h
 }
 
-// Box returns the mailbox of the event loop with index line.
-func (h *Hub) Box(line int) *Box { return &h.boxes[line] }
+// Box returns the mailbox of the event loop with index loop.
+func (h *Hub) Box(loop int) *Box { return &h.boxes[loop] }
 
 // Topics is how many topics of a kind have listeners.
 func (h *Hub) Topics(k Kind) int { return int(h.counts[k].Load()) }
@@ -152,7 +151,7 @@ func (h *Hub) quit(k Kind, c *Client, sub *subscription) {
 	t := sub.topic
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	t.leave(c.line, sub)
+	t.leave(c.loop, sub)
 	if t.count > 0 {
 		return
 	}
@@ -164,16 +163,16 @@ func (h *Hub) quit(k Kind, c *Client, sub *subscription) {
 	}
 }
 
-func (t *topic) listOf(line int) int {
-	return slices.IndexFunc(t.lists, func(l list) bool { return l.line == line })
+func (t *topic) listOf(loop int) int {
+	return slices.IndexFunc(t.lists, func(l list) bool { return l.loop == loop })
 }
 
 // enter adds a listener to the topic's list for its client's event loop.
 func (t *topic) enter(l Listener) {
-	i := t.listOf(l.Client.line)
+	i := t.listOf(l.Client.loop)
 	if i < 0 {
 		i = len(t.lists)
-		t.lists = append(t.lists, list{line: l.Client.line})
+		t.lists = append(t.lists, list{loop: l.Client.loop})
 	}
 	l.sub.at = len(t.lists[i].to)
 	t.lists[i].to = append(t.lists[i].to, l)
@@ -181,8 +180,8 @@ func (t *topic) enter(l Listener) {
 }
 
 // leave removes the listener of sub from the topic's list for an event loop.
-func (t *topic) leave(line int, sub *subscription) {
-	i := t.listOf(line)
+func (t *topic) leave(loop int, sub *subscription) {
+	i := t.listOf(loop)
 	l := &t.lists[i]
 	if l.shared {
 		l.to, l.shared = slices.Clone(l.to), false

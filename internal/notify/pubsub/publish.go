@@ -12,13 +12,13 @@ type Publisher struct {
 	Own bool
 
 	hub       *Hub
-	line      int
+	loop      int
 	frame     []byte // the message that is being published
 	postponed postponed
 }
 
-// NewPublisher returns a publisher for the event loop with index line, or for another goroutine if line is -1.
-func (h *Hub) NewPublisher(line int) *Publisher { return &Publisher{hub: h, line: line} }
+// NewPublisher returns a publisher for the event loop with index loop, or for another goroutine if loop is -1.
+func (h *Hub) NewPublisher(loop int) *Publisher { return &Publisher{hub: h, loop: loop} }
 
 // keptFrame is how much memory for a message is kept, in bytes. A larger message is not copied
 // into the boxes: they share it.
@@ -120,8 +120,8 @@ func (p *Publisher) send(t *topic, push bool) int {
 	for n := range t.lists {
 		l := &t.lists[n]
 		l.shared = true
-		i.To, i.own = l.to, p.Own && l.line == p.line
-		p.hub.boxes[l.line].put(i)
+		i.To, i.own = l.to, p.Own && l.loop == p.loop
+		p.hub.boxes[l.loop].put(i)
 	}
 	return t.count
 }
@@ -129,7 +129,7 @@ func (p *Publisher) send(t *topic, push bool) int {
 // Tell queues a complete reply for a client on the publisher's own event loop, after everything already in the box. If
 // push is set, the reply starts with an array marker.
 func (p *Publisher) Tell(c *Client, bytes []byte, push bool) {
-	p.hub.boxes[c.line].put(Item{To: []Listener{{Client: c}}, Push: push, Bytes: bytes, own: p.Own})
+	p.hub.boxes[c.loop].put(Item{To: []Listener{{Client: c}}, Push: push, Bytes: bytes, own: p.Own})
 }
 
 // Send sends a message to one client on any event loop.
@@ -144,8 +144,8 @@ func (p *Publisher) Send(c *Client, heads *Heads, body []byte) {
 }
 
 func (p *Publisher) sendToLocked(c *Client, heads *Heads, body []byte) {
-	p.hub.boxes[c.line].put(Item{
-		To: []Listener{{Client: c}}, Heads: heads, Bytes: body, own: p.Own && c.line == p.line,
+	p.hub.boxes[c.loop].put(Item{
+		To: []Listener{{Client: c}}, Heads: heads, Bytes: body, own: p.Own && c.loop == p.loop,
 	})
 }
 
@@ -160,9 +160,9 @@ func (p *Publisher) Feed(line []byte) {
 	p.feedLocked(line)
 }
 
-func (p *Publisher) feedLocked(line []byte) {
+func (p *Publisher) feedLocked(loop []byte) {
 	if t := p.hub.topics[Monitor][""]; t != nil {
-		p.frame = append(p.room(len(line)), line...)
+		p.frame = append(p.room(len(loop)), loop...)
 		p.send(t, false)
 	}
 }

@@ -21,22 +21,22 @@ type rig struct {
 	heard      map[*Client][]string
 }
 
-func newRig(lines int) *rig {
-	r := &rig{hub: New(lines, func(int) {}), batches: make([]Batch, lines), heard: map[*Client][]string{}}
-	for i := range lines {
+func newRig(loops int) *rig {
+	r := &rig{hub: New(loops, func(int) {}), batches: make([]Batch, loops), heard: map[*Client][]string{}}
+	for i := range loops {
 		r.publishers = append(r.publishers, r.hub.NewPublisher(i))
 	}
 	return r
 }
 
 // take delivers the messages in an event loop's box.
-func (r *rig) take(line int) {
-	b := &r.batches[line]
-	r.hub.Box(line).Take(b)
+func (r *rig) take(loop int) {
+	b := &r.batches[loop]
+	r.hub.Box(loop).Take(b)
 	for i := range b.Items {
 		item := &b.Items[i]
 		for _, to := range item.To {
-			if to.Client.line == line && item.For(to.Client) {
+			if to.Client.loop == loop && item.For(to.Client) {
 				r.heard[to.Client] = append(r.heard[to.Client], string(item.Bytes))
 			}
 		}
@@ -45,14 +45,14 @@ func (r *rig) take(line int) {
 
 // extract delivers what is in the box for c alone.
 func (r *rig) extract(c *Client) {
-	if b := r.hub.Box(c.line).Extract(nil, c, false); len(b) > 0 {
+	if b := r.hub.Box(c.loop).Extract(nil, c, false); len(b) > 0 {
 		r.heard[c] = append(r.heard[c], string(b))
 	}
 }
 
 // move moves c to another event loop, and delivers its pending messages.
-func (r *rig) move(c *Client, line int) {
-	if b := c.Move(nil, line, false); len(b) > 0 {
+func (r *rig) move(c *Client, loop int) {
+	if b := c.Move(nil, loop, false); len(b) > 0 {
 		r.heard[c] = append(r.heard[c], string(b))
 	}
 }
@@ -83,12 +83,12 @@ func TestModel(t *testing.T) {
 	names := []string{"a", "b", "ab", "c", "d", "e", "f", "g", "h", "i", "j"}
 	patterns := []string{"a*", "*", "[bc]", "zz"}
 	rapid.Check(t, func(t *rapid.T) {
-		const lines = 3
-		r := newRig(lines)
+		const loops = 3
+		r := newRig(loops)
 		model := map[*Client]*modelOf{}
 		var all []*Client
 		for i := range 5 {
-			c := r.hub.NewClient(i%lines, nil)
+			c := r.hub.NewClient(i%loops, nil)
 			all, model[c] = append(all, c), &modelOf{topics: map[topicKey]bool{}}
 		}
 		client := func() *Client { return rapid.SampledFrom(all).Draw(t, "client") }
@@ -141,14 +141,14 @@ func TestModel(t *testing.T) {
 					t.Fatalf("publishing to %v reached %d, want %d", k, got, want)
 				}
 			},
-			"take": func(*rapid.T) { r.take(rapid.IntRange(0, lines-1).Draw(t, "line")) },
+			"take": func(*rapid.T) { r.take(rapid.IntRange(0, loops-1).Draw(t, "loop")) },
 			"move": func(*rapid.T) {
-				r.move(client(), rapid.IntRange(0, lines-1).Draw(t, "line"))
+				r.move(client(), rapid.IntRange(0, loops-1).Draw(t, "loop"))
 			},
 			"": func(*rapid.T) { checkModel(t, r, model) },
 		})
-		for line := range lines {
-			r.take(line)
+		for loop := range loops {
+			r.take(loop)
 		}
 		for _, c := range all {
 			if got := joined(r.heard[c]); got != model[c].heard {
@@ -237,43 +237,43 @@ func checkModel(t *rapid.T, r *rig, model map[*Client]*modelOf) {
 // TestSameOrderForAll has several event loops publish to one channel at once. All subscribers must get the same
 // messages in the same order.
 func TestSameOrderForAll(t *testing.T) {
-	const lines, each = 4, 2000
-	r := newRig(lines)
+	const loops, each = 4, 2000
+	r := newRig(loops)
 	var all []*Client
-	for i := range 2 * lines {
-		c := r.hub.NewClient(i%lines, nil)
+	for i := range 2 * loops {
+		c := r.hub.NewClient(i%loops, nil)
 		c.Subscribe(Channel, []byte("news"))
 		all = append(all, c)
 	}
 	var mu sync.Mutex // guards the rig's map; each box has only one reader
 	var wg sync.WaitGroup
-	for line := range lines {
+	for loop := range loops {
 		wg.Go(func() {
-			extra := r.hub.NewClient(line, nil)
+			extra := r.hub.NewClient(loop, nil)
 			for i := range each {
-				r.publishers[line].Publish(Channel, []byte("news"), fmt.Appendf(nil, "%d.%d", line, i))
+				r.publishers[loop].Publish(Channel, []byte("news"), fmt.Appendf(nil, "%d.%d", loop, i))
 				if i%7 == 0 {
 					extra.Subscribe(Channel, []byte("news"))
 				} else if i%7 == 3 {
 					extra.Unsubscribe(Channel, []byte("news"))
 				}
 				mu.Lock()
-				r.take(line)
+				r.take(loop)
 				mu.Unlock()
 			}
 		})
 	}
 	wg.Wait()
-	for line := range lines {
-		r.take(line)
+	for loop := range loops {
+		r.take(loop)
 	}
 	for _, c := range all {
 		if !slices.Equal(r.heard[c], r.heard[all[0]]) {
 			t.Fatal("two clients received different sequences of messages")
 		}
 	}
-	if n := len(r.heard[all[0]]); n != lines*each {
-		t.Fatalf("%d messages, want %d", n, lines*each)
+	if n := len(r.heard[all[0]]); n != loops*each {
+		t.Fatalf("%d messages, want %d", n, loops*each)
 	}
 }
 
@@ -371,7 +371,7 @@ func TestDepart(t *testing.T) {
 }
 
 // The cluster bus and Sentinel publish from goroutines of their own, which no move stops.
-func TestMovesBesideAPublisherWithoutALine(t *testing.T) {
+func TestMovesBesideAPublisherWithoutALoop(t *testing.T) {
 	const moves, channels = 200, 1000 // many channels make a move slow
 	r := newRig(2)
 	c := r.hub.NewClient(0, nil)
@@ -390,13 +390,13 @@ func TestMovesBesideAPublisherWithoutALine(t *testing.T) {
 		}
 	})
 	for range moves {
-		r.move(c, 1-c.line)
+		r.move(c, 1-c.loop)
 		r.take(0)
 		r.take(1)
 	}
 	moved.Store(true)
 	publishing.Wait()
-	r.take(c.line)
+	r.take(c.loop)
 	if got := joined(r.heard[c]); got != want.String() {
 		t.Errorf("heard %d bytes, which are not the %d that were published", len(got), want.Len())
 	}

@@ -158,7 +158,7 @@ type sorter struct {
 
 	// These are for COLLECT. A row that is kept gets its projection as one more value.
 	project  func(*row) expr.Value
-	distinct bool // of the rows with equal projections, only the best counts
+	distinct bool // keep only the best of the rows with equal projections
 
 	p    *Pipeline
 	rows []numberedRow

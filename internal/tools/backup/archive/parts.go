@@ -45,7 +45,7 @@ type release struct {
 	move shards.Move
 	// before ends just before the step. The source has all keys of the slots there.
 	before Period
-	time   int64 // of the last timestamp in before
+	time   int64 // the last timestamp in the period before
 }
 
 // Record returns the new record of the shard, or nil if the entry is another command.
