@@ -52,6 +52,9 @@ type window struct {
 	running  int    // index of the request that runs
 	prefetch prefetcher
 	finder   command.KeyFinder
+
+	lastName []byte
+	lastSpec *command.Spec
 }
 
 // argvOf returns the command line of r.
@@ -127,7 +130,7 @@ func (win *window) parse(s *session.Session, maxBulk int) (done bool) {
 		if s.Is(session.Closing) {
 			break
 		}
-		win.add(s, win.table.Lookup(args[firstArg]), firstArg, start)
+		win.add(s, win.lookup(args[firstArg]), firstArg, start)
 		// This request may log the client in, which changes the limits for the next one.
 		if win.full() || lim.Unauthenticated {
 			return false
@@ -188,6 +191,21 @@ func (win *window) grow(s *session.Session, start int) *request {
 	r := &win.requests[n]
 	*r = request{session: s, start: start, end: s.Input.Parsed}
 	return r
+}
+
+// maxCommandName is longer than the name of any command.
+const maxCommandName = 64
+
+// lookup finds a command. Most requests name the same one as the request before.
+func (win *window) lookup(name []byte) *command.Spec {
+	if string(name) == string(win.lastName) {
+		return win.lastSpec
+	}
+	spec := win.table.Lookup(name)
+	if len(name) <= maxCommandName {
+		win.lastName, win.lastSpec = append(win.lastName[:0], name...), spec
+	}
+	return spec
 }
 
 // following returns the requests after the one that runs.
