@@ -30,8 +30,12 @@ func (w *worker) execute() error {
 		w.effects.publish()
 		w.tx.Usage.Publish()
 	}
-	w.tx.Begin(w.modeOf(s))
-	defer w.tx.End()
+	mode := keyspace.Client
+	if s.Is(modeFlags) {
+		mode = w.modeOf(s)
+		defer w.tx.End()
+	}
+	w.tx.Begin(mode)
 	if err := w.lockPartitions(c, s); err != nil {
 		return err
 	}
@@ -76,6 +80,9 @@ func (w *worker) execute() error {
 	w.output.queueKept()
 	return restart
 }
+
+// modeFlags are the flags of a session that modeOf looks at. Most sessions have none.
+const modeFlags = session.Internal | session.ImportSource | session.SlotImport | session.NoTouch
 
 // modeOf returns the mode for the requests of s. The source of replayed or imported commands decides when a key has
 // expired, and not our clock.
