@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/admin/aclcmd"
 	"sigrun/internal/admin/statscmd"
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -74,7 +75,7 @@ func (s *Server) buildStorage() (err error) {
 	if err := s.tier.configure(); err != nil {
 		return errors.Join(err, s.closeStorage())
 	}
-	s.evictor = &evictor{s: s.core, loops: int64(s.loops + netLoops), kick: make(chan struct{}, 1)}
+	s.evictor = &evictor{s: s.core, loops: int64(s.loops + netLoops), kick: event.NewWakeup()}
 	s.evictor.compressor = compress.New(compress.Options{
 		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: s.panics,
 		OwnProcess: s.opt.OwnProcess,

@@ -29,8 +29,8 @@ type housekeeper struct {
 
 	// ticker calls wake periodically. It is started before run, and stopped after run has returned.
 	ticker  *ticker
-	resting atomic.Bool   // the server is idle: one round per restPeriod
-	woken   chan struct{} // asks for a round now
+	resting atomic.Bool  // the server is idle: one round per restPeriod
+	woken   event.Wakeup // asks for a round now
 	running sync.WaitGroup
 
 	background   *exec.Background
@@ -61,7 +61,7 @@ const (
 
 func newHousekeeper(s *core, chores func()) *housekeeper {
 	return &housekeeper{s: s, chores: chores, largest: hotkeys.NewLargest(statscmd.SizeOf),
-		woken: make(chan struct{}, 1)}
+		woken: event.NewWakeup()}
 }
 
 // endRest returns the housekeeper from its idle rate to hz rounds a second. It implements exec.Hooks.Active.
@@ -72,7 +72,7 @@ func (k *housekeeper) endRest() {
 }
 
 // wake asks for a round now.
-func (k *housekeeper) wake() { event.Notify(k.woken) }
+func (k *housekeeper) wake() { k.woken.Raise() }
 
 // run does the rounds until ctx ends.
 func (k *housekeeper) run(ctx context.Context) {

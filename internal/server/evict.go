@@ -29,7 +29,7 @@ type evictor struct {
 	// paid is how many bytes of heap growth (offheap.Space.Grown) defragment has already accounted for.
 	paid  atomic.Int64
 	loops int64
-	kick  chan struct{} // wakes the housekeeper
+	kick  event.Wakeup // wakes the housekeeper
 
 	reservations reservations
 	offloader    *offload.Offloader // nil without a tier
@@ -83,7 +83,7 @@ var policies = [...]eviction.Policy{
 	config.EvictAllKeysAdaptive:  eviction.AllKeysAdaptive,
 }
 
-func (v *evictor) wake() { event.Notify(v.kick) }
+func (v *evictor) wake() { v.kick.Raise() }
 
 // keepsKeys are the states in which keys neither expire nor are evicted. During a load, for
 // example, later commands of the AOF may still need them.

@@ -181,12 +181,3 @@ func (sub *Subscription) Cancel() {
 	defer subs.mu.Unlock()
 	subs.all.Remove(sub.element)
 }
-
-// Notify wakes the goroutine that receives from c, a channel with room for one wake-up. It never blocks: if a wake-up
-// is pending already, the two count as one.
-func Notify(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/config"
@@ -39,7 +40,7 @@ type conn struct {
 	close context.CancelFunc
 
 	queue  net.Buffers // guarded by driver.mu
-	ready  peer.Signal
+	ready  event.Wakeup
 	unsent atomic.Int64 // bytes encoded but not yet written
 
 	trusted   bool              // the reader's copy of link.Trusted
@@ -60,7 +61,7 @@ type sockets struct {
 
 // attach creates a conn and stores it in l.Conn. REQUIRES: d.mu.
 func (s sockets) attach(l *cluster.Link, addr string) *conn {
-	c := &conn{link: l, addr: addr, ready: peer.NewSignal()}
+	c := &conn{link: l, addr: addr, ready: event.NewWakeup()}
 	c.ctx, c.close = context.WithCancel(s.d.ctx)
 	l.Conn = c
 	return c

@@ -24,8 +24,8 @@ type driver struct {
 	ctx          context.Context // cancelled by Close
 	cancel       context.CancelFunc
 	running      sync.WaitGroup // all goroutines
-	mustSave     peer.Signal
-	mustApply    peer.Signal
+	mustSave     event.Wakeup
+	mustApply    event.Wakeup
 	stepped      event.Signal // fires after each call of step
 	unidentified peer.Pending // inbound connections not yet identified as cluster members
 

@@ -19,6 +19,7 @@ import (
 	"strings"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/cluster"
@@ -91,7 +92,7 @@ func Open(o Options) (*Service, error) {
 		return nil, err
 	}
 
-	d := &driver{Options: o, file: file, mustSave: peer.NewSignal(), mustApply: peer.NewSignal()}
+	d := &driver{Options: o, file: file, mustSave: event.NewWakeup(), mustApply: event.NewWakeup()}
 	d.unidentified = peer.Pending{Limit: peer.MaxUnidentified, Timeout: untrustedTimeout}
 	s := &Service{d: d, applier: &applier{d: d}, port: Port(cfg)}
 	s.sockets = sockets{d, s.applier.awaitEngine}

@@ -81,7 +81,7 @@ type Service struct {
 	ctx     context.Context // cancelled by Close
 	cancel  context.CancelFunc
 	running sync.WaitGroup
-	wakeup  peer.Signal // wakes the run goroutine
+	wakeup  event.Wakeup // wakes the run goroutine
 
 	dirtyKeys int64 // keys in lost slots as of the last Info; guarded by all worker locks
 }
@@ -91,7 +91,7 @@ func New(o Options) *Service {
 	s := &Service{
 		Options: o,
 		Router:  route.New(o.Config, o.State),
-		wakeup:  peer.NewSignal(),
+		wakeup:  event.NewWakeup(),
 	}
 	s.sweeper = Sweeper{
 		Background: o.Background, State: o.State, Feed: o.Feed, Durability: o.Durability, Dirty: o.Dirty,

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
 )
@@ -17,7 +18,7 @@ type background struct {
 	service *Service
 	started atomic.Bool
 	running sync.WaitGroup
-	wakeups chan struct{}
+	wakeups event.Wakeup
 	closed  atomic.Bool
 	freeing []*Index // indexes taken from dropped, now being freed
 
@@ -32,10 +33,7 @@ func (b *background) wake() {
 	if !b.started.Swap(true) {
 		b.running.Go(b.run)
 	}
-	select {
-	case b.wakeups <- struct{}{}:
-	default:
-	}
+	b.wakeups.Raise()
 }
 
 // stop ends the goroutine for good, and returns the dropped indexes that it has not freed.

@@ -86,7 +86,7 @@ func New(o Options) *Service {
 	s.Cursors.service = s
 	s.LeftOut.logf = o.Logf
 	s.background.service = s
-	s.background.wakeups = make(chan struct{}, 1)
+	s.background.wakeups = event.NewWakeup()
 	s.content.service = s
 	return s
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/net/netio/outq"
 	"sigrun/internal/sys/sockets"
 )
@@ -29,10 +30,10 @@ const (
 // runs a turn, and unlocks it.
 type netLoop struct {
 	l    *Loop
-	mu   sync.Mutex    // held while the loop runs
-	bell chan struct{} // wakes run; capacity 1
-	ran  atomic.Int64  // nanoseconds between enter and leave
-	in   clock.Mono    // time of the last enter
+	mu   sync.Mutex   // held while the loop runs
+	bell event.Wakeup // wakes run
+	ran  atomic.Int64 // nanoseconds between enter and leave
+	in   clock.Mono   // time of the last enter
 	// runner is the generation of the goroutine that executes run; handOver increments it when it starts a replacement.
 	// inRun is set while that goroutine holds mu.
 	runner int
@@ -40,17 +41,14 @@ type netLoop struct {
 }
 
 func newNetLoop(l *Loop) *netLoop {
-	n := &netLoop{l: l, bell: make(chan struct{}, 1)}
+	n := &netLoop{l: l, bell: event.NewWakeup()}
 	l.drv = n
 	l.inbox.ring = n.ring
 	return n
 }
 
 func (n *netLoop) ring() {
-	select {
-	case n.bell <- struct{}{}:
-	default:
-	}
+	n.bell.Raise()
 }
 
 func (n *netLoop) enter() {

@@ -1,8 +1,6 @@
 // Package peer opens the connections that a server makes to other servers: to its primary, to the nodes of its
 // cluster, to the target of a migration, and from a Sentinel to everything that it watches. It knows TCP and TLS, but
 // no protocol above them.
-//
-// It also has [Signal], with which the drivers of these links wake their goroutines.
 package peer
 
 import (

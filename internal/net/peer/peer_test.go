@@ -144,21 +144,3 @@ func TestHandshakeTimeout(t *testing.T) {
 		t.Errorf("Dial = %v, want context.DeadlineExceeded", err)
 	}
 }
-
-func TestSignalsCoalesce(t *testing.T) {
-	s := NewSignal()
-	s.Raise()
-	s.Raise()
-	if !s.Wait(t.Context()) || len(s) != 0 {
-		t.Error("two signals did not end exactly one Wait")
-	}
-
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	s.Raise()
-	for range 2 { // with the signal raised, and without
-		if s.Wait(ended) {
-			t.Error("Wait missed the end of its context")
-		}
-	}
-}

@@ -15,7 +15,6 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/netio"
-	"sigrun/internal/net/peer"
 	"sigrun/internal/repl"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/proc"
@@ -56,8 +55,8 @@ type barrier struct {
 	local      *exec.LocalChanges
 	state      *state.State
 	net        *netio.Server
-	grown      peer.Signal // wakes the goroutine that proposes
-	tryStep    func()      // proposes inline, unless a step of the node is running
+	grown      event.Wakeup // wakes the goroutine that proposes
+	tryStep    func()       // proposes inline, unless a step of the node is running
 
 	groupCommit groupCommit
 

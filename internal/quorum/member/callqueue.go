@@ -4,20 +4,20 @@ import (
 	"context"
 	"sync"
 
-	"sigrun/internal/net/peer"
+	"sigrun/internal/base/event"
 )
 
 // callQueue runs functions in order on a separate goroutine, so that they cannot block a step of the node. It is safe
 // for concurrent use.
 type callQueue struct {
 	limit int // maximum number of queued calls; further calls are dropped
-	added peer.Signal
+	added event.Wakeup
 
 	mu      sync.Mutex
 	waiting []func()
 }
 
-func newCallQueue(limit int) *callQueue { return &callQueue{limit: limit, added: peer.NewSignal()} }
+func newCallQueue(limit int) *callQueue { return &callQueue{limit: limit, added: event.NewWakeup()} }
 
 // add queues call, or drops it if the queue is full. It never blocks.
 func (q *callQueue) add(call func()) {

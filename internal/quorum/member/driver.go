@@ -13,7 +13,6 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
-	"sigrun/internal/net/peer"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/pipe"
 	"sigrun/internal/quorum/transport"
@@ -52,11 +51,11 @@ type tasks struct {
 	halted        chan struct{} // closed once the driver makes no more steps
 	running       sync.WaitGroup
 	writes        chan quorum.Write
-	logLines      *callQueue  // writes to the server's log
-	notifications *callQueue  // notifies replication and subscribers of group changes
-	wakeup        peer.Signal // tells runTimer that the node has an earlier deadline
-	upkeep        peer.Signal // wal.Log.Upkeep has work
-	upkeepDue     atomic.Bool // upkeep has already been signaled for the latest writes
+	logLines      *callQueue   // writes to the server's log
+	notifications *callQueue   // notifies replication and subscribers of group changes
+	wakeup        event.Wakeup // tells runTimer that the node has an earlier deadline
+	upkeep        event.Wakeup // wal.Log.Upkeep has work
+	upkeepDue     atomic.Bool  // upkeep has already been signaled for the latest writes
 	// keptWrite, if not nil, receives the current step's log write instead of the writes channel. It is guarded by
 	// driver.mu.
 	keptWrite *func() error

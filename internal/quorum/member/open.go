@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
-	"sigrun/internal/net/peer"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/pipe"
@@ -104,18 +104,18 @@ func (d *driver) connectParts(files persist.Group) {
 	d.tasks.halted = make(chan struct{})
 	d.tasks.writes = make(chan quorum.Write, 1)
 	d.tasks.logLines, d.tasks.notifications = newCallQueue(maxLogLines), newCallQueue(math.MaxInt)
-	d.tasks.wakeup, d.tasks.upkeep = peer.NewSignal(), peer.NewSignal()
+	d.tasks.wakeup, d.tasks.upkeep = event.NewWakeup(), event.NewWakeup()
 	d.barrier = &barrier{
 		config: d.Config, clock: d.Clock, feed: d.Feed, durability: d.Durability, local: d.Local, state: d.State,
 		net:   d.Net,
-		grown: peer.NewSignal(), tryStep: d.tryStep,
+		grown: event.NewWakeup(), tryStep: d.tryStep,
 	}
 	d.proposer = &proposer{barrier: d.barrier, delay: clock.NewTimer(0)}
 	d.clients, d.forwarder = &clients{d: d}, &forwarder{d: d}
 	d.sharing = &sharing{d: d,
 		conflicts: conflicts{config: d.Config, acl: d.ACL, logf: d.Logf, failed: map[string]bool{}}}
 	d.jobs = &jobs{d: d, files: files, queue: make(chan quorum.Job, 1)}
-	d.jobs.samples = &samples{d: d, arrived: peer.NewSignal()}
+	d.jobs.samples = &samples{d: d, arrived: event.NewWakeup()}
 	d.jobs.replication = d.Replication.Join(asReplicas{d})
 	d.links = transport.New(transport.Options{
 		Handler: linkHandler{d}, Credentials: d.Credentials, Dialer: d.Dialer, Timeout: d.tasks.timeout,

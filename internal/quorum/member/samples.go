@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/config"
-	"sigrun/internal/net/peer"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/spotcheck"
 	"sigrun/internal/storage/keyspace"
@@ -19,7 +19,7 @@ type samples struct {
 	sampler spotcheck.Sampler // used only by the goroutine that calls send
 
 	latest  atomic.Pointer[quorum.Sample] // the leader's newest sample; nil once handled
-	arrived peer.Signal
+	arrived event.Wakeup
 	verdict spotcheck.Verdict
 }
 

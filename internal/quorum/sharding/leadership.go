@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/cluster/route"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/net/peer"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/recovery"
 	"sigrun/internal/quorum/shards"
@@ -38,10 +38,10 @@ type leadership struct {
 	term   uint64
 	ctx    context.Context // ends with the leadership
 	cancel context.CancelFunc
-	wakeup peer.Signal // a step is due
-	grown  peer.Signal // the record has changed
+	wakeup event.Wakeup // a step is due
+	grown  event.Wakeup // the record has changed
 
-	sizesWanted peer.Signal // the machine wants the slot sizes measured
+	sizesWanted event.Wakeup // the machine wants the slot sizes measured
 
 	// These change only while the keyspace is locked.
 	machine   *shards.Machine
@@ -63,9 +63,9 @@ type leadership struct {
 // Lead implements member.Shards.
 func (s *Service) Lead(w *exec.World, group string, term uint64) {
 	t := &leadership{
-		s: s, group: recovery.Origin(group), term: term, wakeup: peer.NewSignal(), grown: peer.NewSignal(),
+		s: s, group: recovery.Origin(group), term: term, wakeup: event.NewWakeup(), grown: event.NewWakeup(),
 		recordEnd: s.Feed.End(), committed: s.Current(), inbox: map[shards.ID]*shards.Status{},
-		sizesWanted: peer.NewSignal(),
+		sizesWanted: event.NewWakeup(),
 	}
 	t.ctx, t.cancel = context.WithCancel(s.ctx)
 	t.links.t, t.settings.t = t, t

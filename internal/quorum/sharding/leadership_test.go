@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/net/peer"
+	"sigrun/internal/base/event"
 	"sigrun/internal/quorum/shards"
 )
 
 // A source's reply waits until its release of the slots is committed, and so races with the newer status that announces
 // the release.
 func TestLateStatusDoesNotDisplaceANewerOne(t *testing.T) {
-	leader := &leadership{wakeup: peer.NewSignal(), inbox: map[shards.ID]*shards.Status{}}
+	leader := &leadership{wakeup: event.NewWakeup(), inbox: map[shards.ID]*shards.Status{}}
 	leader.report.Store(new(report))
 	for _, seq := range []uint64{1, 3, 2} {
 		leader.deliver(&shards.Status{Progress: shards.Progress{Shard: 2}, Seq: seq})

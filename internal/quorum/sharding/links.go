@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/net/client"
-	"sigrun/internal/net/peer"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/shards"
 	"sigrun/internal/sys/logs"
@@ -38,7 +38,7 @@ type link struct {
 	*links
 	ctx    context.Context // ends when the shard leaves the map
 	cancel context.CancelFunc
-	due    peer.Signal // a status should be sent now
+	due    event.Wakeup // a status should be sent now
 	outbox outbox
 
 	// links.mu guards these.
@@ -70,10 +70,10 @@ func (ls *links) follow(contacts []shards.Contact) {
 
 // newLink starts a link, whose goroutines wait for ls.mu.
 func (ls *links) newLink() *link {
-	l := &link{links: ls, due: peer.NewSignal()}
+	l := &link{links: ls, due: event.NewWakeup()}
 	l.ctx, l.cancel = context.WithCancel(ls.t.ctx)
 	l.leaderCtx, l.leaderLeft = context.WithCancel(l.ctx)
-	l.outbox.filled = peer.NewSignal()
+	l.outbox.filled = event.NewWakeup()
 	ls.t.start(l.run)
 	ls.t.start(l.sendMessages)
 	return l

@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/net/client"
-	"sigrun/internal/net/peer"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/sys/logs"
@@ -20,7 +20,7 @@ const maxOutbox = 32 << 20
 
 // outbox queues the messages for one shard, encoded as PUBLISH commands.
 type outbox struct {
-	filled peer.Signal
+	filled event.Wakeup
 	mu     sync.Mutex
 	queued []byte
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/net/peer"
+	"sigrun/internal/base/event"
 	"sigrun/internal/quorum"
 	"sigrun/internal/sys/logs"
 )
@@ -54,7 +54,7 @@ func sizeOf(m quorum.Message) int {
 type outbox struct {
 	t *Transport
 	destination
-	wake      peer.Signal
+	wake      event.Wakeup
 	unflushed bool   // the outbox is in t.unflushed; guarded by t.mu
 	remote    string // the connection's remote ip:port, or ""; guarded by t.mu
 

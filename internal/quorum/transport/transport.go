@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/quorum"
 	"sigrun/internal/sys/logs"
@@ -73,7 +74,7 @@ type Transport struct {
 	lastCaller map[quorum.Addr]string // each member's last source IP, with its quorum port
 	unflushed  []*outbox
 	losses     map[quorum.Addr]bool // addresses not yet reported to Handler.Unreachable
-	lossNoted  peer.Signal
+	lossNoted  event.Wakeup
 }
 
 // New returns a Transport without connections. The caller must close it.
@@ -86,7 +87,7 @@ func New(o Options) *Transport {
 		lastSeen:        map[quorum.Addr]string{},
 		lastCaller:      map[quorum.Addr]string{},
 		losses:          map[quorum.Addr]bool{},
-		lossNoted:       peer.NewSignal(),
+		lossNoted:       event.NewWakeup(),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.epoch, t.endEpoch = context.WithCancel(t.ctx)
@@ -168,7 +169,7 @@ func (t *Transport) beginClosing() {
 func (t *Transport) outboxFor(d destination) *outbox {
 	o := t.outboxes[d]
 	if o == nil {
-		o = &outbox{t: t, destination: d, wake: peer.NewSignal()}
+		o = &outbox{t: t, destination: d, wake: event.NewWakeup()}
 		t.outboxes[d] = o
 		t.writers.Go(o.run)
 	}

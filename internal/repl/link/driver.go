@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/net/peer"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/drive"
 	"sigrun/internal/repl/role"
@@ -38,7 +38,7 @@ type driver struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup // all goroutines
 	ready   chan struct{}  // closed by Start
-	wakeup  peer.Signal    // asks for a tick
+	wakeup  event.Wakeup   // asks for a tick
 
 	mu        sync.Mutex // guards the fields below, down.peers and up.links
 	node      *repl.Node
@@ -60,7 +60,7 @@ func newDriver(o Options) *driver {
 			Limit: func() int64 { return cfg.Int(config.ReplSpillLimit) },
 		},
 		ready:  make(chan struct{}),
-		wakeup: peer.NewSignal(),
+		wakeup: event.NewWakeup(),
 		node:   repl.New(newID, rng.NewRandom()),
 	}
 	d.ctx, d.cancel = context.WithCancel(context.Background())

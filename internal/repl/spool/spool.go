@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"sigrun/internal/base/event"
-	"sigrun/internal/net/peer"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -77,7 +76,7 @@ type chunk struct {
 func New(disk *Disk, readers int) (*Spool, []*Reader) {
 	s := &Spool{file: file{disk: disk}}
 	for range readers {
-		s.readers = append(s.readers, &Reader{spool: s, ready: peer.NewSignal()})
+		s.readers = append(s.readers, &Reader{spool: s, ready: event.NewWakeup()})
 	}
 	return s, slices.Clone(s.readers)
 }
@@ -162,7 +161,7 @@ func (s *Spool) release() {
 type Reader struct {
 	spool *Spool
 	next  int64 // sequence number of the next chunk to read
-	ready peer.Signal
+	ready event.Wakeup
 }
 
 // Next copies the next chunk into buf, which has ChunkSize bytes, and returns its size. It

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"sigrun/internal/base/event"
 	"sigrun/internal/net/client"
-	"sigrun/internal/net/peer"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sentinel"
 	"sigrun/internal/sys/logs"
@@ -25,7 +25,7 @@ type socketLink struct {
 	process *process
 	ctx     context.Context // cancelled to close the connection
 	cancel  context.CancelFunc
-	queued  peer.Signal
+	queued  event.Wakeup
 
 	// step is the lock that the Driver holds during a step. It guards unsent, so that the commands of one step, such as
 	// a transaction, leave in one write.
@@ -34,7 +34,7 @@ type socketLink struct {
 }
 
 func (p *process) Dial(to sentinel.Dial, report LinkEvents) Link {
-	l := &socketLink{process: p, queued: peer.NewSignal(), step: &report.driver.mu}
+	l := &socketLink{process: p, queued: event.NewWakeup(), step: &report.driver.mu}
 	l.ctx, l.cancel = context.WithCancel(p.ctx)
 	p.running.Go(func() {
 		err := l.run(to, report)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/net/peer"
+	"sigrun/internal/base/event"
 )
 
 const (
@@ -50,7 +50,7 @@ type Queue struct {
 
 	ctx     context.Context
 	cancel  context.CancelFunc
-	wakeup  peer.Signal
+	wakeup  event.Wakeup
 	running sync.WaitGroup
 
 	mu   sync.Mutex
@@ -59,7 +59,7 @@ type Queue struct {
 
 // New returns an empty queue. report gets the events about failed scripts, on any goroutine.
 func New(c clock.Clock, start Start, report func(event, text string)) *Queue {
-	q := &Queue{clock: c, start: start, report: report, wakeup: peer.NewSignal()}
+	q := &Queue{clock: c, start: start, report: report, wakeup: event.NewWakeup()}
 	q.ctx, q.cancel = context.WithCancel(context.Background())
 	q.running.Go(q.dispatch)
 	return q

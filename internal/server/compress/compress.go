@@ -51,7 +51,7 @@ type Compressor struct {
 	trainer   trainer
 	throttle  throttle
 
-	wake    chan struct{}
+	wake    event.Wakeup
 	ctx     context.Context // Close cancels ctx
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -59,7 +59,7 @@ type Compressor struct {
 
 // New returns a Compressor that does nothing until Configure and Start. The keyspace is not in use yet.
 func New(o Options) *Compressor {
-	c := &Compressor{opt: o, wake: make(chan struct{}, 1)}
+	c := &Compressor{opt: o, wake: event.NewWakeup()}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.state = &o.Keyspace.Compression
 	c.codec = &c.state.Codec
@@ -104,7 +104,7 @@ func (c *Compressor) Check(calls uint64) {
 	}
 	c.allowExpansion(used, limit)
 	if c.task(used) != nothing || c.codec.Stats.DictionaryBytes.Load() > 0 {
-		event.Notify(c.wake)
+		c.wake.Raise()
 	}
 }
 
@@ -222,7 +222,7 @@ func (c *Compressor) compressBatch(tx *keyspace.Txn, t task, unlocked func(func(
 	c.opt.Host.Cycle.Compress.Stored.Add(int64(b.tally.stored))
 	c.opt.Host.Cycle.Compress.Rejected.Add(int64(b.tally.rejected))
 	if c.trainer.note(b) {
-		event.Notify(c.wake)
+		c.wake.Raise()
 	}
 	return b.tally
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/base/event"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/ledger"
@@ -120,7 +119,7 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
 	if !compressionWorks {
 		return false
 	}
-	event.Notify(c.wake)
+	c.wake.Raise()
 	return used <= goal+ledger.Overshoot(limit)
 }
 

@@ -27,9 +27,10 @@ type Reclaimer struct {
 	stats *stats.Reclaim
 	limit func() int64
 
-	check, purge, quit chan struct{}
-	running            sync.WaitGroup
-	settle             atomic.Bool
+	check, purge event.Wakeup
+	quit         chan struct{}
+	running      sync.WaitGroup
+	settle       atomic.Bool
 
 	mu     sync.Mutex
 	purges []func() // to be called after the next purge
@@ -66,7 +67,7 @@ func Start(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim, limi
 func newReclaimer(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim, limit func() int64) *Reclaimer {
 	r := &Reclaimer{
 		ks: ks, cfg: cfg, stats: counts, limit: limit, workerLock: ks.NewWorkerLock(),
-		check: make(chan struct{}, 1), purge: make(chan struct{}, 1), quit: make(chan struct{}),
+		check: event.NewWakeup(), purge: event.NewWakeup(), quit: make(chan struct{}),
 	}
 	r.tx = ks.NewTxn(r.workerLock, nil)
 	return r
@@ -79,7 +80,7 @@ func (r *Reclaimer) Close() {
 }
 
 // Check starts work if there is enough waste. Call it at least once a second.
-func (r *Reclaimer) Check() { event.Notify(r.check) }
+func (r *Reclaimer) Check() { r.check.Raise() }
 
 // Settle says that the data has shrunk for good, so that the next Check returns all idle pages.
 func (r *Reclaimer) Settle() { r.settle.Store(true) }
@@ -90,7 +91,7 @@ func (r *Reclaimer) Purge(done func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.purges = append(r.purges, done)
-	event.Notify(r.purge)
+	r.purge.Raise()
 }
 
 func (r *Reclaimer) run() {

@@ -48,7 +48,7 @@ type Offloader struct {
 	rotatedAt   clock.Mono               // when Check last rotated the read latency histogram, by opt.Clock.Mono
 	progress    event.Signal             // the worker fires progress after each step
 
-	wake    chan struct{}
+	wake    event.Wakeup
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 }
@@ -57,7 +57,7 @@ type Offloader struct {
 func Start(opt Options) *Offloader {
 	ks := opt.Keyspace
 	ctx, cancel := context.WithCancel(context.Background())
-	o := &Offloader{opt: opt, tier: ks.Tier, hand: keyspace.NewHand(ks), wake: make(chan struct{}, 1), cancel: cancel}
+	o := &Offloader{opt: opt, tier: ks.Tier, hand: keyspace.NewHand(ks), wake: event.NewWakeup(), cancel: cancel}
 	o.nextReadPeriod()
 	workerLock := ks.NewWorkerLock()
 	w := &worker{Offloader: o, ctx: ctx, workerLock: workerLock, tx: ks.NewTxn(workerLock, nil)}
@@ -123,7 +123,7 @@ func (o *Offloader) Available() int64 { return o.measure().available() }
 func (o *Offloader) Progress() event.Event { return o.progress.Next() }
 
 // Wake makes the worker check for work. It does not block.
-func (o *Offloader) Wake() { event.Notify(o.wake) }
+func (o *Offloader) Wake() { o.wake.Raise() }
 
 // Await wakes the worker and waits until it finishes a step.
 func (o *Offloader) Await() {

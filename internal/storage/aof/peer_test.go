@@ -207,10 +207,10 @@ func TestPeerReadsOurs(t *testing.T) {
 	fsys := vfs.OS(t.TempDir())
 	var j journal
 	f, n := newFeed(), 0
-	safe := make(chan struct{}, 1)
+	safe := event.NewWakeup()
 	w := NewWriter(Options{
 		Config: config(fsys, &j), Settings: Settings{Timestamps: true, Checksums: true}, Feed: f, Clock: clock.Real,
-		OnSafe: func() { event.Notify(safe) },
+		OnSafe: safe.Raise,
 	}, &Manifest{})
 	must(t, w.Start(LoadResult{}, false, func(io.Writer) error { return nil }))
 	add := func(times int) {

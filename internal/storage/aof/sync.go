@@ -328,15 +328,15 @@ func (w *Writer) syncEverySecond() {
 
 // workers are the writer's goroutines.
 type workers struct {
-	toCommit, toSync chan struct{} // hold one request each
+	toCommit, toSync event.Wakeup
 	quit             chan struct{}
 	started, stopped sync.Once
 	wait             sync.WaitGroup
 }
 
 func (k *workers) init() {
-	k.toCommit = make(chan struct{}, 1)
-	k.toSync = make(chan struct{}, 1)
+	k.toCommit = event.NewWakeup()
+	k.toSync = event.NewWakeup()
 	k.quit = make(chan struct{})
 }
 
@@ -366,5 +366,5 @@ func (k *workers) stop() {
 	k.wait.Wait()
 }
 
-func (k *workers) commit() { event.Notify(k.toCommit) }
-func (k *workers) sync()   { event.Notify(k.toSync) }
+func (k *workers) commit() { k.toCommit.Raise() }
+func (k *workers) sync()   { k.toSync.Raise() }

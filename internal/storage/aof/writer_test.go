@@ -444,15 +444,15 @@ func TestManyLoops(t *testing.T) {
 			mem := vfs.NewMem()
 			f := feed.New(0)
 			var j journal
-			wakeUp := make([]chan struct{}, loops)
+			wakeUp := make([]event.Wakeup, loops)
 			for i := range wakeUp {
-				wakeUp[i] = make(chan struct{}, 1)
+				wakeUp[i] = event.NewWakeup()
 			}
 			w := NewWriter(Options{
 				Config: config(mem, &j), Settings: Settings{Policy: policy}, Feed: f, Clock: clock.NewManual(1e12),
 				OnSafe: func() {
 					for _, c := range wakeUp {
-						event.Notify(c)
+						c.Raise()
 					}
 				},
 			}, &Manifest{})

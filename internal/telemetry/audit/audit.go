@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )
@@ -46,7 +47,7 @@ const (
 type Log struct {
 	file     vfs.File
 	most     int // limit on len(waiting), in bytes
-	kick     chan struct{}
+	kick     event.Wakeup
 	done     chan struct{}
 	dropped  atomic.Int64 // lines dropped since Open
 	written  atomic.Int64
@@ -68,7 +69,7 @@ func Open(fs vfs.FS, path string, most int) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("audit file %s: %w", path, err)
 	}
-	l := &Log{file: f, most: most, kick: make(chan struct{}, 1), done: make(chan struct{})}
+	l := &Log{file: f, most: most, kick: event.NewWakeup(), done: make(chan struct{})}
 	l.refusals = logs.Limiter[source]{Clock: clock.Real, PerSource: refusalsPerSource, Total: refusalsInAll}
 	l.refusals.Report = l.addSuppressed
 	go l.write()
@@ -92,10 +93,7 @@ func (l *Log) addLine(appendTo func([]byte) []byte, events int) {
 	}
 	l.waiting = append(appendTo(l.waiting), '\n')
 	l.lines += events
-	select {
-	case l.kick <- struct{}{}:
-	default: // the writer has already been signalled
-	}
+	l.kick.Raise()
 }
 
 // Close writes the queued events and closes the file.

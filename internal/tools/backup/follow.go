@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/net/peer"
+	"sigrun/internal/base/event"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
@@ -33,7 +33,7 @@ type supervisor struct {
 
 	ctx      context.Context // ends all archivers
 	earlier  history         // the store's contents at startup
-	tried    peer.Signal     // an archiver has connected, failed to connect, or ended
+	tried    event.Wakeup    // an archiver has connected, failed to connect, or ended
 	started  chan struct{}   // closed once archivers may take their own base backups
 	routines sync.WaitGroup
 
@@ -59,7 +59,7 @@ func (j Job) Follow(ctx context.Context, interval, segmentTime time.Duration) er
 	ctx, stop := context.WithCancel(ctx)
 	s := &supervisor{
 		Job: j, interval: interval, ctx: ctx, earlier: earlier,
-		tried: peer.NewSignal(), started: make(chan struct{}), archivers: map[int]*shardArchiver{},
+		tried: event.NewWakeup(), started: make(chan struct{}), archivers: map[int]*shardArchiver{},
 	}
 	err = s.run()
 	stop()

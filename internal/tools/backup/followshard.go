@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/net/peer"
+	"sigrun/internal/base/event"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/follow"
 	"sigrun/internal/tools/backup/report"
@@ -25,7 +25,7 @@ const baseCheckInterval = 10 * time.Second
 type shardArchiver struct {
 	follow.Archiver
 	parent      *supervisor
-	reconnected peer.Signal
+	reconnected event.Wakeup
 
 	// The parent's mutex guards what follows.
 	cluster     string           // the name of the cluster that has last listed the shard
@@ -40,7 +40,7 @@ type shardArchiver struct {
 }
 
 func newShardArchiver(s *supervisor, number int) *shardArchiver {
-	a := &shardArchiver{parent: s, reconnected: peer.NewSignal(), cluster: s.layout.Cluster}
+	a := &shardArchiver{parent: s, reconnected: event.NewWakeup(), cluster: s.layout.Cluster}
 	a.Archiver = follow.Archiver{
 		Owner: a, Shard: number, Store: s.Store, Name: s.Name, SegmentTime: s.segmentTime,
 		StopTimeout: s.Source.Timeout, Out: s.Out,

@@ -35,7 +35,7 @@ type input struct {
 type socket struct {
 	conn   net.Conn
 	owner  *conn
-	wake   chan struct{} // tells the writer that there is output
+	wake   event.Wakeup // tells the writer that there is output
 	closed chan struct{}
 
 	mu     sync.Mutex
@@ -52,7 +52,7 @@ func newPoller(receive func(*conn, []byte) error) (*poller, error) {
 }
 
 func (p *poller) add(opened net.Conn, owner *conn) (*socket, error) {
-	s := &socket{conn: opened, owner: owner, wake: make(chan struct{}, 1), closed: make(chan struct{})}
+	s := &socket{conn: opened, owner: owner, wake: event.NewWakeup(), closed: make(chan struct{})}
 	p.sockets[s] = true
 	go s.read(p.inputs)
 	go s.write()
@@ -77,10 +77,7 @@ func (p *poller) send(s *socket, b []byte) error {
 	s.mu.Lock()
 	s.output = append(s.output, b...)
 	s.mu.Unlock()
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	s.wake.Raise()
 	return nil
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/net/peer"
+	"sigrun/internal/base/event"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
 )
@@ -36,7 +36,7 @@ func (u upload) size() int { return len(u.file) + uploadOverhead }
 // queue stores segments in their order, so that a crash leaves no hole. It repeats each until the store has it.
 type queue struct {
 	out    report.Printer
-	added  peer.Signal
+	added  event.Wakeup
 	cancel context.CancelFunc
 	done   chan struct{}
 
@@ -51,7 +51,7 @@ type queue struct {
 // startQueue returns the queue for a stream that the store has up to an offset.
 func startQueue(out report.Printer, storedOffset int64) *queue {
 	ctx, cancel := context.WithCancel(context.Background())
-	q := &queue{out: out, added: peer.NewSignal(), cancel: cancel, done: make(chan struct{})}
+	q := &queue{out: out, added: event.NewWakeup(), cancel: cancel, done: make(chan struct{})}
 	q.storedOffset = storedOffset
 	go q.run(ctx)
 	return q
