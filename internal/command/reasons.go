@@ -26,8 +26,8 @@ type Reason struct {
 var (
 	// ForPause waits for the server to end a pause. All commands wait during CLIENT PAUSE ALL, a final save, DEBUG
 	// RELOAD or SCRIPT DEBUG SYNC. Writes wait during CLIENT PAUSE WRITE, a failover or the migration of their slot,
-	// while a cluster node has no lease, and while a quorum group lags. The request retries when the server's state
-	// changes.
+	// while a cluster node has no lease, and while a quorum group lags. The request retries when the pause
+	// may have ended.
 	ForPause = define(Reason{Name: "Pause", Blocked: true})
 	// ForSlowCommand waits for the end of a slow command that holds a needed partition. If that command has stopped the
 	// world, every command without the flag NoData waits.
@@ -42,9 +42,9 @@ var (
 	// ForScratch makes a large SORT, SUNION, LCS, MIGRATE or similar command queue for the temporary memory that other
 	// commands hold. Valkey would run them one after the other, so the client must notice nothing but the delay.
 	ForScratch = define(Reason{Name: "Scratch", Parked: true})
-	// ForDisk waits for a request's values to be read from the disk tier. A write above maxmemory also waits here until
-	// the tier has freed memory. Valkey would have had the values in memory, so the client must notice nothing but the
-	// delay.
+	// ForDisk waits for a request's values to be read from the disk tier. If memory use is well above maxmemory, a
+	// write also waits here until the tier has freed some. Valkey would have had the values in memory, so the client
+	// must notice nothing but the delay.
 	ForDisk = define(Reason{Name: "Disk", Parked: true})
 	// ForMemory makes a read with a memory budget, such as JSON.GET, queue for the temporary memory that other commands
 	// hold.
@@ -70,6 +70,7 @@ var (
 
 // ForKeys blocks BLPOP, BZPOPMIN, XREAD BLOCK and similar commands until a key has data. The writer that fills the key
 // runs the waiting command itself, before it unlocks the key, so that no other command can take the element in between.
+// The wait also ends at its timeout, or with an error if the key's slot moves or the ACL rules now deny the command.
 var ForKeys = define(Reason{Name: "Keys", Blocked: true, Unblockable: true})
 
 // Reasons lists every Reason, in order of definition. It must not be changed.

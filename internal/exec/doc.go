@@ -59,8 +59,10 @@
 //     stopped the world, or keeps a full cache from evicting for a write. Disk, for a write above maxmemory while the
 //     disk tier makes room.
 //  2. Before the locks. Fairness, if the command uses keys, may be slow, and an older request has to come first. Only
-//     a command with the flag Fast and few arguments is sure not to be slow.
-//  3. At the locks. SlowCommand, if a slow command holds one of the partitions.
+//     a command with the flag Fast or ConstantTime and few arguments is sure not to be slow.
+//  3. At the locks. SlowCommand, if a slow command holds one of the partitions. Besides those of its own keys, a
+//     write needs those of the clients that are blocked on its keys, and EXEC needs those of its watched keys. EXEC
+//     stops the world if a queued command needs that, and then waits for every slow command.
 //  4. With the locks. Disk, if the command needs a value that is in the disk tier.
 //  5. In the handler. Scratch, Memory or Eviction, if the command needs much memory. Keys, Result, Remote, Replicas,
 //     Task or Shutdown, if waiting is part of what the command does.
@@ -71,13 +73,20 @@
 //
 // Inside a transaction or a script no command gets a wait: EXEC and EVAL wait as a whole, at the first four points. A
 // handler that still has to block keeps its partitions, and becomes a slow command. That happens for a cold value whose
-// key was not declared, as with SORT BY, and for MIGRATE in a transaction.
+// key was not declared, as with SORT BY, and for MIGRATE in a transaction. It also happens to any request whose values
+// are cold again after three waits for the disk (cold.go).
 //
 // Three delays are not waits. A client that has used its share of a tick continues in the next (tick.go). Long reads,
 // such as searches, take turns on the CPUs (longread.go). And package netio reads only a few large requests at a time.
 //
-// After a command has run, its reply may still be held until the AOF or a quorum group has the changes that the reply
-// shows. That applies to reads too: see durability.go.
+// # Why a reply waits
+//
+// After a command has run, its reply may still be held, even if the command has only read:
+//
+//   - With an AOF, until the file has all earlier writes of any client. Under appendfsync always they have to be synced
+//     too. See durability.go.
+//   - In a quorum group, until a majority has the earlier writes that may have changed the command's keys. The leader
+//     also has to know that it still leads, which takes a round trip unless it has a lease. See durability_group.go.
 //
 // # Slow commands
 //
