@@ -15,9 +15,15 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// start runs a command line for a new client, and then wipes the request like a reused buffer.
+// start runs a command line for a new client.
 func (r *workerRig) start(line string) *session.Session {
 	s := r.Connect()
+	r.startAs(s, line)
+	return s
+}
+
+// startAs runs a command line for s, and then wipes the request like a reused buffer.
+func (r *workerRig) startAs(s *session.Session, line string) {
 	c := r.Load(s, line)
 	r.w.turn.lockFor(c.Spec.Flags, c.Keys)
 	r.w.runCommand(&r.w.frame)
@@ -30,7 +36,6 @@ func (r *workerRig) start(line string) *session.Session {
 	for _, arg := range c.Argv {
 		clear(arg)
 	}
-	return s
 }
 
 func (r *workerRig) runPosted(posted []any) {
@@ -211,4 +216,20 @@ func TestWaitsReuseMemoryWithoutSharingIt(t *testing.T) {
 	r.start("RPUSH d 3")
 	exectest.Equal(t, "the older wait", r.Received(staying), "*2 $1 b $1 2")
 	exectest.Equal(t, "the newer wait", r.Received(next), "*2 $1 d $1 3")
+}
+
+func TestModeOfAServedClientEndsWithItsCommand(t *testing.T) {
+	r := newWorkerRig(t)
+	s := r.Connect()
+	s.Set(session.NoTouch, true)
+	r.startAs(s, "blpop l 0")
+	r.start("rpush l a b")
+	exectest.Equal(t, "the reply", r.Received(s), "*2 $1 l $1 a")
+
+	k := keyspace.KeyOf([]byte("l"))
+	r.Tx.Lock([]keyspace.Key{k})
+	defer r.Tx.Unlock()
+	r.Tx.SetIdle(k, 100)
+	o, _ := r.Tx.LookupRead(k)
+	exectest.Equal(t, "the idle time after a lookup", r.Tx.Access().Idle(o.Rec), 0)
 }
