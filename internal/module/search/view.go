@@ -251,19 +251,18 @@ const PrefetchBatch = knn.PrefetchMax
 
 // Prefetch starts loading the keys of documents. Each is several cache misses away, and taking
 // one step for all of them at a time lets those overlap.
-func (v *View) Prefetch(ids []uint64) { v.prefetch(ids, nil, 0) }
+func (v *View) Prefetch(ids []uint64) { v.prefetch(ids, nil) }
 
 // PrefetchVectors implements searcher.Keyspace.
 func (v *View) PrefetchVectors(hits []knn.Hit, f *schema.Field) {
-	const maxBytes = 1024 // the processor's own prefetcher takes over from there
 	var ids [PrefetchBatch]uint64
 	for i, h := range hits {
 		ids[i] = h.Doc
 	}
-	v.prefetch(ids[:len(hits)], []byte(f.Path.Text), min(f.Vector.Bytes(), maxBytes))
+	v.prefetch(ids[:len(hits)], []byte(f.Path.Text))
 }
 
-func (v *View) prefetch(ids []uint64, field []byte, size int) {
+func (v *View) prefetch(ids []uint64, field []byte) {
 	var keys [PrefetchBatch]keyspace.Key
 	r, docs := &v.reader, &v.Index().Docs
 	for _, id := range ids {
@@ -275,5 +274,5 @@ func (v *View) prefetch(ids []uint64, field []byte, size int) {
 
 	v.opened = 0
 	r.unlockPartition()
-	v.service.Keyspace.Prefetcher().Values(v.ctx.Tx.DB(), keys[:len(ids)], field, size)
+	v.service.Keyspace.Prefetcher().Values(v.ctx.Tx.DB(), keys[:len(ids)], field)
 }

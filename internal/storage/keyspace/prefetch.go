@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"slices"
 	"unsafe"
 
 	"sigrun/internal/ds/dict"
@@ -131,10 +130,9 @@ func (a *SlotPrefetcher) add(db int, keys []Key) {
 	}
 }
 
-// Values prefetches the values of a few keys. For a value that is a hash table, it also prefetches about size bytes of
-// the element named piece. It takes each step for all keys before the next. It skips the partitions that are locked,
-// and holds the others for a microsecond or two.
-func (f Prefetcher) Values(db int, keys []Key, piece []byte, size int) {
+// Values prefetches the values of a few keys. For a value that is a hash table, it also prefetches the element named
+// piece. It takes each step for all keys before the next, and skips the partitions that are locked.
+func (f Prefetcher) Values(db int, keys []Key, piece []byte) {
 	hints := make([]Hint, 0, 16)
 	for _, k := range keys {
 		hints = append(hints, f.Bucket(db, k.Hash))
@@ -145,48 +143,10 @@ func (f Prefetcher) Values(db int, keys []Key, piece []byte, size int) {
 	for i := range hints {
 		f.Child(&hints[i])
 	}
-	held, tables := make([]*partition, 0, 16), make([]*dict.Dict, 0, 16)
-	for _, k := range keys {
-		part := f.ks.partitionOf(k.Hash)
-		if part.mu.TryLock() {
-			held = append(held, part)
-		}
-		if !slices.Contains(held, part) {
-			continue
-		}
-		if d := part.prefetchValue(db, k); d != nil {
-			tables = append(tables, d)
-		}
+	for i, k := range keys {
+		hints[i] = f.Part(db, k, piece)
 	}
-	if len(tables) > 0 {
-		prefetchParts(held[0].heap, tables, piece, size)
-	}
-	for _, part := range held {
-		part.mu.Unlock()
-	}
-}
-
-// prefetchParts prefetches about size bytes of the element named piece in each table. It only reads, so h may be any
-// heap of the space.
-func prefetchParts(h *offheap.Heap, tables []*dict.Dict, piece []byte, size int) {
-	hash, hints := dict.Hash(piece), make([]Hint, 0, 16)
-	for _, d := range tables {
-		d.PrefetchDirectory(h, hash)
-	}
-	for _, d := range tables {
-		if bucket, tag := d.Prefetch(h, hash); bucket != nil && size > 0 {
-			hints = append(hints, Hint{at: bucket, tag: tag})
-		}
-	}
-	for _, p := range hints {
-		dict.PrefetchRecord(h.Space(), p.at, p.tag)
-	}
-	var pos dict.Pos
-	for _, d := range tables {
-		if size > 0 && d.Find(h, hash, piece, &pos) {
-			for off := 128; off < size+64; off += 128 {
-				offheap.PrefetchPair(unsafe.Add(h.Ptr(pos.Ref()), off))
-			}
-		}
+	for i := range hints {
+		f.Record(&hints[i])
 	}
 }

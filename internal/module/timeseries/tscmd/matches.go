@@ -65,7 +65,7 @@ func (r *reader) prefetch(next []match) {
 		names = names[len(m.key):]
 	}
 	tx := r.c.Tx
-	tx.Keyspace().Prefetcher().Values(tx.DB(), keys, nil, 0)
+	tx.Keyspace().Prefetcher().Values(tx.DB(), keys, nil)
 }
 
 // intern returns the one copy of value in known. It returns nil if value is nil, or if the budget is spent.
