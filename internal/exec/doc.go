@@ -57,7 +57,7 @@
 //
 //  1. Admission. Pause, during CLIENT PAUSE, a failover, a shutdown and the like. SlowCommand, if a slow command has
 //     stopped the world, or keeps a full cache from evicting for a write. Disk, for a write above maxmemory while the
-//     disk tier makes room.
+//     disk tier makes room. A write that cannot add data, such as DEL, does not wait for room.
 //  2. Before the locks. Fairness, if the command uses keys, may be slow, and an older request has to come first. Only
 //     a command with the flag Fast or ConstantTime and few arguments is sure not to be slow.
 //  3. At the locks. SlowCommand, if a slow command holds one of the partitions. Besides those of its own keys, a
@@ -68,8 +68,8 @@
 //     Task or Shutdown, if waiting is part of what the command does.
 //
 // So GET and SET can wait for Pause, SlowCommand and Disk. Commands with the flag NoData, such as PING and INFO, wait
-// only for Pause. command/reasons.go says who waits for each reason, and what ends the wait. Package waits has the
-// protocol.
+// only for Pause. Not all commands without keys have that flag: WAIT does not. command/reasons.go says who waits for
+// each reason, and what ends the wait. Package waits has the protocol.
 //
 // Inside a transaction or a script no command gets a wait: EXEC and EVAL wait as a whole, at the first four points. A
 // handler that still has to block keeps its partitions, and becomes a slow command. That happens for a cold value whose
@@ -86,7 +86,8 @@
 //   - With an AOF, until the file has all earlier writes of any client. Under appendfsync always they have to be synced
 //     too. See durability.go.
 //   - In a quorum group, until a majority has the earlier writes that may have changed the command's keys. The leader
-//     also has to know that it still leads, which takes a round trip unless it has a lease. See durability_group.go.
+//     also has to know that it still leads, which takes a round trip unless it has a lease. A command without
+//     keys waits for all earlier writes, unless it only inspects this member. See durability_group.go.
 //
 // # Slow commands
 //
