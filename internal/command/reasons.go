@@ -26,8 +26,9 @@ type Reason struct {
 var (
 	// ForPause waits for the server to end a pause. All commands wait during CLIENT PAUSE ALL, a final save, DEBUG
 	// RELOAD or SCRIPT DEBUG SYNC. Writes wait during CLIENT PAUSE WRITE, a failover or the migration of their slot,
-	// while a cluster node has no lease, and while a quorum group lags. The request retries when the pause
-	// may have ended.
+	// while a cluster node has no lease, and while a quorum group lags. Reads wait too if they may have to be
+	// redirected and the target is not known yet: in a failover, an election, or at the end of a slot's move. The
+	// request retries when the pause may have ended.
 	ForPause = define(Reason{Name: "Pause", Blocked: true})
 	// ForSlowCommand waits for the end of a slow command that holds a needed partition. If that command has stopped the
 	// world, every command without the flag NoData waits.
@@ -62,7 +63,8 @@ var (
 	// ForReplicas blocks WAIT or WAITAOF until enough replicas have acknowledged the writes, or the AOF is synced.
 	ForReplicas = define(Reason{Name: "Replicas", Blocked: true, Unblockable: true, ReplyOnly: true})
 	// ForTask waits for work that another goroutine does for the command: SAVE, BGREWRITEAOF, the save after FLUSHALL,
-	// MEMORY PURGE, or a change to a quorum group or a Sentinel.
+	// MEMORY PURGE, or a change to a quorum group or a Sentinel. The work may itself have to wait: a save does so for
+	// slow commands and for a running AOF rewrite.
 	ForTask = define(Reason{Name: "Task", ReplyOnly: true, Accepted: true})
 	// ForShutdown blocks the client of SHUTDOWN, which gets a reply only if the shutdown fails or is aborted.
 	ForShutdown = define(Reason{Name: "Shutdown", Blocked: true, ReplyOnly: true, Accepted: true})

@@ -43,7 +43,7 @@ import (
 //     as long. After maxmemory was lowered below data that does not compress, the first command may take 100 ms.
 //   - A cold value that no request has named is read with the partitions locked, and the command detaches only if it
 //     can. DEBUG DIGEST and DEBUG TIER COLD wait for the disk with the world stopped.
-//   - SAVE, DEBUG RELOAD and CONFIG SET appendonly no wait for the disk. So does any loop once 256 MB of the feed are
+//   - DEBUG RELOAD and CONFIG SET appendonly no wait for the disk. So does any loop once 256 MB of the feed are
 //     unwritten, and any goroutine that writes a line to the log.
 //   - A heap that needs more memory asks the operating system while its partition is locked.
 //   - A loop that sends a message waits while another loop matches its own messages against all patterns.
