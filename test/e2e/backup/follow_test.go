@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -38,6 +39,9 @@ func TestUndoFlushAll(test *testing.T) {
 	load.Write(source)
 	workload.Converge(source, replica)
 	replica.Kill()
+	source.Await("the loss of the replica", func() bool {
+		return !source.Shows("INFO replication", fmt.Sprintf("port=%d,", replica.Port))
+	})
 	source.Expect(":0", "WAIT", "1", "1")
 
 	// An ordinary backup shows what has to come back.
