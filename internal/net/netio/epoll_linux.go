@@ -53,6 +53,7 @@ type epollLoop struct {
 	lowWaters lowWaters
 	lingering lingering
 	cronAt    clock.Mono // when Cron is next due
+	received  bool       // the inbox has been emptied since the last Cron
 	sleepTo   clock.Mono // when an idle loop must wake up
 	bal       *balancer  // set on loop 0 only
 	relay     relay
@@ -111,6 +112,7 @@ func (e *epollLoop) drive(original bool) {
 			n = e.wait()
 		}
 		l.receive()
+		e.received = true
 		e.collect(n)
 		if ready := len(l.ready); ready > 0 {
 			l.Requests = 0
@@ -165,9 +167,11 @@ func (e *epollLoop) betweenTurns() {
 		return
 	}
 	now := e.l.srv.opts.Clock.Mono()
-	if now < e.cronAt {
+	// A slow Tick that has rejoined gets here without passing the inbox, and may have to leave Cron to the next turn.
+	if now < e.cronAt || !e.received {
 		return
 	}
+	e.received = false
 	e.cronAt = now.Add(time.Duration(e.l.srv.cronNs.Load()))
 	e.l.epoch++
 	e.moderator.epoch()

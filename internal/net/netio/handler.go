@@ -29,7 +29,7 @@ type Handler interface {
 	// the peer closed, else the cause.
 	Closed(c *Conn, err error)
 	// Cron is called about every Options.CronEvery on each loop that is awake:
-	// loop 0 and all that own connections.
+	// loop 0 and all that own connections. The loop delivers its pending messages between any two calls.
 	Cron(l *Loop)
 	// Message delivers what was given to Loop.Post or Conn.Post.
 	Message(l *Loop, m any)

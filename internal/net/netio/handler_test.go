@@ -44,8 +44,9 @@ type lines struct {
 	drained    atomic.Int64
 	moved      atomic.Int64
 	crons      atomic.Int64
-	rest       atomic.Int64 // the duration that Cron passes to Loop.Rest
-	cronWrites atomic.Bool  // makes Cron send a line to each connection
+	rest       atomic.Int64                // the duration that Cron passes to Loop.Rest
+	cronWrites atomic.Bool                 // makes Cron send a line to each connection
+	onCron     atomic.Pointer[func(*Loop)] // Cron calls onCron, if it is set
 	ticks      atomic.Int64
 	refuse     atomic.Bool
 	away       chan *Conn    // a slow command sends its connection when it has handed over
@@ -266,6 +267,9 @@ const cronLine = "the arena was to shrink"
 func (h *lines) Cron(l *Loop) {
 	defer h.enter(l)()
 	h.crons.Add(1)
+	if f := h.onCron.Load(); f != nil {
+		(*f)(l)
+	}
 	if h.cronWrites.Load() {
 		l.Out = slices.Grow(l.Out, 1<<20) // grow the arena as a large output would
 		l.Conns(func(c *Conn) bool {

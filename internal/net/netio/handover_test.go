@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"sigrun/internal/testkit"
 )
@@ -64,6 +65,31 @@ func TestSeveralSlowTicksOfOneLoop(t *testing.T) {
 				c.expect(fmt.Sprintf("+%d %d", round, i))
 			}
 		}
+	})
+}
+
+func TestInboxIsEmptiedBetweenTwoCrons(t *testing.T) {
+	drivers(t, func(t *testing.T, o Options) {
+		o.Loops, o.CronEvery = 1, time.Nanosecond // Cron is always due
+		_, h, addr := start(t, o)
+		t.Cleanup(func() { close(h.finish) })
+		pending := false
+		postMessage := func(l *Loop) {
+			if pending {
+				t.Error("Cron ran before the message of the previous Cron was delivered")
+			}
+			pending = true
+			l.Post(func(*Loop) { pending = false })
+		}
+		h.onCron.Store(&postMessage)
+
+		slow := dial(t, addr)
+		slow.send("slow\n")
+		<-h.away
+		h.finish <- struct{}{}
+		slow.expect("+slow")
+		slow.send("echo after\n")
+		slow.expect("+after")
 	})
 }
 
