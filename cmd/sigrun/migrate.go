@@ -122,15 +122,15 @@ func migrateStatus(err error) int {
 	return exitTrouble
 }
 
-// migrateStateDir follows the XDG Base Directory Specification. It returns "" for a user without a coordinator.
+// migrateStateDir follows the XDG Base Directory Specification. It returns "" for a user without a home directory.
 func migrateStateDir() string {
 	base := os.Getenv("XDG_STATE_HOME")
 	if base == "" {
-		coordinator, err := os.UserHomeDir()
+		home, err := os.UserHomeDir()
 		if err != nil {
 			return ""
 		}
-		base = filepath.Join(coordinator, ".local", "state")
+		base = filepath.Join(home, ".local", "state")
 	}
 	return filepath.Join(base, "sigrun", "migrate")
 }

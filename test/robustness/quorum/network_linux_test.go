@@ -121,15 +121,15 @@ func newMachines(t testing.TB, count int) (machines []machine) {
 func inNamespace(t testing.TB, pid string, f func()) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	coordinator, err := os.Open("/proc/thread-self/ns/net")
+	original, err := os.Open("/proc/thread-self/ns/net")
 	testkit.NoError(t, err)
-	defer coordinator.Close()
+	defer original.Close()
 	there, err := os.Open("/proc/" + pid + "/ns/net")
 	testkit.NoError(t, err)
 	defer there.Close()
 
 	testkit.NoError(t, unix.Setns(int(there.Fd()), unix.CLONE_NEWNET))
-	defer func() { testkit.NoError(t, unix.Setns(int(coordinator.Fd()), unix.CLONE_NEWNET)) }()
+	defer func() { testkit.NoError(t, unix.Setns(int(original.Fd()), unix.CLONE_NEWNET)) }()
 	f()
 }
 
