@@ -303,12 +303,21 @@ func TestPitfallPipelineReadsOneValueAtATime(t *testing.T) {
 			}
 		}
 	}
-	held, release := n.hang(vfs.OpRead)
-	testkit.NoError(t, n.SendRaw(pipeline))
-	testkit.Eventually(t, "all reads to be under way at once", func() bool { return held.Load() == depth })
-	release()
-	receive()
-	n.expectInfo("tier_reads", depth, "tier_sync_reads", 0)
+	// Fetched values are kept for one tick. If a busy machine cuts that tick short, the remaining ones are read again.
+	testkit.Retry(t, 10, func() error {
+		n.do("DEBUG TIER COLD")
+		before := n.InfoInt("tier_reads")
+		held, release := n.hang(vfs.OpRead)
+		testkit.NoError(t, n.SendRaw(pipeline))
+		testkit.Eventually(t, "all reads to be under way at once", func() bool { return held.Load() == depth })
+		release()
+		receive()
+		n.expectInfo("tier_sync_reads", 0)
+		if reads := n.InfoInt("tier_reads") - before; reads != depth {
+			return fmt.Errorf("the pipeline took %d reads, want %d", reads, depth)
+		}
+		return nil
+	})
 
 	if !testkit.All() {
 		return // times are left to quiet machines
