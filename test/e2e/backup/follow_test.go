@@ -40,7 +40,7 @@ func TestUndoFlushAll(test *testing.T) {
 	workload.Converge(source, replica)
 	replica.Kill()
 	source.Await("the loss of the replica", func() bool {
-		return !source.Shows("INFO replication", fmt.Sprintf("port=%d,", replica.Port))
+		return !source.Shows("INFO replication", fmt.Sprintf("port=%s,", replica.Port))
 	})
 	source.Expect(":0", "WAIT", "1", "1")
 
