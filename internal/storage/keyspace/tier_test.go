@@ -134,7 +134,7 @@ func TestPitfallKeyGoesWhileItsValueIsWritten(t *testing.T) {
 				testkit.NoError(t, x.Wait(f.store))
 				x.Commit(f.Txn)
 				if got := f.read("k"); got != c.want {
-					t.Fatalf("value = %.10q, want %.10q", got, c.want)
+					t.Fatalf("the key has the wrong value: got %.10q, want %.10q", got, c.want)
 				}
 				if cold, want := f.store.Handles() > 0, c.want == old; cold != want || f.isCold("k") != want {
 					t.Errorf("the tier has %d handles; want both a handle and a cold key: %v", f.store.Handles(), want)
