@@ -76,8 +76,8 @@ func (c *cluster) countMoves() (received, cancelled int) {
 	return received, cancelled
 }
 
-// atHome repeats a command at the home until its reply contains want.
-func (c *cluster) atHome(want string, command ...string) {
+// atCoordinator repeats a command at the coordinator until its reply contains want.
+func (c *cluster) atCoordinator(want string, command ...string) {
 	c.Helper()
 	c.awaitReply(want, c.address(pod(0)), command...)
 }
@@ -103,8 +103,8 @@ func (c *cluster) awaitShards(count int) {
 	c.awaitGrowJob("Complete")
 	c.awaitTrue("the surplus pods are gone", func() bool { return len(c.pods()) == 3*count })
 	c.awaitReady()
-	c.atHome(fmt.Sprintf("shard_count:%d\r", count), "INFO", "shards")
-	c.atHome(fmt.Sprintf("shard_slots:%d\r", (16384+count-1)/count), "INFO", "shards")
+	c.atCoordinator(fmt.Sprintf("shard_count:%d\r", count), "INFO", "shards")
+	c.atCoordinator(fmt.Sprintf("shard_slots:%d\r", (16384+count-1)/count), "INFO", "shards")
 	c.countMoves()
 }
 
@@ -131,7 +131,7 @@ func (c *cluster) expectRefusal(count int, want string) {
 
 // slowMoves makes the present pods take a second for each key that they send, until the returned function is called.
 func (c *cluster) slowMoves() (restore func()) {
-	c.atHome("OK", "CONFIG", "SET", "save", "") // or a pod would take as long to stop
+	c.atCoordinator("OK", "CONFIG", "SET", "save", "") // or a pod would take as long to stop
 	pods := c.pods()
 	delay := func(microseconds string) {
 		for _, pod := range pods {
@@ -150,27 +150,27 @@ func TestShardsFromPlainGroup(t *testing.T) {
 	c.run(c.upgrade(1, "--wait"))
 	c.awaitGrowJob("Complete")
 	c.awaitReady()
-	c.atHome("cluster_enabled:1", "INFO", "cluster")
-	c.atHome("OK", "SELECT", "15")
-	c.atHome("OK", "MSET", "a", "1", "b", "2")
+	c.atCoordinator("cluster_enabled:1", "INFO", "cluster")
+	c.atCoordinator("OK", "SELECT", "15")
+	c.atCoordinator("OK", "MSET", "a", "1", "b", "2")
 	if _, wrong := plainClient.finish(); wrong > 0 {
 		t.Fatalf("%d writes of a client without cluster support were lost or duplicated", wrong)
 	}
 
 	const uids = "--output=jsonpath={.items[*].metadata.uid}"
-	home := c.kubectl("get", "pods", "--selector=app.kubernetes.io/component=primary", uids)
+	coordinator := c.kubectl("get", "pods", "--selector=app.kubernetes.io/component=primary", uids)
 	c.run(c.upgrade(3))
 	if log := c.awaitGrowJob("Failed"); !strings.Contains(log, "cluster-cross-slot no") {
 		t.Fatalf("the Job does not name the step that is missing:\n%s", log)
 	}
-	c.atHome("OK", "CONFIG", "SET", "cluster-cross-slot", "no")
+	c.atCoordinator("OK", "CONFIG", "SET", "cluster-cross-slot", "no")
 	c.resize(3)
 	c.checkMetrics()
 	c.expectRefusal(0, "cannot become a plain group")
 
 	c.resize(2)
 	c.kubectl("get", "pvc", "data-"+thirdShard+"-0") // although keepPvc is off
-	if c.kubectl("get", "pods", "--selector=app.kubernetes.io/component=primary", uids) != home {
+	if c.kubectl("get", "pods", "--selector=app.kubernetes.io/component=primary", uids) != coordinator {
 		t.Error("resizing has restarted pods of the coordinator")
 	}
 	c.verify()
@@ -182,7 +182,7 @@ func TestShardsConversionRolledBack(t *testing.T) {
 	c.awaitReady()
 	c.run(c.command("helm", "rollback", "cache"))
 	c.awaitReady()
-	c.atHome("cluster_enabled:0", "INFO", "cluster")
+	c.atCoordinator("cluster_enabled:0", "INFO", "cluster")
 	c.verify()
 }
 
@@ -191,17 +191,17 @@ func TestShardsRolledBack(t *testing.T) {
 	c := startCluster(t, 2)
 	restore := c.slowMoves()
 	c.run(c.upgrade(3))
-	c.atHome("rdb_bgsave_in_progress:1", "INFO", "persistence")
-	c.atHome("OK", "QUORUM", "SHARD", "PAUSE", "3600") // after the first of two moves
+	c.atCoordinator("rdb_bgsave_in_progress:1", "INFO", "persistence")
+	c.atCoordinator("OK", "QUORUM", "SHARD", "PAUSE", "3600") // after the first of two moves
 	restore()
 	c.awaitReply("shard_moves_received:1", c.address(thirdShard+"-0"), "INFO", "shards")
 	rollback := c.command("helm", "rollback", "cache", "1")
 	c.start(rollback)
 	c.faults++
 	c.awaitGrowJob("Failed")
-	c.atHome("state=draining", "INFO", "shards")
+	c.atCoordinator("state=draining", "INFO", "shards")
 	c.countMoves()
-	c.atHome("OK", "QUORUM", "SHARD", "PAUSE", "0")
+	c.atCoordinator("OK", "QUORUM", "SHARD", "PAUSE", "0")
 	c.check(rollback.Wait())
 	c.awaitShards(2)
 	c.load.awaitProgress()
@@ -213,7 +213,7 @@ func TestShardsRolledBack(t *testing.T) {
 
 func TestShardsHookInterrupted(t *testing.T) {
 	c := startCluster(t, 2)
-	c.atHome("OK", "QUORUM", "SHARD", "PAUSE", "3600")
+	c.atCoordinator("OK", "QUORUM", "SHARD", "PAUSE", "3600")
 	for _, way := range []struct {
 		name, timeout string
 		interrupt     func(helm *os.Process)
@@ -224,7 +224,7 @@ func TestShardsHookInterrupted(t *testing.T) {
 	} {
 		helm := c.upgrade(1, "--timeout="+way.timeout)
 		c.start(helm)
-		c.atHome("state=draining", "INFO", "shards")
+		c.atCoordinator("state=draining", "INFO", "shards")
 		way.interrupt(helm.Process)
 		c.faults++
 		if helm.Wait() == nil {
@@ -236,7 +236,7 @@ func TestShardsHookInterrupted(t *testing.T) {
 
 	// This time the slots are on their way, and the upgrade is repeated.
 	restore := c.slowMoves()
-	c.atHome("OK", "QUORUM", "SHARD", "PAUSE", "0")
+	c.atCoordinator("OK", "QUORUM", "SHARD", "PAUSE", "0")
 	helm := c.upgrade(1)
 	c.start(helm)
 	c.awaitReply("rdb_bgsave_in_progress:1", c.address(secondShard+"-0"), "INFO", "persistence")
@@ -255,8 +255,8 @@ func TestShardsHookSkipped(t *testing.T) {
 	c.run(c.upgrade(1, "--no-hooks"))
 	c.faults++
 	c.awaitTrue("the second shard is gone", func() bool { return len(c.pods()) == 3 })
-	c.atHome("shard 2 is down", "INFO", "shards")
-	c.awaitReply("OK", c.address(c.leader()), "SET", "b", "in a slot of the home")
+	c.atCoordinator("shard 2 is down", "INFO", "shards")
+	c.awaitReply("OK", c.address(c.leader()), "SET", "b", "in a slot of the coordinator")
 	c.run(c.upgrade(1)) // the hook does not wait for a shard that has been deleted
 
 	c.resize(2)
@@ -276,17 +276,17 @@ func TestShardsHookPassesWithoutServers(t *testing.T) {
 
 func TestShardsClaimsLostDuringMove(t *testing.T) {
 	c := startCluster(t, 1)
-	c.atHome("OK", "CONFIG", "SET", "cluster-cross-slot", "no")
+	c.atCoordinator("OK", "CONFIG", "SET", "cluster-cross-slot", "no")
 	restore := c.slowMoves()
 	c.run(c.upgrade(2))
 	for _, shard := range []string{secondShard, service} { // the target, and then the source
-		c.atHome("rdb_bgsave_in_progress:1", "INFO", "persistence")
+		c.atCoordinator("rdb_bgsave_in_progress:1", "INFO", "persistence")
 		info := c.awaitReply("quorum_state:ok", c.address(shard+"-0"), "INFO", "quorum")
 		leader, _, _ := strings.Cut(field(info, "quorum_leader"), ".")
 		c.countMoves()
 		c.delete("pvc/data-"+leader, "pod/"+leader)
 		c.faults++
-		c.atHome("shard_slots_to_move:8192", "INFO", "shards") // or the move has ended before the fault
+		c.atCoordinator("shard_slots_to_move:8192", "INFO", "shards") // or the move has ended before the fault
 	}
 	restore()
 	c.awaitShards(2)

@@ -74,9 +74,9 @@ func TestChartOfACluster(t *testing.T) {
 func TestChangingTheShardsRestartsNoMember(t *testing.T) {
 	t.Parallel()
 	one, three := manifests(t, "quorum.shards=1"), manifests(t, "quorum.shards=3")
-	const home = "StatefulSet/cache-sigrun"
-	if one[home] == "" || one[home] != three[home] {
-		t.Errorf("the pods differ:\n%s\n%s", one[home], three[home])
+	const coordinator = "StatefulSet/cache-sigrun"
+	if one[coordinator] == "" || one[coordinator] != three[coordinator] {
+		t.Errorf("the pods differ:\n%s\n%s", one[coordinator], three[coordinator])
 	}
 
 	// Kubernetes would refuse to change the Job.

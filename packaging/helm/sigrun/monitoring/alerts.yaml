@@ -344,7 +344,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has {{ $value }} slots to move, and makes no progress."
-          description: Run QUORUM SHARD LIST on the home, and read paused-ms, last-error and the problem of each shard.
+          description: Run QUORUM SHARD LIST on the coordinator, and read paused-ms, last-error and the problem of each shard.
       - alert: SigrunShardProblem
         expr: sigrun_shard_problem{job=~"sigrun.*"} == 1
         for: 10m

@@ -86,7 +86,7 @@ that was founded with names in the headless service has to keep those.
 
 {{/*
 The quorum groups as a JSON list, each with the suffix of its names and the component label of its pods. The first is the
-home, or the only group. It keeps the primary's label, because the selector of a StatefulSet cannot change.
+coordinator, or the only group. It keeps the primary's label, because the selector of a StatefulSet cannot change.
 */}}
 {{- define "sigrun.groups" -}}
 {{- $groups := list (dict "suffix" "" "component" "primary") }}

@@ -121,7 +121,7 @@ function shardPanel(context, { id, state, slots, goal, problem: trouble }) {
   const members = context.topology.nodes.filter((node) => node.shard === id);
   const progress = slots !== goal && [` now, ${count(goal)} after the moves `, slots < goal && meter(slots / goal)];
   return panel(
-    id === 1 ? 'Shard 1 (home)' : `Shard ${id}`,
+    id === 1 ? 'Shard 1 (coordinator)' : `Shard ${id}`,
     h('.picture', trouble && h('p.c31', trouble), branches(context, members)),
     h('span.muted', plural(slots, 'slot'), progress),
     badge(state, shardStates[state] ?? 'warn'),
