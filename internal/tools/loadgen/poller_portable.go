@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 )
 
 // timerSlack is how late a sleep usually ends, at most.
