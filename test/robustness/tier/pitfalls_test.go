@@ -304,18 +304,21 @@ func TestPitfallPipelineReadsOneValueAtATime(t *testing.T) {
 		}
 	}
 	// Fetched values are kept for one tick. If a busy machine cuts that tick short, the remaining ones are read again.
+	shortTicks := func() int { return n.InfoInt("sigrun_yields") + n.InfoInt("sigrun_hand_overs") }
 	testkit.Retry(t, 10, func() error {
 		n.do("DEBUG TIER COLD")
-		before := n.InfoInt("tier_reads")
+		readsBefore, shortBefore := n.InfoInt("tier_reads"), shortTicks()
 		held, release := n.hang(vfs.OpRead)
 		testkit.NoError(t, n.SendRaw(pipeline))
 		testkit.Eventually(t, "all reads to be under way at once", func() bool { return held.Load() == depth })
 		release()
 		receive()
 		n.expectInfo("tier_sync_reads", 0)
-		if reads := n.InfoInt("tier_reads") - before; reads != depth {
-			return fmt.Errorf("the pipeline took %d reads, want %d", reads, depth)
+		reads := n.InfoInt("tier_reads") - readsBefore
+		if reads != depth && shortTicks() > shortBefore {
+			return fmt.Errorf("a tick was cut short, and the pipeline took %d reads", reads)
 		}
+		n.expectInfo("tier_reads", readsBefore+depth)
 		return nil
 	})
 
