@@ -202,20 +202,21 @@ func (e *Engine) PublishChanges() {
 	}
 }
 
-// endPauseWhenDue ends CLIENT PAUSE if its time is up, and otherwise sets a timer to check again. The caller holds a
-// worker lock, so that no new pause can begin meanwhile.
-func (w *worker) endPauseWhenDue() {
-	e, l := w.engine, w.loop
+// endPauseWhenDue ends CLIENT PAUSE if its time is up, and otherwise sets a timer that has l check again. The caller
+// holds the worker lock of l, so that no new pause can begin meanwhile.
+func (e *Engine) endPauseWhenDue(l *loop) {
 	if l.stopPauseTimer != nil {
 		l.stopPauseTimer()
 	}
 	until, _ := e.State.PausedUntil()
-	if w.turn.now >= until {
+	now := e.Keyspace.Time.Read().Milli()
+	if now >= until {
 		e.State.EndPause()
 		return
 	}
 	// Check again when the timer fires, because the pause may have been extended, or the wall clock set back.
-	l.stopPauseTimer = e.Sessions.Waits.CallAt(until, w.turn.now, func() { l.post((*worker).endPauseWhenDue) })
+	checkAgain := func(*worker) { e.endPauseWhenDue(l) }
+	l.stopPauseTimer = e.Sessions.Waits.CallAt(until, now, func() { l.post(checkAgain) })
 }
 
 // EvictClients makes the loops apply maxmemory-clients soon. Any goroutine may call it.

@@ -51,6 +51,14 @@ func (r *rig) gathered() (n uint64) {
 // newRig starts an engine that spreads its connections over the given number of loops.
 func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 	t.Helper()
+	r := newUnstartedRig(t, loops, clk)
+	r.net.Start()
+	return r
+}
+
+// newUnstartedRig is like newRig, but the caller starts the loops.
+func newUnstartedRig(t *testing.T, loops int, clk clock.Clock) *rig {
+	t.Helper()
 	all := map[string]command.Handler{}
 	for _, h := range []map[string]command.Handler{
 		Handlers(), stringcmd.Handlers(), listcmd.Handlers(), keycmd.Handlers(), pubsubcmd.Handlers(),
@@ -70,7 +78,6 @@ func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 	testkit.NoError(t, err)
 	ln, err := srv.Listen("tcp4", "127.0.0.1:0", netio.ListenOptions{})
 	testkit.NoError(t, err)
-	srv.Start()
 	t.Cleanup(func() {
 		testkit.NoError(t, srv.Close())
 		e.Close()
@@ -209,7 +216,7 @@ func TestPause(t *testing.T) {
 		"by time":    func() { clk.Advance(10 * time.Second) },
 	}
 	for name, end := range ends {
-		r.world().Pause(clock.Millis(clk)+10_000, false)
+		r.global(func() { r.world().Pause(clock.Millis(clk)+10_000, false) })
 		// The GET before the write is answered, but the GET after it has to wait too.
 		writer.Send("GET", "k")
 		writer.Send("SET", "k", name)
@@ -227,6 +234,21 @@ func TestPause(t *testing.T) {
 				t.Errorf("%s: %v, %v, want %s", name, got, err, want)
 			}
 		}
+	}
+}
+
+func TestPauseThatBeginsBeforeTheLoopsEndsOnTime(t *testing.T) {
+	clk := clock.NewManual(1_700_000_000_000_000)
+	r := newUnstartedRig(t, 2, clk)
+	r.global(func() { r.world().Pause(clock.Millis(clk)+10_000, false) })
+	r.net.Start()
+
+	writer := r.dial()
+	writer.Send("SET", "k", "v")
+	testkit.Eventually(t, "a session that waits", func() bool { return r.heldSessions() == 1 })
+	clk.Advance(10 * time.Second)
+	if got, err := writer.Receive(); err != nil || got.Text != "OK" {
+		t.Errorf("SET after the pause = %q, %v; want OK", got.Text, err)
 	}
 }
 

@@ -122,7 +122,10 @@ func (world *World) Admission() *admission.Services { return &world.worker.engin
 func (world *World) Pause(until clock.UnixMilli, all bool) {
 	e := world.worker.engine
 	e.State.Pause(until, all)
-	e.postToAll((*worker).endPauseWhenDue)
+	// The timers start before the reply is sent, because the client may then advance a manual clock.
+	for _, l := range e.loops {
+		e.endPauseWhenDue(l)
+	}
 }
 
 // Track turns CLIENT TRACKING on for s, or changes its mode. Invalidations go to target, or to s if target is nil.
