@@ -168,8 +168,8 @@ func (l *Loop) receive() {
 // deliver hands c's mail to the handler. If c has moved, it notifies c's new loop instead. While c
 // is between two loops or detached, the mail waits until it is back.
 func (l *Loop) deliver(c *Conn) {
-	if home := c.Loop(); home != l {
-		home.postMail(c)
+	if owner := c.Loop(); owner != l {
+		owner.postMail(c)
 		return
 	}
 	if c.slot < 0 || c.is(isDetached) {

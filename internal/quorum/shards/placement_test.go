@@ -243,7 +243,7 @@ func TestRequestsByRoom(t *testing.T) {
 }
 
 func TestCacheOfAnOlderVersionDoesNotGetAllSlots(t *testing.T) {
-	coordinator := newMachine("home", new(Record))
+	coordinator := newMachine("first", new(Record))
 	coordinator.at.Self.Bytes, coordinator.at.Self.CacheCapacity = 100*megabyte, 100*megabyte
 	if err := coordinator.Add([]*Status{NewStatus(new(Record), Self{Membership: membershipOf("older")}, 0,
 		nil)}); err != nil {

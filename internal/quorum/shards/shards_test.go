@@ -68,7 +68,7 @@ func TestSpreadIsEvenAndMovesTheLeast(t *testing.T) {
 
 // coordinatorOfTwo returns a coordinator with so many bytes of data, which has just opened its first move.
 func coordinatorOfTwo(t testing.TB, size int64) (coordinator, other *Machine) {
-	coordinator, other = newMachine("home", new(Record)), newMachine("other", new(Record))
+	coordinator, other = newMachine("first", new(Record)), newMachine("other", new(Record))
 	coordinator.at.Self.Bytes = size
 	if err := coordinator.Add([]*Status{NewStatus(other.record, other.at.Self, 0, nil)}); err != nil {
 		t.Fatal(err)
@@ -130,7 +130,7 @@ func TestLastCopyOutlastsALostTarget(t *testing.T) {
 
 func TestEmptyCoordinatorBeginsWithTheNewestMap(t *testing.T) {
 	old, other := coordinatorOfTwo(t, 1<<20)
-	empty := newMachine("home", new(Record))
+	empty := newMachine("first", new(Record))
 	empty.at.Self.Group = "new"
 	missedItsRemoval := *other.record
 	other.Heard(NewStatus(old.record, old.at.Self, 1, nil))
@@ -150,7 +150,7 @@ func TestRecoveredCoordinatorDoesNotWaitForAnUncommittedID(t *testing.T) {
 		old, other := coordinatorOfTwo(t, 1<<20)
 		other.at.Self.Group = group
 		old.changeShard(2, func(s *Shard) { s.ID, s.Group = 3, group }) // removed and added again, but never committed
-		coordinator := newMachine("home", old.record.AfterRecovery())
+		coordinator := newMachine("first", old.record.AfterRecovery())
 		coordinator.at.Self.Group = "recovered"
 		for seq := range uint64(2) {
 			status := NewStatus(coordinator.Advance(), coordinator.at.Self, seq, nil)
@@ -172,7 +172,7 @@ func TestRecoveredCoordinatorKeepsAMoveThatNoOtherMapShows(t *testing.T) {
 		other.Heard(NewStatus(old.record, old.at.Self, 1, nil))
 		old.completeMove(old.Exporting())
 		moved := old.record.Map.Shards[1].Slots
-		coordinator := newMachine("home", old.record.AfterRecovery())
+		coordinator := newMachine("first", old.record.AfterRecovery())
 		coordinator.at.Self.Group = "recovered"
 		status := NewStatus(coordinator.Advance(), coordinator.at.Self, 0, nil)
 		_ = other.Replied(Coordinator, status)
@@ -190,7 +190,7 @@ func TestRecoveredCoordinatorAsksAShardUntilItsRemovalIsCommitted(t *testing.T) 
 	coordinator.changeShard(2, func(s *Shard) { s.State, s.Goal = Draining, SlotSet{} })
 	for _, want := range []int{1, 0} {
 		record := coordinator.Advance()
-		unheard := newMachine("home", record.AfterRecovery()).Unheard()
+		unheard := newMachine("first", record.AfterRecovery()).Unheard()
 		if record.Map.Shard(2) != nil || len(unheard) != want {
 			t.Errorf("Unheard = %v after recovering %s, want %d shards, and shard 2 out of the map",
 				unheard, record.Encode(), want)
@@ -203,7 +203,7 @@ func TestForgottenShardKeepsItsKeys(t *testing.T) {
 	coordinator, _ := coordinatorOfTwo(t, 1<<20)
 	before := coordinator.record.Map
 	forgotten := newMachine("other",
-		&Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, CoordinatorGroup: "home"})
+		&Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, CoordinatorGroup: "first"})
 	coordinator.changeMap(func(next *Map) { next.Shards, next.Move = next.Shards[:1], Move{} })
 	forgotten.Heard(NewStatus(coordinator.record, coordinator.at.Self, 1, nil))
 	if r := forgotten.Advance(); !r.Served().Empty() || *r.Kept() != before.Shards[1].Goal {
@@ -216,7 +216,7 @@ func TestForgottenShardKeepsItsKeys(t *testing.T) {
 func TestRecoveredGroupOutsideTheMapKeepsNoKeys(t *testing.T) {
 	coordinator, _ := coordinatorOfTwo(t, 1<<20)
 	before := coordinator.record.Map
-	record := &Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, CoordinatorGroup: "home"}
+	record := &Record{Shard: 2, Slots: before.Shards[1].Goal, Map: before, CoordinatorGroup: "first"}
 	coordinator.changeMap(func(next *Map) { next.Shards, next.Move = next.Shards[:1], Move{} })
 	hear := func(r *Record) *Record {
 		m := newMachine("other", r)
@@ -263,7 +263,7 @@ func TestClusterHasAtMost64Shards(t *testing.T) {
 	for i := range MaxShards {
 		groups = append(groups, NewStatus(new(Record), Self{Membership: membershipOf(fmt.Sprint(i))}, 0, nil))
 	}
-	coordinator := newMachine("home", new(Record))
+	coordinator := newMachine("first", new(Record))
 	if err := coordinator.Add(groups); err == nil || coordinator.record.Map != nil {
 		t.Errorf("Add beyond MaxShards = %v, want an error and no map", err)
 	}

@@ -76,7 +76,7 @@ type Watcher = watch.Watcher
 
 // Watch makes w learn of changes of k in t's database.
 func (t *Txn) Watch(w *Watcher, k Key) {
-	part, tb := t.home(k)
+	part, tb := t.locate(k)
 	part.watched.Add(w, t.DB(), k, part.state(tb, k, t.now))
 }
 
@@ -84,7 +84,7 @@ func (t *Txn) Watch(w *Watcher, k Key) {
 func (t *Txn) State(db int, k Key) watch.State {
 	defer t.selectSlot(t.db)
 	t.Select(db)
-	part, tb := t.home(k)
+	part, tb := t.locate(k)
 	return part.state(tb, k, t.now)
 }
 

@@ -118,7 +118,7 @@ func (s *coldState) freeCopies() {
 // findCold looks k up, fills in l, and reports whether k exists and has a cold value. Unlike find, it never deletes an
 // expired key.
 func (t *Txn) findCold(k Key, l *location) bool {
-	l.part, l.tb = t.home(k)
+	l.part, l.tb = t.locate(k)
 	l.d = l.tb.d.For(k.Hash)
 	cold := l.d.Find(l.part.heap, k.Hash, k.B, &l.pos) && l.object().Cold()
 	return cold && (t.in(Import) || !t.Expiry().Hides(l.object()))
@@ -236,7 +236,7 @@ func (c Cold) Recall(o value.Object) (value.Object, error) {
 		return o, err
 	}
 	var l location
-	l.part, l.tb = t.home(k)
+	l.part, l.tb = t.locate(k)
 	found := l.seek(k)
 	invariant.Assert(found, "recalling a value of another database")
 	l.recallIfCopied(t, k)

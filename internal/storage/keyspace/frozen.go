@@ -41,15 +41,15 @@ type frozen struct {
 	kind       dict.Kind
 	word       uint64
 	structure  unsafe.Pointer
-	home       atomic.Pointer[partition] // the partition that holds the value; RENAME may change it
+	part       atomic.Pointer[partition] // the partition that holds the value; RENAME may change it
 	key        []byte
 	head, tail []byte // the bytes before and after the elements or parts
 	typ        byte   // RDB type, passed to Saver.Elements
-	orphaned   bool   // no record refers to the value any more; guarded by the lock of home
+	orphaned   bool   // no record refers to the value any more; guarded by the lock of part
 
 	ordered value.Saving // set only for an ordered value, such as a list
 	table   *dict.Dict   // set only for a hash table
-	buf     []byte       // elements that writers have saved; guarded by the lock of home
+	buf     []byte       // elements that writers have saved; guarded by the lock of part
 
 	text []byte // set only for a string
 	pin  offheap.Pin
@@ -126,7 +126,7 @@ func (part *partition) take(f *frozen) {
 	}
 	invariant.Assert(part.frozen[f.structure] == nil, "a value is frozen twice")
 	part.frozen[f.structure] = f
-	f.home.Store(part)
+	f.part.Store(part)
 }
 
 // saving implements offheap.Heap.Saving.
@@ -157,8 +157,8 @@ func (part *partition) frozenAt(o value.Object) *frozen {
 	return part.frozen[structureOf(o)]
 }
 
-// rehome moves the registration of o, if it is frozen, from one partition to another. Both must be locked.
-func rehome(from, to *partition, o value.Object) {
+// moveFrozen moves the registration of o, if it is frozen, from one partition to another. Both must be locked.
+func moveFrozen(from, to *partition, o value.Object) {
 	if f := from.frozenAt(o); f != nil && from != to {
 		delete(from.frozen, f.structure)
 		to.take(f)

@@ -75,7 +75,7 @@ func (c Cold) Offload(k Key) error {
 }
 
 func (x *Transfer) addKey(t *Txn, k Key) {
-	part, tb := t.home(k)
+	part, tb := t.locate(k)
 	o, found := part.lookup(tb, k)
 	for i := 0; found && t.ks.tableAt(part, i) != nil; i++ {
 		if t.ks.tableAt(part, i) == tb {

@@ -185,13 +185,12 @@ func (t *Txn) move(src Key, slot int, dst Key) error {
 		l.recall(t, src)
 	}
 	defer func(dirty int) { t.result.Changes = dirty + 1 }(t.result.Changes) // a move counts as one change
-	// This may freeze the value, so it comes before rehome.
+	// This may freeze the value, so it comes before moveFrozen.
 	l.beforeChange(t, src)
 	o := l.object()
 	s := o.PrepareRename()
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
-	home := t.ks.partitionOf(dst.Hash)
-	rehome(l.part, home, o)
+	moveFrozen(l.part, t.ks.partitionOf(dst.Hash), o)
 	l.unlink(t, src)
 	t.putBuffer(slot, dst, s)
 	return nil

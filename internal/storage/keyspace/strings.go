@@ -45,7 +45,7 @@ func (s Strings) SetInt(k Key, n int64, expiry clock.UnixMilli) (added bool) {
 func (s Strings) NewInt(k Key, n int64) {
 	t := s.t
 	var l location
-	l.part, l.tb = t.home(k)
+	l.part, l.tb = t.locate(k)
 	l.d = l.tb.d.For(k.Hash)
 	dict.PutInt(l.put(t, k, false, dict.Shape{Kind: dict.IntKind(n), Expiry: NoExpiry}), n)
 }
@@ -57,7 +57,7 @@ func (s Strings) OverwriteInt(k Key, o value.Object, n int64) bool {
 	if !o.Rec.IsInt() || dict.IntKind(n) != o.Rec.Kind() {
 		return false
 	}
-	part, tb := t.home(k)
+	part, tb := t.locate(k)
 	part.preserve(tb, o) // a string has no tags and is in no index, so only a snapshot can need it
 	dict.PutInt(o.Rec.Value(), n)
 	part.changed(t, k)

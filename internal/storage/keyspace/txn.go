@@ -189,8 +189,8 @@ func (l *location) seek(k Key) bool {
 	return l.d.Find(l.part.heap, k.Hash, k.B, &l.pos)
 }
 
-// home is the partition and table of a key.
-func (t *Txn) home(k Key) (*partition, *table) {
+// locate returns the partition and table of a key.
+func (t *Txn) locate(k Key) (*partition, *table) {
 	part := t.ks.partitionOf(k.Hash)
 	if invariant.Enabled {
 		t.Locks.AssertHolder(part.index)
@@ -218,7 +218,7 @@ func (part *partition) selected(t *Txn) *table {
 // find looks k up. It always fills in the partition and table of l, and the position if k exists. An
 // expired key counts as absent, and find deletes it unless this server keeps expired keys.
 func (t *Txn) find(k Key, l *location) bool {
-	part, tb := t.home(k)
+	part, tb := t.locate(k)
 	l.part, l.tb, l.d = part, tb, tb.d.For(k.Hash)
 	if !l.d.Find(part.heap, k.Hash, k.B, &l.pos) {
 		return false
@@ -314,7 +314,7 @@ func (t *Txn) LookupNoTouch(k Key) (o value.Object, ok bool) {
 // LookupRaw looks k up without noting the access and without counting. It also finds an expired key
 // that is not deleted yet. It reads no cold value, but returns the copy that Cold.Prepare has made.
 func (t *Txn) LookupRaw(k Key) (o value.Object, ok bool) {
-	part, tb := t.home(k)
+	part, tb := t.locate(k)
 	o, ok = part.lookup(tb, k)
 	if ok && len(t.cold.copies) > 0 && o.Cold() {
 		if c, copied := t.cold.copies[o.Handle().ID]; copied {

@@ -326,9 +326,9 @@ func (c *Snapshot) freeOrphaned(f *frozen) {
 // lockHome locks the partition in which f lives.
 func (c *Snapshot) lockHome(f *frozen) *partition {
 	for {
-		part := f.home.Load()
+		part := f.part.Load()
 		c.lock(part)
-		if f.home.Load() == part { // RENAME may have moved the value during the wait
+		if f.part.Load() == part { // RENAME may have moved the value during the wait
 			return part
 		}
 		c.unlock()
