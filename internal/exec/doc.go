@@ -57,13 +57,15 @@
 //
 //  1. Admission. Pause, during CLIENT PAUSE, a failover, a shutdown and the like. SlowCommand, if a slow command has
 //     stopped the world, or keeps a full cache from evicting for a write. Disk, for a write above maxmemory while the
-//     disk tier makes room. A write that cannot add data, such as DEL, does not wait here.
-//  2. Before the locks. Fairness, if the command uses keys, may be slow, and an older request has to come first. Only
-//     a command with the flag Fast or ConstantTime and few arguments is sure not to be slow.
+//     disk tier makes room. Every EVAL waits for memory like a write, but a write that cannot add data, such as DEL,
+//     does not.
+//  2. Before the locks. Fairness, if the command may use keys, may be slow, and an older request has to come first.
+//     Only a command with the flag Fast or ConstantTime and few arguments is sure not to be slow.
 //  3. At the locks. SlowCommand, if a slow command holds one of the partitions. Besides those of its own keys, a
 //     write needs those of the clients that are blocked on its keys, and EXEC needs those of its watched keys. EXEC
 //     stops the world if a queued command needs that, and then waits for every slow command. So does a script,
-//     unless it provably uses only its declared keys and its loop has an idle interpreter.
+//     unless it provably uses only its declared keys and can run on an idle interpreter of its loop (see
+//     script.Engine.RunsClosed).
 //  4. With the locks. Disk, if the command needs a value that is in the disk tier. A write brings the value back
 //     into memory, so above maxmemory it waits for room as well.
 //  5. In the handler. Scratch, Memory or Eviction, if the command needs much memory. Keys, Result, Remote, Replicas,

@@ -160,9 +160,9 @@ func (p *Publisher) Feed(line []byte) {
 	p.feedLocked(line)
 }
 
-func (p *Publisher) feedLocked(loop []byte) {
+func (p *Publisher) feedLocked(line []byte) {
 	if t := p.hub.topics[Monitor][""]; t != nil {
-		p.frame = append(p.room(len(loop)), loop...)
+		p.frame = append(p.room(len(line)), line...)
 		p.send(t, false)
 	}
 }
