@@ -145,7 +145,7 @@ func NewEngine(o Options) *Engine {
 		Config: o.Config, Users: o.ACL, Host: o.Host, ByLoop: make([]session.LoopSessions, o.Loops),
 		Hub:      pubsub.New(o.Loops, func(loop int) { e.loops[loop].post(deliverMessages) }),
 		Tracking: tracking.New(o.Keyspace.NewHeap, o.Keyspace.AddUsed),
-		Waits:    waits.Registry{AfterFunc: waits.TimersOf(o.Clock), Aging: &o.Keyspace.Manager.Aging},
+		Waits:    waits.Registry{AtFunc: waits.TimersOf(o.Clock), Aging: &o.Keyspace.Manager.Aging},
 	}
 	e.ConfigureValues()
 	e.Slow.monitor.Clock, e.Slow.monitor.MayBlock = e.Clock, e.Durability.enabled

@@ -122,7 +122,7 @@ func (world *World) Admission() *admission.Services { return &world.worker.engin
 func (world *World) Pause(until clock.UnixMilli, all bool) {
 	e := world.worker.engine
 	e.State.Pause(until, all)
-	// The timers start before the reply is sent, because the client may then advance a manual clock.
+	// Start the timers here, because a loop that has not run yet would drop a message.
 	for _, l := range e.loops {
 		e.endPauseWhenDue(l)
 	}

@@ -36,7 +36,7 @@ type Manual struct {
 	mu     sync.Mutex
 	wall   UnixMicro
 	mono   Mono
-	alarms alarms
+	timers []*manualTimer
 }
 
 // NewManual returns a clock set to wall.
@@ -58,17 +58,13 @@ func (m *Manual) Mono() Mono {
 
 // Advance moves both clocks forward by d. A negative d moves only the wall clock.
 func (m *Manual) Advance(d time.Duration) {
-	m.alarms.ring(m.move(d))
-}
-
-func (m *Manual) move(d time.Duration) (mono Mono) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.wall = m.wall.Add(d)
 	if d > 0 {
 		m.mono = m.mono.Add(d)
+		m.advanceTimersLocked(d)
 	}
-	return m.mono
 }
 
 // Deadline returns the real time d from now, for use as a connection's deadline.

@@ -63,6 +63,26 @@ func TestAfterFunc(t *testing.T) {
 	})
 }
 
+func TestAtFuncAfterAnAdvance(t *testing.T) {
+	for _, advanced := range []time.Duration{0, 400 * time.Millisecond, time.Second, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			m := NewManual(0)
+			now := Millis(m)
+			m.Advance(advanced)
+			var fired atomic.Bool
+			AtFunc(m, now.AddMillis(1000), now, func() { fired.Store(true) })
+
+			for range 10 {
+				synctest.Wait()
+				if got, want := fired.Load(), Millis(m) >= 1000; got != want {
+					t.Fatalf("timer set at %v: fired at %d ms = %t, want %t", advanced, Millis(m), got, want)
+				}
+				m.Advance(200 * time.Millisecond)
+			}
+		})
+	}
+}
+
 func checkAfterFunc(t *testing.T, c Clock, advance func(time.Duration)) {
 	advance(time.Hour) // a delay counts from the call, not from the clock's start
 	var early, stopped, late atomic.Int32

@@ -3,7 +3,6 @@ package clock
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -17,40 +16,56 @@ func AfterFunc(c Clock, d time.Duration, f func()) (stop func()) {
 	return func() { t.Stop() }
 }
 
-// alarms are the pending AfterFunc calls of a Manual clock.
-type alarms struct {
-	mu   sync.Mutex
-	list []*alarm
+// AtFunc is like AfterFunc, but takes a wall time. now is the reading of c on which the caller has based that time,
+// and must be less than 292 years before it.
+//
+// A real timer runs for the whole time from now to at, so that a timeout is never cut short. A Manual clock ignores
+// now: if the clock has been advanced since that reading, such a timer would not fire until the next Advance.
+func AtFunc(c Clock, at, now UnixMilli, f func()) (stop func()) {
+	if m, ok := c.(*Manual); ok {
+		return m.atFunc(at, f)
+	}
+	return AfterFunc(c, time.Duration(at.MillisSince(now))*time.Millisecond, f)
 }
 
-type alarm struct {
-	at Mono // due time
-	f  func()
+// manualTimer is a pending call on a Manual clock.
+type manualTimer struct {
+	left time.Duration // how far the clock has yet to advance
+	f    func()
 }
 
 func (m *Manual) afterFunc(d time.Duration, f func()) (stop func()) {
-	a := &alarm{m.Mono().Add(d), f}
-	m.alarms.mu.Lock()
-	defer m.alarms.mu.Unlock()
-	m.alarms.list = append(m.alarms.list, a)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.startTimerLocked(d, f)
+}
+
+func (m *Manual) atFunc(at UnixMilli, f func()) (stop func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.startTimerLocked(time.Duration(at.MillisSince(m.wall.Milli()))*time.Millisecond, f)
+}
+
+func (m *Manual) startTimerLocked(d time.Duration, f func()) (stop func()) {
+	timer := &manualTimer{left: d, f: f}
+	m.timers = append(m.timers, timer)
+	m.advanceTimersLocked(0) // the new timer may already be due
 	return func() {
-		m.alarms.mu.Lock()
-		defer m.alarms.mu.Unlock()
-		m.alarms.list = slices.DeleteFunc(m.alarms.list, func(o *alarm) bool { return o == a })
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.timers = slices.DeleteFunc(m.timers, func(other *manualTimer) bool { return other == timer })
 	}
 }
 
-// ring starts and removes the alarms that are due at the monotonic time now.
-func (s *alarms) ring(now Mono) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.list = slices.DeleteFunc(s.list, func(a *alarm) bool {
-		if a.at > now {
-			return false
+// advanceTimersLocked lets d pass for all timers, and fires and removes the ones that are due.
+func (m *Manual) advanceTimersLocked(d time.Duration) {
+	for _, timer := range m.timers {
+		timer.left -= d
+		if timer.left <= 0 {
+			go timer.f()
 		}
-		go a.f()
-		return true
-	})
+	}
+	m.timers = slices.DeleteFunc(m.timers, func(timer *manualTimer) bool { return timer.left <= 0 })
 }
 
 // The functions below wait in real time. A Manual clock does not affect them.

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
@@ -104,7 +103,7 @@ func play(seed uint64, planted bug) (failure string) {
 		}
 	}()
 	w := &world{random: rng.New(seed), bug: planted, now: 1}
-	w.registry.AfterFunc, w.registry.Aging = w.afterFunc, &w.aging
+	w.registry.AtFunc, w.registry.Aging = w.atFunc, &w.aging
 	for range clients {
 		w.clients = append(w.clients, &client{world: w, loop: w.pick(loops)})
 	}
@@ -170,8 +169,8 @@ func (w *world) set(cond *condition, holds bool) {
 	}
 }
 
-func (w *world) afterFunc(d time.Duration, f func()) (stop func()) {
-	t := &timer{w.now.AddMillis(d.Milliseconds()), f}
+func (w *world) atFunc(at, _ clock.UnixMilli, f func()) (stop func()) {
+	t := &timer{at, f}
 	w.timers = append(w.timers, t)
 	return func() { w.timers = slices.DeleteFunc(w.timers, func(other *timer) bool { return other == t }) }
 }

@@ -47,8 +47,8 @@ import (
 
 // Registry is what all waits of a server share. It is safe for concurrent use.
 type Registry struct {
-	AfterFunc func(d time.Duration, f func()) (stop func()) // starts a timer; see TimersOf
-	Aging     *thread.Aging
+	AtFunc func(at, now clock.UnixMilli, f func()) (stop func()) // starts a timer; see TimersOf
+	Aging  *thread.Aging
 
 	// The numbers for INFO.
 	Blocked  atomic.Int64 // requests now waiting with Reason.Blocked
@@ -58,9 +58,9 @@ type Registry struct {
 	Parkings atomic.Int64 // total waits begun with Reason.Parked
 }
 
-// TimersOf returns the Registry.AfterFunc of a clock. A simulation has its own, which starts no goroutines.
-func TimersOf(c clock.Clock) func(time.Duration, func()) func() {
-	return func(d time.Duration, f func()) func() { return clock.AfterFunc(c, d, f) }
+// TimersOf returns the Registry.AtFunc of a clock. A simulation has its own, which starts no goroutines.
+func TimersOf(c clock.Clock) func(at, now clock.UnixMilli, f func()) (stop func()) {
+	return func(at, now clock.UnixMilli, f func()) func() { return clock.AtFunc(c, at, now, f) }
 }
 
 // Client is the session of a waiting request.
@@ -147,7 +147,7 @@ func (g *Registry) CallAt(at, now clock.UnixMilli, f func()) (stop func()) {
 	if at.MillisSince(now) > math.MaxInt64/int64(time.Millisecond) {
 		return nil
 	}
-	return g.AfterFunc(time.Duration(at.MillisSince(now))*time.Millisecond, f)
+	return g.AtFunc(at, now, f)
 }
 
 func (r *Request) count(n int64) {
