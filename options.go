@@ -48,7 +48,15 @@ func NewClock(now time.Time) *Clock { return &Clock{clock.NewManual(clock.UnixMi
 
 // Advance moves the clock by d, for example to make keys expire. A negative d moves it
 // backwards, as can happen to a real clock.
-func (c *Clock) Advance(d time.Duration) { c.manual.Advance(d) }
+func (c *Clock) Advance(d time.Duration) {
+	if d >= 0 {
+		c.manual.Advance(d)
+		return
+	}
+	// The server reads the wall clock again only after a millisecond has passed, so the last step goes forward.
+	c.manual.Advance(d - time.Millisecond)
+	c.manual.Advance(time.Millisecond)
+}
 
 // Now returns the clock's current time.
 func (c *Clock) Now() time.Time { return c.manual.Wall().Time() }

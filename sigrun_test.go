@@ -75,6 +75,14 @@ func TestClock(t *testing.T) {
 	}
 }
 
+func TestClockSetBack(t *testing.T) {
+	clock := sigrun.NewClock(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	c := dial(t, start(t, sigrun.Options{Clock: clock}))
+	want(t, c, "OK", "SET", "k", "v", "PX", "1000")
+	clock.Advance(-time.Minute)
+	want(t, c, "(integer) 61000", "PTTL", "k")
+}
+
 func TestSettings(t *testing.T) {
 	s := start(t,
 		sigrun.Options{
