@@ -40,7 +40,10 @@ func TestArchiverContinuesFromTheGroupsLog(test *testing.T) {
 	wanted := map[time.Time]*step{}
 	writeInItsAbsence := func() {
 		leader := g.Leader().Node
+		// The model knows only its own steps, so there must be no time at which the key of churn exists.
+		leader.Run("MULTI")
 		churn(leader, 2)
+		leader.Run("EXEC")
 		m.write(leader, 3)
 		awaitTimestamp(g.Leader(), m.last.key())
 		until := time.Now().Add(2 * time.Millisecond)
