@@ -112,15 +112,19 @@ func (s *Stream) Apply(input []byte) (consumed int, ackWanted bool, err error) {
 // of them gets a turn of its own, so that the replica's offset moves and others can lock all partitions in between.
 func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error) {
 	e := s.applier.engine
+	var ahead readAhead
+	defer ahead.release()
 	for len(b.Commands) > 0 {
 		began := e.Clock.Mono()
 		changed := e.State.Next().Change
-		done, err := s.turn(b, input, relayed)
+		done, err := s.turn(b, &ahead, input, relayed)
+		ahead.advance(done)
 		if done > 0 {
 			relayed, b.Commands = b.Commands[done-1].End, b.Commands[done:]
 		}
 		switch {
 		case err == errHeld:
+			ahead.release() // clients may need the memory for their own reads
 			e.Durability.Flush()
 			changed.Await() // while the disk fails, each round of the housekeeper fires this
 		case err != nil:
@@ -149,7 +153,7 @@ func (s *Stream) unlessStopped(err error) error {
 }
 
 // turn applies and relays the first commands of b, which begin at input[from:]. It returns how many.
-func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err error) {
+func (s *Stream) turn(b batch.Batch, ahead *readAhead, input []byte, from int) (done int, err error) {
 	a := s.applier
 	a.owner.Lock()
 	defer a.owner.Unlock()
@@ -161,7 +165,7 @@ func (s *Stream) turn(b batch.Batch, input []byte, from int) (done int, err erro
 	run := a.pool.lead.runPreemptibly
 	tx := a.pool.lead.w.tx
 	tx.MakeRoom(keyspace.RoomForStream)
-	defer a.pool.lead.fetchCold(b.Commands)()
+	b.Commands = a.pool.lead.fetchCold(ahead, b.Commands)
 	commands := b.Commands[:a.pool.slow.quickPrefix(b.Commands)]
 	switch {
 	case b.AllPartitions:

@@ -36,6 +36,8 @@ type applyWorker struct {
 	slow slowCommands
 	// inGroup says that the apply worker is running its share of a group of slow writes.
 	inGroup bool
+	// usedAtStart is Keyspace.Used at the start of the turn.
+	usedAtStart int64
 
 	finder command.KeyFinder
 	keys   []keyspace.Key // reused buffer for the result of keysOf
@@ -62,8 +64,8 @@ func (all applyWorkers) add(cmd batch.Command) {
 	aw.share = append(aw.share, cmd)
 }
 
-// runShares calls run concurrently for each apply worker that has a share, and empties the shares. It waits for all
-// calls, and returns the error of the first apply worker that has one.
+// runShares calls run concurrently for each apply worker until its share is done, and empties the shares. It waits for
+// all calls, and returns the error of the first apply worker that has one.
 func (all applyWorkers) runShares(run func(*applyWorker, []batch.Command) (int, error)) error {
 	errs := make([]error, len(all))
 	var running sync.WaitGroup
@@ -72,7 +74,11 @@ func (all applyWorkers) runShares(run func(*applyWorker, []batch.Command) (int, 
 			continue
 		}
 		work := func() {
-			_, errs[i] = run(aw, aw.share)
+			for rest := aw.share; len(rest) > 0 && errs[i] == nil; {
+				var done int
+				done, errs[i] = run(aw, rest)
+				rest = rest[done:]
+			}
 			aw.dropShare()
 		}
 		if i > 0 {
@@ -109,6 +115,8 @@ func writesOnlyItsKeys(spec *command.Spec, argv [][]byte) bool {
 
 // run applies commands in one turn. They must consist of whole units: single commands or complete transactions. After
 // an error, done is the number of commands before the unit that failed. The caller holds the worker lock.
+//
+// With a tier, a short command can recall a large value. So the turn may end after any unit, and the caller makes room.
 func (aw *applyWorker) run(commands []batch.Command) (done int, err error) {
 	w := aw.w
 	w.prepareTurn(nil)
@@ -118,7 +126,8 @@ func (aw *applyWorker) run(commands []batch.Command) (done int, err error) {
 	if !aw.announces {
 		w.settings.Events = w.messages.events.configure(0)
 	}
-	for done < len(commands) && err == nil {
+	aw.usedAtStart = w.engine.Keyspace.Used()
+	for more := len(commands) > 0; more; more = done < len(commands) && err == nil && !aw.needsRoom() {
 		run := aw.runWindow
 		if commands[done].Kind == batch.Multi {
 			run = aw.runTransaction
@@ -161,8 +170,16 @@ func (aw *applyWorker) runWindow(commands []batch.Command) (done int, err error)
 		if err != nil {
 			return i, err
 		}
+		if aw.needsRoom() {
+			return i + 1, nil
+		}
 	}
 	return len(w.window.requests), nil
+}
+
+// needsRoom reports whether the turn should end so that values can go to the tier.
+func (aw *applyWorker) needsRoom() bool {
+	return aw.w.tx.Tiered() && aw.w.tx.Usage.GrownSince(aw.usedAtStart)
 }
 
 // runTransaction runs the transaction that commands begins with.

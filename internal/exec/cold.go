@@ -172,31 +172,63 @@ func (w *worker) waitDetached(wait func()) {
 	t.resumeSection(inSection)
 }
 
-// fetchCold reads the cold values that commands need, and keeps them in memory until release is called. The caller
-// holds the worker lock and no partition. The lock is released during the disk reads.
-func (aw *applyWorker) fetchCold(commands []batch.Command) (release func()) {
+// readAhead holds the cold values of the next commands of a batch until those commands have run, which may take many
+// turns. The zero value holds nothing.
+type readAhead struct {
+	values   keyspace.Fetch
+	commands int // how many commands the values are for
+}
+
+// advance notes that n commands have run, and releases the values after the last command.
+func (r *readAhead) advance(n int) {
+	r.commands -= n
+	if r.commands <= 0 {
+		r.release()
+	}
+}
+
+func (r *readAhead) release() {
+	if !r.values.Empty() {
+		r.values.Release()
+	}
+	*r = readAhead{}
+}
+
+// fetchCold returns the first units of commands, those whose cold values ahead holds. If there are none, it first reads
+// the values of as many units as one fetch takes. The caller holds the worker lock and no partition. The lock is
+// released during the disk reads.
+func (aw *applyWorker) fetchCold(ahead *readAhead, commands []batch.Command) []batch.Command {
 	tx := aw.w.tx
+	if ahead.commands > 0 {
+		return commands[:ahead.commands]
+	}
 	if !tx.Keyspace().Tier.InUse() {
-		return func() {}
+		return commands
 	}
-	values := tx.Cold().NewFetch()
+	ahead.values = tx.Cold().NewFetch()
 	tx.Begin(keyspace.Replay)
-	for i := 0; i < len(commands) && !values.Full(); i++ {
-		c := &commands[i]
-		if c.Kind != batch.Change || !c.Spec.NeedsValues(c.Argv) {
-			continue
-		}
-		if keys := aw.findKeys(c); len(keys) > 0 && !tx.Locks.LockUnlessStalled(keys).Exists() {
-			tx.Select(c.DB)
-			tx.Cold().Collect(&values, keys)
-			tx.Unlock()
+	for ahead.commands < len(commands) && !ahead.values.Full() {
+		rest := commands[ahead.commands:]
+		for _, c := range rest[:batch.UnitLen(rest)] {
+			aw.collectCold(&ahead.values, &c)
+			ahead.commands++
 		}
 	}
-	if values.Empty() {
-		return func() {}
+	if !ahead.values.Empty() && !ahead.values.Done() {
+		tx.Locks.WithoutWorkerLock(ahead.values.Wait)
 	}
-	if !values.Done() {
-		tx.Locks.WithoutWorkerLock(values.Wait)
+	return commands[:ahead.commands]
+}
+
+// collectCold adds the cold values that c needs to values, unless a slow command holds their partitions.
+func (aw *applyWorker) collectCold(values *keyspace.Fetch, c *batch.Command) {
+	if c.Kind != batch.Change || !c.Spec.NeedsValues(c.Argv) {
+		return
 	}
-	return values.Release
+	tx := aw.w.tx
+	if keys := aw.findKeys(c); len(keys) > 0 && !tx.Locks.LockUnlessStalled(keys).Exists() {
+		tx.Select(c.DB)
+		tx.Cold().Collect(values, keys)
+		tx.Unlock()
+	}
 }

@@ -112,14 +112,24 @@ func (r *Replayer) Apply(argv [][]byte) error {
 	return failures[0].Err
 }
 
-// replay takes the worker lock and runs commands from an AOF. A command that needs all partitions must be the only one
-// in commands.
+// replay takes the worker lock and runs all of commands, which come from an AOF. A command that needs all partitions
+// must be the only one in commands.
 func (aw *applyWorker) replay(commands []batch.Command) (done int, err error) {
 	w := aw.w
 	w.turn.workerLock.Lock()
 	defer w.turn.workerLock.Unlock()
-	defer w.tx.MakeRoom(keyspace.RoomForLoad)
-	defer aw.fetchCold(commands)()
+	var ahead readAhead
+	for done < len(commands) {
+		n, _ := aw.replayTurn(aw.fetchCold(&ahead, commands[done:])) // noteFailure stops no apply worker
+		done += n
+		ahead.advance(n)
+		w.tx.MakeRoom(keyspace.RoomForLoad)
+	}
+	return done, nil
+}
+
+func (aw *applyWorker) replayTurn(commands []batch.Command) (done int, err error) {
+	w := aw.w
 	if first := &commands[0]; first.Spec.NeedsAllPartitions(first.Argv) {
 		w.tx.LockAll()
 		defer w.tx.Unlock()

@@ -47,6 +47,9 @@ func (u *Usage) Publish() { u.batch.Flush() }
 // Unpublished returns the bytes allocated minus the bytes freed that Keyspace.Used does not include yet.
 func (u *Usage) Unpublished() int64 { return u.batch.Pending() }
 
+// GrownSince reports whether the keyspace has grown by more than the largest budget since Keyspace.Used returned used.
+func (u *Usage) GrownSince(used int64) bool { return u.ks.Used()+u.Unpublished()-used > maxBudget }
+
 // useBudget makes the heap of part, which t has locked, count its allocations in t.Usage until t unlocks. This is only
 // an optimization: without it, the heap updates the shared total directly. A Txn that holds all partitions has nobody
 // to contend with, and may report the total to a client, so it does without the budget.

@@ -192,9 +192,14 @@ func (n *node) follow(primary *node) {
 
 func (n *node) catchUp(primary *node) {
 	n.t.Helper()
-	testkit.Eventually(n.t, "the replica to catch up", func() bool {
-		linked := n.Info("master_link_status") == "up"
-		return linked && n.Info("master_repl_offset") == primary.Info("master_repl_offset")
+	awaitReplica(n.t, primary.Client, n.Client)
+}
+
+func awaitReplica(t *testing.T, primary, replica *testkit.Client) {
+	t.Helper()
+	testkit.Eventually(t, "the replica to catch up", func() bool {
+		linked := replica.Info("master_link_status") == "up"
+		return linked && replica.Info("master_repl_offset") == primary.Info("master_repl_offset")
 	})
 }
 
