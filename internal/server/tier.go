@@ -24,7 +24,6 @@ type diskTier struct {
 	fs    vfs.FS
 	store *tier.Store // nil without a tier
 	marks int64       // bytes of the tier's recency table reported to the memory meter
-	size  int64       // the tier-max-size setting from which MaxSize was computed
 
 	// The shutdown sets these once no client can change the data any more.
 	planned bool // keep the tier's contents for the next start
@@ -90,9 +89,9 @@ func (d *diskTier) start(goal func() int64) *offload.Offloader {
 	}
 	switch {
 	case d.fs != s.opt.FS: // an in-memory tier for tests needs no log line
-	case d.store.Capacity() == 0 && d.size < 0:
-		s.opt.Logf(logs.Warning, "The disk of tier-dir %s is too full to hold any values. Free some space there, "+
-			"and then set tier-max-size.", d.store.Dir())
+	case d.store.Capacity() == 0 && d.store.Limits().Percent > 0:
+		s.opt.Logf(logs.Warning, "The disk of tier-dir %s is too full to hold any values. Free some space there.",
+			d.store.Dir())
 	default:
 		s.opt.Logf(logs.Notice, "The tier in %s can hold %d MB of values, %s.",
 			d.store.Dir(), d.store.Capacity()>>20, how)
@@ -136,8 +135,9 @@ func (d *diskTier) configure() error {
 	marks := d.s.ks.ConfigureTier(settings)
 	d.s.host.Meter.AddOwn(marks - d.marks)
 	d.marks = marks
+	size := cfg.Int(config.TierMaxSize) // a negative size is a percentage
 	d.store.SetLimits(tier.Limits{
-		MaxSize: d.maxSize(), ReadMemory: ledger.TierReads(memory),
+		MaxSize: max(size, 0), Percent: max(-size, 0), ReadMemory: ledger.TierReads(memory),
 		Timeout: time.Duration(cfg.Int(config.TierTimeout)) * time.Millisecond,
 	})
 	return nil
@@ -145,25 +145,6 @@ func (d *diskTier) configure() error {
 
 // unlimitedTierMemory takes the place of maxmemory in a test without one.
 const unlimitedTierMemory = 256 << 20
-
-// maxSize returns tier-max-size in bytes. A percentage refers to the free disk space plus the tier's own file, measured
-// when the setting changes.
-func (d *diskTier) maxSize() int64 {
-	size, unchanged := d.s.opt.Config.Int(config.TierMaxSize), d.size
-	d.size = size
-	switch {
-	case size >= 0:
-		return size
-	case size == unchanged && d.store.Capacity() > 0:
-		return d.store.Limits().MaxSize
-	}
-	const unknownSpace = 64 << 30 // for a system that does not say what is free
-	space := d.fs.Available(d.store.Dir())
-	if space == vfs.Unlimited {
-		space = unknownSpace
-	}
-	return (space + d.store.DiskUsage()) / 100 * -size
-}
 
 // beginRestart saves what the next start needs to reuse the disk tier, if the shutdown is clean. The result may be nil.
 func (s *Server) beginRestart() *persist.Restart {

@@ -140,6 +140,10 @@ func (o *Offloader) MakeRoom(tx *keyspace.Txn) (ok bool) {
 		progress := o.Progress()
 		m := o.measure()
 		m.used += tx.Usage.Unpublished()
+		if m.used > m.maxMemory {
+			o.opt.Store.Extend(m.batchSize())
+			m.diskFree = o.opt.Store.Room()
+		}
 		switch {
 		case m.excess() <= 0:
 			return true

@@ -49,6 +49,7 @@ func (w *worker) run() {
 			return
 		case <-w.wake:
 		}
+		w.opt.Store.FollowFreeSpace()
 		for more := true; more && w.ctx.Err() == nil; w.pacer.Yield() {
 			w.publish()
 			more = w.step()

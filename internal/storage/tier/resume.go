@@ -134,6 +134,7 @@ func (x *index) mayAdopt(piece Handle, p location) bool {
 func (a Adoption) End() {
 	s := a.s
 	defer s.writer.mu.Unlock()
+	s.Extend(0)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.table.nextFree = 0

@@ -71,6 +71,7 @@ type Options struct {
 // Limits are the settings of a Store that can change.
 type Limits struct {
 	MaxSize    int64         // maximum file size in bytes
+	Percent    int64         // unless 0, the Store sets MaxSize itself: see FollowFreeSpace and Extend
 	ReadMemory int64         // new Batches queue while started ones hold this many bytes
 	Timeout    time.Duration // time limit for one disk operation
 }
@@ -154,7 +155,52 @@ func lock(fs vfs.FS, path string) (unlock func(), err error) {
 }
 
 // SetLimits changes the limits. A file that is too large shrinks as values are deleted.
-func (s *Store) SetLimits(l Limits) { s.limits.Store(&l) }
+func (s *Store) SetLimits(l Limits) {
+	switch old := s.Limits(); {
+	case l.Percent == 0:
+	case l.Percent == old.Percent:
+		l.MaxSize = old.MaxSize
+	default:
+		l.MaxSize = s.space() / 100 * l.Percent
+	}
+	s.limits.Store(&l)
+}
+
+// FollowFreeSpace raises MaxSize to Limits.Percent of the space that the file could take now. It never lowers MaxSize,
+// or a cache would evict its keys whenever a snapshot is written.
+func (s *Store) FollowFreeSpace() {
+	if l := s.limits.Load(); l.Percent > 0 {
+		s.raiseMaxSize(l, s.space()/100*l.Percent)
+	}
+}
+
+// Extend raises a MaxSize that comes from Limits.Percent until Room is at least room. It is for data that cannot be
+// refused: an earlier process may have accepted that data when more space was free.
+func (s *Store) Extend(room int64) {
+	if l := s.limits.Load(); l.Percent > 0 {
+		segmentSize := int64(s.opt.SegmentSize)
+		segments := (s.Stats.LiveBytes.Load()+room)/(segmentSize*fillPercent/100) + 1
+		s.raiseMaxSize(l, (segments+spareSegments)*segmentSize)
+	}
+}
+
+// raiseMaxSize does nothing if the limits have changed since old.
+func (s *Store) raiseMaxSize(old *Limits, size int64) {
+	if size > old.MaxSize {
+		raised := *old
+		raised.MaxSize = size
+		s.limits.CompareAndSwap(old, &raised)
+	}
+}
+
+// space returns the free bytes of the disk, plus those that the file takes.
+func (s *Store) space() int64 {
+	const unknownSpace = 64 << 30 // for a system that does not say what is free
+	if free := s.opt.FS.Available(s.opt.Dir); free != vfs.Unlimited {
+		return free + s.diskUsage()
+	}
+	return unknownSpace
+}
 
 // Limits returns the current limits.
 func (s *Store) Limits() Limits { return *s.limits.Load() }
@@ -162,9 +208,9 @@ func (s *Store) Limits() Limits { return *s.limits.Load() }
 // Dir is the folder of the file.
 func (s *Store) Dir() string { return s.opt.Dir }
 
-// DiskUsage is about how many bytes of the disk the file takes. Unlike Stats.FileBytes it includes what an earlier
+// diskUsage is about how many bytes of the disk the file takes. Unlike Stats.FileBytes it includes what an earlier
 // process has left.
-func (s *Store) DiskUsage() int64 {
+func (s *Store) diskUsage() int64 {
 	if !s.writer.stale.Load() {
 		return s.Stats.FileBytes.Load()
 	}

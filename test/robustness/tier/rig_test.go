@@ -34,6 +34,7 @@ type node struct {
 	server   *server.Server
 	addr     string
 	inject   atomic.Pointer[func(vfs.Op) vfs.Fault] // for the tier's file
+	space    atomic.Int64                           // unless 0, the bytes that are free or in the tier's file
 
 	mu  sync.Mutex
 	log strings.Builder
@@ -78,13 +79,28 @@ func (n *node) run(settings ...string) (err error) {
 		}
 		return vfs.Fault{}
 	})
-	n.server, err = server.Start(server.Options{Config: cfg, FS: disk, Logf: n.logf})
+	n.server, err = server.Start(server.Options{Config: cfg, FS: sizedDisk{disk, n}, Logf: n.logf})
 	if err != nil {
 		return err
 	}
 	n.addr, err = n.server.ListenAt("tcp4", "127.0.0.1:0")
 	n.Client = n.dial()
 	return err
+}
+
+// sizedDisk reports the free space that node.space implies.
+type sizedDisk struct {
+	vfs.FS
+	n *node
+}
+
+func (d sizedDisk) Available(dir string) int64 {
+	space := d.n.space.Load()
+	info, err := d.Stat(filepath.Join(dir, tier.FileName))
+	if space == 0 || err != nil {
+		return d.FS.Available(dir)
+	}
+	return max(space-vfs.DiskUsage(info), 0)
 }
 
 func (n *node) dial() *testkit.Client { return testkit.Dial(n.t, n.addr) }
