@@ -250,6 +250,7 @@ func (v *evictor) free(tx *keyspace.Txn, sampler *keyspace.Evictor, limit int64,
 	used := v.charged(tx)
 	target := v.reservations.goal(limit)
 	over := used - target.bytes
+	sampler.SparedBytes = v.offloader.SparedBytes()
 	for n := 1; over > 0; n++ {
 		credit := v.tierCredit()
 		freed := sampler.Evict(tx, target.except)

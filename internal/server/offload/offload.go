@@ -90,6 +90,7 @@ func (o *Offloader) measure() measurements {
 		reserved:   maxMemory - cmp.Or(o.opt.Goal(), maxMemory),
 		used:       o.opt.Host.Meter.Limited(),
 		fixed:      o.tier.Fixed(),
+		keys:       o.hand.Keys(),
 		diskFree:   o.opt.Store.Room(),
 		writeState: stats.TierState(o.writeState.Load()),
 	}
@@ -117,6 +118,14 @@ func (o *Offloader) BatchSize() int64 { return o.measure().batchSize() }
 // Available is how many more bytes the worker can move to the tier. The server evicts keys or refuses writes only if
 // memory use exceeds maxmemory by more than that. Evicting a cold key raises the result.
 func (o *Offloader) Available() int64 { return o.measure().available() }
+
+// SparedBytes returns the value for keyspace.Evictor.SparedBytes, or 0 if o is nil.
+func (o *Offloader) SparedBytes() int64 {
+	if o == nil || o.tier.Settings().Always {
+		return 0
+	}
+	return o.measure().sparedBytes()
+}
 
 // Progress returns an event that fires when the worker has freed memory, or has found that it cannot. Get the event
 // before reading the memory use, and call Wake before waiting.
@@ -151,7 +160,7 @@ func (o *Offloader) MakeRoom(tx *keyspace.Txn) (ok bool) {
 			return false
 		}
 		o.Wake()
-		if m.excess() <= m.minResident()+m.batchSize() {
+		if m.excess() <= m.minShare()+m.batchSize() {
 			return true
 		}
 		tx.Usage.Publish()

@@ -11,6 +11,7 @@ type measurements struct {
 	reserved  int64 // the part of maxMemory that a waiting write has reserved
 	used      int64 // the memory in use that counts towards maxMemory
 	fixed     int64 // the estimated part of used that cannot be offloaded, such as keys and small values
+	keys      int64 // the estimated number of keys
 	diskFree  int64 // the tier's unused capacity; negative if the tier holds too much
 
 	writeState stats.TierState // the result of the last write: TierOK, TierFull or TierFailing
@@ -26,8 +27,17 @@ func (m measurements) batchSize() int64 { return min(max(m.maxMemory/64, 64<<10)
 // highWatermark is the memory use above which values are offloaded. It leaves a tenth of maxmemory free.
 func (m measurements) highWatermark() int64 { return m.maxMemory - m.reserved - m.maxMemory/10 }
 
-// minResident is how many bytes of values stay in memory, even if the keys alone exceed the high watermark.
-func (m measurements) minResident() int64 { return m.maxMemory / 20 }
+// minShare is the memory that values in use can claim against the keys, and cold keys against all other data.
+func (m measurements) minShare() int64 { return m.maxMemory / 20 }
+
+// minResident is how many bytes of values stay in memory, even if the keys alone exceed the high watermark. Where
+// minShare does not fit, values go cold rather than being evicted. But the CLOCK hand has to pass all keys to find the
+// last values, so enough of those stay to make a lap worth its time.
+func (m measurements) minResident() int64 {
+	const bytesPerKey = 16
+	left := m.maxMemory - m.reserved - m.fixed
+	return min(m.minShare(), max(left/2, m.keys*bytesPerKey))
+}
 
 // excess is how many bytes should be offloaded. It is negative while there is memory to spare.
 func (m measurements) excess() int64 { return m.used - max(m.highWatermark(), m.fixed+m.minResident()) }
@@ -81,12 +91,22 @@ func (m measurements) state() stats.TierState {
 	return stats.TierOK
 }
 
-// available is how many more bytes the tier can take. It is 0 if the fixed memory alone reaches the high watermark.
+// available is how many more bytes the tier can take. It is 0 once the memory that stays exceeds the limit by itself.
 func (m measurements) available() int64 {
-	if m.writeState != stats.TierOK || m.fixed >= m.highWatermark() {
+	exhausted := m.excess() <= 0 && m.fixed+m.minResident() > m.maxMemory-m.reserved
+	if m.writeState != stats.TierOK || exhausted {
 		return 0
 	}
 	return max(m.diskFree, 0)
+}
+
+// sparedBytes is how much memory the cold keys may take without being evicted. A cold key frees little memory, so
+// eviction would empty the tier to make room for a few values. None is spared while values wait for disk space.
+func (m measurements) sparedBytes() int64 {
+	if m.excess() > 0 && m.diskFree < m.excess()+m.batchSize() {
+		return 0
+	}
+	return m.minShare()
 }
 
 // bypassMemory reports whether loaders should write values straight to the disk. The margin is two batches, because

@@ -263,7 +263,7 @@ func TestAdaptiveSparesAVictimThatWasStoredAgain(t *testing.T) {
 	victim, _ := c.evictor.pool.Pop()
 	c.withKey("lock", func(k Key) { c.Delete(k) })
 	c.withKey("lock", c.acquire)
-	c.evictor.take(c.Txn, eviction.AllKeysAdaptive, victim)
+	c.evictor.take(c.Txn, eviction.AllKeysAdaptive, victim, 0)
 	c.withKey("lock", c.wantHeld)
 }
 

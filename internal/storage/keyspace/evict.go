@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -24,12 +25,18 @@ import (
 // the other partitions would pay for all that is written meanwhile. A union of 60 keys leaves about five of 32
 // partitions free, and those would soon lose even their hottest keys. The caller learns of the stall, and decides
 // whether writes wait for it.
+//
+// A cold key frees only its short record, so the Evictor looks for other keys while the cold ones take little memory
+// (SparedBytes). The samples may miss a few large keys among many cold ones, which is no reason to refuse a write. So a
+// failed search ends with a cold key after all, unless the memory is full of data that the policy may not evict.
 
 // Evictor chooses and deletes the keys to evict. It is not safe for concurrent use.
 type Evictor struct {
 	// Stall exists if a slow command stopped the last call of Evict or AwaitCommands. It fires when that command
 	// releases the partition.
 	Stall event.Event
+	// SparedBytes makes Evict avoid cold keys while their records together take no more memory than this.
+	SparedBytes int64
 
 	pool     eviction.Pool
 	random   *rng.Source
@@ -40,6 +47,7 @@ type Evictor struct {
 	sampled  int
 	sizes    partitionSizes
 	rotation rotation
+	failedAt int64 // Keyspace.Used when Evict last found only spared keys
 }
 
 // NewEvictor returns an Evictor for use by one goroutine at a time.
@@ -52,13 +60,52 @@ type Hashes map[uint64]bool
 // no key can be evicted or a slow command is in the way (see Stall). It spares the keys in except, which may be nil.
 // The caller holds its worker lock and has no partition locked.
 func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
-	p, samples := t.ks.Policy(), t.ks.policy.Samples()
 	defer t.selectSlot(t.db)
+	tries, used := maxTries, t.ks.Used()
+	if used == e.failedAt {
+		tries = 1 // a server that refuses writes calls Evict for its reads too
+	}
+	freed := e.search(t, except, e.SparedBytes, tries)
+	switch {
+	case freed > 0 || e.SparedBytes == 0 || e.Stall.Exists():
+		return freed
+	case !t.ks.Policy().Volatile() || e.hasResidentVolatileKeys(t):
+		return e.search(t, except, 0, maxTries)
+	}
+	e.failedAt = used
+	return 0
+}
+
+// maxTries is how many samples Evict takes before it gives up.
+const maxTries = 100
+
+// hasResidentVolatileKeys reports whether more keys have an expiry than are cold, so that one of them is in memory.
+func (e *Evictor) hasResidentVolatileKeys(t *Txn) bool {
+	keys := 0
+	for _, db := range t.ks.populated[volatileKeys].dbs.Load() {
+		for i := range db.partitionsFrom(0) {
+			if part := t.ks.partitions[i]; e.lock(t, part) {
+				keys += part.tables[db.slot].d.Expires()
+				t.Unlock()
+			}
+		}
+	}
+	return int64(keys) > t.ks.Tier.store.Stats.Values.Load()
+}
+
+// isSpared reports whether o is cold, and all cold keys would fit into sparedBytes if they had the size of o's record.
+func (tr *Tier) isSpared(o value.Object, sparedBytes int64) bool {
+	return o.Cold() && int64(o.Rec.Size())*tr.store.Stats.Values.Load() <= sparedBytes
+}
+
+// search evicts the first candidate that it may, from up to the given number of samples.
+func (e *Evictor) search(t *Txn, except Hashes, sparedBytes int64, tries int) int64 {
+	p, samples := t.ks.Policy(), t.ks.policy.Samples()
 	if e.Stall.Fired() {
 		e.Stall = t.ks.PartitionStall()
 	}
-	for tries := 0; tries < 100 && !e.Stall.Exists(); tries++ {
-		if tries > 0 || p.Random() {
+	for try := 0; try < tries && !e.Stall.Exists(); try++ {
+		if try > 0 || p.Random() {
 			e.sampled = 0 // no candidate of the earlier samples is left
 		}
 		if e.sampled < samples && !e.sample(t, p) {
@@ -69,12 +116,13 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 			indexed := t.ks.otherUsed.Load()
 			size := int64(0)
 			if !except[c.Hash] {
-				size = e.take(t, p, c)
-			} else if p.Adaptive() {
-				e.readmit(t, c)
+				size = e.take(t, p, c, sparedBytes)
 			}
 			if size > 0 {
 				return size + max(0, indexed-t.ks.otherUsed.Load())
+			}
+			if p.Adaptive() {
+				e.readmit(t, c)
 			}
 			if p.Random() || e.Stall.Exists() {
 				break
@@ -105,8 +153,8 @@ func (e *Evictor) lock(t *Txn, part *partition) bool {
 	return !e.Stall.Exists()
 }
 
-// take evicts candidate c unless it has been deleted or used since it was sampled.
-func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
+// take evicts candidate c unless it is spared, or has been deleted or used since it was sampled.
+func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate, sparedBytes int64) int64 {
 	t.db = c.DB
 	if part := t.ks.partitionOf(c.Hash); !e.lock(t, part) {
 		return 0
@@ -115,7 +163,7 @@ func (e *Evictor) take(t *Txn, p eviction.Policy, c eviction.Candidate) int64 {
 	k := Key{B: c.Key, Hash: c.Hash}
 	var l location
 	evictable := !t.Hidden(k.B) && t.find(k, &l) && (!p.Volatile() || l.object().Rec.HasExpiry())
-	if !evictable || t.access.Score(p, l.object().Rec) < c.Score {
+	if !evictable || t.ks.Tier.isSpared(l.object(), sparedBytes) || t.access.Score(p, l.object().Rec) < c.Score {
 		return 0
 	}
 	if a := l.tb.adaptive; a != nil && a.IsRecent(k.Hash) {

@@ -159,7 +159,7 @@ func (x *Transfer) Reset() {
 }
 
 // Hand is the CLOCK hand that cycles through the keys of all partitions, and finds idle values to move to the disk
-// tier: see recency. Only one goroutine may use it, except for Movable.
+// tier: see recency. Only one goroutine may use it, except for Movable and Keys.
 //
 // The hand moves through all partitions at the same pace. So each heap keeps getting free blocks for its new values,
 // and no partition's values grow older than another's.
@@ -169,6 +169,7 @@ type Hand struct {
 	sweep      Sweep
 	laps       float64
 	found      float64 // value of laps when the hand last picked a value to offload, or none was wanted
+	keys       atomic.Int64
 }
 
 // handPartition is where the hand is in one partition.
@@ -176,6 +177,7 @@ type handPartition struct {
 	sweepPosition
 	laps  float64
 	stall event.Event
+	keys  int // the partition's part of Hand.keys
 
 	// These fields measure fixed, the bytes that cannot be offloaded, as bytesAtStart minus movableThisLap. Summing the
 	// records that stay in memory would miss memory that belongs to no record, and writers would then wait forever. So
@@ -194,6 +196,9 @@ func NewHand(ks *Keyspace) *Hand {
 
 // Laps is how often the hand has gone round.
 func (h *Hand) Laps() float64 { return h.laps }
+
+// Keys is the number of keys that the hand has found at its last visit to each partition.
+func (h *Hand) Keys() int64 { return h.keys.Load() }
 
 // Movable estimates how many bytes of memory offloading all eligible values would free. The estimate is too high until
 // the hand has completed a lap. Any goroutine may call it.
@@ -320,12 +325,15 @@ func (h *Hand) next(t *Txn) (*partition, *handPartition) {
 	}
 }
 
-// lapShare returns the fraction of a lap over part that the given number of records represents.
+// lapShare returns the fraction of a lap over part that the given number of records represents. It updates Keys.
 func (h *Hand) lapShare(part *partition, records int) float64 {
 	keys := 0
 	for i := 0; h.ks.tableAt(part, i) != nil; i++ {
 		keys += h.ks.tableAt(part, i).d.Len()
 	}
+	at := &h.partitions[part.index]
+	h.keys.Add(int64(keys - at.keys))
+	at.keys = keys
 	if keys == 0 {
 		return 1
 	}
