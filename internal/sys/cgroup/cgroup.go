@@ -44,6 +44,29 @@ func MemoryLimit(fs vfs.FS) int64 {
 	return least
 }
 
+// StatFile returns the path of memory.stat in the innermost group that has one, or "".
+func StatFile(fs vfs.FS) string {
+	for _, dir := range folders(fs, "memory") {
+		if _, err := fs.Stat(path.Join(dir, "memory.stat")); err == nil {
+			return path.Join(dir, "memory.stat")
+		}
+	}
+	return ""
+}
+
+// Charged returns the bytes that count against a group's limit, belong to no process and cannot be reclaimed: the
+// buffers of sockets, which only version 2 charges, and files on a tmpfs. statFile is the result of StatFile.
+func Charged(fs vfs.FS, statFile string) (bytes int64) {
+	text, _ := vfs.ReadFile(fs, statFile) // an unreadable file has no lines
+	for line := range strings.Lines(string(text)) {
+		if name, value, _ := strings.Cut(strings.TrimSpace(line), " "); name == "sock" || name == "shmem" {
+			n, _ := num.ParseInt([]byte(value))
+			bytes += n
+		}
+	}
+	return bytes
+}
+
 // unlimited is the threshold from which a limit counts as none. For "no limit", cgroup v1 reports MaxInt64 rounded down
 // to the page size, which differs between machines.
 const unlimited = math.MaxInt64 - 1<<20

@@ -121,3 +121,17 @@ func files(t *testing.T, texts map[string]string) vfs.FS {
 	}
 	return fs
 }
+
+func TestCharged(t *testing.T) {
+	fs := files(t, map[string]string{
+		self:                     "0::/a/b\n",
+		mount + "/a/memory.stat": "anon 1\nfile 20\nsock 300\nshmem 4000\nshmem_thp 50000\n",
+		mount + "/memory.stat":   "sock 600000\n",
+	})
+	if got := Charged(fs, StatFile(fs)); got != 4300 {
+		t.Errorf("got %d, want 4300", got)
+	}
+	if fs := files(t, nil); Charged(fs, StatFile(fs)) != 0 {
+		t.Error("something is charged without a cgroup")
+	}
+}

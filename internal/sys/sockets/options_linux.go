@@ -43,15 +43,17 @@ func HasSendRoom(fd, n int) bool {
 	if err != nil {
 		return false
 	}
-	queued, err := unix.IoctlGetUint32(fd, unix.SIOCOUTQ)
-	return err == nil && int(queued)+2*n <= buffer
+	return Unsent(fd)+2*n <= buffer
+}
+
+// Unsent returns how many bytes of a socket's output the peer has not acknowledged, or 0 if the system does not say.
+func Unsent(fd int) int {
+	queued, _ := unix.IoctlGetUint32(fd, unix.SIOCOUTQ)
+	return int(queued)
 }
 
 // Delivered reports whether the peer has acknowledged all output of a socket. The FIN counts as a byte.
-func Delivered(fd int) bool {
-	queued, err := unix.IoctlGetUint32(fd, unix.SIOCOUTQ)
-	return err != nil || queued <= 1
-}
+func Delivered(fd int) bool { return Unsent(fd) <= 1 }
 
 // HangUpError returns why a connection has ended: the socket's pending error, or else io.EOF.
 func HangUpError(fd int) error {

@@ -1,0 +1,193 @@
+// Package memlimit knows how much memory the process may have, and how much of that is left.
+//
+// The obvious design gives each use of memory a limit of its own. But the container then has to hold the sum of worst
+// cases that never meet, and any use that nobody has counted breaks the bound. So there is one limit, and one figure
+// that everybody looks at. That figure comes from the kernel, which misses nothing, and so no allocator counts for it.
+//
+//	0                                     Capacity                                 Limit
+//	| data ...............................|  reserve  |  reserve  |  reserve  |  reserve  |
+//	                                                              Short       Exhausted
+//
+// The last reserve is never handed out. It holds the program's code, which the kernel would otherwise have to read
+// again and again, and what is allocated between two measurements. The room is what lies below it. While less than one
+// reserve of room is left, memory is short, and package server/governor acts on that.
+//
+// Without a container and without memory-limit, nothing is enforced: memory is never short, and everything fits.
+//
+// All sizes are in bytes.
+package memlimit
+
+import (
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+)
+
+// Limiter compares the memory of the process with its limit. The zero value enforces nothing. Set the fields before
+// calling Configure; the methods are then safe for concurrent use.
+type Limiter struct {
+	// Measure returns the memory that counts against the limit, and that the kernel cannot take back.
+	Measure func() int64
+	// Release, unless nil, returns unused memory to the kernel, in the hope of gaining missing bytes. It may block for
+	// a garbage collection, and must not take a worker lock.
+	Release func(missing int64)
+	// Tightened, unless nil, is called when memory becomes short or exhausted. It must not block or measure.
+	Tightened func()
+
+	limit    atomic.Int64
+	enforced atomic.Bool
+	room     atomic.Int64
+	level    atomic.Int32
+	due      clock.Atomic[clock.Mono] // the time of the next measurement by Poll
+	mu       sync.Mutex               // keeps an older measurement from replacing a newer one
+
+	releasing        sync.Mutex               // held during Release
+	pausedUntil      clock.Atomic[clock.Mono] // the end of the last release, plus releasePause
+	roomAfterRelease atomic.Int64
+}
+
+// The values of Limiter.level.
+const (
+	ample = iota
+	short
+	exhausted
+)
+
+// The reserve is minReserve plus 1/reserveDivisor of the limit, which covers the page tables among other things.
+const minReserve, reserveDivisor = 8 << 20, 128
+
+// Configure sets the limit. If enforced is false, limit is just the size of the machine.
+func (l *Limiter) Configure(limit int64, enforced bool) {
+	l.limit.Store(limit)
+	l.enforced.Store(enforced)
+	l.Refresh()
+}
+
+// Limit returns the limit, or 0 if none is enforced.
+func (l *Limiter) Limit() int64 {
+	if !l.enforced.Load() {
+		return 0
+	}
+	return l.limit.Load()
+}
+
+// Reserve returns the unit of the package comment's picture. It is 10 MiB for a limit of 256 MiB.
+func (l *Limiter) Reserve() int64 {
+	limit := l.limit.Load()
+	return min(minReserve+limit/reserveDivisor, limit/8)
+}
+
+// Negligible returns the size below which a buffer or a queue is not to blame for a shortage.
+func (l *Limiter) Negligible() int64 { return l.Reserve() / 4 }
+
+// Capacity returns the most data that the limit allows, or 0 if no limit is enforced.
+func (l *Limiter) Capacity() int64 { return max(l.Limit()-4*l.Reserve(), 0) }
+
+// CapExcess returns by how much data may exceed its limit maxMemory for a moment: by excess, but by no more than one
+// reserve beyond Capacity, so that the data can always be loaded again.
+func (l *Limiter) CapExcess(maxMemory, excess int64) int64 {
+	if l.Limit() == 0 {
+		return excess
+	}
+	return min(excess, l.Capacity()+l.Reserve()-maxMemory)
+}
+
+// Overshoot returns by how much data may exceed its limit maxMemory while compression or eviction catches up.
+func (l *Limiter) Overshoot(maxMemory int64) int64 {
+	return l.CapExcess(maxMemory, max(maxMemory/16, 1<<20))
+}
+
+// LimitFor returns the lowest limit whose Capacity is at least data.
+func LimitFor(data int64) int64 { return (data + 4*minReserve) / (reserveDivisor - 4) * reserveDivisor }
+
+// Room returns the memory that was left at the last measurement. It is negative while memory is exhausted. Without an
+// enforced limit it is half of what the process leaves of the machine, since other processes need memory too.
+func (l *Limiter) Room() int64 {
+	if l.Measure == nil {
+		return math.MaxInt64 >> 4
+	}
+	return l.room.Load()
+}
+
+// Short reports whether less than one reserve of room was left at the last measurement.
+func (l *Limiter) Short() bool { return l.level.Load() >= short }
+
+// Exhausted reports whether no room was left at the last measurement.
+func (l *Limiter) Exhausted() bool { return l.level.Load() == exhausted }
+
+// A measurement costs a system call. Poll repeats it as soon as memory could have become short, if the process grew by
+// fastestGrowth bytes per nanosecond, but at most once per minInterval.
+const fastestGrowth, minInterval = 8, 500 * time.Microsecond
+
+// Poll measures again if that is due. Code that allocates without asking calls Poll after each small step of work.
+func (l *Limiter) Poll() {
+	if l.enforced.Load() && clock.Real.Mono() >= l.due.Load() {
+		l.Refresh()
+	}
+}
+
+// Refresh measures now, and returns the room.
+func (l *Limiter) Refresh() int64 {
+	if l.Measure == nil {
+		return l.Room()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	limit, reserve := l.limit.Load(), l.Reserve()
+	free := limit - l.Measure()
+	room, level := free-reserve, int32(ample)
+	switch {
+	case !l.enforced.Load():
+		room = max(free/2, limit/32) // with swap, a process can be larger than its machine
+	case room < 0:
+		level = exhausted
+	case room < reserve:
+		level = short
+	}
+	l.room.Store(room)
+	l.due.Store(clock.Real.Mono().Add(max(time.Duration((room-reserve)/fastestGrowth), minInterval)))
+	if before := l.level.Swap(level); level > before && l.Tightened != nil {
+		l.Tightened()
+	}
+	return room
+}
+
+// Reclaim measures the room. If that is less than wanted, it first has unused memory released, which may take as long
+// as a garbage collection.
+func (l *Limiter) Reclaim(wanted int64) int64 {
+	if room := l.Refresh(); room >= wanted || l.Release == nil {
+		return room
+	}
+	l.releasing.Lock()
+	defer l.releasing.Unlock()
+	if room := l.Refresh(); room < wanted { // another goroutine may have released enough meanwhile
+		l.Release(wanted - room)
+		l.roomAfterRelease.Store(l.Refresh())
+		l.pausedUntil.Store(clock.Real.Mono().Add(releasePause))
+	}
+	return l.Room()
+}
+
+// releasePause is how long Available trusts the last release, unless memory has been allocated since.
+const releasePause = 100 * time.Millisecond
+
+// Available is like Reclaim, but does not repeat a recent release. Otherwise every refused request would cost a garbage
+// collection.
+func (l *Limiter) Available(wanted int64) int64 {
+	room := l.Refresh()
+	isRecent := clock.Real.Mono() < l.pausedUntil.Load()
+	if room >= wanted || isRecent && l.roomAfterRelease.Load()-room < l.Negligible() {
+		return room
+	}
+	return l.Reclaim(wanted)
+}
+
+// Critical reports whether half of the last reserve was gone at the last measurement.
+func (l *Limiter) Critical() bool { return l.Room() < -l.Reserve()/2 }
+
+// Fits reports whether size more bytes stay within the limit. It is always true if no limit is enforced. Like
+// Available, it may collect garbage.
+func (l *Limiter) Fits(size int64) bool { return !l.enforced.Load() || size <= l.Available(size) }

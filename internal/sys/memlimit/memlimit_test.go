@@ -1,0 +1,104 @@
+package memlimit
+
+import "testing"
+
+const mb = 1 << 20
+
+// process is a Limiter for 256 MiB whose memory a test sets.
+type process struct {
+	Limiter
+	used, garbage int64
+	tightened     int
+}
+
+func newProcess(enforced bool) *process {
+	p := &process{}
+	p.Measure = func() int64 { return p.used + p.garbage }
+	p.Release = func(int64) { p.garbage = 0 }
+	p.Tightened = func() { p.tightened++ }
+	p.Configure(256*mb, enforced)
+	return p
+}
+
+func TestLevels(t *testing.T) {
+	p := newProcess(true)
+	for _, step := range []struct {
+		used, room       int64
+		short, exhausted bool
+		tightened        int
+	}{
+		{used: 236, room: 10},
+		{used: 237, room: 9, short: true, tightened: 1},
+		{used: 246, room: 0, short: true, tightened: 1},
+		{used: 247, room: -1, short: true, exhausted: true, tightened: 2},
+		{used: 240, room: 6, short: true, tightened: 2},
+		{used: 100, room: 146, tightened: 2},
+		{used: 250, room: -4, short: true, exhausted: true, tightened: 3},
+	} {
+		p.used = step.used * mb
+		room := p.Refresh()
+		sameLevel := p.Short() == step.short && p.Exhausted() == step.exhausted
+		if room != step.room*mb || !sameLevel || p.tightened != step.tightened {
+			t.Errorf("got room %d, short %v, exhausted %v, tightened %d; want %+v",
+				room/mb, p.Short(), p.Exhausted(), p.tightened, step)
+		}
+	}
+}
+
+func TestFitsReleasesOnlyWhenNeeded(t *testing.T) {
+	p := newProcess(true)
+	p.used, p.garbage = 200*mb, 40*mb
+	if !p.Fits(6*mb) || p.garbage == 0 {
+		t.Error("6 MiB should fit without a release")
+	}
+	if !p.Fits(46 * mb) {
+		t.Error("46 MiB should fit after a release")
+	}
+	if p.Fits(46*mb + 1) {
+		t.Error("the last reserve was handed out")
+	}
+}
+
+func TestNothingIsEnforcedOutsideAContainer(t *testing.T) {
+	p := newProcess(false)
+	p.used = 300 * mb
+	p.Refresh()
+	for _, l := range []*Limiter{&p.Limiter, {}} {
+		if l.Short() || !l.Fits(1<<40) || l.Limit() != 0 || l.Capacity() != 0 || l.Room() <= 0 {
+			t.Errorf("short %v, limit %d, capacity %d, room %d", l.Short(), l.Limit(), l.Capacity(), l.Room())
+		}
+	}
+}
+
+func TestLimitForHoldsTheData(t *testing.T) {
+	for data := int64(mb); data < 1<<42; data += data/3 + 1 {
+		var l Limiter
+		l.Configure(LimitFor(data), true)
+		const rounding = reserveDivisor
+		if l.Capacity() < data-rounding {
+			t.Errorf("the limit %d for %d bytes holds only %d", l.Limit(), data, l.Capacity())
+		}
+	}
+}
+
+func TestExcessStaysLoadable(t *testing.T) {
+	p := newProcess(true)
+	if got := p.CapExcess(100*mb, 50*mb); got != 50*mb {
+		t.Errorf("an excess that fits was capped at %d", got)
+	}
+	if got := p.CapExcess(p.Capacity(), 50*mb); got != p.Reserve() {
+		t.Errorf("a full server may exceed its limit by %d, want %d", got, p.Reserve())
+	}
+}
+
+func TestRefusalsDoNotRepeatARelease(t *testing.T) {
+	p, releases := newProcess(true), 0
+	p.used, p.Release = 240*mb, func(int64) { releases++ }
+	const refusals = 100
+	for range refusals {
+		p.Fits(10 * mb)
+	}
+	if releases == 0 || releases == refusals {
+		t.Errorf("%d refusals have caused %d releases", refusals, releases)
+	}
+}
