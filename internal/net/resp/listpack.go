@@ -19,10 +19,11 @@ const (
 // Most elements are short, and a call to copy them costs more than the copy. So
 // this loop moves a fixed number of bytes, and the next part overwrites the excess.
 func (w *Writer) Listpack(lp []byte, p listpack.Pos, n int) (next listpack.Pos, done int) {
+	fits := w.fits(len(lp))
 	for ; done < n && p != listpack.End; done++ {
 		b, after, short := listpack.Short(lp, p)
 		at := len(w.Buf)
-		if !short || cap(w.Buf)-at < shortRoom {
+		if !short || !fits || cap(w.Buf)-at < shortRoom {
 			p = w.anyEntry(lp, p)
 			continue
 		}

@@ -31,6 +31,36 @@ type Writer struct {
 	// and for all strings once Buf holds LargeBufMin bytes. Buf then ends with the string's header. Large may send Buf
 	// followed by a prefix of b+end, and returns the length of that prefix. View copies the rest.
 	Large func(b []byte, end string) (sent int)
+
+	// MayGrow, if set, is asked before Buf grows to more than Limit bytes, with the length that it needs. It raises
+	// Limit, or returns false. Raw and RawBytes do not ask.
+	MayGrow func(size int) bool
+	Limit   int
+	// Overflowed is set when MayGrow has refused. From then on Buf stays about as long as it is, and the reply is
+	// garbage, so that no handler needs to check. Marks stay valid. The owner drops the reply and clears Overflowed.
+	Overflowed bool
+}
+
+// fits reports whether n more bytes may be appended.
+func (w *Writer) fits(n int) bool { return len(w.Buf)+n <= w.Limit || w.MayGrow == nil || w.grow(n) }
+
+func (w *Writer) grow(n int) bool {
+	if !w.Overflowed && !w.MayGrow(len(w.Buf)+n) {
+		w.Overflowed, w.Limit = true, len(w.Buf)
+	}
+	if w.Overflowed {
+		w.Buf = w.Buf[:min(len(w.Buf), w.Limit)]
+	}
+	return !w.Overflowed
+}
+
+// Grow prepares for n more bytes, and reports whether they may be appended. If not, w has overflowed.
+func (w *Writer) Grow(n int) bool {
+	if !w.fits(n) {
+		return false
+	}
+	w.Buf = slices.Grow(w.Buf, n)
+	return true
 }
 
 // LargeMin is the measured size in bytes from which sending a string in place is
@@ -56,6 +86,9 @@ var heads, headLens = func() (h [smallHeads][8]byte, lens [smallHeads]uint8) {
 
 // head appends kind, n and the line end: an integer or the head of a string or aggregate.
 func (w *Writer) head(kind byte, n int64) {
+	if !w.fits(0) {
+		return
+	}
 	if at := len(w.Buf); uint64(n) < smallHeads && cap(w.Buf)-at > len(heads[0]) {
 		room := w.Buf[at : at+1+len(heads[0])] // a copy of fixed size needs no call
 		room[0] = kind
@@ -104,7 +137,9 @@ func (w *Writer) Int(v int64) { w.head(':', v) }
 // Bulk appends a string.
 func (w *Writer) Bulk(b []byte) {
 	w.head('$', int64(len(b)))
-	w.Buf = append(append(w.Buf, b...), crlf...)
+	if w.fits(len(b)) {
+		w.Buf = append(append(w.Buf, b...), crlf...)
+	}
 }
 
 // View appends a string like Bulk, but may send it without copying (see Large). It invalidates all marks and other
@@ -112,18 +147,22 @@ func (w *Writer) Bulk(b []byte) {
 func (w *Writer) View(b []byte) {
 	w.head('$', int64(len(b)))
 	end := crlf
-	if (len(b) >= LargeMin || len(w.Buf) >= LargeBufMin) && w.Large != nil {
+	if (len(b) >= LargeMin || len(w.Buf) >= LargeBufMin) && w.Large != nil && !w.Overflowed {
 		n := w.Large(b, end)
 		end = end[max(n-len(b), 0):]
 		b = b[min(n, len(b)):]
 	}
-	w.Buf = append(append(w.Buf, b...), end...)
+	if w.fits(len(b)) {
+		w.Buf = append(append(w.Buf, b...), end...)
+	}
 }
 
 // BulkString appends a string.
 func (w *Writer) BulkString(s string) {
 	w.head('$', int64(len(s)))
-	w.Buf = append(append(w.Buf, s...), crlf...)
+	if w.fits(len(s)) {
+		w.Buf = append(append(w.Buf, s...), crlf...)
+	}
 }
 
 // BulkInt appends the decimal spelling of v as a string.
@@ -160,6 +199,9 @@ func (w *Writer) NullArray() {
 // UpgradeNulls rewrites the nulls in Buf[mark:], which must hold RESP2 replies, as RESP3 nulls.
 func (w *Writer) UpgradeNulls(mark int) {
 	const null = "_\r\n"
+	if w.Overflowed {
+		return
+	}
 	in, out := w.Buf[mark:], w.Buf[:mark] // out never overtakes in
 	for len(in) > 0 {
 		size := bytes.IndexByte(in, '\n') + 1
@@ -260,7 +302,10 @@ func (w *Writer) Verbatim(ext string, b []byte) {
 
 // Mark notes the place of an aggregate whose size is known only after its elements: append them, then call one
 // of the Patch methods. Marks nest; the last one is patched first.
-func (w *Writer) Mark() int { return len(w.Buf) }
+func (w *Writer) Mark() int {
+	w.fits(0) // after an overflow, this cuts Buf back to the length below which it never falls
+	return len(w.Buf)
+}
 
 // PatchArray makes what was appended since mark an array of n elements.
 func (w *Writer) PatchArray(mark, n int) { w.patch(mark, '*', n) }
@@ -292,6 +337,9 @@ func (w *Writer) PatchSet(mark, n int) {
 // Lengthen adds one to the length of the finished aggregate that begins at mark. The caller appends the element, or the
 // pair if the aggregate is a map of RESP3.
 func (w *Writer) Lengthen(mark int) {
+	if w.Overflowed {
+		return
+	}
 	kind := w.Buf[mark]
 	head, _, _ := bytes.Cut(w.Buf[mark:], []byte(crlf))
 	n, _ := num.ParseInt(head[1:])
@@ -303,6 +351,9 @@ func (w *Writer) Lengthen(mark int) {
 func (w *Writer) patch(mark int, kind byte, n int) {
 	end := len(w.Buf)
 	w.head(kind, int64(n)) // grows Buf by what the head needs
+	if w.Overflowed {
+		return
+	}
 	size := len(w.Buf) - end
 	var head [num.MaxIntLen + 3]byte
 	copy(head[:], w.Buf[end:])
