@@ -29,7 +29,7 @@ func init() {
 		RDBType:        func(Object) byte { return rdb.TypeString },
 		AppendRDB:      appendStringRDB,
 		AppendCommands: appendSet,
-		Digest:         func(d Digester, o Object) { d.Part(o.AppendString(nil)) },
+		Digest:         digestString,
 	}
 	Register(class, dict.KindRaw, dict.KindLoose, dict.KindInt8, dict.KindInt16, dict.KindInt24, dict.KindInt32,
 		dict.KindInt40, dict.KindInt48, dict.KindInt64, dict.KindBlob)
@@ -112,6 +112,15 @@ func (o Object) AppendString(dst []byte) []byte {
 		return num.AppendInt(dst, o.Rec.Int())
 	}
 	return append(dst, o.Bytes()...)
+}
+
+// digestString implements Class.Digest. It does not copy a long string, for which there may be no room.
+func digestString(d Digester, o Object) {
+	if o.Rec.Kind() == dict.KindBlob {
+		d.Part(o.Bytes())
+		return
+	}
+	d.Part(o.AppendString(nil))
 }
 
 // EqualsString reports whether the string o is b.
