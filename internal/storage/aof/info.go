@@ -22,6 +22,15 @@ type Info struct {
 	DelayedSyncs   uint64 // syncs that were due while another was still under way
 }
 
+// Unwritten returns how many bytes of the feed wait to be written.
+func (w *Writer) Unwritten() uint64 {
+	if !w.active.Load() {
+		return 0
+	}
+	end, written := w.Feed.End(), w.written.Load()
+	return max(end, written) - written
+}
+
 // Info returns the present figures. It never waits for a disk.
 func (w *Writer) Info() Info {
 	info := Info{
@@ -30,10 +39,7 @@ func (w *Writer) Info() Info {
 		CurrentSize:  w.out.total.Load(),
 		BaseSize:     w.rewrites.baseSize.Load(),
 		DelayedSyncs: w.synced.delayed.Load(),
-	}
-	if w.active.Load() {
-		end, written := w.Feed.End(), w.written.Load()
-		info.BufferLength = max(end, written) - written
+		BufferLength: w.Unwritten(),
 	}
 	if w.synced.started.Load() != 0 {
 		info.PendingSyncs = 1

@@ -255,6 +255,22 @@ func (f *Feed) SetBacklog(n uint64) {
 	f.settle()
 }
 
+// TrimBacklog frees all of the backlog but about its last n bytes. The backlog then grows again.
+func (f *Feed) TrimBacklog(n uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	size := f.backlog.Load()
+	f.backlog.Store(min(n, size))
+	f.settle()
+	f.backlog.Store(size)
+}
+
+// Retained returns how many bytes the feed holds for its readers and its backlog.
+func (f *Feed) Retained() int64 {
+	start := f.Start() // read first, so that it cannot exceed End
+	return int64(f.End() - start)
+}
+
 // HasBacklog reports whether the feed keeps a backlog, as it does for replicas.
 func (f *Feed) HasBacklog() bool { return f.backlog.Load() > 0 }
 

@@ -320,3 +320,29 @@ func BenchmarkAppend(b *testing.B) {
 		r.Advance(len(r.View(f.End())))
 	}
 }
+
+func TestTrimBacklog(t *testing.T) {
+	const backlog = 8 << 20
+	f, effect := New(0), command("SET", "k", strings.Repeat("v", 1000))
+	f.SetBacklog(backlog)
+	fill := func() {
+		for range backlog/len(effect) + 1 {
+			f.Append(0, effect)
+		}
+	}
+	fill()
+	r := reader(t, f, f.End()-backlog/2)
+	f.TrimBacklog(0)
+	if kept := len(drain(r, backlog)); kept != backlog/2 {
+		t.Errorf("a reader got %d bytes, want %d", kept, backlog/2)
+	}
+	r.Close()
+	f.TrimBacklog(backlog / 8)
+	if f.Retained() < backlog/8 || f.Retained() > backlog/4 {
+		t.Errorf("%d bytes are left, want about %d", f.Retained(), backlog/8)
+	}
+	fill()
+	if f.Retained() < backlog {
+		t.Errorf("the backlog has grown again to %d bytes, want %d", f.Retained(), backlog)
+	}
+}
