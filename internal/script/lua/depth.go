@@ -68,7 +68,8 @@ func (st *State) checkStacks() {
 	}
 	n := stacks() - st.watch.others
 	st.watch.deep = st.watch.deep || n > maxIdleStacks
-	if n > limit {
+	cannotDouble := st.Available != nil && st.Available(2*n) < 2*n // a full stack is copied to one of twice its size
+	if n > limit || cannotDouble {
 		st.budget = 0 // if pcall catches this, the next tick checks again
 		t.Raise(String(t.where() + "stack overflow"))
 	}

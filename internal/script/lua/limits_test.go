@@ -98,3 +98,21 @@ func TestMemoryAfterwards(t *testing.T) {
 		}
 	}
 }
+
+func TestScriptEndsWhenTheProcessHasNoMemory(t *testing.T) {
+	st := lua.New()
+	stdlib.Open(st, func() float64 { return 0 })
+	st.MemoryLimit, st.SharedLimit = 256<<20, &lua.SharedLimit{}
+	chunk, err := lua.Compile("local t = {} for i = 1, 1e5 do t[i] = {i} end", "script")
+	if err != nil {
+		t.Fatal(err)
+	}
+	st.Available = func(int) int { return 0 }
+	if _, failure := st.Run(chunk.Function()); failure == nil || !strings.Contains(failure.Error(), "to spare") {
+		t.Errorf("without memory, the script ended with %v", failure)
+	}
+	st.Available = func(wanted int) int { return wanted }
+	if _, failure := st.Run(chunk.Function()); failure != nil {
+		t.Errorf("with enough memory, the script ended with %v", failure)
+	}
+}

@@ -3,6 +3,7 @@ package lua
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"runtime"
 )
 
@@ -23,16 +24,30 @@ func (st *State) Alloc(n int) {
 // makeRoom is called when the last n bytes have taken st.used above the ceiling. It raises the ceiling, discounts
 // garbage, or fails. See shared.go.
 func (st *State) makeRoom(n int) {
-	if st.reserve(st.used, st.MemoryLimit/8) { // while reservations are this small, there is no need to measure
+	// While reservations are this small, there is no need to measure.
+	if st.reserve(st.used, st.MemoryLimit/8, st.attainable(st.used-n, n)) {
 		return
 	}
 	st.used -= n
 	st.Collect()
-	if !st.reserve(st.used+n, st.MemoryLimit) {
+	attainable := st.attainable(st.used, n)
+	if attainable < withHeadroom(st.used+n) {
+		st.current().Raise(String(errMemory + " (the server has no more to spare)"))
+	}
+	if !st.reserve(st.used+n, st.MemoryLimit, attainable) {
 		st.current().Raise(st.limitError())
 	}
 	st.used += n
 	st.check()
+}
+
+// attainable returns how far a run that has allocated used bytes, and now needs n more, may go before it has to ask the
+// process again. It takes only half of what is available, because values need more memory than they are charged.
+func (st *State) attainable(used, n int) int {
+	if st.Available == nil {
+		return math.MaxInt
+	}
+	return used + st.Available(2*(withHeadroom(used+n)-used))/2
 }
 
 // minGarbage is the minimum garbage, in bytes, that scripts must produce before sweep considers forcing a collection.

@@ -45,8 +45,9 @@ func (st *State) firstQuota() quota {
 }
 
 // reserve moves the ceiling so that there is room for need bytes and their headroom, and if possible for half as much
-// again. It fails and changes nothing if the reservations of all States would exceed total bytes.
-func (st *State) reserve(need, total int) bool {
+// again, but not above highest. It fails and changes nothing if the reservations of all States would exceed total
+// bytes.
+func (st *State) reserve(need, total, highest int) bool {
 	if need > st.MemoryLimit-st.MemoryLimit/8 {
 		return false
 	}
@@ -54,7 +55,7 @@ func (st *State) reserve(need, total int) bool {
 		return true
 	}
 	q := &st.quota
-	wanted := min(need+need/2, st.MemoryLimit) - q.allowance
+	wanted := min(need+need/2, st.MemoryLimit, highest) - q.allowance
 	for {
 		all := st.SharedLimit.reserved.Load()
 		others := int(all) - (q.ceiling - q.allowance)

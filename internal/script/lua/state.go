@@ -25,6 +25,9 @@ type State struct {
 	// SharedLimit, unless nil, makes MemoryLimit apply to the runs of several States together. Neither field may change
 	// during a run.
 	SharedLimit *SharedLimit
+	// Available, unless nil, returns how many more bytes the process can have, after trying to free wanted bytes. A run
+	// asks whenever it has outgrown its reservation.
+	Available func(wanted int) int
 	// LimitName is what users call MemoryLimit. The error about memory mentions it.
 	LimitName string
 	// Random is the generator behind math.random. States may share one while only one of them runs.
