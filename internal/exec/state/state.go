@@ -20,7 +20,7 @@ type Bits uint32
 // The conditions of a server.
 const (
 	Loading     Bits = 1 << iota // the data set is being loaded
-	MemoryLimit                  // maxmemory is set
+	MemoryLimit                  // the data has a limit
 	DiskError                    // a write to disk failed
 	Paused                       // CLIENT PAUSE; see State.Pause
 	Importing                    // import-mode: nothing expires, nothing is evicted
@@ -33,8 +33,10 @@ const (
 	// FirstLoad means that an empty replica is loading a snapshot. Unlike during Loading, the server can be
 	// reconfigured meanwhile.
 	FirstLoad
-	Exclusive // a slow command holds all partitions while the loops run
-	Throttled // a quorum group has to catch up; writes wait, but keys still expire
+	Exclusive   // a slow command holds all partitions while the loops run
+	Throttled   // a quorum group has to catch up; writes wait, but keys still expire
+	MemoryShort // the process is close to memory-limit; clients with unsent replies wait
+	Congested   // memory is short, and writes wait so as not to add to it
 )
 
 // keepsExpired are the conditions under which nobody deletes an expired key.

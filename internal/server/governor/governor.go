@@ -1,0 +1,213 @@
+// Package governor keeps the server within its container. While memory is short (see package memlimit), it finds out
+// who causes that, and slows that cause down or drops it.
+//
+// Data has its own limit, and only data evicts data. Everything else that can grow is a [Borrower] of the room that the
+// data leaves, and has no limit of its own. The governor takes these steps, from the least harmful to the most:
+//
+//  1. Unused memory goes back to the kernel, and the stream for a lagging replica moves to the disk.
+//  2. The cause waits. Clients with unsent replies run no commands. If the largest borrower is a queue of writes, such
+//     as that of the AOF, writes wait until it has drained.
+//  3. The largest borrower is dropped, if it has not shrunk for a second, or if memory is exhausted.
+//  4. If no borrower is to blame, the data stops growing, and maxmemory-policy applies at its present size.
+//
+// Whatever needs much memory at once asks the memlimit.Limiter first, and is refused if there is no room.
+package governor
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/sys/memlimit"
+)
+
+// Borrower is a use of memory that can grow without asking. Only the governor's goroutine calls its functions.
+type Borrower struct {
+	// Bytes returns the memory that the borrower holds now.
+	Bytes func() int64
+	// Spill, unless nil, starts moving that memory to the disk. It is called in every pass.
+	Spill func()
+	// Drop, unless nil, frees about that many bytes, or all that it can, and logs whom it has dropped.
+	Drop func(bytes int64)
+	// DrainsWithoutWrites says that the memory is a queue that shrinks by itself while writes wait.
+	DrainsWithoutWrites bool
+
+	bytes    int64      // the result of Bytes in this pass
+	mark     int64      // bytes at blamedAt
+	blamedAt clock.Mono // since when the borrower has been the largest without shrinking; 0 if it is not the largest
+}
+
+// Options are what a Governor needs.
+type Options struct {
+	Limiter   *memlimit.Limiter
+	State     *state.State
+	Borrowers []*Borrower
+	// CommandsRunning reports whether slow commands are running. Their memory is no borrower, since it is bounded and
+	// goes away by itself.
+	CommandsRunning func() bool
+	// FreezeData limits the data to its present size, or lifts that limit.
+	FreezeData func(frozen bool)
+}
+
+// Governor acts on shortages of memory.
+type Governor struct {
+	Options
+	wake      event.Wakeup // memory has become short
+	emergency event.Wakeup // memory has become exhausted
+	wasShort  bool         // the last pass has left memory short
+	frozen    atomic.Bool  // the last argument of FreezeData
+
+	wasExhausted atomic.Bool // requests may be waiting for the end of an exhaustion
+}
+
+// New returns a Governor, which does nothing until Run.
+func New(o Options) *Governor {
+	return &Governor{Options: o, wake: event.NewWakeup(), emergency: event.NewWakeup()}
+}
+
+// Tightened implements memlimit.Limiter.Tightened. The goroutine of Run may take a while to get a CPU, so the waits
+// begin here. Until it has looked at an exhausted memory, all writes wait.
+func (g *Governor) Tightened() {
+	g.State.Set(state.MemoryShort, true)
+	if g.Limiter.Exhausted() {
+		g.wasExhausted.Store(true)
+		g.State.Set(state.Congested, true)
+		g.emergency.Raise()
+	}
+	g.wake.Raise()
+}
+
+// Check measures the memory, which may have changed while nobody has polled the Limiter. Call it about ten times a
+// second.
+func (g *Governor) Check() {
+	g.Limiter.Refresh()
+	if g.Limiter.Short() || g.frozen.Load() {
+		g.wake.Raise()
+	}
+}
+
+const (
+	// passInterval is the least time between two passes, unless memory becomes exhausted.
+	passInterval = 10 * time.Millisecond
+	// restFactor bounds the CPU time of the passes, which may collect garbage, to a fifth of a core.
+	restFactor = 4
+	// gracePeriod is how long the largest borrower has to shrink by more than a negligible amount.
+	gracePeriod = time.Second
+)
+
+// Run governs until ctx ends.
+func (g *Governor) Run(ctx context.Context) {
+	defer g.State.Set(state.MemoryShort|state.Congested, false)
+	for g.wasShort || g.wake.Wait(ctx) {
+		began := clock.Real.Mono()
+		g.pass(began)
+		rest := clock.NewTimer(max(passInterval, restFactor*clock.Real.Mono().Sub(began)))
+		select {
+		case <-ctx.Done():
+			return
+		case <-g.emergency:
+		case <-rest.C:
+		}
+	}
+}
+
+// pass takes the steps of the package comment once.
+func (g *Governor) pass(now clock.Mono) {
+	room, reserve := g.Limiter.Refresh(), g.Limiter.Reserve()
+	if g.Limiter.Short() && !g.wasShort {
+		g.Limiter.Reclaim(reserve)
+	}
+	if g.frozen.Load() && room >= 2*reserve { // any earlier, and the data would make memory short again at once
+		g.freeze(false)
+	}
+	writesWait := g.Limiter.Short() && g.relieve(now)
+	g.wasShort = g.Limiter.Short()
+	if !g.wasShort {
+		g.blame(nil, now)
+	}
+	g.State.Set(state.MemoryShort, g.wasShort)
+	g.State.Set(state.Congested, g.wasShort && writesWait)
+	if g.wasShort && !g.Limiter.Exhausted() && g.wasExhausted.Swap(false) {
+		g.State.Changed() // a replica's stream and the input of waiting clients may go on
+	}
+}
+
+// relieve acts on a shortage, and reports whether writes have to wait.
+func (g *Governor) relieve(now clock.Mono) (writesWait bool) {
+	for _, b := range g.Borrowers {
+		if b.Spill != nil {
+			b.Spill()
+		}
+		b.bytes = b.Bytes()
+	}
+	largest := g.largest(func(*Borrower) bool { return true })
+	g.blame(largest, now)
+	exhausted := g.Limiter.Exhausted()
+	if largest == nil {
+		if !g.frozen.Load() && (exhausted || !g.CommandsRunning()) && g.missing() > 0 {
+			g.freeze(true)
+		}
+		return false
+	}
+
+	var victim *Borrower
+	switch {
+	case largest.Drop != nil && now.Sub(largest.blamedAt) >= gracePeriod:
+		victim = largest
+	case exhausted:
+		victim = g.largest(func(b *Borrower) bool { return !b.DrainsWithoutWrites })
+	}
+	if victim != nil {
+		g.drop(victim)
+	}
+	// The memory of a victim is freed a moment later, so an exhausted server holds writes until the next pass.
+	return largest.DrainsWithoutWrites || exhausted
+}
+
+// largest returns the eligible borrower that holds the most, or nil if all that they hold is negligible.
+func (g *Governor) largest(eligible func(*Borrower) bool) *Borrower {
+	candidates := slices.DeleteFunc(slices.Clone(g.Borrowers), func(b *Borrower) bool {
+		return !eligible(b) || b.bytes < g.Limiter.Negligible()
+	})
+	if len(candidates) == 0 {
+		return nil
+	}
+	return slices.MaxFunc(candidates, func(a, b *Borrower) int { return int(a.bytes - b.bytes) })
+}
+
+// blame starts or continues the grace period of the largest borrower, which may be nil, and ends that of the others.
+func (g *Governor) blame(largest *Borrower, now clock.Mono) {
+	for _, b := range g.Borrowers {
+		switch {
+		case b != largest:
+			b.blamedAt = 0
+		case b.blamedAt == 0 || b.bytes < b.mark-g.Limiter.Negligible():
+			b.blamedAt, b.mark = now, b.bytes
+		}
+	}
+}
+
+// missing returns by how many bytes memory is short once all unused memory has been released.
+func (g *Governor) missing() int64 {
+	reserve := g.Limiter.Reserve()
+	return reserve - g.Limiter.Reclaim(reserve)
+}
+
+// drop drops enough of a borrower to end the shortage, unless releasing unused memory does that.
+func (g *Governor) drop(b *Borrower) {
+	wasExhausted := g.Limiter.Exhausted()
+	missing := g.missing()
+	if missing > 0 && g.Limiter.Exhausted() == wasExhausted {
+		b.Drop(missing + g.Limiter.Negligible())
+		b.blamedAt = 0
+	}
+}
+
+func (g *Governor) freeze(frozen bool) {
+	g.frozen.Store(frozen)
+	g.FreezeData(frozen)
+}
