@@ -2,6 +2,7 @@ package netio
 
 import (
 	"errors"
+	"math"
 	"sync/atomic"
 	"syscall"
 	"unsafe"
@@ -26,6 +27,7 @@ const (
 	inCarry                  // In is a view of carry, not of the arena
 	isAcking                 // this turn's output acknowledges a write; see Promise
 	isSuspended              // is not read, and stays open if the peer closes; see Suspend
+	isThrottled              // paused until its output has left; see Throttle
 	isDetached               // owned by a slow Tick that has detached from the loop
 	isGuarded                // this turn's output needs the default barrier; see Server.SetGuard
 	isExempt                 // this turn's output needs no barrier, unless isGuarded is set too
@@ -129,11 +131,19 @@ func (c *Conn) Memory() (own, shared int) {
 	if c.out != nil {
 		own, shared = c.out.Size()
 	}
-	own += int(unsafe.Sizeof(*c)) + min(cap(c.carry), max(len(c.carry), carrySlack))
+	own += c.IdleMemory() + min(cap(c.carry), max(len(c.carry), carrySlack))
 	if c.net != nil {
 		own += int(c.net.unsent.Load())
 	}
-	return own + c.tls.memory(), shared
+	return own + c.tls.buffered(), shared
+}
+
+// IdleMemory returns about how many bytes c occupies without any input or output.
+func (c *Conn) IdleMemory() int {
+	if c.tls != nil {
+		return int(unsafe.Sizeof(*c)) + tlsMemory
+	}
+	return int(unsafe.Sizeof(*c))
 }
 
 // Write queues a copy of b behind all output that c has. It may be called whenever
@@ -163,11 +173,22 @@ func (c *Conn) Post(m any) bool {
 }
 
 // Pause stops input: no Tick is called for c until Resume. The loop still reads and buffers up to
-// most bytes, so that it notices when the peer disconnects.
+// most bytes, so that it notices when the peer disconnects, but not while memory is short.
 func (c *Conn) Pause(most int) {
 	c.state |= isPaused
-	c.pausedInputLimit = int32(min(most, maxPausedInput))
+	c.pausedInputLimit = int32(min(most, math.MaxInt32))
 }
+
+// Throttle is like Pause, for a peer that has to read its output first. Such a peer may not read before it has sent
+// all its input, so the loop goes on reading until memory is exhausted. If the input ends, c stays open as after
+// Suspend.
+func (c *Conn) Throttle(most int) {
+	c.Pause(most)
+	c.state |= isThrottled
+}
+
+// Stalled reports whether the socket takes no more of c's output.
+func (c *Conn) Stalled() bool { return c.is(isWaiting) }
 
 // Suspend is like Pause, but the loop reads nothing until Resume and keeps c open if the peer closes it. Use it for a
 // request that must run even if its client disconnects.
@@ -188,7 +209,7 @@ func (c *Conn) suspend() {
 // dropped.
 func (c *Conn) outlives(err error) bool {
 	peerHasGone := errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
-	return peerHasGone && c.is(isAgain|isSuspended)
+	return peerHasGone && c.is(isAgain|isSuspended|isThrottled)
 }
 
 // Gone reports whether c was closed, or its peer has ended the input while c was suspended or
@@ -204,7 +225,7 @@ func (c *Conn) Resume() {
 	if c.is(isClosing) {
 		return
 	}
-	c.state &^= isPaused
+	c.state &^= isPaused | isThrottled
 	mayHaveInput := c.is(isSuspended) || len(c.In) > 0 || c.carry != nil
 	if mayHaveInput {
 		c.Loop().offerAgain(c)

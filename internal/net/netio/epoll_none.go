@@ -27,9 +27,12 @@ func (adoption) toEpollLoop(rawSocket, netip.AddrPort) error { return ErrNoEpoll
 
 func localAddr(int) string { return "" }
 
+// KernelOutput is always 0 in this build.
+func (*Conn) KernelOutput() int { return 0 }
+
 // secure does not exist in this build: the net driver's connections are tls.Conns.
 type secure struct{}
 
 func (*secure) conn() *tls.Conn { return nil }
 func (*secure) unsent() int     { return 0 }
-func (*secure) memory() int     { return 0 }
+func (*secure) buffered() int   { return 0 }

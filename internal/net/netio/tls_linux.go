@@ -3,6 +3,7 @@
 package netio
 
 import (
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"net"
@@ -20,7 +21,6 @@ import (
 const (
 	recordMost  = 16 << 10 // maximum plaintext in one record
 	answersRoom = 4 << 10  // spare capacity after unsent records, for alerts and key updates
-	tlsMemory   = 4 << 10  // estimated memory per connection, excluding buffers
 )
 
 // A batch is the plain text that is encrypted for one write, in bytes. The kernel's cost goes by
@@ -56,7 +56,8 @@ type secure struct {
 type tlsScratch struct {
 	plain   []byte // joins short pieces of plaintext into one record
 	records []byte
-	ending  []*Conn // connections to close once the handler has seen their last input
+	inputs  []bytes.Buffer // empty buffers to lend to a tls.Conn; see tlsbuffers_linux.go
+	ending  []*Conn        // connections to close once the handler has seen their last input
 }
 
 func (e *epollLoop) scratchTLS() *tlsScratch {
@@ -130,15 +131,15 @@ func (t *secure) unsent() int {
 	return len(t.out)
 }
 
-// memory is about how many bytes t occupies.
-func (t *secure) memory() int {
+// buffered is the capacity of the buffers that hold t's unsent records and an incomplete received one, in bytes.
+func (t *secure) buffered() int {
 	switch {
 	case t == nil:
 		return 0
 	case t.owned:
-		return tlsMemory + cap(t.out)
+		return recordsField(t.tc).Cap() + cap(t.out)
 	}
-	return tlsMemory
+	return recordsField(t.tc).Cap()
 }
 
 // firstInput decrypts the requests that arrived with the end of the handshake. tls.Conn has already read them from the
@@ -150,6 +151,9 @@ func (e *epollLoop) firstInput(c *Conn) {
 		n, err := c.tls.tc.Read(room)
 		c.received(n)
 		count(&l.counts.bytesIn, n)
+		if err == errLater {
+			e.scratchTLS().takeBack(c.tls.tc)
+		}
 		if err == errLater || n == 0 && err == nil {
 			break
 		}
@@ -195,7 +199,7 @@ func (e *epollLoop) readTLS(c *Conn) (more bool) {
 	if direct {
 		room = l.reserve(c, k+recordMost)
 	}
-	n, err := t.decrypt(room)
+	n, err := t.decrypt(room, e.scratchTLS())
 	invariant.Assert(len(t.in) == 0 || err != nil, "netio: encrypted input was left over")
 	t.in = nil
 	if t.unsent() > 0 {
@@ -208,7 +212,7 @@ func (e *epollLoop) readTLS(c *Conn) (more bool) {
 		return false
 	case n == 0:
 		return false
-	case c.want > 0 || c.carry != nil:
+	case c.want > 0 || c.carry != nil || c.is(isPaused):
 		if !direct {
 			copy(l.reserve(c, n), room[:n])
 		}
@@ -226,11 +230,13 @@ func (e *epollLoop) readTLS(c *Conn) (more bool) {
 }
 
 // decrypt decrypts the complete records of t.in into room. Running out of input is no error.
-func (t *secure) decrypt(room []byte) (n int, err error) {
+func (t *secure) decrypt(room []byte, scratch *tlsScratch) (n int, err error) {
+	scratch.lend(t.tc)
 	for n < len(room) {
 		k, err := t.tc.Read(room[n:])
 		n += k
 		if err == errLater {
+			scratch.takeBack(t.tc)
 			return n, nil
 		}
 		if err != nil {

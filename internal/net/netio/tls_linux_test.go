@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -67,11 +68,31 @@ func TestSlowReaderHoldsASmallBatch(t *testing.T) {
 		testkit.NoError(t, unix.SetsockoptInt(conn.Socket().Fd(), unix.SOL_SOCKET, unix.SO_SNDBUF, 100_000))
 		c.send("big %d\n", size)
 		testkit.Eventually(t, "a backlog", func() bool { return h.backlog.Load() > 0 })
-		if n := onLoop(conn, conn.tls.memory); n > tlsMemory+64<<10 {
-			t.Errorf("TLS takes %d bytes, want at most %d", n, tlsMemory+64<<10)
+		if n := onLoop(conn, conn.tls.buffered); n > 64<<10 {
+			t.Errorf("TLS buffers %d bytes, want at most %d", n, 64<<10)
 		}
 		_, err := io.CopyN(io.Discard, c.r, size)
 		testkit.NoError(t, err)
 		c.expect("")
+	})
+}
+
+// TestIdleTLSConnectionIsSmall also fails if a release of Go has renamed the fields that tlsbuffers_linux.go uses.
+func TestIdleTLSConnectionIsSmall(t *testing.T) {
+	secureDrivers(t, func(t *testing.T, o Options) {
+		_, h, addr := start(t, o)
+		c := dial(t, addr)
+		text := strings.Repeat("y", 20_000)
+		c.send("echo %s\n", text)
+		c.expect("+" + text)
+		conn := h.only()
+		kept := onLoop(conn, func() int {
+			fields := reflect.ValueOf(conn.tls.tc).Elem()
+			return fields.FieldByName("rawInput").FieldByName("buf").Cap() +
+				fields.FieldByName("hand").FieldByName("buf").Cap()
+		})
+		if kept > 0 {
+			t.Errorf("an idle connection keeps %d bytes of input buffers", kept)
+		}
 	})
 }

@@ -95,7 +95,7 @@ var doors = []door{
 		why: "what clients send is parsed by hand, in linear time and without allocations",
 	},
 	{
-		imports: "reflect", folders: nowhere,
+		imports: "reflect", folders: []string{"net/netio"}, // for the buffers of a tls.Conn
 		why: "tables and types say it at compile time",
 	},
 }

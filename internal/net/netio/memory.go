@@ -1,0 +1,19 @@
+package netio
+
+// What a connection takes besides its buffers, in bytes, as measured on Linux.
+const (
+	socketMemory    = 4 << 10  // the kernel's structures for a socket
+	tlsMemory       = 4 << 10  // an established tls.Conn
+	handshakeMemory = 48 << 10 // a TLS handshake with its goroutine
+)
+
+// KernelMemory estimates the bytes that the kernel needs for the sockets of s, without their buffers.
+func (s *Server) KernelMemory() int64 { return s.conns.Load() * socketMemory }
+
+// Crowded reports whether a new connection should be refused: memory is short, and the connections as such take more
+// than a reserve. So an operator can still connect during a shortage with any other cause.
+func (l *Loop) Crowded() bool {
+	s := l.srv
+	limiter := s.opts.Limiter
+	return limiter.Short() && s.KernelMemory()+int64(s.shakes.Pending())*handshakeMemory > limiter.Reserve()
+}
