@@ -3,6 +3,7 @@
 package netio
 
 import (
+	"errors"
 	"maps"
 	"net"
 	"net/netip"
@@ -111,6 +112,9 @@ func (e *epollLoop) serve(ln *Listener, fd int, remote netip.AddrPort) {
 	switch take := ln.diversion(); {
 	case take != nil:
 		go ln.divert(fd, take)
+	case ln.usesTLS() && e.l.Crowded(): // an error reply would need the handshake
+		ln.srv.handshakeFailed(errCrowded, remote.String(), localAddr(fd))
+		_ = unix.Close(fd)
 	case ln.usesTLS():
 		ln.srv.wg.Go(func() { ln.serveTLS(fd, remote) })
 	default:
@@ -151,3 +155,5 @@ func (e *epollLoop) assignToLoop(c *Conn) {
 	}
 	to.postCall(func(l *Loop) { l.drv.(*epollLoop).adopt(c) })
 }
+
+var errCrowded = errors.New("Memory is short, and there are too many connections")

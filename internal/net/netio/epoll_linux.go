@@ -288,7 +288,11 @@ func (e *epollLoop) hangUp(c *Conn) {
 		e.lingering.add(e, c.fd, awaitsReset)
 		return
 	}
-	// Without SO_LINGER this does not block, so Go's scheduler need not know. An error changes nothing now.
+	if c.Stalled() && e.l.srv.opts.Limiter.Short() {
+		// After a plain close, the container would go on paying for the output that the peer does not take.
+		_ = unix.SetsockoptLinger(int(c.fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
+	}
+	// Without a time to linger this does not block, so Go's scheduler need not know. An error changes nothing now.
 	_, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(c.fd), 0, 0)
 }
 

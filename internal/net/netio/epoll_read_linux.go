@@ -46,9 +46,12 @@ func (e *epollLoop) ignoreInput(c *Conn, events uint32) {
 	}
 }
 
-// readsWhilePaused reports whether c is paused, but has room to buffer more input; see Conn.Pause.
+// readsWhilePaused reports whether c is paused, but may buffer more input; see Conn.Pause and Conn.Throttle.
 func (e *epollLoop) readsWhilePaused(c *Conn) bool {
-	return c.is(isPaused) && !c.is(isFlushing) && c.tls == nil && c.InputBytes() < int(c.pausedInputLimit)
+	limiter := e.l.srv.opts.Limiter
+	mayDeadlock := c.is(isThrottled) && c.Stalled()
+	hasMemory := !limiter.Short() || mayDeadlock && !limiter.Exhausted()
+	return c.is(isPaused) && !c.is(isFlushing) && hasMemory && c.InputBytes() < int(c.pausedInputLimit)
 }
 
 // read takes what c's socket has, into the arena or into c's carry buffer.

@@ -5,6 +5,8 @@ package netio
 import (
 	"unsafe"
 
+	"sigrun/internal/sys/sockets"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -215,4 +217,12 @@ func (e *epollLoop) writev(c *Conn, iovs int) (n int, full bool, err error) {
 			return int(k), false, nil
 		}
 	}
+}
+
+// KernelOutput returns how many bytes of output wait in the socket of a stalled connection, or 0 for any other.
+func (c *Conn) KernelOutput() int {
+	if !c.Stalled() {
+		return 0
+	}
+	return sockets.Unsent(int(c.fd))
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -63,10 +64,9 @@ type Options struct {
 	// Space, if set, lends the blocks that large values are read into; see Conn.Expect. It must
 	// outlive the server.
 	Space *offheap.Space
-	// ReadLimit, if set, returns how many bytes the large requests that are still arriving should take
-	// together; 0 is no limit. The epoll driver lets further ones wait, for two seconds at most.
-	// Any loop may call it.
-	ReadLimit func() int
+	// Limiter, if set, is polled after each turn. While it enforces a limit, large requests take turns (see package
+	// readlimit). While memory is short, paused connections are not read, and see Loop.Crowded.
+	Limiter *memlimit.Limiter
 	// Clock is clock.Real by default. It paces Cron; it never decides about I/O.
 	Clock clock.Clock
 	// Handshakes bounds the TLS handshakes that compute at the same time, by default
@@ -111,6 +111,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.HandshakeTime <= 0 {
 		o.HandshakeTime = 10 * time.Second
+	}
+	if o.Limiter == nil {
+		o.Limiter = &memlimit.Limiter{}
 	}
 	if o.Clock == nil {
 		o.Clock = clock.Real

@@ -166,7 +166,7 @@ func (h *lines) one(l *Loop, c *Conn, s *lineSession) bool {
 		}
 	case "block":
 		s.blocked = true
-		c.Pause(maxPausedInput)
+		c.Pause(64 << 20)
 	case "promise":
 		c.Promise()
 		l.SetBarrier(uint64(n))

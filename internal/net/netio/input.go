@@ -53,9 +53,6 @@ func pop(list *[][]byte, size int) []byte {
 	return b
 }
 
-// maxPausedInput is the most input that a paused connection buffers, in bytes.
-const maxPausedInput = 64 << 20
-
 const (
 	// maxReserveRatio is the most bytes that are reserved per byte received. A length that a client
 	// merely announces must not take memory.

@@ -196,6 +196,7 @@ func (l *Loop) turn() {
 	l.promising = l.promising[:0]
 	l.emptyArena()
 	l.holds.barrier = 0
+	l.srv.opts.Limiter.Poll()
 }
 
 func (l *Loop) emptyArena() {
@@ -278,6 +279,10 @@ func (l *Loop) gatherAgain() {
 // hungUp ends c because its peer has ended the connection with err. If the peer closed only its
 // sending side, pending replies still go out.
 func (l *Loop) hungUp(c *Conn, err error) {
+	if c.is(isThrottled) { // the requests that have arrived still have to run; the next read finds the end again
+		c.suspend()
+		return
+	}
 	hasOutput := c.Pending() > 0 || c.first >= 0
 	if err == io.EOF && hasOutput && !c.is(isHalf) {
 		if !c.is(isFlushing) {

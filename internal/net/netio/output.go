@@ -198,6 +198,9 @@ func (l *Loop) flushed(c *Conn) {
 	case pending > tolerated:
 		c.state |= isBacklogged
 		l.srv.handler.Backlog(c)
+		if c.is(isClosing) && c.out != nil {
+			l.freeQueue(c) // the connections that are flushed next can use this memory
+		}
 	}
 }
 

@@ -22,12 +22,12 @@ func (l *Loop) mayReadLarge(c *Conn) bool {
 	return granted
 }
 
-// readLimit is each loop's share of Options.ReadLimit.
+// readLimit returns how many bytes the large requests that are arriving at one loop should take, or 0 for any number.
 func (s *Server) readLimit() int {
-	if s.opts.ReadLimit == nil {
+	if s.opts.Limiter.Limit() == 0 {
 		return 0
 	}
-	return s.opts.ReadLimit() / int(s.active.Load())
+	return int(s.opts.Limiter.Reserve()) / int(s.active.Load())
 }
 
 // leaveReadLimiter is called when a large request of c has been consumed, or c leaves the loop.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/memlimit"
 )
 
 type idleDriver struct{ driver }
@@ -13,7 +14,9 @@ func (idleDriver) poll(*Conn) {}
 
 func TestIntake(t *testing.T) {
 	clk := clock.NewManual(0)
-	l := &Loop{drv: idleDriver{}, srv: &Server{opts: Options{Clock: clk, ReadLimit: func() int { return 3 << 20 }}}}
+	limiter := &memlimit.Limiter{}
+	limiter.Configure(24<<20, true) // the reserve is 3 MiB
+	l := &Loop{drv: idleDriver{}, srv: &Server{opts: Options{Clock: clk, Limiter: limiter}}}
 	l.srv.active.Store(1)
 	conns := make([]*Conn, 14)
 	for i := range conns {
