@@ -47,7 +47,7 @@ func (a *Arena) Share() *Shared {
 func (a *Arena) Reset(b []byte) []byte {
 	a.peak = max(a.peak, len(b))
 	a.used = max(a.used, len(b))
-	if a.shared == nil && b != nil && len(b) <= limited(keptEach, &arenaLimit) {
+	if a.shared == nil && b != nil && len(b) <= keptEach {
 		return b[:0]
 	}
 	a.release(len(b))

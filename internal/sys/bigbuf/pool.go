@@ -17,7 +17,6 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"unsafe"
 
 	"sigrun/internal/base/invariant"
@@ -31,24 +30,6 @@ const (
 	keptEach = 32 << 20
 	keptAll  = 64 << 20
 )
-
-// arenaLimit and idleLimit lower keptEach and keptAll when the process is short of memory. They are in bytes, and 0
-// means no lower limit.
-var arenaLimit, idleLimit atomic.Int64
-
-// LimitUnused lowers how many bytes each arena, and all freed buffers together, may keep for
-// their next use. The limits hold for the whole process; 0 lifts one.
-func LimitUnused(eachArena, allFreed int64) {
-	arenaLimit.Store(eachArena)
-	idleLimit.Store(allFreed)
-}
-
-func limited(usual int, limit *atomic.Int64) int {
-	if n := limit.Load(); n > 0 && n < int64(usual) {
-		return int(n)
-	}
-	return usual
-}
 
 // Discard gives back the whole pages within b, whose contents are undefined afterwards.
 func Discard(b []byte) {
@@ -110,7 +91,7 @@ func (p *pool) put(b []byte, used int) {
 	invariant.Assert(cap(b) == size, "bigbuf: a part of a buffer freed")
 	delete(p.taken, at)
 	m := mapping{b: b[:size], used: max(used, Min)}
-	if m.used > limited(keptEach, &idleLimit) {
+	if m.used > keptEach {
 		go unmapPages(m.b, m.used) // half a gigabyte takes some 40 ms
 		return
 	}
@@ -120,7 +101,7 @@ func (p *pool) put(b []byte, used int) {
 		}
 	}
 	p.idle, p.kept = append(p.idle, m), p.kept+m.used
-	p.dropWhile(func(mapping) bool { return p.kept > limited(keptAll, &idleLimit) })
+	p.dropWhile(func(mapping) bool { return p.kept > keptAll })
 }
 
 // dropWhile unmaps the oldest idle mappings as long as f says so. p is locked.
@@ -134,7 +115,7 @@ func (p *pool) dropWhile(f func(m mapping) bool) {
 }
 
 // Trim gives back to the system what has been idle since the last call. Call it about once a
-// second, or twice in a row to empty the pool.
+// second.
 func Trim() {
 	p := &mappings
 	p.mu.Lock()
@@ -142,6 +123,18 @@ func Trim() {
 	p.dropWhile(func(m mapping) bool { return m.stale })
 	for i := range p.idle {
 		p.idle[i].stale = true
+	}
+}
+
+// Purge gives back all idle buffers, and returns when the system has their memory.
+func Purge() {
+	p := &mappings
+	p.mu.Lock()
+	idle := p.idle
+	p.idle, p.kept = nil, 0
+	p.mu.Unlock()
+	for _, m := range idle {
+		unmapPages(m.b, m.used)
 	}
 }
 

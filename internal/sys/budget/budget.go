@@ -57,8 +57,7 @@ type Budget struct {
 	held int64 // bytes reserved in the pool
 	need int64 // see Need
 
-	batch   *Tally // data added by the transaction or script; nil for a single command
-	shrinks bool   // the command is a write that adds no data
+	batch *Tally // data added by the transaction or script; nil for a single command
 
 	standing Standing
 	crowded  bool // memory was refused only because other commands held it
@@ -86,15 +85,15 @@ func (t *Tally) Add(n int) { t.bytes = min(t.bytes+clamp(n), huge) }
 // Due reports whether the amounts are so large together that the pool has to be asked.
 func (t *Tally) Due() bool { return t.bytes > freeBytes }
 
-// Reset starts again from zero.
-func (t *Tally) Reset() { t.bytes = 0 }
+// Reset starts again from zero. t may be nil.
+func (t *Tally) Reset() {
+	if t != nil {
+		t.bytes = 0
+	}
+}
 
 // CountDataIn marks the command as part of a transaction or script, whose new data is summed in t.
 func (b *Budget) CountDataIn(t *Tally) { b.batch = t }
-
-// SetShrinking marks the command as a write that adds no data, such as a delete. It gets its temporary memory even far
-// above maxmemory, because such writes are how memory gets freed.
-func (b *Budget) SetShrinking() { b.shrinks = true }
 
 // Deny spends the budget for lack of memory, unless it is spent already.
 func (b *Budget) Deny() {
@@ -142,23 +141,19 @@ func (b *Budget) Take(n int) bool { return b.charge(garbageFactor*clamp(n), fals
 // them. Unlike Take, it adds nothing for garbage.
 func (b *Budget) TakeMapped(n int) bool { return b.charge(clamp(n), false) }
 
-// Require raises the command's share of the pool to total bytes, for a command that must not fail. It reports false
-// only if the command ShouldWait: other commands hold memory, and together they would not fit below maxmemory. Waiting
-// costs such a command only time, so it leaves the margin above maxmemory to those that would fail without it.
+// Require raises the reservation of a core command to total bytes. Such a command has to run wherever Valkey's would,
+// so Require reports false only if the command ShouldWait, or if the bytes would break the container's limit.
 func (b *Budget) Require(total int) bool {
 	missing := clamp(total) - b.held
-	if b.pool == nil || missing <= 0 {
+	if b.pool == nil || missing <= 0 || b.reserve(missing, huge) {
 		return true
 	}
-	if b.standing != MayWait {
-		return b.reserve(missing, huge)
+	if b.ShouldWait() {
+		return false
 	}
-	usage := b.pool.Usage()
-	room := usage.room(false)
-	if usage.MaxMemory > 0 {
-		room = min(room, usage.MaxMemory-usage.Used)
-	}
-	return b.reserve(missing, max(room, clamp(total)))
+	b.pool.held.Add(missing) // before the check, so that two commands cannot both pass it
+	b.hold(missing)
+	return b.pool.Fits(int(missing), b)
 }
 
 // Release takes back n bytes that Take has charged and that are garbage now.
@@ -185,7 +180,11 @@ func (b *Budget) charge(n int64, lasting bool) bool {
 	}
 	if missing := b.used + n - b.held - free; missing > 0 {
 		missing = max(missing, freeBytes)
-		if !b.reserve(missing, b.room(lasting)) {
+		limit := int64(huge)
+		if lasting {
+			limit = b.pool.dataRoom()
+		}
+		if !b.reserve(missing, limit) {
 			if lasting {
 				b.need = b.used + n
 			}
@@ -199,21 +198,6 @@ func (b *Budget) charge(n int64, lasting bool) bool {
 	}
 	b.used += n
 	return true
-}
-
-// room returns the limit on the bytes that all running commands hold, as it applies to a charge by b. lasting is set
-// for stored data.
-func (b *Budget) room(lasting bool) int64 {
-	usage := b.pool.Usage()
-	onlyToFreeMemory := b.shrinks && !lasting
-	if onlyToFreeMemory {
-		return usage.roomToShrink()
-	}
-	freeRoomIsReserved := lasting && b.pool.Reserved != nil && b.pool.Reserved()
-	if freeRoomIsReserved {
-		usage.Used = max(usage.Used, usage.MaxMemory)
-	}
-	return usage.room(lasting)
 }
 
 // Work charges n steps, and reports whether the command may do them.

@@ -4,32 +4,39 @@ import (
 	"errors"
 	"math"
 	"testing"
+
+	"sigrun/internal/sys/memlimit"
 )
 
 const mb = 1 << 20
 
-func poolOf(u Usage) *Pool { return &Pool{Usage: func() Usage { return u }} }
+// poolOf returns a pool in a container that has u.Room bytes of room.
+func poolOf(u Usage) *Pool {
+	const limit = 64 << 30
+	limiter := &memlimit.Limiter{}
+	limiter.Measure = func() int64 { return limit - limiter.Reserve() - u.Room }
+	limiter.Configure(limit, true)
+	return &Pool{Limiter: limiter, Usage: func() Usage { return u }}
+}
 
 func TestMemory(t *testing.T) {
 	take, keep := (*Budget).Take, (*Budget).Keep
+	full := Usage{MaxMemory: 100 * mb, Used: 100 * mb, Overdraft: 40 * mb, Room: 54 * mb}
+	farAbove := Usage{MaxMemory: 100 * mb, Used: 900 * mb, Overdraft: 40 * mb, Room: 54 * mb}
 	for _, c := range []struct {
 		name            string
 		usage           Usage
 		charge          func(*Budget, int) bool
 		granted, denied int
 	}{
-		{"a read in an empty server", Usage{MaxMemory: 100 * mb}, take, 76 * mb, 78 * mb},
-		{"a read in a full cache", Usage{MaxMemory: 100 * mb, Used: 100 * mb}, take, 26 * mb, 28 * mb},
-		{"a write in a full cache", Usage{MaxMemory: 100 * mb, Used: 100 * mb}, keep, 40 * mb, 41 * mb},
-		{"a read far above the limit", Usage{MaxMemory: 100 * mb, Used: 900 * mb}, take, 7 * mb, 8 * mb},
-		{"a write far above the limit", Usage{MaxMemory: 100 * mb, Used: 900 * mb}, keep, 16 << 10, 17 << 10},
-		{
-			"a read behind unsent replies", Usage{MaxMemory: 100 * mb, Used: 170 * mb, Clients: 70 * mb}, take, mb / 4,
-			mb,
-		},
-		{"no maxmemory", Usage{Machine: 1000 * mb, Used: 200 * mb}, keep, 400 * mb, 402 * mb},
-		{"maxmemory above the machine", Usage{MaxMemory: math.MaxInt64, Machine: 100 * mb}, keep, 50 * mb, 52 * mb},
-		{"an overflow", Usage{}, take, 1000 * mb, -1},
+		{"a read in a full cache", full, take, 27 * mb, 28 * mb},
+		{"a write in a full cache", full, keep, 40 * mb, 41 * mb},
+		{"a read far above maxmemory", farAbove, take, 27 * mb, 28 * mb},
+		{"a write far above maxmemory", farAbove, keep, 16 << 10, 17 << 10},
+		{"a read while memory is exhausted", Usage{Room: -mb}, take, mb / 4, mb},
+		{"no maxmemory", Usage{Room: 400 * mb}, keep, 400 * mb, 401 * mb},
+		{"maxmemory above the machine", Usage{MaxMemory: math.MaxInt64, Room: 50 * mb}, keep, 50 * mb, 51 * mb},
+		{"an overflow", Usage{Room: 2000 * mb}, take, 1000 * mb, -1},
 	} {
 		pool := poolOf(c.usage)
 		b := pool.Open(0)
@@ -48,7 +55,7 @@ func TestMemory(t *testing.T) {
 }
 
 func TestCommandsShareThePool(t *testing.T) {
-	pool := poolOf(Usage{MaxMemory: 100 * mb, Used: 100 * mb})
+	pool := poolOf(Usage{Room: 54 * mb})
 	first, second, small := pool.Open(0), pool.Open(0), pool.Open(0)
 	if !first.Take(27*mb) || second.Take(20*mb) || !small.Take(100<<10) {
 		t.Fatalf("got %v, %v and %v, want only the second refused", first.Err(), second.Err(), small.Err())
@@ -65,7 +72,7 @@ func TestCommandsShareThePool(t *testing.T) {
 }
 
 func TestClaimedRoomIsLeftAlone(t *testing.T) {
-	pool := poolOf(Usage{MaxMemory: 100 * mb, Used: 20 * mb, Cache: true})
+	pool := poolOf(Usage{MaxMemory: 100 * mb, Used: 20 * mb, Overdraft: 41 * mb, Room: 200 * mb, Cache: true})
 	for _, reserved := range []bool{false, true} {
 		pool.Reserved = func() bool { return reserved }
 		b := pool.Open(0)
@@ -118,7 +125,7 @@ func TestNoLimits(t *testing.T) {
 }
 
 func TestReadsWaitForEachOther(t *testing.T) {
-	pool := poolOf(Usage{MaxMemory: 100 * mb, Used: 78 * mb}) // room for 80 MB
+	pool := poolOf(Usage{Room: 80 * mb})
 	open := func(s Standing, megabytes int) (_ *Budget, granted bool) {
 		b := new(pool.Open(0))
 		b.SetStanding(s)
@@ -126,7 +133,7 @@ func TestReadsWaitForEachOther(t *testing.T) {
 	}
 
 	running, _ := open(MayWait, 50)
-	if b, _ := open(MayWait, 90); b.ShouldWait() {
+	if b, _ := open(MayWait, 140); b.ShouldWait() {
 		t.Error("a read waits although it can never fit")
 	}
 	if b, _ := open(CannotWait, 50); b.ShouldWait() {
@@ -161,15 +168,30 @@ func TestReadsWaitForEachOther(t *testing.T) {
 	}
 }
 
-func TestRequiredMemoryIsSharedOnlyBelowMaxMemory(t *testing.T) {
-	for used, wantWait := range map[int64]bool{90 << 20: false, 100 << 20: true} {
-		pool := &Pool{Usage: func() Usage { return Usage{MaxMemory: 100 << 20, Used: used, Cache: true} }}
-		first, second := pool.Open(0), pool.Open(0)
-		first.SetStanding(MayWait)
-		second.SetStanding(MayWait)
-		alone, beside := first.Require(1<<20), second.Require(1<<20)
-		if !alone || beside == wantWait || second.ShouldWait() != wantWait {
-			t.Errorf("%d bytes used: Require = %v, then %v; want true, then %v", used, alone, beside, !wantWait)
-		}
+func TestCoreCommandsAreRefusedOnlyInAContainer(t *testing.T) {
+	pool := poolOf(Usage{Room: 80 * mb})
+	require := func(s Standing, megabytes int) (_ *Budget, granted bool) {
+		b := new(pool.Open(0))
+		b.SetStanding(s)
+		return b, b.Require(megabytes * mb)
+	}
+	first, _ := require(MayWait, 50)
+	if b, granted := require(MayWait, 50); granted || !b.ShouldWait() {
+		t.Error("a command that fits alone does not wait")
+	}
+	nested, granted := require(CannotWait, 50)
+	if granted {
+		t.Error("two commands count on the same room")
+	}
+	first.Close()
+	nested.Close()
+	refused, granted := require(MayWait, 90)
+	if granted || refused.ShouldWait() || pool.Fits(90*mb, nil) {
+		t.Error("a command that would break the limit is not refused")
+	}
+	refused.Close()
+	pool.Limiter.Configure(100*mb, false)
+	if _, granted := require(MayWait, 90); !granted || !pool.Fits(90*mb, nil) {
+		t.Error("a command is refused outside a container")
 	}
 }

@@ -14,7 +14,7 @@ const sharedPart = 4
 
 // Enqueue joins the queue of reads that wait for memory. The caller must call Leave on the result.
 func (p *Pool) Enqueue() *event.Waiter {
-	return p.queue.Join(func() bool { return p.Held() <= max(p.Usage().room(false)/sharedPart, 0) })
+	return p.queue.Join(func() bool { return p.Held() <= max(p.Limiter.Room()/sharedPart, 0) })
 }
 
 // Standing says whether a command can wait in the pool's queue for memory, or has done so.
@@ -38,21 +38,32 @@ func (b *Budget) SetStanding(s Standing) {
 // ShouldWait reports whether a command that MayWait was refused memory only because of other commands.
 func (b *Budget) ShouldWait() bool { return b.crowded && b.standing == MayWait }
 
-// reserve takes n bytes from the pool if all commands together then hold no more than room.
-func (b *Budget) reserve(n, room int64) bool {
-	p, fitsAlone := b.pool, b.held+n <= room
+// reserve takes n bytes from the pool if they fit into the room, and all commands together then hold no more than
+// limit.
+func (b *Budget) reserve(n, limit int64) bool {
+	p := b.pool
+	others := p.Held() - b.held
+	// The room has already shrunk by what b has allocated. That is at least the live part of its reservation.
+	allocated := b.held / garbageFactor
+	room := p.Limiter.Available(p.Held()+n-allocated) + allocated
+	fitsAlone := b.held+n <= min(limit, room+others)
 	if b.standing == MayWait && !p.queue.Empty() {
 		room = min(room, room/sharedPart+p.firstHeld.Load())
 	}
-	if !p.reserve(n, room) {
+	if !p.reserve(n, min(limit, room)) {
 		b.crowded = fitsAlone
 		return false
 	}
+	b.hold(n)
+	return true
+}
+
+// hold notes that n more bytes of the pool belong to b.
+func (b *Budget) hold(n int64) {
 	b.held += n
 	if b.standing == HasWaited {
-		p.firstHeld.Add(n)
+		b.pool.firstHeld.Add(n)
 	}
-	return true
 }
 
 // release gives the pool back all that b holds.
