@@ -14,32 +14,11 @@ type meter struct {
 	budget     budget.Budget
 	replyStart int // offset of this command's reply in W.Buf
 	charged    int // bytes of W.Buf already charged by ChargeReply
-
-	backlogged   bool  // the command is a read for a client that has many replies unread
-	backlogLimit int64 // maximum bytes in W.Buf if backlogged is set
-}
-
-// Batch adds up the data and reply bytes that the commands of the running transaction or script have used without a
-// reservation from the memory pool.
-type Batch struct {
-	data, replies budget.Tally
-}
-
-// Begin resets b at the start of a transaction, or of a script outside a transaction. It does nothing if b is nil.
-func (b *Batch) Begin() {
-	if b != nil {
-		*b = Batch{}
-	}
 }
 
 const (
-	// tinyReply is the size in bytes up to which a reply is never refused: an error saves too little.
-	tinyReply = 256
-	// smallReply is the size in bytes up to which a reply is not charged, unless many replies have piled up in a
-	// transaction or for a slow client.
+	// smallReply is the size in bytes up to which a reply is not charged.
 	smallReply = 16 << 10
-	// largeBacklog is the size in bytes of a client's unread output above which its small replies are charged too.
-	largeBacklog = 1 << 20
 	// stepsPerArgument is how much each argument raises a command's work limit, so that no command is refused only
 	// because it has many arguments.
 	stepsPerArgument = 256
@@ -74,7 +53,6 @@ func budgeted(handler Handler) Handler {
 		} else {
 			m.truncateReply(c, len(c.W.Buf)) // the handler may have truncated its own reply
 		}
-		m.tallyReply(c)
 		return err
 	}
 }
@@ -82,17 +60,9 @@ func budgeted(handler Handler) Handler {
 func (m *meter) open(c *Ctx) {
 	m.budget = c.Settings.Memory.Open(c.Settings.MaxSteps)
 	m.budget.Allow(stepsPerArgument * len(c.Argv))
-	if c.Nested() && c.Batch != nil {
-		m.budget.CountDataIn(&c.Batch.data)
-	}
-	if c.Spec.Is(Write) && !c.Spec.Is(DenyOOM) {
-		m.budget.SetShrinking()
-	}
+	m.budget.CountDataIn(c.Batch)
 	if c.Spec.Is(ReadOnly) && c.mayStartAgain() {
 		m.budget.SetStanding(budget.MayWait)
-	}
-	if c.readsForClient() && c.Caller.Unsent() > largeBacklog {
-		m.backlogged, m.backlogLimit = true, c.Settings.Memory.BacklogRoom()
 	}
 }
 
@@ -133,7 +103,7 @@ func takeMemoryWait(c *Ctx) memoryWait {
 // the memory that other commands hold, and a write for a cache to evict keys.
 func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 	if m.budget.ShouldWait() && err == budget.ErrMemory {
-		return earlier.enqueue(c, ForMemory)
+		return earlier.enqueue(c)
 	}
 
 	mayReserve := m.budget.Need() > 0 && c.Settings.EvictFirst != nil && c.mayStartAgain() && c.Tx.Changes() == 0
@@ -150,13 +120,11 @@ func (m *meter) waitForMemory(c *Ctx, earlier memoryWait, err error) *Wait {
 }
 
 // enqueue puts the request at the end of the memory pool's wait queue, and returns its Wait.
-func (earlier memoryWait) enqueue(c *Ctx, reason *Reason) *Wait {
+func (earlier memoryWait) enqueue(c *Ctx) *Wait {
 	earlier.waiter.Leave() // may still be queued: a busy script wakes requests early
 	waiter := c.Settings.Memory.Enqueue()
-	return &Wait{
-		Reason: reason, Until: waiter.Ready(), Waiter: waiter, Job: memoryWait{waiter: waiter, resumed: c.Resumed},
-		Timeout: TimeoutError(0, "UNBLOCKED The command was waiting for other commands to release memory"),
-	}
+	job := memoryWait{waiter: waiter, resumed: c.Resumed}
+	return &Wait{Reason: ForMemory, Until: waiter.Ready(), Waiter: waiter, Job: job}
 }
 
 // Reservation is a write's request to evict keys until its new data fits below maxmemory.
@@ -183,37 +151,6 @@ func newReservation(c *Ctx, size int64) *Reservation {
 // Call it before a step that cannot be repeated, such as advancing a cursor.
 func (c *Ctx) ForbidRestart() { c.meter.budget.SetStanding(budget.CannotWait) }
 
-// readsForClient reports whether the command changes nothing, and its reply goes to a connection.
-func (c *Ctx) readsForClient() bool {
-	return c.Caller != nil && c.Origin != FromScript && !c.Spec.Is(Write)
-}
-
-// talliesReplies reports whether the command is a read inside a transaction. Such replies are added up, because they
-// all stay in memory until EXEC ends.
-func (m *meter) talliesReplies(c *Ctx) bool {
-	return c.Origin == FromTransaction && c.Batch != nil && c.readsForClient()
-}
-
-// tallyReply adds the finished reply to the transaction's total of uncharged bytes. It resets the total if all replies
-// so far have been charged.
-func (m *meter) tallyReply(c *Ctx) {
-	switch {
-	case !m.talliesReplies(c) || m.budget.Spent():
-	case m.charged > 0:
-		c.Batch.replies.Reset()
-	default:
-		c.Batch.replies.Add(max(len(c.W.Buf)-m.replyStart, 0))
-	}
-}
-
-// freeReply is the size in bytes up to which the reply is not charged.
-func (m *meter) freeReply(c *Ctx) int {
-	if m.backlogged || m.talliesReplies(c) && c.Batch.replies.Due() {
-		return tinyReply
-	}
-	return smallReply
-}
-
 // truncateReply truncates the output to n bytes. If the output was much longer, it releases the rest of the buffer's
 // capacity, because the event loop knows only the remaining length. This covers more than was charged: also the refused
 // element, and the rest of a huge page. So a budgeted handler must not hand a part of its reply to the loop, as
@@ -237,12 +174,11 @@ func (c *Ctx) Budget() *budget.Budget { return &c.meter.budget }
 func (c *Ctx) ChargeReply(more int) bool {
 	m := &c.meter
 	size := len(c.W.Buf) + more
-	if size <= m.charged || size-m.replyStart <= m.freeReply(c) {
-		return !m.budget.Spent()
-	}
-	if m.backlogged && int64(size) > m.backlogLimit {
+	if c.W.Overflowed {
 		m.budget.Deny()
-		return false
+	}
+	if size <= m.charged || size-m.replyStart <= smallReply {
+		return !m.budget.Spent()
 	}
 	var granted bool
 	if c.Origin == FromScript {

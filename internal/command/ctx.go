@@ -102,8 +102,6 @@ type Caller interface {
 	Replicated() bool
 	// Unlimited reports whether proto-max-bulk-len is lifted for the client's requests.
 	Unlimited() bool
-	// Unsent returns the bytes of earlier replies that were still unsent when last measured.
-	Unsent() int
 	// Library returns the first recognized library name that the client announced with CLIENT SETINFO, or "".
 	Library() string
 	// WantsValkeyReplies reports whether the client expects Valkey's modules rather than those of Redis.
@@ -125,8 +123,8 @@ type Ctx struct {
 	Caller   Caller        // nil if the command runs without a server
 	Logf     logs.Func     // nil without a server
 	Origin   Origin
-	Batch    *Batch // shared by the nested commands of a worker; may be nil
-	Resumed  *Wait  // what the command waited for, if it is running again
+	Batch    *budget.Tally // the data that the running transaction or script has added; nil outside of those
+	Resumed  *Wait         // what the command waited for, if it is running again
 	Outcome  Outcome
 
 	meter      meter

@@ -40,16 +40,17 @@ var (
 	// ForEviction waits for background eviction to free memory. It applies to a write with a memory budget, such as
 	// BF.RESERVE, that does not fit into a full cache.
 	ForEviction = define(Reason{Name: "Eviction"})
-	// ForScratch makes a large SORT, SUNION, LCS, MIGRATE or similar command queue for the temporary memory that other
-	// commands hold. Valkey would run them one after the other, so the client must notice nothing but the delay.
-	ForScratch = define(Reason{Name: "Scratch", Parked: true})
 	// ForDisk waits for a request's values to be read from the disk tier. If memory use is well above maxmemory, a
 	// write also waits here until the tier has freed some. Valkey would have had the values in memory, so the client
 	// must notice nothing but the delay.
 	ForDisk = define(Reason{Name: "Disk", Parked: true})
-	// ForMemory makes a read with a memory budget, such as JSON.GET, queue for the temporary memory that other commands
-	// hold.
-	ForMemory = define(Reason{Name: "Memory", Blocked: true, Unblockable: true})
+	// ForMemory makes a large SORT, SUNION, MIGRATE, JSON.GET or similar command queue for the temporary memory that
+	// other commands hold. Valkey would run them one after the other, so the client must notice nothing but the delay.
+	// All writes wait for this reason too while memory is short because earlier writes are waiting for a disk.
+	ForMemory = define(Reason{Name: "Memory", Parked: true})
+	// ForOutput holds back any command of a client that has unsent replies while memory is short, until the replies
+	// have left or the shortage ends. The client's input is still read, since it may send a whole pipeline first.
+	ForOutput = define(Reason{Name: "Output"})
 	// ForResult makes a read wait for the result of other work: a search for the backfill of its index, PREFIXES for
 	// its scan, or a query for the replies of other cluster nodes.
 	ForResult = define(Reason{Name: "Result", Blocked: true, Unblockable: true})

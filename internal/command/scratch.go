@@ -10,8 +10,8 @@ import (
 //
 // Module commands charge a budget as they go, and fail when it is spent. A core command must not fail where Valkey
 // succeeds, but it knows in advance how much memory it needs. So it reserves that amount from the same pool in one
-// step. Such commands run concurrently while they fit below maxmemory, and one at a time in a full cache. A command
-// that has waited always gets its memory, as does a command in a transaction, a script or a replay.
+// step. Such commands run concurrently while they fit into the room, and otherwise one at a time. They fail only if
+// their memory would break the container's limit, where Valkey would be killed. A replay is never refused.
 
 // smallScratch is the size in bytes up to which scratch memory is not counted.
 const smallScratch = 512 << 10
@@ -29,12 +29,11 @@ func (c *Ctx) WithScratch(size int, work func() error) error {
 	return c.withCounted(size, work)
 }
 
-// WithScratchHeap calls work with a heap for a temporary value of about size bytes, which may grow to maxSize. It
-// reserves the memory, and may return a Wait, like WithScratch. work must call CountScratch if the value can exceed
-// size, and must free the value.
-func (c *Ctx) WithScratchHeap(size, maxSize int, work func(h *offheap.Heap)) error {
+// WithScratchHeap calls work with a heap for a temporary value of at most about size bytes. It reserves the memory,
+// and may return a Wait, like WithScratch. work must free the value.
+func (c *Ctx) WithScratchHeap(size int, work func(h *offheap.Heap)) error {
 	partition := c.Tx.Heap(c.Keys[0])
-	if maxSize <= smallScratch {
+	if size <= smallScratch {
 		work(partition)
 		return nil
 	}
@@ -55,19 +54,18 @@ func (c *Ctx) KeepScratch() budget.Budget {
 	return kept
 }
 
-// CountScratch raises the reservation of WithScratchHeap to the current usage of h.
-func (c *Ctx) CountScratch(h *offheap.Heap) { c.meter.budget.Require(int(h.Used())) }
-
 // repeatsLookups reports whether the handler was restarted after a wait for scratch memory, and is repeating its key
 // lookups. The first attempt has already counted and reported those hits and misses.
-func (c *Ctx) repeatsLookups() bool { return c.Resumed != nil && c.Resumed.Reason == ForScratch }
+func (c *Ctx) repeatsLookups() bool { return c.Resumed != nil && c.Resumed.Waiter != nil }
 
 func (c *Ctx) withCounted(size int, work func() error) error {
 	if c.repeatsLookups() {
 		c.Tx.Stats.Hits, c.Tx.Stats.Misses = c.resumedAt.Hits, c.resumedAt.Misses
 	}
 	m := &c.meter
-	m.budget = c.Settings.Memory.Open(0)
+	if !c.Replayed() {
+		m.budget = c.Settings.Memory.Open(0)
+	}
 	earlier := takeMemoryWait(c)
 	if earlier.waiter.First() {
 		m.budget.SetStanding(budget.HasWaited)
@@ -76,9 +74,53 @@ func (c *Ctx) withCounted(size int, work func() error) error {
 		m.budget.SetStanding(budget.MayWait)
 	}
 	defer m.budget.Close()
-	if granted := m.budget.Require(size); !granted {
-		return earlier.enqueue(c, ForScratch)
+	granted := m.budget.Require(size)
+	switch {
+	case !granted && m.budget.ShouldWait():
+		return earlier.enqueue(c)
+	case !granted:
+		return budget.ErrMemory
 	}
 	c.ForbidRestart()
 	return work()
+}
+
+// CheckRoom returns an OOM error if size more bytes would break the container's limit. In a transaction or script, it
+// adds up the amounts that are too small to ask for.
+func (c *Ctx) CheckRoom(size int) error {
+	if c.Batch != nil {
+		c.Batch.Add(size)
+	}
+	isDue := size > smallScratch || c.Batch != nil && c.Batch.Due()
+	if !isDue || c.Replayed() {
+		return nil
+	}
+	if !c.Settings.Memory.Fits(size, &c.meter.budget) {
+		return budget.ErrMemory
+	}
+	c.Batch.Reset()
+	return nil
+}
+
+// ReserveRoom is like CheckRoom, but also keeps other commands from counting on the same bytes, until the handler
+// returns. A core command calls it before a change whose size does not follow from the length of the request, as in
+// COPY.
+func (c *Ctx) ReserveRoom(size int) error {
+	if size <= smallScratch || c.Replayed() {
+		return c.CheckRoom(size)
+	}
+	if c.meter.budget.Closed() {
+		c.meter.budget = c.Settings.Memory.Open(0)
+	}
+	if !c.meter.budget.Require(size) {
+		return budget.ErrMemory
+	}
+	return nil
+}
+
+// EndReservation ends the reservation of ReserveRoom. Whoever has called a handler calls it.
+func (c *Ctx) EndReservation() {
+	if !c.meter.budget.Closed() {
+		c.meter.budget.Close()
+	}
 }

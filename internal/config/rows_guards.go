@@ -11,9 +11,9 @@ var guardRows = []row{
 		flags: Local | Hidden | Protected | MultiArg,
 	},
 	{id: AuditFile, name: "audit-file", kind: optional, flags: Local | Hidden | Protected | Volatile},
-	{id: CommandExtraMemory, name: "command-extra-memory", kind: size(0, math.MaxInt64), def: "0", flags: Hidden},
 	{id: CommandWorkLimit, name: "command-work-limit", kind: integer(0, math.MaxInt64), def: "50000000", flags: Hidden},
 	{id: LuaMemoryLimit, name: "lua-memory-limit", kind: size(0, math.MaxInt64), def: "256mb", flags: Hidden},
+	{id: MemoryLimit, name: "memory-limit", kind: size(0, math.MaxInt64/4), def: "0", flags: Local | Hidden},
 	{
 		id: MetricsBind, name: "metrics-bind", kind: bindKind{}, def: "127.0.0.1 -::1",
 		flags: Immutable | Hidden | MultiArg,
