@@ -59,9 +59,13 @@ func runCopy(c *command.Ctx) error {
 	if p.db == here && string(from.B) == string(to.B) {
 		return command.ErrSameObject
 	}
-	if _, ok := read(c, from); !ok {
+	o, ok := read(c, from)
+	if !ok {
 		c.W.Int(0)
 		return nil
+	}
+	if err := c.ReserveRoom(o.Class().Outside(o)); err != nil {
+		return err
 	}
 	c.Tx.Select(p.db)
 	there := c.Tx.Touch(to)

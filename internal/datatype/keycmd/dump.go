@@ -22,6 +22,9 @@ func runDump(c *command.Ctx) error {
 		return nil
 	}
 	class := o.Class()
+	if err := c.ReserveRoom(class.Outside(o)); err != nil {
+		return err
+	}
 	appendValue := class.AppendRDB
 	if class.AppendDump != nil {
 		appendValue = class.AppendDump

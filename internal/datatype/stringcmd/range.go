@@ -20,6 +20,9 @@ func runAppend(c *command.Ctx) error {
 		if int64(n) > c.Settings.MaxBulk {
 			return command.ErrStringTooLong
 		}
+		if err := c.ReserveRoom(keyspace.EditCost(o, found, n)); err != nil {
+			return err
+		}
 		copy(c.Tx.Strings().Edit(k, n)[old:], tail)
 	} else {
 		c.Tx.Strings().Set(k, tail, keyspace.NoExpiry)
@@ -56,6 +59,9 @@ func runSetRange(c *command.Ctx) error {
 		return command.ErrStringTooLong
 	}
 	n = max(n, int(offset)+len(part))
+	if err := c.ReserveRoom(keyspace.EditCost(o, found, n)); err != nil {
+		return err
+	}
 	copy(c.Tx.Strings().Edit(k, n)[offset:], part)
 	notifyChange(c, k, !found, "setrange")
 	c.W.Int(int64(n))

@@ -18,7 +18,7 @@ import (
 
 // Memory limits for indexing. A divisor d stands for the fraction 1/d.
 const (
-	// A backfill leaves maxmemory/reserveDivisor, and at least minReserve bytes, free for client buffers.
+	// A backfill leaves maxmemory/reserveDivisor, and at least minReserve bytes, free for writes.
 	reserveDivisor = 64
 	minReserve     = 256 << 10
 	// loadDivisor lets a load exceed maxmemory by maxmemory/loadDivisor.

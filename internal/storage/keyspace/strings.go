@@ -106,6 +106,16 @@ func (s Strings) Edit(k Key, n int) []byte {
 	return l.fillEditable(l.reshape(t, k.B, editable(n, expiryOf(o.Rec))), t.buf, n, grownSize(n))
 }
 
+// EditCost returns about how many bytes Strings.Edit allocates to make the string o, if it exists, n bytes long.
+func EditCost(o value.Object, exists bool, n int) int {
+	if exists && o.Rec.Kind() == dict.KindBlob {
+		if block, _ := o.Blob(); n <= o.Heap.Size(block) {
+			return 0
+		}
+	}
+	return grownSize(n)
+}
+
 // editable is the shape of a string of n bytes that can be changed in place.
 func editable(n int, expiry clock.UnixMilli) dict.Shape {
 	if n > value.MaxInline {

@@ -92,11 +92,14 @@ func runBitOp(c *command.Ctx) error {
 		}
 		size = max(size, len(b))
 	}
-	scratch := 0
-	if op == opOne {
-		scratch = size
+	if op == opOne { // needs a temporary value as large as its result
+		return c.WithScratchHeap(2*size, func(h *offheap.Heap) { op.store(c, size, h) })
 	}
-	return c.WithScratchHeap(scratch, scratch, func(h *offheap.Heap) { op.store(c, size, h) })
+	if err := c.ReserveRoom(size); err != nil {
+		return err
+	}
+	op.store(c, size, nil)
+	return nil
 }
 
 // store stores the outcome, of size bytes, and replies.

@@ -1,8 +1,6 @@
 package hashcmd
 
 import (
-	"slices"
-
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/hash"
 	"sigrun/internal/ds/listpack"
@@ -36,7 +34,7 @@ func runHGetAll(c *command.Ctx) error {
 	}
 	if !h.Timed() {
 		if n := h.TextSize(); n > 0 { // saves copies of long replies
-			w.Buf = slices.Grow(w.Buf, n+h.Len()*replyMore)
+			w.Grow(n + h.Len()*replyMore)
 		}
 		w.Map(h.Len())
 		h.Each(visit)

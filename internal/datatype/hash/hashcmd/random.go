@@ -57,7 +57,7 @@ func runHRandField(c *command.Ctx) error {
 	if count < 0 || count == 1 {
 		h.Draw(c.Tx.Rand(), int(max(count, -count)), func(field, v hash.Value) bool {
 			put(field, v)
-			return len(c.W.Buf)-mark <= command.MaxDrawn
+			return len(c.W.Buf)-mark <= command.MaxDrawn && !c.W.Overflowed
 		})
 		if len(c.W.Buf)-mark > command.MaxDrawn {
 			c.W.Buf = c.W.Buf[:mark]

@@ -125,6 +125,10 @@ func runSInterStore(c *command.Ctx) error {
 		storeNothing(c, c.Keys[0])
 		return nil
 	}
+	smallest := slices.MinFunc(sets, func(a, b source) int { return a.Len() - b.Len() })
+	if err := c.ReserveRoom(totalBytes([]source{smallest})); err != nil {
+		return err
+	}
 	var result set.Set
 	intersect(sets, func(m set.Member) bool {
 		if result.Heap == nil {

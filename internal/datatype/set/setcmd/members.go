@@ -1,8 +1,6 @@
 package setcmd
 
 import (
-	"slices"
-
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/set"
@@ -73,7 +71,7 @@ const replyMore = 6
 func replyAll(c *command.Ctx, s *set.Set) {
 	w := c.W
 	if n := s.TextSize(); n > 0 { // saves copies of long replies
-		w.Buf = slices.Grow(w.Buf, n+s.Len()*replyMore)
+		w.Grow(n + s.Len()*replyMore)
 	}
 	w.Set(s.Len())
 	s.Each(func(m set.Member) bool {

@@ -32,7 +32,7 @@ func runSRandMember(c *command.Ctx) error {
 		w.Array(int(-count))
 		s.Draw(rand, int(-count), func(m set.Member) bool {
 			visit(m)
-			return len(w.Buf)-mark <= command.MaxDrawn
+			return len(w.Buf)-mark <= command.MaxDrawn && !w.Overflowed
 		})
 		if len(w.Buf)-mark > command.MaxDrawn {
 			w.Buf = w.Buf[:mark]

@@ -14,29 +14,29 @@ import (
 // withScratch calls build with an empty set for members of sets, and then reply with the result. The set has the form
 // in which members are found fastest. The handler must return the error at once; see Ctx.WithScratch.
 func withScratch(c *command.Ctx, sets []source, build func(s set.Set) set.Set, reply func(s set.Set)) error {
-	kind, size, maxSize := value.KindSetInts, 0, 0
-	for i := range sets {
-		if !sets[i].exists {
-			continue
-		}
-		if sets[i].Kind != kind {
-			kind = value.KindSet
-		}
-		bytes := sets[i].TextSize() + sets[i].Len()*memberOverhead
-		size, maxSize = max(size, bytes), maxSize+bytes
+	kind := value.KindSetInts
+	if slices.ContainsFunc(sets, func(s source) bool { return s.exists && s.Kind != kind }) {
+		kind = value.KindSet
 	}
-	return c.WithScratchHeap(size, maxSize, func(h *offheap.Heap) {
+	return c.WithScratchHeap(totalBytes(sets), func(h *offheap.Heap) {
 		s := set.New(h, kind)
 		s.Reserve(largest(sets))
 		s = build(s)
-		c.CountScratch(h)
 		reply(s)
 		s.Free()
 	})
 }
 
-// memberOverhead is about how many bytes a member takes in a table, beyond Set.TextSize.
-const memberOverhead = 16
+// totalBytes estimates the memory of a set with the members of all sets, if they have none in common.
+func totalBytes(sets []source) (bytes int) {
+	const memberOverhead = 16 // bytes per member in a table, beyond Set.TextSize
+	for i := range sets {
+		if sets[i].exists {
+			bytes += sets[i].TextSize() + sets[i].Len()*memberOverhead
+		}
+	}
+	return bytes
+}
 
 // withUnion calls reply with the members of all sets, or of enough sets to reach limit. See withScratch.
 func withUnion(c *command.Ctx, sets []source, limit int, reply func(all set.Set)) error {
@@ -80,6 +80,9 @@ func runSUnionStore(c *command.Ctx) error {
 	var room [maxStackSets]source
 	sets, err := gather(c, c.Keys[1:], room[:0])
 	if err != nil {
+		return err
+	}
+	if err := c.ReserveRoom(totalBytes(sets)); err != nil {
 		return err
 	}
 	all := set.New(c.Tx.Heap(c.Keys[0]), value.KindSetInts)
@@ -128,6 +131,9 @@ func runSDiffStore(c *command.Ctx) error {
 	var room [maxStackSets]source
 	sets, err := gather(c, c.Keys[1:], room[:0])
 	if err != nil {
+		return err
+	}
+	if err := c.ReserveRoom(totalBytes(sets[:1])); err != nil {
 		return err
 	}
 	rest, l := set.New(c.Tx.Heap(c.Keys[0]), value.KindSetInts), c.Settings.Limits

@@ -320,30 +320,25 @@ func combine(c *command.Ctx, op operation) error {
 	if err := p.parse(c, op, replied); err != nil {
 		return err
 	}
-	size, maxSize := p.scratchSize()
-	return c.WithScratchHeap(size, maxSize, func(h *offheap.Heap) {
+	return c.WithScratchHeap(p.outcomeSize(), func(h *offheap.Heap) {
 		var o outcome
 		p.into(&o, h)
-		c.CountScratch(h)
 		o.reply(c, p.scores)
 	})
 }
 
-// scratchSize estimates the bytes of the outcome from those of the sources.
-func (p *combineArgs) scratchSize() (size, maxSize int) {
-	first := p.sources[0].bytes()
-	smallest, largest, total := first, first, first
-	for i := range p.sources[1:] {
-		n := p.sources[1+i].bytes()
-		smallest, largest, total = min(smallest, n), max(largest, n), total+n
+// outcomeSize estimates the most bytes that the outcome can take, from those of the sources.
+func (p *combineArgs) outcomeSize() int {
+	size := p.sources[0].bytes()
+	for i := 1; i < len(p.sources); i++ {
+		switch p.op {
+		case union:
+			size += p.sources[i].bytes()
+		case inter:
+			size = min(size, p.sources[i].bytes())
+		}
 	}
-	switch p.op {
-	case union:
-		return largest, total
-	case inter:
-		return smallest, smallest
-	}
-	return first, first
+	return size
 }
 
 func runZUnionStore(c *command.Ctx) error { return combineStore(c, union, "zunionstore") }
@@ -356,6 +351,9 @@ func runZDiffStore(c *command.Ctx) error { return combineStore(c, diff, "zdiffst
 func combineStore(c *command.Ctx, op operation, event string) error {
 	var p combineArgs
 	if err := p.parse(c, op, stored); err != nil {
+		return err
+	}
+	if err := c.ReserveRoom(p.outcomeSize()); err != nil {
 		return err
 	}
 	to := c.Keys[0]

@@ -73,7 +73,7 @@ func draw(c *command.Ctx, s *zset.Set, n int, scores bool) error {
 	for range n {
 		var room [num.MaxIntLen]byte
 		replyMember(c, scores)(s.Random(c.Tx.Rand(), &room))
-		if len(c.W.Buf)-mark > command.MaxDrawn {
+		if len(c.W.Buf)-mark > command.MaxDrawn || c.W.Overflowed {
 			c.W.Buf = c.W.Buf[:mark]
 			return command.ErrDraws
 		}

@@ -161,6 +161,12 @@ func runZRangeStore(c *command.Ctx) error {
 	if ok {
 		from, n = p.selected(&s)
 	}
+	if n > fewMembers {
+		whole := source{exists: true, sorted: s}
+		if err := c.ReserveRoom(whole.bytes() / s.Len() * n); err != nil {
+			return err
+		}
+	}
 	copied := p.copied(c, c.Tx.Heap(to), &s, from, n)
 	if p.offset < 0 { // what Valkey selects then depends on the source's encoding
 		PropagateStored(c, to.B, &copied)

@@ -236,12 +236,21 @@ func TestSearchSmallIndexesCountWithTheirPages(t *testing.T) {
 	}
 }
 
+// useUpRoom sets a memory-limit that leaves no room for commands, except for garbage that can be collected.
+func (c searcher) useUpRoom() {
+	testkit.SkipUnderRace(c.t, "the detector's memory counts against the limit")
+	const ample = 256 << 20
+	c.MustDo("DEBUG", "POPULATE", "64", "ballast", "1000000") // so that the limit is above the lowest allowed
+	c.run("MEMORY PURGE; CONFIG SET value-compression no memory-limit %d", ample)
+	c.run("CONFIG SET memory-limit %d", ample-c.InfoInt("sigrun_memory_room"))
+}
+
 func TestSearchQueriesKeepToTheirBudget(t *testing.T) {
 	c := startSearch(t)
 	c.fillUnique(1, 2000, 30)
 	c.MustDo("HSET", "long", "n", "0", "t", strings.Repeat("echo ", 100_000), "v", "a")
 	c.run("FT.CREATE i SCHEMA t TEXT n NUMERIC v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2; FT.SEARCH i *")
-	c.run("CONFIG SET maxmemory 1") // a read may still take a few megabytes
+	c.useUpRoom()
 	tag := strings.Repeat("x", 200)
 	for _, query := range []string{
 		"FT.SEARCH i echo HIGHLIGHT TAGS " + tag + " " + tag,
@@ -262,7 +271,8 @@ func TestSearchQueriesKeepToTheirBudget(t *testing.T) {
 			t.Errorf("%.60s = %.100s, want %s", query, got, outOfBudget)
 		}
 	}
-	// The failed queries have released their memory, and ordinary queries work on a full server.
+	// The failed queries have released their memory, and ordinary queries work above maxmemory.
+	c.run("CONFIG SET memory-limit 0 maxmemory 1")
 	c.expect("FT.SEARCH i all LIMIT 0 2000 HIGHLIGHT", "<b>all</b>")
 }
 

@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/module/timeseries/tscmd"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/budget"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/testkit"
 	"sigrun/internal/testkit/moduletest"
 )
@@ -255,7 +256,8 @@ func TestLongQueriesPause(t *testing.T) {
 func TestQueryFailsWithoutMemoryForImages(t *testing.T) {
 	r := newRig(t)
 	writer := r.Beside()
-	r.Ctx.Settings.Memory = &budget.Pool{Usage: func() budget.Usage { return budget.Usage{Machine: 1, Used: 1} }}
+	withoutRoom := &memlimit.Limiter{Measure: func() int64 { return 0 }}
+	r.Ctx.Settings.Memory = &budget.Pool{Limiter: withoutRoom}
 	prepare(t, writer, moduletest.Counting("TS.ADD many%d 1 1 LABELS is many;", 1000)+"TS.CREATE long LABELS is long")
 	long, random := timeseries.Of(writer.Object("long")), moduletest.NewRand(1)
 	for time := range 50_000 { // random values do not compress
