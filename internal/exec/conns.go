@@ -110,6 +110,7 @@ func (e *Engine) Drained(c *netio.Conn) {
 	defer w.turn.workerLock.Unlock()
 	s := session.Of(c)
 	s.Backlog = session.Backlog{}
+	s.OutputMoved()
 	s.Measure()
 	if s.Link != nil {
 		s.Link.Drained()

@@ -23,6 +23,7 @@ import (
 	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/thread"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/stats"
@@ -35,9 +36,10 @@ type Options struct {
 	Config     *config.Store
 	Feed       *feed.Feed
 	Clock      clock.Clock
-	ACL        *acl.Users   // if nil, only the default user exists
-	Host       *stats.Host  // may be nil
-	Memory     *budget.Pool // the pool for commands' memory budgets; nil for no limit
+	ACL        *acl.Users        // if nil, only the default user exists
+	Host       *stats.Host       // may be nil
+	Memory     *budget.Pool      // the pool for commands' memory budgets; nil for no limit
+	Limiter    *memlimit.Limiter // nil for no limit
 	Loops      int
 	SlowLimits SlowLimits
 	Logf       logs.Func       // writes to the server's log; may be nil
@@ -129,6 +131,9 @@ func NewEngine(o Options) *Engine {
 	}
 	if o.Host == nil {
 		o.Host = &stats.Host{}
+	}
+	if o.Limiter == nil {
+		o.Limiter = &memlimit.Limiter{}
 	}
 	if o.ACL == nil {
 		o.ACL = acl.New(acl.Options{Rows: o.Table.Commands(), Databases: o.Config.DatabaseCount()})

@@ -35,6 +35,11 @@ func (cl *clientLimits) refusal(s *session.Session, clients int64) string {
 	if clients > cl.w.engine.Config.Int(config.MaxClients) {
 		return "-ERR max number of clients reached\r\n"
 	}
+	if s.Conn.Loop().Crowded() {
+		cl.w.engine.ClientLog.Logf(logs.Warning,
+			"Memory is short. Refusing a new client, because there are %d.", clients)
+		return "-ERR max number of clients reached\r\n"
+	}
 	if cl.w.engine.Config.Bool(config.ProtectedMode) && cl.w.engine.Sessions.Users.Default().NoPass() && !s.Local() {
 		return protectedText
 	}

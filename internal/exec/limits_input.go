@@ -25,6 +25,7 @@ func (cl *clientLimits) awaitInput(s *session.Session) {
 	if unread+queued > largeInput {
 		s.Measure()
 		cl.evictClients()
+		cl.checkRoom(s, s.Input.Parser.Want()-unread)
 	}
 	if !s.Is(session.Closing) {
 		s.Conn.Want(cl.nextCheck(s, unread))
@@ -39,6 +40,21 @@ func (cl *clientLimits) closeForInput(s *session.Session) {
 	s.Abort(errQueryLimit)
 }
 
+// checkRoom closes s if its request is large, and the bytes that it still needs would break the container's limit. The
+// rest of the request may be on its way, so an error reply alone would not do.
+func (cl *clientLimits) checkRoom(s *session.Session, needed int) {
+	limiter := cl.w.engine.Limiter
+	isLarge := int64(len(s.Conn.In)-s.Input.Parsed+needed) > limiter.Negligible()
+	if s.Is(session.Closing) {
+		return
+	}
+	// Many smaller requests can arrive faster than the governor closes their clients.
+	if limiter.Critical() || isLarge && !limiter.Fits(int64(needed)) {
+		cl.logShortage(s, "its request does not fit")
+		s.Abort(errEvicted)
+	}
+}
+
 // nextCheck is how many bytes of input s should have when it is parsed again. That may
 // be less than its request needs, so that a client that sends too much is stopped early.
 func (cl *clientLimits) nextCheck(s *session.Session, unread int) int {
@@ -51,6 +67,9 @@ func (cl *clientLimits) nextCheck(s *session.Session, unread int) int {
 	}
 	if MaxClientMemory(cl.w.engine.Config) > 0 {
 		want = min(want, unread+largeInput)
+	}
+	if limiter := cl.w.engine.Limiter; limiter.Limit() > 0 {
+		want = min(want, unread+int(limiter.Negligible()))
 	}
 	return want
 }

@@ -3,6 +3,7 @@ package exec
 import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/logs"
 )
 
@@ -42,8 +43,17 @@ func (cl *clientLimits) reachesLimit(s *session.Session, n int) bool {
 func (cl *clientLimits) backlogged(s *session.Session) {
 	s.Backlog.Present = true
 	s.Measure()
+	s.OutputMoved()
 	cl.checkBacklog(s)
 	cl.evictClients()
+	// One message can be copied for thousands of receivers within a turn, which is too fast for the governor.
+	limiter := cl.w.engine.Limiter
+	limiter.Poll()
+	if limiter.Exhausted() && s.Push.Listener != nil && s.Conn.Stalled() && !s.Is(session.Closing) {
+		cl.logShortage(s, "it does not read its messages")
+		s.Abort(errEvicted)
+		bigbuf.Purge() // the buffers of the receivers that were closed before s
+	}
 }
 
 // checkBacklog closes s if it is over its hard limit, or over its soft limit for too long.

@@ -233,8 +233,18 @@ func checkPause(c *Checker, r *Request) error {
 		return nil
 	case paused:
 		return c.untilUnpaused()
+	case c.state.Any(state.Congested):
+		return &command.Wait{Reason: command.ForMemory, Until: c.next.Change}
 	}
 	return r.Pause()
+}
+
+// checkOutput keeps a client that does not take its replies from asking for more while memory is short.
+func checkOutput(c *Checker, r *Request) error {
+	if s := r.Session; !s.Backlog.Present || s.Is(session.Replica) {
+		return nil
+	}
+	return &command.Wait{Reason: command.ForOutput, Until: c.next.Change}
 }
 
 // untilUnpaused returns a wait that only the end of CLIENT PAUSE wakes. The client that paused the server may demote it

@@ -43,11 +43,12 @@ const (
 	ReplicaLink             // a replica may only acknowledge
 	Debugging               // another client steps through a script on the real data
 	Pause                   // CLIENT PAUSE, or replication holds writes
+	Output                  // memory is short, and the client has unsent replies
 	steps
 )
 
 // writesHeld are the conditions under which writes wait although no client has asked for it.
-const writesHeld = state.WritesHeld | state.Throttled
+const writesHeld = state.WritesHeld | state.Throttled | state.Congested
 
 // row says when a check runs.
 type row struct {
@@ -79,6 +80,7 @@ var rows = [steps]row{
 	ReplicaLink: {when: trigger{session: session.Replica}, check: checkReplicaLink},
 	Debugging:   {when: trigger{server: state.Debugging}, check: checkDebugging, afterWait: true},
 	Pause:       {when: trigger{server: state.Paused | writesHeld}, check: checkPause, afterWait: true},
+	Output:      {when: trigger{server: state.MemoryShort}, check: checkOutput},
 }
 
 // trigger is a set of conditions. A check runs if one of its conditions holds.

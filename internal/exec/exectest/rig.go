@@ -108,7 +108,6 @@ func (r *Rig) buildTable(rows []*command.Spec) {
 // caller is a stub command.Caller. Handlers block only if their context has a Caller.
 type caller struct{}
 
-func (caller) Unsent() int                 { return 0 }
 func (caller) Library() string             { return "" }
 func (caller) WantsValkeyReplies() bool    { return false }
 func (caller) Unlimited() bool             { return false }

@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/waits"
 	"sigrun/internal/net/resp"
@@ -74,11 +75,21 @@ func (s *Session) Hold(r *waits.Request) {
 }
 
 func (s *Session) pauseInput() {
-	if s.Wait.Reason.Parked {
+	switch {
+	case s.Wait.Reason.Parked:
 		s.Conn.Suspend() // the request runs even if the client leaves meanwhile
-		return
+	case s.Wait.Reason == command.ForOutput:
+		s.Conn.Throttle(s.InputLimit())
+	default:
+		s.Conn.Pause(s.InputLimit())
 	}
-	s.Conn.Pause(s.InputLimit())
+}
+
+// OutputMoved is called when the connection has tried to send a backlog. A request that waits for that tries again.
+func (s *Session) OutputMoved() {
+	if s.Is(Held) && s.Wait.Reason == command.ForOutput {
+		s.Wait.Wake()
+	}
 }
 
 // Release implements waits.Client.

@@ -97,6 +97,9 @@ type Queue struct {
 	words       arena[[]byte]    // storage for the Queued.Argv slices
 }
 
+// Bytes returns the total length of the queued arguments.
+func (q *Queue) Bytes() int { return q.bytes }
+
 // arena hands out the parts of one buffer. When that is used up, it allocates each slice separately.
 type arena[t any] struct {
 	buf   []t

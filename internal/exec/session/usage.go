@@ -1,18 +1,29 @@
 package session
 
 import (
+	"time"
+
 	"sigrun/internal/base/clock"
 )
 
 // Usage is what a connection holds and has transferred, in bytes.
 type Usage struct {
-	Unread int // input that waits to be parsed
-	Unsent int // output that waits to be sent
-	Memory int // everything, including buffers and the transaction
-	shared int // the part of Memory that other connections may hold too; maxmemory does not count it
-	NetIn  uint64
-	NetOut uint64
+	Unread  int // input that waits to be parsed
+	Unsent  int // output that waits to be sent
+	Memory  int // everything, including buffers and the transaction
+	Buffers int // the part of Memory that an idle connection would not have; 0 for a replica
+	shared  int // the part of Memory that other connections may hold too; used_memory does not count it
+	NetIn   uint64
+	NetOut  uint64
+
+	// Stuck says that the connection has Buffers, and has neither sent nor received a byte for stuckAfter.
+	Stuck   bool
+	moved   uint64     // the bytes that had been sent and received at movedAt
+	movedAt clock.Mono // when Measure last saw moved change
 }
+
+// stuckAfter is the time behind Usage.Stuck.
+const stuckAfter = time.Second
 
 // Backlog describes output that the client has not taken yet.
 type Backlog struct {
@@ -22,6 +33,9 @@ type Backlog struct {
 
 // sessionBytes is the approximate memory of a session, excluding its connection.
 const sessionBytes = 512
+
+// idleSessionBytes is the most that a session takes with just its name and a few subscriptions.
+const idleSessionBytes = 4 << 10
 
 // Measure brings s.Usage up to date. It runs on the loop of s.
 func (s *Session) Measure() {
@@ -38,8 +52,7 @@ func (s *Session) Measure() {
 	s.loopSessions().thisRound.raise(Peaks{s.Usage.Unread, s.unsent()})
 	own, shared := c.Memory()
 	if s.Is(Replica) {
-		// A replica's output is part of the feed, and does not count toward maxmemory. Evicting keys would only add
-		// deletions to that output.
+		// A replica's output is part of the feed.
 		own, shared = 0, own+shared
 	}
 	n := sessionBytes + own + shared + len(s.Name)
@@ -50,6 +63,22 @@ func (s *Session) Measure() {
 		n += s.Wait.Saved.Memory()
 	}
 	s.setMemory(n, shared)
+	if n-c.IdleMemory() > idleSessionBytes && !s.Is(Replica) {
+		s.measureBuffers()
+	}
+}
+
+// measureBuffers sets Usage.Buffers and Usage.Stuck.
+func (s *Session) measureBuffers() {
+	u, now := &s.Usage, clock.Real.Mono()
+	if moved := u.NetIn + uint64(u.Unread) + u.NetOut - uint64(u.Unsent); moved != u.moved {
+		u.moved, u.movedAt = moved, now
+	}
+	u.Stuck = now.Sub(u.movedAt) >= stuckAfter
+	u.Buffers = u.Memory - s.Conn.IdleMemory() + s.Conn.KernelOutput()
+	if !u.Stuck {
+		u.Buffers -= u.shared // a stored value or a message, which would be in memory without this client too
+	}
 }
 
 // unsent is Usage.Unsent, plus the part of the feed that a replica has yet to get.
@@ -65,5 +94,5 @@ func (s *Session) setMemory(memory, shared int) {
 	h := s.registry.Host
 	h.Clients.Add(int64(memory - s.Usage.Memory))
 	h.Shared.Add(int64(shared - s.Usage.shared))
-	s.Usage.Memory, s.Usage.shared = memory, shared
+	s.Usage.Memory, s.Usage.shared, s.Usage.Buffers = memory, shared, 0
 }

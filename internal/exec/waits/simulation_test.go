@@ -291,7 +291,7 @@ func (c *client) test(n need) *command.Wait {
 	}
 
 	switch {
-	case n.reason == command.ForMemory || n.reason == command.ForScratch:
+	case n.reason == command.ForMemory:
 		wait.Waiter = n.queue.Join(func() bool { return n.holds })
 		wait.Until = wait.Waiter.Ready()
 		n.joined = append(n.joined, wait.Waiter)

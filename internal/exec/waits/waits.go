@@ -116,11 +116,11 @@ func (g *Registry) Begin(r, previous *Request, now clock.UnixMilli, busy event.E
 		r.stopTimer = g.CallAt(r.Timeout.At, now, r.PostTimeout)
 	}
 	r.count(1)
-	// Subscribing to an event that has already fired calls r.wake immediately. That only posts a Wakeup, which is
+	// Subscribing to an event that has already fired calls r.Wake immediately. That only posts a Wakeup, which is
 	// delivered after this turn.
 	if r.Reason.Parked {
 		g.Parkings.Add(1)
-		r.onBusy = busy.Subscribe(r.wake)
+		r.onBusy = busy.Subscribe(r.Wake)
 	}
 	if !r.OnKeys() {
 		r.WakeAt(r.Until)
@@ -166,7 +166,7 @@ func (r *Request) count(n int64) {
 }
 
 // WakeAt has r woken when e fires. Executor.Continue calls it if something keeps it from running Then right now.
-func (r *Request) WakeAt(e event.Event) { r.subscription = e.Subscribe(r.wake) }
+func (r *Request) WakeAt(e event.Event) { r.subscription = e.Subscribe(r.Wake) }
 
 // WaitAgain goes on with the wait that Then has returned. The timeout stays as it was.
 func (r *Request) WaitAgain(next *command.Wait) {
@@ -178,7 +178,8 @@ func (r *Request) WaitAgain(next *command.Wait) {
 	r.WakeAt(next.Until)
 }
 
-func (r *Request) wake() { r.Client.Post(Wakeup{request: r}) }
+// Wake has the client's loop act as if the event of r had fired. Any goroutine may call it.
+func (r *Request) Wake() { r.Client.Post(Wakeup{request: r}) }
 
 // PostTimeout has the client's loop end r with a timeout. Any goroutine may call it.
 func (r *Request) PostTimeout() { r.Client.Post(Wakeup{request: r, timedOut: true}) }
