@@ -209,17 +209,18 @@ func (s *Stream) admit() error {
 	switch {
 	case s.applier.current != s:
 		return ErrStopped
-	case e.State.Any(state.Stopping | state.Loading | state.WritesHeld),
+	case e.State.Any(state.Stopping | state.Loading | state.WritesHeld | state.Congested),
 		paused,
-		s.applier.HeldByDisk():
+		s.applier.Stuck():
 		return errHeld
 	}
 	return nil
 }
 
-// HeldByDisk reports whether streams wait because the AOF cannot be written.
-func (a *Applier) HeldByDisk() bool {
+// Stuck reports whether streams wait for something that may last: the AOF cannot be written, or no memory is left.
+func (a *Applier) Stuck() bool {
 	e := a.engine
-	return e.State.Any(state.DiskError) && !e.Config.Bool(config.ReplicaIgnoreDiskWriteErrors) &&
+	diskFails := e.State.Any(state.DiskError) && !e.Config.Bool(config.ReplicaIgnoreDiskWriteErrors) &&
 		e.Persistence.AOFBroken()
+	return diskFails || e.Limiter.Exhausted()
 }

@@ -6,6 +6,8 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/budget"
 )
 
 // This file runs the handler of one command whose partitions are locked.
@@ -61,6 +63,24 @@ func (f *frame) trim() {
 // Ctx.Outcome says what the command did, and the caller commits that.
 func (w *worker) runCommand(f *frame) { w.runHandler(f, f.ctx.Spec.Run) }
 
+const errReplyLost = command.ReplyError(
+	"ERR The command has taken effect, but its reply needs more memory than the server can spare")
+
+// refuseReply drops a reply that began at offset mark and did not fit into memory. It returns the error to send.
+func (w *worker) refuseReply(f *frame, mark int) error {
+	c := &f.ctx
+	err := budget.ErrMemory
+	if c.Tx.Changes() > 0 {
+		err = errReplyLost
+	}
+	err = w.abandonReply(f, mark, err)
+	if c.W == &w.output.writer {
+		bigbuf.Discard(c.W.Buf[len(c.W.Buf):cap(c.W.Buf)]) // the loop knows only of the remaining length
+	}
+	c.W.Overflowed, c.W.Limit = false, len(c.W.Buf)+smallReply
+	return err
+}
+
 // runHandler is like runCommand, but calls the given handler, such as the continuation in command.Wait.Then.
 func (w *worker) runHandler(f *frame, handler command.Handler) {
 	c, s := &f.ctx, f.session
@@ -78,12 +98,20 @@ func (w *worker) runHandler(f *frame, handler command.Handler) {
 		wantedValues = c.Tx.Cold().Want(c.Spec.NeedsValues(c.Argv))
 	}
 	var err error
+	mark := len(c.W.Buf)
 	if containable(c.Spec) {
 		err = w.invokeContained(f, handler)
 	} else {
 		err = f.invoke(handler)
 	}
 	f.endSection()
+	c.EndReservation()
+	if c.W.Overflowed {
+		refusal := w.refuseReply(f, mark)
+		if command.WaitOf(err) == nil { // a request that waits has to restart, since it is in a queue
+			err = refusal
+		}
+	}
 	if w.settings.Replaying && w.engine.Hooks.Reconcile != nil && c.Tx.Changes() == 0 && !keyspace.IsColdError(err) {
 		switch again, failure := w.engine.Hooks.Reconcile(c, err); {
 		case failure != nil:

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"sigrun/internal/command"
+	"sigrun/internal/sys/logs"
 )
 
 // containable reports whether it is safe to recover from a panic in the command's handler, because the handler changes
@@ -39,6 +40,8 @@ func (w *worker) abandonReply(f *frame, mark int, err error) error {
 		return err
 	}
 	if !w.output.truncate(mark) {
+		w.engine.ClientLog.Logf(logs.Warning, "Closing a client in the middle of a reply (%v): %s",
+			err, w.turn.view().ForLog(f.session))
 		f.session.Quit() // the client would read anything further as a part of this reply
 		return command.ErrNoReply
 	}

@@ -193,15 +193,6 @@ func (c *caller) WantsValkeyReplies() bool {
 	return setting == config.RepliesOfValkey
 }
 
-func (c *caller) Unsent() int {
-	t := &c.worker.turn
-	defer t.resumeSection(t.endSection())
-	if s := c.frame.session; s != nil && s.Backlog.Present {
-		return s.Usage.Unsent
-	}
-	return 0
-}
-
 func (c *caller) ReadsAllKeys() bool {
 	w, s, cmd := c.worker, c.frame.session, &c.frame.ctx
 	return !s.Is(session.Restricted) || w.engine.ACL.ReadsAllKeys(s.User(), w.acl.requestFor(cmd, s.DB))

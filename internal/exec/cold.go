@@ -68,8 +68,9 @@ func (w *worker) admitValues(c *command.Ctx, s *session.Session) error {
 		return bytes
 	}
 	cold := w.tx.Cold()
+	const copies = 2 // one in the keyspace, and one in the reply
 	// The second sum counts each value only once, because a key may be named many times.
-	if !cold.Fits(length(nil)) && !cold.Fits(length(map[uint32]bool{})) {
+	if !cold.Fits(copies*length(nil)) && !cold.Fits(copies*length(map[uint32]bool{})) {
 		return &keyspace.ColdError{}
 	}
 	return w.admission.AdmitRecall(s, c.Spec, c.Argv)

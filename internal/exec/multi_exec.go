@@ -109,11 +109,15 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 		w.Unwatch()
 		s.Multi.Watch = nil
 	}
+	var err error
 	if runs && len(c.Keys) > 0 {
-		var err error
-		if runs, err = conditionsHold(c); err != nil {
-			return x.refused(s, c.Spec, err) // safe with partitions locked: no watches are left to end
-		}
+		runs, err = conditionsHold(c)
+	}
+	if runs && q.Flags&command.DenyOOM != 0 {
+		err = c.CheckRoom(copiesOfWrite * q.Bytes())
+	}
+	if err != nil {
+		return x.refused(s, c.Spec, err) // safe with partitions locked: no watches are left to end
 	}
 	if q.Flags&command.Admin != 0 {
 		// Others must not see half of a change to the server, such as a new role before Sentinel's CLIENT KILL.
@@ -130,7 +134,7 @@ func (x *multiExecutor) exec(c *command.Ctx, s *session.Session) error {
 
 func (x *multiExecutor) runAll(s *session.Session, commands []session.Queued) {
 	outer, c, source := x.w.turn.command, &x.frame.ctx, x.w.turn.clock
-	c.Batch.Begin()
+	c.Batch.Reset()
 	x.w.turn.command = c
 	x.w.effects.beginTransaction()
 	c.W.Array(len(commands))

@@ -58,7 +58,21 @@ func (o *output) beginTick() {
 }
 
 // startBudget allows the tick tickBudget more bytes of output.
-func (o *output) startBudget() { o.budgetEnd = len(o.writer.Buf) + tickBudget }
+func (o *output) startBudget() {
+	o.budgetEnd = len(o.writer.Buf) + tickBudget
+	o.writer.Limit = o.budgetEnd + tickBudget // so that an ordinary reply need not ask
+}
+
+// mayGrow implements resp.Writer.MayGrow. The buffer grows in place, so only the next step has to fit. A primary or an
+// AOF gets no replies, and must not be refused anything.
+func (o *output) mayGrow(size int) bool {
+	limit := size + tickBudget
+	if o.w.turn.command.CheckRoom(limit-len(o.writer.Buf)) != nil {
+		return false
+	}
+	o.writer.Limit = limit
+	return true
+}
 
 // full reports whether the tick has used up its output budget and has to end.
 func (o *output) full() bool { return len(o.writer.Buf) >= o.budgetEnd }

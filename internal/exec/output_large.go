@@ -69,16 +69,12 @@ func (o *output) sendFromLoop(b []byte, end string) (sent int) {
 }
 
 // shareString returns a reference that keeps the bytes of b available until a connection has sent them. unsent is the
-// number of bytes still to send. It returns nil if copying those to the reply buffer is cheaper.
+// number of bytes still to send. It returns nil if those have to be copied to the reply buffer, or if that is cheaper.
 func shareString(c *command.Ctx, b []byte, unsent int) *bigbuf.Shared {
-	space := c.Tx.Keyspace().Space()
-	switch {
-	case unsent >= minSharedOutput:
-		return bigbuf.Keep(space, b)
-	case unsent >= resp.LargeMin:
-		return bigbuf.Pin(space, b)
+	if unsent < resp.LargeMin {
+		return nil
 	}
-	return nil
+	return bigbuf.Pin(c.Tx.Keyspace().Space(), b)
 }
 
 // plainTransaction reports whether s runs a transaction that only reads and writes its keys. Any other transaction may

@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
@@ -38,11 +37,14 @@ func TestSkipDropsTheNextReplyOnly(t *testing.T) {
 func TestLargeStringBypassesTheBuffer(t *testing.T) {
 	r := newWorkerRig(t)
 	s := r.Connect()
-	large := bytes.Repeat([]byte("v"), 1<<20)
+	heap := r.w.engine.Keyspace.NewHeap()
+	block := heap.AllocString(1 << 20)
+	large := heap.Space().Bytes(block, 1<<20)
+	copy(large, strings.Repeat("v", len(large)))
 	r.Run(s, "incr n")
 	exectest.Equal(t, "tick ends before", r.w.output.full(), false)
 	r.Load(s, "getdel k").W.View(large)
-	clear(large)
+	clear(heap.Space().Bytes(heap.Writable(block, len(large)), len(large)))
 	exectest.Equal(t, "size", r.w.output.size(), len("$1048576\r\n\r\n")+len(large))
 	exectest.Equal(t, "buffered", string(r.w.output.written()), "$1048576\r\n\r\n")
 	exectest.Equal(t, "tick ends after", r.w.output.full(), true)

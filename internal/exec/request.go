@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"slices"
 	"time"
 
 	"sigrun/internal/base/event"
@@ -25,6 +26,9 @@ func (w *worker) process(r *request) {
 		w.frame.findKeys()
 	}
 	err = w.admission.Admit(s, spec, argv, err)
+	if size := r.end - r.start; err == nil && size > largeInput {
+		err = w.frame.ctx.CheckRoom(copiedBytes(spec, argv, size))
+	}
 	// A command inside MULTI passes admission too, because a refusal has to abort its transaction.
 	queued := err == nil && s.Queues(spec)
 	if err == nil && !queued {
@@ -42,6 +46,18 @@ func (w *worker) process(r *request) {
 		return
 	}
 	w.messages.afterRequest(s, spec)
+}
+
+// copiesOfWrite is how often the arguments of a write are copied: to the keyspace and to the feed.
+const copiesOfWrite = 2
+
+// copiedBytes estimates the memory that running a request of size bytes takes. The feed can share one large value.
+func copiedBytes(spec *command.Spec, argv [][]byte, size int) int {
+	if !spec.Any(command.DenyOOM | command.MayReplicate) {
+		return 0
+	}
+	longest := slices.MaxFunc(argv, func(a, b []byte) int { return len(a) - len(b) })
+	return copiesOfWrite*size - len(longest)
 }
 
 // waitOrRefuse handles a request that did not run. If err is a wait, the request restarts after it. Otherwise err

@@ -25,16 +25,15 @@ type Script struct {
 	// Sandbox, if not nil, runs the script's commands on a copy of the data.
 	Sandbox *sandbox.Sandbox
 
-	w            *worker
-	frame        *frame // runs the script's commands, with its own reply buffer
-	session      *session.Session
-	outer        *command.Ctx
-	outerDB      int
-	changes      int
-	noEffects    bool
-	replyTooLong bool
-	busy         bool
-	killState    atomic.Int32
+	w         *worker
+	frame     *frame // runs the script's commands, with its own reply buffer
+	session   *session.Session
+	outer     *command.Ctx
+	outerDB   int
+	changes   int
+	noEffects bool
+	busy      bool
+	killState atomic.Int32
 }
 
 // The values of Script.killState. A script's first write races with SCRIPT KILL on another loop, and only one of them
@@ -52,8 +51,6 @@ const (
 	errNoScript        = command.ReplyError("ERR This Valkey command is not allowed from script")
 	errScriptKilled    = command.ReplyError("ERR Script killed by user.")
 	errReadOnlyScript  = command.ReplyError("ERR Write commands are not allowed from read-only scripts.")
-
-	replyTooLong = "-ERR A command called by the script returned a reply longer than lua-memory-limit\r\n"
 )
 
 // LoopOf returns the index of the event loop that runs a command, or session.NoWorker.
@@ -74,7 +71,7 @@ func AnnounceScript(c *command.Ctx, s *session.Session) {
 func BeginScript(c *command.Ctx, s *session.Session) *Script {
 	w := workerOf(c)
 	if !c.Nested() {
-		w.batch.Begin()
+		w.batch.Reset()
 	}
 	w.script = Script{w: w, frame: w.script.frame, session: s, outer: c, outerDB: s.DB}
 	w.script.SetProto3(false)
@@ -121,9 +118,6 @@ func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
 	if sc.w.messages.publisher.Postponed() >= maxPostponed {
 		sc.w.messages.sendEarly() // an endless script must not fill the memory with messages
 	}
-	if sc.replyTooLong {
-		sc.replyTooLong, out.Buf = false, append(out.Buf[:0], replyTooLong...)
-	}
 	return out.Buf, nil
 }
 
@@ -154,7 +148,20 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 	if err := checkLocked(&sc.frame.ctx); err != nil {
 		return spec, err
 	}
+	if err == nil && spec.Is(command.DenyOOM) {
+		err = sc.checkRoom(argv)
+	}
 	return spec, sc.w.admission.AdmitInScript(sc.session, spec, argv, sc.Wrote(), err)
+}
+
+// checkRoom refuses a write that would break the container's limit. As in Valkey, maxmemory does not stop a script that
+// has written. But an error in the middle of a script is better than the end of the server.
+func (sc *Script) checkRoom(argv [][]byte) error {
+	size := 0
+	for _, arg := range argv {
+		size += len(arg) + session.ArgOverhead
+	}
+	return sc.frame.ctx.CheckRoom(copiesOfWrite * size)
 }
 
 // allowedByDebug reports whether DEBUG SET-DISABLE-DENY-SCRIPTS opens this command to
@@ -210,17 +217,15 @@ func (sc *Script) Propagate(toAOF, toReplicas bool) {
 	}
 }
 
-// limitReply implements resp.Writer.Large. It discards large strings once a reply exceeds lua-memory-limit, because the
-// script could not hold them anyway.
-func (sc *Script) limitReply(b []byte, end string) int {
-	limit := sc.w.engine.Config.Int(config.LuaMemoryLimit)
-	if limit > 0 && int64(len(sc.frame.ctx.W.Buf)+len(b)) > limit {
-		sc.replyTooLong = true
+// mayGrow implements resp.Writer.MayGrow. A reply beyond lua-memory-limit is refused, because the script could not hold
+// it anyway. The buffer lies on the Go heap, where growing means copying all of it.
+func (sc *Script) mayGrow(size int) bool {
+	limit, luaLimit := size+size/4+tickBudget, sc.w.engine.Config.Int(config.LuaMemoryLimit)
+	if luaLimit > 0 && int64(size) > luaLimit || size > tickBudget && sc.frame.ctx.CheckRoom(limit) != nil {
+		return false
 	}
-	if sc.replyTooLong {
-		return len(b) + len(end)
-	}
-	return 0
+	sc.frame.ctx.W.Limit = limit
+	return true
 }
 
 // Allowed reports whether the user may run a command line. known is false if there is no
@@ -259,7 +264,7 @@ func (sc *Script) End() {
 		tx.AddChanges(sc.changes)
 	}
 	if out := sc.frame.ctx.W; cap(out.Buf) > maxKeptReply {
-		out.Buf = nil
+		out.Buf, out.Limit = nil, 0
 	}
 	sc.frame.trim()
 	sc.outer, sc.session = nil, nil

@@ -38,14 +38,15 @@ func newWorker(e *Engine, index int, workerLock *keyspace.WorkerLock) *worker {
 	w.acl = aclChecker{w: w}
 	w.limits = clientLimits{w: w}
 	w.effects = effectWriter{w: w, unit: feed.Unit{Loop: index}}
-	w.output = output{w: w, writer: resp.Writer{Large: w.output.sendLarge}}
+	w.output = output{w: w, writer: resp.Writer{Large: w.output.sendLarge, MayGrow: w.output.mayGrow}}
 	w.messages.init(w)
 	e.Stats.Init(&w.stats, index, w.tx, w.turn.keyStats)
 
 	w.initFrame(&w.frame, &w.output.writer, 0)
 	w.multi = multiExecutor{w: w, frame: w.initFrame(new(frame), &w.output.writer, command.FromTransaction)}
-	w.script = Script{frame: w.initFrame(new(frame), &resp.Writer{Large: w.script.limitReply}, command.FromScript)}
+	w.script = Script{frame: w.initFrame(new(frame), &resp.Writer{MayGrow: w.script.mayGrow}, command.FromScript)}
 	w.blocked = blockedClients{w: w, frame: w.initFrame(new(frame), new(resp.Writer), 0)}
+	w.multi.frame.ctx.Batch, w.script.frame.ctx.Batch = &w.batch, &w.batch
 	// w.blocked.frame gets no turn: a blocked command is served within another client's command, and so is never
 	// preempted.
 	w.frame.turn, w.multi.frame.turn, w.script.frame.turn = &w.turn, &w.turn, &w.turn
@@ -65,7 +66,7 @@ func (w *worker) joinLoop(l *loop) {
 
 func (w *worker) initFrame(f *frame, out *resp.Writer, origin command.Origin) *frame {
 	f.ctx = command.Ctx{
-		Tx: w.tx, W: out, Caller: &caller{w, f}, Origin: origin, Batch: &w.batch,
+		Tx: w.tx, W: out, Caller: &caller{w, f}, Origin: origin,
 		Settings: &w.settings, Config: w.engine.Config, Logf: w.engine.Logf,
 	}
 	f.ctx.Outcome.Effects.Space = w.engine.Keyspace.Space()

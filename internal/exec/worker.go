@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/budget"
 )
 
 // worker executes commands for an event loop, a background service or a replay. It holds its own state for each stage
@@ -35,7 +36,7 @@ type worker struct {
 	sampler  *keyspace.Evictor
 	limits   clientLimits
 	settings command.Settings
-	batch    command.Batch
+	batch    budget.Tally // see command.Ctx.Batch
 
 	engine   *Engine
 	loop     *loop // nil for a background worker

@@ -44,7 +44,9 @@ func (r *replier) error(tb *lua.Table, text string) {
 
 // full reports whether the reply has exceeded its size limit. It will then be discarded, so writing can stop early.
 // Tables that refer to other tables many times could otherwise produce a practically endless reply.
-func (r *replier) full() bool { return r.limit > 0 && len(r.w.Buf)-r.start > r.limit }
+func (r *replier) full() bool {
+	return r.w.Overflowed || r.limit > 0 && len(r.w.Buf)-r.start > r.limit
+}
 
 func (r *replier) value(v lua.Value, slots int) {
 	if slots > maxReplySlots {

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/exec/sandbox"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/script/lua"
 	"sigrun/internal/script/lua/stdlib"
 	"sigrun/internal/sys/logs"
 )
@@ -92,6 +93,7 @@ func (e *Engine) startDebugging(c *command.Ctx) error {
 	}
 	p.state = p.newState(c, true)
 	p.state.MemoryLimit, p.state.LimitName = limit(c), limitName
+	p.state.SharedLimit, p.state.Available = &lua.SharedLimit{}, available(c)
 	stdlib.SetDeprecated(p.state, c.Config.Bool(config.LuaEnableInsecureAPI))
 	setArguments(p.state, c, keys)
 	p.launch(chunk.Function())

@@ -1,11 +1,14 @@
 package script
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/exec"
 	"sigrun/internal/script/lua"
 )
 
@@ -81,8 +84,21 @@ func (f *flags) set(name string) bool {
 // limitName is the setting that limits the memory of a script.
 const limitName = "lua-memory-limit"
 
+// limit returns the most bytes that scripts may take, or 0 for any number.
 func limit(c *command.Ctx) int {
-	return int(c.Config.Int(config.LuaMemoryLimit))
+	return int(cmp.Or(c.Config.Int(config.LuaMemoryLimit), exec.EngineOf(c).Limiter.Limit()))
+}
+
+// available returns lua.State.Available for the server that runs c.
+func available(c *command.Ctx) func(wanted int) int {
+	e := exec.EngineOf(c)
+	return func(wanted int) int {
+		if e.Limiter.Limit() == 0 {
+			return math.MaxInt / 2
+		}
+		reserved := e.Memory.Held()
+		return int(e.Limiter.Available(int64(wanted)+reserved) - reserved)
+	}
 }
 
 // compile compiles code, unless the result is estimated to exceed lua-memory-limit.
@@ -97,7 +113,7 @@ func mayCompile(c *command.Ctx, code string) error {
 	if most := limit(c); most > 0 && lua.CodeBytes(len(code)) > most {
 		return lua.MemoryError(limitName, most)
 	}
-	return nil
+	return c.CheckRoom(lua.CodeBytes(len(code)))
 }
 
 func compileError(err error) error {

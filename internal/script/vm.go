@@ -53,7 +53,7 @@ func (e *Engine) closeFunctions() {
 func (e *Engine) state(c *command.Ctx, in *interpreter, v *vm) *lua.State {
 	if v.state == nil {
 		v.state = in.newState(c, v == &in.eval)
-		v.state.LimitName, v.state.SharedLimit = limitName, &e.memory
+		v.state.LimitName, v.state.SharedLimit, v.state.Available = limitName, &e.memory, available(c)
 		v.immutable = v.state.Immutable()
 		e.measure(c, in, v)
 	}

@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/budget"
 )
 
 const (
@@ -76,6 +77,9 @@ func (b *Sandbox) Run(c *command.Ctx) {
 	b.tx.Unlock()
 	b.workerLock.Unlock()
 	c.Tx, c.Settings = live, settings
+	if c.W.Overflowed {
+		c.W.Buf, c.W.Overflowed, err = c.W.Buf[:0], false, budget.ErrMemory
+	}
 	if err != nil && !errors.Is(err, command.ErrNoReply) {
 		c.W.Error(err.Error())
 	}
@@ -103,6 +107,7 @@ func (b *Sandbox) dispatch(c *command.Ctx) error {
 	case c.Spec.Any(command.Write | command.MayReplicate | command.Admin):
 		return errEscapes
 	}
+	defer c.EndReservation()
 	return c.Spec.Run(c)
 }
 

@@ -194,7 +194,7 @@ func (c Cold) RecallCopied(keys []Key) {
 }
 
 // Load returns o, or an in-memory copy if o is cold. The copy is valid until Want is called, the Txn unlocks, or the
-// key changes. Until then the copies add up, and Load fails once they exceed TierSettings.CommandMemory. Load may wait
+// key changes. Until then the copies add up, and Load fails once as much again does not fit. Load may wait
 // for the disk. The error is a *ColdError.
 func (c Cold) Load(o value.Object) (value.Object, error) {
 	if !o.Cold() {

@@ -56,9 +56,12 @@ func (c Cold) Length(keys []Key, seen map[uint32]bool) (bytes int64) {
 	return bytes
 }
 
-// Fits reports whether one command may have so many bytes of cold values in memory. A replay has no limit.
+// Fits reports whether a command may bring so many more bytes of cold values into memory. As much as the tier reads at
+// a time is never refused, and neither is a replay.
 func (c Cold) Fits(bytes int64) bool {
-	return c.t.in(Replay) || bytes <= c.t.cold.tier.settings.Load().CommandMemory
+	tr := c.t.cold.tier
+	available := tr.settings.Load().Available
+	return c.t.in(Replay) || available == nil || bytes <= tr.store.Limits().ReadMemory || bytes <= available(bytes)
 }
 
 // ForPipeline returns f with the lower size limit that applies to read-ahead for the later requests of a pipeline.

@@ -50,7 +50,7 @@ func newTierFixture(t testing.TB, always bool) *tierFixture {
 	})
 	f.fixture = openFixtureWith(t, Options{Tier: f.store})
 	f.ks.ConfigureTier(TierSettings{
-		Memory: 64 << 20, MinLength: 1, MaxLength: 1 << 20, CommandMemory: math.MaxInt64, Always: always,
+		Memory: 64 << 20, MinLength: 1, MaxLength: 1 << 20, Always: always,
 	})
 	f.hand = NewHand(f.ks)
 	f.Cold().Want(true)

@@ -1,0 +1,59 @@
+package exec
+
+import (
+	"cmp"
+	"slices"
+
+	"sigrun/internal/exec/session"
+	"sigrun/internal/sys/logs"
+)
+
+// This file is what package server/governor needs to know about clients, and does to them, while memory is short.
+
+// ClientBuffers returns the bytes that clients hold beyond what an idle connection needs. It also has the loops measure
+// their sessions again, so that the next call sees what has grown without a command.
+func (in Inspection) ClientBuffers() (bytes int64) {
+	e := in.worker.engine
+	e.postToAll(func(w *worker) {
+		for _, s := range w.loopSessions().All {
+			if w.turn.owns(s) {
+				s.Measure()
+			}
+		}
+	})
+	e.Sessions.Each(func(s *session.Session) { bytes += int64(s.Usage.Buffers) })
+	return bytes
+}
+
+// stuckWeight is how many times the buffers of a stuck client count when a client has to be closed. Those of the others
+// may go away by themselves, as when a client sends a whole pipeline before it reads.
+const stuckWeight = 10
+
+func closingPriority(s *session.Session) int {
+	if s.Usage.Stuck {
+		return stuckWeight * s.Usage.Buffers
+	}
+	return s.Usage.Buffers
+}
+
+// CloseLargestClients closes the clients with the largest buffers, until those add up to the given bytes. CLIENT
+// NO-EVICT protects nobody here, because the alternative is that the server is killed.
+func (in Inspection) CloseLargestClients(bytes int64) {
+	all := in.worker.engine.Sessions.Snapshot()
+	slices.SortFunc(all, func(a, b *session.Session) int { return cmp.Compare(closingPriority(b), closingPriority(a)) })
+	for _, s := range all {
+		if bytes <= 0 || s.Usage.Buffers == 0 {
+			return
+		}
+		bytes -= int64(s.Usage.Buffers)
+		in.worker.limits.logShortage(s, "its buffers are the largest")
+		s.Kill(errEvicted)
+	}
+}
+
+// logShortage counts and logs that s is about to be closed because memory is short.
+func (cl *clientLimits) logShortage(s *session.Session, why string) {
+	e := cl.w.engine
+	e.Host.Cycle.EvictedClients.Add(1)
+	e.Logf(logs.Warning, "Memory is short. Closing a client because %s: %s", why, cl.w.turn.view().ForLog(s))
+}
