@@ -108,6 +108,7 @@ func newExport(s *Saver, t *keyspace.Txn, o ExportOptions) (*Export, error) {
 		return nil, err
 	}
 	x.ctx = s.jobs.context()
+	s.export.Store(x)
 	x.img.options.Header.Version = version
 	if o.NoFunctions {
 		x.img.options.Functions = nil
@@ -195,6 +196,7 @@ func (x *Export) end() (cancelled bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.ended = true
+	x.saver.export.CompareAndSwap(x, nil)
 	return x.Cancelled()
 }
 

@@ -46,8 +46,6 @@ type ImportOptions struct {
 const (
 	// smallSnapshot is the size in bytes below which a snapshot always loads beside the old data.
 	smallSnapshot = 1 << 20
-	// memoryReserve is how many bytes a load beside the old data leaves free.
-	memoryReserve = 32 << 20
 	// roomInterval is how often a load beside the old data checks the free memory.
 	roomInterval = 10 * time.Millisecond
 )
@@ -114,7 +112,7 @@ func (im *importer) run(src io.Reader, o ImportOptions) error {
 		t.FirstLoad(true)
 		defer t.FirstLoad(false)
 		return t.beside(nil)
-	case im.opt.Config.Int(config.ReplDisklessLoad) == config.DisklessLoadSwapDB:
+	case im.opt.Config.Int(config.ReplDisklessLoad) == config.DisklessLoadSwapDB && !im.outOfMemory:
 		return t.beside(nil)
 	case t.fits():
 		return t.beside(im.watchRoom())
@@ -147,7 +145,10 @@ func (t *transfer) oldKeys() (n int64) {
 func (im *importer) room() int64 {
 	room := int64(math.MaxInt64)
 	if im.opt.FreeMemory != nil {
-		room = im.opt.FreeMemory() - memoryReserve + im.opt.Keyspace.Space().Idle()
+		room = im.opt.FreeMemory() - im.opt.Limiter.Reserve() + im.opt.Keyspace.Space().Idle()
+	}
+	if im.opt.Limiter.Limit() > 0 {
+		room = min(room, im.opt.Limiter.Available(im.opt.Limiter.Reserve())-im.opt.Limiter.Reserve())
 	}
 	limit := int64(im.opt.Config.Uint(config.MaxMemory))
 	if limit > 0 && !im.opt.Config.Bool(config.ReplicaIgnoreMaxMemory) {
@@ -167,7 +168,7 @@ func (im *importer) watchRoom() func() error {
 	next := im.opt.Clock.Mono()
 	return func() error {
 		if now := im.opt.Clock.Mono(); now >= next {
-			next, im.outOfMemory = now.Add(roomInterval), im.room() < 0
+			next, im.outOfMemory = now.Add(roomInterval), im.room() <= 0
 		}
 		if im.outOfMemory {
 			return errNoRoom
@@ -286,6 +287,7 @@ func (t *transfer) load(watch func() error) error {
 		err = src.endsAt(stats.Bytes)
 	}
 	if err != nil {
+		t.im.outOfMemory = t.im.outOfMemory || errors.Is(err, errDoesNotFit)
 		t.opt.Logf(logs.Warning, "Failed trying to load the PRIMARY synchronization DB: %v", err)
 		return err
 	}

@@ -28,9 +28,14 @@ type loader struct {
 	// Nobody waits for it while holding a worker lock.
 	replacing sync.Mutex
 
+	// mayEvict is set while the snapshot is loaded at the start. No other load may evict, because the commands of an
+	// AOF or a primary that follow it would rebuild a part of an evicted value.
+	mayEvict bool
+
 	progress    progress
 	loadedKeys  atomic.Int64 // keys loaded from the last RDB file
 	expiredKeys atomic.Int64
+	evictedKeys atomic.Int64
 	shardRecord atomic.Value // see Manager.LoadedShardRecord
 }
 
@@ -79,12 +84,17 @@ func (l *loader) replay(args [][]byte) error {
 	if l.libraries.replay(args) {
 		return nil
 	}
+	if err := l.checkRoom(); err != nil {
+		return err
+	}
 	return l.Replay.Apply(args)
 }
 
-// queue tries to add a command to the replay batch, and reports whether it did. key-load-delay disables batching.
+// queue tries to add a command to the replay batch, and reports whether it did. key-load-delay disables batching,
+// and so does a shortage of memory, which replay checks for after each command.
 func (l *loader) queue(args [][]byte, offset int64) bool {
-	return l.Config.Int(config.KeyLoadDelay) == 0 && l.Replay.Queue(args, offset)
+	l.Limiter.Poll()
+	return l.Config.Int(config.KeyLoadDelay) == 0 && !l.Limiter.Short() && l.Replay.Queue(args, offset)
 }
 
 // loadRDB loads the snapshot at the start, if there is one.
@@ -104,7 +114,13 @@ func (l *loader) loadRDB() error {
 		l.Logf(logs.Warning, "The RDB file %s is empty. Starting without data.", path)
 		return nil
 	}
+	l.mayEvict = l.Evict != nil
 	position, err := l.loadFile(f, false)
+	l.mayEvict = false
+	if evicted := l.evictedKeys.Load(); evicted > 0 {
+		l.Logf(logs.Warning, "Memory is short. %d keys of the snapshot were evicted during the load.", evicted)
+		position = Position{} // the data no longer matches that position
+	}
 	l.history.restore(position, l.Keyspace.Databases())
 	return err
 }
@@ -182,6 +198,9 @@ func (l *loader) readInto(src io.Reader, to target) (rdb.LoadStats, error) {
 		if to.staging != nil {
 			keys.Stage(to.staging)
 		}
+		if l.mayEvict {
+			keys.Evict = l.evict
+		}
 		return sink{keys, l, to.libraries, to.modules, to.openSlots, to.group}
 	}
 	first := newSink()
@@ -205,7 +224,7 @@ func (l *loader) readInto(src io.Reader, to target) (rdb.LoadStats, error) {
 	if l.Config.Bool(config.ClusterEnabled) {
 		into = clusterSink{first, to.imports}
 	}
-	stats, err := rdb.Load(first.Unlocked(src), o, into)
+	stats, err := rdb.Load(first.Unlocked(roomChecker{src, l}), o, into)
 	l.loadedKeys.Store(stats.Loaded)
 	l.expiredKeys.Store(stats.Expired)
 	return stats, err

@@ -23,6 +23,7 @@ import (
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/memlimit"
 )
 
 // Manager owns a server's persistence: loading, snapshots and the AOF. It is safe for concurrent use.
@@ -43,6 +44,9 @@ type Manager struct {
 func New(o Options) *Manager {
 	if o.Modules == nil {
 		o.Modules = noModuleState{}
+	}
+	if o.Limiter == nil {
+		o.Limiter = &memlimit.Limiter{}
 	}
 	m := &Manager{Options: o, Libraries: &Libraries{}}
 	m.history.imports = noImports{}
@@ -130,6 +134,24 @@ func (m *Manager) StopJobs() {
 		m.Logf(logs.Warning, "There is a child rewriting the AOF. Killing it!")
 	}
 	m.jobs.wait()
+}
+
+// SnapshotBacklog returns the bytes of old values that the running snapshot has yet to write. It is 0 after the
+// snapshot was cancelled, because writes then add no more.
+func (m *Manager) SnapshotBacklog() int64 {
+	if m.jobs.cancelled() {
+		return 0
+	}
+	return m.Keyspace.SnapshotBytes()
+}
+
+// CancelExport cancels the running snapshot if it is for another server, because memory is short. A snapshot for the
+// server's own files goes on, since writes can wait for the disk, whereas a peer may never read again.
+func (m *Manager) CancelExport() {
+	if x := m.Saver.export.Load(); x != nil {
+		m.Logf(logs.Warning, "Memory is short. Cancelling the snapshot for another server, which does not advance.")
+		x.Cancel()
+	}
 }
 
 // AllowJobs undoes StopJobs when a shutdown is aborted.

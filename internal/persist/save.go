@@ -6,6 +6,7 @@ import (
 	"io"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"sigrun/internal/config"
 	"sigrun/internal/storage/aof"
@@ -24,6 +25,8 @@ type Saver struct {
 	// mu is held while a save begins and ends, so that history agrees with the job state. Lock it before jobs.mu.
 	mu      sync.Mutex
 	history saveHistory
+
+	export atomic.Pointer[Export] // the running export, or nil
 }
 
 // saveHistory is what INFO and the save points need to know about earlier saves.

@@ -14,6 +14,9 @@ import (
 
 // Loader is an rdb.Sink that stores keys.
 type Loader struct {
+	// Evict, unless nil, is called between keys, with the worker lock of tx held and no partition locked.
+	Evict func(tx *keyspace.Txn)
+
 	tx         *keyspace.Txn
 	workerLock *keyspace.WorkerLock
 	keep       bool // keep expired keys, as a replica does
@@ -153,6 +156,9 @@ func (l *Loader) makeRoom() {
 	defer l.workerLock.Unlock()
 	l.bypass.Flush(l.tx)
 	l.tx.MakeRoom(keyspace.RoomForLoad)
+	if l.Evict != nil {
+		l.Evict(l.tx)
+	}
 }
 
 // TryKey implements rdb.SharedSink.
