@@ -36,15 +36,16 @@ type consensus struct {
 
 func newConsensus(n *Node) *consensus {
 	c := &consensus{n: n, hard: n.log.State(), storage: &storage{log: n.log, members: n.committed.meta.confState()}}
+	entrySize := uint64(n.cfg.EntrySize)
 	node, err := raft.NewRawNode(&raft.Config{
 		ID:               uint64(n.id),
 		HeartbeatTick:    1,
 		ElectionTick:     int(n.cfg.Timeout / Beat),
 		Storage:          c.storage,
 		Applied:          n.committed.index,
-		MaxSizePerMsg:    uint64(n.cfg.EntrySize),
+		MaxSizePerMsg:    entrySize,
 		MaxInflightMsgs:  maxInflightMessages,
-		MaxInflightBytes: maxInflightEntries * uint64(n.cfg.EntrySize),
+		MaxInflightBytes: max(min(maxInflightEntries*entrySize, n.cfg.BufferSize), entrySize),
 		Logger:           quietLogger{},
 
 		AsyncStorageWrites: true,

@@ -291,7 +291,7 @@ func (d *data) follow() {
 // true if a later step has to retry, because file descriptors have run out or the log's directory is gone.
 func (d *data) applyNext() (blocked bool) {
 	n := d.n
-	entries, err := n.log.Entries(d.read.index+1, n.committed.index+1, readSize)
+	entries, err := n.log.Entries(d.read.index+1, n.committed.index+1, min(readSize, n.cfg.BufferSize))
 	if errors.Is(err, raft.ErrCompacted) { // the leader's snapshot has replaced the entries
 		d.unload()
 		d.load()

@@ -42,6 +42,9 @@ type Config struct {
 	// KeptLog returns how many bytes at the end of the log have to outlast a snapshot, unless the disk is full or the
 	// files are damaged.
 	KeptLog func() int64
+	// BufferSize, unless 0, bounds the bytes of entries that the node reads at a time, or has in flight to a follower.
+	// Four times as many may wait for the leader's disk. It is for a server with little memory.
+	BufferSize uint64
 
 	// These are for tests. 0 means the default.
 	Level     int
@@ -101,6 +104,7 @@ type Node struct {
 func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, error) {
 	cfg.Level = cmp.Or(cfg.Level, Level)
 	cfg.EntrySize = cmp.Or(cfg.EntrySize, DefaultEntrySize)
+	cfg.BufferSize = cmp.Or(cfg.BufferSize, DefaultMaxBehind)
 	cfg.MaxBehind = cmp.Or(cfg.MaxBehind, DefaultMaxBehind)
 	cfg.Probation = cmp.Or(cfg.Probation, DefaultProbation)
 	n := &Node{cfg: cfg, log: log, now: now, nextBeat: now, committed: newCursor(position{meta: new(Metadata)})}

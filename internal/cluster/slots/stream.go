@@ -9,10 +9,13 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/persist"
 	"sigrun/internal/storage/feed"
+	"sigrun/internal/sys/memlimit"
 )
 
 // ErrOutputLimit says that the target of a Stream has fallen too far behind.
 var ErrOutputLimit = errors.New("the writes to the moving slots exceed the client-output-buffer-limit of replicas")
+
+var errShortOfMemory = errors.New("Memory is short, and the target does not take the writes to the moving slots")
 
 // StreamOptions are what a Stream needs.
 type StreamOptions struct {
@@ -29,9 +32,10 @@ type Stream struct {
 	// Snapshot must be written once with StreamSlots, even after Close. No other snapshot can start until then.
 	Snapshot *persist.Export
 
-	config *config.Store
-	reader *feed.Reader
-	filter filter
+	config  *config.Store
+	limiter *memlimit.Limiter
+	reader  *feed.Reader
+	filter  filter
 }
 
 // NewStream starts a stream at the present end of the feed. The caller has to close it. An error means that no snapshot
@@ -43,7 +47,7 @@ func NewStream(w *exec.World, o StreamOptions) (*Stream, error) {
 	}
 	reader, at := o.Persist.Feed.Tail()
 	return &Stream{
-		Snapshot: snapshot, config: o.Persist.Config, reader: reader,
+		Snapshot: snapshot, config: o.Persist.Config, limiter: o.Persist.Limiter, reader: reader,
 		filter: filter{strict: o.Strict, table: o.Table, slots: o.Slots, db: at.DB, sentDB: unknownDB},
 	}, nil
 }
@@ -63,6 +67,9 @@ func (s *Stream) Effects(unsent int64) (effects []byte, err error) {
 		if limit > 0 && unsent+int64(len(effects)) > limit {
 			return nil, ErrOutputLimit
 		}
+	}
+	if s.limiter.Exhausted() && unsent+int64(len(effects)) > s.limiter.Negligible() {
+		return nil, errShortOfMemory
 	}
 	return effects, nil
 }

@@ -73,6 +73,7 @@ type Options struct {
 	Keyspace    *keyspace.Keyspace
 	ACL         *acl.Users
 	Connections *session.Counts
+	BufferSize  int64 // see quorum.Config.BufferSize; it also bounds the cache of the log
 
 	Net         *netio.Server
 	Persist     *persist.Manager
@@ -111,8 +112,19 @@ func New(o Options, scripts persist.Scripts) *Member {
 	return m
 }
 
+// Uncommitted returns how many bytes of the feed wait for their commit. It is 0 except on a leader.
+func (m *Member) Uncommitted() uint64 {
+	if d := m.driver.Load(); d != nil && d.Durability.Grouped() {
+		return d.barrier.uncommitted()
+	}
+	return 0
+}
+
 func (o *Options) logOptions() wal.Options {
-	return wal.Options{FS: o.FS, Dir: filepath.Join(o.Config.String(config.Dir), DirName)}
+	return wal.Options{
+		FS: o.FS, Dir: filepath.Join(o.Config.String(config.Dir), DirName),
+		CacheSize: int(min(o.BufferSize, wal.DefaultCacheSize)),
+	}
 }
 
 // CheckUnused returns an error if a server without quorum-members finds a group's log in its directory. Its RDB file or

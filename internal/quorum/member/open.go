@@ -97,6 +97,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 		},
 		SnapshotDue: func(growth, snapshotSize int64) bool { return snapshotDue(cfg, growth, snapshotSize) },
 		KeptLog:     d.keptLog,
+		BufferSize:  uint64(d.BufferSize),
 	}
 }
 

@@ -94,7 +94,7 @@ func TestFullSocketBlocksNobodyAndLosesNothing(t *testing.T) {
 	b.await(t, 1)
 	a.awaitReady(t, destination{b.addr, true})
 	b.stall.Lock()
-	const count = 2000 // more than the socket holds
+	const count = maxQueue / maxDirectWrite * 7 / 4 // more than the socket holds, but less than the queue
 	for i := 1; i < count; i++ {
 		a.post(b.addr, entry(i, data))
 	}
@@ -137,12 +137,12 @@ func TestOverflowIsReported(t *testing.T) {
 	a := start(t, long)
 	_, silent := listen(t) // the handshake never ends
 	data := make([]byte, 1<<20)
-	for i := range 64 {
+	for i := range maxQueue / len(data) {
 		a.post(silent, entry(i, data))
 	}
 	clock.Sleep(redialPause)
 	if a.losses.Load() != 0 {
-		t.Fatal("the queue holds less than 64 MB")
+		t.Fatal("the queue holds less than maxQueue")
 	}
 	a.post(silent, entry(64, data))
 	a.awaitLoss(t)

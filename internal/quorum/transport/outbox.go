@@ -16,9 +16,9 @@ const redialPause = 50 * time.Millisecond
 
 // Sizes in bytes, as sizeOf estimates them.
 const (
-	// An outbox that holds this much drops further messages. The batch that is being written does not count.
-	maxBulkQueue    = 64 << 20
-	maxControlQueue = 4 << 20
+	// An outbox that holds this much drops further messages. The batch that is being written does not count. Raft
+	// keeps at most half as much in flight to a follower.
+	maxQueue = 16 << 20
 	// maxDirectWrite is the most that Flush encrypts itself. More would take longer than waking a goroutine.
 	maxDirectWrite = 32 << 10
 )
@@ -27,13 +27,6 @@ const (
 type destination struct {
 	addr quorum.Addr
 	bulk bool
-}
-
-func (d destination) queueLimit() int {
-	if d.bulk {
-		return maxBulkQueue
-	}
-	return maxControlQueue
 }
 
 // sizeOf estimates the memory that m holds, in bytes.
@@ -70,7 +63,7 @@ type outbox struct {
 func (o *outbox) add(m quorum.Message) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.size >= o.queueLimit() {
+	if o.size >= maxQueue {
 		return false
 	}
 	o.queue = append(o.queue, m)

@@ -15,7 +15,8 @@ import (
 
 const (
 	defaultSegmentSize = 8 << 20
-	defaultCacheSize   = 8 << 20
+	// DefaultCacheSize is the default of Options.CacheSize, in bytes.
+	DefaultCacheSize = 8 << 20
 )
 
 // Options configures a log's location and sizes.

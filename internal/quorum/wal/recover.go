@@ -24,7 +24,7 @@ func Open(o Options) (*Log, error) {
 	l := &Log{
 		dir: dir, readDir: directory{cmp.Or(o.ReadFS, o.FS), o.Dir}, unlock: unlock, contents: emptyContents(),
 		spare:    spare{dir: dir, size: cmp.Or(o.SegmentSize, defaultSegmentSize)},
-		cache:    cache{limit: cmp.Or(o.CacheSize, defaultCacheSize)},
+		cache:    cache{limit: cmp.Or(o.CacheSize, DefaultCacheSize)},
 		obsolete: obsolete{dir: dir, background: o.Background},
 	}
 	l.Repair = Repair{l}

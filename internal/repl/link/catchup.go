@@ -23,13 +23,17 @@ type unsentStream struct {
 	warned   bool
 }
 
+func (s *stream) startCatchUp() {
+	s.spilling.Store(true)
+	s.peer.d.running.Go(s.catchUp)
+}
+
 // catchUp serves the replica until its loop can take over.
 func (s *stream) catchUp() {
 	queue, readers := spool.New(&s.peer.d.disk, 1)
 	b := &unsentStream{stream: s, spool: queue, reader: readers[0], ticker: clock.NewTicker(spillPeriod)}
 	defer b.reader.Close()
 	defer b.ticker.Stop()
-	defer s.spilling.Store(false)
 	buf := make([]byte, spool.ChunkSize)
 
 	var mayContinue <-chan struct{} = s.start
@@ -46,6 +50,7 @@ func (s *stream) catchUp() {
 			s.peer.fail(err)
 			return
 		case n == 0: // the replica has caught up
+			s.spilling.Store(false)
 			s.rearm()
 			return
 		}
@@ -103,10 +108,13 @@ func (b *unsentStream) spillUntil(event <-chan struct{}) bool {
 }
 
 // spill moves unsent bytes from the feed to the spool. It leaves half of repl-backlog-size, which the feed keeps
-// anyway.
+// anyway unless memory is short.
 func (b *unsentStream) spill() {
 	p := b.stream.peer
 	keep := p.d.Config.Int(config.ReplBacklogSize) / 2
+	if p.d.Limiter.Short() {
+		keep = 0
+	}
 	for chunks := b.stream.lag() / spool.ChunkSize; chunks >= 0 && b.fill(keep); chunks-- {
 		err := b.spool.Push(b.overflow)
 		b.stream.spilling.Store(err == nil)

@@ -116,8 +116,7 @@ func (ds *downstream) retain(p *replicaConn, a repl.Retain) {
 	all := append(slices.Clone(ds.allStreams()), s)
 	ds.streams.Store(&all)
 	if !a.Pin {
-		s.spilling.Store(true)
-		ds.d.running.Go(s.catchUp)
+		s.startCatchUp()
 	}
 }
 

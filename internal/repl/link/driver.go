@@ -102,7 +102,7 @@ func (d *driver) moment() repl.Moment {
 func (d *driver) step(w *exec.World, event func(n *repl.Node)) {
 	d.mu.Lock()
 	d.stepWorld = w
-	settings := settingsOf(d.Config, d.Port(), d.Host.Machine.TotalMemory)
+	settings := settingsOf(d.Config, d.Port(), d.Limiter.Room())
 	before, now := d.stepper.Step(d.moment(), settings, event)
 	d.stepWorld = nil
 	d.mu.Unlock()

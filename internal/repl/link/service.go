@@ -31,6 +31,7 @@ import (
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/stats"
@@ -49,6 +50,7 @@ type Options struct {
 	Local       *exec.LocalChanges
 	Keyspace    *keyspace.Keyspace
 	Host        *stats.Host
+	Limiter     *memlimit.Limiter
 	Event       func(kind history.Kind, detail string) // adds an event to HISTORY
 	RoleChanged func(replica bool)                     // called with the world stopped, after a promotion or demotion
 

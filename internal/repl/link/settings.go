@@ -9,12 +9,11 @@ import (
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
 	"sigrun/internal/repl"
-	"sigrun/internal/sys/ledger"
 )
 
-// settingsOf translates the configuration. port is where this server accepts replicas, and memory is how many bytes
-// the process can have.
-func settingsOf(cfg *config.Store, port int, memory int64) repl.Settings {
+// settingsOf translates the configuration. port is where this server accepts replicas, and room is how many more
+// bytes the process can have.
+func settingsOf(cfg *config.Store, port int, room int64) repl.Settings {
 	limit := cfg.OutputLimit(config.ReplicaClient)
 	return repl.Settings{
 		Timeout:     seconds(cfg.Int(config.ReplTimeout)),
@@ -35,7 +34,7 @@ func settingsOf(cfg *config.Store, port int, memory int64) repl.Settings {
 			SoftLimit:     int64(min(limit.Soft, math.MaxInt64)),
 			SoftLimitFor:  seconds(int64(limit.SoftSeconds)),
 
-			SpillAllowance:   ledger.Spill(memory),
+			SpillAllowance:   max(room, 0),
 			StopWhenReplaced: cfg.Bool(config.StopWritesWhenReplaced),
 		},
 		Replica: repl.ReplicaSettings{

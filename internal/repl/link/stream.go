@@ -11,13 +11,15 @@ import (
 //
 // At first a goroutine owns it (catchUp). While the replica is busy with its snapshot, or
 // reads slowly, that goroutine moves the feed to disk. Once the replica has acknowledged and
-// is close to the end of the feed, its event loop takes over and sends from memory (pump).
+// is close to the end of the feed, its event loop takes over and sends from memory (pump). If the replica falls behind
+// again while memory is short, the loop hands the stream back.
 type stream struct {
 	peer     *replicaConn
 	start    chan struct{} // closed when sending may begin
 	offset   atomic.Uint64 // the reader's feed offset, readable without mu
 	spilling atomic.Bool   // unsent bytes are being moved to disk
 	idle     atomic.Bool   // the loop has taken over, and waits for notify
+	stalled  bool          // pump waits for the socket; only the connection's loop uses this field
 	pumpFunc func()        // s.pump, stored to avoid an allocation per call
 
 	mu     sync.Mutex
@@ -79,11 +81,24 @@ const pumpBytes = 8 << 20
 // connection.
 func (s *stream) pump() {
 	if s.peer.session.Backlog.Present {
-		s.peer.whenReady = s.rearm
+		s.stalled = true
+		s.peer.whenReady = func() {
+			s.stalled = false
+			s.rearm()
+		}
 		return
 	}
 	s.take(pumpBytes, s.peer.offer)
 	s.rearm()
+}
+
+// spillIfStalled hands the stream back to catchUp if the replica does not take it. It runs on the event loop of the
+// replica's connection.
+func (s *stream) spillIfStalled() {
+	if s.stalled && s.peer.ctx.Err() == nil {
+		s.stalled, s.peer.whenReady = false, nil
+		s.startCatchUp()
+	}
 }
 
 // rearm lets notify schedule the next pump. It checks the feed after setting idle, so that no wakeup is lost.

@@ -77,7 +77,7 @@ func (u *upstream) observe(n *repl.Node) {
 		busy = busy || l.busy.Load()
 	}
 	// A broken disk may hold the stream up for ever. The link must not look healthy all that time.
-	n.Replica.Observe(u.received.Load(), busy && !u.applier.HeldByDisk())
+	n.Replica.Observe(u.received.Load(), busy && !u.applier.Stuck())
 }
 
 // close ends all links. REQUIRES: all partitions, driver.mu.
