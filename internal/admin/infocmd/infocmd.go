@@ -240,6 +240,6 @@ var sections = []section{
 	{name: "sentinel", title: "Sentinel", sentinelOnly: true, lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
 	{name: "sigrun", title: "Sigrun", scope: inEverything, needs: memoryUse | accounts | cpuTimes,
-		rows: append(sigrunRows, ledgerRows()...), lines: purposes},
+		rows: append(sigrunRows, accountRows()...), lines: purposes},
 	{name: "sigrun", title: "Sigrun", scope: whenNamed, sentinelOnly: true, rows: []row{versionRow}},
 }

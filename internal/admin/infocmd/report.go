@@ -25,7 +25,6 @@ import (
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/ledger"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -40,7 +39,7 @@ type report struct {
 	data           dataInfo
 	mem            stats.Memory
 	tier           keyspace.TierStats
-	balances       [ledger.Accounts]int64
+	balances       []int64 // bytes for each row of accountTable
 	totals         measure.Totals
 	commands       []measure.CommandTotal // by Spec.ID; nil unless a chosen section needs them
 	clients        clientSums

@@ -23,7 +23,7 @@ var memoryRows = []row{
 	})},
 	{"allocator_allocated", num(used)},
 	{"allocator_active", num(provided)},
-	{"allocator_resident", num(resident)},
+	{"allocator_resident", num(anonymous)},
 	{"allocator_muzzy", zero},
 	{"total_system_memory", num(func(r *report) int64 { return r.host.Machine.TotalMemory })},
 	{"total_system_memory_human", human(func(r *report) int64 { return r.host.Machine.TotalMemory })},
@@ -45,13 +45,13 @@ var memoryRows = []row{
 	{"maxmemory_policy", setting(config.MaxMemoryPolicy)},
 	{"allocator_frag_ratio", fixed(func(r *report) float64 { return ratio(provided(r), used(r)) })},
 	{"allocator_frag_bytes", num(func(r *report) int64 { return provided(r) - used(r) })},
-	{"allocator_rss_ratio", fixed(func(r *report) float64 { return ratio(resident(r), provided(r)) })},
-	{"allocator_rss_bytes", num(func(r *report) int64 { return resident(r) - provided(r) })},
-	{"rss_overhead_ratio", constant("1.00")},
-	{"rss_overhead_bytes", zero},
-	{"mem_fragmentation_ratio", fixed(func(r *report) float64 { return ratio(resident(r), used(r)) })},
-	{"mem_fragmentation_bytes", num(func(r *report) int64 { return resident(r) - used(r) })},
-	{"mem_not_counted_for_evict", num(func(r *report) int64 { return r.mem.Other })},
+	{"allocator_rss_ratio", fixed(func(r *report) float64 { return ratio(anonymous(r), provided(r)) })},
+	{"allocator_rss_bytes", num(func(r *report) int64 { return anonymous(r) - provided(r) })},
+	{"rss_overhead_ratio", fixed(func(r *report) float64 { return ratio(resident(r), anonymous(r)) })},
+	{"rss_overhead_bytes", num(func(r *report) int64 { return r.mem.Program })},
+	{"mem_fragmentation_ratio", fixed(func(r *report) float64 { return ratio(anonymous(r), used(r)) })},
+	{"mem_fragmentation_bytes", num(func(r *report) int64 { return anonymous(r) - used(r) })},
+	{"mem_not_counted_for_evict", num(func(r *report) int64 { return r.mem.Clients + r.mem.Other })},
 	{"mem_replication_backlog", num(func(r *report) int64 { return r.repl.BacklogMemory })},
 	{"mem_total_replication_buffers", num(func(r *report) int64 { return r.repl.Memory })},
 	{"mem_replicas_repl_buffer", num(func(r *report) int64 { return r.repl.Buffered })},
@@ -70,10 +70,11 @@ var memoryRows = []row{
 	})},
 }
 
-func used(r *report) int64     { return r.mem.Used() }
-func resident(r *report) int64 { return r.mem.Resident }
-func peak(r *report) int64     { return max(r.mem.Peak, used(r)) }
-func provided(r *report) int64 { return r.mem.Provided() }
+func used(r *report) int64      { return r.mem.Used() }
+func resident(r *report) int64  { return r.mem.Resident }
+func anonymous(r *report) int64 { return r.mem.Anonymous() }
+func peak(r *report) int64      { return max(r.mem.Peak, used(r)) }
+func provided(r *report) int64  { return r.mem.Provided() }
 
 // overhead returns the bytes used for anything but keys and values.
 func overhead(r *report) int64 {

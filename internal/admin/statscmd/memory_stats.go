@@ -48,16 +48,16 @@ var after = []stat{
 	{name: "peak.percentage", ratio: func(f *figures) float64 { return 100 * ratio(f.Used(), f.Peak) }},
 	{name: "allocator.allocated", count: func(f *figures) int64 { return f.Used() }},
 	{name: "allocator.active", count: func(f *figures) int64 { return f.Provided() }},
-	{name: "allocator.resident", count: func(f *figures) int64 { return f.Resident }},
+	{name: "allocator.resident", count: func(f *figures) int64 { return f.Anonymous() }},
 	{name: "allocator.muzzy", count: none},
 	{name: "allocator-fragmentation.ratio", ratio: func(f *figures) float64 { return ratio(f.Provided(), f.Used()) }},
 	{name: "allocator-fragmentation.bytes", count: func(f *figures) int64 { return f.Provided() - f.Used() }},
-	{name: "allocator-rss.ratio", ratio: func(f *figures) float64 { return ratio(f.Resident, f.Provided()) }},
-	{name: "allocator-rss.bytes", count: func(f *figures) int64 { return f.Resident - f.Provided() }},
-	{name: "rss-overhead.ratio", ratio: func(*figures) float64 { return 1 }},
-	{name: "rss-overhead.bytes", count: none},
-	{name: "fragmentation", ratio: func(f *figures) float64 { return ratio(f.Resident, f.Used()) }},
-	{name: "fragmentation.bytes", count: func(f *figures) int64 { return f.Resident - f.Used() }},
+	{name: "allocator-rss.ratio", ratio: func(f *figures) float64 { return ratio(f.Anonymous(), f.Provided()) }},
+	{name: "allocator-rss.bytes", count: func(f *figures) int64 { return f.Anonymous() - f.Provided() }},
+	{name: "rss-overhead.ratio", ratio: func(f *figures) float64 { return ratio(f.Resident, f.Anonymous()) }},
+	{name: "rss-overhead.bytes", count: func(f *figures) int64 { return f.Program }},
+	{name: "fragmentation", ratio: func(f *figures) float64 { return ratio(f.Anonymous(), f.Used()) }},
+	{name: "fragmentation.bytes", count: func(f *figures) int64 { return f.Anonymous() - f.Used() }},
 }
 
 func dataset(f *figures) int64 { return f.Used() - f.overhead }

@@ -34,9 +34,12 @@ type Machine struct {
 	OS          string        // name, release and architecture
 	TotalMemory int64         // bytes of RAM, or the process's memory limit if that is lower
 	Limited     bool          // TotalMemory is a limit
-	RSS         func() int64  // resident set size in bytes
 	CPU         func() Usages // time that the process has run
 
+	// RSS returns the resident set size in bytes, and the part of it that files back.
+	RSS func() (all, ofFiles int64)
+	// Charged returns the bytes that the container pays for besides its processes. It is needed only if Limited is set.
+	Charged func() int64
 	// Free is how many more bytes of memory the process can use. Nil where that is unknown.
 	Free func() int64
 	// Thread is how long a thread has run, in microseconds, and whether that is

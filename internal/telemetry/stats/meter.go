@@ -25,6 +25,7 @@ type Memory struct {
 	Heap     int64  // all Go objects, including garbage
 	Runtime  int64  // memory that the Go runtime holds from the OS, including the heap
 	Resident int64  // resident set size
+	Program  int64  // the part of Resident that is the program's file, which the kernel can read again
 	Peak     int64  // the largest Used
 	Startup  int64  // Used when the server was empty
 	GCMicros int64  // CPU time of all collections
@@ -34,6 +35,10 @@ type Memory struct {
 // Used is what is in use, as used_memory counts it.
 func (m Memory) Used() int64 { return m.Data + m.Clients + m.Modules + m.Scripts + m.Own + m.Other }
 
+// Anonymous is the resident memory without the program's file. Fragmentation is measured against it, because the code
+// of a static binary with all its tools would trip the usual alarm on any small server.
+func (m Memory) Anonymous() int64 { return m.Resident - m.Program }
+
 // Provided returns the bytes obtained from the OS for the data and for the Go runtime.
 func (m Memory) Provided() int64 { return m.Mapped + m.Runtime }
 
@@ -42,7 +47,7 @@ func (m Memory) Provided() int64 { return m.Mapped + m.Runtime }
 type Meter struct {
 	ks       *keyspace.Keyspace
 	clients  func() int64
-	resident func() int64
+	resident func() (all, ofFiles int64)
 	scripts  atomic.Int64
 	modules  atomic.Int64
 	own      atomic.Int64
@@ -66,9 +71,8 @@ const (
 )
 
 // NewMeter returns a meter of ks and this process, which knows nothing before Begin.
-// clients returns the clients' unshared memory, and resident the process's resident
-// size.
-func NewMeter(ks *keyspace.Keyspace, clients, resident func() int64) *Meter {
+// clients returns the clients' unshared memory, and resident is Machine.RSS.
+func NewMeter(ks *keyspace.Keyspace, clients func() int64, resident func() (all, ofFiles int64)) *Meter {
 	m := &Meter{ks: ks, clients: clients, resident: resident, values: []metrics.Sample{
 		liveAt:     {Name: "/gc/heap/live:bytes"},
 		heapAt:     {Name: "/memory/classes/heap/objects:bytes"},
@@ -93,11 +97,10 @@ func (m *Meter) Begin() {
 	m.startup.Store(m.used())
 }
 
-// Limited is the memory in use that counts toward maxmemory. It leaves out Other, which may be
-// garbage or belong to a script, so that evicting keys would not reduce it. It is cheap enough to
-// call for each command.
+// Limited is the memory in use that counts toward maxmemory. It leaves out Clients and Other, because evicting keys
+// would not reduce them. It is cheap enough to call for each command.
 func (m *Meter) Limited() int64 {
-	return m.ks.Used() + m.clients() + m.scripts.Load() + m.modules.Load() + m.own.Load()
+	return m.ks.Used() + m.scripts.Load() + m.modules.Load() + m.own.Load()
 }
 
 // LimitedFor returns the memory that counts toward maxmemory, including the changes that tx has not published yet. Only
@@ -114,7 +117,7 @@ func (m *Meter) AddOwn(bytes int64) { m.own.Add(bytes) }
 // SetScripts reports how many bytes cached scripts and function libraries take.
 func (m *Meter) SetScripts(bytes int64) { m.scripts.Store(bytes) }
 
-func (m *Meter) used() int64 { return m.Limited() + m.other.Load() }
+func (m *Meter) used() int64 { return m.Limited() + m.clients() + m.other.Load() }
 
 // noise is how many unexplained bytes of the Go heap go unreported. How much of the heap is garbage
 // depends on when it was last collected.
@@ -130,10 +133,10 @@ func (m *Meter) Sample() {
 		Live:     bytes(liveAt),
 		Heap:     bytes(heapAt),
 		Runtime:  bytes(totalAt) - bytes(releasedAt),
-		Resident: m.resident(),
 		GCMicros: int64(1e6 * m.values[gcAt].Value.Float64()),
 		GCCycles: m.values[cyclesAt].Value.Uint64(),
 	}
+	m.last.Resident, m.last.Program = m.resident()
 	counted := m.own.Load() + m.clients() + m.scripts.Load() + m.modules.Load() + m.ks.PolicyBytes()
 	m.other.Store(max(m.last.Live-counted-noise, 0))
 	m.notePeak()

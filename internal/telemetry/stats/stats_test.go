@@ -126,7 +126,7 @@ func TestMeter(t *testing.T) {
 	}
 	defer ks.Close()
 	none := func() int64 { return 0 }
-	m := stats.NewMeter(ks, none, none)
+	m := stats.NewMeter(ks, none, func() (_, _ int64) { return 0, 0 })
 	empty := m.Read()
 	if empty.Startup != empty.Used() || empty.Peak < empty.Used() {
 		t.Errorf("empty server: %+v, want Startup = Used <= Peak", empty)

@@ -27,7 +27,7 @@ var rules = []struct {
 	{"evicting", "keys", evicting},
 	{"more-memory", "settings?q=maxmemory", moreMemory},
 	{"better-policy", "settings?q=maxmemory-policy", betterPolicy},
-	{"no-memory-limit", "settings?q=maxmemory", noMemoryLimit},
+	{"short-of-memory", "settings?q=maxmemory", shortOfMemory},
 	{"save-failed", "backups", saveFailed},
 	{"save-old", "backups", saveOld},
 	{"aof-stalls", "reference?topic=appendfsync", aofStalls},
@@ -150,14 +150,13 @@ func betterPolicy(f *facts) *Finding {
 		"The hit rate is %.0f%% with %s, in the same memory.", now, policy)
 }
 
-func noMemoryLimit(f *facts) *Finding {
-	limit, container := f.info.Int("maxmemory"), f.info.Int("total_system_memory")
-	if f.info["sigrun_memory_limited"] != "1" || limit > 0 && limit < container {
+func shortOfMemory(f *facts) *Finding {
+	if f.info["sigrun_memory_short"] != "1" {
 		return nil
 	}
-	return found(Warning, "The server can exceed its container's memory limit and be killed.",
-		"The limit is %s, and maxmemory is %s. Set maxmemory to about 50%% of the limit.",
-		size(container), size(limit))
+	return found(Warning, "The server is close to its memory limit, so it slows down or disconnects clients.",
+		"The limit is %s, and the data takes %s. The log names the cause. Lower maxmemory, or raise the limit.",
+		size(f.info.Int("sigrun_memory_limit")), size(f.info.Int("sigrun_memory_data_bytes")))
 }
 
 func saveFailed(f *facts) *Finding {

@@ -59,12 +59,12 @@ async function summary() {
 /** The accounts of the server's memory. Only Sigrun reports them. */
 async function memoryAccounts(view) {
   const info = parts(await view.call('INFO', 'sigrun'), '\r\n', ':');
-  const accounts = Object.keys(info).flatMap((field) => field.match(/^sigrun_memory_(\w+)_limit_bytes$/)?.[1] ?? []);
+  const accounts = Object.keys(info).flatMap((field) => field.match(/^sigrun_memory_([a-z]+)_bytes$/)?.[1] ?? []);
   const field = (suffix) => (account) => Number(info[`sigrun_memory_${account}_${suffix}`]);
   const columns = [
     column('Account', (account) => account),
     numbers('In use', field('bytes'), (bytes) => size(bytes)),
-    numbers('Limit', field('limit_bytes'), (bytes) => (bytes ? size(bytes) : 'none')),
+    numbers('Limit', field('limit_bytes'), (bytes) => (bytes ? size(bytes) : 'shared')),
   ];
   return table(accounts, columns, 'This server does not report them.');
 }
