@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -22,7 +23,6 @@ import (
 	"sigrun/internal/server/defrag"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/ledger"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/prefixes"
@@ -44,7 +44,6 @@ func (s *Server) build() error {
 		_ = s.closeStorage()
 		return err
 	}
-	s.warnIfNoMaxMemory()
 	s.buildEngine()
 	if err := s.buildNetwork(); err != nil {
 		s.engine.Close()
@@ -72,13 +71,15 @@ func (s *Server) buildStorage() (err error) {
 		return errors.Join(err, s.tier.close())
 	}
 	s.host = s.newHost()
-	if err := s.tier.configure(); err != nil {
+	s.housekeeper.gc = newCollector(s.ks, s.limiter)
+	s.limiter.Measure, s.limiter.Release = (&processMeter{s: s.core}).measure, s.housekeeper.gc.release
+	if err := cmp.Or(s.configureLimiter(), s.tier.configure()); err != nil {
 		return errors.Join(err, s.closeStorage())
 	}
 	s.evictor = &evictor{s: s.core, loops: int64(s.loops + netLoops), kick: event.NewWakeup()}
 	s.evictor.compressor = compress.New(compress.Options{
 		Keyspace: s.ks, Config: s.opt.Config, Clock: s.opt.Clock, Host: s.host, Panics: s.panics,
-		OwnProcess: s.opt.OwnProcess,
+		Limiter: s.limiter, OwnProcess: s.opt.OwnProcess,
 	})
 	s.walker = &prefixes.Walker{
 		Keyspace: s.ks,
@@ -88,8 +89,7 @@ func (s *Server) buildStorage() (err error) {
 		},
 		Loading: func() bool { return s.engine.State.Any(state.Loading | state.FirstLoad) },
 	}
-	s.housekeeper.gc = newCollector(s.ks)
-	s.pool = newMemoryPool(s.core, s.evictor, s.housekeeper.gc)
+	s.pool = newMemoryPool(s.core, s.evictor)
 	return nil
 }
 
@@ -122,6 +122,7 @@ func (s *Server) buildEngine() {
 		SlowLimits:  exec.SlowLimits{CPUs: s.cpus, Threads: spareThreads(s.opt, s.loops)},
 		Logf:        s.opt.Logf,
 		Memory:      s.pool,
+		Limiter:     s.limiter,
 		Panics:      s.panics,
 		Evictor:     s.evictor,
 		Persistence: s.core,
@@ -168,7 +169,7 @@ func (s *Server) buildNetwork() (err error) {
 		Clock:      s.opt.Clock,
 		Fixed:      s.opt.Config.Bool(config.IOThreadsAlwaysActive),
 		Space:      s.ks.Space(),
-		ReadLimit:  func() int { return int(ledger.ReadLimit(s.evictor.limit.Load())) },
+		Limiter:    s.limiter,
 		Handshakes: max(1, s.cpus/2),
 		HandshakeFailed: func(err error, remote, local string) {
 			s.engine.ClientLog.Logf(logs.Warning, "Error accepting a client connection: %v (addr=%s laddr=%s)",
@@ -194,6 +195,7 @@ func (s *Server) buildServices() {
 		Background: s.replBackground, Applier: s.engine.NewApplier(s.cpus), Config: s.opt.Config,
 		Clock: s.opt.Clock, Logf: s.opt.Logf, Feed: s.feed, State: s.engine.State, Durability: &s.engine.Durability,
 		Local: &s.engine.Local, Keyspace: s.ks, Host: s.host, Event: s.engine.Stats.Event, RoleChanged: s.roleChanged,
+		Limiter: s.limiter,
 		Persist: s.persist,
 		FS:      s.opt.FS,
 		Port:    s.replicationPort,
@@ -208,6 +210,8 @@ func (s *Server) buildServices() {
 	s.evictor.offloader = s.tier.start(func() int64 {
 		return s.evictor.reservations.goal(s.evictor.limit.Load()).bytes
 	})
+	s.governor = s.newGovernor()
+	s.limiter.Tightened = s.governor.Tightened
 	s.housekeeper.ticker = startTicker(restPeriod, s.housekeeper.wake)
 }
 
@@ -230,7 +234,9 @@ func (s *Server) persistOptions() persist.Options {
 		Trouble:    s.diskFailed,
 		Took:       s.engine.Stats.Delayed,
 		Alive:      alive,
+		Limiter:    s.limiter,
 		FreeMemory: s.host.Machine.Free,
+		Evict:      s.evictor.evictForLoad,
 		CPUs:       s.cpus,
 	}
 }

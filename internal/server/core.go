@@ -19,6 +19,7 @@ import (
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/telemetry/stats"
 )
@@ -95,6 +96,7 @@ type core struct {
 	slots    slotServices
 	sharding *sharding.Service // set only in a quorum group with cluster-enabled
 	host     *stats.Host
+	limiter  *memlimit.Limiter
 
 	replBackground *exec.Background // shared by repl and group
 }

@@ -184,7 +184,7 @@ func (k *housekeeper) sample(now clock.Mono) {
 	calls := k.s.engine.Stats.RecentCalls()
 	if k.s.opt.OwnProcess {
 		m := h.Meter.Read()
-		k.gc.pace(m, &h.Machine)
+		k.gc.pace(m)
 		if k.gc.releaseIsDue(m, calls, now) {
 			debug.FreeOSMemory()
 		}

@@ -1,13 +1,14 @@
 package server
 
 import (
+	"runtime"
 	"runtime/debug"
-	"sync"
 	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/ledger"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -21,7 +22,8 @@ import (
 // forces a collection and returns the free pages, either because Go has stopped collecting or because a command needs
 // the memory now.
 type collector struct {
-	ks *keyspace.Keyspace
+	ks      *keyspace.Keyspace
+	limiter *memlimit.Limiter
 
 	// Only the housekeeper's goroutine uses these fields.
 	percent   int64         // the GOGC value that pace last set
@@ -33,32 +35,31 @@ type collector struct {
 	live      int64         // live heap bytes after the latest collection
 	pause     time.Duration // delay from cycledAt to the next forced collection
 
-	// mu guards the fields below, which only makeRoom uses.
-	mu       sync.Mutex
-	baseline int64 // Go's memory after the last forced collection, in bytes, excluding commands
-	least    int64 // the low point of Go's memory since the last forced collection, in bytes
 }
 
-func newCollector(ks *keyspace.Keyspace) *collector {
-	return &collector{ks: ks, userLimit: debug.SetMemoryLimit(-1), pause: firstPause}
+func newCollector(ks *keyspace.Keyspace, limiter *memlimit.Limiter) *collector {
+	return &collector{ks: ks, limiter: limiter, userLimit: debug.SetMemoryLimit(-1), pause: firstPause}
 }
 
 // minGarbage is how many bytes must pile up before a collection is worth its cost.
 const minGarbage = 4 << 20
 
-// pace lets the heap double between collections. A small heap may grow by minGarbage, and a heap in a container only as
-// far as the ledger allows. Each change stops the world briefly, so pace ignores small ones.
-func (c *collector) pace(m stats.Memory, machine *stats.Machine) {
+// pace lets the heap double between collections. A small heap may grow by minGarbage, and a heap in a container only
+// until memory is short. Each change stops the world briefly, so pace ignores small ones.
+func (c *collector) pace(m stats.Memory) {
 	differs := func(a, b int64) bool { return max(a-b, b-a) > b/16 }
 	percent := max(100, 100*minGarbage/max(m.Live, 1<<20))
 	if differs(percent, c.percent) {
 		c.percent = percent
 		debug.SetGCPercent(int(percent))
 	}
-	if !machine.Limited {
-		return
+	limit := c.userLimit
+	if c.limiter.Limit() > 0 {
+		// The heap always gets more than its live part and its overhead, or Go would collect garbage without pause.
+		least := m.Live + max(m.Live/4, minGarbage) + stats.RuntimeOverhead()
+		growth := c.limiter.Refresh() - c.limiter.Reserve() - c.limiter.Negligible()
+		limit = min(max(m.Runtime+growth, least), limit)
 	}
-	limit := min(ledger.GoLimit(machine.TotalMemory, m.Mapped+m.Snapshot, m.Live, stats.RuntimeOverhead()), c.userLimit)
 	if differs(limit, c.limit) {
 		c.limit = limit
 		debug.SetMemoryLimit(limit)
@@ -99,20 +100,14 @@ func (c *collector) releaseIsDue(m stats.Memory, calls uint64, now clock.Mono) b
 	return true
 }
 
-// makeRoom implements budget.Pool.Granted. Commands have reserved held bytes out of a limit of room. Go's garbage may
-// occupy the difference, and the keyspace's idle pages what is then left. makeRoom returns any excess to the OS.
-func (c *collector) makeRoom(held, room int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	size := stats.RuntimeBytes()
-	c.least = min(c.least, size)
-	// Add held in full: reserved memory may lie outside the Go heap, or be about to be copied to a larger slice.
-	if size-c.baseline+held > room && size >= c.least+minGarbage {
+// release implements memlimit.Limiter.Release. It collects garbage only if that can help, because it takes longest.
+func (c *collector) release(missing int64) {
+	before := c.limiter.Room()
+	bigbuf.Purge()
+	c.ks.Space().Scavenge(func(returned int64) bool { return returned < missing })
+	missing -= c.limiter.Refresh() - before
+	if missing > 0 && missing < stats.RuntimeBytes()+2*c.limiter.Reserve() {
+		runtime.GC() // a sync.Pool keeps its buffers through one collection
 		debug.FreeOSMemory()
-		size = stats.RuntimeBytes()
-		c.least = size
-		c.baseline = max(size-held/2, 0) // at most half of the reserved bytes are live on the Go heap
 	}
-	left := room - max(size-c.baseline, held)
-	c.ks.Space().Scavenge(func(int64) bool { return c.ks.Space().Idle() > max(left, minGarbage) })
 }

@@ -6,7 +6,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/ledger"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
@@ -17,47 +17,40 @@ func TestGoHeapFitsBesideTheData(t *testing.T) {
 	const total, userLimit = 256 << 30, 200 << 30
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(userLimit))
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
-	gc, container := newCollector(nil), &stats.Machine{TotalMemory: total, Limited: true}
-	for _, c := range []struct{ data, snapshot, live, least, most int64 }{
-		{data: 50, snapshot: 60, live: 80, least: 100, most: 146},
+	gc := newCollector(nil, &memlimit.Limiter{})
+	for _, c := range []struct{ data, live, least, most int64 }{
 		{data: 110, live: 80, least: 100, most: 146}, // no room to double
 		{data: 240, live: 40, least: 45, most: 60},   // no room at all, but the collector must still get pauses
 		{data: 0, live: 1, least: 200, most: 200},    // the user's limit is lower
 	} {
-		gc.pace(stats.Memory{Mapped: c.data << 30, Snapshot: c.snapshot << 30, Live: c.live << 30}, container)
+		gc.limiter.Measure = func() int64 { return (c.data + c.live) << 30 }
+		gc.limiter.Configure(total, true)
+		gc.pace(stats.Memory{Live: c.live << 30, Runtime: c.live << 30})
 		if got := debug.SetMemoryLimit(-1) >> 30; got < c.least || got > c.most {
 			t.Errorf("%+v: the limit is %d GiB, want %d to %d", c, got, c.least, c.most)
 		}
 	}
 }
 
-func TestGoLimitLeavesRoomBesideStacks(t *testing.T) {
-	m := stats.Memory{Mapped: 150 << 20, Live: 60 << 20}
-	const overhead = 32 << 20
-	if room := ledger.GoLimit(256<<20, m.Mapped, m.Live, overhead) - m.Live - overhead; room < m.Live/5 {
-		t.Errorf("only %d MiB are left for garbage, so Go would collect without pause", room>>20)
-	}
-}
-
-func TestCollectorReturnsIdlePagesThatDoNotFit(t *testing.T) {
+func TestIdlePagesAreReturnedOnlyForWhatDoesNotFit(t *testing.T) {
 	ks, err := keyspace.New(keyspace.Options{Databases: 1, Clock: clock.Real})
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
 	heap := ks.NewHeap()
 	heap.Free(heap.Alloc(20<<20, offheap.Transient), offheap.Transient)
-	c := collector{ks: ks}
-	c.makeRoom(1<<20, 1<<40)
-	if idle := ks.Space().Idle(); idle < 16<<20 {
+	limiter := &memlimit.Limiter{Measure: ks.Space().Mapped}
+	limiter.Release = newCollector(ks, limiter).release
+	limiter.Configure(100<<20, true)
+	if idle := ks.Space().Idle(); !limiter.Fits(1<<20) || idle < 16<<20 {
 		t.Fatalf("with plenty of memory, %d bytes stay idle, want at least 16 MiB", idle)
 	}
-	c.makeRoom(50<<20, 51<<20)
-	if idle := ks.Space().Idle(); idle > minGarbage {
-		t.Errorf("%d bytes stay idle, want at most %d", idle, minGarbage)
+	if !limiter.Fits(90 << 20) {
+		t.Errorf("90 MiB do not fit, and %d bytes stay idle", ks.Space().Idle())
 	}
 }
 
 func TestReleasesBackOff(t *testing.T) {
-	gc, now, calls := newCollector(nil), clock.Mono(0), uint64(0)
+	gc, now, calls := newCollector(nil, nil), clock.Mono(0), uint64(0)
 	var cycles uint64
 	for _, c := range []struct {
 		name  string

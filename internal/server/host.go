@@ -5,11 +5,9 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
-	"sigrun/internal/config"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/persist"
-	"sigrun/internal/sys/logs"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -34,16 +32,6 @@ func (s *Server) newHost() *stats.Host {
 
 // Memory is how much memory the process can have, in bytes; 0 if that is not known.
 func Memory() int64 { return machine().TotalMemory }
-
-// warnIfNoMaxMemory warns if the process has a memory limit, as in a container, but maxmemory is
-// not set. The system kills a process that exceeds its limit.
-func (s *Server) warnIfNoMaxMemory() {
-	if m := &s.host.Machine; m.Limited && s.opt.Config.Uint(config.MaxMemory) == 0 {
-		s.opt.Logf(logs.Warning,
-			"This process is limited to %d MB of memory, and maxmemory is not set. It will be killed if "+
-				"the data outgrows the limit. Set maxmemory to a share of it, such as 50%%.", m.TotalMemory>>20)
-	}
-}
 
 // Network is the server's connections; it implements infocmd.Server.
 func (s *Server) Network() *netio.Server { return s.net }

@@ -34,7 +34,12 @@ func machine() stats.Machine {
 	if addressRoom < m.TotalMemory {
 		m.TotalMemory, m.Limited = addressRoom, true
 	}
-	m.Free = func() int64 { return min(m.TotalMemory-residentBytes(), availableBytes()) }
+	statFile := cgroup.StatFile(vfs.OS(""))
+	m.Charged = func() int64 { return cgroup.Charged(vfs.OS(""), statFile) }
+	m.Free = func() int64 {
+		resident, _ := residentBytes()
+		return min(m.TotalMemory-resident, availableBytes())
+	}
 	return m
 }
 
@@ -81,23 +86,21 @@ func openStatm() (fd int, err error) {
 	return statm.fd, err
 }
 
-// residentBytes is the resident set size of the process, or 0 if the system does not say.
-func residentBytes() int64 {
+// residentBytes implements stats.Machine.RSS.
+func residentBytes() (resident, ofFiles int64) {
 	fd, err := openStatm()
 	if err != nil {
-		return 0
+		return 0, 0
 	}
 	var line [128]byte
-	n, err := unix.Pread(fd, line[:], 0)
-	if err != nil {
-		return 0
+	n, _ := unix.Pread(fd, line[:], 0)
+	words := bytes.Fields(line[:max(n, 0)])
+	if len(words) < 3 {
+		return 0, 0
 	}
-	words := bytes.Fields(line[:n])
-	if len(words) < 2 {
-		return 0
-	}
-	pages, _ := num.ParseInt(words[1])
-	return pages * int64(os.Getpagesize())
+	resident, _ = num.ParseInt(words[1])
+	ofFiles, _ = num.ParseInt(words[2])
+	return resident * int64(os.Getpagesize()), ofFiles * int64(os.Getpagesize())
 }
 
 // threadUsage is how long a thread of the process has run, in microseconds, rounded down to hundredths of a second.

@@ -16,9 +16,9 @@ func TestResidentSizeAfterALackOfDescriptors(t *testing.T) {
 	statm.isOpen = false // as in a new process
 	statm.Unlock()
 
-	during := residentBytes()
+	during, _ := residentBytes()
 	testkit.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &limit))
-	if after := residentBytes(); during != 0 || after == 0 {
+	if after, _ := residentBytes(); during != 0 || after == 0 {
 		t.Errorf("RSS = %d without descriptors and %d afterwards, want 0 and more", during, after)
 	}
 }

@@ -12,7 +12,7 @@ import (
 func machine() stats.Machine {
 	return stats.Machine{
 		OS:  runtime.GOOS + " " + runtime.GOARCH,
-		RSS: func() int64 { return 0 },
+		RSS: func() (all, ofFiles int64) { return 0, 0 },
 		CPU: cpuUsages,
 	}
 }

@@ -9,6 +9,7 @@
 //	housekeeper    periodic work, paced by a ticker
 //	sampler        the samples of HISTORY
 //	evictor        maxmemory
+//	governor       memory-limit; see memory.go
 //	diskTier       tier-dir
 //	supervisor     notifications to systemd
 //	metricsSource  /metrics and /readyz
@@ -35,10 +36,12 @@ import (
 	"sigrun/internal/repl/link"
 	"sigrun/internal/script"
 	"sigrun/internal/sentinel/daemon"
+	"sigrun/internal/server/governor"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/telemetry/audit"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/prefixes"
@@ -59,6 +62,7 @@ type Server struct {
 	listeners   *listeners
 	housekeeper *housekeeper
 	evictor     *evictor
+	governor    *governor.Governor
 	tier        *diskTier
 	supervisor  *supervisor
 	oom         *oomScore
@@ -70,8 +74,10 @@ type Server struct {
 	sampler *sampler
 	walker  *prefixes.Walker
 
-	periodic    context.Context // the housekeeper, the sampler and the watchdog run until it ends
+	periodic    context.Context // the housekeeper, the governor, the sampler and the watchdog run until it ends
 	endPeriodic context.CancelFunc
+
+	limitReadAt clock.Mono // when the housekeeper has last read the container's limit
 
 	loaded   atomic.Bool // the load at the start has finished
 	attempts attempts    // shutdown attempts
@@ -82,12 +88,14 @@ type Server struct {
 
 // newServer connects the parts around an empty core.
 func newServer(o *Options) *Server {
-	c := &core{opt: o, feed: feed.New(0)}
+	c := &core{opt: o, feed: feed.New(0), limiter: &memlimit.Limiter{}}
 	s := &Server{core: c, supervisor: newSupervisor(o), stopped: make(chan struct{})}
 	s.periodic, s.endPeriodic = context.WithCancel(context.Background())
 	s.housekeeper = newHousekeeper(c, func() {
 		s.shutDownIfAsked()
 		s.creds.reloadIfDue()
+		s.followContainer()
+		s.governor.Check()
 		s.walker.Expire(clock.Real.Mono())
 		s.engine.Stats.Traces.Expire(s.opt.Clock.Mono())
 	})
@@ -150,6 +158,7 @@ func (s *Server) open() error {
 	s.showTitle()
 	s.host.Meter.Begin()
 	s.hookSettings()
+	s.housekeeper.running.Go(func() { s.governor.Run(s.periodic) })
 	s.opt.Logf(logs.Notice, "Server initialized")
 	s.engine.Stats.Event(history.Start, "Sigrun "+version.Sigrun)
 	if s.opt.Loading != nil {

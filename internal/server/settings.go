@@ -10,8 +10,9 @@ import (
 
 // hookSettings registers the hooks that apply changed settings to the server.
 func (s *Server) hookSettings() {
+	s.opt.Config.OnApply(s.applyMemoryLimit, config.MemoryLimit)
 	s.opt.Config.OnApply(s.tier.configure,
-		config.MaxMemory, config.CommandExtraMemory, config.TierMaxSize, config.TierMinValueSize, config.TierTimeout)
+		config.MaxMemory, config.TierMaxSize, config.TierMinValueSize, config.TierTimeout)
 	s.onChange(s.evictor.configure,
 		config.MaxMemory, config.MaxMemoryPolicy, config.MaxMemorySamples, config.LFULogFactor, config.LFUDecayTime,
 		config.ValueCompression)
