@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"math"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,8 +17,6 @@ import (
 	"sigrun/internal/server/offload"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/bigbuf"
-	"sigrun/internal/sys/ledger"
 	"sigrun/internal/sys/logs"
 )
 
@@ -25,7 +24,12 @@ import (
 // pressure.go.
 type evictor struct {
 	s     *core
-	limit atomic.Int64 // maxmemory in bytes; 0 for none
+	limit atomic.Int64 // the limit on data in bytes: the lower of configured and frozenAt; 0 for none
+
+	limitMu    sync.Mutex
+	configured int64 // the result of core.dataLimit
+	frozenAt   int64 // the size of the data when the governor stopped its growth, or 0
+
 	// paid is how many bytes of heap growth (offheap.Space.Grown) defragment has already accounted for.
 	paid  atomic.Int64
 	loops int64
@@ -44,16 +48,17 @@ const budgetPart = 1000
 // configure applies the settings. The caller has locked all partitions, or no client is served yet.
 func (v *evictor) configure() {
 	cfg := v.s.opt.Config
-	limit := int64(min(cfg.Uint(config.MaxMemory), math.MaxInt64))
+	limit := v.s.dataLimit()
 	v.s.ks.SetPolicy(policies[cfg.Int(config.MaxMemoryPolicy)], int(cfg.Int(config.MaxMemorySamples)),
 		int(cfg.Int(config.LFULogFactor)), int(cfg.Int(config.LFUDecayTime)))
 	v.compressor.Configure(limit)
-	changed := v.limit.Swap(limit) != limit
+	changed := v.setLimit(func() { v.configured = limit })
 	v.s.ks.SetBudget(cmp.Or(limit, math.MaxInt64) / budgetPart / v.loops)
 	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
 	v.updateForecast()
-	if v.s.opt.OwnProcess {
-		bigbuf.LimitUnused(ledger.IdleBuffers(limit/v.loops), ledger.IdleBuffers(limit))
+	if changed && uint64(limit) != cfg.Uint(config.MaxMemory) {
+		v.s.opt.Logf(logs.Notice, "The memory limit of %d MB leaves %d MB for data. Beyond that, maxmemory-policy "+
+			"applies.", v.s.limiter.Limit()>>20, limit>>20)
 	}
 	if used := v.s.host.Meter.Limited(); limit > 0 && used-v.tierCredit() > limit {
 		if changed {
@@ -64,6 +69,36 @@ func (v *evictor) configure() {
 		}
 		v.wake()
 	}
+}
+
+// dataLimit returns maxmemory, or what the memory limit leaves for data if that is less. It is 0 if neither is set.
+func (s *core) dataLimit() int64 {
+	maxMemory, capacity := int64(min(s.opt.Config.Uint(config.MaxMemory), math.MaxInt64)), s.limiter.Capacity()
+	if maxMemory == 0 || capacity == 0 {
+		return max(maxMemory, capacity)
+	}
+	return min(maxMemory, capacity)
+}
+
+// setLimit calls change, which sets v.configured or v.frozenAt, and reports whether that has changed the limit.
+func (v *evictor) setLimit(change func()) (changed bool) {
+	v.limitMu.Lock()
+	defer v.limitMu.Unlock()
+	change()
+	limit := min(v.configured, cmp.Or(v.frozenAt, math.MaxInt64))
+	return v.limit.Swap(limit) != limit
+}
+
+// freeze implements governor.Options.FreezeData.
+func (v *evictor) freeze(frozen bool) {
+	var size int64
+	if frozen {
+		size = v.s.host.Meter.Limited()
+		v.s.engine.ClientLog.Logf(logs.Warning, "Memory is short, and nothing can be dropped. The data cannot grow "+
+			"beyond its %d MB, with %d clients connected. Raise the memory limit of %d MB.",
+			size>>20, v.s.engine.Sessions.Counts.Clients.Load(), v.s.limiter.Limit()>>20)
+	}
+	v.setLimit(func() { v.frozenAt = size })
 }
 
 // policies has the keyspace's policy for each value of maxmemory-policy.
@@ -178,7 +213,7 @@ func (v *evictor) overshoot(limit int64) int64 {
 	if v.s.ks.Policy().Volatile() {
 		return 0
 	}
-	return ledger.Overshoot(limit)
+	return v.s.limiter.Overshoot(limit)
 }
 
 // EvictFirst implements exec.Evictor.

@@ -35,7 +35,7 @@ func (s *Server) openSharding() {
 		Background: s.engine.NewBackground(), Config: s.opt.Config, Clock: s.opt.Clock, Logf: s.opt.Logf,
 		ClientLog: s.engine.ClientLog, Feed: s.feed, State: s.engine.State, Durability: &s.engine.Durability,
 		Dirty: &s.engine.Dirty, Keyspace: s.ks, Table: s.table,
-		Persist: s.persist, Member: s.group, Limit: s.dataLimit, SizeOf: statscmd.SizeOf,
+		Persist: s.persist, Member: s.group, Limit: s.shardLimit, SizeOf: statscmd.SizeOf,
 		MaxMemory:     func() int64 { return s.pool.Usage().MaxMemory },
 		FanoutOptions: s.fanoutOptions(),
 	})
@@ -43,9 +43,9 @@ func (s *Server) openSharding() {
 	s.slots.fanout = s.sharding.Fanout
 }
 
-// dataLimit returns about how much data fits into the server. There is no limit without maxmemory, or with a disk tier,
-// which frees memory by offloading. It implements sharding.Options.Limit.
-func (s *Server) dataLimit() shards.Limit {
+// shardLimit returns about how much data fits into the server. There is no limit without maxmemory, or with a disk
+// tier, which frees memory by offloading. It implements sharding.Options.Limit.
+func (s *Server) shardLimit() shards.Limit {
 	usage, policy := s.pool.Usage(), s.ks.Policy()
 	if usage.MaxMemory == 0 || s.tier.store != nil {
 		return shards.Limit{}
@@ -62,6 +62,7 @@ func (s *Server) groupOptions() member.Options {
 		Background: s.replBackground, Config: s.opt.Config, Clock: s.opt.Clock, Logf: s.opt.Logf,
 		ClientLog: s.engine.ClientLog, Feed: s.feed, State: s.engine.State, Durability: &s.engine.Durability,
 		Local: &s.engine.Local, Keyspace: s.ks, ACL: s.engine.ACL, Connections: &s.engine.Sessions.Counts,
+		BufferSize:    min(s.limiter.Negligible(), s.limiter.Limit()),
 		Net:           s.net,
 		Persist:       s.persist,
 		Replication:   s.repl,

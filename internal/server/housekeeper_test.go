@@ -145,7 +145,10 @@ func TestScriptsEvictNothing(t *testing.T) {
 		}
 		return info(t, c, "mem_not_counted_for_evict") > 10<<20
 	})
-	testkit.Eventually(t, "and that it has gone", func() bool { return info(t, c, "mem_not_counted_for_evict") == 0 })
+	testkit.Eventually(t, "and that it has gone", func() bool {
+		const idleClient = 64 << 10
+		return info(t, c, "mem_not_counted_for_evict") < idleClient
+	})
 	if n := c.MustDo("DBSIZE").Int(); n != 30_000 {
 		t.Errorf("DBSIZE = %d, want 30000", n)
 	}

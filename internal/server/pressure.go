@@ -1,11 +1,11 @@
 package server
 
 import (
+	"math"
 	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/ledger"
 )
 
 // This file has the steps that the server takes when its memory is over a limit, from the least harmful to the most.
@@ -72,10 +72,22 @@ func (v *evictor) payForGrowth(atMost time.Duration) int64 {
 	return to - from
 }
 
-// fragmentationLimit returns how many bytes of fragmentation the server tolerates now. The keyspace counts the scratch
-// heaps of commands as fragmentation, so their reservations are added.
+// At maxmemory, fragmentation may take 1/fragmentationDivisor of the data's size, and at least minFragmentation bytes.
+const fragmentationDivisor, minFragmentation = 16, 4 << 20
+
+// fragmentationLimit returns how many bytes of fragmentation the server tolerates now. That includes the unused part of
+// maxmemory, unless memory is short. A replica that ignores maxmemory gets the limit for its real size. The keyspace
+// counts the scratch heaps of commands as fragmentation, so their reservations are added.
 func (v *evictor) fragmentationLimit() int64 {
-	return ledger.FragmentationLimit(v.limit.Load(), v.s.host.Meter.Limited()) + v.s.engine.Memory.Held()
+	limit, used, scratch := v.limit.Load(), v.s.host.Meter.Limited(), v.s.engine.Memory.Held()
+	switch {
+	case limit == 0:
+		return math.MaxInt64 / 4
+	case v.s.limiter.Short():
+		return minFragmentation + scratch
+	}
+	size := min(max(limit, used), math.MaxInt64/4)
+	return size - used + v.s.limiter.CapExcess(limit, max(size/fragmentationDivisor, minFragmentation)) + scratch
 }
 
 func (v *evictor) evictKeys(p pressure) outcome {
@@ -97,5 +109,17 @@ func (v *evictor) reclaimReplay(tx *keyspace.Txn, atMost time.Duration) {
 	v.defragment(tx, min(atMost, maxDefragTime))
 	if v.offloader == nil || !v.offloader.MakeRoom(tx) {
 		v.compressor.MakeRoom(tx, atMost)
+	}
+	v.s.limiter.Poll()
+	for v.s.limiter.Short() && v.compressor.CatchUp(tx) { // however long it takes, since the alternative is to fail
+		v.defragment(tx, maxDefragTime)
+		v.s.limiter.Poll()
+	}
+}
+
+// evictForLoad implements persist.Options.Evict.
+func (v *evictor) evictForLoad(tx *keyspace.Txn) {
+	if v.s.limiter.Short() && v.s.host.Meter.LimitedFor(tx) > v.s.limiter.Capacity() {
+		v.free(tx, keyspace.NewEvictor(), v.limit.Load(), math.MaxInt64)
 	}
 }

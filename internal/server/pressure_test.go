@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"sigrun/internal/base/invariant"
-	"sigrun/internal/sys/ledger"
 	"sigrun/internal/testkit"
 )
 
@@ -57,7 +56,7 @@ func TestAccountsExplainTheResidentMemory(t *testing.T) {
 	const keys = 100_000
 	fill(c, "k", keys)
 	c.MustDo("EVAL", "for i = 0, ARGV[1] - 1, 2 do server.call('DEL', 'k' .. i) end", "0", fmt.Sprint(keys))
-	most := ledger.Table[ledger.Runtime].Limit(ledger.Settings{MaxMemory: 1})
+	const most = 50 << 20
 	testkit.Eventually(t, "the rest to be the size of an empty server", func() bool {
 		rest := info(t, c, "sigrun_memory_runtime_bytes")
 		return rest > 5<<20 && rest < most && info(t, c, "used_memory_rss") > keys*1000

@@ -20,7 +20,7 @@ func startCrowded(t *testing.T) (r *slowRig, crowd func() (release func())) {
 	r.look.MustDo("SADD", "few", "1", "2")
 	return r, func() func() {
 		others := r.engine.Memory.Open(0)
-		others.Require(1 << 30)
+		others.Require(1 << 50)
 		return others.Close
 	}
 }
@@ -54,7 +54,7 @@ func TestCoreCommandsAreNeverRefusedScratchMemory(t *testing.T) {
 	receive(t, c, "2", "OK", "QUEUED", "QUEUED", "25000 1000000")
 	c.MustDo("EVAL", "return server.call('SUNIONCARD', 2, 'set', 'few')", "0")
 
-	// This table is larger than the whole pool.
+	// This table is larger than maxmemory.
 	release()
 	c.MustDo("SETRANGE", "text", "9000", "x")
 	c.MustDo("CONFIG", "SET", "maxmemory", "1mb")

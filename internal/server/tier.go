@@ -13,7 +13,6 @@ import (
 	"sigrun/internal/server/offload"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/tier"
-	"sigrun/internal/sys/ledger"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )
@@ -67,7 +66,7 @@ func (d *diskTier) open() (err error) {
 func (d *diskTier) check() error {
 	cfg := d.s.opt.Config
 	switch size := cfg.Int(config.TierMaxSize); {
-	case cfg.Uint(config.MaxMemory) == 0 && !cfg.Bool(config.DebugTierAlways):
+	case d.s.dataLimit() == 0 && !cfg.Bool(config.DebugTierAlways):
 		return errors.New("tier-dir needs maxmemory: set maxmemory to the memory that the keys and the values in use " +
 			"may take, such as 'maxmemory 8gb'")
 	case 0 < size && size < tier.MinSize:
@@ -121,27 +120,32 @@ func (d *diskTier) configure() error {
 		return err
 	}
 	cfg := d.s.opt.Config
-	limit := int64(min(cfg.Uint(config.MaxMemory), math.MaxInt64))
+	limit := d.s.dataLimit()
 	// The tier's recency table is sized by this value, so cap an absurd maxmemory at the machine's memory.
 	memory := min(cmp.Or(limit, unlimitedTierMemory), cmp.Or(d.s.host.Machine.TotalMemory, math.MaxInt64))
+	readMemory := max(memory/tierReadDivisor, 1<<20)
 	settings := keyspace.TierSettings{
 		MaxMemory: limit, Memory: memory,
-		MinLength: int(cfg.Int(config.TierMinValueSize)), MaxLength: int(ledger.TierReads(memory)),
-		CommandMemory: ledger.Settings{MaxMemory: memory, CommandExtra: cfg.Int(config.CommandExtraMemory)}.Margin(),
+		MinLength: int(cfg.Int(config.TierMinValueSize)), MaxLength: int(readMemory),
+		Available: d.s.limiter.Available,
 	}
 	if cfg.Bool(config.DebugTierAlways) {
-		settings.Always, settings.MinLength, settings.CommandMemory = true, 1, math.MaxInt64
+		settings.Always, settings.MinLength = true, 1
 	}
 	marks := d.s.ks.ConfigureTier(settings)
 	d.s.host.Meter.AddOwn(marks - d.marks)
 	d.marks = marks
 	size := cfg.Int(config.TierMaxSize) // a negative size is a percentage
 	d.store.SetLimits(tier.Limits{
-		MaxSize: max(size, 0), Percent: max(-size, 0), ReadMemory: ledger.TierReads(memory),
+		MaxSize: max(size, 0), Percent: max(-size, 0), ReadMemory: readMemory,
 		Timeout: time.Duration(cfg.Int(config.TierTimeout)) * time.Millisecond,
 	})
 	return nil
 }
+
+// Values from the tier may take 1/tierReadDivisor of maxmemory until their commands have run. A longer value does not
+// go to the tier.
+const tierReadDivisor = 16
 
 // unlimitedTierMemory takes the place of maxmemory in a test without one.
 const unlimitedTierMemory = 256 << 20

@@ -277,13 +277,8 @@ func waitForEviction(r *waitRig) arrangedWait {
 
 func waitForMemory(r *waitRig) arrangedWait {
 	r.look.MustDo("JSON.SET", "k", "$", strconv.Quote(strings.Repeat("x", 2<<20)))
-	r.look.MustDo("CONFIG", "SET", "maxmemory", "80mb")
 	others := r.engine.Memory.Open(0)
-	for others.Take(64 << 10) {
-		continue
-	}
-	// A pool that is only just full would have room again when the server frees the buffers of JSON.SET.
-	r.look.MustDo("CONFIG", "SET", "maxmemory", "40mb")
+	others.Require(1 << 50)
 	return arrangedWait{line: "JSON.GET k", event: others.Close}
 }
 

@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/ledger"
 	"sigrun/internal/sys/thread"
 )
 
@@ -138,7 +137,7 @@ func (w *worker) step(t task) tally {
 // percent returns the percentage of a core that task t may use.
 func (w *worker) percent(t task) int64 {
 	switch limit := w.limit(); {
-	case t == compressAll && w.used()-ledger.Overshoot(limit) > limit:
+	case t == compressAll && w.used()-w.opt.Limiter.Overshoot(limit) > limit:
 		return fullPercent
 	case t == compressAll || w.payoff.good():
 		return w.opt.Config.Int(config.ValueCompressionCPU)

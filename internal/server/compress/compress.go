@@ -20,7 +20,7 @@ import (
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/contain"
-	"sigrun/internal/sys/ledger"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -30,6 +30,7 @@ type Options struct {
 	Config     *config.Store
 	Clock      clock.Clock // times how long hot values stay uncompressed
 	Host       *stats.Host
+	Limiter    *memlimit.Limiter
 	Panics     *contain.Panics
 	OwnProcess bool // allows the Compressor to force a garbage collection
 }
@@ -126,7 +127,7 @@ func (c *Compressor) allowExpansion(used, limit int64) {
 	switch {
 	case !isCache:
 		hot = max(hot, min(policy.Reserve(), (limit-used)/2))
-	case used-ledger.Overshoot(limit) <= limit:
+	case used-c.opt.Limiter.Overshoot(limit) <= limit:
 		hot = max(hot, policy.Reserve())
 	}
 	policy.Allow(often, hot)

@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/ledger"
 )
 
 // throttle is the shared state that decides whether, and for how long, writers compress values at maxmemory.
@@ -82,7 +81,7 @@ func (r *throttle) charge(now clock.Mono, worked time.Duration) {
 
 func (r *throttle) overworked(now clock.Mono) bool { return r.paidUntil.Load().Sub(now) > maxDebt }
 
-// catchUp is how long a command compresses once half of ledger.Overshoot is used up. That slows a writer of large
+// catchUp is how long a command compresses once half of Limiter.Overshoot is used up. That slows a writer of large
 // values down.
 const catchUp = 10 * time.Millisecond
 
@@ -110,7 +109,7 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
 		goal = max(limit, min(goal, used-1)) // force one batch, to test whether compression helps
 	}
 	gained := c.Shrink(tx, goal, maxTime)
-	c.Shrink(tx, goal+ledger.Overshoot(limit)/2, catchUp)
+	c.Shrink(tx, goal+c.opt.Limiter.Overshoot(limit)/2, catchUp)
 	if isCache {
 		r.charge(began, clock.Real.Mono().Sub(began))
 	}
@@ -120,11 +119,11 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
 		return false
 	}
 	c.wake.Raise()
-	return used <= goal+ledger.Overshoot(limit)
+	return used <= goal+c.opt.Limiter.Overshoot(limit)
 }
 
 // MakeRoom compresses values when a loader or a replica exceeds the memory limit. It normally works for about atMost.
-// Once half of ledger.Overshoot is used up, it continues until it has made up for all that the caller added. A replica
+// Once half of Limiter.Overshoot is used up, it continues until it has made up for all that the caller added. A replica
 // must not fall behind for good, so this extra work is limited to 1/commandShare of the time.
 //
 // It may take long, so it releases the worker lock while it encodes. Otherwise INFO would wait for that lock, and all
@@ -136,7 +135,7 @@ func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 		c.reportFragmentation()
 	}
 	used := c.opt.Host.Meter.LimitedFor(tx)
-	goal := r.floor(used, limit) + ledger.Overshoot(limit)/2
+	goal := r.floor(used, limit) + c.opt.Limiter.Overshoot(limit)/2
 	if used <= goal {
 		return
 	}
@@ -144,6 +143,12 @@ func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 		c.shrink(tx, goal, keyspace.RoomForLoad, tx.Locks.WithoutWorkerLock)
 		r.charge(began, clock.Real.Mono().Sub(began))
 	}
+}
+
+// CatchUp compresses for a while if the data is above its limit, and reports whether that has saved anything. Like
+// MakeRoom, it releases the worker lock meanwhile.
+func (c *Compressor) CatchUp(tx *keyspace.Txn) (gained bool) {
+	return c.shrink(tx, c.limit(), keyspace.RoomForLoad, tx.Locks.WithoutWorkerLock)
 }
 
 // reclaimPeriod is the minimum time between the checks that reportFragmentation requests.

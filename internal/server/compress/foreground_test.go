@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/contain"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
 )
@@ -60,7 +61,8 @@ func newLoadCompressor(f *fixture, reclaimer Reclaimer) *Compressor {
 	zero := func() int64 { return 0 }
 	c := New(Options{
 		Keyspace: f.ks, Config: config.New(config.Options{}), Clock: clock.Real, Panics: new(contain.Panics),
-		Host: &stats.Host{Meter: stats.NewMeter(f.ks, zero, zero)},
+		Host:    &stats.Host{Meter: stats.NewMeter(f.ks, zero, func() (_, _ int64) { return 0, 0 })},
+		Limiter: &memlimit.Limiter{},
 	})
 	c.reclaimer = reclaimer
 	f.ks.Reclaim = c.MakeRoom

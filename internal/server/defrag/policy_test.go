@@ -6,7 +6,6 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/sys/ledger"
 	"sigrun/internal/testkit"
 )
 
@@ -66,7 +65,7 @@ func TestGapsBeyondTheLimitAreUrgent(t *testing.T) {
 		{"few gaps", usage{used: 160 * mb, slack: 9 * mb}, 0},
 		{"within the limit", usage{used: 100 * mb, slack: 60 * mb}, 0},
 	} {
-		c.u.limit = ledger.FragmentationLimit(160*mb, c.u.used)
+		c.u.limit = max(160*mb-c.u.used, 0) + max(160*mb, c.u.used)/16
 		var p slackPolicy
 		if got := p.effort(c.u, off.adjustedFor(c.u)); got != c.want {
 			t.Errorf("%s: the effort is %d, want %d", c.name, got, c.want)

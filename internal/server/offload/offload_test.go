@@ -2,7 +2,6 @@ package offload
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"sync"
@@ -97,7 +96,7 @@ func (f *fixture) setDiskSize(bytes int64) {
 
 func (f *fixture) configure(maxMemory int64, minLength int) {
 	f.ks.ConfigureTier(keyspace.TierSettings{
-		MaxMemory: maxMemory, Memory: testMemory, MinLength: minLength, MaxLength: mb, CommandMemory: math.MaxInt64,
+		MaxMemory: maxMemory, Memory: testMemory, MinLength: minLength, MaxLength: mb,
 	})
 }
 
