@@ -13,7 +13,8 @@ import (
 // startEvictingCache starts a server with a maxmemory of 40 MB, and nearly fills it with volatile
 // keys. It takes about 20 MB of new data without evicting first.
 func startEvictingCache(t *testing.T, policy string, args ...string) (*testkit.Server, *testkit.Client) {
-	args = append(args, "--maxmemory", "40mb", "--maxmemory-policy", policy, "--value-compression", "no")
+	args = append(args, "--maxmemory", "40mb", "--maxmemory-policy", policy, "--value-compression", "no",
+		"--memory-limit", "80mb")
 	s := testkit.StartSigrun(t, args...)
 	c := s.Dial(t)
 	c.MustDo("EVAL", "for i = 1, 3000 do server.call('SETEX', 'f' .. i, 9999, ARGV[1]) end", "0", repeat("x", 12_000))

@@ -9,9 +9,10 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// startFullCache starts a server with a maxmemory of 20 MB, and fills most of it with volatile keys.
+// startFullCache starts a server with a maxmemory of 20 MB in 56 MB, and fills most of it with volatile keys.
 func startFullCache(t *testing.T, policy string) (*testkit.Server, *testkit.Client) {
-	s := testkit.StartSigrun(t, "--maxmemory", "20mb", "--maxmemory-policy", policy, "--value-compression", "no")
+	s := testkit.StartSigrun(t, "--memory-limit", "56mb", "--maxmemory", "20mb", "--maxmemory-policy", policy,
+		"--value-compression", "no")
 	c := s.Dial(t)
 	c.Timeout = 2 * time.Minute // for thousands of commands in one EXEC, beside the other tests
 	c.MustDo("EVAL", "for i = 1, 1200 do server.call('SETEX', 'f' .. i, 9999, ARGV[1]) end", "0", repeat("x", 12_000))
@@ -66,11 +67,11 @@ func TestBudgetKeepsTheCacheFromUnreadReplies(t *testing.T) {
 		s, c := startFullCache(t, "volatile-lru")
 		converse(t, c, "JSON.SET j $ "+jsonString(size))
 		deaf := s.Dial(t)
-		requests := repeat("JSON.GET j\r\n", 100_000_000/size) + "SET done 1\r\n"
+		requests := repeat("JSON.GET j\r\n", 100_000_000/size)
 		testkit.NoError(t, deaf.SendRaw([]byte(requests)))
-		testkit.Eventually(t, "the end of the pipeline", func() bool { return c.Do("GET", "done").Text == "1" })
-		if keys := c.MustDo("DBSIZE").Int(); keys < 600 {
-			t.Errorf("replies of %d bytes have left %d of 1200 keys, want at least 600", size, keys)
+		testkit.Eventually(t, "the client is closed", func() bool { return c.InfoInt("evicted_clients") == 1 })
+		if keys := c.MustDo("DBSIZE").Int(); keys != 1201 {
+			t.Errorf("replies of %d bytes have left %d keys, want 1201", size, keys)
 		}
 		c.MustDo("JSON.SET", "other", "$", jsonString(1_000_000))
 		c.MustDo("JSON.GET", "other")
@@ -88,17 +89,6 @@ func TestBudgetAllowsDeletesAboveMaxMemory(t *testing.T) {
 		CONFIG SET maxmemory 5mb
 		JSON.ARRPOP j $[*].a; JSON.ARRTRIM j $[*].a 0 0; JSON.CLEAR j $[*].a; JSON.DEL j $[*].a; JSON.FORGET j $[*].b
 		TS.DEL s 0 40000`)
-}
-
-func TestBudgetTakesExtraMemory(t *testing.T) {
-	testkit.NeedModule(t, "bloom")
-	_, c := startFullCache(t, "noeviction")
-	reserve := []string{"CMS.INITBYDIM", "k", "6000000", "1"}
-	if got := c.Do(reserve...); !strings.HasPrefix(got.Text, "OOM ") {
-		t.Fatalf("got %s, want an OOM error", got)
-	}
-	c.MustDo("CONFIG", "SET", "command-extra-memory", "20mb")
-	c.MustDo(reserve...)
 }
 
 func TestSavingFullDictionariesStaysBounded(t *testing.T) {

@@ -128,7 +128,7 @@ func refuses(t *testing.T, c *testkit.Client, cases []greedy, want string) {
 
 func TestBudgetOfMemory(t *testing.T) {
 	testkit.Slow(t)
-	refuses(t, testkit.StartSigrun(t, "--maxmemory", "10mb").Dial(t), greedyForMemory, "OOM ")
+	refuses(t, testkit.StartSigrun(t, "--memory-limit", "48mb", "--maxmemory", "10mb").Dial(t), greedyForMemory, "OOM ")
 }
 
 func TestBudgetOfWork(t *testing.T) {
@@ -211,7 +211,7 @@ func TestReplayedScriptHasNoBudget(t *testing.T) {
 // TestBudgetCoversTransactions: what the commands of a transaction or a script take adds up.
 func TestBudgetCoversTransactions(t *testing.T) {
 	testkit.NeedModule(t, "bloom")
-	c := testkit.StartSigrun(t, "--maxmemory", "10mb").Dial(t)
+	c := testkit.StartSigrun(t, "--memory-limit", "48mb", "--maxmemory", "10mb").Dial(t)
 	converse(t, c, oneLongText+"; MULTI;"+repeat("JSON.GET k;", 400))
 	if got := c.MustDo("EXEC").Elems; got[0].IsError() || !strings.HasPrefix(got[len(got)-1].Text, "OOM ") {
 		t.Errorf("EXEC: got %.40q … %.40q, want success and then OOM", got[0].Text, got[len(got)-1].Text)
@@ -234,7 +234,7 @@ func TestResidentMemoryStaysBounded(t *testing.T) {
 		t.Skip("the peak is read from /proc, and holds for a plain build")
 	}
 	const maxMemory, bound = 20 << 20, 20<<20*3/2 + 50<<20
-	s := testkit.StartSigrun(t, "--maxmemory", strconv.Itoa(maxMemory), "--io-threads", "4")
+	s := testkit.StartSigrun(t, "--maxmemory", strconv.Itoa(maxMemory), "--memory-limit", "56mb", "--io-threads", "4")
 	c := s.Dial(t)
 	for _, g := range inTree(greedyForMemory) {
 		c.MustDo("FLUSHALL", "SYNC")

@@ -1,7 +1,6 @@
 package tier
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -283,32 +282,5 @@ func TestLargeWritesInAFullCache(t *testing.T) {
 		n.fill(round*keysFor(100*mb), (round+1)*keysFor(100*mb))
 		n.do("CMS.INITBYDIM sketch 11000000 1")
 		n.do("DEL sketch")
-	}
-}
-
-func TestTransactionWithMoreColdValuesThanMemory(t *testing.T) {
-	t.Parallel()
-	n, keys := start(t), keysFor(2*maxMemory)
-	n.fillCold(0, keys)
-	transaction := func(keyOf func(i int) string) testkit.Reply {
-		n.do("MULTI")
-		n.do("INCR counter")
-		mustEach(t, n.Client, 0, keys, func(i int) []string { return []string{"SETRANGE", keyOf(i), "0", "x"} })
-		return n.Do("EXEC")
-	}
-	if r := transaction(key); !r.IsError() || !strings.Contains(r.Text, "OOM") {
-		t.Errorf("EXEC = %.100s, want an OOM error", testkit.Show(r))
-	}
-	const source = "redis.call('INCR', 'counter') return redis.call('MGET', unpack(KEYS))"
-	script := []string{"EVAL", source, fmt.Sprint(keys)}
-	for i := range keys {
-		script = append(script, key(i))
-	}
-	if r := n.Do(script...); !strings.HasPrefix(r.Text, "OOM") {
-		t.Errorf("the script returned %.100s, want an OOM error", testkit.Show(r))
-	}
-	n.expect("GET counter", "")
-	if r := transaction(func(int) string { return key(0) }); r.IsError() {
-		t.Errorf("one key, many times: %s", r.Text)
 	}
 }

@@ -507,7 +507,8 @@ func TestLongStrings(t *testing.T) {
 	}
 }
 
-func TestCommandWithMoreColdValuesThanMemory(t *testing.T) {
+// Only memory-limit bounds the cold values of a command; see TestColdValuesWithoutRoomAreRefused.
+func TestCommandWithMoreColdValuesThanMaxMemory(t *testing.T) {
 	t.Parallel()
 	n := start(t)
 	keys := keysFor(2 * maxMemory)
@@ -516,11 +517,8 @@ func TestCommandWithMoreColdValuesThanMemory(t *testing.T) {
 	for i := range keys {
 		all = append(all, key(i))
 	}
-	if r := n.Do(all...); !strings.HasPrefix(r.Text, "OOM") {
-		t.Errorf("got %.100s, want an OOM error", testkit.Show(r))
-	}
-	if r := n.Do(all[:keys/10]...); len(r.Elems) != keys/10-1 || r.Elems[keys/20].Text != valueOf(keys/20) {
-		t.Errorf("got %.100s, want the %d stored values", testkit.Show(r), keys/10-1)
+	if r := n.Do(all...); len(r.Elems) != keys || r.Elems[keys/2].Text != valueOf(keys/2) {
+		t.Errorf("got %.100s, want the %d stored values", testkit.Show(r), keys)
 	}
 }
 

@@ -28,7 +28,7 @@ func TestConsoleNameHidesOnlyPolls(t *testing.T) {
 
 func TestOverviewShowsTheAccountsOfMemory(t *testing.T) {
 	_, p := openServer(t, "maxmemory 1gb")
-	p.visit("overview").sees("Memory accounts", "snapshots", "516")
+	p.visit("overview").sees("Memory accounts", "snapshots", "shared")
 }
 
 func TestPollsStayOutOfTheSlowLog(t *testing.T) {

@@ -1,0 +1,139 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+// These tests set memory-limit, and so need no cgroup. The suite test/robustness/container has real ones.
+
+const testMemoryLimit = 96 << 20
+
+func startLimited(t *testing.T, args ...string) (*testkit.Server, *testkit.Client) {
+	testkit.SkipUnderRace(t, "the detector's memory counts against the limit")
+	args = append(args, "--save", "", "--memory-limit", fmt.Sprint(testMemoryLimit))
+	s := testkit.StartSigrun(t, args...)
+	return s, s.Dial(t)
+}
+
+func expectOOM(t *testing.T, reply testkit.Reply) {
+	t.Helper()
+	if !reply.IsError() || !strings.Contains(reply.Text, "OOM ") {
+		t.Fatalf("got %.100q, want an OOM error", reply.Raw)
+	}
+}
+
+func TestDataStopsBelowTheMemoryLimit(t *testing.T) {
+	_, c := startLimited(t)
+	value := testkit.Noise(1, 100_000)
+	var reply testkit.Reply
+	for i := 0; i < 2*testMemoryLimit/len(value) && !reply.IsError(); i++ {
+		reply = c.Do("SET", fmt.Sprint(i), value)
+	}
+	expectOOM(t, reply)
+	if stored := int(c.MustDo("DBSIZE").Int()) * len(value); stored < testMemoryLimit/2 || stored > testMemoryLimit {
+		t.Errorf("%d bytes were stored under a limit of %d", stored, testMemoryLimit)
+	}
+}
+
+func TestScriptThatHasWrittenStopsAtTheMemoryLimit(t *testing.T) {
+	_, c := startLimited(t)
+	const script = "for i = 1, 20000 do server.call('SET', i, ARGV[1]) end"
+	expectOOM(t, c.Do("EVAL", script, "0", testkit.Noise(1, 10_000)))
+	if used := c.InfoInt("used_memory_dataset"); used > testMemoryLimit {
+		t.Errorf("the script has stored %d bytes", used)
+	}
+}
+
+func TestTransactionWithoutRoomChangesNothing(t *testing.T) {
+	_, c := startLimited(t)
+	value := testkit.Noise(1, 100_000)
+	c.MustDo("MULTI")
+	for i := range testMemoryLimit / 3 / len(value) {
+		c.MustDo("SET", fmt.Sprint(i), value)
+	}
+	expectOOM(t, c.Do("EXEC"))
+	wantText(t, c.MustDo("DBSIZE"), "0")
+}
+
+func TestReplyWithoutRoomIsRefused(t *testing.T) {
+	_, c := startLimited(t)
+	c.MustDo("SADD", "set", strings.Repeat("x", 1000))
+	huge := []string{"SRANDMEMBER", "set", "-200000"}
+	replies := c.Pipeline([]string{"ECHO", "before"}, huge, []string{"ECHO", "after"})
+	wantText(t, replies[0], "before")
+	expectOOM(t, replies[1])
+	wantText(t, replies[2], "after")
+}
+
+func TestStalledSubscriberEvictsNothing(t *testing.T) {
+	s, c := startLimited(t, "--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru",
+		"--client-output-buffer-limit", "pubsub 0 0 0")
+	value := testkit.Noise(1, 10_000)
+	for i := range 1000 {
+		c.MustDo("SET", fmt.Sprint(i), value)
+	}
+	s.Dial(t).MustDo("SUBSCRIBE", "channel")
+	for sent := 0; c.MustDo("PUBLISH", "channel", value).Int() > 0; sent += len(value) {
+		if sent > 2*testMemoryLimit {
+			t.Fatal("the subscriber holds more than the memory limit")
+		}
+	}
+	wantText(t, c.MustDo("DBSIZE"), "1000")
+	s.WaitLog("Memory is short. Closing a client")
+}
+
+func TestHealthyServerTripsNoFragmentationAlarm(t *testing.T) {
+	testkit.SkipUnderRace(t, "the detector's memory counts as fragmentation")
+	c := testkit.StartSigrun(t, "--save", "").Dial(t)
+	c.MustDo("DEBUG", "POPULATE", "200000", "key", "230")
+	testkit.Eventually(t, "a ratio below 1.4", func() bool {
+		info := c.ReadInfo("memory")
+		return info.Int(t, "used_memory_rss") > 50<<20 && info.Float(t, "mem_fragmentation_ratio") < 1.4
+	})
+}
+
+func TestMemoryLimitWithoutAUnitIsRefused(t *testing.T) {
+	_, c := startLimited(t)
+	if reply := c.Do("CONFIG", "SET", "memory-limit", "256"); !strings.Contains(reply.Text, "at least 32mb") {
+		t.Errorf("got %q", reply.Raw)
+	}
+	if limit := c.InfoInt("sigrun_memory_limit"); limit != testMemoryLimit {
+		t.Errorf("the limit has become %d", limit)
+	}
+}
+
+func TestColdValuesWithoutRoomAreRefused(t *testing.T) {
+	testkit.Slow(t)
+	_, c := startLimited(t, "--maxmemory", "16mb", "--tier-dir", t.TempDir())
+	value, all := testkit.Noise(1, 500_000), []string{"MGET"}
+	for i := range testMemoryLimit * 3 / 2 / len(value) {
+		all = append(all, fmt.Sprint(i))
+		c.MustDo("SET", fmt.Sprint(i), value)
+	}
+	transaction := func(keys []string) testkit.Reply {
+		c.MustDo("MULTI")
+		c.MustDo("INCR", "counter")
+		for _, key := range keys {
+			c.MustDo("SETRANGE", key, "0", value[:1])
+		}
+		return c.Do("EXEC")
+	}
+	keys := all[1:]
+	const script = "redis.call('INCR', 'counter') return redis.call('MGET', unpack(KEYS))"
+	expectOOM(t, c.Do(all...))
+	expectOOM(t, transaction(keys))
+	expectOOM(t, c.Do(append([]string{"EVAL", script, fmt.Sprint(len(keys))}, keys...)...))
+	wantText(t, c.MustDo("EXISTS", "counter"), "0")
+
+	if reply := transaction(slices.Repeat(keys[:1], len(keys))); reply.IsError() {
+		t.Errorf("one key, many times: %s", reply.Text)
+	}
+	if got := c.MustDo(all[:11]...).Texts(); len(got) != 10 || got[9] != value {
+		t.Error("a command that fits does not get its values")
+	}
+}
