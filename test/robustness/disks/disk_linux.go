@@ -36,8 +36,15 @@ type Disk struct {
 // devices, or does not let us mount them, the fault is reported as not run.
 func New(t testing.TB, size int64) *Disk {
 	t.Helper()
+	return NewIn(t, QuickDir(t, 2*size), size)
+}
+
+// NewIn is New with the image in dir. New prefers memory, where the kernel may charge the image to the cgroup of the
+// process that writes to the disk.
+func NewIn(t testing.TB, dir string, size int64) *Disk {
+	t.Helper()
 	testkit.Long(t, "it mounts a file system")
-	d := &Disk{t: t, image: filepath.Join(QuickDir(t, 2*size), "disk"), Path: t.TempDir()}
+	d := &Disk{t: t, image: filepath.Join(dir, "disk"), Path: t.TempDir()}
 	err := d.format(size)
 	if err == nil {
 		err = d.mount()
