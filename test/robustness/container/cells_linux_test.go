@@ -49,6 +49,9 @@ var cells = []cell{
 	{"conns", plainConnections},
 	{"tls", tlsConnections},
 	{"pipeline", wholePipelines},
+	{"commands", heavyCommands},
+	{"scripts", heavyScripts},
+	{"everything", everything},
 }
 
 // sample is what runs under -short. These cells are quick, and their outcome does not depend on the machine's speed.
