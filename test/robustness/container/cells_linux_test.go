@@ -56,7 +56,7 @@ var cells = []cell{
 
 // sample is what runs under -short. These cells are quick, and their outcome does not depend on the machine's speed.
 var sample = map[string][]string{
-	noEviction: {"snapshot"},
+	noEviction: {"snapshot", "restart-aof"},
 	allKeysLRU: {"readers", "unset"},
 }
 

@@ -1,0 +1,148 @@
+package container
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+// format is a kind of file that a server can start from.
+type format struct {
+	setting string
+	persist []string // the command that gets all earlier writes of its connection into the file
+}
+
+var (
+	aof = format{"appendonly yes", []string{"WAITAOF", "1", "0", "0"}}
+	rdb = format{"appendonly no", []string{"SAVE"}}
+)
+
+// forEachLimit runs a subtest for each limit. The share does not matter to a server without maxmemory.
+func forEachLimit(t *testing.T, test func(t *testing.T, z size)) {
+	needCgroups(t)
+	for _, z := range slices.CompactFunc(slices.Clone(sizes()), func(a, b size) bool { return a.limit == b.limit }) {
+		t.Run(fmt.Sprint(z.limit/mb, "MiB"), func(t *testing.T) { test(t, z) })
+	}
+}
+
+// TestRestart kills a server that has filled its container, and starts it there again.
+func TestRestart(t *testing.T) {
+	forEachLimit(t, func(t *testing.T, z size) {
+		for _, policy := range policies {
+			playAll(t, z, policy, []cell{{"restart-aof", aof.restart}, {"restart-rdb", rdb.restart}})
+		}
+	})
+}
+
+// TestStartWithTooMuchData starts servers on files that were written without a limit.
+func TestStartWithTooMuchData(t *testing.T) {
+	forEachLimit(t, func(t *testing.T, z size) {
+		playAll(t, z, noEviction, []cell{{"refusal-aof", aof.refusal}, {"refusal-rdb", rdb.refusal}})
+		playAll(t, z, allKeysLRU, []cell{{"eviction-rdb", evictionAtStart}})
+	})
+}
+
+func (f format) restart(tr *trial) {
+	s := overfill(tr, f.setting)
+	digest := f.persisted(s)
+	s.Kill()
+	s.Restart()
+	s.ordinary = s.connect()
+	s.expectDigest(digest)
+}
+
+// persisted returns the digest of what is in the file. A cache may still be evicting after its last write.
+func (f format) persisted(s *server) (digest string) {
+	s.Await("the end of evictions", func() bool {
+		keys := s.count()
+		s.ordinary.MustDo(f.persist...)
+		digest = s.Digest()
+		return s.count() == keys
+	})
+	return digest
+}
+
+func (s *server) expectDigest(want string) {
+	if got := s.Digest(); got != want {
+		s.tr.Errorf("after the start, %d keys have the digest %s, want %s", s.count(), got, want)
+	}
+}
+
+// files is a folder with more data than fits in the container.
+type files struct {
+	dir, digest string
+	settings    []string // for a server that starts from them
+}
+
+func (f format) writeTooMuch(tr *trial) files {
+	dir := tr.TempDir()
+	settings := []string{f.setting, "maxmemory 0", "dir " + testkit.Quote(dir)}
+	s := tr.startOutside(settings...)
+	s.add(tr.tooMuch(), valueSize)
+	s.AwaitSaves()
+	digest := f.persisted(s)
+	s.Shutdown()
+	tr.servers = nil // it has ended as it should
+	return files{dir, digest, settings}
+}
+
+var neededLimit = regexp.MustCompile(`needs a memory limit of about (\d+) MB`)
+
+// refusal checks that the start fails, leaves the files alone, and names a limit that is enough.
+func (f format) refusal(tr *trial) {
+	data := f.writeTooMuch(tr)
+	before := hashFiles(tr, data.dir)
+	log := failToStart(tr, data.settings)
+	if after := hashFiles(tr, data.dir); !maps.Equal(before, after) {
+		tr.Errorf("the failed start has changed the files from %v to %v", before, after)
+	}
+
+	match := neededLimit.FindStringSubmatch(log)
+	if match == nil {
+		tr.Fatal("the log does not name the limit that the data needs")
+	}
+	needed := atoi(match[1]) * mb
+	if needed > 2*tr.tooMuch() {
+		tr.Errorf("the server asks for %d MB to hold %d MB of values", needed/mb, tr.tooMuch()/mb)
+	}
+	tr.limit = needed
+	tr.start(data.settings...).expectDigest(data.digest)
+}
+
+// failToStart returns the log of a server that must exit with an error.
+func failToStart(tr *trial, settings []string) string {
+	k := tr.newBox(tr.limit).confine(tr.kind().With(settings...))
+	program := testkit.Program{Name: k.Name, Command: k.Command(tr)}
+	process, err := program.TryStart(tr, harness.Options(tr, k.Settings...)...)
+	if !errors.Is(err, testkit.ErrExited) || process.State().ExitCode() <= 0 {
+		tr.Fatalf("the start must fail with an exit code, and its error is: %v", err)
+	}
+	return process.Log()
+}
+
+// hashFiles returns the SHA-256 of each file below dir.
+func hashFiles(t testing.TB, dir string) map[string]string {
+	hashes := map[string]string{}
+	testkit.NoError(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		hashes[path] = fmt.Sprintf("%x", sha256.Sum256(content))
+		return err
+	}))
+	return hashes
+}
+
+// evictionAtStart checks that a cache keeps what fits of a snapshot.
+func evictionAtStart(tr *trial) { tr.start(rdb.writeTooMuch(tr).settings...).expectWellUsed() }
