@@ -46,6 +46,7 @@ jobs:
           - test-exhaustive PKGS=./test/e2e/clients/embedded
           - test-exhaustive PKGS=./test/e2e/clients TESTFLAGS='-run Examples'
           - test-exhaustive PKGS=./test/e2e/readme TESTFLAGS='-run Guide'
+          - test-exhaustive PKGS=./test/robustness/container
           - test-exhaustive PKGS=./test/robustness/faults
           - test-exhaustive PKGS=./test/robustness/linearizability
           - test-exhaustive PKGS=./test/robustness/quorum
