@@ -54,11 +54,23 @@ func TestStartWithTooMuchData(t *testing.T) {
 
 func (f format) restart(tr *trial) {
 	s := overfill(tr, f.setting)
-	digest := f.persisted(s)
+	digest, keys := f.persisted(s), s.count()
 	s.Kill()
 	s.Restart()
 	s.ordinary = s.connect()
-	s.expectDigest(digest)
+
+	// The same data takes a little more or less memory after a load, so a full cache may have to evict a few keys.
+	var evicted int
+	s.Await("the same data, less the evicted keys", func() bool {
+		evicted = s.Number("evicted_keys")
+		if evicted == 0 {
+			return s.Digest() == digest
+		}
+		return s.count()+evicted == keys
+	})
+	if evicted > keys/100 {
+		tr.Errorf("the start has evicted %d of %d keys", evicted, keys)
+	}
 }
 
 // persisted returns the digest of what is in the file. A cache may still be evicting after its last write.
