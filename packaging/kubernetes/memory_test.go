@@ -56,7 +56,7 @@ func TestValuesGrowInFullCache(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := install(t, currentChart, setup.values)
-			r.writeBurst(1_000, 300e6)
+			r.writeBurst(1_000, 400e6)
 			if r.counter("evicted_keys") == 0 {
 				t.Fatal("the small values have not filled the cache")
 			}
@@ -67,7 +67,8 @@ func TestValuesGrowInFullCache(t *testing.T) {
 	}
 }
 
-// The primary must disconnect a frozen replica before the writes that it buffers for that replica fill the pod.
+// The writes for a frozen replica must not get the primary killed, which install checks. The primary may move them to
+// the disk or disconnect the replica. Either way, the replica must catch up afterwards.
 func TestFrozenReplica(t *testing.T) {
 	r := install(t, currentChart, replicated, cache, "livenessProbe.enabled=false")
 	primary := r.address(service)
@@ -83,10 +84,6 @@ func TestFrozenReplica(t *testing.T) {
 	resume := sync.OnceFunc(func() { r.check(syscall.Kill(pid, syscall.SIGCONT)) })
 	defer resume()
 	r.writeBurst(100_000, 400e6)
-	r.awaitReply("connected_slaves:1", primary, "INFO", "replication")
-	if r.counter("client_output_buffer_limit_disconnections") == 0 {
-		t.Error("no replica has reached the buffer limit")
-	}
 	resume()
 	r.awaitCopies(port, "after")
 	r.logPeakMemory()
@@ -146,18 +143,19 @@ func resyncMembers(r *release) {
 	r.loseVolume(r.leader())
 }
 
-// The control for TestFullMemory: with maxmemory above the limit, the same load must get the container killed.
+// The control for TestFullMemory: if the server assumes more memory than the pod has, the same load must get the
+// container killed.
 func TestMemoryLimitIsEnforced(t *testing.T) {
 	r := newRelease(t)
-	r.deploy(currentChart, "maxmemory=1gb")
+	r.deploy(currentChart, "maxmemory=1gb", "valkeyConfig=memory-limit 2gb")
 	r.awaitReady()
 	r.awaitReply(fmt.Sprintf("total_system_memory:%d\r", 256<<20), r.address(service), "INFO", "memory")
 	r.startLoad()
 	r.await("OOMKilled", r.crashes)
 }
 
-// startLoad writes as fast as the servers allow, until the test ends. The keys add up to 480 MB, so some writes add a
-// key and others overwrite one.
+// startLoad writes as fast as the servers allow, until the test ends. The keys add up to 1,440 MB, so some writes add
+// a key and others overwrite one.
 func (r *release) startLoad() {
 	for _, valueSize := range []int{200, 200, 2_000, 2_000, 20_000, 20_000, 100_000, 100_000} {
 		c := r.client(r.address(service))
@@ -184,7 +182,7 @@ const bytesPerCommand = 100_000
 
 // randomMSET returns a command that writes bytesPerCommand of incompressible values.
 func randomMSET(valueSize int) []string {
-	const bytesPerValueSize = 120_000_000
+	const bytesPerValueSize = 360_000_000 // about twice the chart's maxmemory
 	command, value := []string{"MSET"}, make([]byte, valueSize)
 	for range bytesPerCommand / valueSize {
 		rand.Read(value)

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -236,7 +237,7 @@ func TestChartRuns(t *testing.T) {
 			primary := pods["cache-sigrun"].start(t, net, "127.0.0.1", sources)
 			primary.await("NOAUTH", cli("ping")...)
 			primary.await("OK", cli("-a", password, "set", "greeting", "hello")...)
-			primary.await("25%", cli("-a", password, "config", "get", "maxmemory")...)
+			primary.await(strconv.Itoa(176<<20), cli("-a", password, "config", "get", "maxmemory")...)
 			primary.await("copier", cli("-a", password, "acl", "users")...)
 
 			read := cli("-h", "127.0.0.2", "-a", password, "get", "greeting")

@@ -31,25 +31,13 @@ func TestChartTakesCommonValues(t *testing.T) {
 	wantCounts(t, output(t, unprobed), map[string]int{"serve-stale-data no": 1, `"whenDeleted":"Retain"`: 1})
 }
 
-func TestChartsReplicaBuffer(t *testing.T) {
-	t.Parallel()
-	const setting = "client-output-buffer-limit replica "
-	for values, want := range map[string]map[string]int{
-		"resources.limits.memory=256Mi": {setting + "32mb ": 1},
-		"resources.limits.memory=8Gi":   {setting + "256mb ": 1},
-		"resources=null":                {setting: 0},
-	} {
-		wantCounts(t, output(t, render("--set", values)), want)
-	}
-}
-
 func TestChartsMaxmemory(t *testing.T) {
 	t.Parallel()
 	const limit = "resources.limits.memory="
 	for values, want := range map[string]string{
-		limit + "128Mi": "25%", limit + "256Mi": "25%", limit + "0.5Gi": "38%", limit + "1G": "47%",
-		limit + "1073741824": "48%", limit + "8Gi": "56%", "resources.limits=null": "58%", "resources=null": "58%",
-		limit + "1288490188800m": "49%", "maxmemory=100mb": "100mb",
+		limit + "48Mi": "12mb", limit + "128Mi": "64mb", limit + "256Mi": "176mb", limit + "0.5Gi": "400mb",
+		limit + "1G": "785mb", limit + "1073741824": "848mb", limit + "1288490188800m": "1026mb",
+		limit + "8Gi": "7120mb", "resources.limits=null": "50%", "resources=null": "50%", "maxmemory=100mb": "100mb",
 	} {
 		wantCounts(t, output(t, render("--set", values)), map[string]int{"maxmemory " + want + "\n": 1})
 	}

@@ -18,8 +18,8 @@ commonLabels: {}
 resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 256Mi}
-# A size, or a percentage of resources.limits.memory. The default reserves 170 MiB for the program and its buffers,
-# and uses 58% of the rest: 25% of 256Mi, 48% of 1Gi, 56% of 8Gi. The default is never below 25%.
+# The limit on the data: a size, or a percentage of resources.limits.memory. The default is 7/8 of that limit less
+# 48 MiB, but at least a quarter: 176 MiB of 256Mi, 848 MiB of 1Gi. Without a limit, it is half of the node's memory.
 maxmemory: ""
 
 # Additional lines for the config file, such as "maxmemory-policy allkeys-adaptive" for a cache.

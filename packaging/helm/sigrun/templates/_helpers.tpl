@@ -137,13 +137,11 @@ A tenth of the volume is left to the file system. A shutdown also writes what is
 {{- end }}
 
 {{/*
-The default of maxmemory, as values.yaml describes it. A server needs 1.7 × maxmemory + 60 MiB (docs/operating/memory.md),
-and 58% is the inverse of that factor. Under heavy writes, the replication and quorum buffers and their garbage use over
-100 MiB more whatever the size of the data, so no fixed percentage suits all limits.
+The default of maxmemory, as values.yaml describes it and docs/operating/memory.md advises. It suits every set-up, because
+the buffers of clients, replicas, groups and tiers all share the memory that the data leaves.
 */}}
 {{- define "sigrun.maxmemory" -}}
-{{- $mebibytes := include "sigrun.memoryLimit" . | int }}
-{{- if $mebibytes }}{{ div (mul 58 (sub $mebibytes 170)) $mebibytes | max 25 }}{{ else }}58{{ end }}%
+{{- with include "sigrun.memoryLimit" . | int }}{{ max (sub (div (mul 7 .) 8) 48) (div . 4) 1 }}mb{{ else }}50%{{ end }}
 {{- end }}
 
 {{/* The ports of a service that addresses individual pods, as YAML. */}}

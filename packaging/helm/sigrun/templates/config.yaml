@@ -9,10 +9,6 @@ data:
     protected-mode no
     loglevel {{ .Values.valkeyLogLevel }}
     maxmemory {{ .Values.maxmemory | default (include "sigrun.maxmemory" .) }}
-    {{- with include "sigrun.memoryLimit" . | int }}
-    # With the default of 256mb, the buffer for one slow replica could fill a small pod.
-    client-output-buffer-limit replica {{ div . 8 | min 256 }}mb 64mb 60
-    {{- end }}
     {{- if .Values.tier.enabled }}
     tier-dir /tier
     tier-max-size {{ include "sigrun.tierMaxSize" . }}
