@@ -24,25 +24,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has restarted at least three times in half an hour."
-          description: Read the end of its previous log. If the kernel killed it, lower maxmemory or give it more memory.
+          description: Read the end of its previous log. If memory ran out, raise the container's memory limit.
       # A server with a tier keeps its memory almost full. The group sigrun-tier watches it instead.
       - alert: SigrunMemoryAlmostFull
         expr: |-
-          (redis_memory_used_bytes{job=~"sigrun.*"} - redis_mem_not_counted_for_eviction_bytes{job=~"sigrun.*"})
-          / (redis_memory_max_bytes{job=~"sigrun.*"} > 0) > 0.9
+          sigrun_memory_data_bytes{job=~"sigrun.*"} / (sigrun_memory_data_limit_bytes{job=~"sigrun.*"} > 0) > 0.9
           and on (job, instance) redis_instance_info{job=~"sigrun.*",maxmemory_policy="noeviction"}
           unless sigrun_tier_capacity_bytes{job=~"sigrun.*"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxmemory, and eviction is disabled."
-          description: Raise maxmemory, or delete data; BIGKEYS lists the largest keys. For a cache, set maxmemory-policy.
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for data, and eviction is disabled."
+          description: Raise maxmemory and the container's limit, or delete data; BIGKEYS lists the largest keys. For a cache, set maxmemory-policy.
       - alert: SigrunRefusingWrites
         expr: rate(redis_errors_total{job=~"sigrun.*",err=~"OOM|MISCONF|NOREPLICAS"}[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is rejecting writes with {{ $labels.err }}."
-          description: For OOM, raise maxmemory. For MISCONF, repair the disk. For NOREPLICAS, bring the replicas back.
+          description: For OOM, raise maxmemory and the container's limit. For MISCONF, repair the disk. For NOREPLICAS, bring the replicas back.
       - alert: SigrunTooManyClients
         expr: redis_connected_clients{job=~"sigrun.*"} / redis_max_clients{job=~"sigrun.*"} > 0.9
         for: 5m
