@@ -91,6 +91,7 @@ func (p *processMeter) measure() int64 {
 	bytes := resident - ofFiles + p.charged
 	if p.s.net != nil { // nil while the server is being built
 		bytes += p.s.net.KernelMemory()
+		bytes += p.s.engine.Sessions.Hub.Undelivered() // a loop copies all its messages at once, without asking
 	}
 	return bytes
 }
@@ -141,9 +142,10 @@ func (s *Server) newGovernor() *governor.Governor {
 		Bytes: s.persist.SnapshotBacklog, Drop: func(int64) { s.persist.CancelExport() }, DrainsWithoutWrites: true,
 	}
 	disks := &governor.Borrower{Bytes: s.unstored, DrainsWithoutWrites: true}
+	messages := &governor.Borrower{Bytes: s.engine.Sessions.Hub.Undelivered, DrainsWithoutWrites: true}
 	return governor.New(governor.Options{
 		Limiter: s.limiter, State: s.engine.State,
-		Borrowers:       []*governor.Borrower{clients, replicas, backlog, snapshot, disks},
+		Borrowers:       []*governor.Borrower{clients, replicas, backlog, snapshot, disks, messages},
 		CommandsRunning: func() bool { return s.engine.Slow.Running.Load() > 0 },
 		FreezeData:      s.evictor.freeze,
 	})

@@ -11,7 +11,8 @@ import (
 
 // Box is the mailbox of one event loop. It holds the pending messages for that loop's subscribers.
 type Box struct {
-	full atomic.Bool
+	full        atomic.Bool
+	undelivered atomic.Int64 // the bytes of the items from put until Batch.Release
 
 	mu     sync.Mutex
 	batch  Batch
@@ -26,6 +27,7 @@ type Batch struct {
 
 	block  []byte // where the bytes of the last items were copied to
 	copied int    // bytes that were copied, for all items
+	box    *Box   // the source of Items, once they have been taken
 }
 
 // Copied returns the total size in bytes of the small items, which the event loop copies again when it sends them.
@@ -40,10 +42,15 @@ const (
 
 // Release drops the items once they are delivered.
 func (b *Batch) Release() {
+	bytes := 0
 	for i := range b.Items {
+		bytes += len(b.Items[i].Bytes)
 		if s := b.Items[i].Shared; s != nil {
 			s.Release()
 		}
+	}
+	if bytes > 0 {
+		b.box.undelivered.Add(-int64(bytes))
 	}
 	clear(b.Items)
 	b.Items = b.Items[:0]
@@ -147,6 +154,7 @@ func (b *Box) put(i Item) {
 		i.Bytes = b.batch.copyOf(i.Bytes)
 	}
 	b.batch.Items = append(b.batch.Items, i)
+	b.undelivered.Add(int64(len(i.Bytes)))
 	b.full.Store(true)
 	call := !i.own && !b.called
 	b.called = b.called || call
@@ -156,12 +164,22 @@ func (b *Box) put(i Item) {
 	}
 }
 
+// Undelivered returns the bytes of the messages that the event loops have yet to deliver. A loop with many subscribers
+// can fall far behind a publisher on another loop.
+func (h *Hub) Undelivered() (bytes int64) {
+	for i := range h.boxes {
+		bytes += h.boxes[i].undelivered.Load()
+	}
+	return bytes
+}
+
 // Take moves the box's items into batch, and reuses batch's memory for later items. Only the box's event loop may call
 // it.
 func (b *Box) Take(batch *Batch) {
 	batch.reset()
 	b.mu.Lock()
 	b.batch, *batch = *batch, b.batch
+	batch.box = b
 	b.called = false
 	b.full.Store(false)
 	b.mu.Unlock()
