@@ -57,6 +57,9 @@ func (s *Session) Listener() *pubsub.Client {
 // Subscribe subscribes s to a topic. It copies name.
 func (s *Session) Subscribe(k pubsub.Kind, name []byte) {
 	s.Listener().Subscribe(k, name)
+	if s.Conn != nil {
+		s.Conn.MarkSubscriber()
+	}
 	s.Set(Subscribed, s.Push.Listener.Total() > 0)
 }
 

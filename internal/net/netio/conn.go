@@ -69,6 +69,7 @@ type Conn struct {
 	term             uint32 // lease term of the oldest unsent write acknowledgement
 	generation       uint32 // barriers.generation when opened; see Server.Revoke
 	state            uint32
+	subscriber       atomic.Bool // see MarkSubscriber
 	gone             atomic.Bool
 }
 
@@ -186,6 +187,11 @@ func (c *Conn) Throttle(most int) {
 	c.Pause(most)
 	c.state |= isThrottled
 }
+
+// MarkSubscriber says that c gets messages which are sent to many connections at once. Moving such connections to
+// another loop copies the pending messages for each of them, so they do not move while a memory limit is enforced.
+// Any goroutine may call it.
+func (c *Conn) MarkSubscriber() { c.subscriber.Store(true) }
 
 // Stalled reports whether the socket takes no more of c's output.
 func (c *Conn) Stalled() bool { return c.is(isWaiting) }

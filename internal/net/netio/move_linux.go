@@ -131,7 +131,8 @@ func (e *epollLoop) give(conns []*Conn, n int, to *epollLoop) {
 
 func (c *Conn) mustStay() bool {
 	isEnding := c.is(isClosing|isFlushing) || c.tls != nil && c.tls.end != nil
-	return isEnding || c.is(isHeld|isDirty|isSuspended)
+	mayNotFit := c.subscriber.Load() && c.Loop().srv.opts.Limiter.Limit() > 0
+	return isEnding || mayNotFit || c.is(isHeld|isDirty|isSuspended)
 }
 
 // take takes in connections from another loop.
