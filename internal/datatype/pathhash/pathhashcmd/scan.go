@@ -92,9 +92,6 @@ func runPHPathScan(c *command.Ctx) error {
 			cursor = hex.AppendEncode([]byte(cursorMark), last)
 			break
 		}
-		if !c.ChargeReply(len(path)) {
-			return c.Budget().Err()
-		}
 		c.W.Bulk(path)
 		n++
 		if n == count {

@@ -183,9 +183,6 @@ func topKList(c *command.Ctx) error {
 		c.W.Array(len(ranking))
 	}
 	for _, l := range ranking {
-		if !c.ChargeReply(len(t.Name(l))) {
-			return c.Budget().Err()
-		}
 		c.W.Bulk(t.Name(l))
 		if withCount {
 			c.W.Int(int64(l.Count))

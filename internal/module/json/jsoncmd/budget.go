@@ -1,8 +1,6 @@
 package jsoncmd
 
 import (
-	"math"
-
 	"sigrun/internal/command"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/module/json/jsonpath"
@@ -16,8 +14,6 @@ const (
 	// smallDocument is the size in bytes up to which a document cannot produce a dangerously long reply in any format.
 	// Such replies are charged after they are written, which saves measuring them first.
 	smallDocument = 4 << 10
-	// maxExpansion is how many reply bytes are allowed per byte of a document.
-	maxExpansion = 8
 )
 
 // meter charges a command's replies and edits to its budget.
@@ -28,8 +24,7 @@ type meter struct {
 	ctx    *command.Ctx
 	budget *budget.Budget // nil while the command does what it has already paid for
 
-	charged  int   // offset in ctx.W up to which the reply has been charged as work
-	maxReply int64 // offset in ctx.W beyond which the reply is too long
+	charged int // offset in ctx.W up to which the reply has been charged as work
 
 	usedKeys map[uint64]bool // hashes of the keys used so far; multi-key commands only
 	firstUse bool            // the command has not used the current key before
@@ -38,13 +33,11 @@ type meter struct {
 func (m *meter) begin(ctx *command.Ctx) {
 	m.ctx = ctx
 	m.charged = ctx.W.Mark()
-	m.maxReply = int64(m.charged) + min(ctx.Settings.MaxBulk, math.MaxInt64/2)
 }
 
-// addDocument raises the limits for the document of the current key, which has size bytes. A key that the command
-// repeats allows a longer reply each time, but more work only once.
+// addDocument raises the work limit for the document of the current key, which has size bytes, unless the command has
+// used that key before.
 func (m *meter) addDocument(size int) {
-	m.maxReply += maxExpansion * int64(size)
 	if m.firstUse {
 		m.budget.Allow(jsonpath.StepsPerByte * size)
 	}
@@ -64,14 +57,8 @@ func (m *meter) useKey(i int) {
 }
 
 // chargeReply charges for what the reply has gained since the last call, and for more bytes that are about to follow.
-// It fails if the reply exceeds proto-max-bulk-len plus maxExpansion times the size of its documents.
 func (m *meter) chargeReply(more int) error {
-	end := m.ctx.W.Mark()
-	if int64(end) > m.maxReply {
-		return errLongReply
-	}
-
-	steps := (end - m.charged) / bytesPerStep
+	steps := (m.ctx.W.Mark() - m.charged) / bytesPerStep
 	m.charged += steps * bytesPerStep
 	if m.budget.Work(steps) {
 		m.ctx.ChargeReply(more)

@@ -105,36 +105,15 @@ func TestErrorsChangeNothing(t *testing.T) {
 	}
 }
 
-func TestKeysShareTheLimitOfAReply(t *testing.T) {
-	r := newRig(t, 0)
-	r.Do("json.set", "k", "$", "["+user+"]")
-	r.Ctx.Settings.MaxBulk = 2000
-	repeating := "$[0" + strings.Repeat(",0", 19) + "]"
-
-	for args, refused := range map[string]bool{
-		"k " + repeating:               false,
-		"k k k k " + repeating:         true,
-		strings.Repeat("k ", 50) + "$": false,
-	} {
-		if got := r.Line("json.mget " + args); strings.Contains(got, "proto-max-bulk-len") != refused {
-			t.Errorf("%s: got %.80s, want refused = %v", args, got, refused)
-		}
-	}
-}
-
 func TestValuesAreNotMultipliedBeyondTheLimit(t *testing.T) {
 	r := newRig(t, 0)
 	doc := moduletest.JSONArray("0", 21)
 	r.Do("json.set", "k", "$", doc)
 	r.Ctx.Settings.MaxBulk = 10_000
 
-	for _, args := range [][]string{
-		{"json.set", "k", "$.*", moduletest.JSONString(1000)},
-		{"json.get", "k", "NEWLINE", strings.Repeat(" ", 1000)},
-	} {
-		if reply := r.Ask(t, args...); !reply.IsError() || !strings.Contains(reply.Text, "proto-max-bulk-len") {
-			t.Errorf("%s: got %.80s, want a proto-max-bulk-len error", args[0], reply.Text)
-		}
+	reply := r.Ask(t, "json.set", "k", "$.*", moduletest.JSONString(1000))
+	if !reply.IsError() || !strings.Contains(reply.Text, "proto-max-bulk-len") {
+		t.Errorf("got %.80s, want a proto-max-bulk-len error", reply.Text)
 	}
 	wantDocument(t, r, "k", doc)
 }

@@ -35,7 +35,6 @@ const (
 // These enforce Sigrun's own limits.
 const (
 	errLongIndent = command.ReplyError("ERR INDENT is too long")
-	errLongReply  = command.ReplyError("ERR reply exceeds maximum allowed size (proto-max-bulk-len)")
 	errTooLarge   = command.ReplyError("ERR document exceeds maximum allowed size (json.max-document-size)")
 	errTooMuch    = command.ReplyError("ERR added values exceed maximum allowed size (proto-max-bulk-len)")
 )

@@ -56,9 +56,6 @@ func (f indexCommands) dictDump(c *command.Ctx) error {
 	}
 	c.W.Set(dict.Len())
 	for _, word := range slices.Sorted(dict.Words()) {
-		if !c.ChargeReply(len(word)) {
-			return c.Budget().Err()
-		}
 		c.W.BulkString(word)
 	}
 	return nil

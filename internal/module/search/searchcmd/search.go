@@ -1,7 +1,6 @@
 package searchcmd
 
 import (
-	"math"
 	"slices"
 
 	"sigrun/internal/command"
@@ -36,7 +35,7 @@ func (f queryCommands) search(c *command.Ctx, profiler *search.Profiler) error {
 		}
 		total, page := r.collect()
 		r.writePage(total, page)
-		return r.overflow()
+		return nil
 	})
 }
 
@@ -59,7 +58,6 @@ type results struct {
 	view    *search.View
 	matches *searcher.Matches
 	w       *resp.Writer
-	limit   int // the offset in w that the reply must not exceed
 
 	sortOutput output    // what SORTBY names
 	outputs    []output  // the RETURN fields, or else distances and the SORTBY field
@@ -68,8 +66,7 @@ type results struct {
 }
 
 func (s *searchArgs) newResults(c *command.Ctx, v *search.View) results {
-	maxBytes := int(min(c.Settings.MaxBulk, math.MaxInt32))
-	return results{searchArgs: s, schema: v.Index().Schema(), view: v, w: c.W, limit: c.W.Mark() + maxBytes}
+	return results{searchArgs: s, schema: v.Index().Schema(), view: v, w: c.W}
 }
 
 // output is a value of each document: a distance, or else a column.

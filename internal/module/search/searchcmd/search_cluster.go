@@ -68,7 +68,7 @@ func (f queryCommands) searchPart(c *command.Ctx, profiler *search.Profiler) err
 		c.W.Array(searchElements)
 		write(c.W, total, k)
 		r.writeHits(hits)
-		return r.overflow()
+		return nil
 	})
 }
 
@@ -144,6 +144,6 @@ func (f queryCommands) mergeSearch(c *command.Ctx, parts []client.Reply) error {
 		hits = hits[min(s.offset, len(hits)):]
 		r := s.newResults(c, v)
 		r.writeReply(total, min(s.count, len(hits)), func(i int) { c.W.Raw(hits[i].result) })
-		return r.overflow()
+		return nil
 	})
 }

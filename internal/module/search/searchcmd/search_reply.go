@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"sigrun/internal/command"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/collector"
 	"sigrun/internal/module/search/document"
@@ -58,14 +57,7 @@ func (r *results) writeReply(total, n int, writeResult func(i int)) {
 
 // stopped reports whether the reply is going to be thrown away.
 func (r *results) stopped() bool {
-	return r.view.Expired() || !r.view.ChargeReply(0) || r.w.Mark() > r.limit
-}
-
-func (r *results) overflow() error {
-	if r.w.Mark() > r.limit {
-		return command.ReplyError("The reply would exceed proto-max-bulk-len. Use LIMIT or RETURN to ask for less")
-	}
-	return nil
+	return r.view.Expired() || !r.view.ChargeReply(0)
 }
 
 // readsKeys reports whether the results show more than distances, which come first among the outputs.

@@ -153,9 +153,6 @@ func TestSearchIsCompleteOrSaysSo(t *testing.T) {
 	c.expect(slow, `+warning *[+"Timeout limit was reached"]`)
 	c.expect("FT.SEARCH i w1*", `+warning *[+"Max prefix expansions`)
 	c.expect("FT.CONFIG SET ON_TIMEOUT FAIL; "+slow, "-Timeout limit was reached")
-	c.run("SETRANGE big 1100000 x; CONFIG SET proto-max-bulk-len 1mb")
-	c.run(`EVAL "server.call('HSET', 'd7', 'big', server.call('GET', 'big'))" 0`)
-	c.expect("FT.SEARCH i w7", "-The reply would exceed")
 	c.expect("INFO search", "search_incomplete_queries:5")
 }
 

@@ -116,13 +116,6 @@ type sugGetArgs struct {
 	most                          int
 }
 
-func (p sugGetArgs) replySize(e suggest.Entry) int {
-	if p.payloads {
-		return len(e.Text) + len(e.Payload)
-	}
-	return len(e.Text)
-}
-
 func parseSugGet(c *command.Ctx) (sugGetArgs, error) {
 	const defaultMax = 5
 	p := sugGetArgs{most: defaultMax}
@@ -191,9 +184,6 @@ func (p sugGetArgs) reply(c *command.Ctx, found []suggest.Entry) error {
 	perEntry := 1 + zeroOrOne(p.scores) + zeroOrOne(p.payloads)
 	c.W.Array(perEntry * len(found))
 	for _, e := range found {
-		if !c.ChargeReply(p.replySize(e)) {
-			return c.Budget().Err()
-		}
 		c.W.Bulk(e.Text)
 		if p.scores {
 			c.W.Double(float64(e.Score))

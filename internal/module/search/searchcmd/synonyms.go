@@ -49,9 +49,6 @@ func (f indexCommands) synDump(c *command.Ctx) error {
 	c.W.Map(len(synonyms))
 	for _, word := range slices.Sorted(maps.Keys(synonyms)) {
 		write(c.W, bulk(word), bulkStrings(synonyms[word]))
-		if !c.ChargeReply(0) {
-			return c.Budget().Err()
-		}
 	}
 	return nil
 }

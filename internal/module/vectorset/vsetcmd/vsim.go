@@ -145,7 +145,7 @@ func (w *workspace) search(code vec.Code, o *simOptions) []hnsw.Match {
 }
 
 // writeMatches writes an array of names, or a map from the names to their scores or attributes. With both, each value
-// is a pair in RESP3, and RESP2 gets a flat array of triples. It stops when the budget is spent.
+// is a pair in RESP3, and RESP2 gets a flat array of triples.
 func (w *workspace) writeMatches(c *command.Ctx, matches []hnsw.Match, o *simOptions) {
 	out := c.W
 	both := o.withScores && o.withAttributes
@@ -159,16 +159,7 @@ func (w *workspace) writeMatches(c *command.Ctx, matches []hnsw.Match, o *simOpt
 	}
 
 	for _, m := range matches {
-		name := w.set.Name(m.ID())
-		size := len(name)
-		if o.withAttributes {
-			size += len(w.set.Attributes(m.ID()))
-		}
-		if !c.ChargeReply(size) {
-			return
-		}
-
-		out.Bulk(name)
+		out.Bulk(w.set.Name(m.ID()))
 		if both && out.Proto3 {
 			out.Array(2)
 		}
