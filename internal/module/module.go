@@ -83,7 +83,7 @@ type Env struct {
 	Panics   *contain.Panics // nil if every panic ends the process
 
 	// Memory returns the server's current memory usage. It can be called on any goroutine.
-	Memory func() Memory
+	Memory func() budget.Usage
 	// Account adds to used_memory what the module holds on the Go heap. bytes is the change, and may be negative. It
 	// can be called on any goroutine.
 	Account func(bytes int64)
@@ -96,13 +96,6 @@ type Env struct {
 	// quorum group, and replies OK once the change is committed. The calling handler must have locked all partitions,
 	// and must return the result.
 	ShareSettings func(c *command.Ctx, pairs []config.Pair) error
-}
-
-// Memory is the state of a server's memory.
-type Memory struct {
-	budget.Usage
-	Ignored bool // the server is a replica that does not enforce MaxMemory
-	Evicts  bool // maxmemory-policy allows eviction
 }
 
 // Instance is a module in one server. Any field but Handlers may be nil. The maps are keyed by command name.

@@ -102,11 +102,12 @@ func newMemoryPool(s *core, v *evictor) *budget.Pool {
 		limit := v.limit.Load()
 		return budget.Usage{
 			MaxMemory: limit,
-			Machine:   cmp.Or(s.limiter.Limit(), s.host.Machine.TotalMemory),
+			Machine:   s.limiter.Size(),
 			Used:      s.host.Meter.Limited(),
 			Room:      s.limiter.Room(),
 			Overdraft: s.limiter.CapExcess(limit, limit/2+minOverdraft),
 			Cache:     s.ks.Policy() != eviction.NoEviction && !v.ignored(),
+			Ignored:   v.ignored(),
 		}
 	}}
 }

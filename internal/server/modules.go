@@ -15,7 +15,6 @@ import (
 	"sigrun/internal/module"
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/persist"
-	"sigrun/internal/storage/eviction"
 	"sigrun/internal/sys/logs"
 )
 
@@ -89,10 +88,7 @@ func (ms *modules) close() {
 func (s *Server) moduleEnv() *module.Env {
 	return &module.Env{
 		Config: s.opt.Config, Keyspace: s.ks, FS: s.opt.FS, Clock: s.opt.Clock, Logf: s.opt.Logf, Panics: s.panics,
-		Memory: func() module.Memory {
-			evicts := s.ks.Policy() != eviction.NoEviction
-			return module.Memory{Usage: s.pool.Usage(), Ignored: s.evictor.ignored(), Evicts: evicts}
-		},
+		Memory:  s.pool.Usage,
 		Account: s.host.Meter.AddModules,
 		State:   func() state.Bits { return s.engine.State.Load() },
 		ClientLogf: func(level logs.Level, format string,

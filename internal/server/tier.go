@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"path/filepath"
 	"time"
 
@@ -122,7 +121,7 @@ func (d *diskTier) configure() error {
 	cfg := d.s.opt.Config
 	limit := d.s.dataLimit()
 	// The tier's recency table is sized by this value, so cap an absurd maxmemory at the machine's memory.
-	memory := min(cmp.Or(limit, unlimitedTierMemory), cmp.Or(d.s.host.Machine.TotalMemory, math.MaxInt64))
+	memory := min(cmp.Or(limit, unlimitedTierMemory), d.s.limiter.Size())
 	readMemory := max(memory/tierReadDivisor, 1<<20)
 	settings := keyspace.TierSettings{
 		MaxMemory: limit, Memory: memory,

@@ -28,7 +28,7 @@ func (d *deferred) add(key string, m Memory) {
 		return
 	}
 	bytes := deferredBytes(key)
-	if s.deferredBytes.Load()+bytes > m.capacity()/deferredDivisor+minDeferred {
+	if s.deferredBytes.Load()+bytes > m.share() {
 		d.overflowed = true
 		return
 	}
@@ -84,16 +84,6 @@ func (d *deferred) pick() (key []byte, ok bool) {
 	return nil, false
 }
 
-// strandedElsewhere is the resident bytes that the other indexes hold without using them.
-func (d *deferred) strandedElsewhere() (bytes int64) {
-	for _, other := range d.index.service.Catalog.indexes {
-		if other != d.index {
-			bytes += other.Metrics.Uncounted.Load()
-		}
-	}
-	return bytes
-}
-
 // indexOne indexes one of the keys, and reports whether it could. t has locked no partition, and has selected the
 // index's database.
 func (d *deferred) indexOne(t *keyspace.Txn) bool {
@@ -109,8 +99,7 @@ func (d *deferred) indexOne(t *keyspace.Txn) bool {
 
 	if o, stored := t.LookupRaw(k); stored {
 		m := ix.service.Memory()
-		limit := m.deferredLimit(d.strandedElsewhere())
-		if _, done := ix.tryPut(o, t.Now(), limit, m); !done {
+		if _, done := ix.tryPut(o, t.Now(), m.deferredLimit(), m); !done {
 			return false
 		}
 	}

@@ -1,6 +1,8 @@
 package search
 
 import (
+	"cmp"
+
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/sys/budget"
@@ -21,19 +23,14 @@ const (
 	// A backfill leaves maxmemory/reserveDivisor, and at least minReserve bytes, free for writes.
 	reserveDivisor = 64
 	minReserve     = 256 << 10
-	// loadDivisor lets a load exceed maxmemory by maxmemory/loadDivisor.
-	loadDivisor = 16
 	// minWriteLimit is how many bytes a transaction may use for indexing, however full the server is.
 	minWriteLimit = 2 << 20
 	// evictionDivisor lets a backfill in a full cache use maxmemory/evictionDivisor, and at least minReserve bytes.
 	evictionDivisor = 32
-	// A document is ordinary (not large) if it adds at most max(capacity/ordinaryDivisor, minWriteLimit) bytes to the
-	// index, and needs at most peakFactor times that while being indexed.
-	ordinaryDivisor = 16
-	peakFactor      = 4
-	// The names of all deferred keys may take capacity/deferredDivisor + minDeferred bytes.
-	deferredDivisor = 16
-	minDeferred     = 4 << 20
+	// shareDivisor gives Memory.share.
+	shareDivisor = 16
+	// peakFactor is how many times its final size an ordinary document may need while it is being indexed.
+	peakFactor = 4
 )
 
 // Resident is what n live bytes on the Go heap cost. The heap doubles between two collections.
@@ -43,11 +40,7 @@ func Resident(n int) int64 { return 2 * int64(n) }
 func DefinitionBytes(def *schema.Schema) int64 { return Resident(def.Bytes()) }
 
 // Memory is the server's memory as indexes see it, in bytes.
-type Memory struct {
-	budget.Usage
-	Ignored bool // the server is a replica that does not enforce MaxMemory
-	Evicts  bool // maxmemory-policy evicts keys
-}
+type Memory struct{ budget.Usage }
 
 func (m Memory) free() int64    { return m.MaxMemory - m.Used }
 func (m Memory) reserve() int64 { return max(m.MaxMemory/reserveDivisor, minReserve) }
@@ -55,18 +48,15 @@ func (m Memory) reserve() int64 { return max(m.MaxMemory/reserveDivisor, minRese
 // tight reports whether the server is close to maxmemory.
 func (m Memory) tight() bool { return m.MaxMemory > 0 && m.free() < 2*m.reserve() }
 
-// capacity is how much the server can hold, or 0 if that is not known.
-func (m Memory) capacity() int64 {
-	if m.MaxMemory == 0 || m.Machine == 0 {
-		return max(m.MaxMemory, m.Machine)
-	}
-	return min(m.MaxMemory, m.Machine)
+// share is a small part of what the server can hold, whatever it holds now. It is the most that an ordinary document
+// adds to an index, that the names of deferred keys take, and by which a load exceeds maxmemory.
+func (m Memory) share() int64 {
+	return max(min(cmp.Or(m.MaxMemory, m.Machine), m.Machine)/shareDivisor, minWriteLimit)
 }
 
-// ordinaryLimit returns the size above which a document counts as large. It does not depend on current memory use.
+// ordinaryLimit returns the size above which a document counts as large.
 func (m Memory) ordinaryLimit() index.MemoryLimit {
-	kept := max(m.capacity()/ordinaryDivisor, minWriteLimit)
-	return index.MemoryLimit{Kept: kept, Peak: peakFactor * kept}
+	return index.MemoryLimit{Kept: m.share(), Peak: peakFactor * m.share()}
 }
 
 // writeLimit is the limit for the documents of one transaction. A replica takes whatever a primary
@@ -82,7 +72,7 @@ func (m Memory) writeLimit() index.MemoryLimit {
 
 // backfillShare is by how many bytes a backfill may make its index grow, however full the server is.
 func (m Memory) backfillShare() int64 {
-	if !m.Evicts && !m.Ignored {
+	if !m.Cache && !m.Ignored {
 		return 0
 	}
 	return max(m.MaxMemory/evictionDivisor, minReserve)
@@ -96,18 +86,17 @@ func (m Memory) backfillLimit() index.MemoryLimit {
 	case !m.Ignored:
 		limit.Kept = min(limit.Kept, m.free()-m.reserve())
 	case -m.free() < m.MaxMemory/2: // beyond that, the primary evidently has a higher limit
-		limit.Kept = min(limit.Kept, m.free()+m.MaxMemory/loadDivisor)
+		limit.Kept = min(limit.Kept, m.free()+m.share())
 	}
 	return limit
 }
 
 // deferredLimit is the limit for the next document that a write has deferred. With eviction enabled, it exceeds
-// maxmemory by just enough for one document, and eviction then frees memory for the next. Memory that eviction frees
-// inside other indexes stays resident, so those stranded bytes count against the limit.
-func (m Memory) deferredLimit(stranded int64) index.MemoryLimit {
+// maxmemory by just enough for one document, and eviction then frees memory for the next.
+func (m Memory) deferredLimit() index.MemoryLimit {
 	limit := m.backfillLimit()
-	if m.Evicts && m.MaxMemory > 0 {
-		limit.Kept = max(limit.Kept, min(m.free()+m.ordinaryLimit().Kept, m.Spare()-stranded))
+	if m.Cache && m.MaxMemory > 0 {
+		limit.Kept = max(limit.Kept, min(m.free()+m.share(), m.Spare()))
 	}
 	return limit
 }
@@ -116,7 +105,7 @@ func (m Memory) deferredLimit(stranded int64) index.MemoryLimit {
 func (m Memory) loadLimit() index.MemoryLimit {
 	limit := m.writeLimit()
 	if m.MaxMemory > 0 && !m.Ignored {
-		limit.Kept = min(limit.Kept, m.free()+m.MaxMemory/loadDivisor)
+		limit.Kept = min(limit.Kept, m.free()+m.share())
 	}
 	return limit
 }

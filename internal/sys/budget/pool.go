@@ -10,11 +10,12 @@ import (
 // Usage is the memory of a server, in bytes.
 type Usage struct {
 	MaxMemory int64 // the limit on data, at which maxmemory-policy applies; 0 for none
-	Machine   int64 // what the process can have; 0 if that is not known
+	Machine   int64 // see memlimit.Limiter.Size
 	Used      int64 // the data
 	Room      int64 // see memlimit.Limiter.Room
 	Overdraft int64 // how far above MaxMemory a command that is already running may take the data
 	Cache     bool  // keys are evicted to bring Used back to MaxMemory
+	Ignored   bool  // the server is a replica that does not enforce MaxMemory
 }
 
 // Spare is by how many bytes one command may make the stored data grow. It may be negative.

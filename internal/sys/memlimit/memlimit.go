@@ -34,7 +34,8 @@ type Limiter struct {
 	// Release, unless nil, returns unused memory to the kernel, in the hope of gaining missing bytes. It may block for
 	// a garbage collection, and must not take a worker lock.
 	Release func(missing int64)
-	// Tightened, unless nil, is called when memory becomes short or exhausted. It must not block or measure.
+	// Tightened, unless nil, is called when memory becomes short or exhausted, and again as it keeps growing from
+	// there. It must not block or measure.
 	Tightened func()
 
 	limit    atomic.Int64
@@ -49,7 +50,7 @@ type Limiter struct {
 	roomAfterRelease atomic.Int64
 }
 
-// The values of Limiter.level.
+// The values of Limiter.level. It goes up by one more for each Negligible amount beyond exhaustion.
 const (
 	ample = iota
 	short
@@ -73,6 +74,9 @@ func (l *Limiter) Limit() int64 {
 	}
 	return l.limit.Load()
 }
+
+// Size returns the limit, or the size of the machine if none is enforced.
+func (l *Limiter) Size() int64 { return l.limit.Load() }
 
 // Reserve returns the unit of the package comment's picture. It is 10 MiB for a limit of 256 MiB.
 func (l *Limiter) Reserve() int64 {
@@ -116,7 +120,7 @@ func (l *Limiter) Room() int64 {
 func (l *Limiter) Short() bool { return l.level.Load() >= short }
 
 // Exhausted reports whether no room was left at the last measurement.
-func (l *Limiter) Exhausted() bool { return l.level.Load() == exhausted }
+func (l *Limiter) Exhausted() bool { return l.level.Load() >= exhausted }
 
 // A measurement costs a system call. Poll repeats it as soon as memory could have become short, if the process grew by
 // fastestGrowth bytes per nanosecond, but at most once per minInterval.
@@ -143,7 +147,7 @@ func (l *Limiter) Refresh() int64 {
 	case !l.enforced.Load():
 		room = max(free/2, limit/32) // with swap, a process can be larger than its machine
 	case room < 0:
-		level = exhausted
+		level = exhausted + int32(-room/l.Negligible())
 	case room < reserve:
 		level = short
 	}

@@ -101,9 +101,6 @@ type Metrics struct {
 	VectorBytes        atomic.Int64 // a part of Bytes
 	Docs, Failures     atomic.Int64
 	Sweeps, SweptBytes atomic.Int64 // copied from Stats
-	// Uncounted is the free bytes in the index's heap pages that Index.Size leaves out. They are resident, and only
-	// this index can use them.
-	Uncounted atomic.Int64
 
 	failuresByType [8]atomic.Int64 // indexed by the bit position of a schema.Type
 
@@ -126,7 +123,6 @@ func (f *Metrics) update(x *Index) {
 	}
 	publish(&f.Sweeps, x.Stats.Sweeps)
 	publish(&f.SweptBytes, x.Stats.SweptBytes)
-	publish(&f.Uncounted, max(slack-maxSlack, 0))
 }
 
 func (f *Metrics) updateFailures(x *Index) {

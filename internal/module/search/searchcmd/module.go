@@ -56,7 +56,7 @@ func start(env *module.Env) *module.Instance {
 		Clock:    env.Clock,
 		Logf:     env.Logf,
 		Panics:   env.Panics,
-		Memory:   func() search.Memory { return search.Memory(env.Memory()) },
+		Memory:   func() search.Memory { return search.Memory{Usage: env.Memory()} },
 		Account:  env.Account,
 		Slice:    search.DefaultSlice,
 
