@@ -60,13 +60,8 @@ var (
 // only after the whole snapshot has proved valid. There are two modes:
 //
 //   - beside drops the old data at the swap. Reads continue, and a failure loses nothing.
-//
 //   - inPlace drops the old data before the load, if both do not fit in memory. The snapshot is first stored on disk
 //     and verified, unless repl-diskless-load is flush-before-load.
-//
-//     beside     with the swap. Reads go on, and a failure costs nothing
-//     in place   before the load, if both do not fit in memory. The snapshot is first stored
-//     and checked, unless repl-diskless-load is flush-before-load
 type importer struct {
 	opt        *Options
 	loader     *loader

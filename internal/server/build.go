@@ -206,7 +206,7 @@ func (s *Server) buildServices() {
 	s.listeners.divert = s.group.Divert
 	s.evictor.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim, s.evictor.fragmentationLimit)
 	s.ks.Reclaim = s.evictor.reclaimReplay
-	s.evictor.compressor.Start(s.evictor.reclaimer)
+	s.evictor.compressor.Start(s.evictor.reclaimer.Settle)
 	s.evictor.offloader = s.tier.start(func() int64 {
 		return s.evictor.reservations.goal(s.evictor.limit.Load()).bytes
 	})

@@ -15,5 +15,5 @@ func (s *Server) KernelMemory() int64 { return s.conns.Load() * socketMemory }
 func (l *Loop) Crowded() bool {
 	s := l.srv
 	limiter := s.opts.Limiter
-	return limiter.Short() && s.KernelMemory()+int64(s.shakes.Pending())*handshakeMemory > limiter.Reserve()
+	return limiter.Short() && s.KernelMemory()+int64(s.shakes.Len())*handshakeMemory > limiter.Reserve()
 }

@@ -168,9 +168,7 @@ func (s *Server) Close() error {
 		l.arena.Close(l.Out)
 		l.Out = nil
 	}
-	// Trim frees only the buffers that have been idle since the call before.
-	bigbuf.Trim()
-	bigbuf.Trim()
+	bigbuf.Purge()
 	return nil
 }
 

@@ -201,7 +201,7 @@ func (w *worker) releaseMemory() {
 		return
 	}
 	w.released, w.collected = stored, now
-	w.reclaimer.Settle()
+	w.settle()
 	if w.opt.OwnProcess {
 		debug.FreeOSMemory()
 	}

@@ -37,20 +37,19 @@ type Options struct {
 
 // Compressor compresses the values of a keyspace as the setting value-compression says. It is safe for concurrent use.
 type Compressor struct {
-	opt       Options
-	state     *keyspace.Compression
-	codec     *codec.Codec
-	reclaimer Reclaimer
+	opt    Options
+	state  *keyspace.Compression
+	codec  *codec.Codec
+	settle func() // see Start
 
 	maxMemory atomic.Int64 // 0 for none
 	calls     atomic.Uint64
 	// renewAt is when hot values lose their protection from compression, by opt.Clock.Mono.
-	renewAt   clock.Atomic[clock.Mono]
-	reclaimAt clock.Atomic[clock.Mono] // the earliest time for the next fragmentation check
-	counted   atomic.Int64             // dictionary bytes reported to the memory meter
-	batches   sync.Pool
-	trainer   trainer
-	throttle  throttle
+	renewAt  clock.Atomic[clock.Mono]
+	counted  atomic.Int64 // dictionary bytes reported to the memory meter
+	batches  sync.Pool
+	trainer  trainer
+	throttle throttle
 
 	wake    event.Wakeup
 	ctx     context.Context // Close cancels ctx
@@ -76,15 +75,10 @@ func (c *Compressor) Configure(maxMemory int64) {
 	c.throttle.lowest.Store(math.MaxInt64)
 }
 
-// Reclaimer removes the fragmentation that compression leaves. Its methods must not block.
-type Reclaimer interface {
-	Check()  // Check signals that fragmentation may have grown.
-	Settle() // Settle signals that compression has freed memory and is finished.
-}
-
-// Start begins the background work. Call it before any data is loaded.
-func (c *Compressor) Start(reclaimer Reclaimer) {
-	c.reclaimer = reclaimer
+// Start begins the background work. Call it before any data is loaded. settle is called when compression has freed
+// memory and is finished, and must not block.
+func (c *Compressor) Start(settle func()) {
+	c.settle = settle
 	c.running.Go((&worker{Compressor: c}).run)
 }
 

@@ -130,10 +130,7 @@ func (c *Compressor) Reclaim(tx *keyspace.Txn, maxTime time.Duration) bool {
 // loops would wait for INFO.
 func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 	r, limit := &c.throttle, c.limit()
-	gained := c.shrink(tx, limit, atMost, tx.Locks.WithoutWorkerLock)
-	if gained {
-		c.reportFragmentation()
-	}
+	c.shrink(tx, limit, atMost, tx.Locks.WithoutWorkerLock)
 	used := c.opt.Host.Meter.LimitedFor(tx)
 	goal := r.floor(used, limit) + c.opt.Limiter.Overshoot(limit)/2
 	if used <= goal {
@@ -149,19 +146,6 @@ func (c *Compressor) MakeRoom(tx *keyspace.Txn, atMost time.Duration) {
 // MakeRoom, it releases the worker lock meanwhile.
 func (c *Compressor) CatchUp(tx *keyspace.Txn) (gained bool) {
 	return c.shrink(tx, c.limit(), keyspace.RoomForLoad, tx.Locks.WithoutWorkerLock)
-}
-
-// reclaimPeriod is the minimum time between the checks that reportFragmentation requests.
-const reclaimPeriod = 100 * time.Millisecond
-
-// reportFragmentation asks the Reclaimer to check for fragmentation, at most once per reclaimPeriod. The server's
-// periodic work does that too, but begins only after the data has been loaded.
-func (c *Compressor) reportFragmentation() {
-	now := clock.Real.Mono()
-	if now >= c.reclaimAt.Load() {
-		c.reclaimAt.Store(now.Add(reclaimPeriod))
-		c.reclaimer.Check()
-	}
 }
 
 // hopeless reports whether the limit is out of reach even for data that compresses very well.

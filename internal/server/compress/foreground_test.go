@@ -51,20 +51,14 @@ func TestSearchInVainPauses(t *testing.T) {
 	}
 }
 
-type countingReclaimer struct{ checks int }
-
-func (r *countingReclaimer) Check()  { r.checks++ }
-func (r *countingReclaimer) Settle() {}
-
 // newLoadCompressor returns a Compressor without periodic work, like that of a server that is starting.
-func newLoadCompressor(f *fixture, reclaimer Reclaimer) *Compressor {
+func newLoadCompressor(f *fixture) *Compressor {
 	zero := func() int64 { return 0 }
 	c := New(Options{
 		Keyspace: f.ks, Config: config.New(config.Options{}), Clock: clock.Real, Panics: new(contain.Panics),
 		Host:    &stats.Host{Meter: stats.NewMeter(f.ks, zero, func() (_, _ int64) { return 0, 0 })},
 		Limiter: &memlimit.Limiter{},
 	})
-	c.reclaimer = reclaimer
 	f.ks.Reclaim = c.MakeRoom
 	c.Configure(leastData)
 	return c
@@ -80,20 +74,10 @@ func (f *fixture) overfill() {
 	}
 }
 
-func TestLoadsReportTheirGaps(t *testing.T) {
-	f, reclaimer := newFixture(t), new(countingReclaimer)
-	newLoadCompressor(f, reclaimer)
-	f.overfill()
-	f.Txn.MakeRoom(keyspace.RoomForLoad)
-	if f.frames() == 0 || reclaimer.checks != 1 {
-		t.Errorf("%d values compressed, %d reclaimer checks; want some and 1", f.frames(), reclaimer.checks)
-	}
-}
-
 // INFO needs every worker lock. The test never releases its own, so MakeRoom has to.
 func TestMakingRoomLetsOthersLook(t *testing.T) {
 	f := newFixture(t)
-	newLoadCompressor(f, new(countingReclaimer))
+	newLoadCompressor(f)
 	workerLock := f.ks.NewWorkerLock()
 	info := f.ks.NewTxn(workerLock, nil)
 	var looked atomic.Bool

@@ -73,13 +73,6 @@ func (l *Limiter) Exchange(sock Socket, timeout time.Duration, f func() error) e
 	return l.track(&Conn{Socket: sock}, f)
 }
 
-// Pending returns the number of handshakes in progress.
-func (l *Limiter) Pending() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.pending.Len()
-}
-
 // track calls f while c can be aborted, and clears the deadline if f succeeds.
 func (l *Limiter) track(c *Conn, f func() error) error {
 	l.add(c)
