@@ -84,7 +84,7 @@ func (l *loader) replay(args [][]byte) error {
 	if l.libraries.replay(args) {
 		return nil
 	}
-	if err := l.checkRoom(); err != nil {
+	if err := l.checkRoom(0); err != nil {
 		return err
 	}
 	return l.Replay.Apply(args)
@@ -192,6 +192,7 @@ type target struct {
 func (l *loader) readInto(src io.Reader, to target) (rdb.LoadStats, error) {
 	newSink := func() sink {
 		keys := snapshot.NewLoader(l.Keyspace, l.Config.Limits(), to.keepExpired)
+		keys.CheckRoom = l.checkRoom
 		if to.merge {
 			keys.Merge()
 		}

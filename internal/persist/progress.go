@@ -14,6 +14,7 @@ type progress struct {
 	before     atomic.Int64 // bytes of the files before the present one
 	loaded     atomic.Int64 // bytes
 	usedMem    atomic.Int64 // bytes in use when the file was written
+	read       atomic.Int64 // bytes of RDB data read; unlike loaded, it is updated in the middle of a value
 	delayCalls atomic.Int64 // calls of keyLoadDelay with a negative delay
 
 	failedCommands atomic.Int64 // AOF commands that failed on replay, since ResetCounts
@@ -25,6 +26,7 @@ func (p *progress) begin(now, total int64) {
 	p.total.Store(total)
 	p.before.Store(0)
 	p.loaded.Store(0)
+	p.read.Store(0)
 	p.usedMem.Store(0)
 }
 

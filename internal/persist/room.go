@@ -12,25 +12,30 @@ import (
 // errDoesNotFit ends a load that would get the process killed.
 var errDoesNotFit = errors.New("the data does not fit into the memory limit")
 
-// checkRoom returns an error that names the memory needed, if the load has used up the memory.
+// checkRoom returns an error that names the memory needed, if the load cannot have size more bytes.
 //
 // A running server stops growing when its memory is exhausted. A load may take half a reserve more, so that whatever
 // has run can be loaded again.
-func (l *loader) checkRoom() error {
+func (l *loader) checkRoom(size int) error {
 	limiter := l.Limiter
 	limiter.Poll()
-	if limiter.Critical() {
-		limiter.Reclaim(0)
-	}
-	if !limiter.Critical() {
+	needed := int64(size) - limiter.Reserve()/2
+	if limiter.Limit() == 0 || needed <= limiter.Room() || needed <= limiter.Reclaim(needed) {
 		return nil
 	}
-	progress := l.progress.info()
-	share := min(float64(progress.Loaded+1)/float64(progress.Expected()+1), 1)
-	const errorOfEstimate = 1.1
-	data := errorOfEstimate * float64(limiter.Limit()-2*limiter.Reserve()) / share
 	return fmt.Errorf("%w of %d MB, and needs a memory limit of about %d MB",
-		errDoesNotFit, limiter.Limit()>>20, memlimit.LimitFor(int64(data))>>20)
+		errDoesNotFit, limiter.Limit()>>20, l.neededLimit(size)>>20)
+}
+
+// neededLimit estimates the memory limit that the whole load needs, from the part that has been read. size is that of
+// the value that is being decoded, which may exist twice for a moment.
+func (l *loader) neededLimit(size int) int64 {
+	progress := l.progress.info()
+	read := max(progress.Loaded, l.progress.read.Load())
+	share := min(float64(read+1)/float64(progress.Expected()+1), 1)
+	const errorOfEstimate = 1.1
+	data := int64(float64(l.Keyspace.Space().InUse())/share) + 2*int64(size)
+	return memlimit.LimitFor(int64(errorOfEstimate * float64(max(data, l.Limiter.Capacity()))))
 }
 
 // evict calls Options.Evict, and counts the evicted keys.
@@ -50,8 +55,10 @@ type roomChecker struct {
 
 // Read implements io.Reader.
 func (r roomChecker) Read(p []byte) (int, error) {
-	if err := r.loader.checkRoom(); err != nil {
+	if err := r.loader.checkRoom(0); err != nil {
 		return 0, err
 	}
-	return r.Reader.Read(p)
+	n, err := r.Reader.Read(p)
+	r.loader.progress.read.Add(int64(n))
+	return n, err
 }

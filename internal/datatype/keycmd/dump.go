@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -206,7 +207,11 @@ func (r *restored) decode(c *command.Ctx) error {
 	}
 	r.reader.Reset(body)
 	r.reader.Borrow(r.Heap().Space())
+	r.reader.CheckRoom = c.CheckRoom
 	ok, err := value.Load(typ, &r.reader, r)
+	if errors.Is(err, budget.ErrMemory) {
+		return budget.ErrMemory
+	}
 	var damage *rdb.Error
 	if errors.As(err, &damage) && c.Settings.Dump.Damaged != nil {
 		c.Settings.Dump.Damaged(damage)

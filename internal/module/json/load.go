@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/bigbuf"
 )
 
 // The versions of the encoding in RDB files. Sigrun writes encodingText, which all current servers read.
@@ -36,20 +37,36 @@ func (w *workspace) release() {
 	}
 }
 
+// maxParsedGrowth is how many times larger than its text a parsed document can be: "0.1," becomes nine bytes.
+const maxParsedGrowth = 3
+
 // load reads a document in any encoding. Errors are left in r.
 func load(r *rdb.ModuleReader, b value.Builder) {
 	w := workspaces.Get().(*workspace)
 	defer w.release()
 
-	root, err := w.parser.Parse(readText(r, b))
+	// A document exists as text, then parsed, then stored. At most two of those forms are in memory at a time.
+	text := readText(r, b)
+	if !r.Reserve(len(text)) {
+		return
+	}
+	parse := w.parser.Parse
+	if len(text) > maxWholeText {
+		// On the Go heap, the parsed form would be copied whenever it grows. This buffer takes only the pages in use.
+		buf := bigbuf.Array[byte](nil, maxParsedGrowth*len(text))
+		defer bigbuf.FreeArray(buf)
+		parse = func(text []byte) (jsondoc.Value, error) { return w.parser.ParseInto(buf, text) }
+	}
+	root, err := parse(text)
 	if err != nil {
 		r.Corruptf("Invalid JSON document: %v", err)
 	}
+	r.FreeString()
 	if r.ID.Version() == encodingIndexed && r.Uint() > 0 {
 		_ = r.String() // the name of the index
 		_ = r.String() // the path of the index
 	}
-	if r.End() != nil {
+	if r.End() != nil || !r.Reserve(root.Size()) {
 		return
 	}
 

@@ -16,6 +16,8 @@ import (
 type Loader struct {
 	// Evict, unless nil, is called between keys, with the worker lock of tx held and no partition locked.
 	Evict func(tx *keyspace.Txn)
+	// CheckRoom, unless nil, becomes the rdb.Reader.CheckRoom of each value.
+	CheckRoom func(size int) error
 
 	tx         *keyspace.Txn
 	workerLock *keyspace.WorkerLock
@@ -215,6 +217,7 @@ func (l *Loader) KeyAhead(key []byte) {
 // store reads the value of l's key, whose partition has been locked.
 func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 	r.Borrow(l.tx.Keyspace().Space())
+	r.CheckRoom = l.CheckRoom
 	ok, err := value.Load(typ, r, l)
 	r.Borrow(nil)
 	switch {

@@ -21,7 +21,7 @@ type Error struct {
 	Offset int64 // the start of the item that couldn't be read
 	Kind   Kind
 	Msg    string // as Valkey logs it
-	Err    error  // the underlying read error, unless the stream simply ended
+	Err    error  // the error of the source or of Reader.CheckRoom; nil if the stream simply ended
 }
 
 // Error names the damage and its offset; the caller knows the path.

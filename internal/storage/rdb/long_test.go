@@ -73,3 +73,24 @@ func TestDamagedLongStrings(t *testing.T) {
 		}
 	}
 }
+
+func TestCompressedStringsAskForRoom(t *testing.T) {
+	const size, room = maxKept / 4, 3 * maxKept
+	encoded := AppendString(nil, make([]byte, size), new(Compressor))
+	r := NewBytesReader(bytes.Repeat(encoded, 100))
+	errFull, asked := errors.New("full"), 0
+	r.CheckRoom = func(n int) error {
+		if asked += n; asked > room {
+			return errFull
+		}
+		return nil
+	}
+	var err error
+	decoded := -size
+	for ; err == nil; decoded += size {
+		_, err = r.String()
+	}
+	if !errors.Is(err, errFull) || decoded < room || decoded >= room+maxKept {
+		t.Errorf("got %v after %d bytes, want %v after about %d", err, decoded, errFull, room)
+	}
+}

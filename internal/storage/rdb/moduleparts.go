@@ -143,6 +143,17 @@ func (m *ModuleReader) Corruptf(format string, args ...any) {
 	}
 }
 
+// Reserve is like Reader.Reserve, and reports whether m is still without an error.
+func (m *ModuleReader) Reserve(n int) bool {
+	if m.err == nil {
+		m.err = m.r.Reserve(uint64(n))
+	}
+	return m.err == nil
+}
+
+// FreeString invalidates the last string. If that was long, its memory can then be used for the value.
+func (m *ModuleReader) FreeString() { m.r.block.Release() }
+
 // expect reads the code of the next part.
 func (m *ModuleReader) expect(want uint64) bool {
 	if m.err != nil || m.unwrapped {

@@ -27,6 +27,10 @@ const (
 // Returned slices are valid only until the next call. Errors are of type *Error, and final. It is not safe for
 // concurrent use.
 type Reader struct {
+	// CheckRoom, unless nil, returns an error if size more bytes do not fit into memory. See Reserve. Reset clears it.
+	CheckRoom func(size int) error
+	unchecked uint64 // the bytes of Reserve since the last call of CheckRoom
+
 	src    io.Reader // nil if buf holds the whole input
 	buf    []byte
 	pos    int   // buf[pos:end] is read and not consumed
@@ -117,6 +121,21 @@ func (r *Reader) Corruptf(format string, args ...any) error {
 // Refusef returns an error for input that this server does not support.
 func (r *Reader) Refusef(format string, args ...any) error {
 	return &Error{Offset: r.Offset(), Kind: Refused, Msg: fmt.Sprintf(format, args...)}
+}
+
+// Reserve returns an error if n more bytes do not fit into memory. Whoever is about to allocate more than the size of
+// its input calls it. Small amounts are added up until they are worth a call of CheckRoom.
+func (r *Reader) Reserve(n uint64) error {
+	r.unchecked += min(n, math.MaxInt/2)
+	if r.unchecked < maxKept || r.CheckRoom == nil {
+		return nil
+	}
+	size := int(r.unchecked)
+	r.unchecked = 0
+	if err := r.CheckRoom(size); err != nil {
+		return &Error{Offset: r.Offset(), Kind: Refused, Msg: "No memory for a value", Err: err}
+	}
+	return nil
 }
 
 // short returns the error for input that ends inside the item that starts at offset.

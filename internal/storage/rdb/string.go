@@ -30,7 +30,7 @@ func (r *Reader) AppendString(dst []byte) ([]byte, error) {
 		p, err := r.Bytes(n)
 		return append(dst, p...), err
 	case n == encLZF:
-		size, n, err := r.packedLens()
+		size, n, err := r.reserveLZF()
 		if err != nil {
 			return dst, err
 		}
@@ -88,9 +88,17 @@ func (r *Reader) packedLens() (size, n uint64, err error) {
 	return size, n, err
 }
 
+// reserveLZF is packedLens followed by Reserve. A size that cannot be true is left for the caller to report as damage.
+func (r *Reader) reserveLZF() (size, n uint64, err error) {
+	if size, n, err = r.packedLens(); err == nil && n/maxExpansion <= size {
+		err = r.Reserve(n)
+	}
+	return size, n, err
+}
+
 // viewLZF returns a view of an LZF string.
 func (r *Reader) viewLZF() ([]byte, error) {
-	size, n, err := r.packedLens()
+	size, n, err := r.reserveLZF()
 	if err != nil {
 		return nil, err
 	}

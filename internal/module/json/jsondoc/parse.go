@@ -77,6 +77,14 @@ func (p *Parser) Parse(text []byte) (Value, error) {
 	return p.Add(text)
 }
 
+// ParseInto is like Parse, but makes the value in buf, if that has the capacity. It is valid as long as buf is.
+func (p *Parser) ParseInto(buf, text []byte) (Value, error) {
+	own := p.out
+	defer func() { p.out = own }()
+	p.out = buf[:0]
+	return p.Add(text)
+}
+
 // DepthLimit is how many containers p lets a value nest.
 func (p *Parser) DepthLimit() int {
 	if p.Lenient {
