@@ -89,12 +89,14 @@ var (
 // call (rdb-key-save-delay).
 func WriteCommands(c *keyspace.Snapshot, w io.Writer, head, libraries [][]byte, delay func(keys int64)) error {
 	buf := make([]byte, 0, bufferSize)
-	for _, code := range libraries {
-		buf = resp.AppendCommand(buf, append(functionLoad[:2:2], code)...)
-	}
 	flush := func() error {
 		for ; len(head) > 0; head = head[1:] { // head can be too large to copy into buf
 			if _, err := w.Write(head[0]); err != nil {
+				return err
+			}
+		}
+		for ; len(libraries) > 0; libraries = libraries[1:] { // and so can the libraries together
+			if _, err := w.Write(resp.AppendCommand(nil, append(functionLoad[:2:2], libraries[0])...)); err != nil {
 				return err
 			}
 		}

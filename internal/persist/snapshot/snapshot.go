@@ -157,15 +157,14 @@ func Write(c *keyspace.Snapshot, w io.Writer, o Options, delay func(keys int64))
 	if err != nil {
 		c.Abort()
 	}
+	// The functions and definitions can be too large to collect in buf. Errors of out are sticky, so a later call
+	// reports them.
 	buf := make([]byte, 0, bufferSize)
 	for _, code := range o.Functions {
-		buf = rdb.AppendFunction(buf, code, nil)
+		_ = out.WriteChunk(rdb.AppendFunction(buf, code, nil))
 	}
-	// The definitions can be too large to copy into buf. Errors of out are sticky, so a later call reports them.
 	if len(o.Definitions) > 0 {
-		_ = out.WriteChunk(buf)
 		_ = out.WriteChunk(o.Definitions)
-		buf = buf[:0]
 	}
 	for db := range c.Databases() {
 		if n, expires := c.Len(db); n > 0 {
