@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/exec"
@@ -16,6 +15,7 @@ import (
 	"sigrun/internal/repl/link"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/logs"
 )
 
@@ -195,9 +195,6 @@ func (j *jobs) follow(w *exec.World, job quorum.Follow) {
 	j.setHidden(false)
 }
 
-// maxKeptBuffer is the largest buffer for effects that is kept between two jobs, in bytes.
-const maxKeptBuffer = 256 << 10
-
 var errUnfinishedUnit = errors.New("an entry ends within a command")
 
 func (j *jobs) apply(parts [][]byte) quorum.Result {
@@ -205,6 +202,7 @@ func (j *jobs) apply(parts [][]byte) quorum.Result {
 	effects := parts[0]
 	if len(parts) > 1 {
 		effects = j.join(parts)
+		defer func() { j.buffer = bigbuf.FreeArray(j.buffer) }()
 	}
 	consumed, _, err := j.stream.Apply(effects[:j.samples.dueAfter(len(effects))])
 	if err == nil && consumed < len(effects) {
@@ -221,15 +219,14 @@ func (j *jobs) apply(parts [][]byte) quorum.Result {
 	return quorum.Result{Offset: j.d.barrier.end(), Err: err}
 }
 
+// join concatenates parts in j.buffer. A large buffer lies outside the Go heap, where the stale views that apply workers
+// leave in their slices would keep many old buffers alive.
 func (j *jobs) join(parts [][]byte) []byte {
 	size := 0
 	for _, part := range parts {
 		size += len(part)
 	}
-	if size > maxKeptBuffer {
-		return slices.Concat(parts...)
-	}
-	j.buffer = j.buffer[:0]
+	j.buffer = bigbuf.Array(j.buffer, size)[:0]
 	for _, part := range parts {
 		j.buffer = append(j.buffer, part...)
 	}
