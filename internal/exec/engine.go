@@ -140,16 +140,18 @@ func NewEngine(o Options) *Engine {
 	}
 	o.ACL.Commands().Bind(o.Table)
 	e := &Engine{
-		Options:    o,
-		ClientLog:  logs.NewLimited(o.Clock, o.Logf),
-		State:      state.New(o.Keyspace.KeepExpired),
-		Stats:      measure.Server{Config: o.Config, Clock: o.Clock, Table: o.Table, Delays: &o.Host.Delays},
+		Options:   o,
+		ClientLog: logs.NewLimited(o.Clock, o.Logf),
+		State:     state.New(o.Keyspace.KeepExpired),
+		Stats: measure.Server{
+			Config: o.Config, Clock: o.Clock, Table: o.Table, Delays: &o.Host.Delays, Limiter: o.Limiter,
+		},
 		Durability: Durability{feed: o.Feed},
 	}
 	e.Sessions = session.Registry{
 		Config: o.Config, Users: o.ACL, Host: o.Host, ByLoop: make([]session.LoopSessions, o.Loops),
 		Hub:      pubsub.New(o.Loops, func(loop int) { e.loops[loop].post(deliverMessages) }),
-		Tracking: tracking.New(o.Keyspace.NewHeap, o.Keyspace.AddUsed),
+		Tracking: tracking.New(o.Keyspace.NewHeap, o.Keyspace.AddTrackingBytes),
 		Waits:    waits.Registry{AtFunc: waits.TimersOf(o.Clock), Aging: &o.Keyspace.Manager.Aging},
 	}
 	e.ConfigureValues()

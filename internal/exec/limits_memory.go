@@ -51,6 +51,13 @@ func (in Inspection) CloseLargestClients(bytes int64) {
 	}
 }
 
+// FlushTracking empties the table of CLIENT TRACKING, and tells the tracking clients to empty their caches.
+func (in Inspection) FlushTracking() {
+	e := in.worker.engine
+	e.ClientLog.Logf(logs.Warning, "Memory is short. Invalidating all %d tracked keys.", e.Sessions.Tracking.Keys())
+	in.worker.messages.tracker.Flushed(in.Tx)
+}
+
 // logShortage counts and logs that s is about to be closed because memory is short.
 func (cl *clientLimits) logShortage(s *session.Session, why string) {
 	e := cl.w.engine

@@ -125,6 +125,14 @@ func (s *Server) newGovernor() *governor.Governor {
 		},
 		Drop: func(bytes int64) { inspector.Inspect(func(in exec.Inspection) { in.CloseLargestClients(bytes) }) },
 	}
+	tracking := &governor.Borrower{
+		Bytes: s.ks.TrackingBytes,
+		Drop: func(int64) {
+			inspector.Inspect(exec.Inspection.FlushTracking)
+			for s.engine.Sessions.Tracking.FreeFlushed() {
+			}
+		},
+	}
 	// One reserve of the feed is never taken away. It lets replicas continue after a short break.
 	replicas := &governor.Borrower{
 		Bytes: func() int64 { return s.repl.LargestLag() - s.limiter.Reserve() },
@@ -146,7 +154,7 @@ func (s *Server) newGovernor() *governor.Governor {
 	messages := &governor.Borrower{Bytes: s.engine.Sessions.Hub.Undelivered, DrainsWithoutWrites: true}
 	return governor.New(governor.Options{
 		Limiter: s.limiter, State: s.engine.State,
-		Borrowers:       []*governor.Borrower{clients, replicas, backlog, snapshot, disks, messages},
+		Borrowers:       []*governor.Borrower{clients, tracking, replicas, backlog, snapshot, disks, messages},
 		CommandsRunning: func() bool { return s.engine.Slow.Running.Load() > 0 },
 		FreezeData:      s.evictor.freeze,
 	})

@@ -6,8 +6,8 @@ var accountTable = []struct {
 	name  string
 	bytes func(r *report) int64
 }{
-	{"data", func(r *report) int64 { return r.mem.Data + r.mem.Modules + r.mem.Scripts + r.mem.Own }},
-	{"clients", func(r *report) int64 { return r.mem.Clients }},
+	{"data", func(r *report) int64 { return r.mem.Limited() }},
+	{"clients", func(r *report) int64 { return r.mem.Clients + r.mem.Tracking }},
 	{"gaps", func(r *report) int64 { return r.engine.Keyspace.Slack() + r.engine.Keyspace.Space().Idle() }},
 	{"commands", func(r *report) int64 { return r.engine.Memory.Held() }},
 	// r.repl.Memory includes the feed, but is 0 if only the AOF reads the feed.

@@ -51,7 +51,7 @@ var memoryRows = []row{
 	{"rss_overhead_bytes", num(func(r *report) int64 { return r.mem.Program })},
 	{"mem_fragmentation_ratio", fixed(func(r *report) float64 { return ratio(anonymous(r), used(r)) })},
 	{"mem_fragmentation_bytes", num(func(r *report) int64 { return anonymous(r) - used(r) })},
-	{"mem_not_counted_for_evict", num(func(r *report) int64 { return r.mem.Clients + r.mem.Other })},
+	{"mem_not_counted_for_evict", num(func(r *report) int64 { return r.mem.Used() - r.mem.Limited() })},
 	{"mem_replication_backlog", num(func(r *report) int64 { return r.repl.BacklogMemory })},
 	{"mem_total_replication_buffers", num(func(r *report) int64 { return r.repl.Memory })},
 	{"mem_replicas_repl_buffer", num(func(r *report) int64 { return r.repl.Buffered })},

@@ -78,7 +78,7 @@ func New(t testing.TB, moreRows ...*command.Spec) *Rig {
 	users.Commands().Bind(r.Table)
 	r.Sessions = &session.Registry{
 		Config: r.Config, Users: users, Host: new(stats.Host), ByLoop: make([]session.LoopSessions, 2),
-		Hub: pubsub.New(2, func(int) {}), Tracking: tracking.New(ks.NewHeap, ks.AddUsed),
+		Hub: pubsub.New(2, func(int) {}), Tracking: tracking.New(ks.NewHeap, ks.AddTrackingBytes),
 		Waits: waits.Registry{AtFunc: waits.TimersOf(r.Clock), Aging: &ks.Manager.Aging},
 	}
 	settings := &command.Settings{MaxBulk: 1 << 30, Limits: r.Config.Limits()}

@@ -21,6 +21,9 @@ var (
 	largeReplyLog = commandLog{stats.LargeReply, config.CommandLogReplyLargerThan, config.CommandLogLargeReplyMaxLen}
 )
 
+// usualLogLength is the default number of entries. A longer log takes no more while memory is short.
+const usualLogLength = 128
+
 // logIfOver adds a command to l if amount, in microseconds or bytes, reaches its threshold.
 func (r *Recorder) logIfOver(l *commandLog, c *command.Ctx, s *session.Session, amount int64) {
 	if limit := r.config.Int(l.threshold); amount >= limit && limit >= 0 {
@@ -33,6 +36,9 @@ func (r *Recorder) log(l *commandLog, c *command.Ctx, s *session.Session, amount
 		return
 	}
 	if l == &slowLog && isPoll(c, s) {
+		return
+	}
+	if r.server.Limiter.Short() && r.server.CommandLog.Len(l.kind) > usualLogLength {
 		return
 	}
 	e := stats.Entry{

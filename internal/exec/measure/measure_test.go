@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/telemetry/audit"
 	"sigrun/internal/telemetry/stats"
@@ -24,7 +25,8 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	r := &rig{Rig: exectest.New(t)}
-	r.Measured = measure.Server{Config: r.Config, Clock: r.Clock, Table: r.Table, Delays: &r.Sessions.Host.Delays}
+	r.Measured = measure.Server{Config: r.Config, Clock: r.Clock, Table: r.Table,
+		Delays: &r.Sessions.Host.Delays, Limiter: new(memlimit.Limiter)}
 	r.include(&r.Stats)
 	return r
 }

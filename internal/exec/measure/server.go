@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/ds/cowlist"
+	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/hotkeys"
 	"sigrun/internal/telemetry/stats"
@@ -20,6 +21,7 @@ type Server struct {
 	Clock      clock.Clock
 	Table      *command.Table
 	Delays     *stats.LatencyMonitor
+	Limiter    *memlimit.Limiter
 	CommandLog stats.CommandLog
 	History    history.History
 	Traces     trace.Set

@@ -19,7 +19,7 @@
 // # Invariants
 //
 //  1. An entry is added or removed only with its key's partition locked, so a write after
-//     a read always finds the reader. Evict is the exception, and it sends the same
+//     a read always finds the reader. Evict and Flush are the exceptions, and they send the same
 //     notification as a change.
 //  2. IDs are never reused.
 //  3. Counts are exact whenever no operation is in progress.
@@ -177,8 +177,8 @@ func (t *Table) Evict(chance *rng.Source, key []byte, ids []uint64) ([]byte, []u
 	return key, ids, false
 }
 
-// Flush empties the table. The memory is freed by FreeFlushed. The caller has locked all
-// partitions.
+// Flush empties the table. The memory is freed by FreeFlushed. No other change may
+// run meanwhile.
 func (t *Table) Flush() {
 	for i := range t.parts {
 		s := &t.parts[i]

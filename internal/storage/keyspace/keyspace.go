@@ -108,13 +108,14 @@ type Keyspace struct {
 	inverted      *hashslot.SlotSet // hash slots whose epoch bit is the opposite of the keyspace's
 	hiddenVersion uint64            // how often hidden has changed
 
-	waiters    *waitlist.Lists
-	otherHeaps int           // heaps made by NewHeap
-	otherUsed  atomic.Int64  // bytes in use outside the partitions' heaps
-	policyUsed atomic.Int64  // see PolicyBytes
-	handedOff  atomic.Int64  // see SnapshotBytes
-	budget     atomic.Int64  // see SetBudget
-	used       offheap.Total // bytes in use in the partitions' heaps
+	waiters       *waitlist.Lists
+	otherHeaps    int           // heaps made by NewHeap
+	otherUsed     atomic.Int64  // bytes in use outside the partitions' heaps
+	trackingBytes atomic.Int64  // the part of otherUsed that is no data
+	policyUsed    atomic.Int64  // see PolicyBytes
+	handedOff     atomic.Int64  // see SnapshotBytes
+	budget        atomic.Int64  // see SetBudget
+	used          offheap.Total // bytes in use in the partitions' heaps
 
 	// Compression has the dictionaries of the compressed values.
 	Compression Compression
@@ -221,6 +222,15 @@ func (ks *Keyspace) NewHeap() *offheap.Heap {
 // AddUsed adds n bytes that lie outside the partitions' heaps, such as in a heap from NewHeap, to Used. n may be
 // negative.
 func (ks *Keyspace) AddUsed(n int64) { ks.otherUsed.Add(n) }
+
+// AddTrackingBytes is AddUsed for the table of CLIENT TRACKING, which is no data.
+func (ks *Keyspace) AddTrackingBytes(n int64) {
+	ks.trackingBytes.Add(n)
+	ks.AddUsed(n)
+}
+
+// TrackingBytes returns the part of Used that was added with AddTrackingBytes.
+func (ks *Keyspace) TrackingBytes() int64 { return ks.trackingBytes.Load() }
 
 // UsedFor returns the bytes allocated for purpose p, summed over the heaps of all partitions.
 func (ks *Keyspace) UsedFor(p offheap.Purpose) (n int64) {

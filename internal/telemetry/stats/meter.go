@@ -14,6 +14,7 @@ import (
 type Memory struct {
 	Data     int64  // blocks off the Go heap: keys, values, tables
 	Tables   int64  // the part of Data that is tables
+	Tracking int64  // the part of Data that is the table of CLIENT TRACKING
 	Mapped   int64  // memory mapped from the OS for Data
 	Snapshot int64  // old values that a snapshot has yet to save, mostly off the Go heap too
 	Clients  int64  // buffers and state of clients, as last measured
@@ -34,6 +35,9 @@ type Memory struct {
 
 // Used is what is in use, as used_memory counts it.
 func (m Memory) Used() int64 { return m.Data + m.Clients + m.Modules + m.Scripts + m.Own + m.Other }
+
+// Limited is the part of Used that counts toward maxmemory; see Meter.Limited.
+func (m Memory) Limited() int64 { return m.Data - m.Tracking + m.Modules + m.Scripts + m.Own }
 
 // Anonymous is the resident memory without the program's file. Fragmentation is measured against it, because the code
 // of a static binary with all its tools would trip the usual alarm on any small server.
@@ -97,10 +101,10 @@ func (m *Meter) Begin() {
 	m.startup.Store(m.used())
 }
 
-// Limited is the memory in use that counts toward maxmemory. It leaves out Clients and Other, because evicting keys
-// would not reduce them. It is cheap enough to call for each command.
+// Limited is the memory in use that counts toward maxmemory. It leaves out Clients, Tracking and Other, because
+// evicting keys would not reduce them. It is cheap enough to call for each command.
 func (m *Meter) Limited() int64 {
-	return m.ks.Used() + m.scripts.Load() + m.modules.Load() + m.own.Load()
+	return m.ks.Used() - m.ks.TrackingBytes() + m.scripts.Load() + m.modules.Load() + m.own.Load()
 }
 
 // LimitedFor returns the memory that counts toward maxmemory, including the changes that tx has not published yet. Only
@@ -117,7 +121,9 @@ func (m *Meter) AddOwn(bytes int64) { m.own.Add(bytes) }
 // SetScripts reports how many bytes cached scripts and function libraries take.
 func (m *Meter) SetScripts(bytes int64) { m.scripts.Store(bytes) }
 
-func (m *Meter) used() int64 { return m.Limited() + m.clients() + m.other.Load() }
+func (m *Meter) used() int64 {
+	return m.Limited() + m.ks.TrackingBytes() + m.clients() + m.other.Load()
+}
 
 // noise is how many unexplained bytes of the Go heap go unreported. How much of the heap is garbage
 // depends on when it was last collected.
@@ -168,7 +174,7 @@ func (m *Meter) Read() Memory {
 	r.Data, r.Mapped = m.ks.Used(), m.ks.Space().Mapped()
 	r.Clients, r.Own, r.Other = m.clients(), m.own.Load(), m.other.Load()
 	r.Scripts, r.Modules = m.scripts.Load(), m.modules.Load()
-	r.Snapshot = m.ks.SnapshotBytes()
+	r.Snapshot, r.Tracking = m.ks.SnapshotBytes(), m.ks.TrackingBytes()
 	r.Tables = m.ks.UsedFor(offheap.Tables)
 	r.Peak, r.Startup = m.peak.Load(), m.startup.Load()
 	if r.Resident == 0 {
