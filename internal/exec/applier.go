@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/thread"
 )
 
@@ -124,6 +125,10 @@ func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error
 		}
 		switch {
 		case err == errHeld:
+			if e.Limiter.Exhausted() {
+				e.ClientLog.Logf(logs.Warning, "Memory is short. This replica applies no writes until it has room again. "+
+					"Give it as much memory as its primary.")
+			}
 			ahead.release() // clients may need the memory for their own reads
 			e.Durability.Flush()
 			changed.Await() // while the disk fails, each round of the housekeeper fires this

@@ -44,6 +44,9 @@ const (
 	maxSpareReply = 16 << 10
 )
 
+// keyOverhead is about how many bytes it takes to wait for a key, or to watch one, besides its name.
+const keyOverhead = 256
+
 // blockedCommand is a copy of a waiting command. The original is a view of the loop's input, which lasts only for the
 // tick. And a writer on another loop, which may run the command, must not read the session.
 type blockedCommand struct {
@@ -123,8 +126,8 @@ func (b *blockedClients) save(f *frame, r *waits.Request, elapsed time.Duration)
 		cmd.text = append(cmd.text, a...)
 		cmd.argv = append(cmd.argv, slices.Clip(cmd.text[from:]))
 	}
-	cmd.memory = 2 * (size + len(c.Argv)*session.ArgOverhead) // doubled, as the wait queues copy the keys too
 	cmd.keys = b.finder.Append(cmd.keys, cmd.spec, cmd.argv)
+	cmd.memory = 2*size + len(c.Argv)*session.ArgOverhead + len(cmd.keys)*keyOverhead // the wait queues copy the keys
 	b.finder.Trim()
 	return cmd
 }

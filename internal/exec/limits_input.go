@@ -25,7 +25,11 @@ func (cl *clientLimits) awaitInput(s *session.Session) {
 	if unread+queued > largeInput {
 		s.Measure()
 		cl.evictClients()
-		cl.checkRoom(s, s.Input.Parser.Want()-unread)
+	}
+	if !s.Is(session.Closing) && !cl.hasRoom(s, unread) {
+		// The rest of the request may be on its way, so an error reply alone would not do.
+		cl.logShortage(s, "its request does not fit")
+		s.Abort(errEvicted)
 	}
 	if !s.Is(session.Closing) {
 		s.Conn.Want(cl.nextCheck(s, unread))
@@ -40,19 +44,16 @@ func (cl *clientLimits) closeForInput(s *session.Session) {
 	s.Abort(errQueryLimit)
 }
 
-// checkRoom closes s if its request is large, and the bytes that it still needs would break the container's limit. The
-// rest of the request may be on its way, so an error reply alone would not do.
-func (cl *clientLimits) checkRoom(s *session.Session, needed int) {
-	limiter := cl.w.engine.Limiter
-	isLarge := int64(len(s.Conn.In)-s.Input.Parsed+needed) > limiter.Negligible()
-	if s.Is(session.Closing) {
-		return
+// hasRoom reports whether s may complete the request of which unread bytes have arrived.
+func (cl *clientLimits) hasRoom(s *session.Session, unread int) bool {
+	limiter, size := cl.w.engine.Limiter, s.Input.Parser.Want()
+	switch {
+	case unread <= smallReply && s.LoggedIn():
+		return true
+	case limiter.Critical(): // many requests can arrive faster than the governor closes their clients
+		return unread == 0
 	}
-	// Many smaller requests can arrive faster than the governor closes their clients.
-	if limiter.Critical() || isLarge && !limiter.Fits(int64(needed)) {
-		cl.logShortage(s, "its request does not fit")
-		s.Abort(errEvicted)
-	}
+	return int64(size) <= limiter.Negligible() || limiter.Fits(int64(size-unread))
 }
 
 // nextCheck is how many bytes of input s should have when it is parsed again. That may

@@ -7,6 +7,8 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/sys/budget"
+	"sigrun/internal/telemetry/stats"
 )
 
 // monitorFeed shows commands to the clients that called MONITOR.
@@ -49,7 +51,7 @@ func (m *monitorFeed) show(c *command.Ctx, s *session.Session) {
 	b[point] = '.'
 	b = strconv.AppendInt(append(b, " ["...), int64(db), 10)
 	b = append(append(append(b, ' '), source...), ']')
-	for _, arg := range c.Outcome.Secrets.Redact(c.Argv) {
+	for _, arg := range m.whatFits(c.Outcome.Secrets.Redact(c.Argv)) {
 		b = resp.AppendQuoted(append(b, ' '), arg)
 	}
 	m.line = append(b, "\r\n"...)
@@ -57,4 +59,22 @@ func (m *monitorFeed) show(c *command.Ctx, s *session.Session) {
 	if cap(m.line) > maxKeptMessage {
 		m.line = nil
 	}
+}
+
+// whatFits returns argv, or an abbreviation like that of the slow log if there is no memory for the whole line.
+func (m *monitorFeed) whatFits(argv [][]byte) [][]byte {
+	size := 0
+	for _, arg := range argv {
+		size += len(arg)
+	}
+	// A byte may be quoted as four. The line is copied as it grows, for the message, and for each monitor.
+	const longestQuote, copies = 4, 4
+	if size <= largeInput {
+		return argv
+	}
+	needed := budget.Product(size, longestQuote, copies+m.hub.Listeners(pubsub.Monitor, nil))
+	if m.w.engine.Limiter.Fits(int64(needed)) {
+		return argv
+	}
+	return stats.LogLimits{Args: 32, Bytes: 128}.Cut(argv)
 }

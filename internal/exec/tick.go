@@ -3,9 +3,11 @@ package exec
 import (
 	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/net/netio"
 )
 
@@ -27,9 +29,10 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	w := e.loops[l.Index].worker
 	requests := 0
 	w.beginTick(l, ready)
-	for len(w.tick.unparsed) > 0 && !w.output.full() {
+	for len(w.tick.unparsed) > 0 && !w.output.full() && !e.State.Any(state.Exhausted) {
 		if requests > 0 {
 			w.turn.refreshTime(e.Clock.Mono()) // many quick commands take long too
+			e.Limiter.Poll()
 		}
 		w.tick.unparsed = w.window.fill(w.tick.unparsed, int(w.settings.MaxBulk))
 		requests += len(w.window.requests)
@@ -43,7 +46,14 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	// This comes after the worker lock is unlocked, so that a command that needs all partitions does not wait for the
 	// disk.
 	w.makeDurable(requests)
+	if e.State.Any(state.Exhausted) {
+		clock.Sleep(exhaustedPause)
+	}
 }
+
+// While the governor deals with exhausted memory, no request is even parsed, because that takes memory too. The loop
+// still has to send replies and close clients, so it only pauses for exhaustedPause after each tick.
+const exhaustedPause = time.Millisecond
 
 func (w *worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 	w.beginTurn(l)
@@ -93,7 +103,7 @@ func (w *worker) endTick() {
 	invariant.Assert(!w.tx.Locks.Held(), "a tick ends with locked partitions")
 	invariant.Assert(w.loop.worker == w && !w.turn.handedOver, "a tick ends away from its loop")
 	w.tx.Usage.CloseBudget()
-	cutShort := w.output.full()
+	cutShort := w.output.full() || len(w.tick.unparsed) > 0
 	w.output.switchTo(nil)
 	w.messages.flush()
 	for _, c := range w.tick.ready {

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/clock"
+	"sigrun/internal/exec"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 )
 
@@ -135,5 +138,48 @@ func TestColdValuesWithoutRoomAreRefused(t *testing.T) {
 	}
 	if got := c.MustDo(all[:11]...).Texts(); len(got) != 10 || got[9] != value {
 		t.Error("a command that fits does not get its values")
+	}
+}
+
+func TestTrackedKeysEvictNothing(t *testing.T) {
+	s, c := startLimited(t, "--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru")
+	value := testkit.Noise(1, 10_000)
+	for i := range 1000 {
+		c.MustDo("SET", fmt.Sprint(i), value)
+	}
+	tracker := s.Dial(t)
+	tracker.Hello(3)
+	tracker.MustDo("CLIENT", "TRACKING", "ON")
+	for i := 0; c.InfoInt("tracking_total_keys") == i; i++ {
+		if i*len(value) > 2*testMemoryLimit {
+			t.Fatal("the tracking table holds more than the memory limit")
+		}
+		tracker.MustDo("EXISTS", fmt.Sprint(i, value))
+	}
+	s.WaitLog("Memory is short. Invalidating all")
+	wantText(t, c.MustDo("DBSIZE"), "1000")
+}
+
+func TestUsersStopAtTheMemoryLimit(t *testing.T) {
+	_, c := startLimited(t)
+	pattern := "~" + strings.Repeat("x", 50_000)
+	var reply testkit.Reply
+	for i := 0; i < 2*testMemoryLimit/len(pattern) && !reply.IsError(); i++ {
+		reply = c.Do("ACL", "SETUSER", fmt.Sprint(i), pattern)
+	}
+	expectOOM(t, reply)
+}
+
+func TestFrozenDataStaysFrozenAcrossConfigSet(t *testing.T) {
+	s := startOn(t, vfs.NewMem(), clock.Real, "maxmemory", "100mb")
+	s.evictor.freeze(true)
+	frozenAt := s.evictor.limit.Load()
+	s.housekeeper.background.StopTheWorld(func(*exec.World) { s.evictor.configure() })
+	if got := s.evictor.limit.Load(); got != frozenAt || got >= 100<<20 {
+		t.Errorf("the limit on data is %d, want it to stay at %d", got, frozenAt)
+	}
+	s.evictor.freeze(false)
+	if got := s.evictor.limit.Load(); got != 100<<20 {
+		t.Errorf("the limit on data is %d, want maxmemory again", got)
 	}
 }

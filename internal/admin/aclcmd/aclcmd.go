@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/sys/budget"
 	"sigrun/internal/telemetry/history"
 )
 
@@ -44,6 +45,9 @@ func setUser(c *command.Ctx) error {
 	hideArgs(c)
 	if !acl.ValidName(c.Argv[2]) {
 		return command.ReplyError("ERR Usernames can't contain spaces or null characters")
+	}
+	if !c.Replayed() && !c.Settings.Memory.Fits(0, nil) { // nothing could free the memory of a user again
+		return budget.ErrMemory
 	}
 	rules := make([]string, 0, len(c.Argv)-3)
 	for _, r := range c.Argv[3:] {

@@ -37,6 +37,7 @@ const (
 	Throttled   // a quorum group has to catch up; writes wait, but keys still expire
 	MemoryShort // the process is close to memory-limit; clients with unsent replies wait
 	Congested   // memory is short, and writes wait so as not to add to it
+	Exhausted   // no memory is left, and all requests wait until the governor has freed some
 )
 
 // keepsExpired are the conditions under which nobody deletes an expired key.

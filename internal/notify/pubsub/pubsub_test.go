@@ -412,3 +412,17 @@ func TestUnheardMessageIsKeptOnlyIfAListenerMayCome(t *testing.T) {
 		}
 	}
 }
+
+func TestMessagesCountAsUndeliveredUntilTheirRelease(t *testing.T) {
+	r := newRig(2)
+	r.hub.NewClient(1, nil).Subscribe(Channel, []byte("c"))
+	r.publishers[0].Publish(Channel, []byte("c"), []byte("text"))
+	r.take(1)
+	if got, want := r.hub.Undelivered(), len(r.batches[1].Items[0].Bytes); got != int64(want) {
+		t.Errorf("%d bytes are undelivered, want %d", got, want)
+	}
+	r.batches[1].Release()
+	if got := r.hub.Undelivered(); got != 0 {
+		t.Errorf("%d bytes are undelivered after the release", got)
+	}
+}

@@ -6,7 +6,7 @@
 //
 //  1. Unused memory goes back to the kernel, and the stream for a lagging replica moves to the disk.
 //  2. The cause waits. Clients with unsent replies run no commands. If the largest borrower is a queue of writes, such
-//     as that of the AOF, writes wait until it has drained.
+//     as that of the AOF, writes wait until it has drained. If memory is exhausted, all requests wait for step 3.
 //  3. The largest borrower is dropped, if it has not shrunk for a second, or if memory is exhausted.
 //  4. If no borrower is to blame, the data stops growing, and maxmemory-policy applies at its present size.
 //
@@ -61,7 +61,8 @@ type Governor struct {
 	wasShort  bool         // the last pass has left memory short
 	frozen    atomic.Bool  // the last argument of FreezeData
 
-	wasExhausted atomic.Bool // requests may be waiting for the end of an exhaustion
+	exhaustedAt  clock.Atomic[clock.Mono] // when Tightened has last found memory exhausted
+	wasExhausted atomic.Bool              // requests may be waiting for the end of an exhaustion
 }
 
 // New returns a Governor, which does nothing until Run.
@@ -70,12 +71,13 @@ func New(o Options) *Governor {
 }
 
 // Tightened implements memlimit.Limiter.Tightened. The goroutine of Run may take a while to get a CPU, so the waits
-// begin here. Until it has looked at an exhausted memory, all writes wait.
+// begin here. Until it has looked at an exhausted memory, all requests wait.
 func (g *Governor) Tightened() {
 	g.State.Set(state.MemoryShort, true)
 	if g.Limiter.Exhausted() {
 		g.wasExhausted.Store(true)
-		g.State.Set(state.Congested, true)
+		g.exhaustedAt.Store(clock.Real.Mono())
+		g.State.Set(state.Congested|state.Exhausted, true)
 		g.emergency.Raise()
 	}
 	g.wake.Raise()
@@ -101,7 +103,7 @@ const (
 
 // Run governs until ctx ends.
 func (g *Governor) Run(ctx context.Context) {
-	defer g.State.Set(state.MemoryShort|state.Congested, false)
+	defer g.State.Set(state.MemoryShort|state.Congested|state.Exhausted, false)
 	for g.wasShort || g.wake.Wait(ctx) {
 		began := clock.Real.Mono()
 		g.pass(began)
@@ -118,26 +120,37 @@ func (g *Governor) Run(ctx context.Context) {
 // pass takes the steps of the package comment once.
 func (g *Governor) pass(now clock.Mono) {
 	room, reserve := g.Limiter.Refresh(), g.Limiter.Reserve()
-	if g.Limiter.Short() && !g.wasShort {
+	becameShort := g.Limiter.Short() && !g.wasShort
+	if becameShort || g.Limiter.Exhausted() { // a large Go heap makes more garbage between collections than fits
 		g.Limiter.Reclaim(reserve)
 	}
 	if g.frozen.Load() && room >= 2*reserve { // any earlier, and the data would make memory short again at once
 		g.freeze(false)
 	}
-	writesWait := g.Limiter.Short() && g.relieve(now)
+	var needed state.Bits
+	if g.Limiter.Short() {
+		needed = state.MemoryShort | g.relieve(now)
+	}
 	g.wasShort = g.Limiter.Short()
 	if !g.wasShort {
+		needed = 0
 		g.blame(nil, now)
 	}
-	g.State.Set(state.MemoryShort, g.wasShort)
-	g.State.Set(state.Congested, g.wasShort && writesWait)
+	g.State.Set(needed, true)
+	g.State.Set((state.MemoryShort|state.Congested)&^needed, false)
+	g.State.Refresh(state.Exhausted, func() bool {
+		// A victim that frees nothing must not stop the server for good.
+		age := now.Sub(g.exhaustedAt.Load())
+		grewDuringPass := age < 0
+		return grewDuringPass || needed&state.Exhausted != 0 && age < gracePeriod
+	})
 	if g.wasShort && !g.Limiter.Exhausted() && g.wasExhausted.Swap(false) {
 		g.State.Changed() // a replica's stream and the input of waiting clients may go on
 	}
 }
 
-// relieve acts on a shortage, and reports whether writes have to wait.
-func (g *Governor) relieve(now clock.Mono) (writesWait bool) {
+// relieve acts on a shortage, and returns the conditions that make requests wait until the next pass.
+func (g *Governor) relieve(now clock.Mono) state.Bits {
 	for _, b := range g.Borrowers {
 		if b.Spill != nil {
 			b.Spill()
@@ -151,7 +164,7 @@ func (g *Governor) relieve(now clock.Mono) (writesWait bool) {
 		if !g.frozen.Load() && (exhausted || !g.CommandsRunning()) && g.missing() > 0 {
 			g.freeze(true)
 		}
-		return false
+		return 0
 	}
 
 	var victim *Borrower
@@ -164,8 +177,13 @@ func (g *Governor) relieve(now clock.Mono) (writesWait bool) {
 	if victim != nil {
 		g.drop(victim)
 	}
-	// The memory of a victim is freed a moment later, so an exhausted server holds writes until the next pass.
-	return largest.DrainsWithoutWrites || exhausted
+	switch {
+	case exhausted && victim != nil: // the memory of a victim is freed a moment later
+		return state.Congested | state.Exhausted
+	case exhausted, largest.DrainsWithoutWrites:
+		return state.Congested
+	}
+	return 0
 }
 
 // largest returns the eligible borrower that holds the most, or nil if all that they hold is negligible.

@@ -132,3 +132,32 @@ func TestEndOfExhaustionWakesWaiters(t *testing.T) {
 	m.after(passInterval)
 	m.expect("a change, although memory is still short", changed.Fired())
 }
+
+func TestRequestsWaitWhileAnExhaustionIsDealtWith(t *testing.T) {
+	m := newModel(t)
+	m.Limiter.Tightened = m.Tightened
+	m.clients = 50
+	m.Limiter.Refresh()
+	m.expect("waiting requests before the first pass", m.State.Any(state.Exhausted))
+	m.now = clock.Real.Mono()
+	m.Limiter.Measure = func() int64 { return 250 * mb } // the victim is not gone yet
+	m.after(0)
+	m.expect("waiting requests after a drop", m.clients == 0 && m.State.Any(state.Exhausted))
+
+	m.clients = 50
+	m.after(gracePeriod)
+	m.expect("that requests go on if drops free nothing", !m.State.Any(state.Exhausted))
+
+	m.Limiter.Measure = func() int64 { return 253 * mb }
+	m.Limiter.Refresh()
+	m.expect("waiting requests once memory grows further", m.State.Any(state.Exhausted))
+}
+
+func TestGarbageIsReleasedAgainOnExhaustion(t *testing.T) {
+	m := newModel(t)
+	m.data = 240
+	m.after(0)
+	m.garbage = 10
+	m.after(passInterval)
+	m.expect("no garbage", m.garbage == 0)
+}

@@ -33,6 +33,7 @@ type Watcher struct {
 	changed atomic.Bool
 	byKey   atomic.Bool // a watched key itself has changed, not just its database as a whole
 	keys    []*entry
+	tables  int                          // keys[:tables] has one entry for each table that w is in
 	bytes   int                          // total length of the names of the watched keys
 	count   atomic.Pointer[atomic.Int64] // see CountIn
 }
@@ -93,6 +94,10 @@ func (t *Table) Add(w *Watcher, db int, k locking.Key, now State) {
 	t.entries[id] = append(list, e)
 	w.keys = append(w.keys, e)
 	w.bytes += len(k.B)
+	if !slices.ContainsFunc(w.keys[:w.tables], func(e *entry) bool { return e.table == t }) {
+		w.keys[len(w.keys)-1], w.keys[w.tables] = w.keys[w.tables], e
+		w.tables++
+	}
 }
 
 // Changed tells the watchers of a key that it changes. gone says that it is being deleted.
@@ -141,10 +146,11 @@ func (t *Table) Lost(isLost func(k locking.Key) bool) {
 	}
 }
 
-// Keys appends the keys that w watches, for locking their partitions.
+// Keys appends one key, without its name, for each partition that w has keys in. Locking those needs next to no memory,
+// which matters when a client is closed for watching too many keys.
 func (w *Watcher) Keys(dst []locking.Key) []locking.Key {
-	for _, e := range w.keys {
-		dst = append(dst, e.hashed())
+	for _, e := range w.keys[:w.tables] {
+		dst = append(dst, locking.Key{Hash: e.hash})
 	}
 	return dst
 }

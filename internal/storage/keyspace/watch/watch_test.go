@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"reflect"
 	"testing"
 
 	"sigrun/internal/storage/keyspace/locking"
@@ -37,3 +38,16 @@ func TestReplacedDatabase(t *testing.T) {
 type always State
 
 func (s always) State(int, locking.Key) State { return State(s) }
+
+func TestKeysNameEachPartitionOnce(t *testing.T) {
+	var tables [3]Table
+	var w Watcher
+	for i := range 100 {
+		partition := min(i/10, len(tables)-1)
+		tables[partition].Add(&w, 0, locking.Key{B: []byte{byte(i)}, Hash: uint64(partition)}, Absent)
+	}
+	want := []locking.Key{{Hash: 0}, {Hash: 1}, {Hash: 2}}
+	if got := w.Keys(nil); !reflect.DeepEqual(got, want) || w.Len() != 100 {
+		t.Errorf("got %v for %d keys, want %v for 100", got, w.Len(), want)
+	}
+}
