@@ -43,12 +43,19 @@ var cells = []cell{
 	{"resync", resync},
 	{"quorum", quorum},
 	{"follower", frozenFollower},
+	{"rejoin", rejoin},
 	{"readers", slowReaders},
 	{"subscribers", stalledSubscribers},
 	{"fanout", fanOut},
 	{"conns", plainConnections},
 	{"tls", tlsConnections},
 	{"pipeline", wholePipelines},
+	{"watch", watchers},
+	{"blocked", blockedClients},
+	{"tracking", trackedKeys},
+	{"records", recordsOfCommands},
+	{"restore", expandingPayloads},
+	{"strangers", strangers},
 	{"commands", heavyCommands},
 	{"scripts", heavyScripts},
 	{"everything", everything},
@@ -65,6 +72,7 @@ var sample = map[string][]string{
 var usualPolicy = map[string]string{
 	"quorum": noEviction, "tls": noEviction, "sync": noEviction, "bulk": noEviction,
 	"follower": allKeysLRU, "conns": allKeysLRU, "subscribers": allKeysLRU, "tier": allKeysLRU,
+	"rejoin": noEviction, "watch": noEviction, "blocked": noEviction, "records": noEviction, "restore": noEviction, "tracking": allKeysLRU,
 }
 
 // skipAboveLevel skips a cell that is too much for this run.

@@ -2,10 +2,12 @@ package container
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"time"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 	"sigrun/test/harness"
 )
@@ -80,6 +82,45 @@ func frozenFollower(tr *trial) {
 	follower.Resume()
 	leader.overwrite(5 * rate)
 	group.Converge()
+}
+
+// rejoin restarts a follower while clients write values of all sizes as fast as they can. The follower then applies a
+// long log, whose values do not fit the gaps that the evicted ones leave.
+func rejoin(tr *trial) {
+	group, leader := startGroup(tr)
+	leader.writeMixed(group, 2*tr.limit)
+	follower := group.Followers()[0]
+	follower.Kill()
+	leader.writeMixed(group, tr.limit/2)
+	follower.Restart()
+	leader.writeMixed(group, 2*tr.limit)
+	group.Converge()
+}
+
+// writeMixed writes total bytes to a group, from one client for each size of value. Some writes overwrite a key.
+func (s *server) writeMixed(group *harness.Group, total int) {
+	const commandSize = 100_000
+	sizes := []int{200, 200, 2_000, 2_000, 20_000, 20_000, commandSize, commandSize}
+	var writers []func()
+	for _, size := range sizes {
+		c, random := group.Members[0].Public.Dial(), rng.New(s.random.Uint64())
+		writers = append(writers, func() {
+			defer c.Close()
+			for range total / len(sizes) / commandSize {
+				command := []string{"MSET"}
+				for range commandSize / size {
+					command = append(command, fmt.Sprint(size, ":", random.Uint64n(uint64(s.tr.limit/size))), noise(size))
+				}
+				reply, err := c.TryDo(command...)
+				isFull := s.tr.policy == noEviction && reply.Cause() == "OOM"
+				if err != nil || reply.IsError() && !isFull {
+					s.tr.Errorf("a writer got %.200q, %v", reply.Raw, err)
+					return
+				}
+			}
+		})
+	}
+	s.Await("the writers", s.tr.beside(writers...))
 }
 
 // startGroup starts three members, each in a container of its own.

@@ -38,16 +38,19 @@ func forEachLimit(t *testing.T, test func(t *testing.T, z size)) {
 // TestRestart kills a server that has filled its container, and starts it there again.
 func TestRestart(t *testing.T) {
 	forEachLimit(t, func(t *testing.T, z size) {
-		for _, policy := range policies {
-			playAll(t, z, policy, []cell{{"restart-aof", aof.restart}, {"restart-rdb", rdb.restart}})
-		}
+		cells := []cell{{"restart-aof", aof.restart}, {"restart-rdb", rdb.restart}}
+		playAll(t, z, allKeysLRU, cells)
+		playAll(t, z, noEviction,
+			append(cells, cell{"restart-json", restartWithDocument}, cell{"restart-functions", restartWithFunctions}))
 	})
 }
 
 // TestStartWithTooMuchData starts servers on files that were written without a limit.
 func TestStartWithTooMuchData(t *testing.T) {
 	forEachLimit(t, func(t *testing.T, z size) {
-		playAll(t, z, noEviction, []cell{{"refusal-aof", aof.refusal}, {"refusal-rdb", rdb.refusal}})
+		playAll(t, z, noEviction, []cell{
+			{"refusal-aof", aof.refusal}, {"refusal-rdb", rdb.refusal}, {"refusal-json", refusalOfDocument},
+		})
 		playAll(t, z, allKeysLRU, []cell{{"eviction-rdb", evictionAtStart}})
 	})
 }
@@ -97,10 +100,15 @@ type files struct {
 }
 
 func (f format) writeTooMuch(tr *trial) files {
+	return f.write(tr, func(s *server) { s.add(tr.tooMuch(), valueSize) })
+}
+
+// write has a server without a container save what fill stores.
+func (f format) write(tr *trial, fill func(*server)) files {
 	dir := tr.TempDir()
 	settings := []string{f.setting, "maxmemory 0", "dir " + testkit.Quote(dir)}
 	s := tr.startOutside(settings...)
-	s.add(tr.tooMuch(), valueSize)
+	fill(s)
 	s.AwaitSaves()
 	digest := f.persisted(s)
 	s.Shutdown()
@@ -110,9 +118,55 @@ func (f format) writeTooMuch(tr *trial) files {
 
 var neededLimit = regexp.MustCompile(`needs a memory limit of about (\d+) MB`)
 
-// refusal checks that the start fails, leaves the files alone, and names a limit that is enough.
 func (f format) refusal(tr *trial) {
 	data := f.writeTooMuch(tr)
+	data.expectRefusal(tr).expectDigest(data.digest)
+}
+
+// addDocument stores one JSON document of about size bytes.
+func (s *server) addDocument(size int) {
+	const batch = 1000
+	element := fmt.Sprintf(`{"a":"%0200d"}`, 0)
+	appendBatch := append([]string{"JSON.ARRAPPEND", "document", "$"}, slices.Repeat([]string{element}, batch)...)
+	s.write([]string{"JSON.SET", "document", "$", "[]"})
+	for range size / batch / len(element) {
+		s.write(appendBatch)
+	}
+}
+
+// A JSON document exists twice while it is loaded.
+func restartWithDocument(tr *trial) {
+	var want testkit.Reply
+	data := rdb.write(tr, func(s *server) {
+		s.addDocument(tr.limit * 2 / 5)
+		want = s.Do("JSON.ARRLEN", "document")
+	})
+	tr.start(data.settings...).Expect(fmt.Sprint(":", want.Int()), "JSON.ARRLEN", "document")
+}
+
+func restartWithFunctions(tr *trial) {
+	const library = "#!lua name=l%d\nserver.register_function('f%d', function() return '%0100000d' end)"
+	s := tr.start()
+	var libraries int
+	for !s.ordinary.Do("FUNCTION", "LOAD", fmt.Sprintf(library, libraries, libraries, libraries)).IsError() {
+		libraries++
+	}
+	s.Expect("+OK", "SAVE")
+	s.Kill()
+	s.Restart()
+	s.ordinary = s.connect()
+	s.Expect("+OK", "FUNCTION", "DELETE", fmt.Sprint("l", libraries-1))
+	s.Expect("+OK", "FUNCTION", "FLUSH", "SYNC")
+}
+
+func refusalOfDocument(tr *trial) {
+	data := rdb.write(tr, func(s *server) { s.addDocument(tr.limit * 3 / 5) })
+	data.expectRefusal(tr).Expect(":1", "EXISTS", "document") // a digest would need several copies of the text
+}
+
+// expectRefusal checks that the start fails, leaves the files alone, and names a limit. It returns a server
+// that has started under that limit.
+func (data files) expectRefusal(tr *trial) *server {
 	before := hashFiles(tr, data.dir)
 	log := failToStart(tr, data.settings)
 	if after := hashFiles(tr, data.dir); !maps.Equal(before, after) {
@@ -128,7 +182,7 @@ func (f format) refusal(tr *trial) {
 		tr.Errorf("the server asks for %d MB to hold %d MB of values", needed/mb, tr.tooMuch()/mb)
 	}
 	tr.limit = needed
-	tr.start(data.settings...).expectDigest(data.digest)
+	return tr.start(data.settings...)
 }
 
 // failToStart returns the log of a server that must exit with an error.
