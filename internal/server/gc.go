@@ -47,7 +47,7 @@ const minGarbage = 4 << 20
 // pace lets the heap double between collections. A small heap may grow by minGarbage, and a heap in a container only
 // until memory is short. Each change stops the world briefly, so pace ignores small ones.
 func (c *collector) pace(m stats.Memory) {
-	differs := func(a, b int64) bool { return max(a-b, b-a) > min(b/16, minGarbage/2) }
+	differs := func(a, b int64) bool { return max(a-b, b-a) > b/16 }
 	percent := max(100, 100*minGarbage/max(m.Live, 1<<20))
 	if differs(percent, c.percent) {
 		c.percent = percent
@@ -56,7 +56,7 @@ func (c *collector) pace(m stats.Memory) {
 	limit := c.userLimit
 	if c.limiter.Limit() > 0 {
 		// The heap always gets more than its live part and its overhead, or Go would collect garbage without pause.
-		least := m.Live + minGarbage + stats.RuntimeOverhead()
+		least := m.Live + max(m.Live/4, minGarbage) + stats.RuntimeOverhead()
 		growth := c.limiter.Refresh() - c.limiter.Reserve() - c.limiter.Negligible()
 		limit = min(max(m.Runtime+growth, least), limit)
 	}

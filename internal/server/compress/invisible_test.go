@@ -81,7 +81,6 @@ func script() (setup, commands [][]string) {
 
 // TestInvisible runs the same commands on compressed values and on plain ones.
 func TestInvisible(t *testing.T) {
-	testkit.Slow(t)
 	ours, twin := start(t, eager...), start(t, "--value-compression", "no")
 	c, plain := ours.Dial(t), twin.Dial(t)
 	setup, commands := script()

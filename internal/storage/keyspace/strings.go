@@ -108,7 +108,7 @@ func (s Strings) Edit(k Key, n int) []byte {
 
 // EditCost returns about how many bytes Strings.Edit allocates to make the string o, if it exists, n bytes long.
 func EditCost(o value.Object, exists bool, n int) int {
-	if exists && o.Rec.Kind() == dict.KindBlob {
+	if exists && o.Rec.Kind() == dict.KindBlob && !o.Rec.HasStub() {
 		if block, _ := o.Blob(); n <= o.Heap.Size(block) {
 			return 0
 		}
