@@ -34,7 +34,6 @@ type collector struct {
 	cycledAt  clock.Mono    // when the latest collection was noticed
 	live      int64         // live heap bytes after the latest collection
 	pause     time.Duration // delay from cycledAt to the next forced collection
-
 }
 
 func newCollector(ks *keyspace.Keyspace, limiter *memlimit.Limiter) *collector {
@@ -44,19 +43,25 @@ func newCollector(ks *keyspace.Keyspace, limiter *memlimit.Limiter) *collector {
 // minGarbage is how many bytes must pile up before a collection is worth its cost.
 const minGarbage = 4 << 20
 
-// pace lets the heap double between collections. A small heap may grow by minGarbage, and a heap in a container only
-// until memory is short. Each change stops the world briefly, so pace ignores small ones.
+// differs reports whether a setting of the collector should change from b to a. Each change stops the world briefly.
+func differs(a, b int64) bool { return max(a-b, b-a) > b/16 }
+
+// pace lets the heap double between collections. A small heap may grow by minGarbage.
 func (c *collector) pace(m stats.Memory) {
-	differs := func(a, b int64) bool { return max(a-b, b-a) > b/16 }
 	percent := max(100, 100*minGarbage/max(m.Live, 1<<20))
 	if differs(percent, c.percent) {
 		c.percent = percent
 		debug.SetGCPercent(int(percent))
 	}
+	c.limitHeap(m)
+}
+
+// limitHeap lets the heap in a container grow only until memory is short.
+func (c *collector) limitHeap(m stats.Memory) {
 	limit := c.userLimit
 	if c.limiter.Limit() > 0 {
 		// The heap always gets more than its live part and its overhead, or Go would collect garbage without pause.
-		least := m.Live + max(m.Live/4, minGarbage) + stats.RuntimeOverhead()
+		least := m.Live + max(m.Live/8, minGarbage) + stats.RuntimeOverhead()
 		growth := c.limiter.Refresh() - c.limiter.Reserve() - c.limiter.Negligible()
 		limit = min(max(m.Runtime+growth, least), limit)
 	}

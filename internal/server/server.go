@@ -158,7 +158,7 @@ func (s *Server) open() error {
 	s.showTitle()
 	s.host.Meter.Begin()
 	if s.opt.OwnProcess {
-		s.housekeeper.gc.pace(s.host.Meter.Read()) // for the load; the housekeeper starts only afterwards
+		s.housekeeper.gc.limitHeap(s.host.Meter.Read()) // for the load; the housekeeper starts only afterwards
 	}
 	s.hookSettings()
 	s.housekeeper.running.Go(func() { s.governor.Run(s.periodic) })

@@ -57,11 +57,11 @@ type Options struct {
 type Governor struct {
 	Options
 	wake      event.Wakeup // memory has become short
-	emergency event.Wakeup // memory has become exhausted
+	emergency event.Wakeup // Tightened was urgent
 	wasShort  bool         // the last pass has left memory short
 	frozen    atomic.Bool  // the last argument of FreezeData
 
-	exhaustedAt  clock.Atomic[clock.Mono] // when Tightened has last found memory exhausted
+	exhaustedAt  clock.Atomic[clock.Mono] // when Tightened was last urgent
 	wasExhausted atomic.Bool              // requests may be waiting for the end of an exhaustion
 }
 
@@ -71,13 +71,16 @@ func New(o Options) *Governor {
 }
 
 // Tightened implements memlimit.Limiter.Tightened. The goroutine of Run may take a while to get a CPU, so the waits
-// begin here. Until it has looked at an exhausted memory, all requests wait.
-func (g *Governor) Tightened() {
+// begin here. Until it has looked at an exhausted memory, writes wait, or all requests if that is urgent.
+func (g *Governor) Tightened(urgent bool) {
 	g.State.Set(state.MemoryShort, true)
 	if g.Limiter.Exhausted() {
 		g.wasExhausted.Store(true)
+		g.State.Set(state.Congested, true)
+	}
+	if urgent {
 		g.exhaustedAt.Store(clock.Real.Mono())
-		g.State.Set(state.Congested|state.Exhausted, true)
+		g.State.Set(state.Exhausted, true)
 		g.emergency.Raise()
 	}
 	g.wake.Raise()
@@ -107,7 +110,7 @@ func (g *Governor) Run(ctx context.Context) {
 	for g.wasShort || g.wake.Wait(ctx) {
 		began := clock.Real.Mono()
 		g.pass(began)
-		rest := clock.NewTimer(max(passInterval, restFactor*clock.Real.Mono().Sub(began)))
+		rest := clock.NewTimer(g.restAfter(clock.Real.Mono().Sub(began)))
 		select {
 		case <-ctx.Done():
 			return
@@ -115,6 +118,14 @@ func (g *Governor) Run(ctx context.Context) {
 		case <-rest.C:
 		}
 	}
+}
+
+// restAfter returns the time until the next pass, after one that took the given time.
+func (g *Governor) restAfter(took time.Duration) time.Duration {
+	if g.State.Any(state.Exhausted) { // only a pass lets the requests go on
+		return passInterval
+	}
+	return max(passInterval, restFactor*took)
 }
 
 // pass takes the steps of the package comment once.
@@ -174,11 +185,9 @@ func (g *Governor) relieve(now clock.Mono) state.Bits {
 	case exhausted:
 		victim = g.largest(func(b *Borrower) bool { return !b.DrainsWithoutWrites })
 	}
-	if victim != nil {
-		g.drop(victim)
-	}
+	dropped := victim != nil && g.drop(victim)
 	switch {
-	case exhausted && victim != nil: // the memory of a victim is freed a moment later
+	case exhausted && dropped: // the memory of a victim is freed a moment later
 		return state.Congested | state.Exhausted
 	case exhausted, largest.DrainsWithoutWrites:
 		return state.Congested
@@ -212,17 +221,19 @@ func (g *Governor) blame(largest *Borrower, now clock.Mono) {
 // missing returns by how many bytes memory is short once all unused memory has been released.
 func (g *Governor) missing() int64 {
 	reserve := g.Limiter.Reserve()
-	return reserve - g.Limiter.Reclaim(reserve)
+	return reserve - g.Limiter.Available(reserve)
 }
 
-// drop drops enough of a borrower to end the shortage, unless releasing unused memory does that.
-func (g *Governor) drop(b *Borrower) {
+// drop drops enough of a borrower to end the shortage. It returns false if releasing unused memory has helped instead.
+func (g *Governor) drop(b *Borrower) bool {
 	wasExhausted := g.Limiter.Exhausted()
 	missing := g.missing()
-	if missing > 0 && g.Limiter.Exhausted() == wasExhausted {
-		b.Drop(missing + g.Limiter.Negligible())
-		b.blamedAt = 0
+	if missing <= 0 || g.Limiter.Exhausted() != wasExhausted {
+		return false
 	}
+	b.Drop(missing + g.Limiter.Negligible())
+	b.blamedAt = 0
+	return true
 }
 
 func (g *Governor) freeze(frozen bool) {

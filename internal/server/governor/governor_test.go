@@ -143,6 +143,7 @@ func TestRequestsWaitWhileAnExhaustionIsDealtWith(t *testing.T) {
 	m.Limiter.Measure = func() int64 { return 250 * mb } // the victim is not gone yet
 	m.after(0)
 	m.expect("waiting requests after a drop", m.clients == 0 && m.State.Any(state.Exhausted))
+	m.expect("no rest while they wait", m.restAfter(time.Second) == passInterval)
 
 	m.clients = 50
 	m.after(gracePeriod)
@@ -160,4 +161,18 @@ func TestGarbageIsReleasedAgainOnExhaustion(t *testing.T) {
 	m.garbage = 10
 	m.after(passInterval)
 	m.expect("no garbage", m.garbage == 0)
+}
+
+func TestJitterAroundExhaustionHoldsNoRequests(t *testing.T) {
+	m := newModel(t)
+	m.Limiter.Tightened = m.Tightened
+	m.data = 247
+	m.Limiter.Refresh()
+	m.now = clock.Real.Mono()
+	for _, m.data = range []int64{247, 246, 247, 246} {
+		m.after(passInterval)
+	}
+	m.data = 247
+	m.Limiter.Refresh()
+	m.expect("that requests go on", m.Limiter.Exhausted() && !m.State.Any(state.Exhausted))
 }

@@ -34,9 +34,9 @@ type Limiter struct {
 	// Release, unless nil, returns unused memory to the kernel, in the hope of gaining missing bytes. It may block for
 	// a garbage collection, and must not take a worker lock.
 	Release func(missing int64)
-	// Tightened, unless nil, is called when memory becomes short or exhausted, and again as it keeps growing from
-	// there. It must not block or measure.
-	Tightened func()
+	// Tightened, unless nil, is called when memory becomes short or exhausted, and again while it keeps growing from
+	// there. urgent says that it is exhausted, and has grown by more than Negligible. It must not block or measure.
+	Tightened func(urgent bool)
 
 	limit    atomic.Int64
 	enforced atomic.Bool
@@ -44,13 +44,14 @@ type Limiter struct {
 	level    atomic.Int32
 	due      clock.Atomic[clock.Mono] // the time of the next measurement by Poll
 	mu       sync.Mutex               // keeps an older measurement from replacing a newer one
+	alarm    int64                    // the room below which Tightened is urgent; guarded by mu
 
 	releasing        sync.Mutex               // held during Release
 	pausedUntil      clock.Atomic[clock.Mono] // the end of the last release, plus releasePause
 	roomAfterRelease atomic.Int64
 }
 
-// The values of Limiter.level. It goes up by one more for each Negligible amount beyond exhaustion.
+// The values of Limiter.level.
 const (
 	ample = iota
 	short
@@ -120,7 +121,7 @@ func (l *Limiter) Room() int64 {
 func (l *Limiter) Short() bool { return l.level.Load() >= short }
 
 // Exhausted reports whether no room was left at the last measurement.
-func (l *Limiter) Exhausted() bool { return l.level.Load() >= exhausted }
+func (l *Limiter) Exhausted() bool { return l.level.Load() == exhausted }
 
 // A measurement costs a system call. Poll repeats it as soon as memory could have become short, if the process grew by
 // fastestGrowth bytes per nanosecond, but at most once per minInterval.
@@ -147,14 +148,19 @@ func (l *Limiter) Refresh() int64 {
 	case !l.enforced.Load():
 		room = max(free/2, limit/32) // with swap, a process can be larger than its machine
 	case room < 0:
-		level = exhausted + int32(-room/l.Negligible())
+		level = exhausted
 	case room < reserve:
 		level = short
 	}
 	l.room.Store(room)
 	l.due.Store(clock.Real.Mono().Add(max(time.Duration((room-reserve)/fastestGrowth), minInterval)))
-	if before := l.level.Swap(level); level > before && l.Tightened != nil {
-		l.Tightened()
+	urgent := room < l.alarm
+	if next := min(room-l.Negligible(), 0); urgent || next > l.alarm {
+		l.alarm = next
+	}
+	before := l.level.Swap(level)
+	if (urgent || level > before) && l.Tightened != nil {
+		l.Tightened(urgent)
 	}
 	return room
 }

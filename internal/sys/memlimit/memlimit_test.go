@@ -15,7 +15,7 @@ func newProcess(enforced bool) *process {
 	p := &process{}
 	p.Measure = func() int64 { return p.used + p.garbage }
 	p.Release = func(int64) { p.garbage = 0 }
-	p.Tightened = func() { p.tightened++ }
+	p.Tightened = func(bool) { p.tightened++ }
 	p.Configure(256*mb, enforced)
 	return p
 }
