@@ -109,9 +109,9 @@ type Keyspace struct {
 	hiddenVersion uint64            // how often hidden has changed
 
 	waiters       *waitlist.Lists
-	otherHeaps    int           // heaps made by NewHeap
-	otherUsed     atomic.Int64  // bytes in use outside the partitions' heaps
-	trackingBytes atomic.Int64  // the part of otherUsed that is no data
+	otherHeaps    int          // heaps made by NewHeap
+	otherUsed     atomic.Int64 // bytes in use outside the partitions' heaps
+	trackingBytes atomic.Int64
 	policyUsed    atomic.Int64  // see PolicyBytes
 	handedOff     atomic.Int64  // see SnapshotBytes
 	budget        atomic.Int64  // see SetBudget
@@ -223,13 +223,10 @@ func (ks *Keyspace) NewHeap() *offheap.Heap {
 // negative.
 func (ks *Keyspace) AddUsed(n int64) { ks.otherUsed.Add(n) }
 
-// AddTrackingBytes is AddUsed for the table of CLIENT TRACKING, which is no data.
-func (ks *Keyspace) AddTrackingBytes(n int64) {
-	ks.trackingBytes.Add(n)
-	ks.AddUsed(n)
-}
+// AddTrackingBytes is like AddUsed, but for the table of CLIENT TRACKING, which is no data and no part of Used.
+func (ks *Keyspace) AddTrackingBytes(n int64) { ks.trackingBytes.Add(n) }
 
-// TrackingBytes returns the part of Used that was added with AddTrackingBytes.
+// TrackingBytes returns the sum of the calls of AddTrackingBytes.
 func (ks *Keyspace) TrackingBytes() int64 { return ks.trackingBytes.Load() }
 
 // UsedFor returns the bytes allocated for purpose p, summed over the heaps of all partitions.
@@ -245,6 +242,6 @@ func (ks *Keyspace) LazyFreed() int64 { return ks.trash.values.Load() }
 
 // Slack is the number of free bytes in slabs that are in use.
 func (ks *Keyspace) Slack() int64 {
-	offHeap := ks.Used() - ks.PolicyBytes()
+	offHeap := ks.Used() + ks.TrackingBytes() - ks.PolicyBytes()
 	return max(ks.space.InUse()-ks.space.Ownerless()-offHeap, 0)
 }

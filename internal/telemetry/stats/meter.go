@@ -14,7 +14,7 @@ import (
 type Memory struct {
 	Data     int64  // blocks off the Go heap: keys, values, tables
 	Tables   int64  // the part of Data that is tables
-	Tracking int64  // the part of Data that is the table of CLIENT TRACKING
+	Tracking int64  // the table of CLIENT TRACKING, which is off the Go heap too
 	Mapped   int64  // memory mapped from the OS for Data
 	Snapshot int64  // old values that a snapshot has yet to save, mostly off the Go heap too
 	Clients  int64  // buffers and state of clients, as last measured
@@ -34,10 +34,10 @@ type Memory struct {
 }
 
 // Used is what is in use, as used_memory counts it.
-func (m Memory) Used() int64 { return m.Data + m.Clients + m.Modules + m.Scripts + m.Own + m.Other }
+func (m Memory) Used() int64 { return m.Limited() + m.Clients + m.Tracking + m.Other }
 
 // Limited is the part of Used that counts toward maxmemory; see Meter.Limited.
-func (m Memory) Limited() int64 { return m.Data - m.Tracking + m.Modules + m.Scripts + m.Own }
+func (m Memory) Limited() int64 { return m.Data + m.Modules + m.Scripts + m.Own }
 
 // Anonymous is the resident memory without the program's file. Fragmentation is measured against it, because the code
 // of a static binary with all its tools would trip the usual alarm on any small server.
@@ -104,7 +104,7 @@ func (m *Meter) Begin() {
 // Limited is the memory in use that counts toward maxmemory. It leaves out Clients, Tracking and Other, because
 // evicting keys would not reduce them. It is cheap enough to call for each command.
 func (m *Meter) Limited() int64 {
-	return m.ks.Used() - m.ks.TrackingBytes() + m.scripts.Load() + m.modules.Load() + m.own.Load()
+	return m.ks.Used() + m.scripts.Load() + m.modules.Load() + m.own.Load()
 }
 
 // LimitedFor returns the memory that counts toward maxmemory, including the changes that tx has not published yet. Only
