@@ -19,6 +19,9 @@ var errDoesNotFit = errors.New("the data does not fit into the memory limit")
 func (l *loader) checkRoom(size int) error {
 	limiter := l.Limiter
 	limiter.Poll()
+	if size > 0 && limiter.Limit() > 0 { // Poll only keeps the room fresh enough for small steps
+		limiter.Refresh()
+	}
 	needed := int64(size) - limiter.Reserve()/2
 	if limiter.Limit() == 0 || needed <= limiter.Room() || needed <= limiter.Reclaim(needed) {
 		return nil

@@ -55,7 +55,7 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 		// On the Go heap, the parsed form would be copied whenever it grows. This buffer takes only the pages in use.
 		buf := bigbuf.Array[byte](nil, maxParsedGrowth*len(text))
 		defer bigbuf.FreeArray(buf)
-		parse = func(text []byte) (jsondoc.Value, error) { return w.parser.ParseInto(buf, text) }
+		parse = func(text []byte) (jsondoc.Value, error) { return w.parser.ParseInto(buf, text, r.Reserve) }
 	}
 	root, err := parse(text)
 	if err != nil {

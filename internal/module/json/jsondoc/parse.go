@@ -48,6 +48,9 @@ type Parser struct {
 	// first element of another kind.
 	ArrayPrecision Precision
 
+	reserve   func(n int) bool // see ParseInto
+	reserveAt int              // the length of out at which reserve is called next
+
 	out []byte // the items of all values since the last Reset
 
 	text []byte
@@ -77,12 +80,22 @@ func (p *Parser) Parse(text []byte) (Value, error) {
 	return p.Add(text)
 }
 
-// ParseInto is like Parse, but makes the value in buf, if that has the capacity. It is valid as long as buf is.
-func (p *Parser) ParseInto(buf, text []byte) (Value, error) {
+// ParseInto is like Parse, but makes the value in buf, if that has the capacity. It is valid as long as buf is. After
+// each reserveStep bytes, ParseInto calls reserve with how many more it expects to write, and fails if that is refused.
+func (p *Parser) ParseInto(buf, text []byte, reserve func(n int) bool) (Value, error) {
 	own := p.out
-	defer func() { p.out = own }()
-	p.out = buf[:0]
+	defer func() { p.out, p.reserve = own, nil }()
+	p.out, p.reserve, p.reserveAt = buf[:0], reserve, reserveStep
 	return p.Add(text)
+}
+
+const reserveStep = 1 << 20
+
+// reserveRest calls p.reserve for the rest of the text, assuming that it is like the part so far.
+func (p *Parser) reserveRest() bool {
+	p.reserveAt = len(p.out) + reserveStep
+	growth := float64(len(p.out)) / float64(p.pos)
+	return p.reserve(int(growth*float64(len(p.text)-p.pos))) || p.fail("no memory")
 }
 
 // DepthLimit is how many containers p lets a value nest.
@@ -274,6 +287,9 @@ func (p *Parser) container(s *containerSyntax, depth int) bool {
 		}
 		if p.peek() == s.end {
 			return p.fail("trailing comma")
+		}
+		if p.reserve != nil && len(p.out) > p.reserveAt && !p.reserveRest() {
+			return false
 		}
 		if s.kind == Object && !p.name() {
 			return false
