@@ -199,7 +199,7 @@ func (aw *applyWorker) runTransaction(commands []batch.Command) (done int, err e
 // keysOf returns the keys of all commands, with only their hashes, and prefetches their buckets. The keys are valid
 // until the next call.
 func (aw *applyWorker) keysOf(commands []batch.Command) []keyspace.Key {
-	aw.keys = aw.keys[:0]
+	aw.keys = slices.Grow(aw.keys[:0], len(commands))
 	for i := range commands {
 		for _, k := range aw.findKeys(&commands[i]) {
 			aw.w.engine.Keyspace.Prefetcher().Bucket(commands[i].DB, k.Hash)

@@ -63,6 +63,7 @@ func (l *loader) aofOptions(cfg aof.Config, t aof.Tolerance) *aof.LoadOptions {
 		Apply:     l.replay,
 		Queue:     l.queue,
 		Flush:     l.Replay.Flush,
+		CheckRoom: func() error { return l.checkRoom(0) },
 		NewFile: func(string) {
 			l.progress.before.Store(l.progress.loaded.Load())
 			l.Replay.Select(0)

@@ -9,6 +9,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/sys/vfs"
@@ -43,6 +44,8 @@ type LoadOptions struct {
 	LoadRDB func(f vfs.File, name string) (int64, error)
 	// Progress, unless nil, is called periodically with the bytes loaded so far and the total size.
 	Progress func(done, total int64)
+	// CheckRoom, unless nil, is called as a transaction is collected, for each command. An error ends the load.
+	CheckRoom func() error
 }
 
 // LoadResult is what was loaded.
@@ -168,7 +171,7 @@ type loader struct {
 	judge      judge
 	done       int64   // bytes of the files before the present one
 	commands   uint64  // number of commands read so far
-	txn        []byte  // the raw bytes of the commands since MULTI
+	txn        []byte  // the raw bytes of the commands since MULTI, from bigbuf
 	txnOffsets []int64 // the file offset of each command in txn
 	inTxn      bool
 	txnUnknown bool // txn has a command that does not exist
@@ -214,6 +217,7 @@ func (l *loader) file(name string, last bool) error {
 		return err
 	}
 	s.tracker = &l.tracker
+	defer l.freeTxn()
 	good, err := l.run(s, name)
 	if err == nil {
 		l.done += s.size
@@ -255,7 +259,7 @@ func (l *loader) snapshot(f vfs.File, name string) (int64, error) {
 // run applies the commands that s finds up to the end of the file. good is the
 // offset after the last command or transaction that was applied.
 func (l *loader) run(s *scanner, name string) (good int64, err error) {
-	l.inTxn, l.txn = false, l.txn[:0]
+	l.inTxn = false
 	good = s.off
 	r := readAhead(s, l.Space)
 	defer r.stop()
@@ -317,13 +321,25 @@ func (l *loader) command(args [][]byte, raw []byte, off int64, name string) erro
 		l.inTxn = false
 		return l.judge.failed(NewFailure(off, args, SyntaxError("EXEC with conditions")), name)
 	case l.inTxn:
-		l.txn, l.txnOffsets = append(l.txn, raw...), append(l.txnOffsets, off)
 		l.txnUnknown = l.txnUnknown || l.Known != nil && !l.Known(args)
+		return l.buffer(raw, off)
 	case l.Queue != nil && l.Queue(args, off):
 	default:
 		return l.apply(args, off, name)
 	}
 	return nil
+}
+
+// buffer adds the command at offset off to the transaction.
+func (l *loader) buffer(raw []byte, off int64) error {
+	if size := len(l.txn) + len(raw); size > cap(l.txn) {
+		l.txn = bigbuf.Grow(l.txn, 2*size)
+	}
+	l.txn, l.txnOffsets = append(l.txn, raw...), append(l.txnOffsets, off)
+	if l.CheckRoom == nil {
+		return nil
+	}
+	return l.CheckRoom()
 }
 
 // transaction applies the commands that were buffered since MULTI.
@@ -340,7 +356,15 @@ func (l *loader) transaction(name string) error {
 		}
 		s.args, rest = args, rest[n:]
 	}
+	if cap(l.txn) > bigbuf.Min {
+		l.freeTxn()
+	}
 	return nil
+}
+
+func (l *loader) freeTxn() {
+	bigbuf.Free(l.txn)
+	l.txn = nil
 }
 
 // apply runs what was queued, and then the command at offset off.

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"slices"
 	"strings"
 
 	"sigrun/internal/base/num"
@@ -76,10 +77,11 @@ type Decoder struct {
 	Databases int // number of databases on this server
 	DB        int // the selected database at the start of the next input
 
-	commands []Command
-	args     [][]byte
-	parser   resp.Parser
-	scanned  int // bytes of whole commands in the unfinished transaction that the input begins with
+	commands                     []Command
+	args                         [][]byte
+	parser                       resp.Parser
+	scanned                      int // bytes of whole commands in the unfinished transaction that the input begins with
+	scannedCommands, scannedArgs int // how many commands and arguments those bytes have
 }
 
 var (
@@ -106,7 +108,7 @@ func (d *Decoder) Next(input []byte, limit int) (Batch, error) {
 			return b, nil
 		case err == errIncomplete:
 			if n := len(d.commands); n > 0 {
-				d.scanned = d.commands[n-1].End
+				d.scanned, d.scannedCommands, d.scannedArgs = d.commands[n-1].End, n, len(d.args)
 			}
 			return b, nil
 		case err != nil:
@@ -147,10 +149,16 @@ func (d *Decoder) scanToExec(input []byte) bool {
 		c := Command{End: d.scanned}
 		err := d.decode(input, &c)
 		d.reset()
+		if err == nil {
+			d.scannedCommands++
+			d.scannedArgs += len(c.Argv)
+		}
 		switch {
 		case err == errIncomplete:
 			return false
 		case err != nil || c.Kind == Exec:
+			// Growing step by step would take five times the memory, since commands refer to the old arrays.
+			d.commands, d.args = slices.Grow(d.commands, d.scannedCommands), slices.Grow(d.args, d.scannedArgs)
 			d.scanned = 0
 			d.parser.Reset()
 			return true
