@@ -44,12 +44,18 @@ func (l *Loop) leaveReadLimiter(c *Conn) {
 
 // advanceReadLimiter resumes reading from the connections whose turn has come.
 func (l *Loop) advanceReadLimiter() {
+	room := l.srv.opts.Limiter.Room()
 	for l.readLimiter.HasWaiters() {
+		if room < 0 { // even requests that have waited too long must not all be read at once
+			l.rest = 0
+			return
+		}
 		c, ok := l.readLimiter.Next(l.srv.readLimit(), l.srv.opts.Clock.Mono())
 		if !ok {
 			l.rest = 0 // only Cron notices that a permit or a wait has timed out
 			return
 		}
+		room -= int64(c.want)
 		l.pollInput(c)
 	}
 }
