@@ -1,6 +1,10 @@
 package command
 
-import "sigrun/internal/storage/keyspace"
+import (
+	"slices"
+
+	"sigrun/internal/storage/keyspace"
+)
 
 // KeyFinder finds and hashes the keys of command lines, and reuses its memory. The zero
 // value is ready. The keys are views of the command line.
@@ -48,6 +52,9 @@ func (s *Spec) AppendSimpleKeys(dst []keyspace.Key, argv [][]byte) ([]keyspace.K
 		return dst, ok
 	}
 	last = min(last, len(argv)-1)
+	if last-first > cap(dst) { // growing step by step would make five times the garbage
+		dst = slices.Grow(dst, (last-first)/step+1)
+	}
 	for i := first; i <= last; i += step {
 		dst = append(dst, keyspace.KeyOf(argv[i]))
 	}

@@ -125,9 +125,9 @@ func (s *Stream) applyBatch(b batch.Batch, input []byte) (relayed int, err error
 		}
 		switch {
 		case err == errHeld:
-			if e.Limiter.Exhausted() {
-				e.ClientLog.Logf(logs.Warning, "Memory is short. This replica applies no writes until it has room again. "+
-					"Give it as much memory as its primary.")
+			if e.Limiter.Exhausted() && e.Keyspace.Used() > e.Limiter.Capacity() {
+				e.ClientLog.Logf(logs.Warning, "Memory is short. This replica applies no writes until it has "+
+					"room again. Give it as much memory as its primary.")
 			}
 			ahead.release() // clients may need the memory for their own reads
 			e.Durability.Flush()

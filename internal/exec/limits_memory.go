@@ -25,12 +25,12 @@ func (in Inspection) ClientBuffers() (bytes int64) {
 	return bytes
 }
 
-// stuckWeight is how many times the buffers of a stuck client count when a client has to be closed. Those of the others
-// may go away by themselves, as when a client sends a whole pipeline before it reads.
+// stuckWeight is how many times the buffers of a stuck or unauthenticated client count when a client has to be closed.
+// Those of the others may go away by themselves, as when a client sends a whole pipeline before it reads.
 const stuckWeight = 10
 
 func closingPriority(s *session.Session) int {
-	if s.Usage.Stuck {
+	if s.Usage.Stuck || !s.LoggedIn() {
 		return stuckWeight * s.Usage.Buffers
 	}
 	return s.Usage.Buffers

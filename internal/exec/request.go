@@ -2,6 +2,7 @@ package exec
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"sigrun/internal/base/event"
@@ -54,7 +55,7 @@ const copiesOfWrite = 2
 // copiedBytes estimates the memory that running a request of size bytes takes. The feed can share one large value.
 func copiedBytes(spec *command.Spec, argv [][]byte, size int) int {
 	mayKeepNames := spec.Is(command.Blocking) || !spec.Any(command.ReadOnly|command.Write|command.MayReplicate)
-	if mayKeepNames { // as WATCH and SUBSCRIBE do
+	if mayKeepNames && !strings.HasSuffix(spec.Name, "unsubscribe") { // as WATCH and SUBSCRIBE do
 		return size + len(argv)*keyOverhead
 	}
 	if !spec.Any(command.DenyOOM | command.MayReplicate) {

@@ -61,7 +61,7 @@ func (v *evictor) configure() {
 			"applies.", v.s.limiter.Limit()>>20, limit>>20)
 	}
 	if used := v.s.host.Meter.Limited(); limit > 0 && used-v.tierCredit() > limit {
-		if changed {
+		if changed && uint64(limit) == cfg.Uint(config.MaxMemory) {
 			v.s.opt.Logf(logs.Warning,
 				"WARNING: the new maxmemory value set via CONFIG SET (%d) is smaller than the current memory usage (%d). "+
 					"This will result in key eviction and/or the inability to accept new write commands depending "+

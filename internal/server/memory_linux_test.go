@@ -2,12 +2,15 @@ package server
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
 )
@@ -150,11 +153,20 @@ func TestTrackedKeysEvictNothing(t *testing.T) {
 	tracker := s.Dial(t)
 	tracker.Hello(3)
 	tracker.MustDo("CLIENT", "TRACKING", "ON")
-	for i := 0; c.InfoInt("tracking_total_keys") == i; i++ {
+	var invalidation testkit.Reply
+	for i := 0; invalidation.Raw == nil; i++ {
 		if i*len(value) > 2*testMemoryLimit {
 			t.Fatal("the tracking table holds more than the memory limit")
 		}
-		tracker.MustDo("EXISTS", fmt.Sprint(i, value))
+		tracker.Send("EXISTS", fmt.Sprint(i, value))
+		reply, err := tracker.ReceiveAny()
+		testkit.NoError(t, err)
+		if string(reply.Raw) != ":0\r\n" {
+			invalidation = reply
+		}
+	}
+	if string(invalidation.Raw) != ">2\r\n$10\r\ninvalidate\r\n_\r\n" {
+		t.Errorf("got %.100q, want the invalidation of all keys", invalidation.Raw)
 	}
 	s.WaitLog("Memory is short. Invalidating all")
 	wantText(t, c.MustDo("DBSIZE"), "1000")
@@ -168,6 +180,7 @@ func TestUsersStopAtTheMemoryLimit(t *testing.T) {
 		reply = c.Do("ACL", "SETUSER", fmt.Sprint(i), pattern)
 	}
 	expectOOM(t, reply)
+	c.MustDo("ACL", "SETUSER", "0", "off", "resetpass")
 }
 
 func TestFrozenDataStaysFrozenAcrossConfigSet(t *testing.T) {
@@ -181,5 +194,30 @@ func TestFrozenDataStaysFrozenAcrossConfigSet(t *testing.T) {
 	s.evictor.freeze(false)
 	if got := s.evictor.limit.Load(); got != 100<<20 {
 		t.Errorf("the limit on data is %d, want maxmemory again", got)
+	}
+}
+
+func TestRequestsOutlastAnExhaustion(t *testing.T) {
+	port := testkit.FreePort(t)
+	s := startOn(t, vfs.NewMem(), clock.Real, "port", fmt.Sprint(port), "bind", "127.0.0.1")
+	c, empty := testkit.Dial(t, fmt.Sprint("127.0.0.1:", port)), s.ks.Used()
+	s.engine.State.Set(state.Exhausted, true)
+	const requests = 1000
+	testkit.NoError(t, c.TrySend(slices.Repeat([][]string{{"INCR", "n"}}, requests)...))
+	testkit.NoError(t, c.Conn().(*net.TCPConn).CloseWrite())
+	testkit.Eventually(t, "a tick with the input", func() bool {
+		return slices.ContainsFunc(s.net.Loops(), func(l *netio.Loop) bool {
+			in, _ := l.Traffic()
+			turns, _, _ := l.Work()
+			return in > 0 && turns > 10
+		})
+	})
+	if s.ks.Used() != empty {
+		t.Error("a request has run")
+	}
+
+	s.engine.State.Set(state.Exhausted, false)
+	if got := strings.Fields(string(c.ReadAll())); len(got) != requests || got[requests-1] != ":1000" {
+		t.Errorf("got %d replies, want %d", len(got), requests)
 	}
 }

@@ -7,6 +7,9 @@
 package aclcmd
 
 import (
+	"slices"
+	"strings"
+
 	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
@@ -46,14 +49,16 @@ func setUser(c *command.Ctx) error {
 	if !acl.ValidName(c.Argv[2]) {
 		return command.ReplyError("ERR Usernames can't contain spaces or null characters")
 	}
-	if !c.Replayed() && !c.Settings.Memory.Fits(0, nil) { // nothing could free the memory of a user again
-		return budget.ErrMemory
-	}
 	rules := make([]string, 0, len(c.Argv)-3)
 	for _, r := range c.Argv[3:] {
 		rules = append(rules, string(r))
 	}
 	us := usersOf(c)
+	// Nothing could free the memory of a user again. But an operator must still be able to lock one out.
+	grows := us.Get(string(c.Argv[2])) == nil || slices.ContainsFunc(rules, addsPattern)
+	if grows && !c.Replayed() && exec.EngineOf(c).Limiter.Exhausted() {
+		return budget.ErrMemory
+	}
 	edit, err := us.Edit(string(c.Argv[2]), rules)
 	if err != nil {
 		return command.ReplyError("ERR " + err.Error())
@@ -64,6 +69,9 @@ func setUser(c *command.Ctx) error {
 	c.W.OK()
 	return nil
 }
+
+// addsPattern reports whether a rule adds a pattern of keys or channels, or a selector.
+func addsPattern(rule string) bool { return strings.IndexAny(rule, "~%&(") == 0 }
 
 // ACL DELUSER username [username ...]
 

@@ -3,6 +3,7 @@ package resp
 import (
 	"bytes"
 	"math"
+	"slices"
 
 	"sigrun/internal/base/num"
 )
@@ -117,6 +118,10 @@ func (p *Parser) multibulk(b []byte, args [][]byte, lim Limits) ([][]byte, int, 
 		}
 	}
 	have := len(args)
+	if count > cap(args)-have { // growing step by step would make five times the garbage
+		const minArgSize = len("$0\r\n\r\n")
+		args = slices.Grow(args, min(count, len(b)/minArgSize))
+	}
 	for ; count > 0; count-- {
 		start, end, err := bulk(b, pos, lim, maxBulk)
 		if err != nil {

@@ -219,8 +219,8 @@ func (j *jobs) apply(parts [][]byte) quorum.Result {
 	return quorum.Result{Offset: j.d.barrier.end(), Err: err}
 }
 
-// join concatenates parts in j.buffer. A large buffer lies outside the Go heap, where the stale views that apply workers
-// leave in their slices would keep many old buffers alive.
+// join concatenates parts in j.buffer. A large buffer lies outside the Go heap, where the stale views that apply
+// workers leave in their slices would keep many old buffers alive.
 func (j *jobs) join(parts [][]byte) []byte {
 	size := 0
 	for _, part := range parts {

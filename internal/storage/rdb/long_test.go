@@ -80,7 +80,8 @@ func TestCompressedStringsAskForRoom(t *testing.T) {
 	r := NewBytesReader(bytes.Repeat(encoded, 100))
 	errFull, asked := errors.New("full"), 0
 	r.CheckRoom = func(n int) error {
-		if asked += n; asked > room {
+		asked += n
+		if asked > room {
 			return errFull
 		}
 		return nil
