@@ -56,6 +56,8 @@ var cells = []cell{
 	{"records", recordsOfCommands},
 	{"restore", expandingPayloads},
 	{"strangers", strangers},
+	{"uploads", stalledUploads},
+	{"transaction", largeTransaction},
 	{"commands", heavyCommands},
 	{"scripts", heavyScripts},
 	{"everything", everything},
@@ -72,7 +74,9 @@ var sample = map[string][]string{
 var usualPolicy = map[string]string{
 	"quorum": noEviction, "tls": noEviction, "sync": noEviction, "bulk": noEviction,
 	"follower": allKeysLRU, "conns": allKeysLRU, "subscribers": allKeysLRU, "tier": allKeysLRU,
-	"rejoin": noEviction, "watch": noEviction, "blocked": noEviction, "records": noEviction, "restore": noEviction, "tracking": allKeysLRU,
+	"rejoin": noEviction, "transaction": noEviction, "uploads": allKeysLRU,
+	"watch": noEviction, "blocked": noEviction, "records": noEviction,
+	"restore": noEviction, "tracking": allKeysLRU,
 }
 
 // skipAboveLevel skips a cell that is too much for this run.

@@ -65,6 +65,27 @@ func (s *server) expectCopy(replica *server) {
 	s.noteDrops("replicas", s.Number("sync_full")+s.Number("sync_partial_ok")-1)
 }
 
+// largeTransaction has a script move jobs of a tenth of the container. A replica has to take that as one transaction,
+// and so does the next start.
+func largeTransaction(tr *trial) {
+	const jobSize = 1000
+	const move = "for i = 1, ARGV[1] do server.call('RPUSH', 'done', server.call('LPOP', 'jobs')) end"
+	s := tr.start(aof.setting, "auto-aof-rewrite-percentage 0")
+	replica := tr.start()
+	replica.ReplicaOf(s.Port)
+	replica.AwaitOffsetOf(s.Node)
+	s.send(tr.maxMemory()*4/5, jobSize, fillRate, func() []string { return []string{"RPUSH", "jobs", noise(jobSize)} })
+	s.expectCopy(replica)
+	s.write([]string{"EVAL", move, "0", fmt.Sprint(tr.limit / 10 / jobSize)})
+	s.expectCopy(replica)
+
+	digest := aof.persisted(s)
+	s.Kill()
+	s.Restart()
+	s.ordinary = s.connect()
+	s.expectDigest(digest)
+}
+
 // quorum overwrites in a group.
 func quorum(tr *trial) {
 	group, leader := startGroup(tr)
@@ -109,7 +130,8 @@ func (s *server) writeMixed(group *harness.Group, total int) {
 			for range total / len(sizes) / commandSize {
 				command := []string{"MSET"}
 				for range commandSize / size {
-					command = append(command, fmt.Sprint(size, ":", random.Uint64n(uint64(s.tr.limit/size))), noise(size))
+					key := fmt.Sprint(size, ":", random.Uint64n(uint64(s.tr.limit/size)))
+					command = append(command, key, noise(size))
 				}
 				reply, err := c.TryDo(command...)
 				isFull := s.tr.policy == noEviction && reply.Cause() == "OOM"

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"sigrun/internal/testkit"
@@ -123,10 +124,15 @@ func (f format) refusal(tr *trial) {
 	data.expectRefusal(tr).expectDigest(data.digest)
 }
 
-// addDocument stores one JSON document of about size bytes.
-func (s *server) addDocument(size int) {
+// Elements of a document. textual is about as large in memory as in a file, and numeric twice as large.
+var (
+	textual = fmt.Sprintf(`{"a":"%0200d"}`, 0)
+	numeric = "[0.1" + strings.Repeat(",0.1", 50) + "]"
+)
+
+// addDocument stores one JSON document whose text has about size bytes.
+func (s *server) addDocument(element string, size int) {
 	const batch = 1000
-	element := fmt.Sprintf(`{"a":"%0200d"}`, 0)
 	appendBatch := append([]string{"JSON.ARRAPPEND", "document", "$"}, slices.Repeat([]string{element}, batch)...)
 	s.write([]string{"JSON.SET", "document", "$", "[]"})
 	for range size / batch / len(element) {
@@ -138,7 +144,7 @@ func (s *server) addDocument(size int) {
 func restartWithDocument(tr *trial) {
 	var want testkit.Reply
 	data := rdb.write(tr, func(s *server) {
-		s.addDocument(tr.limit * 2 / 5)
+		s.addDocument(textual, tr.limit*2/5)
 		want = s.Do("JSON.ARRLEN", "document")
 	})
 	tr.start(data.settings...).Expect(fmt.Sprint(":", want.Int()), "JSON.ARRLEN", "document")
@@ -160,7 +166,7 @@ func restartWithFunctions(tr *trial) {
 }
 
 func refusalOfDocument(tr *trial) {
-	data := rdb.write(tr, func(s *server) { s.addDocument(tr.limit * 3 / 5) })
+	data := rdb.write(tr, func(s *server) { s.addDocument(numeric, tr.limit/3) })
 	data.expectRefusal(tr).Expect(":1", "EXISTS", "document") // a digest would need several copies of the text
 }
 

@@ -80,6 +80,9 @@ func trackedKeys(tr *trial) {
 		}
 		return []string{"GET", longName(i)}
 	})
+	if s.hasDropped.Load() {
+		tr.Errorf("a client was dropped instead of the tracked keys")
+	}
 	expectKeys()
 }
 
@@ -133,5 +136,24 @@ func strangers(tr *trial) {
 		}
 	}))
 	s.Expect("+OK", "CONFIG", "SET", "requirepass", "")
+	expectKeys()
+}
+
+// stalledUploads has clients send all but the end of a large value.
+func stalledUploads(tr *trial) {
+	const size = 3 * mb
+	s := tr.start().fill()
+	expectKeys := s.keepsKeys()
+	part := fmt.Appendf(nil, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", size, noise(size-100))
+	for range tr.limit * 2 / size {
+		c := s.connect()
+		tr.beside(func() {
+			if err := c.SendRaw(part); err != nil && tr.over.Err() == nil {
+				s.noteClosed("uploads", err)
+			}
+		})
+		s.send(mb, valueSize, 3*rate, s.overwriteAny)
+	}
+	s.overwrite(3 * rate)
 	expectKeys()
 }
