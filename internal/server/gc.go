@@ -106,12 +106,12 @@ func (c *collector) releaseIsDue(m stats.Memory, calls uint64, now clock.Mono) b
 }
 
 // release implements memlimit.Limiter.Release. It collects garbage only if that can help, because it takes longest.
-func (c *collector) release(missing int64) {
+func (c *collector) release(missing int64, collect bool) {
 	before := c.limiter.Room()
 	bigbuf.Purge()
 	c.ks.Space().Scavenge(func(returned int64) bool { return returned < missing })
 	missing -= c.limiter.Refresh() - before
-	if missing > 0 && missing < stats.RuntimeBytes()+2*c.limiter.Reserve() {
+	if collect && missing > 0 && missing < stats.RuntimeBytes()+2*c.limiter.Reserve() {
 		runtime.GC() // a sync.Pool keeps its buffers through one collection
 		debug.FreeOSMemory()
 	}

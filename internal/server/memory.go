@@ -104,7 +104,7 @@ func newMemoryPool(s *core, v *evictor) *budget.Pool {
 			MaxMemory: limit,
 			Machine:   s.limiter.Size(),
 			Used:      s.host.Meter.Limited(),
-			Room:      s.limiter.Room(),
+			Room:      s.limiter.Room() - s.limiter.Negligible(),
 			Overdraft: s.limiter.CapExcess(limit, limit/2+minOverdraft),
 			Cache:     s.ks.Policy() != eviction.NoEviction && !v.ignored(),
 			Ignored:   v.ignored(),

@@ -221,7 +221,7 @@ func (g *Governor) blame(largest *Borrower, now clock.Mono) {
 // missing returns by how many bytes memory is short once all unused memory has been released.
 func (g *Governor) missing() int64 {
 	reserve := g.Limiter.Reserve()
-	return reserve - g.Limiter.Available(reserve)
+	return reserve - g.Limiter.Reclaim(reserve)
 }
 
 // drop drops enough of a borrower to end the shortage. It returns false if releasing unused memory has helped instead.

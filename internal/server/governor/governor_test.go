@@ -25,7 +25,7 @@ func newModel(t *testing.T) *model {
 	m := &model{t: t, now: 1, data: 200}
 	limiter := &memlimit.Limiter{
 		Measure: func() int64 { return (m.data + m.garbage + m.clients + m.replica + m.aof) * mb },
-		Release: func(int64) { m.garbage = 0 },
+		Release: func(int64, bool) { m.garbage = 0 },
 	}
 	limiter.Configure(256*mb, true)
 	droppable := func(size *int64) *Borrower {

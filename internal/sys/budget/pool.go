@@ -12,7 +12,7 @@ type Usage struct {
 	MaxMemory int64 // the limit on data, at which maxmemory-policy applies; 0 for none
 	Machine   int64 // see memlimit.Limiter.Size
 	Used      int64 // the data
-	Room      int64 // see memlimit.Limiter.Room
+	Room      int64 // see memlimit.Limiter.Available
 	Overdraft int64 // how far above MaxMemory a command that is already running may take the data
 	Cache     bool  // keys are evicted to bring Used back to MaxMemory
 	Ignored   bool  // the server is a replica that does not enforce MaxMemory

@@ -31,9 +31,9 @@ import (
 type Limiter struct {
 	// Measure returns the memory that counts against the limit, and that the kernel cannot take back.
 	Measure func() int64
-	// Release, unless nil, returns unused memory to the kernel, in the hope of gaining missing bytes. It may block for
-	// a garbage collection, and must not take a worker lock.
-	Release func(missing int64)
+	// Release, unless nil, returns unused memory to the kernel, in the hope of gaining missing bytes. If collect is
+	// set, it may block for a garbage collection. It must not take a worker lock.
+	Release func(missing int64, collect bool)
 	// Tightened, unless nil, is called when memory becomes short or exhausted, and again while it keeps growing from
 	// there. urgent says that it is exhausted, and has grown by more than Negligible. It must not block or measure.
 	Tightened func(urgent bool)
@@ -46,9 +46,9 @@ type Limiter struct {
 	mu       sync.Mutex               // keeps an older measurement from replacing a newer one
 	alarm    int64                    // the room below which Tightened is urgent; guarded by mu
 
-	releasing        sync.Mutex               // held during Release
-	pausedUntil      clock.Atomic[clock.Mono] // the end of the last release, plus releasePause
-	roomAfterRelease atomic.Int64
+	releasing           sync.Mutex // held during Release; guards the fields below
+	pausedUntil         clock.Mono // the end of the last collection, plus collectionPause
+	roomAfterCollection int64
 }
 
 // The values of Limiter.level.
@@ -166,38 +166,39 @@ func (l *Limiter) Refresh() int64 {
 }
 
 // Reclaim measures the room. If that is less than wanted, it first has unused memory released, which may take as long
-// as a garbage collection.
+// as a garbage collection. But it does not repeat a recent collection unless memory has been allocated since, or every
+// refused request would cost one.
 func (l *Limiter) Reclaim(wanted int64) int64 {
 	if room := l.Refresh(); room >= wanted || l.Release == nil {
 		return room
 	}
 	l.releasing.Lock()
 	defer l.releasing.Unlock()
-	if room := l.Refresh(); room < wanted { // another goroutine may have released enough meanwhile
-		l.Release(wanted - room)
-		l.roomAfterRelease.Store(l.Refresh())
-		l.pausedUntil.Store(clock.Real.Mono().Add(releasePause))
-	}
-	return l.Room()
-}
-
-// releasePause is how long Available trusts the last release, unless memory has been allocated since.
-const releasePause = 100 * time.Millisecond
-
-// Available is like Reclaim, but does not repeat a recent release. Otherwise every refused request would cost a garbage
-// collection.
-func (l *Limiter) Available(wanted int64) int64 {
 	room := l.Refresh()
-	isRecent := clock.Real.Mono() < l.pausedUntil.Load()
-	if room >= wanted || isRecent && l.roomAfterRelease.Load()-room < l.Negligible() {
+	if room >= wanted { // another goroutine has released enough meanwhile
 		return room
 	}
-	return l.Reclaim(wanted)
+	collect := clock.Real.Mono() >= l.pausedUntil || l.roomAfterCollection-room >= l.Negligible()
+	l.Release(wanted-room, collect)
+	room = l.Refresh()
+	if collect {
+		l.pausedUntil, l.roomAfterCollection = clock.Real.Mono().Add(collectionPause), room
+	}
+	return room
+}
+
+// collectionPause is how long a collection counts as recent.
+const collectionPause = 100 * time.Millisecond
+
+// Available is like Reclaim, but returns how much of the room one allocation may take. That leaves a negligible amount,
+// or else the allocation would exhaust the memory, and its client would be dropped before it could read its reply.
+func (l *Limiter) Available(wanted int64) int64 {
+	return l.Reclaim(wanted+l.Negligible()) - l.Negligible()
 }
 
 // Critical reports whether half of the last reserve was gone at the last measurement.
 func (l *Limiter) Critical() bool { return l.Room() < -l.Reserve()/2 }
 
 // Fits reports whether size more bytes stay within the limit. It is always true if no limit is enforced. Like
-// Available, it may collect garbage.
+// Reclaim, it may collect garbage.
 func (l *Limiter) Fits(size int64) bool { return !l.enforced.Load() || size <= l.Available(size) }

@@ -14,7 +14,7 @@ type process struct {
 func newProcess(enforced bool) *process {
 	p := &process{}
 	p.Measure = func() int64 { return p.used + p.garbage }
-	p.Release = func(int64) { p.garbage = 0 }
+	p.Release = func(int64, bool) { p.garbage = 0 }
 	p.Tightened = func(bool) { p.tightened++ }
 	p.Configure(256*mb, enforced)
 	return p
@@ -48,14 +48,15 @@ func TestLevels(t *testing.T) {
 func TestFitsReleasesOnlyWhenNeeded(t *testing.T) {
 	p := newProcess(true)
 	p.used, p.garbage = 200*mb, 40*mb
-	if !p.Fits(6*mb) || p.garbage == 0 {
-		t.Error("6 MiB should fit without a release")
+	const margin = 5 * mb / 2
+	if !p.Fits(6*mb-margin) || p.garbage == 0 {
+		t.Error("3.5 MiB should fit without a release")
 	}
-	if !p.Fits(46 * mb) {
-		t.Error("46 MiB should fit after a release")
+	if !p.Fits(46*mb - margin) {
+		t.Error("43.5 MiB should fit after a release")
 	}
-	if p.Fits(46*mb + 1) {
-		t.Error("the last reserve was handed out")
+	if p.Fits(46*mb - margin + 1) {
+		t.Error("the margin above the last reserve was handed out")
 	}
 }
 
@@ -91,14 +92,21 @@ func TestExcessStaysLoadable(t *testing.T) {
 	}
 }
 
-func TestRefusalsDoNotRepeatARelease(t *testing.T) {
-	p, releases := newProcess(true), 0
-	p.used, p.Release = 240*mb, func(int64) { releases++ }
+func TestRefusalsDoNotRepeatACollection(t *testing.T) {
+	p, releases, collections := newProcess(true), 0, 0
+	p.used = 240 * mb
+	p.Release = func(_ int64, collect bool) {
+		releases++
+		if collect {
+			collections++
+		}
+	}
 	const refusals = 100
 	for range refusals {
 		p.Fits(10 * mb)
 	}
-	if releases == 0 || releases == refusals {
-		t.Errorf("%d refusals have caused %d releases", refusals, releases)
+	// Pages may have become idle since the last refusal, as when a cache has evicted keys for the request.
+	if releases != refusals || collections == 0 || collections == refusals {
+		t.Errorf("%d refusals have caused %d releases and %d collections", refusals, releases, collections)
 	}
 }
