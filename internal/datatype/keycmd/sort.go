@@ -157,11 +157,14 @@ func (s *sorter) answer(src source) error {
 	if err := s.loadOutputs(); err != nil {
 		return err
 	}
-	if s.store {
-		s.storeOutput()
-	} else {
+	if !s.store {
 		s.reply()
+		return nil
 	}
+	if err := s.c.ReserveRoom(src.n*s.bytesPerElement() + s.storedBytes()); err != nil {
+		return err
+	}
+	s.storeOutput()
 	return nil
 }
 

@@ -70,6 +70,19 @@ func (s *sorter) storeOutput() {
 	c.W.Int(int64(n))
 }
 
+// storedBytes estimates the memory of the stored list and of its effects. It assumes that GET finds values about as long
+// as the elements.
+func (s *sorter) storedBytes() (size int) {
+	const elementOverhead = 8
+	for i := s.lo; i < s.hi; i++ {
+		size += len(s.element(i).Bytes) + elementOverhead
+	}
+	if s.c.Propagating() {
+		size *= 2
+	}
+	return size * max(len(s.gets), 1)
+}
+
 // build adds the results to b, and to the effects if p is not nil.
 func (s *sorter) build(b *builder, p *pusher) {
 	add := func(e listpack.Entry) {
