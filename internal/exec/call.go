@@ -77,7 +77,9 @@ func (w *worker) refuseReply(f *frame, mark int) error {
 	if c.W == &w.output.writer {
 		bigbuf.Discard(c.W.Buf[len(c.W.Buf):cap(c.W.Buf)]) // the loop knows only of the remaining length
 	}
-	c.W.Overflowed, c.W.Limit = false, len(c.W.Buf)+smallReply
+	// The error and a few short replies need not ask. With more, every other reply of a transaction would get through.
+	const shortReplies = 1 << 10
+	c.W.Overflowed, c.W.Limit = false, len(c.W.Buf)+shortReplies
 	return err
 }
 

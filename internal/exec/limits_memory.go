@@ -36,10 +36,14 @@ func closingPriority(s *session.Session) int {
 	return s.Usage.Buffers
 }
 
-// CloseLargestClients closes the clients with the largest buffers, until those add up to the given bytes. CLIENT
-// NO-EVICT protects nobody here, because the alternative is that the server is killed.
+// CloseLargestClients closes the clients with the largest buffers, until those add up to the given bytes. Unless
+// memory is exhausted, it spares clients that are not stuck: a large reply is freed only when all of it has been read.
+// CLIENT NO-EVICT protects nobody here, because the alternative is that the server is killed.
 func (in Inspection) CloseLargestClients(bytes int64) {
 	all := in.worker.engine.Sessions.Snapshot()
+	if !in.worker.engine.Limiter.Exhausted() {
+		all = slices.DeleteFunc(all, func(s *session.Session) bool { return !s.Usage.Stuck })
+	}
 	slices.SortFunc(all, func(a, b *session.Session) int { return cmp.Compare(closingPriority(b), closingPriority(a)) })
 	for _, s := range all {
 		if bytes <= 0 || s.Usage.Buffers == 0 {
