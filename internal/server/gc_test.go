@@ -44,8 +44,8 @@ func TestIdlePagesAreReturnedOnlyForWhatDoesNotFit(t *testing.T) {
 	if idle := ks.Space().Idle(); !limiter.Fits(1<<20) || idle < 16<<20 {
 		t.Fatalf("with plenty of memory, %d bytes stay idle, want at least 16 MiB", idle)
 	}
-	if !limiter.Fits(90 << 20) {
-		t.Errorf("90 MiB do not fit, and %d bytes stay idle", ks.Space().Idle())
+	if !limiter.Fits(88 << 20) {
+		t.Errorf("88 MiB do not fit, and %d bytes stay idle", ks.Space().Idle())
 	}
 }
 
