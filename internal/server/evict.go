@@ -219,8 +219,9 @@ func (v *evictor) overshoot(limit int64) int64 {
 // EvictFirst implements exec.Evictor.
 func (v *evictor) EvictFirst(c *command.Reservation) event.Event {
 	// While keys are evicted for another write, the room does not show the freed memory yet.
-	if ended := v.reservations.ended.Next(); v.reservations.pending() {
-		return ended
+	otherEnded := v.reservations.ended.Next()
+	if v.reservations.pending() {
+		return otherEnded
 	}
 	usage := v.s.engine.Memory.Usage()
 	besideKeys := usage.Used - v.s.ks.Used()

@@ -70,8 +70,8 @@ func (s *sorter) storeOutput() {
 	c.W.Int(int64(n))
 }
 
-// storedBytes estimates the memory of the stored list and of its effects. It assumes that GET finds values about as long
-// as the elements.
+// storedBytes estimates the memory of the stored list and of its effects. It assumes that GET finds values about as
+// long as the elements.
 func (s *sorter) storedBytes() (size int) {
 	const elementOverhead = 8
 	for i := s.lo; i < s.hi; i++ {

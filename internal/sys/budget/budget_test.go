@@ -10,11 +10,11 @@ import (
 
 const mb = 1 << 20
 
-// poolOf returns a pool in a container that has u.Room bytes of room.
+// poolOf returns a pool in a container in which u.Room bytes are available.
 func poolOf(u Usage) *Pool {
 	const limit = 64 << 30
 	limiter := &memlimit.Limiter{}
-	limiter.Measure = func() int64 { return limit - limiter.Reserve() - u.Room }
+	limiter.Measure = func() int64 { return limit - limiter.Reserve() - limiter.Negligible() - u.Room }
 	limiter.Configure(limit, true)
 	return &Pool{Limiter: limiter, Usage: func() Usage { return u }}
 }

@@ -26,8 +26,10 @@ func checkCachePeak(t *testing.T, c *testkit.Client) {
 		t.Log("the peak is not checked: it is read from /proc, and holds for a plain build")
 		return
 	}
-	if peak := residentPeak(t, c.Info("process_id")); peak > 20<<20*3/2+50<<20 {
-		t.Errorf("peak resident memory = %d MB, want at most 80", peak>>20)
+	// The pages of the program's file do not count against the limit, and their number depends on the page cache.
+	program := c.InfoInt("rss_overhead_bytes")
+	if peak := residentPeak(t, c.Info("process_id")) - program; peak > 56<<20 {
+		t.Errorf("peak resident memory = %d MB without the program, want at most the limit of 56", peak>>20)
 	}
 }
 
