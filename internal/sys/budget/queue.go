@@ -14,7 +14,10 @@ const sharedPart = 4
 
 // Enqueue joins the queue of reads that wait for memory. The caller must call Leave on the result.
 func (p *Pool) Enqueue() *event.Waiter {
-	return p.queue.Join(func() bool { return p.Held() <= max(p.Limiter.Room()/sharedPart, 0) })
+	return p.queue.Join(func() bool {
+		available := p.Limiter.Room() - p.Limiter.Negligible()
+		return p.Held() <= max(available/sharedPart, 0)
+	})
 }
 
 // Standing says whether a command can wait in the pool's queue for memory, or has done so.
