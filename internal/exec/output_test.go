@@ -89,3 +89,14 @@ func TestOnlyTurnsWithOutputAwaitDurability(t *testing.T) {
 	r.w.output.endTurn()
 	exectest.Equal(t, "with output in one turn", n, 1)
 }
+
+// A client can be killed while its command waits for all partitions. Client libraries repeat a command after a lost
+// connection, but pass an error reply on to the application.
+func TestKilledClientGetsNoErrorReply(t *testing.T) {
+	r := newWorkerRig(t)
+	s := r.Connect()
+	r.Load(s, "info replication")
+	s.Kill(nil)
+	r.w.waitOrRefuse(&request{session: s}, r.w.execute())
+	exectest.Equal(t, "reply", string(r.w.output.written()), "")
+}

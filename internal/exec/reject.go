@@ -17,6 +17,9 @@ func (w *worker) reject(s *session.Session, err error) {
 	}
 	c := &w.frame.ctx
 	w.stats.AuditRefusal(c, s, err.Error())
+	if s.Is(session.Closing) { // killed while it waited for locks; as in Valkey, it sees only the end of its connection
+		return
+	}
 	if s.Is(session.Replica) {
 		w.rejectReplica(s, c.Spec, err)
 		return

@@ -120,6 +120,7 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 	return nil
 }
 
+// errKilled appears in the audit file. The client does not get it.
 const errKilled = command.ReplyError("ERR The connection was closed before the command could run")
 
 // AdmitAfterWait checks an admitted command again once it has all partitions. Other loops ran while it waited for them,
