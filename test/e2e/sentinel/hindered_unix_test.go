@@ -21,7 +21,10 @@ func startPair(t *testing.T, servers harness.Kind, sentinelConfig string) pair {
 	old.AwaitReplicas(1)
 	monitor := "sentinel monitor main " + old.HostPort() + " 1"
 	sentinel := harness.StartSentinel(t, sigrun, monitor+"\n"+harness.NeverDown+"\n"+sentinelConfig)
-	harness.Await(t, "the replica in the Sentinel", func() bool { return sentinel.CountHealthy("slave") == 1 })
+	// A primary that is frozen before the Sentinel has subscribed would never count as healthy.
+	harness.Await(t, "both servers in the Sentinel", func() bool {
+		return sentinel.CountHealthy("master") == 1 && sentinel.CountHealthy("slave") == 1
+	})
 	return pair{old, next, sentinel}
 }
 
