@@ -76,6 +76,8 @@ func (w *worker) refuseReply(f *frame, mark int) error {
 	err = w.abandonReply(f, mark, err)
 	if c.W == &w.output.writer {
 		bigbuf.Discard(c.W.Buf[len(c.W.Buf):cap(c.W.Buf)]) // the loop knows only of the remaining length
+		// The low limit below must not apply to other requests, so they wait for the next tick.
+		w.output.spendBudget()
 	}
 	// The error and a few short replies need not ask. With more, every other reply of a transaction would get through.
 	const shortReplies = 1 << 10

@@ -37,16 +37,17 @@ func closingPriority(s *session.Session) int {
 }
 
 // CloseLargestClients closes the clients with the largest buffers, until those add up to the given bytes. Unless
-// memory is exhausted, it spares clients that are not stuck: a large reply is freed only when all of it has been read.
+// memory is exhausted, it stops at a client that is not stuck: a large reply is freed only when all of it has been
+// read, and smaller clients must not be closed in its place.
+//
 // CLIENT NO-EVICT protects nobody here, because the alternative is that the server is killed.
 func (in Inspection) CloseLargestClients(bytes int64) {
 	all := in.worker.engine.Sessions.Snapshot()
-	if !in.worker.engine.Limiter.Exhausted() {
-		all = slices.DeleteFunc(all, func(s *session.Session) bool { return !s.Usage.Stuck })
-	}
+	exhausted := in.worker.engine.Limiter.Exhausted()
 	slices.SortFunc(all, func(a, b *session.Session) int { return cmp.Compare(closingPriority(b), closingPriority(a)) })
 	for _, s := range all {
-		if bytes <= 0 || s.Usage.Buffers == 0 {
+		mayFinish := !s.Usage.Stuck && !exhausted
+		if bytes <= 0 || s.Usage.Buffers == 0 || mayFinish {
 			return
 		}
 		bytes -= int64(s.Usage.Buffers)

@@ -63,6 +63,9 @@ func (o *output) startBudget() {
 	o.writer.Limit = o.budgetEnd + tickBudget // so that an ordinary reply need not ask
 }
 
+// spendBudget makes the tick end after the running request.
+func (o *output) spendBudget() { o.budgetEnd = 0 }
+
 // mayGrow implements resp.Writer.MayGrow. The buffer grows in place, so only the next step has to fit. A primary or an
 // AOF gets no replies, and must not be refused anything.
 func (o *output) mayGrow(size int) bool {

@@ -1,0 +1,57 @@
+package exec
+
+import (
+	"strings"
+	"testing"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/exectest"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/sys/budget"
+)
+
+// limitRoom puts the rig under a memory limit that leaves room bytes.
+func (r *workerRig) limitRoom(room int64) {
+	const limit = 256 << 20
+	e := r.w.engine
+	e.Limiter.Measure = func() int64 { return limit - e.Limiter.Reserve() - room }
+	e.Limiter.Configure(limit, true)
+	e.Memory = &budget.Pool{Limiter: e.Limiter}
+	r.w.settings.Memory = e.Memory
+}
+
+func TestIdleClientsDoNotPayForAnActiveOne(t *testing.T) {
+	r := newWorkerRig(t)
+	reader, subscriber := r.Connect(), r.Connect()
+	reader.Usage.Buffers = 40 << 20
+	subscriber.Usage.Buffers, subscriber.Usage.Stuck = 5<<10, true
+	inspection := Inspection{Tx: r.Tx, worker: r.w}
+
+	r.limitRoom(1 << 20)
+	inspection.CloseLargestClients(10 << 20)
+	exectest.Equal(t, "the reader is closed in a shortage", reader.Is(session.Closing), false)
+
+	r.limitRoom(-1)
+	inspection.CloseLargestClients(10 << 20)
+	exectest.Equal(t, "the reader is closed on exhaustion", reader.Is(session.Closing), true)
+	exectest.Equal(t, "the subscriber is closed", subscriber.Is(session.Closing), false)
+}
+
+func TestRefusedReplyCostsNoOtherClientItsReply(t *testing.T) {
+	r := newWorkerRig(t)
+	r.Handlers["get"] = func(c *command.Ctx) error {
+		c.W.Bulk(make([]byte, 4*tickBudget))
+		return nil
+	}
+	greedy, consumer, job := r.Connect(), r.Connect(), strings.Repeat("j", 2000)
+	r.Run(consumer, "rpush jobs "+job)
+	r.limitRoom(0)
+
+	r.Run(greedy, "get k")
+	if r.w.output.full() { // as in runWindow
+		r.NextTick(0)
+	}
+	r.Run(consumer, "rpop jobs")
+	exectest.Contains(t, "the large reply", r.Received(greedy), "-OOM")
+	exectest.Equal(t, "the job has arrived", r.Received(consumer) == ":1 $2000 "+job, true)
+}
