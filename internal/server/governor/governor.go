@@ -59,6 +59,7 @@ type Governor struct {
 	wake      event.Wakeup // memory has become short
 	emergency event.Wakeup // Tightened was urgent
 	wasShort  bool         // the last pass has left memory short
+	freedBy   clock.Mono   // when the memory of the last victim should be back
 	frozen    atomic.Bool  // the last argument of FreezeData
 
 	exhaustedAt  clock.Atomic[clock.Mono] // when Tightened was last urgent
@@ -171,7 +172,8 @@ func (g *Governor) relieve(now clock.Mono) state.Bits {
 	largest := g.largest(func(*Borrower) bool { return true })
 	g.blame(largest, now)
 	exhausted := g.Limiter.Exhausted()
-	if largest == nil {
+	// A victim stops counting at once, but its memory is freed a moment later. The data is not to blame for that.
+	if largest == nil && now >= g.freedBy {
 		if !g.frozen.Load() && (exhausted || !g.CommandsRunning()) && g.missing() > 0 {
 			g.freeze(true)
 		}
@@ -180,16 +182,17 @@ func (g *Governor) relieve(now clock.Mono) state.Bits {
 
 	var victim *Borrower
 	switch {
+	case largest == nil:
 	case largest.Drop != nil && now.Sub(largest.blamedAt) >= gracePeriod:
 		victim = largest
 	case exhausted:
 		victim = g.largest(func(b *Borrower) bool { return !b.DrainsWithoutWrites })
 	}
-	dropped := victim != nil && g.drop(victim)
+	dropped := victim != nil && g.drop(victim, now)
 	switch {
-	case exhausted && dropped: // the memory of a victim is freed a moment later
+	case exhausted && dropped:
 		return state.Congested | state.Exhausted
-	case exhausted, largest.DrainsWithoutWrites:
+	case exhausted, largest != nil && largest.DrainsWithoutWrites:
 		return state.Congested
 	}
 	return 0
@@ -225,14 +228,14 @@ func (g *Governor) missing() int64 {
 }
 
 // drop drops enough of a borrower to end the shortage. It returns false if releasing unused memory has helped instead.
-func (g *Governor) drop(b *Borrower) bool {
+func (g *Governor) drop(b *Borrower, now clock.Mono) bool {
 	wasExhausted := g.Limiter.Exhausted()
 	missing := g.missing()
 	if missing <= 0 || g.Limiter.Exhausted() != wasExhausted {
 		return false
 	}
 	b.Drop(missing + g.Limiter.Negligible())
-	b.blamedAt = 0
+	b.blamedAt, g.freedBy = 0, now.Add(gracePeriod)
 	return true
 }
 

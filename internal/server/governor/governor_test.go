@@ -176,3 +176,14 @@ func TestJitterAroundExhaustionHoldsNoRequests(t *testing.T) {
 	m.Limiter.Refresh()
 	m.expect("that requests go on", m.Limiter.Exhausted() && !m.State.Any(state.Exhausted))
 }
+
+func TestDataIsNotBlamedForAVictimThatIsStillBeingFreed(t *testing.T) {
+	m := newModel(t)
+	m.clients = 50
+	m.Limiter.Measure = func() int64 { return 250 * mb }
+	m.after(0)
+	m.after(passInterval)
+	m.expect("waiting writes instead of frozen data", m.clients == 0 && m.State.Any(state.Congested) && !m.dataFrozen)
+	m.after(gracePeriod)
+	m.expect("frozen data if the memory never comes back", m.dataFrozen && !m.State.Any(state.Congested))
+}
