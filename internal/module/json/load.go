@@ -55,7 +55,9 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 		// On the Go heap, the parsed form would be copied whenever it grows. This buffer takes only the pages in use.
 		buf := bigbuf.Array[byte](nil, maxParsedGrowth*len(text))
 		defer bigbuf.FreeArray(buf)
-		parse = func(text []byte) (jsondoc.Value, error) { return w.parser.ParseInto(buf, text, r.Reserve) }
+		// A refusal has to be that of the total, so that its error names a limit that is enough.
+		reserve := func(n, total int) bool { return r.Fits(n) || r.Reserve(max(n, total)) }
+		parse = func(text []byte) (jsondoc.Value, error) { return w.parser.ParseInto(buf, text, reserve) }
 	}
 	root, err := parse(text)
 	if err != nil {

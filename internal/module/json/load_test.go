@@ -1,6 +1,8 @@
 package json
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"sigrun/internal/ds/dict"
@@ -116,5 +118,21 @@ func TestCBORGrowthIsLimited(t *testing.T) {
 				t.Errorf("cborToText(%q, %d) = %s, %v; want ok = %v", in, spare, text, ok, want)
 			}
 		}
+	}
+}
+
+// Numbers take twice the size of their text, and strings do not.
+func TestDocumentThatBeginsWithNumbersNeedsOnlyItsRealSize(t *testing.T) {
+	text := "[" + strings.Repeat("0.1,", 200_000) + `"` + strings.Repeat("x", 8<<20) + `"]`
+	r := rdb.NewBytesReader(encode(encodingText, text))
+	r.CheckRoom = func(size int) error {
+		if size > len(text)*3/2 {
+			return errors.New("no room")
+		}
+		return nil
+	}
+	b := textBuilder{heap: heaptest.New(t)}
+	if _, err := value.Load(rdb.TypeModule2, r, &b); err != nil || b.text != text {
+		t.Errorf("got %d of %d bytes, and the error %v", len(b.text), len(text), err)
 	}
 }

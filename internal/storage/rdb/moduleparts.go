@@ -151,6 +151,9 @@ func (m *ModuleReader) Reserve(n int) bool {
 	return m.err == nil
 }
 
+// Fits reports whether n more bytes fit into memory. Unlike Reserve, it leaves no error in m.
+func (m *ModuleReader) Fits(n int) bool { return m.r.Reserve(uint64(n)) == nil }
+
 // FreeString invalidates the last string. If that was long, its memory can then be used for the value.
 func (m *ModuleReader) FreeString() { m.r.block.Release() }
 

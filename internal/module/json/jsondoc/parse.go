@@ -48,8 +48,8 @@ type Parser struct {
 	// first element of another kind.
 	ArrayPrecision Precision
 
-	reserve   func(n int) bool // see ParseInto
-	reserveAt int              // the length of out at which reserve is called next
+	reserve   func(n, total int) bool // see ParseInto
+	reserveAt int                     // the length of out at which reserve is called next
 
 	out []byte // the items of all values since the last Reset
 
@@ -81,8 +81,9 @@ func (p *Parser) Parse(text []byte) (Value, error) {
 }
 
 // ParseInto is like Parse, but makes the value in buf, if that has the capacity. It is valid as long as buf is. After
-// each reserveStep bytes, ParseInto calls reserve with how many more it expects to write, and fails if that is refused.
-func (p *Parser) ParseInto(buf, text []byte, reserve func(n int) bool) (Value, error) {
+// each reserveStep bytes, ParseInto calls reserve with about how many more it will write before the next call, and
+// with an estimate of the value's total size. It fails if reserve returns false.
+func (p *Parser) ParseInto(buf, text []byte, reserve func(n, total int) bool) (Value, error) {
 	own := p.out
 	defer func() { p.out, p.reserve = own, nil }()
 	p.out, p.reserve, p.reserveAt = buf[:0], reserve, reserveStep
@@ -91,11 +92,12 @@ func (p *Parser) ParseInto(buf, text []byte, reserve func(n int) bool) (Value, e
 
 const reserveStep = 1 << 20
 
-// reserveRest calls p.reserve for the rest of the text, assuming that it is like the part so far.
+// reserveRest calls p.reserve for the rest of the text, because that may be a single string.
 func (p *Parser) reserveRest() bool {
 	p.reserveAt = len(p.out) + reserveStep
 	growth := float64(len(p.out)) / float64(p.pos)
-	return p.reserve(int(growth*float64(len(p.text)-p.pos))) || p.fail("no memory")
+	total := int(growth * float64(len(p.text)))
+	return p.reserve(max(len(p.text)-p.pos, reserveStep), total) || p.fail("no memory")
 }
 
 // DepthLimit is how many containers p lets a value nest.
