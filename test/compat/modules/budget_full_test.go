@@ -72,6 +72,7 @@ func TestBudgetKeepsTheCacheFromUnreadReplies(t *testing.T) {
 		requests := repeat("JSON.GET j\r\n", 100_000_000/size)
 		testkit.NoError(t, deaf.SendRaw([]byte(requests)))
 		testkit.Eventually(t, "the client is closed", func() bool { return c.InfoInt("evicted_clients") == 1 })
+		testkit.Eventually(t, "its memory is free", func() bool { return c.InfoInt("sigrun_memory_short") == 0 })
 		if keys := c.MustDo("DBSIZE").Int(); keys != 1201 {
 			t.Errorf("replies of %d bytes have left %d keys, want 1201", size, keys)
 		}
