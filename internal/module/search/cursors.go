@@ -10,14 +10,6 @@ import (
 	"sigrun/internal/module/search/index"
 )
 
-// Limits on the total resident memory of idle cursors, so that they cannot force keys to be evicted. Cursors may always
-// use maxmemory/cursorDivisor, and up to half of maxmemory while that much is free.
-const (
-	cursorDivisor  = 8
-	minCursorBytes = 2 << 20
-	maxCursorBytes = 2 << 30
-)
-
 const errCursorMemory = command.ReplyError("OOM Open cursors use too much memory. Read them to the end, " +
 	"or close them with FT.CURSOR DEL")
 
@@ -82,18 +74,13 @@ func (t *Cursors) Park(k *Cursor, now clock.UnixMilli, limit int64) (id int64, e
 	return k.id, nil
 }
 
-// admits reports whether the idle cursors may take so many more resident bytes.
+// admits reports whether the idle cursors may take so many more resident bytes. They may always have two shares of the
+// memory. Beyond that they get only free memory, up to half of the total, so that they cannot force keys to be evicted.
 func (t *Cursors) admits(size int64) bool {
 	m := t.service.Memory()
 	total := t.bytes + size
-	share := max(m.MaxMemory/cursorDivisor, minCursorBytes)
-	switch {
-	case total > maxCursorBytes:
-		return false
-	case m.MaxMemory == 0 || total <= share:
-		return true
-	}
-	return size <= m.free()-m.reserve() && total <= cursorDivisor/2*share
+	isFree := m.MaxMemory == 0 || size <= m.free()-m.reserve()
+	return total <= 2*m.share() || isFree && total <= m.size()/2
 }
 
 // count adds k to the totals, or takes it out with a sign of -1.

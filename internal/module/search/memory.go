@@ -25,8 +25,6 @@ const (
 	minReserve     = 256 << 10
 	// minWriteLimit is how many bytes a transaction may use for indexing, however full the server is.
 	minWriteLimit = 2 << 20
-	// evictionDivisor lets a backfill in a full cache use maxmemory/evictionDivisor, and at least minReserve bytes.
-	evictionDivisor = 32
 	// shareDivisor gives Memory.share.
 	shareDivisor = 16
 	// peakFactor is how many times its final size an ordinary document may need while it is being indexed.
@@ -45,14 +43,18 @@ type Memory struct{ budget.Usage }
 func (m Memory) free() int64    { return m.MaxMemory - m.Used }
 func (m Memory) reserve() int64 { return max(m.MaxMemory/reserveDivisor, minReserve) }
 
+// margin is the free memory below which the server counts as full.
+func (m Memory) margin() int64 { return 2 * m.reserve() }
+
 // tight reports whether the server is close to maxmemory.
-func (m Memory) tight() bool { return m.MaxMemory > 0 && m.free() < 2*m.reserve() }
+func (m Memory) tight() bool { return m.MaxMemory > 0 && m.free() < m.margin() }
+
+// size is the most data that the server can hold.
+func (m Memory) size() int64 { return min(cmp.Or(m.MaxMemory, m.Machine), m.Machine) }
 
 // share is a small part of what the server can hold, whatever it holds now. It is the most that an ordinary document
 // adds to an index, that the names of deferred keys take, and by which a load exceeds maxmemory.
-func (m Memory) share() int64 {
-	return max(min(cmp.Or(m.MaxMemory, m.Machine), m.Machine)/shareDivisor, minWriteLimit)
-}
+func (m Memory) share() int64 { return max(m.size()/shareDivisor, minWriteLimit) }
 
 // ordinaryLimit returns the size above which a document counts as large.
 func (m Memory) ordinaryLimit() index.MemoryLimit {
@@ -75,7 +77,7 @@ func (m Memory) backfillShare() int64 {
 	if !m.Cache && !m.Ignored {
 		return 0
 	}
-	return max(m.MaxMemory/evictionDivisor, minReserve)
+	return m.margin()
 }
 
 // backfillLimit is the limit for the next document of a backfill that has used up its backfillShare.
