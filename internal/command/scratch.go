@@ -13,9 +13,6 @@ import (
 // step. Such commands run concurrently while they fit into the room, and otherwise one at a time. They fail only if
 // their memory would break the container's limit, where Valkey would be killed. A replay is never refused.
 
-// smallScratch is the size in bytes up to which scratch memory is not counted.
-const smallScratch = 512 << 10
-
 // WithScratch reserves size bytes of scratch memory while it calls work, and returns the error of work. If the command
 // has to wait for the memory, work is not called, and the error is a Wait that restarts the request. So the handler
 // must have changed and written nothing, and must return the result at once. The command must not have the flag
@@ -23,7 +20,7 @@ const smallScratch = 512 << 10
 //
 // The memory should not be on the Go heap, where it would outlast the command as garbage. See bigbuf.Array.
 func (c *Ctx) WithScratch(size int, work func() error) error {
-	if size <= smallScratch {
+	if size <= budget.FreeBytes {
 		return work()
 	}
 	return c.withCounted(size, work)
@@ -33,7 +30,7 @@ func (c *Ctx) WithScratch(size int, work func() error) error {
 // and may return a Wait, like WithScratch. work must free the value.
 func (c *Ctx) WithScratchHeap(size int, work func(h *offheap.Heap)) error {
 	partition := c.Tx.Heap(c.Keys[0])
-	if size <= smallScratch {
+	if size <= budget.FreeBytes {
 		work(partition)
 		return nil
 	}
@@ -91,7 +88,7 @@ func (c *Ctx) CheckRoom(size int) error {
 	if c.Batch != nil {
 		c.Batch.Add(size)
 	}
-	isDue := size > smallScratch || c.Batch != nil && c.Batch.Due()
+	isDue := size > budget.FreeBytes || c.Batch != nil && c.Batch.Due()
 	if !isDue || c.Replayed() {
 		return nil
 	}
@@ -106,7 +103,7 @@ func (c *Ctx) CheckRoom(size int) error {
 // returns. A core command calls it before a change whose size does not follow from the length of the request, as in
 // COPY.
 func (c *Ctx) ReserveRoom(size int) error {
-	if size <= smallScratch || c.Replayed() {
+	if size <= budget.FreeBytes || c.Replayed() {
 		return c.CheckRoom(size)
 	}
 	if c.meter.budget.Closed() {

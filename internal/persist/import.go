@@ -8,7 +8,6 @@ import (
 	"io"
 	"math"
 	"sync/atomic"
-	"time"
 
 	"sigrun/internal/config"
 	"sigrun/internal/storage/aof"
@@ -43,12 +42,8 @@ type ImportOptions struct {
 	OpenSlots func(list string)
 }
 
-const (
-	// smallSnapshot is the size in bytes below which a snapshot always loads beside the old data.
-	smallSnapshot = 1 << 20
-	// roomInterval is how often a load beside the old data checks the free memory.
-	roomInterval = 10 * time.Millisecond
-)
+// smallSnapshot is the size in bytes below which a snapshot always loads beside the old data.
+const smallSnapshot = 1 << 20
 
 var (
 	errNoRoom = errors.New(
@@ -110,7 +105,7 @@ func (im *importer) run(src io.Reader, o ImportOptions) error {
 	case im.opt.Config.Int(config.ReplDisklessLoad) == config.DisklessLoadSwapDB && !im.outOfMemory:
 		return t.beside(nil)
 	case t.fits():
-		return t.beside(im.watchRoom())
+		return t.beside(im.watchRoom)
 	}
 	switch _, err := io.CopyN(&seen, src, smallSnapshot); {
 	case err == io.EOF:
@@ -158,18 +153,13 @@ func (t *transfer) fits() bool {
 	return !t.im.outOfMemory && needed < t.im.room()
 }
 
-// watchRoom returns a function to call during a load. That function returns errNoRoom once memory runs out.
-func (im *importer) watchRoom() func() error {
-	next := im.opt.Clock.Mono()
-	return func() error {
-		if now := im.opt.Clock.Mono(); now >= next {
-			next, im.outOfMemory = now.Add(roomInterval), im.room() <= 0
-		}
-		if im.outOfMemory {
-			return errNoRoom
-		}
-		return nil
+// watchRoom is called as a load progresses, and returns errNoRoom once memory runs out.
+func (im *importer) watchRoom() error {
+	im.outOfMemory = im.room() <= 0
+	if im.outOfMemory {
+		return errNoRoom
 	}
+	return nil
 }
 
 // keepsCopy reports whether the primary's snapshot should be kept as dbfilename. It is not kept while the AOF is on,

@@ -18,8 +18,8 @@ import (
 // value is ready, and it is safe for concurrent use.
 type SharedLimit struct{ reserved atomic.Int64 }
 
-// A run may always allocate this fraction of the limit, and at least minAllowance bytes.
-const allowanceDivisor, minAllowance = 1024, 1 << 20
+// freeBytes is what a run may always allocate.
+const freeBytes = 1 << 20
 
 // quota bounds State.used during a run. The difference between its two fields is reserved in the SharedLimit.
 type quota struct {
@@ -39,7 +39,7 @@ func (st *State) firstQuota() quota {
 		return unlimited
 	}
 	if st.SharedLimit != nil {
-		bytes = min(bytes, withHeadroom(st.used)+max(bytes/allowanceDivisor, minAllowance))
+		bytes = min(bytes, withHeadroom(st.used)+freeBytes)
 	}
 	return quota{bytes, bytes}
 }

@@ -101,8 +101,6 @@ const (
 	passInterval = 10 * time.Millisecond
 	// restFactor bounds the CPU time of the passes, which may collect garbage, to a fifth of a core.
 	restFactor = 4
-	// gracePeriod is how long the largest borrower has to shrink by more than a negligible amount.
-	gracePeriod = time.Second
 )
 
 // Run governs until ctx ends.
@@ -154,7 +152,7 @@ func (g *Governor) pass(now clock.Mono) {
 		// A victim that frees nothing must not stop the server for good.
 		age := now.Sub(g.exhaustedAt.Load())
 		grewDuringPass := age < 0
-		return grewDuringPass || needed&state.Exhausted != 0 && age < gracePeriod
+		return grewDuringPass || needed&state.Exhausted != 0 && age < memlimit.GracePeriod
 	})
 	if g.wasShort && !g.Limiter.Exhausted() && g.wasExhausted.Swap(false) {
 		g.State.Changed() // a replica's stream and the input of waiting clients may go on
@@ -183,7 +181,7 @@ func (g *Governor) relieve(now clock.Mono) state.Bits {
 	var victim *Borrower
 	switch {
 	case largest == nil:
-	case largest.Drop != nil && now.Sub(largest.blamedAt) >= gracePeriod:
+	case largest.Drop != nil && now.Sub(largest.blamedAt) >= memlimit.GracePeriod:
 		victim = largest
 	case exhausted:
 		victim = g.largest(func(b *Borrower) bool { return !b.DrainsWithoutWrites })
@@ -235,7 +233,7 @@ func (g *Governor) drop(b *Borrower, now clock.Mono) bool {
 		return false
 	}
 	b.Drop(missing + g.Limiter.Negligible())
-	b.blamedAt, g.freedBy = 0, now.Add(gracePeriod)
+	b.blamedAt, g.freedBy = 0, now.Add(memlimit.GracePeriod)
 	return true
 }
 

@@ -66,7 +66,7 @@ func TestLargestBorrowerIsDroppedAfterItsGracePeriod(t *testing.T) {
 	m := newModel(t)
 	m.clients, m.replica = 10, 30
 	m.after(0)
-	m.after(gracePeriod - 1)
+	m.after(memlimit.GracePeriod - 1)
 	m.expect("a shortage without a victim", m.replica == 30 && m.State.Any(state.MemoryShort))
 	m.expect("that writes go on", !m.State.Any(state.Congested))
 	m.after(1)
@@ -80,7 +80,7 @@ func TestShrinkingRenewsTheGracePeriod(t *testing.T) {
 	m.replica = 45
 	m.after(0)
 	m.replica = 40
-	m.after(gracePeriod)
+	m.after(memlimit.GracePeriod)
 	m.expect("no victim", m.replica == 40)
 }
 
@@ -95,7 +95,7 @@ func TestWritesWaitForTheAOF(t *testing.T) {
 	m := newModel(t)
 	m.aof, m.clients = 30, 10
 	m.after(0)
-	m.after(10 * gracePeriod)
+	m.after(10 * memlimit.GracePeriod)
 	m.expect("waiting writes and no victim", m.State.Any(state.Congested) && m.clients == 10 && !m.dataFrozen)
 
 	m.clients = 20
@@ -111,7 +111,7 @@ func TestDataStopsGrowingIfNobodyIsToBlame(t *testing.T) {
 	m.after(0)
 	m.expect("patience with running commands", !m.dataFrozen)
 	m.commandsRunning = false
-	m.after(2 * gracePeriod)
+	m.after(2 * memlimit.GracePeriod)
 	m.expect("frozen data and no victim", m.dataFrozen && m.clients == 2)
 
 	m.data = 230
@@ -146,7 +146,7 @@ func TestRequestsWaitWhileAnExhaustionIsDealtWith(t *testing.T) {
 	m.expect("no rest while they wait", m.restAfter(time.Second) == passInterval)
 
 	m.clients = 50
-	m.after(gracePeriod)
+	m.after(memlimit.GracePeriod)
 	m.expect("that requests go on if drops free nothing", !m.State.Any(state.Exhausted))
 
 	m.Limiter.Measure = func() int64 { return 253 * mb }
@@ -184,6 +184,6 @@ func TestDataIsNotBlamedForAVictimThatIsStillBeingFreed(t *testing.T) {
 	m.after(0)
 	m.after(passInterval)
 	m.expect("waiting writes instead of frozen data", m.clients == 0 && m.State.Any(state.Congested) && !m.dataFrozen)
-	m.after(gracePeriod)
+	m.after(memlimit.GracePeriod)
 	m.expect("frozen data if the memory never comes back", m.dataFrozen && !m.State.Any(state.Congested))
 }

@@ -36,10 +36,10 @@ var (
 )
 
 const (
-	// freeBytes is what a command gets without asking the pool, however full the server is.
+	// FreeBytes is what a command gets without asking the pool, however full the server is.
 	// It is also the unit in which it asks for more.
-	freeBytes = 512 << 10
-	// freeDataBytes is the largest single charge for stored data that freeBytes can cover.
+	FreeBytes = 512 << 10
+	// freeDataBytes is the largest single charge for stored data that FreeBytes can cover.
 	freeDataBytes = 16 << 10
 	// garbageFactor is the resident memory that a live byte on the Go heap costs: the heap
 	// doubles between two collections.
@@ -83,7 +83,7 @@ type Tally struct{ bytes int64 }
 func (t *Tally) Add(n int) { t.bytes = min(t.bytes+clamp(n), huge) }
 
 // Due reports whether the amounts are so large together that the pool has to be asked.
-func (t *Tally) Due() bool { return t.bytes > freeBytes }
+func (t *Tally) Due() bool { return t.bytes > FreeBytes }
 
 // Reset starts again from zero. t may be nil.
 func (t *Tally) Reset() {
@@ -173,13 +173,13 @@ func (b *Budget) charge(n int64, lasting bool) bool {
 	if b.err != nil || b.pool == nil {
 		return b.err == nil
 	}
-	free := int64(freeBytes)
+	free := int64(FreeBytes)
 	tallied := lasting && n > 0 && b.batch != nil
 	if lasting && n > freeDataBytes || tallied && b.batch.Due() {
 		free = 0
 	}
 	if missing := b.used + n - b.held - free; missing > 0 {
-		missing = max(missing, freeBytes)
+		missing = max(missing, FreeBytes)
 		limit := int64(huge)
 		if lasting {
 			limit = b.pool.dataRoom()

@@ -66,7 +66,7 @@ func (p *Pool) Spare() int64 {
 	if p == nil {
 		return huge
 	}
-	return max(p.Usage().Spare()-p.Held(), freeBytes)
+	return max(p.Usage().Spare()-p.Held(), FreeBytes)
 }
 
 // Fits reports whether n more bytes stay within the container's limit, even if all commands use what they have

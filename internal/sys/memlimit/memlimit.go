@@ -61,6 +61,9 @@ const (
 // The reserve is minReserve plus 1/reserveDivisor of the limit, which covers the page tables among other things.
 const minReserve, reserveDivisor = 8 << 20, 128
 
+// GracePeriod is how long the cause of a shortage may go without progress before it is dropped.
+const GracePeriod = time.Second
+
 // Configure sets the limit. If enforced is false, limit is just the size of the machine.
 func (l *Limiter) Configure(limit int64, enforced bool) {
 	l.limit.Store(limit)
