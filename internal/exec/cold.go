@@ -131,6 +131,12 @@ func (f *frame) invoke(handler command.Handler) error {
 		if err := c.Tx.Cold().Prepare(c.Keys); err != nil {
 			return err
 		}
+		// A script need not declare its keys to admitValues, and what it recalls stays in memory until it ends.
+		if c.Origin == command.FromScript {
+			if err := c.CheckRoom(int(c.Tx.Cold().CopiedBytes())); err != nil {
+				return err
+			}
+		}
 	}
 	err := handler(c)
 	if wait := command.WaitOf(err); wait != nil && wait.Then != nil {

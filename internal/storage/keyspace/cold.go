@@ -91,6 +91,9 @@ func (c Cold) Want(values bool) (before bool) {
 // returns false, no key in the locked partitions needs loading until they are unlocked.
 func (c Cold) Needed() bool { return c.t.cold.wanted && c.t.cold.tier.InUse() }
 
+// CopiedBytes returns the length of the cold values that have been loaded since the last call of Want.
+func (c Cold) CopiedBytes() int64 { return c.t.cold.copiedBytes }
+
 // endCold frees t's copies of cold values and applies TierSettings.Always. It runs just before t unlocks its
 // partitions.
 func (t *Txn) endCold() {

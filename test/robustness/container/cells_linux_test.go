@@ -60,6 +60,7 @@ var cells = []cell{
 	{"transaction", largeTransaction},
 	{"commands", heavyCommands},
 	{"scripts", heavyScripts},
+	{"recalls", recallingScript},
 	{"everything", everything},
 }
 

@@ -77,3 +77,21 @@ func heavyScripts(tr *trial) {
 	s.overwriteUntil("the writing script", tr.beside(w.task([]job{writer}, 0)))
 	s.overwrite(rate)
 }
+
+// recallingScript changes more cold hashes than the container can hold. It declares no keys and adds no data, so only
+// the values that come back from the tier show how much it takes.
+func recallingScript(tr *trial) {
+	const fields = 250
+	s := tr.start("tier-dir tier", "busy-reply-threshold 600000")
+	hashes := tr.tooMuch() / (fields * 1000)
+	for i := range hashes {
+		command := []string{"HSET", fmt.Sprint("hash", i)}
+		for field := range fields {
+			command = append(command, fmt.Sprint(field), noise(1000))
+		}
+		s.write(command)
+	}
+	const source = "for i = 0, ARGV[1] - 1 do redis.call('HDEL', 'hash' .. i, 0) end"
+	s.Expect("-OOM", "EVAL", source, "0", fmt.Sprint(hashes))
+	s.Expect(fmt.Sprint(":", hashes, "\r"), "DBSIZE")
+}
