@@ -2,6 +2,8 @@
 // per code, and the logs of slow and large commands.
 package stats
 
+import "strings"
+
 // Command holds one worker's statistics for one command.
 type Command struct {
 	Calls    uint64
@@ -39,12 +41,13 @@ func (e *Errors) CountCustom(text string) { e.count(text, true) }
 
 func (e *Errors) count(text string, custom bool) {
 	e.Total++
-	code := "ERR" // the default, since a one-word error has no code
-	for i := range len(text) {
-		if text[i] == ' ' {
-			code = text[:i]
-			break
-		}
+	const longestCode = 30 // as in Valkey
+	code, _, hasCode := strings.Cut(text, " ")
+	if !hasCode || len(code) > longestCode {
+		code = "ERR"
+	}
+	if custom {
+		code = strings.Clone(code) // or the map would keep all of a script's text alive
 	}
 	if e.byCode == nil {
 		e.byCode = map[string]uint64{}

@@ -165,3 +165,16 @@ func TestFullCommandLogIsNotCopied(t *testing.T) {
 		t.Errorf("%v allocations for %d entries without arguments, want 0", n, limit)
 	}
 }
+
+// The lengths are those of Valkey 9.1.
+func TestLongErrorCodeCountsAsERR(t *testing.T) {
+	var e stats.Errors
+	longest := strings.Repeat("A", 30)
+	e.CountCustom(longest + " x")
+	e.CountCustom(longest + "A x")
+	sum := map[string]uint64{}
+	e.AddTo(sum)
+	if sum[longest] != 1 || sum["ERR"] != 1 {
+		t.Errorf("got %v, want the shorter code and ERR", sum)
+	}
+}
