@@ -70,17 +70,23 @@ func (s *sorter) storeOutput() {
 	c.W.Int(int64(n))
 }
 
-// storedBytes estimates the memory of the stored list and of its effects. It assumes that GET finds values about as
-// long as the elements.
-func (s *sorter) storedBytes() (size int) {
+// storedBytes estimates the memory of the stored list and of its effects.
+func (s *sorter) storedBytes() int {
 	const elementOverhead = 8
+	size := s.outputs() * elementOverhead
 	for i := s.lo; i < s.hi; i++ {
-		size += len(s.element(i).Bytes) + elementOverhead
+		elem := s.element(i)
+		if len(s.gets) == 0 {
+			size += len(elem.Bytes)
+		}
+		for j := range s.gets {
+			size += s.length(&s.gets[j], elem)
+		}
 	}
 	if s.c.Propagating() {
 		size *= 2
 	}
-	return size * max(len(s.gets), 1)
+	return size
 }
 
 // build adds the results to b, and to the effects if p is not nil.

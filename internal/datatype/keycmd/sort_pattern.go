@@ -106,3 +106,23 @@ func (s *sorter) find(p *pattern, elem listpack.Entry) (e listpack.Entry, ok boo
 	}
 	return listpack.Entry{Bytes: o.Bytes()}, true
 }
+
+// length returns about how many bytes find will return. Unlike find, it does not count as a read of the key.
+func (s *sorter) length(p *pattern, elem listpack.Entry) int {
+	if !p.star {
+		return len(elem.Bytes)
+	}
+	tx := s.c.Tx
+	hits, misses := tx.Stats.Hits, tx.Stats.Misses
+	o, found := tx.LookupNoTouch(s.keyFor(p, elem))
+	tx.Stats.Hits, tx.Stats.Misses = hits, misses
+	switch {
+	case found && p.field == nil && o.IsString():
+		return o.StringLen()
+	case found && p.field != nil && hash.Is(o):
+		h := hash.Of(o, tx.Expiry().Horizon())
+		e, _ := h.Get(p.field)
+		return len(e.Bytes)
+	}
+	return 0
+}
