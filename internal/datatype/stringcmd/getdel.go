@@ -10,7 +10,7 @@ func runGetDel(c *command.Ctx) error {
 		return err
 	}
 	reply(c.W, o, ok)
-	if ok {
+	if ok && !c.W.Overflowed {
 		removed(c, k)
 	}
 	return nil

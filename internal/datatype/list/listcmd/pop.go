@@ -49,8 +49,16 @@ func pop(c *command.Ctx, where bool) error {
 // takeOne replies with the element at an end of the list of k and removes it.
 func takeOne(c *command.Ctx, k keyspace.Key, e *edit, where bool) {
 	reply(c.W, e.End(where))
-	e.Drop(1, where)
-	e.shrunk(c, k, 1, wordsOf(where).pop)
+	dropReplied(c, k, e, where, 1)
+}
+
+// dropReplied removes n elements that are in the reply. If that did not fit into memory, they stay.
+func dropReplied(c *command.Ctx, k keyspace.Key, e *edit, atFront bool, n int) {
+	if c.W.Overflowed {
+		return
+	}
+	e.Drop(n, atFront)
+	e.shrunk(c, k, n, wordsOf(atFront).pop)
 }
 
 // take replies with up to count elements from an end of the list of k on, and
@@ -63,8 +71,7 @@ func take(c *command.Ctx, k keyspace.Key, e *edit, atFront bool, count int64) in
 		el, _ := r.Next()
 		reply(c.W, el)
 	}
-	e.Drop(n, atFront)
-	e.shrunk(c, k, n, wordsOf(atFront).pop)
+	dropReplied(c, k, e, atFront, n)
 	return n
 }
 

@@ -32,6 +32,9 @@ func popOne(c *command.Ctx) error {
 	var room [num.MaxIntLen]byte
 	member := s.Random(c.Tx.Rand())
 	replyMember(c.W, member)
+	if c.W.Overflowed { // the client gets an error, so the member stays
+		return nil
+	}
 	if member.IsInt {
 		c.Effect(wordSRem, k.B, num.AppendInt(room[:0], member.Int))
 	} else {
@@ -65,6 +68,9 @@ func popSome(c *command.Ctx) error {
 	case count >= int64(size):
 		c.Tx.Stats.Hits++ // all members are read
 		replyAll(c, &s)
+		if c.W.Overflowed { // the client gets an error, so the members stay
+			return nil
+		}
 		m.Changed(size)
 		c.Event(command.EventSet, "spop", k.B)
 		m.Remove()

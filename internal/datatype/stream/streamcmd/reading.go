@@ -20,7 +20,7 @@ type reading struct {
 
 	streams        int64 // number of completed streams in the reply
 	total, entries int64 // entry counts of the whole reply and of the current stream
-	full           bool  // MAXCOUNT or MAXSIZE has been reached
+	full           bool  // MAXCOUNT or MAXSIZE has been reached, or the reply does not fit into memory
 
 	// Where the reply, the present stream, its entries and its next entry begin in w.
 	start, stream, list, next int
@@ -53,7 +53,7 @@ func (r *reading) accept() bool {
 	r.next = r.w.Mark()
 	r.entries++
 	r.total++
-	r.full = r.total == r.limits.maxCount
+	r.full = r.total == r.limits.maxCount || r.w.Overflowed
 	return true
 }
 

@@ -42,6 +42,9 @@ func (e *end) take(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *zset.
 		replyName(c.W, &it)
 		replyScore(c.W, &it)
 	}
+	if c.W.Overflowed { // the client gets an error, so the members stay
+		return
+	}
 	from := 0
 	if e.max {
 		from = s.Len() - n
