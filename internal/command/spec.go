@@ -58,6 +58,9 @@ const (
 	// VisitsLoops marks a command that takes the worker locks one at a time. A transaction cannot release its own
 	// worker lock, so it must lock all partitions to run such a command.
 	VisitsLoops
+	// MayAddData marks a write that Valkey allows above maxmemory although it can add data, such as EXPIRE. It counts
+	// as DenyOOM while memory is short.
+	MayAddData
 
 	// These commands may use keys that are not among their arguments. On its own, such a command locks the partitions
 	// of those keys itself. A transaction has to lock them beforehand, and so needs all partitions.

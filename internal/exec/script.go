@@ -136,7 +136,7 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 		return spec, errArityInScript
 	case spec.Is(command.NoScript) && !sc.allowedByDebug(spec, argv):
 		return spec, errNoScript
-	case spec.Is(command.DenyOOM) && sc.w.admission.OutOfMemory() && !sc.Wrote() && !sc.OOMAllowed:
+	case sc.w.admission.OutOfMemory() && spec.Any(sc.w.admission.OOMFlags()) && !sc.Wrote() && !sc.OOMAllowed:
 		err = command.ErrOOM
 	case spec.Any(command.Write|command.MayReplicate) && sc.ReadOnly:
 		err = errReadOnlyScript
@@ -148,7 +148,7 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 	if err := checkLocked(&sc.frame.ctx); err != nil {
 		return spec, err
 	}
-	if err == nil && spec.Is(command.DenyOOM) {
+	if err == nil && spec.Any(command.DenyOOM|command.MayAddData) {
 		err = sc.checkRoom(argv)
 	}
 	return spec, sc.w.admission.AdmitInScript(sc.session, spec, argv, sc.Wrote(), err)
@@ -157,6 +157,10 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 // checkRoom refuses a write that would break the container's limit. As in Valkey, maxmemory does not stop a script that
 // has written. But an error in the middle of a script is better than the end of the server.
 func (sc *Script) checkRoom(argv [][]byte) error {
+	// Many scripts can fill the container, although each writes too little to ask for room.
+	if sc.w.admission.OutOfMemory() && sc.w.engine.Limiter.Exhausted() && !sc.outer.Replayed() {
+		return command.ErrOOM
+	}
 	size := 0
 	for _, arg := range argv {
 		size += len(arg) + session.ArgOverhead

@@ -221,3 +221,54 @@ func TestRequestsOutlastAnExhaustion(t *testing.T) {
 		t.Errorf("got %d replies, want %d", len(got), requests)
 	}
 }
+
+// Valkey allows these requests above maxmemory, although they add data.
+func TestWritesAboveMaxMemoryStopAtTheMemoryLimit(t *testing.T) {
+	const nameSize = 20_000
+	const writesFirst = "server.call('DEL', 'none') return server.call('SET', ARGV[1], 1)"
+	readAs := func(consumer string) []string {
+		return []string{"XREADGROUP", "GROUP", "group", consumer, "STREAMS", "stream", ">"}
+	}
+	for name, request := range map[string]func(name string) []string{
+		"command": readAs,
+		"command in a script": func(name string) []string {
+			return append([]string{"EVAL", "return server.call(unpack(ARGV))", "0"}, readAs(name)...)
+		},
+		"script that has written": func(name string) []string { return []string{"EVAL", writesFirst, "0", name} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, c := startLimited(t)
+			c.MustDo("XGROUP", "CREATE", "stream", "group", "0", "MKSTREAM")
+			var reply testkit.Reply
+			for i := 0; i < testMemoryLimit/nameSize && !reply.IsError(); i++ {
+				reply = c.Do(request(testkit.Noise(i, nameSize))...)
+			}
+			expectOOM(t, reply)
+			wantText(t, c.MustDo("DEL", "stream"), "1")
+		})
+	}
+}
+
+func TestPopWithoutRoomRemovesNothing(t *testing.T) {
+	const elements = 500
+	for _, kind := range []struct{ add, pop, length string }{
+		{"RPUSH k", "LPOP", "LLEN"}, {"ZADD k 1", "ZPOPMIN", "ZCARD"}, {"SADD k", "SPOP", "SCARD"},
+	} {
+		t.Run(kind.pop, func(t *testing.T) {
+			_, c := startLimited(t)
+			for i := range elements {
+				c.MustDo(append(strings.Fields(kind.add), testkit.Noise(i, testMemoryLimit/2/elements))...)
+			}
+			expectOOM(t, c.Do(kind.pop, "k", fmt.Sprint(elements)))
+			wantText(t, c.MustDo(kind.length, "k"), fmt.Sprint(elements))
+		})
+	}
+}
+
+func TestSortCountsTheValuesThatItWouldStore(t *testing.T) {
+	_, c := startLimited(t)
+	c.MustDo("SET", "value1", testkit.Noise(1, testMemoryLimit/1000))
+	c.MustDo(append([]string{"RPUSH", "list"}, slices.Repeat([]string{"1"}, 1000)...)...)
+	expectOOM(t, c.Do("SORT", "list", "GET", "value*", "STORE", "result"))
+	wantText(t, c.MustDo("SORT", "list", "LIMIT", "0", "10", "GET", "value*", "STORE", "result"), "10")
+}

@@ -42,7 +42,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "expire", Arity: -3, Since: "1.0.0",
-		Flags: write | fast | noValues, Categories: catKeyspace,
+		Flags: write | fast | noValues | mayAddData, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets how many seconds a key has left to live.",
 		Complexity: "O(1)",
@@ -51,7 +51,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "expireat", Arity: -3, Since: "1.2.0",
-		Flags: write | fast | noValues, Categories: catKeyspace,
+		Flags: write | fast | noValues | mayAddData, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets the Unix time, in seconds, at which a key expires.",
 		Complexity: "O(1)",
@@ -155,7 +155,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "pexpire", Arity: -3, Since: "2.6.0",
-		Flags: write | fast | noValues, Categories: catKeyspace,
+		Flags: write | fast | noValues | mayAddData, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets how many milliseconds a key has left to live.",
 		Complexity: "O(1)",
@@ -164,7 +164,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "pexpireat", Arity: -3, Since: "2.6.0",
-		Flags: write | fast | noValues, Categories: catKeyspace,
+		Flags: write | fast | noValues | mayAddData, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets the Unix time, in milliseconds, at which a key expires.",
 		Complexity: "O(1)",
@@ -198,7 +198,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "rename", Arity: 3, Since: "1.0.0",
-		Flags: write | linkedKeys | noValues, Categories: catKeyspace,
+		Flags: write | linkedKeys | noValues | mayAddData, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|access|remove), at(2, ow|update)),
 		Summary:    "Renames a key, replacing any key that has the new name.",
 		Complexity: "O(1)",
@@ -206,7 +206,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "renamenx", Arity: 3, Since: "1.0.0",
-		Flags: write | fast | linkedKeys | noValues, Categories: catKeyspace,
+		Flags: write | fast | linkedKeys | noValues | mayAddData, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|access|remove), at(2, ow|insert)),
 		Summary:    "Renames a key, unless the new name is taken.",
 		Complexity: "O(1)",

@@ -21,7 +21,7 @@ var hashRows = rows{
 	},
 	{
 		Name: "hexpire", Arity: -6, Since: "9.0.0",
-		Flags: write | fast, Categories: catHash,
+		Flags: write | fast | mayAddData, Categories: catHash,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets how many seconds fields of a hash have left to live.",
 		Complexity: "O(N) for N fields",
@@ -29,7 +29,7 @@ var hashRows = rows{
 	},
 	{
 		Name: "hexpireat", Arity: -6, Since: "9.0.0",
-		Flags: write | fast, Categories: catHash,
+		Flags: write | fast | mayAddData, Categories: catHash,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets the Unix time, in seconds, at which fields of a hash expire.",
 		Complexity: "O(N) for N fields",
@@ -71,7 +71,7 @@ var hashRows = rows{
 	},
 	{
 		Name: "hgetex", Arity: -5, Since: "9.0.0",
-		Flags: write | fast, Categories: catHash,
+		Flags: write | fast | mayAddData, Categories: catHash,
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Reads fields of a hash and optionally sets or clears their expiry.",
 		Complexity: "O(N) for N fields",
@@ -137,7 +137,7 @@ var hashRows = rows{
 	},
 	{
 		Name: "hpexpire", Arity: -6, Since: "9.0.0",
-		Flags: write | fast, Categories: catHash,
+		Flags: write | fast | mayAddData, Categories: catHash,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets how many milliseconds fields of a hash have left to live.",
 		Complexity: "O(N) for N fields",
@@ -146,7 +146,7 @@ var hashRows = rows{
 	},
 	{
 		Name: "hpexpireat", Arity: -6, Since: "9.0.0",
-		Flags: write | fast, Categories: catHash,
+		Flags: write | fast | mayAddData, Categories: catHash,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Sets the Unix time, in milliseconds, at which fields of a hash expire.",
 		Complexity: "O(N) for N fields",

@@ -88,7 +88,7 @@ var setRows = rows{
 	},
 	{
 		Name: "smove", Arity: 4, Since: "1.0.0",
-		Flags: write | fast, Categories: catSet,
+		Flags: write | fast | mayAddData, Categories: catSet,
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Transfers a member from one set to another.",
 		Complexity: "O(1)",

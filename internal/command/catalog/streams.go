@@ -27,7 +27,7 @@ var streamRows = rows{
 	},
 	{
 		Name: "xautoclaim", Arity: -6, Since: "6.2.0",
-		Flags: write | fast, Categories: catStream,
+		Flags: write | fast | mayAddData, Categories: catStream,
 		Keys:       keys(at(1, rw|remove)),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Transfers idle pending entries to another consumer, a few with each call.",
@@ -37,7 +37,7 @@ var streamRows = rows{
 	},
 	{
 		Name: "xclaim", Arity: -6, Since: "5.0.0",
-		Flags: write | fast, Categories: catStream,
+		Flags: write | fast | mayAddData, Categories: catStream,
 		Keys:       keys(at(1, rw|update)),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Transfers the given pending entries to another consumer.",
@@ -194,7 +194,7 @@ var streamRows = rows{
 	},
 	{
 		Name: "xreadgroup", Arity: -7, Since: "5.0.0",
-		Flags: write | blocking | movableKeys, Categories: catStream,
+		Flags: write | blocking | movableKeys | mayAddData, Categories: catStream,
 		Keys:       keys(halfAfterKeyword("STREAMS", 4, ro|access)),
 		GetKeys:    getkeys.ReadGroup,
 		Summary:    "Delivers new or pending entries from several streams to a consumer, optionally blocking.",

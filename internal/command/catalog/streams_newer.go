@@ -44,7 +44,7 @@ var newerStreamRows = rows{
 	},
 	{
 		Name: "xnack", Arity: -7, Since: "8.8.0",
-		Flags: write | fast, Categories: catStream,
+		Flags: write | fast | mayAddData, Categories: catStream,
 		Keys:       keys(at(1, rw|update)),
 		Summary:    "Gives pending entries back to their group, so that any consumer can claim them at once.",
 		Complexity: "O(log(N)) per entry for N pending entries in the group",

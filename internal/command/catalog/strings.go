@@ -58,7 +58,7 @@ var stringRows = rows{
 	},
 	{
 		Name: "getex", Arity: -2, Since: "6.2.0",
-		Flags: write | fast, Categories: catString,
+		Flags: write | fast | mayAddData, Categories: catString,
 		Keys:       keys(noted(at(1, rw|access|update), "RW and UPDATE because it changes the TTL")),
 		Summary:    "Reads a string and optionally sets or clears the expiry of its key.",
 		Complexity: "O(1)",

@@ -40,6 +40,7 @@ const (
 	constantTime         = command.ConstantTime
 	visitsLoops          = command.VisitsLoops
 	noData               = command.NoData
+	mayAddData           = command.MayAddData
 	noValues             = command.NoValues
 	budgeted             = command.Budgeted
 	sideEffects          = command.SideEffects
