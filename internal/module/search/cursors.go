@@ -74,13 +74,16 @@ func (t *Cursors) Park(k *Cursor, now clock.UnixMilli, limit int64) (id int64, e
 	return k.id, nil
 }
 
-// admits reports whether the idle cursors may take so many more resident bytes. They may always have two shares of the
-// memory. Beyond that they get only free memory, up to half of the total, so that they cannot force keys to be evicted.
+// Idle cursors may always use 1/cursorDivisor of the memory. Beyond that they get only free memory, up to half of the
+// total, so that they cannot force keys to be evicted.
+const cursorDivisor = 8
+
+// admits reports whether the idle cursors may take so many more resident bytes.
 func (t *Cursors) admits(size int64) bool {
 	m := t.service.Memory()
 	total := t.bytes + size
 	isFree := m.MaxMemory == 0 || size <= m.free()-m.reserve()
-	return total <= 2*m.share() || isFree && total <= m.size()/2
+	return total <= max(m.size()/cursorDivisor, minWriteLimit) || isFree && total <= m.size()/2
 }
 
 // count adds k to the totals, or takes it out with a sign of -1.
