@@ -112,15 +112,13 @@ func (s *sorter) length(p *pattern, elem listpack.Entry) int {
 	if !p.star {
 		return len(elem.Bytes)
 	}
-	tx := s.c.Tx
-	hits, misses := tx.Stats.Hits, tx.Stats.Misses
-	o, found := tx.LookupNoTouch(s.keyFor(p, elem))
-	tx.Stats.Hits, tx.Stats.Misses = hits, misses
+	o, found := s.c.Tx.LookupRaw(s.keyFor(p, elem))
 	switch {
-	case found && p.field == nil && o.IsString():
+	case !found || o.Cold(): // loadOutputs has left only expired values cold
+	case p.field == nil && o.IsString():
 		return o.StringLen()
-	case found && p.field != nil && hash.Is(o):
-		h := hash.Of(o, tx.Expiry().Horizon())
+	case p.field != nil && hash.Is(o):
+		h := hash.Of(o, s.c.Tx.Expiry().Horizon())
 		e, _ := h.Get(p.field)
 		return len(e.Bytes)
 	}
