@@ -115,6 +115,10 @@ func (v *evictor) reclaimReplay(tx *keyspace.Txn, atMost time.Duration) {
 		v.defragment(tx, maxDefragTime)
 		v.s.limiter.Poll()
 	}
+	// A replay leaves gaps faster than its commands did, and defragment works only in proportion to new memory.
+	if v.s.limiter.Exhausted() {
+		v.reclaimer.Defragment(tx, v.fragmentationLimit(), clock.Real.Mono().Add(atMost))
+	}
 }
 
 // evictForLoad implements persist.Options.Evict.

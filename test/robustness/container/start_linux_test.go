@@ -41,8 +41,11 @@ func TestRestart(t *testing.T) {
 	forEachLimit(t, func(t *testing.T, z size) {
 		cells := []cell{{"restart-aof", aof.restart}, {"restart-rdb", rdb.restart}}
 		playAll(t, z, allKeysLRU, cells)
-		playAll(t, z, noEviction,
-			append(cells, cell{"restart-json", restartWithDocument}, cell{"restart-functions", restartWithFunctions}))
+		playAll(t, z, noEviction, append(cells,
+			cell{"restart-json", restartWithDocument},
+			cell{"restart-functions", restartWithFunctions},
+			cell{"restart-expiries", restartWithExpiries},
+		))
 	})
 }
 
@@ -163,6 +166,31 @@ func restartWithFunctions(tr *trial) {
 	s.ordinary = s.connect()
 	s.Expect("+OK", "FUNCTION", "DELETE", fmt.Sprint("l", libraries-1))
 	s.Expect("+OK", "FUNCTION", "FLUSH", "SYNC")
+}
+
+// restartWithExpiries fills the container with tiny keys, and then gives them expiries, which maxmemory does not stop.
+// Each record grows and leaves a gap, also when the AOF is loaded.
+func restartWithExpiries(tr *trial) {
+	tr.limit = 128 * mb // enough for millions of keys
+	s := tr.start(aof.setting, "maxmemory 0")
+	for _, name := range []string{"SET", "EXPIRE"} {
+		batch := make([][]string, 1000)
+		for key, refused := 0, false; !refused; {
+			if key > tr.limit/10 {
+				tr.Fatalf("%s is never refused", name)
+			}
+			for i := range batch {
+				batch[i] = []string{name, fmt.Sprint("k", key), "99999"}
+				key++
+			}
+			refused = slices.ContainsFunc(s.write(batch...), testkit.Reply.IsError)
+		}
+	}
+	digest := aof.persisted(s)
+	s.Kill()
+	s.Restart()
+	s.ordinary = s.connect()
+	s.expectDigest(digest)
 }
 
 func refusalOfDocument(tr *trial) {
