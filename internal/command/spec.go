@@ -58,8 +58,8 @@ const (
 	// VisitsLoops marks a command that takes the worker locks one at a time. A transaction cannot release its own
 	// worker lock, so it must lock all partitions to run such a command.
 	VisitsLoops
-	// MayAddData marks a write that Valkey allows above maxmemory although it can add data, such as EXPIRE. It counts
-	// as DenyOOM while memory is short.
+	// MayAddData marks a write that Valkey allows above maxmemory although it can add data, such as EXPIRE. It is
+	// refused there only when the container has no room left.
 	MayAddData
 
 	// These commands may use keys that are not among their arguments. On its own, such a command locks the partitions

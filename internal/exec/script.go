@@ -136,7 +136,7 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 		return spec, errArityInScript
 	case spec.Is(command.NoScript) && !sc.allowedByDebug(spec, argv):
 		return spec, errNoScript
-	case sc.w.admission.OutOfMemory() && spec.Any(sc.w.admission.OOMFlags()) && !sc.Wrote() && !sc.OOMAllowed:
+	case spec.Is(command.DenyOOM) && sc.w.admission.OutOfMemory() && !sc.Wrote() && !sc.OOMAllowed:
 		err = command.ErrOOM
 	case spec.Any(command.Write|command.MayReplicate) && sc.ReadOnly:
 		err = errReadOnlyScript
@@ -158,7 +158,7 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 // has written. But an error in the middle of a script is better than the end of the server.
 func (sc *Script) checkRoom(argv [][]byte) error {
 	// Many scripts can fill the container, although each writes too little to ask for room.
-	if sc.w.admission.OutOfMemory() && sc.w.engine.Limiter.Exhausted() && !sc.outer.Replayed() {
+	if sc.w.admission.OutOfMemory() && !sc.outer.Replayed() && sc.w.NoRoom() {
 		return command.ErrOOM
 	}
 	size := 0

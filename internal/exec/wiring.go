@@ -88,6 +88,20 @@ func (w *worker) Authorize(r *admission.Request, db int, in acl.Context) (acl.De
 // TierFails implements admission.Worker.
 func (w *worker) TierFails() bool { return w.engine.Host.Tier.State() == stats.TierFailing }
 
+// NoRoom implements admission.Worker. Data that is itself the cause stops half a reserve early, because loading it
+// again takes a little more memory.
+func (w *worker) NoRoom() bool {
+	limiter := w.engine.Limiter
+	if !limiter.Short() {
+		return false
+	}
+	var margin int64
+	if w.engine.Host.Meter.Limited() > limiter.Capacity() {
+		margin = limiter.Reserve() / 2
+	}
+	return limiter.Room() < margin && limiter.Reclaim(margin) < margin
+}
+
 // DiskError implements admission.Worker.
 func (w *worker) DiskError() error { return w.engine.Persistence.DiskError() }
 

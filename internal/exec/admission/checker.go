@@ -44,6 +44,8 @@ type Worker interface {
 	MakeRoom() (enough bool, wait *command.Wait)
 	// TierFails reports whether writes to the disk tier are failing.
 	TierFails() bool
+	// NoRoom reports whether the container's limit allows no more data.
+	NoRoom() bool
 	// DiskError returns the reply to a write while the server is in state.DiskError.
 	DiskError() error
 	// ScriptAccess returns what the script of a command line declares: ReadOnly, Write, or 0 for neither.

@@ -96,20 +96,12 @@ func checkMemory(c *Checker, r *Request) error {
 	c.roomWait = wait
 	switch {
 	case enough:
-	case wait != nil && r.Any(c.OOMFlags()|command.MayReplicate) && !r.Spec.Is(command.PubSub):
+	case wait != nil && r.Any(command.DenyOOM|command.MayReplicate) && !r.Spec.Is(command.PubSub):
 		return wait
-	case r.Any(c.OOMFlags()):
+	case r.Any(command.DenyOOM), r.Any(command.MayAddData) && c.worker.NoRoom():
 		return command.ErrOOM
 	}
 	return nil
-}
-
-// OOMFlags returns the flags of the commands that may not run above maxmemory now.
-func (c *Checker) OOMFlags() command.Flag {
-	if c.state.Any(state.MemoryShort) {
-		return command.DenyOOM | command.MayAddData
-	}
-	return command.DenyOOM
 }
 
 // AdmitRecall is an extra check for an admitted request that turns out to need cold values. A write such as LPOP may

@@ -37,7 +37,8 @@ type Writer struct {
 	MayGrow func(size int) bool
 	Limit   int
 	// Overflowed is set when MayGrow has refused. From then on Buf stays about as long as it is, and the reply is
-	// garbage, so that no handler needs to check. Marks stay valid. The owner drops the reply and clears Overflowed.
+	// garbage. Marks stay valid, so a handler needs to check only before it removes the data that is in its reply. The
+	// owner drops the reply and clears Overflowed.
 	Overflowed bool
 }
 
