@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/memlimit"
 )
 
@@ -59,7 +60,8 @@ type roomChecker struct {
 // Read implements io.Reader.
 func (r roomChecker) Read(p []byte) (int, error) {
 	if err := r.loader.checkRoom(0); err != nil {
-		return 0, err
+		// Any other error would be reported as a truncated file.
+		return 0, &rdb.Error{Kind: rdb.Refused, Msg: "Cannot load more keys", Err: err}
 	}
 	n, err := r.Reader.Read(p)
 	r.loader.progress.read.Add(int64(n))

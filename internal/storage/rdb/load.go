@@ -374,12 +374,15 @@ func (l *loader) logDone() {
 }
 
 func (l *loader) logFailure(e *Error) {
-	if e.Kind == Refused {
-		l.o.Log(logs.Warning, "%s", e.Msg)
-		return
-	}
-	if e.Kind == Short {
+	text := e.Internal()
+	switch e.Kind {
+	case Refused:
+		text = e.Msg
+	case Short:
 		l.o.Log(logs.Warning, "Short read or OOM loading DB. Unrecoverable error, aborting now.")
 	}
-	l.o.Log(logs.Warning, "%s", e.Internal())
+	if e.Err != nil {
+		text += ": " + e.Err.Error()
+	}
+	l.o.Log(logs.Warning, "%s", text)
 }

@@ -139,7 +139,11 @@ func (r *Reader) Reserve(n uint64) error {
 }
 
 // short returns the error for input that ends inside the item that starts at offset.
+// A source that returns an *Error chooses the kind and the message itself.
 func (r *Reader) short(offset int64) error {
+	if own, ok := r.srcErr.(*Error); ok {
+		return &Error{Offset: offset, Kind: own.Kind, Msg: own.Msg, Err: own.Err}
+	}
 	e := &Error{Offset: offset, Kind: Short, Msg: msgShort}
 	if r.srcErr != nil && r.srcErr != io.EOF {
 		e.Err = r.srcErr

@@ -54,6 +54,7 @@ func TestStartWithTooMuchData(t *testing.T) {
 	forEachLimit(t, func(t *testing.T, z size) {
 		playAll(t, z, noEviction, []cell{
 			{"refusal-aof", aof.refusal}, {"refusal-rdb", rdb.refusal}, {"refusal-json", refusalOfDocument},
+			{"refusal-aof-base", refusalOfRewrittenAOF},
 		})
 		playAll(t, z, allKeysLRU, []cell{{"eviction-rdb", evictionAtStart}})
 	})
@@ -124,6 +125,16 @@ var neededLimit = regexp.MustCompile(`needs a memory limit of about (\d+) MB`)
 
 func (f format) refusal(tr *trial) {
 	data := f.writeTooMuch(tr)
+	data.expectRefusal(tr).expectDigest(data.digest)
+}
+
+// refusalOfRewrittenAOF runs out of memory in the snapshot that the AOF begins with.
+func refusalOfRewrittenAOF(tr *trial) {
+	data := aof.write(tr, func(s *server) {
+		s.add(tr.tooMuch(), valueSize)
+		s.AwaitSaves()
+		s.Do("BGREWRITEAOF")
+	})
 	data.expectRefusal(tr).expectDigest(data.digest)
 }
 
@@ -207,6 +218,9 @@ func (data files) expectRefusal(tr *trial) *server {
 		tr.Errorf("the failed start has changed the files from %v to %v", before, after)
 	}
 
+	if strings.Contains(log, "Unexpected EOF") {
+		tr.Error("the log calls an intact file truncated")
+	}
 	match := neededLimit.FindStringSubmatch(log)
 	if match == nil {
 		tr.Fatal("the log does not name the limit that the data needs")
