@@ -88,7 +88,7 @@ func trackedKeys(tr *trial) {
 
 // recordsOfCommands gives MONITOR and the slow log more to record than fits.
 func recordsOfCommands(tr *trial) {
-	s := tr.start("slowlog-log-slower-than 0", "slowlog-max-len 100000000").fill()
+	s := tr.start("slowlog-max-len 100000000").fill()
 	monitor := s.connect()
 	monitor.MustDo("MONITOR")
 	s.write([]string{"EXISTS", strings.Repeat("\x00", tr.limit/32)})
@@ -100,6 +100,7 @@ func recordsOfCommands(tr *trial) {
 	monitor.Close()
 
 	s.othersFillIt = true
+	s.Expect("+OK", "CONFIG", "SET", "slowlog-log-slower-than", "0")
 	request := append([]string{"EXISTS"}, repeat(30, func() string { return noise(128) })...)
 	s.flood(tr.tooMuch()/valueSize, func(int) []string { return request })
 	s.Expect("+OK", "SLOWLOG", "RESET")
