@@ -46,6 +46,33 @@ func TestFullMemory(t *testing.T) {
 	}
 }
 
+// With a tier, a pod holds more values than its memory. It must also save them, and load them without its old tier.
+func TestTierBeyondMemory(t *testing.T) {
+	for name, setup := range map[string]struct{ values, port string }{
+		"single": {single, port},
+		"group":  {group, localPort},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := install(t, currentChart, setup.values, "tier.enabled=true,tier.size=2Gi")
+			r.writeBurst(2_000, 300e6)
+			r.writeBurst(100_000, 400e6) // with the overwrites, about 440 MB stay
+			r.takeSnapshots(setup.port)
+			r.awaitCopies(setup.port, "before")
+			keys := regexp.MustCompile(`db0:keys=\d+,`).FindString(r.awaitReply("db0:", r.address(service), "INFO"))
+			r.logPeakMemory()
+
+			r.delete("pod", pod(0))
+			r.awaitReady()
+			r.awaitCopies(setup.port, "after")
+			info := r.awaitReply(keys, r.podIP(pod(0))+setup.port, "INFO", "keyspace", "tier")
+			if cold, _ := strconv.Atoi(field(info, "tier_values")); cold == 0 {
+				t.Error("no value is in the tier")
+			}
+			r.logPeakMemory()
+		})
+	}
+}
+
 // Large values cannot use the gaps that evicted small ones leave, so the server has to close them as fast as they open.
 // Many writers also fill the buffers of replication.
 func TestValuesGrowInFullCache(t *testing.T) {
