@@ -105,15 +105,19 @@ func newMemoryPool(s *core, v *evictor) *budget.Pool {
 			Machine:   s.limiter.Size(),
 			Used:      s.host.Meter.Limited(),
 			Room:      s.limiter.Room() - s.limiter.Negligible(),
-			Overdraft: s.limiter.CapExcess(limit, limit/2+minOverdraft),
+			Overdraft: s.limiter.CapExcess(limit, overdraft(limit)),
 			Cache:     s.ks.Policy() != eviction.NoEviction && !v.ignored(),
 			Ignored:   v.ignored(),
 		}
 	}}
 }
 
-// minOverdraft is how many bytes a command may add above even the smallest maxmemory.
-const minOverdraft = 4 << 20
+// overdraft returns how many bytes a module's command may add above the limit on data. For a larger write, a cache
+// first compresses or evicts.
+func overdraft(limit int64) int64 {
+	const minOverdraft = 3 << 20
+	return limit/8*3 + minOverdraft
+}
 
 // newGovernor returns the governor with the server's borrowers.
 func (s *Server) newGovernor() *governor.Governor {

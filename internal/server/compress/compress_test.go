@@ -122,6 +122,7 @@ func TestCompressesForALargeWrite(t *testing.T) {
 	c := start(t, "--maxmemory", "40mb", "--maxmemory-policy", "allkeys-lru").Dial(t)
 	load(c, 0, 7000, page)
 	c.MustDo("CMS.INITBYDIM", "sketch", "7500000", "1")
+	testkit.Eventually(t, "data within maxmemory", func() bool { return c.InfoInt("used_memory_dataset") <= 40<<20 })
 	if evicted := c.InfoInt("evicted_keys"); evicted > 700 {
 		t.Errorf("%d of 7000 keys were evicted, want at most 700", evicted)
 	}
