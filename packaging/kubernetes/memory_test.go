@@ -240,6 +240,7 @@ func (r *release) takeSnapshots(port string) {
 		{"BGREWRITEAOF", "AOF rewrite finished successfully|Wrote the group's snapshot"},
 	} {
 		since := "--since-time=" + time.Now().Format(time.RFC3339)
+		r.deleteAnyKey() // a group takes no snapshot without a new write, and a full one refuses the load's writes
 		waiting := r.pods()
 		r.awaitTrue(step.command+" has succeeded on all pods", func() bool {
 			waiting = slices.DeleteFunc(waiting, func(pod string) bool {
@@ -251,6 +252,12 @@ func (r *release) takeSnapshots(port string) {
 			return len(waiting) == 0
 		})
 	}
+}
+
+// deleteAnyKey makes a write that even a full server accepts.
+func (r *release) deleteAnyKey() {
+	const script = "return 'deleted ' .. server.call('DEL', server.call('RANDOMKEY'))"
+	r.awaitReply("deleted 1", r.address(service), "EVAL", script, "0")
 }
 
 // logPeakMemory logs each server's peak RSS. The cgroup's own peak says little, because it includes the page cache.
