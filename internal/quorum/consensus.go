@@ -36,16 +36,15 @@ type consensus struct {
 
 func newConsensus(n *Node) *consensus {
 	c := &consensus{n: n, hard: n.log.State(), storage: &storage{log: n.log, members: n.committed.meta.confState()}}
-	entrySize := uint64(n.cfg.EntrySize)
 	node, err := raft.NewRawNode(&raft.Config{
 		ID:               uint64(n.id),
 		HeartbeatTick:    1,
 		ElectionTick:     int(n.cfg.Timeout / Beat),
 		Storage:          c.storage,
 		Applied:          n.committed.index,
-		MaxSizePerMsg:    entrySize,
+		MaxSizePerMsg:    uint64(n.cfg.EntrySize),
 		MaxInflightMsgs:  maxInflightMessages,
-		MaxInflightBytes: max(min(maxInflightEntries*entrySize, n.cfg.BufferSize), entrySize),
+		MaxInflightBytes: maxInflightEntries * uint64(n.cfg.EntrySize),
 		Logger:           quietLogger{},
 
 		AsyncStorageWrites: true,

@@ -156,7 +156,7 @@ func (t *leadership) disksBehind() bool {
 	if t.handover != nil {
 		stored = t.effects.committed
 	}
-	return t.effects.end-stored >= min(t.n.cfg.MaxBehind, 4*t.n.cfg.BufferSize)
+	return t.effects.end-stored >= min(t.n.cfg.MaxBehind, t.n.cfg.BufferSize)
 }
 
 // Replicate proposes a copy of the leader's next effects. Their size must not exceed Node.Room. whole says that they

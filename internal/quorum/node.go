@@ -42,8 +42,9 @@ type Config struct {
 	// KeptLog returns how many bytes at the end of the log have to outlast a snapshot, unless the disk is full or the
 	// files are damaged.
 	KeptLog func() int64
-	// BufferSize, unless 0, bounds the bytes of entries that the node reads at a time, or has in flight to a follower.
-	// Four times as many may wait for the leader's disk. It is for a server with little memory.
+	// BufferSize, unless 0, bounds the bytes of entries that the node reads at a time, has in flight to a follower, or
+	// lets wait for the leader's disk. It is for a server with little memory. Entries then become smaller too, because
+	// each is copied several times on its way, and nothing asks for room before those copies.
 	BufferSize uint64
 
 	// These are for tests. 0 means the default.
@@ -103,8 +104,8 @@ type Node struct {
 // monotonic clock that keeps running while the machine is suspended. An error says why the server must not start.
 func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, error) {
 	cfg.Level = cmp.Or(cfg.Level, Level)
-	cfg.EntrySize = cmp.Or(cfg.EntrySize, DefaultEntrySize)
 	cfg.BufferSize = cmp.Or(cfg.BufferSize, DefaultMaxBehind)
+	cfg.EntrySize = cmp.Or(cfg.EntrySize, min(DefaultEntrySize, int(cfg.BufferSize/maxInflightEntries)))
 	cfg.MaxBehind = cmp.Or(cfg.MaxBehind, DefaultMaxBehind)
 	cfg.Probation = cmp.Or(cfg.Probation, DefaultProbation)
 	n := &Node{cfg: cfg, log: log, now: now, nextBeat: now, committed: newCursor(position{meta: new(Metadata)})}

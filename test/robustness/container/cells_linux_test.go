@@ -44,6 +44,7 @@ var cells = []cell{
 	{"quorum", quorum},
 	{"follower", frozenFollower},
 	{"rejoin", rejoin},
+	{"writers", manyWriters},
 	{"readers", slowReaders},
 	{"subscribers", stalledSubscribers},
 	{"fanout", fanOut},
@@ -77,7 +78,7 @@ var usualPolicy = map[string]string{
 	"follower": allKeysLRU, "conns": allKeysLRU, "subscribers": allKeysLRU, "tier": allKeysLRU,
 	"rejoin": noEviction, "transaction": noEviction, "uploads": allKeysLRU,
 	"watch": noEviction, "blocked": noEviction, "records": noEviction,
-	"restore": noEviction, "tracking": allKeysLRU,
+	"restore": noEviction, "tracking": allKeysLRU, "writers": allKeysLRU,
 }
 
 // skipAboveLevel skips a cell that is too much for this run.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"sigrun/internal/base/rng"
@@ -109,19 +110,33 @@ func frozenFollower(tr *trial) {
 // long log, whose values do not fit the gaps that the evicted ones leave.
 func rejoin(tr *trial) {
 	group, leader := startGroup(tr)
-	leader.writeMixed(group, 2*tr.limit)
+	sizes := []int{200, 200, 2_000, 2_000, 20_000, 20_000, commandSize, commandSize}
+	leader.writeAtOnce(group, sizes, 2*tr.limit)
 	follower := group.Followers()[0]
 	follower.Kill()
-	leader.writeMixed(group, tr.limit/2)
+	leader.writeAtOnce(group, sizes, tr.limit/2)
 	follower.Restart()
-	leader.writeMixed(group, 2*tr.limit)
+	leader.writeAtOnce(group, sizes, 2*tr.limit)
 	group.Converge()
 }
 
-// writeMixed writes total bytes to a group, from one client for each size of value. Some writes overwrite a key.
-func (s *server) writeMixed(group *harness.Group, total int) {
-	const commandSize = 100_000
-	sizes := []int{200, 200, 2_000, 2_000, 20_000, 20_000, commandSize, commandSize}
+// manyWriters has 50 clients replace a group's small values with large ones, while the leader saves. So many writers make the
+// batches of the group's log as large as they can be.
+func manyWriters(tr *trial) {
+	const clients = 50
+	group, leader := startGroup(tr)
+	saver := leader.connect()
+	tr.every(time.Second, func() { _, _ = saver.TryDo("BGSAVE") }) // refused while the last save is running
+	leader.writeAtOnce(group, slices.Repeat([]int{1000}, clients), tr.tooMuch())
+	leader.writeAtOnce(group, slices.Repeat([]int{commandSize}, clients), 3*tr.limit)
+	group.Converge()
+}
+
+// commandSize is how many bytes of values each command of writeAtOnce has.
+const commandSize = 100_000
+
+// writeAtOnce writes total bytes to a group, from one client for each size of value. Some writes overwrite a key.
+func (s *server) writeAtOnce(group *harness.Group, sizes []int, total int) {
 	var writers []func()
 	for _, size := range sizes {
 		c, random := group.Members[0].Public.Dial(), rng.New(s.random.Uint64())
