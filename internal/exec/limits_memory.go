@@ -38,19 +38,25 @@ func closingPriority(s *session.Session) int {
 
 // CloseLargestClients closes the clients with the largest buffers, until those add up to the given bytes. Unless
 // memory is exhausted, it stops at a client that is not stuck: a large reply is freed only when all of it has been
-// read, and smaller clients must not be closed in its place.
+// read, and smaller clients must not be closed in its place. It also stops once the remaining buffers are negligible.
 //
 // CLIENT NO-EVICT protects nobody here, because the alternative is that the server is killed.
 func (in Inspection) CloseLargestClients(bytes int64) {
 	all := in.worker.engine.Sessions.Snapshot()
-	exhausted := in.worker.engine.Limiter.Exhausted()
+	limiter := in.worker.engine.Limiter
+	exhausted := limiter.Exhausted()
+	var remaining int64
+	for _, s := range all {
+		remaining += int64(s.Usage.Buffers)
+	}
 	slices.SortFunc(all, func(a, b *session.Session) int { return cmp.Compare(closingPriority(b), closingPriority(a)) })
 	for _, s := range all {
 		mayFinish := !s.Usage.Stuck && !exhausted
-		if bytes <= 0 || s.Usage.Buffers == 0 || mayFinish {
+		if bytes <= 0 || remaining < limiter.Negligible() || mayFinish {
 			return
 		}
 		bytes -= int64(s.Usage.Buffers)
+		remaining -= int64(s.Usage.Buffers)
 		in.worker.limits.logShortage(s, "its buffers are the largest")
 		s.Kill(errEvicted)
 	}

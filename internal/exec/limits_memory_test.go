@@ -37,6 +37,17 @@ func TestIdleClientsDoNotPayForAnActiveOne(t *testing.T) {
 	exectest.Equal(t, "the subscriber is closed", subscriber.Is(session.Closing), false)
 }
 
+// More may be missing than all clients hold, while the memory of earlier victims is still being freed.
+func TestClientsWithNegligibleBuffersStay(t *testing.T) {
+	r := newWorkerRig(t)
+	large, small := r.Connect(), r.Connect()
+	large.Usage.Buffers, small.Usage.Buffers = 4<<20, 16<<10
+	r.limitRoom(-1)
+	Inspection{Tx: r.Tx, worker: r.w}.CloseLargestClients(20 << 20)
+	exectest.Equal(t, "the large client is closed", large.Is(session.Closing), true)
+	exectest.Equal(t, "the small client is closed", small.Is(session.Closing), false)
+}
+
 func TestRefusedReplyCostsNoOtherClientItsReply(t *testing.T) {
 	r := newWorkerRig(t)
 	r.Handlers["get"] = func(c *command.Ctx) error {
