@@ -20,6 +20,8 @@ import (
 type QuorumGroup interface {
 	// Grown says that the feed may have grown.
 	Grown()
+	// Appended is called after each write, before its partitions are unlocked. It may set state.Throttled.
+	Appended()
 	// Confirm returns a barrier for the replies of a tick. Once that is released, the server is known to have been
 	// the leader after their requests arrived. since is the end of the feed when the tick began. The barrier is 0 if
 	// a lease proves it already.

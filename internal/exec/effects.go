@@ -93,6 +93,7 @@ func (ew *effectWriter) checkPropagated(c *command.Ctx) {
 func (ew *effectWriter) appended(end uint64) {
 	if g := ew.w.engine.Durability.group.Load(); g != nil {
 		ew.changed.appended(&g.offsets, end)
+		g.Appended()
 	}
 }
 

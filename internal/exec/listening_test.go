@@ -197,6 +197,7 @@ func (instantGroup) Grown()                    {}
 func (instantGroup) Confirm(uint64) uint64     { return 0 }
 func (instantGroup) Leased() bool              { return true }
 func (instantGroup) Committed() uint64         { return math.MaxUint64 }
+func (instantGroup) Appended()                 {}
 func (instantGroup) IsLocal(*command.Ctx) bool { return false }
 
 // A message is forwarded to other shards once the current end of the feed is committed, so it has to be in the feed

@@ -58,7 +58,8 @@ type barrier struct {
 	grown      event.Wakeup // wakes the goroutine that proposes
 	tryStep    func()       // proposes inline, unless a step of the node is running
 
-	groupCommit groupCommit
+	maxUncommitted uint64 // writes wait while the feed has this many bytes that are not committed
+	groupCommit    groupCommit
 
 	mu   sync.Mutex   // keeps a ping out of the feed once the mode is no longer leading
 	mode atomic.Int32 // changes with all partitions locked
@@ -99,6 +100,17 @@ func (b *barrier) Grown() {
 		b.grown.Raise()
 	}
 }
+
+// Appended implements exec.QuorumGroup. It makes the very next write wait, because all writes until the next proposal
+// become one unit, which each follower has to hold in memory several times. The driver's next step after a commit lets
+// writes go on.
+func (b *barrier) Appended() {
+	if b.commitsBehind() {
+		b.state.Set(state.Throttled, true)
+	}
+}
+
+func (b *barrier) commitsBehind() bool { return b.uncommitted() >= b.maxUncommitted }
 
 func (b *barrier) proposalDue() bool {
 	return b.mode.Load() != following && !b.shouldWait(b.feed.End()-b.proposed.Load())

@@ -7,6 +7,8 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/repl"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/testkit"
@@ -27,5 +29,22 @@ func TestLastProposalOfALeaderEndsWithATimestamp(t *testing.T) {
 	proposal := string(stream.View(b.endProposal()))
 	if !strings.HasSuffix(proposal, repl.Timestamp(5000)) {
 		t.Errorf("proposal = %q, want the suffix %q", proposal, repl.Timestamp(5000))
+	}
+}
+
+// The driver makes no step here, as when it gets no CPU while a loop runs the writes of many clients.
+func TestWritesWaitAsSoonAsTooMuchIsUncommitted(t *testing.T) {
+	b := &barrier{feed: feed.New(0), net: new(netio.Server), state: state.New(nil)}
+	b.maxUncommitted = uint64(2 * len(ping))
+	stream, _ := b.feed.Tail()
+	defer stream.Close()
+	b.mode.Store(leading)
+
+	for i, want := range []bool{false, true} {
+		b.feed.AppendControl(ping)
+		b.Appended()
+		if got := b.state.Any(state.Throttled); got != want {
+			t.Errorf("after write %d, throttled = %v, want %v", i+1, got, want)
+		}
 	}
 }

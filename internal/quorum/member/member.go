@@ -73,7 +73,7 @@ type Options struct {
 	Keyspace    *keyspace.Keyspace
 	ACL         *acl.Users
 	Connections *session.Counts
-	BufferSize  int64 // see quorum.Config.BufferSize; it also bounds the cache of the log
+	BufferSize  int64 // see quorum.Config.BufferSize; it also bounds the log's cache, and the uncommitted writes
 
 	Net         *netio.Server
 	Persist     *persist.Manager

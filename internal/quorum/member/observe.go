@@ -10,7 +10,6 @@ import (
 // observed is what the rest of the server was last told about the node.
 type observed struct {
 	conditions quorum.Conditions
-	throttled  bool
 	electing   bool        // commands of cluster clients wait for a leader
 	leader     quorum.Addr // the most recent serving leader
 	view       repl.GroupView
@@ -19,7 +18,7 @@ type observed struct {
 // observe publishes changes of the node's state to the rest of the server. REQUIRES: d.mu.
 func (d *driver) observe() {
 	now, before := d.node.Conditions(), d.seen.conditions
-	d.throttle(now.Serving && (now.FollowersBehind || d.barrier.uncommitted() >= quorum.DefaultMaxBehind))
+	d.throttle(now.Serving && (now.FollowersBehind || d.barrier.commitsBehind()))
 	defer d.observeElection()
 	if now == before {
 		return
@@ -65,11 +64,9 @@ func (d *driver) leaderFound(c quorum.Conditions) {
 
 // throttle makes writes wait, or lets them go on. REQUIRES: d.mu.
 func (d *driver) throttle(on bool) {
-	if on == d.seen.throttled {
-		return
+	if on != d.State.Any(state.Throttled) { // reading is cheaper, because every command reads the state too
+		d.State.Set(state.Throttled, on)
 	}
-	d.seen.throttled = on
-	d.State.Set(state.Throttled, on)
 }
 
 // observeMembers tells replication about the other members. REQUIRES: d.mu.

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,6 +111,8 @@ func (d *driver) connectParts(files persist.Group) {
 		config: d.Config, clock: d.Clock, feed: d.Feed, durability: d.Durability, local: d.Local, state: d.State,
 		net:   d.Net,
 		grown: event.NewWakeup(), tryStep: d.tryStep,
+
+		maxUncommitted: min(cmp.Or(uint64(d.BufferSize), quorum.DefaultMaxBehind), quorum.DefaultMaxBehind),
 	}
 	d.proposer = &proposer{barrier: d.barrier, delay: clock.NewTimer(0)}
 	d.clients, d.forwarder = &clients{d: d}, &forwarder{d: d}
