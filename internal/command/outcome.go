@@ -60,6 +60,9 @@ func (e *Effects) Merge(part *Effects, argv [][]byte) {
 // Count is the number of commands that replace the command line.
 func (e *Effects) Count() int { return e.count }
 
+// Len returns the length in bytes of the effects that have been added.
+func (e *Effects) Len() int { return e.encoded.Len() }
+
 // None reports whether the handler has suppressed its command line and left nothing else to propagate.
 func (e *Effects) None() bool { return e.replaced && e.encoded.Empty() }
 

@@ -28,7 +28,7 @@ func (w *worker) process(r *request) {
 	}
 	err = w.admission.Admit(s, spec, argv, err)
 	if size := r.end - r.start; err == nil && size > largeInput {
-		err = w.frame.ctx.CheckRoom(copiedBytes(spec, argv, size))
+		err = w.frame.ctx.CheckRoom(w.copiedBytes(spec, argv, size))
 	}
 	// A command inside MULTI passes admission too, because a refusal has to abort its transaction.
 	queued := err == nil && s.Queues(spec)
@@ -52,14 +52,18 @@ func (w *worker) process(r *request) {
 // copiesOfWrite is how often the arguments of a write are copied: to the keyspace and to the feed.
 const copiesOfWrite = 2
 
-// copiedBytes estimates the memory that running a request of size bytes takes. The feed can share one large value.
-func copiedBytes(spec *command.Spec, argv [][]byte, size int) int {
+// copiedBytes estimates the memory that running a request of size bytes takes.
+func (w *worker) copiedBytes(spec *command.Spec, argv [][]byte, size int) int {
 	mayKeepNames := spec.Is(command.Blocking) || !spec.Any(command.ReadOnly|command.Write|command.MayReplicate)
 	if mayKeepNames && !strings.HasSuffix(spec.Name, "unsubscribe") { // as WATCH and SUBSCRIBE do
 		return size + len(argv)*keyOverhead
 	}
 	if !spec.Any(command.DenyOOM | command.MayReplicate) {
 		return 0
+	}
+	// The feed can share one large value, but not on a group's followers. They cannot refuse, so their leader has to.
+	if w.effects.inGroup() {
+		return copiesOfWrite * size
 	}
 	longest := slices.MaxFunc(argv, func(a, b []byte) int { return len(a) - len(b) })
 	return copiesOfWrite*size - len(longest)

@@ -165,6 +165,10 @@ func (sc *Script) checkRoom(argv [][]byte) error {
 	for _, arg := range argv {
 		size += len(arg) + session.ArgOverhead
 	}
+	// A group's followers cannot refuse the script, and hold its effects up to three times. The leader holds them once.
+	if effects := sc.w.effects.script; effects != nil && sc.w.effects.inGroup() {
+		size += effects.Len()
+	}
 	return sc.frame.ctx.CheckRoom(copiesOfWrite * size)
 }
 

@@ -109,7 +109,7 @@ type Follow struct {
 }
 
 // Apply runs committed effects. They start at the keyspace's current offset and end on a boundary between atomic units
-// of the feed. After an error, clients must not see the data.
+// of the feed. After an error, clients must not see the data. The driver owns the slice Effects, but not its bytes.
 type Apply struct {
 	job
 	Effects [][]byte

@@ -20,6 +20,7 @@ import (
 	"sigrun/internal/quorum/shards"
 	"sigrun/internal/quorum/transport"
 	"sigrun/internal/storage/eviction"
+	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/logs"
 )
 
@@ -70,10 +71,18 @@ func (s *Server) groupOptions() member.Options {
 		Dialer:        peer.Dialer{Source: func() string { return s.opt.Config.String(config.BindSourceAddr) }},
 		Credentials:   s.creds.forMembers,
 		Listen:        s.opt.listenForMembers,
+		MakeRoom:      s.makeRoomForEffects,
 		Replaying:     s.replayWhileServing,
 		Configured:    s.configureLinks,
 		LeaderChanged: quorumcmd.AnnounceLeader(s.engine.Sessions.Hub, s.opt.Config),
 		Fatal:         s.fail,
+	}
+}
+
+// makeRoomForEffects implements member.Options.MakeRoom.
+func (s *Server) makeRoomForEffects(bytes int) {
+	if s.limiter.Limit() > 0 && int64(bytes) > budget.FreeBytes {
+		s.limiter.Reclaim(int64(bytes))
 	}
 }
 

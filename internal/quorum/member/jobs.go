@@ -221,15 +221,21 @@ func (j *jobs) apply(parts [][]byte) quorum.Result {
 
 // join concatenates parts in j.buffer. A large buffer lies outside the Go heap, where the stale views that apply
 // workers leave in their slices would keep many old buffers alive.
+//
+// A committed write cannot be refused, so its copies in the keyspace and the feed need the memory that the parts have
+// taken. join therefore clears parts, and has garbage collected if the copies would not fit beside it.
 func (j *jobs) join(parts [][]byte) []byte {
 	size := 0
 	for _, part := range parts {
 		size += len(part)
 	}
+	j.d.MakeRoom(size)
 	j.buffer = bigbuf.Array(j.buffer, size)[:0]
 	for _, part := range parts {
 		j.buffer = append(j.buffer, part...)
 	}
+	clear(parts)
+	j.d.MakeRoom(2 * size)
 	return j.buffer
 }
 

@@ -69,6 +69,15 @@ func (c *Commands) sealLastRun() {
 // Empty reports whether c holds no command.
 func (c *Commands) Empty() bool { return len(c.text)+len(c.parts) == 0 }
 
+// Len returns the length of the encoded commands in bytes.
+func (c *Commands) Len() int {
+	n := len(c.text)
+	for _, p := range c.parts {
+		n += len(p.bytes.Bytes())
+	}
+	return n
+}
+
 // AppendTo appends a copy of all bytes to dst.
 func (c *Commands) AppendTo(dst []byte) []byte {
 	done := 0

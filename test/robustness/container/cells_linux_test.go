@@ -45,6 +45,7 @@ var cells = []cell{
 	{"follower", frozenFollower},
 	{"rejoin", rejoin},
 	{"writers", manyWriters},
+	{"growing", growingWrites},
 	{"readers", slowReaders},
 	{"subscribers", stalledSubscribers},
 	{"fanout", fanOut},
@@ -78,7 +79,7 @@ var usualPolicy = map[string]string{
 	"follower": allKeysLRU, "conns": allKeysLRU, "subscribers": allKeysLRU, "tier": allKeysLRU,
 	"rejoin": noEviction, "transaction": noEviction, "uploads": allKeysLRU,
 	"watch": noEviction, "blocked": noEviction, "records": noEviction,
-	"restore": noEviction, "tracking": allKeysLRU, "writers": allKeysLRU,
+	"restore": noEviction, "tracking": allKeysLRU, "writers": allKeysLRU, "growing": allKeysLRU,
 }
 
 // skipAboveLevel skips a cell that is too much for this run.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"sigrun/internal/base/rng"
@@ -120,16 +121,47 @@ func rejoin(tr *trial) {
 	group.Converge()
 }
 
-// manyWriters has 50 clients replace a group's small values with large ones, while the leader saves. So many writers make the
-// batches of the group's log as large as they can be.
+// manyWriters has 200 clients replace a group's values with large ones, while the leader saves. Their writes must not
+// add up to one batch that is too large for the members. The leader may close some of the clients.
 func manyWriters(tr *trial) {
-	const clients = 50
 	group, leader := startGroup(tr)
+	leader.fill().mayCloseWriters = true
 	saver := leader.connect()
 	tr.every(time.Second, func() { _, _ = saver.TryDo("BGSAVE") }) // refused while the last save is running
-	leader.writeAtOnce(group, slices.Repeat([]int{1000}, clients), tr.tooMuch())
-	leader.writeAtOnce(group, slices.Repeat([]int{commandSize}, clients), 3*tr.limit)
+	leader.writeAtOnce(group, slices.Repeat([]int{commandSize}, 200), 2*tr.limit)
 	group.Converge()
+}
+
+// growingWrites sends ever larger values and scripts to a full group, until the leader refuses them. The followers
+// cannot refuse, and have to live through all that the leader accepts.
+func growingWrites(tr *trial) {
+	const script = "for i = 1, ARGV[1] do server.call('SET', 'part', ARGV[2]) end"
+	group, leader := startGroup(tr)
+	leader.fill()
+	for name, request := range map[string]func(size int) []string{
+		"value": func(size int) []string {
+			return []string{"SET", "large", strings.Join(repeat(size/mb, func() string { return noise(mb) }), "")}
+		},
+		"script": func(size int) []string {
+			return []string{"EVAL", script, "0", fmt.Sprint(size / valueSize), noise(valueSize)}
+		},
+	} {
+		for size, accepted := 0, true; accepted; {
+			size += tr.limit / 64
+			if size > tr.limit/2 {
+				tr.Fatalf("no %s is refused", name)
+			}
+			c := group.Members[0].Public.Dial()
+			reply, err := c.TryDo(request(size)...)
+			accepted = err == nil && !reply.IsError()
+			if !accepted {
+				tr.Logf("a %s of %d MiB got %.60q, %v", name, size/mb, reply.Raw, err)
+			}
+			group.Converge()
+			leader.write([]string{"DEL", "large"})
+			leader.topUp()
+		}
+	}
 }
 
 // commandSize is how many bytes of values each command of writeAtOnce has.
@@ -149,6 +181,10 @@ func (s *server) writeAtOnce(group *harness.Group, sizes []int, total int) {
 					command = append(command, key, noise(size))
 				}
 				reply, err := c.TryDo(command...)
+				if err != nil && s.mayCloseWriters {
+					s.noteClosed("writers", err)
+					return
+				}
 				isFull := s.tr.policy == noEviction && reply.Cause() == "OOM"
 				if err != nil || reply.IsError() && !isFull {
 					s.tr.Errorf("a writer got %.200q, %v", reply.Raw, err)

@@ -22,6 +22,8 @@ type server struct {
 
 	// othersFillIt says that other clients take the data to its limit and back, faster than the test can look.
 	othersFillIt bool
+	// mayCloseWriters says that the clients of writeAtOnce are too many for the container.
+	mayCloseWriters bool
 
 	refused    tally
 	hasDropped atomic.Bool
