@@ -26,9 +26,9 @@ type Reason struct {
 var (
 	// ForPause waits for the server to end a pause. All commands wait during CLIENT PAUSE ALL, a final save, DEBUG
 	// RELOAD or SCRIPT DEBUG SYNC. Writes wait during CLIENT PAUSE WRITE, a failover or the migration of their slot,
-	// while a cluster node has no lease, and while a quorum group lags. An EVAL, or a write without keys, waits for the
-	// migration of any slot. Reads wait too if they may have to be redirected and the target is not known yet: in a
-	// failover, an election, or at the end of a slot's move. The request retries when the pause may have ended.
+	// and while a cluster node has no lease. An EVAL, or a write without keys, waits for the migration of any slot.
+	// Reads wait too if they may have to be redirected and the target is not known yet: in a failover, an election, or
+	// at the end of a slot's move. The request retries when the pause may have ended.
 	ForPause = define(Reason{Name: "Pause", Blocked: true})
 	// ForSlowCommand waits for the end of a slow command that holds a needed partition. If that command has stopped the
 	// world, every command without the flag NoData waits.
@@ -46,7 +46,8 @@ var (
 	ForDisk = define(Reason{Name: "Disk", Parked: true})
 	// ForMemory makes a large SORT, SUNION, MIGRATE, JSON.GET or similar command queue for the temporary memory that
 	// other commands hold. Valkey would run them one after the other, so the client must notice nothing but the delay.
-	// All writes wait for this reason too while memory is short because earlier writes are waiting for a disk.
+	// All writes wait for this reason too while memory is short because earlier writes are waiting for a disk, and
+	// while a quorum group lags.
 	ForMemory = define(Reason{Name: "Memory", Parked: true})
 	// ForOutput holds back any command of a client that has unsent replies while memory is short, until the replies
 	// have left or the shortage ends. The client's input is still read, since it may send a whole pipeline first.

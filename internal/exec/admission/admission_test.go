@@ -216,3 +216,11 @@ func TestPauseOfWritesKeepsOnlyWritesWaiting(t *testing.T) {
 	r.State.EndPause()
 	exectest.Equal(t, "the write is woken after it", write.Until.Fired(), true)
 }
+
+// A paused request ends with its connection. But a healthy group lags now and then, and Valkey would run the write.
+func TestWriteOutlastsItsConnectionWhileAGroupLags(t *testing.T) {
+	r := newRig(t)
+	r.State.Set(state.Throttled, true)
+	wait := command.WaitOf(admit(r, r.Connect(), "set k v"))
+	exectest.Equal(t, "the write is parked", wait != nil && wait.Reason.Parked, true)
+}

@@ -233,7 +233,7 @@ func checkPause(c *Checker, r *Request) error {
 		return nil
 	case paused:
 		return c.untilUnpaused()
-	case c.state.Any(state.Congested):
+	case c.state.Any(state.Congested | state.Throttled):
 		return &command.Wait{Reason: command.ForMemory, Until: c.next.Change}
 	}
 	return r.Pause()

@@ -107,6 +107,7 @@ func (b *barrier) Grown() {
 func (b *barrier) Appended() {
 	if b.commitsBehind() {
 		b.state.Set(state.Throttled, true)
+		b.grown.Raise() // the step of the last commit may have come between the test and the line above
 	}
 }
 

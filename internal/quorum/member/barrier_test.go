@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/event"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
@@ -34,7 +35,7 @@ func TestLastProposalOfALeaderEndsWithATimestamp(t *testing.T) {
 
 // The driver makes no step here, as when it gets no CPU while a loop runs the writes of many clients.
 func TestWritesWaitAsSoonAsTooMuchIsUncommitted(t *testing.T) {
-	b := &barrier{feed: feed.New(0), net: new(netio.Server), state: state.New(nil)}
+	b := &barrier{feed: feed.New(0), net: new(netio.Server), state: state.New(nil), grown: event.NewWakeup()}
 	b.maxUncommitted = uint64(2 * len(ping))
 	stream, _ := b.feed.Tail()
 	defer stream.Close()
