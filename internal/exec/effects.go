@@ -143,6 +143,14 @@ func (ew *effectWriter) pending() bool {
 	return ew.unit.Count() > 0 || ew.script != nil && ew.script.Count() > 0
 }
 
+// pendingBytes returns the length of those effects.
+func (ew *effectWriter) pendingBytes() int {
+	if ew.script == nil {
+		return ew.unit.Len()
+	}
+	return ew.unit.Len() + ew.script.Len()
+}
+
 // beginTransaction collects all effects until endTransaction.
 func (ew *effectWriter) beginTransaction() {
 	ew.collecting, ew.asPrimary = true, !ew.w.engine.State.Any(state.Replica)

@@ -165,11 +165,16 @@ func (sc *Script) checkRoom(argv [][]byte) error {
 	for _, arg := range argv {
 		size += len(arg) + session.ArgOverhead
 	}
-	// A group's followers cannot refuse the script, and hold its effects up to three times. The leader holds them once.
-	if effects := sc.w.effects.script; effects != nil && sc.w.effects.inGroup() {
-		size += effects.Len()
+	needed := copiesOfWrite * size
+	// A group's followers cannot refuse the script, and copy its effects twice more than the leader. Asking for that
+	// much costs a measurement, so it waits until the last measurement suggests a refusal.
+	if sc.w.effects.inGroup() {
+		onFollowers := copiesOfWrite * sc.w.effects.pendingBytes()
+		if int64(onFollowers) > sc.w.engine.Limiter.Room() {
+			needed += onFollowers
+		}
 	}
-	return sc.frame.ctx.CheckRoom(copiesOfWrite * size)
+	return sc.frame.ctx.CheckRoom(needed)
 }
 
 // allowedByDebug reports whether DEBUG SET-DISABLE-DENY-SCRIPTS opens this command to

@@ -223,7 +223,7 @@ func (j *jobs) apply(parts [][]byte) quorum.Result {
 // workers leave in their slices would keep many old buffers alive.
 //
 // A committed write cannot be refused, so its copies in the keyspace and the feed need the memory that the parts have
-// taken. join therefore clears parts, and has garbage collected if the copies would not fit beside it.
+// taken. join therefore drops its references to the parts, and frees their memory if room is short.
 func (j *jobs) join(parts [][]byte) []byte {
 	size := 0
 	for _, part := range parts {

@@ -132,36 +132,58 @@ func manyWriters(tr *trial) {
 	group.Converge()
 }
 
-// growingWrites sends ever larger values and scripts to a full group, until the leader refuses them. The followers
-// cannot refuse, and have to live through all that the leader accepts.
+// growingWrites sends ever larger writes to a full group, until the leader refuses them. The followers cannot refuse,
+// and have to live through all that the leader accepts.
 func growingWrites(tr *trial) {
-	const script = "for i = 1, ARGV[1] do server.call('SET', 'part', ARGV[2]) end"
 	group, leader := startGroup(tr)
 	leader.fill()
-	for name, request := range map[string]func(size int) []string{
-		"value": func(size int) []string {
-			return []string{"SET", "large", strings.Join(repeat(size/mb, func() string { return noise(mb) }), "")}
-		},
-		"script": func(size int) []string {
-			return []string{"EVAL", script, "0", fmt.Sprint(size / valueSize), noise(valueSize)}
-		},
-	} {
-		for size, accepted := 0, true; accepted; {
-			size += tr.limit / 64
-			if size > tr.limit/2 {
-				tr.Fatalf("no %s is refused", name)
-			}
-			c := group.Members[0].Public.Dial()
-			reply, err := c.TryDo(request(size)...)
-			accepted = err == nil && !reply.IsError()
-			if !accepted {
-				tr.Logf("a %s of %d MiB got %.60q, %v", name, size/mb, reply.Raw, err)
-			}
+	step := tr.limit / 64
+	for name, requests := range largeWrites {
+		size := step
+		for ; size < tr.limit/2 && leader.accepts(group, requests(size)); size += step {
 			group.Converge()
 			leader.write([]string{"DEL", "large"})
 			leader.topUp()
 		}
+		group.Converge()
+		if size == step || size >= tr.limit/2 {
+			tr.Errorf("the leader's limit for a %s is at %d MiB", name, size/mb)
+		}
 	}
+}
+
+// largeWrites has the ways to make one unit of about size bytes of effects.
+var largeWrites = map[string]func(size int) [][]string{
+	"value": func(size int) [][]string {
+		return [][]string{{"SET", "large", strings.Join(repeat(size/mb, func() string { return noise(mb) }), "")}}
+	},
+	"script": func(size int) [][]string { return [][]string{overwritingScript(size)} },
+	"transaction of scripts": func(size int) [][]string {
+		scripts := repeat(size/mb, func() []string { return overwritingScript(mb) })
+		return slices.Concat([][]string{{"MULTI"}}, scripts, [][]string{{"EXEC"}})
+	},
+}
+
+func overwritingScript(size int) []string {
+	const source = "for i = 1, ARGV[1] do server.call('SET', 'part', ARGV[2]) end"
+	return []string{"EVAL", source, "0", fmt.Sprint(size / valueSize), noise(valueSize)}
+}
+
+// accepts sends requests to a group's leader, and returns false if they are refused for lack of memory.
+func (s *server) accepts(group *harness.Group, requests [][]string) bool {
+	c := group.Members[0].Public.Dial()
+	defer c.Close()
+	replies, err := c.TryPipeline(requests...)
+	if err != nil {
+		s.noteClosed("large writers", err)
+		return false
+	}
+	last := replies[len(replies)-1]
+	isRefused := strings.Contains(string(last.Raw), "-OOM ") // also within the reply to EXEC
+	if last.IsError() && !isRefused {
+		s.tr.Fatalf("a large write got %s", last)
+	}
+	return !isRefused
 }
 
 // commandSize is how many bytes of values each command of writeAtOnce has.
