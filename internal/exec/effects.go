@@ -143,7 +143,7 @@ func (ew *effectWriter) pending() bool {
 	return ew.unit.Count() > 0 || ew.script != nil && ew.script.Count() > 0
 }
 
-// pendingBytes returns the length of those effects.
+// pendingBytes returns the length of the running transaction's or script's effects that are not in the feed yet.
 func (ew *effectWriter) pendingBytes() int {
 	if ew.script == nil {
 		return ew.unit.Len()

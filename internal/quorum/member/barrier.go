@@ -107,7 +107,8 @@ func (b *barrier) Grown() {
 func (b *barrier) Appended() {
 	if b.commitsBehind() {
 		b.state.Set(state.Throttled, true)
-		b.grown.Raise() // the step of the last commit may have come between the test and the line above
+		// The last commit may have come since the check. Without another step, writes would wait for a heartbeat.
+		b.grown.Raise()
 	}
 }
 
