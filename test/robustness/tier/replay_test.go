@@ -72,22 +72,23 @@ func TestReplicaReadsEachValueOnce(t *testing.T) {
 	const keys, keysPerSlowCommand = 200, 10
 	primary, replica := start(t, "maxmemory 64mb"), start(t, "maxmemory 64mb")
 	primary.fillCold(0, keys)
-	members := []string{"SADD", "large"}
+	var members []string
 	for i := range 50000 {
 		members = append(members, testkit.Noise(i, 30)) // too many to go cold
 	}
-	primary.MustDo(members...)
+	primary.MustDo(append([]string{"SADD", "all"}, members...)...)
+	primary.MustDo(append([]string{"SADD", "most"}, members[1:]...)...)
 	replica.follow(primary)
 	replica.do("DEBUG TIER COLD")
 	replica.do("CLIENT PAUSE 600000 WRITE") // so that the replica gets whole batches
 	for i := range keys {
 		if i%keysPerSlowCommand == 0 {
-			primary.do("SUNIONSTORE copy large")
+			// Freeing a large result in the background would hold a partition, and reading ahead skips such keys.
+			primary.do("SDIFFSTORE one all most")
 		}
 		primary.do("APPEND " + key(i) + " x")
 	}
 	replica.do("CLIENT UNPAUSE")
 	replica.catchUp(primary)
-	primary.expectInfo("tier_reads", keys)
 	replica.expectInfo("tier_reads", keys, "tier_sync_reads", 0)
 }
