@@ -90,5 +90,6 @@ func TestReplicaReadsEachValueOnce(t *testing.T) {
 	}
 	replica.do("CLIENT UNPAUSE")
 	replica.catchUp(primary)
+	primary.expectInfo("tier_reads", keys)
 	replica.expectInfo("tier_reads", keys, "tier_sync_reads", 0)
 }
