@@ -27,7 +27,7 @@ var flagNames = []struct {
 }
 
 // isAlias marks the description of a setting under its older name. No row has it.
-const isAlias = Local << 1
+const isAlias = Renamed << 1
 
 // Describe returns the description of the setting with this name, in any case, and whether there is one.
 func Describe(name string) (d Description, ok bool) {

@@ -104,7 +104,7 @@ func Load(args []string, opt Options) (*Store, error) {
 		}
 		config.Write(data)
 	}
-	s.included, s.users.defined = map[ID]string{}, map[string]definition{}
+	s.included, s.moduleArguments, s.users.defined = map[ID]string{}, map[ID]string{}, map[string]definition{}
 	err := l.loadAll(config.String(), cmd.options)
 	if len(l.mistakes) > 0 { // these errors came before err, and may have caused it
 		l.mistakes[0].More = l.mistakes[1:]
@@ -310,6 +310,7 @@ func (l *loader) set(id ID, ln *line) error {
 	}
 	s.given[id], l.again[id] = true, true
 	s.publish(id, v)
+	delete(s.moduleArguments, id)
 	if l.originOf(ln) == fromInclude {
 		s.included[id] = s.Text(id)
 	}
@@ -393,6 +394,9 @@ func (l *loader) loadModule(ln *line) error {
 			return err
 		}
 		l.again[id] = false
+		if l.originOf(ln) != fromArguments {
+			l.s.moduleArguments[id] = l.s.Text(id)
+		}
 	}
 	if len(skipped) > 0 {
 		l.s.log(LevelWarning, "These arguments of "+ln.words[1]+" have no effect here: "+strings.Join(skipped, " "))

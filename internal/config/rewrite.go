@@ -45,10 +45,10 @@ func (s *Store) OnRewrite(lines func() []RewriteLine, names ...string) {
 }
 
 // Rewrite implements CONFIG REWRITE. It writes the settings to the config file, keeping
-// the comments and the order of lines. A setting's new lines replace its old ones, and
-// surplus old lines are removed. A setting that the file does not mention is appended,
-// unless it has its default. The error is ErrNoFile or a system error; the file is then
-// unchanged.
+// the comments and the order of lines. A setting's new lines replace its old ones under the
+// same name, and surplus old lines are removed. A setting that the file does not mention is
+// appended, unless it has its default. The error is ErrNoFile or a system error; the file is
+// then unchanged.
 func (s *Store) Rewrite() error { return s.rewrite(false) }
 
 // RewriteAll is Rewrite, but the settings that have their default are added
@@ -118,7 +118,8 @@ func (v revision) of(old string) string {
 			d.put(r.name, `save ""`, true) // or the next lines would add to the included ones
 		}
 		for _, l := range r.kind.lines(v.store.value(id), v.store.defaults[id]) {
-			d.put(r.name, r.name+" "+l.text, v.adds(id, l.force || v.all || v.differsFromIncluded(id)))
+			name := cmp.Or(d.nextSpelling(r.name), r.portableName())
+			d.put(r.name, name+" "+l.text, v.adds(id, l.force || v.all || v.differsFromIncluded(id)))
 		}
 	}
 	for _, w := range v.store.rewriters {
@@ -174,6 +175,9 @@ func (v revision) leavesOut(id ID) bool {
 func (v revision) adds(id ID, must bool) bool {
 	if id == IOThreads || id == ActiveDefrag || id == ActiveDefragIgnoreBytes {
 		return v.store.given[id]
+	}
+	if text, ok := v.store.moduleArguments[id]; ok { // the module's own server may know no such setting
+		return v.all || text != v.store.Text(id)
 	}
 	return must
 }
@@ -237,6 +241,15 @@ func directiveName(text string, known map[string]bool) (name string, ok bool) {
 
 // drop marks the old lines for name for removal, unless put replaces them.
 func (d *draft) drop(name string) { d.drops[name] = true }
+
+// nextSpelling returns the name or alias on the line that put would replace, or "" if no line is left.
+func (d *draft) nextSpelling(name string) string {
+	if len(d.places[name]) == 0 {
+		return ""
+	}
+	words, _ := SplitWords(d.lines[d.places[name][0]]) // readDraft has split the line before
+	return strings.ToLower(words[0])
+}
 
 // put replaces the next old line for name with text. If none is left, it appends text, but only if force is set.
 func (d *draft) put(name, text string, force bool) {

@@ -51,7 +51,13 @@ func TestRewrite(t *testing.T) {
 	}, {
 		name:   "older names",
 		before: always + "Slave-Read-Only no\nslave-priority 5\nreplica-priority 6\n",
-		after:  always + "replica-read-only no\nreplica-priority 6\n",
+		after:  always + "slave-read-only no\nslave-priority 6\n",
+	}, {
+		name:   "a line keeps its name, and a new line gets the name that Redis knows too",
+		before: always + "masterauth a\ncommandlog-execution-slower-than 1\n",
+		set:    []string{"primaryauth", "b", "slowlog-log-slower-than", "2", "primaryuser", "c", "slave-priority", "3"},
+		after: always + "masterauth \"b\"\ncommandlog-execution-slower-than 2\n\n" + signature +
+			"\nmasteruser \"c\"\nreplica-priority 3\n",
 	}, {
 		name:   "defaults stay where they are, and are not added",
 		before: always + "hz 20\nport 6379\n",
@@ -101,7 +107,7 @@ list-max-listpack-size -5
 appendfsync always
 repl-backlog-size 1001kb
 slot-migration-max-failover-repl-bytes -1
-commandlog-slow-execution-max-len 5
+slowlog-max-len 5
 notify-keyspace-events "AKE"
 availability-zone "a \"b\n\xff"
 shutdown-on-sigterm save now
@@ -170,7 +176,7 @@ func TestRewriteAll(t *testing.T) {
 		if id == IOThreads || id == ActiveDefrag || id == ActiveDefragIgnoreBytes {
 			want = false // written only if set explicitly
 		}
-		if strings.Contains(got, "\n"+id.Name()+" ") != want && id != Hz {
+		if strings.Contains(got, "\n"+table[id].portableName()+" ") != want && id != Hz {
 			t.Errorf("%s: want it %v", id.Name(), want)
 		}
 	}
@@ -327,5 +333,23 @@ func TestRewriteDoesNotRepeatIncludedSavePoints(t *testing.T) {
 	}
 	if got := start(t, fsys).Text(Save); got != "60 1" {
 		t.Errorf("save = %q, want %q", got, "60 1")
+	}
+}
+
+// Redis Stack takes a module's settings only as arguments of loadmodule.
+func TestRewriteDoesNotRepeatModuleArguments(t *testing.T) {
+	const before = always + "loadmodule /x/example.so SAMPLES 7\n"
+	fsys := tree(t, map[string]string{"/data/t.conf": before})
+	modules := []Module{{File: "example", Prefix: "maxmemory-"}}
+	s, err := Load([]string{"t.conf"}, Options{FS: Files(fsys), WorkDir: "/data", Modules: modules})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Rewrite(); err != nil || content(t, fsys) != before {
+		t.Errorf("Rewrite = %v, file %q, want it unchanged", err, content(t, fsys))
+	}
+	err = errors.Join(set(s, "maxmemory-samples", "5"), s.Rewrite()) // the default, which must override the argument
+	if err != nil || !strings.HasSuffix(content(t, fsys), "\nmaxmemory-samples 5\n") {
+		t.Errorf("Rewrite = %v, file %q, want the changed setting added", err, content(t, fsys))
 	}
 }

@@ -17,6 +17,7 @@ const (
 	Debug                         // included in crash reports
 	NoEffect                      // accepted for compatibility; the log says once that the server does not act on it
 	Local                         // specific to one machine, so not shared in a quorum group
+	Renamed                       // Redis, or one of its releases since 7.0, knows only the alias
 )
 
 // row is one setting. def is its default as a file would spell it, without
@@ -32,6 +33,14 @@ type row struct {
 
 // has reports whether the setting has all of the flags f.
 func (r *row) has(f Flags) bool { return r.flags&f == f }
+
+// portableName returns the name of the setting that both Valkey and Redis accept.
+func (r *row) portableName() string {
+	if r.has(Renamed) {
+		return r.alias
+	}
+	return r.name
+}
 
 // parse converts the words after the setting's name to a value. For a MultiArg setting, a single word is split into a
 // list: CONFIG SET always passes one word, and a file may quote the list.

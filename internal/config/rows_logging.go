@@ -7,7 +7,7 @@ var loggingRows = []row{
 	{id: AlwaysShowLogo, name: "always-show-logo", kind: boolKind{}, def: "no", flags: Immutable},
 	{
 		id: CommandLogExecutionSlowerThan, name: "commandlog-execution-slower-than", alias: "slowlog-log-slower-than",
-		kind: integer(-1, math.MaxInt64), def: "10000",
+		kind: integer(-1, math.MaxInt64), def: "10000", flags: Renamed,
 	},
 	{
 		id: CommandLogLargeReplyMaxLen, name: "commandlog-large-reply-max-len", kind: unsigned(0, math.MaxInt64),
@@ -27,7 +27,7 @@ var loggingRows = []row{
 	},
 	{
 		id: CommandLogSlowExecutionMaxLen, name: "commandlog-slow-execution-max-len", alias: "slowlog-max-len",
-		kind: unsigned(0, math.MaxInt64), def: "128",
+		kind: unsigned(0, math.MaxInt64), def: "128", flags: Renamed,
 	},
 	// Settings from Redis 8.8 and Valkey 9.2 that Valkey 9.1 lacks.
 	{

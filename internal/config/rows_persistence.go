@@ -9,7 +9,7 @@ var persistenceRows = []row{
 	{id: AOFLoadTruncated, name: "aof-load-truncated", kind: boolKind{}, def: "yes", flags: Local},
 	{
 		id: AOFRewriteCPUList, name: "aof-rewrite-cpulist", alias: "aof_rewrite_cpulist", kind: optional,
-		flags: Immutable | NoEffect,
+		flags: Immutable | NoEffect | Renamed,
 	},
 	{id: AOFRewriteIncrementalFsync, name: "aof-rewrite-incremental-fsync", kind: boolKind{}, def: "yes", flags: Local},
 	{id: AOFSkipUnknownCommands, name: "aof-skip-unknown-commands", kind: boolKind{}, def: "no", flags: Local | Hidden},
@@ -27,7 +27,10 @@ var persistenceRows = []row{
 	{id: AppendOnly, name: "appendonly", kind: boolKind{}, def: "no", flags: Local | DenyLoading},
 	{id: AutoAOFRewriteMinSize, name: "auto-aof-rewrite-min-size", kind: offset(0, math.MaxInt64), def: "67108864"},
 	{id: AutoAOFRewritePercentage, name: "auto-aof-rewrite-percentage", kind: integer(0, math.MaxInt32), def: "100"},
-	{id: BGSaveCPUList, name: "bgsave-cpulist", alias: "bgsave_cpulist", kind: optional, flags: Immutable | NoEffect},
+	{
+		id: BGSaveCPUList, name: "bgsave-cpulist", alias: "bgsave_cpulist", kind: optional,
+		flags: Immutable | NoEffect | Renamed,
+	},
 	{
 		id: DBFilename, name: "dbfilename", kind: checked(baseName("dbfilename", "filename")), def: "dump.rdb",
 		flags: Local | Protected,

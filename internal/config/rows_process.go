@@ -9,7 +9,10 @@ import (
 // processRows are the settings of the process: start, shutdown, timers and scheduling.
 var processRows = []row{
 	{id: AvailabilityZone, name: "availability-zone", kind: text, flags: Local},
-	{id: BIOCPUList, name: "bio-cpulist", alias: "bio_cpulist", kind: optional, flags: Immutable | NoEffect},
+	{
+		id: BIOCPUList, name: "bio-cpulist", alias: "bio_cpulist", kind: optional,
+		flags: Immutable | NoEffect | Renamed,
+	},
 	{
 		id: BusyReplyThreshold, name: "busy-reply-threshold", alias: "lua-time-limit", kind: integer(0, math.MaxInt64),
 		def: "5000",
@@ -27,7 +30,10 @@ var processRows = []row{
 		def:   "{title} {listen-addr} {server-mode}",
 		flags: Local,
 	},
-	{id: ServerCPUList, name: "server-cpulist", alias: "server_cpulist", kind: optional, flags: Immutable | NoEffect},
+	{
+		id: ServerCPUList, name: "server-cpulist", alias: "server_cpulist", kind: optional,
+		flags: Immutable | NoEffect | Renamed,
+	},
 	{id: SetProcTitle, name: "set-proc-title", kind: boolKind{}, def: "yes", flags: Immutable},
 	{id: ShutdownOnSIGINT, name: "shutdown-on-sigint", kind: shutdownOptions, def: "default", flags: MultiArg},
 	{id: ShutdownOnSIGTERM, name: "shutdown-on-sigterm", kind: shutdownOptions, def: "default", flags: MultiArg},

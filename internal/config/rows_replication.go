@@ -17,8 +17,8 @@ var replicationRows = []row{
 		id: MinReplicasToWrite, name: "min-replicas-to-write", alias: "min-slaves-to-write",
 		kind: integer(0, math.MaxInt32), def: "0",
 	},
-	{id: PrimaryAuth, name: "primaryauth", alias: "masterauth", kind: optional, flags: Sensitive},
-	{id: PrimaryUser, name: "primaryuser", alias: "masteruser", kind: optional, flags: Sensitive},
+	{id: PrimaryAuth, name: "primaryauth", alias: "masterauth", kind: optional, flags: Sensitive | Renamed},
+	{id: PrimaryUser, name: "primaryuser", alias: "masteruser", kind: optional, flags: Sensitive | Renamed},
 	{
 		id: PropagationErrorBehavior, name: "propagation-error-behavior",
 		kind: enum("ignore", "panic", "panic-on-replicas"), def: "ignore",

@@ -29,7 +29,7 @@ var securityRows = []row{
 	{id: HideUserDataFromLog, name: "hide-user-data-from-log", kind: boolKind{}, def: "yes"},
 	{
 		id: LuaEnableInsecureAPI, name: "lua-enable-insecure-api", alias: "lua-enable-deprecated-api", kind: boolKind{},
-		def: "no", flags: Hidden | Protected,
+		def: "no", flags: Hidden | Protected | Renamed,
 	},
 	{id: RequirePass, name: "requirepass", kind: optional, flags: Sensitive},
 }

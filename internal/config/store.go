@@ -58,6 +58,8 @@ type Store struct {
 	includes    []string      // the absolute names or patterns of all include lines
 	included    map[ID]string // the values that included files gave
 	users       userSources
+
+	moduleArguments map[ID]string // the values that loadmodule lines of the config file gave
 }
 
 // hook is a function that runs when one of ids changes.

@@ -28,7 +28,7 @@ func format(f File) (text string) {
 
 const sample = `parallel-syncs m 0
 parallel-syncs m 1
-master-reboot-down-after-period m 5
+primary-reboot-down-after-period m 5
 auth-pass m "two words"
 known-slave m ::1 2
 known-sentinel m 10.0.0.1 3
@@ -46,7 +46,7 @@ durable-votes no
 current-epoch 9
 monitor m known 1 2
 auth-pass m "two words"
-primary-reboot-down-after-period m 5
+master-reboot-down-after-period m 5
 config-epoch m 0
 leader-epoch m 9
 known-replica m ::1 2

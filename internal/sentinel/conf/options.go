@@ -80,8 +80,8 @@ func (p *Policy) Options() []Option {
 		script("client-reconfig-script", &p.ReconfigScript, "Client reconfiguration script"),
 		text("auth-pass", &p.Password, anyText).with(Secret),
 		text("auth-user", &p.User, anyText),
-		number("primary-reboot-down-after-period", &p.RebootDownAfter, 0, math.MaxInt64, negative),
-		number("master-reboot-down-after-period", &p.RebootDownAfter, 0, math.MaxInt64, negative).with(unwritten),
+		number("primary-reboot-down-after-period", &p.RebootDownAfter, 0, math.MaxInt64, negative).with(unwritten),
+		number("master-reboot-down-after-period", &p.RebootDownAfter, 0, math.MaxInt64, negative), // Redis's only name
 		number("quorum", &p.Quorum, 1, math.MaxInt64, string(ErrQuorum)).with(unwritten),
 	}
 }
