@@ -69,7 +69,7 @@ func (l *line) records(key []byte, p streamlog.Producer) {
 
 // producers reads what follows the groups, if anything does.
 func (l *loading) producers() {
-	hasParts := l.version == 3 && rdb.ProducerParts{Reader: l.r}.More()
+	hasParts := l.version <= 3 && rdb.ProducerParts{Reader: l.r}.More()
 	if !hasParts && l.version < 4 {
 		return
 	}

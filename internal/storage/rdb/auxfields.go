@@ -17,6 +17,7 @@ var auxFields = map[string]func(l *loader, value []byte) error{
 	"aof-preamble": auxFlag("RDB has an AOF tail"),
 	"aof-base":     auxFlag("RDB is base AOF"),
 	"slot-info":    (*loader).auxSlotInfo,
+	auxKeptVersion: (*loader).auxKeptVersion,
 
 	// The loader only passes these on to the Sink.
 	"redis-bits":      auxSilent,
@@ -78,6 +79,14 @@ func (l *loader) auxCTime(value []byte) error {
 
 func (l *loader) auxUsedMem(value []byte) error {
 	l.o.Log(logs.Notice, "RDB memory usage when created %.2f Mb", float64(leadingInt(value))/(1<<20))
+	return nil
+}
+
+// auxKeptVersion ignores the record in a file that has since been converted to an older version.
+func (l *loader) auxKeptVersion(value []byte) error {
+	if kept := int(leadingInt(value)); l.file.Version >= Version && Writable(kept) {
+		l.stats.KeptVersion = kept
+	}
 	return nil
 }
 

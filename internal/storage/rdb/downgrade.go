@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"math"
 	"slices"
 
 	"sigrun/internal/ds/listpack"
@@ -30,7 +29,7 @@ func (e *UnsupportedError) Error() string {
 
 // Downgrade reads an RDB file in Sigrun's format from src, writes it to out in another version, and finishes out. out
 // must already have its header, of a version from VersionRedis5 to VersionRedis88, or of VersionValkey92. p, unless
-// nil, compresses the strings that change. At most one listpack, one hash with expiring fields, or the IDs of one
+// nil, compresses the strings that change. At most one listpack, one field of a hash, or the IDs of one
 // consumer group's released entries are held in memory. The error is an *UnsupportedError, or comes from src or out.
 func Downgrade(out *Writer, src io.Reader, version int, p *Compressor) error {
 	d := downgrader{copier: copier{r: NewReader(src), out: out}, version: version, pack: p}
@@ -48,14 +47,25 @@ func Writable(version int) bool {
 	return version >= VersionRedis5 && version <= VersionRedis88 || version == Version || version == VersionValkey92
 }
 
+// newestWritable returns the newest Writable version that a server reads which writes version, or 0 if there is none.
+func newestWritable(version int) int {
+	switch {
+	case version < VersionRedis5:
+		return 0
+	case version < Version:
+		return min(version, VersionRedis88)
+	}
+	return min(version, VersionValkey92)
+}
+
 // Convert rewrites a whole RDB file from Version to the given version, which may be the same, and keeps its AUX
 // records. It does not verify the checksum of src. It returns the errors of Downgrade, or ErrOtherVersion.
 func Convert(dst io.Writer, src io.Reader, version int) error {
 	return convert(dst, src, downgrader{version: version})
 }
 
-// ConvertExactly is like Convert, but returns an *UnsupportedError instead of dropping a stream's idempotent producers.
-// VersionRedis72 then loses nothing.
+// ConvertExactly is like Convert, but returns an *UnsupportedError for a stream's idempotent producers, which the
+// servers of that version would drop. VersionRedis72 then loses nothing.
 func ConvertExactly(dst io.Writer, src io.Reader, version int) error {
 	return convert(dst, src, downgrader{version: version, exact: true})
 }
@@ -293,47 +303,41 @@ func (d *downgrader) list(typ byte) {
 // milliseconds: in the year 4199.
 const lastRedisExpiry = 1<<46 - 1
 
-// timedHash converts a hash whose fields may expire. It has to read all of them first:
-// Redis counts the times from the earliest, and without any it is an ordinary hash.
+// timedHash converts a hash whose fields may expire, one field at a time. Redis counts the times from a base that must
+// not be later than any of them. Redis itself uses the earliest, but finding that would take a copy of the whole hash.
 func (d *downgrader) timedHash(typ byte) {
-	if d.version >= Version {
-		copyTable(2, 8)(d, typ)
-		return
-	}
-	type field struct {
-		from, to int // the field's name and value are all.buf[from:to]
-		expiry   int64
-	}
-	var fields []field
-	all, earliest := copier{r: d.r, err: d.err}, int64(math.MaxInt64)
-	all.each(func() {
-		from := len(all.buf)
-		all.string()
-		all.string()
-		f := field{from, len(all.buf), min(all.readMillis(), lastRedisExpiry)}
-		fields = append(fields, f)
-		if f.expiry != None {
-			earliest = min(earliest, f.expiry)
-		}
-	})
-	d.err = all.err
+	const base = 1 // Unix milliseconds
 	switch {
-	case d.err != nil:
-	case earliest == math.MaxInt64:
-		d.begin(TypeHash)
-		d.buf = append(d.buf, all.buf...)
-	case d.version < VersionRedis74:
-		d.err = &UnsupportedError{Version: d.version, What: "hash fields that expire", Key: d.key}
-	default:
+	case d.version >= Version:
+		copyTable(2, 8)(d, typ)
+	case d.version >= VersionRedis74:
 		d.begin(TypeRedisHash - firstRedisType + FirstOwnType)
-		d.buf = AppendLen(AppendMillis(d.buf, earliest), uint64(len(fields)))
-		for _, f := range fields {
-			after := uint64(0)
-			if f.expiry != None {
-				after = uint64(f.expiry-earliest) + 1
-			}
-			d.buf = append(AppendLen(d.buf, after), all.buf[f.from:f.to]...)
-			d.spill()
-		}
+		d.buf = AppendMillis(d.buf, base)
+		d.each(func() { d.timedField(base) })
+	default:
+		d.begin(TypeHash)
+		d.each(d.lastingField)
+	}
+}
+
+// timedField moves a field's expiry in front of its name and value, as 0 for none, or else counted from 1 at base.
+func (d *downgrader) timedField(base int64) {
+	field := copier{r: d.r, buf: scratch(d.text)}
+	field.string()
+	field.string()
+	after := uint64(0)
+	if expiry := field.readMillis(); expiry != None {
+		after = uint64(min(max(expiry, base), lastRedisExpiry)-base) + 1
+	}
+	d.buf = append(AppendLen(d.buf, after), field.buf...)
+	d.text, d.err = field.buf, field.err
+}
+
+// lastingField copies a field for a version in which fields cannot expire.
+func (d *downgrader) lastingField() {
+	d.string()
+	d.string()
+	if expiry := d.readMillis(); d.err == nil && expiry != None {
+		d.err = &UnsupportedError{Version: d.version, What: "hash fields that expire", Key: d.key}
 	}
 }

@@ -111,7 +111,10 @@ type LoadOptions struct {
 
 // LoadStats counts what a load delivered.
 type LoadStats struct {
-	Version       int
+	Version int
+	// KeptVersion is the Writable version in which the data's previous server can load it again. That is
+	// Header.KeptVersion if the file has one. It is 0 if the file is too old for any.
+	KeptVersion   int
 	Loaded        int64 // keys that the Sink kept
 	Expired       int64
 	Empty         int64 // collections without elements
@@ -244,7 +247,7 @@ func (l *loader) header() (err error) {
 	if l.file, err = l.r.ReadVersion(); err != nil {
 		return err
 	}
-	l.stats.Version = l.file.Version
+	l.stats.Version, l.stats.KeptVersion = l.file.Version, newestWritable(l.file.Version)
 	if !l.file.Accepted(l.o.Relaxed) {
 		return l.r.Refusef("Can't handle RDB format version %d", l.file.Version)
 	}

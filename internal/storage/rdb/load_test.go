@@ -64,8 +64,9 @@ func TestRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if want := (LoadStats{Version: version, Loaded: 3, Bytes: int64(len(file))}); stats != want {
-			t.Errorf("got %+v, want %+v", stats, want)
+		wantStats := LoadStats{Version: version, KeptVersion: version, Loaded: 3, Bytes: int64(len(file))}
+		if stats != wantStats {
+			t.Errorf("got %+v, want %+v", stats, wantStats)
 		}
 		want := map[int]map[string]entry{
 			0: {"a": {"hello", NoMeta, 0}, "12": {"-5", Meta{2000000000000, None, 7}, 0}},

@@ -108,10 +108,10 @@ func skipStream(version int) func(*Reader) error {
 		if err := r.SkipLens(meta); err != nil {
 			return err
 		}
-		if err := r.counted(groups...); err != nil || version < 3 {
+		if err := r.counted(groups...); err != nil {
 			return err
 		}
-		if version == 3 {
+		if version <= 3 {
 			return ProducerParts{r}.skip()
 		}
 		return skipProducers(r)

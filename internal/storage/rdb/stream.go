@@ -99,7 +99,7 @@ func streamType(version int) byte {
 	return TypeStream
 }
 
-// stream converts a stream, and leaves out the counters, times and producers that the target version lacks. skipStream
+// stream converts a stream, and leaves out the counters and times that the target version lacks. skipStream
 // shows the layout.
 func (d *downgrader) stream(byte) {
 	counters := d.version >= VersionRedis70
@@ -199,8 +199,8 @@ func (d *downgrader) consumersAndReleased() {
 	d.buf = append(d.buf, released.buf...)
 }
 
-// producers converts a stream's producer records. They are concatenated for Redis 8.6 and later, copied for Valkey 9,
-// and dropped for older versions.
+// producers converts a stream's producer records. They are concatenated for Redis 8.6 and later. Other servers skip
+// them, so they are copied for Sigrun to read, except into the DUMP payloads of older versions.
 func (d *downgrader) producers() {
 	parts, join := ProducerParts{d.r}, foreign(d.version) && d.version >= VersionRedis86
 	if join && !parts.More() {
@@ -209,12 +209,14 @@ func (d *downgrader) producers() {
 	for d.err == nil && parts.More() {
 		var part []byte
 		part, d.err = parts.Next()
-		if join {
+		switch {
+		case d.err != nil:
+		case join:
 			d.buf = append(d.buf, part...)
-		} else if d.version >= Version {
-			d.buf = AppendProducersPart(d.buf, part)
-		} else if d.exact && d.err == nil {
+		case d.exact && d.version < Version:
 			d.err = &UnsupportedError{Version: d.version, What: "idempotent producers of streams", Key: d.key}
+		case d.version >= Version || d.out != nil:
+			d.buf = AppendProducersPart(d.buf, part)
 		}
 		d.spill()
 	}

@@ -17,6 +17,9 @@ type Header struct {
 	UsedMem   int64  // bytes in use when the file was begun
 	Repl      *ReplPosition
 	AOFBase   bool // the file is the base of an append-only file
+	// KeptVersion, unless 0, is the version in which the data should be saved whenever it fits. Only the versions of
+	// Valkey 9 record it, since those stand in for an older one.
+	KeptVersion int
 	// AOFID, unless empty, names the append-only file that recorded the same data.
 	AOFID string
 	// DropsEmptyJSON says that the commands which follow the file may come from a server that
@@ -36,6 +39,9 @@ const AuxShardRecord = "sigrun-shard-record"
 
 // AuxScript is the AUX record of each of Header.Scripts. Redis wrote these before 7.0, and later servers skip them.
 const AuxScript = "lua"
+
+// auxKeptVersion is the AUX record of Header.KeptVersion. Only Sigrun knows it.
+const auxKeptVersion = "sigrun-kept-version"
 
 // AuxAOFID is the AUX record of Header.AOFID. Only Sigrun knows it.
 const AuxAOFID = "sigrun-aof-id"
@@ -72,6 +78,9 @@ func AppendHeader(dst []byte, h Header) []byte {
 	}
 	if h.AOFID != "" {
 		dst = AppendAux(dst, AuxAOFID, h.AOFID)
+	}
+	if h.Version >= Version && h.KeptVersion != 0 && h.KeptVersion != h.Version {
+		dst = AppendAuxInt(dst, auxKeptVersion, int64(h.KeptVersion))
 	}
 	if h.DropsEmptyJSON {
 		dst = AppendAuxInt(dst, AuxDropsEmptyJSON, 1)
