@@ -52,7 +52,7 @@ var persistenceRows = []row{
 	},
 	{id: RDBSaveIncrementalFsync, name: "rdb-save-incremental-fsync", kind: boolKind{}, def: "yes"},
 	{id: RDBSkipModules, name: "rdb-skip-modules", kind: boolKind{}, def: "no", flags: Hidden},
-	{id: RDBVersion, name: "rdb-version", kind: rdbVersions, def: "80", flags: Hidden}, // Sigrun's own
+	{id: RDBVersion, name: "rdb-version", kind: rdbVersions, def: "auto", flags: Hidden}, // Sigrun's own
 	{id: RDBVersionCheck, name: "rdb-version-check", kind: enum("strict", "relaxed"), def: "strict"},
 	{id: RDBChecksum, name: "rdbchecksum", kind: boolKind{}, def: "yes", flags: Immutable},
 	{
@@ -63,8 +63,8 @@ var persistenceRows = []row{
 	{id: StopWritesOnBGSaveError, name: "stop-writes-on-bgsave-error", kind: boolKind{}, def: "yes"},
 }
 
-// rdbVersions are the versions of the format that can be written. Each stands for its number.
+// rdbVersions are the versions of the format that can be written. Each but auto stands for its number.
 var rdbVersions = enumKind{
-	names:   []string{"81", "80", "14", "13", "12", "11", "10", "9"},
-	numbers: []int64{81, 80, 14, 13, 12, 11, 10, 9},
+	names:   []string{"auto", "81", "80", "14", "13", "12", "11", "10", "9"},
+	numbers: []int64{RDBVersionAuto, 81, 80, 14, 13, 12, 11, 10, 9},
 }

@@ -47,11 +47,7 @@ var replicationRows = []row{
 		id: ReplPingReplicaPeriod, name: "repl-ping-replica-period", alias: "repl-ping-slave-period",
 		kind: integer(1, math.MaxInt32), def: "10",
 	},
-	// Sigrun's own
-	{
-		id: ReplRDBVersion, name: "repl-rdb-version", def: "auto", flags: Hidden,
-		kind: enum("auto", "81", "80", "14", "13", "12", "11", "10", "9"),
-	},
+	{id: ReplRDBVersion, name: "repl-rdb-version", kind: rdbVersions, def: "auto", flags: Hidden}, // Sigrun's own
 	// Sigrun's own
 	{
 		id: ReplSpillLimit, name: "repl-spill-limit", kind: offset(0, math.MaxInt64), def: "17179869184",

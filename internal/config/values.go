@@ -94,6 +94,9 @@ const (
 	PubSubResetChannels
 )
 
+// RDBVersionAuto is the value "auto" of RDBVersion and ReplRDBVersion. Their other values are versions.
+const RDBVersionAuto = 0
+
 // The values of RDBVersionCheck.
 const (
 	RDBVersionStrict int64 = iota

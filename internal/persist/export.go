@@ -32,6 +32,7 @@ func (e VersionError) Error() string { return string(e) }
 type contents struct {
 	keyspace.Inventory
 	newerStreams bool // some streams have producers or released entries
+	importsSlots bool // a slot import is unfinished
 	libraries    int
 }
 

@@ -110,7 +110,6 @@ func (g Group) StartSnapshot(t *keyspace.Txn) (write func(w io.Writer) error, er
 	if err != nil {
 		return nil, err
 	}
-	img.options.Header.Version = rdb.Version // ignore rdb-version: every data type must fit
 	img.options.Header.Scripts = g.scripts.Loaded()
 	return func(w io.Writer) error {
 		defer s.endStream()

@@ -83,6 +83,7 @@ type transfer struct {
 	imports   []rdb.SlotImport
 	modules   ModuleLoad
 	keys      int64 // number of keys in the snapshot; -1 while unknown
+	version   int   // see rdb.LoadStats.KeptVersion
 }
 
 func (im *importer) run(src io.Reader, o ImportOptions) error {
@@ -276,7 +277,7 @@ func (t *transfer) load(watch func() error) error {
 		t.opt.Logf(logs.Warning, "Failed trying to load the PRIMARY synchronization DB: %v", err)
 		return err
 	}
-	t.keys = stats.Loaded
+	t.keys, t.version = stats.Loaded, stats.KeptVersion
 	t.modules.Stage(t.staging)
 	if t.copy != nil {
 		t.copy.prepare()
@@ -306,6 +307,7 @@ func (t *transfer) retire(tx *keyspace.Txn) error {
 func (t *transfer) commit(tx *keyspace.Txn) {
 	tx.Global().Replace(t.staging)
 	t.im.loader.history.imports.Loaded(t.imports)
+	t.im.loader.version.keep(t.version)
 	t.modules.Install(tx.Global(), true)
 	t.im.loader.libraries.FlushLibraries()
 	for _, code := range t.libraries.Sources() {

@@ -23,6 +23,7 @@ type loader struct {
 	*Options
 	libraries *Libraries
 	history   *history
+	version   *fileVersion
 
 	// replacing keeps a reload and an import from replacing the data at the same time.
 	// Nobody waits for it while holding a worker lock.
@@ -171,6 +172,7 @@ func (l *loader) read(src io.Reader, size int64, keepExpired, merge bool) (rdb.L
 	})
 	if err == nil {
 		l.Keyspace.StopTheWorld(func(t *keyspace.Txn) { modules.Install(t.Global(), false) })
+		l.version.keep(stats.KeptVersion)
 	}
 	return stats, err
 }

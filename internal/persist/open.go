@@ -73,6 +73,8 @@ func (m *Manager) openAOF() error {
 	if err != nil {
 		return err
 	}
+	// The base may consist of commands, or date from before the previous server's last upgrade.
+	m.version.keepNewer(found.snapshot.version)
 	m.AOF.Configure(m.aofSettings()) // a client may have changed the settings during the load
 	m.AOF.Adopt(found.cfg, found.manifest)
 	if err := m.AOF.Start(loaded, m.Config.Bool(config.AOFUseRDBPreamble), m.Rewriter.writeFirstBase); err != nil {

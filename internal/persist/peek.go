@@ -21,6 +21,7 @@ type head struct {
 	hasData  bool      // a key or a function library follows, or the file can't be read
 	created  time.Time // rounded down to seconds; zero if the file does not say
 	aofID    string
+	version  int      // see rdb.LoadStats.KeptVersion
 	usedMem  int64    // bytes in use when the file was written
 	position Position // replication position; missing fields are empty or -1
 	err      error    // why the file can't be read
@@ -43,8 +44,8 @@ func readHead(fsys vfs.FS, path string) head {
 func parseHead(src io.Reader, o rdb.LoadOptions) head {
 	h := head{position: Position{Offset: -1, DB: -1}}
 	o.Progress = func(int64) error { return errFoundData } // stops within module data, which no sink sees
-	_, err := rdb.Load(src, o, &h)
-	h.hasData = err != nil
+	stats, err := rdb.Load(src, o, &h)
+	h.hasData, h.version = err != nil, stats.KeptVersion
 	if err != errFoundData {
 		h.err = err
 	}

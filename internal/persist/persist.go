@@ -4,6 +4,7 @@
 //	Libraries  the sources of the function libraries, which are saved with the keys
 //	jobs       runs one save, rewrite or load at a time, as there can be only one snapshot
 //	history    the replication position of the data
+//	version    chooses the RDB version of the files
 //	source     turns a snapshot of the keyspace into the content of a file
 //	loader     reads files into the keyspace
 //	diskState  checks at startup that no file with newer data is ignored
@@ -37,6 +38,7 @@ type Manager struct {
 
 	jobs    jobs
 	history history
+	version fileVersion
 	loader  *loader
 }
 
@@ -50,12 +52,15 @@ func New(o Options) *Manager {
 	}
 	m := &Manager{Options: o, Libraries: &Libraries{}}
 	m.history.imports = noImports{}
+	m.version.Options = &m.Options
 	m.AOF = aof.NewWriter(aof.Options{
 		Config: m.aofConfig(), Settings: m.aofSettings(), Feed: m.Feed, Clock: m.Clock,
 		OnSafe: m.onSafe, OnDurable: m.Durable, Fatal: m.Fatal, Trouble: m.Trouble, Took: m.Took,
 	}, &aof.Manifest{})
-	data := &source{Options: &m.Options, jobs: &m.jobs, libraries: m.Libraries, history: &m.history}
-	m.loader = &loader{Options: &m.Options, libraries: m.Libraries, history: &m.history}
+	data := &source{
+		Options: &m.Options, jobs: &m.jobs, libraries: m.Libraries, history: &m.history, version: &m.version,
+	}
+	m.loader = &loader{Options: &m.Options, libraries: m.Libraries, history: &m.history, version: &m.version}
 	m.Saver = &Saver{Options: &m.Options, jobs: &m.jobs, source: data, writer: m.AOF}
 	m.Saver.history = saveHistory{lastSave: m.now(), lastOK: true, lastSeconds: -1}
 	m.Rewriter = &Rewriter{Options: &m.Options, jobs: &m.jobs, source: data, writer: m.AOF}

@@ -14,7 +14,6 @@ import (
 	"sigrun/internal/persist/snapshot"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )
@@ -87,7 +86,7 @@ func (r *Restart) writeData(w io.Writer) (err error) {
 	var options snapshot.Options
 	r.m.Keyspace.StopTheWorld(func(t *keyspace.Txn) {
 		options = r.m.Saver.source.snapshotOptions(t, false)
-		options.Header.Version, options.Compress, options.Checksum = rdb.Version, false, true
+		options.Compress, options.Checksum = false, true
 		options.Definitions = r.m.Modules.Records()
 		err = snapshot.WriteCold(w, t, options.Header.Repl != nil || r.aof)
 		if err == nil {

@@ -90,7 +90,7 @@ func (r *Rewriter) open() error {
 func (r *Rewriter) rewrite(files *aof.Rewrite) error {
 	var img image
 	r.Keyspace.StopTheWorld(func(t *keyspace.Txn) {
-		img = r.source.capture(t, baseForm(files.RDB()))
+		img = r.source.captureFile(t, baseForm(files.RDB()))
 		files.MarkSnapshot()
 	})
 	r.writer.SetSaving(true)
@@ -114,7 +114,7 @@ func (r *Rewriter) rewrite(files *aof.Rewrite) error {
 func (r *Rewriter) writeFirstBase(w io.Writer) error {
 	var img image
 	r.Keyspace.StopTheWorld(func(t *keyspace.Txn) {
-		img = r.source.capture(t, baseForm(r.Config.Bool(config.AOFUseRDBPreamble)))
+		img = r.source.captureFile(t, baseForm(r.Config.Bool(config.AOFUseRDBPreamble)))
 	})
 	img.snap.Pacer.UseShortTimeSlices()
 	return r.source.write(img, w)

@@ -119,7 +119,7 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 	if kind.counted {
 		s.history.saves++
 	}
-	img := s.source.capture(t, snapshotFile)
+	img := s.source.captureFile(t, snapshotFile)
 	if s.source.committed != nil {
 		img.awaitCommit = s.source.committed()
 	}

@@ -25,6 +25,7 @@ type source struct {
 	jobs      *jobs
 	libraries *Libraries
 	history   *history
+	version   *fileVersion
 	committed Committed     // nil without NewGroup
 	record    func() []byte // nil without Manager.SetShardRecord
 }
@@ -70,16 +71,33 @@ func (s *source) capture(t *keyspace.Txn, f form) image {
 	return img
 }
 
-// snapshotOptions returns the options for a snapshot taken now. base is true for an AOF base file.
+// captureFile is capture for one of the server's own files, whose RDB version depends on the data.
+func (s *source) captureFile(t *keyspace.Txn, f form) image {
+	img := s.capture(t, f)
+	if f != commandBase {
+		s.version.apply(&img.options.Header, contents{
+			Inventory:    t.Global().Inventory(),
+			libraries:    len(img.options.Functions),
+			importsSlots: len(img.options.Header.Imports) > 0,
+		})
+	}
+	return img
+}
+
+// snapshotOptions returns the options for a snapshot in rdb.Version, taken now. base is true for an AOF base file.
 func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 	var record []byte
 	if s.record != nil {
 		record = s.record()
 	}
+	kept, auto := s.version.preferred()
+	if !auto {
+		kept = 0
+	}
 	return snapshot.Options{
 		Keyspace: s.Keyspace,
 		Header: rdb.Header{
-			Version:   int(s.Config.Int(config.RDBVersion)),
+			Version:   rdb.Version,
 			ValkeyVer: version.Valkey,
 			CTime:     s.now(),
 			UsedMem:   s.Keyspace.DataSize(),
@@ -87,6 +105,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 			Repl:      s.position(),
 			Imports:   s.history.imports.Unfinished(),
 
+			KeptVersion:    kept,
 			ShardRecord:    record,
 			DropsEmptyJSON: s.history.dropsEmptyJSON.Load(),
 		},

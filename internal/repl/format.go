@@ -40,10 +40,16 @@ func chooseFormat(o *Options, legacy bool, reads int, s *PrimarySettings) Format
 		}
 	case !o.EOF: // a tool, which gets the file that SAVE would write
 		format.Version = s.FileVersion
+		if s.FileAuto && s.FileVersion < rdbValkey9 {
+			format.Upgrade = rdbValkey9
+		}
 	case o.Version > 0:
 		format.Version = rdbRedis72
 	case o.SnapshotOnly || legacy: // a backup must not fail for the sake of old readers
-		format.Version, format.Upgrade = min(rdbRedis72, s.FileVersion), rdbValkey9
+		format.Version, format.Upgrade = rdbRedis72, rdbValkey9
+		if !s.FileAuto {
+			format.Version = min(rdbRedis72, s.FileVersion)
+		}
 	default: // all releases of Redis 8 introduce themselves alike
 		format.Version, format.Upgrade = rdbRedis74, rdbRedis88
 	}

@@ -13,6 +13,7 @@ var oldRedis = Options{Addr: replicaAddr, EOF: true, PSync2: true}
 
 func TestFormatFollowsReplica(t *testing.T) {
 	diskless, disk := PrimarySettings{Diskless: true, FileVersion: 80}, PrimarySettings{FileVersion: 80}
+	kept := PrimarySettings{FileVersion: 10, FileAuto: true}
 	for _, c := range []struct {
 		name     string
 		options  Options
@@ -30,6 +31,10 @@ func TestFormatFollowsReplica(t *testing.T) {
 		{"by way of the disk", valkey9, disk, Format{Version: 80, ToDisk: true}},
 		{"an old version spares the RDB file", oldRedis, disk, Format{Version: 10}},
 		{"so does a filter", Options{EOF: true, Version: 9, NoKeys: true}, disk, Format{Version: 80, NoKeys: true}},
+		{"a newer version spares a file that keeps its version", valkey9, kept, Format{Version: 80}},
+		{"a backup ignores the kept version", Options{EOF: true, SnapshotOnly: true}, kept,
+			Format{Version: 11, Upgrade: 80}},
+		{"a tool gets the kept version if that fits", Options{}, kept, Format{Version: 10, Upgrade: 80, ToDisk: true}},
 	} {
 		equal(t, c.name, chooseFormat(&c.options, false, 0, &c.settings), c.want)
 	}

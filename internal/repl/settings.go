@@ -36,7 +36,8 @@ type PrimarySettings struct {
 	DisklessDelay time.Duration // repl-diskless-sync-delay
 	DisklessBatch int           // repl-diskless-sync-max-replicas; 0 for no limit
 	RDBVersion    int           // repl-rdb-version; 0 for auto
-	FileVersion   int           // rdb-version
+	FileVersion   int           // rdb-version; with auto, the version in which the data was loaded
+	FileAuto      bool          // rdb-version is auto
 	MinReplicas   int           // min-replicas-to-write
 	MaxLag        time.Duration // min-replicas-max-lag
 

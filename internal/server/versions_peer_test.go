@@ -307,7 +307,7 @@ func TestEveryVersion(t *testing.T) {
 				dir := t.TempDir()
 				path := filepath.Join(dir, "dump.rdb")
 				testkit.NoError(t, os.WriteFile(path, file, 0o600))
-				s := testkit.StartSigrun(t, "--dir", dir)
+				s := testkit.StartSigrun(t, "--dir", dir, "--rdb-version", "80")
 				c := s.Dial(t)
 				if got := c.MustDo("DEBUG", "DIGEST").Text; got != want {
 					t.Errorf("loaded %s, want %s", got, want)

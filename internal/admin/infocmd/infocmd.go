@@ -239,7 +239,7 @@ var sections = []section{
 	{name: "keyspace", title: "Keyspace", needs: keyCounts, lines: databases},
 	{name: "sentinel", title: "Sentinel", sentinelOnly: true, lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
-	{name: "sigrun", title: "Sigrun", scope: inEverything, needs: memoryUse | accounts | cpuTimes,
+	{name: "sigrun", title: "Sigrun", scope: inEverything, needs: memoryUse | accounts | cpuTimes | keyCounts,
 		rows: append(sigrunRows, accountRows()...), lines: purposes},
 	{name: "sigrun", title: "Sigrun", scope: whenNamed, sentinelOnly: true, rows: []row{versionRow}},
 }

@@ -36,6 +36,7 @@ type report struct {
 	host           *stats.Host
 	net            *netio.Server
 	sentinel       *daemon.Daemon
+	persist        *persist.Manager
 	data           dataInfo
 	mem            stats.Memory
 	tier           keyspace.TierStats
@@ -109,7 +110,7 @@ func observe(e *exec.Engine, in exec.Inspection, s Server, chosen choice) *repor
 	*r = report{
 		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), cluster: s.Cluster(), sentinel: s.Sentinel(),
 		totals: e.Stats.Totals(), rdb: s.Persist().Info(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(),
-		migrateSockets: s.MigrateSockets(), b: r.b,
+		migrateSockets: s.MigrateSockets(), persist: s.Persist(), b: r.b,
 	}
 	r.load = loadInfo{LoadInfo: s.Persist().Loading(), blocks: e.State.Any(state.Loading | state.FirstLoad)}
 	r.chosen = chosen
@@ -190,6 +191,11 @@ func (t *traffic) addLoops(loops []*netio.Loop) {
 // Otherwise it would send them, lose its connection, and with some options forget them.
 func (r *report) pretendToLoad() {
 	r.load = loadInfo{LoadInfo: persist.LoadInfo{Began: r.wall.Unix()}, blocks: true}
+}
+
+func (r *report) preferredRDBVersion() int64 {
+	version, _ := r.persist.PreferredVersion()
+	return int64(version)
 }
 
 // hub returns the server's subscriptions.

@@ -62,6 +62,8 @@ var sigrunRows = []row{
 	{"sigrun_log_suppressed", num(func(r *report) int64 { return r.engine.ClientLog.Suppressed() })},
 	{"sigrun_contained_panics", num(func(r *report) int64 { return r.engine.Panics.Count() })},
 	{"sigrun_index_definitions_left_out", num(func(r *report) int64 { return r.data.leftOut })},
+	{"sigrun_rdb_version", num(func(r *report) int64 { return int64(r.persist.SaveVersion(r.data.databases)) })},
+	{"sigrun_rdb_version_preferred", num((*report).preferredRDBVersion)},
 	{"sigrun_cluster_dirty_keys", num(func(r *report) int64 { return r.slots.DirtyKeys })},
 	{"sigrun_repl_spill_bytes", num(func(r *report) int64 { return r.repl.Spilled })},
 	{"sigrun_repl_spill_limit", setting(config.ReplSpillLimit)},

@@ -103,6 +103,7 @@ func (d *driver) step(w *exec.World, event func(n *repl.Node)) {
 	d.mu.Lock()
 	d.stepWorld = w
 	settings := settingsOf(d.Config, d.Port(), d.Limiter.Room())
+	settings.Primary.FileVersion, settings.Primary.FileAuto = d.Persist.PreferredVersion()
 	before, now := d.stepper.Step(d.moment(), settings, event)
 	d.stepWorld = nil
 	d.mu.Unlock()

@@ -3,7 +3,6 @@ package link
 import (
 	"cmp"
 	"math"
-	"strconv"
 	"time"
 
 	"sigrun/internal/base/version"
@@ -26,8 +25,7 @@ func settingsOf(cfg *config.Store, port int, room int64) repl.Settings {
 			Diskless:      cfg.Bool(config.ReplDisklessSync),
 			DisklessDelay: seconds(cfg.Int(config.ReplDisklessSyncDelay)),
 			DisklessBatch: int(cfg.Int(config.ReplDisklessSyncMaxReplicas)),
-			RDBVersion:    rdbVersion(cfg, config.ReplRDBVersion),
-			FileVersion:   rdbVersion(cfg, config.RDBVersion),
+			RDBVersion:    int(cfg.Int(config.ReplRDBVersion)),
 			MinReplicas:   int(cfg.Int(config.MinReplicasToWrite)),
 			MaxLag:        seconds(cfg.Int(config.MinReplicasMaxLag)),
 			HardLimit:     int64(min(limit.Hard, math.MaxInt64)),
@@ -60,12 +58,6 @@ func isCache(cfg *config.Store) bool {
 }
 
 func seconds(n int64) time.Duration { return time.Duration(min(n, math.MaxInt32)) * time.Second }
-
-// rdbVersion is the number that a setting names, or 0 for auto.
-func rdbVersion(cfg *config.Store, id config.ID) int {
-	n, _ := strconv.Atoi(cfg.Text(id))
-	return n
-}
 
 // configuredPrimary is the setting replicaof, or nil.
 func configuredPrimary(cfg *config.Store) *repl.Addr {

@@ -33,6 +33,8 @@ type DBCounts struct {
 	Keys     int // including those that have expired, but are not deleted yet
 	Volatile int // keys with an expiry
 	Timed    int // keys whose values have parts that expire
+	// Arrays and PathHashes count the keys of these types, including those of hidden hash slots.
+	Arrays, PathHashes int64
 
 	slot               int
 	ttlSum, ttlSamples int64
@@ -45,6 +47,8 @@ func (d *DBCounts) add(o DBCounts) {
 	d.Keys += o.Keys
 	d.Volatile += o.Volatile
 	d.Timed += o.Timed
+	d.Arrays += o.Arrays
+	d.PathHashes += o.PathHashes
 	d.ttlSum += o.ttlSum
 	d.ttlSamples += o.ttlSamples
 }
@@ -118,7 +122,7 @@ func (part *partition) count(t *Txn, slots []int, s *partitionCounts, sample boo
 		}
 		d := DBCounts{DB: t.ks.Number(slot), Keys: tb.d.Len(), Volatile: tb.d.Expires(), Timed: tb.d.Timed()}
 		part.subtractHidden(t.ks, tb, &d)
-		d.slot = slot
+		d.slot, d.Arrays, d.PathHashes = slot, tb.counts.arrays, tb.counts.pathHashes
 		for len(last) > 0 && last[0].slot < slot {
 			last = last[1:]
 		}

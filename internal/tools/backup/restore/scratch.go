@@ -20,6 +20,7 @@ import (
 	"sigrun/internal/net/netio"
 	"sigrun/internal/quorum/shards"
 	"sigrun/internal/server"
+	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
@@ -180,6 +181,7 @@ func startScratch(w workspace, databases int, now clock.Clock, replay func(*exec
 	err := errors.Join(
 		cfg.Assign(config.Port, "0"),
 		cfg.Assign(config.Save, ""),
+		cfg.Assign(config.RDBVersion, strconv.Itoa(rdb.Version)), // rdb.Convert reads no other version
 		cfg.Assign(config.Databases, strconv.Itoa(max(databases, usualDatabases))),
 	)
 	if w.onDisk {
