@@ -33,6 +33,7 @@ var applets = []applet{
 	{"cluster", "run a local cluster for development: sigrun cluster up", runCluster},
 	{"quorum", "run a local group, add and remove shards, or repair a member", runQuorum},
 	{"benchmark", "measure a server: sigrun benchmark [OPTIONS] [COMMAND ARGS...]", runBenchmark},
+	{"check-config", "check a config file: sigrun check-config FILE", runCheckConfig},
 	{"check-rdb", "check an RDB file: sigrun check-rdb FILE", runCheckRDB},
 	{"check-aof", "check an append-only file: sigrun check-aof [--fix] FILE", runCheckAOF},
 	{"backup", "back up a running server: sigrun backup [list|verify] STORE", runBackup},
@@ -103,7 +104,7 @@ func usage(w io.Writer) {
 	fmt.Fprintln(w, "Usage: sigrun APPLET ...")
 	fmt.Fprintln(w, "\nSigrun is an in-memory database for Valkey and Redis clients.\n\nApplets:")
 	for _, a := range applets {
-		fmt.Fprintf(w, "  %-10s  %s\n", a.name, a.summary)
+		fmt.Fprintf(w, "  %-12s  %s\n", a.name, a.summary)
 	}
 	fmt.Fprint(w, topicsUsage)
 }

@@ -105,24 +105,27 @@ func newProcess(args []string) (*process, error) {
 	p.daemon = os.Getenv(daemonMark) != ""
 	_ = os.Unsetenv(daemonMark)
 
-	users := acl.New(acl.Options{Rows: builtin.Commands(), Sentinel: slices.Contains(args, sentinelFlag)})
-	p.cfg, err = config.Load(args, config.Options{
-		FS:            config.Files(p.fs),
-		WorkDir:       dir,
-		Stdin:         io.TeeReader(os.Stdin, &p.input),
-		Version:       version.Valkey,
-		Environ:       os.Environ(),
-		Memory:        server.Memory,
-		Modules:       builtin.ConfigModules(),
-		Log:           p.logLater,
-		DefineUser:    users.CheckLine,
-		RenameCommand: checkRenames(),
-	})
-	if err != nil {
+	options, _ := configOptions(p.fs, dir, args)
+	options.Stdin, options.Environ, options.Log = io.TeeReader(os.Stdin, &p.input), os.Environ(), p.logLater
+	if p.cfg, err = config.Load(args, options); err != nil {
 		return nil, err
 	}
 	p.cfg.OnApply(p.enterDir, config.Dir)
 	return p, errors.Join(p.enterDir(), p.openLog())
+}
+
+// configOptions returns the options for reading the configuration that args name, and the users that check its lines.
+func configOptions(fsys vfs.FS, workDir string, args []string) (config.Options, *acl.Users) {
+	users := acl.New(acl.Options{Rows: builtin.Commands(), Sentinel: slices.Contains(args, sentinelFlag)})
+	return config.Options{
+		FS:            config.Files(fsys),
+		WorkDir:       workDir,
+		Version:       version.Valkey,
+		Memory:        server.Memory,
+		Modules:       builtin.ConfigModules(),
+		DefineUser:    users.CheckLine,
+		RenameCommand: checkRenames(),
+	}, users
 }
 
 // enterDir makes the setting "dir" the working directory.

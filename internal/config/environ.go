@@ -107,7 +107,7 @@ func (l *loader) setVariable(id ID, text string) error {
 	if err != nil {
 		return err
 	}
-	l.s.given[id], l.again[id] = true, false
+	l.s.given[id], l.again[id], l.lines[id] = true, false, nil
 	l.s.publish(id, v)
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 // A FileError reports an invalid config file line or command-line option.
 type FileError struct {
 	Version string
+	File    string // absolute; empty unless the line is in a file. Like Valkey, Error does not show it.
 	Line    int    // 1-based; 0 if the error is in a combination of settings
 	Text    string // the line
 	Option  string // such as "--port", if the line comes from the command line
@@ -71,6 +72,8 @@ type SentinelLine struct {
 	Words []string // after "sentinel"
 	Line  int      // line number in the file, from 1
 	Text  string   // for error messages, without passwords
+	File  string   // see FileError.File
+	Hint  string   // to append to the reason of an error in the line
 }
 
 // Directives returns the lines of the config file that are not settings.
@@ -82,30 +85,8 @@ func (s *Store) Directives() *Directives { return &s.directives }
 // Options.Environ override the file, and the arguments override both. The error is a
 // *FileError, an *OpenError or an *EnvironError.
 func Load(args []string, opt Options) (*Store, error) {
-	opt.Sentinel = opt.Sentinel || slices.Contains(args, "--sentinel")
-	s := New(opt)
-	cmd := parseCommandLine(args)
-	l := loader{s: s, table: directiveTable()}
-	var config strings.Builder
-	if cmd.file != "" {
-		s.file = s.machine().absolute(cmd.file)
-		data, err := s.machine().readFile(s.file)
-		if err != nil {
-			return nil, &OpenError{s.file, err}
-		}
-		config.Write(data)
-		l.mainLines = 1 + strings.Count(strings.TrimSuffix(config.String(), "\n"), "\n")
-	}
-	if cmd.stdin {
-		s.log(LevelNotice, "Reading config from stdin")
-		data, err := opt.readStdin()
-		if err != nil {
-			return nil, &OpenError{"-", err}
-		}
-		config.Write(data)
-	}
-	s.included, s.moduleArguments, s.users.defined = map[ID]string{}, map[ID]string{}, map[string]definition{}
-	err := l.loadAll(config.String(), cmd.options)
+	l := newLoader(args, opt)
+	err := l.read(args)
 	if len(l.mistakes) > 0 { // these errors came before err, and may have caused it
 		l.mistakes[0].More = l.mistakes[1:]
 		return nil, l.mistakes[0]
@@ -113,10 +94,46 @@ func Load(args []string, opt Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := l.finish(); err != nil {
-		return nil, err
+	if conflicts := l.conflicts(); len(conflicts) > 0 {
+		return nil, conflicts[0]
 	}
-	return s, nil
+	for _, id := range All() {
+		if l.s.given[id] && !l.s.IsDefault(id) {
+			l.s.warnIneffective(id)
+		}
+	}
+	return l.s, nil
+}
+
+func newLoader(args []string, opt Options) *loader {
+	opt.Sentinel = opt.Sentinel || slices.Contains(args, "--sentinel")
+	s := New(opt)
+	s.included, s.moduleArguments, s.users.defined = map[ID]string{}, map[ID]string{}, map[string]definition{}
+	return &loader{s: s, table: directiveTable()}
+}
+
+// read applies all that args name. It collects wrong lines in l.mistakes, and returns an error only if it can't go on.
+func (l *loader) read(args []string) error {
+	s, cmd := l.s, parseCommandLine(args)
+	var config strings.Builder
+	if cmd.file != "" {
+		s.file = s.machine().absolute(cmd.file)
+		data, err := s.machine().readFile(s.file)
+		if err != nil {
+			return &OpenError{s.file, err}
+		}
+		config.Write(data)
+		l.mainLines = 1 + strings.Count(strings.TrimSuffix(config.String(), "\n"), "\n")
+	}
+	if cmd.stdin {
+		s.log(LevelNotice, "Reading config from stdin")
+		data, err := s.opt.readStdin()
+		if err != nil {
+			return &OpenError{"-", err}
+		}
+		config.Write(data)
+	}
+	return l.loadAll(config.String(), cmd.options)
 }
 
 func (o *Options) readStdin() ([]byte, error) {
@@ -141,11 +158,16 @@ type loader struct {
 	inOptions         bool // now reading command-line options
 	mistakes          []*FileError
 	unknownModuleLine *line // the first line that looks like an unknown module's setting
+
+	lines    [maxSettings]*line // the last line for each setting, or nil
+	notes    []Finding
+	checking bool // Check is running, which goes on after more errors than Load
 }
 
 // line is one line of a config file.
 type line struct {
 	words []string // words[0] is in lower case
+	file  string   // absolute; empty for the command line and standard input
 	num   int      // 1-based line number
 	text  string   // without white space around
 	depth int      // include nesting depth
@@ -155,14 +177,14 @@ type line struct {
 
 // loadAll reads the config file, the environment and the options of the command line.
 func (l *loader) loadAll(config, options string) error {
-	if err := l.load(config, 0, 1); err != nil {
+	if err := l.load(l.s.file, config, 0, 1); err != nil {
 		return err
 	}
 	if err := l.loadEnviron(l.s.opt.Environ); err != nil {
 		return err
 	}
 	l.inOptions = true
-	return l.load(options, 0, 2+strings.Count(config, "\n")) // line numbers continue from the file
+	return l.load("", options, 0, 2+strings.Count(config, "\n")) // line numbers continue from the file
 }
 
 // maxMistakes cuts the report short for a file that is not a config file at all.
@@ -170,11 +192,15 @@ const maxMistakes = 50
 
 // load reads a file's content, whose lines are numbered from first. It notes wrong lines
 // and goes on, so that one report shows them all.
-func (l *loader) load(config string, depth, first int) error {
+func (l *loader) load(file, config string, depth, first int) error {
 	for i, text := range strings.Split(config, "\n") {
 		text = strings.Trim(text, " \t\r\n")
-		err := l.loadLine(&line{num: first + i, text: text, depth: depth, isOption: l.inOptions && depth == 0})
-		if wrong, ok := errors.AsType[*FileError](err); ok && len(l.mistakes) < maxMistakes {
+		ln := &line{num: first + i, text: text, depth: depth, isOption: l.inOptions && depth == 0}
+		if l.originOf(ln) != fromArguments {
+			ln.file = file
+		}
+		err := l.loadLine(ln)
+		if wrong, ok := errors.AsType[*FileError](err); ok && (l.checking || len(l.mistakes) < maxMistakes) {
 			l.mistakes = append(l.mistakes, wrong)
 		} else if err != nil {
 			return err
@@ -210,7 +236,10 @@ func (l *loader) originOf(ln *line) origin {
 }
 
 func (l *loader) wrong(ln *line, reason string) error {
-	return &FileError{Version: l.s.opt.Version, Line: ln.num, Text: ln.redacted(), Option: ln.option(), Reason: reason}
+	return &FileError{
+		Version: l.s.opt.Version, File: ln.file, Line: ln.num, Text: ln.redacted(), Option: ln.option(),
+		Reason: reason + ln.hint(),
+	}
 }
 
 // beforePassword lists the strings that may precede a password or its hash: ACL rule prefixes, and endings of setting
@@ -282,6 +311,7 @@ func directiveTable() map[string]directive {
 func (l *loader) do(ln *line) error {
 	name, args := ln.words[0], ln.words[1:]
 	if ignored[name] && len(args) == 1 {
+		l.note(ln, "'"+name+"' is obsolete and has no effect.")
 		return nil
 	}
 	if id, found := byName[name]; found {
@@ -294,7 +324,7 @@ func (l *loader) do(ln *line) error {
 		return l.moduleSetting(ln)
 	}
 	if server := relativeWith(name); server != "" {
-		l.s.log(LevelWarning, "Skipping '"+name+"': it is a setting of "+server+" and has no effect here.")
+		l.warn(ln, LevelWarning, "Skipping '"+name+"': it is a setting of "+server+" and has no effect here.")
 		return nil
 	}
 	return l.wrong(ln, cmp.Or(unsafeToSkip[name], badDirective+l.suggestLine(ln)))
@@ -308,7 +338,7 @@ func (l *loader) set(id ID, ln *line) error {
 	if err != nil {
 		return l.wrong(ln, err.Error())
 	}
-	s.given[id], l.again[id] = true, true
+	s.given[id], l.again[id], l.lines[id] = true, true, ln
 	s.publish(id, v)
 	delete(s.moduleArguments, id)
 	if l.originOf(ln) == fromInclude {
@@ -324,11 +354,15 @@ func (l *loader) include(ln *line) error {
 	}
 	l.s.includes = append(l.s.includes, l.s.machine().absolute(name))
 	for _, n := range l.s.machine().expand(name) {
-		data, err := l.s.machine().readFile(l.s.machine().absolute(n))
+		file := l.s.machine().absolute(n)
+		data, err := l.s.machine().readFile(file)
+		if err != nil && l.checking {
+			return l.wrong(ln, (&OpenError{n, err}).Error())
+		}
 		if err != nil {
 			return &OpenError{n, err}
 		}
-		if err := l.load(string(data), ln.depth+1, 1); err != nil {
+		if err := l.load(file, string(data), ln.depth+1, 1); err != nil {
 			return err
 		}
 	}
@@ -369,10 +403,10 @@ func (l *loader) loadModule(ln *line) error {
 	d.Modules = append(d.Modules, ln.words[1:])
 	module, builtIn := moduleInFile(l.s.opt.Modules, ln.words[1])
 	if !builtIn {
-		l.s.log(LevelWarning, "Modules can't be loaded: "+ln.redacted()+" has no effect.")
+		l.warn(ln, LevelWarning, "Modules can't be loaded: "+ln.redacted()+" has no effect.")
 		return nil
 	}
-	l.s.log(LevelNotice, "The module "+ln.words[1]+" is built in, so its file is not needed.")
+	l.warn(ln, LevelNotice, "The module "+ln.words[1]+" is built in, so its file is not needed.")
 	var skipped []string
 	for args := ln.words[2:]; len(args) > 0; {
 		name := args[0]
@@ -399,7 +433,7 @@ func (l *loader) loadModule(ln *line) error {
 		}
 	}
 	if len(skipped) > 0 {
-		l.s.log(LevelWarning, "These arguments of "+ln.words[1]+" have no effect here: "+strings.Join(skipped, " "))
+		l.warn(ln, LevelWarning, "These arguments of "+ln.words[1]+" have no effect here: "+strings.Join(skipped, " "))
 	}
 	return nil
 }
@@ -413,7 +447,7 @@ func (l *loader) sentinel(ln *line) error {
 		return l.wrong(ln, "sentinel directive while not in sentinel mode")
 	}
 	d := &l.s.directives
-	d.Sentinel = append(d.Sentinel, SentinelLine{ln.words[1:], ln.num, ln.redacted()})
+	d.Sentinel = append(d.Sentinel, SentinelLine{ln.words[1:], ln.num, ln.redacted(), ln.file, ln.hint()})
 	return nil
 }
 
@@ -423,31 +457,33 @@ func (l *loader) moduleSetting(ln *line) error {
 	}
 	d := &l.s.directives
 	d.Settings = append(d.Settings, ln.words)
+	l.note(ln, "No built-in module has the setting '"+ln.words[0]+"', so it has no effect.")
 	if l.unknownModuleLine == nil {
 		l.unknownModuleLine = ln
 	}
 	return nil
 }
 
-// finish validates combinations of settings, and warns about settings that have no effect.
-func (l *loader) finish() error {
+// conflicts returns the errors that show only once all lines have been read. Each is a *FileError.
+func (l *loader) conflicts() (errs []error) {
 	s := l.s
 	if s.Bool(ClusterEnabled) && s.Primary() != (Primary{}) {
-		return &FileError{Version: s.opt.Version, Reason: "replicaof directive not allowed in cluster mode"}
+		const reason = "replicaof directive not allowed in cluster mode"
+		errs = append(errs, &FileError{Version: s.opt.Version, Reason: reason})
 	}
 	if err := s.CheckGroup(); err != nil {
-		return &FileError{Version: s.opt.Version, Reason: err.Error()}
+		errs = append(errs, &FileError{Version: s.opt.Version, Reason: err.Error()})
 	}
 	if l.unknownModuleLine != nil && len(s.directives.Modules) == 0 {
 		const reason = "Module Configuration detected without loadmodule directive or no ApplyConfig call: aborting"
-		return l.wrong(l.unknownModuleLine, reason+l.suggestLine(l.unknownModuleLine))
+		errs = append(errs, l.wrong(l.unknownModuleLine, reason+l.suggestLine(l.unknownModuleLine)))
 	}
-	for _, id := range All() {
-		if s.given[id] && !s.IsDefault(id) {
-			s.warnIneffective(id)
-		}
+	// A comment after bind parses as addresses, and would only fail when the server listens on them.
+	listens := s.Int(Port) != 0 || s.Int(TLSPort) != 0
+	if ln := l.lines[Bind]; ln != nil && listens && ln.endsWithComment() {
+		errs = append(errs, l.wrong(ln, "Invalid bind address"))
 	}
-	return nil
+	return errs
 }
 
 // suggestLine returns a further line for the report of an unknown name, or "" if no known name is like it.

@@ -73,7 +73,7 @@ func TestLoadRefuses(t *testing.T) {
 		{"- --port 1", "hz 20\nfoo bar\n", fatal(2, "foo bar", badDirective)},
 		{"- --hz x", "timeout 1\n\n\n", badOption("--hz", `hz "x"`, notInteger)},
 		{"- --hz x", "timeout 1", badOption("--hz", `hz "x"`, notInteger)},
-		{"-", "  port 1 # c  \r\n", fatal(1, "port 1 # c", wordCount)},
+		{"-", "  port 1 # c  \r\n", fatal(1, "port 1 # c", wordCount+"\n"+commentHint)},
 		{"-", "\n# x\nport \"12\n", fatal(3, `port "12`, "Unbalanced quotes in configuration line")},
 		{"-", `"" x`, fatal(1, `"" x`, badDirective)},
 		{"-", "rename-command get", fatal(1, "rename-command get", badDirective)},
@@ -218,7 +218,7 @@ sentinel myid x
 	}
 	got := fmt.Sprintf("%q %q %q %v", d.Users, d.Modules, d.Settings, d.Sentinel)
 	const want = `[["bob" "on" ">a b"] ["default" "off"]] [["/x/y.so" "a" "b"]] [["json.max-path-limit" "5"]] ` +
-		`[{[monitor m 127.0.0.1 6379 2] 8 sentinel monitor m 127.0.0.1 6379 2} {[myid x] 9 sentinel myid x}]`
+		`[{[monitor m 127.0.0.1 6379 2] 8 sentinel monitor m 127.0.0.1 6379 2  } {[myid x] 9 sentinel myid x  }]`
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -219,7 +219,11 @@ func (s *Store) warnIneffective(id ID) {
 		return
 	}
 	s.warned[id] = true
-	s.log(LevelNotice, "The setting '"+id.Name()+"' is accepted, but has no effect yet.")
+	s.log(LevelNotice, ineffective(id))
+}
+
+func ineffective(id ID) string {
+	return "The setting '" + id.Name() + "' is accepted, but has no effect yet."
 }
 
 func (s *Store) log(level int64, line string) {

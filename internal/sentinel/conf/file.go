@@ -59,11 +59,11 @@ func Parse(lines []config.SentinelLine, m Machine) (File, error) {
 	p := parser{File{Settings: DefaultSettings()}, m}
 	for _, stage := range []pass{globals, monitors, details} {
 		for _, l := range lines {
-			err := p.parseLine(stage, l.Words)
-			if err == nil {
-				continue
+			if err := p.parseLine(stage, l.Words); err != nil {
+				return File{}, &config.FileError{
+					Version: version.Valkey, File: l.File, Line: l.Line, Text: l.Text, Reason: err.Error() + l.Hint,
+				}
 			}
-			return File{}, &config.FileError{Version: version.Valkey, Line: l.Line, Text: l.Text, Reason: err.Error()}
 		}
 	}
 	for _, g := range p.Groups {

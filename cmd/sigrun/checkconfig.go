@@ -1,0 +1,89 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"sigrun/internal/admin/aclcmd"
+	"sigrun/internal/config"
+	"sigrun/internal/module/builtin"
+	"sigrun/internal/sentinel/conf"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/proc"
+	"sigrun/internal/sys/vfs"
+)
+
+const checkConfigUsage = `Usage: %s FILE [--sentinel] [--name value]...
+
+Checks a config file, the files that it includes and its ACL file, without starting
+a server. Lists all errors, and the lines that Sigrun ignores or treats differently.
+The exit status is 1 if there are errors.
+
+It does not check data files, certificates, ports or environment variables.
+`
+
+func runCheckConfig(name string, args []string) int {
+	switch {
+	case len(args) == 0:
+		fmt.Fprintf(os.Stderr, checkConfigUsage, name)
+		return 1
+	case isHelp(args[0]):
+		fmt.Printf(checkConfigUsage, name)
+		return 0
+	}
+	findings := checkConfig(args...)
+	for _, f := range findings {
+		fmt.Println(f)
+	}
+	if slices.ContainsFunc(findings, isFatal) {
+		fmt.Println("Sigrun would not start with this configuration.")
+		return 1
+	}
+	fmt.Println("The configuration has no errors.")
+	return 0
+}
+
+func isFatal(f config.Finding) bool { return f.Fatal }
+
+// checkConfig returns the errors and notes for the arguments of a server: a config file, and maybe options. It only
+// reads files.
+func checkConfig(args ...string) []config.Finding {
+	fsys := vfs.OS("")
+	dir, err := os.Getwd()
+	if err != nil {
+		return []config.Finding{{Message: err.Error(), Fatal: true}}
+	}
+	options, users := configOptions(fsys, dir, args)
+	options.Stdin = os.Stdin
+	options.DefineUser = func(words []string) error {
+		if err := users.CheckLine(words); err != nil {
+			return err
+		}
+		return users.Define(words) // the server finds unknown commands only later, when it no longer knows the line
+	}
+	cfg, findings := config.Check(args, options)
+	if cfg.String(config.ACLFile) != "" {
+		discard := func(logs.Level, string, ...any) {}
+		if err := aclcmd.NewStore(builtin.Commands(), cfg, fsys, discard).Start(); err != nil {
+			findings = append(findings, cfg.Fatal(err))
+		}
+	}
+	return append(findings, checkSentinelLines(cfg)...)
+}
+
+// checkSentinelLines finds all wrong lines with a parser that stops at the first, by leaving out one after the other.
+func checkSentinelLines(cfg *config.Store) (findings []config.Finding) {
+	lines := slices.Clone(cfg.Directives().Sentinel)
+	for {
+		_, err := conf.Parse(lines, conf.Machine{Executable: proc.Executable})
+		wrong, ok := errors.AsType[*config.FileError](err)
+		if !ok {
+			return findings
+		}
+		findings = append(findings, cfg.Fatal(wrong))
+		isWrong := func(l config.SentinelLine) bool { return l.File == wrong.File && l.Line == wrong.Line }
+		lines = slices.DeleteFunc(lines, isWrong)
+	}
+}
