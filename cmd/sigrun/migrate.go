@@ -22,6 +22,7 @@ import (
 
 const migrateUsage = `Usage: %[1]s [OPTION]... SOURCE TARGET          move a running server's data
        %[1]s verify [OPTION]... SOURCE TARGET   only compare two servers or clusters
+       %[1]s shadow [OPTION]... SOURCE TARGET   compare their replies to real traffic; see shadow --help
 
 SOURCE and TARGET are redis://[user:password@]host[:port], or rediss://... for TLS.
 Passwords can also come from SIGRUN_SOURCE_PASSWORD and SIGRUN_TARGET_PASSWORD; append _FILE to name a file.
@@ -79,6 +80,9 @@ type sideFlags struct {
 
 // runMigrate moves or compares data, and returns one of the statuses in migrateUsage.
 func runMigrate(name string, args []string) int {
+	if len(args) > 0 && args[0] == "shadow" {
+		return runShadow(name, args[1:])
+	}
 	var f migrateFlags
 	err := f.parse(args)
 	if errors.Is(err, flag.ErrHelp) {

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/migrate/shadow"
+	"sigrun/internal/tools/topology"
+)
+
+const shadowUsage = `Usage: %[1]s shadow [OPTION]... OLD NEW
+
+While NEW follows OLD, sample the traffic of OLD with MONITOR, repeat its reads on both, and compare the replies.
+Other commands are only checked for what NEW would refuse. Nothing is written. The report quotes keys and values.
+
+  --duration 1m           how long to sample
+  --reads 100000          stop after this many reads; 0 for no limit
+  --max-lag 10s           how long a write may take to reach NEW, unless NEW is a replica
+  --json                  print one JSON object per line; the last one has the report
+  --timeout 30s           how long a server may be silent or make no progress
+
+OLD is the source and NEW is the target. '%[1]s --help' says how to connect to them.
+
+Exit status: 0 all equal, 1 a reply differs or a command would be refused, 2 failure, 3 nothing was compared.
+`
+
+var shadowStatuses = map[shadow.Verdict]int{
+	shadow.Equal: 0, shadow.Different: exitDifferent, shadow.Undecided: exitUndecided,
+}
+
+// shadowFlags is the command line of migrate shadow.
+type shadowFlags struct {
+	options  shadow.Options
+	old, new client.Endpoint
+	json     bool
+}
+
+// runShadow compares two servers on real traffic, and returns one of the statuses in shadowUsage.
+func runShadow(name string, args []string) int {
+	var f shadowFlags
+	err := f.parse(args)
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Printf(shadowUsage, name)
+		return 0
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "%[1]s: %[2]v\nTry '%[1]s shadow --help'.\n", name, err)
+		return exitTrouble
+	}
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	report, err := f.run(ctx)
+	if report != nil {
+		f.print(os.Stdout, "report", report)
+	}
+	if err != nil {
+		f.print(os.Stderr, "error", err.Error())
+		return exitTrouble
+	}
+	return shadowStatuses[report.Verdict]
+}
+
+func (f *shadowFlags) parse(args []string) error {
+	o := &f.options
+	set := flag.NewFlagSet("", flag.ContinueOnError)
+	set.SetOutput(io.Discard)
+	set.DurationVar(&o.Duration, "duration", time.Minute, "")
+	set.Int64Var(&o.MaxReads, "reads", 100_000, "")
+	set.DurationVar(&o.MaxLag, "max-lag", shadow.DefaultMaxLag, "")
+	set.DurationVar(&o.Timeout, "timeout", 30*time.Second, "")
+	set.BoolVar(&f.json, "json", false, "")
+	var source, target sideFlags
+	source.define(set, "source")
+	target.define(set, "target")
+
+	urls, err := client.ParseAnywhere(set, args)
+	switch {
+	case err != nil:
+		return err
+	case len(urls) != 2:
+		return errors.New("expected two URLs, the old server and the new one")
+	case o.Duration <= 0 || o.MaxReads < 0 || o.MaxLag <= 0 || o.Timeout <= 0:
+		return errors.New("--duration, --reads, --max-lag and --timeout must be positive")
+	}
+	old, err := source.side(urls[0])
+	if err != nil {
+		return fmt.Errorf("source: %w", err)
+	}
+	new, err := target.side(urls[1])
+	if err != nil {
+		return fmt.Errorf("target: %w", err)
+	}
+	f.old, f.new = old.Endpoint, new.Endpoint
+	return nil
+}
+
+func (f *shadowFlags) run(ctx context.Context) (report *shadow.Report, err error) {
+	o := f.options
+	if o.Old, _, err = shadowNodes(ctx, f.old); err != nil {
+		return nil, fmt.Errorf("source: %w", err)
+	}
+	if o.New, o.NewIsCluster, err = shadowNodes(ctx, f.new); err != nil {
+		return nil, fmt.Errorf("target: %w", err)
+	}
+	o.Progress = func(p shadow.Progress) { f.print(os.Stdout, "progress", p) }
+	f.print(os.Stdout, "message", shadow.Cost)
+	return shadow.Run(ctx, o)
+}
+
+// shadowNodes returns the servers that have all keys of the deployment that seed belongs to.
+func shadowNodes(ctx context.Context, seed client.Endpoint) (nodes []shadow.Node, isCluster bool, err error) {
+	g := gateway.New(seed, clock.Real)
+	defer g.Close()
+	layout, err := topology.ReadLayout(ctx, g, "")
+	if err != nil {
+		return nil, false, err
+	}
+	for _, owner := range layout.Owners {
+		nodes = append(nodes, shadow.Node{Endpoint: owner.Endpoint, Slots: &owner.Slots})
+	}
+	return nodes, layout.Owners[0].Info.Int("cluster_enabled") == 1, nil
+}
+
+// print writes a value as text to out, or as the only field of a JSON object to standard output.
+func (f *shadowFlags) print(out io.Writer, field string, value any) {
+	if !f.json {
+		fmt.Fprintln(out, value)
+		return
+	}
+	line, _ := json.Marshal(map[string]any{field: value}) // the values hold only strings, integers and booleans
+	fmt.Printf("%s\n", line)
+}
