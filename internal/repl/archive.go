@@ -2,6 +2,7 @@ package repl
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -13,8 +14,8 @@ type Stored struct {
 
 // ArchiveView describes the archive of a node's stream.
 type ArchiveView struct {
-	// Expected is true on a primary with repl-timestamps, and on any node while an archiver reads from it. Otherwise
-	// the other fields are zero.
+	// Expected is true on a primary with repl-timestamps, and on any node while an archiver reads from it that
+	// reports what it has stored. Otherwise the other fields are zero.
 	Expected bool
 	Stored
 	// Age is the time since Stored.UnixMilli. Until an archiver reports that time, it counts from when Expected became
@@ -29,13 +30,17 @@ type archive struct {
 	stored        Stored
 }
 
-// trackArchive recomputes whether an archive is expected, and resets the archivers' reports when that changes.
+// trackArchive recomputes whether an archive is expected.
 func (n *Node) trackArchive() {
 	p := &n.Primary
 	addsTimestamps := n.core.settings.Primary.Timestamps && !n.IsReplica() && !n.Group.Follows()
-	expected := addsTimestamps || p.countArchivers() > 0
+	p.expectArchive(addsTimestamps || slices.ContainsFunc(p.peers, func(r *peer) bool { return r.stores }))
+}
+
+// expectArchive sets whether an archive is expected, and resets the archivers' reports when that changes.
+func (p *Primary) expectArchive(expected bool) {
 	if expected != p.archive.expected {
-		p.archive = archive{expected: expected, expectedSince: n.core.at.Wall}
+		p.archive = archive{expected: expected, expectedSince: p.core.at.Wall}
 	}
 }
 
@@ -44,9 +49,12 @@ func (p *Primary) countArchivers() int { return len(p.peers) - p.countReplicas()
 // AckStored records how much an archiver has stored. With several archivers, the one that is furthest ahead counts. It
 // may run concurrently with writes.
 func (p *Primary) AckStored(id PeerID, s Stored) {
-	if r := p.find(id); r == nil || !r.options.Archiver {
+	r := p.find(id)
+	if r == nil || !r.options.Archiver {
 		return
 	}
+	r.stores = true
+	p.expectArchive(true)
 	// A time in the future, as after a correction of the clock, would hide all later reports.
 	now := p.core.at.Wall
 	s.UnixMilli = min(s.UnixMilli, now)

@@ -49,6 +49,15 @@ func TestAgeOfTheArchive(t *testing.T) {
 	equal(t, "without timestamps", r.archiveAt(170), ArchiveView{})
 }
 
+func TestArchiverThatStoresNothingMakesNoArchiveExpected(t *testing.T) {
+	r := newPrimary(t)
+	r.sync(Request{Peer: 1, Options: archiverOptions, ID: r.core.history.ID, Next: r.core.at.End + 1})
+	r.Primary.Ack(1, 0, -1)
+	equal(t, "after a plain ACK", r.archiveAt(100), ArchiveView{})
+	r.Primary.AckStored(1, Stored{Offset: 10})
+	equal(t, "after a report", r.archiveAt(110), ArchiveView{true, Stored{Offset: 10}, 10 * time.Second})
+}
+
 func TestAgeOfTheArchiveOnAFollower(t *testing.T) {
 	r := newArchivedLeader(t)
 	r.Group.Follow(Position{ID: idB, Offset: 2000})

@@ -146,7 +146,8 @@ func (n *Node) Sync(req Request) (accepted bool, err error) {
 	if req.Options.NoKeys && !req.Options.EOF {
 		return false, Error("ERR Filtered replica requires EOF capability")
 	}
-	if req.Options.Archiver && !n.core.settings.Primary.Timestamps {
+	// An archive gets its keys from backups. An archiver that asks for the keys makes a copy, which needs no times.
+	if req.Options.Archiver && req.Options.NoKeys && !n.core.settings.Primary.Timestamps {
 		return false, Error("ERR An archiver needs CONFIG SET repl-timestamps yes")
 	}
 	if req.Failover {

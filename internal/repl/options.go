@@ -25,8 +25,8 @@ type Options struct {
 	SnapshotOnly        bool // rdb-only: send no stream after the snapshot
 	NoKeys, NoFunctions bool // what to leave out of the snapshot
 
-	// Archiver marks a peer that only stores the stream. It does not count as a replica for WAIT, Sentinel, failover or
-	// shutdown.
+	// Archiver marks a peer that only stores or copies the stream. It does not count as a replica for WAIT, Sentinel,
+	// failover or shutdown.
 	Archiver bool
 
 	SnapshotChannel bool   // this is the snapshot connection of a dual-channel sync

@@ -59,6 +59,7 @@ type peer struct {
 
 	acked, durable int64 // highest offsets reported as applied (ACK) and fsynced (FACK)
 	everAcked      bool
+	stores         bool // the peer is an archiver that has reported a stored position
 
 	progress  Progress
 	changed   time.Duration // when state last changed

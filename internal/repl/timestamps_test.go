@@ -65,7 +65,7 @@ func TestOnlyALeaderAddsTimestamps(t *testing.T) {
 func TestArchiverIsNoReplica(t *testing.T) {
 	r := newPrimary(t)
 	archiver := valkey9 // the archiver even announces a port, like a replica
-	archiver.Archiver = true
+	archiver.Archiver, archiver.NoKeys = true, true
 	request := Request{Peer: 1, Options: archiver, ID: r.core.history.ID, Next: r.core.at.End + 1}
 	_, err := r.Sync(request)
 	equal[error](t, "without timestamps", err, Error("ERR An archiver needs CONFIG SET repl-timestamps yes"))
