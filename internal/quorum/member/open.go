@@ -150,7 +150,7 @@ func (o *Options) maxRelayed() int {
 // firstLevel returns the format level of a group that this server creates.
 func firstLevel(cfg *config.Store) int {
 	if cfg.Bool(config.QuorumSharded) {
-		return shards.Level
+		return shards.PingLevel
 	}
 	return 1
 }

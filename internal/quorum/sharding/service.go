@@ -176,7 +176,11 @@ func (s *Service) ApplyRecord(w *exec.World, encoded []byte) error {
 // writeRecord appends the leader's new record to the feed and makes it current. The caller must then call route.
 func (s *Service) writeRecord(w *exec.World, record *shards.Record) {
 	encoded := record.Encode()
-	s.Feed.AppendControl(resp.AppendCommand(nil, []byte("QUORUM"), []byte("RECORD"), encoded))
+	effect := feed.AppendRecord(nil, encoded)
+	if group, _ := s.Member.Status(); group.Level < shards.PingLevel { // an older member would ignore the PING
+		effect = resp.AppendCommand(nil, "QUORUM", "RECORD", string(encoded))
+	}
+	s.Feed.AppendControl(effect)
 	s.setRecord(w, record, encoded)
 }
 

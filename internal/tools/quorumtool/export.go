@@ -1,7 +1,6 @@
 package quorumtool
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -11,7 +10,6 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/net/client"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/folder"
 	"sigrun/internal/quorum/shards"
@@ -20,6 +18,7 @@ import (
 	"sigrun/internal/server"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/topology"
 )
 
@@ -167,14 +166,15 @@ func lastRecord(units, record []byte) []byte {
 	if !bytes.Contains(units, []byte("RECORD")) {
 		return record
 	}
-	in := bufio.NewReader(bytes.NewReader(units))
+	scanner := archive.NewScanner(archive.Position{})
 	for {
-		effect, err := client.ReadReply(in)
-		if err != nil { // the units have been applied, so this is their end
+		var e archive.Entry
+		ok, _ := scanner.Next(units[scanner.Offset():], &e)
+		if !ok { // the units have been applied, so this is their end
 			return record
 		}
-		if effect.At(0).Text == "QUORUM" && effect.At(1).Text == "RECORD" {
-			record = []byte(effect.At(2).Text)
+		if e.Record() != nil {
+			record = bytes.Clone(e.Record())
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/feed"
 )
 
 // Kind says what a replica does with a command.
@@ -240,7 +241,7 @@ func (c *Command) Failed(err error) error {
 	return &CommandError{Name: strings.ToLower(string(name[:min(len(name), 64)])), err: err}
 }
 
-// classify sets c.Spec and c.Kind, and updates c.DB if c is a SELECT.
+// classify sets c.Spec and c.Kind. It updates c.DB if c is a SELECT, and c.Argv if c is a PING with a shard's record.
 func (d *Decoder) classify(c *Command) (err error) {
 	name := c.Argv[0]
 	if command.Is(name, "replconf") {
@@ -259,6 +260,11 @@ func (d *Decoder) classify(c *Command) (err error) {
 	}
 	c.Kind = Inert
 	switch c.Spec.Name {
+	case "ping":
+		if argv := feed.UnwrapRecord(c.Argv); argv != nil {
+			c.Argv, c.Kind = argv, Change
+			return d.classify(c)
+		}
 	case "multi":
 		c.Kind = Multi
 	case "exec":

@@ -83,7 +83,7 @@ func (e *Entry) isRestoreMessage() bool {
 
 // mayChangeState is a quick test that saves parsing most segments.
 func mayChangeState(content []byte) bool {
-	return bytes.Contains(content, []byte("\r\nRECORD\r\n")) || bytes.Contains(content, []byte(RestoreChannel))
+	return bytes.Contains(content, []byte("RECORD")) || bytes.Contains(content, []byte(RestoreChannel))
 }
 
 // ReadState follows the shard's records through the period. It reads all segments, and so finds any that is damaged.

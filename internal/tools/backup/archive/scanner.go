@@ -7,9 +7,10 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/feed"
 )
 
-// Entry is one command of a replication stream.
+// Entry is one command of a replication stream. A PING that holds a shard's record appears as QUORUM RECORD.
 type Entry struct {
 	Args [][]byte // views of the input; the slice itself is valid until the next entry
 	// Position is where its transaction begins, or the command itself outside of one.
@@ -86,6 +87,9 @@ func (s *Scanner) classify(e *Entry) error {
 	case command.Is(name, "ping"):
 		if time, ok := onlyNumber(e.Args); ok && !s.inMulti {
 			e.Time = time
+		}
+		if args := feed.UnwrapRecord(e.Args); args != nil {
+			e.Args, e.IsEffect = args, true
 		}
 	case command.Is(name, "replconf"):
 	default:
