@@ -35,6 +35,7 @@ type evictor struct {
 	loops int64
 	kick  event.Wakeup // wakes the housekeeper
 
+	uncompressed uncompressedLimit
 	reservations reservations
 	offloader    *offload.Offloader // nil without a tier
 	compressor   *compress.Compressor
@@ -53,8 +54,10 @@ func (v *evictor) configure() {
 		int(cfg.Int(config.LFULogFactor)), int(cfg.Int(config.LFUDecayTime)))
 	v.compressor.Configure(limit)
 	changed := v.setLimit(func() { v.configured = limit })
-	v.s.ks.SetBudget(cmp.Or(limit, math.MaxInt64) / budgetPart / v.loops)
-	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
+	uncompressed := cfg.Int(config.MaxMemoryUncompressed)
+	v.configureUncompressed(uncompressed)
+	v.s.ks.SetBudget(min(cmp.Or(limit, math.MaxInt64), cmp.Or(uncompressed, math.MaxInt64)) / budgetPart / v.loops)
+	v.s.engine.State.Set(state.MemoryLimit, limit > 0 || uncompressed > 0)
 	v.updateForecast()
 	if changed && uint64(limit) != cfg.Uint(config.MaxMemory) {
 		v.s.opt.Logf(logs.Notice, "The memory limit of %d MB leaves %d MB for data. Beyond that, maxmemory-policy "+
@@ -144,9 +147,21 @@ func (v *evictor) roleChanged() {
 
 // Evict implements exec.Evictor.
 func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool, wait *command.Wait) {
-	tx, limit := c.Tx, v.limit.Load()
 	// An eviction is a write. It would advance the feed during a pause, or delete a key that the rest of an AOF needs.
-	if limit == 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld|state.Loading) || v.ignored() {
+	if v.s.engine.State.Any(state.Paused|state.WritesHeld|state.Loading) || v.ignored() {
+		return true, nil
+	}
+	enough, wait = v.enforceLimit(c, sampler)
+	if enough && v.uncompressed.bytes.Load() > 0 {
+		return v.enforceUncompressed(c.Tx, sampler)
+	}
+	return enough, wait
+}
+
+// enforceLimit is the part of Evict for v.limit.
+func (v *evictor) enforceLimit(c *command.Ctx, sampler *keyspace.Evictor) (enough bool, wait *command.Wait) {
+	tx, limit := c.Tx, v.limit.Load()
+	if limit == 0 {
 		return true, nil
 	}
 	meter := v.s.host.Meter
@@ -201,11 +216,17 @@ func (v *evictor) tierCredit() int64 {
 	return v.offloader.Available()
 }
 
-// charged returns the bytes in use, minus what can still be offloaded to the disk tier. So evicting a cold key lowers
-// the result by the disk space that it frees.
-func (v *evictor) charged(tx *keyspace.Txn) int64 {
-	return v.s.host.Meter.LimitedFor(tx) - v.tierCredit()
+// credit returns how many of the bytes in use do not count toward p.limit. For maxmemory, that is what can still be
+// offloaded to the disk tier. For maxmemory-uncompressed, it is negative.
+func (v *evictor) credit(p pressure) int64 {
+	if p.uncompressed {
+		return v.s.host.Meter.LimitedFor(p.tx) - v.usedUncompressed(p.tx)
+	}
+	return v.tierCredit()
 }
+
+// charged returns the bytes that count toward p.limit. Evicting a cold key lowers the result by the size of its value.
+func (v *evictor) charged(p pressure) int64 { return v.s.host.Meter.LimitedFor(p.tx) - v.credit(p) }
 
 // overshoot returns by how many bytes memory use may exceed limit while a slow command blocks eviction. Beyond that,
 // writes wait for the command to end. It is 0 under a volatile-* policy, which may have no keys to evict afterwards.
@@ -246,9 +267,12 @@ func (v *evictor) reservationFailed(last outcome) bool {
 // slice defragments and frees memory for one of the housekeeper's time slices. It returns outOfTime if there is more to
 // do.
 func (v *evictor) slice(tx *keyspace.Txn, sampler *keyspace.Evictor) outcome {
-	limit := v.limit.Load()
-	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() {
+	if v.s.engine.State.Any(keepsKeys) || v.ignored() {
 		return freedNothing
+	}
+	limit := v.limit.Load()
+	if result := v.freeUncompressed(tx, sampler, sliceTime); result == outOfTime || limit == 0 {
+		return result
 	}
 	p := pressure{tx: tx, sampler: sampler, limit: limit, maxTime: sliceTime, forReservation: v.reservations.pending()}
 	over := v.s.host.Meter.Limited() > v.reservations.goal(limit).bytes
@@ -274,8 +298,8 @@ const (
 // keysPerClockRead is how many keys are evicted between two reads of the clock.
 const keysPerClockRead = 16
 
-// free evicts keys for up to about maxTime, until memory use is within limit minus the active reservation.
-func (v *evictor) free(tx *keyspace.Txn, sampler *keyspace.Evictor, limit int64, maxTime time.Duration) outcome {
+// free evicts keys for up to about p.maxTime, until the data is within p.limit minus the active reservation.
+func (v *evictor) free(p pressure) outcome {
 	if v.s.ks.Policy() == eviction.NoEviction || v.s.engine.State.Any(state.Importing) {
 		return freedNothing
 	}
@@ -287,30 +311,33 @@ func (v *evictor) free(tx *keyspace.Txn, sampler *keyspace.Evictor, limit int64,
 		defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono().Sub(began)) }()
 	}
 	// Read the usage before the goal, so that a write does not count both as reserved and as stored.
-	used := v.charged(tx)
-	target := v.reservations.goal(limit)
+	used := v.charged(p)
+	target := v.reservations.goal(p.limit)
 	over := used - target.bytes
-	sampler.SparedBytes = v.offloader.SparedBytes()
+	p.sampler.SparedBytes = 0
+	if !p.uncompressed {
+		p.sampler.SparedBytes = v.offloader.SparedBytes()
+	}
 	for n := 1; over > 0; n++ {
-		credit := v.tierCredit()
-		freed := sampler.Evict(tx, target.except)
+		credit := v.credit(p)
+		freed := p.sampler.Evict(p.tx, target.except)
 		if freed == 0 {
-			if v.charged(tx) <= target.bytes { // other workers have evicted the last keys
+			if v.charged(p) <= target.bytes { // other workers have evicted the last keys
 				return freedEnough
 			}
-			if sampler.Stall.Exists() {
+			if p.sampler.Stall.Exists() {
 				return stalled
 			}
 			return freedNothing
 		}
-		over -= freed + max(v.tierCredit()-credit, 0)
+		over -= freed + max(v.credit(p)-credit, 0)
 		if n%keysPerClockRead == 0 {
-			used = v.charged(tx) // other workers may be evicting too
-			target = v.reservations.goal(limit)
+			used = v.charged(p) // other workers may be evicting too
+			target = v.reservations.goal(p.limit)
 			over = used - target.bytes
 			now := clock.Real.Mono()
 			began = cmp.Or(began, now)
-			if over > 0 && now.Sub(began) >= maxTime {
+			if over > 0 && now.Sub(began) >= p.maxTime {
 				return outOfTime
 			}
 		}
@@ -349,6 +376,7 @@ func (v *evictor) markWithinLimit() {
 // watch runs several times a second. It notices when memory crosses the limit, in either direction,
 // while no commands run.
 func (v *evictor) watch() {
+	v.watchUncompressed()
 	switch limit := v.limit.Load(); {
 	case limit == 0 || v.s.host.Meter.Limited() <= limit:
 		v.markWithinLimit()

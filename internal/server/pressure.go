@@ -11,11 +11,12 @@ import (
 // This file has the steps that the server takes when its memory is over a limit, from the least harmful to the most.
 // Commands run them during admission, and the housekeeper continues where commands ran out of time.
 
-// pressure describes one attempt to bring the data back within maxmemory.
+// pressure describes one attempt to bring the data back within a limit.
 type pressure struct {
 	tx             *keyspace.Txn     // the caller holds tx's worker lock, but no partition
 	sampler        *keyspace.Evictor // picks the keys to evict
-	limit          int64             // maxmemory
+	limit          int64             // maxmemory, or maxmemory-uncompressed
+	uncompressed   bool              // limit is maxmemory-uncompressed
 	maxTime        time.Duration     // the time limit for compressing, and again for evicting
 	forReservation bool              // the housekeeper is freeing memory for a waiting write
 }
@@ -47,7 +48,7 @@ func (v *evictor) defragment(tx *keyspace.Txn, atMost time.Duration) {
 // reclaim offloads, compresses or else evicts data that is over its limit. If it frees nothing, writes are refused.
 func (v *evictor) reclaim(p pressure) outcome {
 	switch {
-	case v.offloader != nil && v.charged(p.tx) <= v.reservations.goal(p.limit).bytes:
+	case v.offloader != nil && v.charged(p) <= v.reservations.goal(p.limit).bytes:
 		return offloading
 	case p.forReservation && v.compressor.Shrink(p.tx, v.reservations.goal(p.limit).bytes, p.maxTime):
 		return outOfTime
@@ -91,7 +92,7 @@ func (v *evictor) fragmentationLimit() int64 {
 }
 
 func (v *evictor) evictKeys(p pressure) outcome {
-	result := v.free(p.tx, p.sampler, p.limit, p.maxTime)
+	result := v.free(p)
 	if result != freedNothing || !p.forReservation {
 		return result
 	}
@@ -100,7 +101,7 @@ func (v *evictor) evictKeys(p pressure) outcome {
 	if !p.sampler.AwaitCommands(p.tx) {
 		return stalled
 	}
-	return v.free(p.tx, p.sampler, p.limit, p.maxTime)
+	return v.free(p)
 }
 
 // reclaimReplay frees memory during a load, or while applying a primary's stream. These may neither evict keys nor
@@ -124,6 +125,6 @@ func (v *evictor) reclaimReplay(tx *keyspace.Txn, atMost time.Duration) {
 // evictForLoad implements persist.Options.Evict.
 func (v *evictor) evictForLoad(tx *keyspace.Txn) {
 	if v.s.limiter.Short() && v.s.host.Meter.LimitedFor(tx) > v.s.limiter.Capacity() {
-		v.free(tx, keyspace.NewEvictor(), v.limit.Load(), math.MaxInt64)
+		v.free(pressure{tx: tx, sampler: keyspace.NewEvictor(), limit: v.limit.Load(), maxTime: math.MaxInt64})
 	}
 }

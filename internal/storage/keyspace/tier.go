@@ -100,6 +100,14 @@ func (tr *Tier) Stats() TierStats {
 	}
 }
 
+// ColdSize returns the figures of value.ColdValues, or zeros if tr is nil. It takes no lock.
+func (tr *Tier) ColdSize() (plainBytes, tableElements int64) {
+	if tr == nil {
+		return 0, 0
+	}
+	return tr.values.PlainBytes.Load(), tr.values.TableElements.Load()
+}
+
 // DataSize returns about how many bytes the data would take if all of it were in memory.
 func (ks *Keyspace) DataSize() int64 { return ks.Used() + ks.Tier.Stats().PlainBytes }
 

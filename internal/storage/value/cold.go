@@ -24,6 +24,8 @@ type ColdValues struct {
 	Store *tier.Store
 	// PlainBytes is the total uncompressed length of the cold values.
 	PlainBytes atomic.Int64
+	// TableElements is the number of elements in the cold values that would have a hash table in memory.
+	TableElements atomic.Int64
 }
 
 func coldValuesOf(h *offheap.Heap) *ColdValues { return h.Space().Cold.(*ColdValues) }
@@ -69,7 +71,7 @@ func registerCold(kind dict.Kind) {
 	c := withoutBlocks(kind)
 	c.Outside = func(Object) int { return 0 }
 	c.Free = func(o Object) {
-		o.cold().count(o.Heap, -1)
+		o.cold().count(o, -1)
 		coldValuesOf(o.Heap).Store.Delete(o.Handle())
 	}
 	if c.Len != nil {
@@ -186,13 +188,17 @@ func (o Object) ColdStub(t tier.Handle) (stub [dict.StubSize]byte) {
 	return stub
 }
 
-// CountCold accounts for a new cold value in o's heap: it adds to PlainBytes and retains any compression dictionary.
+// CountCold accounts for a new cold value in o's heap: it adds to ColdValues and retains any compression dictionary.
 // Freeing the cold value undoes both.
-func (o Object) CountCold(stub [dict.StubSize]byte) { cold(stub[:]).count(o.Heap, 1) }
+func (o Object) CountCold(stub [dict.StubSize]byte) { cold(stub[:]).count(o, 1) }
 
-func (c cold) count(h *offheap.Heap, n int64) {
-	coldValuesOf(h).PlainBytes.Add(n * int64(c.length()))
-	c.holdDictionary(h, n)
+func (c cold) count(o Object, n int64) {
+	values := coldValuesOf(o.Heap)
+	values.PlainBytes.Add(n * int64(c.length()))
+	if kind := o.Rec.Kind(); kind == KindHash || kind == KindSet || kind == KindZSet {
+		values.TableElements.Add(n * int64(c.get(coldElements)))
+	}
+	c.holdDictionary(o.Heap, n)
 }
 
 func (c cold) dictionary() (dictionary uint8, isFrame bool) {

@@ -1,0 +1,41 @@
+package stats
+
+import "sigrun/internal/sys/offheap"
+
+// sigrun_uncompressed_bytes estimates what the data would take in Valkey or Redis, which neither compress nor have a
+// tier. It is the sum of Host.PlainBytes and Host.EntryBytes. docs/internals/decisions.md has the measurements behind
+// these constants.
+const (
+	// roundingPart adds a sixth to all bytes, because jemalloc rounds a size up by as much as a quarter.
+	roundingPart = 6
+	// tableEntryBytes is what a key, or an element of a large collection, takes in Sigrun's hash tables.
+	tableEntryBytes = 9
+
+	extraPerEntry       = 20 // bytes that the other servers need in addition for each entry of a hash table
+	extraPerColdElement = 38 // the same for an element of a cold value, whose flat form has no table or headers
+	extraPerExpiry      = 16 // the same for each key with an expiry
+)
+
+// PlainBytes returns the part of sigrun_uncompressed_bytes that follows from the length of the data. It is cheap enough
+// to call for each command.
+func (h *Host) PlainBytes() int64 {
+	m := h.Meter
+	codec := &m.ks.Compression.Codec.Stats
+	saved := codec.Saved() + codec.DictionaryBytes.Load() // the dictionaries are part of own
+	cold, _ := m.ks.Tier.ColdSize()
+	bytes := m.Limited() - m.own.Load() + saved + cold
+	return bytes + bytes/roundingPart
+}
+
+// EntryBytes returns the part of sigrun_uncompressed_bytes that follows from the number of keys and elements. It visits
+// all partitions, and takes the number of expiries from the last update of h.KeyCounts.
+func (h *Host) EntryBytes() int64 {
+	ks := h.Meter.ks
+	_, coldElements := ks.Tier.ColdSize()
+	bytes := ks.UsedFor(offheap.Tables)/tableEntryBytes*extraPerEntry + coldElements*extraPerColdElement
+	databases, _ := h.KeyCounts.Totals()
+	for _, db := range databases {
+		bytes += int64(db.Volatile) * extraPerExpiry
+	}
+	return bytes
+}
