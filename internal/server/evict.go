@@ -123,9 +123,13 @@ var policies = [...]eviction.Policy{
 
 func (v *evictor) wake() { v.kick.Raise() }
 
-// keepsKeys are the states in which keys neither expire nor are evicted. During a load, for
-// example, later commands of the AOF may still need them.
-const keepsKeys = state.Paused | state.WritesHeld | state.Importing | state.Loading
+const (
+	// limitsWait are the states in which the limits are not enforced. An eviction is a write. It would advance the feed
+	// during a pause, or delete a key that the rest of an AOF needs.
+	limitsWait = state.Paused | state.WritesHeld | state.Loading
+	// keepsKeys are the states in which keys neither expire nor are evicted. An import still compresses and offloads.
+	keepsKeys = limitsWait | state.Importing
+)
 
 // ignored reports whether the server leaves eviction to its primary.
 func (v *evictor) ignored() bool {
@@ -147,8 +151,7 @@ func (v *evictor) roleChanged() {
 
 // Evict implements exec.Evictor.
 func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool, wait *command.Wait) {
-	// An eviction is a write. It would advance the feed during a pause, or delete a key that the rest of an AOF needs.
-	if v.s.engine.State.Any(state.Paused|state.WritesHeld|state.Loading) || v.ignored() {
+	if v.s.engine.State.Any(limitsWait) || v.ignored() {
 		return true, nil
 	}
 	enough, wait = v.enforceLimit(c, sampler)
@@ -267,7 +270,7 @@ func (v *evictor) reservationFailed(last outcome) bool {
 // slice defragments and frees memory for one of the housekeeper's time slices. It returns outOfTime if there is more to
 // do.
 func (v *evictor) slice(tx *keyspace.Txn, sampler *keyspace.Evictor) outcome {
-	if v.s.engine.State.Any(keepsKeys) || v.ignored() {
+	if v.s.engine.State.Any(limitsWait) || v.ignored() {
 		return freedNothing
 	}
 	limit := v.limit.Load()
