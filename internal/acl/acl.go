@@ -3,6 +3,7 @@
 //
 //	acl.go       all users
 //	user.go      one user
+//	role.go      selectors that several users share
 //	selector.go  a set of permissions; a user has one or more
 //	rules.go     the rules that ACL SETUSER accepts
 //	commands.go  the commands that rules can name, and the databases they need
@@ -10,7 +11,7 @@
 //	readable.go  the keys that a user may read
 //	change.go    what the audit log learns of a change
 //	log.go       ACL LOG
-//	file.go      users as lines of a file
+//	file.go      users and roles as lines of a file
 //
 // A command rule sets or clears bits in the selector when it is applied, so checking a
 // command means testing one bit. The rule's text is kept for display. A session whose
@@ -47,16 +48,17 @@ type Options struct {
 	Warn func(line string)
 }
 
-// Users holds all users of a server.
+// Users holds all users and roles of a server.
 type Users struct {
 	// Log is the ACL log of denials.
 	Log Log
-	// Changed, unless nil, is called for each user that Commit, Delete or Replace changes.
+	// Changed, unless nil, is called for each user or role that changes.
 	Changed func(Change)
 
 	opt         Options
 	commands    *Commands
 	byName      map[string]*User
+	roles       map[string]*Role
 	defaultUser *User // the default user, which is always there
 	super       *User
 }
@@ -64,7 +66,7 @@ type Users struct {
 // New returns a set that holds only the default user, who may do everything without a
 // password.
 func New(o Options) *Users {
-	us := &Users{opt: o, commands: NewCommands(o.Rows, o.Sentinel)}
+	us := &Users{opt: o, commands: NewCommands(o.Rows, o.Sentinel), roles: map[string]*Role{}}
 	us.defaultUser = &User{name: DefaultName, profile: us.open()}
 	us.super = &User{name: "(superuser)", profile: us.open()}
 	us.byName = map[string]*User{DefaultName: us.defaultUser}
@@ -86,8 +88,11 @@ func (us *Users) Get(name string) *User { return us.byName[name] }
 // Names are the names of all users in ascending order.
 func (us *Users) Names() []string { return slices.Sorted(maps.Keys(us.byName)) }
 
-// Lines returns all users as lines of an ACL file, sorted by name.
+// Lines returns all roles and then all users as lines of an ACL file, each sorted by name.
 func (us *Users) Lines() (lines []string) {
+	for _, name := range us.RoleNames() {
+		lines = append(lines, "role "+name+" "+us.roles[name].Describe())
+	}
 	for _, name := range us.Names() {
 		lines = append(lines, "user "+name+" "+us.byName[name].Describe())
 	}
@@ -107,15 +112,20 @@ type RuleError struct {
 	Rule string
 	Err  error // one of the reasons in rules.go
 
-	index int // position of the rule's first word; set only for errUnmatched
+	index  int  // position of the rule's first word; set only for errUnmatched
+	ofRole bool // the rule was meant for a role
 }
 
-// Error is the reply to ACL SETUSER, without its code.
+// Error is the reply to ACL SETUSER or ACL SETROLE, without its code.
 func (e *RuleError) Error() string {
 	if errors.Is(e.Err, errUnmatched) {
 		return "Unmatched parenthesis in acl selector starting at '" + cut(e.Rule) + "'."
 	}
-	return "Error in ACL SETUSER modifier '" + cut(e.Rule) + "': " + e.Err.Error()
+	subcommand := "SETUSER"
+	if e.ofRole {
+		subcommand = "SETROLE"
+	}
+	return "Error in ACL " + subcommand + " modifier '" + cut(e.Rule) + "': " + e.Err.Error()
 }
 
 // Edit prepares the result of applying rules to the named user, who need not exist yet.
@@ -125,7 +135,7 @@ func (us *Users) Edit(name string, rules []string) (*Edit, error) {
 	if u := us.byName[name]; u != nil {
 		p = u.profile.clone()
 	}
-	if err := us.applyAll(&p, rules); err != nil {
+	if err := us.editorOf(&p).applyAll(rules); err != nil {
 		return nil, err
 	}
 	return &Edit{name, p}, nil
@@ -138,10 +148,10 @@ type Edit struct {
 }
 
 // Describe returns the rules that the user would have after e, as ACL LIST shows them.
-func (e *Edit) Describe() string {
-	e.p.updateUnrestricted()
-	return (&User{name: e.name, profile: e.p}).Describe()
-}
+func (e *Edit) Describe() string { return (&User{name: e.name, profile: e.p}).Describe() }
+
+// Roles returns the names of the roles that the user would hold after e. The slice belongs to e.
+func (e *Edit) Roles() []string { return e.p.roles }
 
 // RevokesLogin reports whether u admits a client that it would refuse after e.
 func (e *Edit) RevokesLogin(u *User) bool {
@@ -150,9 +160,9 @@ func (e *Edit) RevokesLogin(u *User) bool {
 	return u.on && (!e.p.on || losesPassword)
 }
 
-// Commit applies e and returns the user. The caller has locked all partitions.
+// Commit applies e and returns the user. The caller has locked all partitions, and has deleted no role since it got e.
 func (us *Users) Commit(e *Edit) *User {
-	e.p.updateUnrestricted()
+	us.resolve(&e.p)
 	u := us.byName[e.name]
 	if u == nil {
 		u = &User{name: e.name}
@@ -192,16 +202,15 @@ func (us *Users) SetDefaultPassword(password string) (undo func()) {
 // ACL file.
 func ValidName(name []byte) bool { return !hasBlanks(string(name)) }
 
-// applyAll applies rules to p. A selector in parentheses may span several elements of rules. The error is a *RuleError.
-func (us *Users) applyAll(p *profile, rules []string) error {
+// applyAll applies rules. A selector in parentheses may span several elements of rules. The error is a *RuleError.
+func (e *editor) applyAll(rules []string) error {
 	merged, unmatched := mergeSelectors(rules)
 	if unmatched != nil {
 		return unmatched
 	}
-	e := editor{us, p}
 	for _, r := range merged {
 		if err := e.apply(ruleOf(r)); err != nil {
-			return &RuleError{Rule: r, Err: err}
+			return &RuleError{Rule: r, Err: err, ofRole: e.isRole}
 		}
 	}
 	return nil
@@ -227,7 +236,7 @@ func mergeSelectors(words []string) (merged []string, err *RuleError) {
 		}
 	}
 	if open >= 0 {
-		return nil, &RuleError{words[open], errUnmatched, open}
+		return nil, &RuleError{Rule: words[open], Err: errUnmatched, index: open}
 	}
 	return merged, nil
 }
@@ -241,7 +250,7 @@ func (us *Users) open() profile {
 	s := p.selectors[0]
 	s.setAll(true)
 	s.allKeys, s.allChannels = true, true
-	p.updateUnrestricted()
+	us.resolve(&p)
 	return p
 }
 

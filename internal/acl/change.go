@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// Change says what has happened to a user. It holds no password and no hash.
+// Change says what has happened to a user or a role. It holds no password and no hash.
 type Change struct {
 	Name      string
-	Rights    string // the new rules as ACL LIST shows them, without the passwords; "" if the user was deleted
+	IsRole    bool
+	Rights    string // the new rules as ACL LIST shows them, without the passwords; "" after a deletion
 	Passwords bool   // a password was added or removed
 }
 

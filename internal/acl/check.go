@@ -58,7 +58,7 @@ func (us *Users) Check(u *User, r *Request) (worst Denial) {
 	}
 	r.located = false
 	n := us.commands.ofTable[r.Spec.ID()]
-	for _, s := range u.selectors {
+	for _, s := range u.effective {
 		d := us.checkSelector(s, n, r)
 		if d.Reason == Granted {
 			return d
@@ -96,7 +96,7 @@ func (us *Users) checkSelector(s *selector, n int32, r *Request) Denial {
 // such as "client|tracking", even if it has been renamed.
 func (us *Users) MayRun(u *User, name string) bool {
 	n, found := us.commands.find(name)
-	return found && slices.ContainsFunc(u.selectors, func(s *selector) bool {
+	return found && slices.ContainsFunc(u.effective, func(s *selector) bool {
 		return s.allCommands || s.permits(int32(n)) || len(s.firstArgs[n]) > 0
 	})
 }
@@ -211,7 +211,7 @@ func (us *Users) MayUseKey(u *User, r *Request, key []byte, write bool) bool {
 // ReadablePatterns returns the glob patterns of the keys that u may read with r. Call it only if u cannot read all
 // keys.
 func (us *Users) ReadablePatterns(u *User, r *Request) (patterns []string) {
-	for _, s := range u.selectors {
+	for _, s := range u.effective {
 		if !us.grantedBy(u, r, func(other *selector) bool { return other == s }) {
 			continue
 		}
@@ -239,7 +239,7 @@ func (us *Users) grantedBy(u *User, r *Request, suits func(*selector) bool) bool
 	}
 	r.located = false
 	n := us.commands.ofTable[r.Spec.ID()]
-	return slices.ContainsFunc(u.selectors, func(s *selector) bool {
+	return slices.ContainsFunc(u.effective, func(s *selector) bool {
 		return suits(s) && us.checkSelector(s, n, r).Reason == Granted
 	})
 }
@@ -253,7 +253,7 @@ func (s *selector) readsAll() bool {
 // PermitsChannel reports whether u may use a channel or, if it is a pattern, just
 // that pattern.
 func (u *User) PermitsChannel(channel []byte, pattern bool) bool {
-	return slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.permitsChannel(channel, pattern) })
+	return slices.ContainsFunc(u.effective, func(s *selector) bool { return s.permitsChannel(channel, pattern) })
 }
 
 func (s *selector) permitsChannel(channel []byte, pattern bool) bool {

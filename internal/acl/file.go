@@ -7,7 +7,7 @@ import (
 )
 
 // CheckLine validates a config file line "user name rules...", given the words after
-// "user". It tolerates unknown commands, which may be defined later. The error is the
+// "user". It tolerates unknown commands and roles, which may be defined later. The error is the
 // message to report for the line.
 func (us *Users) CheckLine(words []string) error {
 	line := append([]string{"user"}, words...)
@@ -16,9 +16,11 @@ func (us *Users) CheckLine(words []string) error {
 		return declarationError(line[unmatched.index], errUnmatched)
 	}
 	p := us.blank()
-	e := editor{us, &p}
+	e := us.editorOf(&p)
 	for i, r := range rules {
-		if err := e.apply(ruleOf(r)); err != nil && !errors.Is(err, errUnknown) {
+		err := e.apply(ruleOf(r))
+		mayBeDefinedLater := errors.Is(err, errUnknown) || errors.Is(err, errNoRole)
+		if err != nil && !mayBeDefinedLater {
 			return declarationError(line[i], err)
 		}
 	}
@@ -48,7 +50,7 @@ func (us *Users) Define(words []string) error {
 	}
 	p := us.blank()
 	var wrong *RuleError
-	if errors.As(us.applyAll(&p, words[1:]), &wrong) {
+	if errors.As(us.editorOf(&p).applyAll(words[1:]), &wrong) {
 		return fmt.Errorf("Error loading ACL rule '%s' for the user named '%s': %w",
 			redacted(wrong.Rule), name, wrong.Err)
 	}
@@ -56,9 +58,35 @@ func (us *Users) Define(words []string) error {
 	return nil
 }
 
-// Replacement is a complete set of users parsed from an ACL file. If the file lacks the default
+// DefineRole creates the role that a config file line declares, given the words after "role". Call it before Define
+// for the role's holders. The error is a line for the log.
+func (us *Users) DefineRole(words []string) error {
+	name, rules := words[0], words[1:]
+	if len(rules) > 0 && rules[0] == "reset" { // CONFIG REWRITE marks a line that overrides an included file
+		rules = rules[1:]
+	}
+	r, err := us.NewRole(name, rules)
+	if err != nil {
+		return fmt.Errorf("Error loading ACL role '%s': %w", name, withoutSecret(err))
+	}
+	us.PutRole(r)
+	return nil
+}
+
+// withoutSecret removes from an error of NewRole the password that a misplaced rule may hold.
+func withoutSecret(err error) error {
+	if wrong, ok := errors.AsType[*RuleError](err); ok {
+		wrong.Rule = redacted(wrong.Rule)
+	}
+	return err
+}
+
+// Replacement is a complete set of users and roles parsed from an ACL file. If the file lacks the default
 // user, that user has its initial state.
-type Replacement struct{ users map[string]*profile }
+type Replacement struct {
+	users map[string]*profile
+	roles map[string]*Role
+}
 
 // Has reports whether there will be a user called name.
 func (r *Replacement) Has(name string) bool { return r.users[name] != nil }
@@ -72,14 +100,16 @@ func (r *Replacement) Describe() map[string]string {
 	return rules
 }
 
+// DescribeRoles returns Role.Describe for each role, by name.
+func (r *Replacement) DescribeRoles() map[string]string { return describeRoles(r.roles) }
+
 // Parse parses the content of an ACL file. One error lists all problems; it is the
 // reply to ACL LOAD without its code. file is the name that the error uses.
 func (us *Users) Parse(content []byte, file string) (*Replacement, error) {
-	f := fileReader{us: us, name: file, to: map[string]*profile{}}
-	for i, line := range strings.Split(joinAtNUL(string(content)), "\n") {
-		f.line = i + 1
-		f.read(strings.Trim(line, " \t\r\n"))
-	}
+	f := fileReader{us: us, name: file, to: map[string]*profile{}, roles: map[string]*Role{}}
+	lines := strings.Split(joinAtNUL(string(content)), "\n")
+	f.each(lines, f.readRole) // first, because a user may come before its roles
+	f.each(lines, f.readUser)
 	if f.errors.Len() > 0 {
 		return nil, errors.New(f.errors.String() +
 			"WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
@@ -87,7 +117,7 @@ func (us *Users) Parse(content []byte, file string) (*Replacement, error) {
 	if f.to[DefaultName] == nil {
 		f.to[DefaultName] = new(us.open())
 	}
-	return &Replacement{f.to}, nil
+	return &Replacement{f.to, f.roles}, nil
 }
 
 // joinAtNUL removes everything from a NUL to the end of its line, including the newline, which joins that line to the
@@ -106,16 +136,46 @@ type fileReader struct {
 	name   string
 	line   int // current line number, starting at 1
 	to     map[string]*profile
+	roles  map[string]*Role
 	errors strings.Builder
 }
 
-func (f *fileReader) read(line string) {
-	if line == "" {
+// each calls read with the words of each line that is not empty.
+func (f *fileReader) each(lines []string, read func(words []string)) {
+	for i, line := range lines {
+		f.line = i + 1
+		line = strings.Trim(line, " \t\r\n")
+		if line != "" {
+			read(strings.Split(line, " "))
+		}
+	}
+}
+
+// readRole reads a line if it defines a role.
+func (f *fileReader) readRole(words []string) {
+	if words[0] != "role" {
 		return
 	}
-	words := strings.Split(line, " ")
+	if len(words) < 2 {
+		f.errorf("%s:%d: role line requires a role name. ", f.name, f.line)
+		return
+	}
+	name := words[1]
+	if f.roles[name] != nil {
+		f.errorf("WARNING: Duplicate role '%s' found on line %d. ", name, f.line)
+		return
+	}
+	role, err := f.us.NewRole(name, words[2:])
+	if err != nil {
+		f.errorf("%s:%d: %s. ", f.name, f.line, withoutSecret(err))
+		return
+	}
+	f.roles[name] = role
+}
+
+// readUser reads a line unless it defines a role.
+func (f *fileReader) readUser(words []string) {
 	if words[0] == "role" {
-		f.errorf("%s:%d: %s. ", f.name, f.line, errRoles)
 		return
 	}
 	if words[0] != "user" || len(words) < 2 {
@@ -134,7 +194,6 @@ func (f *fileReader) read(line string) {
 	p := f.us.blank()
 	f.to[name] = &p
 	f.applyRules(&p, words[2:])
-	p.updateUnrestricted()
 }
 
 // applyRules applies the rules in words to p. It reports every unknown command, but only the first of any other errors,
@@ -145,7 +204,7 @@ func (f *fileReader) applyRules(p *profile, words []string) {
 		f.errorf("%s:%d: Unmatched parenthesis in selector definition.", f.name, f.line)
 		return
 	}
-	e := editor{f.us, p}
+	e := editor{users: f.us, p: p, roles: f.roles}
 	told := false
 	for _, r := range rules {
 		r = strings.Trim(r, "\t\r\n")
@@ -161,7 +220,7 @@ func (f *fileReader) applyRules(p *profile, words []string) {
 
 func (f *fileReader) errorf(format string, args ...any) { fmt.Fprintf(&f.errors, format, args...) }
 
-// Replace replaces all users with those of r and returns the deleted ones. A user that
+// Replace replaces all users and roles with those of r and returns the deleted users. A user that
 // remains keeps its *User. The caller has locked all partitions.
 func (us *Users) Replace(r *Replacement) (gone []*User) {
 	for name, u := range us.byName {
@@ -170,8 +229,16 @@ func (us *Users) Replace(r *Replacement) (gone []*User) {
 			us.remove(name)
 		}
 	}
+	for _, role := range r.roles {
+		us.PutRole(role)
+	}
 	for name, p := range r.users {
 		us.Commit(&Edit{name, *p})
+	}
+	for name := range us.roles {
+		if r.roles[name] == nil {
+			us.DeleteRole(name)
+		}
 	}
 	return gone
 }

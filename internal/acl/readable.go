@@ -12,7 +12,7 @@ type Readable struct {
 }
 
 // Readable returns the keys that u may read now.
-func (u *User) Readable() *Readable { return &Readable{u.selectors} }
+func (u *User) Readable() *Readable { return &Readable{u.effective} }
 
 // All reports whether r has every key of every database.
 func (r *Readable) All() bool {

@@ -12,7 +12,7 @@ import (
 
 // Reasons why a rule is invalid, as reported to clients and in the log.
 var (
-	errRoles   = errors.New("ACL roles are not supported. Give the user the rules of the role as a selector")
+	errNoRole  = errors.New("The specified ACL role does not exist")
 	errUnknown = errors.New("Unknown command or category name in ACL")
 	errRule    = errors.New("Syntax error")
 	errAllKeys = errors.New(
@@ -56,9 +56,14 @@ func hasBlanks(s string) bool { return strings.ContainsAny(s, " \t\n\v\f\r\x00")
 
 // editor changes a profile by rules.
 type editor struct {
-	users *Users
-	p     *profile
+	users  *Users
+	p      *profile
+	roles  map[string]*Role // the roles that rules can name
+	isRole bool             // p is a role's, so only rules about selectors are valid
 }
+
+// editorOf returns an editor for a user's profile.
+func (us *Users) editorOf(p *profile) *editor { return &editor{users: us, p: p, roles: us.roles} }
 
 // userWords are the keyword rules that apply to the user as a whole.
 var userWords = map[string]func(e *editor){
@@ -68,33 +73,65 @@ var userWords = map[string]func(e *editor){
 	"resetpass": func(e *editor) {
 		e.p.noPass, e.p.passwords = false, nil
 	},
-	"clearselectors": func(e *editor) { e.p.selectors = e.p.selectors[:1] },
-	"reset":          func(e *editor) { *e.p = e.users.blank() },
+	"resetroles": func(e *editor) { e.p.roles = nil },
+	"reset":      func(e *editor) { *e.p = e.users.blank() },
 	// These two rules do nothing, because RESTORE payloads are always validated.
 	"sanitize-payload":      func(*editor) {},
 	"skip-sanitize-payload": func(*editor) {},
 }
+
+// rolePrefix begins the rule that replaces a user's roles with a comma-separated list.
+const rolePrefix = "role="
 
 // apply applies one rule. After an error the profile must be discarded.
 func (e *editor) apply(r rule) error {
 	if r.whole == "" {
 		return nil
 	}
+	if e.isRole {
+		return e.changeSelectors(r)
+	}
 	if f := userWords[lower(r.text)]; f != nil {
 		f(e)
 		return nil
 	}
-	switch first, last := r.whole[0], r.whole[len(r.whole)-1]; {
+	switch first := r.whole[0]; {
 	case first == '>' || first == '#':
 		return e.addPassword(r)
 	case first == '<' || first == '!':
 		return e.removePassword(r)
-	case first == '(' && last == ')':
+	case strings.HasPrefix(lower(r.text), rolePrefix):
+		return e.setRoles(strings.Split(r.whole[len(rolePrefix):], ","))
+	}
+	return e.changeSelectors(r)
+}
+
+// changeSelectors applies a rule that is valid for both users and roles. The rule is not empty.
+func (e *editor) changeSelectors(r rule) error {
+	switch {
+	case lower(r.text) == "clearselectors":
+		e.p.selectors = e.p.selectors[:1]
+		return nil
+	case r.whole[0] == '(' && r.whole[len(r.whole)-1] == ')':
 		return e.addSelector(r.whole[1 : len(r.whole)-1])
-	case strings.HasPrefix(lower(r.text), "role="):
-		return errRoles
 	}
 	return e.users.change(e.p.selectors[0], r)
+}
+
+func (e *editor) setRoles(names []string) error {
+	if slices.Contains(names, "") {
+		return errRule
+	}
+	e.p.roles = nil
+	for _, name := range names {
+		if e.roles[name] == nil {
+			return errNoRole
+		}
+		if !slices.Contains(e.p.roles, name) {
+			e.p.roles = append(e.p.roles, name)
+		}
+	}
+	return nil
 }
 
 // password returns the hash for a password rule, which holds either the plain password (> and <) or the hash (# and !).

@@ -196,3 +196,39 @@ func (s *selector) firstRule() string {
 	}
 	return "-@all"
 }
+
+// selectors are those of one user or role. The first one is the root, whose rules are written without parentheses.
+type selectors []*selector
+
+func (all selectors) clone() selectors {
+	copies := make(selectors, len(all))
+	for i, s := range all {
+		copies[i] = s.clone()
+	}
+	return copies
+}
+
+// describe returns rules that would recreate all selectors.
+func (all selectors) describe() string {
+	var rules []string
+	for i, s := range all {
+		if i == 0 {
+			rules = s.describe()
+		} else {
+			rules = append(rules, s.bracketed())
+		}
+	}
+	return strings.Join(rules, " ")
+}
+
+func (all selectors) parts() (parts []Part) {
+	for _, s := range all {
+		parts = append(parts, Part{
+			Commands:  s.commandRules(),
+			Keys:      strings.Join(s.keyRules(), " "),
+			Channels:  strings.Join(s.channelRules(), " "),
+			Databases: s.databaseRule(),
+		})
+	}
+	return parts
+}

@@ -17,10 +17,14 @@ type User struct {
 
 // profile is a user's state, apart from the name.
 type profile struct {
-	on           bool
-	noPass       bool
-	passwords    []string    // SHA-256, 64 hexadecimal digits
-	selectors    []*selector // the first one is the root
+	on        bool
+	noPass    bool
+	passwords []string // SHA-256, 64 hexadecimal digits
+	selectors selectors
+	roles     []string // names of existing roles
+
+	// Users.resolve derives these fields.
+	effective    []*selector // the user's own selectors, and then those of its roles
 	unrestricted bool        // nothing is denied
 }
 
@@ -55,6 +59,9 @@ func (u *User) Flags() []string {
 // belongs to the User.
 func (u *User) Passwords() []string { return u.passwords }
 
+// Roles are the names of the roles that the user holds. The slice belongs to the User.
+func (u *User) Roles() []string { return u.roles }
+
 // HasPassword reports whether password is one of the user's, even if the user is switched off. It is not for logins,
 // because it does not take constant time.
 func (u *User) HasPassword(password string) bool {
@@ -71,12 +78,9 @@ func (u *User) Describe() string {
 	for _, p := range u.passwords {
 		b.WriteString("#" + p + " ")
 	}
-	for i, s := range u.selectors {
-		if i == 0 {
-			b.WriteString(strings.Join(s.describe(), " "))
-		} else {
-			b.WriteString(" " + s.bracketed())
-		}
+	b.WriteString(u.selectors.describe())
+	if len(u.roles) > 0 {
+		b.WriteString(" " + rolePrefix + strings.Join(u.roles, ","))
 	}
 	return b.String()
 }
@@ -84,18 +88,8 @@ func (u *User) Describe() string {
 // Part is a selector as ACL GETUSER shows it.
 type Part struct{ Commands, Keys, Channels, Databases string }
 
-// Parts are the user's selectors; the first one is the root.
-func (u *User) Parts() (parts []Part) {
-	for _, s := range u.selectors {
-		parts = append(parts, Part{
-			Commands:  s.commandRules(),
-			Keys:      strings.Join(s.keyRules(), " "),
-			Channels:  strings.Join(s.channelRules(), " "),
-			Databases: s.databaseRule(),
-		})
-	}
-	return parts
-}
+// Parts are the user's own selectors; the first one is the root.
+func (u *User) Parts() []Part { return u.selectors.parts() }
 
 // accepts reports whether a client can log in as u with password. The comparison takes constant time.
 func (u *User) accepts(password []byte) bool {
@@ -122,14 +116,7 @@ func hashPassword(password []byte) string {
 func (p *profile) clone() profile {
 	q := *p
 	q.passwords = slices.Clone(p.passwords)
-	q.selectors = make([]*selector, len(p.selectors))
-	for i, s := range p.selectors {
-		q.selectors[i] = s.clone()
-	}
+	q.selectors = p.selectors.clone()
+	q.roles = slices.Clone(p.roles)
 	return q
-}
-
-// updateUnrestricted recomputes p.free after the selectors have changed.
-func (p *profile) updateUnrestricted() {
-	p.unrestricted = slices.ContainsFunc(p.selectors, (*selector).unrestricted)
 }

@@ -50,7 +50,6 @@ var unsafeToSkip = map[string]string{
 		"Copy the RDB file into dir and remove this line",
 	"preload-file": "Sigrun can't preload a file. Copy the file into dir, set dbfilename to its name, " +
 		"and remove this line",
-	"role":             "Sigrun has no ACL roles. Give each user the rules of its roles as selectors, in parentheses",
 	"storage-provider": "Sigrun can't read KeyDB's FLASH storage. Have KeyDB save an RDB file and remove this line",
 	"tls-allowlist": "Sigrun has no list of allowed certificates and would admit more clients than KeyDB. " +
 		"Use tls-auth-clients-user and ACL rules instead",

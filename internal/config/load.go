@@ -59,6 +59,7 @@ func (e *OpenError) Unwrap() error { return e.Err }
 type Directives struct {
 	Renames  []Rename
 	Users    [][]string // the words after "user": a name and its rules
+	Roles    [][]string // the words after "role": a name and its rules
 	Modules  [][]string // the words after "loadmodule": a path and its arguments
 	Settings [][]string // a module's setting: its name, with a dot in it, and the value
 	Sentinel []SentinelLine
@@ -108,7 +109,7 @@ func Load(args []string, opt Options) (*Store, error) {
 func newLoader(args []string, opt Options) *loader {
 	opt.Sentinel = opt.Sentinel || slices.Contains(args, "--sentinel")
 	s := New(opt)
-	s.included, s.moduleArguments, s.users.defined = map[ID]string{}, map[ID]string{}, map[string]definition{}
+	s.included, s.moduleArguments, s.users.defined = map[ID]string{}, map[ID]string{}, map[subject]definition{}
 	return &loader{s: s, table: directiveTable()}
 }
 
@@ -302,6 +303,7 @@ func directiveTable() map[string]directive {
 		"include":        {1, 1, (*loader).include},
 		"rename-command": {2, 2, (*loader).renameCommand},
 		"user":           {1, anyNumber, (*loader).defineUser},
+		"role":           {1, anyNumber, (*loader).defineRole},
 		"loadmodule":     {1, anyNumber, (*loader).loadModule},
 		"sentinel":       {0, anyNumber, (*loader).sentinel},
 	}
@@ -383,7 +385,7 @@ func (l *loader) renameCommand(ln *line) error {
 
 func (l *loader) defineUser(ln *line) error {
 	words := ln.words[1:]
-	if !l.s.users.define(&l.s.directives, words, l.originOf(ln)) {
+	if !l.s.users.define(&l.s.directives.Users, ln.words, l.originOf(ln)) {
 		return l.wrong(ln, "Error in user declaration '"+words[0]+
 			"': Duplicate user found. A user can only be defined once in config files")
 	}
@@ -391,6 +393,14 @@ func (l *loader) defineUser(ln *line) error {
 		if err := ask(words); err != nil {
 			return l.wrong(ln, err.Error())
 		}
+	}
+	return nil
+}
+
+func (l *loader) defineRole(ln *line) error {
+	if !l.s.users.define(&l.s.directives.Roles, ln.words, l.originOf(ln)) {
+		return l.wrong(ln, "Error in role declaration '"+ln.words[1]+
+			"': Duplicate role found. A role can only be defined once in config files")
 	}
 	return nil
 }

@@ -340,7 +340,7 @@ func TestWordsOfNewerServers(t *testing.T) {
 		"tls-expected-peer-name 'a ::1'":    "DNS names only",
 		"tls-expected-peer-name ' '":        "at least one name",
 		`tls-expected-peer-name "a\tb"`:     "whitespace",
-		"role readers +@read":               "no ACL roles",
+		"role a +get\nrole a +set":          "Duplicate role",
 	} {
 		if _, _, err := environ(t, line, nil); err == nil || !strings.Contains(err.Error(), reason) {
 			t.Errorf("%s: got %v, want an error containing %q", line, err, reason)

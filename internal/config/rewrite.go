@@ -138,9 +138,9 @@ func (v revision) of(old string) string {
 }
 
 // includedUsers reads the included files again, since they may have changed, and returns
-// the users that they define. A file that it can't read counts as unchanged.
-func (v revision) includedUsers() map[string]bool {
-	users := map[string]bool{}
+// the users and roles that they define. A file that it can't read counts as unchanged.
+func (v revision) includedUsers() map[subject]bool {
+	users := map[subject]bool{}
 	for _, pattern := range v.store.includes {
 		for _, file := range v.store.machine().expand(pattern) {
 			data, err := v.store.machine().readFile(file)
@@ -148,8 +148,8 @@ func (v revision) includedUsers() map[string]bool {
 				v.store.users.addIncluded(users)
 			}
 			for text := range strings.Lines(string(data)) {
-				if name, ok := userOf(text); ok {
-					users[name] = true
+				if who, ok := subjectOf(text); ok {
+					users[who] = true
 				}
 			}
 		}

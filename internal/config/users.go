@@ -10,6 +10,7 @@ import (
 // users in the included files that define them. To record a change to such a user it writes
 // "user NAME reset ...", the only kind of line that may stand beside another definition.
 // That line replaces the one of an included file, and yields to the command line.
+// The same holds for roles.
 
 // origin is where a line comes from. A higher one takes precedence.
 type origin uint8
@@ -24,81 +25,92 @@ const (
 type definition struct {
 	origin origin
 	resets bool // the line is in the main file, and its first rule is "reset"
-	index  int  // in Directives.Users
+	index  int  // in Directives.Users or Directives.Roles
 }
 
-// userSources remembers where the users came from at the start.
+// subject is the user or role that a line defines.
+type subject struct {
+	directive string // "user" or "role"
+	name      string
+}
+
+// head returns the first two words of the subject's line.
+func (s subject) head() string { return s.directive + " " + Word(s.name) }
+
+// userSources remembers where the users and roles came from at the start.
 type userSources struct {
-	defined map[string]definition // keyed by user name
-	atStart map[string]string     // user name → the line a rewrite would have written at startup
+	defined map[subject]definition
+	atStart map[subject]string // the line that a rewrite would have written at startup
 }
 
-// define adds a user's name and rules to d. It reports false for a duplicate.
-func (u *userSources) define(d *Directives, words []string, from origin) bool {
-	def := definition{from, from == fromMainFile && len(words) > 1 && words[1] == "reset", len(d.Users)}
-	switch old, again := u.defined[words[0]]; {
+// define adds the name and rules of a "user" or "role" line to list. It reports false for a duplicate.
+func (u *userSources) define(list *[][]string, line []string, from origin) bool {
+	who, words := subject{line[0], line[1]}, line[1:]
+	def := definition{from, from == fromMainFile && len(words) > 1 && words[1] == "reset", len(*list)}
+	switch old, again := u.defined[who]; {
 	case !again:
-		d.Users = append(d.Users, words)
+		*list = append(*list, words)
 	case old.resets == def.resets || old.origin == from:
 		return false
 	case old.origin > from:
 		return true
 	default:
 		def.index = old.index
-		d.Users[def.index] = words
+		(*list)[def.index] = words
 	}
-	u.defined[words[0]] = def
+	u.defined[who] = def
 	return true
 }
 
-// userOf returns the user that a line defines, if it does.
-func userOf(text string) (name string, ok bool) {
+// subjectOf returns the user or role that a line defines, if it does.
+func subjectOf(text string) (who subject, ok bool) {
 	words, ok := SplitWords(text)
-	if !ok || len(words) < 2 || !strings.EqualFold(words[0], "user") {
-		return "", false
+	if !ok || len(words) < 2 {
+		return subject{}, false
 	}
-	return words[1], true
+	who = subject{strings.ToLower(words[0]), words[1]}
+	return who, who.directive == "user" || who.directive == "role"
 }
 
-// remember notes the users' lines at the start, so that later changes show.
+// remember notes the lines of the users and roles at the start, so that later changes show.
 func (u *userSources) remember(lines []RewriteLine) {
-	u.atStart = map[string]string{}
+	u.atStart = map[subject]string{}
 	for _, l := range lines {
-		if name, ok := userOf(l.Text); ok {
-			u.atStart[name] = l.Text
+		if who, ok := subjectOf(l.Text); ok {
+			u.atStart[who] = l.Text
 		}
 	}
 }
 
-// forMainFile turns the lines of all users into those that the main file needs.
-func (u *userSources) forMainFile(all []RewriteLine, included map[string]bool) (lines []RewriteLine) {
+// forMainFile turns the lines of all users and roles into those that the main file needs.
+func (u *userSources) forMainFile(all []RewriteLine, included map[subject]bool) (lines []RewriteLine) {
 	deleted := maps.Clone(u.atStart)
 	for _, l := range all {
-		name, _ := userOf(l.Text)
-		delete(deleted, name)
-		from := u.defined[name].origin
-		if included[name] && from != fromMainFile && l.Text == u.atStart[name] {
+		who, _ := subjectOf(l.Text)
+		delete(deleted, who)
+		from := u.defined[who].origin
+		if included[who] && from != fromMainFile && l.Text == u.atStart[who] {
 			continue
 		}
-		if included[name] || from == fromArguments {
-			head := "user " + Word(name)
-			l.Text = head + " reset" + strings.TrimPrefix(l.Text, head)
+		if included[who] || from == fromArguments {
+			l.Text = who.head() + " reset" + strings.TrimPrefix(l.Text, who.head())
 		}
 		lines = append(lines, l)
 	}
-	for _, name := range slices.Sorted(maps.Keys(deleted)) {
-		if included[name] { // the include will recreate the user, so disable it and drop its permissions
-			lines = append(lines, RewriteLine{"user", "user " + Word(name) + " reset"})
+	byHead := func(a, b subject) int { return strings.Compare(a.head(), b.head()) }
+	for _, who := range slices.SortedFunc(maps.Keys(deleted), byHead) {
+		if included[who] { // the include will recreate the subject, so disable it and drop its permissions
+			lines = append(lines, RewriteLine{who.directive, who.head() + " reset"})
 		}
 	}
 	return lines
 }
 
-// addIncluded adds the users that included files may have defined at the start.
-func (u *userSources) addIncluded(users map[string]bool) {
-	for name, def := range u.defined {
+// addIncluded adds the users and roles that included files may have defined at the start.
+func (u *userSources) addIncluded(subjects map[subject]bool) {
+	for who, def := range u.defined {
 		if def.origin == fromInclude || def.resets {
-			users[name] = true
+			subjects[who] = true
 		}
 	}
 }

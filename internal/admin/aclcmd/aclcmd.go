@@ -2,6 +2,7 @@
 // stores users in files.
 //
 //	aclcmd.go the commands
+//	roles.go  the commands for roles
 //	show.go   GETUSER, LOG, DRYRUN and the other read-only subcommands
 //	store.go  where users are kept: lines of the config file, or a file of their own
 package aclcmd
@@ -22,15 +23,19 @@ import (
 func (st *Store) Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"acl|cat":     cat,
+		"acl|delrole": delRole,
 		"acl|deluser": delUser,
 		"acl|dryrun":  dryRun,
 		"acl|genpass": genPass,
+		"acl|getrole": getRole,
 		"acl|getuser": getUser,
 		"acl|help":    help,
 		"acl|list":    list,
 		"acl|load":    st.load,
 		"acl|log":     log,
+		"acl|roles":   roles,
 		"acl|save":    st.save,
+		"acl|setrole": setRole,
 		"acl|setuser": setUser,
 		"acl|users":   users,
 		"acl|whoami":  whoAmI,
@@ -49,17 +54,11 @@ func setUser(c *command.Ctx) error {
 	if !acl.ValidName(c.Argv[2]) {
 		return command.ReplyError("ERR Usernames can't contain spaces or null characters")
 	}
-	rules := make([]string, 0, len(c.Argv)-3)
-	for _, r := range c.Argv[3:] {
-		rules = append(rules, string(r))
-	}
-	us := usersOf(c)
-	// Nothing could free the memory of a user again. But an operator must still be able to lock one out.
-	grows := us.Get(string(c.Argv[2])) == nil || slices.ContainsFunc(rules, addsPattern)
-	if grows && !c.Replayed() && exec.EngineOf(c).Limiter.Exhausted() {
+	us, name, rules := usersOf(c), string(c.Argv[2]), texts(c.Argv[3:])
+	if lacksMemory(c, us.Get(name) == nil, rules) {
 		return budget.ErrMemory
 	}
-	edit, err := us.Edit(string(c.Argv[2]), rules)
+	edit, err := us.Edit(name, rules)
 	if err != nil {
 		return command.ReplyError("ERR " + err.Error())
 	}
@@ -68,6 +67,21 @@ func setUser(c *command.Ctx) error {
 	exec.NoteEvent(c, history.ACLChange, "users changed")
 	c.W.OK()
 	return nil
+}
+
+func texts(args [][]byte) []string {
+	all := make([]string, len(args))
+	for i, arg := range args {
+		all[i] = string(arg)
+	}
+	return all
+}
+
+// lacksMemory reports whether a change of a user or role must be refused, because nothing could free its memory again.
+// Rules that add no pattern still work, so that an operator can lock a user out.
+func lacksMemory(c *command.Ctx, isNew bool, rules []string) bool {
+	grows := isNew || slices.ContainsFunc(rules, addsPattern)
+	return grows && !c.Replayed() && exec.EngineOf(c).Limiter.Exhausted()
 }
 
 // addsPattern reports whether a rule adds a pattern of keys or channels, or a selector.
@@ -123,22 +137,30 @@ func help(c *command.Ctx) error {
 	c.Help(
 		"CAT [<category>]",
 		"    List the command categories, or the commands in one category.",
+		"DELROLE <rolename> [<rolename> ...]",
+		"    Delete roles that no user holds.",
 		"DELUSER <username> [<username> ...]",
 		"    Delete users and close their connections.",
 		"DRYRUN <username> <command> [<arg> ...]",
 		"    Check whether the user may run the command, without running it.",
 		"GENPASS [<bits>]",
 		"    Generate a random password (256 bits by default).",
+		"GETROLE <rolename>",
+		"    Show the rules of a role, and the users who hold it.",
 		"GETUSER <username>",
 		"    Show the rules of a user.",
 		"LIST",
-		"    Show all users in the format of the ACL file.",
+		"    Show all roles and users in the format of the ACL file.",
 		"LOAD",
 		"    Read the users from the ACL file.",
 		"LOG [<count> | RESET]",
 		"    Show recent denials, or clear them.",
+		"ROLES",
+		"    Show the names of all roles.",
 		"SAVE",
 		"    Write the users to the ACL file.",
+		"SETROLE <rolename> [<rule> ...]",
+		"    Create a role, or change its rules.",
 		"SETUSER <username> [<rule> ...]",
 		"    Create a user, or change its rules.",
 		"USERS",

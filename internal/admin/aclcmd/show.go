@@ -64,7 +64,12 @@ func getUser(c *command.Ctx) error {
 		c.W.Null()
 		return nil
 	}
-	c.W.Map(7)
+	hasRoles := len(u.Roles()) > 0 // other users get the reply of Valkey 9.1, which lacks that field
+	if hasRoles {
+		c.W.Map(8)
+	} else {
+		c.W.Map(7)
+	}
 	c.W.BulkString("flags")
 	flags := u.Flags()
 	c.W.Set(len(flags))
@@ -73,7 +78,16 @@ func getUser(c *command.Ctx) error {
 	}
 	c.W.BulkString("passwords")
 	_ = writeStrings(c, u.Passwords())
-	parts := u.Parts()
+	writeParts(c, u.Parts())
+	if !hasRoles {
+		return nil
+	}
+	c.W.BulkString("roles")
+	return writeStrings(c, u.Roles())
+}
+
+// writeParts writes the selectors of a user or role as five map entries.
+func writeParts(c *command.Ctx, parts []acl.Part) {
 	writePart(c, parts[0])
 	c.W.BulkString("selectors")
 	c.W.Array(len(parts) - 1)
@@ -81,7 +95,6 @@ func getUser(c *command.Ctx) error {
 		c.W.Map(4)
 		writePart(c, p)
 	}
-	return nil
 }
 
 // writePart writes a selector's commands, keys, channels and databases as four map entries.

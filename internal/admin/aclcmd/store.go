@@ -57,14 +57,20 @@ var (
 	errCritical = errors.New("Critical error while loading ACLs. Exiting.")
 )
 
-// Start loads all users. Call it before clients connect. The error is a line for the
+// Start loads all roles and users. Call it before clients connect. The error is a line for the
 // log.
 func (st *Store) Start() error {
-	lines := st.config.Directives().Users
-	if st.file() != "" && len(lines) > 0 {
+	lines := st.config.Directives()
+	if st.file() != "" && len(lines.Users)+len(lines.Roles) > 0 {
 		return errBoth
 	}
-	for _, words := range lines {
+	for _, words := range lines.Roles {
+		if err := st.Users.DefineRole(words); err != nil {
+			st.logf(logs.Warning, "%v", err)
+			return errCritical
+		}
+	}
+	for _, words := range lines.Users {
 		if err := st.Users.Define(words); err != nil {
 			st.logf(logs.Warning, "%v", err)
 			return errCritical
@@ -93,7 +99,7 @@ func (st *Store) Start() error {
 		undo = st.followPassword()
 		return nil
 	}, config.RequirePass)
-	st.config.OnRewrite(st.configLines, "user")
+	st.config.OnRewrite(st.configLines, "role", "user")
 	return nil
 }
 
@@ -101,7 +107,7 @@ func (st *Store) Start() error {
 // rewrites may then run while clients change users. The caller has locked all partitions.
 func (st *Store) CopyForRewrite() { st.copied = st.Users.Lines() }
 
-// configLines returns the "user" lines for CONFIG REWRITE, or none if users are kept in an ACL file.
+// configLines returns the "role" and "user" lines for CONFIG REWRITE, or none if users are kept in an ACL file.
 func (st *Store) configLines() (lines []config.RewriteLine) {
 	if st.file() != "" {
 		return nil
@@ -115,7 +121,7 @@ func (st *Store) configLines() (lines []config.RewriteLine) {
 		for i := range words {
 			words[i] = config.Word(words[i])
 		}
-		lines = append(lines, config.RewriteLine{Name: "user", Text: strings.Join(words, " ")})
+		lines = append(lines, config.RewriteLine{Name: words[0], Text: strings.Join(words, " ")})
 	}
 	return lines
 }

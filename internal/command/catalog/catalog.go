@@ -72,5 +72,5 @@ func Own() []string {
 		arrayRows, pathHashRows, newerStringRows, newerListRows, newerSetRows, newerSortedSetRows,
 		newerStreamRows,
 	)
-	return append(command.Names(own), "config|info")
+	return append(command.Names(own), "acl|delrole", "acl|getrole", "acl|roles", "acl|setrole", "config|info")
 }

@@ -26,7 +26,6 @@ var gaps = []Gap{
 	},
 
 	// Valkey 9.2
-	{"acl|delrole acl|getrole acl|roles acl|setrole", "Use selectors in `ACL SETUSER`."},
 	{"acl|digest", "Use `ACL LIST`."},
 
 	// The modules' deprecated and internal commands

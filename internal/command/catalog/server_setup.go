@@ -16,6 +16,14 @@ var setupRows = rows{
 				Syntax:     "[category]",
 			},
 			{
+				Name: "acl|delrole", Arity: -3, Since: "9.2.0",
+				Flags:      admin | noScript | loading | stale | sentinel | allPartitions,
+				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
+				Summary:    "Removes roles that no user holds.",
+				Complexity: "O(N*M) for N roles named and M users",
+				Syntax:     "rolename ...",
+			},
+			{
 				Name: "acl|deluser", Arity: -3, Since: "6.0.0",
 				Flags:      admin | noScript | loading | stale | sentinel | allPartitions,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
@@ -36,6 +44,13 @@ var setupRows = rows{
 				Summary:    "Generates a password from secure random bits.",
 				Complexity: "O(1)",
 				Syntax:     "[bits:int]",
+			},
+			{
+				Name: "acl|getrole", Arity: 3, Since: "9.2.0",
+				Flags:      admin | noScript | loading | stale | sentinel,
+				Summary:    "Lists the rules of a role, and the users who hold it.",
+				Complexity: "O(N+M) for N rules of the role and M users",
+				Syntax:     "rolename",
 			},
 			{
 				Name: "acl|getuser", Arity: 3, Since: "6.0.0",
@@ -76,11 +91,25 @@ var setupRows = rows{
 				Syntax:     "[operation:(count:int | RESET)]",
 			},
 			{
+				Name: "acl|roles", Arity: 2, Since: "9.2.0",
+				Flags:      admin | noScript | loading | stale | sentinel,
+				Summary:    "Lists the names of all roles.",
+				Complexity: "O(N) for N roles",
+			},
+			{
 				Name: "acl|save", Arity: 2, Since: "6.0.0",
 				Flags:      admin | noScript | loading | stale | sentinel,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Writes the users to the ACL file.",
 				Complexity: "O(N) for N users",
+			},
+			{
+				Name: "acl|setrole", Arity: -3, Since: "9.2.0",
+				Flags:      admin | noScript | loading | stale | sentinel | allPartitions,
+				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
+				Summary:    "Creates a role or changes its rules.",
+				Complexity: "O(N+M) for N rules given and M users",
+				Syntax:     "rolename [rule ...]",
 			},
 			{
 				Name: "acl|setuser", Arity: -3, Since: "6.0.0",

@@ -77,8 +77,8 @@ func (r *Recorder) AuditCertificate(s *session.Session, name string, ok bool) {
 	}
 }
 
-// AuditUser records a user's permissions after a change. The audit entry of the command cannot show them: rules are
-// cumulative, ACL LOAD has no rules as arguments, and the followers of a quorum group see no command at all.
+// AuditUser records the permissions of a user or role after a change. The audit entry of the command cannot show them:
+// rules are cumulative, ACL LOAD has no rules as arguments, and the followers of a quorum group see no command at all.
 func (m *Server) AuditUser(change acl.Change) {
 	a := m.auditor.Load()
 	if a == nil || a.events&config.AuditAdmin == 0 {
@@ -92,6 +92,10 @@ func (m *Server) AuditUser(change acl.Change) {
 		e.Args[0] = []byte("(redacted)")
 	}
 	switch {
+	case change.IsRole && change.Rights == "":
+		e.Cmd = "role deleted"
+	case change.IsRole:
+		e.Cmd = "role changed"
 	case change.Rights == "":
 		e.Cmd = "user deleted"
 	case change.Passwords:

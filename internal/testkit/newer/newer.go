@@ -59,7 +59,7 @@ func withoutLaterParts(doc testkit.Reply) testkit.Reply {
 const arity, flags, keySpecs, subcommands = 1, 2, 8, 9
 
 // WithOldRows returns a reply of COMMAND INFO as it was before Valkey 9.2: MOVE, SISMEMBER and EXEC had no options, so
-// their arity was fixed and EXEC had no keys. There was no CONFIG INFO.
+// their arity was fixed and EXEC had no keys. There was no CONFIG INFO, and ACL had no roles.
 func WithOldRows(rows testkit.Reply) testkit.Reply {
 	rows.Elems = slices.Clone(rows.Elems)
 	for i := range rows.Elems {
@@ -74,6 +74,9 @@ func WithOldRows(rows testkit.Reply) testkit.Reply {
 			fallthrough
 		case "move", "sismember":
 			row[arity].Text = strings.TrimPrefix(row[arity].Text, "-")
+		case "acl":
+			row[subcommands].Elems = without(row[subcommands].Elems,
+				"acl|delrole", "acl|getrole", "acl|roles", "acl|setrole")
 		case "config":
 			row[subcommands].Elems = without(row[subcommands].Elems, "config|info")
 		}
@@ -82,9 +85,9 @@ func WithOldRows(rows testkit.Reply) testkit.Reply {
 	return rows
 }
 
-// without returns a copy of list without the elements that equal text, or are rows that begin with text.
-func without(list []testkit.Reply, text string) []testkit.Reply {
+// without returns a copy of list without the elements that are one of names, or are rows that begin with one.
+func without(list []testkit.Reply, names ...string) []testkit.Reply {
 	return slices.DeleteFunc(slices.Clone(list), func(r testkit.Reply) bool {
-		return r.Text == text || len(r.Elems) > 0 && r.Elems[0].Text == text
+		return slices.Contains(names, r.Text) || len(r.Elems) > 0 && slices.Contains(names, r.Elems[0].Text)
 	})
 }

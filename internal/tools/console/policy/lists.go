@@ -23,7 +23,7 @@ const stateful = `multi exec discard watch unwatch select readonly readwrite ask
 
 // looking commands change nothing, although they lack the flag readonly.
 const looking = `ping echo time info role lastsave command history trace pubsub wait waitaof
-	acl|cat acl|dryrun acl|genpass acl|getuser acl|list acl|users acl|whoami
+	acl|cat acl|dryrun acl|genpass acl|getrole acl|getuser acl|list acl|roles acl|users acl|whoami
 	client|getname client|id client|info client|list
 	cluster|countkeysinslot cluster|getkeysinslot cluster|getslotmigrations cluster|info cluster|keyslot cluster|links
 	cluster|myid cluster|myshardid cluster|nodes cluster|replicas cluster|shards cluster|slot-stats cluster|slots

@@ -125,7 +125,10 @@ async function userList(view, refresh) {
       ? badge('no password', 'warn')
       : badge(plural(passwords.length, 'password'), 'good');
   };
-  const rights = (user) => [user, ...(user.selectors ?? []).map(record)].map((each) => h('', selectorInWords(each)));
+  const rights = (user) => [
+    ...[user, ...(user.selectors ?? []).map(record)].map((each) => h('', selectorInWords(each))),
+    ...(user.roles ?? []).map((role) => h('', `Also has the permissions of the role ${show(role)}.`)),
+  ];
   return table(all, [
     column('User', (user) => data(user.name, 40)),
     column('Login', login),
