@@ -46,7 +46,9 @@ type Metadata struct {
 type Shared struct {
 	Settings map[string][]byte `json:",omitempty"` // setting name to value
 	Users    map[string][]byte `json:",omitempty"` // hex-encoded user name to full ACL rules; nil if deleted
-	// AllUsers says that Users is complete, as it is after ACL LOAD. Other users in a member's files do not count.
+	Roles    map[string][]byte `json:",omitempty"` // role name to full ACL rules; nil if deleted
+	// AllUsers says that Users and Roles are complete, as they are after ACL LOAD. Others in a member's files do not
+	// count.
 	AllUsers bool `json:",omitempty"`
 	// Index is the log entry of the last change.
 	Index uint64 `json:",omitempty"`
@@ -81,7 +83,7 @@ func (v SharedVersion) Before(other SharedVersion) bool {
 
 // Merged returns a copy of s that is overridden by more. Either may be nil.
 func (s *Shared) Merged(more *Shared) *Shared {
-	all := &Shared{Settings: map[string][]byte{}, Users: map[string][]byte{}}
+	all := &Shared{Settings: map[string][]byte{}, Users: map[string][]byte{}, Roles: map[string][]byte{}}
 	for _, part := range []*Shared{s, more} {
 		if part == nil {
 			continue
@@ -89,10 +91,12 @@ func (s *Shared) Merged(more *Shared) *Shared {
 		if part.AllUsers {
 			all.AllUsers = true
 			clear(all.Users)
+			clear(all.Roles)
 		}
 		all.From, all.Source = part.From, part.Source
 		maps.Copy(all.Settings, part.Settings)
 		maps.Copy(all.Users, part.Users)
+		maps.Copy(all.Roles, part.Roles)
 	}
 	return all
 }

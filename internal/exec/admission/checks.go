@@ -50,7 +50,7 @@ func checkNoMulti(c *Checker, r *Request) error {
 // such a command separately, before any member runs it.
 func changesShared(spec *command.Spec) bool {
 	switch spec.Name {
-	case "config|set", "acl|setuser", "acl|deluser", "acl|load":
+	case "config|set", "acl|setuser", "acl|deluser", "acl|setrole", "acl|delrole", "acl|load":
 		return true
 	}
 	return false

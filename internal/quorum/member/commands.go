@@ -16,8 +16,10 @@ type wrapper func(d *driver, c *command.Ctx, plain command.Handler) error
 
 // wrappers lists the commands that behave differently in a quorum group. Wrap adds ACL LOAD.
 var wrappers = map[string]wrapper{
+	"acl|delrole":    (*driver).deleteRoles,
 	"acl|deluser":    (*driver).deleteUsers,
 	"acl|save":       (*driver).onThisMachine,
+	"acl|setrole":    (*driver).setRole,
 	"acl|setuser":    (*driver).setUser,
 	"bgrewriteaof":   (*driver).rewrite,
 	"bgsave":         (*driver).onThisMachine,

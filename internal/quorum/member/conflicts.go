@@ -28,6 +28,7 @@ type conflicts struct {
 	// member at runtime.
 	settings   map[config.ID]string
 	users      map[string]string // ACL rules by user name
+	roles      map[string]string // ACL rules by role name
 	password   string            // requirepass
 	wantsLogin bool              // the files require clients to authenticate
 
@@ -58,6 +59,7 @@ func (c *conflicts) noteFiles() {
 	for _, name := range names {
 		c.users[name] = users.Get(name).Describe()
 	}
+	c.roles = users.DescribeRoles()
 	c.wantsLogin = c.password != "" || !users.Default().Open()
 }
 
@@ -96,7 +98,7 @@ func (c *conflicts) overridden(shared *quorum.Shared) (names []string) {
 	if c.password != "" && !c.acl.Default().HasPassword(c.password) {
 		names = append(names, config.RequirePass.Name())
 	}
-	if c.usersDiffer() {
+	if c.usersDiffer() || c.rolesDiffer() {
 		names = append(names, usersName)
 	}
 	slices.Sort(names)
@@ -116,4 +118,9 @@ func (c *conflicts) usersDiffer() bool {
 		}
 	}
 	return !maps.Equal(inEffect, c.users)
+}
+
+// rolesDiffer reports whether the files define roles that differ from the roles in effect.
+func (c *conflicts) rolesDiffer() bool {
+	return len(c.roles) > 0 && !maps.Equal(c.acl.DescribeRoles(), c.roles)
 }

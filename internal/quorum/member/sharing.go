@@ -59,6 +59,7 @@ func (sh *sharing) noteUsers() {
 	sh.users.Store(new(hex.EncodeToString(sum[:8])))
 
 	complete := &quorum.Shared{Settings: sh.current().Settings, Users: map[string][]byte{}, AllUsers: true}
+	complete.Roles = sharedRoles(users.DescribeRoles())
 	complete.Index = sh.current().Index
 	for _, name := range users.Names() {
 		complete.Users[userKey(name)] = []byte(users.Get(name).Describe())
@@ -218,7 +219,7 @@ func (sh *sharing) previewSettings(pairs []config.Pair, caller config.Caller) (*
 			if err != nil {
 				return nil, "", err
 			}
-			change.Users = user.Users
+			change.Users, change.Roles = user.Users, user.Roles
 		case !config.IsSecret(p.Name):
 			change.Settings[p.Name] = []byte(p.Value)
 		}
@@ -250,7 +251,12 @@ func (sh *sharing) previewUser(name string, rules []string) (*quorum.Shared, str
 	if err != nil {
 		return nil, "", command.ReplyError("ERR " + err.Error())
 	}
-	return &quorum.Shared{Users: map[string][]byte{userKey(name): []byte(edit.Describe())}}, "+OK\r\n", nil
+	users := map[string][]byte{userKey(name): []byte(edit.Describe())}
+	roles := map[string][]byte{}
+	for _, role := range edit.Roles() { // the role may be in the leader's file alone
+		roles[role] = []byte(sh.d.ACL.Role(role).Describe())
+	}
+	return &quorum.Shared{Users: users, Roles: roles}, "+OK\r\n", nil
 }
 
 // ACL DELUSER username [username ...]
@@ -286,7 +292,7 @@ func (d *driver) loadUsers(c *command.Ctx, readUsers func() (*acl.Replacement, e
 	if err != nil {
 		return err
 	}
-	change := &quorum.Shared{Users: map[string][]byte{}, AllUsers: true}
+	change := &quorum.Shared{Users: map[string][]byte{}, Roles: sharedRoles(users.DescribeRoles()), AllUsers: true}
 	for name, rules := range users.Describe() {
 		change.Users[userKey(name)] = []byte(rules)
 	}
@@ -369,8 +375,9 @@ func (sh *sharing) applySetting(name, value string) {
 	}
 }
 
-// applyUsers puts the shared users into effect.
+// applyUsers puts the shared users and roles into effect.
 func (sh *sharing) applyUsers(w *exec.World, shared *quorum.Shared) {
+	sh.applyRoles(shared)
 	for _, key := range slices.Sorted(maps.Keys(shared.Users)) {
 		name, err := hex.DecodeString(key)
 		if err == nil {
@@ -385,6 +392,7 @@ func (sh *sharing) applyUsers(w *exec.World, shared *quorum.Shared) {
 			sh.deleteUser(w, name)
 		}
 	}
+	sh.dropRoles(shared)
 	w.ACLChanged()
 	sh.noteUsers()
 }

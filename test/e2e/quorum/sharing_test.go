@@ -188,6 +188,40 @@ func TestACLLoadReplacesTheUsersOfAllMembers(t *testing.T) {
 	awaitUsers(g, defaultUser, kept, "user later on resetchannels -@all")
 }
 
+func TestRolesAreShared(t *testing.T) {
+	const (
+		app     = "user app on nopass resetchannels -@all role=readers"
+		readers = "role readers ~a:* resetchannels -@all +get"
+	)
+	g := startWithACLFiles(t, "role unused +get\n")
+	through := g.Followers()[0].Public
+	through.Do("ACL", "SETROLE", "readers", "~a:*")
+	through.Do("ACL", "SETUSER", "app", "on", "nopass", "role=readers")
+	through.Do("ACL", "SETROLE", "readers", "+get")
+	through.Expect("-ERR Role 'readers' is assigned", "ACL", "DELROLE", "unused", "readers")
+	through.Expect(":1", "ACL", "DELROLE", "unused")
+	awaitUsers(g, readers, app, defaultUser)
+	restartAll(g)
+	awaitUsers(g, readers, app, defaultUser)
+	for _, m := range g.Members {
+		m.Expect("+OK", "ACL", "DRYRUN", "app", "GET", "a:1")
+	}
+
+	writeACLFile(t, g.Leader(), "role writers +set\n")
+	g.Leader().Expect("+OK", "ACL", "LOAD")
+	awaitUsers(g, "role writers resetchannels -@all +set", defaultUser)
+}
+
+func TestSharedUserBringsItsRoles(t *testing.T) {
+	g := startWithACLFiles(t, "role readers +get\n")
+	odd := g.Followers()[0]
+	odd.Shutdown()
+	writeACLFile(t, odd, "")
+	odd.Restart()
+	g.Leader().Do("ACL", "SETUSER", "app", "role=readers")
+	awaitUsers(g, "role readers resetchannels -@all +get", "user app off resetchannels -@all role=readers", defaultUser)
+}
+
 func TestRefusedACLLoadChangesNothing(t *testing.T) {
 	testkit.Slow(t)
 	const old = "user old on nopass resetchannels +@all"
