@@ -43,7 +43,7 @@ func DeleteEqual(lp []byte, p Pos, m *Matcher, limit int) (out []byte, n int) {
 	off := from
 	for lp[off] != terminator && n < limit {
 		e, size := get(lp, off)
-		next := off + size + backSize(size)
+		next := endOf(lp, off, size)
 		if m.Match(e) {
 			to += copy(lp[to:], lp[from:off])
 			from = next

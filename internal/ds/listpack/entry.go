@@ -24,7 +24,7 @@ func Get(lp []byte, p Pos) Entry {
 // GetNext is the entry at p and the position of the one behind it.
 func GetNext(lp []byte, p Pos) (e Entry, next Pos) {
 	e, size := get(lp, int(p))
-	return e, at(lp, int(p)+size+backSize(size))
+	return e, at(lp, endOf(lp, int(p), size))
 }
 
 // Short returns the string at p and the position of the next entry. It is a fast path: ok is false unless the entry is
@@ -151,7 +151,7 @@ func FindMatch(lp []byte, p Pos, m *Matcher, skip int) Pos {
 				return Pos(off)
 			}
 		}
-		off += size + backSize(size)
+		off = endOf(lp, off, size)
 		left--
 		if left < 0 {
 			left = skip

@@ -2,6 +2,7 @@ package listpack
 
 import (
 	"encoding/binary"
+	"math/bits"
 
 	"sigrun/internal/base/num"
 )
@@ -53,7 +54,7 @@ func (it *Item) put(p []byte) {
 		p[it.size] = byte(it.size)
 		return
 	}
-	putBack(p[it.size:], it.size)
+	putBack(p[it.size:it.Size()], it.size)
 }
 
 // putInt fills p with the entry of n.
@@ -93,18 +94,17 @@ func putStringHead(p []byte, n int) int {
 	return 5
 }
 
-// putBack writes the length that is read backwards.
+// putBack fills p with the length that is read backwards.
 func putBack(p []byte, size int) {
-	n := backSize(size)
-	for i := n - 1; i > 0; i-- {
+	for i := len(p) - 1; i > 0; i-- {
 		p[i] = byte(size) | 0x80
 		size >>= 7
 	}
 	p[0] = byte(size & 0x7f)
 }
 
-// backSize returns the number of bytes in the trailing length field of an entry of the given size. From two bytes on,
-// the format switches to the next width one value earlier than necessary.
+// backSize returns the number of bytes in the trailing length field of a new entry of the given size. From two bytes
+// on, it switches to the next width one value earlier than necessary.
 func backSize(size int) int {
 	switch {
 	case size <= 127:
@@ -118,6 +118,9 @@ func backSize(size int) int {
 	}
 	return 5
 }
+
+// shortestBack is like backSize, but without padding.
+func shortestBack(size int) int { return (bits.Len(uint(size)) + 6) / 7 }
 
 func stringSize(n int) int {
 	switch {

@@ -15,7 +15,10 @@
 //	11110001 … 11110100        integer of 16, 24, 32, 64 bits, little endian
 //
 // back is the length of head and data in groups of 7 bits, highest first. All groups
-// but the first have their top bit set, so it can be read backwards.
+// but the first have their top bit set, so it can be read backwards. A length of
+// 2^14-1, 2^21-1 or 2^28-1 has two forms. Older servers, and this package, pad it with
+// a leading zero byte. Redis 8.8 and Valkey 9.1.2 do not. An entry keeps the form in
+// which it was loaded, because each server reads only its own.
 //
 // Invariants: (1) total is the length of the whole listpack; (2) count is the number of
 // entries, or 65535 if it may be larger; (3) a string that spells a decimal integer is
@@ -144,8 +147,19 @@ func at(lp []byte, off int) Pos {
 
 // entryEnd returns the offset just past the entry at off.
 func entryEnd(lp []byte, off int) int {
-	size := entrySize(lp, off)
-	return off + size + backSize(size)
+	return endOf(lp, off, entrySize(lp, off))
+}
+
+// endOf returns the offset just past the entry at off, whose head and data have size bytes.
+func endOf(lp []byte, off, size int) int {
+	off += size
+	if size <= 127 {
+		return off + 1
+	}
+	if lp[off] == 0 { // padding
+		off++
+	}
+	return off + shortestBack(size)
 }
 
 // SizeAt is the number of bytes that the entry at p takes.

@@ -2,6 +2,7 @@ package listpack
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math"
 	"strconv"
 	"strings"
@@ -97,6 +98,33 @@ func TestLengths(t *testing.T) {
 		check(t, lp, []string{"before", s, "after"})
 		if got := Bytes(lp) - EmptySize - Size([]byte("before")) - Size([]byte("after")); got != Size([]byte(s)) {
 			t.Errorf("%d bytes take %d, Size says %d", n, got, Size([]byte(s)))
+		}
+	}
+}
+
+// An entry of 2^14-1 bytes has two encodings of its trailing length. The bytes come from DUMP.
+func TestBothFormsOfBackLength(t *testing.T) {
+	long := strings.Repeat("x", 16378)
+	listOf := func(back string) []byte {
+		lp := []byte("....\x03\x00" + "\x81a\x02" + "\xf0\xfa\x3f\x00\x00" + long + back + "\x81z\x02\xff")
+		binary.LittleEndian.PutUint32(lp, uint32(len(lp)))
+		return lp
+	}
+	for server, back := range map[string]string{"Redis 8.2": "\x00\xff\xff", "Redis 8.8 and Valkey 9.1": "\x7f\xff"} {
+		t.Run(server, func(t *testing.T) {
+			lp := listOf(back)
+			check(t, lp, []string{"a", long, "z"})
+			if _, next := GetNext(lp, Seek(lp, 1)); next != Last(lp) || Find(lp, First(lp), []byte("z"), 0) != next {
+				t.Error("GetNext or Find misses the entry after the long one")
+			}
+			m := NewMatcher([]byte(long))
+			lp, _ = DeleteEqual(lp, First(lp), &m, 1)
+			check(t, lp, []string{"a", "z"})
+		})
+	}
+	for _, back := range []string{"\x00\xff", "\x7f\xff\xff", "\x00\x80\xff\xff"} {
+		if Valid(listOf(back), true) {
+			t.Errorf("Valid accepts the trailing length % x", back)
 		}
 	}
 }

@@ -33,11 +33,14 @@ func validEntry(b []byte, off int) (next int, ok bool) {
 		return 0, false
 	}
 	n := backSize(size)
+	if n > 1 && b[off+size] != 0 {
+		n = shortestBack(size)
+	}
 	if n > len(b)-off-size {
 		return 0, false
 	}
 	var back [5]byte
-	putBack(back[:], size)
+	putBack(back[:n], size)
 	next = off + size + n
 	return next, string(b[off+size:next]) == string(back[:n])
 }
