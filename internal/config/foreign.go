@@ -18,6 +18,7 @@ var relatives = []struct {
 	}},
 	{"Redis 8", []string{
 		"aof-load-corrupt-tail-max-size", "array-slice-size", "array-sparse-kmax", "array-sparse-kmin",
+		"cluster-bus-port-protected-mode",
 		"cluster-compatibility-sample-ratio", "cluster-slot-migration-handoff-max-lag-bytes",
 		"cluster-slot-migration-max-archived-tasks", "cluster-slot-migration-sync-buffer-drain-timeout",
 		"cluster-slot-migration-write-pause-timeout", "key-memory-histograms", "lazyexpire-nested-arbitrary-keys",

@@ -312,6 +312,7 @@ func TestSettingsOfRelatives(t *testing.T) {
 		"search-ext-load x": "modules", "repl-compression lz4": "Valkey 9.2", "tls-alt-cert-file x": "Valkey 9.2",
 		"hash-min-template-entries 4": "Redis 8.10", "backupdirname x": "Redis 8.10",
 		"repl-rdb-channel no": "Redis 8", "lazyexpire-nested-arbitrary-keys yes": "Redis 8",
+		"cluster-bus-port-protected-mode no": "Redis 8", "hash-rdb-load-template-disassembly-threshold 2": "Redis 8.10",
 	} {
 		s, logged, err := environ(t, line+"\nhz 20", nil)
 		if err != nil || s.Int(Hz) != 20 || len(logged) != 1 || !strings.Contains(logged[0], server) {
