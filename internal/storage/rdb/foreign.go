@@ -253,11 +253,7 @@ func skipTemplateArray(r *Reader) error {
 }
 
 func skipArrayRef(r *Reader) error {
-	id, err := r.Len()
-	if err != nil {
-		return err
-	}
-	fields, err := r.Template(id)
+	fields, err := r.templateRef()
 	if err != nil {
 		return err
 	}
