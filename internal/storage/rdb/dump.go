@@ -48,6 +48,34 @@ func AppendDumpFooterFor(dst []byte, start, version int) []byte {
 	return binary.LittleEndian.AppendUint64(dst, crc64.Checksum(dst[start:]))
 }
 
+// AppendPayload reads a value of the type typ from a file, and appends a DUMP payload with the same bytes and the
+// file's version. A compact hash, which may refer to other parts of the file, becomes an ordinary one. It returns the
+// errors of Skip.
+func AppendPayload(dst []byte, r *Reader, typ byte) ([]byte, error) {
+	if IsCompactHash(typ) {
+		payload, err := AppendCompactHash(append(dst, TypeHash), r, typ)
+		return AppendDumpFooterFor(payload, len(dst), r.state().version), err
+	}
+	code := typ
+	if typ >= firstRedisType {
+		code = typ - firstRedisType + FirstOwnType
+	}
+	r.recording, r.recorded = append(dst, code), r.pos
+	err := Skip(r, typ)
+	r.record()
+	payload := r.recording
+	r.recording = nil
+	return AppendDumpFooterFor(payload, len(dst), r.state().version), err
+}
+
+// PayloadVersion returns the RDB version that a DUMP payload names, or 0 if the payload is too short.
+func PayloadVersion(payload string) int {
+	if len(payload) < dumpFooterLen {
+		return 0
+	}
+	return int(binary.LittleEndian.Uint16([]byte(payload[len(payload)-dumpFooterLen:])))
+}
+
 // DumpOptions control what ParseDump accepts.
 type DumpOptions struct {
 	Relaxed      bool // rdb-version-check relaxed: any version

@@ -101,6 +101,7 @@ var noteTexts = [...]string{
 // fileState is what the Readers of one file share. Safe for concurrent use.
 type fileState struct {
 	hasHeader bool // set before the file is shared
+	version   int  // from the header
 	notes     atomic.Uint32
 	mu        sync.RWMutex
 	templates map[uint64]Fields

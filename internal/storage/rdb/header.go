@@ -27,14 +27,15 @@ func (r *Reader) ReadVersion() (FileVersion, error) {
 	if err != nil {
 		return FileVersion{}, err
 	}
-	r.state().hasHeader = true
-	switch magic := string(p[:len(magicValkey)]); magic {
-	case magicValkey:
-		return FileVersion{int(leadingInt(p[len(magicValkey):])), true}, nil
-	case magicRedis: // the magic's trailing 0 is the version's first digit
-		return FileVersion{int(leadingInt(p[len(magicRedis):])), false}, nil
+	magic := string(p[:len(magicValkey)])
+	if magic != magicValkey && magic != magicRedis {
+		return FileVersion{}, r.Refusef("Wrong signature trying to load DB from file: %s", printable(p))
 	}
-	return FileVersion{}, r.Refusef("Wrong signature trying to load DB from file: %s", printable(p))
+	// The trailing 0 of Redis's magic is the version's first digit.
+	version := FileVersion{int(leadingInt(p[len(magic):])), magic == magicValkey}
+	file := r.state()
+	file.hasHeader, file.version = true, version.Version
+	return version, nil
 }
 
 // printable returns p with all bytes other than printable ASCII replaced by '?', for logging.

@@ -31,8 +31,25 @@ type ModuleAuxSink interface {
 // AtKnownModule reports whether the value of TypeModule2 that comes next has a registered
 // type and version. It consumes nothing.
 func AtKnownModule(r *Reader) bool {
-	return r.fill(1) == nil && r.buf[r.pos] == len64 && r.fill(9) == nil &&
-		moduleValues.knows(ModuleID(binary.BigEndian.Uint64(r.buf[r.pos+1:])))
+	id, ok := r.peekModule()
+	return ok && moduleValues.knows(id)
+}
+
+// AtModule reports whether the value of the type typ that comes next has the module type of that name. It consumes
+// nothing.
+func AtModule(r *Reader, typ byte, name string) bool {
+	if typ != TypeModule2 {
+		return false
+	}
+	id, ok := r.peekModule()
+	return ok && ModuleTypeName(uint64(id)) == name
+}
+
+func (r *Reader) peekModule() (id ModuleID, ok bool) {
+	if r.fill(1) != nil || r.buf[r.pos] != len64 || r.fill(9) != nil {
+		return 0, false
+	}
+	return ModuleID(binary.BigEndian.Uint64(r.buf[r.pos+1:])), true
 }
 
 // unknownModule refuses a value of a module that is not built in, or skips it if SkipModules is set.

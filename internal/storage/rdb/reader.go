@@ -44,6 +44,9 @@ type Reader struct {
 	summed  int // buf[:summed] is in crc
 	crc     uint64
 
+	recording []byte // gets the consumed bytes during AppendPayload; nil otherwise
+	recorded  int    // buf[:recorded] is in recording
+
 	long  []byte // buffer for a string that doesn't fit in buf
 	plain []byte // buffer for a decompressed string or a formatted integer
 
@@ -112,6 +115,13 @@ func (r *Reader) sum() {
 	}
 }
 
+func (r *Reader) record() {
+	if r.recording != nil {
+		r.recording = append(r.recording, r.buf[r.recorded:r.pos]...)
+		r.recorded = r.pos
+	}
+}
+
 // Corruptf returns an error for malformed input at the current offset. The message is logged, so it must not quote user
 // data.
 func (r *Reader) Corruptf(format string, args ...any) error {
@@ -164,10 +174,11 @@ func (r *Reader) refill(n int) error {
 		return r.short(r.Offset())
 	}
 	r.sum()
+	r.record()
 	copy(r.buf, r.buf[r.pos:r.end])
 	r.base += int64(r.pos)
 	r.end -= r.pos
-	r.pos, r.summed = 0, 0
+	r.pos, r.summed, r.recorded = 0, 0, 0
 	for idle := 0; r.end < n; {
 		if r.srcErr != nil {
 			return r.short(r.Offset())
