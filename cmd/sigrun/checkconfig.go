@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"sigrun/internal/admin/aclcmd"
 	"sigrun/internal/config"
@@ -58,19 +59,33 @@ func checkConfig(args ...string) []config.Finding {
 	options, users := configOptions(fsys, dir, args)
 	options.Stdin = os.Stdin
 	options.DefineUser = func(words []string) error {
-		if err := users.CheckLine(words); err != nil {
+		if err := users.CheckLine(words); err != nil || slices.ContainsFunc(words, namesRole) { // roles may come later
 			return err
 		}
 		return users.Define(words) // the server finds unknown commands only later, when it no longer knows the line
 	}
 	cfg, findings := config.Check(args, options)
-	if cfg.String(config.ACLFile) != "" {
-		discard := func(logs.Level, string, ...any) {}
-		if err := aclcmd.NewStore(builtin.Commands(), cfg, fsys, discard).Start(); err != nil {
-			findings = append(findings, cfg.Fatal(err))
-		}
+	mayRepeatAnError := slices.ContainsFunc(findings, isFatal) && cfg.String(config.ACLFile) == ""
+	if err := loadUsers(cfg, fsys); err != nil && !mayRepeatAnError {
+		findings = append(findings, cfg.Fatal(err))
 	}
 	return append(findings, checkSentinelLines(cfg)...)
+}
+
+func namesRole(rule string) bool { return strings.HasPrefix(strings.ToLower(rule), "role=") }
+
+// loadUsers loads the users and roles as a server does. The error includes the cause, which a server only logs.
+func loadUsers(cfg *config.Store, fsys vfs.FS) error {
+	var warning error
+	noteWarning := func(level logs.Level, format string, args ...any) {
+		if level == logs.Warning {
+			warning = fmt.Errorf(format, args...)
+		}
+	}
+	if err := aclcmd.NewStore(builtin.Commands(), cfg, fsys, noteWarning).Start(); err != nil {
+		return errors.Join(warning, err)
+	}
+	return nil
 }
 
 // checkSentinelLines finds all wrong lines with a parser that stops at the first, by leaving out one after the other.

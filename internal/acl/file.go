@@ -140,12 +140,12 @@ type fileReader struct {
 	errors strings.Builder
 }
 
-// each calls read with the words of each line that is not empty.
+// each calls read with the words of each line that is neither empty nor a comment. Only Redis 8.8 allows comments.
 func (f *fileReader) each(lines []string, read func(words []string)) {
 	for i, line := range lines {
 		f.line = i + 1
 		line = strings.Trim(line, " \t\r\n")
-		if line != "" {
+		if line != "" && line[0] != '#' {
 			read(strings.Split(line, " "))
 		}
 	}

@@ -53,7 +53,6 @@ var aclFiles = []string{
 	"junk\n",
 	"user\n",
 	"user \n",
-	"# a comment\nuser alice on\n",
 	"user alice on\nuser alice off\n",
 	"user al\tice on\n",
 	"user alice junk\n",
