@@ -37,3 +37,12 @@ func ConfigModules() []config.Module {
 	}
 	return modules
 }
+
+// CommandsByName returns the Commands by their names, which are in lower case. The caller must not change the map.
+var CommandsByName = sync.OnceValue(func() map[string]*command.Spec {
+	byName := map[string]*command.Spec{}
+	for _, spec := range Commands() {
+		byName[spec.Name] = spec
+	}
+	return byName
+})

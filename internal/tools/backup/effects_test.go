@@ -8,12 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/testkit"
 )
 
 // The scripts of the data types record each command with the effects that it has.
 func TestLogFindsEachRecordedEffect(t *testing.T) {
-	specs, checked := specsByName(), 0
+	specs, checked := builtin.CommandsByName(), 0
 	sideEffects := strings.Fields("MULTI EXEC SELECT DEL UNLINK") // any command may find that a key has expired
 	err := filepath.WalkDir("../../datatype", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".txt" {

@@ -53,7 +53,7 @@ type logPrinter struct {
 // Log prints a line for each effect in the archive that the filter selects, and then says on Out.Err what it has
 // searched. It goes on after a gap or a damaged segment, and then fails in the end.
 func (s Selection) Log(ctx context.Context, filter Filter) (err error) {
-	p := &logPrinter{Filter: filter, out: bufio.NewWriter(s.Out.Out), specs: specsByName()}
+	p := &logPrinter{Filter: filter, out: bufio.NewWriter(s.Out.Out), specs: builtin.CommandsByName()}
 	if words := strings.Fields(strings.ToUpper(filter.Command)); len(words) > 0 {
 		if p.names, err = effectsOf(strings.Join(words, " "), p.specs); err != nil {
 			return err
@@ -81,14 +81,6 @@ func (s Selection) Log(ctx context.Context, filter Filter) (err error) {
 	p.explainFilter(s.Out.Err)
 	fmt.Fprintf(s.Out.Err, "Matching writes: %d. %s.\n", p.printed, reach)
 	return problems
-}
-
-func specsByName() map[string]*command.Spec {
-	specs := map[string]*command.Spec{}
-	for _, spec := range builtin.Commands() {
-		specs[spec.Name] = spec
-	}
-	return specs
 }
 
 // explainFilter says why the lines may not be those that the user expects.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
@@ -22,18 +21,9 @@ type call struct {
 	node  int   // the index in Options.New of the owner of the first key
 }
 
-// catalog returns Sigrun's commands by name.
-var catalog = sync.OnceValue(func() map[string]*command.Spec {
-	specs := map[string]*command.Spec{}
-	for _, spec := range builtin.Commands() {
-		specs[spec.Name] = spec
-	}
-	return specs
-})
-
 func (r *run) newCall(parsed remote.Call) *call {
 	c := &call{Call: parsed, name: strings.ToLower(string(parsed.Argv[0]))}
-	spec := command.Select(catalog()[c.name], c.Argv)
+	spec := command.Select(builtin.CommandsByName()[c.name], c.Argv)
 	if spec == nil {
 		return c
 	}
