@@ -13,12 +13,18 @@ import (
 	"sigrun/internal/net/client"
 )
 
+// The names of connections in CLIENT LIST.
+const (
+	ToolPrefix  = "sigrun-" // begins the names that Sigrun's tools use
+	DefaultName = ToolPrefix + "migrate"
+)
+
 // Conn is a connection to a server. It connects on first use, and again on the first use
 // after a failure. It is not safe for concurrent use.
 type Conn struct {
 	client.Endpoint
 	Timeout time.Duration // how long the server may stay silent; must be positive
-	Name    string        // for CLIENT LIST; "" means sigrun-migrate
+	Name    string        // for CLIENT LIST; "" means DefaultName
 	// Dialer, unless nil, takes the place of Endpoint.Dial.
 	Dialer func(context.Context) (net.Conn, error)
 
@@ -27,6 +33,11 @@ type Conn struct {
 	db           int
 	unknown      []string // the commands that the server has said it does not know
 	clockOffset  int64    // the server's clock minus ours, in milliseconds
+}
+
+// Clone returns a second connection to the same server, in database 0.
+func (c *Conn) Clone() *Conn {
+	return &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout, Name: c.Name, Dialer: c.Dialer}
 }
 
 // Close closes the connection. The next command opens a new one.
@@ -149,7 +160,7 @@ func (c *Conn) exchange(ctx context.Context, talk func(*client.Conn) error) erro
 	}
 	if err != nil {
 		c.Close()
-		return cmp.Or(context.Cause(ctx), fmt.Errorf("no answer from %s: %w", c.Addr, err))
+		return cmp.Or(context.Cause(ctx), disconnectedf("no answer from %s: %w", c.Addr, err))
 	}
 	return nil
 }
@@ -163,7 +174,7 @@ func (c *Conn) connect(ctx context.Context) error {
 	}
 	socket, err := dial(ctx)
 	if err != nil {
-		return cmp.Or(context.Cause(ctx), fmt.Errorf("cannot connect to %s: %w", c.Addr, err))
+		return cmp.Or(context.Cause(ctx), disconnectedf("cannot connect to %s: %w", c.Addr, err))
 	}
 	c.conn = client.NewConn(WithIdleTimeout(socket, c.Timeout))
 
@@ -176,7 +187,7 @@ func (c *Conn) connect(ctx context.Context) error {
 
 	// The server may refuse each of these.
 	replies, err := c.Pipeline(ctx,
-		Command{"CLIENT", "SETNAME", cmp.Or(c.Name, "sigrun-migrate")},
+		Command{"CLIENT", "SETNAME", cmp.Or(c.Name, DefaultName)},
 		Command{"CLIENT", "NO-TOUCH", "ON"}, // our reads should not change which keys get evicted
 		Command{"READONLY"},                 // or a cluster replica would redirect our reads
 		Command{"TIME"},
@@ -195,9 +206,9 @@ func (c *Conn) connect(ctx context.Context) error {
 func (c *Conn) loginFailure(ctx context.Context, err error) error {
 	if client.IsClosed(err) {
 		if outage := c.Endpoint.GroupOutage(ctx); outage != "" {
-			return fmt.Errorf("cannot log in to %s: %s", c.Addr, outage)
+			return disconnectedf("cannot log in to %s: %s", c.Addr, outage)
 		}
-		return fmt.Errorf("cannot log in: %v; check the port, and whether it needs TLS", err)
+		return disconnectedf("cannot log in: %v; check the port, and whether it needs TLS", err)
 	}
 	return fmt.Errorf("cannot log in: %v", client.WithHint(err, c.PasswordHint))
 }

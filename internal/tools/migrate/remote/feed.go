@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/version"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/repl"
 )
 
@@ -20,7 +20,7 @@ const (
 	ackPeriod = time.Second
 )
 
-// Feed is the replication stream of a Sigrun, read as an archiver. The caller must close it.
+// Feed is the replication stream of a server. The caller must close it.
 type Feed struct {
 	ID        string // the stream's replication ID
 	Continued bool   // the stream goes on at the offset that was asked for
@@ -29,16 +29,45 @@ type Feed struct {
 	offset int64      // after the last byte that was read
 	acked  clock.Mono // time of the last ACK to the server
 	stored repl.Stored
+	// isArchiver is set if the feed tells the server what it has read and stored.
+	isArchiver bool
 }
 
-// Follow asks for the stream after an offset of the history id, which may be "". If the server cannot continue there,
-// the stream begins at its end instead, and start gets an RDB file without data that names this position. ctx limits
-// only this call.
+// Follow asks a Sigrun, as an archiver, for the stream after an offset of the history id, which may be "". If the
+// server cannot continue there, the stream begins at its end instead, and start gets an RDB file without data that
+// names this position. ctx limits only this call.
 //
 // The feed takes over the connection, and so comes from the server that has answered the last command. Behind a load
 // balancer, a second connection could lead to another shard.
 func (c *Conn) Follow(ctx context.Context, id string, offset int64, start func(file io.Reader) error) (*Feed, error) {
-	f := &Feed{link: c, offset: offset}
+	_, err := c.Do(ctx, "REPLCONF", "archiver", "1", "capa", "eof", "capa", "psync2",
+		"version", version.Valkey, "rdb-filter-only", "")
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	return (&Feed{link: c, offset: offset, isArchiver: true}).open(ctx, id, start)
+}
+
+// Replicate is like Follow, but works with any server, and start gets a snapshot with all data.
+//
+// The feed acknowledges no write, so that neither WAIT nor FAILOVER takes it for a copy that could become the primary.
+// Valkey and Redis still list it as a replica, with the port 0.
+func (c *Conn) Replicate(
+	ctx context.Context, id string, offset int64, start func(file io.Reader) error,
+) (*Feed, error) {
+	_, err := c.Pipeline(ctx, // the server may refuse each of these
+		Command{"REPLCONF", "archiver", "1"},
+		Command{"REPLCONF", "capa", "eof", "capa", "psync2"},
+		Command{"REPLCONF", "version", version.Valkey},
+	)
+	if err != nil {
+		return nil, err
+	}
+	return (&Feed{link: c, offset: offset}).open(ctx, id, start)
+}
+
+func (f *Feed) open(ctx context.Context, id string, start func(file io.Reader) error) (*Feed, error) {
 	if err := f.request(ctx, id, start); err != nil {
 		f.Close()
 		return nil, err
@@ -47,11 +76,6 @@ func (c *Conn) Follow(ctx context.Context, id string, offset int64, start func(f
 }
 
 func (f *Feed) request(ctx context.Context, id string, start func(file io.Reader) error) error {
-	_, err := f.link.Do(ctx, "REPLCONF", "archiver", "1", "capa", "eof", "capa", "psync2",
-		"version", version.Valkey, "rdb-filter-only", "")
-	if err != nil {
-		return err
-	}
 	line, err := f.link.psync(ctx, cmp.Or(id, "?"), f.offset+1)
 	if err != nil {
 		return err
@@ -81,12 +105,12 @@ func (f *Feed) SetStored(offset, unixMilli int64) {
 }
 
 // Read reads the next bytes of the stream. It returns 0 and no error if none arrive within a tenth of a second. Call
-// it often, because it also tells the server that the archiver is alive.
+// it often, because it also tells the server that the reader is alive.
 func (f *Feed) Read(p []byte) (n int, err error) {
 	conn := f.link.conn
 	if now := clock.Real.Mono(); f.acked == 0 || now.Sub(f.acked) >= ackPeriod {
 		f.acked = now
-		_, err = io.WriteString(conn.Socket, repl.ArchiverAck(f.offset, f.stored))
+		_, err = io.WriteString(conn.Socket, f.ack())
 	}
 	socket := conn.Socket.(idleConn).Conn // without its long timeout
 	switch {
@@ -102,9 +126,16 @@ func (f *Feed) Read(p []byte) (n int, err error) {
 	}
 	f.offset += int64(n)
 	if err != nil {
-		return n, fmt.Errorf("lost the connection to %s: %w", f.link.Addr, err)
+		return n, disconnectedf("lost the connection to %s: %w", f.link.Addr, err)
 	}
 	return n, nil
+}
+
+func (f *Feed) ack() string {
+	if f.isArchiver {
+		return repl.ArchiverAck(f.offset, f.stored)
+	}
+	return string(resp.AppendCommand(nil, "REPLCONF", "ACK", "0"))
 }
 
 // Close hangs up.

@@ -6,6 +6,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -56,6 +57,34 @@ func Refused(err error, phrases ...string) bool {
 	}
 	inMessage := func(phrase string) bool { return strings.Contains(refusal.message, phrase) }
 	return len(phrases) == 0 || slices.ContainsFunc(phrases, inMessage)
+}
+
+// ErrDisconnected is in the error of a connection that has failed, or could not be made.
+var ErrDisconnected = errors.New("disconnected")
+
+// disconnection is an ErrDisconnected with a text of its own.
+type disconnection struct{ error }
+
+func disconnectedf(format string, args ...any) error {
+	return disconnection{fmt.Errorf(format, args...)}
+}
+
+// Unwrap lets errors.Is find both the cause and ErrDisconnected.
+func (d disconnection) Unwrap() []error { return []error{d.error, ErrDisconnected} }
+
+// failoverCodes begin the error replies of a server that is not, or not yet, the primary for a key.
+var failoverCodes = []string{
+	"MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "READONLY", "REDIRECT", "LOADING", "MASTERDOWN", "NOMASTERLINK",
+}
+
+// MayBeFailover reports whether a failover or a restart would explain err.
+func MayBeFailover(err error) bool {
+	refusal, ok := errors.AsType[*Refusal](err)
+	if !ok {
+		return errors.Is(err, ErrDisconnected)
+	}
+	code, _, _ := strings.Cut(refusal.message, " ")
+	return slices.Contains(failoverCodes, code)
 }
 
 // Unknown reports whether err says that the server has no such command.

@@ -13,6 +13,20 @@ func (c *Conn) Info(ctx context.Context, section string) (client.Info, error) {
 	return client.ParseInfo(reply.Text), err
 }
 
+// Clients returns the fields of each line of CLIENT LIST.
+func (c *Conn) Clients(ctx context.Context) (clients []client.Info, err error) {
+	list, err := c.Do(ctx, "CLIENT", "LIST")
+	for line := range strings.Lines(list.Text) {
+		fields := client.Info{}
+		for field := range strings.FieldsSeq(line) {
+			name, value, _ := strings.Cut(field, "=")
+			fields[name] = value
+		}
+		clients = append(clients, fields)
+	}
+	return clients, err
+}
+
 // Libraries returns the code of each function library by name. A server that is too old for
 // functions has none.
 func (c *Conn) Libraries(ctx context.Context) (map[string]string, error) {

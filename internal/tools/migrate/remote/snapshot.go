@@ -32,8 +32,7 @@ func (c *Conn) Snapshot(ctx context.Context, read func(file io.Reader) error) er
 // StartSnapshot poses as a replica, and returns once the server has started a snapshot. ctx limits only this call, not
 // the transfer. Unless diskless is set, the server saves the snapshot as its RDB file before it sends it.
 func (c *Conn) StartSnapshot(ctx context.Context, diskless bool) (*PendingSnapshot, error) {
-	link := &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout, Name: c.Name, Dialer: c.Dialer}
-	pending := &PendingSnapshot{link: link}
+	pending := &PendingSnapshot{link: c.Clone()}
 	if err := pending.request(ctx, diskless); err != nil {
 		pending.Close()
 		return nil, err

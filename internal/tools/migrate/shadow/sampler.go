@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -26,7 +27,8 @@ type sampler struct {
 	*run
 	monitor *remote.Conn
 	queue   queue
-	marker  string // a random word by which drain recognizes the connection old
+	// tools has the addresses of the connections of Sigrun's own tools, such as old. Only drain uses it after start.
+	tools map[string]bool
 
 	// Only the goroutine of work uses the remaining fields.
 	old      *remote.Conn
@@ -36,9 +38,8 @@ type sampler struct {
 }
 
 func newSampler(r *run, node Node) *sampler {
-	const markerDigits = 16
 	s := &sampler{
-		run: r, monitor: r.conn(node), marker: "sigrun-shadow-" + rng.Hex(markerDigits),
+		run: r, monitor: r.conn(node), tools: map[string]bool{},
 		old: r.conn(node), suspects: map[string]*suspect{},
 	}
 	for _, node := range r.New {
@@ -48,15 +49,20 @@ func newSampler(r *run, node Node) *sampler {
 	return s
 }
 
-// start starts the monitor, and sends the marker.
+// start starts the monitor, and finds the tools that are connected already.
 func (s *sampler) start(ctx context.Context) error {
-	if _, err := s.old.Do(ctx, "PING"); err != nil { // logs in, which should not be a part of the sample
-		return err
-	}
 	if err := s.monitor.StartMonitor(ctx); err != nil {
 		return err
 	}
-	_, err := s.old.Do(ctx, "ECHO", s.marker)
+	clients, err := s.old.Clients(ctx)
+	for _, fields := range clients {
+		if strings.HasPrefix(fields["name"], remote.ToolPrefix) {
+			s.tools[fields["addr"]] = true
+		}
+	}
+	if remote.Refused(err) { // the monitor has seen old give its name
+		return nil
+	}
 	return err
 }
 
@@ -68,16 +74,18 @@ func (s *sampler) close() {
 	}
 }
 
-// drain moves the lines of MONITOR into the queue until ctx ends. It leaves out the sampler's own commands, which
-// would otherwise be repeated for ever.
+// namesTool is in the line with which a tool names its connection.
+var namesTool = []byte(`"CLIENT" "SETNAME" "` + remote.ToolPrefix)
+
+// drain moves the lines of MONITOR into the queue until ctx ends. It leaves out the commands of a copier, and the
+// sampler's own, which would otherwise be repeated for ever.
 func (s *sampler) drain(ctx context.Context) error {
 	defer s.queue.close()
-	var ownAddr []byte
 	err := s.monitor.ReadMonitor(ctx, func(line remote.MonitorLine) {
-		switch {
-		case ownAddr == nil && bytes.Contains(line, []byte(s.marker)):
-			ownAddr = slices.Clone(line.Client())
-		case ownAddr == nil || !bytes.Equal(line.Client(), ownAddr):
+		if bytes.Contains(line, namesTool) && len(s.tools) < maxEntries {
+			s.tools[string(line.Client())] = true
+		}
+		if !s.tools[string(line.Client())] {
 			s.queue.add(line)
 		}
 	})
