@@ -23,6 +23,7 @@ import (
 	"sigrun/internal/tools/backup/report"
 	"sigrun/internal/tools/backup/shards"
 	"sigrun/internal/tools/backup/store"
+	"sigrun/internal/tools/migrate/deployment"
 )
 
 const backupUsage = `Usage: %[1]s STORE [OPTION]...          back up a running server, group or cluster
@@ -313,6 +314,6 @@ func (f *seedFlags) seed(timeout time.Duration) (shards.Seed, error) {
 	if err != nil {
 		return shards.Seed{}, usageError{fmt.Errorf("%s: %w", f.Passwords.Role, err)}
 	}
-	password, err := shards.SentinelPasswords.RolePassword(os.Getenv)
+	password, err := deployment.SentinelPasswords.RolePassword(os.Getenv)
 	return shards.Seed{Endpoint: e, Timeout: timeout, Primary: f.primary, SentinelPassword: password}, err
 }

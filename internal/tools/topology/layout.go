@@ -187,15 +187,17 @@ func (l *Layout) Recheck(ctx context.Context) error {
 		return context.Cause(ctx)
 	case err != nil:
 		return fmt.Errorf("%s: %w", changed, err)
-	case !slices.EqualFunc(l.Owners, now.Owners, Owner.isUnchanged):
+	case !slices.EqualFunc(l.Owners, now.Owners, Owner.IsUnchanged):
 		return errors.New(changed + "; try again")
 	}
 	return nil
 }
 
-// isUnchanged also notices a slot that has left and come back. That raises an epoch in a cluster with a bus. A group
+// IsUnchanged reports whether a later reading shows the same owner with the same slots.
+//
+// It also notices a slot that has left and come back. That raises an epoch in a cluster with a bus. A group
 // counts its moves, including the cancelled ones, which hide their keys for a moment.
-func (o Owner) isUnchanged(now Owner) bool {
+func (o Owner) IsUnchanged(now Owner) bool {
 	moves := func(info client.Info) int64 {
 		return info.Int("shard_moves_released") + info.Int("shard_moves_cancelled")
 	}

@@ -15,12 +15,10 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/migrate/deployment"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/topology"
 )
-
-// SentinelPasswords is where Seed.SentinelPassword comes from.
-var SentinelPasswords = client.PasswordSource{Role: "Sentinel", RoleOnly: true}
 
 // Seed is the address that the user has given, with the login for all servers behind it.
 type Seed struct {
@@ -96,7 +94,7 @@ func (seed Seed) locate(ctx context.Context) (Set, error) {
 	defer c.Close()
 	if seed.Primary != "" {
 		c.User, c.Password = "", seed.SentinelPassword
-		c.PasswordHint = SentinelPasswords.Hint()
+		c.PasswordHint = deployment.SentinelPasswords.Hint()
 		return seed.askSentinel(ctx, c)
 	}
 	switch info, err := c.Info(ctx, "everything"); {
