@@ -199,7 +199,7 @@ func comparePair(ctx context.Context, p verify.Pair, o Options, progress func(ke
 	if err != nil {
 		return nil, err
 	}
-	result, err := p.Compare(ctx, o.Sample, progress)
+	result, err := compareAll(ctx, p, o.Sample, progress)
 	if err != nil {
 		return nil, err
 	}

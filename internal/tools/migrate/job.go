@@ -99,7 +99,19 @@ func (j *job) compare(ctx context.Context) (*verify.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return j.Compare(ctx, j.options.Sample, j.comparisonMeter(info.Keys()))
+	return compareAll(ctx, j.Pair, j.options.Sample, j.comparisonMeter(info.Keys()))
+}
+
+func compareAll(ctx context.Context, p verify.Pair, sample int, progress func(keys int64)) (*verify.Result, error) {
+	var compared int64
+	result, err := p.CompareKeys(ctx, sample, func(keys int64) {
+		compared += keys
+		progress(compared)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return result, p.CompareDefinitions(ctx, result)
 }
 
 // comparisonMeter returns a function that shows the progress of a comparison. The source has total keys.

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/keycopy"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
@@ -44,7 +45,7 @@ func newScanner(j *job) *scanner {
 	return &scanner{
 		job:    j,
 		events: keyEvents{job: j},
-		copier: keycopy.New(j.Pair),
+		copier: keycopy.New(j.Pair, client.Info{"sigrun_version": "0.1"}),
 	}
 }
 
@@ -164,7 +165,7 @@ func (s *scanner) copyAllKeys(ctx context.Context, step Step, gaps verify.Gaps) 
 			now := clock.Real.Mono()
 			eventsDue = now.Add(now.Sub(began)) // events get at most half of the time
 		}
-		show(Progress{Keys: seen, TotalKeys: max(seen, total), Bytes: s.copier.Bytes}, seen, total)
+		show(Progress{Keys: seen, TotalKeys: max(seen, total)}, seen, total)
 		return nil
 	})
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"sigrun/internal/storage/rdb"
 	"sigrun/internal/tools/migrate/keycopy"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
@@ -14,15 +13,7 @@ import (
 // tryTarget offers the source's keys and function libraries to a target whose data is about to be replaced. It stores
 // nothing there.
 func (c *checker) tryTarget(ctx context.Context, j *job) error {
-	trial := keycopy.NewTrial(j.Target, nil)
-	if c.Method == byReplication && c.src.setting("rdb-version") == "80" { // Sigrun converts snapshots for its replicas
-		version := keycopy.DumpVersion(c.dst.info)
-		trial.Convert = func(payload string) (string, error) {
-			converted, err := rdb.DowngradeDump([]byte(payload), version, nil)
-			return string(converted), err
-		}
-	}
-
+	trial := keycopy.NewTrial(j.Target, c.dst.info, nil)
 	err := verify.Scan(ctx, j.Source, nil, j.options.Sample, func(db int, keys []string) error {
 		_, err := trial.TryKeys(ctx, j.Source, db, keys)
 		return err

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"sigrun/internal/tools/backup/archive"
 	"sigrun/internal/tools/backup/report"
@@ -110,20 +109,11 @@ func (t *target) takesKeysOf(shard archive.Shard) bool {
 	return t.Slots == nil || t.Slots.Overlaps(shard.SlotSet())
 }
 
-// scan visits the keys in the target's slots. Meanwhile DUMP on source gives payloads in the target's format.
-func (t *target) scan(ctx context.Context, source *scratch, visit verify.Visitor) error {
-	version := strconv.Itoa(keycopy.DumpVersion(t.Info))
-	if _, err := source.Do(ctx, "CONFIG", "SET", "rdb-version", version); err != nil {
-		return err
-	}
-	return verify.Scan(ctx, source.Conn, t.Slots, 0, visit)
-}
-
 // copyKeys copies the keys in the target's slots, and tells count the size of each batch.
 func (t *target) copyKeys(ctx context.Context, source *scratch, count func(int)) error {
-	copier := keycopy.New(verify.Pair{Source: source.Conn, Target: t.Conn})
+	copier := keycopy.New(verify.Pair{Source: source.Conn, Target: t.Conn}, t.Info)
 	copier.KeepsExisting = t.keepsExisting
-	err := t.scan(ctx, source, func(db int, keys []string) error {
+	err := verify.Scan(ctx, source.Conn, t.Slots, 0, func(db int, keys []string) error {
 		count(len(keys))
 		return copier.CopyKeys(ctx, db, keys)
 	})

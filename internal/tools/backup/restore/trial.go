@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/tools/migrate/definitions"
 	"sigrun/internal/tools/migrate/keycopy"
 	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
 )
 
 // trial is a dry run of a restore. It checks that the targets accept the whole backup, without storing anything, before
@@ -44,7 +45,7 @@ func (r *run) try(ctx context.Context) error {
 
 func (t *trial) tryAll(ctx context.Context) error {
 	for _, to := range t.targets {
-		t.trials[to] = keycopy.NewTrial(to.Conn, to.Slots)
+		t.trials[to] = keycopy.NewTrial(to.Conn, to.Info, to.Slots)
 		if t.selectsKeys() {
 			continue
 		}
@@ -111,7 +112,7 @@ func (t *trial) tryShard(ctx context.Context, i int, meter *report.Meter) error 
 // tryKeys tries the keys that the target would get, and returns the size of their payloads in bytes.
 func (t *trial) tryKeys(ctx context.Context, source *scratch, to *target, meter *report.Meter) (int64, error) {
 	var total int64
-	err := to.scan(ctx, source, func(db int, keys []string) error {
+	err := verify.Scan(ctx, source.Conn, to.Slots, 0, func(db int, keys []string) error {
 		meter.Add(len(keys))
 		bytes, err := t.trials[to].TryKeys(ctx, source.Conn, db, keys)
 		total += bytes

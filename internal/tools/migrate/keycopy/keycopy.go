@@ -19,100 +19,145 @@ import (
 // DumpBatch is how many whole values are in memory at a time.
 const DumpBatch = 32
 
-// Copier copies from the source of a pair to its target. It is not safe for concurrent use.
-type Copier struct {
-	verify.Pair
-	// KeepsExisting makes the copier leave every key alone that the target has.
-	KeepsExisting bool
-
-	Bytes       int64 // total size of the payloads copied so far
-	Skipped     int64 // keys whose type package verify does not know
-	RuleRefusal error // why the target last refused a compaction rule
-
-	series map[int]map[string]bool // database → time series overwritten on the target
+// Value is a key of a source with its content.
+type Value struct {
+	Key     string
+	Kind    string // the reply of TYPE; "none" if the key does not exist
+	Payload string // the reply of DUMP; "" if the key does not exist, or package verify does not know its type
+	Expiry  int64  // milliseconds since the epoch; not positive if the key does not expire
 }
 
-// New returns a copier for the two connections of p.
-func New(p verify.Pair) *Copier { return &Copier{Pair: p, series: map[int]map[string]bool{}} }
+// Dumper reads values from a server. The zero value suits Redis 7.0 and all later servers.
+type Dumper struct{ lacksExpireTime bool }
+
+// DumperFor returns the Dumper for the server with that INFO.
+func DumperFor(info client.Info) Dumper { return Dumper{DumpVersion(info) < rdb.VersionRedis70} }
+
+// commandsPerKey is how many of a Dumper's commands are about each key.
+const commandsPerKey = 3
+
+// Commands returns the commands that read keys.
+func (d Dumper) Commands(keys []string) (commands []remote.Command) {
+	expiry := "PEXPIRETIME"
+	if d.lacksExpireTime {
+		expiry = "PTTL"
+	}
+	for _, key := range keys { // in this order, a key that expires in between is not copied without its expiry
+		commands = append(commands, []remote.Command{{expiry, key}, {"TYPE", key}, {"DUMP", key}}...)
+	}
+	return commands
+}
+
+// Parse returns the values in the replies that source has given to Commands, or the first refusal.
+func (d Dumper) Parse(source *remote.Conn, keys []string, replies []client.Reply) ([]Value, error) {
+	values := make([]Value, len(keys))
+	for i, key := range keys {
+		own := replies[commandsPerKey*i:]
+		expiry, kind, payload := own[0], own[1], own[2]
+		if !verify.Comparable(kind.Text) {
+			payload = client.Reply{}
+		}
+		if err := cmp.Or(expiry.Err, kind.Err, payload.Err); err != nil {
+			return nil, err
+		}
+		values[i] = Value{Key: key, Kind: kind.Text, Payload: payload.Text, Expiry: expiry.Int()}
+		if d.lacksExpireTime && expiry.Int() >= 0 {
+			values[i].Expiry += source.Now()
+		}
+	}
+	return values, nil
+}
+
+// Convert returns a payload for a server that reads an RDB version. It converts only the format of Valkey 9. The error
+// is an *rdb.UnsupportedError.
+func Convert(payload string, version int) (string, error) {
+	if version == rdb.Version || rdb.PayloadVersion(payload) != rdb.Version {
+		return payload, nil
+	}
+	converted, err := rdb.DowngradeDump([]byte(payload), version, nil)
+	return string(converted), err
+}
+
+// Restore writes values to the selected database of a server that reads an RDB version, and deletes the keys of those
+// without a payload. With keepExisting, it leaves every key alone that the server has.
+func Restore(ctx context.Context, target *remote.Conn, version int, values []Value, keepExisting bool) error {
+	if err := target.LiftLimits(ctx); err != nil {
+		return err
+	}
+	commands := make([]remote.Command, len(values))
+	for i, v := range values {
+		var err error
+		if v.Payload, err = Convert(v.Payload, version); err != nil {
+			return v.failure(err)
+		}
+		commands[i] = v.command(keepExisting)
+	}
+
+	replies, err := sendRetryingOOM(ctx, target, commands)
+	for i, reply := range replies {
+		if reply.Err != nil && !remote.Refused(reply.Err, "BUSYKEY") {
+			return values[i].failure(reply.Err)
+		}
+	}
+	return err
+}
+
+func (v Value) failure(cause error) error {
+	return fmt.Errorf("cannot copy the key %.100q: %w", v.Key, cause)
+}
+
+// command returns the command that gives the target the value.
+func (v Value) command(keepExisting bool) remote.Command {
+	restore := remote.Command{"RESTORE", v.Key, strconv.FormatInt(max(v.Expiry, 0), 10), v.Payload, "ABSTTL", "REPLACE"}
+	switch {
+	case v.Payload == "" && keepExisting:
+		return remote.Command{"PING"} // keeps the replies in step with the keys
+	case v.Payload == "":
+		return remote.Command{"UNLINK", v.Key}
+	case keepExisting:
+		return restore[:len(restore)-1]
+	}
+	return restore
+}
+
+// Copier copies keys from a Sigrun that no client writes to. It is not safe for concurrent use.
+type Copier struct {
+	Rules
+	// KeepsExisting makes the copier leave every key alone that the target has.
+	KeepsExisting bool
+	Skipped       int64 // keys whose type package verify does not know
+
+	version int
+}
+
+// New returns a copier for the two connections of p. target is the INFO of its target.
+func New(p verify.Pair, target client.Info) *Copier {
+	return &Copier{Rules: Rules{Pair: p}, version: DumpVersion(target)}
+}
 
 // CopyKeys overwrites keys on the target, and deletes those that the source does not have.
 func (c *Copier) CopyKeys(ctx context.Context, db int, keys []string) error {
 	if err := c.Select(ctx, db); err != nil {
 		return err
 	}
+	var dumper Dumper
 	for batch := range slices.Chunk(keys, DumpBatch) {
-		known, err := c.dropUnknownTypes(ctx, db, batch)
+		replies, err := c.Source.Pipeline(ctx, dumper.Commands(batch)...)
 		if err != nil {
 			return err
 		}
-		c.Skipped += int64(len(batch) - len(known))
-		if err := c.copyBatch(ctx, known); err != nil {
+		values, err := dumper.Parse(c.Source, batch, replies)
+		if err != nil {
+			return err
+		}
+		values = slices.DeleteFunc(values, func(v Value) bool { return !verify.Comparable(v.Kind) })
+		c.Skipped += int64(len(batch) - len(values))
+		c.Note(db, values)
+		if err := Restore(ctx, c.Target, c.version, values, c.KeepsExisting); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// copyBatch copies keys of the selected database with DUMP and RESTORE.
-func (c *Copier) copyBatch(ctx context.Context, keys []string) error {
-	// In this order, a key that expires in between is not copied without its expiry.
-	expiries, _, err := c.Source.Expiries(ctx, keys)
-	if err != nil {
-		return err
-	}
-	payloads, err := c.Source.DoAll(ctx, remote.ForKeys("DUMP", keys)...)
-	if err != nil {
-		return err
-	}
-	if err := c.Target.LiftLimits(ctx); err != nil {
-		return err
-	}
-
-	commands := make([]remote.Command, len(keys))
-	for i, payload := range payloads {
-		commands[i] = c.copyCommand(keys[i], payload, expiries[i])
-		c.Bytes += int64(len(payload.Text))
-	}
-
-	replies, err := c.sendRetryingOOM(ctx, commands)
-	for i, reply := range replies {
-		if remote.Refused(reply.Err, "payload version") {
-			const advice = "if the source is Sigrun, set its rdb-version to one that the target reads"
-			return fmt.Errorf("%w (%s)", reply.Err, advice)
-		}
-		if reply.Err != nil && !remote.Refused(reply.Err, "BUSYKEY") {
-			return fmt.Errorf("cannot copy the key %.100q: %w", keys[i], reply.Err)
-		}
-	}
-	return err
-}
-
-// copyCommand returns the target's command for a reply to DUMP. expiry is negative for a key that does not expire.
-func (c *Copier) copyCommand(key string, payload client.Reply, expiry int64) remote.Command {
-	restore := remote.Command{"RESTORE", key, strconv.FormatInt(max(expiry, 0), 10), payload.Text, "ABSTTL"}
-	switch {
-	case payload.Nil && c.KeepsExisting:
-		return remote.Command{"PING"} // keeps the replies in step with the keys
-	case payload.Nil:
-		return remote.Command{"UNLINK", key}
-	case c.KeepsExisting:
-		return restore
-	}
-	return append(restore, "REPLACE")
-}
-
-// dropUnknownTypes returns the keys without those of unknown types, and notes the series among them.
-func (c *Copier) dropUnknownTypes(ctx context.Context, db int, keys []string) (known []string, err error) {
-	kinds, err := c.Source.DoAll(ctx, remote.ForKeys("TYPE", keys)...)
-	for i, kind := range kinds {
-		if verify.Comparable(kind.Text) {
-			known = append(known, keys[i])
-		}
-		if kind.Text == verify.SeriesType {
-			c.overwritten(db, keys[i])
-		}
-	}
-	return known, err
 }
 
 // oomTimeout is how long a target may refuse all writes for lack of memory. Sigrun does so for a moment when it has to
@@ -121,11 +166,11 @@ const oomTimeout = 3 * time.Second
 
 // sendRetryingOOM pipelines the commands to the target. It retries from the first OOM reply while the target frees
 // memory, and gives up after oomTimeout without progress.
-func (c *Copier) sendRetryingOOM(ctx context.Context, commands []remote.Command) ([]client.Reply, error) {
+func sendRetryingOOM(ctx context.Context, target *remote.Conn, commands []remote.Command) ([]client.Reply, error) {
 	replies := make([]client.Reply, len(commands))
 	sent, giveUpAt := 0, clock.Real.Mono().Add(oomTimeout)
 	err := remote.Poll(ctx, func() (done bool, err error) {
-		latest, err := c.Target.Pipeline(ctx, commands[sent:]...)
+		latest, err := target.Pipeline(ctx, commands[sent:]...)
 		copy(replies[sent:], latest)
 		refused := slices.IndexFunc(latest, func(r client.Reply) bool { return remote.Refused(r.Err, "OOM") })
 		if refused > 0 {

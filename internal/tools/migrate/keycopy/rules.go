@@ -3,7 +3,6 @@ package keycopy
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -13,22 +12,34 @@ import (
 	"sigrun/internal/tools/migrate/verify"
 )
 
-// overwritten notes that RESTORE replaces a series on the target, which loses its rules.
-func (c *Copier) overwritten(db int, key string) {
-	if c.series[db] == nil {
-		c.series[db] = map[string]bool{}
-	}
-	c.series[db][key] = true
+// Rules copies the compaction rules of time series, which DUMP leaves out. It is not safe for concurrent use.
+type Rules struct {
+	verify.Pair
+	RuleRefusal error // why the target last refused a rule
+
+	series map[int][]string // database of the source → time series that have been overwritten on the target
 }
 
-// CopyRules copies the compaction rules that start or end at the series copied so far. DUMP leaves them out.
-func (c *Copier) CopyRules(ctx context.Context) error {
+// Note remembers the time series among values that are being restored. The target loses their rules.
+func (c *Rules) Note(db int, values []Value) {
+	if c.series == nil {
+		c.series = map[int][]string{}
+	}
+	for _, v := range values {
+		if v.Kind == verify.SeriesType {
+			c.series[db] = append(c.series[db], v.Key)
+		}
+	}
+}
+
+// CopyRules copies the compaction rules that start or end at the series noted so far.
+func (c *Rules) CopyRules(ctx context.Context) error {
 	defer clear(c.series)
 	for db, keys := range c.series {
 		if err := c.Select(ctx, db); err != nil {
 			return err
 		}
-		origins, err := c.ruleOrigins(ctx, slices.Sorted(maps.Keys(keys)))
+		origins, err := c.ruleOrigins(ctx, keys)
 		if err != nil {
 			return err
 		}
@@ -42,7 +53,7 @@ func (c *Copier) CopyRules(ctx context.Context) error {
 }
 
 // ruleOrigins returns the series whose rules start or end at one of the keys.
-func (c *Copier) ruleOrigins(ctx context.Context, keys []string) (origins []string, err error) {
+func (c *Rules) ruleOrigins(ctx context.Context, keys []string) (origins []string, err error) {
 	for batch := range slices.Chunk(keys, verify.BatchSize) {
 		infos, err := c.Source.Pipeline(ctx, remote.ForKeys("TS.INFO", batch)...)
 		if err != nil {
@@ -63,7 +74,7 @@ func (c *Copier) ruleOrigins(ctx context.Context, keys []string) (origins []stri
 
 // copyRulesOf replaces the rules of a series on the target. A refusal may only mean that a client has changed the keys,
 // so the next pass decides.
-func (c *Copier) copyRulesOf(ctx context.Context, key string) error {
+func (c *Rules) copyRulesOf(ctx context.Context, key string) error {
 	source, err := c.Source.Pipeline(ctx, remote.Command{"TS.INFO", key})
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/rng"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/remote"
 )
 
@@ -24,20 +25,19 @@ type Trial struct {
 	// Unsupported has, by the name that TYPE gives, the first key that the target cannot hold, with the reason. The
 	// other keys of such a type are not tried.
 	Unsupported map[string]error
-	// Convert, unless nil, changes each payload before it is sent. Its error makes the key unfit.
-	Convert func(payload string) (string, error)
 
-	target *remote.Conn
-	slots  *hashslot.SlotSet
-	name   string // a random name that is unused on the target
-	full   bool   // the target is above its maxmemory
+	target  *remote.Conn
+	version int // the RDB version that the target reads
+	slots   *hashslot.SlotSet
+	name    string // a random name that is unused on the target
+	full    bool   // the target is above its maxmemory
 }
 
-// NewTrial returns a trial of target. slots are those that it serves, or nil outside of a cluster.
-func NewTrial(target *remote.Conn, slots *hashslot.SlotSet) *Trial {
+// NewTrial returns a trial of target, which has that INFO. slots are those that it serves, or nil outside of a cluster.
+func NewTrial(target *remote.Conn, info client.Info, slots *hashslot.SlotSet) *Trial {
 	const randomDigits = 12
 	name := "sigrun_trial_" + rng.Hex(randomDigits)
-	return &Trial{Unsupported: map[string]error{}, target: target, slots: slots, name: name}
+	return &Trial{Unsupported: map[string]error{}, target: target, version: DumpVersion(info), slots: slots, name: name}
 }
 
 // Name returns a word that nothing on the target is named by.
@@ -46,8 +46,8 @@ func (t *Trial) Name() string { return t.name }
 // dumped is a source key with its type and DUMP payload.
 type dumped struct{ key, kind, payload string }
 
-// TryKeys tries keys of a database that source has selected, and returns how many bytes their payloads have. A
-// failure that is not about the type of a value is an error, which names the key.
+// TryKeys tries keys of the database that source has selected in the target's database db, and returns how many bytes
+// their payloads have. A failure that is not about the type of a value is an error, which names the key.
 func (t *Trial) TryKeys(ctx context.Context, source *remote.Conn, db int, keys []string) (bytes int64, err error) {
 	if err := t.target.Select(ctx, db); err != nil {
 		return 0, err
@@ -84,8 +84,8 @@ func (t *Trial) dump(ctx context.Context, source *remote.Conn, keys []string) (v
 		}
 
 		v := dumped{key, kind.Text, payload.Text}
-		if err == nil && t.Convert != nil {
-			v.payload, err = t.Convert(v.payload)
+		if err == nil {
+			v.payload, err = Convert(v.payload, t.version)
 		}
 		if err != nil {
 			t.Unsupported[v.kind] = t.failure(v, err)

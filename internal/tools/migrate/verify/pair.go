@@ -21,6 +21,11 @@ type Pair struct {
 	Accepts func(name string) bool
 	// Slots has the hash slots whose keys count. It is nil unless a server is a cluster node.
 	Slots *hashslot.SlotSet
+	// Selection restricts the keys further. With one, functions and search definitions are not compared.
+	Selection Selection
+	// AwaitCopy, unless nil, waits until the target has the earlier writes to some keys. It is for a target that gets
+	// them from a copier instead of by replication.
+	AwaitCopy func(ctx context.Context, keys []string) error
 }
 
 // The sides, as indexes of arrays that hold something about each server.
@@ -37,9 +42,10 @@ func (p Pair) onBoth(f func(side int, c *remote.Conn) error) error {
 	return cmp.Or(err, <-done)
 }
 
-// Select chooses a database on both servers.
+// Select chooses a database on the source, and its counterpart on the target.
 func (p Pair) Select(ctx context.Context, db int) error {
-	return p.onBoth(func(_ int, c *remote.Conn) error { return c.Select(ctx, db) })
+	dbs := [...]int{source: db, target: p.Selection.TargetOf(db)}
+	return p.onBoth(func(side int, c *remote.Conn) error { return c.Select(ctx, dbs[side]) })
 }
 
 // Info returns a section of INFO from the source and from the target.
@@ -50,9 +56,12 @@ func (p Pair) Info(ctx context.Context, section string) (src, dst client.Info, e
 	return src, dst, err
 }
 
-// CatchUp waits until the server that follows the other has applied every write so far. It
-// fails if that server makes no progress for its Timeout. Unrelated servers need no wait.
-func (p Pair) CatchUp(ctx context.Context) error {
+// CatchUp waits until the server that follows the other has applied every write so far, or at least those to the keys.
+// It fails if that server makes no progress for its Timeout. Unrelated servers need no wait.
+func (p Pair) CatchUp(ctx context.Context, keys ...string) error {
+	if p.AwaitCopy != nil {
+		return p.AwaitCopy(ctx, keys)
+	}
 	src, dst, err := p.Info(ctx, "replication")
 	switch {
 	case err != nil:

@@ -71,9 +71,9 @@ func (r *Result) Add(other *Result) {
 	r.Examples = r.Examples[:min(len(r.Examples), maxExamples)]
 }
 
-// Compare compares the function libraries, the definitions of search, and all keys, or about
-// sample keys if that is positive. It changes nothing. progress gets the number of keys read.
-func (p Pair) Compare(ctx context.Context, sample int, progress func(keys int64)) (*Result, error) {
+// CompareKeys compares all keys, or about sample keys if that is positive. It changes nothing. progress gets the size
+// of each batch of keys.
+func (p Pair) CompareKeys(ctx context.Context, sample int, progress func(keys int64)) (*Result, error) {
 	r := &Result{Gaps: Gaps{}, busy: map[int][]string{}}
 	err := p.Walk(ctx, sample, func(db int, keys []string) error {
 		found, err := p.Read(ctx, keys)
@@ -84,16 +84,21 @@ func (p Pair) Compare(ctx context.Context, sample int, progress func(keys int64)
 		}
 		r.busy[db] = append(r.busy[db], suspects...)
 		r.Busy += int64(len(suspects))
-		progress(r.Keys())
+		progress(int64(len(keys)))
 		return err
 	})
-	if err == nil {
-		err = p.compareFunctions(ctx, r)
+	return r, err
+}
+
+// CompareDefinitions adds the function libraries and the definitions of search to a result of CompareKeys.
+func (p Pair) CompareDefinitions(ctx context.Context, r *Result) error {
+	if !p.Selection.IsAll() {
+		return nil
 	}
-	if err != nil {
-		return nil, err
+	if err := p.compareFunctions(ctx, r); err != nil {
+		return err
 	}
-	return r, p.compareSearch(ctx, r)
+	return p.compareSearch(ctx, r)
 }
 
 // CompareSearch reads the definitions of search once.
@@ -148,7 +153,7 @@ func (p Pair) decide(ctx context.Context, r *Result, db int, keys []string) (bus
 		return nil, nil
 	}
 	if p.Slots != nil { // on a cluster node, WATCH takes only the keys of one slot
-		if groups := groupBySlot(keys); len(groups) > 1 {
+		if groups := GroupBySlot(keys); len(groups) > 1 {
 			return decideEach(ctx, p, r, db, slices.Values(groups))
 		}
 	}
@@ -193,7 +198,8 @@ func decideEach(ctx context.Context, p Pair, r *Result, db int, groups iter.Seq[
 	return busy, err
 }
 
-func groupBySlot(keys []string) (groups [][]string) {
+// GroupBySlot returns the keys of each hash slot, in the order of the slots.
+func GroupBySlot(keys []string) (groups [][]string) {
 	bySlot := map[int][]string{}
 	for _, key := range keys {
 		slot := hashslot.Slot([]byte(key))
@@ -250,7 +256,7 @@ func (p Pair) readCaughtUp(ctx context.Context, keys []string) (Mismatches, erro
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	if err := p.CatchUp(ctx); err != nil {
+	if err := p.CatchUp(ctx, keys...); err != nil {
 		return nil, err
 	}
 	return p.Read(ctx, keys)

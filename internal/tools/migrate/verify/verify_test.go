@@ -29,7 +29,10 @@ func pairOf(t *testing.T, sourceAddr, targetAddr string) Pair {
 
 func compare(t *testing.T, p Pair, sample int) *Result {
 	t.Helper()
-	r, err := p.Compare(t.Context(), sample, func(int64) {})
+	r, err := p.CompareKeys(t.Context(), sample, func(int64) {})
+	if err == nil {
+		err = p.CompareDefinitions(t.Context(), r)
+	}
 	testkit.NoError(t, err)
 	return r
 }

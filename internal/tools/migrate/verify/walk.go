@@ -17,11 +17,11 @@ const BatchSize = 256
 // Visitor gets a batch of keys from database db, which is selected.
 type Visitor func(db int, keys []string) error
 
-// Walk visits the keys of the source, and then those that only the target has. See Scan for
-// sample.
+// Walk visits the keys of the source, and then those that only the target has. It names the databases as the source
+// does. See Scan for sample.
 func (p Pair) Walk(ctx context.Context, sample int, visit Visitor) error {
-	err := Scan(ctx, p.Source, p.Slots, sample, func(db int, keys []string) error {
-		if err := p.Target.Select(ctx, db); err != nil {
+	err := p.Selection.Scan(ctx, p.Source, p.Slots, sample, func(db int, keys []string) error {
+		if err := p.Target.Select(ctx, p.Selection.TargetOf(db)); err != nil {
 			return err
 		}
 		return visit(db, keys)
@@ -29,7 +29,9 @@ func (p Pair) Walk(ctx context.Context, sample int, visit Visitor) error {
 	if err != nil {
 		return err
 	}
-	return Scan(ctx, p.Target, p.Slots, sample, func(db int, keys []string) error {
+	back := p.Selection.Reversed()
+	return back.Scan(ctx, p.Target, p.Slots, sample, func(targetDB int, keys []string) error {
+		db := back.TargetOf(targetDB)
 		if err := p.Source.Select(ctx, db); err != nil {
 			return err
 		}
@@ -50,12 +52,18 @@ func (p Pair) Walk(ctx context.Context, sample int, visit Visitor) error {
 // Scan visits every key of one server that exists throughout the call, at least once. If sample is positive
 // it visits about that many random keys instead, some from every database. Unless slots is nil, only their keys count.
 func Scan(ctx context.Context, c *remote.Conn, slots *hashslot.SlotSet, sample int, visit Visitor) error {
+	return Selection{}.Scan(ctx, c, slots, sample, visit)
+}
+
+// Scan is the function Scan for the selected keys of a source.
+func (s Selection) Scan(ctx context.Context, c *remote.Conn, slots *hashslot.SlotSet, sample int, visit Visitor) error {
 	info, err := c.Info(ctx, "keyspace")
 	if err != nil {
 		return err
 	}
 	sizes := info.Databases()
-	share := float64(sample) / float64(max(info.Keys(), 1))
+	maps.DeleteFunc(sizes, func(db int, _ int64) bool { return !s.HasDB(db) })
+	share := float64(sample) / float64(max(s.MaxKeys(info), 1))
 
 	for _, db := range slices.Sorted(maps.Keys(sizes)) {
 		next := everyKey(ctx, c)
@@ -63,7 +71,7 @@ func Scan(ctx context.Context, c *remote.Conn, slots *hashslot.SlotSet, sample i
 			draws := int(math.Ceil(share * float64(sizes[db])))
 			next = randomKeys(ctx, c, draws)
 		}
-		if err := visitDatabase(ctx, c, db, inSlots(next, slots), visit); err != nil {
+		if err := visitDatabase(ctx, c, db, s.filter(next, slots), visit); err != nil {
 			return err
 		}
 	}
@@ -88,15 +96,14 @@ func visitDatabase(ctx context.Context, c *remote.Conn, db int, next nextBatch, 
 // nextBatch is an iterator over batches of keys.
 type nextBatch func() (keys []string, more bool, err error)
 
-// inSlots removes the keys of other slots from each batch, unless slots is nil.
-func inSlots(next nextBatch, slots *hashslot.SlotSet) nextBatch {
-	if slots == nil {
-		return next
+// filter removes the keys from each batch that are not selected, or not in the slots. slots may be nil.
+func (s Selection) filter(next nextBatch, slots *hashslot.SlotSet) nextBatch {
+	isOutside := func(key string) bool {
+		return !s.matches(key) || slots != nil && !slots.Has(hashslot.Slot([]byte(key)))
 	}
-	beyond := func(key string) bool { return !slots.Has(hashslot.Slot([]byte(key))) }
 	return func() ([]string, bool, error) {
 		keys, more, err := next()
-		return slices.DeleteFunc(keys, beyond), more, err
+		return slices.DeleteFunc(keys, isOutside), more, err
 	}
 }
 
