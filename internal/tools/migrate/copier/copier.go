@@ -1,0 +1,178 @@
+// Package copier copies the keys of N primaries to M others while clients write, and keeps the copy up to date. It is
+// only a client of both sides, and routes each key by its hash slot.
+//
+// # How a key gets to the target
+//
+// Each primary of the source has a worker. The worker poses as a replica, restores the keys of the snapshot on the
+// targets, and then reads the stream of effects. It handles an effect in one of two ways:
+//
+//   - It marks the effect's keys as stale. A moment later it refreshes them: it reads their values from the source with
+//     DUMP, and overwrites them on the target. That is always right, and may be repeated, but it costs the size of the
+//     whole value.
+//   - It replays the effect on the target. That is cheap, but right only if it happens exactly once, and on the same
+//     values as on the source. Whenever the worker has a doubt about that, it marks the keys as stale instead.
+//
+// So no write is ever repeated, whichever server fails. Replay also needs a target that expires no key by itself,
+// because the effect that extends a key's life may arrive late. Valkey's import-mode does that.
+//
+// Where PSYNC is forbidden, a worker has no snapshot, and keyspace events stand in for the stream. Events can be lost,
+// and some writes have none. The caller then has to compare both sides, and pass the differences to Refresh.
+//
+// # Failures
+//
+// The first failure stops all workers. The caller finds the primaries again, and calls Start. A worker continues its
+// stream if the source still has that and no target can have lost a write. Otherwise it deletes its keys on the
+// targets, and starts over.
+package copier
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/tools/migrate/deployment"
+	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/topology"
+)
+
+// ErrStartOver is in the error for an effect that the copier cannot follow. Start recovers from it.
+var ErrStartOver = errors.New("the copy has to start over")
+
+// Options say what to copy and how.
+type Options struct {
+	Selection verify.Selection
+	Timeout   time.Duration // how long a server may be silent or make no progress; positive
+	Events    bool          // use keyspace events instead of PSYNC
+	Replay    bool          // all targets are in import-mode; not with Events
+}
+
+// Copier copies from one deployment to another. Its methods may run concurrently, except for Start and Stop.
+type Copier struct {
+	options Options
+	workers []*worker
+	targets []topology.Owner
+
+	ctx     context.Context // ends with the first failure
+	stop    context.CancelCauseFunc
+	running sync.WaitGroup
+
+	keys, bytes, writes atomic.Int64 // see Stats
+	ruleRefusal         atomic.Pointer[error]
+}
+
+// New returns a copier for a target that has none of the selected keys.
+func New(o Options) *Copier { return &Copier{options: o} }
+
+// Start begins to copy, or continues after Stop with the primaries as they are now. The work ends with ctx.
+func (c *Copier) Start(ctx context.Context, source, target *deployment.Deployment) {
+	sameSlots := func(w *worker, primary topology.Owner) bool { return w.source.Slots == primary.Slots }
+	if !slices.EqualFunc(c.workers, source.Primaries, sameSlots) {
+		hasWritten := len(c.workers) > 0
+		c.workers = nil
+		c.keys.Store(0)
+		for range source.Primaries {
+			c.workers = append(c.workers, &worker{Copier: c, hasWritten: hasWritten, stale: keySet{}})
+		}
+	}
+
+	c.ctx, c.stop = context.WithCancelCause(ctx)
+	for i, w := range c.workers {
+		w.connect(source.Primaries[i], target.Primaries)
+		if !keptWrites(c.targets, target.Primaries, w.source) {
+			w.position = position{}
+		}
+		c.running.Go(func() { c.stop(w.run(c.ctx)) })
+	}
+	c.targets = target.Primaries
+}
+
+// keptWrites reports whether the targets of a source still have all writes that they have acknowledged.
+func keptWrites(before, now []topology.Owner, source topology.Owner) bool {
+	return slices.EqualFunc(before, now, func(was, is topology.Owner) bool {
+		isReplaced := deployment.Identity(was.Info) != deployment.Identity(is.Info)
+		return was.Slots == is.Slots && !(isReplaced && is.Slots.Overlaps(&source.Slots))
+	})
+}
+
+var errStopped = errors.New("the copy has been stopped")
+
+// Stop ends the work, and waits for that.
+func (c *Copier) Stop() {
+	if c.stop != nil {
+		c.stop(errStopped)
+		c.running.Wait()
+	}
+}
+
+// Err returns the failure that has ended the work, or nil.
+func (c *Copier) Err() error { return context.Cause(c.ctx) }
+
+// Stats count what a copier has done.
+type Stats struct {
+	Keys   int64 // keys of the present snapshots that have been copied
+	Bytes  int64 // total size of the values that have been copied
+	Writes int64 // effects or events for selected keys
+	// RuleRefusal is why the target has last refused a compaction rule of a time series, or nil.
+	RuleRefusal error
+}
+
+// Stats returns the counts so far.
+func (c *Copier) Stats() Stats {
+	s := Stats{Keys: c.keys.Load(), Bytes: c.bytes.Load(), Writes: c.writes.Load()}
+	if refusal := c.ruleRefusal.Load(); refusal != nil {
+		s.RuleRefusal = *refusal
+	}
+	return s
+}
+
+// CatchUp returns when the targets have all writes that the sources have acknowledged before the call.
+func (c *Copier) CatchUp(ctx context.Context) error {
+	var results []<-chan error
+	for _, w := range c.workers {
+		results = append(results, w.ask(func(ctx context.Context) error {
+			if err := w.readToEnd(ctx); err != nil {
+				return err
+			}
+			return w.refreshAll(ctx)
+		}))
+	}
+	return c.await(ctx, results...)
+}
+
+// CatchUpKeys is CatchUp for some keys of one source, in any database. source is an index of its Primaries.
+func (c *Copier) CatchUpKeys(ctx context.Context, source int, keys []string) error {
+	w := c.workers[source]
+	return c.await(ctx, w.ask(func(ctx context.Context) error {
+		if err := w.readToEnd(ctx); err != nil {
+			return err
+		}
+		return w.refreshIfStale(ctx, keys)
+	}))
+}
+
+// Refresh copies keys of one source again, and deletes those on the target that the source lacks.
+func (c *Copier) Refresh(ctx context.Context, source, db int, keys []string) error {
+	w := c.workers[source]
+	return c.await(ctx, w.ask(func(ctx context.Context) error { return w.refresh(ctx, db, keys) }))
+}
+
+// await waits for the results of requests. If ctx ends first, the workers still finish them.
+func (c *Copier) await(ctx context.Context, results ...<-chan error) error {
+	for _, result := range results {
+		select {
+		case err := <-result:
+			if err != nil {
+				c.stop(err)
+				return c.Err() // the first failure, which may have caused this one
+			}
+		case <-c.ctx.Done():
+			return c.Err()
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,141 @@
+package copier
+
+import (
+	"context"
+	"strconv"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/tools/migrate/deployment"
+	"sigrun/internal/tools/migrate/keycopy"
+	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/topology"
+)
+
+// A pipeline of values ends at either limit. It is long, because a quorum group syncs its disks for each.
+const (
+	pipelineValues = 4096
+	pipelineBytes  = 1 << 20
+)
+
+// target is a worker's connection to one primary of the target, with the writes that wait for it.
+type target struct {
+	*remote.Conn
+	worker    *worker
+	slots     *hashslot.SlotSet // the slots that the target shares with the worker's source
+	version   int               // the RDB version that the target reads
+	isCluster bool
+	rules     keycopy.Rules
+
+	values      []keycopy.Value // the values to restore, all from the source's database valuesDB
+	valuesDB    int
+	valuesBytes int
+
+	unconfirmed []*effect    // the effects to replay, until the target has answered
+	hasDB       map[int]bool // the databases that the target is known to have
+}
+
+func newTarget(w *worker, primary topology.Owner) *target {
+	conn := &remote.Conn{Endpoint: primary.Endpoint, Timeout: w.options.Timeout}
+	return &target{
+		Conn:      conn,
+		worker:    w,
+		slots:     primary.Slots.Intersect(&w.source.Slots),
+		version:   keycopy.DumpVersion(primary.Info),
+		isCluster: deployment.InCluster(primary.Info),
+		rules:     keycopy.Rules{Pair: verify.Pair{Source: w.conn, Target: conn, Selection: w.options.Selection}},
+		hasDB:     map[int]bool{},
+	}
+}
+
+// open connects. The connection must not be used after a failure, because a new one would lack this state.
+func (t *target) open(ctx context.Context) error {
+	if t.worker.options.Replay { // effects must find the keys that have expired by the target's clock
+		if _, err := t.Do(ctx, "CLIENT", "IMPORT-SOURCE", "ON"); err != nil {
+			return err
+		}
+	}
+	return t.LiftLimits(ctx)
+}
+
+// restore queues a value from a database of the source. flushValues must follow.
+func (t *target) restore(ctx context.Context, db int, v keycopy.Value) error {
+	isFull := len(t.values) >= pipelineValues || t.valuesBytes >= pipelineBytes
+	if isFull || db != t.valuesDB {
+		if err := t.flushValues(ctx); err != nil {
+			return err
+		}
+	}
+	t.values, t.valuesDB = append(t.values, v), db
+	t.valuesBytes += len(v.Payload)
+	return nil
+}
+
+func (t *target) flushValues(ctx context.Context) error {
+	if len(t.values) == 0 {
+		return nil
+	}
+	if err := t.Select(ctx, t.worker.options.Selection.TargetOf(t.valuesDB)); err != nil {
+		return err
+	}
+	if err := keycopy.Restore(ctx, t.Conn, t.version, t.values, false); err != nil {
+		return err
+	}
+	t.rules.Note(t.valuesDB, t.values)
+	t.worker.bytes.Add(int64(t.valuesBytes))
+	clear(t.values)
+	t.values, t.valuesBytes = t.values[:0], 0
+	return nil
+}
+
+// replay sends the unconfirmed effects. It marks the keys of those that the target refuses as stale, and also the keys
+// of later effects that may have used their values.
+func (t *target) replay(ctx context.Context) error {
+	if len(t.unconfirmed) == 0 {
+		return nil
+	}
+	commands, indexes, err := t.pipelineOfEffects(ctx)
+	if err != nil {
+		return err
+	}
+	replies, err := t.Pipeline(ctx, commands...)
+	if err != nil {
+		return err
+	}
+	for i, e := range t.unconfirmed {
+		if replies[indexes[i]].Err != nil || t.worker.isStale(e) {
+			t.worker.markStale(e)
+		}
+	}
+	t.unconfirmed = nil
+	return nil
+}
+
+// pipelineOfEffects returns the commands for the unconfirmed effects, and the index of each effect among them. They end
+// in the database in which they begin, so that the connection stays in the one that it remembers.
+func (t *target) pipelineOfEffects(ctx context.Context) (commands []remote.Command, indexes []int, err error) {
+	targetOf := t.worker.options.Selection.TargetOf
+	for _, e := range t.unconfirmed { // after a failed SELECT in the pipeline, effects would run in the wrong database
+		if db := targetOf(e.db); !t.hasDB[db] {
+			if err := t.Select(ctx, db); err != nil {
+				return nil, nil, err
+			}
+			t.hasDB[db] = true
+		}
+	}
+
+	first := targetOf(t.unconfirmed[0].db)
+	selected := first
+	choose := func(db int) {
+		if db != selected {
+			commands, selected = append(commands, remote.Command{"SELECT", strconv.Itoa(db)}), db
+		}
+	}
+	for _, e := range t.unconfirmed {
+		choose(targetOf(e.db))
+		indexes = append(indexes, len(commands))
+		commands = append(commands, e.command)
+	}
+	choose(first)
+	return commands, indexes, t.Select(ctx, first)
+}
