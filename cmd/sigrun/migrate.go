@@ -18,36 +18,46 @@ import (
 
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate"
+	"sigrun/internal/tools/migrate/deployment"
 )
 
-const migrateUsage = `Usage: %[1]s [OPTION]... SOURCE TARGET          move a running server's data
-       %[1]s verify [OPTION]... SOURCE TARGET   only compare two servers or clusters
-       %[1]s shadow [OPTION]... SOURCE TARGET   compare their replies to real traffic; see shadow --help
+const migrateUsage = `Usage: %[1]s [OPTION]... SOURCE TARGET          move the data while applications run
+       %[1]s verify [OPTION]... SOURCE TARGET   only compare the data
+       %[1]s shadow [OPTION]... SOURCE TARGET   compare the replies to real traffic; see shadow --help
+       %[1]s --check FILE                       check a config file of Redis or Valkey
 
-SOURCE and TARGET are redis://[user:password@]host[:port], or rediss://... for TLS.
+SOURCE and TARGET are redis://[user:password@]host[:port][/db], or rediss://... for TLS.
+Each is a single server, any node of a cluster, or any member of a quorum group.
+If either URL names a database, only that one is included, and a URL without one means database 0.
 Passwords can also come from SIGRUN_SOURCE_PASSWORD and SIGRUN_TARGET_PASSWORD; append _FILE to name a file.
 VALKEYCLI_AUTH and REDISCLI_AUTH are ignored, because they do not say which server they are for.
 
+  --match PATTERN         include only the keys that match; may be repeated
   --sample N              compare about N random keys instead of all
   --accept NAME           continue even though NAME cannot be copied or compared; may be repeated
   --json                  print one JSON object per line
-  --timeout 30s           how long a server may be silent or make no progress
+  --timeout 30s           how long a server may be silent or make no progress; a failover may take 4 times as long
   --max-pause 3s          how long writes may be paused at a time
 
 Connecting:
+  --source-sentinel NAME  SOURCE is a Sentinel, which monitors the primary NAME; likewise --target-sentinel
   --source-user NAME      the ACL user; likewise --target-user
   --source-cacert FILE    the CA certificates to trust; likewise --target-cacert
 
 The other login and TLS options of "sigrun cli" take these prefixes too: --pass, --tls, --cert, --key,
 --cacertdir, --insecure, --sni, --no-verify-hostname, --tls-ciphers and --tls-ciphersuites.
+A Sentinel gets only SIGRUN_SENTINEL_PASSWORD.
 
 To move:
-  --check                 check compatibility and change nothing
+  --check                 check compatibility and copy no data
+  --copy-users            give the target the source's users
+  --copy-settings         give the target those settings of the source that applications notice
   --no-cut-over           copy and compare, but keep the source as the primary
   --yes                   cut over without asking
   --replace               overwrite a target that has data
   --scan                  copy with SCAN and DUMP even if replication is possible
-  --no-way-back           do not make the source a replica of the target
+  --no-way-back           the source will not follow the target, which may grow beyond the source's maxmemory
+  --drain 1m              after the cutover, close the connections of the source's clients for at most this long
   --writers-stopped       promise to stop all writers yourself before the cutover
   --source-address H:P    where the target reaches the source, if not as in the URL
   --target-address H:P    where the source reaches the target
@@ -65,17 +75,27 @@ const (
 	exitUndecided = 3
 )
 
+// scriptWatch is how long the cutover may watch the source's clients, to find the scripts that they use.
+const scriptWatch = 5 * time.Second
+
 // migrateFlags is the command line of migrate.
 type migrateFlags struct {
-	options                      migrate.Options
-	source, target               sideFlags
-	verify, json, yes, noCutOver bool
+	pairFlags
+	verify, yes, noCutOver bool
+	configFile             string // the file to check, in place of two servers
+}
+
+// pairFlags are the options that migrate shares with its subcommands.
+type pairFlags struct {
+	options        migrate.Options
+	source, target sideFlags
+	json           bool
 }
 
 // sideFlags are the options that exist once for each server.
 type sideFlags struct {
 	client.Options
-	peerAddr string
+	peerAddr, sentinel string
 }
 
 // runMigrate moves or compares data, and returns one of the statuses in migrateUsage.
@@ -94,12 +114,17 @@ func runMigrate(name string, args []string) int {
 		return exitTrouble
 	}
 
+	if f.configFile != "" {
+		return runCheckConfig(name, []string{f.configFile})
+	}
+
 	// A closed terminal or pipe must not end the process in the middle of a cutover.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 
 	f.options.Report = f.print
+	f.options.ScriptWatch = scriptWatch
 	f.options.StateDir = migrateStateDir()
 	if !f.noCutOver {
 		f.options.Confirm = f.confirm
@@ -139,27 +164,53 @@ func migrateStateDir() string {
 	return filepath.Join(base, "sigrun", "migrate")
 }
 
-func (f *migrateFlags) define() *flag.FlagSet {
+func (f *pairFlags) define() *flag.FlagSet {
 	o := &f.options
 	set := flag.NewFlagSet("", flag.ContinueOnError)
 	set.SetOutput(io.Discard)
+	set.Func("match", "", func(pattern string) error {
+		o.Selection.Match = append(o.Selection.Match, pattern)
+		return nil
+	})
+	set.BoolVar(&f.json, "json", false, "")
+	set.DurationVar(&o.Timeout, "timeout", 30*time.Second, "")
+	f.source.define(set, "source")
+	f.target.define(set, "target")
+	return set
+}
+
+// resolve completes the options with the URLs of the source and the target.
+func (f *pairFlags) resolve(urls []string) (err error) {
+	o := &f.options
+	if o.Source, err = f.source.side(urls[0]); err != nil {
+		return fmt.Errorf("source: %w", err)
+	}
+	if o.Target, err = f.target.side(urls[1]); err != nil {
+		return fmt.Errorf("target: %w", err)
+	}
+	o.Selection.OneDB = namesDatabase(urls[0]) || namesDatabase(urls[1])
+	o.Selection.SourceDB, o.Selection.TargetDB = f.source.DB, f.target.DB
+	return nil
+}
+
+func (f *migrateFlags) define() *flag.FlagSet {
+	o := &f.options
+	set := f.pairFlags.define()
 	set.IntVar(&o.Sample, "sample", 0, "")
 	set.Func("accept", "", func(name string) error {
 		o.Accept = append(o.Accept, name)
 		return nil
 	})
-
-	set.BoolVar(&f.json, "json", false, "")
-	set.DurationVar(&o.Timeout, "timeout", 30*time.Second, "")
 	set.DurationVar(&o.MaxPause, "max-pause", 3*time.Second, "")
-	f.source.define(set, "source")
-	f.target.define(set, "target")
 	if f.verify {
 		set.BoolVar(&o.Pause, "pause", false, "")
 		return set
 	}
 
+	set.DurationVar(&o.Drain, "drain", time.Minute, "")
 	set.BoolVar(&o.CheckOnly, "check", false, "")
+	set.BoolVar(&o.CopyUsers, "copy-users", false, "")
+	set.BoolVar(&o.CopySettings, "copy-settings", false, "")
 	set.BoolVar(&f.noCutOver, "no-cut-over", false, "")
 	set.BoolVar(&f.yes, "yes", false, "")
 	set.BoolVar(&o.Replace, "replace", false, "")
@@ -169,7 +220,7 @@ func (f *migrateFlags) define() *flag.FlagSet {
 	return set
 }
 
-func (f *migrateFlags) parse(args []string) (err error) {
+func (f *migrateFlags) parse(args []string) error {
 	f.verify = len(args) > 0 && args[0] == "verify"
 	if f.verify {
 		args = args[1:]
@@ -181,18 +232,21 @@ func (f *migrateFlags) parse(args []string) (err error) {
 	}
 	o := &f.options
 	switch {
+	case len(urls) == 1 && o.CheckOnly && !client.MayHoldPassword(urls[0]):
+		f.configFile = urls[0]
+		return nil
 	case len(urls) != 2:
 		return errors.New("expected two URLs, the source and the target")
-	case o.Sample < 0 || o.Timeout <= 0 || o.MaxPause < time.Millisecond:
-		return errors.New("--sample, --timeout and --max-pause must be positive")
+	case o.Sample < 0 || o.Drain < 0 || o.Timeout <= 0 || o.MaxPause < time.Millisecond:
+		return errors.New("--sample, --drain, --timeout and --max-pause must be positive")
 	}
-	if o.Source, err = f.source.side(urls[0]); err != nil {
-		return fmt.Errorf("source: %w", err)
-	}
-	if o.Target, err = f.target.side(urls[1]); err != nil {
-		return fmt.Errorf("target: %w", err)
-	}
-	return nil
+	return f.resolve(urls)
+}
+
+// namesDatabase reports whether a valid URL ends with the number of a database.
+func namesDatabase(url string) bool {
+	_, path, _ := strings.Cut(strings.Replace(url, "://", "", 1), "/")
+	return path != ""
 }
 
 func (f *migrateFlags) print(e migrate.Event) {
@@ -230,6 +284,7 @@ func (s *sideFlags) define(set *flag.FlagSet, role string) {
 	s.Passwords = client.PasswordSource{Role: role, RoleOnly: true}
 	s.DefineLogin(set, role+"-")
 	set.StringVar(&s.peerAddr, role+"-address", "", "")
+	set.StringVar(&s.sentinel, role+"-sentinel", "", "")
 }
 
 // side returns the server at url, with these options and the password from the environment.
@@ -240,8 +295,16 @@ func (s *sideFlags) side(url string) (migrate.Side, error) {
 	if err := s.SetURL(url); err != nil {
 		return migrate.Side{}, err
 	}
-	e, err := wholeServer(s.Options)
-	return migrate.Side{Endpoint: e, PeerAddr: s.peerAddr}, err
+	if s.DB < 0 {
+		return migrate.Side{}, errors.New("the number of a database cannot be negative")
+	}
+	e, err := s.Resolve(os.Getenv)
+	if err != nil {
+		return migrate.Side{}, err
+	}
+	e.DB = 0 // the selection has the database
+	password, err := deployment.SentinelPasswords.RolePassword(os.Getenv)
+	return migrate.Side{Endpoint: e, PeerAddr: s.peerAddr, Sentinel: s.sentinel, SentinelPassword: password}, err
 }
 
 // wholeServer returns the endpoint for a tool that copies all of a server's data.

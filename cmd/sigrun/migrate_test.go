@@ -4,10 +4,12 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/migrate/verify"
 )
 
 func TestMigrateStatuses(t *testing.T) {
@@ -21,7 +23,7 @@ func TestMigrateStatuses(t *testing.T) {
 	sigrun.expect(t, "", "migrate verify --json "+urls, exitDifferent, `"reason":"missing on the target"`)
 	sigrun.expect(t, "", "migrate "+urls+" --scan", exitUndecided, "Cut over now?") // nobody answers
 	sigrun.expect(t, "", "migrate --scan --yes "+urls, exitTrouble, "Pass --replace")
-	sigrun.expect(t, "", "migrate --scan --yes --replace "+urls, 0, to.Addr+" is the primary")
+	sigrun.expect(t, "", "migrate --scan --yes --replace --drain 0 "+urls, 0, to.Addr+" is the primary")
 	sigrun.expect(t, "", "migrate verify "+urls, 0, "No differences")
 }
 
@@ -59,9 +61,33 @@ func TestMigrateCertificates(t *testing.T) {
 	}
 }
 
-func TestURLCannotSelectADatabase(t *testing.T) {
-	var f migrateFlags
-	if err := f.parse([]string{"redis://a/3", "b"}); err == nil || !strings.Contains(err.Error(), "all databases") {
-		t.Errorf("got error %v, want one that mentions all databases", err)
+func TestURLSelectsADatabase(t *testing.T) {
+	for urls, want := range map[string]verify.Selection{
+		"redis://a b/":             {},
+		"redis://a/3 b":            {OneDB: true, SourceDB: 3},
+		"a redis://:p%2Fw@b:1/0":   {OneDB: true},
+		"redis://:p%2Fw@a/1 b:2/2": {OneDB: true, SourceDB: 1, TargetDB: 2},
+	} {
+		var f migrateFlags
+		testkit.NoError(t, f.parse(strings.Fields(urls)))
+		if got := f.options.Selection; !reflect.DeepEqual(got, want) {
+			t.Errorf("%s selects %#v, want %#v", urls, got, want)
+		}
 	}
+}
+
+func TestMigrateChecksAConfigFile(t *testing.T) {
+	sigrun := tool{testkit.SigrunBinary(t)}
+	t.Chdir(t.TempDir())
+	const withRole = "user ada on nopass role=reader\nrole reader ~* +get\n"
+	for name, text := range map[string]string{
+		"roles.conf": withRole, "acl.conf": "aclfile users.acl", "users.acl": "# as in Redis 8.8\n" + withRole,
+		"comment.conf": "maxmemory 1gb # enough", "norole.conf": "user ada role=missing",
+	} {
+		testkit.NoError(t, os.WriteFile(name, []byte(text), 0o600))
+	}
+	sigrun.expect(t, "", "migrate --check roles.conf", 0, "no errors")
+	sigrun.expect(t, "", "migrate --check acl.conf", 0, "no errors")
+	sigrun.expect(t, "", "migrate --check comment.conf", 1, "does not start a comment")
+	sigrun.expect(t, "", "migrate --check norole.conf", 1, "role does not exist")
 }

@@ -12,11 +12,9 @@ import (
 	"syscall"
 	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
-	"sigrun/internal/tools/gateway"
+	"sigrun/internal/tools/migrate"
 	"sigrun/internal/tools/migrate/shadow"
-	"sigrun/internal/tools/topology"
 )
 
 const shadowUsage = `Usage: %[1]s shadow [OPTION]... OLD NEW
@@ -30,7 +28,7 @@ Other commands are only checked for what NEW would refuse. Nothing is written. T
   --json                  print one JSON object per line; the last one has the report
   --timeout 30s           how long a server may be silent or make no progress
 
-OLD is the source and NEW is the target. '%[1]s --help' says how to connect to them.
+OLD is the source and NEW is the target. '%[1]s --help' says how to connect to them and select keys.
 
 Exit status: 0 all equal, 1 a reply differs or a command would be refused, 2 failure, 3 nothing was compared.
 `
@@ -41,9 +39,8 @@ var shadowStatuses = map[shadow.Verdict]int{
 
 // shadowFlags is the command line of migrate shadow.
 type shadowFlags struct {
-	options  shadow.Options
-	old, new client.Endpoint
-	json     bool
+	pairFlags
+	sampling shadow.Options
 }
 
 // runShadow compares two servers on real traffic, and returns one of the statuses in shadowUsage.
@@ -73,17 +70,11 @@ func runShadow(name string, args []string) int {
 }
 
 func (f *shadowFlags) parse(args []string) error {
-	o := &f.options
-	set := flag.NewFlagSet("", flag.ContinueOnError)
-	set.SetOutput(io.Discard)
+	o := &f.sampling
+	set := f.pairFlags.define()
 	set.DurationVar(&o.Duration, "duration", time.Minute, "")
 	set.Int64Var(&o.MaxReads, "reads", 100_000, "")
 	set.DurationVar(&o.MaxLag, "max-lag", shadow.DefaultMaxLag, "")
-	set.DurationVar(&o.Timeout, "timeout", 30*time.Second, "")
-	set.BoolVar(&f.json, "json", false, "")
-	var source, target sideFlags
-	source.define(set, "source")
-	target.define(set, "target")
 
 	urls, err := client.ParseAnywhere(set, args)
 	switch {
@@ -91,46 +82,16 @@ func (f *shadowFlags) parse(args []string) error {
 		return err
 	case len(urls) != 2:
 		return errors.New("expected two URLs, the old server and the new one")
-	case o.Duration <= 0 || o.MaxReads < 0 || o.MaxLag <= 0 || o.Timeout <= 0:
+	case o.Duration <= 0 || o.MaxReads < 0 || o.MaxLag <= 0 || f.options.Timeout <= 0:
 		return errors.New("--duration, --reads, --max-lag and --timeout must be positive")
 	}
-	old, err := source.side(urls[0])
-	if err != nil {
-		return fmt.Errorf("source: %w", err)
-	}
-	new, err := target.side(urls[1])
-	if err != nil {
-		return fmt.Errorf("target: %w", err)
-	}
-	f.old, f.new = old.Endpoint, new.Endpoint
-	return nil
+	return f.resolve(urls)
 }
 
-func (f *shadowFlags) run(ctx context.Context) (report *shadow.Report, err error) {
-	o := f.options
-	if o.Old, _, err = shadowNodes(ctx, f.old); err != nil {
-		return nil, fmt.Errorf("source: %w", err)
-	}
-	if o.New, o.NewIsCluster, err = shadowNodes(ctx, f.new); err != nil {
-		return nil, fmt.Errorf("target: %w", err)
-	}
-	o.Progress = func(p shadow.Progress) { f.print(os.Stdout, "progress", p) }
+func (f *shadowFlags) run(ctx context.Context) (*shadow.Report, error) {
+	f.sampling.Progress = func(p shadow.Progress) { f.print(os.Stdout, "progress", p) }
 	f.print(os.Stdout, "message", shadow.Cost)
-	return shadow.Run(ctx, o)
-}
-
-// shadowNodes returns the servers that have all keys of the deployment that seed belongs to.
-func shadowNodes(ctx context.Context, seed client.Endpoint) (nodes []shadow.Node, isCluster bool, err error) {
-	g := gateway.New(seed, clock.Real)
-	defer g.Close()
-	layout, err := topology.ReadLayout(ctx, g, "")
-	if err != nil {
-		return nil, false, err
-	}
-	for _, owner := range layout.Owners {
-		nodes = append(nodes, shadow.Node{Endpoint: owner.Endpoint, Slots: &owner.Slots})
-	}
-	return nodes, layout.Owners[0].Info.Int("cluster_enabled") == 1, nil
+	return migrate.Shadow(ctx, f.options, f.sampling)
 }
 
 // print writes a value as text to out, or as the only field of a JSON object to standard output.

@@ -4,28 +4,24 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strings"
 
-	"sigrun/internal/base/version"
-	"sigrun/internal/tools/migrate/definitions"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/migrate/deployment"
 	"sigrun/internal/tools/migrate/verify"
+	"sigrun/internal/tools/topology"
 )
 
 // The values of Report.Method.
 const (
 	byReplication = "replication"
+	byStream      = "stream"
 	byScan        = "scan"
-	byFailover    = "failover" // the operator runs a cluster or Sentinel failover; the tool only checks
 )
 
-const howToReplace = "Replace the servers one at a time, and let the cluster or the Sentinels fail over. " +
-	"docs/operating/migration.md has the steps."
-
-// checker turns the facts collected from both servers into a report.
+// checker turns the facts collected from both sides into a report.
 //
 // Each rule is a method that looks at one subject. It can find three things:
 //
@@ -36,152 +32,235 @@ const howToReplace = "Replace the servers one at a time, and let the cluster or 
 // All rules run even after a problem, so the user sees everything at once.
 type checker struct {
 	Report
-	options  Options
-	src, dst *serverFacts
-	gaps     verify.Gaps
-	tookOver bool // the target has taken over from the source in an earlier run
-	replaces bool // the target has data that the copy would delete
+	*job
+	gaps    verify.Gaps
+	surveys []*keySurvey // one for each primary of the source
 }
 
-// check looks for all that could prevent a migration or surprise the user. It changes nothing.
-func check(ctx context.Context, j *job, src, dst *serverFacts) (*Report, error) {
-	c := &checker{options: j.options, src: src, dst: dst, gaps: verify.Gaps{}}
-	c.tookOver = j.lastCutOver.shows(src.info, dst.info)
-	c.Source = src.summary(j.Source.Addr)
-	c.Target = dst.summary(j.Target.Addr)
-
-	missingReads, err := missingCommands(ctx, j.Pair, c.gaps)
-	if err != nil {
+// check looks for all that could prevent a migration or surprise the user. It changes nothing, except that it may
+// attach the target to reopened, and lift its fence.
+func check(ctx context.Context, j *job, reopened *fence) (*Report, error) {
+	if err := j.checkDistinct(); err != nil {
 		return nil, err
 	}
-	if c.Types, err = countTypes(ctx, j, src, c.gaps); err != nil {
-		return nil, err
-	}
-
-	// The first two set Method and WayBack, which the others read.
-	for _, rule := range []func(){
-		c.method, c.wayBack, c.groups, c.roles, c.targetData, c.addresses, c.capacity,
-		c.modules, c.types, c.definitions, c.users, c.settings, c.version,
-	} {
-		rule()
-	}
-	if c.replaces && len(c.Problems) == 0 {
-		if err := c.tryTarget(ctx, j); err != nil {
+	c := &checker{job: j, gaps: verify.Gaps{}}
+	c.Types = map[string]int{}
+	for _, step := range []func(context.Context) error{c.commands, c.surveyKeys, c.summarize, c.setUp} {
+		if err := step(ctx); err != nil {
 			return nil, err
 		}
 	}
-	warnings, problems := j.describeGaps(c.gaps)
-	c.Warnings = append(c.Warnings, warnings...)
-	c.Problems = append(c.Problems, problems...)
 
-	if len(missingReads) > 0 {
-		c.warn("The target lacks commands that clients have used: %s.", strings.Join(missingReads, ", "))
+	// The first rule sets Method, which the others read.
+	for _, rule := range []func(){
+		c.method, c.cutOver, c.roles, c.selection, c.targetData, c.addresses, c.databases, c.memory,
+	} {
+		rule()
 	}
-	offset := j.Source.Now() - j.Target.Now()
-	if skew := max(offset, -offset); skew > maxClockSkew {
-		c.warn("The clocks are %d ms apart, so keys will expire that much earlier or later.", skew)
+	for _, p := range j.pairs() {
+		for _, rule := range []func(from, to *server){c.modules, c.types, c.definitions, c.clocks} {
+			rule(p.from, p.to)
+		}
+	}
+	c.addGaps()
+	if len(c.Problems) == 0 {
+		if err := c.tryTarget(ctx, reopened); err != nil {
+			return nil, err
+		}
+		c.addGaps()
 	}
 	return &c.Report, nil
 }
 
-// maxClockSkew is how many milliseconds the servers' clocks may be apart without a warning.
-const maxClockSkew = 1000
-
+// warn adds a warning. Like refuse, it says nothing twice, although a rule runs for each pair.
 func (c *checker) warn(format string, args ...any) {
-	c.Warnings = append(c.Warnings, fmt.Sprintf(format, args...))
+	c.Warnings = appendOnce(c.Warnings, fmt.Sprintf(format, args...))
 }
 
 func (c *checker) refuse(format string, args ...any) {
-	c.Problems = append(c.Problems, fmt.Sprintf(format, args...))
+	c.Problems = appendOnce(c.Problems, fmt.Sprintf(format, args...))
+}
+
+func appendOnce(list []string, text string) []string {
+	if slices.Contains(list, text) {
+		return list
+	}
+	return append(list, text)
+}
+
+func (c *checker) addGaps() {
+	warnings, problems := c.describeGaps(c.gaps)
+	c.Warnings = append(c.Warnings, warnings...)
+	c.Problems = append(c.Problems, problems...)
+}
+
+// commands looks for commands that clients have used, and that the target lacks.
+func (c *checker) commands(ctx context.Context) error {
+	for _, p := range c.pairs() {
+		reads, err := missingCommands(ctx, p.Pair, c.gaps)
+		if err != nil {
+			return err
+		}
+		if len(reads) > 0 {
+			c.warn("The target lacks commands that clients have used: %s.", strings.Join(reads, ", "))
+		}
+	}
+	return nil
+}
+
+// summarize describes both sides. With a selection, it counts only the selected keys.
+func (c *checker) summarize(ctx context.Context) error {
+	selection := c.options.Selection
+	c.Source, c.Target = c.source.summary(selection), c.target.summary(selection.Reversed())
+	if len(selection.Match) == 0 {
+		return nil
+	}
+	c.Source.Keys, c.Target.Keys = 0, 0
+	for _, survey := range c.surveys {
+		c.Source.Keys += survey.seen
+	}
+	for _, p := range c.target.primaries {
+		err := selection.Reversed().Scan(ctx, p.Conn, nil, 0, func(_ int, keys []string) error {
+			c.Target.Keys += int64(len(keys))
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *side) summary(selection verify.Selection) Summary {
+	sum := Summary{
+		Address:   s.Addr,
+		Version:   topology.Version(s.primaries[0].info),
+		Primaries: len(s.primaries),
+		Keys:      s.sum(selection.MaxKeys),
+		Memory:    s.sum(func(info client.Info) int64 { return info.Int("used_memory") + info.ColdBytes() }),
+	}
+	for _, p := range s.primaries {
+		sum.Libraries = max(sum.Libraries, len(p.libraries.Elems))
+		sum.Search = max(sum.Search, len(p.outline.Objects))
+	}
+	return sum
 }
 
 // method chooses how to copy.
 func (c *checker) method() {
-	if c.options.CheckOnly && (inCluster(c.src.info) || c.src.hasSentinels()) {
-		c.Method = byFailover
-		return
+	o := c.options
+	c.WayBack = !o.NoWayBack && o.Selection.IsAll()
+	var noPsync error
+	for _, p := range c.source.primaries {
+		noPsync = cmp.Or(noPsync, p.noPsync)
 	}
-	blockedReason := cmp.Or(c.src.noPsync, c.dst.noReplicaOf, c.dst.noConfig)
-	if blockedReason == nil && !c.options.Scan {
+	switch {
+	case o.Scan || noPsync != nil:
+		c.Method = byScan
+		if noPsync != nil {
+			c.warn("Replication is not possible (%v).", noPsync)
+		}
+		c.warn("A copy by SCAN is consistent only once writes have stopped, " +
+			"and they must stop for a whole pass over the data.")
+	case c.WayBack && c.canSwapRoles():
 		c.Method = byReplication
-		return
+	default:
+		c.Method = byStream
 	}
-	c.Method = byScan
-	if blockedReason != nil && !inGroup(c.dst.info) { // checker.groups gives better advice
-		c.warn("Replication is not possible (%v).", blockedReason)
-	}
-	c.warn("A copy by SCAN is consistent only once writes have stopped, " +
-		"and they must stop for a whole pass over the data.")
 }
 
-// wayBack decides whether the source will follow the target. If it will not, somebody has to stop the writes to it.
-func (c *checker) wayBack() {
-	if c.Method == byFailover {
-		c.WayBack = true
-		return
-	}
-	if c.Method == byReplication && !c.options.NoWayBack {
-		blockedReason := cmp.Or(c.src.noFailover, c.src.noConfig, c.dst.noPsync)
-		if inGroup(c.src.info) {
-			blockedReason = errGroupLeads
-		}
-		c.WayBack = blockedReason == nil
-		if !c.WayBack {
-			c.refuse("The source would be unable to replicate from the target, so you could not roll back (%v). Pass "+
-				"--no-way-back to migrate anyway.", blockedReason)
-		} else if c.src.beforeRedis7() {
+// canSwapRoles reports whether each side is one server that can be the other's replica.
+func (c *checker) canSwapRoles() bool {
+	src, dst := c.source.primaries[0], c.target.primaries[0]
+	areSingle := c.source.found.IsSingle() && c.target.found.IsSingle()
+	return areSingle && cmp.Or(src.noFailover, src.noConfig, dst.noReplicaOf, dst.noConfig, dst.noPsync) == nil
+}
+
+// cutOver says what the cutover does to the source. If that will not follow the target, somebody has to stop the writes
+// to it.
+func (c *checker) cutOver() {
+	if c.Method == byReplication {
+		if c.source.any((*serverFacts).beforeRedis7) {
 			c.warn("The source is too old to follow every change to consumer groups after the cutover. " +
 				"Its log will show errors.")
 		}
 		return
 	}
 
-	c.warn("The source will not receive the writes that follow the cutover.")
-	if c.src.canFence() || c.options.WritersStopped {
+	c.warn("The source will not receive the writes that follow the cutover. A rollback copies all data back.")
+	if c.canFence() || c.options.WritersStopped {
 		return
 	}
-	const cannotFence = "This tool cannot stop writes to the source. " +
+	const cannotFence = "This tool cannot stop writes to %s. " +
 		"Pass --writers-stopped, and stop them yourself before you confirm the cutover."
+	what := "the source"
+	if !c.options.Selection.IsAll() {
+		what = "only the selected keys"
+	}
 	if c.options.Confirm == nil { // this run ends before the cutover
-		c.warn(cannotFence)
+		c.warn(cannotFence, what)
 	} else {
-		c.refuse(cannotFence)
+		c.refuse(cannotFence, what)
 	}
 }
 
-// roles requires two different standalone primaries. The target may already follow the source.
+// roles requires primaries whose role nothing else is about to change. The target may already follow the source.
 func (c *checker) roles() {
-	src, dst := c.src.info, c.dst.info
-	if sameServer(src, dst) {
-		c.refuse("The source and the target are the same server.")
+	canResume := c.Method == byReplication &&
+		attached(c.options.Source, c.source.primaries[0].info, c.target.primaries[0].info)
+	for _, p := range c.source.primaries {
+		c.primary(c.source, p, "Migrate from the primary.")
+		c.settled(c.source, p)
+		if isRetired(p.serverFacts) {
+			c.refuse("The source has already handed over to another server, so its data is stale. "+
+				"To use it again, send each of its servers %s.", p.howToOpen())
+		}
 	}
-	if c.Method == byFailover { // any node may be checked against any Sigrun
-		return
+	for _, p := range c.target.primaries {
+		if !canResume {
+			c.primary(c.target, p, "Send it REPLICAOF NO ONE first.")
+		}
+		c.settled(c.target, p)
 	}
-	c.primary("source", src, "Migrate from the primary.")
-	canResume := c.Method == byReplication && attached(c.options.Source, src, dst)
-	if !canResume {
-		c.primary("target", dst, "Send it REPLICAOF NO ONE first.")
-	}
-	c.standalone("source", c.src, "Only --check and verify are supported. "+howToReplace)
-	c.standalone("target", c.dst, "The target must be a standalone server.")
 }
 
-// standalone refuses a server whose role something else controls: Sentinel, a failover, or an earlier
-// cutover that has left it fenced. advice is for Sentinel.
-func (c *checker) standalone(name string, s *serverFacts, advice string) {
-	if s.hasSentinels() {
-		c.refuse("Sentinel watches the %s and would undo the change of roles. %s", name, advice)
+// isRetired reports whether a server has handed over to another in a cutover with a fence.
+func isRetired(s *serverFacts) bool { return s.fenceState() == fenceClosed }
+
+// primary refuses a replica, with advice for one that is not a member of a group.
+func (c *checker) primary(s *side, p *server, advice string) {
+	switch {
+	case !p.info.IsReplica():
+	case deployment.InGroup(p.info):
+		c.refuse("The %s is a member of a quorum group, but does not lead it. "+
+			"Use the port of any member, and not its quorum-local-port.", s.role)
+	default:
+		c.refuse("The %s is a replica of %s. %s", s.role, primaryOf(p.info), advice)
 	}
-	if failingOver(s.info) {
-		c.refuse("The %s is in a failover. Wait for it, or send it FAILOVER ABORT.", name)
+}
+
+// settled refuses a server that unknown Sentinels control, or that is in a failover or an unfinished cutover.
+func (c *checker) settled(s *side, p *server) {
+	if p.hasSentinels() && s.Sentinel == "" {
+		c.refuse("Sentinel watches the %s. Use the address of a Sentinel, and pass --%[1]s-sentinel NAME.", s.role)
 	}
-	switch s.setting(fenceSetting) {
-	case fenceClosing:
-		c.refuse("The %s refuses writes because a cutover did not finish. %s undoes that.", name, liftFence)
-	case fenceClosed:
-		c.refuse("The %s has already handed over to another server, so its data is stale. "+
-			"To use it again, send it %s.", name, liftFence)
+	if failingOver(p.info) {
+		c.refuse("The %s is in a failover. Wait for it, or send it FAILOVER ABORT.", s.role)
+	}
+	if p.fenceState() == fenceClosing {
+		c.refuse("The %s refuses writes because a cutover did not finish. To undo that, send each of its servers %s.",
+			s.role, p.howToOpen())
+	}
+}
+
+// selection says what a selection leaves out.
+func (c *checker) selection() {
+	switch s := c.options.Selection; {
+	case s.IsAll():
+	case c.Source.Keys == 0:
+		c.refuse("The source has no keys %v.", s)
+	case c.Source.Libraries+c.Source.Search > 0:
+		c.warn("Only the keys %v are copied, and no function libraries or search definitions.", s)
 	}
 }
 
@@ -191,28 +270,37 @@ const fewKeys = 100
 // targetData guards the data on the target. Where the URLs may be swapped, or the target may have newer data than the
 // source, even --replace is not enough.
 func (c *checker) targetData() {
-	empty := c.Target.Keys == 0 && c.Target.Libraries == 0 && c.Target.Search == 0
-	nothingToLose := empty && c.dst.info["loading"] != "1"
-	if nothingToLose || c.Method == byFailover {
+	hasDefinitions := c.Target.Libraries+c.Target.Search > 0 && c.options.Selection.IsAll()
+	isLoading := c.target.any(func(s *serverFacts) bool { return s.info["loading"] == "1" })
+	if c.Target.Keys == 0 && !hasDefinitions && !isLoading {
 		return
 	}
 
 	const ifSure = "If you are sure that the target's data can be deleted, send it FLUSHALL first."
+	src, dst := c.source.primaries[0].info, c.target.primaries[0].info
+	hasFarMoreKeys := c.Target.Keys > 2*c.Source.Keys+fewKeys
 	switch {
-	case copying(c.src.info, c.dst.info): // the data is the source's own
+	case copying(src, dst): // the data is the source's own
+	case c.target.any(isRetired):
+		c.replaces = true
+		c.warn("The data that the target has kept since the last cutover will be replaced.")
+		if hasFarMoreKeys || c.Source.Keys == 0 && c.Target.Keys > 0 {
+			c.gaps["fewer-keys"] = fmt.Sprintf("The source has only %d keys, and the target had %d at the last "+
+				"cutover. If the source has lost data, the target holds the last copy.", c.Source.Keys, c.Target.Keys)
+		}
 	case c.Source.Keys == 0 && c.Target.Keys > 0:
 		c.refuse("The source is empty and the target is not. Are the URLs in the wrong order?")
-	case c.Target.Keys > 2*c.Source.Keys+fewKeys:
+	case hasFarMoreKeys:
 		c.refuse("The target has far more keys than the source. Are the URLs in the wrong order? " + ifSure)
-	case c.Target.Keys > 0 && wasPromotedFrom(c.src.info, c.dst.info):
+	case c.Target.Keys > 0 && wasPromotedFrom(src, dst):
 		c.refuse("The target has taken over from the source before, and has had writes since. " + ifSure)
-	case c.Target.Keys > 0 && c.tookOver:
+	case c.Target.Keys > 0 && c.lastCutOver.shows(src, dst):
 		c.refuse("The target has taken over from the source before, and may have had writes since. " + ifSure)
 	case c.options.Replace:
 		c.replaces = true
-		c.warn("The data on the target will be replaced.")
+		c.warn("The target's keys %v will be replaced.", c.options.Selection.Reversed())
 	default:
-		c.refuse("The target is not empty. Pass --replace to overwrite all of its data.")
+		c.refuse("The target is not empty. Pass --replace to delete its keys %v.", c.options.Selection.Reversed())
 	}
 }
 
@@ -225,7 +313,7 @@ func (c *checker) addresses() {
 	if src.PeerAddr == "" && isLoopback(src) && !isLoopback(dst) {
 		c.refuse("The target may not reach the source at %s. Pass --source-address.", src.Addr)
 	}
-	if dst.PeerAddr == "" && isLoopback(dst) && !isLoopback(src) && c.WayBack {
+	if dst.PeerAddr == "" && isLoopback(dst) && !isLoopback(src) {
 		c.refuse("The source may not reach the target at %s. Pass --target-address.", dst.Addr)
 	}
 }
@@ -235,171 +323,12 @@ func isLoopback(s Side) bool {
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
-// capacity compares the source's memory and databases with the target's limits.
-func (c *checker) capacity() {
-	limit := cmp.Or(c.dst.info.Int("maxmemory"), c.dst.info.Int("total_system_memory")) + c.dst.info.TierCapacity()
-	if limit > 0 && c.Source.Memory > limit {
-		c.warn("The data may not fit: the source uses %s and the target has %s.",
-			megabytes(c.Source.Memory), megabytes(limit))
+// clocks warns about clocks that are apart.
+func (c *checker) clocks(from, to *server) {
+	const maxSkewMillis = 1000
+	offset := from.Now() - to.Now()
+	if skew := max(offset, -offset); skew > maxSkewMillis {
+		c.warn("The clocks of %s and %s are %d ms apart, so keys will expire that much earlier or later.",
+			from.Addr, to.Addr, skew)
 	}
-
-	highest := 0
-	for db := range c.src.info.Databases() {
-		highest = max(highest, db)
-	}
-	setting := "databases"
-	if inCluster(c.dst.info) {
-		setting = "cluster-databases"
-	}
-	if n := c.dst.settings.Field(setting).Int(); n > 0 && int64(highest) >= n {
-		c.refuse("The source uses database %d, but the target has only %d databases.", highest, n)
-	}
-}
-
-// knownModules are the modules whose data the comparison can see. "lua" is Valkey's script engine, and has no data.
-var knownModules = []string{"ReJSON", "json", "bf", "search", "timeseries", "vectorset", "lua"}
-
-func addUnknownModules(gaps verify.Gaps, modules []string) {
-	for _, name := range modules {
-		if !slices.Contains(knownModules, name) {
-			gaps["module:"+name] = "The module " + name + " may keep data outside of keys. " + verify.LeftOut
-		}
-	}
-}
-
-// modules looks for module data that the comparison could miss, or that the target could not load.
-func (c *checker) modules() {
-	addUnknownModules(c.gaps, c.src.modules)
-	if c.dst.setting("rdb-skip-modules") == "yes" && c.Method == byReplication && c.options.Sample > 0 {
-		c.gaps["skipped-modules"] = "The target leaves out module data that it cannot load, and a sample may miss that."
-	}
-	for _, name := range c.src.modules {
-		if !slices.Contains(c.dst.modules, name) && name != "lua" {
-			c.warn("The target lacks the module %s. The copy fails if the module holds data.", name)
-		}
-	}
-}
-
-// randomTypes are the types whose copies on a replica may differ by chance.
-var randomTypes = []string{"TDIS-TYPE", "TopK-TYPE"}
-
-func (c *checker) types() {
-	for _, kind := range randomTypes {
-		if c.Types[kind] > 0 && c.Method == byReplication {
-			c.warn("Values of the type %s may differ on a replica. The run then needs --accept type:%[1]s.", kind)
-		}
-	}
-}
-
-// definitions checks function libraries and search.
-func (c *checker) definitions() {
-	c.definitionsOf("source", c.src)
-	if !c.dst.info.IsReplica() { // a replica may be loading, and answer nothing; the comparison will ask again
-		c.definitionsOf("target", c.dst)
-	}
-	if c.dst.hasSearch {
-		return
-	}
-	for name := range c.src.search.Objects {
-		c.gaps[name] = fmt.Sprintf("%q cannot be copied, because the target has no search.", name)
-	}
-}
-
-// definitionsOf notes what one server does not reveal about its functions and its search. If a snapshot can show the
-// rest about search, that is a warning about its cost instead of a gap.
-func (c *checker) definitionsOf(side string, s *serverFacts) {
-	// A server that is too old for functions matters only if there are some to copy.
-	if err := s.libraries.Err; err != nil && (!remote.Unknown(err) || c.Source.Libraries > 0) {
-		c.gaps.AddFunctions(err)
-	}
-
-	onlyOutline := s.search.Gaps[definitions.Details] != ""
-	mayHideDictionaries := s.hasSearch && !s.isSigrun() && c.Method == byScan
-	canSnapshot := s.noPsync == nil && !c.options.accepts(definitions.Details)
-	if canSnapshot && (onlyOutline || mayHideDictionaries) {
-		c.warn("The %s may have to fork, because full search definitions can only be read from a snapshot. --accept "+
-			"%s avoids the fork.",
-			side, definitions.Details)
-		return
-	}
-	maps.Copy(c.gaps, s.search.Gaps)
-}
-
-// users compares the ACL users, which are not copied.
-func (c *checker) users() {
-	if err := cmp.Or(c.src.users.Err, c.dst.users.Err); err != nil {
-		c.warn("Users were not compared (%v).", err)
-		return
-	}
-	src, dst := c.src.rules(), c.dst.rules()
-	for _, name := range slices.Sorted(maps.Keys(src)) {
-		if rules, ok := dst[name]; !ok {
-			c.warn("User %q is missing on the target. Users are not copied.", name)
-		} else if rules != src[name] {
-			c.warn("User %q has different passwords or rules on the target.", name)
-		}
-	}
-}
-
-// comparedSettings are those that applications notice, or that protect data. None is a secret.
-const comparedSettings = `appendfsync appendonly databases lua-time-limit maxclients maxmemory maxmemory-policy
-	min-replicas-to-write notify-keyspace-events proto-max-bulk-len client-query-buffer-limit save
-	stop-writes-on-bgsave-error timeout`
-
-// settings compares the settings, which are not copied either.
-func (c *checker) settings() {
-	if err := cmp.Or(c.src.settings.Err, c.dst.settings.Err); err != nil {
-		c.warn("Settings were not compared (%v).", err)
-		return
-	}
-	names := strings.Fields(comparedSettings)
-	if inGroup(c.dst.info) {
-		names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(groupIgnores, name) })
-	}
-	for name := range strings.FieldsSeq(moduleSettings) {
-		if !c.src.settings.Field(name).Nil && !c.dst.settings.Field(name).Nil {
-			names = append(names, name)
-		}
-	}
-	for _, name := range names {
-		if src, dst := c.src.setting(name), c.dst.setting(name); src != dst {
-			c.warn("%s is %q on the source and %q on the target.", name, src, dst)
-		}
-	}
-}
-
-// newestRedis is the highest redis-version that is true of Sigrun.
-const newestRedis = "8.8.0"
-
-// version suggests the setting redis-version. Clients of Redis 8 may look at the version before they use a command.
-func (c *checker) version() {
-	const redis8 = 8 << 16
-	wanted := c.src.info["redis_version"]
-	src, _ := version.Number(wanted)
-	if newest, _ := version.Number(newestRedis); src > newest {
-		src, wanted = newest, newestRedis
-	}
-	if dst, _ := version.Number(c.dst.info["redis_version"]); c.dst.isSigrun() && src >= redis8 && dst < src {
-		c.warn("The target calls itself Redis %s. If your clients look at the version, set redis-version %s there.",
-			c.dst.info["redis_version"], wanted)
-	}
-}
-
-// failedCommands is the field of INFO that counts the commands from a primary that have failed.
-const failedCommands = "unexpected_error_replies"
-
-// recheck reports the gaps that clients have caused since the checks.
-func recheck(ctx context.Context, j *job) error {
-	gaps := verify.Gaps{}
-	if _, err := missingCommands(ctx, j.Pair, gaps); err != nil {
-		return err
-	}
-	stats, err := j.Target.Info(ctx, "stats")
-	if err != nil {
-		return err
-	}
-	if n := stats.Int(failedCommands) - j.failedBefore; n > 0 {
-		gaps["failed-commands"] = fmt.Sprintf("%d commands of the source have failed on the target; see its log.", n)
-	}
-	return j.reportGaps(CuttingOver, gaps)
 }

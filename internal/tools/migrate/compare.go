@@ -5,43 +5,42 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/net/client"
-	"sigrun/internal/tools/gateway"
-	"sigrun/internal/tools/migrate/definitions"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
 	"sigrun/internal/tools/topology"
 )
 
-// Verify compares the data of two servers or clusters. A node stands for its whole cluster, unless both nodes belong
-// to the same shard. Verify returns nil if the data is equal, and ErrDifferent, ErrIncomplete or ErrBusy if the
-// comparison ran but could not show that.
+// Verify compares the data of two deployments. A node stands for its whole cluster, unless both nodes belong to the
+// same shard. Verify returns nil if the data is equal, and ErrDifferent, ErrIncomplete or ErrBusy if the comparison ran
+// but could not show that.
 func Verify(ctx context.Context, o Options) error {
 	j := newJob(o)
 	defer j.close()
-	src, dst, err := j.identify(ctx)
-	switch {
-	case err != nil:
+	if err := j.findShardOrAll(ctx); err != nil {
 		return err
-	case sameServer(src, dst):
-		return errors.New("both URLs lead to the same server")
+	}
+	if err := j.checkDistinct(); err != nil {
+		return err
 	}
 
-	source, target := newDataset("source", j.Source, src), newDataset("target", j.Target, dst)
-	defer source.gateway.Close()
-	defer target.gateway.Close()
-	for _, d := range []*dataset{source, target} {
-		if err := d.findServers(ctx, j, sameShard(src, dst)); err != nil {
-			return fmt.Errorf("%s: %w", d.role, err)
-		}
+	c, err := j.compare(ctx, j.pairs())
+	if err == nil && o.Pause {
+		err = c.decideBusyInPause(ctx, o)
 	}
-	result, err := compareDatasets(ctx, j, source, target)
 	// A slot that has moved explains both redirections and missing keys, so those errors come first.
-	if err := cmp.Or(source.recheck(ctx), target.recheck(ctx), err); err != nil {
+	if err := cmp.Or(j.source.recheckSlots(ctx), j.target.recheckSlots(ctx), err); err != nil {
 		return err
+	}
+	result := c.total()
+	for _, p := range j.source.primaries {
+		modules, err := listModules(ctx, p.Conn)
+		if err != nil {
+			return err
+		}
+		addUnknownModules(result.Gaps, modules)
 	}
 	if err := j.reportResult(Verifying, *result); err != nil {
 		return err
@@ -50,162 +49,183 @@ func Verify(ctx context.Context, o Options) error {
 		return ErrBusy
 	}
 	j.say(Done, "No differences. %s Source: %s. Target: %s.%s",
-		j.describeResult(result), source.scope, target.scope, j.describeAccepted())
+		j.describeResult(result), j.source.scope(), j.target.scope(), j.describeAccepted())
 	return nil
 }
 
-// dataset is one side of a comparison.
-type dataset struct {
-	role    string       // "source" or "target"
-	seed    *remote.Conn // to the server in the URL
-	info    client.Info  // the seed's INFO
-	gateway *gateway.Gateway
-
-	servers []holder
-	scope   string           // what the servers cover, as a phrase
-	layout  *topology.Layout // nil unless the dataset is a whole cluster
-}
-
-// holder is a server with a part of a dataset.
-type holder struct {
-	search *definitions.Reader // has the connection, and caches a snapshot's definitions for all pairs
-	slots  *hashslot.SlotSet
-	info   client.Info
-}
-
-func newDataset(role string, seed *remote.Conn, info client.Info) *dataset {
-	return &dataset{role: role, seed: seed, info: info, gateway: gateway.New(seed.Endpoint, clock.Real)}
-}
-
-// findServers fills in servers, scope and layout.
-func (d *dataset) findServers(ctx context.Context, j *job, onlyShard bool) (err error) {
-	switch {
-	case !inCluster(d.info):
-		d.servers, d.scope = []holder{{j.searchReader(d.seed), hashslot.All(), d.info}}, d.seed.Addr
-	case onlyShard:
-		slots, err := d.slotsOfShard(ctx)
-		if err != nil {
-			return err
-		}
-		d.servers = []holder{{j.searchReader(d.seed), slots, d.info}}
-		d.scope = fmt.Sprintf("only %s, with %s", d.seed.Addr, topology.DescribeSlots(slots))
-	default:
-		if d.layout, err = topology.ReadLayout(ctx, d.gateway, ""); err != nil {
-			return err
-		}
-		for _, owner := range d.layout.Owners {
-			conn := &remote.Conn{Endpoint: owner.Endpoint, Timeout: d.seed.Timeout}
-			d.servers = append(d.servers, holder{j.searchReader(conn), &owner.Slots, owner.Info})
-		}
-		d.scope = d.layout.String()
+// findShardOrAll makes each address the only primary of its side if both belong to one shard of a cluster. That needs
+// no other shard to be up. Otherwise it finds both deployments.
+func (j *job) findShardOrAll(ctx context.Context) error {
+	if j.source.Sentinel != "" || j.target.Sentinel != "" {
+		return j.find(ctx)
 	}
+	seeds := verify.Pair{Source: j.source.connect(j.source.Endpoint), Target: j.target.connect(j.target.Endpoint)}
+	defer seeds.Source.Close()
+	defer seeds.Target.Close()
+	src, dst, err := seeds.Info(ctx, "default")
+	if err != nil {
+		return err
+	}
+	if !sameShard(src, dst) {
+		return j.find(ctx)
+	}
+	slots, err := slotsOfShard(ctx, seeds.Source)
+	if err != nil {
+		return err
+	}
+	j.source.add(j.source.Endpoint, slots, src)
+	j.target.add(j.target.Endpoint, slots, dst)
 	return nil
 }
 
-// slotsOfShard returns the slots of the seed's shard. It needs no other shard to be up.
-func (d *dataset) slotsOfShard(ctx context.Context) (*hashslot.SlotSet, error) {
-	table, err := topology.ClusterNodes(ctx, d.seed.Addr, d.seed.Do)
+// slotsOfShard returns the slots of a cluster node's shard.
+func slotsOfShard(ctx context.Context, node *remote.Conn) (*hashslot.SlotSet, error) {
+	info, err := node.Info(ctx, "default")
 	if err != nil {
 		return nil, err
 	}
-	if len(table.Myself().Open) > 0 || d.info.Int("shard_open_move") != 0 {
+	table, err := topology.ClusterNodes(ctx, node.Addr, node.Do)
+	if err != nil {
+		return nil, err
+	}
+	if len(table.Myself().Open) > 0 || info.Int("shard_open_move") != 0 {
 		return nil, errors.New("slots are moving; try again when they have finished")
 	}
 	return topology.SlotsOfShard(table), nil
 }
 
-// recheck returns an error if the dataset's slots have moved since findServers.
-func (d *dataset) recheck(ctx context.Context) (err error) {
-	if d.layout != nil {
-		err = d.layout.Recheck(ctx)
-	} else if inCluster(d.info) {
-		err = d.recheckShard(ctx)
+// recheckSlots returns an error if the slots of a cluster have moved since findShardOrAll.
+func (s *side) recheckSlots(ctx context.Context) error {
+	if s.found != nil {
+		if !s.found.IsCluster() {
+			return nil
+		}
+		return s.recheck(ctx)
+	}
+	node := s.primaries[0]
+	slots, err := slotsOfShard(ctx, node.Conn)
+	if err == nil && *slots != *node.slots {
+		err = errors.New("slots moved during the run; try again")
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", d.role, err)
+		return fmt.Errorf("%s: %w", s.role, err)
 	}
 	return nil
 }
 
-func (d *dataset) recheckShard(ctx context.Context) error {
-	slots, err := d.slotsOfShard(ctx)
-	if err == nil && *slots != *d.servers[0].slots {
-		return errors.New("slots moved during the run; try again")
+// scope returns a phrase that says what the side's primaries cover.
+func (s *side) scope() string {
+	if s.found != nil {
+		return s.found.String()
 	}
-	return err
+	return fmt.Sprintf("only %s, with %s", s.Addr, topology.DescribeSlots(s.primaries[0].slots))
 }
 
-// pairUp returns a pair for every two servers that share slots. Each slot of the source is in exactly one pair.
-func pairUp(j *job, source, target *dataset) (pairs []verify.Pair, err error) {
-	for _, s := range source.servers {
-		unpaired := s.slots
-		for _, t := range target.servers {
-			if sameServer(s.info, t.info) {
-				return nil, errors.New("both URLs lead to the same cluster, but not to a primary and its replica")
-			}
-			if !s.slots.Overlaps(t.slots) {
-				continue
-			}
-			p := verify.Pair{
-				Source: s.search.Conn, Target: t.search.Conn,
-				SourceSearch: s.search, TargetSearch: t.search, Accepts: j.Accepts,
-			}
-			if inCluster(source.info) || inCluster(target.info) {
-				p.Slots = s.slots.Intersect(t.slots)
-			}
-			pairs = append(pairs, p)
-			unpaired = unpaired.Without(t.slots)
-		}
-		if !unpaired.Empty() {
-			return nil, errors.New("the target lacks " + topology.DescribeSlots(unpaired))
+// checkDistinct fails if a server is on both sides.
+func (j *job) checkDistinct() error {
+	for _, p := range j.pairs() {
+		switch {
+		case !sameServer(p.from.info, p.to.info):
+		case len(j.source.primaries) == 1:
+			return errors.New("the source and the target are the same server")
+		default:
+			return errors.New("both URLs lead to the same cluster, but not to a primary and its replica")
 		}
 	}
-	return pairs, nil
+	return nil
 }
 
-// compareDatasets compares one pair after the other, and adds up the results.
-func compareDatasets(ctx context.Context, j *job, source, target *dataset) (*verify.Result, error) {
-	pairs, err := pairUp(j, source, target)
-	if err != nil {
-		return nil, err
-	}
+// comparison is the result for each pair.
+type comparison struct {
+	pairs   []pair
+	results []*verify.Result
+}
+
+// compare compares the pairs, and shows its progress.
+func (j *job) compare(ctx context.Context, pairs []pair) (*comparison, error) {
 	var total int64
-	for _, s := range source.servers {
-		total += s.info.Keys()
-	}
-	show := j.comparisonMeter(total)
-	// A pair keeps only those of its random keys that are in its slots, so each server yields about one share.
-	o, shares := j.options, len(source.servers)
-	if int64(o.Sample) < total {
-		o.Sample = (o.Sample + shares - 1) / shares
-	}
-
-	sum := &verify.Result{Gaps: verify.Gaps{}, Definitions: map[string]string{}}
-	for _, p := range pairs {
-		result, err := comparePair(ctx, p, o, func(keys int64) { show(sum.Keys() + keys) })
+	for _, p := range j.source.primaries {
+		info, err := p.Info(ctx, "keyspace")
 		if err != nil {
 			return nil, err
 		}
-		sum.Add(result)
+		total += j.options.Selection.MaxKeys(info)
 	}
-	return sum, nil
+	sample := j.options.Sample
+	if sample > 0 && int64(sample) < total {
+		j.say(Verifying, "Comparing a sample of the %d keys.", total)
+		total = int64(sample)
+		// A pair keeps only those of its random keys that are in its slots, so each primary yields about one share.
+		shares := len(j.source.primaries)
+		sample = (sample + shares - 1) / shares
+	}
+
+	c := &comparison{pairs: pairs, results: make([]*verify.Result, len(pairs))}
+	var compared atomic.Int64
+	err := j.showKeys(Verifying, &compared, total, func() error {
+		return inParallel(j.source.primaries, func(from *server) error {
+			return c.compareKeysOf(ctx, from, sample, func(keys int64) { compared.Add(keys) })
+		})
+	})
+	j.close()
+	for i, p := range pairs {
+		if err == nil {
+			err = p.CompareDefinitions(ctx, c.results[i])
+		}
+	}
+	return c, err
 }
 
-// comparePair closes the pair's connections, because a server may drop those that idle during the other pairs.
-func comparePair(ctx context.Context, p verify.Pair, o Options, progress func(keys int64)) (*verify.Result, error) {
-	defer p.Source.Close()
-	defer p.Target.Close()
-	modules, err := listModules(ctx, p.Source)
-	if err != nil {
-		return nil, err
+// compareKeysOf compares the pairs of one primary of the source in turn, which bounds the load on that primary.
+func (c *comparison) compareKeysOf(ctx context.Context, from *server, sample int, progress func(int64)) (err error) {
+	for i, p := range c.pairs {
+		if p.from != from {
+			continue
+		}
+		p.Target = p.Target.Clone() // other primaries may be compared with the same target
+		c.results[i], err = p.CompareKeys(ctx, sample, progress)
+		p.Target.Close()
+		if err != nil {
+			return err
+		}
 	}
-	result, err := compareAll(ctx, p, o.Sample, progress)
-	if err != nil {
-		return nil, err
+	return nil
+}
+
+func (c *comparison) total() *verify.Result {
+	sum := &verify.Result{Gaps: verify.Gaps{}, Definitions: map[string]string{}}
+	for _, r := range c.results {
+		sum.Add(r)
 	}
-	addUnknownModules(result.Gaps, modules)
-	if o.Pause {
-		err = p.DecideBusyInPause(ctx, result, o.MaxPause)
+	return sum
+}
+
+// decideBusyInPause decides the keys that were too busy to compare. It pauses one primary at a time.
+func (c *comparison) decideBusyInPause(ctx context.Context, o Options) error {
+	for i, p := range c.pairs {
+		var err error
+		if o.WritersStopped { // perhaps by CLIENT PAUSE, which the end of our own pause would lift
+			err = p.DecideBusy(ctx, c.results[i])
+		} else {
+			err = p.DecideBusyInPause(ctx, c.results[i], o.MaxPause)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return result, err
+	return nil
+}
+
+// decideBusyKeys completes a comparison before the cutover, and reports its result again.
+func (j *job) decideBusyKeys(ctx context.Context, c *comparison) error {
+	if c.total().Busy == 0 {
+		return nil
+	}
+	if !j.options.WritersStopped {
+		j.say(CuttingOver, "Pausing writes to compare the busy keys.")
+	}
+	if err := c.decideBusyInPause(ctx, j.options); err != nil {
+		return err
+	}
+	return j.reportResult(CuttingOver, *c.total())
 }

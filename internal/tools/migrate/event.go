@@ -19,6 +19,7 @@ const (
 	Copying     Step = "copy"
 	Verifying   Step = "verify"
 	CuttingOver Step = "cut-over"
+	Draining    Step = "drain"
 	Done        Step = "done"
 	Failed      Step = "failed"
 )
@@ -37,16 +38,19 @@ type Report struct {
 	Source   Summary        `json:"source"`
 	Target   Summary        `json:"target"`
 	Types    map[string]int `json:"sampled_types"` // keys of each type on the source, or in a sample
-	Method   string         `json:"method"`        // "replication", "scan", or "failover" if the tool cannot do it
-	WayBack  bool           `json:"way_back"`      // the source will follow the target
+	Method   string         `json:"method"`        // "replication", "stream" or "scan"
+	WayBack  bool           `json:"way_back"`      // the same command with the sides swapped can roll back
 	Warnings []string       `json:"warnings,omitempty"`
 	Problems []string       `json:"problems,omitempty"` // each prevents the migration
+
+	replaces bool // the target has data that the copy would delete
 }
 
-// Summary describes a server.
+// Summary describes the source or the target.
 type Summary struct {
 	Address   string `json:"address"`
 	Version   string `json:"version"`
+	Primaries int    `json:"primaries"`
 	Keys      int64  `json:"keys"`
 	Memory    int64  `json:"memory_bytes"`
 	Libraries int    `json:"function_libraries"`
@@ -97,8 +101,12 @@ func (r *Report) text() string {
 }
 
 func (s Summary) text() string {
+	where := s.Address
+	if s.Primaries > 1 {
+		where += fmt.Sprintf(" with %d shards", s.Primaries)
+	}
 	return fmt.Sprintf("%s at %s, %d keys, %d function libraries, %d search definitions, %s",
-		s.Version, s.Address, s.Keys, s.Libraries, s.Search, megabytes(s.Memory))
+		s.Version, where, s.Keys, s.Libraries, s.Search, megabytes(s.Memory))
 }
 
 func (p *Progress) text() string {

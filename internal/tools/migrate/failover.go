@@ -18,11 +18,14 @@ var errInDoubt = errors.New("the outcome of the failover is unknown; send the so
 // roleSwap cuts over with FAILOVER. The source pauses writes, waits until the target has them all, and connects to it
 // as a replica. Only that connection promotes the target. So the roles cannot change unless the way back works, and no
 // write depends on this process staying alive.
-type roleSwap struct{ *job }
+type roleSwap struct {
+	*job
+	pair
+}
 
 // run returns nil if the roles have changed.
 func (r roleSwap) run(ctx context.Context) error {
-	if err := r.sourceSettings.set(ctx, loginSettings(r.options.Target)...); err != nil {
+	if err := r.from.changes.set(ctx, loginSettings(r.options.Target)...); err != nil {
 		return err
 	}
 	r.say(CuttingOver, "Pausing writes to swap the roles.")

@@ -2,64 +2,92 @@ package migrate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/definitions"
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/deployment"
 	"sigrun/internal/tools/migrate/verify"
 )
 
-// job is what all steps share: the options, and a connection to each server.
+// job is what all steps share.
 type job struct {
-	verify.Pair
-	options  Options
-	canFence bool // the source's writes can be blocked with CONFIG SET
+	options        Options
+	source, target *side
 
-	sourceSettings, targetSettings *settingChanges
-	failedBefore                   int64    // the target's failedCommands when the run began
-	accepted                       []string // the gaps that have been reported
-	lastCutOver                    cutOverRecord
+	accepted    []string // the gaps that have been reported
+	lastCutOver cutOverRecord
 }
 
 func newJob(o Options) *job {
 	j := &job{options: o}
-	j.Source = &remote.Conn{Endpoint: o.Source.Endpoint, Timeout: o.Timeout}
-	j.Target = &remote.Conn{Endpoint: o.Target.Endpoint, Timeout: o.Timeout}
-	j.SourceSearch = j.searchReader(j.Source)
-	j.TargetSearch = j.searchReader(j.Target)
-	j.Accepts = o.accepts
+	state := stateDir{dir: o.StateDir, warn: j.stateWarning()}
+	j.source = &side{job: j, role: "source", Side: o.Source, state: state}
+	j.target = &side{job: j, role: "target", Side: o.Target, state: state}
+	j.lastCutOver = state.cutOverBetween(o.Source.Addr, o.Target.Addr)
 	return j
 }
 
-// searchReader returns a reader that may ask for snapshots, unless the user has accepted an outline.
-func (j *job) searchReader(c *remote.Conn) *definitions.Reader {
-	r := &definitions.Reader{Conn: c}
-	if !j.options.accepts(definitions.Details) {
-		r.BeforeSnapshot = func() { j.say(Verifying, "Reading the search definitions from a snapshot of %s.", c.Addr) }
+// stateWarning returns a function that reports the first failure of a state file.
+func (j *job) stateWarning() func(error) {
+	var once sync.Once
+	return func(err error) {
+		once.Do(func() {
+			j.say(Checking, "warning: Cannot use the state file, so settings changed by an interrupted "+
+				"run may not be restored (%v).", err)
+		})
 	}
-	return r
 }
 
+func (j *job) sides() []*side { return []*side{j.source, j.target} }
+
+// find finds the primaries of both sides.
+func (j *job) find(ctx context.Context) error {
+	for _, s := range j.sides() {
+		if err := s.find(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// close closes all connections, which a server might do anyway while they idle. The next command opens a new one.
 func (j *job) close() {
-	j.Source.Close()
-	j.Target.Close()
+	j.source.close()
+	j.target.close()
 }
 
-// identify returns the INFO of both servers. It refuses a Sentinel, which would pass for an empty server.
-func (j *job) identify(ctx context.Context) (src, dst client.Info, err error) {
-	src, dst, err = j.Info(ctx, "default")
-	if isSentinel(src) || isSentinel(dst) {
-		err = errors.New("a Sentinel has no data; use the address of its primary")
+// pair is a primary of the source and one of the target that share slots.
+type pair struct {
+	verify.Pair
+	from, to *server
+	index    int // the position of from among the source's primaries
+}
+
+// pairs returns all pairs. Each slot of the source is in exactly one, if the target has it.
+func (j *job) pairs() (pairs []pair) {
+	for i, from := range j.source.primaries {
+		for _, to := range j.target.primaries {
+			if !from.slots.Overlaps(to.slots) {
+				continue
+			}
+			p := verify.Pair{
+				Source: from.Conn, Target: to.Conn, SourceSearch: from.search, TargetSearch: to.search,
+				Accepts: j.options.accepts, Selection: j.options.Selection,
+			}
+			if deployment.InCluster(from.info) || deployment.InCluster(to.info) {
+				p.Slots = from.slots.Intersect(to.slots)
+			}
+			pairs = append(pairs, pair{p, from, to, i})
+		}
 	}
-	return src, dst, err
+	return pairs
 }
 
 func (j *job) say(step Step, format string, args ...any) {
@@ -93,43 +121,35 @@ func (j *job) progressMeter(step Step) func(p Progress, done, total int64) {
 	}
 }
 
-// compare compares the servers and shows its progress.
-func (j *job) compare(ctx context.Context) (*verify.Result, error) {
-	info, err := j.Source.Info(ctx, "keyspace")
-	if err != nil {
-		return nil, err
+// showProgress runs work on a goroutine of its own, and meanwhile reports the keys and bytes that read returns. total
+// is about how many keys there are. work must not report anything itself.
+func (j *job) showProgress(step Step, total int64, read func() (keys, bytes int64), work func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- work() }()
+	show := j.progressMeter(step)
+	ticker := clock.NewTicker(time.Second / 4)
+	defer ticker.Stop()
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-ticker.C:
+			keys, bytes := read()
+			show(Progress{Keys: keys, TotalKeys: max(keys, total), Bytes: bytes}, keys, total)
+		}
 	}
-	return compareAll(ctx, j.Pair, j.options.Sample, j.comparisonMeter(info.Keys()))
 }
 
-func compareAll(ctx context.Context, p verify.Pair, sample int, progress func(keys int64)) (*verify.Result, error) {
-	var compared int64
-	result, err := p.CompareKeys(ctx, sample, func(keys int64) {
-		compared += keys
-		progress(compared)
-	})
-	if err != nil {
-		return nil, err
-	}
-	return result, p.CompareDefinitions(ctx, result)
-}
-
-// comparisonMeter returns a function that shows the progress of a comparison. The source has total keys.
-func (j *job) comparisonMeter(total int64) func(keys int64) {
-	if sample := int64(j.options.Sample); sample > 0 && sample < total {
-		j.say(Verifying, "Comparing a sample of the %d keys.", total)
-		total = sample
-	}
-
-	show := j.progressMeter(Verifying)
-	return func(keys int64) { show(Progress{Keys: keys, TotalKeys: max(keys, total)}, keys, total) }
+// showKeys is showProgress for work that counts only keys.
+func (j *job) showKeys(step Step, keys *atomic.Int64, total int64, work func() error) error {
+	return j.showProgress(step, total, func() (int64, int64) { return keys.Load(), 0 }, work)
 }
 
 // describeResult says what a comparison without differences has covered.
 func (j *job) describeResult(r *verify.Result) string {
-	text := fmt.Sprintf("Compared %d keys in all databases.", r.Equal)
+	text := fmt.Sprintf("Compared %d keys %v.", r.Equal, j.options.Selection)
 	if j.options.Sample > 0 {
-		text = fmt.Sprintf("Compared only a sample of %d keys from all databases.", r.Equal)
+		text = fmt.Sprintf("Compared only a sample of %d keys %v.", r.Equal, j.options.Selection)
 	}
 	if rest := r.Keys() - r.Equal; rest > 0 {
 		text += fmt.Sprintf(" Another %d could not be compared.", rest)

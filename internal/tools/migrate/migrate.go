@@ -1,12 +1,14 @@
-// Package migrate is "sigrun migrate". It moves the data of a running server, the source, to another, the target, and
-// then puts the target in charge. Either may be Redis, Valkey or Sigrun.
+// Package migrate is "sigrun migrate". It moves the data of running servers, the source, to others, the target, and
+// then puts the target in charge. Either side may be Redis, Valkey or Sigrun, in any set-up.
 //
-// A run has four steps: check, copy, verify and cut over. It copies by replication if both servers allow that
-// (replicate.go, failover.go), and otherwise key by key (scan.go). What cannot be copied or compared is a "gap", and
+// A run has five steps: check, copy, verify, cut over and drain. Two single servers copy by replication and then swap
+// their roles, if both allow that (replicate.go, failover.go). In all other cases package copier moves the keys
+// (copy.go), and the source is fenced at the cutover (fence.go). The copier reads the source's replication stream
+// (stream.go), or scans the source where that is forbidden (scan.go). What cannot be copied or compared is a "gap", and
 // stops the run unless the user accepts it by name.
 //
-// The package is only a client of both servers. Each run asks them how far the last one came, and reads from state
-// files on the local disk only what they cannot tell. The source stays in charge until the last step succeeds.
+// The package is only a client of both sides. Each run asks them how far the last one came, and reads from state files
+// on the local disk only what they cannot tell. The source stays in charge until the cutover succeeds.
 package migrate
 
 import (
@@ -15,6 +17,7 @@ import (
 	"fmt"
 
 	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
 )
 
 // method is a way to move the data.
@@ -25,89 +28,72 @@ type method interface {
 	summary() string               // says how much of the copy has been compared
 }
 
-// Run checks both servers, copies and compares the data, and cuts over once that is confirmed.
+// Run checks both sides, copies and compares the data, and cuts over once that is confirmed.
 // If it fails or ctx ends, the source is still the primary and accepts writes, unless the error
 // says otherwise. It returns ErrDifferent, ErrIncomplete or ErrDeclined, possibly wrapped, for
 // those outcomes.
 func Run(ctx context.Context, o Options) error {
 	j := newJob(o)
 	defer j.close()
+	if err := j.find(ctx); err != nil {
+		return err
+	}
+	for _, s := range j.sides() {
+		if err := s.collectFacts(ctx); err != nil {
+			return err
+		}
+	}
+	if j.hasCutOver() {
+		if !o.CheckOnly { // the last run may have been killed right after the cutover
+			j.restoreSettings(ctx, true)
+			j.drain(ctx)
+		}
+		j.say(Done, "Nothing to do: %s has already taken over from %s.", o.Target.Addr, o.Source.Addr)
+		return nil
+	}
 
-	srcInfo, dstInfo, err := j.identify(ctx)
+	reopened := &fence{}
+	defer reopened.close()
+	report, err := checkAndReport(ctx, j, reopened)
 	if err == nil {
-		err = refuseClusters(o, srcInfo, dstInfo)
+		err = j.copySetUp(ctx)
+	}
+	var summary string
+	if err == nil && !o.CheckOnly {
+		summary, err = j.move(ctx, report)
+	}
+	hasCutOver := err == nil && !o.CheckOnly && o.Confirm != nil
+	if !hasCutOver {
+		err = errors.Join(err, reopened.restore(ctx))
 	}
 	switch {
 	case err != nil:
 		return err
-	case inCluster(srcInfo):
-		return checkCluster(ctx, j)
+	case o.CheckOnly:
+		j.say(Done, "The checks passed for %v. No data was changed.", j.source.found)
+	case hasCutOver:
+		j.finish(ctx, report, summary)
+	default:
+		j.say(Done, "%s\n%s", j.describeStandstill(report), summary)
 	}
-	return runStandalone(ctx, j)
+	return nil
 }
 
-func runStandalone(ctx context.Context, j *job) error {
-	o := j.options
-	src, err := collectFacts(ctx, j.Source)
-	if err != nil {
-		return err
+// hasCutOver reports whether an earlier run has put the target in charge.
+func (j *job) hasCutOver() bool {
+	src, dst := j.source.primaries[0].info, j.target.primaries[0].info
+	if j.source.found.IsSingle() && src.Follows(dst) {
+		return !dst.IsReplica()
 	}
-	dst, err := collectFacts(ctx, j.Target)
-	if err != nil {
-		return err
-	}
-	loadState(j, src, dst)
-
-	alreadyDone := src.info.Follows(dst.info) && !dst.info.IsReplica()
-	if alreadyDone {
-		if !o.CheckOnly { // the last run may have been killed right after the cutover
-			restoreSettings(ctx, j, true)
-		}
-		j.say(Done, "Nothing to do: %s is already the primary, and %s follows it.", o.Target.Addr, o.Source.Addr)
-		return nil
-	}
-
-	report, err := checkAndReport(ctx, j, src, dst)
-	switch {
-	case err != nil:
-		return err
-	case o.CheckOnly && report.Method == byFailover:
-		j.say(Done, "The checks passed. Nothing was changed. %s", howToReplace)
-		return nil
-	case o.CheckOnly:
-		j.say(Done, "The checks passed. Nothing was changed.")
-		return nil
-	}
-
-	j.canFence = src.canFence()
-	j.failedBefore = dst.info.Int(failedCommands)
-	j.SourceSearch.Thorough = report.Method == byScan && src.noPsync == nil
-	j.lastCutOver.remove() // the target's data is a copy from now on
-
-	var m method = &replicator{job: j}
-	if report.Method == byScan {
-		s := newScanner(j)
-		defer s.events.close()
-		m = s
-	}
-	err = migrate(ctx, j, m)
-	if err == nil && o.Confirm != nil {
-		j.lastCutOver.record(src.info, dst.info)
-		dropForeignLogin(ctx, j, dst)
-	}
-	restoreSettings(ctx, j, err == nil)
-	if err != nil {
-		return err
-	}
-	j.say(Done, "%s\n%s%s", nextSteps(j, report), m.summary(), j.describeAccepted())
-	return nil
+	isOpen := func(s *serverFacts) bool { return s.fenceState() != fenceClosed }
+	return !j.source.any(isOpen) && j.lastCutOver.shows(src, dst)
 }
 
 var errProblems = errors.New("the checks found problems; nothing was changed")
 
 // checkAndReport shows the report of the checks, and returns errProblems if it has any.
-func checkAndReport(ctx context.Context, j *job, src, dst *serverFacts) (*Report, error) {
-	report, err := check(ctx, j, src, dst)
+func checkAndReport(ctx context.Context, j *job, reopened *fence) (*Report, error) {
+	report, err := check(ctx, j, reopened)
 	if err != nil {
 		return nil, err
 	}
@@ -118,21 +104,35 @@ func checkAndReport(ctx context.Context, j *job, src, dst *serverFacts) (*Report
 	return report, nil
 }
 
-// migrate copies the data, waits for the user's decision, and cuts over.
-func migrate(ctx context.Context, j *job, m method) error {
+// move copies the data, waits for the user's decision, and cuts over. It returns what has been compared.
+func (j *job) move(ctx context.Context, report *Report) (summary string, err error) {
+	defer func() { j.restoreSettings(ctx, err == nil) }()
+	j.lastCutOver.remove() // the target's data is a copy from now on
+	if err := j.prepareTarget(ctx); err != nil {
+		return "", err
+	}
+
+	var m method
+	if report.Method == byReplication {
+		m = newReplicator(j)
+	} else {
+		c := newLiveCopy(j, report)
+		defer c.stop()
+		m = c
+	}
 	if err := m.copy(ctx); err != nil {
-		return err
+		return "", err
 	}
-	if j.options.Confirm == nil {
-		return nil
+	if j.options.Confirm != nil {
+		if err := awaitConfirmation(ctx, m, j.options.Confirm()); err != nil {
+			return "", err
+		}
+		if err := m.cutOver(ctx); err != nil {
+			return "", err
+		}
+		j.lastCutOver.record(j.source.primaries[0].info, j.target.primaries[0].info)
 	}
-	if err := awaitConfirmation(ctx, m, j.options.Confirm()); err != nil {
-		return err
-	}
-	if err := recheck(ctx, j); err != nil {
-		return err
-	}
-	return m.cutOver(ctx)
+	return m.summary() + j.describeAccepted(), nil
 }
 
 // awaitConfirmation keeps the copy up to date until the user answers. It returns ErrDeclined for a no.
@@ -150,22 +150,62 @@ func awaitConfirmation(ctx context.Context, m method, answer <-chan bool) error 
 	})
 }
 
-// nextSteps tells the user where things stand and what to do next.
-func nextSteps(j *job, report *Report) string {
-	src, dst := j.Source.Addr, j.Target.Addr
+// prepareCutOver reports the gaps that clients have caused since the checks, and copies their scripts.
+func (j *job) prepareCutOver(ctx context.Context) error {
+	gaps := verify.Gaps{}
+	for _, p := range j.pairs() {
+		if _, err := missingCommands(ctx, p.Pair, gaps); err != nil {
+			return err
+		}
+	}
+	if err := j.reportGaps(CuttingOver, gaps); err != nil {
+		return err
+	}
+	j.copyScripts(ctx)
+	return nil
+}
+
+// restoreSettings ends a run. Its failures do not change who is in charge, so they are warnings.
+func (j *job) restoreSettings(ctx context.Context, succeeded bool) {
+	sourceErr := j.source.restoreSettings(ctx, true) // a source that has become a replica always needs its login
+	targetErr := j.target.restoreSettings(ctx, succeeded)
+	if err := errors.Join(sourceErr, targetErr); err != nil {
+		j.say(Copying, "warning: %v", err)
+	}
+}
+
+// finish does what follows the cutover. None of that can fail the run, because the target is in charge.
+func (j *job) finish(ctx context.Context, report *Report, summary string) {
+	src, dst := j.source.Addr, j.target.Addr
+	var next string
 	switch {
-	case j.options.Confirm == nil && report.Method == byScan:
-		return fmt.Sprintf("%s is still the primary, and the copy no longer follows it. "+
-			"Run again with --replace to cut over.", src)
-	case j.options.Confirm == nil:
+	case !j.options.Selection.IsAll():
+		next = fmt.Sprintf("%s still has the keys, and still accepts writes to them.", src)
+	case report.Method == byReplication:
+		next = fmt.Sprintf("%s is its replica. Run CONFIG REWRITE on both to keep these roles after a restart.\n"+
+			"%[1]s keeps the new primary's login in %s.", src, loginNames)
+	case j.canFence():
+		next = fmt.Sprintf("%s refuses writes until it restarts, and its data is now stale.", src)
+	default:
+		next = fmt.Sprintf("%s still accepts writes, so keep its writers stopped.", src)
+	}
+	if report.WayBack {
+		next += "\nTo roll back, run this command with the source and the target swapped." + j.keepWayBack(ctx)
+	}
+	if j.options.Drain > 0 {
+		j.say(CuttingOver, "%s has taken over. Point your applications to it now.", dst)
+		j.drain(ctx)
+	}
+	j.say(Done, "%s is the primary. Point your applications to it now.\n%s\n%s", dst, next, summary)
+}
+
+// describeStandstill tells the user where things stand after a run without a cutover.
+func (j *job) describeStandstill(report *Report) string {
+	src, dst := j.source.Addr, j.target.Addr
+	if report.Method == byReplication {
 		return fmt.Sprintf("%s is still the primary, and %s follows it. Run again to cut over.\n"+
 			"Until then %[2]s keeps the source's login in %s.", src, dst, loginNames)
-	case report.WayBack:
-		return fmt.Sprintf("%s is the primary. Point your applications to it now.\n"+
-			"%s is its replica. Run CONFIG REWRITE on both to keep these roles after a restart.\n"+
-			"%[2]s keeps the new primary's login in %s.\nTo roll back, run this command with the two URLs swapped.",
-			dst, src, loginNames)
-	default:
-		return fmt.Sprintf("%s is the primary. Point your applications to it now, and shut down %s.", dst, src)
 	}
+	return fmt.Sprintf("%s is still the primary, and the copy no longer follows it. "+
+		"Run again with --replace to cut over.", src)
 }

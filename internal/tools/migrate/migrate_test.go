@@ -143,7 +143,9 @@ func TestWithoutWayBackTheSourceIsFenced(t *testing.T) {
 	r.to.Expect("$1\r\nv", "SET", "k", "w", "GET")
 
 	r.Replace = true
-	r.expect(Run, errAny, "has already handed over", "has taken over from the source before")
+	r.expect(Run, nil, "Nothing to do")
+	r.from.Run("CONFIG SET min-replicas-to-write 0")
+	r.expect(Run, errAny, "has taken over from the source before")
 	r.to.Expect("$1\r\nw", "GET", "k")
 }
 
@@ -219,13 +221,12 @@ func TestChecksChangeNothing(t *testing.T) {
 	r.CheckOnly = false
 	r.expect(Run, errAny,
 		"PROBLEM: The source uses database 4, but the target has only 4",
-		"PROBLEM: The source would be unable to replicate from the target",
 		"PROBLEM: Sentinel watches the source",
 		`pass --accept "command:MSETNX"`,
 		"warning: The target lacks commands that clients have used: STRLEN",
-		"warning: The data may not fit",
+		`pass --accept "memory"`,
 		`warning: User "app" is missing`,
-		`warning: User "default" has different passwords or rules`,
+		`warning: User "default" differs on the target: permissions`,
 		`warning: databases is "16" on the source and "4" on the target`)
 	r.Accept = []string{"other,command:MSETNX"}
 	r.expect(Run, errAny, "which the target lacks. You have accepted that.")

@@ -9,12 +9,20 @@ import (
 	"time"
 
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/migrate/deployment"
+	"sigrun/internal/tools/migrate/verify"
 )
 
-// Side is one of the two servers.
+// Side is the source or the target: a server, or any member of a deployment.
 type Side struct {
 	client.Endpoint
 	PeerAddr string // this server's host:port as seen by the other one; "" for Addr
+
+	Sentinel, SentinelPassword string // see deployment.Seed
+}
+
+func (s Side) seed() deployment.Seed {
+	return deployment.Seed{Endpoint: s.Endpoint, Sentinel: s.Sentinel, SentinelPassword: s.SentinelPassword}
 }
 
 func (s Side) hostPort() (host, port string) {
@@ -25,17 +33,23 @@ func (s Side) hostPort() (host, port string) {
 // Options describe a migration or a comparison.
 type Options struct {
 	Source, Target Side
+	Selection      verify.Selection
 
 	Sample   int           // compare about this many keys; 0 for all
 	Timeout  time.Duration // how long a server may be silent or make no progress; positive
 	MaxPause time.Duration // how long writes may wait at a time; at least 1 ms
+	Drain    time.Duration // how long to close the connections of the source's clients after the cutover; 0 for none
 	Pause    bool          // Verify may pause writes to compare keys that keep changing
 
 	CheckOnly      bool // stop after the report
 	Replace        bool // the target's data can be deleted
-	Scan           bool // copy key by key even if replication is possible
-	NoWayBack      bool // do not make the source a replica of the target
+	Scan           bool // copy with SCAN even if the source allows PSYNC
+	NoWayBack      bool // the source neither follows the target, nor has to be able to hold its data
 	WritersStopped bool // the user vouches that nobody writes to the source at the cutover
+
+	CopyUsers, CopySettings bool // give the target those of the source once the checks pass, even with CheckOnly
+	// ScriptWatch is how long to watch the source's clients, to find the cached scripts that they use.
+	ScriptWatch time.Duration
 
 	// Accept names what may go uncopied or uncompared, as the problems name it. An element may
 	// hold several names with commas between them.

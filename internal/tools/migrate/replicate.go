@@ -16,14 +16,20 @@ import (
 // replicator moves data by making the target a replica of the source.
 //
 // The servers do the copying, and the replicator only watches their INFO. It attaches the target, waits until that has
-// caught up, and compares the data. At the cutover, the two swap roles (failover.go). With --no-way-back, the source
-// is fenced and the target promoted instead.
+// caught up, and compares the data. At the cutover, the two swap roles (failover.go).
 //
 // The target may still be attached from an earlier run, so each step looks at the roles first. REPLICAOF is sent with a
 // context that cannot be cancelled, so that an interrupt does not leave its outcome unknown.
 type replicator struct {
 	*job
-	result *verify.Result
+	pair
+	comparison   *comparison
+	failedBefore int64 // the target's failedCommands when the run began
+}
+
+func newReplicator(j *job) *replicator {
+	p := j.pairs()[0]
+	return &replicator{job: j, pair: p, failedBefore: p.to.info.Int(failedCommands)}
 }
 
 // maxFullSyncs is how often the copy may start over. Each try makes the source take a snapshot.
@@ -98,13 +104,13 @@ func (r *replicator) syncAndCompare(ctx context.Context, src, dst client.Info) e
 	}
 
 	r.say(Copying, "The target has the data and follows new writes.")
-	if r.result, err = r.compare(ctx); err != nil {
+	if r.comparison, err = r.compare(ctx, []pair{r.pair}); err != nil {
 		return err
 	}
-	return r.reportResult(Verifying, *r.result)
+	return r.reportResult(Verifying, *r.comparison.total())
 }
 
-func (r *replicator) summary() string { return r.describeResult(r.result) }
+func (r *replicator) summary() string { return r.describeResult(r.comparison.total()) }
 
 // attach makes the target follow the source, under the address that FAILOVER will name.
 func (r *replicator) attach(ctx context.Context, src, dst client.Info) error {
@@ -116,7 +122,7 @@ func (r *replicator) attach(ctx context.Context, src, dst client.Info) error {
 	if !usersLink {
 		wanted = append(wanted, loginSettings(r.options.Source)...)
 	}
-	err := r.targetSettings.set(ctx, wanted...)
+	err := r.to.changes.set(ctx, wanted...)
 	if err != nil {
 		return err
 	}
@@ -239,61 +245,71 @@ func (r *replicator) keepUp(ctx context.Context) error {
 
 // cutOver makes the target the primary. It makes its last checks and lets the target catch up before it changes a role.
 func (r *replicator) cutOver(ctx context.Context) error {
-	if err := r.checkTargetMemory(ctx); err != nil {
+	if err := r.prepareCutOver(ctx); err != nil {
 		return err
 	}
-	if r.result.Busy > 0 {
-		if err := r.decideBusyKeys(ctx); err != nil {
-			return err
-		}
-		if err := r.reportResult(CuttingOver, *r.result); err != nil {
-			return err
-		}
+	gaps := verify.Gaps{}
+	info, err := r.Target.Info(ctx, "default")
+	if err != nil {
+		return err
+	}
+	r.checkTargetMemory(info, gaps)
+	if n := info.Int(failedCommands) - r.failedBefore; n > 0 {
+		gaps["failed-commands"] = fmt.Sprintf("%d commands of the source have failed on the target; see its log.", n)
+	}
+	if err := r.reportGaps(CuttingOver, gaps); err != nil {
+		return err
+	}
+	if err := r.decideBusyKeys(ctx, r.comparison); err != nil {
+		return err
 	}
 	if err := r.keepUp(ctx); err != nil { // this keeps the pause short
 		return err
 	}
-
-	if r.options.NoWayBack {
-		return r.fenced(ctx, func() error { return r.promoteTarget(ctx) })
-	}
-	return roleSwap{r.job}.run(ctx)
-}
-
-// checkTargetMemory fails if the target is over its maxmemory. A replica ignores that limit, but a primary does not.
-func (r *replicator) checkTargetMemory(ctx context.Context) error {
-	memory, err := r.Target.Info(ctx, "default")
-	if err != nil {
+	if err := (roleSwap{r.job, r.pair}).run(ctx); err != nil {
 		return err
 	}
-	used := memory.Int("used_memory") - memory.Int("mem_not_counted_for_evict")
-	limit := memory.Int("maxmemory")
-	slack := limit / 100 // a full cache hovers around its limit
-	canOffload := memory["tier_state"] == "ok"
-	if limit > 0 && used > limit+slack && !canOffload {
-		return fmt.Errorf("the target uses %s, and would evict keys or refuse writes; raise its maxmemory",
-			megabytes(used))
-	}
+	r.dropForeignLogin(ctx)
 	return nil
 }
 
-// promoteTarget waits for the last writes and makes the target a primary. The source must take no more writes.
-func (r *replicator) promoteTarget(ctx context.Context) error {
-	tooSlow := errors.New("the target did not catch up within --max-pause")
-	limited, cancel := context.WithTimeoutCause(ctx, r.options.MaxPause, tooSlow)
-	defer cancel()
-	if err := r.keepUp(limited); err != nil {
-		return err
+// failedCommands is the field of INFO that counts the commands from a primary that have failed.
+const failedCommands = "unexpected_error_replies"
+
+// checkTargetMemory adds a gap if the target is over its maxmemory. A replica ignores that limit, but a primary does
+// not.
+func (r *replicator) checkTargetMemory(target client.Info, gaps verify.Gaps) {
+	used, limit := countedMemory(target), target.Int("maxmemory")
+	slack := limit / 100 // a full cache hovers around its limit
+	if r.isGoingBack() {
+		slack = wayBackSlack(target)
 	}
-	_, err := r.Target.Do(context.WithoutCancel(ctx), "REPLICAOF", "NO", "ONE")
-	return err
+	canOffload := target["tier_state"] == "ok"
+	if limit > 0 && used > limit+slack && !canOffload {
+		gaps[memoryGap] = fmt.Sprintf("The target uses %s, and would evict keys or refuse writes. Raise its maxmemory.",
+			megabytes(used))
+	}
 }
 
-// decideBusyKeys decides the keys that were too busy to compare.
-func (r *replicator) decideBusyKeys(ctx context.Context) error {
-	if r.options.WritersStopped { // perhaps by CLIENT PAUSE, which the end of our own pause would lift
-		return r.DecideBusy(ctx, r.result)
+// dropForeignLogin takes the source's password off a target that has taken over, because its next failover would fail
+// with it. That is needed only if the target followed the source before this run, and no state file says what it had
+// before. It then gets its own login.
+func (r *replicator) dropForeignLogin(ctx context.Context) {
+	const user, password = 0, 1 // indexes of loginSettings
+	own := loginSettings(r.options.Target)
+	foreign := loginSettings(r.options.Source)[password]
+
+	_, willBeRestored := r.to.changes.pending[foreign.name]
+	hasForeign := foreign.value != "" && foreign != own[password] && r.to.setting(foreign.name) == foreign.value
+	if willBeRestored || !hasForeign || !r.to.info.IsReplica() {
+		return
 	}
-	r.say(CuttingOver, "Pausing writes to compare the busy keys.")
-	return r.DecideBusyInPause(ctx, r.result, r.options.MaxPause)
+
+	permanent := newSettingChanges(r.Target, stateFile{})
+	if err := permanent.set(context.WithoutCancel(ctx), own[user], own[password]); err != nil {
+		r.say(CuttingOver, "warning: The target still has the source's password: %v", err)
+		return
+	}
+	r.say(CuttingOver, "Replaced the source's login in the target's masteruser and masterauth with the "+
+		"target's own login.")
 }

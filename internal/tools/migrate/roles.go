@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"sigrun/internal/net/client"
+	"sigrun/internal/tools/migrate/deployment"
 )
 
 func sameServer(a, b client.Info) bool { return a["run_id"] != "" && a["run_id"] == b["run_id"] }
@@ -12,10 +13,8 @@ func sameServer(a, b client.Info) bool { return a["run_id"] != "" && a["run_id"]
 // sameShard reports whether two cluster nodes are a primary and its replica, or two replicas of one primary.
 func sameShard(a, b client.Info) bool {
 	sameHistory := a["master_replid"] == b["master_replid"]
-	return inCluster(a) && inCluster(b) && sameHistory && (a.IsReplica() || b.IsReplica())
+	return deployment.InCluster(a) && deployment.InCluster(b) && sameHistory && (a.IsReplica() || b.IsReplica())
 }
-
-func isSentinel(info client.Info) bool { return info["sentinel_masters"] != "" }
 
 func primaryOf(replica client.Info) string {
 	return net.JoinHostPort(replica["master_host"], replica["master_port"])

@@ -5,13 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
-	"sigrun/internal/base/clock"
-	"sigrun/internal/net/client"
-	"sigrun/internal/tools/migrate/keycopy"
-	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
 )
 
@@ -20,20 +14,18 @@ const (
 	maxPasses  = 4 // the most passes after writes have stopped
 )
 
-// scanner moves data key by key. It compares the servers and copies what differs, pass after
-// pass. Keyspace events only keep the copy fresh: they can be lost, and some writes have none.
-// The proof is a pass that finds nothing to copy after writes have stopped.
-type scanner struct {
-	*job
-	events keyEvents
-	copier *keycopy.Copier
+// scanProof is for a copier that has only keyspace events. Those keep the copy fresh, but they can be lost, and some
+// writes have none. So it compares both sides and copies what differs, pass after pass. The proof is a pass that finds
+// nothing to copy after writes have stopped.
+type scanProof struct {
+	*liveCopy
 
 	// recopied holds the keys that were copied although only their details differed. It is nil
 	// until writes have stopped.
 	recopied map[dbKey]verify.Mismatch
 
 	lastSeen   int64 // the keys that the last pass has compared
-	lastCopied int   // the keys that the last pass had to copy
+	lastCopied int64 // the keys that the last pass had to copy, and the writes during it
 }
 
 type dbKey struct {
@@ -41,43 +33,30 @@ type dbKey struct {
 	key string
 }
 
-func newScanner(j *job) *scanner {
-	return &scanner{
-		job:    j,
-		events: keyEvents{job: j},
-		copier: keycopy.New(j.Pair, client.Info{"sigrun_version": "0.1"}),
-	}
-}
-
-// copy makes the first passes, while clients still write. It does not demand that the servers become equal. It
-// subscribes first, so that it hears of writes to keys that a pass has already seen.
-func (s *scanner) copy(ctx context.Context) error {
-	if err := s.events.subscribe(ctx); err != nil {
-		return err
-	}
+// compare makes the first passes, while clients still write. It does not demand that both sides become equal.
+func (s *scanProof) compare(ctx context.Context) error {
 	_, err := s.converge(ctx, Copying, copyPasses)
-	if err == nil && s.copier.RuleRefusal != nil {
-		s.say(Copying, "warning: %v", s.copier.RuleRefusal)
+	if refusal := s.copier.Stats().RuleRefusal; err == nil && refusal != nil {
+		s.say(Copying, "warning: %v", refusal)
 	}
 	return err
 }
 
-// cutOver makes the last passes behind the fence. Now one of them has to find nothing to copy.
-func (s *scanner) cutOver(ctx context.Context) error {
+func (s *scanProof) beforeFence(ctx context.Context) error { return s.copier.CatchUp(ctx) }
+
+// behindFence makes the last passes. Now one of them has to find nothing to copy.
+func (s *scanProof) behindFence(ctx context.Context) error {
 	s.recopied = map[dbKey]verify.Mismatch{}
-	s.copier.RuleRefusal = nil
-	return s.fenced(ctx, func() error {
-		equal, err := s.converge(ctx, CuttingOver, maxPasses)
-		if err == nil && !equal {
-			cause := cmp.Or(s.copier.RuleRefusal, errors.New("a client still writes, or the target evicts keys"))
-			return fmt.Errorf("%w after %d passes: %v", ErrDifferent, maxPasses, cause)
-		}
-		return err
-	})
+	equal, err := s.converge(ctx, CuttingOver, maxPasses)
+	if err == nil && !equal {
+		cause := cmp.Or(s.copier.Stats().RuleRefusal, errors.New("a client still writes, or the target evicts keys"))
+		return fmt.Errorf("%w after %d passes: %v", ErrDifferent, maxPasses, cause)
+	}
+	return err
 }
 
-func (s *scanner) summary() string {
-	text := fmt.Sprintf("Compared %d keys in all databases.", s.lastSeen)
+func (s *scanProof) summary() string {
+	text := fmt.Sprintf("Compared %d keys %v.", s.lastSeen, s.options.Selection)
 	if s.lastCopied > 0 {
 		text += fmt.Sprintf(" The last pass still had to copy %d, so the copy may be incomplete.", s.lastCopied)
 	}
@@ -85,11 +64,8 @@ func (s *scanner) summary() string {
 }
 
 // converge repeats the copy until a pass finds nothing to copy, at most passes times.
-func (s *scanner) converge(ctx context.Context, step Step, passes int) (equal bool, err error) {
+func (s *scanProof) converge(ctx context.Context, step Step, passes int) (equal bool, err error) {
 	for range passes {
-		if _, err := s.followEvents(ctx); err != nil {
-			return false, err
-		}
 		if equal, err := s.pass(ctx, step); equal || err != nil {
 			return equal, err
 		}
@@ -97,97 +73,69 @@ func (s *scanner) converge(ctx context.Context, step Step, passes int) (equal bo
 	return false, nil
 }
 
-// pass copies the definitions first, so that the target indexes the keys as they arrive. It checks
-// them again at the end: a temporary index may have expired there, and taken its documents along.
-func (s *scanner) pass(ctx context.Context, step Step) (equal bool, err error) {
+// pass compares all keys and copies those that differ. It reports whether there was nothing to copy. It checks the
+// definitions before and after: a temporary index may have expired on the target, and taken its documents along.
+func (s *scanProof) pass(ctx context.Context, step Step) (equal bool, err error) {
+	if _, err := s.copyDefinitions(ctx, step); err != nil {
+		return false, err
+	}
+	if err := s.copier.CatchUp(ctx); err != nil {
+		return false, err
+	}
+	writesBefore := s.copier.Stats().Writes
 	gaps := verify.Gaps{}
-	if _, err := s.copyDefinitions(ctx, step, gaps); err != nil {
-		return false, err
+	seen, copied, err := s.copyDifferences(ctx, step, gaps)
+	if err == nil {
+		err = s.copier.CatchUp(ctx)
 	}
-	if equal, err = s.copyAllKeys(ctx, step, gaps); err != nil {
-		return false, err
-	}
-	if err := s.copier.CopyRules(ctx); err != nil {
-		return false, err
-	}
-	changed, err := s.copyDefinitions(ctx, step, gaps)
-	return equal && changed == 0, err
-}
-
-// copyDefinitions returns how many indexes and dictionaries it has changed. It also reports gaps.
-func (s *scanner) copyDefinitions(ctx context.Context, step Step, gaps verify.Gaps) (changed int, err error) {
-	if err := s.copyFunctions(ctx, gaps); err != nil {
-		return 0, err
-	}
-	c, err := s.CompareSearch(ctx)
-	if err != nil {
-		return 0, err
-	}
-	if changed, err = c.Copy(ctx, s.Target); err != nil {
-		return 0, err
-	}
-	if changed > 0 {
-		s.say(step, "Copied %d search indexes and dictionaries.", changed)
-	}
-	maps.Copy(gaps, c.Gaps)
-	return changed, s.reportGaps(step, gaps)
-}
-
-// copyAllKeys compares all keys and copies those that differ. It reports whether there was nothing to copy.
-func (s *scanner) copyAllKeys(ctx context.Context, step Step, gaps verify.Gaps) (equal bool, err error) {
-	info, err := s.Source.Info(ctx, "keyspace")
 	if err != nil {
 		return false, err
 	}
-	total := info.Keys()
+
+	followed := s.copier.Stats().Writes - writesBefore
+	s.say(step, "Compared %d keys, copied %d, and followed %d writes.", seen, copied, followed)
+	s.lastSeen, s.lastCopied = seen, copied+followed
+	if err := s.reportGaps(step, gaps); err != nil {
+		return false, err
+	}
+	changed, err := s.copyDefinitions(ctx, step)
+	return s.lastCopied == 0 && changed == 0, err
+}
+
+// copyDifferences returns how many keys it has compared, and how many of those it has copied.
+func (s *scanProof) copyDifferences(ctx context.Context, step Step, gaps verify.Gaps) (seen, copied int64, err error) {
+	total := s.source.sum(s.options.Selection.MaxKeys)
 	show := s.progressMeter(step)
-
-	var seen int64
-	var copied, followed int
-	var eventsDue clock.Mono
-	err = s.Walk(ctx, 0, func(db int, keys []string) error {
-		differing, err := s.worthCopying(ctx, db, keys, gaps)
-		if err != nil {
-			return err
-		}
-		if err := s.copier.CopyKeys(ctx, db, differing); err != nil {
-			return err
-		}
-		seen += int64(len(keys))
-		copied += len(differing)
-
-		if began := clock.Real.Mono(); began >= eventsDue {
-			writes, err := s.followEvents(ctx)
+	for _, p := range s.pairs() {
+		err := p.Walk(ctx, 0, func(db int, keys []string) error {
+			differing, err := s.worthCopying(ctx, p.Pair, db, keys, gaps)
 			if err != nil {
 				return err
 			}
-			followed += writes
-			now := clock.Real.Mono()
-			eventsDue = now.Add(now.Sub(began)) // events get at most half of the time
+			seen += int64(len(keys))
+			copied += int64(len(differing))
+			show(Progress{Keys: seen, TotalKeys: max(seen, total), Bytes: s.copier.Stats().Bytes}, seen, total)
+			return s.copier.Refresh(ctx, p.index, db, differing)
+		})
+		s.close()
+		if err != nil {
+			return 0, 0, err
 		}
-		show(Progress{Keys: seen, TotalKeys: max(seen, total)}, seen, total)
-		return nil
-	})
-	if err != nil {
-		return false, err
 	}
-
-	writes, err := s.followEvents(ctx)
-	followed += writes
-	s.say(step, "Compared %d keys, copied %d, and followed %d writes.", seen, copied, followed)
-	s.lastSeen, s.lastCopied = seen, copied+followed
-	return s.lastCopied == 0, err
+	return seen, copied, nil
 }
 
 // worthCopying returns the keys that differ. If a key differs only in its details, and copying it has not helped, that
 // is a gap instead.
-func (s *scanner) worthCopying(ctx context.Context, db int, keys []string, gaps verify.Gaps) ([]string, error) {
-	found, err := s.Read(ctx, keys)
+func (s *scanProof) worthCopying(
+	ctx context.Context, p verify.Pair, db int, keys []string, gaps verify.Gaps,
+) ([]string, error) {
+	found, err := p.Read(ctx, keys)
 	if err != nil {
 		return nil, err
 	}
 	// Read again, because keys and fields expire in the middle of a read, even after writes have stopped.
-	if found, err = s.Read(ctx, found.Keys()); err != nil {
+	if found, err = p.Read(ctx, found.Keys()); err != nil {
 		return nil, err
 	}
 
@@ -205,52 +153,4 @@ func (s *scanner) worthCopying(ctx context.Context, db int, keys []string, gaps 
 		}
 	}
 	return found.Keys(), nil
-}
-
-// copyFunctions replaces the target's function libraries if they differ. A refusal becomes a gap.
-func (s *scanner) copyFunctions(ctx context.Context, gaps verify.Gaps) error {
-	wanted, sourceErr := s.Source.Libraries(ctx)
-	present, targetErr := s.Target.Libraries(ctx)
-	err := cmp.Or(sourceErr, targetErr)
-	if err == nil && !maps.Equal(wanted, present) {
-		err = s.loadFunctions(ctx, wanted)
-	}
-	if remote.Refused(err) {
-		gaps.AddFunctions(err)
-		return nil
-	}
-	return err
-}
-
-// loadFunctions flushes the target's libraries first, so that none stays which the source lacks.
-func (s *scanner) loadFunctions(ctx context.Context, wanted map[string]string) error {
-	commands := []remote.Command{{"FUNCTION", "FLUSH"}}
-	for _, code := range wanted {
-		commands = append(commands, remote.Command{"FUNCTION", "LOAD", code})
-	}
-	_, err := s.Target.DoAll(ctx, commands...)
-	return err
-}
-
-// followEvents copies the keys that events have named so far, and counts the clients' writes.
-func (s *scanner) followEvents(ctx context.Context) (writes int, err error) {
-	changed, writes, err := s.events.take(ctx)
-	if err != nil {
-		return writes, err
-	}
-	for db, keys := range changed {
-		slices.Sort(keys)
-		if err := s.copier.CopyKeys(ctx, db, slices.Compact(keys)); err != nil {
-			return 0, err
-		}
-	}
-	return writes, nil
-}
-
-func (s *scanner) keepUp(ctx context.Context) error {
-	if _, _, err := s.Info(ctx, "keyspace"); err != nil { // keeps the idle connections alive
-		return err
-	}
-	_, err := s.followEvents(ctx)
-	return err
 }

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,19 +49,9 @@ func newSettingChanges(conn *remote.Conn, file stateFile) *settingChanges {
 	return c
 }
 
-// settingChangesOf finds the state file by the run ID, because a server forgets its settings when it restarts.
-// A quorum group keeps them under any leader, and has one replication ID for life.
-func settingChangesOf(conn *remote.Conn, info client.Info, dir stateDir) *settingChanges {
-	server := cmp.Or(info["run_id"], conn.Addr)
-	if inGroup(info) {
-		server = info["master_replid"]
-	}
-	return newSettingChanges(conn, dir.file("settings", server))
-}
-
 // set changes the settings that do not have the wanted value yet.
-func (c *settingChanges) set(ctx context.Context, settings ...setting) error {
-	for _, s := range settings {
+func (c *settingChanges) set(ctx context.Context, wanted ...setting) error {
+	for _, s := range wanted {
 		r, err := c.conn.Do(ctx, "CONFIG", "GET", s.name)
 		if err != nil {
 			return err

@@ -17,20 +17,15 @@ import (
 type serverFacts struct {
 	info      client.Info
 	settings  client.Reply // CONFIG GET
-	users     client.Reply // ACL LIST
 	libraries client.Reply // FUNCTION LIST
 	sentinels client.Reply // PUBSUB NUMSUB of the channel of Sentinel
 
 	noPsync, noFailover, noReplicaOf, noConfig error // the refusal of each command; nil if allowed
 
 	modules   []string
-	search    *definitions.Set // as far as it can be read without a snapshot
+	outline   *definitions.Set // the search definitions, as far as it can be read without a snapshot
 	hasSearch bool
 }
-
-// moduleSettings change what the commands of modules mean. Not all servers show them.
-const moduleSettings = `search-default-dialect search-default-scorer search-min-prefix search-min-stem-len
-	ts-compaction-policy ts-duplicate-policy ts-retention-policy`
 
 // collectFacts asks a server all that the checks need to know. It changes nothing.
 func collectFacts(ctx context.Context, c *remote.Conn) (*serverFacts, error) {
@@ -52,7 +47,7 @@ func collectFacts(ctx context.Context, c *remote.Conn) (*serverFacts, error) {
 		return nil, err
 	}
 	searchReader := definitions.Reader{Conn: c}
-	if s.search, err = searchReader.Read(ctx); err != nil {
+	if s.outline, err = searchReader.Read(ctx); err != nil {
 		return nil, err
 	}
 	s.hasSearch = !c.Lacks(definitions.ListCommand)
@@ -70,10 +65,9 @@ func (s *serverFacts) askQuestions(ctx context.Context, c *remote.Conn) error {
 		reply   *client.Reply
 	}{
 		{"CONFIG GET *", &s.settings},
-		{"ACL LIST", &s.users},
 		{"FUNCTION LIST", &s.libraries},
 		{"PUBSUB NUMSUB __sentinel__:hello", &s.sentinels},
-		{"CONFIG GET rdb-skip-modules " + moduleSettings, &named},
+		{"CONFIG GET rdb-skip-modules " + wayBackSetting, &named},
 	} {
 		replies, err := c.Pipeline(ctx, strings.Fields(question.command))
 		if err != nil {
@@ -113,23 +107,6 @@ func (s *serverFacts) probeCommands(ctx context.Context, c *remote.Conn) error {
 
 func (s *serverFacts) setting(name string) string { return s.settings.Field(name).Text }
 
-func (s *serverFacts) summary(addr string) Summary {
-	sum := Summary{
-		Address:   addr,
-		Keys:      s.info.Keys(),
-		Memory:    s.info.Int("used_memory") + s.info.ColdBytes(),
-		Libraries: len(s.libraries.Elems),
-		Search:    len(s.search.Objects),
-	}
-	// the last match wins: each also reports the earlier ones
-	for _, product := range []string{"Redis", "Valkey", "Sigrun"} {
-		if version := s.info[strings.ToLower(product)+"_version"]; version != "" {
-			sum.Version = product + " " + version
-		}
-	}
-	return sum
-}
-
 func (s *serverFacts) isSigrun() bool { return s.info["sigrun_version"] != "" }
 
 func (s *serverFacts) hasSentinels() bool { return s.sentinels.At(1).Int() > 0 }
@@ -141,24 +118,6 @@ func (s *serverFacts) beforeRedis7() bool {
 	text, _, _ := strings.Cut(s.info["redis_version"], ".")
 	major, _ := strconv.Atoi(text)
 	return major < 7
-}
-
-// rules returns the ACL rules by user, without those that only some versions list.
-func (s *serverFacts) rules() map[string]string {
-	versionSpecific := func(rule string) bool {
-		return rule == "sanitize-payload" || rule == "alldbs" || rule == "resetchannels"
-	}
-	rules := map[string]string{}
-	for _, line := range s.users.Texts() {
-		words := strings.Fields(line) // "user", the name, and the rules
-		if len(words) <= 2 {
-			continue
-		}
-		kept := slices.DeleteFunc(words[2:], versionSpecific)
-		slices.Sort(kept)
-		rules[words[1]] = strings.Join(kept, " ")
-	}
-	return rules
 }
 
 // listModules returns the sorted names of the modules. It also asks INFO, because MODULE LIST is often forbidden.

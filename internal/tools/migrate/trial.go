@@ -5,37 +5,82 @@ import (
 	"maps"
 	"slices"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/migrate/keycopy"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
 )
 
-// tryTarget offers the source's keys and function libraries to a target whose data is about to be replaced. It stores
-// nothing there.
-func (c *checker) tryTarget(ctx context.Context, j *job) error {
-	trial := keycopy.NewTrial(j.Target, c.dst.info, nil)
-	err := verify.Scan(ctx, j.Source, nil, j.options.Sample, func(db int, keys []string) error {
-		_, err := trial.TryKeys(ctx, j.Source, db, keys)
-		return err
-	})
-	switch {
+// tryTarget offers the source's keys and function libraries to the target, and stores nothing there. A fenced target
+// would refuse all of them, so tryTarget lifts its fence.
+func (c *checker) tryTarget(ctx context.Context, reopened *fence) error {
+	if c.target.any(isRetired) {
+		if c.options.CheckOnly {
+			c.warn("The target refuses writes since the last cutover, so its support for each value was not tried.")
+			return nil
+		}
+		reopened.attach(ctx, c.target)
+		if err := reopened.set(ctx, fenceOpen); err != nil {
+			return err
+		}
+	}
+	if c.target.any(func(s *serverFacts) bool { return s.info.IsReplica() }) { // it has the data already
+		return nil
+	}
+	for _, p := range c.pairs() {
+		err := c.tryPair(ctx, p)
+		c.close()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *checker) tryPair(ctx context.Context, p pair) error {
+	trial := keycopy.NewTrial(p.Target, p.to.info, p.Slots)
+	switch err := c.tryKeys(ctx, p, trial); {
 	case err == nil:
 	case ctx.Err() != nil:
 		return err
-	case c.Method == byScan:
+	case c.Method != byReplication:
 		c.refuse("The copy would fail: %v.", err)
 	default: // replication needs neither DUMP nor RESTORE, and has other limits
 		c.warn("It is not certain that the target can hold the data (%v).", err)
 	}
 
-	skipsUnknownTypes := c.Method == byScan || c.dst.setting("rdb-skip-modules") == "yes"
+	skipsUnknownTypes := c.Method != byReplication || p.to.setting("rdb-skip-modules") == "yes"
 	for _, kind := range slices.Sorted(maps.Keys(trial.Unsupported)) {
 		if verify.Comparable(kind) || !skipsUnknownTypes {
 			c.refuse("The copy would fail: %v.", trial.Unsupported[kind])
 		}
 	}
+	if !c.options.Selection.IsAll() {
+		return nil
+	}
+	return c.tryLibraries(ctx, p.Source, trial)
+}
 
-	return c.tryLibraries(ctx, j.Source, trial)
+// tryKeys tries all keys if the user asks for a check, or the target has data to lose. Otherwise the copy itself is the
+// trial, and some keys of each type are enough.
+func (c *checker) tryKeys(ctx context.Context, p pair, trial *keycopy.Trial) error {
+	try := func(db int, keys []string) error {
+		_, err := trial.TryKeys(ctx, p.Source, p.Selection.TargetOf(db), keys)
+		return err
+	}
+	if c.options.CheckOnly || c.replaces {
+		return p.Selection.Scan(ctx, p.Source, p.Slots, c.options.Sample, try)
+	}
+	for db, examples := range c.surveys[p.index].examples {
+		belongsElsewhere := func(key string) bool { return !p.to.slots.Has(hashslot.Slot([]byte(key))) }
+		if err := p.Source.Select(ctx, db); err != nil {
+			return err
+		}
+		if err := try(db, slices.DeleteFunc(slices.Clone(examples), belongsElsewhere)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c *checker) tryLibraries(ctx context.Context, source *remote.Conn, trial *keycopy.Trial) error {

@@ -3,7 +3,10 @@ package migrate
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/tools/migrate/keycopy"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
 )
@@ -11,46 +14,100 @@ import (
 // typeSample is the least number of keys that the checks look at.
 const typeSample = 1000
 
-// countTypes counts the source's keys by type, and adds gaps for what the target cannot hold.
-func countTypes(ctx context.Context, j *job, src *serverFacts, gaps verify.Gaps) (map[string]int, error) {
-	checkStreams, err := dropsProducers(ctx, j.Pair)
+// keySurvey is what a pass over the selected keys of one primary has found.
+type keySurvey struct {
+	*server
+	checksStreams bool // look for streams that remember their producers
+	hasProducers  bool
+
+	types    map[string]int
+	bySlot   [hashslot.Slots]int64 // how many keys each slot has
+	seen     int64
+	examples map[int][]string // database → the first keys of each type
+}
+
+// keysIn returns how many of the keys are in some slots.
+func (s *keySurvey) keysIn(slots *hashslot.SlotSet) (keys int64) {
+	for slot := range slots.All() {
+		keys += s.bySlot[slot]
+	}
+	return keys
+}
+
+// visit adds keys of the selected database.
+func (s *keySurvey) visit(ctx context.Context, db int, keys []string) error {
+	kinds, err := s.DoAll(ctx, remote.ForKeys("TYPE", keys)...)
+	var askStreams []remote.Command
+	for i, kind := range kinds {
+		s.add(db, keys[i], kind.Text)
+		if s.checksStreams && kind.Text == "stream" {
+			askStreams = append(askStreams, remote.Command{"XINFO", "STREAM", keys[i]})
+		}
+	}
+	if len(askStreams) == 0 {
+		return err
+	}
+	infos, err := s.Pipeline(ctx, askStreams...)
+	s.hasProducers = s.hasProducers || slices.ContainsFunc(infos, verify.HasProducers)
+	return err
+}
+
+func (s *keySurvey) add(db int, key, kind string) {
+	if kind == "none" { // deleted meanwhile
+		return
+	}
+	s.seen++
+	s.bySlot[hashslot.Slot([]byte(key))]++
+	s.types[kind]++
+	if s.types[kind] <= keycopy.DumpBatch {
+		s.examples[db] = append(s.examples[db], key)
+	}
+}
+
+// surveyKeys looks at the keys of each primary of the source, and adds gaps for the types that the target cannot hold.
+func (c *checker) surveyKeys(ctx context.Context) error {
+	checksStreams, err := dropsProducers(ctx, c.pairs()[0].Pair)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	// A sample may miss an unknown type, but then the copy fails. Lost producers would go unnoticed.
 	sample := 0
-	if j.options.Sample > 0 && !checkStreams {
-		sample = max(j.options.Sample, typeSample)
+	if c.options.Sample > 0 && !checksStreams && len(c.options.Selection.Match) == 0 {
+		sample = max(c.options.Sample, typeSample)
 	}
 
-	types := map[string]int{}
-	var seen int64
-	total := src.info.Keys()
-	show := j.progressMeter(Checking)
-	err = verify.Scan(ctx, j.Source, j.Slots, sample, func(_ int, keys []string) error {
-		kinds, err := j.Source.DoAll(ctx, remote.ForKeys("TYPE", keys)...)
-		if err != nil {
-			return err
-		}
-		var streams []string
-		for i, kind := range kinds {
-			types[kind.Text]++
-			if checkStreams && kind.Text == "stream" {
-				streams = append(streams, keys[i])
-			}
-		}
-		seen += int64(len(keys))
-		show(Progress{Keys: seen, TotalKeys: max(seen, total)}, seen, total)
-		return findProducers(ctx, j.Source, streams, gaps)
+	for _, p := range c.source.primaries {
+		c.surveys = append(c.surveys, &keySurvey{
+			server: p, checksStreams: checksStreams, types: map[string]int{}, examples: map[int][]string{},
+		})
+	}
+	var seen atomic.Int64
+	err = c.showKeys(Checking, &seen, c.source.sum(c.options.Selection.MaxKeys), func() error {
+		return inParallel(c.surveys, func(s *keySurvey) error {
+			defer s.Close()
+			return c.options.Selection.Scan(ctx, s.Conn, s.slots, sample, func(db int, keys []string) error {
+				seen.Add(int64(len(keys)))
+				return s.visit(ctx, db, keys)
+			})
+		})
 	})
+	c.close()
+	for _, s := range c.surveys {
+		c.addSurvey(s)
+	}
+	return err
+}
 
-	delete(types, "none") // keys that were deleted meanwhile
-	for kind := range types {
+func (c *checker) addSurvey(s *keySurvey) {
+	for kind, count := range s.types {
+		c.Types[kind] += count
 		if !verify.Comparable(kind) {
-			gaps.AddUnknownType(kind)
+			c.gaps.AddUnknownType(kind)
 		}
 	}
-	return types, err
+	if s.hasProducers {
+		c.gaps.AddDetails("stream")
+	}
 }
 
 // dropsProducers reports whether only the source has idempotent streams.
@@ -62,17 +119,4 @@ func dropsProducers(ctx context.Context, p verify.Pair) (bool, error) {
 	}
 	dst, err := describeCommands(ctx, p.Target, []string{name})
 	return !src.lacks(name) && !dst.has(name), err
-}
-
-// findProducers adds a gap if one of the streams remembers its producers.
-func findProducers(ctx context.Context, source *remote.Conn, streams []string, gaps verify.Gaps) error {
-	var commands []remote.Command
-	for _, key := range streams {
-		commands = append(commands, remote.Command{"XINFO", "STREAM", key})
-	}
-	infos, err := source.Pipeline(ctx, commands...)
-	if slices.ContainsFunc(infos, verify.HasProducers) {
-		gaps.AddDetails("stream")
-	}
-	return err
 }

@@ -37,12 +37,12 @@ func TestClusterNodes(t *testing.T) {
 		m := between(t, source, sigrun(t))
 		m.CheckOnly = true
 		m.succeeds(t)
-		contains(t, m.output.String(), "method: failover", " set\n", "passed for all 16384 slots on 2 shards")
+		contains(t, m.output.String(), "method: stream", "100 set\n", "passed for all 16384 slots on 2 shards")
 	}
-	between(t, primary, replica).fails(t, "Only --check and verify are supported")
+	between(t, primary, replica).fails(t, "the same cluster")
 	into := between(t, sigrun(t), primary)
 	into.CheckOnly = true
-	into.fails(t, "The target is part of a cluster. The target must be a standalone server")
+	into.fails(t, "The source is empty and the target is not")
 
 	write(t, primary, harness.ShardKeys[0])
 	for _, m := range []*migration{between(t, primary, replica), between(t, replica, primary)} {
@@ -71,7 +71,7 @@ func TestClusterBesideAStandaloneServer(t *testing.T) {
 	between(t, single, node).verifies(t, nil, "Compared 100 keys", "Target: all 16384 slots on 2 shards")
 
 	// A replica and its primary must not look like a migration that has finished.
-	contains(t, runMigrate(t, 2, "", "--yes", node.Addr, c.Nodes[0].Addr), "Only --check and verify")
+	contains(t, runMigrate(t, 2, "", "--yes", node.Addr, c.Nodes[0].Addr), "the same cluster")
 }
 
 func TestVerifyClustersWithDifferentLayouts(t *testing.T) {
@@ -134,13 +134,11 @@ func TestSentinelIsNoEmptyServer(t *testing.T) {
 	contains(t, runMigrate(t, 2, "", "verify", sentinel, sigrun(t).Addr), "a Sentinel has no data")
 }
 
-func TestChecksUnderSentinel(t *testing.T) {
+func TestChecksSuggestARedisVersion(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	from, to := sigrun(t, "redis-version 8.12.0"), sigrun(t)
-	from.Dial().MustDo("SUBSCRIBE", "__sentinel__:hello")
-	m := between(t, from, to)
+	m := between(t, sigrun(t, "redis-version 8.12.0"), sigrun(t))
 	m.CheckOnly = true
 	m.succeeds(t)
-	contains(t, m.output.String(), "method: failover", "set redis-version 8.8.0")
+	contains(t, m.output.String(), "Set redis-version 8.8.0")
 }

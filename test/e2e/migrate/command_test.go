@@ -18,6 +18,9 @@ import (
 func runMigrate(t *testing.T, status int, input string, args ...string) string {
 	t.Helper()
 	args = slices.Concat([]string{"migrate"}, args, []string{"--max-pause", waitLimit.String()})
+	if !slices.Contains(args, "verify") { // the tests keep their connections to the source
+		args = append(args, "--drain", "0")
+	}
 	cmd := exec.Command(testkit.SigrunBinary(t), args...)
 	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir())
 	cmd.Stdin = strings.NewReader(input)
@@ -53,7 +56,7 @@ func TestMistakesShowNoPassword(t *testing.T) {
 	t.Parallel()
 	for _, args := range []string{
 		"redis://u:s3cret%zz@h h", "redis://u:s3cret/x@h h", "redis://s3cret#x@h h", "redis://s3cret/x@h h",
-		"redis://u:s3cret h", "http://:s3cret@h h", "redis://:s3cret@h/3 h", "--sample redis://:s3cret@h h",
+		"redis://u:s3cret h", "http://:s3cret@h h", "redis://:s3cret@h/x h", "--sample redis://:s3cret@h h",
 		"redis://:s3cret@h", "--password=s3cret h h",
 	} {
 		contains(t, runMigrate(t, 2, "", strings.Fields(args)...), "--help")

@@ -59,7 +59,7 @@ func TestControlLosesWrites(t *testing.T) {
 func TestOneWay(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	for forbidden, method := range map[string]string{"FAILOVER": "replication", "PSYNC": "scan"} {
+	for forbidden, method := range map[string]string{"FAILOVER": "stream", "PSYNC": "scan"} {
 		t.Run(method, func(t *testing.T) {
 			t.Parallel()
 			from, to := peer(t), sigrun(t)
@@ -67,7 +67,7 @@ func TestOneWay(t *testing.T) {
 			do(t, from, "ACL SETUSER default -"+forbidden)
 			do(t, to, "SET list stale; SELECT 9; SET stale 1")
 			w, m := write(t, from, "n"), between(t, from, to)
-			m.NoWayBack, m.Replace = true, true
+			m.Replace = true
 			m.onAsk = func() { do(t, from, "SWAPDB 5 6; XACK stream g 1; DEL set") } // the first two have no event
 			m.succeeds(t)
 			contains(t, m.output.String(), "method: "+method)
@@ -77,6 +77,7 @@ func TestOneWay(t *testing.T) {
 			testkit.NoError(t, migrate.Verify(t.Context(), m.Options))
 			contains(t, from.Try("SET", "late", "1").Text, "NOREPLICAS")
 			contains(t, do(t, from, "CONFIG GET notify-keyspace-events").String(), `""`)
+			m.StateDir = "" // as on another machine
 			m.fails(t, "already handed over")
 		})
 	}
@@ -112,7 +113,7 @@ func TestChecks(t *testing.T) {
 	do(t, to, "SET precious data")
 	m := between(t, from, to)
 	m.fails(t, "nothing was changed")
-	contains(t, m.output.String(), "Sigrun ", "1 string", "not empty", "only 4 databases", "--no-way-back",
+	contains(t, m.output.String(), "Sigrun ", "1 string", "not empty", "only 4 databases", "method: stream",
 		"Sentinel", `User "app"`, `User "default"`, "LOLWUT", "allkeys-lru")
 	if !from.Kind.IsSigrun() {
 		contains(t, m.output.String(), "Valkey 9")
@@ -152,10 +153,9 @@ func TestReplaceSparesWhatLooksLive(t *testing.T) {
 	from, to := peer(t), sigrun(t)
 	do(t, from, "SET k old")
 	m := between(t, from, to)
-	m.NoWayBack, m.Replace = true, true
+	m.Confirm, m.Replace = nil, true
 	m.succeeds(t)
-	do(t, from, "CONFIG SET min-replicas-to-write 0")
-	do(t, to, "SET k new")
+	do(t, to, "REPLICAOF NO ONE; SET k new")
 	m.fails(t, "has had writes since")
 
 	do(t, to, "DEBUG POPULATE 1000")
@@ -214,6 +214,9 @@ func TestFailedCutOver(t *testing.T) {
 			from, to := peer(t, "masterauth earlier"), sigrun(t)
 			m, harmed := between(t, from, to), false
 			m.NoWayBack, m.MaxPause = c.oneWay, 100*time.Millisecond
+			if c.oneWay {
+				m.Timeout = 2 * time.Second // the run waits for a failover of the target
+			}
 			m.onEvent = func(text string) {
 				if strings.Contains(text, "swap the roles") || strings.Contains(text, "now refuses writes") {
 					c.harm(t, to)
@@ -328,7 +331,7 @@ func TestFenceWaitsForTheLastWrite(t *testing.T) {
 	inCharge(t, from)
 
 	do(t, to, "CLIENT UNPAUSE")
-	m.MaxPause = waitLimit
+	m.MaxPause, m.Replace = waitLimit, true
 	m.succeeds(t)
 	contains(t, to.Try("GET", "last").Text, "write")
 }

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"context"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -36,7 +37,6 @@ func TestScanIntoAGroup(t *testing.T) {
 	fill(t, from)
 	w := write(t, from, "n")
 
-	between(t, from, follower.Public).fails(t, "quorum group, which cannot be a replica. Pass --scan")
 	m := between(t, from, follower.Node)
 	m.Scan = true
 	m.fails(t, "not its quorum-local-port")
@@ -115,10 +115,8 @@ func TestMoveOutOfAGroup(t *testing.T) {
 			}
 			fill(t, from)
 			w := write(t, from, "n")
-			between(t, from, to).fails(t, "a quorum group cannot be a replica). Pass --no-way-back")
-
 			m := between(t, from, to)
-			m.NoWayBack, m.Scan, m.onAsk = true, way.scan, func() { w.advance(t) }
+			m.Scan, m.onAsk = way.scan, func() { w.advance(t) }
 			m.succeeds(t)
 			w.requireAll(t, to)
 			inCharge(t, to)
@@ -127,9 +125,7 @@ func TestMoveOutOfAGroup(t *testing.T) {
 			leader := killLeader(t, g)
 			leader.Public.Expect("-NOREPLICAS", "INCR", "n")
 			runMigrate(t, 0, "", "verify", leader.Public.Addr, to.Addr)
-			m = between(t, leader.Public, to)
-			m.NoWayBack = true
-			m.fails(t, "has already handed over")
+			between(t, leader.Public, to).fails(t, "has already handed over")
 			do(t, g.Followers()[0].Public, "CONFIG SET min-replicas-to-write 0; INCR n")
 		})
 	}
@@ -150,10 +146,8 @@ func TestVerifyPausesAGroup(t *testing.T) {
 	m.verifies(t, migrate.ErrDifferent, "1 different\n")
 	inCharge(t, from)
 
-	do(t, to, "FLUSHALL")
-	m = between(t, from, to)
-	m.NoWayBack, m.Confirm = true, nil
-	m.succeeds(t)
+	do(t, to, "REPLICAOF "+from.HostPort())
+	to.AwaitLink()
 	m.Source.Addr = intercept(t, from, keepBusy(from))
 	m.Pause = true
 	testkit.NoError(t, migrate.Verify(t.Context(), m.Options))
@@ -167,11 +161,19 @@ func TestSettingsAreRestoredUnderANewLeader(t *testing.T) {
 	to, g := sigrun(t), group(t)
 	from := g.Followers()[0].Public
 	var cutOff atomic.Bool
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	first := between(t, from, to)
 	first.Scan = true
 	first.Source.Addr = intercept(t, from, func([]byte) bool { return !cutOff.Load() })
-	first.onAsk = func() { cutOff.Store(true) }
-	first.fails(t, "cannot restore")
+	first.onAsk = func() {
+		cutOff.Store(true)
+		cancel()
+	}
+	if err := migrate.Run(ctx, first.Options); err == nil {
+		t.Fatal("the migration succeeded, want an error")
+	}
+	contains(t, first.output.String(), "cannot restore")
 	from.Expect("*2\r\n$22\r\nnotify-keyspace-events\r\n$2\r\nAE", "CONFIG", "GET", "notify-keyspace-events")
 
 	killLeader(t, g)

@@ -41,13 +41,18 @@ func (s *Server) readCommands(ctx context.Context, conn *remote.Conn) error {
 	}
 	t.addDescriptions(replies[0].Elems)
 
-	for _, category := range replies[1].Texts() {
-		members, err := conn.Do(ctx, "ACL", "CAT", category)
-		if err != nil {
-			return err
-		}
+	categories := replies[1].Texts()
+	var questions []remote.Command
+	for _, category := range categories {
+		questions = append(questions, remote.Command{"ACL", "CAT", category})
+	}
+	members, err := conn.DoAll(ctx, questions...)
+	if err != nil {
+		return err
+	}
+	for i, category := range categories {
 		t.categories = append(t.categories, "@"+category)
-		for _, name := range members.Texts() {
+		for _, name := range members[i].Texts() {
 			t.add(name, "@"+category)
 		}
 	}

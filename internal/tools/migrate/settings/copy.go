@@ -52,8 +52,9 @@ func Copy(ctx context.Context, target *remote.Conn, differences []Difference) (R
 			result.Copied = append(result.Copied, d)
 		}
 	}
-	if now.hasReplicas() {
-		result.Notes = append(result.Notes, "The target's replicas do not get its users and settings. Change them too.")
+	if now.hasReplicas() && !now.inCluster() {
+		result.Notes = append(result.Notes, "Replicas do not get users and settings from their primary. "+
+			"Change those that no Sentinel has named.")
 	}
 	err = result.save(ctx, target, now, accepted)
 	return result, err

@@ -203,13 +203,13 @@ func (p *pair) tlsLogin() verdict {
 	return p.differs().when(bothUseTLS).byHand("A change could lock this tool out.")
 }
 
-// fenceStep is what a migration adds to min-replicas-to-write, once or more, to make a server refuse writes.
-const fenceStep = 1_000_000
+// FenceStep is what a migration adds to min-replicas-to-write, once or more, to make a server refuse writes.
+const FenceStep = 1_000_000
 
-func (s *Server) fenced() bool { return s.settings["min-replicas-to-write"].number() >= fenceStep }
+func (s *Server) fenced() bool { return s.settings["min-replicas-to-write"].number() >= FenceStep }
 
 // minReplicas returns the user's value of min-replicas-to-write.
-func (s *Server) minReplicas() int64 { return s.settings["min-replicas-to-write"].number() % fenceStep }
+func (s *Server) minReplicas() int64 { return s.settings["min-replicas-to-write"].number() % FenceStep }
 
 func (p *pair) minReplicas() verdict {
 	p.from.value = strconv.FormatInt(p.source.minReplicas(), 10)
@@ -234,7 +234,8 @@ func (p *pair) replicaReadOnly() verdict {
 }
 
 func (p *pair) clusterMode() verdict {
-	return p.differs().byHand("Clients need their cluster mode for a cluster, and only there.")
+	return p.differs().byHand("Clients need their cluster mode for a cluster, and only there." +
+		" In a cluster, each command, transaction or script must stay within one slot.")
 }
 
 func (p *pair) crossSlot() verdict { return p.betweenClusters().when(p.from.value == "yes") }

@@ -157,7 +157,7 @@ func TestReplicasAreNotLockedOut(t *testing.T) {
 
 	result := copyTo(target, compare(source, target))
 	expectText(t, result.Refused, "would lock out the target's replicas")
-	expectText(t, result.Notes, "replicas do not get")
+	expectText(t, result.Notes, "Replicas do not get")
 }
 
 func TestUsersSurviveARestart(t *testing.T) {

@@ -1,0 +1,315 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/migrate/copier"
+	"sigrun/internal/tools/migrate/deployment"
+	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
+)
+
+const (
+	// maxRecoveries is how often in a row a copy may be interrupted before it has been compared.
+	maxRecoveries = 5
+	// recheckPeriod is how often the primaries and definitions are checked while the user decides.
+	recheckPeriod = 2 * time.Second
+	// importMode keeps a primary from expiring and evicting keys.
+	importMode = "import-mode"
+)
+
+// liveCopy is the method that uses package copier. It prepares the servers, copies what is not a key, and recovers
+// from failovers. Its proof shows that the copy is complete.
+type liveCopy struct {
+	*job
+	copier    *copier.Copier
+	proof     proof
+	scans     bool // the method is byScan
+	replays   bool // the targets are in import-mode
+	mustClear bool // the target has data that the copy replaces
+
+	lastSource  *deployment.Deployment // the source when the copier was last known to follow it
+	nextRecheck clock.Mono
+}
+
+// proof shows that a running copier has brought everything over.
+type proof interface {
+	compare(context.Context) error     // waits for the data, and compares it while clients write
+	beforeFence(context.Context) error // does what can be done while clients still write
+	behindFence(context.Context) error // completes the copy once writes have stopped
+	summary() string
+}
+
+func newLiveCopy(j *job, report *Report) *liveCopy {
+	c := &liveCopy{job: j, scans: report.Method == byScan, mustClear: report.replaces, lastSource: j.source.found}
+	c.replays = !c.scans && j.canImport()
+	o := j.options
+	c.copier = copier.New(copier.Options{
+		Selection: o.Selection, Timeout: o.Timeout, Events: c.scans, Replay: c.replays,
+	})
+	if c.scans {
+		c.proof = &scanProof{liveCopy: c}
+	} else {
+		c.proof = &streamProof{liveCopy: c}
+	}
+	return c
+}
+
+// canImport reports whether the target can be put into import-mode. That would harm any other keys that it serves.
+func (j *job) canImport() bool {
+	lacksMode := func(s *serverFacts) bool { return s.noConfig != nil || s.setting(importMode) == "" }
+	mayHaveOtherKeys := !j.options.Selection.IsAll() && j.target.sum(client.Info.Keys) > 0
+	return !j.target.any(lacksMode) && !mayHaveOtherKeys
+}
+
+func (c *liveCopy) stop() { c.copier.Stop() }
+
+func (c *liveCopy) summary() string { return c.proof.summary() }
+
+func (c *liveCopy) copy(ctx context.Context) error { return c.recover(ctx, c.start(ctx)) }
+
+// start starts or continues the copier, and waits until the copy has been compared.
+func (c *liveCopy) start(ctx context.Context) error {
+	if err := c.prepareServers(ctx); err != nil {
+		return err
+	}
+	if c.mustClear {
+		if err := inParallel(c.target.primaries, func(p *server) error { return c.clear(ctx, p) }); err != nil {
+			return err
+		}
+		c.mustClear = false
+	}
+	// The definitions come first, so that the target indexes the keys as they arrive.
+	if _, err := c.copyDefinitions(ctx, Copying); err != nil {
+		return err
+	}
+	c.close()
+	c.lastSource = c.source.found
+	c.copier.Start(ctx, c.source.found, c.target.found)
+	return c.proof.compare(ctx)
+}
+
+// prepareServers changes the settings that the copy needs. They are restored at the end of the run.
+func (c *liveCopy) prepareServers(ctx context.Context) error {
+	for _, p := range c.source.primaries {
+		p.search.Thorough = p.noPsync == nil && c.options.Selection.IsAll()
+		if err := c.prepareSource(ctx, p); err != nil && !remote.Refused(err) { // the copy works without
+			return err
+		}
+	}
+	if !c.replays {
+		return nil
+	}
+	for _, p := range c.target.primaries {
+		if err := p.changes.set(ctx, setting{importMode, "yes"}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *liveCopy) prepareSource(ctx context.Context, p *server) error {
+	if !c.scans {
+		return p.changes.set(ctx, setting{"repl-diskless-sync-delay", "0"}) // no other replica is about to come
+	}
+	// Any choice but "off" belongs to an application. Where CONFIG is forbidden, events may be on already.
+	const name = "notify-keyspace-events"
+	classes, err := p.Do(ctx, "CONFIG", "GET", name)
+	if err != nil || classes.At(1).Text != "" {
+		return err
+	}
+	return p.changes.set(ctx, setting{name, "AE"}) // as CONFIG GET spells it
+}
+
+// clear deletes the keys that the copy replaces on a primary of the target.
+func (c *liveCopy) clear(ctx context.Context, p *server) error {
+	if c.options.Selection.IsAll() {
+		_, err := p.Do(ctx, "FLUSHALL", "SYNC") // the new data needs the memory
+		if !remote.Refused(err) {
+			return err
+		}
+	}
+	return copier.DeleteKeys(ctx, p.Conn, c.options.Selection, hashslot.All())
+}
+
+// isInterruption reports whether the copy can go on after err, once both sides have their primaries.
+func isInterruption(err error) bool {
+	return remote.MayBeFailover(err) || errors.Is(err, copier.ErrStartOver) || errors.Is(err, deployment.ErrChanged)
+}
+
+// recover continues the copy after an interruption, and returns any other error.
+func (c *liveCopy) recover(ctx context.Context, err error) error {
+	for range maxRecoveries {
+		if ctx.Err() != nil || !isInterruption(err) {
+			break
+		}
+		c.say(Copying, "The copy was interrupted: %v", err)
+		c.stop()
+		for _, s := range c.sides() {
+			if err := s.awaitPrimaries(ctx); err != nil {
+				return err
+			}
+		}
+		if err := checkDataSurvived(c.lastSource, c.source.found); err != nil {
+			return err
+		}
+		c.say(Copying, "Continuing with %s.", describePrimaries(c.source))
+		err = c.start(ctx)
+	}
+	return err
+}
+
+// checkDataSurvived fails if a primary of the source seems to have restarted without its data. The copier would delete
+// the last copy.
+func checkDataSurvived(before, now *deployment.Deployment) error {
+	for _, is := range now.Primaries {
+		for _, was := range before.Primaries {
+			isReplaced := was.Slots == is.Slots && deployment.Identity(was.Info) != deployment.Identity(is.Info)
+			keptHistory := is.Info["master_replid2"] == was.Info["master_replid"]
+			if isReplaced && !keptHistory && was.Info.Keys() > 2*is.Info.Keys() {
+				return fmt.Errorf("%s seems to have restarted without its data: it has %d keys, and had %d; "+
+					"the target keeps what has been copied", is.Addr, is.Info.Keys(), was.Info.Keys())
+			}
+		}
+	}
+	return nil
+}
+
+func describePrimaries(s *side) string {
+	var addrs []string
+	for _, p := range s.primaries {
+		addrs = append(addrs, p.Addr)
+	}
+	return listSome(addrs)
+}
+
+// keepUp notices a failure of the copier, and a failover that has left the old primary reachable.
+func (c *liveCopy) keepUp(ctx context.Context) error {
+	err := c.copier.Err()
+	if now := clock.Real.Mono(); err == nil && now >= c.nextRecheck {
+		c.nextRecheck = now.Add(recheckPeriod)
+		err = c.refreshAndRecheck(ctx, Copying)
+		c.close()
+	}
+	return c.recover(ctx, err)
+}
+
+// refreshAndRecheck copies the definitions that have changed, and makes sure that the primaries are still the same.
+func (c *liveCopy) refreshAndRecheck(ctx context.Context, step Step) error {
+	if _, err := c.copyDefinitions(ctx, step); err != nil {
+		return err
+	}
+	return c.recheck(ctx)
+}
+
+func (c *liveCopy) recheck(ctx context.Context) error {
+	err := inParallel(c.sides(), func(s *side) error { return s.recheck(ctx) })
+	if err == nil {
+		c.lastSource = c.source.found
+	}
+	return err
+}
+
+// cutOver tries again after a failover, which leaves the source in charge.
+func (c *liveCopy) cutOver(ctx context.Context) error {
+	for attempt := 1; ; attempt++ {
+		err := c.tryCutOver(ctx)
+		if err == nil || attempt == maxRecoveries {
+			return err
+		}
+		if err := c.recover(ctx, err); err != nil {
+			return err
+		}
+	}
+}
+
+func (c *liveCopy) tryCutOver(ctx context.Context) error {
+	if err := c.refreshAndRecheck(ctx, CuttingOver); err != nil {
+		return err
+	}
+	if err := c.prepareCutOver(ctx); err != nil {
+		return err
+	}
+	if err := c.proof.beforeFence(ctx); err != nil {
+		return err
+	}
+	if !c.canFence() { // the user has stopped the writers
+		return c.complete(ctx)
+	}
+	return c.fenced(ctx, func() error { return c.complete(ctx) })
+}
+
+// complete makes the target ready for clients. The source must take no more writes.
+func (c *liveCopy) complete(ctx context.Context) error {
+	if err := c.proof.behindFence(ctx); err != nil {
+		return err
+	}
+	if err := c.refreshAndRecheck(ctx, CuttingOver); err != nil {
+		return err
+	}
+	if !c.replays {
+		return nil
+	}
+	return inParallel(c.target.primaries, func(p *server) error { // also if a run without a state file has set it
+		_, err := p.Do(ctx, "CONFIG", "SET", importMode, "no")
+		return err
+	})
+}
+
+// copyDefinitions gives each primary of the target the function libraries and search definitions of the source. It
+// reports the gaps, and returns how many indexes and dictionaries it has changed.
+func (c *liveCopy) copyDefinitions(ctx context.Context, step Step) (changed int, err error) {
+	if !c.options.Selection.IsAll() {
+		return 0, nil
+	}
+	gaps := verify.Gaps{}
+	from := c.source.primaries[0] // all must have the same, which the comparison checks
+	for _, to := range c.target.primaries {
+		if err := copyFunctions(ctx, from.Conn, to.Conn, gaps); err != nil {
+			return 0, err
+		}
+		p := verify.Pair{SourceSearch: from.search, TargetSearch: to.search, Accepts: c.options.accepts}
+		comparison, err := p.CompareSearch(ctx)
+		if err != nil {
+			return 0, err
+		}
+		copied, err := comparison.Copy(ctx, to.Conn)
+		if err != nil {
+			return 0, err
+		}
+		changed = max(changed, copied)
+		maps.Copy(gaps, comparison.Gaps)
+	}
+	if changed > 0 {
+		c.say(step, "Copied %d search indexes and dictionaries.", changed)
+	}
+	return changed, c.reportGaps(step, gaps)
+}
+
+// copyFunctions replaces the target's function libraries if they differ. A refusal becomes a gap.
+func copyFunctions(ctx context.Context, source, target *remote.Conn, gaps verify.Gaps) error {
+	wanted, sourceErr := source.Libraries(ctx)
+	present, targetErr := target.Libraries(ctx)
+	err := cmp.Or(sourceErr, targetErr)
+	if err == nil && !maps.Equal(wanted, present) {
+		commands := []remote.Command{{"FUNCTION", "FLUSH"}} // so that none stays which the source lacks
+		for _, name := range slices.Sorted(maps.Keys(wanted)) {
+			commands = append(commands, remote.Command{"FUNCTION", "LOAD", wanted[name]})
+		}
+		_, err = target.DoAll(ctx, commands...)
+	}
+	if remote.Refused(err) && !remote.MayBeFailover(err) {
+		gaps.AddFunctions(err)
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,179 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/migrate/definitions"
+	"sigrun/internal/tools/migrate/deployment"
+	"sigrun/internal/tools/migrate/remote"
+)
+
+// side is the source or the target, with its servers as they were last found.
+type side struct {
+	Side
+	job   *job
+	role  string // "source" or "target"
+	state stateDir
+
+	found     *deployment.Deployment // nil if the side is one node of a cluster
+	primaries []*server              // as in found
+	// changes has the settings that are to be restored, by deployment.Identity. It includes former primaries.
+	changes map[string]*settingChanges
+}
+
+// server is a primary of a side.
+type server struct {
+	*remote.Conn
+	*serverFacts // only info is set until collectFacts
+	slots        *hashslot.SlotSet
+	search       *definitions.Reader
+	changes      *settingChanges
+}
+
+// find finds the side's primaries, for the first time or again.
+func (s *side) find(ctx context.Context) error {
+	var found *deployment.Deployment
+	var err error
+	if s.found == nil {
+		found, err = deployment.Find(ctx, s.seed(), s.job.options.Timeout)
+	} else {
+		found, err = s.found.FindAgain(ctx)
+	}
+	if sentinel, ok := errors.AsType[*deployment.SentinelError](err); ok {
+		return fmt.Errorf("%w; name its primary, as in --%s-sentinel %s", err, s.role, sentinel.Primary)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.role, err)
+	}
+
+	s.close()
+	s.found, s.primaries = found, nil
+	for _, p := range found.Primaries {
+		s.add(p.Endpoint, &p.Slots, p.Info)
+	}
+	return nil
+}
+
+// failoverTimeouts is how many times Options.Timeout a side may stay without a primary. By default, Sentinel suspects a
+// server only after 30 seconds.
+const failoverTimeouts = 4
+
+// awaitPrimaries finds the side's primaries again, and waits for the end of a failover.
+func (s *side) awaitPrimaries(ctx context.Context) error {
+	deadline := clock.Real.Mono().Add(failoverTimeouts * s.job.options.Timeout)
+	isNotReady := func(f *serverFacts) bool { return f.info.IsReplica() || f.info["loading"] == "1" }
+	return remote.Poll(ctx, func() (bool, error) {
+		err := s.find(ctx)
+		if err == nil && s.any(isNotReady) {
+			err = fmt.Errorf("the %s is a replica, or is loading", s.role)
+		}
+		if err == nil {
+			err = s.collectFacts(ctx)
+		}
+		if err != nil && clock.Real.Mono() > deadline {
+			return false, fmt.Errorf("no failover has happened in time: %w", err)
+		}
+		return err == nil, nil
+	})
+}
+
+// add adds a primary.
+func (s *side) add(endpoint client.Endpoint, slots *hashslot.SlotSet, info client.Info) {
+	conn := s.connect(endpoint)
+	search := &definitions.Reader{Conn: conn}
+	if !s.job.options.accepts(definitions.Details) {
+		search.BeforeSnapshot = func() {
+			s.job.say(Verifying, "Reading the search definitions from a snapshot of %s.", conn.Addr)
+		}
+	}
+
+	id := cmp.Or(deployment.Identity(info), conn.Addr)
+	if s.changes == nil {
+		s.changes = map[string]*settingChanges{}
+	}
+	if s.changes[id] == nil {
+		s.changes[id] = newSettingChanges(conn, s.state.file("settings", id))
+	}
+	s.changes[id].conn = conn // a group may have another leader now
+	s.primaries = append(s.primaries, &server{conn, &serverFacts{info: info}, slots, search, s.changes[id]})
+}
+
+func (s *side) connect(endpoint client.Endpoint) *remote.Conn {
+	return &remote.Conn{Endpoint: endpoint, Timeout: s.job.options.Timeout}
+}
+
+func (s *side) close() {
+	for _, c := range s.changes {
+		c.conn.Close()
+	}
+}
+
+// endpoints returns the primaries, and the replicas that a failover could promote.
+func (s *side) endpoints() (all []client.Endpoint) {
+	for _, p := range s.primaries {
+		all = append(all, p.Endpoint)
+	}
+	return append(all, s.found.Standbys...)
+}
+
+// collectFacts asks each primary all that the checks need to know.
+func (s *side) collectFacts(ctx context.Context) error {
+	return inParallel(s.primaries, func(p *server) error {
+		facts, err := collectFacts(ctx, p.Conn)
+		if err == nil {
+			p.serverFacts = facts
+		}
+		return err
+	})
+}
+
+// recheck returns deployment.ErrChanged if a slot has left its primary since find.
+func (s *side) recheck(ctx context.Context) error {
+	now, err := s.found.Recheck(ctx)
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.role, err)
+	}
+	s.found = now
+	return nil
+}
+
+// any reports whether a condition holds for one of the primaries.
+func (s *side) any(condition func(*serverFacts) bool) bool {
+	return slices.ContainsFunc(s.primaries, func(p *server) bool { return condition(p.serverFacts) })
+}
+
+// sum adds up a number over the primaries.
+func (s *side) sum(number func(client.Info) int64) (total int64) {
+	for _, p := range s.primaries {
+		total += number(p.info)
+	}
+	return total
+}
+
+// restoreSettings ends a run. With keepLogin, a replica keeps the login that this run has given it.
+func (s *side) restoreSettings(ctx context.Context, keepLogin bool) (err error) {
+	for _, id := range slices.Sorted(maps.Keys(s.changes)) {
+		err = errors.Join(err, s.changes[id].finish(ctx, keepLogin))
+	}
+	return err
+}
+
+// inParallel calls f for all items at once, and returns the first item's error among those that have one.
+func inParallel[T any](items []T, f func(T) error) error {
+	failures := make([]error, len(items))
+	var calls sync.WaitGroup
+	for i, item := range items {
+		calls.Go(func() { failures[i] = f(item) })
+	}
+	calls.Wait()
+	return cmp.Or(failures...)
+}
