@@ -12,7 +12,8 @@ import (
 // Level is the format level of this release. A release raises it when it adds a kind of entry, an effect or a part of
 // a snapshot that the release before cannot read. A group runs at the lowest level of its members.
 //
-// Level 2 has the records of package shards, and Shared.From. Level 3 has those records in a PING.
+// Level 2 has the records of package shards, and Shared.From. Level 3 has those records in a PING, and
+// Shared.Roles.
 const Level = 3
 
 // ID is the identity of a member. It is random, and lives and dies with the member's directory. 0 is nobody.
