@@ -20,9 +20,9 @@
 //
 // # Failures
 //
-// The first failure stops all workers. The caller finds the primaries again, and calls Start. A worker continues its
-// stream if the source still has that and no target can have lost a write. Otherwise it deletes its keys on the
-// targets, and starts over.
+// The first failure stops all workers. The caller finds the primaries again, and calls Start. A worker first kills the
+// earlier connections to its targets, whose commands may still be on their way. It continues its stream if the source
+// still has that and no target can have lost a write. Otherwise it deletes its keys on the targets, and starts over.
 package copier
 
 import (
@@ -33,6 +33,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/tools/migrate/deployment"
 	"sigrun/internal/tools/migrate/verify"
 	"sigrun/internal/tools/topology"
@@ -49,11 +50,12 @@ type Options struct {
 	Replay    bool          // all targets are in import-mode; not with Events
 }
 
-// Copier copies from one deployment to another. Its methods may run concurrently, except for Start and Stop.
+// Copier copies from one deployment to another. Its methods may run concurrently, except for Start, Stop and Distrust.
 type Copier struct {
 	options Options
 	workers []*worker
 	targets []topology.Owner
+	logs    []*targetLog // one for each of targets
 
 	ctx     context.Context // ends with the first failure
 	stop    context.CancelCauseFunc
@@ -78,6 +80,7 @@ func (c *Copier) Start(ctx context.Context, source, target *deployment.Deploymen
 		}
 	}
 
+	c.renewLogs(target.Primaries)
 	c.ctx, c.stop = context.WithCancelCause(ctx)
 	for i, w := range c.workers {
 		w.connect(source.Primaries[i], target.Primaries)
@@ -87,6 +90,15 @@ func (c *Copier) Start(ctx context.Context, source, target *deployment.Deploymen
 		c.running.Go(func() { c.stop(w.run(c.ctx)) })
 	}
 	c.targets = target.Primaries
+}
+
+// Distrust makes the next Start copy some slots again. The copier must be stopped.
+func (c *Copier) Distrust(slots *hashslot.SlotSet) {
+	for _, w := range c.workers {
+		if w.source.Slots.Overlaps(slots) {
+			w.position = position{}
+		}
+	}
 }
 
 // keptWrites reports whether the targets of a source still have all writes that they have acknowledged.

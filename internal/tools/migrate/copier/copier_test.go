@@ -142,6 +142,28 @@ func TestLostRepliesDoubleNothing(t *testing.T) {
 	}
 }
 
+func TestCommandOfAnEarlierConnectionCannotArriveLate(t *testing.T) {
+	r := newRig(t, Options{Replay: true}, harness.Sigrun)
+	held, release := make(chan struct{}), make(chan struct{})
+	r.toProxy = harness.NewFilteringProxy(t, r.to.Addr, harness.Filters{Requests: func(data []byte) []byte {
+		if bytes.Contains(data, []byte("INCR")) {
+			close(held)
+			<-release
+		}
+		return data
+	}})
+	r.start()
+	r.catchUp()
+	r.from.Run("INCR n")
+	<-held
+	r.start()
+	r.catchUp()
+	close(release)
+	r.Stop()
+	r.to.AwaitField("connected_clients", "1")
+	r.to.Expect("$1\r\n1", "GET", "n")
+}
+
 func TestLateEffectFindsAKeyThatSeemsExpired(t *testing.T) {
 	bothWays(t, func(t *testing.T, o Options) {
 		r := newRig(t, o, harness.Sigrun)
@@ -194,6 +216,7 @@ func TestBusyKeysReturnToReplay(t *testing.T) {
 func TestRefusedEffectIsRefreshedWithAllThatUsedItsKey(t *testing.T) {
 	r := newRig(t, Options{Replay: true}, harness.Sigrun)
 	r.to.Run("ACL SETUSER default -append")
+	r.from.Run("SET a old")
 	r.start()
 	r.catchUp()
 	r.from.Do("EVAL", "redis.call('APPEND', 'a', 'x') redis.call('COPY', 'a', 'b') redis.call('RENAME', 'b', 'c')", "0")

@@ -60,9 +60,9 @@ func (w *worker) connect(source topology.Owner, targets []topology.Owner) {
 	w.conn = &remote.Conn{Endpoint: source.Endpoint, Timeout: w.options.Timeout}
 	w.requests = make(chan request)
 	w.targets = nil
-	for _, primary := range targets {
+	for i, primary := range targets {
 		if primary.Slots.Overlaps(&source.Slots) {
-			w.targets = append(w.targets, newTarget(w, primary))
+			w.targets = append(w.targets, newTarget(w, primary, w.logs[i]))
 		}
 	}
 }

@@ -3,6 +3,7 @@ package remote
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -27,6 +28,8 @@ type Conn struct {
 	Name    string        // for CLIENT LIST; "" means DefaultName
 	// Dialer, unless nil, takes the place of Endpoint.Dial.
 	Dialer func(context.Context) (net.Conn, error)
+	// BeforeSend, unless nil, gets the commands of each pipeline.
+	BeforeSend func([]Command)
 
 	conn         *client.Conn // nil while disconnected
 	limitsLifted bool         // LIFTLIMITS was sent on conn
@@ -75,6 +78,9 @@ func (c *Conn) DoAll(ctx context.Context, commands ...Command) ([]client.Reply, 
 // Pipeline sends the commands together and returns one reply for each. An error means that
 // the connection failed or ctx ended; any of the commands may have run.
 func (c *Conn) Pipeline(ctx context.Context, commands ...Command) ([]client.Reply, error) {
+	if c.BeforeSend != nil {
+		c.BeforeSend(commands)
+	}
 	var replies []client.Reply
 	err := c.exchange(ctx, func(conn *client.Conn) (err error) {
 		replies, err = conn.Pipeline(commands...)
@@ -209,6 +215,9 @@ func (c *Conn) loginFailure(ctx context.Context, err error) error {
 			return disconnectedf("cannot log in to %s: %s", c.Addr, outage)
 		}
 		return disconnectedf("cannot log in: %v; check the port, and whether it needs TLS", err)
+	}
+	if errors.Is(err, ErrDisconnected) {
+		return err
 	}
 	return fmt.Errorf("cannot log in: %v", client.WithHint(err, c.PasswordHint))
 }

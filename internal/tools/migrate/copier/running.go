@@ -1,0 +1,40 @@
+package copier
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
+)
+
+// Two copiers would apply each write twice. So a copier names its connections to the target after the keys that it
+// writes. Unlike a lock in a key or a file, such a name is gone when the process is.
+
+// namePrefix is the name for all keys, and begins the name for any selection.
+const namePrefix = remote.ToolPrefix + "copier"
+
+func connectionName(s verify.Selection) string {
+	if s.IsAll() {
+		return namePrefix
+	}
+	return fmt.Sprintf("%s-%.8x", namePrefix, sha256.Sum256([]byte(s.Reversed().String())))
+}
+
+// FindRunning returns the address of a copier that writes the selected keys of a target, or all of its keys. It returns
+// "" if there is none, or if the server does not list its clients.
+func FindRunning(ctx context.Context, target *remote.Conn, s verify.Selection) (addr string, err error) {
+	clients, err := target.Clients(ctx)
+	if remote.Refused(err) {
+		return "", nil
+	}
+	for _, fields := range clients {
+		name := fields["name"]
+		if name == namePrefix || name == connectionName(s) || s.IsAll() && strings.HasPrefix(name, namePrefix) {
+			return fields["addr"], nil
+		}
+	}
+	return "", err
+}
