@@ -134,7 +134,11 @@ func runMigrate(name string, args []string) int {
 		run = migrate.Verify
 	}
 	if err := run(ctx, f.options); err != nil {
-		f.print(migrate.Event{Step: migrate.Failed, Message: err.Error()})
+		last := migrate.Event{Step: migrate.Failed, Message: err.Error()}
+		if errors.Is(err, migrate.ErrDeclined) {
+			last = migrate.Event{Step: migrate.Done, Message: "The source stays in charge: " + err.Error() + "."}
+		}
+		f.print(last)
 		return migrateStatus(err)
 	}
 	return 0

@@ -94,6 +94,9 @@ func (c *checker) modules(from, to *server) {
 	if to.setting("rdb-skip-modules") == "yes" && c.Method == byReplication && c.options.Sample > 0 {
 		c.gaps["skipped-modules"] = "The target leaves out module data that it cannot load, and a sample may miss that."
 	}
+	if from.isSigrun() { // it always has its modules, and the trial shows whether their data matters
+		return
+	}
 	for _, name := range from.modules {
 		if !slices.Contains(to.modules, name) && name != "lua" {
 			c.warn("The target lacks the module %s. The copy fails if the module holds data.", name)

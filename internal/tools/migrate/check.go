@@ -179,6 +179,10 @@ func (c *checker) canSwapRoles() bool {
 // cutOver says what the cutover does to the source. If that will not follow the target, somebody has to stop the writes
 // to it.
 func (c *checker) cutOver() {
+	if c.WayBack && c.needsWayBackLimit() {
+		c.warn("After the cutover, %s keeps the data small enough for a rollback. Each primary of the target gets an "+
+			"equal share of the source's free memory. --no-way-back does without.", wayBackSetting)
+	}
 	if c.Method == byReplication {
 		if c.source.any((*serverFacts).beforeRedis7) {
 			c.warn("The source is too old to follow every change to consumer groups after the cutover. " +
@@ -248,8 +252,8 @@ func (c *checker) settled(s *side, p *server) {
 		c.refuse("The %s is in a failover. Wait for it, or send it FAILOVER ABORT.", s.role)
 	}
 	if p.fenceState() == fenceClosing {
-		c.refuse("The %s refuses writes because a cutover did not finish. To undo that, send each of its servers %s.",
-			s.role, p.howToOpen())
+		c.refuse("The %s refuses writes because a cutover did not finish. To undo that, send each of its servers %s. "+
+			"For the source, --replace does that too.", s.role, p.howToOpen())
 	}
 }
 

@@ -46,7 +46,7 @@ func describeCommands(ctx context.Context, c *remote.Conn, names []string) (comm
 }
 
 // ownReads are the commands that this tool runs on every server that has them.
-var ownReads = []string{"hpexpiretime", "pexpiretime", "ft._list", "ft._definitions", "liftlimits"}
+var ownReads = []string{"hpexpiretime", "pexpiretime", "ft._list", "ft.config", "ft._definitions", "liftlimits"}
 
 // missingCommands finds the commands that the source has run and that the target lacks. It returns
 // those that only read. The others are gaps: the target would skip them, and refuse them later.

@@ -43,6 +43,8 @@ type liveCopy struct {
 
 // proof shows that a running copier has brought everything over.
 type proof interface {
+	prepare(context.Context) error     // comes before each start of the copier
+	check(context.Context) error       // fails if the proof no longer holds
 	compare(context.Context) error     // waits for the data, and compares it while clients write
 	beforeFence(context.Context) error // does what can be done while clients still write
 	behindFence(context.Context) error // completes the copy once writes have stopped
@@ -92,6 +94,9 @@ func (c *liveCopy) start(ctx context.Context) error {
 	if _, err := c.copyDefinitions(ctx, Copying); err != nil {
 		return err
 	}
+	if err := c.proof.prepare(ctx); err != nil {
+		return err
+	}
 	c.close()
 	c.lastSource = c.source.found
 	c.copier.Start(ctx, c.source.found, c.target.found)
@@ -110,6 +115,9 @@ func (c *liveCopy) prepareServers(ctx context.Context) error {
 		return nil
 	}
 	for _, p := range c.target.primaries {
+		if p.setting(importMode) != "yes" { // so it may have expired keys too early
+			c.copier.Distrust(p.slots)
+		}
 		if err := p.changes.set(ctx, setting{importMode, "yes"}); err != nil {
 			return err
 		}
@@ -174,7 +182,9 @@ func checkDataSurvived(before, now *deployment.Deployment) error {
 	for _, is := range now.Primaries {
 		for _, was := range before.Primaries {
 			isReplaced := was.Slots == is.Slots && deployment.Identity(was.Info) != deployment.Identity(is.Info)
-			keptHistory := is.Info["master_replid2"] == was.Info["master_replid"]
+			// A stale snapshot has the same history too, but an earlier offset.
+			keptHistory := is.Info["master_replid2"] == was.Info["master_replid"] &&
+				is.Info.Int("second_repl_offset") > was.Info.Offset()
 			if isReplaced && !keptHistory && was.Info.Keys() > 2*is.Info.Keys() {
 				return fmt.Errorf("%s seems to have restarted without its data: it has %d keys, and had %d; "+
 					"the target keeps what has been copied", is.Addr, is.Info.Keys(), was.Info.Keys())
@@ -213,10 +223,29 @@ func (c *liveCopy) refreshAndRecheck(ctx context.Context, step Step) error {
 
 func (c *liveCopy) recheck(ctx context.Context) error {
 	err := inParallel(c.sides(), func(s *side) error { return s.recheck(ctx) })
-	if err == nil {
-		c.lastSource = c.source.found
+	if err != nil {
+		return err
 	}
-	return err
+	c.lastSource = c.source.found
+	if err := c.proof.check(ctx); err != nil {
+		return err
+	}
+	return c.checkEvictions(ctx)
+}
+
+// checkEvictions reports a gap if the target has evicted keys, which may be the copy's or those of other applications.
+func (c *liveCopy) checkEvictions(ctx context.Context) error {
+	gaps := verify.Gaps{}
+	for _, p := range c.target.primaries {
+		info, err := p.Info(ctx, "stats")
+		if err != nil {
+			return err
+		}
+		if evicted := info.Int("evicted_keys") - p.info.Int("evicted_keys"); evicted > 0 {
+			gaps["evictions"] = fmt.Sprintf("%s has evicted %d keys. Raise its maxmemory.", p.Addr, evicted)
+		}
+	}
+	return c.reportGaps(Copying, gaps)
 }
 
 // cutOver tries again after a failover, which leaves the source in charge.
@@ -242,6 +271,9 @@ func (c *liveCopy) tryCutOver(ctx context.Context) error {
 	if err := c.proof.beforeFence(ctx); err != nil {
 		return err
 	}
+	if err := c.awaitStandbys(ctx); err != nil {
+		return err
+	}
 	if !c.canFence() { // the user has stopped the writers
 		return c.complete(ctx)
 	}
@@ -250,7 +282,16 @@ func (c *liveCopy) tryCutOver(ctx context.Context) error {
 
 // complete makes the target ready for clients. The source must take no more writes.
 func (c *liveCopy) complete(ctx context.Context) error {
+	if c.canFence() && !c.scans {
+		var cancel context.CancelFunc
+		tooSlow := errors.New("the target did not catch up within --max-pause")
+		ctx, cancel = context.WithTimeoutCause(ctx, c.options.MaxPause, tooSlow)
+		defer cancel()
+	}
 	if err := c.proof.behindFence(ctx); err != nil {
+		return err
+	}
+	if err := c.awaitStandbys(ctx); err != nil {
 		return err
 	}
 	if err := c.refreshAndRecheck(ctx, CuttingOver); err != nil {
@@ -262,6 +303,35 @@ func (c *liveCopy) complete(ctx context.Context) error {
 	return inParallel(c.target.primaries, func(p *server) error { // also if a run without a state file has set it
 		_, err := p.Do(ctx, "CONFIG", "SET", importMode, "no")
 		return err
+	})
+}
+
+// awaitStandbys waits until the target's replicas have the copy too. A failover could otherwise lose far more than the
+// writes of a moment. It leaves out a replica that does not answer, which nobody will promote.
+func (c *liveCopy) awaitStandbys(ctx context.Context) error {
+	var goals []client.Info
+	for _, p := range c.target.primaries {
+		info, err := p.Info(ctx, "replication")
+		if err != nil {
+			return err
+		}
+		goals = append(goals, info)
+	}
+	deadline := clock.Real.Mono().Add(failoverTimeouts * c.options.Timeout)
+	return inParallel(c.target.found.Standbys, func(endpoint client.Endpoint) error {
+		standby := c.target.connect(endpoint)
+		defer standby.Close()
+		return remote.Poll(ctx, func() (bool, error) {
+			info, err := standby.Info(ctx, "replication")
+			hasReached := func(goal client.Info) bool { return info.Follows(goal) && info.Offset() >= goal.Offset() }
+			switch {
+			case err != nil, slices.ContainsFunc(goals, hasReached):
+				return true, context.Cause(ctx)
+			case clock.Real.Mono() > deadline:
+				return false, fmt.Errorf("%s, a replica of the target, does not catch up", standby.Addr)
+			}
+			return false, nil
+		})
 	})
 }
 

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -35,66 +36,75 @@ func (j *job) drain(ctx context.Context) {
 	}
 
 	deadline := clock.Real.Mono().Add(j.options.Drain)
-	var shown string
+	named := map[string]int{}
+	var lastSeen string
 	for quiet := quietRounds - 1; ; { // without any client, one round is enough
-		clients, err := closeClients(ctx, conns)
-		if err != nil {
-			j.say(Draining, "warning: Cannot close the connections to the source: %v", err)
+		counts := map[string]int{}
+		conns = slices.DeleteFunc(conns, func(conn *remote.Conn) bool {
+			err := closeClients(ctx, conn, counts)
+			if err != nil && ctx.Err() == nil {
+				j.say(Draining, "warning: Cannot close the connections to %s: %v", conn.Addr, err)
+			}
+			return err != nil
+		})
+		if len(conns) == 0 {
 			return
 		}
+		clients := describeClients(counts)
 		quiet++
 		if clients != "" {
 			quiet = 0
 		}
 		if quiet == quietRounds {
-			j.say(Draining, "No client is connected to the source.")
+			j.say(Draining, "No client is connected to %s.", listSome(addrsOf(conns)))
 			return
 		}
-		if clients != "" && clients != shown {
-			shown = clients
-			j.say(Draining, "Closed the connections of %s.", clients)
+		lastSeen = cmp.Or(clients, lastSeen)
+		maps.DeleteFunc(counts, func(who string, _ int) bool { return named[who] > 0 })
+		if len(counts) > 0 { // clients that come back are not named again
+			maps.Copy(named, counts)
+			j.say(Draining, "Closing the connections of %s.", describeClients(counts))
 		}
 		if clock.Real.Mono() > deadline || !clock.SleepContext(ctx, drainPeriod) {
 			j.say(Draining, "warning: The source was last used by %s. When they are set up for the target, "+
-				"run this command again to close their connections.", shown)
+				"run this command again to close their connections.", lastSeen)
 			return
 		}
 	}
 }
 
-// closeClients closes the connections of applications to some servers. It describes them, or returns "" if there were
-// none.
-func closeClients(ctx context.Context, servers []*remote.Conn) (string, error) {
-	counts := map[string]int{}
-	for _, server := range servers {
-		clients, err := server.Clients(ctx)
-		if err != nil {
-			return "", err
-		}
-		var kills []remote.Command
-		for _, fields := range clients {
-			if isApplication(fields) {
-				counts[describeClient(fields)]++
-				kills = append(kills, remote.Command{"CLIENT", "KILL", "ID", fields["id"]})
-			}
-		}
-		if _, err := server.DoAll(ctx, kills...); err != nil {
-			return "", err
+// closeClients closes the connections of applications to a server, and counts them by describeClient.
+func closeClients(ctx context.Context, server *remote.Conn, counts map[string]int) error {
+	clients, err := server.Clients(ctx)
+	if err != nil {
+		return err
+	}
+	var kills []remote.Command
+	for _, fields := range clients {
+		if isApplication(fields) {
+			counts[describeClient(fields)]++
+			kills = append(kills, remote.Command{"CLIENT", "KILL", "ID", fields["id"]})
 		}
 	}
+	_, err = server.DoAll(ctx, kills...)
+	return err
+}
 
+// describeClients lists the counts of closeClients. It returns "" if there are none.
+func describeClients(counts map[string]int) string {
 	var descriptions []string
 	for _, who := range slices.Sorted(maps.Keys(counts)) {
 		descriptions = append(descriptions, fmt.Sprintf("%s (%d)", who, counts[who]))
 	}
-	return listSome(descriptions), nil
+	return listSome(descriptions)
 }
 
-// isApplication is false for replication links, slot migrations, Sentinels and Sigrun's own tools.
+// isApplication is false for replication links, slot migrations, Sentinels, members and Sigrun's own tools.
 func isApplication(fields client.Info) bool {
 	isLink := strings.ContainsAny(fields["flags"], "MSEi") && !strings.Contains(fields["flags"], "O") // O is MONITOR
 	isTool := strings.HasPrefix(fields["name"], "sentinel-") || strings.HasPrefix(fields["name"], remote.ToolPrefix)
-	return !isLink && !isTool
+	isMember := fields["user"] == "(superuser)" // another member of a group
+	return !isLink && !isTool && !isMember
 }
 
 // describeClient returns a client's host, and what it says about itself.
@@ -118,4 +128,11 @@ func listSome(items []string) string {
 		return strings.Join(items, ", ")
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(items[:shown], ", "), len(items)-shown)
+}
+
+func addrsOf(conns []*remote.Conn) (addrs []string) {
+	for _, conn := range conns {
+		addrs = append(addrs, conn.Addr)
+	}
+	return addrs
 }

@@ -126,7 +126,7 @@ func (j *job) fenced(ctx context.Context, complete func() error) error {
 		if f.restore(ctx) == nil {
 			return err
 		}
-		if failure := j.openAfterFailover(uninterrupted); failure != nil {
+		if failure := j.openSource(uninterrupted); failure != nil {
 			return fmt.Errorf("%v\nThe source may still refuse writes (%v). Send each of its servers %s",
 				err, failure, howToOpen)
 		}
@@ -139,8 +139,9 @@ func (j *job) fenced(ctx context.Context, complete func() error) error {
 	return nil
 }
 
-// openAfterFailover lifts the fence of a source that has lost a primary. A group's next leader has the fence too.
-func (j *job) openAfterFailover(ctx context.Context) error {
+// openSource lifts the fence of the source, after a failover if it has lost a primary. A group's next leader has the
+// fence too.
+func (j *job) openSource(ctx context.Context) error {
 	if err := j.source.awaitPrimaries(ctx); err != nil {
 		return err
 	}
@@ -165,4 +166,19 @@ func (j *job) completeBehind(ctx context.Context, f *fence, complete func() erro
 	took := clock.Real.Mono().Sub(began).Round(time.Millisecond / 10)
 	j.say(CuttingOver, "The target had the last write after %v.", took)
 	return nil
+}
+
+// undoUnfinishedCutOver lifts the fence that a killed run has left on the source, if the user gives up that run's copy
+// with --replace. It comes before the checks, which may take minutes.
+func (j *job) undoUnfinishedCutOver(ctx context.Context) error {
+	isClosing := func(s *serverFacts) bool { return s.fenceState() == fenceClosing }
+	mayUndo := j.options.Replace && !j.options.CheckOnly && !j.source.any(isRetired)
+	if !mayUndo || !j.source.any(isClosing) {
+		return nil
+	}
+	if err := j.openSource(ctx); err != nil {
+		return err
+	}
+	j.say(Checking, "An earlier cutover did not finish. The source accepts writes again.")
+	return j.source.collectFacts(ctx)
 }

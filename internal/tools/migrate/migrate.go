@@ -15,7 +15,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
+	"sigrun/internal/base/clock"
+	"sigrun/internal/tools/migrate/copier"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
 )
@@ -44,12 +47,14 @@ func Run(ctx context.Context, o Options) error {
 		}
 	}
 	if j.hasCutOver() {
-		if !o.CheckOnly { // the last run may have been killed right after the cutover
-			j.restoreSettings(ctx, true)
-			j.drain(ctx)
-		}
-		j.say(Done, "Nothing to do: %s has already taken over from %s.", o.Target.Addr, o.Source.Addr)
+		j.repeatFinish(ctx)
 		return nil
+	}
+	if err := j.refuseSecondRun(ctx); err != nil {
+		return err
+	}
+	if err := j.undoUnfinishedCutOver(ctx); err != nil {
+		return err
 	}
 
 	reopened := &fence{}
@@ -65,6 +70,9 @@ func Run(ctx context.Context, o Options) error {
 	hasCutOver := err == nil && !o.CheckOnly && o.Confirm != nil
 	if !hasCutOver {
 		err = errors.Join(err, reopened.restore(ctx))
+	}
+	if report != nil && !o.CheckOnly {
+		j.rewriteUnderSentinel(ctx)
 	}
 	switch {
 	case err != nil:
@@ -87,6 +95,35 @@ func (j *job) hasCutOver() bool {
 	}
 	isOpen := func(s *serverFacts) bool { return s.fenceState() != fenceClosed }
 	return !j.source.any(isOpen) && j.lastCutOver.shows(src, dst)
+}
+
+// repeatFinish does what an earlier run may have left undone after its cutover.
+func (j *job) repeatFinish(ctx context.Context) {
+	o := j.options
+	if !o.CheckOnly {
+		j.restoreSettings(ctx, true)
+	}
+	// Without the record, the URLs may just be those of a replica and its primary, in the wrong order.
+	isRecorded := j.lastCutOver.shows(j.source.primaries[0].info, j.target.primaries[0].info)
+	if isRecorded && !o.CheckOnly && o.Confirm != nil {
+		j.drain(ctx)
+	}
+	j.say(Done, "Nothing to do: %s has already taken over from %s.", o.Target.Addr, o.Source.Addr)
+}
+
+// refuseSecondRun fails if another run is copying to the target.
+func (j *job) refuseSecondRun(ctx context.Context) error {
+	const grace = 2 * time.Second // for the target to notice that the last run has ended
+	deadline := clock.Real.Mono().Add(grace)
+	return inParallel(j.target.primaries, func(p *server) error {
+		return remote.Poll(ctx, func() (bool, error) {
+			addr, err := copier.FindRunning(ctx, p.Conn, j.options.Selection)
+			if addr != "" && clock.Real.Mono() > deadline {
+				err = fmt.Errorf("another migration is copying to %s, from %s; finish or stop it first", p.Addr, addr)
+			}
+			return addr == "", err
+		})
+	})
 }
 
 var errProblems = errors.New("the checks found problems; nothing was changed")
@@ -174,6 +211,24 @@ func (j *job) restoreSettings(ctx context.Context, succeeded bool) {
 	}
 }
 
+// rewriteUnderSentinel ends a run. A Sentinel runs CONFIG REWRITE in each failover, which may have saved a temporary
+// setting or a fence. A server would get that back at its next start.
+func (j *job) rewriteUnderSentinel(ctx context.Context) {
+	for _, s := range j.sides() {
+		if s.Sentinel == "" {
+			continue
+		}
+		for _, endpoint := range s.endpoints() {
+			conn := s.connect(endpoint)
+			_, err := conn.Do(context.WithoutCancel(ctx), "CONFIG", "REWRITE")
+			conn.Close()
+			if err != nil && !remote.Refused(err) { // then the Sentinel cannot have saved anything either
+				j.say(Copying, "warning: Run CONFIG REWRITE on %s (%v).", conn.Addr, err)
+			}
+		}
+	}
+}
+
 // finish does what follows the cutover. None of that can fail the run, because the target is in charge.
 func (j *job) finish(ctx context.Context, report *Report, summary string) {
 	src, dst := j.source.Addr, j.target.Addr
@@ -185,7 +240,7 @@ func (j *job) finish(ctx context.Context, report *Report, summary string) {
 		next = fmt.Sprintf("%s is its replica. Run CONFIG REWRITE on both to keep these roles after a restart.\n"+
 			"%[1]s keeps the new primary's login in %s.", src, loginNames)
 	case j.canFence():
-		next = fmt.Sprintf("%s refuses writes until it restarts, and its data is now stale.", src)
+		next = fmt.Sprintf("%s refuses writes, at least until it restarts, and its data is now stale.", src)
 	default:
 		next = fmt.Sprintf("%s still accepts writes, so keep its writers stopped.", src)
 	}

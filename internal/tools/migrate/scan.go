@@ -33,6 +33,10 @@ type dbKey struct {
 	key string
 }
 
+// The last pass finds whatever has changed the target, so there is nothing to prepare or to check.
+func (s *scanProof) prepare(context.Context) error { return nil }
+func (s *scanProof) check(context.Context) error   { return nil }
+
 // compare makes the first passes, while clients still write. It does not demand that both sides become equal.
 func (s *scanProof) compare(ctx context.Context) error {
 	_, err := s.converge(ctx, Copying, copyPasses)

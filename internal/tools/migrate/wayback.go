@@ -53,11 +53,16 @@ func (j *job) prepareTarget(ctx context.Context) error {
 	return nil
 }
 
+// needsWayBackLimit reports whether the target is a Sigrun, and the source another server with a maxmemory.
+func (j *job) needsWayBackLimit() bool {
+	hasNoLimit := func(s *serverFacts) bool { return s.isSigrun() || s.info.Int("maxmemory") == 0 }
+	return !j.source.any(hasNoLimit) && j.target.primaries[0].isSigrun()
+}
+
 // keepWayBack limits a target that has taken over, if the source has less room. It returns a line for the user, with a
 // newline in front, or "".
 func (j *job) keepWayBack(ctx context.Context) string {
-	hasNoLimit := func(s *serverFacts) bool { return s.isSigrun() || s.info.Int("maxmemory") == 0 }
-	if j.source.any(hasNoLimit) || !j.target.primaries[0].isSigrun() {
+	if !j.needsWayBackLimit() {
 		return ""
 	}
 	limit, err := j.limitTarget(context.WithoutCancel(ctx))
@@ -72,28 +77,20 @@ func (j *job) keepWayBack(ctx context.Context) string {
 // limitTarget divides the source's free memory among the target's primaries. They all get the same limit, because the
 // shards of a cluster of groups share their settings.
 func (j *job) limitTarget(ctx context.Context) (limit int64, err error) {
-	var free, used int64
+	var free, largest int64
 	for _, p := range j.source.primaries {
 		info, err := p.Info(ctx, "default")
 		if err != nil {
 			return 0, err
 		}
 		free += freeMemory(info)
-		used += countedMemory(info) - info.Int("used_memory_startup") - info.Int("repl_backlog_histlen")
 	}
-	var estimate, largest int64
 	for _, p := range j.target.primaries {
 		info, err := p.Info(ctx, "sigrun")
 		if err != nil {
 			return 0, err
 		}
-		estimate += info.Int(uncompressedSize)
 		largest = max(largest, info.Int(uncompressedSize))
-	}
-	// Redis before 7.2 needs more than Sigrun's estimate. With enough data, the ratio shows how much more.
-	const enoughData = 4 << 20
-	if used > max(estimate, enoughData) {
-		free = int64(float64(free) * float64(estimate) / float64(used))
 	}
 
 	limit = largest + free/int64(len(j.target.primaries))

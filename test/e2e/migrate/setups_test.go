@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -373,10 +374,21 @@ func TestSlotsMoveDuringTheCopy(t *testing.T) {
 
 func TestSourceThatRestartsEmptyLeavesTheCopyAlone(t *testing.T) {
 	t.Parallel()
+	for _, hasStaleFile := range []bool{false, true} {
+		t.Run(fmt.Sprint("stale file ", hasStaleFile), func(t *testing.T) { restartSource(t, hasStaleFile) })
+	}
+}
+
+func restartSource(t *testing.T, hasStaleFile bool) {
 	from, to := peer(t), sigrun(t)
 	do(t, from, "SET k v")
 	m := between(t, from, to)
 	m.NoWayBack = true
+	m.once(t, map[string]func(){whileComparing: func() {
+		if hasStaleFile { // with the replication ID that the copier has followed
+			do(t, from, "DEL k; SAVE; SET k v")
+		}
+	}})
 	m.onAsk = func() {
 		from.Kill()
 		from.Restart()
@@ -384,6 +396,117 @@ func TestSourceThatRestartsEmptyLeavesTheCopyAlone(t *testing.T) {
 	m.fails(t, "seems to have restarted without its data")
 	to.Expect("$1\r\nv", "GET", "k")
 	contains(t, do(t, to, "CONFIG GET import-mode").String(), "no")
+}
+
+func TestWriteToTheTargetIsNoticed(t *testing.T) {
+	t.Parallel()
+	from, to := sigrun(t), peer(t)
+	do(t, from, "SET n 1")
+	m := between(t, from, to)
+	m.NoWayBack, m.Replace = true, true
+	m.onAsk = func() { do(t, to, "INCRBY n 100") }
+	m.fails(t, "a client has written to the target, with INCRBY")
+	inCharge(t, from)
+
+	m.onAsk = func() { // the copy must not start over, which would delete the write
+		do(t, to, "SET precious 1")
+		do(t, from, "FLUSHALL")
+	}
+	m.fails(t, "with SET on")
+	to.Expect(":1", "EXISTS", "precious")
+}
+
+func TestSecondRunIsRefused(t *testing.T) {
+	t.Parallel()
+	from, to := sigrun(t), sigrun(t)
+	do(t, from, "SET k v")
+	first, second := between(t, from, to), between(t, from, to)
+	first.NoWayBack, second.Replace = true, true
+	first.onAsk = func() { second.fails(t, "another migration is copying") }
+	first.succeeds(t)
+}
+
+func TestEvictionsOnASharedTargetStopTheCutOver(t *testing.T) {
+	t.Parallel()
+	from, to := sigrun(t), peer(t, "maxmemory-policy allkeys-lru")
+	do(t, from, "SET shop:1 v")
+	do(t, to, "DEBUG POPULATE 1000")
+	m := between(t, from, to)
+	m.Selection.Match, m.WritersStopped = []string{"shop:*"}, true
+	m.onAsk = func() {
+		do(t, to, "CONFIG SET maxmemory 1")
+		to.AwaitReply("DBSIZE", ":0")
+		do(t, to, "CONFIG SET maxmemory 0")
+	}
+	m.fails(t, `--accept "evictions"`)
+}
+
+func TestReplaceLiftsTheFenceOfAKilledRun(t *testing.T) {
+	t.Parallel()
+	from, to := peer(t), sigrun(t)
+	do(t, from, "SET k v; CONFIG SET min-replicas-to-write 1000000")
+	m := between(t, from, to)
+	m.NoWayBack = true
+	m.fails(t, "a cutover did not finish")
+	m.Replace = true
+	m.onAsk = func() { do(t, from, "SET k w") }
+	m.succeeds(t)
+	to.Expect("$1\r\nw", "GET", "k")
+}
+
+func TestTargetThatLeavesImportModeIsCopiedAgain(t *testing.T) {
+	t.Parallel()
+	from, to := sigrun(t), sigrun(t)
+	do(t, from, "SET k v")
+	m := between(t, from, to)
+	m.NoWayBack = true
+	m.onAsk = func() { do(t, to, "CONFIG SET import-mode no") }
+	m.succeeds(t)
+	from.ExpectNumber("sync_full", 2)
+}
+
+func TestCutOverWaitsForTheReplicasOfTheTarget(t *testing.T) {
+	t.Parallel()
+	from, to := sigrun(t), harness.StartCluster(t, 1, harness.Sigrun, harness.Sigrun)
+	do(t, from, "SET k v")
+	m := between(t, from, to.Nodes[0])
+	m.MaxPause = 100 * time.Millisecond
+	source, replica := from.Dial(), to.Replica(0).Dial()
+	var once sync.Once
+	m.Source.Addr = intercept(t, from, func(request []byte) bool {
+		if strings.Contains(string(request), "min-replicas-max-lag") { // the fence is about to close
+			once.Do(func() {
+				replica.TryDo("CLIENT", "PAUSE", "600000", "WRITE")
+				source.TryDo("SET", "last", "write")
+			})
+		}
+		return true
+	})
+	m.fails(t, "did not catch up within --max-pause")
+	inCharge(t, from)
+}
+
+func TestSeedMayDie(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	kinds := []harness.Kind{harness.Sigrun, harness.Sigrun}
+	old, to := harness.StartSentinelGroup(t, kinds, kinds), sigrun(t)
+	m := between(t, old.Sentinels[0].Node, to)
+	m.Source.Sentinel, m.Drain = harness.MonitoredName, time.Nanosecond
+	m.onAsk = func() {
+		old.Sentinels[0].Kill()
+		old.Servers[0].Run("CONFIG REWRITE") // as in a failover, with the temporary settings
+	}
+	app := old.Servers[0].Dial()
+	m.once(t, map[string]func(){"has taken over": old.Servers[1].Kill})
+	old.Servers[0].Run("CONFIG SET repl-diskless-sync-delay 7")
+	m.succeeds(t)
+	if _, err := app.TryDo("PING"); err == nil {
+		t.Error("the dead replica has ended the drain")
+	}
+	file, err := os.ReadFile(old.Servers[0].ConfigFile)
+	testkit.NoError(t, err)
+	contains(t, string(file), "repl-diskless-sync-delay 7")
 }
 
 func TestOneDatabaseIntoACluster(t *testing.T) {

@@ -45,6 +45,16 @@ func TestDrainClosesTheClientsThatStay(t *testing.T) {
 	}
 }
 
+func TestSwappedURLsOfAReplicaCloseNothing(t *testing.T) {
+	t.Parallel()
+	f := harness.StartFleet(t, harness.Sigrun, harness.Sigrun)
+	reader := f.Replicas[0].Dial()
+	m := between(t, f.Replicas[0], f.Primary)
+	m.Drain = time.Nanosecond
+	m.succeeds(t)
+	reader.MustDo("PING")
+}
+
 func TestCachedScriptsAreCopied(t *testing.T) {
 	t.Parallel()
 	from, to := peer(t, "slowlog-log-slower-than 0", "slowlog-max-len 1000"), sigrun(t)

@@ -51,7 +51,8 @@ type Deployment struct {
 
 	seed    Seed
 	timeout time.Duration
-	others  []string // further addresses that can serve as the seed's
+	asked   string   // the address that has answered
+	others  []string // further addresses that can take its place
 	scope   string
 }
 
@@ -61,10 +62,15 @@ func Find(ctx context.Context, seed Seed, timeout time.Duration) (*Deployment, e
 	return find(ctx, seed, seed.Addr, timeout)
 }
 
-// FindAgain returns the deployment as it is now. It asks other servers if the seed is gone.
+// FindAgain returns the deployment as it is now. It asks other servers if the one that has answered last is gone.
 func (d *Deployment) FindAgain(ctx context.Context) (*Deployment, error) {
 	var first error
-	for _, addr := range append([]string{d.seed.Addr}, d.others...) {
+	tried := map[string]bool{}
+	for _, addr := range slices.Concat([]string{d.asked}, d.others, []string{d.seed.Addr}) {
+		if tried[addr] {
+			continue
+		}
+		tried[addr] = true
 		now, err := find(ctx, d.seed, addr, d.timeout)
 		if err == nil {
 			return now, nil
@@ -75,7 +81,7 @@ func (d *Deployment) FindAgain(ctx context.Context) (*Deployment, error) {
 }
 
 func find(ctx context.Context, seed Seed, addr string, timeout time.Duration) (_ *Deployment, err error) {
-	d := &Deployment{seed: seed, timeout: timeout}
+	d := &Deployment{seed: seed, timeout: timeout, asked: addr}
 	server := seed.Endpoint
 	if addr != seed.Addr {
 		server = seed.At(addr)
@@ -136,6 +142,10 @@ func (d *Deployment) listNodes(ctx context.Context, conn *remote.Conn, info clie
 	if err != nil {
 		return err
 	}
+	hasSlots := map[string]bool{}
+	for _, node := range table.Nodes {
+		hasSlots[node.ID] = !node.Slots.Empty()
+	}
 	for _, node := range table.Nodes {
 		if node.Flags.Any(wire.Handshake | wire.NoAddress | wire.Failed) {
 			continue
@@ -143,7 +153,7 @@ func (d *Deployment) listNodes(ctx context.Context, conn *remote.Conn, info clie
 		endpoint := conn.At(node.Address.DialAddr(false))
 		endpoint.Announced = node.Address.Hostname
 		d.others = append(d.others, endpoint.Addr)
-		if node.Flags.Any(wire.Replica) && !InGroup(info) {
+		if hasSlots[node.Primary] && !InGroup(info) {
 			d.Standbys = append(d.Standbys, endpoint)
 		}
 	}
