@@ -16,6 +16,7 @@ import (
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/migrate"
 	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 // These tests move data between set-ups while an application writes, and kill servers on both sides.
@@ -414,6 +415,24 @@ func TestWriteToTheTargetIsNoticed(t *testing.T) {
 	}
 	m.fails(t, "with SET on")
 	to.Expect(":1", "EXISTS", "precious")
+}
+
+// The target must count none of the copier's own writes as a client's, whatever their kind.
+func TestEveryKindOfWriteIntoAGroupAndBack(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	from, to := peer(t), group(t).Leader().Public
+	for range 2 {
+		load := workload.NewForSlot(t, "{a}")
+		m := between(t, from, to)
+		m.onAsk = func() {
+			load.During(from, func() { load.Write(from) })
+			load.WriteLarge(from)
+		}
+		m.succeeds(t)
+		sameDigest(t, from, to)
+		from, to = to, from
+	}
 }
 
 func TestSecondRunIsRefused(t *testing.T) {
