@@ -17,7 +17,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "acl|delrole", Arity: -3, Since: "9.2.0",
-				Flags:      admin | noScript | loading | stale | sentinel | allPartitions,
+				Flags:      admin | noScript | loading | stale | allPartitions,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Removes roles that no user holds.",
 				Complexity: "O(N*M) for N roles named and M users",
@@ -47,7 +47,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "acl|getrole", Arity: 3, Since: "9.2.0",
-				Flags:      admin | noScript | loading | stale | sentinel,
+				Flags:      admin | noScript | loading | stale,
 				Summary:    "Lists the rules of a role, and the users who hold it.",
 				Complexity: "O(N+M) for N rules of the role and M users",
 				Syntax:     "rolename",
@@ -92,7 +92,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "acl|roles", Arity: 2, Since: "9.2.0",
-				Flags:      admin | noScript | loading | stale | sentinel,
+				Flags:      admin | noScript | loading | stale,
 				Summary:    "Lists the names of all roles.",
 				Complexity: "O(N) for N roles",
 			},
@@ -105,7 +105,7 @@ var setupRows = rows{
 			},
 			{
 				Name: "acl|setrole", Arity: -3, Since: "9.2.0",
-				Flags:      admin | noScript | loading | stale | sentinel | allPartitions,
+				Flags:      admin | noScript | loading | stale | allPartitions,
 				Tips:       tips("request_policy:all_nodes", "response_policy:all_succeeded"),
 				Summary:    "Creates a role or changes its rules.",
 				Complexity: "O(N+M) for N rules given and M users",
