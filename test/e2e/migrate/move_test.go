@@ -214,17 +214,21 @@ func TestFailedCutOver(t *testing.T) {
 			from, to := peer(t, "masterauth earlier"), sigrun(t)
 			m, harmed := between(t, from, to), false
 			m.NoWayBack, m.MaxPause = c.oneWay, 100*time.Millisecond
-			if c.oneWay {
-				m.Timeout = 2 * time.Second // the run waits for a failover of the target
-			}
+			ctx, giveUp := context.WithCancel(t.Context())
+			defer giveUp()
 			m.onEvent = func(text string) {
+				if strings.Contains(text, "was interrupted") { // the run would wait for a failover of the target
+					giveUp()
+				}
 				if strings.Contains(text, "swap the roles") || strings.Contains(text, "now refuses writes") {
 					c.harm(t, to)
 					from.Try("SET", "last", "write")
 					harmed = true
 				}
 			}
-			m.fails(t, "")
+			if err := migrate.Run(ctx, m.Options); err == nil {
+				t.Fatal("the migration succeeded, want an error")
+			}
 			if !harmed {
 				t.Fatal("the migration failed before the fault was injected")
 			}

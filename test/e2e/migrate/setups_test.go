@@ -387,6 +387,7 @@ func restartSource(t *testing.T, hasStaleFile bool) {
 	m.NoWayBack = true
 	m.once(t, map[string]func(){whileComparing: func() {
 		if hasStaleFile { // with the replication ID that the copier has followed
+			from.AwaitSaves() // Valkey notices the end of the snapshot a moment later
 			do(t, from, "DEL k; SAVE; SET k v")
 		}
 	}})

@@ -33,6 +33,7 @@ func TestDrainClosesTheClientsThatStay(t *testing.T) {
 			expectClosed(subscriber)
 
 			late := from.Dial()
+			late.MustDo("PING")
 			m.succeeds(t)
 			contains(t, m.output.String(), "Nothing to do")
 			expectClosed(late)
@@ -58,8 +59,9 @@ func TestSwappedURLsOfAReplicaCloseNothing(t *testing.T) {
 func TestCachedScriptsAreCopied(t *testing.T) {
 	t.Parallel()
 	from, to := peer(t, "slowlog-log-slower-than 0", "slowlog-max-len 1000"), sigrun(t)
-	sha := from.Do("SCRIPT", "LOAD", "return 7").Text
+	var sha string
 	m := between(t, from, to)
+	m.onAsk = func() { sha = from.Do("SCRIPT", "LOAD", "return 7").Text }
 	m.succeeds(t)
 	contains(t, m.output.String(), "Copied all 1 cached scripts")
 	to.Expect(":7", "EVALSHA", sha, "0")
