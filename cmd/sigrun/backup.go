@@ -74,6 +74,8 @@ Exit status: 0 success, 1 failure, 2 wrong usage.
 // usageError is a mistake on the command line.
 type usageError struct{ error }
 
+func (e usageError) Unwrap() error { return e.error }
+
 func badUsage(text string) error { return usageError{errors.New(text)} }
 
 // storeCommand is a command that works on a store of backups, with the options that all of them have.
@@ -114,11 +116,8 @@ func runStoreCommand(name, usage string, args []string, action storeAction) int 
 	c := &storeCommand{flags: flag.NewFlagSet("", flag.ContinueOnError), args: args}
 	c.backups.Out = report.Printer{Out: os.Stdout, Err: os.Stderr, Clock: clock.Real}
 	switch err := action(c, ctx); {
-	case err == usageError{flag.ErrHelp}:
-		fmt.Printf(usage, name)
 	case errors.As(err, new(usageError)):
-		fmt.Fprintf(os.Stderr, "%[1]s: %[2]v\nTry '%[1]s --help'.\n", name, err)
-		return 2
+		return reportUsage(name, fmt.Sprintf(usage, name), err, 2)
 	case err != nil:
 		fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)
 		return 1

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -25,13 +24,8 @@ import (
 // runConsole serves the web console until a signal ends it.
 func runConsole(name string, args []string) int {
 	options, err := console.Parse(args, os.Getenv)
-	if errors.Is(err, flag.ErrHelp) {
-		fmt.Printf(console.Usage, name)
-		return 0
-	}
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "%[1]s: %[2]v\nTry '%[1]s --help'.\n", name, err)
-		return 1
+		return reportUsage(name, fmt.Sprintf(console.Usage, name), err, 1)
 	}
 	if err := serveConsole(options); err != nil {
 		fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)

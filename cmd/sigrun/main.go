@@ -4,6 +4,8 @@
 package main
 
 import (
+	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -107,6 +109,17 @@ func usage(w io.Writer) {
 		fmt.Fprintf(w, "  %-12s  %s\n", a.name, a.summary)
 	}
 	fmt.Fprint(w, topicsUsage)
+}
+
+// reportUsage handles an error from parsing the options of command, and returns the exit status. For flag.ErrHelp it
+// prints help and returns 0. Any other error is the user's mistake, and gives mistakeStatus.
+func reportUsage(command, help string, err error, mistakeStatus int) int {
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Print(help)
+		return 0
+	}
+	fmt.Fprintf(os.Stderr, "%[1]s: %[2]v\nTry '%[1]s --help'.\n", command, err)
+	return mistakeStatus
 }
 
 func isVersion(arg string) bool { return arg == "-v" || arg == "--version" }

@@ -104,16 +104,9 @@ func runMigrate(name string, args []string) int {
 		return runShadow(name, args[1:])
 	}
 	var f migrateFlags
-	err := f.parse(args)
-	if errors.Is(err, flag.ErrHelp) {
-		fmt.Printf(migrateUsage, name)
-		return 0
+	if err := f.parse(args); err != nil {
+		return reportUsage(name, fmt.Sprintf(migrateUsage, name), err, exitTrouble)
 	}
-	if err != nil {
-		fmt.Fprintf(os.Stderr, "%[1]s: %[2]v\nTry '%[1]s --help'.\n", name, err)
-		return exitTrouble
-	}
-
 	if f.configFile != "" {
 		return runCheckConfig(name, []string{f.configFile})
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -46,14 +45,8 @@ type shadowFlags struct {
 // runShadow compares two servers on real traffic, and returns one of the statuses in shadowUsage.
 func runShadow(name string, args []string) int {
 	var f shadowFlags
-	err := f.parse(args)
-	if errors.Is(err, flag.ErrHelp) {
-		fmt.Printf(shadowUsage, name)
-		return 0
-	}
-	if err != nil {
-		fmt.Fprintf(os.Stderr, "%[1]s: %[2]v\nTry '%[1]s shadow --help'.\n", name, err)
-		return exitTrouble
+	if err := f.parse(args); err != nil {
+		return reportUsage(name+" shadow", fmt.Sprintf(shadowUsage, name), err, exitTrouble)
 	}
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

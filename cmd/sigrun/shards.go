@@ -37,13 +37,8 @@ Exit status: 0 the cluster matches, 1 it has refused a change or the time is up,
 // runShards is "sigrun quorum shards". A signal may end it at any time, because the cluster keeps the goal.
 func runShards(name string, args []string) int {
 	job, timeout, err := parseShards(args)
-	if errors.Is(err, flag.ErrHelp) {
-		fmt.Printf(shardsUsage, name)
-		return 0
-	}
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "%[1]s shards: %[2]v\nTry '%[1]s shards --help'.\n", name, err)
-		return 2
+		return reportUsage(name+" shards", fmt.Sprintf(shardsUsage, name), err, 2)
 	}
 
 	ctx := context.Background()
