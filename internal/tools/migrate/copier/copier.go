@@ -52,10 +52,10 @@ type Options struct {
 
 // Copier copies from one deployment to another. Its methods may run concurrently, except for Start, Stop and Distrust.
 type Copier struct {
-	options Options
-	workers []*worker
-	targets []topology.Owner
-	logs    []*targetLog // one for each of targets
+	options    Options
+	workers    []*worker
+	targets    []topology.Owner
+	activities []*activity // one for each of targets
 
 	ctx     context.Context // ends with the first failure
 	stop    context.CancelCauseFunc
@@ -80,7 +80,7 @@ func (c *Copier) Start(ctx context.Context, source, target *deployment.Deploymen
 		}
 	}
 
-	c.renewLogs(target.Primaries)
+	c.renewActivities(target.Primaries)
 	c.ctx, c.stop = context.WithCancelCause(ctx)
 	for i, w := range c.workers {
 		w.connect(source.Primaries[i], target.Primaries)

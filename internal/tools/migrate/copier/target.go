@@ -22,7 +22,7 @@ const (
 type target struct {
 	*remote.Conn
 	worker    *worker
-	log       *targetLog
+	activity  *activity
 	slots     *hashslot.SlotSet // the slots that the target shares with the worker's source
 	version   int               // the RDB version that the target reads
 	isCluster bool
@@ -36,13 +36,13 @@ type target struct {
 	hasDB       map[int]bool // the databases that the target is known to have
 }
 
-func newTarget(w *worker, primary topology.Owner, log *targetLog) *target {
+func newTarget(w *worker, primary topology.Owner, activity *activity) *target {
 	conn := &remote.Conn{Endpoint: primary.Endpoint, Timeout: w.options.Timeout}
 	conn.Name = connectionName(w.options.Selection)
 	return &target{
 		Conn:      conn,
 		worker:    w,
-		log:       log,
+		activity:  activity,
 		slots:     primary.Slots.Intersect(&w.source.Slots),
 		version:   keycopy.DumpVersion(primary.Info),
 		isCluster: deployment.InCluster(primary.Info),
@@ -53,7 +53,7 @@ func newTarget(w *worker, primary topology.Owner, log *targetLog) *target {
 
 // open connects. The connection must not be used after a failure, because a new one would lack this state.
 func (t *target) open(ctx context.Context) error {
-	if err := t.log.register(ctx, t.Conn); err != nil {
+	if err := t.activity.register(ctx, t.Conn); err != nil {
 		return err
 	}
 	if t.worker.options.Replay { // effects must find the keys that have expired by the target's clock

@@ -62,7 +62,7 @@ func (w *worker) connect(source topology.Owner, targets []topology.Owner) {
 	w.targets = nil
 	for i, primary := range targets {
 		if primary.Slots.Overlaps(&source.Slots) {
-			w.targets = append(w.targets, newTarget(w, primary, w.logs[i]))
+			w.targets = append(w.targets, newTarget(w, primary, w.activities[i]))
 		}
 	}
 }

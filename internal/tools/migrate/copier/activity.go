@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/tools/topology"
 )
 
-// targetLog records what all workers have done on one primary of the target since Start. It is safe for concurrent use.
-type targetLog struct {
+// activity records what all workers have done on one primary of the target since Start. It is safe for concurrent use.
+type activity struct {
 	runID   string
 	earlier []string // the IDs of the copier's connections from before Start
 
@@ -20,55 +20,55 @@ type targetLog struct {
 	sent    map[string]int64 // by the name of the command, in any case
 }
 
-// renewLogs begins a log for each primary of the target.
-func (c *Copier) renewLogs(targets []topology.Owner) {
-	var logs []*targetLog
+// renewActivities begins an activity for each primary of the target.
+func (c *Copier) renewActivities(targets []topology.Owner) {
+	var activities []*activity
 	for _, primary := range targets {
-		log := &targetLog{runID: primary.Info["run_id"], sent: map[string]int64{}}
-		for _, old := range c.logs {
-			if old.runID == log.runID {
-				log.earlier = slices.Concat(old.earlier, old.clients)
+		a := &activity{runID: primary.Info["run_id"], sent: map[string]int64{}}
+		for _, old := range c.activities {
+			if old.runID == a.runID {
+				a.earlier = slices.Concat(old.earlier, old.clients)
 			}
 		}
-		logs = append(logs, log)
+		activities = append(activities, a)
 	}
-	c.logs = logs
+	c.activities = activities
 }
 
 // register notes a new connection, and kills the earlier ones. Closing those on our side has not recalled their
 // commands, which could otherwise run after the refresh that is meant to replace them.
-func (l *targetLog) register(ctx context.Context, conn *remote.Conn) error {
-	conn.BeforeSend = l.count
+func (a *activity) register(ctx context.Context, conn *remote.Conn) error {
+	conn.BeforeSend = a.count
 	commands := []remote.Command{{"CLIENT", "ID"}}
-	for _, id := range l.earlier {
+	for _, id := range a.earlier {
 		commands = append(commands, remote.Command{"CLIENT", "KILL", "ID", id})
 	}
 	replies, err := conn.Pipeline(ctx, commands...) // a managed service may refuse these
 	if err != nil || replies[0].Err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.clients = append(l.clients, replies[0].Text)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.clients = append(a.clients, replies[0].Text)
 	return nil
 }
 
-func (l *targetLog) count(commands []remote.Command) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (a *activity) count(commands []remote.Command) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	for _, command := range commands {
-		l.sent[command[0]]++
+		a.sent[command[0]]++
 	}
 }
 
 // Sent returns how many commands of each name the copier has sent to a primary of the target since Start. The names are
 // in lower case. target is an index of its Primaries.
 func (c *Copier) Sent(target int) map[string]int64 {
-	l := c.logs[target]
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	a := c.activities[target]
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	sent := map[string]int64{}
-	for name, count := range l.sent {
+	for name, count := range a.sent {
 		sent[strings.ToLower(name)] += count
 	}
 	return sent
