@@ -231,3 +231,21 @@ func TestSampleCouldMissSkippedModules(t *testing.T) {
 	m.Sample = 10
 	m.fails(t, `--accept "skipped-modules"`)
 }
+
+// The queries that keep such an index alive go to the source, and the target does not see them.
+func TestTemporaryIndexLastsInImportMode(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	const create = "HSET doc name lamp; FT.CREATE brief TEMPORARY 1 SCHEMA name TEXT"
+	importing, ordinary := sigrun(t, "import-mode yes"), sigrun(t)
+	do(t, importing, create)
+	for range 2 { // so twice the idle time passes
+		do(t, ordinary, create)
+		ordinary.AwaitReply("FT._LIST", "*0")
+	}
+	importing.Expect("*1", "FT._LIST")
+	importing.Expect(":1", "EXISTS", "doc")
+
+	importing.Run("CONFIG SET import-mode no")
+	importing.AwaitReply("FT._LIST", "*0")
+}

@@ -44,7 +44,8 @@ func (e *expirer) cron(b *exec.Background) {
 }
 
 // keepsIndexes are the conditions in which no temporary index expires.
-const keepsIndexes = state.Replica | state.Loading | state.Paused | state.WritesHeld | state.Stopping | state.Debugging
+const keepsIndexes = state.Replica | state.Importing | state.Loading | state.Paused | state.WritesHeld |
+	state.Stopping | state.Debugging
 
 // overdue returns the temporary indexes whose time is over.
 func (e *expirer) overdue(tx *keyspace.Txn) []*search.Index {
