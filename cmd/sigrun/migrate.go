@@ -265,6 +265,9 @@ func (f *migrateFlags) confirm() <-chan bool {
 		answer <- true
 		return answer
 	}
+	if f.options.WritersStopped {
+		fmt.Fprintln(os.Stderr, "Stop all writers before you answer. Any later write to the source is lost.")
+	}
 	fmt.Fprintf(os.Stderr, "Cut over now? Applications must then write to %s. [y/N] ", f.options.Target.Addr)
 	go func() {
 		line, err := bufio.NewReader(os.Stdin).ReadString('\n')

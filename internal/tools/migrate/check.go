@@ -252,8 +252,8 @@ func (c *checker) settled(s *side, p *server) {
 		c.refuse("The %s is in a failover. Wait for it, or send it FAILOVER ABORT.", s.role)
 	}
 	if p.fenceState() == fenceClosing {
-		c.refuse("The %s refuses writes because a cutover did not finish. To undo that, send each of its servers %s. "+
-			"For the source, --replace does that too.", s.role, p.howToOpen())
+		c.refuse("The %s refuses writes because a cutover did not finish. If no application has switched yet, send "+
+			"each of its servers %s, and run this command again with --replace.", s.role, p.howToOpen())
 	}
 }
 

@@ -39,6 +39,9 @@ type liveCopy struct {
 
 	lastSource  *deployment.Deployment // the source when the copier was last known to follow it
 	nextRecheck clock.Mono
+	// indexChanged says that copyDefinitions has changed an index since the last comparison of the keys. An index that
+	// has been dropped on the target, or has expired there, may have taken its documents along.
+	indexChanged bool
 }
 
 // proof shows that a running copier has brought everything over.
@@ -149,9 +152,12 @@ func (c *liveCopy) clear(ctx context.Context, p *server) error {
 	return copier.DeleteKeys(ctx, p.Conn, c.options.Selection, hashslot.All())
 }
 
+var interruptions = []error{copier.ErrStartOver, deployment.ErrChanged, errCompareAgain}
+
 // isInterruption reports whether the copy can go on after err, once both sides have their primaries.
 func isInterruption(err error) bool {
-	return remote.MayBeFailover(err) || errors.Is(err, copier.ErrStartOver) || errors.Is(err, deployment.ErrChanged)
+	isCause := func(cause error) bool { return errors.Is(err, cause) }
+	return remote.MayBeFailover(err) || slices.ContainsFunc(interruptions, isCause)
 }
 
 // recover continues the copy after an interruption, and returns any other error.
@@ -271,17 +277,18 @@ func (c *liveCopy) tryCutOver(ctx context.Context) error {
 	if err := c.proof.beforeFence(ctx); err != nil {
 		return err
 	}
-	if err := c.awaitStandbys(ctx); err != nil {
+	standbys, err := c.awaitStandbys(ctx, c.target.found.Standbys)
+	if err != nil {
 		return err
 	}
 	if !c.canFence() { // the user has stopped the writers
-		return c.complete(ctx)
+		return c.complete(ctx, standbys)
 	}
-	return c.fenced(ctx, func() error { return c.complete(ctx) })
+	return c.fenced(ctx, func() error { return c.complete(ctx, standbys) })
 }
 
-// complete makes the target ready for clients. The source must take no more writes.
-func (c *liveCopy) complete(ctx context.Context) error {
+// complete makes the target and these standbys of it ready for clients. The source must take no more writes.
+func (c *liveCopy) complete(ctx context.Context, standbys []client.Endpoint) error {
 	if c.canFence() && !c.scans {
 		var cancel context.CancelFunc
 		tooSlow := errors.New("the target did not catch up within --max-pause")
@@ -291,7 +298,7 @@ func (c *liveCopy) complete(ctx context.Context) error {
 	if err := c.proof.behindFence(ctx); err != nil {
 		return err
 	}
-	if err := c.awaitStandbys(ctx); err != nil {
+	if _, err := c.awaitStandbys(ctx, standbys); err != nil {
 		return err
 	}
 	if err := c.refreshAndRecheck(ctx, CuttingOver); err != nil {
@@ -303,35 +310,6 @@ func (c *liveCopy) complete(ctx context.Context) error {
 	return inParallel(c.target.primaries, func(p *server) error { // also if a run without a state file has set it
 		_, err := p.Do(ctx, "CONFIG", "SET", importMode, "no")
 		return err
-	})
-}
-
-// awaitStandbys waits until the target's replicas have the copy too. A failover could otherwise lose far more than the
-// writes of a moment. It leaves out a replica that does not answer, which nobody will promote.
-func (c *liveCopy) awaitStandbys(ctx context.Context) error {
-	var goals []client.Info
-	for _, p := range c.target.primaries {
-		info, err := p.Info(ctx, "replication")
-		if err != nil {
-			return err
-		}
-		goals = append(goals, info)
-	}
-	deadline := clock.Real.Mono().Add(failoverTimeouts * c.options.Timeout)
-	return inParallel(c.target.found.Standbys, func(endpoint client.Endpoint) error {
-		standby := c.target.connect(endpoint)
-		defer standby.Close()
-		return remote.Poll(ctx, func() (bool, error) {
-			info, err := standby.Info(ctx, "replication")
-			hasReached := func(goal client.Info) bool { return info.Follows(goal) && info.Offset() >= goal.Offset() }
-			switch {
-			case err != nil, slices.ContainsFunc(goals, hasReached):
-				return true, context.Cause(ctx)
-			case clock.Real.Mono() > deadline:
-				return false, fmt.Errorf("%s, a replica of the target, does not catch up", standby.Addr)
-			}
-			return false, nil
-		})
 	})
 }
 
@@ -352,6 +330,7 @@ func (c *liveCopy) copyDefinitions(ctx context.Context, step Step) (changed int,
 		if err != nil {
 			return 0, err
 		}
+		c.indexChanged = c.indexChanged || comparison.IndexDiffers()
 		copied, err := comparison.Copy(ctx, to.Conn)
 		if err != nil {
 			return 0, err

@@ -74,13 +74,18 @@ func (f *fence) close() {
 	}
 }
 
-// set gives the fence a state. The standbys come first, so that a failover cannot open a fence that is being raised.
-func (f *fence) set(ctx context.Context, state int64) error {
-	setOne := func(c *settingChanges) error { return setFence(ctx, c, state) }
-	if err := inParallel(f.standbys, setOne); err != nil {
+// raise begins a cutover. The standbys come first, so that a failover cannot open a fence that is being raised.
+func (f *fence) raise(ctx context.Context) error {
+	raiseOne := func(c *settingChanges) error { return setFence(ctx, c, fenceClosing) }
+	if err := inParallel(f.standbys, raiseOne); err != nil {
 		return err
 	}
-	return inParallel(f.primaries, setOne)
+	return inParallel(f.primaries, raiseOne)
+}
+
+// set gives each server a state, even if others fail.
+func (f *fence) set(ctx context.Context, state int64) error {
+	return inParallel(f.all(), func(c *settingChanges) error { return setFence(ctx, c, state) })
 }
 
 func setFence(ctx context.Context, c *settingChanges, state int64) error {
@@ -153,7 +158,7 @@ func (j *job) openSource(ctx context.Context) error {
 
 func (j *job) completeBehind(ctx context.Context, f *fence, complete func() error) error {
 	began := clock.Real.Mono()
-	if err := f.set(ctx, fenceClosing); err != nil {
+	if err := f.raise(ctx); err != nil {
 		return err
 	}
 	j.say(CuttingOver, "The source now refuses writes.")
@@ -166,19 +171,4 @@ func (j *job) completeBehind(ctx context.Context, f *fence, complete func() erro
 	took := clock.Real.Mono().Sub(began).Round(time.Millisecond / 10)
 	j.say(CuttingOver, "The target had the last write after %v.", took)
 	return nil
-}
-
-// undoUnfinishedCutOver lifts the fence that a killed run has left on the source, if the user gives up that run's copy
-// with --replace. It comes before the checks, which may take minutes.
-func (j *job) undoUnfinishedCutOver(ctx context.Context) error {
-	isClosing := func(s *serverFacts) bool { return s.fenceState() == fenceClosing }
-	mayUndo := j.options.Replace && !j.options.CheckOnly && !j.source.any(isRetired)
-	if !mayUndo || !j.source.any(isClosing) {
-		return nil
-	}
-	if err := j.openSource(ctx); err != nil {
-		return err
-	}
-	j.say(Checking, "An earlier cutover did not finish. The source accepts writes again.")
-	return j.source.collectFacts(ctx)
 }

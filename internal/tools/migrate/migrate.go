@@ -53,9 +53,6 @@ func Run(ctx context.Context, o Options) error {
 	if err := j.refuseSecondRun(ctx); err != nil {
 		return err
 	}
-	if err := j.undoUnfinishedCutOver(ctx); err != nil {
-		return err
-	}
 
 	reopened := &fence{}
 	defer reopened.close()
@@ -245,7 +242,11 @@ func (j *job) finish(ctx context.Context, report *Report, summary string) {
 		next = fmt.Sprintf("%s still accepts writes, so keep its writers stopped.", src)
 	}
 	if report.WayBack {
-		next += "\nTo roll back, run this command with the source and the target swapped." + j.keepWayBack(ctx)
+		next += "\nTo roll back, run this command with the source and the target swapped"
+		if report.Method != byReplication && !j.canFence() { // nothing on the source shows that its data is stale
+			next += ", and with --replace"
+		}
+		next += "." + j.keepWayBack(ctx)
 	}
 	if j.options.Drain > 0 {
 		j.say(CuttingOver, "%s has taken over. Point your applications to it now.", dst)

@@ -3,16 +3,12 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/command"
-	"sigrun/internal/module/builtin"
-	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/copier"
-	"sigrun/internal/tools/migrate/remote"
 )
 
 // streamProof is for a copier that reads the replication stream. That misses no write, so one comparison is enough as
@@ -20,87 +16,51 @@ import (
 type streamProof struct {
 	*liveCopy
 	comparison *comparison
-	baselines  []baseline // one for each primary of the target
+	guards     []writeGuard // one for each primary of the target; none with a selection
 }
 
-// baseline says how many writes a primary of the target may have counted when the copier last started.
-type baseline struct {
-	term   string           // changes when the server has restarted, or has been a replica meanwhile
-	writes map[string]int64 // as from countWrites
-}
+// errCompareAgain interrupts the copy, because the last comparison proves nothing any more.
+var errCompareAgain = errors.New("the keys must be compared again")
 
-func termOf(info client.Info) string {
-	return info["run_id"] + info["master_replid"] + info["quorum_term"]
-}
-
-// prepare sets the baselines. After an interruption it checks the earlier ones, because a copy that starts over would
-// delete what clients have written.
+// prepare checks the target once more after an interruption, because a copy that starts over would delete what clients
+// have written.
 func (s *streamProof) prepare(ctx context.Context) error {
-	baselines := make([]baseline, len(s.target.primaries))
+	if !s.options.Selection.IsAll() { // other applications may use the target
+		return nil
+	}
+	guards := make([]writeGuard, len(s.target.primaries))
 	for i, p := range s.target.primaries {
-		b := &baselines[i]
-		b.term = termOf(p.info)
-		var err error
-		if i < len(s.baselines) && s.baselines[i].term == b.term {
-			b.writes, err = s.checkWrites(ctx, i)
-		} else {
-			b.writes, err = countWrites(ctx, p.Conn)
+		if i < len(s.guards) {
+			guards[i] = s.guards[i]
 		}
-		if err != nil {
+		if err := guards[i].restart(ctx, p, s.sentTo(i)); err != nil {
 			return err
 		}
 	}
-	s.baselines = baselines
+	s.guards = guards
 	return nil
 }
 
-// countWrites returns how often a server has run each command that writes keys, by the command's name in lower case.
-func countWrites(ctx context.Context, server *remote.Conn) (map[string]int64, error) {
-	info, err := server.Info(ctx, "commandstats")
-	writes := map[string]int64{}
-	for name, calls := range remote.Calls(info) {
-		container, subcommand, _ := strings.Cut(name, "|")
-		spec := command.Select(builtin.CommandsByName()[container], [][]byte{[]byte(container), []byte(subcommand)})
-		isDefinition := container == "function" || strings.HasPrefix(container, "ft.") // copyDefinitions mends those
-		if spec != nil && spec.Is(command.Write) && !isDefinition {
-			writes[container] += calls
-		}
-	}
-	return writes, err
+func (s *streamProof) sentTo(primary int) func() commandCounts {
+	return func() commandCounts { return s.copier.Sent(primary) }
 }
 
 // check fails if anything but the copier can have changed the target.
 func (s *streamProof) check(ctx context.Context) error {
-	for i, p := range s.target.primaries {
-		if _, err := s.checkWrites(ctx, i); err != nil {
+	for i := range s.guards {
+		if err := s.guards[i].check(ctx, s.target.primaries[i], s.sentTo(i)); err != nil {
 			return err
 		}
+	}
+	for _, p := range s.target.primaries {
 		if err := s.checkImportMode(ctx, p); err != nil {
 			return err
 		}
 	}
+	if s.indexChanged {
+		return fmt.Errorf("%w, because a search index has changed", errCompareAgain)
+	}
 	return nil
-}
-
-// checkWrites fails if a primary of the target has run more writes than the copier has sent. It returns how many of
-// each the primary may have run.
-func (s *streamProof) checkWrites(ctx context.Context, primary int) (allowed map[string]int64, err error) {
-	if !s.options.Selection.IsAll() { // other applications may use the target
-		return nil, nil
-	}
-	p := s.target.primaries[primary]
-	writes, err := countWrites(ctx, p.Conn)
-	allowed = s.copier.Sent(primary) // read second, so that it includes all that the server has counted
-	for name, calls := range s.baselines[primary].writes {
-		allowed[name] += calls
-	}
-	for name, calls := range writes {
-		if calls > allowed[name] {
-			return nil, fmt.Errorf("a client has written to the target, with %s on %s; "+
-				"keep applications off it until the cutover", strings.ToUpper(name), p.Addr)
-		}
-	}
-	return allowed, err
 }
 
 func (s *streamProof) checkImportMode(ctx context.Context, p *server) error {
@@ -126,6 +86,7 @@ func (s *streamProof) compare(ctx context.Context) (err error) {
 		return err
 	}
 
+	s.indexChanged = false
 	pairs := s.pairs()
 	for i, p := range pairs {
 		pairs[i].AwaitCopy = func(ctx context.Context, keys []string) error {

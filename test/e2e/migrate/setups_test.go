@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/migrate"
+	"sigrun/internal/tools/migrate/remote"
 	"sigrun/test/harness"
 	"sigrun/test/harness/workload"
 )
@@ -407,14 +409,15 @@ func TestWriteToTheTargetIsNoticed(t *testing.T) {
 	m := between(t, from, to)
 	m.NoWayBack, m.Replace = true, true
 	m.onAsk = func() { do(t, to, "INCRBY n 100") }
-	m.fails(t, "a client has written to the target, with INCRBY")
+	m.fails(t, "a client has sent INCRBY")
 	inCharge(t, from)
 
-	m.onAsk = func() { // the copy must not start over, which would delete the write
-		do(t, to, "SET precious 1")
-		do(t, from, "FLUSHALL")
-	}
-	m.fails(t, "with SET on")
+	m.onAsk = func() { t.Error("the run has reached the question") }
+	m.once(t, map[string]func(){
+		whileComparing:             func() { do(t, from, "FLUSHALL") },
+		"The copy was interrupted": func() { do(t, to, "SET precious 1") }, // starting over would delete the key
+	})
+	m.fails(t, "a client has sent SET")
 	to.Expect(":1", "EXISTS", "precious")
 }
 
@@ -434,6 +437,50 @@ func TestEveryKindOfWriteIntoAGroupAndBack(t *testing.T) {
 		sameDigest(t, from, to)
 		from, to = to, from
 	}
+}
+
+func TestResetOfStatisticsHidesNoWrite(t *testing.T) {
+	t.Parallel()
+	from, to := sigrun(t), peer(t)
+	do(t, from, "SET precious v")
+	m := between(t, from, to)
+	m.NoWayBack, m.Replace = true, true
+	m.onAsk = func() { do(t, to, "FLUSHALL; CONFIG RESETSTAT") }
+	m.fails(t, `"precious"`)
+	inCharge(t, from)
+
+	m.onAsk = func() { do(t, to, "CONFIG RESETSTAT") }
+	m.succeeds(t)
+}
+
+func TestSearchCommandsOnTheTargetAreNoticed(t *testing.T) {
+	t.Parallel()
+	for damage, report := range map[string]string{
+		"FT.DROPINDEX products DD": "product:1",
+		"FT.SUGADD words hello 1":  "a client has sent FT.SUGADD",
+	} {
+		t.Run(damage, func(t *testing.T) {
+			from, to := sigrun(t), sigrun(t)
+			do(t, from, "FT.CREATE products PREFIX 1 product: SCHEMA name TEXT; HSET product:1 name lamp")
+			m := between(t, from, to)
+			m.NoWayBack = true
+			m.onAsk = func() { do(t, to, damage) }
+			m.fails(t, report)
+			inCharge(t, from)
+		})
+	}
+}
+
+func TestNewIndexOnTheSourceOnlyRepeatsTheComparison(t *testing.T) {
+	t.Parallel()
+	from, to := sigrun(t), sigrun(t)
+	do(t, from, "HSET product:1 name lamp")
+	m := between(t, from, to)
+	m.NoWayBack = true
+	m.onAsk = func() { do(t, from, "FT.CREATE products SCHEMA name TEXT") }
+	m.succeeds(t)
+	to.AwaitReply("FT.SEARCH products lamp", "product:1")
+	from.ExpectNumber("sync_full", 1)
 }
 
 func TestSecondRunIsRefused(t *testing.T) {
@@ -461,17 +508,32 @@ func TestEvictionsOnASharedTargetStopTheCutOver(t *testing.T) {
 	m.fails(t, `--accept "evictions"`)
 }
 
-func TestReplaceLiftsTheFenceOfAKilledRun(t *testing.T) {
+// The run that has raised the fence may have put the target in charge.
+func TestLaterRunLeavesAFenceAlone(t *testing.T) {
 	t.Parallel()
 	from, to := peer(t), sigrun(t)
-	do(t, from, "SET k v; CONFIG SET min-replicas-to-write 1000000")
+	do(t, from, "CONFIG SET min-replicas-to-write 1000000")
+	do(t, to, "SET k v")
 	m := between(t, from, to)
-	m.NoWayBack = true
+	m.NoWayBack, m.Replace = true, true
 	m.fails(t, "a cutover did not finish")
-	m.Replace = true
-	m.onAsk = func() { do(t, from, "SET k w") }
+	from.Expect("-NOREPLICAS", "SET", "k", "w")
+	to.Expect(":1", "EXISTS", "k")
+}
+
+func TestReplicaOfTheSourceDiesBehindTheFence(t *testing.T) {
+	t.Parallel()
+	old, to := harness.StartCluster(t, 1, harness.Sigrun, harness.Sigrun), sigrun(t)
+	m := between(t, old.Nodes[0], to)
+	m.once(t, map[string]func(){behindTheFence: old.Replica(0).Kill})
 	m.succeeds(t)
-	to.Expect("$1\r\nw", "GET", "k")
+
+	do(t, to, "SET k v")
+	m.Replace = true
+	m.succeeds(t)
+	contains(t, m.output.String(), "has already taken over")
+	old.Nodes[0].Expect("-NOREPLICAS", "SET", "k", "w")
+	to.Expect(":1", "EXISTS", "k")
 }
 
 func TestTargetThatLeavesImportModeIsCopiedAgain(t *testing.T) {
@@ -488,22 +550,58 @@ func TestTargetThatLeavesImportModeIsCopiedAgain(t *testing.T) {
 func TestCutOverWaitsForTheReplicasOfTheTarget(t *testing.T) {
 	t.Parallel()
 	from, to := sigrun(t), harness.StartCluster(t, 1, harness.Sigrun, harness.Sigrun)
+	replica := to.Replica(0)
 	do(t, from, "SET k v")
 	m := between(t, from, to.Nodes[0])
-	m.MaxPause = 100 * time.Millisecond
-	source, replica := from.Dial(), to.Replica(0).Dial()
+	source, pauser := from.Dial(), replica.Dial()
 	var once sync.Once
 	m.Source.Addr = intercept(t, from, func(request []byte) bool {
 		if strings.Contains(string(request), "min-replicas-max-lag") { // the fence is about to close
 			once.Do(func() {
-				replica.TryDo("CLIENT", "PAUSE", "600000", "WRITE")
+				pauser.TryDo("CLIENT", "PAUSE", "600000", "WRITE")
 				source.TryDo("SET", "last", "write")
 			})
 		}
 		return true
 	})
-	m.fails(t, "did not catch up within --max-pause")
+
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	const toolName = "name=" + remote.DefaultName
+	var watcher sync.WaitGroup
+	m.once(t, map[string]func(){behindTheFence: func() {
+		replica.Await("the tool's earlier connection to close", func() bool {
+			return !strings.Contains(replica.Do("CLIENT", "LIST").Text, toolName)
+		})
+		watcher.Go(func() { // interrupts the run once that waits for the replica
+			defer interrupt()
+			for ctx.Err() == nil {
+				clients, err := pauser.TryDo("CLIENT", "LIST")
+				if err != nil || strings.Contains(clients.Text, toolName) {
+					return
+				}
+			}
+		})
+	}})
+	err := migrate.Run(ctx, m.Options)
+	interrupt()
+	watcher.Wait()
+	contains(t, fmt.Sprint(err), "while waiting for "+replica.Addr)
 	inCharge(t, from)
+}
+
+// A replica that hangs would otherwise use up all of --max-pause.
+func TestSilentReplicaOfTheTargetIsNotAskedBehindTheFence(t *testing.T) {
+	t.Parallel()
+	from, to := sigrun(t), harness.StartCluster(t, 1, harness.Sigrun, harness.Sigrun)
+	m := between(t, from, to.Nodes[0])
+	m.onAsk = to.Replica(0).Kill
+	m.succeeds(t)
+	const warning = "a replica of the target, does not answer"
+	before, behind, _ := strings.Cut(m.output.String(), behindTheFence)
+	if !strings.Contains(before, warning) || strings.Contains(behind, warning) {
+		t.Errorf("want %q before the fence, and only there", warning)
+	}
 }
 
 func TestSeedMayDie(t *testing.T) {

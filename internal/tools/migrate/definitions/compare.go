@@ -95,6 +95,16 @@ func (c *Comparison) difference(name string) string {
 	return "the " + strings.Join(parts, " and ") + " differ"
 }
 
+// IndexDiffers reports whether any of the differences is about an index, and not a dictionary.
+func (c *Comparison) IndexDiffers() bool {
+	for name := range c.Differences {
+		if c.source.Objects[name].schema != nil || c.target.Objects[name].schema != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // Copy removes the differences, and returns how many objects it has changed. What the target
 // refuses becomes a gap. Dropping a temporary index deletes its documents.
 func (c *Comparison) Copy(ctx context.Context, target *remote.Conn) (changed int, err error) {
