@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -28,48 +27,78 @@ func (j *job) drain(ctx context.Context) {
 	if j.options.Drain == 0 || !j.options.Selection.IsAll() { // other applications still use the source
 		return
 	}
-	var conns []*remote.Conn
+	d := &drainer{job: j, announced: map[string]bool{}}
 	for _, endpoint := range j.source.endpoints() {
 		conn := j.source.connect(endpoint)
 		defer conn.Close()
-		conns = append(conns, conn)
+		d.servers = append(d.servers, conn)
 	}
+	d.run(ctx)
+}
 
-	deadline := clock.Real.Mono().Add(j.options.Drain)
-	named := map[string]int{}
+// drainer is the state of one drain.
+type drainer struct {
+	*job
+	servers   []*remote.Conn  // those that have not failed
+	announced map[string]bool // by describeClient
+}
+
+func (d *drainer) run(ctx context.Context) {
+	deadline := clock.Real.Mono().Add(d.options.Drain)
+	roundsLeft := 1 // without any client, one round is enough
 	var lastSeen string
-	for quiet := quietRounds - 1; ; { // without any client, one round is enough
-		counts := map[string]int{}
-		conns = slices.DeleteFunc(conns, func(conn *remote.Conn) bool {
-			err := closeClients(ctx, conn, counts)
-			if err != nil && ctx.Err() == nil {
-				j.say(Draining, "warning: Cannot close the connections to %s: %v", conn.Addr, err)
-			}
-			return err != nil
-		})
-		if len(conns) == 0 {
+	for {
+		counts := d.closeAll(ctx)
+		if len(d.servers) == 0 {
 			return
 		}
-		clients := describeClients(counts)
-		quiet++
-		if clients != "" {
-			quiet = 0
+		if len(counts) > 0 {
+			d.announce(counts)
+			lastSeen = describeClients(counts)
+			roundsLeft = quietRounds
+		} else {
+			roundsLeft--
 		}
-		if quiet == quietRounds {
-			j.say(Draining, "No client is connected to %s.", listSome(addrsOf(conns)))
+
+		if roundsLeft == 0 {
+			d.say(Draining, "No client is connected to %s.", listSome(addrsOf(d.servers)))
 			return
-		}
-		lastSeen = cmp.Or(clients, lastSeen)
-		maps.DeleteFunc(counts, func(who string, _ int) bool { return named[who] > 0 })
-		if len(counts) > 0 { // clients that come back are not named again
-			maps.Copy(named, counts)
-			j.say(Draining, "Closing the connections of %s.", describeClients(counts))
 		}
 		if clock.Real.Mono() > deadline || !clock.SleepContext(ctx, drainPeriod) {
-			j.say(Draining, "warning: The source was last used by %s. When they are set up for the target, "+
+			d.say(Draining, "warning: The source was last used by %s. When they are set up for the target, "+
 				"run this command again to close their connections.", lastSeen)
 			return
 		}
+	}
+}
+
+// closeAll runs closeClients on each server, and returns the counts. It gives up on a server that fails.
+func (d *drainer) closeAll(ctx context.Context) map[string]int {
+	counts := map[string]int{}
+	var working []*remote.Conn
+	for _, server := range d.servers {
+		switch err := closeClients(ctx, server, counts); {
+		case err == nil:
+			working = append(working, server)
+		case ctx.Err() == nil:
+			d.say(Draining, "warning: Cannot close the connections to %s: %v", server.Addr, err)
+		}
+	}
+	d.servers = working
+	return counts
+}
+
+// announce names the clients that have not been seen before.
+func (d *drainer) announce(counts map[string]int) {
+	newcomers := map[string]int{}
+	for who, count := range counts {
+		if !d.announced[who] {
+			d.announced[who] = true
+			newcomers[who] = count
+		}
+	}
+	if len(newcomers) > 0 {
+		d.say(Draining, "Closing the connections of %s.", describeClients(newcomers))
 	}
 }
 
@@ -90,7 +119,7 @@ func closeClients(ctx context.Context, server *remote.Conn, counts map[string]in
 	return err
 }
 
-// describeClients lists the counts of closeClients. It returns "" if there are none.
+// describeClients lists the counts of closeClients.
 func describeClients(counts map[string]int) string {
 	var descriptions []string
 	for _, who := range slices.Sorted(maps.Keys(counts)) {
