@@ -19,9 +19,13 @@ func sealed(t *testing.T) []byte {
 	for range 3 {
 		r.push(2)
 	}
-	r.w.Configure(Settings{})
+	reconfigure := func(s Settings) {
+		must(t, r.w.WriteAll()) // push may leave the write to the committer, which would use the new settings
+		r.w.Configure(s)
+	}
+	reconfigure(Settings{})
 	r.push(1) // not covered by a checksum
-	r.w.Configure(Settings{Checksums: true})
+	reconfigure(Settings{Checksums: true})
 	r.push(2)
 	must(t, r.w.Close())
 	back, err := recoverFrom(mem, false)
