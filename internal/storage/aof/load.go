@@ -161,7 +161,7 @@ func adopt(m *Manifest, c *Config) error {
 	c.Logf(logs.Notice, "Successfully migrated an old-style AOF file (%s) into the AOF directory (%s).",
 		c.Name, c.shownDir())
 	c.Logf(logs.Warning, "Redis 6.2 does not read that directory, and would start without data. "+
-		"To go back to it, run SAVE here, and start it with appendonly no.")
+		"To go back to it, run CONFIG SET rdb-version 9 and SAVE here, and start it with appendonly no.")
 	return nil
 }
 

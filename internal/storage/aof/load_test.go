@@ -253,6 +253,16 @@ func TestNothingToLoad(t *testing.T) {
 	}
 }
 
+func TestAdoptingSaysHowToGoBack(t *testing.T) {
+	mem := vfs.NewMem()
+	writeFile(t, mem, "appendonly.aof", []byte(pushes(0, 1)))
+	back, err := recoverFrom(mem, false)
+	must(t, err)
+	if back.journal.has("CONFIG SET rdb-version 9 and SAVE") != 1 {
+		t.Errorf("want the way back to Redis 6.2 in the log:\n%s", back.journal.String())
+	}
+}
+
 func TestAdoptOldFile(t *testing.T) {
 	text := string(snapshot(3)) + pushes(3, 9)
 	for at := 0; ; at++ { // the machine dies before each operation
