@@ -243,7 +243,8 @@ func (j *job) finish(ctx context.Context, report *Report, summary string) {
 	}
 	if report.WayBack {
 		next += "\nTo roll back, run this command with the source and the target swapped"
-		if report.Method != byReplication && !j.canFence() { // nothing on the source shows that its data is stale
+		sourceLooksLive := report.Method != byReplication && !j.canFence() // it is neither a replica nor fenced
+		if sourceLooksLive {
 			next += ", and with --replace"
 		}
 		next += "." + j.keepWayBack(ctx)

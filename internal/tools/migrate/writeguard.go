@@ -3,6 +3,7 @@ package migrate
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 
 	"sigrun/internal/command"
@@ -68,10 +69,10 @@ func (g *writeGuard) wasReset(calls commandCounts) bool {
 	return false
 }
 
-// checkWrites fails if the server has run more writes than the copier has sent. It adds the baseline to sent, and
-// returns that sum.
+// checkWrites fails if the server has run more writes than the copier has sent. It returns how many of each the
+// server may have run.
 func (g *writeGuard) checkWrites(p *server, calls, sent commandCounts) (allowed commandCounts, err error) {
-	allowed = sent
+	allowed = maps.Clone(sent)
 	for name, count := range g.baseline {
 		allowed[name] += count
 	}

@@ -547,12 +547,12 @@ func TestTargetThatLeavesImportModeIsCopiedAgain(t *testing.T) {
 	from.ExpectNumber("sync_full", 2)
 }
 
-func TestCutOverWaitsForTheReplicasOfTheTarget(t *testing.T) {
-	t.Parallel()
+// withStalledReplica returns a migration in which a replica of the target misses the source's last write.
+func withStalledReplica(t *testing.T) (m *migration, from, replica *harness.Node) {
 	from, to := sigrun(t), harness.StartCluster(t, 1, harness.Sigrun, harness.Sigrun)
-	replica := to.Replica(0)
+	replica = to.Replica(0)
 	do(t, from, "SET k v")
-	m := between(t, from, to.Nodes[0])
+	m = between(t, from, to.Nodes[0])
 	source, pauser := from.Dial(), replica.Dial()
 	var once sync.Once
 	m.Source.Addr = intercept(t, from, func(request []byte) bool {
@@ -564,7 +564,21 @@ func TestCutOverWaitsForTheReplicasOfTheTarget(t *testing.T) {
 		}
 		return true
 	})
+	return m, from, replica
+}
 
+func TestMaxPauseEndsTheWaitForAReplica(t *testing.T) {
+	t.Parallel()
+	m, from, _ := withStalledReplica(t)
+	m.MaxPause = 100 * time.Millisecond
+	m.fails(t, "did not catch up within --max-pause")
+	inCharge(t, from)
+}
+
+func TestCutOverWaitsForTheReplicasOfTheTarget(t *testing.T) {
+	t.Parallel()
+	m, from, replica := withStalledReplica(t)
+	observer := replica.Dial()
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	const toolName = "name=" + remote.DefaultName
@@ -576,7 +590,7 @@ func TestCutOverWaitsForTheReplicasOfTheTarget(t *testing.T) {
 		watcher.Go(func() { // interrupts the run once that waits for the replica
 			defer interrupt()
 			for ctx.Err() == nil {
-				clients, err := pauser.TryDo("CLIENT", "LIST")
+				clients, err := observer.TryDo("CLIENT", "LIST")
 				if err != nil || strings.Contains(clients.Text, toolName) {
 					return
 				}
