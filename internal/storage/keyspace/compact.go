@@ -89,6 +89,7 @@ func (c *Compaction) slice(t *Txn, budget int) (done bool) {
 		}
 		tb := t.ks.tableAt(s.part, s.table)
 		if tb == nil {
+			s.part.heap.ReleaseKept() // up to 64 KB in each partition, which a small dataset notices
 			c.partitions = slices.Delete(c.partitions, c.turn, c.turn+1)
 			return len(c.partitions) == 0
 		}

@@ -233,6 +233,13 @@ func (h *Heap) keep(i uint32) {
 	h.kept[0] = i
 }
 
+// ReleaseKept returns the empty slabs that Free has cached to the space.
+func (h *Heap) ReleaseKept() {
+	for _, i := range h.kept {
+		h.giveIfEmpty(i)
+	}
+}
+
 // giveIfEmpty returns a kept span to the space, unless it is in use again. i may be 0.
 func (h *Heap) giveIfEmpty(i uint32) {
 	if i != 0 && h.space.span(i).used == 0 {

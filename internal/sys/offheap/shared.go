@@ -74,9 +74,7 @@ func (all *sharedHeaps) drains(i uint32, sp *span) bool {
 func (all *sharedHeaps) trim() {
 	for ci := range sharedStripes {
 		shared := all.lock(ci)
-		for _, kept := range shared.heap.kept {
-			shared.heap.giveIfEmpty(kept)
-		}
+		shared.heap.ReleaseKept()
 		shared.mu.Unlock()
 	}
 }
