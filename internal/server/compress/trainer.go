@@ -38,8 +38,9 @@ type schedule struct {
 const (
 	maxSample = 32 << 10 // bytes sampled per value; a dictionary helps little beyond that
 
-	// A training costs as much as compressing 2 MB.
-	firstInterval  = 8 << 20
+	// A training costs as much as compressing 2 MB. A dictionary takes about 300 KB of memory, which the least gain for
+	// which the codec adopts one only makes up for over 20 MB of values.
+	firstInterval  = 32 << 20
 	intervalGrowth = 4
 	maxInterval    = 512 << 20
 
