@@ -43,6 +43,9 @@ type Stats struct {
 	Dictionaries    atomic.Int64
 	DictionaryBytes atomic.Int64 // estimated Go heap used by the dictionaries
 
+	// Direct counts the values and nodes that commands have compressed themselves, and not in a batch.
+	Direct atomic.Int64
+
 	Decodes     atomic.Int64
 	DecodeNanos atomic.Int64 // estimated from a sample
 }
@@ -58,11 +61,14 @@ const maxDictionaries = 64
 // Codec holds the dictionaries of one keyspace. The zero value is ready. It is safe for concurrent use.
 type Codec struct {
 	Stats Stats
+	// Contain, unless nil, runs zstd for EncodeOne and may recover from a panic. Set it before the Codec is in use.
+	Contain func(encode func())
 
 	slots   [maxDictionaries]atomic.Pointer[dictionary]
 	current atomic.Pointer[dictionary] // nil until one is needed
 	mu      sync.Mutex                 // guards idle, dictionary.encodersInUse, and changes of slots and current
 	idle    []*Encoder                 // unused encoders for the current dictionary
+	cache   cache
 }
 
 // dictionary is a zstd dictionary. The first one is blank: it compresses without any.
@@ -239,9 +245,10 @@ func (d *dictionary) unused() bool {
 	return d.encodersInUse == 0 && d.plainBytes.Load() == 0 && d.held.Load() == 0
 }
 
-// ReleaseIdle drops the idle encoders, which take a megabyte each. If no frame is left, it frees all dictionaries too,
-// because they contain pieces of values that were deleted.
+// ReleaseIdle drops the idle encoders, which take a megabyte each, and the cache of decoded frames. If no frame is
+// left, it frees all dictionaries too, because they contain pieces of values that were deleted.
 func (c *Codec) ReleaseIdle() {
+	c.cache.clear()
 	c.mu.Lock()
 	c.idle = nil
 	if d := c.current.Load(); d != nil && d.unused() && c.Stats.Frames.Load() == 0 {

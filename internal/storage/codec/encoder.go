@@ -58,21 +58,53 @@ const (
 	savedPart   = 8
 )
 
-// Encode compresses a value of MinLength to MaxLength bytes. ok is false if that saves too little. The frame's body is
-// valid until the next call.
-//
-// The frame will be the only copy of the value, so Encode proves that it decodes. That adds a sixth to the time.
+// Encode compresses a value of 1 to MaxLength bytes. ok is false if that saves too little. The frame's body is valid
+// until the next call.
 func (e *Encoder) Encode(plain []byte) (f Frame, ok bool) {
 	f = e.encode(plain)
 	if len(f.Body)+leastSaving > len(plain)-len(plain)/savedPart {
 		return Frame{}, false
 	}
+	e.verify(f, plain)
+	return f, true
+}
+
+// EncodeOne compresses one value with an encoder from the pool, and calls store with the frame, unless that saves too
+// little. The frame is valid until store returns.
+func (c *Codec) EncodeOne(plain []byte, store func(f Frame)) {
+	e := c.Encoder()
+	if e == nil {
+		return
+	}
+	defer c.Return(e)
+	var f Frame
+	var ok bool
+	encode := func() { f, ok = e.Encode(plain) }
+	if c.Contain != nil {
+		c.Contain(encode)
+	} else {
+		encode()
+	}
+	if ok {
+		store(f)
+		c.Stats.Direct.Add(1)
+	}
+}
+
+// EncodeAnyway is like Encode, but also returns a frame that saves nothing. It is for tests.
+func (e *Encoder) EncodeAnyway(plain []byte) Frame {
+	f := e.encode(plain)
+	e.verify(f, plain)
+	return f
+}
+
+// verify proves that f decodes, because it will be the only copy of the value. That adds a sixth to the time.
+func (e *Encoder) verify(f Frame, plain []byte) {
 	var err error
 	e.check, err = e.dictionary.decode(e.check[:0], f)
 	if err != nil || !bytes.Equal(e.check, plain) {
 		invariant.Failf("codec: zstd does not restore a value of %d bytes (error: %v)", len(plain), err)
 	}
-	return f, true
 }
 
 func (e *Encoder) encode(plain []byte) Frame {

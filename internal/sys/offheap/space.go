@@ -30,6 +30,8 @@ type Space struct {
 
 	// Codec is what decodes the compressed values in the space. Its owner sets it before there are any.
 	Codec any
+	// CompressedNodes is what the compressed nodes of lists and streams share.
+	CompressedNodes any
 	// Cold gives access to the values that are on disk. The space's owner sets it before there are any.
 	Cold any
 

@@ -1,0 +1,129 @@
+// Package nodecodec compresses single nodes of a long list or stream, with the codec that compresses whole values.
+//
+// A structure keeps a State and the ref of a block for each node. The block of a compressed node holds a frame, and
+// only this package looks into it. The structure reads such a node with Read, and calls Expand before it changes the
+// node. It also implements Chain, through which package server/compress finds and compresses the idle nodes.
+//
+// All functions need exclusive use of the heap that they are given.
+package nodecodec
+
+import (
+	"encoding/binary"
+	"sync"
+
+	"sigrun/internal/storage/codec"
+	"sigrun/internal/sys/offheap"
+)
+
+// Shared is what the compressed nodes of one offheap.Space share. It is safe for concurrent use.
+type Shared struct {
+	Codec  *codec.Codec
+	Policy Policy
+}
+
+// Policy decides when a node may be plain again.
+type Policy interface {
+	// AdmitNode counts a read that has to decode f, and reports whether the node should be expanded.
+	AdmitNode(f codec.Frame, reads *codec.ReadCount) bool
+	// TakeFree reports whether there is free memory for expanding f, and counts that memory as used if so.
+	TakeFree(f codec.Frame) bool
+}
+
+func sharedOf(h *offheap.Heap) *Shared { return h.Space().CompressedNodes.(*Shared) }
+
+// The block of a compressed node is a header of these fields, and then the frame's body.
+const (
+	atLength     = 0 // uncompressed length, u32
+	atBodyLength = 4 // u32
+	atDictionary = 8
+	atReads      = 9 // a codec.ReadCount
+	headerSize   = 11
+)
+
+func headerOf(h *offheap.Heap, block offheap.Ref) []byte { return h.Space().Bytes(block, headerSize) }
+
+// Store returns a new block that holds a copy of f. The caller must pass it to Free or Expand in the end.
+func Store(h *offheap.Heap, f codec.Frame) (block offheap.Ref) {
+	size := headerSize + len(f.Body)
+	block = h.AllocString(size)
+	b := h.Space().Bytes(block, size)
+	binary.LittleEndian.PutUint32(b[atLength:], uint32(f.Length))
+	binary.LittleEndian.PutUint32(b[atBodyLength:], uint32(len(f.Body)))
+	b[atDictionary] = f.Dictionary
+	clear(b[atReads:headerSize])
+	copy(b[headerSize:], f.Body)
+	sharedOf(h).Codec.Retain(f)
+	return block
+}
+
+// Frame returns a view of the frame in a block from Store.
+func Frame(h *offheap.Heap, block offheap.Ref) codec.Frame {
+	header := headerOf(h, block)
+	size := headerSize + int(binary.LittleEndian.Uint32(header[atBodyLength:]))
+	return codec.Frame{
+		Body:       h.Space().Bytes(block, size)[headerSize:],
+		Length:     int(binary.LittleEndian.Uint32(header[atLength:])),
+		Dictionary: header[atDictionary],
+	}
+}
+
+// Saved returns by how many bytes a block from Store is smaller than the node's contents.
+func Saved(h *offheap.Heap, block offheap.Ref) int64 {
+	return int64(Frame(h, block).Length - h.Size(block))
+}
+
+// Free frees a block from Store.
+func Free(h *offheap.Heap, block offheap.Ref) {
+	sharedOf(h).Codec.Release(Frame(h, block))
+	h.Free(block, offheap.Values)
+}
+
+// Read returns the contents of a compressed node for a command. They lie on the Go heap, so they stay valid whatever
+// happens to the node, and they must not be changed. If ok is false, the node is read so often that the caller should
+// expand it instead.
+func Read(h *offheap.Heap, block offheap.Ref) (contents []byte, ok bool) {
+	s, f := sharedOf(h), Frame(h, block)
+	if cached := s.Codec.Cached(f); cached != nil {
+		return cached, true
+	}
+	if s.Policy.AdmitNode(f, (*codec.ReadCount)(headerOf(h, block)[atReads:])) {
+		return nil, false
+	}
+	return s.Codec.DecodeToCache(f), true
+}
+
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// With calls use with the contents of a compressed node, which are valid until use returns and must not be changed. It
+// does not count as a read, so it suits snapshots.
+func With(h *offheap.Heap, block offheap.Ref, use func(contents []byte)) {
+	c, f := sharedOf(h).Codec, Frame(h, block)
+	if contents := c.Cached(f); contents != nil {
+		use(contents)
+		return
+	}
+	buf := buffers.Get().(*[]byte)
+	*buf = c.Decode((*buf)[:0], f)
+	use(*buf)
+	buffers.Put(buf)
+}
+
+// Expand frees the block of a compressed node, and returns the plain block that store has made of its contents.
+func Expand(h *offheap.Heap, block offheap.Ref, store func(contents []byte) offheap.Ref) (plain offheap.Ref) {
+	With(h, block, func(contents []byte) { plain = store(contents) })
+	Free(h, block)
+	return plain
+}
+
+// MayStayPlain reports whether there is room to leave a compressed node plain after removing elements from it. If not,
+// the caller must pass an inner node to Recompress afterwards, because a full server does not refuse removals.
+func MayStayPlain(h *offheap.Heap, block offheap.Ref) bool {
+	return sharedOf(h).Policy.TakeFree(Frame(h, block))
+}
+
+// Recompress compresses the plain node at p, if that saves enough and it is an inner node. h is the heap of c.
+func Recompress(h *offheap.Heap, c Chain, p Position) {
+	if !IsEnd(c, p) {
+		sharedOf(h).Codec.EncodeOne(c.Node(p).Plain, func(f codec.Frame) { c.Compress(p, f) })
+	}
+}
