@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"sigrun/internal/ds/listpack"
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -25,6 +26,8 @@ type root struct {
 	compress   uint16
 	epoch      uint8 // nodes with this epoch bit no longer need saving; see Frozen
 	frozen     bool  // a snapshot is saving the list; see Frozen
+
+	compression nodecodec.Status
 }
 
 const rootSize = int(unsafe.Sizeof(root{}))
@@ -91,10 +94,13 @@ func (c chain) insertPlain(prev offheap.Ref, b []byte) offheap.Ref {
 func (c chain) replacePlain(r offheap.Ref, b []byte) {
 	n := c.node(r)
 	was := *n
-	c.setBlock(n, c.h.Clone(b))
+	c.count(n, -1)
+	n.setBlock(c.h.Clone(b))
 	n.setPlain(len(b))
+	n.setState(nodecodec.Used)
+	c.count(n, 1)
 	if !c.unsaved(r) {
-		c.h.Free(was.block(), offheap.Values)
+		was.freeBlock(c.h)
 		return
 	}
 	past := c.newDescriptor()
@@ -139,7 +145,9 @@ func (c chain) unlink(r offheap.Ref) {
 		t.tail = prev
 	}
 	t.nodes--
-	t.bytes -= uint64(c.h.Size(r) + c.h.Size(n.block()))
+	t.bytes -= uint64(c.h.Size(r))
+	c.count(n, -1)
+	c.moveHand(r, prev)
 	if t.frozen && c.snapshot().leave(c, r, next) {
 		return
 	}
@@ -154,11 +162,11 @@ func (c chain) remove(r offheap.Ref) {
 
 // freeNode frees the blocks of a node that the root does not count any more.
 func (c chain) freeNode(r offheap.Ref) {
-	c.h.Free(c.node(r).block(), offheap.Values)
+	c.node(r).freeBlock(c.h)
 	c.h.Free(r, offheap.Values)
 }
 
-// setBlock gives node n another block. The caller owns the old block.
+// setBlock gives node n, which is not compressed, another block. The caller owns the old block.
 func (c chain) setBlock(n *node, r offheap.Ref) {
 	c.root.bytes += uint64(c.h.Size(r) - c.h.Size(n.block()))
 	n.setBlock(r)
@@ -166,7 +174,7 @@ func (c chain) setBlock(n *node, r offheap.Ref) {
 
 // fit shrinks the block of node n, which may be nil, to fit its listpack.
 func (c chain) fit(n *node) {
-	if n == nil || n.plain() {
+	if n == nil || n.plain() || n.compressed() {
 		return
 	}
 	lp, old := n.pack(c.h), n.block()
@@ -220,5 +228,5 @@ func (c chain) mergeable(a, b *node) bool {
 	if a == nil || b == nil || a.plain() || b.plain() {
 		return false
 	}
-	return !Exceeds(c.fill(), len(a.pack(c.h))+len(b.pack(c.h))-joinedOverhead, a.count()+b.count())
+	return !Exceeds(c.fill(), a.size(c.h)+b.size(c.h)-joinedOverhead, a.count()+b.count())
 }

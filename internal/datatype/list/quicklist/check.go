@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"sigrun/internal/ds/listpack"
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -11,7 +12,7 @@ import (
 func (l List) Check() error {
 	t := l.chain.root
 	var nodes, count, bytes uint64
-	prev := offheap.Ref(0)
+	saved, prev, hand := int64(0), offheap.Ref(0), refOf(t.compression.Hand)
 	for r := t.head; r != 0; r = l.chain.node(r).next() {
 		n := l.chain.node(r)
 		if n.prev() != prev {
@@ -23,7 +24,19 @@ func (l List) Check() error {
 		nodes++
 		count += uint64(n.count())
 		bytes += uint64(l.chain.h.Size(r) + l.chain.h.Size(n.block()))
+		if n.compressed() {
+			saved += nodecodec.Saved(l.chain.h, n.block())
+		}
+		if r == hand {
+			hand = 0
+		}
 		prev = r
+	}
+	if hand != 0 {
+		return fmt.Errorf("the hand is at no node of the list")
+	}
+	if saved != t.compression.Saved {
+		return fmt.Errorf("compression saves %d bytes; the root says %d", saved, t.compression.Saved)
 	}
 	if err := l.chain.seeker().checkIndex(); err != nil {
 		return err
@@ -38,16 +51,30 @@ func (l List) Check() error {
 	return nil
 }
 
-func (n *node) check(h *offheap.Heap) error {
+func (n *node) check(h *offheap.Heap) (err error) {
+	if !n.compressed() {
+		if end := n.end(h); end > h.Size(n.block()) {
+			return fmt.Errorf("the contents end at %d in a block of %d", end, h.Size(n.block()))
+		}
+	}
+	n.withContents(h, func(b []byte, _ bool) { err = n.checkContents(b) })
+	return err
+}
+
+// end returns where the contents of an uncompressed node end in its block.
+func (n *node) end(h *offheap.Heap) int {
 	if n.plain() {
-		if n.length() > h.Size(n.block()) {
-			return fmt.Errorf("an element of %d bytes in a block of %d", n.length(), h.Size(n.block()))
+		return n.length()
+	}
+	return n.offset() + len(n.pack(h))
+}
+
+func (n *node) checkContents(lp []byte) error {
+	if n.plain() {
+		if len(lp) != n.length() {
+			return fmt.Errorf("an element of %d bytes, the node says %d", len(lp), n.length())
 		}
 		return nil
-	}
-	lp := n.pack(h)
-	if n.offset()+len(lp) > h.Size(n.block()) {
-		return fmt.Errorf("a listpack of %d bytes at %d in a block of %d", len(lp), n.offset(), h.Size(n.block()))
 	}
 	if !listpack.Valid(lp, true) {
 		return fmt.Errorf("a damaged listpack")

@@ -30,16 +30,16 @@ func (l List) Seek(index int) Cursor {
 	if n.plain() {
 		return Cursor{chain: l.chain, r: r}
 	}
-	return Cursor{l.chain, r, listpack.Seek(n.pack(l.chain.h), index)}
+	return Cursor{l.chain, r, listpack.Seek(l.chain.read(n), index)}
 }
 
 // Get is the element at c.
 func (c Cursor) Get() listpack.Entry {
 	n := c.chain.node(c.r)
 	if n.plain() {
-		return listpack.Entry{Bytes: n.element(c.chain.h)}
+		return listpack.Entry{Bytes: c.chain.read(n)}
 	}
-	return listpack.Get(n.pack(c.chain.h), c.p)
+	return listpack.Get(c.chain.read(n), c.p)
 }
 
 // Find is the place of the first element that m matches.
@@ -47,12 +47,12 @@ func (l List) Find(m *listpack.Matcher) Cursor {
 	for r := l.chain.root.head; r != 0; r = l.chain.node(r).next() {
 		n := l.chain.node(r)
 		if n.plain() {
-			if m.Match(listpack.Entry{Bytes: n.element(l.chain.h)}) {
+			if m.Match(listpack.Entry{Bytes: l.chain.read(n)}) {
 				return Cursor{chain: l.chain, r: r}
 			}
 			continue
 		}
-		lp := n.pack(l.chain.h)
+		lp := l.chain.read(n)
 		if p := listpack.FindMatch(lp, listpack.First(lp), m, 0); p != listpack.End {
 			return Cursor{l.chain, r, p}
 		}
@@ -76,7 +76,7 @@ func (l List) Read(index int, back bool) Reader {
 	c := l.Seek(index)
 	d := Reader{chain: l.chain, r: c.r, p: c.p, back: back}
 	if c.r != 0 && !l.chain.node(c.r).plain() {
-		d.lp = l.chain.node(c.r).pack(l.chain.h)
+		d.lp = l.chain.read(l.chain.node(c.r))
 	}
 	return d
 }
@@ -105,7 +105,7 @@ func (d *Reader) Next() (e listpack.Entry, ok bool) {
 		plain := d.lp == nil
 		d.enter(d.step(n))
 		if plain {
-			return listpack.Entry{Bytes: n.element(d.chain.h)}, true
+			return listpack.Entry{Bytes: d.chain.read(n)}, true
 		}
 	}
 }
@@ -141,7 +141,7 @@ func (d *Reader) enter(r offheap.Ref) {
 	if n.plain() {
 		return
 	}
-	d.lp = n.pack(d.chain.h)
+	d.lp = d.chain.read(n)
 	if d.back {
 		d.p = listpack.Last(d.lp)
 	} else {

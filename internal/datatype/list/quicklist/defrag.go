@@ -28,6 +28,7 @@ func Defrag(m *offheap.Mover, l List, i int) (next int) {
 		to := m.Move(r, offheap.Values)
 		if to != r {
 			relink(l.chain, to, i)
+			l.chain.moveHand(r, to)
 		}
 		n := l.chain.node(to)
 		n.setBlock(m.Move(n.block(), offheap.Values))

@@ -2,6 +2,7 @@ package quicklist
 
 import (
 	"sigrun/internal/ds/listpack"
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -30,16 +31,20 @@ func (l List) DeleteEqual(m *listpack.Matcher, limit int, back bool) (gone int) 
 func (c chain) deleteEqualIn(r offheap.Ref, m *listpack.Matcher, limit int, back bool) (gone int) {
 	n := c.node(r)
 	if n.plain() {
-		if !m.Match(listpack.Entry{Bytes: n.element(c.h)}) {
+		if !m.Match(listpack.Entry{Bytes: c.read(n)}) {
 			return 0
 		}
 		c.remove(r)
 		return 1
 	}
-	if c.unsaved(r) {
-		if lp := n.pack(c.h); listpack.FindMatch(lp, listpack.First(lp), m, 0) == listpack.End {
+	lp := c.read(n)
+	mustCopy, recompress := c.unsaved(r) || n.compressed(), false
+	if mustCopy {
+		if listpack.FindMatch(lp, listpack.First(lp), m, 0) == listpack.End {
 			return 0
 		}
+		recompress = n.compressed() && !nodecodec.MayStayPlain(c.h, n.block())
+		c.makeWritable(n)
 		c.shield(r)
 	}
 	gone = listpack.DeleteEqualFrom(n.pack(c.h), m, limit, back)
@@ -51,6 +56,9 @@ func (c chain) deleteEqualIn(r offheap.Ref, m *listpack.Matcher, limit int, back
 	default:
 		n.setPack(left, n.offset())
 		c.edit(r).slim()
+		if recompress {
+			nodecodec.Recompress(c.h, nodeChain{c}, positionOf(r))
+		}
 	}
 	c.root.count -= uint64(gone)
 	return gone

@@ -13,7 +13,7 @@ func (c Cursor) Insert(b []byte, after bool) {
 	var lp []byte
 	atEdge := true // b goes before or after all elements of the node
 	if !n.plain() {
-		lp = n.pack(c.chain.h)
+		lp = c.chain.read(n)
 		atEdge = after && listpack.Next(lp, c.p) == listpack.End || !after && c.p == listpack.HeaderSize
 	}
 	switch {
@@ -50,7 +50,7 @@ func (c Cursor) insertLarge(b []byte, after, atEdge bool) {
 func (c Cursor) halve(after bool) (tail offheap.Ref) {
 	p := c.p
 	if after {
-		p = listpack.Next(c.chain.node(c.r).pack(c.chain.h), p)
+		p = listpack.Next(c.chain.read(c.chain.node(c.r)), p)
 	}
 	tail = c.chain.edit(c.r).split(p)
 	c.chain.link(c.r, tail)
@@ -107,7 +107,7 @@ func (c Cursor) Replace(b []byte) {
 // listpack, which is split for it.
 func (c Cursor) replaceByLarge(b []byte) {
 	c.chain.seeker().dropIndex()
-	if lp := c.chain.node(c.r).pack(c.chain.h); listpack.Next(lp, c.p) != listpack.End {
+	if lp := c.chain.read(c.chain.node(c.r)); listpack.Next(lp, c.p) != listpack.End {
 		c.halve(true)
 	}
 	r := c.chain.insertPlain(c.r, b)

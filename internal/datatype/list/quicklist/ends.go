@@ -40,18 +40,21 @@ func (l List) PushBack(b []byte) {
 	t.count++
 }
 
-// First is the first element of a list that is not empty.
+// First is the first element of a list that is not empty. It is for a caller that is about to remove the element, and
+// so expands a compressed node.
 func (l List) First() listpack.Entry {
 	n := l.chain.node(l.chain.root.head)
+	l.chain.makeWritable(n)
 	if n.plain() {
 		return listpack.Entry{Bytes: n.element(l.chain.h)}
 	}
 	return listpack.Get(n.pack(l.chain.h), listpack.HeaderSize)
 }
 
-// Last is the last element of a list that is not empty.
+// Last is like First, for the last element.
 func (l List) Last() listpack.Entry {
 	n := l.chain.node(l.chain.root.tail)
+	l.chain.makeWritable(n)
 	if n.plain() {
 		return listpack.Entry{Bytes: n.element(l.chain.h)}
 	}
@@ -72,6 +75,7 @@ func (l List) DropFront(n int) {
 			l.chain.remove(t.head)
 			continue
 		}
+		l.chain.makeWritable(head)
 		l.chain.shield(t.head)
 		lp := head.pack(l.chain.h)
 		rest := listpack.DropFirst(lp, n)
@@ -93,7 +97,8 @@ func (l List) DropBack(n int) {
 			l.chain.remove(t.tail)
 			continue
 		}
-		l.chain.edit(t.tail).cut(listpack.Seek(tail.pack(l.chain.h), -n), n)
+		e := l.chain.edit(t.tail)
+		e.cut(listpack.Seek(tail.pack(l.chain.h), -n), n)
 		t.count -= uint64(n)
 		return
 	}

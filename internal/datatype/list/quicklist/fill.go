@@ -72,7 +72,7 @@ func (c chain) takes(n *node, size int) bool {
 	if n == nil || n.plain() || isLarge(size, fill) {
 		return false
 	}
-	return !Exceeds(fill, len(n.pack(c.h))+size+entryOverhead, n.count()+1)
+	return !Exceeds(fill, n.size(c.h)+size+entryOverhead, n.count()+1)
 }
 
 func (c chain) fill() int { return int(c.root.fill) }

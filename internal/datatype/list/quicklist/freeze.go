@@ -70,8 +70,8 @@ func (c chain) unsaved(r offheap.Ref) bool {
 	return t.frozen && c.node(r).epoch() != t.epoch
 }
 
-// shield copies node r for the snapshot if it is still unsaved. Call it before the node's elements change or move,
-// unless the whole node is removed.
+// shield copies node r for the snapshot if it is still unsaved. Call it after makeWritable, before the node's
+// elements change or move, unless the whole node is removed.
 func (c chain) shield(r offheap.Ref) {
 	if !c.unsaved(r) {
 		return
@@ -168,12 +168,13 @@ func (f *Frozen) step(c chain, visit func(b []byte, plain bool)) {
 func (f *Frozen) giveOut(c chain, r offheap.Ref, visit func(b []byte, plain bool)) {
 	n := c.node(r)
 	f.left--
-	b := n.contents(c.h)
 	if invariant.Enabled {
-		invariant.Assert(crc64.Checksum(b) == f.sums[len(f.sums)-f.left-1], "a node changed before it was saved")
+		n.withContents(c.h, func(b []byte, _ bool) {
+			invariant.Assert(crc64.Checksum(b) == f.sums[len(f.sums)-f.left-1], "a node changed before it was saved")
+		})
 	}
 	if visit != nil {
-		visit(b, n.plain())
+		n.withContents(c.h, visit)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/testkit/heaptest"
+	"sigrun/internal/testkit/nodetest"
 )
 
 type fataler interface{ Fatalf(string, ...any) }
@@ -55,8 +56,10 @@ func (s *saving) rest(t fataler, h *offheap.Heap) {
 // TestFreeze changes a list in all ways while it is saved, and compares what is
 // saved with what was there.
 func TestFreeze(t *testing.T) {
+	compressor := nodetest.New(t)
 	rapid.Check(t, func(t *rapid.T) {
-		h := heaptest.New(t)
+		h := compressor.Serve(heaptest.New(t))
+		compresses := rapid.Bool().Draw(t, "compresses")
 		fill := rapid.SampledFrom([]int{-1, -2, 0, 1, 3, 20}).Draw(t, "fill")
 		m := machine{l: New(h, fill, 0)}
 		text := func() string { return someText.Draw(t, "text") }
@@ -76,6 +79,9 @@ func TestFreeze(t *testing.T) {
 		}
 		var s *saving
 		for range rapid.IntRange(1, 80).Draw(t, "steps") {
+			if compresses && s == nil { // the server compresses no frozen value
+				compressor.Disturb(t, m.l.Chain())
+			}
 			switch {
 			case s == nil && len(m.want) > 0 && rapid.IntRange(0, 9).Draw(t, "begin") == 0:
 				s = freeze(h, m.l)

@@ -13,8 +13,12 @@ type packNode struct {
 	node  *node
 }
 
-// edit returns the packNode of node r, which must not be plain.
-func (c chain) edit(r offheap.Ref) packNode { return packNode{c, r, c.node(r)} }
+// edit returns the packNode of node r, which must not be plain. It expands a compressed node.
+func (c chain) edit(r offheap.Ref) packNode {
+	n := c.node(r)
+	c.makeWritable(n)
+	return packNode{c, r, n}
+}
 
 // insert adds an element before position p. The caller updates the root's count.
 func (e packNode) insert(p listpack.Pos, it listpack.Item) {
@@ -105,7 +109,7 @@ func (e packNode) join() {
 	a := e.node
 	next := a.next()
 	b := e.chain.node(next)
-	from := b.pack(e.chain.h)
+	from := e.chain.read(b)
 	extra := len(from) - joinedOverhead
 	block, off := a.room(e.chain.h), a.offset()
 	if off+len(a.pack(e.chain.h))+extra > len(block) {

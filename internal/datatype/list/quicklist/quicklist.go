@@ -1,13 +1,13 @@
 // Package quicklist stores a long list as a chain of nodes. Each node holds a listpack
 // of a few kilobytes, or one large element.
 //
-//	root:  head · tail · elements · nodes · bytes · index · fill · compress · epoch · frozen
+//	root:  head · tail · elements · nodes · bytes · index · fill · compress · epoch · frozen · compression
 //	         │      │
 //	         ▼      ▼
-//	node:  prev 40 · next 40 · block 40 · plain 1 · epoch 1 · either count 32, offset 32 (listpack)
-//	         │                                                or length 64 (large element)
+//	node:  prev 40 · next 40 · block 40 · state 2 · plain 1 · epoch 1 · either count 32, offset 32 (listpack)
+//	         │                                                          or length 64 (large element)
 //	         ▼
-//	block: [free] listpack [free]     or     the bytes of the element
+//	block: [free] listpack [free]     or     the bytes of the element     or     either of them, compressed
 //
 // The free space in front, whose length is the offset, lets a list grow and shrink at
 // its head without moving entries. A block doubles as it grows, up to the fill limit.
@@ -15,8 +15,8 @@
 //
 // The rules for filling, splitting and merging nodes, and for large elements, follow
 // Valkey's (see fill.go). Clients can see them in node statistics and in conversions
-// back to a listpack. The compression depth is remembered, but nodes are never
-// compressed.
+// back to a listpack. The compression depth is only remembered. Whether a node is
+// compressed depends on its use, and clients cannot see it (see compress.go).
 //
 // List is the whole list and Cursor one element of it. Both work through three parts:
 // chain links the nodes, packNode edits one listpack, and seeker finds positions.
@@ -37,6 +37,7 @@ import (
 	"math"
 
 	"sigrun/internal/ds/listpack"
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -89,10 +90,13 @@ func (l List) Size() int {
 	return size
 }
 
+// PlainSize is about what Size would be if no node were compressed.
+func (l List) PlainSize() int { return l.Size() + int(l.chain.root.compression.Saved) }
+
 // Data is the number of bytes of the listpacks and large elements.
 func (l List) Data() (sum int) {
 	for r := l.chain.root.head; r != 0; r = l.chain.node(r).next() {
-		sum += len(l.chain.node(r).contents(l.chain.h))
+		sum += l.chain.node(r).size(l.chain.h)
 	}
 	return sum
 }
@@ -101,8 +105,7 @@ func (l List) Data() (sum int) {
 // The bytes are valid only during the call.
 func (l List) EachNode(f func(b []byte, plain bool)) {
 	for r := l.chain.root.head; r != 0; r = l.chain.node(r).next() {
-		n := l.chain.node(r)
-		f(n.contents(l.chain.h), n.plain())
+		l.chain.node(r).withContents(l.chain.h, f)
 	}
 }
 
@@ -131,16 +134,19 @@ func (l List) FreeSome(n int) (done bool) {
 	return true
 }
 
-// Clone returns a copy of the list in heap h.
+// Clone returns a copy of the list in heap h, which must belong to the same space if any node is compressed.
 func (l List) Clone(h *offheap.Heap) List {
 	c := New(h, l.Fill(), l.Compress())
-	l.EachNode(func(b []byte, plain bool) {
-		if plain {
-			c.AppendPlain(b)
-		} else {
-			c.AppendPack(b)
+	for r := l.chain.root.head; r != 0; r = l.chain.node(r).next() {
+		switch n := l.chain.node(r); {
+		case n.compressed():
+			c.chain.appendCompressed(n, nodecodec.Frame(l.chain.h, n.block()))
+		case n.plain():
+			c.AppendPlain(n.element(l.chain.h))
+		default:
+			c.AppendPack(n.pack(l.chain.h))
 		}
-	})
+	}
 	return c
 }
 
@@ -163,7 +169,7 @@ func (l List) OnePack() (bytes int, ok bool) {
 	if t.nodes != 1 || l.chain.node(t.head).plain() {
 		return 0, false
 	}
-	return len(l.chain.node(t.head).pack(l.chain.h)), true
+	return l.chain.node(t.head).size(l.chain.h), true
 }
 
 // Unwrap converts a single-listpack list (see OnePack) into a block that begins with that listpack. The list is freed
@@ -172,6 +178,7 @@ func (l List) Unwrap() offheap.Ref {
 	l.chain.seeker().dropIndex()
 	r := l.chain.root.head
 	n := l.chain.node(r)
+	l.chain.makeWritable(n)
 	lp, block := n.pack(l.chain.h), n.block()
 	if l.chain.root.frozen {
 		block = l.chain.copyOf(lp)

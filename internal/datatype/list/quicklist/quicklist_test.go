@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/testkit/heaptest"
+	"sigrun/internal/testkit/nodetest"
 )
 
 func texts(d Reader) (out []string) {
@@ -123,16 +124,21 @@ var someText = rapid.OneOf(
 	rapid.Map(rapid.IntRange(0, 10000), func(n int) string { return strings.Repeat("y", n) }),
 )
 
-// TestModel compares edits with those of a slice, for nodes limited in all ways.
+// TestModel compares edits with those of a slice, for nodes limited in all ways, and also compressed.
 func TestModel(t *testing.T) {
+	compressor := nodetest.New(t)
 	rapid.Check(t, func(t *rapid.T) {
-		h := heaptest.New(t)
+		h := compressor.Serve(heaptest.New(t))
+		compresses := rapid.Bool().Draw(t, "compresses")
 		fill := rapid.SampledFrom([]int{-1, -2, -5, 0, 1, 3, 20, 100}).Draw(t, "fill")
 		m := machine{l: New(h, fill, 0)}
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			i := 0
 			if len(m.want) > 0 {
 				i = rapid.IntRange(0, len(m.want)-1).Draw(t, "index")
+			}
+			if compresses {
+				compressor.Disturb(t, m.l.Chain())
 			}
 			m.step(t, rapid.IntRange(0, 9).Draw(t, "op"), someText.Draw(t, "text"), i,
 				rapid.IntRange(0, 5).Draw(t, "n"))
@@ -271,4 +277,30 @@ func TestNoAllocations(t *testing.T) {
 		t.Errorf("got %v allocations, want 0", n)
 	}
 	l.Free()
+}
+
+// TestCompressionKeepsTheNodes checks that clients cannot see compression in how elements are divided into nodes.
+func TestCompressionKeepsTheNodes(t *testing.T) {
+	compressor := nodetest.New(t)
+	nodesOf := func(l List) (nodes []string) {
+		l.EachNode(func(b []byte, plain bool) { nodes = append(nodes, strconv.FormatBool(plain), string(b)) })
+		return nodes
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		h := compressor.Serve(heaptest.New(t))
+		fill := rapid.SampledFrom([]int{-1, -2, 1, 3}).Draw(t, "fill")
+		plain, compressed := machine{l: New(h, fill, 0)}, machine{l: New(h, fill, 0)}
+		for range rapid.IntRange(1, 60).Draw(t, "steps") {
+			compressor.Disturb(t, compressed.l.Chain())
+			op, text := rapid.IntRange(0, 9).Draw(t, "op"), someText.Draw(t, "text")
+			i := rapid.IntRange(0, max(len(plain.want)-1, 0)).Draw(t, "index")
+			plain.step(t, op, text, i, 2)
+			compressed.step(t, op, text, i, 2)
+			if !slices.Equal(nodesOf(compressed.l), nodesOf(plain.l)) || compressed.l.Data() != plain.l.Data() {
+				t.Fatal("the nodes of the compressed list differ from those of the plain one")
+			}
+		}
+		plain.l.Free()
+		compressed.l.Free()
+	})
 }
