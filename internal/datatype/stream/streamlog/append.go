@@ -44,7 +44,9 @@ func (bs blocks) tailTakes(payload int, l Limits) bool {
 	}
 	if r.tail == 0 {
 		last := r.nodes.seekBack(bs.mem, MaxID)
-		r.tailKey, r.tail = last.id(), offheap.Ref(last.words()[0])
+		s := slotIn(last.words())
+		bs.makeWritable(s)
+		r.tailKey, r.tail = last.id(), s.ref()
 	}
 	if l.Bytes <= 0 || l.Bytes > MaxEntry {
 		l.Bytes = MaxEntry
@@ -67,8 +69,7 @@ func (bs blocks) appendTail(id ID, pairs [][]byte) {
 	lp := bs.mem.block(bs.r.tail)
 	same := hasFields(lp, pairs)
 	if need := listpack.Bytes(lp) + growth + entryBound(pairs); need > len(lp) {
-		slot, _ := bs.r.nodes.find(bs.mem, bs.r.tailKey)
-		lp = bs.resize(&slot[0], need+need/4)
+		lp = bs.resize(bs.find(bs.r.tailKey), need+need/4)
 	}
 	lp = addCounts(lp, 1, 0)
 	writeEntry(lp, id, bs.r.tailKey, pairs, same)
@@ -106,7 +107,7 @@ func (bs blocks) appendNode(id ID, pairs [][]byte) {
 	}
 	w.Int(0)
 	writeEntry(w.Close(), id, id, pairs, true)
-	bs.r.nodes.insert(bs.mem, 1, id)[0] = uint64(r)
+	bs.addBlock(id, slot(r))
 	bs.r.tailKey, bs.r.tail = id, r
 }
 
@@ -121,8 +122,7 @@ func (bs blocks) seal() {
 	}
 	n := len(bs.mem.list(bs.r.tail)) + growth
 	if offheap.RoundUp(n) < bs.mem.h.Size(bs.r.tail) {
-		slot, _ := bs.r.nodes.find(bs.mem, bs.r.tailKey)
-		bs.resize(&slot[0], n)
+		bs.resize(bs.find(bs.r.tailKey), n)
 	}
 }
 

@@ -12,55 +12,56 @@ type blocks struct {
 	r   *root
 }
 
-// addBlock adds a copy of the listpack lp behind all other blocks.
-func (bs blocks) addBlock(key ID, lp []byte) {
-	r := bs.mem.alloc(len(lp))
-	copy(bs.mem.h.Space().Bytes(r, len(lp)), lp)
-	bs.r.nodes.insert(bs.mem, 1, key)[0] = uint64(r)
+// addBlock adds the block at s behind all other blocks.
+func (bs blocks) addBlock(key ID, s slot) { *slotIn(bs.r.nodes.insert(bs.mem, 1, key)) = s }
+
+// find returns the slot of the block with this key, which must exist.
+func (bs blocks) find(key ID) *slot {
+	words, _ := bs.r.nodes.find(bs.mem, key)
+	return slotIn(words)
 }
 
 // removeNode removes a block with all its entries.
 func (bs blocks) removeNode(key ID) {
-	words, _ := bs.r.nodes.find(bs.mem, key)
-	r := offheap.Ref(words[0])
-	if r == bs.r.tail {
-		bs.r.tail = 0
+	s := *bs.find(key)
+	bs.forgetTail(s.ref())
+	if hand := &bs.r.compression.Hand; *hand == positionOf(key) {
+		*hand = blockChain{bs}.Beside(*hand, true)
 	}
-	if !bs.takeNode(key, r) {
-		bs.mem.free(r)
+	if !bs.takeNode(key, s) {
+		bs.free(s)
 	}
 	bs.r.nodes.remove(bs.mem, key)
 }
 
-// put stores the edited listpack lp at slot. It allocates a new block if editing has moved lp out of the old one.
-func (bs blocks) put(slot *uint64, lp []byte) {
-	r := offheap.Ref(*slot)
+// put stores the edited listpack lp at s. It allocates a new block if editing has moved lp out of the old one.
+func (bs blocks) put(s *slot, lp []byte) {
+	r := s.ref()
 	old := bs.mem.h.Space().Bytes(r, 1)
 	if &lp[0] == &old[0] {
 		return
 	}
-	n := bs.mem.alloc(len(lp))
-	copy(bs.mem.h.Space().Bytes(n, len(lp)), lp)
+	n := bs.mem.copyOf(lp)
 	bs.mem.free(r)
-	bs.moved(slot, n)
+	bs.moved(s, n)
 }
 
-// resize moves the listpack at slot into a block of size bytes.
-func (bs blocks) resize(slot *uint64, size int) []byte {
-	old := offheap.Ref(*slot)
+// resize moves the listpack at s, which is not compressed, into a block of size bytes.
+func (bs blocks) resize(s *slot, size int) []byte {
+	old := s.ref()
 	n := bs.mem.alloc(size)
 	copy(bs.mem.h.Space().Bytes(n, size), bs.mem.list(old))
 	bs.mem.free(old)
-	bs.moved(slot, n)
+	bs.moved(s, n)
 	return bs.mem.block(n)
 }
 
-// moved notes that the block at slot is now n.
-func (bs blocks) moved(slot *uint64, n offheap.Ref) {
-	if bs.r.tail == offheap.Ref(*slot) {
+// moved notes that the block at s is now n.
+func (bs blocks) moved(s *slot, n offheap.Ref) {
+	if bs.r.tail == s.ref() {
 		bs.r.tail = n
 	}
-	*slot = uint64(n)
+	*s = s.withRef(n)
 }
 
 func (s Stream) blocks() blocks { return blocks{s.arena(), s.r} }
@@ -75,6 +76,13 @@ type arena struct {
 func (a arena) alloc(n int) offheap.Ref {
 	*a.bytes += uint64(offheap.RoundUp(n))
 	return a.h.Alloc(n, offheap.Values)
+}
+
+// copyOf returns a new block with the bytes of b.
+func (a arena) copyOf(b []byte) offheap.Ref {
+	r := a.alloc(len(b))
+	copy(a.h.Space().Bytes(r, len(b)), b)
+	return r
 }
 
 func (a arena) free(r offheap.Ref) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"unsafe"
 
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -29,6 +30,14 @@ func (s Stream) Check() error {
 	if c.bytes != s.r.bytes && !s.r.frozen {
 		return fmt.Errorf("%d bytes counted, %d there", s.r.bytes, c.bytes)
 	}
+	if c.saved != s.r.compression.Saved && !s.r.frozen {
+		return fmt.Errorf("compression saves %d bytes, counted as %d", c.saved, s.r.compression.Saved)
+	}
+	if hand := keyOf(s.r.compression.Hand); !hand.IsZero() {
+		if _, ok := s.r.nodes.find(s.arena(), hand); !ok {
+			return fmt.Errorf("the hand is at %v, which is no block", hand)
+		}
+	}
 	return nil
 }
 
@@ -36,9 +45,24 @@ func (s Stream) Check() error {
 type audit struct {
 	s     Stream
 	bytes uint64 // total size of the blocks seen so far
+	saved int64  // what compression saves in those blocks
 }
 
 func (c *audit) block(r offheap.Ref) { c.bytes += uint64(c.s.h.Size(r)) }
+
+// entriesOf checks the block at s like checkNode, and counts its size.
+func (c *audit) entriesOf(key ID, s slot) (last ID, entries int64, err error) {
+	bs := c.s.blocks()
+	c.block(s.ref())
+	if s.compressed() {
+		c.saved += nodecodec.Saved(c.s.h, s.ref())
+	}
+	bs.withEntries(s, func(lp []byte) { last, entries, err = checkNode(key, lp) })
+	if err == nil && entries != bs.entries(s) {
+		err = fmt.Errorf("%d entries, but the tree says %d", entries, bs.entries(s))
+	}
+	return last, entries, err
+}
 
 func (c *audit) entries() error {
 	s := c.s
@@ -46,14 +70,16 @@ func (c *audit) entries() error {
 		return fmt.Errorf("blocks: %w", err)
 	}
 	var last, first ID
+	if it := s.Range(ID{}, MaxID, false); it.Next() { // before the sizes are added up, because it may expand a block
+		first = it.ID()
+	}
 	var length uint64
 	for p := s.r.nodes.seek(s.arena(), ID{}); p.ok(); p.next() {
-		r := offheap.Ref(p.words()[0])
-		c.block(r)
+		r := slotIn(p.words()).ref()
 		if !last.Less(p.id()) {
 			return fmt.Errorf("block %v begins before the end of the one before it, %v", p.id(), last)
 		}
-		end, n, err := checkNode(p.id(), s.arena().list(r))
+		end, n, err := c.entriesOf(p.id(), *slotIn(p.words()))
 		if err != nil {
 			return fmt.Errorf("block %v: %w", p.id(), err)
 		}
@@ -65,9 +91,6 @@ func (c *audit) entries() error {
 		if s.r.tail != 0 && p.id() == s.r.tailKey && r != s.r.tail {
 			return fmt.Errorf("the last block is not %v", r)
 		}
-	}
-	if it := s.Range(ID{}, MaxID, false); it.Next() {
-		first = it.ID()
 	}
 	if length != s.r.length || first != s.r.first || s.r.last.Less(last) {
 		return fmt.Errorf("%d entries from %v to %v, counted as %d from %v to %v",

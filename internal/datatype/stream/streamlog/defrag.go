@@ -98,8 +98,9 @@ func (w defragWalk) groupPart(g Group) (done bool) {
 	return w.tree(&g.queues().idle, nil)
 }
 
-func (w defragWalk) moveEntries(slot *uint64) {
-	w.s.blocks().moved(slot, w.m.Move(offheap.Ref(*slot), offheap.Values))
+func (w defragWalk) moveEntries(word *uint64) {
+	s := (*slot)(word)
+	w.s.blocks().moved(s, w.m.Move(s.ref(), offheap.Values))
 }
 
 func (w defragWalk) moveBlock(slot *uint64) { w.move((*offheap.Ref)(slot)) }

@@ -30,6 +30,8 @@
 // Finding a group or consumer takes O(log n) name comparisons; adding or removing one
 // takes O(n) moves of 8 bytes.
 //
+// Idle blocks of entries may be compressed: see compress.go.
+//
 // A snapshot can save a stream while it keeps changing: see Frozen.
 //
 // Invariants: (1) IDs increase strictly, within and across blocks, and none exceeds the

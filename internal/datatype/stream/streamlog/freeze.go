@@ -74,7 +74,7 @@ func Freeze(h *offheap.Heap, ref offheap.Ref) *Frozen {
 	if t := s.Producers().table(); t != nil {
 		f.producers.begin(s.arena(), &t.byName, sumOfID)
 	}
-	f.nodes.begin(s.arena(), &r.nodes, s.arena().sumOfBlock)
+	f.nodes.begin(s.arena(), &r.nodes, s.blocks().sumOfBlock)
 	for i := range f.Groups {
 		f.Groups[i].begin(s.Group(i))
 	}
@@ -82,8 +82,9 @@ func Freeze(h *offheap.Heap, ref offheap.Ref) *Frozen {
 	return f
 }
 
-func (a arena) sumOfBlock(id ID, words []uint64) uint64 {
-	return crc64.Checksum(a.list(offheap.Ref(words[0]))) ^ id.Ms ^ id.Seq
+func (bs blocks) sumOfBlock(id ID, words []uint64) (sum uint64) {
+	bs.withEntries(*slotIn(words), func(lp []byte) { sum = crc64.Checksum(lp) })
+	return sum ^ id.Ms ^ id.Seq
 }
 
 func sumOfNack(id ID, words []uint64) uint64 {
@@ -130,14 +131,14 @@ func (f *Frozen) NextNode(h *offheap.Heap, visit func(key ID, lp []byte)) (ok bo
 	if !ok {
 		return false
 	}
-	r := offheap.Ref(words[0])
+	block := *slotIn(words)
 	if invariant.Enabled {
-		f.nodes.check(s.arena().sumOfBlock(key, words))
+		f.nodes.check(s.blocks().sumOfBlock(key, words))
 	}
-	visit(key, s.arena().list(r))
+	s.blocks().withEntries(block, func(lp []byte) { visit(key, lp) })
 	if noted {
 		words[0] = 0
-		s.arena().free(r)
+		s.blocks().free(block)
 	}
 	return true
 }
@@ -207,7 +208,7 @@ func (f *Frozen) Close(h *offheap.Heap, n int) (done bool) {
 	nothing := func([]uint64) {}
 	n = f.nodes.drop(s.arena(), n, func(words []uint64) {
 		if words[0] != 0 {
-			s.arena().free(offheap.Ref(words[0]))
+			s.blocks().free(*slotIn(words))
 		}
 	})
 	n = f.producers.drop(s.arena(), n, nothing)

@@ -11,6 +11,7 @@ import (
 
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/testkit/heaptest"
+	"sigrun/internal/testkit/nodetest"
 )
 
 // saving is a stream's snapshot and what has been read from it so far.
@@ -141,7 +142,8 @@ func (s *saving) step(t interface{ Fatalf(string, ...any) }) (done bool) {
 // TestFreeze changes a stream in all ways while it is saved, and compares what is
 // saved with what was there.
 func TestFreeze(t *testing.T) {
-	h := heaptest.New(t)
+	compressor := nodetest.New(t)
+	h := compressor.Serve(heaptest.New(t))
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{
 			h: h, groups: map[int]*modelGroup{},
@@ -153,6 +155,11 @@ func TestFreeze(t *testing.T) {
 		actions["freeze"] = func(t *rapid.T) {
 			if s == nil {
 				s = freeze(h, m.ref, rapid.Bool().Draw(t, "by entry"))
+			}
+		}
+		actions["compress"] = func(t *rapid.T) {
+			if s == nil { // the server compresses no frozen value
+				compressor.Disturb(t, m.stream().Chain())
 			}
 		}
 		actions["save"] = func(t *rapid.T) {
@@ -193,6 +200,9 @@ func TestFreeze(t *testing.T) {
 			for _, name := range []string{"append", "group", "consumer", "give"} {
 				actions[name](t)
 			}
+		}
+		if rapid.Bool().Draw(t, "compressed") {
+			actions["compress"](t)
 		}
 		s = freeze(h, m.ref, rapid.Bool().Draw(t, "by entry"))
 		t.Repeat(actions)

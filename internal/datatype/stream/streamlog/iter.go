@@ -2,7 +2,6 @@ package streamlog
 
 import (
 	"sigrun/internal/ds/listpack"
-	"sigrun/internal/sys/offheap"
 )
 
 // Iter goes through the entries of a range of IDs.
@@ -38,7 +37,7 @@ func (s Stream) Range(lo, hi ID, back bool) Iter {
 func (it *Iter) Next() bool {
 	for it.open || it.node.ok() {
 		if !it.open {
-			it.scan = openScan(it.s.arena().list(offheap.Ref(it.node.words()[0])), it.node.id())
+			it.scan = openScan(it.s.blocks().read(slotIn(it.node.words())), it.node.id())
 			it.open = true
 			if it.back {
 				it.scan.pos = listpack.End
@@ -144,10 +143,10 @@ func (s Stream) LastValidID() ID {
 }
 
 // EachNode calls f for the blocks of entries in order, with the ID of the first
-// entry and the listpack as an RDB file holds it, both views.
+// entry and the listpack as an RDB file holds it, which is valid only during the call.
 func (s Stream) EachNode(f func(key ID, lp []byte)) {
 	for c := s.r.nodes.seek(s.arena(), ID{}); c.ok(); c.next() {
-		f(c.id(), s.arena().list(offheap.Ref(c.words()[0])))
+		s.blocks().withEntries(*slotIn(c.words()), func(lp []byte) { f(c.id(), lp) })
 	}
 }
 
@@ -219,7 +218,7 @@ func (s Stream) Top() ID {
 	if !last.ok() {
 		return ID{}
 	}
-	c := openScan(s.arena().list(offheap.Ref(last.words()[0])), last.id())
+	c := openScan(s.blocks().read(slotIn(last.words())), last.id())
 	return c.lastID()
 }
 

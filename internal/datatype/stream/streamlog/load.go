@@ -22,7 +22,7 @@ func (s Stream) AddNode(key ID, lp []byte) error {
 		return err
 	}
 	if entries > 0 || s.Nodes() == 0 { // only the first block may be empty
-		s.blocks().addBlock(key, lp)
+		s.blocks().addBlock(key, slot(s.arena().copyOf(lp)))
 	}
 	s.r.length += uint64(entries)
 	s.r.last = last

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/testkit/heaptest"
+	"sigrun/internal/testkit/nodetest"
 )
 
 // The model: a stream as the real server's code describes it, in slices.
@@ -440,14 +441,17 @@ func (m *model) ack(t *rapid.T) {
 
 // TestModel drives a stream and a model with the same operations.
 func TestModel(t *testing.T) {
-	h := heaptest.New(t)
+	compressor := nodetest.New(t)
+	h := compressor.Serve(heaptest.New(t))
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{
 			h: h, groups: map[int]*modelGroup{},
 			limits: Limits{Entries: rapid.SampledFrom([]int{1, 2, 3, 10, 200}).Draw(t, "entries")},
 		}
 		_, m.ref = New(h)
-		t.Repeat(m.actions())
+		actions := m.actions()
+		actions["compress"] = func(t *rapid.T) { compressor.Disturb(t, m.stream().Chain()) }
+		t.Repeat(actions)
 		m.compare(t, ID{}, MaxID)
 		for steps := 0; !FreeSome(h, m.ref, 3); steps++ {
 			if steps > 100_000 {

@@ -1,30 +1,27 @@
 package streamlog
 
-import (
-	"sigrun/internal/sys/offheap"
-)
-
 // Delete removes the entry with this ID and reports whether it was there.
 func (s Stream) Delete(id ID) bool {
 	node := s.r.nodes.seekBack(s.arena(), id)
 	if !node.ok() {
 		return false
 	}
-	slot := &node.words()[0]
-	lp := s.arena().block(offheap.Ref(*slot))
-	c := openScan(lp, node.id())
+	slot := slotIn(node.words())
+	c := openScan(s.blocks().read(slot), node.id())
 	for c.next() && c.id.Less(id) {
 		c.skip()
 	}
 	if c.id != id || c.isDeleted() {
 		return false
 	}
-	if n, _ := counts(lp); n == 1 {
+	if n, _ := counts(c.lp); n == 1 {
 		s.blocks().removeNode(node.id())
 	} else {
-		s.blocks().shieldNode(node.id(), offheap.Ref(*slot))
-		c.markDeleted()
-		s.blocks().put(slot, addCounts(lp, -1, 1))
+		s.blocks().removeFrom(node.id(), slot, func(lp []byte) int64 {
+			c.lp = lp
+			c.markDeleted()
+			return 1
+		})
 	}
 	s.r.length--
 	if s.r.deleted.Less(id) {
@@ -79,20 +76,19 @@ func (s Stream) Trim(t Trim) (removed int64) {
 		if !t.ByID && s.r.length <= t.MaxLen {
 			break
 		}
-		key := node.id()
-		lp := s.arena().list(offheap.Ref(node.words()[0]))
-		entries, _ := counts(lp)
+		key, slot := node.id(), slotIn(node.words())
+		entries := s.blocks().entries(*slot)
 		if t.Limit > 0 && removed+entries > t.Limit {
 			break
 		}
-		if t.allows(s, lp, key, entries) {
+		if t.allows(s, node, entries) {
 			s.blocks().removeNode(key)
 			s.r.length -= uint64(entries)
 			removed += entries
 			continue
 		}
 		if !t.Whole {
-			n, _ := s.blocks().trimNode(t, nil, &node.words()[0], key)
+			n, _ := s.blocks().trimNode(t, nil, slot, key)
 			removed += n
 		}
 		break
@@ -107,13 +103,12 @@ func (s Stream) Trim(t Trim) (removed int64) {
 // if t.Whole is set, but then stops after the first block that t could not remove whole.
 func (t Trim) Filtered(s Stream, f Filter) (removed int64) {
 	for node := s.r.nodes.seek(s.arena(), ID{}); node.ok(); {
-		key, slot := node.id(), &node.words()[0]
-		lp := s.arena().list(offheap.Ref(*slot))
-		entries, _ := counts(lp)
+		key, slot := node.id(), slotIn(node.words())
+		entries := s.blocks().entries(*slot)
 		if t.reached(s.r.length, key) || t.Limit > 0 && removed+entries > t.Limit {
 			break
 		}
-		allowed := t.allows(s, lp, key, entries)
+		allowed := t.allows(s, node, entries)
 		n, ended := s.blocks().trimNode(t, f, slot, key)
 		removed += n
 		first := s.r.nodes.seek(s.arena(), ID{})
@@ -140,20 +135,32 @@ func (t *Trim) reached(length uint64, id ID) bool {
 	return length <= t.MaxLen
 }
 
-// allows reports whether t permits removing the whole block lp.
-func (t *Trim) allows(s Stream, lp []byte, key ID, entries int64) bool {
+// allows reports whether t permits removing the whole block at node, which has that many live entries.
+func (t *Trim) allows(s Stream, node cursor, entries int64) bool {
 	if !t.ByID {
 		return s.r.length-uint64(entries) >= t.MaxLen
 	}
-	c := openScan(lp, key)
+	next := node
+	next.next()
+	if next.ok() && !t.MinID.Less(next.id()) {
+		return true // known without reading the block, which may be compressed
+	}
+	c := openScan(s.blocks().read(slotIn(node.words())), node.id())
 	return c.lastID().Less(t.MinID)
 }
 
 // trimNode marks entries of one block as deleted as far as t and f say; f may be nil. ended is set if the
 // trimming ends within the block.
-func (bs blocks) trimNode(t Trim, f Filter, slot *uint64, key ID) (removed int64, ended bool) {
-	bs.shieldNode(key, offheap.Ref(*slot))
-	lp := bs.mem.block(offheap.Ref(*slot))
+func (bs blocks) trimNode(t Trim, f Filter, s *slot, key ID) (removed int64, ended bool) {
+	bs.removeFrom(key, s, func(lp []byte) int64 {
+		removed, ended = bs.markTrimmed(t, f, lp, key)
+		return removed
+	})
+	return removed, ended
+}
+
+// markTrimmed is trimNode for the listpack lp, whose counts it leaves as they are.
+func (bs blocks) markTrimmed(t Trim, f Filter, lp []byte, key ID) (removed int64, ended bool) {
 	for c := openScan(lp, key); !ended && c.next(); c.skip() {
 		verdict := Remove
 		switch {
@@ -171,6 +178,5 @@ func (bs blocks) trimNode(t Trim, f Filter, slot *uint64, key ID) (removed int64
 		}
 		ended = verdict == KeepRest
 	}
-	bs.put(slot, addCounts(lp, -removed, removed))
 	return removed, ended
 }

@@ -18,16 +18,13 @@ func (r *root) snapshot(h *offheap.Heap) *Frozen {
 	return h.Saving(unsafe.Pointer(r)).(*Frozen)
 }
 
-// shieldNode copies block r for a running snapshot, before its entries change.
+// shieldNode copies the plain block r for a running snapshot, before its entries change.
 func (bs blocks) shieldNode(key ID, r offheap.Ref) {
 	f := bs.r.snapshot(bs.mem.h)
 	if f == nil || !f.nodes.needs(bs.mem, key) {
 		return
 	}
-	lp := bs.mem.list(r)
-	treeSnapshot := bs.mem.alloc(len(lp))
-	copy(bs.mem.h.Space().Bytes(treeSnapshot, len(lp)), lp)
-	f.nodes.note(bs.mem, 1, key, uint64(treeSnapshot))
+	f.nodes.note(bs.mem, 1, key, uint64(bs.mem.copyOf(bs.mem.list(r))))
 }
 
 // noteNewNode tells a running snapshot to skip the block that is about to be added at key.
@@ -37,13 +34,14 @@ func (bs blocks) noteNewNode(key ID) {
 	}
 }
 
-// takeNode is called before block r is removed. It reports whether a running snapshot has taken ownership of the block.
-func (bs blocks) takeNode(key ID, r offheap.Ref) bool {
+// takeNode is called before the block at s is removed. It reports whether a running snapshot has taken ownership of
+// the block.
+func (bs blocks) takeNode(key ID, s slot) bool {
 	f := bs.r.snapshot(bs.mem.h)
 	if f == nil || !f.nodes.needs(bs.mem, key) {
 		return false
 	}
-	f.nodes.note(bs.mem, 1, key, uint64(r))
+	f.nodes.note(bs.mem, 1, key, uint64(s))
 	return true
 }
 

@@ -3,6 +3,7 @@ package streamlog
 import (
 	"unsafe"
 
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -21,14 +22,16 @@ type root struct {
 	deleted ID // highest ID deleted individually, as by XDEL
 	added   uint64
 	length  uint64
-	bytes   uint64 // total size of the stream's blocks
-	tailKey ID     // key of the last block
-	tail    offheap.Ref
+	bytes   uint64      // total size of the stream's blocks
+	tailKey ID          // key of the last block
+	tail    offheap.Ref // the last block; 0 if it has to be looked up
 
 	producers offheap.Ref // the producerTable; 0 until it is needed
 	seconds   uint32      // see Retention
 	records   uint16      //
 	frozen    bool        // a snapshot is saving the stream; see Frozen
+
+	compression nodecodec.Status
 }
 
 const rootSize = int(unsafe.Sizeof(root{}))
@@ -55,6 +58,9 @@ func (s Stream) Nodes() uint64 { return s.r.nodes.count }
 
 // Bytes is the size of all blocks of s, including the root and the copies kept for a snapshot.
 func (s Stream) Bytes() int { return int(s.r.bytes) }
+
+// PlainBytes is about what Bytes would be if no block were compressed.
+func (s Stream) PlainBytes() int { return s.Bytes() + int(s.r.compression.Saved) }
 
 // Added is the number of entries that were ever added.
 func (s Stream) Added() uint64 { return s.r.added }
@@ -86,7 +92,7 @@ func FreeSome(h *offheap.Heap, ref offheap.Ref, n int) (done bool) {
 			return false
 		}
 		s.r.nodes.dropLeaf(s.arena(), func(words []uint64) {
-			s.arena().free(offheap.Ref(words[0]))
+			s.blocks().free(*slotIn(words))
 			n--
 		})
 	}
@@ -111,9 +117,9 @@ func (s Stream) Copy(h *offheap.Heap) offheap.Ref {
 	bytes := c.r.bytes
 	*c.r = *s.r
 	c.r.nodes, c.r.groups, c.r.bytes, c.r.tail, c.r.frozen = tree{}, names{}, bytes, 0, false
-	c.r.producers = 0
+	c.r.producers, c.r.compression = 0, nodecodec.Status{}
 	for p := s.r.nodes.seek(s.arena(), ID{}); p.ok(); p.next() {
-		c.blocks().addBlock(p.id(), s.arena().list(offheap.Ref(p.words()[0])))
+		c.blocks().addBlock(p.id(), c.blocks().copyBlock(s.blocks(), *slotIn(p.words())))
 	}
 	for i := range s.Groups() {
 		s.Group(i).copyTo(c)
