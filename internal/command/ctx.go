@@ -157,7 +157,8 @@ func (c *Ctx) Event(class EventClass, event string, key []byte) {
 }
 
 // Read looks up k for reading, and checks its type with the function is. ok is false if the key is missing, which
-// raises a keymiss event, or has another type, which returns ErrWrongType.
+// raises a keymiss event, or has another type, which returns ErrWrongType. For a compressed collection, Read returns a
+// plain copy, or an OOM error if the copies of a command with very many keys no longer fit into memory.
 func (c *Ctx) Read(k keyspace.Key, is func(value.Object) bool) (o value.Object, ok bool, err error) {
 	if o, ok = c.Tx.LookupRead(k); !ok {
 		c.Event(EventKeyMiss, "keymiss", k.B)
@@ -166,13 +167,26 @@ func (c *Ctx) Read(k keyspace.Key, is func(value.Object) bool) (o value.Object, 
 	if !is(o) {
 		return o, false, ErrWrongType
 	}
+	if o.Compressed() {
+		return c.decode(o)
+	}
 	return o, true, nil
+}
+
+// decode is the end of Read for a compressed value.
+func (c *Ctx) decode(o value.Object) (_ value.Object, ok bool, err error) {
+	if copied := c.Tx.DecodedBytes(); copied > budget.FreeBytes {
+		if err := c.CheckRoom(copied); err != nil {
+			return o, false, err
+		}
+	}
+	return c.Tx.Decoded(o), true, nil
 }
 
 // Mutate opens k for writing into m, which is a parameter to avoid a copy. It returns ErrWrongType for another type,
 // and counts no miss.
 func (c *Ctx) Mutate(m *keyspace.Mutable, k keyspace.Key, is func(value.Object) bool) (ok bool, err error) {
-	if ok = m.Open(c.Tx, k); ok && !is(m.Object) {
+	if ok = m.OpenFor(c.Tx, k, c.Spec.Is(DenyOOM)); ok && !is(m.Object) {
 		return false, ErrWrongType
 	}
 	return ok, nil

@@ -280,11 +280,12 @@ const (
 	ValueCompressionCPU  // value-compression-cpu-percent
 	ValueCompressionIdle // value-compression-idle-seconds
 
-	TierDir          // tier-dir
-	TierMaxSize      // tier-max-size, in bytes; negative: in percent of the free space
-	TierMinValueSize // tier-min-value-size
-	TierTimeout      // tier-timeout, in milliseconds
-	DebugTierAlways  // debug-tier-always
+	TierDir                // tier-dir
+	TierMaxSize            // tier-max-size, in bytes; negative: in percent of the free space
+	TierMinValueSize       // tier-min-value-size
+	TierTimeout            // tier-timeout, in milliseconds
+	DebugTierAlways        // debug-tier-always
+	DebugCompressionAlways // debug-compression-always
 
 	ModuleReplies // module-replies
 

@@ -59,6 +59,10 @@ var memoryRows = []row{
 	},
 	{id: TierTimeout, name: "tier-timeout", kind: integer(100, 3600_000), def: "5000", flags: Hidden | Local},
 	{id: DebugTierAlways, name: "debug-tier-always", kind: boolKind{}, def: "no", flags: Hidden | Immutable | Local},
+	{
+		id: DebugCompressionAlways, name: "debug-compression-always", kind: boolKind{}, def: "no",
+		flags: Hidden | Immutable | Local,
+	},
 	{id: ValueCompression, name: "value-compression", kind: enum("no", "yes", "auto"), def: "auto", flags: Hidden},
 	{id: ValueCompressionCPU, name: "value-compression-cpu-percent", kind: integer(1, 100), def: "33", flags: Hidden},
 	{

@@ -57,9 +57,10 @@ func object(_ *debugger, c *command.Ctx) error {
 			return b
 		})
 	}
+	nodes := nodesOf(c.Tx.Decoded(o), fast)
 	// The format requires an address. Show a part of the key's hash, so as not to leak the real one.
 	c.W.SimpleString(fmt.Sprintf("Value at:%#x refcount:1 encoding:%s%s lru:%d lru_seconds_idle:%d%s",
-		k.Hash>>16, o.Class().Encoding(o), length, o.Rec.Access(), c.Tx.Access().Idle(o.Rec), nodesOf(o, fast)))
+		k.Hash>>16, o.Class().Encoding(o), length, o.Rec.Access(), c.Tx.Access().Idle(o.Rec), nodes))
 	return nil
 }
 
@@ -157,7 +158,7 @@ func keyTableStats(_ *debugger, c *command.Ctx) error {
 	if !ok {
 		return command.ErrNoKey
 	}
-	t := o.Table()
+	t := c.Tx.Decoded(o).Table()
 	if t == nil {
 		return errNoTable
 	}

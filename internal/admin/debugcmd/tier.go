@@ -59,5 +59,5 @@ func lookupValue(c *command.Ctx, key []byte) (value.Object, error) {
 	if !ok {
 		return o, command.ErrNoKey
 	}
-	return c.Tx.Cold().Load(o)
+	return c.Tx.Cold().Load(c.Tx.Decoded(o))
 }

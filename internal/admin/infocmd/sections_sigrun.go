@@ -47,7 +47,9 @@ var sigrunRows = []row{
 	{"sigrun_compression_dictionaries", num(ofCodec(func(s *codec.Stats) int64 { return s.Dictionaries.Load() }))},
 	{"sigrun_compression_dictionary_bytes",
 		num(ofCodec(func(s *codec.Stats) int64 { return s.DictionaryBytes.Load() }))},
-	{"sigrun_compressions", num(func(r *report) int64 { return r.host.Cycle.Compress.Stored.Load() })},
+	{"sigrun_compressions", num(func(r *report) int64 {
+		return r.host.Cycle.Compress.Stored.Load() + r.engine.Keyspace.Compression.Codec.Stats.Direct.Load()
+	})},
 	{"sigrun_compression_rejects", num(func(r *report) int64 { return r.host.Cycle.Compress.Rejected.Load() })},
 	{"sigrun_compression_expansions",
 		num(func(r *report) int64 { return r.engine.Keyspace.Compression.Expansion.Count.Load() })},

@@ -111,7 +111,7 @@ func (o Options) migrate(c *command.Ctx) error {
 func estimateSize(c *command.Ctx) (size int) {
 	for _, k := range c.Keys {
 		if o, ok := c.Tx.LookupNoTouch(k); ok {
-			size += o.Rec.Size() + o.Class().Outside(o)
+			size += o.Rec.Size() + o.PlainSize()
 		}
 	}
 	return size

@@ -17,8 +17,8 @@ import (
 // A KindHashTimed has no flat form, because its fields must expire even if nobody reads them.
 
 func init() {
-	value.RegisterFlatForm(value.KindHashPack, value.PackForm(listpack.Bytes))
-	value.RegisterFlatForm(value.KindHash, &value.FlatForm{
+	value.RegisterCollection(value.KindHashPack, value.PackForm(listpack.Bytes))
+	value.RegisterCollection(value.KindHash, &value.FlatForm{
 		Length: outside, MaxLength: value.MaxFlatCollection, Append: appendFlat, Restore: restoreFlat,
 	})
 }
@@ -33,9 +33,15 @@ func appendFlat(dst []byte, o value.Object) (_ []byte, ok bool) {
 func restoreFlat(h *offheap.Heap, payload, flat []byte) {
 	t := newRoot(h)
 	t.RestoreFlat(flat, func(field, src []byte) (r offheap.Ref, rest []byte) {
-		n, head := binary.Uvarint(src)
-		src = src[head:]
-		return t.record(field, src[:n], NoExpiry), src[n:]
+		b, rest := cutText(src)
+		return t.record(field, b, NoExpiry), rest
 	})
 	dict.PutWord(payload, uint64(t.Ref))
+}
+
+// cutText splits src into the field or value that it begins with, and the rest.
+func cutText(src []byte) (text, rest []byte) {
+	n, head := binary.Uvarint(src)
+	src = src[head:]
+	return src[:n:n], src[n:]
 }

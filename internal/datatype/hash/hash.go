@@ -146,18 +146,21 @@ func (h *Hash) dead(rec dict.Rec) bool { return rec.HasExpiry() && rec.Expiry() 
 // Get is the value of a field.
 func (h *Hash) Get(field []byte) (v Value, ok bool) {
 	if h.packed() {
-		lp := h.pack()
-		p := findPacked(lp, field)
-		if p == listpack.End {
-			return v, false
-		}
-		return listpack.Get(lp, listpack.Next(lp, p)), true
+		return getPacked(h.pack(), field)
 	}
 	var p dict.Pos
 	if !h.find(field, &p) {
 		return v, false
 	}
 	return valueOf(h.Heap, dict.At(h.Heap, p.Ref())), true
+}
+
+func getPacked(lp, field []byte) (v Value, ok bool) {
+	p := findPacked(lp, field)
+	if p == listpack.End {
+		return v, false
+	}
+	return listpack.Get(lp, listpack.Next(lp, p)), true
 }
 
 // Has reports whether a field exists.
@@ -218,7 +221,10 @@ func (h *Hash) Each(visit func(field, v Value) bool) {
 		})
 		return
 	}
-	lp := h.pack()
+	eachPacked(h.pack(), visit)
+}
+
+func eachPacked(lp []byte, visit func(field, v Value) bool) {
 	for p := listpack.First(lp); p != listpack.End; {
 		var field, v Value
 		field, p = listpack.GetNext(lp, p)

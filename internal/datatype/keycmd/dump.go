@@ -23,7 +23,7 @@ func runDump(c *command.Ctx) error {
 		return nil
 	}
 	class := o.Class()
-	if err := c.ReserveRoom(class.Outside(o)); err != nil {
+	if err := c.ReserveRoom(o.PlainSize()); err != nil {
 		return err
 	}
 	appendValue := class.AppendRDB
@@ -180,6 +180,9 @@ func (r *restored) Heap() *offheap.Heap { return r.c.Tx.Heap(r.key) }
 
 // Limits implements value.Builder.
 func (r *restored) Limits() *value.Limits { return r.c.Settings.Limits }
+
+// Growing implements value.Builder.
+func (r *restored) Growing(dict.Kind, uint64, int) {}
 
 // Deadline implements value.Builder.
 func (r *restored) Deadline() clock.UnixMilli { return 0 }

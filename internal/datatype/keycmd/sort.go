@@ -127,7 +127,7 @@ func run(c *command.Ctx, readOnly bool) error {
 	if err != nil {
 		return err
 	}
-	return c.WithScratch(src.n*s.bytesPerElement(), func() error { return s.answer(src) })
+	return c.WithScratch(src.n*s.bytesPerElement()+src.decodedBytes(), func() error { return s.answer(src) })
 }
 
 func (s *sorter) bytesPerElement() int {

@@ -8,12 +8,26 @@ import (
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/offheap"
 )
 
 // source is the elements that a SORT has to load: n of them, from the index from on.
 type source struct {
 	value   value.Object // undefined if n is 0
 	from, n int
+}
+
+// decodedBytes estimates the memory for the elements that come from compressed nodes of a list. Their handles refer to
+// decoded copies.
+func (src source) decodedBytes() int {
+	if src.n == 0 {
+		return 0
+	}
+	nodes := src.value.Nodes()
+	if nodes == nil || nodes.Status().Saved == 0 {
+		return 0
+	}
+	return src.n * (offheap.SizeOf[listpack.Entry]() + src.value.PlainSize()/length(src.value))
 }
 
 // open looks the key up, and applies LIMIT to its length.

@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/datatype/hash"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 )
 
 // pattern is a parsed BY or GET pattern. "#" selects the element itself, "head*tail" a string key, and
@@ -97,14 +98,23 @@ func (s *sorter) find(p *pattern, elem listpack.Entry) (e listpack.Entry, ok boo
 		if !hash.Is(o) {
 			return e, false
 		}
-		h := hash.Of(o, s.c.Tx.Expiry().Horizon())
-		return h.Get(p.field)
+		return s.hashField(o, p.field)
 	case !o.IsString():
 		return e, false
 	case o.Rec.IsInt():
 		return listpack.Entry{Int: o.Rec.Int(), IsInt: true}, true
 	}
 	return listpack.Entry{Bytes: o.Bytes()}, true
+}
+
+// hashField returns the value of a field of the hash o.
+func (s *sorter) hashField(o value.Object, field []byte) (e listpack.Entry, ok bool) {
+	h := hash.Read(o, s.c.Tx.Expiry().Horizon())
+	e, ok = h.Get(field)
+	if o.Compressed() {
+		e.Bytes = bytes.Clone(e.Bytes) // a view would keep the whole decoded hash alive
+	}
+	return e, ok
 }
 
 // length returns about how many bytes find will return. Unlike find, it does not count as a read of the key.
@@ -118,8 +128,7 @@ func (s *sorter) length(p *pattern, elem listpack.Entry) int {
 	case p.field == nil && o.IsString():
 		return o.StringLen()
 	case p.field != nil && hash.Is(o):
-		h := hash.Of(o, s.c.Tx.Expiry().Horizon())
-		e, _ := h.Get(p.field)
+		e, _ := s.hashField(o, p.field)
 		return len(e.Bytes)
 	}
 	return 0

@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/ds/ziplist"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -26,6 +27,7 @@ func init() {
 		AppendCommands: appendCommands,
 		Digest:         digest,
 		Freeze:         freeze,
+		Nodes:          nodes,
 	}, value.KindListPack, value.KindList)
 	value.RegisterLoader(rdb.TypeList, loadElements)
 	value.RegisterLoader(rdb.TypeListZiplist, loadZiplist)
@@ -43,6 +45,14 @@ func encoding(o value.Object) string {
 		return "listpack"
 	}
 	return "quicklist"
+}
+
+func nodes(o value.Object) nodecodec.Chain {
+	l := Of(o)
+	if l.packed() {
+		return nil
+	}
+	return l.quick().Chain()
 }
 
 func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
@@ -179,32 +189,30 @@ func checkLoaded(q quicklist.List, err error) error {
 	return err
 }
 
-// each reads a count from r and calls f that many times.
-func each(r *rdb.Reader, f func() error) error {
+// loadParts reads a list that is a count and so many parts, and passes it to b. load reads one part.
+func loadParts(r *rdb.Reader, b value.Builder, load func(r *rdb.Reader, q quicklist.List) error) error {
+	q := start(b)
 	n, err := r.Len()
 	for ; err == nil && n > 0; n-- {
-		err = f()
+		b.Growing(value.KindList, uint64(q.Ref()), q.PlainSize())
+		err = load(r, q)
+	}
+	return give(b, q, err)
+}
+
+// loadElements reads a list that is a count and so many elements.
+func loadElements(r *rdb.Reader, b value.Builder) error { return loadParts(r, b, loadElement) }
+
+func loadElement(r *rdb.Reader, q quicklist.List) error {
+	p, err := r.String()
+	if err == nil {
+		q.PushBack(p)
 	}
 	return err
 }
 
-// loadElements reads a list that is a count and so many elements.
-func loadElements(r *rdb.Reader, b value.Builder) error {
-	q := start(b)
-	return give(b, q, each(r, func() error {
-		p, err := r.String()
-		if err == nil {
-			q.PushBack(p)
-		}
-		return err
-	}))
-}
-
 // loadNodes reads a list that is a count and so many nodes.
-func loadNodes(r *rdb.Reader, b value.Builder) error {
-	q := start(b)
-	return give(b, q, each(r, func() error { return loadNode(r, q) }))
-}
+func loadNodes(r *rdb.Reader, b value.Builder) error { return loadParts(r, b, loadNode) }
 
 func loadNode(r *rdb.Reader, q quicklist.List) error {
 	form, err := r.Len()
@@ -230,10 +238,7 @@ func loadNode(r *rdb.Reader, q quicklist.List) error {
 }
 
 // loadZiplists reads a list that is a count and so many ziplists.
-func loadZiplists(r *rdb.Reader, b value.Builder) error {
-	q := start(b)
-	return give(b, q, each(r, func() error { return loadZiplistNode(r, q) }))
-}
+func loadZiplists(r *rdb.Reader, b value.Builder) error { return loadParts(r, b, loadZiplistNode) }
 
 func loadZiplistNode(r *rdb.Reader, q quicklist.List) error {
 	lp := listpack.New()

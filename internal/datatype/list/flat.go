@@ -18,13 +18,18 @@ import (
 // The numbers of fixed size are little endian.
 
 func init() {
-	value.RegisterFlatForm(value.KindListPack, value.PackForm(listpack.Bytes))
-	value.RegisterFlatForm(value.KindList, &value.FlatForm{
-		Length: outside, MaxLength: value.MaxFlatCollection, Append: appendFlat, Restore: restoreFlat,
+	value.RegisterCollection(value.KindListPack, value.PackForm(listpack.Bytes))
+	value.RegisterCollection(value.KindList, &value.FlatForm{
+		Length: flatLength, MaxLength: value.MaxFlatCollection, Append: appendFlat, Restore: restoreFlat,
 	})
 }
 
 const flatPlain = 1 // the bit of a plain node
+
+func flatLength(o value.Object) int {
+	l := Of(o)
+	return l.quick().PlainSize()
+}
 
 func appendFlat(dst []byte, o value.Object) (_ []byte, ok bool) {
 	l := Of(o)

@@ -27,7 +27,7 @@ type taken struct {
 // freeze starts an incremental save of a large list. It returns nil if the list is small enough to save at once.
 func freeze(o value.Object) value.Saving {
 	l := Of(o)
-	if q, long := l.Quick(); long && q.Size() >= value.FreezeFrom {
+	if q, long := l.Quick(); long && q.PlainSize() >= value.FreezeFrom {
 		return &saving{f: q.Freeze(), count: uint64(q.Nodes())}
 	}
 	return nil

@@ -100,7 +100,7 @@ func (l *List) At(index int) (e Element, ok bool) {
 	return c.Get(), true
 }
 
-// End is the first element, or the last one.
+// End is the first element, or the last one, for a caller that is about to remove it.
 func (l *List) End(front bool) Element {
 	switch {
 	case l.packed() && front:

@@ -12,9 +12,9 @@ import (
 // table's (see dict.Root.AppendFlat), with nothing after the members.
 
 func init() {
-	value.RegisterFlatForm(value.KindSetInts, value.PackForm(intset.Bytes))
-	value.RegisterFlatForm(value.KindSetPack, value.PackForm(listpack.Bytes))
-	value.RegisterFlatForm(value.KindSet, &value.FlatForm{
+	value.RegisterCollection(value.KindSetInts, value.PackForm(intset.Bytes))
+	value.RegisterCollection(value.KindSetPack, value.PackForm(listpack.Bytes))
+	value.RegisterCollection(value.KindSet, &value.FlatForm{
 		Length: outside, MaxLength: value.MaxFlatCollection, Append: appendFlat, Restore: restoreFlat,
 	})
 }

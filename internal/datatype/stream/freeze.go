@@ -36,7 +36,7 @@ const maxSteps = 256
 
 // freeze starts an incremental save of a large stream. It returns nil if the stream is small enough to save at once.
 func freeze(o value.Object) value.Saving {
-	if Of(o).Bytes() < value.FreezeFrom {
+	if Of(o).PlainBytes() < value.FreezeFrom {
 		return nil
 	}
 	return &saving{f: streamlog.Freeze(o.Heap, offheap.Ref(o.Rec.Word()))}

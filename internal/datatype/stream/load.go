@@ -17,6 +17,7 @@ func loader(version int) value.Loader {
 		s, ref := streamlog.New(b.Heap())
 		s.Producers().SetRetention(Retention(b.Limits()))
 		l := loading{r: r, s: s, version: version}
+		l.growing = func() { b.Growing(value.KindStream, uint64(ref), s.PlainBytes()) }
 		if err := l.stream(); err != nil {
 			streamlog.Free(b.Heap(), ref)
 			return err
@@ -33,6 +34,7 @@ type loading struct {
 	version int
 	err     error
 	name    []byte
+	growing func() // calls value.Builder.Growing
 }
 
 func (l *loading) len() (n uint64) {
@@ -84,6 +86,7 @@ func (l *loading) fail(format string, args ...any) {
 
 func (l *loading) stream() error {
 	for n := l.len(); n > 0 && l.err == nil; n-- {
+		l.growing()
 		l.node()
 	}
 	l.head()

@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/datatype/stream/streamlog"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -32,6 +33,7 @@ func init() {
 		AppendCommands: appendCommands,
 		Digest:         digest,
 		Freeze:         freeze,
+		Nodes:          func(o value.Object) nodecodec.Chain { return Of(o).Chain() },
 		Listing:        &value.Listing{Has: NeedsRedis88, Maintain: expireProducers},
 	}, value.KindStream)
 	value.RegisterLoader(rdb.TypeStream, loader(1))

@@ -19,8 +19,8 @@ import (
 // The members come in the table's order. Their ranks save a sort each time that the set is restored.
 
 func init() {
-	value.RegisterFlatForm(value.KindZSetPack, value.PackForm(listpack.Bytes))
-	value.RegisterFlatForm(value.KindZSet, &value.FlatForm{
+	value.RegisterCollection(value.KindZSetPack, value.PackForm(listpack.Bytes))
+	value.RegisterCollection(value.KindZSet, &value.FlatForm{
 		Length: outside, MaxLength: value.MaxFlatCollection, Append: appendFlat, Restore: restoreFlat,
 	})
 }

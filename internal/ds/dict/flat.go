@@ -68,6 +68,15 @@ func (t Root) RestoreFlat(flat []byte, record func(key, src []byte) (r offheap.R
 	d.fillBucket(h, run)
 }
 
+// FlatRecords returns the records of a flat form: all that follows the segments.
+func FlatRecords(flat []byte) []byte {
+	depth, rest := uint(flat[0]), flat[1:]
+	for i := uint64(0); i < 1<<depth; rest = rest[2:] {
+		i += 1 << (depth - uint(rest[0]))
+	}
+	return rest
+}
+
 // hashed is a record and the hash of its key.
 type hashed struct {
 	ref  offheap.Ref

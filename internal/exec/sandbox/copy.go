@@ -114,7 +114,7 @@ func (b *Sandbox) copyKey(c *command.Ctx, k keyspace.Key) error {
 		return err
 	}
 	class := o.Class()
-	if err := b.reserve(class.Outside(o)); err != nil {
+	if err := b.reserve(o.PlainSize()); err != nil {
 		return err
 	}
 	to := builder{b.tx, k, keyspace.NoExpiry, c.Settings.Limits}
@@ -149,6 +149,9 @@ func (b builder) Heap() *offheap.Heap { return b.tx.Heap(b.key) }
 
 // Limits implements value.Builder.
 func (b builder) Limits() *value.Limits { return b.limits }
+
+// Growing implements value.Builder.
+func (b builder) Growing(dict.Kind, uint64, int) {}
 
 // Deadline implements value.Builder.
 func (b builder) Deadline() clock.UnixMilli { return 0 }

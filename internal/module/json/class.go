@@ -18,6 +18,9 @@ const Name = "ReJSON-RL"
 // Flattening it would hold the partition lock too long.
 const maxFlat = 256 << 10
 
+// minCompressed is the size in bytes from which a document is worth compressing.
+const minCompressed = 128
+
 func init() {
 	class := &value.Class{
 		Name:           Name,
@@ -34,7 +37,7 @@ func init() {
 		Append:    func(dst []byte, o value.Object) ([]byte, bool) { return Root(o).AppendFlat(dst) },
 		Restore:   restore,
 	})
-	value.RegisterCompression(value.KindJSON)
+	value.RegisterCompression(value.KindJSON, minCompressed, maxFlat)
 	value.RegisterModuleLoader(Name, encodingCBOR, load)
 }
 

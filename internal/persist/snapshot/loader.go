@@ -32,9 +32,10 @@ type Loader struct {
 	staging *keyspace.Staging // nil: keys go to the visible databases
 	inside  bool              // the Key method is holding the worker lock and a partition
 
-	bypass    keyspace.Bypass
-	stored    uint   // number of keys stored so far
-	keyBudget uint64 // how many more keys ResizeDB may preallocate for
+	bypass      keyspace.Bypass
+	stored      uint   // number of keys stored so far
+	checkedSize int    // the size of the present value when Growing last checked the memory usage
+	keyBudget   uint64 // how many more keys ResizeDB may preallocate for
 }
 
 // minKeySize is the minimum number of bytes that a key takes in an RDB file: a type, two lengths and, almost always, a
@@ -151,9 +152,13 @@ const roomEvery = 16
 // tier it checks after every key, because a few long strings can then fill maxmemory.
 func (l *Loader) makeRoom() {
 	l.stored++
-	if l.stored%roomEvery != 0 && !l.tx.Tiered() {
-		return
+	if l.stored%roomEvery == 0 || l.tx.Tiered() {
+		l.reclaim()
 	}
+}
+
+// reclaim does the work of makeRoom. The caller holds no lock.
+func (l *Loader) reclaim() {
 	l.workerLock.Lock()
 	defer l.workerLock.Unlock()
 	l.bypass.Flush(l.tx)
@@ -161,6 +166,21 @@ func (l *Loader) makeRoom() {
 	if l.Evict != nil {
 		l.Evict(l.tx)
 	}
+}
+
+// roomBytes is by how many bytes a long value grows between two checks of the memory usage.
+const roomBytes = 256 << 10
+
+// Growing implements value.Builder. It releases l's locks for a while, which is safe because no table refers to the
+// value yet.
+func (l *Loader) Growing(kind dict.Kind, word uint64, size int) {
+	if size < l.checkedSize+roomBytes {
+		return
+	}
+	l.checkedSize = size
+	l.leave()
+	l.tx.Loading(l.key, kind, word, l.reclaim)
+	l.lock()
 }
 
 // TryKey implements rdb.SharedSink.
@@ -173,9 +193,10 @@ func (l *Loader) TryKey(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	l.workerLock.Lock()
 	if l.tx.Locks.TryLockOne(l.key.Hash) {
 		err = l.store(m, typ, r)
-		l.tx.Unlock()
+		l.leave()
+	} else {
+		l.workerLock.Unlock()
 	}
-	l.workerLock.Unlock()
 	l.makeRoom()
 	return err
 }
@@ -196,7 +217,7 @@ func skipDead(typ byte, r *rdb.Reader) error {
 // overwrite the buffer.
 func (l *Loader) setKey(key []byte, m rdb.Meta) {
 	l.key = keyspace.KeyOf(append(l.key.B[:0], key...))
-	l.expiry = keyspace.NoExpiry
+	l.expiry, l.checkedSize = keyspace.NoExpiry, 0
 	if m.ExpireMs != rdb.None {
 		l.expiry = clock.UnixMilli(max(m.ExpireMs, 0)) // clamp times before 1970
 	}

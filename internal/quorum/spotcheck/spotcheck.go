@@ -83,7 +83,7 @@ func sizeOutside(o value.Object) int {
 	if o.IsString() { // the stored string may be compressed
 		return o.StringLen()
 	}
-	return o.Class().Outside(o)
+	return o.PlainSize()
 }
 
 // changesWhenRead reports whether a reader can change a value on one member alone. A HyperLogLog caches its count, and

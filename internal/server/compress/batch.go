@@ -72,7 +72,8 @@ func (b *batch) expand(t *keyspace.Txn) {
 			return
 		}
 		length := o.Frame().Length
-		if t.Keyspace().Compression.Expansion.ExpandIfRoom(o) {
+		if policy := &t.Keyspace().Compression.Expansion; policy.TakeRoom(o.Frame()) {
+			policy.Expand(o)
 			b.tally.gathered += length
 			b.tally.stored++
 		}
@@ -94,7 +95,7 @@ func (b *batch) selects(t *keyspace.Txn, s selection, o value.Object) bool {
 	switch {
 	case o.Compressed():
 		return c.Codec.Outdated(o.Frame())
-	case !s.plain, o.Rec.Residency() == dict.Incompressible && !s.retry, !o.Compressible():
+	case !s.plain, o.Rec.Residency() == dict.Incompressible && !s.retry, !o.Compressible(false):
 		return false
 	}
 	unused := t.Access().Unused(o.Rec, s.idleSeconds)
@@ -159,7 +160,7 @@ func (b *batch) commit(t *keyspace.Txn) {
 // holds reports whether o still serializes to flat. If so, the compressed copy is valid, whatever has happened to the
 // key since gather.
 func (b *batch) holds(o value.Object, flat []byte) bool {
-	if !o.Compressed() && !o.Compressible() {
+	if !o.Compressed() && !o.Compressible(false) {
 		return false
 	}
 	var ok bool

@@ -1,5 +1,5 @@
 // Package compress decides when values are compressed, and how much time that may take. A batch does the work
-// (batch.go).
+// (batch.go), also on the nodes of long lists and streams (nodes.go).
 //
 // One goroutine compresses idle values in the background, with a bounded share of a core (background.go). A client can
 // write faster than that. So at maxmemory the writers compress too, in the time that they would otherwise spend on
@@ -62,7 +62,9 @@ func New(o Options) *Compressor {
 	c := &Compressor{opt: o, wake: event.NewWakeup()}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.state = &o.Keyspace.Compression
+	c.state.Always = o.Config.Bool(config.DebugCompressionAlways)
 	c.codec = &c.state.Codec
+	c.codec.Contain = func(encode func()) { o.Panics.Try("compressing a value", encode) }
 	c.batches.New = func() any { return new(batch) }
 	return c
 }
@@ -70,6 +72,7 @@ func New(o Options) *Compressor {
 // Configure is called at the start, and whenever maxmemory or value-compression changes.
 func (c *Compressor) Configure(maxMemory int64) {
 	c.maxMemory.Store(maxMemory)
+	c.state.Expansion.Allow(0, 0) // until the next Check, which knows the new limit
 	c.renewAt.Store(0)
 	c.throttle.reset()
 	c.throttle.lowest.Store(math.MaxInt64)
@@ -110,6 +113,9 @@ const protectionTime = 10 * time.Second
 // allowExpansion sets how much memory reads may use to keep values decompressed until the next Check. Hot values may
 // use the free memory. A cache also evicts keys for them, but only up to the expansion policy's reserve.
 func (c *Compressor) allowExpansion(used, limit int64) {
+	if c.state.Always {
+		return
+	}
 	policy := &c.state.Expansion
 	if now := c.opt.Clock.Mono(); now >= c.renewAt.Load() {
 		c.renewAt.Store(now.Add(protectionTime))
@@ -118,13 +124,8 @@ func (c *Compressor) allowExpansion(used, limit int64) {
 	often := limit - limit/roomyPart - used
 	hot := limit - limit/fullPart - used - max(often, 0)
 	isCache := c.opt.Keyspace.Policy() != eviction.NoEviction
-	switch {
-	case !isCache:
-		hot = max(hot, min(policy.Reserve(), (limit-used)/2))
-	case used-c.opt.Limiter.Overshoot(limit) <= limit:
-		hot = max(hot, policy.Reserve())
-	}
-	policy.Allow(often, hot)
+	policy.Allow(often, max(hot, min(policy.Reserve(), (limit-used)/2)))
+	policy.AllowEvictions(isCache && used-c.opt.Limiter.Overshoot(limit) <= limit)
 }
 
 // These are thresholds for the free memory, as divisors of the memory limit.
@@ -176,6 +177,8 @@ const (
 func (c *Compressor) task(used int64) task {
 	limit, enabled, frames := c.limit(), c.enabled(), c.codec.Stats.Frames.Load()
 	switch {
+	case c.state.Always:
+		return nothing
 	case c.mode() == config.CompressNothing && frames > 0 && used < limit-limit/roomyPart:
 		return expandAll
 	case enabled && used > limit-limit/fullPart && c.throttle.benefit.good():
@@ -212,7 +215,7 @@ func (c *Compressor) compressBatch(tx *keyspace.Txn, t task, unlocked func(func(
 	}
 	defer c.codec.Return(e)
 	// After a panic of zstd, the values without a frame count as incompressible.
-	unlocked(func() { c.opt.Panics.Try("compressing a value", func() { b.encode(e) }) })
+	unlocked(func() { c.codec.Contain(func() { b.encode(e) }) })
 	b.commit(tx)
 	c.opt.Host.Cycle.Compress.Stored.Add(int64(b.tally.stored))
 	c.opt.Host.Cycle.Compress.Rejected.Add(int64(b.tally.rejected))

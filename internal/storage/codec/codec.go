@@ -24,7 +24,7 @@ import (
 // The lengths in bytes of the values that are worth compressing. Shorter ones gain too little. Longer ones would take
 // more than a millisecond to read.
 const (
-	MinLength = 128
+	MinLength = 64
 	MaxLength = 1 << 20
 )
 

@@ -4,9 +4,11 @@ package expansion
 
 import (
 	"sync/atomic"
+	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/value"
 )
 
@@ -19,6 +21,8 @@ type Policy struct {
 
 	// often and hot are the remaining budgets, in bytes, for decompressing values that reach OftenReads and HotReads.
 	often, hot atomic.Int64
+	// evicts says that a hot value may also draw on reserve when no memory is free.
+	evicts atomic.Bool
 	// reserve is the remaining budget, in bytes of growth, for protecting expanded values from being compressed again.
 	reserve atomic.Int64
 	// protected holds the low 32 bits of the hashes of keys whose values must stay uncompressed. The high bits choose
@@ -45,6 +49,10 @@ func (p *Policy) Allow(often, hot int64) {
 	p.hot.Store(hot)
 }
 
+// AllowEvictions says whether hot values may go on expanding, within the reserve, when the budgets of Allow are used
+// up. A cache then evicts other keys for them.
+func (p *Policy) AllowEvictions(allowed bool) { p.evicts.Store(allowed) }
+
 // Renew lets all protected values be compressed again. Values that reads and edits expand from now on are protected,
 // until their total growth reaches reserve bytes.
 func (p *Policy) Renew(reserve int64) {
@@ -61,35 +69,58 @@ func (p *Policy) Reserve() int64 { return p.reserve.Load() }
 // memory. That cannot be left to the background: a script may read a value a million times before anybody else gets its
 // partition.
 func (p *Policy) NoteRead(hash uint64, o value.Object, now clock.UnixMilli) {
-	weight := min(1+o.Frame().Length/bytesPerRead, HotReads/2)
-	reads := o.CountReads(weight, now.Unix())
-	if reads == weight {
-		return // a single read may just be a backup tool that reads all keys
+	if p.admit(o.Frame(), o.Reads(), now.Unix()) {
+		p.expandForUse(hash, o)
 	}
-	allowed := reads >= OftenReads && spend(&p.often, o) || reads >= HotReads && spend(&p.hot, o)
-	if !allowed {
-		return
-	}
-	p.expandForUse(hash, o)
 }
+
+// AdmitNode implements nodecodec.Policy. A node is never protected, but draws on the same reserve. That bounds how much
+// a full server expands only to compress it again.
+func (p *Policy) AdmitNode(f codec.Frame, reads *codec.ReadCount) bool {
+	if !p.admit(f, reads, int64(clock.Real.Mono())/int64(time.Second)) {
+		return false
+	}
+	spend(&p.reserve, f)
+	p.Count.Add(1)
+	return true
+}
+
+// admit counts a read of f in the given second, and reports whether f deserves to be expanded. If so, it has charged
+// the growth to a budget, or else the caller must charge it to the reserve.
+func (p *Policy) admit(f codec.Frame, count *codec.ReadCount, second int64) bool {
+	weight := min(1+f.Length/bytesPerRead, HotReads/2)
+	reads := count.Add(weight, second)
+	if reads == weight {
+		return false // a single read may just be a backup tool that reads all keys
+	}
+	if reads < HotReads {
+		return reads >= OftenReads && spend(&p.often, f)
+	}
+	return p.TakeFree(f) || p.evicts.Load() && p.reserve.Load() >= growth(f)
+}
+
+// TakeFree reports whether free memory allows expanding f, and charges the growth to a budget if so. It implements
+// nodecodec.Policy.
+func (p *Policy) TakeFree(f codec.Frame) bool { return spend(&p.often, f) || spend(&p.hot, f) }
+
+// growth returns by how many bytes decompressing f would grow it.
+func growth(f codec.Frame) int64 { return int64(max(f.Length-len(f.Body), 1)) }
 
 // expandForUse decompresses o, and protects it from being compressed again if p.reserve allows. Without that limit, a
 // client that touches one value after another would fill the memory with protected values.
 func (p *Policy) expandForUse(hash uint64, o value.Object) {
-	if spend(&p.reserve, o) {
+	if spend(&p.reserve, o.Frame()) {
 		p.protect(hash)
 	}
 	p.Expand(o)
 }
 
-// spend deducts the bytes by which decompressing o would grow it from allowance, and reports whether there were enough.
-func spend(allowance *atomic.Int64, o value.Object) bool {
-	f := o.Frame()
-	growth := int64(f.Length - len(f.Body))
-	if allowance.Load() < growth {
+// spend deducts the growth of f from allowance, and reports whether there was enough.
+func spend(allowance *atomic.Int64, f codec.Frame) bool {
+	if allowance.Load() < growth(f) {
 		return false
 	}
-	allowance.Add(-growth)
+	allowance.Add(-growth(f))
 	return true
 }
 
@@ -102,20 +133,20 @@ func (p *Policy) BeforeEdit(hash uint64, o value.Object) {
 	o.Rec.SetResidency(dict.Plain) // the record may have been marked Incompressible
 }
 
+// MayStayPlain reports whether the compressed value o may stay plain after a command has removed a part of it: if there
+// is free memory, or if the value is hot. The command counts as a read.
+func (p *Policy) MayStayPlain(o value.Object, now clock.UnixMilli) bool {
+	return p.TakeFree(o.Frame()) || p.admit(o.Frame(), o.Reads(), now.Unix())
+}
+
 // Expand makes the compressed value o plain.
 func (p *Policy) Expand(o value.Object) {
 	o.Expand()
 	p.Count.Add(1)
 }
 
-// ExpandIfRoom decompresses o if the budget for often-read values allows, and reports whether it did.
-func (p *Policy) ExpandIfRoom(o value.Object) bool {
-	room := spend(&p.often, o)
-	if room {
-		p.Expand(o)
-	}
-	return room
-}
+// TakeRoom reports whether the budget for often-read values allows expanding f, and charges the growth to it if so.
+func (p *Policy) TakeRoom(f codec.Frame) bool { return spend(&p.often, f) }
 
 func (p *Policy) protect(hash uint64) { p.place(hash).Store(uint32(hash)) }
 

@@ -54,6 +54,9 @@ func (part *partition) noteChange(t *Txn, k Key, gone bool) {
 	if t.Tiered() && !gone {
 		t.noteWrite(part, k)
 	}
+	if t.ks.Compression.Always && !gone {
+		t.noteTouched(k)
+	}
 	if t.ks.Forecast.Samples(k.Hash) {
 		t.sampleChange(k, gone)
 	}

@@ -40,12 +40,20 @@ type coldState struct {
 
 	copies      map[uint32]coldCopy // in-memory copies of cold values, by tier.Handle.ID
 	copiedBytes int64
-	touched     []touchedKey // keys to offload at Unlock; see TierSettings.Always
 }
 
+// recordCopy is a plain copy of a record, which is in no table.
+type recordCopy struct {
+	heap   *offheap.Heap
+	record offheap.Ref
+}
+
+func (c recordCopy) object() value.Object { return value.ObjectAt(c.heap, c.record) }
+
+func (c recordCopy) free() { value.FreeRecord(c.heap, c.record) }
+
 type coldCopy struct {
-	heap    *offheap.Heap
-	record  offheap.Ref
+	recordCopy
 	counted bool // a read of this copy has been reported to Tier.noteRead
 }
 
@@ -94,22 +102,13 @@ func (c Cold) Needed() bool { return c.t.cold.wanted && c.t.cold.tier.InUse() }
 // CopiedBytes returns the length of the cold values that have been loaded since the last call of Want.
 func (c Cold) CopiedBytes() int64 { return c.t.cold.copiedBytes }
 
-// endCold frees t's copies of cold values and applies TierSettings.Always. It runs just before t unlocks its
-// partitions.
-func (t *Txn) endCold() {
-	t.cold.freeCopies()
-	if len(t.cold.touched) > 0 {
-		t.offloadTouched()
-	}
-}
-
 func (s *coldState) freeCopies() {
 	s.copiedBytes = 0
 	if len(s.copies) == 0 {
 		return
 	}
 	for _, c := range s.copies {
-		value.FreeRecord(c.heap, c.record)
+		c.free()
 	}
 	const worthKeeping = 8
 	if len(s.copies) > worthKeeping {
@@ -219,7 +218,7 @@ func (c Cold) Load(o value.Object) (value.Object, error) {
 		s.tier.noteUnreadable(o, err)
 		return o, &ColdError{err}
 	}
-	copied := coldCopy{heap: o.Heap, record: o.Load(stored)}
+	copied := coldCopy{recordCopy: recordCopy{o.Heap, o.Load(stored)}}
 	if s.copies == nil {
 		s.copies = map[uint32]coldCopy{}
 	}
@@ -245,8 +244,6 @@ func (c Cold) Recall(o value.Object) (value.Object, error) {
 	l.recallIfCopied(t, k)
 	return l.object(), nil
 }
-
-func (c coldCopy) object() value.Object { return value.ObjectAt(c.heap, c.record) }
 
 func (tr *Tier) noteUnreadable(o value.Object, err error) {
 	if tr.Unreadable != nil {
@@ -356,6 +353,6 @@ func (l *location) replaceStub(t *Txn, record offheap.Ref) {
 func (t *Txn) noteWrite(part *partition, k Key) {
 	part.recency.noteWrite(k.Hash)
 	if t.cold.tier.settings.Load().Always {
-		t.cold.touched = append(t.cold.touched, touchedKey{t.db, string(k.B)})
+		t.noteTouched(k)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/expansion"
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
@@ -18,9 +19,13 @@ import (
 //
 // It is safe for concurrent use.
 type Compression struct {
-	Codec     codec.Codec
+	value.CompressedValues
 	Expansion expansion.Policy
+	// Always is for tests. Each Txn compresses the values that it has changed, before it unlocks them. Set it before
+	// the keyspace is in use.
+	Always bool
 
+	nodes     nodecodec.Shared
 	turn      atomic.Uint64   // number of partitions that the sweep has finished or skipped, over all rounds
 	positions []sweepPosition // sweep position in each partition, guarded by that partition's lock
 }
@@ -39,8 +44,9 @@ type Sweep struct {
 	// Skipped reports whether a busy partition or a frozen value has been skipped since the last call of Next began.
 	Skipped bool
 
-	at   location // current record; Next sets the partition, and Find the other fields
-	refs []offheap.Ref
+	at    location // current record; Next sets the partition, and Find the other fields
+	refs  []offheap.Ref
+	again bool // see Again
 }
 
 type sweepPosition struct {
@@ -55,9 +61,14 @@ const sweepRecords = 256
 // Next visits the next records of one partition, until visit returns false or about sweepRecords have been visited.
 // visit gets the table's index, with which Find can look the key up again.
 func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) {
+	s.Visited, s.Skipped, s.again = 0, false, false
+	if t.loading.visit {
+		s.visitLoading(t, visit)
+		return
+	}
 	c := &t.ks.Compression
 	turn := c.turn.Load()
-	s.at.part, s.Visited, s.Skipped = t.ks.partitions[turn%uint64(len(t.ks.partitions))], 0, false
+	s.at.part = t.ks.partitions[turn%uint64(len(t.ks.partitions))]
 	if !s.TryLock(t) {
 		c.turn.CompareAndSwap(turn, turn+1)
 		return
@@ -67,6 +78,10 @@ func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) 
 		c.turn.CompareAndSwap(turn, turn+1)
 	}
 }
+
+// Again makes the sweep return to the present record, which needs more than one visit. Only the visit function of Next
+// may call it, and must then return false.
+func (s *Sweep) Again() { s.again = true }
 
 // advance visits the next records of a locked partition, from position p on. It reports whether it has reached the end
 // of the partition, in which case it resets p.
@@ -97,6 +112,9 @@ func (s *Sweep) bucket(tb *table, p *sweepPosition, visit func(int, value.Object
 		if part.frozenAt(o) != nil { // a snapshot identifies a frozen value by its address
 			s.Skipped = true
 		} else if !visit(p.table, o) {
+			if s.again {
+				p.record--
+			}
 			return false
 		}
 	}
@@ -127,6 +145,9 @@ func (s *Sweep) TryLock(t *Txn) bool {
 // Find looks a key up again after TryLock. Its value, and even the table, may have been replaced since Next. ok is
 // false if the key is absent or its value is frozen.
 func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
+	if table == LoadingTable {
+		return t.loading.object, true
+	}
 	if !s.at.findAgain(t.ks, table, k) {
 		return o, false
 	}
@@ -134,12 +155,15 @@ func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
 }
 
 // Replace replaces the value of k, which Find has just returned, with f, its compressed form.
-func (s *Sweep) Replace(t *Txn, k Key, f codec.Frame) {
-	o := s.at.object()
-	invariant.Assert(s.at.part.frozenAt(o) == nil, "compressing a frozen value")
+func (s *Sweep) Replace(t *Txn, k Key, f codec.Frame) { s.at.compress(t, k, f) }
+
+// compress replaces the value at l with f, its compressed form.
+func (l *location) compress(t *Txn, k Key, f codec.Frame) {
+	o := l.object()
+	invariant.Assert(l.part.frozenAt(o) == nil, "compressing a frozen value")
 	access := o.Rec.Access() // restored below, because reshape updates the access bits
 	shape, stub := o.Compress(f)
 	o.Class().Free(o)
-	copy(s.at.reshape(t, k.B, shape), stub[:])
-	s.at.object().Rec.SetAccess(access)
+	copy(l.reshape(t, k.B, shape), stub[:])
+	l.object().Rec.SetAccess(access)
 }

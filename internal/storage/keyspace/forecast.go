@@ -31,11 +31,7 @@ type sampledValue struct{ o value.Object }
 func (v *sampledValue) Expiry() clock.UnixMilli { return expiryOf(v.o.Rec) }
 
 func (v *sampledValue) Size() int {
-	record := offheap.RoundUp(v.o.Rec.Size())
-	if v.o.Compressed() {
-		return record + int(v.o.Frame().Length)
-	}
-	return record + v.o.Class().Outside(v.o)
+	return offheap.RoundUp(v.o.Rec.Size()) + v.o.PlainSize()
 }
 
 // sampleRead reports a lookup of a key in the sample.

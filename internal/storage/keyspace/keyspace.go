@@ -170,7 +170,10 @@ func New(o Options) (*Keyspace, error) {
 		ks.partitions = append(ks.partitions, part)
 	}
 	ks.waiters = waitlist.New(&ks.Manager, len(ks.partitions))
-	space.Codec = &ks.Compression.Codec
+	space.Compressed = &ks.Compression.CompressedValues
+	space.CompressedNodes = &ks.Compression.nodes
+	ks.Compression.nodes.Codec = &ks.Compression.Codec
+	ks.Compression.nodes.Policy = &ks.Compression.Expansion
 	ks.Compression.positions = make([]sweepPosition, len(ks.partitions))
 	if o.Tier != nil {
 		ks.Tier = &Tier{store: o.Tier, values: value.ColdValues{Store: o.Tier}}

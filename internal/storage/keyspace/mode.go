@@ -31,8 +31,12 @@ func (t *Txn) Begin(mode Mode) { t.mode, t.result = mode, Result{} }
 // End returns t to the mode Client, for the owner's work between requests.
 func (t *Txn) End() { t.mode = Client }
 
-// TakeResult returns what t has done since Begin or the last TakeResult. Call it after each command.
+// TakeResult returns what t has done since Begin or the last TakeResult. Call it after each command. It ends the
+// command's use of compressed values (see decoded.go), which invalidates its Objects.
 func (t *Txn) TakeResult() Result {
+	if t.decoded.any {
+		t.endDecoded()
+	}
 	result := t.result
 	t.result = Result{}
 	return result

@@ -25,7 +25,11 @@ func (t *Txn) Mutate(k Key) (m Mutable, ok bool) {
 }
 
 // Open is like Txn.Mutate, but fills in m. Hot paths use it because a Mutable is costly to copy.
-func (m *Mutable) Open(t *Txn, k Key) bool {
+func (m *Mutable) Open(t *Txn, k Key) bool { return m.OpenFor(t, k, true) }
+
+// OpenFor is like Open. mayGrow is false for a command that is admitted even if memory is full. A value that such a
+// command expands is compressed again when the command ends, unless there is room.
+func (m *Mutable) OpenFor(t *Txn, k Key, mayGrow bool) bool {
 	m.t, m.k = t, k
 	if !t.find(k, &m.l) {
 		m.Object = value.Object{}
@@ -37,7 +41,11 @@ func (m *Mutable) Open(t *Txn, k Key) bool {
 	if m.Rec.Residency() != dict.Plain {
 		m.l.recall(t, k)
 		m.Object = m.l.object()
-		t.ks.Compression.Expansion.BeforeEdit(k.Hash, m.Object)
+		if mayGrow {
+			t.ks.Compression.Expansion.BeforeEdit(k.Hash, m.Object)
+		} else {
+			t.expandToRemove(k, m.Object)
+		}
 	}
 	if !t.in(NoTouch) {
 		t.access.Touch(m.Rec, eviction.Write)

@@ -105,24 +105,3 @@ func (x *Transfer) offloadNow(t *Txn) error {
 	x.Commit(t)
 	return nil
 }
-
-// touchedKey is a key that a Txn has written, while TierSettings.Always is on.
-type touchedKey struct {
-	slot int
-	name string
-}
-
-// offloadTouched implements TierSettings.Always. A value that cannot be written stays in memory.
-func (t *Txn) offloadTouched() {
-	defer t.selectSlot(t.db)
-	var x Transfer
-	seen := map[touchedKey]bool{}
-	for _, k := range t.cold.touched {
-		if !seen[k] {
-			seen[k], t.db = true, k.slot
-			x.addKey(t, KeyOf([]byte(k.name)))
-		}
-	}
-	t.cold.touched = nil
-	_ = x.offloadNow(t)
-}

@@ -86,6 +86,9 @@ type Txn struct {
 	journal            journal
 	sampling           sampling
 	cold               coldState
+	decoded            decodedValues
+	touched            []touchedKey // see always.go
+	loading            loadingValue
 
 	readViews      []*ReadView // see earlierReadViews
 	knowsReadViews bool
@@ -163,8 +166,14 @@ func (t *Txn) Unlock() {
 	if len(t.sampling.written) > 0 {
 		t.sampleWrites()
 	}
+	if t.decoded.any {
+		t.endDecoded()
+	}
 	if t.Tiered() {
-		t.endCold()
+		t.cold.freeCopies()
+	}
+	if len(t.touched) > 0 {
+		t.applyAlways()
 	}
 	if t.knowsReadViews {
 		t.readViews, t.knowsReadViews = nil, false

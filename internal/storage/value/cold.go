@@ -24,7 +24,7 @@ type ColdValues struct {
 	Store *tier.Store
 	// PlainBytes is the total uncompressed length of the cold values.
 	PlainBytes atomic.Int64
-	// TableElements is the number of elements in the cold values that would have a hash table in memory.
+	// TableElements is about the number of elements in the cold values that would have a hash table in memory.
 	TableElements atomic.Int64
 }
 
@@ -195,9 +195,7 @@ func (o Object) CountCold(stub [dict.StubSize]byte) { cold(stub[:]).count(o, 1) 
 func (c cold) count(o Object, n int64) {
 	values := coldValuesOf(o.Heap)
 	values.PlainBytes.Add(n * int64(c.length()))
-	if kind := o.Rec.Kind(); kind == KindHash || kind == KindSet || kind == KindZSet {
-		values.TableElements.Add(n * int64(c.get(coldElements)))
-	}
+	values.TableElements.Add(n * tableElements(o.Rec.Kind(), c.get(coldElements)))
 	c.holdDictionary(o.Heap, n)
 }
 

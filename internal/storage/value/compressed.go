@@ -2,25 +2,76 @@ package value
 
 import (
 	"encoding/binary"
-	"math"
 	"sync"
+	"sync/atomic"
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/codec"
+	"sigrun/internal/storage/nodecodec"
+	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/offheap"
 )
 
 // A compressed value is a codec.Frame of its flat form. Its record has the residency dict.Compressed and still has a
 // kind of the same data type, so type checks need no special case.
 //
-// Compression is transparent to command handlers. Readers get a decoded copy: Object.Bytes for a string, and
-// Object.Flat for the accessors of other types. Writers get the value from the keyspace, which decompresses it first.
-// Everything else goes through the Class, and each residency has its own.
+// Compression is transparent to command handlers. Readers get a decoded copy. A string or a JSON document is read in
+// its flat form, through Object.Bytes or Object.Flat. The code of a collection needs its blocks, so it gets a plain
+// copy of the record, as it does for a cold value: see Object.Decode. Writers get the value from the keyspace, which
+// decompresses it first. Everything else goes through the Class, and each residency has its own.
+//
+// A list or stream that is too long for that is compressed node by node, and stays Plain: see package nodecodec.
 
-// RegisterCompression lets the values of a kind with a flat form be compressed. The operations of its class that read
-// the content must accept compressed values too. It is for init functions of types.
-func RegisterCompression(kind dict.Kind) {
+// CompressedValues is what the compressed values of one offheap.Space share.
+type CompressedValues struct {
+	Codec codec.Codec
+	// TableElements is about the number of elements in the compressed values whose plain form has a hash table.
+	TableElements atomic.Int64
+}
+
+func compressedValuesOf(h *offheap.Heap) *CompressedValues {
+	return h.Space().Compressed.(*CompressedValues)
+}
+
+func codecOf(h *offheap.Heap) *codec.Codec { return &compressedValuesOf(h).Codec }
+
+// compressions says how the values of each kind are compressed. A maxLength of 0 means that they are not.
+var compressions [256]struct {
+	minLength, maxLength int  // bounds on FlatForm.Length
+	collection           bool // readers need Object.Decode
+}
+
+// MaxCompressedCollection is the size in bytes up to which a collection is compressed as a whole. Reading one element
+// decodes all of them, which takes up to about 100 µs at this size.
+const MaxCompressedCollection = 64 << 10
+
+// RegisterCollection gives a registered kind a flat form, in which its values can be compressed and stored in the
+// tier. It is for init functions of types.
+func RegisterCollection(kind dict.Kind, form *FlatForm) {
+	RegisterFlatForm(kind, form)
+	RegisterCompression(kind, codec.MinLength, MaxCompressedCollection)
+	compressions[kind].collection = true
+
+	c, plain := classes[dict.Compressed][kind], ClassOf(kind)
+	c.AppendRDB = func(dst []byte, o Object, p *rdb.Compressor) []byte {
+		o.withDecoded(func(o Object) { dst = plain.AppendRDB(dst, o, p) })
+		return dst
+	}
+	c.AppendCommands = func(dst, key []byte, o Object) []byte {
+		o.withDecoded(func(o Object) { dst = plain.AppendCommands(dst, key, o) })
+		return dst
+	}
+	c.Digest = func(d Digester, o Object) {
+		o.withDecoded(func(o Object) { plain.Digest(d, o) })
+	}
+}
+
+// RegisterCompression lets the values of a kind be compressed if their flat form has minLength to maxLength bytes,
+// which must be within the codec's limits. The operations of its class that read the content must accept compressed
+// values too. It is for init functions of types.
+func RegisterCompression(kind dict.Kind, minLength, maxLength int) {
+	compressions[kind].minLength, compressions[kind].maxLength = minLength, maxLength
 	c := withoutBlocks(kind)
 	c.Free = freeCompressed
 	c.Copy = copyCompressed
@@ -33,16 +84,14 @@ func RegisterCompression(kind dict.Kind) {
 
 // compressed is the stub in the record of a compressed value:
 //
-//	block:5 dictionary:1 reads:1 second:1 fields:7
+//	block:5 dictionary:1 reads:2 fields:7
 //
-// block holds the frame's body. reads counts the reads in one Unix second, and second is the low byte of that time.
-// fields packs three numbers of 21, 21 and 14 bits.
+// block holds the frame's body, and reads is a codec.ReadCount. fields packs three numbers of 21, 21 and 14 bits.
 type compressed []byte
 
 const (
 	atDictionary = 5
 	atReads      = 6
-	atSecond     = 7
 	atFields     = 8
 )
 
@@ -68,8 +117,6 @@ func (c compressed) field(i int) int {
 	return int(fields >> (i * fieldBits) & (1<<fieldBits - 1))
 }
 
-func codecOf(h *offheap.Heap) *codec.Codec { return h.Space().Codec.(*codec.Codec) }
-
 // Compressed reports whether o is stored compressed.
 func (o Object) Compressed() bool { return o.Rec.Residency() == dict.Compressed }
 
@@ -93,16 +140,54 @@ func (o Object) WithFlat(use func(flat []byte)) {
 	flatBuffers.Put(buf)
 }
 
+// NeedsDecoding reports whether o is a compressed collection, whose type can only read the result of Decode.
+func (o Object) NeedsDecoding() bool { return o.Compressed() && compressions[o.Rec.Kind()].collection }
+
+// Decode makes a plain copy of the record of the compressed value o, in o's heap. The caller must free the copy with
+// FreeRecord.
+func (o Object) Decode() (record offheap.Ref) {
+	o.WithFlat(func(flat []byte) { record = o.restore(flat) })
+	return record
+}
+
+// withDecoded calls use with a plain copy of the compressed value o, which is valid until use returns.
+func (o Object) withDecoded(use func(plain Object)) {
+	record := o.Decode()
+	defer FreeRecord(o.Heap, record)
+	use(ObjectAt(o.Heap, record))
+}
+
 // Compressible reports whether o, which is not compressed, is in memory and has a type and a size that can be
-// compressed.
-func (o Object) Compressible() bool {
+// compressed as a whole. anyLength includes the collections that are too short to gain anything.
+func (o Object) Compressible(anyLength bool) bool {
 	kind := max(o.Rec.Kind(), dict.KindBlob)
-	if o.Cold() || classes[dict.Compressed][kind] == nil || o.elements() > maxElements {
+	limits := &compressions[kind]
+	if o.Cold() || limits.maxLength == 0 || o.elements() > maxElements {
 		return false
 	}
-	form := FlatFormOf(kind)
-	n := form.Length(o)
-	return codec.MinLength <= n && n <= min(form.MaxLength, codec.MaxLength)
+	n := FlatFormOf(kind).Length(o)
+	longEnough := n >= limits.minLength || anyLength && limits.collection
+	return longEnough && n <= limits.maxLength
+}
+
+// PlainSize estimates the bytes outside the record of o if nothing in it were compressed. It is 0 for a cold value.
+func (o Object) PlainSize() int {
+	if o.Compressed() {
+		return o.Frame().Length
+	}
+	size := o.Class().Outside(o)
+	if nodes := o.Nodes(); nodes != nil {
+		size += int(nodes.Status().Saved)
+	}
+	return size
+}
+
+// Nodes returns the nodes of a value that can be compressed node by node, or nil.
+func (o Object) Nodes() nodecodec.Chain {
+	if nodes := o.Class().Nodes; nodes != nil {
+		return nodes(o)
+	}
+	return nil
 }
 
 // AppendFlat appends the flat form of a value that is Compressed or Compressible. ok is false if it cannot be
@@ -112,7 +197,7 @@ func (o Object) AppendFlat(dst []byte) (_ []byte, ok bool) {
 		return codecOf(o.Heap).Decode(dst, o.Frame()), true
 	}
 	grown, ok := FlatFormOf(o.Rec.Kind()).Append(dst, o)
-	if n := len(grown) - len(dst); !ok || n < codec.MinLength || n > codec.MaxLength {
+	if !ok || len(grown)-len(dst) > codec.MaxLength {
 		return dst, false
 	}
 	return grown, true
@@ -125,24 +210,37 @@ func (o Object) Compress(f codec.Frame) (shape dict.Shape, stub [dict.StubSize]b
 		o.elements()<<(elementsField*fieldBits)
 	dict.PutInt(stub[atFields:], int64(fields))
 	stub[atDictionary] = f.Dictionary
-	compressed(stub[:]).store(o.Heap, f)
+	compressed(stub[:]).store(o.Heap, o.Rec.Kind(), f)
 	shape = o.Rec.Shape()
 	shape.Kind, shape.Residency = max(shape.Kind, dict.KindBlob), dict.Compressed // an inline string becomes a blob
 	return shape, stub
 }
 
-func (c compressed) store(h *offheap.Heap, f codec.Frame) {
+func (c compressed) store(h *offheap.Heap, kind dict.Kind, f codec.Frame) {
 	c.setBlock(h.Clone(f.Body))
+	c.retain(h, kind, f)
+}
+
+// retain accounts for a stored copy of the frame f, whose stub is c. freeCompressed undoes it.
+func (c compressed) retain(h *offheap.Heap, kind dict.Kind, f codec.Frame) {
 	codecOf(h).Retain(f)
+	c.countElements(h, kind, 1)
+}
+
+func (c compressed) countElements(h *offheap.Heap, kind dict.Kind, copies int64) {
+	if n := tableElements(kind, c.field(elementsField)); n > 0 {
+		compressedValuesOf(h).TableElements.Add(copies * n)
+	}
 }
 
 func copyCompressed(h *offheap.Heap, dst []byte, o Object) {
 	copy(dst, o.compressed())
-	compressed(dst).store(h, o.Frame())
+	compressed(dst).store(h, o.Rec.Kind(), o.Frame())
 }
 
 func freeCompressed(o Object) {
 	codecOf(o.Heap).Release(o.Frame())
+	o.compressed().countElements(o.Heap, o.Rec.Kind(), -1)
 	o.Heap.Free(o.compressed().block(), offheap.Values)
 }
 
@@ -150,7 +248,7 @@ func freeCompressed(o Object) {
 // value's dictionary, so it must be passed to ConsumeCompressed exactly once.
 func (o Object) AppendCompressed(dst []byte) []byte {
 	f, record := o.Frame(), o.Rec.Bytes()
-	codecOf(o.Heap).Retain(f)
+	o.compressed().retain(o.Heap, o.Rec.Kind(), f)
 	dst = binary.AppendUvarint(dst, uint64(len(record)))
 	return append(append(dst, record...), f.Body...)
 }
@@ -180,13 +278,5 @@ func (o Object) Expand() {
 	})
 }
 
-// CountReads notes n reads of the compressed value o in the given Unix second. It returns the number of reads in that
-// second, up to 255.
-func (o Object) CountReads(n int, second int64) int {
-	c := o.compressed()
-	if c[atSecond] != byte(second) {
-		c[atSecond], c[atReads] = byte(second), 0
-	}
-	c[atReads] = byte(min(int(c[atReads])+n, math.MaxUint8))
-	return int(c[atReads])
-}
+// Reads returns the count of recent reads of the compressed value o.
+func (o Object) Reads() *codec.ReadCount { return (*codec.ReadCount)(o.compressed()[atReads:]) }

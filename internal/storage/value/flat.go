@@ -51,6 +51,16 @@ func RegisterFlatForm(kind dict.Kind, form *FlatForm) {
 // FlatFormOf returns the flat form of a kind, or nil. All string kinds share the form of dict.KindBlob.
 func FlatFormOf(kind dict.Kind) *FlatForm { return flatForms[max(kind, dict.KindBlob)] }
 
+// tableElements returns what a value of a kind with a flat form and that many elements adds to TableElements, in
+// ColdValues or CompressedValues. An empty hash table takes about as much memory as four elements do.
+func tableElements(kind dict.Kind, elements int) int64 {
+	const emptyTable = 4
+	if kind == KindHash || kind == KindSet || kind == KindZSet {
+		return int64(elements + emptyTable)
+	}
+	return 0
+}
+
 // elements returns the number of elements of o, or 0 if its class has no Len.
 func (o Object) elements() int {
 	if length := o.Class().Len; length != nil {
@@ -63,6 +73,6 @@ func (o Object) elements() int {
 // for the classes of compressed and cold values.
 func withoutBlocks(kind dict.Kind) *Class {
 	c := *ClassOf(kind)
-	c.Effort, c.FreeSome, c.Defrag, c.Freeze, c.Elements = nil, nil, nil, nil, nil
+	c.Effort, c.FreeSome, c.Defrag, c.Freeze, c.Elements, c.Nodes = nil, nil, nil, nil, nil, nil
 	return &c
 }

@@ -16,6 +16,10 @@ type Builder interface {
 	// Value takes a non-string value, as the kind and the payload word of its record. Its blocks must come from Heap. A
 	// loader that fails must free them itself.
 	Value(kind dict.Kind, word uint64)
+	// Growing lets the builder compress nodes of the unfinished value, which may only fit into memory that way. A
+	// loader of a type with Class.Nodes calls it between nodes. size is the value's PlainSize so far. Views of the
+	// value's contents become invalid.
+	Growing(kind dict.Kind, word uint64, size int)
 	// Heap is where blocks of the value come from.
 	Heap() *offheap.Heap
 	// Limits returns the sizes at which values change their encoding.

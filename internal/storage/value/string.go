@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/offheap"
 )
@@ -40,8 +41,8 @@ func init() {
 		Restore:   func(h *offheap.Heap, payload, flat []byte) { PutBlob(payload, h.Clone(flat), len(flat)) },
 	})
 	// A string becomes a blob when it is compressed, because it has to expand without moving its record. Clients cannot
-	// tell: from codec.MinLength bytes on, every kind has the encoding "raw".
-	RegisterCompression(dict.KindBlob)
+	// tell: from embedLimit bytes on, every kind has the encoding "raw".
+	RegisterCompression(dict.KindBlob, embedLimit, codec.MaxLength)
 	RegisterLoader(rdb.TypeString, loadString)
 }
 

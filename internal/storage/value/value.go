@@ -10,6 +10,7 @@ package value
 import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/offheap"
 )
@@ -87,6 +88,8 @@ type Class struct {
 	// its first block. Freeze starts saving o, or returns nil if o is better saved in one go. From then on,
 	// offheap.Heap.Saving must map that block's address to the result's State.
 	Freeze func(o Object) Saving
+	// Nodes is set for types whose long values are compressed node by node. It returns nil if o has no nodes.
+	Nodes func(o Object) nodecodec.Chain
 
 	// Due returns a time before which no part of o expires. Due and Expire are set only for dict.KindTimed, whose parts
 	// (hash fields) can expire.

@@ -28,10 +28,9 @@ const (
 type Space struct {
 	base unsafe.Pointer
 
-	// Codec is what decodes the compressed values in the space. Its owner sets it before there are any.
-	Codec any
-	// CompressedNodes is what the compressed nodes of lists and streams share.
-	CompressedNodes any
+	// Compressed and CompressedNodes are what the compressed values and nodes in the space share, such as their codec.
+	// The space's owner sets them before there are any.
+	Compressed, CompressedNodes any
 	// Cold gives access to the values that are on disk. The space's owner sets it before there are any.
 	Cold any
 

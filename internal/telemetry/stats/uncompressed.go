@@ -12,7 +12,7 @@ const (
 	tableEntryBytes = 9
 
 	extraPerEntry       = 20 // bytes that the other servers need in addition for each entry of a hash table
-	extraPerColdElement = 38 // the same for an element of a cold value, whose flat form has no table or headers
+	extraPerFlatElement = 38 // the same for an element of a cold or compressed value, which has no table or headers
 	extraPerExpiry      = 16 // the same for each key with an expiry
 )
 
@@ -32,7 +32,8 @@ func (h *Host) PlainBytes() int64 {
 func (h *Host) EntryBytes() int64 {
 	ks := h.Meter.ks
 	_, coldElements := ks.Tier.ColdSize()
-	bytes := ks.UsedFor(offheap.Tables)/tableEntryBytes*extraPerEntry + coldElements*extraPerColdElement
+	flatElements := coldElements + ks.Compression.TableElements.Load()
+	bytes := ks.UsedFor(offheap.Tables)/tableEntryBytes*extraPerEntry + flatElements*extraPerFlatElement
 	databases, _ := h.KeyCounts.Totals()
 	for _, db := range databases {
 		bytes += int64(db.Volatile) * extraPerExpiry

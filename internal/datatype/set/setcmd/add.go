@@ -83,7 +83,7 @@ func runSMove(c *command.Ctx) error {
 	if !set.Is(o) || there && !set.Is(dst) {
 		return command.ErrWrongType
 	}
-	src := set.Of(o)
+	src := set.Of(c.Tx.Decoded(o))
 	if has := src.Has(set.Text(member[0])); !has || string(from.B) == string(to.B) {
 		reply(c, has)
 		return nil

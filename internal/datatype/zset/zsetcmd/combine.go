@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/datatype/set"
 	"sigrun/internal/datatype/zset"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -178,17 +179,14 @@ func (p *combineArgs) parse(c *command.Ctx, op operation, f flavour) error {
 
 func (s *source) read(c *command.Ctx, k keyspace.Key) error {
 	s.weight = 1
-	o, ok := c.Tx.LookupRead(k)
+	o, ok, err := c.Read(k, func(o value.Object) bool { return zset.Is(o) || set.Is(o) })
 	switch {
 	case !ok:
-		c.Event(command.EventKeyMiss, "keymiss", k.B)
-		return nil
+		return err
 	case zset.Is(o):
 		s.sorted = zset.Of(o)
-	case set.Is(o):
-		s.set, s.plain = set.Of(o), true
 	default:
-		return command.ErrWrongType
+		s.set, s.plain = set.Of(o), true
 	}
 	s.exists = true
 	return nil

@@ -23,7 +23,7 @@ type Source struct {
 
 	isJSON    bool
 	root      jsondoc.Value
-	hash      hash.Hash
+	hash      hash.Reader
 	allowance jsonpath.Allowance
 
 	buf     []byte // the text that was produced for the current key
@@ -56,7 +56,7 @@ func (s *Source) Open(o value.Object, wantJSON bool, now clock.UnixMilli) bool {
 	case wantJSON:
 		s.root = json.Root(o)
 	default:
-		s.hash = hash.Of(o, now)
+		s.hash = hash.Read(o, now)
 	}
 	return true
 }
@@ -204,10 +204,10 @@ const Never = math.MaxInt64
 
 // Expiry is when the hash field at p expires. p may be nil.
 func (s *Source) Expiry(p *Path) clock.UnixMilli {
-	if p == nil || s.isJSON || !s.hash.Timed() {
+	if p == nil || s.isJSON {
 		return Never
 	}
-	if at, ok := s.hash.Expiry(p.name); ok && at >= 0 {
+	if at, ok := s.hash.Expiry(p.name); ok {
 		return at
 	}
 	return Never

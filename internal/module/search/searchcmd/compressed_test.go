@@ -35,3 +35,32 @@ func TestCompressedDocuments(t *testing.T) {
 		}
 	}
 }
+
+// TestCompressedHashes indexes and queries hashes of both encodings that are compressed, and plain ones.
+func TestCompressedHashes(t *testing.T) {
+	ours := testkit.StartSigrun(t, "--debug-compression-always", "yes", "--hash-seed", "same").Dial(t)
+	plain := testkit.StartSigrun(t, "--hash-seed", "same").Dial(t)
+	const docs = 50
+	for _, c := range []*testkit.Client{ours, plain} {
+		for i := range docs {
+			c.MustDo("HSET", strconv.Itoa(i), "n", strconv.Itoa(i*7%docs), "text", strings.Repeat("word ", i))
+		}
+		c.MustDo(strings.Fields("FT.CREATE ix SCHEMA n NUMERIC text TEXT")...)
+		testkit.Eventually(t, "the index", func() bool {
+			return c.MustDo("FT.SEARCH", "ix", "*", "LIMIT", "0", "0").Texts()[0] == strconv.Itoa(docs)
+		})
+	}
+	if n := ours.InfoInt("sigrun_compressed_values"); n != docs {
+		t.Errorf("%d hashes are compressed, want %d", n, docs)
+	}
+	for _, line := range []string{
+		"HSET 1 text other", "RENAME 20 other", "EXPIRE 4 9999", "DEL 5",
+		"FT.SEARCH ix word SORTBY n LIMIT 0 99", "FT.SEARCH ix other RETURN 2 text missing",
+		"FT.AGGREGATE ix * LOAD * SORTBY 2 @n ASC MAX 99",
+	} {
+		args := strings.Fields(line)
+		if got, want := ours.MustDo(args...).String(), plain.MustDo(args...).String(); got != want {
+			t.Errorf("%s: %.200s, want %.200s", line, got, want)
+		}
+	}
+}
