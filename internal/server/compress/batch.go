@@ -26,7 +26,7 @@ type batch struct {
 
 // tally says what a batch has found and done.
 type tally struct {
-	visited  int   // the number of records and buckets visited
+	visited  int   // the number of records, buckets and nodes visited
 	gathered int   // bytes of the selected values, uncompressed
 	encoded  int   // bytes of the selected values after encode
 	saved    int64 // bytes of memory freed
@@ -36,10 +36,11 @@ type tally struct {
 }
 
 type item struct {
-	table int // for Sweep.Find
-	key   keyspace.Key
-	flat  []byte
-	frame codec.Frame // frame.Body is nil if the value does not shrink
+	table  int // for Sweep.Find
+	key    keyspace.Key
+	flat   []byte
+	isNode bool        // flat is one node of the value, and not its flat form
+	frame  codec.Frame // frame.Body is nil if the value does not shrink
 }
 
 // selection says which uncompressed values a batch takes. A batch always recompresses the values for which
@@ -54,47 +55,52 @@ type selection struct {
 // batchBytes is the uncompressed size of a batch. It takes about 100 µs to compress, which may delay a command.
 const batchBytes = 8 << 10
 
-// advance begins a new tally, and visits the next records until the batch is full.
-func (b *batch) advance(t *keyspace.Txn, visit func(table int, o value.Object)) {
+// advance begins a new tally, and visits the next records until the batch is full or visit returns false.
+func (b *batch) advance(t *keyspace.Txn, visit func(table int, o value.Object) (more bool)) {
 	b.tally = tally{}
 	b.sweep.Next(t, func(table int, o value.Object) bool {
-		visit(table, o)
-		return b.tally.gathered < batchBytes
+		return visit(table, o) && b.tally.gathered < batchBytes
 	})
-	b.tally.visited = b.sweep.Visited
+	b.tally.visited += b.sweep.Visited
 	b.tally.pending = b.tally.pending || b.sweep.Skipped
 }
 
 // expand decompresses the next batch of compressed values, as far as free memory allows.
 func (b *batch) expand(t *keyspace.Txn) {
-	b.advance(t, func(_ int, o value.Object) {
-		if !o.Compressed() {
-			return
+	policy := &t.Keyspace().Compression.Expansion
+	b.advance(t, func(_ int, o value.Object) bool {
+		if chain := o.Nodes(); chain != nil {
+			return b.expandNode(t, chain)
 		}
-		length := o.Frame().Length
-		if policy := &t.Keyspace().Compression.Expansion; policy.TakeRoom(o.Frame()) {
-			policy.Expand(o)
-			b.tally.gathered += length
+		if o.Compressed() && policy.TakeRoom(o.Frame()) {
+			b.tally.gathered += o.Frame().Length
 			b.tally.stored++
+			policy.Expand(o)
 		}
+		return true
 	})
 }
 
 // gather copies the next values that s selects.
 func (b *batch) gather(t *keyspace.Txn, s selection) {
 	b.items, b.buf = b.items[:0], b.buf[:0]
-	b.advance(t, func(table int, o value.Object) {
+	b.advance(t, func(table int, o value.Object) bool {
 		if b.selects(t, s, o) {
 			b.add(table, o)
+			return true
 		}
+		if chain := o.Nodes(); chain != nil && !o.Compressible(false) {
+			return b.gatherNode(t, s, table, o, chain)
+		}
+		return true
 	})
 }
 
+// selects reports whether o should be compressed as a whole.
 func (b *batch) selects(t *keyspace.Txn, s selection, o value.Object) bool {
-	c := &t.Keyspace().Compression
 	switch {
 	case o.Compressed():
-		return c.Codec.Outdated(o.Frame())
+		return t.Keyspace().Compression.Codec.Outdated(o.Frame())
 	case !s.plain, o.Rec.Residency() == dict.Incompressible && !s.retry, !o.Compressible(false):
 		return false
 	}
@@ -103,7 +109,7 @@ func (b *batch) selects(t *keyspace.Txn, s selection, o value.Object) bool {
 		return true
 	}
 	mayBeInUse := s.urgent || unused || t.Access().RarelyUsed(o.Rec)
-	if mayBeInUse && !c.Expansion.Protected(keyspace.KeyOf(o.Rec.Key()).Hash) {
+	if mayBeInUse && !t.Keyspace().Compression.Expansion.Protected(keyspace.KeyOf(o.Rec.Key()).Hash) {
 		return true
 	}
 	b.tally.pending = true
@@ -117,9 +123,14 @@ func (b *batch) add(table int, o value.Object) {
 		o.Rec.SetResidency(dict.Incompressible)
 		return
 	}
-	flat := b.buf[start:]
-	b.items = append(b.items, item{table: table, key: keyspace.KeyOf(b.keep(o.Rec.Key())), flat: flat})
-	b.tally.gathered += len(flat)
+	b.addItem(item{table: table, flat: b.buf[start:]}, o)
+}
+
+// addItem completes an item with the key of o, and adds it.
+func (b *batch) addItem(it item, o value.Object) {
+	it.key = keyspace.KeyOf(b.keep(o.Rec.Key()))
+	b.items = append(b.items, it)
+	b.tally.gathered += len(it.flat)
 }
 
 // keep returns a copy of p that is valid until the next gather.
@@ -149,12 +160,46 @@ func (b *batch) commit(t *keyspace.Txn) {
 	defer t.Unlock()
 	for i := range b.items {
 		it := &b.items[i]
-		if o, found := b.sweep.Find(t, it.table, it.key); found && b.holds(o, it.flat) {
-			b.store(t, it, o)
-		} else {
+		o, found := b.sweep.Find(t, it.table, it.key)
+		if !found || !b.commitItem(t, it, o) {
 			b.tally.pending = true
 		}
 	}
+}
+
+// commitItem stores and counts the result for an item, whose key now holds o. It returns false if the value has changed
+// since gather.
+func (b *batch) commitItem(t *keyspace.Txn, it *item, o value.Object) bool {
+	commit, before := b.commitValue, o.Heap.Used()
+	if it.isNode {
+		commit = b.commitNode
+	}
+	if !commit(t, it, o) {
+		return false
+	}
+	if it.frame.Body != nil {
+		b.tally.stored++
+	} else {
+		b.tally.rejected++
+	}
+	b.tally.saved += before - o.Heap.Used()
+	return true
+}
+
+// commitValue replaces o with the item's compressed form, or marks o as incompressible if it did not shrink. It returns
+// false if o has changed.
+func (b *batch) commitValue(t *keyspace.Txn, it *item, o value.Object) bool {
+	switch {
+	case !b.holds(o, it.flat):
+		return false
+	case it.frame.Body != nil:
+		b.sweep.Replace(t, it.key, it.frame)
+		return true
+	case o.Compressed(): // decompress o, so that its old dictionary can be freed
+		t.Keyspace().Compression.Expansion.Expand(o)
+	}
+	o.Rec.SetResidency(dict.Incompressible)
+	return true
 }
 
 // holds reports whether o still serializes to flat. If so, the compressed copy is valid, whatever has happened to the
@@ -166,20 +211,4 @@ func (b *batch) holds(o value.Object, flat []byte) bool {
 	var ok bool
 	b.scratch, ok = o.AppendFlat(b.scratch[:0])
 	return ok && bytes.Equal(b.scratch, flat)
-}
-
-// store replaces o with the item's compressed form, or marks o as incompressible if it did not shrink.
-func (b *batch) store(t *keyspace.Txn, it *item, o value.Object) {
-	before := o.Heap.Used()
-	if it.frame.Body != nil {
-		b.sweep.Replace(t, it.key, it.frame)
-		b.tally.stored++
-	} else {
-		if o.Compressed() { // decompress o, so that its old dictionary can be freed
-			t.Keyspace().Compression.Expansion.Expand(o)
-		}
-		o.Rec.SetResidency(dict.Incompressible)
-		b.tally.rejected++
-	}
-	b.tally.saved += before - o.Heap.Used()
 }

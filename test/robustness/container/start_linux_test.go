@@ -43,6 +43,7 @@ func TestRestart(t *testing.T) {
 		playAll(t, z, allKeysLRU, cells)
 		playAll(t, z, noEviction, append(cells,
 			cell{"restart-json", restartWithDocument},
+			cell{"restart-queue", restartWithQueue},
 			cell{"restart-functions", restartWithFunctions},
 			cell{"restart-expiries", restartWithExpiries},
 		))
@@ -162,6 +163,25 @@ func restartWithDocument(tr *trial) {
 		want = s.Do("JSON.ARRLEN", "document")
 	})
 	tr.start(data.settings...).Expect(fmt.Sprint(":", want.Int()), "JSON.ARRLEN", "document")
+}
+
+// A single queue may fit only because its nodes are compressed.
+func restartWithQueue(tr *trial) {
+	const batch = 100
+	var want testkit.Reply
+	data := rdb.write(tr, func(s *server) {
+		for size := 0; size < tr.limit*3/2; size += batch * len(testkit.Document(0)) {
+			push := []string{"RPUSH", "queue"}
+			for i := range batch {
+				push = append(push, testkit.Document(size+i))
+			}
+			s.write(push)
+		}
+		want = s.Do("LLEN", "queue")
+	})
+	s := tr.start(append(data.settings, "value-compression auto", fmt.Sprint("maxmemory ", tr.limit/2))...)
+	s.Expect(fmt.Sprint(":", want.Int()), "LLEN", "queue")
+	s.expectDigest(data.digest)
 }
 
 func restartWithFunctions(tr *trial) {

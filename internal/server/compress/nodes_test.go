@@ -1,0 +1,130 @@
+package compress
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"sigrun/internal/datatype/list"
+	"sigrun/internal/datatype/list/quicklist"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/nodecodec"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/testkit"
+)
+
+var queue = keyspace.KeyOf([]byte("queue"))
+
+// useQueue calls use with a list that has one element in each node. That counts as an access to the key.
+func (f *fixture) useQueue(use func(q quicklist.List)) {
+	f.locked(func() {
+		if !f.Exists(queue) {
+			f.Store(queue, value.KindList, uint64(quicklist.New(f.Heap(queue), 1, 0).Ref()), keyspace.NoExpiry)
+		}
+		m, _ := f.Mutate(queue)
+		l := list.Of(m.Object)
+		q, _ := l.Quick()
+		use(q)
+		testkit.NoError(f.t, q.Check())
+	})
+}
+
+func (f *fixture) push(front bool, n int) {
+	f.useQueue(func(q quicklist.List) {
+		for range n {
+			element := []byte(testkit.Document(q.Len()) + testkit.Document(q.Len()))
+			if front {
+				q.PushFront(element)
+			} else {
+				q.PushBack(element)
+			}
+		}
+	})
+}
+
+// plainNodes returns the indexes of the queue's nodes that are not compressed.
+func (f *fixture) plainNodes() (indexes []int) {
+	f.useQueue(func(q quicklist.List) {
+		chain := q.Chain()
+		for i, p := 0, chain.End(false); p != noNode; i, p = i+1, chain.Beside(p, false) {
+			if chain.Node(p).State != nodecodec.Compressed {
+				indexes = append(indexes, i)
+			}
+		}
+	})
+	return indexes
+}
+
+func (f *fixture) expectPlainNodes(want ...int) {
+	f.t.Helper()
+	if got := f.plainNodes(); !slices.Equal(got, want) {
+		f.t.Errorf("the plain nodes are %v, want %v", got, want)
+	}
+}
+
+func TestIdleNodesOfABusyListAreCompressed(t *testing.T) {
+	f := newFixture(t)
+	f.push(false, 300)
+	read := func(i int) { f.useQueue(func(q quicklist.List) { q.Seek(i) }) }
+	f.expectStored("the first pass", idleOnes, 0)
+	f.pass(2999 * time.Millisecond)
+	read(7)
+	f.expectStored("before the idle time", idleOnes, 0)
+	f.pass(time.Millisecond)
+	f.push(false, 2)
+	f.expectStored("the second pass", idleOnes, 297)
+	f.expectPlainNodes(0, 7, 299, 300, 301)
+
+	f.pass(3 * time.Second) // now the whole key is idle
+	f.expectStored("the third pass", idleOnes, 3)
+	f.expectPlainNodes(0, 301)
+}
+
+// TestNewNodesAreFoundAtOnce bounds the work of a writer at the memory limit, whichever end it pushes at.
+func TestNewNodesAreFoundAtOnce(t *testing.T) {
+	const backlog, added = 1000, 20
+	f := newFixture(t)
+	f.push(false, backlog)
+	f.expectStored("the backlog", allOnes, backlog-2)
+	c := &f.ks.Compression
+	for _, front := range []bool{false, true} {
+		f.push(front, added)
+		var b batch
+		e, visited := c.Codec.Encoder(), 0
+		for goal := f.frames() + added; f.frames() < goal && visited < backlog; visited += b.tally.visited {
+			b.gather(f.Txn, allOnes)
+			b.encode(e)
+			b.commit(f.Txn)
+		}
+		c.Codec.Return(e)
+		if visited > 5*added {
+			t.Errorf("front %v: %d visits for %d new nodes, want at most %d", front, visited, added, 5*added)
+		}
+	}
+}
+
+func TestCommitSparesANodeThatHasChanged(t *testing.T) {
+	f := newFixture(t)
+	f.push(false, 100)
+	changed := []byte(testkit.Document(1) + testkit.Document(1))
+	changed[200] ^= 1
+	changes := []func(q quicklist.List){
+		func(q quicklist.List) { q.Seek(1).Replace(changed) },
+		func(q quicklist.List) { q.DropFront(10) },
+	}
+	c := &f.ks.Compression
+	e := c.Codec.Encoder()
+	defer c.Codec.Return(e)
+	for i, change := range changes {
+		var b batch
+		for b.tally.gathered == 0 {
+			b.gather(f.Txn, allOnes)
+		}
+		b.encode(e)
+		f.useQueue(change)
+		b.commit(f.Txn)
+		if f.frames() != 0 || !b.tally.pending {
+			t.Errorf("change %d: %d frames, pending is %v; want 0 and true", i, f.frames(), b.tally.pending)
+		}
+	}
+}
