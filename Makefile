@@ -55,6 +55,7 @@ go_test = go run ./test/report env $(1) go test -json -count=1 -vet=off -timeout
 BUILT := SIGRUN_BIN="$(CURDIR)/bin/sigrun"
 ALL   := SIGRUN_TESTS=all
 COLD  := SIGRUN_DEBUG_TIER_ALWAYS=yes
+COMPRESSED := SIGRUN_DEBUG_COMPRESSION_ALWAYS=yes
 # The suites that need client libraries or a browser are a Go module of their own. Its workspace includes this module.
 WORKSPACE := GOWORK="$(CURDIR)/test/e2e/clients/go.work"
 CLIENTS   := ./test/e2e/clients/...
@@ -84,18 +85,21 @@ test-ci: build ## run what CI adds to `make test`, which is the other packages a
 	@$(call go_test,$(BUILT) $(ALL),-short -p $(JOBS) -run '^TestScripts$$|^TestInterop' \
 		./test/e2e/... ./test/compat ./internal/server ./internal/datatype/...cmd ./internal/module/...cmd)
 	@$(call go_test,$(BUILT) $(ALL) $(COLD),-short -run '^TestInterop' ./test/compat)
+	@$(call go_test,$(BUILT) $(ALL) $(COMPRESSED),-short -run '^TestInterop' ./test/compat)
 
 race: ## test the core under the race detector; needs a C compiler
 	@$(call go_test,CGO_ENABLED=1,-race -short $(or $(PKGS),$(CORE)))
 
 # The parts of test-all. The special builds repeat the tests that need only Go, or with SIGRUN_TESTS=all the others too.
-PARTS ?= plain invariants portable cold race arm removal packages
+PARTS ?= plain invariants portable cold compressed race arm removal packages
 part.plain      = $(call go_test,$(ALL) $(WORKSPACE),$(EVERY) $(CLIENTS))
 part.invariants = $(call go_test,,-tags invariants ./test/e2e/replication ./internal/...)
 part.portable   = $(call go_test,,-tags portable ./test/smoke ./test/compat ./test/e2e/replication \
 	$(addprefix ./internal/,server exec net/netio tools/loadgen))
 part.cold       = $(call go_test,$(ALL) $(COLD),-tags invariants ./test/compat ./test/robustness/faults \
 	./test/robustness/linearizability)
+part.compressed = $(call go_test,$(ALL) $(COMPRESSED),-tags invariants ./test/compat ./test/robustness/faults \
+	./test/robustness/linearizability ./test/robustness/swarm)
 part.race       = $(call go_test,CGO_ENABLED=1 $(WORKSPACE),-race $(CONCURRENT))
 part.arm        = $(call go_test,$(BUILT),-tags qemu ./test/arm) && \
 	$(call go_test,test/arm/emulate,-short -run 'Scripts$$' ./test/compat ./test/smoke ./internal/module/...cmd) && \
