@@ -89,6 +89,8 @@ func parseFlags() flags {
 		"number of keys in the speed cells; too few fit in the CPU caches and flatter both servers")
 	flag.StringVar(&o.Traces, "traces", "",
 		"`folder` with traces for the cells of hits: NAME.txt.xz, with one key on each line")
+	flag.StringVar(&o.Records, "records", "",
+		"`file` with the records for the groups records and compression (default: the output of apt-cache dumpavail)")
 	flag.StringVar(&o.jsonFile, "json", "", "also write figures and environment to this `file`")
 	flag.StringVar(&o.chartFile, "chart", "",
 		"also draw the real workloads into this SVG `file`, or the curves if only the group cores is measured")

@@ -125,6 +125,7 @@ var All = slices.Concat(
 	everydayCells,
 	coreCells(),
 	cacheCells,
+	recordCells,
 	limitCells,
 	tierCells,
 	retrievalCells("text", retrieval.Text, textComparisons),

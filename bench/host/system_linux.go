@@ -92,6 +92,11 @@ func Resident(pid int) (float64, error) {
 	return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "VmRSS:")
 }
 
+// AnonymousResident is the part of Resident that no file backs.
+func AnonymousResident(pid int) (float64, error) {
+	return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "RssAnon:")
+}
+
 // PeakResident is the largest resident size that a process has had, in bytes.
 func PeakResident(pid int) (float64, error) {
 	return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "VmHWM:")

@@ -25,6 +25,9 @@ func CPUNanos(int) (int64, error) { return 0, ErrNotLinux }
 // Resident needs Linux.
 func Resident(int) (float64, error) { return 0, ErrNotLinux }
 
+// AnonymousResident needs Linux.
+func AnonymousResident(int) (float64, error) { return 0, ErrNotLinux }
+
 // PeakResident needs Linux.
 func PeakResident(int) (float64, error) { return 0, ErrNotLinux }
 

@@ -23,6 +23,8 @@ type Options struct {
 	Keys   int64   // in the cells of speed
 	Traces string  // the folder with the traces for the cells of hits; may be empty
 
+	Records string // a file to use instead of the output of `apt-cache dumpavail`; may be empty
+
 	Peer, Ours               string // the servers' programs; installed or built if empty
 	Previous                 string // an earlier build of ours; may be empty
 	ServerCores, ClientCores string // lists such as "0,2"; chosen by the rig if empty
