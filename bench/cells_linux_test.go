@@ -70,6 +70,18 @@ func TestCacheCells(t *testing.T) {
 	expectFigures(t, r, "cache,limit")
 }
 
+// TestRecordCells makes up its records. Each cell compares the replies of its two servers.
+func TestRecordCells(t *testing.T) {
+	var records strings.Builder
+	for i := range 25_000 { // of which a thousandth is used
+		fmt.Fprintf(&records, "Package: p%d\nVersion: 1.%[1]d\n\n", i)
+	}
+	r := rig.WithoutPeer(t, tiny)
+	r.Records, r.Previous = filepath.Join(t.TempDir(), "records"), testkit.SigrunBinary(t)
+	testkit.NoError(t, os.WriteFile(r.Records, []byte(records.String()), 0o644))
+	expectFigures(t, r, "records-hashes,busy-queue,drain-stream")
+}
+
 // waitingGroups mostly wait for the timers of their servers, so they can run beside the others.
 var waitingGroups = []string{"cluster", "quorum", "sentinel", "shards", "slots"}
 

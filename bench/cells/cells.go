@@ -126,6 +126,7 @@ var All = slices.Concat(
 	coreCells(),
 	cacheCells,
 	recordCells,
+	compressionCells,
 	limitCells,
 	tierCells,
 	retrievalCells("text", retrieval.Text, textComparisons),
