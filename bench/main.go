@@ -38,7 +38,8 @@
 // them a cell says NOT RUN, and why.
 //
 // Package cells defines the measurements, rig runs the servers, and traffic and openloop
-// send the requests. This package has the command line and the report.
+// send the requests. Package breadth reads and runs the workloads that Redis publishes.
+// This package has the command line and the report.
 //
 // The servers come from test/harness. A step that fails ends its cell, much as t.Fatal ends a
 // test, and the run goes on with the next cell.
@@ -91,6 +92,9 @@ func parseFlags() flags {
 		"`folder` with traces for the cells of hits: NAME.txt.xz, with one key on each line")
 	flag.StringVar(&o.Records, "records", "",
 		"`file` with the records for the groups records and compression (default: the output of apt-cache dumpavail)")
+	flag.StringVar(&o.Suites, "suites", "",
+		"`folder` with the workloads for the group breadth: test-suites of redis-benchmarks-specification")
+	flag.StringVar(&o.Only, "only", "", "measure only those of its workloads whose names match this `regexp`")
 	flag.StringVar(&o.jsonFile, "json", "", "also write figures and environment to this `file`")
 	flag.StringVar(&o.chartFile, "chart", "",
 		"also draw the real workloads into this SVG `file`, or the curves if only the group cores is measured")

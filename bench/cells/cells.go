@@ -129,6 +129,7 @@ var All = slices.Concat(
 	compressionCells,
 	limitCells,
 	tierCells,
+	breadthCells,
 	retrievalCells("text", retrieval.Text, textComparisons),
 	retrievalCells("embeddings", retrieval.Vectors, vectorComparisons),
 	stallCells(heavyCommands...),

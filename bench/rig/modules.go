@@ -10,6 +10,7 @@ import (
 
 const (
 	PeerWithModules = "redis-stack/bin/valkey-server" // below .cache
+	Redis           = "redis-8.8/bin/redis-server"    // likewise
 
 	NoModules = "peer_lacks_modules" // marks the figures of a cell that had no peer
 	// ModulesMissing is the note of such a cell.
@@ -21,7 +22,7 @@ const (
 func WithModules(run Runner) Runner { return withInstalled(PeerWithModules, run) }
 
 // WithRedis is WithModules for Redis 8.
-func WithRedis(run Runner) Runner { return withInstalled("redis-8.8/bin/redis-server", run) }
+func WithRedis(run Runner) Runner { return withInstalled(Redis, run) }
 
 func withInstalled(path string, run Runner) Runner {
 	return func(r *Rig) Outcome {

@@ -25,6 +25,9 @@ type Options struct {
 
 	Records string // a file to use instead of the output of `apt-cache dumpavail`; may be empty
 
+	Suites string // the folder with the workloads for the cells of breadth; may be empty
+	Only   string // a regular expression that chooses among those workloads
+
 	Peer, Ours               string // the servers' programs; installed or built if empty
 	Previous                 string // an earlier build of ours; may be empty
 	ServerCores, ClientCores string // lists such as "0,2"; chosen by the rig if empty

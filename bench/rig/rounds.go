@@ -17,6 +17,7 @@ type Outcome struct {
 	Note       string             // for the reader of the table
 	More       map[string]float64 // further figures, for the JSON file
 	Curve      []Point            // by ascending cores, if the cell varies them
+	Workloads  []Workload         // by ascending ratio, if the cell sums up many
 }
 
 // Point is the figures of both contenders on some number of cores.
@@ -24,6 +25,31 @@ type Point struct {
 	Cores int     `json:"cores"`
 	Peer  float64 `json:"peer"`
 	Ours  float64 `json:"ours"`
+}
+
+// Workload is the microseconds of CPU time per command on one of many workloads. A server that refuses it has None.
+type Workload struct {
+	Name   string  `json:"name"`
+	Rounds int     `json:"rounds"`
+	Ours   float64 `json:"ours"`
+	Valkey float64 `json:"valkey"`
+	Redis  float64 `json:"redis"`
+}
+
+// BetterPeer returns the lesser of the peers' figures, or None if neither has one.
+func (w Workload) BetterPeer() float64 {
+	if w.Valkey == None || w.Redis == None {
+		return max(w.Valkey, w.Redis)
+	}
+	return min(w.Valkey, w.Redis)
+}
+
+// Ratio returns ours ÷ the better peer, or None if either figure is missing.
+func (w Workload) Ratio() float64 {
+	if w.Ours == None || w.BetterPeer() == None {
+		return None
+	}
+	return w.Ours / w.BetterPeer()
 }
 
 // Add adds a further figure of both contenders.
