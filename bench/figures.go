@@ -30,6 +30,8 @@ type row struct {
 	Curve  []rig.Point        `json:"curve,omitempty"`
 	Error  string             `json:"error,omitempty"`
 	NotRun string             `json:"not_run,omitempty"` // the reason
+
+	Workloads []rig.Workload `json:"workloads,omitempty"`
 }
 
 // row returns the last row of a cell, or an empty one.

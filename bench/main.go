@@ -8,6 +8,7 @@
 //	go run ./bench -cells real -json real.json -chart real.svg
 //	go run ./bench -from real.json -chart real.svg
 //	go run ./bench -cells cores -chart cores.svg
+//	go run ./bench -cells breadth -suites DIR -tsv breadth.tsv -chart breadth.svg
 //	go run ./bench -check                   exit status 1 when a bar is missed
 //
 // How it measures:
@@ -72,6 +73,7 @@ type flags struct {
 	rig.Options
 	cells     string
 	jsonFile  string
+	tsvFile   string
 	chartFile string
 	from      string
 	profile   string
@@ -95,9 +97,10 @@ func parseFlags() flags {
 	flag.StringVar(&o.Suites, "suites", "",
 		"`folder` with the workloads for the group breadth: test-suites of redis-benchmarks-specification")
 	flag.StringVar(&o.Only, "only", "", "measure only those of its workloads whose names match this `regexp`")
+	flag.StringVar(&o.tsvFile, "tsv", "", "also write the figures of each of those workloads to this `file`")
 	flag.StringVar(&o.jsonFile, "json", "", "also write figures and environment to this `file`")
 	flag.StringVar(&o.chartFile, "chart", "",
-		"also draw the real workloads into this SVG `file`, or the curves if only the group cores is measured")
+		"also draw the real workloads into this SVG `file`, or the group cores or breadth if it is measured alone")
 	flag.StringVar(&o.from, "from", "",
 		"instead of measuring, draw the chart from these JSON `files`, comma-separated; a cell's last figures count")
 	flag.StringVar(&o.profile, "profile", "",

@@ -88,6 +88,7 @@ func isReal(c *cells.Cell) bool {
 }
 
 // writeChart draws Sigrun ÷ peer for the real workloads, or throughput against cores if nothing else was measured.
+// Without real workloads, it draws those of the group breadth if there are any.
 func writeChart(file string, f figures) error {
 	env := f.Environment
 	peerVersion, _, _ := strings.Cut(env["peer"], " sha=")
@@ -96,6 +97,10 @@ func writeChart(file string, f figures) error {
 	if plots := f.plots(); len(plots) > 0 {
 		picture := chart.Curves("Million operations per second, by the server's cores", plots, origin)
 		return os.WriteFile(file, picture, 0o644)
+	}
+	isRealAndMeasured := func(c cells.Cell) bool { return isReal(&c) && f.row(c.Name).Ours != nil }
+	if f.workloads() != nil && !slices.ContainsFunc(cells.All, isRealAndMeasured) {
+		return os.WriteFile(file, drawWorkloads(f, origin), 0o644)
 	}
 	picture := chart.Chart{
 		Title: "Sigrun beside its peers on real workloads",

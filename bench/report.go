@@ -87,7 +87,7 @@ func (p *report) add(c *cells.Cell, res cells.Result) {
 // judge puts the figures into entry, and says how they compare with the cell's limits.
 func (p *report) judge(c *cells.Cell, out rig.Outcome, entry *row) (verdict string) {
 	entry.Peer, entry.Ours, entry.More = figure(out.Peer), figure(out.Ours), out.More
-	entry.Curve = out.Curve
+	entry.Curve, entry.Workloads = out.Curve, out.Workloads
 	if out.Peer > 0 {
 		entry.Ratio = figure(out.Ours / out.Peer)
 	}
@@ -132,6 +132,11 @@ func (p *report) save(o flags) error {
 	measured := figures{p.facts, p.rows}
 	if o.jsonFile != "" {
 		if err := measured.write(o.jsonFile); err != nil {
+			return err
+		}
+	}
+	if o.tsvFile != "" {
+		if err := writeWorkloads(o.tsvFile, measured.workloads()); err != nil {
 			return err
 		}
 	}

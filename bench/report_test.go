@@ -91,6 +91,35 @@ func TestRedrawTakesTheLastFigures(t *testing.T) {
 	}
 }
 
+func TestFilesOfWorkloads(t *testing.T) {
+	dir := t.TempDir()
+	o := flags{jsonFile: filepath.Join(dir, "json"), tsvFile: filepath.Join(dir, "tsv")}
+	rep := &report{out: t.Output()}
+	if rep.save(o) == nil {
+		t.Error("-tsv without workloads is no error")
+	}
+	rep.add(&cells.Cell{Name: "breadth-mean"}, cells.Result{Outcome: rig.Outcome{Ours: 0.87, Workloads: []rig.Workload{
+		{Name: "won", Rounds: 3, Ours: 1, Valkey: 4, Redis: 2},
+		{Name: "lost", Rounds: 12, Ours: 3, Valkey: rig.None, Redis: 2},
+	}}})
+	testkit.NoError(t, rep.save(o))
+	o.from, o.chartFile = o.jsonFile, filepath.Join(dir, "svg")
+	testkit.NoError(t, redraw(o))
+
+	for file, wanted := range map[string][]string{
+		o.tsvFile:   {"\nwon\t0.500\t1.00\t4.00\t2.00\t3\nlost\t1.500\t3.00\t-\t2.00\t12\n"},
+		o.chartFile: {"on 2 workloads", ">lost<", ">1.50<", "mean is 0.87"},
+	} {
+		text, err := os.ReadFile(file)
+		testkit.NoError(t, err)
+		for _, want := range wanted {
+			if !strings.Contains(string(text), want) {
+				t.Errorf("no %q in\n%s", want, text)
+			}
+		}
+	}
+}
+
 func TestChooseCells(t *testing.T) {
 	for list, want := range map[string]string{
 		"get-p16":       "get-p16",

@@ -1,6 +1,6 @@
 // Package chart draws ratios as SVG. Each row has a stem from the peer's line at 1 to a dot at Sigrun's ratio, and a
 // tick at its bar. The axis is logarithmic, so that half and double are equally far from the peer.
-// [Curves] draws line plots in the same style.
+// [Curves] draws line plots in the same style, and [Ranking] hundreds of ratios as bars.
 //
 // The picture follows the reader's colour scheme. It has its own background, because a page may use another scheme
 // than the browser.
@@ -72,6 +72,8 @@ const style = `text { font: 13px system-ui, -apple-system, "Segoe UI", Helvetica
 .held { stroke: #2a6fb8; fill: #2a6fb8; stroke-width: 2 }
 .missed { stroke: #c2570c; fill: #ffffff; stroke-width: 2 }
 .stem { opacity: 0.4 }
+.win { fill: #2a6fb8 }
+.loss { fill: #c2570c }
 @media (prefers-color-scheme: dark) {
 text { fill: #e6edf3 }
 .quiet { fill: #9da7b3 }
@@ -81,6 +83,8 @@ text { fill: #e6edf3 }
 .bar { stroke: #e6edf3 }
 .held { stroke: #6cb2f5; fill: #6cb2f5 }
 .missed { stroke: #f5a15a; fill: #0d1117 }
+.win { fill: #6cb2f5 }
+.loss { fill: #f5a15a }
 }`
 
 // SVG returns the picture. The same chart always gives the same bytes.

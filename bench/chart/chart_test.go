@@ -72,3 +72,33 @@ func TestPerfectScalingIsAStraightLine(t *testing.T) {
 		t.Errorf("dots at x = %v, y = %v, want three on a rising straight line", x, y)
 	}
 }
+
+// The axis runs from 1/4 to 4, so each doubling takes a quarter of the height.
+func TestRankingSortsItsBars(t *testing.T) {
+	type bar struct {
+		Class  string `xml:"class,attr"`
+		Y      string `xml:"y,attr"`
+		Height string `xml:"height,attr"`
+	}
+	var svg struct {
+		Bars  []bar    `xml:"rect"`
+		Texts []string `xml:"text"`
+	}
+	all := []Ranked{{"half", 0.5}, {"a < b", 4}, {"best", 0.25}, {"tie", 1}, {"double", 2}, {"half again", 0.5}}
+	testkit.NoError(t, xml.Unmarshal(Ranking("", all), &svg))
+
+	var got []string
+	for _, b := range svg.Bars[1:] { // after the paper
+		got = append(got, b.Class+" "+b.Height)
+	}
+	want := []string{"win 140.0", "win 70.0", "win 70.0", "win 0.0", "loss 70.0", "loss 140.0"}
+	if !slices.Equal(got, want) {
+		t.Fatalf("the bars are %q, want %q", got, want)
+	}
+	if best, tie, worst := svg.Bars[1], svg.Bars[4], svg.Bars[6]; best.Y != tie.Y || worst.Y == tie.Y {
+		t.Errorf("want only the wins to hang from the line at 1, got %v", svg.Bars)
+	}
+	if !slices.Contains(svg.Texts, "a < b") || slices.Contains(svg.Texts, "best") {
+		t.Errorf("want the names of the worst five, got %q", svg.Texts)
+	}
+}
