@@ -10,6 +10,7 @@ import "math/bits"
 // zero value is empty.
 type Histogram struct {
 	blocks [histogramBlocks]*[blockSlots]uint64
+	sums   [histogramBlocks]uint64 // the sum of each block's slots
 	total  uint64
 }
 
@@ -51,33 +52,52 @@ func (h *Histogram) Record(nanos, n uint64) {
 		h.blocks[slot>>blockBits] = b
 	}
 	b[slot%blockSlots] += n
+	h.sums[slot>>blockBits] += n
 	h.total += n
 }
 
 // Add adds what o has counted.
 func (h *Histogram) Add(o *Histogram) {
-	for i, from := range o.blocks {
-		if from == nil {
+	for i, sum := range &o.sums {
+		if sum == 0 {
 			continue
 		}
 		if h.blocks[i] == nil {
 			h.blocks[i] = new([blockSlots]uint64)
 		}
-		for j, n := range from {
-			h.blocks[i][j] += n
+		from, to := o.blocks[i], h.blocks[i]
+		if h.sums[i] == 0 {
+			*to = *from
+		} else {
+			for j, n := range from {
+				to[j] += n
+			}
 		}
+		h.sums[i] += sum
 	}
 	h.total += o.total
+}
+
+// Reset empties h, and keeps its blocks for reuse.
+func (h *Histogram) Reset() {
+	for i, sum := range &h.sums {
+		if sum > 0 {
+			clear(h.blocks[i][:])
+		}
+	}
+	clear(h.sums[:])
+	h.total = 0
 }
 
 // Total returns the number of recorded durations.
 func (h *Histogram) Total() uint64 { return h.total }
 
-// upTo returns the first slot at which the cumulative count reaches n.
+// upTo returns the first slot at which the cumulative count reaches n, which is positive.
 func (h *Histogram) upTo(n uint64) (slot int) {
 	var sum uint64
-	for i, b := range h.blocks {
-		if b == nil {
+	for i, b := range &h.blocks {
+		if sum+h.sums[i] < n {
+			sum += h.sums[i]
 			continue
 		}
 		for j, k := range b {

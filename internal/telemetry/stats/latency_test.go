@@ -14,10 +14,12 @@ import (
 func TestHistogram(t *testing.T) {
 	const seed = 7
 	r := rng.New(seed)
+	var h, other stats.Histogram
 	for round := range 30 {
-		var h, other stats.Histogram
+		h.Reset()
+		other.Reset()
 		want := hdrhistogram.New(1, 1e9, 2)
-		for range 1 + r.Uint64n(2000) {
+		for range 1 + r.Uint64n(2000)>>(round%8) {
 			nanos := r.Uint64n(2_000_000_000) >> r.Uint64n(32)
 			n := 1 + r.Uint64n(3)
 			to := &h

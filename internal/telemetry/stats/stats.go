@@ -20,6 +20,9 @@ func (c *Command) Add(o Command) {
 	c.Failed += o.Failed
 }
 
+// IsZero reports whether nothing has been counted.
+func (c *Command) IsZero() bool { return c.Calls|c.Nanos|c.Rejected|c.Failed == 0 }
+
 // Errors counts error replies by their code. The zero value is ready.
 type Errors struct {
 	byCode map[string]uint64
