@@ -3,10 +3,11 @@ package searchcmd
 import (
 	"fmt"
 	"math"
-	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/aggregatecmd"
 	"sigrun/internal/module/search/schema"
@@ -66,8 +67,8 @@ var fieldTraits = []struct {
 	{"HNSW", func(f *schema.Field) bool { return f.Vector.Graph }},
 }
 
-// fieldCounts has a line such as fields_tag:Tag=2,Sortable=1,IndexErrors=0 for each type that is in use.
-func fieldCounts(indexes []search.Listing, fields []*schema.Field) (lines pairs) {
+// fieldCounts writes a line such as fields_tag:Tag=2,Sortable=1,IndexErrors=0 for each type that is in use.
+func (w *infoWriter) fieldCounts(indexes []search.Listing, fields []*schema.Field) {
 	for typ := schema.Text; typ <= schema.Shape; typ <<= 1 {
 		count := func(has func(*schema.Field) bool) (n int) {
 			for _, f := range fields {
@@ -91,102 +92,122 @@ func fieldCounts(indexes []search.Listing, fields []*schema.Field) (lines pairs)
 		for _, listed := range indexes {
 			failures += listed.Metrics.FailuresOf(typ).Load()
 		}
-		lines = append(lines, "fields_"+lower, fmt.Sprintf("%s,IndexErrors=%d", text, failures))
+		w.text("fields_"+lower, fmt.Sprintf("%s,IndexErrors=%d", text, failures))
 	}
-	return lines
 }
 
 // appendInfo appends the lines of INFO search, which follow its first title. It needs no worker lock and takes no lock.
 func appendInfo(dst []byte, svc *search.Service) []byte {
 	indexes := svc.Catalog.List()
 	t := totalsOf(indexes)
-	dst = append(dst, "search_version:2.10.5\r\n"...)
-	dst = appendInfoSection(dst, "indexes", pairs{
-		"number_of_indexes", len(indexes),
-		"number_of_attributes", len(t.fields),
-		"number_of_active_indexes_indexing", t.backfilling,
-		"total_indexing_time", t.indexingTime.Milliseconds(),
-		"total_num_docs_in_indexes", t.documents,
-		"total_indexed_documents", t.documents,
-	})
-	dst = appendInfoSection(dst, "fields_statistics", fieldCounts(indexes, t.fields))
-	dst = appendInfoSection(dst, "memory", slices.Concat(
-		memoryLines("used_memory_indexes", t.memory),
-		memoryLines("smallest_memory_index", t.smallest),
-		memoryLines("largest_memory_index", t.largest),
-		pairs{"used_memory_bytes", t.memory},
-	))
-	dst = appendInfoSection(dst, "vector_index", pairs{"used_memory_vector_index", t.vectorMemory})
-	dst = appendInfoSection(dst, "cursors", pairs{
-		"global_idle_user", t.cursors, "global_idle_internal", 0, "global_idle", t.cursors,
-		"global_total_user", t.cursors, "global_total_internal", 0, "global_total", t.cursors,
-	})
-	dst = appendInfoSection(dst, "garbage_collector", pairs{
-		"gc_bytes_collected", t.sweptBytes, "bytes_collected", t.sweptBytes,
-		"gc_total_cycles", t.sweeps, "total_cycles", t.sweeps,
-		"gc_total_ms_run", 0, "total_ms_run", 0,
-		"gc_total_docs_not_collected", 0,
-		"gc_marked_deleted_vectors", 0,
-	})
-	dst = appendQueryInfo(dst, &svc.Queries, t)
-	dst = appendInfoSection(dst, "dialect_statistics", dialectStats(t.dialects))
-	return appendInfoSection(dst, "runtime_configurations", settingLines(svc))
+	w := infoWriter{dst}
+	w.text("version", "2.10.5")
+	w.title("indexes")
+	w.int("number_of_indexes", int64(len(indexes)))
+	w.int("number_of_attributes", int64(len(t.fields)))
+	w.int("number_of_active_indexes_indexing", int64(t.backfilling))
+	w.int("total_indexing_time", t.indexingTime.Milliseconds())
+	w.int("total_num_docs_in_indexes", t.documents)
+	w.int("total_indexed_documents", t.documents)
+	w.title("fields_statistics")
+	w.fieldCounts(indexes, t.fields)
+	w.title("memory")
+	w.memory("used_memory_indexes", t.memory)
+	w.memory("smallest_memory_index", t.smallest)
+	w.memory("largest_memory_index", t.largest)
+	w.int("used_memory_bytes", t.memory)
+	w.title("vector_index")
+	w.int("used_memory_vector_index", t.vectorMemory)
+	w.title("cursors")
+	w.int("global_idle_user", t.cursors)
+	w.int("global_idle_internal", 0)
+	w.int("global_idle", t.cursors)
+	w.int("global_total_user", t.cursors)
+	w.int("global_total_internal", 0)
+	w.int("global_total", t.cursors)
+	w.title("garbage_collector")
+	w.int("gc_bytes_collected", t.sweptBytes)
+	w.int("bytes_collected", t.sweptBytes)
+	w.int("gc_total_cycles", t.sweeps)
+	w.int("total_cycles", t.sweeps)
+	w.int("gc_total_ms_run", 0)
+	w.int("total_ms_run", 0)
+	w.int("gc_total_docs_not_collected", 0)
+	w.int("gc_marked_deleted_vectors", 0)
+	w.queries(&svc.Queries, &t)
+	w.title("dialect_statistics")
+	for dialect := 1; dialect <= search.MaxDialect; dialect++ {
+		w.int("dialect_"+strconv.Itoa(dialect), int64(t.dialects>>dialect&1))
+	}
+	w.settings(svc)
+	return w.b
 }
 
-func memoryLines(name string, bytes int64) pairs {
-	return pairs{name, bytes, name + "_human", fmt.Sprintf("%f", megabytes(bytes))}
+func (w *infoWriter) queries(q *search.QueryStats, t *totals) {
+	w.title("queries")
+	w.int("total_queries_processed", q.Queries.Load())
+	w.int("total_query_commands", q.Commands.Load())
+	w.int("total_query_execution_time_ms", time.Duration(q.Nanos.Load()).Milliseconds())
+	w.int("incomplete_queries", t.incomplete)
+	w.title("warnings_and_errors")
+	w.int("errors_indexing_failures", t.failures)
+	w.int("errors_for_index_with_max_failures", t.mostFailures)
+	w.int("OOM_indexing_failures_indexes_count", int64(t.halted))
+	w.title("coordinator_warnings_and_errors")
+	w.int("coord_total_query_errors_syntax", q.SyntaxErrors.Load())
+	w.int("coord_total_query_errors_timeout", q.Timeouts.Errors.Load())
+	w.int("coord_total_query_warnings_timeout", q.Timeouts.Warnings.Load())
+	w.int("coord_total_query_errors_oom", q.OutOfMemory.Errors.Load())
+	w.int("coord_total_query_warnings_oom", q.OutOfMemory.Warnings.Load())
+	w.int("coord_total_query_errors_max_prefix_expansions", q.Patterns.Errors.Load())
+	w.int("coord_total_query_warnings_max_prefix_expansions", q.Patterns.Warnings.Load())
 }
 
-func appendQueryInfo(dst []byte, q *search.QueryStats, t totals) []byte {
-	dst = appendInfoSection(dst, "queries", pairs{
-		"total_queries_processed", q.Queries.Load(),
-		"total_query_commands", q.Commands.Load(),
-		"total_query_execution_time_ms", time.Duration(q.Nanos.Load()).Milliseconds(),
-		"incomplete_queries", t.incomplete,
-	})
-	dst = appendInfoSection(dst, "warnings_and_errors", pairs{
-		"errors_indexing_failures", t.failures,
-		"errors_for_index_with_max_failures", t.mostFailures,
-		"OOM_indexing_failures_indexes_count", t.halted,
-	})
-	return appendInfoSection(dst, "coordinator_warnings_and_errors", pairs{
-		"coord_total_query_errors_syntax", q.SyntaxErrors.Load(),
-		"coord_total_query_errors_timeout", q.Timeouts.Errors.Load(),
-		"coord_total_query_warnings_timeout", q.Timeouts.Warnings.Load(),
-		"coord_total_query_errors_oom", q.OutOfMemory.Errors.Load(),
-		"coord_total_query_warnings_oom", q.OutOfMemory.Warnings.Load(),
-		"coord_total_query_errors_max_prefix_expansions", q.Patterns.Errors.Load(),
-		"coord_total_query_warnings_max_prefix_expansions", q.Patterns.Warnings.Load(),
-	})
-}
-
-func settingLines(svc *search.Service) pairs {
+func (w *infoWriter) settings(svc *search.Service) {
 	setting := svc.Config.Text
-	return pairs{
-		"default_scorer", setting(search.SettingDefaultScorer),
-		"enableGC", "ON",
-		"minimal_term_prefix", setting(search.SettingMinPrefix),
-		"minimal_stem_length", setting(search.SettingMinStemLen),
-		"maximal_prefix_expansions", setting(search.SettingMaxPrefixExpansions),
-		"query_timeout_ms", setting(search.SettingTimeout),
-		"timeout_policy", setting(search.SettingOnTimeout),
-		"oom_policy", setting(search.SettingOnOOM),
-		"cursor_read_size", aggregatecmd.DefaultCursorCount,
-		"cursor_max_idle_time", setting(search.SettingCursorMaxIdle),
-		"max_doc_table_size", setting(search.SettingMaxDoctablesize),
-		"max_search_results", setting(search.SettingMaxSearchResults),
-		"max_aggregate_results", setting(search.SettingMaxAggregateResults),
-		"max_aggregate_groups", setting(search.SettingMaxAggregateGroups),
-		"gc_scan_size", setting(search.SettingGCScanSize),
-		"min_phonetic_term_length", setting(search.SettingMinPhoneticTermLen),
-		"bm25std_tanh_factor", setting(search.SettingBM25StdTanhFactor),
-	}
+	w.title("runtime_configurations")
+	w.text("default_scorer", setting(search.SettingDefaultScorer))
+	w.text("enableGC", "ON")
+	w.text("minimal_term_prefix", setting(search.SettingMinPrefix))
+	w.text("minimal_stem_length", setting(search.SettingMinStemLen))
+	w.text("maximal_prefix_expansions", setting(search.SettingMaxPrefixExpansions))
+	w.text("query_timeout_ms", setting(search.SettingTimeout))
+	w.text("timeout_policy", setting(search.SettingOnTimeout))
+	w.text("oom_policy", setting(search.SettingOnOOM))
+	w.int("cursor_read_size", aggregatecmd.DefaultCursorCount)
+	w.text("cursor_max_idle_time", setting(search.SettingCursorMaxIdle))
+	w.text("max_doc_table_size", setting(search.SettingMaxDoctablesize))
+	w.text("max_search_results", setting(search.SettingMaxSearchResults))
+	w.text("max_aggregate_results", setting(search.SettingMaxAggregateResults))
+	w.text("max_aggregate_groups", setting(search.SettingMaxAggregateGroups))
+	w.text("gc_scan_size", setting(search.SettingGCScanSize))
+	w.text("min_phonetic_term_length", setting(search.SettingMinPhoneticTermLen))
+	w.text("bm25std_tanh_factor", setting(search.SettingBM25StdTanhFactor))
 }
 
-func appendInfoSection(dst []byte, title string, lines pairs) []byte {
-	dst = fmt.Appendf(dst, "\r\n# search_%s\r\n", title)
-	for line := range slices.Chunk(lines, 2) {
-		dst = fmt.Appendf(dst, "search_%v:%v\r\n", line[0], line[1])
-	}
-	return dst
+// infoWriter appends lines of INFO search. All titles and names get the prefix "search_".
+type infoWriter struct{ b []byte }
+
+// title begins a section.
+func (w *infoWriter) title(title string) {
+	w.b = append(append(append(w.b, "\r\n# search_"...), title...), "\r\n"...)
+}
+
+// name returns the text so far, followed by the beginning of a line.
+func (w *infoWriter) name(name string) []byte {
+	return append(append(append(w.b, "search_"...), name...), ':')
+}
+
+func (w *infoWriter) text(name, value string) {
+	w.b = append(append(w.name(name), value...), "\r\n"...)
+}
+
+func (w *infoWriter) int(name string, n int64) {
+	w.b = append(num.AppendInt(w.name(name), n), "\r\n"...)
+}
+
+// memory writes a size in bytes, and again in megabytes.
+func (w *infoWriter) memory(name string, bytes int64) {
+	w.int(name, bytes)
+	w.b = append(strconv.AppendFloat(w.name(name+"_human"), megabytes(bytes), 'f', 6, 64), "\r\n"...)
 }
