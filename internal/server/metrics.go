@@ -112,10 +112,11 @@ func (m *metricsSource) setting(name string) string {
 // latencies returns the latency histograms of all commands that were called. totals is indexed by Spec.ID.
 func (m *metricsSource) latencies(totals []measure.CommandTotal) (all []metrics.Latency) {
 	add := func(spec *command.Spec) {
-		h, calls := totals[spec.ID()].Latency, totals[spec.ID()].Tracked
-		if h == nil {
+		total := &totals[spec.ID()]
+		if !total.Timed() {
 			return
 		}
+		h, calls := total.Latency, total.Tracked
 		l := metrics.Latency{Command: spec.Name, Calls: calls}
 		h.Steps(func(nanos, count uint64) {
 			l.Steps = append(l.Steps, metrics.Step{

@@ -2,7 +2,6 @@ package server
 
 import (
 	"maps"
-	"slices"
 
 	"sigrun/internal/admin/infocmd"
 	"sigrun/internal/base/invariant"
@@ -23,26 +22,26 @@ type modules struct {
 	instances     []*module.Instance
 	gather        map[string]gather.Rule
 	actForCommand string
-	// lastTexts caches the latest INFO text of each section. Access requires all worker locks.
-	lastTexts [][]byte
-	sections  []infocmd.Section
-	state     persist.ModuleState // state and reconcile may be nil
-	reconcile func(c *command.Ctx, err error) (again bool, failure error)
+	sections      []infocmd.Section
+	state         persist.ModuleState // state and reconcile may be nil
+	reconcile     func(c *command.Ctx, err error) (again bool, failure error)
 }
 
 // startModules starts all built-in modules.
 func startModules(env *module.Env) *modules {
 	ms := &modules{gather: map[string]gather.Rule{}}
 	for _, m := range builtin.All() {
-		ms.add(m.Start(env))
+		in := m.Start(env)
+		ms.add(in)
+		for _, section := range in.Info {
+			ms.sections = append(ms.sections, frozenWhileExclusive(section, env.State))
+		}
 	}
 	return ms
 }
 
 func (ms *modules) add(in *module.Instance) {
 	ms.instances = append(ms.instances, in)
-	ms.sections = append(ms.sections, in.Info...)
-	ms.lastTexts = make([][]byte, len(ms.sections))
 	maps.Copy(ms.gather, in.Gather)
 	if in.ActForCommand != "" {
 		invariant.Assert(ms.actForCommand == "", "two modules have an ActForCommand")
@@ -101,18 +100,19 @@ func (s *Server) moduleEnv() *module.Env {
 	}
 }
 
-// ModuleSections implements infocmd.Server. A slow command that holds all partitions may be changing any module's
-// state, so while one runs, each section repeats its last text.
-func (s *Server) ModuleSections() []infocmd.Section {
-	all := slices.Clone(s.modules.sections)
-	for i, live := range s.modules.sections {
-		last := &s.modules.lastTexts[i]
-		all[i].Append = func(dst []byte) []byte {
-			if !s.engine.State.Any(state.Exclusive) {
-				*last = live.Append((*last)[:0])
-			}
-			return append(dst, *last...)
+// ModuleSections implements infocmd.Server.
+func (s *Server) ModuleSections() []infocmd.Section { return s.modules.sections }
+
+// frozenWhileExclusive returns a section that repeats its last text while a slow command holds all partitions, because
+// that command may be changing any module's state.
+func frozenWhileExclusive(section infocmd.Section, current func() state.Bits) infocmd.Section {
+	appendLive := section.Append
+	var last []byte // access requires all worker locks
+	section.Append = func(dst []byte) []byte {
+		if current()&state.Exclusive == 0 {
+			last = appendLive(last[:0])
 		}
+		return append(dst, last...)
 	}
-	return all
+	return section
 }

@@ -7,8 +7,8 @@
 package infocmd
 
 import (
+	"bytes"
 	"slices"
-	"strings"
 
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/slots"
@@ -60,8 +60,9 @@ func Handlers(s Server) map[string]command.Handler {
 
 func info(c *command.Ctx, s Server) error {
 	in := exec.InspectionOf(c)
-	r := observe(exec.EngineOf(c), in, s, newChoice(s, c.Argv[1:]))
+	r := newReport(s, c.Argv[1:])
 	defer r.release()
+	r.observe(exec.EngineOf(c), in, s)
 	if s.Group().TurnsAway(exec.SessionOf(c)) {
 		r.pretendToLoad()
 	}
@@ -81,29 +82,24 @@ const (
 	whenNamed                 // selected only by the section's name
 )
 
-// words maps the INFO arguments that select several sections to the highest scope that they include.
-var words = map[string]scope{"default": byDefault, "all": inAll, "everything": inEverything}
-
 // Everything returns the reply to INFO everything, and the counts of all commands by Spec.ID.
 func Everything(e *exec.Engine, in exec.Inspection, s Server) (text string, commands []measure.CommandTotal) {
-	chosen := newChoice(s, [][]byte{[]byte("everything")})
-	chosen.needs |= commandCounts // needed even on a Sentinel, which has no commandstats
-	r := observe(e, in, s, chosen)
+	r := newReport(s, [][]byte{[]byte("everything")})
 	defer r.release()
+	r.chosen.needs |= commandCounts | latencies // needed even on a Sentinel, which has no sections on commands
+	r.observe(e, in, s)
 	in.Resume()
 	r.complete(in)
-	return string(r.format()), r.commands
+	text = string(r.format())
+	commands, r.commands = r.commands, nil
+	return text, commands
 }
 
 // choice holds the sections selected for one report, and the statistics that they need.
 type choice struct {
 	sections []*section
+	modules  []byte // the text of the modules' sections, each with an empty line before it
 	needs    figures
-}
-
-func (c *choice) add(s *section) {
-	c.sections = append(c.sections, s)
-	c.needs |= s.needs
 }
 
 func (c *choice) need(f figures) bool { return c.needs&f != 0 }
@@ -114,7 +110,8 @@ type figures uint16
 const (
 	groupStatus   figures = 1 << iota // fills in report.group
 	shardStatus                       // fills in report.shards
-	commandCounts                     // fills in report.commands
+	commandCounts                     // fills in the counts of report.commands
+	latencies                         // fills in the histograms of report.commands
 	keyCounts                         // fills in report.data.databases and report.clients.watchedKeys
 	memoryUse                         // fills in report.mem
 	accounts                          // fills in report.balances; needs memoryUse
@@ -122,26 +119,21 @@ const (
 	loopCounts                        // fills in report.traffic
 )
 
-// newChoice selects the sections that the arguments of INFO ask for. The sections of modules are rendered immediately.
-func newChoice(server Server, args [][]byte) choice {
-	asked, chosen := parseRequest(args), choice{sections: make([]*section, 0, len(sections))}
+// choose selects the sections that the arguments of INFO ask for. The sections of modules are rendered immediately.
+func (c *choice) choose(server Server, args [][]byte) {
+	asked := parseRequest(args)
 	for i := range sections {
 		if s := &sections[i]; asked.includes(s) && s.existsIn(server) {
-			chosen.add(s)
+			c.sections = append(c.sections, s)
+			c.needs |= s.needs
 		}
-	}
-	if len(args) == 0 {
-		return chosen // no module has a default section
 	}
 	for _, m := range server.ModuleSections() {
-		s := &section{name: m.Name, alias: "modules", title: m.Title, scope: inEverything}
-		if asked.includes(s) && s.existsIn(server) {
-			text := m.Append(nil)
-			s.lines = func(r *report) { r.b = append(r.b, text...) }
-			chosen.add(s)
+		s := section{name: m.Name, alias: "modules", scope: inEverything}
+		if asked.includes(&s) && s.existsIn(server) {
+			c.modules = m.Append(appendTitle(c.modules, m.Title))
 		}
 	}
-	return chosen
 }
 
 // format returns the text of the chosen sections.
@@ -149,7 +141,8 @@ func (r *report) format() []byte {
 	for _, s := range r.chosen.sections {
 		r.section(s)
 	}
-	return r.b
+	r.b = append(r.b, r.chosen.modules...)
+	return bytes.TrimPrefix(r.b, []byte(crlf)) // the first section has no empty line before it
 }
 
 // existsIn reports whether this kind of server has the section.
@@ -178,26 +171,30 @@ func sentinelLines(r *report) {
 // request is the sections that the arguments of INFO ask for.
 type request struct {
 	below scope    // sections with a lower scope are selected
-	names []string // sections requested by name
+	names [][]byte // all arguments, of which some may name a section
 }
 
-func parseRequest(args [][]byte) (r request) {
-	if len(args) == 0 {
+func parseRequest(args [][]byte) request {
+	r := request{names: args}
+	if len(args) == 0 || r.has("default") {
 		r.below = byDefault + 1
 	}
-	for _, arg := range args {
-		name := strings.ToLower(string(arg))
-		if upTo, several := words[name]; several {
-			r.below = max(r.below, upTo+1)
-		} else if name != "" {
-			r.names = append(r.names, name)
-		}
+	if r.has("all") {
+		r.below = inAll + 1
+	}
+	if r.has("everything") {
+		r.below = inEverything + 1
 	}
 	return r
 }
 
+// has reports whether name is one of the arguments.
+func (r request) has(name string) bool {
+	return slices.ContainsFunc(r.names, func(arg []byte) bool { return command.Is(arg, name) })
+}
+
 func (r request) includes(s *section) bool {
-	return s.scope < r.below || slices.Contains(r.names, s.name) || slices.Contains(r.names, s.alias)
+	return s.scope < r.below || r.has(s.name) || s.alias != "" && r.has(s.alias)
 }
 
 // section is a part of the report.
@@ -232,7 +229,7 @@ var sections = []section{
 	{name: "modules", alias: "module_list", title: "Modules", lines: moduleLines},
 	{name: "commandstats", title: "Commandstats", scope: inAll, needs: commandCounts, lines: commandStats},
 	{name: "errorstats", title: "Errorstats", lines: errorStats},
-	{name: "latencystats", title: "Latencystats", scope: inAll, needs: commandCounts, lines: latencyStats},
+	{name: "latencystats", title: "Latencystats", scope: inAll, needs: latencies, lines: latencyStats},
 	{name: "cluster", title: "Cluster", rows: clusterRows},
 	{name: "cluster_info", title: "Cluster Info", scope: inAll, needs: shardStatus, lines: clusterInfo},
 	{name: "scriptingengines", title: "Scripting Engines", scope: inAll, rows: engineRows},

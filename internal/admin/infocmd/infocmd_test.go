@@ -219,6 +219,22 @@ func TestLatencyStats(t *testing.T) {
 	}
 }
 
+// INFO reuses its buffers, so a report must not inherit figures from the one before.
+func TestReportsStartAfresh(t *testing.T) {
+	c := testkit.StartSigrun(t).Dial(t)
+	c.MustDo("ECHO", "once")
+	for range 20 {
+		text := c.MustDo("INFO", "everything").Text
+		if !strings.Contains(text, "cmdstat_echo:calls=1,") || strings.Count(text, "# search_version\r\n") != 1 {
+			t.Fatalf("INFO everything lacks the one call of ECHO or the one section of search:\n%s", text)
+		}
+	}
+	c.MustDo("CONFIG", "RESETSTAT")
+	if text := c.MustDo("INFO", "commandstats", "latencystats").Text; strings.Contains(text, "echo") {
+		t.Errorf("ECHO is still there after CONFIG RESETSTAT:\n%s", text)
+	}
+}
+
 // TestCycles checks that the eventloop_* fields of INFO hold real measurements.
 func TestCycles(t *testing.T) {
 	began := time.Now()

@@ -2,6 +2,7 @@ package infocmd
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -42,7 +43,7 @@ type report struct {
 	tier           keyspace.TierStats
 	balances       []int64 // bytes for each row of accountTable
 	totals         measure.Totals
-	commands       []measure.CommandTotal // by Spec.ID; nil unless a chosen section needs them
+	commands       []measure.CommandTotal // by Spec.ID; empty unless a chosen section needs them
 	clients        clientSums
 	rdb            persist.Info
 	load           loadInfo
@@ -63,12 +64,26 @@ type report struct {
 	scratch [128]byte // for the value of one field
 }
 
-// reports keeps reports for reuse. With its text, one takes several kilobytes.
+// reports keeps reports for reuse. With its text and its histograms, one can take hundreds of kilobytes.
 var reports = sync.Pool{New: func() any { return new(report) }}
+
+// newReport starts a report on the sections that the arguments of INFO ask for. The caller holds all worker locks, and
+// must release the report.
+func newReport(s Server, args [][]byte) *report {
+	r := reports.Get().(*report)
+	r.chosen.choose(s, args)
+	return r
+}
 
 // release returns r to the pool. The caller must not use r or its text afterwards.
 func (r *report) release() {
-	*r = report{b: r.b[:0]}
+	for i := range r.commands {
+		r.commands[i].Reset()
+	}
+	chosen := choice{sections: r.chosen.sections[:0], modules: r.chosen.modules[:0]}
+	b, commands := r.b[:0], r.commands[:0]
+	*r = report{}
+	r.chosen, r.b, r.commands = chosen, b, commands
 	reports.Put(r)
 }
 
@@ -102,18 +117,16 @@ type clientSums struct {
 	pause       pause
 }
 
-// observe starts a report on the chosen sections. Call it before in.Resume. All event loops wait while it runs, so
-// anything slow belongs in complete instead. The caller must release the report.
-func observe(e *exec.Engine, in exec.Inspection, s Server, chosen choice) *report {
+// observe collects the statistics that need all worker locks. Call it before in.Resume. All event loops wait while it
+// runs, so anything slow belongs in complete instead.
+func (r *report) observe(e *exec.Engine, in exec.Inspection, s Server) {
 	e.PublishChanges() // or the latest writes on other loops would seem to be saved
-	r := reports.Get().(*report)
-	*r = report{
-		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), cluster: s.Cluster(), sentinel: s.Sentinel(),
-		totals: e.Stats.Totals(), rdb: s.Persist().Info(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(),
-		migrateSockets: s.MigrateSockets(), persist: s.Persist(), b: r.b,
-	}
+	r.engine, r.cfg, r.host = e, e.Config, e.Host
+	r.net, r.cluster, r.sentinel, r.persist = s.Network(), s.Cluster(), s.Sentinel(), s.Persist()
+	r.wall, r.totals = e.Clock.Wall(), e.Stats.Totals()
+	r.rdb, r.aof = r.persist.Info(), r.persist.AOF.Info()
+	r.migrateSockets = s.MigrateSockets()
 	r.load = loadInfo{LoadInfo: s.Persist().Loading(), blocks: e.State.Any(state.Loading | state.FirstLoad)}
-	r.chosen = chosen
 	r.repl, r.slots = s.Replication().Info(in.World()), s.Slots().Info(in.World())
 	r.traffic.replIn, r.traffic.replOut = s.Replication().Traffic()
 	r.certs.server, r.certs.client, r.certs.ca = s.Certificates()
@@ -129,11 +142,20 @@ func observe(e *exec.Engine, in exec.Inspection, s Server, chosen choice) *repor
 		r.aof.Enabled = true
 		r.aof.BaseSize, r.aof.CurrentSize = r.group.SnapshotSize, r.group.SnapshotSize+r.group.LogSize
 	}
-	if r.chosen.need(commandCounts) {
-		r.commands = make([]measure.CommandTotal, e.Table.Len())
-		e.Stats.AddCommands(r.commands, session.NoWorker)
+	if r.chosen.need(commandCounts | latencies) {
+		r.commands = slices.Grow(r.commands, e.Table.Len())[:e.Table.Len()]
+		r.addCommands(session.NoWorker)
 	}
-	return r
+}
+
+// addCommands adds what one loop has measured of its commands. The caller holds that loop's worker lock.
+func (r *report) addCommands(loop int) {
+	if r.chosen.need(commandCounts) {
+		r.engine.Stats.AddCommands(r.commands, loop)
+	}
+	if r.chosen.need(latencies) {
+		r.engine.Stats.AddLatencies(r.commands, loop)
+	}
 }
 
 // complete collects the statistics that need a system call or a scan of all partitions or event loops, if a chosen
@@ -156,8 +178,8 @@ func (r *report) complete(in exec.Inspection) {
 	if r.chosen.need(loopCounts) {
 		r.traffic.addLoops(r.net.Loops())
 	}
-	if r.commands != nil {
-		in.VisitLoops(func(loop int) { r.engine.Stats.AddCommands(r.commands, loop) })
+	if r.chosen.need(commandCounts | latencies) {
+		in.VisitLoops(r.addCommands)
 	}
 }
 
@@ -206,12 +228,13 @@ func (r *report) gcCPUPercent() float64 {
 	return 100 * float64(r.mem.GCMicros) / float64(max(r.cpu.User+r.cpu.System, 1))
 }
 
-// section appends a section, with an empty line before all but the first.
+// appendTitle appends an empty line and the title of a section.
+func appendTitle(b []byte, title string) []byte {
+	return append(append(append(b, crlf+"# "...), title...), crlf...)
+}
+
 func (r *report) section(s *section) {
-	if len(r.b) > 0 {
-		r.b = append(r.b, crlf...)
-	}
-	r.b = append(append(append(r.b, "# "...), s.title...), crlf...)
+	r.b = appendTitle(r.b, s.title)
 	r.rows(s.rows)
 	if s.lines != nil {
 		s.lines(r)
@@ -221,11 +244,16 @@ func (r *report) section(s *section) {
 func (r *report) rows(rows []row) {
 	b := r.b
 	for _, row := range rows {
-		if get, isNumber := row.value.(num); isNumber { // fast path: skip the scratch buffer
+		switch v := row.value.(type) { // the common kinds need no scratch buffer
+		case num:
 			b = append(append(b, row.name...), ':')
-			b = append(appendInt(b, get(r)), crlf...)
-		} else if v := row.value.bytes(r); v != nil {
+			b = append(appendInt(b, v(r)), crlf...)
+		case constant:
 			b = appendLine(b, row.name, v)
+		default:
+			if text := v.bytes(r); text != nil {
+				b = appendLine(b, row.name, text)
+			}
 		}
 	}
 	r.b = b
@@ -238,11 +266,16 @@ func appendInt(b []byte, n int64) []byte {
 	return strconv.AppendInt(b, n, 10)
 }
 
+// appendField appends a label, such as ",calls=", and a number.
+func appendField(b []byte, label string, n int64) []byte {
+	return appendInt(append(b, label...), n)
+}
+
 const crlf = "\r\n"
 
 func (r *report) line(name string, value []byte) { r.b = appendLine(r.b, name, value) }
 
-func appendLine(b []byte, name string, value []byte) []byte {
+func appendLine[T constant | []byte](b []byte, name string, value T) []byte {
 	return append(append(append(append(b, name...), ':'), value...), crlf...)
 }
 
@@ -343,10 +376,13 @@ func AppendHuman(b []byte, n int64) []byte {
 const units = "KMGTP"
 
 // appendMicros appends n microseconds as seconds with six decimal places. n must not be negative.
-func appendMicros(b []byte, n int64) []byte {
-	b = appendInt(b, n/1e6)
+func appendMicros(b []byte, n int64) []byte { return appendScaled(b, n, 1e6) }
+
+// appendScaled appends n/scale with as many decimal places as scale, a power of ten, has zeros. n must not be negative.
+func appendScaled(b []byte, n, scale int64) []byte {
+	b = appendInt(b, n/scale)
 	point := len(b)
-	b = appendInt(b, 1e6+n%1e6) // the leading 1 keeps the zeros, and becomes the point
+	b = appendInt(b, scale+n%scale) // the leading 1 keeps the zeros, and becomes the point
 	b[point] = '.'
 	return b
 }

@@ -76,9 +76,9 @@ func linkDownReason(r *report) string { return plainValue(r.repl.Link.LastError)
 func failedCommand(r *report) string { return plainValue(r.repl.Link.FailedCommand) }
 
 // plainValue replaces or removes the characters "," and "=", at which client libraries split an INFO value.
-func plainValue(text string) string {
-	return strings.TrimSpace(strings.NewReplacer(",", ";", "=", "").Replace(text))
-}
+func plainValue(text string) string { return strings.TrimSpace(separators.Replace(text)) }
+
+var separators = strings.NewReplacer(",", ";", "=", "")
 
 func needsReplicas(r *report) bool {
 	return r.cfg.Int(config.MinReplicasToWrite) > 0 && r.cfg.Int(config.MinReplicasMaxLag) > 0

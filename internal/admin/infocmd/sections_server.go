@@ -1,7 +1,6 @@
 package infocmd
 
 import (
-	"fmt"
 	"runtime"
 	"strconv"
 	"strings"
@@ -58,20 +57,25 @@ var mode = text(func(r *report) string { return r.cfg.Mode() })
 
 // listeners appends one line for each kind of listener: TCP, Unix socket and TLS.
 func listeners(r *report) {
-	n := 0
-	add := func(name, rest string) {
-		r.line("listener"+strconv.Itoa(n), []byte("name="+name+rest))
+	var n int64
+	add := func(name string, addresses []string, port int64) {
+		b := appendField(r.b, "listener", n)
+		b = append(append(b, ":name="...), name...)
+		b = append(append(b, ",bind="...), strings.Join(addresses, ",bind=")...)
+		if port != 0 {
+			b = appendField(b, ",port=", port)
+		}
+		r.b = append(b, crlf...)
 		n++
 	}
-	at := ",bind=" + strings.Join(r.cfg.Words(config.Bind), ",bind=") + ",port="
 	if port := r.cfg.Int(config.Port); port != 0 {
-		add("tcp", at+strconv.FormatInt(port, 10))
+		add("tcp", r.cfg.Words(config.Bind), port)
 	}
 	if path := r.cfg.String(config.UnixSocket); path != "" {
-		add("unix", ",bind="+path)
+		add("unix", []string{path}, 0)
 	}
 	if port := r.cfg.Int(config.TLSPort); port != 0 {
-		add("tls", at+strconv.FormatInt(port, 10))
+		add("tls", r.cfg.Words(config.Bind), port)
 	}
 }
 
@@ -165,8 +169,9 @@ var engineRows = []row{
 	{"engines_count", num(func(*report) int64 { return 1 })},
 	{"engines_total_used_memory", num(vmBytes)},
 	{"engines_total_memory_overhead", zero},
-	{"engine_0", text(func(r *report) string {
-		return fmt.Sprintf("name=LUA,module=lua,abi_version=4,used_memory=%d,memory_overhead=0", vmBytes(r))
+	{"engine_0", formatted(func(r *report) []byte {
+		b := appendField(r.scratch[:0], "name=LUA,module=lua,abi_version=4,used_memory=", vmBytes(r))
+		return append(b, ",memory_overhead=0"...)
 	})},
 }
 

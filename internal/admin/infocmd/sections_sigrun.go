@@ -87,7 +87,7 @@ func hitRatio(s forecast.Scenario) formatted {
 		if !ok {
 			return nil
 		}
-		return strconv.AppendFloat(nil, ratio, 'f', 4, 64)
+		return strconv.AppendFloat(r.scratch[:0], ratio, 'f', 4, 64)
 	}
 }
 
@@ -104,6 +104,7 @@ func ofCodec(get func(s *codec.Stats) int64) func(r *report) int64 {
 // purposes appends one line for each offheap.Purpose, with the bytes allocated for it.
 func purposes(r *report) {
 	for p, name := range offheap.PurposeNames {
-		r.line("sigrun_data_"+name+"_bytes", strconv.AppendInt(nil, r.engine.Keyspace.UsedFor(offheap.Purpose(p)), 10))
+		b := append(append(r.b, "sigrun_data_"...), name...)
+		r.b = append(appendField(b, "_bytes:", r.engine.Keyspace.UsedFor(offheap.Purpose(p))), crlf...)
 	}
 }

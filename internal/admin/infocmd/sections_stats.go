@@ -1,7 +1,6 @@
 package infocmd
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -191,14 +190,19 @@ func turnMicros(r *report) int64 {
 
 // commandStats appends a cmdstat_ line for each command that was called or rejected.
 func commandStats(r *report) {
-	for id, n := range r.commands {
+	for id := range r.commands {
+		n := &r.commands[id]
 		if n.Calls == 0 && n.Rejected == 0 && n.Failed == 0 {
 			continue
 		}
-		micros := n.Nanos / 1000
-		r.line("cmdstat_"+r.engine.Table.ByID(id).Name, fmt.Appendf(nil,
-			"calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
-			n.Calls, micros, ratio(int64(micros), int64(n.Calls)), n.Rejected, n.Failed))
+		calls, micros := int64(n.Calls), int64(n.Nanos/1000)
+		b := append(append(r.b, "cmdstat_"...), r.engine.Table.ByID(id).Name...)
+		b = appendField(b, ":calls=", calls)
+		b = appendField(b, ",usec=", micros)
+		b = strconv.AppendFloat(append(b, ",usec_per_call="...), ratio(micros, calls), 'f', 2, 64)
+		b = appendField(b, ",rejected_calls=", int64(n.Rejected))
+		b = appendField(b, ",failed_calls=", int64(n.Failed))
+		r.b = append(b, crlf...)
 	}
 }
 
@@ -207,19 +211,22 @@ func latencyStats(r *report) {
 	if !r.cfg.Bool(config.LatencyTracking) {
 		return
 	}
-	for id, n := range r.commands {
-		if n.Latency == nil {
+	percentiles := r.cfg.Percentiles()
+	labels := make([]string, len(percentiles))
+	for i, p := range percentiles {
+		labels[i] = either(i == 0, "p", ",p") + strconv.FormatFloat(p, 'g', -1, 64) + "="
+	}
+	for id := range r.commands {
+		n := &r.commands[id]
+		if !n.Timed() {
 			continue
 		}
-		var b []byte
-		for i, p := range r.cfg.Percentiles() {
-			if i > 0 {
-				b = append(b, ',')
-			}
-			b = strconv.AppendFloat(append(b, 'p'), p, 'g', -1, 64)
-			b = strconv.AppendFloat(append(b, '='), float64(n.Latency.Percentile(p))/1000, 'f', 3, 64)
+		b := append(append(r.b, "latency_percentiles_usec_"...), r.engine.Table.ByID(id).Name...)
+		b = append(b, ':')
+		for i, p := range percentiles {
+			b = appendScaled(append(b, labels[i]...), int64(n.Latency.Percentile(p)), 1000)
 		}
-		r.line("latency_percentiles_usec_"+r.engine.Table.ByID(id).Name, b)
+		r.b = append(b, crlf...)
 	}
 }
 
@@ -234,15 +241,20 @@ func errorStats(r *report) {
 	}
 	slices.Sort(codes)
 	for _, code := range codes {
-		r.line("errorstat_"+safeCode.Replace(code), fmt.Appendf(nil, "count=%d", r.totals.Errors[code]))
+		b := append(append(r.b, "errorstat_"...), safeCode.Replace(code)...)
+		r.b = append(appendField(b, ":count=", int64(r.totals.Errors[code])), crlf...)
 	}
 }
 
 // databases appends one line for each database that is not empty.
 func databases(r *report) {
 	for _, d := range r.data.databases {
-		r.line("db"+strconv.Itoa(d.DB), fmt.Appendf(nil, "keys=%d,expires=%d,avg_ttl=%d,keys_with_volatile_items=%d",
-			d.Keys, d.Volatile, d.AverageTTL(), d.Timed))
+		b := appendField(r.b, "db", int64(d.DB))
+		b = appendField(b, ":keys=", int64(d.Keys))
+		b = appendField(b, ",expires=", int64(d.Volatile))
+		b = appendField(b, ",avg_ttl=", d.AverageTTL())
+		b = appendField(b, ",keys_with_volatile_items=", int64(d.Timed))
+		r.b = append(b, crlf...)
 	}
 }
 

@@ -53,7 +53,7 @@ func histogram(c *command.Ctx) error {
 	}
 	mark, n := c.W.Mark(), 0
 	for _, s := range wanted {
-		if total := e.Stats.Command(s.ID()); total.Latency != nil {
+		if total := e.Stats.Command(s.ID()); total.Timed() {
 			c.W.BulkString(s.Name)
 			appendHistogram(c, total.Latency, total.Tracked)
 			n++

@@ -62,6 +62,24 @@ func TestTotalsCoverAllWorkers(t *testing.T) {
 	exectest.Equal(t, "cycles after Reset", r.Measured.Cycles(), measure.Cycles{})
 }
 
+// Workers that have counted nothing are skipped. That must not hide one whose only command does not count as a call.
+func TestAddCommandsSeesEveryKindOfCount(t *testing.T) {
+	r := newRig(t)
+	s := r.Connect()
+	var heartbeat, rejected, unused measure.Recorder
+	r.include(&heartbeat)
+	r.include(&rejected)
+	r.include(&unused)
+	get, _ := r.Parse("get k")
+	r.Stats.Called(s, get)
+	heartbeat.Called(s, get)
+	heartbeat.NoteHeartbeat()
+	rejected.Rejected(get, "NOPERM no")
+	totals := make([]measure.CommandTotal, r.Table.Len())
+	r.Measured.AddCommands(totals, 0)
+	exectest.Equal(t, "GET", totals[get.ID()].Command, stats.Command{Calls: 2, Rejected: 1})
+}
+
 func TestQuickCommandsShareTheRestOfTheirWindow(t *testing.T) {
 	r := newRig(t)
 	s := r.Connect()

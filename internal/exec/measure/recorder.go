@@ -37,6 +37,7 @@ type Recorder struct {
 	tx             *keyspace.Txn
 	keyStats       func() keyspace.Stats
 	nanos          uint64 // the sum of Commands[i].Nanos
+	heartbeats     uint64 // the commands that Calls leaves out
 	latencies      latencies
 	hotKeys        hotKeys
 	cycles         cycles
@@ -59,7 +60,13 @@ func (r *Recorder) Called(s *session.Session, spec *command.Spec) {
 
 // NoteHeartbeat leaves the running command out of total_commands_processed, so that heartbeats between servers do not
 // keep a server from counting as idle.
-func (r *Recorder) NoteHeartbeat() { r.Calls-- }
+func (r *Recorder) NoteHeartbeat() {
+	r.Calls--
+	r.heartbeats++
+}
+
+// unused reports whether r has counted no command since the last reset. That is true of most workers.
+func (r *Recorder) unused() bool { return r.Calls|r.heartbeats|r.nanos|r.Errors.Total == 0 }
 
 // Failed counts the error that a handler returned.
 func (r *Recorder) Failed(spec *command.Spec, err error) {

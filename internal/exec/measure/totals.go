@@ -44,40 +44,67 @@ func (m *Server) Totals() Totals {
 // CommandTotal is the counts of one command, over several workers.
 type CommandTotal struct {
 	stats.Command
-	Latency *stats.Histogram // durations of the timed calls; nil if there are none
+	Latency *stats.Histogram // durations of the timed calls; nil or empty if there are none
 	Tracked uint64           // number of calls that the samples in Latency represent
 }
 
-func (t *CommandTotal) add(r *Recorder, id int) {
-	t.Add(r.Commands[id])
-	part := r.latencies.histograms[id]
-	if part == nil {
-		return
+// Timed reports whether Latency holds any durations.
+func (t *CommandTotal) Timed() bool { return t.Latency != nil && t.Latency.Total() > 0 }
+
+// Reset sets t to zero, and keeps the memory of its histogram for reuse.
+func (t *CommandTotal) Reset() {
+	t.Command, t.Tracked = stats.Command{}, 0
+	if t.Timed() {
+		t.Latency.Reset()
 	}
+}
+
+// addLatency adds r's histogram of a command, which must exist.
+func (t *CommandTotal) addLatency(r *Recorder, id int) {
 	if t.Latency == nil {
 		t.Latency = new(stats.Histogram)
 	}
-	t.Latency.Add(part)
+	t.Latency.Add(r.latencies.histograms[id])
 	t.Tracked += r.latencies.tracked(id, r.Commands[id].Calls)
 }
 
 // Command returns the counts of the command with this Spec.ID. The caller holds all worker locks.
 func (m *Server) Command(id int) (t CommandTotal) {
 	for _, r := range m.recorders.Load() {
-		t.add(r, id)
+		t.Add(r.Commands[id])
+		if r.latencies.histograms[id] != nil {
+			t.addLatency(r, id)
+		}
 	}
 	return t
 }
 
-// AddCommands adds the counts of one loop's workers to totals, which is indexed by Spec.ID. The caller holds that
-// loop's worker lock. session.NoWorker stands for the workers without a loop, and needs all worker locks.
+// AddCommands adds the counts of one loop's workers to totals, which is indexed by Spec.ID, but not their latencies.
+// The caller holds that loop's worker lock. session.NoWorker stands for the workers without a loop, and needs all
+// worker locks.
 func (m *Server) AddCommands(totals []CommandTotal, loop int) {
 	for _, r := range m.recorders.Load() {
-		if r.loop != loop {
+		if r.loop != loop || r.unused() {
 			continue
 		}
-		for id := range totals {
-			totals[id].add(r, id)
+		for id := range r.Commands {
+			if n := &r.Commands[id]; !n.IsZero() {
+				totals[id].Add(*n)
+			}
+		}
+	}
+}
+
+// AddLatencies is like AddCommands, but adds only the latencies.
+func (m *Server) AddLatencies(totals []CommandTotal, loop int) {
+	for _, r := range m.recorders.Load() {
+		if r.loop != loop || r.unused() {
+			continue
+		}
+		for id, h := range r.latencies.histograms {
+			if h != nil {
+				totals[id].addLatency(r, id)
+			}
 		}
 	}
 }
@@ -102,6 +129,6 @@ func (m *Server) Reset() {
 		r.cycles.reset()
 		r.activity.reset()
 		r.Errors.Reset()
-		r.Calls, r.nanos, r.Scripts = 0, 0, ScriptRuns{}
+		r.Calls, r.heartbeats, r.nanos, r.Scripts = 0, 0, 0, ScriptRuns{}
 	}
 }
