@@ -203,7 +203,8 @@ var helpLines = []string{
 // CLIENT INFO
 
 func info(c *command.Ctx) error {
-	line := exec.ViewOf(c).AppendInfo(nil, exec.SessionOf(c))
+	var room [512]byte // enough for most lines
+	line := exec.ViewOf(c).AppendInfo(room[:0], exec.SessionOf(c))
 	c.W.Verbatim("txt", append(line, '\n'))
 	return nil
 }

@@ -131,6 +131,26 @@ func TestListShowsUnsentOutput(t *testing.T) {
 	})
 }
 
+// Closing a connection changes the order in which the server visits the others, but not the order of the list.
+func TestListIsOldestFirst(t *testing.T) {
+	s := testkit.StartSigrun(t)
+	me := named(t, s, "me")
+	for _, name := range strings.Fields("a b c d e") {
+		named(t, s, name)
+	}
+	want(t, me, "(integer) 1", "CLIENT", "KILL", "NAME", "a")
+	named(t, s, "f")
+	var names []string
+	for _, word := range strings.Fields(me.MustDo("CLIENT", "LIST").Text) {
+		if name, ok := strings.CutPrefix(word, "name="); ok && name != "" {
+			names = append(names, name)
+		}
+	}
+	if got := strings.Join(names, " "); got != "me b c d e f" {
+		t.Errorf("CLIENT LIST shows %s, want me b c d e f", got)
+	}
+}
+
 func TestFilters(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	me := named(t, s, "me")
@@ -153,7 +173,7 @@ func TestFilters(t *testing.T) {
 		{"LIB-VER 1.2", "a"}, {"NOT-LIB-VER 1.2", "b me"}, {"DB 3", "a"}, {"NOT-DB 3", "b me"},
 		{"FLAGS xe", "b"}, {"FLAGS N", "a me"}, {"NOT-FLAGS x", "a me"}, {"CAPA r", "b"}, {"NOT-CAPA r", "a me"},
 		{"MAXAGE 100", ""}, {"IDLE 100", ""}, {"NAME a NAME b", "b"}, {"DB 3 LIB-NAME lib", "a"},
-		{"DB 3 NOT-NAME a", ""},
+		{"DB 3 NOT-NAME a", ""}, {"NAME a NOT-NAME b", "a"}, {"NOT-NAME a NOT-NAME b", "a me"},
 	} {
 		var names []string
 		for name := range list(t, me, strings.Fields(c.filter)...) {

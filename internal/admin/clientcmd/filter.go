@@ -20,9 +20,17 @@ type test func(s *session.Session) bool
 
 // filter holds the conditions of CLIENT LIST or CLIENT KILL. A connection must meet all of them.
 type filter struct {
-	tests map[string]test  // keyed by option name; a repeated option overrides
-	ids   []uint64         // arguments of the ID option, ascending and distinct
-	skip  *session.Session // the caller's session with SKIPME yes, otherwise nil
+	conditions []condition
+	ids        []uint64         // arguments of the ID option, ascending and distinct
+	notIDs     []uint64         // arguments of the NOT-ID option, ascending
+	skip       *session.Session // the caller's session with SKIPME yes, otherwise nil
+}
+
+// condition is one of the options in a filter.
+type condition struct {
+	word string
+	not  bool // the option has the prefix NOT-
+	fits test
 }
 
 // candidates returns the sessions that may match, apart from the link to a primary. The caller owns the slice.
@@ -42,12 +50,21 @@ func (f *filter) matches(s *session.Session) bool {
 	if s == f.skip {
 		return false
 	}
-	for _, fits := range f.tests {
-		if !fits(s) {
+	if len(f.ids) > 0 && !hasID(f.ids, s) || hasID(f.notIDs, s) {
+		return false
+	}
+	for _, c := range f.conditions {
+		if c.fits(s) == c.not {
 			return false
 		}
 	}
 	return true
+}
+
+// hasID reports whether the ID of s is among ids, which are ascending.
+func hasID(ids []uint64, s *session.Session) bool {
+	_, found := slices.BinarySearch(ids, s.ID)
+	return found
 }
 
 // option describes a filter option, such as ADDR. word is its keyword in lower case.
@@ -83,7 +100,7 @@ func (l label) filterName(word string) string {
 var options = []option{
 	{"type", true, byType},
 	{"user", true, byUser},
-	{"addr", true, byText((*session.Session).Addr)},
+	{"addr", true, byAddr},
 	{"laddr", true, byText(func(s *session.Session) string { return s.LocalAddr() })},
 	{"name", true, byWord(func(s *session.Session) string { return s.Name })},
 	{"lib-name", true, byWord(func(s *session.Session) string { return s.Library.Name })},
@@ -97,36 +114,31 @@ var options = []option{
 }
 
 // parseFilter reads the options that follow the subcommand.
-func parseFilter(c *command.Ctx, skipMe bool) (*filter, error) {
-	f := &filter{tests: map[string]test{}}
-	ids := map[bool][]uint64{} // arguments of ID (false) and NOT-ID (true)
+func parseFilter(c *command.Ctx, skipMe bool) (f filter, err error) {
 	argv := c.Argv[2:]
 	for len(argv) > 0 {
 		word, not := cutNot(argv[0])
-		used, err := 2, error(nil)
+		used := 2
 		switch {
+		case command.Is(word, "id") && not:
+			f.notIDs, used, err = parseIDs(f.notIDs, argv[1:])
 		case command.Is(word, "id"):
-			ids[not], used, err = parseIDs(ids[not], argv[1:])
+			f.ids, used, err = parseIDs(f.ids, argv[1:])
 		case len(argv) == 1:
-			return nil, command.ErrSyntax
+			err = command.ErrSyntax
 		case command.Is(word, "skipme") && !not:
 			skipMe, err = parseYesNo(argv[1])
 		default:
 			err = f.parseOption(c, word, not, argv[1])
 		}
 		if err != nil {
-			return nil, err
+			return filter{}, err
 		}
 		argv = argv[used:]
 	}
-	for not, list := range ids {
-		slices.Sort(list)
-		f.tests[optionKey("id", not)] = func(s *session.Session) bool {
-			_, listed := slices.BinarySearch(list, s.ID)
-			return listed != not
-		}
-	}
-	f.ids = slices.Compact(slices.Clone(ids[false]))
+	slices.Sort(f.ids)
+	slices.Sort(f.notIDs)
+	f.ids = slices.Compact(f.ids)
 	if skipMe {
 		f.skip = exec.SessionOf(c)
 	}
@@ -150,18 +162,11 @@ func (f *filter) parseOption(c *command.Ctx, word []byte, not bool, value []byte
 		if err != nil {
 			return err
 		}
-		f.tests[optionKey(o.word, not)] = func(s *session.Session) bool { return fits(s) != not }
+		overridden := func(earlier condition) bool { return earlier.word == o.word && earlier.not == not }
+		f.conditions = append(slices.DeleteFunc(f.conditions, overridden), condition{o.word, not, fits})
 		return nil
 	}
 	return command.ErrSyntax
-}
-
-// optionKey returns an option's key in filter.tests.
-func optionKey(word string, not bool) string {
-	if not {
-		return "not-" + word
-	}
-	return word
 }
 
 // parseIDs appends the zero or more client IDs at the start of argv to ids. It also returns the number of arguments
@@ -217,6 +222,21 @@ func byUser(c *command.Ctx, value []byte, _ label) (test, error) {
 		return nil, command.ReplyError("ERR No such user '" + string(value) + "'")
 	}
 	return func(s *session.Session) bool { return s.User() == u && !s.Is(session.Primary) }, nil
+}
+
+// byAddr parses the ADDR filter.
+func byAddr(_ *command.Ctx, value []byte, _ label) (test, error) {
+	want := string(value)
+	return func(s *session.Session) bool { return hasAddr(s, want) }, nil
+}
+
+// hasAddr reports whether s.Addr() is want, without allocating a string for each client.
+func hasAddr(s *session.Session, want string) bool {
+	if s.Conn == nil || !s.Conn.Socket().Remote().IsValid() {
+		return s.Addr() == want
+	}
+	var room [64]byte
+	return string(s.Conn.Socket().Remote().AppendTo(room[:0])) == want
 }
 
 // byText returns the parser of a filter that matches if get returns exactly the option's value.

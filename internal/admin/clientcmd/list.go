@@ -1,9 +1,9 @@
 package clientcmd
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
+	"sync"
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
@@ -25,14 +25,16 @@ func list(c *command.Ctx) error {
 		return nil // a replay runs on no event loop, and its replies are discarded
 	}
 	all := &exec.EngineOf(c).Sessions
-	l := listing{filter: f}
+	l := listings.Get().(*listing)
+	defer l.release()
+	l.filter = f
 	if all.Primary() != nil {
 		l.describePrimary(c)
 	}
 	exec.VisitSessions(c, f.candidates(all), l.describe, func(last bool) {
 		l.format()
 		if last {
-			c.W.Verbatim("txt", l.text())
+			c.W.Verbatim("txt", l.sortedText())
 		}
 	})
 	return nil
@@ -41,15 +43,26 @@ func list(c *command.Ctx) error {
 // listing builds the reply of CLIENT LIST. It copies the clients' fields under a worker lock, but formats them, which
 // is much slower, without the lock.
 type listing struct {
-	filter *filter
+	filter filter
 
 	described []session.Description // not formatted yet
 	lines     []line
+	text      []byte // the lines in the order in which they were formatted
 }
 
+// line is the place of one client in listing.text.
 type line struct {
-	id   uint64
-	text []byte
+	id         uint64
+	start, end int
+}
+
+// listings keeps listings for reuse, because their buffers take about a kilobyte per client.
+var listings = sync.Pool{New: func() any { return new(listing) }}
+
+// release returns l to the pool. The caller must not use l or its text afterwards.
+func (l *listing) release() {
+	*l = listing{described: l.described[:0], lines: l.lines[:0], text: l.text[:0]}
+	listings.Put(l)
 }
 
 func (l *listing) describe(view session.View, s *session.Session) {
@@ -71,21 +84,24 @@ func (l *listing) describePrimary(c *command.Ctx) {
 }
 
 func (l *listing) format() {
-	var buf []byte
 	for i := range l.described {
-		d := &l.described[i]
-		buf = append(d.Append(buf[:0]), '\n')
-		l.lines = append(l.lines, line{d.ID(), bytes.Clone(buf)})
+		d, start := &l.described[i], len(l.text)
+		l.text = append(d.Append(l.text), '\n')
+		l.lines = append(l.lines, line{d.ID(), start, len(l.text)})
 	}
 	l.described = l.described[:0]
 }
 
-// text returns the lines, oldest client first.
-func (l *listing) text() []byte {
-	slices.SortFunc(l.lines, func(a, b line) int { return cmp.Compare(a.id, b.id) })
-	texts := make([][]byte, len(l.lines))
-	for i := range l.lines {
-		texts[i] = l.lines[i].text
+// sortedText returns the lines, oldest client first.
+func (l *listing) sortedText() []byte {
+	byID := func(a, b line) int { return cmp.Compare(a.id, b.id) }
+	if slices.IsSortedFunc(l.lines, byID) {
+		return l.text
 	}
-	return bytes.Join(texts, nil)
+	slices.SortFunc(l.lines, byID)
+	sorted := make([]byte, 0, len(l.text))
+	for _, line := range l.lines {
+		sorted = append(sorted, l.text[line.start:line.end]...)
+	}
+	return sorted
 }

@@ -42,8 +42,8 @@ func kill(c *command.Ctx) error {
 
 // killByAddr implements the old form CLIENT KILL addr, which may also kill the caller's own connection.
 func killByAddr(c *command.Ctx) error {
-	fits, _ := byText((*session.Session).Addr)(c, c.Argv[2], label{})
-	f := filter{tests: map[string]test{"addr": fits}}
+	fits, _ := byAddr(c, c.Argv[2], label{})
+	f := filter{conditions: []condition{{fits: fits}}}
 	found := f.find(c)
 	if len(found) == 0 {
 		return command.ReplyError("ERR No such client")

@@ -2,9 +2,9 @@ package session
 
 import (
 	"net/netip"
-	"strconv"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/num"
 	"sigrun/internal/config"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/notify/tracking"
@@ -83,7 +83,7 @@ func (d *Description) Append(dst []byte) []byte { return d.append(dst, false) }
 
 func (d *Description) append(dst []byte, hide bool) []byte {
 	l, use := line{dst}, d.usage
-	l.text("id=", strconv.FormatUint(d.id, 10))
+	l.int("id=", int64(d.id))
 	l.text(" addr=", d.addr)
 	if d.remote.IsValid() {
 		l.b = d.remote.AppendTo(l.b)
@@ -126,7 +126,7 @@ func (d *Description) append(dst []byte, hide bool) []byte {
 func (s *Session) Brief() string {
 	hide := s.registry.Config.Bool(config.HideUserDataFromLog)
 	l := line{}
-	l.text("id=", strconv.FormatUint(s.ID, 10))
+	l.int("id=", int64(s.ID))
 	l.text(" addr=", s.Addr())
 	l.text(" laddr=", s.localAddr)
 	l.int(" fd=", s.fd())
@@ -149,7 +149,7 @@ type line struct{ b []byte }
 func (l *line) text(field, value string) { l.b = append(append(l.b, field...), value...) }
 
 func (l *line) int(field string, value int64) {
-	l.b = strconv.AppendInt(append(l.b, field...), value, 10)
+	l.b = num.AppendInt(append(l.b, field...), value)
 }
 
 func (l *line) private(field, value string, hide bool) {
@@ -197,7 +197,7 @@ func lastCommand(s *Session) string {
 }
 
 // sessionFlags lists the letters of the flags field in CLIENT LIST, in output order, each with its condition.
-var sessionFlags = []struct {
+var sessionFlags = [...]struct {
 	letter byte
 	is     func(s *Session) bool
 }{
@@ -230,7 +230,7 @@ const noFlag = 'N'
 // AppendFlags appends the letters of the field flags of CLIENT LIST.
 func (s *Session) AppendFlags(dst []byte) []byte {
 	before := len(dst)
-	for _, f := range sessionFlags {
+	for _, f := range &sessionFlags {
 		if f.is(s) {
 			dst = append(dst, f.letter)
 		}
