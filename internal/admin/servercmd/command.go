@@ -1,6 +1,9 @@
 package servercmd
 
 import (
+	"bytes"
+	"sync"
+
 	"sigrun/internal/command"
 	"sigrun/internal/net/resp"
 )
@@ -14,12 +17,40 @@ import (
 
 // introspector implements the subcommands of COMMAND. It gets the command table from a function, because the table is
 // built after the handlers.
-type introspector struct{ table func() *command.Table }
+type introspector struct {
+	table            func() *command.Table
+	allInfo, allDocs *tableReply
+}
 
-// CommandHandlers returns COMMAND and its subcommands by full name. Each call of a handler
-// describes the table that the given function returns at that time.
+// tableReply is a reply that describes the whole command table. Many clients ask for one when they connect. The table
+// never changes, so the reply is encoded only once for each version of RESP, when it is first needed.
+type tableReply struct{ resp2, resp3 func() []byte }
+
+func newTableReply(table func() *command.Table, write func(*resp.Writer, []*command.Spec)) *tableReply {
+	encodeOnce := func(proto3 bool) func() []byte {
+		return sync.OnceValue(func() []byte {
+			w := resp.Writer{Proto3: proto3}
+			write(&w, table().Commands())
+			return bytes.Clone(w.Buf) // without the spare capacity
+		})
+	}
+	return &tableReply{resp2: encodeOnce(false), resp3: encodeOnce(true)}
+}
+
+func (r *tableReply) writeTo(w *resp.Writer) {
+	encoded := r.resp2
+	if w.Proto3 {
+		encoded = r.resp3
+	}
+	if reply := encoded(); w.Grow(len(reply)) {
+		w.RawBytes(reply)
+	}
+}
+
+// CommandHandlers returns COMMAND and its subcommands by full name. Once a handler has been called, the given
+// function must always return the same table.
 func CommandHandlers(table func() *command.Table) map[string]command.Handler {
-	a := introspector{table}
+	a := introspector{table, newTableReply(table, writeInfos), newTableReply(table, writeDocsMap)}
 	return map[string]command.Handler{
 		"command":                 a.all,
 		"command|count":           a.count,
@@ -34,11 +65,7 @@ func CommandHandlers(table func() *command.Table) map[string]command.Handler {
 
 // all implements COMMAND without arguments, which describes every command.
 func (a introspector) all(c *command.Ctx) error {
-	list := a.table().Commands()
-	c.W.Array(len(list))
-	for _, s := range list {
-		writeInfo(c.W, s)
-	}
+	a.allInfo.writeTo(c.W)
 	return nil
 }
 
@@ -74,7 +101,7 @@ func (a introspector) info(c *command.Ctx) error {
 func (a introspector) docs(c *command.Ctx) error {
 	table := a.table()
 	if len(c.Argv) == 2 {
-		writeDocsMap(c.W, table.Commands())
+		a.allDocs.writeTo(c.W)
 		return nil
 	}
 	found := make([]*command.Spec, 0, len(c.Argv)-2)

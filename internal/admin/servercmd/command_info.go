@@ -27,9 +27,13 @@ func writeInfo(w *resp.Writer, s *command.Spec) {
 	for i := range s.Keys {
 		writeKeySpec(w, &s.Keys[i])
 	}
-	w.Array(len(s.Sub))
-	for _, sub := range s.Sub {
-		writeInfo(w, sub)
+	writeInfos(w, s.Sub)
+}
+
+func writeInfos(w *resp.Writer, list []*command.Spec) {
+	w.Array(len(list))
+	for _, s := range list {
+		writeInfo(w, s)
 	}
 }
 

@@ -178,6 +178,21 @@ func TestReplies(t *testing.T) {
 	})
 }
 
+// The replies about the whole table are kept. In each protocol, they must equal those that are written for all names.
+func TestWholeTable(t *testing.T) {
+	table, names := newTable(t), ""
+	for _, s := range table.Commands() {
+		names += " " + s.Name
+	}
+	for _, line := range []string{"command info", "command docs"} {
+		for _, proto3 := range []bool{false, true, false} {
+			if !bytes.Equal(run(table, proto3, line), run(table, proto3, line+names)) {
+				t.Errorf("%s, RESP3 %v: the reply differs from the one for all names", line, proto3)
+			}
+		}
+	}
+}
+
 // TestList: COMMAND LIST names the commands that the real server does, in
 // whatever order.
 func TestList(t *testing.T) {
