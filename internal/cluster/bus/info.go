@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/wire"
 )
@@ -69,20 +70,23 @@ func (s *Service) AppendInfo(b []byte) []byte {
 		state = "fail"
 	}
 
-	line := func(name string, value any) { b = fmt.Appendf(b, "cluster_%s:%v\r\n", name, value) }
-	line("state", state)
-	line("slots_assigned", nodes.All.Slots)
-	line("slots_ok", nodes.All.Slots-nodes.Suspected.Slots-nodes.Failed.Slots)
-	line("slots_pfail", nodes.Suspected.Slots)
-	line("slots_fail", nodes.Failed.Slots)
-	line("nodes_pfail", nodes.Suspected.Nodes)
-	line("nodes_fail", nodes.Failed.Nodes)
-	line("voting_nodes_pfail", nodes.Suspected.Voters)
-	line("voting_nodes_fail", nodes.Failed.Voters)
-	line("known_nodes", nodes.All.Nodes)
-	line("size", nodes.All.Voters)
-	line("current_epoch", nodes.CurrentEpoch)
-	line("my_epoch", nodes.MyEpoch)
+	b = append(append(append(b, "cluster_state:"...), state...), "\r\n"...)
+	line := func(name string, n int64) {
+		b = append(append(append(b, "cluster_"...), name...), ':')
+		b = append(num.AppendInt(b, n), "\r\n"...)
+	}
+	line("slots_assigned", int64(nodes.All.Slots))
+	line("slots_ok", int64(nodes.All.Slots-nodes.Suspected.Slots-nodes.Failed.Slots))
+	line("slots_pfail", int64(nodes.Suspected.Slots))
+	line("slots_fail", int64(nodes.Failed.Slots))
+	line("nodes_pfail", int64(nodes.Suspected.Nodes))
+	line("nodes_fail", int64(nodes.Failed.Nodes))
+	line("voting_nodes_pfail", int64(nodes.Suspected.Voters))
+	line("voting_nodes_fail", int64(nodes.Failed.Voters))
+	line("known_nodes", int64(nodes.All.Nodes))
+	line("size", int64(nodes.All.Voters))
+	line("current_epoch", int64(nodes.CurrentEpoch))
+	line("my_epoch", int64(nodes.MyEpoch))
 
 	packets := func(direction string, counts [wire.Types]int64) {
 		for kind, n := range counts {

@@ -61,7 +61,7 @@ func (f *fields) end() { f.w.PatchMap(f.mark, f.count) }
 
 // info is CLUSTER INFO.
 func (h handlers) info(c *command.Ctx) error {
-	c.W.Verbatim("txt", h.Cluster().AppendInfo(nil))
+	c.W.Verbatim("txt", h.Cluster().AppendInfo(make([]byte, 0, 1024)))
 	return nil
 }
 
