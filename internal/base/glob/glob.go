@@ -19,7 +19,13 @@ import (
 // Match reports whether the whole of s matches pattern. It takes no memory and no
 // recursion. Its time is at most len(pattern) × len(s), and near their sum for patterns
 // whose parts between stars are plain text.
-func Match(pattern, s []byte) bool { return match(pattern, s, false) }
+func Match(pattern, s []byte) bool {
+	// Most patterns begin with plain text, and most strings differ from a pattern there.
+	if n := common(pattern, s); n < len(pattern) && !special[pattern[n]] {
+		return false
+	}
+	return match(pattern, s, false)
+}
 
 // MatchFold is Match without regard to the case of ASCII letters, except for letters after a backslash inside a
 // class.

@@ -138,6 +138,9 @@ func TestMatchModel(t *testing.T) {
 	}
 	for range 200_000 {
 		p, s := draw("aAbB**?[]^-\\"), draw("aAbB]-\\")
+		if got, want := Match(p, s), model(p, s, false); got != want {
+			t.Fatalf("seed %d: Match(%q, %q) = %v, want %v", seed, p, s, got, want)
+		}
 		for _, fold := range []bool{false, true} {
 			if got, want := match(p, s, fold), model(p, s, fold); got != want {
 				t.Fatalf("seed %d: %q against %q, fold %v: got %v, want %v", seed, p, s, fold, got, want)
