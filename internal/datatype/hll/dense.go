@@ -34,6 +34,19 @@ func raise(regs []byte, index int, rank uint8) bool {
 // Set is the registers of a value, or of the union of several, unpacked.
 type Set [Registers]uint8
 
+// nextUsed returns the first register from i on that is not zero, or Registers if there is none.
+func (s *Set) nextUsed(i int) int {
+	const stride = 64 // nearly all registers of a sparse value are zero
+	var zeros [stride]uint8
+	for i+stride <= Registers && [stride]uint8(s[i:]) == zeros {
+		i += stride
+	}
+	for i < Registers && s[i] == 0 {
+		i++
+	}
+	return i
+}
+
 // Merge adds the elements of b, which is valid, to s. If it fails some of them may
 // have been added.
 func (s *Set) Merge(b []byte) error {

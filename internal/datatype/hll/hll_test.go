@@ -216,6 +216,19 @@ func TestAddSet(t *testing.T) {
 	})
 }
 
+func TestNextUsed(t *testing.T) {
+	for used := range Registers {
+		var s Set
+		s[used] = 1
+		if got := s.nextUsed(0); got != used {
+			t.Fatalf("nextUsed(0) = %d, want %d", got, used)
+		}
+		if got := s.nextUsed(used + 1); got != Registers {
+			t.Fatalf("nextUsed(%d) = %d, want %d", used+1, got, Registers)
+		}
+	}
+}
+
 func TestCard(t *testing.T) {
 	b := AppendEmpty(nil)
 	if n, ok := Card(b); n != 0 || !ok {

@@ -154,11 +154,8 @@ func (e *Editor) Add(elem []byte) (changed bool, err error) {
 // AddSet adds the elements of s.
 func (e *Editor) AddSet(s *Set) error {
 	e.own()
-	for i, rank := range s {
-		if rank == 0 {
-			continue
-		}
-		if _, err := e.raise(i, rank); err != nil {
+	for i := s.nextUsed(0); i < Registers; i = s.nextUsed(i + 1) {
+		if _, err := e.raise(i, s[i]); err != nil {
 			return err
 		}
 	}
