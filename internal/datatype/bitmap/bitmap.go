@@ -102,6 +102,7 @@ func skip(b []byte, c byte) (n int) {
 	if c != 0 {
 		same = ^same
 	}
+	n = skipBlocks(b, same)
 	for len(b)-n >= 4*wordBytes {
 		w := b[n : n+4*wordBytes]
 		if (binary.LittleEndian.Uint64(w)^same)|(binary.LittleEndian.Uint64(w[8:])^same)|

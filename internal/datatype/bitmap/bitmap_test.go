@@ -64,6 +64,22 @@ func checkRange(t *rapid.T, b []byte, m []bool, first, last int) {
 	}
 }
 
+// TestIndexAfterLongRun puts the only different bit into each byte of a run that spans several blocks.
+func TestIndexAfterLongRun(t *testing.T) {
+	withoutAVX2(func(t *testing.T) {
+		const size = 700
+		for on, fill := range map[bool]byte{true: 0, false: 0xff} {
+			for i := range int64(size) {
+				b, want := bytes.Repeat([]byte{fill}, size), 8*i+i%8
+				Put(b, uint64(want), on)
+				if got := Index(b, on, 0, 8*size-1); got != want {
+					t.Fatalf("Index(%v) = %d, want %d", on, got, want)
+				}
+			}
+		}
+	})(t)
+}
+
 func TestOperations(t *testing.T) {
 	for name, op := range map[string]struct {
 		run  func(dst, a, b []byte)

@@ -6,6 +6,7 @@ import "golang.org/x/sys/cpu"
 const (
 	countBlock   = 256
 	combineBlock = 128
+	skipBlock    = 128
 )
 
 var (
@@ -26,6 +27,15 @@ func countBlocks(b []byte) (n int, rest []byte) {
 		return 0, b
 	}
 	return n, b[size:]
+}
+
+// skipBlocks returns the size in bytes of the whole blocks at the start of b that only repeat word.
+func skipBlocks(b []byte, word uint64) int {
+	size := len(b) &^ (skipBlock - 1)
+	if size == 0 || !hasAVX2 {
+		return 0
+	}
+	return skipAVX2(b[:size], word)
 }
 
 // notBlocks writes the complement of the whole blocks at the start of a to dst, which has the same length. It returns
@@ -67,6 +77,11 @@ func countAVX512(b []byte) int
 
 //go:noescape
 func countAVX2(b []byte) int
+
+// skipAVX2 is skipBlocks for a b that is some blocks long.
+//
+//go:noescape
+func skipAVX2(b []byte, word uint64) int
 
 // andAVX2, orAVX2 and notAVX2 fill dst, which is some blocks long.
 

@@ -67,6 +67,11 @@ TEXT ·countAVX2(SB), NOSPLIT, $0-32
 	VPXOR Y13, Y13, Y13
 
 block:
+	// The processor's own prefetcher stops at the end of each page. A prefetch beyond b does no harm.
+	PREFETCHT0 4096(SI)
+	PREFETCHT0 4160(SI)
+	PREFETCHT0 4224(SI)
+	PREFETCHT0 4288(SI)
 	VPXOR Y1, Y1, Y1
 	COUNT(0)
 	COUNT(32)
@@ -89,6 +94,32 @@ block:
 	VMOVQ X0, AX
 	VZEROUPPER
 	MOVQ AX, ret+24(FP)
+	RET
+
+// func skipAVX2(b []byte, word uint64) int
+TEXT ·skipAVX2(SB), NOSPLIT, $0-40
+	MOVQ b_base+0(FP), SI
+	MOVQ b_len+8(FP), CX
+	VPBROADCASTQ word+24(FP), Y15
+	XORQ AX, AX
+
+block:
+	VPXOR 0(SI)(AX*1), Y15, Y0
+	VPXOR 32(SI)(AX*1), Y15, Y1
+	VPXOR 64(SI)(AX*1), Y15, Y2
+	VPXOR 96(SI)(AX*1), Y15, Y3
+	VPOR Y1, Y0, Y0
+	VPOR Y3, Y2, Y2
+	VPOR Y2, Y0, Y0
+	VPTEST Y0, Y0
+	JNZ done
+	ADDQ $128, AX
+	CMPQ AX, CX
+	JB block
+
+done:
+	VZEROUPPER
+	MOVQ AX, ret+32(FP)
 	RET
 
 // func andAVX2(dst, a, b []byte)

@@ -9,3 +9,5 @@ func andBlocks(_, _, _ []byte) int { return 0 }
 func orBlocks(_, _, _ []byte) int { return 0 }
 
 func notBlocks(_, _ []byte) int { return 0 }
+
+func skipBlocks([]byte, uint64) int { return 0 }
