@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/bitmap"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -76,6 +77,24 @@ func (op operation) apply(dst, a, b []byte) {
 	}
 }
 
+// source is the value of a source key. It is valid until the result is stored.
+type source struct {
+	o     value.Object
+	found bool
+}
+
+// stackSources is the number of sources for which BITOP allocates no memory.
+const stackSources = 16
+
+// text returns a view of the source, or nil if its key is absent. An integer is formatted into buf, which needs
+// num.MaxIntLen bytes.
+func (s source) text(buf []byte) []byte {
+	if !s.found {
+		return nil
+	}
+	return text(s.o, buf)
+}
+
 // runBitOp answers BITOP operation destkey key [key …]: the size of the result, which is that of the longest source.
 // Shorter sources are padded with zeros. An empty result deletes destkey.
 func runBitOp(c *command.Ctx) error {
@@ -85,31 +104,36 @@ func runBitOp(c *command.Ctx) error {
 	}
 	size := 0
 	var buf [num.MaxIntLen]byte
+	var room [stackSources]source
+	sources := room[:0]
 	for _, k := range c.Keys[1:] {
-		b, _, err := read(c, k, buf[:])
+		o, found, err := c.Read(k, value.Object.IsString)
 		if err != nil {
 			return err
 		}
-		size = max(size, len(b))
+		s := source{o, found}
+		sources = append(sources, s)
+		size = max(size, len(s.text(buf[:])))
 	}
 	if op == opOne { // needs a temporary value as large as its result
-		return c.WithScratchHeap(2*size, func(h *offheap.Heap) { op.store(c, size, h) })
+		return c.WithScratchHeap(2*size, func(h *offheap.Heap) { op.store(c, sources, size, h) })
 	}
 	if err := c.ReserveRoom(size); err != nil {
 		return err
 	}
-	op.store(c, size, nil)
+	op.store(c, sources, size, nil)
 	return nil
 }
 
 // store stores the outcome, of size bytes, and replies.
-func (op operation) store(c *command.Ctx, size int, scratch *offheap.Heap) {
+func (op operation) store(c *command.Ctx, sources []source, size int, scratch *offheap.Heap) {
 	dst := c.Keys[0]
 	switch {
 	case size > 0:
 		var overwrite command.Overwrite
 		overwrite.Begin(c, dst)
-		added := c.Tx.Strings().SetBlock(dst, combine(c, op, size, scratch), size, keyspace.NoExpiry)
+		result := combine(c.Tx.Heap(dst), op, sources, size, scratch)
+		added := c.Tx.Strings().SetBlock(dst, result, size, keyspace.NoExpiry)
 		if added {
 			c.Event(command.EventNew, "new", dst.B)
 		}
@@ -124,54 +148,52 @@ func (op operation) store(c *command.Ctx, size int, scratch *offheap.Heap) {
 	c.W.Int(int64(size))
 }
 
-// combine computes the result, of size bytes, in a new block on the destination's heap. The sources must have been
-// type-checked by read.
-func combine(c *command.Ctx, op operation, size int, scratch *offheap.Heap) offheap.Ref {
-	h, sources := c.Tx.Heap(c.Keys[0]), c.Keys[1:]
+// combine computes the result, of size bytes, in a new block on h.
+func combine(h *offheap.Heap, op operation, sources []source, size int, scratch *offheap.Heap) offheap.Ref {
 	r := h.AllocString(size)
 	out := h.Space().Bytes(r, size)
 	switch steps := operations[op].steps; {
 	case op == opOne:
-		exactlyOne(c, scratch, out, sources)
+		exactlyOne(scratch, out, sources)
 	case steps != nil:
-		fold(c, opOr, out, sources[1:])
+		fold(opOr, out, sources[1:])
 		var buf [num.MaxIntLen]byte
-		first := reread(c, sources[0], buf[:])
+		first := sources[0].text(buf[:])
 		for _, step := range steps {
 			step.apply(out, out, first)
 		}
 	default:
-		fold(c, op, out, sources)
+		fold(op, out, sources)
 	}
 	return r
 }
 
 // fold combines the sources into out by AND, OR, XOR or NOT.
-func fold(c *command.Ctx, op operation, out []byte, sources []keyspace.Key) {
+func fold(op operation, out []byte, sources []source) {
 	var bufA, bufB [num.MaxIntLen]byte
-	a := reread(c, sources[0], bufA[:])
+	a := sources[0].text(bufA[:])
 	switch {
 	case op == opNot:
 		bitmap.Not(out, a)
 	case len(sources) == 1:
 		clear(out[copy(out, a):])
 	}
-	for _, k := range sources[1:] {
-		op.apply(out, a, reread(c, k, bufB[:]))
+	for _, s := range sources[1:] {
+		op.apply(out, a, s.text(bufB[:]))
 		a = out
 	}
 }
 
 // exactlyOne sets the bits of out that exactly one source has. It borrows a block of the same size from h.
-func exactlyOne(c *command.Ctx, h *offheap.Heap, out []byte, sources []keyspace.Key) {
+func exactlyOne(h *offheap.Heap, out []byte, sources []source) {
 	scratch := h.AllocString(len(out))
 	defer h.Free(scratch, offheap.Values)
 	repeated := h.Space().Bytes(scratch, len(out))
 	clear(repeated)
 	clear(out)
 	var buf [num.MaxIntLen]byte
-	for _, k := range sources {
-		bitmap.Tally(out, repeated, reread(c, k, buf[:]))
+	for _, s := range sources {
+		bitmap.Tally(out, repeated, s.text(buf[:]))
 	}
 	bitmap.Or(out, out, repeated)
 	bitmap.Xor(out, out, repeated)
