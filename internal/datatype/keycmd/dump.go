@@ -3,6 +3,7 @@ package keycmd
 import (
 	"errors"
 	"math"
+	"sync"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/num"
@@ -98,8 +99,9 @@ func runRestore(c *command.Ctx) error {
 	case ttl < 0:
 		return errRestoreTTL
 	}
-	b := restored{c: c, key: k}
-	defer b.reader.Borrow(nil) // not earlier: b.text may be a view of the borrowed block
+	b := restoreds.Get().(*restored)
+	defer b.release()
+	b.c, b.key = c, k
 	if err := b.decode(c); err != nil {
 		return err
 	}
@@ -166,6 +168,16 @@ type restored struct {
 	word   uint64
 }
 
+// restoreds keeps restored values for reuse. As a value.Builder, one cannot be on the stack.
+var restoreds = sync.Pool{New: func() any { return new(restored) }}
+
+// release returns r to the pool. That invalidates r.text, which may be a view of a borrowed block.
+func (r *restored) release() {
+	r.reader.Borrow(nil)
+	*r = restored{}
+	restoreds.Put(r)
+}
+
 // String implements value.Builder.
 func (r *restored) String(b []byte) { r.text = b }
 
@@ -212,6 +224,9 @@ func (r *restored) decode(c *command.Ctx) error {
 	r.reader.Borrow(r.Heap().Space())
 	r.reader.CheckRoom = c.CheckRoom
 	ok, err := value.Load(typ, &r.reader, r)
+	if ok && err == nil {
+		return nil
+	}
 	if errors.Is(err, budget.ErrMemory) {
 		return budget.ErrMemory
 	}
@@ -219,10 +234,7 @@ func (r *restored) decode(c *command.Ctx) error {
 	if errors.As(err, &damage) && c.Settings.Dump.Damaged != nil {
 		c.Settings.Dump.Damaged(damage)
 	}
-	if !ok || err != nil {
-		return command.ReplyError("ERR " + rdb.ErrDumpFormat.Error())
-	}
-	return nil
+	return command.ReplyError("ERR " + rdb.ErrDumpFormat.Error())
 }
 
 // discard frees a value that is not stored.
