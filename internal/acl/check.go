@@ -112,11 +112,12 @@ func (us *Users) permitsCommand(s *selector, n int32, r *Request) bool {
 	return s.permits(n) || s.permitsFirstArg(int(n), r.Argv)
 }
 
-// deniedKey returns the index of the first key argument that s does not permit, or 0. If the keys form a simple range,
-// as in most commands, it does not build a list of their positions.
+// deniedKey returns the index of the first key argument that s does not permit, or 0. If the keys form a simple range
+// and need the same access, as in most commands, it does not build a list of their positions.
 func (s *selector) deniedKey(r *Request) int {
 	first, last, step, simple := r.Spec.Simple(len(r.Argv))
-	if simple && r.Spec.GetKeys == nil {
+	sameFlags := len(r.Spec.Keys) <= 1 && r.Spec.GetKeys == nil
+	if simple && sameFlags {
 		for i := first; first > 0 && i <= last; i += step {
 			if !s.permitsKey(r.Argv[i], accessOf(r.Spec.Keys[0].Flags)) {
 				return i

@@ -29,6 +29,8 @@ func TestCheck(t *testing.T) {
 		{"+@all %W~a", 0, "set a 1 get", DeniedKey, 1},
 		{"+@all %W~a", 0, "get a", DeniedKey, 1},
 		{"+@all %R~a %W~b", 0, "copy a b", Granted, 0},
+		{"+@all %R~a %R~b", 0, "copy a b", DeniedKey, 2},
+		{"+@all %W~a %W~b", 0, "bitop not a b", DeniedKey, 3},
 		{"+@all %R~a %W~b", 0, "copy b a", DeniedKey, 1},
 		{"+@all %R~a %W~b", 0, "bitfield a get u8 0", Granted, 0},
 		{"+@all %R~a %W~b", 0, "bitfield a incrby u8 0 1", DeniedKey, 1},

@@ -28,25 +28,47 @@ type simpleKeys struct {
 	exact             bool
 }
 
-func simpleOf(specs []KeySpec) (k simpleKeys) {
-	if len(specs) == 0 {
-		k.exact = true
-		return k
-	}
-	s := specs[0]
-	isPlainRange := s.Search == SearchIndex && s.Find == FindRange && s.Limit <= 1
-	if len(specs) == 1 && isPlainRange && s.Flags&(KeyIncomplete|KeyNotKey) == 0 {
-		k = simpleKeys{first: s.Pos, last: s.Last, step: max(s.Step, 1), exact: true}
-		if k.last >= 0 {
-			k.last += k.first
+// simpleOf returns the positions of the keys that specs describe, if they form one range. The source and the
+// destination of a command such as RENAME or BITOP have a spec each, but are adjacent.
+func simpleOf(specs []KeySpec) simpleKeys {
+	all := simpleKeys{exact: true}
+	for i := range specs {
+		next := specs[i].simple()
+		switch {
+		case !next.exact:
+			return simpleKeys{}
+		case i == 0:
+			all = next
+		case all.continuesWith(next):
+			all.last = next.last
+		default:
+			return simpleKeys{}
 		}
 	}
-	return k
+	return all
+}
+
+// simple returns the positions of k's keys, which are exact only if they are a plain range.
+func (k *KeySpec) simple() simpleKeys {
+	isPlainRange := k.Search == SearchIndex && k.Find == FindRange && k.Limit <= 1
+	if !isPlainRange || k.Flags&(KeyIncomplete|KeyNotKey) != 0 {
+		return simpleKeys{}
+	}
+	last := k.Last
+	if last >= 0 {
+		last += k.Pos
+	}
+	return simpleKeys{first: k.Pos, last: last, step: max(k.Step, 1), exact: true}
+}
+
+// continuesWith reports whether the keys of k and of next are consecutive arguments.
+func (k simpleKeys) continuesWith(next simpleKeys) bool {
+	return k.step == 1 && next.step == 1 && k.last > 0 && next.first == k.last+1
 }
 
 // Simple returns the key positions for a call with argc arguments: first to last inclusive, in increments of step.
 // first is 0 if there are no keys. If ok is false, the positions do not follow from argc alone, and the caller must use
-// AppendKeys.
+// AppendKeys. The keys may belong to several key specs, with different flags.
 func (s *Spec) Simple(argc int) (first, last, step int, ok bool) {
 	k := &s.simple
 	last = k.last

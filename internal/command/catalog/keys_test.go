@@ -2,6 +2,7 @@ package catalog_test
 
 import (
 	"math/bits"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,6 +39,38 @@ func TestKeySpecs(t *testing.T) {
 		}
 		if movable != s.Is(command.MovableKeys) {
 			t.Errorf("MovableKeys = %v, want %v as the key specs imply", s.Is(command.MovableKeys), movable)
+		}
+	})
+}
+
+// TestSimpleKeys checks that the shortcut for keys in one range finds the same keys as the key specs do.
+func TestSimpleKeys(t *testing.T) {
+	eachRow(t, func(t *testing.T, row *command.Spec) {
+		// Only a table prepares the shortcut.
+		rows := []*command.Spec{{Name: "probe", Arity: row.Arity, Keys: row.Keys, GetKeys: row.GetKeys}}
+		handlers := map[string]command.Handler{"probe": func(*command.Ctx) error { return nil }}
+		table, err := command.NewTable(rows, handlers)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, argv := table.Find([]byte("probe")), [][]byte{[]byte(row.Name)}
+		for _, arg := range strings.Fields("a b c d e f g h i") {
+			argv = append(argv, []byte(arg))
+			keys, simple := s.AppendSimpleKeys(nil, argv)
+			if !simple || !s.ArityOK(len(argv)) {
+				continue
+			}
+			var got, want []string
+			for _, k := range keys {
+				got = append(got, string(k.B))
+			}
+			positions, _ := s.AppendKeys(argv, nil)
+			for _, p := range positions {
+				want = append(want, string(argv[p.Index]))
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%q has the keys %q, want %q", argv, got, want)
+			}
 		}
 	})
 }
