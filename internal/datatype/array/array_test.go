@@ -166,6 +166,19 @@ func run(t *rapid.T, f func(index uint64)) {
 	}
 }
 
+// A ring first fills one chunk after another, and then overwrites the elements, here with longer ones.
+func TestFillAndOverwrite(t *testing.T) {
+	m := newModel(t, heaptest.New(t))
+	defer m.held.Free()
+	for _, text := range texts {
+		for index := range uint64(3 * maxElements) {
+			m.set(index, text)
+			check(t, m.array())
+		}
+		m.compare(0, MaxIndex)
+	}
+}
+
 func TestModel(t *testing.T) {
 	h := heaptest.New(t)
 	rapid.Check(t, func(t *rapid.T) {

@@ -32,10 +32,8 @@ type chunk struct {
 	pack  []byte
 }
 
-func (c chunk) dense() bool {
-	mark, _ := listpack.GetInt(c.pack, listpack.HeaderSize)
-	return mark == denseMark
-}
+// dense reports whether c is in the dense form. The first entry of the other form is the integer 0, a zero byte.
+func (c chunk) dense() bool { return c.pack[listpack.HeaderSize] != 0 }
 
 // count is the number of elements.
 func (c chunk) count() int {

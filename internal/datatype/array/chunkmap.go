@@ -90,6 +90,10 @@ func (m chunkMap) set(e element) (added bool) {
 	if found && m.overwrite(c, p, e.value) || !found && m.insert(c, p, e) {
 		return !found
 	}
+	if isFull := c.dense() && e.index == c.last()+1; isFull { // or e would have been appended
+		m.store([]element{e})
+		return true
+	}
 	return m.repack(c, e)
 }
 
