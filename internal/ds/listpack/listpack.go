@@ -203,6 +203,9 @@ func Seek(lp []byte, index int) Pos {
 		} else if index < -n/2 {
 			index += n
 		}
+		if index >= 0 {
+			return Skip(lp, HeaderSize, index)
+		}
 	}
 	if index < 0 {
 		p := Last(lp)
