@@ -65,7 +65,7 @@ func buildDictionary(samples [][]byte) (*dictionary, error) {
 	encoded, err := zstd.BuildDict(zstd.BuildDictOptions{
 		ID:       dictionaryID,
 		History:  selectSegments(text, len(text)/samplesPerByte/segmentLength),
-		Contents: samples[:min(len(samples), entropySamples)],
+		Contents: append([][]byte{everyByte()}, samples[:min(len(samples), entropySamples)]...),
 		Offsets:  [3]int{1, 4, 8}, // zstd's default repeat offsets
 		Level:    level,
 	})
@@ -73,6 +73,16 @@ func buildDictionary(samples [][]byte) (*dictionary, error) {
 		return nil, err
 	}
 	return newDictionary(encoded)
+}
+
+// everyByte returns a sample with each byte value once, so that the dictionary has a Huffman code for all of them. A
+// frame with a byte that has no code needs its own table, and reading that table can double the time for decoding.
+func everyByte() []byte {
+	sample := make([]byte, 256)
+	for i := range sample {
+		sample[i] = byte(i)
+	}
+	return sample
 }
 
 const (
