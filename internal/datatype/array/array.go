@@ -130,14 +130,14 @@ const minRun = 16
 func (a Array) SetAll(first uint64, texts [][]byte) {
 	if len(texts) < minRun || first < a.Length() {
 		for i, text := range texts {
-			a.Set(first+uint64(i), Value{Bytes: text})
+			a.Set(first+uint64(i), listpack.TextEntry(text))
 		}
 		return
 	}
 	var room [maxElements]element
 	for run := range slices.Chunk(texts, maxElements) {
 		for i, text := range run {
-			room[i] = element{first + uint64(i), Value{Bytes: text}}
+			room[i] = element{first + uint64(i), listpack.TextEntry(text)}
 		}
 		a.extend(room[:len(run)])
 		first += uint64(len(run))

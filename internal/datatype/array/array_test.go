@@ -63,7 +63,7 @@ func textOf(v Value) string { return string(listpack.AppendText(nil, v)) }
 func (m *model) set(index uint64, text string) {
 	_, had := m.want[index]
 	m.want[index] = text
-	if m.array().Set(index, Value{Bytes: []byte(text)}) == had {
+	if m.array().Set(index, listpack.TextEntry([]byte(text))) == had {
 		m.t.Fatalf("Set(%d) = %t, want %t", index, had, !had)
 	}
 }
@@ -278,7 +278,7 @@ func TestBytesPerElement(t *testing.T) {
 		h := heaptest.NewLoose(t)
 		a := New(h)
 		for i := range uint64(n) {
-			a.Set(c.index(i), Value{Bytes: []byte("abcd")})
+			a.Set(c.index(i), listpack.TextEntry([]byte("abcd")))
 		}
 		for i := range uint64(n) {
 			if i%c.keep != 0 {
@@ -311,6 +311,19 @@ func TestDamagedArraysAreRefused(t *testing.T) {
 	}
 }
 
+// Redis saves integers in a form of their own.
+func TestLoadInteger(t *testing.T) {
+	const body = "\x01\x00" + "\x03\x01" + "\xfb\xff\xff\xff\xff\xff\xff\xff"
+	held, err := cmdtest.Load(heaptest.New(t), rdb.TypeRedisArray, []byte(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer held.Free()
+	if v, ok := Of(held.Object).Get(3); !ok || textOf(v) != "-5" {
+		t.Errorf("got %q, %v, want -5", textOf(v), ok)
+	}
+}
+
 func FuzzLoad(f *testing.F) {
 	const integer, double = "\xfb\xff\xff\xff\xff\xff\xff\xff", "\x00\x00\x00\x00\x00\x00\xf0\x3f"
 	cmdtest.FuzzLoad(f, rdb.Array, rdb.VersionRedis88, func(t testing.TB, v *cmdtest.Held) { check(t, Of(v.Object)) },
@@ -325,7 +338,7 @@ func BenchmarkSet(b *testing.B) {
 			var text []byte
 			for i := uint64(0); b.Loop(); i++ {
 				text = strconv.AppendUint(text[:0], i, 10)
-				a.Set(i*step%n, Value{Bytes: text})
+				a.Set(i*step%n, listpack.TextEntry(text))
 			}
 		})
 	}

@@ -103,7 +103,7 @@ func itemOf(v Value) listpack.Item {
 	if v.IsInt {
 		return listpack.ItemOfInt(v.Int)
 	}
-	return listpack.ItemOf(v.Bytes)
+	return listpack.ItemOf(v.Bytes())
 }
 
 func consecutive(elements []element) bool {
@@ -142,7 +142,7 @@ func encode(block []byte, elements []element) {
 		if e.value.IsInt {
 			w.Int(e.value.Int)
 		} else {
-			w.Text(e.value.Bytes)
+			w.Text(e.value.Bytes())
 		}
 	}
 	w.Close()

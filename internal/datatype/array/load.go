@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"sigrun/internal/base/num"
+	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
 )
@@ -53,16 +54,18 @@ type batch struct {
 func (b *batch) add(e element) (added bool) {
 	rises := e.index >= b.end
 	b.end = max(b.end, e.index+1)
-	if !rises || len(e.value.Bytes) > maxBytes {
+	if !rises || len(e.value.Bytes()) > maxBytes {
 		b.flush()
 		return b.array.Set(e.index, e.value)
 	}
 	if len(b.elements) == maxElements {
 		b.flush()
 	}
-	start := len(b.texts)
-	b.texts = append(b.texts, e.value.Bytes...)
-	e.value.Bytes = b.texts[start:]
+	if !e.value.IsInt {
+		start := len(b.texts)
+		b.texts = append(b.texts, e.value.Bytes()...)
+		e.value = listpack.TextEntry(b.texts[start:])
+	}
 	b.elements = append(b.elements, e)
 	return true
 }
@@ -84,16 +87,16 @@ func readIndex(r *rdb.ModuleReader) uint64 {
 func readValue(r *rdb.ModuleReader) (v Value) {
 	switch form := r.Uint(); form {
 	case rdb.ArrayString, rdb.ArrayShortString:
-		v.Bytes = r.String()
+		v = listpack.TextEntry(r.String())
 	case rdb.ArrayInteger:
 		v = Value{Int: int64(r.Bits()), IsInt: true}
 	case rdb.ArrayDouble:
-		v.Bytes = AppendDouble(nil, math.Float64frombits(r.Bits()))
+		v = listpack.TextEntry(AppendDouble(nil, math.Float64frombits(r.Bits())))
 	default:
 		r.Corruptf("Unknown form %d of an array element", form)
 	}
-	if len(v.Bytes) > MaxValue {
-		r.Corruptf("Array element of %d bytes is too long", len(v.Bytes))
+	if len(v.Bytes()) > MaxValue {
+		r.Corruptf("Array element of %d bytes is too long", len(v.Bytes()))
 	}
 	return v
 }

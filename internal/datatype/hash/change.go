@@ -121,7 +121,7 @@ func text(v Value, room *textRoom) []byte {
 	if v.IsInt {
 		return num.AppendInt(room[:0], v.Int)
 	}
-	return v.Bytes
+	return v.Bytes()
 }
 
 // convert converts h from a listpack to a table.

@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/ds/listpack"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
@@ -124,7 +125,7 @@ func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 func appendElement(dst []byte, h *offheap.Heap, r offheap.Ref, typ byte, p *rdb.Compressor) []byte {
 	rec := dict.At(h, r)
 	dst = rdb.AppendString(dst, rec.Key(), p)
-	dst = rdb.AppendString(dst, valueOf(h, rec).Bytes, p)
+	dst = rdb.AppendString(dst, valueOf(h, rec).Bytes(), p)
 	if typ != rdb.TypeHash {
 		dst = rdb.AppendMillis(dst, int64(expiryOf(rec)))
 	}
@@ -169,7 +170,7 @@ func appendCommands(dst, key []byte, o value.Object) []byte {
 func appendTimed(dst, key []byte, h *offheap.Heap, rec dict.Rec) []byte {
 	var at textRoom
 	return resp.AppendCommand(dst, hsetex, key, pxat, num.AppendInt(at[:0], int64(rec.Expiry())),
-		fields, one, rec.Key(), valueOf(h, rec).Bytes)
+		fields, one, rec.Key(), valueOf(h, rec).Bytes())
 }
 
 // appendElements appends commands that recreate the fields in refs. It implements value.Elements.AppendCommands.
@@ -183,7 +184,7 @@ func appendElements(dst, key []byte, h *offheap.Heap, refs []offheap.Ref) []byte
 				dst = appendTimed(dst, key, h, rec)
 				continue
 			}
-			args = append(args, rec.Key(), valueOf(h, rec).Bytes)
+			args = append(args, rec.Key(), valueOf(h, rec).Bytes())
 		}
 		if len(args) > 2 {
 			dst = resp.AppendCommand(dst, args...)
@@ -209,7 +210,7 @@ func (h *Hash) appendLasting(dst, key []byte) []byte {
 	} else {
 		h.table().Each(func(r offheap.Ref) bool {
 			rec := dict.At(h.Heap, r)
-			return rec.HasExpiry() || put(Value{Bytes: rec.Key()}, valueOf(h.Heap, rec))
+			return rec.HasExpiry() || put(listpack.TextEntry(rec.Key()), valueOf(h.Heap, rec))
 		})
 	}
 	if len(args) > 2 {

@@ -25,7 +25,7 @@ func init() {
 
 func appendFlat(dst []byte, o value.Object) (_ []byte, ok bool) {
 	return tableAt(o.Heap, o.Rec.Word()).AppendFlat(dst, func(dst []byte, rec dict.Rec) []byte {
-		b := valueOf(o.Heap, rec).Bytes
+		b := valueOf(o.Heap, rec).Bytes()
 		return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 	})
 }

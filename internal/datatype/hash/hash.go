@@ -217,7 +217,7 @@ func (h *Hash) Each(visit func(field, v Value) bool) {
 	if !h.packed() {
 		h.table().Each(func(r offheap.Ref) bool {
 			rec := dict.At(h.Heap, r)
-			return h.dead(rec) || visit(Value{Bytes: rec.Key()}, valueOf(h.Heap, rec))
+			return h.dead(rec) || visit(listpack.TextEntry(rec.Key()), valueOf(h.Heap, rec))
 		})
 		return
 	}
@@ -267,7 +267,7 @@ func (s *Step) Each(visit func(field, v Value) bool) {
 	}
 	for _, r := range s.refs {
 		rec := dict.At(h.Heap, r)
-		if !h.dead(rec) && !visit(Value{Bytes: rec.Key()}, valueOf(h.Heap, rec)) {
+		if !h.dead(rec) && !visit(listpack.TextEntry(rec.Key()), valueOf(h.Heap, rec)) {
 			return
 		}
 	}

@@ -368,10 +368,10 @@ func TestSampleIsDistinct(t *testing.T) {
 	for _, n := range []int{0, 1, 2, 100, 999, 1000, 1500, 5000} {
 		seen := map[string]bool{}
 		h.Sample(src, n, func(name, _ Value) {
-			if i, _ := strconv.Atoi(string(name.Bytes)); i%2 != 0 || seen[string(name.Bytes)] {
-				t.Errorf("Sample(%d) returned %s, which is expired or a duplicate", n, name.Bytes)
+			if i, _ := strconv.Atoi(string(name.Bytes())); i%2 != 0 || seen[string(name.Bytes())] {
+				t.Errorf("Sample(%d) returned %s, which is expired or a duplicate", n, name.Bytes())
 			}
-			seen[string(name.Bytes)] = true
+			seen[string(name.Bytes())] = true
 		})
 		if len(seen) != min(n, 1000) {
 			t.Errorf("Sample(%d) returned %d fields, want %d", n, len(seen), min(n, 1000))
@@ -393,7 +393,7 @@ func TestScanSeesAll(t *testing.T) {
 		var room [64]offheap.Ref
 		step := h.Scan(cursor, 7, room[:0])
 		step.Each(func(name, _ Value) bool {
-			seen[string(name.Bytes)] = true
+			seen[string(name.Bytes())] = true
 			return true
 		})
 		cursor = step.Next

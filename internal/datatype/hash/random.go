@@ -38,7 +38,7 @@ func (h *Hash) drawFromTable(src *rng.Source, n int, visit func(field, v Value) 
 		if !ok {
 			break
 		}
-		if !visit(Value{Bytes: rec.Key()}, valueOf(h.Heap, rec)) {
+		if !visit(listpack.TextEntry(rec.Key()), valueOf(h.Heap, rec)) {
 			return
 		}
 	}
@@ -47,7 +47,7 @@ func (h *Hash) drawFromTable(src *rng.Source, n int, visit func(field, v Value) 
 	}
 	for live := h.liveExcept(nil); n > 0 && len(live) > 0; n-- {
 		rec := dict.At(h.Heap, live[src.Uint64n(uint64(len(live)))])
-		if !visit(Value{Bytes: rec.Key()}, valueOf(h.Heap, rec)) {
+		if !visit(listpack.TextEntry(rec.Key()), valueOf(h.Heap, rec)) {
 			return
 		}
 	}
@@ -140,7 +140,7 @@ func (h *Hash) sampleFew(src *rng.Source, n int, visit func(field, v Value)) {
 			continue
 		}
 		seen[r] = struct{}{}
-		visit(Value{Bytes: rec.Key()}, valueOf(h.Heap, rec))
+		visit(listpack.TextEntry(rec.Key()), valueOf(h.Heap, rec))
 		if len(seen) == n {
 			return
 		}
@@ -149,7 +149,7 @@ func (h *Hash) sampleFew(src *rng.Source, n int, visit func(field, v Value)) {
 	for n -= len(seen); n > 0 && len(rest) > 0; n-- {
 		i := src.Uint64n(uint64(len(rest)))
 		rec := dict.At(h.Heap, rest[i])
-		visit(Value{Bytes: rec.Key()}, valueOf(h.Heap, rec))
+		visit(listpack.TextEntry(rec.Key()), valueOf(h.Heap, rec))
 		rest[i] = rest[0]
 		rest = rest[1:]
 	}

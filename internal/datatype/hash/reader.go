@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/value"
 )
 
@@ -37,7 +38,7 @@ func (r *Reader) Get(field []byte) (found Value, ok bool) {
 		return getPacked(r.flat, field)
 	}
 	r.Each(func(name, v Value) bool {
-		if bytes.Equal(name.Bytes, field) {
+		if bytes.Equal(name.Bytes(), field) {
 			found, ok = v, true
 		}
 		return !ok
@@ -59,10 +60,10 @@ func (r *Reader) Each(visit func(field, v Value) bool) {
 
 func eachFlat(records []byte, visit func(field, v Value) bool) {
 	for more := true; more && len(records) > 0; {
-		var field, v Value
-		field.Bytes, records = cutText(records)
-		v.Bytes, records = cutText(records)
-		more = visit(field, v)
+		var field, v []byte
+		field, records = cutText(records)
+		v, records = cutText(records)
+		more = visit(listpack.TextEntry(field), listpack.TextEntry(v))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
@@ -35,7 +36,7 @@ func (t table) setDue(ms clock.UnixMilli) { binary.LittleEndian.PutUint64(t.dueW
 
 // valueOf is the value in a record of a table.
 func valueOf(h *offheap.Heap, rec dict.Rec) Value {
-	return Value{Bytes: value.Object{Heap: h, Rec: rec}.Bytes()}
+	return listpack.TextEntry(value.Object{Heap: h, Rec: rec}.Bytes())
 }
 
 func expiryOf(rec dict.Rec) clock.UnixMilli {
@@ -169,7 +170,7 @@ func (t table) copyTo(to table) {
 	t.Each(func(r offheap.Ref) bool {
 		rec := dict.At(t.Heap, r)
 		field := rec.Key()
-		to.insert(dict.Hash(field), field, valueOf(t.Heap, rec).Bytes, expiryOf(rec))
+		to.insert(dict.Hash(field), field, valueOf(t.Heap, rec).Bytes(), expiryOf(rec))
 		return true
 	})
 }

@@ -24,14 +24,14 @@ func (b *builder) add(e listpack.Entry) {
 	if b.full(n) {
 		b.flush()
 		if !e.IsInt && b.full(n) {
-			b.quick.PushBack(e.Bytes)
+			b.quick.PushBack(e.Bytes())
 			return
 		}
 	}
 	if e.IsInt {
 		b.pack = listpack.AppendInt(b.pack, e.Int)
 	} else {
-		b.pack = listpack.Append(b.pack, e.Bytes)
+		b.pack = listpack.Append(b.pack, e.Bytes())
 	}
 }
 

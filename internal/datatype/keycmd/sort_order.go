@@ -50,14 +50,14 @@ func (s *sorter) computeRanks() {
 // noteWord records e, if found, as the string that ALPHA compares for element i. As in C's string comparison, a NUL
 // byte ends the string, except with STORE, whose result must be the same everywhere.
 func (s *sorter) noteWord(i int, e listpack.Entry, found bool) {
-	whole := len(e.Bytes)
-	if !s.store {
-		e.Bytes = untilNUL(e.Bytes)
+	whole := len(e.Bytes())
+	if !s.store && !e.IsInt {
+		e = listpack.TextEntry(untilNUL(e.Bytes()))
 	}
 	switch {
 	case !found:
 		s.setWord(i, handle.None)
-	case s.by != nil || len(e.Bytes) < whole:
+	case s.by != nil || len(e.Bytes()) < whole:
 		s.setWord(i, s.entries.Add(e))
 	}
 }
@@ -106,7 +106,7 @@ func (s *sorter) numberRank(e listpack.Entry) uint64 {
 	if e.IsInt {
 		return s.rank(float64(e.Int))
 	}
-	f, ok := s.c.ParseFloat(untilNUL(e.Bytes))
+	f, ok := s.c.ParseFloat(untilNUL(e.Bytes()))
 	s.invalid = s.invalid || !ok
 	return s.rank(f)
 }

@@ -41,7 +41,7 @@ func replyEntry(w *resp.Writer, e listpack.Entry) {
 	if e.IsInt {
 		w.BulkInt(e.Int)
 	} else {
-		w.Bulk(e.Bytes)
+		w.Bulk(e.Bytes())
 	}
 }
 
@@ -77,7 +77,7 @@ func (s *sorter) storedBytes() int {
 	for i := s.lo; i < s.hi; i++ {
 		elem := s.element(i)
 		if len(s.gets) == 0 {
-			size += len(elem.Bytes)
+			size += len(elem.Bytes())
 		}
 		for j := range s.gets {
 			size += s.length(&s.gets[j], elem)

@@ -104,7 +104,7 @@ func (s *sorter) find(p *pattern, elem listpack.Entry) (e listpack.Entry, ok boo
 	case o.Rec.IsInt():
 		return listpack.Entry{Int: o.Rec.Int(), IsInt: true}, true
 	}
-	return listpack.Entry{Bytes: o.Bytes()}, true
+	return listpack.TextEntry(o.Bytes()), true
 }
 
 // hashField returns the value of a field of the hash o.
@@ -112,7 +112,7 @@ func (s *sorter) hashField(o value.Object, field []byte) (e listpack.Entry, ok b
 	h := hash.Read(o, s.c.Tx.Expiry().Horizon())
 	e, ok = h.Get(field)
 	if o.Compressed() {
-		e.Bytes = bytes.Clone(e.Bytes) // a view would keep the whole decoded hash alive
+		e = e.Clone() // a view would keep the whole decoded hash alive
 	}
 	return e, ok
 }
@@ -120,7 +120,7 @@ func (s *sorter) hashField(o value.Object, field []byte) (e listpack.Entry, ok b
 // length returns about how many bytes find will return. Unlike find, it does not count as a read of the key.
 func (s *sorter) length(p *pattern, elem listpack.Entry) int {
 	if !p.star {
-		return len(elem.Bytes)
+		return len(elem.Bytes())
 	}
 	o, found := s.c.Tx.LookupRaw(s.keyFor(p, elem))
 	switch {
@@ -129,7 +129,7 @@ func (s *sorter) length(p *pattern, elem listpack.Entry) int {
 		return o.StringLen()
 	case p.field != nil && hash.Is(o):
 		e, _ := s.hashField(o, p.field)
-		return len(e.Bytes)
+		return len(e.Bytes())
 	}
 	return 0
 }

@@ -31,7 +31,7 @@ func TestSort(t *testing.T) {
 			if s.alpha && v%7 == 0 {
 				text = prefix + strings.Repeat("\x00", v%5*v%5)
 			}
-			s.add(listpack.Entry{Bytes: []byte(text)})
+			s.add(listpack.TextEntry([]byte(text)))
 		}
 		s.computeRanks()
 		if s.alpha {
@@ -46,7 +46,7 @@ func TestSort(t *testing.T) {
 		slices.SortStableFunc(want, s.compare)
 		s.sort(s.keys, 0)
 		for i, k := range s.keys {
-			got, wanted := s.entries.Get(s.elems[k.i]).Bytes, s.entries.Get(s.elems[want[i].i]).Bytes
+			got, wanted := s.entries.Get(s.elems[k.i]).Bytes(), s.entries.Get(s.elems[want[i].i]).Bytes()
 			if string(got) != string(wanted) {
 				t.Fatalf("place %d: %q, want %q", i, got, wanted)
 			}

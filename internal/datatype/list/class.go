@@ -123,7 +123,7 @@ func (p *pushes) all(d Reader) {
 }
 
 func (p *pushes) add(e Element) {
-	b := e.Bytes
+	b := e.Bytes()
 	if e.IsInt {
 		b = num.AppendInt(p.room[len(p.args)-2][:0], e.Int)
 	}
@@ -149,14 +149,11 @@ func appendCommands(dst, key []byte, o value.Object) []byte {
 }
 
 func digest(d value.Digester, o value.Object) {
-	var room [num.MaxIntLen]byte
+	var room listpack.TextBuffer
 	l := Of(o)
 	r := l.Read(0, false)
 	for e, ok := r.Next(); ok; e, ok = r.Next() {
-		if e.IsInt {
-			e.Bytes = num.AppendInt(room[:0], e.Int)
-		}
-		d.Part(e.Bytes)
+		d.Part(room.Text(e))
 	}
 }
 

@@ -2,6 +2,7 @@ package list
 
 import (
 	"sigrun/internal/datatype/list/quicklist"
+	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -87,7 +88,7 @@ func (s *saving) AppendCommands(dst, key []byte) []byte {
 
 func (s *saving) pushNode(b []byte, plain bool) {
 	if plain {
-		s.push.add(Element{Bytes: b})
+		s.push.add(listpack.TextEntry(b))
 		s.push.flush()
 		return
 	}

@@ -1,7 +1,6 @@
 package pathhash
 
 import (
-	"bytes"
 	"iter"
 
 	"sigrun/internal/datatype/hash"
@@ -130,8 +129,7 @@ func (s sorted) CopyPart(path string) value.Part {
 	e.size += hashSize(h)
 	pairs := make([][2]hash.Value, 0, e.count)
 	for field, v := range h.Each {
-		field.Bytes, v.Bytes = bytes.Clone(field.Bytes), bytes.Clone(v.Bytes)
-		pairs = append(pairs, [2]hash.Value{field, v})
+		pairs = append(pairs, [2]hash.Value{field.Clone(), v.Clone()})
 	}
 	e.fields = func(yield func(field, v hash.Value) bool) {
 		for _, pair := range pairs {

@@ -108,7 +108,7 @@ func appendRDB(dst []byte, o value.Object, p *rdb.Compressor) []byte {
 	}
 	dst = rdb.AppendLen(dst, uint64(s.Len()))
 	s.Each(func(m Member) bool {
-		dst = rdb.AppendString(dst, m.Bytes, p)
+		dst = rdb.AppendString(dst, m.Bytes(), p)
 		return true
 	})
 	return dst

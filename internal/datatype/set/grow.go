@@ -68,8 +68,8 @@ func (s *Set) addSmall(l *value.Limits, m Member) bool {
 		if n, ok := number(m); ok {
 			return s.addInt(l, n)
 		}
-		s.leaveInts(l, len(m.Bytes))
-		s.insert(m.Bytes)
+		s.leaveInts(l, len(m.Bytes()))
+		s.insert(m.Bytes())
 		return true
 	}
 	b := text(m, &room)

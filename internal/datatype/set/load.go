@@ -40,7 +40,11 @@ func loadMembers(r *rdb.Reader, b value.Builder) error {
 	s.Reserve(int(min(n, maxPreallocated)))
 	for range n {
 		p, v, isInt, err := r.StringOrInt()
-		if err == nil && !s.Add(l, Member{Bytes: p, Int: v, IsInt: isInt}) {
+		m := Text(p)
+		if isInt {
+			m = Int(v)
+		}
+		if err == nil && !s.Add(l, m) {
 			err = r.Corruptf("Duplicate set members detected")
 		}
 		if err != nil {

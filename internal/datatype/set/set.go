@@ -41,7 +41,7 @@ type Set struct {
 type Member = listpack.Entry
 
 // Text is the member whose text is b.
-func Text(b []byte) Member { return Member{Bytes: b} }
+func Text(b []byte) Member { return listpack.TextEntry(b) }
 
 // Int is the member whose text is n in decimal.
 func Int(n int64) Member { return Member{Int: n, IsInt: true} }
@@ -89,7 +89,7 @@ func number(m Member) (n int64, ok bool) {
 	if m.IsInt {
 		return m.Int, true
 	}
-	return num.ParseInt(m.Bytes)
+	return num.ParseInt(m.Bytes())
 }
 
 // textRoom is a buffer for formatting an integer.
@@ -100,7 +100,7 @@ func text(m Member, room *textRoom) []byte {
 	if m.IsInt {
 		return num.AppendInt(room[:0], m.Int)
 	}
-	return m.Bytes
+	return m.Bytes()
 }
 
 // pack returns the whole block of an intset or listpack, including its unused tail.

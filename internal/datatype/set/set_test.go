@@ -61,7 +61,7 @@ func check(t rapid.TB, s *Set, want map[string]bool) {
 		}
 		n := 0
 		s.Each(func(m Member) bool {
-			n += offheap.RoundUp(dict.Shape{Kind: dict.KindKey, Expiry: -1}.Size(len(m.Bytes)))
+			n += offheap.RoundUp(dict.Shape{Kind: dict.KindKey, Expiry: -1}.Size(len(m.Bytes())))
 			return true
 		})
 		if n != tb.Bytes() {

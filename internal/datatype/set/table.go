@@ -90,14 +90,14 @@ func (t table) addAll(from table) {
 	if d := t.Dict(); d.Len() == 0 {
 		d.Reserve(t.Heap, from.Dict().Len())
 		from.each(func(m Member) bool {
-			t.insert(dict.Hash(m.Bytes), m.Bytes)
+			t.insert(dict.Hash(m.Bytes()), m.Bytes())
 			return true
 		})
 		return
 	}
 	from.compare(t, func(m Member, both bool) bool {
 		if !both {
-			t.insert(dict.Hash(m.Bytes), m.Bytes)
+			t.insert(dict.Hash(m.Bytes()), m.Bytes())
 		}
 		return true
 	})

@@ -91,7 +91,7 @@ func (it *Iter) readMember(p listpack.Pos) (next listpack.Pos) {
 		return next
 	}
 	e, next := listpack.GetNext(it.lp, p)
-	it.member, it.number, it.isInt = e.Bytes, e.Int, e.IsInt
+	it.member, it.number, it.isInt = e.Bytes(), e.Int, e.IsInt
 	return next
 }
 
@@ -134,7 +134,7 @@ func (it *Iter) Entry() listpack.Entry {
 	if it.isInt {
 		return listpack.Entry{Int: it.number, IsInt: true}
 	}
-	return listpack.Entry{Bytes: it.Member()}
+	return listpack.TextEntry(it.Member())
 }
 
 // Score returns the current member's score.
@@ -155,8 +155,8 @@ func (it *Iter) ScoreText() (text []byte, ok bool) {
 	if e.IsInt {
 		return nil, false
 	}
-	digits, places, ok := plain(e.Bytes)
-	return e.Bytes, ok && shown(digits, places)
+	digits, places, ok := plain(e.Bytes())
+	return e.Bytes(), ok && shown(digits, places)
 }
 
 // each returns a function that returns one member after the other.

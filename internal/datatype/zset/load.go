@@ -132,7 +132,7 @@ func inOrder(lp []byte) bool {
 		e, at := listpack.GetNext(lp, p)
 		held, next := listpack.GetNext(lp, at)
 		score, ok := scoreOf(held)
-		member := e.Bytes
+		member := e.Bytes()
 		if e.IsInt {
 			member = num.AppendInt(rooms[i][:0], e.Int)
 		}

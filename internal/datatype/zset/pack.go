@@ -28,13 +28,13 @@ func scoreOf(e listpack.Entry) (f float64, ok bool) {
 	if e.IsInt {
 		return float64(e.Int), true
 	}
-	if len(e.Bytes) == 0 {
+	if len(e.Bytes()) == 0 {
 		return 0, false
 	}
-	if digits, places, ok := plain(e.Bytes); ok {
+	if digits, places, ok := plain(e.Bytes()); ok {
 		return float64(digits) / powers[places], true // both operands are exact, so this rounds correctly
 	}
-	return num.ParseBound(e.Bytes)
+	return num.ParseBound(e.Bytes())
 }
 
 // Limits of the fast path for parsing scores: digits in all, and digits after the point.
@@ -101,7 +101,7 @@ func whole(score float64) (n int64, ok bool) {
 // compareEntry compares the text of e with member.
 func compareEntry(e listpack.Entry, member []byte) int {
 	if !e.IsInt {
-		return bytes.Compare(e.Bytes, member)
+		return bytes.Compare(e.Bytes(), member)
 	}
 	var room [num.MaxIntLen]byte
 	return bytes.Compare(num.AppendInt(room[:0], e.Int), member)

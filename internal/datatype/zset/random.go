@@ -21,7 +21,7 @@ func (s *Set) Random(src *rng.Source, room *[num.MaxIntLen]byte) (member []byte,
 	if e.IsInt {
 		return num.AppendInt(room[:0], e.Int), packedScore(lp, next)
 	}
-	return e.Bytes, packedScore(lp, next)
+	return e.Bytes(), packedScore(lp, next)
 }
 
 // Sample calls visit, in order, for n different members chosen uniformly at random. The

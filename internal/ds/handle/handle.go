@@ -1,6 +1,6 @@
 // Package handle refers to the elements of stored values in 8 bytes each, without copying them.
 //
-// A command that sorts a collection needs an array of all its elements. A listpack.Entry takes 40 bytes, which is more
+// A command that sorts a collection needs an array of all its elements. A listpack.Entry takes 32 bytes, which is more
 // than most elements do, and its pointer confines the array to the Go heap. A Handle has no pointer.
 package handle
 
@@ -40,8 +40,8 @@ func (t *Table) Add(e listpack.Entry) Handle {
 	if e.IsInt && e.Int<<formBits>>formBits == e.Int {
 		return Handle(e.Int)<<formBits | integer
 	}
-	if offset, ok := t.Space.Offset(e.Bytes); ok && !e.IsInt && len(e.Bytes) < 1<<lengthBits {
-		return Handle(offset<<lengthBits|uint64(len(e.Bytes)))<<formBits | stored
+	if offset, ok := t.Space.Offset(e.Bytes()); ok && !e.IsInt && len(e.Bytes()) < 1<<lengthBits {
+		return Handle(offset<<lengthBits|uint64(len(e.Bytes())))<<formBits | stored
 	}
 	t.listed = append(t.listed, e)
 	return Handle(len(t.listed)-1)<<formBits | listed
@@ -54,7 +54,7 @@ func (t *Table) Get(h Handle) listpack.Entry {
 	case integer:
 		return listpack.Entry{Int: int64(h) >> formBits, IsInt: true}
 	case stored:
-		return listpack.Entry{Bytes: t.Space.View(rest>>lengthBits, int(rest&(1<<lengthBits-1)))}
+		return listpack.TextEntry(t.Space.View(rest>>lengthBits, int(rest&(1<<lengthBits-1))))
 	case listed:
 		return t.listed[rest]
 	}
@@ -67,5 +67,5 @@ func (t *Table) Text(h Handle, room *[num.MaxIntLen]byte) []byte {
 	if e.IsInt {
 		return num.AppendInt(room[:0], e.Int)
 	}
-	return e.Bytes
+	return e.Bytes()
 }

@@ -17,13 +17,14 @@ func TestEntriesAtTheLimitsOfEachForm(t *testing.T) {
 	defer space.Close()
 	text := bytes.Repeat([]byte("abc"), 1<<lengthBits)
 	inside := space.Bytes(offheap.NewPrivateHeap(space).Clone(text), len(text))
+	view := listpack.TextEntry
 	number := func(n int64) listpack.Entry { return listpack.Entry{Int: n, IsInt: true} }
 
 	table := Table{Space: space}
 	for form, entries := range map[Handle][]listpack.Entry{
 		integer: {number(0), number(-1), number(1<<61 - 1), number(-1 << 61)},
-		stored:  {{Bytes: inside[1:1]}, {Bytes: inside[5:9]}, {Bytes: inside[1 : 1<<lengthBits]}},
-		listed:  {number(1 << 61), number(math.MinInt64), {}, {Bytes: text[:9]}, {Bytes: inside[:1<<lengthBits]}},
+		stored:  {view(inside[1:1]), view(inside[5:9]), view(inside[1 : 1<<lengthBits])},
+		listed:  {number(1 << 61), number(math.MinInt64), {}, view(text[:9]), view(inside[:1<<lengthBits])},
 	} {
 		for _, e := range entries {
 			h, want := table.Add(e), listpack.AppendText(nil, e)

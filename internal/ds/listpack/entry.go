@@ -3,16 +3,33 @@ package listpack
 import (
 	"bytes"
 	"encoding/binary"
+	"unsafe"
 
 	"sigrun/internal/base/num"
 )
 
 // Entry is what an entry holds: an integer, or a view of a string that is valid until
-// the list's next change.
+// the list's next change. The zero Entry is the empty string.
+//
+// An Entry must not grow beyond four words, so it has no slice. The compiler keeps only such structs in registers. It
+// copies larger ones through the stack, in wider pieces than it has stored, and the processor stalls on each copy.
 type Entry struct {
-	Bytes []byte
+	data  *byte
+	size  int
 	Int   int64
 	IsInt bool
+}
+
+// TextEntry returns the entry that is a view of b.
+func TextEntry(b []byte) Entry { return Entry{data: unsafe.SliceData(b), size: len(b)} }
+
+// Bytes is the string of e, or nil for an integer.
+func (e Entry) Bytes() []byte { return unsafe.Slice(e.data, e.size) }
+
+// Clone returns e with a copy of its string.
+func (e Entry) Clone() Entry {
+	e.data = unsafe.SliceData(bytes.Clone(e.Bytes()))
+	return e
 }
 
 // Get is the entry at p.
@@ -60,21 +77,19 @@ func get(lp []byte, off int) (e Entry, size int) {
 		return Entry{Int: int64(c), IsInt: true}, 1
 	case c < headInt13:
 		n := int(c & 0x3f)
-		return Entry{Bytes: view(lp, off+1, n)}, 1 + n
+		return TextEntry(lp[off+1 : off+1+n]), 1 + n
 	case c < headString12:
 		v := int64(c&0x1f)<<8 | int64(lp[off+1])
 		return Entry{Int: v << 51 >> 51, IsInt: true}, 2
 	case c < headString32:
 		n := int(c&0x0f)<<8 | int(lp[off+1])
-		return Entry{Bytes: view(lp, off+2, n)}, 2 + n
+		return TextEntry(lp[off+2 : off+2+n]), 2 + n
 	case c == headString32:
 		n := int(binary.LittleEndian.Uint32(lp[off+1:]))
-		return Entry{Bytes: view(lp, off+5, n)}, 5 + n
+		return TextEntry(lp[off+5 : off+5+n]), 5 + n
 	}
 	return Entry{Int: longInt(c, lp[off+1:]), IsInt: true}, longIntSize(c)
 }
-
-func view(lp []byte, off, n int) []byte { return lp[off : off+n : off+n] }
 
 // longInt is the integer at p whose head is c.
 func longInt(c byte, p []byte) int64 {
@@ -95,7 +110,7 @@ func AppendText(dst []byte, e Entry) []byte {
 	if e.IsInt {
 		return num.AppendInt(dst, e.Int)
 	}
-	return append(dst, e.Bytes...)
+	return append(dst, e.Bytes()...)
 }
 
 // EntryLen is the length of the text of e.
@@ -103,13 +118,13 @@ func EntryLen(e Entry) int {
 	if e.IsInt {
 		return num.IntWidth(e.Int)
 	}
-	return len(e.Bytes)
+	return len(e.Bytes())
 }
 
 // Equal reports whether the text of e is b.
 func Equal(e Entry, b []byte) bool {
 	if !e.IsInt {
-		return bytes.Equal(e.Bytes, b)
+		return bytes.Equal(e.Bytes(), b)
 	}
 	n, ok := num.ParseInt(b)
 	return ok && n == e.Int
@@ -204,7 +219,7 @@ func (m *Matcher) Match(e Entry) bool {
 	if e.IsInt {
 		return m.isInt && m.n == e.Int
 	}
-	return string(e.Bytes) == string(m.text)
+	return string(e.Bytes()) == string(m.text)
 }
 
 // TextBuffer is a buffer for the decimal text of an integer.
@@ -215,5 +230,5 @@ func (r *TextBuffer) Text(e Entry) []byte {
 	if e.IsInt {
 		return num.AppendInt(r[:0], e.Int)
 	}
-	return e.Bytes
+	return e.Bytes()
 }

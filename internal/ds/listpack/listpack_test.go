@@ -82,13 +82,22 @@ func TestStringsAreNotIntegers(t *testing.T) {
 	for _, s := range []string{
 		"", "-", "-0", "00", "+1", " 1", "1 ", "9223372036854775808", "1e3", "-9223372036854775809",
 	} {
-		if e := Get(Append(New(), []byte(s)), HeaderSize); e.IsInt || string(e.Bytes) != s {
+		if e := Get(Append(New(), []byte(s)), HeaderSize); e.IsInt || string(e.Bytes()) != s {
 			t.Errorf("%q is stored as %+v, want the same string", s, e)
 		}
 	}
 }
 
 // TestLengths goes over the lengths at which the form of an entry changes.
+func TestClone(t *testing.T) {
+	lp := Append(Append(New(), []byte("text")), []byte("-7"))
+	text, number := Get(lp, First(lp)).Clone(), Get(lp, Last(lp)).Clone()
+	clear(lp)
+	if got := AppendText(AppendText(nil, text), number); string(got) != "text-7" {
+		t.Errorf("got %q, want %q", got, "text-7")
+	}
+}
+
 func TestLengths(t *testing.T) {
 	for _, n := range []int{
 		0, 1, 62, 63, 64, 65, 125, 126, 127, 4094, 4095, 4096, 16376, 16377, 16378, 16379, 1<<21 - 7, 1<<21 - 6,

@@ -50,7 +50,7 @@ func (w *Writer) anyEntry(lp []byte, p listpack.Pos) listpack.Pos {
 	if e.IsInt {
 		w.BulkInt(e.Int)
 	} else {
-		w.Bulk(e.Bytes)
+		w.Bulk(e.Bytes())
 	}
 	return next
 }
@@ -60,6 +60,6 @@ func (w *Writer) Entry(e listpack.Entry) {
 	if e.IsInt {
 		w.BulkInt(e.Int)
 	} else {
-		w.Bulk(e.Bytes)
+		w.Bulk(e.Bytes())
 	}
 }

@@ -79,7 +79,7 @@ func (w *ModuleWriter) Entry(e listpack.Entry) {
 	if e.IsInt {
 		w.Buf = AppendIntString(append(w.Buf, moduleString), e.Int)
 	} else {
-		w.String(e.Bytes)
+		w.String(e.Bytes())
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/array"
+	"sigrun/internal/ds/listpack"
 )
 
 const (
@@ -47,7 +48,7 @@ func runARRing(c *command.Ctx) error {
 	values := c.Argv[3:]
 	for _, text := range values {
 		index := t.array.Next() % uint64(size)
-		t.array.Set(index, array.Value{Bytes: text})
+		t.array.Set(index, listpack.TextEntry(text))
 		t.array.SetNext(index + 1)
 	}
 	replyUint(c.W, t.array.Next()-1)

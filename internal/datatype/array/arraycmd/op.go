@@ -164,10 +164,10 @@ func numberOf(v array.Value) (x num.LongDouble, ok bool) {
 	if v.IsInt {
 		return num.LongDoubleOf(v.Int), true
 	}
-	if f, ok := asDouble(v.Bytes); ok {
+	if f, ok := asDouble(v.Bytes()); ok {
 		return num.LongDoubleOfFloat(f), true
 	}
-	return num.ParseLongDouble(v.Bytes)
+	return num.ParseLongDouble(v.Bytes())
 }
 
 // asDouble returns the double that Redis stores in place of text, if it does so. Redis then computes with that double

@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/array"
+	"sigrun/internal/ds/listpack"
 )
 
 const errIndexOverflow = command.ReplyError("ERR array index overflow")
@@ -50,7 +51,7 @@ func runARMSet(c *command.Ctx) error {
 	}
 	before := t.array.Count()
 	for pair := range slices.Chunk(pairs, 2) {
-		t.array.Set(indexOf(pair[0]), array.Value{Bytes: pair[1]})
+		t.array.Set(indexOf(pair[0]), listpack.TextEntry(pair[1]))
 	}
 	c.W.Int(int64(t.array.Count() - before))
 	t.done(c, len(pairs)/2)

@@ -22,7 +22,7 @@ func runHGet(c *command.Ctx) error {
 	case v.IsInt:
 		c.W.BulkInt(v.Int)
 	default:
-		c.W.View(v.Bytes)
+		c.W.View(v.Bytes())
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func runHStrLen(c *command.Ctx) error {
 	n := 0
 	if ok {
 		v, _ := h.Get(c.Arg(2))
-		n = len(v.Bytes)
+		n = len(v.Bytes())
 		if v.IsInt {
 			n = num.IntWidth(v.Int)
 		}

@@ -167,7 +167,7 @@ func reply(w *resp.Writer, v hash.Value) {
 	if v.IsInt {
 		w.BulkInt(v.Int)
 	} else {
-		w.Bulk(v.Bytes)
+		w.Bulk(v.Bytes())
 	}
 }
 
@@ -176,7 +176,7 @@ func text(v hash.Value, buf []byte) []byte {
 	if v.IsInt {
 		return num.AppendInt(buf[:0], v.Int)
 	}
-	return v.Bytes
+	return v.Bytes()
 }
 
 // fieldBlock parses "FIELDS n field …", with step arguments per field. word is the index of FIELDS. It returns the

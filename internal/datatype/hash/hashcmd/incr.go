@@ -28,7 +28,7 @@ func runHIncrBy(c *command.Ctx) error {
 	}
 	old := v.Int
 	if found && !v.IsInt {
-		if old, ok = num.ParseInt(v.Bytes); !ok {
+		if old, ok = num.ParseInt(v.Bytes()); !ok {
 			return errFieldNotInteger
 		}
 	}
@@ -60,7 +60,7 @@ func runHIncrByFloat(c *command.Ctx) error {
 	}
 	sum := num.LongDoubleOf(v.Int)
 	if found && !v.IsInt {
-		if sum, ok = num.ParseLongDouble(v.Bytes); !ok {
+		if sum, ok = num.ParseLongDouble(v.Bytes()); !ok {
 			return errFieldNotFloat
 		}
 	}

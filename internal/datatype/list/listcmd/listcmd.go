@@ -136,7 +136,7 @@ func reply(w *resp.Writer, e list.Element) {
 		w.BulkInt(e.Int)
 		return
 	}
-	w.Bulk(e.Bytes)
+	w.Bulk(e.Bytes())
 }
 
 // view replies with an element, without copying it if possible; see resp.Writer.View.
@@ -145,7 +145,7 @@ func view(w *resp.Writer, e list.Element) {
 		w.BulkInt(e.Int)
 		return
 	}
-	w.View(e.Bytes)
+	w.View(e.Bytes())
 }
 
 // integer parses an integer argument.

@@ -37,7 +37,7 @@ func (l List) Seek(index int) Cursor {
 func (c Cursor) Get() listpack.Entry {
 	n := c.chain.node(c.r)
 	if n.plain() {
-		return listpack.Entry{Bytes: c.chain.read(n)}
+		return listpack.TextEntry(c.chain.read(n))
 	}
 	return listpack.Get(c.chain.read(n), c.p)
 }
@@ -47,7 +47,7 @@ func (l List) Find(m *listpack.Matcher) Cursor {
 	for r := l.chain.root.head; r != 0; r = l.chain.node(r).next() {
 		n := l.chain.node(r)
 		if n.plain() {
-			if m.Match(listpack.Entry{Bytes: l.chain.read(n)}) {
+			if m.Match(listpack.TextEntry(l.chain.read(n))) {
 				return Cursor{chain: l.chain, r: r}
 			}
 			continue
@@ -105,7 +105,7 @@ func (d *Reader) Next() (e listpack.Entry, ok bool) {
 		plain := d.lp == nil
 		d.enter(d.step(n))
 		if plain {
-			return listpack.Entry{Bytes: d.chain.read(n)}, true
+			return listpack.TextEntry(d.chain.read(n)), true
 		}
 	}
 }

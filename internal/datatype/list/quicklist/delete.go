@@ -31,7 +31,7 @@ func (l List) DeleteEqual(m *listpack.Matcher, limit int, back bool) (gone int) 
 func (c chain) deleteEqualIn(r offheap.Ref, m *listpack.Matcher, limit int, back bool) (gone int) {
 	n := c.node(r)
 	if n.plain() {
-		if !m.Match(listpack.Entry{Bytes: c.read(n)}) {
+		if !m.Match(listpack.TextEntry(c.read(n))) {
 			return 0
 		}
 		c.remove(r)

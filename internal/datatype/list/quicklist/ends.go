@@ -46,7 +46,7 @@ func (l List) First() listpack.Entry {
 	n := l.chain.node(l.chain.root.head)
 	l.chain.makeWritable(n)
 	if n.plain() {
-		return listpack.Entry{Bytes: n.element(l.chain.h)}
+		return listpack.TextEntry(n.element(l.chain.h))
 	}
 	return listpack.Get(n.pack(l.chain.h), listpack.HeaderSize)
 }
@@ -56,7 +56,7 @@ func (l List) Last() listpack.Entry {
 	n := l.chain.node(l.chain.root.tail)
 	l.chain.makeWritable(n)
 	if n.plain() {
-		return listpack.Entry{Bytes: n.element(l.chain.h)}
+		return listpack.TextEntry(n.element(l.chain.h))
 	}
 	lp := n.pack(l.chain.h)
 	return listpack.Get(lp, listpack.Last(lp))

@@ -105,7 +105,7 @@ func runSScan(c *command.Ctx) error {
 		step := s.Scan(position, count, room[:0])
 		step.Each(func(m set.Member) bool {
 			var room [num.MaxIntLen]byte
-			name := m.Bytes
+			name := m.Bytes()
 			if m.IsInt {
 				name = num.AppendInt(room[:0], m.Int)
 			}

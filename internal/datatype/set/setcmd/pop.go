@@ -38,7 +38,7 @@ func popOne(c *command.Ctx) error {
 	if member.IsInt {
 		c.Effect(wordSRem, k.B, num.AppendInt(room[:0], member.Int))
 	} else {
-		c.Effect(wordSRem, k.B, member.Bytes)
+		c.Effect(wordSRem, k.B, member.Bytes())
 	}
 	s.Remove(member)
 	shrunk(c, k, &m, &s, 1, "spop")

@@ -84,6 +84,6 @@ func replyMember(w *resp.Writer, m set.Member) {
 	if m.IsInt {
 		w.BulkInt(m.Int)
 	} else {
-		w.Bulk(m.Bytes)
+		w.Bulk(m.Bytes())
 	}
 }

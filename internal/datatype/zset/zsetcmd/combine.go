@@ -73,7 +73,7 @@ func (s *source) each(visit func(member []byte, score float64, kept bool) bool) 
 			if m.IsInt {
 				return visit(num.AppendInt(room[:0], m.Int), 1, false)
 			}
-			return visit(m.Bytes, 1, true)
+			return visit(m.Bytes(), 1, true)
 		})
 	case s.sorted.Small():
 		it := s.sorted.Iter(0, s.sorted.Len(), false)

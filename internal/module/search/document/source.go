@@ -88,7 +88,7 @@ func (s *Source) hashText(v hash.Value) []byte {
 	if v.IsInt {
 		return s.keep(strconv.AppendInt(s.buf, v.Int, 10))
 	}
-	return v.Bytes
+	return v.Bytes()
 }
 
 // HashField returns a field of the open key, which must be a hash.
