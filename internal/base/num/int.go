@@ -8,19 +8,14 @@ import (
 // MaxIntLen is the most bytes that AppendInt appends: 19 digits and a sign.
 const MaxIntLen = 20
 
+// safeDigits is how many digits always fit into a uint64.
+const safeDigits = 19
+
 const (
 	maxInt64  = 1<<63 - 1
 	minInt64  = -1 << 63
 	maxUint64 = 1<<64 - 1
 )
-
-// digitPairs holds 00 to 99: printing two digits at a time halves the divisions.
-const digitPairs = "" +
-	"0001020304050607080910111213141516171819" +
-	"2021222324252627282930313233343536373839" +
-	"4041424344454647484950515253545556575859" +
-	"6061626364656667686970717273747576777879" +
-	"8081828384858687888990919293949596979899"
 
 // ParseInt reads a 64-bit integer in the only spelling that a server prints: an optional minus sign and digits
 // without leading zeros. It refuses "", "+1", "01", "-0", spaces and anything out of range, so a value that
@@ -42,18 +37,20 @@ func ParseUint(b []byte) (v uint64, ok bool) {
 	if len(b) == 0 || len(b) > 20 || b[0] == '0' && len(b) > 1 {
 		return 0, false
 	}
-	if len(b) < 20 { // 19 digits always fit
-		for _, c := range b {
-			d := c - '0'
-			if d > 9 {
-				return 0, false
-			}
-			v = v*10 + uint64(d)
+	if len(b) <= safeDigits {
+		end := 0
+		if len(b) < 8 {
+			v, end = readSingleDigits(0, b, 0) // saves a call
+		} else {
+			v, end = readDigits(0, b, 0)
+		}
+		if end < len(b) {
+			return 0, false
 		}
 		return v, true
 	}
-	head, ok := ParseUint(b[:19])
-	d := b[19] - '0'
+	head, ok := ParseUint(b[:safeDigits])
+	d := b[safeDigits] - '0'
 	if !ok || d > 9 || head > (maxUint64-uint64(d))/10 {
 		return 0, false
 	}
@@ -127,21 +124,5 @@ func AppendUint(dst []byte, v uint64) []byte {
 	if v < 10 {
 		return append(dst, byte('0'+v))
 	}
-	var buf [20]byte
-	i := len(buf)
-	for v >= 100 {
-		q := v / 100
-		r := (v - q*100) * 2
-		i -= 2
-		buf[i], buf[i+1] = digitPairs[r], digitPairs[r+1]
-		v = q
-	}
-	if v >= 10 {
-		i -= 2
-		buf[i], buf[i+1] = digitPairs[v*2], digitPairs[v*2+1]
-	} else {
-		i--
-		buf[i] = byte('0' + v)
-	}
-	return append(dst, buf[i:]...)
+	return appendPadded(dst, v, UintWidth(v))
 }
