@@ -38,43 +38,37 @@ func AppendShortest(dst []byte, f float64) []byte {
 	if f == 0 {
 		return append(dst, '0')
 	}
-	var digits [maxDigits]byte
-	n, exp := shortest(&digits, f)
-	return appendDigits(dst, digits[:n], exp)
+	digits, exp := shortest(f)
+	return appendDigits(dst, digits, exp)
 }
 
 // appendDigits appends digits × 10^exp: plainly when that is not much longer than the digits, else with an
 // exponent.
-func appendDigits(dst, digits []byte, exp int) []byte {
-	n := len(digits)
+func appendDigits(dst []byte, digits uint64, exp int) []byte {
+	n := UintWidth(digits)
 	top := exp + n - 1 // the exponent of the first digit
 	switch {
 	case exp >= 0 && top < n+7:
-		dst = append(dst, digits...)
-		return appendZeros(dst, exp)
+		return appendPadded(appendPadded(dst, digits, n), 0, exp)
 	case exp < 0 && top < 0 && (exp > -7 || top > -4):
-		dst = appendZeros(append(dst, "0."...), -top-1)
-		return append(dst, digits...)
+		return appendPadded(append(dst, "0."...), digits, -exp)
 	case exp < 0 && top >= 0 && (exp > -7 || top < 4):
-		dst = append(append(dst, digits[:top+1]...), '.')
-		return append(dst, digits[top+1:]...)
+		return appendPointed(dst, digits, -exp)
 	}
-	dst = append(dst, digits[0])
-	if n > 1 {
-		dst = append(append(dst, '.'), digits[1:]...)
-	}
-	dst = append(dst, 'e')
+	dst = append(appendPointed(dst, digits, n-1), 'e')
 	if top >= 0 {
 		dst = append(dst, '+')
 	}
 	return AppendInt(dst, int64(top))
 }
 
-func appendZeros(dst []byte, n int) []byte {
-	for ; n > 0; n-- {
-		dst = append(dst, '0')
+// appendPointed appends digits ÷ 10^places with that many places, from 0 to 19.
+func appendPointed(dst []byte, digits uint64, places int) []byte {
+	dst = AppendUint(dst, digits/pow10[places])
+	if places == 0 {
+		return dst
 	}
-	return dst
+	return appendPadded(append(dst, '.'), digits%pow10[places], places)
 }
 
 // ParseFloat reads a number as commands accept it: an optional sign, decimal digits with an optional point and

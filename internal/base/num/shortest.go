@@ -1,6 +1,9 @@
 package num
 
-import "math"
+import (
+	"math"
+	"math/bits"
+)
 
 // This file prints a double with few digits by the Grisu2 method (Loitsch, "Printing floating-point numbers
 // quickly and accurately with integers", 2010). The digits always read back as the same double; in a few cases
@@ -57,12 +60,10 @@ type diyFloat struct {
 	exp  int
 }
 
-// mul is the product with the upper 64 bits of its significand, rounded from the 32 bits below them.
+// mul is the product, with its significand rounded to the upper 64 bits.
 func (a diyFloat) mul(b diyFloat) diyFloat {
-	const low = 1<<32 - 1
-	ah, al, bh, bl := a.frac>>32, a.frac&low, b.frac>>32, b.frac&low
-	mid := (ah*bl)&low + (al*bh)&low + (al*bl)>>32 + 1<<31
-	return diyFloat{ah*bh + (ah*bl)>>32 + (al*bh)>>32 + mid>>32, a.exp + b.exp + 64}
+	high, low := bits.Mul64(a.frac, b.frac)
+	return diyFloat{high + low>>63, a.exp + b.exp + 64}
 }
 
 // bounds splits a positive finite double into its value and the midpoints to its neighbours, all three with the
@@ -76,19 +77,14 @@ func bounds(f float64) (value, lower, upper diyFloat) {
 		frac |= hiddenBit
 	}
 	exp -= 1075
-	lowShift := 1
+	shift := bits.LeadingZeros64(frac) & 63
+	value = diyFloat{frac << shift, exp - shift}
+	above := uint64(1) << shift / 2
+	below := above
 	if frac == hiddenBit {
-		lowShift = 2 // the neighbour below a power of two is only half as far
+		below /= 2 // the neighbour below a power of two is only half as far
 	}
-	lower = diyFloat{frac<<lowShift - 1, exp - lowShift}
-	upper = diyFloat{frac<<1 + 1, exp - 1}
-	for upper.frac&(hiddenBit<<1) == 0 {
-		upper.frac <<= 1
-		upper.exp--
-	}
-	upper = diyFloat{upper.frac << 10, upper.exp - 10}
-	lower = diyFloat{lower.frac << (lower.exp - upper.exp), upper.exp}
-	return diyFloat{frac << (exp - upper.exp), upper.exp}, lower, upper
+	return value, diyFloat{value.frac - below, value.exp}, diyFloat{value.frac + above, value.exp}
 }
 
 // scale finds the power of ten, and its exponent, that brings a number with exponent exp into the wanted range.
@@ -109,69 +105,77 @@ func scale(exp int) (p diyFloat, k int) {
 	}
 }
 
-// maxDigits is the most digits that shortest writes.
-const maxDigits = 18
-
-// shortest writes digits of f, positive and finite, and returns how many: f is about digits × 10^exp.
-func shortest(digits *[maxDigits]byte, f float64) (n, exp int) {
+// shortest returns digits and an exponent for f, which is positive and finite: f is about digits × 10^exp.
+func shortest(f float64) (digits uint64, exp int) {
 	value, lower, upper := bounds(f)
 	p, k := scale(upper.exp)
 	value, lower, upper = value.mul(p), lower.mul(p), upper.mul(p)
 	lower.frac++ // the products may be off by one: stay inside
 	upper.frac--
-	g := generator{digits: digits, gap: upper.frac - lower.frac, toValue: upper.frac - value.frac}
-	exp = g.run(upper)
-	return g.n, exp - k
+	digits, exp = cutOff(upper, upper.frac-lower.frac, upper.frac-value.frac)
+	return digits, exp - k
 }
 
-// generator holds the state of Grisu2's digit generation.
-type generator struct {
-	digits  *[maxDigits]byte
-	n       int    // digits written
-	gap     uint64 // distance between the lower and the upper bound
-	toValue uint64 // distance from the upper bound down to the value
-}
-
-// run writes the digits of upper that are needed and returns their exponent.
-func (g *generator) run(upper diyFloat) (exp int) {
-	shift := -upper.exp
+// cutOff returns the fewest digits of upper that are less than gap below it. Of several such numbers, it returns the
+// one that is nearest to toValue below upper.
+//
+// Grisu2 tries one digit after the other. But while a digit weighs more than the gap, at most one number lies within
+// the gap, and further digits only add zeros to that number. So it is enough to try the last such place, and the next.
+func cutOff(upper diyFloat, gap, toValue uint64) (digits uint64, exp int) {
+	shift := uint(-upper.exp) & 63
 	one := uint64(1) << shift
-	whole, part := upper.frac>>shift, upper.frac&(one-1)
-	for exp = 9; exp >= 0; exp-- {
-		div := pow10[exp]
-		g.put(whole / div)
-		whole %= div
-		if rest := whole<<shift + part; rest <= g.gap {
-			g.round(g.gap, rest, div<<shift, g.toValue)
-			return exp
-		}
+	if upper.frac&(one-1) <= gap {
+		return cutOffWhole(upper.frac>>shift, upper.frac&(one-1), one, gap, toValue)
 	}
-	for unit := uint64(10); ; unit *= 10 {
-		part *= 10
-		g.gap *= 10
-		g.put(part >> shift)
-		part &= one - 1
-		if part < g.gap {
-			g.round(g.gap, part, one, g.toValue*unit)
-			return exp
-		}
-		exp--
+	places := (int(shift) - bits.Len64(gap)) * 1233 >> 12 // log10(2) in 12 bits: exact or one too few
+	if gap*pow10[places+1] < one {
+		places++
 	}
+	high, low := bits.Mul64(upper.frac, pow10[places])
+	digits, rest := high<<(-shift&63)|low>>shift, low&(one-1)
+	if rest < gap*pow10[places] {
+		return trimZeros(digits, -places)
+	}
+	places++
+	rest *= 10
+	digits = digits*10 + rest>>shift
+	return digits - stepsDown(gap*pow10[places], rest&(one-1), one, toValue*pow10[places]), -places
 }
 
-// put writes a digit; zeros in front are dropped.
-func (g *generator) put(d uint64) {
-	if d != 0 || g.n > 0 {
-		g.digits[g.n] = byte('0' + d)
-		g.n++
+// cutOffWhole is cutOff for a number that needs no digit after the point, such as a subnormal one with its wide gap.
+// The last of the digits weighs unit, and rest is what follows the digits.
+func cutOffWhole(digits, rest, unit, gap, toValue uint64) (_ uint64, exp int) {
+	for ; rest+digits%10*unit <= gap; exp++ {
+		rest += digits % 10 * unit
+		digits /= 10
+		unit *= 10
 	}
+	return digits - stepsDown(gap, rest, unit, toValue), exp
 }
 
-// round decrements the last digit as long as that brings the number nearer to the value and keeps it within the bounds.
-// rest is the distance from the number to the upper bound, and unit is the weight of the last digit.
-func (g *generator) round(gap, rest, unit, toValue uint64) {
+// stepsDown counts how often the last digit can be decremented so that the number comes nearer to the value and stays
+// within the bounds. rest is the distance from the number to the upper bound, and unit is the weight of the last digit.
+func stepsDown(gap, rest, unit, toValue uint64) (steps uint64) {
 	for rest < toValue && gap-rest >= unit && (rest+unit < toValue || toValue-rest > rest+unit-toValue) {
-		g.digits[g.n-1]--
+		steps++
 		rest += unit
 	}
+	return steps
+}
+
+// trimZeros moves the zeros at the end of digits, which is positive, into the exponent.
+func trimZeros(digits uint64, exp int) (uint64, int) {
+	for digits%1e8 == 0 {
+		digits, exp = digits/1e8, exp+8
+	}
+	if digits%1e4 == 0 {
+		digits, exp = digits/1e4, exp+4
+	}
+	if digits%100 == 0 {
+		digits, exp = digits/100, exp+2
+	}
+	if digits%10 == 0 {
+		digits, exp = digits/10, exp+1
+	}
+	return digits, exp
 }
