@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"math"
+	"math/bits"
 	"strconv"
 )
 
@@ -104,6 +105,9 @@ func parseHexDouble(b []byte) (float64, error) {
 // ParseBound parses a bound of a score range. It is more lenient than ParseFloat: overflow gives infinity, underflow
 // and the empty string give 0, and a NUL byte ends the text.
 func ParseBound(b []byte) (f float64, ok bool) {
+	if f, ok := parsePlain(b); ok {
+		return f, true
+	}
 	if i := bytes.IndexByte(b, 0); i >= 0 {
 		b = b[:i]
 	}
@@ -129,10 +133,13 @@ func ParseLooseFloat(b []byte) (f float64, ok bool) {
 
 // parseDouble parses a number. exact is false if it overflowed to infinity or underflowed to 0.
 func parseDouble(b []byte) (f float64, exact, ok bool) {
-	if f, ok := parseShortInt(b); ok {
+	neg, rest := cutSign(b)
+	if f, ok := parsePlain(rest); ok {
+		if neg {
+			f = -f
+		}
 		return f, true, true
 	}
-	neg, rest := cutSign(b)
 	if isInfinity(rest) {
 		if neg {
 			return math.Inf(-1), true, true
@@ -147,28 +154,42 @@ func parseDouble(b []byte) (f float64, exact, ok bool) {
 	return f, !math.IsInf(f, 0) && (f != 0 || d.zero), true
 }
 
-// parseShortInt reads the commonest numbers: an optional minus sign and 1 to 18 digits, but not -0.
-// They fit into an int64, whose conversion rounds to the nearest double as ParseFloat does.
-func parseShortInt(b []byte) (f float64, ok bool) {
-	neg := len(b) > 0 && b[0] == '-'
-	if neg {
-		b = b[1:]
+// parsePlain reads the commonest numbers: digits with an optional point, which fit into a uint64 without the point.
+func parsePlain(b []byte) (f float64, ok bool) {
+	digits, end := readSingleDigits(0, b, 0)
+	if end == len(b) {
+		return float64(digits), end > 0 && end <= safeDigits
 	}
-	if len(b) == 0 || len(b) > 18 {
+	if end == 0 || end > safeDigits || b[end] != '.' {
 		return 0, false
 	}
-	v := int64(0)
-	for _, c := range b {
-		d := c - '0'
-		if d > 9 {
-			return 0, false
-		}
-		v = v*10 + int64(d)
+	places := len(b) - end - 1
+	width := places
+	if digits > 0 {
+		width += end
 	}
-	if neg {
-		return float64(-v), v != 0
+	digits, end = readDigits(digits, b, end+1)
+	if end < len(b) || width > safeDigits {
+		return 0, false
 	}
-	return float64(v), true
+	return divide(digits, pow10[places]), true
+}
+
+// divide returns the double that is nearest to a ÷ b, where b is a power of ten.
+func divide(a, b uint64) float64 {
+	if a <= 1<<53 {
+		return float64(a) / float64(b) // both are exact as doubles, so only the quotient is rounded
+	}
+	// Scale both so that the quotient has 62 or 63 bits. A remainder sets the lowest of them, which breaks a false tie.
+	zerosA, zerosB := bits.LeadingZeros64(a), bits.LeadingZeros64(b)
+	a, b = a<<zerosA, b<<zerosB
+	quotient, remainder := bits.Div64(a>>2, a<<62, b)
+	if remainder != 0 {
+		quotient |= 1
+	}
+	const bias = 1023
+	unit := math.Float64frombits(uint64(bias+zerosB-zerosA-62) << 52)
+	return float64(int64(quotient)) * unit
 }
 
 func cutSign(b []byte) (neg bool, rest []byte) {

@@ -1,6 +1,7 @@
 package num
 
 import (
+	"fmt"
 	"math"
 	"math/big"
 	"strconv"
@@ -207,6 +208,31 @@ func TestParseFloat(t *testing.T) {
 		if ok != tt.bound || ok && math.Float64bits(got) != math.Float64bits(tt.want) {
 			t.Errorf("ParseBound(%q) = %v, %v, want %v, %v", tt.in, got, ok, tt.want, tt.bound)
 		}
+	}
+}
+
+// TestParsePlain compares plain decimals of all lengths with strconv, among them some that lie next to the midpoint of
+// two doubles, or on it.
+func TestParsePlain(t *testing.T) {
+	check := func(text string) {
+		want, _ := strconv.ParseFloat(text, 64)
+		if got, ok := ParseFloat([]byte(text)); !ok || math.Float64bits(got) != math.Float64bits(want) {
+			t.Fatalf("ParseFloat(%q) = %v, %v, want %v", text, got, ok, want)
+		}
+	}
+	for _, text := range []string{"-0.0", "18446744073709551616.5", "18446744073709551617", "0.18446744073709551617"} {
+		check(text)
+	}
+	r := rng.New(3)
+	for range 100_000 {
+		text := fmt.Sprintf("%0*d", int(r.Uint64n(23)), r.Uint64()>>r.Uint64n(64))
+		point := r.Uint64n(uint64(len(text) + 1))
+		check(text)
+		check("-" + text[:point] + "." + text[point:])
+
+		midpoint := new(big.Float).SetUint64(r.Uint64()>>10 | 1<<53 | 1)
+		midpoint.SetMantExp(midpoint, -int(r.Uint64n(57)))
+		check(midpoint.Text('g', 17+int(r.Uint64n(3))))
 	}
 }
 
