@@ -82,7 +82,7 @@ func get(lp []byte, off int) (e Entry, size int) {
 		v := int64(c&0x1f)<<8 | int64(lp[off+1])
 		return Entry{Int: v << 51 >> 51, IsInt: true}, 2
 	case c < headString32:
-		n := int(c&0x0f)<<8 | int(lp[off+1])
+		n := length12(lp, off)
 		return TextEntry(lp[off+2 : off+2+n]), 2 + n
 	case c == headString32:
 		n := int(binary.LittleEndian.Uint32(lp[off+1:]))
@@ -140,45 +140,74 @@ func Find(lp []byte, p Pos, b []byte, skip int) Pos {
 // FindMatch returns the position of the first entry from p on that m matches, or End. It jumps over skip entries after
 // each comparison.
 func FindMatch(lp []byte, p Pos, m *Matcher, skip int) Pos {
-	if p == End {
-		return End
-	}
-	off, left := int(p), 0
-	for {
-		size := 1
-		switch c := lp[off]; {
-		case c < headString6:
-			if left == 0 && m.isInt && m.n == int64(c) {
-				return Pos(off)
-			}
-		case c < headInt13:
-			n := int(c & 0x3f)
-			if left == 0 && n == len(m.text) && m.matchBytes(lp[off+1:off+1+n]) {
-				return Pos(off)
-			}
-			size += n
-		case c == terminator:
-			return End
-		default:
-			var e Entry
-			e, size = get(lp, off)
-			if left == 0 && m.Match(e) {
-				return Pos(off)
-			}
+	for p != End {
+		p = at(lp, m.passOthers(lp, int(p), skip))
+		if p == End || m.Match(Get(lp, p)) {
+			return p
 		}
-		off = endOf(lp, off, size)
-		left--
-		if left < 0 {
-			left = skip
+		for left := 1 + skip; left > 0 && p != End; left-- {
+			p = Next(lp, p)
+		}
+	}
+	return End
+}
+
+// passOthers passes entries that clearly differ from m, and skip more after each. It returns the offset of the
+// terminator, or of an entry that needs a closer look. It calls no function, so its variables stay in registers.
+func (m *Matcher) passOthers(lp []byte, off, skip int) int {
+	for {
+		start := off
+		switch c := lp[off]; {
+		case int(c) == headString6+len(m.text) && c < headInt13:
+			if m.mayMatch(lp[off+1:]) {
+				return start
+			}
+			off += len(m.text) + 2
+		case c&^0x3f == headString6:
+			off += int(c&0x3f) + 2
+		case c < headString6:
+			if m.isInt && m.n == int64(c) {
+				return start
+			}
+			off += 2
+		case shortSizes[c] > 0: // a longer integer, whose lowest byte follows the head
+			if m.isInt && byte(m.n) == lp[off+1] {
+				return start
+			}
+			off += int(shortSizes[c])
+		case c < headString32 && length12(lp, off) != len(m.text):
+			off = endOf(lp, off, 2+length12(lp, off))
+		default:
+			return start
+		}
+		for range skip {
+			switch c := lp[off]; { // the first two cases avoid waiting for the table
+			case c < headString6:
+				off += 2
+			case c < headInt13:
+				off += int(c&0x3f) + 2
+			case shortSizes[c] > 0:
+				off += int(shortSizes[c])
+			case c < headString32:
+				off = endOf(lp, off, 2+length12(lp, off))
+			default:
+				return start
+			}
 		}
 	}
 }
 
-// matchBytes reports whether p equals m's text, which must have the same length. It compares the last byte first,
-// because entries often share a prefix.
-func (m *Matcher) matchBytes(p []byte) bool {
-	n := len(p) - 1
-	return n < 0 || p[n] == m.text[n] && string(p) == string(m.text)
+// length12 is the length of the string at off, whose head has 12 bits for it.
+func length12(lp []byte, off int) int { return int(lp[off]&0x0f)<<8 | int(lp[off+1]) }
+
+// mayMatch compares both ends of m's text with the string of the same length at the start of p. That tells most strings
+// apart without a call, even those that share a prefix or a suffix.
+func (m *Matcher) mayMatch(p []byte) bool {
+	n := len(m.text)
+	if n >= 8 && [8]byte(p) != [8]byte(m.text) {
+		return false
+	}
+	return n == 0 || p[n-1] == m.text[n-1]
 }
 
 // Search compares up to limit entries, starting at p, with m. It returns the position of the first match, or else of
@@ -186,7 +215,7 @@ func (m *Matcher) matchBytes(p []byte) bool {
 func Search(lp []byte, p Pos, m *Matcher, limit int) (at Pos, passed int, found bool) {
 	for ; p != End && passed < limit; passed++ {
 		if b, next, ok := Short(lp, p); ok { // the common case
-			if len(b) == len(m.text) && m.matchBytes(b) {
+			if len(b) == len(m.text) && m.mayMatch(b) && string(b) == string(m.text) {
 				return p, passed, true
 			}
 			p = next

@@ -192,6 +192,35 @@ func TestFindSkips(t *testing.T) {
 	}
 }
 
+// TestFindInAllForms searches among entries of every form, many of which differ in a single byte.
+func TestFindInAllForms(t *testing.T) {
+	all := []string{"", "a", "b"}
+	for _, n := range []int64{0, 1, 127, 129, 257, -255, 1<<14 + 1, 1<<20 + 1, 1<<30 + 1, 1<<40 + 1, 1<<41 + 1} {
+		all = append(all, strconv.FormatInt(n, 10))
+	}
+	for _, n := range []int{3, 8, 10, 63, 64, 65, 125, 126, 4095, 4096} {
+		x := strings.Repeat("x", n-2)
+		all = append(all, x+"xx", "y"+x+"x", x+"yx", x+"xy")
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		entries := rapid.SliceOfN(rapid.SampledFrom(all), 0, 30).Draw(t, "entries")
+		skip := rapid.IntRange(0, 2).Draw(t, "skip")
+		lp := New()
+		for _, s := range entries {
+			lp = Append(lp, []byte(s))
+		}
+		for _, text := range all {
+			want := 0
+			for want < len(entries) && entries[want] != text {
+				want += 1 + skip
+			}
+			if got := Find(lp, First(lp), []byte(text), skip); got != Seek(lp, want) {
+				t.Fatalf("%.20q is at %d, want entry %d", text, got, want)
+			}
+		}
+	})
+}
+
 func wantPos(lp []byte, index int) Pos {
 	if index < 0 {
 		return End
