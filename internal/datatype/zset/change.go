@@ -84,13 +84,12 @@ func (s *Set) putPacked(
 		case listpack.Len(lp)/2+1 > l.ZSetEntries || len(member) > l.ZSetValue || !listpack.SafeToAdd(lp, len(member)):
 			return score, Added, false
 		}
-		s.insertPacked(member, score)
+		s.insertPacked(&Element{member, score})
 		return score, Added, true
 	}
 	score, o = how.decide(packedScore(lp, listpack.Next(lp, p)), score)
 	if o == Updated {
-		listpack.DeleteRange(lp, p, 2)
-		s.insertPacked(member, score)
+		s.updatePacked(p, &Element{member, score})
 	}
 	return score, o, true
 }

@@ -31,9 +31,6 @@ func scoreOf(e listpack.Entry) (f float64, ok bool) {
 	if len(e.Bytes()) == 0 {
 		return 0, false
 	}
-	if digits, places, ok := plain(e.Bytes()); ok {
-		return float64(digits) / powers[places], true // both operands are exact, so this rounds correctly
-	}
 	return num.ParseBound(e.Bytes())
 }
 
@@ -107,24 +104,52 @@ func compareEntry(e listpack.Entry, member []byte) int {
 	return bytes.Compare(num.AppendInt(room[:0], e.Int), member)
 }
 
-// packedByScore returns the ranks [from, to) of the members of a listpack whose scores are in r.
+// pair is a member of a listpack: its rank, and the position of its first entry. After the last member, at is End.
+type pair struct {
+	rank int
+	at   listpack.Pos
+}
+
+// searchPacked returns the first member for which before is false, from the member first on. before gets the positions
+// of a member and of its score. This is a binary search, although it has to walk to each member that it tries: to skip
+// an entry costs far less than to parse a score.
+func searchPacked(lp []byte, first pair, before func(member, score listpack.Pos) bool) pair {
+	for n := listpack.Len(lp)/2 - first.rank; n > 0; {
+		half := n / 2
+		member := listpack.Skip(lp, first.at, 2*half)
+		score := listpack.Next(lp, member)
+		if before(member, score) {
+			first = pair{first.rank + half + 1, listpack.Next(lp, score)}
+			n -= half + 1
+		} else {
+			n = half
+		}
+	}
+	return first
+}
+
+func firstPair(lp []byte) pair { return pair{0, listpack.First(lp)} }
+
+// packedByScore returns the ranks [from, to) of the members of a listpack whose scores are in r. Most ranges include
+// one end of the set, so it tries the ends first.
 func packedByScore(lp []byte, r *Range) (from, to int) {
-	rank, started := 0, false
-	for p := listpack.First(lp); p != listpack.End; rank++ {
-		e, next := listpack.GetNext(lp, listpack.Next(lp, p))
-		score, _ := scoreOf(e)
-		if !started && !r.below(score) {
-			from, started = rank, true
-		}
-		if r.above(score) {
-			break
-		}
-		p = next
+	if listpack.Empty(lp) {
+		return 0, 0
 	}
-	if !started {
-		from = rank
+	below := func(_, score listpack.Pos) bool { return r.below(packedScore(lp, score)) }
+	notAbove := func(_, score listpack.Pos) bool { return !r.above(packedScore(lp, score)) }
+	first := firstPair(lp)
+	lowest, highest := packedScore(lp, listpack.Next(lp, first.at)), packedScore(lp, listpack.Last(lp))
+	if r.above(lowest) || r.below(highest) {
+		return 0, 0
 	}
-	return from, rank
+	if r.below(lowest) {
+		first = searchPacked(lp, first, below)
+	}
+	if !r.above(highest) {
+		return first.rank, listpack.Len(lp) / 2
+	}
+	return first.rank, searchPacked(lp, first, notAbove).rank
 }
 
 // before reports whether member e is before the range that begins at b.
@@ -171,42 +196,60 @@ func packedByMember(lp []byte, r *LexRange, reverse bool) (from, to int) {
 	return from, to
 }
 
-// packedPlace is where a member of this score belongs.
-func packedPlace(lp []byte, score float64, member []byte) listpack.Pos {
-	for p := listpack.First(lp); p != listpack.End; {
-		e, at := listpack.GetNext(lp, p)
-		held, next := listpack.GetNext(lp, at)
-		if x, _ := scoreOf(held); x > score || x == score && compareEntry(e, member) > 0 {
-			return p
-		}
-		p = next
-	}
-	return listpack.End
+// follows reports whether e comes after the member and the score at these positions.
+func (e *Element) follows(lp []byte, member, score listpack.Pos) bool {
+	held := packedScore(lp, score)
+	return held < e.Score || held == e.Score && compareEntry(listpack.Get(lp, member), e.Member) < 0
 }
 
-// insertPacked puts a member into the listpack in its place.
-func (s *Set) insertPacked(member []byte, score float64) {
+// followsPrevious reports whether e comes after the member before position p, or there is none. p may be End.
+func (e *Element) followsPrevious(lp []byte, p listpack.Pos) bool {
+	score := listpack.Last(lp)
+	if p != listpack.End {
+		score = listpack.Prev(lp, p)
+	}
+	return score == listpack.End || e.follows(lp, listpack.Prev(lp, score), score)
+}
+
+// packedPlace is where e belongs, which must not be in the listpack.
+func packedPlace(lp []byte, e *Element) listpack.Pos {
+	if e.followsPrevious(lp, listpack.End) { // as when the scores are times
+		return listpack.End
+	}
+	before := func(member, score listpack.Pos) bool { return e.follows(lp, member, score) }
+	return searchPacked(lp, firstPair(lp), before).at
+}
+
+// scoreItem prepares a score for a listpack. The item may refer to room.
+func scoreItem(score float64, room *[num.MaxDoubleLen]byte) listpack.Item {
+	if n, ok := whole(score); ok {
+		return listpack.ItemOfInt(n)
+	}
+	return listpack.ItemOf(num.AppendDouble(room[:0], score))
+}
+
+// insertPacked puts a new member into the listpack in its place.
+func (s *Set) insertPacked(e *Element) {
 	var room [num.MaxDoubleLen]byte
-	n, isInt := whole(score)
-	text := room[:0]
-	size := listpack.Size(member)
-	if isInt {
-		size += listpack.IntSize(n)
-	} else {
-		text = num.AppendDouble(text, score)
-		size += listpack.Size(text)
+	member, score := listpack.ItemOf(e.Member), scoreItem(e.Score, &room)
+	lp := s.roomFor(member.Size() + score.Size())
+	listpack.InsertPair(lp, packedPlace(lp, e), &member, &score)
+}
+
+// updatePacked gives the member at p the score of e, and moves the member if the order requires that.
+func (s *Set) updatePacked(p listpack.Pos, e *Element) {
+	lp := s.pack()
+	at := listpack.Next(lp, p)
+	next := listpack.Next(lp, at)
+	passesNext := next != listpack.End && e.follows(lp, next, listpack.Next(lp, next))
+	if passesNext || !e.followsPrevious(lp, p) {
+		listpack.DeleteRange(lp, p, 2)
+		s.insertPacked(e)
+		return
 	}
-	lp := s.roomFor(size)
-	at := packedPlace(lp, score, member)
-	if isInt {
-		lp = listpack.InsertIntBefore(lp, at, n)
-	} else {
-		lp = listpack.InsertBefore(lp, at, text)
-	}
-	if at == listpack.End {
-		at = listpack.Last(lp)
-	}
-	listpack.InsertBefore(lp, at, member)
+	var room [num.MaxDoubleLen]byte
+	score := scoreItem(e.Score, &room)
+	listpack.ReplaceItem(s.roomFor(score.Size()-listpack.SizeAt(lp, at)), at, score)
 }
 
 // roomFor grows the listpack's block so that n more bytes can be inserted in place, and returns the listpack.

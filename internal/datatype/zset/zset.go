@@ -13,7 +13,8 @@
 //
 // A score is any double except NaN. Members with equal scores sort by their bytes, and
 // -0 equals 0. A listpack stores whole scores as integers, so -0 becomes 0 there. It
-// stores other scores as the shortest text that parses back to the same number.
+// stores other scores as the shortest text that parses back to the same number. Text
+// is what files and replies need, and a binary search parses only a few scores.
 //
 // A sorted set converts to the large encoding when it exceeds value.Limits, and never
 // converts back. OBJECT ENCODING shows the conversion, so it must happen at the same

@@ -209,6 +209,29 @@ func TestModel(t *testing.T) {
 	})
 }
 
+// TestEveryRangeOfAListpack tries all ranges whose bounds lie on, between and around the scores, for each size.
+func TestEveryRangeOfAListpack(t *testing.T) {
+	s := New(heaptest.New(t), &limits, 1, 0)
+	defer s.Free()
+	var all []float64
+	for i := range limits.ZSetEntries {
+		all = append(all, float64(i/2)/2)
+		s.Put(&limits, []byte(strconv.Itoa(i)), all[i], PutOptions{})
+		for low := -0.25; low <= 3.75; low += 0.25 {
+			for high := low; high <= 3.75; high += 0.25 {
+				for open := range 4 {
+					r := Range{Min: low, Max: high, MinOpen: open&1 != 0, MaxOpen: open&2 != 0}
+					outside := func(x float64) bool { return r.below(x) || r.above(x) }
+					want := slices.DeleteFunc(slices.Clone(all), outside)
+					if from, to := s.ByScore(&r); !slices.Equal(all[from:to], want) {
+						t.Fatalf("%+v of %v: got the ranks [%d, %d), want the scores %v", r, all, from, to, want)
+					}
+				}
+			}
+		}
+	}
+}
+
 // build makes a set of n members in the form that n asks for.
 func build(h *offheap.Heap, n int) Set {
 	s := New(h, &limits, n, 0)

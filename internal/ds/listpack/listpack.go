@@ -243,6 +243,16 @@ func Insert(lp []byte, p Pos, it Item) []byte {
 	return lp
 }
 
+// InsertPair inserts two prepared Items before the entry at p, or at the end if p is End.
+func InsertPair(lp []byte, p Pos, first, second *Item) []byte {
+	off := offset(lp, p)
+	lp = splice(lp, off, 0, first.Size()+second.Size())
+	first.put(lp[off:])
+	second.put(lp[off+first.Size():])
+	addCount(lp, 2)
+	return lp
+}
+
 // Replace puts b in the place of the entry at p. b must not point into lp.
 func Replace(lp []byte, p Pos, b []byte) []byte { return ReplaceItem(lp, p, ItemOf(b)) }
 
