@@ -151,13 +151,13 @@ func (it *Iter) ScoreText() (text []byte, ok bool) {
 	if !it.small {
 		return nil, false
 	}
-	e := listpack.Get(it.lp, it.scoreAt)
-	if e.IsInt {
-		return nil, false
-	}
-	digits, places, ok := plain(e.Bytes())
-	return e.Bytes(), ok && shown(digits, places)
+	text, _, _ = listpack.Short(it.lp, it.scoreAt)
+	return text, isShortDecimal(text)
 }
+
+// StoredScore returns the current score of a small set as its listpack has it. A text may be in another program's
+// spelling. It is valid until the set's next change.
+func (it *Iter) StoredScore() listpack.Entry { return listpack.Get(it.lp, it.scoreAt) }
 
 // each returns a function that returns one member after the other.
 func (s *Set) each() func() (member []byte, score float64) {
@@ -185,29 +185,21 @@ func (s *Set) Each(visit func(member []byte, score float64) bool) {
 // Step is what one step of a scan found.
 type Step struct {
 	Next uint64 // the next cursor, or 0 at the end
-	set  *Set
+	heap *offheap.Heap
 	refs []offheap.Ref
 }
 
-// Scan runs one ZSCAN step from cursor, and finds at least count members if that many remain. A listpack is returned
-// whole. refs is scratch space. The result is valid until the set's next change.
+// Scan runs one ZSCAN step of a large set from cursor, and finds at least count members if that many remain. refs is
+// scratch space. The result is valid until the set's next change.
 func (s *Set) Scan(cursor uint64, count int, refs []offheap.Ref) Step {
-	if s.Small() {
-		return Step{set: s}
-	}
 	refs, next := s.table().Dict().ScanFrom(s.Heap, cursor, count, refs)
-	return Step{Next: next, set: s, refs: refs}
+	return Step{Next: next, heap: s.Heap, refs: refs}
 }
 
 // Each calls visit for what was found until it returns false.
 func (p *Step) Each(visit func(member []byte, score float64) bool) {
-	if p.set.Small() {
-		p.set.Each(visit)
-		return
-	}
-	h := p.set.Heap
 	for _, r := range p.refs {
-		if !visit(dict.At(h, r).Key(), scoreAt(h, r)) {
+		if !visit(dict.At(p.heap, r).Key(), scoreAt(p.heap, r)) {
 			return
 		}
 	}

@@ -34,53 +34,34 @@ func scoreOf(e listpack.Entry) (f float64, ok bool) {
 	return num.ParseBound(e.Bytes())
 }
 
-// Limits of the fast path for parsing scores: digits in all, and digits after the point.
+// Limits of a short decimal: digits in all, and digits after the point.
 const (
-	plainDigits = 15
-	plainPlaces = 6
+	shortDigits = 7
+	shortPlaces = 4
 )
 
-// A plain decimal within these limits can be sent as stored, because num.AppendDouble gives the same text; this was
-// checked exhaustively. Some longer decimals get more digits than they need.
-const (
-	shownPlaces = 4
-	shownLimit  = 10_000_000
-)
-
-func shown(digits int64, places int) bool {
-	return places <= shownPlaces && -shownLimit < digits && digits < shownLimit
-}
-
-var powers = [plainPlaces + 1]float64{1, 10, 100, 1e3, 1e4, 1e5, 1e6}
-
-// plain parses a short decimal fraction such as "12.5" as digits / 10^places. ok is false for any other text.
-func plain(b []byte) (digits int64, places int, ok bool) {
-	negative := len(b) > 0 && b[0] == '-'
-	if negative {
+// isShortDecimal reports whether b is a fraction such as "12.5", without needless zeros. num.AppendDouble gives the
+// same text for its value; this was checked exhaustively. Some longer decimals get more digits than they need, and
+// other programs may have stored any spelling.
+func isShortDecimal(b []byte) bool {
+	if len(b) > 0 && b[0] == '-' {
 		b = b[1:]
 	}
-	if len(b) < 3 || len(b) > plainDigits+1 || b[len(b)-1] == '0' || b[0] == '0' && b[1] != '.' {
-		return 0, 0, false
+	if len(b) < 3 || len(b) > shortDigits+1 || b[len(b)-1] == '0' || b[0] == '0' && b[1] != '.' {
+		return false
 	}
-	point := -1
+	point := 0
 	for i, c := range b {
-		switch {
-		case c-'0' <= 9:
-			digits = digits*10 + int64(c-'0')
-		case c == '.' && point < 0 && i > 0:
-			point = i
-		default:
-			return 0, 0, false
+		if c-'0' <= 9 {
+			continue
 		}
+		places := len(b) - 1 - i
+		if c != '.' || i == 0 || point > 0 || places == 0 || places > shortPlaces {
+			return false
+		}
+		point = i
 	}
-	places = len(b) - 1 - point
-	if point < 0 || places == 0 || places > plainPlaces {
-		return 0, 0, false
-	}
-	if negative {
-		digits = -digits
-	}
-	return digits, places, true
+	return point > 0
 }
 
 // wholeLimit is the largest magnitude of a score that is kept as an integer.

@@ -6,7 +6,10 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
+	"sigrun/internal/datatype/zset"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/ds/listpack"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -35,9 +38,11 @@ func runZScan(c *command.Ctx) error {
 		return err
 	}
 	c.ReplyScan(&p, dict.SpareCursorBits, func(position uint64, count int) (next uint64, n int) {
+		if s.Small() {
+			return 0, scanSmall(c.W, &s, &p, bare)
+		}
 		var room [64]offheap.Ref
 		step := s.Scan(position, count, room[:0])
-		small := s.Small()
 		step.Each(func(member []byte, score float64) bool {
 			if !p.Matches(member) {
 				return true
@@ -46,7 +51,7 @@ func runZScan(c *command.Ctx) error {
 			n++
 			if !bare {
 				var text [num.MaxDoubleLen]byte
-				c.W.Bulk(appendScanned(text[:0], shown(score), small))
+				c.W.Bulk(appendScanned(text[:0], shown(score)))
 				n++
 			}
 			return true
@@ -56,10 +61,30 @@ func runZScan(c *command.Ctx) error {
 	return nil
 }
 
-// appendScanned formats a score as Valkey's ZSCAN does: as stored for a listpack, and with 17 significant digits for a
-// large set.
-func appendScanned(dst []byte, score float64, small bool) []byte {
-	if small || math.IsInf(score, 0) {
+// scanSmall writes the matching members of a listpack, and returns the number of strings. As in Valkey, the scores are
+// sent as they are stored.
+func scanSmall(w *resp.Writer, s *zset.Set, p *command.Scan, bare bool) (n int) {
+	it := s.Iter(0, s.Len(), false)
+	for it.Next() {
+		member := it.Member()
+		if !p.Matches(member) {
+			continue
+		}
+		w.Bulk(member)
+		n++
+		if !bare {
+			var room listpack.TextBuffer
+			w.Bulk(room.Text(it.StoredScore()))
+			n++
+		}
+	}
+	return n
+}
+
+// appendScanned formats a score as Valkey's ZSCAN of a large set does: with 17 significant digits.
+func appendScanned(dst []byte, score float64) []byte {
+	shortInteger := score == math.Trunc(score) && math.Abs(score) < 1e17
+	if shortInteger || math.IsInf(score, 0) {
 		return num.AppendDouble(dst, score)
 	}
 	return strconv.AppendFloat(dst, score, 'g', scanDigits, 64)

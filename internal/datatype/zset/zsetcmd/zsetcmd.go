@@ -176,11 +176,9 @@ func replyMembers(c *command.Ctx, s *zset.Set, from, n int, reverse, scores bool
 
 // replyScore writes the score of the iterator's current member.
 func replyScore(w *resp.Writer, it *zset.Iter) {
-	if !w.Proto3 {
-		if text, ok := it.ScoreText(); ok {
-			w.Bulk(text)
-			return
-		}
+	if text, ok := it.ScoreText(); ok {
+		w.DoubleText(text)
+		return
 	}
 	w.Double(shown(it.Score()))
 }
