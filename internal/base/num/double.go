@@ -72,6 +72,29 @@ func appendPointed(dst []byte, digits uint64, places int) []byte {
 	return appendPadded(append(dst, '.'), digits%pow10[places], places)
 }
 
+// AppendFixed appends f with 1 to 19 decimal places, exactly as the format 'f' of strconv does. strconv needs arbitrary
+// precision for many places. But most fractions fit into 64 bits, and then one multiplication gives their digits.
+func AppendFixed(dst []byte, f float64, places int) []byte {
+	whole, fraction := math.Modf(math.Abs(f))
+	fraction *= 1 << 64
+	fits := whole < 1<<63 && fraction == math.Trunc(fraction)
+	if !fits {
+		return strconv.AppendFloat(dst, f, 'f', places, 64)
+	}
+	const half = 1 << 63
+	digits, rest := bits.Mul64(uint64(fraction), pow10[places])
+	if rest > half || rest == half && digits%2 == 1 {
+		digits++
+	}
+	if digits == pow10[places] {
+		whole, digits = whole+1, 0
+	}
+	if math.Signbit(f) {
+		dst = append(dst, '-')
+	}
+	return appendPadded(append(AppendUint(dst, uint64(whole)), '.'), digits, places)
+}
+
 // ParseFloat reads a number as commands accept it: an optional sign, decimal digits with an optional point and
 // exponent, or "inf" or "infinity" in any case. It refuses "", spaces, "nan", hexadecimal, and what is too large
 // for a double or so small that it would become 0.

@@ -125,6 +125,22 @@ func TestDoubles(t *testing.T) {
 	}
 }
 
+func TestAppendFixed(t *testing.T) {
+	r := rng.New(4)
+	for range 30_000 {
+		places := 1 + int(r.Uint64n(19))
+		tie := math.Ldexp(float64(r.Uint64n(1<<30)), -places-1)
+		nearlyWhole := math.Nextafter(float64(r.Uint64n(200)), 0)
+		for _, f := range []float64{
+			r.Float64()*360 - 180, math.Ldexp(r.Float64(), int(r.Uint64n(140))-70), tie, -nearlyWhole, math.Inf(1),
+		} {
+			if got, want := AppendFixed(nil, f, places), strconv.FormatFloat(f, 'f', places, 64); string(got) != want {
+				t.Fatalf("%x with %d places: got %s, want %s", f, places, got, want)
+			}
+		}
+	}
+}
+
 func FuzzDouble(f *testing.F) {
 	f.Add(0.1)
 	f.Fuzz(func(t *testing.T, v float64) {

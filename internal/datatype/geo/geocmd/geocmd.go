@@ -93,7 +93,7 @@ const degreeDigits = 17
 
 func replyDegrees(w *resp.Writer, f float64) {
 	var room [2 * num.MaxDoubleLen]byte
-	text := strconv.AppendFloat(room[:0], f, 'f', degreeDigits, 64)
+	text := num.AppendFixed(room[:0], f, degreeDigits)
 	for text[len(text)-1] == '0' {
 		text = text[:len(text)-1]
 	}
@@ -103,13 +103,7 @@ func replyDegrees(w *resp.Writer, f float64) {
 	if string(text) == "-0" {
 		text = text[1:]
 	}
-	if !w.Proto3 {
-		w.Bulk(text)
-		return
-	}
-	w.Raw(",")
-	w.RawBytes(text)
-	w.Raw("\r\n")
+	w.DoubleText(text)
 }
 
 // replyDistance answers with a distance of four decimals.
