@@ -51,7 +51,7 @@ func (t table) rank(member []byte) (rank int, score float64, ok bool) {
 		return 0, 0, false
 	}
 	score = scoreAt(t.Heap, r)
-	return t.tree().Rank(t.Heap, btree.Key(score), member), score, true
+	return t.tree().RankOfRef(t.Heap, btree.Key(score), r), score, true
 }
 
 func (t table) byScore(r *Range) (from, to int) {

@@ -114,6 +114,25 @@ type step struct {
 // element whose key is at least key. It returns the number of elements before p. p.i may be one past the leaf's last
 // element.
 func (t *Tree) find(h *offheap.Heap, key uint64, member []byte, p *place) (rank int) {
+	rank = t.findLeaf(h, key, member, p)
+	p.i = p.leaf.search(h, key, member)
+	return rank + p.i
+}
+
+// findRef is like find for an element that is in the tree. Within the leaf, its ref tells it from others of the same
+// key, so their members need not be read.
+func (t *Tree) findRef(h *offheap.Heap, key uint64, ref offheap.Ref, p *place) (rank int) {
+	rank = t.findLeaf(h, key, memberOf(h, ref), p)
+	for p.i = p.leaf.search(h, key, nil); p.i < p.leaf.n(); p.i++ {
+		if p.leaf.ref(p.i) == ref {
+			return rank + p.i
+		}
+	}
+	panic("BUG: a sorted set's member is not in its tree")
+}
+
+// findLeaf sets all of p but p.i as find does, and returns the number of elements before the leaf.
+func (t *Tree) findLeaf(h *offheap.Heap, key uint64, member []byte, p *place) (rank int) {
 	r := t.rootRef()
 	for level := range t.height() {
 		n := innerAt(h, r)
@@ -127,8 +146,7 @@ func (t *Tree) find(h *offheap.Heap, key uint64, member []byte, p *place) (rank 
 	}
 	p.ref = r
 	p.leaf = leafAt(h, r)
-	p.i = p.leaf.search(h, key, member)
-	return rank + p.i
+	return rank
 }
 
 // findRank sets p to the element of the given rank, 0 ≤ rank < Len.
@@ -151,6 +169,12 @@ func (t *Tree) findRank(h *offheap.Heap, rank int, p *place) {
 
 // Rank is the number of elements before the one with this key and member.
 func (t *Tree) Rank(h *offheap.Heap, key uint64, member []byte) int { return t.rankOf(h, key, member) }
+
+// RankOfRef is the number of elements before the one with this key and record, which must be in the tree.
+func (t *Tree) RankOfRef(h *offheap.Heap, key uint64, ref offheap.Ref) int {
+	var p place
+	return t.findRef(h, key, ref, &p)
+}
 
 // Below is the number of elements whose key is less than key.
 func (t *Tree) Below(h *offheap.Heap, key uint64) int { return t.rankOf(h, key, nil) }

@@ -1,7 +1,6 @@
 package btree
 
 import (
-	"sigrun/internal/base/invariant"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -209,8 +208,7 @@ func (t *Tree) splitInner(h *offheap.Heap, p *place, level int, now []child, del
 // Delete removes the element whose record is ref and whose score has the given key. The element must be in the tree.
 func (t *Tree) Delete(h *offheap.Heap, key uint64, ref offheap.Ref) {
 	var p place
-	t.find(h, key, memberOf(h, ref), &p)
-	invariant.Assert(p.i < p.leaf.n() && p.leaf.ref(p.i) == ref, "a sorted set's member is not in its tree")
+	t.findRef(h, key, ref, &p)
 	t.removeAt(h, &p, 1)
 }
 
@@ -218,9 +216,8 @@ func (t *Tree) Delete(h *offheap.Heap, key uint64, ref offheap.Ref) {
 // the order: those stay within the leaf.
 func (t *Tree) Move(h *offheap.Heap, from, to uint64, ref offheap.Ref) {
 	var p place
-	t.find(h, from, memberOf(h, ref), &p)
+	t.findRef(h, from, ref, &p)
 	l, i := p.leaf, p.i
-	invariant.Assert(i < l.n() && l.ref(i) == ref, "a sorted set's member is not in its tree")
 	f := l.frame()
 	if i > 0 && i < l.n()-1 && l.key(i-1) < to && to < l.key(i+1) && f.fits(to) {
 		l.put(i, item{to, ref})
