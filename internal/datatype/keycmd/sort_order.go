@@ -10,15 +10,14 @@ import (
 	"sigrun/internal/ds/handle"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/ds/partsort"
+	"sigrun/internal/ds/radixsort"
 	"sigrun/internal/sys/bigbuf"
 )
 
-// sortKey represents an element during sorting. Its rank decides nearly all comparisons. The rank is the numeric weight
-// mapped to an integer of the same order or, with ALPHA, eight bytes of the string. It is inverted for DESC.
-type sortKey struct {
-	rank uint64
-	i    int32 // index into sorter.elems
-}
+// sortKey represents an element during sorting. Its Value is an index into sorter.elems. Its Key is the rank, which
+// decides nearly all comparisons. The rank is the numeric weight mapped to an integer of the same order or, with ALPHA,
+// eight bytes of the string. It is inverted for DESC.
+type sortKey = radixsort.Item[int32]
 
 // computeRanks computes the sortKey of each element. A missing weight counts as 0 or, with ALPHA, sorts before all
 // strings.
@@ -30,15 +29,15 @@ func (s *sorter) computeRanks() {
 		if s.by != nil {
 			e, ok = s.find(s.by, elem)
 		}
-		k := sortKey{i: int32(i)}
+		k := sortKey{Value: int32(i)}
 		switch {
 		case s.alpha:
 			s.noteWord(i, e, ok)
-			k.rank = s.wordRank(i, 0)
+			k.Key = s.wordRank(i, 0)
 		case ok:
-			k.rank = s.numberRank(e)
+			k.Key = s.numberRank(e)
 		default:
-			k.rank = s.rank(0)
+			k.Key = s.rank(0)
 		}
 		s.keys[i] = k
 	}
@@ -130,10 +129,10 @@ func (s *sorter) rank(f float64) uint64 {
 
 // compare is the three-way comparison of two elements: by rank, then by string.
 func (s *sorter) compare(a, b sortKey) int {
-	if a.rank != b.rank {
-		return cmp.Compare(a.rank, b.rank)
+	if a.Key != b.Key {
+		return cmp.Compare(a.Key, b.Key)
 	}
-	x, y := s.word(int(a.i)), s.word(int(b.i))
+	x, y := s.word(int(a.Value)), s.word(int(b.Value))
 	switch {
 	case x == y:
 		return 0
@@ -160,7 +159,7 @@ func (s *sorter) compareAll(a, b sortKey) int {
 	if c := s.compare(a, b); c != 0 || len(s.words) == 0 {
 		return c
 	}
-	return cmp.Compare(a.i, b.i)
+	return cmp.Compare(a.Value, b.Value)
 }
 
 // order sorts s.keys at least far enough that s.keys[s.lo:s.hi] is final.

@@ -12,7 +12,7 @@ func (s *sorter) element(place int) listpack.Entry {
 	if s.asIs {
 		return s.entries.Get(s.elems[place])
 	}
-	return s.entries.Get(s.elems[s.keys[place].i])
+	return s.entries.Get(s.elems[s.keys[place].Value])
 }
 
 // outputs returns the number of values in the result.

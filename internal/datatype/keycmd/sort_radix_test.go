@@ -10,6 +10,7 @@ import (
 
 	"sigrun/internal/ds/handle"
 	"sigrun/internal/ds/listpack"
+	"sigrun/internal/ds/radixsort"
 )
 
 // TestSort compares the radix sort for many keys with the comparison sort for few.
@@ -23,7 +24,7 @@ func TestSort(t *testing.T) {
 		if !s.alpha {
 			prefix = ""
 		}
-		n := rapid.IntRange(1, 3*radixFrom).Draw(t, "n")
+		n := rapid.IntRange(1, 3*radixsort.MinItems).Draw(t, "n")
 		most := rapid.SampledFrom([]int{1, 5, 1000, 1 << 50}).Draw(t, "most")
 		for range n {
 			v := rapid.IntRange(-most, most).Draw(t, "v")
@@ -38,7 +39,7 @@ func TestSort(t *testing.T) {
 			for i := range s.elems {
 				if i%11 == 10 {
 					s.setWord(i, handle.None)
-					s.keys[i].rank = s.wordRank(i, 0)
+					s.keys[i].Key = s.wordRank(i, 0)
 				}
 			}
 		}
@@ -46,7 +47,7 @@ func TestSort(t *testing.T) {
 		slices.SortStableFunc(want, s.compare)
 		s.sort(s.keys, 0)
 		for i, k := range s.keys {
-			got, wanted := s.entries.Get(s.elems[k.i]).Bytes(), s.entries.Get(s.elems[want[i].i]).Bytes()
+			got, wanted := s.entries.Get(s.elems[k.Value]).Bytes(), s.entries.Get(s.elems[want[i].Value]).Bytes()
 			if string(got) != string(wanted) {
 				t.Fatalf("place %d: %q, want %q", i, got, wanted)
 			}
