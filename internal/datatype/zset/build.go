@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/ds/btree"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
+	"sigrun/internal/ds/radixsort"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
@@ -122,11 +123,13 @@ func buildSmall(h *offheap.Heap, n, total int, next func() (member []byte, score
 // sorted yet, so call Order before any other use of the set.
 func (s *Set) Collect(member []byte, score float64, sum func(a, b float64) float64) {
 	t := s.table()
-	if r, found := t.find(member); found {
-		dict.At(s.Heap, r).SetWord(memberKind, math.Float64bits(sum(scoreAt(s.Heap, r), score)))
+	hash := dict.Hash(member)
+	var p dict.Pos
+	if !t.Dict().Find(s.Heap, hash, member, &p) {
+		t.Dict().Insert(s.Heap, hash, t.record(member, score))
 		return
 	}
-	s.Gather(member, score)
+	dict.At(s.Heap, p.Ref()).SetWord(memberKind, math.Float64bits(sum(scoreAt(s.Heap, p.Ref()), score)))
 }
 
 // Gather adds a new member to a large set without sorting it. Call Order before any other use of the set.
@@ -140,10 +143,7 @@ func (s *Set) Gather(member []byte, score float64) {
 const manyGathered = 1 << 16
 
 // gathered is a member to be put in order.
-type gathered struct {
-	key uint64
-	ref offheap.Ref
-}
+type gathered = radixsort.Item[offheap.Ref]
 
 // Order builds the tree for the members added by Collect and Gather.
 func (s *Set) Order() {
@@ -156,18 +156,24 @@ func (s *Set) Order() {
 		})
 		return
 	}
-	all := make([]gathered, 0, n)
+	all := make([]gathered, 0, 2*n) // the second half is for sorting
 	t.Each(func(r offheap.Ref) bool {
-		all = append(all, gathered{btree.Key(scoreAt(h, r)), r})
+		all = append(all, gathered{Key: btree.Key(scoreAt(h, r)), Value: r})
 		return true
 	})
-	slices.SortFunc(all, func(a, b gathered) int {
-		if a.key != b.key {
-			return cmp.Compare(a.key, b.key)
+	compare := func(a, b gathered) int {
+		if a.Key != b.Key {
+			return cmp.Compare(a.Key, b.Key)
 		}
-		return bytes.Compare(dict.At(h, a.ref).Key(), dict.At(h, b.ref).Key())
-	})
-	tree.Build(h, n, func(i int) (uint64, offheap.Ref) { return all[i].key, all[i].ref })
+		return bytes.Compare(dict.At(h, a.Value).Key(), dict.At(h, b.Value).Key())
+	}
+	if n < radixsort.MinItems {
+		slices.SortFunc(all, compare)
+	} else {
+		radixsort.Sort(all, all[n:2*n])
+		radixsort.EachTie(all, func(run []gathered) { slices.SortFunc(run, compare) })
+	}
+	tree.Build(h, n, func(i int) (uint64, offheap.Ref) { return all[i].Key, all[i].Value })
 }
 
 // Shrink converts a large set to a listpack if it is small enough. It is used only on new sets that are not stored

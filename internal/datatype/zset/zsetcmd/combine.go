@@ -259,7 +259,11 @@ func (p *combineArgs) into(o *outcome, heap *offheap.Heap) {
 		for i := range p.sources {
 			src := &p.sources[i]
 			src.each(func(member []byte, score float64, kept bool) bool {
-				o.merge(member, src.weighted(score), kept, p.aggregate)
+				if i == 0 {
+					o.add(member, src.weighted(score), kept)
+				} else {
+					o.merge(member, src.weighted(score), kept, p.aggregate)
+				}
 				return true
 			})
 		}
