@@ -86,6 +86,15 @@ func (s *Set) Len() int {
 	return s.table().Dict().Len()
 }
 
+// Has reports whether member exists.
+func (s *Set) Has(member []byte) bool {
+	if s.Small() {
+		return findPacked(s.pack(), member) != listpack.End
+	}
+	_, ok := s.table().find(member)
+	return ok
+}
+
 // Score is the score of member, if it exists.
 func (s *Set) Score(member []byte) (score float64, ok bool) {
 	if !s.Small() {

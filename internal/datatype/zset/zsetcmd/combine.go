@@ -50,6 +50,9 @@ func (s *source) size() int {
 	return s.sorted.Len()
 }
 
+// large reports whether s is a sorted set in the large encoding.
+func (s *source) large() bool { return s.exists && !s.plain && !s.sorted.Small() }
+
 // bytes estimates the memory of a large sorted set with these members.
 func (s *source) bytes() int {
 	const overhead = 32 // bytes per member in the table and the tree
@@ -75,7 +78,7 @@ func (s *source) each(visit func(member []byte, score float64, kept bool) bool) 
 			}
 			return visit(m.Bytes(), 1, true)
 		})
-	case s.sorted.Small():
+	case s.sorted.Small() || s.sorted.Len() <= maxListed: // in order, which often leaves little to sort
 		it := s.sorted.Iter(0, s.sorted.Len(), false)
 		for it.Next() && visit(it.Member(), it.Score(), !it.IsInt()) {
 		}
@@ -93,6 +96,17 @@ func (s *source) score(member []byte) (float64, bool) {
 		return 1, s.set.Has(set.Text(member))
 	}
 	return s.sorted.Score(member)
+}
+
+// has reports whether member is there.
+func (s *source) has(member []byte) bool {
+	switch {
+	case !s.exists:
+		return false
+	case s.plain:
+		return s.set.Has(set.Text(member))
+	}
+	return s.sorted.Has(member)
 }
 
 // aggregate makes one score of the two that a member has in two sets.
@@ -253,7 +267,7 @@ func (p *combineArgs) into(o *outcome, heap *offheap.Heap) {
 		}
 		least = p.sources[len(p.sources)-1].size()
 	}
-	o.begin(heap, least, most)
+	o.begin(heap, least, most, p.op == union)
 	switch p.op {
 	case union:
 		for i := range p.sources {
@@ -303,11 +317,20 @@ func (p *combineArgs) common(visit func(member []byte, score float64, kept bool)
 
 func (p *combineArgs) inOthers(member []byte) bool {
 	for i := range p.sources[1:] {
-		if _, ok := p.sources[1+i].score(member); ok {
+		if p.sources[1+i].has(member) {
 			return true
 		}
 	}
 	return false
+}
+
+func inAll(sources []source, member []byte) bool {
+	for i := range sources {
+		if !sources[i].has(member) {
+			return false
+		}
+	}
+	return true
 }
 
 func runZUnion(c *command.Ctx) error { return combine(c, union) }
@@ -383,10 +406,20 @@ func runZInterCard(c *command.Ctx) error {
 	if limit == 0 {
 		limit = math.MaxInt
 	}
-	p.common(func([]byte, float64, bool) bool {
-		n++
+	first, others := &p.sources[0], p.sources[1:]
+	count := func(member []byte) bool {
+		if inAll(others, member) {
+			n++
+		}
 		return n < limit
-	})
+	}
+	if len(others) > 0 && first.large() && others[0].large() {
+		second := &others[0]
+		others = others[1:]
+		first.sorted.EachCommon(&second.sorted, count)
+	} else {
+		first.each(func(member []byte, _ float64, _ bool) bool { return count(member) })
+	}
 	c.W.Int(int64(n))
 	return nil
 }

@@ -198,7 +198,7 @@ func (p *rangeArgs) copied(c *command.Ctx, heap *offheap.Heap, s *zset.Set, from
 		return large
 	}
 	var o outcome
-	o.begin(heap, n, n)
+	o.begin(heap, n, n, false)
 	for range n {
 		member, score := next()
 		o.add(member, score, !it.IsInt())
