@@ -102,6 +102,21 @@ func (s *Set) Prepare(l *value.Limits, n, size int) {
 	}
 }
 
+// ReserveBytes lets a listpack grow by n bytes without moving. Fit frees what it has not needed.
+func (s *Set) ReserveBytes(n int) {
+	if s.Small() && listpack.SafeToAdd(s.pack(), n) {
+		s.roomFor(n)
+	}
+}
+
+// Fit shrinks the block of a listpack to its contents.
+func (s *Set) Fit() {
+	if s.Small() {
+		lp := s.pack()
+		s.Word = value.PutPack(s.Heap, s.Word, lp[:listpack.Bytes(lp)])
+	}
+}
+
 // enlarge turns a listpack into a table and a tree.
 func (s *Set) enlarge() {
 	large := NewLarge(s.Heap)

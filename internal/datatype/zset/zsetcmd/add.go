@@ -97,6 +97,9 @@ func add(c *command.Ctx, incr bool) error {
 		return nil
 	case !found:
 		s = zset.New(c.Tx.Heap(k), c.Settings.Limits, len(scores), p.longest)
+		if len(scores) > 1 {
+			s.ReserveBytes(p.textSize())
+		}
 	default:
 		s.Prepare(c.Settings.Limits, len(scores), p.longest)
 	}
@@ -111,6 +114,7 @@ func add(c *command.Ctx, incr bool) error {
 	if found {
 		writeBack(&m, &s, added+updated)
 	} else {
+		s.Fit()
 		c.Tx.Store(k, s.Kind, s.Word, keyspace.NoExpiry)
 		c.Tx.AddChanges(added + updated - 1)
 		c.Event(command.EventNew, "new", k.B)
@@ -123,6 +127,14 @@ func add(c *command.Ctx, incr bool) error {
 	}
 	p.reply(c, now, o, added, updated)
 	return nil
+}
+
+// textSize estimates the bytes that the pairs take in a listpack.
+func (p *addArgs) textSize() (size int) {
+	for _, text := range p.pairs {
+		size += len(text) + 2
+	}
+	return size
 }
 
 func (p *addArgs) tell(c *command.Ctx, k keyspace.Key) {

@@ -59,6 +59,22 @@ func TestAllocs(t *testing.T) {
 	cmdtest.Allocs(t, r, lines...)
 }
 
+// TestNewSetHasNoSpareRoom checks that a set takes as much memory from one ZADD as from one for each member.
+func TestNewSetHasNoSpareRoom(t *testing.T) {
+	r := newRig(t)
+	all := []string{"zadd", "together"}
+	for i := range 50 {
+		score, member := strconv.Itoa(1_700_000_000+i), strconv.Itoa(i%40)
+		r.Do("zadd", "singly", score, member)
+		all = append(all, score, member)
+	}
+	r.Do(all...)
+	together, singly := r.Object("together"), r.Object("singly")
+	if got, want := together.Class().Outside(together), singly.Class().Outside(singly); got != want {
+		t.Errorf("the set takes %d bytes, want %d", got, want)
+	}
+}
+
 // TestProto3 checks the RESP3 replies.
 func TestProto3(t *testing.T) {
 	r := newRig(t)
