@@ -1,7 +1,9 @@
 package thread
 
 import (
+	"syscall"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -34,5 +36,27 @@ func (t timerFD) setTime(d time.Duration) {
 
 func (t timerFD) Wait() {
 	var expirations [8]byte
-	_, _ = unix.Read(int(t), expirations[:])
+	readBlocking(int(t), &expirations)
 }
+
+// readBlocking is read(2) for a call that is known to block. It gives up the thread's Go processor at once.
+//
+// An ordinary system call keeps the processor until Go's monitor thread takes it away. The monitor then wakes up some
+// fifty times within a few milliseconds, which costs ten times as much as the expiry of a timer.
+//
+//go:nosplit
+//go:norace
+func readBlocking(fd int, b *[8]byte) {
+	entersyscallblock()
+	_, _, _ = syscall.RawSyscall(syscall.SYS_READ, uintptr(fd), uintptr(unsafe.Pointer(b)), uintptr(len(b)))
+	exitsyscall()
+}
+
+// The runtime keeps these two functions available to other packages; see go.dev/issue/67401. The stack must not grow
+// between them.
+
+//go:linkname entersyscallblock runtime.entersyscallblock
+func entersyscallblock()
+
+//go:linkname exitsyscall runtime.exitsyscall
+func exitsyscall()
