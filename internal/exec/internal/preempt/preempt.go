@@ -38,8 +38,8 @@ const (
 	// calmScans is how many scans in a row must find no slow command before the monitor stops polling.
 	calmScans = 50
 	// steadyTicks is how many ticks must set the timer in quick succession before it is left running between ticks.
-	// Stopping it that often costs about as much as one needless expiry.
-	steadyTicks = 256
+	// Stopping it that often costs about as much as one needless expiry: in a virtual machine, 4 µs against 30.
+	steadyTicks = 8
 )
 
 // everyWorkerLock is the value of Monitor.watched while the monitor polls, or will once the timer has expired.
