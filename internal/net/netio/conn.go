@@ -32,6 +32,7 @@ const (
 	isGuarded                // this turn's output needs the default barrier; see Server.SetGuard
 	isExempt                 // this turn's output needs no barrier, unless isGuarded is set too
 	isInheriting             // the socket inherited the listener's keep-alive options
+	isMedium                 // the last unfinished request had mediumMin to mediumMax bytes
 )
 
 // Conn is a connection. Its methods and fields belong to the goroutine that runs
@@ -254,8 +255,10 @@ func (c *Conn) Want(n int) {
 	if !c.is(isFlushing) {
 		c.want = n
 	}
-	if n > mediumMin {
-		c.largeInput().medium = n <= mediumMax
+	if mediumMin <= n && n <= mediumMax {
+		c.state |= isMedium
+	} else if n > 0 {
+		c.state &^= isMedium
 	}
 }
 

@@ -27,8 +27,9 @@
 //	arena  |conn 7: "PING\r\n"|conn 3: "GET k\r\nSET"|conn 9: …|      room       |
 //
 // When a turn ends, bytes that the handler has not consumed move to the connection's
-// carry buffer, and later input is appended there. These are a partial command, or the
-// commands of a blocked client. A connection without such bytes has no input buffer. A
+// carry buffer. These are a partial command, or the commands of a blocked client. Later
+// input is appended there, unless it is cheaper to move them back into the arena, in front
+// of that input. A connection without such bytes has no input buffer. A
 // handler that expects a large argument calls [Conn.Want]. The kernel then fills the
 // carry buffer directly, and the handler is not called until it is full. After
 // [Conn.Expect] that buffer is a block that a key can take over.

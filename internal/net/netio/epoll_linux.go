@@ -24,7 +24,7 @@ const (
 	arenaSize = 256 << 10
 	readRoom  = 32 << 10
 	// carryDirect is the size of carried input from which reads go straight into the carry buffer.
-	carryDirect = 32 << 10
+	carryDirect = 64 << 10
 	// readMost bounds a read into a carry buffer, and writeMost a write, because the garbage
 	// collector cannot stop a thread inside a raw system call. turnMost bounds one connection's
 	// output per turn.

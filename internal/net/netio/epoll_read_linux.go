@@ -67,7 +67,7 @@ func (e *epollLoop) read(c *Conn) {
 	case c.tls != nil:
 		for until := c.InputBytes() + drainMost; c.InputBytes() < until && e.readTLS(c); {
 		}
-	case c.want > 0 || c.InputBytes() >= carryDirect || c.is(isPaused):
+	case c.needsCarryBuffer():
 		e.readCarried(c)
 	default:
 		e.readArena(c)
@@ -77,9 +77,14 @@ func (e *epollLoop) read(c *Conn) {
 	}
 }
 
+// needsCarryBuffer reports whether the next read from c has to go straight into its carry buffer, instead of the arena.
+func (c *Conn) needsCarryBuffer() bool {
+	return c.want >= mediumMax || c.InputBytes() >= carryDirect || c.expectsValue() || c.is(isPaused)
+}
+
 // readSize is how many bytes a read from c asks for, unless the handler wants a large request.
 func (c *Conn) readSize() int {
-	if c.large != nil && c.large.medium && c.carry == nil {
+	if c.is(isMedium) {
 		return mediumMax
 	}
 	return readRoom
@@ -90,23 +95,33 @@ func (c *Conn) arenaRoom() int {
 	if c.tls != nil {
 		return c.readSize() + recordMost
 	}
-	return c.readSize()
+	return min(c.InputBytes(), carryDirect) + c.readSize()
 }
 
-// readArena reads from c into the input arena. If c has leftover input, the new bytes are appended to its carry buffer.
+// readArena reads from c into the input arena, after a gap for the input that c has left over. The shorter of the two
+// parts is then copied to the longer one, so the work stays linear however a request is split.
 func (e *epollLoop) readArena(c *Conn) {
-	room := e.in[e.inAt:][:c.readSize()]
-	switch k := e.receive(c, room); {
-	case k == 0:
-	case c.carry == nil:
-		c.In = room[:k:k]
-		e.inAt += k
-		e.makeReady(c)
-	default:
-		copy(e.l.reserve(c, k), room[:k])
+	left := c.InputBytes()
+	room := e.in[e.inAt:][:left+c.readSize()]
+	k := e.receive(c, room[left:])
+	if k == 0 {
+		return
+	}
+	in := room[: left+k : left+k]
+	if k < left || len(in) < c.want {
+		copy(e.l.reserve(c, k), in[left:])
 		c.received(k)
 		e.offer(c)
+		return
 	}
+	if c.carry != nil {
+		copy(in, c.carry[c.carryAt:])
+		e.l.dropCarry(c)
+	}
+	c.endWant()
+	c.In = in
+	e.inAt += len(in)
+	e.makeReady(c)
 }
 
 // readCarried reads straight into c's carry buffer. It goes on while the socket has more of what

@@ -61,10 +61,11 @@ const (
 	usualMax = 16 << 20
 )
 
-// Requests between these sizes in bytes are too large for a usual read, and too small to repay a
-// second one. A connection that has sent one is read in pieces of mediumMax.
+// A usual read holds too few requests between these sizes in bytes to repay the system calls of a turn. So a connection
+// whose last unfinished request had such a size is read in pieces of mediumMax. With smaller requests, such a piece
+// would keep the other connections waiting for too long.
 const (
-	mediumMin = 32 << 10
+	mediumMin = 256
 	mediumMax = 128 << 10
 )
 
@@ -73,7 +74,6 @@ type largeInput struct {
 	from, to      int         // see Conn.Expect; to is 0 if no value is expected
 	block         offheap.Pin // unless zero, the carry buffer is a block of Options.Space
 	inReadLimiter bool        // the unfinished request has entered Loop.readLimiter
-	medium        bool        // the last large request had at most mediumMax bytes
 	lowWater      int         // the socket's low-water mark in bytes, 0 if it has none
 	usual         int         // the last carry buffer's length: the next one need not grow step by step
 }
@@ -138,8 +138,7 @@ func (c *Conn) capacityFor(n int) int {
 // reports whether it did.
 func (l *Loop) borrow(c *Conn, n int) bool {
 	in := c.large
-	expectsValue := in != nil && in.to != 0
-	if !expectsValue || l.srv.opts.Space == nil || c.borrowed() {
+	if !c.expectsValue() || l.srv.opts.Space == nil || c.borrowed() {
 		return false
 	}
 	receivedEnough := c.InputBytes() >= in.to/maxReserveRatio
@@ -180,14 +179,22 @@ func (c *Conn) offer() bool {
 	if len(in) < c.want {
 		return false
 	}
-	c.want = 0
-	if c.large != nil {
-		c.large.to = 0
-	}
+	c.endWant()
 	c.In = in
 	c.state |= inCarry
 	return len(in) > 0
 }
+
+// endWant cancels Want and Expect, because the handler is about to get its input.
+func (c *Conn) endWant() {
+	c.want = 0
+	if c.large != nil {
+		c.large.to = 0
+	}
+}
+
+// expectsValue reports whether c's input is to go into a block of Options.Space, or lies in one already.
+func (c *Conn) expectsValue() bool { return c.large != nil && c.large.to != 0 || c.borrowed() }
 
 // keep ends a turn for c: what the handler left of In stays in the carry buffer.
 func (l *Loop) keep(c *Conn) {

@@ -1,0 +1,52 @@
+//go:build linux && !portable
+
+package netio
+
+import (
+	"fmt"
+	"hash/crc32"
+	"testing"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit"
+)
+
+// Each request arrives in three pieces, and its last piece together with the first of the next request. So leftover
+// input meets new input that is shorter or longer, and that does or does not complete it.
+func TestLeftoverInputJoinsNewInput(t *testing.T) {
+	_, h, addr := start(t, Options{Driver: DriverEpoll, Loops: 1})
+	c := dial(t, addr)
+	conn := h.only()
+	var tail []byte
+	var reply string
+	for _, size := range []int{20, mediumMin, 5_000, carryDirect, 100_000, mediumMax} {
+		for _, cuts := range [][2]int{{1, 2}, {1, size / 3}, {size / 3, size / 2}, {size / 2, size - 1}} {
+			b := make([]byte, size)
+			rng.Read(b)
+			c.send("%sbulk %d\n%s", tail, size, b[:cuts[0]])
+			if tail != nil {
+				c.expect(reply)
+			}
+			testkit.Eventually(t, "the first piece", func() bool { return carried(conn) == cuts[0] })
+			c.send("%s", b[cuts[0]:cuts[1]])
+			testkit.Eventually(t, "the second piece", func() bool { return carried(conn) == cuts[1] })
+			tail, reply = b[cuts[1]:], fmt.Sprintf("%08x", crc32.ChecksumIEEE(b))
+		}
+	}
+	c.send("%s", tail)
+	c.expect(reply)
+}
+
+func TestReadSizeFollowsTheUnfinishedRequest(t *testing.T) {
+	var c Conn
+	steps := []struct{ want, readSize int }{
+		{mediumMin, mediumMax}, {0, mediumMax}, {mediumMin - 1, readRoom}, {0, readRoom},
+		{mediumMax, mediumMax}, {mediumMax + 1, readRoom},
+	}
+	for i, step := range steps {
+		c.Want(step.want)
+		if got := c.readSize(); got != step.readSize {
+			t.Errorf("step %d: after Want(%d), readSize = %d, want %d", i, step.want, got, step.readSize)
+		}
+	}
+}
