@@ -53,6 +53,36 @@ func TestSlowReaders(t *testing.T) {
 	testkit.Eventually(t, "the release of all pins", func() bool { return r.Keyspace.Space().Pins() == 0 })
 }
 
+// The replies of a pipeline are pinned and sent together. Each must still show the value as of its own request.
+func TestPipelineOfLargeRepliesAndWrites(t *testing.T) {
+	const size, rounds = 70_000, 40
+	r := newRig(t, 1, clock.Real)
+	value := bytes.Repeat([]byte("v"), size)
+	r.dial().MustDo("SET", "k", string(value))
+	var requests, want []byte
+	for i := range rounds {
+		requests = testkit.AppendCommand(requests, "GET", "k")
+		want = fmt.Appendf(want, "$%d\r\n%s\r\n", size, value)
+		if i%3 == 0 {
+			requests = testkit.AppendCommand(requests, "SETRANGE", "k", strconv.Itoa(i), "x")
+			want = fmt.Appendf(want, ":%d\r\n", size)
+			value[i] = 'x'
+		}
+	}
+	conn, err := net.Dial("tcp", r.addr)
+	testkit.NoError(t, err)
+	defer conn.Close()
+	_, err = conn.Write(requests)
+	testkit.NoError(t, err)
+	got := make([]byte, len(want))
+	_, err = io.ReadFull(conn, got)
+	testkit.NoError(t, err)
+	if !bytes.Equal(got, want) {
+		t.Error("the replies differ from the values at the times of their requests")
+	}
+	testkit.Eventually(t, "the release of all pins", func() bool { return r.Keyspace.Space().Pins() == 0 })
+}
+
 // unsent returns how many clients have unsent output.
 func (r *rig) unsent() (n int) {
 	r.within(func(*keyspace.Txn) {

@@ -63,6 +63,10 @@ func (o *output) startBudget() {
 	o.writer.Limit = o.budgetEnd + tickBudget // so that an ordinary reply need not ask
 }
 
+// chargeShared counts n bytes of a pinned string toward the tick's output budget. They count a third, because they take
+// no memory. A tick's output then still fits into what a loop writes to a socket in one turn.
+func (o *output) chargeShared(n int) { o.budgetEnd -= n / 3 }
+
 // spendBudget makes the tick end after the running request.
 func (o *output) spendBudget() { o.budgetEnd = 0 }
 

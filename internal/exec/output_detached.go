@@ -58,7 +58,7 @@ func (o *output) queueKeptSlow() {
 		size := len(kept.shared.Bytes())
 		o.queue(kept.at)
 		s.Usage.NetOut += uint64(size)
-		o.budgetEnd -= size
+		o.chargeShared(size)
 		o.w.turn.loop.QueueShared(s.Conn, kept.shared, 0)
 	}
 	o.detached = detachedReply{}

@@ -12,7 +12,7 @@ const minSharedOutput = 256 << 10
 
 // sendLarge implements resp.Writer.Large. It writes a stored string straight to the socket, while its partition is
 // locked. If much of it remains unsent, the connection pins the string and sends the rest later. Further strings of the
-// same reply are only pinned, so that they are sent together, in full packets.
+// same reply, and those in a pipeline, are only pinned, so that they are sent together, in full packets.
 func (o *output) sendLarge(b []byte, end string) (sent int) {
 	t := &o.w.turn
 	if t.session == nil {
@@ -51,21 +51,34 @@ func (o *output) sendFromLoop(b []byte, end string) (sent int) {
 		return 0
 	}
 	l.Out = o.writer.Buf
-	// A reply must not leave before the changes that it shows are durable.
-	if o.bypassed == 0 && !c.Spec.Is(command.Write) && !c.Nested() && o.w.engine.Durability.reached() {
+	var shared *bigbuf.Shared
+	if o.w.window.continuesWith(s) { // one write for several replies saves system calls, and fills the packets
+		shared = shareString(c, b, len(b))
+	}
+	if shared == nil && o.maySendAtOnce() {
 		sent = l.Send(s.Conn, o.unqueued, to, b, end)
 	} else {
 		l.Queue(s.Conn, o.unqueued, to)
 	}
-	if shared := shareString(c, b, len(b)-sent); shared != nil {
+	if shared == nil {
+		shared = shareString(c, b, len(b)-sent)
+	}
+	if shared != nil {
 		l.QueueShared(s.Conn, shared, sent)
-		o.budgetEnd -= len(b) - sent // shared bytes count toward the tick's output budget
+		o.chargeShared(len(b) - sent)
 		sent = len(b)
 	}
 	s.Usage.NetOut += uint64(to - o.unqueued + sent)
 	o.unqueued = to
 	o.bypassed += sent
 	return sent
+}
+
+// maySendAtOnce reports whether a string of the running reply may be written to the socket before the command ends.
+// A reply must not leave before the changes that it shows are durable.
+func (o *output) maySendAtOnce() bool {
+	c := o.w.turn.command
+	return o.bypassed == 0 && !c.Spec.Is(command.Write) && !c.Nested() && o.w.engine.Durability.reached()
 }
 
 // shareString returns a reference that keeps the bytes of b available until a connection has sent them. unsent is the

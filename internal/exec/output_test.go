@@ -38,18 +38,18 @@ func TestLargeStringBypassesTheBuffer(t *testing.T) {
 	r := newWorkerRig(t)
 	s := r.Connect()
 	heap := r.w.engine.Keyspace.NewHeap()
-	block := heap.AllocString(1 << 20)
-	large := heap.Space().Bytes(block, 1<<20)
+	block := heap.AllocString(3 << 20) // pinned bytes count a third toward the tick's budget
+	large := heap.Space().Bytes(block, 3<<20)
 	copy(large, strings.Repeat("v", len(large)))
 	r.Run(s, "incr n")
 	exectest.Equal(t, "tick ends before", r.w.output.full(), false)
 	r.Load(s, "getdel k").W.View(large)
 	clear(heap.Space().Bytes(heap.Writable(block, len(large)), len(large)))
-	exectest.Equal(t, "size", r.w.output.size(), len("$1048576\r\n\r\n")+len(large))
-	exectest.Equal(t, "buffered", string(r.w.output.written()), "$1048576\r\n\r\n")
+	exectest.Equal(t, "size", r.w.output.size(), len("$3145728\r\n\r\n")+len(large))
+	exectest.Equal(t, "buffered", string(r.w.output.written()), "$3145728\r\n\r\n")
 	exectest.Equal(t, "tick ends after", r.w.output.full(), true)
 	r.Run(s, "incr n")
-	exectest.Equal(t, "intact and in order", r.Received(s) == ":1 $1048576 "+strings.Repeat("v", len(large))+" :2",
+	exectest.Equal(t, "intact and in order", r.Received(s) == ":1 $3145728 "+strings.Repeat("v", len(large))+" :2",
 		true)
 }
 

@@ -211,6 +211,12 @@ func (win *window) lookup(name []byte) *command.Spec {
 // following returns the requests after the one that runs.
 func (win *window) following() []request { return win.requests[win.running+1:] }
 
+// continuesWith reports whether a request of s follows the one that runs.
+func (win *window) continuesWith(s *session.Session) bool {
+	next := win.running + 1
+	return next < len(win.requests) && win.requests[next].session == s
+}
+
 // dropWaiting removes the requests that have not run yet. Their sessions will parse them again.
 func (win *window) dropWaiting() {
 	for _, r := range win.following() {

@@ -29,8 +29,10 @@ const (
 	// collector cannot stop a thread inside a raw system call. turnMost bounds one connection's
 	// output per turn.
 	readMost  = 512 << 10
-	writeMost = 2 << 20
-	turnMost  = 2 << 20
+	writeMost = 4 << 20
+	turnMost  = 4 << 20
+	// turnMostTLS is lower, because encrypting takes about as long as sending.
+	turnMostTLS = turnMost / 2
 	// drainMost limits the bytes read from one connection per turn. Once the ready connections have carriedMost bytes
 	// in their carry buffers, the loop runs a turn to free them before reading more.
 	drainMost   = 2 << 20

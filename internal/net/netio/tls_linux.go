@@ -284,7 +284,7 @@ func (e *epollLoop) flushTLS(c *Conn) {
 		return
 	}
 	full := false
-	for budget := turnMost; !full; {
+	for budget := turnMostTLS; !full; {
 		if len(t.out) == 0 {
 			n, err := e.encrypt(c, budget)
 			if err != nil {
