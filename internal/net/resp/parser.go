@@ -2,6 +2,7 @@ package resp
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math"
 	"slices"
 
@@ -122,20 +123,54 @@ func (p *Parser) multibulk(b []byte, args [][]byte, lim Limits) ([][]byte, int, 
 		const minArgSize = len("$0\r\n\r\n")
 		args = slices.Grow(args, min(count, len(b)/minArgSize))
 	}
-	for ; count > 0; count-- {
+	for all := have + count; ; {
+		if maxBulk >= shortBulkMax {
+			args, pos = appendShortBulks(args, b, pos, all)
+		}
+		if len(args) == all {
+			return args, pos, nil
+		}
 		start, end, err := bulk(b, pos, lim, maxBulk)
 		if err != nil {
 			return args[:have], 0, err
 		}
 		if end < 0 {
-			p.pos, p.left = pos, count
+			p.pos, p.left = pos, all-len(args)
 			p.await(start, -end)
 			return args[:have], 0, nil
 		}
 		args = append(args, b[start:end:end])
 		pos = end + 2
 	}
-	return args, pos, nil
+}
+
+// shortBulkMax is the length in bytes of the longest argument that appendShortBulks takes.
+const shortBulkMax = 9999
+
+// appendShortBulks appends the arguments from b[pos:] on, until args has all elements, and returns the offset after
+// them. It stops early at an argument that is long, incomplete or wrong, and leaves that one to bulk.
+//
+// Nearly all arguments pass through this loop, so it makes no calls, and reads each length line as one word.
+func appendShortBulks(args [][]byte, b []byte, pos, all int) ([][]byte, int) {
+	const lineEnd = '\r' | '\n'<<8
+	n, room := len(args), args[:min(all, cap(args))]
+	for ; n < len(room) && len(b)-pos >= 8; n++ {
+		line := binary.LittleEndian.Uint64(b[pos:])
+		size, start := int(byte(line>>8)-'0'), pos+len("$0\r\n")
+		if byte(line) != '$' || size > 9 {
+			break
+		}
+		for line >>= 16; size != 0 && size <= shortBulkMax/10 && byte(line)-'0' <= 9; line >>= 8 {
+			size, start = size*10+int(byte(line)-'0'), start+1
+		}
+		end := start + size
+		if uint16(line) != lineEnd || len(b)-end < len(crlf) || binary.LittleEndian.Uint16(b[end:]) != lineEnd {
+			break
+		}
+		room[n] = b[start:end:end]
+		pos = end + len(crlf)
+	}
+	return room[:n], pos
 }
 
 // resume scans on from p.pos without keeping the arguments; p.left is 0 when the request is complete.

@@ -337,3 +337,27 @@ func BenchmarkParser(b *testing.B) {
 		})
 	}
 }
+
+// The loop for short arguments has to agree with bulk on every length line, right or wrong.
+func TestShortBulksAgreeWithBulk(t *testing.T) {
+	const alphabet = "019/:\r\n"
+	data := strings.Repeat("\r\n", shortBulkMax) // so only half of the lengths end in the right place
+	b := []byte("$......" + data)
+	var try func(at int)
+	try = func(at int) {
+		if at <= len("9999\r\n") {
+			for _, c := range []byte(alphabet) {
+				b[at] = c
+				try(at + 1)
+			}
+			return
+		}
+		start, end, err := bulk(b, 0, open, open.MaxBulk)
+		isShort := err == nil && end >= 0 && end-start <= shortBulkMax
+		args, pos := appendShortBulks(make([][]byte, 0, 1), b, 0, 1)
+		if isShort != (len(args) == 1) || isShort && (pos != end+2 || !bytes.Equal(args[0], b[start:end])) {
+			t.Fatalf("%q: %d arguments up to %d; bulk = %d, %d, %v", b[:8], len(args), pos, start, end, err)
+		}
+	}
+	try(1)
+}

@@ -137,18 +137,39 @@ func (w *Writer) Int(v int64) { w.head(':', v) }
 
 // Bulk appends a string.
 func (w *Writer) Bulk(b []byte) {
+	if at := len(w.Buf); len(b) < smallHeads && at+smallBulkRoom <= min(cap(w.Buf), w.Limit) {
+		w.Buf = w.Buf[:at+putSmallBulk((*[smallBulkRoom]byte)(w.Buf[at:at+smallBulkRoom]), b)]
+		return
+	}
 	w.head('$', int64(len(b)))
 	if w.fits(len(b)) {
 		w.Buf = append(append(w.Buf, b...), crlf...)
 	}
 }
 
+// smallBulkRoom is enough bytes for the reply to a string of less than smallHeads bytes.
+const smallBulkRoom = smallHeads + 16
+
+// putSmallBulk writes the reply to b, which has less than smallHeads bytes, and returns its length.
+func putSmallBulk(room *[smallBulkRoom]byte, b []byte) int {
+	room[0] = '$'
+	*(*[8]byte)(room[1:]) = heads[len(b)]
+	end := 1 + int(headLens[len(b)]) + len(b)
+	room[end], room[end+1] = '\r', '\n'
+	copy(room[end-len(b):end], b)
+	return end + len(crlf)
+}
+
 // View appends a string like Bulk, but may send it without copying (see Large). It invalidates all marks and other
 // offsets into Buf.
 func (w *Writer) View(b []byte) {
+	if len(b) < LargeMin && len(w.Buf) < LargeBufMin || w.Large == nil {
+		w.Bulk(b)
+		return
+	}
 	w.head('$', int64(len(b)))
 	end := crlf
-	if (len(b) >= LargeMin || len(w.Buf) >= LargeBufMin) && w.Large != nil && !w.Overflowed {
+	if !w.Overflowed {
 		n := w.Large(b, end)
 		end = end[max(n-len(b), 0):]
 		b = b[min(n, len(b)):]

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -221,4 +222,17 @@ func BenchmarkWriter(b *testing.B) {
 			w.Int(1234567)
 		}
 	})
+}
+
+func TestBulkOfEverySmallLength(t *testing.T) {
+	for n := range 2 * smallHeads {
+		for _, room := range []int{0, smallBulkRoom, 4 * smallHeads} {
+			w := Writer{Buf: make([]byte, 0, room), Limit: room}
+			text := strings.Repeat("abc", n)[:n]
+			w.Bulk([]byte(text))
+			if want := "$" + strconv.Itoa(n) + "\r\n" + text + "\r\n"; string(w.Buf) != want {
+				t.Fatalf("with room for %d bytes: %q, want %q", room, w.Buf, want)
+			}
+		}
+	}
 }
