@@ -34,7 +34,7 @@ type request struct {
 
 	firstArg, argCount int32
 	firstKey, keyCount int32
-	element            keyspace.Hint
+	element            elementHint
 }
 
 // window is the requests that a worker runs next. Their arguments are views of the

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"sigrun/internal/command"
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -16,18 +17,28 @@ import (
 // processor keeps in flight. Records in a bucket's chain follow at half that distance.
 const recordDistance = 24
 
-// elementDistance is how many requests ahead the bucket of a field or member is
-// prefetched. By then the key's record has arrived. The element's own record follows
-// at half that distance.
-const elementDistance = 10
+// elementStep is how many requests lie between the stages that lead to a field or member: the value's first block, the
+// directory entry of its table, the bucket, and the element's record.
+const elementStep = 3
 
 // prefetcher remembers how far each stage of prefetching has come.
 type prefetcher struct {
 	hints            []keyspace.Hint // parallel to window.keys
 	records, chained int             // next index in hints for each of these stages
 
-	hasElements                    bool // some request accesses the contents of a value
-	elementBuckets, elementRecords int  // indexes into window.requests
+	hasElements bool // some request accesses the contents of a value
+	// The next index in window.requests for each stage that leads to an element.
+	values, directories, elementBuckets, elementRecords int
+
+	lastKey   uint64 // the hash of the key whose value was prefetched last
+	lastTable keyspace.TableHint
+}
+
+// elementHint is what the stages have found out about the element that a request needs.
+type elementHint struct {
+	table  keyspace.TableHint
+	hash   uint64 // the dict.Hash of the element
+	bucket keyspace.Hint
 }
 
 func (p *prefetcher) reset() { *p = prefetcher{hints: p.hints[:0]} }
@@ -67,19 +78,41 @@ func (win *window) advance(i int) {
 	}
 }
 
+// prefetchElements takes each stage for the requests at its distance from request i. A stage reads only what the stage
+// before it has prefetched, so even at the start of a window the cache misses of several requests overlap.
 func (win *window) prefetchElements(i int) {
-	p, ks := &win.prefetch, win.keyspace
-	p.elementBuckets = max(p.elementBuckets, i) // skipped requests need nothing
-	for to := min(i+elementDistance, len(win.requests)); p.elementBuckets < to; p.elementBuckets++ {
-		if r := &win.requests[p.elementBuckets]; r.looksIntoValue() {
-			var element []byte
-			if r.argCount > 2 {
-				element = win.args[r.firstArg+2]
-			}
-			r.element = ks.Prefetcher().Part(r.session.DB, win.keys[r.firstKey], element)
+	p, n := &win.prefetch, len(win.requests)
+	p.values = max(p.values, i) // skipped requests need nothing
+	for to := min(i+4*elementStep, n); p.values < to; p.values++ {
+		win.prefetchValue(p.values)
+	}
+	for to := min(i+3*elementStep, n); p.directories < to; p.directories++ {
+		if e := &win.requests[p.directories].element; e.table.Exists() {
+			e.table.Directory(e.hash)
 		}
 	}
-	for to := min(i+elementDistance/2, len(win.requests)); p.elementRecords < to; p.elementRecords++ {
-		ks.Prefetcher().Record(&win.requests[p.elementRecords].element)
+	for to := min(i+2*elementStep, n); p.elementBuckets < to; p.elementBuckets++ {
+		if e := &win.requests[p.elementBuckets].element; e.table.Exists() {
+			e.bucket = e.table.Element(e.hash)
+		}
+	}
+	for to := min(i+elementStep, n); p.elementRecords < to; p.elementRecords++ {
+		win.keyspace.Prefetcher().Record(&win.requests[p.elementRecords].element.bucket)
+	}
+}
+
+// prefetchValue takes the first stage for request i. Consecutive requests on one key share its lookup.
+func (win *window) prefetchValue(i int) {
+	r := &win.requests[i]
+	if !r.looksIntoValue() {
+		return
+	}
+	p, key := &win.prefetch, win.keys[r.firstKey]
+	if key.Hash != p.lastKey {
+		p.lastKey, p.lastTable = key.Hash, win.keyspace.Prefetcher().Value(r.session.DB, key)
+	}
+	r.element.table = p.lastTable
+	if p.lastTable.Exists() && r.argCount > 2 {
+		r.element.hash = dict.Hash(win.args[r.firstArg+2])
 	}
 }

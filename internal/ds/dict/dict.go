@@ -372,15 +372,14 @@ func (d *Dict) SetExpiry(h *offheap.Heap, p *Pos, had bool, ms clock.UnixMilli) 
 
 // Prefetch finds the bucket that hash belongs to and starts loading it; some time
 // later PrefetchRecord starts loading the record. Both may be called while another
-// goroutine changes the table: what they find may be stale, and is used for
+// goroutine changes or frees the table: what they find may be stale, and is used for
 // nothing else. The bucket is nil if there is nothing to load.
 func (d *Dict) Prefetch(h *offheap.Heap, hash uint64) (bucket unsafe.Pointer, tag uint8) {
-	root := atomic.LoadUint64(&d.dir.root)
-	if root == 0 {
+	x := hash << d.shift
+	e := d.staleEntry(h, x)
+	if e == nil {
 		return nil, 0
 	}
-	x := hash << d.shift
-	e := (*entry)(unsafe.Add(h.Ptr(offheap.Ref(root&refMask)), uintptr(x>>1>>(63-uint(root>>40)))*entrySize))
 	seg := e.seg
 	r := offheap.Ref(seg & refMask)
 	if !h.Space().Readable(r) {
@@ -393,9 +392,21 @@ func (d *Dict) Prefetch(h *offheap.Heap, hash uint64) (bucket unsafe.Pointer, ta
 
 // PrefetchDirectory starts loading the directory entry that Prefetch will read.
 func (d *Dict) PrefetchDirectory(h *offheap.Heap, hash uint64) {
-	if dir := (directory{atomic.LoadUint64(&d.dir.root)}); dir.root != 0 {
-		offheap.Prefetch(unsafe.Pointer(dir.entryAt(h, dir.index(hash<<d.shift))))
+	if e := d.staleEntry(h, hash<<d.shift); e != nil {
+		offheap.Prefetch(unsafe.Pointer(e))
 	}
+}
+
+// staleEntry returns the directory entry of the shifted hash x, or nil. If d has been freed and overwritten, the entry
+// is garbage, but can be read.
+func (d *Dict) staleEntry(h *offheap.Heap, x uint64) *entry {
+	const refsPerEntry = entrySize / 8 // a Ref counts 8 bytes
+	dir := directory{atomic.LoadUint64(&d.dir.root)}
+	r := offheap.Ref(dir.root&refMask + dir.index(x)*refsPerEntry)
+	if dir.root == 0 || !h.Space().Readable(r) {
+		return nil
+	}
+	return (*entry)(h.Ptr(r))
 }
 
 // PrefetchRecord starts loading the record in bucket that has the tag, or else the

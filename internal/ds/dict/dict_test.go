@@ -356,3 +356,22 @@ func TestOverhead(t *testing.T) {
 		}
 	}
 }
+
+// A worker prefetches without a lock, so the table may have been freed, and its block filled with anything.
+func TestPrefetchOfAnOverwrittenTable(t *testing.T) {
+	h, random := heaptest.New(t), rng.New(1)
+	block := h.Alloc(maxBuckets*bucketSize, offheap.Tables)
+	defer h.Free(block, offheap.Tables)
+	for i := range h.Space().Bytes(block, maxBuckets*bucketSize) {
+		h.Space().Bytes(block, i+1)[i] = byte(random.Uint64())
+	}
+	for depth := range uint64(300) {
+		for _, ref := range []uint64{uint64(block), random.Uint64() & refMask} {
+			d := Dict{dir: directory{ref | depth<<offheap.RefBits}}
+			d.PrefetchDirectory(h, random.Uint64())
+			if bucket, tag := d.Prefetch(h, random.Uint64()); bucket != nil {
+				PrefetchRecord(h.Space(), bucket, tag)
+			}
+		}
+	}
+}

@@ -14,27 +14,38 @@ type Prefetcher struct{ ks *Keyspace }
 // Prefetcher returns the prefetcher for the keys of ks.
 func (ks *Keyspace) Prefetcher() Prefetcher { return Prefetcher{ks} }
 
-// Part starts loading what a command needs to reach one part of k's value, such as a hash field or
-// a set member. If the value is a table, that is the part's bucket, and Record should follow.
-// Otherwise it is the value's first block. Part does nothing while the partition is locked. The caller
-// holds its worker lock, has no partition locked, and should have prefetched the record of k already.
-func (f Prefetcher) Part(db int, k Key, piece []byte) (p Hint) {
+// Value starts loading the first block of k's value. If the value is a table, Directory, Element and Record should
+// follow, each a little later, to reach one of its elements. Value does nothing while the partition is locked. The
+// caller holds its worker lock, has no partition locked, and should have prefetched the record of k already.
+func (f Prefetcher) Value(db int, k Key) TableHint {
 	part := f.ks.partitionOf(k.Hash)
-	if !part.mu.TryLock() {
-		return p
+	if db >= preallocatedDBs || !part.mu.TryLock() {
+		return TableHint{}
 	}
 	defer part.mu.Unlock()
-	if d := part.prefetchValue(db, k); d != nil {
-		p.at, p.tag = d.Prefetch(part.heap, dict.Hash(piece))
-	}
+	return TableHint{part.prefetchValue(db, k), part.heap}
+}
+
+// TableHint is where the table of a value was when Prefetcher.Value looked. The table may have been freed since.
+type TableHint struct {
+	d    *dict.Dict // nil if the value has no table
+	heap *offheap.Heap
+}
+
+// Exists reports whether Prefetcher.Value has found a table.
+func (t TableHint) Exists() bool { return t.d != nil }
+
+// Directory starts loading the directory entry of the element whose dict.Hash is hash. The table must exist.
+func (t TableHint) Directory(hash uint64) { t.d.PrefetchDirectory(t.heap, hash) }
+
+// Element starts loading the bucket of the element whose dict.Hash is hash. The table must exist.
+func (t TableHint) Element(hash uint64) (p Hint) {
+	p.at, p.tag = t.d.Prefetch(t.heap, hash)
 	return p
 }
 
 // prefetchValue starts loading the first block of k's value, and returns the value's table if it has one.
 func (part *partition) prefetchValue(db int, k Key) *dict.Dict {
-	if db >= preallocatedDBs {
-		return nil
-	}
 	o, ok := part.lookup(part.tables[db], k)
 	if !ok || o.IsString() || o.Rec.HasStub() {
 		return nil
@@ -143,8 +154,12 @@ func (f Prefetcher) Values(db int, keys []Key, piece []byte) {
 	for i := range hints {
 		f.Child(&hints[i])
 	}
+	hash := dict.Hash(piece)
 	for i, k := range keys {
-		hints[i] = f.Part(db, k, piece)
+		hints[i] = Hint{}
+		if table := f.Value(db, k); table.Exists() {
+			hints[i] = table.Element(hash)
+		}
 	}
 	for i := range hints {
 		f.Record(&hints[i])
