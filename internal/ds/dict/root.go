@@ -65,13 +65,29 @@ func (t Root) Each(visit func(r offheap.Ref) bool) {
 	for pos, more := uint64(0), true; more; more = pos != 0 {
 		var refs []offheap.Ref
 		refs, pos = t.NextBatch(pos, room[:0])
-		for _, r := range refs {
-			PrefetchRef(t.Heap, r)
-		}
+		t.prefetch(refs)
 		for _, r := range refs {
 			if !visit(r) {
 				return
 			}
+		}
+	}
+}
+
+// prefetch starts loading as many cache lines of each record as a record of the average size touches, up to four.
+func (t Root) prefetch(refs []offheap.Ref) {
+	const line = 64
+	size := t.Bytes() / max(t.Dict().Len(), 1)
+	for _, r := range refs {
+		record := t.Heap.Ptr(r)
+		switch {
+		case size <= line/2:
+			offheap.Prefetch(record)
+		case size <= line+line/2:
+			offheap.PrefetchPair(record)
+		default:
+			offheap.PrefetchPair(record)
+			offheap.PrefetchPair(unsafe.Add(record, 2*line))
 		}
 	}
 }
