@@ -97,19 +97,23 @@ func (c *Ctx) ReplyScan(s *Scan, spare uint64, step ScanStep) {
 		position, written = step(position, 1)
 		total += written
 	}
-	c.W.PatchArray(start, total)
 	if position != 0 {
 		position |= tag
 	}
-	insertScanHead(position, c.W, start)
+	insertScanHead(c.W, start, position, total)
 }
 
-// insertScanHead inserts the outer array header and the cursor before a scan's elements, which begin at offset start.
-func insertScanHead(cursor uint64, w *resp.Writer, start int) {
+// insertScanHead inserts all that precedes the n elements of a scan's reply, which begin at offset start. It moves them
+// only once.
+func insertScanHead(w *resp.Writer, start int, cursor uint64, n int) {
 	end := len(w.Buf)
 	w.Array(2)
 	var digits [num.MaxIntLen]byte
 	w.Bulk(num.AppendUint(digits[:0], cursor))
+	w.Array(n)
+	if w.Overflowed {
+		return
+	}
 
 	var head [64]byte
 	size := copy(head[:], w.Buf[end:])
