@@ -77,7 +77,7 @@ func (h *Hash) Set(l *value.Limits, field, b []byte, expiry clock.UnixMilli) Out
 // setPacked sets field to b in lp, the hash's listpack. Both must be within the listpack's length limits.
 func (h *Hash) setPacked(l *value.Limits, lp, field, b []byte) Outcome {
 	used := len(lp)
-	if p := findPacked(lp, field); p != listpack.End {
+	if p := h.findPacked(lp, field); p != listpack.End {
 		p = listpack.Skip(lp, p, 1)
 		if !listpack.Overwrite(lp, p, b) {
 			h.replace(lp, p, listpack.ItemOf(b))

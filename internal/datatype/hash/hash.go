@@ -25,6 +25,8 @@
 package hash
 
 import (
+	"slices"
+
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
@@ -45,6 +47,8 @@ type Hash struct {
 	Kind dict.Kind
 	Word uint64
 	now  clock.UnixMilli // fields with an earlier expiry are hidden
+
+	recent listpack.Pos // the field that findPacked has found last, or 0
 }
 
 // Value is a field or its value: a text or, in a listpack, an integer that stands for
@@ -130,9 +134,23 @@ func (h *Hash) TextSize() int {
 	return h.table().Bytes()
 }
 
-// findPacked is the place of a field in a listpack of fields and values.
-func findPacked(lp, field []byte) listpack.Pos {
-	return listpack.Find(lp, listpack.First(lp), field, 1)
+// findPacked returns the position of a field in lp, the hash's listpack, or End.
+//
+// Programs mostly name the fields of a record in the same order each time. So the field after the one that was found
+// last is tried first, and a command for n fields then takes n steps instead of n²/2.
+func (h *Hash) findPacked(lp, field []byte) listpack.Pos {
+	if h.recent > 0 {
+		next := listpack.Next(lp, listpack.Next(lp, h.recent))
+		if next != listpack.End && listpack.Equal(listpack.Get(lp, next), field) {
+			h.recent = next
+			return next
+		}
+	}
+	p := listpack.Find(lp, listpack.First(lp), field, 1)
+	if p != listpack.End {
+		h.recent = p
+	}
+	return p
 }
 
 // find looks for a field of a table.
@@ -146,7 +164,12 @@ func (h *Hash) dead(rec dict.Rec) bool { return rec.HasExpiry() && rec.Expiry() 
 // Get is the value of a field.
 func (h *Hash) Get(field []byte) (v Value, ok bool) {
 	if h.packed() {
-		return getPacked(h.pack(), field)
+		lp := h.pack()
+		p := h.findPacked(lp, field)
+		if p == listpack.End {
+			return v, false
+		}
+		return listpack.Get(lp, listpack.Next(lp, p)), true
 	}
 	var p dict.Pos
 	if !h.find(field, &p) {
@@ -155,18 +178,10 @@ func (h *Hash) Get(field []byte) (v Value, ok bool) {
 	return valueOf(h.Heap, dict.At(h.Heap, p.Ref())), true
 }
 
-func getPacked(lp, field []byte) (v Value, ok bool) {
-	p := findPacked(lp, field)
-	if p == listpack.End {
-		return v, false
-	}
-	return listpack.Get(lp, listpack.Next(lp, p)), true
-}
-
 // Has reports whether a field exists.
 func (h *Hash) Has(field []byte) bool {
 	if h.packed() {
-		return findPacked(h.pack(), field) != listpack.End
+		return h.findPacked(h.pack(), field) != listpack.End
 	}
 	var p dict.Pos
 	return h.find(field, &p)
@@ -177,12 +192,12 @@ func (h *Hash) Has(field []byte) bool {
 func (h *Hash) Remove(field []byte) bool {
 	if h.packed() {
 		lp := h.pack()
-		p := findPacked(lp, field)
+		p := h.findPacked(lp, field)
 		if p == listpack.End {
 			return false
 		}
 		lp, _ = listpack.DeleteRange(lp, p, 2)
-		h.Word = value.PutPack(h.Heap, h.Word, lp)
+		h.Word, h.recent = value.PutPack(h.Heap, h.Word, lp), 0
 		return true
 	}
 	var p dict.Pos
@@ -199,7 +214,8 @@ func (h *Hash) Discard(field []byte) bool {
 	all := *h
 	all.now = 0
 	removed := all.Remove(field)
-	h.Kind, h.Word = all.Kind, all.Word
+	all.now = h.now
+	*h = all
 	return removed
 }
 
@@ -254,6 +270,8 @@ func (h *Hash) Scan(cursor uint64, count int, refs []offheap.Ref) Step {
 	if h.packed() {
 		return Step{hash: h}
 	}
+	const lastBucket = 32 // a step ends with a whole bucket
+	refs = slices.Grow(refs, min(count, h.Len())+lastBucket)
 	refs, next := h.table().Dict().ScanFrom(h.Heap, cursor, count, refs)
 	return Step{Next: next, hash: h, refs: refs}
 }

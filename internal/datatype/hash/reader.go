@@ -1,8 +1,6 @@
 package hash
 
 import (
-	"bytes"
-
 	"sigrun/internal/base/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
@@ -31,14 +29,11 @@ func Read(o value.Object, now clock.UnixMilli) Reader {
 
 // Get is like Hash.Get.
 func (r *Reader) Get(field []byte) (found Value, ok bool) {
-	switch {
-	case r.flat == nil:
+	if r.flat == nil {
 		return r.plain.Get(field)
-	case r.packed:
-		return getPacked(r.flat, field)
 	}
 	r.Each(func(name, v Value) bool {
-		if bytes.Equal(name.Bytes(), field) {
+		if listpack.Equal(name, field) {
 			found, ok = v, true
 		}
 		return !ok
