@@ -23,23 +23,29 @@ func (h *Hash) Expiry(field []byte) (ms clock.UnixMilli, ok bool) {
 // IsDead reports whether a field has expired but was not taken out yet.
 func (h *Hash) IsDead(field []byte) bool {
 	var p dict.Pos
-	return h.Timed() && h.table().Dict().Find(h.Heap, dict.Hash(field), field, &p) && h.dead(dict.At(h.Heap, p.Ref()))
+	mayHaveDead := h.Timed() && h.Due() < h.now
+	return mayHaveDead && h.table().Dict().Find(h.Heap, dict.Hash(field), field, &p) && h.dead(dict.At(h.Heap, p.Ref()))
 }
 
-// SetExpiry makes a field, which must exist, expire at ms, or never
-// if ms is NoExpiry.
-func (h *Hash) SetExpiry(field []byte, ms clock.UnixMilli) {
+// SetExpiryIf makes a field expire at ms, or never if ms is NoExpiry, provided that allows accepts its present expiry.
+// It reports whether the field exists, and whether allows has accepted.
+func (h *Hash) SetExpiryIf(field []byte, ms clock.UnixMilli, allows func(old clock.UnixMilli) bool) (exists, set bool) {
 	if h.packed() {
-		if ms < 0 {
-			return
+		exists = h.Has(field)
+		set = exists && allows(NoExpiry)
+		if !set || ms == NoExpiry {
+			return exists, set
 		}
 		h.convert()
 	}
 	var p dict.Pos
-	if h.find(field, &p) {
+	exists = h.find(field, &p)
+	set = exists && allows(expiryOf(dict.At(h.Heap, p.Ref())))
+	if set {
 		h.table().setExpiry(&p, ms)
 		h.updateKind()
 	}
+	return exists, set
 }
 
 // Due is a time before which no field expires.

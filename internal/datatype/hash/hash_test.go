@@ -106,11 +106,21 @@ func (m *model) discard(name string) {
 }
 
 func (m *model) setExpiry(name string, ms clock.UnixMilli) {
-	f, there := m.want[name]
-	if !m.alive(name) || !there {
+	f := m.want[name]
+	for _, allowed := range []bool{false, true} {
+		exists, set := m.h.SetExpiryIf([]byte(name), ms, func(old clock.UnixMilli) bool {
+			return allowed && old == f.expiry
+		})
+		if exists != m.alive(name) || set != (exists && allowed) {
+			m.t.Fatalf("expiring %q, allowed %v: exists %v, set %v", name, allowed, exists, set)
+		}
+		if !allowed {
+			m.check()
+		}
+	}
+	if !m.alive(name) {
 		return
 	}
-	m.h.SetExpiry([]byte(name), ms)
 	m.want[name] = field{f.value, ms}
 	if ms >= 0 {
 		m.packed = false
@@ -171,6 +181,9 @@ func (m *model) check() {
 		v, ok := h.Get([]byte(name))
 		if ok != m.alive(name) || ok && string(listpack.AppendText(nil, v)) != f.value {
 			m.t.Fatalf("%q holds %.50q, %v; want %.50q", name, listpack.AppendText(nil, v), ok, f.value)
+		}
+		if got := h.IsDead([]byte(name)); got != m.dead(name) {
+			m.t.Fatalf("IsDead(%q) = %v", name, got)
 		}
 		if ms, ok := h.Expiry([]byte(name)); ok && ms != f.expiry {
 			m.t.Fatalf("%q expires at %d, want %d", name, ms, f.expiry)

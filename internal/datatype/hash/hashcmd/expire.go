@@ -66,15 +66,14 @@ func expire(c *command.Ctx, seconds, relative bool) error {
 	fields := p.fields
 	past := c.Tx.Expiry().Past(p.at)
 	c.W.Array(len(fields))
-	var room [16][]byte
-	met := room[:0]
-	for _, f := range fields {
+	var met [][]byte
+	for i, f := range fields {
 		result := fieldAbsent
 		if ok {
 			result = t.expireField(f, &p, past)
 		}
 		if result > notMet {
-			met = append(met, f)
+			met = withField(met, fields, i)
 		}
 		c.W.Int(int64(result))
 	}
@@ -97,18 +96,34 @@ func expire(c *command.Ctx, seconds, relative bool) error {
 // expireField sets a field's expiry if the conditions in p hold, or deletes the field if the time is past. It returns
 // the field's reply code.
 func (t *target) expireField(field []byte, p *expireArgs, past bool) int {
-	old, there := t.hash.Expiry(field)
+	holds := func(old clock.UnixMilli) bool { return p.when.Holds(old != hash.NoExpiry, old, p.at) }
+	var exists, met bool
+	if past {
+		var old clock.UnixMilli
+		old, exists = t.hash.Expiry(field)
+		met = holds(old)
+	} else {
+		exists, met = t.hash.SetExpiryIf(field, p.at, holds)
+	}
 	switch {
-	case !there:
+	case !exists:
 		return fieldAbsent
-	case !p.when.Holds(old != hash.NoExpiry, old, p.at):
+	case !met:
 		return notMet
 	case past:
 		t.hash.Remove(field)
 		return fieldExpired
 	}
-	t.hash.SetExpiry(field, p.at)
 	return changed
+}
+
+// withField returns some, which holds some of fields[:i], with fields[i] appended. As long as no field has been left
+// out, the result is a view of fields, and so allocates nothing.
+func withField(some, fields [][]byte, i int) [][]byte {
+	if len(some) == i {
+		return slices.Clip(fields[:i+1])
+	}
+	return append(some, fields[i])
 }
 
 // expired notes that a command gave these fields an expiry that had passed, so
@@ -168,15 +183,14 @@ func runHPersist(c *command.Ctx) error {
 		return err
 	}
 	c.W.Array(len(fields))
-	var room [16][]byte
-	lasting := room[:0]
-	for _, f := range fields {
+	var lasting [][]byte
+	for i, f := range fields {
 		result := fieldAbsent
 		if ok {
 			result = t.persistField(f)
 		}
 		if result == changed {
-			lasting = append(lasting, f)
+			lasting = withField(lasting, fields, i)
 		}
 		c.W.Int(int64(result))
 	}
@@ -193,13 +207,12 @@ func runHPersist(c *command.Ctx) error {
 
 // persistField takes the expiry of a field away.
 func (t *target) persistField(field []byte) int {
-	old, there := t.hash.Expiry(field)
-	switch {
-	case !there:
+	expires := func(old clock.UnixMilli) bool { return old != hash.NoExpiry }
+	switch exists, persisted := t.hash.SetExpiryIf(field, hash.NoExpiry, expires); {
+	case !exists:
 		return fieldAbsent
-	case old == hash.NoExpiry:
+	case !persisted:
 		return fieldLasting
 	}
-	t.hash.SetExpiry(field, hash.NoExpiry)
 	return changed
 }

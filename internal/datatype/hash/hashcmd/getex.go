@@ -47,12 +47,11 @@ func runHGetEx(c *command.Ctx) error {
 		return err
 	}
 	past := e.Timed() && c.Tx.Expiry().Past(at)
-	var room [16][]byte
-	done := room[:0]
-	for _, f := range fields {
+	var done [][]byte
+	for i, f := range fields {
 		replyField(c, &t.hash, true, f)
 		if t.touchField(f, at, past) {
-			done = append(done, f)
+			done = withField(done, fields, i)
 		}
 	}
 	switch {
