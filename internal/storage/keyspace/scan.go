@@ -12,6 +12,9 @@ import (
 // bits that can differ, and so fits 53 bits, for clients that store it in a double.
 const cursorShift = 64 - dict.CursorBits - 8
 
+// scanBatch is how many records Scan collects before it visits them, so that their cache misses overlap.
+const scanBatch = 64
+
 // Scan visits the keys of the selected database from cursor on, at least count of them or those of ten times as many
 // buckets, and returns the next cursor; 0 after the last key. Keys that exist from the first call (cursor 0) to the
 // last are visited; some may be visited twice. It skips hidden hash slots, and those in which no key can match the glob
@@ -31,22 +34,23 @@ func (t *Txn) Scan(
 	line := cursor << cursorShift
 	i := int(line >> 1 >> (63 - bits))
 	pos := line << bits
-	var room [64]offheap.Ref
-	for visited, buckets := 0, 0; i < len(t.ks.partitions); {
+	var room [dict.BatchCap]offheap.Ref
+	refs := room[:0]
+	for visited, buckets, done := 0, 0, false; !done && i < len(t.ks.partitions); {
 		if stall := t.enterPartition(i); stall.Exists() {
 			return 0, stall
 		}
-		part := t.ks.partitions[i]
-		refs, next := part.selected(t).d.Scan(part.heap, pos, room[:0])
-		part.visitAll(refs, visit)
-		visited += len(refs)
+		part, earlier := t.ks.partitions[i], len(refs)
+		refs, pos = part.selected(t).d.Scan(part.heap, pos, refs)
+		visited += len(refs) - earlier
 		buckets++
-		pos = next
-		if next == 0 {
-			i++
+		done = visited >= count || buckets >= 10*count && visited > 0 || buckets >= 1000*count
+		if done || pos == 0 || len(refs) >= scanBatch {
+			part.visitAll(refs, visit)
+			refs = refs[:0]
 		}
-		if visited >= count || buckets >= 10*count && visited > 0 || buckets >= 1000*count {
-			break
+		if pos == 0 {
+			i++
 		}
 	}
 	if i == len(t.ks.partitions) {
