@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/hash"
 	"sigrun/internal/ds/listpack"
+	"sigrun/internal/net/resp"
 )
 
 // replyMore bounds how many more bytes a field and its value take in a reply than in a table, if each is under 100
@@ -50,17 +51,13 @@ func runHGetAll(c *command.Ctx) error {
 }
 
 // runHKeys answers HKEYS key: all fields.
-func runHKeys(c *command.Ctx) error {
-	return list(c, func(field, _ hash.Value) { reply(c.W, field) })
-}
+func runHKeys(c *command.Ctx) error { return list(c, false) }
 
 // runHVals answers HVALS key: all values.
-func runHVals(c *command.Ctx) error {
-	return list(c, func(_, v hash.Value) { reply(c.W, v) })
-}
+func runHVals(c *command.Ctx) error { return list(c, true) }
 
-// list answers with an array of what put appends for each field.
-func list(c *command.Ctx, put func(field, v hash.Value)) error {
+// list answers with an array of all fields, or of all values.
+func list(c *command.Ctx, values bool) error {
 	h, ok, err := read(c, c.Keys[0])
 	switch {
 	case err != nil:
@@ -73,8 +70,16 @@ func list(c *command.Ctx, put func(field, v hash.Value)) error {
 	if !h.Timed() {
 		c.W.Array(h.Len()) // writing the length first avoids moving the elements later
 	}
+	if lp := h.Listpack(); lp != nil {
+		listPacked(c.W, lp, values)
+		return nil
+	}
 	h.Each(func(field, v hash.Value) bool {
-		put(field, v)
+		if values {
+			reply(c.W, v)
+		} else {
+			reply(c.W, field)
+		}
 		n++
 		return true
 	})
@@ -82,4 +87,16 @@ func list(c *command.Ctx, put func(field, v hash.Value)) error {
 		c.W.PatchArray(mark, n)
 	}
 	return nil
+}
+
+// listPacked appends all fields of a listpack, or all values.
+func listPacked(w *resp.Writer, lp []byte, values bool) {
+	for p := listpack.First(lp); p != listpack.End; {
+		if values {
+			p, _ = w.Listpack(lp, listpack.Next(lp, p), 1)
+		} else {
+			p, _ = w.Listpack(lp, p, 1)
+			p = listpack.Next(lp, p)
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/hash"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/ds/listpack"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -29,6 +30,10 @@ func runHScan(c *command.Ctx) error {
 		return err
 	}
 	c.ReplyScan(&p, dict.SpareCursorBits, func(position uint64, count int) (next uint64, n int) {
+		if lp := h.Listpack(); lp != nil && p.Pattern == nil && !bare {
+			_, n = c.W.Listpack(lp, listpack.First(lp), listpack.Len(lp))
+			return 0, n
+		}
 		var room [64]offheap.Ref
 		step := h.Scan(position, count, room[:0])
 		step.Each(func(field, v hash.Value) bool {
