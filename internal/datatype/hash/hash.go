@@ -283,7 +283,11 @@ func (s *Step) Each(visit func(field, v Value) bool) {
 		h.Each(visit)
 		return
 	}
-	for _, r := range s.refs {
+	const ahead = 32 // records whose cache misses overlap
+	for i, r := range s.refs {
+		if i%ahead == 0 {
+			h.table().Prefetch(s.refs[i:min(i+ahead, len(s.refs))])
+		}
 		rec := dict.At(h.Heap, r)
 		if !h.dead(rec) && !visit(listpack.TextEntry(rec.Key()), valueOf(h.Heap, rec)) {
 			return

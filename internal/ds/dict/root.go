@@ -65,7 +65,7 @@ func (t Root) Each(visit func(r offheap.Ref) bool) {
 	for pos, more := uint64(0), true; more; more = pos != 0 {
 		var refs []offheap.Ref
 		refs, pos = t.NextBatch(pos, room[:0])
-		t.prefetch(refs)
+		t.Prefetch(refs)
 		for _, r := range refs {
 			if !visit(r) {
 				return
@@ -74,8 +74,8 @@ func (t Root) Each(visit func(r offheap.Ref) bool) {
 	}
 }
 
-// prefetch starts loading as many cache lines of each record as a record of the average size touches, up to four.
-func (t Root) prefetch(refs []offheap.Ref) {
+// Prefetch starts loading as many cache lines of each record as a record of the average size touches, up to four.
+func (t Root) Prefetch(refs []offheap.Ref) {
 	const line = 64
 	size := t.Bytes() / max(t.Dict().Len(), 1)
 	for _, r := range refs {
