@@ -96,7 +96,7 @@ func (s *sorter) loadList(l list.List, from, n int, backward bool) {
 	}
 	r := l.Read(from, backward)
 	for range n {
-		e, ok := r.Next()
+		e, ok := r.NextKept()
 		if !ok {
 			return
 		}

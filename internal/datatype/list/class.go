@@ -116,7 +116,7 @@ func (p *pushes) begin(dst, key []byte) {
 
 // all appends RPUSH commands for all elements of d. It flushes, so the elements need not outlive the call.
 func (p *pushes) all(d Reader) {
-	for e, ok := d.Next(); ok; e, ok = d.Next() {
+	for e, ok := d.NextKept(); ok; e, ok = d.NextKept() {
 		p.add(e)
 	}
 	p.flush()

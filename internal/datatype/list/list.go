@@ -31,10 +31,10 @@ type List struct {
 }
 
 // Element is an element: a text, or an integer that stands for its text. A text is a
-// view that is valid until the list's next change.
+// view that is valid until the list's next change, or the next read of any list or stream.
 type Element = listpack.Entry
 
-// Reader goes through the elements of a list. It is valid until the list's next change.
+// Reader goes through the elements of a list. It is valid as long as an Element is.
 type Reader = quicklist.Reader
 
 // Is reports whether o is a list.

@@ -206,7 +206,7 @@ func TestOftenReadNodesExpand(t *testing.T) {
 		c.MustDo("CONFIG", "SET", "value-compression-idle-seconds", "9999")
 		testkit.Eventually(t, k.name+" to expand", func() bool {
 			inBatches(c, 0, entries, k.read, func(int, testkit.Reply) bool { return true })
-			return c.InfoInt("sigrun_compressed_values") <= 32
+			return c.InfoInt("sigrun_compressed_values") <= 4
 		})
 	}
 }

@@ -2,58 +2,65 @@ package codec
 
 import (
 	"bytes"
-	"hash/maphash"
-	"sync/atomic"
+
+	"sigrun/internal/base/invariant"
 )
 
-// cache keeps a few decoded frames. A consumer of a stream reads the same node with several commands in a row, and
-// should decode it only once, even if there is no memory to expand it.
+// Cache keeps the last few frames that were decoded through it, and reuses the buffers of the oldest. A consumer of a
+// stream reads the same node with several commands in a row. It should decode that node only once, even if there is no
+// memory to expand it, and should leave no garbage.
 //
-// The cache is direct-mapped, and an entry is found by the frame's content. So nobody has to invalidate an entry when a
-// frame is freed or moved.
-type cache [cacheEntries]atomic.Pointer[decoded]
+// An entry is found by the frame's content, so nobody has to invalidate it when a frame is freed or moved. The zero
+// value is ready. A Cache is not safe for concurrent use.
+type Cache struct {
+	entries [4]decoded // the most recently used first
+}
 
-// The cache takes up to about 3 MB, and usually a tenth of that.
-const (
-	cacheEntries    = 32
-	maxCachedLength = 64 << 10
-)
-
-// decoded is an entry of the cache. It never changes.
 type decoded struct {
-	dictionary  *dictionary
+	dictionary  *dictionary // nil if the entry is empty
 	body, plain []byte
 }
 
-var cacheSeed = maphash.MakeSeed()
-
-func (c *cache) entry(f Frame) *atomic.Pointer[decoded] {
-	const hashed = 64 // bytes at the end of the body
-	return &c[maphash.Bytes(cacheSeed, f.Body[max(len(f.Body)-hashed, 0):])%cacheEntries]
+// Find returns the plain value of f, a frame that c retains, or nil if the cache lacks it. The result must not be
+// changed, and is valid until the next call of Decode.
+func (cache *Cache) Find(c *Codec, f Frame) []byte {
+	dictionary := c.slots[f.Dictionary].Load()
+	for i := range cache.entries {
+		if e := &cache.entries[i]; e.dictionary == dictionary && bytes.Equal(e.body, f.Body) {
+			return cache.moveToFront(i).plain
+		}
+	}
+	return nil
 }
 
-func (c *cache) clear() {
-	for i := range c {
-		c[i].Store(nil)
+// Decode adds f to the cache, and then returns what Find would.
+func (cache *Cache) Decode(c *Codec, f Frame) []byte {
+	if invariant.Enabled {
+		cache.poison()
 	}
+	e := cache.moveToFront(len(cache.entries) - 1)
+	e.dictionary = c.slots[f.Dictionary].Load()
+	e.body = append(e.body[:0], f.Body...)
+	e.plain = c.Decode(e.plain[:0], f)
+	return e.plain
 }
 
-// Cached returns the plain value of a retained frame if DecodeToCache has decoded it lately, or else nil. The caller
-// may keep the result, but must not change it.
-func (c *Codec) Cached(f Frame) []byte {
-	d := c.cache.entry(f).Load()
-	if d == nil || d.dictionary != c.slots[f.Dictionary].Load() || !bytes.Equal(d.body, f.Body) {
-		return nil
-	}
-	return d.plain
+func (cache *Cache) moveToFront(i int) *decoded {
+	e := cache.entries[i]
+	copy(cache.entries[1:], cache.entries[:i])
+	cache.entries[0] = e
+	return &cache.entries[0]
 }
 
-// DecodeToCache returns the plain value of a retained frame in a new slice, and remembers it for Cached. The caller may
-// keep the result, but must not change it.
-func (c *Codec) DecodeToCache(f Frame) []byte {
-	plain := c.Decode(nil, f)
-	if f.Length <= maxCachedLength {
-		c.cache.entry(f).Store(&decoded{c.slots[f.Dictionary].Load(), bytes.Clone(f.Body), plain})
+// poison overwrites all that the cache has returned so far, so that using such a result too late fails at once.
+func (cache *Cache) poison() {
+	const poisonByte = 0xdb
+	for i := range cache.entries {
+		e := &cache.entries[i]
+		stale := e.plain
+		e.plain = bytes.Clone(stale)
+		for at := range stale {
+			stale[at] = poisonByte
+		}
 	}
-	return plain
 }

@@ -68,7 +68,6 @@ type Codec struct {
 	current atomic.Pointer[dictionary] // nil until one is needed
 	mu      sync.Mutex                 // guards idle, dictionary.encodersInUse, and changes of slots and current
 	idle    []*Encoder                 // unused encoders for the current dictionary
-	cache   cache
 }
 
 // dictionary is a zstd dictionary. The first one is blank: it compresses without any.
@@ -245,10 +244,9 @@ func (d *dictionary) unused() bool {
 	return d.encodersInUse == 0 && d.plainBytes.Load() == 0 && d.held.Load() == 0
 }
 
-// ReleaseIdle drops the idle encoders, which take a megabyte each, and the cache of decoded frames. If no frame is
-// left, it frees all dictionaries too, because they contain pieces of values that were deleted.
+// ReleaseIdle drops the idle encoders, which take a megabyte each. If no frame is left, it frees all dictionaries too,
+// because they contain pieces of values that were deleted.
 func (c *Codec) ReleaseIdle() {
-	c.cache.clear()
 	c.mu.Lock()
 	c.idle = nil
 	if d := c.current.Load(); d != nil && d.unused() && c.Stats.Frames.Load() == 0 {

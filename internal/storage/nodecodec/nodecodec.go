@@ -10,6 +10,7 @@ package nodecodec
 import (
 	"encoding/binary"
 	"sync"
+	"weak"
 
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/sys/offheap"
@@ -78,27 +79,39 @@ func Free(h *offheap.Heap, block offheap.Ref) {
 	h.Free(block, offheap.Values)
 }
 
-// Read returns the contents of a compressed node for a command. They lie on the Go heap, so they stay valid whatever
-// happens to the node, and they must not be changed. If ok is false, the node is read so often that the caller should
-// expand it instead.
+// cacheOf returns the cache of h. The heap holds it weakly, so the garbage collector frees the caches of an idle server.
+func cacheOf(h *offheap.Heap) *codec.Cache {
+	if held, ok := h.DecodedNodes.(weak.Pointer[codec.Cache]); ok {
+		if cache := held.Value(); cache != nil {
+			return cache
+		}
+	}
+	cache := new(codec.Cache)
+	h.DecodedNodes = weak.Make(cache)
+	return cache
+}
+
+// Read returns the contents of a compressed node for a command. They must not be changed, and are valid until Read is
+// called for another node of the same heap. If ok is false, the node is read so often that the caller should expand it
+// instead.
 func Read(h *offheap.Heap, block offheap.Ref) (contents []byte, ok bool) {
-	s, f := sharedOf(h), Frame(h, block)
-	if cached := s.Codec.Cached(f); cached != nil {
+	s, cache, f := sharedOf(h), cacheOf(h), Frame(h, block)
+	if cached := cache.Find(s.Codec, f); cached != nil {
 		return cached, true
 	}
 	if s.Policy.AdmitNode(f, (*codec.ReadCount)(headerOf(h, block)[atReads:])) {
 		return nil, false
 	}
-	return s.Codec.DecodeToCache(f), true
+	return cache.Decode(s.Codec, f), true
 }
 
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // With calls use with the contents of a compressed node, which are valid until use returns and must not be changed. It
-// does not count as a read, so it suits snapshots.
+// does not count as a read, so it suits snapshots. use must not call Read.
 func With(h *offheap.Heap, block offheap.Ref, use func(contents []byte)) {
 	c, f := sharedOf(h).Codec, Frame(h, block)
-	if contents := c.Cached(f); contents != nil {
+	if contents := cacheOf(h).Find(c, f); contents != nil {
 		use(contents)
 		return
 	}

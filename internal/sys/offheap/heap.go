@@ -34,6 +34,9 @@ type Heap struct {
 	// the heap's owner may use this field.
 	Saving func(structure unsafe.Pointer) any
 
+	// DecodedNodes belongs to the code that reads the heap's compressed nodes. Only the heap's owner may use this field.
+	DecodedNodes any
+
 	postpone func(r Ref, p Purpose) bool
 }
 

@@ -10,7 +10,7 @@ import (
 // rest of this package gets at a node's elements through read, or calls makeWritable first.
 
 // read returns the listpack or element of node n, and notes the access. The bytes must not be changed, and are valid
-// until the list's next change.
+// until the list's next change, or until another compressed node of the heap is read.
 func (c chain) read(n *node) []byte {
 	switch n.state() {
 	case nodecodec.Idle:

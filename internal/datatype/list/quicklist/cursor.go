@@ -33,7 +33,7 @@ func (l List) Seek(index int) Cursor {
 	return Cursor{l.chain, r, listpack.Seek(l.chain.read(n), index)}
 }
 
-// Get is the element at c.
+// Get returns the element at c. It is valid until the list's next change, or the next read of any list or stream.
 func (c Cursor) Get() listpack.Entry {
 	n := c.chain.node(c.r)
 	if n.plain() {
@@ -61,11 +61,11 @@ func (l List) Find(m *listpack.Matcher) Cursor {
 }
 
 // Reader goes through elements in one direction. It is valid until the list's next
-// change.
+// change, and must not be used again after anything else has read a list or stream.
 type Reader struct {
 	chain chain
 	r     offheap.Ref  // the node; 0 after the last, and for a bare listpack
-	lp    []byte       // the current listpack; nil for a plain node
+	lp    []byte       // the current listpack; nil for a plain node that is still to be read
 	p     listpack.Pos // the next element
 	back  bool
 }
@@ -86,7 +86,16 @@ func ReadPack(lp []byte, index int, back bool) Reader {
 	return Reader{lp: lp, p: listpack.Seek(lp, index), back: back}
 }
 
-// Next is the next element; ok is false behind the last.
+// NextKept is like Next, but the element stays valid until the list's next change.
+func (d *Reader) NextKept() (e listpack.Entry, ok bool) {
+	e, ok = d.Next()
+	if d.r != 0 && d.chain.node(d.r).compressed() {
+		e = e.Clone()
+	}
+	return e, ok
+}
+
+// Next returns the next element, which is valid until the next call. ok is false behind the last.
 func (d *Reader) Next() (e listpack.Entry, ok bool) {
 	for {
 		if d.lp != nil && d.p != listpack.End {
@@ -102,11 +111,11 @@ func (d *Reader) Next() (e listpack.Entry, ok bool) {
 			return e, false
 		}
 		n := d.chain.node(d.r)
-		plain := d.lp == nil
-		d.enter(d.step(n))
-		if plain {
+		if d.lp == nil {
+			d.lp, d.p = []byte{}, listpack.End // the plain node is used up
 			return listpack.TextEntry(d.chain.read(n)), true
 		}
+		d.enter(d.step(n))
 	}
 }
 

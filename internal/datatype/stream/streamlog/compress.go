@@ -35,7 +35,7 @@ func (s slot) withState(state nodecodec.State) slot {
 }
 
 // read returns the listpack at s, and notes the access. The bytes must not be changed, and are valid until the stream's
-// next change.
+// next change, or until another compressed node of the heap is read.
 func (bs blocks) read(s *slot) []byte {
 	switch s.state() {
 	case nodecodec.Idle:

@@ -41,6 +41,7 @@
 // is frozen.
 //
 // Stream, Group, Consumer and Nack are views, valid until their object is removed. Any
-// change to the stream also invalidates a Nack and the results of an Iter. Nothing here
-// is safe for concurrent use.
+// change to the stream also invalidates a Nack and the results of an Iter. So does any other
+// read of entries for an Iter, because decoded blocks share their buffers. Nothing here is
+// safe for concurrent use.
 package streamlog
