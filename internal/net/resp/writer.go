@@ -124,12 +124,18 @@ func (w *Writer) line(kind byte, s string) {
 	w.Buf = append(w.Buf, kind)
 	start := len(w.Buf)
 	w.Buf = append(w.Buf, s...)
-	for i, c := range w.Buf[start:] {
-		if c == '\r' || c == '\n' {
-			w.Buf[start+i] = ' '
-		}
+	if strings.IndexByte(s, '\r') >= 0 || strings.IndexByte(s, '\n') >= 0 {
+		blankLineEnds(w.Buf[start:])
 	}
 	w.Buf = append(w.Buf, crlf...)
+}
+
+func blankLineEnds(b []byte) {
+	for i, c := range b {
+		if c == '\r' || c == '\n' {
+			b[i] = ' '
+		}
+	}
 }
 
 // Int appends an integer.
@@ -189,9 +195,19 @@ func (w *Writer) BulkString(s string) {
 
 // BulkInt appends the decimal spelling of v as a string.
 func (w *Writer) BulkInt(v int64) {
+	if at := len(w.Buf); uint64(v) < smallHeads && at+smallIntRoom <= min(cap(w.Buf), w.Limit) {
+		room := (*[smallIntRoom]byte)(w.Buf[at : at+smallIntRoom])
+		*(*[4]byte)(room[:]) = [4]byte{'$', '0' + headLens[v] - byte(len(crlf)), '\r', '\n'}
+		*(*[8]byte)(room[4:]) = heads[v]
+		w.Buf = w.Buf[:at+4+int(headLens[v])]
+		return
+	}
 	w.head('$', int64(num.IntWidth(v)))
 	w.Buf = append(num.AppendInt(w.Buf, v), crlf...)
 }
+
+// smallIntRoom is enough bytes for the header of a string of up to nine bytes, and an entry of heads.
+const smallIntRoom = 4 + 8
 
 // BulkHeader begins a string of n bytes. The caller appends exactly n bytes to Buf and
 // then calls BulkEnd: for strings that are put together from parts.

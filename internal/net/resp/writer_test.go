@@ -236,3 +236,16 @@ func TestBulkOfEverySmallLength(t *testing.T) {
 		}
 	}
 }
+
+func TestBulkIntOfEverySmallValue(t *testing.T) {
+	for n := -smallHeads; n < 2*smallHeads; n++ {
+		for _, room := range []int{0, smallIntRoom, 4 * smallHeads} {
+			w := Writer{Buf: make([]byte, 0, room), Limit: room}
+			w.BulkInt(int64(n))
+			text := strconv.Itoa(n)
+			if want := "$" + strconv.Itoa(len(text)) + "\r\n" + text + "\r\n"; string(w.Buf) != want {
+				t.Fatalf("with room for %d bytes: %q, want %q", room, w.Buf, want)
+			}
+		}
+	}
+}
