@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"sigrun/bench/breadth"
 	"sigrun/bench/rig"
@@ -31,17 +32,30 @@ type survey struct {
 	refused  []string       // the names of those that Sigrun refuses, although a peer accepts them
 }
 
-var surveyOnce = rig.Once(func(r *rig.Rig) survey {
+func readWorkloads(r *rig.Rig) (workloads []breadth.Workload, leftOut int) {
 	if r.Suites == "" {
 		rig.NotRun("-suites names no folder")
 	}
+	workloads, leftOut, err := breadth.Read(os.DirFS(r.Suites), rig.Checked(regexp.Compile(r.Only)))
+	harness.Must(err)
+	return workloads, leftOut
+}
+
+// profileBreadth runs each workload briefly, so that the profile covers many commands.
+func profileBreadth(r *rig.Rig, s *server) {
+	const each = 400 * time.Millisecond
+	workloads, _ := readWorkloads(r)
+	for _, w := range workloads {
+		w.Exercise(s, each)
+	}
+}
+
+var surveyOnce = rig.Once(func(r *rig.Rig) survey {
+	workloads, leftOut := readWorkloads(r)
 	redis, installed := r.InstalledPeer(rig.Redis)
 	if !installed {
 		rig.NotRun("`make peers` has not installed Redis 8.8")
 	}
-	workloads, leftOut, err := breadth.Read(os.DirFS(r.Suites), rig.Checked(regexp.Compile(r.Only)))
-	harness.Must(err)
-
 	kinds := []harness.Kind{r.Kind(ours), r.Kind(peer), rig.Pinned(redis, r.Cores.Server)}
 	s := takeSurvey(workloads, min(r.Rounds, surveyRounds), func(w breadth.Workload, rounds int) rig.Workload {
 		var micros []float64

@@ -14,6 +14,7 @@ const profileScale = 0.5
 var profiledWork = map[string]func(r *rig.Rig, s *server){
 	"bullmq":       func(r *rig.Rig, s *server) { bullMQClient(r.Inputs, 3*r.Scaled(bullMQJobs))(s) },
 	"word-tantivy": profileTextQueries,
+	"breadth-mean": profileBreadth,
 	"full-set":     profileFullCache,
 	"sidekiq":      sidekiq.profile,
 	"celery":       celery.profile,
