@@ -47,6 +47,8 @@ func (t *Txn) expandToRemove(k Key, o value.Object) {
 		policy.BeforeEdit(k.Hash, o)
 		return
 	}
+	const compressionCost = 8 // times as long as decoding
+	t.result.Decoded += compressionCost * int64(o.Frame().Length)
 	d := &t.decoded
 	d.any, d.expanded = true, append(d.expanded, expandedValue{touchedKey{t.db, string(k.B)}, *o.Reads()})
 	policy.Expand(o)

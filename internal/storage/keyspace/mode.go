@@ -21,7 +21,7 @@ func (t *Txn) in(mode Mode) bool { return t.mode&mode != 0 }
 // Result is what a command has done in a Txn.
 type Result struct {
 	Changes int   // number of changes, as save points count them; expiry and eviction are not among them
-	Decoded int64 // total length in bytes of the compressed values that were read
+	Decoded int64 // the work on compressed values, as the number of bytes that could have been decoded instead
 }
 
 // Begin starts a request or a job with an empty Result. The mode holds until End or the next Begin, also for the

@@ -79,7 +79,7 @@ func Free(h *offheap.Heap, block offheap.Ref) {
 	h.Free(block, offheap.Values)
 }
 
-// cacheOf returns the cache of h. The heap holds it weakly, so the garbage collector frees the caches of an idle server.
+// cacheOf returns the cache of h. The heap holds it weakly, so the garbage collector frees an unused cache.
 func cacheOf(h *offheap.Heap) *codec.Cache {
 	if held, ok := h.DecodedNodes.(weak.Pointer[codec.Cache]); ok {
 		if cache := held.Value(); cache != nil {

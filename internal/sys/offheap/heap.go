@@ -34,7 +34,7 @@ type Heap struct {
 	// the heap's owner may use this field.
 	Saving func(structure unsafe.Pointer) any
 
-	// DecodedNodes belongs to the code that reads the heap's compressed nodes. Only the heap's owner may use this field.
+	// DecodedNodes belongs to the code that reads the heap's compressed nodes. Only the heap's owner may use it.
 	DecodedNodes any
 
 	postpone func(r Ref, p Purpose) bool
