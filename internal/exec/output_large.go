@@ -12,7 +12,7 @@ const minSharedOutput = 256 << 10
 
 // sendLarge implements resp.Writer.Large. It writes a stored string straight to the socket, while its partition is
 // locked. If much of it remains unsent, the connection pins the string and sends the rest later. Further strings of the
-// same reply, and those in a pipeline, are only pinned, so that they are sent together, in full packets.
+// same reply, and those in a pipeline of reads, are only pinned, so that they are sent together, in full packets.
 func (o *output) sendLarge(b []byte, end string) (sent int) {
 	t := &o.w.turn
 	if t.session == nil {
@@ -52,7 +52,7 @@ func (o *output) sendFromLoop(b []byte, end string) (sent int) {
 	}
 	l.Out = o.writer.Buf
 	var shared *bigbuf.Shared
-	if o.w.window.continuesWith(s) { // one write for several replies saves system calls, and fills the packets
+	if o.w.window.onlyReadsFollow(s) { // one write for several replies saves system calls, and fills the packets
 		shared = shareString(c, b, len(b))
 	}
 	if shared == nil && o.maySendAtOnce() {

@@ -211,10 +211,16 @@ func (win *window) lookup(name []byte) *command.Spec {
 // following returns the requests after the one that runs.
 func (win *window) following() []request { return win.requests[win.running+1:] }
 
-// continuesWith reports whether a request of s follows the one that runs.
-func (win *window) continuesWith(s *session.Session) bool {
+// onlyReadsFollow reports whether more requests of s follow the one that runs, and none of them may change a key. A
+// change would have to copy a string that is pinned.
+func (win *window) onlyReadsFollow(s *session.Session) bool {
 	next := win.running + 1
-	return next < len(win.requests) && win.requests[next].session == s
+	for ; next < len(win.requests) && win.requests[next].session == s; next++ {
+		if spec := win.requests[next].spec; spec == nil || spec.UsesData() && !spec.Is(command.ReadOnly) {
+			return false
+		}
+	}
+	return next > win.running+1
 }
 
 // dropWaiting removes the requests that have not run yet. Their sessions will parse them again.
