@@ -65,7 +65,7 @@ const (
 // whose last unfinished request had such a size is read in pieces of mediumMax. With smaller requests, such a piece
 // would keep the other connections waiting for too long.
 const (
-	mediumMin = 256
+	mediumMin = 2 << 10
 	mediumMax = 128 << 10
 )
 
