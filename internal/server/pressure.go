@@ -108,7 +108,8 @@ func (v *evictor) evictKeys(p pressure) outcome {
 // refuse writes, so it only defragments, offloads and compresses. It implements keyspace.Keyspace.Reclaim.
 func (v *evictor) reclaimReplay(tx *keyspace.Txn, atMost time.Duration) {
 	v.defragment(tx, min(atMost, maxDefragTime))
-	if v.offloader == nil || !v.offloader.MakeRoom(tx) {
+	offloads := v.offloader != nil && v.offloader.MakeRoom(tx)
+	if !offloads || tx.IsLoading() { // a long value cannot go to the tier
 		v.compressor.MakeRoom(tx, atMost)
 	}
 	v.s.limiter.Poll()

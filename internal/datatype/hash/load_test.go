@@ -29,10 +29,9 @@ func (b *builder) Int(int64)     { panic("BUG: an integer") }
 func (b *builder) Value(kind dict.Kind, word uint64) {
 	b.got = Hash{Heap: b.heap, Kind: kind, Word: word}
 }
-func (b *builder) Heap() *offheap.Heap            { return b.heap }
-func (b *builder) Limits() *value.Limits          { return usual }
-func (b *builder) Deadline() clock.UnixMilli      { return b.deadline }
-func (b *builder) Growing(dict.Kind, uint64, int) {}
+func (b *builder) Heap() *offheap.Heap       { return b.heap }
+func (b *builder) Limits() *value.Limits     { return usual }
+func (b *builder) Deadline() clock.UnixMilli { return b.deadline }
 
 // loaded loads a payload of RDB type typ, and returns the hash's fields as text, and its encoding.
 func loaded(

@@ -193,9 +193,6 @@ func (r *restored) Heap() *offheap.Heap { return r.c.Tx.Heap(r.key) }
 // Limits implements value.Builder.
 func (r *restored) Limits() *value.Limits { return r.c.Settings.Limits }
 
-// Growing implements value.Builder.
-func (r *restored) Growing(dict.Kind, uint64, int) {}
-
 // Deadline implements value.Builder.
 func (r *restored) Deadline() clock.UnixMilli { return 0 }
 

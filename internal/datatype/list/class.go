@@ -191,7 +191,7 @@ func loadParts(r *rdb.Reader, b value.Builder, load func(r *rdb.Reader, q quickl
 	q := start(b)
 	n, err := r.Len()
 	for ; err == nil && n > 0; n-- {
-		b.Growing(value.KindList, uint64(q.Ref()), q.PlainSize())
+		value.Growing(b, value.KindList, uint64(q.Ref()), q.PlainSize())
 		err = load(r, q)
 	}
 	return give(b, q, err)

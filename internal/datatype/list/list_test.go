@@ -34,12 +34,11 @@ type builder struct {
 	list *List
 }
 
-func (b *builder) String([]byte)                  {}
-func (b *builder) Int(int64)                      {}
-func (b *builder) Heap() *offheap.Heap            { return b.h }
-func (b *builder) Limits() *value.Limits          { return b.lim }
-func (b *builder) Deadline() clock.UnixMilli      { return 0 }
-func (b *builder) Growing(dict.Kind, uint64, int) {}
+func (b *builder) String([]byte)             {}
+func (b *builder) Int(int64)                 {}
+func (b *builder) Heap() *offheap.Heap       { return b.h }
+func (b *builder) Limits() *value.Limits     { return b.lim }
+func (b *builder) Deadline() clock.UnixMilli { return 0 }
 func (b *builder) Value(kind dict.Kind, word uint64) {
 	b.list = &List{b.h, kind, word}
 }

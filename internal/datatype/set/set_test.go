@@ -189,12 +189,11 @@ type builder struct {
 	s Set
 }
 
-func (b *builder) String([]byte)                  { b.t.Fatal("got a string, want a set") }
-func (b *builder) Int(int64)                      { b.t.Fatal("got an integer, want a set") }
-func (b *builder) Heap() *offheap.Heap            { return b.h }
-func (b *builder) Limits() *value.Limits          { return b.l }
-func (b *builder) Deadline() clock.UnixMilli      { return 0 }
-func (b *builder) Growing(dict.Kind, uint64, int) {}
+func (b *builder) String([]byte)             { b.t.Fatal("got a string, want a set") }
+func (b *builder) Int(int64)                 { b.t.Fatal("got an integer, want a set") }
+func (b *builder) Heap() *offheap.Heap       { return b.h }
+func (b *builder) Limits() *value.Limits     { return b.l }
+func (b *builder) Deadline() clock.UnixMilli { return 0 }
 func (b *builder) Value(kind dict.Kind, word uint64) {
 	b.s = Set{b.h, kind, word}
 }

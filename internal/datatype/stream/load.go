@@ -17,7 +17,7 @@ func loader(version int) value.Loader {
 		s, ref := streamlog.New(b.Heap())
 		s.Producers().SetRetention(Retention(b.Limits()))
 		l := loading{r: r, s: s, version: version}
-		l.growing = func() { b.Growing(value.KindStream, uint64(ref), s.PlainBytes()) }
+		l.growing = func() { value.Growing(b, value.KindStream, uint64(ref), s.PlainBytes()) }
 		if err := l.stream(); err != nil {
 			streamlog.Free(b.Heap(), ref)
 			return err
@@ -34,7 +34,7 @@ type loading struct {
 	version int
 	err     error
 	name    []byte
-	growing func() // calls value.Builder.Growing
+	growing func() // calls value.Growing
 }
 
 func (l *loading) len() (n uint64) {

@@ -29,7 +29,6 @@ func (b *built) Value(_ dict.Kind, word uint64) { b.ref = offheap.Ref(word) }
 func (b *built) Heap() *offheap.Heap            { return b.h }
 func (b *built) Limits() *value.Limits          { return &value.Limits{} }
 func (b *built) Deadline() clock.UnixMilli      { return 0 }
-func (b *built) Growing(dict.Kind, uint64, int) {}
 func (b *built) load(typ byte, body []byte) error {
 	_, err := value.Load(typ, rdb.NewBytesReader(body), b)
 	return err

@@ -371,7 +371,6 @@ func (b *builder) Value(kind dict.Kind, word uint64) { b.s = &Set{b.h, kind, wor
 func (b *builder) Heap() *offheap.Heap               { return b.h }
 func (b *builder) Limits() *value.Limits             { return &limits }
 func (b *builder) Deadline() clock.UnixMilli         { return 0 }
-func (b *builder) Growing(dict.Kind, uint64, int)    {}
 
 // load reads a set of an RDB type and wants nothing to be left if that fails.
 func load(t testing.TB, h *offheap.Heap, typ byte, body []byte) (*Set, error) {

@@ -150,8 +150,5 @@ func (b builder) Heap() *offheap.Heap { return b.tx.Heap(b.key) }
 // Limits implements value.Builder.
 func (b builder) Limits() *value.Limits { return b.limits }
 
-// Growing implements value.Builder.
-func (b builder) Growing(dict.Kind, uint64, int) {}
-
 // Deadline implements value.Builder.
 func (b builder) Deadline() clock.UnixMilli { return 0 }

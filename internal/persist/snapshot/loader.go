@@ -171,8 +171,8 @@ func (l *Loader) reclaim() {
 // roomBytes is by how many bytes a long value grows between two checks of the memory usage.
 const roomBytes = 256 << 10
 
-// Growing implements value.Builder. It releases l's locks for a while, which is safe because no table refers to the
-// value yet.
+// Growing implements value.CompressingBuilder. It releases l's locks for a while, which is safe because no table refers
+// to the value yet.
 func (l *Loader) Growing(kind dict.Kind, word uint64, size int) {
 	if size < l.checkedSize+roomBytes {
 		return

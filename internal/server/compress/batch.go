@@ -72,7 +72,7 @@ func (b *batch) expand(t *keyspace.Txn) {
 		if chain := o.Nodes(); chain != nil {
 			return b.expandNode(t, chain)
 		}
-		if o.Compressed() && policy.TakeRoom(o.Frame()) {
+		if o.Compressed() && policy.TakeIfAmple(o.Frame()) {
 			b.tally.gathered += o.Frame().Length
 			b.tally.stored++
 			policy.Expand(o)
@@ -101,9 +101,14 @@ func (b *batch) selects(t *keyspace.Txn, s selection, o value.Object) bool {
 	switch {
 	case o.Compressed():
 		return t.Keyspace().Compression.Codec.Outdated(o.Frame())
-	case !s.plain, o.Rec.Residency() == dict.Incompressible && !s.retry, !o.Compressible(false):
+	case !s.plain, b.sweep.Frozen, o.Rec.Residency() == dict.Incompressible && !s.retry, !o.Compressible(false):
 		return false
 	}
+	return b.isSpare(t, s, o)
+}
+
+// isSpare reports whether o is used little enough for s. If not, it notes that there is work for a later round.
+func (b *batch) isSpare(t *keyspace.Txn, s selection, o value.Object) bool {
 	unused := t.Access().Unused(o.Rec, s.idleSeconds)
 	if unused && t.Access().SeesReads() {
 		return true
@@ -190,7 +195,7 @@ func (b *batch) commitItem(t *keyspace.Txn, it *item, o value.Object) bool {
 // false if o has changed.
 func (b *batch) commitValue(t *keyspace.Txn, it *item, o value.Object) bool {
 	switch {
-	case !b.holds(o, it.flat):
+	case b.sweep.Frozen, !b.holds(o, it.flat):
 		return false
 	case it.frame.Body != nil:
 		b.sweep.Replace(t, it.key, it.frame)

@@ -83,6 +83,7 @@ func (f *fixture) sweepOnce(s selection, between func()) (sum tally) {
 		}
 		sum.stored += b.tally.stored
 		sum.rejected += b.tally.rejected
+		sum.pending = sum.pending || b.tally.pending
 	}
 	return sum
 }

@@ -43,6 +43,18 @@ var (
 		func(n int) []string { return words(numbered("LINDEX list:", n/10), strconv.Itoa(n%10)) },
 		func(n int) []string { return words(numbered("LPOP list:", n%shortLists)) },
 	}
+	manyStreams = collection{
+		"streams",
+		func(n int) []string {
+			return words(numbered("XADD stream:", n/10), numbered("1-", n%10), "body", testkit.Document(n))
+		},
+		func(n int) []string {
+			return words(numbered("XRANGE stream:", n/10), numbered("1-", n%10), "+", "COUNT", "1")
+		},
+		func(n int) []string {
+			return words(numbered("XDEL stream:", n%shortLists), numbered("1-", n/shortLists))
+		},
+	}
 	manyHashes = collection{
 		"hashes",
 		func(n int) []string {
@@ -58,7 +70,7 @@ var (
 		func(n int) []string { return words(numbered("LINDEX queue ", 2*n)) },
 		func(n int) []string { return words([]string{"LREM queue 0 mark0", "LLEN queue"}[min(n, 1)]) },
 	}
-	collections = []collection{oneQueue, oneStream, manyLists, manyHashes, markedQueue}
+	collections = []collection{oneQueue, oneStream, manyLists, manyStreams, manyHashes, markedQueue}
 )
 
 // inBatches sends the commands for from..to-1, and passes the replies of each batch to check until that returns false.
@@ -117,7 +129,11 @@ func TestCollectionsShrink(t *testing.T) {
 
 // TestFullServerIsReadAndDrained sets the limit to the size of the compressed data.
 func TestFullServerIsReadAndDrained(t *testing.T) {
-	testkit.Long(t, "it compresses 14 MB five times")
+	testkit.Long(t, "it compresses 14 MB six times")
+	documentBytes := 0
+	for n := range documents {
+		documentBytes += len(testkit.Document(n))
+	}
 	for _, k := range collections {
 		c := start(t, smallLimited...).Dial(t)
 		if added := k.fill(c, documents); added < documents {
@@ -126,14 +142,12 @@ func TestFullServerIsReadAndDrained(t *testing.T) {
 		c.MustDo("CONFIG", "SET", "value-compression", "yes", "value-compression-idle-seconds", "0",
 			"value-compression-cpu-percent", "100")
 		testkit.Eventually(t, "compression", func() bool {
-			info := c.ReadInfo("sigrun")
-			const perKey, ends = 80, 32 << 10
-			rest := info.Int(t, "sigrun_data_bytes") - info.Int(t, "sigrun_compressed_bytes")*17/16
-			return rest < perKey*int(c.MustDo("DBSIZE").Int())+ends+documents*8
+			const ends = 32 << 10
+			return c.InfoInt("sigrun_compressed_plain_bytes") > documentBytes-ends
 		})
-		full := c.InfoInt("sigrun_data_bytes")
+		limit := c.InfoInt("used_memory")
 		c.MustDo("CONFIG", "SET", "value-compression-idle-seconds", "9999", "value-compression-cpu-percent", "1",
-			"maxmemory", strconv.Itoa(c.InfoInt("used_memory")))
+			"maxmemory", strconv.Itoa(limit))
 
 		peak := 0
 		run := func(command func(n int) []string, want func(n int) string) {
@@ -149,16 +163,15 @@ func TestFullServerIsReadAndDrained(t *testing.T) {
 		}
 		run(k.read, func(n int) string { return numbered(":", n) + "," })
 		run(k.remove, func(int) string { return "" })
-		t.Logf("%s: %d -> %d", k.name, full, peak)
-		if peak > full+full/16 {
-			t.Errorf("%s: the data has grown from %d to %d bytes, want at most a 16th more", k.name, full, peak)
+		if peak > limit {
+			t.Errorf("%s: the data has grown to %d bytes, want at most %d", k.name, peak, limit)
 		}
 	}
 }
 
 // TestLongValuesLoadCompressed loads a single key that fits only compressed.
 func TestLongValuesLoadCompressed(t *testing.T) {
-	testkit.Long(t, "it loads 30 MB six times")
+	testkit.Long(t, "it loads 30 MB eight times")
 	for _, k := range []collection{oneQueue, oneStream} {
 		primary := start(t)
 		c := primary.Dial(t)
@@ -177,6 +190,7 @@ func TestLongValuesLoadCompressed(t *testing.T) {
 			}
 		}
 		expect("a full sync", follow(t, start(t, settings...), primary))
+		expect("a full sync with a tier", follow(t, start(t, append(settings, "--tier-dir", "tier")...), primary))
 		primary.Stop()
 		primary.Restart(settings...)
 		expect("a snapshot", primary.Dial(t))
@@ -251,5 +265,36 @@ func TestPatternsReadCompressedHashes(t *testing.T) {
 	}
 	if n := ours.InfoInt("sigrun_compressed_values"); n != 52 {
 		t.Errorf("%d values are compressed, want 52", n)
+	}
+}
+
+func TestTrimThatRemovesNothingExpandsNothing(t *testing.T) {
+	c := start(t, eager...).Dial(t)
+	manyStreams.fill(c, 3)
+	awaitInfo(t, c, "sigrun_compressed_values", 1)
+	c.MustDo("CONFIG", "SET", "value-compression-idle-seconds", "9999")
+	before := c.InfoInt("sigrun_compressions")
+	c.MustDo("XTRIM", "stream:0", "MINID", "1-0")
+	info := c.ReadInfo("sigrun")
+	if info.Int(t, "sigrun_compressed_values") != 1 || info.Int(t, "sigrun_compressions") != before {
+		t.Error("XTRIM has expanded the stream")
+	}
+}
+
+// TestQueueIsCompressedWhileItIsSaved pushes twice the limit onto a value that a snapshot has frozen.
+func TestQueueIsCompressedWhileItIsSaved(t *testing.T) {
+	testkit.Long(t, "it compresses 14 MB twice")
+	for _, k := range []collection{oneQueue, oneStream} {
+		c := start(t, append(smallLimited, "--rdb-key-save-delay", "1000000000")...).Dial(t)
+		const saved = 1000
+		k.fill(c, saved)
+		c.MustDo("DEBUG", "POPULATE", "1000") // the snapshot stalls at one of these keys
+		c.MustDo("BGSAVE")
+		inBatches(c, saved, documents, k.add, func(n int, r testkit.Reply) bool {
+			if r.IsError() {
+				t.Fatalf("%s: document %d: %v", k.name, n, r)
+			}
+			return true
+		})
 	}
 }

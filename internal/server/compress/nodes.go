@@ -89,30 +89,28 @@ func (s *nodeSearch) jump() (found bool) {
 // gatherNode adds the next node of o that s selects, if there is one. It reports whether the batch may go on to other
 // values.
 func (b *batch) gatherNode(t *keyspace.Txn, s selection, table int, o value.Object, chain nodecodec.Chain) (more bool) {
-	isIdle := t.Access().Unused(o.Rec, s.idleSeconds) && t.Access().SeesReads()
-	isShort := o.PlainSize() <= value.MaxCompressedCollection
-	choice := nodeSelection{
-		selection: s,
-		codec:     &t.Keyspace().Compression.Codec,
-		used:      s.urgent || isIdle,
-		ends:      isShort && isIdle, // a short stream is treated like any short collection
-	}
-	search := nodeSearch{chain: chain, status: chain.Status(), now: t.Now()}
-	search.wants = func(p nodecodec.Position) bool { return choice.takes(chain, p) }
+	unused := t.Access().Unused(o.Rec, s.idleSeconds)
+	choice := nodeChoice{selection: s, batch: b, t: t, value: o, chain: chain, idle: unused && t.Access().SeesReads()}
+	search := nodeSearch{chain: chain, status: chain.Status(), now: t.Now(), wants: choice.visit}
 
-	found := s.urgent && search.jump()
+	found := false
+	if s.urgent {
+		choice.retry = false // the hand would go back and forth between two nodes that do not shrink
+		found = search.jump()
+		choice.retry = s.retry
+	}
 	if !found && table != keyspace.LoadingTable {
-		passIsDue := choice.used || search.sinceLastPass() >= 1000*int64(s.idleSeconds)
+		passIsDue := s.urgent || unused || search.sinceLastPass() >= 1000*int64(s.idleSeconds)
 		if passIsDue && !search.passing() {
 			search.beginPass()
 		}
+		b.tally.pending = b.tally.pending || s.plain && !search.passing()
 		found = search.passing() && search.pass()
 	}
 	if found {
 		b.addNode(t, table, o, chain.Node(search.status.Hand))
 	}
 	b.tally.visited += search.visited
-	b.tally.pending = b.tally.pending || s.plain && !choice.used
 	if search.passing() || found && s.urgent {
 		b.sweep.Again()
 		return false
@@ -120,29 +118,45 @@ func (b *batch) gatherNode(t *keyspace.Txn, s selection, table int, o value.Obje
 	return !found && b.tally.visited < passNodes
 }
 
-// nodeSelection says which nodes of one value a batch takes.
-type nodeSelection struct {
+// nodeChoice decides which nodes of one value a batch takes.
+type nodeChoice struct {
 	selection
-	codec *codec.Codec
-	used  bool // include the nodes that were used since the last pass
-	ends  bool // include the first and the last node
+	batch *batch
+	t     *keyspace.Txn
+	value value.Object
+	chain nodecodec.Chain
+	idle  bool // the whole value is idle
 }
 
-// takes reports whether the node at p should be compressed now. If that node is merely not idle yet, takes ages it.
-func (s nodeSelection) takes(chain nodecodec.Chain, p nodecodec.Position) bool {
-	n := chain.Node(p)
+// visit reports whether the node at p should be compressed now. If that node is merely not idle yet, visit ages it.
+func (c *nodeChoice) visit(p nodecodec.Position) (take bool) {
+	n := c.chain.Node(p)
 	switch {
 	case n.State == nodecodec.Compressed:
-		return s.codec.Outdated(n.Frame)
-	case !s.plain, n.State == nodecodec.Incompressible && !s.retry:
+		return c.t.Keyspace().Compression.Codec.Outdated(n.Frame)
+	case !c.plain, n.State == nodecodec.Incompressible && !c.retry:
 		return false
-	case n.Length() < codec.MinLength, n.Length() > codec.MaxLength, !s.ends && nodecodec.IsEnd(chain, p):
+	case n.Length() < codec.MinLength, n.Length() > codec.MaxLength:
 		return false
-	case n.State == nodecodec.Used && !s.used:
-		chain.Mark(p, nodecodec.Idle)
+	case nodecodec.IsEnd(c.chain, p):
+		return c.takesEnd(n)
+	case n.State == nodecodec.Used && !c.urgent && !c.idle:
+		c.chain.Mark(p, nodecodec.Idle)
+		c.batch.tally.pending = true
 		return false
 	}
 	return true
+}
+
+// takesEnd decides on the first or the last node. The ends of a short stream follow the rules for a whole value.
+func (c *nodeChoice) takesEnd(n nodecodec.Node) bool {
+	if c.chain.PlainSize() > nodecodec.MaxShort || !c.batch.isSpare(c.t, c.selection, c.value) {
+		return false
+	}
+	// An end that is plain although the hand has passed it before is in use, like a value that was expanded.
+	inUse := !c.idle && c.chain.Status().PassEnded != 0
+	hash := keyspace.KeyOf(c.value.Rec.Key()).Hash
+	return !inUse || !c.t.Keyspace().Compression.Expansion.TryProtect(hash, c.chain.PlainSize())
 }
 
 func (b *batch) addNode(t *keyspace.Txn, table int, o value.Object, n nodecodec.Node) {
@@ -211,7 +225,7 @@ func (b *batch) expandNode(t *keyspace.Txn, chain nodecodec.Chain) (more bool) {
 	search := nodeSearch{chain: chain, status: chain.Status(), now: t.Now()}
 	search.wants = func(p nodecodec.Position) bool {
 		n := chain.Node(p)
-		return n.State == nodecodec.Compressed && t.Keyspace().Compression.Expansion.TakeRoom(n.Frame)
+		return n.State == nodecodec.Compressed && t.Keyspace().Compression.Expansion.TakeIfAmple(n.Frame)
 	}
 	if !search.passing() {
 		search.beginPass()

@@ -7,6 +7,9 @@ import (
 
 	"sigrun/internal/datatype/list"
 	"sigrun/internal/datatype/list/quicklist"
+	"sigrun/internal/datatype/stream"
+	"sigrun/internal/datatype/stream/streamlog"
+	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/storage/value"
@@ -126,5 +129,66 @@ func TestCommitSparesANodeThatHasChanged(t *testing.T) {
 		if f.frames() != 0 || !b.tally.pending {
 			t.Errorf("change %d: %d frames, pending is %v; want 0 and true", i, f.frames(), b.tally.pending)
 		}
+	}
+}
+
+func TestRetriesEnd(t *testing.T) {
+	const nodes = 100
+	f := newFixture(t)
+	f.useQueue(func(q quicklist.List) {
+		for i := range nodes {
+			q.PushBack([]byte(testkit.Noise(i, 1000)))
+		}
+	})
+	f.expectStored("noise", allOnes, 0)
+	retrying := allOnes
+	retrying.retry = true
+	batches := 0
+	f.sweepOnce(retrying, func() {
+		batches++
+		if batches > 2*nodes {
+			t.Fatalf("the round has not ended after %d batches", batches)
+		}
+	})
+}
+
+// addEntry appends a document to the stream at queue.
+func (f *fixture) addEntry() {
+	f.locked(func() {
+		if !f.Exists(queue) {
+			_, root := streamlog.New(f.Heap(queue))
+			f.Store(queue, value.KindStream, uint64(root), keyspace.NoExpiry)
+		}
+		m, _ := f.Mutate(queue)
+		s := stream.Of(m.Object)
+		pairs := [][]byte{[]byte("body"), []byte(testkit.Document(int(s.Len())))}
+		s.Append(s.LastID().Next(), pairs, streamlog.Limits{})
+		m.Changed(1)
+	})
+}
+
+func TestShortStreamInUseIsProtected(t *testing.T) {
+	f := newFixture(t)
+	f.ks.Compression.Expansion.Renew(1 << 20)
+	f.addEntry()
+	f.expectStored("a new stream", idleOnes, 0)
+	f.pass(3 * time.Second)
+	f.expectStored("an idle stream", idleOnes, 1)
+	f.addEntry()
+	f.expectStored("a stream in use", allOnes, 0)
+	f.ks.Compression.Expansion.Renew(0)
+	f.expectStored("without a reserve", allOnes, 1)
+}
+
+// An LRM policy cannot tell that a key is idle, only that nobody has changed it.
+func TestSweepEndsUnderLRM(t *testing.T) {
+	f := newFixture(t)
+	f.locked(func() { f.ks.SetPolicy(eviction.AllKeysLRM, 5, 10, 1) })
+	f.pass(time.Second)
+	f.addEntry()
+	f.pass(3 * time.Second)
+	f.expectStored("an unchanged stream", idleOnes, 1)
+	if f.sweepOnce(idleOnes, func() {}).pending {
+		t.Error("work is pending after everything was compressed")
 	}
 }

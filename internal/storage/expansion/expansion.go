@@ -145,8 +145,17 @@ func (p *Policy) Expand(o value.Object) {
 	p.Count.Add(1)
 }
 
-// TakeRoom reports whether the budget for often-read values allows expanding f, and charges the growth to it if so.
-func (p *Policy) TakeRoom(f codec.Frame) bool { return spend(&p.often, f) }
+// TakeIfAmple is like TakeFree, but only spends the budget for often-read values, which exists while memory is ample.
+func (p *Policy) TakeIfAmple(f codec.Frame) bool { return spend(&p.often, f) }
+
+// TryProtect protects a key whose value has that many plain bytes, if the reserve allows. It reports whether it did.
+func (p *Policy) TryProtect(hash uint64, bytes int) bool {
+	protected := spend(&p.reserve, codec.Frame{Length: bytes})
+	if protected {
+		p.protect(hash)
+	}
+	return protected
+}
 
 func (p *Policy) protect(hash uint64) { p.place(hash).Store(uint32(hash)) }
 

@@ -3,7 +3,6 @@ package keyspace
 import (
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/nodecodec"
-	"sigrun/internal/storage/value"
 )
 
 // This file has two modes for tests, Compression.Always and TierSettings.Always. They compress or offload each value as
@@ -57,7 +56,7 @@ func (t *Txn) compressNow(k Key) {
 	if o.Compressible(true) {
 		l.compressWith(t, k, e)
 	} else if nodes := o.Nodes(); nodes != nil {
-		nodecodec.CompressAll(nodes, e, o.PlainSize() <= value.MaxCompressedCollection)
+		nodecodec.CompressAll(nodes, e)
 	}
 }
 

@@ -25,9 +25,10 @@ type Compression struct {
 	// the keyspace is in use.
 	Always bool
 
-	nodes     nodecodec.Shared
-	turn      atomic.Uint64   // number of partitions that the sweep has finished or skipped, over all rounds
-	positions []sweepPosition // sweep position in each partition, guarded by that partition's lock
+	nodes      nodecodec.Shared
+	unfinished atomic.Bool     // the sweep is in the middle of a long value; see Sweep.Again
+	turn       atomic.Uint64   // number of partitions that the sweep has finished or skipped, over all rounds
+	positions  []sweepPosition // sweep position in each partition, guarded by that partition's lock
 }
 
 // Rounds is how often the sweep has passed all partitions. It grows by a fraction with each partition.
@@ -35,7 +36,7 @@ func (c *Compression) Rounds() float64 { return float64(c.turn.Load()) / float64
 
 // Sweep is one worker's handle on the continuous scan for values to compress. All Sweeps of a keyspace share one
 // position. They finish a partition before they start the next, so that whole slabs of uncompressed values become free.
-// They never wait for a partition.
+// They wait for a partition only in the middle of a long value, and never for a slow command.
 //
 // The zero value is ready. For Next and TryLock, the owner of t holds its worker lock and has no partition locked.
 type Sweep struct {
@@ -43,10 +44,14 @@ type Sweep struct {
 	Visited int
 	// Skipped reports whether a busy partition or a frozen value has been skipped since the last call of Next began.
 	Skipped bool
+	// Frozen reports whether a snapshot is saving the value that Next visits or Find has returned. Only the nodes of
+	// such a value may be compressed, because the snapshot identifies the value by its address.
+	Frozen bool
 
-	at    location // current record; Next sets the partition, and Find the other fields
-	refs  []offheap.Ref
-	again bool // see Again
+	at         location // current record; Next sets the partition, and Find the other fields
+	refs       []offheap.Ref
+	again      bool // see Again
+	wantsNodes bool // visit the frozen values that have nodes
 }
 
 type sweepPosition struct {
@@ -61,7 +66,8 @@ const sweepRecords = 256
 // Next visits the next records of one partition, until visit returns false or about sweepRecords have been visited.
 // visit gets the table's index, with which Find can look the key up again.
 func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) {
-	s.Visited, s.Skipped, s.again = 0, false, false
+	s.Visited, s.Skipped, s.Frozen = 0, false, false
+	s.again, s.wantsNodes = false, true
 	if t.loading.visit {
 		s.visitLoading(t, visit)
 		return
@@ -70,6 +76,7 @@ func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) 
 	turn := c.turn.Load()
 	s.at.part = t.ks.partitions[turn%uint64(len(t.ks.partitions))]
 	if !s.TryLock(t) {
+		c.unfinished.Store(false)
 		c.turn.CompareAndSwap(turn, turn+1)
 		return
 	}
@@ -77,6 +84,7 @@ func (s *Sweep) Next(t *Txn, visit func(table int, o value.Object) (more bool)) 
 	if ended := s.advance(t, s.at.part, &c.positions[s.at.part.index], visit); ended {
 		c.turn.CompareAndSwap(turn, turn+1)
 	}
+	c.unfinished.Store(s.again)
 }
 
 // Again makes the sweep return to the present record, which needs more than one visit. Only the visit function of Next
@@ -109,9 +117,10 @@ func (s *Sweep) bucket(tb *table, p *sweepPosition, visit func(int, value.Object
 		o := part.object(s.refs[p.record])
 		p.record++
 		s.Visited++
-		if part.frozenAt(o) != nil { // a snapshot identifies a frozen value by its address
-			s.Skipped = true
-		} else if !visit(p.table, o) {
+		s.Frozen = part.frozenAt(o) != nil
+		s.Skipped = s.Skipped || s.Frozen
+		visible := !s.Frozen || s.wantsNodes && o.Class().Nodes != nil
+		if visible && !visit(p.table, o) {
 			if s.again {
 				p.record--
 			}
@@ -138,19 +147,25 @@ func (s *Sweep) TryLock(t *Txn) bool {
 			return true
 		}
 	}
+	// One queue may be all that there is to compress. Skipping it would look as if compression could not help.
+	if t.ks.Compression.unfinished.Load() && !t.Locks.LockPartitionUnlessStalled(s.at.part.index).Exists() {
+		return true
+	}
 	s.Skipped = true
 	return false
 }
 
 // Find looks a key up again after TryLock. Its value, and even the table, may have been replaced since Next. ok is
-// false if the key is absent or its value is frozen.
+// false if the key is absent.
 func (s *Sweep) Find(t *Txn, table int, k Key) (o value.Object, ok bool) {
 	if table == LoadingTable {
 		return t.loading.object, true
 	}
-	if !s.at.findAgain(t.ks, table, k) {
+	s.at.tb = t.ks.tableAt(s.at.part, table)
+	if s.at.tb == nil || !s.at.seek(k) {
 		return o, false
 	}
+	s.Frozen = s.at.part.frozenAt(s.at.object()) != nil
 	return s.at.object(), true
 }
 

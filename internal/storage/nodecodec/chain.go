@@ -25,8 +25,9 @@ type Position [2]uint64
 // Node is a view of one node, which is valid until the value changes.
 type Node struct {
 	State State
-	Plain []byte      // the contents, unless the node is compressed
-	Frame codec.Frame // the contents, if the node is compressed
+	Plain []byte           // the contents, unless the node is compressed
+	Frame codec.Frame      // the contents, if the node is compressed
+	Reads *codec.ReadCount // nil unless the node is compressed
 }
 
 // Length returns the length in bytes of the uncompressed contents.
@@ -47,6 +48,8 @@ type Status struct {
 type Chain interface {
 	// Len returns the number of nodes.
 	Len() int
+	// PlainSize returns about how many bytes the value would take if no node were compressed.
+	PlainSize() int
 	// Status returns the value's status, to read and to change.
 	Status() *Status
 	// End returns the first node, or the last one if back is set. It returns zero if there is no node.
@@ -63,16 +66,22 @@ type Chain interface {
 	Expand(p Position)
 }
 
+// MaxShort is the size in bytes up to which a collection is short. It is then compressed as a whole if it has a flat
+// form, and otherwise in all its nodes. Reading one element of a flat form takes up to about 100 µs at this size.
+const MaxShort = 64 << 10
+
 // IsEnd reports whether p is the first or the last node of c.
 func IsEnd(c Chain, p Position) bool { return p == c.End(false) || p == c.End(true) }
 
-// CompressAll compresses the plain inner nodes of c, and also its ends if asked to, even if that saves nothing. It is
-// for tests.
-func CompressAll(c Chain, e *codec.Encoder, ends bool) {
+// IsEndOfLong reports whether p is an end of a value that is not short. Such a node is never compressed.
+func IsEndOfLong(c Chain, p Position) bool { return c.PlainSize() > MaxShort && IsEnd(c, p) }
+
+// CompressAll compresses all nodes of c that may be compressed, even if that saves nothing. It is for tests.
+func CompressAll(c Chain, e *codec.Encoder) {
 	for p := c.End(false); p != (Position{}); p = c.Beside(p, false) {
 		n := c.Node(p)
 		compressible := n.State != Compressed && 0 < n.Length() && n.Length() <= codec.MaxLength
-		if compressible && (ends || !IsEnd(c, p)) {
+		if compressible && !IsEndOfLong(c, p) {
 			c.Compress(p, e.EncodeAnyway(n.Plain))
 		}
 	}

@@ -68,6 +68,11 @@ func Frame(h *offheap.Heap, block offheap.Ref) codec.Frame {
 	}
 }
 
+// CompressedNode returns a view of the node in a block from Store.
+func CompressedNode(h *offheap.Heap, block offheap.Ref) Node {
+	return Node{State: Compressed, Frame: Frame(h, block), Reads: (*codec.ReadCount)(headerOf(h, block)[atReads:])}
+}
+
 // Saved returns by how many bytes a block from Store is smaller than the node's contents.
 func Saved(h *offheap.Heap, block offheap.Ref) int64 {
 	return int64(Frame(h, block).Length - h.Size(block))
@@ -99,7 +104,7 @@ func Read(h *offheap.Heap, block offheap.Ref) (contents []byte, ok bool) {
 	if cached := cache.Find(s.Codec, f); cached != nil {
 		return cached, true
 	}
-	if s.Policy.AdmitNode(f, (*codec.ReadCount)(headerOf(h, block)[atReads:])) {
+	if s.Policy.AdmitNode(f, CompressedNode(h, block).Reads) {
 		return nil, false
 	}
 	return cache.Decode(s.Codec, f), true
@@ -128,15 +133,31 @@ func Expand(h *offheap.Heap, block offheap.Ref, store func(contents []byte) offh
 	return plain
 }
 
-// MayStayPlain reports whether there is room to leave a compressed node plain after removing elements from it. If not,
-// the caller must pass an inner node to Recompress afterwards, because a full server does not refuse removals.
-func MayStayPlain(h *offheap.Heap, block offheap.Ref) bool {
-	return sharedOf(h).Policy.TakeFree(Frame(h, block))
+// Removal covers the removal of elements from a compressed node. A full server does not refuse removals, so the node
+// is compressed again afterwards, unless there is free memory or the node is hot. The zero value needs no End.
+type Removal struct {
+	recompress bool
+	reads      codec.ReadCount // what the node has counted, so that it can become hot
 }
 
-// Recompress compresses the plain node at p, if that saves enough and it is an inner node. h is the heap of c.
-func Recompress(h *offheap.Heap, c Chain, p Position) {
-	if !IsEnd(c, p) {
-		sharedOf(h).Codec.EncodeOne(c.Node(p).Plain, func(f codec.Frame) { c.Compress(p, f) })
-	}
+// BeginRemoval is called before the compressed node in block is expanded. It counts as a read.
+func BeginRemoval(h *offheap.Heap, block offheap.Ref) Removal {
+	policy, n := sharedOf(h).Policy, CompressedNode(h, block)
+	mayStay := policy.TakeFree(n.Frame) || policy.AdmitNode(n.Frame, n.Reads)
+	return Removal{!mayStay, *n.Reads}
 }
+
+// End is called after the removal, if NeedsEnd is true and the node still exists.
+// It is the node at p of c, whose heap is h.
+func (r Removal) End(h *offheap.Heap, c Chain, p Position) {
+	if IsEndOfLong(c, p) {
+		return
+	}
+	sharedOf(h).Codec.EncodeOne(c.Node(p).Plain, func(f codec.Frame) {
+		c.Compress(p, f)
+		*c.Node(p).Reads = r.reads
+	})
+}
+
+// NeedsEnd reports whether the caller has to call End.
+func (r Removal) NeedsEnd() bool { return r.recompress }

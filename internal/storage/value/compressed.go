@@ -42,15 +42,11 @@ var compressions [256]struct {
 	collection           bool // readers need Object.Decode
 }
 
-// MaxCompressedCollection is the size in bytes up to which a collection is compressed as a whole. Reading one element
-// decodes all of them, which takes up to about 100 µs at this size.
-const MaxCompressedCollection = 64 << 10
-
 // RegisterCollection gives a registered kind a flat form, in which its values can be compressed and stored in the
 // tier. It is for init functions of types.
 func RegisterCollection(kind dict.Kind, form *FlatForm) {
 	RegisterFlatForm(kind, form)
-	RegisterCompression(kind, codec.MinLength, MaxCompressedCollection)
+	RegisterCompression(kind, codec.MinLength, nodecodec.MaxShort)
 	compressions[kind].collection = true
 
 	c, plain := classes[dict.Compressed][kind], ClassOf(kind)
@@ -175,11 +171,10 @@ func (o Object) PlainSize() int {
 	if o.Compressed() {
 		return o.Frame().Length
 	}
-	size := o.Class().Outside(o)
 	if nodes := o.Nodes(); nodes != nil {
-		size += int(nodes.Status().Saved)
+		return nodes.PlainSize()
 	}
-	return size
+	return o.Class().Outside(o)
 }
 
 // Nodes returns the nodes of a value that can be compressed node by node, or nil.

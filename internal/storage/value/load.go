@@ -16,16 +16,27 @@ type Builder interface {
 	// Value takes a non-string value, as the kind and the payload word of its record. Its blocks must come from Heap. A
 	// loader that fails must free them itself.
 	Value(kind dict.Kind, word uint64)
-	// Growing lets the builder compress nodes of the unfinished value, which may only fit into memory that way. A
-	// loader of a type with Class.Nodes calls it between nodes. size is the value's PlainSize so far. Views of the
-	// value's contents become invalid.
-	Growing(kind dict.Kind, word uint64, size int)
 	// Heap is where blocks of the value come from.
 	Heap() *offheap.Heap
 	// Limits returns the sizes at which values change their encoding.
 	Limits() *Limits
 	// Deadline returns the expiry cutoff: elements that expire by then are skipped. 0 keeps all elements.
 	Deadline() clock.UnixMilli
+}
+
+// CompressingBuilder is a Builder that can compress the nodes of a value while that is still being loaded, because the
+// value may only fit into memory that way.
+type CompressingBuilder interface {
+	Builder
+	// Growing gets the unfinished value, and its PlainSize so far. Views of the value's contents become invalid.
+	Growing(kind dict.Kind, word uint64, size int)
+}
+
+// Growing calls b.Growing if b is a CompressingBuilder. A loader of a type with Class.Nodes calls it between nodes.
+func Growing(b Builder, kind dict.Kind, word uint64, size int) {
+	if compressing, ok := b.(CompressingBuilder); ok {
+		compressing.Growing(kind, word, size)
+	}
 }
 
 // Loader decodes a value of an RDB file and hands it to b. The input may be damaged or

@@ -55,7 +55,6 @@ func (l *loaded) Value(_ dict.Kind, word uint64) { l.word = word }
 func (l *loaded) Heap() *offheap.Heap            { return l.heap }
 func (l *loaded) Limits() *Limits                { return &Limits{} }
 func (l *loaded) Deadline() clock.UnixMilli      { return 0 }
-func (l *loaded) Growing(dict.Kind, uint64, int) {}
 
 // request encodes a command in RESP.
 func request(words ...string) string {

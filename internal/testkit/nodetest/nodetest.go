@@ -41,6 +41,9 @@ func (c *Compressor) AdmitNode(codec.Frame, *codec.ReadCount) bool { return c.ex
 // TakeFree implements nodecodec.Policy.
 func (c *Compressor) TakeFree(codec.Frame) bool { return c.expands }
 
+// CompressAll compresses all nodes that the server may compress.
+func (c *Compressor) CompressAll(chain nodecodec.Chain) { nodecodec.CompressAll(chain, c.encoder) }
+
 // Disturb gives about half of the nodes a random state, puts the hand on any node, and decides whether reads expand.
 func (c *Compressor) Disturb(t *rapid.T, chain nodecodec.Chain) {
 	c.expands = rapid.IntRange(0, 3).Draw(t, "reads expand") == 0

@@ -6,8 +6,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Any node may be compressed (see package nodecodec). It then keeps its count of elements, and its offset is 0. The
-// rest of this package gets at a node's elements through read, or calls makeWritable first.
+// Any node may be compressed (see package nodecodec), also a plain one, which here means a large element. It then
+// keeps its count of elements, and its offset is 0. The rest of this package gets at a node's elements through read, or
+// calls makeWritable first.
 
 // read returns the listpack or element of node n, and notes the access. The bytes must not be changed, and are valid
 // until the list's next change, or until another compressed node of the heap is read.
@@ -24,22 +25,24 @@ func (c chain) read(n *node) []byte {
 	return n.contents(c.h)
 }
 
-// makeWritable prepares node n for a change of its elements. Positions in its listpack stay valid.
-func (c chain) makeWritable(n *node) {
-	if n.state() != nodecodec.Used {
-		c.markUsed(n)
+// makeWritable prepares node r for a change of its elements. Positions in its listpack stay valid.
+func (c chain) makeWritable(r offheap.Ref) {
+	if c.node(r).state() != nodecodec.Used {
+		c.markUsed(r)
 	}
 }
 
 // markUsed is the rare case of makeWritable, which has to be small enough for inlining.
-func (c chain) markUsed(n *node) {
+func (c chain) markUsed(r offheap.Ref) {
+	n := c.node(r)
 	if n.compressed() {
+		c.shield(r) // first, so that a snapshot keeps the compressed form
 		c.expand(n)
 	}
 	n.setState(nodecodec.Used)
 }
 
-// expand makes the compressed node n plain.
+// expand decompresses node n.
 func (c chain) expand(n *node) {
 	store := c.copyOf
 	if n.plain() {
@@ -109,6 +112,11 @@ func (c nodeChain) at(p nodecodec.Position) *node { return c.chain.node(refOf(p)
 // Len implements nodecodec.Chain.
 func (c nodeChain) Len() int { return int(c.chain.root.nodes) }
 
+// PlainSize implements nodecodec.Chain.
+func (c nodeChain) PlainSize() int {
+	return int(c.chain.root.bytes) + int(c.chain.root.compression.Saved)
+}
+
 // Status implements nodecodec.Chain.
 func (c nodeChain) Status() *nodecodec.Status { return &c.chain.root.compression }
 
@@ -132,7 +140,7 @@ func (c nodeChain) Beside(p nodecodec.Position, back bool) nodecodec.Position {
 func (c nodeChain) Node(p nodecodec.Position) nodecodec.Node {
 	n := c.at(p)
 	if n.compressed() {
-		return nodecodec.Node{State: n.state(), Frame: nodecodec.Frame(c.chain.h, n.block())}
+		return nodecodec.CompressedNode(c.chain.h, n.block())
 	}
 	return nodecodec.Node{State: n.state(), Plain: n.contents(c.chain.h)}
 }

@@ -38,13 +38,16 @@ func (c chain) deleteEqualIn(r offheap.Ref, m *listpack.Matcher, limit int, back
 		return 1
 	}
 	lp := c.read(n)
-	mustCopy, recompress := c.unsaved(r) || n.compressed(), false
+	var removal nodecodec.Removal
+	mustCopy := c.unsaved(r) || n.compressed()
 	if mustCopy {
 		if listpack.FindMatch(lp, listpack.First(lp), m, 0) == listpack.End {
 			return 0
 		}
-		recompress = n.compressed() && !nodecodec.MayStayPlain(c.h, n.block())
-		c.makeWritable(n)
+		if n.compressed() {
+			removal = nodecodec.BeginRemoval(c.h, n.block())
+		}
+		c.makeWritable(r)
 		c.shield(r)
 	}
 	gone = listpack.DeleteEqualFrom(n.pack(c.h), m, limit, back)
@@ -56,8 +59,8 @@ func (c chain) deleteEqualIn(r offheap.Ref, m *listpack.Matcher, limit int, back
 	default:
 		n.setPack(left, n.offset())
 		c.edit(r).slim()
-		if recompress {
-			nodecodec.Recompress(c.h, nodeChain{c}, positionOf(r))
+		if removal.NeedsEnd() {
+			removal.End(c.h, nodeChain{c}, positionOf(r))
 		}
 	}
 	c.root.count -= uint64(gone)

@@ -44,7 +44,7 @@ func (l List) PushBack(b []byte) {
 // so expands a compressed node.
 func (l List) First() listpack.Entry {
 	n := l.chain.node(l.chain.root.head)
-	l.chain.makeWritable(n)
+	l.chain.makeWritable(l.chain.root.head)
 	if n.plain() {
 		return listpack.TextEntry(n.element(l.chain.h))
 	}
@@ -54,7 +54,7 @@ func (l List) First() listpack.Entry {
 // Last is like First, for the last element.
 func (l List) Last() listpack.Entry {
 	n := l.chain.node(l.chain.root.tail)
-	l.chain.makeWritable(n)
+	l.chain.makeWritable(l.chain.root.tail)
 	if n.plain() {
 		return listpack.TextEntry(n.element(l.chain.h))
 	}
@@ -75,7 +75,7 @@ func (l List) DropFront(n int) {
 			l.chain.remove(t.head)
 			continue
 		}
-		l.chain.makeWritable(head)
+		l.chain.makeWritable(t.head)
 		l.chain.shield(t.head)
 		lp := head.pack(l.chain.h)
 		rest := listpack.DropFirst(lp, n)

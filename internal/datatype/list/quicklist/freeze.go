@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/base/crc64"
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/storage/nodecodec"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -70,8 +71,8 @@ func (c chain) unsaved(r offheap.Ref) bool {
 	return t.frozen && c.node(r).epoch() != t.epoch
 }
 
-// shield copies node r for the snapshot if it is still unsaved. Call it after makeWritable, before the node's
-// elements change or move, unless the whole node is removed.
+// shield copies node r for the snapshot if it is still unsaved. Call it before the node's elements change or move,
+// unless the whole node is removed.
 func (c chain) shield(r offheap.Ref) {
 	if !c.unsaved(r) {
 		return
@@ -79,9 +80,12 @@ func (c chain) shield(r offheap.Ref) {
 	n, past := c.node(r), c.newDescriptor()
 	p := c.node(past)
 	*p = *n
-	if n.plain() {
+	switch {
+	case n.compressed():
+		p.setBlock(nodecodec.Store(c.h, nodecodec.Frame(c.h, n.block())))
+	case n.plain():
 		p.setBlock(c.copyOf(n.element(c.h)))
-	} else {
+	default:
 		p.setBlock(c.copyOf(n.pack(c.h)))
 		p.setPack(n.count(), 0)
 	}

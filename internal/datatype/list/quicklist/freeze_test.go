@@ -79,7 +79,7 @@ func TestFreeze(t *testing.T) {
 		}
 		var s *saving
 		for range rapid.IntRange(1, 80).Draw(t, "steps") {
-			if compresses && s == nil { // the server compresses no frozen value
+			if compresses {
 				compressor.Disturb(t, m.l.Chain())
 			}
 			switch {
@@ -175,5 +175,28 @@ func TestFrozenAllocations(t *testing.T) {
 	}
 	for !f.Next(h, nil) {
 	}
+	l.Free()
+}
+
+func TestFreezeKeepsNodesCompressed(t *testing.T) {
+	compressor := nodetest.New(t)
+	h := compressor.Serve(heaptest.New(t))
+	l := New(h, -2, 0)
+	for range 2000 {
+		l.PushBack([]byte(strings.Repeat("x", 1000)))
+		l.PushBack([]byte("mark"))
+	}
+	compressor.CompressAll(l.Chain())
+	s, before := freeze(h, l), h.Used()
+	match := listpack.NewMatcher([]byte("mark"))
+	l.DeleteEqual(&match, l.Len()/4, true)
+	for l.Len() > 1500 {
+		l.First()
+		l.DropFront(1)
+	}
+	if used := h.Used(); used > 3*before {
+		t.Errorf("the heap has grown from %d to %d bytes, want at most three times as many", before, used)
+	}
+	s.rest(t, h)
 	l.Free()
 }

@@ -15,9 +15,8 @@ type packNode struct {
 
 // edit returns the packNode of node r, which must not be plain. It expands a compressed node.
 func (c chain) edit(r offheap.Ref) packNode {
-	n := c.node(r)
-	c.makeWritable(n)
-	return packNode{c, r, n}
+	c.makeWritable(r)
+	return packNode{c, r, c.node(r)}
 }
 
 // insert adds an element before position p. The caller updates the root's count.

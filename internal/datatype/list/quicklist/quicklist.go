@@ -178,7 +178,7 @@ func (l List) Unwrap() offheap.Ref {
 	l.chain.seeker().dropIndex()
 	r := l.chain.root.head
 	n := l.chain.node(r)
-	l.chain.makeWritable(n)
+	l.chain.makeWritable(r)
 	lp, block := n.pack(l.chain.h), n.block()
 	if l.chain.root.frozen {
 		block = l.chain.copyOf(lp)

@@ -65,7 +65,7 @@ func (bs blocks) tailTakes(payload int, l Limits) bool {
 
 // appendTail adds an entry to the last block.
 func (bs blocks) appendTail(id ID, pairs [][]byte) {
-	bs.shieldNode(bs.r.tailKey, bs.r.tail)
+	bs.shieldNode(bs.r.tailKey, slot(bs.r.tail))
 	lp := bs.mem.block(bs.r.tail)
 	same := hasFields(lp, pairs)
 	if need := listpack.Bytes(lp) + growth + entryBound(pairs); need > len(lp) {

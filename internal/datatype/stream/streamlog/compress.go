@@ -52,14 +52,17 @@ func (bs blocks) read(s *slot) []byte {
 // removeFrom calls edit to mark entries of the block at s as deleted. edit gets the whole block, in which positions in
 // the listpack are still valid, and returns how many entries it has marked.
 func (bs blocks) removeFrom(key ID, s *slot, edit func(lp []byte) (removed int64)) {
-	recompress := s.compressed() && !nodecodec.MayStayPlain(bs.mem.h, s.ref())
+	var removal nodecodec.Removal
+	if s.compressed() {
+		removal = nodecodec.BeginRemoval(bs.mem.h, s.ref())
+	}
+	bs.shieldNode(key, *s) // first, so that the snapshot gets the compressed form
 	bs.makeWritable(s)
-	bs.shieldNode(key, s.ref())
 	lp := bs.mem.block(s.ref())
 	removed := edit(lp)
 	bs.put(s, addCounts(lp, -removed, removed))
-	if recompress {
-		nodecodec.Recompress(bs.mem.h, blockChain{bs}, positionOf(key))
+	if removal.NeedsEnd() {
+		removal.End(bs.mem.h, blockChain{bs}, positionOf(key))
 	}
 }
 
@@ -98,7 +101,7 @@ func (bs blocks) storeFrame(f codec.Frame, entries int64) slot {
 	return slot(r).withState(nodecodec.Compressed) | slot(entries)<<entriesShift
 }
 
-// copyBlock returns the slot of a copy of the block at s, which belongs to another stream.
+// copyBlock returns the slot of a copy of the block at s, which belongs to the stream from.
 func (bs blocks) copyBlock(from blocks, s slot) slot {
 	if s.compressed() {
 		return bs.storeFrame(nodecodec.Frame(from.mem.h, s.ref()), from.entries(s))
@@ -151,6 +154,9 @@ func (c blockChain) at(p nodecodec.Position) *slot { return c.blocks.find(keyOf(
 // Len implements nodecodec.Chain.
 func (c blockChain) Len() int { return int(c.blocks.r.nodes.count) }
 
+// PlainSize implements nodecodec.Chain.
+func (c blockChain) PlainSize() int { return int(c.blocks.r.bytes) + int(c.blocks.r.compression.Saved) }
+
 // Status implements nodecodec.Chain.
 func (c blockChain) Status() *nodecodec.Status { return &c.blocks.r.compression }
 
@@ -177,7 +183,7 @@ func (c blockChain) Beside(p nodecodec.Position, back bool) nodecodec.Position {
 func (c blockChain) Node(p nodecodec.Position) nodecodec.Node {
 	s := *c.at(p)
 	if s.compressed() {
-		return nodecodec.Node{State: s.state(), Frame: nodecodec.Frame(c.blocks.mem.h, s.ref())}
+		return nodecodec.CompressedNode(c.blocks.mem.h, s.ref())
 	}
 	return nodecodec.Node{State: s.state(), Plain: c.blocks.mem.list(s.ref())}
 }

@@ -157,11 +157,7 @@ func TestFreeze(t *testing.T) {
 				s = freeze(h, m.ref, rapid.Bool().Draw(t, "by entry"))
 			}
 		}
-		actions["compress"] = func(t *rapid.T) {
-			if s == nil { // the server compresses no frozen value
-				compressor.Disturb(t, m.stream().Chain())
-			}
-		}
+		actions["compress"] = func(t *rapid.T) { compressor.Disturb(t, m.stream().Chain()) }
 		actions["save"] = func(t *rapid.T) {
 			for range rapid.IntRange(1, 200).Draw(t, "steps") {
 				if s != nil && s.step(t) {

@@ -152,11 +152,27 @@ func (t *Trim) allows(s Stream, node cursor, entries int64) bool {
 // trimNode marks entries of one block as deleted as far as t and f say; f may be nil. ended is set if the
 // trimming ends within the block.
 func (bs blocks) trimNode(t Trim, f Filter, s *slot, key ID) (removed int64, ended bool) {
+	if s.compressed() && t.endsBeforeFirst(bs.r.length, openScan(bs.read(s), key)) {
+		return 0, true // without expanding the block
+	}
 	bs.removeFrom(key, s, func(lp []byte) int64 {
 		removed, ended = bs.markTrimmed(t, f, lp, key)
 		return removed
 	})
 	return removed, ended
+}
+
+// endsBeforeFirst reports whether the trimming ends before the first live entry of c, in a stream of this length.
+func (t *Trim) endsBeforeFirst(length uint64, c scan) bool {
+	for ; c.next(); c.skip() {
+		if t.reached(length, c.id) {
+			return true
+		}
+		if !c.isDeleted() {
+			break
+		}
+	}
+	return false
 }
 
 // markTrimmed is trimNode for the listpack lp, whose counts it leaves as they are.

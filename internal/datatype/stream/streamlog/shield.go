@@ -18,13 +18,13 @@ func (r *root) snapshot(h *offheap.Heap) *Frozen {
 	return h.Saving(unsafe.Pointer(r)).(*Frozen)
 }
 
-// shieldNode copies the plain block r for a running snapshot, before its entries change.
-func (bs blocks) shieldNode(key ID, r offheap.Ref) {
+// shieldNode copies the block at s for a running snapshot, before its entries change.
+func (bs blocks) shieldNode(key ID, s slot) {
 	f := bs.r.snapshot(bs.mem.h)
 	if f == nil || !f.nodes.needs(bs.mem, key) {
 		return
 	}
-	f.nodes.note(bs.mem, 1, key, uint64(bs.mem.copyOf(bs.mem.list(r))))
+	f.nodes.note(bs.mem, 1, key, uint64(bs.copyBlock(bs, s)))
 }
 
 // noteNewNode tells a running snapshot to skip the block that is about to be added at key.
