@@ -33,7 +33,8 @@ const (
 // CPU time per command in each server's best round, or rig.None for a server that has answered with an error.
 func (w Workload) Measure(r *rig.Rig, kinds []harness.Kind, rounds int) []float64 {
 	measured, chance := w.measuredLoad(), rng.New(traffic.Seed)
-	setUp := slices.Concat(w.fill.requests(w.fill.count, nil), w.setUp, measured.requests(depth, chance))
+	everyCommand := measured.requests(max(depth, len(measured.commands)), chance) // an error costs next to nothing
+	setUp := slices.Concat(w.fill.requests(w.fill.count, nil), w.setUp, everyCommand)
 	trial := pipelines(measured.requests(depth, chance))
 
 	micros := slices.Repeat([]float64{rig.None}, len(kinds))
