@@ -141,3 +141,23 @@ func TestDictionariesLiveAsLongAsTheirFrames(t *testing.T) {
 		t.Errorf("an empty codec saves %d bytes, want 0", saved)
 	}
 }
+
+// TestBinaryFramesNeedNoOwnTable encodes a byte that no sample had.
+func TestBinaryFramesNeedNoOwnTable(t *testing.T) {
+	record := func(n int, length byte) []byte { return append([]byte{0, length}, testkit.Document(n)...) }
+	var c Codec
+	var samples [][]byte
+	for n := range 1000 {
+		samples = append(samples, record(n, byte(n%8)))
+	}
+	if !c.Train(samples) {
+		t.Fatal("no dictionary was adopted")
+	}
+	e := c.Encoder()
+	defer c.Return(e)
+	f, _ := e.Encode(record(2000, 0xf3))
+	const blockHeader, treeless = 3, 3 // RFC 8878, section 3.1.1.3.1.1
+	if literals := f.Body[blockHeader] & 3; literals != treeless {
+		t.Errorf("the literals have the type %d, want %d, which uses the dictionary's table", literals, treeless)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -62,10 +63,14 @@ func (e *Encoder) measure(values [][]byte) (size int) {
 
 func buildDictionary(samples [][]byte) (*dictionary, error) {
 	text := bytes.Join(samples, nil)
+	statistics := slices.Clone(samples[:min(len(samples), entropySamples)])
+	if isBinary := bytes.IndexByte(text, 0) >= 0; isBinary {
+		statistics = append(statistics, everyByte())
+	}
 	encoded, err := zstd.BuildDict(zstd.BuildDictOptions{
 		ID:       dictionaryID,
 		History:  selectSegments(text, len(text)/samplesPerByte/segmentLength),
-		Contents: append([][]byte{everyByte()}, samples[:min(len(samples), entropySamples)]...),
+		Contents: statistics,
 		Offsets:  [3]int{1, 4, 8}, // zstd's default repeat offsets
 		Level:    level,
 	})
@@ -77,6 +82,7 @@ func buildDictionary(samples [][]byte) (*dictionary, error) {
 
 // everyByte returns a sample with each byte value once, so that the dictionary has a Huffman code for all of them. A
 // frame with a byte that has no code needs its own table, and reading that table can double the time for decoding.
+// Text does not need it, and the unused codes would only make its frames longer.
 func everyByte() []byte {
 	sample := make([]byte, 256)
 	for i := range sample {
