@@ -154,7 +154,7 @@ func (c *nodeChoice) takesEnd(n nodecodec.Node) bool {
 		return false
 	}
 	// An end that is plain although the hand has passed it before is in use, like a value that was expanded.
-	inUse := !c.idle && c.chain.Status().PassEnded != 0
+	inUse := !c.t.Access().Unused(c.value.Rec, c.idleSeconds) && c.chain.Status().PassEnded != 0
 	hash := keyspace.KeyOf(c.value.Rec.Key()).Hash
 	return !inUse || !c.t.Keyspace().Compression.Expansion.TryProtect(hash, c.chain.PlainSize())
 }

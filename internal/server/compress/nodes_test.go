@@ -192,3 +192,15 @@ func TestSweepEndsUnderLRM(t *testing.T) {
 		t.Error("work is pending after everything was compressed")
 	}
 }
+
+func TestIdleStreamIsNotProtectedUnderLRM(t *testing.T) {
+	f := newFixture(t)
+	f.locked(func() { f.ks.SetPolicy(eviction.AllKeysLRM, 5, 10, 1) })
+	f.pass(time.Second)
+	for _, what := range []string{"an unchanged stream", "a stream that has been compressed before"} {
+		f.ks.Compression.Expansion.Renew(1 << 20)
+		f.addEntry()
+		f.pass(3 * time.Second)
+		f.expectStored(what, idleOnes, 1)
+	}
+}
