@@ -66,6 +66,9 @@ func TestSnapshotKeepsChangedValuesCompressed(t *testing.T) {
 				if n := stats.Decodes.Load() - before - expansions.Load(); n != 0 {
 					t.Errorf("the writer has decoded %d values for the snapshot", n)
 				}
+				if f.frames() != 0 {
+					t.Errorf("%d copies for the snapshot count as compressed data", f.frames())
+				}
 			})
 			if len(want) != databases*values || !maps.Equal(got, want) {
 				t.Errorf("the walker has saved %d records, which differ from the %d at the snapshot",
@@ -86,5 +89,10 @@ func TestAbortedSnapshotReleasesItsFrames(t *testing.T) {
 	})
 	if len(saved) > 0 || f.frames() > 0 {
 		t.Errorf("%d records saved and %d frames left, want 0 and 0", len(saved), f.frames())
+	}
+	codec := &f.ks.Compression.Codec
+	codec.ReleaseIdle()
+	if bytes := codec.Stats.DictionaryBytes.Load(); bytes != 0 {
+		t.Errorf("dictionaries of %d bytes are still held", bytes)
 	}
 }

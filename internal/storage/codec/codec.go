@@ -76,7 +76,7 @@ type dictionary struct {
 	encoded       []byte // in zstd's format; nil if it is blank
 	decoder       *zstd.Decoder
 	plainBytes    atomic.Int64 // uncompressed size of the retained frames
-	held          atomic.Int64 // number of frames outside of memory; see Hold
+	held          atomic.Int64 // number of frames outside of the keyspace; see Hold
 	encodersInUse int          // number of encoders in use
 }
 
@@ -115,7 +115,7 @@ func (c *Codec) count(f Frame, n int64) {
 	c.Stats.FrameBytes.Add(n * int64(len(f.Body)))
 }
 
-// Hold adds n references to a dictionary for frames outside of memory, such as in the disk tier. They keep the
+// Hold adds n references to a dictionary for frames that are in the disk tier or wait for a snapshot. They keep the
 // dictionary alive, but do not appear in Stats. n may be negative. The caller must already retain or hold a frame of
 // that dictionary.
 func (c *Codec) Hold(dictionary uint8, n int64) {

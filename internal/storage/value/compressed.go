@@ -119,7 +119,10 @@ func (o Object) Compressed() bool { return o.Rec.Residency() == dict.Compressed 
 // Frame is a view of the compressed value o.
 func (o Object) Frame() codec.Frame {
 	c := o.compressed()
-	body := o.Heap.Space().Bytes(c.block(), c.field(bodyField))
+	return c.frame(o.Heap.Space().Bytes(c.block(), c.field(bodyField)))
+}
+
+func (c compressed) frame(body []byte) codec.Frame {
 	return codec.Frame{Body: body, Length: c.field(lengthField), Dictionary: c[atDictionary]}
 }
 
@@ -213,11 +216,6 @@ func (o Object) Compress(f codec.Frame) (shape dict.Shape, stub [dict.StubSize]b
 
 func (c compressed) store(h *offheap.Heap, kind dict.Kind, f codec.Frame) {
 	c.setBlock(h.Clone(f.Body))
-	c.retain(h, kind, f)
-}
-
-// retain accounts for a stored copy of the frame f, whose stub is c. freeCompressed undoes it.
-func (c compressed) retain(h *offheap.Heap, kind dict.Kind, f codec.Frame) {
 	codecOf(h).Retain(f)
 	c.countElements(h, kind, 1)
 }
@@ -239,11 +237,11 @@ func freeCompressed(o Object) {
 	o.Heap.Free(o.compressed().block(), offheap.Values)
 }
 
-// AppendCompressed appends a copy of the compressed value o and its record, without decompressing. The copy retains the
+// AppendCompressed appends a copy of the compressed value o and its record, without decompressing. The copy holds the
 // value's dictionary, so it must be passed to ConsumeCompressed exactly once.
 func (o Object) AppendCompressed(dst []byte) []byte {
 	f, record := o.Frame(), o.Rec.Bytes()
-	o.compressed().retain(o.Heap, o.Rec.Kind(), f)
+	codecOf(o.Heap).Hold(f.Dictionary, 1)
 	dst = binary.AppendUvarint(dst, uint64(len(record)))
 	return append(append(dst, record...), f.Body...)
 }
@@ -255,12 +253,14 @@ func ConsumeCompressed(h *offheap.Heap, src []byte, use func(o Object)) (rest []
 	record := h.Alloc(int(size), offheap.Values)
 	copy(h.Space().Bytes(record, int(size)), src[head:])
 	o := Object{Heap: h, Rec: dict.At(h, record)}
-	src, bodyLen := src[head+int(size):], o.compressed().field(bodyField)
-	o.compressed().setBlock(h.Clone(src[:bodyLen]))
+	stub, src := o.compressed(), src[head+int(size):]
+	f := stub.frame(src[:stub.field(bodyField)])
+	stub.store(h, o.Rec.Kind(), f)
 	use(o)
 	freeCompressed(o)
 	h.Free(record, offheap.Values)
-	return src[bodyLen:]
+	codecOf(h).Hold(f.Dictionary, -1)
+	return src[len(f.Body):]
 }
 
 // Expand makes the compressed value o plain again. The record stays where it is, so every Object of it remains valid.
