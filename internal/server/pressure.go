@@ -108,10 +108,10 @@ func (v *evictor) evictKeys(p pressure) outcome {
 // refuse writes, so it only defragments, offloads and compresses. It implements keyspace.Keyspace.Reclaim.
 func (v *evictor) reclaimReplay(tx *keyspace.Txn, atMost time.Duration) {
 	v.defragment(tx, min(atMost, maxDefragTime))
-	offloads := v.offloader != nil && v.offloader.MakeRoom(tx)
-	if !offloads || tx.IsLoading() { // a long value cannot go to the tier
-		v.compressor.MakeRoom(tx, atMost)
+	if v.offloader != nil {
+		v.offloader.MakeRoom(tx)
 	}
+	v.compressor.MakeRoom(tx, atMost) // for what is still over the limit, such as a list that is too long for the tier
 	v.s.limiter.Poll()
 	for v.s.limiter.Short() && v.compressor.CatchUp(tx) { // however long it takes, since the alternative is to fail
 		v.defragment(tx, maxDefragTime)

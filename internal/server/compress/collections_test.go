@@ -197,6 +197,18 @@ func TestLongValuesLoadCompressed(t *testing.T) {
 	}
 }
 
+// A long list cannot go to the tier, so replaying its commands has to compress it.
+func TestQueueIsReplayedCompressedWithATier(t *testing.T) {
+	testkit.Long(t, "it replays 30 MB")
+	s := start(t, words("--appendonly yes --auto-aof-rewrite-percentage 0")...)
+	oneQueue.fill(s.Dial(t), 2*documents)
+	s.Stop()
+	s.Restart(slices.Concat(limited, words("--appendonly yes --tier-dir tier --value-compression-cpu-percent 1"))...)
+	if mapped := s.Dial(t).InfoInt("sigrun_data_mapped_bytes"); mapped > limit*7/4 {
+		t.Errorf("the queue takes %d bytes, want at most %d", mapped, limit*7/4)
+	}
+}
+
 // TestStreamIsDecodedOnce reads a compressed stream entry by entry.
 func TestStreamIsDecodedOnce(t *testing.T) {
 	const entries = 500

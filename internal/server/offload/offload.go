@@ -142,9 +142,9 @@ func (o *Offloader) Await() {
 }
 
 // MakeRoom throttles the writers that can neither evict nor be refused: loaders, and the stream from a primary. It
-// waits until the worker has nearly caught up, even if keys fill the memory, and returns false if the tier can take no
-// more. The owner of tx holds its worker lock and no partition. MakeRoom releases the worker lock while it waits.
-func (o *Offloader) MakeRoom(tx *keyspace.Txn) (ok bool) {
+// waits until the worker has nearly caught up, even if keys fill the memory, or until the tier can take no more. The
+// owner of tx holds its worker lock and no partition. MakeRoom releases the worker lock while it waits.
+func (o *Offloader) MakeRoom(tx *keyspace.Txn) {
 	for {
 		progress := o.Progress()
 		m := o.measure()
@@ -153,15 +153,13 @@ func (o *Offloader) MakeRoom(tx *keyspace.Txn) (ok bool) {
 			o.opt.Store.Extend(m.batchSize())
 			m.diskFree = o.opt.Store.Room()
 		}
-		switch {
-		case m.excess() <= 0:
-			return true
-		case m.writeState != stats.TierOK || m.diskFree < m.batchSize():
-			return false
+		takesMore := m.writeState == stats.TierOK && m.diskFree >= m.batchSize()
+		if m.excess() <= 0 || !takesMore {
+			return
 		}
 		o.Wake()
 		if m.excess() <= m.minShare()+m.batchSize() {
-			return true
+			return
 		}
 		tx.Usage.Publish()
 		tx.Locks.WithoutWorkerLock(progress.Await)

@@ -188,8 +188,10 @@ func (f *fixture) expectMakeRoom(want bool) {
 	f.t.Helper()
 	f.workerLock.Lock()
 	defer f.workerLock.Unlock()
-	if got := f.MakeRoom(f.tx); got != want {
-		f.t.Errorf("MakeRoom: got %v, want %v", got, want)
+	f.MakeRoom(f.tx)
+	m := f.measure()
+	if got := m.excess() <= m.minShare()+m.batchSize(); got != want {
+		f.t.Errorf("the worker has caught up after MakeRoom: got %v, want %v", got, want)
 	}
 }
 

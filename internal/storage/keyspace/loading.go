@@ -30,9 +30,6 @@ func (t *Txn) Loading(k Key, kind dict.Kind, word uint64, makeRoom func()) {
 	t.loading = loadingValue{}
 }
 
-// IsLoading reports whether t is within a call of Loading.
-func (t *Txn) IsLoading() bool { return t.loading.part != nil }
-
 // visitLoading is Sweep.Next for the value of Txn.Loading.
 func (s *Sweep) visitLoading(t *Txn, visit func(table int, o value.Object) bool) {
 	s.at.part = t.loading.part

@@ -79,7 +79,7 @@ const (
 
 // MakeRoom frees memory for writers that skip the admission check, such as loaders. While memory is above its limit, it
 // defragments and compresses, each for up to about the given time, or compresses for RoomForLoad if memory is far above
-// the limit. With a working disk tier, it waits for offloading instead of compressing.
+// the limit. With a working disk tier, it waits for offloading first.
 //
 // The owner of t holds its worker lock and has no partition locked. Global transactions may run meanwhile, as in
 // Locks.WithoutWorkerLock.
