@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"strings"
 
 	"sigrun/internal/net/resp"
 )
@@ -59,6 +60,7 @@ func NewTable(rows []*Spec, handlers map[string]Handler) (*Table, error) {
 func (t *Table) adopt(row, parent *Spec, handlers map[string]Handler, used map[string]bool) *Spec {
 	s := *row
 	s.parent = parent
+	s.subName = s.Name[strings.IndexByte(s.Name, '|')+1:]
 	s.Sub = nil
 	if h := handlers[s.Name]; h != nil {
 		s.Run = h
