@@ -71,7 +71,7 @@ var listRows = rows{
 	},
 	{
 		Name: "lmove", Arity: 5, Since: "6.2.0",
-		Flags: write | denyOOM, Categories: catList,
+		Flags: write | denyOOM | constantTime, Categories: catList,
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Moves an element from one end of a list to one end of another.",
 		Complexity: "O(1)",
@@ -163,7 +163,7 @@ var listRows = rows{
 	},
 	{
 		Name: "rpoplpush", Arity: 3, Since: "1.2.0",
-		Flags: write | denyOOM, Categories: catList,
+		Flags: write | denyOOM | constantTime, Categories: catList,
 		Keys:       keys(at(1, rw|access|remove), at(2, rw|insert)),
 		Summary:    "Moves the tail of a list to the head of another.",
 		Complexity: "O(1)",
