@@ -6,8 +6,8 @@
 //	root: | btree.Tree | count | length | next | bytes | frozen |   8 bytes each after the tree
 //
 // Invariants: (1) no chunk is empty, and the ranges of chunks do not overlap; (2) count is the number of elements, and
-// length the highest index plus 1; (3) bytes is the size of all chunks; (4) while frozen is set, preserve is called
-// before a chunk is added, changed or removed.
+// length the highest index plus 1; (3) bytes is the size of the chunks' blocks; (4) while frozen is set, preserve is
+// called before a chunk is added, changed or removed; (5) only the last chunk may have a larger block than it needs.
 package array
 
 import (

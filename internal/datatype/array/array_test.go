@@ -33,6 +33,10 @@ func check(t heaptest.TB, a Array) {
 		if !listpack.Valid(c.pack, true) || tooLarge || first < end || c.last() < first {
 			return fmt.Errorf("bad chunk at %d, after %d: %q", first, end, c.pack)
 		}
+		hasSlack := a.heap.Size(block) != offheap.RoundUp(len(c.pack))
+		if hasSlack && c.last()+1 != a.Length() {
+			return fmt.Errorf("the inner chunk at %d has %d bytes, and a larger block", first, len(c.pack))
+		}
 		count, size, end = count+c.count(), size+a.heap.Size(block), c.last()+1
 		return nil
 	})
@@ -176,6 +180,40 @@ func TestFillAndOverwrite(t *testing.T) {
 			check(t, m.array())
 		}
 		m.compare(0, MaxIndex)
+	}
+}
+
+// The last chunk of a large array grows in place. It has to give up its slack however the next chunk comes about.
+func TestAppendToLargeArray(t *testing.T) {
+	m, chance := newModel(t, heaptest.New(t)), rng.New(1)
+	defer m.held.Free()
+	grewInPlace := false
+	for range 3000 {
+		end, text := m.array().Length(), texts[chance.Uint64n(uint64(len(texts)))]
+		switch chance.Uint64n(20) {
+		case 0:
+			m.set(end+chance.Uint64n(3), text)
+		case 1:
+			m.set(end-min(end, 1), text)
+		case 2:
+			m.delete(end-min(end, 2), end)
+		case 3:
+			m.held.Save(t, 8000)
+		case 4:
+			m.array().SetAll(end, slices.Repeat([][]byte{[]byte("all")}, minRun))
+			for i := range uint64(minRun) {
+				m.want[end+i] = "all"
+			}
+		default:
+			size := m.array().Size()
+			m.set(end, strings.Repeat("a", 200))
+			grewInPlace = grewInPlace || m.array().Size() == size
+		}
+		check(t, m.array())
+	}
+	m.compare(0, MaxIndex)
+	if !grewInPlace {
+		t.Error("every append has allocated")
 	}
 }
 

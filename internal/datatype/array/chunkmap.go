@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"sigrun/internal/ds/listpack"
-	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -136,16 +135,48 @@ func (m chunkMap) insert(c chunk, p listpack.Pos, e element) bool {
 // edit lets change work on the listpack of c, which has size bytes afterwards.
 func (m chunkMap) edit(c chunk, size int, change func(pack []byte)) {
 	m.preserve(c.first)
-	before, after := offheap.RoundUp(len(c.pack)), offheap.RoundUp(size)
-	if before == after {
-		change(m.a.heap.Space().Bytes(c.block, before)[:len(c.pack)])
-		return
+	room, needed := m.a.heap.Size(c.block), offheap.RoundUp(size)
+	if needed != room && m.mayHaveSlack(c) {
+		needed = maxBytes
 	}
-	word, pack := value.GrowPack(m.a.heap, uint64(c.block), len(c.pack), size)
-	change(pack)
-	word = value.PutPack(m.a.heap, word, pack[:size])
-	m.a.tree().Put(m.a.heap, c.first, offheap.Ref(word))
-	m.a.add(bytesField, after-before)
+	if needed > room {
+		c = m.move(c, needed)
+	}
+	change(m.a.heap.Space().Bytes(c.block, max(room, needed))[:len(c.pack)])
+	if needed < room {
+		c, _ = m.open(c.first, c.block)
+		m.move(c, needed)
+	}
+}
+
+// minBytesForSlack is the size of an array's chunks from which the unused part of one block adds at most 3%.
+const minBytesForSlack = 32 * maxBytes
+
+// mayHaveSlack reports whether c is the last chunk of a large array. Such a chunk gets a block of maxBytes, or nearly
+// every append would have to move it.
+func (m chunkMap) mayHaveSlack(c chunk) bool {
+	return m.a.get(bytesField) >= minBytesForSlack && c.last()+1 == m.a.Length()
+}
+
+// trim gives c the smallest block that holds it.
+func (m chunkMap) trim(c chunk) {
+	if needed := offheap.RoundUp(len(c.pack)); needed < m.a.heap.Size(c.block) {
+		m.move(c, needed)
+	}
+}
+
+// move moves c to a new block of size bytes, and returns the new view.
+func (m chunkMap) move(c chunk, size int) chunk {
+	block := m.putBlock(c.first, size)
+	pack := m.a.heap.Space().Bytes(block, len(c.pack))
+	copy(pack, c.pack)
+	m.free(c)
+	return chunk{c.first, block, pack}
+}
+
+func (m chunkMap) free(c chunk) {
+	m.a.add(bytesField, -m.a.heap.Size(c.block))
+	m.a.heap.Free(c.block, offheap.Values)
 }
 
 // repack stores e by re-encoding c or adding a chunk, and reports whether its index was unused. It handles elements
@@ -221,8 +252,7 @@ func (m chunkMap) replace(elements []element, old ...chunk) {
 	}
 	m.store(elements)
 	for _, c := range old {
-		m.a.add(bytesField, -offheap.RoundUp(len(c.pack)))
-		m.a.heap.Free(c.block, offheap.Values)
+		m.free(c)
 	}
 }
 
@@ -243,9 +273,17 @@ func (m chunkMap) store(elements []element) {
 
 // allocate adds a chunk of size bytes, and returns them for the caller to fill.
 func (m chunkMap) allocate(first uint64, size int) []byte {
+	if previous, ok := m.floor(first); ok { // it may have been the last chunk
+		m.trim(previous)
+	}
 	m.preserve(first)
+	return m.a.heap.Space().Bytes(m.putBlock(first, size), size)
+}
+
+// putBlock maps first to a new block of size bytes.
+func (m chunkMap) putBlock(first uint64, size int) offheap.Ref {
 	block := m.a.heap.Alloc(size, offheap.Values)
 	m.a.tree().Put(m.a.heap, first, block)
 	m.a.add(bytesField, offheap.RoundUp(size))
-	return m.a.heap.Space().Bytes(block, size)
+	return block
 }
