@@ -15,8 +15,8 @@ import (
 	"sigrun/internal/exec/session"
 )
 
-// test reports whether a connection meets one condition of a filter.
-type test func(s *session.Session) bool
+// test reports whether a connection meets one condition of a filter. value is the argument of the condition's option.
+type test func(s *session.Session, value []byte) bool
 
 // filter holds the conditions of CLIENT LIST or CLIENT KILL. A connection must meet all of them.
 type filter struct {
@@ -28,9 +28,10 @@ type filter struct {
 
 // condition is one of the options in a filter.
 type condition struct {
-	word string
-	not  bool // the option has the prefix NOT-
-	fits test
+	word  string
+	not   bool // the option has the prefix NOT-
+	fits  test
+	value []byte // a view of the request
 }
 
 // candidates returns the sessions that may match, apart from the link to a primary. The caller owns the slice.
@@ -54,7 +55,7 @@ func (f *filter) matches(s *session.Session) bool {
 		return false
 	}
 	for _, c := range f.conditions {
-		if c.fits(s) == c.not {
+		if c.fits(s, c.value) == c.not {
 			return false
 		}
 	}
@@ -100,8 +101,8 @@ func (l label) filterName(word string) string {
 var options = []option{
 	{"type", true, byType},
 	{"user", true, byUser},
-	{"addr", true, byAddr},
-	{"laddr", true, byText(func(s *session.Session) string { return s.LocalAddr() })},
+	{"addr", true, byAny(hasAddr)},
+	{"laddr", true, byAny(hasLocalAddr)},
 	{"name", true, byWord(func(s *session.Session) string { return s.Name })},
 	{"lib-name", true, byWord(func(s *session.Session) string { return s.Library.Name })},
 	{"lib-ver", true, byWord(func(s *session.Session) string { return s.Library.Version })},
@@ -163,7 +164,7 @@ func (f *filter) parseOption(c *command.Ctx, word []byte, not bool, value []byte
 			return err
 		}
 		overridden := func(earlier condition) bool { return earlier.word == o.word && earlier.not == not }
-		f.conditions = append(slices.DeleteFunc(f.conditions, overridden), condition{o.word, not, fits})
+		f.conditions = append(slices.DeleteFunc(f.conditions, overridden), condition{o.word, not, fits, value})
 		return nil
 	}
 	return command.ErrSyntax
@@ -208,7 +209,7 @@ func byType(_ *command.Ctx, value []byte, _ label) (test, error) {
 	if !known {
 		return nil, command.ReplyError("ERR Unknown client type '" + string(value) + "'")
 	}
-	return func(s *session.Session) bool {
+	return func(s *session.Session, _ []byte) bool {
 		if s.Is(session.Primary) {
 			return classes == nil
 		}
@@ -221,39 +222,29 @@ func byUser(c *command.Ctx, value []byte, _ label) (test, error) {
 	if u == nil {
 		return nil, command.ReplyError("ERR No such user '" + string(value) + "'")
 	}
-	return func(s *session.Session) bool { return s.User() == u && !s.Is(session.Primary) }, nil
+	return func(s *session.Session, _ []byte) bool { return s.User() == u && !s.Is(session.Primary) }, nil
 }
 
-// byAddr parses the ADDR filter.
-func byAddr(_ *command.Ctx, value []byte, _ label) (test, error) {
-	want := string(value)
-	return func(s *session.Session) bool { return hasAddr(s, want) }, nil
+// byAny returns the parser of a filter that accepts any value.
+func byAny(fits test) func(*command.Ctx, []byte, label) (test, error) {
+	return func(*command.Ctx, []byte, label) (test, error) { return fits, nil }
 }
 
 // hasAddr reports whether s.Addr() is want, without allocating a string for each client.
-func hasAddr(s *session.Session, want string) bool {
+func hasAddr(s *session.Session, want []byte) bool {
 	if s.Conn == nil || !s.Conn.Socket().Remote().IsValid() {
-		return s.Addr() == want
+		return s.Addr() == string(want)
 	}
 	var room [64]byte
-	return string(s.Conn.Socket().Remote().AppendTo(room[:0])) == want
+	return bytes.Equal(s.Conn.Socket().Remote().AppendTo(room[:0]), want)
 }
 
-// byText returns the parser of a filter that matches if get returns exactly the option's value.
-func byText(get func(s *session.Session) string) func(*command.Ctx, []byte, label) (test, error) {
-	return func(_ *command.Ctx, value []byte, _ label) (test, error) {
-		want := string(value)
-		return func(s *session.Session) bool { return get(s) == want }, nil
-	}
-}
+func hasLocalAddr(s *session.Session, want []byte) bool { return s.LocalAddr() == string(want) }
 
 // byWord returns the parser of an exact-match filter on an optional attribute, such as the client's name. A client
 // without the attribute never matches, not even the empty string.
 func byWord(get func(s *session.Session) string) func(*command.Ctx, []byte, label) (test, error) {
-	return func(_ *command.Ctx, value []byte, _ label) (test, error) {
-		want := string(value)
-		return func(s *session.Session) bool { return want != "" && get(s) == want }, nil
-	}
+	return byAny(func(s *session.Session, want []byte) bool { return len(want) > 0 && get(s) == string(want) })
 }
 
 // ipOf returns the client's IP address, or "" if it has none, as on a Unix socket.
@@ -272,8 +263,7 @@ func byFlags(_ *command.Ctx, value []byte, l label) (test, error) {
 	if !containsAll([]byte(knownFlags), value) {
 		return nil, command.ReplyError("ERR Unknown flags found in " + l.filterName("FLAGS") + ": " + string(value))
 	}
-	want := bytes.Clone(value)
-	return func(s *session.Session) bool { return containsAll(s.AppendFlags(nil), want) }, nil
+	return func(s *session.Session, want []byte) bool { return containsAll(s.AppendFlags(nil), want) }, nil
 }
 
 func containsAll(have, want []byte) bool {
@@ -291,8 +281,7 @@ func byCapa(_ *command.Ctx, value []byte, l label) (test, error) {
 	if !containsAll([]byte{session.CapaRedirect}, value) {
 		return nil, command.ReplyError("ERR Unknown capa found in " + l.filterName("CAPA") + ": " + string(value))
 	}
-	want := len(value) > 0
-	return func(s *session.Session) bool { return !want || s.Capa() != "" }, nil
+	return func(s *session.Session, want []byte) bool { return len(want) == 0 || s.Capa() != "" }, nil
 }
 
 func byDB(c *command.Ctx, value []byte, l label) (test, error) {
@@ -305,7 +294,7 @@ func byDB(c *command.Ctx, value []byte, l label) (test, error) {
 		return nil, command.ReplyError("ERR " + l.of("DB") + " number should be between 0 and " +
 			strconv.FormatInt(last, 10))
 	}
-	return func(s *session.Session) bool { return int64(s.DB) == db }, nil
+	return func(s *session.Session, _ []byte) bool { return int64(s.DB) == db }, nil
 }
 
 // byAge returns the parser of the MAXAGE or IDLE filter. It matches if the time that since returns is at least the
@@ -322,6 +311,8 @@ func byAge(
 			return nil, command.ReplyError("ERR " + word + " should be greater than 0")
 		}
 		now := c.Now()
-		return func(s *session.Session) bool { return max(now.MillisSince(since(s)), 0)/1000 >= least }, nil
+		return func(s *session.Session, _ []byte) bool {
+			return max(now.MillisSince(since(s)), 0)/1000 >= least
+		}, nil
 	}
 }

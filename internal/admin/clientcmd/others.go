@@ -12,13 +12,22 @@ import (
 )
 
 // find returns the connections that match, oldest first. The command holds all worker locks.
-func (f *filter) find(c *command.Ctx) []*session.Session {
+func (f *filter) find(c *command.Ctx) (found []*session.Session) {
+	consider := func(s *session.Session) {
+		if f.matches(s) {
+			found = append(found, s)
+		}
+	}
 	all := &exec.EngineOf(c).Sessions
-	found := slices.DeleteFunc(f.candidates(all), func(s *session.Session) bool {
-		return s.Is(session.Closing) || !f.matches(s)
-	})
-	if s := all.Primary(); s != nil && f.matches(s) {
-		found = append(found, s)
+	if len(f.ids) == 0 {
+		all.Each(consider)
+	} else {
+		for _, s := range f.candidates(all) {
+			consider(s)
+		}
+	}
+	if s := all.Primary(); s != nil {
+		consider(s)
 	}
 	slices.SortFunc(found, func(a, b *session.Session) int { return int(int64(a.ID) - int64(b.ID)) })
 	return found
@@ -42,8 +51,7 @@ func kill(c *command.Ctx) error {
 
 // killByAddr implements the old form CLIENT KILL addr, which may also kill the caller's own connection.
 func killByAddr(c *command.Ctx) error {
-	fits, _ := byAddr(c, c.Argv[2], label{})
-	f := filter{conditions: []condition{{fits: fits}}}
+	f := filter{conditions: []condition{{fits: hasAddr, value: c.Argv[2]}}}
 	found := f.find(c)
 	if len(found) == 0 {
 		return command.ReplyError("ERR No such client")

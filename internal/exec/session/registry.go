@@ -127,7 +127,7 @@ func (r *Registry) Snapshot() []*Session {
 	return all
 }
 
-// Each calls f for each session that is not closing. The caller has locked all partitions.
+// Each calls f for each session that is not closing. The caller holds all worker locks.
 func (r *Registry) Each(f func(s *Session)) {
 	for i := range r.ByLoop {
 		for _, s := range r.ByLoop[i].All {
