@@ -17,17 +17,17 @@ type Pair struct{ Name, Value string }
 // A pattern with wildcards finds older names as well, and the settings of Redis 8
 // if redis-version claims such a release.
 func (s *Store) Get(patterns ...string) []Pair {
-	var found [2 * maxSettings]bool // by index in entries
+	var found [maxNames]bool // by entry.key
 	var pairs []Pair
 	for _, p := range patterns {
 		if strings.ContainsAny(p, "*?[") {
 			pairs = s.appendMatches(pairs, p, found[:])
 			continue
 		}
-		i, ok := findEntry(strings.ToLower(p))
-		if ok && !found[i] {
-			found[i] = true
-			pairs = append(pairs, Pair{p, s.Text(entries[i].id)})
+		e, ok := findEntry(p)
+		if ok && !found[e.key()] {
+			found[e.key()] = true
+			pairs = append(pairs, Pair{p, s.Text(e.id)})
 		}
 	}
 	slices.SortFunc(pairs, func(a, b Pair) int { return strings.Compare(a.Name, b.Name) })
@@ -37,12 +37,12 @@ func (s *Store) Get(patterns ...string) []Pair {
 // appendMatches appends the settings that match pattern and are not yet marked in found, and marks them.
 func (s *Store) appendMatches(pairs []Pair, pattern string, found []bool) []Pair {
 	asRedis8 := version.AtLeast(s.String(RedisVersion), version.Redis80)
-	for i, e := range entries {
+	for _, e := range entries {
 		listed := !table[e.id].has(Hidden) || asRedis8 && e.listedByRedis8()
-		if found[i] || !listed || !glob.MatchFold([]byte(pattern), []byte(e.name)) {
+		if found[e.key()] || !listed || !glob.MatchFold([]byte(pattern), []byte(e.name)) {
 			continue
 		}
-		found[i] = true
+		found[e.key()] = true
 		pairs = append(pairs, Pair{e.name, s.Text(e.id)})
 	}
 	return pairs
@@ -62,9 +62,20 @@ func (e entry) listedByRedis8() bool {
 	return slices.Contains(hiddenOfRedis8, e.id)
 }
 
-// findEntry is the index in entries of a name in lower case.
-func findEntry(name string) (int, bool) {
-	return slices.BinarySearchFunc(entries, name, func(e entry, name string) int {
-		return strings.Compare(e.name, name)
-	})
+// findEntry returns the entry of a name in any case.
+func findEntry(name string) (e entry, found bool) {
+	e.name = strings.ToLower(name)
+	e.id, found = byName[e.name]
+	return e, found
+}
+
+// maxNames bounds entry.key. A setting has a name, and perhaps an alias.
+const maxNames = 2 * maxSettings
+
+// key returns a number that no other entry has.
+func (e entry) key() int {
+	if e.name == table[e.id].alias {
+		return maxSettings + int(e.id)
+	}
+	return int(e.id)
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // Caller describes the client that changes a setting.
@@ -80,11 +79,10 @@ func (s *Store) Preview(pairs []Pair, who Caller) ([]Pair, error) {
 // may not set. It reports the first mistake.
 func (u *update) admit(pairs []Pair, who Caller) error {
 	for _, p := range pairs {
-		i, found := findEntry(strings.ToLower(p.Name))
+		e, found := findEntry(p.Name)
 		if !found {
 			return &SetError{Name: p.Name}
 		}
-		e := entries[i]
 		switch r := &table[e.id]; {
 		case r.has(Immutable):
 			return &SetError{p.Name, "can't set immutable config"}

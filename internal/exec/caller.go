@@ -80,9 +80,9 @@ func ReadablePatterns(c *command.Ctx) []string {
 func NoteEvent(c *command.Ctx, kind history.Kind, what string) {
 	switch s := SessionOf(c); {
 	case s.Is(session.Primary):
-		EngineOf(c).Stats.Event(kind, what+" by the primary")
+		EngineOf(c).Stats.History.Events.Add(c.Now().Unix(), kind, what+" by the primary")
 	case !s.Is(session.Internal):
-		EngineOf(c).Stats.Event(kind, what+" by "+s.User().Name())
+		EngineOf(c).Stats.History.Events.Add(c.Now().Unix(), kind, what+" by "+s.User().Name())
 	}
 }
 
