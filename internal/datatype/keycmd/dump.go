@@ -166,15 +166,21 @@ type restored struct {
 	isInt  bool
 	kind   dict.Kind // 0 for a string
 	word   uint64
+
+	checkRoom func(n int) error // calls c.CheckRoom; made once, because a method value is allocated
 }
 
 // restoreds keeps restored values for reuse. As a value.Builder, one cannot be on the stack.
-var restoreds = sync.Pool{New: func() any { return new(restored) }}
+var restoreds = sync.Pool{New: func() any {
+	r := new(restored)
+	r.checkRoom = func(n int) error { return r.c.CheckRoom(n) }
+	return r
+}}
 
 // release returns r to the pool. That invalidates r.text, which may be a view of a borrowed block.
 func (r *restored) release() {
 	r.reader.Borrow(nil)
-	*r = restored{}
+	*r = restored{checkRoom: r.checkRoom}
 	restoreds.Put(r)
 }
 
@@ -219,7 +225,7 @@ func (r *restored) decode(c *command.Ctx) error {
 	}
 	r.reader.Reset(body)
 	r.reader.Borrow(r.Heap().Space())
-	r.reader.CheckRoom = c.CheckRoom
+	r.reader.CheckRoom = r.checkRoom
 	ok, err := value.Load(typ, &r.reader, r)
 	if ok && err == nil {
 		return nil

@@ -118,7 +118,12 @@ func (w *Writer) SimpleString(s string) { w.line('+', s) }
 
 // Error appends an error: s is its code and text, "ERR syntax error". Line ends after s are dropped, others
 // become spaces.
-func (w *Writer) Error(s string) { w.line('-', strings.TrimRight(s, crlf)) }
+func (w *Writer) Error(s string) {
+	for strings.HasSuffix(s, "\n") || strings.HasSuffix(s, "\r") { // TrimRight would build a set on each call
+		s = s[:len(s)-1]
+	}
+	w.line('-', s)
+}
 
 func (w *Writer) line(kind byte, s string) {
 	w.Buf = append(w.Buf, kind)

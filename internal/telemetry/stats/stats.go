@@ -55,7 +55,8 @@ func (e *Errors) count(text string, custom bool) {
 	if e.byCode == nil {
 		e.byCode = map[string]uint64{}
 	}
-	if _, ok := e.byCode[code]; !ok && (custom && len(e.byCode) >= maxCodes || len(e.byCode) >= 2*maxCodes) {
+	full := custom && len(e.byCode) >= maxCodes || len(e.byCode) >= 2*maxCodes
+	if full && e.byCode[code] == 0 {
 		code = overflowCode
 	}
 	e.byCode[code]++

@@ -89,6 +89,19 @@ func TestCommandLogIsBounded(t *testing.T) {
 	}
 }
 
+func TestKnownCodeIsCountedBeyondTheLimit(t *testing.T) {
+	var e stats.Errors
+	for i := range 1000 {
+		e.Count(fmt.Sprintf("CODE%d x", i))
+	}
+	e.Count("CODE0 again")
+	sum := map[string]uint64{}
+	e.AddTo(sum)
+	if sum["CODE0"] != 2 {
+		t.Errorf("CODE0 is counted %d times, want 2", sum["CODE0"])
+	}
+}
+
 func TestErrors(t *testing.T) {
 	var e stats.Errors
 	for _, text := range []string{"ERR a", "ERR b", "WRONGTYPE a", "WORD", ""} {
