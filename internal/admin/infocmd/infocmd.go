@@ -117,6 +117,8 @@ const (
 	accounts                          // fills in report.balances; needs memoryUse
 	cpuTimes                          // fills in report.cpu
 	loopCounts                        // fills in report.traffic
+	replication                       // fills in report.repl
+	totals                            // fills in report.totals
 )
 
 // choose selects the sections that the arguments of INFO ask for. The sections of modules are rendered immediately.
@@ -215,20 +217,20 @@ type row struct {
 }
 
 var sections = []section{
-	{name: "server", title: "Server", rows: serverRows, lines: listeners},
+	{name: "server", title: "Server", needs: replication, rows: serverRows, lines: listeners},
 	{name: "tls", title: "TLS", scope: inAll, rows: tlsRows},
-	{name: "clients", title: "Clients", needs: keyCounts, rows: clientRows},
-	{name: "memory", title: "Memory", needs: memoryUse, rows: memoryRows},
+	{name: "clients", title: "Clients", needs: keyCounts | replication, rows: clientRows},
+	{name: "memory", title: "Memory", needs: memoryUse | replication, rows: memoryRows},
 	{name: "tier", title: "Tier", rows: tierRows},
 	{name: "persistence", title: "Persistence", needs: groupStatus, rows: persistenceRows},
-	{name: "stats", title: "Stats", needs: loopCounts, rows: statsRows},
-	{name: "replication", title: "Replication", rows: replicationRows, lines: replicaLines},
+	{name: "stats", title: "Stats", needs: loopCounts | replication | totals, rows: statsRows},
+	{name: "replication", title: "Replication", needs: replication, rows: replicationRows, lines: replicaLines},
 	{name: "quorum", title: "Quorum", needs: groupStatus, rows: quorumRows, lines: memberLines},
 	{name: "shards", title: "Shards", needs: shardStatus, rows: shardRows, lines: shardLines},
 	{name: "cpu", title: "CPU", needs: cpuTimes | loopCounts, rows: cpuRows, lines: loopTimes},
 	{name: "modules", alias: "module_list", title: "Modules", lines: moduleLines},
 	{name: "commandstats", title: "Commandstats", scope: inAll, needs: commandCounts, lines: commandStats},
-	{name: "errorstats", title: "Errorstats", lines: errorStats},
+	{name: "errorstats", title: "Errorstats", needs: totals, lines: errorStats},
 	{name: "latencystats", title: "Latencystats", scope: inAll, needs: latencies, lines: latencyStats},
 	{name: "cluster", title: "Cluster", rows: clusterRows},
 	{name: "cluster_info", title: "Cluster Info", scope: inAll, needs: shardStatus, lines: clusterInfo},
@@ -236,7 +238,8 @@ var sections = []section{
 	{name: "keyspace", title: "Keyspace", needs: keyCounts, lines: databases},
 	{name: "sentinel", title: "Sentinel", sentinelOnly: true, lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
-	{name: "sigrun", title: "Sigrun", scope: inEverything, needs: memoryUse | accounts | cpuTimes | keyCounts,
-		rows: append(sigrunRows, accountRows()...), lines: purposes},
+	{name: "sigrun", title: "Sigrun", scope: inEverything,
+		needs: memoryUse | accounts | cpuTimes | keyCounts | replication | totals,
+		rows:  append(sigrunRows, accountRows()...), lines: purposes},
 	{name: "sigrun", title: "Sigrun", scope: whenNamed, sentinelOnly: true, rows: []row{versionRow}},
 }

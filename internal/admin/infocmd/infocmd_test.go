@@ -278,7 +278,9 @@ func TestSectionAloneHasAllItsFigures(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	c.MustDo("SET", "k", "v")
 	c.MustDo("WATCH", "k")
-	for _, section := range strings.Fields("clients memory stats cpu commandstats latencystats keyspace sigrun") {
+	c.Do("NO-SUCH-COMMAND")
+	const sections = "clients memory stats replication cpu commandstats errorstats latencystats keyspace sigrun"
+	for _, section := range strings.Fields(sections) {
 		testkit.Eventually(t, "the figures of "+section, func() bool {
 			all, alone := report(c, "everything"), report(c, section)
 			all = all[slices.Index(all, alone[0]):]

@@ -41,14 +41,14 @@ type report struct {
 	data           dataInfo
 	mem            stats.Memory
 	tier           keyspace.TierStats
-	balances       []int64 // bytes for each row of accountTable
-	totals         measure.Totals
+	balances       []int64                // bytes for each row of accountTable
+	totals         measure.Totals         // zero unless a chosen section needs it
 	commands       []measure.CommandTotal // by Spec.ID; empty unless a chosen section needs them
 	clients        clientSums
 	rdb            persist.Info
 	load           loadInfo
 	aof            aof.Info
-	repl           link.Info
+	repl           link.Info    // zero unless a chosen section needs it
 	cluster        *bus.Service // may be nil
 	slots          slots.Info
 	shards         sharding.Info // zero unless a chosen section needs it
@@ -123,15 +123,21 @@ func (r *report) observe(e *exec.Engine, in exec.Inspection, s Server) {
 	e.PublishChanges() // or the latest writes on other loops would seem to be saved
 	r.engine, r.cfg, r.host = e, e.Config, e.Host
 	r.net, r.cluster, r.sentinel, r.persist = s.Network(), s.Cluster(), s.Sentinel(), s.Persist()
-	r.wall, r.totals = e.Clock.Wall(), e.Stats.Totals()
+	r.wall = e.Clock.Wall()
 	r.rdb, r.aof = r.persist.Info(), r.persist.AOF.Info()
 	r.migrateSockets = s.MigrateSockets()
 	r.load = loadInfo{LoadInfo: s.Persist().Loading(), blocks: e.State.Any(state.Loading | state.FirstLoad)}
-	r.repl, r.slots = s.Replication().Info(in.World()), s.Slots().Info(in.World())
+	if r.chosen.need(replication) {
+		r.repl = s.Replication().Info(in.World())
+	}
+	r.slots = s.Slots().Info(in.World())
 	r.traffic.replIn, r.traffic.replOut = s.Replication().Traffic()
 	r.certs.server, r.certs.client, r.certs.ca = s.Certificates()
 	r.clients = clientSums{Sums: e.Sessions.Sums(), pause: r.currentPause()}
 	r.data.leftOut = s.Persist().Modules.LeftOut()
+	if r.chosen.need(totals) {
+		r.totals = e.Stats.Totals()
+	}
 	if r.chosen.need(groupStatus) {
 		r.group, _ = s.Group().Status()
 	}
