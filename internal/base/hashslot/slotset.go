@@ -109,9 +109,15 @@ func (s *SlotSet) Ranges() iter.Seq2[int, int] {
 // next returns the first slot at or after from that is in the set (if skip is 0) or not in it (if skip is all ones). It
 // returns Slots if there is none.
 func (s *SlotSet) next(from int, skip uint64) int {
-	for ; from < Slots; from = from | 63 + 1 {
-		if w := (s.word(from/64*8) ^ skip) >> (from % 64); w != 0 {
-			return from + bits.TrailingZeros64(w)
+	if from >= Slots {
+		return Slots
+	}
+	if w := (s.word(from/64*8) ^ skip) >> (from % 64); w != 0 {
+		return from + bits.TrailingZeros64(w)
+	}
+	for i := from/64*8 + 8; i <= len(s)-8; i += 8 {
+		if w := s.word(i); w != skip {
+			return 8*i + bits.TrailingZeros64(w^skip)
 		}
 	}
 	return Slots
