@@ -68,10 +68,10 @@ TEXT ·countAVX2(SB), NOSPLIT, $0-32
 
 block:
 	// The processor's own prefetcher stops at the end of each page. A prefetch beyond b does no harm.
-	PREFETCHT0 4096(SI)
-	PREFETCHT0 4160(SI)
-	PREFETCHT0 4224(SI)
-	PREFETCHT0 4288(SI)
+	PREFETCHT0 2048(SI)
+	PREFETCHT0 2112(SI)
+	PREFETCHT0 2176(SI)
+	PREFETCHT0 2240(SI)
 	VPXOR Y1, Y1, Y1
 	COUNT(0)
 	COUNT(32)
