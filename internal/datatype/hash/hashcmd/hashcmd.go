@@ -171,14 +171,6 @@ func reply(w *resp.Writer, v hash.Value) {
 	}
 }
 
-// text returns v as text. An integer is formatted into buf, which needs num.MaxIntLen bytes.
-func text(v hash.Value, buf []byte) []byte {
-	if v.IsInt {
-		return num.AppendInt(buf[:0], v.Int)
-	}
-	return v.Bytes()
-}
-
 // fieldBlock parses "FIELDS n field …", with step arguments per field. word is the index of FIELDS. It returns the
 // arguments of the fields, and a reader for the remaining arguments.
 func fieldBlock(c *command.Ctx, word, step int) (fields [][]byte, after command.Args, err error) {

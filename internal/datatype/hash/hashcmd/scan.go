@@ -1,7 +1,6 @@
 package hashcmd
 
 import (
-	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/hash"
 	"sigrun/internal/ds/dict"
@@ -34,11 +33,11 @@ func runHScan(c *command.Ctx) error {
 			_, n = c.W.Listpack(lp, listpack.First(lp), listpack.Len(lp))
 			return 0, n
 		}
-		var room [64]offheap.Ref
-		step := h.Scan(position, count, room[:0])
+		var refs [64]offheap.Ref
+		var room listpack.TextBuffer // out here, because a profile-guided build moves it to the heap
+		step := h.Scan(position, count, refs[:0])
 		step.Each(func(field, v hash.Value) bool {
-			var room [num.MaxIntLen]byte
-			name := text(field, room[:])
+			name := room.Text(field)
 			if !p.Matches(name) {
 				return true
 			}

@@ -1,10 +1,10 @@
 package setcmd
 
 import (
-	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/set"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/ds/listpack"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -101,15 +101,11 @@ func runSScan(c *command.Ctx) error {
 		return err
 	}
 	c.ReplyScan(&p, dict.SpareCursorBits, func(position uint64, count int) (next uint64, n int) {
-		var room [64]offheap.Ref
-		step := s.Scan(position, count, room[:0])
+		var refs [64]offheap.Ref
+		var room listpack.TextBuffer // out here, because a profile-guided build moves it to the heap
+		step := s.Scan(position, count, refs[:0])
 		step.Each(func(m set.Member) bool {
-			var room [num.MaxIntLen]byte
-			name := m.Bytes()
-			if m.IsInt {
-				name = num.AppendInt(room[:0], m.Int)
-			}
-			if p.Matches(name) {
+			if name := room.Text(m); p.Matches(name) {
 				c.W.Bulk(name)
 				n++
 			}
