@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,13 +28,16 @@ func limit(t *testing.T, c *testkit.Client, policy string, room int64) (most int
 // slack is what the Go heap may grow by while a test runs.
 const slack = 4 << 20
 
-// fill stores n keys of 1000 bytes, a thousand at a time, and returns the
-// number of errors.
+// lastSeed is the seed of the last value that fill has made.
+var lastSeed atomic.Int64
+
+// fill stores n keys of 1000 bytes, a thousand at a time, and returns the number of errors. The values are random and
+// differ from each other, so that compression frees nothing, even with a dictionary.
 func fill(c *testkit.Client, prefix string, n int, options ...string) (refused int) {
-	value := testkit.Noise(0, 1000) // incompressible, so that compression frees nothing
 	for from := 0; from < n; from += 1000 {
 		var batch [][]string
 		for i := from; i < min(from+1000, n); i++ {
+			value := testkit.Noise(int(lastSeed.Add(1)), 1000)
 			batch = append(batch, append([]string{"SET", prefix + strconv.Itoa(i), value}, options...))
 		}
 		for _, r := range c.Pipeline(batch...) {

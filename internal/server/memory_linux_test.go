@@ -35,13 +35,13 @@ func expectOOM(t *testing.T, reply testkit.Reply) {
 
 func TestDataStopsBelowTheMemoryLimit(t *testing.T) {
 	_, c := startLimited(t)
-	value := testkit.Noise(1, 100_000)
+	const size = 100_000
 	var reply testkit.Reply
-	for i := 0; i < 2*testMemoryLimit/len(value) && !reply.IsError(); i++ {
-		reply = c.Do("SET", fmt.Sprint(i), value)
+	for i := 0; i < 2*testMemoryLimit/size && !reply.IsError(); i++ {
+		reply = c.Do("SET", fmt.Sprint(i), testkit.Noise(i, size))
 	}
 	expectOOM(t, reply)
-	if stored := int(c.MustDo("DBSIZE").Int()) * len(value); stored < testMemoryLimit/2 || stored > testMemoryLimit {
+	if stored := int(c.MustDo("DBSIZE").Int()) * size; stored < testMemoryLimit/2 || stored > testMemoryLimit {
 		t.Errorf("%d bytes were stored under a limit of %d", stored, testMemoryLimit)
 	}
 }
@@ -81,7 +81,7 @@ func TestStalledSubscriberEvictsNothing(t *testing.T) {
 		"--client-output-buffer-limit", "pubsub 0 0 0")
 	value := testkit.Noise(1, 10_000)
 	for i := range 1000 {
-		c.MustDo("SET", fmt.Sprint(i), value)
+		c.MustDo("SET", fmt.Sprint(i), testkit.Noise(i, len(value)))
 	}
 	s.Dial(t).MustDo("SUBSCRIBE", "channel")
 	for sent := 0; c.MustDo("PUBLISH", "channel", value).Int() > 0; sent += len(value) {
@@ -148,7 +148,7 @@ func TestTrackedKeysEvictNothing(t *testing.T) {
 	s, c := startLimited(t, "--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru")
 	value := testkit.Noise(1, 10_000)
 	for i := range 1000 {
-		c.MustDo("SET", fmt.Sprint(i), value)
+		c.MustDo("SET", fmt.Sprint(i), testkit.Noise(i, len(value)))
 	}
 	tracker := s.Dial(t)
 	tracker.Hello(3)
