@@ -448,7 +448,7 @@ func TestBlockedClientsBesideASlowCommand(t *testing.T) {
 
 func TestDetachedCommandBlocksAndServes(t *testing.T) {
 	withSlowCommands(t, func(t *testing.T, r *slowRig) {
-		pops, moves := r.trap("blpop"), r.trap("lmove")
+		pops, sorts := r.trap("blpop"), r.trap("sort")
 		blocked := r.start(pops, longPop("to"), "ECHO after")
 		r.await("sigrun_slow_commands", 1)
 		pops.letGo()
@@ -456,11 +456,11 @@ func TestDetachedCommandBlocksAndServes(t *testing.T) {
 
 		r.look.MustDo("RPUSH", "from", "x")
 		r.await("sigrun_slow_commands", 0)
-		slow := r.start(moves, "LMOVE from to LEFT LEFT")
+		slow := r.start(sorts, "SORT from ALPHA STORE to")
 		r.await("sigrun_slow_commands", 1)
-		moves.letGo()
+		sorts.letGo()
 		pops.letGo() // the blocked command runs a second time
-		receive(t, slow, "x")
+		receive(t, slow, "1")
 		receive(t, blocked, "to x", "after")
 	})
 }
