@@ -42,9 +42,11 @@ func (c searcher) fillUnique(first, last, words int) {
 	end`, "0", strconv.Itoa(first), strconv.Itoa(last), strconv.Itoa(words))
 }
 
-// counted is the memory that counts towards maxmemory, give or take the buffers of clients.
+// counted is the memory that counts towards maxmemory, give or take the buffers of clients. It turns compression off,
+// because no write is refused while compression is freeing memory.
 func (c searcher) counted() int {
 	c.t.Helper()
+	c.run("CONFIG SET value-compression no")
 	c.await("INFO memory", "lazyfree_pending_objects:0") // no write is refused while lazy frees are pending
 	policy := c.run("CONFIG GET maxmemory-policy").Texts()[1]
 	low, high := 0, 1<<28
