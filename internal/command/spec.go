@@ -4,6 +4,8 @@
 // are in the packages whose names end in cmd.
 package command
 
+import "strings"
+
 // Flag is a property of a command that the server must know before running it.
 type Flag uint64
 
@@ -261,11 +263,10 @@ type Spec struct {
 	// ReadsValues, unless nil, reports whether this call reads values despite the flag NoValues, as SET with GET does.
 	ReadsValues func(argv [][]byte) bool
 
-	id      int
-	subName string // the last word of Name
-	brief   int    // largest argument count for which Brief is true
-	simple  simpleKeys
-	parent  *Spec
+	id     int
+	brief  int // largest argument count for which Brief is true
+	simple simpleKeys
+	parent *Spec
 }
 
 // ID is the dense index of s in its table, for counters.
@@ -345,5 +346,10 @@ func (s *Spec) ArityOK(n int) bool {
 // HasOptionsAndSubcommands reports whether s is a container that also runs with arguments of its own, as HOTKEYS does.
 func (s *Spec) HasOptionsAndSubcommands() bool { return len(s.Sub) > 0 && s.Syntax != "" }
 
-// SubName is the last word of s's name. s belongs to a table.
-func (s *Spec) SubName() string { return s.subName }
+// SubName is the last word of s's name.
+func (s *Spec) SubName() string {
+	if i := strings.IndexByte(s.Name, '|'); i >= 0 {
+		return s.Name[i+1:]
+	}
+	return s.Name
+}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"strings"
 
 	"sigrun/internal/net/resp"
 )
@@ -60,7 +59,6 @@ func NewTable(rows []*Spec, handlers map[string]Handler) (*Table, error) {
 func (t *Table) adopt(row, parent *Spec, handlers map[string]Handler, used map[string]bool) *Spec {
 	s := *row
 	s.parent = parent
-	s.subName = s.Name[strings.IndexByte(s.Name, '|')+1:]
 	s.Sub = nil
 	if h := handlers[s.Name]; h != nil {
 		s.Run = h
@@ -221,11 +219,17 @@ func Is(word []byte, w string) bool { return foldsTo(word, w) }
 // LookupSub returns the subcommand of s with the given name, ignoring case, or nil.
 func (s *Spec) LookupSub(name []byte) *Spec {
 	for _, sub := range s.Sub {
-		if foldsTo(name, sub.SubName()) {
+		if sub.hasSubName(name) {
 			return sub
 		}
 	}
 	return nil
+}
+
+// hasSubName reports whether name is s.SubName, ignoring case. It runs for each request, so it avoids a search.
+func (s *Spec) hasSubName(name []byte) bool {
+	bar := len(s.Name) - len(name) - 1
+	return bar >= 0 && s.Name[bar] == '|' && foldsTo(name, s.Name[bar+1:])
 }
 
 // Find returns the command or subcommand with a full name such as "config|get", ignoring case, or nil.

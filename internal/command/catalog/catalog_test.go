@@ -105,3 +105,20 @@ func TestFlags(t *testing.T) {
 		}
 	})
 }
+
+// Tools look subcommands up in the rows themselves, without building a table.
+func TestRowsFindTheirSubcommands(t *testing.T) {
+	eachRow(t, func(t *testing.T, s *command.Spec) {
+		for _, sub := range s.Sub {
+			name := sub.SubName()
+			if s.LookupSub([]byte(strings.ToUpper(name))) != sub {
+				t.Errorf("%s is not found by the name %q", sub.Name, name)
+			}
+			for _, wrong := range []string{"", name[1:], "|" + name, sub.Name} {
+				if s.LookupSub([]byte(wrong)) == sub {
+					t.Errorf("%s is found by the name %q", sub.Name, wrong)
+				}
+			}
+		}
+	})
+}
