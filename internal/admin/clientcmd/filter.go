@@ -21,6 +21,7 @@ type test func(s *session.Session, value []byte) bool
 // filter holds the conditions of CLIENT LIST or CLIENT KILL. A connection must meet all of them.
 type filter struct {
 	conditions []condition
+	byID       bool             // the ID option was given; without arguments, it matches nobody
 	ids        []uint64         // arguments of the ID option, ascending and distinct
 	notIDs     []uint64         // arguments of the NOT-ID option, ascending
 	skip       *session.Session // the caller's session with SKIPME yes, otherwise nil
@@ -36,7 +37,7 @@ type condition struct {
 
 // candidates returns the sessions that may match, apart from the link to a primary. The caller owns the slice.
 func (f *filter) candidates(all *session.Registry) (found []*session.Session) {
-	if len(f.ids) == 0 {
+	if !f.byID {
 		return all.Snapshot()
 	}
 	for _, id := range f.ids {
@@ -51,7 +52,7 @@ func (f *filter) matches(s *session.Session) bool {
 	if s == f.skip {
 		return false
 	}
-	if len(f.ids) > 0 && !hasID(f.ids, s) || hasID(f.notIDs, s) {
+	if f.byID && !hasID(f.ids, s) || hasID(f.notIDs, s) {
 		return false
 	}
 	for _, c := range f.conditions {
@@ -124,6 +125,7 @@ func parseFilter(c *command.Ctx, skipMe bool) (f filter, err error) {
 		case command.Is(word, "id") && not:
 			f.notIDs, used, err = parseIDs(f.notIDs, argv[1:])
 		case command.Is(word, "id"):
+			f.byID = true
 			f.ids, used, err = parseIDs(f.ids, argv[1:])
 		case len(argv) == 1:
 			err = command.ErrSyntax

@@ -19,12 +19,12 @@ func (f *filter) find(c *command.Ctx) (found []*session.Session) {
 		}
 	}
 	all := &exec.EngineOf(c).Sessions
-	if len(f.ids) == 0 {
-		all.Each(consider)
-	} else {
+	if f.byID {
 		for _, s := range f.candidates(all) {
 			consider(s)
 		}
+	} else {
+		all.Each(consider)
 	}
 	if s := all.Primary(); s != nil {
 		consider(s)
