@@ -173,24 +173,27 @@ func isSettled(info map[string]string) bool {
 	return info["quorum_state"] == "degraded" && info["quorum_voters_up"] == "1"
 }
 
-// Converge waits until the running members have applied all that the leader has, and checks that they have the same
-// digest. No client may be writing, and no key about to expire.
+// Converge is like Agree, but fails the test if the members differ, or if one of them has ever logged a difference.
 func (g *Group) Converge() {
 	g.t.Helper()
-	leader := g.Leader()
+	agreed := g.Agree()
 	for _, m := range g.Followers() {
-		m.AwaitOffsetOf(leader.Node)
 		if strings.Contains(m.Process.Log(), "data differ from the leader's") {
 			g.t.Fatalf("%s has found a difference to the leader", m.Listed)
 		}
-		if got, want := m.Digest(), leader.Digest(); got != want {
-			g.t.Fatalf("the digest is %s on %s, and %s on the leader %s", got, m.Listed, want, leader.Listed)
-		}
 	}
+	if agreed {
+		return
+	}
+	leader := g.Leader()
+	for _, m := range g.Followers() {
+		g.t.Logf("the digest is %s on %s", m.Digest(), m.Listed)
+	}
+	g.t.Fatalf("not all members have the digest %s of the leader %s", leader.Digest(), leader.Listed)
 }
 
 // Agree waits until the running members have applied all that the leader has, and reports whether they have the same
-// digest. No client may be writing. Unlike Converge it allows for keys that expire meanwhile.
+// digest. No client may be writing. It allows for keys that the leader expires or evicts meanwhile.
 func (g *Group) Agree() bool {
 	g.t.Helper()
 	leader, followers := g.Leader(), g.Followers()
