@@ -56,16 +56,32 @@ func (f *Fleet) CatchUp() {
 	}
 }
 
-// Converge is CatchUp, and then checks that all servers have the same digest.
+// Converge is CatchUp, and then checks that all servers have the same digest. If they differ because the primary has
+// expired or evicted keys meanwhile, it compares them again.
 func (f *Fleet) Converge() {
 	f.Primary.t.Helper()
-	f.CatchUp()
+	for {
+		position := f.Primary.position()
+		f.CatchUp()
+		difference := f.findDifference()
+		if difference == "" {
+			return
+		}
+		if f.Primary.position() == position {
+			f.Primary.t.Fatal(difference)
+		}
+	}
+}
+
+// findDifference describes the first replica whose digest is not that of the primary, or returns "".
+func (f *Fleet) findDifference() string {
 	want := f.Primary.Digest()
 	for _, replica := range f.Replicas {
 		if got := replica.Digest(); got != want {
-			f.Primary.t.Fatalf("the replica on port %s has the digest %s, want %s", replica.Port, got, want)
+			return fmt.Sprintf("the replica on port %s has the digest %s, want %s", replica.Port, got, want)
 		}
 	}
+	return ""
 }
 
 // ReplicaOf makes the node a replica of the server or proxy that listens on port, at Host.
