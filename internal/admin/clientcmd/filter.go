@@ -52,7 +52,9 @@ func (f *filter) matches(s *session.Session) bool {
 	if s == f.skip {
 		return false
 	}
-	if f.byID && !hasID(f.ids, s) || hasID(f.notIDs, s) {
+	isWanted := !f.byID || hasID(f.ids, s)
+	isExcluded := hasID(f.notIDs, s)
+	if !isWanted || isExcluded {
 		return false
 	}
 	for _, c := range f.conditions {
