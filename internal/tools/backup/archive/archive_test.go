@@ -214,6 +214,47 @@ func TestRunsAtOnceLeaveABackup(t *testing.T) {
 	}
 }
 
+// A run stands still before each of its file operations in turn, while another run commits its backup and prunes.
+func TestRunOvertakenAtEachStep(t *testing.T) {
+	finish := func(b *Backup) error {
+		if err := errors.Join(write(t, b, 1), b.Commit(t.Context(), io.Discard)); err != nil {
+			return err
+		}
+		_, err := b.Prune(t.Context(), 1, 0, io.Discard)
+		return err
+	}
+	began := time.Unix(1e9, 0)
+	for _, lead := range []time.Duration{-time.Second, time.Second} {
+		for step, reached := 0, true; reached; step++ {
+			disk := vfs.NewMem()
+			take(t, folderIn(disk), 1)
+			fast, err := Begin(t.Context(), folderIn(disk), "main", began.Add(lead))
+			testkit.NoError(t, err)
+			slow, err := Begin(t.Context(), folderIn(disk), "main", began)
+			testkit.NoError(t, err)
+
+			left := step
+			slow.store = folderIn(vfs.NewFaulty(disk, func(vfs.Op) vfs.Fault {
+				if left == 0 {
+					testkit.NoError(t, finish(fast))
+				}
+				left--
+				return vfs.Fault{}
+			}))
+			if err := finish(slow); err != nil {
+				t.Fatalf("overtaken at step %d: %v", step, err)
+			}
+			reached = left < 0
+
+			newest := slow
+			if reached && lead > 0 {
+				newest = fast
+			}
+			want(t, good(t, folderIn(disk)), newest)
+		}
+	}
+}
+
 func TestPruneRemovesOnlyAbandonedFiles(t *testing.T) {
 	s := store.Folder{FS: vfs.OS(""), Path: t.TempDir()}
 	now, past := time.Now(), time.Now().Add(-2*abandonedAfter)

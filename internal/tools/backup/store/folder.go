@@ -25,12 +25,19 @@ func (f Folder) Put(_ context.Context, name string, write func(io.Writer) error)
 	if err := vfs.MkdirDurable(f.FS, dir, 0o750); err != nil {
 		return err
 	}
-	err := vfs.ReplaceFile(f.FS, path, path+Unfinished, 0o640, write)
+	err := vfs.ReplaceFile(sharedFS{f.FS}, path, path+Unfinished, 0o640, write)
 	if err != nil {
 		_ = f.FS.Remove(dir) // succeeds only if the folder is empty
 	}
 	return err
 }
+
+// sharedFS is a file system in which another run may prune a backup as soon as its manifest has been renamed into
+// place, which is before its folder is synced. The Put has then taken effect, and nothing is left to make durable.
+type sharedFS struct{ vfs.FS }
+
+// SyncDir implements vfs.FS.
+func (s sharedFS) SyncDir(dir string) error { return unlessMissing(s.FS.SyncDir(dir)) }
 
 // Open implements Store.
 func (f Folder) Open(_ context.Context, name string) (io.ReadCloser, error) {
