@@ -3,11 +3,13 @@
 package netio
 
 import (
+	"bytes"
 	"fmt"
 	"hash/crc32"
 	"testing"
 
 	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/testkit"
 )
 
@@ -35,6 +37,29 @@ func TestLeftoverInputJoinsNewInput(t *testing.T) {
 	}
 	c.send("%s", tail)
 	c.expect(reply)
+}
+
+// A second copy of a long pipeline can be more than a container has left.
+func TestPartlyConsumedInputGrowsWithoutACopy(t *testing.T) {
+	const size = 4 << 20
+	bigbuf.Purge()
+	input := []byte(testkit.Noise(1, size))
+	l, c := &Loop{}, &Conn{}
+	c.received(copy(l.reserve(c, size), input))
+	c.offer()
+	c.Discard(10)
+	l.keep(c)
+
+	l.reserve(c, readRoom)
+	if !bytes.Equal(c.carry[c.carryAt:], input[10:]) {
+		t.Error("the unread input has changed")
+	}
+	next := bigbuf.Alloc(size)
+	if isFresh := bytes.Count(next[:size], []byte{0}) == size; !isFresh {
+		t.Error("the old buffer is still in memory")
+	}
+	bigbuf.Free(next)
+	l.dropCarry(c)
 }
 
 func TestReadSizeFollowsTheUnfinishedRequest(t *testing.T) {

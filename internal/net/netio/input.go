@@ -105,16 +105,15 @@ func (c *Conn) borrowed() bool { return c.large != nil && c.large.block != offhe
 // reserve makes room for n more bytes at the end of c's carry buffer and returns
 // that room, which may be larger. Consumed bytes at the front are dropped.
 func (l *Loop) reserve(c *Conn, n int) []byte {
-	unread := c.carry[c.carryAt:]
-	have := len(unread)
+	if c.carryAt > 0 { // never true for a borrowed block; see keep
+		c.carry, c.carryAt = append(c.carry[:0], c.carry[c.carryAt:]...), 0
+	}
+	have := len(c.carry)
 	switch {
 	case l.borrow(c, n):
 	case cap(c.carry) >= have+n:
-		if c.carryAt > 0 { // never true for a borrowed block; see keep
-			c.carry, c.carryAt = append(c.carry[:0], unread...), 0
-		}
-	case c.borrowed() || c.carryAt > 0 || cap(c.carry) < bigbuf.Min:
-		l.moveCarry(c, l.bufs.get(c.capacityFor(have+n)), unread)
+	case c.borrowed() || cap(c.carry) < bigbuf.Min:
+		l.moveCarry(c, l.bufs.get(c.capacityFor(have+n)), c.carry)
 	default:
 		c.carry = bigbuf.Grow(c.carry, c.capacityFor(have+n))
 	}
@@ -154,7 +153,7 @@ func (l *Loop) borrow(c *Conn, n int) bool {
 	in.to = 0
 	b, pin, ok := l.srv.opts.Space.BorrowFor(in.from, max(size, c.InputBytes()+n))
 	if ok {
-		l.moveCarry(c, b[:0], c.carry[c.carryAt:])
+		l.moveCarry(c, b[:0], c.carry)
 		in.block = pin
 	}
 	return ok

@@ -77,6 +77,13 @@ func (p *pool) take(size int, create func(size int) []byte) (m mapping) {
 	return m
 }
 
+// hasIdle reports whether take would now reuse a mapping of size bytes.
+func (p *pool) hasIdle(size int) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.ContainsFunc(p.idle, func(m mapping) bool { return len(m.b) == size })
+}
+
 // put takes back the mapping that begins where b does, if there is one.
 func (p *pool) put(b []byte, used int) {
 	p.mu.Lock()
@@ -175,11 +182,14 @@ func Free(b []byte) {
 
 // Grow returns a buffer with the bytes of b and room for at least n bytes in all. It takes over
 // b as Free does.
+//
+// A copy into fresh pages would need the memory of b twice, which can be more than a container has left. So Grow
+// enlarges the mapping of b, unless the pool has an idle one of the new size.
 func Grow(b []byte, n int) []byte {
 	if n <= cap(b) {
 		return b
 	}
-	if n > keptEach {
+	if !mappings.hasIdle(capacity(n)) {
 		if grown := mappings.remap(b, capacity(n)); grown != nil {
 			return grown[:len(b)]
 		}

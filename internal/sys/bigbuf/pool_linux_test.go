@@ -26,6 +26,24 @@ func TestPoolIsBoundedAndDrains(t *testing.T) {
 	Free(again)
 }
 
+func TestGrowCopiesOnlyIntoAnIdleBuffer(t *testing.T) {
+	noLeaks(t)
+	const size = 1 << 20
+	Purge()
+	first := Grow(append(Alloc(size), 'a'), 2*size)
+	if mappings.kept != 0 {
+		t.Errorf("Grow has left a second copy in %d bytes of the pool", mappings.kept)
+	}
+	idle := &first[0]
+	Free(first)
+
+	second := Grow(append(Alloc(size), 'b'), 2*size)
+	if &second[0] != idle || string(second) != "b" {
+		t.Errorf("Grow gave %q at %p, want b in the idle buffer at %p", second, second, idle)
+	}
+	Free(second)
+}
+
 func TestFreeTwicePanics(t *testing.T) {
 	b := Alloc(Min)
 	Free(b)
