@@ -56,27 +56,33 @@ func (f *Fleet) CatchUp() {
 	}
 }
 
-// Converge is CatchUp, and then checks that all servers have the same digest. If they differ because the primary has
-// expired or evicted keys meanwhile, it compares them again.
+// Converge is CatchUp, and then checks that all servers have the same digest.
 func (f *Fleet) Converge() {
 	f.Primary.t.Helper()
-	for {
-		position := f.Primary.position()
-		f.CatchUp()
-		difference := f.findDifference()
-		if difference == "" {
-			return
-		}
-		if f.Primary.position() == position {
-			f.Primary.t.Fatal(difference)
-		}
+	if difference := f.Primary.findDifference(f.Replicas); difference != "" {
+		f.Primary.t.Fatal(difference)
 	}
 }
 
-// findDifference describes the first replica whose digest is not that of the primary, or returns "".
-func (f *Fleet) findDifference() string {
-	want := f.Primary.Digest()
-	for _, replica := range f.Replicas {
+// findDifference describes the first replica whose digest is not that of n at the same offset, or returns "". No client
+// may be writing. But n may still expire or evict keys, so a comparison is repeated if the offset has moved during it.
+func (n *Node) findDifference(replicas []*Node) (difference string) {
+	n.t.Helper()
+	n.Await("a comparison of digests at one offset", func() bool {
+		position := n.position()
+		difference = n.compareDigests(replicas)
+		return difference == "" || n.position() == position
+	})
+	return difference
+}
+
+func (n *Node) compareDigests(replicas []*Node) (difference string) {
+	n.t.Helper()
+	for _, replica := range replicas {
+		replica.AwaitOffsetOf(n)
+	}
+	want := n.Digest()
+	for _, replica := range replicas {
 		if got := replica.Digest(); got != want {
 			return fmt.Sprintf("the replica on port %s has the digest %s, want %s", replica.Port, got, want)
 		}

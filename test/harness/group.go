@@ -176,36 +176,30 @@ func isSettled(info map[string]string) bool {
 // Converge is like Agree, but fails the test if the members differ, or if one of them has ever logged a difference.
 func (g *Group) Converge() {
 	g.t.Helper()
-	agreed := g.Agree()
+	difference := g.findDifference()
 	for _, m := range g.Followers() {
 		if strings.Contains(m.Process.Log(), "data differ from the leader's") {
 			g.t.Fatalf("%s has found a difference to the leader", m.Listed)
 		}
 	}
-	if agreed {
-		return
+	if difference != "" {
+		g.t.Fatal(difference)
 	}
-	leader := g.Leader()
-	for _, m := range g.Followers() {
-		g.t.Logf("the digest is %s on %s", m.Digest(), m.Listed)
-	}
-	g.t.Fatalf("not all members have the digest %s of the leader %s", leader.Digest(), leader.Listed)
 }
 
 // Agree waits until the running members have applied all that the leader has, and reports whether they have the same
 // digest. No client may be writing. It allows for keys that the leader expires or evicts meanwhile.
 func (g *Group) Agree() bool {
 	g.t.Helper()
-	leader, followers := g.Leader(), g.Followers()
-	for {
-		offset, want := leader.Field("master_repl_offset"), leader.Digest()
-		same := true
-		for _, m := range followers {
-			m.AwaitOffsetOf(leader.Node)
-			same = same && m.Digest() == want
-		}
-		if same || leader.Field("master_repl_offset") == offset {
-			return same
-		}
+	return g.findDifference() == ""
+}
+
+func (g *Group) findDifference() string {
+	g.t.Helper()
+	leader := g.Leader()
+	var followers []*Node
+	for _, m := range g.Followers() {
+		followers = append(followers, m.Node)
 	}
+	return leader.findDifference(followers)
 }

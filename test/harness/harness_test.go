@@ -23,6 +23,20 @@ func TestFleetSurvivesRestartOfReplica(t *testing.T) {
 	replica.Expect("$1\r\n7", "GET", "k")
 }
 
+// This is the control for all suites that compare the digests of a fleet or a group.
+func TestDifferenceAtTheSameOffsetIsFound(t *testing.T) {
+	t.Parallel()
+	f := StartFleet(t, Sigrun, Sigrun, Sigrun.With("replica-read-only no"))
+	f.Primary.Run("SET k right")
+	f.Converge()
+
+	wrong := f.Replicas[1]
+	wrong.Run("SET k wrong")
+	if got := f.Primary.findDifference(f.Replicas); !strings.Contains(got, "port "+wrong.Port) {
+		t.Errorf("findDifference = %q, want the replica on port %s", got, wrong.Port)
+	}
+}
+
 func TestProxy(t *testing.T) {
 	t.Parallel()
 	proxy := NewFilteringProxy(t, Sigrun.Start(t).Addr, Filters{
