@@ -42,9 +42,10 @@ func Discard(b []byte) {
 
 // mapping is a range of addresses in the pool.
 type mapping struct {
-	b     []byte
-	used  int  // length of the prefix that may be resident, in bytes
-	stale bool // already idle at the last Trim
+	b       []byte
+	used    int  // length of the prefix that may be resident, in bytes
+	written int  // length of the prefix that its last owner has filled, in bytes
+	stale   bool // already idle at the last Trim
 }
 
 // pool knows all mappings of the process.
@@ -62,12 +63,7 @@ var mappings = pool{taken: map[*byte]int{}}
 func (p *pool) take(size int, create func(size int) []byte) (m mapping) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for i := len(p.idle) - 1; i >= 0 && m.b == nil; i-- {
-		if len(p.idle[i].b) == size {
-			m = p.idle[i]
-			p.idle, p.kept = slices.Delete(p.idle, i, i+1), p.kept-m.used
-		}
-	}
+	m = p.popIdle(func(m mapping) bool { return len(m.b) == size })
 	if m.b == nil {
 		m.b = create(size)
 	}
@@ -77,11 +73,26 @@ func (p *pool) take(size int, create func(size int) []byte) (m mapping) {
 	return m
 }
 
-// hasIdle reports whether take would now reuse a mapping of size bytes.
-func (p *pool) hasIdle(size int) bool {
+// takeWritten is like take, but wants an idle mapping whose first n bytes are in memory already. It creates none.
+func (p *pool) takeWritten(size, n int) []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.ContainsFunc(p.idle, func(m mapping) bool { return len(m.b) == size })
+	m := p.popIdle(func(m mapping) bool { return len(m.b) == size && m.written >= n })
+	if m.b != nil {
+		p.taken[&m.b[0]] = size
+	}
+	return m.b
+}
+
+// popIdle removes the suitable idle mapping that was freed last, if there is one. p is locked.
+func (p *pool) popIdle(suits func(mapping) bool) mapping {
+	for i, m := range slices.Backward(p.idle) {
+		if suits(m) {
+			p.idle, p.kept = slices.Delete(p.idle, i, i+1), p.kept-m.used
+			return m
+		}
+	}
+	return mapping{}
 }
 
 // put takes back the mapping that begins where b does, if there is one.
@@ -97,7 +108,7 @@ func (p *pool) put(b []byte, used int) {
 	}
 	invariant.Assert(cap(b) == size, "bigbuf: a part of a buffer freed")
 	delete(p.taken, at)
-	m := mapping{b: b[:size], used: max(used, Min)}
+	m := mapping{b: b[:size], used: max(used, Min), written: len(b)}
 	if m.used > keptEach {
 		go unmapPages(m.b, m.used) // half a gigabyte takes some 40 ms
 		return
@@ -172,8 +183,8 @@ func Alloc(n int) []byte {
 	return make([]byte, 0, max(n, Min))
 }
 
-// Free gives back a buffer of Alloc or Grow, whatever its length. It ignores slices of the Go
-// heap.
+// Free gives back a buffer of Alloc or Grow, whatever its length. That length tells Grow how many of its
+// bytes are in memory. Free ignores slices of the Go heap.
 func Free(b []byte) {
 	if cap(b) >= Min {
 		mappings.put(b, cap(b))
@@ -184,17 +195,20 @@ func Free(b []byte) {
 // b as Free does.
 //
 // A copy into fresh pages would need the memory of b twice, which can be more than a container has left. So Grow
-// enlarges the mapping of b, unless the pool has an idle one of the new size.
+// copies b into pages that the pool holds anyway, or else enlarges the mapping of b, if the system allows that.
 func Grow(b []byte, n int) []byte {
 	if n <= cap(b) {
 		return b
 	}
-	if !mappings.hasIdle(capacity(n)) {
-		if grown := mappings.remap(b, capacity(n)); grown != nil {
-			return grown[:len(b)]
+	size := capacity(n)
+	grown := mappings.takeWritten(size, len(b))
+	if grown == nil {
+		if enlarged := mappings.remap(b, size); enlarged != nil {
+			return enlarged[:len(b)]
 		}
+		grown = Alloc(n)
 	}
-	grown := append(Alloc(n), b...)
+	grown = append(grown[:0], b...)
 	Free(b)
 	return grown
 }

@@ -1,6 +1,9 @@
 package bigbuf
 
-import "testing"
+import (
+	"bytes"
+	"testing"
+)
 
 func TestPoolIsBoundedAndDrains(t *testing.T) {
 	noLeaks(t)
@@ -26,22 +29,28 @@ func TestPoolIsBoundedAndDrains(t *testing.T) {
 	Free(again)
 }
 
-func TestGrowCopiesOnlyIntoAnIdleBuffer(t *testing.T) {
+func TestGrowCopiesOnlyIntoWrittenPages(t *testing.T) {
 	noLeaks(t)
 	const size = 1 << 20
-	Purge()
-	first := Grow(append(Alloc(size), 'a'), 2*size)
-	if mappings.kept != 0 {
-		t.Errorf("Grow has left a second copy in %d bytes of the pool", mappings.kept)
-	}
-	idle := &first[0]
-	Free(first)
+	text := bytes.Repeat([]byte("a"), size)
+	for _, written := range []int{0, size - 1, size} {
+		Purge()
+		idle := append(Alloc(2*size), text[:written]...)
+		Free(idle)
 
-	second := Grow(append(Alloc(size), 'b'), 2*size)
-	if &second[0] != idle || string(second) != "b" {
-		t.Errorf("Grow gave %q at %p, want b in the idle buffer at %p", second, second, idle)
+		b := Grow(append(Alloc(size), text...), 2*size)
+		if !bytes.Equal(b, text) {
+			t.Error("Grow has changed the bytes")
+		}
+		wantKept := 2 * size // the idle buffer, and no second copy of the text
+		if written == size {
+			wantKept = size // the old buffer, in exchange for the idle one
+		}
+		if mappings.kept != wantKept {
+			t.Errorf("with %d idle bytes written, the pool keeps %d bytes, want %d", written, mappings.kept, wantKept)
+		}
+		Free(b)
 	}
-	Free(second)
 }
 
 func TestFreeTwicePanics(t *testing.T) {
