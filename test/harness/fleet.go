@@ -71,7 +71,11 @@ func (n *Node) findDifference(replicas []*Node) (difference string) {
 	n.Await("a comparison of digests at one offset", func() bool {
 		position := n.position()
 		difference = n.compareDigests(replicas)
-		return difference == "" || n.position() == position
+		if difference == "" || n.position() == position {
+			return true
+		}
+		n.t.Logf("comparing again, because the primary has moved on from %s: %s", position, difference)
+		return false
 	})
 	return difference
 }
