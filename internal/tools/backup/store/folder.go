@@ -32,8 +32,8 @@ func (f Folder) Put(_ context.Context, name string, write func(io.Writer) error)
 	return err
 }
 
-// sharedFS is a file system in which another run may prune a backup as soon as its manifest has been renamed into
-// place, which is before its folder is synced. The Put has then taken effect, and nothing is left to make durable.
+// sharedFS is a file system in which another run may remove a file and its folder as soon as the file has been renamed
+// into place, which is before the folder is synced. That is the same as a removal just after Put, and so no error.
 type sharedFS struct{ vfs.FS }
 
 // SyncDir implements vfs.FS.
