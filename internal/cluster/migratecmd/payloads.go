@@ -64,7 +64,6 @@ func (p *payloads) free() {
 func (p *payloads) freeNow() {
 	if len(p.buf) >= bigbuf.Min {
 		bigbuf.Discard(p.buf)
-		p.buf = p.buf[:0] // or the pool would take these pages to be in memory
 	}
 	p.free()
 }
