@@ -3,7 +3,6 @@ package exec
 import (
 	"time"
 
-	"sigrun/internal/base/clock"
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/exec/internal/preempt"
 	"sigrun/internal/exec/session"
@@ -29,7 +28,7 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	w := e.loops[l.Index].worker
 	requests := 0
 	w.beginTick(l, ready)
-	for len(w.tick.unparsed) > 0 && !w.output.full() && !e.State.Any(state.Exhausted) {
+	for len(w.tick.unparsed) > 0 && !w.output.full() && !e.Halted() {
 		if requests > 0 {
 			w.turn.refreshTime(e.Clock.Mono()) // many quick commands take long too
 			e.Limiter.Poll()
@@ -46,14 +45,11 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	// This comes after the worker lock is unlocked, so that a command that needs all partitions does not wait for the
 	// disk.
 	w.makeDurable(requests)
-	if e.State.Any(state.Exhausted) {
-		clock.Sleep(exhaustedPause)
-	}
 }
 
-// While the governor deals with exhausted memory, no request is even parsed, because that takes memory too. The loop
-// still has to send replies and close clients, so it only pauses for exhaustedPause after each tick.
-const exhaustedPause = time.Millisecond
+// Halted implements netio.Options.Halted. While the governor deals with exhausted memory, no request is even read or
+// parsed, because that takes memory too.
+func (e *Engine) Halted() bool { return e.State.Any(state.Exhausted) }
 
 func (w *worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
 	w.beginTurn(l)

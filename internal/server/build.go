@@ -169,6 +169,7 @@ func (s *Server) buildNetwork() (err error) {
 		Clock:      s.opt.Clock,
 		Fixed:      s.opt.Config.Bool(config.IOThreadsAlwaysActive),
 		Space:      s.ks.Space(),
+		Halted:     s.engine.Halted,
 		Limiter:    s.limiter,
 		Handshakes: max(1, s.cpus/2),
 		HandshakeFailed: func(err error, remote, local string) {

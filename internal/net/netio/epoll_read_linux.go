@@ -57,6 +57,11 @@ func (e *epollLoop) readsWhilePaused(c *Conn) bool {
 // read takes what c's socket has, into the arena or into c's carry buffer.
 func (e *epollLoop) read(c *Conn) {
 	l := e.l
+	// A read need not lead to a turn, and the reads of many connections can add up to more than the reserve.
+	l.srv.opts.Limiter.Poll()
+	if l.srv.opts.Halted() {
+		return // the next poll reports the input again
+	}
 	if c.seen != l.epoch {
 		c.seen = l.epoch
 		e.moderator.sent()

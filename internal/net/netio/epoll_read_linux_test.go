@@ -6,7 +6,9 @@ import (
 	"bytes"
 	"fmt"
 	"hash/crc32"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/bigbuf"
@@ -73,5 +75,33 @@ func TestReadSizeFollowsTheUnfinishedRequest(t *testing.T) {
 		if got := c.readSize(); got != step.readSize {
 			t.Errorf("step %d: after Want(%d), readSize = %d, want %d", i, step.want, got, step.readSize)
 		}
+	}
+}
+
+// One read from each of a few hundred connections can be more than a container has left.
+func TestHaltedLoopReadsNothing(t *testing.T) {
+	for _, name := range []string{"epoll", "epoll+tls"} {
+		t.Run(name, func(t *testing.T) {
+			var halted atomic.Bool
+			s, _, addr := start(t, Options{Driver: DriverEpoll, Loops: 1, CronEvery: time.Hour, Halted: halted.Load})
+			c, l := dial(t, addr), s.Loops()[0]
+			c.send("echo before\n")
+			c.expect("+before")
+
+			halted.Store(true)
+			turnsBefore, _, _ := l.Work()
+			bytesBefore, _ := l.Traffic()
+			c.send("echo after\n")
+			testkit.Eventually(t, "turns that are caused by the waiting input", func() bool {
+				turns, _, _ := l.Work()
+				return turns > turnsBefore+10
+			})
+			if bytesNow, _ := l.Traffic(); bytesNow != bytesBefore {
+				t.Errorf("the halted loop has read %d bytes", bytesNow-bytesBefore)
+			}
+
+			halted.Store(false)
+			c.expect("+after")
+		})
 	}
 }

@@ -64,9 +64,12 @@ type Options struct {
 	// Space, if set, lends the blocks that large values are read into; see Conn.Expect. It must
 	// outlive the server.
 	Space *offheap.Space
-	// Limiter, if set, is polled after each turn. While it enforces a limit, large requests take turns (see package
-	// readlimit). While memory is short, paused connections are not read, and see Loop.Crowded.
+	// Limiter, if set, is polled before each read and after each turn. While it enforces a limit, large requests take
+	// turns (see package readlimit). While memory is short, paused connections are not read, and see Loop.Crowded.
 	Limiter *memlimit.Limiter
+	// Halted, if set, reports whether the handler consumes no input for the moment. The epoll driver then leaves the
+	// input in the sockets. Output, messages and Cron go on. All loops call Halted.
+	Halted func() bool
 	// Clock is clock.Real by default. It paces Cron; it never decides about I/O.
 	Clock clock.Clock
 	// Handshakes bounds the TLS handshakes that compute at the same time, by default
@@ -114,6 +117,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Limiter == nil {
 		o.Limiter = &memlimit.Limiter{}
+	}
+	if o.Halted == nil {
+		o.Halted = func() bool { return false }
 	}
 	if o.Clock == nil {
 		o.Clock = clock.Real

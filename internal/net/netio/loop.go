@@ -197,7 +197,13 @@ func (l *Loop) turn() {
 	l.emptyArena()
 	l.holds.barrier = 0
 	l.srv.opts.Limiter.Poll()
+	if l.srv.opts.Halted() {
+		clock.Sleep(haltedPause)
+	}
 }
+
+// haltedPause keeps a loop from spinning on the input that waits while Options.Halted is true.
+const haltedPause = time.Millisecond
 
 func (l *Loop) emptyArena() {
 	l.Out = l.arena.Reset(l.Out)

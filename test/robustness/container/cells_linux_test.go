@@ -52,6 +52,7 @@ var cells = []cell{
 	{"conns", plainConnections},
 	{"tls", tlsConnections},
 	{"pipeline", wholePipelines},
+	{"senders", manyPipelines},
 	{"watch", watchers},
 	{"blocked", blockedClients},
 	{"tracking", trackedKeys},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -242,11 +243,16 @@ func wholePipelines(tr *trial) {
 	s, secure := tr.startWithTLS()
 	s.fill()
 	clients := []*testkit.Client{tr.dial(s.plain()), tr.dial(secure)}
+	clients[1].MustDo("PING") // the time limit of the handshake may pass before this client has its turn
 	expectKeys, readers := s.keepsKeys(), s.newReaders()
 	sendAll := func(when string) {
 		for i, c := range clients {
 			name := []string{"plain", "TLS"}[i] + " pipeline " + when
-			s.overwriteUntil("the "+name, tr.beside(func() { sendWhole(tr, name, c) }))
+			s.overwriteUntil("the "+name, tr.beside(func() {
+				if err := sendWhole(tr, name, c); err != nil {
+					tr.Errorf("the %s has %v", name, err)
+				}
+			}))
 		}
 	}
 
@@ -257,18 +263,35 @@ func wholePipelines(tr *trial) {
 	drain(readers)
 }
 
+// manyPipelines has more such clients at once than fit. Each must get its replies or be closed, and none may hang.
+func manyPipelines(tr *trial) {
+	s := tr.start().fill()
+	expectKeys := s.keepsKeys()
+	senders := repeat(32, func() func() {
+		c := tr.dial(s.plain())
+		return func() {
+			if err := sendWhole(tr, "pipeline", c); err != nil {
+				s.noteClosed("pipelines", err)
+			}
+		}
+	})
+	s.overwriteUntil("the pipelines", tr.beside(senders...))
+	expectKeys()
+}
+
 // sendWhole sends 20 MB, and then reads 20 MB. Each reply is as long as its request, so the server holds the same
-// amount whether it runs the commands or lets them wait.
-func sendWhole(tr *trial, name string, c *testkit.Client) {
+// amount whether it runs the commands or lets them wait. It returns the error of the connection.
+func sendWhole(tr *trial, name string, c *testkit.Client) error {
 	requests := repeat(20*mb/valueSize, func() []string { return []string{"ECHO", noise(valueSize)} })
 	replies, err := c.TryPipeline(requests...)
-	if err != nil {
-		tr.Errorf("the %s has ended after %d of %d replies: %v", name, len(replies), len(requests), err)
-	}
 	for i, reply := range replies {
 		if reply.Text != requests[i][1] {
 			tr.Errorf("reply %d of the %s is %.100q", i, name, reply.Raw)
-			return
+			break
 		}
 	}
+	if err != nil {
+		return fmt.Errorf("ended after %d of %d replies: %w", len(replies), len(requests), err)
+	}
+	return nil
 }
