@@ -92,6 +92,8 @@ func TestHaltedLoopReadsNothing(t *testing.T) {
 			turnsBefore, _, _ := l.Work()
 			bytesBefore, _ := l.Traffic()
 			c.send("echo after\n")
+			// The hang-up arrives with the request, which must still be answered.
+			testkit.NoError(t, c.Conn.(interface{ CloseWrite() error }).CloseWrite())
 			testkit.Eventually(t, "turns that are caused by the waiting input", func() bool {
 				turns, _, _ := l.Work()
 				return turns > turnsBefore+10
@@ -102,6 +104,7 @@ func TestHaltedLoopReadsNothing(t *testing.T) {
 
 			halted.Store(false)
 			c.expect("+after")
+			c.expectEOF()
 		})
 	}
 }
