@@ -47,8 +47,8 @@ func (e *Engine) Tick(l *netio.Loop, ready []*netio.Conn) {
 	w.makeDurable(requests)
 }
 
-// Halted implements netio.Options.Halted. While the governor deals with exhausted memory, no request is even read or
-// parsed, because that takes memory too.
+// Halted implements netio.Options.Halted. While the governor deals with exhausted memory, no request is even parsed,
+// because that takes memory too.
 func (e *Engine) Halted() bool { return e.State.Any(state.Exhausted) }
 
 func (w *worker) beginTick(l *netio.Loop, ready []*netio.Conn) {
