@@ -159,7 +159,7 @@ func (c *changes) plan() {
 	if t.n.data.state == standalone {
 		return
 	}
-	for _, planner := range [...]func(*Metadata) *change{c.admit, c.promote, c.form, c.raiseLevel} {
+	for _, planner := range [...]func(*Metadata) *change{c.raiseLevel, c.admit, c.promote, c.form} {
 		if next := planner(t.n.committed.meta); next != nil {
 			c.queue = append(c.queue, request{prepare: func(*Metadata) (change, error) { return *next, nil }})
 			return
@@ -206,22 +206,4 @@ func (c *changes) form(meta *Metadata) *change {
 	}
 	c.t.n.noticef("All %d members vote. The group has formed.", len(meta.Members))
 	return &change{Formed: true}
-}
-
-// raiseLevel moves to the highest format level that all members have announced in this term.
-func (c *changes) raiseLevel(meta *Metadata) *change {
-	level := c.t.n.cfg.Level
-	for _, m := range meta.Members {
-		switch f := c.t.followers.of(m.ID); {
-		case !c.t.followers.up(m):
-			return nil
-		case f != nil:
-			level = min(level, f.report.Level)
-		}
-	}
-	if level <= meta.Level {
-		return nil
-	}
-	c.t.n.noticef("All members support format level %d. Upgrading the group to that level.", level)
-	return &change{Level: level}
 }

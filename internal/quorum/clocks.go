@@ -141,8 +141,7 @@ func (c *clocks) judgeJump() {
 	n := c.t.n
 	hasAnswered := func(m Member) bool {
 		_, known := c.read(m)
-		f := c.t.followers.of(m.ID)
-		return known || f != nil && c.t.followers.up(m) && f.report.Clock.Echo == 0 // old builds send no Echo
+		return known
 	}
 	c.update()
 	switch {

@@ -31,6 +31,7 @@ type discovery struct {
 	contacts []*contact
 	// sender is the member that sent the latest message. A new member knows no other address until it has a snapshot.
 	sender     Member
+	tooOld     map[ID]bool   // the servers below Config.OldestLevel, whose messages are ignored
 	suspecting bool          // the link to the leader has broken
 	retryAt    time.Duration // when to probe the suspected leader again
 	own        problem       // what is wrong with this server
@@ -220,6 +221,7 @@ func (n *Node) Probed(addr Addr, hello *Hello, err error) {
 	c.probing, c.hello, c.authFailed = false, hello, errors.Is(err, ErrWrongSecret)
 	if hello != nil {
 		c.seenAt = n.now
+		d.noteLevel(hello.ID, hello.Level)
 	}
 	if errors.Is(err, ErrRefused) { // refused probes are cheap, and the server may be back at any moment
 		c.pause = 0

@@ -13,14 +13,15 @@
 // events to it, and carries out the actions that it returns. Package quorum/member does that in a server, and
 // test/sim/quorum in a simulation. A step is [Node.At], any number of events, and [Node.Actions].
 //
-// Each part of a node has its own type and file:
+// Each part of a node has its own file:
 //
 //	consensus   the library's RawNode, and what it has committed
 //	disk        the queue of writes to the log
 //	election    when a follower stands for election
 //	leadership  one term as the leader: proposals, the lease, the followers' progress
 //	pacing      the leader's appends that can wait a moment
-//	changes     the leader's changes of the metadata: members, shared settings, the format level
+//	changes     the leader's changes of the metadata: members, shared settings
+//	levels      the format level, and keeping out releases that are too old
 //	clocks      the leader's view of the wall clocks, by which keys expire
 //	handover    the planned end of a leadership
 //	data        which job the keyspace does next: load, apply, lead or step down

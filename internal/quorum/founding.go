@@ -124,7 +124,7 @@ func (f *founding) hasData() bool {
 func (f *founding) metadata() *Metadata {
 	n := f.n
 	meta := &Metadata{Layout: n.cfg.Layout, Serves: n.data.state == standalone, Index: n.committed.index + 1}
-	meta.Level = max(n.cfg.FirstLevel, 1)
+	meta.Level = n.cfg.Level
 	if f.recovers() {
 		old := n.committed.meta
 		meta.Level = old.Level

@@ -34,7 +34,7 @@ type Facts struct {
 	Ports       Ports           `json:",omitzero"`
 	HasReplicas bool            `json:",omitempty"` // the member has ordinary replicas
 	Sharded     bool            `json:",omitempty"` // the setting quorum-sharded
-	// Priority is the setting quorum-priority, 0 or more. A release that lacks the setting reports the default, 0.
+	// Priority is the setting quorum-priority, 0 or more.
 	Priority int `json:",omitempty"`
 	// Stopping says that the member is shutting down. It votes and stores entries during its last save, but runs no
 	// commands.

@@ -9,13 +9,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Level is the format level of this release. A release raises it when it adds a kind of entry, an effect or a part of
-// a snapshot that the release before cannot read. A group runs at the lowest level of its members.
-//
-// Level 2 has the records of package shards, and Shared.From. Level 3 has those records in a PING, and
-// Shared.Roles.
-const Level = 3
-
 // ID is the identity of a member. It is random, and lives and dies with the member's directory. 0 is nobody.
 type ID uint64
 
@@ -116,8 +109,7 @@ type change struct {
 	Formed bool    `json:",omitempty"`
 	Level  int     `json:",omitempty"`
 	Shared *Shared `json:",omitempty"`
-	// Mark sets Term.Mark, and excludes all other fields. It is encoded as a change because older releases ignore
-	// unknown fields.
+	// Mark sets Term.Mark, and excludes all other fields.
 	Mark uint64 `json:",omitempty"`
 }
 

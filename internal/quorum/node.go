@@ -25,13 +25,11 @@ const (
 
 // Config is what a node needs to know. It does not change.
 type Config struct {
-	Members []Addr        // the setting quorum-members
-	Timeout time.Duration // the election timeout; at least 3*Beat
-	Layout  string        // the settings that shape the keyspace, as shown in messages
-	// FirstLevel is the format level of a group that this server founds. 0 means 1, which any release can join.
-	FirstLevel int
-	HasFiles   bool // the server has data from before the group
-	Serving    bool // the server is serving its own data; it may bootstrap a group, but not join one
+	Members  []Addr        // the setting quorum-members
+	Timeout  time.Duration // the election timeout; at least 3*Beat
+	Layout   string        // the settings that shape the keyspace, as shown in messages
+	HasFiles bool          // the server has data from before the group
+	Serving  bool          // the server is serving its own data; it may bootstrap a group, but not join one
 
 	Files recovery.Files // what an empty server has in its dir
 
@@ -48,7 +46,8 @@ type Config struct {
 	BufferSize uint64
 
 	// These are for tests. 0 means the default.
-	Level     int
+	Level, OldestLevel int
+
 	EntrySize int           // maximum bytes of effects in one entry
 	MaxBehind uint64        // bytes by which the commit, the leader's disk or the best follower's data may lag
 	Probation time.Duration // initial time that a member must stay healthy before its priority counts
@@ -103,7 +102,7 @@ type Node struct {
 // New returns a node for log. damage is the *wal.DamageError that wal.Open returned with it, or nil. now comes from a
 // monotonic clock that keeps running while the machine is suspended. An error says why the server must not start.
 func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, error) {
-	cfg.Level = cmp.Or(cfg.Level, Level)
+	cfg.Level, cfg.OldestLevel = cmp.Or(cfg.Level, Level), cmp.Or(cfg.OldestLevel, OldestLevel)
 	cfg.BufferSize = cmp.Or(cfg.BufferSize, DefaultMaxBehind)
 	cfg.EntrySize = cmp.Or(cfg.EntrySize, min(DefaultEntrySize, int(cfg.BufferSize/maxInflightEntries)))
 	cfg.MaxBehind = cmp.Or(cfg.MaxBehind, DefaultMaxBehind)
@@ -112,6 +111,7 @@ func New(cfg Config, log *wal.Log, damage error, now time.Duration) (*Node, erro
 	n.disk.n, n.election.n, n.data.n, n.snapshots.n, n.compaction.n, n.discovery.n = n, n, n, n, n, n
 	n.recoverer.n, n.forks.n, n.repairs.n, n.clock.n = n, n, n, n
 	n.data.rescue.d = &n.data
+	n.discovery.tooOld = map[ID]bool{}
 	n.probation.length = cfg.Probation
 	if cfg.Serving {
 		n.data.state = standalone
@@ -227,7 +227,10 @@ func (n *Node) advance() {
 // Receive reports a message from another member. It ignores one that is not for Conditions.Self. The driver must then
 // close the connection, so that the sender learns of the loss and looks the address up again.
 func (n *Node) Receive(m Message) {
-	if m.To != n.id || n.id == 0 {
+	if m.Report != nil {
+		n.discovery.noteLevel(m.From, m.Report.Level)
+	}
+	if m.To != n.id || n.id == 0 || n.discovery.tooOld[m.From] {
 		return
 	}
 	if n.group == "" {

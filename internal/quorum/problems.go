@@ -21,6 +21,8 @@ func (d *discovery) blockedReason(addr Addr, hello *Hello, err error) string {
 			"allow both server and client authentication.", addr, err)
 	case hello == nil:
 		return fmt.Sprintf("Cannot reach %s at its quorum port %s: %v", addr.Client(), addr.Link(), err)
+	case hello.Level < n.cfg.OldestLevel:
+		return TooOld(addr, hello.Level).Error() + "."
 	case hello.Group != "" && n.group != "" && hello.Group != n.group:
 		return recovery.ExplainOtherGroup(addr.String(), hello.Group, n.group)
 	case d.isAlias(addr, hello):

@@ -32,10 +32,8 @@ func (n *Node) SendSample(sample *Sample) {
 	}
 	version := n.cfg.Facts().Version
 	for _, f := range t.followers.all {
-		// Samples are comparable only within a release. Old builds, which send no Clock.Echo, do not know samples and
-		// would close the link.
-		readsSamples := f.report.Version == version && f.report.Clock.Echo != 0
-		if readsSamples && !f.silent && f.report.Loaded {
+		// Samples are comparable only within a release.
+		if f.report.Version == version && !f.silent && f.report.Loaded {
 			n.discovery.send(f.id, Message{Sample: sample})
 		}
 	}

@@ -32,8 +32,6 @@ func StartShards(t testing.TB, groups, members int, settings ...string) *Shards 
 	}
 	for _, g := range s.Groups {
 		g.Settle()
-		leader := g.Leader()
-		leader.Await("a format level with shards", func() bool { return leader.Number("quorum_format_level") >= 2 })
 	}
 	return s
 }

@@ -113,7 +113,7 @@ func (f *forwarder) forward(c *command.Ctx, send sender) error {
 			switch {
 			case errors.Is(err, quorum.ErrUnknown):
 				s.Quit()
-			case err == errNotForwarded && isMessage && f.d.router.Relays(): // the leader may be of an older release
+			case err == errNotForwarded && isMessage && f.d.router.Relays(): // the client may reach the leader itself
 				return f.d.shards.Moved(s, hashslot.Slot([]byte(words[1])))
 			case err != nil:
 				return err

@@ -18,7 +18,6 @@ import (
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/pipe"
 	"sigrun/internal/quorum/recovery"
-	"sigrun/internal/quorum/shards"
 	"sigrun/internal/quorum/transport"
 	"sigrun/internal/quorum/wal"
 	"sigrun/internal/sys/proc"
@@ -71,14 +70,13 @@ func newDriver(o *Options, files persist.Group, from origin) (*driver, error) {
 func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 	cfg := d.Config
 	return quorum.Config{
-		Members:    members,
-		Timeout:    d.tasks.timeout,
-		Layout:     layout(cfg),
-		FirstLevel: firstLevel(cfg),
-		HasFiles:   from.hasFiles,
-		Files:      from.leftovers,
-		Serving:    from.serving,
-		Random:     rng.NewRandom(),
+		Members:  members,
+		Timeout:  d.tasks.timeout,
+		Layout:   layout(cfg),
+		HasFiles: from.hasFiles,
+		Files:    from.leftovers,
+		Serving:  from.serving,
+		Random:   rng.NewRandom(),
 		Facts: func() quorum.Facts {
 			return quorum.Facts{
 				Version:     version.Sigrun,
@@ -145,14 +143,6 @@ func (o *Options) maxRelayed() int {
 		most = min(most, free/2)
 	}
 	return int(most)
-}
-
-// firstLevel returns the format level of a group that this server creates.
-func firstLevel(cfg *config.Store) int {
-	if cfg.Bool(config.QuorumSharded) {
-		return shards.PingLevel
-	}
-	return 1
 }
 
 // layout describes the settings that shape the keyspace, for comparison with the other members.

@@ -89,16 +89,3 @@ func (sh *sharing) dropRoles(shared *quorum.Shared) {
 		}
 	}
 }
-
-// rolesLevel is the format level from which all members know roles.
-const rolesLevel = 3
-
-// checkRolesAreKnown refuses a change with roles while a member would ignore them, and with them their holders' rules.
-func (d *driver) checkRolesAreKnown(change *quorum.Shared) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if len(change.Roles) > 0 && d.node.Status().Level < rolesLevel {
-		return command.ReplyError("ERR Not all members of the group are known to support roles. Upgrade them first.")
-	}
-	return nil
-}

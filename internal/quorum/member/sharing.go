@@ -117,9 +117,6 @@ func (sh *sharing) commit(r *request, preview preview, answer func(reply string,
 	var reply string
 	var err error
 	d.Background.StopTheWorld(func(*exec.World) { change, reply, err = preview() })
-	if err == nil {
-		err = d.checkRolesAreKnown(change)
-	}
 	if err != nil {
 		answer(reply, err)
 		return

@@ -24,8 +24,7 @@ const (
 	maxPreamble = 512 << 10
 	// goAhead is the byte with which the leader accepts a preamble. To refuse, the leader closes the connection.
 	goAhead = '+'
-	// goAheadAsUser replaces goAhead for a preamble with a Login. It exposes an older leader, which ignores that field
-	// and would run the commands as the default user.
+	// goAheadAsUser replaces goAhead for a preamble with a Login.
 	goAheadAsUser = 'U'
 )
 
@@ -46,8 +45,7 @@ type preamble struct {
 	// Link marks a connection from another group instead of a client; see OpenLink. Group is then only a prefix of the
 	// name.
 	Link bool `json:",omitempty"`
-	// Resets says that the follower resets the connection once it has read to the end; see netio.Origin.Resets. Older
-	// releases neither send nor read it.
+	// Resets says that the follower resets the connection once it has read to the end; see netio.Origin.Resets.
 	Resets bool `json:",omitempty"`
 }
 

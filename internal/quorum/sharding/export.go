@@ -23,7 +23,7 @@ import (
 // A slot move is streamed as ordinary commands between these stages of QUORUM IMPORT. The target replies only to the
 // stages, each time after its commit, and to the first command that fails. The reply to a stage is the target's Unix
 // time in milliseconds, 1 if it has search indexes or else 0, and its free capacity in bytes. A capacity of 0 means no
-// limit, and older versions omit it.
+// limit.
 const (
 	stageBegin = "BEGIN" // takes the encoded move as its argument
 	stageSync  = "SYNC"

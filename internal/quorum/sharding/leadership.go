@@ -333,8 +333,5 @@ func notReadyReason(group *quorum.Status) string {
 			return fmt.Sprintf("the member %s needs cluster-enabled yes and quorum-sharded yes", m.Addr)
 		}
 	}
-	if group.Level < shards.Level {
-		return "the group has not reached format level 2 yet. Try again when quorum_state is ok"
-	}
 	return ""
 }

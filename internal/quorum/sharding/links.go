@@ -158,16 +158,19 @@ func (l *link) rest(ctx context.Context, d time.Duration) {
 func (l *link) exchangeStatuses(replied func()) error {
 	t := l.t
 	contact, ctx := l.destination()
-	conn, err := t.s.dial(ctx, contact.Addrs, "") // the group may have been replaced
+	conn, leader, err := t.s.dialLeader(ctx, contact.Addrs, "") // the group may have been replaced
 	if err != nil {
 		if now := t.s.discover(ctx, contact.Addrs); len(now) > len(contact.Addrs) {
-			conn, err = t.s.dial(ctx, now, "")
+			conn, leader, err = t.s.dialLeader(ctx, now, "")
 		}
 	}
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
+	if err := l.checkLevel(ctx, leader); err != nil {
+		return err
+	}
 	for last := (*shards.Status)(nil); ; {
 		contact, _ = l.destination()
 		request := t.status(last)
@@ -182,6 +185,16 @@ func (l *link) exchangeStatuses(replied func()) error {
 		l.setLast(last)
 		l.rest(ctx, heartbeat)
 	}
+}
+
+// checkLevel fails if the shard's leader is too old. Only a probe tells its format level.
+func (l *link) checkLevel(ctx context.Context, leader quorum.Addr) error {
+	hello, err := l.t.s.Member.Probe(ctx, leader)
+	if err == nil && hello.Level < quorum.OldestLevel {
+		err = quorum.TooOld(leader, hello.Level)
+		l.markDown(err)
+	}
+	return err
 }
 
 // report passes a reply on to the machine.
@@ -210,7 +223,8 @@ func (l *link) setLast(reply *shards.Status) {
 
 func (l *link) markDown(why error) {
 	l.mu.Lock()
-	id, isNew := l.contact.Shard, l.failure == nil
+	isNew := l.failure == nil || errors.Is(why, quorum.ErrTooOld) && !errors.Is(l.failure, quorum.ErrTooOld)
+	id := l.contact.Shard
 	l.failure = why
 	if isNew {
 		l.dropConnections()
@@ -250,6 +264,9 @@ func (s *Service) Status(request []byte) ([]byte, error) {
 	if err != nil {
 		return nil, command.ReplyError("ERR " + err.Error())
 	}
+	if _, failure := t.links.state(caller.Shard); errors.Is(failure, quorum.ErrTooOld) {
+		return nil, command.ReplyError("ERR " + failure.Error())
+	}
 	t.deliver(caller)
 	t.links.calledBy(caller)
 	if !caller.WantsSizes {
@@ -269,9 +286,21 @@ func (s *Service) Status(request []byte) ([]byte, error) {
 // dial connects to whichever of members is the leader, provided that the name of its group begins with group. It tries
 // all at once, because the last known leader may be frozen. The connection closes when ctx ends.
 func (s *Service) dial(ctx context.Context, members []quorum.Addr, group string) (*client.Conn, error) {
+	conn, _, err := s.dialLeader(ctx, members, group)
+	return conn, err
+}
+
+// dialLeader is dial, and also returns the leader's address.
+func (s *Service) dialLeader(
+	ctx context.Context, members []quorum.Addr, group string,
+) (*client.Conn, quorum.Addr, error) {
+	type leader struct {
+		conn net.Conn
+		addr quorum.Addr
+	}
 	attempts, giveUp := context.WithTimeout(ctx, downTimeouts*s.timeout)
 	defer giveUp()
-	opened, failures := make(chan net.Conn), make(chan error, len(members))
+	opened, failures := make(chan leader), make(chan error, len(members))
 	for _, addr := range members {
 		go func() {
 			conn, err := s.Member.OpenLink(attempts, addr, group)
@@ -280,7 +309,7 @@ func (s *Service) dial(ctx context.Context, members []quorum.Addr, group string)
 				return
 			}
 			select {
-			case opened <- conn:
+			case opened <- leader{conn, addr}:
 			case <-attempts.Done():
 				_ = conn.Close() // nothing was sent
 				failures <- attempts.Err()
@@ -290,12 +319,12 @@ func (s *Service) dial(ctx context.Context, members []quorum.Addr, group string)
 	var last error
 	for range members {
 		select {
-		case conn := <-opened:
-			return client.NewConn(closingWith(ctx, conn)), nil
+		case found := <-opened:
+			return client.NewConn(closingWith(ctx, found.conn)), found.addr, nil
 		case last = <-failures:
 		}
 	}
-	return nil, fmt.Errorf("found no leader among its members (%w)", last)
+	return nil, quorum.Addr{}, fmt.Errorf("found no leader among its members (%w)", last)
 }
 
 // discover returns known, plus the members listed by the first of these servers that answers. The leader may be a

@@ -116,8 +116,8 @@ func (t *leadership) inspect(addr quorum.Addr) (*shards.Status, error) {
 	case err != nil:
 		return nil, fmt.Errorf("cannot reach its quorum port %s (%w). Check that the group is running",
 			addr.Link(), err)
-	case hello.Level < shards.Level:
-		return nil, fmt.Errorf("it runs Sigrun %s, which is too old. Upgrade it", hello.Version)
+	case hello.Level < quorum.OldestLevel:
+		return nil, quorum.TooOld(addr, hello.Level)
 	case hello.Group == "":
 		return nil, errors.New("it has not formed yet. Wait for quorum_state:ok in its INFO quorum")
 	}

@@ -65,7 +65,7 @@ func startGroup(t *testing.T) *group {
 	testkit.Eventually(t, "a leader", func() bool {
 		status, _ := s.Group().Status()
 		g.name = recovery.Origin(status.Group)
-		return status.Served && status.Level >= shards.Level
+		return status.Served
 	})
 	g.Service, g.client = s.Sharding(), testkit.Dial(t, g.addr.Client())
 	return g

@@ -36,7 +36,6 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/net/resp"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/quorum/shards"
@@ -176,11 +175,7 @@ func (s *Service) ApplyRecord(w *exec.World, encoded []byte) error {
 // writeRecord appends the leader's new record to the feed and makes it current. The caller must then call route.
 func (s *Service) writeRecord(w *exec.World, record *shards.Record) {
 	encoded := record.Encode()
-	effect := feed.AppendRecord(nil, encoded)
-	if group, _ := s.Member.Status(); group.Level < shards.PingLevel { // an older member would ignore the PING
-		effect = resp.AppendCommand(nil, "QUORUM", "RECORD", string(encoded))
-	}
-	s.Feed.AppendControl(effect)
+	s.Feed.AppendControl(feed.AppendRecord(nil, encoded))
 	s.setRecord(w, record, encoded)
 }
 

@@ -242,18 +242,6 @@ func TestRequestsByRoom(t *testing.T) {
 	}
 }
 
-func TestCacheOfAnOlderVersionDoesNotGetAllSlots(t *testing.T) {
-	coordinator := newMachine("first", new(Record))
-	coordinator.at.Self.Bytes, coordinator.at.Self.CacheCapacity = 100*megabyte, 100*megabyte
-	if err := coordinator.Add([]*Status{NewStatus(new(Record), Self{Membership: membershipOf("older")}, 0,
-		nil)}); err != nil {
-		t.Fatal(err)
-	}
-	if got := coordinator.record.Map.Shard(2).Goal.Len(); got != hashslot.Slots/2 {
-		t.Errorf("the new shard is to get %d slots, want half", got)
-	}
-}
-
 func TestPlanFromAnIncompleteMeasurementAsksForAnother(t *testing.T) {
 	for _, isCutShort := range []bool{false, true} {
 		coordinator := newModel(2, Limit{}, Limit{}).measured()

@@ -9,12 +9,6 @@ import (
 	"sigrun/internal/quorum"
 )
 
-// Level is the format level that a group needs before its log may hold a Record.
-const Level = 2
-
-// PingLevel is the format level from which the log holds a Record in a PING; see feed.AppendRecord.
-const PingLevel = 3
-
 // SlotSet is a set of hash slots.
 type SlotSet = hashslot.SlotSet
 

@@ -111,11 +111,7 @@ func (m *Machine) sizesOf(s *Shard, status *Status) (limit Limit, bytesOf func(s
 		return limit, func(slot int) int64 { return m.measured.slots[slot] }
 	}
 	average := status.Bytes / int64(max(s.Slots.Len(), 1))
-	limit = status.limit()
-	if own := m.at.Self.limit(); limit.Capacity == 0 && own.Evicts { // a cache of an older version states no limit
-		limit = own
-	}
-	return limit, func(int) int64 { return average }
+	return status.limit(), func(int) int64 { return average }
 }
 
 // Shortage is the error for slots that do not fit into their target. Its sizes are in bytes.

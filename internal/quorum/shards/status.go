@@ -65,8 +65,7 @@ type Self struct {
 
 	Bytes    int64 // size of the group's data, in memory and in the disk tier
 	Capacity int64 `json:",omitempty"` // the most that Bytes can be; 0 for no limit
-	// CacheCapacity is set instead of Capacity if the shard evicts keys. An older coordinator ignores it, and so allows
-	// removing shards from a full cache.
+	// CacheCapacity is set instead of Capacity if the shard evicts keys.
 	CacheCapacity int64 `json:",omitempty"`
 }
 
@@ -101,7 +100,7 @@ type Status struct {
 	Seq uint64   // orders the statuses of one term
 	To  *Contact `json:",omitempty"` // in a request: whom the sender means to reach
 
-	WantsSizes bool   `json:",omitempty"` // in a request: asks for Sizes; older versions ignore it
+	WantsSizes bool   `json:",omitempty"` // in a request: asks for Sizes
 	Sizes      *Sizes `json:",omitempty"` // in the reply to a request with WantsSizes
 
 	// These are nil if the receiver has them already.

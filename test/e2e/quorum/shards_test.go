@@ -435,7 +435,6 @@ func TestMistakesChangeNoCluster(t *testing.T) {
 	coordinator := s.Coordinator()
 	fill(coordinator, 4000, 1000)
 	for _, m := range mistakes {
-		m.AwaitField("quorum_format_level", "3")
 		m.AwaitField("role", "master")
 	}
 	mistakes["Remove it there first"].Expect("+OK", "QUORUM", "SHARD", "ADD")

@@ -194,7 +194,6 @@ func TestRolesAreShared(t *testing.T) {
 		readers = "role readers ~a:* resetchannels -@all +get"
 	)
 	g := startWithACLFiles(t, "role unused +get\n")
-	g.Leader().AwaitField("quorum_format_level", "3")
 	through := g.Followers()[0].Public
 	through.Do("ACL", "SETROLE", "readers", "~a:*")
 	through.Do("ACL", "SETUSER", "app", "on", "nopass", "role=readers")
@@ -219,7 +218,6 @@ func TestSharedUserBringsItsRoles(t *testing.T) {
 	odd.Shutdown()
 	writeACLFile(t, odd, "")
 	odd.Restart()
-	g.Leader().AwaitField("quorum_format_level", "3")
 	g.Leader().Do("ACL", "SETUSER", "app", "role=readers")
 	awaitUsers(g, "role readers resetchannels -@all +get", "user app off resetchannels -@all role=readers", defaultUser)
 }

@@ -127,6 +127,47 @@ func TestMemberWithAnotherLayoutDoesNotStart(t *testing.T) {
 	})
 }
 
+// The current release plays the one that is too old.
+func TestReleaseThatIsTooOldIsKeptOut(t *testing.T) {
+	later := func(cfg *quorum.Config) { cfg.Level, cfg.OldestLevel = quorum.Level+1, quorum.Level+1 }
+	const message = "too old to work with this one"
+	playFormed(t, plainSettings(3), func(g *group) {
+		upgrade := func(m *machine) {
+			m.configure = later
+			m.kill(quorum.Beat)
+			g.w.Advance(6*time.Second + 4*g.set.timeout)
+		}
+		first := g.follower()
+		upgrade(first)
+		g.expectProblem(first, message)
+		g.expect(first.proc.node.Conditions().Leader.ID == 0, "%v follows a leader that is too old", first)
+
+		others := slices.DeleteFunc(g.listed(), func(m *machine) bool { return m == first })
+		others[1].kill(forever)
+		upgrade(others[0])
+		g.awaitWrite(converges, waitLimit)
+		g.w.Advance(g.set.timeout)
+		level := g.leader().proc.node.Conditions().Level
+		g.expect(level == quorum.Level+1, "the level is %d while a member is down", level)
+
+		others[1].mayFail = true // if it learns of the new level
+		others[1].start()
+		g.w.Advance(6 * time.Second)
+		g.expectProblem(g.leader(), message)
+		upgrade(others[1])
+	})
+}
+
+func TestNewGroupHasTheCurrentLevel(t *testing.T) {
+	playFormed(t, plainSettings(3), func(g *group) {
+		for _, m := range g.listed() {
+			level := m.proc.node.Conditions().Level
+			g.expect(level == quorum.Level && m.timesLogged("format level") == 0,
+				"%v is at the level %d, and has logged %q", m, level, m.logged)
+		}
+	})
+}
+
 func TestRollingUpgrade(t *testing.T) {
 	upgraded := func(cfg *quorum.Config) { cfg.Level = quorum.Level + 1 }
 	playFormed(t, plainSettings(3), func(g *group) {

@@ -29,11 +29,9 @@ import (
 	"sigrun/internal/tools/backup/store"
 )
 
-// The versions of a manifest. Each backup gets the oldest one that is enough, so that older releases can restore it.
-const (
-	plainFormat    = 1
-	extendedFormat = 2 // the backup is encrypted, or lacks slots
-)
+// manifestFormat is the version of the manifests that this release writes. Version 1 is a subset: such a backup is not
+// encrypted, and has all slots.
+const manifestFormat = 2
 
 const (
 	manifestFile = "manifest.json"
@@ -183,10 +181,7 @@ func (e envelope) checksum() string {
 }
 
 func (m *Manifest) encode() (file []byte, err error) {
-	e := envelope{Format: plainFormat}
-	if m.Encrypted || m.IsPartial() {
-		e.Format = extendedFormat
-	}
+	e := envelope{Format: manifestFormat}
 	if e.Backup, err = json.Marshal(m); err != nil {
 		return nil, err
 	}
@@ -198,10 +193,10 @@ func (m *Manifest) encode() (file []byte, err error) {
 func decodeManifest(file []byte) (m Manifest, err error) {
 	var e envelope
 	err = json.Unmarshal(file, &e)
-	if e.Format > extendedFormat {
+	if e.Format > manifestFormat {
 		return Manifest{}, ErrNewer
 	}
-	if err != nil || e.Format < plainFormat || e.SHA256 != e.checksum() {
+	if err != nil || e.Format < 1 || e.SHA256 != e.checksum() {
 		return Manifest{}, fmt.Errorf("%w: %s does not match its checksum", ErrDamaged, manifestFile)
 	}
 	err = json.Unmarshal(e.Backup, &m)

@@ -30,7 +30,7 @@ func (s *Shard) OwnNumber() int {
 
 // Layout is what one server knows about its cluster of groups. It is zero for any other kind of server.
 type Layout struct {
-	Cluster string // the cluster's random name; older releases leave it out of INFO
+	Cluster string // the cluster's random name, or "" if the group is in none
 	Version int64  // version of the cluster's shard map
 	// Addrs has the host:port of some members of each shard, by the shard's number. The likely leader comes first.
 	Addrs map[int][]string
