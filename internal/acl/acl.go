@@ -198,6 +198,13 @@ func (us *Users) SetDefaultPassword(password string) (undo func()) {
 	return func() { p.passwords, p.noPass = before.passwords, before.noPass }
 }
 
+// RequirePassword gives the default user of r this password, unless it has one.
+func (r *Replacement) RequirePassword(password string) {
+	if p := r.users[DefaultName]; len(p.passwords) == 0 {
+		p.passwords, p.noPass = []string{hashPassword([]byte(password))}, false
+	}
+}
+
 // ValidName reports whether name is a valid user name. It must be a single word in an
 // ACL file.
 func ValidName(name []byte) bool { return !hasBlanks(string(name)) }

@@ -10,8 +10,24 @@ const commentHint = "The '#' does not start a comment here. Move the comment to 
 
 // hint returns a further line for the report of an error in ln, or "".
 func (ln *line) hint() string {
-	if ln.endsWithComment() {
+	switch {
+	case ln.endsWithComment():
 		return "\n" + commentHint
+	case strings.Contains(ln.text, "\ufeff"):
+		return "\nThe line contains a byte order mark (U+FEFF), which may only begin a file."
+	case strings.Contains(ln.text, "\u00a0"):
+		return "\nThe line contains a no-break space (U+00A0). Replace it with a space."
+	}
+	return ""
+}
+
+// notText returns why a line can't be read, even as a comment, or "". Either byte could hide the settings after it.
+func notText(line string) (reason string) {
+	switch {
+	case strings.Contains(line, "\x00"):
+		return "The line contains a NUL byte, as UTF-16 without a byte order mark does. Save the file as UTF-8."
+	case strings.Contains(line, "\r"):
+		return "The line contains a carriage return without a line feed. Save the file with LF or CRLF line ends."
 	}
 	return ""
 }

@@ -53,7 +53,7 @@ func Describe(name string) (d Description, ok bool) {
 
 func (d *Description) setKind(k kind) {
 	switch k := k.(type) {
-	case boolKind:
+	case boolKind, boolOrKind:
 		d.Type = "bool"
 	case stringKind:
 		d.Type = "string"
@@ -82,6 +82,8 @@ func (id ID) Domain() (typ, values string) {
 	switch k := withoutSynonyms(table[id].kind).(type) {
 	case boolKind:
 		return "boolean", "yes, no"
+	case boolOrKind:
+		return "choice", "yes, no, " + k.word
 	case enumKind:
 		if k.flags {
 			return "choices", strings.Join(k.names, ", ")

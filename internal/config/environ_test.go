@@ -33,9 +33,10 @@ func TestEnviron(t *testing.T) {
 		{"", "SIGRUN_MAXMEMORY_POLICY=allkeys-lru", "", "maxmemory-policy", "allkeys-lru"},
 		{"", "sigrun_hz=20;SIGRUNHZ=30;HZ=40", "", "hz", "10"},
 		{"", "SIGRUN_REQUIREPASS=a 'b\" c", "", "requirepass", "a 'b\" c"},
-		{"requirepass x", "SIGRUN_REQUIREPASS=", "", "requirepass", ""},
+		{"", "SIGRUN_APPENDONLY=yes \r", "", "appendonly", "yes"},
 		{"", "SIGRUN_REQUIREPASS_FILE=/run/secret", "", "requirepass", "p w\"d"},
-		{"requirepass x", "SIGRUN_REQUIREPASS_FILE=run/empty", "", "requirepass", ""},
+		{"", "SIGRUN_QUORUM_NAME=/web/sigrun-quorum;SIGRUN_ENV_A=1", "", "quorum-name", "mymaster"},
+		{"", "SIGRUN_SOURCE_PASSWORD_FILE=/x;SIGRUN_SENTINEL_PASSWORD=x;SIGRUN_TESTS=all", "", "requirepass", ""},
 		{"", "SIGRUN_TLS_CERT_FILE=/x.crt", "", "tls-cert-file", "/x.crt"},
 		{"save 900 1", "SIGRUN_SAVE=60 10 30 100", "", "save", "60 10 30 100"},
 		{"save 900 1", "SIGRUN_SAVE=", "", "save", ""},
@@ -88,16 +89,34 @@ func TestEnvironMistakes(t *testing.T) {
 		"SIGRUN_REQUIREPASS_FILE=/run/none": "Reading the environment variable SIGRUN_REQUIREPASS_FILE\n" +
 			"can't read the file '/run/none': No such file or directory",
 		"SIGRUN_SAVE=60 'x": "Reading the environment variable SIGRUN_SAVE\nUnbalanced quotes",
+
+		"SIGRUN_REQUIREPASS=":               "SIGRUN_REQUIREPASS\nThe value is empty",
+		"SIGRUN_MASTERAUTH= \n":             "SIGRUN_MASTERAUTH\nThe value is empty",
+		"SIGRUN_REQUIREPASS_FILE=":          "SIGRUN_REQUIREPASS_FILE\nThe value is empty",
+		"SIGRUN_REQUIREPASS_FILE=run/empty": "'run/empty': The file is empty",
+		"SIGRUN_SAVE_FILE=run/empty":        "'run/empty': The file is empty",
+		"SIGRUN_REQUIRE_PASS=x":             "Did you mean SIGRUN_REQUIREPASS?",
+		"SIGRUN_PASSWORD=x":                 "Did you mean SIGRUN_REQUIREPASS?",
+		"SIGRUN_APPEND_ONLY=yes":            "Did you mean SIGRUN_APPENDONLY?",
+		"SIGRUN_DB_FILE_NAME=x.rdb":         "Did you mean SIGRUN_DBFILENAME?",
+		"SIGRUN_USER=x on":                  "SIGRUN_USER\nThere is no such setting",
+
+		"SIGRUN_REQUIREPASS=a;SIGRUN_REQUIREPASS_FILE=/run/secret": "SIGRUN_REQUIREPASS gives requirepass another",
 	} {
-		_, _, err := environ(t, "", []string{variable})
+		_, _, err := environ(t, "", strings.Split(variable, ";"))
 		var wrong *EnvironError
 		if !errors.As(err, &wrong) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an EnvironError containing %q", variable, err, want)
 		}
 	}
-	_, logged, err := environ(t, "", []string{"SIGRUN_MAXMEMRY=1gb", "SIGRUN_=", "SIGRUN_USER=x on"})
-	if err != nil || len(logged) != 3 || !strings.Contains(logged[1], "SIGRUN_MAXMEMRY") {
-		t.Errorf("logged %q, error %v, want 3 warnings, the second about SIGRUN_MAXMEMRY", logged, err)
+}
+
+func TestEverySettingHasAVariable(t *testing.T) {
+	for _, e := range entries {
+		name := environPrefix + strings.ToUpper(strings.ReplaceAll(e.name, "-", "_"))
+		if isForOthers(name, "1") || isForOthers(name+fileSuffix, "/a/b") {
+			t.Errorf("%s is ignored", name)
+		}
 	}
 }
 

@@ -37,7 +37,8 @@ func Check(args []string, opt Options) (*Store, []Finding) {
 		return l.s, append(l.findings(nil), l.s.Fatal(err))
 	}
 	l.noteSettings()
-	return l.s, l.findings(l.conflicts())
+	conflicts := l.conflicts() // adds notes too
+	return l.s, l.findings(conflicts)
 }
 
 // Fatal returns the Finding for an error that keeps the server from starting with s. A *FileError gives the line.

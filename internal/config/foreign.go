@@ -28,7 +28,7 @@ var relatives = []struct {
 		"backup*", "bitmap-default-roaring", "hash-*-template-*", "off-cpu-tracking", "tls-groups",
 	}},
 	{"Valkey 9.2", []string{
-		"bgsave-default-method", "forkless-infrastructure-enabled", "maxmemory-scripts", "priority-*",
+		"bgsave-default-method", "forkless-*", "maxclients-reserved", "maxmemory-scripts", "priority-*",
 		"repl-compression", "repl-throttling-enabled", "tls-alt-*",
 	}},
 	{"the modules of Redis 8", []string{"bf-*", "cf-*", "search-*", "ts-*", "vset-*"}},
@@ -36,7 +36,7 @@ var relatives = []struct {
 		"active-client-balancing", "active-replica", "allow-rdb-resize-op", "allow-write-during-load",
 		"delete-on-evict", "enable-async-commands", "enable-async-rehash", "enable-keydb-fastsync", "enable-motd",
 		"flash-disable-key-cache", "force-backlog-disk-reserve", "force-eviction-percent", "is-flash-enabled",
-		"loading-process-events-interval-keys", "max-rand-count", "max-snapshot-slip", "maxclients-reserved",
+		"loading-process-events-interval-keys", "max-rand-count", "max-snapshot-slip",
 		"maxstorage", "min-clients-per-thread", "multi-master", "multi-master-no-forward", "multithread-load-enabled",
 		"overload-protect-percent", "prefetch-enabled", "repl-backlog-disk-reserve", "replica-quorum",
 		"replica-weighting-factor", "scratch-file-path", "semi-ordered-set-bucket-size", "server-thread-affinity",

@@ -111,11 +111,15 @@ func (m machine) readFile(name string) ([]byte, error) {
 	return m.opt.FS.ReadFile(name)
 }
 
-// expand lists the files that an include line names. A malformed pattern matches nothing.
-func (m machine) expand(name string) []string {
+// expand lists the files that an include line names. A malformed pattern matches nothing, but a folder
+// that may not be read is an error.
+func (m machine) expand(name string) ([]string, error) {
 	if !strings.ContainsAny(name, wildcards) || m.opt.FS == nil {
-		return []string{name}
+		return []string{name}, nil
 	}
-	names, _ := m.opt.FS.Glob(m.absolute(name))
-	return names
+	names, err := m.opt.FS.Glob(m.absolute(name))
+	if errors.Is(err, vfs.ErrPermission) {
+		return nil, err
+	}
+	return names, nil
 }

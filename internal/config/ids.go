@@ -213,6 +213,7 @@ const (
 	ClusterPort                     // cluster-port
 	ClusterPreferredEndpointType    // cluster-preferred-endpoint-type
 	ClusterReplicaNoFailover        // cluster-replica-no-failover
+	ClusterReplicaPriority          // cluster-replica-priority
 	ClusterReplicaValidityFactor    // cluster-replica-validity-factor
 	ClusterRequireFullCoverage      // cluster-require-full-coverage
 	ClusterSlotMigrationLogMaxLen   // cluster-slot-migration-log-max-len
@@ -287,7 +288,8 @@ const (
 	DebugTierAlways        // debug-tier-always
 	DebugCompressionAlways // debug-compression-always
 
-	ModuleReplies // module-replies
+	ModuleReplies      // module-replies
+	SkipUnknownModules // skip-unknown-modules
 
 	QuorumLease     // quorum-lease
 	QuorumLocalPort // quorum-local-port

@@ -79,6 +79,21 @@ func (k boolKind) lines(v, def stored) []fileLine {
 	return []fileLine{{k.text(v), v.num != def.num}}
 }
 
+// boolOrKind is yes, no, or one more word, which is stored as 2. To clients it looks like the switch that the setting
+// is in Valkey 9.1.
+type boolOrKind struct{ word string }
+
+func (k boolOrKind) parse(in input) (stored, error) {
+	if strings.EqualFold(in.words[0], k.word) {
+		return stored{num: 2}, nil
+	}
+	return boolKind{}.parse(in)
+}
+
+func (k boolOrKind) text(v stored) string { return []string{"no", "yes", k.word}[v.num] }
+
+func (k boolOrKind) lines(v, def stored) []fileLine { return []fileLine{{k.text(v), v.num != def.num}} }
+
 // stringKind is a string that check, if there is one, accepts. An optional one
 // is unset when it is empty: then a rewritten file does not mention it.
 type stringKind struct {

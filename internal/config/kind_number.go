@@ -22,11 +22,12 @@ const (
 // numberKind is an integer between lo and hi. An unsigned one keeps a uint64 in
 // the same 64 bits.
 type numberKind struct {
-	lo, hi   int64
-	unsigned bool
-	form     numberForm
-	floor    int64 // accepted values are clamped to [floor, ceil]
-	ceil     int64 // no clamping if floor and ceil are both 0
+	lo, hi    int64
+	unsigned  bool
+	form      numberForm
+	takesUnit bool  // a number in plainForm may also be given as a size
+	floor     int64 // accepted values are clamped to [floor, ceil]
+	ceil      int64 // no clamping if floor and ceil are both 0
 }
 
 const (
@@ -106,6 +107,9 @@ func (k numberKind) read(s string) (int64, error) {
 	}
 	if n, ok := num.ParseInt([]byte(s)); ok {
 		return n, nil
+	}
+	if n, ok := ParseSize(s); ok && k.takesUnit && int64(n) > 0 {
+		return int64(n), nil
 	}
 	return 0, errNotInteger
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sigrun/internal/base/spelling"
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -110,6 +111,7 @@ func newLoader(args []string, opt Options) *loader {
 	opt.Sentinel = opt.Sentinel || slices.Contains(args, "--sentinel")
 	s := New(opt)
 	s.included, s.moduleArguments, s.users.defined = map[ID]string{}, map[ID]string{}, map[subject]definition{}
+	s.inherited = map[ID]string{}
 	return &loader{s: s, table: directiveTable()}
 }
 
@@ -123,7 +125,7 @@ func (l *loader) read(args []string) error {
 		if err != nil {
 			return &OpenError{s.file, err}
 		}
-		config.Write(data)
+		config.Write(textfile.Decode(data))
 		l.mainLines = 1 + strings.Count(strings.TrimSuffix(config.String(), "\n"), "\n")
 	}
 	if cmd.stdin {
@@ -132,7 +134,10 @@ func (l *loader) read(args []string) error {
 		if err != nil {
 			return &OpenError{"-", err}
 		}
-		config.Write(data)
+		if config.Len() > 0 && !strings.HasSuffix(config.String(), "\n") {
+			config.WriteByte('\n')
+		}
+		config.Write(textfile.Decode(data))
 	}
 	return l.loadAll(config.String(), cmd.options)
 }
@@ -158,7 +163,9 @@ type loader struct {
 	mainLines         int  // how many lines the main file has
 	inOptions         bool // now reading command-line options
 	mistakes          []*FileError
-	unknownModuleLine *line // the first line that looks like an unknown module's setting
+	unknownModuleLine *line   // the first line that looks like an unknown module's setting
+	unknownModules    []*line // the loadmodule lines for modules that are not built in
+	passwords         passwordLines
 
 	lines    [maxSettings]*line // the last line for each setting, or nil
 	notes    []Finding
@@ -211,7 +218,14 @@ func (l *loader) load(file, config string, depth, first int) error {
 }
 
 func (l *loader) loadLine(ln *line) error {
+	if reason := notText(ln.text); reason != "" {
+		ln.text = "(not shown)" // nobody knows where a secret is in it
+		return l.wrong(ln, reason)
+	}
 	if ln.text == "" || ln.text[0] == '#' {
+		if l.originOf(ln) == fromMainFile {
+			l.passwords.noteComment(ln.text)
+		}
 		return nil
 	}
 	words, ok := SplitWords(ln.text)
@@ -343,8 +357,12 @@ func (l *loader) set(id ID, ln *line) error {
 	s.given[id], l.again[id], l.lines[id] = true, true, ln
 	s.publish(id, v)
 	delete(s.moduleArguments, id)
+	s.inherit(id, l.originOf(ln) == fromInclude)
 	if l.originOf(ln) == fromInclude {
 		s.included[id] = s.Text(id)
+	}
+	if id == RequirePass && l.originOf(ln) != fromArguments {
+		l.passwords.lines = append(l.passwords.lines, ln)
 	}
 	return nil
 }
@@ -355,7 +373,11 @@ func (l *loader) include(ln *line) error {
 		return &OpenError{name, errIncludeDepth}
 	}
 	l.s.includes = append(l.s.includes, l.s.machine().absolute(name))
-	for _, n := range l.s.machine().expand(name) {
+	names, err := l.s.machine().expand(name)
+	if err != nil {
+		return l.wrong(ln, (&OpenError{name, err}).Error())
+	}
+	for _, n := range names {
 		file := l.s.machine().absolute(n)
 		data, err := l.s.machine().readFile(file)
 		if err != nil && l.checking {
@@ -364,7 +386,7 @@ func (l *loader) include(ln *line) error {
 		if err != nil {
 			return &OpenError{n, err}
 		}
-		if err := l.load(file, string(data), ln.depth+1, 1); err != nil {
+		if err := l.load(file, string(textfile.Decode(data)), ln.depth+1, 1); err != nil {
 			return err
 		}
 	}
@@ -405,49 +427,6 @@ func (l *loader) defineRole(ln *line) error {
 	return nil
 }
 
-// passwordArgument is the argument of several modules whose value must stay out of the log.
-const passwordArgument = "OSS_GLOBAL_PASSWORD"
-
-func (l *loader) loadModule(ln *line) error {
-	d := &l.s.directives
-	d.Modules = append(d.Modules, ln.words[1:])
-	module, builtIn := moduleInFile(l.s.opt.Modules, ln.words[1])
-	if !builtIn {
-		l.warn(ln, LevelWarning, "Modules can't be loaded: "+ln.redacted()+" has no effect.")
-		return nil
-	}
-	l.warn(ln, LevelNotice, "The module "+ln.words[1]+" is built in, so its file is not needed.")
-	var skipped []string
-	for args := ln.words[2:]; len(args) > 0; {
-		name := args[0]
-		id, value, rest, ok := module.argument(args)
-		args = rest
-		if !ok {
-			skipped = append(skipped, name)
-			if strings.EqualFold(name, passwordArgument) && len(args) > 0 {
-				args = args[1:]
-			}
-			continue
-		}
-		if l.again[id] { // as in Redis, the setting's own line wins, wherever it is
-			continue
-		}
-		setting := *ln
-		setting.words = []string{name, value}
-		if err := l.set(id, &setting); err != nil {
-			return err
-		}
-		l.again[id] = false
-		if l.originOf(ln) != fromArguments {
-			l.s.moduleArguments[id] = l.s.Text(id)
-		}
-	}
-	if len(skipped) > 0 {
-		l.warn(ln, LevelWarning, "These arguments of "+ln.words[1]+" have no effect here: "+strings.Join(skipped, " "))
-	}
-	return nil
-}
-
 // sentinel stores a "sentinel ..." line. The bare word only selects Sentinel mode, and is skipped.
 func (l *loader) sentinel(ln *line) error {
 	if len(ln.words) == 1 {
@@ -461,22 +440,13 @@ func (l *loader) sentinel(ln *line) error {
 	return nil
 }
 
-func (l *loader) moduleSetting(ln *line) error {
-	if len(ln.words) < 2 {
-		return l.wrong(ln, "Module config specified without value"+l.suggestLine(ln))
-	}
-	d := &l.s.directives
-	d.Settings = append(d.Settings, ln.words)
-	l.note(ln, "No built-in module has the setting '"+ln.words[0]+"', so it has no effect.")
-	if l.unknownModuleLine == nil {
-		l.unknownModuleLine = ln
-	}
-	return nil
-}
-
-// conflicts returns the errors that show only once all lines have been read. Each is a *FileError.
+// conflicts settles what shows only once all lines have been read, and returns the errors. Each is a *FileError.
 func (l *loader) conflicts() (errs []error) {
 	s := l.s
+	errs = l.refuseUnknownModules()
+	if err := l.settlePassword(); err != nil {
+		errs = append(errs, err)
+	}
 	if s.Bool(ClusterEnabled) && s.Primary() != (Primary{}) {
 		const reason = "replicaof directive not allowed in cluster mode"
 		errs = append(errs, &FileError{Version: s.opt.Version, Reason: reason})
@@ -511,18 +481,4 @@ func (l *loader) suggestLine(ln *line) string {
 		return "\nDid you mean '" + name + "', with a space before its value?"
 	}
 	return "\nDid you mean '" + name + "'?"
-}
-
-// suggestVariable returns a further sentence for the warning about an unknown variable, or "".
-func suggestVariable(variable string) string {
-	var names []string
-	for _, e := range entries {
-		name := strings.ToUpper(strings.ReplaceAll(e.name, "-", "_"))
-		names = append(names, name, name+fileSuffix)
-	}
-	name := spelling.Closest(strings.TrimPrefix(variable, environPrefix), names)
-	if name == "" {
-		return ""
-	}
-	return " Did you mean " + environPrefix + name + "?"
 }

@@ -203,7 +203,7 @@ func TestDirectives(t *testing.T) {
 rename-command get GET2
 user bob on ">a b"
 user default off
-loadmodule /x/y.so a b
+loadmodule /x/lua.so a b
 json.max-path-limit 5
 
 sentinel monitor m 127.0.0.1 6379 2
@@ -217,14 +217,14 @@ sentinel myid x
 		t.Errorf("Renames = %v, want KEYS removed and get renamed to GET2", d.Renames)
 	}
 	got := fmt.Sprintf("%q %q %q %v", d.Users, d.Modules, d.Settings, d.Sentinel)
-	const want = `[["bob" "on" ">a b"] ["default" "off"]] [["/x/y.so" "a" "b"]] [["json.max-path-limit" "5"]] ` +
+	const want = `[["bob" "on" ">a b"] ["default" "off"]] [["/x/lua.so" "a" "b"]] [["json.max-path-limit" "5"]] ` +
 		`[{[monitor m 127.0.0.1 6379 2] 8 sentinel monitor m 127.0.0.1 6379 2  } {[myid x] 9 sentinel myid x  }]`
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
-	if !s.Sentinel() || s.Int(Port) != 26379 || s.Bool(ProtectedMode) {
+	if !s.Sentinel() || s.Int(Port) != 26379 || s.Int(ProtectedMode) != ProtectedNo {
 		t.Errorf("sentinel %v, port %d, protected %v, want true, 26379, false",
-			s.Sentinel(), s.Int(Port), s.Bool(ProtectedMode))
+			s.Sentinel(), s.Int(Port), s.Int(ProtectedMode) != ProtectedNo)
 	}
 }
 

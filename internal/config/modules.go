@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,7 +54,7 @@ func Define(r Row) ID {
 
 // Module says how the loadmodule line of another server's config file applies to a built-in module.
 type Module struct {
-	File   string // a part of the name of the module's file, in lower case; "" if no server loads it from a file
+	File   string // the name of the module's file without its vendor, in lower case; "" if no server loads it from a file
 	Prefix string // common prefix of the module's setting names
 	// Renamed has the settings whose names differ from the module's old arguments by more than the prefix and the
 	// punctuation. Its keys are those arguments, in lower case and without punctuation.
@@ -63,18 +64,25 @@ type Module struct {
 	Clamped []ID
 }
 
-// compatModule is a module of Redis Stack that only serves the other ones.
-var compatModule = Module{File: "rediscompat", Prefix: "compat-"}
+// coreModules are what other servers may load from a file, and Sigrun's core has or does not need.
+var coreModules = []Module{
+	{File: "compat", Prefix: "compat-"}, // only serves the other modules of Redis Stack
+	{File: "lua", Prefix: "lua-"}, {File: "tls", Prefix: "tls-"}, {File: "vset", Prefix: "vset-"},
+}
+
+// moduleFile matches the files of Redis and Valkey, such as rejson.so or libvalkey_bloom.so, and captures their
+// subject. That of a third party's tairbloom.so is "tairbloom".
+var moduleFile = regexp.MustCompile(`^(?:lib)?(?:redisearch|(?:redis|re|valkey)?[-_]?([a-z]+))`)
 
 // moduleInFile returns the module that other servers load from path.
 func moduleInFile(modules []Module, path string) (m Module, builtIn bool) {
-	file := strings.ToLower(filepath.Base(path))
-	for _, m := range modules {
-		if m.File != "" && strings.Contains(file, m.File) {
+	parts := moduleFile.FindStringSubmatch(strings.ToLower(filepath.Base(path)))
+	for _, m := range slices.Concat(modules, coreModules) {
+		if parts != nil && m.File == cmp.Or(parts[1], "search") { // RediSearch shares its "s" with the vendor
 			return m, true
 		}
 	}
-	return compatModule, strings.Contains(file, compatModule.File)
+	return Module{}, false
 }
 
 var unpunctuated = strings.NewReplacer("-", "", "_", "", ".", "").Replace
@@ -126,4 +134,73 @@ func (m Module) argument(words []string) (id ID, value string, rest []string, ok
 		return 0, "", nil, false
 	}
 	return id, m.Value(id, rest[0]), rest[1:], true
+}
+
+// passwordArgument is the argument of several modules whose value must stay out of the log.
+const passwordArgument = "OSS_GLOBAL_PASSWORD"
+
+func (l *loader) loadModule(ln *line) error {
+	d := &l.s.directives
+	d.Modules = append(d.Modules, ln.words[1:])
+	module, builtIn := moduleInFile(l.s.opt.Modules, ln.words[1])
+	if !builtIn {
+		l.unknownModules = append(l.unknownModules, ln)
+		return nil
+	}
+	l.warn(ln, LevelNotice, "The module "+ln.words[1]+" is built in, so its file is not needed.")
+	var skipped []string
+	for args := ln.words[2:]; len(args) > 0; {
+		name := args[0]
+		id, value, rest, ok := module.argument(args)
+		args = rest
+		if !ok {
+			skipped = append(skipped, name)
+			if strings.EqualFold(name, passwordArgument) && len(args) > 0 {
+				args = args[1:]
+			}
+			continue
+		}
+		if l.again[id] { // as in Redis, the setting's own line wins, wherever it is
+			continue
+		}
+		setting := *ln
+		setting.words = []string{name, value}
+		if err := l.set(id, &setting); err != nil {
+			return err
+		}
+		l.again[id] = false
+		if l.originOf(ln) != fromArguments {
+			l.s.moduleArguments[id] = l.s.Text(id)
+		}
+	}
+	if len(skipped) > 0 {
+		l.warn(ln, LevelWarning, "These arguments of "+ln.words[1]+" have no effect here: "+strings.Join(skipped, " "))
+	}
+	return nil
+}
+
+func (l *loader) moduleSetting(ln *line) error {
+	if len(ln.words) < 2 {
+		return l.wrong(ln, "Module config specified without value"+l.suggestLine(ln))
+	}
+	d := &l.s.directives
+	d.Settings = append(d.Settings, ln.words)
+	l.note(ln, "No built-in module has the setting '"+ln.words[0]+"', so it has no effect.")
+	if l.unknownModuleLine == nil {
+		l.unknownModuleLine = ln
+	}
+	return nil
+}
+
+// refuseUnknownModules returns an error for each module that is not built in, unless the operator can do without them.
+func (l *loader) refuseUnknownModules() (errs []error) {
+	for _, ln := range l.unknownModules {
+		if l.s.Bool(SkipUnknownModules) {
+			l.warn(ln, LevelWarning, "Modules can't be loaded: "+ln.redacted()+" has no effect.")
+			continue
+		}
+		errs = append(errs, l.wrong(ln, "This module is not built in, and Sigrun can't load modules. "+
+			"To start without it, remove the line or set skip-unknown-modules yes"))
+	}
+	return errs
 }

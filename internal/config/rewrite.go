@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -65,7 +66,7 @@ func (s *Store) rewrite(all bool) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return s.rewriteFailed(err)
 	}
-	text := revision{s, all}.of(string(old))
+	text := revision{s, all}.of(string(textfile.Decode(old)))
 	write := s.opt.FS.WriteFileAtomic
 	// A Sentinel must persist its votes, even if the directory is read-only or the disk is full.
 	if s.opt.Sentinel {
@@ -109,18 +110,7 @@ type revision struct {
 func (v revision) of(old string) string {
 	d := readDraft(old, v.store.rewriters)
 	for _, id := range All() {
-		r := &table[id]
-		d.drop(r.name)
-		if v.leavesOut(id) {
-			continue
-		}
-		if _, included := v.store.included[id]; id == Save && included && len(v.store.SavePoints()) > 0 {
-			d.put(r.name, `save ""`, true) // or the next lines would add to the included ones
-		}
-		for _, l := range r.kind.lines(v.store.value(id), v.store.defaults[id]) {
-			name := cmp.Or(d.nextSpelling(r.name), r.portableName())
-			d.put(r.name, name+" "+l.text, v.adds(id, l.force || v.all || v.differsFromIncluded(id)))
-		}
+		v.putSetting(d, id)
 	}
 	for _, w := range v.store.rewriters {
 		for _, name := range w.names {
@@ -129,6 +119,7 @@ func (v revision) of(old string) string {
 		lines := w.lines()
 		if slices.Contains(w.names, "user") {
 			lines = v.store.users.forMainFile(lines, v.includedUsers())
+			v.store.markPassword(lines)
 		}
 		for _, l := range lines {
 			d.put(l.Name, l.Text, true)
@@ -137,17 +128,58 @@ func (v revision) of(old string) string {
 	return d.text()
 }
 
+// putSetting brings the lines of one setting up to date.
+func (v revision) putSetting(d *draft, id ID) {
+	s, r := v.store, &table[id]
+	if text, ok := s.inherited[id]; ok && text == s.Text(id) && !v.all {
+		return
+	}
+	delete(s.inherited, id) // from here on, the main file has a say
+	d.drop(r.name)
+	if v.leavesOut(id) {
+		return
+	}
+	lines := r.kind.lines(s.value(id), s.defaults[id])
+	if _, included := s.included[id]; included {
+		d.moveAfterIncludes(r.name)
+		switch {
+		case id == Save && len(s.SavePoints()) > 0:
+			d.put(r.name, `save ""`, true) // or the next lines would add to the included ones
+		case id == ReplicaOf && len(lines) == 0:
+			lines = []fileLine{{text: "no one"}}
+		}
+	}
+	for _, l := range lines {
+		name := cmp.Or(d.nextSpelling(r.name), r.portableName())
+		d.put(r.name, name+" "+l.text, v.adds(id, l.force || v.all || v.differsFromIncluded(id)))
+	}
+}
+
+// inherit notes whether a rewrite should keep the present value of a setting out of the main file, as long as it is
+// unchanged. A copy of an included value would override later edits of that file, and a copy of a secret variable would
+// give it away.
+func (s *Store) inherit(id ID, keepOut bool) {
+	delete(s.inherited, id)
+	if keepOut {
+		s.inherited[id] = s.Text(id)
+	}
+}
+
 // includedUsers reads the included files again, since they may have changed, and returns
 // the users and roles that they define. A file that it can't read counts as unchanged.
 func (v revision) includedUsers() map[subject]bool {
 	users := map[subject]bool{}
 	for _, pattern := range v.store.includes {
-		for _, file := range v.store.machine().expand(pattern) {
+		files, err := v.store.machine().expand(pattern)
+		if err != nil {
+			v.store.users.addIncluded(users)
+		}
+		for _, file := range files {
 			data, err := v.store.machine().readFile(file)
 			if err != nil {
 				v.store.users.addIncluded(users)
 			}
-			for text := range strings.Lines(string(data)) {
+			for text := range strings.Lines(string(textfile.Decode(data))) {
 				if who, ok := subjectOf(text); ok {
 					users[who] = true
 				}
@@ -206,6 +238,9 @@ func readDraft(old string, rewriters []rewriter) *draft {
 	}
 	for _, text := range strings.Split(old, "\n") {
 		text = strings.Trim(text, " \t\r\n")
+		if strings.HasPrefix(text, passwordMark) {
+			continue
+		}
 		if text == "" || text[0] == '#' {
 			d.signed = d.signed || text == signature
 			d.lines = append(d.lines, text)
@@ -241,6 +276,15 @@ func directiveName(text string, known map[string]bool) (name string, ok bool) {
 
 // drop marks the old lines for name for removal, unless put replaces them.
 func (d *draft) drop(name string) { d.drops[name] = true }
+
+// moveAfterIncludes removes the old lines for name that an included file may override, so that put appends new ones.
+func (d *draft) moveAfterIncludes(name string) {
+	includes := d.places["include"]
+	for len(d.places[name]) > 0 && len(includes) > 0 && d.places[name][0] < includes[len(includes)-1] {
+		d.lines[d.places[name][0]] = ""
+		d.places[name] = d.places[name][1:]
+	}
+}
 
 // nextSpelling returns the name or alias on the line that put would replace, or "" if no line is left.
 func (d *draft) nextSpelling(name string) string {

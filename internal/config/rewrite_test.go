@@ -192,7 +192,7 @@ sentinel monitor a 1.2.3.4 1 1
 sentinel monitor b 1.2.3.4 2 1
 sentinel myid x
 user bob off
-loadmodule /x.so
+loadmodule /lua.so
 ` + always})
 	s, err := Load([]string{"t.conf"}, Options{FS: Files(fsys), WorkDir: "/data", Sentinel: true})
 	if err != nil {
@@ -209,7 +209,7 @@ loadmodule /x.so
 		t.Fatal(err)
 	}
 	_, rest, _ := strings.Cut(always, "\n") // a Sentinel saves nothing
-	want := "user bob on\nsentinel monitor b 1.2.3.4 2 1\n# b\n\nloadmodule /x.so\n\n" + rest + "\n" +
+	want := "user bob on\nsentinel monitor b 1.2.3.4 2 1\n# b\n\nloadmodule /lua.so\n\n" + rest + "\n" +
 		signature + "\nport 26379\nprotected-mode no\nsentinel epoch 3\n"
 	if got := content(t, fsys); got != want {
 		t.Errorf("--- got\n%s--- want\n%s", got, want)

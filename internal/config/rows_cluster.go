@@ -65,8 +65,12 @@ var clusterRows = []row{
 	},
 	{
 		id: ClusterReplicaNoFailover, name: "cluster-replica-no-failover", alias: "cluster-slave-no-failover",
-		kind: boolKind{}, def: "no",
+		kind: boolOrKind{"if-empty"}, def: "no",
 	},
+	{
+		id: ClusterReplicaPriority, name: "cluster-replica-priority", kind: integer(0, math.MaxUint32), def: "0",
+		flags: Hidden | Local,
+	}, // from Valkey 9.2
 	{
 		id: ClusterReplicaValidityFactor, name: "cluster-replica-validity-factor",
 		alias: "cluster-slave-validity-factor", kind: integer(0, math.MaxInt32), def: "10",

@@ -21,6 +21,7 @@ var guardRows = []row{
 	{id: MetricsPort, name: "metrics-port", kind: integer(0, 65535), def: "0", flags: Immutable | Hidden},
 	{id: MetricsPprof, name: "metrics-pprof", kind: boolKind{}, def: "no", flags: Local | Hidden},
 	{id: ModuleReplies, name: "module-replies", kind: enum("auto", "redis", "valkey"), def: "auto", flags: Hidden},
+	{id: SkipUnknownModules, name: "skip-unknown-modules", kind: boolKind{}, def: "no", flags: Immutable | Hidden},
 }
 
 // The values of ModuleReplies.

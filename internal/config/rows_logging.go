@@ -2,6 +2,9 @@ package config
 
 import "math"
 
+// commandSize takes a unit, as in Valkey 9.2. A rewrite writes none, so that Valkey 9.1 can read the file.
+var commandSize = numberKind{lo: -1, hi: math.MaxInt64, takesUnit: true}
+
 // loggingRows are the settings of the log, the command log and latency.
 var loggingRows = []row{
 	{id: AlwaysShowLogo, name: "always-show-logo", kind: boolKind{}, def: "no", flags: Immutable},
@@ -18,11 +21,11 @@ var loggingRows = []row{
 		def: "128",
 	},
 	{
-		id: CommandLogReplyLargerThan, name: "commandlog-reply-larger-than", kind: integer(-1, math.MaxInt64),
+		id: CommandLogReplyLargerThan, name: "commandlog-reply-larger-than", kind: commandSize,
 		def: "1048576",
 	},
 	{
-		id: CommandLogRequestLargerThan, name: "commandlog-request-larger-than", kind: integer(-1, math.MaxInt64),
+		id: CommandLogRequestLargerThan, name: "commandlog-request-larger-than", kind: commandSize,
 		def: "1048576",
 	},
 	{

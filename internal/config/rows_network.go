@@ -41,7 +41,7 @@ var networkRows = []row{
 	{id: MPTCP, name: "mptcp", kind: boolKind{}, def: "no", flags: Immutable | NoEffect},
 	{id: Port, name: "port", kind: integer(0, 65535), def: "6379", flags: Local},
 	{id: PrefetchBatchMaxSize, name: "prefetch-batch-max-size", kind: integer(0, 128), def: "16", flags: NoEffect},
-	{id: ProtectedMode, name: "protected-mode", kind: boolKind{}, def: "yes"},
+	{id: ProtectedMode, name: "protected-mode", kind: boolOrKind{"private"}, def: "yes"},
 	{
 		id: ProtoMaxBulkLen, name: "proto-max-bulk-len", kind: offset(1048576, math.MaxInt64), def: "536870912",
 		flags: Debug,

@@ -57,7 +57,11 @@ type Store struct {
 	directives  Directives
 	includes    []string      // the absolute names or patterns of all include lines
 	included    map[ID]string // the values that included files gave
+	inherited   map[ID]string // the values that a rewrite leaves where they came from; see inherit
 	users       userSources
+
+	passwordAge   PasswordAge
+	filePasswords []string // the hashes of all values of requirepass in the files at the start
 
 	moduleArguments map[ID]string // the values that loadmodule lines of the config file gave
 }
@@ -241,7 +245,7 @@ func assertKind(id ID, is func(kind) bool) {
 
 func isNumber(k kind) bool {
 	switch k.(type) {
-	case numberKind, enumKind, notifyKind, memoryKind:
+	case numberKind, enumKind, boolOrKind, notifyKind, memoryKind:
 		return true
 	}
 	return false

@@ -66,6 +66,13 @@ const (
 	AllowLocal // clients on the machine itself
 )
 
+// The values of ProtectedMode.
+const (
+	ProtectedNo      int64 = iota
+	ProtectedYes           // admits clients on this machine
+	ProtectedPrivate       // also admits those with a private address
+)
+
 // The values of SanitizeDumpPayload.
 const (
 	SanitizeNo int64 = iota
@@ -142,6 +149,13 @@ const (
 	EndpointIP int64 = iota
 	EndpointHostname
 	EndpointUnknown
+)
+
+// The values of ClusterReplicaNoFailover.
+const (
+	NoFailoverNo int64 = iota
+	NoFailoverYes
+	NoFailoverIfEmpty
 )
 
 // The values of ClusterConfigSaveBehavior.

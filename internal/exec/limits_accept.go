@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"net/netip"
 	"time"
 
 	"sigrun/internal/command"
@@ -40,10 +41,24 @@ func (cl *clientLimits) refusal(s *session.Session, clients int64) string {
 			"Memory is short. Refusing a new client, because there are %d.", clients)
 		return "-ERR max number of clients reached\r\n"
 	}
-	if cl.w.engine.Config.Bool(config.ProtectedMode) && cl.w.engine.Sessions.Users.Default().NoPass() && !s.Local() {
+	if cl.w.engine.Sessions.Users.Default().NoPass() && !admitsWithoutPassword(cl.w.engine.Config, s) {
 		return protectedText
 	}
 	return ""
+}
+
+// admitsWithoutPassword reports whether protected-mode lets s connect to a server that has no password.
+func admitsWithoutPassword(cfg *config.Store, s *session.Session) bool {
+	mode := cfg.Int(config.ProtectedMode)
+	return mode == config.ProtectedNo || s.Local() ||
+		mode == config.ProtectedPrivate && isPrivate(s.Conn.Socket().Remote().Addr())
+}
+
+// sharedAddresses (RFC 6598) are not routed on the internet either. Some clouds give them to pods.
+var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
+
+func isPrivate(a netip.Addr) bool {
+	return a.IsPrivate() || a.IsLinkLocalUnicast() || sharedAddresses.Contains(a.Unmap())
 }
 
 // httpWarningEvery is the least time between two warnings about HTTP.

@@ -14,7 +14,7 @@ func TestEnvironment(t *testing.T) {
 	for name, value := range map[string]string{
 		"SIGRUN_LOG_FORMAT": "json", "SIGRUN_LOG_TIMESTAMP_FORMAT": "milliseconds", "SIGRUN_MAXMEMORY": "10%",
 		"SIGRUN_HZ":               "20",
-		"SIGRUN_MAXMEMORY_POLICY": "allkeys-lru", "SIGRUN_TYPO": "1", "SIGRUN_SAVE": "77 7",
+		"SIGRUN_MAXMEMORY_POLICY": "allkeys-lru", "SIGRUN_SAVE": "77 7",
 	} {
 		t.Setenv(name, value)
 	}
@@ -33,7 +33,6 @@ func TestEnvironment(t *testing.T) {
 	}
 	s.Do("CONFIG", "SET", "maxmemory", "1")
 	s.Stop()
-	told := false
 	for line := range strings.Lines(s.Log()) {
 		var entry struct {
 			PID         int
@@ -47,10 +46,6 @@ func TestEnvironment(t *testing.T) {
 		if err != nil || entry.PID != s.Pid || entry.Role == "" || entry.Level == "" || len(entry.Timestamp) != 13 {
 			t.Errorf("log line %s (error %v), want JSON with pid, role, level and timestamp", line, err)
 		}
-		told = told || strings.Contains(entry.Message, "SIGRUN_TYPO")
-	}
-	if !told {
-		t.Errorf("the log has no warning about SIGRUN_TYPO:\n%s", s.Log())
 	}
 }
 

@@ -87,8 +87,8 @@ func (st *Store) Start() error {
 		}
 		st.Users.Replace(r)
 	}
-	if password := st.config.String(config.RequirePass); password != "" && !st.Users.Default().HasPassword(password) {
-		st.logf(logs.Warning, "requirepass has no effect, because the ACL file or a 'user default' line overrides it.")
+	if err := st.applyPassword(); err != nil {
+		return err
 	}
 	undo := func() {}
 	st.config.OnApply(func() error {
@@ -100,6 +100,25 @@ func (st *Store) Start() error {
 		return nil
 	}, config.RequirePass)
 	st.config.OnRewrite(st.configLines, "role", "user")
+	return nil
+}
+
+// applyPassword lets requirepass take effect on the default user that a line has defined. If that line has other
+// passwords and nothing tells which are newer, either choice could keep a leaked password alive.
+func (st *Store) applyPassword() error {
+	password, user := st.config.String(config.RequirePass), st.Users.Default()
+	switch age := st.config.PasswordAge(); {
+	case password == "":
+	case len(user.Passwords()) == 0 || age == config.PasswordIsNewer:
+		st.followPassword()
+	case user.HasPassword(password):
+	case age == config.PasswordIsOlder:
+		st.logf(logs.Notice, "The default user's password has changed since requirepass was set, and replaces it.")
+	default:
+		return fmt.Errorf("requirepass is not among the passwords of the 'user default' line in %s. "+
+			"To use requirepass, remove the passwords from that line. To use those, remove requirepass.",
+			cmp.Or(st.file(), "the configuration"))
+	}
 	return nil
 }
 
@@ -136,13 +155,18 @@ func (st *Store) path() string {
 	return filepath.Join(st.config.String(config.Dir), st.file())
 }
 
-// read parses the ACL file. One wrong line makes it reject the whole file.
+// read parses the ACL file. One wrong line makes it reject the whole file. A default user without a password gets
+// requirepass.
 func (st *Store) read() (*acl.Replacement, error) {
 	content, err := vfs.ReadFile(st.fs, st.path())
 	if err != nil {
 		return nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", st.file(), vfs.Reason(err))
 	}
-	return st.Users.Parse(content, st.file())
+	r, err := st.Users.Parse(content, st.file())
+	if password := st.config.String(config.RequirePass); err == nil && password != "" {
+		r.RequirePassword(password)
+	}
+	return r, err
 }
 
 const errNoFile = command.ReplyError("ERR This instance is not configured to use an ACL file. " +

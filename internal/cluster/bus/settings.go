@@ -56,7 +56,7 @@ func settingsOf(cfg *config.Store, busPort int) cluster.Settings {
 		MigrationBarrier: number(config.ClusterMigrationBarrier),
 		FullCoverage:     cfg.Bool(config.ClusterRequireFullCoverage),
 		ReplicaMigration: cfg.Bool(config.ClusterAllowReplicaMigration),
-		NoFailover:       cfg.Bool(config.ClusterReplicaNoFailover),
+		NoFailover:       cfg.Int(config.ClusterReplicaNoFailover) == config.NoFailoverYes,
 		EmptyFailover:    cfg.Bool(config.ClusterEmptyReplicaFailover),
 	}
 }

@@ -55,7 +55,7 @@ func moduleNames(s *testkit.Server) []string {
 func TestLoadModuleLines(t *testing.T) {
 	s := testkit.StartSigrun(t,
 		"--loadmodule", "/opt/redis-stack/lib/rejson.so", "UNHEARD", "1",
-		"--loadmodule", "/lib/other.so")
+		"--loadmodule", "/lib/other.so", "--skip-unknown-modules", "yes")
 	for _, want := range []string{"rejson.so is built in", "UNHEARD 1", "Modules can't be loaded"} {
 		if !strings.Contains(s.Log(), want) {
 			t.Errorf("the log lacks %q", want)

@@ -304,7 +304,8 @@ func noPassword(f *facts) *Finding {
 		addr, _ := netip.ParseAddr(strings.TrimPrefix(host, "-"))
 		return !addr.IsLoopback() && host != "localhost"
 	})
-	if !isOpen || !isReachable || asksForCertificates || f.settings["protected-mode"] != "no" {
+	isUnprotected := f.settings["protected-mode"] == "no" || f.settings["protected-mode"] == "private"
+	if !isOpen || !isReachable || asksForCertificates || !isUnprotected {
 		return nil
 	}
 	return found(Critical, "Anybody on the network can use this server without a password.",
