@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -54,7 +55,10 @@ func (s PasswordSource) RolePassword(getenv func(string) string) (string, error)
 	if err != nil {
 		return "", fmt.Errorf("cannot read %s_FILE: %s", s.variable(), vfs.Reason(err))
 	}
-	return strings.TrimRight(string(content), "\r\n"), nil
+	if password, err = textfile.Secret(content); err != nil {
+		return "", fmt.Errorf("%s_FILE: %w", s.variable(), err)
+	}
+	return password, nil
 }
 
 func (s PasswordSource) variable() string { return "SIGRUN_" + strings.ToUpper(s.Role) + "_PASSWORD" }

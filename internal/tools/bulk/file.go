@@ -8,8 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/storage/rdb"
 )
 
@@ -63,20 +68,64 @@ func newEncoder(w io.Writer) *json.Encoder {
 
 // decodeRecord rejects what encoding/json would silently drop or replace.
 func decodeRecord(line []byte) (r record, err error) {
+	if !utf8.Valid(line) {
+		return r, errors.New("the text is not valid UTF-8")
+	}
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
 	err = decoder.Decode(&r)
+	wrongType, _ := errors.AsType[*json.UnmarshalTypeError](err)
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return r, errIncomplete
+		return r, errCutOff
+	case wrongType != nil && wrongType.Field != "":
+		return r, fmt.Errorf("%q cannot be the %.60s", wrongType.Field, wrongType.Value)
 	case err != nil:
 		return r, err
 	case decoder.InputOffset() < int64(len(line)):
 		return r, errors.New("text follows the JSON object")
-	case !utf8.Valid(line):
-		return r, errors.New("the text is not valid UTF-8")
 	}
-	return r, nil
+	return r, cmp.Or(checkSurrogates(line), checkNames(line))
+}
+
+// checkSurrogates rejects half of a UTF-16 pair, which is no character. text must be valid JSON.
+func checkSurrogates(text []byte) error {
+	unit := func() rune { // of the escape that text begins with, or else 0
+		if len(text) < len(`\u0000`) || text[0] != '\\' || text[1] != 'u' {
+			return 0
+		}
+		n, _ := strconv.ParseUint(string(text[2:6]), 16, 16)
+		return rune(n)
+	}
+	for i := bytes.IndexByte(text, '\\'); i >= 0; i = bytes.IndexByte(text, '\\') {
+		text = text[i:]
+		if first := unit(); utf16.IsSurrogate(first) {
+			text = text[len(`\u0000`):]
+			if utf16.DecodeRune(first, unit()) == utf8.RuneError {
+				return fmt.Errorf(`\u%04x is half of a surrogate pair, and no character`, first)
+			}
+		}
+		text = text[2:]
+	}
+	return nil
+}
+
+// checkNames rejects an object that has a name twice. Like encoding/json, it ignores case. object must be valid JSON.
+func checkNames(object []byte) error {
+	decoder := json.NewDecoder(bytes.NewReader(object))
+	_, _ = decoder.Token() // the opening brace
+	var names []string
+	var value json.RawMessage
+	for decoder.More() {
+		token, _ := decoder.Token()
+		name, _ := token.(string)
+		if slices.Contains(names, strings.ToLower(name)) {
+			return fmt.Errorf("%q appears twice", name)
+		}
+		names = append(names, strings.ToLower(name))
+		_ = decoder.Decode(&value)
+	}
+	return nil
 }
 
 // prepareDump checks the record of a key, and converts a Value to a Dump.
@@ -101,6 +150,7 @@ func (r *record) prepareDump() (err error) {
 var (
 	errNoExport   = errors.New(`the file is not an export: it does not begin with {"sigrun_export":1}`)
 	errIncomplete = errors.New("the export is incomplete: its end is missing")
+	errCutOff     = errors.New("the export is incomplete, or a record has been spread over several lines")
 )
 
 // parser checks the order of an export's lines.
@@ -116,7 +166,9 @@ func (p *parser) parse(line []byte) (*record, error) {
 	}
 	r, err := decodeRecord(line)
 	switch {
-	case !p.begun && r.Version != formatVersion:
+	case !p.begun && r.Version > formatVersion:
+		return nil, fmt.Errorf("the export has version %d, which needs a newer Sigrun", r.Version)
+	case !p.begun && r.Version != formatVersion && err != errCutOff:
 		return nil, errNoExport
 	case p.ended:
 		return nil, errors.New("text follows the end of the export")
@@ -138,7 +190,7 @@ func (p *parser) parse(line []byte) (*record, error) {
 // readExport calls visit for each key, with a record that has a Dump. It stops at the first invalid line.
 func readExport(file io.Reader, maxLine int, visit func(*record) error) error {
 	var p parser
-	lines := bufio.NewScanner(file)
+	lines := bufio.NewScanner(textfile.NewReader(file))
 	lines.Buffer(make([]byte, bufio.MaxScanTokenSize), maxLine)
 	for number := 1; lines.Scan(); number++ {
 		r, err := p.parse(bytes.TrimSpace(lines.Bytes()))

@@ -5,11 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"unicode/utf8"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/storage/rdb"
 )
 
@@ -161,9 +160,9 @@ func encodeStrings(parts []string) (body []byte, _ error) {
 
 func encodeScores(parts []string) (body []byte, _ error) {
 	for pair := range slices.Chunk(parts, 2) {
-		score, err := strconv.ParseFloat(pair[1], 64)
-		if err != nil || math.IsNaN(score) {
-			return nil, fmt.Errorf("the score %.40q is not a number", pair[1])
+		score, ok := num.ParseFloat([]byte(pair[1]))
+		if !ok {
+			return nil, fmt.Errorf("the score %.40q is not a number that a double can hold", pair[1])
 		}
 		body = rdb.AppendString(body, []byte(pair[0]), nil)
 		body = rdb.AppendBinaryDouble(body, score)
