@@ -79,6 +79,14 @@ func (f *Flags) setPort(text string) error {
 	return nil
 }
 
+// SetDB takes the number of a database. Valkey's tools read anything else as 0, and so would run commands there.
+func (f *Flags) SetDB(text string) (err error) {
+	if f.DB, err = strconv.Atoi(strings.TrimSpace(text)); err != nil {
+		return errors.New("Invalid database number.")
+	}
+	return nil
+}
+
 // secureSchemes lists the schemes of URLs, and whether each means TLS.
 var secureSchemes = map[string]bool{"redis": false, "valkey": false, "rediss": true, "valkeys": true}
 
@@ -138,9 +146,14 @@ func (f *Flags) setURI(text string) error {
 		rest = after
 	}
 	addr, db, _ := strings.Cut(rest, "/")
+	db, query, _ := strings.Cut(db, "?")
+	if strings.Contains("&"+query, "&db=") {
+		return errors.New("Give the database as the path of the URI, as in redis://host/2.")
+	}
 	if db != "" {
-		db, _, _ = strings.Cut(db, "?")
-		f.DB, _ = strconv.Atoi(db)
+		if err := f.SetDB(strings.TrimSuffix(db, "/")); err != nil {
+			return err
+		}
 	}
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -149,6 +162,15 @@ func (f *Flags) setURI(text string) error {
 	}
 	f.Host = host
 	return f.setPort(port)
+}
+
+// CheckTLS fails if there are certificates but no TLS, because the password would travel in plain text. prefix is that
+// of the options' names.
+func (f *Flags) CheckTLS(prefix string) error {
+	if !f.TLS && f.Certs != (tlsconfig.Client{}) {
+		return errors.New("certificates need --" + prefix + "tls or a rediss:// URL")
+	}
+	return nil
 }
 
 // Endpoint returns the server that the options describe. It reads the files for TLS.
@@ -160,9 +182,7 @@ func (f *Flags) Endpoint() (e Endpoint, err error) {
 	if !e.Unix {
 		e.Addr = net.JoinHostPort(cmp.Or(f.Host, defaultHost), cmp.Or(f.Port, defaultPort))
 	}
-	if f.Password != "" {
-		e.User, e.Password = f.User, f.Password
-	}
+	e.User, e.Password = f.User, f.Password // a "nopass" user accepts an empty password
 	if f.TLS {
 		e.VerifyName = !f.AnyName && !f.Certs.Insecure
 		e.TLS, err = f.Certs.Load(vfs.OS(""), clock.Real)

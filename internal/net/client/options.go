@@ -5,8 +5,6 @@ import (
 	"errors"
 	"flag"
 	"strings"
-
-	"sigrun/internal/net/tlsconfig"
 )
 
 // AddressUsage is the help for the options that name a server.
@@ -111,8 +109,9 @@ func (o *Options) Resolve(getenv func(string) string) (Endpoint, error) {
 		return Endpoint{}, o.urlErr
 	case o.addresses() > 1:
 		return Endpoint{}, errors.New("give only one address: a URL, or -h and -p, or -s")
-	case !o.TLS && o.Certs != (tlsconfig.Client{}):
-		return Endpoint{}, errors.New("certificates need --" + o.prefix + "tls or a rediss:// URL")
+	}
+	if err := o.CheckTLS(o.prefix); err != nil {
+		return Endpoint{}, err
 	}
 	e, err := o.Endpoint()
 	if err != nil {

@@ -52,6 +52,9 @@ func (p *program) findTargets() (targets []*target, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := server.CheckTLS(""); err != nil && p.opts.compare == "" { // the certificates may be for that server
+		return nil, err
+	}
 	first, err := server.Endpoint()
 	if err != nil {
 		return nil, err
@@ -81,9 +84,7 @@ func (p *program) comparedEndpoint() (client.Endpoint, error) {
 	if err := server.SetURL(p.opts.compare); err != nil {
 		return client.Endpoint{}, err
 	}
-	e, err := server.Endpoint()
-	e.User = server.User // also without a password
-	return e, err
+	return server.Endpoint()
 }
 
 // findTarget finds the nodes behind an endpoint, and reads the settings that the report shows.

@@ -73,7 +73,7 @@ func TestBulkMistakesChangeNothing(t *testing.T) {
 		`--delete --all -a --dry-run`:            "needs a value",
 		`--delete --pattern a --pattern k`:       "only once",
 		`--delete --all --scan`:                  "cannot be combined",
-		`--delete --all -u redis://127.0.0.1/x3`: "number of a database",
+		`--delete --all -u redis://127.0.0.1/x3`: "database number",
 		`--import -`:                             "regular file",
 	} {
 		expectBulk(t, n, "--yes "+args, 1, text)

@@ -15,6 +15,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -22,6 +23,7 @@ import (
 
 	"golang.org/x/term"
 
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/cli/modes"
 	"sigrun/internal/tools/cli/session"
@@ -89,12 +91,7 @@ func Run(name string, args []string, stdin io.Reader, stdout, stderr io.Writer) 
 	s := &session.Session{Out: stdout, ErrOut: stderr}
 	s.Names.OnTerminal = isTerminal(stdout) && isTerminal(stderr)
 	defer s.Close()
-	p := &program{
-		name:    name,
-		stdin:   stdin,
-		session: s,
-		plain:   &shell.Plain{Session: s, In: bufio.NewReader(stdin)},
-	}
+	p := &program{name: name, stdin: stdin, session: s, plain: &shell.Plain{Session: s}}
 	if err := p.run(args); err != nil {
 		s.Report(err)
 		return 1
@@ -124,6 +121,7 @@ func (p *program) run(args []string) (err error) {
 		return nil
 	}
 
+	p.openInput()
 	if err := p.configure(); err != nil {
 		return err
 	}
@@ -142,19 +140,35 @@ func (p *program) run(args []string) (err error) {
 	return p.newShell().Loop()
 }
 
+// openInput prepares standard input for reading lines. It is text, unless -x or -X takes it as a value.
+func (p *program) openInput() {
+	if isTerminal(p.stdin) {
+		p.plain.In = bufio.NewReader(p.stdin)
+		return
+	}
+	lines := p.stdin
+	if !p.has("-x", "-X") {
+		lines = textfile.NewReader(lines)
+	}
+	p.plain.In = bufio.NewReader(lines)
+	if p.has("--askpass") { // the buffer holds what follows the password
+		p.stdin = p.plain.In
+	}
+}
+
 // configure applies the options to the session.
 func (p *program) configure() (err error) {
 	s := p.session
 	if p.server.Password, err = p.password(); err != nil {
 		return err
 	}
+	if err := p.server.CheckTLS(""); err != nil {
+		return fmt.Errorf("Error: %w", err)
+	}
 	if s.Endpoint, err = p.server.Endpoint(); err != nil {
 		return fmt.Errorf("Could not negotiate a TLS connection: %w", err)
 	}
 
-	if p.has("-a", "--pass", "--askpass") && p.server.Password == "" { // a "nopass" user accepts any password
-		s.Endpoint.User = p.server.User
-	}
 	s.Endpoint.PasswordHint = client.PasswordSource{}.Hint()
 	if p.has("--cluster-from") {
 		s.Endpoint.PasswordHint += " The source of an import takes --cluster-from-pass."
@@ -195,7 +209,11 @@ func (p *program) password() (string, error) {
 func (p *program) askPassword(prompt string) (string, error) {
 	if !isTerminal(p.stdin) {
 		line, _ := p.plain.Read() // no input means no password
-		return line, nil
+		password, err := textfile.Secret([]byte(line))
+		if errors.Is(err, textfile.ErrNUL) {
+			return "", fmt.Errorf("The password on standard input: %w", err)
+		}
+		return password, nil
 	}
 	fmt.Fprint(p.session.ErrOut, prompt)
 	defer fmt.Fprintln(p.session.ErrOut)

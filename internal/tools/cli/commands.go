@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/cli/shell"
@@ -44,7 +45,7 @@ func (p *program) runCommand() error {
 		return nil
 	}
 
-	if s.Conn == nil { // health checks rely on the command being sent even after a refused login
+	if err != nil {
 		return err
 	}
 	err = s.Run(ctx, p.command, p.repeat)
@@ -81,12 +82,22 @@ func (p *program) completeCommand() error {
 	default:
 		return nil
 	}
-	input, err := io.ReadAll(p.plain.In)
+	input, err := io.ReadAll(p.stdin)
 	if err != nil {
 		return errors.New("Reading from standard input: " + vfs.Reason(err))
 	}
+	if takesText(p.command[:at]) {
+		input = textfile.Decode(input)
+	}
 	p.command[at] = string(input)
 	return nil
+}
+
+// takesText reports whether the word after these is a program or a document. Any other value may be binary.
+func takesText(words []string) bool {
+	return session.Is(words, "function load", "script load") ||
+		session.Is(words, "eval", "eval_ro") && len(words) == 1 ||
+		session.Is(words, "json.set", "json.merge") && len(words) == 3
 }
 
 func readFile(path string) (string, error) {
@@ -94,7 +105,7 @@ func readFile(path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("Can't open file '%s': %s", path, vfs.Reason(err))
 	}
-	return string(text), nil
+	return string(textfile.Decode(text)), nil
 }
 
 // evalScript runs the file of --eval. A lone comma separates its keys from its arguments.

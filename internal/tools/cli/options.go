@@ -60,7 +60,7 @@ func (o *options) table() map[string]option {
 		"-d":                  text(&o.format.Between),
 		"-D":                  text(&o.format.After),
 		"--pattern":           text(&o.modes.Pattern),
-		"-n":                  number(&o.server.DB),
+		"-n":                  {true, o.server.SetDB},
 		"-r":                  number(&o.repeat),
 		"--count":             number(&o.modes.Count),
 		"--memkeys-samples":   number(&o.modes.MemKeysSamples),

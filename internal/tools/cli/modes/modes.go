@@ -78,6 +78,9 @@ func askUntilAnswered(s *session.Session, command string) (client.Reply, error) 
 		}
 		s.Printf(eraseLine+"Reconnecting... %d\r", tries)
 		clock.Sleep(time.Second)
-		_ = s.Connect(context.Background()) // the next round tries again
+		err := s.Connect(context.Background())
+		if s.Refused() != "" { // after other errors, the next round tries again
+			return client.Reply{}, err
+		}
 	}
 }

@@ -28,11 +28,15 @@ func (s *Session) Run(ctx context.Context, command []string, times int64) (err e
 	} else if s.Conn == nil {
 		err = s.Connect(ctx)
 	}
+	err = s.unlessRefused(err)
 	for ; times != 0 && err == nil && s.Conn != nil; times-- {
 		err = s.runOnce(ctx, command)
 		if err == nil {
 			Pause(ctx, s.Interval)
 		}
+	}
+	if err != nil {
+		s.NoteFailure(command)
 	}
 
 	if ctx.Err() != nil {
@@ -59,6 +63,9 @@ func Pause(ctx context.Context, d time.Duration) {
 func (s *Session) runOnce(ctx context.Context, command []string) error {
 	for hop := range maxHops {
 		Pause(ctx, time.Duration(hop)*time.Millisecond)
+		if err := s.admit(ctx, command); err != nil {
+			return err
+		}
 		if s.Person != nil && !s.Person.Approve(command) {
 			return ErrReported
 		}
@@ -225,7 +232,7 @@ func (s *Session) follow(ctx context.Context, to redirection) error {
 		s.Printf("-> Redirected to slot [%s] located at %s\n", to.slot, s.address())
 	}
 	if err := s.Connect(ctx); err != nil || !to.ask {
-		return err
+		return s.unlessRefused(err)
 	}
 	return s.runQuietly("ASKING")
 }

@@ -31,8 +31,7 @@ type Options struct {
 	Colour        bool          // the terminal understands colours
 }
 
-// Person is an interactive user at a terminal. A session that has one reconnects automatically, and remembers the
-// login.
+// Person is an interactive user at a terminal. A session that has one reconnects automatically.
 type Person interface {
 	// Approve reports whether to send a command. It is called again after each redirection.
 	Approve(command []string) bool
@@ -53,7 +52,8 @@ type Session struct {
 	Conn  *client.Conn // nil while there is none
 	State State        // reset when Conn closes
 
-	advised bool // Advise has printed its hint
+	advised bool     // Advise has printed its hint
+	refused refusals // of the input; a new connection does not mend them
 }
 
 // ErrReported is a failure whose message is already printed.
@@ -103,7 +103,7 @@ func (s *Session) Close() {
 }
 
 // Connect replaces the connection. If the server refuses the login, Connect prints why and returns
-// ErrReported, but keeps the connection: the user may still log in by hand.
+// ErrReported. It keeps the connection, but only for logging in by hand.
 func (s *Session) Connect(ctx context.Context) error {
 	s.Close()
 	socket, err := s.Endpoint.Dial(ctx)
@@ -112,15 +112,7 @@ func (s *Session) Connect(ctx context.Context) error {
 	}
 	s.Conn = client.NewConn(socket)
 	defer context.AfterFunc(ctx, s.Conn.Close)()
-	for _, command := range s.Endpoint.Login() {
-		err := s.runQuietly(command...)
-		mayStayInRESP2 := command[0] == "HELLO" && s.OptionalRESP3 && s.Conn != nil
-		if err != nil && !mayStayInRESP2 {
-			return err
-		}
-	}
-	s.State.DB = s.Endpoint.DB
-	return nil
+	return s.logIn(s.Endpoint.Login())
 }
 
 // address is the server's address as valkey-cli's messages show it.

@@ -14,6 +14,7 @@ type State struct {
 	InMulti   bool
 	Debugging bool // the Lua debugger takes the commands
 
+	refused       refusals // of the login at Connect
 	dbBeforeMulti int
 	watching      bool
 	resp3         bool
@@ -59,14 +60,18 @@ func (s *Session) track(command []string, r client.Reply) error {
 	}
 
 	switch {
+	case r.Err != nil && IsLogin(command) && s.Interactive:
+		return ErrReported // the commands after it must not run
 	case r.Err != nil:
 	case name == "select":
 		db, _ := strconv.Atoi(command[len(command)-1])
 		s.setDB(db)
+		s.noteSuccess("SELECT")
 	case name == "reset":
 		*st = State{}
 		s.setDB(0)
-		s.rememberLogin("", "")
+		s.refused = nil
+		s.Endpoint.User, s.Endpoint.Password, s.Endpoint.RESP3 = "", "", false
 	case st.InMulti: // the command is only queued
 	case name == "multi":
 		st.InMulti = true
@@ -74,9 +79,13 @@ func (s *Session) track(command []string, r client.Reply) error {
 	case name == "watch", name == "unwatch":
 		st.watching = name == "watch"
 	case name == "auth":
-		return s.afterAuth(command[1:])
+		return s.afterLogin(command)
 	case name == "hello":
-		return s.afterHello(command, r)
+		if len(command) > 1 { // a bare HELLO only asks
+			s.Endpoint.RESP3 = r.Kind == resp.Map
+			st.resp3 = s.Endpoint.RESP3
+			return s.afterLogin(command)
+		}
 	case Is(command, "script debug yes", "script debug sync"):
 		st.debugMode = strings.ToLower(command[2])
 	case Is(command, "script debug"):
@@ -89,42 +98,4 @@ func (s *Session) track(command []string, r client.Reply) error {
 func (s *Session) setDB(db int) {
 	s.State.DB = db
 	s.Endpoint.DB = db
-}
-
-// rememberLogin keeps a person's login and protocol for later connections.
-func (s *Session) rememberLogin(user, password string) {
-	if s.Person != nil {
-		s.Endpoint.User, s.Endpoint.Password = user, password
-		s.Endpoint.RESP3 = s.State.resp3
-	}
-}
-
-// afterHello notes the protocol, and the login if HELLO had one.
-func (s *Session) afterHello(hello []string, r client.Reply) error {
-	s.State.resp3 = r.Kind == resp.Map
-	for i := 2; i+2 < len(hello); i += 2 {
-		if Is(hello[i:], "auth") {
-			return s.afterAuth(hello[i+1 : i+3])
-		}
-	}
-	s.rememberLogin(s.Endpoint.User, s.Endpoint.Password)
-	return nil
-}
-
-// afterAuth notes the login, and selects the database that the server refused before it.
-func (s *Session) afterAuth(credentials []string) error {
-	switch len(credentials) {
-	case 1:
-		s.rememberLogin("", credentials[0])
-	case 2:
-		s.rememberLogin(credentials[0], credentials[1])
-	}
-	if s.State.DB == s.Endpoint.DB {
-		return nil
-	}
-	err := s.runQuietly("SELECT", strconv.Itoa(s.Endpoint.DB))
-	if err == nil {
-		s.State.DB = s.Endpoint.DB
-	}
-	return err
 }

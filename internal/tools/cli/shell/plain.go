@@ -113,7 +113,7 @@ func Notice(s *session.Session) string {
 // Docs asks the server for its commands, if the connection is free for that.
 func (p *Plain) Docs() syntax.Docs {
 	var r client.Reply
-	if s := p.Session; s.Conn != nil && !s.State.InMulti && !s.State.Subscribed() {
+	if s := p.Session; s.Conn != nil && s.Refused() == "" && !s.State.InMulti && !s.State.Subscribed() {
 		r, _ = s.Conn.Do("COMMAND", "DOCS") // on an error, fall back to the built-in docs
 	}
 	return syntax.FromReply(r)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/cli/session"
 	"sigrun/internal/tools/cli/syntax"
@@ -65,7 +66,7 @@ func (p *Preferences) Load(out io.Writer) {
 
 func (p *Preferences) loadFile(out io.Writer, name, override string) {
 	text, _ := vfs.ReadFile(vfs.OS(""), Dotfile(name, override)) // the file is optional
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(string(textfile.Decode(text))) {
 		words, _ := syntax.Split(line)
 		if len(words) == 0 || strings.HasPrefix(words[0], "#") {
 			continue

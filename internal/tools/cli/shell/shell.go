@@ -81,6 +81,7 @@ func (sh *Shell) execute(line string) error {
 	switch {
 	case !ok:
 		sh.Printf("Invalid argument(s)\n")
+		sh.NoteFailure(strings.Fields(line))
 	case len(words) == 0:
 	case times <= 0:
 		sh.Printf("Invalid %s repeat command option value.\n", sh.Names.Program())
