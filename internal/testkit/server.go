@@ -176,7 +176,7 @@ func (s *Server) run() error {
 	started := len(s.Log())
 	cmd := exec.Command(s.binary, s.argv()...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.Dir, log, log
-	cmd.Env = append(os.Environ(), s.env...)
+	cmd.Env = slices.Concat(os.Environ(), []string{nextHashSeed(s.t)}, s.env)
 	DieWithUs(cmd)
 	launch := s.launch
 	if launch == nil {

@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
+	"os"
+	"sync"
 )
 
 // Source is a fast seeded stream. It is not safe for concurrent use.
@@ -44,3 +46,15 @@ func Hex(n int) string {
 	Read(b)
 	return hex.EncodeToString(b)[:n]
 }
+
+// HashSeedVariable is the environment variable through which tests choose the HashSeed of a process. Unlike the setting
+// hash-seed, it shows in no reply and no config file, and also reaches a test program that starts no server.
+const HashSeedVariable = "SIGRUNTEST_HASH_SEED"
+
+// HashSeed returns the secret of this process's hash tables, which is unguessable unless HashSeedVariable is set.
+var HashSeed = sync.OnceValue(func() string {
+	if seed := os.Getenv(HashSeedVariable); seed != "" {
+		return seed
+	}
+	return Hex(32)
+})

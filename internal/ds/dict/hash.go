@@ -1,6 +1,7 @@
 package dict
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -15,17 +16,14 @@ import (
 var seed = makeSeed("")
 
 // SetSeed derives the secret from text, so that other processes can have the same hashes. ""
-// picks a random secret. No table may be in use, and nobody may call Hash meanwhile.
+// picks this process's random secret. No table may be in use, and nobody may call Hash meanwhile.
 func SetSeed(text string) { seed = makeSeed(text) }
 
 // SeedTag returns a fingerprint of the hash seed, which determines the iteration order of all tables.
 func SeedTag() uint64 { return Hash([]byte("the tag of the seed")) }
 
 func makeSeed(text string) (s [4]uint64) {
-	b := sha256.Sum256([]byte(text))
-	if text == "" {
-		rng.Read(b[:])
-	}
+	b := sha256.Sum256([]byte(cmp.Or(text, rng.HashSeed())))
 	for i := range s {
 		s[i] = binary.LittleEndian.Uint64(b[i*8:]) | 1
 	}

@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/sys/offheap"
+	_ "sigrun/internal/testkit" // prints the hash seed
 )
 
 // newTable returns a table with a space of its own, and its memory in use.

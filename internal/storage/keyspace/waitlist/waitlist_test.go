@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"sigrun/internal/storage/keyspace/locking"
+	_ "sigrun/internal/testkit" // prints the hash seed
 )
 
 // Three clients move elements in a circle, between keys in the partitions 0, 1 and 2.
