@@ -98,6 +98,7 @@ const busyLibrary = "#!lua name=lib\n" +
 
 // TestBusy checks what clients on all loops see during an endless script, and that they can kill it.
 func TestBusy(t *testing.T) {
+	t.Parallel()
 	scripts := []struct{ name, kill, function, text string }{
 		{"loop", "SCRIPT", "", "while true do end"},
 		{"pcall", "SCRIPT", "", "while true do pcall(function() while true do end end) end"},

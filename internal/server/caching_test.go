@@ -40,6 +40,7 @@ func (r *cachingReader) get(key string) (int64, error) {
 // command. Writers store a number in a key, and then in the key's flag. A reader's cached key must never be lower than
 // the flag that it has just read. As a control, readers that drop 1% of the invalidations must be caught.
 func TestCachesAreNeverBehind(t *testing.T) {
+	t.Parallel()
 	const loops, keys, readers = 4, 4, 6
 	rounds := testkit.Cases(200, 1500)
 	s := testkit.StartSigrun(t, "--io-threads", strconv.Itoa(loops))

@@ -9,6 +9,7 @@ import (
 )
 
 func TestStartsFromACompressedFile(t *testing.T) {
+	t.Parallel()
 	file, err := os.ReadFile("../storage/rdb/testdata/linked-blocks.lz4.rdb")
 	testkit.NoError(t, err)
 	for name, appendOnly := range map[string]string{"dump.rdb": "no", "appendonly.aof": "yes"} {

@@ -51,6 +51,7 @@ func TestEnvironment(t *testing.T) {
 
 // Valkey's default, io-threads 1, means one loop only if it is set explicitly. Otherwise there is a loop per CPU.
 func TestLoops(t *testing.T) {
+	t.Parallel()
 	loops := func(args ...string) int { return testkit.StartSigrun(t, args...).Dial(t).InfoInt("sigrun_loops") }
 	one := loops("--io-threads", "1")
 	if five, all := loops("--io-threads", "5"), loops(); five != one+4 || all != one+usableCPUs()-1 {

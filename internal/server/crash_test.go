@@ -33,6 +33,7 @@ func TestTraceBySignal(t *testing.T) {
 // TestCrashBySignal sends fatal signals, and expects the crash report in the log file in the server's directory. The Go
 // runtime's own crash output, triggered here by SIGQUIT, must go there too.
 func TestCrashBySignal(t *testing.T) {
+	t.Parallel()
 	for _, sig := range []syscall.Signal{
 		syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGFPE, syscall.SIGABRT, syscall.SIGQUIT,
 	} {

@@ -38,6 +38,7 @@ func expect(t *testing.T, c *testkit.Client, text string) {
 // acknowledged until it is in the file. Meanwhile new writes are refused and reads are served. The server recovers when
 // there is space again.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	var full atomic.Bool
 	mem := vfs.NewMem()
 	s := startOn(t, fullDisk(mem, &full), clock.NewManual(clock.Real.Wall()), "appendonly", "yes")

@@ -31,6 +31,7 @@ func TestGoneWhileWaiting(t *testing.T) {
 
 // Commands pipelined after a blocked command all run, in order, once it is unblocked.
 func TestMuchBehindWaiting(t *testing.T) {
+	t.Parallel()
 	s := testkit.StartSigrun(t)
 	c := s.Dial(t)
 	c.Send("BLPOP", "list", "0")

@@ -13,6 +13,7 @@ import (
 // TestReplaySeesTheDead checks that nothing expires during AOF replay. Keys and fields whose expiry was lifted just in
 // time must survive a restart after the original expiry.
 func TestReplaySeesTheDead(t *testing.T) {
+	t.Parallel()
 	args := []string{"--appendonly", "yes", "--aof-use-rdb-preamble", "no"}
 	s := testkit.StartSigrun(t, args...)
 	c := s.Dial(t)
@@ -42,6 +43,7 @@ func TestReplaySeesTheDead(t *testing.T) {
 // TestFieldsGoByThemselves checks that active expiry deletes hash fields, records that in the AOF, and deletes a key
 // with its last field.
 func TestFieldsGoByThemselves(t *testing.T) {
+	t.Parallel()
 	args := []string{"--appendonly", "yes"}
 	s := testkit.StartSigrun(t, args...)
 	c := s.Dial(t)

@@ -82,6 +82,7 @@ func TestEvictionKeepsTheLimit(t *testing.T) {
 }
 
 func TestEvictionTakesTheRightKeys(t *testing.T) {
+	t.Parallel()
 	s := testkit.StartSigrun(t)
 	c := s.Dial(t)
 	count := func(prefix string, n int) (found int) {
@@ -114,6 +115,7 @@ func TestEvictionTakesTheRightKeys(t *testing.T) {
 }
 
 func TestNoEvictionRefuses(t *testing.T) {
+	t.Parallel()
 	c := testkit.StartSigrun(t).Dial(t)
 	fill(c, "k", 5000)
 	limit(t, c, "noeviction", -1<<20)
@@ -136,6 +138,7 @@ func TestNoEvictionRefuses(t *testing.T) {
 
 // TestScriptsEvictNothing checks that a script's memory on the Go heap causes no evictions.
 func TestScriptsEvictNothing(t *testing.T) {
+	t.Parallel()
 	s := testkit.StartSigrun(t, "--enable-debug-command", "yes")
 	c := s.Dial(t)
 	limit(t, c, "allkeys-lru", 50<<20)
@@ -178,6 +181,7 @@ func TestLimitHoldsForLargeValues(t *testing.T) {
 // TestEvictionWithoutCommands lowers the limit and sends nothing more: the rest
 // is evicted in the background.
 func TestEvictionWithoutCommands(t *testing.T) {
+	t.Parallel()
 	c := testkit.StartSigrun(t).Dial(t)
 	fill(c, "k", 20_000)
 	most := limit(t, c, "allkeys-lru", -15<<20)
@@ -190,6 +194,7 @@ func TestEvictionWithoutCommands(t *testing.T) {
 // TestExpiriesAndEvictionsArePropagated checks that expiries and evictions reach the AOF, so that loading it gives the
 // same data.
 func TestExpiriesAndEvictionsArePropagated(t *testing.T) {
+	t.Parallel()
 	args := []string{"--appendonly", "yes", "--appendfsync", "everysec"}
 	s := testkit.StartSigrun(t, args...)
 	c := s.Dial(t)
@@ -212,6 +217,7 @@ func TestExpiriesAndEvictionsArePropagated(t *testing.T) {
 }
 
 func TestExpiredKeysGoByThemselves(t *testing.T) {
+	t.Parallel()
 	c := testkit.StartSigrun(t).Dial(t)
 	c.MustDo("DEBUG", "SET-ACTIVE-EXPIRE", "0")
 	fill(c, "k", 3000, "PX", "1")
@@ -228,6 +234,7 @@ func TestExpiredKeysGoByThemselves(t *testing.T) {
 }
 
 func TestCrashReport(t *testing.T) {
+	t.Parallel()
 	for word, headline := range map[string]string{
 		"SEGFAULT": "crashed by signal: 11", "PANIC": "called from DEBUG PANIC", "ASSERT": "ASSERTION FAILED",
 	} {
@@ -245,6 +252,7 @@ func TestCrashReport(t *testing.T) {
 }
 
 func TestMovesToAnotherPort(t *testing.T) {
+	t.Parallel()
 	s, taken := testkit.StartSigrun(t), testkit.StartSigrun(t)
 	c := s.Dial(t)
 	r := c.Do("CONFIG", "SET", "port", strconv.Itoa(taken.Port))

@@ -85,6 +85,7 @@ func libraries(c *testkit.Client) string {
 
 // TestModulesAreSkipped checks that a file with an unknown module's value loads only with rdb-skip-modules.
 func TestModulesAreSkipped(t *testing.T) {
+	t.Parallel()
 	const id = "\x81\x01\x02\x03\x04\x05\x06\x07\x08" // the ID of an unknown module
 	file := []byte("REDIS0012\xf7" + id + "\x02\x01\x02\x01\x00\xfe\x00\x07\x04data" + id +
 		"\x05\x02{}\x00\x00\x01k\x01v\xff")

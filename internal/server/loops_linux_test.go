@@ -13,6 +13,7 @@ import (
 )
 
 func TestAlwaysActiveUsesEveryLoop(t *testing.T) {
+	t.Parallel()
 	c := testkit.StartSigrun(t, "--io-threads", "3", "--io-threads-always-active", "yes").Dial(t)
 	if got := c.Info("sigrun_loops_active"); got != "3" {
 		t.Fatalf("%s loops are active at the start, want 3", got)

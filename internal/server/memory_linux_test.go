@@ -34,6 +34,7 @@ func expectOOM(t *testing.T, reply testkit.Reply) {
 }
 
 func TestDataStopsBelowTheMemoryLimit(t *testing.T) {
+	t.Parallel()
 	_, c := startLimited(t)
 	const size = 100_000
 	var reply testkit.Reply
@@ -47,6 +48,7 @@ func TestDataStopsBelowTheMemoryLimit(t *testing.T) {
 }
 
 func TestScriptThatHasWrittenStopsAtTheMemoryLimit(t *testing.T) {
+	t.Parallel()
 	_, c := startLimited(t)
 	const script = "for i = 1, 20000 do server.call('SET', i, ARGV[1]) end"
 	expectOOM(t, c.Do("EVAL", script, "0", testkit.Noise(1, 10_000)))
@@ -56,6 +58,7 @@ func TestScriptThatHasWrittenStopsAtTheMemoryLimit(t *testing.T) {
 }
 
 func TestTransactionWithoutRoomChangesNothing(t *testing.T) {
+	t.Parallel()
 	_, c := startLimited(t)
 	value := testkit.Noise(1, 100_000)
 	c.MustDo("MULTI")
@@ -67,6 +70,7 @@ func TestTransactionWithoutRoomChangesNothing(t *testing.T) {
 }
 
 func TestReplyWithoutRoomIsRefused(t *testing.T) {
+	t.Parallel()
 	_, c := startLimited(t)
 	c.MustDo("SADD", "set", strings.Repeat("x", 1000))
 	huge := []string{"SRANDMEMBER", "set", "-200000"}
@@ -77,6 +81,7 @@ func TestReplyWithoutRoomIsRefused(t *testing.T) {
 }
 
 func TestStalledSubscriberEvictsNothing(t *testing.T) {
+	t.Parallel()
 	s, c := startLimited(t, "--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru",
 		"--client-output-buffer-limit", "pubsub 0 0 0")
 	value := testkit.Noise(1, 10_000)
@@ -94,6 +99,7 @@ func TestStalledSubscriberEvictsNothing(t *testing.T) {
 }
 
 func TestHealthyServerTripsNoFragmentationAlarm(t *testing.T) {
+	t.Parallel()
 	testkit.SkipUnderRace(t, "the detector's memory counts as fragmentation")
 	c := testkit.StartSigrun(t, "--save", "").Dial(t)
 	c.MustDo("DEBUG", "POPULATE", "200000", "key", "230")
@@ -145,6 +151,7 @@ func TestColdValuesWithoutRoomAreRefused(t *testing.T) {
 }
 
 func TestTrackedKeysEvictNothing(t *testing.T) {
+	t.Parallel()
 	s, c := startLimited(t, "--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru")
 	value := testkit.Noise(1, 10_000)
 	for i := range 1000 {
@@ -173,6 +180,7 @@ func TestTrackedKeysEvictNothing(t *testing.T) {
 }
 
 func TestUsersStopAtTheMemoryLimit(t *testing.T) {
+	t.Parallel()
 	_, c := startLimited(t)
 	pattern := "~" + strings.Repeat("x", 50_000)
 	var reply testkit.Reply
@@ -224,6 +232,7 @@ func TestRequestsOutlastAnExhaustion(t *testing.T) {
 
 // Valkey allows these requests above maxmemory, although they add data.
 func TestWritesAboveMaxMemoryStopAtTheMemoryLimit(t *testing.T) {
+	t.Parallel()
 	const nameSize = 20_000
 	const writesFirst = "server.call('DEL', 'none') return server.call('SET', ARGV[1], 1)"
 	readAs := func(consumer string) []string {
@@ -237,6 +246,7 @@ func TestWritesAboveMaxMemoryStopAtTheMemoryLimit(t *testing.T) {
 		"script that has written": func(name string) []string { return []string{"EVAL", writesFirst, "0", name} },
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			_, c := startLimited(t)
 			c.MustDo("XGROUP", "CREATE", "stream", "group", "0", "MKSTREAM")
 			var reply testkit.Reply
@@ -250,11 +260,13 @@ func TestWritesAboveMaxMemoryStopAtTheMemoryLimit(t *testing.T) {
 }
 
 func TestPopWithoutRoomRemovesNothing(t *testing.T) {
+	t.Parallel()
 	const elements = 500
 	for _, kind := range []struct{ add, pop, length string }{
 		{"RPUSH k", "LPOP", "LLEN"}, {"ZADD k 1", "ZPOPMIN", "ZCARD"}, {"SADD k", "SPOP", "SCARD"},
 	} {
 		t.Run(kind.pop, func(t *testing.T) {
+			t.Parallel()
 			_, c := startLimited(t)
 			for i := range elements {
 				c.MustDo(append(strings.Fields(kind.add), testkit.Noise(i, testMemoryLimit/2/elements))...)

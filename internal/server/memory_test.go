@@ -31,6 +31,7 @@ func compact(t *testing.T, c *testkit.Client) bool {
 }
 
 func TestMemoryReturnsByDefault(t *testing.T) {
+	t.Parallel()
 	c := testkit.StartSigrun(t).Dial(t)
 	thin(c)
 	testkit.Eventually(t, "memory to be returned", func() bool {
@@ -66,6 +67,7 @@ func TestPurgeWhenDefragIsOff(t *testing.T) {
 }
 
 func TestImportModeKeepsTheLimit(t *testing.T) {
+	t.Parallel()
 	c := testkit.StartSigrun(t, "--import-mode", "yes").Dial(t)
 	limit(t, c, "allkeys-lru", 1<<20)
 	refused := fill(c, "k", 10_000)
@@ -89,6 +91,7 @@ func TestMemoryUsageIsNoAccess(t *testing.T) {
 }
 
 func TestHashSeedLetsCursorsTravel(t *testing.T) {
+	t.Parallel()
 	var servers [2]*testkit.Client
 	for i, loops := range []string{"1", "16"} { // the partition counts differ too
 		servers[i] = testkit.StartSigrun(t, "--hash-seed", "shared", "--io-threads", loops).Dial(t)
@@ -111,6 +114,7 @@ func TestHashSeedLetsCursorsTravel(t *testing.T) {
 }
 
 func TestExpiredFieldsNotifyBothClasses(t *testing.T) {
+	t.Parallel()
 	s := testkit.StartSigrun(t)
 	c, listener := s.Dial(t), s.Dial(t)
 	const channel = "__keyevent@0__:hexpired"
@@ -132,6 +136,7 @@ func TestExpiredFieldsNotifyBothClasses(t *testing.T) {
 
 // The writes of one tick have to count against the limit before their loop has published them.
 func TestPipelineIsRefusedAtTheLimit(t *testing.T) {
+	t.Parallel()
 	c := testkit.StartSigrun(t, "--io-threads", "1", "--value-compression", "no").Dial(t)
 	// Raise maxmemory so far that a loop can leave all the writes below unpublished.
 	c.MustDo("SETRANGE", "large", "40000000", "x")

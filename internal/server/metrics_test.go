@@ -84,6 +84,7 @@ func TestMetrics(t *testing.T) {
 
 // TestReadiness checks that a loading server is live, but not ready.
 func TestReadiness(t *testing.T) {
+	t.Parallel()
 	port := testkit.FreePort(t)
 	s := testkit.StartSigrun(t, "--metrics-port", strconv.Itoa(port), "--key-load-delay", "0")
 	c := s.Dial(t)
@@ -140,6 +141,7 @@ func TestTierIsDocumented(t *testing.T) {
 }
 
 func TestReplicationMetrics(t *testing.T) {
+	t.Parallel()
 	ports := [2]int{testkit.FreePort(t), testkit.FreePort(t)}
 	primary := testkit.StartSigrun(t, "--metrics-port", strconv.Itoa(ports[0]))
 	replica := testkit.StartSigrun(t, "--metrics-port", strconv.Itoa(ports[1]))

@@ -17,6 +17,7 @@ import (
 
 // TestPipes checks that a named pipe is refused as a data file, because reading it could block forever.
 func TestPipes(t *testing.T) {
+	t.Parallel()
 	const manifest = "appendonlydir/appendonly.aof.manifest"
 	for pipe, says := range map[string]string{
 		"dump.rdb":        "Fatal error: can't open the RDB file",

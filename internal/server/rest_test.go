@@ -13,6 +13,7 @@ import (
 // TestRest checks that the housekeeper slows down on an idle server until a command arrives, but not while any key has
 // an expiry.
 func TestRest(t *testing.T) {
+	t.Parallel()
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes")
 	c := client(t, s)
 	testkit.Eventually(t, "rest", s.housekeeper.resting.Load)
@@ -62,6 +63,7 @@ func TestTicksWhileTheHousekeeperWaits(t *testing.T) {
 
 // TestTicksDuringTheLoad checks that the ticker already runs during the load, before the housekeeper starts.
 func TestTicksDuringTheLoad(t *testing.T) {
+	t.Parallel()
 	fsys := vfs.NewMem()
 	cfg := config.New(config.Options{FS: config.Files(fsys), WorkDir: "/"})
 	testkit.NoError(t, cfg.Assign(config.Port, "0"))

@@ -418,6 +418,7 @@ func TestFlushAllReplacesSnapshot(t *testing.T) {
 // TestSaveDuringRewrite checks that SAVE and DEBUG RELOAD succeed although an AOF rewrite is taking a snapshot. SAVE
 // blocks only its own client.
 func TestSaveDuringRewrite(t *testing.T) {
+	t.Parallel()
 	s := startOn(t, vfs.NewMem(), clock.Real)
 	c, other := client(t, s), client(t, s)
 	fillKeys(c, 100)

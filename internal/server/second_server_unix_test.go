@@ -35,6 +35,7 @@ func wantOwner(t *testing.T, s *testkit.Server, socket, pidFile string) {
 }
 
 func TestSecondServerLeavesALiveSocket(t *testing.T) {
+	t.Parallel()
 	first, socket, pidFile := startWithFiles(t, t.TempDir())
 	second := exec.Command(testkit.SigrunBinary(t), "server", "--port", "0", "--unixsocket", socket, "--pidfile",
 		pidFile)

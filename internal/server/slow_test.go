@@ -320,6 +320,7 @@ func TestRequestThatHasItsPartitionsHoldsNobodyBack(t *testing.T) {
 }
 
 func TestClientOfASlowCommandIsNotIdle(t *testing.T) {
+	t.Parallel()
 	r := startSlow(t, netio.DriverAuto, 1)
 	p := r.trap("smembers")
 	slow := r.start(p, "CONFIG SET timeout 1", "SMEMBERS set")

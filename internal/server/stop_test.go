@@ -302,6 +302,7 @@ func TestEditOfExpired(t *testing.T) {
 
 // TestTimeGoesOn checks that a TTL pipelined after a slow command counts from the end of that command.
 func TestTimeGoesOn(t *testing.T) {
+	t.Parallel()
 	c := client(t, startOn(t, vfs.NewMem(), clock.Real))
 	began := clock.Millis(clock.Real)
 	c.Pipeline([]string{"DEBUG", "SLEEP", "0.3"}, []string{"SET", "k", "v", "PX", "1000000"})

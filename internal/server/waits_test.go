@@ -71,6 +71,7 @@ var disturbances = []disturbance{
 }
 
 func TestWaits(t *testing.T) {
+	t.Parallel()
 	rows := readWaitRows(t)
 	var idling sync.WaitGroup
 	for _, reason := range waitReasons {

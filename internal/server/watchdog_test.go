@@ -10,6 +10,7 @@ import (
 // TestWatchdog checks that a stack trace is logged only if the watchdog is on and a loop is stuck for longer than
 // watchdog-period.
 func TestWatchdog(t *testing.T) {
+	t.Parallel()
 	const expired = "WATCHDOG TIMER EXPIRED"
 	s := testkit.StartSigrun(t, "--enable-debug-command", "yes")
 	c := s.Dial(t)

@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"encoding/binary"
 	"fmt"
 	"strings"
 
@@ -32,9 +33,9 @@ func Document(n int) string {
 
 // Noise returns size bytes that depend only on n, and that do not compress.
 func Noise(n, size int) string {
-	r, b := rng.New(uint64(n)), make([]byte, size)
-	for i := range b {
-		b[i] = byte(r.Uint64())
+	r, b := rng.New(uint64(n)), make([]byte, 0, size+7)
+	for len(b) < size {
+		b = binary.LittleEndian.AppendUint64(b, r.Uint64())
 	}
-	return string(b)
+	return string(b[:size])
 }
