@@ -204,16 +204,13 @@ func TestNothingIsLeft(t *testing.T) {
 		testkit.NoError(t, s.Close())
 	}
 	round()
-	// A leak shows in every try. New threads and buffers that are still being unmapped do not.
-	testkit.Retry(t, 10, func() error {
+	// New threads and the Go heap add mappings at first, but a leak never stops.
+	testkit.Eventually(t, "the number of mappings to settle", func() bool {
 		before := mappings(t)
 		for range 20 {
 			round()
 		}
-		if after := mappings(t); after > before+8 { // the Go heap may have grown by a piece or two
-			return fmt.Errorf("%d mappings before, %d after", before, after)
-		}
-		return nil
+		return mappings(t) <= before+8 // the Go heap may have grown by a piece or two
 	})
 }
 

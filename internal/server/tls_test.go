@@ -310,6 +310,7 @@ func TestTLSUsers(t *testing.T) {
 
 // TestTLSLimits checks that client limits work over TLS as they do over TCP.
 func TestTLSLimits(t *testing.T) {
+	t.Parallel()
 	s := secure(t)
 	c := testkit.Dial(t, s.plain)
 	usual := s.usual()
@@ -413,11 +414,6 @@ func TestTLSStorm(t *testing.T) {
 	if _, err := proc.RaiseFileLimit(3 * uint64(storm)); err != nil {
 		testkit.NotRun(t, fmt.Errorf("the system allows too few open files: %w", err))
 	}
-	testkit.Retry(t, 3, func() error { return tlsStorm(t, storm) })
-}
-
-// tlsStorm fails if handshakes time out, or if they keep a connected client waiting.
-func tlsStorm(t *testing.T, storm int64) error {
 	s := secure(t)
 	c := testkit.Dial(t, s.plain)
 	cfg := s.usual()
@@ -448,12 +444,11 @@ func tlsStorm(t *testing.T, storm int64) error {
 	}
 	t.Logf("%d came in, meanwhile %d pings, the longest %v", in.Load(), served, longest)
 	if n := in.Load(); n != storm {
-		return fmt.Errorf("%d of %d came in", n, storm)
+		t.Errorf("%d of %d came in", n, storm)
 	}
 	if served < 20 {
-		return fmt.Errorf("only %d pings were answered meanwhile", served)
+		t.Errorf("only %d pings were answered meanwhile", served)
 	}
-	return nil
 }
 
 // TestCABundle: the server sends the intermediates of the CA file. Expired and malformed

@@ -12,11 +12,12 @@
 //	SIGRUN_BIN    a sigrun to test, instead of building one
 //	SIGRUN_PORTS  "low-high", the ports that servers may take
 //	SIGRUN_COVER  the folder for the counters of SIGRUN_BIN, which `make cover` has built
+//
+// A test program prints its hash seed, and SIGRUNTEST_HASH_SEED gives it that seed again.
 package testkit
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -70,27 +71,20 @@ func Eventually(t testing.TB, what string, cond func() bool) {
 	}
 }
 
-// Retry calls attempt until it returns nil, and fails the test after the given number of tries. Use it for checks that
-// a busy machine can break, such as time limits. attempt should return an error only for such failures, and report all
-// others through t.
-func Retry(t testing.TB, tries int, attempt func() error) {
+// BestTime fails the test unless measure returns at most limit in one of the given number of runs. Even an idle machine
+// delays a run now and then. A busy one may delay all, so BestTime leaves the test to `make test-all`.
+func BestTime(t testing.TB, what string, limit time.Duration, runs int, measure func() time.Duration) {
 	t.Helper()
-	for range tries {
-		err := attempt()
-		if err == nil {
+	Long(t, "it measures real time")
+	var times []time.Duration
+	for range runs {
+		took := measure()
+		if took <= limit {
 			return
 		}
-		t.Log(err)
+		times = append(times, took)
 	}
-	t.Fatalf("all %d tries failed", tries)
-}
-
-// AtMost returns an error that names what if it took longer than limit.
-func AtMost(what string, took, limit time.Duration) error {
-	if took > limit {
-		return fmt.Errorf("%s took %v, at most %v allowed", what, took, limit)
-	}
-	return nil
+	t.Fatalf("%s took %v, want at most %v", what, times, limit)
 }
 
 // poll checks cond until it holds or d has passed, and reports whether it held.

@@ -42,7 +42,7 @@ func checkLiveScripts(t *testing.T, p *pair) {
 		name := strings.TrimSuffix(filepath.Base(path), ".txt")
 		for proto := 2; proto <= 3; proto++ {
 			t.Run(fmt.Sprintf("%s/RESP%d", name, proto), func(t *testing.T) {
-				testkit.Retry(t, script.Tries(), func() error { return compareScript(t, p, script, proto) })
+				script.CheckOnPeer(t, func() error { return compareScript(t, p, script, proto) })
 			})
 		}
 	}

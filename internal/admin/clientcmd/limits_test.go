@@ -114,24 +114,26 @@ func TestBeforeAuthentication(t *testing.T) {
 }
 
 func TestTimeout(t *testing.T) {
-	testkit.Retry(t, 5, func() error { // if the test stalls, its own client times out too
-		s := testkit.StartSigrun(t)
-		me, held, idle := named(t, s, "me"), named(t, s, "held"), named(t, s, "idle")
-		want(t, me, "OK", "CLIENT", "PAUSE", "100000", "WRITE")
-		held.Send("SET", "k", "v")
-		idle.MustDo("CONFIG", "SET", "timeout", "1")
-		var left testkit.Reply
-		var err error
-		testkit.Eventually(t, "the idle client to be closed", func() bool {
-			left, err = me.TryDo("CLIENT", "LIST")
-			return err != nil || !strings.Contains(left.Text, " name=idle ")
-		})
-		if err == nil && !strings.Contains(left.Text, " name=held ") {
-			t.Errorf("the paused client is gone: %s", left)
-		}
-		idle.ReadAll()
-		return err
+	s := testkit.StartSigrun(t)
+	me, held, idle := named(t, s, "me"), named(t, s, "held"), named(t, s, "idle")
+	me.Hello(3)
+	me.Send("SUBSCRIBE", "channel") // a subscriber never times out
+	_, err := me.ReceiveAny()
+	testkit.NoError(t, err)
+	want(t, me, "OK", "CLIENT", "PAUSE", "100000", "WRITE")
+	held.Send("SET", "k", "v")
+	testkit.Eventually(t, "the write to be held", func() bool { return me.Info("blocked_clients") == "1" })
+
+	idle.MustDo("CONFIG", "SET", "timeout", "1")
+	var left string
+	testkit.Eventually(t, "the idle client to be closed", func() bool {
+		left = me.MustDo("CLIENT", "LIST").Text
+		return !strings.Contains(left, " name=idle ")
 	})
+	if !strings.Contains(left, " name=held ") {
+		t.Errorf("the paused client is gone: %s", left)
+	}
+	idle.ReadAll()
 }
 
 func TestMaxClients(t *testing.T) {

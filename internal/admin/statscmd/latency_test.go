@@ -1,9 +1,10 @@
 package statscmd_test
 
 import (
-	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"sigrun/internal/testkit"
 	"sigrun/internal/testkit/scripttest"
@@ -82,21 +83,25 @@ func TestDelays(t *testing.T) {
 	if text := c.MustDo("LATENCY", "DOCTOR").Text; !strings.Contains(text, "latency-monitor-threshold") {
 		t.Errorf("LATENCY DOCTOR = %q, want a mention of latency-monitor-threshold", text)
 	}
-	testkit.Retry(t, 20, func() error { // other commands may also exceed the threshold
-		c.MustDo("LATENCY", "RESET")
-		c.MustDo("CONFIG", "SET", "latency-monitor-threshold", "20")
-		c.MustDo("DEBUG", "SLEEP", "0.03")
-		c.MustDo("DEBUG", "SLEEP", "0.03")
-		c.MustDo("CONFIG", "SET", "latency-monitor-threshold", "0")
-		r := c.MustDo("LATENCY", "LATEST").Elems
-		if len(r) != 1 || len(r[0].Elems) != 6 || r[0].Elems[0].Text != "command" || r[0].Elems[3].Int() < 30 ||
-			r[0].Elems[5].Int() != 2 {
-			return fmt.Errorf("LATEST is %v", r)
-		}
-		return nil
-	})
-	if n := len(c.MustDo("LATENCY", "HISTORY", "command").Elems); n < 1 || n > 2 {
-		t.Errorf("LATENCY HISTORY has %d entries, want 1 or 2", n)
+	began := time.Now()
+	c.MustDo("CONFIG", "SET", "latency-monitor-threshold", "20")
+	c.MustDo("DEBUG", "SLEEP", "0.03")
+	c.MustDo("DEBUG", "SLEEP", "0.03")
+	c.MustDo("CONFIG", "SET", "latency-monitor-threshold", "0")
+	// Only if the sleeps leave 20 ms unexplained can something else have reached the threshold too.
+	exact := time.Since(began) < (2*30+20-1)*time.Millisecond
+
+	events := c.MustDo("LATENCY", "LATEST").Elems
+	i := slices.IndexFunc(events, func(e testkit.Reply) bool { return e.Elems[0].Text == "command" })
+	if i < 0 || len(events[i].Elems) != 6 || events[i].Elems[3].Int() < 30 {
+		t.Fatalf("LATEST is %v, want a command of at least 30 ms", events)
+	}
+	samples := events[i].Elems[5].Int()
+	if samples < 2 || exact && (samples > 2 || len(events) > 1) {
+		t.Errorf("LATEST is %v, want just the two commands", events)
+	}
+	if n := int64(len(c.MustDo("LATENCY", "HISTORY", "command").Elems)); n < 1 || n > samples {
+		t.Errorf("LATENCY HISTORY has %d entries, want 1 to %d", n, samples)
 	}
 	for _, word := range []string{"GRAPH", "DOCTOR"} {
 		args := []string{"LATENCY", word}

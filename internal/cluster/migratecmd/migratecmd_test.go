@@ -284,12 +284,14 @@ func TestDeadTarget(t *testing.T) {
 	source := testkit.StartSigrun(t)
 	f, c := newTarget(t), source.Dial(t)
 	c.MustDo("SET", "k", "v")
-	testkit.Retry(t, 20, func() error { // MIGRATE may time out before it has connected
+	// On a busy machine the time may be over before MIGRATE has connected. The key must stay then too.
+	testkit.Eventually(t, "a timeout while waiting for the answer", func() bool {
 		f.migrate(c, "k", 50*time.Millisecond)
-		if r, err := c.Receive(); err != nil || r.Text != "IOERR error or timeout reading to target instance" {
-			return fmt.Errorf("got %s, %v", r, err)
+		r, err := c.Receive()
+		if err != nil || !strings.HasPrefix(r.Text, "IOERR error or timeout ") {
+			t.Fatalf("got %s, %v; want a timeout", r, err)
 		}
-		return nil
+		return r.Text == "IOERR error or timeout reading to target instance"
 	})
 	if n := c.MustDo("EXISTS", "k").Int(); n != 1 {
 		t.Errorf("EXISTS k after a timeout = %d, want 1", n)

@@ -340,10 +340,11 @@ func TestIdleCPU(t *testing.T) {
 		return n
 	}
 	const span = 500 * time.Millisecond
-	testkit.Retry(t, 10, func() error { // a loop also counts as busy while it waits for a core
+	// A loop also counts as busy while it waits for a core.
+	testkit.BestTime(t, "the work of idle loops", span/20, 10, func() time.Duration {
 		before := busy()
 		time.Sleep(span)
-		return testkit.AtMost("the work of idle loops", time.Duration(busy()-before), span/20)
+		return time.Duration(busy() - before)
 	})
 }
 

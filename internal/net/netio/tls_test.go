@@ -163,15 +163,19 @@ func TestFailedHandshakes(t *testing.T) {
 		if n := h.opened.Load(); n != 0 || s.NumConns() != 0 {
 			t.Errorf("%d connections opened, %d left, want 0, 0", n, s.NumConns())
 		}
-		testkit.Retry(t, 20, func() error { // the short timeout can also hit a valid handshake
+		// The short timeout can also end a valid handshake, but nothing else may.
+		testkit.Eventually(t, "a handshake within the timeout", func() bool {
+			began := time.Now()
 			c, err := connect(addr)
-			if err != nil {
-				return err
+			if err == nil {
+				defer c.Close()
+				_, _ = io.WriteString(c, "echo fine\n") // the read fails if this does
+				_, err = fmt.Fscanf(c, "+fine\n")
 			}
-			defer c.Close()
-			_, _ = io.WriteString(c, "echo fine\n") // the read fails if this does
-			_, err = fmt.Fscanf(c, "+fine\n")
-			return err
+			if err != nil && time.Since(began) < o.HandshakeTime {
+				t.Fatal(err)
+			}
+			return err == nil
 		})
 	})
 }
@@ -246,7 +250,7 @@ func TestHandshakeStorm(t *testing.T) {
 			storm = 100
 		}
 		opened := int64(1)
-		testkit.Retry(t, 3, func() error {
+		testkit.BestTime(t, "the slowest reply", 2*time.Second, 3, func() time.Duration {
 			opened += storm
 			var wg sync.WaitGroup
 			for range storm {
@@ -269,7 +273,7 @@ func TestHandshakeStorm(t *testing.T) {
 				longest = max(longest, time.Since(began))
 			}
 			wg.Wait()
-			return testkit.AtMost("a reply", longest, 2*time.Second)
+			return longest
 		})
 	})
 }

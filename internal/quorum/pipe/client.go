@@ -203,7 +203,7 @@ func (c *client) refuse(reply string) {
 	}
 	if _, err := io.WriteString(c.conn, reply); err == nil {
 		closeWrite(c.conn)
-		discardInput(c.socket, func() bool { return true })
+		discardInput(c.socket, c.r.lingerTime, func() bool { return true })
 	}
 }
 

@@ -38,12 +38,20 @@ type group struct {
 	timeout   time.Duration
 	authority *testkit.Authority
 	config    *tls.Config // used by both ends of every pipe
+	patient   bool        // a socket that is being closed waits for its silent peer without a limit
 }
 
 func newGroup(t testing.TB, timeout time.Duration) *group {
 	g := &group{t: t, timeout: timeout, authority: testkit.NewAuthority(t, testkit.Cert{Name: "authority"})}
 	g.config = g.authority.Client(&testkit.Cert{Name: "member"})
 	g.config.ClientCAs, g.config.ClientAuth = g.config.RootCAs, tls.VerifyClientCertIfGiven
+	return g
+}
+
+// newPatientGroup returns a group to which a stalled test does not look like a peer that has fallen silent.
+func newPatientGroup(t testing.TB) *group {
+	g := newGroup(t, long)
+	g.patient = true
 	return g
 }
 
@@ -60,13 +68,18 @@ type member struct {
 func (g *group) start(id quorum.ID) *member {
 	m := &member{g: g}
 	m.maxClients.Store(10000)
-	server, err := netio.New(netio.Options{Handler: echo{id}, Loops: 1})
+	options, linger := netio.Options{Handler: echo{id}, Loops: 1}, lingerTime
+	if g.patient {
+		options.Clock, linger = clock.NewManual(0), long
+	}
+	server, err := netio.New(options)
 	testkit.NoError(g.t, err)
 	m.Router = New(Options{
 		Net: server, Dial: m.dial, Timeout: g.timeout,
 		MaxClients: func() int { return int(m.maxClients.Load()) },
 		Logf:       func(logs.Level, string, ...any) {},
 	})
+	m.lingerTime = linger
 	m.SetRoute(Route{Self: id, Group: "g"})
 	plain, err := server.Listen("tcp4", "127.0.0.1:0", netio.ListenOptions{Divert: m.Divert})
 	testkit.NoError(g.t, err)

@@ -4,6 +4,7 @@ package pipe
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 	"testing"
@@ -11,17 +12,19 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// socketsTowards counts the sockets in any state that lead to the quorum port of m.
-func socketsTowards(m *member) (count int) {
-	const remoteColumn = 2
+// socketsTowards returns the state of each socket that leads to the quorum port of m, by its local address.
+func socketsTowards(m *member) map[string]string {
+	const localColumn, remoteColumn, stateColumn = 1, 2, 3
 	table, err := os.ReadFile("/proc/net/tcp")
 	testkit.NoError(m.g.t, err)
+	states := map[string]string{}
 	for line := range strings.Lines(string(table)) {
-		if strings.HasSuffix(strings.Fields(line)[remoteColumn], fmt.Sprintf(":%04X", m.self.Addr.LinkPort)) {
-			count++
+		row := strings.Fields(line)
+		if strings.HasSuffix(row[remoteColumn], fmt.Sprintf(":%04X", m.self.Addr.LinkPort)) {
+			states[row[localColumn]] = row[stateColumn]
 		}
 	}
-	return count
+	return states
 }
 
 func TestEndedPipesHoldNoPorts(t *testing.T) {
@@ -39,22 +42,28 @@ func TestEndedPipesHoldNoPorts(t *testing.T) {
 		},
 	}
 	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
-		testkit.Retry(t, 5, func() error { // the leader waits only so long for a stalled follower
-			g := newGroup(t, long)
-			leader := g.start(1).lead()
-			m := g.start(2).follow(leader.self)
-			for _, end := range endings {
-				c := dial(m)
-				c.send("hello\n")
-				c.expect("1 hello\n")
-				end(c)
+		g := newPatientGroup(t)
+		leader := g.start(1).lead()
+		m := g.start(2).follow(leader.self)
+		earlier := socketsTowards(leader) // the last owner of the port may have left some
+		for _, end := range endings {
+			c := dial(m)
+			c.send("hello\n")
+			c.expect("1 hello\n")
+			end(c)
+		}
+		m.awaitCount(0, 0)
+		leader.opts.Net.Close()
+		testkit.Eventually(t, "the end of all sockets towards the leader", func() bool {
+			const timeWait = "06"
+			left := socketsTowards(leader)
+			maps.DeleteFunc(left, func(addr, _ string) bool { return earlier[addr] != "" })
+			for addr, state := range left {
+				if state == timeWait {
+					t.Fatalf("the socket at %s holds its port in TIME_WAIT", addr)
+				}
 			}
-			m.awaitCount(0, 0)
-			leader.opts.Net.Close()
-			if left := socketsTowards(leader); left > 0 {
-				return fmt.Errorf("got %d sockets towards the leader, want none", left)
-			}
-			return nil
+			return len(left) == 0
 		})
 	})
 }

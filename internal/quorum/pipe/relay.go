@@ -28,6 +28,7 @@ type relay struct {
 	client     net.Conn
 	leader     *tls.Conn
 	leadership *leadership
+	lingerTime time.Duration
 	running    atomic.Int32 // number of copying goroutines still running
 
 	drainOnce sync.Once
@@ -44,7 +45,7 @@ func (r *Router) startRelay(client net.Conn, leader *tls.Conn, t *leadership) {
 	setResetOnClose(leader, false) // the requests of a client that leaves must still arrive
 	r.tasks.Go(func() {
 		r.forwarder.Forward(t.ctx, client, leader, func() bool { return !t.over.Load() })
-		r.startGoroutines(&relay{client: client, leader: leader, leadership: t})
+		r.startGoroutines(&relay{client: client, leader: leader, leadership: t, lingerTime: r.lingerTime})
 	})
 }
 
@@ -115,7 +116,7 @@ func (p *relay) passRequests() {
 	in.release()
 	p.drain()
 	// Discard input while replies are still being sent, because a client may not read until it has sent everything.
-	discardInput(beneath(p.client), p.delivered.Load)
+	discardInput(beneath(p.client), p.lingerTime, p.delivered.Load)
 }
 
 // passReplies copies from the leader to the client.

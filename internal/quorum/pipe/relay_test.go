@@ -3,7 +3,6 @@ package pipe
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -104,19 +103,32 @@ func TestHalfClosedClientThatReadsLateGetsAllReplies(t *testing.T) {
 func TestLeaderChangeDeliversRepliesToPipeliningClient(t *testing.T) {
 	replies := strings.Repeat("reply\n", 100_000)
 	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
-		testkit.Retry(t, 5, func() error { // a busy machine may make the leader seem silent
-			m, client, leader := newGroup(t, long).scripted(dial)
-			client.send("early\n")
-			leader.expect("early\n")
-			m.follow(quorum.Member{})
-			go write(leader, []byte(replies))
-			client.send(strings.Repeat("late\n", 2<<20)) // more than the sockets hold
-			go client.flood()
-			err := errors.Join(client.rest(replies), leader.rest(""))
-			client.Close()
-			m.awaitCount(0, 0)
-			return err
-		})
+		m, client, leader := newPatientGroup(t).scripted(dial)
+		client.send("early\n")
+		leader.expect("early\n")
+		leadership := m.view.Load().leadership
+		leadership.drainTimeout.Store(int64(long)) // a busy machine must not make the leader seem silent
+		m.follow(quorum.Member{})
+		go write(leader, []byte(replies))
+		client.send(strings.Repeat("late\n", 2<<20)) // more than the sockets hold
+		go client.flood()
+		for line := range strings.Lines(replies) {
+			client.expect(line)
+		}
+
+		// From here on, silence ends the pipe. A follower that is in the long wait needs a byte to notice that.
+		leadership.drainTimeout.Store(0)
+		write(leader, []byte("\n"))
+		late, leaderErr := io.ReadAll(leader.in)
+		last, err := io.ReadAll(client.in)
+		if err != nil || len(last) > 1 {
+			t.Errorf("after the replies the client got %.100q, %v; want a graceful end", last, err)
+		}
+		if len(late) > 0 || leaderErr != nil && len(last) > 0 { // a byte that comes too late resets the pipe
+			t.Errorf("the old leader got %.100q, %v; want a graceful end", late, leaderErr)
+		}
+		client.Close()
+		m.awaitCount(0, 0)
 	})
 }
 
@@ -131,14 +143,12 @@ func TestRequestsStopBeforeThePipeIsInterrupted(t *testing.T) {
 func TestLeadersLastWordsReachFloodingClient(t *testing.T) {
 	replies := strings.Repeat("reply\n", 100_000)
 	bothListeners(t, func(t *testing.T, dial func(*member) *conn) {
-		testkit.Retry(t, 5, func() error { // a busy machine may make the client seem silent
-			_, client, leader := newGroup(t, long).scripted(dial)
-			go client.flood()
-			leader.send(replies)
-			closeWrite(leader.Conn)
-			clock.Sleep(silenceTime) // a reset would arrive meanwhile
-			return client.rest(replies)
-		})
+		_, client, leader := newPatientGroup(t).scripted(dial)
+		go client.flood()
+		leader.send(replies)
+		closeWrite(leader.Conn)
+		clock.Sleep(silenceTime) // a reset would arrive meanwhile
+		client.expectRest(replies)
 	})
 }
 

@@ -79,6 +79,7 @@ type Options struct {
 type Router struct {
 	opts            Options
 	handshakeTime   time.Duration
+	lingerTime      time.Duration
 	take            func(net.Conn, *netio.Listener) // r.divert, bound only once
 	dials           chan struct{}                   // a semaphore that limits concurrent dials to maxDials
 	forwarder       *netio.Forwarder
@@ -129,6 +130,7 @@ func New(o Options) *Router {
 	r := &Router{
 		opts:            o,
 		handshakeTime:   handshakeTime,
+		lingerTime:      lingerTime,
 		dials:           make(chan struct{}, maxDials),
 		forwarder:       netio.NewForwarder(max(1, len(o.Net.Loops())/2)),
 		unauthenticated: peer.Pending{Limit: maxUnauthenticated, Timeout: waitTimeouts * o.Timeout},

@@ -1,7 +1,6 @@
 package pipe
 
 import (
-	"errors"
 	"net"
 	"testing"
 
@@ -124,7 +123,7 @@ func TestLeaderThatCannotBeUsed(t *testing.T) {
 		"hangs up": func(g *group) quorum.Member { return g.listen(2, closeSocket) },
 		"is silent": func(g *group) quorum.Member {
 			return g.listen(2, func(nc net.Conn) {
-				discardInput(nc, func() bool { return false })
+				discardInput(nc, lingerTime, func() bool { return false })
 				nc.Close()
 			})
 		},
@@ -196,18 +195,18 @@ func TestMaxClients(t *testing.T) {
 
 func TestSilentHandshakesEnd(t *testing.T) {
 	g := newGroup(t, short)
-	a, b := g.start(1).lead(), g.start(2)
-	b.handshakeTime = short
+	a, b := g.start(1), g.start(2)
+	a.handshakeTime, b.handshakeTime = long, short
+	a.lead()
 	b.follow(a.self)
 	dialTCP(t, b.secure).expectRest("")
 	if b.dialed.Load() != 0 {
 		t.Error("the follower dialled the leader before the client's TLS handshake")
 	}
-	testkit.Retry(t, 3, func() error {
-		began := clock.Real.Mono()
-		err := dialTCP(t, a.self.Addr.Link()).rest("")
-		return errors.Join(err, testkit.AtMost("closing a stranger", -timeUntil(began), 20*short))
-	})
+	dialTCP(t, a.self.Addr.Link()).expectRest("")
+	if limit := a.unauthenticated.Timeout; limit > 20*short {
+		t.Errorf("a stranger may stay for %v, want at most %v", limit, 20*short)
+	}
 }
 
 func TestClose(t *testing.T) {

@@ -85,14 +85,14 @@ func (s *source) release() {
 	}
 }
 
-// discardInput reads socket to its end, or until it has been silent for lingerTime after outputEnded became true.
+// discardInput reads socket to its end, or until it has been silent for linger after outputEnded became true.
 // Input to a closed socket would reset the connection, and a reset destroys the replies that are still on their way.
-func discardInput(socket net.Conn, outputEnded func() bool) {
+func discardInput(socket net.Conn, linger time.Duration, outputEnded func() bool) {
 	in := newSource(socket)
 	defer in.release()
 	for {
 		last := outputEnded()
-		_, err := in.readWithin(lingerTime)
+		_, err := in.readWithin(linger)
 		if silent := errors.Is(err, os.ErrDeadlineExceeded); err != nil && (last || !silent) {
 			return
 		}

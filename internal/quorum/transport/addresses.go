@@ -23,9 +23,9 @@ func (t *Transport) connect(ctx context.Context, to quorum.Addr, k kind) (net.Co
 	dialer.TLS, dialer.ResetOnClose, dialer.ConnectTimeout = nil, true, t.opts.Timeout
 	linked, earlier := t.knownAddresses(to)
 	if k != kindProbe && linked != "" {
-		return dialer.Dial(ctx, linked)
+		return t.dialSocket(dialer, ctx, linked)
 	}
-	socket, err := dialer.Dial(ctx, to.Link())
+	socket, err := t.dialSocket(dialer, ctx, to.Link())
 	if err == nil {
 		t.noteAddress(t.lastSeen, to, socket.RemoteAddr())
 	}
@@ -33,7 +33,7 @@ func (t *Transport) connect(ctx context.Context, to quorum.Addr, k kind) (net.Co
 		return socket, err
 	}
 	for _, addr := range earlier {
-		socket, err = dialer.Dial(ctx, addr)
+		socket, err = t.dialSocket(dialer, ctx, addr)
 		if err == nil {
 			break
 		}

@@ -219,7 +219,7 @@ func TestStrangersCannotKeepMembersOut(t *testing.T) {
 	_, err := a.Probe(t.Context(), b.addr)
 	testkit.NoError(t, err)
 	a.post(b.addr, heartbeat(1))
-	testkit.NoError(t, survives(t, a, b, 2))
+	survives(t, a, b, 2)
 }
 
 func TestAlteredPrefixFailsTheHandshake(t *testing.T) {

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"crypto/tls"
 	"io"
 	"net"
@@ -14,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/quorum"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/testkit"
@@ -49,6 +51,7 @@ func newMember(t testing.TB, timeout time.Duration) *member {
 		Credentials: func() Credentials { return *m.credentials.Load() },
 		Logf:        func(logs.Level, string, ...any) {},
 	})
+	m.dialSocket = dialSocket
 	t.Cleanup(m.Close)
 	return m
 }
@@ -64,7 +67,7 @@ func (m *member) listen(t testing.TB) *member {
 }
 
 func listen(t testing.TB) (net.Listener, quorum.Addr) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	ln, err := newListener()
 	testkit.NoError(t, err)
 	t.Cleanup(func() { ln.Close() })
 	return ln, quorum.Addr{Host: "127.0.0.1", Port: 1, LinkPort: ln.Addr().(*net.TCPAddr).Port}
@@ -150,29 +153,31 @@ type proxy struct {
 }
 
 func newProxy(t testing.TB, to quorum.Addr, pause time.Duration) *proxy {
+	var tasks sync.WaitGroup
+	t.Cleanup(tasks.Wait) // a bubble must outlast its goroutines
 	ln, addr := listen(t)
 	p := &proxy{addr: addr, pause: pause}
 	p.target.Store(&to)
-	go func() {
+	tasks.Go(func() {
 		for {
 			front, err := ln.Accept()
 			if err != nil {
 				return
 			}
 			defer front.Close()
-			back, err := net.Dial("tcp", p.target.Load().Link())
+			back, err := dialSocket(peer.Dialer{}, context.Background(), p.target.Load().Link())
 			if err != nil {
 				return
 			}
 			defer back.Close()
 			number := p.accepted.Add(1)
-			go p.pass(back, front, number, &p.lostForth)
-			go func() {
+			tasks.Go(func() { p.pass(back, front, number, &p.lostForth) })
+			tasks.Go(func() {
 				p.pass(front, back, number, &p.lostBack)
 				p.hungUp.Add(1)
-			}()
+			})
 		}
-	}()
+	})
 	return p
 }
 

@@ -3,8 +3,6 @@ package transport
 import (
 	"bytes"
 	"crypto/tls"
-	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"testing"
@@ -206,7 +204,7 @@ func TestBlackHoleIsReplaced(t *testing.T) {
 	}
 	for name, cut := range cuts {
 		t.Run(name, func(t *testing.T) {
-			testkit.Retry(t, 5, func() error {
+			inBubble(t, func(t *testing.T) {
 				a, b := start(t, short), start(t, short)
 				p := newProxy(t, b.addr, 0)
 				sendUntilArrival := func(index int) {
@@ -222,7 +220,9 @@ func TestBlackHoleIsReplaced(t *testing.T) {
 				sendUntilArrival(2)
 				took := clock.Real.Mono().Sub(began)
 				a.awaitLoss(t)
-				return testkit.AtMost("replacing the connection", took, 2*short)
+				if took > 2*short {
+					t.Errorf("replacing the connection took %v, want at most %v", took, 2*short)
+				}
 			})
 		})
 	}
@@ -265,45 +265,53 @@ func TestPartialAcknowledgementLeavesTimeoutRunning(t *testing.T) {
 	}
 }
 
-// survives returns an error unless b has got count messages from a, and a has noticed no loss.
-func survives(t *testing.T, a, b *member, count int) error {
+// survives checks that b gets count messages from a, and that a notices no loss.
+func survives(t *testing.T, a, b *member, count int) {
+	t.Helper()
 	testkit.Eventually(t, "an outcome", func() bool { return len(b.received()) == count || a.losses.Load() > 0 })
 	if a.losses.Load() > 0 {
-		return errors.New("the link was given up")
+		t.Error("the link was given up")
 	}
-	return nil
+}
+
+// slowHandler takes four timeouts for each batch of messages.
+type slowHandler struct{ Handler }
+
+func (h slowHandler) Receive(batch []quorum.Message) (misdirected bool) {
+	clock.Sleep(4 * short)
+	return h.Handler.Receive(batch)
 }
 
 func TestSlowHandlerKeepsItsLink(t *testing.T) {
-	testkit.Retry(t, 5, func() error {
-		a, b := start(t, short), start(t, short)
-		b.stall.Lock()
+	inBubble(t, func(t *testing.T) {
+		a, b := start(t, short), newMember(t, short)
+		b.opts.Handler = slowHandler{b}
+		b.listen(t)
 		for i := range 4 {
 			a.post(b.addr, heartbeat(i))
 			clock.Sleep(short)
 		}
-		b.stall.Unlock()
-		return survives(t, a, b, 4)
+		survives(t, a, b, 4)
 	})
 }
 
 func TestLargeMessageSurvivesSlowNetwork(t *testing.T) {
-	testkit.Retry(t, 5, func() error {
+	inBubble(t, func(t *testing.T) {
 		a, b := start(t, short), start(t, short)
 		p := newProxy(t, b.addr, short/16) // so a megabyte takes four timeouts
 		a.post(p.addr, entry(0, make([]byte, 1<<20)))
-		return survives(t, a, b, 1)
+		survives(t, a, b, 1)
 	})
 }
 
 func TestIdleLinkClosesQuietly(t *testing.T) {
 	t.Parallel()
-	testkit.Retry(t, 5, func() error {
+	inBubble(t, func(t *testing.T) {
 		a, b := start(t, short/4), start(t, short/4)
 		a.post(b.addr, heartbeat(0))
 		testkit.Eventually(t, "the outbox ends", a.hasNoOutbox)
 		a.post(b.addr, heartbeat(1))
-		return survives(t, a, b, 2)
+		survives(t, a, b, 2)
 	})
 }
 
@@ -320,18 +328,16 @@ func TestStaleIncomingConnectionCloses(t *testing.T) {
 }
 
 func TestCloseDeliversTheQueue(t *testing.T) {
-	testkit.Retry(t, 5, func() error {
-		a, b := start(t, long), start(t, long)
-		for i := range 100 {
-			a.Send(b.addr, entry(i, make([]byte, 1000)))
-		}
-		a.Close()
-		a.post(b.addr, heartbeat(0))
-		if got := len(b.received()); got != 100 {
-			return fmt.Errorf("%d messages arrived", got)
-		}
-		return nil
-	})
+	a, b := start(t, long), start(t, long)
+	a.closeTime = long
+	for i := range 100 {
+		a.Send(b.addr, entry(i, make([]byte, 1000)))
+	}
+	a.Close()
+	a.post(b.addr, heartbeat(0))
+	if got := len(b.received()); got != 100 {
+		t.Errorf("%d messages arrived, want 100", got)
+	}
 }
 
 // BenchmarkRoundTrip measures two small messages, each of which waits for the other.

@@ -95,18 +95,18 @@ func TestFileFailsSnapshot(t *testing.T) {
 
 func TestSnapshotWaitsForSlowReceiver(t *testing.T) {
 	t.Parallel()
-	testkit.Retry(t, 5, func() error {
+	inBubble(t, func(t *testing.T) {
 		b := receiving(t, short, func(func() io.Reader) error {
 			clock.Sleep((stallTimeouts + 2) * short)
 			return nil
 		})
-		return start(t, short).SendSnapshot(t.Context(), b.addr, transfer, nil, 1)
+		testkit.NoError(t, start(t, short).SendSnapshot(t.Context(), b.addr, transfer, nil, 1))
 	})
 }
 
 func TestSnapshotEndsInBlackHole(t *testing.T) {
 	t.Parallel()
-	testkit.Retry(t, 5, func() error {
+	inBubble(t, func(t *testing.T) {
 		proxies, seen := make(chan *proxy, 1), make(chan error, 1)
 		b := receiving(t, short, func(open func() io.Reader) error {
 			file := open()
@@ -119,12 +119,11 @@ func TestSnapshotEndsInBlackHole(t *testing.T) {
 		proxies <- p
 		err := start(t, short).SendSnapshot(t.Context(), p.addr, transfer, endless{}, 1<<50)
 		if len(proxies) > 0 {
-			return err // the dial has timed out
+			t.Fatalf("the transfer has not begun: %v", err)
 		}
 		if err == nil || <-seen == nil {
 			t.Error("the sender or the receiver reported success, want both to fail")
 		}
-		return nil
 	})
 }
 

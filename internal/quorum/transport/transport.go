@@ -58,6 +58,10 @@ type Transport struct {
 	keys            keyring
 	unauthenticated peer.Pending // accepted connections that have yet to authenticate
 
+	// Tests replace these.
+	dialSocket func(peer.Dialer, context.Context, string) (net.Conn, error)
+	closeTime  time.Duration
+
 	closing chan struct{}   // closed when Close begins
 	ctx     context.Context // ends when Close stops trying to deliver, which closes all sockets
 	cancel  context.CancelFunc
@@ -82,6 +86,8 @@ func New(o Options) *Transport {
 	t := &Transport{
 		opts:            o,
 		unauthenticated: peer.Pending{Limit: peer.MaxUnidentified, Timeout: 2 * o.Timeout},
+		dialSocket:      peer.Dialer.Dial,
+		closeTime:       closeTime,
 		closing:         make(chan struct{}),
 		outboxes:        map[destination]*outbox{},
 		lastSeen:        map[quorum.Addr]string{},
@@ -145,7 +151,7 @@ func (t *Transport) presentEpoch() context.Context {
 // its goroutines, and so for running calls of the Handler.
 func (t *Transport) Close() {
 	t.beginClosing()
-	stopTimer := clock.AfterFunc(clock.Real, closeTime, t.cancel)
+	stopTimer := clock.AfterFunc(clock.Real, t.closeTime, t.cancel)
 	t.writers.Wait()
 	stopTimer()
 	t.cancel()

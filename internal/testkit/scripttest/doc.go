@@ -64,6 +64,8 @@
 //	                       redis-8.2, redis-8.8, or none if they are written by hand from a specification
 //	@config hz 100         a setting for both servers
 //	@effects               the script has log and event lines
-//	@retry REASON          a delay can change the replies, so a script that fails is played again; @effects, @wait
-//	                       and timed imply this
+//	@retry REASON          a delay can change the peer's replies, so it gets several tries, and only in `make test-all`;
+//	                       @wait, timed and a time in a log line imply this
+//
+// Sigrun plays a script only once. A script in which a key must not expire too early therefore needs a rig.
 package scripttest

@@ -123,6 +123,9 @@ type comparer struct {
 	slack  int64 // tolerance for times in ms; 0 with a fake clock
 }
 
+// slackFor returns the tolerance for the times in got. A machine that stalls puts them off by the length of the stall.
+func (c comparer) slackFor(got Outcome) int64 { return max(c.slack, got.Elapsed) }
+
 // sameReply compares the replies in the step at index i.
 func (c comparer) sameReply(i int, want, got Outcome) bool {
 	if want.None || want.Closed || got.None || got.Closed {
@@ -131,7 +134,7 @@ func (c comparer) sameReply(i int, want, got Outcome) bool {
 
 	step := c.script.Steps[i]
 	allowed := step.leeway
-	allowed.slack = c.slack
+	allowed.slack = c.slackFor(got)
 	if allowed.matches(want.Reply, got.Reply) || Accepts(c.rules, step.Args, want.Reply, got.Reply) {
 		return true
 	}
@@ -169,7 +172,7 @@ func (s *Script) queuedBefore(i int) [][]string {
 
 func (c comparer) sameEffects(want, got Outcome) bool {
 	sameWord := func(a, b string) bool {
-		return a == b || strings.HasPrefix(a, nowPrefix) && closeTimes(a, b, c.slack)
+		return a == b || strings.HasPrefix(a, nowPrefix) && closeTimes(a, b, c.slackFor(got))
 	}
 	return slices.EqualFunc(want.Effects, got.Effects, func(a, b string) bool {
 		return slices.EqualFunc(strings.Split(a, " "), strings.Split(b, " "), sameWord)

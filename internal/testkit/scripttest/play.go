@@ -62,8 +62,11 @@ func (p *player) run() []Outcome {
 	}()
 
 	outcomes := make([]Outcome, len(p.script.Steps))
+	began, waited := time.Now(), time.Duration(0)
 	for i, step := range p.script.Steps {
 		outcomes[i] = p.play(step)
+		waited += step.Wait
+		outcomes[i].Elapsed = (time.Since(began) - waited).Milliseconds() + 1 // rounded up
 	}
 	return outcomes
 }

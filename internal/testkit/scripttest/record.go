@@ -16,6 +16,7 @@ type Outcome struct {
 
 	Effects []string // the log and event lines; see [EffectLines]
 	Now     int64    // when the step was played, in Unix milliseconds
+	Elapsed int64    // the real milliseconds that the script has taken up to the end of this step, without its @waits
 }
 
 const (

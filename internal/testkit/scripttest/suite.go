@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/base/invariant"
 	"sigrun/internal/testkit"
 )
 
@@ -44,7 +43,7 @@ func redis(series string) starter {
 
 var protocols = []int{2, 3}
 
-// timingTries is how often a script is played on a running clock, if a delay can change its replies.
+// timingTries is how often a peer may play a script, if a delay can change its replies.
 const timingTries = 10
 
 // Suite says how scripts are played and compared. The zero value plays each on new servers, and accepts only the
@@ -92,11 +91,11 @@ func (s Suite) check(t *testing.T, script *Script) {
 	}
 	testkit.NoError(t, script.checkDifferences())
 
-	// What the peer does has nothing to do with how Sigrun was built, so one build asks it.
-	isPlainBuild := !testkit.Race && !testkit.Portable && !invariant.Enabled
+	// What the peer does has nothing to do with how Sigrun was built, so the special builds do not ask it again.
+	isSpecialBuild := testkit.Race || testkit.Portable
 	for _, proto := range protocols {
 		t.Run(fmt.Sprint("RESP", proto), func(t *testing.T) { s.checkSigrun(t, script, proto) })
-		if testkit.All() && hasPeer && isPlainBuild {
+		if testkit.All() && hasPeer && !isSpecialBuild {
 			t.Run(fmt.Sprint("peer-RESP", proto), func(t *testing.T) { s.checkPeer(t, script, proto) })
 		}
 	}
@@ -108,14 +107,12 @@ func (s Suite) checkSigrun(t *testing.T, script *Script, proto int) {
 		testkit.NoError(t, comparer{script: script, rules: s.Rules}.checkSigrun(outcomes, proto))
 		return
 	}
-	testkit.Retry(t, script.Tries(), func() error {
-		outcomes := script.normalize(script.playOnNew(t, testkit.StartSigrun, s.Args, proto))
-		return s.onRunningClock(script).checkSigrun(outcomes, proto)
-	})
+	outcomes := script.normalize(script.playOnNew(t, testkit.StartSigrun, s.Args, proto))
+	testkit.NoError(t, s.onRunningClock(script).checkSigrun(outcomes, proto))
 }
 
 func (s Suite) checkPeer(t *testing.T, script *Script, proto int) {
-	testkit.Retry(t, script.Tries(), func() error {
+	script.CheckOnPeer(t, func() error {
 		return s.onRunningClock(script).checkPeer(s.askPeer(t, script, proto), proto)
 	})
 }
@@ -135,13 +132,27 @@ func (s Suite) record(t *testing.T, script *Script) {
 	s.onRunningClock(script).update(resp2, resp3)
 }
 
-// Tries is how often the script may be played on a running clock until it matches.
-func (s *Script) Tries() int {
-	dependsOnTime := func(step *Step) bool { return step.Verb == VerbWait || step.leeway.timed }
-	if s.retry || s.effects || slices.ContainsFunc(s.Steps, dependsOnTime) {
-		return timingTries
+// CheckOnPeer fails the test if check does, which plays the script on a peer. No test controls a peer's clock, so if a
+// delay can change the replies, check gets several tries and is left to `make test-all`.
+func (s *Script) CheckOnPeer(t *testing.T, check func() error) {
+	t.Helper()
+	tries := 1
+	if s.retry || slices.ContainsFunc(s.Steps, (*Step).involvesTime) {
+		testkit.Slow(t) // CI asks the peers with -short
+		tries = timingTries
 	}
-	return 1
+	err := check()
+	for ; err != nil && tries > 1; tries-- {
+		t.Log(err)
+		err = check()
+	}
+	testkit.NoError(t, err)
+}
+
+// involvesTime reports whether the step waits, reads a time, or has one in its effects.
+func (s *Step) involvesTime() bool {
+	hasTime := func(line string) bool { return strings.Contains(line, " "+nowPrefix) }
+	return s.Verb == VerbWait || s.leeway.timed || slices.ContainsFunc(s.peer.effects, hasTime)
 }
 
 // normalize gives outcomes the form of the script's records, in place.

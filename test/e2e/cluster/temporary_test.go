@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -30,27 +29,22 @@ func TestTemporaryIndexLivesWhileAnyNodeUsesIt(t *testing.T) {
 		first.Run("HSET %s:{b} n 1", name)
 		second.Run("HSET %s:{a} n 1", name)
 	}
-	testkit.Retry(t, 5, func() error { // a machine that stalls for seconds leaves the indexes idle
-		first.Run("FLUSHALL")
-		second.Run("FLUSHALL")
-		for name := range uses {
-			define(name)
+	for name := range uses {
+		define(name)
+	}
+	define("unused")
+	harness.Await(t, "the end of the unused index", func() bool {
+		for _, use := range uses {
+			use()
 		}
-		define("unused")
-		harness.Await(t, "the end of the unused index", func() bool {
-			for _, use := range uses {
-				use()
-			}
-			time.Sleep(10 * time.Millisecond)
-			return !strings.Contains(first.Run("FT._LIST").String()+second.Run("FT._LIST").String(), "unused")
-		})
-		for name := range uses {
-			if first.Run("EXISTS %s:{b}", name).Int()+second.Run("EXISTS %s:{a}", name).Int() != 2 {
-				return fmt.Errorf("the index %q has lost a document", name)
-			}
-		}
-		return nil
+		time.Sleep(10 * time.Millisecond)
+		return !strings.Contains(first.Run("FT._LIST").String()+second.Run("FT._LIST").String(), "unused")
 	})
+	for name := range uses {
+		if first.Run("EXISTS %s:{b}", name).Int()+second.Run("EXISTS %s:{a}", name).Int() != 2 {
+			t.Errorf("the index %q has lost a document", name)
+		}
+	}
 	for _, n := range c.Nodes {
 		n.AwaitReply("DBSIZE", ":0")
 		n.AwaitReply("FT._LIST", "*0")
@@ -120,14 +114,13 @@ func TestCreatingAnIndexAgainIsAUse(t *testing.T) {
 	first, second := c.Nodes[0], c.Nodes[1]
 	first.Run(longLivedIndex)
 	const aWhile = 500 // milliseconds
-	testkit.Retry(t, 5, func() error {
-		harness.Await(t, "an idle index", func() bool { return second.Run("FT._IDLE i").Int() > aWhile })
-		expect(t, first.Try(strings.Fields(longLivedIndex)...), "already exists")
-		if idle := second.Run("FT._IDLE i").Int(); idle > aWhile {
-			return fmt.Errorf("the index has been idle for %d ms", idle)
-		}
-		return nil
-	})
+	harness.Await(t, "an idle index", func() bool { return second.Run("FT._IDLE i").Int() > aWhile })
+	began := time.Now()
+	expect(t, first.Try(strings.Fields(longLivedIndex)...), "already exists")
+	idle := second.Run("FT._IDLE i").Int()
+	if most := time.Since(began).Milliseconds() + aWhile/2; idle > most { // the server's clock moves in steps
+		t.Errorf("the index has been idle for %d ms, want at most %d", idle, most)
+	}
 }
 
 // A primary that has restarted has lost its mark. Its replica must not report the same use for ever.

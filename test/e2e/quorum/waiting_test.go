@@ -143,15 +143,13 @@ func TestReadWithoutALeaseWaits(t *testing.T) {
 func TestReadsUnderALeaseLeaveTheLogAlone(t *testing.T) {
 	leader := startThree(t).Leader()
 	leader.Do("SET", "k", "v")
-	testkit.Retry(t, 10, func() error { // a stall of the machine ends the lease
+	// A stall of the machine ends the lease, and the next read then has to renew it through the log.
+	testkit.Eventually(t, "reads that leave the log alone", func() bool {
 		before := leader.Number("quorum_commit_offset")
 		for range 20 {
 			leader.Do("GET", "k")
 		}
-		if grown := leader.Number("quorum_commit_offset") - before; grown != 0 {
-			return errors.New("the log has grown by " + strconv.Itoa(grown) + " bytes")
-		}
-		return nil
+		return leader.Number("quorum_commit_offset") == before
 	})
 }
 

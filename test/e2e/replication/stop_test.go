@@ -146,7 +146,7 @@ func TestCloseInEveryPhase(t *testing.T) {
 				p.primary.expectNoTemporaryFiles()
 				p.replica.expectNoTemporaryFiles()
 			})
-			testkit.Retry(t, 100, func() error { return goleak.Find(before) })
+			awaitGoroutines(t, before)
 		}
 	}
 }
@@ -175,4 +175,11 @@ func TestSnapshotEndsWithItsLastReplica(t *testing.T) {
 			p.primary.awaitLog("the last replica has disconnected")
 		}
 	})
+}
+
+// awaitGoroutines waits until all goroutines but the ignored ones have ended. If some never do, it shows them.
+func awaitGoroutines(t *testing.T, ignored goleak.Option) {
+	t.Helper()
+	defer goleak.VerifyNone(t, ignored)
+	testkit.Eventually(t, "the goroutines to end", func() bool { return goleak.Find(ignored) == nil })
 }

@@ -24,8 +24,8 @@ func TestFrozenDisk(t *testing.T) {
 			s := testkit.StartSigrun(t, append(mode(policy), "--dir", d.Path)...)
 			v := &ledger.Verdict{}
 			for range harness.Repeats(1, 1, 10) {
-				testkit.Retry(t, 4, func() error {
-					return testkit.AtMost("going on after the thaw", frozenRound(t, d, s, v), maxThaw)
+				testkit.BestTime(t, "going on after the thaw", maxThaw, 4, func() time.Duration {
+					return frozenRound(t, d, s, v)
 				})
 			}
 			mustHold(t, v)

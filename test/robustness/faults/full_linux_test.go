@@ -141,12 +141,11 @@ func TestFullEverySecond(t *testing.T) {
 func (f *fullDisk) everySecond(n int) {
 	f.job("BGSAVE", "rdb_bgsave_in_progress", "rdb_last_bgsave_status", "ok")
 	for f.v.Kills < n && !f.broken() {
-		testkit.Retry(f.t, 3, func() error {
-			var resumed time.Duration
+		testkit.BestTime(f.t, "accepting writes again", maxResume, 3, func() (resumed time.Duration) {
 			f.load(func(*load) { resumed = f.fullAndFree() })
 			f.s.Do("FLUSHALL") // the disk is small
 			f.job("BGREWRITEAOF", "aof_rewrite_in_progress", "aof_last_bgrewrite_status", "ok")
-			return testkit.AtMost("accepting writes again", resumed, maxResume)
+			return resumed
 		})
 	}
 }

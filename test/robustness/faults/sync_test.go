@@ -60,8 +60,7 @@ func failingSyncAlways(t *testing.T, nth int) error {
 func TestFailingSyncEverySecond(t *testing.T) {
 	mayFail(t)
 	for range harness.Repeats(1, 1, 20) {
-		// A stalled client may miss the second in which writes are refused.
-		testkit.Retry(t, 3, func() error { return failingSyncEverySecond(t) })
+		testkit.NoError(t, failingSyncEverySecond(t))
 	}
 }
 
@@ -117,10 +116,10 @@ func slowSync() time.Duration { return time.Duration(harness.Repeats(2, 2, 5)) *
 // a kill during one loses nothing.
 func TestSlowSync(t *testing.T) {
 	mayFail(t)
-	testkit.Retry(t, 3, func() error {
+	testkit.BestTime(t, "the slowest reply", slowSync()/2, 3, func() time.Duration {
 		longest, v := slowSyncs(t)
 		mustHold(t, v)
-		return testkit.AtMost("a reply", longest, slowSync()/2)
+		return longest
 	})
 }
 

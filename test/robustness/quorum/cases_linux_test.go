@@ -1,7 +1,6 @@
 package quorum
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -141,25 +140,22 @@ func TestLoadCausesNoElection(t *testing.T) {
 	g := startGroup(t, harness.Sigrun.With(busy...), hasty, "busy-reply-threshold 600000")
 	term := func() string { return g.awaitOK().Info("quorum")["quorum_term"] }
 	total, chance := &tally{}, source(t)
-	testkit.Retry(t, 5, func() error {
-		before := term()
-		for began := time.Now(); time.Since(began) < length; {
-			g.do("FLUSHALL")
-			r := newRound(g, total, chance)
-			r.pause = 0
-			r.start(&uniqueKeys{}, &appends{})
-			snapshots := g.logged(wroteSnapshot)
-			r.awaitProgress(1000)
-			g.do("EVAL", slowScript, "1", "slow")
-			r.awaitProgress(int64(harness.Repeats(0, 1000, 50_000)))
-			g.await("a snapshot", func() bool { return g.logged(wroteSnapshot) > snapshots })
-			r.judge()
-			if now := term(); now != before {
-				return fmt.Errorf("the term has gone from %s to %s", before, now)
-			}
+	before := term()
+	for began := time.Now(); time.Since(began) < length; {
+		g.do("FLUSHALL")
+		r := newRound(g, total, chance)
+		r.pause = 0
+		r.start(&uniqueKeys{}, &appends{})
+		snapshots := g.logged(wroteSnapshot)
+		r.awaitProgress(1000)
+		g.do("EVAL", slowScript, "1", "slow")
+		r.awaitProgress(int64(harness.Repeats(0, 1000, 50_000)))
+		g.await("a snapshot", func() bool { return g.logged(wroteSnapshot) > snapshots })
+		r.judge()
+		if now := term(); now != before {
+			t.Fatalf("the term has gone from %s to %s", before, now)
 		}
-		return nil
-	})
+	}
 	t.Log(total)
 	g.compareDigests()
 }

@@ -2,7 +2,6 @@ package quorum
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"sync"
@@ -78,7 +77,19 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// TestControls shows that the scenarios can fail. A stalled machine may hide a bug, so each gets several tries.
+// provoke plays rounds against a server with a planted bug, until one of them notices it. Whether a round meets the bug
+// at all is a matter of timing.
+func provoke(t *testing.T, bug string, rounds int, notices func() bool) {
+	t.Helper()
+	for range rounds {
+		if notices() {
+			return
+		}
+	}
+	t.Fatalf("the bug %q goes unnoticed in %d rounds", bug, rounds)
+}
+
+// TestControls shows that the scenarios can fail.
 func TestControls(t *testing.T) {
 	t.Parallel()
 	for _, s := range scenarios {
@@ -86,13 +97,12 @@ func TestControls(t *testing.T) {
 			t.Run(c.bug, func(t *testing.T) {
 				t.Parallel()
 				kind := patched(t, variants.QuorumBugVariable+"="+c.bug)
-				testkit.Retry(t, 20, func() error {
+				provoke(t, c.bug, 20, func() bool {
 					g := startGroup(t, kind, steady)
 					defer g.killAll()
-					if err := s.play(g, g.awaitOK()); !errors.Is(err, c.want) {
-						return fmt.Errorf("the scenario reports %q, want %q", fmt.Sprint(err), c.want)
-					}
-					return nil
+					err := s.play(g, g.awaitOK())
+					t.Logf("the scenario reports %v, want %q", err, c.want)
+					return errors.Is(err, c.want)
 				})
 			})
 		}

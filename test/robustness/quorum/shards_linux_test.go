@@ -2,7 +2,6 @@ package quorum
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -160,17 +159,14 @@ func TestShardsWithBugs(t *testing.T) {
 		{"send messages twice", func() workload { return orderedMessages{} }, wrong},
 	} {
 		switchOff := c.switchOn(control.bug)
-		testkit.Retry(t, 100, func() error { // a try is over after a few moves
+		provoke(t, control.bug, 100, func() bool { // a round is over after a few moves
 			total := &tally{}
 			playing := c.beginSession(total, chance, control.workload())
 			playing.rounds[0].awaitProgress(200)
 			playing.end()
 			playing.rounds[0].check()
-			if total.found[control.want] == 0 {
-				return fmt.Errorf("the bug %q goes unnoticed: %s", control.bug, total)
-			}
 			t.Logf("%s: %s", control.bug, total)
-			return nil
+			return total.found[control.want] > 0
 		})
 		switchOff()
 	}

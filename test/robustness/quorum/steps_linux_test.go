@@ -170,10 +170,9 @@ func TestShardsWaitForTheTargetsCommit(t *testing.T) {
 	r.judge()
 	c.compareAllDigests() // the members have compared their data during the long hold
 
-	c.switchOn("confirm the end mark before its commit")
-	testkit.Retry(t, 20, func() error {
-		return when(cutOffTarget(s) == nil, errors.New("the control goes unnoticed"))
-	})
+	const bug = "confirm the end mark before its commit"
+	c.switchOn(bug)
+	provoke(t, bug, 20, func() bool { return cutOffTarget(s) != nil })
 }
 
 // TestShardsGuardAnUndecidedMove stops each party of a move in turn, and tries what could break the move at the other.
@@ -198,7 +197,7 @@ func TestShardsGuardAnUndecidedMove(t *testing.T) {
 	resumeAll(s.target.members)
 	s.finish()
 
-	testkit.Retry(t, 5, func() error { return refusesWhileReady(s, key) })
+	testkit.NoError(t, refusesWhileReady(s, key))
 	if reply := s.source.do("GET", key); reply.Text != "kept" {
 		t.Fatalf("GET on the new owner = %v, want %q", reply, "kept")
 	}

@@ -305,7 +305,7 @@ func TestPitfallPipelineReadsOneValueAtATime(t *testing.T) {
 	}
 	// Fetched values are kept for one tick. If a busy machine cuts that tick short, the remaining ones are read again.
 	shortTicks := func() int { return n.InfoInt("sigrun_yields") + n.InfoInt("sigrun_hand_overs") }
-	testkit.Retry(t, 10, func() error {
+	testkit.Eventually(t, "a tick that is not cut short", func() bool {
 		n.do("DEBUG TIER COLD")
 		readsBefore, shortBefore := n.InfoInt("tier_reads"), shortTicks()
 		held, release := n.hang(vfs.OpRead)
@@ -316,22 +316,22 @@ func TestPitfallPipelineReadsOneValueAtATime(t *testing.T) {
 		n.expectInfo("tier_sync_reads", 0)
 		reads := n.InfoInt("tier_reads") - readsBefore
 		if reads != depth && shortTicks() > shortBefore {
-			return fmt.Errorf("a tick was cut short, and the pipeline took %d reads", reads)
+			return false
 		}
 		n.expectInfo("tier_reads", readsBefore+depth)
-		return nil
+		return true
 	})
 
 	if !testkit.All() {
 		return // times are left to quiet machines
 	}
 	n.do("DEBUG TIER DELAY 5")
-	testkit.Retry(t, 50, func() error {
+	testkit.BestTime(t, "the pipeline", 30*time.Millisecond, 50, func() time.Duration {
 		n.do("DEBUG TIER COLD")
 		began := clock.Real.Mono()
 		testkit.NoError(t, n.SendRaw(pipeline))
 		receive()
-		return testkit.AtMost("the pipeline", clock.Real.Mono().Sub(began), 30*time.Millisecond)
+		return clock.Real.Mono().Sub(began)
 	})
 }
 
