@@ -3,12 +3,15 @@
 PORT     ?= 6379
 PGO      ?= off
 FUZZTIME ?= 20s
+# CI passes TAGS=invariants. A build with tags gets a folder of its own, so that nobody takes it for the product.
+TAGS      = $(if $(filter test-ci,$(MAKECMDGOALS)),invariants)
+BIN       = bin/$(if $(TAGS),$(TAGS)/)sigrun
 # Many tests wait for servers, so twice as many packages run at once as there are cores.
 JOBS     ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
 # The build, the checks and the tests use the same flags, so that Go compiles a package once for all of them.
 export CGO_ENABLED = 0
-override GOFLAGS += -trimpath -pgo=$(PGO) -gcflags=all=-dwarf=false
+override GOFLAGS += -trimpath -pgo=$(PGO) -gcflags=all=-dwarf=false $(if $(TAGS),-tags=$(TAGS))
 export GOFLAGS
 
 .PHONY: build run help clean packages check peers test test-ci race test-all test-exhaustive outages kubernetes \
@@ -16,10 +19,10 @@ export GOFLAGS
 .NOTPARALLEL:
 
 build: ## build bin/sigrun; PGO=auto adds the compiler's profile, as in the packages
-	@scripts/build
+	@scripts/build $(BIN)
 
 run: build ## build, then serve on PORT (6379) with ARGS
-	@exec scripts/run $(PORT) $(ARGS)
+	@exec scripts/run $(BIN) $(PORT) $(ARGS)
 
 help: ## show this list
 	@sed -nE 's/^([a-z-]+):.* ## (.*)/\1:\2/p' Makefile | awk -F: '{ printf "  %-16s %s\n", $$1, $$2 }'
@@ -35,13 +38,13 @@ bench: peers ## benchmark against Valkey; BENCH=-list describes the measurements
 	go run ./bench $(BENCH)
 
 check: ## run gofmt, vet, staticcheck and the style rules, and type-check for other systems
-	@scripts/check
+	@scripts/check $(TAGS)
 
 peers: ## download the Valkey and Redis servers that tests compare with, and an S3 service, into .cache/
 	@test/peers/install
 	@test/peers/install-s3
 
-# --- tests: PKGS selects packages, TESTFLAGS goes to `go test`, and ROUNDS repeats with new seeds ---
+# --- tests: PKGS selects packages, TAGS a build, TESTFLAGS goes to `go test`, and ROUNDS repeats with new seeds ---
 
 # Whether a change passes must not depend on luck, so the model tests try the same cases in every run.
 export RAPID_SEED ?= $(if $(ROUNDS),0,20261)
@@ -52,7 +55,7 @@ REPEAT = $(if $(ROUNDS),-timeout 0 -exec '"$(CURDIR)/test/repeat" $(ROUNDS)')
 go_test = go run ./test/report env $(1) go test -json -count=1 -vet=off -timeout 30m $(REPEAT) $(2) $(TESTFLAGS)
 
 # Without BUILT, tests build a server with their own build tags.
-BUILT := SIGRUN_BIN="$(CURDIR)/bin/sigrun"
+BUILT := SIGRUN_BIN="$(CURDIR)/$(BIN)"
 ALL   := SIGRUN_TESTS=all
 COLD  := SIGRUN_DEBUG_TIER_ALWAYS=yes
 COMPRESSED := SIGRUN_DEBUG_COMPRESSION_ALWAYS=yes
@@ -77,7 +80,7 @@ ifeq ($(PKGS)$(TESTFLAGS),)
 endif
 
 # Real servers check the scripts of the data types and modules here, and join the tests named TestInterop*.
-test-ci: build ## run what CI adds to `make test`, which is the other packages and a sample with real servers
+test-ci: build ## run what CI adds to `make test`: the other packages and a sample with real servers, with invariants
 	@test/peers/install
 	@$(call go_test,$(BUILT) $(WORKSPACE),-short -p $(JOBS) $(filter-out %/e2e/quorum %/swarm,$(or $(REST),$(error go list has failed))))
 	@$(call go_test,$(BUILT) $(WORKSPACE),-p $(JOBS) $(CLIENTS))

@@ -23,7 +23,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04]
-        target: [test, check, race, cover, cover PKGS=work]
+        target: [test TAGS=invariants, check, race, cover, cover PKGS=work]
         include:
           - {os: ubuntu-24.04-arm, target: test PKGS=./...}
           - {os: ubuntu-24.04-arm, target: race}
