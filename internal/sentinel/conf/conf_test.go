@@ -64,6 +64,31 @@ rename-command m CONFIG c
 	}
 }
 
+func TestNumbersEndAtTheirLastDigit(t *testing.T) {
+	f, err := parse(`monitor m ::1 06379, 2x
+down-after-milliseconds m 5000ms
+failover-timeout m +60000.5
+parallel-syncs m -1
+parallel-syncs m 2nd
+master-reboot-down-after-period m none
+known-replica m ::1 6380/tcp
+announce-port " 26379;"
+current-epoch 7th`)
+	const want = `announce-port 26379
+current-epoch 7
+monitor m ::1 6379 2
+down-after-milliseconds m 5000
+failover-timeout m 60000
+parallel-syncs m 2
+config-epoch m 0
+leader-epoch m 0
+known-replica m ::1 6380
+`
+	if err != nil || format(f) != want {
+		t.Errorf("got error %v and\n%s\nwant\n%s", err, format(f), want)
+	}
+}
+
 func TestMistakes(t *testing.T) {
 	for line, want := range map[string]Error{
 		"monitor m ::1 1 1":            ErrDuplicate,

@@ -115,10 +115,20 @@ func (p *parser) set(options []Option, name string, args []string) error {
 		return errUnknown
 	case o.Script != "" && !p.Executable(args[0]):
 		return Error(o.Script + " seems non existing or non executable.")
+	case o.Is(numeric) && o.Set(strconv.FormatInt(leadingNumber(args[0]), 10)):
 	case !o.Set(args[0]):
 		return Error(o.errorText)
 	}
 	return nil
+}
+
+// leadingNumber reads a number in a file as Valkey and Redis do: it ignores what follows the digits, such as a unit,
+// and is 0 without any.
+func leadingNumber(word string) int64 {
+	word = strings.TrimSpace(word)
+	rest := strings.TrimLeft(strings.TrimLeft(word, "+-"), "0123456789")
+	n, _ := strconv.ParseInt(strings.TrimSuffix(word, rest), 10, 64) // too large a number is capped
+	return n
 }
 
 func (p *parser) group(name string) *Group {
@@ -130,7 +140,7 @@ func (p *parser) group(name string) *Group {
 
 // addr parses a host and port. A host name need not resolve, because its machine may not be up yet.
 func (p *parser) addr(host, port string) (wire.Addr, error) {
-	a, ok := wire.ParseAddr(host, port)
+	a, ok := wire.ParseAddr(host, strconv.FormatInt(leadingNumber(port), 10))
 	switch {
 	case !wire.IsWord(host), !wire.IsIP(host) && !p.ResolveHostnames:
 		return a, errHost
@@ -145,7 +155,7 @@ func (p *parser) monitor(args []string) error {
 	if len(args) != 4 {
 		return errUnknown
 	}
-	quorum, _ := strconv.ParseInt(args[3], 10, 64)
+	quorum := leadingNumber(args[3])
 	switch {
 	case quorum < 1:
 		return ErrQuorum
@@ -172,7 +182,7 @@ func (p *parser) detail(g *Group, name string, args []string) error {
 		a, err := p.addr(args[0], args[1])
 		g.Replicas = append(g.Replicas, a)
 		return err
-	case name == "parallel-syncs" && slices.Equal(args, []string{"0"}): // ignored; Valkey accepts 0 in a file
+	case name == "parallel-syncs" && len(args) == 1 && leadingNumber(args[0]) < 1: // Valkey accepts that in a file
 		return nil
 	case name == "known-sentinel" && len(args) == 2: // an old form without the ID
 		return nil

@@ -29,6 +29,7 @@ const (
 	Secret    Trait = 1 << iota // logs and events do not show the value
 	Own                         // Sigrun only; not matched by glob patterns
 	FileOnly                    // can be set only in the config file
+	numeric                     // the value is a number
 	unwritten                   // another line of the file has the value
 )
 
@@ -153,7 +154,8 @@ func number[T ~int64](name string, field *T, least, most int64, errorText string
 		n, ok := num.ParseInt([]byte(v))
 		return T(n), ok && n >= least && n <= most
 	}
-	return bind(name, field, func(v T) string { return strconv.FormatInt(int64(v), 10) }, parse, errorText)
+	format := func(v T) string { return strconv.FormatInt(int64(v), 10) }
+	return bind(name, field, format, parse, errorText).with(numeric)
 }
 
 func period(name string, field *Millis) Option {
