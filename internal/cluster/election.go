@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -80,7 +81,9 @@ func (e *election) rank() (rank int, final bool) {
 		if n == me || n.is(wire.Failed|wire.NoFailover) {
 			continue
 		}
-		if n.offset > offset || n.offset == offset && n.id < me.id {
+		order := cmp.Or(
+			cmp.Compare(offset, n.offset), cmp.Compare(n.priority, e.c.settings.Priority), cmp.Compare(n.id, me.id))
+		if order < 0 {
 			rank++
 		}
 		final = final && n.is(wire.PrimaryFailed)

@@ -24,10 +24,12 @@ type Settings struct {
 	ValidityFactor   int // cluster-replica-validity-factor
 	MigrationBarrier int // cluster-migration-barrier
 
+	Priority uint32 // cluster-replica-priority
+
 	FullCoverage     bool // cluster-require-full-coverage
 	ReplicaMigration bool // cluster-allow-replica-migration
 	NoFailover       bool // cluster-replica-no-failover
-	EmptyFailover    bool // cluster-empty-replica-failover
+	EmptyFailover    bool // a replica without its primary's data may start an election
 }
 
 // Replication is what the driver has observed of the server's data.

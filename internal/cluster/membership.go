@@ -261,7 +261,11 @@ func (m *membership) onExtensions(sender *node, p *wire.Packet) {
 
 	// A node sends no extensions at all until it has learned that we read them.
 	withheld := p.Marks&wire.Extended != 0 && e.ShardID == "" && e.Labels == topology.Labels{}
-	if !withheld && sender.addr.Labels != e.Labels {
+	if withheld {
+		return
+	}
+	sender.priority = e.Priority
+	if sender.addr.Labels != e.Labels {
 		sender.addr.Labels = e.Labels
 		m.c.changed()
 	}

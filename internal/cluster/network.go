@@ -142,6 +142,10 @@ func (t *network) heartbeat(l *Link, kind wire.Type, about ...*node) {
 	}
 	if receiver.Any(wire.ReadsExtensions) {
 		p.Extensions = t.extensions(receiver)
+		// Only rivals need the priority, and Valkey logs each extension that it does not know.
+		if l.node != nil && l.node.primary != nil && l.node.primary == t.c.myself.primary {
+			p.Extensions.Priority = t.c.settings.Priority
+		}
 	}
 	t.send(l, p)
 }

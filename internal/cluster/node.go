@@ -41,7 +41,8 @@ type node struct {
 	slots     slotSet
 	primary   *node // nil for a primary, and for a replica whose primary is unknown
 	replicas  []*node
-	offset    int64 // replication offset
+	offset    int64  // replication offset
+	priority  uint32 // cluster-replica-priority; known only for the other replicas of this node's primary
 
 	reports map[*node]instant // when each voter last reported the node as failing
 

@@ -38,7 +38,7 @@ var clusterRows = []row{
 	{id: ClusterCrossSlot, name: "cluster-cross-slot", kind: boolKind{}, def: "no", flags: Hidden}, // Sigrun's own
 	{id: ClusterDatabases, name: "cluster-databases", kind: integer(1, math.MaxInt32), def: "1", flags: Immutable},
 	{
-		id: ClusterEmptyReplicaFailover, name: "cluster-empty-replica-failover", kind: boolKind{}, def: "yes",
+		id: ClusterEmptyReplicaFailover, name: "cluster-empty-replica-failover", kind: boolKind{}, def: "no",
 		flags: Hidden,
 	}, // Sigrun's own
 	{

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/config"
@@ -52,7 +53,8 @@ func (f *configFile) load(tls bool) (*nodesconf.File, error) {
 			return nil, fmt.Errorf("Finishing the last save of %s: %w", f.path, err)
 		}
 	}
-	text, err := vfs.ReadFile(f.fs, f.path)
+	data, err := vfs.ReadFile(f.fs, f.path)
+	text := textfile.Decode(data)
 	switch {
 	case err != nil && !errors.Is(err, vfs.ErrNotExist):
 		return nil, fmt.Errorf("Loading the cluster node config from %s: %w", f.path, err)

@@ -29,6 +29,7 @@ func settingsOf(cfg *config.Store, busPort int) cluster.Settings {
 	duration := func(id config.ID, unit time.Duration) time.Duration {
 		return time.Duration(min(cfg.Uint(id), uint64(maxDuration/unit))) * unit
 	}
+	noFailover := cfg.Int(config.ClusterReplicaNoFailover)
 	return cluster.Settings{
 		Address: topology.Address{
 			IP:      cfg.String(config.ClusterAnnounceIP),
@@ -56,7 +57,8 @@ func settingsOf(cfg *config.Store, busPort int) cluster.Settings {
 		MigrationBarrier: number(config.ClusterMigrationBarrier),
 		FullCoverage:     cfg.Bool(config.ClusterRequireFullCoverage),
 		ReplicaMigration: cfg.Bool(config.ClusterAllowReplicaMigration),
-		NoFailover:       cfg.Int(config.ClusterReplicaNoFailover) == config.NoFailoverYes,
-		EmptyFailover:    cfg.Bool(config.ClusterEmptyReplicaFailover),
+		NoFailover:       noFailover == config.NoFailoverYes,
+		EmptyFailover:    cfg.Bool(config.ClusterEmptyReplicaFailover) && noFailover != config.NoFailoverIfEmpty,
+		Priority:         uint32(cfg.Int(config.ClusterReplicaPriority)),
 	}
 }

@@ -183,6 +183,8 @@ func (p *parser) field(n *Node, part string) {
 	name, value, _ := strings.Cut(part, "=")
 	fields := n.fields()
 	switch i := slices.IndexFunc(fields, func(f field) bool { return f.name == name }); {
+	case name == "replica-priority": // from Valkey 9.2; dropped, because older releases refuse it
+		p.number(name, value, math.MaxUint32)
 	case !p.check(i >= 0, "field", name):
 	case fields[i].port != nil:
 		*fields[i].port = p.port(value)

@@ -106,6 +106,9 @@ func encodeExtensions(e *Extensions) (l extensionList) {
 	if e.ShardID != "" {
 		l.add(extShardID, e.ShardID)
 	}
+	if e.Priority != 0 {
+		l.add(extPriority, string(be.AppendUint32(nil, e.Priority)))
+	}
 	return l
 }
 

@@ -133,6 +133,8 @@ type Extensions struct {
 	Labels  topology.Labels
 	ShardID string
 	Bans    []Ban
+
+	Priority uint32 // cluster-replica-priority
 }
 
 // Claim says that a primary serves slots as of an epoch.
@@ -192,4 +194,6 @@ const (
 	extClientPort
 	extClientTLSPort
 	extZone
+
+	extPriority = 0x5300 // Sigrun's own, far from the numbers that Valkey and Redis give out
 )

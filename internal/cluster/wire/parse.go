@@ -248,6 +248,8 @@ func (e *Extensions) parse(kind uint16, r reader) {
 		l.ClientTLSPort = int(r.uint16())
 	case extShardID:
 		e.ShardID = r.textIf(ValidID)
+	case extPriority:
+		e.Priority = r.uint32()
 	case extBan:
 		var ban Ban
 		ban.ID = r.text(IDLength)

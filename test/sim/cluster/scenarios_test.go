@@ -22,6 +22,7 @@ func TestScenarios(t *testing.T) {
 	}{
 		"a crash is repaired right after the timeout":           {6, promptFailover},
 		"the replica with the most data wins":                   {9, bestReplicaWins},
+		"among equals, the lowest priority wins":                {9, priorityBreaksTies},
 		"a minority stops at the timeout":                       {6, minorityStops},
 		"a thawed primary takes no write":                       {6, thawAfterFailover},
 		"a stall without a failover costs a round trip":         {6, harmlessStall},
@@ -100,6 +101,22 @@ func bestReplicaWins(f *fleet) {
 	f.run(time.Second)
 	primary.kill(true)
 	f.await(2*nodeTimeout, "the better replica", f.hosts[6].server.serves)
+}
+
+func priorityBreaksTies(f *fleet) {
+	primary, preferred := f.threeShards()
+	other := f.hosts[6].server
+	if preferred.id < other.id { // without priorities, the lower ID wins
+		preferred, other = other, preferred
+	}
+	for priority, s := range []*server{preferred, other} {
+		s.settings.Priority = uint32(priority + 1)
+		s.m.Configure(s.settings)
+	}
+	f.run(nodeTimeout)
+	primary.kill(true)
+	preferred.offset = other.offset
+	f.await(2*nodeTimeout, "the preferred replica", preferred.serves)
 }
 
 func minorityStops(f *fleet) {
