@@ -88,6 +88,7 @@ type process struct {
 	early []func() // each logs a line that came before the log was open
 
 	daemon   bool         // daemonize has put it into the background
+	args     []string     // the command line
 	startDir string       // the working directory at the start
 	input    bytes.Buffer // what it has read from standard input
 }
@@ -101,7 +102,7 @@ func newProcess(args []string) (*process, error) {
 	if p.maxLoops, err = server.LoopsFor(proc.Threads(p.fs)); err != nil {
 		return nil, err
 	}
-	p.startDir = dir
+	p.args, p.startDir = args, dir
 	p.daemon = os.Getenv(daemonMark) != ""
 	_ = os.Unsetenv(daemonMark)
 
@@ -112,6 +113,27 @@ func newProcess(args []string) (*process, error) {
 	}
 	p.cfg.OnApply(p.enterDir, config.Dir)
 	return p, errors.Join(p.enterDir(), p.openLog())
+}
+
+// rereadConfig implements server.Options.RereadConfig.
+func (p *process) rereadConfig() (*config.Store, error) {
+	options, _ := configOptions(p.fs, p.startDir, p.args)
+	options.FS = regularFiles{options.FS, p.fs}
+	options.Stdin, options.Environ = bytes.NewReader(p.input.Bytes()), os.Environ()
+	return config.Load(p.args, options)
+}
+
+// regularFiles refuses to read a pipe, which would block the second time.
+type regularFiles struct {
+	config.FS
+	fsys vfs.FS
+}
+
+func (f regularFiles) ReadFile(name string) ([]byte, error) {
+	if info, err := f.fsys.Stat(name); err == nil && !info.Mode().IsRegular() {
+		return nil, errors.ErrUnsupported
+	}
+	return f.FS.ReadFile(name)
 }
 
 // configOptions returns the options for reading the configuration that args name, and the users that check its lines.
@@ -155,6 +177,8 @@ func (p *process) serve() int {
 		MaxLoops:   p.maxLoops,
 		Exit:       p.exit,
 		Abort:      p.abort,
+
+		RereadConfig: p.rereadConfig,
 	}
 
 	crashOnSignal(o)

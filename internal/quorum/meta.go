@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"sigrun/internal/base/clock"
 )
 
 // ID is the identity of a member. It is random, and lives and dies with the member's directory. 0 is nobody.
@@ -35,8 +37,8 @@ type Metadata struct {
 	Replaces []string `json:",omitempty"`
 }
 
-// Shared is the settings and users that were changed in the running group. They override each member's files.
-// The values are bytes because they need not be UTF-8, which JSON requires of a string.
+// Shared is the settings and users that were changed in the running group. They override what each member's
+// files said at the time. The values are bytes because they need not be UTF-8, which JSON requires of a string.
 type Shared struct {
 	Settings map[string][]byte `json:",omitempty"` // setting name to value
 	Users    map[string][]byte `json:",omitempty"` // hex-encoded user name to full ACL rules; nil if deleted
@@ -44,6 +46,8 @@ type Shared struct {
 	// AllUsers says that Users and Roles are complete, as they are after ACL LOAD. Others in a member's files do not
 	// count.
 	AllUsers bool `json:",omitempty"`
+	// Changed has the time of the last change of each item; see package member. A missing time counts as long ago.
+	Changed map[string]clock.UnixMilli `json:",omitempty"`
 	// Index is the log entry of the last change.
 	Index uint64 `json:",omitempty"`
 	// From identifies the version of the cluster coordinator's settings that the last change copied, or is "".
@@ -78,6 +82,7 @@ func (v SharedVersion) Before(other SharedVersion) bool {
 // Merged returns a copy of s that is overridden by more. Either may be nil.
 func (s *Shared) Merged(more *Shared) *Shared {
 	all := &Shared{Settings: map[string][]byte{}, Users: map[string][]byte{}, Roles: map[string][]byte{}}
+	all.Changed = map[string]clock.UnixMilli{}
 	for _, part := range []*Shared{s, more} {
 		if part == nil {
 			continue
@@ -91,6 +96,7 @@ func (s *Shared) Merged(more *Shared) *Shared {
 		maps.Copy(all.Settings, part.Settings)
 		maps.Copy(all.Users, part.Users)
 		maps.Copy(all.Roles, part.Roles)
+		maps.Copy(all.Changed, part.Changed)
 	}
 	return all
 }

@@ -29,6 +29,8 @@ type Options struct {
 	Config *config.Store
 	Clock  clock.Clock // nil means clock.Real
 	FS     vfs.FS      // nil means the OS file system
+	// RereadConfig returns the Config that a new start would get. It is nil if the settings come from no file.
+	RereadConfig func() (*config.Store, error)
 	// Logf writes a line of the server's log; nil drops it.
 	Logf logs.Func
 	// Logger receives the log settings; may be nil.

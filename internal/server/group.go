@@ -8,6 +8,8 @@ import (
 	"math"
 	"net"
 
+	"sigrun/internal/acl"
+	"sigrun/internal/admin/aclcmd"
 	"sigrun/internal/admin/statscmd"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -74,9 +76,23 @@ func (s *Server) groupOptions() member.Options {
 		MakeRoom:      s.makeRoomForEffects,
 		Replaying:     s.replayWhileServing,
 		Configured:    s.configureLinks,
+		Reread:        s.reread,
 		LeaderChanged: quorumcmd.AnnounceLeader(s.engine.Sessions.Hub, s.opt.Config),
 		Fatal:         s.fail,
 	}
+}
+
+// reread implements member.Options.Reread.
+func (s *Server) reread() (*config.Store, *acl.Users, error) {
+	if s.opt.RereadConfig == nil {
+		return nil, nil, config.ErrNoFile
+	}
+	cfg, err := s.opt.RereadConfig()
+	if err != nil {
+		return nil, nil, err
+	}
+	users := aclcmd.NewStore(s.commandRows(), cfg, s.opt.FS, func(logs.Level, string, ...any) {})
+	return cfg, users.Users, users.Start()
 }
 
 // makeRoomForEffects implements member.Options.MakeRoom.

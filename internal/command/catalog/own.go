@@ -76,6 +76,14 @@ var ownRows = rows{
 				Syntax:     "address",
 			},
 			{
+				Name: "quorum|edits", Arity: 3, Since: "0.1.0",
+				Flags:      admin | noScript | noMulti | stale | allPartitions,
+				DocFlags:   []string{"syscmd"},
+				Summary:    "Shares what has changed in a member's config files. For internal use.",
+				Complexity: "O(N) for N settings and users",
+				Syntax:     "edits",
+			},
+			{
 				Name: "quorum|help", Arity: 2, Since: "0.1.0", Flags: loading | stale,
 				Summary:    "Describes the subcommands of QUORUM.",
 				Complexity: "O(1)",

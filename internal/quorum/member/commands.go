@@ -18,12 +18,12 @@ type wrapper func(d *driver, c *command.Ctx, plain command.Handler) error
 var wrappers = map[string]wrapper{
 	"acl|delrole":    (*driver).deleteRoles,
 	"acl|deluser":    (*driver).deleteUsers,
-	"acl|save":       (*driver).onThisMachine,
+	"acl|save":       (*driver).writeFiles,
 	"acl|setrole":    (*driver).setRole,
 	"acl|setuser":    (*driver).setUser,
 	"bgrewriteaof":   (*driver).rewrite,
 	"bgsave":         (*driver).onThisMachine,
-	"config|rewrite": (*driver).onThisMachine,
+	"config|rewrite": (*driver).writeFiles,
 	"config|set":     (*driver).setConfig,
 	"debug":          (*driver).debug,
 	"save":           (*driver).onThisMachine,
@@ -77,6 +77,12 @@ func (d *driver) onThisMachine(c *command.Ctx, plain command.Handler) error {
 		"to the leader " +
 		d.conditions().Leader.Addr.Client() + ". Connect to the leader directly, or to a member's quorum-local-port " +
 		"or Unix socket.")
+}
+
+// writeFiles runs a command that saves the settings or users in effect.
+func (d *driver) writeFiles(c *command.Ctx, plain command.Handler) error {
+	defer d.sharing.reviewFiles()
+	return d.onThisMachine(c, plain)
 }
 
 // unreplicated lists the subcommands of DEBUG that change the data or the replication history without propagating the

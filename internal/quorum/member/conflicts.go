@@ -14,9 +14,9 @@ import (
 
 // conflicts tells the operator which settings and users are not in effect on this member.
 //
-// The group's values override the files, so editing a file and restarting may achieve nothing. A conflict therefore
-// arises while a member catches up after its start, and lasts until the two agree. A later CONFIG SET causes none: it
-// has just taken effect, and the member could not tell when the file has been updated.
+// The group's values override older ones in the files. A conflict arises while a member catches up after its start,
+// and lasts until the two agree. A later CONFIG SET causes none: it has just taken effect, and the operator may be
+// about to update the file.
 //
 // The methods need all partitions locked, except for current.
 type conflicts struct {

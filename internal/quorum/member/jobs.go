@@ -71,7 +71,9 @@ func (j *jobs) perform(job quorum.Job) {
 	case quorum.Follow:
 		j.d.Background.StopTheWorld(func(w *exec.World) { j.follow(w, job) })
 	case quorum.Configure:
+		j.d.sharing.reviewFiles()
 		j.d.Background.StopTheWorld(func(w *exec.World) { j.d.sharing.configure(w, job) })
+		j.d.sharing.reviewFiles()
 	case quorum.Lead:
 		j.leadAndPropose(job)
 		return

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/recovery"
+	"sigrun/internal/sys/logs"
 )
 
 // This file keeps out a client whose password the group has revoked.
@@ -59,9 +60,14 @@ func (sh *sharing) applyNewest(own *quorum.Hello) {
 	sh.d.node.SetProvisional(shared, found.version)
 	sh.d.mu.Unlock()
 	sh.d.Background.StopTheWorld(func(w *exec.World) {
+		sh.edits.Store(sh.seen.start(describeFiles(sh.d.Config, sh.d.ACL), shared.Merged(found.sourceUsers)))
 		found.undo = sh.undoOf(shared)
 		sh.provisional = found
 		sh.apply(w, nil, shared)
+		if !sh.conflicts.wantsLogin && !sh.d.ACL.Default().Open() {
+			sh.d.Logf(logs.Notice, `The group's password applies, although this member's files have none. `+
+				`CONFIG SET requirepass "" removes it.`)
+		}
 	})
 }
 

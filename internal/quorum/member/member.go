@@ -16,7 +16,8 @@
 //	forwarder    the commands that a follower passes to the leader
 //	samples      the comparison of the members' data
 //	sharing      settings and users that all members have in common
-//	conflicts    which of these differ from the member's files
+//	edits        the changes in the member's files, which replace older shared values
+//	conflicts    which shared values differ from the member's files
 //
 // Offsets in the group's log count bytes over the group's lifetime, and feed offsets count from the start of the
 // process. The difference is barrier.shift, which is set whenever data are loaded.
@@ -89,6 +90,8 @@ type Options struct {
 	Replaying func(load func() error) error
 	// Configured is called after the shared settings have been applied.
 	Configured func(w *exec.World)
+	// Reread returns the settings and users that a start would find now.
+	Reread func() (*config.Store, *acl.Users, error)
 	// LeaderChanged is called when a different member starts to serve as the leader. It runs without a worker lock, and
 	// may block briefly.
 	LeaderChanged func(before, now quorum.Addr)
@@ -203,6 +206,9 @@ func (m *Member) Configure() error {
 	d, err := newDriver(&m.options, m.files, origin{hasFiles: true, serving: true})
 	if err != nil {
 		return err
+	}
+	if f, ok := d.rereadFiles(); ok {
+		d.sharing.seen.start(f, noneShared) // a new group shares nothing that an edit could replace
 	}
 	m.driver.Store(d)
 	d.serveLinks()

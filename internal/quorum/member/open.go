@@ -114,7 +114,7 @@ func (d *driver) connectParts(files persist.Group) {
 	}
 	d.proposer = &proposer{barrier: d.barrier, delay: clock.NewTimer(0)}
 	d.clients, d.forwarder = &clients{d: d}, &forwarder{d: d}
-	d.sharing = &sharing{d: d,
+	d.sharing = &sharing{d: d, seen: seenFiles{o: d.Options},
 		conflicts: conflicts{config: d.Config, acl: d.ACL, logf: d.Logf, failed: map[string]bool{}}}
 	d.jobs = &jobs{d: d, files: files, queue: make(chan quorum.Job, 1)}
 	d.jobs.samples = &samples{d: d, arrived: event.NewWakeup()}
@@ -207,7 +207,7 @@ func (d *driver) serveLinks() {
 
 // start runs the goroutines. The server's loops are running.
 func (d *driver) start() {
-	for _, loop := range []func(){d.runTimer, d.propose, d.write, d.runUpkeep, d.jobs.run} {
+	for _, loop := range []func(){d.runTimer, d.propose, d.write, d.runUpkeep, d.jobs.run, d.sharing.deliverEdits} {
 		d.tasks.running.Go(loop)
 	}
 	scrub := &scrubbing{d: d, files: wal.Scrubber{Log: d.log}}
@@ -256,6 +256,7 @@ func (d *driver) close() error {
 	d.halt()
 	d.tasks.cancel()
 	d.jobs.interrupt()
+	d.sharing.reviewFiles()
 	return d.release()
 }
 

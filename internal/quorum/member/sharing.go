@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -43,6 +44,10 @@ type sharing struct {
 	provisional provisional // changes with all partitions locked
 	confirmed   atomic.Bool // settings and users have caught up with a leader's
 	conflicts   conflicts
+
+	seen     seenFiles
+	edits    atomic.Pointer[edits] // nil unless the files have changes that the group may lack
+	settings map[string][]byte     // the values that apply has set last; changes with all partitions locked
 }
 
 // noneShared is what a group shares until its first change.
@@ -58,13 +63,18 @@ func (sh *sharing) noteUsers() {
 	sum := sha256.Sum256([]byte(strings.Join(users.Lines(), "\n")))
 	sh.users.Store(new(hex.EncodeToString(sum[:8])))
 
-	complete := &quorum.Shared{Settings: sh.current().Settings, Users: map[string][]byte{}, AllUsers: true}
-	complete.Roles = sharedRoles(users.DescribeRoles())
-	complete.Index = sh.current().Index
-	for _, name := range users.Names() {
-		complete.Users[userKey(name)] = []byte(users.Get(name).Describe())
-	}
+	complete, current := sharedUsers(users), sh.current()
+	complete.Settings, complete.Changed, complete.Index = current.Settings, current.Changed, current.Index
 	sh.complete.Store(complete)
+}
+
+// sharedUsers returns all users and roles.
+func sharedUsers(users *acl.Users) *quorum.Shared {
+	all := &quorum.Shared{Users: map[string][]byte{}, Roles: sharedRoles(users.DescribeRoles()), AllUsers: true}
+	for _, name := range users.Names() {
+		all.Users[userKey(name)] = []byte(users.Get(name).Describe())
+	}
+	return all
 }
 
 func (sh *sharing) usersDigest() string {
@@ -120,6 +130,9 @@ func (sh *sharing) commit(r *request, preview preview, answer func(reply string,
 	if err != nil {
 		answer(reply, err)
 		return
+	}
+	if change.Changed == nil { // edits bring their own dates
+		change = dated(change, sh.complete.Load(), clock.Millis(d.Clock))
 	}
 	ended := make(chan struct{})
 	d.step(func(n *quorum.Node) {
@@ -320,13 +333,15 @@ func texts(args [][]byte) []string {
 
 // apply puts settings and users into effect. base, which may be nil, has values for what shared leaves out.
 func (sh *sharing) apply(w *exec.World, base, shared *quorum.Shared) {
-	before, wanted := sh.current(), base.Merged(shared).Merged(sh.provisional.sourceUsers)
+	wanted := base.Merged(shared).Merged(sh.provisional.sourceUsers)
+	wanted = wanted.Merged(sh.edits.Load().against(wanted))
 	sh.applied.Store(shared)
 	for _, name := range slices.Sorted(maps.Keys(wanted.Settings)) {
-		if value := wanted.Settings[name]; differs(before.Settings, name, value) {
+		if value := wanted.Settings[name]; differs(sh.settings, name, value) {
 			sh.applySetting(name, string(value))
 		}
 	}
+	sh.settings = wanted.Settings
 	sh.applyUsers(w, wanted)
 	sh.assignSecrets()
 	sh.conflicts.update(shared, !sh.confirmed.Load() || sh.d.shards.MayLagCoordinator())

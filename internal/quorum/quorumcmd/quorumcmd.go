@@ -3,8 +3,11 @@
 package quorumcmd
 
 import (
+	"net/netip"
+
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/member"
 	"sigrun/internal/quorum/sharding"
@@ -24,6 +27,7 @@ func Handlers(s Server) map[string]command.Handler {
 	h := handlers{s}
 	return map[string]command.Handler{
 		"quorum|add":     func(c *command.Ctx) error { return h.change(c, (*quorum.Node).Add) },
+		"quorum|edits":   func(c *command.Ctx) error { return h.Group().TakeEdits(c) },
 		"quorum|help":    help,
 		"quorum|import":  h.forShards((*sharding.Service).Import),
 		"quorum|record":  h.record,
@@ -58,7 +62,19 @@ func (h handlers) recover(c *command.Ctx) error {
 			return err
 		}
 	}
-	return h.Group().Request(c, (*quorum.Node).Recover)
+	if s := exec.SessionOf(c); s.User().NoPass() || isOnThisMachine(s) {
+		return h.Group().Request(c, (*quorum.Node).Recover)
+	}
+	return errRemoteRecovery
+}
+
+const errRemoteRecovery = command.ReplyError("ERR Send QUORUM RECOVER from the member's own machine. Without a " +
+	"leader, a member cannot know whether the group has revoked your password")
+
+// isOnThisMachine also counts a client that has connected to one of its machine's other addresses.
+func isOnThisMachine(s *session.Session) bool {
+	own, err := netip.ParseAddrPort(s.LocalAddr())
+	return s.Local() || err == nil && own.Addr().Unmap() == s.Conn.Socket().Remote().Addr().Unmap()
 }
 
 func logRequest(c *command.Ctx, argument string) {

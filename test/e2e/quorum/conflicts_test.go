@@ -1,6 +1,8 @@
 package quorum
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"sigrun/internal/testkit"
@@ -9,13 +11,19 @@ import (
 
 const noRequirePass = "*2\r\n$11\r\nrequirepass\r\n$0\r\n"
 
+// restartAsNew starts a member that knows nothing of its earlier files, as after an upgrade.
+func restartAsNew(t *testing.T, m *harness.Member, settings ...string) {
+	testkit.NoError(t, os.Remove(filepath.Join(m.Dir, "quorum", "seen-settings.json")))
+	m.Restart(settings...)
+}
+
 func TestGroupThatIgnoresItsPasswordIsDegraded(t *testing.T) {
 	testkit.Slow(t)
 	g := startThree(t)
 	leader, m := g.Leader(), g.Followers()[0]
 	leader.Run("ACL SETUSER default -flushall")
 	m.Kill()
-	m.Restart("requirepass secret")
+	restartAsNew(t, m, "requirepass secret")
 	leader.AwaitReply("INFO quorum", "Clients need no password although "+m.Listed)
 	leader.AwaitField("quorum_voters_up", "3")
 	leader.AwaitField("quorum_state", "degraded")
@@ -27,16 +35,6 @@ func TestGroupThatIgnoresItsPasswordIsDegraded(t *testing.T) {
 	leader.AwaitField("quorum_problem", "")
 }
 
-func TestUserLineThatOverridesRequirePassIsReported(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
-	m := harness.PlanGroup(t, harness.Sigrun.With(defaultUser, "requirepass secret")).Members[0]
-	m.Start()
-	m.Expect(noRequirePass, "CONFIG", "GET", "requirepass")
-	m.Process.WaitLog("requirepass has no effect")
-	m.AwaitReply("INFO quorum", "Clients need no password")
-}
-
 func TestMemberReportsWhatItIgnoresInItsFiles(t *testing.T) {
 	testkit.Slow(t)
 	g := startWithACLFiles(t, "user app on >old +@all\n")
@@ -45,7 +43,7 @@ func TestMemberReportsWhatItIgnoresInItsFiles(t *testing.T) {
 	leader.Run("ACL SETUSER app -flushall")
 	m.Kill()
 	writeACLFile(t, m, "")
-	m.Restart("maxmemory 2gb", "timeout 5000")
+	restartAsNew(t, m, "maxmemory 2gb", "timeout 5000")
 	leader.AwaitReply("INFO quorum", m.Listed+" ignores the ACL users and maxmemory that")
 	g.Settle() // a rolling restart can go on
 

@@ -178,7 +178,7 @@ func TestUncommittedPasswordAllowsARecovery(t *testing.T) {
 
 func TestDiscardedChangeIsUndone(t *testing.T) {
 	m, others := crashBeforeCommit(t)
-	m.Restart("requirepass old")
+	restartAsNew(t, m, "requirepass old")
 	early := logIn(m.Node, "new")
 	m.Process.Pause()
 	for _, other := range others {

@@ -180,8 +180,7 @@ func TestACLLoadReplacesTheUsersOfAllMembers(t *testing.T) {
 	expectClosed(t, local)
 	awaitUsers(g, defaultUser, kept)
 
-	// The followers' files still have the old users, and one gets a user that the leader has never seen.
-	writeACLFile(t, follower, "user removed on nopass +@all\nuser stray on nopass +@all\n")
+	// The followers' files still have the old users.
 	replaceLeader(g).Do("ACL", "SETUSER", "later", "on")
 	takeSnapshot(follower)
 	restartAll(g)
