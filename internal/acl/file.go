@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"sigrun/internal/base/textfile"
 )
 
 // CheckLine validates a config file line "user name rules...", given the words after
@@ -107,7 +109,10 @@ func (r *Replacement) DescribeRoles() map[string]string { return describeRoles(r
 // reply to ACL LOAD without its code. file is the name that the error uses.
 func (us *Users) Parse(content []byte, file string) (*Replacement, error) {
 	f := fileReader{us: us, name: file, to: map[string]*profile{}, roles: map[string]*Role{}}
-	lines := strings.Split(joinAtNUL(string(content)), "\n")
+	lines, err := textfile.Lines(content)
+	if err != nil {
+		f.errorf("%s: %v. ", file, err)
+	}
 	f.each(lines, f.readRole) // first, because a user may come before its roles
 	f.each(lines, f.readUser)
 	if f.errors.Len() > 0 {
@@ -118,16 +123,6 @@ func (us *Users) Parse(content []byte, file string) (*Replacement, error) {
 		f.to[DefaultName] = new(us.open())
 	}
 	return &Replacement{f.to, f.roles}, nil
-}
-
-// joinAtNUL removes everything from a NUL to the end of its line, including the newline, which joins that line to the
-// next. Valkey reads such a malformed file the same way.
-func joinAtNUL(text string) string {
-	var b strings.Builder
-	for line := range strings.SplitAfterSeq(text, "\n") {
-		b.WriteString(cut(line))
-	}
-	return b.String()
 }
 
 // fileReader reads an ACL file line by line.
@@ -144,7 +139,6 @@ type fileReader struct {
 func (f *fileReader) each(lines []string, read func(words []string)) {
 	for i, line := range lines {
 		f.line = i + 1
-		line = strings.Trim(line, " \t\r\n")
 		if line != "" && line[0] != '#' {
 			read(strings.Split(line, " "))
 		}

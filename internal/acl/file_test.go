@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/textfile/textfiletest"
 	"sigrun/internal/testkit"
 )
 
@@ -41,6 +42,17 @@ func TestParse(t *testing.T) {
 	}
 }
 
+func TestParseAsPeopleSaveIt(t *testing.T) {
+	us, _ := newTestUsers(t)
+	want := "on #" + hashPassword([]byte("sécret")) + " resetchannels -@all"
+	for form, file := range textfiletest.Forms("user a on >sécret\n\ufeffuser b on >sécret\n") {
+		r, err := us.Parse(file, "f")
+		if err != nil || r.Describe()["a"] != want || r.Describe()["b"] != want {
+			t.Errorf("%s: got the error %v or other rules, want %q", form, err, want)
+		}
+	}
+}
+
 const noChange = "WARNING: ACL errors detected, no change to the previously active ACL rules was performed"
 
 // TestParseMistakes checks the errors against a real server's replies to ACL LOAD. An invalid file must change nothing.
@@ -55,7 +67,7 @@ func TestParseMistakes(t *testing.T) {
 		{"user a +nope -nope2 junk",
 			"f:1: Error in applying operation '+nope': Unknown command or category name in ACL. " +
 				"f:1: Error in applying operation '-nope2': Unknown command or category name in ACL. f:1: Syntax error. "},
-		{"user a on\x00 +get\nuser b on", "f:1: Syntax error. "},
+		{"user a on\x00 +get\nuser b on", "f: the text contains a NUL byte. Save the file as UTF-8. "},
 		{"user a (+get", "f:1: Unmatched parenthesis in selector definition."},
 		{
 			"user a on\nuser b junk\nuser c #x",

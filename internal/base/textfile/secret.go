@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The errors of Secret. They read well after the name of the file and a colon.
+// The errors of Secret and Lines. They read well after the name of the file and a colon.
 var (
 	ErrEmpty = errors.New("the file is empty or blank")
 	ErrNUL   = errors.New("the text contains a NUL byte. Save the file as UTF-8")

@@ -17,6 +17,7 @@ func TestInputAsPeopleSaveIt(t *testing.T) {
 	const set = "redis.call('set', 'k', 'é')"
 	for _, c := range []struct{ args, text, then string }{
 		{"", "SET k é\n", ""},
+		{"", "PING\n\ufeffSET k é\n", ""}, // joined files
 		{"--pipe", "SET k é\n", ""},
 		{"--user ada --askpass", "sécret\nSET k é\n", ""},
 		{"--eval " + testkit.Quote(path), set + "\n", ""},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/base/version"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/cli/format"
@@ -48,7 +49,7 @@ func (p *Plain) Read() (string, error) {
 	if err == io.EOF && line != "" {
 		err = nil
 	}
-	return strings.TrimSuffix(line, "\n"), err
+	return textfile.Trim(line), err
 }
 
 // Run implements Console.

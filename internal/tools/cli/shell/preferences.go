@@ -66,8 +66,16 @@ func (p *Preferences) Load(out io.Writer) {
 
 func (p *Preferences) loadFile(out io.Writer, name, override string) {
 	text, _ := vfs.ReadFile(vfs.OS(""), Dotfile(name, override)) // the file is optional
-	for line := range strings.Lines(string(textfile.Decode(text))) {
-		words, _ := syntax.Split(line)
+	lines, err := textfile.Lines(text)
+	if err != nil {
+		fmt.Fprintf(out, "%s: %v\n", name, err)
+	}
+	for i, line := range lines {
+		words, ok := syntax.Split(line)
+		if !ok && !strings.HasPrefix(line, "#") {
+			fmt.Fprintf(out, "%s: line %d has an open quote\n", name, i+1)
+			continue
+		}
 		if len(words) == 0 || strings.HasPrefix(words[0], "#") {
 			continue
 		}
