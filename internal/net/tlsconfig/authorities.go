@@ -4,10 +4,14 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -32,32 +36,62 @@ func (l *loader) trustFile(pool *x509.CertPool, path string) error {
 	if err == nil {
 		certs, err = parseCerts(b)
 	}
-	if len(certs) == 0 {
-		return fmt.Errorf("Failed to configure CA certificate(s) file/directory: %s: %w", path, err)
-	}
 	if err != nil {
-		l.set.Notes = append(l.set.Notes, fmt.Sprintf("Skipping a malformed CA certificate in %s: %v", path, err))
+		return errCAFile(path, err)
 	}
 	return l.trust(pool, path, certs)
 }
 
-// trustFolder adds the first certificate of each file in dir. It skips other files.
+func errCAFile(path string, err error) error {
+	return fmt.Errorf("Failed to configure CA certificate(s) file/directory: %s: %w", path, err)
+}
+
+// trustFolder adds the certificates of each file in dir. Such folders also hold keys, lists and notes.
 func (l *loader) trustFolder(pool *x509.CertPool, dir string) error {
 	entries, err := l.fs.List(dir)
 	if err != nil {
 		return fmt.Errorf("Failed to open CA certificate directory: %s: %s", dir, vfs.Reason(err))
 	}
-	var first []*x509.Certificate
+	var all []*x509.Certificate
 	for _, e := range entries {
-		b, err := l.read(filepath.Join(dir, e.Name()))
-		if err != nil {
-			continue // a subdirectory, or deleted meanwhile
+		path := filepath.Join(dir, e.Name())
+		if info, err := l.fs.Stat(path); err == nil && !info.Mode().IsRegular() { // it follows links
+			continue
 		}
-		if certs, err := parseCerts(b); err == nil {
-			first = append(first, certs[0])
+		var certs []*x509.Certificate
+		b, err := l.read(path)
+		if err == nil {
+			certs, err = parseCerts(b)
+		}
+		isBinary := errors.Is(err, textfile.ErrNUL) && !bytes.Contains(b, []byte(pemBegin))
+		switch {
+		case err == nil:
+			all = append(all, certs...)
+		case b == nil, isBinary, err == errNoCertificate:
+			l.set.Notes = append(l.set.Notes, fmt.Sprintf("Skipping %s in the directory of CAs: %v", e.Name(), err))
+		default:
+			return errCAFile(path, err)
 		}
 	}
-	return l.trust(pool, dir, first)
+	return l.trust(pool, dir, all)
+}
+
+// SystemAuthorities returns the CAs of the system. It reads those that the user has named in SSL_CERT_FILE and
+// SSL_CERT_DIR again, because x509 skips the ones that it does not understand.
+func SystemAuthorities(fs vfs.FS, clk clock.Clock) (*x509.CertPool, error) {
+	pool, err := x509.SystemCertPool()
+	l := &loader{fs: fs, now: clk.Wall().Time(), set: &Set{}}
+	// These variables often stay set for other programs, or name an empty file in order to trust nobody.
+	file := os.Getenv("SSL_CERT_FILE")
+	if info, missing := fs.Stat(file); err == nil && missing == nil && file != "" && info.Size() > 0 {
+		err = l.trustFile(pool, file)
+	}
+	for _, dir := range filepath.SplitList(os.Getenv("SSL_CERT_DIR")) {
+		if info, missing := fs.Stat(dir); err == nil && missing == nil && info.IsDir() {
+			err = l.trustFolder(pool, dir)
+		}
+	}
+	return pool, err
 }
 
 // trust adds the certificates of a file or folder. Bundles often hold a few expired ones,

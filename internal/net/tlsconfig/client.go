@@ -34,7 +34,7 @@ func (c Client) Load(fs vfs.FS, clk clock.Clock) (*tls.Config, error) {
 	if c.CAFile != "" || c.CADir != "" || c.Insecure {
 		rules.ClientCAs, err = l.authorities(o)
 	} else {
-		rules.ClientCAs, err = x509.SystemCertPool()
+		rules.ClientCAs, err = SystemAuthorities(fs, clk)
 	}
 	if err != nil {
 		return nil, err

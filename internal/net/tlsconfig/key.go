@@ -26,7 +26,11 @@ var (
 
 // plainKey returns the private key of a PEM file as PEM, decrypted if it has to be.
 func plainKey(b []byte, pass string) ([]byte, error) {
-	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
+	blocks, err := parsePEM(b)
+	if err != nil {
+		return nil, err
+	}
+	for _, block := range blocks {
 		if block.Type != "PRIVATE KEY" && !strings.HasSuffix(block.Type, " PRIVATE KEY") {
 			continue
 		}
@@ -36,7 +40,7 @@ func plainKey(b []byte, pass string) ([]byte, error) {
 			der, err = decryptPKCS8(der, pass)
 		case block.Headers["DEK-Info"] != "":
 			//lint:ignore SA1019 the form is weak, but such files exist
-			der, err = x509.DecryptPEMBlock(block, []byte(pass))
+			der, err = x509.DecryptPEMBlock(block.Block, []byte(pass))
 			// With one wrong passphrase in 256 the padding looks right.
 			if err != nil || !unmarshal(der, &asn1.RawValue{}) {
 				err = errPass

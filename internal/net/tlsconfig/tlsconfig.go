@@ -179,6 +179,12 @@ func (l *loader) note(path string, b []byte) {
 	l.sum = h.Sum(nil)
 }
 
+// LoadPair loads the certificate chain and the private key of a tool that is a server.
+func LoadPair(fs vfs.FS, clk clock.Clock, certFile, keyFile string) (tls.Certificate, error) {
+	l := &loader{fs: fs, now: clk.Wall().Time()}
+	return l.pair("Server", certFile, keyFile, "")
+}
+
 // pair loads a certificate chain and its private key.
 func (l *loader) pair(whose, certFile, keyFile, pass string) (tls.Certificate, error) {
 	var none tls.Certificate
@@ -197,6 +203,10 @@ func (l *loader) pair(whose, certFile, keyFile, pass string) (tls.Certificate, e
 	if err == nil {
 		key, err = plainKey(key, pass)
 	}
+	chain = nil
+	for _, c := range certs {
+		chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
+	}
 	var pair tls.Certificate
 	if err == nil {
 		pair, err = tls.X509KeyPair(chain, key)
@@ -210,25 +220,6 @@ func (l *loader) pair(whose, certFile, keyFile, pass string) (tls.Certificate, e
 // valid reports whether the current time is within c's validity period.
 func (l *loader) valid(c *x509.Certificate) bool {
 	return !l.now.Before(c.NotBefore) && !l.now.After(c.NotAfter)
-}
-
-// parseCerts returns the well-formed certificates in b. The error is about the last
-// malformed one, or says that there is none at all.
-func parseCerts(b []byte) (all []*x509.Certificate, err error) {
-	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type != "CERTIFICATE" && block.Type != "X509 CERTIFICATE" {
-			continue
-		}
-		if c, malformed := x509.ParseCertificate(block.Bytes); malformed != nil {
-			err = malformed
-		} else {
-			all = append(all, c)
-		}
-	}
-	if err == nil && len(all) == 0 {
-		err = errors.New("no certificate found")
-	}
-	return all, err
 }
 
 func infoOf(c *x509.Certificate) Info {
@@ -256,7 +247,7 @@ func (l *loader) dhParams(path string) error {
 	if err != nil {
 		return fmt.Errorf("Failed to load %s: %w", path, err)
 	}
-	if block, _ := pem.Decode(b); block == nil || block.Type != "DH PARAMETERS" {
+	if blocks, _ := parsePEM(b); len(blocks) == 0 || blocks[0].Type != "DH PARAMETERS" {
 		return fmt.Errorf("%s: failed to read DH params.", path)
 	}
 	l.set.Notes = append(l.set.Notes, "tls-dh-params-file has no effect: key exchange uses only elliptic curves.")

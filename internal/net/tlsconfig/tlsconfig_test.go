@@ -156,7 +156,7 @@ func TestSet(t *testing.T) {
 	o = usual()
 	o.CACertDir, o.DHParamsFile = "/dir", "/dh"
 	f.write(t, "dh", pem.EncodeToMemory(&pem.Block{Type: "DH PARAMETERS", Bytes: []byte{1}}))
-	if s := load(o); s.CA != both.CA || len(s.Notes) != 1 {
+	if s := load(o); s.CA != both.CA || len(s.Notes) != 2 { // for the README and the DH parameters
 		t.Errorf("%+v, want %+v", s, both.CA)
 	}
 	for n, want := range map[int64]string{0: "0", 10: "0A", 0x1ab: "01AB", -5: "-05"} {

@@ -24,6 +24,8 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
+	"sigrun/internal/net/tlsconfig"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/console/web"
 )
 
@@ -108,7 +110,7 @@ func Listen(o Options) (*Console, error) {
 	}
 	// Each handshake reads the files, so a renewed certificate needs no restart.
 	load := func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-		pair, err := tls.LoadX509KeyPair(o.CertFile, o.KeyFile)
+		pair, err := tlsconfig.LoadPair(vfs.OS(""), clock.Real, o.CertFile, o.KeyFile)
 		return &pair, err
 	}
 	if _, err := load(nil); err != nil {

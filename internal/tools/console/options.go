@@ -9,9 +9,9 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
-	"strings"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/config"
 	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
@@ -147,9 +147,12 @@ func (o *Options) readSSOUsers(path string) error {
 	if err != nil {
 		return err
 	}
+	lines, err := textfile.Lines(text)
+	if err != nil {
+		return err
+	}
 	o.SSOUsers = map[string]Credentials{}
-	for i, line := range strings.Split(string(text), "\n") {
-		line = strings.TrimSpace(line)
+	for i, line := range lines {
 		if line == "" || line[0] == '#' {
 			continue
 		}
