@@ -2,6 +2,9 @@ module sigrun
 
 go 1.26.0
 
+// Some bundles of CAs hold an old root with a negative serial number, which OpenSSL accepts.
+godebug x509negativeserial=1
+
 require (
 	filippo.io/age v1.3.2
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
@@ -27,6 +30,7 @@ require (
 	golang.org/x/term v0.47.0
 	golang.org/x/text v0.43.0
 	google.golang.org/protobuf v1.36.12
+	gopkg.in/ini.v1 v1.67.3
 	pgregory.net/rapid v1.3.0
 )
 
@@ -42,5 +46,4 @@ require (
 	github.com/tinylib/msgp v1.6.4 // indirect
 	golang.org/x/crypto v0.58.0 // indirect
 	golang.org/x/net v0.62.0 // indirect
-	gopkg.in/ini.v1 v1.67.3 // indirect
 )

@@ -63,7 +63,7 @@ func (o *options) newNode(i int, args ...string) *node {
 }
 
 func (n *node) start(ctx context.Context, launch Launcher) error {
-	if err := vfs.OS("").MkdirAll(n.dir, 0o755); err != nil {
+	if err := vfs.OS("").MkdirAll(n.dir, 0o700); err != nil {
 		return err
 	}
 	n.stderr.Reset()

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -146,12 +147,12 @@ func (g *group) keep(name, line string) (string, error) {
 		return line, g.store(name, line)
 	}
 	text, err := vfs.ReadFile(vfs.OS(""), g.path(name))
-	return strings.TrimSpace(string(text)), err
+	return strings.TrimSpace(string(textfile.Decode(text))), err
 }
 
 // store replaces a file, which only the user may read.
 func (g *group) store(name, line string) error {
-	if err := vfs.OS("").MkdirAll(g.dir, 0o755); err != nil {
+	if err := vfs.OS("").MkdirAll(g.dir, 0o700); err != nil {
 		return err
 	}
 	return vfs.WriteFileAtomic(vfs.OS(""), g.path(name), []byte(line+"\n"), 0o600)

@@ -92,7 +92,7 @@ func (t tool) writeRDB(f *folder.Folder, end uint64, path string) (*shards.Recor
 		if record, err = r.replay(f, end); err != nil {
 			return err
 		}
-		return vfs.ReplaceFile(t.fs, path, path+".exporting", 0o644, func(w io.Writer) error {
+		return vfs.ReplaceFile(t.fs, path, path+".exporting", 0o600, func(w io.Writer) error {
 			return r.save(w, f.Identity().Group, end)
 		})
 	})

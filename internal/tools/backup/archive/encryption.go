@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +8,7 @@ import (
 
 	"filippo.io/age"
 
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/backup/store"
 )
@@ -35,13 +35,13 @@ var (
 // AddRecipients makes s encrypt new files for a public key, or for all public keys in a file.
 func (s *Store) AddRecipients(files vfs.FS, keyOrPath string) error {
 	text, err := readKeyFile(files, keyOrPath)
-	if err != nil && strings.HasPrefix(keyOrPath, "age1") {
-		text, err = []byte(keyOrPath), nil
+	if key := textfile.Trim(keyOrPath); err != nil && strings.HasPrefix(key, "age1") {
+		text, err = key, nil
 	}
 	if err != nil {
 		return err
 	}
-	recipients, err := age.ParseRecipients(bytes.NewReader(text))
+	recipients, err := age.ParseRecipients(strings.NewReader(text))
 	if err != nil {
 		return fmt.Errorf("expected public keys from age-keygen, which begin with age1: %w", err)
 	}
@@ -56,7 +56,7 @@ func (s *Store) AddIdentities(files vfs.FS, path string) error {
 	if err != nil {
 		return err
 	}
-	identities, err := age.ParseIdentities(bytes.NewReader(text))
+	identities, err := age.ParseIdentities(strings.NewReader(text))
 	if err != nil {
 		return fmt.Errorf("expected a file from age-keygen: %w", err)
 	}
@@ -65,12 +65,13 @@ func (s *Store) AddIdentities(files vfs.FS, path string) error {
 }
 
 // readKeyFile does not quote the path in its error, in case the user has passed a private key instead.
-func readKeyFile(files vfs.FS, path string) ([]byte, error) {
-	text, err := vfs.ReadFile(files, path)
+func readKeyFile(files vfs.FS, path string) (string, error) {
+	content, err := vfs.ReadFile(files, path)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the file: %s", vfs.Reason(err))
+		return "", fmt.Errorf("cannot read the file: %s", vfs.Reason(err))
 	}
-	return text, nil
+	lines, err := textfile.Lines(content)
+	return strings.Join(lines, "\n"), err
 }
 
 func (s Store) encrypts() bool { return len(s.recipients) > 0 }

@@ -129,7 +129,7 @@ func loneNode(slots *hashslot.SlotSet, epoch uint64) []byte {
 
 // fill writes the new files in full before it moves the old ones. It returns the number of keys.
 func (n node) fill(ctx context.Context, from Source) (int64, error) {
-	if err := vfs.MkdirDurable(n.FS, n.Path, 0o750); err != nil {
+	if err := vfs.MkdirDurable(n.FS, n.Path, 0o700); err != nil {
 		return 0, err
 	}
 	stagedSnapshot, stagedNodes := n.join(n.FileName+stagedSuffix), n.join(nodesFile+stagedSuffix)
@@ -165,9 +165,18 @@ func (n node) fill(ctx context.Context, from Source) (int64, error) {
 	return keys, nil
 }
 
-// stage writes a file in full, or not at all.
+// stage writes a file in full, or not at all. The file is private, so it must belong to the user of the server.
 func (d Directory) stage(path string, write func(io.Writer) error) error {
-	return vfs.ReplaceFile(d.FS, path, path+".tmp", 0o644, write)
+	dir, err := d.FS.Stat(d.Path)
+	if err != nil {
+		return err
+	}
+	return vfs.ReplaceFile(d.FS, path, path+".tmp", 0o600, func(w io.Writer) error {
+		if err := vfs.HandOver(w, dir); err != nil {
+			return err
+		}
+		return write(w)
+	})
 }
 
 // install moves the old data aside, and then the staged files into place.
@@ -184,7 +193,7 @@ func (d Directory) install(staged []move) error {
 		return err
 	}
 	defer d.FS.Remove(oldDataDir) // succeeds only if the folder is still empty
-	if err := vfs.MkdirDurable(d.FS, oldDataDir, 0o750); err != nil {
+	if err := vfs.MkdirDurable(d.FS, oldDataDir, 0o700); err != nil {
 		return err
 	}
 	var moves []move

@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"net"
@@ -17,6 +18,9 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/tlsconfig"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/tools/migrate/remote"
 )
 
@@ -40,14 +44,19 @@ func connect(o S3Options) (*minio.Core, error) {
 
 	provideRoots()
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: o.dial, DisableCompression: true}
+	if endpoint.Scheme == "https" {
+		roots, err := tlsconfig.SystemAuthorities(vfs.OS(""), clock.Real)
+		if err != nil {
+			return nil, err
+		}
+		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
+	}
 	return minio.NewCore(endpoint.Host, &minio.Options{
 		Secure:     endpoint.Scheme == "https",
 		Region:     cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
 		Transport:  transport,
 		MaxRetries: requestTries,
-		Creds: credentials.NewChainCredentials([]credentials.Provider{
-			&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
-		}),
+		Creds:      credentials.New(newKeyFinder()),
 	})
 }
 

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"path/filepath"
 
 	"sigrun/internal/sys/vfs"
 )
 
-// Folder is a Store in a file system. It need not exist yet. Other users than its owner and group cannot read it.
+// Folder is a Store in a file system. It need not exist yet. Its files are private, unless the setgid bit of the
+// folder says that they are meant for its group.
 type Folder struct {
 	FS   vfs.FS
 	Path string
@@ -22,10 +24,14 @@ func (f Folder) String() string { return f.Path }
 func (f Folder) Put(_ context.Context, name string, write func(io.Writer) error) error {
 	path := filepath.Join(f.Path, name)
 	dir := filepath.Dir(path)
-	if err := vfs.MkdirDurable(f.FS, dir, 0o750); err != nil {
+	perm := fs.FileMode(0o700)
+	if info, err := f.FS.Stat(f.Path); err == nil && info.Mode()&fs.ModeSetgid != 0 {
+		perm = 0o750
+	}
+	if err := vfs.MkdirDurable(f.FS, dir, perm); err != nil {
 		return err
 	}
-	err := vfs.ReplaceFile(sharedFS{f.FS}, path, path+Unfinished, 0o640, write)
+	err := vfs.ReplaceFile(sharedFS{f.FS}, path, path+Unfinished, perm&0o666, write)
 	if err != nil {
 		_ = f.FS.Remove(dir) // succeeds only if the folder is empty
 	}

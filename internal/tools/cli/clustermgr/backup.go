@@ -96,7 +96,7 @@ func saveAll(c *cluster, layout *topology.Layout, prefix string, problems int) e
 	}
 	path := prefix + "nodes.json"
 	c.say(step, "Saving cluster configuration to: %s", path)
-	return vfs.WriteFileAtomic(vfs.OS(""), path, []byte("["+list(objects)+"\n]"), 0o644)
+	return vfs.WriteFileAtomic(vfs.OS(""), path, []byte("["+list(objects)+"\n]"), 0o600)
 }
 
 func saveSnapshot(s *session.Session, path string) error {
