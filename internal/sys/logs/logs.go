@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -214,7 +215,7 @@ func (l *Logger) appendLine(b []byte, level Level, message string) []byte {
 		b = strconv.AppendInt(append(b, "pid="...), int64(l.opt.PID), 10)
 		b = append(appendTime(append(b, ` role=`+role+` timestamp="`...), now, stamp), `" level=`...)
 		b = append(append(b, name...), ` message="`...)
-		return append(appendPlain(b, message), "\"\n"...)
+		return append(AppendJSON(b, plain.Replace(message)), "\"\n"...)
 	case JSON:
 		b = strconv.AppendInt(append(b, `{"pid":`...), int64(l.opt.PID), 10)
 		b = append(appendTime(append(b, `,"role":"`+role+`","timestamp":"`...), now, stamp), `","level":"`...)
@@ -223,7 +224,7 @@ func (l *Logger) appendLine(b []byte, level Level, message string) []byte {
 	}
 	b = strconv.AppendInt(b, int64(l.opt.PID), 10)
 	b = append(appendTime(append(b, letter...), now, stamp), ' ', levels[level].mark, ' ')
-	return append(append(b, message...), '\n')
+	return append(appendLegacy(b, message), '\n')
 }
 
 // appendTime appends a time.
@@ -240,20 +241,24 @@ func appendTime(b []byte, wall clock.UnixMicro, s Stamp) []byte {
 
 const hexDigits = "0123456789abcdef"
 
-// appendPlain appends s for a quoted logfmt value. Instead of escaping, it replaces double quotes and line breaks.
-func appendPlain(b []byte, s string) []byte {
+// appendLegacy appends a message, which may quote users. It indents further lines, so that none passes for an entry,
+// and escapes what would control a terminal.
+func appendLegacy(b []byte, s string) []byte {
 	for i := range len(s) {
-		switch c := s[i]; c {
-		case '"':
-			b = append(b, '\'')
-		case '\n', '\r':
-			b = append(b, ' ')
+		switch c := s[i]; {
+		case c == '\n':
+			b = append(b, "\n\t"...)
+		case c < ' ' && c != '\t':
+			b = AppendJSON(b, s[i:i+1])
 		default:
 			b = append(b, c)
 		}
 	}
 	return b
 }
+
+// plain replaces double quotes and line breaks in a logfmt value, as Valkey does.
+var plain = strings.NewReplacer(`"`, "'", "\n", " ", "\r", " ")
 
 // escapeLetters are the letters of JSON's short escapes, by the byte that they
 // stand for.

@@ -35,13 +35,13 @@ func TestForms(t *testing.T) {
 		stamp logs.Stamp
 		want  string
 	}{
-		{logs.Legacy, logs.LegacyStamp, "4711:M 23 Nov 2026 13:00:00.007 # say \"it\"\n\t\x01é\n"},
-		{logs.Legacy, logs.ISO8601, "4711:M 2026-11-23T13:00:00.007+01:00 # say \"it\"\n\t\x01é\n"},
-		{logs.Legacy, logs.Milliseconds, "4711:M 1795435200007 # say \"it\"\n\t\x01é\n"},
+		{logs.Legacy, logs.LegacyStamp, "4711:M 23 Nov 2026 13:00:00.007 # say \"it\"\n\t\t\\u0001é\n"},
+		{logs.Legacy, logs.ISO8601, "4711:M 2026-11-23T13:00:00.007+01:00 # say \"it\"\n\t\t\\u0001é\n"},
+		{logs.Legacy, logs.Milliseconds, "4711:M 1795435200007 # say \"it\"\n\t\t\\u0001é\n"},
 		{
 			logs.Logfmt, logs.LegacyStamp,
 			`pid=4711 role=primary timestamp="23 Nov 2026 13:00:00.007" level=warning message="say 'it' ` +
-				"\t\x01é\"\n",
+				`\t\u0001é"` + "\n",
 		},
 		{
 			logs.JSON, logs.LegacyStamp,
@@ -54,6 +54,21 @@ func TestForms(t *testing.T) {
 		l.Logf(logs.Warning, "say %q\n\t\x01é", "it")
 		if out.String() != c.want {
 			t.Errorf("form %d, time %d:\n%q, want\n%q", c.form, c.stamp, out, c.want)
+		}
+	}
+}
+
+// Names of keys, clients and indexes appear in messages.
+func TestMessageCannotForgeALine(t *testing.T) {
+	for form, want := range map[logs.Form]string{
+		logs.Legacy: "* a\n\t1:M forged\\r\\u001b[2K\\\n",
+		logs.Logfmt: `message="a 1:M forged \u001b[2K\\"` + "\n",
+	} {
+		l, out := newLogger(t)
+		l.SetForm(form, logs.LegacyStamp)
+		l.Logf(logs.Notice, "%s", "a\n1:M forged\r\x1b[2K\\")
+		if !strings.HasSuffix(out.String(), want) {
+			t.Errorf("got %q, want it to end with %q", out, want)
 		}
 	}
 }
