@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/cli/shell"
 	"sigrun/internal/tools/cli/syntax"
 )
 
@@ -19,10 +21,13 @@ type history struct {
 	path  string // "" after a failure
 	lines []string
 	off   bool // the input is an answer, and is not kept
+
+	// server knows the commands. Any other line may be a password in the wrong place, so it stays out of the file.
+	server *serverInfo
 }
 
-func openHistory(path string) *history {
-	h := &history{path: path}
+func openHistory(path string, server *serverInfo) *history {
+	h := &history{path: path, server: server}
 	fs := vfs.OS("")
 	text, _ := vfs.ReadFile(fs, path) // the file may not exist yet
 	h.lines = strings.FieldsFunc(string(text), func(c rune) bool { return c == '\n' || c == '\r' })
@@ -38,15 +43,25 @@ func openHistory(path string) *history {
 func (h *history) Write(text string) (int, error) {
 	for _, command := range splitCommands(text) {
 		line := syntax.Parse(command)
-		if h.off || len(line.Words) == 0 || syntax.MayHoldSecret(line.Words) {
+		if h.off || len(line.Words) == 0 || mayHoldSecret(command, line) {
 			continue
 		}
 		h.lines = append(h.lines, command)
-		if h.path != "" && h.save(oneLine(command, line)) != nil {
+		if h.path != "" && h.isCommand(line.Words) && h.save(oneLine(command, line)) != nil {
 			h.path = "" // a read-only home must not get in the way
 		}
 	}
 	return len(h.lines), nil
+}
+
+func mayHoldSecret(command string, line syntax.Line) bool {
+	return syntax.MayHoldSecret(line.Words) || line.Pipe > 0 && syntax.MayHoldSecret([]string{command[line.Pipe:]})
+}
+
+func (h *history) isCommand(words []string) bool {
+	words, _ = shell.CutCount(words)
+	isOwn := shell.IsHelp(words) || session.Is(words, "connect", "clear", "quit", "exit", ":set")
+	return isOwn || len(h.server.docs.About(words[:1])) > 0
 }
 
 func (h *history) save(line string) error {

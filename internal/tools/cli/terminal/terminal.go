@@ -43,7 +43,7 @@ func New(s *session.Session, prefs *shell.Preferences) *Terminal {
 		asksRedirect: s.Follow,
 	}
 	historyPath := shell.Dotfile(".valkeycli_history", shell.Getenv("HISTFILE"))
-	t.editor = newEditor(t.server, prefs, openHistory(historyPath))
+	t.editor = newEditor(t.server, prefs, openHistory(historyPath, t.server))
 	s.Person = t
 	s.Follow = true
 	return t

@@ -2,6 +2,7 @@ package terminal
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +13,8 @@ import (
 )
 
 func TestHistoryKeepsNoSecrets(t *testing.T) {
-	h := openHistory(os.DevNull)
+	path := filepath.Join(t.TempDir(), "history")
+	h := openHistory(path, newServerInfo(nil))
 	_, _ = h.Write(`AUTH s
 "au"th ada s
 hello 3 setname x auth ada s
@@ -25,9 +27,21 @@ acl setuser ada >s
 migrate h 1 k 0 1 auth2 ada s
 sentinel set main auth-pass s
 sentinel config set sentinel-pass s
+config set requirepas s
+config set maxmemory 1 masterpassword s
+config set requirepass=s
+config set --requirepass s
+acl setusr ada on >s
+connect redis://:s@host 1
+get k | redis-cli -a s -x set k
+get k | VALKEYCLI_AUTH=s sigrun cli -x set k
 get author`)
 	if !slices.Equal(h.lines, []string{"get author"}) {
 		t.Errorf("history = %q, want only %q", h.lines, "get author")
+	}
+	_, _ = h.Write("auht s\ns\n2 ping\nconfig set maxmemory 1")
+	if saved, err := os.ReadFile(path); string(saved) != "get author\n2 ping\nconfig set maxmemory 1\n" {
+		t.Errorf("the file has %q, %v; want only the known commands", saved, err)
 	}
 }
 
