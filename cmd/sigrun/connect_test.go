@@ -80,7 +80,7 @@ func TestToolsConnectAlike(t *testing.T) {
 		name, line        string // with $ADDR for an operand; the other tools get -h and -p
 		loggedIn, refused string // parts of the output
 	}{
-		{"cli", "cli $OPTIONS PING", "PONG", "NOAUTH"}, // in a script, it prints only what valkey-cli prints
+		{"cli", "cli $OPTIONS PING", "PONG", "AUTH"}, // in a script, only NOAUTH or "AUTH failed", as valkey-cli
 		{"cluster", "cli $OPTIONS --cluster info $ADDR", "not configured as a cluster node", "Node"},
 		{"bulk", "cli $OPTIONS --export - --all", "Exported", hint},
 		{"benchmark", "benchmark $OPTIONS -n 1 -c 1 -q PING", "p50=", hint},

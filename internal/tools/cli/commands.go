@@ -45,6 +45,10 @@ func (p *program) runCommand() error {
 		return nil
 	}
 
+	if err == session.ErrNeedlessPassword && session.Is(p.command, "ping") { // health checks give one in any case
+		s.Endpoint.Password = ""
+		err = s.Connect(ctx)
+	}
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,9 @@ import (
 // connection goes on with what it had before, so the next command would reach data that it was not meant for. The
 // session therefore sends no other command until one with the same name has succeeded.
 
+// ErrNeedlessPassword is the ErrReported for a server that has no password. It may be another server than was meant.
+var ErrNeedlessPassword = fmt.Errorf("%w: the server has no password", ErrReported)
+
 // IsLogin reports whether a command is AUTH, HELLO or SELECT.
 func IsLogin(command []string) bool { return Is(command, "auth", "hello", "select") }
 

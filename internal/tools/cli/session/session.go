@@ -133,6 +133,9 @@ func (s *Session) runQuietly(command ...string) error {
 		}
 		s.Logf("%s failed: %v", strings.Join(command, " "), r.Err)
 		s.Advise(r.Err)
+		if strings.Contains(r.Err.Error(), "without any password configured") {
+			return ErrNeedlessPassword
+		}
 		return ErrReported
 	case err != nil:
 		return s.connectionLost(err)
