@@ -51,7 +51,10 @@ func serveConsole(options console.Options) error {
 		fmt.Printf("The console for %s is ready. Sign in at:\n\n    %s\n\n", options.Server, c.URL())
 		return c.Serve(ctx)
 	}
-	c.LinkUsed = func() { fmt.Printf("The link has been used. The next one is:\n\n    %s\n\n", c.Link()) }
+	// Any other output is a log, whose readers must not get the password's rights. The form takes the password.
+	if term.IsTerminal(int(os.Stdout.Fd())) || options.Server.Password == "" {
+		c.LinkUsed = func() { fmt.Printf("The link has been used. The next one is:\n\n    %s\n\n", c.Link()) }
+	}
 	fmt.Printf("The console for %s is ready. This link signs you in once:\n\n    %s\n\n", options.Server, c.Link())
 
 	if opener := browserOpener(); opener != "" && term.IsTerminal(int(os.Stdin.Fd())) {

@@ -88,3 +88,16 @@ func TestConsoleAndMetrics(t *testing.T) {
 	}
 	interrupt(console)
 }
+
+func TestConsoleLogsNoSecondLink(t *testing.T) {
+	t.Parallel()
+	server := testkit.StartSigrun(t, "--requirepass", "secret")
+	console := spawn(t, "console --listen 127.0.0.1:0 -a secret -p %v", server.Port)
+	console.Await("#token=", 1)
+	link := regexp.MustCompile(`(http://\S+)/#token=(\S+)`).FindStringSubmatch(console.Output())
+	browser{t: t, url: link[1]}.fetch("POST", "/api/login", fmt.Sprintf(`{"token": %q}`, link[2]), "session")
+	interrupt(console)
+	if links := strings.Count(console.Output(), "#token="); links != 1 {
+		t.Errorf("the log has %d links, want only the used one", links)
+	}
+}
