@@ -54,7 +54,7 @@ func main() {
 func run(argv []string) int {
 	name := strings.TrimSuffix(filepath.Base(argv[0]), ".exe")
 	if a := appletOfLink(name); a != nil {
-		return a.run(argv[0], slices.Concat(linkOptions[a.name], argv[1:]))
+		return a.run(argv[0], slices.Concat(linkOptions(a.name, argv[1:]), argv[1:]))
 	}
 	if len(argv) == 1 {
 		usage(os.Stderr)
@@ -77,11 +77,15 @@ func run(argv []string) int {
 	return 1
 }
 
-// linkOptions are the options that an applet gets under the name of a Valkey or Redis program. The probes of other
+// linkOptions returns the options that an applet gets under the name of a Valkey or Redis program. The probes of other
 // projects' charts dial localhost whatever the certificate says, and a failing probe would restart a healthy server.
-var linkOptions = map[string][]string{
-	"cli":       {"--no-verify-hostname"},
-	"benchmark": {"--no-verify-hostname"},
+// They name their own authority. With those of the system, anybody could get a certificate for some name.
+func linkOptions(applet string, args []string) []string {
+	namesAuthority := slices.Contains(args, "--cacert") || slices.Contains(args, "--cacertdir")
+	if namesAuthority && (applet == "cli" || applet == "benchmark") {
+		return []string{"--no-verify-hostname"}
+	}
+	return nil
 }
 
 // appletOfLink returns the applet for a program name such as valkey-cli or redis-server, or nil.

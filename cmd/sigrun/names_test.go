@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,6 +64,12 @@ func TestToolsCheckTheServersName(t *testing.T) {
 	output, _ := exec.Command(link, strings.Fields(trust+" -p "+port+" PING")...).CombinedOutput()
 	if string(output) != "PONG\n" {
 		t.Errorf("the probe of another project's chart got %q, want PONG", output)
+	}
+	options := strings.Fields(trust)
+	withSystemCAs := exec.Command(link, "--tls", "-p", port, "PING")
+	withSystemCAs.Env = append(os.Environ(), "SSL_CERT_FILE="+options[slices.Index(options, "--cacert")+1])
+	if output, _ := withSystemCAs.CombinedOutput(); !strings.Contains(string(output), "--no-verify-hostname") {
+		t.Errorf("with the system's authorities, a certificate for another name got %q, want it refused", output)
 	}
 }
 
