@@ -46,6 +46,7 @@ func parseRDBOptions(args []string) (o rdbOptions, ok bool) {
 		}
 	}
 
+	o.stats = o.stats || o.biggest > 0
 	if o.biggest < 0 {
 		o.biggest = 0
 		if o.format == rdbstat.JSON {
@@ -112,8 +113,12 @@ func runCheckRDB(name string, args []string) int {
 // check checks the file and prints what it found.
 func (o *rdbOptions) check(values *rdbstat.Values, stats *rdbstat.Stats) (ok bool, err error) {
 	report := io.Writer(os.Stdout)
-	if o.format == rdbstat.JSON && o.output == "" {
+	switch {
+	case o.output != "":
+	case o.format == rdbstat.JSON:
 		report = io.Discard // the document has it all
+	case o.format == rdbstat.CSV && o.biggest > 0: // without that option, scripts expect valkey-check-rdb's output
+		report = os.Stderr
 	}
 	f, err := vfs.Open(filesWithProgress(), o.path)
 	if err != nil {
@@ -128,10 +133,7 @@ func (o *rdbOptions) check(values *rdbstat.Values, stats *rdbstat.Stats) (ok boo
 		if !o.stats || o.format == rdbstat.JSON {
 			return
 		}
-		err = o.print(func(w io.Writer) error {
-			stats.Print(w, o.format)
-			return nil
-		})
+		err = o.print(func(w io.Writer) error { return stats.Print(w, o.format) })
 	}
 	found := rdbcheck.Check(f, report, rdbcheck.Options{Name: o.path, Values: values, Counted: printTables})
 	if o.format == rdbstat.JSON {
@@ -145,7 +147,7 @@ func (o *rdbOptions) print(write func(w io.Writer) error) error {
 	if o.output == "" {
 		return write(os.Stdout)
 	}
-	f, err := vfs.Create(vfs.OS(""), o.output, 0o644)
+	f, err := vfs.Create(vfs.OS(""), o.output, 0o600)
 	if err != nil {
 		return fmt.Errorf("Cannot open output file: '%s': %s", o.output, vfs.Reason(err))
 	}

@@ -2,12 +2,16 @@ package main
 
 import (
 	"bytes"
+	"encoding/csv"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -121,7 +125,7 @@ func TestCheckRDBOutput(t *testing.T) {
 	args := strings.Fields("dump.rdb --stats --format csv --output figures --biggest 1")
 	report, _, status := ours.run(t, s.Dir, args...)
 	figures, err := os.ReadFile(filepath.Join(s.Dir, "figures"))
-	complete := strings.HasSuffix(string(figures), "biggest.1,0,string,2,1,\"k\"\n")
+	complete := strings.HasSuffix(string(figures), "biggest.1,0,string,2,1,\"k\",,\n")
 	if err != nil || status != 0 || strings.Contains(report, "db.0") || !complete {
 		t.Errorf("status %d, error %v, want 0 and statistics only in the file\nstdout: %s\nfile: %s",
 			status, err, report, figures)
@@ -138,6 +142,48 @@ func TestCheckRDBOutput(t *testing.T) {
 	if status != 1 || errs != "Cannot open file missing: No such file or directory\n" {
 		t.Errorf("got status %d and %q, want 1 and Cannot open file", status, errs)
 	}
+}
+
+func TestCheckRDBKeepsKeysText(t *testing.T) {
+	s := testkit.StartSigrun(t)
+	keys := []string{`cart:{"id":1,"size":2}`, "=1+1", "é\n\xff"}
+	for i, key := range keys {
+		s.Do("SET", key, "abc"[i:])
+	}
+	s.Do("SAVE")
+	ours := called(t, testkit.SigrunBinary(t), "valkey-check-rdb")
+	for _, args := range []string{"--biggest 3 --format csv", "--stats --biggest 3 --format csv"} {
+		out, _, _ := ours.run(t, s.Dir, strings.Fields("dump.rdb "+args)...)
+		rows, err := csv.NewReader(strings.NewReader(out)).ReadAll()
+		var got []string
+		for _, row := range rows {
+			if strings.HasPrefix(row[0], "biggest") {
+				got = append(got, row[5])
+			}
+		}
+		if want := []string{keys[0], "'=1+1", keys[2]}; !slices.Equal(got, want) {
+			t.Errorf("%s: got %q and %v, want %q in\n%s", args, got, err, want, out)
+		}
+	}
+	ours.expect(t, s.Dir, "dump.rdb --format json", 0, `"key_base64": "w6kK/w=="`)
+}
+
+func TestToolsWritePrivateFiles(t *testing.T) {
+	s, dir := testkit.StartSigrun(t, "--repl-diskless-sync-delay", "0"), t.TempDir()
+	s.Do("SET", "k", "v")
+	port := " -p " + strconv.Itoa(s.Port)
+	for _, args := range []string{
+		"cli --rdb dump.rdb" + port, "cli --all --export export" + port, "backup backups" + port,
+		"restore backups --dir restored", "check-rdb dump.rdb --stats --output figures",
+	} {
+		called(t, testkit.SigrunBinary(t), "sigrun").expect(t, dir, args, 0, "")
+	}
+	testkit.NoError(t, filepath.Walk(dir, func(path string, info os.FileInfo, err error) error {
+		if err == nil && path != dir && info.Mode().Perm()&0o077 != 0 && runtime.GOOS != "windows" {
+			t.Errorf("%s has the mode %v, want it private", path, info.Mode())
+		}
+		return err
+	}))
 }
 
 // expect runs the tool, and checks its exit status and that one of its outputs contains text.

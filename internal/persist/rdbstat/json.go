@@ -3,6 +3,7 @@ package rdbstat
 import (
 	"encoding/json"
 	"io"
+	"unicode/utf8"
 
 	"sigrun/internal/storage/rdb/rdbcheck"
 )
@@ -21,15 +22,33 @@ type document struct {
 	Functions int64             `json:"functions"`
 	Scripts   int64             `json:"lua_scripts"`
 	Databases []database        `json:"databases"`
-	Biggest   []Big             `json:"biggest"`
+	Biggest   []big             `json:"biggest"`
 }
 
 type finding struct {
-	Offset int64   `json:"offset"`
-	Text   string  `json:"text"`
-	Doing  string  `json:"doing"`
+	Offset int64  `json:"offset"`
+	Text   string `json:"text"`
+	Doing  string `json:"doing"`
+	keyName
+	Type string `json:"type,omitempty"`
+}
+
+// keyName has one of two fields, because a JSON string cannot hold a binary name.
+type keyName struct {
 	Key    *string `json:"key,omitempty"`
-	Type   string  `json:"type,omitempty"`
+	Base64 []byte  `json:"key_base64,omitempty"`
+}
+
+func nameOf(key string) keyName {
+	if utf8.ValidString(key) {
+		return keyName{Key: &key}
+	}
+	return keyName{Base64: []byte(key)}
+}
+
+type big struct {
+	Big
+	keyName
 }
 
 type database struct {
@@ -77,7 +96,10 @@ func (s *Stats) PrintJSON(w io.Writer, name string, r rdbcheck.Result) error {
 		Functions: r.Functions,
 		Scripts:   r.Scripts,
 		Databases: []database{}, // an empty list, not null
-		Biggest:   append([]Big{}, s.big...),
+		Biggest:   []big{},
+	}
+	for _, b := range s.big {
+		d.Biggest = append(d.Biggest, big{b, nameOf(b.Key)})
 	}
 	for _, aux := range r.Aux {
 		d.Aux[aux.Name] = aux.Value
@@ -85,8 +107,7 @@ func (s *Stats) PrintJSON(w io.Writer, name string, r rdbcheck.Result) error {
 	if f := r.Finding; f != nil {
 		d.Error = &finding{Offset: f.Offset, Text: f.Text, Doing: f.Doing, Type: f.Type}
 		if f.Key != nil {
-			key := string(f.Key)
-			d.Error.Key = &key
+			d.Error.keyName = nameOf(string(f.Key))
 		}
 	}
 

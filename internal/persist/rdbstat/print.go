@@ -1,9 +1,15 @@
 package rdbstat
 
 import (
+	"bufio"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
+
+	"sigrun/internal/base/csvtext"
 )
 
 // field is a row of the tables.
@@ -74,38 +80,53 @@ var Formats = map[string]Format{"table": Table, "csv": CSV, "info": Info, "json"
 // number.
 const maxEmptyDatabase = 1024
 
-// Print writes the statistics, then the biggest keys, in any format but JSON. It ignores write errors.
-func (s *Stats) Print(w io.Writer, f Format) {
+// Print writes the statistics, then the biggest keys, in any format but JSON.
+func (s *Stats) Print(to io.Writer, f Format) error {
+	w := bufio.NewWriter(to)
 	empty := new([len(types)]Group)
+	all := shownTypes(slices.Collect(maps.Values(s.dbs))...)
+	table := func(db uint64, groups *[len(types)]Group) {
+		shown := shownTypes(groups)
+		if f == CSV { // all its records have the same number of fields
+			shown = all
+		}
+		printDatabase(w, f, db, groups, shown)
+	}
 	next := uint64(0)
 	for _, db := range s.Databases() {
 		for ; next < min(db, maxEmptyDatabase); next++ {
-			printDatabase(w, f, next, empty)
+			table(next, empty)
 		}
-		printDatabase(w, f, db, s.dbs[db])
+		table(db, s.dbs[db])
 		next = db + 1
 	}
 
-	layout := "[info] %s:db=%d,type=%s,bytes=%d,elements=%d,key=%q\n"
+	layout, quote := "[info] %s:db=%d,type=%s,bytes=%d,elements=%d,key=%s\n", strconv.Quote
 	switch f {
 	case Table:
-		layout = "%-30s\t%d\t%s\t%d\t%d\t%q\n"
+		layout = "%-30s\t%d\t%s\t%d\t%d\t%s\n"
 	case CSV:
-		layout = "%s,%d,%s,%d,%d,%q\n"
+		const values = 5
+		layout, quote = "%s,%d,%s,%d,%d,%s"+strings.Repeat(",", len(all)-values)+"\n", csvtext.Quote
 	}
 	for i, b := range s.big {
 		label := "biggest." + strconv.Itoa(i+1)
-		fmt.Fprintf(w, layout, label, b.DB, b.Type, b.Bytes, b.Elements, b.Key)
+		fmt.Fprintf(w, layout, label, b.DB, b.Type, b.Bytes, b.Elements, quote(b.Key))
 	}
+	return w.Flush()
 }
 
-func printDatabase(w io.Writer, f Format, db uint64, groups *[len(types)]Group) {
-	var shown []int // indexes of types
-	for i := range groups {
-		if i < usualTypes || groups[i].Keys > 0 {
+// shownTypes returns the indexes of the usual types, and of the others that have keys in one of the databases.
+func shownTypes(databases ...*[len(types)]Group) (shown []int) {
+	for i := range types {
+		if i < usualTypes || slices.ContainsFunc(databases, func(g *[len(types)]Group) bool { return g[i].Keys > 0 }) {
 			shown = append(shown, i)
 		}
 	}
+	return shown
+}
+
+func printDatabase(w io.Writer, f Format, db uint64, groups *[len(types)]Group, shown []int) {
 	if f == Info {
 		for _, row := range fields {
 			for _, i := range shown {

@@ -112,12 +112,14 @@ func TestPrint(t *testing.T) {
 			"db.0.elements.size.p99        \t5003.00\t3.00 \t2.00 \t4.00 \t10.00\t0.00 \t0.00 \n",
 			"db.1.keys.total               \t0    \t0    \t0    \t0    \t0    \t0    \t0    \n",
 			"biggest.1                     \t0\tstring\t5002\t1\t\"text\"\n"},
-		CSV: {"db.2.keys.total,1,0,0,0,0,0,0\n", "biggest.1,0,string,5002,1,\"text\"\n"},
+		CSV: {"db.2.keys.total,1,0,0,0,0,0,0\n", "biggest.1,0,string,5002,1,\"text\",,\n"},
 		Info: {"[info] db.0.type.set.elements.size.avg:1.33\n",
 			"[info] biggest.1:db=0,type=string,bytes=5002,elements=1,key=\"text\"\n"},
 	} {
 		var out strings.Builder
-		s.Print(&out, f)
+		if err := s.Print(&out, f); err != nil {
+			t.Fatal(err)
+		}
 		for _, line := range want {
 			if !strings.Contains(out.String(), line) {
 				t.Errorf("format %d: no %q in\n%s", f, line, out.String())

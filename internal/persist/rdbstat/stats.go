@@ -46,7 +46,7 @@ func (g *Group) addElement(bytes int64) {
 // Big is one of the biggest values.
 type Big struct {
 	DB       uint64 `json:"db"`
-	Key      string `json:"key"`
+	Key      string `json:"-"` // see keyName
 	Type     string `json:"type"`
 	Bytes    int64  `json:"bytes"` // serialized size
 	Elements int64  `json:"elements"`

@@ -3,10 +3,11 @@ package benchmark
 import (
 	"encoding/json"
 	"fmt"
-	"strings"
 	"text/tabwriter"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"sigrun/internal/base/csvtext"
 )
 
 // summary is a measurement in numbers, and the form of --json. docs/tools/benchmark.md explains it.
@@ -118,7 +119,7 @@ func (p *program) report(results []*measurement) error {
 	case s.Other != nil:
 		return p.printComparison(s)
 	case p.opts.csv:
-		fmt.Fprintf(p.stdout, `%s,"%.2f"`, quoteCSV(s.Test), s.RPS)
+		fmt.Fprintf(p.stdout, `%s,"%.2f"`, csvtext.Quote(s.Test), s.RPS)
 		fmt.Fprintf(p.stdout, `,"%.3f","%.3f","%.3f","%.3f","%.3f","%.3f"`+"\n", s.Latency.columns()...)
 	case p.opts.quiet:
 		fmt.Fprintf(p.stdout, "%s: %.2f requests per second, p50=%.3f msec\n", s.Test, s.RPS, s.Latency.P50)
@@ -137,8 +138,6 @@ func (p *program) printCSVHeader() {
 	fmt.Fprintln(p.stdout, header)
 }
 
-func quoteCSV(text string) string { return `"` + strings.ReplaceAll(text, `"`, `""`) + `"` }
-
 func (p *program) printComparison(s *summary) error {
 	table := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
 	if !p.opts.csv {
@@ -153,7 +152,7 @@ func (p *program) printComparison(s *summary) error {
 		}
 		a, b := figure.of(s), figure.of(s.Other)
 		if p.opts.csv {
-			fmt.Fprintf(p.stdout, `%s,"%s","%.3f","%.3f","%.3f"`+"\n", quoteCSV(s.Test), figure.name, a, b, ratio)
+			fmt.Fprintf(p.stdout, `%s,"%s","%.3f","%.3f","%.3f"`+"\n", csvtext.Quote(s.Test), figure.name, a, b, ratio)
 		} else {
 			fmt.Fprintf(table, "%s\t%.3f\t%.3f\t%.2f\t\n", figure.label, a, b, ratio)
 		}

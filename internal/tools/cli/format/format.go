@@ -1,4 +1,4 @@
-// Package format prints replies byte for byte as valkey-cli does.
+// Package format prints replies byte for byte as valkey-cli does, unless that would garble text in CSV or JSON.
 package format
 
 import (
@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/base/csvtext"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 )
@@ -18,9 +19,10 @@ type Style uint8
 const (
 	Standard   Style = iota // typed and numbered; the default on a terminal
 	Raw                     // only the values; the default elsewhere
-	CSV                     // one line for each reply
+	CSV                     // one record for each reply
 	JSON                    // bytes above 127 pass unchanged
 	QuotedJSON              // bytes above 127 are escaped
+	Commands                // like CSV, but with escapes, so that each command of a primary is one line
 )
 
 // Format is a style and its delimiters.
@@ -37,7 +39,9 @@ func (f Format) Append(dst []byte, r client.Reply) []byte {
 	case Standard:
 		dst = AppendTree(dst, r, Leaf)
 	case CSV:
-		dst = appendCSV(dst, r)
+		dst = appendFields(dst, r, csvtext.Quote)
+	case Commands:
+		dst = appendFields(dst, r, Quote)
 	default:
 		dst = f.appendJSON(dst, r)
 	}
@@ -166,13 +170,13 @@ func isMultiline(r client.Reply) bool {
 	return len(r.Elems) > size
 }
 
-// appendCSV flattens r into one line.
-func appendCSV(dst []byte, r client.Reply) []byte {
+// appendFields flattens r into one record.
+func appendFields(dst []byte, r client.Reply, quote func(string) string) []byte {
 	switch r.Kind {
 	case resp.Error:
-		return append(dst, "ERROR,"+Quote(r.Err.Error())...)
+		return append(dst, "ERROR,"+quote(r.Err.Error())...)
 	case resp.SimpleString, resp.Bulk, resp.Verbatim:
-		return append(dst, Quote(r.Text)...)
+		return append(dst, quote(r.Text)...)
 	case resp.Null:
 		return append(dst, "NULL"...)
 	case resp.Bool:
@@ -180,7 +184,7 @@ func appendCSV(dst []byte, r client.Reply) []byte {
 	}
 	for i, e := range r.Elems {
 		dst = append(dst, separator(r, i, ",", ",")...)
-		dst = appendCSV(dst, e)
+		dst = appendFields(dst, e, quote)
 	}
 	return append(dst, r.Text...)
 }

@@ -44,7 +44,8 @@ func (f Format) appendJSON(dst []byte, r client.Reply) []byte {
 // appendString appends text as a JSON string.
 func (f Format) appendString(dst []byte, text string) []byte {
 	if f.Style == QuotedJSON {
-		return append(dst, strings.ReplaceAll(Quote(text), `\`, `\\`)...)
+		quoted := Quote(text)
+		text = quoted[1 : len(quoted)-1]
 	}
 	const special, letters = "\"\\\b\f\n\r\t", `"\bfnrt` // each special byte, and the letter that escapes it
 	dst = append(dst, '"')

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/base/csvtext"
 	"sigrun/internal/net/client"
 	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/session"
@@ -17,8 +18,11 @@ func Scan(s *session.Session, o Options) error {
 	printKeys := func(keys []string) error {
 		var lines strings.Builder
 		for _, key := range keys {
-			if s.Format.Style == format.Standard {
+			switch s.Format.Style {
+			case format.Standard:
 				key = format.Quote(key)
+			case format.CSV:
+				key = csvtext.Field(key)
 			}
 			lines.WriteString(key + "\n")
 		}

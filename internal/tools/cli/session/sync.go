@@ -91,7 +91,7 @@ func (s *Session) writeFile(path string, write func(io.Writer) error) error {
 	temp := path + ".tmp-" + rng.Hex(8)
 	info, err := fs.Stat(path)
 	if err != nil {
-		return vfs.ReplaceFile(fs, path, temp, 0o644, write)
+		return vfs.ReplaceFile(fs, path, temp, 0o600, write)
 	}
 
 	if info.Mode().IsRegular() {
@@ -177,7 +177,9 @@ func (s *Session) followPrimary() error {
 		s.acknowledge()
 	}
 	defer func(style format.Style) { s.Format.Style = style }(s.Format.Style)
-	s.Format.Style = format.CSV
+	if s.Format.Style != format.CSV {
+		s.Format.Style = format.Commands
+	}
 	return s.showForever()
 }
 

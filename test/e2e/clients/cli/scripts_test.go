@@ -39,27 +39,31 @@ func lines(text string) (calls []call) {
 
 func pick[T any](r *rng.Source, from ...T) T { return from[r.Uint64n(uint64(len(from)))] }
 
-func randomText(r *rng.Source) (text string) {
+// randomText returns any bytes but those in without.
+func randomText(r *rng.Source, without func(rune) bool) (text string) {
 	for range r.Uint64n(6) {
-		text += pick(r, "a", " ", `"`, `\`, "'", ",", "/", "é", "\n", "\f", string([]byte{byte(r.Uint64())}))
+		part := pick(r, "a", " ", `"`, `\`, "'", ",", "/", "é", "\n", "\f", string([]byte{byte(r.Uint64())}))
+		if !strings.ContainsFunc(part, without) {
+			text += part
+		}
 	}
 	return text
 }
 
 // randomReply returns valid RESP of each type that valkey-cli can print.
-func randomReply(r *rng.Source, depth int) string {
+func randomReply(r *rng.Source, depth int, without func(rune) bool) string {
 	if depth > 0 && r.Uint64n(3) > 0 {
 		kind, n := pick(r, "*", "*", "~", "%"), pick(r, 0, 1, 1, 2, 3, 11)
 		reply := kind + strconv.Itoa(n) + "\r\n"
 		for range n {
 			if kind == "%" {
-				reply += randomReply(r, pick(r, 0, 0, 0, depth-1))
+				reply += randomReply(r, pick(r, 0, 0, 0, depth-1), without)
 			}
-			reply += randomReply(r, depth-1)
+			reply += randomReply(r, depth-1, without)
 		}
 		return reply
 	}
-	text := randomText(r)
+	text := randomText(r, without)
 	line := strings.NewReplacer("\r", "", "\n", "", "\x00", "").Replace(text)
 	return pick(r, clitest.Bulk(text), clitest.Bulk(text), "="+clitest.Bulk("txt:" + text)[1:],
 		"+"+line+"\r\n", "-ERR "+line+"\r\n",
@@ -70,14 +74,20 @@ func randomReply(r *rng.Source, depth int) string {
 func TestGeneratedReplies(t *testing.T) {
 	testkit.Long(t, "it needs valkey-cli")
 	r, port := rng.New(1), clitest.Fake(t, clitest.Parrot)
-	var input strings.Builder
-	for range 400 {
-		note := ">2\r\n+note\r\n" + randomReply(r, 1)
-		keys := pick(r, "_\r\n", "*2\r\n"+clitest.Bulk("a")+clitest.Bulk("b"))
-		push := pick(r, "", "", "", note, ">2\r\n"+clitest.Bulk("invalidate")+keys)
-		fmt.Fprintf(&input, "SAY %s\n", format.Quote(push+randomReply(r, 3)))
+	// valkey-cli garbles these characters, or lets them begin a formula.
+	garbled := map[string]func(rune) bool{
+		"--csv":         func(c rune) bool { return c < ' ' || c > '~' || strings.ContainsRune(`"\=+-@`, c) },
+		"--quoted-json": func(c rune) bool { return c == '"' },
 	}
 	for _, style := range []string{"", "--no-raw", "--csv", "--json", "--quoted-json", `--raw -d , -D ";"`} {
+		without := func(c rune) bool { return garbled[style] != nil && garbled[style](c) }
+		var input strings.Builder
+		for range 400 {
+			note := ">2\r\n+note\r\n" + randomReply(r, 1, without)
+			keys := pick(r, "_\r\n", "*2\r\n"+clitest.Bulk("a")+clitest.Bulk("b"))
+			push := pick(r, "", "", "", note, ">2\r\n"+clitest.Bulk("invalidate")+keys)
+			fmt.Fprintf(&input, "SAY %s\n", format.Quote(push+randomReply(r, 3, without)))
+		}
 		compare(t, port, call{Args: style, Stdin: input.String()})
 		compare(t, port, call{Args: style, Stdin: input.String(), Env: "FAKETTY=1"})
 	}
