@@ -45,7 +45,7 @@ func TestParse(t *testing.T) {
 func TestParseAsPeopleSaveIt(t *testing.T) {
 	us, _ := newTestUsers(t)
 	want := "on #" + hashPassword([]byte("sécret")) + " resetchannels -@all"
-	for form, file := range textfiletest.Forms("user a on >sécret\n\ufeffuser b on >sécret\n") {
+	for form, file := range textfiletest.Forms("# comment\ruser a on >sécret\n\ufeffuser b on >sécret\n") {
 		r, err := us.Parse(file, "f")
 		if err != nil || r.Describe()["a"] != want || r.Describe()["b"] != want {
 			t.Errorf("%s: got the error %v or other rules, want %q", form, err, want)

@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// A lone CR ends a line too. Otherwise a comment would hide all that follows it.
+var lineBreaks = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
 // Lines returns the lines of a file, each after Trim. It fails with ErrNUL for a binary file, and for UTF-16 that has
 // no byte order mark or follows other text.
 func Lines(data []byte) ([]string, error) {
@@ -12,7 +15,7 @@ func Lines(data []byte) ([]string, error) {
 	if bytes.IndexByte(text, 0) >= 0 {
 		return nil, ErrNUL
 	}
-	lines := strings.Split(string(text), "\n")
+	lines := strings.Split(lineBreaks.Replace(string(text)), "\n")
 	for i, line := range lines {
 		lines[i] = Trim(line)
 	}
