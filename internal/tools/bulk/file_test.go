@@ -176,6 +176,9 @@ func TestCheckRejectsDamage(t *testing.T) {
 		wantError(t, check(good[:length]), "export")
 	}
 	wantError(t, check(line), "not an export")
+	wantError(t, check(`{"sigrun_export":2}`), "newer Sigrun")
+	wantError(t, check(strings.ReplaceAll(good, ",", ",\n")), "several lines")
+	testkit.NoError(t, check(strings.Replace(good, `"v"`, `"\ud83d\ude00\\ud83d"`, 1)))
 	wantError(t, check(good+good), "line 4: text follows")
 	wantError(t, check(strings.Replace(good, line, "", 1)), "is 1, but the file contains 0")
 	for fields, text := range map[string]string{
@@ -187,11 +190,16 @@ func TestCheckRejectsDamage(t *testing.T) {
 		`"type":"string","value":null`:              "must be a string",
 		`"type":"string","value":["v"]`:             "must be a string",
 		`"type":"string","value":"` + "\xff" + `"`:  "UTF-8",
+		`"type":"string","value":"\ud83d"`:          "surrogate",
+		`"type":"string","value":"v","Key":"l"`:     "twice",
+		`"value":"v","expires_at_ms":1.5`:           `"expires_at_ms" cannot be`,
+		`"type":"zset","value":{"a":"1e-999"}`:      "a double can hold",
 		`"type":"list","value":[]`:                  "non-empty",
 		`"type":"hash","value":["a"]`:               "object",
 		`"type":"hash","value":{"a":"1","a":"2"}`:   "duplicate",
 		`"type":"zset","value":{"a":"nan"}`:         "not a number",
 		`"type":"ReJSON-RL","value":"{"`:            "not valid JSON",
+		`"type":"STRING","value":"v"`:               `"STRING" is none of ReJSON-RL, hash,`,
 		`"type":"stream","value":"v"`:               `needs "dump"`,
 		`"type":"string","dump":"AAAKAAAAAAAAAAAB"`: "checksum",
 	} {

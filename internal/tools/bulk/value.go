@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"sigrun/internal/base/num"
@@ -123,7 +125,8 @@ func scalarInDump(dump []byte) []string {
 func dumpOfValue(kind string, value json.RawMessage) ([]byte, error) {
 	f, known := forms[kind]
 	if !known {
-		return nil, fmt.Errorf(`the type %.40q needs "dump" instead of "value"`, kind)
+		return nil, fmt.Errorf(`the type %.40q is none of %s; any other needs "dump" instead of "value"`,
+			kind, strings.Join(slices.Sorted(maps.Keys(forms)), ", "))
 	}
 	parts := f.parse(value)
 	if parts == nil {
