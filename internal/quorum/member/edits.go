@@ -50,12 +50,24 @@ func (p userParts) join() []byte {
 // isOpen reports whether rules let a user in without a password.
 func isOpen(rules []byte) bool { return bytes.HasPrefix(rules, []byte("on nopass ")) }
 
+// rolesWord begins the last word of the rules of a user who has roles.
+const rolesWord = " role="
+
 // rolesOf returns the roles that a user's rules assign.
 func rolesOf(rules []byte) []string {
-	if _, roles, found := strings.Cut(string(rules), " role="); found {
+	if _, roles, found := strings.Cut(string(rules), rolesWord); found {
 		return strings.Split(roles, ",")
 	}
 	return nil
+}
+
+// withoutRole returns a user's rules without a role that they assign.
+func withoutRole(rules []byte, role string) []byte {
+	rest, _, _ := strings.Cut(string(rules), rolesWord)
+	if others := slices.DeleteFunc(rolesOf(rules), func(r string) bool { return r == role }); len(others) > 0 {
+		rest += rolesWord + strings.Join(others, ",")
+	}
+	return []byte(rest)
 }
 
 // itemsOf returns the value of each item of s.
@@ -165,7 +177,7 @@ func (e *edits) copyItem(s *quorum.Shared, item string) {
 		}
 	case roleItem:
 		if _, isShared := s.Roles[key]; isShared || s.AllUsers {
-			s.Roles[key] = e.Files.Roles[key]
+			e.copyRole(s, key)
 		}
 	default:
 		own := e.Files.Users[key]
@@ -178,6 +190,25 @@ func (e *edits) copyItem(s *quorum.Shared, item string) {
 			s.Users[key] = own
 		}
 	}
+}
+
+// copyRole gives a role its rules from the files. If those have deleted it, its holders lose it, because rules that
+// name an unknown role switch a user off. But it stays if a later command has given it to somebody.
+func (e *edits) copyRole(s *quorum.Shared, role string) {
+	if e.Files.Roles[role] == nil {
+		holders := map[string][]byte{}
+		for key, rules := range s.Users {
+			if !slices.Contains(rolesOf(rules), role) {
+				continue
+			}
+			if s.Changed[rightsItem+" "+key] >= e.Files.Changed[roleItem+" "+role] {
+				return
+			}
+			holders[key] = withoutRole(rules, role)
+		}
+		maps.Copy(s.Users, holders)
+	}
+	s.Roles[role] = e.Files.Roles[role]
 }
 
 // differing returns the entries of after that before does not have.

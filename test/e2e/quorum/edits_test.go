@@ -198,10 +198,11 @@ func TestFileThatRepeatsACommandIsNoEdit(t *testing.T) {
 
 func TestEditsOfAnACLFileReachTheGroup(t *testing.T) {
 	testkit.Slow(t)
-	g := startWithACLFiles(t, "role r +get\nuser app on >revoked +get\nuser gone on nopass\nuser held on role=r\n")
+	g := startWithACLFiles(t,
+		"role r +get\nrole dropped\nuser app on >revoked +get\nuser gone on nopass\nuser held on role=r\n")
 	g.Leader().Run("ACL LOAD")
 	g.Leader().Run("ACL SETUSER app nopass")
-	g.Leader().Run("ACL SETUSER made on")
+	g.Leader().Run("ACL SETUSER made on role=dropped")
 	m := g.Followers()[0]
 	m.Kill()
 	writeACLFile(t, m, "role r +set\nrole s\nuser app on >revoked +set\nuser new on role=s\nuser held on role=r\n")
