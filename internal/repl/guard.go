@@ -14,7 +14,7 @@ const refusalLimit = 10 * time.Second
 //
 // A replica that refuses soon stops being a candidate for Sentinels, and it does not count for
 // min-replicas-to-write. Where either matters, and in a cluster, the guard gives up after refusalLimit.
-// The replica then saves its data to a file and copies the primary.
+// The replica then saves its data to a file, and copies the primary if that has worked.
 type emptyGuard struct {
 	armed     bool   // the data came from this primary, and there was no REPLICAOF since
 	followed  string // the primary's replication ID when the guard was armed
@@ -91,7 +91,7 @@ func (g *emptyGuard) startsGivingUp(c *core, clustered bool) bool {
 		return false
 	}
 	g.givingUp = true
-	c.warnf("The primary that lost its data has not been replaced. This replica is discarding its data and copying " +
+	c.warnf("The primary that lost its data has not been replaced. This replica is saving its data to copy " +
 		"the primary, because writes or failovers may depend on a connected replica.")
 	return true
 }

@@ -60,6 +60,7 @@ type attempt struct {
 
 	explained bool // the primary's Origin shows that it has not lost its data, however few keys it has
 	givingUp  bool // sync even though the primary may have lost its data
+	unsaved   bool // the data could not be saved, so they must stay after all
 
 	received  uint64
 	lastHeard time.Duration
@@ -195,6 +196,13 @@ func (r *Replica) MustSaveData() bool {
 	return true
 }
 
+// SaveFailed reports that the save for MustSaveData has failed. The replica then refuses the snapshot, and tries again
+// after another refusalLimit. It may run concurrently with writes.
+func (r *Replica) SaveFailed() {
+	r.attempt.unsaved = r.attempt.givingUp
+	r.guard.givingUp, r.guard.saved, r.guard.refusedAt = false, false, r.core.at.Now
+}
+
 // ReportOrigin records where the data of the snapshot on link comes from. It may run concurrently with writes.
 func (r *Replica) ReportOrigin(link LinkID, o Origin) {
 	if r.attempt.loading == link {
@@ -213,7 +221,7 @@ func (r *Replica) Discard(link LinkID, oldKeys, newKeys int64) bool {
 	if a.loading != link {
 		return false
 	}
-	if r.NeedsOrigin() && r.guard.refuses(r.core, a.id, a.offset, oldKeys, newKeys) {
+	if a.unsaved || r.NeedsOrigin() && r.guard.refuses(r.core, a.id, a.offset, oldKeys, newKeys) {
 		r.fail(costly, r.guard.reason)
 		return false
 	}

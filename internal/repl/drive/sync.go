@@ -23,8 +23,9 @@ type Link interface {
 	CountKeys() int64
 	// CountExpired counts this server's expired keys in all databases. It may be slow.
 	CountExpired() int64
-	// SaveLastCopy saves all data to a file of its own, because the primary has lost it.
-	SaveLastCopy()
+	// SaveLastCopy saves all data to a file of its own, because the primary has lost it. It reports whether the data
+	// may be replaced.
+	SaveLastCopy() bool
 }
 
 // BeforeDial runs before each repl.Dial. If the replica is refusing an empty primary, it asks that primary whether
@@ -84,8 +85,8 @@ func (p LoadPlan) LiveKeys(stored int64) int64 { return max(stored-p.expired, 0)
 func BeforeLoad(l Link, id repl.LinkID) (plan LoadPlan) {
 	mustSave := false
 	l.ConcurrentStep(func(n *repl.Node) { mustSave = n.Replica.MustSaveData() })
-	if mustSave {
-		l.SaveLastCopy()
+	if mustSave && !l.SaveLastCopy() {
+		l.ConcurrentStep(func(n *repl.Node) { n.Replica.SaveFailed() })
 	}
 
 	if keys := l.CountKeys(); keys > 0 {

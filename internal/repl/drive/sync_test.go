@@ -57,7 +57,7 @@ func (l *fakeLink) ConcurrentStep(event func(n *repl.Node)) {
 }
 func (l *fakeLink) CountKeys() int64    { return 100 }
 func (l *fakeLink) CountExpired() int64 { return 70 }
-func (l *fakeLink) SaveLastCopy()       { l.saves++ }
+func (l *fakeLink) SaveLastCopy() bool  { l.saves++; return true }
 
 func (l *fakeLink) Ask(_ repl.Addr, commands ...[]string) (replies []resp.Reply) {
 	if l.replies == nil {

@@ -48,11 +48,11 @@ func (l *uplink) saveUnreplicated() {
 	d.concurrentStep(func(n *repl.Node) { d.term.held = !n.IsReplica() })
 }
 
-// SaveLastCopy implements drive.Link. A failure does not stop the sync.
-func (l *uplink) SaveLastCopy() {
+// SaveLastCopy implements drive.Link.
+func (l *uplink) SaveLastCopy() bool {
 	d := l.u.d
 	if !d.savesUnreplicated() {
-		return
+		return true
 	}
 	err := d.saveSnapshot("The primary has lost this data. To restore it, restart the primary with this file.")
 	switch {
@@ -60,8 +60,10 @@ func (l *uplink) SaveLastCopy() {
 		d.removeOldFiles()
 	case !errors.Is(err, errNothingToSave):
 		d.Logf(logs.Warning, "Can't save the data that the primary has lost: %s. "+
-			"This server copies the primary anyway.", vfs.Reason(err))
+			"This server keeps its data, and tries again.", vfs.Reason(err))
+		return false
 	}
+	return true
 }
 
 func (d *driver) savesUnreplicated() bool {

@@ -129,6 +129,22 @@ func TestLastCopyIsSavedAfterARunningSave(t *testing.T) {
 	}
 }
 
+func TestLastCopyStaysUntilItIsSaved(t *testing.T) {
+	testkit.Long(t, "the replica refuses its primary for ten seconds, twice")
+	t.Parallel()
+	p := syncedPair(t)
+	before := p.replica.Digest()
+	p.replica.diskFull.Store(true)
+	p.primary.close()
+	p.primary.run("min-replicas-to-write 1")
+	p.replica.awaitLog("Can't save the data")
+	p.replica.diskFull.Store(false)
+	harness.Await(t, "a copy", func() bool { return p.replica.Digest() != before })
+	if files := p.replica.unreplicatedFiles(); len(files) != 1 {
+		t.Errorf("want one file, got %q", files)
+	}
+}
+
 // A replica cannot tell these from a loss, so it waits for the operator's word.
 func TestSmallerPrimaryNeedsConfirmation(t *testing.T) {
 	testkit.Slow(t)

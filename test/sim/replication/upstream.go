@@ -142,10 +142,11 @@ func (l *link) CountExpired() int64 { return 0 } // keys do not expire here
 
 // SaveLastCopy excuses the loss of the data before the oracle, but only if the primary has really depended on this
 // replica. It may have stopped doing so since it was asked.
-func (l *link) SaveLastCopy() {
+func (l *link) SaveLastCopy() bool {
 	if l.u.needed {
 		l.u.saved = l.u.s.store.data.Last
 	}
+	return true
 }
 
 func (u *upstream) dial(a repl.Dial) {
