@@ -78,8 +78,9 @@ func (s *Store) CheckGroup() error {
 		return errors.New("quorum-members is not allowed in a Sentinel")
 	case s.Primary() != (Primary{}):
 		return errors.New("quorum-members is not allowed in a replica: a group elects its own leader")
-	case s.Text(QuorumSecret) == "" && !s.Bool(TLSCluster):
-		return errors.New("quorum-members needs quorum-secret, or tls-cluster yes: " +
+	case s.Text(QuorumSecret) == "" && (!s.Bool(TLSCluster) || s.Text(TLSExpectedPeerName) == ""):
+		// Without that name, any client's certificate would give full access to the group.
+		return errors.New("quorum-members needs quorum-secret, or tls-cluster yes with tls-expected-peer-name: " +
 			"give all members the same secret, such as 'openssl rand -hex 32' prints")
 	}
 	return nil

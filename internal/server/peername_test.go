@@ -51,7 +51,7 @@ func TestLinksExpectAPeerName(t *testing.T) {
 	t.Run("quorum", func(t *testing.T) {
 		const noSecret = `quorum-secret ""`
 		harness.StartGroup(t, ours.With(noSecret), ours.With(noSecret)).Members[1].Public.Run("SET k v")
-		g := harness.PlanGroup(t, ours.With(noSecret), foreign.With(noSecret))
+		g := harness.PlanGroup(t, ours.With(noSecret), foreign.With(noSecret, "tls-expected-peer-name db.example"))
 		for _, m := range g.Members {
 			m.Start()
 		}

@@ -104,6 +104,6 @@ func (s *Server) hookPersistence() error {
 	s.opt.Config.OnApply(s.opt.keepGroupDir(), config.Dir)
 	s.opt.Config.OnApply(s.group.Configure, config.QuorumMembers)
 	s.onChange(s.group.SecretChanged, config.QuorumSecret)
-	s.opt.Config.OnApply(s.opt.Config.CheckGroup, config.QuorumSecret, config.TLSCluster)
+	s.opt.Config.OnApply(s.opt.Config.CheckGroup, config.QuorumSecret, config.TLSCluster, config.TLSExpectedPeerName)
 	return configureAOF()
 }

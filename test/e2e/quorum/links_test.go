@@ -73,10 +73,12 @@ func TestSecretIsRotatedWithoutAnElection(t *testing.T) {
 func TestCertificateIsNotEnoughWhereThereIsASecret(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	k := harness.Sigrun.With(harness.NewTLSFiles(t).Settings()...).With("tls-cluster yes")
+	files := harness.IssueTLSFiles(t, testkit.NewAuthority(t, testkit.Cert{Name: "ca"}), "db.example")
+	k := harness.Sigrun.With(files.Settings()...).With("tls-cluster yes", "tls-expected-peer-name db.example")
 	withoutSecret := k.With(`quorum-secret ""`)
 	g := harness.StartGroup(t, withoutSecret, withoutSecret)
 	g.Members[1].Public.Do("SET", "k", "v")
+	g.Members[0].Expect("-ERR CONFIG SET failed", "CONFIG", "SET", "tls-expected-peer-name", "")
 
 	g = harness.PlanGroup(t, k, withoutSecret)
 	for _, m := range g.Members {
