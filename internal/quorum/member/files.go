@@ -55,7 +55,7 @@ func shareableSettings(cfg *config.Store) map[string][]byte {
 }
 
 // seenFilesName is the file in the quorum directory that holds seenFiles.
-const seenFilesName = "seen-settings.json"
+const seenFilesName = "files-seen.json"
 
 // seenFiles remembers across restarts what the files have said, so that a start can tell an edit from a value that a
 // command has replaced. It is safe for concurrent use.

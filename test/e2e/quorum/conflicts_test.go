@@ -13,7 +13,7 @@ const noRequirePass = "*2\r\n$11\r\nrequirepass\r\n$0\r\n"
 
 // restartAsNew starts a member that knows nothing of its earlier files, as after an upgrade.
 func restartAsNew(t *testing.T, m *harness.Member, settings ...string) {
-	testkit.NoError(t, os.Remove(filepath.Join(m.Dir, "quorum", "seen-settings.json")))
+	testkit.NoError(t, os.Remove(filepath.Join(m.Dir, "quorum", "files-seen.json")))
 	m.Restart(settings...)
 }
 
