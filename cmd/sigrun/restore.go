@@ -30,7 +30,7 @@ By default, this restores all data at the latest point: the newest backup, and a
 ` + tierUsage + `
 Into a directory:
   --dbfilename dump.rdb   the name of the RDB file
-  --rdb-version N         the RDB version: 14 for Redis 8.8, 12 for 7.4, 10 for 7.0, 80 for Valkey 9
+  --rdb-version N         14 for Redis 8.8, 12 for 7.4, 10 for 7.0; 80 for Valkey 9.1, 79 for 9.0
                           The default is 11 (Valkey and Redis 7.2), unless the data needs a later version.
   --shard N               restore the slots that shard N had; by default each shard goes to DIR/shard-N
 
@@ -129,7 +129,7 @@ func (f *restoreFlags) check() error {
 	case f.servers.KeepExisting && (!selectsKeys || f.dir.Replace):
 		return badUsage("--keep-existing needs --match or --slots, and excludes --replace")
 	case f.dir.RDBVersion != 0 && (!hasDir || !rdb.Writable(f.dir.RDBVersion)):
-		return badUsage("--rdb-version takes 9 to 14, 80 or 81, and needs --dir")
+		return badUsage("--rdb-version takes 9 to 14 or 79 to 81, and needs --dir")
 	case f.dir.FileName != filepath.Base(f.dir.FileName):
 		return badUsage("--dbfilename cannot be a path")
 	}

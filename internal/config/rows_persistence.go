@@ -4,7 +4,7 @@ import "math"
 
 // persistenceRows are the settings of snapshots, the append-only file and where they live.
 var persistenceRows = []row{
-	{id: AOFChecksum, name: "aof-checksum", kind: boolKind{}, def: "no", flags: Local | Hidden}, // Sigrun's own
+	{id: AOFChecksum, name: "aof-checksum", kind: boolKind{}, def: "yes", flags: Local | Hidden}, // Sigrun's own
 	{id: AOFDisableAutoGC, name: "aof-disable-auto-gc", kind: boolKind{}, def: "no", flags: Local | Hidden},
 	{id: AOFLoadTruncated, name: "aof-load-truncated", kind: boolKind{}, def: "yes", flags: Local},
 	{
@@ -65,6 +65,6 @@ var persistenceRows = []row{
 
 // rdbVersions are the versions of the format that can be written. Each but auto stands for its number.
 var rdbVersions = enumKind{
-	names:   []string{"auto", "81", "80", "14", "13", "12", "11", "10", "9"},
-	numbers: []int64{RDBVersionAuto, 81, 80, 14, 13, 12, 11, 10, 9},
+	names:   []string{"auto", "81", "80", "79", "14", "13", "12", "11", "10", "9"},
+	numbers: []int64{RDBVersionAuto, 81, 80, 79, 14, 13, 12, 11, 10, 9},
 }

@@ -25,10 +25,10 @@ func (v *fileVersion) keep(version int) {
 	}
 	before, _ := v.preferred()
 	v.loaded.Store(int64(version))
-	if now, _ := v.preferred(); now != before {
+	if now, _ := v.preferred(); rdb.Number(now) != rdb.Number(before) {
 		v.outgrown.Store(false)
 		v.Logf(logs.Notice, "The data was loaded in RDB version %d. Saves keep that version while it holds the data.",
-			now)
+			rdb.Number(now))
 	}
 }
 
@@ -58,7 +58,7 @@ func (v *fileVersion) choose(c contents) (version int, obstacle string) {
 	if obstacle := c.unsupported(version); obstacle != "" {
 		return rdb.Version, obstacle
 	}
-	if c.importsSlots && version < rdb.Version {
+	if c.importsSlots && version < rdb.VersionValkey90 {
 		return rdb.Version, "an unfinished slot import"
 	}
 	return version, ""
@@ -75,7 +75,7 @@ func (v *fileVersion) apply(h *rdb.Header, c contents) {
 		v.Logf(logs.Warning, "The data was loaded in RDB version %d, which can't hold %s. Saving in version %d, "+
 			"which Redis and Valkey before 9.0 can't load.", h.KeptVersion, obstacle, version)
 	case before && !outgrown:
-		v.Logf(logs.Notice, "Saving in RDB version %d from now on.", version)
+		v.Logf(logs.Notice, "Saving in RDB version %d from now on.", rdb.Number(version))
 	}
 }
 
@@ -83,7 +83,7 @@ func (v *fileVersion) apply(h *rdb.Header, c contents) {
 // loaded, and a save uses rdb.Version instead if the data needs that.
 func (m *Manager) PreferredVersion() (version int, auto bool) { return m.version.preferred() }
 
-// SaveVersion returns the RDB version in which a save would write the databases dbs.
+// SaveVersion returns the number of the RDB version in which a save would write the databases dbs.
 func (m *Manager) SaveVersion(dbs []keyspace.DBCounts) int {
 	c := contents{libraries: len(m.Libraries.Sources())}
 	for _, db := range dbs {
@@ -92,5 +92,5 @@ func (m *Manager) SaveVersion(dbs []keyspace.DBCounts) int {
 		c.PathHashes += db.PathHashes
 	}
 	version, _ := m.version.choose(c)
-	return version
+	return rdb.Number(version)
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-var archiverOptions = Options{Version: 9, EOF: true, PSync2: true, Archiver: true}
+var archiverOptions = Options{Version: 9, MinorVersion: 1, EOF: true, PSync2: true, Archiver: true}
 
 // newArchivedLeader returns the leader of the group idB at offset 2000, with timestamps and an empty backlog.
 func newArchivedLeader(t *testing.T) *rig {

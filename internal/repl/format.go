@@ -12,6 +12,7 @@ const (
 	rdbRedis72  = 11
 	rdbRedis74  = 12
 	rdbRedis88  = 14
+	rdbValkey90 = 79 // as in package rdb; the file says 80
 	rdbValkey9  = 80
 	rdbValkey92 = 81
 )
@@ -29,10 +30,14 @@ type Format struct {
 func chooseFormat(o *Options, legacy bool, reads int, s *PrimarySettings) Format {
 	format := Format{NoKeys: o.NoKeys, NoFunctions: o.NoFunctions}
 	switch {
+	case versionUnknown(o, legacy, s) && o.Redis8: // 8.8 misreads some listpacks of the earlier releases
+		format.Version, format.Upgrade = max(reads, rdbRedis74), rdbRedis88
 	case versionUnknown(o, legacy, s):
 		format.Version = cmp.Or(reads, rdbRedis70)
 	case s.RDBVersion != 0:
 		format.Version = s.RDBVersion
+	case o.Version == 9 && o.MinorVersion == 0:
+		format.Version = rdbValkey90
 	case o.Version >= 9:
 		format.Version = rdbValkey9
 		if o.Version > 9 || o.MinorVersion >= 2 {
@@ -40,18 +45,16 @@ func chooseFormat(o *Options, legacy bool, reads int, s *PrimarySettings) Format
 		}
 	case !o.EOF: // a tool, which gets the file that SAVE would write
 		format.Version = s.FileVersion
-		if s.FileAuto && s.FileVersion < rdbValkey9 {
+		if s.FileAuto && s.FileVersion < rdbValkey90 {
 			format.Upgrade = rdbValkey9
 		}
 	case o.Version > 0:
 		format.Version = rdbRedis72
-	case o.SnapshotOnly || legacy: // a backup must not fail for the sake of old readers
+	default: // a backup must not fail for the sake of old readers
 		format.Version, format.Upgrade = rdbRedis72, rdbValkey9
 		if !s.FileAuto {
 			format.Version = min(rdbRedis72, s.FileVersion)
 		}
-	default: // all releases of Redis 8 introduce themselves alike
-		format.Version, format.Upgrade = rdbRedis74, rdbRedis88
 	}
 
 	// The file replaces the one that SAVE writes, so it must have the same version and all keys.
@@ -61,10 +64,11 @@ func chooseFormat(o *Options, legacy bool, reads int, s *PrimarySettings) Format
 }
 
 // versionUnknown reports whether a peer's RDB version is unknown from both its handshake and our settings. Redis 5 to
-// 7.4 and Valkey 7.2 all send the same handshake, and so do the tools that imitate them.
+// 7.4 and Valkey 7.2 all send the same handshake, and so do the tools that imitate them. All releases of Redis 8
+// send another.
 func versionUnknown(o *Options, legacy bool, s *PrimarySettings) bool {
 	isTool := !o.EOF || o.SnapshotOnly || legacy
-	return s.RDBVersion == 0 && o.Version == 0 && !o.Redis8 && !isTool
+	return s.RDBVersion == 0 && o.Version == 0 && !isTool
 }
 
 // versionProbes lists the probes for replicas that announce no version, oldest first. Each command first appeared in
@@ -78,6 +82,7 @@ var versionProbes = []struct {
 	{"EXPIRETIME", rdbRedis70},
 	{"WAITAOF", rdbRedis72},
 	{"HTTL", rdbRedis74},
+	{"XNACK", rdbRedis88},
 	// A Valkey 9 replica would have announced its version, so the probe has reached a different server. Behind NAT that
 	// is often the primary itself.
 	{"DELIFEQ", 0},
@@ -100,9 +105,7 @@ func versionRead(errors []string) (version int) {
 		switch {
 		case strings.HasPrefix(errors[i], "ERR wrong number of arguments"):
 			version = g.reads
-		case strings.HasPrefix(errors[i], "ERR unknown command"):
-			return version
-		default:
+		case !strings.HasPrefix(errors[i], "ERR unknown command"):
 			return 0
 		}
 	}

@@ -20,7 +20,8 @@ func TestFormatFollowsReplica(t *testing.T) {
 		settings PrimarySettings
 		want     Format
 	}{
-		{"Valkey 9", valkey9, diskless, Format{Version: 80}},
+		{"Valkey 9.0", Options{EOF: true, Version: 9}, diskless, Format{Version: 79}},
+		{"Valkey 9.1", valkey9, diskless, Format{Version: 80}},
 		{"Valkey 9.2", Options{EOF: true, Version: 9, MinorVersion: 2}, diskless, Format{Version: 80, Upgrade: 81}},
 		{"Valkey 8", Options{EOF: true, Version: 8}, diskless, Format{Version: 11}},
 		{"Redis 8", Options{EOF: true, Redis8: true}, diskless, Format{Version: 12, Upgrade: 14}},
@@ -30,7 +31,8 @@ func TestFormatFollowsReplica(t *testing.T) {
 		{"repl-rdb-version", valkey9, PrimarySettings{Diskless: true, RDBVersion: 9}, Format{Version: 9}},
 		{"by way of the disk", valkey9, disk, Format{Version: 80, ToDisk: true}},
 		{"an old version spares the RDB file", oldRedis, disk, Format{Version: 10}},
-		{"so does a filter", Options{EOF: true, Version: 9, NoKeys: true}, disk, Format{Version: 80, NoKeys: true}},
+		{"so does a filter", Options{EOF: true, Version: 10, NoKeys: true}, disk,
+			Format{Version: 80, Upgrade: 81, NoKeys: true}},
 		{"a newer version spares a file that keeps its version", valkey9, kept, Format{Version: 80}},
 		{"a backup ignores the kept version", Options{EOF: true, SnapshotOnly: true}, kept,
 			Format{Version: 11, Upgrade: 80}},
@@ -60,16 +62,32 @@ func TestUnnamedReplicaIsAsked(t *testing.T) {
 		errors []string
 		want   int
 	}{
-		"Redis 6.2":              {[]string{known, unknown, unknown, unknown, unknown}, 9},
-		"Redis 7.0":              {[]string{known, known, unknown, unknown, unknown}, 10},
-		"Redis 7.2":              {[]string{known, known, known, unknown, unknown}, 11},
-		"Redis 7.4":              {[]string{known, known, known, known, unknown}, 12},
-		"the primary itself":     {[]string{known, known, known, known, known}, 10},
-		"a tool":                 {[]string{unknown, unknown, unknown, unknown, unknown}, 10},
-		"a server that is quiet": {[]string{known, denied, denied, denied, denied}, 10},
+		"Redis 6.2":              {[]string{known, unknown, unknown, unknown, unknown, unknown}, 9},
+		"Redis 7.0":              {[]string{known, known, unknown, unknown, unknown, unknown}, 10},
+		"Redis 7.2":              {[]string{known, known, known, unknown, unknown, unknown}, 11},
+		"Redis 7.4":              {[]string{known, known, known, known, unknown, unknown}, 12},
+		"the primary itself":     {[]string{known, known, known, known, known, known}, 10},
+		"Valkey 9":               {[]string{known, known, known, known, unknown, known}, 10},
+		"a tool":                 {[]string{unknown, unknown, unknown, unknown, unknown, unknown}, 10},
+		"a server that is quiet": {[]string{known, denied, denied, denied, denied, denied}, 10},
 		"nobody":                 {nil, 10},
 	} {
 		equal(t, name, newPrimary(t).identify(1, c.errors...), c.want)
+	}
+}
+
+func TestRedis8IsAsked(t *testing.T) {
+	for want, answers := range map[int][][]string{
+		12: {redis74, redis62, nil},
+		14: {{known, known, known, known, known, unknown}},
+	} {
+		for _, errors := range answers {
+			r := newPrimary(t)
+			r.sync(Request{Peer: 1, Options: Options{Addr: replicaAddr, EOF: true, Redis8: true}, ID: "?"})
+			r.expect(Identify{Peer: 1, Addr: replicaAddr, Commands: probeCommands()})
+			r.Primary.Identified(1, errors)
+			r.expect(TakeSnapshot{Format: Format{Version: want, Upgrade: 14}})
+		}
 	}
 }
 
@@ -84,9 +102,9 @@ func TestHangUpDoesNotChangeFormat(t *testing.T) {
 }
 
 var (
-	redis62 = []string{known, unknown, unknown, unknown, unknown}
-	redis70 = []string{known, known, unknown, unknown, unknown}
-	redis74 = []string{known, known, known, known, unknown}
+	redis62 = []string{known, unknown, unknown, unknown, unknown, unknown}
+	redis70 = []string{known, known, unknown, unknown, unknown, unknown}
+	redis74 = []string{known, known, known, known, unknown, unknown}
 )
 
 // startSync adds a peer that announces no version, takes its snapshot, and returns the chosen RDB version.
@@ -135,7 +153,7 @@ func TestFinishedSyncConfirmsProbe(t *testing.T) {
 }
 
 func TestProbeIsDoubtedIfDataDoesNotFit(t *testing.T) {
-	redis72 := []string{known, known, known, unknown, unknown}
+	redis72 := []string{known, known, known, unknown, unknown, unknown}
 	for _, c := range []struct {
 		errors   []string
 		versions []int

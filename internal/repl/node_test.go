@@ -12,7 +12,7 @@ import (
 var (
 	primaryAddr = Addr{"primary", 6379}
 	replicaAddr = Addr{"replica", 6380}
-	valkey9     = Options{Addr: replicaAddr, Version: 9, EOF: true, PSync2: true}
+	valkey9     = Options{Addr: replicaAddr, Version: 9, MinorVersion: 1, EOF: true, PSync2: true}
 	idA, idB    = strings.Repeat("a", IDLength), strings.Repeat("b", IDLength)
 )
 

@@ -65,6 +65,9 @@ func (p *Primary) Identified(id PeerID, errors []string) {
 	}
 	reads := versionRead(errors)
 	switch {
+	case reads == 0 && r.options.Redis8:
+		p.core.noticef("Cannot detect the version of replica %s. Redis 8.8 and later need repl-rdb-version %d.",
+			r.name(), rdbRedis88)
 	case reads == 0:
 		p.core.noticef("Cannot detect the version of replica %s. Redis 6.2 needs repl-rdb-version %d.",
 			r.name(), rdbRedis5)

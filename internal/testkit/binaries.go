@@ -53,6 +53,12 @@ func RedisBinary(t testing.TB, series string) string {
 	return installed(t, "Redis "+series, "redis-"+series+"/bin/redis-server")
 }
 
+// Valkey90Binary returns the path of Valkey 9.0, like [RedisBinary].
+func Valkey90Binary(t testing.TB) string {
+	t.Helper()
+	return installed(t, "Valkey 9.0", "valkey-9.0/bin/valkey-server")
+}
+
 // Tool returns the path of valkey-cli or valkey-benchmark. If `make peers` could not install it,
 // the test is listed as not run, or fails in CI.
 func Tool(t testing.TB, name string) string {

@@ -35,17 +35,20 @@ type Kind struct {
 
 // The kinds of server. All but Sigrun skip the test unless SIGRUN_TESTS=all.
 var (
-	Sigrun  = Kind{Name: "Sigrun", Command: sigrunCommand}
-	Valkey  = Kind{Name: "Valkey", Command: valkeyCommand}
-	Redis70 = redis("7.0")
-	Redis82 = redis("8.2")
-	Redis88 = redis("8.8")
+	Sigrun   = Kind{Name: "Sigrun", Command: sigrunCommand}
+	Valkey   = Kind{Name: "Valkey", Command: valkeyCommand}
+	Valkey90 = Kind{Name: "Valkey9.0", Command: valkey90Command}
+	Redis70  = redis("7.0")
+	Redis82  = redis("8.2")
+	Redis88  = redis("8.8")
 	// ValkeyWithModules has the JSON, search, time series and Bloom modules of Redis Stack.
 	ValkeyWithModules = Kind{Name: "Valkey with modules", Command: modulesCommand}
 )
 
 func sigrunCommand(t testing.TB) []string { return []string{testkit.SigrunBinary(t), "server"} }
 func valkeyCommand(t testing.TB) []string { return []string{testkit.PeerBinary(t)} }
+
+func valkey90Command(t testing.TB) []string { return []string{testkit.Valkey90Binary(t)} }
 
 func modulesCommand(t testing.TB) []string { return []string{testkit.ModulePeerBinary(t)} }
 

@@ -26,6 +26,7 @@ import (
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -223,7 +224,7 @@ func (r *report) pretendToLoad() {
 
 func (r *report) preferredRDBVersion() int64 {
 	version, _ := r.persist.PreferredVersion()
-	return int64(version)
+	return int64(rdb.Number(version))
 }
 
 // hub returns the server's subscriptions.

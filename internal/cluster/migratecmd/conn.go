@@ -37,6 +37,8 @@ type conn struct {
 
 	db              int64  // the selected database
 	refusedVersions int    // how many RDB versions the target has refused
+	askedAge        bool   // the target has been asked whether it is older than Valkey 9.1
+	pads            bool   // it is, and so reads only padded listpacks
 	liftedLimits    bool   // LIFTLIMITS has been sent
 	stopTimer       func() // cancels the idle timeout
 }

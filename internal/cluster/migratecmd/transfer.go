@@ -5,9 +5,11 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/bigbuf"
 	"sigrun/internal/sys/logs"
 )
@@ -63,6 +65,9 @@ func (t *transfer) run() error {
 	if err := t.liftLimits(); err != nil {
 		return err
 	}
+	if err := t.askAge(); err != nil {
+		return err
+	}
 
 	pending := make([]int, len(t.request.items))
 	for i := range pending {
@@ -86,8 +91,13 @@ func (t *transfer) run() error {
 	return t.refusal
 }
 
-// olderVersion returns the version to send, once the target has refused ours.
-func (t *transfer) olderVersion() olderVersion { return olderVersions[t.conn.refusedVersions-1] }
+// olderVersion returns the version to send, if the target pads listpacks or has refused ours.
+func (t *transfer) olderVersion() olderVersion {
+	if t.conn.refusedVersions == 0 {
+		return olderVersion{version: rdb.VersionValkey90}
+	}
+	return olderVersions[t.conn.refusedVersions-1]
+}
 
 // liftLimits sends LIFTLIMITS if the request has large values. It waits for the reply, because the target parses
 // pipelined requests ahead of running them. It ignores an error reply, since the limits may be high enough anyway.
@@ -96,13 +106,33 @@ func (t *transfer) liftLimits() error {
 		return nil
 	}
 	t.conn.liftedLimits = true
-	b, commands := t.login()
-	b = resp.AppendCommand(b, "LIFTLIMITS")
-	if err := t.conn.write(b, t.request.timeout); err != nil {
-		return err
-	}
-	_, err := t.readReplies(commands + 1)
+	_, err := t.ask("LIFTLIMITS")
 	return err
+}
+
+// askAge tells Valkey 9.0 from 9.1 if an item depends on that. Both accept our RDB version, but 9.0 would misread the
+// item later. Only 9.1 knows MSETEX, which does nothing without arguments.
+func (t *transfer) askAge() error {
+	dependsOnAge := func(it item) bool { return rdb.NeedsKnownReader(it.payload) }
+	if t.conn.askedAge || !slices.ContainsFunc(t.request.items, dependsOnAge) {
+		return nil
+	}
+	refusal, err := t.ask("MSETEX")
+	t.conn.askedAge = true
+	t.conn.pads = refusal != nil && strings.Contains(refusal.Error(), "unknown command")
+	return err
+}
+
+// ask logs in if necessary, sends a command, and waits for its reply.
+func (t *transfer) ask(command string) (refusal, err error) {
+	b, commands := t.login()
+	if err := t.conn.write(resp.AppendCommand(b, command), t.request.timeout); err != nil {
+		return nil, err
+	}
+	if _, err := t.readReplies(commands); err != nil {
+		return nil, err
+	}
+	return t.readReplies(1)
 }
 
 // login returns the AUTH that the connection needs, if any, and the number of commands in it.
@@ -176,7 +206,7 @@ func (t *transfer) send(setup []byte, items []int) (sent []int, err error) {
 	defer func() { arena.Close(converted) }()
 	for _, i := range items {
 		it := r.items[i]
-		if t.conn.refusedVersions > 0 {
+		if t.conn.refusedVersions > 0 || t.conn.pads {
 			converted = arena.Reset(converted)
 			it.payload, err = t.olderVersion().convert(converted, it.payload, r.compress)
 			if err != nil {

@@ -114,7 +114,7 @@ func (f *loadedField) set(r *rdb.Reader, b value.Builder, h *Hash) error {
 }
 
 func loadPack(r *rdb.Reader, b value.Builder) error {
-	p, err := r.String()
+	p, err := r.Listpack()
 	if err != nil {
 		return err
 	}

@@ -229,6 +229,7 @@ func loadNode(r *rdb.Reader, q quicklist.List) error {
 	case !listpack.Valid(p, true):
 		return r.Corruptf("Listpack integrity check failed.")
 	default:
+		p, _ = listpack.Unpad(p)
 		q.AppendPack(p)
 	}
 	return nil

@@ -74,7 +74,7 @@ func loadInts(r *rdb.Reader, b value.Builder) error {
 }
 
 func loadPack(r *rdb.Reader, b value.Builder) error {
-	p, err := r.String()
+	p, err := r.Listpack()
 	if err != nil {
 		return err
 	}

@@ -113,7 +113,7 @@ func (l *loading) node() {
 		return
 	}
 	key = parseID(bytes.Clone(b))
-	b, l.err = l.r.String()
+	b, l.err = l.r.Listpack()
 	if l.err != nil {
 		return
 	}

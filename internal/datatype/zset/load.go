@@ -68,7 +68,7 @@ func loadScore(r *rdb.Reader, b value.Builder, s *Set, member []byte, readScore 
 }
 
 func loadPack(r *rdb.Reader, b value.Builder) error {
-	lp, err := r.String()
+	lp, err := r.Listpack()
 	if err != nil {
 		return err
 	}

@@ -103,24 +103,8 @@ func putBack(p []byte, size int) {
 	p[0] = byte(size & 0x7f)
 }
 
-// backSize returns the number of bytes in the trailing length field of a new entry of the given size. From two bytes
-// on, it switches to the next width one value earlier than necessary.
-func backSize(size int) int {
-	switch {
-	case size <= 127:
-		return 1
-	case size < 1<<14-1:
-		return 2
-	case size < 1<<21-1:
-		return 3
-	case size < 1<<28-1:
-		return 4
-	}
-	return 5
-}
-
-// shortestBack is like backSize, but without padding.
-func shortestBack(size int) int { return (bits.Len(uint(size)) + 6) / 7 }
+// backSize returns the number of bytes in the trailing length field of an entry of the given size, without padding.
+func backSize(size int) int { return (bits.Len(uint(size)) + 6) / 7 }
 
 func stringSize(n int) int {
 	switch {

@@ -16,9 +16,9 @@
 //
 // back is the length of head and data in groups of 7 bits, highest first. All groups
 // but the first have their top bit set, so it can be read backwards. A length of
-// 2^14-1, 2^21-1 or 2^28-1 has two forms. Older servers, and this package, pad it with
-// a leading zero byte. Redis 8.8 and Valkey 9.1.2 do not. An entry keeps the form in
-// which it was loaded, because each server reads only its own.
+// 2^14-1, 2^21-1 or 2^28-1 has two forms. Redis before 8.8 and Valkey before 9.1 pad it
+// with a leading zero byte. This package reads both forms and writes the shorter one.
+// Pad and Unpad convert a list, because each of those servers reads only its own form.
 //
 // Invariants: (1) total is the length of the whole listpack; (2) count is the number of
 // entries, or 65535 if it may be larger; (3) a string that spells a decimal integer is
@@ -159,7 +159,7 @@ func endOf(lp []byte, off, size int) int {
 	if lp[off] == 0 { // padding
 		off++
 	}
-	return off + shortestBack(size)
+	return off + backSize(size)
 }
 
 // SizeAt is the number of bytes that the entry at p takes.

@@ -131,6 +131,18 @@ func TestBothFormsOfBackLength(t *testing.T) {
 			check(t, lp, []string{"a", "z"})
 		})
 	}
+	padded, unpadded := listOf("\x00\xff\xff"), listOf("\x7f\xff")
+	if got := Append(Append(Append(New(), []byte("a")), []byte(long)), []byte("z")); !bytes.Equal(got, unpadded) {
+		t.Error("a new entry is padded")
+	}
+	for _, lp := range [][]byte{padded, unpadded} {
+		if got, changed := Pad(lp); !bytes.Equal(got, padded) || changed == bytes.Equal(lp, padded) {
+			t.Errorf("Pad of %d bytes = %d bytes, %v", len(lp), len(got), changed)
+		}
+		if got, changed := Unpad(lp); !bytes.Equal(got, unpadded) || changed == bytes.Equal(lp, unpadded) {
+			t.Errorf("Unpad of %d bytes = %d bytes, %v", len(lp), len(got), changed)
+		}
+	}
 	for _, back := range []string{"\x00\xff", "\x7f\xff\xff", "\x00\x80\xff\xff"} {
 		if Valid(listOf(back), true) {
 			t.Errorf("Valid accepts the trailing length % x", back)

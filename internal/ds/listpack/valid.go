@@ -33,8 +33,8 @@ func validEntry(b []byte, off int) (next int, ok bool) {
 		return 0, false
 	}
 	n := backSize(size)
-	if n > 1 && b[off+size] != 0 {
-		n = shortestBack(size)
+	if isPaddable(size) && b[off+size] == 0 {
+		n++
 	}
 	if n > len(b)-off-size {
 		return 0, false

@@ -11,7 +11,7 @@ import (
 // auxFields maps the names of known AUX records to the loader's own handlers.
 var auxFields = map[string]func(l *loader, value []byte) error{
 	"redis-ver":    auxLog("Loading RDB produced by Redis version %s"),
-	"valkey-ver":   auxLog("Loading RDB produced by Valkey version %s"),
+	"valkey-ver":   (*loader).auxValkeyVersion,
 	"ctime":        (*loader).auxCTime,
 	"used-mem":     (*loader).auxUsedMem,
 	"aof-preamble": auxFlag("RDB has an AOF tail"),
@@ -22,6 +22,7 @@ var auxFields = map[string]func(l *loader, value []byte) error{
 	// The loader only passes these on to the Sink.
 	"redis-bits":      auxSilent,
 	AuxAOFID:          auxSilent,
+	AuxWriter:         auxSilent,
 	AuxDropsEmptyJSON: auxSilent,
 	AuxScript:         auxSilent,
 	"repl-stream-db":  auxSilent,
@@ -69,6 +70,13 @@ func auxFlag(text string) func(*loader, []byte) error {
 		}
 		return nil
 	}
+}
+
+func (l *loader) auxValkeyVersion(value []byte) error {
+	if l.stats.KeptVersion == Version && bytes.HasPrefix(value, []byte("9.0.")) {
+		l.stats.KeptVersion = VersionValkey90
+	}
+	return auxLog("Loading RDB produced by Valkey version %s")(l, value)
 }
 
 func (l *loader) auxCTime(value []byte) error {

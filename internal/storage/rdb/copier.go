@@ -68,26 +68,27 @@ func (c *copier) bytes(n uint64) {
 	}
 }
 
-// string copies a string in the encoding that it has.
-func (c *copier) string() {
+// string copies a string in the encoding that it has. It returns the string's length, or 0 for an integer.
+func (c *copier) string() (length uint64) {
 	if c.err != nil {
-		return
+		return 0
 	}
 	n, special, err := c.r.length()
 	c.err = err
 	switch {
 	case !special:
-		c.buf = AppendLen(c.buf, n)
+		c.buf, length = AppendLen(c.buf, n), n
 		c.bytes(n)
 	case n == encLZF:
 		c.buf = append(c.buf, encLZF)
 		size := c.len()
-		c.len()
+		length = c.len()
 		c.bytes(size)
 	default: // an integer of 1, 2 or 4 bytes
 		c.buf = append(c.buf, byte(n))
 		c.bytes(1 << (n - encInt8))
 	}
+	return length
 }
 
 // each copies a count and calls item that many times.

@@ -13,7 +13,7 @@ import (
 
 // The data types write one format, that of Version. The others are made by converting
 // those bytes, so neither the types nor the usual save know about them. That includes
-// VersionValkey92, which differs only in its path hashes.
+// VersionValkey90 and VersionValkey92, which differ only in listpacks and in path hashes.
 
 // UnsupportedError says that the data has something which the wanted version can't hold.
 type UnsupportedError struct {
@@ -28,11 +28,11 @@ func (e *UnsupportedError) Error() string {
 }
 
 // Downgrade reads an RDB file in Sigrun's format from src, writes it to out in another version, and finishes out. out
-// must already have its header, of a version from VersionRedis5 to VersionRedis88, or of VersionValkey92. p, unless
+// must already have its header, of a Writable version other than Version. p, unless
 // nil, compresses the strings that change. At most one listpack, one field of a hash, or the IDs of one
 // consumer group's released entries are held in memory. The error is an *UnsupportedError, or comes from src or out.
 func Downgrade(out *Writer, src io.Reader, version int, p *Compressor) error {
-	d := downgrader{copier: copier{r: NewReader(src), out: out}, version: version, pack: p}
+	d := downgrader{copier: copier{r: NewReader(src), out: out}, target: targetOf(version), pack: p}
 	if _, err := d.r.ReadVersion(); err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ var ErrOtherVersion = errors.New("the file is not of the version that Sigrun wri
 
 // Writable reports whether this package can write files of that version.
 func Writable(version int) bool {
-	return version >= VersionRedis5 && version <= VersionRedis88 || version == Version || version == VersionValkey92
+	return version >= VersionRedis5 && version <= VersionRedis88 || version >= VersionValkey90 && version <= newest
 }
 
 // newestWritable returns the newest Writable version that a server reads which writes version, or 0 if there is none.
@@ -61,13 +61,14 @@ func newestWritable(version int) int {
 // Convert rewrites a whole RDB file from Version to the given version, which may be the same, and keeps its AUX
 // records. It does not verify the checksum of src. It returns the errors of Downgrade, or ErrOtherVersion.
 func Convert(dst io.Writer, src io.Reader, version int) error {
-	return convert(dst, src, downgrader{version: version})
+	return convert(dst, src, downgrader{target: targetOf(version)})
 }
 
 // ConvertExactly is like Convert, but returns an *UnsupportedError for a stream's idempotent producers, which the
-// servers of that version would drop. VersionRedis72 then loses nothing.
+// servers of that version would drop, and for a listpack that needs padding. VersionRedis72 then loses nothing, and
+// all later servers read it.
 func ConvertExactly(dst io.Writer, src io.Reader, version int) error {
-	return convert(dst, src, downgrader{version: version, exact: true})
+	return convert(dst, src, downgrader{target: targetOf(version), exact: true})
 }
 
 func convert(dst io.Writer, src io.Reader, d downgrader) error {
@@ -106,22 +107,30 @@ func DowngradeDump(payload []byte, version int, p *Compressor) ([]byte, error) {
 // AppendDowngraded appends the converted payload to dst, which may contain payload.
 func AppendDowngraded(dst, payload []byte, version int, p *Compressor) ([]byte, error) {
 	body := payload[:len(payload)-dumpFooterLen]
-	d := downgrader{copier: copier{r: NewBytesReader(body), buf: dst}, version: version, pack: p}
+	d := downgrader{copier: copier{r: NewBytesReader(body), buf: dst}, target: targetOf(version), pack: p}
 	for d.err == nil && d.r.Offset() < int64(len(body)) {
 		d.record()
 	}
 	if d.err != nil {
 		return nil, d.err
 	}
-	return AppendDumpFooterFor(d.buf, len(dst), version), nil
+	return AppendDumpFooterFor(d.buf, len(dst), d.version), nil
 }
+
+// target is what a conversion writes.
+type target struct {
+	version int  // as files carry it
+	pads    bool // listpacks are padded
+}
+
+func targetOf(version int) target { return target{Number(version), needsPadding(version)} }
 
 // downgrader is the state of one conversion.
 type downgrader struct {
 	copier
-	version  int
+	target
 	keepsAux bool // copy AUX records, because the output has no header of its own
-	exact    bool // dropping the producers of a stream is an error
+	exact    bool // dropping the producers of a stream, or padding, is an error
 	pack     *Compressor
 	key      []byte // the current record's key; a DUMP payload has none
 	text     []byte // scratch: one element
@@ -257,7 +266,8 @@ func (d *downgrader) ziplist(entries iter.Seq[[]byte]) {
 
 func (d *downgrader) smallSet(typ byte) {
 	if d.version >= VersionRedis72 {
-		d.blob(typ)
+		d.begin(typ)
+		d.listpack()
 		return
 	}
 	d.begin(TypeSet)
@@ -274,7 +284,8 @@ func (d *downgrader) smallSet(typ byte) {
 func convertPairs(old byte) func(*downgrader, byte) {
 	return func(d *downgrader, typ byte) {
 		if d.version >= VersionRedis70 {
-			d.blob(typ)
+			d.begin(typ)
+			d.listpack()
 			return
 		}
 		d.begin(old)
@@ -286,7 +297,13 @@ func (d *downgrader) list(typ byte) {
 	const plainNode = 1 // the node is a single element, not a listpack
 	if d.version >= VersionRedis70 {
 		d.begin(typ)
-		d.each(func() { d.len(); d.string() })
+		d.each(func() {
+			if d.len() == plainNode {
+				d.string()
+			} else {
+				d.listpack()
+			}
+		})
 		return
 	}
 	d.begin(TypeListQuicklist)

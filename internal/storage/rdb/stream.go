@@ -138,11 +138,12 @@ func (d *downgrader) blocks() {
 		d.buf = AppendLen(d.buf, n-1)
 	} else {
 		d.buf = AppendString(AppendLen(d.buf, n), d.text, nil)
+		first, _ = d.inReadersForm(first)
 		d.buf = AppendString(d.buf, first, d.pack)
 	}
 	for ; n > 1 && d.err == nil; n-- {
 		d.string()
-		d.string()
+		d.listpack()
 		d.spill()
 	}
 }

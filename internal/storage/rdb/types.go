@@ -4,8 +4,11 @@ package rdb
 // version 11, with "VALKEY" and three digits from version 80. What lies between
 // belongs to Redis 7.4 and later, whose types differ.
 const (
-	// Version is what this package writes: that of Valkey 9.0 and 9.1.
+	// Version is what this package writes: that of Valkey 9.1.
 	Version = 80
+	// VersionValkey90 stands for what Valkey 9.0 writes, which differs from Version only in its padded listpacks. Its
+	// files and payloads carry the number of Version; see Number.
+	VersionValkey90 = 79
 	// VersionValkey92 is what Valkey 9.2 writes. It adds path hashes.
 	VersionValkey92 = 81
 	// VersionRedis72 is what Redis 7.2 and Valkey up to 8.1 write. It has no
@@ -41,6 +44,14 @@ const (
 	checksumLen    = 8
 	slotImportName = 40 // bytes in the name of a slot import job
 )
+
+// Number returns the number that files and payloads of a Writable version carry.
+func Number(version int) int {
+	if version == VersionValkey90 {
+		return Version
+	}
+	return version
+}
 
 // Type bytes: what kind of value follows the key, and in which form.
 const (

@@ -11,7 +11,7 @@ import (
 
 // Header is what a file says about itself, in the order in which it is written.
 type Header struct {
-	Version   int    // Version, VersionValkey92, or VersionRedis5 to VersionRedis88
+	Version   int    // one that is Writable
 	ValkeyVer string // version of the server
 	CTime     int64  // seconds since the Unix epoch
 	UsedMem   int64  // bytes in use when the file was begun
@@ -22,6 +22,8 @@ type Header struct {
 	KeptVersion int
 	// AOFID, unless empty, names the append-only file that recorded the same data.
 	AOFID string
+	// Writer, unless 0, is the same in all files that one process saves.
+	Writer int64
 	// DropsEmptyJSON says that the commands which follow the file may come from a server that
 	// deletes a JSON key when its root is emptied.
 	DropsEmptyJSON bool
@@ -46,6 +48,9 @@ const auxKeptVersion = "sigrun-kept-version"
 // AuxAOFID is the AUX record of Header.AOFID. Only Sigrun knows it.
 const AuxAOFID = "sigrun-aof-id"
 
+// AuxWriter is the AUX record of Header.Writer. Only Sigrun knows it.
+const AuxWriter = "sigrun-writer"
+
 // AuxDropsEmptyJSON is the AUX record of Header.DropsEmptyJSON. It follows the server's version,
 // and only Sigrun knows it.
 const AuxDropsEmptyJSON = "sigrun-drops-empty-json"
@@ -66,6 +71,7 @@ func appendVersion(dst []byte, version int) []byte {
 
 // AppendHeader appends the first bytes of a file.
 func AppendHeader(dst []byte, h Header) []byte {
+	h.Version = Number(h.Version)
 	dst = appendVersion(dst, h.Version)
 	dst = AppendAux(dst, "valkey-ver", h.ValkeyVer)
 	dst = AppendAuxInt(dst, "redis-bits", 64)
@@ -78,6 +84,9 @@ func AppendHeader(dst []byte, h Header) []byte {
 	}
 	if h.AOFID != "" {
 		dst = AppendAux(dst, AuxAOFID, h.AOFID)
+	}
+	if h.Writer != 0 {
+		dst = AppendAuxInt(dst, AuxWriter, h.Writer)
 	}
 	if h.Version >= Version && h.KeptVersion != 0 && h.KeptVersion != h.Version {
 		dst = AppendAuxInt(dst, auxKeptVersion, int64(h.KeptVersion))

@@ -189,7 +189,8 @@ var dumpVersions = []struct {
 }{
 	{"sigrun_version", 0, 0, rdb.Version},
 	{"valkey_version", 9, 2, rdb.VersionValkey92},
-	{"valkey_version", 9, 0, rdb.Version},
+	{"valkey_version", 9, 1, rdb.Version},
+	{"valkey_version", 9, 0, rdb.VersionValkey90},
 	{"redis_version", 8, 8, rdb.VersionRedis88},
 	{"redis_version", 8, 6, rdb.VersionRedis86},
 	{"redis_version", 7, 4, rdb.VersionRedis74},
