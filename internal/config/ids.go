@@ -268,14 +268,15 @@ const (
 	ShutdownTimeout            // shutdown-timeout
 	Supervised                 // supervised
 
-	AuditEvents      // audit-events
-	AuditFile        // audit-file
-	CommandWorkLimit // command-work-limit
-	LuaMemoryLimit   // lua-memory-limit
-	MemoryLimit      // memory-limit
-	MetricsBind      // metrics-bind
-	MetricsPort      // metrics-port
-	MetricsPprof     // metrics-pprof
+	AuditEvents       // audit-events
+	AuditFile         // audit-file
+	BusyScriptTimeout // busy-script-timeout, in milliseconds
+	CommandWorkLimit  // command-work-limit
+	LuaMemoryLimit    // lua-memory-limit
+	MemoryLimit       // memory-limit
+	MetricsBind       // metrics-bind
+	MetricsPort       // metrics-port
+	MetricsPprof      // metrics-pprof
 
 	ValueCompression     // value-compression
 	ValueCompressionCPU  // value-compression-cpu-percent

@@ -11,6 +11,7 @@ var guardRows = []row{
 		flags: Local | Hidden | Protected | MultiArg,
 	},
 	{id: AuditFile, name: "audit-file", kind: optional, flags: Local | Hidden | Protected | Volatile},
+	{id: BusyScriptTimeout, name: "busy-script-timeout", kind: integer(0, math.MaxInt32), def: "30000", flags: Hidden},
 	{id: CommandWorkLimit, name: "command-work-limit", kind: integer(0, math.MaxInt64), def: "50000000", flags: Hidden},
 	{id: LuaMemoryLimit, name: "lua-memory-limit", kind: size(0, math.MaxInt64), def: "256mb", flags: Hidden},
 	{id: MemoryLimit, name: "memory-limit", kind: size(0, math.MaxInt64/4), def: "0", flags: Local | Hidden},

@@ -16,7 +16,7 @@ import (
 // all keys, and a command that may read such keys waits for the whole feed.
 
 // QuorumGroup is the Raft group that decides, in place of the DurableStore, when output may be sent. By default, all
-// output waits for the end of the feed; see netio.Server.SetGuard. Its methods must not block.
+// output waits for the end of the feed; see netio.Server.SetGuard. Only StepDown may block.
 type QuorumGroup interface {
 	// Grown says that the feed may have grown.
 	Grown()
@@ -33,6 +33,9 @@ type QuorumGroup interface {
 	// IsLocal reports whether the command is addressed to this particular member, rather than to the group's current
 	// leader.
 	IsLocal(c *command.Ctx) bool
+	// StepDown sends the output so far, and then ends this server's leadership. From its return on, scripts must end,
+	// and nothing that enters the feed is committed. It blocks for a bounded time. The caller holds no worker lock.
+	StepDown(reason string)
 }
 
 // keySlots is the size of the table in keyOffsets.

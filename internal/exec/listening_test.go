@@ -199,6 +199,7 @@ func (instantGroup) Leased() bool              { return true }
 func (instantGroup) Committed() uint64         { return math.MaxUint64 }
 func (instantGroup) Appended()                 {}
 func (instantGroup) IsLocal(*command.Ctx) bool { return false }
+func (instantGroup) StepDown(string)           {}
 
 // A message is forwarded to other shards once the current end of the feed is committed, so it has to be in the feed
 // before the cluster gets it.

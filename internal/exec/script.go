@@ -36,11 +36,10 @@ type Script struct {
 	killState atomic.Int32
 }
 
-// The values of Script.killState. A script's first write races with SCRIPT KILL on another loop, and only one of them
-// may succeed.
+// The bits of Script.killState. A script's first write races with SCRIPT KILL on another loop. Only one of them may
+// succeed, except that a quorum group can also kill a script that has written.
 const (
-	scriptKillable = iota
-	scriptWrote
+	scriptWrote = 1 << iota
 	scriptKilled
 )
 

@@ -52,18 +52,3 @@ func (sc *Script) DetachIdle(becomeBusy func()) {
 	}
 	t.detach(locking.Idle)
 }
-
-// Kill makes the script end soon: it calls no further command. It returns false instead if the script has written.
-// Any goroutine may call Kill, Killed and Wrote.
-func (sc *Script) Kill() bool { return sc.trySetKillState(scriptKilled) }
-
-// Killed reports whether Kill has succeeded.
-func (sc *Script) Killed() bool { return sc.killState.Load() == scriptKilled }
-
-// Wrote reports whether the script has called a write command.
-func (sc *Script) Wrote() bool { return sc.killState.Load() == scriptWrote }
-
-// trySetKillState moves the script from scriptKillable to killState, and reports whether it is now in that state.
-func (sc *Script) trySetKillState(killState int32) bool {
-	return sc.killState.Load() == killState || sc.killState.CompareAndSwap(scriptKillable, killState)
-}

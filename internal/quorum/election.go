@@ -180,7 +180,11 @@ func (e *election) leaderChanged() {
 func (e *election) reported(from ID, r *Report) {
 	n := e.n
 	n.raft.drain() // the heartbeat before the report may have named a new leader
-	if n.raft == nil || from != n.raft.leader || r.Term != n.raft.hard.Term {
+	if n.raft == nil || from != n.raft.leader || r.Term < n.raft.hard.Term {
+		return
+	}
+	if r.Term > n.raft.hard.Term { // it has stepped down
+		n.discovery.suspectLeader()
 		return
 	}
 	e.report = r

@@ -234,6 +234,26 @@ func (t *leadership) stepDownIfStuck() {
 	}
 }
 
+// StepDown ends this member's leadership at once, if it has one. Unlike HandOver it does not wait for the running
+// commands, whose effects are never committed.
+func (n *Node) StepDown(reason string) {
+	if n.leadership == nil {
+		return
+	}
+	n.warnf("This member steps down, because %s.", reason)
+	n.raft.stepDown()
+	n.raft.drain()
+	if n.raft == nil { // the drain has found the log damaged
+		return
+	}
+	n.election.expire()
+	for _, m := range n.committed.meta.Members { // the new term tells them not to wait for a timeout
+		if m.ID != n.id {
+			n.discovery.send(m.ID, Message{Report: n.discovery.report()})
+		}
+	}
+}
+
 func (t *leadership) awaitsCommit() bool {
 	return !t.established || t.serving && (t.commit < t.lastIndex || t.disksBehind())
 }

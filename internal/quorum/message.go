@@ -39,6 +39,8 @@ type Facts struct {
 	// Stopping says that the member is shutting down. It votes and stores entries during its last save, but runs no
 	// commands.
 	Stopping bool `json:",omitempty"`
+	// Busy says that a slow script keeps the member from running commands.
+	Busy bool `json:",omitempty"`
 	// Downloaded counts snapshot bytes as the member receives them, and again as it verifies them. It shows that a
 	// transfer is making progress.
 	Downloaded int64 `json:",omitempty"`

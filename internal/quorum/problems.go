@@ -141,9 +141,21 @@ func (d *discovery) membershipProblem() string {
 func (d *discovery) groupProblem() string {
 	members := d.reportedMembers()
 	return cmp.Or(
+		scriptProblem(members),
 		dataProblem(members), openProblem(members), relayProblem(members), usersProblem(members), clockProblem(members),
 		d.n.repairs.keptFiles, d.n.forks.problem(), settingsProblem(members), sizeProblem(members),
 	)
+}
+
+// scriptProblem names a member on which a script blocks all clients, or returns "".
+func scriptProblem(members []MemberStatus) string {
+	for _, m := range members {
+		if m.Busy && m.Role != RoleDown {
+			return fmt.Sprintf("A slow script blocks the clients of %s. To end it without effect run SCRIPT KILL or "+
+				"FUNCTION KILL there.", m.Addr)
+		}
+	}
+	return ""
 }
 
 func sizeProblem(members []MemberStatus) string {

@@ -104,7 +104,7 @@ func (m MemberStatus) TakesClients() bool {
 
 // isImpaired reports whether a member degrades the group even while it is up.
 func (m MemberStatus) isImpaired() bool {
-	return m.DiskFull || m.RelayError != "" || m.ClockError != 0 || m.Differs || m.Conflicts.Open
+	return m.DiskFull || m.RelayError != "" || m.ClockError != 0 || m.Differs || m.Conflicts.Open || m.Busy
 }
 
 // Status is what INFO shows. A follower repeats what its leader has told it.

@@ -27,6 +27,7 @@ type busyScript struct {
 	argv     [][]byte
 	began    clock.Mono
 	script   *exec.Script // valid only while this entry is in the busyList
+	ending   bool         // it is too late to kill the script; guarded by busyList.mu
 }
 
 func (b *busyScript) refusal() command.ReplyError {
@@ -51,6 +52,13 @@ func (l *busyList) add(s *state.State, b *busyScript) {
 	s.SetBusy(l.all[0].refusal())
 }
 
+// seal keeps kill away from b, so that no script that a client was told is killed goes on to commit.
+func (l *busyList) seal(b *busyScript) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	b.ending = true
+}
+
 func (l *busyList) remove(s *state.State, b *busyScript) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,25 +81,27 @@ func (l *busyList) oldest() *busyScript {
 }
 
 // kill stops the oldest busy function (if function is set) or EVAL script, or returns the error for the client. It
-// skips scripts that have written or were already killed.
-func (l *busyList) kill(function bool) error {
+// skips scripts that cannot be killed, or already are.
+func (l *busyList) kill(function, inGroup bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	isMeant := func(b *busyScript) bool { return function == (b.function != "") }
-	for _, b := range l.all {
+	commits := func(b *busyScript) bool { return b.ending && !b.script.Killed() }
+	running := slices.DeleteFunc(slices.Clone(l.all), commits)
+	for _, b := range running {
 		if isMeant(b) && !b.script.Killed() && b.script.Kill() {
 			return nil
 		}
 	}
-	i := slices.IndexFunc(l.all, func(b *busyScript) bool { return !b.script.Killed() })
+	i := slices.IndexFunc(running, func(b *busyScript) bool { return !b.script.Killed() })
 	switch {
-	case len(l.all) == 0:
+	case len(running) == 0:
 		return errNotBusy
 	case i < 0:
 		return nil // every script has already been killed
-	case l.all[i].script.Wrote():
+	case running[i].script.Wrote() && !inGroup:
 		return errUnkillable
 	default:
-		return l.all[i].refusal()
+		return running[i].refusal()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 
 	"sigrun/internal/command"
+	"sigrun/internal/exec"
 	"sigrun/internal/script/lua"
 )
 
@@ -135,7 +136,7 @@ func (e *Engine) scriptKill(c *command.Ctx) error { return e.killRunning(c, fals
 func (e *Engine) functionKill(c *command.Ctx) error { return e.killRunning(c, true) }
 
 func (e *Engine) killRunning(c *command.Ctx, function bool) error {
-	if err := e.busy.kill(function); err != nil {
+	if err := e.busy.kill(function, exec.EngineOf(c).Durability.Grouped()); err != nil {
 		return err
 	}
 	c.W.OK()

@@ -2,6 +2,7 @@ package script
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -41,6 +42,7 @@ type run struct {
 	calls   int         // number of commands called so far
 	busy    *busyScript // the script's entry in the busyList, or nil
 
+	timedOut bool // the script was killed at busy-script-timeout
 	silent   bool // suppress redis.log, because the library's code has run before
 	inServer bool // control is outside Lua, running a command or serving other clients
 }
@@ -60,6 +62,7 @@ const yieldEvery = time.Millisecond
 var (
 	errKilledScript   = errors.New("Script killed by user with SCRIPT KILL.")
 	errKilledFunction = errors.New("Script killed by user with FUNCTION KILL.")
+	errTimedOut       = errors.New("Script killed because it exceeded busy-script-timeout. It has had no effect.")
 	errServerEnds     = errors.New("Script stopped because the server is shutting down.")
 )
 
@@ -124,20 +127,36 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, entry entryPoint, args 
 	st.Interrupt = rn.interrupter
 	ret, err, returned := rn.interpret(st, entry, args)
 	defer clear(ret) // otherwise a large result would stay in memory until the next script
-	sc.End()
-	if b := rn.run.busy; b != nil {
-		rn.busy.remove(exec.EngineOf(c).State, b)
+	var killed error
+	if rn.run.busy != nil {
+		killed = rn.endBusy(err)
+	} else {
+		sc.End()
 	}
-	killed := rn.run.killed()
 	rn.run = run{}
 	if !returned {
 		return command.ErrPanicked
 	}
 	if killed != nil {
-		c.Logf(logs.Notice, "%s", killed)
-		return command.ReplyError("ERR " + killed.Error() + errorLocation(err))
+		return killed
 	}
 	return replyWith(c, sc, ret, err)
+}
+
+// endBusy ends a script that has become busy. If the script was killed, it returns the reply. failure is the script's
+// own error, or nil.
+func (rn *runner) endBusy(failure *lua.Error) (killed error) {
+	r, engine := &rn.run, exec.EngineOf(rn.run.c)
+	rn.busy.seal(r.busy)
+	if why := r.killed(); why != nil {
+		engine.Logf(logs.Notice, "%s", why)
+		reply := command.ReplyError("ERR " + why.Error() + errorLocation(failure))
+		r.script.Discard(reply)
+		killed = reply
+	}
+	r.script.End()
+	rn.busy.remove(engine.State, r.busy)
+	return killed
 }
 
 // interpret runs the script's function. A panic in the interpreter fails only the script, with returned set to false,
@@ -204,8 +223,8 @@ func (rn *runner) interrupt() error {
 		r.began = now
 		return nil
 	}
-	limit := engine.Config.Int(config.BusyReplyThreshold)
-	if limit <= 0 || now.Sub(r.began) < time.Duration(limit)*time.Millisecond || now.Sub(r.yielded) < yieldEvery {
+	busyMillis := now.Sub(r.began).Milliseconds() - busyThreshold(engine)
+	if busyMillis < 0 || now.Sub(r.yielded) < yieldEvery {
 		r.script.GiveWay(now)
 		return nil
 	}
@@ -216,7 +235,19 @@ func (rn *runner) interrupt() error {
 	r.script.DetachIdle(rn.becomeBusy)
 	r.inServer = false
 	r.yielded = engine.Clock.Mono()
+	// Nothing else would end the outage: the group keeps its leader, because a script delays no heartbeat.
+	timeout := engine.Config.Int(config.BusyScriptTimeout)
+	if r.busy != nil && engine.Durability.Grouped() && timeout > 0 && busyMillis >= timeout {
+		r.timedOut = r.script.Kill()
+	}
 	return r.killed()
+}
+
+// busyThreshold returns after how many milliseconds a script is busy. With busy-reply-threshold 0 other clients get no
+// error, but probes must still learn that they wait.
+func busyThreshold(engine *exec.Engine) int64 {
+	const usual = 5000
+	return cmp.Or(engine.Config.Int(config.BusyReplyThreshold), usual)
 }
 
 // beforeCommand counts a command of the script, and periodically polls for interrupts. So even a script that spends
@@ -273,6 +304,8 @@ func (r *run) killed() error {
 	switch {
 	case !r.script.Killed():
 		return nil
+	case r.timedOut:
+		return errTimedOut
 	case r.name != "":
 		return errKilledFunction
 	}

@@ -1,13 +1,11 @@
 package script
 
 import (
-	"cmp"
 	"errors"
 	"time"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/sandbox"
 	"sigrun/internal/exec/session"
@@ -98,7 +96,7 @@ func (p *stepper) watchTime() error {
 		return errClientGone
 	}
 	engine := exec.EngineOf(p.run.c)
-	now, timeoutMillis := engine.Clock.Mono(), cmp.Or(engine.Config.Int(config.BusyReplyThreshold), 5000)
+	now, timeoutMillis := engine.Clock.Mono(), busyThreshold(engine)
 	switch {
 	case engine.State.ScriptsMustEnd():
 		return errServerEnds

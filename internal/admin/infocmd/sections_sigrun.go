@@ -6,6 +6,7 @@ import (
 
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/eviction/forecast"
 	"sigrun/internal/sys/offheap"
@@ -26,6 +27,7 @@ var sigrunRows = []row{
 	{"sigrun_parkings", num(func(r *report) int64 { return r.engine.Sessions.Waits.Parkings.Load() })},
 	{"sigrun_scripts_closed", num(func(r *report) int64 { return int64(r.totals.Scripts.Closed) })},
 	{"sigrun_scripts_open", num(func(r *report) int64 { return int64(r.totals.Scripts.Open) })},
+	{"sigrun_script_busy", flag(func(r *report) bool { return r.engine.State.Any(state.Busy | state.Debugging) })},
 	{"sigrun_memory_limited", flag(func(r *report) bool { return r.host.Machine.Limited })},
 	{"sigrun_go_heap_bytes", num(func(r *report) int64 { return r.mem.Heap })},
 	{"sigrun_go_live_bytes", num(func(r *report) int64 { return r.mem.Live })},

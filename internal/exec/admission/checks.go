@@ -157,7 +157,11 @@ func checkBusy(c *Checker, r *Request) error {
 	if r.Spec.Is(command.AllowBusy) {
 		return nil
 	}
-	return c.state.BusyError()
+	err := c.state.BusyError()
+	if err != nil && c.config.Int(config.BusyReplyThreshold) == 0 {
+		return r.Pause() // even PING waits, as in Valkey, so that Sentinel notices
+	}
+	return err
 }
 
 // helloChannel is the channel on which Sentinels announce themselves. They publish to it over the same connection as

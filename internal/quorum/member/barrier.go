@@ -57,6 +57,7 @@ type barrier struct {
 	net        *netio.Server
 	grown      event.Wakeup // wakes the goroutine that proposes
 	tryStep    func()       // proposes inline, unless a step of the node is running
+	stepDown   func(reason string)
 
 	maxUncommitted uint64 // writes wait while the feed has this many bytes that are not committed
 	groupCommit    groupCommit
@@ -133,6 +134,9 @@ func (b *barrier) Committed() uint64 {
 
 // IsLocal implements exec.QuorumGroup.
 func (b *barrier) IsLocal(c *command.Ctx) bool { return !Public(exec.SessionOf(c)) }
+
+// StepDown implements exec.QuorumGroup.
+func (b *barrier) StepDown(reason string) { b.stepDown(reason) }
 
 func (b *barrier) uncommitted() uint64 {
 	committed := b.Committed() // read first, or it could exceed the end that is read below

@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum"
 	"sigrun/internal/quorum/pipe"
@@ -87,6 +88,7 @@ func (d *driver) nodeConfig(members []quorum.Addr, from origin) quorum.Config {
 				Sharded:     cfg.Bool(config.QuorumSharded),
 				Priority:    int(cfg.Int(config.QuorumPriority)),
 				Stopping:    d.barrier.stopping.Load(),
+				Busy:        d.State.Any(state.Busy),
 				Downloaded:  d.tasks.downloaded.Load(),
 				RelayError:  relayError(d.router),
 				Users:       d.sharing.usersDigest(),
@@ -108,7 +110,7 @@ func (d *driver) connectParts(files persist.Group) {
 	d.barrier = &barrier{
 		config: d.Config, clock: d.Clock, feed: d.Feed, durability: d.Durability, local: d.Local, state: d.State,
 		net:   d.Net,
-		grown: event.NewWakeup(), tryStep: d.tryStep,
+		grown: event.NewWakeup(), tryStep: d.tryStep, stepDown: d.stepDown,
 
 		maxUncommitted: min(cmp.Or(uint64(d.BufferSize), quorum.DefaultMaxBehind), quorum.DefaultMaxBehind),
 	}

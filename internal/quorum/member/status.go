@@ -52,6 +52,8 @@ func (m *Member) Ready() error {
 	}
 	for _, member := range s.Members {
 		switch {
+		case member.Role == quorum.RoleLeader && member.Busy:
+			return errors.New("a slow script is running on the leader")
 		case member.ID != s.Self.ID:
 		case member.Role == quorum.RoleDown:
 			return errors.New("the member cannot reach the leader")

@@ -52,6 +52,12 @@ func testServer(r *rig) {
 			n.Run("DEBUG SLEEP 0.02")
 		}
 	})
+	r.fires("SigrunScriptBusy", n, func() {
+		n.Run("CONFIG SET busy-reply-threshold 10")
+		n.Dial().Send("EVAL", "while true do end", "0")
+	})
+	n.Run("SCRIPT KILL")
+	n.AwaitReply("PING", "+PONG")
 	exhaustLimits(r, n)
 	breakDisk(r, stored)
 

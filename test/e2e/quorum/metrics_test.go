@@ -13,12 +13,15 @@ import (
 
 // fetch returns the status and the text of a page at a server's metrics-port.
 func fetch(n *harness.Node, path string) (status int, text string) {
-	port := n.Do("CONFIG", "GET", "metrics-port").Elems[1].Text
+	return fetchAt(n.T(), n.Do("CONFIG", "GET", "metrics-port").Elems[1].Text, path)
+}
+
+func fetchAt(t testing.TB, port, path string) (status int, text string) {
 	response, err := http.Get("http://" + harness.Host + ":" + port + path)
-	testkit.NoError(n.T(), err)
+	testkit.NoError(t, err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
-	testkit.NoError(n.T(), err)
+	testkit.NoError(t, err)
 	return response.StatusCode, string(body)
 }
 

@@ -62,6 +62,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} runs more than one slow command a second."
           description: SLOWLOG GET lists the commands and their clients. If simple commands are slow, give the server more CPU.
+      - alert: SigrunScriptBusy
+        expr: sigrun_script_busy{job=~"sigrun.*"} == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "A script blocks all clients of {{ $labels.instance }}."
+          description: Run SCRIPT KILL or FUNCTION KILL. If the reply is UNKILLABLE, fail over to a replica, or run SHUTDOWN NOSAVE.
       - alert: SigrunSaveFailing
         expr: redis_rdb_last_bgsave_status{job=~"sigrun.*"} == 0
         for: 1m
@@ -287,7 +294,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} reports a quorum member that is down or lagging."
+          summary: "{{ $labels.instance }} reports a quorum member that is down, lagging or unhealthy."
           description: INFO quorum shows which member. Bring it back before you stop any other member.
       - alert: SigrunQuorumProblem
         expr: sigrun_quorum_problem{job=~"sigrun.*"} == 1
