@@ -55,6 +55,9 @@ var (
 	// ForResult makes a read wait for the result of other work: a search for the backfill of its index, PREFIXES for
 	// its scan, or a query for the replies of other cluster nodes.
 	ForResult = define(Reason{Name: "Result", Blocked: true, Unblockable: true})
+	// ForShards makes EXEC wait for the other shards' parts of its queries. Only EXEC itself can end its transaction,
+	// so nothing but the answers or cluster-node-timeout ends this wait.
+	ForShards = define(Reason{Name: "Shards", Blocked: true})
 )
 
 // The reasons for which a command continues with Wait.Then.

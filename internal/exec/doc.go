@@ -69,8 +69,8 @@
 //     script.Engine.RunsClosed).
 //  4. With the locks. Disk, if the command needs a value that is in the disk tier. A write brings the value back
 //     into memory, so above maxmemory it waits for room as well.
-//  5. In the handler. Memory or Eviction, if the command needs much memory. Keys, Result, Remote, Replicas,
-//     Task or Shutdown, if waiting is part of what the command does.
+//  5. In the handler. Memory or Eviction, if the command needs much memory. Keys, Result, Shards, Remote,
+//     Replicas, Task or Shutdown, if waiting is part of what the command does.
 //
 // So GET can wait for Pause, SlowCommand, Output and Disk, and SET also for Memory. Commands with the flag NoData, such
 // as PING and INFO, wait only for Pause and Output. Not all commands without keys have that flag: WAIT does not.

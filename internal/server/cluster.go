@@ -73,6 +73,8 @@ func wrapFanout(s *core, handlers map[string]command.Handler) {
 		local := handlers[name]
 		handlers[name] = func(c *command.Ctx) error { return s.slots.fanout.Run(c, rule, local) }
 	}
+	runQueue := handlers["exec"]
+	handlers["exec"] = func(c *command.Ctx) error { return s.slots.fanout.Exec(c, runQueue) }
 }
 
 // CheckNodeID implements replcmd.Server.

@@ -38,7 +38,7 @@ func (s *Service) Nodes() (me *topology.Node, others []*topology.Node) {
 func (s *Service) Ask(nodes []*topology.Node, db int, words ...string) []Answer {
 	ctx, cancel := context.WithTimeout(s.ctx, s.timeout())
 	defer cancel()
-	request := resp.AppendCommand(nil, words...)
+	request := request{resp.AppendCommand(nil, words...), 1}
 	answers := make([]Answer, len(nodes))
 	var asking sync.WaitGroup
 	for i, node := range nodes {

@@ -20,10 +20,12 @@ import (
 // change runs a write command locally and, unless it is rejected here, on the other primaries. It continues even if the
 // client disconnects.
 func (s *Service) change(c *command.Ctx, rule gather.Rule) error {
-	others := s.primaries(func(n *topology.Node) bool { return n != s.view.Myself && s.mustAnswer(n) })
+	others := s.otherPrimaries()
 	switch {
 	case len(others) == 0:
 		return rule.Part(c)
+	case c.Nested():
+		return errNested(c.Spec)
 	case s.view.Down:
 		return errDown
 	}
@@ -33,8 +35,13 @@ func (s *Service) change(c *command.Ctx, rule gather.Rule) error {
 	if own.refuses(rule) {
 		return own.failure()
 	}
-	r := s.send(c, others, s.timeout())
+	r := s.send(c, request{}.with(c.Argv...), others, s.timeout())
 	return r.await(c, nil, func(c *command.Ctx) error { return concludeChange(c, rule, own, others) })
+}
+
+// otherPrimaries returns an empty answer for each other node that has to apply a change.
+func (s *Service) otherPrimaries() []*answer {
+	return s.primaries(func(n *topology.Node) bool { return n != s.view.Myself && s.mustAnswer(n) })
 }
 
 // refuses reports whether the node failed to apply a change. An error that means "already applied" does not count.

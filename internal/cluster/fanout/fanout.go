@@ -5,11 +5,12 @@
 // primaries must run Sigrun. The nodes answer at different instants, and slots may move in between. So
 // each part says which slots it covers, and the query is repeated until they add up.
 //
-//	links.go   connections to the other nodes
-//	round.go   asking each node once, while the client is blocked and its loop is free
-//	query.go   repeating rounds until their parts hold each key exactly once
-//	change.go  changes for all primaries, also for those that join later
-//	ask.go     questions of background work
+//	links.go        connections to the other nodes
+//	round.go        asking each node once, while the client is blocked and its loop is free
+//	query.go        repeating rounds until their parts hold each key exactly once
+//	transaction.go  queries between MULTI and EXEC
+//	change.go       changes for all primaries, also for those that join later
+//	ask.go          questions of background work
 //
 // A node is an ordinary client of the other nodes. It logs in as a replica would, and then sends Options.ActForCommand
 // with the name of its own client's user. From then on the connection has that user's permissions, and its commands are
@@ -71,6 +72,8 @@ type Service struct {
 	view     *topology.View // changes with all partitions locked
 	links    links
 	password string // requirepass; changes with all partitions locked
+	// running is the transaction whose EXEC is under way, if it has queries. It has locked all partitions.
+	running *transaction
 
 	ctx     context.Context // cancelled by Close
 	cancel  context.CancelFunc
@@ -129,16 +132,14 @@ func (s *Service) Run(c *command.Ctx, rule gather.Rule, local command.Handler) e
 	if rule.Part == nil {
 		rule.Part = local
 	}
-	if c.Resumed != nil {
-		if r, ok := c.Resumed.Job.(*round); ok {
-			return r.resume(c)
-		}
+	if r := roundOf(c); r != nil {
+		return r.resume(c)
 	}
 
 	from := exec.SessionOf(c)
-	isChange, fromNode := rule.Merge == nil, from.Is(session.Node|session.Shard)
+	isChange, fromNode := rule.Merge == nil, from.Is(nodes)
 	switch {
-	case !c.MayBlock() || from.Is(session.Internal): // a transaction, a script, the AOF or the primary
+	case from.Is(replays):
 		return local(c)
 	case fromNode && isChange:
 		return local(c)
@@ -150,8 +151,27 @@ func (s *Service) Run(c *command.Ctx, rule gather.Rule, local command.Handler) e
 		return s.change(c, rule)
 	case s.hasAllKeys(), rule.Local != nil && rule.Local(c):
 		return local(c)
+	case c.Origin == command.FromTransaction:
+		return s.running.answer(c, rule)
+	case c.Nested():
+		return errNested(c.Spec)
 	}
 	return s.newQuery(rule).ask(c)
+}
+
+// The sessions whose commands are not fanned out.
+const (
+	replays = session.Internal | session.SlotImport // the AOF, the primary, or the source of a slot
+	nodes   = session.Node | session.Shard
+)
+
+// errNested refuses a command that has to wait for other nodes, where it cannot wait.
+func errNested(spec *command.Spec) error {
+	where := "a script"
+	if spec.Is(command.Write) {
+		where = "a transaction or a script"
+	}
+	return command.Errorf("ERR '%s' needs all shards of the cluster, so it cannot run in %s", spec.Name, where)
 }
 
 // lacksDefinitions reports whether this node is in a quorum group without slots. Such a group receives the current

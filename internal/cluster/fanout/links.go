@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
 )
 
 const (
@@ -59,9 +60,20 @@ type conn struct {
 	stopTimer func() // cancels the idle timeout
 }
 
-// do sends one command and returns its reply, which may be an error reply. It resends the command if the connection
+// request is a command, or the commands of a transaction.
+type request struct {
+	encoded  []byte
+	commands int
+}
+
+// with returns r with a further command.
+func (r request) with(argv ...[]byte) request {
+	return request{resp.AppendCommand(r.encoded, argv...), r.commands + 1}
+}
+
+// do sends a request and returns its reply, which may be an error reply. It resends the request if the connection
 // breaks.
-func (l *links) do(ctx context.Context, to destination, request []byte) (client.Reply, error) {
+func (l *links) do(ctx context.Context, to destination, request request) (client.Reply, error) {
 	p := l.acquire(to)
 	defer l.update(to, p, func() { p.users-- })
 	select {
@@ -79,8 +91,8 @@ func (l *links) do(ctx context.Context, to destination, request []byte) (client.
 	return reply, err
 }
 
-// try sends a command over c, or over a new connection if c is nil.
-func (l *links) try(ctx context.Context, to destination, p *pool, c *conn, request []byte) (client.Reply, error) {
+// try sends a request over c, or over a new connection if c is nil.
+func (l *links) try(ctx context.Context, to destination, p *pool, c *conn, request request) (client.Reply, error) {
 	var err error
 	if c == nil {
 		c, err = l.connect(ctx, to)
@@ -196,12 +208,16 @@ func (l *links) greeting(to destination) [][]string {
 	return append(login.Login(), actFor)
 }
 
-// exchange sends a request and reads its reply. It hangs up if that fails.
-func (c *conn) exchange(ctx context.Context, request []byte) (reply client.Reply, err error) {
+// exchange sends a request, and returns the first error reply or else the last reply. It hangs up if that fails.
+func (c *conn) exchange(ctx context.Context, request request) (reply client.Reply, err error) {
 	stop := context.AfterFunc(ctx, c.hangUp)
-	_, err = c.Socket.Write(request)
-	if err == nil {
-		reply, err = c.Receive()
+	_, err = c.Socket.Write(request.encoded)
+	for i := 0; i < request.commands && err == nil; i++ {
+		var next client.Reply
+		next, err = c.Receive()
+		if reply.Err == nil {
+			reply = next
+		}
 	}
 	if inTime := stop(); !inTime {
 		err = ctx.Err()

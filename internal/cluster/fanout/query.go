@@ -90,24 +90,49 @@ func writeRanges(w *resp.Writer, slots *hashslot.SlotSet) {
 // MIGRATE moves keys without changing the owner of their slot. So while a slot is migrating, the answers of a round are
 // valid only if the rounds before and after it show that no key has moved.
 type query struct {
-	*Service
-	rule     gather.Rule
-	deadline clock.Mono
-	extra    gather.Again    // arguments that the rule appends to the client's
-	targets  map[string]bool // IDs of migration targets, which may have keys but no slots
-	pause    time.Duration   // delay before the most recent retry
-	tracker  moveTracker
+	attempts
+	rule    gather.Rule
+	extra   gather.Again    // arguments that the rule appends to the client's
+	targets map[string]bool // IDs of migration targets, which may have keys but no slots
+	tracker moveTracker
 }
 
 func (s *Service) newQuery(rule gather.Rule) *query {
-	q := &query{Service: s, rule: rule, targets: map[string]bool{}}
+	q := &query{attempts: attempts{Service: s}, rule: rule, targets: map[string]bool{}}
 	q.renewDeadline()
 	return q
 }
 
-func (q *query) renewDeadline() { q.deadline = clock.Real.Mono().Add(q.timeout()) }
+// attempts spaces the rounds of one request, and bounds their time.
+type attempts struct {
+	*Service
+	deadline clock.Mono
+	pause    time.Duration // delay before the most recent retry
+}
 
-func (q *query) timeLeft() time.Duration { return q.deadline.Sub(clock.Real.Mono()) }
+func (a *attempts) renewDeadline() { a.deadline = clock.Real.Mono().Add(a.timeout()) }
+
+func (a *attempts) timeLeft() time.Duration { return a.deadline.Sub(clock.Real.Mono()) }
+
+const maxPause = 100 * time.Millisecond
+
+// backOff returns the pause before another round, or nil if the deadline is too close.
+func (a *attempts) backOff() *round {
+	a.pause = min(2*a.pause+time.Millisecond, maxPause)
+	if a.timeLeft() < 2*a.pause {
+		return nil
+	}
+	return &round{over: event.After(a.pause)}
+}
+
+// standsFor returns the node whose part this one computes. After READONLY, a replica answers in place of its primary.
+func (s *Service) standsFor(c *command.Ctx) *topology.Node {
+	me := s.view.Myself
+	if me.Replica && exec.SessionOf(c).Is(session.ReadOnly) && !s.view.HasOpenSlots() {
+		return me.Primary
+	}
+	return me
+}
 
 // ask starts a round. This node computes its own part while the others compute theirs.
 func (q *query) ask(c *command.Ctx) error {
@@ -117,11 +142,7 @@ func (q *query) ask(c *command.Ctx) error {
 		return errDown
 	}
 
-	// After READONLY, a replica answers in place of its primary.
-	here := v.Myself
-	if here.Replica && exec.SessionOf(c).Is(session.ReadOnly) && !v.HasOpenSlots() {
-		here = here.Primary
-	}
+	here := q.standsFor(c)
 	own := slices.IndexFunc(answers, func(a *answer) bool { return a.node == here })
 	if own >= 0 {
 		answers[own].own = true
@@ -146,27 +167,36 @@ func (q *query) ask(c *command.Ctx) error {
 
 // startRound asks the other nodes, and computes answers[own] unless own is negative.
 func (q *query) startRound(c *command.Ctx, answers []*answer, own int) *round {
-	argv := c.Argv
-	c.Argv = slices.Concat(argv, q.extra)
-	defer func() { c.Argv = argv }()
-	r := q.send(c, answers, q.timeLeft())
+	r := q.send(c, request{}.with(slices.Concat(c.Argv, q.extra)...), answers, q.timeLeft())
 	if own >= 0 {
-		answers[own].record(c, func(c *command.Ctx) error { return q.writePart(c, q.rule.Part) })
+		q.recordPart(c, answers[own], q.rule.Part, q.extra)
 	}
 	return r
 }
 
-const maxPause = 100 * time.Millisecond
+// recordPart computes this node's answer to the command of c, with extra arguments.
+func (s *Service) recordPart(c *command.Ctx, own *answer, part command.Handler, extra gather.Again) {
+	argv := c.Argv
+	c.Argv = slices.Concat(argv, extra)
+	defer func() { c.Argv = argv }()
+	own.record(c, func(c *command.Ctx) error { return s.writePart(c, part) })
+}
+
+// partsOf returns what the rule's Part has written in each answer.
+func partsOf(answers []*answer) []client.Reply {
+	parts := make([]client.Reply, len(answers))
+	for i, a := range answers {
+		parts[i] = a.reply.At(atPart)
+	}
+	return parts
+}
 
 // retry starts another round after a backoff. If the deadline is too close, it returns the error why instead.
 func (q *query) retry(c *command.Ctx, why error) error {
-	q.pause = min(2*q.pause+time.Millisecond, maxPause)
-	if q.timeLeft() < 2*q.pause {
-		return why
+	if pause := q.backOff(); pause != nil {
+		return pause.await(c, nil, q.ask)
 	}
-
-	pause := &round{over: event.After(q.pause)}
-	return pause.await(c, nil, q.ask)
+	return why
 }
 
 // conclude ends a round. It replies to the client if the answers cover each key exactly once, and otherwise asks again.
@@ -209,11 +239,7 @@ func (q *query) conclude(c *command.Ctx, answers []*answer) error {
 // merge merges the partial results and replies to the client. If the rule asks for the query to be repeated with extra
 // arguments, merge starts another round instead.
 func (q *query) merge(c *command.Ctx, answers []*answer) error {
-	parts := make([]client.Reply, len(answers))
-	for i, a := range answers {
-		parts[i] = a.reply.At(atPart)
-	}
-	err := q.rule.Merge(c, parts)
+	err := q.rule.Merge(c, partsOf(answers))
 	if c.Budget().ShouldWait() && errors.Is(err, budget.ErrMemory) {
 		return q.restartWith(c, func(c *command.Ctx) error { return q.merge(c, answers) })
 	}

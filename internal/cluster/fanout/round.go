@@ -72,6 +72,14 @@ type round struct {
 	resume  command.Handler // runs on the client's loop when nothing is pending
 }
 
+// roundOf returns the round that c has waited for, or nil.
+func roundOf(c *command.Ctx) (r *round) {
+	if c.Resumed != nil {
+		r, _ = c.Resumed.Job.(*round)
+	}
+	return r
+}
+
 // mustAnswer reports whether n owns slots or is reachable. An unreachable node without slots may be gone for good.
 func (s *Service) mustAnswer(n *topology.Node) bool { return !n.Slots.Empty() || s.Reachable(n.ID) }
 
@@ -94,18 +102,24 @@ func (s *Service) addrOf(n *topology.Node) string {
 	return n.DialAddr(s.Config.Bool(config.TLSReplication))
 }
 
-// send sends the command line to the other nodes, and does not wait.
-func (s *Service) send(c *command.Ctx, answers []*answer, timeout time.Duration) *round {
+// actingFor returns the state that a connection needs to act for the client of c.
+func actingFor(c *command.Ctx) destination {
+	from := exec.SessionOf(c)
+	return destination{
+		forClient: true, user: from.User().Name(), db: from.DB,
+		resp3: c.W.Proto3, valkey: c.Caller.WantsValkeyReplies(),
+	}
+}
+
+// send sends a request to the other nodes for the client of c, and does not wait.
+func (s *Service) send(c *command.Ctx, request request, answers []*answer, timeout time.Duration) *round {
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	r := &round{cancel: cancel}
 	r.over = r.last.Next()
 	r.pending.Store(1) // so that an early answer cannot end the round while we still send
 	defer r.arrived()
 
-	request := resp.AppendCommand(nil, c.Argv...)
-	from, isChange := exec.SessionOf(c), !c.Spec.Is(command.ReadOnly)
-	as := destination{forClient: true, user: from.User().Name(), db: from.DB, resp3: c.W.Proto3}
-	as.valkey = c.Caller.WantsValkeyReplies()
+	as, isChange := actingFor(c), c.Spec.Is(command.Write)
 	for _, a := range answers {
 		if a.own {
 			continue
@@ -142,8 +156,11 @@ func (r *round) await(c *command.Ctx, gone func(), resume command.Handler) error
 		Reason: command.ForResult, Until: r.over, Job: r, Ended: gone,
 		Timeout: command.TimeoutError(0, "UNBLOCKED Not all nodes have answered"),
 	}
-	if !c.Spec.Is(command.ReadOnly) { // this node has made its change, so the request cannot start again
+	switch {
+	case c.Spec.Is(command.Write): // this node has made its change, so the request cannot start again
 		wait.Reason, wait.Then = command.ForRemote, resume
+	case !c.Spec.Is(command.ReadOnly): // EXEC
+		wait.Reason = command.ForShards
 	}
 	return wait
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Rule describes how a command runs across shards. With Merge it is a query; without, it is a change that every primary
-// applies. The command's ordinary handler still runs in transactions, in scripts, and when one shard has all slots.
+// applies. The command's ordinary handler still runs when one shard has all slots.
 type Rule struct {
 	// Part writes one shard's partial result as a single reply, and skips keys in hidden hash slots. It runs with the
 	// client's arguments, database, protocol, user and reply format. If Part is nil, the ordinary handler is used. It
@@ -22,6 +22,8 @@ type Rule struct {
 	// Merge combines the shards' partial results into the reply. There is at least one part, each key is in exactly
 	// one, and all nodes get them in the same order. No partition is locked.
 	Merge MergeFunc
+	// Preliminary reports whether a part makes Merge return Again. It is nil if Merge never does.
+	Preliminary func(part client.Reply) bool
 	// Local, unless nil, reports whether the arguments of a query ask for the ordinary handler.
 	Local func(c *command.Ctx) bool
 

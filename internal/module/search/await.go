@@ -12,8 +12,8 @@ import (
 	"sigrun/internal/module/search/schema"
 )
 
-// backfillError reports that a query needs documents that the index's backfill has not indexed yet. Rerun catches it
-// and waits for the backfill.
+// backfillError reports that a query needs documents that the index has yet to get, from its backfill or its deferred
+// keys. Rerun catches it and waits for them.
 type backfillError struct{ index *Index }
 
 const errBackfilling = command.ReplyError("The index is still scanning existing keys. Try again later")
@@ -45,7 +45,8 @@ func (s *Service) Rerun(run command.Handler) command.Handler {
 		case !waits:
 			return err
 		case c.Tx.Locks.All():
-			ix.backfill.finish(c.Tx)
+			for ix.catchUp(c.Tx) {
+			}
 			return run(c)
 		case c.MayBlock():
 			s.background.wake()
@@ -59,41 +60,25 @@ func startAgain(until event.Event) *command.Wait {
 	return &command.Wait{Reason: command.ForResult, Until: until, Timeout: command.TimeoutError(0, timedOut)}
 }
 
-// Ready must precede the use of the index for a query. If the query depends on a running backfill, it returns the
-// error that Rerun waits on.
+// Ready must precede the use of the index for a query. If the query depends on documents that are still being indexed,
+// it returns the error that Rerun waits on.
 func (v *View) Ready(root *query.Node) error {
-	v.partial = v.partial || v.lacksDeferred
-	sc := v.scan
-	def, argv := v.Index().Schema(), v.ctx.Argv[2:]
-	if sc == nil || !sc.isNeeded(def, argv, root.DependsOn) {
-		return nil
-	}
-
-	halted := sc.halted(v.service.Memory) != nil
+	memory := v.service.Memory
+	needsScan := v.scan != nil && v.scan.isNeeded(v.Index().Schema(), v.ctx.Argv[2:], root)
 	switch {
-	case halted && sc.isOptional(def, argv, root):
-		v.lacksNewFields = true
-	case halted:
+	case needsScan && v.scan.halted(memory) != nil, v.lacksDeferred && v.index.deferred.halted():
 		v.partial = true
-	case !v.request.Resumed:
+	case (needsScan || v.lacksDeferred) && !v.request.Resumed:
 		return backfillError{v.index}
 	}
 	return nil
 }
 
 // isNeeded reports whether a command depends on fields that the scan is still indexing. argv is the arguments after the
-// index name. dependsOn reports whether the command's query depends on a field.
-func (sc *scan) isNeeded(s *schema.Schema, argv [][]byte, dependsOn func(*schema.Field) bool) bool {
+// index name.
+func (sc *scan) isNeeded(s *schema.Schema, argv [][]byte, root *query.Node) bool {
 	pending := s.Fields[sc.completeFields:]
-	return sc.completeFields == 0 || mentions(argv, pending) || slices.ContainsFunc(pending, dependsOn)
-}
-
-// isOptional reports whether a command that needs the scan can still run without the new fields. That is so if it does
-// not name them, and its words search all text fields, some of which are fully indexed. It then finds at least what it
-// found before the fields were added.
-func (sc *scan) isOptional(s *schema.Schema, argv [][]byte, root *query.Node) bool {
-	complete := s.Fields[:sc.completeFields]
-	return slices.ContainsFunc(complete, root.SearchesImplicitly) && !sc.isNeeded(s, argv, root.NamesField)
+	return sc.completeFields == 0 || mentions(argv, pending) || slices.ContainsFunc(pending, root.DependsOn)
 }
 
 // mentions reports whether the arguments name one of the fields, as SORTBY or GROUPBY would.

@@ -109,7 +109,7 @@ func (b *background) maintain(t *keyspace.Txn, ix *Index) (more bool) {
 	t.SetNow(t.Keyspace().Time.Read().Milli())
 	t.Select(ix.db)
 	deadline := clock.Real.Mono().Add(maxWorkerLockTime)
-	for ix.deferred.indexOne(t) || ix.backfill.step(t) {
+	for ix.catchUp(t) {
 		if clock.Real.Mono() > deadline {
 			return true
 		}

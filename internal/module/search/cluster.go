@@ -96,6 +96,9 @@ func asArgs(words []string) (argv [][]byte) {
 	return argv
 }
 
+// HasOnlyCorpus reports whether a cluster shard has answered with its term statistics instead of results.
+func HasOnlyCorpus(part client.Reply) bool { return !part.At(atCorpus).Nil }
+
 // MergeFunc writes the final reply. contents holds what the callback of ReadPart wrote on each cluster shard.
 type MergeFunc func(v *View, contents []client.Reply) error
 
@@ -112,8 +115,8 @@ func (s *Service) Merge(c *command.Ctx, ix *Index, r *Request, parts []client.Re
 			return command.Errorf("Index `%s` differs between the nodes. "+
 				"Repeat its last change, or drop it and create it again", c.Arg(1))
 		}
-		if corpus := part.At(atCorpus); !corpus.Nil {
-			sum.addCorpus(command.NewArgs(asArgs(corpus.Texts())))
+		if HasOnlyCorpus(part) {
+			sum.addCorpus(command.NewArgs(asArgs(part.At(atCorpus).Texts())))
 		}
 		contents = append(contents, part.At(atContent))
 		warnings = append(warnings, part.At(atWarnings).Texts()...)

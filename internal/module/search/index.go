@@ -26,6 +26,7 @@ type Index struct {
 	service   *Service
 	db        int
 	dropped   atomic.Bool
+	gaps      atomic.Uint64 // how often documents have been left out for lack of memory
 	backfill  backfill
 	deferred  deferred
 	log       indexLog
@@ -125,21 +126,29 @@ func (ix *Index) Unindexed(t *keyspace.Txn) (keys [][]byte) {
 
 // tryPut indexes o and returns by how many bytes the index has grown. The caller has locked the index. If o exceeds
 // limit, tryPut changes nothing and returns done == false, unless o also exceeds m.ordinaryLimit. Such a large document
-// counts as an indexing failure.
+// is set aside, so that it does not hold up the others.
 func (ix *Index) tryPut(
 	o value.Object, now clock.UnixMilli, limit index.MemoryLimit, m Memory,
 ) (grown int64, done bool) {
-	before := ix.Size()
-	if o.Cold() { // cold values are never indexed; see cold.go
-		ix.Delete(o.Rec.Key())
-	} else if !ix.Put(o, now, limit) {
-		if ix.Fits(o, now, m.ordinaryLimit()) {
-			return 0, false
-		}
-		ix.RejectTooLarge(o.Rec.Key())
+	key, before := o.Rec.Key(), ix.Size()
+	switch {
+	case o.Cold(): // cold values are never indexed; see cold.go
+		ix.Delete(key)
+		ix.deferred.remove(key)
+	case ix.Put(o, now, limit):
+		ix.deferred.remove(key)
+	case ix.Fits(o, now, m.ordinaryLimit()):
+		return 0, false
+	default:
+		ix.Delete(key)
+		ix.deferred.add(string(key), newShortage(key, limit).needed, m)
 	}
 	return ix.Size() - before, true
 }
+
+// catchUp indexes a few of the documents that ix lacks, and reports whether it can go on. t has selected the index's
+// database, and has locked all partitions or none.
+func (ix *Index) catchUp(t *keyspace.Txn) bool { return ix.deferred.indexOne(t) || ix.backfill.step(t) }
 
 // lockAndTryPut locks the index and calls tryPut.
 func (ix *Index) lockAndTryPut(
@@ -171,8 +180,7 @@ func (l *indexLog) noteFailures(f index.Failures, now clock.UnixMilli) {
 	if f.Count <= l.failures || now.MillisSince(l.failuresAt) < time.Minute.Milliseconds() {
 		return
 	}
-	const line = "Search index %q skipped %d documents that do not match its schema or are too large for the " +
-		"available memory."
+	const line = "Search index %q skipped %d documents that do not match its schema."
 	s, name := l.index.service, l.index.Schema().Name
 	count := f.Count - l.failures
 	if s.Config.Bool(config.HideUserDataFromLog) {

@@ -14,9 +14,9 @@ import (
 //   - A write may go as far beyond maxmemory as any command. Eviction then follows.
 //   - A load may go a little beyond it, so that a full cache gets its indexes back.
 //
-// If a document above ordinaryLimit does not fit, it counts as an indexing failure, like a value of the wrong type. If
-// a smaller ("ordinary") document does not fit, the server is out of memory. Then a backfill halts, a write defers the
-// document, and queries report that the index is incomplete.
+// If a document does not fit, a backfill halts, a write defers the document, and queries report that the index is
+// incomplete. A document above ordinaryLimit may not fit for a long time, so a backfill or a load defers it too, and
+// goes on with the smaller ("ordinary") ones.
 
 // Memory limits for indexing. A divisor d stands for the fraction 1/d.
 const (

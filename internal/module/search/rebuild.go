@@ -122,11 +122,12 @@ func (r *rebuilder) byGrowth(x, y *Index) int {
 // giveUp empties an index that has exceeded maxmemory, and starts a backfill, which halts below maxmemory.
 func (r *rebuilder) giveUp(ix *Index) {
 	r.service.Logf(logs.Warning, "Search index %q does not fit into maxmemory, "+
-		"so some documents will not be indexed. Raise maxmemory to index them.",
+		"so it is incomplete. Raise maxmemory to index the rest.",
 		ix.Schema().Name)
 	delete(r.building, ix)
 	ix.Lock()
 	ix.Clear()
+	ix.gaps.Add(1)
 	ix.Unlock()
 	ix.backfill.scan.Store(new(scan))
 }

@@ -40,6 +40,7 @@ type Request struct {
 	scoring scorerInputs
 	schema  *schema.Schema   // if set, used instead of the index's current schema
 	corpus  *searcher.Corpus // cluster-wide term statistics; nil outside a cluster
+	gaps    uint64           // Index.gaps when the query began
 	slop    int
 	in      inOptions
 	given   struct{ language, dialect bool } // whether the client gave these options

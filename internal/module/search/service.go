@@ -69,7 +69,7 @@ type Service struct {
 	loads         atomic.Uint64 // how many loads have begun
 	valueSets     atomic.Int32  // number of open valueSets across all indexes
 
-	backfillStopped event.Signal // fires when the backfill of any index has ended, or has halted for lack of memory
+	backfillStopped event.Signal // fires when any index has caught up with its keys, or has halted for lack of memory
 }
 
 // New returns a service without indexes.

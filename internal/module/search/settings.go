@@ -38,8 +38,8 @@ var scorers = config.Enum(
 var (
 	SettingTimeout    = define("search-timeout", large, "500", mutable)
 	SettingMaxTimeout = define("search-max-timeout", number, "0", mutable)
-	SettingOnOOM      = define("search-on-oom", config.Enum("return", "fail", "ignore"), "return", mutable)
-	SettingOnTimeout  = define("search-on-timeout", config.Enum("return", "fail", "return-strict"), "return", mutable)
+	SettingOnOOM      = define("search-on-oom", config.Enum("return", "fail", "ignore"), "fail", mutable)
+	SettingOnTimeout  = define("search-on-timeout", config.Enum("return", "fail", "return-strict"), "fail", mutable)
 
 	SettingDefaultDialect = define("search-default-dialect", config.Integer(1, MaxDialect), "1", mutable)
 	SettingDefaultScorer  = define("search-default-scorer", scorers, "BM25STD", mutable)

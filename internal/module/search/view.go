@@ -28,13 +28,12 @@ type View struct {
 	best    [10]collector.Hit // buffer for the default page of FT.SEARCH
 
 	// These fields are reset for each attempt at the query.
-	matches        []*searcher.Matches
-	scan           *scan    // the backfill that was running at the snapshot, or nil
-	lacksDeferred  bool     // some keys were not indexed at the snapshot, for lack of memory
-	reported       []string // the warnings of all cluster shards, while their parts are merged
-	partial        bool     // the index lacks documents that the query depends on
-	lacksNewFields bool     // matches in newly added fields may be missing
-	opened         uint64   // the id of the document in source, unless the reader has unlocked its partition since
+	matches       []*searcher.Matches
+	scan          *scan    // the backfill that was running at the snapshot, or nil
+	lacksDeferred bool     // some keys were not indexed at the snapshot, for lack of memory
+	reported      []string // the warnings of all cluster shards, while their parts are merged
+	partial       bool     // the index lacks documents that the query depends on
+	opened        uint64   // the id of the document in source, unless the reader has unlocked its partition since
 }
 
 var views arena.Pool[View]
@@ -105,7 +104,11 @@ func (v *View) attempt(p precaution, f func(*View) error) (err error) {
 	r.open(p, v.request.Resumed)
 	v.matches, v.reported, v.opened = nil, nil, 0
 	v.scan, v.lacksDeferred = v.index.backfill.scan.Load(), v.index.deferred.any()
-	v.partial, v.lacksNewFields = false, false
+	if !v.request.Resumed {
+		v.request.gaps = v.index.gaps.Load()
+	}
+	// A cursor does not return a document that has left the index since it began, even if that is back by now.
+	v.partial = !r.merges && v.request.gaps != v.index.gaps.Load()
 	v.start()
 	if r.merges {
 		r.close() // merging needs only the schema

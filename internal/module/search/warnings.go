@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
 	"sigrun/internal/command"
 	"sigrun/internal/sys/budget"
@@ -34,7 +35,7 @@ func (v *View) incomplete() (reasons []string) {
 			reasons = append(reasons, v.request.subquery(i).label(truncated))
 		}
 	}
-	if v.partial || v.lacksNewFields {
+	if v.partial {
 		reasons = append(reasons, partial)
 	}
 	return reasons
@@ -64,6 +65,11 @@ func (v *View) finalError(err error, canWarn bool) error {
 	if len(reasons) > 0 {
 		v.index.Usage.Incomplete.Add(1)
 	}
+	for _, why := range v.reported { // the settings of a cluster shard may allow what those of this node do not
+		if why == timedOut || why == partial || strings.HasPrefix(why, truncated) {
+			reasons = append(reasons, why)
+		}
+	}
 	for _, why := range reasons {
 		switch {
 		case why == partial && v.refusesPartialIndex(canWarn):
@@ -79,14 +85,12 @@ func (v *View) refusesPartialIndex(canWarn bool) bool {
 	switch v.service.Config.Text(SettingOnOOM) {
 	case "fail":
 		return true
-	case "return": // lacksNewFields does not count: a query that worked before FT.ALTER goes on working
-		return v.partial && !canWarn
+	case "return":
+		return !canWarn
 	}
 	return false
 }
 
 func (v *View) refusesPartialResult(canWarn bool) bool {
-	// FT.PROFILE does not fail, because its reply reports the timeout.
-	mustFail := v.service.Config.Text(SettingOnTimeout) == "fail" && v.request.Profiler == nil
-	return v.cutShort() || !canWarn || mustFail
+	return v.cutShort() || !canWarn || v.service.Config.Text(SettingOnTimeout) == "fail"
 }

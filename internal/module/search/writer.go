@@ -50,11 +50,10 @@ func (w *writer) put(ix *Index, o value.Object, now clock.UnixMilli) {
 	grown, done := ix.tryPut(o, now, w.limit, w.memory)
 	if !done {
 		ix.Delete(key)
-		ix.deferred.add(string(key), w.memory)
+		ix.deferred.add(string(key), 0, w.memory)
 		return
 	}
 	w.limit.Kept -= grown
 	w.limit.Peak -= grown
-	ix.deferred.remove(key)
 	ix.backfill.changed(key)
 }

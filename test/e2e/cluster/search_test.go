@@ -192,17 +192,6 @@ func TestSearchAnswersLikeOneServer(t *testing.T) {
 	w.checkValkeyReplies()
 	expect(t, w.Nodes[0].Run("FT.PROFILE i SEARCH QUERY * NOCONTENT"), fmt.Sprintf(":%d\r\n", documents))
 
-	var inScripts, inTransactions int64
-	for _, n := range w.Primaries() {
-		inScripts += n.Do("EVAL", "return server.call('FT.SEARCH', 'i', '*')[1]", "0").Int()
-		replies := n.Client().Pipeline([]string{"MULTI"}, countAll, []string{"EXEC"})
-		inTransactions += replies[2].Elems[0].Elems[0].Int()
-	}
-	if inScripts != documents || inTransactions != documents {
-		t.Errorf("the shards have %d documents in scripts and %d in transactions, want %d",
-			inScripts, inTransactions, documents)
-	}
-
 	w.Nodes[0].Run("FT.DROPINDEX i DD")
 	w.Nodes[1].Run("FT.DROPINDEX j DD")
 	for _, n := range w.Nodes {
@@ -304,7 +293,7 @@ func TestSearchIsCompleteOrFails(t *testing.T) {
 	w := newTwins(t, 2, 2)
 	near, far := w.Nodes[0], w.Nodes[1]
 	all := fmt.Sprintf(":%d\r\n", documents)
-	locally := func(n *harness.Node, line string) { pipeline(n.Client(), "MULTI", line, "EXEC") }
+	locally := func(n *harness.Node, line string) { pipeline(n.Dial(), "FT._FANOUT default", line) }
 
 	locally(near, "FT.ALTER i SCHEMA ADD x TAG")
 	expect(t, near.Try(countAll...), "differs between the nodes")

@@ -21,7 +21,7 @@ func TestTemporaryIndexLivesWhileAnyNodeUsesIt(t *testing.T) {
 	uses := map[string]func(){
 		"written":   func() { first.Try("HSET", "written:{b}", "n", "1") },
 		"explained": func() { second.Try("FT.EXPLAIN", "explained", "*") },
-		"scripted":  func() { first.Try("EVAL", "return server.call('FT.SEARCH', 'scripted', '*')", "0") },
+		"scripted":  func() { first.Try("EVAL", "return server.call('FT.SEARCH', 'scripted', '*', 'LOCALONLY')", "0") },
 		"replica":   func() { replica.Try("FT.SEARCH", "replica", "*") },
 	}
 	define := func(name string) {

@@ -369,6 +369,12 @@ func TestSearchAndFunctionsSpanTheShards(t *testing.T) {
 	countAll(other, "before")
 	other.Run("FT.CREATE after PREFIX 1 doc: SCHEMA n NUMERIC")
 	countAll(coordinator, "after")
+	scored := []string{"FT.SEARCH", "after", "*", "WITHSCORES"}
+	for _, reply := range other.Dial().Pipeline([]string{"MULTI"}, scored, scored, []string{"EXEC"})[3].Elems[:2] {
+		if reply.IsError() || reply.Elems[0].Int() != 100 {
+			t.Errorf("a search in a transaction = %v, want 100 documents", reply)
+		}
+	}
 
 	coordinator.Run("ACL SETUSER limited on nopass +@all ~other:*")
 	limited := coordinator.Dial()

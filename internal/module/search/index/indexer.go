@@ -43,7 +43,6 @@ func (w *indexer) release() {
 var (
 	errNotAdmitted = errors.New("the key has another type, or fails the filter")
 	errOverLimit   = errors.New("the document needs too much memory")
-	errTooLarge    = errors.New("The document is too large to index in the available memory")
 )
 
 // Accepts reports whether Put would make a document of o. It changes nothing.
@@ -57,9 +56,6 @@ func (x *Index) Fits(o value.Object, now clock.UnixMilli, limit MemoryLimit) (fi
 	x.Health.try(func() { fits = newIndexer(x, limit).dryRun(o, now) != errOverLimit })
 	return fits
 }
-
-// RejectTooLarge removes the document of key from the index, and records that it needs too much memory.
-func (x *Index) RejectTooLarge(key []byte) { x.Reject(key, errTooLarge) }
 
 // Reject leaves the document of a key out, and counts that as a failure.
 func (x *Index) Reject(key []byte, why error) {

@@ -113,30 +113,16 @@ func (n *Node) restrict(m schema.Mask) {
 }
 
 // DependsOn reports whether the matches of n depend on a field.
-func (n *Node) DependsOn(f *schema.Field) bool { return n.NamesField(f) || n.SearchesImplicitly(f) }
-
-// NamesField reports whether the query restricts one of its parts to f, alone or with other fields.
-func (n *Node) NamesField(f *schema.Field) bool {
+func (n *Node) DependsOn(f *schema.Field) bool {
 	switch {
 	case n.Kind >= Tags && n.Field == f.Name:
 		return true
 	case n.Kind == Tags:
 		return false
 	case n.Kind.isText():
-		return n.Mask != schema.AllFields && n.Mask.Intersects(f.Mask)
+		return n.Mask.Intersects(f.Mask)
 	}
-	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.NamesField(f) })
-}
-
-// SearchesImplicitly reports whether the query has a word that names no field and therefore searches f.
-func (n *Node) SearchesImplicitly(f *schema.Field) bool {
-	switch {
-	case n.Kind == Tags:
-		return false
-	case n.Kind.isText():
-		return n.Mask == schema.AllFields && n.Mask.Intersects(f.Mask)
-	}
-	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.SearchesImplicitly(f) })
+	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.DependsOn(f) })
 }
 
 // stopWords returns the node of a clause that has only stop words. No document has those, so all documents meet the

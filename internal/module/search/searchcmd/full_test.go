@@ -77,15 +77,15 @@ func TestSearchDefersWritesOnAFullServer(t *testing.T) {
 	c.expect("INFO search", "search_OOM_indexing_failures_indexes_count:0")
 }
 
-func TestSearchSaysWhenItHasForgottenDeferredKeys(t *testing.T) {
+func TestSearchFindsDeferredKeysThatItHasForgotten(t *testing.T) {
 	c := startSearch(t)
 	c.run("FT.CREATE i SCHEMA t TEXT")
 	c.leaveRoom(1 << 20)
 	c.MustDo("EVAL", `for i = 1, 800 do
 		server.call('HSET', i .. string.rep('k', 20000), 't', 'all')
 	end`, "0")
-	c.expect("CONFIG SET maxmemory 0; FT.SEARCH i all LIMIT 0 0", "-OOM "+partialData)
-	c.expect("FT.ALTER i SCHEMA ADD n NUMERIC; FT.SEARCH i all LIMIT 0 0", "*[:800]")
+	c.expect("FT.SEARCH i all LIMIT 0 0", "-OOM "+partialData)
+	c.expect("CONFIG SET maxmemory 0; FT.SEARCH i all LIMIT 0 0", "*[:800]")
 }
 
 func TestSearchDropSparesSkippedKeys(t *testing.T) {
@@ -126,10 +126,10 @@ func TestSearchAlterKeepsAnIndexInServiceInAFullCache(t *testing.T) {
 	c.fillCache()
 	before := c.run("DBSIZE").Int()
 	c.expect("FT.ALTER i SCHEMA ADD t TEXT; FT.SEARCH i @t:all", "-OOM "+partialData)
-	for _, query := range []string{"old", "@title:old", "'@title:(old|new) @n:[1 inf]'", "* SORTBY n"} {
+	for _, query := range []string{"@title:old", "'@title:(old|new) @n:[1 inf]'", "* SORTBY n"} {
 		c.expect("FT.SEARCH i "+query+" LIMIT 0 0", "*[:1000]")
 	}
-	for _, query := range []string{"@title|t:old", "'old @t:(a b)'", "old INFIELDS 1 t", "old SORTBY t"} {
+	for _, query := range []string{"old", "@title|t:old", "'old @t:(a b)'", "old INFIELDS 1 t", "old SORTBY t"} {
 		c.expect("FT.SEARCH i "+query, "-OOM "+partialData)
 	}
 	if after := c.run("DBSIZE").Int(); before-after > 200 {
@@ -137,9 +137,9 @@ func TestSearchAlterKeepsAnIndexInServiceInAFullCache(t *testing.T) {
 	}
 
 	c.Hello(3)
-	c.expect("FT.SEARCH i old LIMIT 0 0", `+warning *[+"`+partialData)
+	c.expect("FT.SEARCH i old", "-OOM "+partialData)
+	c.expect("CONFIG SET search-on-oom return; FT.SEARCH i old LIMIT 0 0", `+warning *[+"`+partialData)
 	if got := testkit.Show(c.run("FT.SEARCH i @title:old LIMIT 0 0")); strings.Contains(got, partialData) {
 		t.Errorf("query of a fully indexed field = %s, want no partial data warning", got)
 	}
-	c.expect("CONFIG SET search-on-oom fail; FT.SEARCH i old", "-OOM "+partialData)
 }

@@ -70,6 +70,11 @@ func handlers(svc *search.Service) map[string]command.Handler {
 // gatherRules says how the commands work across the cluster shards.
 func gatherRules(svc *search.Service) map[string]gather.Rule {
 	q, p := queryCommands{svc}, aggregatecmd.New(svc)
+	scored := func(part queryHandler, merge gather.MergeFunc, local func(*command.Ctx) bool) gather.Rule {
+		return gather.Rule{
+			Part: svc.Rerun(unprofiled(part)), Merge: merge, Local: local, Preliminary: search.HasOnlyCorpus,
+		}
+	}
 	return map[string]gather.Rule{
 		"ft.create":      {Already: errExists.Error()},
 		"ft.alter":       {Already: "Duplicate field"},
@@ -81,10 +86,10 @@ func gatherRules(svc *search.Service) map[string]gather.Rule {
 		"ft.dictadd":     {},
 		"ft.dictdel":     {},
 
-		"ft.search":     {Part: svc.Rerun(unprofiled(q.searchPart)), Merge: q.mergeSearch, Local: q.isLocalSearch},
-		"ft.aggregate":  {Part: svc.Rerun(unprofiled(p.AggregatePart)), Merge: p.MergeAggregate},
-		"ft.hybrid":     {Part: svc.Rerun(unprofiled(p.HybridPart)), Merge: p.MergeHybrid},
-		"ft.profile":    {Part: svc.Rerun(q.profilePart), Merge: q.mergeProfile},
+		"ft.search":     scored(q.searchPart, q.mergeSearch, q.isLocalSearch),
+		"ft.aggregate":  scored(p.AggregatePart, p.MergeAggregate, nil),
+		"ft.hybrid":     scored(p.HybridPart, p.MergeHybrid, nil),
+		"ft.profile":    {Part: svc.Rerun(q.profilePart), Merge: q.mergeProfile, Preliminary: profilesOnlyCorpus},
 		"ft.spellcheck": {Part: svc.Rerun(q.spellCheckPart), Merge: mergeSpellCheck},
 		"ft.tagvals":    {Merge: gather.Union},
 		"ft.info":       {Merge: mergeInfo, Local: isLocalInfo},

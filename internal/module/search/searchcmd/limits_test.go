@@ -126,7 +126,7 @@ func TestSearchHaltedScanSparesTheRest(t *testing.T) {
 	c.expect("FT.DROPINDEX j DD; KEYS *", `*["misfit"]`)
 }
 
-func TestSearchLeavesOutADocumentThatNeedsTooMuch(t *testing.T) {
+func TestSearchFailsWhileADocumentNeedsTooMuch(t *testing.T) {
 	c := startSearch(t, "--maxmemory", "20mb")
 	const graph = "VECTOR HNSW 8 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 M 4096"
 	long := strconv.Quote(strings.Repeat("x", 1<<19))
@@ -139,8 +139,10 @@ func TestSearchLeavesOutADocumentThatNeedsTooMuch(t *testing.T) {
 		schema, value := test[0], test[1]
 		c.run("FLUSHALL; FT.CREATE i ON JSON %s; JSON.SET small $ {}; JSON.SET large $ {}", schema)
 		c.MustDo("JSON.SET", "large", "$.t", value)
-		c.expect("FT.SEARCH i * NOCONTENT", `*[:1 "small"]`)
-		c.expect("FT.INFO i", tooLarge+`" +"last indexing error key" "large"`)
+		c.expect("FT.SEARCH i * NOCONTENT", "-OOM "+partialData)
+		c.expect("FT.INFO i", `+"last indexing error key" "large"`)
+		c.expect("CONFIG SET search-on-oom ignore; FT.SEARCH i * NOCONTENT", `*[:1 "small"]`)
+		c.run("CONFIG SET search-on-oom fail")
 		c.expect("JSON.SET large $ {}; FT.SEARCH i * LIMIT 0 0", "*[:2]")
 	}
 }

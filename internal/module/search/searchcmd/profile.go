@@ -91,6 +91,8 @@ func (f queryCommands) profilePart(c *command.Ctx) error {
 	return err
 }
 
+func profilesOnlyCorpus(part client.Reply) bool { return search.HasOnlyCorpus(part.At(0)) }
+
 // appendSecond wraps the reply that begins at mark in a two-element array, with tree as the second element.
 func appendSecond(w *resp.Writer, mark int, tree any) {
 	write(w, tree)

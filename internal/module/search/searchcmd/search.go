@@ -43,7 +43,11 @@ func (f queryCommands) parseSearch(c *command.Ctx, profiler *search.Profiler) (*
 	s := &searchArgs{request: f.svc.NewRequestFor(c, c.Arg(2))}
 	s.request.Profiler = profiler
 	a := c.Args(3)
-	s.parse(&a, int(f.svc.Config.Int(search.SettingMaxSearchResults)))
+	maxResults := int(f.svc.Config.Int(search.SettingMaxSearchResults))
+	s.parse(&a, maxResults)
+	if !f.svc.Config.IsDefault(search.SettingMaxSearchResults) { // only a limit that somebody has set cuts a page short
+		s.count = min(s.count, maxResults-s.offset)
+	}
 	if a.Err() != nil {
 		return nil, nil, a.Err()
 	}

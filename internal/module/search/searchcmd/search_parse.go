@@ -42,7 +42,7 @@ func (s *searchArgs) parse(a *command.Args, maxResults int) {
 		case a.Flag("NOCONTENT"):
 			s.noContent = true
 		case a.Flag("LIMIT"):
-			s.parseLimit(a, maxResults)
+			s.offset, s.count = args.Limit(a, maxResults, maxResults)
 		case a.Flag("RETURN"):
 			s.parseReturn(a)
 		case a.Flag("SORTBY"):
@@ -75,12 +75,6 @@ func (s *searchArgs) parse(a *command.Args, maxResults int) {
 	if s.explain && !s.scores {
 		a.Failf("EXPLAINSCORE must be accompanied with WITHSCORES")
 	}
-}
-
-// parseLimit takes "offset count". The page ends at result number maxResults at the latest.
-func (s *searchArgs) parseLimit(a *command.Args, maxResults int) {
-	s.offset, s.count = args.Limit(a, maxResults, maxResults)
-	s.count = min(s.count, maxResults-s.offset)
 }
 
 func (s *searchArgs) parseSortBy(a *command.Args) {

@@ -150,10 +150,11 @@ func TestSearchIsCompleteOrSaysSo(t *testing.T) {
 	c.expect(slow, "-Timeout limit was reached")
 	c.expect("FT.CONFIG SET MAXEXPANSIONS 5; FT.SEARCH i w1*", "-Max prefix expansions")
 	c.Hello(3)
-	c.expect(slow, `+warning *[+"Timeout limit was reached"]`)
+	c.expect(slow, "-Timeout limit was reached")
+	c.expect("FT.SEARCH i w1*", "-Max prefix expansions")
+	c.expect("FT.CONFIG SET ON_TIMEOUT RETURN; "+slow, `+warning *[+"Timeout limit was reached"]`)
 	c.expect("FT.SEARCH i w1*", `+warning *[+"Max prefix expansions`)
-	c.expect("FT.CONFIG SET ON_TIMEOUT FAIL; "+slow, "-Timeout limit was reached")
-	c.expect("INFO search", "search_incomplete_queries:5")
+	c.expect("INFO search", "search_incomplete_queries:6")
 }
 
 // No scan advances during a transaction, unless a query finishes it.
