@@ -14,9 +14,14 @@ import (
 // It replaces itself with the command that the arguments mean.
 func runEntrypoint(name string, args []string) int {
 	argv := containerCommand(args, os.Getenv)
+	added, err := containerVariables(argv, os.LookupEnv)
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)
+		return 1
+	}
 	program, err := exec.LookPath(argv[0])
 	if err == nil {
-		err = syscall.Exec(program, argv, os.Environ())
+		err = syscall.Exec(program, argv, append(os.Environ(), added...))
 	}
 	fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)
 	return 127 // a shell's status for "command not found"
@@ -29,15 +34,29 @@ func containerCommand(args []string, getenv func(string) string) []string {
 	if server == nil {
 		return args
 	}
-	args = slices.Concat(args, strings.Fields(getenv("VALKEY_EXTRA_FLAGS")), strings.Fields(getenv("REDIS_ARGS")))
+	for _, name := range []string{"VALKEY_EXTRA_FLAGS", "REDIS_EXTRA_FLAGS", "REDIS_ARGS"} {
+		args = slices.Concat(args, strings.Fields(getenv(name)))
+	}
 
-	// No client of a container comes from its loopback, so protected mode would refuse them all. An option would
-	// override a config file or a variable, though, and those must decide if there are any.
+	// No client of a container comes from its loopback, so protected mode has to admit its network. An option
+	// would override a config file or a variable, though, and those must decide if there are any.
 	setByVariable := getenv("SIGRUN_PROTECTED_MODE") != "" || getenv("SIGRUN_PROTECTED_MODE_FILE") != ""
 	if onlySettings(args) && !setByVariable {
-		args = slices.Insert(args, 0, "--protected-mode", "no")
+		args = slices.Insert(args, 0, "--protected-mode", "private")
 	}
 	return slices.Concat(server, args)
+}
+
+// containerVariables returns the variables to add for the command argv, or why it must not run. A Sentinel gets none,
+// because REDIS_PASSWORD is the password of the servers that it monitors.
+func containerVariables(argv []string, env environment) ([]string, error) {
+	if server, _ := cutServerCommand(argv); server == nil || slices.Contains(argv, sentinelFlag) {
+		return nil, nil
+	}
+	if err := refuseForeignSettings(env); err != nil {
+		return nil, err
+	}
+	return foreignPassword(env)
 }
 
 // cutServerCommand splits args into the words that start a server, and its arguments. server is nil for another

@@ -114,13 +114,15 @@ func TestImageRuns(t *testing.T) {
 	c.await("PONG", health...)
 	output(t, c.command(health...))
 	c.await("67108864", "valkey-cli", "config", "get", "maxmemory")
-	c.await("\nno", "redis-cli", "config", "get", "protected-mode")
+	c.await("\nprivate", "redis-cli", "config", "get", "protected-mode")
 	c.await("OK", "redis-cli", "set", "greeting", "hello")
 	check(t, server.Process.Signal(syscall.SIGTERM))
 	check(t, server.Wait())
 	if owner := output(t, exec.Command("stat", "-c%u", c.root+"/data/dump.rdb")); owner != "999" {
 		t.Errorf("the server ran as user %s, want 999", owner)
 	}
+	c.Env = append(c.Env, "REDIS_PASSWORD=secret")
 	c.start("redis-server", "--port", "7000")
-	c.await("hello", "sigrun", "cli", "-p", "7000", "get", "greeting")
+	c.await("hello", "sigrun", "cli", "-p", "7000", "-a", "secret", "get", "greeting")
+	c.await("NOAUTH", "sigrun", "cli", "-p", "7000", "get", "greeting")
 }
