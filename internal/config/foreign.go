@@ -11,6 +11,7 @@ var relatives = []struct {
 	server   string
 	settings []string
 }{
+	{earlierReleases, []string{"audit-queue-bytes", "command-extra-memory"}},
 	{"older versions of Redis", []string{
 		"glueoutputbuf", "gopher-enabled", "hash-max-zipmap-entries", "hash-max-zipmap-value", "really-use-vm",
 		"shareobjects", "shareobjectspoolsize", "vm-enabled", "vm-max-memory", "vm-max-threads", "vm-page-size",
@@ -44,6 +45,12 @@ var relatives = []struct {
 		"testmode", "time-thread-priority", "tls-auditlog-blocklist", "tls-rotation", "use-fork", "version-override",
 	}},
 }
+
+// earlierReleases have written their settings into config files and into the logs of groups, and those must open.
+const earlierReleases = "earlier releases of Sigrun"
+
+// IsRemoved reports whether only earlier releases have the named setting.
+func IsRemoved(name string) bool { return relativeWith(name) == earlierReleases }
 
 // unsafeToSkip maps the settings of related servers that must abort startup to their error messages.
 var unsafeToSkip = map[string]string{

@@ -75,7 +75,7 @@ func (sh *sharing) tryDelivery() error {
 		return ErrNoLeader
 	}
 	leader, dl := hellos[i], delivery{Edits: sh.edits.Load(), ByShard: own.Source != nil}
-	if dl.changeFor(leader.FileUsers, leader.Shared) != nil {
+	if dl.changeFor(leader.FileUsers, withPasswordAsUser(leader.Shared, leader.FileUsers)) != nil {
 		return d.send(leader, dl)
 	}
 	caughtUp := own.Index >= leader.SharedVersion.Index

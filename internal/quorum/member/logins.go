@@ -52,13 +52,14 @@ func (sh *sharing) applyNewest(own *quorum.Hello) {
 		hello := newestOf(sh.d.probeGroup(source.Group, source.Members, nil))
 		if hello != nil && source.Version.Before(hello.SharedVersion) {
 			found.sourceVersion = hello.SharedVersion
-			found.sourceUsers = hello.FileUsers.Merged(hello.Shared)
+			found.sourceUsers = hello.FileUsers.Merged(withPasswordAsUser(hello.Shared, hello.FileUsers))
 			found.sourceUsers.Settings = nil
 		}
 	}
 	sh.d.mu.Lock()
 	sh.d.node.SetProvisional(shared, found.version)
 	sh.d.mu.Unlock()
+	shared = withPasswordAsUser(shared, sh.fileUsers)
 	sh.d.Background.StopTheWorld(func(w *exec.World) {
 		sh.edits.Store(sh.seen.start(describeFiles(sh.d.Config, sh.d.ACL), shared.Merged(found.sourceUsers)))
 		found.undo = sh.undoOf(shared)
@@ -96,7 +97,7 @@ func (sh *sharing) undoOf(shared *quorum.Shared) *quorum.Shared {
 // versions older than the one that applyNewest found, so that revoked passwords do not come back. After that the log
 // takes over, which undoes any provisional change that the group has discarded.
 func (sh *sharing) configure(w *exec.World, job quorum.Configure) {
-	p, shared := &sh.provisional, cmp.Or(job.Shared, noneShared)
+	p, shared := &sh.provisional, cmp.Or(withPasswordAsUser(job.Shared, sh.fileUsers), noneShared)
 	if !job.Confirmed && job.Version.Before(p.version) {
 		return
 	}

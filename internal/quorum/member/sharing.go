@@ -372,6 +372,9 @@ func differs(before map[string][]byte, key string, value []byte) bool {
 func (sh *sharing) applySetting(name, value string) {
 	id, known := config.Lookup(name)
 	delete(sh.conflicts.failed, name)
+	if config.IsRemoved(name) {
+		return
+	}
 	if !known {
 		sh.conflicts.failed[name] = true
 		sh.d.Logf(logs.Warning, "The group shares the setting %s, which this release does not have.", name)
