@@ -3,7 +3,6 @@ package config
 import (
 	"cmp"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,7 +53,7 @@ func Define(r Row) ID {
 
 // Module says how the loadmodule line of another server's config file applies to a built-in module.
 type Module struct {
-	File   string // the name of the module's file without its vendor, in lower case; "" if no server loads it from a file
+	File   string // the module's file name without its vendor, in lower case; "" if no server loads it from a file
 	Prefix string // common prefix of the module's setting names
 	// Renamed has the settings whose names differ from the module's old arguments by more than the prefix and the
 	// punctuation. Its keys are those arguments, in lower case and without punctuation.
@@ -70,16 +69,19 @@ var coreModules = []Module{
 	{File: "lua", Prefix: "lua-"}, {File: "tls", Prefix: "tls-"}, {File: "vset", Prefix: "vset-"},
 }
 
-// moduleFile matches the files of Redis and Valkey, such as rejson.so or libvalkey_bloom.so, and captures their
-// subject. That of a third party's tairbloom.so is "tairbloom".
-var moduleFile = regexp.MustCompile(`^(?:lib)?(?:redisearch|(?:redis|re|valkey)?[-_]?([a-z]+))`)
+// vendors begin the names of the files of Redis and Valkey, such as rejson.so or libvalkey_bloom.so.
+var vendors = []string{"", "re", "redi", "redis", "valkey"}
 
-// moduleInFile returns the module that other servers load from path.
+// moduleInFile returns the module that other servers load from path. A third party's tairbloom.so is none.
 func moduleInFile(modules []Module, path string) (m Module, builtIn bool) {
-	parts := moduleFile.FindStringSubmatch(strings.ToLower(filepath.Base(path)))
-	for _, m := range slices.Concat(modules, coreModules) {
-		if parts != nil && m.File == cmp.Or(parts[1], "search") { // RediSearch shares its "s" with the vendor
-			return m, true
+	file := strings.TrimPrefix(strings.ToLower(filepath.Base(path)), "lib")
+	for _, vendor := range vendors {
+		rest, ok := strings.CutPrefix(file, vendor)
+		words := strings.FieldsFunc(rest, func(r rune) bool { return r < 'a' || r > 'z' })
+		for _, m := range slices.Concat(modules, coreModules) {
+			if ok && len(words) > 0 && m.File == words[0] {
+				return m, true
+			}
 		}
 	}
 	return Module{}, false
