@@ -1,11 +1,8 @@
 package persist
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,12 +15,8 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// errOrphans aborts a startup that finds AOF files without a manifest. A new AOF could overwrite the only copy of the
-// data.
-var errOrphans = errors.New("the append-only file has lost its manifest")
-
 // diskState describes the RDB and AOF files found at startup. The settings choose which to load; the methods here make
-// sure that no other file with data is silently ignored. They log their errors.
+// sure that no other file with data is ignored. They log their errors.
 type diskState struct {
 	*Options
 	cfg      aof.Config
@@ -51,7 +44,7 @@ func newDiskState(o *Options) (s *diskState, err error) {
 	switch info, err := s.FS.Stat(s.rdbPath()); {
 	case err != nil:
 		s.snapshot.hasData = !errors.Is(err, vfs.ErrNotExist)
-	case info.Size() > 0 && !info.IsDir():
+	case !info.IsDir():
 		s.snapshot, s.snapshotWritten = readHead(s.FS, s.rdbPath()), info.ModTime()
 	}
 	return s, nil
@@ -90,101 +83,99 @@ func (s *diskState) checkUnlisted() error {
 				"Loading the base file.", own[0])
 		s.noteAOF(filepath.Join(s.cfg.Dir, own[0]))
 	case len(own) > 0:
-		s.Logf(logs.Warning, "Fatal error: %s holds data of an append-only file, but its manifest is missing. "+
+		return s.refuse("%s holds data of an append-only file, but its manifest is missing. "+
 			"Restore the manifest, or move the files away to start without them.", filepath.Join(s.cfg.Dir, own[0]))
-		return errOrphans
 	case !s.hasAOF():
-		s.warnOfNeighbours()
-		s.warnOfOtherNames(parts)
+		return s.checkOtherAOFs()
 	}
 	return nil
 }
 
-// warnOfOtherNames warns about files in the AOF directory that belong to another appendfilename. Startup continues,
-// because servers may share the directory and those files are not touched.
-func (s *diskState) warnOfOtherNames(files []string) {
-	warned := map[string]bool{}
-	for _, file := range files {
-		if name := aof.NameOf(file); !warned[name] {
-			warned[name] = true
-			s.Logf(logs.Warning, "WARNING: %s contains no AOF named %s. It contains an AOF named %s, "+
-				"which was not loaded. To load that AOF, stop the server and set appendfilename to %[3]s.",
-				s.cfg.Dir, s.cfg.Name, name)
-		}
-	}
+// refuse logs why the server must not start, and returns that as an error.
+func (s *diskState) refuse(format string, args ...any) error {
+	err := fmt.Errorf(format, args...)
+	s.Logf(logs.Warning, "Fatal error: %v", err)
+	return err
 }
 
-// warnOfNeighbours warns about anything that looks like an AOF in dir or its immediate subdirectories. Startup
-// continues, because the files may be a backup or belong to another server.
-func (s *diskState) warnOfNeighbours() {
-	isAOF := func(f vfs.FileInfo) bool {
-		return !f.IsDir() && f.Size() > 0 && (aof.IsPart(f.Name()) || strings.HasSuffix(f.Name(), ".aof"))
-	}
+// checkOtherAOFs looks for an AOF under another name, in dir and its immediate subdirectories. One that no running
+// server holds may be this server's, after a change of the settings. It counts unless the snapshot is newer.
+func (s *diskState) checkOtherAOFs() error {
 	dir := s.Config.String(config.Dir)
-	entries, _ := s.FS.List(dir) // an unreadable directory just yields no warnings
+	folders := []string{dir}
+	entries, _ := s.FS.List(dir) // the load reports an unreadable directory
 	for _, e := range entries {
-		path, files := filepath.Join(dir, e.Name()), []vfs.FileInfo{e}
 		if e.IsDir() {
-			files, _ = s.FS.List(path)
-		}
-		if slices.ContainsFunc(files, isAOF) {
-			s.Logf(logs.Warning, "WARNING: %s holds an AOF that is not loaded. If that AOF belongs to this server, "+
-				"stop the server and correct appenddirname and appendfilename.", path)
+			folders = append(folders, filepath.Join(dir, e.Name()))
 		}
 	}
+	for _, folder := range folders {
+		files, _ := s.FS.List(folder) // this server cannot have written an AOF that it cannot list
+		for _, f := range files {
+			other := s.cfg
+			other.Dir, other.Name = folder, aof.NameOf(f.Name())
+			isAOF := aof.IsPart(f.Name()) || strings.HasSuffix(f.Name(), ".aof")
+			// To restore a snapshot, people rename the AOF's folder. Its files keep their name then.
+			isSetAside := s.snapshot.hasData && (other.Name == s.cfg.Name || !f.ModTime().After(s.snapshotWritten))
+			if isAOF && !isSetAside && holdsData(s.FS, folder, f) && !isInUse(other) {
+				return s.refuse("there is no AOF named %s in %s, but %s has data. To load it, correct appenddirname "+
+					"and appendfilename. To start without it, move it out of %s.",
+					s.cfg.Name, s.cfg.Dir, filepath.Join(folder, f.Name()), dir)
+			}
+		}
+	}
+	return nil
 }
 
-// ignoredAOF is for a start with appendonly no. If the AOF may have newer data than the
-// snapshot, it warns and returns the names of its files.
-func (s *diskState) ignoredAOF() []string {
-	if len(s.aofFiles) == 0 || s.snapshot.hasData && !s.aofWritten.After(s.snapshotWritten) {
+// isInUse reports whether a running server holds an AOF.
+func isInUse(cfg aof.Config) bool {
+	unlock, ok := cfg.Lock()
+	if ok {
+		unlock()
+	}
+	return !ok
+}
+
+// checkIgnoredAOF is for a start with appendonly no. It fails if the AOF may have newer data than the snapshot.
+func (s *diskState) checkIgnoredAOF() error {
+	if len(s.aofFiles) == 0 || s.snapshot.hasData && !s.aofWritten.After(s.snapshotWritten) || isInUse(s.cfg) {
 		return nil
 	}
-	s.Logf(logs.Warning,
-		"WARNING: The AOF %s in %s is not loaded because appendonly is no, and no snapshot has its latest changes. "+
-			"To load it, stop the server with SHUTDOWN NOSAVE and start it with appendonly yes.", s.cfg.Name,
-		s.Config.String(config.Dir))
-	return s.aofFiles
+	return s.refuse("appendonly is no, but the AOF %s in %s has changes that no snapshot has. "+
+		"To load it, set appendonly yes. To start without it, move it away.", s.cfg.Name, s.aofPlace())
 }
 
-// olderAOF is the policy for an AOF that is older than the snapshot and holds different data.
-type olderAOF int
+// aofPlace returns the folder that has the files of the AOF.
+func (s *diskState) aofPlace() string {
+	if s.manifest.Empty() {
+		return filepath.Dir(s.cfg.OldPath())
+	}
+	return s.cfg.Dir
+}
 
-const (
-	keepOlderAOF olderAOF = iota // use the AOF anyway, as Valkey does
-	// refuseOlderAOF fails the load. It is used when creating a quorum group: members write no AOF, so the AOF may
-	// predate an earlier group, while the snapshot is the backup to restore.
-	refuseOlderAOF
-)
-
-// checkSnapshot is called after the AOF is loaded. If the snapshot has different data and may be the better source, it
-// warns and makes a backup of the snapshot, which the next save would overwrite.
-func (s *diskState) checkSnapshot(policy olderAOF) error {
+// checkSnapshot is called after the AOF is loaded. It fails if the snapshot has later writes, and otherwise tells file
+// whether the snapshot is needed any more.
+func (s *diskState) checkSnapshot(file *rdbFile) error {
 	if !s.snapshotInDoubt() {
+		if s.snapshotWritten.After(s.aofWritten) { // the last shutdown has saved it
+			file.claim(s.rdbPath())
+		}
 		return nil
 	}
 	same, unreadable := s.snapshotIsLoaded()
-	if same {
+	switch {
+	case same:
+		file.claim(s.rdbPath())
 		return nil
+	case s.snapshot.hasData && unreadable == nil && s.snapshotIsNewer():
+		return s.refuse("the snapshot %s is newer than the AOF, and their data differs. To load the snapshot, "+
+			"move the AOF %s out of %s. To load the AOF, move the snapshot away.",
+			s.rdbPath(), s.cfg.Name, s.aofPlace())
 	}
-	newer := s.snapshot.hasData && unreadable == nil && s.snapshotIsNewer()
-	if newer && policy == refuseOlderAOF {
-		return fmt.Errorf("the snapshot %s is newer than the AOF, and their data differs. "+
-			"To create the group from the snapshot, set appendonly no. To create it from the AOF, "+
-			"move the snapshot away", s.rdbPath())
-	}
-	s.Logf(logs.Warning, "WARNING: The snapshot %s (written %s) differs from the AOF (written %s). "+
-		"To use the snapshot, stop the server, move %s away, restore the snapshot from its .kept copy, "+
-		"and start again.",
+	file.disown(s.rdbPath())
+	s.Logf(logs.Warning, "The snapshot %s (written %s) differs from the AOF (written %s), which is loaded. "+
+		"To load the snapshot instead, run SHUTDOWN NOSAVE, move %s away, and start again.",
 		s.rdbPath(), s.snapshotWritten.Format(time.DateTime), s.aofWritten.Format(time.DateTime), s.cfg.Dir)
-	if newer {
-		s.Logf(logs.Warning, "WARNING: The snapshot is newer than the AOF, so the latest writes are missing. "+
-			"The server has probably run with appendonly no.")
-	}
-	if s.snapshot.hasData {
-		s.keepSnapshot()
-	}
-	s.Logf(logs.Warning, "Continuing with the data of the AOF.")
 	return nil
 }
 
@@ -218,59 +209,4 @@ func (s *diskState) snapshotIsLoaded() (same bool, err error) {
 		s.Logf(logs.Warning, "Can't read the snapshot: %v", err)
 	}
 	return same, err
-}
-
-// keepSnapshot copies the RDB file to a ".kept" backup, unless an identical backup exists. If the copy would fill the
-// disk, or fails, it renames the file instead.
-func (s *diskState) keepSnapshot() {
-	path := s.rdbPath()
-	earlier, _ := vfs.Glob(s.FS, path+".kept-*") // after an error we just make another copy
-	for _, kept := range earlier {
-		if sameContent(s.FS, path, kept) {
-			s.Logf(logs.Warning, "A copy of the snapshot is kept in %s", kept)
-			return
-		}
-	}
-	kept, err := vfs.FreeName(s.FS, path+".kept-"+s.snapshotWritten.UTC().Format("20060102-150405.000"))
-	if err == nil && s.hasRoomForCopy() && vfs.Copy(s.FS, path, 0, kept) == nil {
-		s.Logf(logs.Warning, "A copy of the snapshot is kept in %s", kept)
-		return
-	}
-	if err == nil {
-		err = s.FS.Rename(path, kept)
-	}
-	if err != nil {
-		s.Logf(logs.Warning, "WARNING: Can't keep the snapshot: %s. The next save will replace it.", vfs.Reason(err))
-		return
-	}
-	s.Logf(logs.Warning, "The snapshot could not be copied, so it has been moved to %s", kept)
-}
-
-// hasRoomForCopy reports whether the disk has space for both a copy of the snapshot and the next save.
-func (s *diskState) hasRoomForCopy() bool {
-	info, err := s.FS.Stat(s.rdbPath())
-	return err == nil && s.FS.Available(filepath.Dir(s.rdbPath())) >= 2*info.Size()
-}
-
-// sameContent reports whether two files can be read and are equal.
-func sameContent(fsys vfs.FS, a, b string) bool {
-	infoA, errA := fsys.Stat(a)
-	infoB, errB := fsys.Stat(b)
-	if errA != nil || errB != nil || infoA.Size() != infoB.Size() {
-		return false
-	}
-	sumA, errA := sumOfFile(fsys, a)
-	sumB, errB := sumOfFile(fsys, b)
-	return errA == nil && errB == nil && bytes.Equal(sumA, sumB)
-}
-
-func sumOfFile(fsys vfs.FS, path string) ([]byte, error) {
-	f, err := vfs.OpenData(fsys, path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	sum := sha256.New()
-	_, err = io.Copy(sum, f)
-	return sum.Sum(nil), err
 }

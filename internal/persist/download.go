@@ -16,6 +16,7 @@ const downloadForm = "temp-sync-%d.rdb"
 // of returning it, because a sync that fits in memory can do without the copy.
 type download struct {
 	*Options
+	target    *rdbFile
 	path      string
 	file      vfs.File // nil after a failure or close
 	err       error
@@ -24,8 +25,9 @@ type download struct {
 }
 
 // newDownload creates the file. The caller calls close.
-func newDownload(o *Options) *download {
-	d := &download{Options: o, path: filepath.Join(o.Config.String(config.Dir), fmt.Sprintf(downloadForm, o.PID))}
+func newDownload(target *rdbFile) *download {
+	d := &download{Options: target.Options, target: target}
+	d.path = filepath.Join(d.Config.String(config.Dir), fmt.Sprintf(downloadForm, d.PID))
 	f, err := vfs.Create(d.FS, d.path, 0o644)
 	if d.check(err) {
 		d.file = &vfs.WritebackFile{File: f}
@@ -65,7 +67,10 @@ func (d *download) prepare() {
 
 // install renames the prepared file to dbfilename, and reports whether that worked.
 func (d *download) install() bool {
-	d.installed = d.err == nil && d.check(d.FS.Rename(d.path, d.rdbPath()))
+	d.installed = d.err == nil && d.check(d.target.makeWay(d.rdbPath())) && d.check(d.FS.Rename(d.path, d.rdbPath()))
+	if d.installed {
+		d.target.claim(d.rdbPath())
+	}
 	return d.installed
 }
 
@@ -78,6 +83,7 @@ func (d *download) close() {
 	d.file = nil
 	if d.installed {
 		d.check(d.FS.SyncDir(filepath.Dir(d.rdbPath())))
+		d.target.writeNote(d.rdbPath())
 	} else {
 		_ = d.FS.Remove(d.path) // if this fails, the next start removes the file
 	}

@@ -15,7 +15,7 @@ import (
 
 // ExportOptions describe a snapshot for replicas.
 type ExportOptions struct {
-	Version     int // RDB format version: 9 to 14, 80 or 81
+	Version     int // an RDB version that is rdb.Writable
 	Upgrade     int // newer version to use if Version does not suit the data; 0 for none
 	NoKeys      bool
 	NoFunctions bool
@@ -38,7 +38,7 @@ type contents struct {
 
 // unsupported names a kind of data in c that the RDB version cannot hold, or returns "".
 func (c contents) unsupported(version int) string {
-	holds := func(t rdb.WrappedType) bool { return version >= rdb.Version || t.FitsIn(version) }
+	holds := func(t rdb.WrappedType) bool { return version >= rdb.VersionValkey90 || t.FitsIn(version) }
 	switch {
 	case c.Timed > 0 && version <= rdb.VersionRedis72:
 		return "hash fields with an expiry"

@@ -34,7 +34,7 @@ type Committed func() (wait func(context.Context) bool)
 
 // NewGroup returns the Group for m, and makes all saves of m wait for committed. Call it before serving clients.
 func NewGroup(m *Manager, committed Committed, scripts Scripts) Group {
-	m.Saver.source.committed = committed
+	m.Saver.source.committed, m.file.inGroup = committed, true
 	return Group{m, scripts}
 }
 
@@ -60,8 +60,7 @@ func (g Group) Open() (hasFiles bool, err error) {
 }
 
 // LoadFiles loads the AOF or the RDB file like Manager.Open, but does not start the AOF writer. It loads the AOF even
-// with appendonly no if the RDB file has no data, and refuses an AOF that is older than the RDB file. Options.Replay
-// must be set.
+// with appendonly no if the RDB file has no data. Options.Replay must be set.
 func (g Group) LoadFiles() error {
 	m := g.m
 	m.jobs.beginLoad()
@@ -70,9 +69,11 @@ func (g Group) LoadFiles() error {
 	switch {
 	case err != nil:
 	case m.Config.Bool(config.AppendOnly) || !found.snapshot.hasData:
-		_, err = m.loadForAOF(found, refuseOlderAOF)
+		_, err = m.loadForAOF(found)
 	default:
-		err = m.loader.loadRDB()
+		if err = found.checkIgnoredAOF(); err == nil {
+			err = m.loader.loadRDB()
+		}
 	}
 	if err == nil && found.snapshot.hasData && !g.LoadsAOF() {
 		m.Logf(logs.Warning, "Creating the quorum group from the snapshot %s, saved at %s. "+

@@ -174,7 +174,7 @@ func (im *importer) keepsCopy() bool {
 // nil, ends the load.
 func (t *transfer) beside(watch func() error) (err error) {
 	if t.im.keepsCopy() {
-		t.copy = newDownload(t.opt)
+		t.copy = newDownload(t.im.loader.file)
 		defer t.copy.close()
 		t.src = io.TeeReader(t.src, t.copy)
 	}
@@ -201,7 +201,7 @@ func (t *transfer) beside(watch func() error) (err error) {
 func (t *transfer) inPlace() (err error) {
 	count := t.CountKeys && !t.im.noDisk
 	if count || t.opt.Config.Int(config.ReplDisklessLoad) != config.DisklessLoadFlushBeforeLoad {
-		t.copy = newDownload(t.opt)
+		t.copy = newDownload(t.im.loader.file)
 		defer t.copy.close()
 		if err := t.store(); err != nil {
 			t.im.noDisk = t.copy.err != nil

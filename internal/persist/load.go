@@ -24,6 +24,7 @@ type loader struct {
 	libraries *Libraries
 	history   *history
 	version   *fileVersion
+	file      *rdbFile
 
 	// replacing keeps a reload and an import from replacing the data at the same time.
 	// Nobody waits for it while holding a worker lock.
@@ -99,6 +100,8 @@ func (l *loader) queue(args [][]byte, offset int64) bool {
 	return l.Config.Int(config.KeyLoadDelay) == 0 && !l.Limiter.Short() && l.Replay.Queue(args, offset)
 }
 
+var errEmptyFile = errors.New("the RDB file has zero bytes")
+
 // loadRDB loads the snapshot at the start, if there is one.
 func (l *loader) loadRDB() error {
 	path := l.rdbPath()
@@ -112,9 +115,9 @@ func (l *loader) loadRDB() error {
 	}
 	defer f.Close()
 	if size, err := f.Size(); err == nil && size == 0 && !isDir(l.FS, path) {
-		// The file was probably created with touch, to mount it into a container.
-		l.Logf(logs.Warning, "The RDB file %s is empty. Starting without data.", path)
-		return nil
+		l.Logf(logs.Warning, "Fatal error: the RDB file %s has zero bytes, as after a failed copy. "+
+			"Restore it, or delete it to start without data.", path)
+		return errEmptyFile
 	}
 	l.mayEvict = l.Evict != nil
 	position, err := l.loadFile(f, false)
@@ -149,6 +152,8 @@ func (l *loader) loadFile(f vfs.File, merge bool) (Position, error) {
 	if stats.ModuleKeys > 0 { // keys were skipped, so the position no longer matches the data
 		return Position{}, nil
 	}
+	l.file.claim(path)
+	l.file.writeNote(path)
 	return position, nil
 }
 

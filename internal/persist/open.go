@@ -39,8 +39,14 @@ func (m *Manager) openSnapshot() error {
 	if err != nil {
 		return err
 	}
-	m.Rewriter.unloaded = found.ignoredAOF()
+	if err := found.checkIgnoredAOF(); err != nil {
+		return err
+	}
+	if found.snapshot.aofID != unknownAOF && found.snapshot.aofID == identify(found.cfg) {
+		m.AOF.Adopt(found.cfg, found.manifest) // the snapshot has all its data
+	}
 	if position, resumed := m.resume(nil); resumed {
+		m.file.claim(m.rdbPath())
 		m.history.restore(position, m.Keyspace.Databases())
 	} else if err := m.loader.loadRDB(); err != nil {
 		return err
@@ -69,9 +75,12 @@ func (m *Manager) openAOF() error {
 	if err != nil {
 		return err
 	}
-	loaded, err := m.loadForAOF(found, keepOlderAOF)
+	loaded, err := m.loadForAOF(found)
 	if err != nil {
 		return err
+	}
+	if loaded.Failures.Count > 0 { // a rewrite must not delete what these commands have written
+		found.manifest.Unloaded = found.aofFiles
 	}
 	// The base may consist of commands, or date from before the previous server's last upgrade.
 	m.version.keepNewer(found.snapshot.version)
@@ -85,10 +94,10 @@ func (m *Manager) openAOF() error {
 }
 
 // loadForAOF loads the AOF or, if there is none yet, the snapshot.
-func (m *Manager) loadForAOF(found *diskState, policy olderAOF) (aof.LoadResult, error) {
+func (m *Manager) loadForAOF(found *diskState) (aof.LoadResult, error) {
 	if loaded, resumed := m.resumeAOF(found); resumed {
 		m.history.restore(loaded.Position, m.Keyspace.Databases())
-		return loaded, found.checkSnapshot(policy)
+		return loaded, found.checkSnapshot(m.file)
 	}
 	if !found.hasAOF() && found.snapshot.hasData {
 		m.Logf(logs.Notice, "There is no AOF yet. Loading the snapshot %s and creating the AOF from it.",
@@ -105,7 +114,7 @@ func (m *Manager) loadForAOF(found *diskState, policy olderAOF) (aof.LoadResult,
 	}
 	m.Logf(logs.Notice, "DB loaded from append only file: %.3f seconds", m.Clock.Mono().Sub(began).Seconds())
 	m.history.restore(loaded.Position, m.Keyspace.Databases())
-	return loaded, found.checkSnapshot(policy)
+	return loaded, found.checkSnapshot(m.file)
 }
 
 // prepare cleans up after the previous process, and then inspects the RDB and AOF files on disk.
@@ -115,6 +124,7 @@ func (m *Manager) prepare() (*diskState, error) {
 	if err := errors.Join(m.Saver.CheckDir(), m.finishStaged()); err != nil {
 		return nil, err
 	}
+	m.file.recall(m.rdbPath())
 	return newDiskState(&m.Options)
 }
 

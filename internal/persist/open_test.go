@@ -90,81 +90,87 @@ func TestSnapshotBesideAOF(t *testing.T) {
 		keys              int // key count of the snapshot; the AOF has ten
 		otherValue, aofOn bool
 		snapshot, aof     int64 // modification times of the files, relative to created
-		compared, kept    bool
-		newer             bool
+		compared, newer   bool
+		kept              string // see keptKeys
 	}{
-		{name: "older", keys: 5, aof: 5},
+		{name: "older, of this server", keys: 5, aofOn: true, aof: 5},
+		{name: "older, of another server", keys: 5, aof: 5, kept: "5"},
 		{name: "shutdown", keys: 10, aofOn: true, aof: -5},
 		{name: "shutdown of another server", keys: 10, aof: -5, compared: true},
-		{name: "newer, more keys", keys: 11, aof: -5, compared: true, kept: true, newer: true},
-		{name: "newer, fewer keys", keys: 9, aof: -5, compared: true, kept: true, newer: true},
-		{name: "newer, another value", keys: 10, otherValue: true, aof: -5, compared: true, kept: true, newer: true},
+		{name: "newer, more keys", keys: 11, aof: -5, newer: true},
+		{name: "newer, fewer keys", keys: 9, aof: -5, newer: true},
+		{name: "newer, another value", keys: 10, otherValue: true, aof: -5, newer: true},
 		{name: "newer and empty", aof: -5, compared: true},
-		{name: "backup put back", keys: 11, aofOn: true, snapshot: 9, aof: 5, compared: true, kept: true},
+		{name: "backup put back", keys: 11, aofOn: true, snapshot: 9, aof: 5, compared: true, kept: "11"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			disk := dated{onlyAOF(t), time.Unix(created+c.snapshot, 0), time.Unix(created+c.aof, 0)}
-			r := newRig(t, disk, "appendonly", map[bool]string{true: "yes", false: "no"}[c.aofOn])
+			r := newRig(t, vfs.NewMem())
+			if c.aofOn {
+				r = newRig(t, disk, withAOF...)
+			}
 			testkit.NoError(t, r.Open())
 			r.fill(c.keys)
 			if c.otherValue {
 				r.do(func() { r.tx.Strings().Set(keyspace.KeyOf([]byte("k1")), []byte("other"), keyspace.NoExpiry) })
 			}
 			r.leave(0)
+			put(t, disk, contentOf(t, r.FS))
 			r = newRig(t, disk, withAOF...)
 			err := r.Open()
-			kept, _ := vfs.Glob(disk, "/dump.rdb.kept-*")
-			if r.logged("is newer than the AOF") != c.newer {
-				t.Errorf("log = %q, want a warning about a newer snapshot: %t", r.log, c.newer)
+			if (err != nil) != c.newer || r.logged("is newer than the AOF") != c.newer {
+				t.Fatalf("Open = %v, log = %q; want an error about a newer snapshot: %t", err, r.log, c.newer)
 			}
-			if err != nil || r.len() != 10 || r.logged("Comparing") != c.compared || (len(kept) == 1) != c.kept {
-				t.Errorf("Open = %v, %d keys, copies %v; want nil, 10 keys, kept=%t, compared=%t\n%s",
-					err, r.len(), kept, c.kept, c.compared, strings.Join(r.log, "\n"))
+			if c.newer {
+				return
+			}
+			testkit.NoError(t, r.save())
+			if kept := keptKeys(t, disk); r.len() != 10 || r.logged("Comparing") != c.compared || kept != c.kept {
+				t.Errorf("%d keys, and %s in kept files; want 10 and %s, and compared=%t\n%s",
+					r.len(), kept, c.kept, c.compared, strings.Join(r.log, "\n"))
 			}
 		})
 	}
 }
 
-// withBackup is a disk with an AOF of ten keys, and a snapshot of eleven that was put there later.
-func withBackup(t *testing.T) dated {
-	mem := onlyAOF(t)
-	opened(t, mem, 0).leave(11)
-	return dated{mem, time.Unix(1_700_000_009, 0), time.Unix(1_700_000_005, 0)}
-}
-
-func TestSnapshotIsKeptOnAFullDisk(t *testing.T) {
-	disk := withBackup(t)
-	opened(t, vfs.NewFaulty(disk, func(op vfs.Op) (f vfs.Fault) {
-		if op.Kind == vfs.OpWrite {
-			f.Err = syscall.ENOSPC
-		}
-		return f
-	}), 10, withAOF...)
-	if kept, _ := vfs.Glob(disk, "/dump.rdb.kept-*"); len(kept) != 1 {
-		t.Errorf("kept snapshots = %v, want exactly one", kept)
-	}
-}
-
-// An init container may put the same backup in place before every start.
-func TestSameSnapshotIsKeptOnce(t *testing.T) {
-	disk := withBackup(t)
-	for range 3 {
-		disk.snapshot = disk.snapshot.Add(time.Hour)
-		testkit.NoError(t, opened(t, disk, 10, withAOF...).Close())
-	}
-	if kept, _ := vfs.Glob(disk, "/dump.rdb.kept-*"); len(kept) != 1 {
-		t.Errorf("kept snapshots = %v, want exactly one", kept)
-	}
-}
-
 func TestAOFUnderAnotherName(t *testing.T) {
-	mem, renamed := onlyAOF(t), []string{"appendonly", "yes", "appendfilename", "new.aof"}
-	if r := opened(t, mem, 0, renamed...); !r.logged("set appendfilename to appendonly.aof") {
-		t.Errorf("log = %q, want a warning about the old appendfilename", r.log)
+	for _, other := range [][]string{{"appendfilename", "new.aof"}, {"appenddirname", "new"}} {
+		mem, renamed := onlyAOF(t), append(other, withAOF...)
+		refused(t, mem, "/appendonlydir/appendonly.aof.1.base.rdb has data", renamed...)
+		opened(t, mem, 10, withAOF...)
+		opened(t, mem, 0, renamed...) // beside a running server
 	}
-	if r := opened(t, mem, 0, "appendonly", "yes", "appenddirname", "new"); !r.logged("appendonlydir holds an AOF") {
-		t.Errorf("log = %q, want a warning about the old appenddirname", r.log)
+}
+
+func TestSnapshotIsRestoredBesideARenamedAOF(t *testing.T) {
+	mem := onlyAOF(t)
+	put(t, mem, snapshotOf(t, 3))
+	opened(t, dated{mem, time.Unix(1, 0), time.Unix(2, 0)}, 3, "appendonly", "yes", "appenddirname", "new")
+}
+
+func refused(t *testing.T, fsys vfs.FS, why string, settings ...string) {
+	t.Helper()
+	if r := newRig(t, fsys, settings...); r.Open() == nil || !r.logged(why) {
+		t.Fatalf("the start has not failed with %q: %q", why, r.log)
 	}
+}
+
+func TestNewerAOFIsNotIgnored(t *testing.T) {
+	mem := onlyAOF(t)
+	refused(t, mem, "appendonly is no")
+	put(t, mem, snapshotOf(t, 3))
+	refused(t, dated{mem, time.Unix(1, 0), time.Unix(2, 0)}, "appendonly is no")
+	opened(t, dated{mem, time.Unix(2, 0), time.Unix(1, 0)}, 3)
+}
+
+func TestSnapshotOfZeroBytes(t *testing.T) {
+	mem := vfs.NewMem()
+	put(t, mem, nil)
+	refused(t, mem, "has zero bytes")
+	refused(t, mem, "has zero bytes", withAOF...)
+
+	mem = onlyAOF(t)
+	put(t, mem, nil)
 	opened(t, mem, 10, withAOF...)
 }
 
@@ -176,14 +182,17 @@ func TestIgnoredAOFSurvives(t *testing.T) {
 		if !manifest {
 			testkit.NoError(t, mem.Remove("/appendonlydir/appendonly.aof.manifest"))
 		}
-		r := opened(t, mem, 0)
-		if manifest && !r.logged("not loaded because appendonly is no") {
-			t.Errorf("log = %q, want a warning that the AOF is not loaded", r.log)
+		put(t, mem, snapshotOf(t, 3))
+		r := opened(t, dated{mem, time.Unix(2, 0), time.Unix(1, 0)}, 3)
+		for range 2 {
+			testkit.NoError(t, r.Rewriter.setAppendOnly(true))
+			testkit.Eventually(t, "the rewrite", r.idle)
+			testkit.NoError(t, r.Rewriter.setAppendOnly(false))
 		}
-		testkit.NoError(t, r.Rewriter.setAppendOnly(true))
-		testkit.Eventually(t, "the rewrite", r.idle)
-		testkit.NoError(t, mem.Rename("/appendonlydir/appendonly.aof.1.base.rdb.kept", "/dump.rdb"))
-		opened(t, mem, 10)
+		const kept = "/appendonlydir/appendonly.aof.1.base.rdb.kept"
+		if all, _ := vfs.Glob(mem, "/appendonlydir/*.kept*"); len(all) != 1 || keysIn(t, mem, kept) != 10 {
+			t.Errorf("the kept files are %q, want only %s, with ten keys", all, kept)
+		}
 	}
 }
 
@@ -217,11 +226,11 @@ func TestUnwritableDir(t *testing.T) {
 	}
 }
 
-// TestMountedSnapshot starts with an empty RDB file that rename cannot replace, and simulates a crash before each disk
+// TestMountedSnapshot starts with an RDB file that rename cannot replace, and simulates a crash before each disk
 // operation of a save.
 func TestMountedSnapshot(t *testing.T) {
 	mem := vfs.NewMem()
-	testkit.NoError(t, vfs.WriteFileAtomic(mem, "/dump.rdb", nil, 0o600))
+	put(t, mem, snapshotOf(t, 0))
 	var died []*vfs.Mem
 	disk := vfs.NewFaulty(mem, func(op vfs.Op) (f vfs.Fault) {
 		if op.Kind == vfs.OpRename && strings.HasSuffix(op.Path, "dump.rdb") {

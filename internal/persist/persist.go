@@ -6,6 +6,7 @@
 //	history    the replication position of the data
 //	version    chooses the RDB version of the files
 //	source     turns a snapshot of the keyspace into the content of a file
+//	rdbFile    keeps a snapshot that was never loaded from being replaced
 //	loader     reads files into the keyspace
 //	diskState  checks at startup that no file with newer data is ignored
 //	aofLocks   keeps other servers away from the AOF
@@ -20,6 +21,7 @@
 package persist
 
 import (
+	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
@@ -39,6 +41,7 @@ type Manager struct {
 	jobs    jobs
 	history history
 	version fileVersion
+	file    *rdbFile
 	loader  *loader
 }
 
@@ -60,8 +63,11 @@ func New(o Options) *Manager {
 	data := &source{
 		Options: &m.Options, jobs: &m.jobs, libraries: m.Libraries, history: &m.history, version: &m.version,
 	}
-	m.loader = &loader{Options: &m.Options, libraries: m.Libraries, history: &m.history, version: &m.version}
-	m.Saver = &Saver{Options: &m.Options, jobs: &m.jobs, source: data, writer: m.AOF}
+	m.file = &rdbFile{Options: &m.Options, writer: int64(rng.NewRandom().Uint64() >> 1), started: m.now()}
+	m.loader = &loader{
+		Options: &m.Options, libraries: m.Libraries, history: &m.history, version: &m.version, file: m.file,
+	}
+	m.Saver = &Saver{Options: &m.Options, jobs: &m.jobs, source: data, writer: m.AOF, file: m.file}
 	m.Saver.history = saveHistory{lastSave: m.now(), lastOK: true, lastSeconds: -1}
 	m.Rewriter = &Rewriter{Options: &m.Options, jobs: &m.jobs, source: data, writer: m.AOF}
 	m.Replication = &Replication{history: &m.history, saver: m.Saver}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"path/filepath"
 	"strings"
@@ -144,24 +143,13 @@ func aofPaths(cfg aof.Config, manifest *aof.Manifest) []string {
 // fingerprint describes files well enough to notice that one has been changed or replaced: by its name, its size, its
 // time and the bytes at both ends. It is empty if a file cannot be read.
 func (o *Options) fingerprint(paths ...string) string {
-	const endSize = 4096
 	var text strings.Builder
 	for _, path := range paths {
-		info, err := o.FS.Stat(path)
+		info, sum, err := sumOfEnds(o.FS, path)
 		if err != nil {
 			return ""
 		}
-		f, err := vfs.Open(o.FS, path)
-		if err != nil {
-			return ""
-		}
-		sum := crc32.NewIEEE()
-		_, err = io.Copy(sum, io.MultiReader(
-			io.NewSectionReader(f, 0, endSize), io.NewSectionReader(f, max(info.Size()-endSize, 0), endSize)))
-		if errors.Join(err, f.Close()) != nil {
-			return ""
-		}
-		fmt.Fprintf(&text, "%s %d %d %08x\n", info.Name(), info.Size(), info.ModTime().UnixNano(), sum.Sum32())
+		fmt.Fprintf(&text, "%s %d %d %08x\n", info.Name(), info.Size(), info.ModTime().UnixNano(), sum)
 	}
 	return text.String()
 }

@@ -3,6 +3,7 @@ package persist
 import (
 	"errors"
 	"io"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +23,6 @@ type Rewriter struct {
 
 	locks      aofLocks
 	writerLock atomic.Pointer[func()] // releases the writer's hold on the AOF lock; nil while the AOF is off
-	unloaded   []string               // AOF files that were not loaded at startup; see aof.Manifest
 }
 
 // Start starts a requested rewrite, ignoring the backoff after earlier failures. If another job is running, it
@@ -155,11 +155,17 @@ func (r *Rewriter) findFiles() error {
 	}
 	cfg := r.aofConfig()
 	manifest, err := aof.ReadManifest(&cfg)
-	if err == nil {
-		manifest.Unloaded = r.unloaded
-		r.writer.Adopt(cfg, manifest)
+	if err != nil {
+		return err
 	}
-	return err
+	for _, f := range manifest.Files() {
+		info, err := r.FS.Stat(filepath.Join(cfg.Dir, f.Name))
+		if !r.writer.HasLoaded(cfg, f.Name) && (err != nil || holdsData(r.FS, cfg.Dir, info)) {
+			manifest.Unloaded = append(manifest.Unloaded, f.Name)
+		}
+	}
+	r.writer.Adopt(cfg, manifest)
+	return nil
 }
 
 // errDirChanged rejects a change of dir while the AOF is on.

@@ -21,6 +21,7 @@ type Saver struct {
 	jobs   *jobs
 	source *source
 	writer *aof.Writer
+	file   *rdbFile
 
 	// mu is held while a save begins and ends, so that history agrees with the job state. Lock it before jobs.mu.
 	mu      sync.Mutex
@@ -131,11 +132,18 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 
 // write replaces the RDB file with img, and releases img's snapshot.
 func (s *Saver) write(img image) error {
-	img.options.Header.AOFID = s.aofID()
-	walked := false
-	err := vfs.ReplaceFile(vfs.LowPriorityFS{FS: s.FS, While: img.snap.Pacer.MayYield}, s.rdbPath(), s.tempPath(),
-		0o644,
+	img.options.Header.AOFID, img.options.Header.Writer = s.aofID(), s.file.writer
+	path, walked := s.rdbPath(), false
+	// A mounted file may be written in place. Any other makes way at the last moment, since it may arrive during the
+	// save.
+	inPlace := vfs.IsMountPoint(s.FS, path)
+	err := vfs.ReplaceFile(vfs.LowPriorityFS{FS: s.FS, While: img.snap.Pacer.MayYield}, path, s.tempPath(), 0o644,
 		func(w io.Writer) error {
+			if inPlace {
+				if err := s.file.makeWay(path); err != nil {
+					return err
+				}
+			}
 			walked = true
 			if f, ok := w.(vfs.File); ok && s.Config.Bool(config.RDBSaveIncrementalFsync) {
 				w = &vfs.WritebackFile{File: f}
@@ -149,12 +157,17 @@ func (s *Saver) write(img image) error {
 					"has not committed")
 				return errCancelled
 			}
+			if err == nil && !inPlace {
+				err = s.file.makeWay(path)
+			}
 			return err
 		})
 	if !walked {
 		img.discard()
 	}
 	if err == nil && !s.deletesSyncFiles() {
+		s.file.claim(path)
+		s.file.writeNote(path)
 		s.Modules.SaveCache(s.jobs.cancelled)
 	}
 	return err

@@ -151,7 +151,7 @@ func content(s *Server) map[string]string {
 func TestSnapshotIsThePrefixOfTheAOF(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := startOn(t, fsys, nil, "appendonly", "yes", "appendfsync", "no", "auto-aof-rewrite-percentage", "0",
-		"rdbcompression", "no")
+		"rdbcompression", "no", "aof-checksum", "no") // so that an offset in the feed is one in the file
 	fillKeys(client(t, s), 2000)
 	stop := writers(t, s, 6)
 	defer stop()

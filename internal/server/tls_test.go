@@ -451,8 +451,8 @@ func TestTLSStorm(t *testing.T) {
 	}
 }
 
-// TestCABundle: the server sends the intermediates of the CA file. Expired and malformed
-// certificates there do no harm and admit nobody.
+// TestCABundle: the server sends the intermediates of the CA file. An expired certificate there does no harm and
+// admits nobody, and a malformed one is refused.
 func TestCABundle(t *testing.T) {
 	s := secure(t)
 	upper := s.ca.Intermediate(testkit.Cert{Name: "upper"})
@@ -463,6 +463,10 @@ func TestCABundle(t *testing.T) {
 	s.write("server.crt", cert)
 	s.write("server.key", key)
 	s.write("bundle.crt", slices.Concat(expired.PEM, malformed, upper.PEM, s.ca.PEM, lower.PEM))
+	if reply := testkit.Dial(t, s.plain).Do("CONFIG", "SET", "tls-ca-cert-file", "/bundle.crt"); !reply.IsError() {
+		t.Errorf("a bundle with a malformed certificate gets %v", reply)
+	}
+	s.write("bundle.crt", slices.Concat(expired.PEM, upper.PEM, s.ca.PEM, lower.PEM))
 	testkit.Dial(t, s.plain).MustDo("CONFIG", "SET", "tls-ca-cert-file", "/bundle.crt")
 	for signer, admitted := range map[*testkit.Authority]bool{s.ca: true, expired: false} {
 		cfg := s.ca.Client(nil)

@@ -404,7 +404,8 @@ func (l *loader) unfinished(s *scanner, name string, good int64, last bool, err 
 	case errors.Is(err, ErrDamaged):
 		if bad := (*SumError)(nil); errors.As(err, &bad) {
 			l.Logf(logs.Warning,
-				"Checksum error in the append only file %s: the %d bytes before offset %d are not what was written",
+				"Checksum error in the append only file %s: the %d bytes before offset %d are not what was written. "+
+					"If you have edited the file, also delete its lines that begin with #CRC.",
 				name, bad.Bytes, s.off)
 		} else {
 			l.Logf(logs.Warning, "The AOF %s is damaged at %v. It has not been changed.", name, err)

@@ -60,6 +60,11 @@ func newObserver(t testing.TB, server *testkit.Server) *observer {
 func (o *observer) logged() [][]string {
 	var commands [][]string
 	for {
+		if next, _ := o.aof.Peek(1); string(next) == "#" { // an annotation
+			_, err := o.aof.ReadString('\n')
+			testkit.NoError(o.t, err)
+			continue
+		}
 		command, err := testkit.ReadReply(o.aof)
 		if errors.Is(err, io.EOF) {
 			return commands
