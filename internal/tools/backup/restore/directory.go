@@ -171,7 +171,8 @@ func (d Directory) stage(path string, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	return vfs.ReplaceFile(d.FS, path, path+".tmp", 0o600, func(w io.Writer) error {
+	// That user could put a link under a name that can be guessed, and so get any file from root.
+	return vfs.ReplaceFile(d.FS, path, path+".tmp-"+rng.Hex(16), 0o600, func(w io.Writer) error {
 		if err := vfs.HandOver(w, dir); err != nil {
 			return err
 		}
