@@ -317,9 +317,8 @@ func (d *discovery) invited(m Message) {
 	}
 	n.noticef("Joining the group of %s.", m.FromAddr)
 	if n.cfg.HasFiles {
-		n.warnf("This server has data files, which the group does not load. The next save overwrites its RDB file, " +
-			"so copy the files out of dir now if you need them. A new group loads files only from the first server " +
-			"in quorum-members.")
+		n.warnf("This server has data files, which the group does not load. A new group loads files only from " +
+			"the first server in quorum-members.")
 	}
 	n.group = m.Group
 	log, identity := n.log, wal.Identity{Group: m.Group, Member: uint64(n.id)}
