@@ -48,6 +48,8 @@ type Shared struct {
 	AllUsers bool `json:",omitempty"`
 	// Changed has the time of the last change of each item; see package member. A missing time counts as long ago.
 	Changed map[string]clock.UnixMilli `json:",omitempty"`
+	// Revoked has the last few passwords of each user that changes have replaced, by item.
+	Revoked map[string][]Revocation `json:",omitempty"`
 	// Index is the log entry of the last change.
 	Index uint64 `json:",omitempty"`
 	// From identifies the version of the cluster coordinator's settings that the last change copied, or is "".
@@ -79,10 +81,16 @@ func (v SharedVersion) Before(other SharedVersion) bool {
 	) < 0
 }
 
+// Revocation says until when a user had some passwords, which are the words of its rules.
+type Revocation struct {
+	Passwords string
+	At        clock.UnixMilli
+}
+
 // Merged returns a copy of s that is overridden by more. Either may be nil.
 func (s *Shared) Merged(more *Shared) *Shared {
 	all := &Shared{Settings: map[string][]byte{}, Users: map[string][]byte{}, Roles: map[string][]byte{}}
-	all.Changed = map[string]clock.UnixMilli{}
+	all.Changed, all.Revoked = map[string]clock.UnixMilli{}, map[string][]Revocation{}
 	for _, part := range []*Shared{s, more} {
 		if part == nil {
 			continue
@@ -97,6 +105,7 @@ func (s *Shared) Merged(more *Shared) *Shared {
 		maps.Copy(all.Users, part.Users)
 		maps.Copy(all.Roles, part.Roles)
 		maps.Copy(all.Changed, part.Changed)
+		maps.Copy(all.Revoked, part.Revoked)
 	}
 	return all
 }

@@ -126,9 +126,26 @@ func dated(change, inEffect *quorum.Shared, now clock.UnixMilli) *quorum.Shared 
 	return &result
 }
 
+// withRevocations returns a dated change with the passwords that it replaces. inEffect has all users.
+func withRevocations(change, inEffect *quorum.Shared) *quorum.Shared {
+	const remembered = 8
+	result := *change
+	result.Revoked = map[string][]quorum.Revocation{}
+	before, after := itemsOf(inEffect), itemsOf(inEffect.Merged(change))
+	for item, date := range change.Changed {
+		if strings.HasPrefix(item, passwordsItem+" ") && before[item] != "" && before[item] != after[item] {
+			all := append(slices.Clip(inEffect.Revoked[item]), quorum.Revocation{Passwords: before[item], At: date})
+			result.Revoked[item] = all[max(len(all)-remembered, 0):]
+		}
+	}
+	return &result
+}
+
 // edits is what has changed in a member's files, and may have yet to reach the group. A value never changes.
 type edits struct {
 	Files quorum.Shared // all values of the files; Changed has the edited items
+	// Since has, by edited item, since when the member had known the value before.
+	Since map[string]clock.UnixMilli
 	// MayOpen says that the files spell out what the default user needs. A password that has merely gone missing on one
 	// member must not open the whole group.
 	MayOpen bool
@@ -142,7 +159,7 @@ func (e *edits) against(shared *quorum.Shared) *quorum.Shared {
 	}
 	next, dates := shared.Merged(nil), map[string]clock.UnixMilli{}
 	for item, date := range e.Files.Changed {
-		if date > shared.Changed[item] {
+		if date > shared.Changed[item] && !e.isOutdated(item, shared) {
 			e.copyItem(next, item)
 			dates[item] = date
 		}
@@ -167,6 +184,14 @@ func (e *edits) against(shared *quorum.Shared) *quorum.Shared {
 	return change
 }
 
+// isOutdated reports whether the edit of an item only catches up with passwords that have been replaced in their turn.
+// That happens to a member that was down during two changes.
+func (e *edits) isOutdated(item string, shared *quorum.Shared) bool {
+	return slices.ContainsFunc(shared.Revoked[item], func(r quorum.Revocation) bool {
+		return r.At > e.Since[item] && r.Passwords == itemsOf(&e.Files)[item]
+	})
+}
+
 // copyItem gives an item its value from the files, if s overrides that.
 func (e *edits) copyItem(s *quorum.Shared, item string) {
 	switch kind, key, _ := strings.Cut(item, " "); kind {
@@ -186,6 +211,7 @@ func (e *edits) copyItem(s *quorum.Shared, item string) {
 			parts := splitUser(rules)
 			parts[kind] = splitUser(own)[kind]
 			s.Users[key] = parts.join()
+		case own != nil && kind != passwordsItem: // only a new password brings a deleted user back
 		case isShared || s.AllUsers:
 			s.Users[key] = own
 		}

@@ -65,38 +65,54 @@ type seenFiles struct {
 
 	Digests map[string]string          // see files.digests
 	Edited  map[string]clock.UnixMilli // the items that the group may lack, and when a start found them
+	Noted   map[string]clock.UnixMilli // when each digest was taken
+	Since   map[string]clock.UnixMilli // see edits.Since
+	IsOpen  bool                       // the files let the default user in without a password
 }
 
 func (s *seenFiles) path() string { return filepath.Join(s.o.logOptions().Dir, seenFilesName) }
 
 // start takes the files of this start, and returns their edits, or nil. newest is what the group is known to share.
 // The first start finds none: the files of a new member may be of any age.
-func (s *seenFiles) start(f files, newest *quorum.Shared) *edits {
+func (s *seenFiles) start(f files, newest *quorum.Shared) (*edits, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	defaultUser, now := userKey(acl.DefaultName), clock.Millis(s.o.Clock)
+	wouldOpen := isOpen(f.values.Users[defaultUser])
+	s.Noted, s.Since = map[string]clock.UnixMilli{}, map[string]clock.UnixMilli{}
 	text, err := vfs.ReadFile(s.o.FS, s.path())
 	if err == nil {
 		err = json.Unmarshal(text, s)
 	}
 	if err != nil {
-		s.Digests, s.Edited = f.digests, nil
+		s.Digests, s.Edited, s.IsOpen = f.digests, nil, wouldOpen
+		s.Noted = datesOf(slices.Collect(maps.Keys(f.digests)), newest, now)
 	}
 	if err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		s.o.Logf(logs.Warning, "Can't tell which settings have changed since the last start, so those of the group "+
 			"apply: %s: %v", s.path(), err)
 	}
+	if wouldOpen && !s.IsOpen && !f.mayOpen && newest.Users[defaultUser] == nil {
+		return nil, errPasswordGone
+	}
 	edited := map[string]clock.UnixMilli{}
 	maps.Copy(edited, s.Edited)
-	maps.Copy(edited, datesOf(differingItems(s.Digests, f.digests), newest, clock.Millis(s.o.Clock)))
-	s.Digests, s.Edited = f.digests, edited
+	for item, date := range datesOf(differingItems(s.Digests, f.digests), newest, now) {
+		edited[item], s.Since[item], s.Noted[item] = date, s.Noted[item], date
+	}
+	s.Digests, s.Edited, s.IsOpen = f.digests, edited, wouldOpen
 	s.save()
 	if len(edited) == 0 {
-		return nil
+		return nil, nil
 	}
-	e := &edits{Files: *f.values, MayOpen: f.mayOpen}
+	e := &edits{Files: *f.values, Since: maps.Clone(s.Since), MayOpen: f.mayOpen}
 	e.Files.Changed = maps.Clone(edited)
-	return e
+	return e, nil
 }
+
+// errPasswordGone keeps one lost line or variable from opening the group as soon as this member leads.
+var errPasswordGone = errors.New("The default user had a password at this member's last start, and has none now. " +
+	`Give it one, or write requirepass "" to do without.`)
 
 // delivered notes that the group has all edits.
 func (s *seenFiles) delivered() {
@@ -111,10 +127,14 @@ func (s *seenFiles) delivered() {
 func (s *seenFiles) update(f files, inEffect *quorum.Shared) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.Noted == nil { // start has not run
+		return
+	}
 	changed := differingItems(s.Digests, f.digests)
 	news := differingItems(itemsOf(f.values), itemsOf(inEffect))
 	repeated := slices.DeleteFunc(changed, func(item string) bool { return slices.Contains(news, item) })
 	for _, item := range repeated {
+		s.Noted[item] = max(clock.Millis(s.o.Clock), inEffect.Changed[item])
 		delete(s.Edited, item)
 		delete(s.Digests, item)
 		if digest, isGiven := f.digests[item]; isGiven {
@@ -122,6 +142,7 @@ func (s *seenFiles) update(f files, inEffect *quorum.Shared) {
 		}
 	}
 	if len(repeated) > 0 {
+		s.IsOpen = s.IsOpen && isOpen(f.values.Users[userKey(acl.DefaultName)])
 		s.save()
 	}
 }

@@ -44,7 +44,7 @@ func (sh *sharing) noteFiles(*exec.World) {
 
 // applyNewest puts the newest settings and users into effect that this member's log or a reachable member has. No
 // client is served yet, and no job runs. own is this member's answer to a probe.
-func (sh *sharing) applyNewest(own *quorum.Hello) {
+func (sh *sharing) applyNewest(own *quorum.Hello) (err error) {
 	newest := newestOf(append(sh.d.probeGroup(own.Group, own.Members, own.List), own))
 	shared := cmp.Or(newest.Shared, noneShared)
 	found := provisional{version: newest.SharedVersion}
@@ -61,7 +61,9 @@ func (sh *sharing) applyNewest(own *quorum.Hello) {
 	sh.d.mu.Unlock()
 	shared = withPasswordAsUser(shared, sh.fileUsers)
 	sh.d.Background.StopTheWorld(func(w *exec.World) {
-		sh.edits.Store(sh.seen.start(describeFiles(sh.d.Config, sh.d.ACL), shared.Merged(found.sourceUsers)))
+		var edited *edits
+		edited, err = sh.seen.start(describeFiles(sh.d.Config, sh.d.ACL), shared.Merged(found.sourceUsers))
+		sh.edits.Store(edited)
 		found.undo = sh.undoOf(shared)
 		sh.provisional = found
 		sh.apply(w, nil, shared)
@@ -70,6 +72,7 @@ func (sh *sharing) applyNewest(own *quorum.Hello) {
 				`CONFIG SET requirepass "" removes it.`)
 		}
 	})
+	return err
 }
 
 // newestOf returns the answer with the newest users, or nil. Among equals the last wins, which may be a leader's.

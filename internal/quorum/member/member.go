@@ -160,8 +160,7 @@ func (m *Member) Open() error {
 	d.Background.StopTheWorld(d.sharing.noteFiles)
 	own := d.node.Hello()
 	d.serveLinks() // members that start together probe each other
-	d.sharing.applyNewest(&own)
-	return nil
+	return d.sharing.applyNewest(&own)
 }
 
 // Start lets the member that Open has prepared take part. Without a group it does nothing.
@@ -208,7 +207,7 @@ func (m *Member) Configure() error {
 		return err
 	}
 	if f, ok := d.rereadFiles(); ok {
-		d.sharing.seen.start(f, noneShared) // a new group shares nothing that an edit could replace
+		_, _ = d.sharing.seen.start(f, noneShared) // a new group shares nothing that an edit could replace
 	}
 	m.driver.Store(d)
 	d.serveLinks()

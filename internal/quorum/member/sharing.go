@@ -65,6 +65,7 @@ func (sh *sharing) noteUsers() {
 
 	complete, current := sharedUsers(users), sh.current()
 	complete.Settings, complete.Changed, complete.Index = current.Settings, current.Changed, current.Index
+	complete.Revoked = current.Revoked
 	sh.complete.Store(complete)
 }
 
@@ -134,6 +135,7 @@ func (sh *sharing) commit(r *request, preview preview, answer func(reply string,
 	if change.Changed == nil { // edits bring their own dates
 		change = dated(change, sh.complete.Load(), clock.Millis(d.Clock))
 	}
+	change = withRevocations(change, sh.complete.Load())
 	ended := make(chan struct{})
 	d.step(func(n *quorum.Node) {
 		n.Share(change, func(err error) {

@@ -247,3 +247,48 @@ func TestEditOnAShardReachesTheCluster(t *testing.T) {
 		awaitPassword(g, "default", "third", "second", "leaked")
 	}
 }
+
+func TestReturningMemberRevivesNoPassword(t *testing.T) {
+	t.Parallel()
+	g := startWithFiles(t, withAdmin(harness.Sigrun), 3, "requirepass first")
+	away := g.Followers()[0]
+	away.Kill()
+	g.Leader().Run("CONFIG SET requirepass leaked")
+	editFile(t, away, "requirepass leaked")
+	g.Leader().Run("CONFIG SET requirepass last")
+	away.Restart()
+	g.Settle()
+	awaitPassword(g, "default", "last", "first", "leaked")
+
+	restartWith(t, away, "requirepass first") // this edit is later than any revocation
+	awaitPassword(g, "default", "first", "leaked", "last")
+}
+
+func TestNewRightsReviveNoUser(t *testing.T) {
+	t.Parallel()
+	g := startWithFiles(t, withAdmin(harness.Sigrun), 3, "user app on >leaked +@all")
+	g.Leader().Run("ACL DELUSER app")
+	m := g.Followers()[0]
+	restartWith(t, m, "user app on >leaked +@read")
+	g.Settle()
+	m.Expect("-WRONGPASS", "AUTH", "app", "leaked")
+
+	restartWith(t, m, "user app on >new +@read")
+	awaitPassword(g, "app", "new", "leaked")
+}
+
+func TestMemberWhosePasswordIsGoneDoesNotStart(t *testing.T) {
+	t.Parallel()
+	g := startWithFiles(t, withAdmin(harness.Sigrun), 3, "requirepass secret")
+	m := g.Followers()[0]
+	m.Kill()
+	editFile(t, m)
+	for range 2 {
+		harness.StartTool(t, nil, testkit.SigrunBinary(t), "server", configFileOf(m), "--dir", m.Dir,
+			"--port", m.Public.Port, "--quorum-members", g.List(), "--quorum-secret", harness.GroupSecret,
+		).ExpectExit(1, "had a password at this member's last start")
+	}
+	editFile(t, m, `requirepass ""`)
+	m.Restart()
+	m.AwaitReply("ACL GETUSER default", "nopass")
+}

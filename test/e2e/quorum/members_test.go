@@ -274,7 +274,7 @@ func TestRestoreDoesNotPreferAnOutdatedAOF(t *testing.T) {
 	for _, m := range g.Members { // the founder loads nothing before the last one has started
 		m.Start()
 	}
-	founder.Process.WaitLog("To create the group from the snapshot, set appendonly no")
+	founder.Process.WaitLog("is newer than the AOF, and their data differs")
 	harness.Await(t, "the founder's exit", founder.Process.Exited)
 
 	founder.Restart("appendonly no")
