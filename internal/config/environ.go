@@ -63,6 +63,7 @@ func (l *loader) loadEnviron(environ []string) error {
 	setBy := map[ID]string{}
 	for _, variable := range slices.Sorted(slices.Values(environ)) {
 		name, text, _ := strings.Cut(variable, "=")
+		name = textfile.Trim(name) // as from the first line of a file of variables
 		if !strings.HasPrefix(name, environPrefix) || isForOthers(name, text) {
 			continue
 		}

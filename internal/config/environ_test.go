@@ -33,6 +33,7 @@ func TestEnviron(t *testing.T) {
 		{"", "SIGRUN_MAXMEMORY_POLICY=allkeys-lru", "", "maxmemory-policy", "allkeys-lru"},
 		{"", "sigrun_hz=20;SIGRUNHZ=30;HZ=40", "", "hz", "10"},
 		{"", "SIGRUN_REQUIREPASS=a 'b\" c", "", "requirepass", "a 'b\" c"},
+		{"", "\ufeffSIGRUN_REQUIREPASS=a", "", "requirepass", "a"},
 		{"", "SIGRUN_APPENDONLY=yes \r", "", "appendonly", "yes"},
 		{"", "SIGRUN_REQUIREPASS_FILE=/run/secret", "", "requirepass", "p w\"d"},
 		{"", "SIGRUN_QUORUM_NAME=/web/sigrun-quorum;SIGRUN_ENV_A=1", "", "quorum-name", "mymaster"},

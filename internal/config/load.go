@@ -354,6 +354,9 @@ func (l *loader) set(id ID, ln *line) error {
 	if err != nil {
 		return l.wrong(ln, err.Error())
 	}
+	if isVariable := s.given[id] && l.lines[id] == nil; id == RequirePass && isVariable && v.str == "" {
+		return l.wrong(ln, "This empty password would replace that of the environment. Remove one of the two.")
+	}
 	s.given[id], l.again[id], l.lines[id] = true, true, ln
 	s.publish(id, v)
 	delete(s.moduleArguments, id)

@@ -5,23 +5,93 @@ import (
 	"encoding/hex"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // CONFIG REWRITE stores the default user's password twice: as requirepass, and as a hash in a "user default" line.
 // When the two disagree at a later start, the operator has changed one of them, and the other is an old password. The
 // same goes for two requirepass lines. This file works out which one is new.
 //
-// For that, a rewrite leaves a comment with the hashes of the values of requirepass that it knew: first the one in
-// effect, then those in the files at the start. Other servers leave none, but their lines tell nearly as much.
+// For that, a rewrite leaves a comment with the hashes of the passwords that it knew: first that of requirepass, then
+// those in the files at the start, and those that have been replaced since. Other servers leave none, but their lines
+// tell nearly as much. An ACL file is saved by itself, so ACL SAVE leaves a comment too if it needs one.
 
-// passwordMark begins that comment.
-const passwordMark = "# A new requirepass replaces the passwords of the default user. Not new:"
+const (
+	// passwordMark begins that comment.
+	passwordMark = "# A new requirepass replaces the passwords of the default user. Not new:"
+	// outsideTag precedes the hash of the password that a variable or an option has given.
+	outsideTag = "given:"
+	// maxReplaced bounds the replaced passwords in the comment.
+	maxReplaced = 16
+)
 
 // passwordLines is what the config files say about requirepass.
 type passwordLines struct {
 	lines     []*line  // the requirepass lines of the files, in order
 	known     []string // the hashes after passwordMark
 	rewritten bool     // the main file has the signature of a rewrite
+}
+
+// passwordHistory is what a server knows about the order of the default user's passwords. All are hashes.
+type passwordHistory struct {
+	age     PasswordAge
+	marked  []string // the comment of the last rewrite
+	atStart []string // all values of requirepass at the start
+
+	mu       sync.Mutex
+	replaced []string // since the start, the latest last
+}
+
+// NoteReplacedPasswords takes the hashes of passwords that the default user is about to lose to a new requirepass.
+func (s *Store) NoteReplacedPasswords(hashes []string) {
+	h := &s.passwords
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.replaced = append(h.replaced, hashes...)
+	h.replaced = h.replaced[max(len(h.replaced)-maxReplaced, 0):]
+}
+
+// knownPasswords returns the words of a passwordMark.
+func (s *Store) knownPasswords() []string {
+	h := &s.passwords
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	older := slices.Compact(slices.Sorted(slices.Values(slices.Concat(h.atStart, h.replaced))))
+	current := hashOf(s.String(RequirePass))
+	return append([]string{current}, slices.DeleteFunc(older, func(hash string) bool { return hash == current })...)
+}
+
+// MarkForACLFile returns the comment for an ACL file whose default user has passwords with these hashes, with its line
+// end. It is "" if a start would find no conflict, because older servers take no comment there.
+func (s *Store) MarkForACLFile(hashes []string) string {
+	given := append([]string{hashOf(s.String(RequirePass))}, s.passwords.atStart...)
+	given = slices.DeleteFunc(given, func(hash string) bool {
+		return hash == hashOf("") || slices.Contains(hashes, strings.TrimPrefix(hash, outsideTag))
+	})
+	if len(given) == 0 || len(hashes) == 0 {
+		return ""
+	}
+	return passwordMark + " " + strings.Join(slices.Compact(given), " ") + "\n"
+}
+
+// AgeBesideACLFile compares the requirepass of the start with an ACL file, whose default user has these hashes.
+func (s *Store) AgeBesideACLFile(lines, hashes []string) PasswordAge {
+	var saved passwordLines
+	for _, line := range lines {
+		saved.noteComment(line)
+	}
+	own, marked := hashOf(s.String(RequirePass)), s.passwords.marked
+	isOlder := slices.Contains(saved.known, own) || slices.Contains(saved.known, outsideTag+own)
+	isNewer := len(marked) > 0 && marked[0] == own && !slices.ContainsFunc(hashes, func(hash string) bool {
+		return !slices.Contains(marked[1:], hash)
+	})
+	switch {
+	case isOlder == isNewer:
+		return PasswordOfUnknownAge
+	case isOlder:
+		return PasswordIsOlder
+	}
+	return PasswordIsNewer
 }
 
 // noteComment takes what a rewrite has said in a comment of the main file.
@@ -48,14 +118,20 @@ const (
 )
 
 // PasswordAge compares the requirepass of the start with the "user default" line.
-func (s *Store) PasswordAge() PasswordAge { return s.passwordAge }
+func (s *Store) PasswordAge() PasswordAge { return s.passwords.age }
 
 // settlePassword makes the newest requirepass line count, wherever it stands, and sets the PasswordAge.
 func (l *loader) settlePassword() error {
 	s, p := l.s, &l.passwords
 	for _, ln := range p.lines {
-		s.filePasswords = append(s.filePasswords, hashOf(ln.words[1]))
+		s.passwords.atStart = append(s.passwords.atStart, hashOf(ln.words[1]))
 	}
+	outside := outsideTag + hashOf(s.String(RequirePass))
+	isOutside := s.IsGiven(RequirePass) && !l.setByFile()
+	if isOutside {
+		s.passwords.atStart = append(s.passwords.atStart, outside)
+	}
+	s.passwords.marked = p.known
 	def := s.users.defined[subject{"user", "default"}]
 	switch {
 	case def.origin != fromMainFile || s.String(RequirePass) == "":
@@ -66,9 +142,9 @@ func (l *loader) settlePassword() error {
 		} else if i := slices.IndexFunc(p.lines, inEffect); i >= 0 {
 			l.usePassword(p.lines[i])
 		}
-		s.passwordAge = PasswordIsNewer
-		if hashOf(s.String(RequirePass)) == p.known[0] {
-			s.passwordAge = PasswordIsOlder
+		s.passwords.age = PasswordIsNewer
+		if hashOf(s.String(RequirePass)) == p.known[0] || isOutside && slices.Contains(p.known, outside) {
+			s.passwords.age = PasswordIsOlder
 		}
 	case p.rewritten:
 		return l.settleUnmarkedPassword(hashesIn(s.directives.Users[def.index]))
@@ -94,7 +170,7 @@ func (l *loader) settleUnmarkedPassword(hashes []string) error {
 		l.usePassword(newest)
 	}
 	if !slices.Contains(hashes, hashOf(l.s.String(RequirePass))) {
-		l.s.passwordAge = PasswordIsNewer
+		l.s.passwords.age = PasswordIsNewer
 	}
 	return nil
 }
@@ -130,12 +206,18 @@ func hashesIn(rules []string) (hashes []string) {
 	return hashes
 }
 
-// markPassword adds the passwordMark to the "user default" line among lines, if that has a password.
-func (s *Store) markPassword(lines []RewriteLine) {
+// markPassword returns lines with the passwordMark before the "user default" line, if that has a password. With an ACL
+// file there are no lines, and the mark is needed only after requirepass has replaced a password.
+func (s *Store) markPassword(lines []RewriteLine) []RewriteLine {
+	known := s.knownPasswords()
+	mark := passwordMark + " " + strings.Join(known, " ")
+	if s.String(ACLFile) != "" && len(known) > 1 {
+		return append(lines, RewriteLine{Name: "user", Text: mark})
+	}
 	for i, l := range lines {
 		if strings.HasPrefix(l.Text, "user default ") && len(hashesIn(strings.Fields(l.Text))) > 0 {
-			known := slices.Concat([]string{passwordMark, hashOf(s.String(RequirePass))}, s.filePasswords)
-			lines[i].Text = strings.Join(slices.Compact(known), " ") + "\n" + l.Text
+			lines[i].Text = mark + "\n" + l.Text
 		}
 	}
+	return lines
 }

@@ -119,7 +119,7 @@ func (v revision) of(old string) string {
 		lines := w.lines()
 		if slices.Contains(w.names, "user") {
 			lines = v.store.users.forMainFile(lines, v.includedUsers())
-			v.store.markPassword(lines)
+			lines = v.store.markPassword(lines)
 		}
 		for _, l := range lines {
 			d.put(l.Name, l.Text, true)

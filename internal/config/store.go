@@ -60,8 +60,7 @@ type Store struct {
 	inherited   map[ID]string // the values that a rewrite leaves where they came from; see inherit
 	users       userSources
 
-	passwordAge   PasswordAge
-	filePasswords []string // the hashes of all values of requirepass in the files at the start
+	passwords passwordHistory
 
 	moduleArguments map[ID]string // the values that loadmodule lines of the config file gave
 }

@@ -213,3 +213,54 @@ func TestRewriteKeepsSecretVariablesOutOfTheFile(t *testing.T) {
 	s.environ = nil
 	s.want("old")
 }
+
+func TestPasswordThatACommandHasReplacedStaysDead(t *testing.T) {
+	for way, give := range waysToGiveAPassword {
+		t.Run(way, func(t *testing.T) {
+			s := newSite(t, includeLine, "")
+			give(s)
+			s.want("new")
+			s.setPassword("old")
+			for range 2 {
+				s.rewrite()
+				s.want("old")
+			}
+		})
+	}
+
+	s := newSite(t, includeLine, "requirepass older\n")
+	s.want("older")
+	s.setPassword("old")
+	s.write(includePath, "requirepass old\n")
+	s.setPassword("new")
+	s.rewrite()
+	s.want("new")
+}
+
+func TestServerStartsOnTheFilesThatItHasSaved(t *testing.T) {
+	save := func(s *site) { testkit.NoError(t, s.running.writeFile()) }
+	for name, change := range map[string]func(s *site){
+		"CONFIG REWRITE": func(s *site) { s.setPassword("new"); s.rewrite() },
+		"ACL SAVE":       func(s *site) { s.setPassword("new"); save(s) },
+		"ACL SETUSER":    func(s *site) { s.setUser("resetpass >new"); save(s) },
+		"both":           func(s *site) { s.setPassword("older"); s.rewrite(); s.setUser("resetpass >new"); save(s) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, "requirepass old\n"+withFile, "")
+			s.want("old")
+			save(s)
+			change(s)
+			s.want("new")
+			s.rewrite()
+			s.want("new")
+			save(s)
+			s.want("new")
+		})
+	}
+}
+
+func TestEmptyOptionDoesNotReplaceAVariable(t *testing.T) {
+	s := newSite(t, "", "")
+	s.environ, s.args = []string{"SIGRUN_REQUIREPASS=new"}, []string{"--requirepass", ""}
+	s.want("Remove one of the two")
+}

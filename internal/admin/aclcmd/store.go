@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/base/textfile"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -80,14 +81,16 @@ func (st *Store) Start() error {
 				"Make sure this is not a configuration error.", words[0])
 		}
 	}
+	age := st.config.PasswordAge()
 	if st.file() != "" {
-		r, err := st.read()
+		r, lines, err := st.read()
 		if err != nil {
 			return fmt.Errorf("Aborting Valkey startup because of ACL errors: %w", err)
 		}
 		st.Users.Replace(r)
+		age = st.config.AgeBesideACLFile(lines, st.Users.Default().Passwords())
 	}
-	if err := st.applyPassword(); err != nil {
+	if err := st.applyPassword(age); err != nil {
 		return err
 	}
 	undo := func() {}
@@ -96,6 +99,7 @@ func (st *Store) Start() error {
 			undo() // the user's old password may differ from the old requirepass
 			return nil
 		}
+		st.config.NoteReplacedPasswords(st.Users.Default().Passwords())
 		undo = st.followPassword()
 		return nil
 	}, config.RequirePass)
@@ -105,11 +109,12 @@ func (st *Store) Start() error {
 
 // applyPassword lets requirepass take effect on the default user that a line has defined. If that line has other
 // passwords and nothing tells which are newer, either choice could keep a leaked password alive.
-func (st *Store) applyPassword() error {
+func (st *Store) applyPassword(age config.PasswordAge) error {
 	password, user := st.config.String(config.RequirePass), st.Users.Default()
-	switch age := st.config.PasswordAge(); {
+	switch {
 	case password == "":
 	case len(user.Passwords()) == 0 || age == config.PasswordIsNewer:
+		st.config.NoteReplacedPasswords(user.Passwords()) // an ACL file still has them
 		st.followPassword()
 	case user.HasPassword(password):
 	case age == config.PasswordIsOlder:
@@ -157,16 +162,17 @@ func (st *Store) path() string {
 
 // read parses the ACL file. One wrong line makes it reject the whole file. A default user without a password gets
 // requirepass.
-func (st *Store) read() (*acl.Replacement, error) {
+func (st *Store) read() (r *acl.Replacement, lines []string, err error) {
 	content, err := vfs.ReadFile(st.fs, st.path())
 	if err != nil {
-		return nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", st.file(), vfs.Reason(err))
+		return nil, nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", st.file(), vfs.Reason(err))
 	}
-	r, err := st.Users.Parse(content, st.file())
+	r, err = st.Users.Parse(content, st.file())
 	if password := st.config.String(config.RequirePass); err == nil && password != "" {
 		r.RequirePassword(password)
 	}
-	return r, err
+	lines, _ = textfile.Lines(content) // Parse has reported the error
+	return r, lines, err
 }
 
 const errNoFile = command.ReplyError("ERR This instance is not configured to use an ACL file. " +
@@ -178,7 +184,7 @@ func (st *Store) ReadFile() (*acl.Replacement, error) {
 	if st.file() == "" {
 		return nil, errNoFile
 	}
-	r, err := st.read()
+	r, _, err := st.read()
 	if err != nil {
 		return nil, command.ReplyError("ERR " + err.Error())
 	}
@@ -220,7 +226,7 @@ func (st *Store) writeFile() error {
 	if st.file() == "" {
 		return errNoFile
 	}
-	text := strings.Join(st.Users.Lines(), "\n") + "\n"
+	text := strings.Join(st.Users.Lines(), "\n") + "\n" + st.config.MarkForACLFile(st.Users.Default().Passwords())
 	perm := cmp.Or(vfs.Perm(st.fs, st.path()), filePerm)
 	if err := vfs.WriteFileAtomic(st.fs, st.path(), []byte(text), perm); err != nil {
 		st.logf(logs.Warning, "Writing ACL file for ACL SAVE: %s", vfs.Reason(err))
