@@ -119,7 +119,7 @@ func (s *diskState) checkOtherAOFs() error {
 			isSetAside := s.snapshot.hasData && (other.Name == s.cfg.Name || !f.ModTime().After(s.snapshotWritten))
 			if isAOF && !isSetAside && holdsData(s.FS, folder, f) && !isInUse(other) {
 				return s.refuse("there is no AOF named %s in %s, but %s has data. To load it, correct appenddirname "+
-					"and appendfilename. To start without it, move it out of %s.",
+					"and appendfilename. To start without it, move it out of %s, or use another dir.",
 					s.cfg.Name, s.cfg.Dir, filepath.Join(folder, f.Name()), dir)
 			}
 		}
@@ -138,7 +138,9 @@ func isInUse(cfg aof.Config) bool {
 
 // checkIgnoredAOF is for a start with appendonly no. It fails if the AOF may have newer data than the snapshot.
 func (s *diskState) checkIgnoredAOF() error {
-	if len(s.aofFiles) == 0 || s.snapshot.hasData && !s.aofWritten.After(s.snapshotWritten) || isInUse(s.cfg) {
+	wasNeverOn := !s.manifest.Empty() && len(s.manifest.Incrs) == 0 // BGREWRITEAOF alone has written it
+	isOlder := !s.snapshotWritten.IsZero() && !s.aofWritten.After(s.snapshotWritten)
+	if len(s.aofFiles) == 0 || wasNeverOn || isOlder || isInUse(s.cfg) {
 		return nil
 	}
 	return s.refuse("appendonly is no, but the AOF %s in %s has changes that no snapshot has. "+
@@ -191,10 +193,10 @@ func (s *diskState) snapshotInDoubt() bool {
 }
 
 // snapshotIsNewer reports whether the snapshot appears to supersede the AOF. It must have no AOF ID and a later file
-// time. In addition it must have been started after the last AOF write, or the AOF must be empty.
+// time. In addition it must have been started no earlier than the last AOF write, or the AOF must be empty.
 func (s *diskState) snapshotIsNewer() bool {
 	return s.snapshot.aofID == "" && s.snapshotWritten.After(s.aofWritten) &&
-		(s.snapshot.created.After(s.aofWritten) || len(s.aofFiles) == 0)
+		(s.snapshot.created.Unix() >= s.aofWritten.Unix() || len(s.aofFiles) == 0)
 }
 
 // snapshotIsLoaded reports whether the keyspace has the data of the snapshot.

@@ -56,7 +56,7 @@ func (d *download) Write(p []byte) (int, error) {
 
 // prepare does the slow part of install in advance.
 func (d *download) prepare() {
-	if d.err != nil || !d.check(d.file.Sync()) {
+	if d.err != nil || !d.check(d.file.Sync()) || !d.check(d.target.makeWay(d.rdbPath())) {
 		return
 	}
 	// While the old file is open, the rename does not have to free its blocks.
@@ -67,7 +67,7 @@ func (d *download) prepare() {
 
 // install renames the prepared file to dbfilename, and reports whether that worked.
 func (d *download) install() bool {
-	d.installed = d.err == nil && d.check(d.target.makeWay(d.rdbPath())) && d.check(d.FS.Rename(d.path, d.rdbPath()))
+	d.installed = d.err == nil && d.check(d.FS.Rename(d.path, d.rdbPath()))
 	if d.installed {
 		d.target.claim(d.rdbPath())
 	}

@@ -100,6 +100,7 @@ func TestSnapshotBesideAOF(t *testing.T) {
 		{name: "newer, more keys", keys: 11, aof: -5, newer: true},
 		{name: "newer, fewer keys", keys: 9, aof: -5, newer: true},
 		{name: "newer, another value", keys: 10, otherValue: true, aof: -5, newer: true},
+		{name: "newer by less than a second", keys: 11, snapshot: 1, newer: true},
 		{name: "newer and empty", aof: -5, compared: true},
 		{name: "backup put back", keys: 11, aofOn: true, snapshot: 9, aof: 5, compared: true, kept: "11"},
 	} {
@@ -161,6 +162,8 @@ func TestNewerAOFIsNotIgnored(t *testing.T) {
 	put(t, mem, snapshotOf(t, 3))
 	refused(t, dated{mem, time.Unix(1, 0), time.Unix(2, 0)}, "appendonly is no")
 	opened(t, dated{mem, time.Unix(2, 0), time.Unix(1, 0)}, 3)
+	put(t, mem, snapshotOf(t, 0)) // after FLUSHALL
+	opened(t, dated{mem, time.Unix(2, 0), time.Unix(1, 0)}, 0)
 }
 
 func TestSnapshotOfZeroBytes(t *testing.T) {

@@ -21,7 +21,6 @@
 package persist
 
 import (
-	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
@@ -63,7 +62,7 @@ func New(o Options) *Manager {
 	data := &source{
 		Options: &m.Options, jobs: &m.jobs, libraries: m.Libraries, history: &m.history, version: &m.version,
 	}
-	m.file = &rdbFile{Options: &m.Options, writer: int64(rng.NewRandom().Uint64() >> 1), started: m.now()}
+	m.file = &rdbFile{Options: &m.Options, own: map[string]string{}}
 	m.loader = &loader{
 		Options: &m.Options, libraries: m.Libraries, history: &m.history, version: &m.version, file: m.file,
 	}
@@ -93,6 +92,8 @@ func (m *Manager) Cron() {
 	m.AOF.Cron()
 	switch j := m.jobs.state(); {
 	case j.running != idle || j.stopped || m.Replication.Emptied():
+	case m.Rewriter.isLost():
+		m.Keyspace.StopTheWorld(func(*keyspace.Txn) { m.Rewriter.startOver() })
 	case j.scheduled[rewriting] && !m.AOF.RewriteLimited():
 		m.Rewriter.startAutomatic()
 	case j.scheduled[backgroundSaving], m.Saver.due():

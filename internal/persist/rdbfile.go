@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"sigrun/internal/config"
@@ -19,8 +20,6 @@ import (
 // put in place, the file under a new dbfilename, or that of another server. It is safe for concurrent use.
 type rdbFile struct {
 	*Options
-	writer  int64 // random; see rdb.Header.Writer
-	started int64 // in Unix seconds
 	inGroup bool
 
 	mu  sync.Mutex
@@ -59,9 +58,6 @@ func (r *rdbFile) disown(path string) {
 func (r *rdbFile) setOwn(path, digest string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.own == nil {
-		r.own = map[string]string{}
-	}
 	r.own[path] = digest
 }
 
@@ -76,12 +72,18 @@ func (r *rdbFile) isOwn(path string) bool {
 	return digest != "" && digest == digestOf(r.FS, path)
 }
 
-// makeWay is called before the file at path is replaced. Unless that file is claimed or has no data, it gets another
-// name. After an error, it must not be replaced.
+// maxKept bounds the kept files of one snapshot. Two servers that save under one name would fill the disk with them.
+const maxKept = 10
+
+var errTooManyKept = fmt.Errorf("%d files are kept already. Delete some, and give each server its own dbfilename",
+	maxKept)
+
+// makeWay is called before the file at path is replaced. Unless that file is claimed or has no data, it is kept under
+// another name, which may take long. After an error, it must not be replaced.
 func (r *rdbFile) makeWay(path string) error {
 	info, err := r.FS.Stat(path)
 	isEmpty := errors.Is(err, vfs.ErrNotExist) || err == nil && (!info.Mode().IsRegular() || info.Size() == 0)
-	if isEmpty || r.isOwn(path) {
+	if isEmpty || r.isOwn(path) || !readHead(r.FS, path).hasData {
 		return nil
 	}
 	if err == nil {
@@ -94,34 +96,28 @@ func (r *rdbFile) makeWay(path string) error {
 	return err
 }
 
-func (r *rdbFile) keep(path string, info vfs.FileInfo) (err error) {
-	h := readHead(r.FS, path)
-	if !h.hasData || r.isKept(path) {
+func (r *rdbFile) keep(path string, info vfs.FileInfo) error {
+	earlier, _ := vfs.Glob(r.FS, path+".kept-*") // after an error we just keep another one
+	// An init container may put the same file in place at each start.
+	if slices.ContainsFunc(earlier, func(kept string) bool { return sameContent(r.FS, path, kept) }) {
 		return nil
 	}
-	// If a running server shares the file, only its latest snapshot is kept. All of them would fill the disk.
-	kept := fmt.Sprintf("%s.kept-from-%x", path, h.writer)
-	if isShared := h.writer != 0 && h.writer != r.writer && h.created.Unix() >= r.started; !isShared {
-		kept, err = vfs.FreeName(r.FS, path+".kept-"+info.ModTime().UTC().Format("20060102-150405.000"))
+	if len(earlier) >= maxKept {
+		return errTooManyKept
 	}
-	if err == nil && r.FS.Rename(path, kept) != nil { // a mounted file can only be copied
-		err = vfs.Copy(r.FS, path, 0, kept)
+	kept, err := vfs.FreeName(r.FS, path+".kept-"+info.ModTime().UTC().Format("20060102-150405.000"))
+	if err != nil {
+		return err
+	}
+	// After a rename, a crash would leave no snapshot, and the next start would be empty.
+	hasRoom := r.FS.Available(filepath.Dir(path)) >= 2*info.Size()
+	if !hasRoom || vfs.Copy(r.FS, path, 0, kept) != nil {
+		err = r.FS.Rename(path, kept)
 	}
 	if err == nil {
 		r.Logf(logs.Warning, "This server has not loaded the file that it found at %s, and keeps it as %s", path, kept)
 	}
 	return err
-}
-
-// isKept reports whether an equal file is kept already. An init container may put the same one in place at each start.
-func (r *rdbFile) isKept(path string) bool {
-	earlier, _ := vfs.Glob(r.FS, path+".kept-*") // after an error we just keep another one
-	for _, kept := range earlier {
-		if digestOf(r.FS, path) == digestOf(r.FS, kept) && sameContent(r.FS, path, kept) {
-			return true
-		}
-	}
-	return false
 }
 
 // digestOf tells files apart by their size and the bytes at both ends, where an RDB has its time and its checksum. It
@@ -151,6 +147,9 @@ func sumOfEnds(fsys vfs.FS, path string) (info vfs.FileInfo, sum uint32, err err
 
 // sameContent reports whether two files can be read and are equal.
 func sameContent(fsys vfs.FS, a, b string) bool {
+	if digestOf(fsys, a) != digestOf(fsys, b) {
+		return false
+	}
 	sumA, errA := sumOfFile(fsys, a)
 	sumB, errB := sumOfFile(fsys, b)
 	return errA == nil && errB == nil && bytes.Equal(sumA, sumB)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
@@ -38,7 +39,7 @@ func keysIn(t *testing.T, fsys vfs.FS, path string) int {
 	return r.len()
 }
 
-// keptKeys lists how many keys each kept snapshot has, in ascending order.
+// keptKeys lists how many keys each kept snapshot has, sorted as text.
 func keptKeys(t *testing.T, fsys vfs.FS) string {
 	paths, err := vfs.Glob(fsys, "/*.rdb.kept-*")
 	testkit.NoError(t, err)
@@ -99,16 +100,38 @@ func TestFileUnderANewNameIsKept(t *testing.T) {
 	expectKept(t, mem, "7")
 }
 
-func TestServersThatShareAFileKeepOneEach(t *testing.T) {
+func TestServersThatShareAFileDoNotFillTheDisk(t *testing.T) {
 	mem := vfs.NewMem()
-	first, second := opened(t, mem, 0), opened(t, mem, 0)
-	for keys := range 3 {
-		first.fill(1 + keys)
-		second.fill(5 + keys)
-		testkit.NoError(t, first.save())
-		testkit.NoError(t, second.save())
+	servers := []*rig{opened(t, mem, 0), opened(t, mem, 0)}
+	for i := range maxKept + 2 {
+		r := servers[i%2]
+		r.fill(i + 1)
+		if err := r.save(); (err != nil) != (i > maxKept) {
+			t.Fatalf("save number %d: %v", i+1, err)
+		}
 	}
-	expectKept(t, mem, "3 6")
+	expectKept(t, mem, "1 10 2 3 4 5 6 7 8 9")
+	opened(t, mem, maxKept+1)
+}
+
+func TestCrashWhileAFileIsKept(t *testing.T) {
+	mem := vfs.NewMem()
+	var crashed []*vfs.Mem
+	r := opened(t, vfs.NewFaulty(mem, func(op vfs.Op) (f vfs.Fault) {
+		if op.Mutates() {
+			crashed = append(crashed, mem.CrashClone(rng.New(uint64(len(crashed)))))
+		}
+		return f
+	}), 0)
+	put(t, mem, snapshotOf(t, 7))
+	crashed = nil
+	r.leave(2)
+	for _, left := range append(crashed, mem) {
+		if keysIn(t, left, "/dump.rdb") != 7 {
+			opened(t, left, 2)
+			expectKept(t, left, "7")
+		}
+	}
 }
 
 func TestSaveFailsIfItCannotKeepAFile(t *testing.T) {

@@ -23,6 +23,9 @@ type Rewriter struct {
 
 	locks      aofLocks
 	writerLock atomic.Pointer[func()] // releases the writer's hold on the AOF lock; nil while the AOF is off
+
+	lookedAt     atomic.Int64 // when isLost has last looked at the files, in Unix seconds
+	startingOver atomic.Bool  // startOver has failed to switch the AOF on again
 }
 
 // Start starts a requested rewrite, ignoring the backoff after earlier failures. If another job is running, it
@@ -166,6 +169,25 @@ func (r *Rewriter) findFiles() error {
 	}
 	r.writer.Adopt(cfg, manifest)
 	return nil
+}
+
+// isLost reports whether the AOF should be on, but its files have been deleted or replaced. It looks once a second.
+func (r *Rewriter) isLost() bool {
+	now := r.now()
+	if r.lookedAt.Swap(now) == now {
+		return false
+	}
+	return r.writer.Lost() || r.startingOver.Load()
+}
+
+// startOver begins a new AOF, as if it were switched off and on. That keeps any files that are in its place. The caller
+// has locked all partitions.
+func (r *Rewriter) startOver() {
+	if r.writer.Lost() {
+		r.Logf(logs.Warning, "The AOF in %s has been deleted or replaced. Writing a new one.", r.writer.Dir)
+		r.disable()
+	}
+	r.startingOver.Store(r.setAppendOnly(r.Config.Bool(config.AppendOnly)) != nil)
 }
 
 // errDirChanged rejects a change of dir while the AOF is on.

@@ -132,7 +132,7 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 
 // write replaces the RDB file with img, and releases img's snapshot.
 func (s *Saver) write(img image) error {
-	img.options.Header.AOFID, img.options.Header.Writer = s.aofID(), s.file.writer
+	img.options.Header.AOFID = s.aofID()
 	path, walked := s.rdbPath(), false
 	// A mounted file may be written in place. Any other makes way at the last moment, since it may arrive during the
 	// save.

@@ -3,7 +3,6 @@ package aof
 import (
 	"errors"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -64,13 +63,6 @@ func (c *Config) AdoptFirstBase(m *Manifest, file string) bool {
 	}
 	*m = *with
 	return true
-}
-
-// HasLoaded reports whether the server has loaded or written the named file of the AOF at c.
-func (w *Writer) HasLoaded(c Config, name string) bool {
-	w.admin.Lock()
-	defer w.admin.Unlock()
-	return w.Dir == c.Dir && w.manifest.needs(name) && !slices.Contains(w.manifest.Unloaded, name)
 }
 
 // renameToBackup moves the named file to a backup name, unless it is missing or empty. Call it before replacing or

@@ -107,6 +107,9 @@ var errLastNumber = errors.New("the AOF incr files have run out of sequence numb
 // present one is synced now, so that little is left for the switch.
 func (r *Rewrite) openNext() error {
 	w := r.w
+	if w.isLost() {
+		return errLost
+	}
 	w.switchFiles() // complete any file switch left over from an earlier rewrite
 	if w.split.Load() != noSplit {
 		return fmt.Errorf("cannot write the incr file of the last rewrite: %w", w.Err())
@@ -121,7 +124,7 @@ func (r *Rewrite) openNext() error {
 	if err != nil {
 		return err
 	}
-	placed, err := w.writeManifest(m)
+	placed, err := w.storeManifest(m)
 	if placed {
 		w.manifest = m // an empty last increment is harmless, even if the rewrite fails
 	}
@@ -237,6 +240,9 @@ func (r *Rewrite) commit() error {
 	if err := r.settleIncr(); err != nil {
 		return err
 	}
+	if r.state == On && w.isLost() {
+		return errLost
+	}
 	m := w.manifest.clone()
 	name := m.addBase(w.Name, r.rdb)
 	if err := r.makeRoom(name); err != nil {
@@ -261,7 +267,7 @@ func (r *Rewrite) commit() error {
 		r.incr = keep
 	}
 	m.retire(keep)
-	placed, err := w.writeManifest(m)
+	placed, err := w.storeManifest(m)
 	if !placed {
 		_ = w.FS.Remove(w.path(name))
 		return err
@@ -462,7 +468,7 @@ func (w *Writer) removeHistory(files vfs.FS) {
 			m.History = append(m.History, f)
 		}
 	}
-	if placed, _ := w.writeManifest(m); placed {
+	if placed, _ := w.storeManifest(m); placed {
 		w.manifest = m
 	}
 }

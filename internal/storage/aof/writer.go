@@ -139,10 +139,11 @@ type Writer struct {
 	syncErr  atomic.Pointer[error]
 	dead     atomic.Bool // Fatal has been called
 
-	admin    sync.Mutex
-	manifest *Manifest
-	rewrite  *Rewrite
-	rewrites rewriteStats
+	admin        sync.Mutex
+	manifest     *Manifest
+	manifestTime *time.Time // see watch.go; nil if unknown
+	rewrite      *Rewrite
+	rewrites     rewriteStats
 
 	syncMu sync.Mutex
 	synced syncState
@@ -429,6 +430,7 @@ func (w *Writer) Start(loaded LoadResult, rdb bool, writeBase func(io.Writer) er
 		}
 	}
 	w.manifest = m
+	w.noteManifest()
 	w.Logf(logs.Notice, "%s AOF incr file %s on server start", verb, next)
 	w.begin(seg, On, sumBaseOf(&w.Config, m))
 	w.out.total.Store(loaded.Total)
@@ -472,6 +474,7 @@ func (w *Writer) Adopt(c Config, m *Manifest) {
 	if w.State() == Off {
 		w.abandon()
 		w.Config, w.manifest = c, m
+		w.noteManifest()
 	}
 }
 

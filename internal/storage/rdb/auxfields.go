@@ -22,7 +22,6 @@ var auxFields = map[string]func(l *loader, value []byte) error{
 	// The loader only passes these on to the Sink.
 	"redis-bits":      auxSilent,
 	AuxAOFID:          auxSilent,
-	AuxWriter:         auxSilent,
 	AuxDropsEmptyJSON: auxSilent,
 	AuxScript:         auxSilent,
 	"repl-stream-db":  auxSilent,

@@ -22,8 +22,6 @@ type Header struct {
 	KeptVersion int
 	// AOFID, unless empty, names the append-only file that recorded the same data.
 	AOFID string
-	// Writer, unless 0, is the same in all files that one process saves.
-	Writer int64
 	// DropsEmptyJSON says that the commands which follow the file may come from a server that
 	// deletes a JSON key when its root is emptied.
 	DropsEmptyJSON bool
@@ -47,9 +45,6 @@ const auxKeptVersion = "sigrun-kept-version"
 
 // AuxAOFID is the AUX record of Header.AOFID. Only Sigrun knows it.
 const AuxAOFID = "sigrun-aof-id"
-
-// AuxWriter is the AUX record of Header.Writer. Only Sigrun knows it.
-const AuxWriter = "sigrun-writer"
 
 // AuxDropsEmptyJSON is the AUX record of Header.DropsEmptyJSON. It follows the server's version,
 // and only Sigrun knows it.
@@ -84,9 +79,6 @@ func AppendHeader(dst []byte, h Header) []byte {
 	}
 	if h.AOFID != "" {
 		dst = AppendAux(dst, AuxAOFID, h.AOFID)
-	}
-	if h.Writer != 0 {
-		dst = AppendAuxInt(dst, AuxWriter, h.Writer)
 	}
 	if h.Version >= Version && h.KeptVersion != 0 && h.KeptVersion != h.Version {
 		dst = AppendAuxInt(dst, auxKeptVersion, int64(h.KeptVersion))
