@@ -64,6 +64,14 @@ rename-command m CONFIG c
 	}
 }
 
+func TestTimesTakeUnits(t *testing.T) {
+	f, err := parse("monitor m ::1 6379 2\ndown-after-milliseconds m 5s\nfailover-timeout m 2m")
+	const want = "down-after-milliseconds m 5000\nfailover-timeout m 120000\n"
+	if err != nil || !strings.Contains(format(f), want) {
+		t.Errorf("got error %v and\n%s\nwant\n%s", err, format(f), want)
+	}
+}
+
 func TestNumbersEndAtTheirLastDigit(t *testing.T) {
 	f, err := parse(`monitor m ::1 06379, 2x
 down-after-milliseconds m 5000ms

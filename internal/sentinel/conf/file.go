@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"sigrun/internal/base/version"
 	"sigrun/internal/config"
@@ -115,11 +116,22 @@ func (p *parser) set(options []Option, name string, args []string) error {
 		return errUnknown
 	case o.Script != "" && !p.Executable(args[0]):
 		return Error(o.Script + " seems non existing or non executable.")
+	case o.Is(milliseconds) && o.Set(inMilliseconds(args[0])):
 	case o.Is(numeric) && o.Set(strconv.FormatInt(leadingNumber(args[0]), 10)):
 	case !o.Set(args[0]):
 		return Error(o.errorText)
 	}
 	return nil
+}
+
+// inMilliseconds converts a time with a unit, or returns "". Valkey and Redis read 5s as 5 ms, and then fail over all
+// the time.
+func inMilliseconds(word string) string {
+	d, err := time.ParseDuration(word)
+	if err != nil {
+		return ""
+	}
+	return strconv.FormatInt(d.Milliseconds(), 10)
 }
 
 // leadingNumber reads a number in a file as Valkey and Redis do: it ignores what follows the digits, such as a unit,

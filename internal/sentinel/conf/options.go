@@ -26,11 +26,12 @@ type Trait uint8
 
 // The flags that an option can have.
 const (
-	Secret    Trait = 1 << iota // logs and events do not show the value
-	Own                         // Sigrun only; not matched by glob patterns
-	FileOnly                    // can be set only in the config file
-	numeric                     // the value is a number
-	unwritten                   // another line of the file has the value
+	Secret       Trait = 1 << iota // logs and events do not show the value
+	Own                            // Sigrun only; not matched by glob patterns
+	FileOnly                       // can be set only in the config file
+	numeric                        // the value is a number
+	milliseconds                   // and that number is a time
+	unwritten                      // another line of the file has the value
 )
 
 // Is reports whether the option has a trait.
@@ -159,7 +160,7 @@ func number[T ~int64](name string, field *T, least, most int64, errorText string
 }
 
 func period(name string, field *Millis) Option {
-	return number(name, field, 1, math.MaxInt64, "negative or zero time parameter.")
+	return number(name, field, 1, math.MaxInt64, "negative or zero time parameter.").with(milliseconds)
 }
 
 func epoch(name string, field *int64) Option {
