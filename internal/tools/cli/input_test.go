@@ -1,8 +1,10 @@
 package cli_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"sigrun/internal/base/textfile/textfiletest"
@@ -60,5 +62,22 @@ func TestBinaryInputStays(t *testing.T) {
 				t.Errorf("%s stores %q, want %q", c.Args, got, value)
 			}
 		}
+	}
+}
+
+func TestPipeRestoresAnAOF(t *testing.T) {
+	writer := testkit.StartSigrun(t, "--appendonly", "yes", "--aof-timestamp-enabled", "yes")
+	writer.Do("SET", "#key", "\r\n#value\r\n")
+	writer.Do("RPUSH", "list", "a")
+	aof, err := os.ReadFile(filepath.Join(writer.Dir, "appendonlydir", "appendonly.aof.1.incr.aof"))
+	testkit.NoError(t, err)
+
+	reader := testkit.StartSigrun(t)
+	got := fmt.Sprint(clitest.Run(t, reader.Port, clitest.Call{Args: "--pipe", Stdin: string(aof)}))
+	if !strings.Contains(got, "errors: 0, replies: 3") {
+		t.Errorf("got %s, want three replies and no error", got)
+	}
+	if got, want := reader.Do("DEBUG", "DIGEST").Text, writer.Do("DEBUG", "DIGEST").Text; got != want {
+		t.Errorf("the digest is %s, want %s", got, want)
 	}
 }

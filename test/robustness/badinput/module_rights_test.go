@@ -52,7 +52,7 @@ func TestClientsCannotSendFormsForReplicas(t *testing.T) {
 
 // People restore an AOF by piping it into a server, so no effect may need the rights of a replay.
 func TestClientCanSendTheEffectsOfModules(t *testing.T) {
-	writer, reader := start(t, "appendonly yes"), start(t)
+	writer, reader := start(t, "appendonly yes", "aof-checksum no"), start(t)
 	const temporary = "FT.CREATE brief TEMPORARY 1000 SCHEMA t TEXT; FT.ALIASADD a brief; FT.DROPINDEX a"
 	for _, words := range moduleExamples {
 		if moduleSpecs[strings.ToLower(words[0])].Is(command.Write) {

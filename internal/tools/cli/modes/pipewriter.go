@@ -15,6 +15,7 @@ import (
 )
 
 // pipeWriter passes requests on unchanged, but sends nothing after an AUTH, HELLO or SELECT until that has succeeded.
+// It leaves out annotations, so that people can restore an AOF by piping it.
 type pipeWriter struct {
 	load   *bulkLoad
 	unsent []byte // begins with a request
@@ -49,6 +50,13 @@ func (w *pipeWriter) flush() error {
 		return nil
 	}
 	for size := w.parse(w.unsent); size > 0; size = w.parse(w.unsent[parsed:]) {
+		if w.isAnnotation() {
+			if err := sendParsed(); err != nil {
+				return err
+			}
+			sent, parsed = sent+size, parsed+size
+			continue
+		}
 		parsed += size
 		if command := w.observe(); command != nil {
 			if err := w.logIn(command, sendParsed); err != nil {
@@ -80,6 +88,11 @@ func (w *pipeWriter) parse(b []byte) int {
 	}
 	w.args = args
 	return size
+}
+
+// isAnnotation reports whether the parsed request is none, but a line such as the checksums and times in an AOF.
+func (w *pipeWriter) isAnnotation() bool {
+	return len(w.args) > 0 && bytes.HasPrefix(w.args[0], []byte("#"))
 }
 
 // observe notes what the parsed request does to the connection. It returns the request if that must be checked.
