@@ -47,10 +47,14 @@ func containerCommand(args []string, getenv func(string) string) []string {
 	return slices.Concat(server, args)
 }
 
-// containerVariables returns the variables to add for the command argv, or why it must not run. A Sentinel gets none,
-// because REDIS_PASSWORD is the password of the servers that it monitors.
+// containerVariables returns the variables to add for the command argv, or why it must not run. A shell or a script may
+// start a server too. A Sentinel gets none, because REDIS_PASSWORD is the password of the servers that it monitors.
 func containerVariables(argv []string, env environment) ([]string, error) {
-	if server, _ := cutServerCommand(argv); server == nil || slices.Contains(argv, sentinelFlag) {
+	server, _ := cutServerCommand(argv)
+	program := path.Base(argv[0])
+	isTool := program == "sigrun" || strings.HasPrefix(program, "valkey-") || strings.HasPrefix(program, "redis-")
+	startsSentinel := strings.Contains(strings.Join(argv, " "), "sentinel")
+	if slices.Contains(argv, sentinelFlag) || server == nil && (isTool || startsSentinel) {
 		return nil, nil
 	}
 	if err := refuseForeignSettings(env); err != nil {

@@ -29,6 +29,8 @@ func TestContainerVariables(t *testing.T) {
 	for _, c := range []struct{ variables, args, want string }{
 		{"REDIS_PASSWORD=pw", "", "SIGRUN_REQUIREPASS=pw"},
 		{"REDIS_PASSWORD=pw VALKEY_PASSWORD=pw", "redis-server a.conf", "SIGRUN_REQUIREPASS=pw"},
+		{"REDIS_PASSWORD=pw", "sh -c redis-server", "SIGRUN_REQUIREPASS=pw"},
+		{"REDIS_PASSWORD=pw", "sh /start-sentinel.sh", ""},
 		{"VALKEY_PASSWORD_FILE=/run/pw", "", "SIGRUN_REQUIREPASS_FILE=/run/pw"},
 		{"REDIS_PASSWORD=pw SIGRUN_REQUIREPASS=pw", "", ""},
 		{"REDIS_PASSWORD= ALLOW_EMPTY_PASSWORD=yes", "", ""},

@@ -18,6 +18,7 @@ var foreignSettings = [][2]string{
 	{"DISABLE_COMMANDS", "rename-command in a config file"},
 	{"RDB_POLICY", "SIGRUN_SAVE"},
 	{"REPLICATION_MODE", "SIGRUN_REPLICAOF"},
+	{"REQUIREPASS", "SIGRUN_REQUIREPASS"},
 	{"TLS_ENABLED", "SIGRUN_TLS_PORT and the other TLS settings"},
 }
 
