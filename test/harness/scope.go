@@ -110,6 +110,9 @@ func (s *Scope) Fatal(args ...any) { s.Fatalf("%s", fmt.Sprint(args...)) }
 // Failed is always false, so that nobody prints a server's log. A program reports the errors of Try and Close.
 func (s *Scope) Failed() bool { return false }
 
+// Name is the same for all scopes.
+func (s *Scope) Name() string { return "scope" }
+
 // Helper does nothing.
 func (s *Scope) Helper() {}
 

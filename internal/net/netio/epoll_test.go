@@ -351,7 +351,12 @@ func TestIdleCPU(t *testing.T) {
 // A loop that is asked to give up its connections does so, and sleeps without Cron.
 func TestGiveUpLoop(t *testing.T) {
 	s, h, addr := start(t, Options{Loops: 2, CronEvery: time.Millisecond})
-	b := newBalancer(s)
+	b, stopped := newBalancer(s), make(chan struct{})
+	s.Loops()[0].postCall(func(*Loop) { // on a busy machine, the server's own balancer would undo what the test decides
+		s.epolls[0].bal.at = clock.Real.Mono().Add(time.Hour)
+		close(stopped)
+	})
+	<-stopped
 	var cs []*client
 	for range 10 {
 		c := dial(t, addr)
