@@ -184,7 +184,7 @@ func (s *diskState) checkSnapshot(file *rdbFile) error {
 // snapshotInDoubt reports whether the snapshot may hold anything that the AOF has not seen.
 func (s *diskState) snapshotInDoubt() bool {
 	if !s.snapshotWritten.After(s.aofWritten) {
-		return s.snapshot.hasData && len(s.aofFiles) == 0 && s.snapshot.aofID == ""
+		return s.snapshot.hasData && len(s.aofFiles) == 0 && s.snapshot.mayLackAOF()
 	}
 	// A shutdown saves after the last write to the AOF. A restored backup has a new file time too,
 	// but was created earlier.
@@ -192,11 +192,13 @@ func (s *diskState) snapshotInDoubt() bool {
 	return !fromThisAOF || s.aofWritten.Unix() > s.snapshot.created.Unix()
 }
 
-// snapshotIsNewer reports whether the snapshot appears to supersede the AOF. It must have no AOF ID and a later file
-// time. In addition it must have been started no earlier than the last AOF write, or the AOF must be empty.
+// snapshotIsNewer reports whether the snapshot appears to supersede the AOF. It must name no AOF, and have a later file
+// time. In addition it must have been started after the last AOF write, or the AOF must be empty. That start is known
+// to the second, so the same second counts only if the AOF was certainly off.
 func (s *diskState) snapshotIsNewer() bool {
-	return s.snapshot.aofID == "" && s.snapshotWritten.After(s.aofWritten) &&
-		(s.snapshot.created.Unix() >= s.aofWritten.Unix() || len(s.aofFiles) == 0)
+	created, written := s.snapshot.created.Unix(), s.aofWritten.Unix()
+	isLater := created > written || created == written && s.snapshot.aofID == noAOF
+	return s.snapshot.mayLackAOF() && s.snapshotWritten.After(s.aofWritten) && (isLater || len(s.aofFiles) == 0)
 }
 
 // snapshotIsLoaded reports whether the keyspace has the data of the snapshot.

@@ -27,6 +27,9 @@ type head struct {
 	err      error    // why the file can't be read
 }
 
+// mayLackAOF reports whether the file may have been saved while the AOF was off.
+func (h *head) mayLackAOF() bool { return h.aofID == "" || h.aofID == noAOF }
+
 // errFoundData stops parseHead at the first key or other data.
 var errFoundData = errors.New("found data")
 
@@ -123,6 +126,9 @@ func partsWithData(fsys vfs.FS, dir string) (names []string, err error) {
 // unknownAOF is the AOF ID used when the AOF is failing or its manifest is unreadable. It never counts as a match
 // between a snapshot and an AOF.
 const unknownAOF = "unknown"
+
+// noAOF is the AOF ID of a snapshot that Sigrun has saved while the AOF was off. Other servers write no ID.
+const noAOF = "off"
 
 // identify returns an ID for the AOF that appends do not change: the modification time of its manifest.
 func identify(cfg aof.Config) string {

@@ -174,11 +174,11 @@ func (s *Saver) write(img image) error {
 }
 
 // aofID returns the AOF ID to store in a snapshot, which spares the next startup from comparing the snapshot with the
-// AOF. It is empty unless the AOF is on.
+// AOF. It is noAOF unless the AOF is on.
 func (s *Saver) aofID() string {
 	switch {
 	case s.writer.State() != aof.On:
-		return ""
+		return noAOF
 	case s.writer.Err() != nil:
 		return unknownAOF
 	}

@@ -20,7 +20,7 @@ type Header struct {
 	// KeptVersion, unless 0, is the version in which the data should be saved whenever it fits. Only the versions of
 	// Valkey 9 record it, since those stand in for an older one.
 	KeptVersion int
-	// AOFID, unless empty, names the append-only file that recorded the same data.
+	// AOFID, unless empty, names the append-only file that recorded the same data, or says that none did.
 	AOFID string
 	// DropsEmptyJSON says that the commands which follow the file may come from a server that
 	// deletes a JSON key when its root is emptied.
