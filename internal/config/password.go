@@ -14,7 +14,7 @@ import (
 //
 // For that, a rewrite leaves a comment with the hashes of the passwords that it knew: first that of requirepass, then
 // those in the files at the start, and those that have been replaced since. Other servers leave none, but their lines
-// tell nearly as much. An ACL file is saved by itself, so ACL SAVE leaves a comment too if it needs one.
+// tell nearly as much. An ACL file is saved by itself, so ACL SAVE leaves a mark too if it needs one.
 
 const (
 	// passwordMark begins that comment.
@@ -61,8 +61,8 @@ func (s *Store) knownPasswords() []string {
 	return append([]string{current}, slices.DeleteFunc(older, func(hash string) bool { return hash == current })...)
 }
 
-// MarkForACLFile returns the comment for an ACL file whose default user has passwords with these hashes, with its line
-// end. It is "" if a start would find no conflict, because older servers take no comment there.
+// MarkForACLFile returns the mark for an ACL file whose default user has passwords with these hashes. It is "" if a
+// start would find no conflict.
 func (s *Store) MarkForACLFile(hashes []string) string {
 	given := append([]string{hashOf(s.String(RequirePass))}, s.passwords.atStart...)
 	given = slices.DeleteFunc(given, func(hash string) bool {
@@ -71,15 +71,13 @@ func (s *Store) MarkForACLFile(hashes []string) string {
 	if len(given) == 0 || len(hashes) == 0 {
 		return ""
 	}
-	return passwordMark + " " + strings.Join(slices.Compact(given), " ") + "\n"
+	return passwordMark + " " + strings.Join(slices.Compact(given), " ")
 }
 
 // AgeBesideACLFile compares the requirepass of the start with an ACL file, whose default user has these hashes.
-func (s *Store) AgeBesideACLFile(lines, hashes []string) PasswordAge {
+func (s *Store) AgeBesideACLFile(mark string, hashes []string) PasswordAge {
 	var saved passwordLines
-	for _, line := range lines {
-		saved.noteComment(line)
-	}
+	saved.noteComment(mark)
 	own, marked := hashOf(s.String(RequirePass)), s.passwords.marked
 	isOlder := slices.Contains(saved.known, own) || slices.Contains(saved.known, outsideTag+own)
 	isNewer := len(marked) > 0 && marked[0] == own && !slices.ContainsFunc(hashes, func(hash string) bool {

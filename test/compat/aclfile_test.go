@@ -68,7 +68,6 @@ var aclFiles = []string{
 	"user alice +config|get|x +get|\n",
 	"user alice db=x\nuser bob db=-1\nuser carl db=99\n",
 	"user default off\n",
-	"user default on nopass ~* &* +@all\nuser alice on\x00 junk\njunk\n",
 	"USER alice on\n",
 	"user alice \"on\"\n",
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"sigrun/internal/acl"
-	"sigrun/internal/base/textfile"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -83,12 +82,13 @@ func (st *Store) Start() error {
 	}
 	age := st.config.PasswordAge()
 	if st.file() != "" {
-		r, lines, err := st.read()
+		r, err := st.read()
 		if err != nil {
 			return fmt.Errorf("Aborting Valkey startup because of ACL errors: %w", err)
 		}
 		st.Users.Replace(r)
-		age = st.config.AgeBesideACLFile(lines, st.Users.Default().Passwords())
+		mark, _ := vfs.ReadFile(st.fs, st.markPath()) // usually there is none
+		age = st.config.AgeBesideACLFile(string(mark), st.Users.Default().Passwords())
 	}
 	if err := st.applyPassword(age); err != nil {
 		return err
@@ -162,17 +162,16 @@ func (st *Store) path() string {
 
 // read parses the ACL file. One wrong line makes it reject the whole file. A default user without a password gets
 // requirepass.
-func (st *Store) read() (r *acl.Replacement, lines []string, err error) {
+func (st *Store) read() (*acl.Replacement, error) {
 	content, err := vfs.ReadFile(st.fs, st.path())
 	if err != nil {
-		return nil, nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", st.file(), vfs.Reason(err))
+		return nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", st.file(), vfs.Reason(err))
 	}
-	r, err = st.Users.Parse(content, st.file())
+	r, err := st.Users.Parse(content, st.file())
 	if password := st.config.String(config.RequirePass); err == nil && password != "" {
 		r.RequirePassword(password)
 	}
-	lines, _ = textfile.Lines(content) // Parse has reported the error
-	return r, lines, err
+	return r, err
 }
 
 const errNoFile = command.ReplyError("ERR This instance is not configured to use an ACL file. " +
@@ -184,7 +183,7 @@ func (st *Store) ReadFile() (*acl.Replacement, error) {
 	if st.file() == "" {
 		return nil, errNoFile
 	}
-	r, _, err := st.read()
+	r, err := st.read()
 	if err != nil {
 		return nil, command.ReplyError("ERR " + err.Error())
 	}
@@ -226,12 +225,24 @@ func (st *Store) writeFile() error {
 	if st.file() == "" {
 		return errNoFile
 	}
-	text := strings.Join(st.Users.Lines(), "\n") + "\n" + st.config.MarkForACLFile(st.Users.Default().Passwords())
+	text := strings.Join(st.Users.Lines(), "\n") + "\n"
 	perm := cmp.Or(vfs.Perm(st.fs, st.path()), filePerm)
 	if err := vfs.WriteFileAtomic(st.fs, st.path(), []byte(text), perm); err != nil {
 		st.logf(logs.Warning, "Writing ACL file for ACL SAVE: %s", vfs.Reason(err))
 		return command.ReplyError(
 			"ERR There was an error trying to save the ACLs. Please check the server logs for more information")
 	}
+	mark := st.config.MarkForACLFile(st.Users.Default().Passwords())
+	if mark == "" {
+		_ = st.fs.Remove(st.markPath()) // usually there is none
+	} else if err := vfs.WriteFileAtomic(st.fs, st.markPath(), []byte(mark), filePerm); err != nil {
+		st.logf(logs.Warning, "Can't note that the ACL file replaces requirepass: %s. Remove requirepass before the "+
+			"next start.", vfs.Reason(err))
+	}
 	return nil
+}
+
+// markPath is the file for config.Store.MarkForACLFile. Valkey refuses a comment in the ACL file itself.
+func (st *Store) markPath() string {
+	return filepath.Join(filepath.Dir(st.path()), "."+filepath.Base(st.path())+".replaces")
 }
