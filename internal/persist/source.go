@@ -140,10 +140,20 @@ func (s *source) write(img image, w io.Writer) error {
 		head = aof.AppendTimestamp(nil, img.options.Header.CTime)
 	}
 	head = s.history.imports.AppendCommands(head, img.options.Header.Imports)
-	if s.Config.Bool(config.AOFChecksum) {
-		w = aof.NewSumWriter(w)
+	heads := [][]byte{head, img.options.Definitions}
+	began := false
+	write := func(w io.Writer) error {
+		began = true
+		return snapshot.WriteCommands(img.snap, w, heads, img.options.Functions, s.delay)
 	}
-	return snapshot.WriteCommands(img.snap, w, [][]byte{head, img.options.Definitions}, img.options.Functions, s.delay)
+	if !s.Config.Bool(config.AOFChecksum) {
+		return write(w)
+	}
+	err := aof.WriteBlock(w, write)
+	if !began {
+		img.discard()
+	}
+	return err
 }
 
 // logUnsupported logs which data the configured rdb-version cannot hold, and what to do about it.

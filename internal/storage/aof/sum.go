@@ -72,30 +72,27 @@ func (e *SumError) Error() string {
 	return fmt.Sprintf("the checksum of the previous %d bytes does not match", e.Bytes)
 }
 
-// sumWriter appends a checksum line after each write.
-type sumWriter struct {
-	w     io.Writer
-	begun bool
+// WriteBlock puts what write produces into w, as one block. Its single writes may end within a command.
+func WriteBlock(w io.Writer, write func(io.Writer) error) error {
+	if _, err := io.WriteString(w, sumStart); err != nil {
+		return err
+	}
+	block := sumWriter{w, Sums{open: true}}
+	if err := write(&block); err != nil || block.n == 0 {
+		return err
+	}
+	_, err := w.Write(appendSum(nil, block.n, block.crc))
+	return err
 }
 
-// NewSumWriter returns a writer to w, the beginning of a file, that adds checksums.
-// Each write must consist of whole commands.
-func NewSumWriter(w io.Writer) io.Writer { return &sumWriter{w: w} }
+// sumWriter computes the checksum of what it passes on.
+type sumWriter struct {
+	w io.Writer
+	Sums
+}
 
 // Write implements io.Writer.
-func (s *sumWriter) Write(p []byte) (n int, err error) {
-	if !s.begun {
-		if _, err := io.WriteString(s.w, sumStart); err != nil {
-			return 0, err
-		}
-		s.begun = true
-	}
-	if len(p) == 0 {
-		return 0, nil
-	}
-	if n, err = s.w.Write(p); err != nil {
-		return n, err
-	}
-	_, err = s.w.Write(appendSum(nil, int64(len(p)), crc64.Checksum(p)))
-	return n, err
+func (s *sumWriter) Write(p []byte) (int, error) {
+	s.Add(p)
+	return s.w.Write(p)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"testing"
 
@@ -111,14 +112,16 @@ func TestCutSums(t *testing.T) {
 	}
 }
 
-// TestSumWriter checks the checksums that NewSumWriter adds to a base file.
-func TestSumWriter(t *testing.T) {
+// TestWriteBlock writes a base file in pieces that end anywhere, as those of large values do.
+func TestWriteBlock(t *testing.T) {
 	var b bytes.Buffer
-	w := NewSumWriter(&b)
-	for range 2 {
-		_, err := w.Write(command("SET", "k", "value"))
-		must(t, err)
-	}
+	must(t, WriteBlock(&b, func(w io.Writer) error {
+		for piece := range slices.Chunk(bytes.Repeat(command("SET", "k", "value"), 2), 5) {
+			_, err := w.Write(piece)
+			must(t, err)
+		}
+		return nil
+	}))
 	if got, _, err := loadText(t, b.Bytes(), false); err != nil || len(got) != 2 {
 		t.Fatalf("loaded %q, %v, want 2 commands", got, err)
 	}

@@ -3,6 +3,7 @@ package aofcheck
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -211,11 +212,14 @@ func FuzzScan(f *testing.F) {
 // the file is cut to where the block begins.
 func TestChecksums(t *testing.T) {
 	var b bytes.Buffer
-	w := aof.NewSumWriter(&b)
 	for _, part := range []string{
 		set, "*3\r\n$3\r\nSET\r\n$1\r\nv\r\n$70000\r\n" + strings.Repeat("v", 70000) + "\r\n", multi + set + exec,
 	} {
-		if _, err := w.Write([]byte(part)); err != nil {
+		err := aof.WriteBlock(&b, func(w io.Writer) error {
+			_, err := io.WriteString(w, part)
+			return err
+		})
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
