@@ -143,7 +143,7 @@ func (s *diskState) checkIgnoredAOF() error {
 	if len(s.aofFiles) == 0 || wasNeverOn || isOlder || isInUse(s.cfg) {
 		return nil
 	}
-	return s.refuse("appendonly is no, but the AOF %s in %s has changes that no snapshot has. "+
+	return s.refuse("appendonly is no, but the AOF %s in %s is newer than any snapshot. "+
 		"To load it, set appendonly yes. To start without it, move it away.", s.cfg.Name, s.aofPlace())
 }
 

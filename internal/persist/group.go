@@ -34,7 +34,7 @@ type Committed func() (wait func(context.Context) bool)
 
 // NewGroup returns the Group for m, and makes all saves of m wait for committed. Call it before serving clients.
 func NewGroup(m *Manager, committed Committed, scripts Scripts) Group {
-	m.Saver.source.committed, m.file.inGroup = committed, true
+	m.Saver.source.committed = committed
 	return Group{m, scripts}
 }
 
@@ -52,6 +52,7 @@ func (m *Manager) LoadedShardRecord() []byte {
 // its error, after which the server must exit.
 func (g Group) Open() (hasFiles bool, err error) {
 	g.SetHidden(true)
+	g.m.file.inGroup.Store(true)
 	found, err := g.m.prepare()
 	if err != nil {
 		return false, err

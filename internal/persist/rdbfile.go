@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"sigrun/internal/config"
 	"sigrun/internal/sys/logs"
@@ -20,7 +21,7 @@ import (
 // put in place, the file under a new dbfilename, or that of another server. It is safe for concurrent use.
 type rdbFile struct {
 	*Options
-	inGroup bool
+	inGroup atomic.Bool
 
 	mu  sync.Mutex
 	own map[string]string // by path, the digest of the file that this process has loaded or saved
@@ -37,7 +38,7 @@ func (r *rdbFile) claim(path string) { r.setOwn(path, digestOf(r.FS, path)) }
 
 // writeNote passes the claim on to the next process.
 func (r *rdbFile) writeNote(path string) {
-	if r.inGroup || r.Config.Bool(config.AppendOnly) {
+	if r.inGroup.Load() || r.Config.Bool(config.AppendOnly) {
 		_ = vfs.WriteFileAtomic(r.FS, notePath(path), []byte(r.claimed(path)), 0o644) // at worst the file is kept
 	}
 }

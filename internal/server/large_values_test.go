@@ -258,7 +258,8 @@ func TestRewritesOfLargeValues(t *testing.T) {
 func TestSnapshotOfLargeValues(t *testing.T) {
 	testkit.Slow(t)
 	fsys := vfs.NewMem()
-	s := startOn(t, fsys, nil, "appendonly", "yes", "appendfsync", "no", "auto-aof-rewrite-percentage", "0")
+	s := startOn(t, fsys, nil, "appendonly", "yes", "appendfsync", "no", "auto-aof-rewrite-percentage", "0",
+		"aof-checksum", "no") // so that an offset in the feed is one in the file
 	control := client(t, s)
 	fillLarge(control)
 	defer changeAll(t, s)()

@@ -42,6 +42,8 @@ type keyspace struct {
 	released   uint64
 	held       []reply
 	shard      *shardLeader // nil unless the group is part of a cluster
+
+	knowsOfFork bool // its member had found a fork when the data last changed
 }
 
 func (k *keyspace) offset() uint64 { return uint64(len(k.bytes) - k.base) }

@@ -107,7 +107,10 @@ func (o *oracle) shown(k *keyspace) {
 	if k.dirty {
 		o.g.w.Failf(showsCommitted, "%v shows changes without an offset", k.p.m)
 	}
-	if k.recovering || k.p.m.forked && k.p.m.timesLogged("keeps its old files") == 0 {
+	// The job that is running when a member finds its fork may still end.
+	knewOfFork := k.knowsOfFork
+	k.knowsOfFork = k.p.m.forked && k.p.m.timesLogged("keeps its old files") > 0
+	if k.recovering || k.p.m.forked && !knewOfFork {
 		return
 	}
 	if at := o.of(k.group).extend(k.bytes); at >= 0 {

@@ -153,8 +153,12 @@ func TestReleaseThatIsTooOldIsKeptOut(t *testing.T) {
 		others[1].mayFail = true // if it learns of the new level
 		others[1].start()
 		g.w.Advance(6 * time.Second)
-		g.expectProblem(g.leader(), message)
-		upgrade(others[1])
+		if others[1].proc != nil {
+			g.expectProblem(g.leader(), message)
+			others[1].kill(forever)
+		}
+		others[1].configure, others[1].mayFail = later, false
+		others[1].start()
 	})
 }
 

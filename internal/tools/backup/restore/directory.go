@@ -172,7 +172,9 @@ func (d Directory) stage(path string, write func(io.Writer) error) error {
 		return err
 	}
 	// That user could put a link under a name that can be guessed, and so get any file from root.
-	return vfs.ReplaceFile(d.FS, path, path+".tmp-"+rng.Hex(16), 0o600, func(w io.Writer) error {
+	temp := path + ".tmp-" + rng.Hex(16)
+	defer d.FS.Remove(temp) // no later attempt would replace it
+	return vfs.ReplaceFile(d.FS, path, temp, 0o600, func(w io.Writer) error {
 		if err := vfs.HandOver(w, dir); err != nil {
 			return err
 		}

@@ -40,3 +40,13 @@ func TestAOFThatIsDeletedOrReplaced(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotAloneNeedsNoNote(t *testing.T) {
+	t.Parallel()
+	n := harness.Sigrun.Start(t)
+	n.Run("SET k v")
+	n.Run("SAVE")
+	if notes, _ := filepath.Glob(filepath.Join(n.Process.Dir, ".dump*")); len(notes) > 0 {
+		t.Errorf("the save has also written %q", notes)
+	}
+}
