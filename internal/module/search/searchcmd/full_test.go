@@ -31,8 +31,9 @@ func TestSearchStepsOverAnOversizedDocument(t *testing.T) {
 	c := dialSearch(t, s)
 	lacksOnlyIt := func(index string) {
 		t.Helper()
-		c.expect("FT.SEARCH "+index+" all LIMIT 0 0", "*[:1000]")
-		c.expect("FT.INFO "+index, tooLarge+`" +"last indexing error key" "large"`)
+		c.expect("FT.SEARCH "+index+" all LIMIT 0 0", "-OOM "+partialData)
+		c.await("FT.INFO "+index, "+num_docs :1000")
+		c.await("FT.INFO "+index, `+"last indexing error key" "large"`)
 	}
 	c.run("FT.CREATE i SCHEMA t TEXT")
 	c.fillUnique(1, 1000, 1)
@@ -50,11 +51,11 @@ func TestSearchStepsOverAnOversizedDocument(t *testing.T) {
 
 	c.fillCache()
 	c.run("FT.CREATE full PREFIX 1 l SCHEMA t TEXT")
-	c.expect("FT.SEARCH full all", "*[:0]")
+	c.expect("FT.SEARCH full all", "-OOM "+partialData)
 
 	c.run("CONFIG SET maxmemory 0")
-	c.expect("FT.ALTER i SCHEMA ADD u TEXT; FT.SEARCH i all LIMIT 0 0", "*[:1001]")
-	c.expect("HSET large n 1; FT.SEARCH full all LIMIT 0 0", "*[:1]")
+	c.expect("FT.SEARCH i all LIMIT 0 0", "*[:1001]")
+	c.expect("FT.SEARCH full all LIMIT 0 0", "*[:1]")
 }
 
 // overfill writes 200 ordinary documents in one script, more than the server has memory to index.

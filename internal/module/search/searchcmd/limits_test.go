@@ -16,7 +16,6 @@ import (
 const (
 	outOfBudget = "-OOM command not allowed when it needs more memory"
 	partialData = "Index contains partial data"
-	tooLarge    = "too large to index in the available memory"
 )
 
 func startSearch(t *testing.T, args ...string) searcher {

@@ -33,6 +33,8 @@ var deploymentOnly = strings.Fields(strings.Join([]string{
 	`*-threads *-threaded-* search-*workers* search-*gc* search-_* search-bg-index-* search-conn* search-topology-*
 	search-cursor-reply-threshold search-indexer-* search-max-doctablesize search-no-mem-pools search-raw-docid-*
 	search-partial-indexed-docs search-tiered-* search-union-iterator-heap search-vss-max-resize`,
+	// Redis's defaults would bring partial results back, and cannot be told from a choice
+	`search-on-timeout search-on-oom`,
 	// compared by their effect on INFO
 	`redis-version extended-redis-compatibility`,
 }, " "))
