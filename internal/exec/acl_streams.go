@@ -21,12 +21,6 @@ func (c *aclChecker) checkStreams(s *session.Session) {
 	}
 }
 
-// isLockedOut reports whether the user of s is switched off. That spares the session that has made the change, which
-// may be the last one that can undo it, and the default user, whom each session has before it logs in.
-func (c *aclChecker) isLockedOut(s *session.Session) bool {
-	return !s.User().On() && s.User() != c.w.engine.ACL.Default() && s != c.w.turn.session
-}
-
 func (c *aclChecker) close(s *session.Session) {
 	if s == c.w.turn.session {
 		s.Quit() // the running command still gets its reply

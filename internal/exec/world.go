@@ -100,11 +100,11 @@ func (world *World) UnblockAndClose(s *session.Session, err error) {
 }
 
 // ACLChanged applies changed ACL rules to all sessions. It closes the links from other cluster nodes, which are pooled
-// for later clients and so have to log in again, and the sessions of users who are switched off.
+// for later clients and so have to log in again.
 func (world *World) ACLChanged() {
 	world.EachSession(func(s *session.Session) {
 		s.SetUser(s.User())
-		if s.Is(session.Node) || world.worker.acl.isLockedOut(s) {
+		if s.Is(session.Node) {
 			world.worker.acl.close(s)
 		} else {
 			world.worker.acl.checkStreams(s)

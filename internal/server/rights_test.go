@@ -57,24 +57,6 @@ func TestStreamsEndWithTheirRight(t *testing.T) {
 	}
 }
 
-func TestUserWhoIsSwitchedOffLosesItsSessions(t *testing.T) {
-	n := harness.Sigrun.Start(t)
-	n.Run("ACL SETUSER ann on nopass ~* +@all")
-	idle, blocked, own := dialAs(n, "ann"), dialAs(n, "ann"), dialAs(n, "ann")
-	blocked.Send("BLPOP", "jobs", "0")
-	n.AwaitField("blocked_clients", "1")
-
-	own.MustDo("ACL", "SETUSER", "ann", "off")
-	own.MustDo("RPUSH", "jobs", "secret")
-	idle.Send("PING")
-	for _, c := range []*testkit.Client{idle, blocked} {
-		if reply, err := c.Receive(); err == nil {
-			t.Errorf("a session of a user who is off has got %v", reply)
-		}
-	}
-	n.Expect(":1", "LLEN", "jobs")
-}
-
 func TestBroadcastsNameOnlyReadableKeys(t *testing.T) {
 	n := harness.Sigrun.Start(t)
 	for _, redirects := range []bool{false, true} {
