@@ -25,6 +25,7 @@ type diskState struct {
 	aofFiles   []string  // names of the AOF files that hold data
 	aofWritten time.Time // latest modification time of any AOF file
 
+	hasSnapshot     bool
 	snapshot        head // header of the RDB file; zero if there is no file
 	snapshotWritten time.Time
 }
@@ -45,7 +46,7 @@ func newDiskState(o *Options) (s *diskState, err error) {
 	case err != nil:
 		s.snapshot.hasData = !errors.Is(err, vfs.ErrNotExist)
 	case !info.IsDir():
-		s.snapshot, s.snapshotWritten = readHead(s.FS, s.rdbPath()), info.ModTime()
+		s.hasSnapshot, s.snapshot, s.snapshotWritten = true, readHead(s.FS, s.rdbPath()), info.ModTime()
 	}
 	return s, nil
 }
@@ -139,7 +140,7 @@ func isInUse(cfg aof.Config) bool {
 // checkIgnoredAOF is for a start with appendonly no. It fails if the AOF may have newer data than the snapshot.
 func (s *diskState) checkIgnoredAOF() error {
 	wasNeverOn := !s.manifest.Empty() && len(s.manifest.Incrs) == 0 // BGREWRITEAOF alone has written it
-	isOlder := !s.snapshotWritten.IsZero() && !s.aofWritten.After(s.snapshotWritten)
+	isOlder := s.hasSnapshot && !s.aofWritten.After(s.snapshotWritten)
 	if len(s.aofFiles) == 0 || wasNeverOn || isOlder || isInUse(s.cfg) {
 		return nil
 	}

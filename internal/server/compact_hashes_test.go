@@ -2,7 +2,6 @@ package server
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"testing"
@@ -52,8 +51,8 @@ func TestStartWithTheCompactHashesOfRedis810(t *testing.T) {
 	for _, appendOnly := range []string{"no", "yes"} {
 		fsys := vfs.NewMem()
 		testkit.NoError(t, fsys.MkdirAll("/appendonlydir", 0o700))
-		for _, path := range slices.Sorted(maps.Keys(files)) { // the snapshot is the newest
-			testkit.NoError(t, vfs.WriteFileAtomic(fsys, path, files[path], 0o600))
+		for path, content := range files {
+			testkit.NoError(t, vfs.WriteFileAtomic(fsys, path, content, 0o600))
 		}
 		c := client(t, startOn(t, fsys, clock.Real, "appendonly", appendOnly))
 		if got := c.MustDo("DBSIZE").Int(); got != n+1 {
