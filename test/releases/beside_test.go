@@ -118,8 +118,8 @@ func TestUpgradeShardByShard(t *testing.T) {
 		return harness.StartGroup(t, in.kind(harness.Sharded.Settings...).With("cluster-databases 16"))
 	}
 	s := harness.ShardsOf(t, start(ins[0]), start(ins[1]))
-	refused := isTooOld(s.Groups[0])
 	s.Add()
+	refused := isTooOld(s.Groups[0])
 	writeAll(t, s.Coordinator(), func() {})
 	want := recordAll(t, s.Coordinator())
 	s.Add(1)
