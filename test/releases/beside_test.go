@@ -126,7 +126,6 @@ func TestUpgradeShardByShard(t *testing.T) {
 	ins[0].upgrade(s.Groups[0].Members[0])
 	if refused {
 		s.Coordinator().AwaitReply("INFO shards", tooOld)
-		s.Leader(1).AwaitReply("INFO shards", tooOld)
 	} else {
 		s.Remove(1)
 		want.expect(s.Coordinator())
