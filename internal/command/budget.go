@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/event"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
-	"sigrun/internal/sys/budget"
 )
 
 // meter charges one command's memory use to its budget. Its methods take the Ctx that contains it.

@@ -5,8 +5,8 @@ import (
 	"os"
 	"testing"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/sys/budget"
 )
 
 // A page that has gone back to Linux reads as zeros.

@@ -4,10 +4,10 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/config"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/logs"
 )
 

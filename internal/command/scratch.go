@@ -1,7 +1,7 @@
 package command
 
 import (
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/sys/offheap"
 )
 

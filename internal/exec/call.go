@@ -5,9 +5,9 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
-	"sigrun/internal/sys/budget"
 )
 
 // This file runs the handler of one command whose partitions are locked.

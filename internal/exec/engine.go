@@ -14,16 +14,16 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/waits"
+	"sigrun/internal/memory"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/notify/tracking"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/thread"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/stats"
@@ -36,10 +36,10 @@ type Options struct {
 	Config     *config.Store
 	Feed       *feed.Feed
 	Clock      clock.Clock
-	ACL        *acl.Users        // if nil, only the default user exists
-	Host       *stats.Host       // may be nil
-	Memory     *budget.Pool      // the pool for commands' memory budgets; nil for no limit
-	Limiter    *memlimit.Limiter // nil for no limit
+	ACL        *acl.Users      // if nil, only the default user exists
+	Host       *stats.Host     // may be nil
+	Memory     *budget.Pool    // the pool for commands' memory budgets; nil for no limit
+	Limiter    *memory.Limiter // nil for no limit
 	Loops      int
 	SlowLimits SlowLimits
 	Logf       logs.Func       // writes to the server's log; may be nil
@@ -133,7 +133,7 @@ func NewEngine(o Options) *Engine {
 		o.Host = &stats.Host{}
 	}
 	if o.Limiter == nil {
-		o.Limiter = &memlimit.Limiter{}
+		o.Limiter = &memory.Limiter{}
 	}
 	if o.ACL == nil {
 		o.ACL = acl.New(acl.Options{Rows: o.Table.Commands(), Databases: o.Config.DatabaseCount()})

@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // limitRoom puts the rig under a memory limit that leaves room bytes.

@@ -5,9 +5,9 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/notify/pubsub"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/telemetry/stats"
 )
 

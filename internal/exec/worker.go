@@ -6,9 +6,9 @@ import (
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/budget"
 )
 
 // worker executes commands for an event loop, a background service or a replay. It holds its own state for each stage

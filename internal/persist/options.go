@@ -8,12 +8,12 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/logs"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -58,7 +58,7 @@ type Options struct {
 	// Alive reports whether a process is running. It is nil if that cannot be known.
 	Alive func(pid int) bool
 	// Limiter ends a load whose data does not fit. It may be nil.
-	Limiter *memlimit.Limiter
+	Limiter *memory.Limiter
 	// Evict, unless nil, evicts keys if memory is short and maxmemory-policy allows it. It is called while a snapshot
 	// is loaded at the start, with the worker lock of tx held and no partition locked.
 	Evict func(tx *keyspace.Txn)

@@ -22,10 +22,10 @@ package persist
 
 import (
 	"sigrun/internal/config"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
-	"sigrun/internal/sys/memlimit"
 )
 
 // Manager owns a server's persistence: loading, snapshots and the AOF. It is safe for concurrent use.
@@ -50,7 +50,7 @@ func New(o Options) *Manager {
 		o.Modules = noModuleState{}
 	}
 	if o.Limiter == nil {
-		o.Limiter = &memlimit.Limiter{}
+		o.Limiter = &memory.Limiter{}
 	}
 	m := &Manager{Options: o, Libraries: &Libraries{}}
 	m.history.imports = noImports{}

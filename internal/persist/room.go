@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
-	"sigrun/internal/sys/memlimit"
 )
 
 // errDoesNotFit ends a load that would get the process killed.
@@ -39,7 +39,7 @@ func (l *loader) neededLimit(size int) int64 {
 	share := min(float64(read+1)/float64(progress.Expected()+1), 1)
 	const errorOfEstimate = 1.1
 	data := int64(float64(l.Keyspace.Space().InUse())/share) + 2*int64(size)
-	return memlimit.LimitFor(int64(errorOfEstimate * float64(max(data, l.Limiter.Capacity()))))
+	return memory.LimitFor(int64(errorOfEstimate * float64(max(data, l.Limiter.Capacity()))))
 }
 
 // evict calls Options.Evict, and counts the evicted keys.

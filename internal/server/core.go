@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/memory"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
 	"sigrun/internal/quorum/member"
@@ -19,7 +20,6 @@ import (
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/telemetry/stats"
 )
@@ -98,7 +98,7 @@ type core struct {
 	slots    slotServices
 	sharding *sharding.Service // set only in a quorum group with cluster-enabled
 	host     *stats.Host
-	limiter  *memlimit.Limiter
+	limiter  *memory.Limiter
 
 	replBackground *exec.Background // shared by repl and group
 }

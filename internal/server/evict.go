@@ -35,7 +35,6 @@ type evictor struct {
 	loops int64
 	kick  event.Wakeup // wakes the housekeeper
 
-	uncompressed uncompressedLimit
 	reservations reservations
 	offloader    *offload.Offloader // nil without a tier
 	compressor   *compress.Compressor
@@ -54,10 +53,8 @@ func (v *evictor) configure() {
 		int(cfg.Int(config.LFULogFactor)), int(cfg.Int(config.LFUDecayTime)))
 	v.compressor.Configure(limit)
 	changed := v.setLimit(func() { v.configured = limit })
-	uncompressed := cfg.Int(config.MaxMemoryUncompressed)
-	v.configureUncompressed(uncompressed)
-	v.s.ks.SetBudget(min(cmp.Or(limit, math.MaxInt64), cmp.Or(uncompressed, math.MaxInt64)) / budgetPart / v.loops)
-	v.s.engine.State.Set(state.MemoryLimit, limit > 0 || uncompressed > 0)
+	v.s.ks.SetBudget(cmp.Or(limit, math.MaxInt64) / budgetPart / v.loops)
+	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
 	v.updateForecast()
 	if changed && uint64(limit) != cfg.Uint(config.MaxMemory) {
 		v.s.opt.Logf(logs.Notice, "The memory limit of %d MB leaves %d MB for data. Beyond that, maxmemory-policy "+
@@ -154,15 +151,6 @@ func (v *evictor) Evict(c *command.Ctx, sampler *keyspace.Evictor) (enough bool,
 	if v.s.engine.State.Any(limitsWait) || v.ignored() {
 		return true, nil
 	}
-	enough, wait = v.enforceLimit(c, sampler)
-	if enough && v.uncompressed.bytes.Load() > 0 {
-		return v.enforceUncompressed(c.Tx, sampler)
-	}
-	return enough, wait
-}
-
-// enforceLimit is the part of Evict for v.limit.
-func (v *evictor) enforceLimit(c *command.Ctx, sampler *keyspace.Evictor) (enough bool, wait *command.Wait) {
 	tx, limit := c.Tx, v.limit.Load()
 	if limit == 0 {
 		return true, nil
@@ -219,17 +207,8 @@ func (v *evictor) tierCredit() int64 {
 	return v.offloader.Available()
 }
 
-// credit returns how many of the bytes in use do not count toward p.limit. For maxmemory, that is what can still be
-// offloaded to the disk tier. For maxmemory-uncompressed, it is negative.
-func (v *evictor) credit(p pressure) int64 {
-	if p.uncompressed {
-		return v.s.host.Meter.LimitedFor(p.tx) - v.usedUncompressed(p.tx)
-	}
-	return v.tierCredit()
-}
-
 // charged returns the bytes that count toward p.limit. Evicting a cold key lowers the result by the size of its value.
-func (v *evictor) charged(p pressure) int64 { return v.s.host.Meter.LimitedFor(p.tx) - v.credit(p) }
+func (v *evictor) charged(p pressure) int64 { return v.s.host.Meter.LimitedFor(p.tx) - v.tierCredit() }
 
 // overshoot returns by how many bytes memory use may exceed limit while a slow command blocks eviction. Beyond that,
 // writes wait for the command to end. It is 0 under a volatile-* policy, which may have no keys to evict afterwards.
@@ -274,8 +253,8 @@ func (v *evictor) slice(tx *keyspace.Txn, sampler *keyspace.Evictor) outcome {
 		return freedNothing
 	}
 	limit := v.limit.Load()
-	if result := v.freeUncompressed(tx, sampler, sliceTime); result == outOfTime || limit == 0 {
-		return result
+	if limit == 0 {
+		return freedEnough
 	}
 	p := pressure{tx: tx, sampler: sampler, limit: limit, maxTime: sliceTime, forReservation: v.reservations.pending()}
 	over := v.s.host.Meter.Limited() > v.reservations.goal(limit).bytes
@@ -317,12 +296,9 @@ func (v *evictor) free(p pressure) outcome {
 	used := v.charged(p)
 	target := v.reservations.goal(p.limit)
 	over := used - target.bytes
-	p.sampler.SparedBytes = 0
-	if !p.uncompressed {
-		p.sampler.SparedBytes = v.offloader.SparedBytes()
-	}
+	p.sampler.SparedBytes = v.offloader.SparedBytes()
 	for n := 1; over > 0; n++ {
-		credit := v.credit(p)
+		credit := v.tierCredit()
 		freed := p.sampler.Evict(p.tx, target.except)
 		if freed == 0 {
 			if v.charged(p) <= target.bytes { // other workers have evicted the last keys
@@ -333,7 +309,7 @@ func (v *evictor) free(p pressure) outcome {
 			}
 			return freedNothing
 		}
-		over -= freed + max(v.credit(p)-credit, 0)
+		over -= freed + max(v.tierCredit()-credit, 0)
 		if n%keysPerClockRead == 0 {
 			used = v.charged(p) // other workers may be evicting too
 			target = v.reservations.goal(p.limit)
@@ -379,7 +355,6 @@ func (v *evictor) markWithinLimit() {
 // watch runs several times a second. It notices when memory crosses the limit, in either direction,
 // while no commands run.
 func (v *evictor) watch() {
-	v.watchUncompressed()
 	switch limit := v.limit.Load(); {
 	case limit == 0 || v.s.host.Meter.Limited() <= limit:
 		v.markWithinLimit()

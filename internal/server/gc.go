@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -23,7 +23,7 @@ import (
 // the memory now.
 type collector struct {
 	ks      *keyspace.Keyspace
-	limiter *memlimit.Limiter
+	limiter *memory.Limiter
 
 	// Only the housekeeper's goroutine uses these fields.
 	percent   int64         // the GOGC value that pace last set
@@ -36,7 +36,7 @@ type collector struct {
 	pause     time.Duration // delay from cycledAt to the next forced collection
 }
 
-func newCollector(ks *keyspace.Keyspace, limiter *memlimit.Limiter) *collector {
+func newCollector(ks *keyspace.Keyspace, limiter *memory.Limiter) *collector {
 	return &collector{ks: ks, limiter: limiter, userLimit: debug.SetMemoryLimit(-1), pause: firstPause}
 }
 
@@ -105,7 +105,7 @@ func (c *collector) releaseIsDue(m stats.Memory, calls uint64, now clock.Mono) b
 	return true
 }
 
-// release implements memlimit.Limiter.Release. It collects garbage only if that can help, because it takes longest.
+// release implements memory.Limiter.Release. It collects garbage only if that can help, because it takes longest.
 func (c *collector) release(missing int64, collect bool) {
 	before := c.limiter.Room()
 	bigbuf.Purge()

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
@@ -17,7 +17,7 @@ func TestGoHeapFitsBesideTheData(t *testing.T) {
 	const total, userLimit = 256 << 30, 200 << 30
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(userLimit))
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
-	gc := newCollector(nil, &memlimit.Limiter{})
+	gc := newCollector(nil, &memory.Limiter{})
 	for _, c := range []struct{ data, live, least, most int64 }{
 		{data: 110, live: 80, least: 100, most: 146}, // no room to double
 		{data: 240, live: 40, least: 45, most: 60},   // no room at all, but the collector must still get pauses
@@ -38,7 +38,7 @@ func TestIdlePagesAreReturnedOnlyForWhatDoesNotFit(t *testing.T) {
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
 	heap := ks.NewHeap()
 	heap.Free(heap.Alloc(20<<20, offheap.Transient), offheap.Transient)
-	limiter := &memlimit.Limiter{Measure: ks.Space().Mapped}
+	limiter := &memory.Limiter{Measure: ks.Space().Mapped}
 	limiter.Release = newCollector(ks, limiter).release
 	limiter.Configure(100<<20, true)
 	if idle := ks.Space().Idle(); !limiter.Fits(1<<20) || idle < 16<<20 {

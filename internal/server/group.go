@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/admin/statscmd"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/persist"
@@ -22,7 +23,6 @@ import (
 	"sigrun/internal/quorum/shards"
 	"sigrun/internal/quorum/transport"
 	"sigrun/internal/storage/eviction"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/logs"
 )
 

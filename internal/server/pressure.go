@@ -15,8 +15,7 @@ import (
 type pressure struct {
 	tx             *keyspace.Txn     // the caller holds tx's worker lock, but no partition
 	sampler        *keyspace.Evictor // picks the keys to evict
-	limit          int64             // maxmemory, or maxmemory-uncompressed
-	uncompressed   bool              // limit is maxmemory-uncompressed
+	limit          int64             // maxmemory
 	maxTime        time.Duration     // the time limit for compressing, and again for evicting
 	forReservation bool              // the housekeeper is freeing memory for a waiting write
 }

@@ -32,16 +32,16 @@ import (
 	"sigrun/internal/cluster/migratecmd"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/memory"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/script"
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/server/governor"
 	"sigrun/internal/storage/feed"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/contain"
 	"sigrun/internal/sys/logs"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/telemetry/audit"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/prefixes"
@@ -88,7 +88,7 @@ type Server struct {
 
 // newServer connects the parts around an empty core.
 func newServer(o *Options) *Server {
-	c := &core{opt: o, feed: feed.New(0), limiter: &memlimit.Limiter{}}
+	c := &core{opt: o, feed: feed.New(0), limiter: &memory.Limiter{}}
 	s := &Server{core: c, supervisor: newSupervisor(o), stopped: make(chan struct{})}
 	s.periodic, s.endPeriodic = context.WithCancel(context.Background())
 	s.housekeeper = newHousekeeper(c, func() {

@@ -3,7 +3,7 @@ package aclcmd
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/telemetry/history"
 )
 

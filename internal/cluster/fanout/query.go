@@ -16,9 +16,9 @@ import (
 	"sigrun/internal/command/gather"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/sys/budget"
 )
 
 // Indexes into the array with which a node replies to a query.

@@ -24,10 +24,10 @@ import (
 	"sigrun/internal/base/event"
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/client"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/logs"
 )
 

@@ -7,9 +7,9 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/memory"
 	"sigrun/internal/persist"
 	"sigrun/internal/storage/feed"
-	"sigrun/internal/sys/memlimit"
 )
 
 // ErrOutputLimit says that the target of a Stream has fallen too far behind.
@@ -33,7 +33,7 @@ type Stream struct {
 	Snapshot *persist.Export
 
 	config  *config.Store
-	limiter *memlimit.Limiter
+	limiter *memory.Limiter
 	reader  *feed.Reader
 	filter  filter
 }

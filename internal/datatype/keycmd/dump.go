@@ -9,10 +9,10 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/offheap"
 )
 

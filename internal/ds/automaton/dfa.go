@@ -5,7 +5,7 @@ import (
 	"regexp/syntax"
 	"slices"
 
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 const (

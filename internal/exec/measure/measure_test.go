@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/measure"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/telemetry/audit"
 	"sigrun/internal/telemetry/stats"
@@ -26,7 +26,7 @@ type rig struct {
 func newRig(t *testing.T) *rig {
 	r := &rig{Rig: exectest.New(t)}
 	r.Measured = measure.Server{Config: r.Config, Clock: r.Clock, Table: r.Table,
-		Delays: &r.Sessions.Host.Delays, Limiter: new(memlimit.Limiter)}
+		Delays: &r.Sessions.Host.Delays, Limiter: new(memory.Limiter)}
 	r.include(&r.Stats)
 	return r
 }

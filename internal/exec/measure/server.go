@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/ds/cowlist"
-	"sigrun/internal/sys/memlimit"
+	"sigrun/internal/memory"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/hotkeys"
 	"sigrun/internal/telemetry/stats"
@@ -21,7 +21,7 @@ type Server struct {
 	Clock      clock.Clock
 	Table      *command.Table
 	Delays     *stats.LatencyMonitor
-	Limiter    *memlimit.Limiter
+	Limiter    *memory.Limiter
 	CommandLog stats.CommandLog
 	History    history.History
 	Traces     trace.Set

@@ -10,8 +10,8 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/budget"
 )
 
 const (

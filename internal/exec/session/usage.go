@@ -2,7 +2,7 @@ package session
 
 import (
 	"sigrun/internal/base/clock"
-	"sigrun/internal/sys/memlimit"
+	"sigrun/internal/memory"
 )
 
 // Usage is what a connection holds and has transferred, in bytes.
@@ -15,7 +15,7 @@ type Usage struct {
 	NetIn   uint64
 	NetOut  uint64
 
-	// Stuck says that the connection has Buffers, and has neither sent nor received a byte for memlimit.GracePeriod.
+	// Stuck says that the connection has Buffers, and has neither sent nor received a byte for memory.GracePeriod.
 	Stuck   bool
 	moved   uint64     // the bytes that had been sent and received at movedAt
 	movedAt clock.Mono // when Measure last saw moved change
@@ -70,7 +70,7 @@ func (s *Session) measureBuffers() {
 	if moved := u.NetIn + uint64(u.Unread) + u.NetOut - uint64(u.Unsent); moved != u.moved {
 		u.moved, u.movedAt = moved, now
 	}
-	u.Stuck = now.Sub(u.movedAt) >= memlimit.GracePeriod
+	u.Stuck = now.Sub(u.movedAt) >= memory.GracePeriod
 	u.Buffers = u.Memory - s.Conn.IdleMemory() + s.Conn.KernelOutput()
 	if !u.Stuck {
 		u.Buffers -= u.shared // a stored value or a message, which would be in memory without this client too

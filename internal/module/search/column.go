@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/sys/budget"
 )
 
 // Column says where to read the values of a field that a query names.

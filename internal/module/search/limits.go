@@ -6,7 +6,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // minChunkTime is how long a cursor may take, whatever its timeout, to get to its first document.

@@ -3,9 +3,9 @@ package search
 import (
 	"cmp"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/sys/budget"
 )
 
 // An index takes memory in three ways, and each has its own bound.

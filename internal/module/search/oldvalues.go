@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/offheap"
 )
 

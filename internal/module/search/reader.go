@@ -12,10 +12,10 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/budget"
 )
 
 // Slice is how long a query keeps its locks at a time.

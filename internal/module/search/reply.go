@@ -1,8 +1,8 @@
 package search
 
 import (
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/sys/budget"
 )
 
 // WriteResultsHeader begins a RESP3 reply of FT.SEARCH or FT.AGGREGATE. The caller then writes the results, followed by

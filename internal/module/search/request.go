@@ -8,13 +8,13 @@ import (
 	"strings"
 
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module"
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/searcher"
-	"sigrun/internal/sys/budget"
 )
 
 // Request is a query with the options that all searching commands share. It holds views of the

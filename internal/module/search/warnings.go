@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"sigrun/internal/command"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // Why a result is incomplete.

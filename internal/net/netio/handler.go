@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/sys/memlimit"
+	"sigrun/internal/memory"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -66,7 +66,7 @@ type Options struct {
 	Space *offheap.Space
 	// Limiter, if set, is polled before each read and after each turn. While it enforces a limit, large requests take
 	// turns (see package readlimit). While memory is short, paused connections are not read, and see Loop.Crowded.
-	Limiter *memlimit.Limiter
+	Limiter *memory.Limiter
 	// Halted, if set, reports whether the handler consumes no input for the moment. The epoll driver then leaves the
 	// input in the sockets. Output, messages and Cron go on. All loops call Halted.
 	Halted func() bool
@@ -116,7 +116,7 @@ func (o Options) withDefaults() Options {
 		o.HandshakeTime = 10 * time.Second
 	}
 	if o.Limiter == nil {
-		o.Limiter = &memlimit.Limiter{}
+		o.Limiter = &memory.Limiter{}
 	}
 	if o.Halted == nil {
 		o.Halted = func() bool { return false }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/sys/memlimit"
+	"sigrun/internal/memory"
 )
 
 type idleDriver struct{ driver }
@@ -14,7 +14,7 @@ func (idleDriver) poll(*Conn) {}
 
 func TestIntake(t *testing.T) {
 	clk := clock.NewManual(0)
-	limiter := &memlimit.Limiter{}
+	limiter := &memory.Limiter{}
 	limiter.Configure(24<<20, true) // the reserve is 3 MiB
 	l := &Loop{drv: idleDriver{}, srv: &Server{opts: Options{Clock: clk, Limiter: limiter}}}
 	l.srv.active.Store(1)

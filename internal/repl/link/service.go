@@ -24,6 +24,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/memory"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl"
@@ -31,7 +32,6 @@ import (
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/telemetry/history"
 	"sigrun/internal/telemetry/stats"
@@ -50,7 +50,7 @@ type Options struct {
 	Local       *exec.LocalChanges
 	Keyspace    *keyspace.Keyspace
 	Host        *stats.Host
-	Limiter     *memlimit.Limiter
+	Limiter     *memory.Limiter
 	Event       func(kind history.Kind, detail string) // adds an event to HISTORY
 	RoleChanged func(replica bool)                     // called with the world stopped, after a promotion or demotion
 

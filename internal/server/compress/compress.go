@@ -16,11 +16,11 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/config"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/contain"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/telemetry/stats"
 )
 
@@ -30,7 +30,7 @@ type Options struct {
 	Config     *config.Store
 	Clock      clock.Clock // times how long hot values stay uncompressed
 	Host       *stats.Host
-	Limiter    *memlimit.Limiter
+	Limiter    *memory.Limiter
 	Panics     *contain.Panics
 	OwnProcess bool // allows the Compressor to force a garbage collection
 }

@@ -9,9 +9,9 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
+	"sigrun/internal/memory"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/contain"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
 )
@@ -57,7 +57,7 @@ func newLoadCompressor(f *fixture) *Compressor {
 	c := New(Options{
 		Keyspace: f.ks, Config: config.New(config.Options{}), Clock: clock.Real, Panics: new(contain.Panics),
 		Host:    &stats.Host{Meter: stats.NewMeter(f.ks, zero, func() (_, _ int64) { return 0, 0 })},
-		Limiter: &memlimit.Limiter{},
+		Limiter: &memory.Limiter{},
 	})
 	f.ks.Reclaim = c.MakeRoom
 	c.Configure(leastData)

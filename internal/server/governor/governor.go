@@ -1,4 +1,4 @@
-// Package governor keeps the server within its container. While memory is short (see package memlimit), it finds out
+// Package governor keeps the server within its container. While memory is short (see package memory), it finds out
 // who causes that, and slows that cause down or drops it.
 //
 // Data has its own limit, and only data evicts data. Everything else that can grow is a [Borrower] of the room that the
@@ -10,7 +10,7 @@
 //  3. The largest borrower is dropped, if it has not shrunk for a second, or if memory is exhausted.
 //  4. If no borrower is to blame, the data stops growing, and maxmemory-policy applies at its present size.
 //
-// Whatever needs much memory at once asks the memlimit.Limiter first, and is refused if there is no room.
+// Whatever needs much memory at once asks the memory.Limiter first, and is refused if there is no room.
 package governor
 
 import (
@@ -22,7 +22,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/event"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/sys/memlimit"
+	"sigrun/internal/memory"
 )
 
 // Borrower is a use of memory that can grow without asking. Only the governor's goroutine calls its functions.
@@ -43,7 +43,7 @@ type Borrower struct {
 
 // Options are what a Governor needs.
 type Options struct {
-	Limiter   *memlimit.Limiter
+	Limiter   *memory.Limiter
 	State     *state.State
 	Borrowers []*Borrower
 	// CommandsRunning reports whether slow commands are running. Their memory is no borrower, since it is bounded and
@@ -71,7 +71,7 @@ func New(o Options) *Governor {
 	return &Governor{Options: o, wake: event.NewWakeup(), emergency: event.NewWakeup()}
 }
 
-// Tightened implements memlimit.Limiter.Tightened. The goroutine of Run may take a while to get a CPU, so the waits
+// Tightened implements memory.Limiter.Tightened. The goroutine of Run may take a while to get a CPU, so the waits
 // begin here. Until it has looked at an exhausted memory, writes wait, or all requests if that is urgent.
 func (g *Governor) Tightened(urgent bool) {
 	g.State.Set(state.MemoryShort, true)
@@ -152,7 +152,7 @@ func (g *Governor) pass(now clock.Mono) {
 		// A victim that frees nothing must not stop the server for good.
 		age := now.Sub(g.exhaustedAt.Load())
 		grewDuringPass := age < 0
-		return grewDuringPass || needed&state.Exhausted != 0 && age < memlimit.GracePeriod
+		return grewDuringPass || needed&state.Exhausted != 0 && age < memory.GracePeriod
 	})
 	if g.wasShort && !g.Limiter.Exhausted() && g.wasExhausted.Swap(false) {
 		g.State.Changed() // a replica's stream and the input of waiting clients may go on
@@ -181,7 +181,7 @@ func (g *Governor) relieve(now clock.Mono) state.Bits {
 	var victim *Borrower
 	switch {
 	case largest == nil:
-	case largest.Drop != nil && now.Sub(largest.blamedAt) >= memlimit.GracePeriod:
+	case largest.Drop != nil && now.Sub(largest.blamedAt) >= memory.GracePeriod:
 		victim = largest
 	case exhausted:
 		victim = g.largest(func(b *Borrower) bool { return !b.DrainsWithoutWrites })
@@ -233,7 +233,7 @@ func (g *Governor) drop(b *Borrower, now clock.Mono) bool {
 		return false
 	}
 	b.Drop(missing + g.Limiter.Negligible())
-	b.blamedAt, g.freedBy = 0, now.Add(memlimit.GracePeriod)
+	b.blamedAt, g.freedBy = 0, now.Add(memory.GracePeriod)
 	return true
 }
 

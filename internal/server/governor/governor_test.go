@@ -6,7 +6,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/sys/memlimit"
+	"sigrun/internal/memory"
 )
 
 const mb = 1 << 20
@@ -23,7 +23,7 @@ type model struct {
 
 func newModel(t *testing.T) *model {
 	m := &model{t: t, now: 1, data: 200}
-	limiter := &memlimit.Limiter{
+	limiter := &memory.Limiter{
 		Measure: func() int64 { return (m.data + m.garbage + m.clients + m.replica + m.aof) * mb },
 		Release: func(int64, bool) { m.garbage = 0 },
 	}
@@ -66,7 +66,7 @@ func TestLargestBorrowerIsDroppedAfterItsGracePeriod(t *testing.T) {
 	m := newModel(t)
 	m.clients, m.replica = 10, 30
 	m.after(0)
-	m.after(memlimit.GracePeriod - 1)
+	m.after(memory.GracePeriod - 1)
 	m.expect("a shortage without a victim", m.replica == 30 && m.State.Any(state.MemoryShort))
 	m.expect("that writes go on", !m.State.Any(state.Congested))
 	m.after(1)
@@ -80,7 +80,7 @@ func TestShrinkingRenewsTheGracePeriod(t *testing.T) {
 	m.replica = 45
 	m.after(0)
 	m.replica = 40
-	m.after(memlimit.GracePeriod)
+	m.after(memory.GracePeriod)
 	m.expect("no victim", m.replica == 40)
 }
 
@@ -95,7 +95,7 @@ func TestWritesWaitForTheAOF(t *testing.T) {
 	m := newModel(t)
 	m.aof, m.clients = 30, 10
 	m.after(0)
-	m.after(10 * memlimit.GracePeriod)
+	m.after(10 * memory.GracePeriod)
 	m.expect("waiting writes and no victim", m.State.Any(state.Congested) && m.clients == 10 && !m.dataFrozen)
 
 	m.clients = 20
@@ -111,7 +111,7 @@ func TestDataStopsGrowingIfNobodyIsToBlame(t *testing.T) {
 	m.after(0)
 	m.expect("patience with running commands", !m.dataFrozen)
 	m.commandsRunning = false
-	m.after(2 * memlimit.GracePeriod)
+	m.after(2 * memory.GracePeriod)
 	m.expect("frozen data and no victim", m.dataFrozen && m.clients == 2)
 
 	m.data = 230
@@ -146,7 +146,7 @@ func TestRequestsWaitWhileAnExhaustionIsDealtWith(t *testing.T) {
 	m.expect("no rest while they wait", m.restAfter(time.Second) == passInterval)
 
 	m.clients = 50
-	m.after(memlimit.GracePeriod)
+	m.after(memory.GracePeriod)
 	m.expect("that requests go on if drops free nothing", !m.State.Any(state.Exhausted))
 
 	m.Limiter.Measure = func() int64 { return 253 * mb }
@@ -184,6 +184,6 @@ func TestDataIsNotBlamedForAVictimThatIsStillBeingFreed(t *testing.T) {
 	m.after(0)
 	m.after(passInterval)
 	m.expect("waiting writes instead of frozen data", m.clients == 0 && m.State.Any(state.Congested) && !m.dataFrozen)
-	m.after(memlimit.GracePeriod)
+	m.after(memory.GracePeriod)
 	m.expect("frozen data if the memory never comes back", m.dataFrozen && !m.State.Any(state.Congested))
 }

@@ -54,7 +54,7 @@ type TierSettings struct {
 	MaxMemory            int64 // the maxmemory setting; 0 means no limit
 	Memory               int64 // MaxMemory, or a default, capped at the machine's memory
 	MinLength, MaxLength int   // bounds on value.Object.FlatLength for a value to be offloaded
-	// Available is memlimit.Limiter.Available, which bounds the cold values of one command. It is nil for no bound.
+	// Available is memory.Limiter.Available, which bounds the cold values of one command. It is nil for no bound.
 	Available func(wanted int64) int64
 	// Always is for tests. Each Txn offloads the values that it has changed or recalled, before it unlocks them.
 	Always bool

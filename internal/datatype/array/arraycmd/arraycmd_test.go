@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/datatype/cmdtest"
 	"sigrun/internal/datatype/keycmd"
 	"sigrun/internal/datatype/stringcmd"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/rdb"
-	"sigrun/internal/sys/budget"
 )
 
 func newRig(t testing.TB) *cmdtest.Rig {

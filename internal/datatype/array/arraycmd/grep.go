@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/array"
 	"sigrun/internal/ds/listpack"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // The limits of Redis.

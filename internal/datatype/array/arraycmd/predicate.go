@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/base/glob"
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/array/ere"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"sigrun/internal/ds/automaton"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // Error says what is wrong with a pattern.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // The scripts of package arraycmd compare the syntax with Redis.

@@ -11,9 +11,9 @@ import (
 	"sigrun/internal/datatype/keycmd"
 	"sigrun/internal/datatype/pathhash/pathhashcmd"
 	"sigrun/internal/datatype/stringcmd"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/budget"
 )
 
 func newRig(t testing.TB) *cmdtest.Rig {

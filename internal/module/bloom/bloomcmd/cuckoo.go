@@ -6,9 +6,9 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/bloom/sketch"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/budget"
 )
 
 // The CF.* commands work on cuckoo filters (package sketch). Unlike a Bloom filter, those can delete items, and can

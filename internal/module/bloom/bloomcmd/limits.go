@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/bloom/sketch"
-	"sigrun/internal/sys/budget"
 )
 
 const errTooLarge = command.ReplyError("ERR Insufficient memory: the sketch exceeds sketch-max-allocation")

@@ -6,9 +6,9 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/bloom/sketch"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/sys/budget"
 )
 
 // The queries of a t-digest all have one form: a key, some numbers, and an answer for each. digestQuery makes a handler

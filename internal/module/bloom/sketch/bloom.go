@@ -3,7 +3,7 @@ package sketch
 import (
 	"math"
 
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/sys/offheap"
 )
 

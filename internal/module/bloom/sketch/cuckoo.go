@@ -6,7 +6,7 @@ import (
 	"math/bits"
 
 	"sigrun/internal/base/murmur"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/sys/offheap"
 )
 

@@ -18,7 +18,7 @@ import (
 	"errors"
 
 	"sigrun/internal/base/murmur"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/sys/offheap"
 )
 

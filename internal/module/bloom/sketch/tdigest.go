@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"sigrun/internal/base/num"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/sys/offheap"
 )
 

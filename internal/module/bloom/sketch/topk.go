@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"sigrun/internal/base/murmur"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/sys/offheap"
 )
 

@@ -2,9 +2,9 @@ package jsoncmd
 
 import (
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/module/json/jsonpath"
-	"sigrun/internal/sys/budget"
 )
 
 const (

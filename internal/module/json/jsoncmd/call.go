@@ -4,10 +4,10 @@ import (
 	"errors"
 
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/module/json/jsonpath"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/sys/budget"
 )
 
 // A reader or writer is not used again if its buffers have grown beyond these sizes.

@@ -5,13 +5,13 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/json"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/module/json/jsonpath"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/budget"
 )
 
 // writer runs a command that changes documents. Such a command has four stages:

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/json/jsondoc"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/testkit"
 )
 

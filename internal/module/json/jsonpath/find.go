@@ -2,8 +2,8 @@ package jsonpath
 
 import (
 	"sigrun/internal/ds/automaton"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/json/jsondoc"
-	"sigrun/internal/sys/budget"
 )
 
 // Finder evaluates paths, and knows where each match is. The zero value is ready for use.

@@ -1,6 +1,6 @@
 package jsonpath
 
-import "sigrun/internal/sys/budget"
+import "sigrun/internal/memory/budget"
 
 // A short path can have exponentially many matches. So an evaluation counts its work in the steps of package budget,
 // and stops when it has run out. Who pays depends on the caller:

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/json/jsondoc"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/testkit"
 )
 

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"sigrun/internal/ds/automaton"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/json/jsondoc"
-	"sigrun/internal/sys/budget"
 )
 
 // ErrPattern is the error for an invalid regular expression behind =~.

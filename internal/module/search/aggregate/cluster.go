@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/expr"
-	"sigrun/internal/sys/budget"
 )
 
 // In a cluster, the first SORTBY, LIMIT or GROUPBY of a plan decides how much a cluster shard has to send:

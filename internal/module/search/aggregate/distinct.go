@@ -3,8 +3,8 @@ package aggregate
 import (
 	"encoding/binary"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/expr"
-	"sigrun/internal/sys/budget"
 )
 
 // valueSets holds one reducer's set of distinct values for each group. The sets share one hash table, so a small set

@@ -16,8 +16,8 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/expr"
-	"sigrun/internal/sys/budget"
 )
 
 // Source provides the documents of a pipeline, and numbers them as it likes.

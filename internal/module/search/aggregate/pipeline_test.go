@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/expr"
-	"sigrun/internal/sys/budget"
 )
 
 // counter is a source of the documents 1 to 100. The field n is the document's number, and big is a 1 MB string.

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/expr"
-	"sigrun/internal/sys/budget"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"math"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/expr"
-	"sigrun/internal/sys/budget"
 )
 
 // These are the reducers that compute with numbers. They skip all other values. For a group without a number, MIN gives

@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/aggregate"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/net/client"
-	"sigrun/internal/sys/budget"
 )
 
 // For FT.AGGREGATE, each cluster shard sends its groups, or else the fields that the steps read, and the client's node

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/module/search/searcher"
-	"sigrun/internal/sys/budget"
 )
 
 // The explanation of a score travels through a pipeline as a value. That is a string, or a list of a string and of the

@@ -4,11 +4,11 @@ import (
 	"cmp"
 
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/net/client"
-	"sigrun/internal/sys/budget"
 )
 
 // Positions in a row of HybridPart, after the document's text score and vector score.

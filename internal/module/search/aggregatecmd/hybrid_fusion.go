@@ -7,11 +7,11 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/ds/vec"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/searcher"
-	"sigrun/internal/sys/budget"
 )
 
 // fusedBytes is about what a document takes on its way through the rankings and the fusion.

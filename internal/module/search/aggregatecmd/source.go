@@ -1,6 +1,7 @@
 package aggregatecmd
 
 import (
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/aggregate"
 	"sigrun/internal/module/search/document"
@@ -8,7 +9,6 @@ import (
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/searcher"
-	"sigrun/internal/sys/budget"
 )
 
 // scoreProperty is the name of a row's score.

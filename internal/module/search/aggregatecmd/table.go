@@ -5,12 +5,12 @@ import (
 	"strconv"
 
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/aggregate"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/sys/budget"
 )
 
 // The elements of a cluster shard's table. A row is the encoded values of its properties and its

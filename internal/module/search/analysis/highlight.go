@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"slices"
 
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // The index keeps no byte offsets. To highlight a text, it is analyzed again and compared with the terms of the match.

@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/document"
-	"sigrun/internal/sys/budget"
 )
 
 // Hit is a document and what it is sorted by.

@@ -6,11 +6,11 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/datatype/hash"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/json"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/module/json/jsonpath"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/budget"
 )
 
 // Source reads one key after another. What it returns is valid until the next Open, and only while the key's partition

@@ -5,7 +5,7 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // A compiled expression is a tree of Expr. Each node holds the function that evaluates it, so evaluation needs no

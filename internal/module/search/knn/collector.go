@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // candidate is a document whose distance lies in [low, high]. The two differ if it was measured by a compact code.

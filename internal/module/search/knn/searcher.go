@@ -8,7 +8,7 @@ import (
 
 	"sigrun/internal/ds/hnsw"
 	"sigrun/internal/ds/vec"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // A query with a filter is answered in one of three ways:

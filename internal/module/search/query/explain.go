@@ -6,9 +6,9 @@ import (
 	"math"
 	"strings"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/sys/budget"
 )
 
 // Explain returns the tree as FT.EXPLAIN prints it. It stops early if b is spent.

@@ -5,11 +5,11 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/collector"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/net/client"
-	"sigrun/internal/sys/budget"
 )
 
 // In a cluster, FT.SEARCH has two halves. Each cluster shard runs searchPart, which sends its best hits with their sort

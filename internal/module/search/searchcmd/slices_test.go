@@ -11,10 +11,10 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
+	"sigrun/internal/memory"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/budget"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/testkit"
 	"sigrun/internal/testkit/moduletest"
 )
@@ -218,7 +218,7 @@ func TestInfoTakesNoLock(t *testing.T) {
 func TestAQueryPaysForOldValues(t *testing.T) {
 	large := "HSET d:%d x " + strings.Repeat("x", 100<<10)
 	small := budget.Usage{Machine: 8 << 20, Room: 4 << 20}
-	limiter := &memlimit.Limiter{Measure: func() int64 { return 0 }}
+	limiter := &memory.Limiter{Measure: func() int64 { return 0 }}
 	limiter.Configure(small.Machine/2, false)
 	for name, limit := range map[string]func(*world){
 		"its budget": func(w *world) {

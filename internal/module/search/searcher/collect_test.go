@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/collector"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/testkit"
 )
 

@@ -4,11 +4,11 @@ import (
 	"math/bits"
 	"slices"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/sys/budget"
 )
 
 // end is a sentinel id, greater than the id of any document.

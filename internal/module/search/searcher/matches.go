@@ -15,12 +15,12 @@ import (
 	"slices"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/collector"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/knn"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/sys/budget"
 )
 
 // Keyspace is what a query needs from the keys themselves.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/query"
-	"sigrun/internal/sys/budget"
 )
 
 // Profile is what an iterator has done, for FT.PROFILE.

@@ -4,10 +4,10 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/sys/budget"
 )
 
 // positionBuffer is scratch space for the positions of the terms in the current document.

@@ -3,12 +3,12 @@ package searcher
 import (
 	"bytes"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/sys/budget"
 )
 
 // Words, tags and missing fields are all terms in a dictionary, each with a list of its documents. All text fields

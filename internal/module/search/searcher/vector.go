@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/knn"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/sys/budget"
 )
 
 // A vector clause cannot be searched lazily in the order of ids, as other clauses are. So the planner runs the whole

@@ -3,10 +3,10 @@ package searcher
 import (
 	"slices"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/search/arena"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/postings"
-	"sigrun/internal/sys/budget"
 )
 
 // The tree of iterators takes several calls for each document and term. Most queries have to see all their matches, if

@@ -3,7 +3,7 @@ package series
 import (
 	"math"
 
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // This file makes the rows of empty buckets, for Query.Empty. Their number does not depend on the samples, so the

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // Query selects samples and may aggregate them. Its result is a list of rows, each a time and a value.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // Reduction aggregates the values that several series have at the same times. Its memory grows

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"sigrun/internal/base/rng"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/sys/offheap"
 	"sigrun/internal/testkit/heaptest"
 )

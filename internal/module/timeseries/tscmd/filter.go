@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/timeseries"
 	"sigrun/internal/module/timeseries/series"
-	"sigrun/internal/sys/budget"
 )
 
 const (

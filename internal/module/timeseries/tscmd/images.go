@@ -5,10 +5,10 @@ import (
 	"slices"
 	"sync"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/timeseries"
 	"sigrun/internal/module/timeseries/series"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/thread"
 )
 

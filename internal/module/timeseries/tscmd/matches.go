@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/timeseries/series"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/budget"
 )
 
 // match is a series that a filter has selected.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"sigrun/internal/command"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/timeseries/series"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/offheap"
 )
 

@@ -9,12 +9,12 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/cmdtest"
+	"sigrun/internal/memory"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/timeseries"
 	"sigrun/internal/module/timeseries/series"
 	"sigrun/internal/module/timeseries/tscmd"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/budget"
-	"sigrun/internal/sys/memlimit"
 	"sigrun/internal/testkit"
 	"sigrun/internal/testkit/moduletest"
 )
@@ -256,7 +256,7 @@ func TestLongQueriesPause(t *testing.T) {
 func TestQueryFailsWithoutMemoryForImages(t *testing.T) {
 	r := newRig(t)
 	writer := r.Beside()
-	withoutRoom := &memlimit.Limiter{Measure: func() int64 { return 0 }}
+	withoutRoom := &memory.Limiter{Measure: func() int64 { return 0 }}
 	r.Ctx.Settings.Memory = &budget.Pool{Limiter: withoutRoom}
 	prepare(t, writer, moduletest.Counting("TS.ADD many%d 1 1 LABELS is many;", 1000)+"TS.CREATE long LABELS is long")
 	long, random := timeseries.Of(writer.Object("long")), moduletest.NewRand(1)

@@ -1,6 +1,6 @@
 package filter
 
-import "sigrun/internal/sys/budget"
+import "sigrun/internal/memory/budget"
 
 // Sizes in bytes.
 const (

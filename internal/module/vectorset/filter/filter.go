@@ -8,8 +8,8 @@
 package filter
 
 import (
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/json/jsondoc"
-	"sigrun/internal/sys/budget"
 )
 
 // token is an operator, or an operand if op is nil.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"sigrun/internal/base/num"
-	"sigrun/internal/sys/budget"
+	"sigrun/internal/memory/budget"
 )
 
 // Sets of bytes.

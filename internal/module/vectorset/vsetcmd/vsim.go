@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/ds/hnsw"
 	"sigrun/internal/ds/vec"
+	"sigrun/internal/memory/budget"
 	"sigrun/internal/module/vectorset/filter"
-	"sigrun/internal/sys/budget"
 )
 
 // The defaults of VSIM.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"testing"
 
-	"sigrun/internal/sys/memlimit"
+	"sigrun/internal/memory"
 )
 
 const mb = 1 << 20
@@ -13,7 +13,7 @@ const mb = 1 << 20
 // poolOf returns a pool in a container in which u.Room bytes are available.
 func poolOf(u Usage) *Pool {
 	const limit = 64 << 30
-	limiter := &memlimit.Limiter{}
+	limiter := &memory.Limiter{}
 	limiter.Measure = func() int64 { return limit - limiter.Reserve() - limiter.Negligible() - u.Room }
 	limiter.Configure(limit, true)
 	return &Pool{Limiter: limiter, Usage: func() Usage { return u }}

@@ -4,15 +4,15 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/base/event"
-	"sigrun/internal/sys/memlimit"
+	"sigrun/internal/memory"
 )
 
 // Usage is the memory of a server, in bytes.
 type Usage struct {
 	MaxMemory int64 // the limit on data, at which maxmemory-policy applies; 0 for none
-	Machine   int64 // see memlimit.Limiter.Size
+	Machine   int64 // see memory.Limiter.Size
 	Used      int64 // the data
-	Room      int64 // see memlimit.Limiter.Available
+	Room      int64 // see memory.Limiter.Available
 	Overdraft int64 // how far above MaxMemory a command that is already running may take the data
 	Cache     bool  // keys are evicted to bring Used back to MaxMemory
 	Ignored   bool  // the server is a replica that does not enforce MaxMemory
@@ -45,7 +45,7 @@ func (u Usage) FitsAfterEviction(n, kept int64) bool {
 // A command reserves memory before it allocates it. The room shows that memory only once it has been written, so until
 // then the reservation keeps other commands from counting on the same bytes.
 type Pool struct {
-	Limiter *memlimit.Limiter
+	Limiter *memory.Limiter
 	// Usage measures the server. It is called only for commands that need much memory.
 	Usage func() Usage
 	// Reserved, unless nil, reports whether a cache is making room for a write that waits. Other

@@ -1,4 +1,4 @@
-// Package memlimit knows how much memory the process may have, and how much of that is left.
+// Package memory knows how much memory the process may have, and how much of that is left.
 //
 // The obvious design gives each use of memory a limit of its own. But the container then has to hold the sum of worst
 // cases that never meet, and any use that nobody has counted breaks the bound. So there is one limit, and one figure
@@ -15,7 +15,7 @@
 // Without a container and without memory-limit, nothing is enforced: memory is never short, and everything fits.
 //
 // All sizes are in bytes.
-package memlimit
+package memory
 
 import (
 	"math"
