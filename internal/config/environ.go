@@ -68,6 +68,10 @@ func (l *loader) loadEnviron(environ []string) error {
 			continue
 		}
 		id, fromFile, known := byVariable(name)
+		if IsRemoved(nameOfVariable(name)) {
+			l.s.log(LevelWarning, WhySkipped(nameOfVariable(name)))
+			continue
+		}
 		if !known {
 			return &EnvironError{name, "There is no such setting." + suggestVariable(name)}
 		}
@@ -97,9 +101,12 @@ func byVariable(variable string) (id ID, fromFile, known bool) {
 }
 
 func settingOf(variable string) (id ID, known bool) {
-	name := strings.ToLower(strings.TrimPrefix(variable, environPrefix))
-	id, known = byName[strings.ReplaceAll(name, "_", "-")]
+	id, known = byName[nameOfVariable(variable)]
 	return id, known
+}
+
+func nameOfVariable(variable string) string {
+	return strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(variable, environPrefix)), "_", "-")
 }
 
 // setVariable sets a setting from an environment variable. A list is split like a config file line.

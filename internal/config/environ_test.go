@@ -152,3 +152,12 @@ func TestPartsOfMemory(t *testing.T) {
 		t.Errorf("maxmemory = %d, %v, want 2048", s.Uint(MaxMemory), err)
 	}
 }
+
+func TestRemovedSettingIsSkippedWithAdvice(t *testing.T) {
+	for _, source := range [][2]string{{"maxmemory-uncompressed 1gb", ""}, {"", "SIGRUN_MAXMEMORY_UNCOMPRESSED=1gb"}} {
+		_, logged, err := environ(t, source[0], []string{source[1]})
+		if err != nil || len(logged) != 1 || !strings.Contains(logged[0], "value-compression no") {
+			t.Errorf("%q: error %v and log %q, want one line that says what to set instead", source, err, logged)
+		}
+	}
+}

@@ -11,7 +11,6 @@ var relatives = []struct {
 	server   string
 	settings []string
 }{
-	{earlierReleases, []string{"audit-queue-bytes", "command-extra-memory"}},
 	{"older versions of Redis", []string{
 		"glueoutputbuf", "gopher-enabled", "hash-max-zipmap-entries", "hash-max-zipmap-value", "really-use-vm",
 		"shareobjects", "shareobjectspoolsize", "vm-enabled", "vm-max-memory", "vm-max-threads", "vm-page-size",
@@ -46,11 +45,29 @@ var relatives = []struct {
 	}},
 }
 
-// earlierReleases have written their settings into config files and into the logs of groups, and those must open.
-const earlierReleases = "earlier releases of Sigrun"
+// removed has the settings of earlier releases, each with what to do instead, if anything. Those releases have written
+// them into config files and into the logs of groups, which must open.
+var removed = map[string]string{
+	"audit-queue-bytes":    "",
+	"command-extra-memory": "",
+	"maxmemory-uncompressed": " To keep the data small enough for a Valkey or Redis server, use that server's " +
+		"maxmemory, with value-compression no and tier-max-size 0.",
+}
+
+// WhySkipped returns a sentence or two about a setting that only a related server or an earlier release has, or "".
+func WhySkipped(name string) string {
+	server := relativeWith(name)
+	if server == "" {
+		return ""
+	}
+	return "Skipping '" + name + "': it is a setting of " + server + " and has no effect here." + removed[name]
+}
 
 // IsRemoved reports whether only earlier releases have the named setting.
-func IsRemoved(name string) bool { return relativeWith(name) == earlierReleases }
+func IsRemoved(name string) bool {
+	_, found := removed[name]
+	return found
+}
 
 // unsafeToSkip maps the settings of related servers that must abort startup to their error messages.
 var unsafeToSkip = map[string]string{
@@ -65,6 +82,9 @@ var unsafeToSkip = map[string]string{
 
 // relativeWith names the related server that has a setting, or returns "".
 func relativeWith(name string) string {
+	if IsRemoved(name) {
+		return "earlier releases of Sigrun"
+	}
 	for _, r := range relatives {
 		for _, pattern := range r.settings {
 			if matches, _ := filepath.Match(pattern, name); matches {

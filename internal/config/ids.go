@@ -97,7 +97,6 @@ const (
 	MaxMemoryEvictionTenacity  // maxmemory-eviction-tenacity
 	MaxMemoryPolicy            // maxmemory-policy
 	MaxMemorySamples           // maxmemory-samples
-	MaxMemoryUncompressed      // maxmemory-uncompressed
 	OOMScoreAdj                // oom-score-adj
 	OOMScoreAdjValues          // oom-score-adj-values
 	ReplicaIgnoreMaxMemory     // replica-ignore-maxmemory

@@ -339,8 +339,8 @@ func (l *loader) do(ln *line) error {
 	if strings.Contains(name, ".") {
 		return l.moduleSetting(ln)
 	}
-	if server := relativeWith(name); server != "" {
-		l.warn(ln, LevelWarning, "Skipping '"+name+"': it is a setting of "+server+" and has no effect here.")
+	if why := WhySkipped(name); why != "" {
+		l.warn(ln, LevelWarning, why)
 		return nil
 	}
 	return l.wrong(ln, cmp.Or(unsafeToSkip[name], badDirective+l.suggestLine(ln)))

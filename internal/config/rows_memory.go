@@ -38,7 +38,6 @@ var memoryRows = []row{
 		def: "noeviction",
 	},
 	{id: MaxMemorySamples, name: "maxmemory-samples", kind: integer(1, 64), def: "5"},
-	{id: MaxMemoryUncompressed, name: "maxmemory-uncompressed", kind: size(0, math.MaxInt64), def: "0", flags: Hidden},
 	{id: OOMScoreAdj, name: "oom-score-adj", kind: oomScoreAdjModes, def: "no", flags: Local},
 	{
 		id: OOMScoreAdjValues, name: "oom-score-adj-values", kind: oomValuesKind{}, def: "0 200 800",

@@ -49,6 +49,7 @@ func TestUpgradeMemberByMember(t *testing.T) {
 	p := releasedProgram(t)
 	ins := []installation{install(t, p), install(t, p), install(t, p)}
 	g := harness.StartGroup(t, ins[0].kind(), ins[1].kind(), ins[2].kind())
+	setRemoved(p, g.Leader().Node)
 	writeAll(t, g.Leader().Node, func() { takeSnapshots(g) })
 	want := recordAll(t, g.Leader().Node)
 	if isTooOld(g) {
@@ -67,6 +68,10 @@ func TestUpgradeMemberByMember(t *testing.T) {
 		ins[i].upgrade(m)
 		g.Settle()
 		eachLeads(t, g, want)
+		m.AwaitField("quorum_problem", "")
+		if p.has("@sigrun", "maxmemory-uncompressed") {
+			m.Process.WaitLog("Skipping 'maxmemory-uncompressed'")
+		}
 	}
 }
 

@@ -66,6 +66,15 @@ func takeSnapshots(g *harness.Group) {
 	}
 }
 
+// setRemoved sets those of removedSettings that a release has.
+func setRemoved(p program, n *harness.Node) {
+	for _, line := range removedSettings {
+		if p.has("@sigrun", strings.Fields(line)[0]) {
+			n.Run("CONFIG SET %s", line)
+		}
+	}
+}
+
 const groupPassword = "set-while-running"
 
 func writeGroup(t *testing.T, p program, dir string) {
@@ -77,9 +86,7 @@ func writeGroup(t *testing.T, p program, dir string) {
 	writeAll(t, leader, func() { takeSnapshots(g) })
 	leader.Run("ACL SETUSER late on nopass +set")
 	leader.Run("CONFIG SET maxmemory-policy allkeys-lfu")
-	if p.has("@sigrun", "command-extra-memory") {
-		leader.Run("CONFIG SET command-extra-memory 16mb")
-	}
+	setRemoved(p, leader)
 	recordAll(t, leader).save(filepath.Join(dir, "data-"+repliesFile))
 	g.Converge()
 	leader.Run("CONFIG SET requirepass " + groupPassword)

@@ -179,7 +179,7 @@ var changedSettings = []string{
 }
 
 // removedSettings were in some release, and have no effect in this tree.
-var removedSettings = []string{"audit-queue-bytes 8mb", "command-extra-memory 16mb"}
+var removedSettings = []string{"audit-queue-bytes 8mb", "command-extra-memory 16mb", "maxmemory-uncompressed 1gb"}
 
 // configFiles are rewritten by these commands. The second writes every setting that a release has.
 var configFiles = map[string]string{"changed.conf": "CONFIG REWRITE", "all.conf": "DEBUG CONFIG-REWRITE-FORCE-ALL"}

@@ -35,7 +35,7 @@ var sigrunRows = []row{
 	{"sigrun_gc_cpu_percent", fixed((*report).gcCPUPercent)},
 	{"sigrun_data_bytes", num(func(r *report) int64 { return r.mem.Data })},
 	{"sigrun_data_mapped_bytes", num(func(r *report) int64 { return r.mem.Mapped })},
-	{"sigrun_uncompressed_bytes", num(func(r *report) int64 { return r.host.PlainBytes() + r.host.EntryBytes() })},
+	{"sigrun_uncompressed_bytes", num(func(r *report) int64 { return r.host.UncompressedBytes() })},
 	{"sigrun_scavenged_bytes", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Scavenged.Load() })},
 	{"sigrun_hit_ratio", hitRatio(forecast.Actual)},
 	{"sigrun_hit_ratio_half_memory", hitRatio(forecast.Half)},

@@ -375,6 +375,9 @@ func (sh *sharing) applySetting(name, value string) {
 	id, known := config.Lookup(name)
 	delete(sh.conflicts.failed, name)
 	if config.IsRemoved(name) {
+		if value != "0" { // the group cannot be told to forget the setting, and 0 asks for nothing
+			sh.d.Logf(logs.Warning, "%s", config.WhySkipped(name))
+		}
 		return
 	}
 	if !known {

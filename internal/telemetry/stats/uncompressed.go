@@ -2,9 +2,7 @@ package stats
 
 import "sigrun/internal/sys/offheap"
 
-// sigrun_uncompressed_bytes estimates what the data would take in Valkey or Redis, which neither compress nor have a
-// tier. It is the sum of Host.PlainBytes and Host.EntryBytes. docs/internals/decisions.md has the measurements behind
-// these constants.
+// docs/internals/decisions.md has the measurements behind these constants.
 const (
 	// roundingPart adds a sixth to all bytes, because jemalloc rounds a size up by as much as a quarter.
 	roundingPart = 6
@@ -16,9 +14,11 @@ const (
 	extraPerExpiry      = 16 // the same for each key with an expiry
 )
 
-// PlainBytes returns the part of sigrun_uncompressed_bytes that follows from the length of the data. It is cheap enough
-// to call for each command.
-func (h *Host) PlainBytes() int64 {
+// UncompressedBytes estimates what the data would take in Valkey or Redis, which neither compress nor have a tier.
+func (h *Host) UncompressedBytes() int64 { return h.plainBytes() + h.entryBytes() }
+
+// plainBytes returns the part that follows from the length of the data.
+func (h *Host) plainBytes() int64 {
 	m := h.Meter
 	codec := &m.ks.Compression.Codec.Stats
 	saved := codec.Saved() + codec.DictionaryBytes.Load() // the dictionaries are part of own
@@ -27,9 +27,9 @@ func (h *Host) PlainBytes() int64 {
 	return bytes + bytes/roundingPart
 }
 
-// EntryBytes returns the part of sigrun_uncompressed_bytes that follows from the number of keys and elements. It visits
-// all partitions, and takes the number of expiries from the last update of h.KeyCounts.
-func (h *Host) EntryBytes() int64 {
+// entryBytes returns the part that follows from the number of keys and elements. It visits all partitions, and takes
+// the number of expiries from the last update of h.KeyCounts.
+func (h *Host) entryBytes() int64 {
 	ks := h.Meter.ks
 	_, coldElements := ks.Tier.ColdSize()
 	flatElements := coldElements + ks.Compression.TableElements.Load()

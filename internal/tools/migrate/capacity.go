@@ -47,7 +47,10 @@ func (c *checker) memory() {
 		for i, from := range c.source.primaries {
 			needed += c.shareOf(from, c.surveys[i], to)
 		}
-		limit := cmp.Or(to.info.Int("maxmemory"), to.info.Int("total_system_memory")) + to.info.TierCapacity()
+		limit := cmp.Or(to.info.Int("maxmemory"), to.info.Int("total_system_memory"))
+		if !c.limitsTarget() {
+			limit += to.info.TierCapacity()
+		}
 		if c.isGoingBack() {
 			limit += wayBackSlack(to.info)
 		}
@@ -56,6 +59,9 @@ func (c *checker) memory() {
 		}
 		text := fmt.Sprintf("The data may not fit: %s would need about %s, and has room for %s.",
 			to.Addr, megabytes(needed), megabytes(limit))
+		if c.limitsTarget() {
+			text += " With --no-way-back, it may compress values and use its tier."
+		}
 		if c.Method == byReplication { // the cutover looks at the real size
 			c.warn("%s", text)
 		} else {

@@ -149,7 +149,7 @@ func (s *side) summary(selection verify.Selection) Summary {
 // method chooses how to copy.
 func (c *checker) method() {
 	o := c.options
-	c.WayBack = !o.NoWayBack && o.Selection.IsAll()
+	c.WayBack = c.promisesWayBack()
 	var noPsync error
 	for _, p := range c.source.primaries {
 		noPsync = cmp.Or(noPsync, p.noPsync)
@@ -179,9 +179,9 @@ func (c *checker) canSwapRoles() bool {
 // cutOver says what the cutover does to the source. If that will not follow the target, somebody has to stop the writes
 // to it.
 func (c *checker) cutOver() {
-	if c.WayBack && c.needsWayBackLimit() {
-		c.warn("After the cutover, %s keeps the data small enough for a rollback. Each primary of the target gets an "+
-			"equal share of the source's free memory. --no-way-back does without.", wayBackSetting)
+	if c.limitsTarget() {
+		c.warn("So that the data stays small enough for a rollback, the target will neither compress nor offload it, " +
+			"and gets at most the source's maxmemory. --no-way-back does without.")
 	}
 	if c.Method == byReplication {
 		if c.source.any((*serverFacts).beforeRedis7) {

@@ -284,7 +284,7 @@ func (r *replicator) checkTargetMemory(target client.Info, gaps verify.Gaps) {
 	if r.isGoingBack() {
 		slack = wayBackSlack(target)
 	}
-	canOffload := target["tier_state"] == "ok"
+	canOffload := target["tier_state"] == "ok" && !r.limitsTarget()
 	if limit > 0 && used > limit+slack && !canOffload {
 		gaps[memoryGap] = fmt.Sprintf("The target uses %s, and would evict keys or refuse writes. Raise its maxmemory.",
 			megabytes(used))

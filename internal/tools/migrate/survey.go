@@ -67,7 +67,7 @@ func (s *serverFacts) askQuestions(ctx context.Context, c *remote.Conn) error {
 		{"CONFIG GET *", &s.settings},
 		{"FUNCTION LIST", &s.libraries},
 		{"PUBSUB NUMSUB __sentinel__:hello", &s.sentinels},
-		{"CONFIG GET rdb-skip-modules " + wayBackSetting, &named},
+		{"CONFIG GET rdb-skip-modules value-compression", &named},
 	} {
 		replies, err := c.Pipeline(ctx, strings.Fields(question.command))
 		if err != nil {

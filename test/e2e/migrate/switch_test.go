@@ -94,14 +94,15 @@ func TestInteropWayBackStaysOpen(t *testing.T) {
 			t.Parallel()
 			settings := []string{fmt.Sprint("maxmemory ", limit), "maxmemory-policy " + c.policy}
 			old := valkey(t, append(settings, "repl-backlog-size 1mb")...)
-			new := sigrun(t, append(settings, "tier-dir "+c.tier)...)
+			new := sigrun(t, append(settings, "maxmemory 64mb", "tier-dir "+c.tier)...)
 			if c.method == "stream" {
 				do(t, old, "ACL SETUSER default -failover")
 			}
 			do(t, old, "SET first 1")
 			m := between(t, old, new)
 			m.succeeds(t)
-			contains(t, m.output.String(), "method: "+c.method, "CONFIG SET maxmemory-uncompressed 0")
+			contains(t, m.output.String(), "method: "+c.method, "SET value-compression auto ", " maxmemory 67108864.")
+			contains(t, new.Run("CONFIG GET maxmemory").String(), fmt.Sprint(limit))
 
 			value := strings.Repeat("value", 200)
 			for batch := range 64 {

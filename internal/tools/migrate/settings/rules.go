@@ -26,9 +26,9 @@ var deploymentOnly = strings.Fields(strings.Join([]string{
 	use-exit-on-panic watchdog-period key-load-delay`,
 	// how data gets to the disk and back
 	`aof-* auto-aof-* append* rdb* bgsave-* forkless-* loading-process-* sanitize-dump-payload`,
-	// replication, clusters and groups; a migration sets import-mode and maxmemory-uncompressed
+	// replication, clusters and groups; a migration sets import-mode
 	`repl-* replica-* replicaof dual-channel-* propagation-error-behavior stop-writes-when-replaced
-	save-unreplicated-writes import-mode maxmemory-uncompressed cluster-* slot-migration-* quorum-*`,
+	save-unreplicated-writes import-mode cluster-* slot-migration-* quorum-*`,
 	// the threads and garbage collection of modules
 	`*-threads *-threaded-* search-*workers* search-*gc* search-_* search-bg-index-* search-conn* search-topology-*
 	search-cursor-reply-threshold search-indexer-* search-max-doctablesize search-no-mem-pools search-raw-docid-*
