@@ -9,6 +9,7 @@
 //	commands.go  the commands that rules can name, and the databases they need
 //	check.go     whether a user may run a command line
 //	readable.go  the keys that a user may read
+//	audience.go  the values that the same users can read
 //	change.go    what the audit log learns of a change
 //	log.go       ACL LOG
 //	file.go      users and roles as lines of a file
@@ -61,12 +62,14 @@ type Users struct {
 	roles       map[string]*Role
 	defaultUser *User // the default user, which is always there
 	super       *User
+	audiences   Audiences
 }
 
 // New returns a set that holds only the default user, who may do everything without a
 // password.
 func New(o Options) *Users {
 	us := &Users{opt: o, commands: NewCommands(o.Rows, o.Sentinel), roles: map[string]*Role{}}
+	us.audiences.users = us
 	us.defaultUser = &User{name: DefaultName, profile: us.open()}
 	us.super = &User{name: "(superuser)", profile: us.open()}
 	us.byName = map[string]*User{DefaultName: us.defaultUser}

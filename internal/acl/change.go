@@ -27,6 +27,7 @@ func (us *Users) report(u *User, before profile) {
 // remove deletes a user.
 func (us *Users) remove(name string) {
 	delete(us.byName, name)
+	us.audiences.index.Store(nil)
 	if us.Changed != nil {
 		us.Changed(Change{Name: name})
 	}

@@ -14,6 +14,7 @@ type Commands struct {
 	// subs is the number of subcommands of each row. They directly follow their parent in rows.
 	subs    []int
 	scopes  []scope
+	types   []typeAccess
 	numbers map[string]int // full command name to index in rows
 	ofTable []int32        // Spec.ID in the bound table to index in rows
 }
@@ -35,6 +36,7 @@ func (c *Commands) add(rows []*command.Spec, sentinel bool) {
 		c.numbers[row.Name] = n
 		c.rows = append(c.rows, row)
 		c.scopes = append(c.scopes, scopeOf(row))
+		c.types = append(c.types, typeAccessOf(row))
 		c.subs = append(c.subs, 0)
 		c.add(row.Sub, sentinel)
 		c.subs[n] = len(c.rows) - n - 1

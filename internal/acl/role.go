@@ -138,4 +138,5 @@ func (us *Users) resolve(p *profile) {
 		p.effective = append(p.effective, us.roles[name].selectors...)
 	}
 	p.unrestricted = slices.ContainsFunc(p.effective, (*selector).unrestricted)
+	us.audiences.changed(p)
 }

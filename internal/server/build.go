@@ -101,6 +101,7 @@ func (s *Server) buildCommands() (err error) {
 	s.scripts = script.New(s.loops+netLoops, func() script.Libraries { return s.persist.Libraries })
 	rows := s.commandRows()
 	s.acls = aclcmd.NewStore(rows, s.opt.Config, s.opt.FS, s.opt.Logf)
+	s.ks.Compression.Codec.Audiences = s.acls.Users.Audiences()
 	s.table, err = command.NewTable(rows, s.handlers())
 	if err != nil {
 		return err

@@ -98,7 +98,7 @@ func hotKeys(c *command.Ctx) error {
 		kind, bytes := "none", 0
 		c.Tx.Select(t.DB)
 		if v, ok := c.Tx.LookupRaw(keyspace.KeyOf(t.Key)); ok && !t.Cut && !c.Tx.Expiry().Hides(v) {
-			kind, bytes = v.TypeName(), SizeOf(v)
+			kind, bytes = v.TypeName(), visibleSize(c, v)
 		}
 		c.W.BulkString("type")
 		c.W.BulkString(kind)
@@ -218,7 +218,7 @@ func bigKeys(c *command.Ctx, l *hotkeys.Largest) error {
 			if !ok || c.Tx.Expiry().Hides(v) {
 				continue
 			}
-			f.Type, f.Size, f.Len = v.TypeName(), SizeOf(v), hotkeys.Len(v)
+			f.Type, f.Size, f.Len = v.TypeName(), visibleSize(c, v), hotkeys.Len(v)
 		}
 		wanted := o.kind == "" || strings.EqualFold(o.kind, f.Type)
 		countsBytes := o.second && o.kind == "" && f.Type == "string" // a string's Len is bytes, not elements

@@ -62,7 +62,7 @@ func usage(c *command.Ctx) error {
 		c.W.Null()
 		return nil
 	}
-	c.W.Int(int64(SizeOf(o) - o.ColdLength()))
+	c.W.Int(int64(visibleSize(c, o) - o.ColdLength()))
 	return nil
 }
 
@@ -74,6 +74,11 @@ const tableShare = 8
 // counts with its length, so that a large key still looks large after it moves there.
 func SizeOf(o value.Object) int {
 	return offheap.RoundUp(o.Rec.Size()) + o.Class().Outside(o) + o.ColdLength() + tableShare
+}
+
+// visibleSize is SizeOf as a client may know it, for a value of the selected database.
+func visibleSize(c *command.Ctx, o value.Object) int {
+	return SizeOf(o) - o.Class().Outside(o) + c.Tx.VisibleOutside(o)
 }
 
 // MEMORY MALLOC-STATS

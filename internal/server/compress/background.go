@@ -164,14 +164,14 @@ func (w *worker) rest(worked time.Duration, percent int64) {
 // train makes a dictionary if the samples are ready, and reports whether the codec has adopted it.
 func (w *worker) train(endOfRound bool) (adopted bool) {
 	isFirst := w.codec.Stats.Dictionaries.Load() == 0
-	samples := w.trainer.take(endOfRound && isFirst)
+	audience, samples := w.trainer.take(endOfRound && isFirst)
 	if samples == nil {
 		return false
 	}
 	cost := thread.Cost(func() {
-		w.opt.Panics.Try("training a dictionary", func() { adopted = w.codec.Train(samples) })
+		w.opt.Panics.Try("training a dictionary", func() { adopted = w.codec.Train(audience, samples) })
 	})
-	w.trainer.trained(adopted, uint64(w.state.Rounds()))
+	w.trainer.trained(audience, adopted, uint64(w.state.Rounds()))
 	if adopted {
 		w.nextRound, w.finished = 0, situation{}
 	}

@@ -28,7 +28,6 @@ type batch struct {
 type tally struct {
 	visited  int   // the number of records, buckets and nodes visited
 	gathered int   // bytes of the selected values, uncompressed
-	encoded  int   // bytes of the selected values after encode
 	saved    int64 // bytes of memory freed
 	stored   int   // values that were compressed, or that expand expanded
 	rejected int   // values that did not shrink
@@ -36,15 +35,15 @@ type tally struct {
 }
 
 type item struct {
-	table  int // for Sweep.Find
-	key    keyspace.Key
-	flat   []byte
-	isNode bool        // flat is one node of the value, and not its flat form
-	frame  codec.Frame // frame.Body is nil if the value does not shrink
+	table    int // for Sweep.Find
+	key      keyspace.Key
+	audience codec.Audience
+	flat     []byte
+	isNode   bool        // flat is one node of the value, and not its flat form
+	frame    codec.Frame // frame.Body is nil if the value does not shrink
 }
 
-// selection says which uncompressed values a batch takes. A batch always recompresses the values for which
-// Codec.Outdated is true.
+// selection says which uncompressed values a batch takes. For compressed ones, see batch.recompresses.
 type selection struct {
 	plain       bool   // false excludes all uncompressed values
 	idleSeconds uint32 // for how long a value has to be unused
@@ -85,8 +84,8 @@ func (b *batch) expand(t *keyspace.Txn) {
 func (b *batch) gather(t *keyspace.Txn, s selection) {
 	b.items, b.buf = b.items[:0], b.buf[:0]
 	b.advance(t, func(table int, o value.Object) bool {
-		if b.selects(t, s, o) {
-			b.add(table, o)
+		if b.selects(t, s, table, o) {
+			b.add(t, table, o)
 			return true
 		}
 		if chain := o.Nodes(); chain != nil && !o.Compressible(false) {
@@ -97,14 +96,26 @@ func (b *batch) gather(t *keyspace.Txn, s selection) {
 }
 
 // selects reports whether o should be compressed as a whole.
-func (b *batch) selects(t *keyspace.Txn, s selection, o value.Object) bool {
+func (b *batch) selects(t *keyspace.Txn, s selection, table int, o value.Object) bool {
 	switch {
 	case o.Compressed():
-		return t.Keyspace().Compression.Codec.Outdated(o.Frame())
+		return b.recompresses(t, o.Frame(), b.sweep.Audience(t, table, o))
 	case !s.plain, b.sweep.Frozen, o.Rec.Residency() == dict.Incompressible && !s.retry, !o.Compressible(false):
 		return false
 	}
 	return b.isSpare(t, s, o)
+}
+
+// recompresses reports whether f, a frame of a value with that audience, should be replaced. Without its dictionary a
+// foreign frame may grow a lot, so it waits for free memory.
+func (b *batch) recompresses(t *keyspace.Txn, f codec.Frame, a codec.Audience) bool {
+	c := &t.Keyspace().Compression
+	if !c.Codec.Foreign(f, a) {
+		return c.Codec.Outdated(f, a)
+	}
+	hasRoom := c.Expansion.TakeFree(f)
+	b.tally.pending = b.tally.pending || !hasRoom
+	return hasRoom
 }
 
 // isSpare reports whether o is used little enough for s. If not, it notes that there is work for a later round.
@@ -121,19 +132,19 @@ func (b *batch) isSpare(t *keyspace.Txn, s selection, o value.Object) bool {
 	return false
 }
 
-func (b *batch) add(table int, o value.Object) {
+func (b *batch) add(t *keyspace.Txn, table int, o value.Object) {
 	start, ok := len(b.buf), false
 	b.buf, ok = o.AppendFlat(b.buf)
 	if !ok {
 		o.Rec.SetResidency(dict.Incompressible)
 		return
 	}
-	b.addItem(item{table: table, flat: b.buf[start:]}, o)
+	b.addItem(t, item{table: table, flat: b.buf[start:]}, o)
 }
 
-// addItem completes an item with the key of o, and adds it.
-func (b *batch) addItem(it item, o value.Object) {
-	it.key = keyspace.KeyOf(b.keep(o.Rec.Key()))
+// addItem completes an item with the key and the audience of o, and adds it.
+func (b *batch) addItem(t *keyspace.Txn, it item, o value.Object) {
+	it.key, it.audience = keyspace.KeyOf(b.keep(o.Rec.Key())), b.sweep.Audience(t, it.table, o)
 	b.items = append(b.items, it)
 	b.tally.gathered += len(it.flat)
 }
@@ -146,12 +157,10 @@ func (b *batch) keep(p []byte) []byte {
 
 // encode compresses the values. The caller keeps e until commit has returned.
 func (b *batch) encode(e *codec.Encoder) {
-	b.tally.encoded = b.tally.gathered
 	for i := range b.items {
-		if f, ok := e.Encode(b.items[i].flat); ok {
+		if f, ok := e.Encode(b.items[i].audience, b.items[i].flat); ok {
 			f.Body = b.keep(f.Body)
 			b.items[i].frame = f
-			b.tally.encoded -= f.Length - len(f.Body)
 		}
 	}
 }

@@ -65,6 +65,12 @@ func New(o Options) *Compressor {
 	c.state.Always = o.Config.Bool(config.DebugCompressionAlways)
 	c.codec = &c.state.Codec
 	c.codec.Contain = func(encode func()) { o.Panics.Try("compressing a value", encode) }
+	c.codec.Sample = func(a codec.Audience, plain []byte, size int) {
+		if c.trainer.noteValue(a, plain, size) {
+			c.wake.Raise()
+		}
+	}
+	c.trainer.codec, c.trainer.limit = c.codec, c.limit
 	c.batches.New = func() any { return new(batch) }
 	return c
 }
@@ -210,9 +216,6 @@ func (c *Compressor) compressBatch(tx *keyspace.Txn, t task, unlocked func(func(
 		return b.tally
 	}
 	e := c.codec.Encoder()
-	if e == nil {
-		return b.tally
-	}
 	defer c.codec.Return(e)
 	// After a panic of zstd, the values without a frame count as incompressible.
 	unlocked(func() { c.codec.Contain(func() { b.encode(e) }) })

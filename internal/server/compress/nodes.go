@@ -91,6 +91,7 @@ func (s *nodeSearch) jump() (found bool) {
 func (b *batch) gatherNode(t *keyspace.Txn, s selection, table int, o value.Object, chain nodecodec.Chain) (more bool) {
 	unused := t.Access().Unused(o.Rec, s.idleSeconds)
 	choice := nodeChoice{selection: s, batch: b, t: t, value: o, chain: chain, idle: unused && t.Access().SeesReads()}
+	choice.audience = b.sweep.Audience(t, table, o)
 	search := nodeSearch{chain: chain, status: chain.Status(), now: t.Now(), wants: choice.visit}
 
 	found := false
@@ -126,6 +127,8 @@ type nodeChoice struct {
 	value value.Object
 	chain nodecodec.Chain
 	idle  bool // the whole value is idle
+
+	audience codec.Audience
 }
 
 // visit reports whether the node at p should be compressed now. If that node is merely not idle yet, visit ages it.
@@ -133,7 +136,7 @@ func (c *nodeChoice) visit(p nodecodec.Position) (take bool) {
 	n := c.chain.Node(p)
 	switch {
 	case n.State == nodecodec.Compressed:
-		return c.t.Keyspace().Compression.Codec.Outdated(n.Frame)
+		return c.batch.recompresses(c.t, n.Frame, c.audience)
 	case !c.plain, n.State == nodecodec.Incompressible && !c.retry:
 		return false
 	case n.Length() < codec.MinLength, n.Length() > codec.MaxLength:
@@ -162,7 +165,7 @@ func (c *nodeChoice) takesEnd(n nodecodec.Node) bool {
 func (b *batch) addNode(t *keyspace.Txn, table int, o value.Object, n nodecodec.Node) {
 	start := len(b.buf)
 	b.buf = appendContents(b.buf, t, n)
-	b.addItem(item{table: table, flat: b.buf[start:], isNode: true}, o)
+	b.addItem(t, item{table: table, flat: b.buf[start:], isNode: true}, o)
 }
 
 func appendContents(dst []byte, t *keyspace.Txn, n nodecodec.Node) []byte {
@@ -178,7 +181,7 @@ func (b *batch) commitNode(t *keyspace.Txn, it *item, o value.Object) bool {
 	if chain == nil {
 		return false
 	}
-	p := b.findNode(t, chain, it.flat)
+	p := b.findNode(t, chain, it)
 	switch {
 	case p == noNode:
 		return false
@@ -195,13 +198,13 @@ func (b *batch) commitNode(t *keyspace.Txn, it *item, o value.Object) bool {
 // handDrift is how many nodes other workers may have moved the hand since a batch has gathered its node.
 const handDrift = 8
 
-// findNode returns a node near the hand that has these contents and still needs compressing, or noNode. Any such node
-// will do, whatever has happened to the value since gather.
-func (b *batch) findNode(t *keyspace.Txn, chain nodecodec.Chain, contents []byte) nodecodec.Position {
+// findNode returns a node near the hand that has the item's contents and still needs compressing, or noNode. Any such
+// node will do, whatever has happened to the value since gather.
+func (b *batch) findNode(t *keyspace.Txn, chain nodecodec.Chain, it *item) nodecodec.Position {
 	for _, back := range [...]bool{true, false} {
 		p := chain.Status().Hand
 		for distance := 0; p != noNode && distance <= handDrift; distance++ {
-			if b.nodeHolds(t, chain.Node(p), contents) {
+			if b.nodeHolds(t, chain.Node(p), it) {
 				return p
 			}
 			p = chain.Beside(p, back)
@@ -210,13 +213,14 @@ func (b *batch) findNode(t *keyspace.Txn, chain nodecodec.Chain, contents []byte
 	return noNode
 }
 
-func (b *batch) nodeHolds(t *keyspace.Txn, n nodecodec.Node, contents []byte) bool {
-	isDone := n.State == nodecodec.Compressed && !t.Keyspace().Compression.Codec.Outdated(n.Frame)
-	if isDone || n.Length() != len(contents) {
+func (b *batch) nodeHolds(t *keyspace.Txn, n nodecodec.Node, it *item) bool {
+	c := &t.Keyspace().Compression.Codec
+	isDone := n.State == nodecodec.Compressed && !c.Outdated(n.Frame, it.audience) && !c.Foreign(n.Frame, it.audience)
+	if isDone || n.Length() != len(it.flat) {
 		return false
 	}
 	b.scratch = appendContents(b.scratch[:0], t, n)
-	return bytes.Equal(b.scratch, contents)
+	return bytes.Equal(b.scratch, it.flat)
 }
 
 // expandNode decompresses the next compressed node of a value, if free memory allows. It reports whether the batch may

@@ -1,8 +1,8 @@
 // Package codec compresses values in memory, with zstd and with dictionaries that it trains from the data.
 //
 // A value of a few hundred bytes has too few repetitions to shrink by itself. A dictionary supplies what it has in
-// common with its siblings. One dictionary is current and compresses new values. The earlier ones live for as long as a
-// stored Frame needs them.
+// common with its siblings. Each Audience may have a current dictionary, which compresses its new values. The earlier
+// ones live for as long as a stored Frame needs them.
 //
 // Frames stay on this machine, in memory or in the tier: snapshots and replicas get the plain values. Nothing of zstd
 // runs before the first Encoder is asked for.
@@ -10,6 +10,7 @@ package codec
 
 import (
 	"encoding/binary"
+	"maps"
 	"runtime"
 	"slices"
 	"sync"
@@ -55,29 +56,37 @@ func (s *Stats) Saved() int64 {
 	return s.PlainBytes.Load() - s.FrameBytes.Load() - leastSaving*s.Frames.Load() - s.DictionaryBytes.Load()
 }
 
-// maxDictionaries is how many dictionaries can be alive. While there are that many, Train adopts no other.
-const maxDictionaries = 64
+// MaxDictionaries is how many dictionaries can be alive. While there are that many, Train adopts no other.
+const MaxDictionaries = 64
 
-// Codec holds the dictionaries of one keyspace. The zero value is ready. It is safe for concurrent use.
+// Codec holds the dictionaries of one keyspace. The zero value is ready. It is safe for concurrent use. Set the fields
+// after Stats, which may be nil, before it is in use.
 type Codec struct {
-	Stats Stats
-	// Contain, unless nil, runs zstd for EncodeOne and may recover from a panic. Set it before the Codec is in use.
+	Stats     Stats
+	Audiences Audiences
+	// Contain runs zstd for EncodeOne and may recover from a panic.
 	Contain func(encode func())
+	// Sample gets the values that EncodeOne has compressed without a dictionary, with the size of the frame or 0.
+	Sample func(a Audience, plain []byte, size int)
 
-	slots   [maxDictionaries]atomic.Pointer[dictionary]
-	current atomic.Pointer[dictionary] // nil until one is needed
-	mu      sync.Mutex                 // guards idle, dictionary.encodersInUse, and changes of slots and current
-	idle    []*Encoder                 // unused encoders for the current dictionary
+	slots [MaxDictionaries]atomic.Pointer[dictionary]
+	// current has the dictionary for the new values of each audience. That of Blind is blank, and also serves the
+	// audiences without one. A stored map never changes.
+	current atomic.Pointer[map[Audience]*dictionary]
+	mu      sync.Mutex // guards idle, dictionary.idle, dictionary.encodersInUse, and changes of slots and current
+	idle    []*Encoder
 }
 
-// dictionary is a zstd dictionary. The first one is blank: it compresses without any.
+// dictionary is a zstd dictionary. A blank one compresses without any.
 type dictionary struct {
 	slot          uint8
-	encoded       []byte // in zstd's format; nil if it is blank
+	audience      Audience // Blind if it is blank or imported
+	encoded       []byte   // in zstd's format; nil if it is blank
 	decoder       *zstd.Decoder
-	plainBytes    atomic.Int64 // uncompressed size of the retained frames
-	held          atomic.Int64 // number of frames outside of the keyspace; see Hold
-	encodersInUse int          // number of encoders in use
+	plainBytes    atomic.Int64    // uncompressed size of the retained frames
+	held          atomic.Int64    // number of frames outside of the keyspace; see Hold
+	encodersInUse int             // number of Encoders that have used it since they left the pool
+	idle          []*zstd.Encoder // nil unless it is current
 }
 
 // dictionaryID is the zstd ID of every dictionary. They can share it, because each has its own decoder.
@@ -89,7 +98,7 @@ func newDictionary(encoded []byte) (*dictionary, error) {
 		options = append(options, zstd.WithDecoderDicts(encoded))
 	}
 	decoder, err := zstd.NewReader(nil, options...)
-	return &dictionary{encoded: encoded, decoder: decoder}, err
+	return &dictionary{audience: Blind, encoded: encoded, decoder: decoder}, err
 }
 
 func (d *dictionary) blank() bool { return d.encoded == nil }
@@ -174,23 +183,35 @@ const (
 	helpedLength = 64 << 10
 )
 
-// Outdated reports whether a retained frame should be recompressed with the current dictionary. Either it was
-// compressed without a dictionary, or it is among the last frames that keep an old one alive.
-func (c *Codec) Outdated(f Frame) bool {
-	d := c.slots[f.Dictionary].Load()
-	if d == c.current.Load() {
+// currentOf returns the current dictionary of an audience, or nil.
+func (c *Codec) currentOf(a Audience) *dictionary {
+	if current := c.current.Load(); current != nil {
+		return (*current)[a]
+	}
+	return nil
+}
+
+// Outdated reports whether a retained frame would gain from the current dictionary of a, its value's audience. Either
+// it was compressed without a dictionary, or it is among the last frames that keep an old one alive.
+func (c *Codec) Outdated(f Frame, a Audience) bool {
+	d, current := c.slots[f.Dictionary].Load(), c.currentOf(a)
+	if d == current || current == nil || current.blank() {
 		return false
 	}
 	return d.blank() && f.Length <= helpedLength || d.dwindling()
 }
 
-// HasOld reports whether an old dictionary is alive that no longer pays for itself.
+// HasOld reports whether a sweep may find frames that are Foreign, or whose dictionary no longer pays for itself.
 func (c *Codec) HasOld() bool {
-	if c.Stats.Frames.Load() == 0 {
+	if c.Stats.Frames.Load() == 0 || c.Stats.Dictionaries.Load() == 0 {
 		return false
 	}
+	if c.HasAudiences() {
+		return true
+	}
+	current := c.currentOf(0)
 	for i := range c.slots {
-		if d := c.slots[i].Load(); d != nil && d != c.current.Load() && d.dwindling() {
+		if d := c.slots[i].Load(); d != nil && current != nil && d != current && d.dwindling() {
 			return true
 		}
 	}
@@ -203,20 +224,47 @@ func (d *dictionary) dwindling() bool {
 	return 0 < served && served < payingRatio*d.memory()
 }
 
-// adopt makes d the current dictionary, unless there are too many. The caller holds mu.
+// adopt makes d the current dictionary of its audience, unless there are too many. The last slot is kept for a blank
+// one. The caller holds mu.
 func (c *Codec) adopt(d *dictionary) bool {
-	for i := range c.slots {
+	usable := c.slots[:]
+	if !d.blank() {
+		usable = usable[:len(usable)-1]
+	}
+	for i := range usable {
 		if c.slots[i].Load() != nil {
 			continue
 		}
 		d.slot = uint8(i)
 		c.slots[i].Store(d)
-		c.current.Store(d)
-		c.idle = nil
+		c.setCurrent(d.audience, d)
 		c.account(d, 1)
 		return true
 	}
 	return false
+}
+
+// setCurrent replaces the current dictionary of an audience. d may be nil. The caller holds mu.
+func (c *Codec) setCurrent(a Audience, d *dictionary) {
+	next := map[Audience]*dictionary{}
+	if current := c.current.Load(); current != nil {
+		maps.Copy(next, *current)
+	}
+	if old := next[a]; old != nil {
+		old.idle = nil
+	}
+	next[a] = d
+	if d == nil {
+		delete(next, a)
+	}
+	c.current.Store(&next)
+}
+
+// Retire leaves an audience without a dictionary for new values. Its frames stay as they are.
+func (c *Codec) Retire(a Audience) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.setCurrent(a, nil)
 }
 
 func (c *Codec) account(d *dictionary, n int64) {
@@ -232,7 +280,7 @@ func (c *Codec) Collect() {
 	defer c.mu.Unlock()
 	for i := range c.slots {
 		d := c.slots[i].Load()
-		if d != nil && d != c.current.Load() && d.unused() {
+		if d != nil && d != c.currentOf(d.audience) && d.unused() {
 			c.slots[i].Store(nil)
 			c.account(d, -1)
 		}
@@ -249,8 +297,15 @@ func (d *dictionary) unused() bool {
 func (c *Codec) ReleaseIdle() {
 	c.mu.Lock()
 	c.idle = nil
-	if d := c.current.Load(); d != nil && d.unused() && c.Stats.Frames.Load() == 0 {
-		c.current.Store(nil)
+	for i := range c.slots {
+		d := c.slots[i].Load()
+		if d == nil || d != c.currentOf(d.audience) {
+			continue
+		}
+		d.idle = nil
+		if d.unused() && (d.blank() || c.Stats.Frames.Load() == 0) {
+			c.setCurrent(d.audience, nil)
+		}
 	}
 	c.mu.Unlock()
 	c.Collect()

@@ -21,7 +21,7 @@ func store(t testing.TB, c *Codec, plain []byte) Frame {
 	t.Helper()
 	e := c.Encoder()
 	defer c.Return(e)
-	f, ok := e.Encode(plain)
+	f, ok := e.Encode(0, plain)
 	if !ok {
 		t.Fatalf("%d bytes do not shrink", len(plain))
 	}
@@ -32,7 +32,7 @@ func store(t testing.TB, c *Codec, plain []byte) Frame {
 
 func train(t testing.TB, c *Codec, samples [][]byte) {
 	t.Helper()
-	if !c.Train(samples) {
+	if !c.Train(0, samples) {
 		t.Fatal("the dictionary was not adopted")
 	}
 }
@@ -51,7 +51,7 @@ func FuzzRoundTrip(f *testing.F) {
 		plain := bytes.Repeat(piece, length/len(piece)+1)[:length]
 		for _, c := range []*Codec{&blank, &trained} {
 			e := c.Encoder()
-			frame, ok := e.Encode(plain)
+			frame, ok := e.Encode(0, plain)
 			if ok && string(c.Decode([]byte("head"), frame)) != "head"+string(plain) {
 				t.Errorf("%d bytes come back changed", length)
 			}
@@ -65,7 +65,7 @@ func FuzzRoundTrip(f *testing.F) {
 
 func TestNoiseIsRefused(t *testing.T) {
 	var c Codec
-	if _, ok := c.Encoder().Encode([]byte(testkit.Noise(1, 5000))); ok {
+	if _, ok := c.Encoder().Encode(0, []byte(testkit.Noise(1, 5000))); ok {
 		t.Error("Encode accepted incompressible data")
 	}
 }
@@ -92,7 +92,7 @@ func TestOnlyBetterDictionariesAreAdopted(t *testing.T) {
 		for n := range LeastSamples / 1000 {
 			samples = append(samples, []byte(sample(n)))
 		}
-		if c.Train(samples) {
+		if c.Train(0, samples) {
 			t.Errorf("a dictionary for %s was adopted", name)
 		}
 	}
@@ -102,7 +102,7 @@ func TestOnlyBetterDictionariesAreAdopted(t *testing.T) {
 	if after := store(t, &c, unseen); 3*len(after.Body) > len(before.Body) {
 		t.Errorf("size with a dictionary = %d, want at most a third of %d", len(after.Body), len(before.Body))
 	}
-	if c.Train(documents(0, LeastSamples)) {
+	if c.Train(0, documents(0, LeastSamples)) {
 		t.Error("the same dictionary was adopted again")
 	}
 }
@@ -119,7 +119,8 @@ func TestDictionariesLiveAsLongAsTheirFrames(t *testing.T) {
 	samples := documents(0, LeastSamples)
 	train(t, &c, samples)
 	old, encoder := store(t, &c, samples[0]), c.Encoder()
-	if c.Outdated(old) || c.HasOld() {
+	encoder.Encode(0, samples[0])
+	if c.Outdated(old, 0) || c.HasOld() {
 		t.Error("the current dictionary counts as old")
 	}
 	for i := range samples {
@@ -128,7 +129,7 @@ func TestDictionariesLiveAsLongAsTheirFrames(t *testing.T) {
 	train(t, &c, samples)
 	fresh := store(t, &c, samples[0])
 	expect("while a frame needs the old one", 2)
-	if !c.Outdated(old) || !c.HasOld() || string(c.Decode(nil, old)) != testkit.Document(0) {
+	if !c.Outdated(old, 0) || !c.HasOld() || string(c.Decode(nil, old)) != testkit.Document(0) {
 		t.Error("the frame of the old dictionary is not outdated, or not readable")
 	}
 	c.Release(old)
@@ -150,12 +151,12 @@ func TestBinaryFramesNeedNoOwnTable(t *testing.T) {
 	for n := range 1000 {
 		samples = append(samples, record(n, byte(n%8)))
 	}
-	if !c.Train(samples) {
+	if !c.Train(0, samples) {
 		t.Fatal("no dictionary was adopted")
 	}
 	e := c.Encoder()
 	defer c.Return(e)
-	f, _ := e.Encode(record(2000, 0xf3))
+	f, _ := e.Encode(0, record(2000, 0xf3))
 	const blockHeader, treeless = 3, 3 // RFC 8878, section 3.1.1.3.1.1
 	if literals := f.Body[blockHeader] & 3; literals != treeless {
 		t.Errorf("the literals have the type %d, want %d, which uses the dictionary's table", literals, treeless)

@@ -2,6 +2,8 @@ package codec
 
 import (
 	"bytes"
+	"cmp"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -14,41 +16,73 @@ const (
 	window = 256 << 10 // bytes
 )
 
-// Encoder compresses with the dictionary that was current when Codec.Encoder returned it. One goroutine may use it.
+// Encoder compresses each value with the current dictionary of its audience. One goroutine may use it.
 type Encoder struct {
-	dictionary *dictionary
-	zstd       *zstd.Encoder // nil until it is needed
+	codec      *Codec
+	used       []*dictionary // those that its frames may need
+	dictionary *dictionary   // that of the latest frame
+	zstd       *zstd.Encoder // for dictionary; nil until it is needed
 	whole      []byte        // the latest frame, with its header
 	check      []byte        // the latest frame decoded again, for verification
 }
 
-// Encoder returns an encoder from the pool, which the caller gives back with Return. It returns nil in the rare case
-// that there is no current dictionary and no free slot for one.
+// Encoder returns an encoder from the pool, which the caller gives back with Return.
 func (c *Codec) Encoder() *Encoder {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.current.Load() == nil && !c.adopt(must(newDictionary(nil))) {
-		return nil
+	if e := pop(&c.idle); e != nil {
+		return e
 	}
-	d := c.current.Load()
-	d.encodersInUse++
-	last := len(c.idle) - 1
-	if last < 0 {
-		return &Encoder{dictionary: d}
+	return &Encoder{codec: c}
+}
+
+func pop[T any](pool *[]*T) (last *T) {
+	if n := len(*pool); n > 0 {
+		last, *pool = (*pool)[n-1], slices.Delete(*pool, n-1, n)
 	}
-	e := c.idle[last]
-	c.idle = c.idle[:last]
-	return e
+	return last
 }
 
 // Return gives e back to the pool. Frames from e that were not retained become invalid.
 func (c *Codec) Return(e *Encoder) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.dictionary.encodersInUse--
-	if e.dictionary == c.current.Load() {
-		c.idle = append(c.idle, e)
+	e.putAway()
+	for _, d := range e.used {
+		d.encodersInUse--
 	}
+	e.used = slices.Delete(e.used, 0, len(e.used))
+	c.idle = append(c.idle, e)
+}
+
+// putAway leaves e without a dictionary, and the costly part of e to the next user of that one. The caller holds mu.
+func (e *Encoder) putAway() {
+	if d := e.dictionary; e.zstd != nil && d == e.codec.currentOf(d.audience) {
+		d.idle = append(d.idle, e.zstd)
+	}
+	e.dictionary, e.zstd = nil, nil
+}
+
+// choose makes e compress for an audience. It fails only if imported dictionaries have taken all slots.
+func (e *Encoder) choose(a Audience) bool {
+	c := e.codec
+	wanted := func() *dictionary { return cmp.Or(c.currentOf(a), c.currentOf(Blind)) }
+	if e.dictionary != nil && e.dictionary == wanted() {
+		return true
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if wanted() == nil && !c.adopt(must(newDictionary(nil))) {
+		return false
+	}
+	e.putAway()
+	d := wanted()
+	e.dictionary, e.zstd = d, pop(&d.idle)
+	if !slices.Contains(e.used, d) {
+		e.used = append(e.used, d)
+		d.encodersInUse++
+	}
+	return true
 }
 
 // A frame has to save leastSaving bytes, which pays for the reference to it, plus 1/savedPart of the uncompressed
@@ -60,7 +94,10 @@ const (
 
 // Encode compresses a value of 1 to MaxLength bytes. ok is false if that saves too little. The frame's body is valid
 // until the next call.
-func (e *Encoder) Encode(plain []byte) (f Frame, ok bool) {
+func (e *Encoder) Encode(a Audience, plain []byte) (f Frame, ok bool) {
+	if !e.choose(a) {
+		return Frame{}, false
+	}
 	f = e.encode(plain)
 	if len(f.Body)+leastSaving > len(plain)-len(plain)/savedPart {
 		return Frame{}, false
@@ -71,19 +108,20 @@ func (e *Encoder) Encode(plain []byte) (f Frame, ok bool) {
 
 // EncodeOne compresses one value with an encoder from the pool, and calls store with the frame, unless that saves too
 // little. The frame is valid until store returns.
-func (c *Codec) EncodeOne(plain []byte, store func(f Frame)) {
+func (c *Codec) EncodeOne(a Audience, plain []byte, store func(f Frame)) {
 	e := c.Encoder()
-	if e == nil {
-		return
-	}
 	defer c.Return(e)
 	var f Frame
 	var ok bool
-	encode := func() { f, ok = e.Encode(plain) }
+	encode := func() { f, ok = e.Encode(a, plain) }
 	if c.Contain != nil {
 		c.Contain(encode)
 	} else {
 		encode()
+	}
+	// Later samples come from the sweep alone, because commands compress the same few values over and over.
+	if c.Sample != nil && c.currentOf(a) == nil {
+		c.Sample(a, plain, len(f.Body))
 	}
 	if ok {
 		store(f)
@@ -92,7 +130,10 @@ func (c *Codec) EncodeOne(plain []byte, store func(f Frame)) {
 }
 
 // EncodeAnyway is like Encode, but also returns a frame that saves nothing. It is for tests.
-func (e *Encoder) EncodeAnyway(plain []byte) Frame {
+func (e *Encoder) EncodeAnyway(a Audience, plain []byte) Frame {
+	if !e.choose(a) {
+		invariant.Failf("codec: no slot for a dictionary")
+	}
 	f := e.encode(plain)
 	e.verify(f, plain)
 	return f

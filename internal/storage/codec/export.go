@@ -15,7 +15,7 @@ func (c *Codec) Export() map[uint8][]byte {
 }
 
 // Import installs a result of Export in a codec that has not been used yet. The dictionaries stay until release is
-// called, and from then on while frames hold them.
+// called, and from then on while frames hold them. They never compress anything, so their audiences do not matter.
 func (c *Codec) Import(dictionaries map[uint8][]byte) (release func(), err error) {
 	var imported []uint8
 	release = func() {
@@ -27,7 +27,7 @@ func (c *Codec) Import(dictionaries map[uint8][]byte) (release func(), err error
 	defer c.mu.Unlock()
 	for slot, encoded := range dictionaries {
 		d, err := newDictionary(encoded)
-		if err == nil && (slot >= maxDictionaries || c.slots[slot].Load() != nil) {
+		if err == nil && (slot >= MaxDictionaries || c.slots[slot].Load() != nil) {
 			err = fmt.Errorf("there is no room for dictionary %d", slot)
 		}
 		if err != nil {

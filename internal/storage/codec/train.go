@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
+
+	"sigrun/internal/base/invariant"
 )
 
 // The minimum and maximum total size of the samples for one call of Train, in bytes. Doubling the maximum would save
@@ -23,9 +25,10 @@ const (
 	leastGain      = 5   // percent by which a new dictionary has to beat the current one
 )
 
-// Train builds a dictionary from sample values, and makes it the current one if it compresses them clearly better. It
-// reports whether it did. A megabyte takes about 20 ms.
-func (c *Codec) Train(samples [][]byte) (adopted bool) {
+// Train builds a dictionary from sample values of an audience other than Blind, and makes it the current one if it
+// compresses them clearly better. It reports whether it did. A megabyte takes about 20 ms.
+func (c *Codec) Train(a Audience, samples [][]byte) (adopted bool) {
+	invariant.Assert(a != Blind, "codec: a dictionary for values that a writer cannot read")
 	var training, judges [][]byte
 	for i, s := range samples {
 		if i%heldOut == heldOut-1 {
@@ -38,18 +41,23 @@ func (c *Codec) Train(samples [][]byte) (adopted bool) {
 	if err != nil {
 		return false // zstd refuses samples without repetitions, or with nothing else
 	}
+	candidate.audience = a
 	current := c.Encoder()
-	if current == nil {
+	defer c.Return(current)
+	if !current.choose(a) {
 		return false
 	}
 	before := current.measure(judges)
-	c.Return(current)
 	after := (&Encoder{dictionary: candidate}).measure(judges)
 	if 100*after >= (100-leastGain)*before {
 		return false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if blank := c.currentOf(Blind); blank != nil {
+		blank.idle = nil // they may never be needed again
+	}
+	current.zstd = nil
 	return c.adopt(candidate)
 }
 

@@ -47,21 +47,18 @@ func (t *Txn) compressNow(k Key) {
 	}
 	c := &t.ks.Compression.Codec
 	e := c.Encoder()
-	if e == nil {
-		return
-	}
 	defer c.Return(e)
 	c.Stats.Direct.Add(1)
 	o := l.object()
 	if o.Compressible(true) {
 		l.compressWith(t, k, e)
 	} else if nodes := o.Nodes(); nodes != nil {
-		nodecodec.CompressAll(nodes, e)
+		nodecodec.CompressAll(nodes, e, t.Audience(k.B, o))
 	}
 }
 
 func (l *location) compressWith(t *Txn, k Key, e *codec.Encoder) {
 	if flat, ok := l.object().AppendFlat(nil); ok {
-		l.compress(t, k, e.EncodeAnyway(flat))
+		l.compress(t, k, e.EncodeAnyway(t.Audience(k.B, l.object()), flat))
 	}
 }

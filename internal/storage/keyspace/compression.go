@@ -48,7 +48,7 @@ type Sweep struct {
 	// such a value may be compressed, because the snapshot identifies the value by its address.
 	Frozen bool
 
-	at         location // current record; Next sets the partition, and Find the other fields
+	at         location // current record; Next sets the partition and table, and Find the other fields
 	refs       []offheap.Ref
 	again      bool // see Again
 	wantsNodes bool // visit the frozen values that have nodes
@@ -109,6 +109,7 @@ func (s *Sweep) advance(t *Txn, part *partition, p *sweepPosition, visit func(in
 // bucket visits the rest of one bucket, and advances the position.
 func (s *Sweep) bucket(tb *table, p *sweepPosition, visit func(int, value.Object) bool) (more bool) {
 	part, next := s.at.part, uint64(0)
+	s.at.tb = tb
 	s.refs, next = tb.d.Scan(part.heap, p.pos, s.refs[:0])
 	for _, r := range s.refs {
 		offheap.Prefetch(part.heap.Ptr(r))

@@ -82,7 +82,7 @@ func (t *Txn) compressAgain(v expandedValue) {
 	if !ok {
 		return
 	}
-	t.ks.Compression.Codec.EncodeOne(flat, func(f codec.Frame) {
+	t.ks.Compression.Codec.EncodeOne(t.Audience(k.B, l.object()), flat, func(f codec.Frame) {
 		l.compress(t, k, f)
 		*l.object().Reads() = v.reads
 	})

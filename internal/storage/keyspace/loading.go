@@ -4,15 +4,17 @@ import (
 	"unsafe"
 
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/codec"
 	"sigrun/internal/storage/value"
 )
 
 // loadingValue is a long value that a loader is still building, and that is therefore in no table. A queue may fit into
 // memory only if it is compressed, so it has to be compressed while it is loaded.
 type loadingValue struct {
-	part   *partition // nil if there is no such value
-	object value.Object
-	visit  bool // the next call of Sweep.Next visits the value
+	part     *partition // nil if there is no such value
+	object   value.Object
+	audience codec.Audience
+	visit    bool // the next call of Sweep.Next visits the value
 }
 
 // LoadingTable is the table that Sweep.Next reports for the value of Txn.Loading.
@@ -25,7 +27,8 @@ func (t *Txn) Loading(k Key, kind dict.Kind, word uint64, makeRoom func()) {
 	record := make([]byte, shape.Size(0))
 	dict.PutWord(shape.Write(unsafe.Pointer(&record[0]), nil), word)
 	part := t.ks.partitionOf(k.Hash)
-	t.loading = loadingValue{part, value.Object{Heap: part.heap, Rec: dict.In(record)}, true}
+	o := value.Object{Heap: part.heap, Rec: dict.In(record)}
+	t.loading = loadingValue{part, o, t.Audience(k.B, o), true}
 	makeRoom()
 	t.loading = loadingValue{}
 }

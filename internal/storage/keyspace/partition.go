@@ -47,6 +47,8 @@ type table struct {
 	counts typeCounts      // number of values of certain types, for Global.Inventory
 	staged bool            // the table belongs to a Staging
 
+	stagedDB int // the number of the database, while the table is staged
+
 	stagedIndex atomic.Pointer[func(key []byte, o value.Object) bool] // see Staging.KeepInMemory
 }
 

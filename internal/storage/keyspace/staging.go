@@ -32,7 +32,7 @@ func (s *Staging) Select(t *Txn, db int) {
 		var tables column
 		for range s.ks.partitions {
 			tb := s.ks.newTable()
-			tb.staged = true
+			tb.staged, tb.stagedDB = true, db
 			tables = append(tables, tb)
 		}
 		s.dbs[db] = &tables

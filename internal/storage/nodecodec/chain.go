@@ -77,12 +77,12 @@ func IsEnd(c Chain, p Position) bool { return p == c.End(false) || p == c.End(tr
 func IsEndOfLong(c Chain, p Position) bool { return c.PlainSize() > MaxShort && IsEnd(c, p) }
 
 // CompressAll compresses all nodes of c that may be compressed, even if that saves nothing. It is for tests.
-func CompressAll(c Chain, e *codec.Encoder) {
+func CompressAll(c Chain, e *codec.Encoder, a codec.Audience) {
 	for p := c.End(false); p != (Position{}); p = c.Beside(p, false) {
 		n := c.Node(p)
 		compressible := n.State != Compressed && 0 < n.Length() && n.Length() <= codec.MaxLength
 		if compressible && !IsEndOfLong(c, p) {
-			c.Compress(p, e.EncodeAnyway(n.Plain))
+			c.Compress(p, e.EncodeAnyway(a, n.Plain))
 		}
 	}
 }

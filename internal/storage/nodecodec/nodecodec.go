@@ -137,6 +137,7 @@ func Expand(h *offheap.Heap, block offheap.Ref, store func(contents []byte) offh
 // is compressed again afterwards, unless there is free memory or the node is hot. The zero value needs no End.
 type Removal struct {
 	recompress bool
+	audience   codec.Audience  // that of the old frame: a removal adds no content that could test a guess
 	reads      codec.ReadCount // what the node has counted, so that it can become hot
 }
 
@@ -144,7 +145,7 @@ type Removal struct {
 func BeginRemoval(h *offheap.Heap, block offheap.Ref) Removal {
 	policy, n := sharedOf(h).Policy, CompressedNode(h, block)
 	mayStay := policy.TakeFree(n.Frame) || policy.AdmitNode(n.Frame, n.Reads)
-	return Removal{!mayStay, *n.Reads}
+	return Removal{!mayStay, sharedOf(h).Codec.AudienceOf(n.Frame), *n.Reads}
 }
 
 // End is called after the removal, if NeedsEnd is true and the node still exists.
@@ -153,7 +154,7 @@ func (r Removal) End(h *offheap.Heap, c Chain, p Position) {
 	if IsEndOfLong(c, p) {
 		return
 	}
-	sharedOf(h).Codec.EncodeOne(c.Node(p).Plain, func(f codec.Frame) {
+	sharedOf(h).Codec.EncodeOne(r.audience, c.Node(p).Plain, func(f codec.Frame) {
 		c.Compress(p, f)
 		*c.Node(p).Reads = r.reads
 	})

@@ -42,7 +42,7 @@ func (c *Compressor) AdmitNode(codec.Frame, *codec.ReadCount) bool { return c.ex
 func (c *Compressor) TakeFree(codec.Frame) bool { return c.expands }
 
 // CompressAll compresses all nodes that the server may compress.
-func (c *Compressor) CompressAll(chain nodecodec.Chain) { nodecodec.CompressAll(chain, c.encoder) }
+func (c *Compressor) CompressAll(chain nodecodec.Chain) { nodecodec.CompressAll(chain, c.encoder, 0) }
 
 // Disturb gives about half of the nodes a random state, puts the hand on any node, and decides whether reads expand.
 func (c *Compressor) Disturb(t *rapid.T, chain nodecodec.Chain) {
@@ -65,11 +65,11 @@ func (c *Compressor) change(chain nodecodec.Chain, p nodecodec.Position, choice 
 	case n.State == nodecodec.Compressed && choice == 0:
 		chain.Expand(p)
 	case n.State == nodecodec.Compressed && choice == 1: // as for a new dictionary
-		chain.Compress(p, c.encoder.EncodeAnyway(c.codec.Decode(nil, n.Frame)))
+		chain.Compress(p, c.encoder.EncodeAnyway(0, c.codec.Decode(nil, n.Frame)))
 	case n.State == nodecodec.Compressed:
 	case choice < int(nodecodec.Compressed):
 		chain.Mark(p, nodecodec.State(choice))
 	case choice < 7 && n.Length() > 0:
-		chain.Compress(p, c.encoder.EncodeAnyway(n.Plain))
+		chain.Compress(p, c.encoder.EncodeAnyway(0, n.Plain))
 	}
 }
