@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/eviction/adaptive"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 )
@@ -19,7 +20,7 @@ import (
 //
 //	chunk:   length:4  CRC-32:4  bytes
 //	first:   coldHeader as JSON
-//	others:  database, and then for each value: idle seconds, frequency, record, address
+//	others:  database, and then for each value: idle seconds, frequency or age, record, address
 //	last:    no bytes
 //
 // The numbers in a chunk are uvarints. The record is a dict.Rec, and the address locates the value in the tier. Both
@@ -27,6 +28,7 @@ import (
 type coldHeader struct {
 	KeepsExpired bool
 	LFU          bool             // restore the frequencies rather than the idle times
+	Ages         bool             // the values have an adaptive.Age in place of a frequency
 	Keys         map[int]int      // key count per database, including keys that are not cold
 	Dictionaries map[uint8][]byte // see codec.Codec.Export
 }
@@ -42,7 +44,8 @@ var errColdDamaged = errors.New("the list of its keys is damaged")
 // not drop the keys that have expired by then, because an AOF or another server still has them.
 func WriteCold(w io.Writer, t *keyspace.Txn, keepsExpired bool) error {
 	ks := t.Keyspace()
-	header := coldHeader{keepsExpired, t.Access().Policy().LFU(), map[int]int{}, ks.Compression.Codec.Export()}
+	policy := t.Access().Policy()
+	header := coldHeader{keepsExpired, policy.LFU(), policy.Adaptive(), map[int]int{}, ks.Compression.Codec.Export()}
 	for _, db := range ks.InUse() {
 		t.Select(db)
 		if n := t.Database().Len(); n > 0 {
@@ -65,7 +68,11 @@ func WriteCold(w io.Writer, t *keyspace.Txn, keepsExpired bool) error {
 		t.Database().EachCold(func(o value.Object) {
 			address = ks.Tier.AppendAddress(address[:0], o)
 			chunk = binary.AppendUvarint(chunk, uint64(t.Access().Idle(o.Rec)))
-			chunk = binary.AppendUvarint(chunk, uint64(t.Access().Frequency(o.Rec)))
+			use := t.Access().Frequency(o.Rec)
+			if header.Ages {
+				use = uint8(t.Age(o))
+			}
+			chunk = binary.AppendUvarint(chunk, uint64(use))
 			chunk = appendField(appendField(chunk, o.Rec.Bytes()), address)
 			if len(chunk) >= coldChunkSize {
 				write(chunk)
@@ -176,7 +183,7 @@ func (l *coldLoader) storeChunk() error {
 	t.Begin(keyspace.Replay | keyspace.Import) // treat expired keys as present
 	t.Select(l.number())
 	for l.chunk.Len() > 0 {
-		idle, frequency := l.number(), l.number()
+		idle, use := l.number(), l.number()
 		stub, address := value.Object{Rec: dict.In(l.field())}, l.field()
 		switch {
 		case !stub.Cold() || stub.Class() == nil:
@@ -185,12 +192,16 @@ func (l *coldLoader) storeChunk() error {
 			l.stats.Expired++
 			continue
 		}
+		t.Restore(adaptive.NotRecent)
+		if l.header.Ages {
+			t.Restore(adaptive.Age(use))
+		}
 		o, err := l.adoption.Adopt(t, stub, address)
 		if err != nil {
 			return err
 		}
 		if l.header.LFU {
-			t.Access().SetFrequency(o.Rec, uint8(frequency))
+			t.Access().SetFrequency(o.Rec, uint8(use))
 		} else {
 			t.Access().SetIdle(o.Rec, int64(idle))
 		}

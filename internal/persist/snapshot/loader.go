@@ -239,6 +239,7 @@ func (l *Loader) KeyAhead(key []byte) {
 func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 	r.Borrow(l.tx.Keyspace().Space())
 	r.CheckRoom = l.CheckRoom
+	l.tx.Restore(ageOf(m))
 	ok, err := value.Load(typ, r, l)
 	r.Borrow(nil)
 	switch {

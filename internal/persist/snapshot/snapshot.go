@@ -126,6 +126,9 @@ func (e *Encoder) key(dst []byte, o value.Object) (_ []byte, typ byte) {
 	if p := e.access.Policy(); p.ByAge() || p.Adaptive() {
 		m.LRUIdle = int64(e.access.Idle(o.Rec))
 	}
+	if e.access.Policy().Adaptive() {
+		m = withAge(m, keyspace.SavedAge(o))
+	}
 	if e.access.Policy().LFU() {
 		m.LFUFreq = int(e.access.Frequency(o.Rec))
 	}

@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
 	"sigrun/internal/storage/eviction/adaptive"
+	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -50,7 +51,8 @@ func (ks *Keyspace) adaptiveOf(part *partition, tb *table) *adaptiveTable {
 		a := &adaptiveTable{ks: ks, part: part, tb: tb, volatile: ks.Policy().Volatile(), unseen: wholeBucket}
 		a.policy = adaptive.NewPolicy(a)
 		a.recent = ks.generations.NewRecent()
-		a.account()
+		a.recent.Count(tb.d.Count(a.volatile, nil))
+		a.accountSize()
 		tb.adaptive = a
 	}
 	return tb.adaptive
@@ -67,6 +69,10 @@ func (tb *table) dropAdaptive() {
 // account brings Keyspace.Used and the counts of Keyspace.generations up to date.
 func (a *adaptiveTable) account() {
 	a.recent.Report(a.tb.d.Count(a.volatile, nil))
+	a.accountSize()
+}
+
+func (a *adaptiveTable) accountSize() {
 	size := int(unsafe.Sizeof(*a)+unsafe.Sizeof(*a.policy)) + a.policy.Size() + a.recent.Size()
 	if size != a.size {
 		a.setSize(size)
@@ -124,12 +130,12 @@ func (l *location) admit(t *Txn, r offheap.Ref, hash uint64) {
 		a.policy.Added(k, a.stable(hash))
 	}
 	if a.covers(k) {
-		a.addRecent(a.stable(hash))
+		a.addRecent(t, a.stable(hash))
 	}
 }
 
 // noteRecent protects k, which is being changed, from eviction. admit does so for a key that enters the policy.
-func (tb *table) noteRecent(k Key) {
+func (tb *table) noteRecent(t *Txn, k Key) {
 	a := tb.adaptive
 	if a == nil {
 		return
@@ -139,15 +145,52 @@ func (tb *table) noteRecent(k Key) {
 			return
 		}
 	}
-	a.addRecent(a.stable(k.Hash))
+	a.addRecent(t, a.stable(k.Hash))
 }
 
-func (a *adaptiveTable) addRecent(hash uint64) {
+func (a *adaptiveTable) addRecent(t *Txn, hash uint64) {
+	if t.in(restoring) {
+		a.recent.Restore(hash, t.restoredAge)
+		a.recent.Count(a.tb.d.Count(a.volatile, nil))
+		a.accountSize()
+		return
+	}
 	a.recent.Add(hash)
 	slot, _ := a.recent.Slots(hash)
 	offheap.Prefetch(unsafe.Pointer(slot))
 	a.account()
 }
+
+// Restore makes the keys that t stores from now on count as written at that age, and not as written now. It is for a
+// loader, and holds until End or Begin.
+func (t *Txn) Restore(age adaptive.Age) { t.mode, t.restoredAge = t.mode|restoring, age }
+
+// Age returns how recently o, a value of the selected database, was written, as far as an adaptive policy knows.
+func (t *Txn) Age(o value.Object) adaptive.Age {
+	_, tb := t.locate(KeyOf(o.Rec.Key()))
+	return tb.age(o)
+}
+
+func (tb *table) age(o value.Object) adaptive.Age {
+	if a := tb.adaptive; a != nil {
+		return a.recent.Age(a.stable(KeyOf(o.Rec.Key()).Hash))
+	}
+	return adaptive.NotRecent
+}
+
+// showAge puts the age of o, a value of tb, in the place of its adaptive.State, where a Saver finds it with SavedAge.
+// That way it also gets into the copies of the record that are saved later. The caller must put the access bits back
+// before it unlocks the partition.
+func (c *Snapshot) showAge(tb *table, o value.Object) (access uint32) {
+	access = o.Rec.Access()
+	if c.hasAges {
+		o.Rec.SetAccess(eviction.WithState(access, adaptive.State(tb.age(o))))
+	}
+	return access
+}
+
+// SavedAge returns the age of a value that a Saver is given, if the snapshot has begun under an adaptive policy.
+func SavedAge(o value.Object) adaptive.Age { return adaptive.Age(eviction.StateOf(o.Rec.Access())) }
 
 // expiryToggled tells a volatile policy that the record at l has gained or lost its expiry.
 func (l *location) expiryToggled(t *Txn) {

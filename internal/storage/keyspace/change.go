@@ -49,7 +49,7 @@ func (part *partition) noteChange(t *Txn, k Key, gone bool) {
 		t.renew(k)
 	}
 	if t.ks.Policy().Adaptive() && !gone {
-		part.selected(t).noteRecent(k)
+		part.selected(t).noteRecent(t, k)
 	}
 	if t.Tiered() && !gone {
 		t.noteWrite(part, k)

@@ -14,6 +14,7 @@ const (
 	Import
 	// NoTouch keeps lookups from changing access times (CLIENT NO-TOUCH).
 	NoTouch
+	restoring // see Txn.Restore
 )
 
 func (t *Txn) in(mode Mode) bool { return t.mode&mode != 0 }

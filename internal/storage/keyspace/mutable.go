@@ -108,7 +108,7 @@ func (m *Mutable) Retag() { m.l.tb.tag(m.t.ks, m.Object) }
 // acknowledgement in a stream.
 func (m *Mutable) Amended(n int) {
 	m.t.result.Changes += n
-	m.l.tb.noteRecent(m.k)
+	m.l.tb.noteRecent(m.t, m.k)
 	m.invalidate()
 	m.l.part.watched.Changed(m.t.DB(), m.k.B, false)
 }

@@ -96,6 +96,7 @@ type Snapshot struct {
 	coldQueued atomic.Int64 // number of records queued in cold
 
 	pass, passes int   // the walker's current pass over the keys, and the total; see coldwalk.go
+	hasAges      bool  // see showAge
 	withoutCold  bool  // see LeaveOutCold
 	err          error // why the walker aborted the snapshot; used only by the walker
 
@@ -154,6 +155,7 @@ func (c *Snapshot) take(part *partition, tb *table, o value.Object) {
 	if !unsaved || c.aborted.Load() {
 		return
 	}
+	defer o.Rec.SetAccess(c.showAge(tb, o))
 	if frozen := c.freeze(part, tb.snapshotDB, o); !frozen {
 		c.handOff(tb.snapshotDB, o)
 	}
@@ -171,7 +173,7 @@ func (g Global) StartSnapshot(walker, writers Saver) *Snapshot {
 func (g Global) startSnapshot(only *hashslot.SlotSet, walker, writers Saver) *Snapshot {
 	invariant.Assert(!g.t.ks.Snapshotting(), "one snapshot at a time")
 	ks := g.t.ks
-	c := &Snapshot{ks: ks, walker: walker, writers: writers, passes: ks.Tier.passes()}
+	c := &Snapshot{ks: ks, walker: walker, writers: writers, passes: ks.Tier.passes(), hasAges: ks.Policy().Adaptive()}
 	c.bit, c.inverted, c.only = uint8(ks.epoch.Load()&1), ks.inverted, only
 	for db := range ks.dbs {
 		column := make([]*table, len(ks.partitions))

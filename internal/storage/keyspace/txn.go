@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/eviction"
+	"sigrun/internal/storage/eviction/adaptive"
 	"sigrun/internal/storage/keyspace/locking"
 	"sigrun/internal/storage/keyspace/waitlist"
 	"sigrun/internal/storage/value"
@@ -68,13 +69,14 @@ type Txn struct {
 	// Usage counts the memory that t allocates and frees.
 	Usage Usage
 
-	ks       *Keyspace
-	mode     Mode
-	result   Result
-	observer Observer
-	tracker  Tracker                                // nil while no client caches keys
-	audit    func(db int, key []byte, changed bool) // see Audit
-	db       int                                    // slot of the selected database
+	ks          *Keyspace
+	mode        Mode
+	restoredAge adaptive.Age // see Restore
+	result      Result
+	observer    Observer
+	tracker     Tracker                                // nil while no client caches keys
+	audit       func(db int, key []byte, changed bool) // see Audit
+	db          int                                    // slot of the selected database
 	// the selected Staging table of each partition, if db is stagedSlot
 	staged             []*table
 	now                clock.UnixMilli // see Time

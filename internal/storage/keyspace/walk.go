@@ -118,7 +118,7 @@ func (c *Snapshot) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte
 		return tb.d.ScanSome(h, pos, want, dst)
 	}
 	next = c.buckets(part, scan, pos, func(refs []offheap.Ref) int {
-		own = c.save(db, part, refs, own)
+		own = c.save(db, part, tb, refs, own)
 		return len(own)
 	})
 	return own, next
@@ -145,23 +145,27 @@ func (c *Snapshot) buckets(
 }
 
 // save appends the unsaved records among refs to the buffer own. Large and cold values are queued instead.
-func (c *Snapshot) save(db int, part *partition, refs []offheap.Ref, own []byte) []byte {
+func (c *Snapshot) save(db int, part *partition, tb *table, refs []offheap.Ref, own []byte) []byte {
 	for _, r := range refs {
 		o := part.object(r)
-		if c.leavesForLater(o) || !c.claim(o.Rec) || c.aborted.Load() || c.freeze(part, db, o) {
+		if c.leavesForLater(o) || !c.claim(o.Rec) || c.aborted.Load() {
 			continue
 		}
+		access := c.showAge(tb, o)
 		switch {
+		case c.freeze(part, db, o):
 		case !o.Cold():
 			if len(own) == 0 {
 				own = c.walker.Select(own, db)
 			}
 			own = c.walker.Record(own, o)
-		case !c.withoutCold:
+			c.saved.Add(1)
+		case c.withoutCold:
+			c.saved.Add(1)
+		default:
 			c.handOff(db, o)
-			continue
 		}
-		c.saved.Add(1)
+		o.Rec.SetAccess(access)
 	}
 	return own
 }

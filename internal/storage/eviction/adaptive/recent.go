@@ -9,6 +9,8 @@ import "sync/atomic"
 // not counting those that were deleted again. A key is recent if it was written in this generation or the one before.
 // So about three quarters of the keys can be evicted. If the cache shrinks so far that most of its keys are recent,
 // the evictor ends the generation early.
+//
+// A snapshot has its keys in no useful order. So it saves the Age of each, and loading a key is not a write.
 
 const (
 	// A generation ends when 1/generationShare of the cache's keys have been written in it.
@@ -112,9 +114,40 @@ func (r *Recent) Remove(hash uint64) {
 }
 
 // Has reports whether a key is recent.
-func (r *Recent) Has(hash uint64) bool {
+func (r *Recent) Has(hash uint64) bool { return r.Age(hash) != NotRecent }
+
+// Age says in which generation a key was last written. Files have these numbers.
+type Age uint8
+
+// The values of Age.
+const (
+	NotRecent Age = iota
+	Previous
+	Current
+)
+
+// Age returns the age of a key.
+func (r *Recent) Age(hash uint64) Age {
 	r.catchUp()
-	return r.isPending(hash) || r.current.has(hash) || r.previous.has(hash)
+	switch {
+	case r.isPending(hash) || r.current.has(hash):
+		return Current
+	case r.previous.has(hash):
+		return Previous
+	}
+	return NotRecent
+}
+
+// Restore gives a key that has been loaded the age that it had. Call Count afterwards and not Report, because the other
+// keys of the cache may be yet to come.
+func (r *Recent) Restore(hash uint64, age Age) {
+	r.catchUp()
+	switch age {
+	case Current:
+		r.current.add(hash, 0)
+	case Previous:
+		r.previous.add(hash, 0)
+	}
 }
 
 // Len is the number of recent keys. A key that was written in both generations counts twice.
@@ -135,18 +168,23 @@ func (r *Recent) Slots(hash uint64) (current, previous *uint64) {
 // Report updates the cache's counts, and ends the generation if it is complete. Call it after Add and Remove, with the
 // number of keys that the table has now.
 func (r *Recent) Report(keys int) {
+	if complete := r.Count(keys); complete {
+		r.cache.End(r.generation)
+	}
+}
+
+// Count is like Report, but only reports whether the generation is complete.
+func (r *Recent) Count(keys int) (complete bool) {
 	tolerance := keys / reportShare
 	if tolerance == 0 {
 		r.flush()
 	}
 	moreKeys, moreWritten := keys-r.reported.keys, r.current.len-r.reported.written
 	if max(moreKeys, -moreKeys, moreWritten, -moreWritten) <= tolerance {
-		return
+		return false
 	}
 	r.reported.keys, r.reported.written = keys, r.current.len
 	allKeys := r.cache.keys.Add(int64(moreKeys))
 	allWritten := r.generation.written.Add(int64(moreWritten))
-	if allWritten*generationShare > allKeys {
-		r.cache.End(r.generation)
-	}
+	return allWritten*generationShare > allKeys
 }
