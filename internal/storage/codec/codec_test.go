@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/zstd"
+
 	"sigrun/internal/testkit"
 )
 
@@ -160,5 +162,25 @@ func TestBinaryFramesNeedNoOwnTable(t *testing.T) {
 	const blockHeader, treeless = 3, 3 // RFC 8878, section 3.1.1.3.1.1
 	if literals := f.Body[blockHeader] & 3; literals != treeless {
 		t.Errorf("the literals have the type %d, want %d, which uses the dictionary's table", literals, treeless)
+	}
+}
+
+func TestEncodersAreReused(t *testing.T) {
+	var c Codec
+	samples := documents(0, LeastSamples)
+	if !c.Train(1, samples) || !c.Train(2, samples) {
+		t.Fatal("the dictionaries were not adopted")
+	}
+	var last [3]*zstd.Encoder
+	for round := range 2 {
+		for a := range Audience(len(last)) {
+			e := c.Encoder()
+			e.Encode(a, samples[0])
+			if round > 0 && e.zstd != last[a] {
+				t.Errorf("audience %d has got a new encoder, which takes a megabyte", a)
+			}
+			last[a] = e.zstd
+			c.Return(e)
+		}
 	}
 }

@@ -38,7 +38,8 @@ func (c *Codec) Encoder() *Encoder {
 
 func pop[T any](pool *[]*T) (last *T) {
 	if n := len(*pool); n > 0 {
-		last, *pool = (*pool)[n-1], slices.Delete(*pool, n-1, n)
+		last = (*pool)[n-1]
+		*pool = slices.Delete(*pool, n-1, n)
 	}
 	return last
 }
