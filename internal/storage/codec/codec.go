@@ -73,7 +73,7 @@ type Codec struct {
 	// current has the dictionary for the new values of each audience. That of Blind is blank, and also serves the
 	// audiences without one. A stored map never changes.
 	current atomic.Pointer[map[Audience]*dictionary]
-	mu      sync.Mutex // guards idle, dictionary.idle, dictionary.encodersInUse, and changes of slots and current
+	mu      sync.Mutex // guards idle, dictionary.encodersInUse, and changes of slots and current
 	idle    []*Encoder
 }
 
@@ -83,10 +83,10 @@ type dictionary struct {
 	audience      Audience // Blind if it is blank or imported
 	encoded       []byte   // in zstd's format; nil if it is blank
 	decoder       *zstd.Decoder
-	plainBytes    atomic.Int64    // uncompressed size of the retained frames
-	held          atomic.Int64    // number of frames outside of the keyspace; see Hold
-	encodersInUse int             // number of Encoders that have used it since they left the pool
-	idle          []*zstd.Encoder // nil unless it is current
+	plainBytes    atomic.Int64 // uncompressed size of the retained frames
+	held          atomic.Int64 // number of frames outside of the keyspace; see Hold
+	encodersInUse int          // number of Encoders that have used it since they left the pool
+	writers       writers
 }
 
 // dictionaryID is the zstd ID of every dictionary. They can share it, because each has its own decoder.
@@ -251,7 +251,7 @@ func (c *Codec) setCurrent(a Audience, d *dictionary) {
 		maps.Copy(next, *current)
 	}
 	if old := next[a]; old != nil {
-		old.idle = nil
+		old.writers.releaseIdle()
 	}
 	next[a] = d
 	if d == nil {
@@ -299,11 +299,11 @@ func (c *Codec) ReleaseIdle() {
 	c.idle = nil
 	for i := range c.slots {
 		d := c.slots[i].Load()
-		if d == nil || d != c.currentOf(d.audience) {
+		if d == nil {
 			continue
 		}
-		d.idle = nil
-		if d.unused() && (d.blank() || c.Stats.Frames.Load() == 0) {
+		d.writers.releaseIdle()
+		if d == c.currentOf(d.audience) && d.unused() && (d.blank() || c.Stats.Frames.Load() == 0) {
 			c.setCurrent(d.audience, nil)
 		}
 	}

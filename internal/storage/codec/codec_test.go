@@ -2,7 +2,9 @@ package codec
 
 import (
 	"bytes"
+	"runtime"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
@@ -165,22 +167,30 @@ func TestBinaryFramesNeedNoOwnTable(t *testing.T) {
 	}
 }
 
-func TestEncodersAreReused(t *testing.T) {
+func TestEachOfManyDictionariesKeepsOneWriter(t *testing.T) {
 	var c Codec
 	samples := documents(0, LeastSamples)
-	if !c.Train(1, samples) || !c.Train(2, samples) {
-		t.Fatal("the dictionaries were not adopted")
+	audiences := Audience(min(runtime.GOMAXPROCS(0)+2, MaxDictionaries-1))
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(int(audiences) - 2))
+	var first []*zstd.Encoder
+	for a := range audiences {
+		if !c.Train(a, samples) {
+			t.Fatal("the dictionary was not adopted")
+		}
+		first = append(first, c.currentOf(a).writers.idle...)
 	}
-	var last [3]*zstd.Encoder
-	for round := range 2 {
-		for a := range Audience(len(last)) {
-			e := c.Encoder()
-			e.Encode(a, samples[0])
-			if round > 0 && e.zstd != last[a] {
-				t.Errorf("audience %d has got a new encoder, which takes a megabyte", a)
+	var running sync.WaitGroup
+	for range 8 {
+		running.Go(func() {
+			for i, sample := range samples {
+				c.EncodeOne(Audience(i)%audiences, sample, func(Frame) {})
 			}
-			last[a] = e.zstd
-			c.Return(e)
+		})
+	}
+	running.Wait()
+	for a := range audiences {
+		if idle := c.currentOf(a).writers.idle; len(idle) != 1 || idle[0] != first[a] {
+			t.Errorf("audience %d has %d writers of a megabyte, want only the first", a, len(idle))
 		}
 	}
 }

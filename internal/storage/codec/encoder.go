@@ -21,7 +21,6 @@ type Encoder struct {
 	codec      *Codec
 	used       []*dictionary // those that its frames may need
 	dictionary *dictionary   // that of the latest frame
-	zstd       *zstd.Encoder // for dictionary; nil until it is needed
 	whole      []byte        // the latest frame, with its header
 	check      []byte        // the latest frame decoded again, for verification
 }
@@ -48,20 +47,12 @@ func pop[T any](pool *[]*T) (last *T) {
 func (c *Codec) Return(e *Encoder) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.putAway()
+	e.dictionary = nil
 	for _, d := range e.used {
 		d.encodersInUse--
 	}
 	e.used = slices.Delete(e.used, 0, len(e.used))
 	c.idle = append(c.idle, e)
-}
-
-// putAway leaves e without a dictionary, and the costly part of e to the next user of that one. The caller holds mu.
-func (e *Encoder) putAway() {
-	if d := e.dictionary; e.zstd != nil && d == e.codec.currentOf(d.audience) {
-		d.idle = append(d.idle, e.zstd)
-	}
-	e.dictionary, e.zstd = nil, nil
 }
 
 // choose makes e compress for an audience. It fails only if imported dictionaries have taken all slots.
@@ -76,9 +67,8 @@ func (e *Encoder) choose(a Audience) bool {
 	if wanted() == nil && !c.adopt(must(newDictionary(nil))) {
 		return false
 	}
-	e.putAway()
 	d := wanted()
-	e.dictionary, e.zstd = d, pop(&d.idle)
+	e.dictionary = d
 	if !slices.Contains(e.used, d) {
 		e.used = append(e.used, d)
 		d.encodersInUse++
@@ -150,10 +140,14 @@ func (e *Encoder) verify(f Frame, plain []byte) {
 }
 
 func (e *Encoder) encode(plain []byte) Frame {
-	if e.zstd == nil {
-		e.zstd = must(zstd.NewWriter(nil, e.dictionary.encoderOptions()...))
+	var intact *zstd.Encoder
+	z := e.dictionary.writers.take(e.codec.mostWriters)
+	defer func() { e.dictionary.writers.put(intact) }()
+	if z == nil {
+		z = must(zstd.NewWriter(nil, e.dictionary.encoderOptions()...))
 	}
-	e.whole = e.zstd.EncodeAll(plain, e.whole[:0])
+	e.whole = z.EncodeAll(plain, e.whole[:0])
+	intact = z
 	var header zstd.Header
 	body := must(header.DecodeAndStrip(e.whole))
 	return Frame{Body: body, Length: len(plain), Dictionary: e.dictionary.slot}

@@ -48,16 +48,15 @@ func (c *Codec) Train(a Audience, samples [][]byte) (adopted bool) {
 		return false
 	}
 	before := current.measure(judges)
-	after := (&Encoder{dictionary: candidate}).measure(judges)
+	after := (&Encoder{codec: c, dictionary: candidate}).measure(judges)
 	if 100*after >= (100-leastGain)*before {
 		return false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if blank := c.currentOf(Blind); blank != nil {
-		blank.idle = nil // they may never be needed again
+		blank.writers.releaseIdle() // they may never be needed again
 	}
-	current.zstd = nil
 	return c.adopt(candidate)
 }
 
